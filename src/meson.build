@@ -22,6 +22,7 @@ layer_uses = {
   'protocol/autoconfig': ['base'],
   'protocol/http': ['base'],
   'protocol/jmap': ['base', 'mime', 'search'],
+  'protocol/call': ['base', 'imap', 'jmap'],
   'protocol/dav': ['base', 'mime', 'names', 'search', 'http', 'jmap'],
   'io/net': ['base'],
   'io/kv': ['base'],
@@ -70,10 +71,10 @@ layer_uses = {
   'engine/converter': ['base', 'mime', 'store'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts', 'dav'],
-  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
-  'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
+  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'call', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
+  'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'call', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts', 'tokens', 'sources'],
-  'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'jmap', 'dav', 'postfix', 'mta'],
+  'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'jmap', 'call', 'dav', 'postfix', 'mta'],
   'api': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
 }
 

@@ -534,6 +534,7 @@ bool backend_run(const struct config *config, struct fault *why)
 
 	crash_install();
 	b->cfg = config;
+	b->call_tables = backend_call_tables;
 	b->server = config_string(config, "servername");
 	b->member = config_string(config, "member");
 	b->stores = &b->own.set;

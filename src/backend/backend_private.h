@@ -89,6 +89,7 @@ struct backend {
 	struct lists *lists;
 	struct domains *domains;
 	struct outbox *outbox;
+	const struct call_handler *const *call_tables; /* ends with NULL */
 	struct account_watches *account_watches;
 	struct push_service *push_service;
 	struct salvage_forwards *salvage_forwards;
@@ -163,5 +164,8 @@ extern config_check_fn *const backend_checks[];
 /* Set B's limits as the configuration has them now. */
 void backend_take_limits(struct backend *b);
 void backend_free_limits(struct backend *b);
+
+/* call_tables.c. The folders below this one use b->call_tables. */
+extern const struct call_handler *const backend_call_tables[];
 
 #endif

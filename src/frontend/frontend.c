@@ -15,8 +15,8 @@
 #include "config_advice.h"
 #include "domain.h"
 #include "fe_api.h"
+#include "fe_call.h"
 #include "fe_imap.h"
-#include "fe_jmap_service.h"
 #include "fe_link.h"
 #include "fe_managesieve.h"
 #include "fe_mta.h"
@@ -28,19 +28,19 @@
 #include "frontend_private.h"
 #include "log.h"
 #include "login_admins.h"
-#include "smtp_sessions.h"
 #include "mail_path.h"
-#include "source_driver.h"
-#include "sources_host.h"
 #include "names.h"
 #include "policy.h"
-#include "registry.h"
 #include "probe.h"
 #include "public_site.h"
 #include "reach.h"
+#include "registry.h"
 #include "registry_link.h"
 #include "role.h"
 #include "sieve_config.h"
+#include "smtp_sessions.h"
+#include "source_driver.h"
+#include "sources_host.h"
 #include "trace.h"
 
 /* Between two looks. In the first time a failover may be under way. */
@@ -307,7 +307,7 @@ static void end_shard(void *arg)
 	give_notice(sh, SIZE_MAX);
 	fe_lmtp_end_idle(sh);
 	fe_web_end_sessions(sh);
-	fe_jmap_close_idle_links(sh);
+	fe_calls_end_shard(sh);
 	fe_push_end_shard(sh);
 }
 
@@ -354,8 +354,8 @@ static void open_shards(struct frontend *fe)
 		fe->shards[i].loop = fe->loops.at[i];
 		list_init(&fe->shards[i].sessions);
 		list_init(&fe->shards[i].lmtp_idle);
-		list_init(&fe->shards[i].jmap_idle);
-		list_init(&fe->shards[i].jmap_lanes);
+		list_init(&fe->shards[i].own_idle);
+		list_init(&fe->shards[i].call_lanes);
 		list_init(&fe->shards[i].links);
 	}
 }
@@ -565,12 +565,12 @@ bool frontend_run(const struct config *config, struct fault *why)
 	list_init(&fe->probes);
 	fe->reach = reach_new(fe);
 	fe->mail_path = mail_path_new(fe);
-	fe->jmap = fe_jmap_new();
+	fe->calls = fe_calls_new();
 	take_limits(fe);
 	ok = role_run(&frontend_class, fe, config, why);
 	reach_free(&fe->reach);
 	mail_path_free(&fe->mail_path);
-	fe_jmap_free(&fe->jmap);
+	fe_calls_free(&fe->calls);
 	free(fe);
 	return ok;
 }

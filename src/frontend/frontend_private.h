@@ -36,8 +36,8 @@ struct fe_shard {
 	struct list links;        /* struct fe_link, in use */
 	struct list lmtp_idle;    /* struct fe_link, not in use */
 	size_t lmtp_idle_count;
-	struct list jmap_idle;  /* struct fe_link, not in use */
-	struct list jmap_lanes; /* for operation ids, not in use */
+	struct list own_idle;   /* struct fe_link, not in use */
+	struct list call_lanes; /* for operation ids, not in use */
 	size_t dialled_again;   /* struct imap_link, of sessions that lost their server, not logged in yet */
 	bool is_ending;
 };
@@ -72,7 +72,7 @@ struct frontend {
 	_Atomic uint64_t progress_ms;
 	struct inflight inflight;
 	struct http_service http;
-	struct fe_jmap *jmap;
+	struct fe_calls *calls;
 	struct fe_push *push;
 	struct smtp_sessions *smtp_sessions;
 	unsigned http_port, https_port; /* 0: not offered */

@@ -1,21 +1,21 @@
 /* frontend_status.c - what a frontend tells of itself on admin_listen. Any thread. */
 #include "capabilities.h"
+#include "fe_call.h"
 #include "fe_dav.h"
-#include "fe_jmap_service.h"
 #include "fe_mx.h"
 #include "fe_queue.h"
 #include "fe_unsigned.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "json.h"
-#include "mail_path.h"
 #include "local_account.h"
+#include "mail_path.h"
 #include "metric.h"
 #include "on_demand.h"
 #include "public_site.h"
 #include "reach.h"
-#include "role.h"
 #include "registry_link.h"
+#include "role.h"
 
 const char *frontend_role(const struct readiness *r)
 {
@@ -93,7 +93,7 @@ void frontend_metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_frontend_http_connections", fe_web_connections(fe));
 	metric_add(to, "roost_frontend_http_responses_total", atomic_load(&fe->http.responses));
 	metric_add(to, "roost_frontend_http_refusals_total", atomic_load(&fe->http.refusals));
-	fe_jmap_metrics(fe->jmap, to);
+	fe_calls_metrics(fe->calls, to);
 	metric_add(to, "roost_frontend_draining", role_is_draining(fe->role));
 	metric_add(to, "roost_frontend_logins_total", atomic_load(&fe->logins));
 	metric_add(to, "roost_frontend_login_failures_total", atomic_load(&fe->login_failures));

@@ -19,7 +19,7 @@ RULES = {
                        ["src/access/registry/", "src/daemon/peer/registry_sync.c", "src/frontend/locations_interim.c",
                         "src/daemon/role/role_facts.c", "src/backend/backend_ready.c",
                         "src/backend/accounts/", "src/access/login/login_fetch.c", "src/frontend/web/fe_api.c",
-                        "src/backend/jmap/jmap_dispatch.c"],
+                        "src/backend/call/call.c"],
                        "registry_certainty() or registry_can_update()"),
 }
 

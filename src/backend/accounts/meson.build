@@ -10,6 +10,7 @@ layer_sources += files(
   'inbox_audit.c',
   'last_login.c',
   'position_gate.c',
+  'principal.c',
   'provisioner.c',
   'purge_erasure.c',
   'quarantine.c',

@@ -12,29 +12,29 @@
 #include "user_plan.h"
 #include "user_remains_sweep.h"
 
-static struct bytes text_argument(const struct jmap_call *c, const char *name)
+static struct bytes text_argument(const struct call *c, const char *name)
 {
 	return jmap_bytes(json_object_get(c->head.arguments, name));
 }
 
-static struct store_view *view_partition(struct jmap_call *c, size_t partition)
+static struct store_view *view_partition(struct call *c, size_t partition)
 {
 	struct fault why;
 	struct store_view *v = store_view_open(c->backend->stores->stores[partition], &why);
 
 	if (v == NULL)
-		(void)jmap_fail(c, "serverUnavailable", "a partition cannot be read");
+		(void)call_fail(c, "serverUnavailable", "a partition cannot be read");
 	return v;
 }
 
-static bool submit_for_call(struct jmap_call *c, struct intent *in)
+static bool submit_for_call(struct call *c, struct intent *in)
 {
 	struct mail_step step = { .start = mail_step_submit, .arg = in }, *steps = &step;
 
-	return mail_task_run(&c->task, &steps, 1) || jmap_fail_with(c, &step.error);
+	return mail_task_run(&c->task, &steps, 1) || call_fail_with(c, &step.error);
 }
 
-static bool list_deletions(struct jmap_call *c, json_t *response)
+static bool list_deletions(struct call *c, json_t *response)
 {
 	const struct bytes tree = text_argument(c, "tree");
 	json_t *mailboxes = json_object();
@@ -57,13 +57,13 @@ static bool list_deletions(struct jmap_call *c, json_t *response)
 		view_names_end(&it);
 		store_view_close(&v);
 		if (it.result != STORE_OK)
-			return jmap_fail(c, "serverUnavailable", "a partition cannot be read");
+			return call_fail(c, "serverUnavailable", "a partition cannot be read");
 	}
 	return true;
 }
 
 /* The result is whether the sweep has yet to give something back. */
-static bool describe_remains(struct jmap_call *c, struct store_view *v, const struct remains *r, json_t *response)
+static bool describe_remains(struct call *c, struct store_view *v, const struct remains *r, json_t *response)
 {
 	struct user_plan p = { .mailbox_count = 0 };
 	bool is_pending;
@@ -84,7 +84,7 @@ static bool describe_remains(struct jmap_call *c, struct store_view *v, const st
 	return is_pending;
 }
 
-static bool return_remains(struct jmap_call *c, json_t *response)
+static bool return_remains(struct call *c, json_t *response)
 {
 	struct registry_txn *t = registry_read();
 	bool is_pending = !catch_up_has_applied_all(c->backend->catch_up, t);
@@ -113,7 +113,7 @@ static bool return_remains(struct jmap_call *c, json_t *response)
 	return true;
 }
 
-static bool add_user_subscription(struct jmap_call *c, json_t *response)
+static bool add_user_subscription(struct call *c, json_t *response)
 {
 	struct intent in = { .op = INTENT_SUBSCRIBE,
 		             .subscribe = { bytes_of(c->head.user), text_argument(c, "mailbox") } };
@@ -122,7 +122,7 @@ static bool add_user_subscription(struct jmap_call *c, json_t *response)
 	return submit_for_call(c, &in);
 }
 
-static bool add_feed(struct jmap_call *c, json_t *response)
+static bool add_feed(struct call *c, json_t *response)
 {
 	const struct attribute of = { .user = BYTES_LIT(COLLECTION_USER), .name = BYTES_LIT(DAV_FEED) };
 	const struct attribute_change change = { of.user, of.name, text_argument(c, "secret"), true, BYTES_NONE };
@@ -130,7 +130,7 @@ static bool add_feed(struct jmap_call *c, json_t *response)
 		             .attribute = { .name = text_argument(c, "mailbox"),
 		                            .changes = { .at = &change, .count = 1 },
 		                            .only_new = true } };
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	struct bytes present;
 	struct mailbox m;
 	struct fault why;
@@ -145,33 +145,32 @@ static bool add_feed(struct jmap_call *c, json_t *response)
 	                  is_calendar && store_view_attribute(v, m.id, &of, &present, &why) == STORE_OK);
 	store_view_close(&v);
 	if (!is_calendar)
-		return jmap_fail(c, "notFound", "the user has no such calendar");
+		return call_fail(c, "notFound", "the user has no such calendar");
 	return change.value.n == 0 || submit_for_call(c, &in);
 }
 
-static bool serve_user_data(struct jmap_call *c, const struct jmap_type *unused)
+static bool serve_user_data(struct call *c)
 {
 	static const struct {
 		const char *name;
-		bool (*run)(struct jmap_call *c, json_t *response);
+		bool (*run)(struct call *c, json_t *response);
 		bool needs_home;
 	} actions[] = {
 		{ "deletions", list_deletions, false },           { "return_remains", return_remains, false },
 		{ "subscribe", add_user_subscription, true },     { "identities", identity_read_records, true },
 		{ "add_identities", identity_add_records, true }, { "add_feed", add_feed, true },
 	};
-	json_t *response = jmap_keep(c, json_object());
+	json_t *response = call_keep(c, json_object());
 
-	(void)unused;
 	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
 		if (bytes_equal_str(text_argument(c, "action"), actions[i].name) &&
 		    strlen(c->head.user_id) == ACCOUNT_ID_LENGTH && (c->is_owner || !actions[i].needs_home))
-			return actions[i].run(c, response) && jmap_respond(c, NULL, json_incref(response));
+			return actions[i].run(c, response) && call_respond(c, NULL, json_incref(response));
 	}
-	return jmap_fail(c, "unknownMethod", "there is no such action for this account");
+	return call_fail(c, "unknownMethod", "there is no such action for this account");
 }
 
-const struct jmap_handler user_data_calls[] = {
-	{ USER_DATA_CALL, serve_user_data, NULL, false },
-	{ NULL, NULL, NULL, false },
+const struct call_handler user_data_calls[] = {
+	{ USER_DATA_CALL, serve_user_data, NULL, CALL_FOR_ADMINS },
+	{ 0 },
 };

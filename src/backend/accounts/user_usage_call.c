@@ -32,7 +32,7 @@ static bool measure_folders(struct store_view *v, struct bytes inbox, uint64_t *
 }
 
 /* Adds nothing if INBOX is not here. False: the store cannot be read. */
-static bool add_usage_line(struct jmap_call *c, struct store_view *v, struct bytes inbox, struct bytes user)
+static bool add_usage_line(struct call *c, struct store_view *v, struct bytes inbox, struct bytes user)
 {
 	const struct attribute login = { .user = user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
 	struct quota quota = { 0 };
@@ -55,7 +55,7 @@ static bool add_usage_line(struct jmap_call *c, struct store_view *v, struct byt
 	return true;
 }
 
-static bool add_usage_of_named(struct jmap_call *c, struct store_view *v, const json_t *users)
+static bool add_usage_of_named(struct call *c, struct store_view *v, const json_t *users)
 {
 	const struct names names = mail_names(&c->backend->mail, BYTES_NONE, false);
 	struct buffer inbox = { 0 };
@@ -72,7 +72,7 @@ static bool add_usage_of_named(struct jmap_call *c, struct store_view *v, const 
 	return ok;
 }
 
-static bool add_usage_of_all(struct jmap_call *c, struct store_view *v)
+static bool add_usage_of_all(struct call *c, struct store_view *v)
 {
 	const struct names names = { .virt = true };
 	struct buffer user = { 0 }, inbox = { 0 };
@@ -96,20 +96,19 @@ static bool add_usage_of_all(struct jmap_call *c, struct store_view *v)
 	return ok && it.result == STORE_OK;
 }
 
-static bool serve_user_usage(struct jmap_call *c, const struct jmap_type *unused)
+static bool serve_user_usage(struct call *c)
 {
 	const json_t *users = json_object_get(c->head.arguments, "users");
 	struct fault why;
 	struct store_view *v = store_set_view(c->backend->stores, &why);
 	const bool ok = v != NULL && (users != NULL ? add_usage_of_named(c, v, users) : add_usage_of_all(c, v));
 
-	(void)unused;
 	store_view_close(&v);
-	return ok ? jmap_respond(c, NULL, json_object())
-	          : jmap_fail(c, "serverUnavailable", "a partition cannot be read");
+	return ok ? call_respond(c, NULL, json_object())
+	          : call_fail(c, "serverUnavailable", "a partition cannot be read");
 }
 
-const struct jmap_handler user_usage_calls[] = {
-	{ USER_USAGE_CALL, serve_user_usage, NULL, false },
-	{ NULL, NULL, NULL, false },
+const struct call_handler user_usage_calls[] = {
+	{ USER_USAGE_CALL, serve_user_usage, NULL, CALL_FOR_ADMINS },
+	{ 0 },
 };

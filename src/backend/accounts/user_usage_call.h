@@ -2,8 +2,9 @@
 #ifndef ROOST_BACKEND_ACCOUNTS_USER_USAGE_CALL_H
 #define ROOST_BACKEND_ACCOUNTS_USER_USAGE_CALL_H
 
-#include "jmap_call.h"
+#include "backend_private.h"
+#include "call.h"
 
-extern const struct jmap_handler user_usage_calls[];
+extern const struct call_handler user_usage_calls[];
 
 #endif

@@ -4,11 +4,11 @@
 #include "scheduling.h"
 #include "sharing.h"
 
-static const struct jmap_place deletion_place = { 0, 0 };
+static const struct call_place deletion_place = { 0, 0 };
 
 static bool delete_resource(struct dav_request *r)
 {
-	const struct operation_id operation = jmap_operation(r->call, deletion_place);
+	const struct operation_id operation = call_operation(r->call, deletion_place);
 	const struct collection *c = &r->collection;
 	struct schedule_change change = { 0 };
 	struct resource *resource;
@@ -36,7 +36,7 @@ static bool check_calendar_remains(struct dav_request *r)
 
 static bool delete_collection(struct dav_request *r)
 {
-	const struct operation_id operation = jmap_operation(r->call, deletion_place);
+	const struct operation_id operation = call_operation(r->call, deletion_place);
 	const struct collection *c = &r->collection;
 	struct mail_error e;
 
@@ -51,7 +51,7 @@ static bool delete_collection(struct dav_request *r)
 
 static bool delete_target(struct dav_request *r)
 {
-	return jmap_was_done(r->call, deletion_place) ||
+	return call_was_done(r->call, deletion_place) ||
 	       (r->head.target.level == DAV_RESOURCE ? delete_resource(r) : delete_collection(r));
 }
 

@@ -62,7 +62,7 @@ static bool find_target(struct dav_request *r)
 		r->has_collection = false;
 	if (r->has_collection || is_method(r, "MKCOL MKCALENDAR"))
 		return true;
-	if (is_method(r, "DELETE") && jmap_has_begun(r->call, 1)) /* an earlier attempt has removed it */
+	if (is_method(r, "DELETE") && call_has_begun(r->call, 1)) /* an earlier attempt has removed it */
 		return !dav_respond(r, 204, NULL);
 	return dav_fail(r, is_method(r, "PUT") && r->call->is_owner ? 409 : 404, NULL, "there is no such collection");
 }
@@ -71,7 +71,7 @@ static bool run_dav_method(struct dav_request *r)
 {
 	if (!dav_head_read(r->call->head.arguments, &r->head) ||
 	    !names_is_in_tree(r->head.target.mailbox, r->call->root))
-		return jmap_fail(r->call, "invalidArguments", "The request is malformed.");
+		return call_fail(r->call, "invalidArguments", "The request is malformed.");
 	if (r->head.target.type == MAILBOX_CALENDAR && !ical_is_built())
 		return dav_fail(r, 501, NULL, "the server of this calendar was built without libical");
 	for (size_t i = 0; i < sizeof(dav_methods) / sizeof(dav_methods[0]); i++) {
@@ -81,36 +81,35 @@ static bool run_dav_method(struct dav_request *r)
 	return dav_fail(r, 405, NULL, "the method %s is not supported", r->head.method);
 }
 
-bool dav_run(struct jmap_call *c, dav_handler *handler)
+bool dav_run(struct call *c, dav_handler *handler)
 {
 	struct dav_request r = { .call = c,
 		                 .task = &c->task,
 		                 .arena = &c->task.arena,
 		                 .body = c->data,
 		                 .status = 500,
-		                 .fields = jmap_keep(c, json_object()),
+		                 .fields = call_keep(c, json_object()),
 		                 .out = &c->data_out };
 
 	c->task.via = "dav";
 	(void)handler(&r);
-	if (jmap_has_failed(c)) {
+	if (call_has_failed(c)) {
 		buffer_clear(r.out);
 		return false;
 	}
-	return jmap_respond(c, NULL, json_pack("{s:i, s:O}", "status", (int)r.status, "fields", r.fields));
+	return call_respond(c, NULL, json_pack("{s:i, s:O}", "status", (int)r.status, "fields", r.fields));
 }
 
-static bool serve_dav_call(struct jmap_call *c, const struct jmap_type *unused)
+static bool serve_dav_call(struct call *c)
 {
-	(void)unused;
 	return dav_run(c, run_dav_method);
 }
 
-const struct jmap_handler dav_calls[] = {
-	{ DAV_CALL, serve_dav_call, NULL, false },
-	{ DAV_FEED_CALL, dav_serve_feed, NULL, true },
-	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, false },
-	{ DAV_MANAGE_CALL, dav_manage, NULL, true },
-	{ DAV_SCHEDULE_CALL, calendar_jobs_receive_call, NULL, true },
-	{ NULL, NULL, NULL, false },
+const struct call_handler dav_calls[] = {
+	{ DAV_CALL, serve_dav_call, NULL, 0 },
+	{ DAV_FEED_CALL, dav_serve_feed, NULL, CALL_PERSONAL },
+	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, 0 },
+	{ DAV_MANAGE_CALL, dav_manage, NULL, CALL_PERSONAL | CALL_FOR_ADMINS },
+	{ DAV_SCHEDULE_CALL, calendar_jobs_receive_call, NULL, CALL_PERSONAL | CALL_FOR_SERVERS },
+	{ 0 },
 };

@@ -9,13 +9,13 @@ dav_handler dav_get, dav_put, dav_delete, dav_copy_or_move;
 dav_handler dav_propfind, dav_proppatch, dav_mkcol, dav_report;
 /* sharing/. A POST to a collection is a request to share it. */
 dav_handler dav_acl, dav_post;
-bool dav_serve_feed(struct jmap_call *c, const struct jmap_type *unused);
+bool dav_serve_feed(struct call *c);
 
 /* Run HANDLER, and give C its response in the form of DAV_CALL. The request has no head yet. */
-bool dav_run(struct jmap_call *c, dav_handler *handler);
+bool dav_run(struct call *c, dav_handler *handler);
 /* Respond with all of C as one file. */
 bool dav_send_collection(struct dav_request *r, const struct collection *c);
 
-extern const struct jmap_handler dav_calls[];
+extern const struct call_handler dav_calls[];
 
 #endif

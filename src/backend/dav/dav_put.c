@@ -12,7 +12,7 @@ enum put_action { PUT_CREATES, PUT_REPLACES, PUT_CLEARS_DESTINATION };
 
 static struct operation_id put_operation(const struct dav_request *r, enum put_action action)
 {
-	return jmap_operation(r->call, (struct jmap_place){ 0, action });
+	return call_operation(r->call, (struct call_place){ 0, action });
 }
 
 /* RFC 4791 section 5.3.4: the client gets an ETag only if its copy is what is stored. STORED may be NULL. */
@@ -217,7 +217,7 @@ static bool transfer_resource(struct dav_request *r, struct resource_put *put, c
 	if (is_move && old != NULL && !collection_remove(r->task, put->collection, old, BYTES_NONE, &clearing, &e))
 		return dav_fail_with(r, &e);
 	return commit_put(r, put,
-	                  old != NULL || jmap_was_done(r->call, (struct jmap_place){ 0, PUT_CLEARS_DESTINATION }));
+	                  old != NULL || call_was_done(r->call, (struct call_place){ 0, PUT_CLEARS_DESTINATION }));
 }
 
 static bool copy_or_move_resource(struct dav_request *r)

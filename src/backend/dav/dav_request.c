@@ -159,7 +159,7 @@ bool dav_fail_with(struct dav_request *r, const struct mail_error *e)
 	case MAIL_OUTCOME_UNKNOWN:
 	case MAIL_INDEXING:
 	case MAIL_GROUPS_UNKNOWN:
-		return jmap_fail_with(r->call, e);
+		return call_fail_with(r->call, e);
 	case MAIL_NO_MAILBOX:
 	case MAIL_NO_TARGET:
 		return dav_fail(r, 404, NULL, "there is no such collection");
@@ -196,12 +196,12 @@ bool dav_refuse(struct dav_request *r, const struct dav_refusal *refusal)
 bool dav_has_room(struct dav_request *r)
 {
 	return r->out->n < DAV_MAX_RESPONSE_BYTES && !atomic_load(&r->task->is_abandoned) &&
-	       jmap_try_charge(r->call, JMAP_MEMORY_RESPONSE, r->out->n);
+	       call_try_charge(r->call, CALL_MEMORY_RESPONSE, r->out->n);
 }
 
 bool dav_reserve(struct dav_request *r, uint64_t bytes)
 {
-	return jmap_try_charge(r->call, JMAP_MEMORY_RESPONSE,
+	return call_try_charge(r->call, CALL_MEMORY_RESPONSE,
 	                       bytes < DAV_MAX_RESPONSE_BYTES ? bytes : DAV_MAX_RESPONSE_BYTES);
 }
 

@@ -3,14 +3,15 @@
 #ifndef ROOST_BACKEND_DAV_REQUEST_H
 #define ROOST_BACKEND_DAV_REQUEST_H
 
+#include "backend_private.h"
+#include "call.h"
 #include "collection.h"
 #include "dav_condition.h"
 #include "dav_limits.h"
 #include "dav_wire.h"
-#include "jmap_call.h"
 
 struct dav_request {
-	struct jmap_call *call;
+	struct call *call;
 	struct mail_task *task;
 	struct arena *arena;
 	struct dav_head head;

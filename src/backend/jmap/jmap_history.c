@@ -1,23 +1,23 @@
 /* jmap_history.c - the methods that the ledger answers alone: /changes (RFC 8620 section 5.2) and Thread/get (RFC 8621
  * section 3.1). */
-#include "jmap_dispatch.h"
+#include "jmap_call.h"
 #include "jmap_handlers.h"
 #include "json.h"
 
-bool jmap_respond_changes(struct jmap_call *c, const char *type, json_t *minor_properties)
+bool jmap_respond_changes(struct call *c, const char *type, json_t *minor_properties)
 {
 	json_t *since = NULL, *response, *lists[LEDGER_DESTROYED + 1];
 	int64_t max = JMAP_MAX_CHANGES;
 	struct ledger_changes changes;
 
-	if (!jmap_allow_arguments(c, "sinceState maxChanges") || !jmap_argument(c, "sinceState", JSON_STRING, &since) ||
-	    !jmap_int_argument(c, "maxChanges", 1, &max))
+	if (!call_allow_arguments(c, "sinceState maxChanges") || !call_argument(c, "sinceState", JSON_STRING, &since) ||
+	    !call_int_argument(c, "maxChanges", 1, &max))
 		return false;
 	if (since == NULL)
-		return jmap_fail(c, "invalidArguments", "sinceState is missing.");
+		return call_fail(c, "invalidArguments", "sinceState is missing.");
 	if (!ledger_changes(c->ledger, type, jmap_bytes(since), max < JMAP_MAX_CHANGES ? (size_t)max : JMAP_MAX_CHANGES,
 	                    &c->task.arena, &changes))
-		return jmap_fail(c, "cannotCalculateChanges", "That state is unknown or too old.");
+		return call_fail(c, "cannotCalculateChanges", "That state is unknown or too old.");
 	for (size_t i = 0; i <= LEDGER_DESTROYED; i++)
 		lists[i] = json_array();
 	for (size_t i = 0; i < changes.count; i++)
@@ -30,18 +30,16 @@ bool jmap_respond_changes(struct jmap_call *c, const char *type, json_t *minor_p
 
 		(void)json_object_set(response, "updatedProperties", is_minor ? minor_properties : json_null());
 	}
-	return jmap_respond(c, NULL, response);
+	return call_respond(c, NULL, response);
 }
 
-static bool run_email_changes(struct jmap_call *c, const struct jmap_type *unused)
+static bool run_email_changes(struct call *c)
 {
-	(void)unused;
 	return jmap_ledger(c) != NULL && jmap_respond_changes(c, LEDGER_EMAIL, NULL);
 }
 
-static bool run_thread_changes(struct jmap_call *c, const struct jmap_type *unused)
+static bool run_thread_changes(struct call *c)
 {
-	(void)unused;
 	return jmap_ledger(c) != NULL && jmap_respond_changes(c, LEDGER_THREAD, NULL);
 }
 
@@ -64,7 +62,7 @@ static void write_thread_object(struct buffer *to, const struct ledger *l, uint3
 	buffer_add_u8(to, '}');
 }
 
-static bool write_all_threads(struct jmap_call *c, struct buffer *to, bool with_emails)
+static bool write_all_threads(struct call *c, struct buffer *to, bool with_emails)
 {
 	const struct ledger *l = c->ledger;
 	size_t count = 0;
@@ -73,38 +71,37 @@ static bool write_all_threads(struct jmap_call *c, struct buffer *to, bool with_
 		if (!l->threads[thread].stamp.is_live)
 			continue;
 		if (++count > JMAP_MAX_GET)
-			return jmap_fail(c, "requestTooLarge", "The account has more than %d threads.", JMAP_MAX_GET);
+			return call_fail(c, "requestTooLarge", "The account has more than %d threads.", JMAP_MAX_GET);
 		write_thread_object(to, l, thread, with_emails);
 	}
 	return true;
 }
 
-static bool check_thread_properties(struct jmap_call *c, const json_t *properties)
+static bool check_thread_properties(struct call *c, const json_t *properties)
 {
 	for (size_t i = 0; i < json_array_size(properties); i++) {
 		const struct bytes name = jmap_bytes(json_array_get(properties, i));
 
 		if (!bytes_equal_str(name, "id") && !bytes_equal_str(name, "emailIds"))
-			return jmap_fail(c, "invalidArguments", "The properties of a Thread are id and emailIds.");
+			return call_fail(c, "invalidArguments", "The properties of a Thread are id and emailIds.");
 	}
 	return true;
 }
 
-static bool run_thread_get(struct jmap_call *c, const struct jmap_type *unused)
+static bool run_thread_get(struct call *c)
 {
-	json_t *ids = NULL, *properties = NULL, *missing = jmap_keep(c, json_array());
+	json_t *ids = NULL, *properties = NULL, *missing = call_keep(c, json_array());
 	struct buffer text = { 0 };
 	bool with_emails, ok;
 
-	(void)unused;
-	if (!jmap_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
-	    !jmap_argument(c, "properties", JSON_ARRAY, &properties) || !check_thread_properties(c, properties) ||
+	if (!call_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
+	    !call_argument(c, "properties", JSON_ARRAY, &properties) || !check_thread_properties(c, properties) ||
 	    jmap_ledger(c) == NULL)
 		return false;
 	with_emails = properties == NULL || jmap_list_has(properties, "emailIds");
 	buffer_add_u8(&text, '{');
 	json_key_string(&text, "accountId", bytes_of(c->head.account_id));
-	json_key_string(&text, "state", jmap_bytes(jmap_keep(c, jmap_state(c, LEDGER_THREAD))));
+	json_key_string(&text, "state", jmap_bytes(call_keep(c, jmap_state(c, LEDGER_THREAD))));
 	buffer_add_str(&text, ",\"list\":[");
 	ok = ids != NULL || write_all_threads(c, &text, with_emails);
 	for (size_t i = 0; i < json_array_size(ids); i++) {
@@ -118,15 +115,15 @@ static bool run_thread_get(struct jmap_call *c, const struct jmap_type *unused)
 	buffer_add_str(&text, "],\"notFound\":");
 	jmap_json_write(&text, missing);
 	buffer_add_u8(&text, '}');
-	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&text));
+	ok = ok && call_respond_text(c, NULL, buffer_bytes(&text));
 	buffer_fini(&text);
 	return ok;
 }
 
-const struct jmap_handler jmap_history_handlers[] = {
-	{ "Email/changes", run_email_changes, NULL, false },
-	{ "Thread/changes", run_thread_changes, NULL, false },
-	{ "Thread/get", run_thread_get, NULL, false },
-	{ JMAP_STATES, jmap_states, NULL, false },
-	{ NULL, NULL, NULL, false },
+const struct call_handler jmap_history_handlers[] = {
+	{ "Email/changes", run_email_changes, NULL, 0 },
+	{ "Thread/changes", run_thread_changes, NULL, 0 },
+	{ "Thread/get", run_thread_get, NULL, 0 },
+	{ JMAP_STATES, jmap_states, NULL, 0 },
+	{ 0 },
 };

@@ -13,12 +13,6 @@
 #define CALL_PATIENCE_MS 20000
 #define CALL_RETRY_US 200000
 
-struct call_reply {
-	json_t *response;
-	bool is_error;
-	struct buffer *data;
-};
-
 static bool find_called_account(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct master_call *r = arg;
@@ -105,34 +99,28 @@ static bool find_called_master(struct master_call *r, struct fault *why)
 	return true;
 }
 
-static void note_call_reply(void *arg, struct bytes line)
+static void note_call_reply(void *reply, struct bytes response)
 {
-	struct call_reply *reply = arg;
-	const struct bytes literal = bytes_from(line, bytes_find(line, '\n') + 1);
+	const size_t line_size = bytes_find(response, '\n') + 1;
+	struct buffer literal = { 0 };
+	struct imap_response r;
 
-	if (bytes_starts(line, BYTES_LIT("* XJMAPDATA "))) {
-		buffer_add(reply->data, literal);
-	} else if (bytes_starts(line, BYTES_LIT("* XJMAP "))) {
-		json_decref(reply->response);
-		reply->response = json_loadb((const char *)literal.p, literal.n, JSON_ALLOW_NUL, NULL);
-		reply->is_error = bytes_starts(line, BYTES_LIT("* XJMAP error "));
-	}
+	buffer_add(&literal, bytes_from(response, line_size));
+	if (imap_response_parse(bytes_sub(response, 0, line_size), &r))
+		call_reply_read(reply, &r, &literal);
+	buffer_fini(&literal);
 }
 
 static bool send_call_once(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)
 {
-	struct buffer head = { 0 }, command = { 0 };
+	struct buffer command = { 0 };
 	bool ok;
 
-	jmap_head_write(&head, &r->head);
-	buffer_addf(&command, "XJMAP CALL {%zu+}\r\n", head.n);
-	buffer_add(&command, buffer_bytes(&head));
-	buffer_addf(&command, " ~{%zu+}\r\n", data.n);
+	call_write_command(&command, &r->head, data.n);
 	buffer_add(&command, data);
-	buffer_clear(reply->data);
+	call_reply_fini(reply);
 	ok = imap_client_run(r->client, buffer_bytes(&command), note_call_reply, reply, why);
 	r->head.attempt++;
-	buffer_fini(&head);
 	buffer_fini(&command);
 	return ok;
 }
@@ -146,14 +134,14 @@ static bool fail_as_too_old(struct master_call *r, struct fault *why)
 /* Whether the attempt that has failed with WHY may succeed later. It improves WHY. */
 static bool may_resend(struct master_call *r, struct fault *why)
 {
-	struct bytes code;
+	enum call_refusal refusal;
 
 	if (r->client == NULL || !imap_client_is_done(r->client))
 		return why->kind == FAULT_TRANSIENT;
-	code = r->client->response.code;
+	refusal = call_refusal_of(r->client->response.code);
 	if (masters_is_too_old(why) || strstr(why->what, "only frontends run") != NULL)
 		return fail_as_too_old(r, why);
-	return bytes_has_word(BYTES_LIT("XNOTMASTER XINDEXING"), code);
+	return refusal == CALL_NOT_MASTER || refusal == CALL_NOT_READY;
 }
 
 static bool deliver_master_call(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)
@@ -196,7 +184,9 @@ static void explain_call_error(struct master_call *r, const json_t *error, struc
 json_t *master_call_send(struct master_call *r, const char *method, json_t *arguments, struct bytes data,
                          struct fault *why)
 {
-	struct call_reply reply = { .data = &r->reply };
+	struct call_reply reply = { 0 };
+	const struct call_response *last;
+	json_t *response;
 	bool ok;
 
 	r->is_missing = r->is_too_old = false;
@@ -209,10 +199,17 @@ json_t *master_call_send(struct master_call *r, const char *method, json_t *argu
 	ok = arguments != NULL ? deliver_master_call(r, data, &reply, why)
 	                       : fault_set(why, FAULT_CLIENT, "a name is not valid UTF-8");
 	json_decref(arguments);
-	if (ok && reply.response != NULL && !reply.is_error)
-		return reply.response;
-	if (ok)
-		explain_call_error(r, reply.response, why);
-	json_decref(reply.response);
-	return NULL;
+	last = ok && reply.count > 0 ? &reply.responses[reply.count - 1] : NULL;
+	response = last != NULL ? json_loadb((const char *)last->arguments.p, last->arguments.n, JSON_ALLOW_NUL, NULL)
+	                        : NULL;
+	if (ok && (response == NULL || call_is_error(last))) {
+		explain_call_error(r, response, why);
+		json_decref(response);
+		response = NULL;
+	}
+	buffer_fini(&r->reply);
+	r->reply = reply.data;
+	reply.data = (struct buffer){ 0 };
+	call_reply_fini(&reply);
+	return response;
 }

@@ -1,9 +1,9 @@
-/* master_call.h - sends an administrator's calls (jmap_wire.h) about one user to a server's master. Blocks. */
+/* master_call.h - sends an administrator's calls (call_wire.h) about one user to a server's master. Blocks. */
 #ifndef ROOST_CLI_MASTER_CALL_H
 #define ROOST_CLI_MASTER_CALL_H
 
 #include "account.h"
-#include "jmap_wire.h"
+#include "call_wire.h"
 #include "masters.h"
 
 struct master_call {
@@ -17,7 +17,7 @@ struct master_call {
 
 	/* Private. */
 	const char *root, *server;
-	struct jmap_head head;
+	struct call_head head;
 	struct masters masters;
 	struct imap_client *client; /* of MASTERS; NULL if that is not open */
 };

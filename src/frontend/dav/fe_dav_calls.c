@@ -51,10 +51,10 @@ struct fe_dav_call *fe_dav_add_request(struct fe_dav_request *r, const struct da
 void fe_dav_free_calls(struct fe_dav_request *r)
 {
 	for (size_t i = 0; i < r->call_count; i++) {
-		fe_jmap_send_cancel(&r->calls[i].sender);
+		fe_call_send_cancel(&r->calls[i].sender);
 		buffer_fini(&r->calls[i].data);
 	}
-	(void)fe_jmap_charge(&r->user, &r->share, 0);
+	(void)fe_call_charge(&r->user, &r->share, 0);
 }
 
 /* ---- sending ---- */
@@ -74,7 +74,7 @@ static void read_method_error(struct fe_dav_call *c)
 	if (bytes_equal_str(type, "unknownMethod"))
 		fail_dav_call(c, 503, "The collection's server runs a release without DAV, and must be upgraded.");
 	else
-		fail_dav_call(c, fe_jmap_status_of_error(type),
+		fail_dav_call(c, fe_call_status_of_error(type),
 		              arena_str(&c->request->arena, description.n > 0 ? description : type));
 }
 
@@ -85,7 +85,7 @@ static void charge_dav_reply(struct fe_dav_request *r, struct fe_dav_call *c, si
 		return;
 	if (!c->is_essential && r->reply_bytes + bytes > DAV_MAX_RESPONSE_BYTES)
 		fail_dav_call(c, 507, "The response would be too large.");
-	else if (!fe_jmap_charge(&r->user, &r->share, r->reply_bytes + bytes))
+	else if (!fe_call_charge(&r->user, &r->share, r->reply_bytes + bytes))
 		fail_dav_call(c, 503, r->share.refusal);
 	else
 		r->reply_bytes += bytes;
@@ -93,9 +93,9 @@ static void charge_dav_reply(struct fe_dav_request *r, struct fe_dav_call *c, si
 
 static void start_dav_calls(struct fe_dav_request *r);
 
-static void receive_dav_reply(void *arg, struct fe_jmap_reply *reply)
+static void receive_dav_reply(void *arg, struct call_reply *reply)
 {
-	struct fe_jmap_response *last = &reply->responses[reply->count - 1];
+	struct call_response *last = &reply->responses[reply->count - 1];
 	struct fe_dav_call *c = arg;
 	struct fe_dav_request *r = c->request;
 
@@ -104,13 +104,13 @@ static void receive_dav_reply(void *arg, struct fe_jmap_reply *reply)
 	c->data = reply->data;
 	reply->data = (struct buffer){ 0 };
 	charge_dav_reply(r, c, last->arguments.n + c->data.n);
-	if (c->failure == 0 && c->wants_text && !fe_jmap_is_error(last)) {
+	if (c->failure == 0 && c->wants_text && !call_is_error(last)) {
 		buffer_fini(&c->data);
 		c->data = last->arguments;
 		last->arguments = (struct buffer){ 0 };
 	} else if (c->failure == 0) {
-		c->result = fe_dav_keep(r, fe_jmap_response_parse(last));
-		if (fe_jmap_is_error(last))
+		c->result = fe_dav_keep(r, call_response_parse(last));
+		if (call_is_error(last))
 			read_method_error(c);
 	}
 	if (c->is_essential && c->failure >= 500)
@@ -128,7 +128,7 @@ static void start_dav_calls(struct fe_dav_request *r)
 			continue;
 		}
 		c->call.account_id = account_id_of_tree(r, c->call.mailbox);
-		c->sender = fe_jmap_send(&r->user, &c->call, receive_dav_reply, c);
+		c->sender = fe_call_send(&r->user, &c->call, receive_dav_reply, c);
 		r->running_calls++;
 	}
 	if (r->running_calls == 0)

@@ -62,7 +62,7 @@ static void find_feed_owner(struct fe_dav_request *r)
 	if (!is_certain)
 		fe_dav_retry(r, find_feed_owner);
 	else if (is_served)
-		fe_dav_wait_for_turn(r, FE_JMAP_FEED, send_feed_call);
+		fe_dav_wait_for_turn(r, FE_CALL_FEED, send_feed_call);
 	else
 		deny_feed(r);
 }
@@ -80,7 +80,7 @@ static bool parse_feed_path(struct bytes path, struct feed_address *f)
 
 static void begin_feed_request(struct frontend *fe, struct http_exchange *x)
 {
-	struct fe_jmap_user nobody = { .shard = fe_shard_of(fe, http_loop(x)), .protocol = HTTP_DAV };
+	struct fe_caller nobody = { .shard = fe_shard_of(fe, http_loop(x)), .protocol = HTTP_DAV };
 	struct fe_dav_request *r = fe_dav_request_new(x, &nobody);
 
 	(void)snprintf(r->user.peer, sizeof(r->user.peer), "%s", http_request_of(x)->peer);

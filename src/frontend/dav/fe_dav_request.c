@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "fe_web.h"
 #include "pool.h"
 #include "words.h"
 
@@ -17,9 +18,9 @@ static void free_dav_request(void *arg)
 		return;
 	}
 	fe_dav_free_calls(r);
-	fe_jmap_pause_fini(&r->pause);
+	fe_call_pause_fini(&r->pause);
 	if (r->is_admitted)
-		fe_jmap_dismiss(&r->user, r->load);
+		fe_call_dismiss(&r->user, r->load);
 	buffer_fini(&r->out);
 	arena_fini(&r->arena);
 	free(r);
@@ -48,7 +49,7 @@ static void read_dav_head(struct fe_dav_request *r)
 	struct bytes names = BYTES_LIT(DAV_REQUEST_FIELDS), name;
 	struct buffer origin = { 0 };
 
-	fe_jmap_add_origin(r->fe, r->x, &origin);
+	fe_web_add_origin(r->fe, r->x, &origin);
 	r->head = (struct dav_head){ .method = arena_str(&r->arena, http_request_of(r->x)->method),
 		                     .fields = fe_dav_keep(r, json_object()),
 		                     .origin = arena_str(&r->arena, buffer_bytes(&origin)) };
@@ -61,7 +62,7 @@ static void read_dav_head(struct fe_dav_request *r)
 	}
 }
 
-struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct fe_jmap_user *user)
+struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct fe_caller *user)
 {
 	struct fe_dav_request *r = must_calloc(1, sizeof(*r));
 
@@ -70,9 +71,9 @@ struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct 
 	r->user = *user;
 	r->names = frontend_names(r->fe, bytes_of(r->user.name), false);
 	r->path = arena_copy(&r->arena, http_request_of(x)->path);
-	r->pause = (struct fe_jmap_pause){ .shard = user->shard, .fn = run_dav_stage, .arg = r };
+	r->pause = (struct fe_call_pause){ .shard = user->shard, .fn = run_dav_stage, .arg = r };
 	read_dav_head(r);
-	atomic_fetch_add(&r->fe->jmap->requests[HTTP_DAV], 1);
+	atomic_fetch_add(&r->fe->calls->requests[HTTP_DAV], 1);
 	http_on_abort(x, free_dav_request, r);
 	return r;
 }
@@ -111,7 +112,7 @@ bool fe_dav_fail(struct fe_dav_request *r, unsigned status, const char *conditio
 void fe_dav_finish(struct fe_dav_request *r)
 {
 	if (r->is_admitted)
-		fe_jmap_dismiss(&r->user, r->load);
+		fe_call_dismiss(&r->user, r->load);
 	r->is_admitted = false;
 	http_respond_buffer(r->x, r->status, r->type, &r->out);
 	free_dav_request(r);
@@ -120,8 +121,8 @@ void fe_dav_finish(struct fe_dav_request *r)
 /* A client that does not read must not collect large responses. */
 void fe_dav_finish_own(struct fe_dav_request *r)
 {
-	(void)fe_jmap_charge(&r->user, &r->share, 0);
-	if (!fe_jmap_charge(&r->user, &r->share, r->out.n))
+	(void)fe_call_charge(&r->user, &r->share, 0);
+	if (!fe_call_charge(&r->user, &r->share, r->out.n))
 		(void)fe_dav_fail(r, 503, NULL, "%s", r->share.refusal);
 	fe_dav_finish(r);
 }
@@ -134,7 +135,7 @@ void fe_dav_refuse(struct fe_dav_request *r, unsigned status, const char *condit
 
 /* ---- waiting ---- */
 
-struct fe_jmap_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next)
+struct fe_call_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next)
 {
 	r->stage = next;
 	return &r->pause;
@@ -142,22 +143,22 @@ struct fe_jmap_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next)
 
 void fe_dav_retry(struct fe_dav_request *r, fe_dav_stage *stage)
 {
-	if (!fe_jmap_pause_to_retry(fe_dav_pause(r, stage), FE_JMAP_COPY_PATIENCE_MS))
+	if (!fe_call_pause_to_retry(fe_dav_pause(r, stage), FE_CALL_COPY_PATIENCE_MS))
 		fe_dav_refuse(r, 503, NULL, "This frontend cannot read its users, groups or mailboxes now.");
 }
 
 static void ask_for_dav_turn(struct fe_dav_request *r)
 {
-	r->is_admitted = fe_jmap_admit(&r->user, r->load, NULL);
+	r->is_admitted = fe_call_admit(&r->user, r->load, NULL);
 	if (r->is_admitted) {
 		r->pause.deadline_ms = 0;
 		r->work(r);
-	} else if (!fe_jmap_pause_to_retry(fe_dav_pause(r, ask_for_dav_turn), FRONTEND_PATIENCE_MS)) {
+	} else if (!fe_call_pause_to_retry(fe_dav_pause(r, ask_for_dav_turn), FRONTEND_PATIENCE_MS)) {
 		fe_dav_refuse(r, 503, NULL, "Too many other requests for this user are running.");
 	}
 }
 
-void fe_dav_wait_for_turn(struct fe_dav_request *r, enum fe_jmap_work load, fe_dav_stage *next)
+void fe_dav_wait_for_turn(struct fe_dav_request *r, enum fe_call_work load, fe_dav_stage *next)
 {
 	r->load = load;
 	r->work = next;

@@ -7,7 +7,7 @@
 #include "dav_limits.h"
 #include "dav_wire.h"
 #include "dav_xml.h"
-#include "fe_jmap_private.h"
+#include "fe_call.h"
 #include "registry.h"
 
 /* Of a body that the frontend reads itself, or sends to many collections. */
@@ -20,7 +20,7 @@ typedef void fe_dav_stage(struct fe_dav_request *r);
 struct fe_dav_request {
 	struct http_exchange *x; /* only for the loop */
 	struct frontend *fe;
-	struct fe_jmap_user user;
+	struct fe_caller user;
 	struct names names;
 	struct arena arena;
 	struct bytes path, body; /* BODY is in the arena unless it is forwarded */
@@ -41,8 +41,8 @@ struct fe_dav_request {
 
 	/* Private. */
 	fe_dav_stage *stage, *work, *after_work;
-	struct fe_jmap_pause pause;
-	enum fe_jmap_work load;
+	struct fe_call_pause pause;
+	enum fe_call_work load;
 	bool is_admitted, is_complete;
 	struct pool_job *job;
 	size_t started_calls, running_calls, reply_bytes;
@@ -53,7 +53,7 @@ struct fe_dav_request {
 /* ---- fe_dav_request.c ---- */
 
 /* USER is copied. */
-struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct fe_jmap_user *user);
+struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct fe_caller *user);
 /* VALUE, which is given, is released with R. Returns VALUE. */
 json_t *fe_dav_keep(struct fe_dav_request *r, json_t *value);
 /* A field of the request, by its name in lower case; empty if there is none. Any thread. */
@@ -72,11 +72,11 @@ void fe_dav_finish_own(struct fe_dav_request *r);
 void fe_dav_refuse(struct fe_dav_request *r, unsigned status, const char *condition, const char *text);
 
 /* Prepare r->pause to continue with NEXT. */
-struct fe_jmap_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next);
+struct fe_call_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next);
 /* Run STAGE again shortly, because the frontend's copies could not answer. After several seconds, answer 503. */
 void fe_dav_retry(struct fe_dav_request *r, fe_dav_stage *stage);
 /* Continue with NEXT when the user has few enough running requests of that kind. */
-void fe_dav_wait_for_turn(struct fe_dav_request *r, enum fe_jmap_work load, fe_dav_stage *next);
+void fe_dav_wait_for_turn(struct fe_dav_request *r, enum fe_call_work load, fe_dav_stage *next);
 /* Run WORK on the pool, with r->txn, and then NEXT. WORK starts without a response, and is repeated if the registry
  * could not answer. */
 void fe_dav_compute(struct fe_dav_request *r, fe_dav_stage *work, fe_dav_stage *next);
@@ -84,7 +84,7 @@ void fe_dav_compute(struct fe_dav_request *r, fe_dav_stage *work, fe_dav_stage *
 /* ---- fe_dav_calls.c ---- */
 
 struct fe_dav_call {
-	struct fe_jmap_call call;
+	struct fe_call call;
 	bool is_essential; /* the request fails with it, so no further calls are started then */
 	bool wants_text;   /* a successful result is left in DATA as JSON, since it is too large for the loop */
 
@@ -96,7 +96,7 @@ struct fe_dav_call {
 
 	/* Private. */
 	struct fe_dav_request *request;
-	struct fe_jmap_sender *sender;
+	struct fe_call_sender *sender;
 };
 
 /* Add a call to the server of MAILBOX. ARGUMENTS is given. The result is valid until the next one is added. */

@@ -89,7 +89,7 @@ static void begin_dav_work(struct http_exchange *x, const struct identity *unuse
 	r->body = http_request_of(x)->body;
 	if (a->stage != fe_dav_forward)
 		r->body = arena_copy(&r->arena, r->body);
-	fe_dav_wait_for_turn(r, FE_JMAP_DAV, a->stage);
+	fe_dav_wait_for_turn(r, FE_CALL_DAV, a->stage);
 }
 
 static void refuse_large_dav_body(struct fe_dav_request *r, size_t max)
@@ -165,7 +165,7 @@ static void find_dav_target(struct fe_dav_request *r)
 	}
 }
 
-static void begin_dav_request(struct http_exchange *x, const struct fe_jmap_user *user)
+static void begin_dav_request(struct http_exchange *x, const struct fe_caller *user)
 {
 	find_dav_target(fe_dav_request_new(x, user));
 }
@@ -183,7 +183,7 @@ void fe_dav_serve(struct frontend *fe, struct http_exchange *x)
 	http_add_field(x, "DAV",
 	               bytes_of(ical_is_built() ? DAV_CALENDAR_CLASSES SEARCH_CLASSES : DAV_CLASSES SEARCH_CLASSES));
 	if (is_allowed && !bytes_equal_str(request->method, "OPTIONS")) {
-		fe_jmap_log_in(fe, x, HTTP_DAV, begin_dav_request);
+		fe_call_log_in(fe, x, HTTP_DAV, begin_dav_request);
 		return;
 	}
 	http_add_field(x, "Allow", methods);

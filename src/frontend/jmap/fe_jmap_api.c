@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "fe_jmap_private.h"
+#include "fe_jmap.h"
 #include "jmap_request.h"
 
 /* An HTTP/1.1 client that has left looks like one that has only ended its direction, so it gets so much time. */
@@ -10,7 +10,7 @@
 
 struct jmap_post {
 	struct http_exchange *x;
-	struct fe_jmap_user user;
+	struct fe_caller user;
 	size_t bytes_at_login;           /* of the body */
 	struct fe_jmap_request *request; /* NULL while the body arrives */
 	struct timer *watch;
@@ -73,7 +73,7 @@ static void check_jmap_post(struct http_exchange *x, bool is_complete, void *arg
 	buffer_fini(&problem);
 }
 
-static void read_jmap_post(struct http_exchange *x, const struct fe_jmap_user *user)
+static void read_jmap_post(struct http_exchange *x, const struct fe_caller *user)
 {
 	struct jmap_post *p = must_alloc(sizeof(*p));
 

@@ -7,7 +7,7 @@
 
 #include "alloc.h"
 #include "fe_jmap_copy_private.h"
-#include "fe_jmap_private.h"
+#include "fe_jmap.h"
 
 json_t *copy_argument(const struct account_copy *x, const char *name)
 {
@@ -19,7 +19,7 @@ json_t *copy_argument(const struct account_copy *x, const char *name)
 static void release_copied_data(struct account_copy *x)
 {
 	buffer_fini(&x->data);
-	(void)fe_jmap_charge(x->invocation->user, &x->share, 0);
+	(void)fe_call_charge(x->invocation->user, &x->share, 0);
 }
 
 static void free_account_copy(void *arg)
@@ -28,7 +28,7 @@ static void free_account_copy(void *arg)
 	json_t *const owned[] = { x->sent,      x->items,      x->done,      x->refused,
 		                  x->originals, x->copied_ids, x->old_state, x->new_state };
 
-	fe_jmap_send_cancel(&x->sender);
+	fe_call_send_cancel(&x->sender);
 	for (size_t i = 0; i < sizeof(owned) / sizeof(*owned); i++)
 		json_decref(owned[i]);
 	release_copied_data(x);
@@ -45,31 +45,31 @@ void end_account_copy(struct account_copy *x)
 }
 
 void send_for_copy(struct account_copy *x, const char *account, const char *method, json_t *arguments, bool changes,
-                   fe_jmap_reply_fn *fn)
+                   fe_call_reply_fn *fn)
 {
 	const struct fe_jmap_invocation *i = x->invocation;
-	const struct fe_jmap_call call = { .account_id = account,
-		                           .method = method,
-		                           .arguments = arguments,
-		                           .using = i->using,
-		                           .created_ids = i->created_ids,
-		                           .data = buffer_bytes(&x->data),
-		                           .changes = changes };
+	const struct fe_call call = { .account_id = account,
+		                      .method = method,
+		                      .arguments = arguments,
+		                      .using = i->using,
+		                      .created_ids = i->created_ids,
+		                      .data = buffer_bytes(&x->data),
+		                      .changes = changes };
 
 	json_object_set_new(arguments, "accountId", json_string(account));
 	json_decref(x->sent);
 	x->sent = arguments;
-	x->sender = fe_jmap_send(i->user, &call, fn, x);
+	x->sender = fe_call_send(i->user, &call, fn, x);
 }
 
-json_t *receive_for_copy(struct account_copy *x, const struct fe_jmap_reply *reply, const char **error_r)
+json_t *receive_for_copy(struct account_copy *x, const struct call_reply *reply, const char **error_r)
 {
-	json_t *result = fe_jmap_response_parse(&reply->responses[0]);
+	json_t *result = call_response_parse(&reply->responses[0]);
 	const char *type = json_string_value(json_object_get(result, "type"));
 
 	x->sender = NULL;
 	release_copied_data(x);
-	*error_r = !fe_jmap_is_error(&reply->responses[0]) ? NULL : type != NULL ? type : "serverFail";
+	*error_r = !call_is_error(&reply->responses[0]) ? NULL : type != NULL ? type : "serverFail";
 	return result;
 }
 
@@ -112,7 +112,7 @@ void refuse_missing_copy_item(struct account_copy *x)
 	finish_copy_item(x, x->refused, jmap_error("notFound", "it is not in the account fromAccountId"));
 }
 
-static fe_jmap_reply_fn copy_item_downloaded;
+static fe_call_reply_fn copy_item_downloaded;
 
 void copy_next_item(struct account_copy *x)
 {
@@ -127,7 +127,7 @@ void copy_next_item(struct account_copy *x)
 		              copy_item_downloaded);
 }
 
-static void copy_item_downloaded(void *arg, struct fe_jmap_reply *reply)
+static void copy_item_downloaded(void *arg, struct call_reply *reply)
 {
 	struct account_copy *x = arg;
 	const char *error;
@@ -136,7 +136,7 @@ static void copy_item_downloaded(void *arg, struct fe_jmap_reply *reply)
 	if (error == NULL) {
 		x->data = reply->data;
 		reply->data = (struct buffer){ 0 };
-		(void)fe_jmap_charge(x->invocation->user, &x->share, x->data.n); /* it has just fitted as a reply */
+		(void)fe_call_charge(x->invocation->user, &x->share, x->data.n); /* it has just fitted as a reply */
 		x->kind->store(x);
 	} else if (strcmp(error, "notFound") == 0) {
 		refuse_missing_copy_item(x);
@@ -169,10 +169,10 @@ static bool check_copy_arguments(struct fe_jmap_invocation *i, const struct copy
 	return known >= json_object_size(i->arguments);
 }
 
-static const struct fe_jmap_account *source_of_copy(struct fe_jmap_invocation *i, size_t count)
+static const struct fe_call_account *source_of_copy(struct fe_jmap_invocation *i, size_t count)
 {
-	const struct fe_jmap_account *from =
-		fe_jmap_account_of(i->accounts, jmap_bytes(json_object_get(i->arguments, "fromAccountId")));
+	const struct fe_call_account *from =
+		fe_call_account_of(i->accounts, jmap_bytes(json_object_get(i->arguments, "fromAccountId")));
 
 	if (from == NULL)
 		fe_jmap_fail(i, "fromAccountNotFound", "you have no account with the id fromAccountId");
@@ -188,7 +188,7 @@ static const struct fe_jmap_account *source_of_copy(struct fe_jmap_invocation *i
 struct account_copy *begin_account_copy(struct fe_jmap_invocation *i, const struct copy_kind *kind,
                                         const struct copy_parameter *parameters, json_t *items)
 {
-	const struct fe_jmap_account *from = check_copy_arguments(i, parameters)
+	const struct fe_call_account *from = check_copy_arguments(i, parameters)
 	                                             ? source_of_copy(i, json_object_size(items))
 	                                             : NULL;
 	struct account_copy *x;
@@ -218,7 +218,7 @@ static json_t *blob_of_blob_item(struct account_copy *x)
 	return json_object_iter_value(x->item);
 }
 
-static void copied_blob_stored(void *arg, struct fe_jmap_reply *reply)
+static void copied_blob_stored(void *arg, struct call_reply *reply)
 {
 	struct account_copy *x = arg;
 	const char *error;

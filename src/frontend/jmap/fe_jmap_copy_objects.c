@@ -70,7 +70,7 @@ static void take_import_result(struct account_copy *x, const json_t *result)
 	finish_copy_item(x, x->done, json_incref(created));
 }
 
-static void copied_object_stored(void *arg, struct fe_jmap_reply *reply)
+static void copied_object_stored(void *arg, struct call_reply *reply)
 {
 	struct account_copy *x = arg;
 	const char *error;
@@ -112,7 +112,7 @@ static void store_copied_email(struct account_copy *x)
 	import_copied_objects(x, json_pack("{s:o}", "copy", email));
 }
 
-static void originals_destroyed(void *arg, struct fe_jmap_reply *reply)
+static void originals_destroyed(void *arg, struct call_reply *reply)
 {
 	struct account_copy *x = arg;
 
@@ -143,7 +143,7 @@ static void finish_object_copy(struct account_copy *x)
 		end_account_copy(x);
 }
 
-static void originals_listed(void *arg, struct fe_jmap_reply *reply)
+static void originals_listed(void *arg, struct call_reply *reply)
 {
 	struct account_copy *x = arg;
 	const char *error;

@@ -21,7 +21,7 @@ struct account_copy {
 	struct fe_jmap_invocation *invocation;
 	const struct copy_kind *kind;
 	const char *from;
-	struct fe_jmap_sender *sender;
+	struct fe_call_sender *sender;
 	json_t *sent;                /* the arguments that SENDER borrows */
 	struct buffer data;          /* of the current item */
 	struct inflight_share share; /* counts DATA */
@@ -47,9 +47,9 @@ json_t *copy_argument(const struct account_copy *x, const char *name);
 void end_account_copy(struct account_copy *x);
 /* ARGUMENTS is given. */
 void send_for_copy(struct account_copy *x, const char *account, const char *method, json_t *arguments, bool changes,
-                   fe_jmap_reply_fn *fn);
+                   fe_call_reply_fn *fn);
 /* A new reference to the arguments of the reply. *ERROR_R is its type if it is an error, and otherwise NULL. */
-json_t *receive_for_copy(struct account_copy *x, const struct fe_jmap_reply *reply, const char **error_r);
+json_t *receive_for_copy(struct account_copy *x, const struct call_reply *reply, const char **error_r);
 /* ERROR is borrowed. */
 void fail_account_copy(struct account_copy *x, json_t *error, bool is_of_source);
 json_t *copy_response(const struct account_copy *x);

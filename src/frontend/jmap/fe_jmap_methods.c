@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "fe_jmap_copy.h"
-#include "fe_jmap_private.h"
+#include "fe_jmap.h"
 
 static void echo_arguments(struct fe_jmap_invocation *i)
 {
@@ -16,7 +16,7 @@ static void forward_with_owned_accounts(struct fe_jmap_invocation *i)
 	json_t *owners = json_object();
 
 	for (size_t n = 0; n < i->accounts->count; n++) {
-		const struct fe_jmap_account *a = &i->accounts->at[n];
+		const struct fe_call_account *a = &i->accounts->at[n];
 
 		if (!a->is_shared)
 			(void)json_object_set_new(owners, a->id,

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "fe_jmap_private.h"
+#include "fe_jmap.h"
 #include "jmap_request.h"
 #include "pool.h"
 
 struct fe_jmap_request {
-	struct fe_jmap_user user;
+	struct fe_caller user;
 	fe_jmap_done_fn *fn;
 	void *arg;
 	bool is_admitted;
@@ -24,12 +24,12 @@ struct fe_jmap_request {
 	struct pool_job *job; /* has the fields from STATUS to REQUEST to itself */
 	bool is_cancelled;    /* during JOB */
 	struct inflight_share share;
-	struct fe_jmap_accounts accounts;
+	struct fe_call_accounts accounts;
 	bool has_refreshed; /* ACCOUNTS */
 
-	struct fe_jmap_pause pause;
-	struct fe_jmap_lookup *lookup;
-	struct fe_jmap_sender *sender;
+	struct fe_call_pause pause;
+	struct fe_call_lookup *lookup;
+	struct fe_call_sender *sender;
 	struct fe_jmap_invocation invocation;
 };
 
@@ -52,13 +52,13 @@ void fe_jmap_run_cancel(struct fe_jmap_request **request)
 	}
 	if (r->invocation.cancel != NULL)
 		r->invocation.cancel(r->invocation.cancel_arg);
-	fe_jmap_send_cancel(&r->sender);
-	fe_jmap_lookup_cancel(&r->lookup);
-	fe_jmap_pause_fini(&r->pause);
+	fe_call_send_cancel(&r->sender);
+	fe_call_lookup_cancel(&r->lookup);
+	fe_call_pause_fini(&r->pause);
 	if (r->is_admitted)
-		fe_jmap_dismiss(&r->user, FE_JMAP_REQUEST);
-	(void)fe_jmap_charge(&r->user, &r->share, 0);
-	fe_jmap_accounts_fini(&r->accounts);
+		fe_call_dismiss(&r->user, FE_CALL_REQUEST);
+	(void)fe_call_charge(&r->user, &r->share, 0);
+	fe_call_accounts_fini(&r->accounts);
 	jmap_request_fini(&r->request);
 	buffer_fini(&r->text);
 	buffer_fini(&r->body);
@@ -99,7 +99,7 @@ void fe_jmap_respond(struct fe_jmap_invocation *i, const char *name, json_t *arg
 	jmap_request_add(&request_of_invocation(i)->request, name != NULL ? name : i->method, &text);
 }
 
-void fe_jmap_pass_on(struct fe_jmap_invocation *i, struct fe_jmap_response *response)
+void fe_jmap_pass_on(struct fe_jmap_invocation *i, struct call_response *response)
 {
 	jmap_request_add(&request_of_invocation(i)->request, response->name, &response->arguments);
 }
@@ -120,12 +120,12 @@ void fe_jmap_fail(struct fe_jmap_invocation *i, const char *type, const char *fo
 void fe_jmap_finish(struct fe_jmap_invocation *i)
 {
 	i->cancel = NULL;
-	fe_jmap_pause_briefly(&request_of_invocation(i)->pause);
+	fe_call_pause_briefly(&request_of_invocation(i)->pause);
 }
 
 /* ---- calls ---- */
 
-static void pass_reply_on(void *arg, struct fe_jmap_reply *reply)
+static void pass_reply_on(void *arg, struct call_reply *reply)
 {
 	struct fe_jmap_request *r = arg;
 
@@ -138,27 +138,27 @@ static void pass_reply_on(void *arg, struct fe_jmap_reply *reply)
 void fe_jmap_forward(struct fe_jmap_invocation *i)
 {
 	struct fe_jmap_request *r = request_of_invocation(i);
-	const struct fe_jmap_call call = { .account_id = i->account->id,
-		                           .method = i->method,
-		                           .arguments = i->arguments,
-		                           .using = i->using,
-		                           .created_ids = i->created_ids,
-		                           .changes = r->request.method->changes,
-		                           .accounts = i->accounts };
+	const struct fe_call call = { .account_id = i->account->id,
+		                      .method = i->method,
+		                      .arguments = i->arguments,
+		                      .using = i->using,
+		                      .created_ids = i->created_ids,
+		                      .changes = r->request.method->changes,
+		                      .accounts = i->accounts };
 
-	r->sender = fe_jmap_send(i->user, &call, pass_reply_on, r);
+	r->sender = fe_call_send(i->user, &call, pass_reply_on, r);
 }
 
 static void run_current_call(struct fe_jmap_request *r);
 
-static void adopt_accounts(struct fe_jmap_request *r, struct fe_jmap_accounts *accounts)
+static void adopt_accounts(struct fe_jmap_request *r, struct fe_call_accounts *accounts)
 {
-	fe_jmap_accounts_fini(&r->accounts);
+	fe_call_accounts_fini(&r->accounts);
 	r->accounts = *accounts;
-	*accounts = (struct fe_jmap_accounts){ 0 };
+	*accounts = (struct fe_call_accounts){ 0 };
 }
 
-static void run_call_with_fresh_accounts(void *arg, struct fe_jmap_accounts *accounts)
+static void run_call_with_fresh_accounts(void *arg, struct fe_call_accounts *accounts)
 {
 	struct fe_jmap_request *r = arg;
 
@@ -169,7 +169,7 @@ static void run_call_with_fresh_accounts(void *arg, struct fe_jmap_accounts *acc
 	run_current_call(r);
 }
 
-static bool has_data_for(const struct fe_jmap_account *a, const struct jmap_method *method)
+static bool has_data_for(const struct fe_call_account *a, const struct jmap_method *method)
 {
 	if (strcmp(method->capability, JMAP_URN "contacts") == 0)
 		return a->has_contacts;
@@ -182,7 +182,7 @@ static bool lacks_an_account(const struct fe_jmap_invocation *i, const struct jm
 	const json_t *from = json_object_get(i->arguments, "fromAccountId");
 
 	return i->account == NULL || !has_data_for(i->account, method) ||
-	       (json_is_string(from) && fe_jmap_account_of(i->accounts, jmap_bytes(from)) == NULL);
+	       (json_is_string(from) && fe_call_account_of(i->accounts, jmap_bytes(from)) == NULL);
 }
 
 static void run_current_call(struct fe_jmap_request *r)
@@ -195,15 +195,15 @@ static void run_current_call(struct fe_jmap_request *r)
 
 	*i = (struct fe_jmap_invocation){ .user = &r->user,
 		                          .accounts = &r->accounts,
-		                          .account = fe_jmap_account_of(&r->accounts, id),
+		                          .account = fe_call_account_of(&r->accounts, id),
 		                          .method = q->method->name,
 		                          .arguments = q->arguments,
 		                          .using = q->using,
 		                          .created_ids = q->created_ids };
 	if (!r->has_refreshed && lacks_an_account(i, q->method)) {
-		r->lookup = fe_jmap_look_up(&r->user, true, run_call_with_fresh_accounts, r);
+		r->lookup = fe_call_look_up(&r->user, true, run_call_with_fresh_accounts, r);
 	} else if (!r->accounts.is_certain && lacks_an_account(i, q->method)) {
-		fe_jmap_fail(i, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
+		fe_jmap_fail(i, "serverUnavailable", FE_CALL_LIST_UNCERTAIN);
 		fe_jmap_finish(i);
 	} else if (i->account == NULL) {
 		/* RFC 9007 has its own error for this. */
@@ -216,7 +216,7 @@ static void run_current_call(struct fe_jmap_request *r)
 		fe_jmap_fail(i, "accountNotSupportedByMethod", "the account does not have the capability %s",
 		             q->method->capability);
 		fe_jmap_finish(i);
-	} else if (!fe_jmap_charge(&r->user, &r->share, q->own_bytes + q->result_bytes)) {
+	} else if (!fe_call_charge(&r->user, &r->share, q->own_bytes + q->result_bytes)) {
 		fe_jmap_fail(i, "serverUnavailable", "%s", r->share.refusal);
 		fe_jmap_finish(i);
 	} else {
@@ -246,7 +246,7 @@ static void on_request_advanced(void *arg)
 		return;
 	}
 	if (r->has_call) {
-		atomic_fetch_add(&r->user.shard->fe->jmap->calls, 1);
+		atomic_fetch_add(&r->user.shard->fe->calls->jmap_calls, 1);
 		run_current_call(r);
 		return;
 	}
@@ -272,7 +272,7 @@ static void run_next_call(void *arg)
 	}
 }
 
-static void run_first_call(void *arg, struct fe_jmap_accounts *accounts)
+static void run_first_call(void *arg, struct fe_call_accounts *accounts)
 {
 	struct fe_jmap_request *r = arg;
 
@@ -284,7 +284,7 @@ static void run_first_call(void *arg, struct fe_jmap_accounts *accounts)
 	run_next_call(r);
 }
 
-struct fe_jmap_request *fe_jmap_run(const struct fe_jmap_user *user, struct bytes text, fe_jmap_done_fn *fn, void *arg)
+struct fe_jmap_request *fe_jmap_run(const struct fe_caller *user, struct bytes text, fe_jmap_done_fn *fn, void *arg)
 {
 	struct fe_jmap_request *r = must_alloc(sizeof(*r));
 
@@ -293,14 +293,14 @@ struct fe_jmap_request *fe_jmap_run(const struct fe_jmap_user *user, struct byte
 		                       .arg = arg,
 		                       .status = 200,
 		                       .pause = { .shard = user->shard, .fn = run_next_call, .arg = r } };
-	atomic_fetch_add(&user->shard->fe->jmap->requests[HTTP_JMAP], 1);
-	r->is_admitted = fe_jmap_admit(user, FE_JMAP_REQUEST, &r->body);
+	atomic_fetch_add(&user->shard->fe->calls->requests[HTTP_JMAP], 1);
+	r->is_admitted = fe_call_admit(user, FE_CALL_REQUEST, &r->body);
 	if (r->is_admitted) {
 		buffer_add(&r->text, text);
-		r->lookup = fe_jmap_look_up(user, false, run_first_call, r);
+		r->lookup = fe_call_look_up(user, false, run_first_call, r);
 	} else {
 		r->status = 429;
-		fe_jmap_pause_briefly(&r->pause);
+		fe_call_pause_briefly(&r->pause);
 	}
 	return r;
 }

@@ -1,16 +1,8 @@
-/* fe_jmap_service.h - how the rest of the frontend starts, mounts and stops JMAP. */
+/* fe_jmap_service.h - how the rest of the frontend announces and mounts JMAP. */
 #ifndef ROOST_FRONTEND_JMAP_FE_JMAP_SERVICE_H
 #define ROOST_FRONTEND_JMAP_FE_JMAP_SERVICE_H
 
 #include "frontend_private.h"
-
-/* On the main thread: before the loops start, and after they have ended. */
-struct fe_jmap *fe_jmap_new(void);
-void fe_jmap_free(struct fe_jmap **jmap);
-/* The frontend stops. On the shard's loop. */
-void fe_jmap_close_idle_links(struct fe_shard *shard);
-/* Any thread. */
-void fe_jmap_metrics(struct fe_jmap *jmap, struct buffer *to);
 
 /* Append the URL of the Session resource for the client of another protocol on C. False, with nothing appended: JMAP is
  * not offered to it or not by all servers, or the site's name is unknown. */

@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "capabilities.h"
 #include "clock.h"
-#include "fe_jmap_private.h"
+#include "fe_jmap.h"
 #include "fe_push.h"
 #include "fe_web.h"
 #include "jmap_method.h"
@@ -21,20 +21,9 @@
 
 struct session_inquiry {
 	struct http_exchange *x;
-	struct fe_jmap_user user;
-	struct fe_jmap_lookup *lookup;
+	struct fe_caller user;
+	struct fe_call_lookup *lookup;
 };
-
-void fe_jmap_add_origin(const struct frontend *fe, struct http_exchange *x, struct buffer *to)
-{
-	const struct public_site site = public_site_of(fe->config);
-	const struct http_request *r = http_request_of(x);
-
-	if (site.name.n > 0)
-		public_site_add_origin(&site, to);
-	else
-		buffer_addf(to, "%s://%.*s", fe_web_claims_https(x) ? "https" : "http", BYTES_FMT(r->host));
-}
 
 /* Without `public_name`, only a client on this host can be given an address that is certain to work. */
 bool fe_jmap_add_session_url(const struct frontend *fe, const struct conn *c, struct buffer *to)
@@ -69,7 +58,7 @@ static json_t *list_of_words(struct bytes words)
 
 /* ---- the capabilities of an account; NULL: it lacks that one ---- */
 
-static json_t *describe_mail(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_mail(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	/* The header, the text and what the MTA adds need room too. Base64 with its line ends takes 78 bytes for 57. */
 	const uint64_t max_message = user->shard->fe->max_message;
@@ -85,7 +74,7 @@ static json_t *describe_mail(const struct fe_jmap_user *user, const struct fe_jm
 	                 "mayCreateTopLevelMailbox", a->may_create_at_top);
 }
 
-static json_t *describe_submission(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_submission(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	char seconds[16];
 
@@ -96,7 +85,7 @@ static json_t *describe_submission(const struct fe_jmap_user *user, const struct
 	                                   jmap_date(clock_wall_s() + JMAP_MAX_DELAYED_SEND_S, 0));
 }
 
-static json_t *describe_sieve(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_sieve(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	const struct config *config = user->shard->fe->config;
 	struct buffer words = { 0 };
@@ -118,29 +107,29 @@ static json_t *describe_sieve(const struct fe_jmap_user *user, const struct fe_j
 	                 jmap_list_has(extensions, "extlists") ? json_pack("[s,s]", "urn", "tag") : json_null());
 }
 
-static json_t *describe_blobs(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_blobs(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	return json_pack("{s:I,s:i,s:o,s:o}", "maxSizeBlobSet", (json_int_t)user->shard->fe->max_message,
 	                 "maxDataSources", 64, "supportedTypeNames", list_of_words(BYTES_LIT("Mailbox Thread Email")),
 	                 "supportedDigestAlgorithms", list_of_words(BYTES_LIT("sha-256 sha-512 sha")));
 }
 
-static json_t *describe_principals(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_principals(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	return a->is_personal ? json_pack("{s:s}", "currentUserPrincipalId", user->id) : NULL;
 }
 
-static json_t *describe_personal(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_personal(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	return a->is_personal ? json_object() : NULL;
 }
 
-static json_t *describe_with_mail(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_with_mail(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	return a->has_mail ? json_object() : NULL;
 }
 
-static json_t *describe_contacts(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+static json_t *describe_contacts(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	return a->has_contacts
 	               ? json_pack("{s:i,s:b}", "maxAddressBooksPerCard", 1, "mayCreateAddressBook", a->is_personal)
@@ -149,7 +138,7 @@ static json_t *describe_contacts(const struct fe_jmap_user *user, const struct f
 
 static const struct {
 	const char *uri;
-	json_t *(*describe)(const struct fe_jmap_user *user, const struct fe_jmap_account *a);
+	json_t *(*describe)(const struct fe_caller *user, const struct fe_call_account *a);
 } account_capabilities[] = {
 	{ JMAP_URN "mail", describe_mail },
 	{ JMAP_URN "mail:share", describe_with_mail },
@@ -165,7 +154,7 @@ static const struct {
 
 #define ACCOUNT_CAPABILITY_COUNT (sizeof(account_capabilities) / sizeof(account_capabilities[0]))
 
-json_t *fe_jmap_describe_account(const struct fe_jmap_user *user, const struct fe_jmap_account *a)
+json_t *fe_jmap_describe_account(const struct fe_caller *user, const struct fe_call_account *a)
 {
 	json_t *capabilities = json_pack("{s:{}}", JMAP_URN "core");
 
@@ -210,7 +199,7 @@ static json_t *describe_site(const struct frontend *fe)
 }
 
 /* All frontends with the same configuration arrive at the same state. */
-void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts,
+void fe_jmap_session_state(const struct fe_caller *user, const struct fe_call_accounts *accounts,
                            char state_r[FE_JMAP_STATE_SIZE])
 {
 	static const char *const texts[] = { "public_name", "sieve_extensions", "sieve_maxscriptsize" };
@@ -224,11 +213,11 @@ void fe_jmap_session_state(const struct fe_jmap_user *user, const struct fe_jmap
 		buffer_add_bytes32(&facts, bytes_of(config_string(config, texts[i])));
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		buffer_add_u64le(&facts, config_number(config, numbers[i]));
-	for (const struct fe_jmap_account *a = accounts->at; a < accounts->at + accounts->count; a++)
+	for (const struct fe_call_account *a = accounts->at; a < accounts->at + accounts->count; a++)
 		buffer_addf(&facts, "%s %d%d%d%d %s\n", a->id, a->is_read_only, a->may_create_at_top, a->has_mail,
 		            a->has_contacts, a->name);
 	fe_push_add_vapid_key(&facts);
-	fe_jmap_digest(buffer_bytes(&facts), state_r, FE_JMAP_STATE_SIZE);
+	fe_call_digest(buffer_bytes(&facts), state_r, FE_JMAP_STATE_SIZE);
 	buffer_fini(&facts);
 }
 
@@ -245,7 +234,7 @@ static void add_session_urls(json_t *session, struct bytes origin)
 		(void)json_object_set_new(session, urls[i][0], json_sprintf("%.*s%s", BYTES_FMT(origin), urls[i][1]));
 }
 
-static json_t *describe_session(const struct fe_jmap_user *user, const struct fe_jmap_accounts *accounts,
+static json_t *describe_session(const struct fe_caller *user, const struct fe_call_accounts *accounts,
                                 struct bytes origin)
 {
 	json_t *described = json_object(), *primary = json_object(), *session;
@@ -266,7 +255,7 @@ static json_t *describe_session(const struct fe_jmap_user *user, const struct fe
 	return session;
 }
 
-static void send_session(void *arg, struct fe_jmap_accounts *accounts)
+static void send_session(void *arg, struct fe_call_accounts *accounts)
 {
 	struct session_inquiry *q = arg;
 	struct buffer origin = { 0 }, body = { 0 };
@@ -276,7 +265,7 @@ static void send_session(void *arg, struct fe_jmap_accounts *accounts)
 	} else {
 		json_t *session;
 
-		fe_jmap_add_origin(q->user.shard->fe, q->x, &origin);
+		fe_web_add_origin(q->user.shard->fe, q->x, &origin);
 		session = describe_session(&q->user, accounts, buffer_bytes(&origin));
 		jmap_json_write(&body, session);
 		json_decref(session);
@@ -292,11 +281,11 @@ static void abort_session_inquiry(void *arg)
 {
 	struct session_inquiry *q = arg;
 
-	fe_jmap_lookup_cancel(&q->lookup);
+	fe_call_lookup_cancel(&q->lookup);
 	free(q);
 }
 
-static void begin_session_inquiry(struct http_exchange *x, const struct fe_jmap_user *user)
+static void begin_session_inquiry(struct http_exchange *x, const struct fe_caller *user)
 {
 	struct session_inquiry *q;
 
@@ -305,7 +294,7 @@ static void begin_session_inquiry(struct http_exchange *x, const struct fe_jmap_
 		return;
 	}
 	q = must_alloc(sizeof(*q));
-	*q = (struct session_inquiry){ x, *user, fe_jmap_look_up(user, true, send_session, q) };
+	*q = (struct session_inquiry){ x, *user, fe_call_look_up(user, true, send_session, q) };
 	http_on_abort(x, abort_session_inquiry, q);
 }
 

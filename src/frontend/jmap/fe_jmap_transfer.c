@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "fe_jmap_private.h"
+#include "fe_jmap.h"
 #include "http_message.h"
 #include "http_url.h"
 #include "jmap_request.h"
@@ -16,23 +16,23 @@
 
 struct jmap_transfer {
 	struct http_exchange *x;
-	struct fe_jmap_user user;
+	struct fe_caller user;
 	struct arena arena;
 	const char *account_id;
 	const char *type, *file_name; /* of a download */
 	json_t *arguments;
-	enum fe_jmap_work work;
+	enum fe_call_work work;
 	bool is_admitted;
-	struct fe_jmap_sender *sender;
+	struct fe_call_sender *sender;
 };
 
 static void free_jmap_transfer(void *arg)
 {
 	struct jmap_transfer *t = arg;
 
-	fe_jmap_send_cancel(&t->sender);
+	fe_call_send_cancel(&t->sender);
 	if (t->is_admitted)
-		fe_jmap_dismiss(&t->user, t->work);
+		fe_call_dismiss(&t->user, t->work);
 	json_decref(t->arguments);
 	arena_fini(&t->arena);
 	free(t);
@@ -59,7 +59,7 @@ static const char *take_path_segment(struct jmap_transfer *t, struct bytes *path
 }
 
 /* Sets *REST_R to the path after PREFIX and the account's id. */
-static struct jmap_transfer *begin_jmap_transfer(struct http_exchange *x, const struct fe_jmap_user *user,
+static struct jmap_transfer *begin_jmap_transfer(struct http_exchange *x, const struct fe_caller *user,
                                                  const char *prefix, struct bytes *rest_r)
 {
 	struct jmap_transfer *t = must_calloc(1, sizeof(*t));
@@ -87,52 +87,30 @@ static void refuse_at_transfer_limit(struct jmap_transfer *t, unsigned status, s
 }
 
 /* False: T has ended. */
-static bool admit_jmap_transfer(struct jmap_transfer *t, enum fe_jmap_work work)
+static bool admit_jmap_transfer(struct jmap_transfer *t, enum fe_call_work work)
 {
 	struct buffer problem = { 0 };
 
 	t->work = work;
-	t->is_admitted = fe_jmap_admit(&t->user, work, &problem);
+	t->is_admitted = fe_call_admit(&t->user, work, &problem);
 	if (t->is_admitted)
 		return true;
 	refuse_at_transfer_limit(t, 429, &problem);
 	return false;
 }
 
-unsigned fe_jmap_status_of_error(struct bytes type)
-{
-	static const struct {
-		unsigned status;
-		const char *types;
-	} rows[] = {
-		{ 400, "invalidArguments invalidProperties" },
-		{ 403, "forbidden accountReadOnly accountNotSupportedByMethod" },
-		{ 404, "notFound accountNotFound" },
-		{ 413, "tooLarge requestTooLarge" },
-		{ 429, "rateLimit" },
-		{ 503, "serverUnavailable serverPartialFail" },
-		{ 507, "overQuota" },
-	};
-
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		if (bytes_has_word(bytes_of(rows[i].types), type))
-			return rows[i].status;
-	}
-	return 500;
-}
-
 /* Returns a new reference to the arguments of the response. After an error it ends T, and returns NULL. */
-static json_t *take_transfer_result(struct jmap_transfer *t, const struct fe_jmap_reply *reply)
+static json_t *take_transfer_result(struct jmap_transfer *t, const struct call_reply *reply)
 {
-	const struct fe_jmap_response *last = &reply->responses[reply->count - 1];
-	json_t *result = fe_jmap_response_parse(last);
+	const struct call_response *last = &reply->responses[reply->count - 1];
+	json_t *result = call_response_parse(last);
 	const struct bytes type = jmap_bytes(json_object_get(result, "type"));
 	const struct bytes description = jmap_bytes(json_object_get(result, "description"));
 
 	t->sender = NULL;
-	if (!fe_jmap_is_error(last))
+	if (!call_is_error(last))
 		return result;
-	refuse_jmap_transfer(t, fe_jmap_status_of_error(type),
+	refuse_jmap_transfer(t, fe_call_status_of_error(type),
 	                     arena_str(&t->arena, description.n > 0 ? description : type));
 	json_decref(result);
 	return NULL;
@@ -140,7 +118,7 @@ static json_t *take_transfer_result(struct jmap_transfer *t, const struct fe_jma
 
 /* ---- uploads ---- */
 
-static void answer_upload(void *arg, struct fe_jmap_reply *reply)
+static void answer_upload(void *arg, struct call_reply *reply)
 {
 	struct jmap_transfer *t = arg;
 	json_t *result = take_transfer_result(t, reply);
@@ -162,15 +140,15 @@ static void answer_upload(void *arg, struct fe_jmap_reply *reply)
 static void send_upload(struct http_exchange *x, bool is_complete, void *arg)
 {
 	struct jmap_transfer *t = arg;
-	const struct fe_jmap_call call = { .account_id = t->account_id,
-		                           .method = JMAP_UPLOAD,
-		                           .arguments = t->arguments,
-		                           .data = http_request_of(x)->body,
-		                           .changes = true };
+	const struct fe_call call = { .account_id = t->account_id,
+		                      .method = JMAP_UPLOAD,
+		                      .arguments = t->arguments,
+		                      .data = http_request_of(x)->body,
+		                      .changes = true };
 	struct buffer problem = { 0 };
 
 	if (is_complete) {
-		t->sender = fe_jmap_send(&t->user, &call, answer_upload, t);
+		t->sender = fe_call_send(&t->user, &call, answer_upload, t);
 		return;
 	}
 	jmap_problem_write(&problem, 413, "limit", "maxSizeUpload", "The upload has more than %llu bytes.",
@@ -178,7 +156,7 @@ static void send_upload(struct http_exchange *x, bool is_complete, void *arg)
 	refuse_at_transfer_limit(t, 413, &problem);
 }
 
-static void begin_upload(struct http_exchange *x, const struct fe_jmap_user *user)
+static void begin_upload(struct http_exchange *x, const struct fe_caller *user)
 {
 	const struct bytes type = http_field(x, "Content-Type");
 	struct bytes rest;
@@ -189,7 +167,7 @@ static void begin_upload(struct http_exchange *x, const struct fe_jmap_user *use
 		refuse_jmap_transfer(t, 404, "The path must be /jmap/upload/{accountId}.");
 	else if (type.n > JMAP_MAX_TYPE)
 		refuse_jmap_transfer(t, 400, "The Content-Type is longer than 255 bytes.");
-	else if (admit_jmap_transfer(t, FE_JMAP_UPLOAD))
+	else if (admit_jmap_transfer(t, FE_CALL_UPLOAD))
 		http_read_body(x, user->name, user->shard->fe->max_message, send_upload, t);
 }
 
@@ -232,7 +210,7 @@ static void add_disposition(struct http_exchange *x, struct bytes name)
 	buffer_fini(&safe);
 }
 
-static void answer_download(void *arg, struct fe_jmap_reply *reply)
+static void answer_download(void *arg, struct call_reply *reply)
 {
 	struct jmap_transfer *t = arg;
 	json_t *result = take_transfer_result(t, reply);
@@ -248,7 +226,7 @@ static void answer_download(void *arg, struct fe_jmap_reply *reply)
 	free_jmap_transfer(t);
 }
 
-static void begin_download(struct http_exchange *x, const struct fe_jmap_user *user)
+static void begin_download(struct http_exchange *x, const struct fe_caller *user)
 {
 	const struct bytes type = http_query_value(http_request_of(x)->query, "type");
 	struct bytes rest;
@@ -262,11 +240,11 @@ static void begin_download(struct http_exchange *x, const struct fe_jmap_user *u
 		refuse_jmap_transfer(t, 404, "The path must be /jmap/download/{accountId}/{blobId}/{name}.");
 	else if (!is_media_type(bytes_of(t->type)))
 		refuse_jmap_transfer(t, 400, "The parameter type is not a media type, such as text/plain.");
-	else if (admit_jmap_transfer(t, FE_JMAP_DOWNLOAD))
-		t->sender = fe_jmap_send(user,
-		                         &(struct fe_jmap_call){ .account_id = t->account_id,
-		                                                 .method = JMAP_DOWNLOAD,
-		                                                 .arguments = t->arguments },
+	else if (admit_jmap_transfer(t, FE_CALL_DOWNLOAD))
+		t->sender = fe_call_send(user,
+		                         &(struct fe_call){ .account_id = t->account_id,
+		                                            .method = JMAP_DOWNLOAD,
+		                                            .arguments = t->arguments },
 		                         answer_download, t);
 }
 

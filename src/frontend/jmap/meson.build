@@ -1,14 +1,10 @@
 layer_sources += files(
-  'fe_jmap_accounts.c',
   'fe_jmap_api.c',
   'fe_jmap_copy.c',
   'fe_jmap_copy_objects.c',
-  'fe_jmap_link.c',
   'fe_jmap_login.c',
   'fe_jmap_methods.c',
   'fe_jmap_request.c',
-  'fe_jmap_send.c',
-  'fe_jmap_service.c',
   'fe_jmap_session.c',
   'fe_jmap_transfer.c',
 )

@@ -15,6 +15,8 @@ void fe_web_end_sessions(struct fe_shard *shard);
 uint64_t fe_web_connections(struct frontend *fe);
 
 /* fe_web_origin.c */
+/* Append the scheme, host and port by which the client of X reaches the site, as in "https://mail.example.org". */
+void fe_web_add_origin(const struct frontend *fe, struct http_exchange *x, struct buffer *to);
 /* Whether the request has no Origin, or is from a page at the address that it was sent to. At the port for users, the
  * site's public origin counts too. */
 bool fe_web_is_from_own_origin(const struct frontend *fe, struct http_exchange *x, bool is_for_users);

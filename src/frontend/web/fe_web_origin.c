@@ -34,3 +34,14 @@ bool fe_web_claims_https(struct http_exchange *x)
 
 	return r->is_tls || (!r->is_forwarded && bytes_equal_nocase_str(http_field(x, "X-Forwarded-Proto"), "https"));
 }
+
+void fe_web_add_origin(const struct frontend *fe, struct http_exchange *x, struct buffer *to)
+{
+	const struct public_site site = public_site_of(fe->config);
+	const struct http_request *r = http_request_of(x);
+
+	if (site.name.n > 0)
+		public_site_add_origin(&site, to);
+	else
+		buffer_addf(to, "%s://%.*s", fe_web_claims_https(x) ? "https" : "http", BYTES_FMT(r->host));
+}

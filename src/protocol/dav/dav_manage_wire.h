@@ -1,5 +1,5 @@
 /* dav_manage_wire.h - the call with which commands manage a user's calendars and address books. It is sent like any
- * other (jmap_wire.h), but administrators may send it too. It runs as the owner of its root.
+ * other (call_wire.h), but administrators may send it too. It runs as the owner of its root.
  *
  * Its arguments are { action, kind: "calendar" or "addressbook" }. All actions but "list" also have the `id` of a
  * collection, which is the last segment of its URL.

@@ -1,6 +1,6 @@
 /* dav_wire.h - a DAV request on its way from a frontend to the master of its collection. Pure.
  *
- * It travels as a call (jmap_wire.h) of the method DAV_CALL, so it is resent after a failover or a move, and takes
+ * It travels as a call (call_wire.h) of the method DAV_CALL, so it is resent after a failover or a move, and takes
  * effect once. The call's root is the top of the target's tree, and its data is the body of the request. The response
  * is { status, fields: { NAME: VALUE } }, and its data is the body. A server without DAV answers "unknownMethod". */
 #ifndef ROOST_PROTOCOL_DAV_WIRE_H

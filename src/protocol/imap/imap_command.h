@@ -71,7 +71,7 @@ enum imap_verb {
 	IMAP_XQUARANTINE, /* an administrator's: list, release or delete quarantined mailboxes */
 	IMAP_XSCRIPTS,    /* an administrator's: the Sieve scripts of an INBOX */
 	IMAP_XKEPT,       /* an administrator's: deleted mailboxes and expunged messages (cmd_xkept.c) */
-	IMAP_XJMAP,       /* a frontend: run a JMAP method (jmap_wire.h) */
+	IMAP_XJMAP,       /* a frontend: run a call (call_wire.h) */
 	IMAP_XJMAPWATCH,  /* a frontend: report changes of a JMAP account (cmd_xjmapwatch.c) */
 	IMAP_XFILE,       /* another server's master: file a message for a script (cmd_xfile.c) */
 	IMAP_XCARRY,      /* another server's master: give it the mailboxes that a job says (move_source.c) */

@@ -3,7 +3,8 @@
 #ifndef ROOST_BACKEND_DAV_CALENDAR_JOBS_H
 #define ROOST_BACKEND_DAV_CALENDAR_JOBS_H
 
-#include "jmap_call.h"
+#include "backend_private.h"
+#include "call.h"
 #include "mailbox_queue.h"
 
 /* The work for the two queues of the outbox, whose mailboxes are calendar homes. The first reaches local users, and
@@ -13,7 +14,7 @@ mailbox_work_fn calendar_jobs_deliver, calendar_jobs_mail;
 /* A call between servers, which runs as the recipient. Its arguments are { id, sender, senderName, senderId, hasMta,
  * mailedUid }, as in struct job_offer, and its data is the iTIP message. The response is { status }. */
 #define DAV_SCHEDULE_CALL "Roost/schedule"
-bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused);
+bool calendar_jobs_receive_call(struct call *c);
 
 /* If the delivery IN may have an iTIP message, give an extra target to each recipient who has calendars. The targets
  * live in A. Any thread. */

@@ -35,7 +35,7 @@ static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, s
 	                              jmap_string(offer->mailed_uid), "senderName",
 	                              jmap_string(offer->delivery.sender_name), "senderId",
 	                              jmap_string(offer->delivery.sender_id));
-	const struct jmap_head head = { .user = arena_str(a, user),
+	const struct call_head head = { .user = arena_str(a, user),
 		                        .user_id = "",
 		                        .peer = "",
 		                        .account_id = "",
@@ -46,7 +46,7 @@ static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, s
 	struct buffer text = { 0 };
 	struct bytes result;
 
-	jmap_head_write(&text, &head);
+	call_head_write(&text, &head);
 	json_decref(arguments);
 	result = arena_copy(a, buffer_bytes(&text));
 	buffer_fini(&text);
@@ -56,13 +56,14 @@ static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, s
 /* Released servers answer BAD or NOPERM. */
 static const char *state_of_schedule_reply(struct job_run *r, const struct server_call *call)
 {
+	const enum call_refusal refusal = call_refusal_of(call->code);
 	const char *state = JOB_WAITS, *status, *description;
 	json_t *response;
 
-	if (!call->is_ok && (call->code.n == 0 || bytes_equal_str(call->code, "NOPERM")))
+	if (!call->is_ok && (refusal == CALL_NO_CODE || refusal == CALL_NOT_ALLOWED))
 		return JOB_BY_MAIL;
 	if (!call->is_ok)
-		return bytes_equal_str(call->code, "TOOBIG") ? JOB_REJECTED : JOB_WAITS;
+		return refusal == CALL_TOO_BIG ? JOB_REJECTED : JOB_WAITS;
 	response = json_loadb((const char *)call->literal.p, call->literal.n, 0, NULL);
 	status = json_string_value(json_object_get(response, "status"));
 	description = json_string_value(json_object_get(response, "description"));
@@ -81,7 +82,7 @@ static const char *receive_on_other_server(struct job_run *r, struct bytes inbox
 {
 	const struct bytes words[] = { head_of_schedule_call(&r->arena, inbox, user, offer), offer->delivery.text };
 	struct server_call call = {
-		.command = "XJMAP CALL", .words = words, .count = 2, .timeout_ms = SCHEDULE_CALL_TIMEOUT_MS
+		.command = CALL_COMMAND, .words = words, .count = 2, .timeout_ms = SCHEDULE_CALL_TIMEOUT_MS
 	};
 	struct job_pass *p = r->pass;
 	const enum attempt found = outbox_locate(p->outbox, inbox, &r->arena, &call.server, &r->why);

@@ -80,7 +80,7 @@ bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, c
 	       mail_fail(e, MAIL_UNAVAILABLE, "the recipient has left this server");
 }
 
-bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unused)
+bool calendar_jobs_receive_call(struct call *c)
 {
 	const json_t *arguments = c->head.arguments;
 	const struct job_offer offer = {
@@ -96,13 +96,12 @@ bool calendar_jobs_receive_call(struct jmap_call *c, const struct jmap_type *unu
 	struct mail_error e;
 
 	c->task.via = "scheduling";
-	(void)unused;
 	if (!jmap_is_id(offer.delivery.id) || offer.delivery.sender.n == 0 ||
 	    (offer.delivery.sender_id.n > 0 && !jmap_is_id(offer.delivery.sender_id)))
-		return jmap_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
+		return call_fail(c, "invalidArguments", "A scheduling message needs an id and a sender.");
 	if (!job_serves_recipient(c->backend, c->root, c->task.user.names.user))
-		return jmap_fail(c, "serverUnavailable", "The recipient is not on this server.");
+		return call_fail(c, "serverUnavailable", "The recipient is not on this server.");
 	if (!job_take_offer(c->backend, &c->task, c->root, &offer, &status, &e))
-		return jmap_fail_with(c, &e);
-	return jmap_respond(c, NULL, json_pack("{ss}", "status", status));
+		return call_fail_with(c, &e);
+	return call_respond(c, NULL, json_pack("{ss}", "status", status));
 }

@@ -8,21 +8,21 @@
 #define MAX_MANAGED_ID 100 /* bytes */
 #define MAX_MANAGED_NAME 256
 
-static const struct jmap_place manage_place = { 0, 0 };
+static const struct call_place manage_place = { 0, 0 };
 
 bool manage_fail_with(struct manage_call *m, const struct mail_error *e)
 {
 	switch (e->code) {
 	case MAIL_EXISTS:
-		return jmap_fail(m->call, "alreadyExists", "the ID %.*s is taken", BYTES_FMT(m->id));
+		return call_fail(m->call, "alreadyExists", "the ID %.*s is taken", BYTES_FMT(m->id));
 	case MAIL_CANNOT:
-		return jmap_fail(m->call, "invalidArguments", "%s", e->why.what);
+		return call_fail(m->call, "invalidArguments", "%s", e->why.what);
 	case MAIL_OVER_QUOTA:
 	case MAIL_LIMIT:
 	case MAIL_TOO_BIG:
-		return jmap_fail(m->call, "overQuota", "%s", e->why.what);
+		return call_fail(m->call, "overQuota", "%s", e->why.what);
 	default:
-		return jmap_fail_with(m->call, e);
+		return call_fail_with(m->call, e);
 	}
 }
 
@@ -61,9 +61,9 @@ static bool read_managed_settings(struct manage_call *m, struct attribute_change
 
 	*changes_r = (struct attribute_changes){ .at = at };
 	if (name.n > MAX_MANAGED_NAME)
-		return jmap_fail(m->call, "invalidArguments", "the name is longer than %d bytes", MAX_MANAGED_NAME);
+		return call_fail(m->call, "invalidArguments", "the name is longer than %d bytes", MAX_MANAGED_NAME);
 	if (color.n > 0 && !is_calendar_color(color))
-		return jmap_fail(m->call, "invalidArguments", "a color is # and six hexadecimal digits, as in #3366cc");
+		return call_fail(m->call, "invalidArguments", "a color is # and six hexadecimal digits, as in #3366cc");
 	if (name.p != NULL)
 		at[changes_r->count++] = managed_property(m, NS_DAV, "displayname", name);
 	if (color.p != NULL)
@@ -84,13 +84,13 @@ static bool is_plain_collection_id(struct bytes id)
 
 static bool manage_create(struct manage_call *m)
 {
-	const struct operation_id operation = jmap_operation(m->call, manage_place);
+	const struct operation_id operation = call_operation(m->call, manage_place);
 	struct arena *a = &m->task->arena;
 	struct attribute_changes settings;
 	struct mail_error e;
 
 	if (!is_plain_collection_id(m->id))
-		return jmap_fail(m->call, "invalidArguments",
+		return call_fail(m->call, "invalidArguments",
 		                 "an ID has 1 to %d letters, digits, hyphens and underscores", MAX_MANAGED_ID);
 	return read_managed_settings(m, &settings) &&
 	       (collection_create(m->task, dav_collection_name(m->call->root, m->type, arena_str(a, m->id), a),
@@ -100,7 +100,7 @@ static bool manage_create(struct manage_call *m)
 
 static bool manage_set(struct manage_call *m)
 {
-	const struct operation_id operation = jmap_operation(m->call, manage_place);
+	const struct operation_id operation = call_operation(m->call, manage_place);
 	struct attribute_changes settings;
 	struct mail_error e;
 
@@ -111,7 +111,7 @@ static bool manage_set(struct manage_call *m)
 
 static bool manage_delete(struct manage_call *m)
 {
-	const struct operation_id operation = jmap_operation(m->call, manage_place);
+	const struct operation_id operation = call_operation(m->call, manage_place);
 	struct collection_lock *lock = collection_lock(m->task, m->call->root);
 	struct mail_error e;
 	const bool ok = calendar_check_dispensable(m->task, m->call->root, &m->collection, &e) &&
@@ -123,7 +123,7 @@ static bool manage_delete(struct manage_call *m)
 
 static bool manage_share(struct manage_call *m)
 {
-	const struct operation_id operation = jmap_operation(m->call, manage_place);
+	const struct operation_id operation = call_operation(m->call, manage_place);
 	const struct bytes access = manage_argument(m, "access");
 	const struct collection_share change = { .identifier = manage_argument(m, "with"),
 		                                 .access = bytes_equal_str(access, "write")  ? SHARE_WRITE
@@ -136,12 +136,12 @@ static bool manage_share(struct manage_call *m)
 
 static bool manage_feed(struct manage_call *m)
 {
-	const struct operation_id operation = jmap_operation(m->call, manage_place);
+	const struct operation_id operation = call_operation(m->call, manage_place);
 	const struct bytes change = manage_argument(m, "change");
 	struct mail_error e;
 
 	if (m->type != MAILBOX_CALENDAR)
-		return jmap_fail(m->call, "invalidArguments", "only a calendar can have a feed");
+		return call_fail(m->call, "invalidArguments", "only a calendar can have a feed");
 	if (!manage_add_feed(m, &m->collection, m->response))
 		return false;
 	if (bytes_equal_str(change, "create") && json_is_string(json_object_get(m->response, "feed")))
@@ -156,7 +156,7 @@ static bool manage_export(struct manage_call *m)
 	struct buffer *file = &m->call->data_out;
 	struct mail_error e;
 	const bool ok = (dav_export(m->task, &m->collection, file, &e) || manage_fail_with(m, &e)) &&
-	                jmap_charge(m->call, JMAP_MEMORY_BLOB, file->n);
+	                call_charge(m->call, CALL_MEMORY_BLOB, file->n);
 
 	if (!ok)
 		buffer_fini(file);
@@ -190,7 +190,7 @@ static bool find_managed_collection(struct manage_call *m)
 			return true;
 		}
 	}
-	return jmap_fail(m->call, "notFound", "%s has no %s with the ID %.*s", m->call->head.user, m->noun,
+	return call_fail(m->call, "notFound", "%s has no %s with the ID %.*s", m->call->head.user, m->noun,
 	                 BYTES_FMT(m->id));
 }
 
@@ -199,22 +199,21 @@ static bool run_manage_action(struct manage_call *m, const struct manage_action 
 	struct mail_error e;
 
 	if (m->type == MAILBOX_CALENDAR && !ical_is_built())
-		return jmap_fail(m->call, "forbidden", "this server was built without libical, so it has no calendars");
-	if (action->is_skipped_if_done && jmap_was_done(m->call, manage_place))
+		return call_fail(m->call, "forbidden", "this server was built without libical, so it has no calendars");
+	if (action->is_skipped_if_done && call_was_done(m->call, manage_place))
 		return true;
-	if (jmap_has_failed(m->call))
+	if (call_has_failed(m->call))
 		return false;
 	if (action->needs_home && !collection_provide(m->task, m->call->root, m->type, &e))
 		return manage_fail_with(m, &e);
 	return (!action->needs_collection || find_managed_collection(m)) && action->run(m);
 }
 
-bool dav_manage(struct jmap_call *c, const struct jmap_type *unused)
+bool dav_manage(struct call *c)
 {
-	struct manage_call m = { .call = c, .task = &c->task, .response = jmap_keep(c, json_object()) };
+	struct manage_call m = { .call = c, .task = &c->task, .response = call_keep(c, json_object()) };
 	const bool is_calendar = bytes_equal_str(manage_argument(&m, "kind"), "calendar");
 
-	(void)unused;
 	c->task.via = "dav";
 	m.type = is_calendar ? MAILBOX_CALENDAR : MAILBOX_ADDRESSBOOK;
 	m.noun = is_calendar ? "calendar" : "address book";
@@ -222,7 +221,7 @@ bool dav_manage(struct jmap_call *c, const struct jmap_type *unused)
 	for (size_t i = 0; i < sizeof(manage_actions) / sizeof(manage_actions[0]); i++) {
 		if (bytes_equal_str(manage_argument(&m, "action"), manage_actions[i].name))
 			return run_manage_action(&m, &manage_actions[i]) &&
-			       jmap_respond(c, NULL, json_incref(m.response));
+			       call_respond(c, NULL, json_incref(m.response));
 	}
-	return jmap_fail(c, "unknownMethod", "the server does not know this action");
+	return call_fail(c, "unknownMethod", "the server does not know this action");
 }

@@ -5,12 +5,12 @@
 #include "dav_manage_wire.h"
 #include "dav_request.h"
 
-bool dav_manage(struct jmap_call *c, const struct jmap_type *unused);
+bool dav_manage(struct call *c);
 
 /* For the files of this folder. */
 
 struct manage_call {
-	struct jmap_call *call;
+	struct call *call;
 	struct mail_task *task;
 	enum mailbox_type type;
 	const char *noun;

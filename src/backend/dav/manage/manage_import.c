@@ -102,7 +102,7 @@ static bool plan_import_batch(struct import_batch *b)
 
 	while (cursor_rest(&c).n > 0) {
 		if (json_array_size(b->results) == DAV_MAX_IMPORT_BATCH || !cursor_bytes32(&c, UINT32_MAX, &data))
-			return jmap_fail(b->m->call, "invalidArguments", "the batch is malformed or too long");
+			return call_fail(b->m->call, "invalidArguments", "the batch is malformed or too long");
 		if (json_array_append_new(b->results, plan_imported_resource(b, data)) != 0)
 			return false;
 	}
@@ -127,7 +127,7 @@ static bool store_import_batch(struct import_batch *b)
 
 bool manage_import(struct manage_call *m)
 {
-	const struct jmap_head *head = &m->call->head;
+	const struct call_head *head = &m->call->head;
 	struct import_batch *b = arena_zalloc(&m->task->arena, sizeof(*b));
 	struct collection_lock *lock = collection_lock(m->task, m->call->root);
 	bool ok;

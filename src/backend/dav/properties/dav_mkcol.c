@@ -49,7 +49,7 @@ bool dav_mkcol(struct dav_request *r)
 {
 	const bool is_mkcalendar = strcmp(r->head.method, "MKCALENDAR") == 0;
 	const char *tag = is_mkcalendar ? "C:mkcalendar-response" : "D:mkcol-response";
-	const struct operation_id operation = jmap_operation(r->call, (struct jmap_place){ 0 });
+	const struct operation_id operation = call_operation(r->call, (struct call_place){ 0 });
 	struct property_update u = { .request = r };
 	const struct xml_node *root;
 	struct mail_error e;

@@ -6,7 +6,7 @@
 static bool store_property_changes(struct dav_request *r, const struct collection *c, struct attribute_changes changes,
                                    unsigned action)
 {
-	const struct operation_id operation = jmap_operation(r->call, (struct jmap_place){ 0, action });
+	const struct operation_id operation = call_operation(r->call, (struct call_place){ 0, action });
 	struct mail_error e;
 
 	return changes.count == 0 || collection_set_attributes(r->task, c, changes, &operation, &e) ||
@@ -36,7 +36,7 @@ static bool check_proppatch_target(struct dav_request *r)
 		return false;
 	state = dav_state_of(&r->collection, resource);
 	state.exists = true;
-	return jmap_has_begun(r->call, 1) || dav_check_state(r, &state);
+	return call_has_begun(r->call, 1) || dav_check_state(r, &state);
 }
 
 bool dav_proppatch(struct dav_request *r)

@@ -4,8 +4,9 @@
 #include <stdlib.h>
 
 #include "arena_grow.h"
+#include "backend_private.h"
 #include "calendar_settings.h"
-#include "jmap_call.h"
+#include "call.h"
 
 /* Two series are compared for this long. Single events are compared however far ahead they are. */
 #define ROOM_HORIZON_SECONDS (2 * 366 * 86400)
@@ -126,7 +127,7 @@ bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct
 	return ok;
 }
 
-bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type)
+bool schedule_free_busy_call(struct call *c)
 {
 	struct scheduler s;
 	struct busy_search q = { .s = &s,
@@ -135,22 +136,22 @@ bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type)
 	struct mail_error e;
 	json_t *list;
 
-	if (!jmap_int_argument(c, "start", INT64_MIN, &q.range.start) ||
-	    !jmap_int_argument(c, "end", INT64_MIN, &q.range.end))
+	if (!call_int_argument(c, "start", INT64_MIN, &q.range.start) ||
+	    !call_int_argument(c, "end", INT64_MIN, &q.range.end))
 		return false;
 	if (q.range.start >= q.range.end)
-		return jmap_fail(c, "invalidArguments", "the time range must end after its start");
+		return call_fail(c, "invalidArguments", "the time range must end after its start");
 	q.series_end = q.range.end;
 	scheduler_init(&s, c->backend, &c->task, c->root);
 	if (!add_busy_calendars(&q, NULL, &e))
-		return e.code == MAIL_DENIED ? jmap_fail(c, "forbidden", "%s", e.why.what) : jmap_fail_with(c, &e);
+		return e.code == MAIL_DENIED ? call_fail(c, "forbidden", "%s", e.why.what) : call_fail_with(c, &e);
 	list = json_array();
 	for (size_t i = 0; i < q.periods.count; i++) {
 		const struct ical_period *p = &q.periods.at[i];
 
 		json_array_append_new(list, json_pack("[IIs]", (json_int_t)p->start, (json_int_t)p->end, p->type));
 	}
-	return jmap_respond(c, NULL, json_pack("{so}", "periods", list));
+	return call_respond(c, NULL, json_pack("{so}", "periods", list));
 }
 
 /* ---- rooms ---- */

@@ -146,7 +146,7 @@ bool dav_schedule(struct dav_request *r, struct schedule_change *c)
 /* It has an arena of its own, because a calendar can have very many. The deletion itself has the place 0. */
 static bool call_off_meeting(struct dav_request *r, const struct resource *meeting)
 {
-	const struct operation_id operation = jmap_operation(r->call, (struct jmap_place){ meeting->message.uid, 0 });
+	const struct operation_id operation = call_operation(r->call, (struct call_place){ meeting->message.uid, 0 });
 	struct schedule_change c = { .calendar = &r->collection, .old = meeting, .now = r->call->head.time };
 	const struct arena kept = r->task->arena;
 	struct mail_error e;

@@ -11,8 +11,7 @@
 
 struct backend;
 struct dav_request;
-struct jmap_call;
-struct jmap_type;
+struct call;
 
 /* A PUT or DELETE in a plain calendar. The caller holds the lock of its tree. */
 struct schedule_change {
@@ -62,6 +61,6 @@ bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct
                             struct ical_periods *periods_r, struct mail_error *e);
 /* The handler of DAV_FREE_BUSY_CALL. It uses the calendars that count and in which the user has COLLECTION_FREE_BUSY,
  * and is forbidden if there are calendars, but none with that right. */
-bool schedule_free_busy_call(struct jmap_call *c, const struct jmap_type *type);
+bool schedule_free_busy_call(struct call *c);
 
 #endif

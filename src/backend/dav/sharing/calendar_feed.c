@@ -83,8 +83,7 @@ static bool send_feed(struct dav_request *r)
 	return dav_fail(r, 404, NULL, "there is no such feed");
 }
 
-bool dav_serve_feed(struct jmap_call *c, const struct jmap_type *unused)
+bool dav_serve_feed(struct call *c)
 {
-	(void)unused;
 	return dav_run(c, send_feed);
 }

@@ -8,7 +8,7 @@
 #include "sharing.h"
 #include "user_name.h"
 
-static const struct jmap_place sharing_place = { 0, 0 };
+static const struct call_place sharing_place = { 0, 0 };
 
 /* ---- ACL ---- */
 
@@ -82,7 +82,7 @@ static bool add_ace_entry(struct dav_request *r, const struct xml_node *ace, boo
 
 bool dav_acl(struct dav_request *r)
 {
-	const struct operation_id operation = jmap_operation(r->call, sharing_place);
+	const struct operation_id operation = call_operation(r->call, sharing_place);
 	const struct collection *c = &r->collection;
 	const struct bytes owner = dav_owner_of(&(struct dav_subject){ .request = r, .collection = c });
 	struct bytes entries = BYTES_NONE;
@@ -127,7 +127,7 @@ static struct bytes sharee_named_by(struct dav_request *r, struct bytes href)
 
 static bool change_shares(struct dav_request *r, const struct xml_node *root, struct mail_error *e)
 {
-	const struct operation_id operation = jmap_operation(r->call, sharing_place);
+	const struct operation_id operation = call_operation(r->call, sharing_place);
 	struct collection_share *changes = NULL;
 	size_t count = 0, cap = 0;
 
@@ -150,7 +150,7 @@ static bool change_shares(struct dav_request *r, const struct xml_node *root, st
 /* Publishing a published calendar keeps its address. */
 static bool change_publication(struct dav_request *r, bool is_published, struct mail_error *e)
 {
-	const struct operation_id operation = jmap_operation(r->call, sharing_place);
+	const struct operation_id operation = call_operation(r->call, sharing_place);
 	struct bytes path;
 
 	return collection_feed_path(r->task, &r->collection, &path, e) &&

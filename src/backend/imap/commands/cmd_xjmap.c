@@ -1,27 +1,22 @@
-/* XJMAP, by which a frontend runs a JMAP method for one of its users (jmap_wire.h). */
+/* XJMAP, by which a frontend, an administrator or another server sends a call (call_wire.h). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "answer.h"
-#include "calendar_jobs.h"
-#include "dav_manage_wire.h"
+#include "call.h"
 #include "dispatch.h"
 #include "holds.h"
-#include "imap_writer.h"
-#include "jmap_dispatch.h"
 #include "move_gate.h"
 #include "policy.h"
 #include "server_addresses.h"
-#include "user_data_wire.h"
-#include "user_usage_wire.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
 #define XJMAP_WATCH_MS 250
 
 /* It outlives a session that ends. */
 struct xjmap {
-	struct jmap_call call;
+	struct call call;
 	struct shard *shard;
 	uint64_t client;
 	struct xjmap **in_command; /* NULL once the command has ended */
@@ -37,7 +32,7 @@ static void free_xjmap(struct xjmap *x)
 		*x->in_command = NULL;
 	timer_free(&x->watch);
 	(void)inflight_set(&x->shard->server->inflight, &x->share, 0);
-	jmap_call_fini(&x->call);
+	call_fini(&x->call);
 	json_decref(x->head);
 	buffer_fini(&x->head_text);
 	buffer_fini(&x->data);
@@ -64,7 +59,7 @@ static void watch_xjmap_link(void *arg)
 		conn_abort(s->client.conn);
 }
 
-static bool serves_account(const struct jmap_call *c)
+static bool serves_account(const struct call *c)
 {
 	struct backend *b = c->backend;
 
@@ -72,7 +67,7 @@ static bool serves_account(const struct jmap_call *c)
 	       !move_gate_has_moved(b, bytes_of(c->head.root));
 }
 
-static enum cmd_step answer_xjmap(struct session *s, struct jmap_call *c)
+static enum cmd_step answer_xjmap(struct session *s, struct call *c)
 {
 	/* What was read while the account left this server may be incomplete. */
 	if (c->interruption == MAIL_NOT_MASTER || c->interruption == MAIL_OUTCOME_UNKNOWN || !serves_account(c))
@@ -81,8 +76,7 @@ static enum cmd_step answer_xjmap(struct session *s, struct jmap_call *c)
 		return answer_no(s->cmd, "XINDEXING", json_string_value(json_object_get(c->error, "description")));
 	session_write_piece(s, &c->responses, false);
 	if (c->data_out.n > 0) {
-		buffer_add_str(&c->responses, "* XJMAPDATA ~");
-		imap_write_literal_head(&c->responses, c->data_out.n, false);
+		call_write_data_head(&c->responses, c->data_out.n);
 		session_write_piece(s, &c->responses, true);
 		session_write_piece(s, &c->data_out, false);
 		session_write_str(s, "\r\n");
@@ -108,14 +102,14 @@ static void run_xjmap(void *arg)
 	struct xjmap *x = arg;
 
 	if (!atomic_load(&x->call.task.is_abandoned))
-		jmap_dispatch(&x->call);
+		call_run(&x->call);
 }
 
 static void parse_xjmap_head(void *arg)
 {
 	struct xjmap *x = arg;
 
-	x->head = jmap_head_read(buffer_bytes(&x->head_text), &x->call.head);
+	x->head = call_head_read(buffer_bytes(&x->head_text), &x->call.head);
 	buffer_fini(&x->head_text);
 }
 
@@ -135,21 +129,23 @@ static bool is_server_session(const struct session *s)
 	        bytes_equal_str(bytes_of(config_string(b->cfg, "mupdate_authname")), user));
 }
 
-/* Administrators and other servers have methods of their own. */
-static bool session_may_call(const struct session *s, const char *method)
+/* H is NULL for an unknown method or a malformed head. */
+static bool session_may_call(const struct session *s, const struct call_handler *h)
 {
-	return is_frontend_session(s) ||
-	       (s->identity.is_admin && (strcmp(method, DAV_MANAGE_CALL) == 0 || strcmp(method, USER_DATA_CALL) == 0 ||
-	                                 strcmp(method, USER_USAGE_CALL) == 0)) ||
-	       (strcmp(method, DAV_SCHEDULE_CALL) == 0 && is_server_session(s));
+	const unsigned flags = h != NULL ? h->flags : 0;
+
+	return is_frontend_session(s) || ((flags & CALL_FOR_ADMINS) != 0 && s->identity.is_admin) ||
+	       ((flags & CALL_FOR_SERVERS) != 0 && is_server_session(s));
 }
 
 static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 {
-	struct jmap_call *c = &x->call;
+	struct call *c = &x->call;
 	struct xjmap **in_command;
 
-	if (!session_may_call(s, x->head != NULL ? c->head.method : "")) {
+	if (x->head != NULL)
+		c->handler = call_find_handler(s->backend->call_tables, c->head.method);
+	if (!session_may_call(s, c->handler)) {
 		free_xjmap(x);
 		return answer_no(s->cmd, "NOPERM", "only frontends run JMAP methods");
 	}

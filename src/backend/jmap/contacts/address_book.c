@@ -19,7 +19,7 @@ const struct share_right address_book_share_rights[] = {
 	{ NULL, 0, 0 },
 };
 
-static struct share_scope scope_of_book(struct jmap_call *c, acl_rights_t own_rights)
+static struct share_scope scope_of_book(struct call *c, acl_rights_t own_rights)
 {
 	struct names *owner = arena_alloc(&c->task.arena, sizeof(*owner));
 	struct buffer user = { 0 };
@@ -34,9 +34,9 @@ static struct share_scope scope_of_book(struct jmap_call *c, acl_rights_t own_ri
 /* ---- listing ---- */
 
 /* 0: there is none, or the call has failed. */
-static mailbox_id_t find_default_book(struct jmap_call *c)
+static mailbox_id_t find_default_book(struct call *c)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	struct mailbox m;
 	const mailbox_id_t id = v != NULL && address_book_default(v, c->root, &m) ? m.id : 0;
 
@@ -44,14 +44,14 @@ static mailbox_id_t find_default_book(struct jmap_call *c)
 	return id;
 }
 
-static struct bytes own_book_entry(struct jmap_call *c, const struct collection *book, const char *name)
+static struct bytes own_book_entry(struct call *c, const struct collection *book, const char *name)
 {
 	struct bytes value;
 	struct mail_error e;
 
 	if (!collection_attribute(&c->task, book, c->task.user.names.user, bytes_of(name), &value, &e) &&
 	    e.code != MAIL_NO_MAILBOX)
-		(void)jmap_fail_with(c, &e);
+		(void)call_fail_with(c, &e);
 	return value;
 }
 
@@ -65,7 +65,7 @@ static json_t *short_book_name(struct bytes name)
 	return jmap_string(bytes_sub(name, 0, n));
 }
 
-static json_t *book_object(struct jmap_call *c, const struct collection *book, mailbox_id_t default_book)
+static json_t *book_object(struct call *c, const struct collection *book, mailbox_id_t default_book)
 {
 	const struct bytes name = collection_property(&c->task, book, NS_DAV, "displayname");
 	const struct bytes description = collection_property(&c->task, book, NS_CARDDAV, "addressbook-description");
@@ -85,21 +85,21 @@ static json_t *book_object(struct jmap_call *c, const struct collection *book, m
 	                 "myRights", share_rights_json(address_book_share_rights, book->rights));
 }
 
-static json_t *list_address_books(struct jmap_call *c)
+static json_t *list_address_books(struct call *c)
 {
 	const struct contacts *all = contacts_refresh(c);
 	const mailbox_id_t default_book = find_default_book(c);
-	json_t *books = jmap_keep(c, json_array());
+	json_t *books = call_keep(c, json_array());
 
 	for (size_t i = 0; all != NULL && i < all->book_count; i++)
 		(void)json_array_append_new(books, book_object(c, &all->books[i], default_book));
-	return jmap_has_failed(c) ? NULL : json_incref(books);
+	return call_has_failed(c) ? NULL : json_incref(books);
 }
 
 /* ---- properties ---- */
 
 struct book_changes {
-	struct jmap_call *call;
+	struct call *call;
 	const json_t *before, *after;
 	struct attribute_change at[4];
 	size_t count;
@@ -112,7 +112,7 @@ static bool is_book_property_changed(const struct book_changes *x, const char *p
 
 static void change_book_text(struct book_changes *x, const char *property, const char *ns, const char *name)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	struct buffer xml = { 0 };
 	struct bytes content;
 
@@ -136,7 +136,7 @@ static bool plan_book_changes(struct book_changes *x)
 	const json_t *description = type_value(x->after, "description"), *order = type_value(x->after, "sortOrder");
 	const json_t *subscribed = type_value(x->after, "isSubscribed");
 	const struct bytes name = jmap_bytes(json_object_get(x->after, "name"));
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	int64_t number = 0;
 
 	if (x->before == NULL || is_book_property_changed(x, "name")) {
@@ -168,7 +168,7 @@ static bool plan_book_changes(struct book_changes *x)
 
 /* ---- sharing ---- */
 
-static acl_rights_t rights_of_book_sharee(const struct jmap_call *c, struct bytes user, struct bytes name,
+static acl_rights_t rights_of_book_sharee(const struct call *c, struct bytes user, struct bytes name,
                                           struct bytes entries)
 {
 	const struct mail_user u = mail_user_of(c->task.user.server, NULL, user, false);
@@ -182,7 +182,7 @@ static acl_rights_t rights_of_book_sharee(const struct jmap_call *c, struct byte
 }
 
 /* BOOK is NULL to check the shareWith of a new one. */
-static bool plan_book_sharing(struct jmap_call *c, const struct collection *book, json_t *before, json_t *after,
+static bool plan_book_sharing(struct call *c, const struct collection *book, json_t *before, json_t *after,
                               struct sharing_plan *plan_r)
 {
 	const struct share_scope scope = scope_of_book(c, book != NULL ? book->rights : COLLECTION_ALL);
@@ -191,12 +191,12 @@ static bool plan_book_sharing(struct jmap_call *c, const struct collection *book
 	                       json_object_get(before, "shareWith"), json_object_get(after, "shareWith"), plan_r);
 }
 
-static bool apply_book_sharing(struct jmap_call *c, unsigned object, const struct collection *book, const json_t *after,
+static bool apply_book_sharing(struct call *c, unsigned object, const struct collection *book, const json_t *after,
                                const struct sharing_plan *plan)
 {
-	const struct jmap_place place = { object, BOOK_SHARE };
-	const struct operation_id operation = jmap_operation(c, place);
-	const bool was_done = jmap_was_done(c, place);
+	const struct call_place place = { object, BOOK_SHARE };
+	const struct operation_id operation = call_operation(c, place);
+	const bool was_done = call_was_done(c, place);
 	struct share_notice *notices;
 	struct mail_error e;
 
@@ -216,10 +216,10 @@ static bool apply_book_sharing(struct jmap_call *c, unsigned object, const struc
 
 /* ---- /set ---- */
 
-static json_t *create_address_book(struct jmap_call *c, unsigned object, json_t *given)
+static json_t *create_address_book(struct call *c, unsigned object, json_t *given)
 {
-	const struct jmap_place place = { object, BOOK_STORE };
-	const struct operation_id operation = jmap_operation(c, place);
+	const struct call_place place = { object, BOOK_STORE };
+	const struct operation_id operation = call_operation(c, place);
 	const struct bytes name = dav_collection_name(c->root, MAILBOX_ADDRESSBOOK, jmap_new_id(c, place, 'b'),
 	                                              &c->task.arena);
 	struct book_changes x = { .call = c, .after = given };
@@ -240,12 +240,12 @@ static json_t *create_address_book(struct jmap_call *c, unsigned object, json_t 
 	/* The book exists now. If it cannot be shared, the response shows that in its shareWith. */
 	if (!plan_book_sharing(c, &book, NULL, given, &plan) || !apply_book_sharing(c, object, &book, given, &plan))
 		json_decref(jmap_take_refusal(c));
-	return jmap_has_failed(c) ? NULL : jmap_string(book.id);
+	return call_has_failed(c) ? NULL : jmap_string(book.id);
 }
 
-static bool update_address_book(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+static bool update_address_book(struct call *c, unsigned object, json_t *before, json_t *after)
 {
-	const struct operation_id operation = jmap_operation(c, (struct jmap_place){ object, BOOK_STORE });
+	const struct operation_id operation = call_operation(c, (struct call_place){ object, BOOK_STORE });
 	const struct collection *book = contacts_book(c, type_id_of(before));
 	struct book_changes x = { .call = c, .before = before, .after = after };
 	struct sharing_plan plan;
@@ -258,9 +258,9 @@ static bool update_address_book(struct jmap_call *c, unsigned object, json_t *be
 	       apply_book_sharing(c, object, book, after, &plan);
 }
 
-static bool destroy_address_book(struct jmap_call *c, unsigned object, json_t *before)
+static bool destroy_address_book(struct call *c, unsigned object, json_t *before)
 {
-	const struct operation_id operation = jmap_operation(c, (struct jmap_place){ object, BOOK_STORE });
+	const struct operation_id operation = call_operation(c, (struct call_place){ object, BOOK_STORE });
 	const struct collection *book = contacts_book(c, type_id_of(before));
 	struct mail_error e;
 
@@ -284,11 +284,11 @@ static void report_default_book(json_t *response, const struct collection *book,
 }
 
 /* RFC 9610 section 2.3: a choice that is not possible is ignored. */
-static bool set_default_book(struct jmap_call *c, unsigned object, json_t *response)
+static bool set_default_book(struct call *c, unsigned object, json_t *response)
 {
 	const struct bytes id = jmap_bytes(json_object_get(c->head.arguments, "onSuccessSetIsDefault"));
-	const struct jmap_place place = { object, BOOK_STORE };
-	const struct operation_id operation = jmap_operation(c, place);
+	const struct call_place place = { object, BOOK_STORE };
+	const struct operation_id operation = call_operation(c, place);
 	const struct collection *book;
 	struct mail_error e;
 	mailbox_id_t old;
@@ -301,10 +301,10 @@ static bool set_default_book(struct jmap_call *c, unsigned object, json_t *respo
 		return true;
 	book = contacts_refresh(c) != NULL ? contacts_book(c, id) : NULL;
 	old = find_default_book(c);
-	if (book == NULL || (book->mailbox.id == old && !jmap_was_done(c, place)))
-		return !jmap_has_failed(c);
+	if (book == NULL || (book->mailbox.id == old && !call_was_done(c, place)))
+		return !call_has_failed(c);
 	if (!address_book_set_default(&c->task, book, &operation, &e))
-		return jmap_fail_with(c, &e);
+		return call_fail_with(c, &e);
 	for (const struct collection *b = c->contacts->books; b < c->contacts->books + c->contacts->book_count; b++) {
 		if (b == book || b->mailbox.id == old)
 			report_default_book(response, b, b == book);

@@ -72,13 +72,13 @@ static enum blob_result read_medium_blob(struct bytes text, struct bytes id, str
 	return is_found ? BLOB_FOUND : BLOB_NOT_FOUND;
 }
 
-enum blob_result contact_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work)
+enum blob_result contact_blob_read(struct call *c, struct bytes id, struct buffer *to, uint64_t *work)
 {
 	const struct contact *x = contacts_card(c, bytes_sub(id, 0, CONTACT_ID_LENGTH));
 	enum blob_result result = BLOB_NOT_FOUND;
 	struct buffer text = { 0 };
 
-	if (x != NULL && jmap_charge(c, JMAP_MEMORY_BLOB, x->resource->size) && contact_read_text(c, x, &text) &&
+	if (x != NULL && call_charge(c, CALL_MEMORY_BLOB, x->resource->size) && contact_read_text(c, x, &text) &&
 	    text.n > 0) {
 		if (id.n == CONTACT_ID_LENGTH)
 			buffer_add(to, buffer_bytes(&text));
@@ -86,7 +86,7 @@ enum blob_result contact_blob_read(struct jmap_call *c, struct bytes id, struct 
 	}
 	*work += text.n;
 	buffer_fini(&text);
-	return jmap_has_failed(c) ? BLOB_FAILED : result;
+	return call_has_failed(c) ? BLOB_FAILED : result;
 }
 
 /* ---- from clients ---- */
@@ -124,7 +124,7 @@ static bool is_plain_media_type(struct bytes type)
 	return type.n <= 255 && bytes_find(type, '/') < type.n;
 }
 
-static bool embed_medium_data(struct jmap_call *c, json_t *medium, struct bytes data)
+static bool embed_medium_data(struct call *c, json_t *medium, struct bytes data)
 {
 	const bool is_photo = bytes_equal_str(jmap_bytes(json_object_get(medium, "kind")), "photo");
 	struct bytes type = jmap_bytes(json_object_get(medium, "mediaType"));
@@ -143,7 +143,7 @@ static bool embed_medium_data(struct jmap_call *c, json_t *medium, struct bytes 
 	return true;
 }
 
-static bool embed_medium_blob(struct jmap_call *c, json_t *medium, struct bytes blob_id)
+static bool embed_medium_blob(struct call *c, json_t *medium, struct bytes blob_id)
 {
 	struct buffer data = { 0 };
 	const enum blob_result result = jmap_blob_read(c, blob_id, &data);
@@ -158,7 +158,7 @@ static bool embed_medium_blob(struct jmap_call *c, json_t *medium, struct bytes 
 	return ok;
 }
 
-bool contact_media_from_blobs(struct jmap_call *c, json_t *object, const char *id, const json_t *stored)
+bool contact_media_from_blobs(struct call *c, json_t *object, const char *id, const json_t *stored)
 {
 	json_t *media = json_deep_copy(json_object_get(object, "media"));
 	size_t size = 0;

@@ -6,6 +6,6 @@
 
 /* Append the blob whose ID is that of a ContactCard, followed by a hash for one of its media. The bytes that are
  * examined are added to *WORK. */
-enum blob_result contact_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work);
+enum blob_result contact_blob_read(struct call *c, struct bytes id, struct buffer *to, uint64_t *work);
 
 #endif

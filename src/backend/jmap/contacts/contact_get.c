@@ -7,7 +7,7 @@
 /* The index has these. */
 #define INDEXED_PROPERTIES "id addressBookIds uid"
 
-bool contact_read_text(struct jmap_call *c, const struct contact *x, struct buffer *to)
+bool contact_read_text(struct call *c, const struct contact *x, struct buffer *to)
 {
 	struct resource *newer = NULL;
 	struct mail_error e;
@@ -16,7 +16,7 @@ bool contact_read_text(struct jmap_call *c, const struct contact *x, struct buff
 	if (!ok && e.code == MAIL_EXPUNGED)
 		ok = collection_resource(&c->task, x->book, x->resource->name, &newer, &e) &&
 		     (newer == NULL || collection_read(&c->task, newer, to, &e));
-	return ok || e.code == MAIL_EXPUNGED || e.code == MAIL_NO_MAILBOX || jmap_fail_with(c, &e);
+	return ok || e.code == MAIL_EXPUNGED || e.code == MAIL_NO_MAILBOX || call_fail_with(c, &e);
 }
 
 static bool needs_card_text(const char *wanted)
@@ -31,7 +31,7 @@ static bool needs_card_text(const char *wanted)
 }
 
 /* A card that cannot be parsed, which only an import can have stored, appears as an empty one. */
-static json_t *read_contact_card(struct jmap_call *c, const struct contact *x, const char *wanted)
+static json_t *read_contact_card(struct call *c, const struct contact *x, const char *wanted)
 {
 	struct buffer text = { 0 };
 	struct arena a = { 0 };
@@ -51,7 +51,7 @@ static json_t *read_contact_card(struct jmap_call *c, const struct contact *x, c
 	return object;
 }
 
-json_t *contact_object(struct jmap_call *c, const struct contact *x, const char *wanted)
+json_t *contact_object(struct call *c, const struct contact *x, const char *wanted)
 {
 	json_t *object = needs_card_text(wanted) ? read_contact_card(c, x, wanted) : json_object(), *books;
 
@@ -66,7 +66,7 @@ json_t *contact_object(struct jmap_call *c, const struct contact *x, const char 
 }
 
 /* A /set keeps the objects that it has read, so they are counted. */
-json_t *contact_find(struct jmap_call *c, struct bytes id)
+json_t *contact_find(struct call *c, struct bytes id)
 {
 	const struct contact *x = contacts_card(c, id);
 	json_t *object = x != NULL ? contact_object(c, x, NULL) : NULL;
@@ -86,7 +86,7 @@ json_t *contact_find(struct jmap_call *c, struct bytes id)
 /* ---- /get ---- */
 
 struct contact_listing {
-	struct jmap_call *call;
+	struct call *call;
 	json_t *properties; /* as keys; NULL: all */
 	const char *wanted;
 	struct buffer text;
@@ -96,9 +96,9 @@ struct contact_listing {
 /* A vendor's properties have a colon. */
 static bool read_wanted_contact_properties(struct contact_listing *g, const struct jmap_type *type, const json_t *list)
 {
-	struct jmap_call *c = g->call;
+	struct call *c = g->call;
 
-	g->properties = jmap_keep(c, json_pack("{s:b}", "id", true));
+	g->properties = call_keep(c, json_pack("{s:b}", "id", true));
 	g->wanted = "id";
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const struct bytes name = jmap_bytes(json_array_get(list, i));
@@ -106,7 +106,7 @@ static bool read_wanted_contact_properties(struct contact_listing *g, const stru
 		const struct bytes word = is_known ? name : BYTES_LIT(":");
 
 		if (!is_known && bytes_find(name, ':') == name.n)
-			return jmap_fail(c, "invalidArguments", "ContactCard has no property \"%.*s\"",
+			return call_fail(c, "invalidArguments", "ContactCard has no property \"%.*s\"",
 			                 TYPE_QUOTED(name));
 		jmap_set_member(g->properties, name, json_true());
 		if (!bytes_has_word(bytes_of(g->wanted), word))
@@ -140,38 +140,39 @@ static bool write_all_contacts(struct contact_listing *g)
 	const struct contacts *all = contacts_with_cards(g->call);
 
 	if (all != NULL && all->card_count > JMAP_MAX_GET)
-		return jmap_fail(g->call, "requestTooLarge",
+		return call_fail(g->call, "requestTooLarge",
 		                 "The account has more than %d cards: use ContactCard/query.", JMAP_MAX_GET);
-	for (size_t i = 0; !jmap_has_failed(g->call) && i < all->card_count; i++)
+	for (size_t i = 0; !call_has_failed(g->call) && i < all->card_count; i++)
 		(void)write_contact(g, &all->cards[i]);
-	return !jmap_has_failed(g->call);
+	return !call_has_failed(g->call);
 }
 
-bool contact_get(struct jmap_call *c, const struct jmap_type *type)
+bool contact_get(struct call *c)
 {
-	json_t *ids = NULL, *properties = NULL, *missing = jmap_keep(c, json_array());
+	const struct jmap_type *type = c->handler->type;
+	json_t *ids = NULL, *properties = NULL, *missing = call_keep(c, json_array());
 	struct contact_listing g = { .call = c };
 	bool ok;
 
-	if (!jmap_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
-	    !jmap_argument(c, "properties", JSON_ARRAY, &properties) ||
+	if (!call_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
+	    !call_argument(c, "properties", JSON_ARRAY, &properties) ||
 	    (properties != NULL && !read_wanted_contact_properties(&g, type, properties)) || !jmap_track(c, type))
 		return false;
 	buffer_add_u8(&g.text, '{');
 	json_key_string(&g.text, "accountId", bytes_of(c->head.account_id));
-	json_key_string(&g.text, "state", jmap_bytes(jmap_keep(c, jmap_state(c, type->name))));
+	json_key_string(&g.text, "state", jmap_bytes(call_keep(c, jmap_state(c, type->name))));
 	jmap_close_ledger(c);
 	buffer_add_str(&g.text, ",\"list\":[");
 	ok = ids != NULL || write_all_contacts(&g);
 	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
 		if (!write_contact(&g, contacts_card(c, jmap_bytes(json_array_get(ids, i)))))
 			(void)json_array_append(missing, json_array_get(ids, i));
-		ok = !jmap_has_failed(c);
+		ok = !call_has_failed(c);
 	}
 	buffer_add_str(&g.text, "],\"notFound\":");
 	jmap_json_write(&g.text, missing);
 	buffer_add_u8(&g.text, '}');
-	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&g.text));
+	ok = ok && call_respond_text(c, NULL, buffer_bytes(&g.text));
 	buffer_fini(&g.text);
 	return ok;
 }

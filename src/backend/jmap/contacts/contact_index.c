@@ -7,7 +7,7 @@
 /* A type in the ledger whose only object has the stamp for which the cards were last recorded. */
 #define CONTACTS_STAMP_TYPE "ContactCard.stamp"
 
-struct contacts *contacts_refresh(struct jmap_call *c)
+struct contacts *contacts_refresh(struct call *c)
 {
 	struct buffer tokens = { 0 };
 	struct collection *books;
@@ -17,7 +17,7 @@ struct contacts *contacts_refresh(struct jmap_call *c)
 	uint64_t stamp;
 
 	if (!collection_list(&c->task, c->root, MAILBOX_ADDRESSBOOK, &books, &count, &e)) {
-		(void)jmap_fail_with(c, &e);
+		(void)call_fail_with(c, &e);
 		return NULL;
 	}
 	for (size_t i = 0; i < count; i++) {
@@ -40,12 +40,12 @@ struct contacts *contacts_refresh(struct jmap_call *c)
 	return all;
 }
 
-struct contacts *contacts_of(struct jmap_call *c)
+struct contacts *contacts_of(struct call *c)
 {
 	return c->contacts != NULL ? c->contacts : contacts_refresh(c);
 }
 
-const struct collection *contacts_book(struct jmap_call *c, struct bytes id)
+const struct collection *contacts_book(struct call *c, struct bytes id)
 {
 	const struct contacts *all = contacts_of(c);
 
@@ -111,7 +111,7 @@ static void separate_duplicate_contacts(struct contact *cards, size_t count, str
 	}
 }
 
-struct contacts *contacts_with_cards(struct jmap_call *c)
+struct contacts *contacts_with_cards(struct call *c)
 {
 	struct contacts *all = contacts_of(c);
 	struct arena *a = &c->task.arena;
@@ -124,7 +124,7 @@ struct contacts *contacts_with_cards(struct jmap_call *c)
 	lists = arena_array(a, all->book_count + 1, sizeof(*lists));
 	for (size_t i = 0; i < all->book_count; i++) {
 		if (!collection_resources(&c->task, &all->books[i], NULL, &lists[i], &e) && e.code != MAIL_NO_MAILBOX) {
-			(void)jmap_fail_with(c, &e);
+			(void)call_fail_with(c, &e);
 			return NULL;
 		}
 		count += lists[i].count;
@@ -145,7 +145,7 @@ struct contacts *contacts_with_cards(struct jmap_call *c)
 	return all;
 }
 
-const struct contact *contacts_card(struct jmap_call *c, struct bytes id)
+const struct contact *contacts_card(struct call *c, struct bytes id)
 {
 	const struct contacts *all = id.n == CONTACT_ID_LENGTH ? contacts_with_cards(c) : NULL;
 	struct contact key = { 0 };
@@ -158,7 +158,7 @@ const struct contact *contacts_card(struct jmap_call *c, struct bytes id)
 
 /* ---- states ---- */
 
-bool contacts_track(struct jmap_call *c)
+bool contacts_track(struct call *c)
 {
 	const struct contacts *all = contacts_refresh(c);
 	struct ledger *l = jmap_ledger(c);
@@ -183,7 +183,7 @@ bool contacts_track(struct jmap_call *c)
 	}
 	ok = (ledger_track(l, "ContactCard", items, all->card_count, &e) &&
 	      ledger_track(l, CONTACTS_STAMP_TYPE, &stamp, 1, &e)) ||
-	     jmap_fail_with(c, &e);
+	     call_fail_with(c, &e);
 	arena_fini(&a);
 	return ok;
 }

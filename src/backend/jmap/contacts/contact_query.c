@@ -45,7 +45,7 @@ static const struct contact_condition {
 #define CONTACT_CONDITION_COUNT (sizeof(contact_conditions) / sizeof(*contact_conditions))
 
 struct contact_search {
-	struct jmap_call *call;
+	struct call *call;
 	const char *wanted; /* the properties to read */
 	json_t *terms;      /* a condition's text -> an array of its terms, folded */
 	size_t term_count;
@@ -64,7 +64,7 @@ static const struct contact_condition *find_contact_condition(struct bytes name)
 	return NULL;
 }
 
-bool contact_check_condition(struct jmap_call *c, json_t *condition)
+bool contact_check_condition(struct call *c, json_t *condition)
 {
 	const char *names = "";
 	int64_t time;
@@ -76,7 +76,7 @@ bool contact_check_condition(struct jmap_call *c, json_t *condition)
 			break;
 		if ((row->test == IS_BEFORE || row->test == IS_AFTER) &&
 		    !jmap_read_date(json_object_iter_value(it), &time, NULL))
-			return jmap_fail(c, "invalidArguments", "the condition \"%s\" must be a UTCDate", row->name);
+			return call_fail(c, "invalidArguments", "the condition \"%s\" must be a UTCDate", row->name);
 		names = arena_printf(&c->task.arena, "%s %s", names, row->name);
 	}
 	return type_check_condition(c, condition, names, "");
@@ -137,7 +137,7 @@ static bool prepare_contact_condition(void *arg, json_t *condition)
 			jmap_set_member(s->terms, text, split_contact_terms(s, text));
 	}
 	return s->term_count <= MAX_CONTACT_TERMS ||
-	       jmap_fail(s->call, "unsupportedFilter", "the filter has more than %d words", MAX_CONTACT_TERMS);
+	       call_fail(s->call, "unsupportedFilter", "the filter has more than %d words", MAX_CONTACT_TERMS);
 }
 
 /* ---- testing ---- */
@@ -252,17 +252,17 @@ static json_t *contact_sort_keys(const json_t *object, const struct jmap_query *
 	return keys;
 }
 
-json_t *contact_select(struct jmap_call *c, const struct jmap_query *q)
+json_t *contact_select(struct call *c, const struct jmap_query *q)
 {
-	struct contact_search s = { .call = c, .wanted = "id", .terms = jmap_keep(c, json_object()) };
+	struct contact_search s = { .call = c, .wanted = "id", .terms = call_keep(c, json_object()) };
 	const struct contacts *all = contacts_with_cards(c);
-	json_t *found = jmap_keep(c, json_array());
+	json_t *found = call_keep(c, json_array());
 
 	if (all == NULL || !jmap_filter_each(q->filter, prepare_contact_condition, &s))
 		return NULL;
 	for (size_t i = 0; i < q->sort_count; i++)
 		want_contact_properties(&s, bytes_sub(q->sort[i].property, 0, bytes_find(q->sort[i].property, '/')));
-	for (size_t i = 0; i < all->card_count && reading_may_continue(c, 0, 0) && !jmap_has_failed(c); i++) {
+	for (size_t i = 0; i < all->card_count && reading_may_continue(c, 0, 0) && !call_has_failed(c); i++) {
 		s.object = contact_object(c, &all->cards[i], s.wanted);
 		if (s.object != NULL && jmap_filter_matches(q->filter, test_contact_condition, &s))
 			(void)json_array_append_new(found, contact_sort_keys(s.object, q));
@@ -272,5 +272,5 @@ json_t *contact_select(struct jmap_call *c, const struct jmap_query *q)
 	}
 	for (size_t k = 0; k < CONTACT_CONDITION_COUNT; k++)
 		buffer_fini(&s.texts[k]);
-	return jmap_has_failed(c) ? NULL : json_incref(found);
+	return call_has_failed(c) ? NULL : json_incref(found);
 }

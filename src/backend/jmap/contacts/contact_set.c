@@ -11,7 +11,7 @@
 #define CONTACTS_MAX_STORED_BYTES (64u << 20) /* by one call */
 
 struct contact_change {
-	struct jmap_call *call;
+	struct call *call;
 	struct arena arena;
 	struct buffer old_text, text;
 	struct vcomponent *card;
@@ -28,19 +28,19 @@ static void end_contact_change(struct contact_change *x)
 	arena_fini(&x->arena);
 }
 
-static struct jmap_place place_of_contact(unsigned object)
+static struct call_place place_of_contact(unsigned object)
 {
-	return (struct jmap_place){ object, 0 };
+	return (struct call_place){ object, 0 };
 }
 
-static bool check_book_is_writable(struct jmap_call *c, const struct collection *book)
+static bool check_book_is_writable(struct call *c, const struct collection *book)
 {
 	return (~book->rights & CONTACTS_WRITE) == 0 ||
 	       jmap_refuse(c, "forbidden", "you may not change the cards of this address book");
 }
 
 /* The one book in the addressBookIds of OBJECT, in which a creation id is replaced. */
-static const struct collection *book_of_contact(struct jmap_call *c, json_t *object)
+static const struct collection *book_of_contact(struct call *c, json_t *object)
 {
 	json_t *ids = json_object_get(object, "addressBookIds");
 	void *first = json_object_iter(ids);
@@ -70,24 +70,24 @@ static json_t *without_empty_properties(json_t *object)
 	return copy;
 }
 
-static void set_missing_date(struct jmap_call *c, json_t *object, const char *name)
+static void set_missing_date(struct call *c, json_t *object, const char *name)
 {
 	if (json_object_get(object, name) == NULL)
 		(void)json_object_set_new(object, name, jmap_date(c->head.time, 0));
 }
 
-static bool check_contact_is_small(struct jmap_call *c, const struct vcomponent *card)
+static bool check_contact_is_small(struct call *c, const struct vcomponent *card)
 {
 	return jscontact_is_complete(card) ||
 	       jmap_refuse(c, "tooLarge", "a card can have %d lines, parameters and values", JSCONTACT_MAX_ITEMS);
 }
 
 /* A small patch or a blob id can stand for a large card. */
-static bool count_stored_contact(struct jmap_call *c, size_t size)
+static bool count_stored_contact(struct call *c, size_t size)
 {
 	const size_t total = c->contacts->stored_bytes + size;
 
-	if (total > CONTACTS_MAX_STORED_BYTES || !jmap_try_charge(c, JMAP_MEMORY_BLOB, total))
+	if (total > CONTACTS_MAX_STORED_BYTES || !call_try_charge(c, CALL_MEMORY_BLOB, total))
 		return jmap_refuse(c, "rateLimit",
 		                   "the cards of this call are too large together: send this one again");
 	c->contacts->stored_bytes = total;
@@ -97,7 +97,7 @@ static bool count_stored_contact(struct jmap_call *c, size_t size)
 /* Apply x->object to x->card, and store that as x->put describes. */
 static bool store_contact(struct contact_change *x, unsigned object)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	json_t *stored = jscontact_read(x->card, "media");
 	const bool has_media = contact_media_from_blobs(c, x->object, x->id, stored);
 	const struct vcomponent *written;
@@ -122,7 +122,7 @@ static bool store_contact(struct contact_change *x, unsigned object)
 		return jmap_refuse(c, written == NULL ? "tooLarge" : "invalidProperties", "%s", refusal.why.what);
 	if (!check_contact_is_small(c, written) || !count_stored_contact(c, x->text.n))
 		return false;
-	x->put.operation = jmap_operation(c, place_of_contact(object));
+	x->put.operation = call_operation(c, place_of_contact(object));
 	return collection_put(&c->task, &x->put, 1) || jmap_refuse_with(c, &x->put.error);
 }
 
@@ -137,13 +137,13 @@ static bool parse_contact_to_change(struct contact_change *x, struct bytes text)
 }
 
 /* A name that no resource has. It is also the UID of a card that was given none. */
-static const char *new_contact_name(struct jmap_call *c, unsigned object)
+static const char *new_contact_name(struct call *c, unsigned object)
 {
 	uint8_t k[SESSION_ID_SIZE];
 	struct buffer text = { 0 };
 	const char *name;
 
-	jmap_place_key(c, place_of_contact(object), k);
+	call_place_key(c, place_of_contact(object), k);
 	k[6] = (uint8_t)((k[6] & 0x0f) | 0x40); /* a UUID of version 4 */
 	k[8] = (uint8_t)((k[8] & 0x3f) | 0x80);
 	for (size_t i = 0; i < 16; i++)
@@ -153,7 +153,7 @@ static const char *new_contact_name(struct jmap_call *c, unsigned object)
 	return name;
 }
 
-static struct bytes new_resource_name(struct jmap_call *c, unsigned object)
+static struct bytes new_resource_name(struct call *c, unsigned object)
 {
 	return bytes_of(arena_printf(&c->task.arena, "%s.vcf", new_contact_name(c, object)));
 }
@@ -162,7 +162,7 @@ static struct bytes new_resource_name(struct jmap_call *c, unsigned object)
 
 static bool prepare_new_contact(struct contact_change *x, unsigned object, json_t *given)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	json_t *all;
 	struct bytes uid;
 
@@ -187,19 +187,19 @@ static bool prepare_new_contact(struct contact_change *x, unsigned object, json_
 
 static bool check_contact_is_new(struct contact_change *x)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 
 	if (contacts_card(c, bytes_of(x->id)) == NULL && json_object_get(c->contacts->created_ids, x->id) == NULL)
-		return !jmap_has_failed(c);
+		return !call_has_failed(c);
 	(void)jmap_refuse(c, "alreadyExists", "the account has a card with this uid");
 	(void)json_object_set_new(c->refusal, "existingId", json_string(x->id));
 	return false;
 }
 
-json_t *contact_create(struct jmap_call *c, unsigned object, json_t *given)
+json_t *contact_create(struct call *c, unsigned object, json_t *given)
 {
 	struct contact_change x = { .call = c, .put.name = new_resource_name(c, object) };
-	const bool was_done = jmap_was_done(c, place_of_contact(object));
+	const bool was_done = call_was_done(c, place_of_contact(object));
 	bool ok = prepare_new_contact(&x, object, given);
 
 	if (ok && !was_done)
@@ -209,7 +209,7 @@ json_t *contact_create(struct jmap_call *c, unsigned object, json_t *given)
 	if (!ok)
 		return NULL;
 	if (c->contacts->created_ids == NULL)
-		c->contacts->created_ids = jmap_keep(c, json_object());
+		c->contacts->created_ids = call_keep(c, json_object());
 	(void)json_object_set_new(c->contacts->created_ids, x.id, json_true());
 	return json_string(x.id);
 }
@@ -218,7 +218,7 @@ json_t *contact_create(struct jmap_call *c, unsigned object, json_t *given)
 
 static bool plan_contact_move(struct contact_change *x, unsigned object, const struct contact *old)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	struct resource *taken;
 	struct mail_error e;
 
@@ -234,7 +234,7 @@ static bool plan_contact_move(struct contact_change *x, unsigned object, const s
 
 static bool replace_contact(struct contact_change *x, unsigned object, json_t *before, json_t *after)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	const struct contact *old = contacts_card(c, type_id_of(before));
 
 	if (old == NULL || !check_book_is_writable(c, old->book) ||
@@ -254,22 +254,22 @@ static bool replace_contact(struct contact_change *x, unsigned object, json_t *b
 	       store_contact(x, object);
 }
 
-bool contact_update(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+bool contact_update(struct call *c, unsigned object, json_t *before, json_t *after)
 {
 	struct contact_change x = { .call = c };
-	const bool ok = jmap_was_done(c, place_of_contact(object)) || replace_contact(&x, object, before, after);
+	const bool ok = call_was_done(c, place_of_contact(object)) || replace_contact(&x, object, before, after);
 
 	end_contact_change(&x);
 	return ok;
 }
 
-bool contact_destroy(struct jmap_call *c, unsigned object, json_t *before)
+bool contact_destroy(struct call *c, unsigned object, json_t *before)
 {
-	const struct operation_id operation = jmap_operation(c, place_of_contact(object));
+	const struct operation_id operation = call_operation(c, place_of_contact(object));
 	const struct contact *old = contacts_card(c, type_id_of(before));
 	struct mail_error e;
 
-	if (jmap_was_done(c, place_of_contact(object)))
+	if (call_was_done(c, place_of_contact(object)))
 		return true;
 	return old != NULL && check_book_is_writable(c, old->book) &&
 	       (collection_remove(&c->task, old->book, old->resource, BYTES_NONE, &operation, &e) ||

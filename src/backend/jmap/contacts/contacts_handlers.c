@@ -62,47 +62,47 @@ static const struct jmap_type contact_type = {
 };
 
 /* The lock follows the ledger, here and wherever both are held. */
-static bool set_contacts(struct jmap_call *c, const struct jmap_type *type)
+static bool set_contacts(struct call *c)
 {
 	struct collection_lock *lock;
 	json_t *id = NULL;
 	bool removes, ok;
 
-	if (!jmap_bool_argument(c, "onDestroyRemoveContents", &removes) ||
-	    !jmap_argument(c, "onSuccessSetIsDefault", JSON_STRING, &id) || jmap_ledger(c) == NULL)
+	if (!call_bool_argument(c, "onDestroyRemoveContents", &removes) ||
+	    !call_argument(c, "onSuccessSetIsDefault", JSON_STRING, &id) || jmap_ledger(c) == NULL)
 		return false;
 	lock = collection_lock(&c->task, c->root);
-	ok = jmap_set(c, type);
+	ok = jmap_set(c);
 	collection_unlock(&lock);
 	return ok;
 }
 
 /* A user gets their first address book when they use one of these methods. If it cannot be created, as on a full disk,
  * they have none yet. */
-static bool run_contacts_method(struct jmap_call *c, const struct jmap_type *type)
+static bool run_contacts_method(struct call *c)
 {
 	const char *action = strchr(c->head.method, '/') + 1;
 	struct mail_error e;
 
 	if (c->is_owner && !collection_provide(&c->task, c->root, MAILBOX_ADDRESSBOOK, &e) && e.code != MAIL_NO_SPACE)
-		return jmap_fail_with(c, &e);
+		return call_fail_with(c, &e);
 	if (strcmp(action, "get") == 0)
-		return type == &contact_type ? contact_get(c, type) : jmap_get(c, type);
+		return c->handler->type == &contact_type ? contact_get(c) : jmap_get(c);
 	if (strcmp(action, "set") == 0)
-		return set_contacts(c, type);
+		return set_contacts(c);
 	if (strcmp(action, "changes") == 0)
-		return jmap_changes(c, type);
-	return strcmp(action, "query") == 0 ? jmap_query(c, type) : jmap_query_changes(c, type);
+		return jmap_changes(c);
+	return strcmp(action, "query") == 0 ? jmap_query(c) : jmap_query_changes(c);
 }
 
-const struct jmap_handler jmap_contacts_handlers[] = {
-	{ "AddressBook/get", run_contacts_method, &jmap_address_book_type, false },
-	{ "AddressBook/changes", run_contacts_method, &jmap_address_book_type, false },
-	{ "AddressBook/set", run_contacts_method, &jmap_address_book_type, false },
-	{ "ContactCard/get", run_contacts_method, &contact_type, false },
-	{ "ContactCard/changes", run_contacts_method, &contact_type, false },
-	{ "ContactCard/query", run_contacts_method, &contact_type, false },
-	{ "ContactCard/queryChanges", run_contacts_method, &contact_type, false },
-	{ "ContactCard/set", run_contacts_method, &contact_type, false },
-	{ NULL, NULL, NULL, false },
+const struct call_handler jmap_contacts_handlers[] = {
+	{ "AddressBook/get", run_contacts_method, &jmap_address_book_type, 0 },
+	{ "AddressBook/changes", run_contacts_method, &jmap_address_book_type, 0 },
+	{ "AddressBook/set", run_contacts_method, &jmap_address_book_type, 0 },
+	{ "ContactCard/get", run_contacts_method, &contact_type, 0 },
+	{ "ContactCard/changes", run_contacts_method, &contact_type, 0 },
+	{ "ContactCard/query", run_contacts_method, &contact_type, 0 },
+	{ "ContactCard/queryChanges", run_contacts_method, &contact_type, 0 },
+	{ "ContactCard/set", run_contacts_method, &contact_type, 0 },
+	{ 0 },
 };

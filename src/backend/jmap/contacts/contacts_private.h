@@ -37,26 +37,26 @@ struct contacts {
 };
 
 /* Read the address books again; or only if the call has not read them yet. */
-struct contacts *contacts_refresh(struct jmap_call *c);
-struct contacts *contacts_of(struct jmap_call *c);
+struct contacts *contacts_refresh(struct call *c);
+struct contacts *contacts_of(struct call *c);
 /* The same, with the cards listed. */
-struct contacts *contacts_with_cards(struct jmap_call *c);
+struct contacts *contacts_with_cards(struct call *c);
 /* NULL: there is none. ID may be a creation id. */
-const struct collection *contacts_book(struct jmap_call *c, struct bytes id);
-const struct contact *contacts_card(struct jmap_call *c, struct bytes id);
+const struct collection *contacts_book(struct call *c, struct bytes id);
+const struct contact *contacts_card(struct call *c, struct bytes id);
 void contact_id_of(struct bytes uid, char id_r[CONTACT_ID_LENGTH + 1]);
 /* For struct jmap_type. */
-bool contacts_track(struct jmap_call *c);
+bool contacts_track(struct call *c);
 
 /* ---- contact_get.c ---- */
 
 /* Append the vCard of X. It stays empty if X has just been removed. */
-bool contact_read_text(struct jmap_call *c, const struct contact *x, struct buffer *to);
+bool contact_read_text(struct call *c, const struct contact *x, struct buffer *to);
 /* A new ContactCard with at least the properties in WANTED (jscontact_read()). The card is not read unless they need
  * it. NULL also if X has just been removed. */
-json_t *contact_object(struct jmap_call *c, const struct contact *x, const char *wanted);
-json_t *contact_find(struct jmap_call *c, struct bytes id);
-bool contact_get(struct jmap_call *c, const struct jmap_type *type);
+json_t *contact_object(struct call *c, const struct contact *x, const char *wanted);
+json_t *contact_find(struct call *c, struct bytes id);
+bool contact_get(struct call *c);
 
 /* ---- contact_blob.c ---- */
 
@@ -64,15 +64,15 @@ bool contact_get(struct jmap_call *c, const struct jmap_type *type);
 void contact_media_to_blobs(json_t *object, const char *id);
 /* The reverse, for an OBJECT that a client has sent. Its media are copied first. STORED is the Card of ID with its
  * URIs, or NULL. */
-bool contact_media_from_blobs(struct jmap_call *c, json_t *object, const char *id, const json_t *stored);
+bool contact_media_from_blobs(struct call *c, json_t *object, const char *id, const json_t *stored);
 
 /* ---- contact_query.c and contact_set.c: for struct jmap_type ---- */
 
-bool contact_check_condition(struct jmap_call *c, json_t *condition);
-json_t *contact_select(struct jmap_call *c, const struct jmap_query *q);
-json_t *contact_create(struct jmap_call *c, unsigned object, json_t *given);
-bool contact_update(struct jmap_call *c, unsigned object, json_t *before, json_t *after);
-bool contact_destroy(struct jmap_call *c, unsigned object, json_t *before);
+bool contact_check_condition(struct call *c, json_t *condition);
+json_t *contact_select(struct call *c, const struct jmap_query *q);
+json_t *contact_create(struct call *c, unsigned object, json_t *given);
+bool contact_update(struct call *c, unsigned object, json_t *before, json_t *after);
+bool contact_destroy(struct call *c, unsigned object, json_t *before);
 
 /* ---- address_book.c ---- */
 

@@ -72,7 +72,7 @@ static json_t *folder_object(const struct folder_tree *t, const struct folder *f
 	return o;
 }
 
-static json_t *list_folder_objects(struct jmap_call *c)
+static json_t *list_folder_objects(struct call *c)
 {
 	const struct ledger *l = jmap_ledger(c);
 	struct shared_values cache = { 0 };
@@ -87,7 +87,7 @@ static json_t *list_folder_objects(struct jmap_call *c)
 	return all;
 }
 
-static void hide_may_share(struct jmap_call *c, json_t *all)
+static void hide_may_share(struct call *c, json_t *all)
 {
 	json_t *object;
 	size_t i;

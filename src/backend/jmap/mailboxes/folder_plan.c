@@ -3,7 +3,7 @@
 
 #include "folder_label.h"
 
-static bool read_planned_parent(struct jmap_call *c, const struct folder_tree *t, json_t *id, struct folder_plan *p)
+static bool read_planned_parent(struct call *c, const struct folder_tree *t, json_t *id, struct folder_plan *p)
 {
 	if (jmap_is_null(id))
 		return true;
@@ -11,10 +11,10 @@ static bool read_planned_parent(struct jmap_call *c, const struct folder_tree *t
 	return p->parent != NULL || jmap_refuse_property(c, "parentId", "the account has no such mailbox");
 }
 
-static bool read_planned_name(struct jmap_call *c, struct folder_tree *t, const struct folder *old, json_t *label,
+static bool read_planned_name(struct call *c, struct folder_tree *t, const struct folder *old, json_t *label,
                               struct folder_plan *p)
 {
-	const bool is_kept = old != NULL && json_equal(label, jmap_keep(c, jmap_string(old->label)));
+	const bool is_kept = old != NULL && json_equal(label, call_keep(c, jmap_string(old->label)));
 	struct bytes level = is_kept ? folder_last_level(old->name) : BYTES_NONE;
 	struct fault why;
 
@@ -26,7 +26,7 @@ static bool read_planned_name(struct jmap_call *c, struct folder_tree *t, const 
 	return true;
 }
 
-bool folder_plan_read(struct jmap_call *c, struct folder_tree *t, const struct folder *old, json_t *object,
+bool folder_plan_read(struct call *c, struct folder_tree *t, const struct folder *old, json_t *object,
                       struct folder_plan *p)
 {
 	json_t *role = json_object_get(object, "role"), *order = json_object_get(object, "sortOrder");
@@ -54,7 +54,7 @@ const struct folder *folder_plan_above(const struct folder_tree *t, const struct
 	return p->parent != NULL ? p->parent : folder_by_name(t, t->root);
 }
 
-static bool check_planned_parent(struct jmap_call *c, const struct folder_tree *t, const struct folder *old,
+static bool check_planned_parent(struct call *c, const struct folder_tree *t, const struct folder *old,
                                  const struct folder_plan *p)
 {
 	const struct folder *above = folder_plan_above(t, p);
@@ -73,7 +73,7 @@ static bool check_planned_parent(struct jmap_call *c, const struct folder_tree *
 	return true;
 }
 
-static bool refuse_duplicate_name(struct jmap_call *c, const struct folder *existing)
+static bool refuse_duplicate_name(struct call *c, const struct folder *existing)
 {
 	(void)jmap_refuse(c, "alreadyExists", "the parent already has a mailbox of that name");
 	(void)json_object_set_new(c->refusal, "existingId", json_string(existing->id));
@@ -103,7 +103,7 @@ static size_t longest_new_name(const struct folder_tree *t, const struct folder 
 	return longest;
 }
 
-static bool check_planned_name(struct jmap_call *c, const struct folder_tree *t, const struct folder *old,
+static bool check_planned_name(struct call *c, const struct folder_tree *t, const struct folder *old,
                                const struct folder_plan *p)
 {
 	const struct folder *existing = folder_by_name(t, p->name), *inbox = folder_by_name(t, t->root);
@@ -120,7 +120,7 @@ static bool check_planned_name(struct jmap_call *c, const struct folder_tree *t,
 	                            NAMES_MAX);
 }
 
-static bool check_planned_role(struct jmap_call *c, const struct folder_tree *t, const struct folder *old,
+static bool check_planned_role(struct call *c, const struct folder_tree *t, const struct folder *old,
                                const struct folder_plan *p)
 {
 	if (!c->is_owner)
@@ -135,14 +135,13 @@ static bool check_planned_role(struct jmap_call *c, const struct folder_tree *t,
 }
 
 /* Whether P needs a metadata entry to change. */
-static bool changes_folder_entries(const struct jmap_call *c, const struct folder *old, const struct folder_plan *p)
+static bool changes_folder_entries(const struct call *c, const struct folder *old, const struct folder_plan *p)
 {
 	return p->role != old->role || p->sort_order != old->sort_order ||
 	       (p->is_subscribed != old->is_subscribed && !c->is_owner);
 }
 
-bool folder_plan_check(struct jmap_call *c, struct folder_tree *t, const struct folder *old,
-                       const struct folder_plan *p)
+bool folder_plan_check(struct call *c, struct folder_tree *t, const struct folder *old, const struct folder_plan *p)
 {
 	const bool moves = old == NULL || old->parent != p->parent || !bytes_equal(old->name, p->name);
 

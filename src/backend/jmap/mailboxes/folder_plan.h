@@ -16,11 +16,10 @@ struct folder_plan {
 
 /* Read the properties of OBJECT, a Mailbox, in which null stands for the default. OLD is the folder that it describes,
  * or NULL for a new one. False: it is refused. */
-bool folder_plan_read(struct jmap_call *c, struct folder_tree *t, const struct folder *old, json_t *object,
+bool folder_plan_read(struct call *c, struct folder_tree *t, const struct folder *old, json_t *object,
                       struct folder_plan *p_r);
 /* Check P against the rest of the tree and the user's rights. False: it is refused. */
-bool folder_plan_check(struct jmap_call *c, struct folder_tree *t, const struct folder *old,
-                       const struct folder_plan *p);
+bool folder_plan_check(struct call *c, struct folder_tree *t, const struct folder *old, const struct folder_plan *p);
 /* The folder whose ACL a mailbox at P's place inherits, and which must allow it. NULL if the user cannot see it. */
 const struct folder *folder_plan_above(const struct folder_tree *t, const struct folder_plan *p);
 

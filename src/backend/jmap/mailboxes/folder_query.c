@@ -4,7 +4,7 @@
 #include "folder_methods.h"
 #include "mime.h"
 
-bool folder_check_condition(struct jmap_call *c, json_t *condition)
+bool folder_check_condition(struct call *c, json_t *condition)
 {
 	const char *key;
 	json_t *value;
@@ -19,17 +19,17 @@ bool folder_check_condition(struct jmap_call *c, json_t *condition)
 		else if (strcmp(key, "hasAnyRole") == 0 || strcmp(key, "isSubscribed") == 0)
 			is_valid = json_is_boolean(value);
 		else
-			return jmap_fail(c, "unsupportedFilter", "mailboxes cannot be filtered by \"%.100s\"", key);
+			return call_fail(c, "unsupportedFilter", "mailboxes cannot be filtered by \"%.100s\"", key);
 		if (!is_valid)
-			return jmap_fail(c, "invalidArguments", "the condition \"%s\" has the wrong type", key);
+			return call_fail(c, "invalidArguments", "the condition \"%s\" has the wrong type", key);
 		if (json_string_length(value) > NAMES_MAX)
-			return jmap_fail(c, "unsupportedFilter", "the condition \"%s\" has more than %d bytes", key,
+			return call_fail(c, "unsupportedFilter", "the condition \"%s\" has more than %d bytes", key,
 			                 NAMES_MAX);
 	}
 	return true;
 }
 
-bool folder_matches(struct jmap_call *c, json_t *condition, json_t *object)
+bool folder_matches(struct call *c, json_t *condition, json_t *object)
 {
 	const char *key;
 	json_t *value;
@@ -110,12 +110,12 @@ static struct query_node *link_query_nodes(json_t *all, json_t *matches, struct 
 	return top;
 }
 
-bool folder_arrange(struct jmap_call *c, json_t *all, json_t *result)
+bool folder_arrange(struct call *c, json_t *all, json_t *result)
 {
 	bool sorts = false, filters = false;
 	struct query_node *nodes, *top;
 
-	if (!jmap_bool_argument(c, "sortAsTree", &sorts) || !jmap_bool_argument(c, "filterAsTree", &filters))
+	if (!call_bool_argument(c, "sortAsTree", &sorts) || !call_bool_argument(c, "filterAsTree", &filters))
 		return false;
 	if (!sorts && !filters)
 		return true;

@@ -5,7 +5,7 @@
 #include "folder_steps.h"
 
 /* A role can come from the name alone (the specialuse_ keys), and must neither go nor come with it. */
-static bool pin_folder_role(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+static bool pin_folder_role(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                             struct bytes to)
 {
 	struct mail_entry entry = { BYTES_LIT(METADATA_SPECIAL_USE), BYTES_LIT("") };
@@ -17,7 +17,7 @@ static bool pin_folder_role(struct jmap_call *c, unsigned object, struct folder_
 	special_use_write(&uses, f->uses);
 	if (uses.n > 0)
 		entry.value = buffer_bytes(&uses);
-	ok = folder_step_entries(c, (struct jmap_place){ object, FOLDER_PIN_ROLE }, f->name, &entry, 1);
+	ok = folder_step_entries(c, (struct call_place){ object, FOLDER_PIN_ROLE }, f->name, &entry, 1);
 	buffer_fini(&uses);
 	return ok;
 }
@@ -27,10 +27,10 @@ struct moved_subscriptions {
 	size_t new_count, old_count;
 };
 
-static bool list_moved_subscriptions(struct jmap_call *c, struct folder_tree *t, struct bytes from, struct bytes to,
+static bool list_moved_subscriptions(struct call *c, struct folder_tree *t, struct bytes from, struct bytes to,
                                      struct moved_subscriptions *m)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 
 	if (v == NULL)
 		return false;
@@ -56,7 +56,7 @@ static bool list_moved_subscriptions(struct jmap_call *c, struct folder_tree *t,
 }
 
 /* Subscriptions to names without mailboxes do no harm, so this leaves the call's refusal as it is. */
-static void clean_up_subscriptions(struct jmap_call *c, struct folder_subscription *changes, size_t count)
+static void clean_up_subscriptions(struct call *c, struct folder_subscription *changes, size_t count)
 {
 	json_t *refusal = c->refusal;
 
@@ -66,7 +66,7 @@ static void clean_up_subscriptions(struct jmap_call *c, struct folder_subscripti
 	c->refusal = refusal;
 }
 
-bool folder_rename(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f, struct bytes to)
+bool folder_rename(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f, struct bytes to)
 {
 	struct moved_subscriptions m = { 0 };
 
@@ -74,9 +74,9 @@ bool folder_rename(struct jmap_call *c, unsigned object, struct folder_tree *t, 
 		return false;
 	if (folder_step_subscribe(c, m.new_names, m.new_count) && folder_step_rename(c, object, f->name, to)) {
 		clean_up_subscriptions(c, m.old_names, m.old_count);
-		return !jmap_has_failed(c);
+		return !call_has_failed(c);
 	}
-	if (jmap_has_failed(c)) /* the rename may have been committed */
+	if (call_has_failed(c)) /* the rename may have been committed */
 		return false;
 	for (size_t i = 0; i < m.new_count; i++)
 		m.new_names[i].subscribes = !m.new_names[i].subscribes;

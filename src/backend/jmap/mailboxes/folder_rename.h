@@ -5,7 +5,6 @@
 #include "folder_tree.h"
 
 /* Give F, with all that is below it, the checked internal name TO. T is not updated. False: see jmap_change(). */
-bool folder_rename(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
-                   struct bytes to);
+bool folder_rename(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f, struct bytes to);
 
 #endif

@@ -9,7 +9,7 @@
 #include "folder_steps.h"
 
 /* Read the mailbox ID again, if the tree has it. For a placeholder that is the nearest mailbox above. */
-static bool reread_named_folder(struct jmap_call *c, struct folder_tree *t, const json_t *id)
+static bool reread_named_folder(struct call *c, struct folder_tree *t, const json_t *id)
 {
 	const struct folder *f = folder_by_id(t, jmap_bytes(id));
 
@@ -19,7 +19,7 @@ static bool reread_named_folder(struct jmap_call *c, struct folder_tree *t, cons
 }
 
 /* The tree for a change of the Mailbox OBJECT. NULL: the call has failed. */
-static struct folder_tree *tree_for_change(struct jmap_call *c, const json_t *object)
+static struct folder_tree *tree_for_change(struct call *c, const json_t *object)
 {
 	struct folder_tree *t = c->context;
 
@@ -42,7 +42,7 @@ static struct bytes special_use_text(struct folder_tree *t, unsigned use)
 }
 
 /* The entries in which F differs from P. */
-static size_t planned_entries(const struct jmap_call *c, struct folder_tree *t, const struct folder *f,
+static size_t planned_entries(const struct call *c, struct folder_tree *t, const struct folder *f,
                               const struct folder_plan *p, struct mail_entry entries_r[3])
 {
 	size_t count = 0;
@@ -63,7 +63,7 @@ static size_t planned_entries(const struct jmap_call *c, struct folder_tree *t, 
 
 /* Make F as P and SHARING say. The ACL is last, because users can take away their own rights. *HAS_CHANGED_R is set
  * after each change. */
-static bool apply_folder_plan(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+static bool apply_folder_plan(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                               const struct folder_plan *p, const struct sharing_plan *sharing, bool *has_changed_r)
 {
 	struct mail_entry entries[3];
@@ -74,7 +74,7 @@ static bool apply_folder_plan(struct jmap_call *c, unsigned object, struct folde
 			return false;
 		*has_changed_r = true;
 	}
-	if (!folder_step_entries(c, (struct jmap_place){ object, FOLDER_SET_ENTRIES }, p->name, entries, count))
+	if (!folder_step_entries(c, (struct call_place){ object, FOLDER_SET_ENTRIES }, p->name, entries, count))
 		return false;
 	*has_changed_r = *has_changed_r || count > 0;
 	if (c->is_owner && p->is_subscribed != f->is_subscribed) {
@@ -86,14 +86,14 @@ static bool apply_folder_plan(struct jmap_call *c, unsigned object, struct folde
 }
 
 /* The call has failed, and other errors would promise that nothing has changed. Returns false. */
-static bool fail_after_change(struct jmap_call *c)
+static bool fail_after_change(struct call *c)
 {
 	(void)json_object_set_new(c->error, "type", json_string("serverPartialFail"));
 	return false;
 }
 
 /* Bring T up to date after an attempt to apply P to F. */
-static bool follow_folder_plan(struct jmap_call *c, struct folder_tree *t, const struct folder *f,
+static bool follow_folder_plan(struct call *c, struct folder_tree *t, const struct folder *f,
                                const struct folder_plan *p)
 {
 	if (p->role != f->role)
@@ -104,10 +104,10 @@ static bool follow_folder_plan(struct jmap_call *c, struct folder_tree *t, const
 /* ---- creating ---- */
 
 /* A new mailbox inherits the ACL of ABOVE, which a given shareWith then changes. */
-static bool plan_first_sharing(struct jmap_call *c, struct folder_tree *t, const struct folder *above, json_t *given,
+static bool plan_first_sharing(struct call *c, struct folder_tree *t, const struct folder *above, json_t *given,
                                struct sharing_plan *sharing_r)
 {
-	json_t *wanted = json_object_get(given, "shareWith"), *inherited = jmap_keep(c, folder_sharees(t, above->acl));
+	json_t *wanted = json_object_get(given, "shareWith"), *inherited = call_keep(c, folder_sharees(t, above->acl));
 
 	if (jmap_is_null(wanted) && !mail_may(&c->task.user, MAY_ADMINISTER, above->name, above->acl))
 		wanted = NULL;
@@ -115,7 +115,7 @@ static bool plan_first_sharing(struct jmap_call *c, struct folder_tree *t, const
 }
 
 /* A setting that is refused now does not undo the creation: the response has the mailbox's actual properties. */
-static json_t *finish_new_folder(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+static json_t *finish_new_folder(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                                  struct folder_plan p, json_t *given)
 {
 	struct sharing_plan sharing;
@@ -133,13 +133,13 @@ static json_t *finish_new_folder(struct jmap_call *c, unsigned object, struct fo
 	if (!plan_first_sharing(c, t, f, given, &sharing) ||
 	    !apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))
 		json_decref(jmap_take_refusal(c));
-	id = jmap_keep(c, json_string(f->id));
-	return (!jmap_has_failed(c) && follow_folder_plan(c, t, f, &p)) || fail_after_change(c) ? json_incref(id)
+	id = call_keep(c, json_string(f->id));
+	return (!call_has_failed(c) && follow_folder_plan(c, t, f, &p)) || fail_after_change(c) ? json_incref(id)
 	                                                                                        : NULL;
 }
 
 /* MAILBOX is the one that an earlier attempt has created, and may have renamed since; or 0. */
-static const struct folder *find_new_folder(struct jmap_call *c, struct folder_tree *t, mailbox_id_t mailbox,
+static const struct folder *find_new_folder(struct call *c, struct folder_tree *t, mailbox_id_t mailbox,
                                             struct bytes name)
 {
 	const struct folder *f = folder_by_mailbox(t, mailbox);
@@ -152,13 +152,13 @@ static const struct folder *find_new_folder(struct jmap_call *c, struct folder_t
 		f = folder_by_name(t, name);
 	if (f != NULL && f->mailbox != 0)
 		return f;
-	(void)jmap_fail(c, "serverPartialFail", "a new mailbox has been removed or hidden meanwhile");
+	(void)call_fail(c, "serverPartialFail", "a new mailbox has been removed or hidden meanwhile");
 	return NULL;
 }
 
-json_t *folder_create(struct jmap_call *c, unsigned object, json_t *given)
+json_t *folder_create(struct call *c, unsigned object, json_t *given)
 {
-	const bool was_done = jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_NAME });
+	const bool was_done = call_was_done(c, (struct call_place){ object, FOLDER_SET_NAME });
 	struct folder_tree *t = tree_for_change(c, given);
 	struct sharing_plan sharing;
 	const struct folder *f;
@@ -177,7 +177,7 @@ json_t *folder_create(struct jmap_call *c, unsigned object, json_t *given)
 
 /* ---- updating ---- */
 
-static const struct folder *find_listed_folder(struct jmap_call *c, const struct folder_tree *t, json_t *object)
+static const struct folder *find_listed_folder(struct call *c, const struct folder_tree *t, json_t *object)
 {
 	const struct folder *f = folder_by_id(t, jmap_bytes(json_object_get(object, "id")));
 
@@ -187,7 +187,7 @@ static const struct folder *find_listed_folder(struct jmap_call *c, const struct
 }
 
 /* BEFORE can be older than the tree. Only what the patch has changed is taken from AFTER. */
-static json_t *wanted_folder(struct jmap_call *c, const struct folder *f, json_t *before, json_t *after)
+static json_t *wanted_folder(struct call *c, const struct folder *f, json_t *before, json_t *after)
 {
 	json_t *wanted = json_pack("{s:o, s:s?, s:s?, s:i, s:b}", "name", jmap_string(f->label), "parentId",
 	                           f->parent != NULL ? f->parent->id : NULL, "role", f->role, "sortOrder",
@@ -199,28 +199,28 @@ static json_t *wanted_folder(struct jmap_call *c, const struct folder *f, json_t
 		if (!json_equal(value, json_object_get(before, key)))
 			(void)json_object_set(wanted, key, value);
 	}
-	return jmap_keep(c, wanted);
+	return call_keep(c, wanted);
 }
 
-static bool fail_partial_update(struct jmap_call *c, const struct folder *f)
+static bool fail_partial_update(struct call *c, const struct folder *f)
 {
-	json_t *refusal = jmap_keep(c, jmap_take_refusal(c));
+	json_t *refusal = call_keep(c, jmap_take_refusal(c));
 
-	return jmap_fail(c, "serverPartialFail", "mailbox %s was changed only in part: %.*s", f->id,
+	return call_fail(c, "serverPartialFail", "mailbox %s was changed only in part: %.*s", f->id,
 	                 BYTES_FMT(jmap_bytes(json_object_get(refusal, "description"))));
 }
 
-bool folder_update(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+bool folder_update(struct call *c, unsigned object, json_t *before, json_t *after)
 {
 	struct folder_tree *t = tree_for_change(c, after);
 	const struct folder *f = t != NULL ? find_listed_folder(c, t, before) : NULL;
-	bool has_changed = jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_NAME });
+	bool has_changed = call_was_done(c, (struct call_place){ object, FOLDER_SET_NAME });
 	struct sharing_plan sharing;
 	struct folder_plan p;
 
 	if (f == NULL)
 		return false;
-	if (jmap_was_done(c, (struct jmap_place){ object, FOLDER_SET_ACL }))
+	if (call_was_done(c, (struct call_place){ object, FOLDER_SET_ACL }))
 		return folder_step_acl(c, object, f->name, f->acl, f->acl); /* only informs the directory */
 	if (!folder_plan_read(c, t, f, wanted_folder(c, f, before, after), &p))
 		return false;
@@ -237,12 +237,12 @@ bool folder_update(struct jmap_call *c, unsigned object, json_t *before, json_t 
 		return false;
 	if (apply_folder_plan(c, object, t, f, &p, &sharing, &has_changed))
 		return follow_folder_plan(c, t, f, &p) || fail_after_change(c);
-	return has_changed && (jmap_has_failed(c) ? fail_after_change(c) : fail_partial_update(c, f));
+	return has_changed && (call_has_failed(c) ? fail_after_change(c) : fail_partial_update(c, f));
 }
 
 /* ---- destroying ---- */
 
-bool folder_destroy(struct jmap_call *c, unsigned object, json_t *before)
+bool folder_destroy(struct call *c, unsigned object, json_t *before)
 {
 	struct folder_tree *t = tree_for_change(c, before);
 	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
@@ -267,25 +267,25 @@ bool folder_destroy(struct jmap_call *c, unsigned object, json_t *before)
 	if (c->is_owner && f->is_subscribed &&
 	    !folder_step_subscribe(c, &(struct folder_subscription){ f->name, false }, 1))
 		json_decref(jmap_take_refusal(c));
-	return (!jmap_has_failed(c) && folder_tree_reread(c, t, f->mailbox, BYTES_NONE)) || fail_after_change(c);
+	return (!call_has_failed(c) && folder_tree_reread(c, t, f->mailbox, BYTES_NONE)) || fail_after_change(c);
 }
 
-size_t folder_destroy_rank(struct jmap_call *c, json_t *object)
+size_t folder_destroy_rank(struct call *c, json_t *object)
 {
 	const struct folder *f = folder_by_id(c->context, jmap_bytes(json_object_get(object, "id")));
 
 	return f != NULL ? f->name.n : 0;
 }
 
-bool folder_set(struct jmap_call *c, const struct jmap_type *type)
+bool folder_set(struct call *c)
 {
 	struct folder_tree t = { 0 };
 	bool removes_emails, ok;
 
 	c->context = &t;
 	/* With the ledger open, the user's other calls have finished their changes. */
-	ok = jmap_bool_argument(c, "onDestroyRemoveEmails", &removes_emails) && jmap_ledger(c) != NULL &&
-	     folder_tree_load(c, &t) && jmap_set(c, type);
+	ok = call_bool_argument(c, "onDestroyRemoveEmails", &removes_emails) && jmap_ledger(c) != NULL &&
+	     folder_tree_load(c, &t) && jmap_set(c);
 	c->context = NULL;
 	folder_tree_fini(&t);
 	return ok;

@@ -29,8 +29,8 @@ json_t *folder_sharees(const struct folder_tree *t, struct bytes acl)
 }
 
 /* As with SETACL, the right to administer is enough to give any other. */
-bool sharing_plan_make(struct jmap_call *c, struct folder_tree *t, const struct folder *f, json_t *before,
-                       json_t *after, struct sharing_plan *p)
+bool sharing_plan_make(struct call *c, struct folder_tree *t, const struct folder *f, json_t *before, json_t *after,
+                       struct sharing_plan *p)
 {
 	const struct share_scope scope = { mailbox_share_rights, "mailbox", &t->owner,
 		                           mail_may(&c->task.user, MAY_ADMINISTER, f->name, f->acl) ? ACL_ALL : 0,
@@ -39,7 +39,7 @@ bool sharing_plan_make(struct jmap_call *c, struct folder_tree *t, const struct 
 	return share_with_plan(c, &scope, f->acl, before, after, p);
 }
 
-static acl_rights_t rights_of_sharee(const struct jmap_call *c, struct bytes user, struct bytes name, struct bytes acl)
+static acl_rights_t rights_of_sharee(const struct call *c, struct bytes user, struct bytes name, struct bytes acl)
 {
 	const struct mail_user u = mail_user_of(c->task.user.server, NULL, user, false);
 	const acl_rights_t rights = mail_rights(&u, name, acl);
@@ -51,15 +51,15 @@ static acl_rights_t rights_of_sharee(const struct jmap_call *c, struct bytes use
 	                          name.n == c->root.n ? rights & ~(acl_rights_t)ACL_DELETE_MAILBOX : rights);
 }
 
-bool sharing_plan_apply(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+bool sharing_plan_apply(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                         struct bytes name, const struct sharing_plan *p)
 {
 	struct share_notice *notices = arena_array(&t->scratch, p->count, sizeof(*notices));
 	const struct bytes label = bytes_equal(name, f->name)
 	                                   ? f->label
 	                                   : folder_label_of(&t->owner, folder_last_level(name), &t->scratch);
-	const struct jmap_place place = { object, FOLDER_SET_ACL };
-	const bool was_done = jmap_was_done(c, place);
+	const struct call_place place = { object, FOLDER_SET_ACL };
+	const bool was_done = call_was_done(c, place);
 
 	if (p->count == 0)
 		return true;

@@ -13,10 +13,10 @@ json_t *folder_rights_json(acl_rights_t rights);
 json_t *folder_sharees(const struct folder_tree *t, struct bytes acl);
 
 /* share_with_plan() for F, in the tree's scratch arena. */
-bool sharing_plan_make(struct jmap_call *c, struct folder_tree *t, const struct folder *f, json_t *before,
-                       json_t *after, struct sharing_plan *p_r);
+bool sharing_plan_make(struct call *c, struct folder_tree *t, const struct folder *f, json_t *before, json_t *after,
+                       struct sharing_plan *p_r);
 /* Set the ACL of F, whose internal name is NAME by now, and notify the users. False: see jmap_change(). */
-bool sharing_plan_apply(struct jmap_call *c, unsigned object, struct folder_tree *t, const struct folder *f,
+bool sharing_plan_apply(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                         struct bytes name, const struct sharing_plan *p);
 
 #endif

@@ -11,10 +11,10 @@ struct folder_step_arguments {
 	size_t count;
 };
 
-static bool run_folder_step(struct jmap_call *c, unsigned object, enum folder_action action, mail_step_fn *start,
+static bool run_folder_step(struct call *c, unsigned object, enum folder_action action, mail_step_fn *start,
                             struct folder_step_arguments arguments)
 {
-	return jmap_change(c, (struct jmap_place){ object, action }, start, &arguments) != NULL;
+	return jmap_change(c, (struct call_place){ object, action }, start, &arguments) != NULL;
 }
 
 static void start_folder_create(struct mail_step *s, const struct mail_user *u, mail_done_fn *done)
@@ -27,16 +27,16 @@ static void start_folder_create(struct mail_step *s, const struct mail_user *u, 
 	mail_create(u, &m, done);
 }
 
-bool folder_step_create(struct jmap_call *c, unsigned object, struct bytes name, struct bytes special_use)
+bool folder_step_create(struct call *c, unsigned object, struct bytes name, struct bytes special_use)
 {
 	return run_folder_step(c, object, FOLDER_SET_NAME, start_folder_create,
 	                       (struct folder_step_arguments){ .name = name, .first = special_use });
 }
 
-mailbox_id_t folder_step_created(struct jmap_call *c, unsigned object)
+mailbox_id_t folder_step_created(struct call *c, unsigned object)
 {
 	struct intent repetition = { .op = INTENT_DELETE, .only_repeats = true };
-	struct mail_step *s = jmap_step(c, (struct jmap_place){ object, FOLDER_SET_NAME }, mail_step_submit,
+	struct mail_step *s = call_step(c, (struct call_place){ object, FOLDER_SET_NAME }, mail_step_submit,
 	                                &repetition);
 
 	return mail_task_run(&c->task, &s, 1) ? s->answer.mailbox : 0;
@@ -49,7 +49,7 @@ static void start_folder_rename(struct mail_step *s, const struct mail_user *u, 
 	mail_rename(u, a->name, a->first, done);
 }
 
-bool folder_step_rename(struct jmap_call *c, unsigned object, struct bytes from, struct bytes to)
+bool folder_step_rename(struct call *c, unsigned object, struct bytes from, struct bytes to)
 {
 	return run_folder_step(c, object, FOLDER_SET_NAME, start_folder_rename,
 	                       (struct folder_step_arguments){ .name = from, .first = to });
@@ -62,7 +62,7 @@ static void start_folder_delete(struct mail_step *s, const struct mail_user *u, 
 	mail_delete(u, a->name, done);
 }
 
-bool folder_step_delete(struct jmap_call *c, unsigned object, struct bytes name)
+bool folder_step_delete(struct call *c, unsigned object, struct bytes name)
 {
 	return run_folder_step(c, object, FOLDER_SET_NAME, start_folder_delete,
 	                       (struct folder_step_arguments){ .name = name });
@@ -75,10 +75,10 @@ static void start_folder_entries(struct mail_step *s, const struct mail_user *u,
 	mail_metadata_set(u, a->name, a->entries, a->count, done);
 }
 
-bool folder_step_entries(struct jmap_call *c, struct jmap_place place, struct bytes name,
-                         const struct mail_entry *entries, size_t count)
+bool folder_step_entries(struct call *c, struct call_place place, struct bytes name, const struct mail_entry *entries,
+                         size_t count)
 {
-	return count == 0 || jmap_was_done(c, place) ||
+	return count == 0 || call_was_done(c, place) ||
 	       run_folder_step(c, place.object, (enum folder_action)place.action, start_folder_entries,
 	                       (struct folder_step_arguments){ .name = name, .entries = entries, .count = count });
 }
@@ -90,8 +90,7 @@ static void start_folder_acl(struct mail_step *s, const struct mail_user *u, mai
 	mail_replace_acl(u, a->name, a->first, a->second, done);
 }
 
-bool folder_step_acl(struct jmap_call *c, unsigned object, struct bytes name, struct bytes old_acl,
-                     struct bytes new_acl)
+bool folder_step_acl(struct call *c, unsigned object, struct bytes name, struct bytes old_acl, struct bytes new_acl)
 {
 	return run_folder_step(c, object, FOLDER_SET_ACL, start_folder_acl,
 	                       (struct folder_step_arguments){ .name = name, .first = old_acl, .second = new_acl });
@@ -105,7 +104,7 @@ static void start_folder_subscribe(struct mail_step *s, const struct mail_user *
 }
 
 /* COUNT is at most SUBSCRIPTIONS_PER_RUN. */
-static bool subscribe_together(struct jmap_call *c, struct folder_subscription *changes, size_t count)
+static bool subscribe_together(struct call *c, struct folder_subscription *changes, size_t count)
 {
 	struct mail_step *steps[SUBSCRIPTIONS_PER_RUN];
 	struct arena a = { 0 };
@@ -123,7 +122,7 @@ static bool subscribe_together(struct jmap_call *c, struct folder_subscription *
 	return ok;
 }
 
-bool folder_step_subscribe(struct jmap_call *c, struct folder_subscription *changes, size_t count)
+bool folder_step_subscribe(struct call *c, struct folder_subscription *changes, size_t count)
 {
 	for (size_t at = 0; at < count; at += SUBSCRIPTIONS_PER_RUN) {
 		if (!subscribe_together(c, changes + at,

@@ -5,7 +5,7 @@
 #include "jmap_call.h"
 #include "mail_metadata.h"
 
-/* The actions of jmap_place. */
+/* The actions of call_place. */
 enum folder_action {
 	FOLDER_PIN_ROLE,
 	FOLDER_SET_NAME, /* create, rename or delete */
@@ -13,21 +13,20 @@ enum folder_action {
 	FOLDER_SET_ACL,
 };
 
-bool folder_step_create(struct jmap_call *c, unsigned object, struct bytes name, struct bytes special_use);
+bool folder_step_create(struct call *c, unsigned object, struct bytes name, struct bytes special_use);
 /* The mailbox that an earlier attempt has created for OBJECT; 0 if that is not known. */
-mailbox_id_t folder_step_created(struct jmap_call *c, unsigned object);
-bool folder_step_rename(struct jmap_call *c, unsigned object, struct bytes from, struct bytes to);
-bool folder_step_delete(struct jmap_call *c, unsigned object, struct bytes name);
-bool folder_step_entries(struct jmap_call *c, struct jmap_place place, struct bytes name,
-                         const struct mail_entry *entries, size_t count);
-bool folder_step_acl(struct jmap_call *c, unsigned object, struct bytes name, struct bytes old_acl,
-                     struct bytes new_acl);
+mailbox_id_t folder_step_created(struct call *c, unsigned object);
+bool folder_step_rename(struct call *c, unsigned object, struct bytes from, struct bytes to);
+bool folder_step_delete(struct call *c, unsigned object, struct bytes name);
+bool folder_step_entries(struct call *c, struct call_place place, struct bytes name, const struct mail_entry *entries,
+                         size_t count);
+bool folder_step_acl(struct call *c, unsigned object, struct bytes name, struct bytes old_acl, struct bytes new_acl);
 
 struct folder_subscription {
 	struct bytes name;
 	bool subscribes;
 };
 /* These changes can be repeated, so they need no place. After a failure some may have been made. */
-bool folder_step_subscribe(struct jmap_call *c, struct folder_subscription *changes, size_t count);
+bool folder_step_subscribe(struct call *c, struct folder_subscription *changes, size_t count);
 
 #endif

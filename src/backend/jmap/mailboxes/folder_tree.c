@@ -27,7 +27,7 @@ static const struct {
 #define FOLDER_ROLE_COUNT (sizeof(folder_roles) / sizeof(folder_roles[0]))
 
 struct tree_loader {
-	struct jmap_call *call;
+	struct call *call;
 	struct folder_tree *tree;
 	struct store_view *view;
 	struct bytes below_inbox; /* "user.NAME.INBOX"; empty for a shared tree */
@@ -218,9 +218,9 @@ static void yield_inbox_names(struct tree_loader *l)
 		inbox->rights &= ~(acl_rights_t)ACL_CREATE;
 }
 
-static bool open_tree_loader(struct jmap_call *c, struct folder_tree *t, struct tree_loader *l)
+static bool open_tree_loader(struct call *c, struct folder_tree *t, struct tree_loader *l)
 {
-	*l = (struct tree_loader){ .call = c, .tree = t, .view = jmap_view(c) };
+	*l = (struct tree_loader){ .call = c, .tree = t, .view = call_view(c) };
 	if (t->owner.user.n > 0)
 		l->below_inbox = folder_child_name(t, NULL, BYTES_LIT("INBOX"));
 	return l->view != NULL;
@@ -241,7 +241,7 @@ static void free_tree_folders(struct folder_tree *t)
 	arena_fini(&t->arena);
 }
 
-bool folder_tree_load(struct jmap_call *c, struct folder_tree *t)
+bool folder_tree_load(struct call *c, struct folder_tree *t)
 {
 	struct mail_error e = { .code = MAIL_FAULT };
 	struct buffer owner = { 0 };
@@ -261,7 +261,7 @@ bool folder_tree_load(struct jmap_call *c, struct folder_tree *t)
 		mail_special_uses(&t->owner, l.view, &l.uses);
 	ok = walk_tree_mailboxes(&l, &e.why);
 	close_tree_loader(&l);
-	return ok || jmap_fail_with(c, &e);
+	return ok || call_fail_with(c, &e);
 }
 
 /* ---- following one mailbox; false: other folders may be affected ---- */
@@ -324,7 +324,7 @@ static bool follow_tree_mailbox(struct tree_loader *l, mailbox_id_t mailbox, str
 	return (f == NULL || remove_tree_leaf(t, f)) && (!is_listed || add_tree_leaf(l, &m, rights));
 }
 
-bool folder_tree_reread(struct jmap_call *c, struct folder_tree *t, mailbox_id_t mailbox, struct bytes name)
+bool folder_tree_reread(struct call *c, struct folder_tree *t, mailbox_id_t mailbox, struct bytes name)
 {
 	struct tree_loader l;
 	bool is_current;

@@ -42,10 +42,10 @@ struct folder_tree {
 
 /* Read the tree as it is now. T is zeroed, or has been loaded before, which invalidates its folders. False: the call
  * has failed. Free it in either case. */
-bool folder_tree_load(struct jmap_call *c, struct folder_tree *t);
+bool folder_tree_load(struct call *c, struct folder_tree *t);
 /* Bring T up to date for one mailbox, which may be new, renamed or gone: MAILBOX, or NAME if that is 0. The whole tree
  * is loaded if other folders depend on the change. Only that shows the new role of a folder that keeps its name. */
-bool folder_tree_reread(struct jmap_call *c, struct folder_tree *t, mailbox_id_t mailbox, struct bytes name);
+bool folder_tree_reread(struct call *c, struct folder_tree *t, mailbox_id_t mailbox, struct bytes name);
 void folder_tree_fini(struct folder_tree *t);
 
 /* NULL if there is none. */

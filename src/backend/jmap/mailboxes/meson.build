@@ -9,7 +9,6 @@ layer_sources += files(
   'folder_steps.c',
   'folder_tree.c',
   'mailboxes_handlers.c',
-  'principal.c',
   'principal_methods.c',
   'principal_query.c',
   'share_notices.c',

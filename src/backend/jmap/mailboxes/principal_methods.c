@@ -20,7 +20,7 @@ static void add_owned_accounts(struct buffer *to, json_t *owners)
 	}
 }
 
-json_t *principal_state(struct jmap_call *c)
+json_t *principal_state(struct call *c)
 {
 	const struct config *config = c->task.user.server->cfg;
 	const char *domain = config_string(config, "defaultdomain");
@@ -28,17 +28,17 @@ json_t *principal_state(struct jmap_call *c)
 	uint64_t hash;
 
 	if (!principals_hash(&c->task.user, &hash)) {
-		(void)jmap_fail(c, "serverUnavailable", "this server cannot read the list of users now");
+		(void)call_fail(c, "serverUnavailable", "this server cannot read the list of users now");
 		return NULL;
 	}
 	buffer_addf(&rest, "%d %s ", principals_are_listed(config), domain != NULL ? domain : "");
 	add_owned_accounts(&rest, json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS));
 	hash = XXH3_64bits_withSeed(rest.p, rest.n, hash);
 	buffer_fini(&rest);
-	return jmap_keep(c, json_sprintf("%016" PRIx64, hash));
+	return call_keep(c, json_sprintf("%016" PRIx64, hash));
 }
 
-json_t *principal_accounts(const struct jmap_call *c, const struct principal *p)
+json_t *principal_accounts(const struct call *c, const struct principal *p)
 {
 	return jmap_get_member(json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS), p->id);
 }
@@ -46,7 +46,7 @@ json_t *principal_accounts(const struct jmap_call *c, const struct principal *p)
 /* ---- /get ---- */
 
 struct principal_listing {
-	struct jmap_call *call;
+	struct call *call;
 	json_t *properties; /* the wanted ones, as keys; NULL: all */
 	json_t *list;
 	size_t count; /* it can exceed the size of LIST */
@@ -94,28 +94,27 @@ static bool read_principal_properties(struct principal_listing *l)
 {
 	json_t *names = NULL;
 
-	if (!jmap_argument(l->call, "properties", JSON_ARRAY, &names))
+	if (!call_argument(l->call, "properties", JSON_ARRAY, &names))
 		return false;
 	if (names != NULL)
-		l->properties = jmap_keep(l->call, json_pack("{s:n}", "id"));
+		l->properties = call_keep(l->call, json_pack("{s:n}", "id"));
 	for (size_t i = 0; i < json_array_size(names); i++) {
 		const struct bytes name = jmap_bytes(json_array_get(names, i));
 
 		if (!bytes_has_word(BYTES_LIT(PRINCIPAL_PROPERTIES), name))
-			return jmap_fail(l->call, "invalidArguments",
+			return call_fail(l->call, "invalidArguments",
 			                 "the properties of a Principal are " PRINCIPAL_PROPERTIES);
 		jmap_set_member(l->properties, name, json_null());
 	}
 	return true;
 }
 
-bool principal_get(struct jmap_call *c, const struct jmap_type *type)
+bool principal_get(struct call *c)
 {
-	struct principal_listing l = { .call = c, .list = jmap_keep(c, json_array()) };
-	json_t *ids = NULL, *missing = jmap_keep(c, json_array()), *state;
+	struct principal_listing l = { .call = c, .list = call_keep(c, json_array()) };
+	json_t *ids = NULL, *missing = call_keep(c, json_array()), *state;
 
-	(void)type;
-	if (!jmap_allow_arguments(c, "ids properties " JMAP_OWNED_ACCOUNTS) ||
+	if (!call_allow_arguments(c, "ids properties " JMAP_OWNED_ACCOUNTS) ||
 	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !read_principal_properties(&l) ||
 	    (state = principal_state(c)) == NULL)
 		return false;
@@ -124,29 +123,28 @@ bool principal_get(struct jmap_call *c, const struct jmap_type *type)
 	else
 		principal_candidates(c, NULL, add_principal_object, &l);
 	if (l.count > JMAP_MAX_GET)
-		return jmap_fail(c, "requestTooLarge", "there are %zu principals, and one call returns at most %d",
+		return call_fail(c, "requestTooLarge", "there are %zu principals, and one call returns at most %d",
 		                 l.count, JMAP_MAX_GET);
-	return jmap_respond(c, NULL, json_pack("{s:O, s:O, s:O}", "state", state, "list", l.list, "notFound", missing));
+	return call_respond(c, NULL, json_pack("{s:O, s:O, s:O}", "state", state, "list", l.list, "notFound", missing));
 }
 
 /* ---- /changes and /set ---- */
 
-bool principal_changes(struct jmap_call *c, const struct jmap_type *type)
+bool principal_changes(struct call *c)
 {
 	json_t *since = NULL, *state;
 	int64_t max = 1;
 
-	(void)type;
-	if (!jmap_allow_arguments(c, "sinceState maxChanges " JMAP_OWNED_ACCOUNTS) ||
-	    !jmap_argument(c, "sinceState", JSON_STRING, &since) || !jmap_int_argument(c, "maxChanges", 1, &max))
+	if (!call_allow_arguments(c, "sinceState maxChanges " JMAP_OWNED_ACCOUNTS) ||
+	    !call_argument(c, "sinceState", JSON_STRING, &since) || !call_int_argument(c, "maxChanges", 1, &max))
 		return false;
 	if (since == NULL)
-		return jmap_fail(c, "invalidArguments", "\"sinceState\" is missing");
+		return call_fail(c, "invalidArguments", "\"sinceState\" is missing");
 	if ((state = principal_state(c)) == NULL)
 		return false;
 	if (!json_equal(since, state))
-		return jmap_fail(c, "cannotCalculateChanges", "principals have no history");
-	return jmap_respond(c, NULL,
+		return call_fail(c, "cannotCalculateChanges", "principals have no history");
+	return call_respond(c, NULL,
 	                    json_pack("{s:O, s:O, s:b, s:[], s:[], s:[]}", "oldState", state, "newState", state,
 	                              "hasMoreChanges", false, "created", "updated", "destroyed"));
 }
@@ -168,21 +166,20 @@ static json_t *refuse_principals(json_t *objects)
 	return refusals;
 }
 
-bool principal_set(struct jmap_call *c, const struct jmap_type *type)
+bool principal_set(struct call *c)
 {
 	json_t *expected = NULL, *create = NULL, *update = NULL, *destroy = NULL, *state;
 
-	(void)type;
-	if (!jmap_allow_arguments(c, "ifInState create update destroy " JMAP_OWNED_ACCOUNTS) ||
-	    !jmap_argument(c, "ifInState", JSON_STRING, &expected) ||
-	    !jmap_argument(c, "create", JSON_OBJECT, &create) || !jmap_argument(c, "update", JSON_OBJECT, &update) ||
+	if (!call_allow_arguments(c, "ifInState create update destroy " JMAP_OWNED_ACCOUNTS) ||
+	    !call_argument(c, "ifInState", JSON_STRING, &expected) ||
+	    !call_argument(c, "create", JSON_OBJECT, &create) || !call_argument(c, "update", JSON_OBJECT, &update) ||
 	    !jmap_ids_argument(c, "destroy", JMAP_MAX_SET, &destroy) || (state = principal_state(c)) == NULL)
 		return false;
 	if (json_object_size(create) + json_object_size(update) + json_array_size(destroy) > JMAP_MAX_SET)
-		return jmap_fail(c, "requestTooLarge", "a call has at most %d objects", JMAP_MAX_SET);
+		return call_fail(c, "requestTooLarge", "a call has at most %d objects", JMAP_MAX_SET);
 	if (expected != NULL && !json_equal(expected, state))
-		return jmap_fail(c, "stateMismatch", "the principals have changed");
-	return jmap_respond(c, NULL,
+		return call_fail(c, "stateMismatch", "the principals have changed");
+	return call_respond(c, NULL,
 	                    json_pack("{s:O, s:O, s:n, s:n, s:n, s:o, s:o, s:o}", "oldState", state, "newState", state,
 	                              "created", "updated", "destroyed", "notCreated", refuse_principals(create),
 	                              "notUpdated", refuse_principals(update), "notDestroyed",

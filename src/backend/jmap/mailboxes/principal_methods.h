@@ -8,17 +8,17 @@
 #include "jmap_call.h"
 #include "principal.h"
 
-bool principal_get(struct jmap_call *c, const struct jmap_type *type);
-bool principal_changes(struct jmap_call *c, const struct jmap_type *type);
-bool principal_set(struct jmap_call *c, const struct jmap_type *type);
-bool principal_query(struct jmap_call *c, const struct jmap_type *type);
-bool principal_query_changes(struct jmap_call *c, const struct jmap_type *type);
+bool principal_get(struct call *c);
+bool principal_changes(struct call *c);
+bool principal_set(struct call *c);
+bool principal_query(struct call *c);
+bool principal_query_changes(struct call *c);
 
 /* The current state, which lasts as long as the call. NULL: the call has failed. */
-json_t *principal_state(struct jmap_call *c);
+json_t *principal_state(struct call *c);
 /* The property "accounts" of P, borrowed; NULL if it is null. */
-json_t *principal_accounts(const struct jmap_call *c, const struct principal *p);
+json_t *principal_accounts(const struct call *c, const struct principal *p);
 /* Call FN once for each principal that the user may list, or has named in FILTER, which may be NULL. */
-void principal_candidates(struct jmap_call *c, json_t *filter, principal_fn *fn, void *arg);
+void principal_candidates(struct call *c, json_t *filter, principal_fn *fn, void *arg);
 
 #endif

@@ -16,7 +16,7 @@
 /* ---- the principals that a user can find ---- */
 
 struct candidate_walk {
-	struct jmap_call *call;
+	struct call *call;
 	struct registry_txn *txn;
 	principal_fn *fn;
 	void *arg;
@@ -64,7 +64,7 @@ static bool report_named_candidates(void *arg, json_t *condition)
 	return true;
 }
 
-void principal_candidates(struct jmap_call *c, json_t *filter, principal_fn *fn, void *arg)
+void principal_candidates(struct call *c, json_t *filter, principal_fn *fn, void *arg)
 {
 	struct candidate_walk w = { .call = c, .txn = registry_read(), .fn = fn, .arg = arg };
 	json_t *owners = json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS);
@@ -84,7 +84,7 @@ void principal_candidates(struct jmap_call *c, json_t *filter, principal_fn *fn,
 /* ---- filtering and sorting ---- */
 
 struct principal_search {
-	struct jmap_call *call;
+	struct call *call;
 	struct jmap_query q;
 	size_t condition_count;
 	json_t *state;
@@ -112,16 +112,16 @@ static bool check_principal_condition(void *arg, json_t *condition)
 	json_t *value;
 
 	if (++s->condition_count > MAX_PRINCIPAL_CONDITIONS)
-		return jmap_fail(s->call, "unsupportedFilter", "a filter has at most %d conditions",
+		return call_fail(s->call, "unsupportedFilter", "a filter has at most %d conditions",
 		                 MAX_PRINCIPAL_CONDITIONS);
 	json_object_foreach (condition, key, value) {
 		if (!bytes_has_word(BYTES_LIT("accountIds email name text type timeZone"), bytes_of(key)))
-			return jmap_fail(s->call, "unsupportedFilter", "principals cannot be filtered by \"%.100s\"",
+			return call_fail(s->call, "unsupportedFilter", "principals cannot be filtered by \"%.100s\"",
 			                 key);
 		if (strcmp(key, "accountIds") == 0 ? !is_list_of_strings(value) : !json_is_string(value))
-			return jmap_fail(s->call, "invalidArguments", "the condition \"%s\" has the wrong type", key);
+			return call_fail(s->call, "invalidArguments", "the condition \"%s\" has the wrong type", key);
 		if (json_string_length(value) > ADDRESS_MAX_LENGTH || json_array_size(value) > JMAP_MAX_GET)
-			return jmap_fail(s->call, "unsupportedFilter", "the condition \"%s\" is too long", key);
+			return call_fail(s->call, "unsupportedFilter", "the condition \"%s\" is too long", key);
 	}
 	return true;
 }
@@ -196,7 +196,7 @@ static bool search_principals(struct principal_search *s)
 	const bool is_ascending = s->q.sort_count == 0 || s->q.sort[0].is_ascending;
 
 	if (s->q.sort_count > 1 || (s->q.sort_count == 1 && !bytes_equal_str(s->q.sort[0].property, "name")))
-		return jmap_fail(s->call, "unsupportedSort", "principals can be sorted only by name");
+		return call_fail(s->call, "unsupportedSort", "principals can be sorted only by name");
 	if (!jmap_filter_each(s->q.filter, check_principal_condition, s) ||
 	    (s->state = principal_state(s->call)) == NULL)
 		return false;
@@ -211,7 +211,7 @@ static bool search_principals(struct principal_search *s)
 
 /* ---- methods ---- */
 
-bool principal_query(struct jmap_call *c, const struct jmap_type *type)
+bool principal_query(struct call *c)
 {
 	struct principal_search s = { .call = c };
 	struct jmap_query_error e;
@@ -219,38 +219,36 @@ bool principal_query(struct jmap_call *c, const struct jmap_type *type)
 	size_t anchor = 0;
 	json_t *ids;
 
-	(void)type;
-	if (!jmap_allow_arguments(c, JMAP_QUERY_ARGUMENTS " " JMAP_OWNED_ACCOUNTS))
+	if (!call_allow_arguments(c, JMAP_QUERY_ARGUMENTS " " JMAP_OWNED_ACCOUNTS))
 		return false;
 	if (!jmap_query_read(c->head.arguments, &s.q, &e))
-		return jmap_fail(c, e.type, "%s", e.text);
+		return call_fail(c, e.type, "%s", e.text);
 	if (!search_principals(&s))
 		return false;
 	while (anchor < s.count && !bytes_equal(s.matches[anchor].id, s.q.anchor))
 		anchor++;
 	if (!jmap_query_window(&s.q, s.count, anchor, &w, &e))
-		return jmap_fail(c, e.type, "%s", e.text);
+		return call_fail(c, e.type, "%s", e.text);
 	ids = json_array();
 	for (size_t i = 0; i < w.count; i++)
 		(void)json_array_append_new(ids, jmap_string(s.matches[w.position + i].id));
-	return jmap_respond(c, NULL, jmap_query_response(&s.q, json_incref(s.state), false, w.position, ids, s.count));
+	return call_respond(c, NULL, jmap_query_response(&s.q, json_incref(s.state), false, w.position, ids, s.count));
 }
 
-bool principal_query_changes(struct jmap_call *c, const struct jmap_type *type)
+bool principal_query_changes(struct call *c)
 {
 	struct principal_search s = { .call = c };
 	struct jmap_query_error e;
 
-	(void)type;
-	if (!jmap_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS " " JMAP_OWNED_ACCOUNTS))
+	if (!call_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS " " JMAP_OWNED_ACCOUNTS))
 		return false;
 	if (!jmap_query_read_changes(c->head.arguments, &s.q, &e))
-		return jmap_fail(c, e.type, "%s", e.text);
+		return call_fail(c, e.type, "%s", e.text);
 	if (!search_principals(&s))
 		return false;
 	if (!bytes_equal(s.q.since, jmap_bytes(s.state)))
-		return jmap_fail(c, "cannotCalculateChanges", "principals have no history");
-	return jmap_respond(c, NULL,
+		return call_fail(c, "cannotCalculateChanges", "principals have no history");
+	return call_respond(c, NULL,
 	                    jmap_query_changes_response(&s.q, json_incref(s.state), json_array(), json_array(), s.count,
 	                                                &e));
 }

@@ -100,7 +100,7 @@ static void start_notice_change(struct mail_step *s, const struct mail_user *u, 
 }
 
 /* It can be repeated, so it needs no place. */
-static bool run_notice_change(struct jmap_call *c, struct notice_change *x, struct mail_error *e)
+static bool run_notice_change(struct call *c, struct notice_change *x, struct mail_error *e)
 {
 	struct mail_step step = { .start = start_notice_change, .arg = x }, *steps = &step;
 	const bool ok = mail_task_run(&c->task, &steps, 1);
@@ -109,7 +109,7 @@ static bool run_notice_change(struct jmap_call *c, struct notice_change *x, stru
 	return ok;
 }
 
-static json_t *new_notice_entry(struct jmap_call *c, const char *id, const char *mailbox_id, struct bytes name)
+static json_t *new_notice_entry(struct call *c, const char *id, const char *mailbox_id, struct bytes name)
 {
 	const struct mail_user *u = &c->task.user;
 	json_t *entry = json_pack("{s:s, s:I, s:s, s:s, s:o}", "id", id, "time", (json_int_t)c->head.time, "account",
@@ -126,10 +126,10 @@ static json_t *new_notice_entry(struct jmap_call *c, const char *id, const char 
 	(void)json_object_set_new(entry, "by_name", jmap_string(sharer.name.n > 0 ? sharer.name : u->names.user));
 	registry_end(&t);
 	buffer_fini(&email);
-	return jmap_keep(c, entry);
+	return call_keep(c, entry);
 }
 
-void share_notices_send(struct jmap_call *c, struct jmap_place place, enum shared_type type, const char *mailbox_id,
+void share_notices_send(struct call *c, struct call_place place, enum shared_type type, const char *mailbox_id,
                         struct bytes name, const struct share_notice *notices, size_t count)
 {
 	struct notice_change x = { .id = jmap_new_id(c, place, 'S') };
@@ -175,7 +175,7 @@ static json_t *notice_object(const json_t *entry)
 	                 notified_rights(entry, "new"));
 }
 
-static json_t *list_share_notices(struct jmap_call *c)
+static json_t *list_share_notices(struct call *c)
 {
 	struct registry_txn *t = registry_read();
 	const json_t *list = json_object_get(registry_peek(t, SHARE_RECORDS, bytes_of(c->head.user_id)), "list");
@@ -187,11 +187,11 @@ static json_t *list_share_notices(struct jmap_call *c)
 	}
 	registry_end(&t);
 	if (all == NULL)
-		(void)jmap_fail(c, "serverUnavailable", "this server cannot read the notifications now");
+		(void)call_fail(c, "serverUnavailable", "this server cannot read the notifications now");
 	return all;
 }
 
-static bool check_notice_condition(struct jmap_call *c, json_t *condition)
+static bool check_notice_condition(struct call *c, json_t *condition)
 {
 	const char *key;
 	json_t *value;
@@ -201,14 +201,14 @@ static bool check_notice_condition(struct jmap_call *c, json_t *condition)
 		const bool is_date = strcmp(key, "after") == 0 || strcmp(key, "before") == 0;
 
 		if (!is_date && strcmp(key, "objectType") != 0 && strcmp(key, "objectAccountId") != 0)
-			return jmap_fail(c, "unsupportedFilter", "notifications cannot be filtered by \"%.100s\"", key);
+			return call_fail(c, "unsupportedFilter", "notifications cannot be filtered by \"%.100s\"", key);
 		if (is_date ? !json_is_null(value) && !jmap_read_date(value, &time, NULL) : !json_is_string(value))
-			return jmap_fail(c, "invalidArguments", "the condition \"%s\" has the wrong type", key);
+			return call_fail(c, "invalidArguments", "the condition \"%s\" has the wrong type", key);
 	}
 	return true;
 }
 
-static bool matches_notice(struct jmap_call *c, json_t *condition, json_t *object)
+static bool matches_notice(struct call *c, json_t *condition, json_t *object)
 {
 	int64_t created = 0, limit;
 	const char *key;
@@ -225,7 +225,7 @@ static bool matches_notice(struct jmap_call *c, json_t *condition, json_t *objec
 	return true;
 }
 
-static bool dismiss_notice(struct jmap_call *c, unsigned object, json_t *before)
+static bool dismiss_notice(struct call *c, unsigned object, json_t *before)
 {
 	const struct share_notice own = { .account = bytes_of(c->head.user_id) };
 	struct notice_change x = { .notices = &own, .count = 1, .id = registry_text(before, "id") };

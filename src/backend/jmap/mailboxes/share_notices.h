@@ -16,7 +16,7 @@ enum shared_type { SHARED_MAILBOX, SHARED_ADDRESS_BOOK };
 
 /* Notify users that the call's user has changed their rights in a mailbox of the call's account, as the change of
  * PLACE. A failure is only logged, because the rights have changed anyway. */
-void share_notices_send(struct jmap_call *c, struct jmap_place place, enum shared_type type, const char *mailbox_id,
+void share_notices_send(struct call *c, struct call_place place, enum shared_type type, const char *mailbox_id,
                         struct bytes name, const struct share_notice *notices, size_t count);
 
 #endif

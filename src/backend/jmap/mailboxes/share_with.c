@@ -73,7 +73,7 @@ json_t *share_with_json(const struct share_scope *t, struct bytes acl)
 
 /* ---- planning ---- */
 
-static bool check_granted_rights(struct jmap_call *c, const struct share_right *table, json_t *object)
+static bool check_granted_rights(struct call *c, const struct share_right *table, json_t *object)
 {
 	size_t known = 0;
 
@@ -90,7 +90,7 @@ static bool check_granted_rights(struct jmap_call *c, const struct share_right *
 	return true;
 }
 
-static bool add_sharee_change(struct jmap_call *c, struct sharing_plan *p, struct bytes id, acl_rights_t wanted)
+static bool add_sharee_change(struct call *c, struct sharing_plan *p, struct bytes id, acl_rights_t wanted)
 {
 	if (p->count == MAX_SHAREE_CHANGES)
 		return jmap_refuse(c, "tooLarge", "one update can change the rights of %d principals",
@@ -99,7 +99,7 @@ static bool add_sharee_change(struct jmap_call *c, struct sharing_plan *p, struc
 	return true;
 }
 
-static bool list_sharee_changes(struct jmap_call *c, const struct share_right *table, json_t *before, json_t *after,
+static bool list_sharee_changes(struct call *c, const struct share_right *table, json_t *before, json_t *after,
                                 struct sharing_plan *p)
 {
 	if (!jmap_is_null(after) && !json_is_object(after))
@@ -130,7 +130,7 @@ static struct sharee_change *find_sharee_change(const struct sharing_plan *p, st
 }
 
 /* Append the entry of S. A sharee with any right can list the mailbox; one without loses the whole entry. */
-static bool write_sharee_entry(struct jmap_call *c, const struct share_scope *t, struct registry_txn *txn,
+static bool write_sharee_entry(struct call *c, const struct share_scope *t, struct registry_txn *txn,
                                struct sharee_change *s, struct buffer *acl)
 {
 	struct principal found;
@@ -150,8 +150,7 @@ static bool write_sharee_entry(struct jmap_call *c, const struct share_scope *t,
 	return true;
 }
 
-static bool write_planned_acl(struct jmap_call *c, const struct share_scope *t, struct bytes old,
-                              struct sharing_plan *p)
+static bool write_planned_acl(struct call *c, const struct share_scope *t, struct bytes old, struct sharing_plan *p)
 {
 	struct registry_txn *txn = registry_read();
 	struct buffer acl = { 0 };
@@ -178,7 +177,7 @@ static bool write_planned_acl(struct jmap_call *c, const struct share_scope *t, 
 	              jmap_refuse(c, "tooLarge", "the ACL of a mailbox has at most %u bytes", MAILBOX_ACL_MAX));
 }
 
-static bool check_sharer(struct jmap_call *c, const struct share_scope *t, json_t *before, const struct sharing_plan *p)
+static bool check_sharer(struct call *c, const struct share_scope *t, json_t *before, const struct sharing_plan *p)
 {
 	if ((t->own_rights & ACL_ADMIN) == 0)
 		return jmap_refuse(c, "forbidden", "you may not share this %s", t->noun);
@@ -191,7 +190,7 @@ static bool check_sharer(struct jmap_call *c, const struct share_scope *t, json_
 	return true;
 }
 
-bool share_with_plan(struct jmap_call *c, const struct share_scope *t, struct bytes acl, json_t *before, json_t *after,
+bool share_with_plan(struct call *c, const struct share_scope *t, struct bytes acl, json_t *before, json_t *after,
                      struct sharing_plan *p)
 {
 	*p = (struct sharing_plan){ .changes = arena_array(t->arena, MAX_SHAREE_CHANGES, sizeof(*p->changes)) };
@@ -202,11 +201,11 @@ bool share_with_plan(struct jmap_call *c, const struct share_scope *t, struct by
 	if (!check_sharer(c, t, before, p))
 		return false;
 	if (!registry_suits(REGISTRY_TO_READ))
-		return jmap_fail(c, "serverUnavailable", "this server has not received the list of users yet");
+		return call_fail(c, "serverUnavailable", "this server has not received the list of users yet");
 	return write_planned_acl(c, t, acl, p);
 }
 
-size_t share_with_notices(struct jmap_call *c, const struct sharing_plan *p, struct bytes name, struct bytes old_acl,
+size_t share_with_notices(struct call *c, const struct sharing_plan *p, struct bytes name, struct bytes old_acl,
                           share_rights_fn *rights_of, struct share_notice *notices_r)
 {
 	size_t count = 0;

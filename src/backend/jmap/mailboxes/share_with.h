@@ -34,13 +34,13 @@ struct sharing_plan {
 };
 
 /* Plan the change of ACL for that of shareWith from BEFORE to AFTER, which may be NULL. False: it is refused. */
-bool share_with_plan(struct jmap_call *c, const struct share_scope *scope, struct bytes acl, json_t *before,
-                     json_t *after, struct sharing_plan *p_r);
+bool share_with_plan(struct call *c, const struct share_scope *scope, struct bytes acl, json_t *before, json_t *after,
+                     struct sharing_plan *p_r);
 
 /* The rights of USER that a notification shows. */
-typedef acl_rights_t share_rights_fn(const struct jmap_call *c, struct bytes user, struct bytes name, struct bytes acl);
+typedef acl_rights_t share_rights_fn(const struct call *c, struct bytes user, struct bytes name, struct bytes acl);
 /* Fill at most p->count notices for the users whose rights in the mailbox NAME change. Returns their number. */
-size_t share_with_notices(struct jmap_call *c, const struct sharing_plan *p, struct bytes name, struct bytes old_acl,
+size_t share_with_notices(struct call *c, const struct sharing_plan *p, struct bytes name, struct bytes old_acl,
                           share_rights_fn *rights_of, struct share_notice *notices_r);
 
 #endif

@@ -23,7 +23,7 @@ static json_t *quota_amount(uint64_t count, uint64_t unit)
 	return json_integer(count > (uint64_t)JMAP_MAX_INT / unit ? JMAP_MAX_INT : (json_int_t)(count * unit));
 }
 
-static json_t *quota_root_name(const struct jmap_call *c, struct bytes root)
+static json_t *quota_root_name(const struct call *c, struct bytes root)
 {
 	struct buffer external = { 0 }, text = { 0 };
 	json_t *name;
@@ -36,7 +36,7 @@ static json_t *quota_root_name(const struct jmap_call *c, struct bytes root)
 	return name;
 }
 
-static json_t *quota_object(const struct jmap_call *c, const struct quota *q, const struct quota_kind *kind)
+static json_t *quota_object(const struct call *c, const struct quota *q, const struct quota_kind *kind)
 {
 	const uint64_t limit = q->limits.limit[kind->resource];
 	const uint64_t warning = mail_quota_warning_level(&c->task.user, q, kind->resource);
@@ -54,14 +54,13 @@ static json_t *quota_object(const struct jmap_call *c, const struct quota *q, co
 }
 
 /* Add the quotas that apply to MAILBOX to QUOTAS, unless their root is in ROOTS already. */
-static bool add_quotas_of(struct jmap_call *c, struct store_view *v, struct bytes mailbox, struct map *roots,
-                          json_t *quotas)
+static bool add_quotas_of(struct call *c, struct store_view *v, struct bytes mailbox, struct map *roots, json_t *quotas)
 {
 	struct mail_error e;
 	struct quota q;
 
 	if (!mail_quota_of(&c->task.user, v, mailbox, &q, &e))
-		return e.code == MAIL_NO_MAILBOX || e.code == MAIL_DENIED || jmap_fail_with(c, &e);
+		return e.code == MAIL_NO_MAILBOX || e.code == MAIL_DENIED || call_fail_with(c, &e);
 	if (q.root.n == 0 || !names_is_in_tree(q.root, c->root) || map_put(roots, q.root, quotas) != NULL)
 		return true;
 	for (size_t i = 0; i < sizeof(quota_kinds) / sizeof(*quota_kinds); i++) {
@@ -76,10 +75,10 @@ static int compare_quota_folders(const void *left, const void *right)
 	return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
 }
 
-static json_t *list_quotas(struct jmap_call *c)
+static json_t *list_quotas(struct call *c)
 {
 	const struct ledger *l = jmap_ledger(c);
-	struct store_view *v = l != NULL ? jmap_view(c) : NULL;
+	struct store_view *v = l != NULL ? call_view(c) : NULL;
 	struct bytes *names;
 	struct map roots = { 0 };
 	json_t *quotas;
@@ -94,7 +93,7 @@ static json_t *list_quotas(struct jmap_call *c)
 			names[count++] = bytes_of(l->folders[i].name);
 	}
 	qsort(names, count, sizeof(*names), compare_quota_folders);
-	quotas = jmap_keep(c, json_array());
+	quotas = call_keep(c, json_array());
 	for (size_t i = 0; ok && i < count; i++)
 		ok = add_quotas_of(c, v, names[i], &roots, quotas);
 	map_fini(&roots);
@@ -103,7 +102,7 @@ static json_t *list_quotas(struct jmap_call *c)
 }
 
 /* A client sees only the types whose capabilities it uses, and no quota without a type. */
-static void adapt_quotas(struct jmap_call *c, json_t *all)
+static void adapt_quotas(struct call *c, json_t *all)
 {
 	const bool uses_mail = jmap_list_has(c->head.using, "urn:ietf:params:jmap:mail");
 	const bool uses_sieve = jmap_list_has(c->head.using, "urn:ietf:params:jmap:sieve");
@@ -122,12 +121,12 @@ static void adapt_quotas(struct jmap_call *c, json_t *all)
 	}
 }
 
-static bool check_quota_condition(struct jmap_call *c, json_t *condition)
+static bool check_quota_condition(struct call *c, json_t *condition)
 {
 	return type_check_condition(c, condition, "name scope resourceType type", "");
 }
 
-static bool quota_matches(struct jmap_call *c, json_t *condition, json_t *quota)
+static bool quota_matches(struct call *c, json_t *condition, json_t *quota)
 {
 	const json_t *type = json_object_get(condition, "type"), *types = json_object_get(quota, "types");
 	bool has_type = type == NULL;

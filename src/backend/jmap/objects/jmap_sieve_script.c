@@ -30,7 +30,7 @@ static json_t *sieve_blob_id(struct bytes digest)
 	return id;
 }
 
-static bool read_sieve_scripts(struct jmap_call *c, struct store_view *v, mailbox_id_t inbox, json_t *scripts)
+static bool read_sieve_scripts(struct call *c, struct store_view *v, mailbox_id_t inbox, json_t *scripts)
 {
 	struct map taken = { 0 };
 	struct view_scripts it;
@@ -47,13 +47,13 @@ static bool read_sieve_scripts(struct jmap_call *c, struct store_view *v, mailbo
 		                                               "isActive", it.is_active));
 	}
 	map_fini(&taken);
-	return mail_store_succeeded(view_scripts_end(&it), &e) || jmap_fail_with(c, &e);
+	return mail_store_succeeded(view_scripts_end(&it), &e) || call_fail_with(c, &e);
 }
 
-static json_t *list_sieve_scripts(struct jmap_call *c)
+static json_t *list_sieve_scripts(struct call *c)
 {
-	struct store_view *v = jmap_view(c);
-	json_t *scripts = jmap_keep(c, json_array());
+	struct store_view *v = call_view(c);
+	json_t *scripts = call_keep(c, json_array());
 	struct mailbox m;
 	const bool ok = v != NULL && type_find_root(c, v, &m) && read_sieve_scripts(c, v, m.id, scripts);
 
@@ -71,12 +71,12 @@ static json_t *find_sieve_script(const json_t *scripts, const char *property, co
 	return NULL;
 }
 
-static bool check_sieve_condition(struct jmap_call *c, json_t *condition)
+static bool check_sieve_condition(struct call *c, json_t *condition)
 {
 	return type_check_condition(c, condition, "name", "isActive");
 }
 
-static bool sieve_script_matches(struct jmap_call *c, json_t *condition, json_t *script)
+static bool sieve_script_matches(struct call *c, json_t *condition, json_t *script)
 {
 	return type_name_matches(condition, script) && type_property_matches(condition, script, "isActive");
 }
@@ -84,7 +84,7 @@ static bool sieve_script_matches(struct jmap_call *c, json_t *condition, json_t 
 /* ---- checking ---- */
 
 /* The compiler also accepts other encodings, which JMAP does not allow (RFC 9661 section 2.2). */
-static bool check_sieve_encoding(struct jmap_call *c, struct bytes text)
+static bool check_sieve_encoding(struct call *c, struct bytes text)
 {
 	size_t line = 1;
 
@@ -96,7 +96,7 @@ static bool check_sieve_encoding(struct jmap_call *c, struct bytes text)
 	return true;
 }
 
-static bool check_sieve_text(struct jmap_call *c, struct bytes text)
+static bool check_sieve_text(struct call *c, struct bytes text)
 {
 	struct fault why;
 
@@ -110,7 +110,7 @@ static bool check_sieve_text(struct jmap_call *c, struct bytes text)
 }
 
 /* Set *RECORD_R to the stored form of the script in the blob ID, in A. */
-static bool read_sieve_blob(struct jmap_call *c, json_t *id, struct arena *a, struct bytes *record_r)
+static bool read_sieve_blob(struct call *c, json_t *id, struct arena *a, struct bytes *record_r)
 {
 	struct buffer text = { 0 };
 	const enum blob_result result = jmap_blob_read(c, jmap_bytes(id), &text);
@@ -127,7 +127,7 @@ static bool read_sieve_blob(struct jmap_call *c, json_t *id, struct arena *a, st
 }
 
 /* Check SCRIPT's properties, and set *NAME_R to its name, which by default is made from ID. */
-static bool check_sieve_properties(struct jmap_call *c, const json_t *script, const json_t *id, struct bytes *name_r)
+static bool check_sieve_properties(struct call *c, const json_t *script, const json_t *id, struct bytes *name_r)
 {
 	const json_t *name = json_object_get(script, "name");
 
@@ -142,26 +142,26 @@ static bool check_sieve_properties(struct jmap_call *c, const json_t *script, co
 	return c->refusal == NULL;
 }
 
-bool jmap_sieve_script_validate(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_sieve_script_validate(struct call *c)
 {
 	struct bytes record;
 	json_t *id = NULL;
 
-	if (!jmap_allow_arguments(c, "blobId") || !jmap_argument(c, "blobId", JSON_STRING, &id))
+	if (!call_allow_arguments(c, "blobId") || !call_argument(c, "blobId", JSON_STRING, &id))
 		return false;
 	if (id == NULL)
-		return jmap_fail(c, "invalidArguments", "\"blobId\" is missing");
+		return call_fail(c, "invalidArguments", "\"blobId\" is missing");
 	if (read_sieve_blob(c, id, &c->task.arena, &record))
-		return jmap_respond(c, NULL, json_pack("{s:n}", "error"));
-	return !jmap_has_failed(c) && jmap_respond(c, NULL, json_pack("{s:o}", "error", jmap_take_refusal(c)));
+		return call_respond(c, NULL, json_pack("{s:n}", "error"));
+	return !call_has_failed(c) && call_respond(c, NULL, json_pack("{s:o}", "error", jmap_take_refusal(c)));
 }
 
 /* ---- changing ---- */
 
-static const struct mail_step *submit_sieve_change(struct jmap_call *c, unsigned object, struct intent_script change)
+static const struct mail_step *submit_sieve_change(struct call *c, unsigned object, struct intent_script change)
 {
 	struct intent in = { .op = INTENT_SCRIPT, .script = change };
-	struct mail_step *step = jmap_step(c, (struct jmap_place){ object, 0 }, mail_step_submit, &in);
+	struct mail_step *step = call_step(c, (struct call_place){ object, 0 }, mail_step_submit, &in);
 
 	in.script.inbox = c->root;
 	in.script.most = (size_t)config_number(c->backend->cfg, "sieve_maxscripts");
@@ -170,10 +170,10 @@ static const struct mail_step *submit_sieve_change(struct jmap_call *c, unsigned
 	return step;
 }
 
-static bool refuse_taken_sieve_name(struct jmap_call *c, struct bytes name)
+static bool refuse_taken_sieve_name(struct call *c, struct bytes name)
 {
 	json_t *scripts = list_sieve_scripts(c);
-	const json_t *other = find_sieve_script(scripts, "name", jmap_keep(c, jmap_string(name)));
+	const json_t *other = find_sieve_script(scripts, "name", call_keep(c, jmap_string(name)));
 
 	if (scripts != NULL) {
 		(void)jmap_refuse(c, "alreadyExists", "another script has that name");
@@ -184,13 +184,13 @@ static bool refuse_taken_sieve_name(struct jmap_call *c, struct bytes name)
 }
 
 /* Make CHANGE, with the text of the blob BLOB_ID unless that is NULL. */
-static bool change_sieve_script(struct jmap_call *c, unsigned object, struct intent_script change, json_t *blob_id)
+static bool change_sieve_script(struct call *c, unsigned object, struct intent_script change, json_t *blob_id)
 {
 	const struct mail_step *step = NULL;
 	struct arena a = { 0 };
 
 	/* An earlier attempt may have removed the script that had this blob. */
-	if (jmap_was_done(c, (struct jmap_place){ object, 0 }))
+	if (call_was_done(c, (struct call_place){ object, 0 }))
 		return true;
 	if (blob_id != NULL && c->blob_bytes > MAX_SIEVE_BLOB_BYTES)
 		return jmap_refuse(c, "rateLimit", "the call has read more than %u bytes of blobs",
@@ -218,13 +218,13 @@ static bool change_sieve_script(struct jmap_call *c, unsigned object, struct int
 	return jmap_refuse_with(c, &step->error);
 }
 
-static json_t *create_sieve_script(struct jmap_call *c, unsigned object, json_t *given)
+static json_t *create_sieve_script(struct call *c, unsigned object, json_t *given)
 {
 	struct intent_script change = {
 		.how = SCRIPT_CREATE,
-		.id = entry_hash(bytes_of(jmap_new_id(c, (struct jmap_place){ object, 0 }, 'S'))),
+		.id = entry_hash(bytes_of(jmap_new_id(c, (struct call_place){ object, 0 }, 'S'))),
 	};
-	json_t *id = jmap_keep(c, sieve_id_text(change.id));
+	json_t *id = call_keep(c, sieve_id_text(change.id));
 
 	if (!check_sieve_properties(c, given, id, &change.name) ||
 	    !change_sieve_script(c, object, change, json_object_get(given, "blobId")))
@@ -232,7 +232,7 @@ static json_t *create_sieve_script(struct jmap_call *c, unsigned object, json_t 
 	return json_incref(id);
 }
 
-static bool update_sieve_script(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+static bool update_sieve_script(struct call *c, unsigned object, json_t *before, json_t *after)
 {
 	json_t *blob_id = json_object_get(after, "blobId");
 	const bool keeps_text = json_equal(blob_id, json_object_get(before, "blobId"));
@@ -245,7 +245,7 @@ static bool update_sieve_script(struct jmap_call *c, unsigned object, json_t *be
 	       change_sieve_script(c, object, change, keeps_text ? NULL : blob_id);
 }
 
-static bool destroy_sieve_script(struct jmap_call *c, unsigned object, json_t *before)
+static bool destroy_sieve_script(struct call *c, unsigned object, json_t *before)
 {
 	const struct intent_script change = { .how = SCRIPT_DELETE,
 		                              .name = jmap_bytes(json_object_get(before, "name")) };
@@ -287,36 +287,36 @@ static bool has_sieve_refusals(const json_t *response)
 	       json_object_size(json_object_get(response, "notDestroyed")) > 0;
 }
 
-static bool activate_sieve_script(struct jmap_call *c, unsigned object, json_t *response)
+static bool activate_sieve_script(struct call *c, unsigned object, json_t *response)
 {
 	const struct bytes id = jmap_bytes(json_object_get(c->head.arguments, "onSuccessActivateScript"));
 	const bool deactivates = json_is_true(json_object_get(c->head.arguments, "onSuccessDeactivateScript"));
 	struct intent_script change = { .how = SCRIPT_ACTIVATE };
 	const struct mail_step *step;
-	const bool was_done = jmap_was_done(c, (struct jmap_place){ object, 0 });
+	const bool was_done = call_was_done(c, (struct call_place){ object, 0 });
 	json_t *scripts, *chosen;
 
 	if (!was_done && (has_sieve_refusals(response) || (id.p == NULL && !deactivates)))
 		return true;
 	if ((scripts = list_sieve_scripts(c)) == NULL)
 		return false;
-	chosen = jmap_get_member(type_index(c, jmap_keep(c, scripts)), jmap_resolve_id(c, id));
+	chosen = jmap_get_member(type_index(c, call_keep(c, scripts)), jmap_resolve_id(c, id));
 	if (!was_done && chosen == NULL && !deactivates)
 		return true;
 	change.name = jmap_bytes(json_object_get(chosen, "name"));
 	if (!was_done && (step = submit_sieve_change(c, object, change))->error.code != MAIL_OK)
-		return step->answer.result == STORE_GONE || jmap_fail_with(c, &step->error);
+		return step->answer.result == STORE_GONE || call_fail_with(c, &step->error);
 	report_sieve_activation(response, scripts, chosen, was_done);
 	return true;
 }
 
-bool jmap_sieve_script_set(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_sieve_script_set(struct call *c)
 {
 	json_t *id = NULL;
 	bool deactivates = false;
 
-	return jmap_argument(c, "onSuccessActivateScript", JSON_STRING, &id) &&
-	       jmap_bool_argument(c, "onSuccessDeactivateScript", &deactivates) && jmap_set(c, type);
+	return call_argument(c, "onSuccessActivateScript", JSON_STRING, &id) &&
+	       call_bool_argument(c, "onSuccessDeactivateScript", &deactivates) && jmap_set(c);
 }
 
 static const struct jmap_property sieve_script_properties[] = {

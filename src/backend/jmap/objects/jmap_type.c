@@ -3,12 +3,12 @@
 
 #include "type_private.h"
 
-bool type_shows(const struct jmap_call *c, const struct jmap_property *p)
+bool type_shows(const struct call *c, const struct jmap_property *p)
 {
 	return p->capability == NULL || jmap_list_has(c->head.using, p->capability);
 }
 
-const struct jmap_property *type_property(const struct jmap_call *c, const struct jmap_type *type, struct bytes name)
+const struct jmap_property *type_property(const struct call *c, const struct jmap_type *type, struct bytes name)
 {
 	for (const struct jmap_property *p = type->properties; p->name != NULL; p++) {
 		if (bytes_equal_str(name, p->name))
@@ -29,18 +29,18 @@ struct bytes type_id_of(const json_t *object)
 	return jmap_bytes(json_object_get(object, "id"));
 }
 
-json_t *type_index(struct jmap_call *c, json_t *all)
+json_t *type_index(struct call *c, json_t *all)
 {
-	json_t *index = jmap_keep(c, json_object());
+	json_t *index = call_keep(c, json_object());
 
 	for (size_t i = 0; i < json_array_size(all); i++)
 		jmap_set_member(index, type_id_of(json_array_get(all, i)), json_incref(json_array_get(all, i)));
 	return index;
 }
 
-bool type_allow_arguments(struct jmap_call *c, const char *standard, const char *further)
+bool type_allow_arguments(struct call *c, const char *standard, const char *further)
 {
-	return jmap_allow_arguments(c, further != NULL ? arena_printf(&c->task.arena, "%s %s", standard, further)
+	return call_allow_arguments(c, further != NULL ? arena_printf(&c->task.arena, "%s %s", standard, further)
 	                                               : standard);
 }
 
@@ -59,7 +59,7 @@ static uint64_t hash_of_properties(const struct jmap_type *type, const json_t *o
 	return entry_hash(buffer_bytes(scratch));
 }
 
-static bool track_objects(struct jmap_call *c, const struct jmap_type *type, json_t *all)
+static bool track_objects(struct call *c, const struct jmap_type *type, json_t *all)
 {
 	struct ledger *l = jmap_ledger(c);
 	struct arena a = { 0 };
@@ -75,47 +75,47 @@ static bool track_objects(struct jmap_call *c, const struct jmap_type *type, jso
 		items[i].hash = hash_of_properties(type, object, 0, &scratch);
 		items[i].minor_hash = hash_of_properties(type, object, JMAP_MINOR, &scratch);
 	}
-	ok = l != NULL && (ledger_track(l, type->name, items, json_array_size(all), &e) || jmap_fail_with(c, &e));
+	ok = l != NULL && (ledger_track(l, type->name, items, json_array_size(all), &e) || call_fail_with(c, &e));
 	buffer_fini(&scratch);
 	arena_fini(&a);
 	return ok;
 }
 
-json_t *jmap_list(struct jmap_call *c, const struct jmap_type *type)
+json_t *jmap_list(struct call *c, const struct jmap_type *type)
 {
 	/* The ledger is locked first, so that it never records an older list after a newer one. */
 	json_t *all = jmap_ledger(c) != NULL ? type->list(c) : NULL;
 
-	if (all == NULL || !track_objects(c, type, jmap_keep(c, all)))
+	if (all == NULL || !track_objects(c, type, call_keep(c, all)))
 		return NULL;
 	if (type->adapt != NULL)
 		type->adapt(c, all);
 	return all;
 }
 
-bool jmap_track(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_track(struct call *c, const struct jmap_type *type)
 {
 	return type->track != NULL ? jmap_ledger(c) != NULL && type->track(c) : jmap_list(c, type) != NULL;
 }
 
 /* ---- /get ---- */
 
-static bool check_wanted_properties(struct jmap_call *c, const struct jmap_type *type, const json_t *wanted)
+static bool check_wanted_properties(struct call *c, const struct jmap_type *type, const json_t *wanted)
 {
 	for (size_t i = 0; i < json_array_size(wanted); i++) {
 		const struct bytes name = jmap_bytes(json_array_get(wanted, i));
 
 		if (name.p == NULL)
-			return jmap_fail(c, "invalidArguments", "\"properties\" must be an array of strings");
+			return call_fail(c, "invalidArguments", "\"properties\" must be an array of strings");
 		if (type_property(c, type, name) == NULL)
-			return jmap_fail(c, "invalidArguments", "%s has no property \"%.*s\"", type->name,
+			return call_fail(c, "invalidArguments", "%s has no property \"%.*s\"", type->name,
 			                 TYPE_QUOTED(name));
 	}
 	return true;
 }
 
 /* The names to return for the argument WANTED, which may be NULL. The last is NULL. */
-static const char **names_to_get(struct jmap_call *c, const struct jmap_type *type, const json_t *wanted)
+static const char **names_to_get(struct call *c, const struct jmap_type *type, const json_t *wanted)
 {
 	const char **names;
 	size_t count = 0;
@@ -142,13 +142,14 @@ static json_t *pick_properties(const json_t *object, const char **names)
 }
 
 /* Without ids it returns all objects, even more than maxObjectsInGet: clients have no other way to begin. */
-bool jmap_get(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_get(struct call *c)
 {
+	const struct jmap_type *type = c->handler->type;
 	json_t *ids = NULL, *wanted = NULL, *all, *index, *found, *missing;
 	const char **names;
 
-	if (!jmap_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
-	    !jmap_argument(c, "properties", JSON_ARRAY, &wanted) || !check_wanted_properties(c, type, wanted) ||
+	if (!call_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
+	    !call_argument(c, "properties", JSON_ARRAY, &wanted) || !check_wanted_properties(c, type, wanted) ||
 	    (all = jmap_list(c, type)) == NULL)
 		return false;
 	names = names_to_get(c, type, wanted);
@@ -164,7 +165,7 @@ bool jmap_get(struct jmap_call *c, const struct jmap_type *type)
 		else
 			(void)json_array_append(missing, id);
 	}
-	return jmap_respond(c, NULL,
+	return call_respond(c, NULL,
 	                    json_pack("{s:o*, s:o, s:o}", "state",
 	                              type->hides_states ? NULL : jmap_state(c, type->name), "list", found, "notFound",
 	                              missing));
@@ -172,9 +173,10 @@ bool jmap_get(struct jmap_call *c, const struct jmap_type *type)
 
 /* ---- /changes ---- */
 
-bool jmap_changes(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_changes(struct call *c)
 {
-	json_t *minor = jmap_keep(c, json_array());
+	const struct jmap_type *type = c->handler->type;
+	json_t *minor = call_keep(c, json_array());
 
 	for (const struct jmap_property *p = type->properties; p->name != NULL; p++) {
 		if ((p->flags & JMAP_MINOR) != 0 && type_shows(c, p))

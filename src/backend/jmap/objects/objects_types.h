@@ -6,7 +6,7 @@
 
 extern const struct jmap_type jmap_quota_type, jmap_sieve_script_type;
 
-bool jmap_sieve_script_set(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_sieve_script_validate(struct jmap_call *c, const struct jmap_type *type);
+bool jmap_sieve_script_set(struct call *c);
+bool jmap_sieve_script_validate(struct call *c);
 
 #endif

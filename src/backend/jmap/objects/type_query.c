@@ -8,7 +8,7 @@
 #define MAX_CONDITION_BYTES 1024
 
 struct listed_query {
-	struct jmap_call *call;
+	struct call *call;
 	const struct jmap_type *type;
 	struct jmap_query q;
 	json_t *all, *result; /* sorted */
@@ -26,12 +26,12 @@ struct sorted_object {
 	} * keys; /* one for each comparator */
 };
 
-static bool fail_listed_query(struct jmap_call *c, const struct jmap_query_error *e)
+static bool fail_listed_query(struct call *c, const struct jmap_query_error *e)
 {
-	return jmap_fail(c, e->type, "%s", e->text);
+	return call_fail(c, e->type, "%s", e->text);
 }
 
-bool type_check_condition(struct jmap_call *c, json_t *condition, const char *strings, const char *booleans)
+bool type_check_condition(struct call *c, json_t *condition, const char *strings, const char *booleans)
 {
 	for (void *it = json_object_iter(condition); it != NULL; it = json_object_iter_next(condition, it)) {
 		const struct bytes name = jmap_iter_key(it);
@@ -39,12 +39,12 @@ bool type_check_condition(struct jmap_call *c, json_t *condition, const char *st
 		const bool is_string = bytes_has_word(bytes_of(strings), name);
 
 		if (!is_string && !bytes_has_word(bytes_of(booleans), name))
-			return jmap_fail(c, "unsupportedFilter", "there is no condition \"%.*s\"", TYPE_QUOTED(name));
+			return call_fail(c, "unsupportedFilter", "there is no condition \"%.*s\"", TYPE_QUOTED(name));
 		if (is_string ? !json_is_string(value) : !json_is_boolean(value))
-			return jmap_fail(c, "invalidArguments", "the condition \"%.*s\" must be a %s",
+			return call_fail(c, "invalidArguments", "the condition \"%.*s\" must be a %s",
 			                 TYPE_QUOTED(name), is_string ? "string" : "boolean");
 		if (json_string_length(value) > MAX_CONDITION_BYTES)
-			return jmap_fail(c, "unsupportedFilter", "the condition \"%.*s\" has more than %d bytes",
+			return call_fail(c, "unsupportedFilter", "the condition \"%.*s\" has more than %d bytes",
 			                 TYPE_QUOTED(name), MAX_CONDITION_BYTES);
 	}
 	return true;
@@ -71,7 +71,7 @@ static bool check_listed_condition(void *arg, json_t *condition)
 	if (x->type->check_condition != NULL)
 		return x->type->check_condition(x->call, condition);
 	return json_object_size(condition) == 0 ||
-	       jmap_fail(x->call, "unsupportedFilter", "%s has no filter conditions", x->type->name);
+	       call_fail(x->call, "unsupportedFilter", "%s has no filter conditions", x->type->name);
 }
 
 static bool test_listed_condition(void *arg, json_t *condition)
@@ -87,7 +87,7 @@ static bool check_listed_sort(const struct listed_query *x)
 		const struct jmap_property *p = type_property(x->call, x->type, x->q.sort[i].property);
 
 		if (p == NULL || (p->flags & JMAP_SORTABLE) == 0)
-			return jmap_fail(x->call, "unsupportedSort", "%s cannot be sorted by \"%.*s\"", x->type->name,
+			return call_fail(x->call, "unsupportedSort", "%s cannot be sorted by \"%.*s\"", x->type->name,
 			                 TYPE_QUOTED(x->q.sort[i].property));
 	}
 	return true;
@@ -150,12 +150,12 @@ static json_t *sort_listed_objects(const struct jmap_query *q, const json_t *all
 /* Check the query, and note the state that its result belongs to. The ledger stays open. */
 static bool begin_listed_query(struct listed_query *x)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 
 	if (!check_listed_sort(x) || !jmap_filter_each(x->q.filter, check_listed_condition, x) ||
 	    (x->type->select != NULL ? !jmap_track(c, x->type) : (x->all = jmap_list(c, x->type)) == NULL))
 		return false;
-	x->state = jmap_keep(c, jmap_state(c, x->type->name));
+	x->state = call_keep(c, jmap_state(c, x->type->name));
 	return true;
 }
 
@@ -165,28 +165,28 @@ static bool select_large_objects(struct listed_query *x)
 	const json_t *found;
 
 	jmap_close_ledger(x->call);
-	found = jmap_keep(x->call, x->type->select(x->call, &x->q));
+	found = call_keep(x->call, x->type->select(x->call, &x->q));
 	if (found != NULL)
-		x->all = x->result = jmap_keep(x->call, sort_listed_objects(&x->q, found));
+		x->all = x->result = call_keep(x->call, sort_listed_objects(&x->q, found));
 	return found != NULL;
 }
 
 static bool run_listed_query(struct listed_query *x)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 
 	if (x->type->select != NULL)
 		return select_large_objects(x);
-	x->all = jmap_keep(c, sort_listed_objects(&x->q, x->all));
-	x->result = jmap_keep(c, json_array());
+	x->all = call_keep(c, sort_listed_objects(&x->q, x->all));
+	x->result = call_keep(c, json_array());
 	for (size_t i = 0; i < json_array_size(x->all); i++) {
 		if (atomic_load(&c->task.is_abandoned))
-			return jmap_fail(c, "serverUnavailable", "the call was abandoned");
+			return call_fail(c, "serverUnavailable", "the call was abandoned");
 		x->tested = json_array_get(x->all, i);
 		if (jmap_filter_matches(x->q.filter, test_listed_condition, x))
 			(void)json_array_append(x->result, x->tested);
 	}
-	return !jmap_has_failed(c) && (x->type->arrange == NULL || x->type->arrange(c, x->all, x->result));
+	return !call_has_failed(c) && (x->type->arrange == NULL || x->type->arrange(c, x->all, x->result));
 }
 
 static size_t index_of_listed_anchor(const struct listed_query *x)
@@ -199,8 +199,9 @@ static size_t index_of_listed_anchor(const struct listed_query *x)
 	return i;
 }
 
-bool jmap_query(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_query(struct call *c)
 {
+	const struct jmap_type *type = c->handler->type;
 	struct listed_query x = { .call = c, .type = type };
 	struct jmap_query_error e;
 	struct jmap_window w;
@@ -217,7 +218,7 @@ bool jmap_query(struct jmap_call *c, const struct jmap_type *type)
 	ids = json_array();
 	for (size_t i = 0; i < w.count; i++)
 		(void)json_array_append(ids, json_object_get(json_array_get(x.result, w.position + i), "id"));
-	return jmap_respond(c, NULL,
+	return call_respond(c, NULL,
 	                    jmap_query_response(&x.q, json_incref(x.state), true, w.position, ids,
 	                                        json_array_size(x.result)));
 }
@@ -242,7 +243,7 @@ static bool is_listed_query_arranged(const struct listed_query *x)
 /* The ids whose place in the results may have changed. The value is true for those that existed in the old state. */
 static json_t *ids_that_may_have_moved(const struct listed_query *x, const struct ledger_changes *changes)
 {
-	json_t *moved = jmap_keep(x->call, json_object());
+	json_t *moved = call_keep(x->call, json_object());
 	bool has_updates = false;
 
 	for (size_t i = 0; i < changes->count; i++)
@@ -274,11 +275,12 @@ static bool respond_with_moved(const struct listed_query *x, json_t *moved)
 	}
 	response = jmap_query_changes_response(&x->q, json_incref(x->state), removed, added, json_array_size(x->result),
 	                                       &e);
-	return response != NULL ? jmap_respond(x->call, NULL, response) : fail_listed_query(x->call, &e);
+	return response != NULL ? call_respond(x->call, NULL, response) : fail_listed_query(x->call, &e);
 }
 
-bool jmap_query_changes(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_query_changes(struct call *c)
 {
+	const struct jmap_type *type = c->handler->type;
 	struct listed_query x = { .call = c, .type = type };
 	struct ledger_changes changes;
 	struct jmap_query_error e;
@@ -292,9 +294,9 @@ bool jmap_query_changes(struct jmap_call *c, const struct jmap_type *type)
 	if (!begin_listed_query(&x) || (l = jmap_ledger(c)) == NULL)
 		return false;
 	if (!ledger_changes(l, type->name, x.q.since, JMAP_MAX_QUERY_IDS, &c->task.arena, &changes))
-		return jmap_fail(c, "cannotCalculateChanges", "the state is unknown or too old");
+		return call_fail(c, "cannotCalculateChanges", "the state is unknown or too old");
 	if (changes.has_more)
-		return jmap_fail(c, "cannotCalculateChanges", "more than %d objects have changed", JMAP_MAX_QUERY_IDS);
+		return call_fail(c, "cannotCalculateChanges", "more than %d objects have changed", JMAP_MAX_QUERY_IDS);
 	moved = ids_that_may_have_moved(&x, &changes);
 	return run_listed_query(&x) && respond_with_moved(&x, moved);
 }

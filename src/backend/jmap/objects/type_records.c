@@ -4,12 +4,12 @@
 
 #define NEW_ID_BYTES 12
 
-static struct bytes user_of_records(struct jmap_call *c, const char *kind)
+static struct bytes user_of_records(struct call *c, const char *kind)
 {
 	return bytes_of(arena_printf(&c->task.arena, JMAP_RECORDS_USER "%s", kind));
 }
 
-bool type_find_root(struct jmap_call *c, struct store_view *v, struct mailbox *m_r)
+bool type_find_root(struct call *c, struct store_view *v, struct mailbox *m_r)
 {
 	struct fault why;
 	struct mail_error e;
@@ -19,7 +19,7 @@ bool type_find_root(struct jmap_call *c, struct store_view *v, struct mailbox *m
 		(void)mail_fail_with(&e, &why);
 	else if (mail_store_succeeded(result, &e))
 		return true;
-	return jmap_fail_with(c, &e);
+	return call_fail_with(c, &e);
 }
 
 static bool read_records(struct store_view *v, mailbox_id_t inbox, struct bytes user, json_t *to, struct mail_error *e)
@@ -40,9 +40,9 @@ static bool read_records(struct store_view *v, mailbox_id_t inbox, struct bytes 
 	return mail_store_succeeded(it.result, e);
 }
 
-json_t *jmap_records(struct jmap_call *c, const char *kind)
+json_t *jmap_records(struct call *c, const char *kind)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	json_t *records;
 	struct mail_error e;
 	struct mailbox m;
@@ -52,7 +52,7 @@ json_t *jmap_records(struct jmap_call *c, const char *kind)
 		return NULL;
 	records = json_array();
 	ok = type_find_root(c, v, &m) &&
-	     (read_records(v, m.id, user_of_records(c, kind), records, &e) || jmap_fail_with(c, &e));
+	     (read_records(v, m.id, user_of_records(c, kind), records, &e) || call_fail_with(c, &e));
 	store_view_close(&v);
 	if (ok)
 		return records;
@@ -61,7 +61,7 @@ json_t *jmap_records(struct jmap_call *c, const char *kind)
 }
 
 /* The text of RECORD in the call's arena; empty if it is too large. */
-static struct bytes text_of_record(struct jmap_call *c, const json_t *record)
+static struct bytes text_of_record(struct call *c, const json_t *record)
 {
 	struct buffer text = { 0 };
 	struct bytes copy = BYTES_NONE;
@@ -73,8 +73,8 @@ static struct bytes text_of_record(struct jmap_call *c, const json_t *record)
 	return copy;
 }
 
-bool jmap_put_record(struct jmap_call *c, struct jmap_place place, const char *kind, struct bytes id,
-                     const json_t *record, size_t max)
+bool jmap_put_record(struct call *c, struct call_place place, const char *kind, struct bytes id, const json_t *record,
+                     size_t max)
 {
 	const struct attribute_change change = {
 		.user = user_of_records(c, kind),
@@ -83,7 +83,7 @@ bool jmap_put_record(struct jmap_call *c, struct jmap_place place, const char *k
 		.is_set = record != NULL,
 	};
 	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute = { .name = c->root, .changes = { &change, 1, max } } };
-	struct mail_step *step = jmap_step(c, place, mail_step_submit, &in);
+	struct mail_step *step = call_step(c, place, mail_step_submit, &in);
 
 	if (change.is_set && change.value.n == 0)
 		return jmap_refuse(c, "tooLarge", "the object has more than %u bytes", JMAP_MAX_RECORD_BYTES);
@@ -94,12 +94,12 @@ bool jmap_put_record(struct jmap_call *c, struct jmap_place place, const char *k
 	return jmap_refuse_with(c, &step->error);
 }
 
-const char *jmap_new_id(struct jmap_call *c, struct jmap_place place, char prefix)
+const char *jmap_new_id(struct call *c, struct call_place place, char prefix)
 {
 	uint8_t key[SESSION_ID_SIZE];
 	const char *id = arena_printf(&c->task.arena, "%c", prefix);
 
-	jmap_place_key(c, place, key);
+	call_place_key(c, place, key);
 	for (size_t i = 0; i < NEW_ID_BYTES; i++)
 		id = arena_printf(&c->task.arena, "%s%02x", id, key[i]);
 	return id;

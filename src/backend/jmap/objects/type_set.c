@@ -6,7 +6,7 @@
 #include "type_private.h"
 
 struct listed_set {
-	struct jmap_call *call;
+	struct call *call;
 	const struct jmap_type *type;
 	json_t *create, *update, *destroy; /* the arguments; each may be NULL */
 	unsigned count;                    /* of their objects */
@@ -48,7 +48,7 @@ static bool list_for_set(struct listed_set *s)
 static json_t *listed_object(const struct listed_set *s, struct bytes id)
 {
 	if (s->type->find != NULL && jmap_get_member(s->objects, id) == NULL && jmap_is_id(id) &&
-	    !jmap_has_failed(s->call))
+	    !call_has_failed(s->call))
 		jmap_set_member(s->objects, id, s->type->find(s->call, id));
 	return jmap_get_member(s->objects, id);
 }
@@ -56,18 +56,18 @@ static json_t *listed_object(const struct listed_set *s, struct bytes id)
 /* Put the refusal of the object KEY into MEMBER. False: the call has failed instead. */
 static bool answer_with_refusal(struct listed_set *s, const char *member, struct bytes key)
 {
-	if (jmap_has_failed(s->call))
+	if (call_has_failed(s->call))
 		return false;
 	if (s->call->refusal == NULL)
-		return jmap_fail(s->call, "serverFail", "a change has failed without a reason");
+		return call_fail(s->call, "serverFail", "a change has failed without a reason");
 	jmap_set_member(listed_answers(s, member), key, jmap_take_refusal(s->call));
 	return true;
 }
 
-static bool was_object_changed_before(struct jmap_call *c, unsigned object)
+static bool was_object_changed_before(struct call *c, unsigned object)
 {
-	for (unsigned action = 0; c->head.attempt > 0 && action < JMAP_MAX_ACTIONS; action++) {
-		if (jmap_was_done(c, (struct jmap_place){ object, action }))
+	for (unsigned action = 0; c->head.attempt > 0 && action < CALL_MAX_ACTIONS; action++) {
+		if (call_was_done(c, (struct call_place){ object, action }))
 			return true;
 	}
 	return false;
@@ -118,7 +118,7 @@ static void resolve_listed_references(struct listed_set *s, json_t *object)
 
 static json_t *try_listed_creation(struct listed_set *s, unsigned object, json_t *given)
 {
-	struct jmap_call *c = s->call;
+	struct call *c = s->call;
 
 	if (s->type->create == NULL) {
 		(void)jmap_refuse(c, "forbidden", "clients cannot create objects of the type %s", s->type->name);
@@ -194,7 +194,7 @@ static void check_fixed_properties(struct listed_set *s, unsigned object, const 
 /* BEFORE with PATCH applied, for as long as the call lasts. NULL: it is refused. */
 static json_t *patch_listed_object(struct listed_set *s, unsigned object, json_t *before, json_t *patch)
 {
-	json_t *after = jmap_keep(s->call, json_deep_copy(before));
+	json_t *after = call_keep(s->call, json_deep_copy(before));
 	struct bytes path;
 	const char *reason;
 
@@ -220,7 +220,7 @@ static json_t *patch_listed_object(struct listed_set *s, unsigned object, json_t
 	(void)json_object_update_missing(after, before);
 	resolve_listed_references(s, after);
 	check_fixed_properties(s, object, before, after);
-	return s->call->refusal == NULL && !jmap_has_failed(s->call) ? after : NULL;
+	return s->call->refusal == NULL && !call_has_failed(s->call) ? after : NULL;
 }
 
 static bool was_destroyed_before(struct listed_set *s, struct bytes id)
@@ -234,7 +234,7 @@ static bool was_destroyed_before(struct listed_set *s, struct bytes id)
 
 static bool try_listed_update(struct listed_set *s, unsigned object, struct bytes id, json_t *patch)
 {
-	struct jmap_call *c = s->call;
+	struct call *c = s->call;
 	json_t *before = listed_object(s, id), *after;
 
 	if (before == NULL && !was_destroyed_before(s, id))
@@ -324,7 +324,7 @@ static bool destroy_listed_objects(struct listed_set *s)
 		if (d->before != NULL && s->type->destroy_rank != NULL)
 			d->rank = s->type->destroy_rank(s->call, d->before);
 	}
-	if (jmap_has_failed(s->call))
+	if (call_has_failed(s->call))
 		return false;
 	qsort(rows, count, sizeof(*rows), compare_doomed_objects);
 	for (size_t i = 0; i < count; i++) {
@@ -371,7 +371,7 @@ static void add_unexpected_properties(const struct listed_set *s, struct bytes i
 static json_t *complete_listed_answers(struct listed_set *s)
 {
 	json_t *created = listed_answers(s, "created"), *updated = listed_answers(s, "updated");
-	json_t *destroyed = listed_answers(s, "destroyed"), *own_ids = jmap_keep(s->call, json_copy(updated));
+	json_t *destroyed = listed_answers(s, "destroyed"), *own_ids = call_keep(s->call, json_copy(updated));
 
 	for (void *it = json_object_iter(created); it != NULL; it = json_object_iter_next(created, it)) {
 		json_t *answer = json_object_iter_value(it);
@@ -398,7 +398,7 @@ static bool respond_to_listed_set(struct listed_set *s, json_t *old_state)
 {
 	const json_t *own_ids = complete_listed_answers(s);
 
-	if (jmap_has_failed(s->call))
+	if (call_has_failed(s->call))
 		return false;
 	if (!s->type->hides_states)
 		jmap_add_states(s->call, s->type->name, old_state, own_ids, s->response);
@@ -408,7 +408,7 @@ static bool respond_to_listed_set(struct listed_set *s, json_t *old_state)
 		if (json_object_size(answers) + json_array_size(answers) == 0)
 			(void)json_object_set_new(s->response, listed_set_members[i], json_null());
 	}
-	return jmap_respond(s->call, NULL, json_incref(s->response));
+	return call_respond(s->call, NULL, json_incref(s->response));
 }
 
 /* The ids become keys of the response, and jansson cannot read a key with NUL. */
@@ -418,7 +418,7 @@ static bool check_destroyed_ids(const struct listed_set *s)
 		const struct bytes id = jmap_bytes(json_array_get(s->destroy, i));
 
 		if (id.p == NULL || bytes_find(id, '\0') < id.n)
-			return jmap_fail(s->call, "invalidArguments", "\"destroy\" must be an array of ids");
+			return call_fail(s->call, "invalidArguments", "\"destroy\" must be an array of ids");
 	}
 	return true;
 }
@@ -426,13 +426,13 @@ static bool check_destroyed_ids(const struct listed_set *s)
 /* With creation ids, several keys can name one object, but the response has only one answer for it. */
 static bool check_updated_ids(const struct listed_set *s)
 {
-	json_t *named = jmap_keep(s->call, json_object());
+	json_t *named = call_keep(s->call, json_object());
 
 	for (void *it = json_object_iter(s->update); it != NULL; it = json_object_iter_next(s->update, it)) {
 		const struct bytes id = jmap_resolve_id(s->call, jmap_iter_key(it));
 
 		if (jmap_get_member(named, id) != NULL)
-			return jmap_fail(s->call, "invalidArguments", "\"update\" names \"%.*s\" twice",
+			return call_fail(s->call, "invalidArguments", "\"update\" names \"%.*s\" twice",
 			                 TYPE_QUOTED(id));
 		jmap_set_member(named, id, json_null());
 	}
@@ -441,17 +441,17 @@ static bool check_updated_ids(const struct listed_set *s)
 
 static bool read_listed_set(struct listed_set *s)
 {
-	struct jmap_call *c = s->call;
+	struct call *c = s->call;
 	size_t count;
 
 	if (!type_allow_arguments(c, "ifInState create update destroy", s->type->set_arguments) ||
-	    !jmap_argument(c, "create", JSON_OBJECT, &s->create) ||
-	    !jmap_argument(c, "update", JSON_OBJECT, &s->update) ||
-	    !jmap_argument(c, "destroy", JSON_ARRAY, &s->destroy))
+	    !call_argument(c, "create", JSON_OBJECT, &s->create) ||
+	    !call_argument(c, "update", JSON_OBJECT, &s->update) ||
+	    !call_argument(c, "destroy", JSON_ARRAY, &s->destroy))
 		return false;
 	count = json_object_size(s->create) + json_object_size(s->update) + json_array_size(s->destroy);
 	if (count > JMAP_MAX_SET)
-		return jmap_fail(c, "requestTooLarge", "the call has %zu objects (limit: %d)", count, JMAP_MAX_SET);
+		return call_fail(c, "requestTooLarge", "the call has %zu objects (limit: %d)", count, JMAP_MAX_SET);
 	s->count = (unsigned)count;
 	return check_updated_ids(s) && check_destroyed_ids(s);
 }
@@ -472,17 +472,18 @@ static bool change_listed_objects(struct listed_set *s)
 	return list_for_set(s) && jmap_ledger(s->call) != NULL;
 }
 
-bool jmap_set(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_set(struct call *c)
 {
+	const struct jmap_type *type = c->handler->type;
 	struct listed_set s = {
 		.call = c,
 		.type = type,
 		.is_stale = true,
-		.waiting = jmap_keep(c, json_object()),
-		.doomed = jmap_keep(c, json_object()),
-		.expected = jmap_keep(c, json_object()),
-		.given = jmap_keep(c, json_object()),
-		.response = jmap_keep(c, json_pack("{s:{}, s:{}, s:[], s:{}, s:{}, s:{}}", "created", "updated",
+		.waiting = call_keep(c, json_object()),
+		.doomed = call_keep(c, json_object()),
+		.expected = call_keep(c, json_object()),
+		.given = call_keep(c, json_object()),
+		.response = call_keep(c, json_pack("{s:{}, s:{}, s:[], s:{}, s:{}, s:{}}", "created", "updated",
 		                                   "destroyed", "notCreated", "notUpdated", "notDestroyed")),
 	};
 	json_t *old_state;

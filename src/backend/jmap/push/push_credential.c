@@ -19,7 +19,7 @@
 #define MAX_CREDENTIAL_HOLDERS 16
 #define HELD_BY_REGISTRY "registry"
 
-static const char *digest_of_credential(struct jmap_call *c, struct bytes facts)
+static const char *digest_of_credential(struct call *c, struct bytes facts)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH] = { 0 };
 	struct buffer text = { 0 };
@@ -33,7 +33,7 @@ static const char *digest_of_credential(struct jmap_call *c, struct bytes facts)
 }
 
 /* NULL: it does not exist. */
-static const char *digest_of_app_password(struct jmap_call *c, struct registry_txn *t, const struct account *a,
+static const char *digest_of_app_password(struct call *c, struct registry_txn *t, const struct account *a,
                                           const char *name)
 {
 	struct app_password p;
@@ -46,7 +46,7 @@ static const char *digest_of_app_password(struct jmap_call *c, struct registry_t
 }
 
 /* A line of users_file keeps its digest when it is imported into the registry. */
-static void read_login_secret(struct jmap_call *c, struct bytes hash, struct push_credential *to)
+static void read_login_secret(struct call *c, struct bytes hash, struct push_credential *to)
 {
 	const struct config *config = c->backend->cfg;
 	struct users_key key;
@@ -62,11 +62,11 @@ static void read_login_secret(struct jmap_call *c, struct bytes hash, struct pus
 		to->secret = digest_of_credential(c, hash);
 }
 
-static enum push_validity read_push_credential(struct jmap_call *c, struct registry_txn *t, const char *name,
+static enum push_validity read_push_credential(struct call *c, struct registry_txn *t, const char *name,
                                                struct push_credential *to)
 {
 	const char *key = registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public");
-	const struct bytes app = BYTES_LIT(JMAP_APP_CREDENTIAL);
+	const struct bytes app = BYTES_LIT(CALL_APP_CREDENTIAL);
 	struct account a;
 
 	/* During a rename, the INBOX and the account have different names for a moment. */
@@ -84,7 +84,7 @@ static enum push_validity read_push_credential(struct jmap_call *c, struct regis
 	return PUSH_VALID;
 }
 
-struct push_credential push_credential_read(struct jmap_call *c, const char *name)
+struct push_credential push_credential_read(struct call *c, const char *name)
 {
 	struct registry_txn *t = registry_read();
 	struct push_credential result = { .holder = HELD_BY_REGISTRY };

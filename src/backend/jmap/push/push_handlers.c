@@ -20,22 +20,22 @@
 
 enum push_action { PUSH_STORE, PUSH_COUNT, PUSH_SET_KNOWN };
 
-static const char *credential_of_call(const struct jmap_call *c)
+static const char *credential_of_call(const struct call *c)
 {
 	return c->head.credential != NULL ? c->head.credential : "";
 }
 
-static bool read_credential_of_call(struct jmap_call *c, struct push_credential *credential_r)
+static bool read_credential_of_call(struct call *c, struct push_credential *credential_r)
 {
 	*credential_r = push_credential_read(c, credential_of_call(c));
 	return credential_r->validity != PUSH_DOUBTFUL ||
-	       jmap_fail(c, "serverUnavailable", "The account's server does not know the user or the VAPID key yet.");
+	       call_fail(c, "serverUnavailable", "The account's server does not know the user or the VAPID key yet.");
 }
 
 /* The record of KIND with ID, for as long as the call lasts. NULL if there is none, or the call has failed. */
-static json_t *find_push_record(struct jmap_call *c, const char *kind, const char *id)
+static json_t *find_push_record(struct call *c, const char *kind, const char *id)
 {
-	json_t *records = jmap_keep(c, jmap_records(c, kind));
+	json_t *records = call_keep(c, jmap_records(c, kind));
 
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		if (strcmp(registry_text(json_array_get(records, i), "id"), id) == 0)
@@ -44,16 +44,16 @@ static json_t *find_push_record(struct jmap_call *c, const char *kind, const cha
 	return NULL;
 }
 
-static bool store_subscription(struct jmap_call *c, unsigned object, const json_t *record, size_t max)
+static bool store_subscription(struct call *c, unsigned object, const json_t *record, size_t max)
 {
-	return jmap_put_record(c, (struct jmap_place){ object, PUSH_STORE }, PUSH_SUBSCRIPTIONS,
+	return jmap_put_record(c, (struct call_place){ object, PUSH_STORE }, PUSH_SUBSCRIPTIONS,
 	                       bytes_of(registry_text(record, "id")), record, max);
 }
 
-static json_t *list_subscriptions(struct jmap_call *c)
+static json_t *list_subscriptions(struct call *c)
 {
 	struct push_credential credential;
-	json_t *records = read_credential_of_call(c, &credential) ? jmap_keep(c, jmap_records(c, PUSH_SUBSCRIPTIONS))
+	json_t *records = read_credential_of_call(c, &credential) ? call_keep(c, jmap_records(c, PUSH_SUBSCRIPTIONS))
 	                                                          : NULL;
 	json_t *all = records != NULL ? json_array() : NULL;
 
@@ -74,7 +74,7 @@ static json_t *list_subscriptions(struct jmap_call *c)
 }
 
 /* Copy the properties that can be updated from OBJECT to RECORD, or refuse them. */
-static void read_subscription_settings(struct jmap_call *c, json_t *object, json_t *record)
+static void read_subscription_settings(struct call *c, json_t *object, json_t *record)
 {
 	json_t *types = json_object_get(object, "types"), *date = json_object_get(object, "expires");
 	const int64_t latest = c->head.time + PUSH_MAX_LIFETIME_S;
@@ -91,7 +91,7 @@ static void read_subscription_settings(struct jmap_call *c, json_t *object, json
 	free(names);
 }
 
-static void check_new_subscription(struct jmap_call *c, const json_t *given)
+static void check_new_subscription(struct call *c, const json_t *given)
 {
 	const struct bytes device = jmap_bytes(json_object_get(given, "deviceClientId"));
 	const char *problem = push_target_check_url(config_words(c->backend->cfg, "jmap_push_networks"),
@@ -113,27 +113,27 @@ static void check_new_subscription(struct jmap_call *c, const json_t *given)
 }
 
 /* The count is stored, because destroying subscriptions must not reset it. */
-static bool count_subscription(struct jmap_call *c, unsigned object)
+static bool count_subscription(struct call *c, unsigned object)
 {
-	const struct jmap_place place = { object, PUSH_COUNT };
+	const struct call_place place = { object, PUSH_COUNT };
 	const json_t *record = find_push_record(c, PUSH_CREATIONS, "created");
 	const int64_t since = (int64_t)registry_number(record, "since");
 	const bool is_current = llabs(c->head.time - since) < PUSH_CREATION_PERIOD_S;
 	const uint64_t count = is_current ? registry_number(record, "count") : 0;
 
-	if (jmap_was_done(c, place) || jmap_has_failed(c))
-		return !jmap_has_failed(c);
+	if (call_was_done(c, place) || call_has_failed(c))
+		return !call_has_failed(c);
 	if (count >= PUSH_MAX_CREATIONS)
 		return jmap_refuse(c, "rateLimit", "a user can create %d subscriptions an hour", PUSH_MAX_CREATIONS);
 	return jmap_put_record(c, place, PUSH_CREATIONS, BYTES_LIT("created"),
-	                       jmap_keep(c, json_pack("{s:I,s:I}", "since",
+	                       call_keep(c, json_pack("{s:I,s:I}", "since",
 	                                              (json_int_t)(is_current ? since : c->head.time), "count",
 	                                              (json_int_t)count + 1)),
 	                       1);
 }
 
 /* The code is read back, because an earlier attempt may have stored another one. */
-static void send_verification(struct jmap_call *c, const char *id)
+static void send_verification(struct call *c, const char *id)
 {
 	json_t *record = find_push_record(c, PUSH_SUBSCRIPTIONS, id);
 	struct push_service *service = c->backend->push_service;
@@ -142,15 +142,15 @@ static void send_verification(struct jmap_call *c, const char *id)
 		return;
 	push_search_add(service, c->root, c->head.user_id);
 	push_sender_send(service->sender, c->head.root, record,
-	                 jmap_keep(c, json_pack("{s:s,s:s,s:s}", "@type", "PushVerification", "pushSubscriptionId", id,
+	                 call_keep(c, json_pack("{s:s,s:s,s:s}", "@type", "PushVerification", "pushSubscriptionId", id,
 	                                        "verificationCode", registry_text(record, "code"))),
 	                 NULL);
 }
 
-static json_t *create_subscription(struct jmap_call *c, unsigned object, json_t *given)
+static json_t *create_subscription(struct call *c, unsigned object, json_t *given)
 {
 	const size_t max = config_number(c->backend->cfg, "jmap_max_push_subscriptions");
-	const char *id = jmap_new_id(c, (struct jmap_place){ object, PUSH_STORE }, 'P');
+	const char *id = jmap_new_id(c, (struct call_place){ object, PUSH_STORE }, 'P');
 	struct push_credential credential;
 	char code[ACCOUNT_ID_LENGTH + 1];
 	json_t *record;
@@ -164,7 +164,7 @@ static json_t *create_subscription(struct jmap_call *c, unsigned object, json_t 
 		return NULL;
 	}
 	account_new_id(code);
-	record = jmap_keep(c, json_pack("{s:s,s:s,s:s,s:s,s:s,s:O?,s:O?,s:O?}", "id", id, "account", c->head.user_id,
+	record = call_keep(c, json_pack("{s:s,s:s,s:s,s:s,s:s,s:O?,s:O?,s:O?}", "id", id, "account", c->head.user_id,
 	                                "credential", credential_of_call(c), "digest", credential.digest, "code", code,
 	                                "device", json_object_get(given, "deviceClientId"), "url",
 	                                json_object_get(given, "url"), "keys", json_object_get(given, "keys")));
@@ -177,7 +177,7 @@ static json_t *create_subscription(struct jmap_call *c, unsigned object, json_t 
 	return json_string(id);
 }
 
-static bool update_subscription(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+static bool update_subscription(struct call *c, unsigned object, json_t *before, json_t *after)
 {
 	json_t *record = find_push_record(c, PUSH_SUBSCRIPTIONS, registry_text(before, "id"));
 	const json_t *given = json_object_get(after, "verificationCode");
@@ -186,7 +186,7 @@ static bool update_subscription(struct jmap_call *c, unsigned object, json_t *be
 	const bool is_verified = code.n > 0 && guess.n == code.n && CRYPTO_memcmp(guess.p, code.p, code.n) == 0;
 
 	if (record == NULL)
-		return !jmap_has_failed(c) && jmap_refuse(c, "notFound", "there is no such PushSubscription");
+		return !call_has_failed(c) && jmap_refuse(c, "notFound", "there is no such PushSubscription");
 	if (!is_verified && (was_verified || !jmap_is_null(given)))
 		(void)jmap_refuse_property(c, "verificationCode",
 		                           "\"verificationCode\" is not the one that was pushed");
@@ -196,16 +196,16 @@ static bool update_subscription(struct jmap_call *c, unsigned object, json_t *be
 		return false;
 	if (is_verified &&
 	    (!was_verified || !json_equal(json_object_get(before, "types"), json_object_get(record, "types"))) &&
-	    !push_store_current_states(c, (struct jmap_place){ object, PUSH_SET_KNOWN }, record))
+	    !push_store_current_states(c, (struct call_place){ object, PUSH_SET_KNOWN }, record))
 		return false;
 	return store_subscription(c, object, record, SIZE_MAX);
 }
 
-static bool destroy_subscription(struct jmap_call *c, unsigned object, json_t *before)
+static bool destroy_subscription(struct call *c, unsigned object, json_t *before)
 {
 	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
 
-	return jmap_put_record(c, (struct jmap_place){ object, PUSH_STORE }, PUSH_SUBSCRIPTIONS, id, NULL, SIZE_MAX);
+	return jmap_put_record(c, (struct call_place){ object, PUSH_STORE }, PUSH_SUBSCRIPTIONS, id, NULL, SIZE_MAX);
 }
 
 static const struct jmap_property subscription_properties[] = {
@@ -227,31 +227,31 @@ static const struct jmap_type subscription_type = { .name = "PushSubscription",
 	                                            .update = update_subscription,
 	                                            .destroy = destroy_subscription };
 
-static bool get_subscriptions(struct jmap_call *c, const struct jmap_type *type)
+static bool get_subscriptions(struct call *c)
 {
 	const json_t *wanted = json_object_get(c->head.arguments, "properties");
 
 	if (jmap_list_has(wanted, "url") || jmap_list_has(wanted, "keys"))
-		return jmap_fail(c, "forbidden", "\"url\" and \"keys\" are never returned.");
+		return call_fail(c, "forbidden", "\"url\" and \"keys\" are never returned.");
 	if (jmap_is_null(wanted))
 		(void)json_object_set_new(c->head.arguments, "properties",
 		                          json_pack("[s,s,s,s]", "deviceClientId", "verificationCode", "expires",
 		                                    "types"));
 	(void)json_object_del(c->head.arguments, "accountId");
-	return jmap_get(c, type);
+	return jmap_get(c);
 }
 
-static bool set_subscriptions(struct jmap_call *c, const struct jmap_type *type)
+static bool set_subscriptions(struct call *c)
 {
 	if (!jmap_is_null(json_object_get(c->head.arguments, "ifInState")))
-		return jmap_fail(c, "invalidArguments",
+		return call_fail(c, "invalidArguments",
 		                 "PushSubscription has no state, so \"ifInState\" is not allowed.");
 	(void)json_object_del(c->head.arguments, "accountId");
-	return jmap_set(c, type);
+	return jmap_set(c);
 }
 
-const struct jmap_handler jmap_push_handlers[] = {
-	{ "PushSubscription/get", get_subscriptions, &subscription_type, true },
-	{ "PushSubscription/set", set_subscriptions, &subscription_type, true },
-	{ NULL, NULL, NULL, false },
+const struct call_handler jmap_push_handlers[] = {
+	{ "PushSubscription/get", get_subscriptions, &subscription_type, CALL_PERSONAL },
+	{ "PushSubscription/set", set_subscriptions, &subscription_type, CALL_PERSONAL },
+	{ 0 },
 };

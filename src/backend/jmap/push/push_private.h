@@ -45,8 +45,8 @@ struct push_credential {
 	const char *holder; /* of that hash: the registry, or this member */
 };
 
-/* The user's credential NAME (jmap_wire.h), as it is now. */
-struct push_credential push_credential_read(struct jmap_call *c, const char *name);
+/* The user's credential NAME (call_wire.h), as it is now. */
+struct push_credential push_credential_read(struct call *c, const char *name);
 /* Whether it is still the one that created SUBSCRIPTION. */
 enum push_validity push_credential_check(const struct push_credential *credential, const json_t *subscription);
 /* Add its secret to a new or valid SUBSCRIPTION. False: nothing was added. */
@@ -57,7 +57,7 @@ bool push_credential_remember(const struct push_credential *credential, json_t *
 /* A *round* stores what was delivered, destroys the subscriptions that have ended, and sends a StateChange to each
  * other one that is behind. Its objects have the ids of subscriptions as their keys. */
 struct push_round {
-	struct jmap_call call;
+	struct call call;
 	json_t *delivered; /* the text of what each now knows */
 	json_t *gone;      /* the push service no longer has these */
 	json_t *waiting;   /* nothing may be sent to these now */
@@ -71,6 +71,6 @@ struct push_round {
 /* On the thread of the call's task. ROUND is a struct push_round. */
 void push_round_run(void *round);
 /* Store that SUBSCRIPTION knows the current states, so that only later changes are pushed. */
-bool push_store_current_states(struct jmap_call *c, struct jmap_place place, const json_t *subscription);
+bool push_store_current_states(struct call *c, struct call_place place, const json_t *subscription);
 
 #endif

@@ -7,7 +7,7 @@
 
 #include "clock.h"
 #include "holds.h"
-#include "jmap_dispatch.h"
+#include "jmap_call.h"
 #include "log.h"
 #include "move_gate.h"
 #include "push_private.h"
@@ -18,13 +18,13 @@
 #define REVOCATION_RECHECK_S 60
 
 /* A round has no operation id, so its places mean nothing. */
-static const struct jmap_place round_place = { 0, 0 };
+static const struct call_place round_place = { 0, 0 };
 
 /* Advance the text KNOWN to the account's STATES. Returns { change, known } for as long as the call lasts. */
-static json_t *advance_subscription(struct jmap_call *c, const json_t *subscription, const char *known, json_t *states)
+static json_t *advance_subscription(struct call *c, const json_t *subscription, const char *known, json_t *states)
 {
 	char *types = push_types_of(json_object_get(subscription, "types"));
-	json_t *accounts = jmap_keep(c, json_pack("{s:O}", c->head.account_id, states)), *change, *result;
+	json_t *accounts = call_keep(c, json_pack("{s:O}", c->head.account_id, states)), *change, *result;
 	struct buffer digests = { 0 }, text = { 0 };
 
 	push_state_read(bytes_of(known), &digests);
@@ -34,17 +34,17 @@ static json_t *advance_subscription(struct jmap_call *c, const json_t *subscript
 	buffer_fini(&text);
 	buffer_fini(&digests);
 	free(types);
-	return jmap_keep(c, result);
+	return call_keep(c, result);
 }
 
 /* KNOWN is a string, or NULL to remove the record. */
-static bool store_known_states(struct jmap_call *c, struct jmap_place place, const char *id, json_t *known)
+static bool store_known_states(struct call *c, struct call_place place, const char *id, json_t *known)
 {
 	return jmap_put_record(c, place, PUSH_KNOWN_STATES, bytes_of(id),
-	                       known != NULL ? jmap_keep(c, json_pack("{s:O}", "known", known)) : NULL, SIZE_MAX);
+	                       known != NULL ? call_keep(c, json_pack("{s:O}", "known", known)) : NULL, SIZE_MAX);
 }
 
-bool push_store_current_states(struct jmap_call *c, struct jmap_place place, const json_t *subscription)
+bool push_store_current_states(struct call *c, struct call_place place, const json_t *subscription)
 {
 	json_t *states = jmap_read_states(c, NULL);
 
@@ -62,7 +62,7 @@ static void note_push_expiry(struct push_round *r, int64_t time)
 /* Destroy SUBSCRIPTION if it has ended; otherwise add it to r->remaining, and to ACTIVE if it may get a message. */
 static bool review_subscription(struct push_round *r, json_t *subscription, json_t *active)
 {
-	struct jmap_call *c = &r->call;
+	struct call *c = &r->call;
 	const char *id = registry_text(subscription, "id"), *end = NULL;
 	const int64_t expires = (int64_t)registry_number(subscription, "expires"), now = clock_wall_s();
 	const struct push_credential credential = push_credential_read(c, registry_text(subscription, "credential"));
@@ -93,8 +93,8 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 /* Bring the stored records up to date, and fill KNOWN with their texts. */
 static bool settle_known_states(struct push_round *r, json_t *known)
 {
-	struct jmap_call *c = &r->call;
-	json_t *records = jmap_keep(c, jmap_records(c, PUSH_KNOWN_STATES));
+	struct call *c = &r->call;
+	json_t *records = call_keep(c, jmap_records(c, PUSH_KNOWN_STATES));
 
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		const char *id = registry_text(json_array_get(records, i), "id");
@@ -125,12 +125,12 @@ static bool compose_push_messages(struct push_round *r, json_t *active, const js
 			(void)json_object_set(r->messages, id, message);
 		}
 	}
-	return !jmap_has_failed(&r->call);
+	return !call_has_failed(&r->call);
 }
 
-static bool is_inbox_missing(struct jmap_call *c)
+static bool is_inbox_missing(struct call *c)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	struct mailbox m;
 	struct fault why;
 	const bool is_missing = v != NULL && store_view_mailbox(v, c->root, &m, &why) == STORE_NO_MAILBOX;
@@ -141,14 +141,14 @@ static bool is_inbox_missing(struct jmap_call *c)
 
 static bool run_push_round(struct push_round *r)
 {
-	struct jmap_call *c = &r->call;
-	json_t *active = jmap_keep(c, json_array()), *known = jmap_keep(c, json_object()), *records;
+	struct call *c = &r->call;
+	json_t *active = call_keep(c, json_array()), *known = call_keep(c, json_object()), *records;
 
 	if (is_inbox_missing(c))
 		return true;
 	if (!backend_may_serve(c->backend) || holds_user(c->backend, bytes_of(c->head.user)) ||
 	    move_gate_has_moved(c->backend, c->root) || jmap_ledger(c) == NULL ||
-	    (records = jmap_keep(c, jmap_records(c, PUSH_SUBSCRIPTIONS))) == NULL)
+	    (records = call_keep(c, jmap_records(c, PUSH_SUBSCRIPTIONS))) == NULL)
 		return false;
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		if (!review_subscription(r, json_array_get(records, i), active))
@@ -162,6 +162,6 @@ void push_round_run(void *round)
 	struct push_round *r = round;
 
 	if (!run_push_round(r))
-		(void)jmap_fail(&r->call, "serverUnavailable", "The account is not available.");
+		(void)call_fail(&r->call, "serverUnavailable", "The account is not available.");
 	jmap_close_ledger(&r->call);
 }

@@ -8,7 +8,7 @@
 #include "account_watch.h"
 #include "alloc.h"
 #include "clock.h"
-#include "jmap_dispatch.h"
+#include "jmap_call.h"
 #include "mailbox_walk.h"
 #include "push_private.h"
 #include "push_sender.h"
@@ -176,7 +176,7 @@ static void end_push_round(void *arg)
 
 	if (a != NULL) {
 		a->round = NULL;
-		if (jmap_has_failed(&r->call)) {
+		if (call_has_failed(&r->call)) {
 			a->is_stale = true;
 			a->retry_ms = a->retry_ms < ROUND_MAX_RETRY_MS ? a->retry_ms * 2 + 100 : a->retry_ms;
 		} else {
@@ -188,7 +188,7 @@ static void end_push_round(void *arg)
 		else
 			schedule_push_round(a);
 	}
-	jmap_call_fini(&r->call);
+	call_fini(&r->call);
 	free(round);
 	s->rounds--;
 	start_push_rounds(s);
@@ -219,7 +219,7 @@ static void start_push_round(struct pushed_account *a)
 {
 	struct pushed_round *round = must_calloc(1, sizeof(*round));
 	struct push_round *r = &round->work;
-	struct jmap_call *c = &r->call;
+	struct call *c = &r->call;
 	const char *id;
 
 	round->service = a->service;
@@ -227,22 +227,22 @@ static void start_push_round(struct pushed_account *a)
 	mail_task_init(&c->task, a->service->shard, bytes_of(a->user), "jmap", "");
 	id = arena_str(&c->task.arena, bytes_of(a->id));
 	c->backend = a->service->backend;
-	c->head = (struct jmap_head){ .user = arena_str(&c->task.arena, bytes_of(a->user)),
+	c->head = (struct call_head){ .user = arena_str(&c->task.arena, bytes_of(a->user)),
 		                      .user_id = id,
 		                      .peer = "",
 		                      .account_id = id,
 		                      .root = arena_str(&c->task.arena, bytes_of(a->root)),
 		                      .method = JMAP_STATES,
-		                      .arguments = jmap_keep(c, json_object()),
-		                      .created_ids = jmap_keep(c, json_object()),
+		                      .arguments = call_keep(c, json_object()),
+		                      .created_ids = call_keep(c, json_object()),
 		                      .time = clock_wall_s() };
 	c->root = bytes_of(c->head.root);
 	c->is_owner = true;
-	r->delivered = jmap_keep(c, json_object());
-	r->gone = jmap_keep(c, json_object());
-	r->waiting = jmap_keep(c, json_object());
-	r->messages = jmap_keep(c, json_object());
-	r->remaining = jmap_keep(c, json_object());
+	r->delivered = call_keep(c, json_object());
+	r->gone = call_keep(c, json_object());
+	r->waiting = call_keep(c, json_object());
+	r->messages = call_keep(c, json_object());
+	r->remaining = call_keep(c, json_object());
 	describe_endpoints(a, r);
 	a->round = round;
 	a->is_stale = false;

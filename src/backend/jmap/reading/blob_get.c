@@ -39,11 +39,11 @@ struct blob_request {
 	struct body_range range;
 };
 
-static bool read_blob_properties(struct jmap_call *c, struct blob_request *r)
+static bool read_blob_properties(struct call *c, struct blob_request *r)
 {
 	json_t *names = NULL;
 
-	if (!jmap_argument(c, "properties", JSON_ARRAY, &names))
+	if (!call_argument(c, "properties", JSON_ARRAY, &names))
 		return false;
 	r->needs_content = r->wants[BLOB_DATA] = r->wants[BLOB_SIZE] = names == NULL;
 	for (size_t i = 0; i < json_array_size(names); i++) {
@@ -53,7 +53,7 @@ static bool read_blob_properties(struct jmap_call *c, struct blob_request *r)
 		while (p < BLOB_PROPERTIES && !bytes_equal_str(name, blob_properties[p].name))
 			p++;
 		if (p == BLOB_PROPERTIES)
-			return jmap_fail(c, "invalidArguments", "a blob has no property \"%.*s\"",
+			return call_fail(c, "invalidArguments", "a blob has no property \"%.*s\"",
 			                 BYTES_FMT(bytes_sub(name, 0, EMAIL_MAX_PROPERTY_BYTES)));
 		r->wants[p] = true;
 		r->needs_content |= p >= BLOB_DATA;
@@ -80,7 +80,7 @@ static void add_base64_member(struct buffer *to, enum blob_property p, struct by
 }
 
 /* False: the call has failed. */
-static bool write_blob_data(struct jmap_call *c, struct buffer *to, const struct blob_request *r, struct bytes data)
+static bool write_blob_data(struct call *c, struct buffer *to, const struct blob_request *r, struct bytes data)
 {
 	const bool tries_text = r->wants[BLOB_DATA] || r->wants[BLOB_AS_TEXT];
 	const bool is_text = tries_text && is_blob_text(data);
@@ -98,7 +98,7 @@ static bool write_blob_data(struct jmap_call *c, struct buffer *to, const struct
 	return true;
 }
 
-static bool write_blob_object(struct jmap_call *c, struct buffer *to, const struct blob_request *r, struct bytes id,
+static bool write_blob_object(struct call *c, struct buffer *to, const struct blob_request *r, struct bytes id,
                               const struct blob_slice *s)
 {
 	const struct bytes data = buffer_bytes(s->to);
@@ -123,7 +123,7 @@ static bool write_blob_object(struct jmap_call *c, struct buffer *to, const stru
 	return true;
 }
 
-static bool respond_with_blobs(struct jmap_call *c, const struct blob_request *r, const json_t *ids)
+static bool respond_with_blobs(struct call *c, const struct blob_request *r, const json_t *ids)
 {
 	struct buffer response = { 0 }, not_found = { 0 }, blob = { 0 };
 	uint64_t work = 0;
@@ -147,24 +147,24 @@ static bool respond_with_blobs(struct jmap_call *c, const struct blob_request *r
 	buffer_add_str(&response, "],\"notFound\":[");
 	buffer_add(&response, buffer_bytes(&not_found));
 	buffer_add_str(&response, "]}");
-	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&response));
+	ok = ok && call_respond_text(c, NULL, buffer_bytes(&response));
 	buffer_fini(&response);
 	buffer_fini(&not_found);
 	return ok;
 }
 
-bool jmap_blob_get(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_blob_get(struct call *c)
 {
 	struct blob_request r = { 0 };
 	int64_t offset = 0, length = -1;
 	json_t *ids = NULL;
 
-	if (!jmap_allow_arguments(c, "ids properties offset length") ||
+	if (!call_allow_arguments(c, "ids properties offset length") ||
 	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !read_blob_properties(c, &r) ||
-	    !jmap_int_argument(c, "offset", 0, &offset) || !jmap_int_argument(c, "length", 0, &length))
+	    !call_int_argument(c, "offset", 0, &offset) || !call_int_argument(c, "length", 0, &length))
 		return false;
 	if (ids == NULL)
-		return jmap_fail(c, "invalidArguments", "ids is required, because blobs cannot be listed");
+		return call_fail(c, "invalidArguments", "ids is required, because blobs cannot be listed");
 	r.range = (struct body_range){ (uint64_t)offset, length < 0 ? BODY_ALL.len : (uint64_t)length };
 	return respond_with_blobs(c, &r, ids);
 }

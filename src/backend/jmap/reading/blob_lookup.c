@@ -8,7 +8,7 @@
 enum lookup_type { LOOKUP_EMAIL, LOOKUP_MAILBOX, LOOKUP_THREAD, LOOKUP_TYPES };
 static const char *const lookup_names[LOOKUP_TYPES] = { "Email", "Mailbox", "Thread" };
 
-static bool read_lookup_types(struct jmap_call *c, const json_t *types, bool *is_wanted)
+static bool read_lookup_types(struct call *c, const json_t *types, bool *is_wanted)
 {
 	const bool uses_mail = jmap_list_has(c->head.using, LOOKUP_CAPABILITY);
 
@@ -17,13 +17,13 @@ static bool read_lookup_types(struct jmap_call *c, const json_t *types, bool *is
 		size_t type = 0;
 
 		if (name.p == NULL)
-			return jmap_fail(c, "invalidArguments", "typeNames must contain only strings");
+			return call_fail(c, "invalidArguments", "typeNames must contain only strings");
 		while (type < LOOKUP_TYPES && !bytes_equal_str(name, lookup_names[type]))
 			type++;
 		if (type == LOOKUP_TYPES)
-			return jmap_fail(c, "unknownDataType", "only Email, Mailbox and Thread can be looked up");
+			return call_fail(c, "unknownDataType", "only Email, Mailbox and Thread can be looked up");
 		if (!uses_mail)
-			return jmap_fail(c, "unknownDataType", "%s needs " LOOKUP_CAPABILITY, lookup_names[type]);
+			return call_fail(c, "unknownDataType", "%s needs " LOOKUP_CAPABILITY, lookup_names[type]);
 		is_wanted[type] = true;
 	}
 	return true;
@@ -78,18 +78,18 @@ static void write_blob_info(struct buffer *to, const struct ledger *l, struct by
 	buffer_add_str(to, "}}");
 }
 
-bool jmap_blob_lookup(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_blob_lookup(struct call *c)
 {
 	bool is_wanted[LOOKUP_TYPES] = { false }, ok;
 	json_t *ids = NULL, *types = NULL;
 	struct buffer response = { 0 };
 	const struct ledger *l;
 
-	if (!jmap_allow_arguments(c, "ids typeNames") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
-	    !jmap_argument(c, "typeNames", JSON_ARRAY, &types) || !read_lookup_types(c, types, is_wanted))
+	if (!call_allow_arguments(c, "ids typeNames") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
+	    !call_argument(c, "typeNames", JSON_ARRAY, &types) || !read_lookup_types(c, types, is_wanted))
 		return false;
 	if (ids == NULL || types == NULL)
-		return jmap_fail(c, "invalidArguments", "ids and typeNames are required");
+		return call_fail(c, "invalidArguments", "ids and typeNames are required");
 	l = jmap_ledger(c);
 	ok = l != NULL;
 	buffer_add_u8(&response, '{');
@@ -100,7 +100,7 @@ bool jmap_blob_lookup(struct jmap_call *c, const struct jmap_type *type)
 		ok = reading_may_continue(c, 0, response.n);
 	}
 	buffer_add_str(&response, "],\"notFound\":[]}");
-	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&response));
+	ok = ok && call_respond_text(c, NULL, buffer_bytes(&response));
 	buffer_fini(&response);
 	return ok;
 }

@@ -5,7 +5,7 @@
 #define BLOB_MAX_SOURCES 64 /* maxDataSources in the Session resource */
 
 struct blob_uploads {
-	struct jmap_call *call;
+	struct call *call;
 	json_t *create;
 	json_t *pending; /* creation id -> the number of its object, for those that have not begun */
 	json_t *created, *not_created;
@@ -35,7 +35,7 @@ static bool read_source_number(const json_t *source, const char *name, int64_t *
 
 static bool add_source_range(struct blob_uploads *u, json_t *source, struct buffer *to)
 {
-	struct jmap_call *c = u->call;
+	struct call *c = u->call;
 	json_t *id = json_object_get(source, "blobId");
 	int64_t offset = 0, length = -1;
 	struct blob_slice slice = { .to = to, .work = &u->work };
@@ -76,7 +76,7 @@ static bool add_data_source(struct blob_uploads *u, json_t *source, struct buffe
 
 static bool assemble_blob(struct blob_uploads *u, json_t *given, struct buffer *to)
 {
-	struct jmap_call *c = u->call;
+	struct call *c = u->call;
 	const json_t *sources = json_object_get(given, "data");
 	const char *name;
 	json_t *value;
@@ -108,13 +108,13 @@ static bool fits_beside_created(const struct blob_uploads *u, size_t size)
 	       jmap_refuse(u->call, "overQuota", "the blobs of this call exceed jmap_upload_quota");
 }
 
-static const char *store_new_blob(struct blob_uploads *u, struct jmap_place place, json_t *given, uint64_t *size_r)
+static const char *store_new_blob(struct blob_uploads *u, struct call_place place, json_t *given, uint64_t *size_r)
 {
 	struct buffer data = { 0 };
 	const char *id = NULL;
 
 	if (assemble_blob(u, given, &data) && fits_beside_created(u, data.n) &&
-	    jmap_charge(u->call, JMAP_MEMORY_BLOB, data.n))
+	    call_charge(u->call, CALL_MEMORY_BLOB, data.n))
 		id = jmap_blob_store(u->call, place, buffer_bytes(&data));
 	*size_r = data.n;
 	buffer_fini(&data);
@@ -122,7 +122,7 @@ static const char *store_new_blob(struct blob_uploads *u, struct jmap_place plac
 }
 
 /* An earlier attempt has stored it, and may have displaced its sources. */
-static const char *find_stored_blob(struct blob_uploads *u, struct jmap_place place, uint64_t *size_r)
+static const char *find_stored_blob(struct blob_uploads *u, struct call_place place, uint64_t *size_r)
 {
 	struct blob_slice nothing = { .to = &(struct buffer){ 0 }, .work = &u->work };
 	const char *id = jmap_blob_store(u->call, place, BYTES_NONE);
@@ -152,9 +152,9 @@ static bool create_source_blobs(struct blob_uploads *u, const json_t *sources)
 /* False: the call has failed. */
 static bool create_named_blob(struct blob_uploads *u, const char *creation_id)
 {
-	struct jmap_call *c = u->call;
+	struct call *c = u->call;
 	const json_t *number = json_object_get(u->pending, creation_id);
-	const struct jmap_place place = { (unsigned)json_integer_value(number), 0 };
+	const struct call_place place = { (unsigned)json_integer_value(number), 0 };
 	json_t *given = json_object_get(u->create, creation_id);
 	const char *id;
 	uint64_t size;
@@ -164,7 +164,7 @@ static bool create_named_blob(struct blob_uploads *u, const char *creation_id)
 	(void)json_object_del(u->pending, creation_id);
 	if (!create_source_blobs(u, json_object_get(given, "data")) || !reading_may_continue(c, 0, 0))
 		return false;
-	id = jmap_was_done(c, place) ? find_stored_blob(u, place, &size) : store_new_blob(u, place, given, &size);
+	id = call_was_done(c, place) ? find_stored_blob(u, place, &size) : store_new_blob(u, place, given, &size);
 	if (id != NULL) {
 		u->weight += upload_weight(size);
 		(void)json_object_set_new(u->created, creation_id,
@@ -172,27 +172,27 @@ static bool create_named_blob(struct blob_uploads *u, const char *creation_id)
 		                                    c->head.account_id, "type", json_object_get(given, "type"), "size",
 		                                    (json_int_t)size));
 		(void)json_object_set_new(c->head.created_ids, creation_id, json_string(id));
-	} else if (!jmap_has_failed(c)) {
+	} else if (!call_has_failed(c)) {
 		(void)json_object_set_new(u->not_created, creation_id, jmap_take_refusal(c));
 	}
-	return !jmap_has_failed(c);
+	return !call_has_failed(c);
 }
 
-bool jmap_blob_upload(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_blob_upload(struct call *c)
 {
 	struct blob_uploads u = { .call = c,
-		                  .pending = jmap_keep(c, json_object()),
-		                  .created = jmap_keep(c, json_object()),
-		                  .not_created = jmap_keep(c, json_object()) };
+		                  .pending = call_keep(c, json_object()),
+		                  .created = call_keep(c, json_object()),
+		                  .not_created = call_keep(c, json_object()) };
 	const char *creation_id;
 	json_t *given;
 
-	if (!jmap_allow_arguments(c, "create") || !jmap_argument(c, "create", JSON_OBJECT, &u.create))
+	if (!call_allow_arguments(c, "create") || !call_argument(c, "create", JSON_OBJECT, &u.create))
 		return false;
 	if (u.create == NULL)
-		return jmap_fail(c, "invalidArguments", "create is required");
+		return call_fail(c, "invalidArguments", "create is required");
 	if (json_object_size(u.create) > JMAP_MAX_SET)
-		return jmap_fail(c, "requestTooLarge", "a call may create at most %d blobs", JMAP_MAX_SET);
+		return call_fail(c, "requestTooLarge", "a call may create at most %d blobs", JMAP_MAX_SET);
 	json_object_foreach (u.create, creation_id, given) {
 		(void)json_object_set_new(u.pending, creation_id,
 		                          json_integer((json_int_t)json_object_size(u.pending)));
@@ -201,7 +201,7 @@ bool jmap_blob_upload(struct jmap_call *c, const struct jmap_type *type)
 		if (!create_named_blob(&u, creation_id))
 			return false;
 	}
-	return jmap_respond(c, NULL,
+	return call_respond(c, NULL,
 	                    json_pack("{s:O?, s:O?}", "created", json_object_size(u.created) > 0 ? u.created : NULL,
 	                              "notCreated", json_object_size(u.not_created) > 0 ? u.not_created : NULL));
 }

@@ -18,7 +18,7 @@ struct wanted_email {
 };
 
 struct email_getter {
-	struct jmap_call *call;
+	struct call *call;
 	struct email_writer writer;
 	struct wanted_email *emails;
 	size_t count;
@@ -28,10 +28,10 @@ struct email_getter {
 
 static bool charge_email_writer(void *call, size_t bytes)
 {
-	return jmap_charge(call, JMAP_MEMORY_RESPONSE, bytes);
+	return call_charge(call, CALL_MEMORY_RESPONSE, bytes);
 }
 
-bool reading_begin_emails(struct jmap_call *c, bool is_get, struct buffer *to, struct email_writer *w_r)
+bool reading_begin_emails(struct call *c, bool is_get, struct buffer *to, struct email_writer *w_r)
 {
 	struct email_request *request = arena_alloc(&c->task.arena, sizeof(*request));
 	const char *why = email_request_read(c->head.arguments, is_get, &c->task.arena, request);
@@ -43,13 +43,13 @@ bool reading_begin_emails(struct jmap_call *c, bool is_get, struct buffer *to, s
 		                      .max_work = JMAP_MAX_READ_BYTES,
 		                      .may_use = charge_email_writer,
 		                      .arg = c };
-	return why == NULL || jmap_fail(c, "invalidArguments", "%s", why);
+	return why == NULL || call_fail(c, "invalidArguments", "%s", why);
 }
 
-bool reading_write_content(struct jmap_call *c, struct email_writer *w, const struct email_source *s)
+bool reading_write_content(struct call *c, struct email_writer *w, const struct email_source *s)
 {
 	if (!email_write_content(w, s))
-		return jmap_fail(c, "requestTooLarge",
+		return call_fail(c, "requestTooLarge",
 		                 "the call would return more than %u bytes, or read more than %u: ask for less",
 		                 JMAP_MAX_RESPONSE_BYTES, JMAP_MAX_READ_BYTES);
 	return reading_may_continue(c, w->work, w->to->n);
@@ -128,7 +128,7 @@ static bool list_wanted_emails(struct email_getter *g, struct ledger *l, const j
 	if (ids != NULL)
 		g->count = json_array_size(ids);
 	if (g->count > JMAP_MAX_GET)
-		return jmap_fail(g->call, "requestTooLarge", "the account has more than %d emails: ask for their ids",
+		return call_fail(g->call, "requestTooLarge", "the account has more than %d emails: ask for their ids",
 		                 JMAP_MAX_GET);
 	g->emails = arena_array(a, g->count, sizeof(*g->emails));
 	for (size_t i = 0; i < g->count; i++)
@@ -185,11 +185,11 @@ static bool use_email_summary(struct email_getter *g, struct store_view *v, stru
 /* The first two passes. They share a view, so a message that the first has found is there for the second. */
 static bool use_email_index(struct email_getter *g, const json_t *ids)
 {
-	struct jmap_call *c = g->call;
+	struct call *c = g->call;
 	struct ledger *l = jmap_ledger(c);
 	struct email_finder f = { .call = c, .ledger = l };
 	char state[LEDGER_STATE_MAX];
-	bool ok = l != NULL && list_wanted_emails(g, l, ids) && (f.view = jmap_view(c)) != NULL;
+	bool ok = l != NULL && list_wanted_emails(g, l, ids) && (f.view = call_view(c)) != NULL;
 
 	if (!ok)
 		return false;
@@ -257,16 +257,16 @@ static bool respond_with_emails(struct email_getter *g)
 	}
 	buffer_add_str(&g->response, "]}");
 	buffer_fini(&g->text); /* before the response is copied */
-	return jmap_respond_text(g->call, NULL, buffer_bytes(&g->response));
+	return call_respond_text(g->call, NULL, buffer_bytes(&g->response));
 }
 
-bool jmap_email_get(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_get(struct call *c)
 {
 	struct email_getter g = { .call = c };
 	json_t *ids = NULL;
 	bool ok;
 
-	if (!jmap_allow_arguments(c, "ids " EMAIL_REQUEST_ARGUMENTS) ||
+	if (!call_allow_arguments(c, "ids " EMAIL_REQUEST_ARGUMENTS) ||
 	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !reading_begin_emails(c, true, &g.text, &g.writer))
 		return false;
 	buffer_add_u8(&g.response, '{');

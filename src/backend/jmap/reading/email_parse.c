@@ -7,7 +7,7 @@ struct parsed_emails {
 	struct buffer parsed, not_parsable, not_found;
 };
 
-static bool write_parsed_email(struct jmap_call *c, struct email_writer *w, struct bytes id, struct bytes message)
+static bool write_parsed_email(struct call *c, struct email_writer *w, struct bytes id, struct bytes message)
 {
 	const struct email_properties *metadata = &w->request->metadata;
 
@@ -28,7 +28,7 @@ static bool write_parsed_email(struct jmap_call *c, struct email_writer *w, stru
 	return true;
 }
 
-static bool parse_email_blob(struct jmap_call *c, struct email_writer *w, struct bytes id, struct parsed_emails *p)
+static bool parse_email_blob(struct call *c, struct email_writer *w, struct bytes id, struct parsed_emails *p)
 {
 	struct buffer data = { 0 };
 	const enum blob_result result = blob_read_counted(c, id, &data, &w->work);
@@ -55,7 +55,7 @@ static void add_parse_result(struct buffer *to, const char *key, const char *bra
 	buffer_fini(content);
 }
 
-bool jmap_email_parse(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_parse(struct call *c)
 {
 	struct parsed_emails p = { 0 };
 	struct buffer response = { 0 };
@@ -63,11 +63,11 @@ bool jmap_email_parse(struct jmap_call *c, const struct jmap_type *type)
 	json_t *ids = NULL;
 	bool ok = true;
 
-	if (!jmap_allow_arguments(c, "blobIds " EMAIL_REQUEST_ARGUMENTS) ||
+	if (!call_allow_arguments(c, "blobIds " EMAIL_REQUEST_ARGUMENTS) ||
 	    !jmap_ids_argument(c, "blobIds", JMAP_MAX_GET, &ids) || !reading_begin_emails(c, false, &p.parsed, &w))
 		return false;
 	if (ids == NULL)
-		return jmap_fail(c, "invalidArguments", "blobIds is required");
+		return call_fail(c, "invalidArguments", "blobIds is required");
 	for (size_t i = 0; ok && i < json_array_size(ids); i++)
 		ok = parse_email_blob(c, &w, jmap_bytes(json_array_get(ids, i)), &p);
 	buffer_add_u8(&response, '{');
@@ -76,7 +76,7 @@ bool jmap_email_parse(struct jmap_call *c, const struct jmap_type *type)
 	add_parse_result(&response, "notParsable", "[]", &p.not_parsable);
 	add_parse_result(&response, "notFound", "[]", &p.not_found);
 	buffer_add_u8(&response, '}');
-	ok = ok && jmap_respond_text(c, NULL, buffer_bytes(&response));
+	ok = ok && call_respond_text(c, NULL, buffer_bytes(&response));
 	buffer_fini(&response);
 	return ok;
 }

@@ -9,7 +9,7 @@
 #include "reading_private.h"
 #include "view_scripts.h"
 
-static enum blob_result find_email_body(struct jmap_call *c, struct bytes id, struct body_handle *h_r)
+static enum blob_result find_email_body(struct call *c, struct bytes id, struct body_handle *h_r)
 {
 	struct email_finder f = { .call = c, .ledger = jmap_ledger(c) };
 	enum blob_result result;
@@ -21,7 +21,7 @@ static enum blob_result find_email_body(struct jmap_call *c, struct bytes id, st
 	email = ledger_find_email(f.ledger, id);
 	if (email == 0)
 		return BLOB_NOT_FOUND;
-	f.view = jmap_view(c);
+	f.view = call_view(c);
 	result = f.view != NULL ? email_finder_get(&f, email, &m) : BLOB_FAILED;
 	if (result == BLOB_FOUND)
 		result = jmap_body_of(c, f.view, &m, h_r);
@@ -29,7 +29,7 @@ static enum blob_result find_email_body(struct jmap_call *c, struct bytes id, st
 	return result;
 }
 
-static enum blob_result read_email_blob(struct jmap_call *c, struct bytes id, struct blob_slice *s)
+static enum blob_result read_email_blob(struct call *c, struct bytes id, struct blob_slice *s)
 {
 	const bool had_ledger = jmap_has_ledger(c);
 	struct body_handle h;
@@ -43,7 +43,7 @@ static enum blob_result read_email_blob(struct jmap_call *c, struct bytes id, st
 	return jmap_body_read(c, &h, s->range, s->to);
 }
 
-static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, struct blob_slice *s)
+static enum blob_result read_script_blob(struct call *c, struct bytes hex, struct blob_slice *s)
 {
 	uint8_t wanted[SHA256_DIGEST_LENGTH], digest[SHA256_DIGEST_LENGTH];
 	enum blob_result result = BLOB_NOT_FOUND;
@@ -54,7 +54,7 @@ static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, 
 
 	if (!c->is_owner || !bytes_read_hex(hex, wanted, sizeof(wanted)))
 		return BLOB_NOT_FOUND;
-	v = jmap_view(c);
+	v = call_view(c);
 	if (v == NULL)
 		return BLOB_FAILED;
 	if (store_view_mailbox(v, c->root, &inbox, &why) == STORE_OK) {
@@ -66,14 +66,14 @@ static enum blob_result read_script_blob(struct jmap_call *c, struct bytes hex, 
 			s->size = it.text.n;
 			result = BLOB_FOUND;
 		}
-		if (view_scripts_end(&it) != STORE_OK && !jmap_fail(c, "serverFail", "the scripts cannot be read"))
+		if (view_scripts_end(&it) != STORE_OK && !call_fail(c, "serverFail", "the scripts cannot be read"))
 			result = BLOB_FAILED;
 	}
 	store_view_close(&v);
 	return result;
 }
 
-static enum blob_result read_part_blob(struct jmap_call *c, const struct email_part_id *part, struct blob_slice *s)
+static enum blob_result read_part_blob(struct call *c, const struct email_part_id *part, struct blob_slice *s)
 {
 	struct buffer entity = { 0 }, content = { 0 };
 	struct blob_slice whole = { .range = { part->offset, part->size }, .to = &entity, .work = s->work };
@@ -90,7 +90,7 @@ static enum blob_result read_part_blob(struct jmap_call *c, const struct email_p
 	return result;
 }
 
-static enum blob_result read_card_blob(struct jmap_call *c, struct bytes id, struct blob_slice *s)
+static enum blob_result read_card_blob(struct call *c, struct bytes id, struct blob_slice *s)
 {
 	struct buffer content = { 0 };
 	const enum blob_result result = contact_blob_read(c, id, &content, s->work);
@@ -101,7 +101,7 @@ static enum blob_result read_card_blob(struct jmap_call *c, struct bytes id, str
 	return result;
 }
 
-enum blob_result blob_read_slice(struct jmap_call *c, struct bytes id, struct blob_slice *s)
+enum blob_result blob_read_slice(struct call *c, struct bytes id, struct blob_slice *s)
 {
 	const size_t before = s->to->n;
 	enum blob_result result = BLOB_NOT_FOUND;
@@ -129,37 +129,37 @@ bool blob_ends_before(uint64_t size, struct body_range range)
 	return size < range.off + (range.len == BODY_ALL.len ? 0 : range.len);
 }
 
-enum blob_result blob_read_counted(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work)
+enum blob_result blob_read_counted(struct call *c, struct bytes id, struct buffer *to, uint64_t *work)
 {
 	return blob_read_slice(c, id, &(struct blob_slice){ .range = BODY_ALL, .to = to, .work = work });
 }
 
-enum blob_result jmap_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to)
+enum blob_result jmap_blob_read(struct call *c, struct bytes id, struct buffer *to)
 {
 	return blob_read_counted(c, id, to, &c->blob_bytes);
 }
 
-bool jmap_download(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_download(struct call *c)
 {
 	const enum blob_result result = jmap_blob_read(c, jmap_bytes(json_object_get(c->head.arguments, "blobId")),
 	                                               &c->data_out);
 
 	if (result == BLOB_NOT_FOUND)
-		return jmap_fail(c, "notFound", "there is no such blob");
-	return result == BLOB_FOUND && jmap_respond(c, NULL, json_pack("{s:I}", "size", (json_int_t)c->data_out.n));
+		return call_fail(c, "notFound", "there is no such blob");
+	return result == BLOB_FOUND && call_respond(c, NULL, json_pack("{s:I}", "size", (json_int_t)c->data_out.n));
 }
 
-bool reading_may_continue(struct jmap_call *c, uint64_t work, size_t size)
+bool reading_may_continue(struct call *c, uint64_t work, size_t size)
 {
 	if (atomic_load(&c->task.is_abandoned))
-		return jmap_fail(c, "serverUnavailable", "the call was abandoned");
+		return call_fail(c, "serverUnavailable", "the call was abandoned");
 	if (size > JMAP_MAX_RESPONSE_BYTES)
-		return jmap_fail(c, "requestTooLarge", "the response would have more than %u bytes: ask for less",
+		return call_fail(c, "requestTooLarge", "the response would have more than %u bytes: ask for less",
 		                 JMAP_MAX_RESPONSE_BYTES);
 	if (work > JMAP_MAX_READ_BYTES)
-		return jmap_fail(c, "requestTooLarge", "the call would read more than %u bytes: ask for less",
+		return call_fail(c, "requestTooLarge", "the call would read more than %u bytes: ask for less",
 		                 JMAP_MAX_READ_BYTES);
-	return jmap_charge(c, JMAP_MEMORY_RESPONSE, size);
+	return call_charge(c, CALL_MEMORY_RESPONSE, size);
 }
 
 void reading_add_id(struct buffer *to, struct bytes id)

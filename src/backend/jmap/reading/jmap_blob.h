@@ -19,10 +19,10 @@ enum blob_result {
 };
 
 /* Append the blob ID, which may be a creation id. The ledger is left open or closed, as it was. */
-enum blob_result jmap_blob_read(struct jmap_call *c, struct bytes id, struct buffer *to);
+enum blob_result jmap_blob_read(struct call *c, struct bytes id, struct buffer *to);
 /* jmap_blob_read(), which adds the bytes that it has examined to *WORK. */
-enum blob_result blob_read_counted(struct jmap_call *c, struct bytes id, struct buffer *to, uint64_t *work);
+enum blob_result blob_read_counted(struct call *c, struct bytes id, struct buffer *to, uint64_t *work);
 /* Store DATA as an upload of the user. Returns its id in the call's arena, or NULL after a refusal or a failure. */
-const char *jmap_blob_store(struct jmap_call *c, struct jmap_place place, struct bytes data);
+const char *jmap_blob_store(struct call *c, struct call_place place, struct bytes data);
 
 #endif

@@ -5,12 +5,12 @@
 #include "imap_flags.h"
 #include "task_repair.h"
 
-enum blob_result jmap_body_fail(struct jmap_call *c, const struct fault *why)
+enum blob_result jmap_body_fail(struct call *c, const struct fault *why)
 {
 	struct mail_error e;
 
 	(void)mail_fail_with(&e, why);
-	(void)jmap_fail_with(c, &e);
+	(void)call_fail_with(c, &e);
 	return BLOB_FAILED;
 }
 
@@ -68,7 +68,7 @@ void email_finder_end(struct email_finder *f)
 	store_view_close(&f->view);
 }
 
-static enum blob_result blob_result_of(struct jmap_call *c, enum body_result result, const struct fault *why)
+static enum blob_result blob_result_of(struct call *c, enum body_result result, const struct fault *why)
 {
 	switch (result) {
 	case BODY_OK:
@@ -76,31 +76,29 @@ static enum blob_result blob_result_of(struct jmap_call *c, enum body_result res
 	case BODY_GONE:
 		return BLOB_NOT_FOUND;
 	case BODY_DAMAGED:
-		(void)jmap_fail(c, "serverFail", "a message is damaged, and could not be repaired");
+		(void)call_fail(c, "serverFail", "a message is damaged, and could not be repaired");
 		return BLOB_FAILED;
 	case BODY_UNAVAILABLE:
-		(void)jmap_fail(c, "serverUnavailable", "a message is in the archive, which is not available now");
+		(void)call_fail(c, "serverUnavailable", "a message is in the archive, which is not available now");
 		return BLOB_FAILED;
 	default:
 		return jmap_body_fail(c, why);
 	}
 }
 
-enum blob_result jmap_body_of(struct jmap_call *c, struct store_view *v, const struct message *m,
-                              struct body_handle *h_r)
+enum blob_result jmap_body_of(struct call *c, struct store_view *v, const struct message *m, struct body_handle *h_r)
 {
 	struct fault why;
 
 	return blob_result_of(c, body_of(v, m, h_r, &why), &why);
 }
 
-bool jmap_body_repair(struct jmap_call *c, lsn_t body)
+bool jmap_body_repair(struct call *c, lsn_t body)
 {
 	return task_repair_body(&c->task, body);
 }
 
-enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h, struct body_range range,
-                                struct buffer *to)
+enum blob_result jmap_body_read(struct call *c, const struct body_handle *h, struct body_range range, struct buffer *to)
 {
 	struct fault why;
 	enum body_result result;
@@ -108,7 +106,7 @@ enum blob_result jmap_body_read(struct jmap_call *c, const struct body_handle *h
 	range = body_clamp(h, range);
 	if (range.len == 0)
 		return BLOB_FOUND;
-	if (!jmap_charge(c, JMAP_MEMORY_BLOB, to->n + range.len))
+	if (!call_charge(c, CALL_MEMORY_BLOB, to->n + range.len))
 		return BLOB_FAILED;
 	result = body_read_blocking(h, range, to, &why);
 	if (result == BODY_DAMAGED && jmap_body_repair(c, h->id))

@@ -2,9 +2,9 @@
 #include "jmap_handlers.h"
 #include "reading_private.h"
 
-const struct jmap_handler jmap_reading_handlers[] = {
-	{ "Email/get", jmap_email_get, NULL, false },     { "Email/parse", jmap_email_parse, NULL, false },
-	{ "Blob/get", jmap_blob_get, NULL, false },       { "Blob/lookup", jmap_blob_lookup, NULL, false },
-	{ "Blob/upload", jmap_blob_upload, NULL, false }, { JMAP_UPLOAD, jmap_upload, NULL, false },
-	{ JMAP_DOWNLOAD, jmap_download, NULL, false },    { NULL, NULL, NULL, false },
+const struct call_handler jmap_reading_handlers[] = {
+	{ "Email/get", jmap_email_get, NULL, 0 },     { "Email/parse", jmap_email_parse, NULL, 0 },
+	{ "Blob/get", jmap_blob_get, NULL, 0 },       { "Blob/lookup", jmap_blob_lookup, NULL, 0 },
+	{ "Blob/upload", jmap_blob_upload, NULL, 0 }, { JMAP_UPLOAD, jmap_upload, NULL, 0 },
+	{ JMAP_DOWNLOAD, jmap_download, NULL, 0 },    { 0 },
 };

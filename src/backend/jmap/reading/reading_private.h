@@ -5,14 +5,14 @@
 #include "email_object.h"
 #include "jmap_body.h"
 
-/* For struct jmap_handler. */
-bool jmap_email_get(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_email_parse(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_blob_get(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_blob_lookup(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_blob_upload(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_upload(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_download(struct jmap_call *c, const struct jmap_type *type);
+/* For struct call_handler. */
+bool jmap_email_get(struct call *c);
+bool jmap_email_parse(struct call *c);
+bool jmap_blob_get(struct call *c);
+bool jmap_blob_lookup(struct call *c);
+bool jmap_blob_upload(struct call *c);
+bool jmap_upload(struct call *c);
+bool jmap_download(struct call *c);
 
 /* ---- jmap_blob.c ---- */
 
@@ -24,20 +24,20 @@ struct blob_slice {
 	uint64_t size;  /* the result: of the whole blob */
 };
 /* Like jmap_blob_read(). It reads only the range, unless the blob is a part of a message. */
-enum blob_result blob_read_slice(struct jmap_call *c, struct bytes id, struct blob_slice *s);
+enum blob_result blob_read_slice(struct call *c, struct bytes id, struct blob_slice *s);
 /* Whether a blob of SIZE ends before RANGE does; or before it begins, if it has the length of BODY_ALL. */
 bool blob_ends_before(uint64_t size, struct body_range range);
 /* Charge the call for the SIZE of its response. Fail it if it is abandoned, or if WORK or SIZE is over the limit. */
-bool reading_may_continue(struct jmap_call *c, uint64_t work, size_t size);
+bool reading_may_continue(struct call *c, uint64_t work, size_t size);
 /* Append ID to the elements of a JSON array. */
 void reading_add_id(struct buffer *to, struct bytes id);
 
 /* ---- email_get.c ---- */
 
 /* Read the arguments of email_request.h, and prepare a writer for them. False: the call has failed. */
-bool reading_begin_emails(struct jmap_call *c, bool is_get, struct buffer *to, struct email_writer *w_r);
+bool reading_begin_emails(struct call *c, bool is_get, struct buffer *to, struct email_writer *w_r);
 /* email_write_content(). False: the call has failed. */
-bool reading_write_content(struct jmap_call *c, struct email_writer *w, const struct email_source *s);
+bool reading_write_content(struct call *c, struct email_writer *w, const struct email_source *s);
 /* Append each mailbox of EMAIL once: its id as a JSON string, and SUFFIX. */
 void reading_add_mailboxes(struct buffer *to, const struct ledger *l, const struct ledger_email *email,
                            const char *suffix);
@@ -45,7 +45,7 @@ void reading_add_mailboxes(struct buffer *to, const struct ledger *l, const stru
 /* ---- upload_store.c ---- */
 
 /* Read S of the user's upload ID. */
-enum blob_result upload_read(struct jmap_call *c, struct bytes id, struct blob_slice *s);
+enum blob_result upload_read(struct call *c, struct bytes id, struct blob_slice *s);
 /* What an upload of SIZE counts against jmap_upload_quota. */
 uint64_t upload_weight(uint64_t size);
 /* Whether M, a message of a mailbox for uploads, is an upload of any user and not one of Cyrus's. */

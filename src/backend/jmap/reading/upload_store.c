@@ -36,7 +36,7 @@ static struct upload_key upload_key_of(const uint8_t *bytes)
 }
 
 /* It is derived from the id of the user's account, which survives a rename. */
-static struct upload_key uploader_key(const struct jmap_call *c)
+static struct upload_key uploader_key(const struct call *c)
 {
 	const struct bytes user = bytes_of(c->head.user_id[0] != '\0' ? c->head.user_id : c->head.user);
 	uint8_t digest[SHA256_DIGEST_LENGTH];
@@ -67,7 +67,7 @@ bool upload_is_ours(struct store_view *v, const struct message *m)
 
 /* ---- reading ---- */
 
-static enum blob_result find_upload(struct jmap_call *c, struct store_view *v, struct bytes id, struct body_handle *h_r)
+static enum blob_result find_upload(struct call *c, struct store_view *v, struct bytes id, struct body_handle *h_r)
 {
 	const struct bytes key = bytes_sub(id, 1, UPLOAD_KEY_DIGITS);
 	const struct upload_key uploader = uploader_key(c);
@@ -90,9 +90,9 @@ static enum blob_result find_upload(struct jmap_call *c, struct store_view *v, s
 	return jmap_body_of(c, v, &m, h_r);
 }
 
-enum blob_result upload_read(struct jmap_call *c, struct bytes id, struct blob_slice *s)
+enum blob_result upload_read(struct call *c, struct bytes id, struct blob_slice *s)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	struct body_handle h;
 	const enum blob_result result = v != NULL ? find_upload(c, v, id, &h) : BLOB_FAILED;
 
@@ -123,8 +123,8 @@ bool upload_remove(struct mail_task *t, mailbox_id_t mailbox, const struct uid_r
 }
 
 /* The user's oldest uploads that exceed the quota, in A. Later ones than NEWEST are left to their own calls. */
-static struct uid_range *surplus_uploads(struct jmap_call *c, struct store_view *v, mailbox_id_t mailbox,
-                                         uint32_t newest, struct arena *a, size_t *count_r)
+static struct uid_range *surplus_uploads(struct call *c, struct store_view *v, mailbox_id_t mailbox, uint32_t newest,
+                                         struct arena *a, size_t *count_r)
 {
 	const uint64_t quota = config_number(c->backend->cfg, "jmap_upload_quota");
 	const struct upload_key uploader = uploader_key(c);
@@ -155,9 +155,9 @@ static struct uid_range *surplus_uploads(struct jmap_call *c, struct store_view 
 }
 
 /* Repeating this changes nothing, so it needs no place. */
-static bool remove_surplus_uploads(struct jmap_call *c, mailbox_id_t mailbox, uint32_t newest)
+static bool remove_surplus_uploads(struct call *c, mailbox_id_t mailbox, uint32_t newest)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	const struct uid_range *uids;
 	struct arena a = { 0 };
 	struct mail_error e;
@@ -176,9 +176,9 @@ static bool remove_surplus_uploads(struct jmap_call *c, mailbox_id_t mailbox, ui
 /* ---- storing ---- */
 
 /* An upload is of use only to a user who can add mail or cards to the account. */
-static bool may_upload(struct jmap_call *c)
+static bool may_upload(struct call *c)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	struct view_names it;
 	struct mailbox m;
 	struct bytes name;
@@ -195,12 +195,11 @@ static bool may_upload(struct jmap_call *c)
 		        (collection_rights(&c->task.user.names, name, m.acl) & ACL_INSERT) != 0));
 	view_names_end(&it);
 	store_view_close(&v);
-	return may || jmap_fail(c, "accountReadOnly", "the user may not add mail to any mailbox of this account");
+	return may || call_fail(c, "accountReadOnly", "the user may not add mail to any mailbox of this account");
 }
 
 /* Returns the UID, or 0. */
-static uint32_t append_upload(struct jmap_call *c, struct jmap_place place, const struct upload_key *key,
-                              struct bytes data)
+static uint32_t append_upload(struct call *c, struct call_place place, const struct upload_key *key, struct bytes data)
 {
 	const struct upload_key uploader = uploader_key(c);
 	struct arena a = { 0 };
@@ -221,7 +220,7 @@ static uint32_t append_upload(struct jmap_call *c, struct jmap_place place, cons
 	return step != NULL ? step->answer.new_uids[0].first : 0;
 }
 
-const char *jmap_blob_store(struct jmap_call *c, struct jmap_place place, struct bytes data)
+const char *jmap_blob_store(struct call *c, struct call_place place, struct bytes data)
 {
 	const uint64_t max = c->backend->limits->max_message;
 	uint8_t unique[SESSION_ID_SIZE];
@@ -237,7 +236,7 @@ const char *jmap_blob_store(struct jmap_call *c, struct jmap_place place, struct
 	if (!may_upload(c) ||
 	    !(hidden_mailbox_ensure(&c->task, c->root, HIDDEN_UPLOADS, &mailbox, &e) || jmap_refuse_with(c, &e)))
 		return NULL;
-	jmap_place_key(c, place, unique);
+	call_place_key(c, place, unique);
 	key = upload_key_of(unique);
 	uid = append_upload(c, place, &key, data);
 	if (uid == 0 || !remove_surplus_uploads(c, mailbox, uid))
@@ -245,15 +244,15 @@ const char *jmap_blob_store(struct jmap_call *c, struct jmap_place place, struct
 	return arena_printf(&c->task.arena, "%c%s%u", BLOB_OF_UPLOAD, key.text, uid);
 }
 
-bool jmap_upload(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_upload(struct call *c)
 {
-	const char *id = jmap_blob_store(c, (struct jmap_place){ 0, 0 }, c->data);
+	const char *id = jmap_blob_store(c, (struct call_place){ 0, 0 }, c->data);
 	const json_t *refusal = c->refusal;
 
 	if (id == NULL)
-		return refusal != NULL && jmap_fail(c, json_string_value(json_object_get(refusal, "type")), "%.*s",
+		return refusal != NULL && call_fail(c, json_string_value(json_object_get(refusal, "type")), "%.*s",
 		                                    BYTES_FMT(jmap_bytes(json_object_get(refusal, "description"))));
-	return jmap_respond(c, NULL,
+	return call_respond(c, NULL,
 	                    json_pack("{s:s, s:O?, s:I}", "blobId", id, "type",
 	                              json_object_get(c->head.arguments, "type"), "size", (json_int_t)c->data.n));
 }

@@ -90,7 +90,7 @@ static void plan_lookups(struct email_search *s, unsigned fact, struct email_loo
 /* Whether the messages of all LOOKUPS are still in the store. */
 static bool copies_remain(struct email_search *s, const struct email_lookup *lookups)
 {
-	struct store_view *v = jmap_view(s->call);
+	struct store_view *v = call_view(s->call);
 	bool remain = v != NULL;
 
 	for (const struct email_lookup *l = lookups; remain && l != NULL; l = l->next) {
@@ -155,7 +155,7 @@ bool email_facts_fetch(struct email_search *s)
 	struct email_lookup *lookups = NULL;
 
 	if (s->pass == MAX_SEARCH_PASSES)
-		return jmap_fail(s->call, "serverUnavailable",
+		return call_fail(s->call, "serverUnavailable",
 		                 "the mail is being moved faster than it can be searched");
 	for (unsigned fact = 0; fact < EMAIL_FACTS; fact++) {
 		if (s->wanted[fact].count > 0)
@@ -169,7 +169,7 @@ bool email_facts_fetch(struct email_search *s)
 	}
 	if (!stays_open || !copies_remain(s, lookups))
 		s->ledger = jmap_updated_ledger(s->call);
-	if (jmap_has_failed(s->call))
+	if (call_has_failed(s->call))
 		return false;
 	make_room_for_facts(s);
 	for (const struct email_lookup *l = lookups; l != NULL; l = l->next)

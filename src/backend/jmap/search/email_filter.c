@@ -35,7 +35,7 @@ static const struct filter_property {
 
 static bool reject_condition(struct email_search *s, const char *name, const char *expected)
 {
-	return jmap_fail(s->call, "invalidArguments", "\"%s\" must be %s", name, expected);
+	return call_fail(s->call, "invalidArguments", "\"%s\" must be %s", name, expected);
 }
 
 static struct email_condition *new_email_condition(struct email_search *s, enum email_test test)
@@ -148,7 +148,7 @@ static bool add_search_term(struct email_search *s, struct email_condition *grou
 	struct email_condition *c = new_email_condition(s, FILTER_HAS_TEXT);
 
 	if (++s->term_count > EMAIL_FILTER_MAX_TERMS)
-		return jmap_fail(s->call, "unsupportedFilter", "the filter has more than %d words and phrases",
+		return call_fail(s->call, "unsupportedFilter", "the filter has more than %d words and phrases",
 		                 EMAIL_FILTER_MAX_TERMS);
 	c->key = new_filter_key(s, model->type, NULL);
 	c->key->field = model->field;
@@ -183,7 +183,7 @@ static bool read_text_condition(struct email_search *s, const struct filter_prop
 	if (text.p == NULL)
 		return reject_condition(s, p->name, "a string");
 	if (text.n + model.field.n > FILTER_MAX_TEXT_BYTES)
-		return jmap_fail(s->call, "unsupportedFilter", "\"%s\" is too long (limit: %d bytes)", p->name,
+		return call_fail(s->call, "unsupportedFilter", "\"%s\" is too long (limit: %d bytes)", p->name,
 		                 FILTER_MAX_TEXT_BYTES);
 	while ((text = bytes_trim(text)).n > 0) {
 		const struct bytes term = take_search_term(&text, &s->call->task.arena);
@@ -206,7 +206,7 @@ bool email_keyword_read(struct email_search *s, const char *name, const json_t *
 	if (keyword.n > FILTER_MAX_KEYWORD_BYTES || !is_visible_ascii(keyword))
 		return reject_condition(s, name, "a keyword of 1 to 255 visible ASCII characters");
 	if (++s->keyword_count > EMAIL_SEARCH_MAX_KEYWORDS)
-		return jmap_fail(s->call, "unsupportedFilter", "the filter and the sort test more than %d keywords",
+		return call_fail(s->call, "unsupportedFilter", "the filter and the sort test more than %d keywords",
 		                 EMAIL_SEARCH_MAX_KEYWORDS);
 	lower = arena_alloc(&s->call->task.arena, keyword.n);
 	bytes_lower(lower, keyword);
@@ -237,7 +237,7 @@ static bool read_condition_value(struct email_search *s, const char *name, json_
 		s->is_mutable = true;
 		c->mailboxes = value;
 		if (json_array_size(value) > JMAP_MAX_GET)
-			return jmap_fail(s->call, "unsupportedFilter", "\"%s\" has more than %d ids", name,
+			return call_fail(s->call, "unsupportedFilter", "\"%s\" has more than %d ids", name,
 			                 JMAP_MAX_GET);
 		return is_array_of_strings(value) || reject_condition(s, name, "an array of ids");
 	case FILTER_BEFORE:
@@ -267,7 +267,7 @@ static bool read_filter_property(struct email_search *s, const char *name, json_
 		if (p->test == FILTER_HAS_TEXT)
 			return read_text_condition(s, p, value, group);
 		if (++s->test_count > EMAIL_FILTER_MAX_TESTS)
-			return jmap_fail(s->call, "unsupportedFilter",
+			return call_fail(s->call, "unsupportedFilter",
 			                 "the filter has more than %d properties other than texts",
 			                 EMAIL_FILTER_MAX_TESTS);
 		c = new_email_condition(s, p->test);
@@ -275,7 +275,7 @@ static bool read_filter_property(struct email_search *s, const char *name, json_
 		add_filter_operand(s, group, c);
 		return read_condition_value(s, name, value, c);
 	}
-	return jmap_fail(s->call, "unsupportedFilter", "emails cannot be filtered by \"%.64s\"", name);
+	return call_fail(s->call, "unsupportedFilter", "emails cannot be filtered by \"%.64s\"", name);
 }
 
 static struct email_condition *read_filter_node(struct email_search *s, json_t *node)
@@ -313,7 +313,7 @@ static bool number_searches(struct email_search *s, struct email_condition *c)
 		if (c->test != FILTER_HAS_TEXT)
 			continue;
 		if (s->search_count == EMAIL_FILTER_MAX_SEARCHES)
-			return jmap_fail(s->call, "unsupportedFilter",
+			return call_fail(s->call, "unsupportedFilter",
 			                 "the filter needs more than %d separate text searches",
 			                 EMAIL_FILTER_MAX_SEARCHES);
 		c->fact = FACT_FIRST_SEARCH + s->search_count;

@@ -37,7 +37,7 @@ static void continue_lookup(void *arg);
 static void queue_lookup(void *arg)
 {
 	struct lookup_work *w = arg;
-	const struct jmap_call *c = w->search->call;
+	const struct call *c = w->search->call;
 
 	loop_step_queue(c->task.shard->loop, &w->turn, c->head.user, continue_lookup, w);
 }
@@ -86,7 +86,7 @@ static void start_lookup(struct mail_step *step, const struct mail_user *u, mail
 	queue_lookup(w);
 }
 
-static bool run_lookups_on_loop(struct jmap_call *c, struct lookup_work *works, size_t count)
+static bool run_lookups_on_loop(struct call *c, struct lookup_work *works, size_t count)
 {
 	struct mail_step *steps[MAX_LOOKUP_PARTS];
 	bool ok = true;
@@ -98,7 +98,7 @@ static bool run_lookups_on_loop(struct jmap_call *c, struct lookup_work *works, 
 	}
 	(void)mail_task_run(&c->task, steps, count);
 	for (size_t i = 0; ok && i < count; i++)
-		ok = steps[i]->error.code == MAIL_OK || jmap_fail_with(c, &steps[i]->error);
+		ok = steps[i]->error.code == MAIL_OK || call_fail_with(c, &steps[i]->error);
 	return ok;
 }
 
@@ -261,9 +261,9 @@ static bool look_up_column(struct email_search *s, struct email_lookup *l)
 /* ---- attachments ---- */
 
 /* Look at some messages from *AT on, in one view, and advance *AT. *REPAIRED is the last body that was repaired. */
-static bool look_up_some_attachments(struct jmap_call *c, struct email_lookup *l, size_t *at, lsn_t *repaired)
+static bool look_up_some_attachments(struct call *c, struct email_lookup *l, size_t *at, lsn_t *repaired)
 {
-	struct message_reader reader = { .view = jmap_view(c), .mailbox = l->mailbox.id };
+	struct message_reader reader = { .view = call_view(c), .mailbox = l->mailbox.id };
 	const size_t end = l->count - *at < STRUCTURES_PER_VIEW ? l->count : *at + STRUCTURES_PER_VIEW;
 	enum store_result result = STORE_OK;
 	struct message m = { 0 };
@@ -296,7 +296,7 @@ static bool look_up_some_attachments(struct jmap_call *c, struct email_lookup *l
 	return true;
 }
 
-static bool look_up_attachments(struct jmap_call *c, struct email_lookup *l)
+static bool look_up_attachments(struct call *c, struct email_lookup *l)
 {
 	lsn_t repaired = 0;
 

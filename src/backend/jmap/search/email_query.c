@@ -33,11 +33,11 @@ static bool respond_with_page(struct email_search *s, uint32_t anchor, size_t to
 	while (anchor_index < results->count && results->at[anchor_index] != anchor)
 		anchor_index++;
 	if (!jmap_query_window(&s->query, results->count, anchor_index, &window, &e))
-		return jmap_fail(s->call, e.type, "%s", e.text);
+		return call_fail(s->call, e.type, "%s", e.text);
 	ids = json_array();
 	for (size_t i = 0; i < window.count; i++)
 		(void)json_array_append_new(ids, json_string(s->ledger->emails[results->at[window.position + i]].id));
-	return jmap_respond(s->call, NULL,
+	return call_respond(s->call, NULL,
 	                    jmap_query_response(&s->query, jmap_state(s->call, LEDGER_EMAIL), true, window.position,
 	                                        ids, total == SIZE_MAX ? results->count : total));
 }
@@ -59,14 +59,14 @@ static bool run_query_pass(struct email_search *s)
 	return s->lacking > 0 || respond_with_page(s, page.anchor, total);
 }
 
-bool jmap_email_query(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_query(struct call *c)
 {
 	struct email_search s = { .call = c };
 	struct jmap_query_error e;
 
-	if (!jmap_allow_arguments(c, JMAP_QUERY_ARGUMENTS " collapseThreads"))
+	if (!call_allow_arguments(c, JMAP_QUERY_ARGUMENTS " collapseThreads"))
 		return false;
 	if (!jmap_query_read(c->head.arguments, &s.query, &e))
-		return jmap_fail(c, e.type, "%s", e.text);
+		return call_fail(c, e.type, "%s", e.text);
 	return email_search_run(&s, run_query_pass);
 }

@@ -114,7 +114,7 @@ static bool respond_with_diff(struct query_diff *d, size_t total)
 	}
 	response = jmap_query_changes_response(&s->query, jmap_state(s->call, LEDGER_EMAIL), json_incref(d->removed),
 	                                       added, total == SIZE_MAX ? s->results.count : total, &e);
-	return response != NULL ? jmap_respond(s->call, NULL, response) : jmap_fail(s->call, e.type, "%s", e.text);
+	return response != NULL ? call_respond(s->call, NULL, response) : call_fail(s->call, e.type, "%s", e.text);
 }
 
 static bool report_diff(struct query_diff *d, const struct ledger_changes *changes)
@@ -144,9 +144,9 @@ static bool run_diff_pass(struct email_search *s)
 	bool ok;
 
 	if (!ledger_changes(l, LEDGER_EMAIL, s->query.since, JMAP_MAX_QUERY_IDS, &s->arena, &changes))
-		return jmap_fail(s->call, "cannotCalculateChanges", "that state is unknown or too old");
+		return call_fail(s->call, "cannotCalculateChanges", "that state is unknown or too old");
 	if (changes.has_more)
-		return jmap_fail(s->call, "cannotCalculateChanges", "more than %d emails have changed",
+		return call_fail(s->call, "cannotCalculateChanges", "more than %d emails have changed",
 		                 JMAP_MAX_QUERY_IDS);
 	d.is_affected = arena_array(&s->arena, l->email_count, sizeof(bool));
 	d.is_widened = arena_array(&s->arena, l->thread_count, sizeof(bool));
@@ -160,14 +160,14 @@ static bool run_diff_pass(struct email_search *s)
 	return ok;
 }
 
-bool jmap_email_query_changes(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_query_changes(struct call *c)
 {
 	struct email_search s = { .call = c };
 	struct jmap_query_error e;
 
-	if (!jmap_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS " collapseThreads"))
+	if (!call_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS " collapseThreads"))
 		return false;
 	if (!jmap_query_read_changes(c->head.arguments, &s.query, &e))
-		return jmap_fail(c, e.type, "%s", e.text);
+		return call_fail(c, e.type, "%s", e.text);
 	return email_search_run(&s, run_diff_pass);
 }

@@ -21,9 +21,9 @@ static void release_email_search(struct email_search *s)
 	arena_fini(&s->arena);
 }
 
-bool email_search_is_wanted(struct jmap_call *c)
+bool email_search_is_wanted(struct call *c)
 {
-	return !atomic_load(&c->task.is_abandoned) || jmap_fail_with(c, &email_search_cancelled);
+	return !atomic_load(&c->task.is_abandoned) || call_fail_with(c, &email_search_cancelled);
 }
 
 static bool begin_search_pass(struct email_search *s)
@@ -39,7 +39,7 @@ static bool begin_search_pass(struct email_search *s)
 
 bool email_search_run(struct email_search *s, email_pass_fn *run_pass)
 {
-	bool ok = jmap_bool_argument(s->call, "collapseThreads", &s->collapses_threads) && email_filter_read(s) &&
+	bool ok = call_bool_argument(s->call, "collapseThreads", &s->collapses_threads) && email_filter_read(s) &&
 	          email_sort_read(s);
 
 	while (ok && (ok = begin_search_pass(s) && run_pass(s)) && s->lacking > 0)

@@ -78,7 +78,7 @@ struct email_sort_value {
 };
 
 struct email_search {
-	struct jmap_call *call;
+	struct call *call;
 	struct jmap_query query;
 	struct email_condition *filter;
 	struct email_comparator sort[JMAP_MAX_COMPARATORS]; /* as many as the query has */
@@ -114,7 +114,7 @@ bool email_search_run(struct email_search *s, email_pass_fn *run_pass);
 /* The error of an abandoned call. If the daemon is stopping, it makes the frontend send the call to the next master. */
 extern const struct mail_error email_search_cancelled;
 /* Fail the call with that if it is abandoned. */
-bool email_search_is_wanted(struct jmap_call *c);
+bool email_search_is_wanted(struct call *c);
 /* Whether the results are ordered by arrival alone, and so can be listed without looking at all emails. */
 bool email_search_is_by_arrival(const struct email_search *s, bool *is_ascending_r);
 /* The number of results, if the ledger has counted them; otherwise SIZE_MAX. */
@@ -177,8 +177,8 @@ bool email_lookup_run(struct email_search *s, struct email_lookup *l);
 
 /* ---- the handlers ---- */
 
-bool jmap_email_query(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_email_query_changes(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_search_snippet_get(struct jmap_call *c, const struct jmap_type *type);
+bool jmap_email_query(struct call *c);
+bool jmap_email_query_changes(struct call *c);
+bool jmap_search_snippet_get(struct call *c);
 
 #endif

@@ -35,13 +35,13 @@ static bool read_email_comparator(struct email_search *s, const struct jmap_comp
 		*to = email_sort_properties[i].model;
 		to->is_ascending = given->is_ascending;
 		if (compares_texts(to) && given->collation != JMAP_UNICODE_CASEMAP)
-			return jmap_fail(s->call, "unsupportedSort", "emails can only be sorted with the collation %s",
+			return call_fail(s->call, "unsupportedSort", "emails can only be sorted with the collation %s",
 			                 jmap_collation_names[JMAP_UNICODE_CASEMAP]);
 		return to->by != ORDER_BY_CONDITION ||
 		       email_keyword_read(s, "keyword", json_object_get(given->given, "keyword"), to->condition.test,
 		                          &to->condition);
 	}
-	return jmap_fail(s->call, "unsupportedSort", "emails cannot be sorted by \"%.*s\"",
+	return call_fail(s->call, "unsupportedSort", "emails cannot be sorted by \"%.*s\"",
 	                 BYTES_FMT(bytes_sub(given->property, 0, 64)));
 }
 

@@ -50,15 +50,15 @@ static void add_snippet_conditions(struct snippet_terms *t, const struct email_c
 }
 
 /* Fill SOURCES, and add the other IDS to NOT_FOUND. The ledger is closed afterwards. */
-static bool find_snippet_sources(struct jmap_call *c, json_t *ids, struct snippet_source *sources, size_t *count_r,
+static bool find_snippet_sources(struct call *c, json_t *ids, struct snippet_source *sources, size_t *count_r,
                                  json_t *not_found)
 {
 	struct email_finder finder = { .call = c, .ledger = jmap_ledger(c) };
 
 	*count_r = 0;
-	if (finder.ledger == NULL || (finder.view = jmap_view(c)) == NULL)
+	if (finder.ledger == NULL || (finder.view = call_view(c)) == NULL)
 		return false;
-	for (size_t i = 0; i < json_array_size(ids) && !jmap_has_failed(c); i++) {
+	for (size_t i = 0; i < json_array_size(ids) && !call_has_failed(c); i++) {
 		struct snippet_source source = { .id = json_array_get(ids, i) };
 		const uint32_t email = ledger_find_email(finder.ledger, jmap_bytes(source.id));
 		struct message m;
@@ -74,7 +74,7 @@ static bool find_snippet_sources(struct jmap_call *c, json_t *ids, struct snippe
 	}
 	email_finder_end(&finder);
 	jmap_close_ledger(c);
-	return !jmap_has_failed(c);
+	return !call_has_failed(c);
 }
 
 static uint64_t snippet_read_bytes(const struct snippet_terms *t)
@@ -83,7 +83,7 @@ static uint64_t snippet_read_bytes(const struct snippet_terms *t)
 }
 
 /* Each term is sought in all that is read. */
-static bool check_snippet_work(struct jmap_call *c, const struct snippet_terms *t, const struct snippet_source *sources,
+static bool check_snippet_work(struct call *c, const struct snippet_terms *t, const struct snippet_source *sources,
                                size_t count)
 {
 	const size_t terms = t->body_count > t->subject_count ? t->body_count : t->subject_count;
@@ -92,10 +92,10 @@ static bool check_snippet_work(struct jmap_call *c, const struct snippet_terms *
 	for (size_t i = 0; i < count; i++)
 		bytes += sources[i].size < snippet_read_bytes(t) ? sources[i].size : snippet_read_bytes(t);
 	return bytes * terms <= JMAP_MAX_READ_BYTES ||
-	       jmap_fail(c, "requestTooLarge", "these emails are too large for so many words: ask for fewer");
+	       call_fail(c, "requestTooLarge", "these emails are too large for so many words: ask for fewer");
 }
 
-static json_t *new_search_snippet(const struct jmap_call *c, const struct snippet_terms *t,
+static json_t *new_search_snippet(const struct call *c, const struct snippet_terms *t,
                                   const struct snippet_source *source)
 {
 	const struct body_range range = { 0, snippet_read_bytes(t) };
@@ -118,42 +118,42 @@ static json_t *new_search_snippet(const struct jmap_call *c, const struct snippe
 	return json_pack("{s:O, s:o?, s:o?}", "emailId", source->id, "subject", subject, "preview", preview);
 }
 
-static bool read_snippet_terms(struct jmap_call *c, struct snippet_terms *t)
+static bool read_snippet_terms(struct call *c, struct snippet_terms *t)
 {
 	json_t *filter = json_object_get(c->head.arguments, "filter");
 	struct email_search s = { .call = c, .query.filter = jmap_is_null(filter) ? NULL : filter };
 	struct jmap_query_error e;
 
 	if (!jmap_filter_check(filter, &e))
-		return jmap_fail(c, e.type, "%s", e.text);
+		return call_fail(c, e.type, "%s", e.text);
 	if (!email_filter_read(&s))
 		return false;
 	add_snippet_conditions(t, s.filter, false);
 	return true;
 }
 
-bool jmap_search_snippet_get(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_search_snippet_get(struct call *c)
 {
 	struct snippet_terms terms = { .arena = &c->task.arena };
-	json_t *ids = NULL, *list, *not_found = jmap_keep(c, json_array());
+	json_t *ids = NULL, *list, *not_found = call_keep(c, json_array());
 	struct snippet_source *sources;
 	size_t count;
 
-	if (!jmap_allow_arguments(c, "filter emailIds") || !read_snippet_terms(c, &terms) ||
+	if (!call_allow_arguments(c, "filter emailIds") || !read_snippet_terms(c, &terms) ||
 	    !jmap_ids_argument(c, "emailIds", SNIPPET_MAX_EMAILS, &ids))
 		return false;
 	if (ids == NULL)
-		return jmap_fail(c, "invalidArguments", "\"emailIds\" is missing");
+		return call_fail(c, "invalidArguments", "\"emailIds\" is missing");
 	sources = arena_array(&c->task.arena, json_array_size(ids) + 1, sizeof(*sources));
 	if (!find_snippet_sources(c, ids, sources, &count, not_found) || !check_snippet_work(c, &terms, sources, count))
 		return false;
-	list = jmap_keep(c, json_array());
+	list = call_keep(c, json_array());
 	for (size_t i = 0; i < count; i++) {
 		if (!email_search_is_wanted(c))
 			return false;
 		(void)json_array_append_new(list, new_search_snippet(c, &terms, &sources[i]));
 	}
-	return jmap_respond(c, NULL,
+	return call_respond(c, NULL,
 	                    json_pack("{s:O, s:O?}", "list", list, "notFound",
 	                              json_array_size(not_found) > 0 ? not_found : NULL));
 }

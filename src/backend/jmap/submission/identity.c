@@ -26,7 +26,7 @@ static bool is_plain_sender(struct bytes address)
 	return sieve_is_address(address) && bytes_search(address, BYTES_LIT("=?")) == address.n;
 }
 
-bool identity_is_allowed(struct jmap_call *c, struct bytes address)
+bool identity_is_allowed(struct call *c, struct bytes address)
 {
 	struct fault why;
 
@@ -35,7 +35,7 @@ bool identity_is_allowed(struct jmap_call *c, struct bytes address)
 	return own_address_is_allowed(c->backend, c->task.shard->loop, bytes_of(c->head.user), c->head.user_id, address,
 	                              &why) ||
 	       (why.kind == FAULT_TRANSIENT &&
-	        jmap_fail(c, "serverUnavailable", "the user's addresses cannot be checked now"));
+	        call_fail(c, "serverUnavailable", "the user's addresses cannot be checked now"));
 }
 
 bool identity_has_address(const json_t *identity, struct bytes address)
@@ -62,18 +62,18 @@ static bool add_alias_address(void *arg, struct bytes name)
 }
 
 /* The main address and then the aliases, and the user's name for others. Both last as long as the call. */
-static json_t *default_addresses(struct jmap_call *c, json_t **name_r)
+static json_t *default_addresses(struct call *c, json_t **name_r)
 {
 	struct registry_txn *t = registry_read();
 	const struct bytes id = bytes_of(c->head.user_id),
 			   own = own_address_main(c->backend, t, bytes_of(c->head.user), &c->task.arena);
-	struct alias_addresses all = { jmap_keep(c, json_pack("[o]", jmap_string(own))), address_split(own).domain };
+	struct alias_addresses all = { call_keep(c, json_pack("[o]", jmap_string(own))), address_split(own).domain };
 	struct fault why;
 
-	*name_r = jmap_keep(c, json_string(registry_text(registry_peek(t, ACCOUNT_RECORDS, id), "display_name")));
+	*name_r = call_keep(c, json_string(registry_text(registry_peek(t, ACCOUNT_RECORDS, id), "display_name")));
 	aliases_of_account(t, id, add_alias_address, &all);
 	if (registry_has_failed(t, &why)) {
-		(void)jmap_fail(c, "serverUnavailable", "the user's addresses cannot be read");
+		(void)call_fail(c, "serverUnavailable", "the user's addresses cannot be read");
 		all.list = NULL;
 	}
 	registry_end(&t);
@@ -97,7 +97,7 @@ static json_t *blank_identity(json_t *name, json_t *email)
 	                 "htmlSignature", "", "mayDelete", true);
 }
 
-static void add_default_identity(struct jmap_call *c, json_t *list, json_t *changes, json_t *name, json_t *address)
+static void add_default_identity(struct call *c, json_t *list, json_t *changes, json_t *name, json_t *address)
 {
 	const bool is_main = json_array_size(list) == 0;
 	const char *id = arena_printf(&c->task.arena, DEFAULT_IDENTITY_PREFIX "%016" PRIx64,
@@ -116,11 +116,11 @@ static void add_default_identity(struct jmap_call *c, json_t *list, json_t *chan
 	(void)json_array_append_new(list, identity);
 }
 
-static json_t *list_identities(struct jmap_call *c)
+static json_t *list_identities(struct call *c)
 {
 	json_t *name, *addresses = default_addresses(c, &name);
 	json_t *changes = jmap_records(c, CHANGED_IDENTITIES), *created = jmap_records(c, CREATED_IDENTITIES);
-	json_t *list = jmap_has_failed(c) ? NULL : json_array();
+	json_t *list = call_has_failed(c) ? NULL : json_array();
 
 	for (size_t i = 0; list != NULL && i < json_array_size(addresses); i++)
 		add_default_identity(c, list, changes, name, json_array_get(addresses, i));
@@ -130,12 +130,12 @@ static json_t *list_identities(struct jmap_call *c)
 	return list;
 }
 
-json_t *identity_find(struct jmap_call *c, struct bytes id)
+json_t *identity_find(struct call *c, struct bytes id)
 {
 	json_t *list = list_identities(c), *identity = json_incref(with_identity_id(list, id));
 
 	json_decref(list);
-	return identity != NULL ? jmap_keep(c, identity) : NULL;
+	return identity != NULL ? call_keep(c, identity) : NULL;
 }
 
 /* ---- changing ---- */
@@ -165,7 +165,7 @@ static bool is_identity_address_list(const json_t *list)
 }
 
 /* The properties of GIVEN that the user may change, which last as long as the call. NULL: one is invalid. */
-static json_t *identity_settings(struct jmap_call *c, json_t *given)
+static json_t *identity_settings(struct call *c, json_t *given)
 {
 	static const struct {
 		const char *name, *expected;
@@ -177,7 +177,7 @@ static json_t *identity_settings(struct jmap_call *c, json_t *given)
 		{ "replyTo", "a list of EmailAddress objects", is_identity_address_list },
 		{ "bcc", "a list of EmailAddress objects", is_identity_address_list },
 	};
-	json_t *settings = jmap_keep(c, json_object());
+	json_t *settings = call_keep(c, json_object());
 	bool ok = true;
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
@@ -185,7 +185,7 @@ static json_t *identity_settings(struct jmap_call *c, json_t *given)
 
 		if (jmap_is_null(value))
 			value = rows[i].is_valid == is_identity_address_list ? json_null()
-			                                                     : jmap_keep(c, json_string(""));
+			                                                     : call_keep(c, json_string(""));
 		else if (!rows[i].is_valid(value))
 			ok = jmap_refuse_property(c, rows[i].name, "%s must be %s", rows[i].name, rows[i].expected);
 		(void)json_object_set(settings, rows[i].name, value);
@@ -194,9 +194,9 @@ static json_t *identity_settings(struct jmap_call *c, json_t *given)
 }
 
 /* Store the SETTINGS of IDENTITY, or destroy it if they are NULL. */
-static bool store_identity(struct jmap_call *c, unsigned object, json_t *identity, json_t *settings)
+static bool store_identity(struct call *c, unsigned object, json_t *identity, json_t *settings)
 {
-	const struct jmap_place place = { object, 0 };
+	const struct call_place place = { object, 0 };
 	const struct bytes id = jmap_bytes(json_object_get(identity, "id"));
 
 	if (json_is_false(json_object_get(identity, "mayDelete")))
@@ -205,7 +205,7 @@ static bool store_identity(struct jmap_call *c, unsigned object, json_t *identit
 	if (bytes_starts(id, BYTES_LIT(DEFAULT_IDENTITY_PREFIX)))
 		return jmap_put_record(c, place, CHANGED_IDENTITIES, id,
 		                       settings != NULL ? settings
-		                                        : jmap_keep(c, json_pack("{sb}", "isDestroyed", true)),
+		                                        : call_keep(c, json_pack("{sb}", "isDestroyed", true)),
 		                       MAX_CHANGED_IDENTITIES);
 	if (settings != NULL) {
 		(void)json_object_set(settings, "email", json_object_get(identity, "email"));
@@ -214,29 +214,29 @@ static bool store_identity(struct jmap_call *c, unsigned object, json_t *identit
 	return jmap_put_record(c, place, CREATED_IDENTITIES, id, settings, MAX_CREATED_IDENTITIES);
 }
 
-static json_t *create_identity(struct jmap_call *c, unsigned object, json_t *given)
+static json_t *create_identity(struct call *c, unsigned object, json_t *given)
 {
-	const struct jmap_place place = { object, 0 };
+	const struct call_place place = { object, 0 };
 	const char *id = jmap_new_id(c, place, 'I');
 	json_t *email = json_object_get(given, "email"), *settings = identity_settings(c, given);
 	bool ok = settings != NULL;
 
 	if (!sieve_is_address(jmap_bytes(email)))
 		ok = jmap_refuse_property(c, "email", "email must be an address of the form name@example.org");
-	if (ok && !identity_is_allowed(c, jmap_bytes(email)) && !jmap_was_done(c, place))
+	if (ok && !identity_is_allowed(c, jmap_bytes(email)) && !call_was_done(c, place))
 		ok = jmap_refuse(c, "forbiddenFrom", "%s is not one of the user's addresses", json_string_value(email));
-	ok = ok && store_identity(c, object, jmap_keep(c, json_pack("{sssO}", "id", id, "email", email)), settings);
+	ok = ok && store_identity(c, object, call_keep(c, json_pack("{sssO}", "id", id, "email", email)), settings);
 	return ok ? json_string(id) : NULL;
 }
 
-static bool update_identity(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+static bool update_identity(struct call *c, unsigned object, json_t *before, json_t *after)
 {
 	json_t *settings = identity_settings(c, after);
 
 	return settings != NULL && store_identity(c, object, before, settings);
 }
 
-static bool destroy_identity(struct jmap_call *c, unsigned object, json_t *before)
+static bool destroy_identity(struct call *c, unsigned object, json_t *before)
 {
 	if (json_is_false(json_object_get(before, "mayDelete")))
 		return jmap_refuse(c, "forbidden", "the identity for the user's main address cannot be destroyed");
@@ -266,15 +266,15 @@ const struct jmap_type jmap_identity_type = {
 
 /* ---- for exports, imports and restores ---- */
 
-bool identity_read_records(struct jmap_call *c, json_t *response)
+bool identity_read_records(struct call *c, json_t *response)
 {
 	(void)json_object_set_new(response, "created", jmap_records(c, CREATED_IDENTITIES));
 	(void)json_object_set_new(response, "defaults", jmap_records(c, CHANGED_IDENTITIES));
-	return !jmap_has_failed(c);
+	return !call_has_failed(c);
 }
 
 /* RECORD may come from a file, so it is checked like a client's object. */
-static bool add_identity_record(struct jmap_call *c, unsigned object, json_t *record, bool is_created)
+static bool add_identity_record(struct call *c, unsigned object, json_t *record, bool is_created)
 {
 	const struct bytes id = jmap_bytes(json_object_get(record, "id"));
 	const struct bytes email = jmap_bytes(json_object_get(record, "email"));
@@ -293,10 +293,10 @@ static bool add_identity_record(struct jmap_call *c, unsigned object, json_t *re
 	return settings != NULL && store_identity(c, object, record, settings);
 }
 
-bool identity_add_records(struct jmap_call *c, json_t *response)
+bool identity_add_records(struct call *c, json_t *response)
 {
 	static const char *const lists[] = { "created", "defaults" };
-	json_t *present = jmap_keep(c, json_object()), *refused = jmap_keep(c, json_array());
+	json_t *present = call_keep(c, json_object()), *refused = call_keep(c, json_array());
 	unsigned object = 0, added = 0;
 
 	if (!identity_read_records(c, present))
@@ -305,9 +305,9 @@ bool identity_add_records(struct jmap_call *c, json_t *response)
 		const json_t *given = json_object_get(c->head.arguments, lists[k]);
 
 		if (json_array_size(given) > MAX_CHANGED_IDENTITIES)
-			return jmap_fail(c, "requestTooLarge", "there are more than %d identities",
+			return call_fail(c, "requestTooLarge", "there are more than %d identities",
 			                 MAX_CHANGED_IDENTITIES);
-		for (size_t i = 0; i < json_array_size(given) && !jmap_has_failed(c); i++, object++) {
+		for (size_t i = 0; i < json_array_size(given) && !call_has_failed(c); i++, object++) {
 			json_t *record = json_array_get(given, i);
 
 			if (with_identity_id(json_object_get(present, lists[k]),
@@ -316,11 +316,11 @@ bool identity_add_records(struct jmap_call *c, json_t *response)
 			if (add_identity_record(c, object, record, k == 0))
 				added++;
 			else
-				(void)json_array_append(refused, json_object_get(jmap_keep(c, jmap_take_refusal(c)),
+				(void)json_array_append(refused, json_object_get(call_keep(c, jmap_take_refusal(c)),
 				                                                 "description"));
 		}
 	}
 	registry_set_number(response, "added", added);
 	(void)json_object_set(response, "refused", refused);
-	return !jmap_has_failed(c);
+	return !call_has_failed(c);
 }

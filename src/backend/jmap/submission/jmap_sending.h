@@ -10,40 +10,40 @@
 extern const struct jmap_type jmap_identity_type, jmap_submission_type, jmap_vacation_type;
 
 /* identity.c: the Identity ID, which lasts as long as the call. NULL: there is none, or the call has failed. */
-json_t *identity_find(struct jmap_call *c, struct bytes id);
+json_t *identity_find(struct call *c, struct bytes id);
 /* Whether the user may send from ADDRESS. */
-bool identity_is_allowed(struct jmap_call *c, struct bytes address);
+bool identity_is_allowed(struct call *c, struct bytes address);
 /* Whether ADDRESS is that of IDENTITY, with any detail. */
 bool identity_has_address(const json_t *identity, struct bytes address);
 /* The actions "identities" and "add_identities" of user_data_wire.h. They fill RESPONSE. */
-bool identity_read_records(struct jmap_call *c, json_t *response);
-bool identity_add_records(struct jmap_call *c, json_t *response);
+bool identity_read_records(struct call *c, json_t *response);
+bool identity_add_records(struct call *c, json_t *response);
 
-/* submission_type.c: for struct jmap_handler. */
-bool submission_query(struct jmap_call *c, const struct jmap_type *type);
-bool submission_query_changes(struct jmap_call *c, const struct jmap_type *type);
-bool submission_set(struct jmap_call *c, const struct jmap_type *type);
-/* Read and check onSuccessUpdateEmail, as jmap_argument() does. */
-bool submission_patches_argument(struct jmap_call *c, json_t **patches);
+/* submission_type.c: for struct call_handler. */
+bool submission_query(struct call *c);
+bool submission_query_changes(struct call *c);
+bool submission_set(struct call *c);
+/* Read and check onSuccessUpdateEmail, as call_argument() does. */
+bool submission_patches_argument(struct call *c, json_t **patches);
 
 /* submission_create.c: `create` of struct jmap_type. */
-json_t *submission_create(struct jmap_call *c, unsigned object, json_t *given);
+json_t *submission_create(struct call *c, unsigned object, json_t *given);
 
 /* submission_envelope.c: the results are new references, and NULL after a refusal. */
-json_t *envelope_from_client(struct jmap_call *c, json_t *given);
+json_t *envelope_from_client(struct call *c, json_t *given);
 /* SENDER is an address, and RECIPIENTS an array of them. */
-json_t *envelope_from_addresses(struct jmap_call *c, struct bytes sender, json_t *recipients);
+json_t *envelope_from_addresses(struct call *c, struct bytes sender, json_t *recipients);
 /* Add the delay that the parameters of ENVELOPE ask for to *TIME. */
-bool envelope_add_delay(struct jmap_call *c, const json_t *envelope, int64_t *time);
+bool envelope_add_delay(struct call *c, const json_t *envelope, int64_t *time);
 /* An array, which lasts as long as the call, of the distinct addresses in those fields of HEADER whose names are among
  * the words of NAMES. It has at most one more than SUBMISSION_MAX_RECIPIENTS. */
-json_t *addresses_in_header(struct jmap_call *c, struct bytes header, const char *names);
+json_t *addresses_in_header(struct call *c, struct bytes header, const char *names);
 
 /* submission_enqueue.c: read the account's submissions into A. The mailbox is 0 if there never were any. */
-bool submissions_of_account(struct jmap_call *c, struct arena *a, struct submissions *all_r);
+bool submissions_of_account(struct call *c, struct arena *a, struct submissions *all_r);
 /* Append the message of the ledger's EMAIL to TO, unless it is too large to be sent. The call's context is a uint64_t
  * that counts the bytes read. */
-bool submission_read_email(struct jmap_call *c, const struct ledger_email *email, struct buffer *to);
+bool submission_read_email(struct call *c, const struct ledger_email *email, struct buffer *to);
 struct new_submission {
 	json_t *object; /* an EmailSubmission with its id and envelope; the properties about its state are added */
 	struct bytes message;
@@ -51,10 +51,10 @@ struct new_submission {
 	bool is_unlisted;
 };
 /* Commit S as action 0 of OBJECT, within the user's limits. The ledger is open. */
-bool submission_enqueue(struct jmap_call *c, unsigned object, const struct new_submission *s);
+bool submission_enqueue(struct call *c, unsigned object, const struct new_submission *s);
 
-/* mdn_send.c and mdn_parse.c: for struct jmap_handler. */
-bool jmap_mdn_send(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_mdn_parse(struct jmap_call *c, const struct jmap_type *type);
+/* mdn_send.c and mdn_parse.c: for struct call_handler. */
+bool jmap_mdn_send(struct call *c);
+bool jmap_mdn_parse(struct call *c);
 
 #endif

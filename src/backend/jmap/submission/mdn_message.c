@@ -69,9 +69,9 @@ static const struct mdn_property {
 	{ NULL, NULL, NULL, false },
 };
 
-bool mdn_check(struct jmap_call *c, json_t *given)
+bool mdn_check(struct call *c, json_t *given)
 {
-	json_t *unknown = jmap_keep(c, json_is_object(given) ? json_copy(given) : json_object());
+	json_t *unknown = call_keep(c, json_is_object(given) ? json_copy(given) : json_object());
 	bool ok = true;
 
 	for (const struct mdn_property *p = mdn_properties; p->name != NULL; p++) {
@@ -128,7 +128,7 @@ json_t *mdn_defaults(json_t *given, const json_t *identity, struct bytes header)
 
 /* ---- writing ---- */
 
-static bool write_report_field(struct jmap_call *c, struct buffer *to, const char *property, struct bytes name,
+static bool write_report_field(struct call *c, struct buffer *to, const char *property, struct bytes name,
                                const json_t *value)
 {
 	const char *problem = jmap_is_null(value) ? NULL : compose_folded_field(to, name, jmap_bytes(value));
@@ -136,7 +136,7 @@ static bool write_report_field(struct jmap_call *c, struct buffer *to, const cha
 	return problem == NULL || jmap_refuse_property(c, property, "%s %s", property, problem);
 }
 
-static bool write_mdn_report(struct jmap_call *c, json_t *mdn, struct buffer *to)
+static bool write_mdn_report(struct call *c, json_t *mdn, struct buffer *to)
 {
 	static const char *const fields[][2] = {
 		{ "reportingUA", "Reporting-UA" },
@@ -159,7 +159,7 @@ static bool write_mdn_report(struct jmap_call *c, json_t *mdn, struct buffer *to
 	return ok;
 }
 
-static bool write_mdn_field(struct jmap_call *c, struct buffer *to, const char *name, enum email_form form,
+static bool write_mdn_field(struct call *c, struct buffer *to, const char *name, enum email_form form,
                             const json_t *value)
 {
 	const char *problem = compose_field(to, &(struct email_field){ bytes_of(name), form, false }, value);
@@ -167,12 +167,12 @@ static bool write_mdn_field(struct jmap_call *c, struct buffer *to, const char *
 	return problem == NULL || jmap_refuse(c, "invalidProperties", "the %s field of the MDN %s", name, problem);
 }
 
-static bool write_mdn_header(struct jmap_call *c, const struct mdn_source *s, struct buffer *to)
+static bool write_mdn_header(struct call *c, const struct mdn_source *s, struct buffer *to)
 {
 	const struct bytes address = jmap_bytes(json_object_get(s->identity, "email"));
-	const json_t *from = jmap_keep(c, json_pack("[{sOsO}]", "name", json_object_get(s->identity, "name"), "email",
+	const json_t *from = call_keep(c, json_pack("[{sOsO}]", "name", json_object_get(s->identity, "name"), "email",
 	                                            json_object_get(s->identity, "email")));
-	json_t *recipients = jmap_keep(c, json_array());
+	json_t *recipients = call_keep(c, json_array());
 
 	for (size_t i = 0; i < json_array_size(s->recipients); i++)
 		(void)json_array_append_new(recipients,
@@ -218,7 +218,7 @@ static void write_mdn_body(const struct mdn_source *s, struct bytes report, stru
 	buffer_fini(&parts);
 }
 
-bool mdn_write(struct jmap_call *c, const struct mdn_source *s, struct buffer *to)
+bool mdn_write(struct call *c, const struct mdn_source *s, struct buffer *to)
 {
 	struct buffer report = { 0 };
 	const bool ok = write_mdn_header(c, s, to) && write_mdn_report(c, s->mdn, &report);

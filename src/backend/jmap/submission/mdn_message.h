@@ -11,7 +11,7 @@
 #define MDN_TYPES "deleted dispatched displayed processed"
 
 /* Check the properties that a client has given. False: the object is refused. */
-bool mdn_check(struct jmap_call *c, json_t *given);
+bool mdn_check(struct call *c, json_t *given);
 /* A new object with the properties that GIVEN lacks, for an MDN from IDENTITY about the message with HEADER. */
 json_t *mdn_defaults(json_t *given, const json_t *identity, struct bytes header);
 
@@ -24,6 +24,6 @@ struct mdn_source {
 	int64_t now;
 };
 /* False: the object is refused, because a value does not fit into its field. */
-bool mdn_write(struct jmap_call *c, const struct mdn_source *s, struct buffer *to);
+bool mdn_write(struct call *c, const struct mdn_source *s, struct buffer *to);
 
 #endif

@@ -165,17 +165,17 @@ static struct bytes message_id_of_email(struct store_view *v, const struct ledge
 }
 
 /* An object from Message-IDs to the id of their only email, or to null. NULL: the call has failed. */
-static json_t *recent_message_ids(struct jmap_call *c)
+static json_t *recent_message_ids(struct call *c)
 {
 	struct ledger *l = jmap_ledger(c);
-	struct store_view *v = l != NULL ? jmap_view(c) : NULL;
+	struct store_view *v = l != NULL ? call_view(c) : NULL;
 	const uint32_t *emails;
 	size_t count;
 	json_t *ids;
 
 	if (v == NULL)
 		return NULL;
-	ids = jmap_keep(c, json_object());
+	ids = call_keep(c, json_object());
 	emails = ledger_by_arrival(l, &count);
 	for (size_t i = count > MAX_MDN_SEARCHED_EMAILS ? count - MAX_MDN_SEARCHED_EMAILS : 0; i < count; i++) {
 		struct arena a = { 0 };
@@ -191,7 +191,7 @@ static json_t *recent_message_ids(struct jmap_call *c)
 	return ids;
 }
 
-static bool find_mdn_originals(struct jmap_call *c, json_t *parsed)
+static bool find_mdn_originals(struct call *c, json_t *parsed)
 {
 	const json_t *ids = json_object_size(parsed) > 0 ? recent_message_ids(c) : NULL;
 
@@ -202,7 +202,7 @@ static bool find_mdn_originals(struct jmap_call *c, json_t *parsed)
 		if (email != NULL)
 			(void)json_object_set(mdn, "forEmailId", email);
 	}
-	return !jmap_has_failed(c);
+	return !call_has_failed(c);
 }
 
 /* ---- the method ---- */
@@ -212,7 +212,7 @@ struct mdn_results {
 	uint64_t work;
 };
 
-static void parse_mdn_blob(struct jmap_call *c, json_t *id, struct mdn_results *to)
+static void parse_mdn_blob(struct call *c, json_t *id, struct mdn_results *to)
 {
 	struct buffer blob = { 0 };
 	struct arena a = { 0 };
@@ -227,27 +227,26 @@ static void parse_mdn_blob(struct jmap_call *c, json_t *id, struct mdn_results *
 	buffer_fini(&blob);
 }
 
-bool jmap_mdn_parse(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_mdn_parse(struct call *c)
 {
-	struct mdn_results all = { jmap_keep(c, json_object()), jmap_keep(c, json_array()), jmap_keep(c, json_array()),
+	struct mdn_results all = { call_keep(c, json_object()), call_keep(c, json_array()), call_keep(c, json_array()),
 		                   0 };
 	json_t *ids = NULL, *response;
 
-	(void)type;
-	if (!jmap_allow_arguments(c, "blobIds") || !jmap_ids_argument(c, "blobIds", JMAP_MAX_SET, &ids))
+	if (!call_allow_arguments(c, "blobIds") || !jmap_ids_argument(c, "blobIds", JMAP_MAX_SET, &ids))
 		return false;
 	if (ids == NULL)
-		return jmap_fail(c, "invalidArguments", "blobIds is missing");
-	for (size_t i = 0; i < json_array_size(ids) && !jmap_has_failed(c); i++) {
+		return call_fail(c, "invalidArguments", "blobIds is missing");
+	for (size_t i = 0; i < json_array_size(ids) && !call_has_failed(c); i++) {
 		if (!reading_may_continue(c, all.work, 0))
 			return false;
 		parse_mdn_blob(c, json_array_get(ids, i), &all);
 	}
-	if (jmap_has_failed(c) || !find_mdn_originals(c, all.parsed))
+	if (call_has_failed(c) || !find_mdn_originals(c, all.parsed))
 		return false;
 	response = json_object();
 	set_unless_empty(response, "parsed", json_incref(all.parsed));
 	set_unless_empty(response, "notParsable", json_incref(all.not_parsable));
 	set_unless_empty(response, "notFound", json_incref(all.not_found));
-	return jmap_respond(c, NULL, response);
+	return call_respond(c, NULL, response);
 }

@@ -7,7 +7,7 @@
 #include "mime.h"
 
 struct mdn_call {
-	struct jmap_call *call;
+	struct call *call;
 	const json_t *identity;
 	json_t *patches; /* onSuccessUpdateEmail */
 	json_t *update;  /* for the implicit Email/set */
@@ -29,7 +29,7 @@ static bool sets_mdn_sent(const json_t *patch)
 }
 
 /* "type; address" */
-static bool check_final_recipient(struct jmap_call *c, const json_t *given)
+static bool check_final_recipient(struct call *c, const json_t *given)
 {
 	const struct bytes value = jmap_bytes(json_object_get(given, "finalRecipient"));
 	const size_t end = bytes_find(value, ';');
@@ -46,14 +46,14 @@ static bool check_final_recipient(struct jmap_call *c, const json_t *given)
 /* The envelope has the null sender (RFC 8098 section 3). */
 static bool submit_mdn(const struct mdn_call *m, unsigned object, json_t *mdn, struct bytes original)
 {
-	struct jmap_call *c = m->call;
+	struct call *c = m->call;
 	json_t *envelope = envelope_from_addresses(c, BYTES_LIT(""),
 	                                           addresses_in_header(c, mime_header_of(original),
 	                                                               "Disposition-Notification-To"));
 	const struct mdn_source source = { .mdn = mdn,
 		                           .identity = m->identity,
 		                           .recipients = json_object_get(envelope, "rcptTo"),
-		                           .unique = jmap_new_id(c, (struct jmap_place){ object, 0 }, 'N'),
+		                           .unique = jmap_new_id(c, (struct call_place){ object, 0 }, 'N'),
 		                           .original = original,
 		                           .now = clock_wall_s() };
 	struct new_submission s = { .release = source.now, .is_unlisted = true };
@@ -64,7 +64,7 @@ static bool submit_mdn(const struct mdn_call *m, unsigned object, json_t *mdn, s
 		json_decref(jmap_take_refusal(c));
 		return jmap_refuse(c, "notFound", "the Email has no valid Disposition-Notification-To field");
 	}
-	s.object = jmap_keep(c, json_pack("{ssso}", "id", source.unique, "envelope", envelope));
+	s.object = call_keep(c, json_pack("{ssso}", "id", source.unique, "envelope", envelope));
 	ok = mdn_write(c, &source, &message);
 	s.message = buffer_bytes(&message);
 	ok = ok && submission_enqueue(c, object, &s);
@@ -75,7 +75,7 @@ static bool submit_mdn(const struct mdn_call *m, unsigned object, json_t *mdn, s
 static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, uint32_t email, struct bytes key,
                              const json_t *given)
 {
-	struct jmap_call *c = m->call;
+	struct call *c = m->call;
 
 	if (email == 0)
 		return jmap_refuse(c, "notFound", "forEmailId names no Email");
@@ -91,9 +91,9 @@ static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, u
 /* Returns the properties that the server has set, which last as long as the call, or NULL. */
 static json_t *send_mdn(const struct mdn_call *m, unsigned object, struct bytes key, json_t *given)
 {
-	struct jmap_call *c = m->call;
+	struct call *c = m->call;
 	const struct bytes id = jmap_resolve_id(c, jmap_bytes(json_object_get(given, "forEmailId")));
-	const bool was_sent = jmap_was_done(c, (struct jmap_place){ object, 0 });
+	const bool was_sent = call_was_done(c, (struct call_place){ object, 0 });
 	const struct ledger *l = jmap_ledger(c);
 	const uint32_t email = l != NULL ? ledger_find_email(l, id) : 0;
 	struct buffer original = { 0 };
@@ -101,8 +101,8 @@ static json_t *send_mdn(const struct mdn_call *m, unsigned object, struct bytes 
 
 	if (l != NULL && mdn_check(c, given) && (was_sent || check_mdn_is_due(m, l, email, key, given)) &&
 	    (email == 0 || submission_read_email(c, &l->emails[email], &original))) {
-		defaults = jmap_keep(c, mdn_defaults(given, m->identity, mime_header_of(buffer_bytes(&original))));
-		mdn = jmap_keep(c, json_copy(given));
+		defaults = call_keep(c, mdn_defaults(given, m->identity, mime_header_of(buffer_bytes(&original))));
+		mdn = call_keep(c, json_copy(given));
 		(void)json_object_update(mdn, defaults);
 		if (was_sent || submit_mdn(m, object, mdn, buffer_bytes(&original)))
 			jmap_set_member(m->update, id, json_incref(patch_for_mdn(m, key, given)));
@@ -115,48 +115,47 @@ static json_t *send_mdn(const struct mdn_call *m, unsigned object, struct bytes 
 
 static bool read_mdn_arguments(struct mdn_call *m, json_t **send_r)
 {
-	struct jmap_call *c = m->call;
+	struct call *c = m->call;
 	json_t *identity = NULL;
 
 	if (!jmap_list_has(c->head.using, "urn:ietf:params:jmap:mail"))
-		return jmap_fail(c, "unknownMethod", "MDN/send also needs the capability urn:ietf:params:jmap:mail");
-	if (!jmap_allow_arguments(c, "identityId send onSuccessUpdateEmail") ||
-	    !jmap_argument(c, "identityId", JSON_STRING, &identity) || !jmap_argument(c, "send", JSON_OBJECT, send_r) ||
+		return call_fail(c, "unknownMethod", "MDN/send also needs the capability urn:ietf:params:jmap:mail");
+	if (!call_allow_arguments(c, "identityId send onSuccessUpdateEmail") ||
+	    !call_argument(c, "identityId", JSON_STRING, &identity) || !call_argument(c, "send", JSON_OBJECT, send_r) ||
 	    !submission_patches_argument(c, &m->patches))
 		return false;
 	if (*send_r == NULL)
-		return jmap_fail(c, "invalidArguments", "send is missing");
+		return call_fail(c, "invalidArguments", "send is missing");
 	if (json_object_size(*send_r) > JMAP_MAX_SET)
-		return jmap_fail(c, "requestTooLarge", "at most %d MDNs can be sent in one call", JMAP_MAX_SET);
+		return call_fail(c, "requestTooLarge", "at most %d MDNs can be sent in one call", JMAP_MAX_SET);
 	for (void *it = json_object_iter(*send_r); it != NULL; it = json_object_iter_next(*send_r, it)) {
 		if (!sets_mdn_sent(patch_for_mdn(m, jmap_iter_key(it), json_object_iter_value(it))))
-			return jmap_fail(c, "invalidArguments", "onSuccessUpdateEmail must set $mdnsent for each MDN");
+			return call_fail(c, "invalidArguments", "onSuccessUpdateEmail must set $mdnsent for each MDN");
 	}
 	m->identity = identity_find(c, jmap_resolve_id(c, jmap_bytes(identity)));
-	return m->identity != NULL || jmap_fail(c, "invalidArguments", "identityId names no Identity");
+	return m->identity != NULL || call_fail(c, "invalidArguments", "identityId names no Identity");
 }
 
-bool jmap_mdn_send(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_mdn_send(struct call *c)
 {
-	struct mdn_call m = { .call = c, .update = jmap_keep(c, json_object()) };
-	json_t *sent = jmap_keep(c, json_object()), *not_sent = jmap_keep(c, json_object()), *send = NULL;
+	struct mdn_call m = { .call = c, .update = call_keep(c, json_object()) };
+	json_t *sent = call_keep(c, json_object()), *not_sent = call_keep(c, json_object()), *send = NULL;
 	unsigned object = 0;
 
-	(void)type;
 	c->context = arena_zalloc(&c->task.arena, sizeof(uint64_t)); /* for submission_read_email() */
 	if (!read_mdn_arguments(&m, &send))
 		return false;
 	for (void *it = json_object_iter(send); it != NULL; it = json_object_iter_next(send, it)) {
 		json_t *result = send_mdn(&m, object++, jmap_iter_key(it), json_object_iter_value(it));
 
-		if (jmap_has_failed(c))
+		if (call_has_failed(c))
 			return false;
 		if (result != NULL)
 			jmap_set_member(sent, jmap_iter_key(it), json_incref(result));
 		else
 			jmap_set_member(not_sent, jmap_iter_key(it), jmap_take_refusal(c));
 	}
-	return jmap_respond(c, NULL,
+	return call_respond(c, NULL,
 	                    json_pack("{sO?sO?}", "sent", json_object_size(sent) > 0 ? sent : NULL, "notSent",
 	                              json_object_size(not_sent) > 0 ? not_sent : NULL)) &&
 	       (json_object_size(m.update) == 0 || jmap_email_set_implicit(c, object, m.update, NULL));

@@ -10,7 +10,7 @@
 #define MAX_AUTHOR_BYTES 4096 /* of all SUBMISSION_AUTHOR_FIELDS */
 
 struct submission_draft {
-	struct jmap_call *call;
+	struct call *call;
 	const char *id;
 	json_t *identity;
 	const struct ledger_email *email;
@@ -23,12 +23,12 @@ static bool find_submitted_objects(struct submission_draft *d, const struct ledg
 {
 	const json_t *status = json_object_get(given, "undoStatus");
 	const uint32_t email = ledger_find_email(l, jmap_bytes(json_object_get(given, "emailId")));
-	struct jmap_call *c = d->call;
+	struct call *c = d->call;
 	bool ok = true;
 
 	d->email = &l->emails[email];
 	d->identity = identity_find(c, jmap_bytes(json_object_get(given, "identityId")));
-	if (jmap_has_failed(c))
+	if (call_has_failed(c))
 		return false;
 	if (d->identity == NULL)
 		ok = jmap_refuse_property(c, "identityId", "identityId names no Identity");
@@ -102,11 +102,11 @@ static bool has_invalid_field_name(struct bytes header)
 	return false;
 }
 
-static bool check_outgoing_header(struct jmap_call *c, struct bytes header)
+static bool check_outgoing_header(struct call *c, struct bytes header)
 {
 	const size_t authors = json_array_size(addresses_in_header(c, header, "From"));
 	const size_t senders = json_array_size(addresses_in_header(c, header, "Sender"));
-	json_t *invalid = jmap_keep(c, json_array());
+	json_t *invalid = call_keep(c, json_array());
 
 	if (count_header_fields(header, "From") != 1 || authors == 0 || (authors > 1 && senders == 0))
 		(void)json_array_append_new(invalid, json_string("from"));
@@ -123,7 +123,7 @@ static bool check_outgoing_header(struct jmap_call *c, struct bytes header)
 	return false;
 }
 
-static bool check_author_field(struct jmap_call *c, struct bytes name, struct bytes body)
+static bool check_author_field(struct call *c, struct bytes name, struct bytes body)
 {
 	struct arena a = { 0 };
 	size_t count;
@@ -139,7 +139,7 @@ static bool check_author_field(struct jmap_call *c, struct bytes name, struct by
 	return ok;
 }
 
-static bool check_outgoing_authors(struct jmap_call *c, struct bytes header)
+static bool check_outgoing_authors(struct call *c, struct bytes header)
 {
 	struct bytes name, body;
 	size_t size = 0;
@@ -172,7 +172,7 @@ static bool derive_envelope(struct submission_draft *d)
 
 static bool prepare_submission(struct submission_draft *d, json_t *envelope)
 {
-	struct jmap_call *c = d->call;
+	struct call *c = d->call;
 	struct bytes header, sender;
 
 	if (!jmap_is_null(envelope) && ((d->envelope = envelope_from_client(c, envelope)) == NULL ||
@@ -203,18 +203,18 @@ static bool submit_draft(struct submission_draft *d, unsigned object, json_t *gi
 		return false;
 	buffer_fini(&d->original);
 	s = (struct new_submission){ .message = buffer_bytes(&d->outgoing), .release = d->release };
-	s.object = jmap_keep(d->call,
+	s.object = call_keep(d->call,
 	                     json_pack("{sssOsOsssO}", "id", d->id, "identityId", json_object_get(d->identity, "id"),
 	                               "emailId", json_object_get(given, "emailId"), "threadId", thread, "envelope",
 	                               d->envelope));
 	return submission_enqueue(d->call, object, &s);
 }
 
-json_t *submission_create(struct jmap_call *c, unsigned object, json_t *given)
+json_t *submission_create(struct call *c, unsigned object, json_t *given)
 {
-	const struct jmap_place place = { object, 0 };
+	const struct call_place place = { object, 0 };
 	struct submission_draft d = { .call = c, .id = jmap_new_id(c, place, 'S'), .release = clock_wall_s() };
-	const bool ok = jmap_was_done(c, place) || (!jmap_has_failed(c) && submit_draft(&d, object, given));
+	const bool ok = call_was_done(c, place) || (!call_has_failed(c) && submit_draft(&d, object, given));
 
 	buffer_fini(&d.original);
 	buffer_fini(&d.outgoing);

@@ -19,17 +19,17 @@
 #define MAX_WAITING_SUBMISSIONS 200
 #define MAX_WAITING_SUBMISSION_BYTES (256u << 20) /* the message that passes it is accepted */
 
-static bool fail_reading_submissions(struct jmap_call *c, const struct fault *why)
+static bool fail_reading_submissions(struct call *c, const struct fault *why)
 {
 	struct mail_error e;
 
 	(void)mail_fail_with(&e, why);
-	return jmap_fail_with(c, &e);
+	return call_fail_with(c, &e);
 }
 
-bool submissions_of_account(struct jmap_call *c, struct arena *a, struct submissions *all_r)
+bool submissions_of_account(struct call *c, struct arena *a, struct submissions *all_r)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	enum store_result result;
 	struct mailbox m;
 	struct fault why;
@@ -44,7 +44,7 @@ bool submissions_of_account(struct jmap_call *c, struct arena *a, struct submiss
 	return ok || fail_reading_submissions(c, &why);
 }
 
-static bool check_submission_size(struct jmap_call *c, uint64_t size)
+static bool check_submission_size(struct call *c, uint64_t size)
 {
 	const uint64_t max = c->backend->limits->max_message;
 
@@ -55,7 +55,7 @@ static bool check_submission_size(struct jmap_call *c, uint64_t size)
 	return false;
 }
 
-bool submission_read_email(struct jmap_call *c, const struct ledger_email *email, struct buffer *to)
+bool submission_read_email(struct call *c, const struct ledger_email *email, struct buffer *to)
 {
 	const struct bytes blob = bytes_of(arena_printf(&c->task.arena, "%c%s", BLOB_OF_EMAIL, email->id));
 	enum blob_result result;
@@ -68,19 +68,19 @@ bool submission_read_email(struct jmap_call *c, const struct ledger_email *email
 }
 
 /* The notice about a failure is stored regardless of the quota, so a user who is over it must not cause more. */
-static bool check_room_for_notice(struct jmap_call *c)
+static bool check_room_for_notice(struct call *c)
 {
-	struct store_view *v = jmap_view(c);
+	struct store_view *v = call_view(c);
 	struct quota quota;
 	struct fault why;
 	const bool is_over = v != NULL && store_view_quota_of(v, c->root, &quota, &why) == STORE_OK &&
 	                     quota_is_over(&quota);
 
 	store_view_close(&v);
-	return !jmap_has_failed(c) && (!is_over || jmap_refuse(c, "overQuota", "the account is over its quota"));
+	return !call_has_failed(c) && (!is_over || jmap_refuse(c, "overQuota", "the account is over its quota"));
 }
 
-static bool check_waiting_submissions(struct jmap_call *c, struct arena *a)
+static bool check_waiting_submissions(struct call *c, struct arena *a)
 {
 	struct submissions all;
 	uint64_t bytes = 0;
@@ -110,7 +110,7 @@ static uint32_t add_submission_state(const struct new_submission *s)
 }
 
 /* Create the mailbox if it is missing. *M_R has no valid names. */
-static bool prepare_submission_mailbox(struct jmap_call *c, struct mailbox *m_r)
+static bool prepare_submission_mailbox(struct call *c, struct mailbox *m_r)
 {
 	struct store_view *v;
 	struct mail_error e;
@@ -120,14 +120,14 @@ static bool prepare_submission_mailbox(struct jmap_call *c, struct mailbox *m_r)
 
 	if (!hidden_mailbox_ensure(&c->task, c->root, HIDDEN_SUBMISSIONS, &id, &e))
 		return jmap_refuse_with(c, &e);
-	if ((v = jmap_view(c)) == NULL)
+	if ((v = call_view(c)) == NULL)
 		return false;
 	ok = store_view_mailbox_by_id(v, id, m_r, &why) == STORE_OK;
 	store_view_close(&v);
 	return ok || fail_reading_submissions(c, &why);
 }
 
-static void log_new_submission(struct jmap_call *c, const struct new_submission *s)
+static void log_new_submission(struct call *c, const struct new_submission *s)
 {
 	struct trace_line l = submission_trace_line(TRACE_SUBMITTED, s->object, bytes_of(c->head.user), s->message);
 
@@ -140,18 +140,18 @@ static void log_new_submission(struct jmap_call *c, const struct new_submission 
 }
 
 /* It lasts as long as the call. */
-static json_t *new_submission_job(struct jmap_call *c, const struct new_submission *s, struct arena *a)
+static json_t *new_submission_job(struct call *c, const struct new_submission *s, struct arena *a)
 {
 	struct registry_txn *t = registry_read();
 	const struct bytes address = own_address_main(c->backend, t, bytes_of(c->head.user), a);
 
 	registry_end(&t);
-	return jmap_keep(c, json_pack("{sOsosb}", SUBMISSION_OBJECT, s->object, SUBMISSION_ADDRESS,
+	return call_keep(c, json_pack("{sOsosb}", SUBMISSION_OBJECT, s->object, SUBMISSION_ADDRESS,
 	                              jmap_string(address), SUBMISSION_UNLISTED, s->is_unlisted));
 }
 
-static bool append_submission(struct jmap_call *c, unsigned object, const struct new_submission *s,
-                              const struct mailbox *m, struct arena *a)
+static bool append_submission(struct call *c, unsigned object, const struct new_submission *s, const struct mailbox *m,
+                              struct arena *a)
 {
 	const struct submission_entry entry = { .id = jmap_bytes(json_object_get(s->object, "id")),
 		                                .time = s->release,
@@ -168,7 +168,7 @@ static bool append_submission(struct jmap_call *c, unsigned object, const struct
 		                         .target_count = 1,
 		                         .body = message.body,
 		                         .structure = message.structure } };
-	const bool ok = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit, &in) != NULL;
+	const bool ok = jmap_change(c, (struct call_place){ object, 0 }, mail_step_submit, &in) != NULL;
 
 	if (ok)
 		log_new_submission(c, s);
@@ -176,8 +176,7 @@ static bool append_submission(struct jmap_call *c, unsigned object, const struct
 	return ok;
 }
 
-static bool append_within_send_limit(struct jmap_call *c, unsigned object, const struct new_submission *s,
-                                     struct arena *a)
+static bool append_within_send_limit(struct call *c, unsigned object, const struct new_submission *s, struct arena *a)
 {
 	const uint64_t max = config_number(c->backend->cfg, "sieve_max_sent_per_hour"), now_ms = clock_mono_ms();
 	struct send_limit *limit = outbox_send_limit(c->backend->outbox);
@@ -207,7 +206,7 @@ static bool append_within_send_limit(struct jmap_call *c, unsigned object, const
 	return true;
 }
 
-bool submission_enqueue(struct jmap_call *c, unsigned object, const struct new_submission *s)
+bool submission_enqueue(struct call *c, unsigned object, const struct new_submission *s)
 {
 	struct arena a = { 0 };
 	bool ok;

@@ -26,9 +26,9 @@ static bool lists_mail_address(const json_t *list, struct bytes address)
 	return false;
 }
 
-json_t *addresses_in_header(struct jmap_call *c, struct bytes header, const char *names)
+json_t *addresses_in_header(struct call *c, struct bytes header, const char *names)
 {
-	json_t *list = jmap_keep(c, json_array());
+	json_t *list = call_keep(c, json_array());
 	struct bytes name, body;
 	size_t examined = 0;
 
@@ -56,7 +56,7 @@ static json_t *envelope_address(struct bytes email)
 	return json_pack("{sosn}", "email", jmap_string(email), "parameters");
 }
 
-static bool refuse_many_recipients(struct jmap_call *c)
+static bool refuse_many_recipients(struct call *c)
 {
 	(void)jmap_refuse(c, "tooManyRecipients", "a message can have at most %d recipients",
 	                  SUBMISSION_MAX_RECIPIENTS);
@@ -64,9 +64,9 @@ static bool refuse_many_recipients(struct jmap_call *c)
 	return false;
 }
 
-static bool check_envelope_recipients(struct jmap_call *c, const json_t *recipients)
+static bool check_envelope_recipients(struct call *c, const json_t *recipients)
 {
-	json_t *invalid = jmap_keep(c, json_array());
+	json_t *invalid = call_keep(c, json_array());
 
 	if (json_array_size(recipients) == 0)
 		return jmap_refuse(c, "noRecipients", "the message has no recipients");
@@ -85,9 +85,9 @@ static bool check_envelope_recipients(struct jmap_call *c, const json_t *recipie
 	return false;
 }
 
-json_t *envelope_from_addresses(struct jmap_call *c, struct bytes sender, json_t *recipients)
+json_t *envelope_from_addresses(struct call *c, struct bytes sender, json_t *recipients)
 {
-	json_t *to = jmap_keep(c, json_array());
+	json_t *to = call_keep(c, json_array());
 
 	for (size_t i = 0; i < json_array_size(recipients); i++)
 		(void)json_array_append_new(to, envelope_address(jmap_bytes(json_array_get(recipients, i))));
@@ -97,7 +97,7 @@ json_t *envelope_from_addresses(struct jmap_call *c, struct bytes sender, json_t
 }
 
 /* ALLOWED has the names of the parameters that ADDRESS may have. Missing parameters are set to null. */
-static bool check_envelope_address(struct jmap_call *c, json_t *address, const char *allowed)
+static bool check_envelope_address(struct call *c, json_t *address, const char *allowed)
 {
 	json_t *parameters = json_object_get(address, "parameters");
 
@@ -120,9 +120,9 @@ static bool check_envelope_address(struct jmap_call *c, json_t *address, const c
 	return true;
 }
 
-json_t *envelope_from_client(struct jmap_call *c, json_t *given)
+json_t *envelope_from_client(struct call *c, json_t *given)
 {
-	json_t *envelope = jmap_keep(c, json_deep_copy(given)), *recipients = json_object_get(envelope, "rcptTo");
+	json_t *envelope = call_keep(c, json_deep_copy(given)), *recipients = json_object_get(envelope, "rcptTo");
 	bool ok = json_is_array(recipients) && json_object_size(envelope) == 2;
 
 	/* aerc 0.20 spells it in lower case. */
@@ -136,7 +136,7 @@ json_t *envelope_from_client(struct jmap_call *c, json_t *given)
 	return ok && check_envelope_recipients(c, recipients) ? json_incref(envelope) : NULL;
 }
 
-bool envelope_add_delay(struct jmap_call *c, const json_t *envelope, int64_t *time)
+bool envelope_add_delay(struct call *c, const json_t *envelope, int64_t *time)
 {
 	json_t *parameters = json_object_get(json_object_get(envelope, "mailFrom"), "parameters");
 	const int64_t now = *time;

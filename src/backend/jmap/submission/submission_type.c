@@ -41,7 +41,7 @@ static int compare_submission_ids(const void *a, const void *b)
 }
 
 /* In the order of their ids, which does not change when a job becomes a record. */
-static json_t *list_submissions(struct jmap_call *c)
+static json_t *list_submissions(struct call *c)
 {
 	struct arena a = { 0 };
 	struct submissions all;
@@ -73,7 +73,7 @@ static bool is_list_of_filter_ids(const json_t *list)
 	return json_is_array(list);
 }
 
-static bool check_submission_condition(struct jmap_call *c, json_t *condition)
+static bool check_submission_condition(struct call *c, json_t *condition)
 {
 	for (void *it = json_object_iter(condition); it != NULL; it = json_object_iter_next(condition, it)) {
 		const struct bytes name = jmap_iter_key(it);
@@ -88,10 +88,10 @@ static bool check_submission_condition(struct jmap_call *c, json_t *condition)
 		else if (bytes_equal_str(name, "undoStatus"))
 			is_valid = json_is_string(value);
 		else
-			return jmap_fail(c, "unsupportedFilter", "submissions cannot be filtered by %.*s",
+			return call_fail(c, "unsupportedFilter", "submissions cannot be filtered by %.*s",
 			                 BYTES_FMT(name));
 		if (!is_valid)
-			return jmap_fail(c, "invalidArguments", "the filter has an invalid value for %.*s",
+			return call_fail(c, "invalidArguments", "the filter has an invalid value for %.*s",
 			                 BYTES_FMT(name));
 	}
 	return true;
@@ -102,7 +102,7 @@ static bool is_among_filter_ids(const json_t *ids, const json_t *id)
 	return ids == NULL || jmap_list_has(ids, json_string_value(id));
 }
 
-static bool submission_matches(struct jmap_call *c, json_t *condition, json_t *object)
+static bool submission_matches(struct call *c, json_t *condition, json_t *object)
 {
 	const json_t *status = json_object_get(condition, "undoStatus");
 	int64_t sent = 0, limit;
@@ -118,7 +118,7 @@ static bool submission_matches(struct jmap_call *c, json_t *condition, json_t *o
 }
 
 /* Section 7.3 calls the property sendAt "sentAt". */
-static void rename_sent_at(struct jmap_call *c)
+static void rename_sent_at(struct call *c)
 {
 	json_t *sort = json_object_get(c->head.arguments, "sort");
 
@@ -130,16 +130,16 @@ static void rename_sent_at(struct jmap_call *c)
 	}
 }
 
-bool submission_query(struct jmap_call *c, const struct jmap_type *type)
+bool submission_query(struct call *c)
 {
 	rename_sent_at(c);
-	return jmap_query(c, type);
+	return jmap_query(c);
 }
 
-bool submission_query_changes(struct jmap_call *c, const struct jmap_type *type)
+bool submission_query_changes(struct call *c)
 {
 	rename_sent_at(c);
-	return jmap_query_changes(c, type);
+	return jmap_query_changes(c);
 }
 
 /* ---- cancelling and destroying ---- */
@@ -150,7 +150,7 @@ static bool has_undo_status(const json_t *object, const char *status)
 }
 
 /* *IS_CANCELED_R is false after a success if the job has changed meanwhile. */
-static bool try_cancelling(struct jmap_call *c, unsigned object, struct bytes id, struct arena *a, bool *is_canceled_r)
+static bool try_cancelling(struct call *c, unsigned object, struct bytes id, struct arena *a, bool *is_canceled_r)
 {
 	const struct submission_entry *entry;
 	const struct mail_step *step;
@@ -160,21 +160,21 @@ static bool try_cancelling(struct jmap_call *c, unsigned object, struct bytes id
 	if (!submissions_of_account(c, a, &all))
 		return false;
 	entry = submission_find(&all.records, id) == NULL ? submission_find(&all.jobs, id) : NULL;
-	job = jmap_keep(c, entry != NULL ? submission_parse(entry) : json_object());
+	job = call_keep(c, entry != NULL ? submission_parse(entry) : json_object());
 	submission = json_object_get(job, SUBMISSION_OBJECT);
 	if (!has_undo_status(submission, "pending") || json_is_true(json_object_get(job, SUBMISSION_CLAIMED)) ||
 	    entry->is_recovered)
 		return jmap_refuse(c, "cannotUnsend", "the message may have been passed to the mail server");
 	(void)json_object_update_new(submission, json_pack("{sssn}", "undoStatus", "canceled", "deliveryStatus"));
 	(void)json_object_del(job, SUBMISSION_UNREPORTED);
-	step = jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit,
+	step = jmap_change(c, (struct call_place){ object, 0 }, mail_step_submit,
 	                   submission_job_intent(all.mailbox, entry, 0, job, a));
 	outbox_examine_submissions(c->backend->outbox, all.mailbox);
 	*is_canceled_r = step != NULL && step->answer.uid_count > 0;
 	return step != NULL;
 }
 
-static void trace_cancellation(struct jmap_call *c, const json_t *submission)
+static void trace_cancellation(struct call *c, const json_t *submission)
 {
 	struct trace_line l = submission_trace_line(TRACE_UNSENT, submission, bytes_of(c->head.user), BYTES_NONE);
 
@@ -184,7 +184,7 @@ static void trace_cancellation(struct jmap_call *c, const json_t *submission)
 	trace_tell(&l);
 }
 
-static bool update_submission(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+static bool update_submission(struct call *c, unsigned object, json_t *before, json_t *after)
 {
 	bool ok = true, is_canceled = false;
 
@@ -204,15 +204,15 @@ static bool update_submission(struct jmap_call *c, unsigned object, json_t *befo
 }
 
 /* The job continues. Its record keeps the Email's id, which a repeated call needs for the implicit Email/set. */
-static bool destroy_submission(struct jmap_call *c, unsigned object, json_t *before)
+static bool destroy_submission(struct call *c, unsigned object, json_t *before)
 {
-	const json_t *rest = jmap_keep(c, json_pack("{sO}", "emailId", json_object_get(before, "emailId")));
+	const json_t *rest = call_keep(c, json_pack("{sO}", "emailId", json_object_get(before, "emailId")));
 	const struct submission_entry e = { .id = jmap_bytes(json_object_get(before, "id")), .time = clock_wall_s() };
 	struct arena a = { 0 };
 	struct submissions all;
 	const bool ok = submissions_of_account(c, &a, &all) &&
 	                (all.mailbox != 0 || jmap_refuse(c, "notFound", "there is no such EmailSubmission")) &&
-	                jmap_change(c, (struct jmap_place){ object, 0 }, mail_step_submit,
+	                jmap_change(c, (struct call_place){ object, 0 }, mail_step_submit,
 	                            submission_record_intent(all.mailbox, submission_attribute(e, rest, &a), 1, &a)) !=
 	                        NULL;
 
@@ -223,7 +223,7 @@ static bool destroy_submission(struct jmap_call *c, unsigned object, json_t *bef
 /* ---- the implicit Email/set ---- */
 
 /* The id of the Email of the submission NAME, if RESPONSE reports a change of that. It lasts as long as the call. */
-static json_t *email_of_success(struct jmap_call *c, const struct submissions *all, const json_t *response,
+static json_t *email_of_success(struct call *c, const struct submissions *all, const json_t *response,
                                 struct bytes name)
 {
 	const json_t *created = bytes_starts(name, BYTES_LIT("#"))
@@ -236,7 +236,7 @@ static json_t *email_of_success(struct jmap_call *c, const struct submissions *a
 	    !jmap_list_has(json_object_get(response, "destroyed"), arena_str(&c->task.arena, id)))
 		return NULL;
 	submission = stored_submission(all, id);
-	return submission != NULL ? json_object_get(jmap_keep(c, submission), "emailId") : NULL;
+	return submission != NULL ? json_object_get(call_keep(c, submission), "emailId") : NULL;
 }
 
 /* Several submissions of one Email add to one patch. */
@@ -250,11 +250,11 @@ static void add_email_patch(json_t *update, const json_t *email, json_t *patch)
 		jmap_set_member(update, jmap_bytes(email), json_copy(patch));
 }
 
-static bool change_submitted_emails(struct jmap_call *c, unsigned next_object, json_t *response)
+static bool change_submitted_emails(struct call *c, unsigned next_object, json_t *response)
 {
 	json_t *patches = json_object_get(c->head.arguments, "onSuccessUpdateEmail");
 	const json_t *doomed = json_object_get(c->head.arguments, "onSuccessDestroyEmail");
-	json_t *update = jmap_keep(c, json_object()), *destroy = jmap_keep(c, json_array());
+	json_t *update = call_keep(c, json_object()), *destroy = call_keep(c, json_array());
 	struct submissions all;
 
 	if (json_object_size(patches) + json_array_size(doomed) == 0)
@@ -274,27 +274,27 @@ static bool change_submitted_emails(struct jmap_call *c, unsigned next_object, j
 	       jmap_email_set_implicit(c, next_object, update, destroy);
 }
 
-bool submission_patches_argument(struct jmap_call *c, json_t **patches)
+bool submission_patches_argument(struct call *c, json_t **patches)
 {
-	if (!jmap_argument(c, "onSuccessUpdateEmail", JSON_OBJECT, patches))
+	if (!call_argument(c, "onSuccessUpdateEmail", JSON_OBJECT, patches))
 		return false;
 	for (void *it = json_object_iter(*patches); it != NULL; it = json_object_iter_next(*patches, it)) {
 		if (!json_is_object(json_object_iter_value(it)))
-			return jmap_fail(c, "invalidArguments",
+			return call_fail(c, "invalidArguments",
 			                 "each value of onSuccessUpdateEmail must be a PatchObject");
 	}
 	return json_object_size(*patches) <= JMAP_MAX_SET ||
-	       jmap_fail(c, "requestTooLarge", "onSuccessUpdateEmail can have at most %d members", JMAP_MAX_SET);
+	       call_fail(c, "requestTooLarge", "onSuccessUpdateEmail can have at most %d members", JMAP_MAX_SET);
 }
 
 /* Nothing is sent if the arguments for the implicit call are malformed. */
-bool submission_set(struct jmap_call *c, const struct jmap_type *type)
+bool submission_set(struct call *c)
 {
 	json_t *patches = NULL, *ids = NULL;
 
 	c->context = arena_zalloc(&c->task.arena, sizeof(uint64_t)); /* for submission_read_email() */
 	return submission_patches_argument(c, &patches) &&
-	       jmap_ids_argument(c, "onSuccessDestroyEmail", JMAP_MAX_SET, &ids) && jmap_set(c, type);
+	       jmap_ids_argument(c, "onSuccessDestroyEmail", JMAP_MAX_SET, &ids) && jmap_set(c);
 }
 
 static const struct jmap_property submission_properties[] = {

@@ -22,14 +22,14 @@ static json_t *vacation_date_value(uint64_t seconds)
 	return seconds != 0 ? jmap_date((int64_t)seconds, 0) : json_null();
 }
 
-static json_t *list_vacation(struct jmap_call *c)
+static json_t *list_vacation(struct call *c)
 {
 	struct registry_txn *t = registry_read();
 	const struct vacation v = vacation_from_record(registry_peek(t, RULES_RECORDS, bytes_of(c->head.user_id)));
 	json_t *list = NULL;
 
 	if (!registry_is_certain(t, REGISTRY_TO_READ))
-		(void)jmap_fail(c, "serverUnavailable", "the settings of the account cannot be read");
+		(void)call_fail(c, "serverUnavailable", "the settings of the account cannot be read");
 	else
 		list = json_pack("[{sssbsososososo}]", "id", "singleton", "isEnabled", v.is_enabled, "fromDate",
 		                 vacation_date_value(v.start), "toDate", vacation_date_value(v.end), "subject",
@@ -42,7 +42,7 @@ static json_t *list_vacation(struct jmap_call *c)
 
 /* ---- reading an update ---- */
 
-static bool read_vacation_date(struct jmap_call *c, const json_t *object, const char *name, uint64_t *seconds_r)
+static bool read_vacation_date(struct call *c, const json_t *object, const char *name, uint64_t *seconds_r)
 {
 	const json_t *value = json_object_get(object, name);
 	int64_t seconds;
@@ -56,7 +56,7 @@ static bool read_vacation_date(struct jmap_call *c, const json_t *object, const 
 }
 
 /* FIELD is the member of PART that gets the text. PART is otherwise empty, so a fault is about this property. */
-static bool read_vacation_text(struct jmap_call *c, const json_t *object, const char *name, struct vacation *part,
+static bool read_vacation_text(struct call *c, const json_t *object, const char *name, struct vacation *part,
                                const char **field)
 {
 	const json_t *value = json_object_get(object, name);
@@ -110,7 +110,7 @@ static void complete_vacation_text(struct vacation *v, struct arena *a)
 	v->is_text_generated = v->text[0] != '\0';
 }
 
-static bool read_vacation(struct jmap_call *c, const json_t *object, struct vacation *v_r)
+static bool read_vacation(struct call *c, const json_t *object, struct vacation *v_r)
 {
 	struct vacation subject = vacation_from_record(NULL), text = subject, html = subject;
 	const json_t *is_enabled = json_object_get(object, "isEnabled");
@@ -129,7 +129,7 @@ static bool read_vacation(struct jmap_call *c, const json_t *object, struct vaca
 }
 
 /* An end in the past is allowed, as clients send it back with other changes. */
-static bool check_vacation(struct jmap_call *c, const struct vacation *v)
+static bool check_vacation(struct call *c, const struct vacation *v)
 {
 	struct fault why;
 
@@ -170,7 +170,7 @@ static void end_vacation_update(void *arg, const struct fault *why)
 	(void)sem_post(&u->is_over);
 }
 
-static bool store_vacation(struct jmap_call *c, struct vacation_update *u)
+static bool store_vacation(struct call *c, struct vacation_update *u)
 {
 	(void)sem_init(&u->is_over, 0, 0);
 	registry_update(decide_vacation_update, end_vacation_update, u);
@@ -178,24 +178,24 @@ static bool store_vacation(struct jmap_call *c, struct vacation_update *u)
 		continue;
 	(void)sem_destroy(&u->is_over);
 	return u->why.kind == FAULT_NONE ||
-	       jmap_fail(c, "serverUnavailable", "the change is not confirmed: %s", u->why.what);
+	       call_fail(c, "serverUnavailable", "the change is not confirmed: %s", u->why.what);
 }
 
 /* The registry has no operation ids. A change of the INBOX before and after the update shows a repeated call how far
  * it has come. */
-static bool mark_vacation_update(struct jmap_call *c, struct jmap_place place)
+static bool mark_vacation_update(struct call *c, struct call_place place)
 {
-	const json_t *mark = jmap_keep(c, json_pack("{ss}", "step", jmap_new_id(c, place, 'V')));
+	const json_t *mark = call_keep(c, json_pack("{ss}", "step", jmap_new_id(c, place, 'V')));
 
 	return jmap_put_record(c, place, "vacation", BYTES_LIT("last-update"), mark, 1);
 }
 
-static bool update_vacation(struct jmap_call *c, unsigned object, json_t *before, json_t *after)
+static bool update_vacation(struct call *c, unsigned object, json_t *before, json_t *after)
 {
-	const struct jmap_place begun = { object, 0 }, ended = { object, 1 };
+	const struct call_place begun = { object, 0 }, ended = { object, 1 };
 	struct vacation_update u = { .account = c->head.user_id };
 
-	if (jmap_was_done(c, ended) || (json_equal(before, after) && !jmap_was_done(c, begun)))
+	if (call_was_done(c, ended) || (json_equal(before, after) && !call_was_done(c, begun)))
 		return true;
 	if (!read_vacation(c, after, &u.vacation))
 		return false;
@@ -204,7 +204,7 @@ static bool update_vacation(struct jmap_call *c, unsigned object, json_t *before
 	       mark_vacation_update(c, ended);
 }
 
-static json_t *create_vacation(struct jmap_call *c, unsigned object, json_t *given)
+static json_t *create_vacation(struct call *c, unsigned object, json_t *given)
 {
 	(void)object;
 	(void)given;
@@ -212,7 +212,7 @@ static json_t *create_vacation(struct jmap_call *c, unsigned object, json_t *giv
 	return NULL;
 }
 
-static bool destroy_vacation(struct jmap_call *c, unsigned object, json_t *before)
+static bool destroy_vacation(struct call *c, unsigned object, json_t *before)
 {
 	return create_vacation(c, object, before) != NULL;
 }

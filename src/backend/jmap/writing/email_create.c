@@ -24,7 +24,7 @@ struct new_email {
 };
 
 struct email_creation {
-	struct jmap_call *call;
+	struct call *call;
 	email_source_fn *source;
 	struct email_outcome *outcome;
 	struct new_email *batch; /* the rest of an array for all objects */
@@ -33,10 +33,10 @@ struct email_creation {
 
 /* ---- the response ---- */
 
-struct email_outcome email_outcome_new(struct jmap_call *c)
+struct email_outcome email_outcome_new(struct call *c)
 {
-	return (struct email_outcome){ .response = jmap_keep(c, json_object()),
-		                       .own_ids = jmap_keep(c, json_object()) };
+	return (struct email_outcome){ .response = call_keep(c, json_object()),
+		                       .own_ids = call_keep(c, json_object()) };
 }
 
 void email_outcome_add(struct email_outcome *o, const char *list, struct bytes key, json_t *value)
@@ -46,7 +46,7 @@ void email_outcome_add(struct email_outcome *o, const char *list, struct bytes k
 	json_object_setn_new(json_object_get(o->response, list), (const char *)key.p, key.n, value);
 }
 
-bool email_outcome_respond(struct jmap_call *c, struct email_outcome *o, const char *name, json_t *old_state,
+bool email_outcome_respond(struct call *c, struct email_outcome *o, const char *name, json_t *old_state,
                            const char *lists)
 {
 	struct bytes rest = bytes_of(lists), list;
@@ -56,10 +56,10 @@ bool email_outcome_respond(struct jmap_call *c, struct email_outcome *o, const c
 			json_object_setn_new(o->response, (const char *)list.p, list.n, json_null());
 	}
 	jmap_add_states(c, LEDGER_EMAIL, old_state, o->own_ids, o->response);
-	return jmap_respond(c, name, json_incref(o->response));
+	return call_respond(c, name, json_incref(o->response));
 }
 
-bool email_outcome_fail(struct jmap_call *c, const struct email_outcome *o)
+bool email_outcome_fail(struct call *c, const struct email_outcome *o)
 {
 	if (o->steps > 0 || c->head.attempt > 0)
 		json_object_set_new(c->error, "type", json_string("serverPartialFail"));
@@ -78,15 +78,15 @@ static uint32_t find_past_email(const struct ledger *l, const char *id)
 	return email;
 }
 
-static bool fail_lost_email(struct jmap_call *c, const struct new_email *n)
+static bool fail_lost_email(struct call *c, const struct new_email *n)
 {
-	return jmap_fail(c, "serverPartialFail", "the email \"%s\" was created, but is no longer where it was stored",
+	return call_fail(c, "serverPartialFail", "the email \"%s\" was created, but is no longer where it was stored",
 	                 n->creation_id);
 }
 
 static bool report_new_email(struct email_creation *x, const struct new_email *n)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	const struct ledger *l = jmap_ledger(c);
 	json_t *refusal = n->edit != NULL ? n->edit->refusal : n->refusal;
 	char thread_id[LEDGER_THREAD_ID_MAX];
@@ -137,7 +137,7 @@ static bool take_stored_id(const struct ledger *l, const struct mail_step *s, st
 
 static bool append_batch(struct email_creation *x)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	struct mail_step **steps = arena_array(&c->task.arena, x->count, sizeof(*steps));
 	size_t count = 0;
 
@@ -154,16 +154,16 @@ static bool append_batch(struct email_creation *x)
 		if (n->step == NULL || n->step->error.code == MAIL_OK)
 			continue;
 		(void)email_refuse_with(c, &n->step->error);
-		if (jmap_has_failed(c))
+		if (call_has_failed(c))
 			return false;
-		n->refusal = jmap_keep(c, jmap_take_refusal(c));
+		n->refusal = call_keep(c, jmap_take_refusal(c));
 	}
 	return jmap_updated_ledger(c) != NULL;
 }
 
 static bool copy_batch_to_other_mailboxes(struct email_creation *x)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	struct email_edit *edits = arena_array(&c->task.arena, x->count, sizeof(*edits));
 	size_t count = 0;
 
@@ -198,14 +198,14 @@ static bool store_batch(struct email_creation *x)
 
 /* ---- one email ---- */
 
-size_t email_max_size(const struct jmap_call *c)
+size_t email_max_size(const struct call *c)
 {
 	return (size_t)config_number(c->task.user.server->cfg, "maxmessagesize");
 }
 
 static bool make_message(struct email_creation *x, struct new_email *n, json_t *given)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	const json_t *received = json_object_get(given, "receivedAt");
 	int64_t *date = &n->message.internaldate;
 
@@ -224,22 +224,22 @@ static bool make_message(struct email_creation *x, struct new_email *n, json_t *
 /* Find the email that an earlier attempt has stored. If it was moved since, its bytes give its id. */
 static bool recover_email(struct email_creation *x, struct new_email *n, json_t *given)
 {
-	struct jmap_call *c = x->call;
-	const struct mail_step *s = jmap_change(c, (struct jmap_place){ n->object, MILESTONE_BEGUN },
+	struct call *c = x->call;
+	const struct mail_step *s = jmap_change(c, (struct call_place){ n->object, MILESTONE_BEGUN },
 	                                        start_email_append, NULL);
 
 	return (s != NULL && (take_stored_id(jmap_ledger(c), s, n) || make_message(x, n, given))) ||
 	       fail_lost_email(c, n);
 }
 
-static bool refuse_duplicate(struct jmap_call *c, const char *id)
+static bool refuse_duplicate(struct call *c, const char *id)
 {
 	(void)jmap_refuse(c, "alreadyExists", "the account already has an email with the same content");
 	json_object_set_new(c->refusal, "existingId", json_string(id));
 	return false;
 }
 
-static bool prepare_append(struct jmap_call *c, struct new_email *n)
+static bool prepare_append(struct call *c, struct new_email *n)
 {
 	const struct flag_change flags = email_flags_of(n->goal.keywords.named, &c->task.arena);
 	const char *id;
@@ -275,15 +275,15 @@ static bool is_in_batch(const struct email_creation *x, const char *id)
 
 static bool prepare_new_email(struct email_creation *x, struct new_email *n, json_t *given)
 {
-	struct jmap_call *c = x->call;
-	const struct jmap_place place = { n->object, MILESTONE_BEGUN };
-	const bool was_undone = jmap_was_done(c, (struct jmap_place){ n->object, MILESTONE_UNDO });
+	struct call *c = x->call;
+	const struct call_place place = { n->object, MILESTONE_BEGUN };
+	const bool was_undone = call_was_done(c, (struct call_place){ n->object, MILESTONE_UNDO });
 
 	if (!json_is_object(given))
 		return jmap_refuse(c, "invalidProperties", "an email must be an object");
 	if (!email_goal_read(c, given, &n->goal))
 		return false;
-	if (!was_undone && jmap_was_done(c, place))
+	if (!was_undone && call_was_done(c, place))
 		return recover_email(x, n, given);
 	if (!email_check_work(c, x->outcome->work) || !make_message(x, n, given) ||
 	    (is_in_batch(x, n->id) && !store_batch(x)))
@@ -292,7 +292,7 @@ static bool prepare_new_email(struct email_creation *x, struct new_email *n, jso
 		return was_undone || refuse_duplicate(c, n->id);
 	if (!prepare_append(c, n))
 		return false;
-	n->step = jmap_step(c, place, start_email_append, &n->append);
+	n->step = call_step(c, place, start_email_append, &n->append);
 	if (was_undone) /* the place is used up, and the check for a duplicate prevents a repetition */
 		*n->step = (struct mail_step){ .start = start_email_append, .arg = &n->append };
 	return true;
@@ -300,19 +300,19 @@ static bool prepare_new_email(struct email_creation *x, struct new_email *n, jso
 
 static bool add_to_batch(struct email_creation *x, struct new_email *n, json_t *given)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 
 	n->goal = email_goal_new(c);
-	if (!prepare_new_email(x, n, given) && !jmap_has_failed(c))
-		n->refusal = jmap_keep(c, jmap_take_refusal(c));
+	if (!prepare_new_email(x, n, given) && !call_has_failed(c))
+		n->refusal = call_keep(c, jmap_take_refusal(c));
 	if (n->step == NULL)
 		buffer_fini(&n->append.bytes);
 	x->count++;
 	x->bytes += n->append.bytes.n;
-	return !jmap_has_failed(c) && (x->bytes < CREATE_BATCH_BYTES || store_batch(x));
+	return !call_has_failed(c) && (x->bytes < CREATE_BATCH_BYTES || store_batch(x));
 }
 
-bool email_create_all(struct jmap_call *c, json_t *given, email_source_fn *source, struct email_outcome *o)
+bool email_create_all(struct call *c, json_t *given, email_source_fn *source, struct email_outcome *o)
 {
 	struct new_email *all = arena_array(&c->task.arena, json_object_size(given), sizeof(*all));
 	struct email_creation x = { .call = c, .source = source, .outcome = o, .batch = all };

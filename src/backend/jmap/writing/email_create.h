@@ -12,31 +12,31 @@ struct email_outcome {
 };
 
 /* Both objects last as long as the call. */
-struct email_outcome email_outcome_new(struct jmap_call *c);
+struct email_outcome email_outcome_new(struct call *c);
 /* Add VALUE, which is given, to the object LIST of the response. */
 void email_outcome_add(struct email_outcome *o, const char *list, struct bytes key, json_t *value);
 /* Add the states, set the missing LISTS, which are separated by spaces, to null, and respond as NAME. */
-bool email_outcome_respond(struct jmap_call *c, struct email_outcome *o, const char *name, json_t *old_state,
+bool email_outcome_respond(struct call *c, struct email_outcome *o, const char *name, json_t *old_state,
                            const char *lists);
 /* The call has failed. Make its error serverPartialFail if it may have changed something. Returns false. */
-bool email_outcome_fail(struct jmap_call *c, const struct email_outcome *o);
+bool email_outcome_fail(struct call *c, const struct email_outcome *o);
 
 /* Put the message that GIVEN describes into the empty buffer TO, exactly as it is to be stored. The bytes are the same
  * in each attempt. *RECEIVED is the time of the call, and may be changed. The bytes that are examined are added to
  * *WORK. False: it is refused, or the call has failed. */
-typedef bool email_source_fn(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
+typedef bool email_source_fn(struct call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
                              uint64_t *work);
 
 /* Create an email for each member of the object GIVEN, which may be NULL. They are the objects from 0 on. The ledger is
  * open, and is up to date afterwards. False: the call has failed. */
-bool email_create_all(struct jmap_call *c, json_t *given, email_source_fn *source, struct email_outcome *o);
+bool email_create_all(struct call *c, json_t *given, email_source_fn *source, struct email_outcome *o);
 
 /* The limit of a new message, in bytes. */
-size_t email_max_size(const struct jmap_call *c);
+size_t email_max_size(const struct call *c);
 
-/* For struct jmap_handler. */
-bool jmap_email_set(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_email_import(struct jmap_call *c, const struct jmap_type *type);
-bool jmap_email_import_copy(struct jmap_call *c, const struct jmap_type *type);
+/* For struct call_handler. */
+bool jmap_email_set(struct call *c);
+bool jmap_email_import(struct call *c);
+bool jmap_email_import_copy(struct call *c);
 
 #endif

@@ -4,7 +4,7 @@
 #define EDIT_MAX_CHANGES 10000 /* of one call, except that its first edit may need any number */
 #define EDIT_SPARE_ROUNDS 8    /* for changes that miss their messages because of other clients */
 
-_Static_assert(EMAIL_MILESTONES <= JMAP_MAX_ACTIONS, "each milestone needs a place");
+_Static_assert(EMAIL_MILESTONES <= CALL_MAX_ACTIONS, "each milestone needs a place");
 
 static bool has_milestone(const struct email_edit *e, unsigned milestone)
 {
@@ -13,10 +13,10 @@ static bool has_milestone(const struct email_edit *e, unsigned milestone)
 
 /* ---- the start ---- */
 
-static void resume_edit(struct jmap_call *c, struct email_edit *e)
+static void resume_edit(struct call *c, struct email_edit *e)
 {
 	for (unsigned i = 0; i < EMAIL_MILESTONES; i++)
-		e->used_places |= (unsigned)jmap_was_done(c, (struct jmap_place){ e->object, i }) << i;
+		e->used_places |= (unsigned)call_was_done(c, (struct call_place){ e->object, i }) << i;
 	if (e->is_new)
 		e->used_places |= 1u << MILESTONE_BEGUN;
 	if (has_milestone(e, MILESTONE_UNDO))
@@ -104,13 +104,13 @@ static void remember_members(struct wanted_set *earlier, const struct wanted_set
 		json_object_set_new(earlier->named, name, json_boolean(json_object_get(current, name) != NULL));
 }
 
-static void prepare_goals(struct jmap_call *c, struct email_edit *e, uint32_t email)
+static void prepare_goals(struct call *c, struct email_edit *e, uint32_t email)
 {
 	const struct ledger *l = jmap_ledger(c);
 	json_t *keywords = email_current_keywords(l, email), *mailboxes = email_current_mailboxes(l, email);
 	json_t *after = wanted_set_apply(&e->goal.keywords, json_copy(keywords));
 
-	e->expected = jmap_keep(c, json_pack("{s:o, s:o}", "keywords", after, "mailboxIds",
+	e->expected = call_keep(c, json_pack("{s:o, s:o}", "keywords", after, "mailboxIds",
 	                                     wanted_set_apply(&e->goal.mailboxes, json_copy(mailboxes))));
 	if (!e->is_finished && json_object_size(after) > EMAIL_MAX_KEYWORDS &&
 	    json_object_size(after) > json_object_size(keywords))
@@ -129,25 +129,25 @@ static void prepare_goals(struct jmap_call *c, struct email_edit *e, uint32_t em
 
 /* ---- failures ---- */
 
-static bool check_none_is_half_done(struct jmap_call *c, const struct email_edit *edits, size_t count)
+static bool check_none_is_half_done(struct call *c, const struct email_edit *edits, size_t count)
 {
 	for (const struct email_edit *e = edits; e < edits + count; e++) {
 		if (e->is_half_done)
-			return jmap_fail(c, "serverPartialFail", "email %s was changed only in part: %s", e->id,
+			return call_fail(c, "serverPartialFail", "email %s was changed only in part: %s", e->id,
 			                 json_string_value(json_object_get(e->refusal, "description")));
 	}
 	return true;
 }
 
 /* Take c->refusal, and turn back if anything has changed. False: the call has failed. */
-static bool give_up_edit(struct jmap_call *c, struct email_edit *e)
+static bool give_up_edit(struct call *c, struct email_edit *e)
 {
-	if (jmap_has_failed(c))
+	if (call_has_failed(c))
 		return false;
 	if (e->is_undoing)
 		json_decref(jmap_take_refusal(c));
 	else
-		e->refusal = jmap_keep(c, jmap_take_refusal(c));
+		e->refusal = call_keep(c, jmap_take_refusal(c));
 	/* Its state before an earlier attempt is not known. */
 	e->is_half_done = e->is_undoing || (e->was_begun && !e->is_new);
 	e->is_finished = e->is_half_done || (!e->has_effect && !e->is_new);
@@ -158,14 +158,14 @@ static bool give_up_edit(struct jmap_call *c, struct email_edit *e)
 	return true;
 }
 
-static void end_without_email(struct jmap_call *c, struct email_edit *e)
+static void end_without_email(struct call *c, struct email_edit *e)
 {
 	const bool was_there = e->has_planned || e->was_begun;
 
 	e->is_finished = true;
 	if (e->is_undoing || e->is_new || has_milestone(e, MILESTONE_COMPLETE) || (e->goal.may_vanish && was_there))
 		return;
-	e->refusal = jmap_keep(c, jmap_error("notFound", "there is no such email"));
+	e->refusal = call_keep(c, jmap_error("notFound", "there is no such email"));
 }
 
 /* ---- a round ---- */
@@ -182,21 +182,21 @@ static unsigned milestone_of(const struct email_edit *e, const struct email_plan
 	return e->used_places == 0 ? MILESTONE_BEGUN : EMAIL_MILESTONES;
 }
 
-static void prepare_edit_step(struct jmap_call *c, struct email_edit *e, const struct email_plan *p)
+static void prepare_edit_step(struct call *c, struct email_edit *e, const struct email_plan *p)
 {
 	e->milestone = milestone_of(e, p);
 	e->change = p->first;
 	e->ends_phase = p->count_in[p->first.phase] == 1;
 	e->step = (struct mail_step){ .start = email_change_start, .arg = &e->change };
 	if (e->milestone != EMAIL_MILESTONES && !has_milestone(e, e->milestone))
-		e->step.operation = jmap_step(c, (struct jmap_place){ e->object, e->milestone }, NULL, NULL)->operation;
+		e->step.operation = call_step(c, (struct call_place){ e->object, e->milestone }, NULL, NULL)->operation;
 	/* Keywords are not checked again, so another client may change them from now on. */
 	for (unsigned phase = PHASE_SET_KEYWORDS; phase <= PHASE_CLEAR_KEYWORDS && phase < p->first.phase; phase++)
 		e->skipped_phases |= 1u << phase;
 }
 
 /* Count the first plan of E in *PLANNED. What an earlier attempt has begun must be completed. */
-static bool admit_edit(struct jmap_call *c, struct email_edit *e, const struct email_plan *p, size_t *planned)
+static bool admit_edit(struct call *c, struct email_edit *e, const struct email_plan *p, size_t *planned)
 {
 	const bool is_optional = !e->is_undoing && (e->is_new || !e->was_begun) && p->count > 0 && *planned > 0;
 
@@ -211,7 +211,7 @@ static bool admit_edit(struct jmap_call *c, struct email_edit *e, const struct e
 }
 
 /* Either finish E or prepare its step. False: it is refused, or the call has failed. */
-static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a, size_t *planned)
+static bool plan_edit(struct call *c, struct email_edit *e, struct arena *a, size_t *planned)
 {
 	const uint32_t email = ledger_find_email(jmap_ledger(c), bytes_of(e->id));
 	struct email_plan p = { .goal = &e->goal,
@@ -235,7 +235,7 @@ static bool plan_edit(struct jmap_call *c, struct email_edit *e, struct arena *a
 }
 
 /* After a step with an effect, and before the ledger is updated. */
-static void drop_reached_goal(struct jmap_call *c, struct email_edit *e)
+static void drop_reached_goal(struct call *c, struct email_edit *e)
 {
 	const struct email_change *change = &e->change;
 
@@ -253,7 +253,7 @@ static void drop_reached_goal(struct jmap_call *c, struct email_edit *e)
 	}
 }
 
-static bool take_step_result(struct jmap_call *c, struct email_edit *e)
+static bool take_step_result(struct call *c, struct email_edit *e)
 {
 	const enum mail_code code = e->step.error.code;
 
@@ -270,7 +270,7 @@ static bool take_step_result(struct jmap_call *c, struct email_edit *e)
 }
 
 /* Changes that share a commit reserve its space together, so a full disk may refuse many removals and accept each. */
-static void retry_removals_singly(struct jmap_call *c, struct mail_step *const *steps, size_t count)
+static void retry_removals_singly(struct call *c, struct mail_step *const *steps, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		const struct email_change *change = steps[i]->arg;
@@ -282,8 +282,8 @@ static void retry_removals_singly(struct jmap_call *c, struct mail_step *const *
 }
 
 /* *IS_LAST_R: all edits are finished. */
-static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t count, struct arena *a,
-                           size_t *planned, bool *is_last_r)
+static bool run_edit_round(struct call *c, struct email_edit *edits, size_t count, struct arena *a, size_t *planned,
+                           bool *is_last_r)
 {
 	struct mail_step **steps = arena_array(a, count, sizeof(*steps));
 	size_t running = 0;
@@ -308,7 +308,7 @@ static bool run_edit_round(struct jmap_call *c, struct email_edit *edits, size_t
 	return jmap_updated_ledger(c) != NULL;
 }
 
-bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count, size_t *planned)
+bool email_edits_run(struct call *c, struct email_edit *edits, size_t count, size_t *planned)
 {
 	bool ok = true, is_last = false;
 
@@ -318,7 +318,7 @@ bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count
 		resume_edit(c, e);
 		if (email != 0)
 			prepare_goals(c, e, email);
-		if (jmap_has_failed(c) || (c->refusal != NULL && !give_up_edit(c, e)))
+		if (call_has_failed(c) || (c->refusal != NULL && !give_up_edit(c, e)))
 			return false;
 	}
 	while (ok && !is_last) {
@@ -330,7 +330,7 @@ bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count
 	return ok && check_none_is_half_done(c, edits, count);
 }
 
-bool email_edit_check(struct jmap_call *c, struct email_edit *e, uint32_t email)
+bool email_edit_check(struct call *c, struct email_edit *e, uint32_t email)
 {
 	struct email_plan p = { .goal = &e->goal, .checks_limits = true };
 	struct arena a = { 0 };

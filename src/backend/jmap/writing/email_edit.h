@@ -10,7 +10,7 @@
 
 #include "email_plan.h"
 
-/* The actions (jmap_place) of an email. It can need any number of changes, so only the milestones among them have a
+/* The actions (call_place) of an email. It can need any number of changes, so only the milestones among them have a
  * place, and a resent call continues after the last milestone. */
 enum email_milestone {
 	MILESTONE_BEGUN,                                      /* its first change, unless that has one of the others */
@@ -44,8 +44,8 @@ struct email_edit {
 
 /* Run COUNT edits of different emails. *PLANNED counts the changes of the whole call. The ledger is open, and is up to
  * date afterwards. False: the call has failed. */
-bool email_edits_run(struct jmap_call *c, struct email_edit *edits, size_t count, size_t *planned);
+bool email_edits_run(struct call *c, struct email_edit *edits, size_t count, size_t *planned);
 /* Check the goal of E for EMAIL without changing anything. E cannot be run afterwards. False: it is refused. */
-bool email_edit_check(struct jmap_call *c, struct email_edit *e, uint32_t email);
+bool email_edit_check(struct call *c, struct email_edit *e, uint32_t email);
 
 #endif

@@ -11,12 +11,12 @@
 struct set_property {
 	const char *name;
 	/* The stored spelling of KEY. p is NULL after a refusal. */
-	struct bytes (*spell)(struct jmap_call *c, struct bytes key);
+	struct bytes (*spell)(struct call *c, struct bytes key);
 	size_t max;
 	const char *too_many;
 };
 
-static struct bytes spell_keyword(struct jmap_call *c, struct bytes key)
+static struct bytes spell_keyword(struct call *c, struct bytes key)
 {
 	uint8_t *lower;
 
@@ -32,7 +32,7 @@ static struct bytes spell_keyword(struct jmap_call *c, struct bytes key)
 	return bytes_make(lower, key.n);
 }
 
-static struct bytes spell_mailbox_id(struct jmap_call *c, struct bytes key)
+static struct bytes spell_mailbox_id(struct call *c, struct bytes key)
 {
 	const struct bytes id = jmap_resolve_id(c, key);
 
@@ -47,7 +47,7 @@ static const struct set_property keywords_property = { "keywords", spell_keyword
 static const struct set_property mailboxes_property = { "mailboxIds", spell_mailbox_id, JMAP_MAX_MAILBOXES_PER_EMAIL,
 	                                                "tooManyMailboxes" };
 
-static bool name_member(struct jmap_call *c, const struct set_property *p, struct wanted_set *s, struct bytes key,
+static bool name_member(struct call *c, const struct set_property *p, struct wanted_set *s, struct bytes key,
                         bool is_member)
 {
 	const json_t *before;
@@ -62,7 +62,7 @@ static bool name_member(struct jmap_call *c, const struct set_property *p, struc
 	return true;
 }
 
-static bool read_whole_set(struct jmap_call *c, const struct set_property *p, struct wanted_set *s, json_t *given)
+static bool read_whole_set(struct call *c, const struct set_property *p, struct wanted_set *s, json_t *given)
 {
 	const char *key;
 	json_t *value;
@@ -81,19 +81,19 @@ static bool read_whole_set(struct jmap_call *c, const struct set_property *p, st
 	return true;
 }
 
-static bool has_any_mailbox(struct jmap_call *c, const struct wanted_set *s)
+static bool has_any_mailbox(struct call *c, const struct wanted_set *s)
 {
 	return !s->is_exact || json_object_size(s->named) > 0 ||
 	       jmap_refuse_property(c, "mailboxIds", "an email must be in at least one mailbox");
 }
 
-struct email_goal email_goal_new(struct jmap_call *c)
+struct email_goal email_goal_new(struct call *c)
 {
-	return (struct email_goal){ .keywords.named = jmap_keep(c, json_object()),
-		                    .mailboxes.named = jmap_keep(c, json_object()) };
+	return (struct email_goal){ .keywords.named = call_keep(c, json_object()),
+		                    .mailboxes.named = call_keep(c, json_object()) };
 }
 
-bool email_goal_read(struct jmap_call *c, json_t *given, struct email_goal *goal)
+bool email_goal_read(struct call *c, json_t *given, struct email_goal *goal)
 {
 	const bool has_keywords = read_whole_set(c, &keywords_property, &goal->keywords,
 	                                         json_object_get(given, "keywords"));
@@ -103,8 +103,8 @@ bool email_goal_read(struct jmap_call *c, json_t *given, struct email_goal *goal
 }
 
 /* PATH is what follows the property's name and its slash. */
-static bool read_member_patch(struct jmap_call *c, const struct set_property *p, struct wanted_set *s,
-                              struct bytes path, json_t *value)
+static bool read_member_patch(struct call *c, const struct set_property *p, struct wanted_set *s, struct bytes path,
+                              json_t *value)
 {
 	struct buffer key = { 0 };
 	bool ok;
@@ -120,7 +120,7 @@ static bool read_member_patch(struct jmap_call *c, const struct set_property *p,
 	return ok;
 }
 
-static bool read_patch_path(struct jmap_call *c, const char *path, json_t *value, struct email_goal *goal, json_t *rest)
+static bool read_patch_path(struct call *c, const char *path, json_t *value, struct email_goal *goal, json_t *rest)
 {
 	const struct bytes all = bytes_of(path), name = bytes_sub(all, 0, bytes_find(all, '/'));
 	const bool is_keywords = bytes_equal_str(name, keywords_property.name);
@@ -134,7 +134,7 @@ static bool read_patch_path(struct jmap_call *c, const char *path, json_t *value
 	return read_member_patch(c, p, s, bytes_from(all, name.n + 1), value);
 }
 
-bool email_goal_read_patch(struct jmap_call *c, json_t *patch, struct email_goal *goal, json_t *rest)
+bool email_goal_read_patch(struct call *c, json_t *patch, struct email_goal *goal, json_t *rest)
 {
 	struct bytes bad = BYTES_LIT("");
 	const char *path, *problem = jmap_patch_check(patch, &bad);
@@ -149,7 +149,7 @@ bool email_goal_read_patch(struct jmap_call *c, json_t *patch, struct email_goal
 	return has_any_mailbox(c, &goal->mailboxes);
 }
 
-bool email_check_work(struct jmap_call *c, uint64_t work)
+bool email_check_work(struct call *c, uint64_t work)
 {
 	return work <= JMAP_MAX_READ_BYTES ||
 	       jmap_refuse(c, "rateLimit", "one call may read and compose %u bytes; send this email again",

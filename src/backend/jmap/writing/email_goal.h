@@ -19,17 +19,17 @@ struct email_goal {
 };
 
 /* A goal that changes nothing. */
-struct email_goal email_goal_new(struct jmap_call *c);
+struct email_goal email_goal_new(struct call *c);
 /* Read keywords and mailboxIds from the Email or EmailImport object GIVEN. */
-bool email_goal_read(struct jmap_call *c, json_t *given, struct email_goal *goal);
+bool email_goal_read(struct call *c, json_t *given, struct email_goal *goal);
 /* Read them from PATCH. Its other paths are added to the object REST. Neither function looks at the store. */
-bool email_goal_read_patch(struct jmap_call *c, json_t *patch, struct email_goal *goal, json_t *rest);
+bool email_goal_read_patch(struct call *c, json_t *patch, struct email_goal *goal, json_t *rest);
 
 /* email_immutable.c: check that PATCH would leave the other properties of EMAIL, in the open ledger, as they are. The
  * bytes that this examines are added to *WORK. */
-bool email_check_immutable(struct jmap_call *c, uint32_t email, json_t *patch, uint64_t *work);
+bool email_check_immutable(struct call *c, uint32_t email, json_t *patch, uint64_t *work);
 /* Refuse the current object if the call's WORK is over JMAP_MAX_READ_BYTES. */
-bool email_check_work(struct jmap_call *c, uint64_t work);
+bool email_check_work(struct call *c, uint64_t work);
 
 /* Whether NAME is to be in the set, given whether it is now. */
 bool wanted_set_has(const struct wanted_set *s, const char *name, bool is_member);

@@ -28,7 +28,7 @@ static bool is_email_property(const char *name)
 }
 
 /* The properties that PATCH names, as a new array. NULL: it is refused. */
-static json_t *patched_properties(struct jmap_call *c, json_t *patch)
+static json_t *patched_properties(struct call *c, json_t *patch)
 {
 	json_t *names = json_array(), *value;
 	const char *path;
@@ -52,8 +52,7 @@ static json_t *patched_properties(struct jmap_call *c, json_t *patch)
 	return NULL;
 }
 
-static bool add_content_properties(struct jmap_call *c, const struct email_request *request, json_t *current,
-                                   uint64_t *work)
+static bool add_content_properties(struct call *c, const struct email_request *request, json_t *current, uint64_t *work)
 {
 	struct email_source source = { .blob_id = jmap_bytes(json_object_get(current, "blobId")) };
 	struct buffer message = { 0 }, text = { 0 };
@@ -78,13 +77,13 @@ static bool add_content_properties(struct jmap_call *c, const struct email_reque
 	buffer_fini(&message);
 	buffer_fini(&text);
 	if (content == NULL)
-		return jmap_has_failed(c)
+		return call_has_failed(c)
 		               ? false
 		               : jmap_refuse(c, "invalidProperties", "only keywords and mailboxIds can be changed");
 	return json_object_update_new(current, content) == 0;
 }
 
-static bool add_named_properties(struct jmap_call *c, json_t *names, json_t *patch, json_t *current, uint64_t *work)
+static bool add_named_properties(struct call *c, json_t *names, json_t *patch, json_t *current, uint64_t *work)
 {
 	json_t *arguments = json_pack("{s:O, s:b}", "properties", names, "fetchAllBodyValues",
 	                              json_object_size(json_object_get(patch, "bodyValues")) > 0);
@@ -100,7 +99,7 @@ static bool add_named_properties(struct jmap_call *c, json_t *names, json_t *pat
 	return ok;
 }
 
-static bool compare_patched(struct jmap_call *c, json_t *names, json_t *patch, json_t *current)
+static bool compare_patched(struct call *c, json_t *names, json_t *patch, json_t *current)
 {
 	json_t *after = json_deep_copy(current), *name;
 	struct bytes path;
@@ -120,7 +119,7 @@ static bool compare_patched(struct jmap_call *c, json_t *names, json_t *patch, j
 	return c->refusal == NULL;
 }
 
-bool email_check_immutable(struct jmap_call *c, uint32_t email, json_t *patch, uint64_t *work)
+bool email_check_immutable(struct call *c, uint32_t email, json_t *patch, uint64_t *work)
 {
 	json_t *names, *current;
 	bool ok;

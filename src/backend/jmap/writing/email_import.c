@@ -4,7 +4,7 @@
 #include "jmap_blob.h"
 #include "mime_line_ends.h"
 
-static bool has_import_properties_only(struct jmap_call *c, json_t *given)
+static bool has_import_properties_only(struct call *c, json_t *given)
 {
 	const char *name;
 	json_t *value;
@@ -16,7 +16,7 @@ static bool has_import_properties_only(struct jmap_call *c, json_t *given)
 	return c->refusal == NULL;
 }
 
-static bool check_imported_message(struct jmap_call *c, struct bytes message)
+static bool check_imported_message(struct call *c, struct bytes message)
 {
 	if (bytes_find(message, '\0') < message.n)
 		return jmap_refuse(c, "invalidEmail", "the message contains NUL bytes");
@@ -24,7 +24,7 @@ static bool check_imported_message(struct jmap_call *c, struct bytes message)
 	       jmap_refuse(c, "invalidEmail", "the blob is not a message: it does not begin with a header field");
 }
 
-static void convert_line_ends(struct jmap_call *c, struct buffer *message)
+static void convert_line_ends(struct call *c, struct buffer *message)
 {
 	struct arena scratch = { 0 };
 	const struct bytes converted = mime_with_crlf(buffer_bytes(message), &c->task.user.server->mime_limits,
@@ -50,8 +50,8 @@ static void read_received_date(struct bytes message, int64_t *received)
 		*received = seconds;
 }
 
-static bool read_imported_blob(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to,
-                               int64_t *received, uint64_t *work)
+static bool read_imported_blob(struct call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
+                               uint64_t *work)
 {
 	const struct bytes id = jmap_bytes(json_object_get(given, "blobId"));
 	enum blob_result result;
@@ -71,35 +71,35 @@ static bool read_imported_blob(struct jmap_call *c, unsigned object, json_t *giv
 }
 
 /* A copy keeps its bytes, and so its id. */
-static bool read_copied_message(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to,
-                                int64_t *received, uint64_t *work)
+static bool read_copied_message(struct call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
+                                uint64_t *work)
 {
 	buffer_add(to, c->data);
 	return true;
 }
 
-static bool import_emails(struct jmap_call *c, email_source_fn *source)
+static bool import_emails(struct call *c, email_source_fn *source)
 {
 	struct email_outcome outcome = email_outcome_new(c);
 	json_t *emails = NULL, *old_state;
 
-	if (!jmap_allow_arguments(c, "ifInState emails") || !jmap_argument(c, "emails", JSON_OBJECT, &emails))
+	if (!call_allow_arguments(c, "ifInState emails") || !call_argument(c, "emails", JSON_OBJECT, &emails))
 		return false;
 	if (emails == NULL)
-		return jmap_fail(c, "invalidArguments", "the argument emails is missing");
+		return call_fail(c, "invalidArguments", "the argument emails is missing");
 	if (json_object_size(emails) > JMAP_MAX_SET)
-		return jmap_fail(c, "requestTooLarge", "one call may import at most %d emails", JMAP_MAX_SET);
+		return call_fail(c, "requestTooLarge", "one call may import at most %d emails", JMAP_MAX_SET);
 	old_state = jmap_check_state(c, LEDGER_EMAIL, (unsigned)json_object_size(emails));
 	return old_state != NULL && email_create_all(c, emails, source, &outcome) &&
 	       email_outcome_respond(c, &outcome, NULL, old_state, "created notCreated");
 }
 
-bool jmap_email_import(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_import(struct call *c)
 {
 	return import_emails(c, read_imported_blob);
 }
 
-bool jmap_email_import_copy(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_import_copy(struct call *c)
 {
 	return import_emails(c, read_copied_message);
 }

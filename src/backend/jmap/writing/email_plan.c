@@ -15,7 +15,7 @@ struct holding {
 };
 
 struct email_planner {
-	struct jmap_call *call;
+	struct call *call;
 	const struct ledger *ledger;
 	struct email_plan *plan;
 	struct arena *arena;
@@ -43,7 +43,7 @@ struct flag_change email_flags_of(json_t *keywords, struct arena *a)
 	return f;
 }
 
-static bool may_change_flags(struct jmap_call *c, const struct ledger_folder *folder, const struct flag_change *f)
+static bool may_change_flags(struct call *c, const struct ledger_folder *folder, const struct flag_change *f)
 {
 	const acl_rights_t rights = folder->handle.rights;
 
@@ -61,7 +61,7 @@ static bool mailbox_has_room(struct store_view *v, const struct mailbox *m, cons
 	return missing == 0 || (missing <= limit && store_view_accepts_keyword(v, m, limit + 1 - (unsigned)missing));
 }
 
-static bool check_keyword_room(struct jmap_call *c, const struct ledger_folder *folder, const struct flag_change *f)
+static bool check_keyword_room(struct call *c, const struct ledger_folder *folder, const struct flag_change *f)
 {
 	const unsigned limit = (unsigned)config_number(c->task.user.server->cfg, "imap_max_keywords");
 	struct store_view *v;
@@ -71,7 +71,7 @@ static bool check_keyword_room(struct jmap_call *c, const struct ledger_folder *
 
 	if (f->keyword_count == 0)
 		return true;
-	v = jmap_view(c);
+	v = call_view(c);
 	if (v == NULL)
 		return false;
 	fits = store_view_mailbox_by_id(v, folder->handle.id, &m, &why) != STORE_OK ||
@@ -97,14 +97,14 @@ static void add_differing_keywords(struct email_planner *p, uint32_t set, bool i
 
 /* ---- mailboxes ---- */
 
-static bool has_right_for(struct jmap_call *c, enum mailbox_action action, const struct ledger_folder *folder)
+static bool has_right_for(struct call *c, enum mailbox_action action, const struct ledger_folder *folder)
 {
 	return access_grants(action, folder->handle.rights) ||
 	       jmap_refuse(c, "forbidden", "you may not %s mailbox %s",
 	                   action == MAY_INSERT ? "add emails to" : "remove emails from", folder->id);
 }
 
-uint32_t email_find_target(struct jmap_call *c, const char *id, json_t *keywords, bool checks_limits)
+uint32_t email_find_target(struct call *c, const char *id, json_t *keywords, bool checks_limits)
 {
 	const struct ledger *l = jmap_ledger(c);
 	const uint32_t target = ledger_find_folder(l, bytes_of(id));
@@ -292,7 +292,7 @@ static bool plan_departures(struct email_planner *p, size_t target)
 	return true;
 }
 
-bool email_plan_make(struct jmap_call *c, uint32_t email, struct email_plan *plan, struct arena *a)
+bool email_plan_make(struct call *c, uint32_t email, struct email_plan *plan, struct arena *a)
 {
 	struct email_planner p = { .call = c, .ledger = jmap_ledger(c), .plan = plan, .arena = a };
 	size_t copied = 0;
@@ -321,7 +321,7 @@ void email_change_start(struct mail_step *s, const struct mail_user *u, mail_don
 		mail_store(u, &change->messages, &change->flags, done);
 }
 
-bool email_refuse_with(struct jmap_call *c, const struct mail_error *e)
+bool email_refuse_with(struct call *c, const struct mail_error *e)
 {
 	/* The store has several limits on keywords, and most have no key. */
 	if (e->code == MAIL_LIMIT && e->limit.reason != NULL && strstr(e->limit.reason, "keywords") != NULL)

@@ -31,14 +31,14 @@ struct email_plan {
 };
 
 /* Plan the changes for EMAIL, and check that the user has the rights for all of them. */
-bool email_plan_make(struct jmap_call *c, uint32_t email, struct email_plan *p, struct arena *a);
+bool email_plan_make(struct call *c, uint32_t email, struct email_plan *p, struct arena *a);
 /* A step that makes the struct email_change at its ARG. */
 mail_step_fn email_change_start;
 /* Refuse the current object with the SetError for E, which a change of messages has ended with. */
-bool email_refuse_with(struct jmap_call *c, const struct mail_error *e);
+bool email_refuse_with(struct call *c, const struct mail_error *e);
 
 /* The mailbox ID, if the user may add an email with the keys of KEYWORDS to it. Otherwise 0. */
-uint32_t email_find_target(struct jmap_call *c, const char *id, json_t *keywords, bool checks_limits);
+uint32_t email_find_target(struct call *c, const char *id, json_t *keywords, bool checks_limits);
 /* The keys of KEYWORDS, which are borrowed, as flags to add. */
 struct flag_change email_flags_of(json_t *keywords, struct arena *a);
 

@@ -6,7 +6,7 @@
 #include "jmap_email_set.h"
 
 struct email_setting {
-	struct jmap_call *call;
+	struct call *call;
 	struct email_outcome outcome;
 	unsigned next_object;
 	struct email_edit *edits; /* the updates, and then the removals */
@@ -17,23 +17,23 @@ struct email_setting {
 /* ---- create ---- */
 
 struct attachment_reader {
-	struct jmap_call *call;
+	struct call *call;
 	uint64_t work; /* a small part of an attached message costs as much as all of that */
 };
 
 static bool read_attached_blob(void *arg, struct bytes id, struct buffer *to)
 {
 	struct attachment_reader *r = arg;
-	struct jmap_call *c = r->call;
+	struct call *c = r->call;
 
 	if (atomic_load(&c->task.is_abandoned))
-		(void)jmap_fail_with(c, &(struct mail_error){ .code = MAIL_NOT_MASTER });
-	return !jmap_has_failed(c) && r->work <= JMAP_MAX_READ_BYTES &&
+		(void)call_fail_with(c, &(struct mail_error){ .code = MAIL_NOT_MASTER });
+	return !call_has_failed(c) && r->work <= JMAP_MAX_READ_BYTES &&
 	       blob_read_counted(c, id, to, &r->work) == BLOB_FOUND;
 }
 
 /* A client saves a draft again by creating it and destroying the old one. If they were equal, both would be lost. */
-static bool replaces_equal_draft(const struct jmap_call *c, const struct buffer *message)
+static bool replaces_equal_draft(const struct call *c, const struct buffer *message)
 {
 	const json_t *destroy = json_object_get(c->head.arguments, "destroy");
 	char id[EMAIL_ID_MAX];
@@ -58,8 +58,8 @@ static void make_draft_distinct(struct buffer *message, struct bytes key)
 	*message = distinct;
 }
 
-static bool compose_given_email(struct jmap_call *c, unsigned object, json_t *given, struct buffer *to,
-                                int64_t *received, uint64_t *work)
+static bool compose_given_email(struct call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
+                                uint64_t *work)
 {
 	struct attachment_reader reader = { .call = c };
 	uint8_t key[SESSION_ID_SIZE] = { 0 };
@@ -71,7 +71,7 @@ static bool compose_given_email(struct jmap_call *c, unsigned object, json_t *gi
 		                          .arg = &reader };
 	json_t *error;
 
-	jmap_place_key(c, (struct jmap_place){ object, MILESTONE_BEGUN }, key);
+	call_place_key(c, (struct call_place){ object, MILESTONE_BEGUN }, key);
 	error = compose_email(&in, to);
 	*work += reader.work + to->n;
 	if (error != NULL) {
@@ -91,7 +91,7 @@ static bool compose_given_email(struct jmap_call *c, unsigned object, json_t *gi
 
 static struct email_edit next_email_edit(struct email_setting *x, struct bytes id)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 
 	return (struct email_edit){ .object = x->next_object++,
 		                    .id = arena_str(&c->task.arena, jmap_resolve_id(c, id)),
@@ -100,7 +100,7 @@ static struct email_edit next_email_edit(struct email_setting *x, struct bytes i
 
 static bool read_email_update(struct email_setting *x, struct email_edit *e, json_t *patch)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	const uint32_t email = ledger_find_email(jmap_ledger(c), bytes_of(e->id));
 	json_t *rest;
 	bool ok;
@@ -119,7 +119,7 @@ static bool read_email_update(struct email_setting *x, struct email_edit *e, jso
 
 static bool list_email_updates(struct email_setting *x, json_t *update)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	const char *id;
 	json_t *patch;
 
@@ -129,7 +129,7 @@ static bool list_email_updates(struct email_setting *x, json_t *update)
 
 		if (read_email_update(x, &e, patch))
 			x->edits[x->edit_count++] = e;
-		else if (jmap_has_failed(c))
+		else if (call_has_failed(c))
 			return false;
 		else
 			email_outcome_add(&x->outcome, "notUpdated", bytes_of(is_second ? id : e.id),
@@ -198,12 +198,12 @@ static void report_email_edit(struct email_setting *x, const struct email_edit *
 
 static bool edit_emails_and_respond(struct email_setting *x, json_t *update, json_t *destroy, json_t *old_state)
 {
-	struct jmap_call *c = x->call;
+	struct call *c = x->call;
 	size_t update_count;
 
 	x->edits = arena_array(&c->task.arena, json_object_size(update) + json_array_size(destroy), sizeof(*x->edits));
-	x->updated = jmap_keep(c, json_object());
-	x->destroyed = jmap_keep(c, json_object());
+	x->updated = call_keep(c, json_object());
+	x->destroyed = call_keep(c, json_object());
 	for (size_t i = 0; i < json_array_size(destroy); i++) {
 		const struct bytes id = jmap_resolve_id(c, jmap_bytes(json_array_get(destroy, i)));
 
@@ -223,28 +223,28 @@ static bool edit_emails_and_respond(struct email_setting *x, json_t *update, jso
 
 /* ---- the call ---- */
 
-static bool check_email_set_lists(struct jmap_call *c, const json_t *destroy, size_t count)
+static bool check_email_set_lists(struct call *c, const json_t *destroy, size_t count)
 {
 	if (count > JMAP_MAX_SET)
-		return jmap_fail(c, "requestTooLarge", "one call may change at most %d emails", JMAP_MAX_SET);
+		return call_fail(c, "requestTooLarge", "one call may change at most %d emails", JMAP_MAX_SET);
 	for (size_t i = 0; i < json_array_size(destroy); i++) {
 		const struct bytes id = jmap_bytes(json_array_get(destroy, i));
 
 		if (id.p == NULL || bytes_find(id, '\0') < id.n) /* it could not be a key of the response */
-			return jmap_fail(c, "invalidArguments", "destroy must be a list of ids");
+			return call_fail(c, "invalidArguments", "destroy must be a list of ids");
 	}
 	return true;
 }
 
-bool jmap_email_set(struct jmap_call *c, const struct jmap_type *type)
+bool jmap_email_set(struct call *c)
 {
 	struct email_setting x = { .call = c, .outcome = email_outcome_new(c) };
 	json_t *create = NULL, *update = NULL, *destroy = NULL, *old_state;
 	size_t count;
 
-	if (!jmap_allow_arguments(c, "ifInState create update destroy") ||
-	    !jmap_argument(c, "create", JSON_OBJECT, &create) || !jmap_argument(c, "update", JSON_OBJECT, &update) ||
-	    !jmap_argument(c, "destroy", JSON_ARRAY, &destroy))
+	if (!call_allow_arguments(c, "ifInState create update destroy") ||
+	    !call_argument(c, "create", JSON_OBJECT, &create) || !call_argument(c, "update", JSON_OBJECT, &update) ||
+	    !call_argument(c, "destroy", JSON_ARRAY, &destroy))
 		return false;
 	count = json_object_size(create) + json_object_size(update) + json_array_size(destroy);
 	if (!check_email_set_lists(c, destroy, count))
@@ -255,7 +255,7 @@ bool jmap_email_set(struct jmap_call *c, const struct jmap_type *type)
 	       edit_emails_and_respond(&x, update, destroy, old_state);
 }
 
-bool jmap_email_set_implicit(struct jmap_call *c, unsigned first_object, json_t *update, json_t *destroy)
+bool jmap_email_set_implicit(struct call *c, unsigned first_object, json_t *update, json_t *destroy)
 {
 	struct email_setting x = { .call = c, .outcome = email_outcome_new(c), .next_object = first_object };
 
@@ -264,13 +264,13 @@ bool jmap_email_set_implicit(struct jmap_call *c, unsigned first_object, json_t 
 		return false;
 	/* After an earlier attempt the state may already include these changes. */
 	return edit_emails_and_respond(&x, update, destroy,
-	                               c->head.attempt == 0 ? jmap_keep(c, jmap_state(c, LEDGER_EMAIL)) : json_null());
+	                               c->head.attempt == 0 ? call_keep(c, jmap_state(c, LEDGER_EMAIL)) : json_null());
 }
 
-bool jmap_email_check_patch(struct jmap_call *c, uint32_t email, json_t *patch, uint64_t *work)
+bool jmap_email_check_patch(struct call *c, uint32_t email, json_t *patch, uint64_t *work)
 {
 	struct email_edit e = { .goal = email_goal_new(c) };
-	json_t *rest = jmap_keep(c, json_object());
+	json_t *rest = call_keep(c, json_object());
 
 	return email_goal_read_patch(c, patch, &e.goal, rest) && email_check_immutable(c, email, rest, work) &&
 	       email_edit_check(c, &e, email);

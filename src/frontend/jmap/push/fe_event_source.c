@@ -155,7 +155,7 @@ static const char *read_event_parameters(struct event_source *e, struct bytes qu
 	return NULL;
 }
 
-static void open_event_source(struct http_exchange *x, const struct fe_jmap_user *user)
+static void open_event_source(struct http_exchange *x, const struct fe_caller *user)
 {
 	static const struct push_listener_class class = { .ready = begin_event_stream,
 		                                          .changed = on_event_source_change };

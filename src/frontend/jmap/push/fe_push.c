@@ -59,7 +59,7 @@ static bool count_push_client(struct fe_push *p, const char *id, int step, uint6
 	return count <= max;
 }
 
-bool push_client_init(struct push_client *c, struct http_exchange *x, const struct fe_jmap_user *user)
+bool push_client_init(struct push_client *c, struct http_exchange *x, const struct fe_caller *user)
 {
 	static const struct fe_session_class class = { .notice = dismiss_push_client,
 		                                       .describe = describe_push_client,

@@ -16,7 +16,7 @@ void fe_push_free(struct fe_push **p);
 void fe_push_serve_event_source(struct frontend *fe, struct http_exchange *x);
 void fe_push_serve_websocket(struct frontend *fe, struct http_exchange *x);
 
-/* Add those of WebSocket and VAPID to the CAPABILITIES of a Session. ORIGIN is from fe_jmap_add_origin(). */
+/* Add those of WebSocket and VAPID to the CAPABILITIES of a Session. ORIGIN is from fe_web_add_origin(). */
 void fe_push_add_capabilities(struct frontend *fe, json_t *capabilities, struct bytes origin);
 /* Append the public VAPID key, if the cluster has one yet. */
 void fe_push_add_vapid_key(struct buffer *to);

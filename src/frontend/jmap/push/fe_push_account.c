@@ -12,21 +12,21 @@
 #define FETCH_RETRY_MS 30000 /* after a failure, unless the master reports a change first */
 #define MAX_FETCHES 8        /* of one loop at one server */
 
-static void on_states_fetched(void *arg, struct fe_jmap_reply *reply);
+static void on_states_fetched(void *arg, struct call_reply *reply);
 
 static void start_fetches(struct push_server *s)
 {
 	while (s->fetching < MAX_FETCHES && !list_is_empty(&s->queue) && !s->shard->shard->is_ending) {
 		struct push_account *a = LIST_OBJECT(list_shift(&s->queue), struct push_account, in_queue);
-		const struct fe_jmap_call call = { .account_id = a->id,
-			                           .method = JMAP_STATES,
-			                           .arguments = s->shard->all_types };
-		struct fe_jmap_user user;
+		const struct fe_call call = { .account_id = a->id,
+			                      .method = JMAP_STATES,
+			                      .arguments = s->shard->all_types };
+		struct fe_caller user;
 
 		push_user_identify(a->user, &user);
 		s->fetching++;
 		a->is_stale = false;
-		a->sender = fe_jmap_send(&user, &call, on_states_fetched, a);
+		a->sender = fe_call_send(&user, &call, on_states_fetched, a);
 	}
 }
 
@@ -63,9 +63,9 @@ static void remove_unserved_states(const struct push_account *a, json_t *states)
 	}
 }
 
-static void store_states(struct push_account *a, const struct fe_jmap_response *r)
+static void store_states(struct push_account *a, const struct call_response *r)
 {
-	json_t *states = fe_jmap_response_parse(r);
+	json_t *states = call_response_parse(r);
 	char *text;
 
 	(void)json_object_del(states, "accountId");
@@ -80,11 +80,11 @@ static void store_states(struct push_account *a, const struct fe_jmap_response *
 	json_decref(states);
 }
 
-static void on_states_fetched(void *arg, struct fe_jmap_reply *reply)
+static void on_states_fetched(void *arg, struct call_reply *reply)
 {
 	struct push_account *a = arg;
 	struct push_user *u = a->user;
-	const bool has_failed = fe_jmap_is_error(&reply->responses[0]);
+	const bool has_failed = call_is_error(&reply->responses[0]);
 	const uint64_t version = u->version;
 
 	a->sender = NULL;
@@ -109,7 +109,7 @@ static void leave_push_server(struct push_account *a)
 	list_remove(&a->in_queue);
 	timer_free(&a->pause);
 	if (a->sender != NULL) {
-		fe_jmap_send_cancel(&a->sender);
+		fe_call_send_cancel(&a->sender);
 		a->server->fetching--;
 		start_fetches(a->server);
 	}
@@ -124,7 +124,7 @@ void push_account_place(struct push_account *a, const char *server)
 	push_server_watch(a, server);
 }
 
-struct push_account *push_account_new(struct push_user *u, const struct fe_jmap_account *account)
+struct push_account *push_account_new(struct push_user *u, const struct fe_call_account *account)
 {
 	struct push_account *a = must_calloc(1, sizeof(*a) + strlen(account->root) + 1);
 

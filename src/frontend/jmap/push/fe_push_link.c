@@ -4,27 +4,14 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "fe_link.h"
 #include "fe_push_private.h"
 #include "imap_writer.h"
 #include "log.h"
-#include "peer_link.h"
+#include "own_link.h"
 
 #define WATCH_HEARTBEAT_MS 20000 /* a link that watches nothing is closed after this time */
 #define WATCH_REDIAL_FIRST_MS 20
 #define WATCH_REDIAL_LAST_MS 2000
-#define WATCH_MAX_LINE 65536
-
-struct push_link {
-	struct fe_link base;
-	struct push_server *server;
-	struct imap_login login;
-};
-
-static struct push_link *push_link_of(struct fe_link *l)
-{
-	return LIST_OBJECT(l, struct push_link, base);
-}
 
 static bool is_watching(const struct push_server *s)
 {
@@ -50,65 +37,32 @@ static void send_watch_command(const struct push_account *a, bool adds)
 	buffer_fini(&line);
 }
 
-static void watch_all_accounts(struct push_link *l)
+static void watch_all_accounts(void *arg, struct conn *c)
 {
+	struct push_server *s = arg;
 	struct map_iter it = { 0 };
 	struct bytes key;
 	void *a;
 
-	fe_link_set_ready(&l->base);
-	fe_link_set_timeout(&l->base, FE_LINK_REPLY_MS);
-	fe_link_check_master(&l->base);
-	while (map_next(&l->server->accounts, &it, &key, &a))
+	fe_link_set_timeout(&s->link->base, FE_LINK_REPLY_MS);
+	while (map_next(&s->accounts, &it, &key, &a))
 		send_watch_command(a, true);
 }
 
-static void continue_watch_login(struct push_link *l, enum imap_login_result result, const char *why)
+static void handle_watch_response(void *arg, const struct imap_response *r)
 {
-	l->base.state = l->login.state == IMAP_LOGIN_STARTTLS ? LINK_STARTTLS : LINK_AUTH;
-	if (result == IMAP_LOGIN_FAILED)
-		fe_link_fail(&l->base, why);
-	else if (result == IMAP_LOGIN_DONE)
-		watch_all_accounts(l);
-}
-
-static void on_watch_connected(struct fe_link *link)
-{
-	struct push_link *l = push_link_of(link);
-	const char *why = NULL;
-	const enum imap_login_result result = imap_login_ready(&l->login, link->conn, &why);
-
-	fe_link_check_master(link);
-	continue_watch_login(l, result, why);
-}
-
-static void handle_watch_line(struct fe_link *link, struct bytes line)
-{
-	const struct bytes changed = BYTES_LIT("* XJMAPCHANGED ");
-	struct push_link *l = push_link_of(link);
+	struct push_server *s = arg;
 	struct push_account *a;
-	const char *why = NULL;
 	uint64_t watch;
 
-	if (link->state != LINK_READY) {
-		const enum imap_login_result result = imap_login_line(&l->login, link->conn, line, &why);
-
-		continue_watch_login(l, result, why);
-	} else if (bytes_starts(line, changed) && bytes_to_u64(bytes_from(line, changed.n), UINT64_MAX, &watch)) {
-		if ((a = map_get_u64(&l->server->accounts, watch)) != NULL)
+	if (r->is_untagged && bytes_equal_str(r->word, "XJMAPCHANGED") && bytes_to_u64(r->rest, UINT64_MAX, &watch)) {
+		if ((a = map_get_u64(&s->accounts, watch)) != NULL)
 			push_account_note_change(a);
-	} else if (bytes_starts(line, BYTES_LIT("W OK"))) {
-		backoff_worked(&l->server->backoff, loop_now_ms(link->shard->loop));
-	} else if (bytes_starts(line, BYTES_LIT("W "))) {
-		fe_link_fail(link, "it has refused XJMAPWATCH");
-	} else if (bytes_starts(line, BYTES_LIT("* BYE"))) {
-		fe_link_fail(link, "it has ended the session");
+	} else if (bytes_equal_str(r->tag, "W") && bytes_equal_str(r->word, "OK")) {
+		backoff_worked(&s->backoff, loop_now_ms(s->shard->shard->loop));
+	} else if (bytes_equal_str(r->tag, "W")) {
+		fe_link_fail(&s->link->base, "it has refused XJMAPWATCH");
 	}
-}
-
-static bool read_watch_line(struct fe_link *l)
-{
-	return fe_link_read_line(l, WATCH_MAX_LINE, "it sent a line that is too long", handle_watch_line);
 }
 
 static void redial_later(struct push_server *s)
@@ -117,46 +71,28 @@ static void redial_later(struct push_server *s)
 	timer_start(s->timer, backoff_failed(&s->backoff, loop_now_ms(s->shard->shard->loop)), 0);
 }
 
-static void on_watch_lost(struct fe_link *link, const char *why)
+static void on_watch_lost(void *arg, const char *why, enum master_end end, uint64_t epoch)
 {
-	struct push_server *s = push_link_of(link)->server;
+	struct push_server *s = arg;
 	uint64_t times;
 
 	redial_later(s);
-	if (backoff_tells(&s->backoff, why, loop_now_ms(link->shard->loop), &times))
+	if (backoff_tells(&s->backoff, why, loop_now_ms(s->shard->shard->loop), &times))
 		log_event(LOG_INFO, "frontend.jmap.watch_lost", LOG_STR("server", s->name), LOG_STR("why", why),
 		          LOG_U64("times", times));
 }
 
-static void release_watch_link(struct fe_link *l)
-{
-	imap_login_fini(&push_link_of(l)->login);
-}
-
 static void dial_push_server(struct push_server *s)
 {
-	static const struct fe_link_protocol protocol = { .size = sizeof(struct push_link),
-		                                          .service = SERVICE_IMAP,
-		                                          .login_ms = FE_LINK_LOGIN_MS,
-		                                          .silent = "it does not answer, or is no longer the master",
-		                                          .connected = on_watch_connected,
-		                                          .read = read_watch_line,
-		                                          .lost = on_watch_lost,
-		                                          .fini = release_watch_link };
-	struct fe_shard *shard = s->shard->shard;
-	char address[LOCATIONS_ADDRESS_MAX];
-	uint64_t epoch;
+	static const struct own_link_events events = { .write = watch_all_accounts,
+		                                       .other = handle_watch_response,
+		                                       .lost = on_watch_lost };
 
-	if (!locations_master(shard->fe->locations, s->name, SERVICE_IMAP, address, &epoch) ||
-	    peer_link_rests(address)) {
+	s->link = own_link_dial(s->shard->shard, s->name, "", &events, s);
+	if (s->link == NULL)
 		redial_later(s);
-		return;
-	}
-	s->link = fe_link_dial(&protocol, shard, s->name, address, "");
-	s->link->server = s;
-	s->link->login = frontend_imap_login(shard->fe, s->link->base.address, "");
-	s->link->login.position = &s->link->base.position;
-	timer_start(s->timer, WATCH_HEARTBEAT_MS, WATCH_HEARTBEAT_MS);
+	else
+		timer_start(s->timer, WATCH_HEARTBEAT_MS, WATCH_HEARTBEAT_MS);
 }
 
 static void free_push_server(struct push_server *s)

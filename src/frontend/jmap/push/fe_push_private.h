@@ -42,7 +42,7 @@ struct push_shard *push_shard_of(const struct fe_shard *shard);
 struct push_client {
 	struct fe_session session;
 	char *name, *authcid;
-	char id[FE_JMAP_ID_SIZE];
+	char id[FE_CALL_ID_SIZE];
 	struct http_exchange *exchange; /* until the stream begins; else NULL */
 	struct http_stream *stream;
 	/* The session must end, and need not wait for anything if IS_URGENT. This must not free the client. */
@@ -50,7 +50,7 @@ struct push_client {
 };
 
 /* C is zeroed, except for DISMISS. False: the user has too many streams, and X has its response. */
-bool push_client_init(struct push_client *c, struct http_exchange *x, const struct fe_jmap_user *user);
+bool push_client_init(struct push_client *c, struct http_exchange *x, const struct fe_caller *user);
 void push_client_fini(struct push_client *c);
 
 /* ---- fe_push_user.c ---- */
@@ -82,7 +82,7 @@ struct push_user {
 	struct list listeners, accounts;
 	uint64_t version; /* rises with each change of the states */
 	bool has_accounts;
-	char id[FE_JMAP_ID_SIZE];
+	char id[FE_CALL_ID_SIZE];
 	char name[];
 };
 
@@ -95,7 +95,7 @@ void push_listener_stop(struct push_listener *l);
 /* A new StateChange, which the caller must send; NULL if nothing is new. */
 json_t *push_listener_take(struct push_listener *l);
 
-void push_user_identify(const struct push_user *u, struct fe_jmap_user *user_r);
+void push_user_identify(const struct push_user *u, struct fe_caller *user_r);
 /* Read U's list of accounts again, which may free any of them. */
 void push_user_refresh(struct push_user *u);
 /* The same if ROOT is one of them. An empty ROOT stands for any tree. */
@@ -113,18 +113,18 @@ struct push_account {
 	uint64_t watch;   /* its number on the link */
 	char *states;     /* a TypeState as JSON; NULL: not known */
 	uint64_t version; /* of the user's states when these changed */
-	struct fe_jmap_sender *sender;
+	struct fe_call_sender *sender;
 	struct timer *pause; /* after a fetch; NULL: it is over */
 	bool is_stale;       /* it may have changed since the last fetch began */
 	bool awaits_retry;   /* PAUSE is the long one after a failure */
 	bool was_fetched;    /* with or without success */
 	bool has_mail, has_contacts;
-	char id[FE_JMAP_ID_SIZE];
+	char id[FE_CALL_ID_SIZE];
 	char root[];
 };
 
 /* Add it to U, and begin to watch it. */
-struct push_account *push_account_new(struct push_user *u, const struct fe_jmap_account *account);
+struct push_account *push_account_new(struct push_user *u, const struct fe_call_account *account);
 void push_account_free(struct push_account *a);
 /* Watch it on SERVER from now on. */
 void push_account_place(struct push_account *a, const char *server);
@@ -137,7 +137,7 @@ struct push_server {
 	struct map accounts; /* struct push_account, by its watch */
 	struct list queue;
 	unsigned fetching;
-	struct push_link *link; /* NULL: TIMER will dial */
+	struct own_link *link; /* NULL: TIMER will dial */
 	struct timer *timer;
 	struct backoff backoff;
 	char name[];

@@ -22,9 +22,9 @@ static struct push_account *push_account_at(struct list *m)
 	return LIST_OBJECT(m, struct push_account, in_user);
 }
 
-void push_user_identify(const struct push_user *u, struct fe_jmap_user *user_r)
+void push_user_identify(const struct push_user *u, struct fe_caller *user_r)
 {
-	*user_r = (struct fe_jmap_user){ .shard = u->shard->shard };
+	*user_r = (struct fe_caller){ .shard = u->shard->shard };
 	(void)snprintf(user_r->name, sizeof(user_r->name), "%s", u->name);
 	(void)snprintf(user_r->authcid, sizeof(user_r->authcid), "%s", u->name);
 	memcpy(user_r->id, u->id, sizeof(user_r->id));
@@ -32,7 +32,7 @@ void push_user_identify(const struct push_user *u, struct fe_jmap_user *user_r)
 
 /* ---- the list of accounts ---- */
 
-static void follow_accounts(struct push_user *u, const struct fe_jmap_accounts *accounts)
+static void follow_accounts(struct push_user *u, const struct fe_call_accounts *accounts)
 {
 	const size_t count = accounts->count < MAX_PUSHED_ACCOUNTS ? accounts->count : MAX_PUSHED_ACCOUNTS;
 	bool is_followed[MAX_PUSHED_ACCOUNTS] = { false };
@@ -40,7 +40,7 @@ static void follow_accounts(struct push_user *u, const struct fe_jmap_accounts *
 	LIST_EACH(m, &u->accounts)
 	{
 		struct push_account *a = push_account_at(m);
-		const struct fe_jmap_account *now = fe_jmap_account_of(accounts, bytes_of(a->id));
+		const struct fe_call_account *now = fe_call_account_of(accounts, bytes_of(a->id));
 
 		if (now == NULL || now >= accounts->at + count || strcmp(now->root, a->root) != 0 ||
 		    now->has_mail != a->has_mail || now->has_contacts != a->has_contacts) {
@@ -58,17 +58,17 @@ static void follow_accounts(struct push_user *u, const struct fe_jmap_accounts *
 
 void push_user_refresh(struct push_user *u)
 {
-	struct fe_jmap_accounts accounts;
-	struct fe_jmap_user user;
+	struct fe_call_accounts accounts;
+	struct fe_caller user;
 
 	push_user_identify(u, &user);
-	if (!fe_jmap_accounts_read(&user, &accounts)) {
+	if (!fe_call_accounts_read(&user, &accounts)) {
 		u->shard->swept_commit = UINT64_MAX;
 		return;
 	}
 	follow_accounts(u, &accounts);
 	u->has_accounts = true;
-	fe_jmap_accounts_fini(&accounts);
+	fe_call_accounts_fini(&accounts);
 }
 
 void push_user_note_move(struct push_shard *s, const char *id, struct bytes root)

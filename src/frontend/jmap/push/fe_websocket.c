@@ -20,7 +20,7 @@
 struct jmap_socket {
 	struct push_client client;
 	struct push_listener listener;
-	struct fe_jmap_user user;
+	struct fe_caller user;
 	struct websocket_reader reader;
 	struct inflight_share share;
 	struct timer *resume;            /* calls proceed_socket() */
@@ -337,7 +337,7 @@ static bool check_handshake(struct http_exchange *x, struct buffer *accept)
 	return false;
 }
 
-static void open_socket(struct http_exchange *x, const struct fe_jmap_user *user)
+static void open_socket(struct http_exchange *x, const struct fe_caller *user)
 {
 	static const struct http_stream_class class = { .proceed = proceed_socket,
 		                                        .retire = retire_socket,

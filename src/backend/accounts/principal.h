@@ -2,8 +2,8 @@
  *
  * The id of a user is that of their account. Any other identifier of an ACL has "N" and its bytes in
  * hexadecimal. A user sees only principals of their own domain. */
-#ifndef ROOST_BACKEND_JMAP_MAILBOXES_PRINCIPAL_H
-#define ROOST_BACKEND_JMAP_MAILBOXES_PRINCIPAL_H
+#ifndef ROOST_BACKEND_ACCOUNTS_PRINCIPAL_H
+#define ROOST_BACKEND_ACCOUNTS_PRINCIPAL_H
 
 #include "mail_user.h"
 #include "principal_list.h"

@@ -1,4 +1,4 @@
-/* user_usage_wire.h - the call that reads the figures for a list of users. It is sent like any other (jmap_wire.h),
+/* user_usage_wire.h - the call that reads the figures for a list of users. It is sent like any other (call_wire.h),
  * with an empty user and root, and administrators may send it too.
  *
  * The arguments are { users: [NAME] }, or {} for all. The response is {}, and its data has one line for each of those
@@ -8,8 +8,8 @@
  *
  * USED is in bytes, and counts the user's mailboxes on this server. QUOTA is in KiB, and empty without a limit.
  * LAST-LOGIN is a UTC_READABLE, and empty if none is noted. */
-#ifndef ROOST_PROTOCOL_JMAP_USER_USAGE_WIRE_H
-#define ROOST_PROTOCOL_JMAP_USER_USAGE_WIRE_H
+#ifndef ROOST_PROTOCOL_CALL_USER_USAGE_WIRE_H
+#define ROOST_PROTOCOL_CALL_USER_USAGE_WIRE_H
 
 #define USER_USAGE_CALL "Roost/usage"
 

@@ -1,4 +1,4 @@
-/* fe_jmap_send.c - one call on its way to the master of its account (jmap_wire.h). Each attempt finds the account's
+/* fe_call_send.c - one call on its way to the master of its account (call_wire.h). Each attempt finds the account's
  * server again, so a call follows both a failover and a move. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,63 +6,51 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "fe_jmap_link.h"
-#include "fe_jmap_private.h"
+#include "fe_call.h"
 #include "log.h"
+#include "own_link.h"
 
 /* A server remembers the last call of each lane for ten minutes, so lanes are reused. */
-struct jmap_lane {
+struct call_lane {
 	struct list in_shard;
-	uint8_t id[JMAP_LANE_SIZE];
+	uint8_t id[CALL_LANE_SIZE];
 	uint32_t number;
 };
 
-struct fe_jmap_sender {
-	struct fe_jmap_user user;
-	struct fe_jmap_call call;
-	fe_jmap_reply_fn *fn;
+struct fe_call_sender {
+	struct fe_caller user;
+	struct fe_call call;
+	fe_call_reply_fn *fn;
 	void *arg;
 
-	struct fe_jmap_pause pause;
+	struct fe_call_pause pause;
 	char root[NAMES_MAX + 1], server[LOCATIONS_SERVER_MAX]; /* empty until the account is found */
 	bool has_refreshed;                                     /* the list of mailboxes */
-	struct jmap_lane *lane;                                 /* NULL: the call changes nothing */
+	struct call_lane *lane;                                 /* NULL: the call changes nothing */
 	int64_t time;
 	unsigned attempts, losses;
 	struct master_losses deaths;
 	bool may_have_changed; /* an earlier attempt has ended without an answer */
 
-	struct jmap_link *link;
+	struct own_link *link;
 	bool is_sent; /* on LINK */
-	struct fe_jmap_reply reply;
+	struct call_reply reply;
 	struct inflight_share share;
 };
 
-json_t *fe_jmap_response_parse(const struct fe_jmap_response *r)
-{
-	json_t *arguments = json_loadb((const char *)r->arguments.p, r->arguments.n, JSON_ALLOW_NUL, NULL);
-
-	return arguments != NULL ? arguments : json_object();
-}
-
-bool fe_jmap_is_error(const struct fe_jmap_response *r)
-{
-	return strcmp(r->name, "error") == 0;
-}
-
 /* ---- lanes ---- */
 
-static struct jmap_lane *take_jmap_lane(struct fe_shard *shard)
+static struct call_lane *take_call_lane(struct fe_shard *shard)
 {
-	struct jmap_lane *lane;
+	struct call_lane *lane;
 	char id[FRONTEND_ID_SIZE];
 
-	if (list_is_empty(&shard->jmap_lanes)) {
+	if (list_is_empty(&shard->call_lanes)) {
 		lane = must_calloc(1, sizeof(*lane));
 		fe_choose_id(id);
 		(void)bytes_read_hex(bytes_of(id), lane->id, sizeof(lane->id));
 	} else {
-		lane = LIST_OBJECT(shard->jmap_lanes.prev, struct jmap_lane, in_shard);
+		lane = LIST_OBJECT(shard->call_lanes.prev, struct call_lane, in_shard);
 		list_remove(&lane->in_shard);
 	}
 	lane->number++;
@@ -70,65 +58,53 @@ static struct jmap_lane *take_jmap_lane(struct fe_shard *shard)
 }
 
 /* Only after a single attempt with an answer: an abandoned one may still be running. */
-static void return_jmap_lane(struct fe_jmap_sender *s)
+static void return_call_lane(struct fe_call_sender *s)
 {
 	if (s->lane == NULL || s->attempts > 1 || s->lane->number == UINT32_MAX || s->user.shard->is_ending)
 		return;
-	list_push(&s->user.shard->jmap_lanes, &s->lane->in_shard);
+	list_push(&s->user.shard->call_lanes, &s->lane->in_shard);
 	s->lane = NULL;
 }
 
-void fe_jmap_free_lanes(struct fe_shard *shard)
+void fe_calls_end_shard(struct fe_shard *shard)
 {
-	while (!list_is_empty(&shard->jmap_lanes))
-		free(LIST_OBJECT(list_shift(&shard->jmap_lanes), struct jmap_lane, in_shard));
+	own_links_close_idle(shard);
+	while (!list_is_empty(&shard->call_lanes))
+		free(LIST_OBJECT(list_shift(&shard->call_lanes), struct call_lane, in_shard));
 }
 
 /* ---- the end ---- */
 
-static void add_to_reply(struct fe_jmap_reply *reply, struct bytes name, struct buffer *arguments)
+static void discard_reply(struct fe_call_sender *s)
 {
-	reply->responses = must_realloc(reply->responses, reply->count + 1, sizeof(*reply->responses));
-	reply->responses[reply->count++] = (struct fe_jmap_response){ bytes_to_str(name), *arguments };
-	*arguments = (struct buffer){ 0 };
+	call_reply_fini(&s->reply);
+	(void)fe_call_charge(&s->user, &s->share, 0);
 }
 
-static void discard_reply(struct fe_jmap_sender *s)
+void fe_call_send_cancel(struct fe_call_sender **sender)
 {
-	for (size_t i = 0; i < s->reply.count; i++) {
-		free(s->reply.responses[i].name);
-		buffer_fini(&s->reply.responses[i].arguments);
-	}
-	free(s->reply.responses);
-	buffer_fini(&s->reply.data);
-	s->reply = (struct fe_jmap_reply){ 0 };
-	(void)fe_jmap_charge(&s->user, &s->share, 0);
-}
-
-void fe_jmap_send_cancel(struct fe_jmap_sender **sender)
-{
-	struct fe_jmap_sender *s = *sender;
+	struct fe_call_sender *s = *sender;
 
 	if (s == NULL)
 		return;
 	*sender = NULL;
-	jmap_link_drop(&s->link);
-	fe_jmap_pause_fini(&s->pause);
+	own_link_drop(&s->link);
+	fe_call_pause_fini(&s->pause);
 	discard_reply(s);
 	free(s->lane);
 	free(s);
 }
 
-static void deliver_reply(struct fe_jmap_sender *s)
+static void deliver_reply(struct fe_call_sender *s)
 {
-	(void)fe_jmap_charge(&s->user, &s->share, 0);
+	(void)fe_call_charge(&s->user, &s->share, 0);
 	s->fn(s->arg, &s->reply);
-	fe_jmap_send_cancel(&s);
+	fe_call_send_cancel(&s);
 }
 
-static void report_failed_call(const struct fe_jmap_sender *s, const char *type, const char *why)
+static void report_failed_call(const struct fe_call_sender *s, const char *type, const char *why)
 {
-	atomic_fetch_add(&s->user.shard->fe->jmap->errors[s->user.protocol], 1);
+	atomic_fetch_add(&s->user.shard->fe->calls->errors[s->user.protocol], 1);
 	if (s->user.protocol == HTTP_DAV)
 		log_event(LOG_WARNING, "frontend.dav.call_failed", LOG_STR("user", s->user.name),
 		          LOG_STR("mailbox", s->root), LOG_STR("server", s->server), LOG_STR("why", why));
@@ -138,13 +114,12 @@ static void report_failed_call(const struct fe_jmap_sender *s, const char *type,
 		          LOG_STR("why", why));
 }
 
-static void fail_sending(struct fe_jmap_sender *s, const char *type, const char *format, ...)
+static void fail_sending(struct fe_call_sender *s, const char *type, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-static void fail_sending(struct fe_jmap_sender *s, const char *type, const char *format, ...)
+static void fail_sending(struct fe_call_sender *s, const char *type, const char *format, ...)
 {
 	struct buffer text = { 0 };
-	json_t *error;
 	va_list ap;
 
 	va_start(ap, format);
@@ -155,28 +130,25 @@ static void fail_sending(struct fe_jmap_sender *s, const char *type, const char 
 		type = "serverPartialFail";
 	if (bytes_starts(bytes_of(type), BYTES_LIT("server")) || strcmp(type, "unknownMethod") == 0)
 		report_failed_call(s, type, (const char *)text.p);
-	error = jmap_error(type, (const char *)text.p);
-	buffer_clear(&text);
-	jmap_json_write(&text, error);
-	json_decref(error);
 	discard_reply(s);
-	add_to_reply(&s->reply, BYTES_LIT("error"), &text);
+	call_reply_add_error(&s->reply, type, (const char *)text.p);
+	buffer_fini(&text);
 	deliver_reply(s);
 }
 
-static void retry_sending(struct fe_jmap_sender *s, const char *why)
+static void retry_sending(struct fe_call_sender *s, const char *why)
 {
 	discard_reply(s);
-	if (!fe_jmap_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	if (!fe_call_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
 
 /* ---- one attempt ---- */
 
-static void write_jmap_call(void *arg, struct conn *c)
+static void write_call(void *arg, struct conn *c)
 {
-	struct fe_jmap_sender *s = arg;
-	struct jmap_head head = { .user = s->user.name,
+	struct fe_call_sender *s = arg;
+	struct call_head head = { .user = s->user.name,
 		                  .user_id = s->user.id,
 		                  .credential = s->user.credential,
 		                  .peer = s->user.peer,
@@ -188,84 +160,75 @@ static void write_jmap_call(void *arg, struct conn *c)
 		                  .created_ids = s->call.created_ids,
 		                  .time = s->time,
 		                  .attempt = s->attempts++ };
-	struct buffer text = { 0 }, line = { 0 };
+	struct buffer text = { 0 };
 
 	if (s->lane != NULL) {
 		memcpy(head.lane, s->lane->id, sizeof(head.lane));
 		head.number = s->lane->number;
 	}
 	if (head.attempt > 0)
-		atomic_fetch_add(&s->user.shard->fe->jmap->resent[s->user.protocol], 1);
+		atomic_fetch_add(&s->user.shard->fe->calls->resent[s->user.protocol], 1);
 	s->is_sent = true;
-	jmap_head_write(&text, &head);
-	buffer_addf(&line, JMAP_LINK_TAG " XJMAP CALL {%zu+}\r\n", text.n);
-	buffer_addf(&text, " ~{%zu+}\r\n", s->call.data.n);
-	conn_write(c, buffer_bytes(&line));
+	buffer_add_str(&text, OWN_LINK_TAG " ");
+	call_write_command(&text, &head, s->call.data.n);
 	conn_write(c, buffer_bytes(&text));
 	conn_write(c, s->call.data);
 	conn_write(c, BYTES_LIT("\r\n"));
 	buffer_fini(&text);
-	buffer_fini(&line);
 }
 
 /* The outcome of a change must reach the client in any case. */
-static void charge_jmap_reply(void *arg, size_t size)
+static void charge_call_reply(void *arg, size_t size)
 {
-	struct fe_jmap_sender *s = arg;
+	struct fe_call_sender *s = arg;
 
-	if (!fe_jmap_charge(&s->user, &s->share, size) && !s->call.changes) {
-		jmap_link_drop(&s->link);
+	if (!fe_call_charge(&s->user, &s->share, size) && !s->call.changes) {
+		own_link_drop(&s->link);
 		fail_sending(s, "serverUnavailable", "%s", s->share.refusal);
 	}
 }
 
-static void collect_jmap_response(void *arg, const struct imap_response *r, struct buffer *literal)
+static void collect_call_response(void *arg, const struct imap_response *r, struct buffer *literal)
 {
-	struct fe_jmap_sender *s = arg;
+	struct fe_call_sender *s = arg;
 
-	if (bytes_equal_nocase_str(r->word, "XJMAP")) {
-		add_to_reply(&s->reply, bytes_sub(r->rest, 0, bytes_find(r->rest, ' ')), literal);
-	} else if (bytes_equal_nocase_str(r->word, "XJMAPDATA") && s->reply.data.p == NULL) {
-		s->reply.data = *literal;
-		*literal = (struct buffer){ 0 };
-	}
+	call_reply_read(&s->reply, r, literal);
 }
 
-static void on_jmap_call_answered(void *arg, const struct imap_response *r)
+static void on_call_answered(void *arg, const struct imap_response *r)
 {
-	struct fe_jmap_sender *s = arg;
+	const enum call_refusal refusal = call_refusal_of(r->code);
+	struct fe_call_sender *s = arg;
 
 	s->link = NULL;
 	if (bytes_equal_nocase_str(r->word, "OK") && s->reply.count > 0) {
-		return_jmap_lane(s);
+		return_call_lane(s);
 		deliver_reply(s);
-	} else if (bytes_starts(r->code, BYTES_LIT("XNOTMASTER"))) {
+	} else if (refusal == CALL_NOT_MASTER) {
 		s->may_have_changed = s->call.changes;
 		s->deaths = (struct master_losses){ 0 };
 		retry_sending(s, "it is not the master");
-	} else if (bytes_equal_nocase_str(r->code, "XINDEXING")) {
+	} else if (refusal == CALL_NOT_READY) {
 		char why[200];
 
 		(void)snprintf(why, sizeof(why), "%.*s", BYTES_FMT(r->text));
 		retry_sending(s, why);
-	} else if (bytes_equal_nocase_str(r->code, "TOOBIG")) {
+	} else if (refusal == CALL_TOO_BIG) {
 		fail_sending(s, "requestTooLarge", "the call is too large for the server %s: %.*s", s->server,
 		             BYTES_FMT(r->text));
-	} else if (bytes_equal_nocase_str(r->word, "BAD") && r->code.n == 0) {
+	} else if (bytes_equal_nocase_str(r->word, "BAD") && refusal == CALL_NO_CODE) {
 		fail_sending(s, s->call.mailbox.n > 0 ? "unknownMethod" : "serverFail",
 		             "the server %s runs a release without JMAP, and must be upgraded (%.*s)", s->server,
 		             BYTES_FMT(r->text));
 	} else {
-		fail_sending(s,
-		             bytes_has_word(BYTES_LIT("UNAVAILABLE LIMIT"), r->code) ? "serverUnavailable"
-		                                                                     : "serverFail",
+		fail_sending(s, refusal == CALL_UNAVAILABLE ? "serverUnavailable" : "serverFail",
 		             "the server %s has refused the call: %.*s", s->server, BYTES_FMT(r->text));
 	}
 }
 
-static void on_jmap_call_lost(void *arg, const char *why, enum master_end end, uint64_t epoch)
+static void on_call_lost(void *arg, const char *why, enum master_end end, uint64_t epoch)
 {
-	struct fe_jmap_sender *s = arg;
+	struct fe_call_sender *s = arg;
 	const char *danger = NULL;
 
 	s->link = NULL;
@@ -281,17 +244,17 @@ static void on_jmap_call_lost(void *arg, const char *why, enum master_end end, u
 		retry_sending(s, why);
 }
 
-static void send_to_jmap_server(struct fe_jmap_sender *s, const char *server)
+static void send_to_server(struct fe_call_sender *s, const char *server)
 {
-	static const struct jmap_link_events events = { .write = write_jmap_call,
-		                                        .grown = charge_jmap_reply,
-		                                        .received = collect_jmap_response,
-		                                        .answered = on_jmap_call_answered,
-		                                        .lost = on_jmap_call_lost };
+	static const struct own_link_events events = { .write = write_call,
+		                                       .grown = charge_call_reply,
+		                                       .received = collect_call_response,
+		                                       .answered = on_call_answered,
+		                                       .lost = on_call_lost };
 
 	(void)snprintf(s->server, sizeof(s->server), "%s", server);
 	s->is_sent = false;
-	s->link = jmap_link_start(s->user.shard, s->server, "", &events, s);
+	s->link = own_link_start(s->user.shard, s->server, "", &events, s);
 	if (s->link != NULL)
 		return;
 	if (locations_is_down(s->user.shard->fe->locations, s->server))
@@ -303,7 +266,7 @@ static void send_to_jmap_server(struct fe_jmap_sender *s, const char *server)
 #define SPLIT_ACCOUNT "the mailboxes of %s are on several servers; an administrator must "
 
 /* The folder is named as administrators write it. It is no command line, because users choose the names. */
-static void refuse_split_tree(struct fe_jmap_sender *s, const struct fe_jmap_account *a)
+static void refuse_split_tree(struct fe_call_sender *s, const struct fe_call_account *a)
 {
 	struct names names = frontend_names(s->user.shard->fe, BYTES_NONE, true);
 	struct buffer folder = { 0 };
@@ -315,21 +278,21 @@ static void refuse_split_tree(struct fe_jmap_sender *s, const struct fe_jmap_acc
 	buffer_fini(&folder);
 }
 
-static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accounts *accounts)
+static void route_call(struct fe_call_sender *s, const struct fe_call_accounts *accounts)
 {
-	const struct fe_jmap_account *a = fe_jmap_account_of(accounts, bytes_of(s->call.account_id));
+	const struct fe_call_account *a = fe_call_account_of(accounts, bytes_of(s->call.account_id));
 
 	if (a != NULL)
 		(void)snprintf(s->root, sizeof(s->root), "%s", a->root);
 	if (a != NULL && a->elsewhere == NULL) {
-		send_to_jmap_server(s, a->server);
+		send_to_server(s, a->server);
 	} else if (s->root[0] != '\0' && locations_is_settling(s->user.shard->fe->locations, bytes_of(s->root))) {
 		retry_sending(s, "the account is being moved");
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
-		fe_jmap_pause_for_directory(&s->pause);
+		fe_call_pause_for_directory(&s->pause);
 	} else if (!accounts->is_certain) {
-		fail_sending(s, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
+		fail_sending(s, "serverUnavailable", FE_CALL_LIST_UNCERTAIN);
 	} else if (a == NULL) {
 		fail_sending(s, "accountNotFound", "there is no such account, or it is not shared with this user");
 	} else if (a->is_shared) {
@@ -341,7 +304,7 @@ static void route_jmap_call(struct fe_jmap_sender *s, const struct fe_jmap_accou
 
 static void attempt_call_by_mailbox(void *arg)
 {
-	struct fe_jmap_sender *s = arg;
+	struct fe_call_sender *s = arg;
 	struct locations *list = s->user.shard->fe->locations;
 	const struct bytes root = names_top(s->call.mailbox);
 	const uint64_t mark = on_demand_mark();
@@ -358,46 +321,68 @@ static void attempt_call_by_mailbox(void *arg)
 	} else if (locations_is_settling(list, root)) {
 		retry_sending(s, "the account is being moved");
 	} else if (found == LOCATIONS_FOUND) {
-		send_to_jmap_server(s, place.server);
+		send_to_server(s, place.server);
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
-		fe_jmap_pause_for_directory(&s->pause);
-	} else if (!fe_jmap_pause_may_refuse(&s->pause)) {
-		fail_sending(s, "serverUnavailable", FE_JMAP_LIST_UNCERTAIN);
+		fe_call_pause_for_directory(&s->pause);
+	} else if (!fe_call_pause_may_refuse(&s->pause)) {
+		fail_sending(s, "serverUnavailable", FE_CALL_LIST_UNCERTAIN);
 	} else {
 		fail_sending(s, "accountNotFound", "there is no such user");
 	}
 }
 
-static void attempt_jmap_call(void *arg)
+static void attempt_call_by_account(void *arg)
 {
-	struct fe_jmap_sender *s = arg;
-	const struct fe_jmap_accounts *known = s->call.accounts;
-	struct fe_jmap_accounts current = { 0 };
+	struct fe_call_sender *s = arg;
+	const struct fe_call_accounts *known = s->call.accounts;
+	struct fe_call_accounts current = { 0 };
 
 	s->call.accounts = NULL;
-	if (known != NULL || fe_jmap_accounts_read_after(&s->pause, &s->user, &current))
-		route_jmap_call(s, known != NULL ? known : &current);
+	if (known != NULL || fe_call_accounts_read_after(&s->pause, &s->user, &current))
+		route_call(s, known != NULL ? known : &current);
 	else
 		retry_sending(s, "the list of mailboxes is incomplete, or no longer has the user");
-	fe_jmap_accounts_fini(&current);
+	fe_call_accounts_fini(&current);
 }
 
-struct fe_jmap_sender *fe_jmap_send(const struct fe_jmap_user *user, const struct fe_jmap_call *call,
-                                    fe_jmap_reply_fn *fn, void *arg)
+struct fe_call_sender *fe_call_send(const struct fe_caller *user, const struct fe_call *call, fe_call_reply_fn *fn,
+                                    void *arg)
 {
-	struct fe_jmap_sender *s = must_alloc(sizeof(*s));
+	struct fe_call_sender *s = must_alloc(sizeof(*s));
 
-	*s = (struct fe_jmap_sender){ .user = *user,
+	*s = (struct fe_call_sender){ .user = *user,
 		                      .call = *call,
 		                      .fn = fn,
 		                      .arg = arg,
 		                      .pause = { .shard = user->shard,
 		                                 .fn = call->mailbox.n > 0 ? attempt_call_by_mailbox
-		                                                           : attempt_jmap_call,
+		                                                           : attempt_call_by_account,
 		                                 .arg = s },
-		                      .lane = call->changes ? take_jmap_lane(user->shard) : NULL,
+		                      .lane = call->changes ? take_call_lane(user->shard) : NULL,
 		                      .time = clock_wall_s() };
-	fe_jmap_pause_briefly(&s->pause);
+	fe_call_pause_briefly(&s->pause);
 	return s;
+}
+
+unsigned fe_call_status_of_error(struct bytes type)
+{
+	static const struct {
+		unsigned status;
+		const char *types;
+	} rows[] = {
+		{ 400, "invalidArguments invalidProperties" },
+		{ 403, "forbidden accountReadOnly accountNotSupportedByMethod" },
+		{ 404, "notFound accountNotFound" },
+		{ 413, "tooLarge requestTooLarge" },
+		{ 429, "rateLimit" },
+		{ 503, "serverUnavailable serverPartialFail" },
+		{ 507, "overQuota" },
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if (bytes_has_word(bytes_of(rows[i].types), type))
+			return rows[i].status;
+	}
+	return 500;
 }

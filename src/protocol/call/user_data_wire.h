@@ -1,5 +1,5 @@
 /* user_data_wire.h - the call with which undelete, restore, export and import reach the parts of a user's data that
- * IMAP does not show. It is sent like any other (jmap_wire.h), but administrators may send it too. Every action can be
+ * IMAP does not show. It is sent like any other (call_wire.h), but administrators may send it too. Every action can be
  * repeated. Its arguments have an `action`, and mailbox names are internal.
  *
  * These are for any server, and the call has an empty root:
@@ -18,8 +18,8 @@
  *   add_identities  The same as arguments. Existing records stay. The response is { added, refused: [REASON] }.
  *   add_feed        { mailbox, secret }. An existing feed stays, and without a secret nothing is changed. The response
  *                   is { had_feed }. */
-#ifndef ROOST_PROTOCOL_JMAP_USER_DATA_WIRE_H
-#define ROOST_PROTOCOL_JMAP_USER_DATA_WIRE_H
+#ifndef ROOST_PROTOCOL_CALL_USER_DATA_WIRE_H
+#define ROOST_PROTOCOL_CALL_USER_DATA_WIRE_H
 
 #define USER_DATA_CALL "Roost/userData"
 

@@ -1,4 +1,4 @@
-/* fe_jmap_accounts.c - a user's accounts, from one walk of the mailboxes that LIST would visit for them. */
+/* fe_call_accounts.c - a user's accounts, from one walk of the mailboxes that LIST would visit for them. */
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "alloc.h"
 #include "collection_rights.h"
 #include "dav_path.h"
-#include "fe_jmap_private.h"
+#include "fe_call.h"
 #include "location.h"
 #include "registry.h"
 
@@ -18,12 +18,12 @@
 
 struct account_walk {
 	struct names names;
-	struct fe_jmap_accounts *accounts;
+	struct fe_call_accounts *accounts;
 	bool serves_contacts;
 	struct map places; /* by root: the index in ACCOUNTS, plus one */
 };
 
-void fe_jmap_digest(struct bytes text, char *to, size_t size)
+void fe_call_digest(struct bytes text, char *to, size_t size)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 
@@ -34,9 +34,9 @@ void fe_jmap_digest(struct bytes text, char *to, size_t size)
 }
 
 /* Returns NULL if there are too many. */
-static struct fe_jmap_account *account_at_root(struct account_walk *w, struct bytes root)
+static struct fe_call_account *account_at_root(struct account_walk *w, struct bytes root)
 {
-	struct fe_jmap_accounts *all = w->accounts;
+	struct fe_call_accounts *all = w->accounts;
 	const uintptr_t place = (uintptr_t)map_get(&w->places, root);
 
 	if (place != 0)
@@ -44,7 +44,7 @@ static struct fe_jmap_account *account_at_root(struct account_walk *w, struct by
 	if (all->count == JMAP_MAX_ACCOUNTS)
 		return NULL;
 	all->at = must_realloc(all->at, all->count + 1, sizeof(*all->at));
-	all->at[all->count] = (struct fe_jmap_account){ .root = arena_str(&all->arena, root),
+	all->at[all->count] = (struct fe_call_account){ .root = arena_str(&all->arena, root),
 		                                        .is_personal = all->count == 0,
 		                                        .has_mail = all->count == 0,
 		                                        .has_contacts = all->count == 0 && w->serves_contacts,
@@ -59,7 +59,7 @@ static bool add_to_account(void *arg, struct bytes name, struct bytes location, 
 {
 	struct account_walk *w = arg;
 	const struct bytes root = names_top(name), server = location_of(location).server;
-	struct fe_jmap_account *a = &w->accounts->at[0];
+	struct fe_call_account *a = &w->accounts->at[0];
 
 	if (!bytes_equal_str(root, a->root)) {
 		const bool is_book = w->serves_contacts && mailbox_type_of(acl) == MAILBOX_ADDRESSBOOK &&
@@ -82,20 +82,20 @@ static bool add_to_account(void *arg, struct bytes name, struct bytes location, 
 	return true;
 }
 
-static void name_shared_account(struct account_walk *w, struct fe_jmap_account *a)
+static void name_shared_account(struct account_walk *w, struct fe_call_account *a)
 {
-	char *id = arena_alloc(&w->accounts->arena, FE_JMAP_ID_SIZE);
+	char *id = arena_alloc(&w->accounts->arena, FE_CALL_ID_SIZE);
 	struct buffer name = { 0 };
 
 	id[0] = 'S';
-	fe_jmap_digest(bytes_of(a->root), id + 1, FE_JMAP_ID_SIZE - 1);
+	fe_call_digest(bytes_of(a->root), id + 1, FE_CALL_ID_SIZE - 1);
 	names_to_external(&w->names, bytes_of(a->root), &name);
 	a->id = id;
 	a->name = arena_str(&w->accounts->arena, buffer_bytes(&name));
 	buffer_fini(&name);
 }
 
-static void name_user_account(struct account_walk *w, struct registry_txn *t, struct fe_jmap_account *a)
+static void name_user_account(struct account_walk *w, struct registry_txn *t, struct fe_call_account *a)
 {
 	struct buffer owner = { 0 }, decoded = { 0 };
 	struct account record;
@@ -110,9 +110,9 @@ static void name_user_account(struct account_walk *w, struct registry_txn *t, st
 }
 
 /* Push follows only the first accounts, so address books must not displace those with mail. */
-static void put_mail_accounts_first(struct fe_jmap_accounts *all)
+static void put_mail_accounts_first(struct fe_call_accounts *all)
 {
-	struct fe_jmap_account *sorted = must_calloc(all->count, sizeof(*sorted));
+	struct fe_call_account *sorted = must_calloc(all->count, sizeof(*sorted));
 	size_t count = 0;
 
 	for (int round = 0; round < 2; round++) {
@@ -128,7 +128,7 @@ static void put_mail_accounts_first(struct fe_jmap_accounts *all)
 /* A user who has no record in the registry yet has no id, and is omitted. Returns false if the registry has failed. */
 static bool name_accounts(struct account_walk *w)
 {
-	struct fe_jmap_accounts *all = w->accounts;
+	struct fe_call_accounts *all = w->accounts;
 	struct registry_txn *t = registry_read();
 	size_t kept = 0;
 	bool ok;
@@ -147,7 +147,7 @@ static bool name_accounts(struct account_walk *w)
 	return ok;
 }
 
-bool fe_jmap_accounts_read(const struct fe_jmap_user *user, struct fe_jmap_accounts *accounts)
+bool fe_call_accounts_read(const struct fe_caller *user, struct fe_call_accounts *accounts)
 {
 	const struct frontend *fe = user->shard->fe;
 	const uint64_t mark = on_demand_mark();
@@ -156,7 +156,7 @@ bool fe_jmap_accounts_read(const struct fe_jmap_user *user, struct fe_jmap_accou
 	struct buffer inbox = { 0 };
 	bool ok;
 
-	*accounts = (struct fe_jmap_accounts){ 0 };
+	*accounts = (struct fe_call_accounts){ 0 };
 	w.names.is_utf8 = true;
 	w.serves_contacts = config_switch(fe->config, "dav");
 	names_inbox(&w.names, bytes_of(user->name), &inbox);
@@ -169,28 +169,28 @@ bool fe_jmap_accounts_read(const struct fe_jmap_user *user, struct fe_jmap_accou
 	buffer_fini(&inbox);
 	map_fini(&w.places);
 	if (!ok)
-		fe_jmap_accounts_fini(accounts);
+		fe_call_accounts_fini(accounts);
 	return ok;
 }
 
-bool fe_jmap_accounts_read_after(const struct fe_jmap_pause *pause, const struct fe_jmap_user *user,
-                                 struct fe_jmap_accounts *accounts)
+bool fe_call_accounts_read_after(const struct fe_call_pause *pause, const struct fe_caller *user,
+                                 struct fe_call_accounts *accounts)
 {
-	const bool was_certain = fe_jmap_pause_may_refuse(pause); /* a server's report may end during the read */
-	const bool ok = fe_jmap_accounts_read(user, accounts);
+	const bool was_certain = fe_call_pause_may_refuse(pause); /* a server's report may end during the read */
+	const bool ok = fe_call_accounts_read(user, accounts);
 
-	accounts->is_certain = ok && was_certain && fe_jmap_pause_may_refuse(pause);
+	accounts->is_certain = ok && was_certain && fe_call_pause_may_refuse(pause);
 	return ok;
 }
 
-void fe_jmap_accounts_fini(struct fe_jmap_accounts *accounts)
+void fe_call_accounts_fini(struct fe_call_accounts *accounts)
 {
 	arena_fini(&accounts->arena);
 	free(accounts->at);
-	*accounts = (struct fe_jmap_accounts){ 0 };
+	*accounts = (struct fe_call_accounts){ 0 };
 }
 
-const struct fe_jmap_account *fe_jmap_account_of(const struct fe_jmap_accounts *accounts, struct bytes id)
+const struct fe_call_account *fe_call_account_of(const struct fe_call_accounts *accounts, struct bytes id)
 {
 	for (size_t i = 0; i < accounts->count; i++) {
 		if (bytes_equal_str(id, accounts->at[i].id))
@@ -199,43 +199,42 @@ const struct fe_jmap_account *fe_jmap_account_of(const struct fe_jmap_accounts *
 	return NULL;
 }
 
-struct fe_jmap_lookup {
-	struct fe_jmap_user user;
-	struct fe_jmap_pause pause;
-	fe_jmap_accounts_fn *fn;
+struct fe_call_lookup {
+	struct fe_caller user;
+	struct fe_call_pause pause;
+	fe_call_accounts_fn *fn;
 	void *arg;
 };
 
 static void try_account_lookup(void *arg)
 {
-	struct fe_jmap_lookup *l = arg;
-	struct fe_jmap_accounts accounts;
-	const bool ok = fe_jmap_accounts_read_after(&l->pause, &l->user, &accounts);
+	struct fe_call_lookup *l = arg;
+	struct fe_call_accounts accounts;
+	const bool ok = fe_call_accounts_read_after(&l->pause, &l->user, &accounts);
 
-	if (!ok && fe_jmap_pause_to_retry(&l->pause, FE_JMAP_COPY_PATIENCE_MS))
+	if (!ok && fe_call_pause_to_retry(&l->pause, FE_CALL_COPY_PATIENCE_MS))
 		return;
 	l->fn(l->arg, ok ? &accounts : NULL);
-	fe_jmap_accounts_fini(&accounts);
-	fe_jmap_lookup_cancel(&l);
+	fe_call_accounts_fini(&accounts);
+	fe_call_lookup_cancel(&l);
 }
 
-struct fe_jmap_lookup *fe_jmap_look_up(const struct fe_jmap_user *user, bool is_fresh, fe_jmap_accounts_fn *fn,
-                                       void *arg)
+struct fe_call_lookup *fe_call_look_up(const struct fe_caller *user, bool is_fresh, fe_call_accounts_fn *fn, void *arg)
 {
-	struct fe_jmap_lookup *l = must_alloc(sizeof(*l));
+	struct fe_call_lookup *l = must_alloc(sizeof(*l));
 
-	*l = (struct fe_jmap_lookup){ *user, { .shard = user->shard, .fn = try_account_lookup, .arg = l }, fn, arg };
+	*l = (struct fe_call_lookup){ *user, { .shard = user->shard, .fn = try_account_lookup, .arg = l }, fn, arg };
 	if (is_fresh)
-		fe_jmap_pause_for_directory(&l->pause);
+		fe_call_pause_for_directory(&l->pause);
 	else
-		fe_jmap_pause_briefly(&l->pause);
+		fe_call_pause_briefly(&l->pause);
 	return l;
 }
 
-void fe_jmap_lookup_cancel(struct fe_jmap_lookup **lookup)
+void fe_call_lookup_cancel(struct fe_call_lookup **lookup)
 {
 	if (*lookup != NULL)
-		fe_jmap_pause_fini(&(*lookup)->pause);
+		fe_call_pause_fini(&(*lookup)->pause);
 	free(*lookup);
 	*lookup = NULL;
 }

@@ -1,0 +1,207 @@
+/* call.c - the responses, errors and memory of a call, and the steps before and after its handler. */
+#include "call.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "account.h"
+#include "jmap_limits.h"
+#include "ledger.h"
+#include "log.h"
+#include "registry.h"
+#include "registry_link.h"
+
+#define MAX_DESCRIPTION 512
+#define CALL_CHARGE_UNIT (64u << 10) /* so that small calls touch no shared counter, and are never refused */
+
+json_t *call_keep(struct call *c, json_t *value)
+{
+	if (c->kept == NULL)
+		c->kept = json_array();
+	if (value != NULL)
+		(void)json_array_append_new(c->kept, value);
+	return value;
+}
+
+bool call_try_charge(struct call *c, enum call_memory use, size_t bytes)
+{
+	struct inflight *budget = &c->task.shard->server->inflight;
+	struct inflight_user *user;
+	bool fits;
+
+	bytes -= bytes % CALL_CHARGE_UNIT;
+	if (bytes <= c->charged[use])
+		return true;
+	user = inflight_user_get(budget, c->head.user);
+	fits = inflight_charge(budget, user, &c->share, c->share.bytes + bytes - c->charged[use]);
+	inflight_user_release(budget, &user);
+	if (fits)
+		c->charged[use] = bytes;
+	return fits;
+}
+
+bool call_charge(struct call *c, enum call_memory use, size_t bytes)
+{
+	return call_try_charge(c, use, bytes) || call_fail(c, "serverUnavailable", "%s", c->share.refusal);
+}
+
+/* ---- responses ---- */
+
+bool call_respond_text(struct call *c, const char *name, struct bytes arguments)
+{
+	if (c->responses.n + arguments.n > JMAP_MAX_RESPONSE_BYTES)
+		return call_fail(c, "requestTooLarge", "The response would have more than %u bytes.",
+		                 JMAP_MAX_RESPONSE_BYTES);
+	call_write_response(&c->responses, name != NULL ? name : c->head.method, arguments);
+	return true;
+}
+
+bool call_respond(struct call *c, const char *name, json_t *arguments)
+{
+	struct buffer text = { 0 };
+	bool ok;
+
+	if (json_object_get(c->head.arguments, "accountId") != NULL)
+		(void)json_object_set_new(arguments, "accountId", json_string(c->head.account_id));
+	jmap_json_write(&text, arguments);
+	ok = call_respond_text(c, name, buffer_bytes(&text));
+	buffer_fini(&text);
+	json_decref(arguments);
+	return ok;
+}
+
+static void add_error_response(struct call *c)
+{
+	struct buffer text = { 0 };
+
+	if (c->error == NULL)
+		return;
+	jmap_json_write(&text, c->error);
+	call_write_response(&c->responses, "error", buffer_bytes(&text));
+	buffer_fini(&text);
+}
+
+/* ---- errors ---- */
+
+json_t *call_new_error(const char *type, const char *format, va_list args)
+{
+	char description[MAX_DESCRIPTION];
+
+	(void)vsnprintf(description, sizeof(description), format, args);
+	return jmap_error(type, description);
+}
+
+bool call_has_failed(const struct call *c)
+{
+	return c->error != NULL;
+}
+
+bool call_fail(struct call *c, const char *type, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	if (c->error == NULL)
+		c->error = call_new_error(type, format, args);
+	va_end(args);
+	return false;
+}
+
+bool call_fail_with(struct call *c, const struct mail_error *e)
+{
+	const enum fault_kind kind = e->why.kind;
+
+	switch (e->code) {
+	case MAIL_NOT_MASTER:
+	case MAIL_OUTCOME_UNKNOWN:
+	case MAIL_INDEXING:
+	case MAIL_GROUPS_UNKNOWN:
+		c->interruption = e->code;
+		return call_fail(c, "serverUnavailable", "%s", e->why.what);
+	case MAIL_UNAVAILABLE:
+	case MAIL_IN_USE:
+	case MAIL_NO_SPACE:
+		return call_fail(c, "serverUnavailable", "%s", e->why.what);
+	case MAIL_DENIED:
+		return call_fail(c, "forbidden", "%s", e->why.what);
+	case MAIL_FAULT:
+		if (kind == FAULT_CLIENT || kind == FAULT_LIMIT || kind == FAULT_TRANSIENT)
+			return call_fail(c, kind == FAULT_TRANSIENT ? "serverUnavailable" : "serverFail", "%s",
+			                 e->why.what);
+		log_event(LOG_ERROR, "jmap.call.failed", LOG_STR("user", c->head.user),
+		          LOG_STR("method", c->head.method), LOG_FAULT(&e->why));
+		return call_fail(c, "serverFail", "the mail store has a problem");
+	default:
+		return call_fail(c, "serverFail", "%s", e->why.what);
+	}
+}
+
+struct store_view *call_view(struct call *c)
+{
+	struct mail_error e = { .code = MAIL_FAULT };
+	struct store_view *v = mail_view(&c->task.user, &e.why);
+
+	if (v == NULL)
+		(void)call_fail_with(c, &e);
+	return v;
+}
+
+/* ---- running ---- */
+
+const struct call_handler *call_find_handler(const struct call_handler *const *tables, const char *method)
+{
+	for (size_t i = 0; tables[i] != NULL; i++) {
+		for (const struct call_handler *h = tables[i]; h->method != NULL; h++) {
+			if (strcmp(h->method, method) == 0)
+				return h;
+		}
+	}
+	return NULL;
+}
+
+/* A frontend of release 0.3.0 sends no position (position_gate.h), and can receive a new account before this server
+ * does. Handlers would then refuse the user's own addresses. A copy that is cut off or cannot be written is not waited
+ * for. */
+static bool check_user_has_arrived(struct call *c)
+{
+	const bool is_receiving = registry_is_current() || registry_is_loading();
+	struct registry_txn *t = registry_read();
+	const bool is_known = registry_version(t, ACCOUNT_RECORDS, bytes_of(c->head.user_id)) != 0;
+	struct mail_error e;
+
+	registry_end(&t);
+	if (is_known || !is_receiving || c->head.user_id[0] == '\0')
+		return true;
+	(void)mail_fail(&e, MAIL_INDEXING, "it has not received the user's account yet");
+	return call_fail_with(c, &e);
+}
+
+void call_run(struct call *c)
+{
+	const struct call_handler *h = c->handler;
+
+	c->root = bytes_of(c->head.root);
+	c->is_owner = names_is_inbox(&c->task.user.names, c->root, c->task.user.names.user);
+	if (!json_is_object(c->head.created_ids))
+		c->head.created_ids = call_keep(c, json_object());
+	if (h == NULL)
+		(void)call_fail(c, "unknownMethod", "The account's server does not know %s.", c->head.method);
+	else if ((h->flags & CALL_PERSONAL) != 0 && !c->is_owner)
+		(void)call_fail(c, "accountNotSupportedByMethod", "%s works only in your own account.", h->method);
+	else if (!check_user_has_arrived(c) || !h->run(c))
+		(void)call_fail(c, "serverFail", "%s has failed.", h->method); /* unless the handler has said why */
+	ledger_close(&c->ledger);
+	add_error_response(c);
+}
+
+void call_fini(struct call *c)
+{
+	if (c->share.bytes > 0)
+		(void)inflight_set(&c->task.shard->server->inflight, &c->share, 0);
+	json_decref(c->error);
+	json_decref(c->refusal);
+	json_decref(c->kept);
+	buffer_fini(&c->responses);
+	buffer_fini(&c->data_out);
+	mail_task_fini(&c->task);
+}

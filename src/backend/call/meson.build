@@ -1,0 +1,5 @@
+layer_sources += files(
+  'call.c',
+  'call_arguments.c',
+  'call_places.c',
+)

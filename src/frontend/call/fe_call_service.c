@@ -1,0 +1,171 @@
+/* fe_call_service.c - what all JMAP and DAV requests of a frontend share: limits for each user, counters, and waiting.
+ */
+#include <stdlib.h>
+
+#include "alloc.h"
+#include "fe_call.h"
+#include "jmap_limits.h"
+#include "jmap_request.h"
+#include "metric.h"
+
+#define CALL_SMALL_BYTES (64 * 1024)
+#define JMAP_MAX_CONCURRENT_DOWNLOADS 32 /* each occupies a link until the master has answered */
+#define DAV_MAX_CONCURRENT_REQUESTS 16
+#define DAV_MAX_CONCURRENT_FEEDS 2
+
+struct fe_call_load {
+	unsigned running[FE_CALL_WORK_COUNT];
+};
+
+static const struct {
+	const char *name, *noun;
+	unsigned max;
+} work_limits[FE_CALL_WORK_COUNT] = {
+	[FE_CALL_REQUEST] = { "maxConcurrentRequests", "requests", JMAP_MAX_CONCURRENT_REQUESTS },
+	[FE_CALL_UPLOAD] = { "maxConcurrentUpload", "uploads", JMAP_MAX_CONCURRENT_UPLOADS },
+	[FE_CALL_DOWNLOAD] = { "maxConcurrentDownload", "downloads", JMAP_MAX_CONCURRENT_DOWNLOADS },
+	[FE_CALL_DAV] = { .max = DAV_MAX_CONCURRENT_REQUESTS },
+	[FE_CALL_FEED] = { .max = DAV_MAX_CONCURRENT_FEEDS },
+};
+
+struct fe_calls *fe_calls_new(void)
+{
+	struct fe_calls *calls = must_calloc(1, sizeof(*calls));
+
+	pthread_mutex_init(&calls->lock, NULL);
+	return calls;
+}
+
+void fe_calls_free(struct fe_calls **calls)
+{
+	pthread_mutex_destroy(&(*calls)->lock);
+	map_fini(&(*calls)->loads);
+	free(*calls);
+	*calls = NULL;
+}
+
+void fe_calls_metrics(struct fe_calls *calls, struct buffer *to)
+{
+	metric_add(to, "roost_frontend_jmap_requests_total", atomic_load(&calls->requests[HTTP_JMAP]));
+	metric_add(to, "roost_frontend_jmap_calls_total", atomic_load(&calls->jmap_calls));
+	metric_add(to, "roost_frontend_jmap_failures_total", atomic_load(&calls->errors[HTTP_JMAP]));
+	metric_add(to, "roost_frontend_jmap_resent_total", atomic_load(&calls->resent[HTTP_JMAP]));
+	metric_add(to, "roost_frontend_dav_requests_total", atomic_load(&calls->requests[HTTP_DAV]));
+	metric_add(to, "roost_frontend_dav_failures_total", atomic_load(&calls->errors[HTTP_DAV]));
+	metric_add(to, "roost_frontend_dav_resent_total", atomic_load(&calls->resent[HTTP_DAV]));
+}
+
+bool fe_call_admit(const struct fe_caller *user, enum fe_call_work work, struct buffer *problem)
+{
+	struct fe_calls *calls = user->shard->fe->calls;
+	struct fe_call_load *load;
+	bool has_room;
+
+	pthread_mutex_lock(&calls->lock);
+	if ((load = map_get(&calls->loads, bytes_of(user->id))) == NULL) {
+		load = must_calloc(1, sizeof(*load));
+		(void)map_put(&calls->loads, bytes_of(user->id), load);
+	}
+	has_room = load->running[work] < work_limits[work].max;
+	load->running[work] += has_room;
+	pthread_mutex_unlock(&calls->lock);
+	if (!has_room && problem != NULL)
+		jmap_problem_write(problem, 429, "limit", work_limits[work].name,
+		                   "This user already has %u running %s.", work_limits[work].max,
+		                   work_limits[work].noun);
+	return has_room;
+}
+
+void fe_call_dismiss(const struct fe_caller *user, enum fe_call_work work)
+{
+	struct fe_calls *calls = user->shard->fe->calls;
+	struct fe_call_load *load;
+
+	pthread_mutex_lock(&calls->lock);
+	load = map_get(&calls->loads, bytes_of(user->id));
+	load->running[work]--;
+	if (bytes_is_zero(bytes_make(load, sizeof(*load))))
+		free(map_take(&calls->loads, bytes_of(user->id)));
+	pthread_mutex_unlock(&calls->lock);
+}
+
+bool fe_call_charge(const struct fe_caller *user, struct inflight_share *share, size_t n)
+{
+	struct inflight *budget = &user->shard->fe->inflight;
+	struct inflight_user *account;
+	bool fits = false;
+
+	if (n <= CALL_SMALL_BYTES)
+		return inflight_set(budget, share, 0);
+	account = inflight_user_get(budget, user->name);
+	/* inflight_charge() always admits one message, however many responses wait unread in connections. */
+	if (share->bytes == 0 && inflight_is_exhausted(budget, account))
+		share->refusal =
+			"too much data is in transit, try later (limit: max_inflight or max_inflight_user_percent)";
+	else
+		fits = inflight_charge(budget, account, share, n);
+	inflight_user_release(budget, &account);
+	return fits;
+}
+
+static void start_pause_timer(struct fe_call_pause *p, uint64_t ms)
+{
+	if (p->timer == NULL)
+		p->timer = timer_new(p->shard->loop, p->fn, p->arg);
+	timer_start(p->timer, ms, 0);
+}
+
+void fe_call_pause_briefly(struct fe_call_pause *p)
+{
+	start_pause_timer(p, 0);
+}
+
+bool fe_call_pause_to_retry(struct fe_call_pause *p, uint64_t patience_ms)
+{
+	const uint64_t now_ms = loop_now_ms(p->shard->loop);
+
+	if (p->deadline_ms == 0)
+		p->deadline_ms = now_ms + patience_ms;
+	if (now_ms >= p->deadline_ms)
+		return false;
+	start_pause_timer(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
+	return true;
+}
+
+struct fe_call_barrier {
+	struct fe_call_pause *pause; /* NULL if it has ended meanwhile */
+	bool has_given_up;
+};
+
+static void end_directory_pause(void *arg)
+{
+	const struct fe_call_barrier barrier = *(struct fe_call_barrier *)arg;
+	struct fe_call_pause *p = barrier.pause;
+
+	free(arg);
+	if (p != NULL) {
+		p->barrier = NULL;
+		p->has_passed_barrier = !barrier.has_given_up;
+		p->fn(p->arg);
+	}
+}
+
+void fe_call_pause_for_directory(struct fe_call_pause *p)
+{
+	p->barrier = must_alloc(sizeof(*p->barrier));
+	*p->barrier = (struct fe_call_barrier){ .pause = p };
+	locations_refresh(p->shard->fe->locations, end_directory_pause, p->barrier, &p->barrier->has_given_up);
+}
+
+bool fe_call_pause_may_refuse(const struct fe_call_pause *p)
+{
+	return p->has_passed_barrier && locations_is_complete(p->shard->fe->locations);
+}
+
+void fe_call_pause_fini(struct fe_call_pause *p)
+{
+	timer_free(&p->timer);
+	if (p->barrier != NULL)
+		p->barrier->pause = NULL;
+	p->barrier = NULL;
+}

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'call_wire.c',
+)
+layer_deps = [dep_jansson]

@@ -76,6 +76,15 @@ bool jmap_is_null(const json_t *value)
 	return value == NULL || json_is_null(value);
 }
 
+bool jmap_is_string_list(const json_t *list)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		if (!json_is_string(json_array_get(list, i)))
+			return false;
+	}
+	return json_is_array(list);
+}
+
 bool jmap_list_has(const json_t *list, const char *text)
 {
 	for (size_t i = 0; i < json_array_size(list); i++) {

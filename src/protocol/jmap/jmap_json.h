@@ -17,6 +17,8 @@ struct bytes jmap_bytes(const json_t *value);
 json_t *jmap_string(struct bytes text);
 /* Whether VALUE is NULL or null. */
 bool jmap_is_null(const json_t *value);
+/* Whether LIST is an array that has only strings. */
+bool jmap_is_string_list(const json_t *list);
 /* Whether the array LIST has the string TEXT. */
 bool jmap_list_has(const json_t *list, const char *text);
 

@@ -73,11 +73,7 @@ static bool read_managed_settings(struct manage_call *m, struct attribute_change
 
 static bool is_plain_collection_id(struct bytes id)
 {
-	for (size_t i = 0; i < id.n; i++) {
-		if (!ascii_is_alnum(id.p[i]) && id.p[i] != '-' && id.p[i] != '_')
-			return false;
-	}
-	return id.n > 0 && id.n <= MAX_MANAGED_ID;
+	return jmap_is_id(id) && id.n <= MAX_MANAGED_ID;
 }
 
 /* ---- actions ---- */

@@ -274,13 +274,9 @@ static bool destroy_address_book(struct call *c, unsigned object, json_t *before
 
 static void report_default_book(json_t *response, const struct collection *book, bool is_default)
 {
-	json_t *created = json_object_get(response, "created");
-
-	for (void *it = json_object_iter(created); it != NULL; it = json_object_iter_next(created, it)) {
-		if (bytes_equal(type_id_of(json_object_iter_value(it)), book->id))
-			return;
-	}
-	jmap_set_member(json_object_get(response, "updated"), book->id, json_pack("{s:b}", "isDefault", is_default));
+	if (!type_is_created_in(response, book->id))
+		jmap_set_member(json_object_get(response, "updated"), book->id,
+		                json_pack("{s:b}", "isDefault", is_default));
 }
 
 /* RFC 9610 section 2.3: a choice that is not possible is ignored. */

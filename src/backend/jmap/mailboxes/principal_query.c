@@ -96,15 +96,6 @@ struct principal_search {
 	struct buffer email, key; /* of TESTED */
 };
 
-static bool is_list_of_strings(const json_t *list)
-{
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		if (!json_is_string(json_array_get(list, i)))
-			return false;
-	}
-	return json_is_array(list);
-}
-
 static bool check_principal_condition(void *arg, json_t *condition)
 {
 	struct principal_search *s = arg;
@@ -118,7 +109,7 @@ static bool check_principal_condition(void *arg, json_t *condition)
 		if (!bytes_has_word(BYTES_LIT("accountIds email name text type timeZone"), bytes_of(key)))
 			return call_fail(s->call, "unsupportedFilter", "principals cannot be filtered by \"%.100s\"",
 			                 key);
-		if (strcmp(key, "accountIds") == 0 ? !is_list_of_strings(value) : !json_is_string(value))
+		if (strcmp(key, "accountIds") == 0 ? !jmap_is_string_list(value) : !json_is_string(value))
 			return call_fail(s->call, "invalidArguments", "the condition \"%s\" has the wrong type", key);
 		if (json_string_length(value) > ADDRESS_MAX_LENGTH || json_array_size(value) > JMAP_MAX_GET)
 			return call_fail(s->call, "unsupportedFilter", "the condition \"%s\" is too long", key);

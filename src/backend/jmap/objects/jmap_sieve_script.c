@@ -255,17 +255,6 @@ static bool destroy_sieve_script(struct call *c, unsigned object, json_t *before
 
 /* ---- activating ---- */
 
-static bool is_created_in(json_t *response, struct bytes id)
-{
-	json_t *created = json_object_get(response, "created");
-
-	for (void *it = json_object_iter(created); it != NULL; it = json_object_iter_next(created, it)) {
-		if (bytes_equal(type_id_of(json_object_iter_value(it)), id))
-			return true;
-	}
-	return false;
-}
-
 /* Report that CHOSEN, which may be NULL, has taken the place of the active one of SCRIPTS. If an earlier attempt has
  * done that, it is no longer known which was active, so all others are reported. */
 static void report_sieve_activation(json_t *response, const json_t *scripts, const json_t *chosen, bool was_done)
@@ -274,7 +263,7 @@ static void report_sieve_activation(json_t *response, const json_t *scripts, con
 		const json_t *script = json_array_get(scripts, i);
 		const bool was_active = json_is_true(json_object_get(script, "isActive"));
 
-		if ((was_done || was_active || script == chosen) && !is_created_in(response, type_id_of(script)))
+		if ((was_done || was_active || script == chosen) && !type_is_created_in(response, type_id_of(script)))
 			jmap_set_member(json_object_get(response, "updated"), type_id_of(script),
 			                json_pack("{s:b}", "isActive", was_done ? was_active : script == chosen));
 	}

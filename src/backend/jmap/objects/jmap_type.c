@@ -184,3 +184,14 @@ bool jmap_changes(struct call *c)
 	}
 	return jmap_track(c, type) && jmap_respond_changes(c, type->name, json_array_size(minor) > 0 ? minor : NULL);
 }
+
+bool type_is_created_in(json_t *response, struct bytes id)
+{
+	json_t *created = json_object_get(response, "created");
+
+	for (void *it = json_object_iter(created); it != NULL; it = json_object_iter_next(created, it)) {
+		if (bytes_equal(type_id_of(json_object_iter_value(it)), id))
+			return true;
+	}
+	return false;
+}

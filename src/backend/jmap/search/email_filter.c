@@ -217,15 +217,6 @@ bool email_keyword_read(struct email_search *s, const char *name, const json_t *
 	return true;
 }
 
-static bool is_array_of_strings(const json_t *value)
-{
-	for (size_t i = 0; i < json_array_size(value); i++) {
-		if (!json_is_string(json_array_get(value, i)))
-			return false;
-	}
-	return json_is_array(value);
-}
-
 static bool read_condition_value(struct email_search *s, const char *name, json_t *value, struct email_condition *c)
 {
 	switch (c->test) {
@@ -239,7 +230,7 @@ static bool read_condition_value(struct email_search *s, const char *name, json_
 		if (json_array_size(value) > JMAP_MAX_GET)
 			return call_fail(s->call, "unsupportedFilter", "\"%s\" has more than %d ids", name,
 			                 JMAP_MAX_GET);
-		return is_array_of_strings(value) || reject_condition(s, name, "an array of ids");
+		return jmap_is_string_list(value) || reject_condition(s, name, "an array of ids");
 	case FILTER_BEFORE:
 		return jmap_read_date(value, &c->number, NULL) || reject_condition(s, name, "a date in UTC");
 	case FILTER_SMALLER:

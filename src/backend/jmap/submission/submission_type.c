@@ -64,15 +64,6 @@ static json_t *list_submissions(struct call *c)
 
 /* ---- queries ---- */
 
-static bool is_list_of_filter_ids(const json_t *list)
-{
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		if (!json_is_string(json_array_get(list, i)))
-			return false;
-	}
-	return json_is_array(list);
-}
-
 static bool check_submission_condition(struct call *c, json_t *condition)
 {
 	for (void *it = json_object_iter(condition); it != NULL; it = json_object_iter_next(condition, it)) {
@@ -82,7 +73,7 @@ static bool check_submission_condition(struct call *c, json_t *condition)
 		bool is_valid;
 
 		if (bytes_has_word(BYTES_LIT("identityIds emailIds threadIds"), name))
-			is_valid = is_list_of_filter_ids(value) && json_array_size(value) <= JMAP_MAX_GET;
+			is_valid = jmap_is_string_list(value) && json_array_size(value) <= JMAP_MAX_GET;
 		else if (bytes_has_word(BYTES_LIT("before after"), name))
 			is_valid = jmap_read_date(value, &time, NULL);
 		else if (bytes_equal_str(name, "undoStatus"))

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "compose_field.h"
 #include "email_text.h"
 #include "jmap_json.h"
 #include "json.h"
@@ -32,17 +33,10 @@ static bool needs_quotes(struct bytes local)
 
 static void add_local_part(struct buffer *to, struct bytes local)
 {
-	if (!needs_quotes(local)) {
+	if (needs_quotes(local))
+		compose_quoted(to, local);
+	else
 		buffer_add(to, local);
-		return;
-	}
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < local.n; i++) {
-		if (local.p[i] == '"' || local.p[i] == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, local.p[i]);
-	}
-	buffer_add_u8(to, '"');
 }
 
 /* The result is lent by SCRATCH. */

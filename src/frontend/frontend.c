@@ -26,6 +26,7 @@
 #include "fe_unsigned.h"
 #include "fe_web.h"
 #include "frontend_private.h"
+#include "line_session.h"
 #include "log.h"
 #include "login_admins.h"
 #include "mail_path.h"
@@ -115,6 +116,16 @@ static void account_refused(const struct imap_login *login, struct bytes answer)
 {
 	log_event(LOG_ERROR, "frontend.imap.auth_refused", LOG_STR("backend", login->address),
 	          LOG_BYTES("answer", answer));
+}
+
+struct line_server frontend_line_server(struct frontend *fe)
+{
+	return (struct line_server){ .config = fe->config,
+		                     .name = fe->name,
+		                     .login_service = fe->login_service,
+		                     .tls = fe->tls,
+		                     .login_failures = &fe->login_failures,
+		                     .inflight = &fe->inflight };
 }
 
 struct imap_login frontend_imap_login(const struct frontend *fe, const char *address, const char *user)

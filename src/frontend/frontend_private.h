@@ -140,6 +140,8 @@ bool frontend_check_certificate_keys(const struct config *c, struct fault *why);
 void frontend_tree_moved(void *arg, struct bytes root);
 /* Have all links check whether they wait for a former or frozen master of SERVER. On the home loop. */
 void frontend_tell_shards(struct frontend *fe, struct bytes server);
+/* For line_session_init(). */
+struct line_server frontend_line_server(struct frontend *fe);
 /* A login of the frontend's at the backend at ADDRESS for USER ("": for itself); all is lent. */
 struct imap_login frontend_imap_login(const struct frontend *fe, const char *address, const char *user);
 /* The names that USER has for mailboxes, with those of the directory (names.h). */

@@ -254,12 +254,7 @@ static const struct lmtp_class class_of_lmtp = {
 void fe_lmtp_accept(struct conn *c, void *arg)
 {
 	struct frontend *fe = arg;
-	const struct line_server server = { .config = fe->config,
-		                            .name = fe->name,
-		                            .login_service = fe->login_service,
-		                            .tls = fe->tls,
-		                            .login_failures = &fe->login_failures,
-		                            .inflight = &fe->inflight };
+	const struct line_server server = frontend_line_server(fe);
 	struct fe_lmtp *s = must_calloc(1, sizeof(*s));
 
 	s->fe = fe;

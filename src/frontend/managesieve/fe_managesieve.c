@@ -365,8 +365,7 @@ void fe_managesieve_accept(struct conn *c, void *frontend)
 		                                       .command = fe_sieve_command,
 		                                       .closed = fe_sieve_closed };
 	struct frontend *fe = frontend;
-	const struct line_server server = { fe->config,          fe->name, fe->login_service, fe->tls,
-		                            &fe->login_failures, NULL,     &fe->inflight };
+	const struct line_server server = frontend_line_server(fe);
 	struct fe_sieve *s = must_calloc(1, sizeof(*s));
 
 	fe_choose_id(s->request.session);

@@ -1,6 +1,9 @@
-/* fe_mta.c - who may connect to the MTA's services. */
+/* fe_mta.c - who may connect to the MTA's services, and the life of their sessions. */
 #include "fe_mta.h"
 
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "ip_address.h"
 #include "log.h"
 #include "net_address.h"
@@ -65,4 +68,57 @@ bool fe_mta_admit(struct frontend *fe, struct conn *c, const char *service)
 void fe_mta_log_violation(const char *peer, const char *service)
 {
 	log_event(LOG_WARNING, "frontend.mta.malformed", LOG_STR("service", service), LOG_STR("peer", peer));
+}
+
+void mta_session_end(struct mta_session *s)
+{
+	s->is_ending = true;
+	s->service->abandon_request(s);
+	conn_close(s->conn);
+}
+
+static void read_mta_session(struct conn *c, void *arg)
+{
+	struct mta_session *s = arg;
+
+	s->service->read(c, s);
+}
+
+static void resume_mta_session(void *arg)
+{
+	struct mta_session *s = arg;
+
+	conn_pause(s->conn, false);
+}
+
+static void dismiss_mta_session(struct fe_session *base, enum fe_notice why)
+{
+	mta_session_end(LIST_OBJECT(base, struct mta_session, base));
+}
+
+static void free_mta_session(struct conn *c, void *arg, const struct fault *why)
+{
+	struct mta_session *s = arg;
+
+	s->service->abandon_request(s);
+	list_remove(&s->base.in_shard);
+	free(s);
+}
+
+void mta_session_accept(const struct mta_service *service, struct frontend *fe, struct conn *c)
+{
+	static const struct conn_events mta_events = { .on_input = read_mta_session, .on_closed = free_mta_session };
+	static const struct fe_session_class mta_class = { .notice = dismiss_mta_session };
+	struct mta_session *s;
+
+	if (!fe_mta_admit(fe, c, service->name))
+		return;
+	s = must_calloc(1, service->size);
+	s->service = service;
+	s->conn = c;
+	s->lookup = (struct fe_lookup){ .fe = fe, .asker = { .wake = resume_mta_session, .arg = s } };
+	fe_session_begin(&s->base, &mta_class, fe, c);
+	conn_set_events(c, &mta_events, s);
+	if (s->base.shard->is_ending)
+		mta_session_end(s);
 }

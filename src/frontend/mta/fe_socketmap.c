@@ -12,11 +12,8 @@
 #include "socketmap.h"
 
 struct fe_socketmap {
-	struct fe_session base;
-	struct conn *conn;
-	struct fe_lookup lookup;
+	struct mta_session mta;
 	struct slow_lookup *slow;
-	bool is_ending;
 };
 
 struct slow_lookup {
@@ -74,7 +71,7 @@ static void send_map_reply(struct fe_socketmap *s, enum socketmap_status status,
 	struct buffer out = { 0 };
 
 	socketmap_write_reply(&out, status, text);
-	conn_write(s->conn, buffer_bytes(&out));
+	conn_write(s->mta.conn, buffer_bytes(&out));
 	buffer_fini(&out);
 }
 
@@ -116,7 +113,7 @@ static void finish_slow_lookup(void *arg)
 		                                  : SOCKETMAP_NOTFOUND,
 		               l->failure != NULL ? bytes_of(l->failure) : buffer_bytes(&l->value));
 		s->slow = NULL;
-		conn_pause(s->conn, false);
+		conn_pause(s->mta.conn, false);
 	}
 	buffer_fini(&l->key);
 	buffer_fini(&l->value);
@@ -130,12 +127,14 @@ static void begin_slow_lookup(struct fe_socketmap *s, fe_slow_map_fn *look_up, s
 	*s->slow = (struct slow_lookup){ .session = s, .look_up = look_up };
 	buffer_add(&s->slow->key, key);
 	s->slow->job = pool_run(loop_current(), POOL_ARCHIVE, key, run_slow_lookup, finish_slow_lookup, s->slow);
-	conn_pause(s->conn, true);
+	conn_pause(s->mta.conn, true);
 }
 
-static void end_lookups(struct fe_socketmap *s)
+static void end_lookups(void *arg)
 {
-	fe_lookup_end(&s->lookup);
+	struct fe_socketmap *s = arg;
+
+	fe_lookup_end(&s->mta.lookup);
 	if (s->slow == NULL)
 		return;
 	s->slow->session = NULL;
@@ -155,7 +154,8 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 		refuse_unknown_map(s);
 		return true;
 	}
-	if (map->is_for_signer && !local_account_is_peer(config_string(s->lookup.fe->config, "dkim_signer"), s->conn)) {
+	if (map->is_for_signer &&
+	    !local_account_is_peer(config_string(s->mta.lookup.fe->config, "dkim_signer"), s->mta.conn)) {
 		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("this map is only for dkim_signer, at socketmap_socket"));
 		return true;
 	}
@@ -163,15 +163,15 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 		begin_slow_lookup(s, map->look_up_slowly, request->key);
 		return true;
 	}
-	result = map->takes_address ? look_up_address(map->look_up, &s->lookup, request->key, &value)
-	                            : map->look_up(&s->lookup, request->key, &value);
+	result = map->takes_address ? look_up_address(map->look_up, &s->mta.lookup, request->key, &value)
+	                            : map->look_up(&s->mta.lookup, request->key, &value);
 	if (map->needs_naming && (result == FE_ADDRESS_UNKNOWN || (result == FE_ADDRESS_FOUND && value.n == 0)) &&
-	    fe_lookup_confirm_unknown(&s->lookup) == FE_ADDRESS_WAITS)
+	    fe_lookup_confirm_unknown(&s->mta.lookup) == FE_ADDRESS_WAITS)
 		result = FE_ADDRESS_WAITS;
-	result = fe_lookup_check(&s->lookup, mark, result);
+	result = fe_lookup_check(&s->mta.lookup, mark, result);
 	if (result == FE_ADDRESS_DEFERRED)
-		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->lookup.why.what));
-	else if (result == FE_ADDRESS_UNKNOWN && map->needs_naming && naming_disagrees(s->lookup.fe->config, NULL))
+		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->mta.lookup.why.what));
+	else if (result == FE_ADDRESS_UNKNOWN && map->needs_naming && naming_disagrees(s->mta.lookup.fe->config, NULL))
 		send_map_reply(s, SOCKETMAP_TEMP, BYTES_LIT("this frontend's naming rules are not the site's"));
 	else if (result == FE_ADDRESS_FOUND && value.n > 0)
 		send_map_reply(s, SOCKETMAP_OK, buffer_bytes(&value));
@@ -179,15 +179,8 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 		send_map_reply(s, SOCKETMAP_NOTFOUND, BYTES_NONE);
 	buffer_fini(&value);
 	if (result != FE_ADDRESS_WAITS)
-		fe_lookup_end(&s->lookup);
+		fe_lookup_end(&s->mta.lookup);
 	return result != FE_ADDRESS_WAITS;
-}
-
-static void end_socketmap(struct fe_socketmap *s)
-{
-	s->is_ending = true;
-	end_lookups(s);
-	conn_close(s->conn);
 }
 
 static void read_map_requests(struct conn *c, void *arg)
@@ -197,7 +190,7 @@ static void read_map_requests(struct conn *c, void *arg)
 	enum socketmap_parse parsed = SOCKETMAP_COMPLETE;
 	struct socketmap_request request;
 
-	while (!s->is_ending && s->slow == NULL && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
+	while (!s->mta.is_ending && s->slow == NULL && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
 	       (parsed = socketmap_parse(conn_input(c), &request)) == SOCKETMAP_COMPLETE) {
 		if (!answer_request(s, &request)) {
 			conn_pause(c, true);
@@ -209,47 +202,14 @@ static void read_map_requests(struct conn *c, void *arg)
 	if (parsed == SOCKETMAP_MALFORMED) {
 		fe_mta_log_violation(conn_peer(c), "socketmap");
 		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("the request is not a netstring, or is too long"));
-		end_socketmap(s);
+		mta_session_end(&s->mta);
 	}
-}
-
-static void resume_socketmap(void *arg)
-{
-	struct fe_socketmap *s = arg;
-
-	conn_pause(s->conn, false);
-}
-
-static void dismiss_socketmap(struct fe_session *base, enum fe_notice why)
-{
-	(void)why;
-	end_socketmap(LIST_OBJECT(base, struct fe_socketmap, base));
-}
-
-static void free_socketmap(struct conn *c, void *arg, const struct fault *why)
-{
-	struct fe_socketmap *s = arg;
-
-	(void)c;
-	(void)why;
-	end_lookups(s);
-	list_remove(&s->base.in_shard);
-	free(s);
 }
 
 void fe_socketmap_accept(struct conn *c, void *frontend)
 {
-	static const struct conn_events map_events = { .on_input = read_map_requests, .on_closed = free_socketmap };
-	static const struct fe_session_class map_class = { .notice = dismiss_socketmap };
-	struct fe_socketmap *s;
+	static const struct mta_service service = { "socketmap", sizeof(struct fe_socketmap), read_map_requests,
+		                                    end_lookups };
 
-	if (!fe_mta_admit(frontend, c, "socketmap"))
-		return;
-	s = must_calloc(1, sizeof(*s));
-	s->conn = c;
-	s->lookup = (struct fe_lookup){ .fe = frontend, .asker = { .wake = resume_socketmap, .arg = s } };
-	fe_session_begin(&s->base, &map_class, frontend, c);
-	conn_set_events(c, &map_events, s);
-	if (s->base.shard->is_ending)
-		end_socketmap(s);
+	mta_session_accept(&service, frontend, c);
 }

@@ -2,9 +2,7 @@
  * whose login is void, and applies the limits on sending. Without it, it refuses a recipient whose mailbox is full.
  * A request stays in the input until it is answered. */
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "alloc.h"
 #include "fe_address.h"
 #include "fe_mta.h"
 #include "line_session.h"
@@ -16,11 +14,8 @@
 #define NO_OBJECTION "DUNNO"
 
 struct fe_policy {
-	struct fe_session base;
-	struct conn *conn;
-	bool is_ending;
+	struct mta_session mta;
 	size_t request_size;
-	struct fe_lookup lookup;
 
 	/* While a backend is asked whether the mailbox is full. */
 	struct fe_check *check;
@@ -30,10 +25,12 @@ struct fe_policy {
 	char op_id[FRONTEND_ID_SIZE];
 };
 
-static void forget_policy_request(struct fe_policy *s)
+static void forget_policy_request(void *arg)
 {
+	struct fe_policy *s = arg;
+
 	fe_check_cancel(&s->check);
-	fe_lookup_end(&s->lookup);
+	fe_lookup_end(&s->mta.lookup);
 	if (s->recipient_count > 0)
 		fe_recipient_fini(&s->recipient);
 	s->recipient_count = 0;
@@ -46,8 +43,8 @@ static bool answer_policy(struct fe_policy *s, const char *action)
 	struct buffer out = { 0 };
 
 	policy_write_reply(&out, bytes_of(action));
-	conn_write(s->conn, buffer_bytes(&out));
-	conn_consume(s->conn, s->request_size);
+	conn_write(s->mta.conn, buffer_bytes(&out));
+	conn_consume(s->mta.conn, s->request_size);
 	buffer_fini(&out);
 	forget_policy_request(s);
 	return true;
@@ -67,14 +64,14 @@ static bool refuse_by_limit(struct fe_policy *s, const struct fault *why)
 /* Postfix reports the number of recipients from DATA on. They are counted at the end of the message. */
 static bool judge_submission(struct fe_policy *s, const struct policy_request *r, struct bytes connection)
 {
-	struct frontend *fe = s->lookup.fe;
+	struct frontend *fe = s->mta.lookup.fe;
 	const uint64_t mark = on_demand_mark();
 	const uint32_t count = r->recipient_count > 0 ? (uint32_t)r->recipient_count : 1;
 	const bool is_valid = smtp_sessions_is_valid(fe->smtp_sessions, connection, r->user);
 	struct sending_charge charge;
 	struct fault why;
 	bool is_allowed = is_valid && sending_check(fe->config, r->user, count, &why);
-	const enum fe_address_result read = fe_lookup_check(&s->lookup, mark, FE_ADDRESS_FOUND);
+	const enum fe_address_result read = fe_lookup_check(&s->mta.lookup, mark, FE_ADDRESS_FOUND);
 
 	if (read != FE_ADDRESS_FOUND)
 		return read != FE_ADDRESS_WAITS && answer_policy(s, "451 4.3.0 " ON_DEMAND_LATE_TEXT);
@@ -95,7 +92,7 @@ static bool answer_submission(struct fe_policy *s, const struct policy_request *
 	(void)snprintf(connection, sizeof(connection), "%.*s %.*s %.*s %.*s", BYTES_FMT(r->client_address),
 	               BYTES_FMT(r->client_port), BYTES_FMT(r->server_address), BYTES_FMT(r->server_port));
 	if (bytes_equal_str(r->state, "CONNECT") || bytes_equal_str(r->state, "XCLIENT"))
-		smtp_sessions_connect(s->lookup.fe->smtp_sessions, bytes_of(connection));
+		smtp_sessions_connect(s->mta.lookup.fe->smtp_sessions, bytes_of(connection));
 	return r->user.n > 0 ? judge_submission(s, r, bytes_of(connection)) : answer_policy(s, NO_OBJECTION);
 }
 
@@ -112,13 +109,6 @@ static void keep_first_recipient(void *arg, const struct fe_recipient *r)
 		fe_recipient_fini(&other);
 }
 
-static void resume_policy(void *arg)
-{
-	struct fe_policy *s = arg;
-
-	conn_pause(s->conn, false);
-}
-
 static void on_quota_checked(void *arg, const char *refusal, bool is_late)
 {
 	struct fe_policy *s = arg;
@@ -126,15 +116,15 @@ static void on_quota_checked(void *arg, const char *refusal, bool is_late)
 	(void)is_late;
 	s->check = NULL;
 	(void)answer_policy(s, refusal != NULL ? refusal : NO_OBJECTION);
-	conn_set_timeout(s->conn, MTA_IDLE_MS);
-	resume_policy(s);
+	conn_set_timeout(s->mta.conn, MTA_IDLE_MS);
+	conn_pause(s->mta.conn, false);
 }
 
 static void begin_quota_check(struct fe_policy *s, const struct policy_request *r)
 {
 	fe_choose_id(s->op_id);
 	buffer_add(&s->sender, r->sender);
-	s->check = fe_check_begin(s->base.shard,
+	s->check = fe_check_begin(s->mta.base.shard,
 	                          &(struct fe_check_request){ buffer_bytes(&s->sender), r->message_size, s->op_id,
 	                                                      &s->recipient, on_quota_checked, s });
 }
@@ -147,9 +137,9 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 
 	if (!bytes_equal_str(r->state, "RCPT") || r->recipient.n == 0 || r->recipient.n > ADDRESS_MAX_LENGTH)
 		return answer_policy(s, NO_OBJECTION);
-	result = fe_address_is_ours(&s->lookup, r->recipient);
+	result = fe_address_is_ours(&s->mta.lookup, r->recipient);
 	if (result == FE_ADDRESS_FOUND)
-		result = fe_address_route(&s->lookup, r->recipient, keep_first_recipient, s);
+		result = fe_address_route(&s->mta.lookup, r->recipient, keep_first_recipient, s);
 	if (result == FE_ADDRESS_FOUND && on_demand_mark() == mark && s->recipient_count == 1 &&
 	    s->recipient.folder == NULL)
 		begin_quota_check(s, r);
@@ -158,13 +148,6 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 
 /* ---- the connection ---- */
 
-static void end_policy_session(struct fe_policy *s)
-{
-	s->is_ending = true;
-	forget_policy_request(s);
-	conn_close(s->conn);
-}
-
 static void read_policy_requests(struct conn *c, void *arg)
 {
 	struct fe_policy *s = arg;
@@ -172,7 +155,7 @@ static void read_policy_requests(struct conn *c, void *arg)
 	enum policy_parse parsed = POLICY_COMPLETE;
 	struct policy_request r;
 
-	while (!s->is_ending && s->check == NULL && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
+	while (!s->mta.is_ending && s->check == NULL && !conn_is_full(c) && conn_has_time(c, until, NULL) &&
 	       (parsed = policy_request_parse(conn_input(c), &r)) == POLICY_COMPLETE) {
 		s->request_size = r.size;
 		if (!(bytes_equal_str(r.context, "submission") ? answer_submission(s, &r) : answer_incoming(s, &r))) {
@@ -183,41 +166,14 @@ static void read_policy_requests(struct conn *c, void *arg)
 	conn_set_timeout(c, conn_input(c).n > 0 ? MTA_REQUEST_MS : MTA_IDLE_MS);
 	if (parsed == POLICY_MALFORMED) {
 		fe_mta_log_violation(conn_peer(c), "policy");
-		end_policy_session(s);
+		mta_session_end(&s->mta);
 	}
-}
-
-static void dismiss_policy_session(struct fe_session *base, enum fe_notice why)
-{
-	(void)why;
-	end_policy_session(LIST_OBJECT(base, struct fe_policy, base));
-}
-
-static void free_policy_session(struct conn *c, void *arg, const struct fault *why)
-{
-	struct fe_policy *s = arg;
-
-	(void)c;
-	(void)why;
-	forget_policy_request(s);
-	list_remove(&s->base.in_shard);
-	free(s);
 }
 
 void fe_policy_accept(struct conn *c, void *frontend)
 {
-	static const struct conn_events policy_events = { .on_input = read_policy_requests,
-		                                          .on_closed = free_policy_session };
-	static const struct fe_session_class policy_class = { .notice = dismiss_policy_session };
-	struct fe_policy *s;
+	static const struct mta_service service = { "policy", sizeof(struct fe_policy), read_policy_requests,
+		                                    forget_policy_request };
 
-	if (!fe_mta_admit(frontend, c, "policy"))
-		return;
-	s = must_calloc(1, sizeof(*s));
-	s->conn = c;
-	s->lookup = (struct fe_lookup){ .fe = frontend, .asker = { .wake = resume_policy, .arg = s } };
-	fe_session_begin(&s->base, &policy_class, frontend, c);
-	conn_set_events(c, &policy_events, s);
-	if (s->base.shard->is_ending)
-		end_policy_session(s);
+	mta_session_accept(&service, frontend, c);
 }

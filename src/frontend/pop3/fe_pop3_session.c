@@ -376,12 +376,7 @@ void fe_pop3_accept(struct conn *c, void *arg)
 	static const struct line_class lines = { POP3_LINE_CLASS, .login = &logins, .command = on_command,
 		                                 .logged_in = logged_in, .resume = resume };
 	struct frontend *fe = arg;
-	const struct line_server server = { .config = fe->config,
-		                            .name = fe->name,
-		                            .login_service = fe->login_service,
-		                            .tls = fe->tls,
-		                            .login_failures = &fe->login_failures,
-		                            .inflight = &fe->inflight };
+	const struct line_server server = frontend_line_server(fe);
 	struct fe_pop3 *s = must_calloc(1, sizeof(*s));
 
 	s->id = conn_id(c);

@@ -1,6 +1,7 @@
 /* archive_job.c - runs the archiver's jobs, and lets them call the writer loop. */
 #include "archiver_private.h"
 #include "clock.h"
+#include "completion.h"
 #include "log.h"
 #include "pool.h"
 #include "thread.h"
@@ -59,34 +60,14 @@ struct loop_call {
 	archiver_fn *fn;
 	void *arg;
 	bool result, is_closed;
-
-	pthread_mutex_t lock; /* guards IS_DONE */
-	pthread_cond_t done;
-	bool is_done;
+	struct completion done;
 };
-
-static void finish_loop_call(void *arg)
-{
-	struct loop_call *c = arg;
-
-	(void)pthread_mutex_lock(&c->lock);
-	c->is_done = true;
-	(void)pthread_cond_signal(&c->done);
-	(void)pthread_mutex_unlock(&c->lock);
-}
 
 static void post_and_wait(struct loop_call *c, loop_fn *begin)
 {
-	c->is_done = false;
-	(void)pthread_mutex_init(&c->lock, NULL);
-	(void)pthread_cond_init(&c->done, NULL);
+	completion_init(&c->done);
 	loop_post(c->archiver->writer->loop, begin, c);
-	(void)pthread_mutex_lock(&c->lock);
-	while (!c->is_done)
-		(void)pthread_cond_wait(&c->done, &c->lock);
-	(void)pthread_mutex_unlock(&c->lock);
-	(void)pthread_cond_destroy(&c->done);
-	(void)pthread_mutex_destroy(&c->lock);
+	completion_wait(&c->done);
 }
 
 static void call_on_loop(void *arg)
@@ -95,7 +76,7 @@ static void call_on_loop(void *arg)
 
 	c->is_closed = c->archiver->writer->is_closed;
 	c->result = !c->is_closed && c->fn(c->archiver, c->arg);
-	finish_loop_call(c);
+	completion_signal(&c->done);
 }
 
 bool archiver_await(struct archiver *a, archiver_fn *fn, void *arg, uint64_t timeout_ms)
@@ -128,7 +109,9 @@ bool archiver_submit(struct archiver *a, const struct intent_archive *in, struct
 	struct intent intent = { .op = INTENT_ARCHIVE, .needs_in_sync = true, .archive = *in };
 	struct arena arena = { 0 };
 	struct loop_call c = { .archiver = a };
-	struct member_request request = { .intent = &intent, .arena = &arena, .done = finish_loop_call, .arg = &c };
+	struct member_request request = {
+		.intent = &intent, .arena = &arena, .done = completion_signal, .arg = &c.done
+	};
 
 	c.arg = &request;
 	post_and_wait(&c, submit_on_loop);

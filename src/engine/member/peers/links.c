@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "backoff.h"
 #include "clock.h"
+#include "completion.h"
 #include "core_events.h"
 #include "entry_repair.h"
 #include "entry_stream.h"
@@ -391,9 +392,8 @@ void links_send(struct writer *w, size_t peer, const struct peer_message *msg)
 struct opening {
 	struct writer *writer;
 	struct fault *why;
-	bool is_done, is_ok;
-	pthread_mutex_t lock;
-	pthread_cond_t done;
+	bool is_ok;
+	struct completion done;
 };
 
 static void open_on_loop(void *arg)
@@ -417,18 +417,13 @@ static void open_on_loop(void *arg)
 	}
 	if (!ok)
 		timer_free(&links->redial);
-	(void)pthread_mutex_lock(&o->lock);
 	o->is_ok = ok;
-	o->is_done = true;
-	(void)pthread_cond_signal(&o->done);
-	(void)pthread_mutex_unlock(&o->lock);
+	completion_signal(&o->done);
 }
 
 bool links_open(struct writer *w, struct fault *why)
 {
-	struct opening o = {
-		.writer = w, .why = why, .lock = PTHREAD_MUTEX_INITIALIZER, .done = PTHREAD_COND_INITIALIZER
-	};
+	struct opening o = { .writer = w, .why = why };
 
 	w->links = must_calloc(1, sizeof(*w->links));
 	w->links->loops = (struct loops){ &w->loop, 1 };
@@ -436,11 +431,9 @@ bool links_open(struct writer *w, struct fault *why)
 	list_init(&w->links->callers);
 	if (w->count > 1 && config_string(w->o->config, "sync_listen") == NULL)
 		return config_fault(w->o->config, "sync_listen", why, "is missing; the other members connect to it");
+	completion_init(&o.done);
 	loop_post(w->loop, open_on_loop, &o);
-	(void)pthread_mutex_lock(&o.lock);
-	while (!o.is_done)
-		(void)pthread_cond_wait(&o.done, &o.lock);
-	(void)pthread_mutex_unlock(&o.lock);
+	completion_wait(&o.done);
 	return o.is_ok;
 }
 

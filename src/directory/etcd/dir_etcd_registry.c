@@ -4,11 +4,11 @@
 #include "dir_etcd_registry.h"
 
 #include <pthread.h>
-#include <semaphore.h>
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "clock.h"
+#include "completion.h"
 #include "dir_etcd.h"
 #include "list.h"
 #include "map.h"
@@ -43,7 +43,7 @@ static struct {
 } shared = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 struct merging {
-	sem_t is_done;
+	struct completion done;
 	bool ok;
 	struct fault *why;
 };
@@ -55,18 +55,16 @@ static void on_merged(void *arg, const struct fault *why)
 	m->ok = why == NULL;
 	if (why != NULL && m->why != NULL)
 		*m->why = *why;
-	(void)sem_post(&m->is_done);
+	completion_signal(&m->done);
 }
 
 static bool merge_now(struct bytes batch, struct fault *why)
 {
 	struct merging m = { .why = why };
 
-	(void)sem_init(&m.is_done, 0, 0);
+	completion_init(&m.done);
 	registry_merge(batch, on_merged, &m);
-	while (sem_wait(&m.is_done) != 0)
-		continue;
-	(void)sem_destroy(&m.is_done);
+	completion_wait(&m.done);
 	return m.ok;
 }
 

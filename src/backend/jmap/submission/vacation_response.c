@@ -1,8 +1,7 @@
 /* vacation_response.c - VacationResponse (RFC 8621 section 8) is the account's out-of-office reply (account_rules.h).
  */
-#include <semaphore.h>
-
 #include "account_rules.h"
+#include "completion.h"
 #include "jmap_sending.h"
 #include "mime_syntax.h"
 #include "outbox.h"
@@ -147,7 +146,7 @@ struct vacation_update {
 	const char *account;
 	struct vacation vacation;
 	struct fault why;
-	sem_t is_over;
+	struct completion done;
 };
 
 static bool decide_vacation_update(void *arg, struct registry_txn *t, struct fault *why)
@@ -167,16 +166,14 @@ static void end_vacation_update(void *arg, const struct fault *why)
 
 	if (why != NULL)
 		u->why = *why;
-	(void)sem_post(&u->is_over);
+	completion_signal(&u->done);
 }
 
 static bool store_vacation(struct call *c, struct vacation_update *u)
 {
-	(void)sem_init(&u->is_over, 0, 0);
+	completion_init(&u->done);
 	registry_update(decide_vacation_update, end_vacation_update, u);
-	while (sem_wait(&u->is_over) != 0)
-		continue;
-	(void)sem_destroy(&u->is_over);
+	completion_wait(&u->done);
 	return u->why.kind == FAULT_NONE ||
 	       call_fail(c, "serverUnavailable", "the change is not confirmed: %s", u->why.what);
 }

@@ -1,5 +1,6 @@
 layer_sources += files(
   'background.c',
+  'blocking_call.c',
   'intent_batch.c',
   'mailbox_walk.c',
   'task.c',

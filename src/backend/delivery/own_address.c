@@ -1,8 +1,7 @@
 /* own_address.c - aliases come from the registry and from the external list ":senders". */
 #include "own_address.h"
 
-#include <semaphore.h>
-
+#include "blocking_call.h"
 #include "directory_find.h"
 #include "folder_senders.h"
 #include "lists.h"
@@ -66,41 +65,16 @@ struct acl_question {
 	struct loop *loop;
 	struct arena *arena;
 	struct fault *why; /* is set only by a failure */
-	struct member_directory_request request;
-	sem_t is_answered;
 };
-
-static void send_acl_question(void *arg)
-{
-	struct acl_question *q = arg;
-
-	backend_call_directory(q->backend, &q->request);
-}
-
-static void end_acl_question(void *arg)
-{
-	(void)sem_post(&((struct acl_question *)arg)->is_answered);
-}
 
 static bool ask_directory_for_acl(struct acl_question *q, struct bytes folder, struct bytes *acl_r)
 {
-	struct member_directory_request *r = &q->request;
+	struct member_directory_request r = { .verb = MEMBER_FIND, .name = folder };
 
-	*r = (struct member_directory_request){
-		.verb = MEMBER_FIND, .name = folder, .done = end_acl_question, .arg = q
-	};
-	(void)sem_init(&q->is_answered, 0, 0);
-	loop_post(q->loop, send_acl_question, q);
-	while (sem_wait(&q->is_answered) != 0)
-		continue;
-	(void)sem_destroy(&q->is_answered);
-	*acl_r = arena_copy(q->arena, buffer_bytes(&r->found_acl));
-	buffer_fini(&r->found_name);
-	buffer_fini(&r->found_server);
-	buffer_fini(&r->found_acl);
-	if (!directory_find_is_certain(q->backend, r))
+	*acl_r = blocking_call_directory(q->backend, q->loop, &r, q->arena).acl;
+	if (!directory_find_is_certain(q->backend, &r))
 		return fault_set(q->why, FAULT_TRANSIENT, "the rights of a shared folder cannot be looked up now");
-	return r->is_found;
+	return r.is_found;
 }
 
 static bool find_acl_blocking(void *arg, struct bytes folder, struct bytes *acl_r)

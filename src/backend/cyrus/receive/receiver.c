@@ -4,21 +4,10 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "blocking_call.h"
 #include "log.h"
+#include "loop_wait.h"
 #include "thread.h"
-
-static void wake_receiver(void *arg)
-{
-	(void)sem_post(&((struct receiver *)arg)->woken);
-}
-
-static void wait_for_loop(struct receiver *r, loop_fn *fn, void *arg)
-{
-	store_view_close(&r->view);
-	loop_post(r->loop, fn, arg);
-	while (sem_wait(&r->woken) != 0)
-		continue;
-}
 
 bool receiver_refuse(struct receiver *r, const char *code, const char *fmt, ...)
 {
@@ -83,7 +72,7 @@ bool receiver_takes_input(struct receiver *r)
 			r->unread = cursor_of(buffer_bytes(&r->input));
 		}
 		r->wants_input = false;
-		wake_receiver(r);
+		completion_signal(&r->has_input);
 	}
 	return true;
 }
@@ -104,7 +93,8 @@ enum csync_event receiver_read(struct receiver *r)
 	while ((r->event = csync_read(&r->reader, &r->unread)) == CSYNC_MORE || r->event == CSYNC_GO_AHEAD) {
 		if (r->event == CSYNC_GO_AHEAD)
 			buffer_add_str(&r->output, "+ go ahead\r\n");
-		wait_for_loop(r, ask_for_input, r);
+		store_view_close(&r->view);
+		loop_wait(r->loop, ask_for_input, r, &r->has_input);
 		if (r->input.n == 0)
 			r->reader.problem = "the connection has ended";
 	}
@@ -118,18 +108,6 @@ enum csync_event receiver_read(struct receiver *r)
 
 /* ---- the writer and the directory ---- */
 
-struct receiver_request {
-	struct member_request request;
-	size_t partition;
-};
-
-static void submit_for_receiver(void *arg)
-{
-	struct receiver_request *q = arg;
-
-	backend_submit_to(((struct receiver *)q->request.arg)->backend, q->partition, &q->request);
-}
-
 /* A deleted mailbox whose time is over can be purged as soon as it has its name, and then needs no attributes. */
 static bool was_purged_meanwhile(const struct intent *in, enum store_result result)
 {
@@ -141,21 +119,21 @@ bool receiver_submit(struct receiver *r, size_t partition, struct intent *in, st
                      struct intent_answer *answer_r)
 {
 	struct arena a = { 0 };
-	struct receiver_request q = { { .intent = in, .arena = &a, .done = wake_receiver, .arg = r }, partition };
-	const struct intent_answer *answer = &q.request.answer;
+	struct intent_answer answer;
 
 	/* Nothing is decided on a look-up that has failed. */
 	if (r->code != NULL)
 		return false;
 	in->needs_in_sync = true; /* the sender may remove its copy, and salvage leaves standby copies out */
-	wait_for_loop(r, submit_for_receiver, &q);
-	if (answer->result == STORE_CONFLICT)
-		(void)receiver_refuse(r, NO_CONFLICT, "%.*s: %.*s", BYTES_FMT(name), BYTES_FMT(answer->taken_by));
-	else if (answer->result != STORE_OK && !was_purged_meanwhile(in, answer->result))
+	store_view_close(&r->view);
+	answer = blocking_commit(r->backend, r->loop, partition, in, &a);
+	if (answer.result == STORE_CONFLICT)
+		(void)receiver_refuse(r, NO_CONFLICT, "%.*s: %.*s", BYTES_FMT(name), BYTES_FMT(answer.taken_by));
+	else if (answer.result != STORE_OK && !was_purged_meanwhile(in, answer.result))
 		(void)receiver_refuse(r, NO_FAILED, "%.*s cannot be stored: %s", BYTES_FMT(name),
-		                      store_result_name(answer->result));
+		                      store_result_name(answer.result));
 	if (answer_r != NULL)
-		*answer_r = *answer;
+		*answer_r = answer;
 	arena_fini(&a);
 	return r->code == NULL;
 }
@@ -169,23 +147,14 @@ bool receiver_import(struct receiver *r, const struct copy *c, struct intent_imp
 	return receiver_submit(r, partition, &(struct intent){ .op = INTENT_IMPORT, .import = in }, c->name, answer_r);
 }
 
-static void call_for_receiver(void *arg)
-{
-	struct member_directory_request *q = arg;
-
-	backend_call_directory(((struct receiver *)q->arg)->backend, q);
-}
-
 static bool wait_for_directory(struct receiver *r, struct member_directory_request *q, struct bytes *server_r)
 {
-	q->done = wake_receiver;
-	q->arg = r;
-	wait_for_loop(r, call_for_receiver, q);
+	struct found_record found;
+
+	store_view_close(&r->view);
+	found = blocking_call_directory(r->backend, r->loop, q, &r->arena);
 	if (server_r != NULL)
-		*server_r = arena_copy(&r->arena, buffer_bytes(&q->found_server));
-	buffer_fini(&q->found_name);
-	buffer_fini(&q->found_server);
-	buffer_fini(&q->found_acl);
+		*server_r = found.server;
 	return q->outcome == MUPDATE_OUTCOME_OK ||
 	       receiver_refuse(r, NO_FAILED, "%.*s: the directory: %s", BYTES_FMT(q->name),
 	                       q->outcome == MUPDATE_OUTCOME_LOST ? "it cannot be reached" : q->text);
@@ -237,7 +206,6 @@ struct receiver *receiver_new(struct client *c, bool is_tagged, receiver_done_fn
 	r->writer = (struct csync_writer){ .out = &r->output, .is_server = true };
 	r->names = names_of(backend_of(c->shard)->cfg, BYTES_NONE, true);
 	spool_init(&r->spool, backend_of(c->shard)->own.at[0].dir);
-	(void)sem_init(&r->woken, 0, 0);
 	return r;
 }
 
@@ -258,7 +226,6 @@ void receiver_free(struct receiver **rp)
 	buffer_fini(&r->doubted);
 	buffer_fini(&r->xfer.root);
 	buffer_fini(&r->xfer.source);
-	(void)sem_destroy(&r->woken);
 	free(r);
 }
 

@@ -6,8 +6,7 @@
 #ifndef ROOST_BACKEND_RECEIVE_RECEIVER_PRIVATE_H
 #define ROOST_BACKEND_RECEIVE_RECEIVER_PRIVATE_H
 
-#include <semaphore.h>
-
+#include "completion.h"
 #include "csync_read.h"
 #include "csync_write.h"
 #include "import.h"
@@ -39,7 +38,7 @@ struct receiver {
 	struct timer *running; /* keeps the loop alive while there is a thread */
 	pthread_t thread;
 	bool wants_input;
-	sem_t woken;
+	struct completion has_input;
 
 	/* The thread's; the loop's while that waits, or there is none. */
 	struct buffer input, output;

@@ -1,6 +1,6 @@
-/* salvage_forward.c - by XFILE, on the first shard's loop, also if the account is on this server. A message has the
- * same delivery id as when it is merged, so a repeated attempt stores nothing. If its folder is gone, it goes to the
- * INBOX. */
+/* salvage_forward.c - a task sends each message by XFILE, also if the account is on this server. A message has the same
+ * delivery id as when it is merged, so a repeated attempt stores nothing. If its folder is gone, it goes to the INBOX.
+ */
 #include "salvage_forward.h"
 
 #include <inttypes.h>
@@ -8,12 +8,12 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "imap_peer.h"
+#include "blocking_call.h"
 #include "log.h"
 #include "outbox_file.h"
-#include "role.h"
 #include "salvage_route.h"
 #include "server_addresses.h"
+#include "task.h"
 
 #define MAX_FORWARDS 64 /* in progress */
 
@@ -30,7 +30,6 @@ struct forward {
 	struct salvage_route route;
 	struct bytes words[XFILE_WORDS];
 	char address[SERVICE_ADDRESS_MAX + 1];
-	struct imap_peer *peer;
 	bool is_over;
 	enum salvage_outcome outcome;
 };
@@ -63,67 +62,58 @@ void salvage_forwards_free(struct salvage_forwards **fp)
 	free(f);
 }
 
-static void end_forward(struct forward *x, enum salvage_outcome outcome)
+static void end_forward(void *forward)
 {
+	struct forward *x = forward;
 	struct salvage_forwards *f = x->forwards;
 
-	imap_peer_free(&x->peer);
 	arena_fini(&x->arena);
 	(void)pthread_mutex_lock(&f->lock);
-	x->outcome = outcome;
 	x->is_over = true;
 	f->running--;
 	(void)pthread_mutex_unlock(&f->lock);
 }
 
 /* A folder as the user of a filing gets the message whatever its rights and quota. */
-static void send_filing(void *arg)
+static enum salvage_outcome forward_to_folder(struct task *t, struct forward *x, struct bytes mailbox)
 {
-	struct forward *x = arg;
+	struct server_call call = { .server = x->route.server,
+		                    .command = "XFILE",
+		                    .words = x->words,
+		                    .count = XFILE_WORDS,
+		                    .is_stopping = &t->backend->is_stopping };
 
-	x->words[XFILE_USER] = bytes_of(arena_printf(&x->arena, FOLDER_USER "%.*s", BYTES_FMT(x->route.mailbox)));
-	imap_peer_command(x->peer, "XFILE", x->words, XFILE_WORDS);
-}
-
-static void filing_answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
-{
-	struct forward *x = arg;
-
-	(void)text;
-	if (is_ok) {
-		log_event(LOG_INFO, "backend.salvage.forwarded", LOG_BYTES("mbox", x->route.mailbox),
-		          LOG_STR("to", x->route.server));
-		end_forward(x, SALVAGE_MERGED);
-	} else if (bytes_equal_str(code, "UNAVAILABLE") || bytes_equal_str(code, "LIMIT")) {
-		end_forward(x, SALVAGE_RETRY); /* the folder may have the message, so the INBOX must not get it */
-	} else if (x->route.inbox.n > 0 && !bytes_equal(x->route.mailbox, x->route.inbox)) {
-		x->route.mailbox = x->route.inbox;
-		send_filing(x);
-	} else if (!bytes_equal_str(code, "TRYCREATE")) {
-		end_forward(x, SALVAGE_REFUSED);
-	} else {
-		end_forward(x, x->route.inbox.n > 0 ? SALVAGE_RETRY : SALVAGE_NO_MAILBOX);
+	x->words[XFILE_USER] = bytes_of(arena_printf(&x->arena, FOLDER_USER "%.*s", BYTES_FMT(mailbox)));
+	if (!task_may_continue(t) || !blocking_call_server(t->backend, t->loop, x->address, &call, &x->arena, &t->why))
+		return SALVAGE_RETRY;
+	if (call.is_ok) {
+		log_event(LOG_INFO, "backend.salvage.forwarded", LOG_BYTES("mbox", mailbox),
+		          LOG_STR("to", call.server));
+		return SALVAGE_MERGED;
 	}
+	if (bytes_equal_str(call.code, "UNAVAILABLE") || bytes_equal_str(call.code, "LIMIT"))
+		return SALVAGE_RETRY; /* the folder may have the message, so the INBOX must not get it */
+	return bytes_equal_str(call.code, "TRYCREATE") ? SALVAGE_NO_MAILBOX : SALVAGE_REFUSED;
 }
 
-static void filing_lost(void *arg, const char *why)
+static void run_forward(struct task *t, void *forward)
 {
-	struct forward *x = arg;
+	struct forward *x = forward;
 
-	(void)why;
-	x->peer = NULL;
-	end_forward(x, SALVAGE_RETRY);
+	x->outcome = forward_to_folder(t, x, x->route.mailbox);
+	if (x->outcome == SALVAGE_MERGED || x->outcome == SALVAGE_RETRY || x->route.inbox.n == 0)
+		return;
+	if (!bytes_equal(x->route.mailbox, x->route.inbox))
+		x->outcome = forward_to_folder(t, x, x->route.inbox);
+	if (x->outcome == SALVAGE_NO_MAILBOX)
+		x->outcome = SALVAGE_RETRY;
 }
 
-static void connect_to_home(void *arg)
+static void start_forward_task(void *forward)
 {
-	static const struct imap_peer_class home_class = { .ready = send_filing,
-		                                           .answered = filing_answered,
-		                                           .lost = filing_lost };
-	struct forward *x = arg;
-	const struct backend *b = x->forwards->backend;
+	struct forward *x = forward;
 
-	x->peer = imap_peer_new(&home_class, b->cfg, b->role->tls_client, x->address, x);
+	task_start(x->forwards->backend, "salvage forward", 0, run_forward, end_forward, x);
 }
 
 static void describe_filing(struct forward *x, const struct salvage_item *item)
@@ -164,7 +154,7 @@ static void start_forward(struct salvage_forwards *f, struct bytes key, const st
 	describe_filing(x, item);
 	(void)map_put(&f->all, key, x);
 	f->running++;
-	loop_post(f->backend->shards[0].loop, connect_to_home, x);
+	loop_post(f->backend->shards[0].loop, start_forward_task, x);
 }
 
 static enum salvage_outcome forward_message(struct salvage_forwards *f, size_t partition,

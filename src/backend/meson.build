@@ -11,4 +11,4 @@ layer_sources += files(
   'recent.c',
   'wind_down.c',
 )
-layer_dirs = ['accounts', 'background', 'call', 'cyrus', 'cyrus/receive', 'cyrus/send', 'dav', 'dav/jobs', 'dav/manage', 'dav/properties', 'dav/reports', 'dav/scheduling', 'dav/sharing', 'delivery', 'imap', 'imap/commands', 'imap/session', 'jmap', 'jmap/contacts', 'jmap/mailboxes', 'jmap/objects', 'jmap/push', 'jmap/reading', 'jmap/search', 'jmap/submission', 'jmap/writing', 'lmtp', 'managesieve', 'move', 'outbox', 'partitions', 'pop3', 'upkeep']
+layer_dirs = ['accounts', 'background', 'call', 'cyrus', 'cyrus/receive', 'cyrus/send', 'dav', 'dav/jobs', 'dav/manage', 'dav/properties', 'dav/reports', 'dav/scheduling', 'dav/sharing', 'delivery', 'imap', 'imap/commands', 'imap/session', 'jmap', 'jmap/contacts', 'jmap/mailboxes', 'jmap/objects', 'jmap/push', 'jmap/reading', 'jmap/search', 'jmap/submission', 'jmap/writing', 'lmtp', 'managesieve', 'move', 'outbox', 'partitions', 'pop3', 'queue', 'upkeep']

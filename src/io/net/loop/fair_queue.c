@@ -52,6 +52,14 @@ void fair_queue_push(struct fair_queue *q, uint64_t key, struct fair_item *item)
 	update_owner(q, o);
 }
 
+void fair_queue_add_active(struct fair_queue *q, uint64_t key, struct fair_item *item)
+{
+	fair_queue_push(q, key, item);
+	list_remove(&item->in_owner);
+	item->owner->active++;
+	update_owner(q, item->owner);
+}
+
 bool fair_queue_is_ready(const struct fair_queue *q)
 {
 	return !list_is_empty(&q->ready);

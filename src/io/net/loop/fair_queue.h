@@ -24,6 +24,8 @@ void fair_queue_init(struct fair_queue *q, size_t max_active);
 void fair_queue_fini(struct fair_queue *q);
 /* Append ITEM to the items of the owner KEY. */
 void fair_queue_push(struct fair_queue *q, uint64_t key, struct fair_item *item);
+/* Add ITEM as if it had been taken, so that it counts against the limit of the owner KEY. */
+void fair_queue_add_active(struct fair_queue *q, uint64_t key, struct fair_item *item);
 /* Whether fair_queue_take() would return an item. */
 bool fair_queue_is_ready(const struct fair_queue *q);
 /* The oldest item of the next owner, or NULL. It is active until it is removed. */

@@ -1,0 +1,448 @@
+/* job_queue.c - a source has one ticket for each type of turn. A ticket waits in a timing wheel until it is due, and
+ * then in its lane's fair queue for that type. During a turn both tickets are active in their queues, so that the
+ * limit for an owner covers both types. The first shard's loop advances the wheel and starts the turns. */
+#include "job_queue.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "alloc.h"
+#include "clock.h"
+#include "fair_queue.h"
+#include "task.h"
+
+#define WHEEL_TICK_MS 250
+#define WHEEL_SLOTS 1024
+#define HAND_OVER_PAUSE_MS 2000
+#define MAX_RETRY_PAUSE_S 256
+#define FAILURES_TO_BRAKE 16
+#define RECOVERY_DISTANCE_MS 30000
+
+static const struct lane_rules {
+	size_t workers;
+	uint64_t brake_ms; /* the distance between retries */
+	bool is_internal;
+} lane_rules[LANES] = {
+	[LANE_MTA] = { .workers = LANE_WORKERS, .brake_ms = 1000 },
+	[LANE_FILE] = { .workers = LANE_WORKERS, .brake_ms = 50 }, /* the other servers may be working */
+	[LANE_LEARN] = { .workers = 2, .brake_ms = 1000 },
+	[LANE_CALENDAR] = { .workers = LANE_WORKERS },
+	[LANE_SCRIPTS] = { .workers = 2, .is_internal = true },
+	[LANE_UPKEEP] = { .workers = LANE_WORKERS, .is_internal = true },
+};
+
+struct lane {
+	const struct lane_rules *rules;
+	struct map sources; /* by key; owned */
+	struct fair_queue ready[TURN_TYPES];
+	size_t running[TURN_TYPES];
+	atomic_uint_fast64_t failures; /* in a row */
+	atomic_uint_fast64_t recoveries;
+	uint64_t next_retry_ms, next_recovery_ms;
+};
+
+struct job_ticket {
+	struct job_source *source;
+	struct list in_wheel;
+	int64_t due_tick;
+	struct fair_item item;
+	bool is_requested; /* during the present turn */
+};
+
+struct job_source {
+	struct job_turn turn; /* first, so that a turn leads to its source */
+	struct job_source_key {
+		const struct job_kind *kind;
+		uint64_t id;
+	} key;
+	struct job_queue *queue;
+	struct lane *lane;
+	uint64_t owner;
+	struct job_ticket tickets[TURN_TYPES];
+	struct job_backlog backlog;
+	struct list in_overdue;
+	bool is_running, is_detached, has_attempted;
+};
+
+struct job_queue {
+	struct backend *backend;
+	struct timer *timer;
+	atomic_bool is_stopping;
+
+	pthread_mutex_t lock; /* guards the rest and the sources, and is never held over I/O */
+	struct lane lanes[LANES];
+	struct list wheel[WHEEL_SLOTS];
+	int64_t tick;        /* the last one that was handled */
+	struct list overdue; /* the sources that have a backlog */
+	uint64_t paused_until_ms;
+	bool is_dispatch_posted;
+};
+
+static void dispatch_turns(void *queue);
+
+static struct bytes job_key_bytes(const struct job_source_key *key)
+{
+	return bytes_make((const uint8_t *)key, sizeof(*key));
+}
+
+/* ---- tickets ---- */
+
+int64_t job_due_in(int64_t delay_ms)
+{
+	return clock_wall_us() / 1000 + delay_ms;
+}
+
+static void make_ticket_ready(struct job_ticket *t)
+{
+	struct job_source *s = t->source;
+
+	list_remove(&t->in_wheel);
+	if (t->item.owner == NULL)
+		fair_queue_push(&s->lane->ready[t - s->tickets], s->owner, &t->item);
+}
+
+static void schedule_ticket(struct job_queue *q, struct job_ticket *t, int64_t due_ms)
+{
+	t->due_tick = (due_ms + WHEEL_TICK_MS - 1) / WHEEL_TICK_MS;
+	if (t->due_tick <= q->tick)
+		make_ticket_ready(t);
+	else
+		list_push(&q->wheel[t->due_tick % WHEEL_SLOTS], &t->in_wheel);
+}
+
+/* If the clock was set back, all tickets are due, so that their sources compute new times. */
+static void advance_wheel(struct job_queue *q)
+{
+	const int64_t now = job_due_in(0) / WHEEL_TICK_MS;
+	const bool is_set_back = now < q->tick;
+	const int64_t steps = is_set_back ? WHEEL_SLOTS : MIN(now - q->tick, WHEEL_SLOTS);
+
+	for (int64_t i = 1; i <= steps; i++) {
+		LIST_EACH(at, &q->wheel[(q->tick + i) % WHEEL_SLOTS])
+		{
+			struct job_ticket *t = LIST_OBJECT(at, struct job_ticket, in_wheel);
+
+			if (is_set_back || t->due_tick <= now)
+				make_ticket_ready(t);
+		}
+	}
+	q->tick = now;
+}
+
+static void withdraw_tickets(struct job_source *s)
+{
+	for (size_t i = 0; i < TURN_TYPES; i++) {
+		list_remove(&s->tickets[i].in_wheel);
+		fair_queue_remove(&s->lane->ready[i], &s->tickets[i].item);
+	}
+}
+
+/* ---- turns ---- */
+
+/* The lease may have ended while the task waited for a thread. */
+static void run_job_turn(struct task *task, void *source)
+{
+	struct job_source *s = source;
+
+	if (!s->queue->is_stopping && (s->lane->rules->is_internal || backend_may_serve(task->backend)))
+		s->key.kind->run_turn(&s->turn);
+	else
+		s->turn.due_ms[s->turn.type] = TURN_NOW;
+}
+
+/* False: S needs no further turn. */
+static bool reschedule_job_source(struct job_queue *q, struct job_source *s)
+{
+	bool is_needed = false;
+
+	for (size_t i = 0; i < TURN_TYPES; i++) {
+		const int64_t due_ms = s->tickets[i].is_requested ? TURN_NOW : s->turn.due_ms[i];
+
+		if (due_ms > 0) {
+			schedule_ticket(q, &s->tickets[i], due_ms);
+			is_needed = true;
+		}
+	}
+	s->backlog = s->turn.backlog;
+	if (is_needed && s->backlog.jobs > 0)
+		list_push(&q->overdue, &s->in_overdue);
+	return is_needed;
+}
+
+static void end_job_turn(void *source)
+{
+	struct job_source *s = source;
+	struct job_queue *q = s->queue;
+
+	(void)pthread_mutex_lock(&q->lock);
+	s->is_running = false;
+	s->lane->running[s->turn.type]--;
+	if (s->turn.type == TURN_RETRY && !s->has_attempted)
+		s->lane->next_retry_ms = 0; /* another source gets this retry */
+	withdraw_tickets(s);
+	list_remove(&s->in_overdue);
+	if (s->is_detached)
+		free(s);
+	else if (!reschedule_job_source(q, s))
+		free(map_take(&s->lane->sources, job_key_bytes(&s->key)));
+	(void)pthread_mutex_unlock(&q->lock);
+	dispatch_turns(q);
+}
+
+/* False: no source is ready for a turn of TYPE. */
+static bool begin_job_turn(struct lane *l, enum turn_type type)
+{
+	struct fair_item *item = fair_queue_take(&l->ready[type]);
+	struct job_source *s;
+
+	if (item == NULL)
+		return false;
+	s = LIST_OBJECT(item, struct job_ticket, item)->source;
+	withdraw_tickets(s);
+	for (size_t i = 0; i < TURN_TYPES; i++) {
+		fair_queue_add_active(&l->ready[i], s->owner, &s->tickets[i].item);
+		s->tickets[i].is_requested = false;
+		s->turn.due_ms[i] = 0;
+	}
+	s->turn.type = type;
+	s->turn.backlog = (struct job_backlog){ 0 };
+	s->has_attempted = false;
+	s->is_running = true;
+	l->running[type]++;
+	task_start(s->turn.backend, "stored jobs", 0, run_job_turn, end_job_turn, s);
+	return true;
+}
+
+static size_t running_in_lane(const struct lane *l)
+{
+	return l->running[TURN_NORMAL] + l->running[TURN_RETRY];
+}
+
+static void fill_lane(struct lane *l, uint64_t now_ms)
+{
+	while (running_in_lane(l) < l->rules->workers) {
+		const bool may_retry = l->running[TURN_RETRY] + 1 < l->rules->workers &&
+		                       (l->failures < FAILURES_TO_BRAKE || now_ms >= l->next_retry_ms);
+
+		if (may_retry && begin_job_turn(l, TURN_RETRY))
+			l->next_retry_ms = now_ms + l->rules->brake_ms;
+		else if (!begin_job_turn(l, TURN_NORMAL))
+			return;
+	}
+}
+
+static void dispatch_turns(void *queue)
+{
+	struct job_queue *q = queue;
+	const uint64_t now_ms = clock_mono_ms();
+	uint64_t wait_ms = WHEEL_TICK_MS;
+	bool may_serve;
+
+	if (q->is_stopping) {
+		timer_free(&q->timer);
+		return;
+	}
+	may_serve = backend_may_serve(q->backend);
+	(void)pthread_mutex_lock(&q->lock);
+	q->is_dispatch_posted = false;
+	advance_wheel(q);
+	for (struct lane *l = q->lanes; l < q->lanes + LANES; l++) {
+		if (l->rules->is_internal || (may_serve && now_ms >= q->paused_until_ms))
+			fill_lane(l, now_ms);
+		if (l->next_retry_ms > now_ms)
+			wait_ms = MIN(wait_ms, l->next_retry_ms - now_ms);
+	}
+	(void)pthread_mutex_unlock(&q->lock);
+	if (q->timer == NULL)
+		q->timer = timer_new(loop_current(), dispatch_turns, q);
+	timer_start(q->timer, wait_ms, 0);
+}
+
+bool job_turn_confirm_owner(struct job_turn *t, struct bytes user)
+{
+	struct job_source *s = (struct job_source *)t;
+
+	if (s->owner == map_hash(user))
+		return true;
+	s->owner = map_hash(user); /* no other thread reads it during a turn */
+	t->due_ms[TURN_NORMAL] = TURN_NOW;
+	t->backlog = s->backlog;
+	return false;
+}
+
+void job_turn_detach(struct job_turn *t)
+{
+	struct job_source *s = (struct job_source *)t;
+
+	(void)pthread_mutex_lock(&s->queue->lock);
+	(void)map_take(&s->lane->sources, job_key_bytes(&s->key));
+	s->is_detached = true;
+	(void)pthread_mutex_unlock(&s->queue->lock);
+}
+
+/* ---- retries ---- */
+
+bool job_turn_is_braked(const struct job_turn *t)
+{
+	return ((const struct job_source *)t)->lane->failures >= FAILURES_TO_BRAKE;
+}
+
+void job_turn_note_attempt(struct job_turn *t, bool is_over)
+{
+	struct job_source *s = (struct job_source *)t;
+	struct lane *l = s->lane;
+
+	(void)pthread_mutex_lock(&s->queue->lock);
+	if (is_over && job_turn_is_braked(t) && clock_mono_ms() >= l->next_recovery_ms) {
+		l->next_recovery_ms = clock_mono_ms() + RECOVERY_DISTANCE_MS;
+		l->recoveries++;
+	}
+	l->failures = is_over ? 0 : l->failures + 1;
+	s->has_attempted = true;
+	(void)pthread_mutex_unlock(&s->queue->lock);
+}
+
+uint64_t job_queue_recoveries(struct job_queue *q, enum job_lane lane)
+{
+	return q->lanes[lane].recoveries;
+}
+
+int64_t job_retry_pause_s(int64_t age_s)
+{
+	int64_t pause = 1;
+
+	while (pause < MAX_RETRY_PAUSE_S && pause * 8 <= age_s)
+		pause *= 2;
+	return pause;
+}
+
+int64_t job_retry_time(int64_t created)
+{
+	const int64_t now = clock_wall_s();
+
+	return now + job_retry_pause_s(now - created);
+}
+
+/* ---- the queue ---- */
+
+static struct job_source *find_or_add_job_source(struct job_queue *q, struct job_source_key key, uint64_t owner)
+{
+	struct lane *l = &q->lanes[key.kind->lane];
+	struct job_source *s = map_get(&l->sources, job_key_bytes(&key));
+
+	if (s != NULL)
+		return s;
+	s = must_alloc(sizeof(*s));
+	*s = (struct job_source){
+		.turn = { .backend = q->backend, .id = key.id }, .key = key, .queue = q, .lane = l, .owner = owner
+	};
+	list_init(&s->in_overdue);
+	for (size_t i = 0; i < TURN_TYPES; i++) {
+		s->tickets[i].source = s;
+		list_init(&s->tickets[i].in_wheel);
+	}
+	(void)map_put(&l->sources, job_key_bytes(&key), s);
+	return s;
+}
+
+void job_queue_add(struct job_queue *q, const struct job_kind *kind, uint64_t id, uint64_t owner, enum turn_type type)
+{
+	struct job_source *s;
+
+	(void)pthread_mutex_lock(&q->lock);
+	s = find_or_add_job_source(q, (struct job_source_key){ kind, id }, owner);
+	if (s->is_running) {
+		s->tickets[type].is_requested = true;
+	} else if (!q->is_stopping) {
+		make_ticket_ready(&s->tickets[type]);
+		if (!q->is_dispatch_posted)
+			loop_post(q->backend->shards[0].loop, dispatch_turns, q);
+		q->is_dispatch_posted = true;
+	}
+	(void)pthread_mutex_unlock(&q->lock);
+}
+
+uint64_t job_queue_length(struct job_queue *q, enum job_lane lane)
+{
+	uint64_t length;
+
+	(void)pthread_mutex_lock(&q->lock);
+	length = q->lanes[lane].sources.n;
+	(void)pthread_mutex_unlock(&q->lock);
+	return length;
+}
+
+struct job_backlog job_queue_backlog(struct job_queue *q)
+{
+	struct job_backlog sum = { 0 };
+
+	if (!backend_may_serve(q->backend))
+		return sum;
+	(void)pthread_mutex_lock(&q->lock);
+	LIST_EACH(at, &q->overdue)
+	{
+		const struct job_backlog *one = &LIST_OBJECT(at, struct job_source, in_overdue)->backlog;
+
+		sum.oldest = sum.jobs == 0 ? one->oldest : MIN(sum.oldest, one->oldest);
+		sum.jobs += one->jobs;
+	}
+	(void)pthread_mutex_unlock(&q->lock);
+	return sum;
+}
+
+struct job_queue *job_queue_new(struct backend *b)
+{
+	struct job_queue *q = must_calloc(1, sizeof(*q));
+
+	q->backend = b;
+	(void)pthread_mutex_init(&q->lock, NULL);
+	list_init(&q->overdue);
+	for (size_t i = 0; i < WHEEL_SLOTS; i++)
+		list_init(&q->wheel[i]);
+	for (size_t i = 0; i < LANES; i++) {
+		q->lanes[i].rules = &lane_rules[i];
+		for (size_t type = 0; type < TURN_TYPES; type++)
+			fair_queue_init(&q->lanes[i].ready[type], lane_rules[i].workers - 1);
+	}
+	return q;
+}
+
+bool job_queue_pause(struct job_queue *q)
+{
+	bool is_idle = true;
+
+	(void)pthread_mutex_lock(&q->lock);
+	q->paused_until_ms = clock_mono_ms() + HAND_OVER_PAUSE_MS;
+	for (const struct lane *l = q->lanes; l < q->lanes + LANES; l++)
+		is_idle = is_idle && (l->rules->is_internal || running_in_lane(l) == 0);
+	(void)pthread_mutex_unlock(&q->lock);
+	return is_idle;
+}
+
+void job_queue_stop(struct job_queue *q)
+{
+	q->is_stopping = true;
+	loop_post(q->backend->shards[0].loop, dispatch_turns, q);
+}
+
+void job_queue_free(struct job_queue **q)
+{
+	if (*q == NULL)
+		return;
+	for (struct lane *l = (*q)->lanes; l < (*q)->lanes + LANES; l++) {
+		struct map_iter it = { 0 };
+		struct bytes key;
+		void *source;
+
+		while (map_next(&l->sources, &it, &key, &source)) {
+			withdraw_tickets(source);
+			free(source);
+		}
+		map_fini(&l->sources);
+		for (size_t type = 0; type < TURN_TYPES; type++)
+			fair_queue_fini(&l->ready[type]);
+	}
+	(void)pthread_mutex_destroy(&(*q)->lock);
+	free(*q);
+	*q = NULL;
+}

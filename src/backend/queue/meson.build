@@ -1,0 +1,3 @@
+layer_sources += files(
+  'job_queue.c',
+)

@@ -12,13 +12,13 @@
 #include "archive.h"
 #include "attachment_text.h"
 #include "backend_private.h"
+#include "calendar_jobs.h"
 #include "catch_up.h"
 #include "config_advice.h"
 #include "converter.h"
 #include "crash.h"
 #include "domains.h"
 #include "ending.h"
-#include "event_queue.h"
 #include "holds.h"
 #include "imap_session.h"
 #include "indexer.h"
@@ -198,7 +198,7 @@ static bool has_holds(void *arg)
 
 static bool prepare_hand_over(void *arg)
 {
-	return outbox_pause(((struct backend *)arg)->outbox);
+	return job_queue_pause(((struct backend *)arg)->job_queue);
 }
 
 static const struct member_events member_events = {
@@ -320,10 +320,10 @@ static bool begin(void *arg, struct fault *why)
 	b->catch_up = catch_up_new(b);
 	b->witness = witness_start(b->cfg);
 	b->domains = domains_new(b);
-	b->outbox = outbox_new(b, why);
-	b->event_queue = event_queue_new(b);
+	b->job_queue = job_queue_new(b);
+	outbox_start(b, calendar_job_kinds);
 	background_start(b, background_rows);
-	return b->outbox != NULL && start_member(b, why);
+	return start_member(b, why);
 }
 
 #define HANG_LEASES 10 /* as with the journal (flusher.c) */
@@ -427,8 +427,6 @@ static void end(void *arg)
 	witness_stop(&b->witness);
 	if (b->move_gate != NULL)
 		move_gate_refuse_waiting(b->move_gate);
-	event_queue_join(b->event_queue);
-	outbox_join(b->outbox);
 }
 
 /* False with WHY: a store has failed. */
@@ -442,7 +440,7 @@ static bool close_disk(void *arg, struct fault *why)
 	catch_up_free(&b->catch_up);
 	holds_free(&b->holds);
 	server_addresses_free(&b->server_addresses);
-	event_queue_free(&b->event_queue);
+	job_queue_free(&b->job_queue);
 	outbox_free(&b->outbox);
 	push_service_free(&b->push_service);
 	account_watches_free(&b->account_watches);

@@ -23,8 +23,8 @@
 struct backend;
 struct catch_up;
 struct domains;
-struct event_queue;
 struct holds;
+struct job_queue;
 struct lists;
 struct move_gate;
 struct move_record;
@@ -82,7 +82,7 @@ struct backend {
 	size_t shard_count;
 	struct recent recent;
 	struct scripts *scripts;
-	struct event_queue *event_queue;
+	struct job_queue *job_queue;
 	struct user_jobs *user_jobs;
 	struct catch_up *catch_up;
 	struct holds *holds;

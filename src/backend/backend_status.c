@@ -4,7 +4,6 @@
 #include "archive.h"
 #include "attachment_text.h"
 #include "catch_up.h"
-#include "event_queue.h"
 #include "indexer.h"
 #include "json.h"
 #include "metric.h"
@@ -106,7 +105,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count());
-		json_key_u64(to, "sieve_event_mailboxes", event_queue_length(b->event_queue));
+		json_key_u64(to, "sieve_event_mailboxes", job_queue_length(b->job_queue, LANE_SCRIPTS));
 	}
 	json_key_u64(to, "imap_sessions", imap_connections(b));
 	json_key_u64(to, "lmtp_sessions", lmtp_connections(b));
@@ -129,7 +128,7 @@ void backend_metrics(void *arg, struct buffer *to)
 	if (d != NULL) {
 		outbox_metrics(b->outbox, to);
 		metric_add(to, "roost_sieve_failing_scripts", script_watch_count());
-		metric_add(to, "roost_sieve_event_mailboxes", event_queue_length(b->event_queue));
+		metric_add(to, "roost_sieve_event_mailboxes", job_queue_length(b->job_queue, LANE_SCRIPTS));
 	}
 	metric_add(to, "roost_imap_sessions", imap_connections(b));
 	metric_add(to, "roost_lmtp_sessions", lmtp_connections(b));

@@ -20,7 +20,7 @@ static void find_stored_jobs(struct backend *b, struct store_view *v, mailbox_id
 	    store_view_mailbox(v, names_above(m.name), &home, NULL) == STORE_OK)
 		outbox_examine_calendars(b->outbox, home.id);
 	if (store_view_has_events(v, id))
-		event_queue_add(b->event_queue, id, m.name);
+		event_queue_add(b->job_queue, id, m.name);
 }
 
 struct background_job job_search = { .name = "job-search", .visit = find_stored_jobs };

@@ -94,7 +94,7 @@ enum role_wind wind_down_step(void *backend)
 		survey_clients(b, await_command);
 	}
 	if (w->stage == WIND_FINISHING) {
-		const bool has_sent = outbox_pause(b->outbox);
+		const bool has_sent = job_queue_pause(b->job_queue);
 
 		if (clock_mono_ms() < w->until_ms && (has_awaited_commands(b) || !has_sent))
 			return ROLE_WIND_WAIT;

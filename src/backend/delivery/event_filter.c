@@ -5,48 +5,27 @@
 
 #include "clock.h"
 #include "directory_find.h"
+#include "loop_wait.h"
 #include "mailbox_op.h"
 #include "new_message.h"
 #include "outbox_private.h"
 #include "send_limit.h"
 
 #define EVENT_RUNS_MAX 16
-#define FULL_DISK_PAUSE_MS 1000
 
 enum store_result event_commit(struct backend *b, struct intent *in, struct arena *a)
 {
-	for (;;) {
-		const enum store_result result = outbox_commit(b->outbox, PARTITION_NONE, in, a).result;
-
-		if (result != STORE_NO_SPACE || b->outbox->is_stopping)
-			return result;
-		outbox_sleep(b->outbox, b->outbox->wakes, FULL_DISK_PAUSE_MS);
-	}
+	return outbox_commit_with_space(b->outbox, PARTITION_NONE, in, a).result;
 }
 
 /* ---- mailboxes that are not here ---- */
 
 struct absent_call {
-	struct loop_call call;
+	struct completion done;
 	struct filter *filter;
 	struct absent_mailbox *absent;
-	struct member_directory_request request;
 	bool is_unavailable;
 };
-
-static void absent_call_found(void *arg)
-{
-	struct absent_call *c = arg;
-	struct member_directory_request *r = &c->request;
-
-	c->is_unavailable = !directory_find_settles(c->call.outbox->backend, r, c->absent);
-	c->absent->state = r->is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
-	c->absent->acl = arena_copy(c->filter->kept, buffer_bytes(&r->found_acl));
-	buffer_fini(&r->found_name);
-	buffer_fini(&r->found_server);
-	buffer_fini(&r->found_acl);
-	end_loop_call(c);
-}
 
 static void absent_call_created(const struct mailbox_op *op, void *arg)
 {
@@ -56,12 +35,13 @@ static void absent_call_created(const struct mailbox_op *op, void *arg)
 	                    op->result == STORE_NO_SPACE;
 	if (op->result == STORE_LIMIT)
 		c->absent->refusal = limit_hit_text(&op->request.answer.limit, c->filter->kept);
-	end_loop_call(c);
+	completion_signal(&c->done);
 }
 
-static void create_for_event(struct absent_call *c)
+static void create_for_event(void *arg)
 {
 	static const struct client_class no_class;
+	struct absent_call *c = arg;
 	const struct filter *f = c->filter;
 	struct absent_mailbox *a = c->absent;
 	struct client absent = { .class = &no_class, .shard = &f->backend->shards[0] };
@@ -71,18 +51,14 @@ static void create_for_event(struct absent_call *c)
 	mailbox_op_start(op);
 }
 
-static void begin_absent_call(void *arg)
+static void find_for_event(struct absent_call *c)
 {
-	struct absent_call *c = arg;
+	struct backend *b = c->filter->backend;
+	struct member_directory_request r = { .verb = MEMBER_FIND, .name = c->absent->name };
 
-	if (c->absent->state == ABSENT_TO_CREATE) {
-		create_for_event(c);
-		return;
-	}
-	c->request = (struct member_directory_request){
-		.verb = MEMBER_FIND, .name = c->absent->name, .done = absent_call_found, .arg = c
-	};
-	backend_call_directory(c->filter->backend, &c->request);
+	c->absent->acl = blocking_call_directory(b, b->shards[0].loop, &r, c->filter->kept).acl;
+	c->absent->state = r.is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
+	c->is_unavailable = !directory_find_settles(b, &r, c->absent);
 }
 
 static enum event_outcome decide_event(struct filter *f)
@@ -97,7 +73,10 @@ static enum event_outcome decide_event(struct filter *f)
 		if (outcome != FILTER_WANTS_MAILBOX)
 			return f->lacks_groups ? EVENT_RETRY : outcome == FILTER_DECIDED ? EVENT_DECIDED : EVENT_FAILED;
 		while ((c.absent = filter_wanted(f)) != NULL) {
-			call_on_loop(f->backend->outbox, begin_absent_call, &c.call);
+			if (c.absent->state == ABSENT_TO_CREATE)
+				loop_wait(f->backend->shards[0].loop, create_for_event, &c, &c.done);
+			else
+				find_for_event(&c);
 			if (c.is_unavailable)
 				return EVENT_RETRY;
 		}

@@ -4,6 +4,7 @@
  * archived and the archive is unavailable. */
 #include "learner.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -20,14 +21,18 @@
 #define LEARNER_ARCHIVE_PAUSE_MS 30000
 
 struct noted_arrival {
-	struct list in_outbox;
+	struct list in_outbox; /* first, for outbox_free() */
 	size_t size;
-	char *user;
+	char *user;            /* behind UIDS */
 	mailbox_id_t from, to; /* FROM 0: they were appended */
 	bool is_move;
 	size_t count;
 	struct uid_range uids[]; /* in TO */
 };
+
+static void examine_next_arrival(struct job_turn *t);
+
+static const struct job_kind arrival_kind = { LANE_UPKEEP, examine_next_arrival };
 
 void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id_t from, bool is_move,
                           const struct intent_answer *a)
@@ -40,10 +45,11 @@ void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id
 		return;
 	(void)pthread_mutex_lock(&o->lock);
 	if (o->arrival_bytes < ARRIVALS_BYTES_MAX) {
-		struct noted_arrival *n = must_calloc(1, size);
+		struct noted_arrival *n = must_calloc(1, size + user.n + 1);
 
 		n->size = size;
-		n->user = bytes_to_str(user);
+		n->user = (char *)n + size;
+		(void)snprintf(n->user, user.n + 1, "%.*s", BYTES_FMT(user));
 		n->is_move = is_move;
 		n->from = from;
 		n->to = a->mailbox;
@@ -56,7 +62,7 @@ void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id
 		          LOG_STR("why", "too many wait"));
 	}
 	(void)pthread_mutex_unlock(&o->lock);
-	outbox_wake(o);
+	job_queue_add(b->job_queue, &arrival_kind, 0, 0, TURN_NORMAL);
 }
 
 /* False: it teaches nothing. */
@@ -107,8 +113,6 @@ static enum body_result read_lesson(struct outbox *o, const struct body_handle *
 		return result;
 	if (clock_mono_ms() < o->archive_retry_ms)
 		return BODY_UNAVAILABLE;
-	for (size_t i = 0; i < LANE_KINDS; i++) /* this thread cannot start them while it waits */
-		lane_start(&o->lanes[i]);
 	result = body_read_blocking(h, BODY_ALL, to, why);
 	if (result == BODY_UNAVAILABLE)
 		o->archive_retry_ms = clock_mono_ms() + LEARNER_ARCHIVE_PAUSE_MS;
@@ -185,8 +189,10 @@ static void queue_lessons(struct outbox *o, const struct noted_arrival *n)
 		buffer_fini(&jobs[--count]);
 }
 
-bool learner_queue_next(struct outbox *o)
+/* All arrivals are one source, so that their lessons keep their order. */
+static void examine_next_arrival(struct job_turn *t)
 {
+	struct outbox *o = t->backend->outbox;
 	struct noted_arrival *n = NULL;
 
 	(void)pthread_mutex_lock(&o->lock);
@@ -194,12 +200,10 @@ bool learner_queue_next(struct outbox *o)
 		n = LIST_OBJECT(list_shift(&o->arrivals), struct noted_arrival, in_outbox);
 		o->arrival_bytes -= n->size;
 	}
+	if (!list_is_empty(&o->arrivals))
+		t->due_ms[TURN_NORMAL] = TURN_NOW;
 	(void)pthread_mutex_unlock(&o->lock);
-	if (n == NULL)
-		return false;
-	if (!o->is_stopping)
+	if (n != NULL)
 		queue_lessons(o, n);
-	free(n->user);
 	free(n);
-	return true;
 }

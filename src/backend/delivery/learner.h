@@ -5,7 +5,7 @@
 
 #include "backend_private.h"
 
-/* As mail_driver.arrived(). The arrival is only noted in memory; the outbox's thread examines it. */
+/* As mail_driver.arrived(). The arrival is only noted in memory; a turn of the job queue examines it. */
 void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id_t from, bool is_move,
                           const struct intent_answer *a);
 

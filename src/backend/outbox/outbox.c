@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "calendar_jobs.h"
 #include "clock.h"
 #include "json.h"
+#include "log.h"
 #include "metric.h"
 #include "send_limit.h"
 #include "submission_private.h"
@@ -13,33 +13,37 @@
 
 #define OUTBOX_IDLE_MS 1000
 #define OUTBOX_STOP_MS 1000
-#define OUTBOX_PAUSE_MS 2000
+#define OUTBOX_STOP_POLL_US 5000
 #define COUNTED_PER_MS 20 /* jobs, on average: a long queue is counted less often */
 
-void outbox_wake(struct outbox *o)
-{
-	(void)pthread_mutex_lock(&o->lock);
-	o->wakes++;
-	(void)pthread_cond_broadcast(&o->woken);
-	(void)pthread_mutex_unlock(&o->lock);
-}
+#define LOG_JOB_LABEL(j) \
+	LOG_BYTES("job", (j)->id), LOG_STR("kind", (j)->kind), LOG_BYTES("user", (j)->user), LOG_BYTES("to", (j)->to)
 
-void outbox_sleep(struct outbox *o, unsigned seen, uint64_t ms)
-{
-	const struct timespec until = clock_deadline(ms);
+static void count_outboxes(struct job_turn *t);
 
-	(void)pthread_mutex_lock(&o->lock);
-	if (o->wakes == seen)
-		(void)pthread_cond_timedwait(&o->woken, &o->lock, &until);
-	(void)pthread_mutex_unlock(&o->lock);
-}
+static const struct job_kind outbox_count_kind = { LANE_UPKEEP, count_outboxes };
 
-void outbox_note_deferral(struct outbox *o, const struct fault *why)
+void outbox_record_outcome(struct outbox *o, const struct job_label *job, enum attempt outcome, const struct fault *why)
 {
-	(void)pthread_mutex_lock(&o->lock);
-	o->last_deferral = *why;
-	o->deferred++;
-	(void)pthread_mutex_unlock(&o->lock);
+	const struct log_field reason = LOG_BYTES("why", trace_censor(bytes_of(why->what)));
+
+	if (outcome == ATTEMPT_DONE) {
+		log_event(LOG_INFO, "outbox.job.done", LOG_JOB_LABEL(job));
+		o->sent++;
+	} else if (outcome == ATTEMPT_LATER) {
+		log_event(LOG_WARNING, "outbox.job.deferred", LOG_JOB_LABEL(job), reason);
+		(void)pthread_mutex_lock(&o->lock);
+		o->last_deferral = *why;
+		o->deferred++;
+		(void)pthread_mutex_unlock(&o->lock);
+	} else {
+		if (job->status != NULL)
+			log_event(LOG_WARNING, "outbox.job.failed", LOG_JOB_LABEL(job), LOG_STR("status", job->status),
+			          reason);
+		else
+			log_event(LOG_WARNING, "outbox.job.failed", LOG_JOB_LABEL(job), reason);
+		o->failed++;
+	}
 }
 
 void outbox_changed(struct outbox *o, size_t partition, const struct store_changes *changes)
@@ -48,7 +52,9 @@ void outbox_changed(struct outbox *o, size_t partition, const struct store_chang
 
 	for (size_t i = 0; i < changes->n; i++) {
 		if (id == 0 ? (changes->of[i].what & STORE_CHANGE_CREATED) != 0 : changes->of[i].mailbox == id) {
-			outbox_wake(o);
+			job_queue_add(o->backend->job_queue, &outbox_count_kind, 0, 0, TURN_NORMAL);
+			if (id != 0)
+				outbox_scan_soon(o, partition); /* a long count must not delay new jobs */
 			return;
 		}
 	}
@@ -56,13 +62,13 @@ void outbox_changed(struct outbox *o, size_t partition, const struct store_chang
 
 void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox)
 {
-	mailbox_queue_add(o->queues[QUEUE_SUBMISSIONS], mailbox);
+	job_queue_add(o->backend->job_queue, &submission_kind, mailbox, mailbox, TURN_NORMAL);
 }
 
 void outbox_examine_calendars(struct outbox *o, mailbox_id_t home)
 {
-	mailbox_queue_add(o->queues[QUEUE_CALENDAR_LOCAL], home);
-	mailbox_queue_add(o->queues[QUEUE_CALENDAR_MAIL], home);
+	for (const struct job_kind *const *kind = o->calendar_kinds; *kind != NULL; kind++)
+		job_queue_add(o->backend->job_queue, *kind, home, home, TURN_NORMAL);
 }
 
 struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r)
@@ -84,8 +90,8 @@ static void count_outbox(struct outbox *o, size_t partition)
 
 	store_view_close(&v);
 	c->mailbox = m.id;
-	for (size_t i = 0; m.exists > 0 && i < LANE_KINDS && backend_may_serve(o->backend); i++)
-		lane_start(&o->lanes[i]);
+	if (m.id != 0 && backend_may_serve(o->backend))
+		outbox_scan_soon(o, partition);
 	if (m.exists > 0 && (m.highestmodseq == c->modseq || clock_mono_ms() < c->next_ms))
 		return;
 	c->modseq = m.highestmodseq;
@@ -98,58 +104,28 @@ static void count_outbox(struct outbox *o, size_t partition)
 	c->next_ms = clock_mono_ms() + (tally.jobs + m.exists) / COUNTED_PER_MS;
 }
 
-static void *watch_outboxes(void *arg)
+/* This is repeated, because no commit announces a new term or a replaced store. */
+static void count_outboxes(struct job_turn *t)
 {
-	struct outbox *o = arg;
-
-	for (unsigned seen = o->wakes; !o->is_stopping; seen = o->wakes) {
-		for (size_t i = 0; i < o->backend->stores->count; i++)
-			count_outbox(o, i);
-		if (!learner_queue_next(o))
-			outbox_sleep(o, seen, OUTBOX_IDLE_MS);
-	}
-	return NULL;
+	for (size_t i = 0; i < t->backend->stores->count; i++)
+		count_outbox(t->backend->outbox, i);
+	t->due_ms[TURN_NORMAL] = job_due_in(OUTBOX_IDLE_MS);
 }
 
-struct outbox *outbox_new(struct backend *b, struct fault *why)
+void outbox_start(struct backend *b, const struct job_kind *const *calendar_kinds)
 {
 	struct outbox *o = must_calloc(1, sizeof(*o));
-	pthread_condattr_t monotonic;
 
 	o->backend = b;
-	list_init(&o->arrivals);
-	(void)pthread_mutex_init(&o->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&o->woken, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
-	for (size_t i = 0; i < LANE_KINDS; i++)
-		lane_init(&o->lanes[i], o, (enum lane_kind)i);
-	o->queues[QUEUE_SUBMISSIONS] = mailbox_queue_new(o, "submission", submission_work);
-	o->queues[QUEUE_CALENDAR_LOCAL] = mailbox_queue_new(o, "itip", calendar_jobs_deliver);
-	o->queues[QUEUE_CALENDAR_MAIL] = mailbox_queue_new(o, "imip", calendar_jobs_mail);
+	o->loop = b->shards[0].loop;
+	o->calendar_kinds = calendar_kinds;
 	o->send_limit = send_limit_new();
-	if (!thread_start(&o->thread, "outbox", watch_outboxes, o, why))
-		outbox_free(&o);
-	return o;
-}
-
-/* The worker is counted before it looks, so either it sees the pause, or outbox_pause() sees it. */
-bool outbox_begin_job(struct outbox *o)
-{
-	o->busy++;
-	if (clock_mono_ms() >= o->paused_until_ms && backend_may_serve(o->backend))
-		return true;
-	o->busy--;
-	return false;
-}
-
-bool outbox_pause(struct outbox *o)
-{
-	if (o == NULL)
-		return true;
-	o->paused_until_ms = clock_mono_ms() + OUTBOX_PAUSE_MS;
-	return o->busy == 0;
+	list_init(&o->arrivals);
+	list_init(&o->attempts);
+	(void)pthread_mutex_init(&o->lock, NULL);
+	(void)pthread_mutex_init(&o->scan_lock, NULL);
+	b->outbox = o;
+	job_queue_add(b->job_queue, &outbox_count_kind, 0, 0, TURN_NORMAL);
 }
 
 void outbox_stop(struct outbox *o)
@@ -159,39 +135,24 @@ void outbox_stop(struct outbox *o)
 	if (o == NULL || o->is_stopping)
 		return;
 	o->is_stopping = true;
-	outbox_wake(o);
-	while (o->busy > 0 && clock_mono_ms() < until)
-		outbox_sleep(o, o->wakes, 5);
+	job_queue_stop(o->backend->job_queue);
+	while (!job_queue_pause(o->backend->job_queue) && clock_mono_ms() < until)
+		thread_sleep_us(OUTBOX_STOP_POLL_US);
 	o->is_broken_off = true;
-}
-
-void outbox_join(struct outbox *o)
-{
-	if (o == NULL)
-		return;
-	(void)pthread_join(o->thread, NULL);
-	for (size_t i = 0; i < QUEUE_KINDS; i++)
-		mailbox_queue_join(o->queues[i]);
-	for (size_t i = 0; i < LANE_KINDS; i++) {
-		for (size_t k = 0; k < o->lanes[i].worker_count; k++)
-			(void)pthread_join(o->lanes[i].workers[k].thread, NULL);
-	}
 }
 
 void outbox_free(struct outbox **o)
 {
 	if (*o == NULL)
 		return;
-	while (learner_queue_next(*o))
-		;
-	for (size_t i = 0; i < LANE_KINDS; i++)
-		lane_fini(&(*o)->lanes[i]);
-	for (size_t i = 0; i < QUEUE_KINDS; i++)
-		mailbox_queue_free(&(*o)->queues[i]);
+	while (!list_is_empty(&(*o)->arrivals))
+		free(list_shift(&(*o)->arrivals));
+	for (size_t i = 0; i < PARTITIONS_MAX; i++)
+		outbox_scan_fini(&(*o)->scans[i]);
 	map_fini(&(*o)->called_masters);
 	arena_fini(&(*o)->arena);
 	send_limit_free(&(*o)->send_limit);
-	(void)pthread_cond_destroy(&(*o)->woken);
+	(void)pthread_mutex_destroy(&(*o)->scan_lock);
 	(void)pthread_mutex_destroy(&(*o)->lock);
 	free(*o);
 	*o = NULL;
@@ -202,18 +163,9 @@ struct send_limit *outbox_send_limit(struct outbox *o)
 	return o->send_limit;
 }
 
-static struct outbox_backlog backlog_of_queues(const struct outbox *o)
-{
-	struct outbox_backlog sum = { 0 };
-
-	for (size_t i = 0; i < QUEUE_KINDS; i++)
-		mailbox_queue_add_backlog(o->queues[i], &sum);
-	return sum;
-}
-
 static uint64_t waiting_jobs(const struct outbox *o)
 {
-	uint64_t jobs = backlog_of_queues(o).jobs;
+	uint64_t jobs = job_queue_backlog(o->backend->job_queue).jobs;
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++)
 		jobs += o->counts[i].jobs;
@@ -223,7 +175,7 @@ static uint64_t waiting_jobs(const struct outbox *o)
 static uint64_t oldest_job_s(const struct outbox *o)
 {
 	const int64_t now = clock_wall_s();
-	const int64_t submitted = backlog_of_queues(o).oldest;
+	const int64_t submitted = job_queue_backlog(o->backend->job_queue).oldest;
 	int64_t oldest = submitted != 0 && submitted < now ? submitted : now;
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++) {

@@ -1,24 +1,21 @@
 /* outbox.h - the master works off the outboxes of its partitions (sieve_records.h, docs/reference/sieve-delivery.md),
- * on threads that nothing else needs. */
+ * in turns of the job queue. */
 #ifndef ROOST_BACKEND_SIEVE_OUTBOX_H
 #define ROOST_BACKEND_SIEVE_OUTBOX_H
 
-#include "backend_private.h"
+#include "job_queue.h"
 
 /* Whether the keys about the MTA fit together. */
 bool outbox_check(const struct config *c, struct fault *why);
 /* False: the sendmail program cannot be run, so no mail can be sent. */
 bool outbox_has_mta(const struct config *c);
 
-/* Its life, in this order, on the main thread. NULL with WHY: there is no thread. The others allow NULL. */
-struct outbox *outbox_new(struct backend *b, struct fault *why);
-/* Begin no jobs for the next two seconds, and return whether none is under way. A master repeats this before it hands
- * over, because the next one would send a message again that the MTA is just accepting. Any thread. */
-bool outbox_pause(struct outbox *o);
-/* Begin no more jobs. Waits at most a second for those under way, then has them broken off. */
+/* Set b->outbox, after b->job_queue. CALENDAR_KINDS ends with NULL, and their sources are calendar homes. These three
+ * functions are for the main thread, and the other two allow NULL. */
+void outbox_start(struct backend *b, const struct job_kind *const *calendar_kinds);
+/* Stop the job queue. This waits at most a second for the attempts that are running, and then has them broken off. */
 void outbox_stop(struct outbox *o);
-/* When the member has answered all requests, while the loops still run. */
-void outbox_join(struct outbox *o);
+/* After the loops have ended. */
 void outbox_free(struct outbox **o);
 
 /* The rest: any thread. A commit has made CHANGES. */

@@ -1,55 +1,22 @@
-/* outbox_calls.c - a thread of the outbox has a loop ask the writer, the directory or another server, and waits. */
+/* outbox_calls.c - the requests that a job's turn sends to the writer, the directory and other servers. */
 #include "clock.h"
 #include "directory_find.h"
-#include "imap_peer.h"
+#include "loop_wait.h"
 #include "outbox_private.h"
-#include "role.h"
 #include "server_addresses.h"
+#include "thread.h"
 #include "user_jobs.h"
 
-#define PEER_CALL_LOOK_MS 100
-#define PEER_CALL_MAX_LITERAL 4096
 #define PEER_CALL_SLOW_MS 2000
 #define PEER_CALL_MAX_AT_ONCE (LANE_WORKERS / 2)
 #define PEER_CALL_WAIT_MS 5
 #define PEER_CALL_PAUSE_FACTOR 3 /* times the duration of a slow failure */
 #define NO_SPACE_PAUSE_MS 1000
-
-void call_on_loop(struct outbox *o, loop_fn *begin, struct loop_call *c)
-{
-	c->outbox = o;
-	(void)sem_init(&c->is_over, 0, 0);
-	loop_post(o->backend->shards[0].loop, begin, c);
-	while (sem_wait(&c->is_over) != 0)
-		;
-	(void)sem_destroy(&c->is_over);
-}
-
-void end_loop_call(void *arg)
-{
-	(void)sem_post(&((struct loop_call *)arg)->is_over);
-}
-
-struct commit_call {
-	struct loop_call call;
-	size_t partition;
-	struct member_request request;
-};
-
-static void begin_commit_call(void *arg)
-{
-	struct commit_call *c = arg;
-
-	backend_submit_to(c->call.outbox->backend, c->partition, &c->request);
-}
+#define NO_SPACE_SLICE_MS 100
 
 struct intent_answer outbox_commit(struct outbox *o, size_t partition, struct intent *in, struct arena *a)
 {
-	struct commit_call c = { .partition = partition,
-		                 .request = { .intent = in, .arena = a, .done = end_loop_call, .arg = &c } };
-
-	call_on_loop(o, begin_commit_call, &c.call);
-	return c.request.answer;
+	return blocking_commit(o->backend, o->loop, partition, in, a);
 }
 
 struct intent_answer outbox_commit_with_space(struct outbox *o, size_t partition, struct intent *in, struct arena *a)
@@ -59,43 +26,27 @@ struct intent_answer outbox_commit_with_space(struct outbox *o, size_t partition
 
 		if (answer.result != STORE_NO_SPACE || o->is_stopping)
 			return answer;
-		outbox_sleep(o, o->wakes, NO_SPACE_PAUSE_MS);
+		for (unsigned ms = 0; ms < NO_SPACE_PAUSE_MS && !o->is_stopping; ms += NO_SPACE_SLICE_MS)
+			thread_sleep_us(1000 * NO_SPACE_SLICE_MS);
 	}
-}
-
-struct locate_call {
-	struct loop_call call;
-	struct member_directory_request request;
-};
-
-static void begin_locate_call(void *arg)
-{
-	struct locate_call *c = arg;
-
-	backend_call_directory(c->call.outbox->backend, &c->request);
 }
 
 enum attempt outbox_locate(struct outbox *o, struct bytes mailbox, struct arena *a, const char **server_r,
                            struct fault *why)
 {
-	struct locate_call c = { .request = {
-					 .verb = MEMBER_FIND, .name = mailbox, .done = end_loop_call, .arg = &c } };
+	struct member_directory_request r = { .verb = MEMBER_FIND, .name = mailbox };
 
-	call_on_loop(o, begin_locate_call, &c.call);
-	*server_r = arena_str(a, buffer_bytes(&c.request.found_server));
-	buffer_fini(&c.request.found_name);
-	buffer_fini(&c.request.found_server);
-	buffer_fini(&c.request.found_acl);
-	if (directory_find_is_certain(o->backend, &c.request))
-		return c.request.is_found ? ATTEMPT_DONE : ATTEMPT_NO_MAILBOX;
+	*server_r = arena_str(a, blocking_call_directory(o->backend, o->loop, &r, a).server);
+	if (directory_find_is_certain(o->backend, &r))
+		return r.is_found ? ATTEMPT_DONE : ATTEMPT_NO_MAILBOX;
 	(void)fault_set(why, FAULT_TRANSIENT, "%s",
-	                c.request.outcome == MUPDATE_OUTCOME_OK ? "a server has not reported its mailboxes yet"
-	                                                        : "the mupdate server does not answer");
+	                r.outcome == MUPDATE_OUTCOME_OK ? "a server has not reported its mailboxes yet"
+	                                                : "the mupdate server does not answer");
 	return ATTEMPT_LATER;
 }
 
 struct change_call {
-	struct loop_call call;
+	struct user_jobs *jobs;
 	struct bytes mailbox;
 	bool is_changing;
 };
@@ -104,102 +55,19 @@ static void run_change_call(void *arg)
 {
 	struct change_call *c = arg;
 
-	c->is_changing = user_jobs_is_changing(c->call.outbox->backend->user_jobs, c->mailbox);
-	end_loop_call(c);
+	c->is_changing = user_jobs_is_changing(c->jobs, c->mailbox);
 }
 
 bool outbox_name_is_stable(struct outbox *o, struct bytes mailbox, struct arena *a, struct fault *why)
 {
-	struct change_call c = { .mailbox = mailbox };
+	struct change_call c = { .jobs = o->backend->user_jobs, .mailbox = mailbox };
 	const char *server;
 
 	/* The directory's answer follows all jobs that it has announced so far. */
 	if (outbox_locate(o, mailbox, a, &server, why) == ATTEMPT_LATER)
 		return false;
-	call_on_loop(o, run_change_call, &c.call);
+	loop_call(o->loop, run_change_call, &c);
 	return !c.is_changing || fault_set(why, FAULT_TRANSIENT, "the user is being renamed or deleted");
-}
-
-struct peer_call {
-	struct loop_call call;
-	struct server_call *request;
-	char address[SERVICE_ADDRESS_MAX + 1];
-	uint64_t began_ms;
-	struct imap_peer *link;
-	struct timer *timer;
-	enum attempt result;
-	struct arena *arena;
-	struct fault *why;
-};
-
-static void end_peer_call(struct peer_call *c, enum attempt result, struct bytes text)
-{
-	c->result = result;
-	(void)fault_set(c->why, FAULT_TRANSIENT, "%s: %.*s", c->request->server, BYTES_FMT(text));
-	imap_peer_free(&c->link);
-	timer_free(&c->timer);
-	end_loop_call(c);
-}
-
-static void peer_call_ready(void *arg)
-{
-	struct peer_call *c = arg;
-
-	imap_peer_command(c->link, c->request->command, c->request->words, c->request->count);
-}
-
-static void peer_call_untagged(void *arg, const struct imap_response *r)
-{
-	struct peer_call *c = arg;
-	struct buffer literal = imap_peer_detach_literal(c->link);
-
-	(void)r;
-	if (literal.n > 0)
-		c->request->literal = arena_copy(c->arena, buffer_bytes(&literal));
-	buffer_fini(&literal);
-}
-
-static void peer_call_answered(void *arg, bool is_ok, struct bytes code, struct bytes text)
-{
-	struct peer_call *c = arg;
-
-	c->request->is_ok = is_ok;
-	c->request->code = arena_copy(c->arena, code);
-	c->request->text = arena_copy(c->arena, text);
-	end_peer_call(c, ATTEMPT_DONE, text);
-}
-
-static void peer_call_lost(void *arg, const char *why)
-{
-	struct peer_call *c = arg;
-
-	c->link = NULL;
-	end_peer_call(c, ATTEMPT_UNKNOWN, bytes_of(why));
-}
-
-static void look_at_peer_call(void *arg)
-{
-	struct peer_call *c = arg;
-
-	if (c->call.outbox->is_broken_off)
-		end_peer_call(c, ATTEMPT_UNKNOWN, BYTES_LIT("this member stops"));
-	else if (c->request->timeout_ms > 0 && clock_mono_ms() - c->began_ms >= c->request->timeout_ms)
-		end_peer_call(c, ATTEMPT_UNKNOWN, BYTES_LIT("it did not answer in time"));
-}
-
-static void begin_peer_call(void *arg)
-{
-	static const struct imap_peer_class peer_call_class = { .max_literal = PEER_CALL_MAX_LITERAL,
-		                                                .ready = peer_call_ready,
-		                                                .untagged = peer_call_untagged,
-		                                                .answered = peer_call_answered,
-		                                                .lost = peer_call_lost };
-	struct peer_call *c = arg;
-	const struct backend *b = c->call.outbox->backend;
-
-	c->link = imap_peer_new(&peer_call_class, b->cfg, b->role->tls_client, c->address, c);
-	c->timer = timer_new(loop_current(), look_at_peer_call, c);
-	timer_start(c->timer, PEER_CALL_LOOK_MS, PEER_CALL_LOOK_MS);
 }
 
 /* The calls with a timeout to one address. Without a limit, a master that hangs would occupy all workers. */
@@ -211,7 +79,7 @@ struct called_master {
 /* Wait until a further call may begin. NULL: the master is slow or silent. */
 static struct called_master *take_turn_at_master(struct outbox *o, const char *address)
 {
-	for (;; outbox_sleep(o, o->wakes, PEER_CALL_WAIT_MS)) {
+	for (;; thread_sleep_us(1000 * PEER_CALL_WAIT_MS)) {
 		struct called_master *m;
 		bool is_free, is_slow;
 		uint64_t now;
@@ -235,35 +103,38 @@ static struct called_master *take_turn_at_master(struct outbox *o, const char *a
 	}
 }
 
-static void end_turn_at_master(struct outbox *o, struct called_master *m, const struct peer_call *c)
+static void end_turn_at_master(struct outbox *o, struct called_master *m, uint64_t began_ms, bool is_answered)
 {
-	const uint64_t now = clock_mono_ms(), duration = now - c->began_ms;
+	const uint64_t now = clock_mono_ms(), duration = now - began_ms;
 
 	(void)pthread_mutex_lock(&o->lock);
 	m->calls--;
-	if (c->result == ATTEMPT_UNKNOWN && duration >= PEER_CALL_SLOW_MS)
+	if (!is_answered && duration >= PEER_CALL_SLOW_MS)
 		m->paused_until_ms = now + PEER_CALL_PAUSE_FACTOR * duration;
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
 enum attempt outbox_call_server(struct outbox *o, struct server_call *call, struct arena *a, struct fault *why)
 {
-	struct peer_call c = { .request = call, .result = ATTEMPT_LATER, .arena = a, .why = why };
+	char address[SERVICE_ADDRESS_MAX + 1];
 	struct called_master *master = NULL;
+	uint64_t began_ms;
+	bool is_answered;
 
-	if (!server_addresses_find(o->backend->server_addresses, call->server, c.address)) {
+	if (!server_addresses_find(o->backend->server_addresses, call->server, address)) {
 		(void)fault_set(why, FAULT_TRANSIENT, "%s has no master", call->server);
 		return ATTEMPT_LATER;
 	}
-	if (call->timeout_ms > 0 && (master = take_turn_at_master(o, c.address)) == NULL) {
+	if (call->timeout_ms > 0 && (master = take_turn_at_master(o, address)) == NULL) {
 		(void)fault_set(why, FAULT_TRANSIENT, "%s has not answered an earlier call", call->server);
 		return ATTEMPT_LATER;
 	}
-	c.began_ms = clock_mono_ms();
-	call_on_loop(o, begin_peer_call, &c.call);
+	began_ms = clock_mono_ms();
+	call->is_stopping = &o->is_broken_off;
+	is_answered = blocking_call_server(o->backend, o->loop, address, call, a, why);
 	if (master != NULL)
-		end_turn_at_master(o, master, &c);
-	return c.result;
+		end_turn_at_master(o, master, began_ms, is_answered);
+	return is_answered ? ATTEMPT_DONE : ATTEMPT_UNKNOWN;
 }
 
 /* The directory shows the next attempt whether a mailbox is gone or has only moved. An older server, which does not

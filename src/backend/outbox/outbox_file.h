@@ -9,7 +9,7 @@ enum xfile_word { XFILE_ID, XFILE_USER, XFILE_MAILBOX, XFILE_FLAGS, XFILE_DATE, 
 /* The id of a notice about a submission is this, the submission's id, a dot and a number. */
 #define XFILE_NOTICE "notice."
 
-/* Do it, on whichever server. A thread of the outbox. */
+/* Do it, on whichever server. Within a job's turn. */
 enum attempt outbox_file(struct outbox *o, const struct bytes words[XFILE_WORDS], struct arena *a, struct fault *why);
 /* The intent that does it here; it borrows from WORDS and lives in A. Parses the message: not on a loop. */
 enum attempt outbox_file_prepare(struct backend *b, const struct bytes words[XFILE_WORDS], struct arena *a,

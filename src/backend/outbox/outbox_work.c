@@ -283,10 +283,13 @@ static const char *job_kind_name(enum outbox_kind kind)
 	return names[kind];
 }
 
-#define LOG_OUTBOX_JOB(w) \
-	LOG_STR("job", (w)->at->id), LOG_STR("kind", job_kind_name((w)->job.kind)), LOG_BYTES("user", (w)->job.user), \
-		LOG_BYTES("to", \
-	                  (w)->job.recipient_count > 0 ? trace_censor((w)->job.recipients[0]) : (w)->job.mailbox)
+static void record_job_outcome(const struct job_work *w, enum attempt outcome)
+{
+	const struct bytes to = w->job.recipient_count > 0 ? trace_censor(w->job.recipients[0]) : w->job.mailbox;
+	const struct job_label label = { job_kind_name(w->job.kind), bytes_of(w->at->id), w->job.user, to, NULL };
+
+	outbox_record_outcome(w->outbox, &label, outcome, &w->why);
+}
 
 static void trace_job(const struct job_work *w, enum trace_kind kind)
 {
@@ -310,9 +313,7 @@ static void defer_job(struct job_work *w)
 {
 	if (w->is_taken)
 		(void)set_job_value(w, w->value, true);
-	log_event(LOG_WARNING, "outbox.job.deferred", LOG_OUTBOX_JOB(w),
-	          LOG_BYTES("why", trace_censor(bytes_of(w->why.what))));
-	outbox_note_deferral(w->outbox, &w->why);
+	record_job_outcome(w, ATTEMPT_LATER);
 }
 
 /* False: that is not journaled. */
@@ -347,7 +348,9 @@ static bool settle_inbox_job(struct job_work *w, enum attempt result)
 	if (result == ATTEMPT_REFUSED && w->job.flags.n > 0 && turn_job_to_inbox(w, BYTES_NONE))
 		result = attempt_job(w); /* it may have had no room for another keyword */
 	if (result == ATTEMPT_NO_MAILBOX && job_has_outlived(w, 2)) {
-		log_event(LOG_ERROR, "outbox.message.dropped", LOG_OUTBOX_JOB(w));
+		log_event(LOG_ERROR, "outbox.message.dropped", LOG_STR("job", w->at->id),
+		          LOG_STR("kind", job_kind_name(w->job.kind)), LOG_BYTES("user", w->job.user),
+		          LOG_BYTES("to", w->job.mailbox));
 		trace_job(w, TRACE_UNSENT);
 		return true;
 	}
@@ -379,10 +382,9 @@ static bool settle_job(struct job_work *w, enum attempt result)
 	if (kind == OUTBOX_FILE && w->job.mailbox.n == 0)
 		return settle_inbox_job(w, result);
 	if (result == ATTEMPT_DONE) {
-		log_event(LOG_INFO, "outbox.job.done", LOG_OUTBOX_JOB(w));
+		record_job_outcome(w, ATTEMPT_DONE);
 		if (kind == OUTBOX_REDIRECT)
 			trace_job(w, TRACE_REDIRECTED);
-		w->outbox->sent++;
 		return true;
 	}
 	if (result == ATTEMPT_LATER || (result == ATTEMPT_UNKNOWN && kind != OUTBOX_REPLY)) {
@@ -390,9 +392,7 @@ static bool settle_job(struct job_work *w, enum attempt result)
 			return false;
 		(void)fault_context(&w->why, "expired");
 	}
-	log_event(LOG_WARNING, "outbox.job.failed", LOG_OUTBOX_JOB(w),
-	          LOG_BYTES("why", trace_censor(bytes_of(w->why.what))));
-	w->outbox->failed++;
+	record_job_outcome(w, ATTEMPT_REFUSED);
 	if (kind != OUTBOX_REDIRECT && kind != OUTBOX_FILE)
 		return true;
 	trace_job(w, TRACE_UNSENT);

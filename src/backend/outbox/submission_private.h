@@ -5,8 +5,8 @@
 #include "outbox_private.h"
 #include "submission_store.h"
 
-/* submission_work.c: try the job of the mailbox that is due first, and remove old records. */
-mailbox_work_fn submission_work;
+/* submission_work.c: a source is a mailbox. A turn tries the job that is due first, and removes old records. */
+extern const struct job_kind submission_kind;
 
 /* submission_sender.c: whether USER, whose INBOX is ROOT, may send MESSAGE with the envelope's SENDER now. FORMER was
  * their main address when they submitted it, or is empty. DONE, LATER, or REFUSED if it names a sender that is no

@@ -6,13 +6,13 @@
  *  3. The user gets a notice about the recipients that have failed.
  *  4. If no recipient is left, the record is written and the message is expunged. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "account_login.h"
 #include "body.h"
 #include "clock.h"
 #include "hidden_names.h"
 #include "jmap_json.h"
-#include "log.h"
 #include "move_gate.h"
 #include "outbox_file.h"
 #include "registry.h"
@@ -31,6 +31,7 @@
 #define SUBMISSION_MAX_RECENT_RECORDS 1000
 
 struct submission_run {
+	struct job_turn *turn;
 	struct outbox *outbox;
 	struct arena arena;
 	struct submissions all;
@@ -188,27 +189,19 @@ static enum attempt note_recipient_result(struct submission_run *r, struct bytes
 	return outcome;
 }
 
-#define LOG_SUBMISSION(r, to) \
-	LOG_BYTES("job", (r)->job->id), LOG_STR("kind", "submission"), LOG_BYTES("user", (r)->user), \
-		LOG_BYTES("to", trace_censor(to))
-
 /* EXAMPLES has one recipient for each outcome that has occurred. */
 static void log_submission(struct submission_run *r, const struct bytes examples[ATTEMPT_NO_MAILBOX])
 {
-	if (examples[ATTEMPT_DONE].n > 0) {
-		log_event(LOG_INFO, "outbox.job.done", LOG_SUBMISSION(r, examples[ATTEMPT_DONE]));
-		r->outbox->sent++;
+	static const enum attempt outcomes[] = { ATTEMPT_DONE, ATTEMPT_REFUSED, ATTEMPT_LATER };
+
+	for (size_t i = 0; i < sizeof(outcomes) / sizeof(outcomes[0]); i++) {
+		const struct bytes to = examples[outcomes[i]];
+		const struct job_label label = { "submission", r->job->id, r->user, trace_censor(to), NULL };
+
+		if (to.n > 0)
+			outbox_record_outcome(r->outbox, &label, outcomes[i], &r->why);
 	}
-	if (examples[ATTEMPT_REFUSED].n > 0) {
-		log_event(LOG_WARNING, "outbox.job.failed", LOG_SUBMISSION(r, examples[ATTEMPT_REFUSED]),
-		          LOG_BYTES("why", trace_censor(bytes_of(r->why.what))));
-		r->outbox->failed++;
-	}
-	if (examples[ATTEMPT_LATER].n > 0) {
-		log_event(LOG_WARNING, "outbox.job.deferred", LOG_SUBMISSION(r, examples[ATTEMPT_LATER]),
-		          LOG_BYTES("why", trace_censor(bytes_of(r->why.what))));
-		outbox_note_deferral(r->outbox, &r->why);
-	}
+	job_turn_note_attempt(r->turn, examples[ATTEMPT_DONE].n > 0 || examples[ATTEMPT_LATER].n == 0);
 }
 
 /* False: the result is not journaled. */
@@ -237,7 +230,7 @@ static bool attempt_submission(struct submission_run *r, const struct outbox_job
 	log_submission(r, examples);
 	registry_set_flag(r->value, SUBMISSION_CLAIMED, was_claimed || result == ATTEMPT_UNKNOWN);
 	if (examples[ATTEMPT_LATER].n > 0)
-		return store_submission(r, mailbox_queue_retry_time(r->job->message.internaldate));
+		return store_submission(r, job_retry_time(r->job->message.internaldate));
 	(void)json_object_set_new(r->object, "undoStatus", json_string("final"));
 	return store_submission(r, r->job->time);
 }
@@ -381,8 +374,12 @@ static enum attempt load_submissions(struct submission_run *r, mailbox_id_t id)
 	return r->root.n > 0 && !move_gate_has_moved(b, r->root) ? ATTEMPT_DONE : ATTEMPT_LATER;
 }
 
-static int64_t work_on_submissions(struct submission_run *r, struct outbox_backlog *backlog)
+/* Returns when the next normal turn is due, or 0. A job has been deferred if it is due later than its user asked. */
+static int64_t work_on_submissions(struct submission_run *r)
 {
+	struct job_backlog *backlog = &r->turn->backlog;
+	int64_t retry = INT64_MAX;
+	bool is_due;
 	const int64_t now = clock_wall_s();
 	const int64_t recheck = now + (r->all.records.count > SUBMISSION_MAX_RECORDS ? SUBMISSION_RECENT_S
 	                                                                             : SUBMISSION_RECHECK_S);
@@ -390,30 +387,37 @@ static int64_t work_on_submissions(struct submission_run *r, struct outbox_backl
 	for (size_t i = 0; i < r->all.jobs.count; i++) {
 		struct submission_entry *job = &r->all.jobs.at[i];
 
-		if (r->job == NULL || job->time < r->job->time)
+		if (r->turn->type != TURN_RETRY && job->time > job->message.internaldate)
+			retry = MIN(retry, job->time);
+		else if (r->job == NULL || job->time < r->job->time)
 			r->job = job;
 		if (job->message.internaldate <= now &&
 		    (backlog->jobs++ == 0 || job->message.internaldate < backlog->oldest))
 			backlog->oldest = job->message.internaldate;
 	}
 	remove_old_submissions(r);
+	is_due = r->job != NULL && r->job->time <= now;
+	if (is_due && !advance_submission(r))
+		return clock_wall_s() + 1;
+	if (retry != INT64_MAX)
+		r->turn->due_ms[TURN_RETRY] = 1000 * MIN(retry, recheck);
 	if (r->job == NULL)
 		return r->all.records.count > 0 ? recheck : 0;
-	if (r->job->time > now)
-		return r->job->time < recheck ? r->job->time : recheck;
-	return advance_submission(r) ? now : clock_wall_s() + 1;
+	return is_due ? now : MIN(r->job->time, recheck);
 }
 
-int64_t submission_work(struct outbox *o, mailbox_id_t mailbox, struct outbox_backlog *backlog_r)
+static void run_submission_turn(struct job_turn *t)
 {
-	struct submission_run r = { .outbox = o };
-	const enum attempt found = load_submissions(&r, mailbox);
-	int64_t due = found == ATTEMPT_LATER ? clock_wall_s() + 1 : 0;
+	struct submission_run r = { .turn = t, .outbox = t->backend->outbox };
+	const enum attempt found = load_submissions(&r, t->id);
 
-	if (found == ATTEMPT_DONE)
-		due = work_on_submissions(&r, backlog_r);
+	if (found == ATTEMPT_LATER)
+		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + 1);
+	else if (found == ATTEMPT_DONE && job_turn_confirm_owner(t, r.user))
+		t->due_ms[TURN_NORMAL] = 1000 * work_on_submissions(&r);
 	json_decref(r.value);
 	buffer_fini(&r.text);
 	arena_fini(&r.arena);
-	return due;
 }
+
+const struct job_kind submission_kind = { LANE_MTA, run_submission_turn };

@@ -3,13 +3,12 @@
 #ifndef ROOST_BACKEND_DAV_CALENDAR_JOBS_H
 #define ROOST_BACKEND_DAV_CALENDAR_JOBS_H
 
-#include "backend_private.h"
 #include "call.h"
-#include "mailbox_queue.h"
+#include "job_queue.h"
 
-/* The work for the two queues of the outbox, whose mailboxes are calendar homes. The first reaches local users, and
+/* Two kinds for outbox_start(), whose sources are calendar homes. The first reaches local users, and
  * passes all other recipients to the second. So an MTA that hangs delays no local user. */
-mailbox_work_fn calendar_jobs_deliver, calendar_jobs_mail;
+extern const struct job_kind *const calendar_job_kinds[];
 
 /* A call between servers, which runs as the recipient. Its arguments are { id, sender, senderName, senderId, hasMta,
  * mailedUid }, as in struct job_offer, and its data is the iTIP message. The response is { status }. */

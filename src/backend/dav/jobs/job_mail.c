@@ -130,6 +130,7 @@ static void settle_mailing(struct job_mailing *m, const char *common)
 	const struct fault common_why = r->why;
 	/* The text of a reply may hold addresses in any form. */
 	const int reply_length = config_switch(r->pass->backend->cfg, "log_addresses") ? FAULT_WHAT_MAX : 3;
+	size_t deferred = 0;
 
 	for (size_t i = 0; i < m->count; i++) {
 		const char *reply = m->results[i].reply;
@@ -143,7 +144,27 @@ static void settle_mailing(struct job_mailing *m, const char *common)
 		else if (reply == NULL)
 			r->pass->has_mta_failed = true;
 		job_settle(r, m->slots[i], state);
+		deferred += strcmp(state, JOB_WAITS) == 0;
 	}
+	r->pass->deferred_mailings += deferred > 0;
+	job_turn_note_attempt(r->pass->turn, deferred < m->count);
+}
+
+/* Attempts are not stored, but a pass goes from old to new, so it first meets the mailings that the last one has
+ * deferred. The brake allows one of them in each retry. They rotate, since the MTA may defer only some recipients. */
+static bool hold_back_mailing(const struct job_mailing *m)
+{
+	struct job_pass *p = m->run->pass;
+	const struct job_turn *t = p->turn;
+	const size_t position = p->mailings++;
+
+	if (!job_turn_is_braked(t) || position >= t->deferred_count ||
+	    (t->type == TURN_RETRY && position == t->retry_count % t->deferred_count))
+		return false;
+	for (size_t i = 0; i < m->count; i++)
+		job_block(p, m->recipients[i]);
+	p->deferred_mailings++;
+	return true;
 }
 
 void job_send_mail(struct job_run *r)
@@ -164,7 +185,7 @@ void job_send_mail(struct job_run *r)
 				m.recipients[m.count++] = s->recipient;
 			}
 		}
-		if (m.count > 0)
+		if (m.count > 0 && !hold_back_mailing(&m))
 			settle_mailing(&m, attempt_mailing(&m, max));
 		buffer_fini(&m.text);
 	}

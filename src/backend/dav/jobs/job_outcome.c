@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "log.h"
 #include "trace.h"
 
 bool job_is_success(const char *state)
@@ -17,29 +16,20 @@ bool job_slot_waits(const struct job_run *r, const struct job_slot *s)
 	       (r->pass->route == JOB_LOCAL || strcmp(s->states[JOB_LOCAL], JOB_BY_MAIL) == 0);
 }
 
-#define LOG_JOB_SLOT(r, s) \
-	LOG_BYTES("job", (r)->job.id), LOG_STR("kind", (r)->pass->route == JOB_LOCAL ? "itip" : "imip"), \
-		LOG_BYTES("user", (r)->pass->task.user.names.user), LOG_BYTES("to", trace_censor((s)->recipient))
-
 void job_settle(struct job_run *r, struct job_slot *s, const char *state)
 {
-	const struct bytes why = trace_censor(bytes_of(r->why.what));
 	struct job_pass *p = r->pass;
+	const struct job_label label = { p->route == JOB_LOCAL ? "itip" : "imip", r->job.id, p->task.user.names.user,
+		                         trace_censor(s->recipient), state };
 
 	if (strcmp(state, JOB_WAITS) == 0) {
 		job_block(p, s->recipient);
-		log_event(LOG_WARNING, "outbox.job.deferred", LOG_JOB_SLOT(r, s), LOG_BYTES("why", why));
-		outbox_note_deferral(p->outbox, &r->why);
+		outbox_record_outcome(p->outbox, &label, ATTEMPT_LATER, &r->why);
 		return;
 	}
 	s->states[p->route] = state;
 	s->is_new = p->has_progress = true;
-	if (job_is_success(state)) {
-		log_event(LOG_INFO, "outbox.job.done", LOG_JOB_SLOT(r, s));
-		p->outbox->sent++;
-	} else if (strcmp(state, JOB_BY_MAIL) != 0 && strcmp(state, JOB_SKIPPED) != 0) {
-		log_event(LOG_WARNING, "outbox.job.failed", LOG_JOB_SLOT(r, s), LOG_STR("status", state),
-		          LOG_BYTES("why", why));
-		p->outbox->failed++;
-	}
+	if (strcmp(state, JOB_BY_MAIL) != 0 && strcmp(state, JOB_SKIPPED) != 0)
+		outbox_record_outcome(p->outbox, &label, job_is_success(state) ? ATTEMPT_DONE : ATTEMPT_REFUSED,
+		                      &r->why);
 }

@@ -364,8 +364,7 @@ static bool work_through_jobs(struct job_pass *p, const struct job_list *jobs)
 }
 
 /* Returns when the jobs that still wait are due, or 0. A job that waits for both routes counts once. */
-static int64_t survey_waiting_jobs(const struct job_pass *p, const struct job_list *jobs,
-                                   struct outbox_backlog *backlog)
+static int64_t survey_waiting_jobs(const struct job_pass *p, const struct job_list *jobs, struct job_backlog *backlog)
 {
 	int64_t newest = 0;
 
@@ -378,7 +377,7 @@ static int64_t survey_waiting_jobs(const struct job_pass *p, const struct job_li
 		if ((p->route == JOB_LOCAL || !job_waits_for(j, JOB_LOCAL)) && backlog->jobs++ == 0)
 			backlog->oldest = newest;
 	}
-	return newest != 0 ? mailbox_queue_retry_time(newest) : 0;
+	return newest != 0 ? job_retry_time(newest) : 0;
 }
 
 static struct bytes account_id_of_pass(struct job_pass *p)
@@ -421,36 +420,58 @@ static enum attempt begin_job_pass(struct job_pass *p, mailbox_id_t home)
 }
 
 /* Progress is followed by another pass, since the other route may have finished the same job concurrently. */
-static int64_t run_job_pass(struct outbox *o, mailbox_id_t home, enum job_route route, struct outbox_backlog *backlog)
+static void run_job_pass(struct job_pass *p)
 {
-	struct job_pass p = {
-		.outbox = o, .backend = o->backend, .route = route, .until_ms = clock_mono_ms() + JOB_TURN_MS
-	};
-	const enum attempt found = begin_job_pass(&p, home);
+	struct job_turn *t = p->turn;
 	struct job_list jobs = { 0 };
-	const bool ok = found == ATTEMPT_DONE && list_users_jobs(&p, &jobs) && work_through_jobs(&p, &jobs);
-	int64_t due = survey_waiting_jobs(&p, &jobs, backlog);
+	const bool ok = list_users_jobs(p, &jobs) && work_through_jobs(p, &jobs);
+	const int64_t retry = survey_waiting_jobs(p, &jobs, &t->backlog);
 
-	if (found != ATTEMPT_NO_MAILBOX && (!ok || p.has_progress))
-		due = clock_wall_s() + !ok;
-	for (size_t i = 0; route == JOB_LOCAL && p.has_progress && i < jobs.count; i++) {
+	if (!ok || p->has_progress)
+		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + !ok);
+	else if (retry != 0 && t->type == TURN_NORMAL && job_turn_is_braked(t))
+		t->due_ms[TURN_RETRY] = TURN_NOW; /* frequent changes must not postpone the retry forever */
+	else
+		t->due_ms[p->route == JOB_MAIL ? TURN_RETRY : TURN_NORMAL] = 1000 * retry;
+	/* A pass that has ended early has not met all deferred mailings. */
+	if ((ok && !p->has_mta_failed) || p->deferred_mailings > t->deferred_count)
+		t->deferred_count = p->deferred_mailings;
+	t->retry_count += t->type == TURN_RETRY;
+	for (size_t i = 0; p->route == JOB_LOCAL && p->has_progress && i < jobs.count; i++) {
 		if (job_waits_for(&jobs.at[i], JOB_MAIL)) {
-			mailbox_queue_add(o->queues[QUEUE_CALENDAR_MAIL], home);
+			job_queue_add(p->backend->job_queue, calendar_job_kinds[JOB_MAIL], t->id, t->id, TURN_NORMAL);
 			break;
 		}
 	}
+}
+
+static void run_calendar_turn(struct job_turn *t, enum job_route route)
+{
+	struct job_pass p = { .turn = t,
+		              .outbox = t->backend->outbox,
+		              .backend = t->backend,
+		              .route = route,
+		              .until_ms = clock_mono_ms() + JOB_TURN_MS };
+	const enum attempt found = begin_job_pass(&p, t->id);
+
+	if (found == ATTEMPT_LATER)
+		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + 1);
+	else if (found == ATTEMPT_DONE && (route == JOB_LOCAL || job_turn_confirm_owner(t, p.task.user.names.user)))
+		run_job_pass(&p);
 	map_fini(&p.blocked);
 	buffer_fini(&p.mailed.hashes);
 	mail_task_fini(&p.task);
-	return due;
 }
 
-int64_t calendar_jobs_deliver(struct outbox *o, mailbox_id_t home, struct outbox_backlog *backlog_r)
+static void run_itip_turn(struct job_turn *t)
 {
-	return run_job_pass(o, home, JOB_LOCAL, backlog_r);
+	run_calendar_turn(t, JOB_LOCAL);
 }
 
-int64_t calendar_jobs_mail(struct outbox *o, mailbox_id_t home, struct outbox_backlog *backlog_r)
+static void run_imip_turn(struct job_turn *t)
 {
-	return run_job_pass(o, home, JOB_MAIL, backlog_r);
+	run_calendar_turn(t, JOB_MAIL);
 }
+
+static const struct job_kind itip_kind = { LANE_CALENDAR, run_itip_turn }, imip_kind = { LANE_MTA, run_imip_turn };
+const struct job_kind *const calendar_job_kinds[] = { [JOB_LOCAL] = &itip_kind, [JOB_MAIL] = &imip_kind, NULL };

@@ -25,6 +25,7 @@ struct job_mailed {
 };
 
 struct job_pass {
+	struct job_turn *turn;
 	struct outbox *outbox;
 	struct backend *backend;
 	enum job_route route;
@@ -32,6 +33,7 @@ struct job_pass {
 	struct bytes root, account_id; /* the id is empty if the account is not known */
 	struct map blocked;            /* the recipients that have an earlier message waiting */
 	struct job_mailed mailed;
+	size_t mailings, deferred_mailings; /* so far, including those that the brake has held back */
 	bool has_progress, has_mta_failed;
 	uint64_t until_ms; /* the end of the user's turn */
 };

@@ -15,7 +15,7 @@ struct http_message {
 	uint64_t max_body;
 	bool defers_length_check; /* the caller compares LENGTH with MAX_BODY, after the head */
 	struct buffer method, target, host, body;
-	struct buffer fields; /* for http_fields_next(); names are in lower case */
+	struct buffer fields; /* for http_fields_next(); names are in lower case, unless the parser is lenient */
 	size_t field_count, field_bytes;
 	uint64_t length; /* Content-Length */
 	bool has_host, has_length, expects_continue;

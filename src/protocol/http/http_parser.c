@@ -8,6 +8,11 @@
 #define MAX_CHUNK_DIGITS 15
 #define MAX_EXTENSION_BYTES 4096 /* in all chunks of a request */
 
+static bool is_lenient(const struct http_parser *p)
+{
+	return p->max_lenient_head > 0;
+}
+
 static void clear_line(struct http_parser *p)
 {
 	if (p->line.n > 0)
@@ -42,10 +47,11 @@ static bool parse_request_target(struct http_message *m, struct bytes target)
 static bool parse_request_line(struct http_parser *p, struct http_message *m, struct bytes line)
 {
 	const size_t first = bytes_find(line, ' '), last = bytes_rfind(line, ' ');
+	const struct bytes method = bytes_sub(line, 0, first), target = bytes_sub(line, first + 1, last - first - 1);
 	const struct bytes version = bytes_from(line, last + 1);
 
 	/* Some clients send an empty line after a body. */
-	if (line.n == 0 && !p->has_skipped_line) {
+	if (line.n == 0 && (!p->has_skipped_line || is_lenient(p))) {
 		p->has_skipped_line = true;
 		return true;
 	}
@@ -56,8 +62,12 @@ static bool parse_request_line(struct http_parser *p, struct http_message *m, st
 		return http_message_refuse(m, 505, "The version of HTTP is not supported.");
 	p->wants_close = p->is_version_1_0 = version.p[7] == '0';
 	p->state = HTTP_AT_FIELD;
-	return http_message_set_method(m, bytes_sub(line, 0, first)) &&
-	       parse_request_target(m, bytes_sub(line, first + 1, last - first - 1));
+	if (!is_lenient(p))
+		return http_message_set_method(m, method) && parse_request_target(m, target);
+	p->wants_close = true;
+	buffer_add(&m->method, method);
+	buffer_add(&m->target, bytes_trim(target));
+	return true;
 }
 
 static bool parse_transfer_coding(struct http_parser *p, struct http_message *m, struct bytes value)
@@ -73,15 +83,27 @@ static bool parse_transfer_coding(struct http_parser *p, struct http_message *m,
 	                           "The only supported Transfer-Encoding is chunked.");
 }
 
+static bool add_lenient_field(struct http_message *m, struct bytes name, struct bytes value)
+{
+	if (bytes_equal_nocase_str(name, "Content-Length") && !m->has_length)
+		m->has_length = bytes_to_u64(value, UINT64_MAX, &m->length);
+	if (bytes_equal_nocase_str(name, "Expect"))
+		m->expects_continue = bytes_equal_nocase_str(value, "100-continue");
+	http_fields_add(&m->fields, name, value);
+	return true;
+}
+
 static bool parse_field_line(struct http_parser *p, struct http_message *m, struct bytes line)
 {
 	const struct bytes name = bytes_sub(line, 0, bytes_find(line, ':'));
 	const struct bytes value = bytes_trim(bytes_from(line, name.n + 1));
 
 	if (line.p[0] == ' ' || line.p[0] == '\t')
-		return http_message_refuse(m, 400, "A field is folded over several lines.");
+		return is_lenient(p) || http_message_refuse(m, 400, "A field is folded over several lines.");
 	if (name.n == line.n)
 		return http_message_refuse(m, 400, "A field has no colon.");
+	if (is_lenient(p))
+		return add_lenient_field(m, name, value);
 	if (p->state == HTTP_AT_TRAILER)
 		return http_message_skip_field(m, name, value);
 	if (!http_message_add_field(m, name, value))
@@ -93,7 +115,7 @@ static bool parse_field_line(struct http_parser *p, struct http_message *m, stru
 
 static bool finish_head(struct http_parser *p, struct http_message *m)
 {
-	if (!m->has_host && !p->is_version_1_0)
+	if (!m->has_host && !p->is_version_1_0 && !is_lenient(p))
 		return http_message_refuse(m, 400, "Host is missing.");
 	if (m->has_length && p->is_chunked)
 		return http_message_refuse(m, 400, "The request has both Content-Length and Transfer-Encoding.");
@@ -164,6 +186,9 @@ struct line_limit {
 
 static struct line_limit next_line_limit(const struct http_parser *p, const struct http_message *m)
 {
+	if (is_lenient(p))
+		return (struct line_limit){ p->max_lenient_head - p->line_bytes, p->state == HTTP_AT_FIELD ? 431 : 414,
+			                    "the head is too long" };
 	switch (p->state) {
 	case HTTP_AT_REQUEST_LINE:
 		return (struct line_limit){ MAX_REQUEST_LINE, 414, "The URL is longer than 8 KiB." };
@@ -181,20 +206,22 @@ static bool feed_line(struct http_parser *p, struct http_message *m, struct byte
 {
 	const struct line_limit limit = next_line_limit(p, m);
 	struct bytes line = bytes_sub(*in, 0, limit.bytes - p->line.n);
+	const bool is_at_line_end = in->p[0] == '\r' || (in->p[0] == '\n' && is_lenient(p));
 	bool ok;
 
 	/* A TLS client would otherwise wait for its timeout. */
-	if (!http_parser_has_begun(p) && in->p[0] != '\r' && !http_is_token(bytes_sub(*in, 0, 1)))
+	if (!http_parser_has_begun(p) && !is_at_line_end && !http_is_token(bytes_sub(*in, 0, 1)))
 		return http_message_refuse(m, 400, "The input is not an HTTP request without TLS.");
 	line = bytes_sub(line, 0, bytes_find(line, '\n') + 1);
 	*in = bytes_from(*in, line.n);
 	buffer_add(&p->line, line);
 	line = buffer_bytes(&p->line);
-	if (line.p[line.n - 1] != '\n')
+	if (!bytes_ends(line, BYTES_LIT("\n")))
 		return line.n < limit.bytes || http_message_refuse(m, limit.status, limit.reason);
-	if (line.n < 2 || bytes_find(line, '\r') != line.n - 2)
+	if (!is_lenient(p) && (line.n < 2 || bytes_find(line, '\r') != line.n - 2))
 		return http_message_refuse(m, 400, "A line has a bare CR or LF.");
-	ok = parse_line(p, m, bytes_sub(line, 0, line.n - 2));
+	p->line_bytes += line.n;
+	ok = parse_line(p, m, bytes_sub(line, 0, line.n - (bytes_ends(line, BYTES_LIT("\r\n")) ? 2 : 1)));
 	clear_line(p);
 	return ok;
 }

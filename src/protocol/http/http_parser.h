@@ -1,7 +1,11 @@
 /* http_parser.h - reads one HTTP/1.1 request (RFC 9112) from input that arrives in pieces. Pure.
  *
  * Everything that two programs could frame differently is refused. The result does not depend on how the input is
- * split. */
+ * split.
+ *
+ * The lenient mode is for connections that carry only one request, so that no second one can be smuggled in. It accepts
+ * the hand-written requests of health checks: bare LFs, any method and target, and any fields. Only Content-Length and
+ * Expect are interpreted, and only if they are valid. */
 #ifndef ROOST_HTTP_PARSER_H
 #define ROOST_HTTP_PARSER_H
 
@@ -26,6 +30,8 @@ enum http_parser_state {
 
 /* Zero-initialize for each request. */
 struct http_parser {
+	size_t max_lenient_head; /* in bytes; the caller sets it to select the lenient mode */
+	size_t line_bytes;       /* of all complete lines */
 	enum http_parser_state state;
 	struct buffer line; /* incomplete */
 	uint64_t data_left; /* of the body or the chunk */

@@ -32,17 +32,28 @@ bool http_percent_decode(struct bytes text, bool plus_is_space, struct buffer *t
 	return true;
 }
 
-struct bytes http_query_value(struct bytes query, const char *name)
+/* The first parameter NAME with its value; empty if there is none. */
+static struct bytes find_parameter(struct bytes query, const char *name)
 {
 	while (query.n > 0) {
 		const struct bytes parameter = bytes_sub(query, 0, bytes_find(query, '&'));
 		const size_t sign = bytes_find(parameter, '=');
 
 		if (bytes_equal_nocase_str(bytes_sub(parameter, 0, sign), name))
-			return bytes_from(parameter, sign + 1);
+			return parameter;
 		query = bytes_from(query, parameter.n + 1);
 	}
 	return BYTES_NONE;
+}
+
+bool http_query_has(struct bytes query, const char *name)
+{
+	return find_parameter(query, name).n > 0;
+}
+
+struct bytes http_query_value(struct bytes query, const char *name)
+{
+	return bytes_from(find_parameter(query, name), bytes_of(name).n + 1);
 }
 
 bool http_basic_credentials(struct bytes authorization_value, struct buffer *secret, struct bytes *user_r,

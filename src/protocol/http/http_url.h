@@ -10,6 +10,8 @@ void http_percent_encode(struct buffer *to, struct bytes text);
 bool http_percent_decode(struct bytes text, bool plus_is_space, struct buffer *to);
 /* The value of the first parameter NAME, in any case, in QUERY. It is still encoded, and empty if there is none. */
 struct bytes http_query_value(struct bytes query, const char *name);
+/* Whether QUERY has that parameter, with or without a value. */
+bool http_query_has(struct bytes query, const char *name);
 /* Decode the value of an Authorization field into SECRET, which starts empty and which the caller wipes. USER_R and
  * PASSWORD_R point into it. Returns false if the value is malformed or has another scheme than Basic. */
 bool http_basic_credentials(struct bytes authorization_value, struct buffer *secret, struct bytes *user_r,

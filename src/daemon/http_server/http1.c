@@ -73,6 +73,13 @@ static void write_response_head(struct http_exchange *x, unsigned status, bool i
 	buffer_fini(&head);
 }
 
+void http_accept_tunnel(struct http_exchange *x, struct tls_context *tls)
+{
+	write_response_head(x, 200, false);
+	conn_start_tls_server_for(x->connection->conn, tls, TLS_FOR_CLUSTER);
+	http_exchange_free(x);
+}
+
 static void finish_response(struct http_connection *h, bool is_last)
 {
 	if (is_last)

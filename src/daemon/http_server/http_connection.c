@@ -13,8 +13,9 @@ uint64_t http_timeout_ms(const struct http_connection *h, const char *key)
 void http_note_refusal(struct http_connection *h, const char *peer, unsigned status, const char *reason)
 {
 	atomic_fetch_add(&h->service->refusals, 1);
-	log_event(LOG_INFO, "http.request.refused", LOG_U64("conn", conn_id(h->conn)), LOG_STR("peer", peer),
-	          LOG_U64("status", status), LOG_STR("why", reason));
+	if (!h->service->is_admin_port)
+		log_event(LOG_INFO, "http.request.refused", LOG_U64("conn", conn_id(h->conn)), LOG_STR("peer", peer),
+		          LOG_U64("status", status), LOG_STR("why", reason));
 }
 
 void http_connection_close(struct http_connection *h)
@@ -58,18 +59,18 @@ static void on_http_eof(struct conn *c, void *arg)
 {
 	struct http_connection *h = arg;
 
-	if (h->version == &http1_version)
+	if (h->version == &http1_version && !h->aborts_at_eof)
 		on_http_traffic(c, h);
 	else
 		http_connection_close(h);
 }
 
-/* An exchange has its own deadline, or its handler has. */
+/* An exchange has its own deadline, or its handler has, except at the admin port. */
 static void on_http_silence(struct conn *c, void *arg)
 {
 	struct http_connection *h = arg;
 
-	if (conn_pending(c) > 0)
+	if (conn_pending(c) > 0 || h->service->is_admin_port)
 		conn_abort(c);
 	else if (list_is_empty(&h->exchanges) && list_is_empty(&h->streams))
 		http_connection_close(h);
@@ -111,6 +112,10 @@ struct http_connection *http_connection_new(struct http_service *service, struct
 	list_init(&h->exchanges);
 	list_init(&h->streams);
 	conn_set_events(c, &events, h);
+	if (service->is_admin_port) {
+		h->version = &http1_version;
+		return h;
+	}
 	conn_serve_client(c, service->inflight);
 	conn_set_deadline(c, conn_time_left(c, http_timeout_ms(h, "http_request_timeout_s")));
 	return h;

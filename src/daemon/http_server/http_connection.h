@@ -11,6 +11,10 @@ struct http_connection;
 
 /* What all HTTP connections of a daemon share. It outlives them. */
 struct http_service {
+	/* The admin port serves monitoring and tools, and needs only HANDLE and CLOSED. A connection carries one HTTP/1
+	 * request, which is parsed leniently (http_parser.h) and handled before its body. Errors are plain text. No key
+	 * applies and nothing is logged; the owner limits the time with conn_set_timeout(). */
+	bool is_admin_port;
 	const struct config *config;
 	struct login_service *login_service;
 	struct inflight *inflight;

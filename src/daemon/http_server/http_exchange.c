@@ -15,6 +15,8 @@
 /* A body that its handler has accepted must grow by this much in each http_request_timeout_s. */
 #define BODY_STEP (16 * 1024)
 #define MAX_COPIED_BODY (64 * 1024)
+#define MAX_ADMIN_HEAD (32 * 1024)
+#define MAX_TUNNELLED_HEAD (16 * 1024)
 
 static void on_request_late(void *arg)
 {
@@ -33,7 +35,8 @@ static void on_request_late(void *arg)
 
 static void start_request_deadline(struct http_exchange *x)
 {
-	timer_start(x->deadline, http_timeout_ms(x->connection, "http_request_timeout_s"), 0);
+	if (!x->connection->service->is_admin_port)
+		timer_start(x->deadline, http_timeout_ms(x->connection, "http_request_timeout_s"), 0);
 }
 
 struct http_exchange *http_exchange_new(struct http_connection *h)
@@ -42,7 +45,10 @@ struct http_exchange *http_exchange_new(struct http_connection *h)
 
 	x->connection = h;
 	x->client = http_real_peer(h);
-	x->message.max_body = config_number(h->service->config, "http_max_body");
+	if (h->service->is_admin_port)
+		x->parser.max_lenient_head = x->client.is_tls ? MAX_TUNNELLED_HEAD : MAX_ADMIN_HEAD;
+	else
+		x->message.max_body = config_number(h->service->config, "http_max_body");
 	x->message.defers_length_check = true;
 	x->began_ns = clock_mono_ns();
 	x->deadline = timer_new(conn_loop(h->conn), on_request_late, x);
@@ -79,16 +85,22 @@ static void invite_or_refuse_body(struct http_exchange *x)
 	x->connection->version->invite(x);
 }
 
-/* A small body is read first in any case, so that the connection survives a failed login. */
+/* A small body is read first on the ports for users, so that the connection survives a failed login. */
+static bool is_handled_before_body(const struct http_connection *h, const struct http_message *m)
+{
+	const struct bytes target = buffer_bytes(&m->target);
+	const bool is_small = m->has_length && m->length <= SMALL_REQUEST / 2 && m->length <= m->max_body;
+
+	return h->service->is_admin_port ||
+	       (!is_small && h->service->reads_body(h->arg, bytes_sub(target, 0, bytes_find(target, '?'))));
+}
+
 void http_exchange_await_body(struct http_exchange *x)
 {
-	const struct http_connection *h = x->connection;
 	struct http_message *m = &x->message;
-	const struct bytes target = buffer_bytes(&m->target);
 
 	http_find_client(x);
-	if ((m->has_length && m->length <= SMALL_REQUEST / 2 && m->length <= m->max_body) ||
-	    !h->service->reads_body(h->arg, bytes_sub(target, 0, bytes_find(target, '?')))) {
+	if (!is_handled_before_body(x->connection, m)) {
 		invite_or_refuse_body(x);
 		return;
 	}
@@ -130,7 +142,7 @@ bool http_exchange_charge(struct http_exchange *x)
 		x->body_steps = x->message.body.n / BODY_STEP;
 		start_request_deadline(x);
 	}
-	return size <= (is_oldest ? SMALL_REQUEST : SMALL_REQUEST / 8) ||
+	return size <= (is_oldest ? SMALL_REQUEST : SMALL_REQUEST / 8) || x->connection->service->inflight == NULL ||
 	       conn_charge(x->connection->conn, &x->share, size) ||
 	       http_message_refuse(&x->message, 503, x->share.refusal);
 }
@@ -191,7 +203,10 @@ static void abort_handler(struct http_exchange *x)
 void http_exchange_fail(struct http_exchange *x, unsigned status, const char *detail)
 {
 	abort_handler(x);
-	http_respond_problem(x, status, "%s", detail);
+	if (x->connection->service->is_admin_port)
+		http_respond_line(x, status, detail);
+	else
+		http_respond_problem(x, status, "%s", detail);
 }
 
 void http_exchange_abort(struct http_exchange *x)
@@ -244,6 +259,11 @@ void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg)
 	x->abort_arg = arg;
 }
 
+void http_abort_at_eof(struct http_exchange *x)
+{
+	x->connection->aborts_at_eof = true;
+}
+
 void http_hide_path(struct http_exchange *x)
 {
 	x->hides_path = true;
@@ -262,11 +282,16 @@ static void add_default_field(struct http_exchange *x, const char *name, const c
 
 static void add_standard_fields(struct http_exchange *x, unsigned status)
 {
+	const bool is_admin_port = x->connection->service->is_admin_port;
 	char date[UTC_TEXT];
 
+	if (is_admin_port && status == 101)
+		return;
 	utc_text(clock_wall_s(), UTC_IN_HTTP, date);
 	add_default_field(x, "Date", date);
 	add_default_field(x, "Cache-Control", "no-store");
+	if (is_admin_port)
+		return;
 	add_default_field(x, "X-Content-Type-Options", "nosniff");
 	if (status == 429 || status == 503)
 		add_default_field(x, "Retry-After", "5");
@@ -279,10 +304,11 @@ void http_exchange_note_response(struct http_exchange *x, unsigned status)
 
 	add_standard_fields(x, status);
 	atomic_fetch_add(&h->service->responses, 1);
-	log_event(LOG_DEBUG, "http.request.answered", LOG_U64("conn", conn_id(h->conn)),
-	          LOG_STR("version", h->version->name), LOG_BYTES("method", method),
-	          LOG_BYTES("path", x->hides_path ? BYTES_LIT("(secret)") : x->request.path), LOG_U64("status", status),
-	          LOG_NS("dur", clock_mono_ns() - x->began_ns));
+	if (!h->service->is_admin_port)
+		log_event(LOG_DEBUG, "http.request.answered", LOG_U64("conn", conn_id(h->conn)),
+		          LOG_STR("version", h->version->name), LOG_BYTES("method", method),
+		          LOG_BYTES("path", x->hides_path ? BYTES_LIT("(secret)") : x->request.path),
+		          LOG_U64("status", status), LOG_NS("dur", clock_mono_ns() - x->began_ns));
 	list_remove(&x->in_connection);
 }
 
@@ -310,6 +336,14 @@ void http_respond_buffer(struct http_exchange *x, unsigned status, const char *t
 		*body = (struct buffer){ 0 };
 	}
 	http_respond(x, status, type, content);
+}
+
+void http_respond_line(struct http_exchange *x, unsigned status, const char *text)
+{
+	char *line = must_printf("%s\n", text);
+
+	http_respond(x, status, HTTP_PLAIN_TEXT, bytes_of(line));
+	free(line);
 }
 
 void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)

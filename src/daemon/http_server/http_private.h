@@ -47,6 +47,7 @@ struct http_connection {
 	struct conn_client *proxy;          /* owned; the real peer, from the first forwarded request on */
 	struct http2 *http2;
 	bool is_retiring, is_closing;
+	bool aborts_at_eof;
 };
 
 enum http_stage {

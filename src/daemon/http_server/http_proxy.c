@@ -29,7 +29,7 @@ void http_find_client(struct http_exchange *x)
 	struct http_connection *h = x->connection;
 	struct bytes addresses, schemes;
 
-	if (!trusted_proxies_have(h->service->config, &x->client))
+	if (h->service->is_admin_port || !trusted_proxies_have(h->service->config, &x->client))
 		return;
 	addresses = http_field(x, "X-Forwarded-For");
 	schemes = http_field(x, "X-Forwarded-Proto");

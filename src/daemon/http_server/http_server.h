@@ -7,12 +7,14 @@
 
 #include "login.h"
 
+#define HTTP_PLAIN_TEXT "text/plain; charset=utf-8"
+
 struct http_exchange;
 
 /* All of it is borrowed from the exchange. */
 struct http_request {
 	struct bytes method; /* HEAD stays HEAD; the server drops the response's body */
-	struct bytes path;   /* begins with a slash, and is still percent-encoded */
+	struct bytes path;   /* begins with a slash, except at the admin port, and is still percent-encoded */
 	struct bytes query;  /* without the question mark, and still percent-encoded */
 	struct bytes host;   /* Host or :authority, with its port if it has one */
 	struct bytes body;
@@ -33,18 +35,25 @@ struct conn *http_conn(const struct http_exchange *x);
 void http_hide_path(struct http_exchange *x);
 
 /* Add a field to the response. VALUE is copied; control characters in it are replaced. The server adds
- * Date, "Cache-Control: no-store" and nosniff, and Retry-After to 429 and 503, unless the handler has. */
+ * Date, "Cache-Control: no-store" and nosniff, and Retry-After to 429 and 503, unless the handler has. The admin port
+ * gets only the first two. */
 void http_add_field(struct http_exchange *x, const char *name, struct bytes value);
 /* Send the response and end X, from the handler or later. BODY is copied. TYPE is NULL if there is no body. */
 void http_respond(struct http_exchange *x, unsigned status, const char *type, struct bytes body);
 /* The same, but a large *BODY is moved out instead of copied. The caller still frees it. */
 void http_respond_buffer(struct http_exchange *x, unsigned status, const char *type, struct buffer *body);
+/* The same with TEXT and a line end, as plain text. */
+void http_respond_line(struct http_exchange *x, unsigned status, const char *text);
 /* The same with an RFC 9457 problem: { "type": "about:blank", "title", "status", "detail" }. The server uses this form
- * for its own errors too. */
+ * for its own errors too, except at the admin port. */
 void http_respond_problem(struct http_exchange *x, unsigned status, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 /* FN(ARG) is called instead if the client leaves, or the daemon stops, before the response. X is gone afterwards. */
 void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg);
+/* From now on, a client that has only ended its direction of X's connection counts as having left. */
+void http_abort_at_eof(struct http_exchange *x);
+/* Accept a CONNECT request at the admin port, and end X. TLS starts, and one more request follows inside it. */
+void http_accept_tunnel(struct http_exchange *x, struct tls_context *tls);
 
 /* Without IS_COMPLETE the body is too large, and FN must respond before it returns. */
 typedef void http_body_fn(struct http_exchange *x, bool is_complete, void *arg);

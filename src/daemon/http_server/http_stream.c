@@ -65,7 +65,8 @@ static void report_stream_end(void *arg)
 {
 	struct http_stream *s = arg;
 
-	s->class->ended(s->arg);
+	if (s->class->ended != NULL)
+		s->class->ended(s->arg);
 	loop_release(loop_current());
 	free(s);
 }

@@ -15,7 +15,7 @@ struct http_stream_class {
 	void (*proceed)(void *arg);
 	/* The server wants to close the connection, so the owner should end the stream soon. Called at most once. */
 	void (*retire)(void *arg);
-	/* The stream has ended, for any reason, and is freed when this returns. Called exactly once. */
+	/* The stream has ended, for any reason, and is freed when this returns. Called exactly once, unless NULL. */
 	void (*ended)(void *arg);
 };
 

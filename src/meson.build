@@ -46,7 +46,7 @@ layer_uses = {
   'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts'],
   'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'sources'],
   'daemon/http_server': ['base', 'http', 'net', 'auth', 'registry', 'login'],
-  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'client', 'objects', 'events', 'auth', 'groups', 'login', 'session', 'peer', 'admin', 'registry', 'accounts', 'sending', 'sources', 'postfix'],
+  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'client', 'objects', 'events', 'auth', 'groups', 'login', 'session', 'http_server', 'peer', 'admin', 'registry', 'accounts', 'sending', 'sources', 'postfix'],
   'engine/replica': ['base'],
   'engine/store/common': ['base', 'names'],
   'engine/store/journal': ['base', 'common'],

@@ -85,7 +85,7 @@ void drain_open_admin(struct role *r)
 	d->path = must_printf("%s/draining.sock", config_string(r->config, "configdirectory"));
 	d->admin = admin_open_local(d->path, &why);
 	d->file = local_file(d->path);
-	if (d->admin == NULL || !admin_serve(d->admin, &r->source, &why))
+	if (d->admin == NULL || !admin_serve(d->admin, r, &why))
 		log_event(LOG_WARNING, "role.drain.unseen", LOG_FAULT(&why));
 }
 
@@ -99,7 +99,7 @@ void drain_end(struct role *r)
 	timer_free(&d->look);
 	if (d->admin != NULL && local_file(d->path) == d->file)
 		(void)unlink(d->path);
-	admin_stop(&d->admin);
+	admin_close(&d->admin);
 	free(d->path);
 	free(d);
 }

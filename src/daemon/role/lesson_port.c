@@ -11,10 +11,9 @@
 
 #include "account.h"
 #include "file.h"
-#include "http_client.h"
-#include "http_head.h"
 #include "map.h"
 #include "registry.h"
+#include "rspamd_client.h"
 
 #define RECENT_LESSONS 4096
 #define MAX_PROGRAM_LIST_BYTES 65536
@@ -118,7 +117,7 @@ void lesson_port_reload(void)
 	check_lesson_token(NULL, BYTES_NONE);
 }
 
-static bool is_lesson_token(struct bytes given)
+bool lesson_port_is_token(struct bytes given)
 {
 	bool is_right;
 
@@ -129,19 +128,9 @@ static bool is_lesson_token(struct bytes given)
 	return is_right;
 }
 
-const char *lesson_port_admit(struct bytes head, struct lesson *lesson_r)
+bool lesson_port_can_learn(void)
 {
-	const struct bytes kind = http_head_field(head, "Roost-Lesson");
-
-	if (!lesson_port.can_learn)
-		return "404 Not Found";
-	if (!is_lesson_token(http_head_field(head, "Roost-Token")))
-		return "403 Forbidden";
-	lesson_r->is_spam = bytes_equal_str(kind, "spam");
-	if ((!lesson_r->is_spam && !bytes_equal_str(kind, "ham")) ||
-	    !bytes_to_u64(http_head_field(head, "Roost-Order"), UINT64_MAX, &lesson_r->order))
-		return "400 Bad Request";
-	return NULL;
+	return lesson_port.can_learn;
 }
 
 /* After an outage, lessons are retried in any order. The user's last decision about a message has to win. */
@@ -159,36 +148,10 @@ static bool is_lesson_superseded(const struct lesson *lesson, struct bytes messa
 	return is_superseded;
 }
 
-static bool is_lesson_cancelled(void *is_cancelled)
-{
-	return *(atomic_bool *)is_cancelled;
-}
-
-/* 204: the message has too few words. 208: it is known already. 400: it cannot be parsed. */
 bool lesson_port_teach(const struct config *config, const struct lesson *lesson, struct bytes message,
                        atomic_bool *is_cancelled, struct fault *why)
 {
-	const struct http_request request = {
-		.url = lesson->is_spam ? "http://localhost/learnspam" : "http://localhost/learnham",
-		.unix_socket = config_string(config, "spam_filter_socket"),
-		.headers = { "Content-Type: message/rfc822", "Learn-Type: bulk" },
-		.is_post = true,
-		.body = message,
-		.timeout_ms = LESSON_TIMEOUT_MS / 2,
-		.is_cancelled = is_lesson_cancelled,
-		.arg = is_cancelled,
-	};
-	struct http_response r;
-	bool ok;
-
-	if (is_lesson_superseded(lesson, message))
-		return true;
-	if (!http_client_send(NULL, &request, &r))
-		ok = fault_set(why, FAULT_TRANSIENT, "Rspamd does not answer at %s: %s", request.unix_socket, r.error);
-	else
-		ok = r.status / 100 == 2 || r.status == 400 ||
-		     fault_set(why, FAULT_TRANSIENT, "Rspamd answers with the status %ld, as it does without Redis",
-		               r.status);
-	http_response_fini(&r);
-	return ok;
+	return is_lesson_superseded(lesson, message) ||
+	       rspamd_learn(config_string(config, "spam_filter_socket"), lesson->is_spam, message,
+	                    LESSON_TIMEOUT_MS / 2, is_cancelled, why);
 }

@@ -23,8 +23,9 @@ struct lesson {
 void lesson_port_start(const struct config *config);
 /* Check again whether it has one. Does nothing before lesson_port_start(). On the same thread. */
 void lesson_port_reload(void);
-/* Read the HEAD of a request. Returns NULL, or the HTTP status with which it is refused. Any thread. */
-const char *lesson_port_admit(struct bytes head, struct lesson *lesson_r);
+/* Whether this host accepts lessons, and whether GIVEN is the token that they need. Any thread. */
+bool lesson_port_can_learn(void);
+bool lesson_port_is_token(struct bytes given);
 /* Pass MESSAGE to the filter. This blocks, and gives up soon after *IS_CANCELLED is set. False with WHY: the lesson
  * has to be repeated. */
 bool lesson_port_teach(const struct config *config, const struct lesson *lesson, struct bytes message,

@@ -18,9 +18,7 @@ layer_sources += files(
   'successor.c',
   'supervisor.c',
   'takeover.c',
-  'trace_http.c',
-  'trace_legacy.c',
-  'trace_port.c',
   'traffic.c',
   'watchdog.c',
 )
+layer_dirs = ['admin_port']

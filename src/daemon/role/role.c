@@ -26,7 +26,6 @@
 #include "thread.h"
 #include "time_trust.h"
 #include "trace.h"
-#include "trace_port.h"
 #include "trusted_proxies.h"
 
 #define REGISTRY_MIN_MAP (32u << 20)
@@ -175,12 +174,9 @@ bool role_serve_admin(struct role *r, struct fault *why)
 {
 	r->source = r->class->admin;
 	r->source.arg = r->arg;
-	r->source.config = r->config;
 	role_facts_begin(r);
-	r->source.trace = trace_is_on() ? trace_port_accept : NULL;
-	r->source.trace_arg = r;
 	r->source.finish_metrics = monitoring_finish_metrics;
-	return r->admin == NULL || admin_serve(r->admin, &r->source, why);
+	return r->admin == NULL || admin_serve(r->admin, r, why);
 }
 
 static bool start_loops(struct role *r, struct fault *why)
@@ -326,11 +322,11 @@ static bool close_all(struct role *r, struct fault *why)
 {
 	bool is_well;
 
-	admin_stop(&r->admin);
-	trace_port_close(r);
+	admin_stop(r->admin);
 	if (r->class->end != NULL)
 		r->class->end(r->arg);
 	login_service_stop(r->login_service);
+	admin_close(&r->admin);
 	if (r->class->has_loops)
 		loops_stop(&r->loops);
 	loop_join(&r->home);

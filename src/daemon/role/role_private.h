@@ -12,6 +12,7 @@
 #ifndef ROOST_ROLE_PRIVATE_H
 #define ROOST_ROLE_PRIVATE_H
 
+#include "admin_port.h"
 #include "role.h"
 
 /* The socket in `configdirectory` at which a process awaits its successor. The caller frees. */

@@ -3,5 +3,6 @@ layer_sources += files(
   'client_stream.c',
   'http_client.c',
   'imap_client.c',
+  'rspamd_client.c',
 )
 layer_deps = [dep_curl]

@@ -43,6 +43,7 @@ struct listener {
 	int spare; /* a descriptor to give up when there is no other; -1: none */
 	struct admission_terms terms;
 	size_t max;
+	const atomic_bool *is_held; /* NULL unless the listener is patient */
 	struct timer *rest;
 	char address[NET_ADDRESS_MAX];
 };
@@ -61,6 +62,12 @@ static void pause_accepting(struct listener *l)
 {
 	for (size_t i = 0; i < l->door_count; i++)
 		(void)uv_poll_stop(&l->doors[i].poll);
+}
+
+static void rest_briefly(struct listener *l)
+{
+	pause_accepting(l);
+	timer_start(l->rest, REST_MS, 0);
 }
 
 static void turn_away(struct listener *l, int fd, enum conn_limit limit)
@@ -106,7 +113,8 @@ static void hand_over(struct listener *l, int fd)
 		turn_away(l, fd, CONN_LIMIT_TOTAL);
 		return;
 	}
-	if (descriptor_is_reserved(fd, l->terms.admit != NULL ? DESCRIPTOR_FOR_USER : DESCRIPTOR_FOR_DAEMON)) {
+	if (l->is_held == NULL &&
+	    descriptor_is_reserved(fd, l->terms.admit != NULL ? DESCRIPTOR_FOR_USER : DESCRIPTOR_FOR_DAEMON)) {
 		turn_away(l, fd, CONN_LIMIT_DESCRIPTORS);
 		return;
 	}
@@ -123,9 +131,14 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 	(void)status;
 	(void)events;
 	for (int i = 0; i < ACCEPT_BATCH; i++) {
-		int fd = accept_one(d);
-		int rc = errno;
+		int fd, rc;
 
+		if (l->is_held != NULL && (atomic_load(l->is_held) || listener_count(l) >= l->max)) {
+			rest_briefly(l);
+			return;
+		}
+		fd = accept_one(d);
+		rc = errno;
 		if (fd >= 0) {
 			hand_over(l, fd);
 			continue;
@@ -138,8 +151,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 		          LOG_STR("why", strerror(rc)));
 		if ((rc == EMFILE || rc == ENFILE) && turn_away_with_spare(d))
 			return;
-		pause_accepting(l);
-		timer_start(l->rest, REST_MS, 0);
+		rest_briefly(l);
 		return;
 	}
 }
@@ -169,20 +181,14 @@ static size_t open_sockets(const char *addresses, int fds_r[NET_LISTEN_MAX], str
 	return fds_r[0] >= 0 ? 1 : 0;
 }
 
-struct listener *listener_open(struct loop *home, const struct loops *to, const char *addresses,
-                               struct tls_context *tls, size_t max, listener_fn *called, void *arg, struct fault *why)
+static struct listener *new_listener(struct loop *home, const struct loops *to, const int *fds, size_t count,
+                                     size_t max, listener_fn *called, void *arg)
 {
-	int fds[NET_LISTEN_MAX];
-	size_t count = open_sockets(addresses, fds, why);
-	struct listener *l;
+	struct listener *l = must_calloc(1, sizeof(*l));
 
-	if (count == 0)
-		return NULL;
-	l = must_calloc(1, sizeof(*l));
 	l->home = home;
 	l->to = to;
-	l->spare = open_spare();
-	l->terms.tls = tls;
+	l->spare = -1;
 	l->max = max;
 	l->terms.called = called;
 	l->terms.arg = arg;
@@ -200,7 +206,31 @@ struct listener *listener_open(struct loop *home, const struct loops *to, const 
 	}
 	begin_accepting(l);
 	net_address_of(fds[0], l->address);
+	return l;
+}
+
+struct listener *listener_open(struct loop *home, const struct loops *to, const char *addresses,
+                               struct tls_context *tls, size_t max, listener_fn *called, void *arg, struct fault *why)
+{
+	int fds[NET_LISTEN_MAX];
+	size_t count = open_sockets(addresses, fds, why);
+	struct listener *l;
+
+	if (count == 0)
+		return NULL;
+	l = new_listener(home, to, fds, count, max, called, arg);
+	l->spare = open_spare();
+	l->terms.tls = tls;
 	raise_limit(l);
+	return l;
+}
+
+struct listener *listener_open_patient(const struct loops *to, int fd, size_t max, const atomic_bool *is_held,
+                                       listener_fn *called, void *arg)
+{
+	struct listener *l = new_listener(to->at[0], to, &fd, 1, max, called, arg);
+
+	l->is_held = is_held;
 	return l;
 }
 

@@ -3,6 +3,8 @@
 #ifndef ROOST_NET_LISTENER_H
 #define ROOST_NET_LISTENER_H
 
+#include <stdatomic.h>
+
 #include "config.h"
 #include "conn.h"
 #include "net_address.h"
@@ -24,6 +26,11 @@ typedef void listener_fn(struct conn *c, void *arg);
  * NULL with WHY set ("127.0.0.1:143: cannot listen: Address already in use"). */
 struct listener *listener_open(struct loop *home, const struct loops *to, const char *addresses,
                                struct tls_context *tls, size_t max, listener_fn *called, void *arg, struct fault *why);
+/* Accept at the listening socket FD, which is given, on the first loop of TO, and turn nobody away: the reserve of
+ * descriptors is used too, and clients beyond MAX wait in the system's queue. So do all clients once another thread has
+ * set *IS_HELD, which must outlive the listener. */
+struct listener *listener_open_patient(const struct loops *to, int fd, size_t max, const atomic_bool *is_held,
+                                       listener_fn *called, void *arg);
 /* Take at most MAX connections from here on; those that are there stay. On the home loop's thread. L: NULL is allowed.
  */
 void listener_set_max(struct listener *l, size_t max);

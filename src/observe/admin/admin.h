@@ -1,5 +1,5 @@
-/* admin.h - the HTTP side of every role: health, role, metrics, status, on admin_listen. It knows nothing of the roles:
- * it is handed functions that answer at once from any thread. */
+/* admin.h - the facts that a role supplies for the pages at admin_listen: health, role, metrics and status. Its
+ * functions answer immediately, on any thread. admin_port.h serves the pages. */
 #ifndef ROOST_ADMIN_H
 #define ROOST_ADMIN_H
 
@@ -38,30 +38,6 @@ struct admin_source {
 	void (*probe)(void *arg);
 	void *arg;
 	struct admin_daemon daemon;
-	const struct config *config; /* for admin_networks; NULL: everybody is admitted */
-	/* Take over the socket FD of a request for the trace record, and answer it. HEAD, the request's line and header
-	 * fields, is given. NULL: there is no record. */
-	void (*trace)(void *trace_arg, int fd, struct buffer head);
-	void *trace_arg;
 };
-
-struct admin;
-
-/* Listen on ADDRESSES, as net_address_listen() takes them. Who connects waits for admin_serve(). NULL with WHY naming
- * the address. */
-struct admin *admin_open(const char *addresses, struct fault *why);
-/* The same on the Unix socket PATH, for this user and root (local_listen()). */
-struct admin *admin_open_local(const char *path, struct fault *why);
-/* Answer, with threads of its own. SOURCE is lent until admin_stop(). False with WHY: call admin_stop(). */
-bool admin_serve(struct admin *a, const struct admin_source *source, struct fault *why);
-/* The bound address with its real port, lent. */
-const char *admin_address(const struct admin *a);
-/* The listening sockets, lent, and how many there are. */
-size_t admin_sockets(const struct admin *a, int fds_r[NET_LISTEN_MAX]);
-/* Another process answers at these addresses from now on. Who is connected here gets one more answer, and connects to
- * that one then; so /readyz answers for it. While admin_serve() holds. */
-void admin_leave(struct admin *a);
-/* Stop; no function of the source is running or called afterwards. NULL is allowed; sets *A to NULL. */
-void admin_stop(struct admin **a);
 
 #endif

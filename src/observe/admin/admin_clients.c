@@ -24,7 +24,6 @@ static struct {
 	uint64_t rested_ms;      /* the start of the last lookup, plus a multiple of its duration */
 } admitted_hosts = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-/* It is empty for a UNIX socket. */
 static struct ip_address ip_of_sockaddr(const struct sockaddr *a)
 {
 	if (a->sa_family == AF_INET)
@@ -104,13 +103,17 @@ static bool is_admitted_host(const struct config *c, const struct ip_address *fr
 	return is_admitted;
 }
 
-bool admin_client_is_admitted(const struct config *c, const struct sockaddr *peer)
+bool admin_client_is_admitted(const struct config *c, const char *peer)
 {
-	const struct ip_address from = ip_of_sockaddr(peer);
+	struct ip_address from;
 	struct ip_network network;
 	struct bytes word;
 
-	if (from.n == 0 || ip_address_is_loopback(&from) || !config_word(c, "admin_networks", 0, &word))
+	if (!config_word(c, "admin_networks", 0, &word))
+		return true;
+	if (!ip_address_parse(net_address_host(bytes_of(peer)), &from))
+		return false;
+	if (ip_address_is_loopback(&from))
 		return true;
 	for (size_t i = 0; config_word(c, "admin_networks", i, &word); i++) {
 		if (ip_network_parse(word, &network) && ip_network_has(&network, &from))

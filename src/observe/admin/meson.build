@@ -1,5 +1,4 @@
 layer_sources += files(
-  'admin.c',
   'admin_clients.c',
   'gather.c',
   'graphs.c',
@@ -10,4 +9,3 @@ layer_sources += files(
 )
 layer_sources += configure_file(input: ['status.css', 'status.js'], output: 'page_files.c', capture: true,
   command: [embed_files, 'status_files', 'admin', '@INPUT@'])
-layer_deps = [dep_microhttpd]

@@ -20,6 +20,12 @@
 #define SCRAPED_MS 150000 /* which go on for so long after they were read */
 #define MAX_READINGS 8    /* of a roster that keeps changing */
 
+struct overview_waiter {
+	struct loop *loop;
+	loop_fn *fn;
+	void *arg;
+};
+
 struct overview {
 	const struct admin_source *source;
 	pthread_mutex_t *source_lock;
@@ -31,7 +37,7 @@ struct overview {
 	struct buffer forms[OVERVIEW_FORMS];
 	uint64_t made_ms; /* 0: never */
 	uint64_t scraped_until_ms;
-	struct MHD_Connection **waiting;
+	struct overview_waiter *waiting;
 	size_t waiting_count;
 	bool is_stopped;
 };
@@ -93,8 +99,9 @@ static void write_forms(json_t *facts, struct buffer forms[OVERVIEW_FORMS])
 
 static void resume_waiting(struct overview *o)
 {
-	while (o->waiting_count > 0)
-		MHD_resume_connection(o->waiting[--o->waiting_count]);
+	for (size_t i = 0; i < o->waiting_count; i++)
+		loop_post(o->waiting[i].loop, o->waiting[i].fn, o->waiting[i].arg);
+	o->waiting_count = 0;
 }
 
 /* Called with the lock, which it lets go meanwhile. */
@@ -159,7 +166,7 @@ static bool wake_thread(struct overview *o)
 	return o->gather != NULL && !o->is_stopped;
 }
 
-bool overview_await(struct overview *o, struct MHD_Connection *conn)
+bool overview_await(struct overview *o, loop_fn *fn, void *arg)
 {
 	bool waits;
 
@@ -167,8 +174,7 @@ bool overview_await(struct overview *o, struct MHD_Connection *conn)
 	waits = !is_younger(o, FRESH_MS) && wake_thread(o);
 	if (waits) {
 		o->waiting = must_realloc(o->waiting, o->waiting_count + 1, sizeof(*o->waiting));
-		o->waiting[o->waiting_count++] = conn;
-		MHD_suspend_connection(conn);
+		o->waiting[o->waiting_count++] = (struct overview_waiter){ loop_current(), fn, arg };
 	}
 	(void)pthread_mutex_unlock(&o->lock);
 	return waits;

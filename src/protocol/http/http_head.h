@@ -5,10 +5,6 @@
 
 #include "buffer.h"
 
-/* The size of the head with which IN begins, including the empty line; 0 if it is not complete yet. */
-size_t http_head_size(struct bytes in);
-/* Whether HEAD is a request with this METHOD and TARGET. */
-bool http_head_is_request(struct bytes head, const char *method, const char *target);
 /* The value of the first field called NAME (in any case), without the spaces around it; empty if there is none. */
 struct bytes http_head_field(struct bytes head, const char *name);
 

@@ -83,7 +83,7 @@ static void *serve(void *arg)
 	s->has_accepted = true;
 	for (size_t i = 0; i < s->count; i++) {
 		buffer_clear(&s->request);
-		while (http_head_size(buffer_bytes(&s->request)) == 0 && read(fd, &byte, 1) == 1)
+		while (!bytes_ends(buffer_bytes(&s->request), BYTES_LIT("\r\n\r\n")) && read(fd, &byte, 1) == 1)
 			buffer_add_u8(&s->request, byte);
 		(void)send(fd, response.p, response.n, MSG_NOSIGNAL);
 	}
@@ -127,7 +127,7 @@ static void http_ignores_proxies_and_redirects_and_reuses_its_connection(void **
 	http_client_free(&c);
 	assert_int_equal(pthread_join(s.thread, NULL), 0);
 	/* A proxy would have received the complete URL. */
-	assert_true(http_head_is_request(buffer_bytes(&s.request), "GET", "/a"));
+	assert_true(bytes_starts(buffer_bytes(&s.request), BYTES_LIT("GET /a HTTP/1.")));
 	assert_true(http_basic_credentials(http_head_field(buffer_bytes(&s.request), "Authorization"), &secret, &user,
 	                                   &password));
 	assert_true(bytes_equal_str(user, "u") && bytes_equal_str(password, "p:q"));

@@ -1,8 +1,9 @@
 /* trace_legacy.c - the line protocol with which `roost trace` of release 0.2.0 reads the record. A session logs in as
  * in POP3, names terms, and has them searched. */
+#include "admin_private.h"
 #include "alloc.h"
+#include "http_stream.h"
 #include "line_session.h"
-#include "trace_private.h"
 
 enum { TRACE_SEARCHING = LINE_OWNERS };
 
@@ -24,7 +25,7 @@ static void answer_search(struct trace_session *s)
 
 	if (line->state != TRACE_SEARCHING)
 		return;
-	if (s->is_read) {
+	if (s->has_succeeded) {
 		conn_write(s->conn, buffer_bytes(&s->search.found));
 		line_session_replyf(line, "+OK %llu %llu %s", (unsigned long long)s->search.oldest_us,
 		                    (unsigned long long)s->lost, s->search.is_cut ? "cut" : "all");
@@ -71,7 +72,7 @@ static void trace_command(struct line_session *line, struct bytes text)
 		command_of_stranger(line, command, text);
 	} else if (bytes_equal_str(command, "SEARCH")) {
 		line_session_enter(line, TRACE_SEARCHING);
-		trace_session_search(s);
+		trace_session_work(s);
 	} else if (!bytes_equal_str(command, "TERM") || !trace_search_add(&s->search, text)) {
 		line_session_end(line, "-ERR neither SEARCH nor a valid TERM, or too many terms");
 	}
@@ -95,22 +96,14 @@ static size_t trace_command_max(const struct line_session *line)
 	return TRACE_MAX_TERM_LINE;
 }
 
-static void on_trace_input(struct conn *c, void *arg)
+static void on_trace_input(void *line)
 {
-	struct trace_lines *s = arg;
-
-	(void)c;
-	read_trace_commands(&s->line);
+	read_trace_commands(line);
 }
 
-static void on_trace_closed(struct conn *c, void *arg, const struct fault *why)
+static void on_trace_closed(struct trace_session *s)
 {
-	struct trace_lines *s = arg;
-
-	(void)c;
-	(void)why;
-	line_session_fini(&s->line);
-	trace_session_end(&s->session);
+	line_session_fini(&((struct trace_lines *)s)->line);
 }
 
 static const struct login_class trace_logins = { .protocol = "imap",
@@ -141,24 +134,23 @@ static const struct line_class trace_class = {
 	.errors_max = 5,
 };
 
-void trace_legacy_serve(struct role *r, struct conn *c)
+struct trace_session *trace_legacy_begin(struct admin *a, struct http_exchange *x)
 {
-	static const struct conn_events events = { .on_input = on_trace_input,
-		                                   .on_drained = on_trace_input,
-		                                   .on_closed = on_trace_closed };
+	/* The admin port never retires a connection, and reports its end to the session. */
+	static const struct http_stream_class stream = { .proceed = on_trace_input };
 	static atomic_uint_fast64_t login_failures;
+	const struct role *r = a->role;
 	const struct line_server server = { .config = r->config,
 		                            .login_service = r->login_service,
 		                            .tls = r->tls_server,
 		                            .login_failures = &login_failures };
 	struct trace_lines *s = must_calloc(1, sizeof(*s));
 
-	line_session_init(&s->line, &trace_class, &server, c);
-	conn_set_events(c, &events, s);
-	if (trace_session_begin(&s->session, c, answer_search))
-		line_session_reply(
-			&s->line,
-			"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: roost-trace\r\n");
-	else
-		line_session_enter(&s->line, LINE_ENDING);
+	s->session = (struct trace_session){ .work = trace_session_search,
+		                             .worked = answer_search,
+		                             .closed = on_trace_closed };
+	trace_session_init(&s->session, a, x);
+	line_session_init(&s->line, &trace_class, &server, s->session.conn);
+	(void)http_upgrade(x, "roost-trace", &stream, &s->line);
+	return &s->session;
 }

@@ -1,0 +1,7 @@
+layer_sources += files(
+  'admin_pages.c',
+  'admin_port.c',
+  'trace_http.c',
+  'trace_legacy.c',
+  'trace_port.c',
+)

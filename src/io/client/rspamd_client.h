@@ -1,0 +1,14 @@
+/* rspamd_client.h - trains the spam filter through the socket of Rspamd's controller. */
+#ifndef ROOST_CLIENT_RSPAMD_CLIENT_H
+#define ROOST_CLIENT_RSPAMD_CLIENT_H
+
+#include <stdatomic.h>
+
+#include "bytes.h"
+#include "fault.h"
+
+/* This blocks, and gives up soon after *IS_CANCELLED is set. False with WHY: it has to be repeated. */
+bool rspamd_learn(const char *socket_path, bool is_spam, struct bytes message, uint64_t timeout_ms,
+                  atomic_bool *is_cancelled, struct fault *why);
+
+#endif

@@ -15,6 +15,7 @@ layer_sources += files(
   'ending.c',
   'fault.c',
   'file.c',
+  'imap_flags.c',
   'liveness.c',
   'mailbox_type.c',
   'map.c',

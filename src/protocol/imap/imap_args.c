@@ -33,14 +33,9 @@ static bool parse_set(struct imap_parser *p)
 
 static bool one_flag(struct imap_parser *p, struct bytes_list *keywords)
 {
-	static const struct {
-		const char *name;
-		uint32_t bit;
-	} names[] = {
-		{ "Answered", IMAP_FLAG_ANSWERED }, { "Flagged", IMAP_FLAG_FLAGGED }, { "Deleted", IMAP_FLAG_DELETED },
-		{ "Seen", IMAP_FLAG_SEEN },         { "Draft", IMAP_FLAG_DRAFT },     { "Recent", 0 },
-	};
+	const struct bytes start = cursor_rest(&p->c);
 	struct bytes word;
+	uint32_t flag;
 
 	if (!cursor_take(&p->c, '\\')) {
 		if (!imap_take_atom(&p->c, &word, p->why))
@@ -51,15 +46,12 @@ static bool one_flag(struct imap_parser *p, struct bytes_list *keywords)
 	}
 	if (!imap_take_atom(&p->c, &word, p->why))
 		return false;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (!bytes_equal_nocase_str(word, names[i].name))
-			continue;
-		if (names[i].bit == 0)
-			return fault_set(p->why, FAULT_CLIENT, "\\Recent is the server's to set");
-		p->cmd->flags |= names[i].bit;
-		return true;
-	}
-	return fault_set(p->why, FAULT_CLIENT, "no such system flag: \\%.*s", BYTES_FMT(bytes_sub(word, 0, 32)));
+	if (bytes_equal_nocase_str(word, "Recent"))
+		return fault_set(p->why, FAULT_CLIENT, "\\Recent is the server's to set");
+	flag = imap_flag_of(bytes_sub(start, 0, 1 + word.n));
+	p->cmd->flags |= flag;
+	return flag != 0 ||
+	       fault_set(p->why, FAULT_CLIENT, "no such system flag: \\%.*s", BYTES_FMT(bytes_sub(word, 0, 32)));
 }
 
 bool imap_parse_flags(struct imap_parser *p, bool may_be_bare)

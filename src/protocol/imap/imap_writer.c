@@ -88,6 +88,8 @@ void imap_write_text(struct buffer *to, struct bytes text)
 		buffer_add_u8(to, text.p[i] < ' ' || text.p[i] > '~' ? '?' : text.p[i]);
 }
 
+/* This has its own table, because responses have another order than imap_flags_next(), and FETCH calls it for each
+ * message. */
 void imap_write_flags(struct buffer *to, uint32_t flags, bool is_recent)
 {
 	static const struct {

@@ -2,17 +2,16 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "imap_flags.h"
 #include "sieve_run_private.h"
 
 /* WORD as IMAP spells it; empty: it cannot be set. */
 static struct bytes settable_flag(struct bytes word)
 {
-	static const char *const system_flags[] = { "\\Seen", "\\Answered", "\\Flagged", "\\Deleted", "\\Draft" };
+	uint32_t flag = imap_flag_of(word);
 
-	for (size_t i = 0; i < SIEVE_COUNT(system_flags); i++) {
-		if (bytes_equal_nocase_str(word, system_flags[i]))
-			return bytes_of(system_flags[i]);
-	}
+	if (flag != 0)
+		return bytes_of(imap_flags_next(&flag));
 	for (size_t i = 0; i < word.n; i++) {
 		if (word.p[i] <= ' ' || word.p[i] >= 127 || strchr("(){%*\"\\]", word.p[i]) != NULL)
 			return BYTES_NONE;

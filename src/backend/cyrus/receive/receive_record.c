@@ -11,31 +11,13 @@
 #define RECORD_TIME_MIN (-62135596800) /* the start of the year 1 */
 #define RECORD_TIME_MAX 253402300799   /* the end of the year 9999 */
 
-static uint32_t record_flag(struct bytes name)
-{
-	static const struct {
-		const char *name;
-		uint32_t bit;
-	} flags[] = { { "\\Seen", IMAP_FLAG_SEEN },
-		      { "\\Answered", IMAP_FLAG_ANSWERED },
-		      { "\\Flagged", IMAP_FLAG_FLAGGED },
-		      { "\\Deleted", IMAP_FLAG_DELETED },
-		      { "\\Draft", IMAP_FLAG_DRAFT } };
-
-	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
-		if (bytes_equal_nocase_str(name, flags[i].name))
-			return flags[i].bit;
-	}
-	return 0;
-}
-
 static void read_record_flags(const struct csync_value *list, struct arena *a, struct import_message *p)
 {
 	struct bytes *keywords = arena_array(a, list->count, sizeof(*keywords));
 
 	p->keywords = keywords;
 	for (const struct csync_value *v = list->first; v != NULL; v = v->next) {
-		const uint32_t bit = record_flag(v->text);
+		const uint32_t bit = imap_flag_of(v->text);
 
 		p->of.flags |= bit;
 		if (bytes_equal_nocase_str(v->text, "\\Expunged"))

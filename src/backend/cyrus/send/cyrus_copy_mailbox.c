@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "cyrus_fit.h"
 #include "cyrus_ids.h"
+#include "imap_flags.h"
 #include "mail_metadata.h"
 #include "mime.h"
 #include "view_keywords.h"
@@ -191,15 +192,13 @@ static void upload_message(struct cyrus_copy *c, struct copied_mailbox *k, const
 static void put_record_flags(struct csync_writer *w, struct keyword_table keywords, const struct message *msg,
                              bool is_gone)
 {
-	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	uint32_t flags = msg->flags;
 	struct keyword_walk walk;
 	struct bytes name;
 
 	csync_open_list(w, "FLAGS");
-	for (unsigned i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
-		if ((msg->flags >> i & 1) != 0)
-			csync_put_words(w, by_bit[i]);
-	}
+	for (const char *flag; (flag = imap_flags_next(&flags)) != NULL;)
+		csync_put_words(w, flag);
 	for (keyword_walk_begin(keywords, msg->keywords, &walk); keyword_walk_next(&walk, &name);)
 		csync_put_flag(w, name);
 	if (is_gone)

@@ -190,21 +190,10 @@ static void put_text(struct buffer *to, struct bytes b)
 	}
 }
 
-static void put_flags(struct buffer *to, char sign, uint8_t flags, const struct bytes *keywords, size_t count)
+static void put_flags(struct buffer *to, char sign, uint32_t flags, const struct bytes *keywords, size_t count)
 {
-	static const struct {
-		uint8_t bit;
-		const char *name;
-	} known[] = { { IMAP_FLAG_ANSWERED, "\\Answered" },
-		      { IMAP_FLAG_FLAGGED, "\\Flagged" },
-		      { IMAP_FLAG_DELETED, "\\Deleted" },
-		      { IMAP_FLAG_SEEN, "\\Seen" },
-		      { IMAP_FLAG_DRAFT, "\\Draft" } };
-
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
-		if ((flags & known[i].bit) != 0)
-			buffer_addf(to, " %c%s", sign, known[i].name);
-	}
+	for (const char *flag; (flag = imap_flags_next(&flags)) != NULL;)
+		buffer_addf(to, " %c%s", sign, flag);
 	for (size_t i = 0; i < count; i++) {
 		buffer_addf(to, " %c", sign);
 		put_text(to, keywords[i]);

@@ -16,4 +16,14 @@ char *must_strdup(const char *s) __attribute__((malloc, returns_nonnull));
 /* printf into fresh memory. */
 char *must_printf(const char *fmt, ...) __attribute__((malloc, returns_nonnull, format(printf, 1, 2)));
 
+/* Makes room for one more element of SIZE bytes in ARRAY, which holds COUNT and has room for *CAP, and returns the
+ * array. An empty array is NULL with a capacity of 0. The capacity begins at 16, and then doubles. */
+static inline void *must_grow(void *array, size_t count, size_t *cap, size_t size)
+{
+	if (count < *cap)
+		return array;
+	*cap = *cap == 0 ? 16 : 2 * *cap;
+	return must_realloc(array, *cap, size);
+}
+
 #endif

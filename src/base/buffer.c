@@ -191,3 +191,20 @@ void buffer_set_u64le(struct buffer *b, size_t off, uint64_t v)
 {
 	set_uint_le(b, off, v, 8);
 }
+
+void buffer_add_hex(struct buffer *b, struct bytes data)
+{
+	bytes_write_hex((char *)buffer_reserve(b, 2 * data.n + 1), data);
+	b->n += 2 * data.n;
+}
+
+void buffer_add_quoted(struct buffer *b, struct bytes text)
+{
+	buffer_add_u8(b, '"');
+	for (size_t i = 0; i < text.n; i++) {
+		if (text.p[i] == '"' || text.p[i] == '\\')
+			buffer_add_u8(b, '\\');
+		buffer_add_u8(b, text.p[i]);
+	}
+	buffer_add_u8(b, '"');
+}

@@ -34,6 +34,11 @@ void buffer_add_varint(struct buffer *b, uint64_t v);
 void buffer_add_bytes32(struct buffer *b, struct bytes data);
 /* In decimal digits. */
 void buffer_add_u64(struct buffer *b, uint64_t v);
+/* Appends two lower-case hexadecimal digits for each byte. */
+void buffer_add_hex(struct buffer *b, struct bytes data);
+/* Appends TEXT in double quotes, with a backslash before each quote and backslash. Control characters are copied, so
+ * the caller must check that its protocol permits them. */
+void buffer_add_quoted(struct buffer *b, struct bytes text);
 /* printf. Never with a client's data that a protocol line would carry: those go through the protocol's writer. */
 void buffer_addf(struct buffer *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void buffer_vaddf(struct buffer *b, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));

@@ -296,3 +296,30 @@ bool bytes_read_hex(struct bytes hex, uint8_t *to, size_t n)
 	}
 	return true;
 }
+
+void bytes_write_hex(char *to, struct bytes b)
+{
+	static const char digits[] = "0123456789abcdef";
+
+	for (size_t i = 0; i < b.n; i++) {
+		*to++ = digits[b.p[i] >> 4];
+		*to++ = digits[b.p[i] & 15];
+	}
+	*to = '\0';
+}
+
+uint64_t bytes_read_be(struct bytes b)
+{
+	uint64_t v = 0;
+
+	for (size_t i = 0; i < b.n; i++)
+		v = v << 8 | b.p[i];
+	return v;
+}
+
+size_t bytes_write_be(uint8_t *to, uint64_t v, size_t width)
+{
+	for (size_t i = 0; i < width; i++)
+		to[i] = (uint8_t)(v >> (8 * (width - 1 - i)));
+	return width;
+}

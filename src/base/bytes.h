@@ -74,5 +74,12 @@ bool ascii_is_alnum(uint8_t c);
 int ascii_hex_value(uint8_t c);
 /* Read HEX, two digits for each of the N bytes of TO. False: it is something else. */
 bool bytes_read_hex(struct bytes hex, uint8_t *to, size_t n);
+/* Writes two lower-case hexadecimal digits for each byte of B, and then a NUL. */
+void bytes_write_hex(char *to, struct bytes b);
+
+/* Reads B, which has at most 8 bytes, as a big-endian number. */
+uint64_t bytes_read_be(struct bytes b);
+/* Writes the lowest WIDTH bytes of V in big-endian order. Returns WIDTH, which is at most 8. */
+size_t bytes_write_be(uint8_t *to, uint64_t v, size_t width);
 
 #endif

@@ -318,3 +318,22 @@ bool file_make_dirs(const char *dir, mode_t mode, struct fault *why)
 	free(path);
 	return ok;
 }
+
+bool file_exists_in(const char *dir, const char *name)
+{
+	char *path = must_printf("%s/%s", dir, name);
+	const bool exists = access(path, F_OK) == 0;
+
+	free(path);
+	return exists;
+}
+
+bool file_remove_in(const char *dir, const char *name, struct fault *why)
+{
+	char *path = must_printf("%s/%s", dir, name);
+	const bool ok = unlink(path) == 0 || errno == ENOENT ||
+	                fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
+
+	free(path);
+	return ok;
+}

@@ -15,6 +15,10 @@ void file_give(const char *path);
 /* Open PATH; O_CLOEXEC is added, and with O_CREAT file_give() called. Returns the descriptor, or -1 with WHY set. */
 int file_open(const char *path, int flags, mode_t mode, struct fault *why);
 bool file_is_readable(const char *path, struct fault *why);
+/* Returns whether DIR/NAME exists. Symbolic links are followed. */
+bool file_exists_in(const char *dir, const char *name);
+/* Removes the file DIR/NAME if it exists. The directory is not synced. WHY may be NULL. */
+bool file_remove_in(const char *dir, const char *name, struct fault *why);
 /* Close and set to -1; an error of close() is logged by nobody: data that matters was synced before. */
 void file_close(int *fd);
 /* Exactly N bytes from OFF. False with WHY set also where the file is shorter. PATH is for the message. */

@@ -19,6 +19,7 @@ layer_sources += files(
   'liveness.c',
   'mailbox_type.c',
   'map.c',
+  'order.c',
   'pace.c',
   'radix.c',
   'services.c',

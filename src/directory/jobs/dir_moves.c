@@ -441,15 +441,6 @@ void dir_moves_resume(struct directory *d)
 
 /* ---- telling ---- */
 
-static void add_number(struct buffer *to, uint64_t number)
-{
-	struct buffer text = { 0 };
-
-	buffer_add_u64(&text, number);
-	mupdate_add_string(to, buffer_bytes(&text));
-	buffer_fini(&text);
-}
-
 void dir_move_write(struct buffer *to, const struct job *job, struct bytes down)
 {
 	struct buffer options = { 0 };
@@ -467,10 +458,10 @@ void dir_move_write(struct buffer *to, const struct job *job, struct bytes down)
 	buffer_fini(&options);
 	mupdate_add_string(to, job->missing);
 	mupdate_add_string(to, down);
-	add_number(to, job->move.attempt);
-	add_number(to, job->move.is_moved ? 1 : 0);
-	add_number(to, job->move.copied);
-	add_number(to, job->move.total);
+	mupdate_add_number(to, job->move.attempt);
+	mupdate_add_number(to, job->move.is_moved ? 1 : 0);
+	mupdate_add_number(to, job->move.copied);
+	mupdate_add_number(to, job->move.total);
 	mupdate_add_string(to, job->move.note);
 	buffer_add_str(to, "\r\n");
 }

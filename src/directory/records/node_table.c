@@ -253,20 +253,11 @@ bool server_has_all_members(const struct server *s)
 	return term_have_all_joined(claims, server_claims(s, claims), BYTES_NONE);
 }
 
-static void add_u64(struct buffer *to, uint64_t v)
-{
-	struct buffer text = { 0 };
-
-	buffer_add_u64(&text, v);
-	mupdate_add_string(to, buffer_bytes(&text));
-	buffer_fini(&text);
-}
-
 void node_table_write_server(struct buffer *to, const struct server *s)
 {
 	buffer_add_str(to, "* XSERVER");
 	mupdate_add_string(to, bytes_of(s->name));
-	add_u64(to, s->epoch);
+	mupdate_add_number(to, s->epoch);
 	mupdate_add_string(to, bytes_of(s->master));
 	mupdate_add_string(to, bytes_of(s->in_sync));
 	buffer_add_str(to, "\r\n");

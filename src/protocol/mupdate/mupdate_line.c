@@ -240,3 +240,12 @@ struct mupdate_line *mupdate_line_copy(struct arena *a, const struct mupdate_lin
 		copy->args[copy->count] = arena_copy(a, line->args[copy->count]);
 	return copy;
 }
+
+void mupdate_add_number(struct buffer *to, uint64_t number)
+{
+	struct buffer text = { 0 };
+
+	buffer_add_u64(&text, number);
+	mupdate_add_string(to, buffer_bytes(&text));
+	buffer_fini(&text);
+}

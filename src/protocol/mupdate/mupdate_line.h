@@ -46,6 +46,8 @@ struct mupdate_line *mupdate_line_copy(struct arena *a, const struct mupdate_lin
 
 /* Append " " and S as a non-synchronising literal, as Cyrus does with every string. */
 void mupdate_add_string(struct buffer *to, struct bytes s);
+/* Appends the decimal digits of NUMBER in the same form. */
+void mupdate_add_number(struct buffer *to, uint64_t number);
 /* Append TEXT quoted; what cannot stand in quotes (CR, LF, NUL, 8-bit) becomes '?'. For the text of answers. */
 void mupdate_add_text(struct buffer *to, struct bytes text);
 

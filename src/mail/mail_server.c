@@ -86,3 +86,14 @@ void mail_mailbox_id(const struct mail_server *s, const struct mailbox *m, struc
 	mailbox_object_id(m, buffer_bytes(&origin), to);
 	buffer_fini(&origin);
 }
+
+bool mail_mailbox_has_id(const struct mail_server *s, const struct mailbox *m, struct bytes id)
+{
+	struct buffer own = { 0 };
+	bool has;
+
+	mail_mailbox_id(s, m, &own);
+	has = bytes_equal(buffer_bytes(&own), id);
+	buffer_fini(&own);
+	return has;
+}

@@ -52,6 +52,7 @@ struct names mail_names(const struct mail_server *s, struct bytes user, bool is_
 void mail_partition_origin(const struct mail_server *s, size_t partition, struct buffer *to);
 /* Append the MAILBOXID (RFC 8474) of M, whose id is tagged. */
 void mail_mailbox_id(const struct mail_server *s, const struct mailbox *m, struct buffer *to);
+bool mail_mailbox_has_id(const struct mail_server *s, const struct mailbox *m, struct bytes id);
 /* Append the first name in V that begins with PREFIX. False: there is none. */
 struct store_view;
 bool mail_first_mailbox(struct store_view *v, struct bytes prefix, struct buffer *name);

@@ -182,17 +182,6 @@ static void end_contexts(struct session *s, struct bytes tags)
 	buffer_fini(&out);
 }
 
-static bool has_id(const struct session *s, const struct mailbox *m, struct bytes id)
-{
-	struct buffer of = { 0 };
-	bool has;
-
-	mail_mailbox_id(s->user.server, m, &of);
-	has = bytes_equal(buffer_bytes(&of), id);
-	buffer_fini(&of);
-	return has;
-}
-
 /* Any mailbox with the ticket's id: it has got another name since. The copy that a move has left has that id, too. */
 static enum store_result search_mailbox(const struct session *s, struct store_view *v, const struct ticket *t,
                                         struct mailbox *m_r, struct fault *why)
@@ -205,7 +194,7 @@ static enum store_result search_mailbox(const struct session *s, struct store_vi
 	store_view_names(v, BYTES_NONE, &it);
 	while (result == STORE_NO_MAILBOX && view_names_next(&it, &name, &id)) {
 		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, m_r, why) == STORE_OK &&
-		    has_id(s, m_r, t->id))
+		    mail_mailbox_has_id(s->user.server, m_r, t->id))
 			result = STORE_OK;
 	}
 	view_names_end(&it);
@@ -217,7 +206,7 @@ static enum store_result find_mailbox(const struct session *s, struct store_view
 {
 	if (t->id.n == 0)
 		return store_view_mailbox_by_id(v, t->mailbox, m_r, why);
-	if (store_view_mailbox(v, t->name, m_r, why) == STORE_OK && has_id(s, m_r, t->id))
+	if (store_view_mailbox(v, t->name, m_r, why) == STORE_OK && mail_mailbox_has_id(s->user.server, m_r, t->id))
 		return STORE_OK;
 	return search_mailbox(s, v, t, m_r, why);
 }

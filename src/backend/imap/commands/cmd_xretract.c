@@ -5,17 +5,6 @@
 #include "answer.h"
 #include "dispatch.h"
 
-static bool has_object_id(const struct session *s, const struct mailbox *m, struct bytes id)
-{
-	struct buffer own = { 0 };
-	bool has;
-
-	mail_mailbox_id(s->user.server, m, &own);
-	has = bytes_equal(buffer_bytes(&own), id);
-	buffer_fini(&own);
-	return has;
-}
-
 /* The mailbox NAME, or the one with ID if it has been renamed; an empty ID is not known. 0: there is none. */
 static mailbox_id_t find_copies(const struct session *s, struct store_view *v, struct bytes name, uint64_t uidvalidity,
                                 struct bytes id)
@@ -26,14 +15,14 @@ static mailbox_id_t find_copies(const struct session *s, struct store_view *v, s
 	mailbox_id_t found = 0, next;
 
 	if (store_view_mailbox(v, name, &m, &why) == STORE_OK && m.uidvalidity == uidvalidity &&
-	    (id.n == 0 || has_object_id(s, &m, id)))
+	    (id.n == 0 || mail_mailbox_has_id(s->user.server, &m, id)))
 		return m.id;
 	if (id.n == 0)
 		return 0;
 	store_view_names(v, BYTES_NONE, &it);
 	while (found == 0 && view_names_next(&it, &name, &next)) {
 		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, next, &m, &why) == STORE_OK &&
-		    m.uidvalidity == uidvalidity && has_object_id(s, &m, id))
+		    m.uidvalidity == uidvalidity && mail_mailbox_has_id(s->user.server, &m, id))
 			found = next;
 	}
 	view_names_end(&it);

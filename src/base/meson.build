@@ -21,6 +21,7 @@ layer_sources += files(
   'map.c',
   'order.c',
   'pace.c',
+  'process.c',
   'radix.c',
   'services.c',
   'test_points.c',

@@ -7,6 +7,7 @@ unit_tests = {
   'mailbox_type': ['imap'],
   'metric': ['base'],
   'plain_text': ['base'],
+  'process': ['base'],
   'services': ['base'],
   'thread': ['base'],
   'typed_files': ['base'],

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -14,6 +13,7 @@
 #include "clock.h"
 #include "file.h"
 #include "outbox_private.h"
+#include "process.h"
 
 #define PROGRAM_SAID_MAX 200
 #define OUTPUT_KEPT_MAX (sizeof((struct program_end){ 0 }.output) - 1)
@@ -39,26 +39,15 @@ static int file_in_memory(struct bytes content)
 /* In a process group of its own, so that a timeout ends its children, too. 0, or an errno. */
 static int spawn_program(const char *const *argv, int input, int output, pid_t *pid_r)
 {
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t how;
-	sigset_t signals;
-	int error;
+	const struct process_options o = { .program = argv[0],
+		                           .argv = argv,
+		                           .fds = (const int[]){ input, output, output },
+		                           .fd_count = 3,
+		                           .closes_other_fds = true,
+		                           .resets_signals = true,
+		                           .has_own_group = true };
 
-	(void)posix_spawnattr_init(&how);
-	(void)sigemptyset(&signals);
-	(void)posix_spawnattr_setsigmask(&how, &signals);
-	(void)sigfillset(&signals);
-	(void)posix_spawnattr_setsigdefault(&how, &signals);
-	(void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
-	(void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-	error = posix_spawn(pid_r, argv[0], &files, &how, (char *const *)(uintptr_t)argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
-	(void)posix_spawnattr_destroy(&how);
-	return error;
+	return process_start(&o, pid_r);
 }
 
 /* Wait at most MS for output, and keep its start. *OUTPUT is closed at its end. */

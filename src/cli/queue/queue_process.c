@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -11,6 +10,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "process.h"
 #include "queue_service.h"
 #include "trace_line.h"
 
@@ -43,19 +43,9 @@ bool queue_read(int fd, size_t limit, struct buffer *to)
 pid_t queue_spawn(const char *const *argv, int input, int output, struct fault *why)
 {
 	const int streams[] = { input, output, -1 }; /* Postfix's programs log their errors themselves */
-	posix_spawn_file_actions_t files;
 	pid_t pid;
-	int error;
+	const int error = process_start(&(struct process_options){ .argv = argv, .fds = streams, .fd_count = 3 }, &pid);
 
-	(void)posix_spawn_file_actions_init(&files);
-	for (int i = 0; i < 3; i++) {
-		if (streams[i] >= 0)
-			(void)posix_spawn_file_actions_adddup2(&files, streams[i], i);
-		else
-			(void)posix_spawn_file_actions_addopen(&files, i, "/dev/null", O_RDWR, 0);
-	}
-	error = posix_spawnp(&pid, argv[0], &files, NULL, (char *const *)(uintptr_t)argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
 	if (error == 0)
 		return pid;
 	(void)fault_errno(why, FAULT_OPERATOR, error, "cannot run %s", argv[0]);

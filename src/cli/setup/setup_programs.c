@@ -1,7 +1,6 @@
 /* setup_programs.c - runs the programs that setup needs, without a shell. Their input and output are files in memory,
  * so no pipe can fill up, and passwords appear neither on a disk nor in a command line. */
 #include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "process.h"
 #include "setup_private.h"
 
 #define PROGRAM_STREAMS 3
@@ -44,15 +44,10 @@ static char *read_stream(struct setup *s, int fd)
 /* Returns 0, or an error number. */
 static int spawn_and_wait(const char *program, const char *const *argv, const int fds[PROGRAM_STREAMS], int *status_r)
 {
-	posix_spawn_file_actions_t files;
+	const struct process_options o = { .program = program, .argv = argv, .fds = fds, .fd_count = PROGRAM_STREAMS };
 	pid_t pid;
-	int error;
+	const int error = process_start(&o, &pid);
 
-	(void)posix_spawn_file_actions_init(&files);
-	for (int i = 0; i < PROGRAM_STREAMS; i++)
-		(void)posix_spawn_file_actions_adddup2(&files, fds[i], i);
-	error = posix_spawn(&pid, program, &files, NULL, (char *const *)(uintptr_t)argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
 	return error != 0 ? error : waitpid(pid, status_r, 0) == pid ? 0 : errno;
 }
 
@@ -70,7 +65,7 @@ static void describe_failure(struct setup *s, const char *const *argv, const int
 
 const char *setup_run(struct setup *s, const char *const *argv, const char *input, struct fault *why)
 {
-	const char *program = strcmp(argv[0], "roost") == 0 ? "/proc/self/exe" : setup_find_program(s, argv[0]);
+	const char *program = strcmp(argv[0], "roost") == 0 ? PROCESS_SELF : setup_find_program(s, argv[0]);
 	const char *output = NULL;
 	int fds[PROGRAM_STREAMS], error = program == NULL ? ENOENT : 0, status = 0;
 

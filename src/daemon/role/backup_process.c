@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -13,22 +12,18 @@
 #include "clock.h"
 #include "file.h"
 #include "log.h"
+#include "process.h"
 
 /* Returns 0 or an errno. */
 static int spawn_backup_worker(struct backup_process *p, int input)
 {
-	static char name[] = "roost", command[] = BACKUP_WORKER_COMMAND;
-	char *const argv[] = { name, command, NULL };
-	posix_spawn_file_actions_t files;
-	int error;
+	const struct process_options o = { .program = PROCESS_SELF,
+		                           .argv = (const char *const[]){ "roost", BACKUP_WORKER_COMMAND, NULL },
+		                           .fds = (const int[]){ input, p->output },
+		                           .fd_count = 2,
+		                           .closes_other_fds = true };
 
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, p->output, STDOUT_FILENO);
-	(void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-	error = posix_spawn(&p->pid, "/proc/self/exe", &files, NULL, argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
-	return error;
+	return process_start(&o, &p->pid);
 }
 
 static bool write_backup_job(int fd, const struct config *c, json_t *job, struct fault *why)

@@ -5,7 +5,6 @@
  * systemd does not hear of its end while this process is its parent. If the new one fails after it has taken over, this
  * one ends, too: then systemd starts the service again. */
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -19,6 +18,7 @@
 #include "instance.h"
 #include "local_socket.h"
 #include "log.h"
+#include "process.h"
 #include "role_private.h"
 
 struct successor {
@@ -109,25 +109,6 @@ char *role_successor_path(const struct role *r)
 	return must_printf("%s/successor.sock", config_string(r->config, "configdirectory"));
 }
 
-/* Run ARGS, ended by NULL, with signals as a new process has them. 0 or an error number. */
-static int spawn(char **args, pid_t *pid_r)
-{
-	posix_spawnattr_t how;
-	sigset_t signals;
-	int rc = posix_spawnattr_init(&how);
-
-	if (rc != 0)
-		return rc;
-	(void)sigemptyset(&signals);
-	(void)posix_spawnattr_setsigmask(&how, &signals);
-	(void)sigaddset(&signals, SIGPIPE);
-	(void)posix_spawnattr_setsigdefault(&how, &signals);
-	(void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-	rc = posix_spawnp(pid_r, args[0], NULL, &how, args, environ);
-	(void)posix_spawnattr_destroy(&how);
-	return rc;
-}
-
 /* How this process was started: each argument is ended by a NUL. */
 #define ARGUMENTS "/proc/self/cmdline"
 #define ARGUMENTS_MAX 8
@@ -135,7 +116,7 @@ static int spawn(char **args, pid_t *pid_r)
 static bool start_again(pid_t *pid_r, struct fault *why)
 {
 	struct buffer line = { 0 };
-	char *args[ARGUMENTS_MAX + 1] = { NULL };
+	const char *args[ARGUMENTS_MAX + 1] = { NULL };
 	int rc;
 
 	if (!file_read_all(ARGUMENTS, 64 << 10, &line, NULL, why))
@@ -145,7 +126,7 @@ static bool start_again(pid_t *pid_r, struct fault *why)
 		args[i] = (char *)line.p + at;
 		at += strlen(args[i]) + 1;
 	}
-	rc = spawn(args, pid_r);
+	rc = process_start(&(struct process_options){ .argv = args }, pid_r);
 	if (rc != 0)
 		(void)fault_errno(why, FAULT_OPERATOR, rc, "%s", args[0]);
 	buffer_fini(&line);

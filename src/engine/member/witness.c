@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <openssl/sha.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +20,7 @@
 #include "alloc.h"
 #include "fault.h"
 #include "log.h"
+#include "process.h"
 #include "witness_process.h"
 
 extern char **environ;
@@ -58,29 +58,21 @@ static char **own_environment(void)
 	return own;
 }
 
-static int spawn(pid_t *pid_r, char *const *args, int process, int from)
+static int spawn(pid_t *pid_r, const char *const *args, int process, int from)
 {
+	const int fds[] = {
+		[WITNESS_PIPE] = from, [STDOUT_FILENO] = -1, [STDERR_FILENO] = -1, [WITNESS_PROCESS] = process
+	};
 	char **environment = own_environment();
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t how;
-	sigset_t none, all;
-	int rc;
+	const struct process_options o = { .program = PROCESS_SELF,
+		                           .argv = args,
+		                           .environment = environment,
+		                           .fds = fds,
+		                           .fd_count = WITNESS_PROCESS + 1,
+		                           .closes_other_fds = true,
+		                           .resets_signals = true };
+	const int rc = process_start(&o, pid_r);
 
-	(void)sigemptyset(&none);
-	(void)sigfillset(&all);
-	(void)posix_spawnattr_init(&how);
-	(void)posix_spawnattr_setsigmask(&how, &none);
-	(void)posix_spawnattr_setsigdefault(&how, &all);
-	(void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_adddup2(&files, from, WITNESS_PIPE);
-	(void)posix_spawn_file_actions_adddup2(&files, process, WITNESS_PROCESS);
-	(void)posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-	(void)posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
-	(void)posix_spawn_file_actions_addclosefrom_np(&files, WITNESS_PROCESS + 1);
-	rc = posix_spawn(pid_r, "/proc/self/exe", &files, &how, args, environment);
-	(void)posix_spawn_file_actions_destroy(&files);
-	(void)posix_spawnattr_destroy(&how);
 	free(environment);
 	return rc;
 }
@@ -98,12 +90,8 @@ static int move_up(int descriptor)
 static bool start(struct witness *w, const struct config *c, struct fault *why)
 {
 	const char *ca = config_string(c, "tls_client_ca_file");
-	char *args[] = { (char *)"roost",
-		         (char *)WITNESS_VERB,
-		         (char *)config_string(c, "member"),
-		         (char *)(config_string(c, "tls_server_cert") != NULL ? WITNESS_TLS : WITNESS_CLEAR),
-		         (char *)ca,
-		         NULL };
+	const char *tls = config_string(c, "tls_server_cert") != NULL ? WITNESS_TLS : WITNESS_CLEAR;
+	const char *const args[] = { "roost", WITNESS_VERB, config_string(c, "member"), tls, ca, NULL };
 	int process = move_up((int)syscall(SYS_pidfd_open, getpid(), 0)), ends[2] = { -1, -1 }, rc = errno, from;
 
 	if (process < 0)

@@ -2,8 +2,6 @@
  * it. The spawner starts with the first request, and ends when this process does. */
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -15,6 +13,7 @@
 #include "file.h"
 #include "local_socket.h"
 #include "log.h"
+#include "process.h"
 #include "registry.h"
 
 #define API_SMALL_RESPONSE (64u << 10) /* is never refused */
@@ -36,24 +35,13 @@ struct worker_link {
 /* The executable is this process's own, even if an upgrade has replaced the file. Returns 0 or an errno. */
 static int spawn_with_socket(int socket)
 {
-	static char name[] = "roost", command[] = API_SPAWNER_COMMAND;
-	char *const argv[] = { name, command, NULL };
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t how;
-	sigset_t signals;
-	int error;
+	const struct process_options o = { .program = PROCESS_SELF,
+		                           .argv = (const char *const[]){ "roost", API_SPAWNER_COMMAND, NULL },
+		                           .fds = &socket,
+		                           .fd_count = 1,
+		                           .closes_other_fds = true };
 
-	(void)posix_spawnattr_init(&how);
-	(void)sigemptyset(&signals);
-	(void)posix_spawnattr_setsigmask(&how, &signals);
-	(void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK);
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_adddup2(&files, socket, STDIN_FILENO);
-	(void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-	error = posix_spawn(&spawner.pid, "/proc/self/exe", &files, &how, argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
-	(void)posix_spawnattr_destroy(&how);
-	return error;
+	return process_start(&o, &spawner.pid);
 }
 
 /* False with errno. */

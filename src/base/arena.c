@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "buffer.h"
 
 #define ARENA_FIRST_BLOCK 512
 #define ARENA_MAX_BLOCK (64 * 1024)
@@ -94,6 +95,14 @@ struct bytes arena_copy(struct arena *a, struct bytes b)
 	if (b.n > 0)
 		memcpy(p, b.p, b.n);
 	return (struct bytes){ p, b.n };
+}
+
+struct bytes arena_adopt(struct arena *a, struct buffer *b)
+{
+	const struct bytes copy = arena_copy(a, buffer_bytes(b));
+
+	buffer_fini(b);
+	return copy;
 }
 
 char *arena_str(struct arena *a, struct bytes b)

@@ -7,6 +7,7 @@
 
 struct arena_block;
 struct arena_cleanup;
+struct buffer;
 
 struct arena {
 	struct arena_block *blocks;     /* owned, newest first */
@@ -27,6 +28,8 @@ void *arena_array(struct arena *a, size_t count, size_t size) __attribute__((ret
 struct bytes arena_copy(struct arena *a, struct bytes b);
 char *arena_str(struct arena *a, struct bytes b) __attribute__((returns_nonnull));
 char *arena_printf(struct arena *a, const char *fmt, ...) __attribute__((returns_nonnull, format(printf, 2, 3)));
+/* Returns a copy of the content of B, and frees B as buffer_fini() does. */
+struct bytes arena_adopt(struct arena *a, struct buffer *b);
 /* Call FN(OBJ) at arena_fini(): for descriptors and other things that memory alone does not hold. */
 void arena_on_free(struct arena *a, arena_cleanup_fn *fn, void *obj);
 

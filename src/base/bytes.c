@@ -226,6 +226,14 @@ static bool is_blank(uint8_t c)
 	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
+struct bytes bytes_cut(struct bytes *rest, uint8_t separator)
+{
+	const struct bytes field = bytes_sub(*rest, 0, bytes_find(*rest, separator));
+
+	*rest = bytes_from(*rest, field.n + 1);
+	return field;
+}
+
 struct bytes bytes_trim(struct bytes b)
 {
 	while (b.n > 0 && is_blank(b.p[0]))

@@ -53,6 +53,8 @@ void bytes_lower(uint8_t *to, struct bytes b);
 /* The part from OFF on, at most N bytes; both are clamped to what is there. */
 struct bytes bytes_sub(struct bytes b, size_t off, size_t n);
 struct bytes bytes_from(struct bytes b, size_t off);
+/* Returns the field before the first SEPARATOR, or everything if there is none. Advances *REST past the separator. */
+struct bytes bytes_cut(struct bytes *rest, uint8_t separator);
 /* Without spaces, tabs, CR and LF at both ends. */
 struct bytes bytes_trim(struct bytes b);
 /* Whether WORD, not empty, is one of WORDS, which are separated by blanks. */

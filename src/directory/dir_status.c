@@ -47,10 +47,7 @@ static void status_member(struct buffer *b, const struct server *server, const s
 /* Take the next name off *NAMES. */
 static bool next_name(struct bytes *names, struct bytes *name_r)
 {
-	size_t n = bytes_find(*names, ' ');
-
-	*name_r = bytes_sub(*names, 0, n);
-	*names = bytes_from(*names, n < names->n ? n + 1 : n);
+	*name_r = bytes_cut(names, ' ');
 	return name_r->n > 0;
 }
 

@@ -3,10 +3,8 @@
 
 struct bytes sasl_field(struct bytes *rest, uint8_t end)
 {
-	size_t n = bytes_find(*rest, end);
-	struct bytes field = bytes_sub(*rest, 0, n);
+	struct bytes field = bytes_cut(rest, end);
 
-	*rest = bytes_from(*rest, n + 1);
 	return field;
 }
 

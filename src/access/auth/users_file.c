@@ -68,26 +68,17 @@ static bool decode(struct bytes text, uint8_t *to, size_t min, size_t max, size_
 	return ok;
 }
 
-static struct bytes take_field(struct bytes *rest, uint8_t end)
-{
-	size_t n = bytes_find(*rest, end);
-	struct bytes field = bytes_sub(*rest, 0, n);
-
-	*rest = bytes_from(*rest, n + 1);
-	return field;
-}
-
 bool users_key_parse(struct bytes text, const char separators[3], struct users_key *key_r, struct fault *why)
 {
 	uint64_t iterations;
 	size_t n;
 
-	if (!bytes_to_u64(take_field(&text, (uint8_t)separators[0]), 10000000, &iterations) || iterations == 0)
+	if (!bytes_to_u64(bytes_cut(&text, (uint8_t)separators[0]), 10000000, &iterations) || iterations == 0)
 		return fault_set(why, FAULT_OPERATOR, "the number of iterations is wrong");
 	key_r->iterations = (uint32_t)iterations;
-	if (!decode(take_field(&text, (uint8_t)separators[1]), key_r->salt, 1, USERS_SALT_MAX, &key_r->salt_size))
+	if (!decode(bytes_cut(&text, (uint8_t)separators[1]), key_r->salt, 1, USERS_SALT_MAX, &key_r->salt_size))
 		return fault_set(why, FAULT_OPERATOR, "the salt is wrong");
-	if (!decode(take_field(&text, (uint8_t)separators[2]), key_r->stored, USERS_KEY_SIZE, USERS_KEY_SIZE, &n) ||
+	if (!decode(bytes_cut(&text, (uint8_t)separators[2]), key_r->stored, USERS_KEY_SIZE, USERS_KEY_SIZE, &n) ||
 	    !decode(text, key_r->server, USERS_KEY_SIZE, USERS_KEY_SIZE, &n))
 		return fault_set(why, FAULT_OPERATOR, "a key is wrong");
 	return true;
@@ -99,7 +90,7 @@ bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault
 	line = bytes_trim(line);
 	if (typed_is_comment(line))
 		return true;
-	line_r->name = typed_trim(take_field(&line, ':'));
+	line_r->name = typed_trim(bytes_cut(&line, ':'));
 	line = typed_before_remark(line);
 	if (line_r->name.n == 0 || line_r->name.n > USERS_NAME_MAX || !bytes_starts(line, scheme))
 		return fault_set(why, FAULT_OPERATOR, "is not NAME:SCRAM-SHA-256$ITERATIONS:SALT$STOREDKEY:SERVERKEY");
@@ -297,7 +288,7 @@ char *users_spell(const char *path, const struct config *config, struct bytes na
 	char *copy = NULL;
 
 	while (ok && !found && rest.n > 0) {
-		if (users_line_parse(take_field(&rest, '\n'), &line, why) && user_name_same(config, line.name, name)) {
+		if (users_line_parse(bytes_cut(&rest, '\n'), &line, why) && user_name_same(config, line.name, name)) {
 			alike = line.name;
 			count++;
 		}

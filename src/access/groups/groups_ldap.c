@@ -161,10 +161,7 @@ static bool add_groups_of_entry(struct user_lookup *u, struct bytes user, struct
 	if (has_member_filter(u->config))
 		return add_groups_by_filter(u, user, names);
 	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;) {
-		const size_t n = bytes_find(rest, '\t');
-
-		add_first_value(names, bytes_sub(rest, 0, n));
-		rest = bytes_from(rest, n + 1);
+		add_first_value(names, bytes_cut(&rest, '\t'));
 	}
 	return true;
 }

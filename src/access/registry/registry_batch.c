@@ -91,9 +91,8 @@ void registry_result_add(struct buffer *results, const struct fault *why)
 
 bool registry_result_next(struct bytes *results, struct fault *why)
 {
-	const struct bytes line = bytes_sub(*results, 0, bytes_find(*results, '\n'));
+	const struct bytes line = bytes_cut(results, '\n');
 
-	*results = bytes_from(*results, line.n + 1);
 	return bytes_equal_str(line, "OK") ||
 	       fault_set(why, bytes_starts(line, BYTES_LIT("CHANGED ")) ? FAULT_TAKEN : FAULT_TRANSIENT, "%.*s",
 	                 BYTES_FMT(bytes_from(line, bytes_find(line, ' ') + 1)));

@@ -113,10 +113,7 @@ static bool find_ldap_groups(void *connection, struct bytes user, struct source_
 	          groups_ldap_find_groups(client, user, &names, why);
 
 	for (struct bytes rest = buffer_bytes(&names); ok && rest.n > 0 && groups->count < SOURCE_MAX_VALUES;) {
-		const size_t n = bytes_find(rest, '\t');
-
-		ok = source_list_add(groups, bytes_sub(rest, 0, n), why);
-		rest = bytes_from(rest, n + 1);
+		ok = source_list_add(groups, bytes_cut(&rest, '\t'), why);
 	}
 	buffer_fini(&names);
 	return ok;

@@ -137,11 +137,10 @@ void accounts_read_news(struct dir_accounts *a)
 	n->is_posted = n->has_become_current = n->has_overflowed = false;
 	(void)pthread_mutex_unlock(&n->lock);
 	for (struct bytes rest = buffer_bytes(&keys); rest.n > 0;) {
-		const struct bytes key = bytes_sub(rest, 0, bytes_find(rest, '\n'));
+		const struct bytes key = bytes_cut(&rest, '\n');
 
 		note_key(a, key);
 		has_site_changed = has_site_changed || concerns_site(key);
-		rest = bytes_from(rest, key.n + 1);
 	}
 	buffer_fini(&keys);
 	if (has_site_changed)

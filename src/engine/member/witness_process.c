@@ -50,10 +50,8 @@ static const struct conn_events events = { .on_ready = on_ready, .on_closed = on
 static void tell_all(struct telling *t, struct bytes addresses, struct tls_context *tls)
 {
 	while (addresses.n > 0) {
-		size_t n = bytes_find(addresses, '\n');
-		char *address = bytes_to_str(bytes_sub(addresses, 0, n));
+		char *address = bytes_to_str(bytes_cut(&addresses, '\n'));
 
-		addresses = bytes_from(addresses, n + 1);
 		t->open++;
 		(void)conn_dial(t->loop, address, tls, DIAL_MS, &events, t);
 		free(address);

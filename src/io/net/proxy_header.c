@@ -18,15 +18,6 @@ static enum proxy_parse bad_header(struct fault *why, const char *text)
 	return PROXY_PARSE_BAD;
 }
 
-/* Exactly one space stands between two fields. */
-static struct bytes v1_field(struct bytes *rest)
-{
-	const struct bytes field = bytes_sub(*rest, 0, bytes_find(*rest, ' '));
-
-	*rest = bytes_from(*rest, field.n + 1);
-	return field;
-}
-
 static bool v1_address(struct bytes text, bool is_v6, struct ip_address *a_r)
 {
 	return (bytes_find(text, ':') < text.n) == is_v6 && ip_address_parse(text, a_r);
@@ -39,7 +30,7 @@ static bool v1_port(struct bytes text, uint64_t *port_r)
 
 static enum proxy_parse v1_fields(struct bytes rest, struct proxy_header *h, struct fault *why)
 {
-	const struct bytes protocol = v1_field(&rest);
+	const struct bytes protocol = bytes_cut(&rest, ' ');
 	const bool is_v6 = bytes_equal_str(protocol, "TCP6");
 	struct ip_address server;
 	uint64_t port, server_port;
@@ -48,9 +39,9 @@ static enum proxy_parse v1_fields(struct bytes rest, struct proxy_header *h, str
 		return PROXY_PARSE_OK;
 	if (!is_v6 && !bytes_equal_str(protocol, "TCP4"))
 		return bad_header(why, "PROXY v1: the protocol is not TCP4, TCP6 or UNKNOWN");
-	if (!v1_address(v1_field(&rest), is_v6, &h->client) || !v1_address(v1_field(&rest), is_v6, &server))
+	if (!v1_address(bytes_cut(&rest, ' '), is_v6, &h->client) || !v1_address(bytes_cut(&rest, ' '), is_v6, &server))
 		return bad_header(why, "PROXY v1: two addresses of the protocol's family must follow it");
-	if (!v1_port(v1_field(&rest), &port) || !v1_port(rest, &server_port))
+	if (!v1_port(bytes_cut(&rest, ' '), &port) || !v1_port(rest, &server_port))
 		return bad_header(why, "PROXY v1: two ports must end the line");
 	h->port = (unsigned)port;
 	return PROXY_PARSE_OK;

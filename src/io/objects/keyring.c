@@ -76,11 +76,10 @@ static bool parse_key_file(const char *path, struct bytes text, struct file_key 
 			"%s: the key file is binary or UTF-16; save it as plain text, with 64 hexadecimal digits on each line",
 			path);
 	for (unsigned number = 1; text.n > 0; number++) {
-		const struct bytes line = bytes_sub(text, 0, bytes_find(text, '\n'));
+		const struct bytes line = bytes_cut(&text, '\n');
 		const struct bytes digits = bytes_trim(bytes_sub(line, 0, bytes_find(line, '#')));
 		struct seal_key *key;
 
-		text = bytes_from(text, line.n + 1);
 		if (digits.n == 0)
 			continue;
 		key = &append_file_key(keys)->key;

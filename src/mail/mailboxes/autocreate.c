@@ -27,10 +27,7 @@ static struct names names_of_user(const struct config *cfg, struct bytes user)
 static bool next_folder(struct bytes *rest, struct bytes *folder_r)
 {
 	while (rest->n > 0) {
-		size_t n = bytes_find(*rest, '|');
-
-		*folder_r = bytes_trim(bytes_sub(*rest, 0, n));
-		*rest = bytes_from(*rest, n + 1);
+		*folder_r = bytes_trim(bytes_cut(rest, '|'));
 		if (folder_r->n > 0)
 			return true;
 	}

@@ -44,11 +44,8 @@ bool mail_annotation_has_part(struct bytes entry, struct bytes structure)
 	part = bytes_sub(part, 0, bytes_find(part, '/'));
 	numbers = arena_array(&a, part.n, sizeof(*numbers));
 	while (has && part.n > 0) {
-		const size_t end = bytes_find(part, '.');
-
-		has = bytes_to_u64(bytes_sub(part, 0, end), UINT32_MAX, &number);
+		has = bytes_to_u64(bytes_cut(&part, '.'), UINT32_MAX, &number);
 		numbers[count++] = (uint32_t)number;
-		part = bytes_from(part, end + 1);
 	}
 	has = has && mime_blob_section(structure, numbers, count, MIME_ALL, &offset, &size);
 	arena_fini(&a);

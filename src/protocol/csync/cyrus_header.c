@@ -7,9 +7,8 @@
 
 struct bytes cyrus_field(struct bytes *text, uint8_t end)
 {
-	const struct bytes field = bytes_sub(*text, 0, bytes_find(*text, end));
+	const struct bytes field = bytes_cut(text, end);
 
-	*text = bytes_from(*text, field.n + 1);
 	return field;
 }
 

@@ -63,8 +63,7 @@ static bool take_segment(struct bytes *path, struct arena *a, struct bytes *segm
 
 	while (bytes_starts(*path, BYTES_LIT("/")))
 		*path = bytes_from(*path, 1);
-	encoded = bytes_sub(*path, 0, bytes_find(*path, '/'));
-	*path = bytes_from(*path, encoded.n + 1);
+	encoded = bytes_cut(path, '/');
 	/* Some clients do not encode a percent sign. */
 	if (!http_percent_decode(encoded, false, &decoded)) {
 		buffer_clear(&decoded);

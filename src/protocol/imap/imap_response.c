@@ -28,15 +28,6 @@ bool imap_response_segment(struct bytes in, size_t *n_r, bool *has_literal_r, ui
 	return true;
 }
 
-static struct bytes take_word(struct bytes *in)
-{
-	size_t n = bytes_find(*in, ' ');
-	struct bytes word = bytes_sub(*in, 0, n);
-
-	*in = bytes_from(*in, n + 1);
-	return word;
-}
-
 bool imap_response_parse(struct bytes segment, struct imap_response *r_r)
 {
 	struct bytes rest = bytes_trim(segment);
@@ -44,14 +35,14 @@ bool imap_response_parse(struct bytes segment, struct imap_response *r_r)
 	*r_r = (struct imap_response){ 0 };
 	if (rest.n == 0)
 		return false;
-	r_r->tag = take_word(&rest);
+	r_r->tag = bytes_cut(&rest, ' ');
 	r_r->is_untagged = bytes_equal_str(r_r->tag, "*");
 	r_r->is_continuation = bytes_equal_str(r_r->tag, "+");
 	if (r_r->is_continuation) {
 		r_r->rest = r_r->text = rest;
 		return true;
 	}
-	r_r->word = take_word(&rest);
+	r_r->word = bytes_cut(&rest, ' ');
 	r_r->rest = r_r->text = rest;
 	if (rest.n > 0 && rest.p[0] == '[') {
 		size_t end = bytes_find(rest, ']');

@@ -3,17 +3,9 @@
 
 #define ESCAPE 1
 
-static struct bytes next_field(struct bytes *line)
-{
-	const struct bytes field = bytes_sub(*line, 0, bytes_find(*line, '\t'));
-
-	*line = bytes_from(*line, field.n + 1);
-	return field;
-}
-
 static bool next_number(struct bytes *line, uint64_t *number_r)
 {
-	return bytes_to_u64(next_field(line), UINT32_MAX, number_r);
+	return bytes_to_u64(bytes_cut(line, '\t'), UINT32_MAX, number_r);
 }
 
 /* The response is the last parameter that counts. An MTA may pass on a tab from its client there, and what follows must
@@ -21,7 +13,7 @@ static bool next_number(struct bytes *line, uint64_t *number_r)
 static void parse_parameters(struct bytes line, struct dovecot_auth_command *c)
 {
 	while (line.n > 0) {
-		const struct bytes field = next_field(&line);
+		const struct bytes field = bytes_cut(&line, '\t');
 
 		if (bytes_starts(field, BYTES_LIT("rip=")))
 			c->client = bytes_from(field, 4);
@@ -39,7 +31,7 @@ bool dovecot_auth_parse(struct bytes line, struct dovecot_auth_command *command_
 		                             [DOVECOT_AUTH] = "AUTH",
 		                             [DOVECOT_CONT] = "CONT",
 		                             [DOVECOT_CANCEL] = "CANCEL" };
-	const struct bytes word = next_field(&line);
+	const struct bytes word = bytes_cut(&line, '\t');
 	struct dovecot_auth_command *c = command_r;
 
 	*c = (struct dovecot_auth_command){ 0 };
@@ -53,10 +45,10 @@ bool dovecot_auth_parse(struct bytes line, struct dovecot_auth_command *command_
 	if (!next_number(&line, &c->id))
 		return false;
 	if (c->verb == DOVECOT_CONT)
-		c->response = next_field(&line);
+		c->response = bytes_cut(&line, '\t');
 	if (c->verb != DOVECOT_AUTH)
 		return true;
-	c->mechanism = next_field(&line);
+	c->mechanism = bytes_cut(&line, '\t');
 	parse_parameters(line, c);
 	return c->mechanism.n > 0;
 }

@@ -21,14 +21,6 @@ static bool hash_srs_text(struct bytes key, struct bytes text, uint8_t hash[EVP_
 	return HMAC(EVP_sha256(), key.p, (int)key.n, lower, text.n, hash, NULL) != NULL;
 }
 
-static struct bytes take_srs_part(struct bytes *text)
-{
-	const struct bytes part = bytes_sub(*text, 0, bytes_find(*text, '='));
-
-	*text = bytes_from(*text, part.n + 1);
-	return part;
-}
-
 bool srs_has_prefix(struct bytes address, struct bytes domain)
 {
 	return domain.n > 0 && bytes_starts_nocase(address, BYTES_LIT(SRS_PREFIX)) &&
@@ -67,11 +59,11 @@ enum srs_result srs_decode(const struct srs_site *site, struct bytes address, st
 	uint8_t given[SRS_HASH_SIZE], hash[EVP_MAX_MD_SIZE];
 	uint64_t day;
 
-	if (!srs_has_prefix(address, site->domain) || !bytes_read_hex(take_srs_part(&rest), given, sizeof(given)) ||
+	if (!srs_has_prefix(address, site->domain) || !bytes_read_hex(bytes_cut(&rest, '='), given, sizeof(given)) ||
 	    !hash_srs_text(site->key, rest, hash) || CRYPTO_memcmp(given, hash, sizeof(given)) != 0 ||
-	    !bytes_to_u64(take_srs_part(&rest), UINT32_MAX, &day))
+	    !bytes_to_u64(bytes_cut(&rest, '='), UINT32_MAX, &day))
 		return SRS_FORGED;
-	domain = take_srs_part(&rest);
+	domain = bytes_cut(&rest, '=');
 	buffer_addf(to, "%.*s@%.*s", BYTES_FMT(rest), BYTES_FMT(domain));
 	return day <= today + CLOCK_TOLERANCE_DAYS && today <= day + SRS_VALID_DAYS ? SRS_VALID : SRS_EXPIRED;
 }

@@ -22,29 +22,21 @@ void confirmation_line_write(struct buffer *to, const struct confirmation_line *
 	buffer_add_u8(to, '\n');
 }
 
-static struct bytes cut_confirmation_field(struct bytes *rest, uint8_t separator)
-{
-	const struct bytes field = bytes_sub(*rest, 0, bytes_find(*rest, separator));
-
-	*rest = bytes_from(*rest, field.n + 1);
-	return field;
-}
-
 bool confirmation_line_next(struct bytes *rest, struct confirmation_line *line_r)
 {
 	struct bytes line, word;
 
 	if (rest->n == 0)
 		return false;
-	line = cut_confirmation_field(rest, '\n');
-	word = cut_confirmation_field(&line, '\t');
+	line = bytes_cut(rest, '\n');
+	word = bytes_cut(&line, '\t');
 	line_r->state = CONFIRMATION_SILENT;
 	for (size_t i = 0; i < sizeof(confirmation_words) / sizeof(confirmation_words[0]); i++) {
 		if (bytes_equal_str(word, confirmation_words[i]))
 			line_r->state = (enum confirmation_state)i;
 	}
-	line_r->server = cut_confirmation_field(&line, '\t');
-	line_r->name = cut_confirmation_field(&line, '\t');
-	line_r->address = cut_confirmation_field(&line, '\t');
+	line_r->server = bytes_cut(&line, '\t');
+	line_r->name = bytes_cut(&line, '\t');
+	line_r->address = bytes_cut(&line, '\t');
 	return true;
 }

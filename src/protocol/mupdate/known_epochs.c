@@ -51,10 +51,9 @@ void known_epochs_add_option(const struct known_epochs *k, struct buffer *option
 
 bool known_epochs_next(struct bytes *value, struct bytes *server_r, uint64_t *epoch_r)
 {
-	struct bytes item = bytes_sub(*value, 0, bytes_find(*value, ','));
+	struct bytes item = bytes_cut(value, ',');
 	size_t colon = bytes_rfind(item, ':');
 
-	*value = bytes_from(*value, item.n + 1);
 	*server_r = bytes_sub(item, 0, colon);
 	return colon < item.n && bytes_to_u64(bytes_from(item, colon + 1), UINT64_MAX, epoch_r);
 }

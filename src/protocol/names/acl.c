@@ -41,15 +41,6 @@ void acl_rights_write(struct buffer *to, acl_rights_t rights, bool with_obsolete
 		buffer_add_u8(to, 'd');
 }
 
-static struct bytes take_field(struct bytes *in)
-{
-	size_t n = bytes_find(*in, '\t');
-	struct bytes field = bytes_sub(*in, 0, n);
-
-	*in = bytes_from(*in, n + 1);
-	return field;
-}
-
 static acl_rights_t stored_rights(struct bytes text)
 {
 	acl_rights_t rights = 0, obsolete = 0, one;
@@ -70,8 +61,8 @@ bool acl_next(struct bytes *acl, struct bytes *identifier_r, acl_rights_t *right
 {
 	*acl = acl_entries(*acl);
 	while (acl->n > 0) {
-		*identifier_r = take_field(acl);
-		*rights_r = stored_rights(take_field(acl));
+		*identifier_r = bytes_cut(acl, '\t');
+		*rights_r = stored_rights(bytes_cut(acl, '\t'));
 		if (identifier_r->n > 0)
 			return true;
 	}

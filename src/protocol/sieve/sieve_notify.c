@@ -18,14 +18,6 @@ struct sieve_old_notice {
 	struct sieve_old_notice *next;
 };
 
-static struct bytes take_until(struct bytes *text, uint8_t separator)
-{
-	struct bytes piece = bytes_sub(*text, 0, bytes_find(*text, separator));
-
-	*text = bytes_from(*text, piece.n + 1);
-	return piece;
-}
-
 static struct bytes percent_decoded(struct bytes text, struct arena *a)
 {
 	struct buffer b = { 0 };
@@ -41,7 +33,7 @@ static struct bytes percent_decoded(struct bytes text, struct arena *a)
 static bool add_recipients(struct mailto *m, struct bytes list, bool is_cc)
 {
 	while (list.n > 0) {
-		struct bytes address = bytes_trim(take_until(&list, ','));
+		struct bytes address = bytes_trim(bytes_cut(&list, ','));
 		size_t i = 0;
 
 		while (i < m->count && !bytes_equal_nocase(m->recipients[i], address))
@@ -70,11 +62,11 @@ static bool is_uri_text(struct bytes uri)
 /* M, which is zeroed, borrows from URI and A. Fields other than these four are ignored. */
 static bool read_mailto(struct bytes uri, struct arena *a, struct mailto *m)
 {
-	if (!is_uri_text(uri) || !bytes_equal_nocase_str(take_until(&uri, ':'), "mailto") ||
-	    !add_recipients(m, percent_decoded(take_until(&uri, '?'), a), false))
+	if (!is_uri_text(uri) || !bytes_equal_nocase_str(bytes_cut(&uri, ':'), "mailto") ||
+	    !add_recipients(m, percent_decoded(bytes_cut(&uri, '?'), a), false))
 		return false;
 	while (uri.n > 0) {
-		struct bytes value = take_until(&uri, '&'), name = take_until(&value, '=');
+		struct bytes value = bytes_cut(&uri, '&'), name = bytes_cut(&value, '=');
 		bool is_cc = bytes_equal_nocase_str(name, "cc");
 
 		value = percent_decoded(value, a);

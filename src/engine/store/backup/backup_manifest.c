@@ -93,10 +93,7 @@ static bool parse_manifest(struct bytes file, struct backup_manifest *m)
 	ok = bytes_starts(text, BYTES_LIT(MANIFEST_HEAD)) && bytes_equal(buffer_bytes(&hash), bytes_from(file, text.n));
 	buffer_fini(&hash);
 	while (ok && text.n > 0) {
-		size_t n = bytes_find(text, '\n');
-
-		ok = parse_line(bytes_sub(text, 0, n), m);
-		text = bytes_from(text, n + 1);
+		ok = parse_line(bytes_cut(&text, '\n'), m);
 	}
 	return ok;
 }

@@ -17,14 +17,6 @@
 #define DAMAGE_MARK "damaged"
 #define MAX_REWINDS 1000
 
-static struct bytes take_name_part(struct bytes *rest, uint8_t separator)
-{
-	const struct bytes part = bytes_sub(*rest, 0, bytes_find(*rest, separator));
-
-	*rest = bytes_from(*rest, part.n + 1);
-	return part;
-}
-
 const char *damage_mark_suffix(struct repository *r, const char *object)
 {
 	return arena_printf(&r->arena, "-%016" PRIx64, entry_hash(bytes_of(object)));
@@ -76,8 +68,8 @@ static void correct_point_times(struct backup_point *at, size_t count)
 static void read_point_name(struct repository *r, const struct object_info *o, struct backup_points *all)
 {
 	struct bytes rest = bytes_from(bytes_of(o->name), strlen(POINTS_FOLDER));
-	const char *server = arena_str(&r->arena, take_name_part(&rest, '/'));
-	const struct bytes first = take_name_part(&rest, '-');
+	const char *server = arena_str(&r->arena, bytes_cut(&rest, '/'));
+	const struct bytes first = bytes_cut(&rest, '-');
 	struct damage_mark mark = { .name = o->name, .server = server };
 	struct backup_point p = { .name = o->name,
 		                  .server = server,
@@ -85,10 +77,10 @@ static void read_point_name(struct repository *r, const struct object_info *o, s
 		                  .stored = o->modified > 0 ? (uint64_t)o->modified : 0,
 		                  .has_archive = bytes_ends(rest, BYTES_LIT(POINT_WITH_ARCHIVE)) };
 
-	if (bytes_equal_str(first, DAMAGE_MARK) && bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &mark.first) &&
-	    bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &mark.last))
+	if (bytes_equal_str(first, DAMAGE_MARK) && bytes_to_u64(bytes_cut(&rest, '-'), INT64_MAX, &mark.first) &&
+	    bytes_to_u64(bytes_cut(&rest, '-'), INT64_MAX, &mark.last))
 		all->marks[all->mark_count++] = mark;
-	if (!bytes_to_u64(first, INT64_MAX, &p.serial) || !bytes_to_u64(take_name_part(&rest, '-'), INT64_MAX, &p.time))
+	if (!bytes_to_u64(first, INT64_MAX, &p.serial) || !bytes_to_u64(bytes_cut(&rest, '-'), INT64_MAX, &p.time))
 		return;
 	p.is_incomplete = bytes_starts(rest, BYTES_LIT(POINT_INCOMPLETE));
 	p.is_undated = bytes_starts(bytes_from(rest, p.is_incomplete ? strlen(POINT_INCOMPLETE) : 0),

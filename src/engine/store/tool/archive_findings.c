@@ -62,11 +62,10 @@ bool archive_findings_read(const char *dir, struct archive_findings *f, struct f
 	const bool ok = file_read_all(path, FINDINGS_SIZE_MAX, &text, NULL, why);
 
 	for (struct bytes rest = buffer_bytes(&text); ok && rest.n > 0;) {
-		const struct bytes line = bytes_sub(rest, 0, bytes_find(rest, '\n'));
+		const struct bytes line = bytes_cut(&rest, '\n');
 
 		read_finding_line(line, BYTES_LIT("object "), &f->objects);
 		read_finding_line(line, BYTES_LIT("claim "), &f->claims);
-		rest = bytes_from(rest, line.n + 1);
 	}
 	buffer_fini(&text);
 	free(path);

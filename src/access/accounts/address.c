@@ -52,7 +52,6 @@ struct bytes address_key(const struct config *config, struct bytes text, struct 
 	const struct address parts = address_split(text);
 	struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer key = { 0 };
-	struct bytes result;
 
 	user_name_lower(parts.local, &key);
 	if (parts.domain.n > 0) {
@@ -61,9 +60,7 @@ struct bytes address_key(const struct config *config, struct bytes text, struct 
 		names.virt = true; /* an alias has a domain even where users have none */
 		names_spell_domain(&names, &key);
 	}
-	result = arena_copy(a, buffer_bytes(&key));
-	buffer_fini(&key);
-	return result;
+	return arena_adopt(a, &key);
 }
 
 bool address_domain_is_ours(struct registry_txn *t, const struct config *config, struct bytes domain)

@@ -33,6 +33,5 @@ void lmtp_duplicate_name(struct intent_append *in, struct arena *a)
 		buffer_add(&to, bytes_from(id, id.n - (OP_ID_MAX - to.n)));
 	}
 	in->also_id = in->op_id;
-	in->op_id = arena_copy(a, buffer_bytes(&to));
-	buffer_fini(&to);
+	in->op_id = arena_adopt(a, &to);
 }

@@ -40,8 +40,7 @@ static enum cell_result take_cell(const struct typed_table *t, size_t index, str
 			return CELL_IS_OPEN;
 		}
 	}
-	*cell_r = arena_copy(a, buffer_bytes(&cell));
-	buffer_fini(&cell);
+	*cell_r = arena_adopt(a, &cell);
 	end = bytes_find(rest, t->separator);
 	*line = bytes_from(rest, end + 1);
 	return t->separator == '\t' || typed_trim(bytes_sub(rest, 0, end)).n == 0 ? CELL_TAKEN : CELL_IS_MALFORMED;

@@ -42,10 +42,8 @@ static void add_held_name(struct audit_erasure *e, struct bytes name, uint64_t u
 
 	user_name_lower(bytes_sub(name, 0, bytes_find(name, '@')), &lower);
 	e->names = arena_grow(&e->arena, e->names, e->name_count, &e->name_capacity, sizeof(*e->names));
-	e->names[e->name_count++] = (struct held_name){ arena_copy(&e->arena, name),
-		                                        arena_copy(&e->arena, buffer_bytes(&lower)), e->since_s,
-		                                        until_s };
-	buffer_fini(&lower);
+	e->names[e->name_count++] = (struct held_name){ arena_copy(&e->arena, name), arena_adopt(&e->arena, &lower),
+		                                        e->since_s, until_s };
 }
 
 static bool note_former_name(void *arg, const struct change *c)

@@ -102,8 +102,7 @@ static void set_new_user(struct inbox_check *k, struct bytes inbox)
 	struct buffer user = { 0 };
 
 	(void)inbox_owner(inbox, &user);
-	k->new_user = arena_copy(&k->arena, buffer_bytes(&user));
-	buffer_fini(&user);
+	k->new_user = arena_adopt(&k->arena, &user);
 }
 
 /* Renames and deletions without a job. */

@@ -138,7 +138,6 @@ enum kv_result change_decide_job_done(const struct dir_view *v, void *at, struct
 		return KV_OK;
 	}
 	job_words_without(&missing, now.missing, c->server);
-	now.missing = arena_copy(&c->arena, buffer_bytes(&missing));
-	buffer_fini(&missing);
+	now.missing = arena_adopt(&c->arena, &missing);
 	return change_put_job(v, at, c, &now);
 }

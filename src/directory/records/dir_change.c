@@ -274,8 +274,7 @@ static enum kv_result decide_partition(const struct dir_view *v, void *at, struc
 	    partition_is_other(partition_words_find(now.partitions, c->claim.member), c->claim.partition))
 		c->term.epoch++;
 	partition_words_set(&words, c->term.partitions, c->claim.member, partition_noted(c->claim.partition));
-	c->term.partitions = arena_copy(&c->arena, buffer_bytes(&words));
-	buffer_fini(&words);
+	c->term.partitions = arena_adopt(&c->arena, &words);
 	c->is_changed = true;
 	return v->put_term(at, c->server, &c->term);
 }

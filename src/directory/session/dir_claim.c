@@ -175,7 +175,6 @@ void dir_partition_decided(struct dir_session *s, const struct dir_change *c)
 struct bytes dir_claim_first(struct arena *a, const struct server *server)
 {
 	struct buffer words = { 0 };
-	struct bytes all;
 
 	LIST_EACH(at, &server->members)
 	{
@@ -188,7 +187,5 @@ struct bytes dir_claim_first(struct arena *a, const struct server *server)
 			buffer_addf(&words, "%s%s=%.*s", words.n > 0 ? " " : "", m->node.name,
 			            BYTES_FMT(partition_noted(partition)));
 	}
-	all = arena_copy(a, buffer_bytes(&words));
-	buffer_fini(&words);
-	return all;
+	return arena_adopt(a, &words);
 }

@@ -38,16 +38,13 @@ static void tell_server(struct directory *d, const struct server *server)
 static struct bytes foreign_members(struct arena *a, const struct server *s)
 {
 	struct buffer all = { 0 };
-	struct bytes copy;
 
 	LIST_EACH(at, &s->members)
 	{
 		buffer_add_str(&all, all.n > 0 ? " " : "");
 		buffer_add_str(&all, LIST_OBJECT(at, struct member, in_server)->node.name);
 	}
-	copy = arena_copy(a, buffer_bytes(&all));
-	buffer_fini(&all);
-	return copy;
+	return arena_adopt(a, &all);
 }
 
 static void load_one(void *arg, struct bytes name, const struct term *term)

@@ -171,12 +171,9 @@ static struct bytes in_lower_case(const struct repairing *r, struct bytes text)
 static struct bytes sent_name(const struct repairing *r, enum mailbox_type type, const struct csync_value *annotation)
 {
 	struct buffer name = { 0 };
-	struct bytes copy;
 
 	imported_entry_name(type, csync_get_text(annotation, "USERID"), csync_get_text(annotation, "ENTRY"), &name);
-	copy = arena_copy(r->arena, buffer_bytes(&name));
-	buffer_fini(&name);
-	return copy;
+	return arena_adopt(r->arena, &name);
 }
 
 /* Names that differ only in case were merged into one, so each of those gets its value from the head. */
@@ -254,8 +251,7 @@ static void plan_repair(struct repairing *r, struct type_repair *to)
 		acl_set(&acl, acl_entries(m->acl), anyone, 0);
 	else
 		buffer_add(&acl, m->acl);
-	to->acl = arena_copy(r->arena, buffer_bytes(&acl));
-	buffer_fini(&acl);
+	to->acl = arena_adopt(r->arena, &acl);
 	repair_sent_names(r, type);
 	if (type != MAILBOX_MAIL)
 		store_view_each_attribute(r->view, m->id, 0, repair_known_name, r);

@@ -115,8 +115,7 @@ static bool describe_collection(struct mail_task *t, struct store_view *v, const
 	c->mailbox.object_id = arena_copy(a, m->object_id);
 	c->mailbox.keyword_count = 0;
 	mail_mailbox_id(t->user.server, m, &id);
-	c->id = arena_copy(a, buffer_bytes(&id));
-	buffer_fini(&id);
+	c->id = arena_adopt(a, &id);
 	add_collection_tokens(v, c, a);
 	return true;
 }

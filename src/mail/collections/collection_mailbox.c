@@ -31,12 +31,9 @@ struct collection_call {
 static struct bytes typed_acl(enum mailbox_type type, struct bytes entries, struct arena *a)
 {
 	struct buffer acl = { 0 };
-	struct bytes kept;
 
 	acl_write_typed(&acl, type, entries);
-	kept = arena_copy(a, buffer_bytes(&acl));
-	buffer_fini(&acl);
-	return kept;
+	return arena_adopt(a, &acl);
 }
 
 static struct bytes first_collection_acl(struct mail_task *t, struct bytes name, enum mailbox_type type,

@@ -32,14 +32,6 @@ static const struct xml_node *parse_stored_value(struct bytes value, struct aren
 	return is_stored_as_xml(value) ? xml_parse(value, a, &why) : NULL;
 }
 
-static struct bytes keep_property_text(struct buffer *text, struct arena *a)
-{
-	const struct bytes kept = arena_copy(a, buffer_bytes(text));
-
-	buffer_fini(text);
-	return kept;
-}
-
 static struct bytes stored_value_of(struct bytes content, struct arena *a)
 {
 	struct buffer text = { 0 };
@@ -49,7 +41,7 @@ static struct bytes stored_value_of(struct bytes content, struct arena *a)
 	dav_begin_document(&text, "D:prop");
 	buffer_add(&text, content);
 	dav_end_tag(&text, "D:prop");
-	root = xml_parse(keep_property_text(&text, a), a, &why);
+	root = xml_parse(arena_adopt(a, &text), a, &why);
 	if (root != NULL && root->first == NULL && root->text.n > 0 && !is_stored_as_xml(root->text))
 		return root->text;
 	buffer_add_str(&text, "<" PROPERTY_ROOT ">");
@@ -58,7 +50,7 @@ static struct bytes stored_value_of(struct bytes content, struct arena *a)
 	else
 		xml_add_text(&text, content);
 	dav_end_tag(&text, PROPERTY_ROOT);
-	return keep_property_text(&text, a);
+	return arena_adopt(a, &text);
 }
 
 static struct bytes content_of_stored_value(struct bytes value, struct arena *a)
@@ -70,7 +62,7 @@ static struct bytes content_of_stored_value(struct bytes value, struct arena *a)
 		xml_add_content(&content, root);
 	else
 		xml_add_text(&content, value);
-	return keep_property_text(&content, a);
+	return arena_adopt(a, &content);
 }
 
 struct attribute_change collection_property_change(struct bytes user, const char *ns, const char *name,

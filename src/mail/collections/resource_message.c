@@ -142,8 +142,7 @@ static struct bytes resource_name_in(const struct mime_params *disposition, stru
 		charset_decode_header(name, &text);
 	else
 		(void)charset_to_utf8(BYTES_NONE, name, &text);
-	name = arena_copy(a, buffer_bytes(&text));
-	buffer_fini(&text);
+	name = arena_adopt(a, &text);
 	return name.n <= DAV_MAX_NAME_BYTES && bytes_find(name, '\0') == name.n ? name : BYTES_NONE;
 }
 
@@ -284,8 +283,7 @@ struct attribute_change resource_record_write(const struct resource *r, struct a
 	buffer_add_u32le(&to, r->size);
 	add_record_text(&to, r->facts.uid);
 	add_record_text(&to, r->schedule_tag);
-	record = arena_copy(a, buffer_bytes(&to));
-	buffer_fini(&to);
+	record = arena_adopt(a, &to);
 	return collection_own_attribute(DAV_FACTS, record);
 }
 

@@ -150,8 +150,7 @@ bool resource_read_stored(struct mail_task *t, const struct message *m, struct s
 	struct buffer message = { 0 };
 	const bool ok = read_resource_range(t, m, BODY_ALL, &message, e);
 
-	*stored_r = (struct stored_resource){ .message = arena_copy(a, buffer_bytes(&message)) };
-	buffer_fini(&message);
+	*stored_r = (struct stored_resource){ .message = arena_adopt(a, &message) };
 	return ok && (!resource_message_is_personal(stored_r->message) ||
 	              read_personal_data(t, m, &stored_r->personal, a, e));
 }

@@ -163,8 +163,7 @@ bool mail_metadata_change(const struct mail_user *u, struct bytes name, const st
 	change_r->value = arena_copy(a, buffer_bytes(&text));
 	buffer_clear(&text);
 	names_inbox(&u->names, user, &text);
-	change_r->words_unique_below = arena_copy(a, buffer_bytes(&text));
-	buffer_fini(&text);
+	change_r->words_unique_below = arena_adopt(a, &text);
 	return true;
 }
 

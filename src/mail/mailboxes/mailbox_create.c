@@ -57,16 +57,13 @@ static struct bytes new_levels(const struct mailbox_call *c, bool has_parent)
 static struct bytes first_acl(struct mailbox_call *c, bool is_private)
 {
 	struct buffer acl = { 0 }, owner = { 0 };
-	struct bytes kept;
 
 	if (names_owner(&c->user->names, c->target.name, &owner))
 		acl_write_default(&acl, buffer_bytes(&owner));
 	else if (!is_private)
 		(void)default_acl(c->user->server->cfg, &acl); /* it was checked at the start */
-	kept = arena_copy(&c->call.arena, buffer_bytes(&acl));
-	buffer_fini(&acl);
 	buffer_fini(&owner);
-	return kept;
+	return arena_adopt(&c->call.arena, &acl);
 }
 
 static bool check_new_owner(const struct names *names, struct bytes internal, struct fault *why)

@@ -140,15 +140,12 @@ static bool check_prepared(const struct mail_user *u, const struct appending *ap
 static struct bytes delivery_id(const struct client *c, struct arena *a)
 {
 	struct buffer id = { 0 };
-	struct bytes kept;
 
 	if (!c->has_operation)
 		return BYTES_NONE;
 	buffer_add(&id, bytes_make(c->operation.session, SESSION_ID_SIZE));
 	buffer_add_u32le(&id, c->operation.number);
-	kept = arena_copy(a, buffer_bytes(&id));
-	buffer_fini(&id);
-	return kept;
+	return arena_adopt(a, &id);
 }
 
 static void convert_to_delivery(const struct client *c, struct submission *sub)

@@ -45,7 +45,6 @@ struct new_message new_message_prepare(const struct mail_server *s, struct bytes
 		add_email_id(&structure, m.body);
 	if (form->has_cyrus_ids && level >= STORE_LEVEL_CYRUS_IDS)
 		add_cyrus_ids(&structure, m.body, form->cyrus_thread);
-	m.structure = arena_copy(a, buffer_bytes(&structure));
-	buffer_fini(&structure);
+	m.structure = arena_adopt(a, &structure);
 	return m;
 }

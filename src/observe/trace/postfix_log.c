@@ -164,8 +164,7 @@ static bool read_filter_field(struct bytes rest, struct arena *a, struct trace_l
 		rest = bytes_from(rest, n + 2);
 	}
 	l->kind = TRACE_MTA_FILTERED;
-	l->text[TRACE_WHY] = arena_copy(a, buffer_bytes(&field));
-	buffer_fini(&field);
+	l->text[TRACE_WHY] = arena_adopt(a, &field);
 	return l->text[TRACE_WHY].n > 0;
 }
 

@@ -136,9 +136,7 @@ static struct bytes name_of_subs_key(struct bytes key, struct bytes inbox, struc
 	}
 	for (size_t i = 0; i < key.n; i++)
 		buffer_add_u8(&name, key.p[i] == '.' ? '^' : key.p[i] == '\037' ? '.' : key.p[i]);
-	key = arena_copy(a, buffer_bytes(&name));
-	buffer_fini(&name);
-	return key;
+	return arena_adopt(a, &name);
 }
 
 bool cyrus_subs_read(struct bytes file, struct bytes inbox, struct arena *a, struct cyrus_db *db, struct fault *why)

@@ -239,13 +239,10 @@ bool dav_is_collection(struct bytes name, enum mailbox_type *type_r)
 static struct bytes owner_of_dav_name(const struct names *n, struct bytes name, struct arena *a)
 {
 	struct buffer owner = { 0 }, decoded = { 0 };
-	struct bytes kept;
 
 	(void)names_owner(n, names_decode_owner(name, &decoded), &owner);
-	kept = arena_copy(a, buffer_bytes(&owner));
-	buffer_fini(&owner);
 	buffer_fini(&decoded);
-	return kept;
+	return arena_adopt(a, &owner);
 }
 
 struct bytes dav_href_of(const struct names *n, struct bytes name, struct arena *a)

@@ -136,8 +136,7 @@ static bool take_section(struct imap_parser *p, struct fetch_item *item)
 	} else {
 		buffer_add(&text, bytes_make(start, (size_t)(p->c.p - start)));
 	}
-	item->text = arena_copy(p->a, buffer_bytes(&text));
-	buffer_fini(&text);
+	item->text = arena_adopt(p->a, &text);
 	return take_partial(p, item);
 }
 

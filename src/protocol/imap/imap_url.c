@@ -34,8 +34,7 @@ static bool decode_percent(struct bytes text, struct arena *a, struct bytes *out
 		ok = ok && c != '\0' && c != '\r' && c != '\n';
 		buffer_add_u8(&out, c);
 	}
-	*out_r = arena_copy(a, buffer_bytes(&out));
-	buffer_fini(&out);
+	*out_r = arena_adopt(a, &out);
 	return ok || fault_set(why, FAULT_CLIENT, "\"%%\" without two hexadecimal digits, or of a control");
 }
 

@@ -34,7 +34,7 @@ enum words_kind {
 static struct bytes take_words(struct cursor *c, struct arena *a, enum words_kind kind)
 {
 	struct buffer b = { 0 };
-	struct bytes result, quoted;
+	struct bytes quoted;
 
 	for (;;) {
 		const uint8_t *start = c->p;
@@ -59,9 +59,7 @@ static struct bytes take_words(struct cursor *c, struct arena *a, enum words_kin
 			c->p++;
 		buffer_add(&b, bytes_make(start, (size_t)(c->p - start)));
 	}
-	result = arena_copy(a, buffer_bytes(&b));
-	buffer_fini(&b);
-	return result;
+	return arena_adopt(a, &b);
 }
 
 /* "<@one,@two:local@host>" behind NAME. */

@@ -131,8 +131,7 @@ struct mime_fuzzy *mime_fuzzy_new(struct arena *a, struct bytes key)
 	arena_on_free(a, free_text, &f->text);
 	add_plain(&f->text, key);
 	mime_squeeze(&f->text, 0);
-	f->key = arena_copy(a, buffer_bytes(&f->text));
-	buffer_fini(&f->text);
+	f->key = arena_adopt(a, &f->text);
 	for (rest = f->key; count < WORDS_MAX && next_word(&rest, &word);)
 		count++;
 	f->words = arena_array(a, count > 0 ? count : 1, sizeof(*f->words));

@@ -151,10 +151,8 @@ static struct bytes decode_coded(struct bytes value, struct arena *a)
 
 	mime_decode_escapes(has_charset ? bytes_from(rest, language + 1) : value, '%', false, &raw);
 	charset_to_utf8(has_charset ? charset : BYTES_NONE, buffer_bytes(&raw), &utf8);
-	value = arena_copy(a, buffer_bytes(&utf8));
 	buffer_fini(&raw);
-	buffer_fini(&utf8);
-	return value;
+	return arena_adopt(a, &utf8);
 }
 
 struct bytes mime_param(const struct mime_params *p, const char *name, struct arena *a)

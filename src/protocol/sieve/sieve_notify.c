@@ -25,9 +25,7 @@ static struct bytes percent_decoded(struct bytes text, struct arena *a)
 	if (bytes_find(text, '%') == text.n)
 		return text;
 	mime_decode_escapes(text, '%', false, &b);
-	text = arena_copy(a, buffer_bytes(&b));
-	buffer_fini(&b);
-	return text;
+	return arena_adopt(a, &b);
 }
 
 static bool add_recipients(struct mailto *m, struct bytes list, bool is_cc)

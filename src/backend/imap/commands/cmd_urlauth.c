@@ -294,12 +294,9 @@ static struct bytes name_of_user(const struct backend *b, struct command *cmd, s
 {
 	const struct names n = mail_names(&b->mail, user, false);
 	struct buffer name = { 0 };
-	struct bytes copy;
 
 	names_stored_user(&n, user, &name);
-	copy = arena_copy(&cmd->arena, buffer_bytes(&name));
-	buffer_fini(&name);
-	return copy;
+	return arena_adopt(&cmd->arena, &name);
 }
 
 struct url_fetch {

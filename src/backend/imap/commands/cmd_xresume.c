@@ -77,8 +77,7 @@ static bool take_mailbox(struct cursor *c, struct arena *a, struct ticket *t)
 		return take_number(c, UINT64_MAX, &t->mailbox);
 	ok = cursor_take_nocase(c, BYTES_LIT("2 ")) && imap_take_atom(c, &t->id, &why) && cursor_take(c, ' ') &&
 	     imap_take_atom(c, &word, &why) && base64_decode(&name, word) && cursor_take(c, ' ');
-	t->name = arena_copy(a, buffer_bytes(&name));
-	buffer_fini(&name);
+	t->name = arena_adopt(a, &name);
 	return ok;
 }
 

@@ -47,8 +47,7 @@ static enum store_result put_away(struct store_turn *turn, mailbox_id_t id, stru
 	if (r != KV_OK || !names_is_moving(m.name))
 		return r == KV_NOT_FOUND ? STORE_OK : result_of_kv(r);
 	names_add_deleted(bytes_of(arena_printf(a, "MOVING.%llX", (unsigned long long)id)), 0, &b);
-	name = arena_copy(a, buffer_bytes(&b));
-	buffer_fini(&b);
+	name = arena_adopt(a, &b);
 	e.rename.names = &name;
 	return turn_entry(turn, &e);
 }

@@ -49,8 +49,7 @@ static enum store_result choose_name(struct store_turn *turn, struct bytes name,
 	}
 	buffer_clear(&b);
 	names_add_deleted(name, free, &b);
-	e->rename.names[e->count] = arena_copy(a, buffer_bytes(&b));
-	buffer_fini(&b);
+	e->rename.names[e->count] = arena_adopt(a, &b);
 	return result == STORE_NO_MAILBOX ? STORE_OK : result;
 }
 

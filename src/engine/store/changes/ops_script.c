@@ -42,8 +42,7 @@ static void plan_script_id(struct script_plan *p, struct bytes name, uint64_t id
 	struct buffer value = { 0 };
 
 	buffer_add_u64le(&value, id);
-	plan_script_value(p, script_key(p->a, SCRIPT_ID_MARK, name), arena_copy(p->a, buffer_bytes(&value)));
-	buffer_fini(&value);
+	plan_script_value(p, script_key(p->a, SCRIPT_ID_MARK, name), arena_adopt(p->a, &value));
 }
 
 /* An older release may have left the id of a deleted script under this name, so that is always replaced. */

@@ -80,9 +80,8 @@ static bool use_intact_body(struct entry *e, const struct index_body *b, struct 
 		(void)body_decompress(stored, b->size, &message);
 	e->body = arena_copy(a, buffer_bytes(&message));
 	entry_sums(e->body, &sums);
-	e->append.sums = arena_copy(a, buffer_bytes(&sums));
+	e->append.sums = arena_adopt(a, &sums);
 	buffer_fini(&message);
-	buffer_fini(&sums);
 	return true;
 }
 

@@ -26,9 +26,7 @@ bool entry_make_placeholder(struct entry *e, uint32_t size, struct bytes found, 
 	e->body = bytes_make(body, stored);
 	e->append.stub = (struct entry_stub){ 0 };
 	e->append.sums = blocks > 1 ? bytes_make(arena_zalloc(a, 8 * blocks), 8 * blocks) : BYTES_NONE;
-	e->append.compressed = (struct entry_compressed){ size, entry_hash(e->body),
-		                                          arena_copy(a, buffer_bytes(&ends)) };
-	buffer_fini(&ends);
+	e->append.compressed = (struct entry_compressed){ size, entry_hash(e->body), arena_adopt(a, &ends) };
 	return true;
 }
 

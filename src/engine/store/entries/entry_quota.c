@@ -34,12 +34,9 @@ static enum kv_result apply_quota(struct kv_txn *t, const struct entry *e, struc
 static struct bytes limits_text(struct salvage *s, const struct quota_limits *l)
 {
 	struct buffer b = { 0 };
-	struct bytes text;
 
 	quota_limits_write(&b, l);
-	text = arena_copy(&s->arena, buffer_bytes(&b));
-	buffer_fini(&b);
-	return text;
+	return arena_adopt(&s->arena, &b);
 }
 
 static bool salvage_quota(struct salvage *s, const struct entry *e, struct fault *why)

@@ -9,7 +9,6 @@
 struct bytes salvage_archived_reference(const struct body_location *l, struct arena *a)
 {
 	struct buffer b = { 0 };
-	struct bytes reference;
 
 	buffer_add_u64le(&b, l->body.body);
 	buffer_add_u64le(&b, l->body.hash);
@@ -17,9 +16,7 @@ struct bytes salvage_archived_reference(const struct body_location *l, struct ar
 	buffer_add_bytes32(&b, l->body.place);
 	if (l->body.place.n > 0)
 		archive_object_write(&b, &l->record.object);
-	reference = arena_copy(a, buffer_bytes(&b));
-	buffer_fini(&b);
-	return reference;
+	return arena_adopt(a, &b);
 }
 
 static bool find_copied_body(struct store *s, const struct archived_body *b, struct body_handle *h_r, struct fault *why)

@@ -13,8 +13,7 @@ static struct vcomponent *system_zone_component(struct bytes id, struct arena *a
 
 	if (ical_is_iana_name(id))
 		ical_system_zone(arena_str(a, id), &text);
-	zone = vobject_parse(arena_copy(a, buffer_bytes(&text)), a, NULL);
-	buffer_fini(&text);
+	zone = vobject_parse(arena_adopt(a, &text), a, NULL);
 	if (zone != NULL)
 		(void)vobject_set(zone, "TZID", id, a);
 	return zone;

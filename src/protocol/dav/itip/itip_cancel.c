@@ -45,8 +45,7 @@ static bool end_rule_before(struct itip_context *x, const struct itip_event *cop
 			buffer_addf(&text, "%.*s;", BYTES_FMT(item));
 	}
 	buffer_addf(&text, "UNTIL=%.*s", BYTES_FMT(itip_series_time(x, copy, id - 1)));
-	vproperty_set_value(rule, arena_copy(x->arena, buffer_bytes(&text)));
-	buffer_fini(&text);
+	vproperty_set_value(rule, arena_adopt(x->arena, &text));
 	return true;
 }
 

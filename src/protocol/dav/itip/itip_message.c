@@ -129,10 +129,8 @@ static struct bytes draft_text(const struct itip_draft *m, struct arena *a)
 		buffer_add(&text, line);
 		buffer_add_str(&text, line.n > 0 ? "\r\n" : "");
 	}
-	rest = arena_copy(a, buffer_bytes(&text));
 	buffer_fini(&written);
-	buffer_fini(&text);
-	return rest;
+	return arena_adopt(a, &text);
 }
 
 bool itip_draft_send(struct itip_context *x, struct itip_draft *m, const struct bytes *recipients, size_t count)

@@ -71,8 +71,7 @@ static struct bytes collated_text(enum dav_collation collation, struct bytes tex
 		text = bytes_make(lower, text.n);
 	} else if (collation == COLLATE_UNICODE) {
 		mime_casemap(text, &folded);
-		text = arena_copy(a, buffer_bytes(&folded));
-		buffer_fini(&folded);
+		text = arena_adopt(a, &folded);
 	}
 	return text;
 }

@@ -16,10 +16,7 @@ static int listed_by_name(const void *a, const void *b)
 
 void listed_add(struct listed_names *l, struct listed row)
 {
-	if (l->n == l->cap) {
-		l->cap = 2 * l->cap + 64;
-		l->rows = must_realloc(l->rows, l->cap, sizeof(*l->rows));
-	}
+	l->rows = must_grow(l->rows, l->n, &l->cap, sizeof(*l->rows));
 	if (l->n > 0 && listed_by_name(&l->rows[l->n - 1], &row) >= 0)
 		l->is_unsorted = true;
 	row.name = arena_copy(&l->arena, row.name);

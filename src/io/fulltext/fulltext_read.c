@@ -198,10 +198,7 @@ static void add_hit(struct finding *q, uint32_t uid)
 	hits->is_over = hits->count == q->range->limit;
 	if (hits->is_over)
 		return;
-	if (hits->count == q->hit_cap) {
-		q->hit_cap = q->hit_cap == 0 ? 256 : q->hit_cap * 2;
-		hits->uids = must_realloc(hits->uids, q->hit_cap, sizeof(*hits->uids));
-	}
+	hits->uids = must_grow(hits->uids, hits->count, &q->hit_cap, sizeof(*hits->uids));
 	hits->uids[hits->count++] = uid;
 }
 

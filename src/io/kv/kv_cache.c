@@ -108,10 +108,7 @@ static uint32_t read_window(const struct kv *kv, uint64_t window)
 
 static void add_miss(struct kv_misses *m, struct kv_cache *c, uint64_t number)
 {
-	if (m->count == m->capacity) {
-		m->capacity = m->capacity == 0 ? 16 : 2 * m->capacity;
-		m->pages = must_realloc(m->pages, m->capacity, sizeof(*m->pages));
-	}
+	m->pages = must_grow(m->pages, m->count, &m->capacity, sizeof(*m->pages));
 	atomic_fetch_add(&c->references, 1);
 	m->pages[m->count++] = (struct kv_miss){ c, number * c->page_size };
 }

@@ -280,10 +280,8 @@ void lister_subscription_external(struct lister *l, struct bytes external)
 	(void)map_put(&l->subscribed, external, l);
 	if ((l->cmd->list_options & LIST_SELECT_SUBSCRIBED) == 0)
 		return;
-	if (l->subscription_count == l->subscription_cap) {
-		l->subscription_cap = l->subscription_cap == 0 ? 16 : 2 * l->subscription_cap;
-		l->subscriptions = must_realloc(l->subscriptions, l->subscription_cap, sizeof(*l->subscriptions));
-	}
+	l->subscriptions = must_grow(l->subscriptions, l->subscription_count, &l->subscription_cap,
+	                             sizeof(*l->subscriptions));
 	s = &l->subscriptions[l->subscription_count++];
 	*s = (struct buffer){ 0 };
 	buffer_add(s, external);

@@ -15,10 +15,7 @@
 
 static uint32_t new_node(struct threads *t)
 {
-	if (t->node_count == t->node_cap) {
-		t->node_cap = t->node_cap == 0 ? 256 : t->node_cap * 2;
-		t->nodes = must_realloc(t->nodes, t->node_cap, sizeof(*t->nodes));
-	}
+	t->nodes = must_grow(t->nodes, t->node_count, &t->node_cap, sizeof(*t->nodes));
 	t->nodes[t->node_count] = (struct thread_node){ 0 };
 	return (uint32_t)t->node_count++;
 }
@@ -119,10 +116,7 @@ void threads_add(struct threads *t, uint32_t number, uint32_t date, uint32_t arr
 	t->nodes[node].is_reply = is_reply;
 	if (subject > t->last_subject)
 		t->last_subject = subject;
-	if (t->count == t->cap) {
-		t->cap = t->cap == 0 ? 256 : t->cap * 2;
-		t->messages = must_realloc(t->messages, t->cap, sizeof(*t->messages));
-	}
+	t->messages = must_grow(t->messages, t->count, &t->cap, sizeof(*t->messages));
 	t->messages[t->count++] = node;
 	for (size_t i = 1; i < id_count; i++) {
 		uint32_t n = node_of(t, ids[i]);

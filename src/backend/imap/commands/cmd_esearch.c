@@ -52,10 +52,7 @@ static void add(struct session *s, struct esearch *e, const struct mailbox *m)
 		return;
 	}
 	(void)map_put_u64(&e->known, id, e);
-	if (e->count == e->cap) {
-		e->cap = e->cap == 0 ? 16 : e->cap * 2;
-		e->mailboxes = must_realloc(e->mailboxes, e->cap, sizeof(*e->mailboxes));
-	}
+	e->mailboxes = must_grow(e->mailboxes, e->count, &e->cap, sizeof(*e->mailboxes));
 	e->mailboxes[e->count++] = (struct query_mailbox){ id, m == NULL ? s->selected->rights : 0 };
 	e->messages += m == NULL ? s->selected->count : m->exists;
 }

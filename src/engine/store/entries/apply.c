@@ -26,10 +26,7 @@ void changes_note(struct store_changes *c, mailbox_id_t mailbox, uint32_t what)
 		c->of[at - 1].what |= what;
 		return;
 	}
-	if (c->n == c->cap) {
-		c->cap = c->cap == 0 ? 16 : c->cap * 2;
-		c->of = must_realloc(c->of, c->cap, sizeof(*c->of));
-	}
+	c->of = must_grow(c->of, c->n, &c->cap, sizeof(*c->of));
 	memmove(c->of + at + 1, c->of + at, (c->n - at) * sizeof(*c->of));
 	c->of[at] = (struct store_change){ mailbox, what };
 	c->n++;

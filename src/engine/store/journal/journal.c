@@ -12,10 +12,7 @@
 
 void segment_note(struct segment *s, uint64_t off)
 {
-	if (s->offset_count == s->offset_cap) {
-		s->offset_cap = s->offset_cap == 0 ? 256 : s->offset_cap * 2;
-		s->offsets = must_realloc(s->offsets, s->offset_cap, sizeof(*s->offsets));
-	}
+	s->offsets = must_grow(s->offsets, s->offset_count, &s->offset_cap, sizeof(*s->offsets));
 	s->offsets[s->offset_count++] = off;
 }
 
@@ -23,10 +20,7 @@ void journal_note_epoch(struct journal *j, epoch_t epoch, lsn_t lsn)
 {
 	if (j->epoch_count > 0 && j->epochs[j->epoch_count - 1].epoch == epoch)
 		return;
-	if (j->epoch_count == j->epoch_cap) {
-		j->epoch_cap = j->epoch_cap == 0 ? 16 : j->epoch_cap * 2;
-		j->epochs = must_realloc(j->epochs, j->epoch_cap, sizeof(*j->epochs));
-	}
+	j->epochs = must_grow(j->epochs, j->epoch_count, &j->epoch_cap, sizeof(*j->epochs));
 	j->epochs[j->epoch_count++] = (struct store_epoch){ epoch, lsn };
 }
 
@@ -109,10 +103,7 @@ bool journal_append(struct journal *j, epoch_t epoch, struct bytes head, struct 
 
 	if (!fits(j, n))
 		return false;
-	if (b->count == b->cap) {
-		b->cap = b->cap == 0 ? 64 : b->cap * 2;
-		b->entries = must_realloc(b->entries, b->cap, sizeof(*b->entries));
-	}
+	b->entries = must_grow(b->entries, b->count, &b->cap, sizeof(*b->entries));
 	j->last++;
 	journal_note_epoch(j, epoch, j->last);
 	b->entries[b->count++] = (struct store_entry){ j->last, epoch, arena_copy(&b->arena, head),

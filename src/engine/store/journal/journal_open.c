@@ -29,10 +29,7 @@ static void take_epochs(struct journal *j, const struct segment *s)
 void journal_add_segment(struct journal *j, struct segment *s)
 {
 	(void)pthread_mutex_lock(&j->lock);
-	if (j->count == j->cap) {
-		j->cap = j->cap == 0 ? 16 : j->cap * 2;
-		j->segments = must_realloc(j->segments, j->cap, sizeof(*j->segments));
-	}
+	j->segments = must_grow(j->segments, j->count, &j->cap, sizeof(*j->segments));
 	j->segments[j->count++] = s;
 	if (s->is_sparse)
 		j->first_whole = s->last + 1;

@@ -12,10 +12,7 @@
 
 static struct salvage_item *add_item(struct salvage *s, enum salvage_kind kind, epoch_t epoch, lsn_t lsn)
 {
-	if (s->count == s->cap) {
-		s->cap = s->cap == 0 ? 64 : s->cap * 2;
-		s->items = must_realloc(s->items, s->cap, sizeof(*s->items));
-	}
+	s->items = must_grow(s->items, s->count, &s->cap, sizeof(*s->items));
 	s->items[s->count] = (struct salvage_item){ .kind = kind, .epoch = epoch, .lsn = lsn };
 	return &s->items[s->count++];
 }

@@ -104,10 +104,7 @@ static void list_numbers(struct kv_txn *t, struct bytes root, struct numbers *n)
 	for (index_names_begin(t, root, root, NULL, &names); names.has_name; index_names_advance(&names)) {
 		if (names.id == 0 || !names_is_in_tree(names.name, root))
 			continue;
-		if (n->count == n->cap) {
-			n->cap = n->cap == 0 ? 64 : 2 * n->cap;
-			n->at = must_realloc(n->at, n->cap, sizeof(*n->at));
-		}
+		n->at = must_grow(n->at, n->count, &n->cap, sizeof(*n->at));
 		n->at[n->count++] = names.id;
 	}
 }

@@ -28,10 +28,7 @@ static void gather_change(void *arg, uint32_t uid, modseq_t modseq)
 
 	if (modseq == it->common.modseq && uid < it->common.uid)
 		return;
-	if (it->seen_count == g->cap) {
-		g->cap = g->cap == 0 ? 16 : g->cap * 2;
-		it->seen = must_realloc(it->seen, g->cap, sizeof(*it->seen));
-	}
+	it->seen = must_grow(it->seen, it->seen_count, &g->cap, sizeof(*it->seen));
 	it->seen[it->seen_count++] = (struct seen_change){ modseq, uid };
 }
 

@@ -9,6 +9,7 @@
 #include "list_pattern.h"
 #include "map.h"
 #include "metadata_cyrus.h"
+#include "order.h"
 #include "server_entries.h"
 
 #define RESPONSE_BYTES (16u << 10)
@@ -61,11 +62,6 @@ static bool is_wanted(struct bytes name, struct bytes top, enum metadata_depth d
 	       (depth == METADATA_DEPTH_INFINITY || bytes_find(bytes_from(name, top.n + 1), '/') == name.n - top.n - 1);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
 static void add_stored_name(void *arg, struct bytes name, uint64_t hash)
 {
 	struct stored_names *names = arg;
@@ -95,7 +91,7 @@ static const struct stored_names *stored_names_of(struct collecting *c, struct b
 		view_attributes_end(&it);
 	}
 	if (names->count > 0)
-		qsort(names->at, names->count, sizeof(*names->at), compare_names);
+		qsort(names->at, names->count, sizeof(*names->at), order_bytes);
 	return names;
 }
 

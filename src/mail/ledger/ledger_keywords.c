@@ -4,6 +4,7 @@
 #include "arena_grow.h"
 #include "imap_flags.h"
 #include "ledger_private.h"
+#include "order.h"
 #include "view_keywords.h"
 #include "words.h"
 
@@ -71,11 +72,6 @@ static void add_to_draft(struct keyword_draft *d, struct bytes word)
 	d->words[d->count++] = word;
 }
 
-static int compare_draft_words(const void *a, const void *b)
-{
-	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
 /* Returns the set of D's words, and frees D. */
 static uint32_t finish_keyword_draft(struct ledger_content *c, struct keyword_draft *d)
 {
@@ -86,7 +82,7 @@ static uint32_t finish_keyword_draft(struct ledger_content *c, struct keyword_dr
 		arena_fini(&d->arena);
 		return 0;
 	}
-	qsort(d->words, d->count, sizeof(*d->words), compare_draft_words);
+	qsort(d->words, d->count, sizeof(*d->words), order_bytes);
 	for (size_t i = 0; i < d->count; i++) {
 		if (i > 0 && bytes_equal(d->words[i], d->words[i - 1]))
 			continue;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "order.h"
 
 void number_set_add(struct number_set *s, uint64_t number)
 {
@@ -16,20 +17,13 @@ void number_set_add(struct number_set *s, uint64_t number)
 	s->at[s->count++] = number;
 }
 
-static int compare_set_numbers(const void *a, const void *b)
-{
-	const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 void number_set_sort(struct number_set *s)
 {
 	size_t kept = 0;
 
 	if (!s->is_unsorted)
 		return;
-	qsort(s->at, s->count, sizeof(*s->at), compare_set_numbers);
+	qsort(s->at, s->count, sizeof(*s->at), order_u64);
 	for (size_t i = 0; i < s->count; i++) {
 		if (kept == 0 || s->at[i] != s->at[kept - 1])
 			s->at[kept++] = s->at[i];

@@ -7,6 +7,7 @@
 #include "index.h"
 #include "index_operation.h"
 #include "index_seen.h"
+#include "order.h"
 #include "quota.h"
 
 #define MAGIC 0x31435052u    /* "RPC1" */
@@ -287,11 +288,6 @@ bool parcel_read_head(struct cursor *in, struct arena *a, struct parcel_head *h,
 	                 head.n - cursor_left(&c));
 }
 
-static int compare_names(const void *a, const void *b)
-{
-	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
 static bool are_apart(const struct parcel_head *h, struct arena *a)
 {
 	struct bytes *names = arena_array(a, h->name_count, sizeof(*names));
@@ -299,7 +295,7 @@ static bool are_apart(const struct parcel_head *h, struct arena *a)
 	for (size_t i = 0; i < h->name_count; i++)
 		names[i] = h->names[i].name;
 	if (h->name_count > 0)
-		qsort(names, h->name_count, sizeof(*names), compare_names);
+		qsort(names, h->name_count, sizeof(*names), order_bytes);
 	for (size_t i = 1; i < h->name_count; i++) {
 		if (bytes_equal(names[i - 1], names[i]))
 			return false;

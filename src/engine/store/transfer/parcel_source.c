@@ -15,6 +15,7 @@
 #include "names.h"
 #include "quota.h"
 #include "store_view.h"
+#include "order.h"
 
 struct parcel_source *parcel_source_new(const struct parcel_tree *tree, struct bytes position, bool is_frozen,
                                         struct fault *why)
@@ -109,13 +110,6 @@ static void list_numbers(struct kv_txn *t, struct bytes root, struct numbers *n)
 	}
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-	const mailbox_id_t x = *(const mailbox_id_t *)a, y = *(const mailbox_id_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 static enum kv_result add_names(struct parcel_source *p, struct kv_txn *t, const struct numbers *n, struct buffer *to)
 {
 	buffer_add_u32le(to, (uint32_t)n->count);
@@ -188,7 +182,7 @@ static enum parcel_next read_list(struct parcel_source *p, struct kv_txn *t, str
 
 	list_numbers(t, p->tree.root, &numbers);
 	if (numbers.count > 0)
-		qsort(numbers.at, numbers.count, sizeof(*numbers.at), compare_numbers);
+		qsort(numbers.at, numbers.count, sizeof(*numbers.at), order_u64);
 	parcel_list_write(&data, &limits);
 	if (!has_limits || add_names(p, t, &numbers, &data) != KV_OK || kv_has_failed(t)) {
 		next = PARCEL_FAILED;

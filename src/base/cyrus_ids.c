@@ -6,8 +6,7 @@
 void cyrus_email_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX])
 {
 	to[0] = 'M';
-	for (size_t i = 0; i < CYRUS_EMAIL_ID_BYTES; i++)
-		(void)snprintf(to + 1 + 2 * i, 3, "%02x", ids->email[i]);
+	bytes_write_hex(to + 1, bytes_make(ids->email, CYRUS_EMAIL_ID_BYTES));
 }
 
 void cyrus_thread_id_write(const struct cyrus_ids *ids, char to[CYRUS_ID_MAX])

@@ -13,8 +13,7 @@ bool principals_are_listed(const struct config *config)
 void principal_add_named_id(struct buffer *to, struct bytes identifier)
 {
 	buffer_add_u8(to, 'N');
-	for (size_t i = 0; i < identifier.n; i++)
-		buffer_addf(to, "%02x", identifier.p[i]);
+	buffer_add_hex(to, identifier);
 }
 
 bool principal_is_in_domain_of(const struct config *config, struct bytes viewer, struct bytes name)

@@ -12,7 +12,7 @@ bool url_key_make(uint8_t key[URL_KEY_SIZE])
 	return getrandom(key, URL_KEY_SIZE, 0) == URL_KEY_SIZE;
 }
 
-static void token(struct bytes key, struct bytes rump, char hex[URL_TOKEN_SIZE])
+static void token(struct bytes key, struct bytes rump, char hex[URL_TOKEN_SIZE + 1])
 {
 	uint8_t mac[EVP_MAX_MD_SIZE];
 	unsigned n = 0;
@@ -20,23 +20,20 @@ static void token(struct bytes key, struct bytes rump, char hex[URL_TOKEN_SIZE])
 	if (key.n > INT32_MAX || HMAC(EVP_sha256(), key.p, (int)key.n, rump.p, rump.n, mac, &n) == NULL ||
 	    n * 2 != URL_TOKEN_SIZE)
 		abort(); /* a key is some 64 bytes, and SHA-256 is there */
-	for (unsigned i = 0; i < n; i++) {
-		hex[2 * i] = "0123456789abcdef"[mac[i] >> 4];
-		hex[2 * i + 1] = "0123456789abcdef"[mac[i] & 15];
-	}
+	bytes_write_hex(hex, bytes_make(mac, n));
 }
 
 void url_token_write(struct bytes key, struct bytes rump, struct buffer *to)
 {
-	char hex[URL_TOKEN_SIZE];
+	char hex[URL_TOKEN_SIZE + 1];
 
 	token(key, rump, hex);
-	buffer_add(to, bytes_make(hex, sizeof(hex)));
+	buffer_add(to, bytes_make(hex, URL_TOKEN_SIZE));
 }
 
 bool url_token_is_right(struct bytes key, struct bytes rump, struct bytes given)
 {
-	char hex[URL_TOKEN_SIZE], other[URL_TOKEN_SIZE];
+	char hex[URL_TOKEN_SIZE + 1], other[URL_TOKEN_SIZE];
 
 	if (given.n != URL_TOKEN_SIZE)
 		return false;

@@ -57,8 +57,7 @@ static void name_subject_without_account(const struct config *config, struct byt
 
 	user_name_lower(user_name_short(config, user), &lower);
 	(void)SHA256(lower.p, lower.n, digest);
-	for (size_t i = 0; i < ACCOUNT_ID_LENGTH / 2; i++)
-		(void)snprintf(l->subject + 2 * i, 3, "%02x", digest[i]);
+	bytes_write_hex(l->subject, bytes_make(digest, ACCOUNT_ID_LENGTH / 2));
 	buffer_fini(&lower);
 }
 

@@ -75,8 +75,7 @@ static char *encode_key(struct bytes key)
 
 	if (bytes_is_ascii(key) && source_is_name(key))
 		return bytes_to_str(key);
-	for (size_t i = 0; i < key.n; i++)
-		buffer_addf(&hex, "%02x", key.p[i]);
+	buffer_add_hex(&hex, key);
 	text = bytes_to_str(buffer_bytes(&hex));
 	buffer_fini(&hex);
 	return text;

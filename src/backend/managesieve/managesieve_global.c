@@ -70,11 +70,10 @@ static bool decide_change(struct site_call *c, struct registry_txn *t)
 
 static const char *operation_text(const struct operation_id *id, struct arena *a)
 {
-	const char *text = arena_printf(a, "%u.", id->number);
+	char session[2 * SESSION_ID_SIZE + 1];
 
-	for (size_t i = 0; i < SESSION_ID_SIZE; i++)
-		text = arena_printf(a, "%s%02x", text, id->session[i]);
-	return text;
+	bytes_write_hex(session, bytes_make(id->session, SESSION_ID_SIZE));
+	return arena_printf(a, "%u.%s", id->number, session);
 }
 
 void global_scripts_change(struct managesieve_session *s, const struct intent_script *in, mail_done_fn *done)

@@ -193,8 +193,7 @@ static void make_text_key(const struct attachment_texts *t, const struct convers
 	buffer_add_u64le(&b, t->cache.signature);
 	buffer_add_str(&b, in->type);
 	(void)SHA256(b.p, b.n, hash);
-	for (size_t i = 0; i < sizeof(hash); i++)
-		(void)snprintf(key->hex + 2 * i, 3, "%02x", hash[i]);
+	bytes_write_hex(key->hex, bytes_make(hash, sizeof(hash)));
 	buffer_fini(&b);
 }
 

@@ -288,8 +288,8 @@ static bool digest_public_key(const X509 *leaf, struct tls_public_facts *facts)
 	const int size = leaf != NULL ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(leaf), &der) : 0;
 	const bool ok = size > 0 && SHA256(der, (size_t)size, digest) != NULL;
 
-	for (size_t i = 0; ok && i < sizeof(digest); i++)
-		(void)snprintf(facts->key_digest + 2 * i, 3, "%02x", digest[i]);
+	if (ok)
+		bytes_write_hex(facts->key_digest, bytes_make(digest, sizeof(digest)));
 	OPENSSL_free(der);
 	return ok;
 }

@@ -22,8 +22,7 @@ static const char *digest_in_hex(struct arena *a, const uint8_t digest[SHA256_DI
 {
 	char hex[2 * SHA256_DIGEST_LENGTH + 1] = "";
 
-	for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", digest[i]);
+	bytes_write_hex(hex, bytes_make(digest, SHA256_DIGEST_LENGTH));
 	return arena_printf(a, "%s", hex);
 }
 

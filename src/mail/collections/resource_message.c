@@ -17,23 +17,12 @@
 #define SUBJECT_MAX 200
 #define SHA1_SIZE 20
 
-static void write_sha1_digits(const uint8_t *hash, char text[RESOURCE_ETAG_SIZE])
-{
-	static const char digits[] = "0123456789abcdef";
-
-	for (size_t i = 0; i < SHA1_SIZE; i++) {
-		text[2 * i] = digits[hash[i] >> 4];
-		text[2 * i + 1] = digits[hash[i] & 15];
-	}
-	text[2 * SHA1_SIZE] = '\0';
-}
-
 static void write_sha1_of(struct bytes data, char text[RESOURCE_ETAG_SIZE])
 {
 	uint8_t hash[EVP_MAX_MD_SIZE] = { 0 };
 
 	(void)EVP_Digest(data.p, data.n, hash, NULL, EVP_sha1(), NULL);
-	write_sha1_digits(hash, text);
+	bytes_write_hex(text, bytes_make(hash, SHA1_SIZE));
 }
 
 /* ---- writing ---- */
@@ -301,6 +290,6 @@ bool resource_record_read(struct bytes record, struct resource *r_r)
 	r_r->facts = (struct resource_facts){
 		.kind = (enum resource_kind)kind, .flags = flags, .first = (int64_t)first, .last = (int64_t)last
 	};
-	write_sha1_digits(hash.p, r_r->etag);
+	bytes_write_hex(r_r->etag, bytes_make(hash.p, SHA1_SIZE));
 	return dav_take_text(&c, &r_r->facts.uid) && dav_take_text(&c, &r_r->schedule_tag);
 }

@@ -240,9 +240,7 @@ const char *trace_directory(void)
 
 void trace_id_write(const uint8_t *raw, char id_r[TRACE_ID_SIZE])
 {
-	for (size_t i = 0; i < TRACE_ID_SIZE - 1; i++)
-		id_r[i] = "0123456789abcdef"[i % 2 == 0 ? raw[i / 2] >> 4 : raw[i / 2] & 15];
-	id_r[TRACE_ID_SIZE - 1] = '\0';
+	bytes_write_hex(id_r, bytes_make(raw, TRACE_ID_SIZE / 2));
 }
 
 const char *trace_reply(struct arena *a, const char *reply, struct bytes id)

@@ -40,8 +40,7 @@ bool srs_encode(const struct srs_site *site, struct bytes sender, struct buffer 
 	ok = domain.n > 0 && bytes_find(domain, '=') == domain.n && hash_srs_text(site->key, buffer_bytes(&text), hash);
 	if (ok) {
 		buffer_add_str(to, SRS_PREFIX);
-		for (size_t i = 0; i < SRS_HASH_SIZE; i++)
-			buffer_addf(to, "%02x", hash[i]);
+		buffer_add_hex(to, bytes_make(hash, SRS_HASH_SIZE));
 		buffer_addf(to, "=%.*s@%.*s", BYTES_FMT(buffer_bytes(&text)), BYTES_FMT(site->domain));
 		ok = to->n - start <= SRS_MAX_LENGTH;
 	}

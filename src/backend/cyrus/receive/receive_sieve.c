@@ -136,8 +136,7 @@ static void say_script_file(struct receiver *r, const struct view_scripts *scrip
 	struct buffer guid = { 0 };
 
 	(void)EVP_Digest(script->text.p, script->text.n, hash, NULL, EVP_sha1(), NULL); /* else it is sent again */
-	for (size_t i = 0; i < GUID_SIZE; i++)
-		buffer_addf(&guid, "%02x", hash[i]);
+	buffer_add_hex(&guid, bytes_make(hash, GUID_SIZE));
 	csync_open_map(&r->writer, "* SIEVE");
 	csync_put_text(&r->writer, "FILENAME",
 	               bytes_of(arena_printf(&r->arena, "%.*s%s", BYTES_FMT(script->name), ending)));

@@ -92,8 +92,7 @@ bool spool_end_any(struct spool *s, char guid_r[2 * GUID_SIZE + 1], struct fault
 	if (copy != NULL && EVP_MD_CTX_copy_ex(copy, s->hash) == 1)
 		(void)EVP_DigestFinal_ex(copy, found, NULL); /* spool_end() finds a failure */
 	EVP_MD_CTX_free(copy);
-	for (size_t i = 0; i < GUID_SIZE; i++)
-		(void)snprintf(guid_r + 2 * i, 3, "%02x", found[i]);
+	bytes_write_hex(guid_r, bytes_make(found, GUID_SIZE));
 	return spool_end(s, bytes_of(guid_r), why);
 }
 

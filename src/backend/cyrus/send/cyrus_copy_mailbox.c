@@ -80,10 +80,9 @@ static uint64_t hash_annotations(struct cyrus_copy *c, const struct copied_mailb
 static struct bytes guid_in_hex(struct cyrus_copy *c, const struct copied_message *sent)
 {
 	const size_t n = 2 * sizeof(sent->guid);
-	char *hex = arena_alloc(&c->batch, n);
+	char *hex = arena_alloc(&c->batch, n + 1);
 
-	for (size_t i = 0; i < n; i++)
-		hex[i] = "0123456789abcdef"[sent->guid[i / 2] >> (i % 2 == 0 ? 4 : 0) & 15];
+	bytes_write_hex(hex, bytes_make(sent->guid, sizeof(sent->guid)));
 	return bytes_make(hex, n);
 }
 

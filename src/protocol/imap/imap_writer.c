@@ -24,13 +24,7 @@ void imap_write_string(struct buffer *to, struct bytes s, bool non_sync)
 		buffer_add(to, s);
 		return;
 	}
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < s.n; i++) {
-		if (s.p[i] == '"' || s.p[i] == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, s.p[i]);
-	}
-	buffer_add_u8(to, '"');
+	buffer_add_quoted(to, s);
 }
 
 void imap_write_astring(struct buffer *to, struct bytes s, bool non_sync)

@@ -248,13 +248,7 @@ bool lmtp_address_write(struct buffer *to, struct bytes address)
 		buffer_add(to, address);
 		return true;
 	}
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < at; i++) {
-		if (address.p[i] == '"' || address.p[i] == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, address.p[i]);
-	}
-	buffer_add_u8(to, '"');
+	buffer_add_quoted(to, bytes_sub(address, 0, at));
 	buffer_add(to, bytes_from(address, at));
 	return true;
 }

@@ -100,13 +100,7 @@ void managesieve_write_string(struct buffer *to, struct bytes string)
 		managesieve_write_literal(to, string);
 		return;
 	}
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < string.n; i++) {
-		if (string.p[i] == '"' || string.p[i] == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, string.p[i]);
-	}
-	buffer_add_u8(to, '"');
+	buffer_add_quoted(to, string);
 }
 
 void managesieve_write_response(struct buffer *to, const char *status, struct bytes text)

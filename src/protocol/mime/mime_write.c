@@ -16,13 +16,7 @@ void mime_write_nstring(struct buffer *to, struct bytes s)
 			return;
 		}
 	}
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < s.n; i++) {
-		if (s.p[i] == '"' || s.p[i] == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, s.p[i]);
-	}
-	buffer_add_u8(to, '"');
+	buffer_add_quoted(to, s);
 }
 
 static void unfolded(struct buffer *to, struct bytes body)

@@ -27,11 +27,8 @@ void cyrus_ids_write_append(struct buffer *to, const struct cyrus_ids *ids)
 uint64_t cyrus_thread_read(struct bytes hex)
 {
 	uint8_t number[sizeof(uint64_t)];
-	uint64_t thread = 0;
 
 	if (hex.n != 2 * sizeof(number) || !bytes_read_hex(hex, number, sizeof(number)))
 		return 0;
-	for (size_t i = 0; i < sizeof(number); i++)
-		thread = thread << 8 | number[i];
-	return thread;
+	return bytes_read_be(bytes_make(number, sizeof(number)));
 }

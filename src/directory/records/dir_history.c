@@ -29,10 +29,8 @@ static uint64_t own_run;
 static struct bytes key_of(struct history_place place, struct entry_key *key)
 {
 	memcpy(key->bytes, ENTRY_PREFIX, ENTRY_PREFIX_SIZE);
-	for (size_t i = 0; i < 8; i++) {
-		key->bytes[ENTRY_PREFIX_SIZE + i] = (uint8_t)(place.number >> (56 - 8 * i));
-		key->bytes[ENTRY_PREFIX_SIZE + 8 + i] = (uint8_t)(place.serial >> (56 - 8 * i));
-	}
+	(void)bytes_write_be(key->bytes + ENTRY_PREFIX_SIZE, place.number, 8);
+	(void)bytes_write_be(key->bytes + ENTRY_PREFIX_SIZE + 8, place.serial, 8);
 	return bytes_make(key->bytes, sizeof(key->bytes));
 }
 
@@ -42,10 +40,8 @@ static struct history_place place_of(struct bytes key)
 
 	if (key.n != sizeof(struct entry_key) || !bytes_starts(key, BYTES_LIT(ENTRY_PREFIX)))
 		return place;
-	for (size_t i = 0; i < 8; i++) {
-		place.number = place.number << 8 | key.p[ENTRY_PREFIX_SIZE + i];
-		place.serial = place.serial << 8 | key.p[ENTRY_PREFIX_SIZE + 8 + i];
-	}
+	place.number = bytes_read_be(bytes_sub(key, ENTRY_PREFIX_SIZE, 8));
+	place.serial = bytes_read_be(bytes_sub(key, ENTRY_PREFIX_SIZE + 8, 8));
 	return place;
 }
 
@@ -243,9 +239,7 @@ static bool read_mark(struct bytes text, struct history_mark *mark_r)
 
 	if (bytes_find(text, '-') != RUN_DIGITS || !bytes_read_hex(bytes_sub(text, 0, RUN_DIGITS), run, sizeof(run)))
 		return false;
-	mark_r->run = 0;
-	for (size_t i = 0; i < sizeof(run); i++)
-		mark_r->run = mark_r->run << 8 | run[i];
+	mark_r->run = bytes_read_be(bytes_make(run, sizeof(run)));
 	return bytes_to_u64(bytes_from(text, RUN_DIGITS + 1), INT64_MAX, &mark_r->number) && mark_r->number > 0;
 }
 

@@ -203,21 +203,6 @@ enum kv_result record_deleted_by(struct kv_txn *t, struct bytes name, struct byt
 	return result;
 }
 
-static void big_endian(uint64_t v, uint8_t to[8])
-{
-	for (int i = 0; i < 8; i++)
-		to[i] = (uint8_t)(v >> (56 - 8 * i));
-}
-
-static uint64_t from_big_endian(struct bytes b)
-{
-	uint64_t v = 0;
-
-	for (size_t i = 0; i < b.n; i++)
-		v = v << 8 | b.p[i];
-	return v;
-}
-
 static enum kv_result forget(struct kv_txn *t, struct bytes order_key, struct bytes name)
 {
 	enum kv_result result = kv_del(t, TABLE_DELETED, name);
@@ -266,8 +251,8 @@ enum kv_result record_note_deleted(struct kv_txn *t, struct bytes name, struct b
 	if (result != KV_OK && result != KV_NOT_FOUND)
 		return result;
 	if (result == KV_OK)
-		number = from_big_endian(key) + 1;
-	big_endian(number, order);
+		number = bytes_read_be(key) + 1;
+	(void)bytes_write_be(order, number, sizeof(order));
 	buffer_add(&value, bytes_make(order, 8));
 	buffer_add(&value, server);
 	result = kv_put(t, TABLE_DELETED, name, buffer_bytes(&value));

@@ -61,15 +61,6 @@ static enum proxy_parse v1_parse(struct bytes in, struct proxy_header *h, struct
 	return v1_fields(bytes_from(bytes_sub(in, 0, end - 1), V1_START.n), h, why);
 }
 
-static uint32_t big_endian(struct bytes b)
-{
-	uint32_t value = 0;
-
-	for (size_t i = 0; i < b.n; i++)
-		value = value << 8 | b.p[i];
-	return value;
-}
-
 /* SUM lies within HEADER, and counts as zeros. */
 static bool v2_has_checksum(struct bytes header, struct bytes sum)
 {
@@ -80,7 +71,7 @@ static bool v2_has_checksum(struct bytes header, struct bytes sum)
 		for (int bit = 0; bit < 8; bit++)
 			crc = crc >> 1 ^ ((crc & 1) != 0 ? 0x82f63b78u : 0);
 	}
-	return sum.n == 4 && ~crc == big_endian(sum);
+	return sum.n == 4 && ~crc == bytes_read_be(sum);
 }
 
 static enum proxy_parse v2_tlvs(struct bytes header, struct cursor *c, struct proxy_header *h, struct fault *why)
@@ -89,7 +80,7 @@ static enum proxy_parse v2_tlvs(struct bytes header, struct cursor *c, struct pr
 	uint8_t type;
 
 	while (cursor_u8(c, &type)) {
-		if (!cursor_bytes(c, 2, &length) || !cursor_bytes(c, big_endian(length), &value))
+		if (!cursor_bytes(c, 2, &length) || !cursor_bytes(c, bytes_read_be(length), &value))
 			return bad_header(why, "PROXY v2: a TLV goes beyond the header");
 		if (type == TLV_CRC32C && !v2_has_checksum(header, value))
 			return bad_header(why, "PROXY v2: the checksum is wrong");
@@ -115,7 +106,7 @@ static enum proxy_parse v2_client(struct bytes header, struct proxy_header *h, s
 	if (!cursor_bytes(&c, 2 * width, &addresses) || !cursor_bytes(&c, 4, &ports))
 		return bad_header(why, "PROXY v2: the header is too short for its addresses");
 	h->client = ip_address_of(bytes_sub(addresses, 0, width));
-	h->port = big_endian(bytes_sub(ports, 0, 2));
+	h->port = (uint16_t)bytes_read_be(bytes_sub(ports, 0, 2));
 	return v2_tlvs(header, &c, h, why);
 }
 
@@ -125,7 +116,7 @@ static enum proxy_parse v2_parse(struct bytes in, struct proxy_header *h, struct
 		return PROXY_PARSE_MORE;
 	if (in.p[12] != V2_LOCAL && in.p[12] != V2_PROXY)
 		return bad_header(why, "PROXY v2: unknown version or command");
-	h->size = V2_FIXED + big_endian(bytes_sub(in, 14, 2));
+	h->size = V2_FIXED + bytes_read_be(bytes_sub(in, 14, 2));
 	if (h->size > PROXY_HEADER_MAX)
 		return bad_header(why, "PROXY v2: the header is longer than 4096 bytes");
 	if (in.n < h->size)

@@ -125,13 +125,10 @@ void tls_public_check(const char *dir, struct fault_list *problems)
 static struct bytes take_vector(struct cursor *in, size_t width)
 {
 	struct bytes length, content;
-	size_t n = 0;
 
 	if (!cursor_bytes(in, width, &length))
 		return BYTES_NONE;
-	for (size_t i = 0; i < width; i++)
-		n = n << 8 | length.p[i];
-	return cursor_bytes(in, n, &content) ? content : BYTES_NONE;
+	return cursor_bytes(in, bytes_read_be(length), &content) ? content : BYTES_NONE;
 }
 
 /* The list that the extension TYPE consists of. */

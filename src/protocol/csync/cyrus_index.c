@@ -18,12 +18,7 @@ struct index_file {
 
 uint64_t cyrus_number(struct bytes b, size_t at, size_t n)
 {
-	uint64_t v = 0;
-
-	b = bytes_sub(b, at, n);
-	for (size_t i = 0; i < b.n; i++)
-		v = v << 8 | b.p[i];
-	return v;
+	return bytes_read_be(bytes_sub(b, at, n));
 }
 
 /* Bit by bit: about a hundred bytes of each message are summed. */

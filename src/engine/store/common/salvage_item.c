@@ -118,13 +118,6 @@ bool salvage_item_read(struct bytes in, struct arena *a, struct salvage_item *it
 	return true;
 }
 
-static size_t put_be(uint8_t *to, uint64_t v, size_t width)
-{
-	for (size_t i = 0; i < width; i++)
-		to[i] = (uint8_t)(v >> (8 * (width - 1 - i)));
-	return width;
-}
-
 struct bytes salvage_item_key(const struct salvage_item *item, uint8_t to[SALVAGED_KEY_MAX])
 {
 	size_t n = 0;
@@ -132,18 +125,18 @@ struct bytes salvage_item_key(const struct salvage_item *item, uint8_t to[SALVAG
 	if (item->kind == SALVAGE_MAILBOX)
 		return salvage_mailbox_key(item, to);
 	to[n++] = 'i';
-	n += put_be(to + n, item->epoch, 8);
-	n += put_be(to + n, item->lsn, 8);
+	n += bytes_write_be(to + n, item->epoch, 8);
+	n += bytes_write_be(to + n, item->lsn, 8);
 	to[n++] = (uint8_t)item->kind;
-	n += put_be(to + n, item->mailbox, 8);
-	n += put_be(to + n, item->uid, 4);
+	n += bytes_write_be(to + n, item->mailbox, 8);
+	n += bytes_write_be(to + n, item->uid, 4);
 	if (item->kind == SALVAGE_ATTRIBUTE) {
 		struct buffer which = { 0 };
 
 		buffer_add(&which, item->user);
 		buffer_add_u8(&which, '\0');
 		buffer_add(&which, item->from);
-		n += put_be(to + n, entry_hash(buffer_bytes(&which)), 8);
+		n += bytes_write_be(to + n, entry_hash(buffer_bytes(&which)), 8);
 		buffer_fini(&which);
 	}
 	return bytes_make(to, n);
@@ -175,8 +168,8 @@ struct bytes salvage_mailbox_key(const struct salvage_item *item, uint8_t to[SAL
 	size_t n = 0;
 
 	to[n++] = 'm';
-	n += put_be(to + n, item->mailbox_epoch, 8);
-	n += put_be(to + n, item->mailbox, 8);
+	n += bytes_write_be(to + n, item->mailbox_epoch, 8);
+	n += bytes_write_be(to + n, item->mailbox, 8);
 	return bytes_make(to, n);
 }
 

@@ -13,7 +13,6 @@ static uint64_t account_of_tree(struct kv_txn *t, struct bytes name, const struc
 {
 	const struct attribute stamp = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_STAMP) };
 	uint8_t id[sizeof(uint64_t)];
-	uint64_t number = 0;
 	struct bytes value;
 	mailbox_id_t inbox;
 
@@ -23,9 +22,7 @@ static uint64_t account_of_tree(struct kv_txn *t, struct bytes name, const struc
 	    index_attribute(t, inbox, &stamp, &value) != KV_OK ||
 	    !bytes_read_hex(bytes_sub(value, 0, 2 * sizeof(id)), id, sizeof(id)))
 		return 0;
-	for (size_t i = 0; i < sizeof(id); i++)
-		number = number << 8 | id[i];
-	return number;
+	return bytes_read_be(bytes_make(id, sizeof(id)));
 }
 
 struct salvage_item *salvage_accounts_add(struct kv_txn *t, const struct salvage_item *items, size_t count)

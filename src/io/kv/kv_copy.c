@@ -43,13 +43,8 @@ static bool remove_copy(const char *dir, struct fault *why)
 {
 	bool ok = true;
 
-	for (size_t i = 0; ok && i < FILE_COUNT; i++) {
-		char *path = must_printf("%s/%s", dir, files[i]);
-
-		if (unlink(path) != 0 && errno != ENOENT)
-			ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
-		free(path);
-	}
+	for (size_t i = 0; ok && i < FILE_COUNT; i++)
+		ok = file_remove_in(dir, files[i], why);
 	return ok;
 }
 

@@ -14,6 +14,7 @@
 
 #include "alloc.h"
 #include "damaged_files.h"
+#include "file.h"
 #include "log.h"
 
 #define GUARDED_MAX 64
@@ -48,10 +49,7 @@ _Noreturn void kv_damaged(const struct kv *kv, const char *why)
 
 void kv_remove_lock_file(const char *dir)
 {
-	char *path = must_printf("%s/lock.mdb", dir);
-
-	(void)unlink(path);
-	free(path);
+	(void)file_remove_in(dir, "lock.mdb", NULL);
 }
 
 void kv_set_aside(struct kv **kv, const struct fault *why)

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -260,13 +259,11 @@ bool kv_erase(struct kv *kv, bool releases, const atomic_bool *is_stopping, stru
 /* A process that starts meanwhile waits for its shared lock. A failed conversion of the lock may have released it. */
 bool kv_erase_shared(struct kv *kv, const atomic_bool *is_stopping, struct fault *why)
 {
-	char *aside = must_printf("%s/data.mdb.damaged", kv->dir);
 	const bool ok = flock(kv->fd, LOCK_EX | LOCK_NB) == 0
 	                        ? kv_erase(kv, false, is_stopping, why)
 	                        : fault_set(why, FAULT_TRANSIENT, "%s: another process still writes it", kv->dir);
 
 	(void)flock(kv->fd, LOCK_SH);
-	(void)unlink(aside);
-	free(aside);
+	(void)file_remove_in(kv->dir, "data.mdb.damaged", NULL);
 	return ok;
 }

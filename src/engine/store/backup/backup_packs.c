@@ -76,15 +76,6 @@ static bool decode_pack_list(struct bytes file, struct number_set *listed)
 	return true;
 }
 
-static bool has_packs_dir(const char *base)
-{
-	char *dir = must_printf("%s/" PACKS_DIR, base);
-	const bool has = access(dir, F_OK) == 0;
-
-	free(dir);
-	return has;
-}
-
 static bool read_pack_list(const char *base, struct number_set *listed, struct fault *why)
 {
 	char *path = must_printf("%s/packs.list", base);
@@ -93,7 +84,7 @@ static bool read_pack_list(const char *base, struct number_set *listed, struct f
 	const bool ok = file_read_all(path, PACK_LIST_MAX, &file, &error, why)
 	                        ? decode_pack_list(buffer_bytes(&file), listed) ||
 	                                  fault_set(why, FAULT_OPERATOR, "%s is damaged", path)
-	                        : error == ENOENT && !has_packs_dir(base);
+	                        : error == ENOENT && !file_exists_in(base, PACKS_DIR);
 
 	buffer_fini(&file);
 	free(path);

@@ -4,11 +4,11 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "backup_base.h"
 #include "backup_reader.h"
+#include "file.h"
 
 char *backup_set_path(const char *dir, size_t number, const char *name)
 {
@@ -17,11 +17,7 @@ char *backup_set_path(const char *dir, size_t number, const char *name)
 
 static bool has_other_partitions(const char *dir)
 {
-	char *path = must_printf("%s/partitions", dir);
-	bool has = access(path, F_OK) == 0;
-
-	free(path);
-	return has;
+	return file_exists_in(dir, "partitions");
 }
 
 /* Whether DIR, which has no cut, is the backup of a single partition according to its manifest. */

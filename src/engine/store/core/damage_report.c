@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "buffer.h"
@@ -26,15 +25,6 @@ void damage_report_fini(struct damage_report *r)
 {
 	number_set_fini(&r->entries);
 	number_set_fini(&r->packs);
-}
-
-static bool has_report_file(const char *dir, const char *name)
-{
-	char *path = must_printf("%s/%s", dir, name);
-	const bool has = access(path, F_OK) == 0;
-
-	free(path);
-	return has;
 }
 
 static void read_report_file(const char *path, struct damage_report *r)
@@ -95,8 +85,8 @@ bool damage_report_await(const char *dir)
 
 	for (;;) {
 		/* In this order, because the member renames the one to the other. */
-		const bool is_waiting = has_report_file(dir, REPORT_WAITING);
-		const bool is_open = has_report_file(dir, REPORT_OPEN);
+		const bool is_waiting = file_exists_in(dir, REPORT_WAITING);
+		const bool is_open = file_exists_in(dir, REPORT_OPEN);
 
 		if (!is_waiting && !is_open)
 			return true;
@@ -108,7 +98,7 @@ bool damage_report_await(const char *dir)
 
 bool damage_report_exists(const char *dir)
 {
-	return has_report_file(dir, REPORT_WAITING);
+	return file_exists_in(dir, REPORT_WAITING);
 }
 
 void damage_report_open(const char *dir, struct damage_report *r)
@@ -124,8 +114,5 @@ void damage_report_open(const char *dir, struct damage_report *r)
 
 void damage_report_close(const char *dir)
 {
-	char *path = must_printf("%s/" REPORT_OPEN, dir);
-
-	(void)unlink(path);
-	free(path);
+	(void)file_remove_in(dir, REPORT_OPEN, NULL);
 }

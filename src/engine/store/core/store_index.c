@@ -40,27 +40,14 @@ bool store_mark_index(const char *dir, bool is_clean, struct fault *why)
 
 bool store_distrust_index(const char *dir, struct fault *why)
 {
-	char *path = must_printf("%s/index.boot", dir);
-	bool ok = unlink(path) == 0 || errno == ENOENT;
-
-	if (!ok)
-		(void)fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
 	/* A mark "clean" that came back with the power would be believed. */
-	ok = ok && file_sync_dir(dir, why);
-	free(path);
-	return ok;
+	return file_remove_in(dir, "index.boot", why) && file_sync_dir(dir, why);
 }
 
 static void remove_index(const char *dir)
 {
-	static const char *const files[] = { "data.mdb", "lock.mdb" };
-
-	for (size_t i = 0; i < 2; i++) {
-		char *path = must_printf("%s/index/%s", dir, files[i]);
-
-		(void)unlink(path);
-		free(path);
-	}
+	(void)file_remove_in(dir, "index/data.mdb", NULL);
+	(void)file_remove_in(dir, "index/lock.mdb", NULL);
 }
 
 bool store_open_kv(struct store *s, const struct store_options *o, bool is_reader, struct fault *why)

@@ -8,9 +8,7 @@
  * removed at an opening. */
 #include "store_restored.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "file.h"
@@ -18,9 +16,11 @@
 #include "partition_files.h"
 #include "store_core.h"
 
+#define RESTORED_MARK_FILE "restored"
+
 static char *mark_path(const char *dir)
 {
-	return must_printf("%s/restored", dir);
+	return must_printf("%s/" RESTORED_MARK_FILE, dir);
 }
 
 bool store_mark_restored(const char *dir, lsn_t lsn, struct fault *why)
@@ -34,12 +34,7 @@ bool store_mark_restored(const char *dir, lsn_t lsn, struct fault *why)
 
 bool store_unmark_restored(const char *dir, struct fault *why)
 {
-	char *path = mark_path(dir);
-	bool ok = unlink(path) == 0 || errno == ENOENT ||
-	          fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
-
-	free(path);
-	return ok;
+	return file_remove_in(dir, RESTORED_MARK_FILE, why);
 }
 
 bool store_read_restored(struct store *s, struct fault *why)

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "file.h"
@@ -12,28 +11,9 @@
 #define PENDING "restoring"
 #define COMMITTED "restoring.done"
 
-static bool has_file(const char *dir, const char *name)
-{
-	char *path = must_printf("%s/%s", dir, name);
-	bool has = access(path, F_OK) == 0;
-
-	free(path);
-	return has;
-}
-
-static bool remove_file(const char *dir, const char *name, struct fault *why)
-{
-	char *path = must_printf("%s/%s", dir, name);
-	bool ok = unlink(path) == 0 || errno == ENOENT ||
-	          fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
-
-	free(path);
-	return ok;
-}
-
 bool restore_marker_check(const char *dir, struct fault *why)
 {
-	return (!has_file(dir, PENDING) && !has_file(dir, COMMITTED)) ||
+	return (!file_exists_in(dir, PENDING) && !file_exists_in(dir, COMMITTED)) ||
 	       fault_set(
 		       why, FAULT_OPERATOR,
 		       "%s: a restore from a backup has not finished, so mail may be missing: run the same \"roost restore\" again, or empty the directory",
@@ -42,7 +22,7 @@ bool restore_marker_check(const char *dir, struct fault *why)
 
 bool restore_marker_is_pending(const char *dir)
 {
-	return has_file(dir, PENDING);
+	return file_exists_in(dir, PENDING);
 }
 
 bool restore_marker_is_committed(const char *dir, struct bytes plan)
@@ -60,7 +40,7 @@ bool restore_marker_is_committed(const char *dir, struct bytes plan)
 bool restore_marker_write(const char *dir, struct bytes plan, struct fault *why)
 {
 	char *path = must_printf("%s/" PENDING, dir);
-	bool ok = remove_file(dir, COMMITTED, why) && file_replace(path, plan, 0600, why);
+	bool ok = file_remove_in(dir, COMMITTED, why) && file_replace(path, plan, 0600, why);
 
 	free(path);
 	return ok;
@@ -78,5 +58,5 @@ bool restore_marker_commit(const char *dir, struct fault *why)
 
 bool restore_marker_remove(const char *dir, struct fault *why)
 {
-	return remove_file(dir, PENDING, why) && remove_file(dir, COMMITTED, why) && file_sync_dir(dir, why);
+	return file_remove_in(dir, PENDING, why) && file_remove_in(dir, COMMITTED, why) && file_sync_dir(dir, why);
 }

@@ -241,10 +241,7 @@ static bool open_for_reading(struct packs *p, struct fault *why)
 
 static bool open_for_writing(struct packs *p, struct fault *why)
 {
-	char *unfinished = must_printf("%s/new", p->dir);
-
-	(void)unlink(unfinished);
-	free(unfinished);
+	(void)file_remove_in(p->dir, "new", NULL);
 	return open_catalog(p, false, why) && (!is_catalog_behind(p) || packs_prepare(p, why));
 }
 

@@ -2,13 +2,13 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "arena_grow.h"
 #include "clock.h"
 #include "compressed_body.h"
 #include "cursor.h"
+#include "file.h"
 #include "keyring.h"
 #include "repository_private.h"
 
@@ -356,9 +356,5 @@ void repository_close(struct repository *r)
 
 bool repository_is_at(const char *place)
 {
-	char *path = must_printf("%s/points", place);
-	const bool is = strstr(place, "://") != NULL || access(path, F_OK) == 0;
-
-	free(path);
-	return is;
+	return strstr(place, "://") != NULL || file_exists_in(place, "points");
 }

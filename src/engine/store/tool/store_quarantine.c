@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -21,15 +20,11 @@ static const char *const parts[] = { "journal", "journal.old", "index.boot", "in
 
 bool store_has_content(const char *dir)
 {
-	bool has = false;
-
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-		char *path = must_printf("%s/%s", dir, parts[i]);
-
-		has = has || access(path, F_OK) == 0;
-		free(path);
+		if (file_exists_in(dir, parts[i]))
+			return true;
 	}
-	return has;
+	return false;
 }
 
 static bool move_parts(const char *dir, const char *aside, struct fault *why)

@@ -37,14 +37,8 @@
 
 void store_compaction_tidy(const struct store *s)
 {
-	static const char *const names[] = { "compact.new", "gap.new" };
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		char *fresh = must_printf("%s/%s", s->journal.dir, names[i]);
-
-		(void)unlink(fresh);
-		free(fresh);
-	}
+	(void)file_remove_in(s->journal.dir, "compact.new", NULL);
+	(void)file_remove_in(s->journal.dir, "gap.new", NULL);
 }
 
 static lsn_t covering_checkpoint(const struct store *s, const struct store_compact_options *o)

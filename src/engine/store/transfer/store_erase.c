@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "account_records.h"
 #include "alloc.h"
@@ -79,14 +78,6 @@ void store_prune_done(struct store *s)
 	s->transfer->checkpoints.older = 0;
 }
 
-static void remove_file_in(const char *dir, const char *name)
-{
-	char *path = must_printf("%s/%s", dir, name);
-
-	(void)unlink(path);
-	free(path);
-}
-
 /* Their messages have been fetched from another member. */
 static void remove_damaged_segments(const char *dir)
 {
@@ -96,7 +87,7 @@ static void remove_damaged_segments(const char *dir)
 		return;
 	for (const struct dirent *e; (e = readdir(d)) != NULL;) {
 		if (strstr(e->d_name, ".seg.damaged-") != NULL)
-			remove_file_in(dir, e->d_name);
+			(void)file_remove_in(dir, e->d_name, NULL);
 	}
 	(void)closedir(d);
 }
@@ -121,9 +112,9 @@ bool store_erase_index(struct store *s, bool releases, struct fault *why)
 	const atomic_bool *is_stopping = &s->transfer->is_stopping;
 	struct kv *catalog = atomic_load(&s->packs->catalog);
 
-	remove_file_in(s->dir, "index/data.mdb.damaged");
-	remove_file_in(s->packs->dir, "catalog/data.mdb.damaged");
-	remove_file_in(s->journal.dir, DAMAGED_CHECKPOINT);
+	(void)file_remove_in(s->dir, "index/data.mdb.damaged", NULL);
+	(void)file_remove_in(s->packs->dir, "catalog/data.mdb.damaged", NULL);
+	(void)file_remove_in(s->journal.dir, DAMAGED_CHECKPOINT, NULL);
 	remove_damaged_segments(s->journal.dir);
 	/* The sync is for the checkpoints and segments that were removed. */
 	return erase_in(s->kv, s->dir, "index", releases, is_stopping, why) &&
@@ -138,7 +129,7 @@ bool store_trim_index(struct store *s, struct fault *why)
 
 void store_release_reserves(struct store *s)
 {
-	remove_file_in(s->journal.dir, COMPACTION_RESERVE);
+	(void)file_remove_in(s->journal.dir, COMPACTION_RESERVE, NULL);
 	journal_drop_spare(&s->journal);
 	kv_release_room(s->kv);
 }

@@ -109,14 +109,10 @@ lsn_t store_first_complete_lsn(const struct store *s)
 
 void store_raise_first_complete_lsn(struct store *s)
 {
-	char *path;
-
 	if (s->transfer->first_complete_lsn == 0 || store_applied_lsn(s) < s->transfer->first_complete_lsn)
 		return;
 	/* Where it stays it is found passed again at the next start. */
-	path = must_printf("%s/floor", s->dir);
-	(void)unlink(path);
-	free(path);
+	(void)file_remove_in(s->dir, "floor", NULL);
 	s->transfer->first_complete_lsn = 0;
 }
 
@@ -187,16 +183,6 @@ static bool is_for(const struct store_incoming *in)
 	return ok;
 }
 
-static bool remove_incoming_file(const struct store_incoming *in, const char *name, struct fault *why)
-{
-	char *path = must_printf("%s/%s", in->dir, name);
-	bool ok = unlink(path) == 0 || errno == ENOENT ||
-	          fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", path);
-
-	free(path);
-	return ok;
-}
-
 static bool clear_incoming_journal(struct store_incoming *in, struct fault *why)
 {
 	in->next = 1;
@@ -207,9 +193,9 @@ static bool clear_incoming_journal(struct store_incoming *in, struct fault *why)
 static bool begin_incoming(struct store_incoming *in, struct fault *why)
 {
 	char *path = must_printf("%s/lsn", in->dir);
-	bool ok = file_make_dirs(in->dir, 0700, why) && remove_incoming_file(in, "complete", why) &&
-	          remove_incoming_file(in, "lsn", why) && file_sync_dir(in->dir, why) &&
-	          remove_incoming_file(in, "checkpoint.part", why) && clear_incoming_journal(in, why) &&
+	bool ok = file_make_dirs(in->dir, 0700, why) && file_remove_in(in->dir, "complete", why) &&
+	          file_remove_in(in->dir, "lsn", why) && file_sync_dir(in->dir, why) &&
+	          file_remove_in(in->dir, "checkpoint.part", why) && clear_incoming_journal(in, why) &&
 	          store_write_lsn(path, in->lsn, why);
 
 	free(path);

@@ -1,6 +1,7 @@
 /* annotation.c - looked up one by one where entries are named, walked where they are matched: a message has few. */
 #include "annotation.h"
 
+#include "metadata_pattern.h"
 #include "selected.h"
 #include "imap_writer.h"
 #include "list_pattern.h"
@@ -26,11 +27,6 @@ static bool wants(const struct fetch_item *item, bool is_shared)
 {
 	return (item->attributes & (is_shared ? ANNOTATION_VALUE_SHARED | ANNOTATION_SIZE_SHARED
 	                                      : ANNOTATION_VALUE_PRIV | ANNOTATION_SIZE_PRIV)) != 0;
-}
-
-static bool has_wildcard(struct bytes entry)
-{
-	return bytes_find(entry, '*') < entry.n || bytes_find(entry, '%') < entry.n;
 }
 
 /* Its value; p is NULL: it has none. Lent by the view. */
@@ -106,7 +102,7 @@ static bool write_all(struct writing *w)
 	bool has;
 
 	for (size_t i = 0; i < item->field_count; i++) {
-		if (!has_wildcard(item->fields[i])) {
+		if (!metadata_has_wildcard(item->fields[i])) {
 			write_entry(w, item->fields[i]);
 			continue;
 		}
@@ -180,7 +176,7 @@ bool annotation_lacks_part(const struct fetch_item *item, struct bytes structure
 	for (size_t i = 0; i < item->field_count; i++) {
 		const struct bytes part = bytes_from(item->fields[i], 1);
 
-		if (!has_wildcard(bytes_sub(part, 0, bytes_find(part, '/'))) &&
+		if (!metadata_has_wildcard(bytes_sub(part, 0, bytes_find(part, '/'))) &&
 		    !mail_annotation_has_part(item->fields[i], structure))
 			return true;
 	}

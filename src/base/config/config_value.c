@@ -128,18 +128,6 @@ bool config_parse_switch(struct bytes text, bool *v_r)
 	return false;
 }
 
-static bool is_choice(struct bytes text, const char *choices)
-{
-	struct bytes rest = bytes_of(choices);
-	struct bytes word;
-
-	while (words_next(&rest, &word)) {
-		if (bytes_equal_nocase(word, text))
-			return true;
-	}
-	return false;
-}
-
 bool config_check_value(const struct config_key *key, struct bytes value, struct fault *why)
 {
 	uint64_t number;
@@ -155,7 +143,7 @@ bool config_check_value(const struct config_key *key, struct bytes value, struct
 		return config_parse_switch(value, &is_on) ||
 		       fault_set(why, FAULT_OPERATOR, "wants yes or no, not \"%.*s\"", BYTES_FMT(value));
 	case CONFIG_CHOICE:
-		return is_choice(value, key->choices) ||
+		return words_have(bytes_of(key->choices), value) ||
 		       fault_set(why, FAULT_OPERATOR, "wants one of: %s; not \"%.*s\"", key->choices, BYTES_FMT(value));
 	}
 	return false;

@@ -10,6 +10,7 @@
 #include "policy.h"
 #include "node_table.h"
 #include "user_name.h"
+#include "words.h"
 
 #define ADDRESS_TEXT_MAX 64
 #define WORD_SHOWN 100 /* bytes of a wrong word in a message */
@@ -40,19 +41,6 @@ static bool read_address(struct bytes text, struct in6_addr *to)
 	to->s6_addr[10] = to->s6_addr[11] = 0xff;
 	memcpy(&to->s6_addr[12], &v4, sizeof(v4));
 	return true;
-}
-
-static struct bytes take_word(struct bytes *row)
-{
-	struct bytes word;
-	size_t n = 0;
-
-	*row = bytes_trim(*row);
-	while (n < row->n && row->p[n] != ' ' && row->p[n] != '\t')
-		n++;
-	word = bytes_sub(*row, 0, n);
-	*row = bytes_from(*row, n);
-	return word;
 }
 
 /* Whether WORD is one: *WORD_R is set as far as it goes. */
@@ -94,7 +82,7 @@ static const uint8_t *first_of_login(const struct config *c, const struct member
 		struct bytes row = bytes_of(value), text;
 		struct member_word other;
 
-		while ((text = take_word(&row)).n > 0) {
+		while (words_next(&row, &text)) {
 			if (read_word(text, &other) && is_same_login(&other, word))
 				return other.member.p;
 		}
@@ -122,7 +110,7 @@ static bool check_row(const struct config *c, const char *key, struct bytes row,
 	struct bytes text, members[SERVER_MEMBERS_MAX];
 	size_t count = 0;
 
-	while ((text = take_word(&row)).n > 0) {
+	while (words_next(&row, &text)) {
 		const char *complaint = word_complaint(c, text);
 		struct bytes member = bytes_sub(text, 0, bytes_find(text, '='));
 		size_t i = 0;
@@ -168,10 +156,11 @@ bool dir_members_has(const struct config *c, struct bytes server)
 
 bool dir_members_next(struct bytes *row, struct bytes *member_r)
 {
-	struct bytes text = take_word(row);
+	struct bytes text;
+	const bool found = words_next(row, &text);
 
 	*member_r = bytes_sub(text, 0, bytes_find(text, '='));
-	return text.n > 0;
+	return found;
 }
 
 /* How well WORD fits a login; 0: not at all. */
@@ -204,7 +193,7 @@ bool dir_members_find(const struct config *c, struct bytes account, const char *
 		struct bytes row = bytes_of(value), text;
 		struct member_word word;
 
-		while ((text = take_word(&row)).n > 0) {
+		while (words_next(&row, &text)) {
 			int n = read_word(text, &word) ? fit(&word, account, is_known ? &from : NULL) : 0;
 
 			if (n > best && (word.account.n > 0 || !is_others(c, account, server))) {

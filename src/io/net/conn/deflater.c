@@ -7,6 +7,7 @@
 #include <zlib.h>
 
 #include "alloc.h"
+#include "zlib_memory.h"
 
 /* MUPDATE records repeat what stands just before them: level 1 finds nearly all of it, at more than twice the speed of
  * the default level, and while one batch is compressed all other sessions of the loop wait. */
@@ -21,26 +22,13 @@ struct deflater {
 	uint8_t out[OUT_SIZE];
 };
 
-/* Two fixed sizes per loop: where they are refused the process ends, as elsewhere. */
-static voidpf take(voidpf opaque, uInt items, uInt size)
-{
-	(void)opaque;
-	return must_alloc((size_t)items * size);
-}
-
-static void give(voidpf opaque, voidpf p)
-{
-	(void)opaque;
-	free(p);
-}
-
 struct deflater *deflater_new(void)
 {
 	struct deflater *d = must_calloc(1, sizeof(*d));
 	int rc;
 
-	d->z.zalloc = take;
-	d->z.zfree = give;
+	d->z.zalloc = zlib_alloc;
+	d->z.zfree = zlib_free;
 	d->is_empty = true;
 	rc = deflateInit2(&d->z, LEVEL, Z_DEFLATED, WINDOW_BITS, MEM_LEVEL, Z_DEFAULT_STRATEGY);
 	assert(rc == Z_OK);

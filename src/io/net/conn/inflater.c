@@ -7,6 +7,7 @@
 #include <zlib.h>
 
 #include "alloc.h"
+#include "zlib_memory.h"
 
 #define GUNZIP_PIECE (64u << 10)
 
@@ -16,26 +17,13 @@ struct inflater {
 	bool is_bad;
 };
 
-/* What zlib asks for is bounded by what inflater.h says: where even that is refused the process ends, as elsewhere. */
-static voidpf take(voidpf opaque, uInt items, uInt size)
-{
-	(void)opaque;
-	return must_alloc((size_t)items * size);
-}
-
-static void give(voidpf opaque, voidpf p)
-{
-	(void)opaque;
-	free(p);
-}
-
 struct inflater *inflater_new(void)
 {
 	struct inflater *i = must_calloc(1, sizeof(*i));
 	int rc;
 
-	i->z.zalloc = take;
-	i->z.zfree = give;
+	i->z.zalloc = zlib_alloc;
+	i->z.zfree = zlib_free;
 	rc = inflateInit2(&i->z, -15);
 	assert(rc == Z_OK);
 	return i;
@@ -90,7 +78,9 @@ enum inflate_result inflater_step(struct inflater *i, struct bytes *in, uint8_t 
 
 bool inflater_gunzip(struct bytes in, size_t limit, struct buffer *to)
 {
-	z_stream z = { .zalloc = take, .zfree = give, .next_in = (Bytef *)(uintptr_t)in.p, .avail_in = (uInt)in.n };
+	z_stream z = {
+		.zalloc = zlib_alloc, .zfree = zlib_free, .next_in = (Bytef *)(uintptr_t)in.p, .avail_in = (uInt)in.n
+	};
 	int rc = in.n > UINT_MAX ? Z_DATA_ERROR : inflateInit2(&z, 16 + MAX_WBITS);
 
 	while (rc == Z_OK && to->n <= limit) {

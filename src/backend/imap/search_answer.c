@@ -197,3 +197,11 @@ void search_answer_begin(struct session *s, struct command *cmd, struct search_a
 		buffer_add_str(&a->line, word);
 	}
 }
+
+enum cmd_step search_answer_finish(struct session *s, struct command *cmd)
+{
+	struct single_search *st = cmd->state;
+
+	cmd->resume = search_answer_finish;
+	return search_answer_tell(s, cmd, &st->answer);
+}

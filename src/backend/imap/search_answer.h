@@ -23,6 +23,15 @@ void search_answer_begin(struct session *s, struct command *cmd, struct search_a
 /* CMD_WANT_OUTPUT, or the answer is set. */
 enum cmd_step search_answer_tell(struct session *s, struct command *cmd, struct search_answer *a);
 
+/* The state of SEARCH and SORT, which have one response. */
+struct single_search {
+	struct search_command search;
+	struct search_answer answer;
+};
+
+/* The last step of a command whose state is a struct single_search. It sends the response that has been begun. */
+enum cmd_step search_answer_finish(struct session *s, struct command *cmd);
+
 /* Keep what SAVE keeps of what was FOUND in the selected mailbox, as "$" (RFC 5182). */
 void search_answer_save(struct session *s, const struct command *cmd, const struct query_result *found);
 

@@ -5,22 +5,9 @@
 #include "dispatch.h"
 #include "search_answer.h"
 
-struct searching {
-	struct search_command search;
-	struct search_answer answer;
-};
-
-static enum cmd_step tell(struct session *s, struct command *cmd)
-{
-	struct searching *st = cmd->state;
-
-	cmd->resume = tell;
-	return search_answer_tell(s, cmd, &st->answer);
-}
-
 static enum cmd_step search(struct session *s, struct command *cmd)
 {
-	struct searching *st = cmd->state;
+	struct single_search *st = cmd->state;
 	const enum query_state state = search_command_step(&st->search, cmd);
 	const bool saves = (cmd->c.return_options & SEARCH_RETURN_SAVE) != 0;
 
@@ -34,12 +21,12 @@ static enum cmd_step search(struct session *s, struct command *cmd)
 	if (cmd->c.has_return && cmd->c.return_options == SEARCH_RETURN_SAVE)
 		return answer_ok(cmd, "saved");
 	search_answer_begin(s, cmd, &st->answer, &st->search, "SEARCH");
-	return tell(s, cmd);
+	return search_answer_finish(s, cmd);
 }
 
 enum cmd_step cmd_search(struct session *s, struct command *cmd)
 {
-	struct searching *st = arena_zalloc(&cmd->arena, sizeof(*st));
+	struct single_search *st = arena_zalloc(&cmd->arena, sizeof(*st));
 
 	if ((s->features & IMAP_F_UTF8) != 0 && cmd->c.charset.n > 0)
 		return answer_bad(cmd, "no CHARSET once UTF8=ACCEPT is enabled"); /* RFC 6855 section 3 */

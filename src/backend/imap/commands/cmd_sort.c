@@ -4,34 +4,21 @@
 #include "dispatch.h"
 #include "search_answer.h"
 
-struct sorting {
-	struct search_command search;
-	struct search_answer answer;
-};
-
-static enum cmd_step send_sorted(struct session *s, struct command *cmd)
-{
-	struct sorting *st = cmd->state;
-
-	cmd->resume = send_sorted;
-	return search_answer_tell(s, cmd, &st->answer);
-}
-
 static enum cmd_step sort(struct session *s, struct command *cmd)
 {
-	struct sorting *st = cmd->state;
+	struct single_search *st = cmd->state;
 	const enum query_state state = search_command_step(&st->search, cmd);
 
 	if (state != QUERY_DONE)
 		return search_command_pause(state);
 	context_add(s, cmd, query_result(st->search.query));
 	search_answer_begin(s, cmd, &st->answer, &st->search, "SORT");
-	return send_sorted(s, cmd);
+	return search_answer_finish(s, cmd);
 }
 
 enum cmd_step cmd_sort(struct session *s, struct command *cmd)
 {
-	struct sorting *st = arena_zalloc(&cmd->arena, sizeof(*st));
+	struct single_search *st = arena_zalloc(&cmd->arena, sizeof(*st));
 
 	if ((cmd->c.return_options & SEARCH_RETURN_SAVE) != 0)
 		return answer_bad(cmd, "SORT cannot save its results");

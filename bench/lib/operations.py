@@ -7,7 +7,7 @@ from typing import Callable
 
 import samples
 
-LOAD = str(pathlib.Path(__file__).resolve().parent.parent / "build" / "bench" / "load")
+LOAD = str(pathlib.Path(__file__).resolve().parents[2] / "build" / "bench" / "load")
 SIZE = 10240
 USERS = [f"bench{i}" for i in range(32)]
 # The load generator's mode, its connections, operations in a round, and further options.

@@ -1,24 +1,15 @@
-#!/usr/bin/python3
-"""The part of bench/api that compares a frontend's memory for idle HTTP/1.1 and IMAP connections. It also runs alone, and prints JSON."""
-import argparse
+"""The part of bench/api that compares a frontend's memory for idle HTTP/1.1 and IMAP connections. bench/api-idle runs it alone."""
 import base64
 import contextlib
-import json
-import os
 import pathlib
 import re
 import resource
 import ssl
-import sys
 from collections.abc import Callable
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [os.path.join(ROOT, "tests", "lib")]
-os.environ.setdefault("ROOST", os.path.join(ROOT, "build", "roost"))
-
-from certificates import certificate  # noqa: E402
-from http_wire import Http1  # noqa: E402
-from roost import PASSWORD, Daemon, Murder, free_port  # noqa: E402
+from certificates import certificate
+from http_wire import Http1
+from roost import PASSWORD, Daemon, Murder, free_port
 
 CONNECTIONS = 2000
 WARM_UP = 100
@@ -82,9 +73,3 @@ def measure(count: int = CONNECTIONS) -> dict[str, float]:
         return figures
     finally:
         m.stop()
-
-
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--connections", type=int, default=CONNECTIONS)
-    print(json.dumps({"idle_kb": measure(parser.parse_args().connections)}, indent=2))

@@ -11,7 +11,7 @@ import socket
 import subprocess
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PACKAGES = ["dovecot-core", "dovecot-imapd", "dovecot-lmtpd"]
 WHERE = os.path.join(ROOT, "build", "dovecot")
 TREE = os.path.join(WHERE, "root")

@@ -12,7 +12,7 @@ from typing import Callable
 from etcd import Etcd
 from roost import ROOST, wait_for
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 LOAD = os.path.join(ROOT, "build", "bench", "load-mupdate")
 CACHE = os.environ.get("ROOST_BENCH_CACHE", "/var/tmp/roost-bench-cache")
 SERVERS = 100

@@ -186,3 +186,13 @@ void *map_take_u64(struct map *m, uint64_t key)
 {
 	return map_take(m, bytes_make(&key, sizeof(key)));
 }
+
+void map_fini_with(struct map *m, void (*free_value)(void *value))
+{
+	struct bytes key;
+	void *value;
+
+	for (struct map_iter it = { 0 }; map_next(m, &it, &key, &value);)
+		free_value(value);
+	map_fini(m);
+}

@@ -15,6 +15,8 @@ struct map {
 
 /* Free keys and slots; values are not touched. The map is empty and usable. Zero-initialise to start. */
 void map_fini(struct map *m);
+/* Calls FREE_VALUE for each value, and then map_fini(). FREE_VALUE must not change the map. */
+void map_fini_with(struct map *m, void (*free_value)(void *value));
 /* The value of KEY, or NULL. */
 void *map_get(const struct map *m, struct bytes key);
 /* Set KEY to VALUE (not NULL); returns the value it had, or NULL. */

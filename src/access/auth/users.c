@@ -47,17 +47,6 @@ struct users {
 	uint64_t looked_ms;
 };
 
-static void free_map(struct map *m)
-{
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *user;
-
-	while (map_next(m, &it, &key, &user))
-		free(user);
-	map_fini(m);
-}
-
 /* Both are those of the file's first user, which is known to whoever has the file and to nobody else. */
 static void note_first(struct users *u, const struct users_key *key)
 {
@@ -163,7 +152,7 @@ static bool load(struct users *u, struct map *to, struct fault *why)
 	}
 	buffer_fini(&text);
 	if (!ok)
-		free_map(to);
+		map_fini_with(to, free);
 	return ok;
 }
 
@@ -201,7 +190,7 @@ static void look_again(struct users *u, bool is_retry)
 		return;
 	}
 	reload_state_set(RELOAD_USERS, NULL);
-	free_map(&u->by_name);
+	map_fini_with(&u->by_name, free);
 	u->by_name = fresh;
 	index_names(u);
 	log_event(LOG_INFO, "auth.users.reloaded", LOG_STR("file", u->path), LOG_U64("users", u->by_name.n));
@@ -238,7 +227,7 @@ void users_close(struct users **up)
 		return;
 	*up = NULL;
 	map_fini(&u->by_lower);
-	free_map(&u->by_name);
+	map_fini_with(&u->by_name, free);
 	explicit_bzero(u->secret, sizeof(u->secret));
 	explicit_bzero(u->fake_secret, sizeof(u->fake_secret));
 	(void)pthread_mutex_destroy(&u->lock);

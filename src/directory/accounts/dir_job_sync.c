@@ -362,10 +362,5 @@ bool jobs_sync(struct dir_accounts *a, bool is_urgent)
 
 void jobs_fini(struct dir_accounts *a)
 {
-	struct bytes id;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&a->jobs, &it, &id, &value);)
-		free(value);
-	map_fini(&a->jobs);
+	map_fini_with(&a->jobs, free);
 }

@@ -41,13 +41,7 @@ struct announcement {
 
 static void clear_contested(struct mailbox_list *l)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&l->contested, &it, &key, &value))
-		free(value);
-	map_fini(&l->contested);
+	map_fini_with(&l->contested, free);
 	l->pause_ms = FIRST_PAUSE_MS;
 }
 

@@ -127,12 +127,6 @@ void moving_trees_compared(struct moving_trees *t)
 
 void moving_trees_fini(struct moving_trees *t)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&t->all, &it, &name, &value))
-		free(value);
-	map_fini(&t->all);
+	map_fini_with(&t->all, free);
 	map_fini(&t->copied);
 }

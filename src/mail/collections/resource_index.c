@@ -110,13 +110,7 @@ static void remove_indexed(struct resource_index *index, uint32_t uid)
 
 void resource_index_clear(struct resource_index *index)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *x;
-
-	while (map_next(&index->by_number, &it, &key, &x))
-		free(x);
-	map_fini(&index->by_number);
+	map_fini_with(&index->by_number, free);
 	map_fini(&index->by_name);
 	map_fini(&index->by_uid);
 	*index = (struct resource_index){ 0 };

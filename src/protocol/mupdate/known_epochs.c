@@ -12,13 +12,7 @@
 
 void known_epochs_fini(struct known_epochs *k)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *epoch;
-
-	while (map_next(&k->servers, &it, &name, &epoch))
-		free(epoch);
-	map_fini(&k->servers);
+	map_fini_with(&k->servers, free);
 }
 
 void known_epochs_set(struct known_epochs *k, struct bytes server, uint64_t epoch)

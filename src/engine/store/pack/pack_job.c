@@ -39,13 +39,7 @@ void pack_job_add(struct pack_job *j, struct extent *e, struct bytes stored)
 
 void pack_job_cancel(struct pack_job *j)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *hash;
-
-	while (map_next(&j->attachments, &it, &key, &hash))
-		free(hash);
-	map_fini(&j->attachments);
+	map_fini_with(&j->attachments, free);
 	pack_writer_close(&j->writer);
 	kv_end(&j->t);
 	(void)pthread_mutex_unlock(&j->packs->job_lock);

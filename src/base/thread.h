@@ -42,4 +42,7 @@ void thread_hurry_all(void);
 /* Not on an event loop. A signal may end the pause early. */
 void thread_sleep_us(uint64_t us);
 
+/* Initializes a condition variable whose timed waits use the monotonic clock, as clock_deadline() does. */
+void thread_cond_init(pthread_cond_t *cond);
+
 #endif

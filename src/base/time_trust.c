@@ -323,13 +323,8 @@ void time_trust_read(const char *directory, const char *role)
 
 bool time_trust_start(const char *directory, const char *role, struct fault *why)
 {
-	pthread_condattr_t monotonic;
-
 	time_trust_read(directory, role);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&trust.wake, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&trust.wake);
 	(void)pthread_mutex_lock(&trust.lock);
 	trust.is_stopping = false;
 	trust.is_watching = thread_start(&trust.thread, "clock", watch_clock, NULL, why);

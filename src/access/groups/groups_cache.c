@@ -389,7 +389,6 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
                                        struct fault *why)
 {
 	struct groups_cache *c = must_calloc(1, sizeof(*c));
-	pthread_condattr_t attr;
 
 	c->config = config;
 	c->source = source;
@@ -400,10 +399,7 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
 	list_init(&c->unfound);
 	list_init(&c->failed);
 	(void)pthread_mutex_init(&c->lock, NULL);
-	(void)pthread_condattr_init(&attr);
-	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&c->changed, &attr);
-	(void)pthread_condattr_destroy(&attr);
+	thread_cond_init(&c->changed);
 	if (thread_start(&c->thread, "groups", run_cache, c, why))
 		return c;
 	free_cache(c);

@@ -249,15 +249,10 @@ static void find_way(void)
 
 void log_detach(void)
 {
-	pthread_condattr_t monotonic;
-
 	if (atomic_load(&is_detached))
 		return;
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&line_came, &monotonic);
-	(void)pthread_cond_init(&line_went, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&line_came);
+	thread_cond_init(&line_went);
 	find_way();
 	if (thread_start(NULL, "log", run, NULL, NULL)) {
 		(void)signal(SIGABRT, on_abort);

@@ -252,7 +252,6 @@ struct indexer *indexer_start(struct store *store, const char *partition_dir, co
                               struct attachment_texts *attachments, struct fault *why)
 {
 	struct indexer *ix = must_calloc(1, sizeof(*ix));
-	pthread_condattr_t monotonic;
 
 	ix->store = store;
 	ix->limits = limits;
@@ -261,10 +260,7 @@ struct indexer *indexer_start(struct store *store, const char *partition_dir, co
 	ix->told = INDEXER_CURRENT;
 	(void)pthread_mutex_init(&ix->history, NULL);
 	(void)pthread_mutex_init(&ix->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&ix->wake, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&ix->wake);
 	batch_open(ix);
 	files_open(ix);
 	if (ix->text != NULL && has_other_converter(ix)) {

@@ -190,16 +190,11 @@ void event_sender_add(struct event_sender *s, struct bytes json)
 
 void event_sender_init(struct event_sender *s, const char *name, const struct event_origin *origin)
 {
-	pthread_condattr_t monotonic;
-
 	s->name = name;
 	s->origin = origin;
 	list_init(&s->batches);
 	(void)pthread_mutex_init(&s->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&s->changed, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&s->changed);
 }
 
 void event_sender_run(struct event_sender *s, const struct event_receiver *to)

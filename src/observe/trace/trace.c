@@ -136,13 +136,9 @@ static void *run_tracer(void *arg)
 bool trace_start(const struct config *config, const char *fallback_dir, struct fault *why)
 {
 	const char *dir = config_string(config, "configdirectory");
-	pthread_condattr_t monotonic;
 
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&tracer.came, &monotonic);
-	(void)pthread_cond_init(&tracer.went, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&tracer.came);
+	thread_cond_init(&tracer.went);
 	/* Daemons of one host may share the directory. */
 	tracer.dir = must_printf("%s/trace-%s", dir != NULL ? dir : fallback_dir, config_string(config, "member"));
 	if (!thread_start(&tracer.thread, "trace", run_tracer, NULL, why))

@@ -470,16 +470,12 @@ void archive_provide(struct archive *a, const struct archive_object *o, struct b
 struct archive_cache *archive_cache_new(struct archive *a)
 {
 	struct archive_cache *c = must_calloc(1, sizeof(*c));
-	pthread_condattr_t monotonic;
 
 	c->archive = a;
 	list_init(&c->by_use);
 	list_init(&c->wanted);
 	(void)pthread_mutex_init(&c->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&c->changed, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&c->changed);
 	return c;
 }
 

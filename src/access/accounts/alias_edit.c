@@ -292,12 +292,9 @@ static bool check_alias_domain(struct registry_txn *t, struct bytes name, const 
 const char *alias_group_value(struct registry_txn *t, struct bytes name, const json_t *group)
 {
 	struct buffer value = { 0 };
-	const char *kept;
 
 	buffer_addf(&value, "%s/%.*s", registry_text(group, "id"), BYTES_FMT(name));
-	kept = registry_copy(t, buffer_bytes(&value));
-	buffer_fini(&value);
-	return kept;
+	return registry_adopt(t, &value);
 }
 
 struct group_check {

@@ -14,12 +14,9 @@
 static const char *lower_server_name(struct registry_txn *t, const char *server)
 {
 	struct buffer lower = { 0 };
-	const char *name;
 
 	user_name_lower(bytes_of(server), &lower);
-	name = registry_copy(t, buffer_bytes(&lower));
-	buffer_fini(&lower);
-	return name;
+	return registry_adopt(t, &lower);
 }
 
 static const json_t *read_directory_list(struct registry_txn *t, struct bytes server)

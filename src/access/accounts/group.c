@@ -8,23 +8,17 @@
 struct bytes group_name(struct registry_txn *t, const struct config *config, struct bytes given)
 {
 	struct buffer name = { 0 };
-	const char *kept;
 
 	user_name_canonical(config, user_name_short(config, given), &name);
-	kept = registry_copy(t, buffer_bytes(&name));
-	buffer_fini(&name);
-	return bytes_of(kept);
+	return bytes_of(registry_adopt(t, &name));
 }
 
 struct bytes group_member_name(struct registry_txn *t, const json_t *group, const char *account)
 {
 	struct buffer name = { 0 };
-	const char *kept;
 
 	buffer_addf(&name, "%s/%s", registry_text(group, "id"), account);
-	kept = registry_copy(t, buffer_bytes(&name));
-	buffer_fini(&name);
-	return bytes_of(kept);
+	return bytes_of(registry_adopt(t, &name));
 }
 
 const json_t *group_find(struct registry_txn *t, const struct config *config, struct bytes given)

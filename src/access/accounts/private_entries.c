@@ -17,15 +17,12 @@ const struct site_table private_extras = { PRIVATE_RECORDS, NULL };
 static struct bytes name_of_admin(struct registry_txn *t, const struct config *config, struct bytes user)
 {
 	struct buffer name = { 0 };
-	const char *kept;
 
 	if (!user_name_is_listed(config, "admins", user))
 		return BYTES_NONE;
 	buffer_add_str(&name, "admin:");
 	user_name_canonical(config, user_name_short(config, user), &name);
-	kept = registry_copy(t, buffer_bytes(&name));
-	buffer_fini(&name);
-	return bytes_of(kept);
+	return bytes_of(registry_adopt(t, &name));
 }
 
 struct bytes private_entries_name(struct registry_txn *t, const struct config *config, struct bytes user)
@@ -109,13 +106,10 @@ size_t private_entries_size(const json_t *entries)
 struct bytes private_extra_name(struct registry_txn *t, struct bytes name, struct bytes entry)
 {
 	struct buffer text = { 0 };
-	const char *kept;
 
 	buffer_add(&text, name);
 	buffer_add(&text, entry);
-	kept = registry_copy(t, buffer_bytes(&text));
-	buffer_fini(&text);
-	return bytes_of(kept);
+	return bytes_of(registry_adopt(t, &text));
 }
 
 bool private_extra_change(struct registry_txn *t, struct bytes name, struct bytes entry, struct bytes value)

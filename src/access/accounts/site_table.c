@@ -135,12 +135,9 @@ bool site_metadata_is_migrated(void)
 static const char *server_key(struct registry_txn *t, const char *server)
 {
 	struct buffer lower = { 0 };
-	const char *key;
 
 	user_name_lower(bytes_of(server), &lower);
-	key = registry_copy(t, buffer_bytes(&lower));
-	buffer_fini(&lower);
-	return key;
+	return registry_adopt(t, &lower);
 }
 
 bool site_scripts_are_migrated(struct registry_txn *t, const char *server)

@@ -61,6 +61,14 @@ const char *registry_copy(struct registry_txn *t, struct bytes text)
 	return arena_str(&t->arena, text);
 }
 
+const char *registry_adopt(struct registry_txn *t, struct buffer *text)
+{
+	const char *copy = registry_copy(t, buffer_bytes(text));
+
+	buffer_fini(text);
+	return copy;
+}
+
 bool registry_has_failed(const struct registry_txn *t, struct fault *why)
 {
 	if (t->has_failed && why != NULL)

@@ -54,6 +54,8 @@ struct bytes registry_raw_text(struct bytes record, struct bytes opening, struct
 
 /* A copy of TEXT with a NUL, which belongs to T. */
 const char *registry_copy(struct registry_txn *t, struct bytes text);
+/* Copies the content of TEXT in the same way, and frees the buffer. */
+const char *registry_adopt(struct registry_txn *t, struct buffer *text);
 
 /* True with WHY, which may be NULL, if a read has failed. A missing record then proves nothing. */
 bool registry_has_failed(const struct registry_txn *t, struct fault *why);

@@ -73,12 +73,9 @@ static struct bytes token_digest(struct registry_txn *t, struct bytes secret)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	struct buffer text = { 0 };
-	const char *copy;
 
 	base64_encode(&text, bytes_make(SHA256(secret.p, secret.n, digest), sizeof(digest)));
-	copy = registry_copy(t, buffer_bytes(&text));
-	buffer_fini(&text);
-	return bytes_of(copy);
+	return bytes_of(registry_adopt(t, &text));
 }
 
 struct owned_tokens {

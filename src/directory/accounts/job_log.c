@@ -20,12 +20,9 @@
 static struct bytes owner_of(struct registry_txn *t, struct bytes mailbox)
 {
 	struct buffer user = { 0 };
-	const char *copy;
 
 	(void)inbox_owner(mailbox, &user);
-	copy = registry_copy(t, buffer_bytes(&user));
-	buffer_fini(&user);
-	return bytes_of(copy);
+	return bytes_of(registry_adopt(t, &user));
 }
 
 static struct bytes field(struct registry_txn *t, const json_t *record, const char *name)
@@ -172,8 +169,7 @@ static bool change_account(struct registry_txn *t, const struct config *config, 
 	change.new_mailbox = registry_copy(t, job->to);
 	change_add(t, &change);
 	buffer_addf(&options, "change=%" PRIu64 "%s%s", change.number, job->options.n > 0 ? " " : "", change.options);
-	job->options = bytes_of(registry_copy(t, buffer_bytes(&options)));
-	buffer_fini(&options);
+	job->options = bytes_of(registry_adopt(t, &options));
 	return true;
 }
 

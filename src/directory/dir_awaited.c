@@ -159,17 +159,6 @@ static void settled(void *arg)
 		dir_awaited_changed(d);
 }
 
-/* Another mupdate server with the same store has been there all the time, and its members have told it. */
-static bool is_served_elsewhere(const struct server *s)
-{
-	LIST_EACH(at, &s->members)
-	{
-		if (LIST_OBJECT(at, struct member, in_server)->node.session != 0)
-			return true;
-	}
-	return false;
-}
-
 void dir_awaited_begin(struct directory *d)
 {
 	struct map_iter it = { 0 };
@@ -182,7 +171,9 @@ void dir_awaited_begin(struct directory *d)
 
 		is_known = is_known || s->epoch > 0 || s->is_awaited;
 		has_servers = has_servers || (s->epoch > 0 && !s->is_foreign);
-		s->is_unheard = s->epoch > 0 && !s->is_foreign && !is_served_elsewhere(s);
+		/* If it is up, its members have reported to another mupdate server with the same store, which has been
+		 * running all the time. */
+		s->is_unheard = s->epoch > 0 && !s->is_foreign && !dir_server_is_up(s);
 		if (s->is_unheard)
 			dir_hold_unconfirmed(d, s);
 	}

@@ -37,5 +37,7 @@ void dir_jobs_write(struct directory *d, struct buffer *to, unsigned level);
 /* Whether `roost server forget` has given S up. If S returns, it gets a new term, and applies the log of changes
  * without a job. */
 bool dir_server_is_forgotten(const struct server *s);
+/* Whether a member of S has a session. */
+bool dir_server_is_up(const struct server *s);
 
 #endif

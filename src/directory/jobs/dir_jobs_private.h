@@ -12,7 +12,6 @@ struct open_job {
 };
 
 /* dir_jobs.c */
-bool dir_server_is_up(const struct server *s);
 /* Whether a member of S is connected that was not told of such jobs: of those of level JOBS. */
 bool dir_server_is_old(const struct server *s, unsigned jobs);
 /* Whether there is a mailbox at or below ROOT; of only one server if SERVER is not empty. *ELSEWHERE_R, if not NULL:

@@ -83,11 +83,8 @@ bool services_parse(struct bytes text, struct services *services_r)
 	struct services s = { 0 };
 
 	while (text.n > 0) {
-		size_t n = bytes_find(text, ' ');
-
-		if (!parse_word(bytes_sub(text, 0, n), &s))
+		if (!parse_word(bytes_cut(&text, ' '), &s))
 			return false;
-		text = bytes_from(text, n + 1);
 	}
 	*services_r = s;
 	return true;

@@ -122,12 +122,11 @@ enum sender_action sender_lists_judge(const json_t *lists, struct bytes verified
 	const size_t allowed = sender_match_rank(lists, verified, SENDER_ALLOWED);
 
 	while (lists != NULL && claimed.n > 0) {
-		const struct bytes address = bytes_sub(claimed, 0, bytes_find(claimed, '\n'));
+		const struct bytes address = bytes_cut(&claimed, '\n');
 		const size_t blocked = sender_match_rank(lists, address, SENDER_BLOCKED);
 
 		if (blocked > 0 && blocked >= allowed)
 			return SENDER_BLOCKED;
-		claimed = bytes_from(claimed, address.n + 1);
 	}
 	return allowed > 0 ? SENDER_ALLOWED : SENDER_UNLISTED;
 }

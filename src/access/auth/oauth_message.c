@@ -59,7 +59,7 @@ static bool take_pairs(struct bytes in, const char *authzid_key, struct oauth_me
 {
 	while (in.n > 1) {
 		size_t end = bytes_find(in, KVSEP);
-		struct bytes value = bytes_sub(in, 0, end), key = sasl_field(&value, '=');
+		struct bytes value = bytes_sub(in, 0, end), key = bytes_cut(&value, '=');
 
 		if (end == in.n || key.n >= end || !is_key(key) || !is_value(value))
 			return fault_set(why, FAULT_CLIENT, "not a list of key=value");
@@ -84,8 +84,8 @@ bool oauthbearer_parse(struct bytes in, struct oauth_message *m_r, struct fault 
 	struct bytes flag, authzid;
 
 	*m_r = (struct oauth_message){ 0 };
-	flag = sasl_field(&in, ',');
-	authzid = sasl_field(&in, ',');
+	flag = bytes_cut(&in, ',');
+	authzid = bytes_cut(&in, ',');
 	/* There is no channel binding in it (RFC 7628 section 3.1): "p=" has no business here. */
 	if (!bytes_equal_str(flag, "n") && !bytes_equal_str(flag, "y"))
 		return fault_set(why, FAULT_CLIENT, "no GS2 header");

@@ -88,14 +88,14 @@ static bool is_crypt_text(struct bytes text, size_t length)
 /* REST is "SALT$RESULT". */
 static bool has_salt_and_result(struct bytes rest, size_t max_salt, size_t length)
 {
-	return sasl_field(&rest, '$').n <= max_salt && is_crypt_text(rest, length);
+	return bytes_cut(&rest, '$').n <= max_salt && is_crypt_text(rest, length);
 }
 
 static bool check_sha_crypt(struct bytes rest, size_t length, struct fault *why)
 {
 	uint64_t rounds = 5000;
 
-	if ((bytes_starts(rest, BYTES_LIT("rounds=")) && !read_number(sasl_field(&rest, '$'), "rounds=", &rounds)) ||
+	if ((bytes_starts(rest, BYTES_LIT("rounds=")) && !read_number(bytes_cut(&rest, '$'), "rounds=", &rounds)) ||
 	    rounds < 1000 || !has_salt_and_result(rest, 16, length))
 		return malformed("SHA-crypt", why);
 	return check_cost(rounds, MAX_ROUNDS, "number of rounds", why);
@@ -103,7 +103,7 @@ static bool check_sha_crypt(struct bytes rest, size_t length, struct fault *why)
 
 static bool check_bcrypt(struct bytes rest, struct fault *why)
 {
-	const struct bytes field = sasl_field(&rest, '$');
+	const struct bytes field = bytes_cut(&rest, '$');
 	uint64_t cost;
 
 	if (field.n != 2 || !read_number(field, "", &cost) || cost < 4 || !is_crypt_text(rest, 53))
@@ -114,7 +114,7 @@ static bool check_bcrypt(struct bytes rest, struct fault *why)
 /* crypt_gensalt(3) writes three digits: the variant, log2(N) - 1, and r - 1. The hash needs 128 * N * r bytes. */
 static bool check_yescrypt(struct bytes rest, struct fault *why)
 {
-	const struct bytes field = sasl_field(&rest, '$');
+	const struct bytes field = bytes_cut(&rest, '$');
 	uint64_t log_n, r;
 
 	if (!is_crypt_text(field, 3) || !has_salt_and_result(rest, 86, 43))
@@ -133,7 +133,7 @@ static bool check_crypt(struct bytes rest, struct fault *why)
 	if (!bytes_starts(rest, BYTES_LIT("$")))
 		return is_crypt_text(rest, 13) || malformed("crypt", why);
 	rest = bytes_from(rest, 1);
-	id = sasl_field(&rest, '$');
+	id = bytes_cut(&rest, '$');
 	if (bytes_equal_str(id, "1"))
 		return has_salt_and_result(rest, 8, 22) || malformed("MD5-crypt", why);
 	if (bytes_equal_str(id, "5") || bytes_equal_str(id, "6"))
@@ -164,16 +164,16 @@ static bool is_argon2_text(struct bytes text, size_t min)
 /* $argon2id$v=19$m=KIB,t=PASSES,p=LANES$SALT$RESULT, where the version is optional. */
 static bool check_argon2(struct bytes rest, struct fault *why)
 {
-	const struct bytes before = sasl_field(&rest, '$'), id = sasl_field(&rest, '$');
-	struct bytes costs = sasl_field(&rest, '$');
+	const struct bytes before = bytes_cut(&rest, '$'), id = bytes_cut(&rest, '$');
+	struct bytes costs = bytes_cut(&rest, '$');
 	uint64_t memory, passes, lanes;
 
 	if (bytes_has_word(BYTES_LIT("v=16 v=19"), costs))
-		costs = sasl_field(&rest, '$');
+		costs = bytes_cut(&rest, '$');
 	if (before.n > 0 || !bytes_has_word(BYTES_LIT("argon2i argon2id"), id) ||
-	    !read_number(sasl_field(&costs, ','), "m=", &memory) ||
-	    !read_number(sasl_field(&costs, ','), "t=", &passes) || !read_number(costs, "p=", &lanes) ||
-	    memory < 8 * lanes || !is_argon2_text(sasl_field(&rest, '$'), ARGON2_MIN_SALT_LENGTH) ||
+	    !read_number(bytes_cut(&costs, ','), "m=", &memory) ||
+	    !read_number(bytes_cut(&costs, ','), "t=", &passes) || !read_number(costs, "p=", &lanes) ||
+	    memory < 8 * lanes || !is_argon2_text(bytes_cut(&rest, '$'), ARGON2_MIN_SALT_LENGTH) ||
 	    !is_argon2_text(rest, 16))
 		return malformed("Argon2", why);
 	return check_cost(memory, MAX_MEMORY_KIB, "memory in KiB", why) &&
@@ -194,11 +194,11 @@ static bool parse_scram(struct parsed *p, struct fault *why)
 static bool parse_pbkdf2(struct parsed *p, struct fault *why)
 {
 	struct bytes rest = bytes_from(data_of(p), 3);
-	const struct bytes salt = sasl_field(&rest, '$');
+	const struct bytes salt = bytes_cut(&rest, '$');
 	uint64_t rounds;
 
 	if (!bytes_starts(data_of(p), BYTES_LIT("$1$")) || salt.n == 0 || salt.n > sizeof(p->key.salt) ||
-	    !read_number(sasl_field(&rest, '$'), "", &rounds) || !bytes_read_hex(rest, p->key.stored, PBKDF2_SIZE))
+	    !read_number(bytes_cut(&rest, '$'), "", &rounds) || !bytes_read_hex(rest, p->key.stored, PBKDF2_SIZE))
 		return malformed("PBKDF2", why);
 	memcpy(p->key.salt, salt.p, salt.n);
 	p->key.salt_size = salt.n;
@@ -241,10 +241,10 @@ static const struct scheme *take_scheme(struct bytes *hash, struct bytes *encodi
 
 	*encoding_r = BYTES_NONE;
 	if (bytes_starts(*hash, BYTES_LIT("{"))) {
-		*encoding_r = bytes_from(sasl_field(hash, '}'), 1);
-		name = sasl_field(encoding_r, '.');
+		*encoding_r = bytes_from(bytes_cut(hash, '}'), 1);
+		name = bytes_cut(encoding_r, '.');
 	} else if (bytes_starts(*hash, BYTES_LIT("SCRAM-SHA-256$"))) {
-		name = sasl_field(hash, '$');
+		name = bytes_cut(hash, '$');
 	}
 	/* Dovecot's MD5 is MD5-crypt if it looks like it. */
 	if (bytes_starts(*hash, BYTES_LIT("$")) && (name.n == 0 || bytes_equal_nocase_str(name, "MD5")))

@@ -75,13 +75,8 @@ enum sasl_result sasl_client_step(struct sasl_client *c, struct bytes challenge,
 static bool has_word(struct bytes words, const char *word)
 {
 	while (words.n > 0) {
-		size_t n = 0;
-
-		while (n < words.n && words.p[n] != ' ')
-			n++;
-		if (bytes_equal_nocase_str(bytes_sub(words, 0, n), word))
+		if (bytes_equal_nocase_str(bytes_cut(&words, ' '), word))
 			return true;
-		words = bytes_from(words, n + 1);
 	}
 	return false;
 }

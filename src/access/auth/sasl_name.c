@@ -3,9 +3,7 @@
 
 struct bytes sasl_field(struct bytes *rest, uint8_t end)
 {
-	struct bytes field = bytes_cut(rest, end);
-
-	return field;
+	return bytes_cut(rest, end);
 }
 
 bool sasl_name_decode(struct bytes text, struct buffer *to)

@@ -92,8 +92,8 @@ static bool has_mandatory_extension(struct bytes message)
 /* client-first-message; answers server-first-message. */
 static enum sasl_result first(struct sasl_server *s, struct bytes in, struct buffer *out, struct fault *why)
 {
-	struct bytes rest = in, binding, flag = sasl_field(&rest, ','), authzid = sasl_field(&rest, ','), bare = rest;
-	struct bytes user = sasl_field(&rest, ','), client_nonce = sasl_field(&rest, ',');
+	struct bytes rest = in, binding, flag = bytes_cut(&rest, ','), authzid = bytes_cut(&rest, ','), bare = rest;
+	struct bytes user = bytes_cut(&rest, ','), client_nonce = bytes_cut(&rest, ',');
 	struct buffer name = { 0 }, as = { 0 };
 	const char *wrong = take_binding(s, flag, &binding);
 	uint8_t ours[NONCE_SIZE];
@@ -178,7 +178,7 @@ static enum sasl_result final(struct sasl_server *s, struct bytes in, struct buf
 {
 	struct scram *x = s->scram;
 	size_t proof_at = bytes_rfind(in, ',');
-	struct bytes rest = in, binding = sasl_field(&rest, ','), nonce = sasl_field(&rest, ',');
+	struct bytes rest = in, binding = bytes_cut(&rest, ','), nonce = bytes_cut(&rest, ',');
 	uint8_t signature[USERS_KEY_SIZE];
 
 	if (proof_at == in.n || has_mandatory_extension(in) || !bytes_starts(nonce, BYTES_LIT("r=")) ||

@@ -66,11 +66,10 @@ static void find_membership(void *arg, struct bytes names)
 	else
 		m->is_member = false;
 	while (names.n > 0 && !m->is_member) {
-		const struct bytes name = bytes_sub(names, 0, bytes_find(names, '\t'));
+		const struct bytes name = bytes_cut(&names, '\t');
 
 		/* The first test is much quicker, and a user may have thousands of groups. */
 		m->is_member = bytes_starts_nocase(name, stem) && user_name_same(m->config, name, m->group);
-		names = bytes_from(names, name.n + 1);
 	}
 }
 

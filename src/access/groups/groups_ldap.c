@@ -160,9 +160,8 @@ static bool add_groups_of_entry(struct user_lookup *u, struct bytes user, struct
 		return !u->found.is_partial || mark_partial(u, "ldap_base", names);
 	if (has_member_filter(u->config))
 		return add_groups_by_filter(u, user, names);
-	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;) {
+	for (struct bytes rest = buffer_bytes(&u->found.values); rest.n > 0;)
 		add_first_value(names, bytes_cut(&rest, '\t'));
-	}
 	return true;
 }
 

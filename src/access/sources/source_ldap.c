@@ -112,9 +112,8 @@ static bool find_ldap_groups(void *connection, struct bytes user, struct source_
 	bool ok = !bytes_equal_str(bytes_of(config_string(client->config, "auth_mech")), "pts") ||
 	          groups_ldap_find_groups(client, user, &names, why);
 
-	for (struct bytes rest = buffer_bytes(&names); ok && rest.n > 0 && groups->count < SOURCE_MAX_VALUES;) {
+	for (struct bytes rest = buffer_bytes(&names); ok && rest.n > 0 && groups->count < SOURCE_MAX_VALUES;)
 		ok = source_list_add(groups, bytes_cut(&rest, '\t'), why);
-	}
 	buffer_fini(&names);
 	return ok;
 }

@@ -316,9 +316,8 @@ static void tell_subscriptions(struct notify *n, struct store_view *v, struct bu
 
 	notify_read_subscriptions(n, v, subscription_changed);
 	rest = buffer_bytes(&n->subscription_names);
-	while (rest.n > 0) {
+	while (rest.n > 0)
 		notify_write_list(n->session, v, bytes_cut(&rest, '\0'), NULL, NULL, to);
-	}
 	buffer_clear(&n->subscription_names);
 	notify_reconsider(n, v);
 }

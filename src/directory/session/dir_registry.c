@@ -182,11 +182,10 @@ void dir_registry_get(struct dir_session *s, const struct mupdate_line *line)
 	struct buffer out = { 0 };
 
 	for (struct bytes keys = line->args[0]; keys.n > 0 && out.n < REGISTRY_PAGE_BYTES;) {
-		const struct registry_line absent = { .key = bytes_sub(keys, 0, bytes_find(keys, '\n')) };
+		const struct registry_line absent = { .key = bytes_cut(&keys, '\n') };
 
 		if (!registry_export_record(t, absent.key, &out) && registry_key_is_valid(absent.key))
 			registry_batch_add(&out, &absent);
-		keys = bytes_from(keys, absent.key.n + 1);
 	}
 	answer_read(s, line->tag, t, true, &out);
 }

@@ -199,7 +199,7 @@ static bool read_operator_line(struct bytes rest, struct trace_line *l)
 bool postfix_log_read(struct bytes program, struct bytes text, struct arena *a, struct trace_line *l_r)
 {
 	const size_t first_slash = bytes_find(program, '/'), last_slash = bytes_rfind(program, '/');
-	const struct bytes daemon = bytes_from(program, last_slash + 1), id = trace_take(&text, ':');
+	const struct bytes daemon = bytes_from(program, last_slash + 1), id = bytes_cut(&text, ':');
 
 	*l_r = (struct trace_line){ .text[TRACE_QUEUE] = queue_id_is_valid(id) ? id : BYTES_NONE };
 	if (!bytes_starts(program, BYTES_LIT("postfix/")) || !skip_log_text(&text, " ") ||
@@ -237,7 +237,7 @@ struct bytes postfix_log_codes(struct bytes reason, struct arena *a)
 {
 	const size_t said = bytes_search(reason, BYTES_LIT(" said: "));
 	struct bytes rest = said < reason.n ? bytes_from(reason, said + 7) : reason;
-	const struct bytes first = trace_take(&rest, ' '), second = trace_take(&rest, ' ');
+	const struct bytes first = bytes_cut(&rest, ' '), second = bytes_cut(&rest, ' ');
 
 	if (!is_status_code(first))
 		return BYTES_NONE;

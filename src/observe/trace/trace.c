@@ -39,7 +39,7 @@ static uint64_t count_lines(struct bytes lines)
 {
 	uint64_t n = 0;
 
-	while (trace_take(&lines, '\n').n > 0)
+	while (bytes_cut(&lines, '\n').n > 0)
 		n++;
 	return n;
 }
@@ -71,7 +71,7 @@ static void log_trace_lines(struct bytes lines, bool to_listeners)
 		struct trace_line l;
 
 		/* Postfix has logged its own events. */
-		if (trace_line_read(trace_take(&lines, '\n'), &a, &l) && !trace_is_of_mta(&l))
+		if (trace_line_read(bytes_cut(&lines, '\n'), &a, &l) && !trace_is_of_mta(&l))
 			log_trace_line(&l, to_listeners);
 		arena_fini(&a);
 	}

@@ -124,10 +124,7 @@ void trace_line_write(struct buffer *to, const struct trace_line *l)
 
 struct bytes trace_take(struct bytes *rest, uint8_t separator)
 {
-	const struct bytes taken = { rest->p, bytes_find(*rest, separator) };
-
-	*rest = bytes_from(*rest, taken.n + 1);
-	return taken;
+	return bytes_cut(rest, separator);
 }
 
 static struct bytes unescape(struct bytes value, struct arena *a)
@@ -160,12 +157,12 @@ static size_t index_of_name(const char *const *names, size_t count, struct bytes
 bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r)
 {
 	*l_r = (struct trace_line){ 0 };
-	if (!bytes_ends(text, BYTES_LIT(" .")) || !bytes_to_u64(trace_take(&text, ' '), INT64_MAX, &l_r->time_us))
+	if (!bytes_ends(text, BYTES_LIT(" .")) || !bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX, &l_r->time_us))
 		return false;
-	l_r->kind = (enum trace_kind)index_of_name(trace_events, TRACE_KINDS, trace_take(&text, ' '));
+	l_r->kind = (enum trace_kind)index_of_name(trace_events, TRACE_KINDS, bytes_cut(&text, ' '));
 	while (text.n > 1) {
-		struct bytes value = trace_take(&text, ' ');
-		const struct bytes key = trace_take(&value, '=');
+		struct bytes value = bytes_cut(&text, ' ');
+		const struct bytes key = bytes_cut(&value, '=');
 		size_t i = index_of_name(trace_text_keys, TRACE_TEXTS, key);
 
 		if (i < TRACE_TEXTS)
@@ -189,8 +186,8 @@ bool trace_is_of_mailbox(const struct trace_line *l)
 
 static bool take_uid_range(struct bytes *set, uint64_t *first_r, uint64_t *last_r)
 {
-	struct bytes last = trace_take(set, ',');
-	const struct bytes first = trace_take(&last, ':');
+	struct bytes last = bytes_cut(set, ',');
+	const struct bytes first = bytes_cut(&last, ':');
 
 	return bytes_to_u64(first, UINT32_MAX, first_r) &&
 	       bytes_to_u64(last.n > 0 ? last : first, UINT32_MAX, last_r) && *first_r <= *last_r;

@@ -14,7 +14,7 @@ struct trace_term {
 
 bool trace_search_add(struct trace_search *s, struct bytes term)
 {
-	const struct bytes kind = trace_take(&term, ' '), value = trace_take(&term, ' ');
+	const struct bytes kind = bytes_cut(&term, ' '), value = bytes_cut(&term, ' ');
 	struct trace_term read = { .kind = bytes_equal_str(kind, "name")   ? TERM_NAME
 		                           : bytes_equal_str(kind, "user") ? TERM_USER
 		                           : bytes_equal_str(kind, "from") ? TERM_FROM
@@ -43,7 +43,7 @@ static bool may_match(const struct trace_search *s, struct bytes text)
 		if (bytes_search(text, s->first[i]) < text.n)
 			return true;
 	}
-	(void)trace_take(&text, ' ');
+	(void)bytes_cut(&text, ' ');
 	return bytes_starts(text, bytes_of(trace_events[TRACE_GAP]));
 }
 

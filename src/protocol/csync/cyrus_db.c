@@ -97,9 +97,9 @@ bool cyrus_db_read(struct bytes file, struct arena *a, struct cyrus_db *db, stru
 	if (bytes_find(file, 0) < file.n || (file.n > 0 && !bytes_ends(file, BYTES_LIT("\n"))))
 		return fault_set(why, FAULT_CLIENT, "it is no complete flat, skiplist or twoskip database");
 	while (file.n > 0) {
-		struct cyrus_pair pair = { .value = cyrus_field(&file, '\n') };
+		struct cyrus_pair pair = { .value = bytes_cut(&file, '\n') };
 
-		pair.key = cyrus_field(&pair.value, '\t');
+		pair.key = bytes_cut(&pair.value, '\t');
 		add_db_pair(db, a, pair);
 	}
 	return true;
@@ -116,7 +116,7 @@ bool cyrus_seen_read(struct bytes file, struct arena *a, struct cyrus_db *db, st
 			return fault_set(why, FAULT_CLIENT, "the seen file: record %zu has an unknown version", i + 1);
 		/* The version, two times, and the last UID that was recent. */
 		for (int k = 0; k < 4; k++)
-			(void)cyrus_field(&p->value, ' ');
+			(void)bytes_cut(&p->value, ' ');
 		p->value = bytes_trim(p->value);
 	}
 	return true;
@@ -131,7 +131,7 @@ static struct bytes name_of_subs_key(struct bytes key, struct bytes inbox, struc
 		buffer_add(&name, inbox);
 		key = bytes_from(key, BYTES_LIT("INBOX").n);
 	} else if (bytes_find(key, '\035') < key.n) {
-		buffer_add(&name, cyrus_field(&key, '\035'));
+		buffer_add(&name, bytes_cut(&key, '\035'));
 		buffer_add_u8(&name, '!');
 	}
 	for (size_t i = 0; i < key.n; i++)

@@ -61,7 +61,5 @@ uint64_t cyrus_number(struct bytes b, size_t at, size_t n);
 uint32_t cyrus_crc(struct bytes b);
 /* Whether the last four bytes of B are the CRC-32 of the others. */
 bool cyrus_is_summed(struct bytes b);
-/* Take what stands before END from *TEXT, and END itself. */
-struct bytes cyrus_field(struct bytes *text, uint8_t end);
 
 #endif

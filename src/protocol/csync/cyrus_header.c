@@ -5,22 +5,15 @@
 
 #define CYRUS_HEADER_MAX (4u << 20)
 
-struct bytes cyrus_field(struct bytes *text, uint8_t end)
-{
-	const struct bytes field = bytes_cut(text, end);
-
-	return field;
-}
-
 static bool read_header_lines(struct bytes text, struct cyrus_header *h)
 {
 	struct bytes keywords;
 
-	h->unique_id = cyrus_field(&text, '\n');
-	(void)cyrus_field(&h->unique_id, '\t'); /* the quota root */
-	keywords = cyrus_field(&text, '\n');
+	h->unique_id = bytes_cut(&text, '\n');
+	(void)bytes_cut(&h->unique_id, '\t'); /* the quota root */
+	keywords = bytes_cut(&text, '\n');
 	for (size_t i = 0; i < CYRUS_KEYWORDS; i++)
-		h->keywords[i] = cyrus_field(&keywords, ' ');
+		h->keywords[i] = bytes_cut(&keywords, ' ');
 	h->acl = bytes_sub(text, 0, bytes_find(text, '\n'));
 	return keywords.n == 0 && h->acl.n < text.n;
 }
@@ -54,7 +47,7 @@ bool cyrus_header_read(struct bytes file, struct arena *a, struct cyrus_header *
 	if (file.n > CYRUS_HEADER_MAX || !bytes_starts(file, BYTES_LIT(CYRUS_MAGIC "Cyrus mailbox header\n")))
 		return fault_set(why, FAULT_CLIENT, "cyrus.header is missing, too large or of an unknown format");
 	for (int i = 0; i < 3; i++)
-		(void)cyrus_field(&file, '\n');
+		(void)bytes_cut(&file, '\n');
 	if (!(bytes_starts(file, BYTES_LIT("%(")) ? read_header_map(file, a, h) : read_header_lines(file, h)))
 		return fault_set(why, FAULT_CLIENT, "cyrus.header is incomplete, or has too many keywords");
 	return h->unique_id.n > 0 || fault_set(why, FAULT_CLIENT, "cyrus.header has no unique id");

@@ -92,7 +92,7 @@ struct bytes postfix_file_reason(struct bytes log, struct bytes recipient)
 	bool is_wanted = false;
 
 	while (log.n > 0) {
-		const struct bytes line = bytes_sub(log, 0, bytes_find(log, '\n'));
+		const struct bytes line = bytes_cut(&log, '\n');
 		const struct bytes name = bytes_sub(line, 0, bytes_find(line, '='));
 		const struct bytes value = bytes_trim(bytes_from(line, name.n + 1));
 
@@ -100,7 +100,6 @@ struct bytes postfix_file_reason(struct bytes log, struct bytes recipient)
 			is_wanted = bytes_equal_nocase(value, recipient);
 		else if (bytes_equal_str(name, "reason") && is_wanted)
 			reason = value;
-		log = bytes_from(log, line.n + 1);
 	}
 	return reason;
 }

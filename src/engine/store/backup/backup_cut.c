@@ -187,12 +187,9 @@ static bool parse_cut(struct bytes text, struct backup_cut *cut)
 	if (!bytes_starts(text, BYTES_LIT(CUT_HEAD)))
 		return false;
 	for (text = bytes_from(text, strlen(CUT_HEAD)); !bytes_equal_str(text, CUT_END); cut->count++) {
-		size_t n = bytes_find(text, '\n');
-
 		if (cut->count == PARTITIONS_MAX ||
-		    !parse_cut_line(bytes_sub(text, 0, n), cut->count == 0, &cut->at[cut->count]))
+		    !parse_cut_line(bytes_cut(&text, '\n'), cut->count == 0, &cut->at[cut->count]))
 			return false;
-		text = bytes_from(text, n + 1);
 	}
 	return cut->count > 0;
 }

@@ -92,9 +92,8 @@ static bool parse_manifest(struct bytes file, struct backup_manifest *m)
 	add_hash_line(&hash, text);
 	ok = bytes_starts(text, BYTES_LIT(MANIFEST_HEAD)) && bytes_equal(buffer_bytes(&hash), bytes_from(file, text.n));
 	buffer_fini(&hash);
-	while (ok && text.n > 0) {
+	while (ok && text.n > 0)
 		ok = parse_line(bytes_cut(&text, '\n'), m);
-	}
 	return ok;
 }
 

@@ -44,11 +44,8 @@ static bool parse_partition_list(struct bytes text, void *to)
 	if (!bytes_starts(text, BYTES_LIT(LIST_HEAD)))
 		return false;
 	for (text = bytes_from(text, strlen(LIST_HEAD)); !bytes_equal_str(text, LIST_END);) {
-		size_t n = bytes_find(text, '\n');
-
-		if (list->count == PARTITIONS_MAX || !parse_listed(bytes_sub(text, 0, n), &list->at[list->count++]))
+		if (list->count == PARTITIONS_MAX || !parse_listed(bytes_cut(&text, '\n'), &list->at[list->count++]))
 			return false;
-		text = bytes_from(text, n + 1);
 	}
 	return true;
 }

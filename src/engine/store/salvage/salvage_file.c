@@ -367,9 +367,8 @@ bool salvage_file_take_asked(struct salvage_file *f, struct fault *why)
 	}
 	fd = lock_dir(f->dir, why);
 	ok = fd >= 0 && file_read_all(path, ASKED_MAX, &b, NULL, why);
-	for (rest = buffer_bytes(&b); ok && rest.n > 0;) {
+	for (rest = buffer_bytes(&b); ok && rest.n > 0;)
 		take_line(f, bytes_cut(&rest, '\n'));
-	}
 	ok = ok && salvage_file_save(f, why) && salvage_out_remove(f->dir, f->name, ".asked", why);
 	file_close(&fd);
 	buffer_fini(&b);

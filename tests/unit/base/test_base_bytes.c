@@ -10,6 +10,7 @@
 #include "arena_grow.h"
 #include "buffer.h"
 #include "bytes.h"
+#include "imap_flags.h"
 #include "radix.h"
 #include "utf8.h"
 
@@ -218,9 +219,52 @@ static void numbers_of_every_length_are_written_as_by_printf(void **state)
 	buffer_fini(&want);
 }
 
+static void fields_may_be_empty_or_unterminated(void **state)
+{
+	struct bytes rest = BYTES_LIT("a,,b");
+
+	(void)state;
+	assert_true(bytes_equal_str(bytes_cut(&rest, ','), "a"));
+	assert_int_equal(bytes_cut(&rest, ',').n, 0);
+	assert_true(bytes_equal_str(bytes_cut(&rest, ','), "b"));
+	assert_int_equal(rest.n, 0);
+}
+
+static void numbers_and_strings_are_encoded(void **state)
+{
+	uint8_t room[3];
+	const struct bytes number = bytes_make(room, bytes_write_be(room, 0x1100af09, sizeof(room)));
+	struct buffer b = { 0 };
+	struct arena a = { 0 };
+
+	(void)state;
+	assert_int_equal(bytes_read_be(number), 0xaf09);
+	buffer_add_hex(&b, number);
+	buffer_add_quoted(&b, BYTES_LIT("a\"\\"));
+	assert_true(bytes_equal_str(arena_adopt(&a, &b), "00af09\"a\\\"\\\\\""));
+	assert_null(b.p);
+	arena_fini(&a);
+}
+
+static void only_system_flags_have_names(void **state)
+{
+	uint32_t flags = UINT32_MAX;
+
+	(void)state;
+	for (uint32_t flag = 1; flag < IMAP_FLAGS_ALL; flag <<= 1)
+		assert_int_equal(imap_flag_of(bytes_of(imap_flags_next(&flags))), flag);
+	assert_null(imap_flags_next(&flags));
+	assert_int_equal(imap_flag_of(BYTES_LIT("\\sEEN")), IMAP_FLAG_SEEN);
+	assert_int_equal(imap_flag_of(BYTES_LIT("Seen")), 0);
+	assert_int_equal(imap_flag_of(BYTES_LIT("\\Recent")), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(fields_may_be_empty_or_unterminated),
+		cmocka_unit_test(numbers_and_strings_are_encoded),
+		cmocka_unit_test(only_system_flags_have_names),
 		cmocka_unit_test(radix_sort_keeps_the_order_of_equal_keys),
 		cmocka_unit_test(number_out_of_range_is_refused),
 		cmocka_unit_test(search_finds_first_occurrence_or_the_end),

@@ -26,6 +26,7 @@ bool fault_set(struct fault *f, enum fault_kind kind, const char *fmt, ...)
 	if (f == NULL)
 		return false;
 	f->kind = kind;
+	f->code = 0;
 	va_start(ap, fmt);
 	(void)vsnprintf(f->what, sizeof(f->what), fmt, ap);
 	va_end(ap);
@@ -77,7 +78,7 @@ bool fault_errno(struct fault *f, enum fault_kind kind, int err, const char *fmt
 bool fault_context(struct fault *f, const char *fmt, ...)
 {
 	char text[FAULT_WHAT_MAX];
-	char old[FAULT_WHAT_MAX];
+	struct fault old;
 	va_list ap;
 
 	if (f == NULL)
@@ -85,8 +86,10 @@ bool fault_context(struct fault *f, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	memcpy(old, f->what, sizeof(old));
-	return fault_set(f, f->kind, "%s: %s", text, old);
+	old = *f;
+	(void)fault_set(f, old.kind, "%s: %s", text, old.what);
+	f->code = old.code;
+	return false;
 }
 
 void fault_list_add(struct fault_list *l, const struct fault *f)

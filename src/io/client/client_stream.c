@@ -186,6 +186,11 @@ const char *client_stream_error(const struct client_stream *s)
 	return s->error;
 }
 
+const char *client_stream_rejection(const struct client_stream *s)
+{
+	return s->rejection;
+}
+
 bool client_stream_open(struct client_stream *s, struct fault *why)
 {
 	CURLcode code;

@@ -61,5 +61,7 @@ void client_stream_consume(struct client_stream *s, size_t n);
 bool client_stream_read_line(struct client_stream *s, size_t max, struct buffer *to, struct fault *why);
 /* The reason for the last failure as a fixed text, without the address or anything that the server sent. */
 const char *client_stream_error(const struct client_stream *s);
+/* The reply with which the server has rejected the login, without its first word; otherwise "". */
+const char *client_stream_rejection(const struct client_stream *s);
 
 #endif

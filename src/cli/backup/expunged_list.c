@@ -47,7 +47,7 @@ bool expunged_list_add(struct expunged_list *l, struct bytes mailbox, struct byt
 
 		before = q.last.uid;
 		if (!masters_run(l->masters, server, "XKEPT", words, 3, read_expunged, &q, why))
-			return strstr(why->what, "[NONEXISTENT]") != NULL;
+			return why->code == IMAP_ERROR_NONEXISTENT;
 	} while (q.last.uid > before);
 	return true;
 }
@@ -101,11 +101,11 @@ bool expunged_list_describe(struct expunged_list *l, size_t position, struct fau
 	ok = masters_run(l->masters, first->server, "XKEPT",
 	                 (const struct bytes[]){ BYTES_LIT("DESCRIBE"), first->mailbox, buffer_bytes(&uids) }, 3,
 	                 read_headline, &q, why);
-	if (!ok && masters_is_too_old(why)) {
+	if (!ok && imap_client_is_too_old(why)) {
 		/* A server closes the connection after several unknown commands in a row. */
 		for (size_t i = position; i < l->count; i++)
 			l->at[i].was_asked = l->at[i].was_asked || bytes_equal(l->at[i].server, first->server);
 	}
 	buffer_fini(&uids);
-	return ok || masters_is_too_old(why) || strstr(why->what, "[NONEXISTENT]") != NULL;
+	return ok || imap_client_is_too_old(why) || why->code == IMAP_ERROR_NONEXISTENT;
 }

@@ -152,9 +152,9 @@ static bool set_metadata(struct restoring *r, const struct mailbox *box, struct 
 			buffer_add_u8(&r->command, ')');
 			/* Another folder may be for that now. A backup may hold entries of Cyrus's that cannot be set.
 			 */
-			ok = restore_send(r, NULL, NULL, why) || strstr(why->what, "[USEATTR]") != NULL ||
+			ok = restore_send(r, NULL, NULL, why) || why->code == IMAP_ERROR_USE_ATTRIBUTE ||
 			     (bytes_starts(of.name, BYTES_LIT("/shared/vendor/cmu/")) &&
-			      strstr(why->what, "[CANNOT]") != NULL);
+			      why->code == IMAP_ERROR_CANNOT);
 		}
 		view_attributes_end(&it);
 	}
@@ -185,9 +185,9 @@ static bool create_folder(struct restoring *r, const struct mailbox *box, struct
 		restore_select_name(r, buffer_bytes(&temporary));
 		buffer_fini(&temporary);
 		restore_begin(r, "CREATE");
-		ok = restore_send(r, NULL, NULL, why) || strstr(why->what, "[ALREADYEXISTS]") != NULL;
+		ok = restore_send(r, NULL, NULL, why) || why->code == IMAP_ERROR_ALREADY_EXISTS;
 		beside = names_above(beside);
-	} while (!ok && beside.n > 0 && strstr(why->what, "is not for mail") != NULL);
+	} while (!ok && beside.n > 0 && why->code == IMAP_ERROR_PARENT_NOT_MAIL);
 	ok = ok && set_rights(r, box, why) && set_metadata(r, box, why);
 	restore_begin(r, "RENAME");
 	restore_select_name(r, box->name);
@@ -240,7 +240,7 @@ bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new
 	restore_begin(r, "EXAMINE");
 	*is_new_r = !restore_send(r, read_examined, &live, why);
 	if (*is_new_r)
-		return strstr(why->what, "[NONEXISTENT]") != NULL &&
+		return why->code == IMAP_ERROR_NONEXISTENT &&
 		       (is_inbox ? create_inbox(r, box, why) : create_folder(r, box, why));
 	if (!imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why))
 		return false;

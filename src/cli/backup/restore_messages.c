@@ -202,7 +202,7 @@ static bool add_message(struct restoring *r, const struct mailbox *box, const st
 	if (*added_r)
 		ok = append_restored(r, box, m, buffer_bytes(&body), has_ids ? &ids : NULL, why);
 	/* Older daemons do not know XCYRUSIDS. */
-	if (!ok && *added_r && has_ids && strstr(why->what, " says: BAD ") != NULL)
+	if (!ok && *added_r && has_ids && imap_client_is_too_old(why))
 		ok = append_restored(r, box, m, buffer_bytes(&body), NULL, why);
 	buffer_fini(&body);
 	if (result == BODY_UNAVAILABLE && (r->archive == NULL || !object_store_is_failing(r->archive->objects, why))) {

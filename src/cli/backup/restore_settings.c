@@ -25,7 +25,7 @@ bool restore_scripts(struct restoring *r, struct fault *why)
 		if (restore_send(r, NULL, NULL, why))
 			added++;
 		else
-			ok = strstr(why->what, "[ALREADYEXISTS]") != NULL;
+			ok = why->code == IMAP_ERROR_ALREADY_EXISTS;
 	}
 	if (view_scripts_end(&it) != STORE_OK)
 		ok = fault_set(why, FAULT_OPERATOR, "the backup's scripts cannot be read");
@@ -59,7 +59,7 @@ static bool restore_quota(struct restoring *r, struct bytes old_name, struct fau
 		space = " ";
 	}
 	buffer_add_u8(&limits, ')');
-	ok = strstr(why->what, "[NONEXISTENT]") != NULL &&
+	ok = why->code == IMAP_ERROR_NONEXISTENT &&
 	     restore_send_for(r->to, &r->names, "SETQUOTA", root, buffer_bytes(&limits), why);
 	r->report.quotas += ok;
 	if (ok)

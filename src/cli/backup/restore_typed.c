@@ -229,7 +229,7 @@ static bool restore_into_present(struct restoring *r, struct typed_restore *t, c
 	t->is_present = true;
 	if (is_merged && !upload_all_restored(t, why)) {
 		/* An earlier release lacks the command. */
-		if (strstr(why->what, "unknown command") == NULL)
+		if (why->code != IMAP_ERROR_UNKNOWN_SYNC_COMMAND && why->code != IMAP_ERROR_UNKNOWN_COMMAND)
 			return false;
 		is_merged = false;
 	}
@@ -255,7 +255,7 @@ bool restore_typed(struct restoring *r, struct imap_client *to, const struct mai
 
 	if (ask_about_name(to, "GETACL", external, why))
 		return restore_into_present(r, &t, type, why);
-	if (strstr(why->what, "[NONEXISTENT]") == NULL)
+	if (why->code != IMAP_ERROR_NONEXISTENT)
 		return false;
 	ok = push_restored(&t, why) && imap_client_run(to, BYTES_LIT("SYNCRESTART"), NULL, NULL, why);
 	buffer_fini(&t.command);

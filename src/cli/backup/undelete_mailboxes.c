@@ -76,7 +76,7 @@ static bool rename_back(struct deleted_list *l, const struct deleted_mailbox *k,
 
 	if (masters_run(&l->masters, server, "RENAME", words, 2, NULL, NULL, why))
 		return true;
-	if (strstr(why->what, "[ALREADYEXISTS]") == NULL)
+	if (why->code != IMAP_ERROR_ALREADY_EXISTS)
 		return false;
 	utc_text(k->time, UTC_IN_NAMES, text);
 	*to = bytes_of(arena_printf(&l->masters.arena, "%.*s%s-deleted-%s", BYTES_FMT(*to),

@@ -239,8 +239,8 @@ bool undelete_messages_remotely(const struct expunged_wish *w, struct fault *why
 	if (ok && location.n > 0) {
 		r.server = location_of(location).server;
 		ok = (w->only_lists ? list_remotely(&r, why) : restore_remotely(&r, why)) ||
-		     strstr(why->what, "[NONEXISTENT]") != NULL;
-		if (!ok && masters_is_too_old(why))
+		     why->code == IMAP_ERROR_NONEXISTENT;
+		if (!ok && imap_client_is_too_old(why))
 			(void)fault_set(why, FAULT_CLIENT,
 			                "%.*s is of an earlier release: to restore expunged messages, run this on its "
 			                "master's host, with its configuration in -C",

@@ -218,7 +218,7 @@ static bool read_kept_rows(struct masters *m, const char *server, struct kept_ro
 		if (strcmp(m->cluster.members[i].server, server) == 0 && services_empty(&m->cluster.members[i].at))
 			return true;
 	}
-	return kept_mail_list(m, bytes_of(server), rows, why) || masters_is_too_old(why);
+	return kept_mail_list(m, bytes_of(server), rows, why) || imap_client_is_too_old(why);
 }
 
 /* BY_INBOX gets the last deleted user of each name. */

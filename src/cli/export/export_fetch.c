@@ -132,7 +132,7 @@ static void note_fetched(void *arg, struct bytes line)
 static void note_refusal(struct fetching *g, const struct fault *why)
 {
 	g->files->why = *why;
-	if (strstr(why->what, "[SERVERBUG]") != NULL)
+	if (why->code == IMAP_ERROR_SERVER_BUG)
 		(void)fault_context(&g->files->why, "a message may be damaged (`roost verify` on its server names it)");
 }
 
@@ -142,7 +142,7 @@ static bool ask_to_fetch(struct fetching *g, imap_untagged_fn *fn, char *command
 	struct fault why;
 
 	if (export_is_ok(g->files) && !imap_client_run(g->asker, bytes_of(command), fn, g, &why) &&
-	    export_is_ok(g->files) && strstr(why.what, "[EXPUNGEISSUED]") == NULL)
+	    export_is_ok(g->files) && why.code != IMAP_ERROR_EXPUNGE_ISSUED)
 		note_refusal(g, &why);
 	free(command);
 	return export_is_ok(g->files);

@@ -123,8 +123,13 @@ bool import_link_run(struct import_link *l, import_answer_fn *answered, void *ar
 		return false;
 	}
 	note_pause(l, &c->response);
-	if (!ok)
-		return fault_set(why, FAULT_CLIENT, "%s says: %.*s", who, BYTES_FMT(c->response.rest));
+	if (!ok) {
+		const int code = why->code;
+
+		(void)fault_set(why, FAULT_CLIENT, "%s says: %.*s", who, BYTES_FMT(c->response.rest));
+		why->code = code;
+		return false;
+	}
 	return !call.is_malformed || fault_set(why, FAULT_CLIENT, "%s sent a malformed response", who);
 }
 

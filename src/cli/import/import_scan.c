@@ -85,11 +85,14 @@ bool import_flag_fits(const struct import_pass *p, struct bytes flag)
 
 bool import_note_keyword_limit(struct import_pass *p)
 {
-	const char *const key = "imap_max_keywords = ", *text = p->user->why.what, *named = strstr(text, key);
+	const struct bytes key = BYTES_LIT("imap_max_keywords = "), response = import_link_response(&p->user->own);
+	struct cursor named = cursor_of(bytes_from(response, bytes_search(response, key) + key.n));
+	uint64_t limit;
 
-	if (!import_link_said(&p->user->own, "LIMIT") || strstr(text, "keyword") == NULL)
+	/* Only the text of the response says which limit was reached. */
+	if (!import_link_said(&p->user->own, "LIMIT") || bytes_search(response, BYTES_LIT("keyword")) == response.n)
 		return false;
-	p->keyword_limit = named != NULL ? strtoull(named + strlen(key), NULL, 10) : KEYWORD_BITS;
+	p->keyword_limit = imap_take_number(&named, UINT32_MAX, &limit, NULL) ? limit : KEYWORD_BITS;
 	p->has_excess_keywords = true;
 	return true;
 }

@@ -93,7 +93,7 @@ static bool import_with_retries(struct import_user *u)
 		map_fini(&u->internal_of);
 		map_fini(&u->filed);
 		if (ok || !is_lost || attempt == USER_ATTEMPTS ||
-		    (u->why.kind != FAULT_TRANSIENT && strstr(u->why.what, "[UNAVAILABLE]") == NULL))
+		    (u->why.kind != FAULT_TRANSIENT && u->why.code != IMAP_ERROR_UNAVAILABLE))
 			return ok;
 		import_note(u, NULL, "trying again: %s", u->why.what);
 		(void)poll(NULL, 0, FIRST_PAUSE_MS << (attempt - 1));

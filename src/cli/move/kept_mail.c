@@ -92,8 +92,8 @@ static bool remove_kept(struct masters *m, const struct kept_row *row, struct fa
 	const struct bytes words[] = { BYTES_LIT("REMOVE"), row->name, row->partition };
 
 	while (!masters_run(m, row->server, "XKEPT", words, 3, NULL, NULL, why)) {
-		if (strstr(why->what, "[XAGAIN]") == NULL)
-			return strstr(why->what, "[NONEXISTENT]") != NULL;
+		if (why->code != IMAP_ERROR_AGAIN)
+			return why->code == IMAP_ERROR_NONEXISTENT;
 	}
 	return true;
 }
@@ -150,7 +150,7 @@ bool kept_mail_move(struct masters *m, struct bytes name, struct bytes server, s
 			ok = move_kept_row(m, &rows.at[i], location_of(to), why);
 	}
 	*has_moved_r = ok;
-	return ok || masters_is_too_old(why);
+	return ok || imap_client_is_too_old(why);
 }
 
 bool kept_mail_owners(struct masters *m, struct bytes server, struct bytes root, kept_owner_fn *fn, void *arg,
@@ -347,7 +347,7 @@ static bool follow_from_server(struct masters *m, struct bytes server, const str
 		while (ok && rows.count > 0)
 			ok = move_kept_tree(m, bytes_of(moved->at[tree].root), take_tree(&rows), NULL, why);
 	}
-	return ok || masters_is_too_old(why);
+	return ok || imap_client_is_too_old(why);
 }
 
 void kept_mail_follow(const struct config *config, const struct move_wishes *moved)
@@ -376,7 +376,7 @@ bool kept_mail_evacuate(const struct config *config, const char *from, const cha
 
 	if (ok && !list_kept_rows(&m, source.server, BYTES_LIT("DELETED."), &rows, why))
 		(void)fprintf(stderr, "cannot check whether %s keeps deleted folders: %s\n", from,
-		              masters_is_too_old(why) ? "it is of an earlier release" : why->what);
+		              imap_client_is_too_old(why) ? "it is of an earlier release" : why->what);
 	while (ok && rows.count > 0) {
 		const struct kept_rows tree = take_tree(&rows);
 
@@ -387,7 +387,7 @@ bool kept_mail_evacuate(const struct config *config, const char *from, const cha
 	if (count > 0)
 		printer_text(out, "%s: %zu deleted folders were moved\n", from, count);
 	masters_close(&m);
-	if (ok || !masters_is_too_old(why))
+	if (ok || !imap_client_is_too_old(why))
 		return ok || fault_context(why, "%s still has deleted folders; run the command again", from);
 	(void)fprintf(stderr, "deleted folders stay on %s, because the other server is of an earlier release\n", from);
 	return true;

@@ -134,14 +134,11 @@ static bool fail_as_too_old(struct master_call *r, struct fault *why)
 /* Whether the attempt that has failed with WHY may succeed later. It improves WHY. */
 static bool may_resend(struct master_call *r, struct fault *why)
 {
-	enum call_refusal refusal;
-
 	if (r->client == NULL || !imap_client_is_done(r->client))
 		return why->kind == FAULT_TRANSIENT;
-	refusal = call_refusal_of(r->client->response.code);
-	if (masters_is_too_old(why) || strstr(why->what, "only frontends run") != NULL)
+	if (imap_client_is_too_old(why) || why->code == IMAP_ERROR_FRONTENDS_ONLY)
 		return fail_as_too_old(r, why);
-	return refusal == CALL_NOT_MASTER || refusal == CALL_NOT_READY;
+	return why->code == IMAP_ERROR_NOT_MASTER || why->code == IMAP_ERROR_INDEXING;
 }
 
 static bool deliver_master_call(struct master_call *r, struct bytes data, struct call_reply *reply, struct fault *why)

@@ -81,11 +81,6 @@ bool masters_run(struct masters *m, struct bytes server, const char *command, co
 	return ok;
 }
 
-bool masters_is_too_old(const struct fault *why)
-{
-	return strstr(why->what, " says: BAD ") != NULL;
-}
-
 void masters_note_location(struct masters *m, struct bytes name, struct bytes location)
 {
 	(void)map_put(&m->locations, name, arena_str(&m->arena, location));

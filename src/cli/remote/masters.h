@@ -27,8 +27,6 @@ struct imap_client *masters_client(struct masters *m, struct bytes server, struc
 /* Send COMMAND with COUNT strings to SERVER. */
 bool masters_run(struct masters *m, struct bytes server, const char *command, const struct bytes *words, size_t count,
                  imap_untagged_fn *untagged, void *arg, struct fault *why);
-/* After a failure of masters_run(): whether SERVER is of a release that does not know the command. */
-bool masters_is_too_old(const struct fault *why);
 
 /* The "server!partition" of the mailbox NAME, or of the nearest one above it; empty if there is none. It belongs to M,
  * which asks the directory once for each name. */

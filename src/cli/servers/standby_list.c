@@ -73,7 +73,7 @@ bool standby_list_read(struct standby_list *l, const struct config *config, cons
 
 	imap_client_free(&asker);
 	/* A server of an older version has none. */
-	return ok || strstr(why->what, "BAD unknown command") != NULL || fault_context(why, "%s", master->server);
+	return ok || why->code == IMAP_ERROR_UNKNOWN_COMMAND || fault_context(why, "%s", master->server);
 }
 
 const struct cluster_node *standby_master(const struct cluster *c, const struct cluster_server *server)

@@ -214,7 +214,7 @@ static bool log_in_at_remote(struct sieve_remote *r, struct bytes user, struct f
 	            BYTES_FMT(buffer_bytes(&encoded)));
 	ok = ask_remote(r, buffer_bytes(&command), NULL, why);
 	/* A server may quote what it has not understood. */
-	if (!ok && strstr(why->what, arena_str(r->arena, bytes_sub(buffer_bytes(&encoded), 0, 8))) != NULL)
+	if (!ok && bytes_search(buffer_bytes(&r->in), bytes_sub(buffer_bytes(&encoded), 0, 8)) < r->in.n)
 		(void)fault_set(why, FAULT_CLIENT, "%s refuses the login", r->server->address);
 	buffer_fini(&plain);
 	buffer_fini(&encoded);

@@ -69,7 +69,7 @@ static bool ask_for_copies(struct quarantine_run *r)
 {
 	return masters_run(&r->masters, bytes_of(r->asked->server), "XQUARANTINE", &BYTES_LIT("LIST"), 1, note_copy, r,
 	                   &r->why) ||
-	       masters_is_too_old(&r->why);
+	       imap_client_is_too_old(&r->why);
 }
 
 static bool read_copies(struct quarantine_run *r, const struct config *config)

@@ -60,7 +60,7 @@ static void create_inbox(struct new_users *users, struct new_user *u, struct ima
 	if (imap_client_run(frontend, buffer_bytes(&command), NULL, NULL, &why))
 		u->outcome = NEW_USER_CREATED;
 	else
-		u->outcome = strstr(why.what, "[ALREADYEXISTS]") != NULL ? NEW_USER_EXISTED : NEW_USER_FAILED;
+		u->outcome = why.code == IMAP_ERROR_ALREADY_EXISTS ? NEW_USER_EXISTED : NEW_USER_FAILED;
 	if (u->outcome == NEW_USER_FAILED)
 		u->problem = arena_printf(&users->arena, "the INBOX was not created: %s", why.what);
 	if (u->outcome == NEW_USER_CREATED && u->quota_kb > 0) {

@@ -47,7 +47,7 @@ static bool ask_master(struct masters *m, const char *user, const char *server, 
 	buffer_addf(&inbox, "user%c", separator);
 	names_encode_user(bytes_of(user), &inbox);
 	name = buffer_bytes(&inbox);
-	ok = masters_run(m, bytes_of(server), "XSCRIPTS", &name, 1, note_policy, p, why) || masters_is_too_old(why);
+	ok = masters_run(m, bytes_of(server), "XSCRIPTS", &name, 1, note_policy, p, why) || imap_client_is_too_old(why);
 	buffer_fini(&inbox);
 	return ok;
 }

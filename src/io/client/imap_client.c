@@ -154,6 +154,67 @@ static bool is_temporary_refusal(const struct imap_response *r)
 	return bytes_has_word(BYTES_LIT("UNAVAILABLE INUSE XNOTMASTER XINDEXING"), r->code);
 }
 
+/* The first row that matches applies, and NULL matches anything. A row has a text only where released servers send no
+ * distinct code, so those texts are a part of the protocol. */
+static const struct imap_error_row {
+	const char *status, *code, *text;
+	enum imap_error error;
+} imap_error_rows[] = {
+	{ "BAD", NULL, "unknown command", IMAP_ERROR_UNKNOWN_COMMAND },
+	{ "NO", "", "unknown command", IMAP_ERROR_UNKNOWN_SYNC_COMMAND },
+	{ "NO", "NOPERM", "only frontends run", IMAP_ERROR_FRONTENDS_ONLY },
+	{ "NO", "CANNOT", "above it is not for mail", IMAP_ERROR_PARENT_NOT_MAIL },
+	{ NULL, "ALREADYEXISTS", NULL, IMAP_ERROR_ALREADY_EXISTS },
+	{ NULL, "CANNOT", NULL, IMAP_ERROR_CANNOT },
+	{ NULL, "EXPUNGEISSUED", NULL, IMAP_ERROR_EXPUNGE_ISSUED },
+	{ NULL, "NONEXISTENT", NULL, IMAP_ERROR_NONEXISTENT },
+	{ NULL, "SERVERBUG", NULL, IMAP_ERROR_SERVER_BUG },
+	{ NULL, "UNAVAILABLE", NULL, IMAP_ERROR_UNAVAILABLE },
+	{ NULL, "USEATTR", NULL, IMAP_ERROR_USE_ATTRIBUTE },
+	{ NULL, "XAGAIN", NULL, IMAP_ERROR_AGAIN },
+	{ NULL, "XINDEXING", NULL, IMAP_ERROR_INDEXING },
+	{ NULL, "XNOTMASTER", NULL, IMAP_ERROR_NOT_MASTER },
+	{ "BAD", NULL, NULL, IMAP_ERROR_BAD },
+	{ "NO", NULL, NULL, IMAP_ERROR_REFUSED },
+};
+
+static enum imap_error classify_imap_response(const struct imap_response *r)
+{
+	for (size_t i = 0; i < sizeof(imap_error_rows) / sizeof(imap_error_rows[0]); i++) {
+		const struct imap_error_row *row = &imap_error_rows[i];
+
+		if ((row->status == NULL || bytes_equal_nocase_str(r->word, row->status)) &&
+		    (row->code == NULL || bytes_equal_nocase_str(r->code, row->code)) &&
+		    (row->text == NULL || bytes_search(r->text, bytes_of(row->text)) < r->text.n))
+			return row->error;
+	}
+	return IMAP_ERROR_LOST;
+}
+
+bool imap_client_is_too_old(const struct fault *why)
+{
+	return why->code == IMAP_ERROR_UNKNOWN_COMMAND || why->code == IMAP_ERROR_BAD;
+}
+
+static bool set_imap_error(struct fault *why, enum imap_error error)
+{
+	if (why != NULL)
+		why->code = (int)error;
+	return false;
+}
+
+static bool fail_with_imap_response(const struct imap_client *c, enum fault_kind kind, struct fault *why)
+{
+	(void)fault_set(why, kind, "%s says: %.*s %.*s", c->name, BYTES_FMT(c->response.word),
+	                BYTES_FMT(c->response.rest));
+	return set_imap_error(why, classify_imap_response(&c->response));
+}
+
+static bool is_login_deferred(const struct imap_client *c)
+{
+	return bytes_starts(bytes_of(client_stream_rejection(c->stream)), BYTES_LIT("NO [UNAVAILABLE]"));
+}
+
 bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
                      struct fault *why)
 {
@@ -165,12 +226,40 @@ bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_
 		if (untagged != NULL)
 			untagged(arg, without_line_end(buffer_bytes(&c->input.response)));
 		if (bytes_equal_nocase_str(r->word, "BYE"))
-			return fault_set(why, FAULT_TRANSIENT, "%s says: BYE %.*s", c->name, BYTES_FMT(r->rest));
+			return fail_with_imap_response(c, FAULT_TRANSIENT, why);
 	}
-	return event == IMAP_CLIENT_DONE &&
-	       (bytes_equal_nocase_str(r->word, "OK") ||
-	        fault_set(why, is_temporary_refusal(r) ? FAULT_TRANSIENT : FAULT_CLIENT, "%s says: %.*s %.*s", c->name,
-	                  BYTES_FMT(r->word), BYTES_FMT(r->rest)));
+	if (event != IMAP_CLIENT_DONE)
+		return set_imap_error(why, is_login_deferred(c) ? IMAP_ERROR_UNAVAILABLE : IMAP_ERROR_LOST);
+	return bytes_equal_nocase_str(r->word, "OK") ||
+	       fail_with_imap_response(c, is_temporary_refusal(r) ? FAULT_TRANSIENT : FAULT_CLIENT, why);
+}
+
+struct imap_query {
+	imap_values_fn *fn;
+	void *arg;
+	bool is_malformed;
+};
+
+static void parse_queried_response(void *arg, struct bytes response)
+{
+	struct imap_query *q = arg;
+	const struct imap_value *name;
+	struct arena a = { 0 };
+	uint64_t number;
+
+	if (!imap_value_parse(response, &a, &name, &number))
+		q->is_malformed = true;
+	else if (name != NULL)
+		q->fn(q->arg, name);
+	arena_fini(&a);
+}
+
+bool imap_client_query(struct imap_client *c, struct bytes command, imap_values_fn *fn, void *arg, struct fault *why)
+{
+	struct imap_query q = { .fn = fn, .arg = arg };
+
+	return imap_client_run(c, command, fn != NULL ? parse_queried_response : NULL, &q, why) &&
+	       (!q.is_malformed || fault_set(why, FAULT_CLIENT, "%s sent a malformed response", c->name));
 }
 
 /* * LIST (\Noselect) "/" "" */

@@ -9,6 +9,7 @@
 #include "client_stream.h"
 #include "imap_reader.h"
 #include "imap_response.h"
+#include "imap_value.h"
 
 struct imap_client {
 	/* Settings, which the owner may change between commands. */
@@ -52,6 +53,29 @@ enum imap_client_event imap_client_input(struct imap_client *c, struct bytes *in
 
 /* ---- Blocking calls ---- */
 
+/* The code of the fault after a blocking call has failed. Most are named after a response code. */
+enum imap_error {
+	IMAP_ERROR_LOST = 1, /* the connection is lost or could not be opened, so the outcome is unknown */
+	IMAP_ERROR_REFUSED,  /* NO, for a reason that is not listed here */
+	IMAP_ERROR_BAD,      /* likewise BAD */
+	IMAP_ERROR_UNKNOWN_COMMAND,
+	IMAP_ERROR_UNKNOWN_SYNC_COMMAND, /* of Cyrus's replication protocol */
+	IMAP_ERROR_FRONTENDS_ONLY,       /* an earlier release accepts this call only from frontends */
+	IMAP_ERROR_PARENT_NOT_MAIL,      /* the new mailbox would be below a calendar, for example */
+	IMAP_ERROR_AGAIN,
+	IMAP_ERROR_ALREADY_EXISTS,
+	IMAP_ERROR_CANNOT,
+	IMAP_ERROR_EXPUNGE_ISSUED,
+	IMAP_ERROR_INDEXING,
+	IMAP_ERROR_NONEXISTENT,
+	IMAP_ERROR_NOT_MASTER,
+	IMAP_ERROR_SERVER_BUG,
+	IMAP_ERROR_UNAVAILABLE, /* also for a login */
+	IMAP_ERROR_USE_ATTRIBUTE,
+};
+/* Whether the server did not know the command or one of its arguments, as happens with earlier releases. */
+bool imap_client_is_too_old(const struct fault *why);
+
 /* RESPONSE begins with "* ", includes its literals and has no final line end; lent. */
 typedef void imap_untagged_fn(void *arg, struct bytes response);
 
@@ -61,6 +85,11 @@ typedef void imap_untagged_fn(void *arg, struct bytes response);
  * lost or could not be opened. */
 bool imap_client_run(struct imap_client *c, struct bytes command, imap_untagged_fn *untagged, void *arg,
                      struct fault *why);
+/* NAME is the first word of an untagged response, after any number, and its data follow (imap_value.h); lent. */
+typedef void imap_values_fn(void *arg, const struct imap_value *name);
+/* Like imap_client_run(), but FN, which may be NULL, receives the responses parsed. A malformed response is a failure,
+ * so that nothing is missed silently. */
+bool imap_client_query(struct imap_client *c, struct bytes command, imap_values_fn *fn, void *arg, struct fault *why);
 /* Whether c->response is the completion of the last command. */
 bool imap_client_is_done(const struct imap_client *c);
 /* Ask for the character that separates the levels of mailbox names. */

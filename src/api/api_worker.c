@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "api_private.h"
+#include "directory_link.h"
 #include "file.h"
 #include "log.h"
 #include "policy.h"
@@ -138,4 +139,5 @@ void api_worker_run(int socket, int slot)
 	log_set_level(LOG_ERROR);
 	log_set_identity(config_string(r.config, "member"));
 	api_request_serve(&r);
+	directory_link_disconnect(directory_link_shared());
 }

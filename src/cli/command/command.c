@@ -10,6 +10,7 @@
 #include "audit_command.h"
 #include "commands.h"
 #include "confirmation.h"
+#include "directory_link.h"
 #include "help.h"
 #include "log.h"
 #include "site_naming.h"
@@ -283,6 +284,7 @@ int command_main(int argc, char **argv, const struct cli_daemon *daemons)
 		help_print_command(a.command);
 	else
 		status = run_parsed(&a);
+	directory_link_disconnect(directory_link_shared());
 	args_fini(&a);
 	return status;
 }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "mupdate_visit.h"
+#include "directory_link.h"
 #include "naming.h"
 #include "registry_remote.h"
 #include "user_name.h"
@@ -57,7 +57,7 @@ void site_naming_load(const struct config *config, const char *name)
 
 	if (bytes_has_word(BYTES_LIT(COMMANDS_WITHOUT_NAMES), verb) || is_mail_daemon(config))
 		return;
-	if (!mupdate_visit_probe(config) || !registry_remote_try(config, inherit_site_rules, &i, &lacking_why))
+	if (!directory_is_listening(config, NULL) || !registry_remote_try(config, inherit_site_rules, &i, &lacking_why))
 		lacking_rules = config;
 }
 

@@ -13,6 +13,7 @@
 #include "chosen_partitions.h"
 #include "clock.h"
 #include "cluster_backup.h"
+#include "directory_link.h"
 #include "host_files.h"
 #include "known_damage.h"
 #include "log.h"
@@ -243,6 +244,7 @@ int backup_worker_main(void)
 	job = json_loadb((const char *)input.p, line, 0, NULL);
 	if (job != NULL && registry_number(job, "parent") == (uint64_t)getppid())
 		status = do_backup_job(job, bytes_from(buffer_bytes(&input), line + 1));
+	directory_link_disconnect(directory_link_shared());
 	json_decref(job);
 	buffer_fini(&input);
 	return status;

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "directory_link.h"
 #include "file.h"
 #include "partition_files.h"
 #include "restore_test.h"
@@ -107,6 +108,7 @@ static bool fork_test(const struct config *c, struct restore_test *t, scheduled_
 		return fault_errno(why, FAULT_TRANSIENT, errno, "the test cannot be started");
 	(void)fault_set(result, FAULT_TRANSIENT, "the test's process has ended unexpectedly");
 	(void)fflush(NULL);
+	directory_link_disconnect(directory_link_shared()); /* the child would lack its thread */
 	if ((child = fork()) == 0) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		if (getppid() != parent || (t->out = fopen("/dev/null", "we")) == NULL)

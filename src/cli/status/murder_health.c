@@ -8,8 +8,8 @@
 
 #include "alloc.h"
 #include "cluster.h"
+#include "directory_link.h"
 #include "gather.h"
-#include "mupdate_visit.h"
 #include "net_address.h"
 #include "words.h"
 
@@ -182,10 +182,7 @@ enum murder_health_result murder_health(const struct config *config, const struc
 enum murder_health_result murder_health_without_retry(const struct config *config, struct health *h_r,
                                                       struct fault *why)
 {
-	const bool accepts = mupdate_visit_probe(config) ||
-	                     fault_set(why, FAULT_TRANSIENT, "the mupdate server accepts no connection");
-
-	return gather_health(config, NULL, accepts, h_r, why);
+	return gather_health(config, NULL, directory_is_listening(config, why), h_r, why);
 }
 
 int murder_health_check_status(enum health_severity severity)

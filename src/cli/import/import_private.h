@@ -315,8 +315,6 @@ bool import_scan(struct import_pass *p);
 
 /* import_target.c: the backend, by IMAP. */
 bool import_target_find(struct import_user *u);
-/* cluster_read(), for one thread at a time. */
-bool import_target_cluster(struct import_user *u, struct cluster *c);
 bool import_target_login(struct import_user *u);
 /* The target's validity is 0 afterwards if the folder is missing. */
 bool import_target_examine(struct import_pass *p);

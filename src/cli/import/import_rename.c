@@ -73,7 +73,7 @@ static bool search_cluster(struct inbox_search *s)
 {
 	struct import_user *u = s->user;
 	struct cluster c = { 0 };
-	bool ok = import_target_cluster(u, &c);
+	bool ok = cluster_read(u->job->config, &c, &u->why);
 
 	for (size_t i = 0; ok && i < c.server_count; i++) {
 		const struct cluster_node *master = standby_master(&c, &c.servers[i]);

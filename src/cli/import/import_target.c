@@ -15,28 +15,12 @@
 #include "words.h"
 
 #define TARGET_WINDOW 1000 /* the lowest MESSAGELIMIT that RFC 9738 advises */
-#define TARGET_FIND_MS 10000
-
-struct home_search {
-	struct arena *arena;
-	const char *server;
-};
 
 struct target_listing {
 	struct import_pass *pass;
 	struct map unseen; /* the ledger's messages, by their UID here */
 	uint32_t count;
 };
-
-static void take_home(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	struct home_search *h = arg;
-
-	(void)name;
-	(void)is_active;
-	(void)acl;
-	h->server = arena_str(h->arena, bytes_sub(location, 0, bytes_find(location, '!')));
-}
 
 /* Of SERVER; with NULL of the next server in turn that has a master. */
 static bool choose_master(struct import_user *u, const struct cluster *c, const char *server)
@@ -83,7 +67,7 @@ static bool name_root(struct import_user *u, struct buffer *to)
 static bool ask_for_home(struct import_user *u)
 {
 	const struct config *config = u->job->config;
-	struct home_search home = { .arena = &u->arena };
+	struct cluster_record home;
 	struct buffer name = { 0 };
 	struct cluster c = { 0 };
 	struct bytes inbox;
@@ -92,33 +76,23 @@ static bool ask_for_home(struct import_user *u)
 	ok = name_root(u, &name);
 	inbox = buffer_bytes(&name);
 	u->inbox = arena_str(&u->arena, inbox);
-	ok = ok && cluster_command(config, "FIND", &inbox, 1, TARGET_FIND_MS, take_home, &home, &u->why) &&
-	     cluster_read(config, &c, &u->why);
-	ok = ok && choose_master(u, &c, home.server == NULL ? u->job->server : home.server);
+	ok = ok && cluster_look_up(config, inbox, &home, &u->why) && cluster_read(config, &c, &u->why);
+	ok = ok && choose_master(u, &c, home.exists ? home.server : u->job->server);
 	cluster_fini(&c);
 	buffer_fini(&name);
 	return ok;
 }
 
-static pthread_mutex_t one_visit = PTHREAD_MUTEX_INITIALIZER;
-
-bool import_target_cluster(struct import_user *u, struct cluster *c)
-{
-	bool ok;
-
-	(void)pthread_mutex_lock(&one_visit);
-	ok = cluster_read(u->job->config, c, &u->why);
-	(void)pthread_mutex_unlock(&one_visit);
-	return ok;
-}
+/* Guards the job's count of placed users. */
+static pthread_mutex_t placement_lock = PTHREAD_MUTEX_INITIALIZER;
 
 bool import_target_find(struct import_user *u)
 {
 	bool ok;
 
-	(void)pthread_mutex_lock(&one_visit);
+	(void)pthread_mutex_lock(&placement_lock);
 	ok = ask_for_home(u);
-	(void)pthread_mutex_unlock(&one_visit);
+	(void)pthread_mutex_unlock(&placement_lock);
 	ok = ok && (u->admin.asker = imap_admin_new(u->job->config, &u->at, &u->why)) != NULL &&
 	     imap_client_separator(u->admin.asker, &u->names.sep, &u->why);
 	u->names.unix_sep = u->names.sep == '/';

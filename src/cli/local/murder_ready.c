@@ -18,7 +18,6 @@
 #define STEP_MS 30
 #define ASK_MS 1000
 #define IMAP_MS 30000
-#define FIND_MS 10000
 #define REPORT_MS 20000
 
 bool murder_nap(unsigned ms)
@@ -107,16 +106,6 @@ static bool imap_do(const struct murder *m, const char *address, const char *com
 	return ok || fault_set(why, FAULT_OPERATOR, "%s: %s", command, cause.what);
 }
 
-static void count_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	size_t *n = arg;
-
-	(void)name;
-	(void)location;
-	(void)acl;
-	*n += is_active;
-}
-
 /* "user.NAME", a '.' in the name as '^'. */
 static char *inbox_of(const char *user)
 {
@@ -132,11 +121,10 @@ static char *inbox_of(const char *user)
 static bool make_inbox(struct murder *m, const char *user, size_t server, const char *front, struct fault *why)
 {
 	char *internal = inbox_of(user);
-	struct bytes args[1] = { bytes_of(internal) };
-	size_t found = 0;
-	bool ok = cluster_command(m->client, "FIND", args, 1, FIND_MS, count_record, &found, why);
+	struct cluster_record found;
+	bool ok = cluster_look_up(m->client, bytes_of(internal), &found, why);
 
-	if (ok && found == 0) {
+	if (ok && !found.is_active) {
 		struct buffer encoded = { 0 };
 		char *command;
 

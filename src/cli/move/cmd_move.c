@@ -16,7 +16,6 @@
 #include "user_gather.h"
 
 #define EVEN 10 /* servers are even if they differ by less than this part of what they have on average */
-#define FIND_MS 10000
 
 static bool check_move_target(const struct args *a, struct fault *why)
 {
@@ -44,22 +43,16 @@ static void add_server_name(void *arg, struct bytes name, struct bytes location,
 /* A move to another server reads one partition, so the folders on others first join their top. */
 static bool gather_before_move(const struct args *a, const char *root, struct bytes target, struct fault *why)
 {
-	const struct bytes name = bytes_of(root);
-	struct buffer server = { 0 };
+	struct cluster_record top;
+	const struct gather_request request = {
+		.config = a->config, .inbox = root, .server = top.server, .at_once = 1, .out = a->out
+	};
 	size_t count;
-	bool ok = cluster_command(a->config, "FIND", &name, 1, FIND_MS, add_server_name, &server, why);
 
-	if (ok && server.n > 0 && !location_same_server(buffer_bytes(&server), location_of(target).server)) {
-		buffer_add_u8(&server, '\0');
-		ok = user_gather(&(struct gather_request){ .config = a->config,
-		                                           .inbox = root,
-		                                           .server = (const char *)server.p,
-		                                           .at_once = 1,
-		                                           .out = a->out },
-		                 &count, why);
-	}
-	buffer_fini(&server);
-	return ok;
+	if (!cluster_look_up(a->config, bytes_of(root), &top, why))
+		return false;
+	return !top.exists || location_same_server(bytes_of(top.server), location_of(target).server) ||
+	       user_gather(&request, &count, why);
 }
 
 static bool move_user(const struct args *a, const char *root, struct fault *why)

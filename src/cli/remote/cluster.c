@@ -1,4 +1,5 @@
-/* cluster.c - one question to the mupdate server: connect, ask, take the answer, go. */
+/* cluster.c - asks the directory about servers and mailboxes. XWATCH reports the servers and daemons. On a connection
+ * that is watching already, a change may precede that report, so a later line replaces an earlier one. */
 #include "cluster.h"
 
 #include <stdio.h>
@@ -6,156 +7,49 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "directory_link.h"
 #include "location.h"
 #include "mailbox_type.h"
-#include "mupdate_visit.h"
 #include "names.h"
 
 #define READ_MS 5000
 #define FIND_MS 10000
-#define COMMANDS_OPEN 200
+#define LOOK_UP_MS 30000
 
-/* One visit. */
-struct visit {
-	struct mupdate_visit visit;
-	struct cluster *cluster; /* NULL: a command */
-	struct roster *roster;   /* is filled beside it; NULL: none */
-
-	const char *verb;
-	const struct bytes *args;
-	size_t count;
-	struct bytes prefix; /* of a LIST: other names are not needed */
-	struct bytes root;   /* except for this one, unless it is empty */
-	uint64_t timeout_ms;
+struct cluster_reading {
+	struct cluster *cluster;
 	mupdate_record_fn *record;
 	void *arg;
-	cluster_next_fn *next; /* NULL: one command */
-	size_t open, refused;
-
-	struct fault *why;
-	bool is_asked, has_record;
-	bool is_cluster_optional; /* another mupdate server than Roost's gets only the command */
+	bool has_record;
 };
 
-static void late(void *arg)
+/* L is connected. */
+static bool call_directory(struct directory_link *l, struct directory_call call, struct fault *why)
 {
-	struct visit *v = arg;
+	struct buffer text = { 0 };
+	enum directory_outcome outcome;
 
-	if (v->is_asked)
-		(void)fault_set(v->why, FAULT_TRANSIENT, "the mupdate server did not answer %s in time", v->verb);
-	else
-		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
-		                mupdate_client_problem(v->visit.client));
-	mupdate_visit_end(&v->visit, false);
-}
-
-static void visit_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct visit *v = arg;
-
-	if (v->visit.is_over || !v->is_asked)
-		return;
-	if (outcome == MUPDATE_OUTCOME_LOST)
-		(void)fault_set(v->why, FAULT_TRANSIENT,
+	call.text = &text;
+	outcome = directory_link_call(l, &call);
+	if (outcome == DIRECTORY_LATE)
+		(void)fault_set(why, FAULT_TRANSIENT, "the mupdate server did not answer %s in time",
+		                call.count > 0 ? call.commands[call.count - 1].word : "XWATCH");
+	else if (outcome == DIRECTORY_LOST)
+		(void)fault_set(why, FAULT_TRANSIENT,
 		                "the connection to the mupdate server was lost before it responded");
-	else if (outcome != MUPDATE_OUTCOME_OK)
-		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server responded: %.*s", BYTES_FMT(text));
-	mupdate_visit_end(&v->visit, outcome == MUPDATE_OUTCOME_OK);
+	else if (outcome != DIRECTORY_OK)
+		(void)fault_set(why, FAULT_CLIENT, "the mupdate server responded: %.*s",
+		                BYTES_FMT(buffer_bytes(&text)));
+	buffer_fini(&text);
+	return outcome == DIRECTORY_OK;
 }
 
-static void send_more(struct visit *v);
-
-static void one_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
+static bool connect_to_roost_directory(struct directory_link *l, const struct config *config, struct fault *why)
 {
-	struct visit *v = arg;
-
-	if (v->visit.is_over)
-		return;
-	v->open--;
-	if (outcome == MUPDATE_OUTCOME_LOST) {
-		visit_answered(v, outcome, text);
-		return;
-	}
-	if (outcome != MUPDATE_OUTCOME_OK && v->refused++ == 0)
-		(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server responded: %.*s", BYTES_FMT(text));
-	timer_start(v->visit.deadline, v->timeout_ms, 0);
-	send_more(v);
-}
-
-/* As many as may be under way. */
-static void send_more(struct visit *v)
-{
-	struct bytes next;
-
-	while (v->open < COMMANDS_OPEN && v->next != NULL) {
-		if (!v->next(v->arg, &next))
-			v->next = NULL;
-		else if (mupdate_client_send(v->visit.client, v->verb, &next, 1, NULL, one_answered, v))
-			v->open++;
-		else
-			return; /* the connection was lost just now: those that are open are answered so */
-	}
-	if (v->open == 0)
-		mupdate_visit_end(&v->visit, v->refused == 0);
-}
-
-static void on_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	struct visit *v = arg;
-
-	v->has_record = true;
-	if (v->record != NULL)
-		v->record(v->arg, name, location, is_active, acl);
-}
-
-/* The visit's command follows the answer to XWATCH, if it has one. */
-static void watch_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct visit *v = arg;
-
-	if (outcome == MUPDATE_OUTCOME_OK && v->count > 0 && !v->visit.is_over)
-		(void)mupdate_client_send(v->visit.client, v->verb, v->args, v->count, on_record, visit_answered, v);
-	else
-		visit_answered(v, outcome, text);
-}
-
-static void root_answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
-{
-	if (outcome != MUPDATE_OUTCOME_OK)
-		visit_answered(arg, outcome, text);
-}
-
-static void send_prefix(struct visit *v)
-{
-	if (v->root.n > 0)
-		(void)mupdate_client_send(v->visit.client, "FIND", &v->root, 1, on_record, root_answered, v);
-	(void)mupdate_client_send(v->visit.client, "XPREFIX", &v->prefix, 1, on_record, visit_answered, v);
-}
-
-static void on_up(void *arg, bool is_roost)
-{
-	struct visit *v = arg;
-
-	if (v->is_asked || v->visit.is_over)
-		return;
-	if (!is_roost && v->is_cluster_optional)
-		v->cluster = NULL;
-	if (!is_roost && v->cluster != NULL) {
-		(void)fault_set(v->why, FAULT_CLIENT,
-		                "this is not a Roost mupdate server, so it has no information on members and roles");
-		mupdate_visit_end(&v->visit, false);
-		return;
-	}
-	v->is_asked = true;
-	timer_start(v->visit.deadline, v->timeout_ms, 0);
-	if (v->next != NULL)
-		send_more(v);
-	else if (v->cluster != NULL)
-		(void)mupdate_client_watch(v->visit.client, watch_answered, v);
-	else if (v->prefix.n > 0 && mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_PREFIX)
-		send_prefix(v);
-	else
-		(void)mupdate_client_send(v->visit.client, v->verb, v->args, v->count, on_record, visit_answered, v);
+	return directory_link_connect(l, config, why) &&
+	       (directory_link_level(l) > 0 ||
+	        fault_set(why, FAULT_CLIENT,
+	                  "this is not a Roost mupdate server, so it has no information on members and roles"));
 }
 
 static int node_order(const void *a, const void *b)
@@ -172,74 +66,73 @@ static int server_order(const void *a, const void *b)
 	return strcmp(x->name, y->name);
 }
 
-/* What is pushed after the answer would be a second telling. */
+static void free_cluster_server(struct cluster_server *s)
+{
+	free(s->name);
+	free(s->master);
+	free(s->in_sync);
+}
+
 static void on_server(void *arg, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
-	struct visit *v = arg;
-	struct cluster *c = v->cluster;
+	struct cluster *c = ((struct cluster_reading *)arg)->cluster;
+	const struct cluster_server *known = cluster_server(c, server);
+	const size_t i = known != NULL ? (size_t)(known - c->servers) : c->server_count;
 
-	if (c == NULL || v->visit.is_over)
-		return;
-	c->servers = must_realloc(c->servers, c->server_count + 1, sizeof(*c->servers));
-	c->servers[c->server_count++] = (struct cluster_server){ .name = bytes_to_str(server),
-		                                                 .master = bytes_to_str(master),
-		                                                 .in_sync = bytes_to_str(in_sync),
-		                                                 .epoch = epoch };
+	if (known != NULL)
+		free_cluster_server(&c->servers[i]);
+	else
+		c->servers = must_realloc(c->servers, ++c->server_count, sizeof(*c->servers));
+	c->servers[i] = (struct cluster_server){ .name = bytes_to_str(server),
+		                                 .master = bytes_to_str(master),
+		                                 .in_sync = bytes_to_str(in_sync),
+		                                 .epoch = epoch };
 }
 
 static void on_node(void *arg, const struct node_line *n)
 {
-	struct visit *v = arg;
-	bool is_member = n->server.n > 0;
-	struct cluster_node **all, *last;
-	size_t *count;
+	struct cluster *c = ((struct cluster_reading *)arg)->cluster;
+	struct cluster_node **all = n->server.n > 0 ? &c->members : &c->fronts;
+	size_t *count = n->server.n > 0 ? &c->member_count : &c->front_count;
+	const struct cluster_node *known = cluster_node(c, n->server, n->name);
+	const size_t i = known != NULL ? (size_t)(known - *all) : *count;
 
-	if (v->cluster == NULL || v->visit.is_over)
-		return;
-	all = is_member ? &v->cluster->members : &v->cluster->fronts;
-	count = is_member ? &v->cluster->member_count : &v->cluster->front_count;
-	last = *count > 0 ? &(*all)[*count - 1] : NULL;
-	if (last != NULL && bytes_equal_str(n->server, last->server) && bytes_equal_str(n->name, last->name)) {
-		last->at = n->at; /* told again, with one address more */
-		return;
+	if (known == NULL) {
+		*all = must_realloc(*all, ++*count, sizeof(**all));
+		(*all)[i] = (struct cluster_node){ .server = bytes_to_str(n->server), .name = bytes_to_str(n->name) };
 	}
-	*all = must_realloc(*all, *count + 1, sizeof(**all));
-	(*all)[(*count)++] = (struct cluster_node){
-		.server = bytes_to_str(n->server), .name = bytes_to_str(n->name), .at = n->at, .is_up = n->is_up
-	};
+	(*all)[i].at = n->at;
+	(*all)[i].is_up = n->is_up;
 }
 
 static void on_awaited(void *arg, struct bytes servers)
 {
-	struct visit *v = arg;
+	struct cluster *c = ((struct cluster_reading *)arg)->cluster;
 
-	if (v->cluster == NULL || v->visit.is_over)
-		return;
-	free(v->cluster->awaited);
-	v->cluster->awaited = bytes_to_str(servers);
+	free(c->awaited);
+	c->awaited = bytes_to_str(servers);
 }
 
-static const struct mupdate_client_events events = {
-	.on_up = on_up,
-	.on_server = on_server,
-	.on_node = on_node,
-	.on_awaited = on_awaited,
-};
+static const struct mupdate_client_events cluster_events = { .on_server = on_server,
+	                                                     .on_node = on_node,
+	                                                     .on_awaited = on_awaited };
 
-static bool run_visit(struct visit *v, const struct config *config)
+static bool read_cluster_through(struct directory_link *l, const struct config *config, struct cluster *c,
+                                 struct fault *why)
 {
-	struct mupdate_client_options o = { .roster = v->roster, .events = &events, .arg = v };
+	struct cluster_reading r = { .cluster = c };
+	const struct directory_call call = { .timeout_ms = READ_MS, .watch = &cluster_events, .arg = &r };
 
-	return mupdate_visit_run(&v->visit, config, &o, late, v->why);
+	*c = (struct cluster){ 0 };
+	return connect_to_roost_directory(l, config, why) && call_directory(l, call, why);
 }
 
 bool cluster_read(const struct config *config, struct cluster *c, struct fault *why)
 {
-	struct visit v = { .cluster = c, .verb = "XWATCH", .timeout_ms = READ_MS, .why = why };
-
-	*c = (struct cluster){ 0 };
-	if (!run_visit(&v, config))
+	if (!read_cluster_through(directory_link_shared(), config, c, why)) {
+		cluster_fini(c);
 		return false;
+	}
 	if (c->server_count > 0)
 		qsort(c->servers, c->server_count, sizeof(*c->servers), server_order);
 	if (c->member_count > 0)
@@ -261,10 +154,11 @@ bool cluster_read_for_server(const struct config *config, struct bytes server, s
 
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why)
 {
-	struct cluster c = { 0 };
-	struct visit v = { .cluster = &c, .roster = roster, .verb = "XWATCH", .timeout_ms = READ_MS, .why = why };
-	bool ok = run_visit(&v, config);
+	struct directory_link *l = directory_link_new(roster);
+	struct cluster c;
+	const bool ok = read_cluster_through(l, config, &c, why);
 
+	directory_link_free(&l);
 	cluster_fini(&c);
 	return ok;
 }
@@ -278,6 +172,27 @@ static void free_nodes(struct cluster_node *nodes, size_t count)
 	free(nodes);
 }
 
+const struct cluster_server *cluster_server(const struct cluster *c, struct bytes name)
+{
+	for (size_t i = 0; i < c->server_count; i++) {
+		if (location_same_server(bytes_of(c->servers[i].name), name))
+			return &c->servers[i];
+	}
+	return NULL;
+}
+
+const struct cluster_node *cluster_node(const struct cluster *c, struct bytes server, struct bytes name)
+{
+	const struct cluster_node *nodes = server.n > 0 ? c->members : c->fronts;
+	const size_t count = server.n > 0 ? c->member_count : c->front_count;
+
+	for (size_t i = 0; i < count; i++) {
+		if (location_same_server(bytes_of(nodes[i].server), server) && bytes_equal_str(name, nodes[i].name))
+			return &nodes[i];
+	}
+	return NULL;
+}
+
 enum server_kind cluster_server_kind(const struct cluster *c, struct bytes server)
 {
 	enum server_kind kind = SERVER_UNKNOWN;
@@ -289,11 +204,7 @@ enum server_kind cluster_server_kind(const struct cluster *c, struct bytes serve
 			return SERVER_ROOST;
 		kind = SERVER_FOREIGN;
 	}
-	for (size_t i = 0; kind == SERVER_UNKNOWN && i < c->server_count; i++) {
-		if (location_same_server(bytes_of(c->servers[i].name), server))
-			kind = SERVER_ROOST;
-	}
-	return kind;
+	return kind == SERVER_UNKNOWN && cluster_server(c, server) != NULL ? SERVER_ROOST : kind;
 }
 
 static bool awaits_server(const struct cluster *c, struct bytes server)
@@ -317,11 +228,8 @@ bool cluster_check_not_pending(const struct cluster *c, struct bytes server, str
 
 void cluster_fini(struct cluster *c)
 {
-	for (size_t i = 0; i < c->server_count; i++) {
-		free(c->servers[i].name);
-		free(c->servers[i].master);
-		free(c->servers[i].in_sync);
-	}
+	for (size_t i = 0; i < c->server_count; i++)
+		free_cluster_server(&c->servers[i]);
 	free(c->servers);
 	free_nodes(c->members, c->member_count);
 	free_nodes(c->fronts, c->front_count);
@@ -332,15 +240,35 @@ void cluster_fini(struct cluster *c)
 bool cluster_command(const struct config *config, const char *verb, const struct bytes *args, size_t count,
                      uint64_t timeout_ms, mupdate_record_fn *record, void *arg, struct fault *why)
 {
-	struct visit v = { .verb = verb,
-		           .args = args,
-		           .count = count,
-		           .timeout_ms = timeout_ms,
-		           .record = record,
-		           .arg = arg,
-		           .why = why };
+	struct directory_link *l = directory_link_shared();
+	const struct directory_command command = { verb, args, count };
+	const struct directory_call call = {
+		.commands = &command, .count = 1, .timeout_ms = timeout_ms, .record = record, .arg = arg
+	};
 
-	return run_visit(&v, config);
+	return directory_link_connect(l, config, why) && call_directory(l, call, why);
+}
+
+static void pass_found_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct cluster_reading *r = arg;
+
+	r->has_record = true;
+	r->record(r->arg, name, location, is_active, acl);
+}
+
+/* One call reads both the record and the awaited servers, so that they are of the same moment. L is connected. */
+static bool find_while_watching(struct directory_link *l, struct bytes name, struct cluster_reading *r,
+                                struct fault *why)
+{
+	const struct directory_command find = { "FIND", &name, 1 };
+	struct directory_call call = {
+		.commands = &find, .count = 1, .timeout_ms = FIND_MS, .record = pass_found_record, .arg = r
+	};
+
+	if (directory_link_level(l) > 0)
+		call.watch = &cluster_events;
+	return call_directory(l, call, why);
 }
 
 struct found_mailbox {
@@ -365,15 +293,9 @@ bool cluster_locate(const struct config *config, struct bytes name, struct buffe
 {
 	struct cluster c = { 0 };
 	struct found_mailbox f = { .location = location, .cluster = &c };
-	struct visit v = { .cluster = &c,
-		           .verb = "FIND",
-		           .args = &name,
-		           .count = 1,
-		           .timeout_ms = FIND_MS,
-		           .record = note_location,
-		           .arg = &f,
-		           .why = why };
-	const bool ok = run_visit(&v, config);
+	struct cluster_reading r = { .cluster = &c, .record = note_location, .arg = &f };
+	struct directory_link *l = directory_link_shared();
+	const bool ok = connect_to_roost_directory(l, config, why) && find_while_watching(l, name, &r, why);
 
 	cluster_fini(&c);
 	if (ok && f.was_awaited)
@@ -386,18 +308,11 @@ bool cluster_find(const struct config *config, struct bytes name, mupdate_record
                   struct fault *why)
 {
 	struct cluster c = { 0 };
-	struct visit v = { .cluster = &c,
-		           .is_cluster_optional = true,
-		           .verb = "FIND",
-		           .args = &name,
-		           .count = 1,
-		           .timeout_ms = FIND_MS,
-		           .record = record,
-		           .arg = arg,
-		           .why = why };
+	struct cluster_reading r = { .cluster = &c, .record = record, .arg = arg };
+	struct directory_link *l = directory_link_shared();
 	const bool ok =
-		run_visit(&v, config) &&
-		(v.has_record || bytes_of(c.awaited).n == 0 ||
+		directory_link_connect(l, config, why) && find_while_watching(l, name, &r, why) &&
+		(r.has_record || bytes_of(c.awaited).n == 0 ||
 	         fault_set(
 			 why, FAULT_TRANSIENT,
 			 "it is not known whether %.*s exists, because these servers have not reported their mailboxes yet: %s",
@@ -432,28 +347,37 @@ void cluster_warn_of_awaited(const struct cluster *c, const char *things)
 			things, c->awaited);
 }
 
+/* List the names that begin with PREFIX, and ROOT unless that is empty. */
+static bool list_with_prefix(const struct config *config, struct bytes root, struct bytes prefix, uint64_t timeout_ms,
+                             mupdate_record_fn *record, void *arg, struct fault *why)
+{
+	struct directory_link *l = directory_link_shared();
+	struct directory_command commands[2];
+	struct directory_call call = { .commands = commands, .timeout_ms = timeout_ms, .record = record, .arg = arg };
+
+	if (!directory_link_connect(l, config, why))
+		return false;
+	if (prefix.n == 0 || directory_link_level(l) < MUPDATE_LEVEL_PREFIX) {
+		commands[call.count++] = (struct directory_command){ .word = "LIST" };
+	} else {
+		if (root.n > 0)
+			commands[call.count++] = (struct directory_command){ "FIND", &root, 1 };
+		commands[call.count++] = (struct directory_command){ "XPREFIX", &prefix, 1 };
+	}
+	return call_directory(l, call, why);
+}
+
 bool cluster_list(const struct config *config, struct bytes prefix, uint64_t timeout_ms, mupdate_record_fn *record,
                   void *arg, struct fault *why)
 {
-	struct visit v = {
-		.verb = "LIST", .prefix = prefix, .timeout_ms = timeout_ms, .record = record, .arg = arg, .why = why
-	};
-
-	return run_visit(&v, config);
+	return list_with_prefix(config, BYTES_NONE, prefix, timeout_ms, record, arg, why);
 }
 
 bool cluster_list_tree(const struct config *config, struct bytes root, uint64_t timeout_ms, mupdate_record_fn *record,
                        void *arg, struct fault *why)
 {
 	char *prefix = must_printf("%.*s.", BYTES_FMT(root));
-	struct visit v = { .verb = "LIST",
-		           .prefix = bytes_of(prefix),
-		           .root = root,
-		           .timeout_ms = timeout_ms,
-		           .record = record,
-		           .arg = arg,
-		           .why = why };
-	const bool ok = run_visit(&v, config);
+	const bool ok = list_with_prefix(config, root, bytes_of(prefix), timeout_ms, record, arg, why);
 
 	free(prefix);
 	return ok;
@@ -470,14 +394,34 @@ bool cluster_list_server(const struct config *config, struct bytes server, uint6
 	return ok;
 }
 
-bool cluster_commands(const struct config *config, const char *verb, cluster_next_fn *next, void *arg,
-                      uint64_t timeout_ms, size_t *refused_r, struct fault *why)
+bool cluster_command_each(const struct config *config, const char *verb, const struct bytes *args, size_t count,
+                          uint64_t timeout_ms, struct fault *why)
 {
-	struct visit v = { .verb = verb, .next = next, .arg = arg, .timeout_ms = timeout_ms, .why = why };
-	bool ok = run_visit(&v, config);
+	struct directory_link *l = directory_link_shared();
+	struct directory_command *commands = must_calloc(count, sizeof(*commands));
+	const struct directory_call call = { .commands = commands, .count = count, .timeout_ms = timeout_ms };
+	bool ok;
 
-	*refused_r = v.refused;
+	for (size_t i = 0; i < count; i++)
+		commands[i] = (struct directory_command){ verb, &args[i], 1 };
+	ok = directory_link_connect(l, config, why) && call_directory(l, call, why);
+	free(commands);
 	return ok;
+}
+
+static void note_looked_up(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	struct cluster_record *r = arg;
+
+	r->exists = true;
+	r->is_active = is_active;
+	(void)snprintf(r->server, sizeof(r->server), "%.*s", BYTES_FMT(location_of(location).server));
+}
+
+bool cluster_look_up(const struct config *config, struct bytes name, struct cluster_record *record_r, struct fault *why)
+{
+	*record_r = (struct cluster_record){ 0 };
+	return cluster_command(config, "FIND", &name, 1, LOOK_UP_MS, note_looked_up, record_r, why);
 }
 
 static void note_name(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)

@@ -1,5 +1,6 @@
-/* cluster.h - the murder as the mupdate server sees it, asked once; and one command to it. Both block the calling
- * thread, running a loop of their own, and give up after a time. */
+/* cluster.h - a command's questions to the directory about servers, daemons and mailboxes. Functions that take a
+ * configuration block, and use the shared link (directory_link.h). Their callbacks run on that link's thread, and must
+ * not ask the directory themselves. */
 #ifndef ROOST_VERBS_CLUSTER_H
 #define ROOST_VERBS_CLUSTER_H
 
@@ -36,6 +37,11 @@ bool cluster_read_for_server(const struct config *config, struct bytes server, s
 /* Like cluster_read(), but into ROSTER. */
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why);
 
+/* The following functions search C, and return NULL if there is no match. The case of a server's name is ignored. */
+const struct cluster_server *cluster_server(const struct cluster *c, struct bytes name);
+/* The member NAME of SERVER, or the frontend NAME if SERVER is empty. */
+const struct cluster_node *cluster_node(const struct cluster *c, struct bytes server, struct bytes name);
+
 /* A mupdate server that has restarted lists a server of Roost without members until they connect. The members of other
  * mail servers come from its configuration, and have no addresses. */
 enum server_kind { SERVER_UNKNOWN, SERVER_ROOST, SERVER_FOREIGN };
@@ -60,6 +66,15 @@ bool cluster_list_tree(const struct config *config, struct bytes root, uint64_t 
 bool cluster_list_server(const struct config *config, struct bytes server, uint64_t timeout_ms,
                          mupdate_record_fn *record, void *arg, struct fault *why);
 
+struct cluster_record {
+	bool exists;
+	bool is_active; /* otherwise the name is at most reserved */
+	char server[256];
+};
+/* Read the directory's present record of the mailbox NAME, regardless of awaited servers. */
+bool cluster_look_up(const struct config *config, struct bytes name, struct cluster_record *record_r,
+                     struct fault *why);
+
 /* Give RECORD the record of NAME, if there is one. False with WHY also if there is none while a server is awaited,
  * which may have the mailbox. */
 bool cluster_find(const struct config *config, struct bytes name, mupdate_record_fn *record, void *arg,
@@ -79,11 +94,9 @@ bool cluster_locate(const struct config *config, struct bytes name, struct buffe
  * name is only a guess. */
 bool cluster_spell_user(const struct config *config, struct bytes user, struct buffer *to, struct fault *why);
 
-/* Send VERB with one argument again and again, many at a time: NEXT gives the next argument, which stays until it is
- * answered; false: that was the last. False with WHY: the connection was lost, or nothing was answered for TIMEOUT_MS;
- * or what the server said to the first that it refused, with *REFUSED_R, how many those are. */
-typedef bool cluster_next_fn(void *arg, struct bytes *next_r);
-bool cluster_commands(const struct config *config, const char *verb, cluster_next_fn *next, void *arg,
-                      uint64_t timeout_ms, size_t *refused_r, struct fault *why);
+/* Send VERB for each of the COUNT ARGS, many at a time. TIMEOUT_MS applies to each answer. A refusal does not stop the
+ * others, and WHY describes the first. */
+bool cluster_command_each(const struct config *config, const char *verb, const struct bytes *args, size_t count,
+                          uint64_t timeout_ms, struct fault *why);
 
 #endif

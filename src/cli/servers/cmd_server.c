@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "arena_grow.h"
 #include "cluster.h"
 #include "command.h"
 #include "domain_edit.h"
@@ -19,32 +20,17 @@
 struct mailboxes {
 	struct bytes server;
 	uint64_t epoch; /* the server's last one */
-	char **names;
-	size_t count, room, next;
+	struct arena arena;
+	struct bytes *names;
+	size_t count, cap;
 };
 
 static void keep_name(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct mailboxes *m = arg;
 
-	(void)is_active;
-	(void)acl;
-	(void)location;
-	if (m->count == m->room) {
-		m->room = m->room * 2 + 1024;
-		m->names = must_realloc(m->names, m->room, sizeof(*m->names));
-	}
-	m->names[m->count++] = bytes_to_str(name);
-}
-
-static bool next_name(void *arg, struct bytes *next_r)
-{
-	struct mailboxes *m = arg;
-
-	if (m->next == m->count)
-		return false;
-	*next_r = bytes_of(m->names[m->next++]);
-	return true;
+	m->names = arena_grow(&m->arena, m->names, m->count, &m->cap, sizeof(*m->names));
+	m->names[m->count++] = arena_copy(&m->arena, name);
 }
 
 /* A server that lives would tell the directory of its mailboxes again. */
@@ -92,8 +78,6 @@ static bool mark_forgotten(void *arg, struct registry_txn *t, struct fault *why)
 
 static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 {
-	size_t refused;
-
 	if (!is_lost(a->config, m->server, &m->epoch, why) ||
 	    !cluster_list_server(a->config, m->server, LIST_MS, keep_name, m, why))
 		return false;
@@ -103,7 +87,7 @@ static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
 		             a->operands[0]);
 		return true;
 	}
-	if (m->count > 0 && !cluster_commands(a->config, "DELETE", next_name, m, ASK_MS, &refused, why))
+	if (m->count > 0 && !cluster_command_each(a->config, "DELETE", m->names, m->count, ASK_MS, why))
 		return false;
 	/* What it has yet to tell is not waited for. */
 	if (!registry_remote_try(a->config, mark_forgotten, m, why) ||
@@ -124,9 +108,7 @@ static int run_server_forget(const struct args *a)
 	struct fault why;
 	const bool ok = forget(a, &m, &why);
 
-	for (size_t i = 0; i < m.count; i++)
-		free(m.names[i]);
-	free(m.names);
+	arena_fini(&m.arena);
 	return ok ? 0 : command_failed(&why);
 }
 

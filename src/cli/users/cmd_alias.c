@@ -12,8 +12,6 @@
 #include "tree_home.h"
 #include "user_name.h"
 
-#define FIND_MS 20000
-
 struct alias_change {
 	const struct args *args;
 	struct arena arena;
@@ -29,35 +27,21 @@ static const char *key_of(struct alias_change *c, const char *address)
 	return arena_str(&c->arena, address_key(c->args->config, bytes_of(address), &c->arena));
 }
 
-static void note_mailbox_found(void *found, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	(void)name;
-	(void)location;
-	(void)is_active;
-	(void)acl;
-	*(bool *)found = true;
-}
-
-static bool check_mailbox_exists(const struct config *config, struct bytes internal, bool *exists_r, struct fault *why)
-{
-	*exists_r = false;
-	return cluster_command(config, "FIND", &internal, 1, FIND_MS, note_mailbox_found, exists_r, why);
-}
-
 /* Users of Cyrus backends, and those whom the directory has yet to adopt, have an INBOX but no account. */
 static bool check_no_inbox(struct alias_change *c, struct fault *why)
 {
 	const struct config *config = c->args->config;
 	const struct names names = names_of(config, BYTES_NONE, true);
 	struct buffer user = { 0 }, inbox = { 0 };
-	bool exists = false, ok = true;
+	struct cluster_record found = { .exists = false };
+	bool ok = true;
 
 	names_recipient(config, NULL, c->name, false, &user, &inbox);
 	if (user.n > 0) {
 		names_inbox(&names, buffer_bytes(&user), &inbox);
-		ok = check_mailbox_exists(config, buffer_bytes(&inbox), &exists, why);
+		ok = cluster_look_up(config, buffer_bytes(&inbox), &found, why);
 	}
-	if (exists)
+	if (found.exists)
 		ok = fault_set(why, FAULT_CLIENT, "%.*s is the address of the user %.*s, so it cannot be an alias",
 		               BYTES_FMT(c->name), BYTES_FMT(buffer_bytes(&user)));
 	buffer_fini(&user);
@@ -68,16 +52,17 @@ static bool check_no_inbox(struct alias_change *c, struct fault *why)
 static bool read_folder_option(struct alias_change *c, const char *folder, bool must_exist, struct fault *why)
 {
 	struct buffer internal = { 0 };
-	bool exists = true, ok = tree_home_root(c->args->config, folder, true, &internal, why);
+	struct cluster_record found = { .exists = true };
+	bool ok = tree_home_root(c->args->config, folder, true, &internal, why);
 	size_t offset;
 
 	if (ok && names_owner_level(buffer_bytes(&internal), &offset).n > 0)
 		ok = fault_set(why, FAULT_CLIENT, "%s is a user's folder; only a shared one can be a target", folder);
-	ok = ok && (!must_exist || check_mailbox_exists(c->args->config, buffer_bytes(&internal), &exists, why));
+	ok = ok && (!must_exist || cluster_look_up(c->args->config, buffer_bytes(&internal), &found, why));
 	c->targets[c->count++] = (struct address_target){ TARGET_FOLDER, arena_str(&c->arena, buffer_bytes(&internal)),
 		                                          folder };
 	buffer_fini(&internal);
-	return ok && (exists || fault_set(why, FAULT_CLIENT, "there is no shared folder %s", folder));
+	return ok && (found.exists || fault_set(why, FAULT_CLIENT, "there is no shared folder %s", folder));
 }
 
 static bool read_target_options(struct alias_change *c, bool is_addition, struct fault *why)

@@ -14,8 +14,6 @@
 #include "standby_list.h"
 #include "utc.h"
 
-#define DIRECTORY_WAIT_MS 30000
-
 struct listed_copy {
 	struct listed_copy *next;
 	const struct cluster_node *master;
@@ -34,7 +32,6 @@ struct quarantine_run {
 	/* Of a release. */
 	const struct listed_copy *copy;
 	const char *user;
-	bool is_in_use;
 };
 
 static struct bytes word_of(const struct listed_copy *copy, const char *name)
@@ -234,25 +231,20 @@ static bool release_to_folder(struct quarantine_run *r)
 	return true;
 }
 
-static void note_inbox(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	((struct quarantine_run *)arg)->is_in_use |= is_active;
-}
-
 static bool check_is_missing(struct quarantine_run *r, const struct account *account, struct fault *why)
 {
 	const struct names names = names_of(r->args->config, BYTES_NONE, true);
 	struct buffer inbox = { 0 };
+	struct cluster_record found;
 	bool ok;
 
 	if (r->masters.cluster.awaited != NULL && r->masters.cluster.awaited[0] != '\0')
 		return fault_set(why, FAULT_TRANSIENT, "%s has not reported its mailboxes yet",
 		                 r->masters.cluster.awaited);
 	names_inbox(&names, bytes_of(account->name), &inbox);
-	ok = cluster_command(r->args->config, "FIND", (struct bytes[]){ buffer_bytes(&inbox) }, 1, DIRECTORY_WAIT_MS,
-	                     note_inbox, r, why);
+	ok = cluster_look_up(r->args->config, buffer_bytes(&inbox), &found, why);
 	buffer_fini(&inbox);
-	return ok && (!r->is_in_use ||
+	return ok && (!found.is_active ||
 	              fault_set(why, FAULT_CLIENT, "%s has an INBOX; use --user to release the copy into a folder",
 	                        account->name));
 }

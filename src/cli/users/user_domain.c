@@ -11,8 +11,6 @@
 #include "registry_remote.h"
 #include "user_name.h"
 
-#define FIND_MS 20000
-
 bool user_check_address(struct bytes name, struct fault *why)
 {
 	const size_t at = bytes_find(name, '@');
@@ -76,22 +74,12 @@ bool user_check_owner_in_domain(const struct config *config, struct bytes intern
 	return false;
 }
 
-static void note_inbox(void *exists, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	*(bool *)exists = true;
-}
-
-static bool ask_for_inbox(const struct config *config, struct bytes inbox, bool *exists_r, struct fault *why)
-{
-	*exists_r = false;
-	return cluster_command(config, "FIND", &inbox, 1, FIND_MS, note_inbox, exists_r, why);
-}
-
 bool user_find_inbox(const struct config *config, struct bytes user, struct buffer *to, struct fault *why)
 {
 	struct names names = names_of(config, user, false);
 	struct buffer name = { 0 }, usual = { 0 }, other = { 0 };
-	bool has_other = false, has_usual = false, is_other;
+	struct cluster_record at_other = { 0 }, at_usual = { 0 };
+	bool is_other;
 	bool ok = cluster_spell_user(config, user, &name, why);
 
 	names_inbox(&names, buffer_bytes(&name), &usual);
@@ -99,9 +87,9 @@ bool user_find_inbox(const struct config *config, struct bytes user, struct buff
 	user_name_canonical(config, user, &name);
 	names.virt = !names.virt;
 	names_inbox(&names, buffer_bytes(&name), &other);
-	ok = ok && (bytes_find(user, '@') == user.n || ask_for_inbox(config, buffer_bytes(&other), &has_other, why)) &&
-	     (!has_other || ask_for_inbox(config, buffer_bytes(&usual), &has_usual, why));
-	is_other = ok && has_other && !has_usual;
+	ok = ok && (bytes_find(user, '@') == user.n || cluster_look_up(config, buffer_bytes(&other), &at_other, why)) &&
+	     (!at_other.exists || cluster_look_up(config, buffer_bytes(&usual), &at_usual, why));
+	is_other = ok && at_other.exists && !at_usual.exists;
 	if (ok)
 		buffer_add(to, buffer_bytes(is_other ? &other : &usual));
 	if (is_other && user_check_owner_in_domain(config, buffer_bytes(&other), why))

@@ -65,11 +65,12 @@ void api_change_output(struct bytes text)
 	(void)pthread_mutex_unlock(&progress.lock);
 }
 
-/* Run FN at the directory, on a new connection if the last one has failed. */
+/* Run FN at the directory, on a new connection if the last one has failed. The link is a separate one, because the
+ * entry must be refreshed while a command waits for a long list. */
 static bool run_at_directory(struct api_change *c, registry_update_fn *fn, struct fault *why)
 {
 	if (c->remote == NULL)
-		c->remote = registry_remote_open(c->request->config, NULL, why);
+		c->remote = registry_remote_open_separate(c->request->config, why);
 	if (c->remote != NULL && registry_remote_run(c->remote, fn, c, why))
 		return true;
 	registry_remote_abandon(&c->remote);

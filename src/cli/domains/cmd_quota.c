@@ -213,16 +213,6 @@ static bool print_domains(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static bool list_domain_quotas(struct quota_command *c, struct fault *why)
-{
-	bool is_old = false;
-	struct registry_remote *r = registry_remote_open(c->args->config, &is_old, why);
-	const bool ok = r == NULL ? is_old : registry_remote_run(r, print_domains, c, why);
-
-	registry_remote_close(&r);
-	return ok;
-}
-
 static bool is_in_listed_domain(const struct quota_command *c, struct bytes mailbox)
 {
 	struct buffer domain = { 0 };
@@ -264,7 +254,7 @@ static bool list_quotas(struct quota_command *c, struct fault *why)
 	    !cluster_command(config, "LIST", NULL, 0, LIST_MS, note_candidate, c, why))
 		return false;
 	printer_list(c->args->out, "quotas", quota_columns);
-	if (!list_domain_quotas(c, why))
+	if (!registry_remote_if_kept(c->args->config, print_domains, c, NULL, why))
 		return false;
 	for (const struct placed_mailbox *m = c->mailboxes; m != NULL && m < c->mailboxes + c->count; m++) {
 		struct fault failure;

@@ -22,16 +22,10 @@ static void set_account_member(struct account_export *x, const char *name, json_
 /* A cluster that keeps no accounts has no rules or aliases in its registry. */
 static void read_from_registry(struct account_export *x, registry_update_fn *fn)
 {
-	struct registry_remote *r;
 	struct fault why;
-	bool is_old = false;
 
-	if (!export_is_ok(x->files))
-		return;
-	r = registry_remote_open(x->config, &is_old, &why);
-	if (!is_old && (r == NULL || !registry_remote_run(r, fn, x, &why)))
+	if (export_is_ok(x->files) && !registry_remote_if_kept(x->config, fn, x, NULL, &why))
 		x->files->why = why;
-	registry_remote_close(&r);
 }
 
 static bool read_exported_rules(void *arg, struct registry_txn *t, struct fault *why)

@@ -4,16 +4,6 @@
 #include "drained.h"
 #include "registry_remote.h"
 
-static bool run_if_kept(const struct config *config, registry_update_fn *fn, void *arg, bool *is_old_r,
-                        struct fault *why)
-{
-	struct registry_remote *r = registry_remote_open(config, is_old_r, why);
-	const bool ok = r != NULL && registry_remote_run(r, fn, arg, why);
-
-	registry_remote_close(&r);
-	return ok;
-}
-
 static bool add_if_drained(void *arg, struct bytes name, const json_t *record)
 {
 	struct buffer *names = arg;
@@ -33,9 +23,7 @@ static bool list_drained(void *arg, struct registry_txn *t, struct fault *why)
 
 bool drained_servers_read(const struct config *config, struct buffer *names, struct fault *why)
 {
-	bool is_old = false;
-
-	return run_if_kept(config, list_drained, names, &is_old, why) || is_old;
+	return registry_remote_if_kept(config, list_drained, names, NULL, why);
 }
 
 struct drain_mark {
@@ -55,6 +43,7 @@ static bool write_drain_mark(void *arg, struct registry_txn *t, struct fault *wh
 bool drained_servers_set(const struct config *config, const char *server, bool is_drained, bool *is_old_r,
                          struct fault *why)
 {
-	*is_old_r = false;
-	return run_if_kept(config, write_drain_mark, &(struct drain_mark){ server, is_drained }, is_old_r, why);
+	struct drain_mark mark = { server, is_drained };
+
+	return registry_remote_if_kept(config, write_drain_mark, &mark, is_old_r, why) && !*is_old_r;
 }

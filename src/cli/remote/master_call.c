@@ -54,15 +54,10 @@ void master_call_open_server(struct master_call *r, const struct config *config,
 
 bool master_call_open(struct master_call *r, const struct config *config, const char *user, struct fault *why)
 {
-	struct registry_remote *registry;
-	bool ok;
-
 	master_call_open_server(r, config, NULL);
 	r->user = user;
-	registry = registry_remote_open(config, &r->is_too_old, why);
-	ok = registry != NULL && registry_remote_run(registry, find_called_account, r, why);
-	registry_remote_close(&registry);
-	return ok && find_called_root(r, why);
+	return registry_remote_if_kept(config, find_called_account, r, &r->is_too_old, why) && !r->is_too_old &&
+	       find_called_root(r, why);
 }
 
 static void leave_master(struct master_call *r)

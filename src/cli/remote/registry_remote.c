@@ -1,169 +1,72 @@
-/* registry_remote.c - the MUPDATE client runs on a loop of its own, and the command's thread waits for each answer. */
+/* registry_remote.c - runs transactions of registry_txn.h against the directory's registry, through a link. */
 #include "registry_remote.h"
 
 #include <poll.h>
-#include <semaphore.h>
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "confirmation.h"
+#include "directory_link.h"
 #include "map.h"
-#include "mupdate_visit.h"
 #include "names.h"
 #include "registry_link.h"
 #include "registry_source.h"
 
-#define CONNECT_MS 5000
 #define ANSWER_MS 30000
 #define PATIENCE_MS 7000 /* daemons find a restarted directory within 5 s */
 #define BRIEF_PATIENCE_MS 2000
 #define PAUSE_MS 20
 #define MAX_ATTEMPTS 200
+#define CONNECTION_LOST "the mupdate server: connection lost"
 
 struct registry_remote {
 	const struct config *config;
-	struct tls_context *tls;
-	struct loop *loop;
-	struct mupdate_client *client;
-	struct timer *deadline;
-	bool has_written;
+	struct directory_link *link;
+	unsigned connection; /* of LINK, when this handle last connected */
+	bool needs_accounts, has_written;
 	struct map cache; /* lines by key, in ARENA; emptied after each commit */
 	struct arena arena;
 
-	/* The call in progress. The loop owns these until it posts IS_ANSWERED. */
-	sem_t is_answered;
-	bool is_waiting, is_broken, ok, has_record, is_unrecognized;
-	const char *command;
-	const struct bytes *args;
-	size_t count;
+	/* The result of the last command. */
+	enum directory_outcome outcome;
+	bool has_record;
 	struct buffer text;
-	struct fault why;
 };
-
-/* On the loop. */
-
-static void end_call(struct registry_remote *r, bool ok)
-{
-	timer_stop(r->deadline);
-	r->is_waiting = false;
-	r->ok = ok;
-	(void)sem_post(&r->is_answered);
-}
-
-static void on_up(void *arg, bool is_roost)
-{
-	struct registry_remote *r = arg;
-
-	(void)is_roost;
-	if (r->is_waiting && r->command == NULL)
-		end_call(r, true);
-}
-
-static void on_deadline(void *arg)
-{
-	struct registry_remote *r = arg;
-
-	r->is_broken = true;
-	end_call(r, fault_set(&r->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
-	                      mupdate_client_is_up(r->client) ? "no answer" : mupdate_client_problem(r->client)));
-}
 
 static void on_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
-	struct registry_remote *r = arg;
-
-	if (r->is_waiting)
-		r->has_record = is_active;
+	((struct registry_remote *)arg)->has_record = is_active;
 }
 
-static void on_answer(void *arg, enum mupdate_outcome outcome, struct bytes text)
+static bool send_to_registry(struct registry_remote *r, struct directory_command command, struct fault *why)
 {
-	struct registry_remote *r = arg;
+	struct directory_call call = { .commands = &command,
+		                       .count = 1,
+		                       .timeout_ms = ANSWER_MS,
+		                       .record = on_record,
+		                       .arg = r,
+		                       .text = &r->text };
 
-	if (!r->is_waiting)
-		return;
-	r->is_broken = outcome == MUPDATE_OUTCOME_LOST;
-	r->is_unrecognized = outcome == MUPDATE_OUTCOME_BAD;
-	buffer_add(&r->text, text);
-	end_call(r, outcome == MUPDATE_OUTCOME_OK ||
-	                    fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: %.*s", BYTES_FMT(text)));
-}
-
-static void ignore_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl) {}
-
-static void ignore_deletion(void *arg, struct bytes name) {}
-
-static void follow_changes(void *arg)
-{
-	struct registry_remote *r = arg;
-
-	if (mupdate_client_is_up(r->client))
-		mupdate_client_follow_changes(r->client);
-}
-
-static void begin_call(void *arg)
-{
-	static const struct mupdate_client_events events = { .on_up = on_up,
-		                                             .on_record = ignore_record,
-		                                             .on_deleted = ignore_deletion };
-	struct registry_remote *r = arg;
-
-	r->is_waiting = true;
-	r->has_record = r->is_unrecognized = false;
-	buffer_clear(&r->text);
-	if (r->command == NULL) {
-		const struct mupdate_client_options o = { .config = r->config,
-			                                  .tls = r->tls,
-			                                  .authzid = config_string(r->config, "mupdate_authzid"),
-			                                  .events = &events,
-			                                  .arg = r };
-
-		r->deadline = timer_new(r->loop, on_deadline, r);
-		timer_start(r->deadline, CONNECT_MS, 0);
-		r->client = mupdate_client_start(r->loop, &o);
-	} else if (!r->is_broken &&
-	           mupdate_client_send(r->client, r->command, r->args, r->count, on_record, on_answer, r)) {
-		timer_start(r->deadline, ANSWER_MS, 0);
-	} else {
-		end_call(r, fault_set(&r->why, FAULT_TRANSIENT, "the mupdate server: connection lost"));
-	}
-}
-
-static void disconnect(void *arg)
-{
-	struct registry_remote *r = arg;
-
-	mupdate_client_stop(&r->client);
-	timer_free(&r->deadline);
-}
-
-/* On the command's thread. */
-
-/* COMMAND NULL: connect. The answer is in R's TEXT. */
-static bool call(struct registry_remote *r, const char *command, const struct bytes *args, size_t count,
-                 struct fault *why)
-{
-	r->command = command;
-	r->args = args;
-	r->count = count;
-	loop_post(r->loop, begin_call, r);
-	while (sem_wait(&r->is_answered) != 0)
-		continue;
-	if (!r->ok && why != NULL)
-		*why = r->why;
-	return r->ok;
+	r->has_record = false;
+	r->outcome = directory_link_call(r->link, &call);
+	if (r->outcome == DIRECTORY_LATE)
+		return fault_set(why, FAULT_TRANSIENT, "cannot query the mupdate server: no answer");
+	if (r->outcome == DIRECTORY_LOST)
+		return fault_set(why, FAULT_TRANSIENT, CONNECTION_LOST);
+	return r->outcome == DIRECTORY_OK ||
+	       fault_set(why, FAULT_TRANSIENT, "the mupdate server: %.*s", BYTES_FMT(buffer_bytes(&r->text)));
 }
 
 static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struct fault *why)
 {
 	const uint64_t start = clock_mono_ms();
 
-	while (mupdate_client_level(r->client) >= REGISTRY_LEVEL) {
+	while (directory_link_level(r->link) >= REGISTRY_LEVEL) {
 		const uint64_t waited = clock_mono_ms() - start;
 		struct bytes answer;
 
-		if (!call(r, "XREGOPEN", NULL, 0, why))
+		if (!send_to_registry(r, (struct directory_command){ .word = "XREGOPEN" }, why))
 			return false;
 		answer = buffer_bytes(&r->text);
 		if (bytes_equal_str(answer, "yes"))
@@ -177,35 +80,66 @@ static bool check_accounts_kept(struct registry_remote *r, bool *is_old_r, struc
 			break;
 		(void)poll(NULL, 0, PAUSE_MS);
 	}
-	*is_old_r = true;
+	if (is_old_r != NULL)
+		*is_old_r = true;
 	return fault_set(why, FAULT_OPERATOR,
 	                 "the cluster keeps no accounts yet: the mupdate server and all backends and frontends must be "
 	                 "upgraded first; see `roost status`");
 }
 
-static struct registry_remote *connect_remote(const struct config *config, struct fault *why)
+static bool connect_registry(struct registry_remote *r, bool *is_old_r, struct fault *why)
 {
-	struct registry_remote *r = must_calloc(1, sizeof(*r));
+	if (!directory_link_connect(r->link, r->config, why))
+		return false;
+	r->connection = directory_link_connection(r->link);
+	return !r->needs_accounts || check_accounts_kept(r, is_old_r, why);
+}
 
-	(void)sem_init(&r->is_answered, 0, 0);
-	r->config = config;
-	r->tls = mupdate_visit_prepare(config, why);
-	r->loop = r->tls != NULL ? loop_start("registry", why) : NULL;
-	if (r->loop == NULL || !call(r, NULL, NULL, 0, why))
+/* The answer is in R's TEXT. A connection that was lost between two commands is replaced. After a loss during a command
+ * all later ones fail, so that nothing builds on an unknown outcome. */
+static bool call(struct registry_remote *r, const char *command, const struct bytes *args, size_t count,
+                 struct fault *why)
+{
+	if (r->outcome == DIRECTORY_LOST || r->outcome == DIRECTORY_LATE)
+		return fault_set(why, FAULT_TRANSIENT, CONNECTION_LOST);
+	if (r->connection != directory_link_connection(r->link)) {
+		if (!directory_is_listening(r->config, NULL))
+			return fault_set(why, FAULT_TRANSIENT, CONNECTION_LOST);
+		if (!connect_registry(r, NULL, why)) {
+			r->outcome = DIRECTORY_LOST;
+			return false;
+		}
+	}
+	return send_to_registry(r, (struct directory_command){ command, args, count }, why);
+}
+
+static struct registry_remote *open_registry(struct directory_link *link, const struct config *config,
+                                             bool needs_accounts, bool *is_old_r, struct fault *why)
+{
+	struct registry_remote *r = must_alloc(sizeof(*r));
+
+	*r = (struct registry_remote){ .config = config, .link = link, .needs_accounts = needs_accounts };
+	if (is_old_r != NULL)
+		*is_old_r = false;
+	if (!connect_registry(r, is_old_r, why))
 		registry_remote_close(&r);
 	return r;
 }
 
+/* For work that does not depend on the accounts. */
+static struct registry_remote *connect_remote(const struct config *config, struct fault *why)
+{
+	return open_registry(directory_link_shared(), config, false, NULL, why);
+}
+
 struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why)
 {
-	struct registry_remote *r = connect_remote(config, why);
-	bool is_old = false;
+	return open_registry(directory_link_shared(), config, true, is_old_r, why);
+}
 
-	if (r != NULL && !check_accounts_kept(r, &is_old, why))
-		registry_remote_close(&r);
-	if (is_old_r != NULL)
-		*is_old_r = is_old;
-	return r;
+struct registry_remote *registry_remote_open_separate(const struct config *config, struct fault *why)
+{
+	return open_registry(directory_link_new(NULL), config, true, NULL, why);
 }
 
 static void empty_cache(struct registry_remote *r)
@@ -232,7 +166,7 @@ enum daemons_answer registry_remote_ask_daemons(struct registry_remote *r, uint6
 		buffer_add(lines, bytes_from(text, first.n + 1));
 		return DAEMONS_LISTED;
 	}
-	if (!r->is_unrecognized || !call(r, "XREGWAIT", NULL, 0, why))
+	if (r->outcome != DIRECTORY_UNKNOWN_COMMAND || !call(r, "XREGWAIT", NULL, 0, why))
 		return DAEMONS_NOT_ASKED;
 	return bytes_equal_str(buffer_bytes(&r->text), "done") ? DAEMONS_CONFIRMED : DAEMONS_LATE;
 }
@@ -253,15 +187,10 @@ void registry_remote_close(struct registry_remote **rp)
 	*rp = NULL;
 	if (r->has_written)
 		confirmation_await(r, r->config);
-	if (r->loop != NULL) {
-		loop_post(r->loop, disconnect, r);
-		loop_stop(r->loop);
-		loop_join(&r->loop);
-	}
-	tls_free(&r->tls);
+	if (r->link != directory_link_shared())
+		directory_link_free(&r->link);
 	empty_cache(r);
 	buffer_fini(&r->text);
-	(void)sem_destroy(&r->is_answered);
 	free(r);
 }
 
@@ -407,10 +336,21 @@ bool registry_remote_run(struct registry_remote *r, registry_update_fn *fn, void
 
 bool registry_remote_once(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
 {
-	struct registry_remote *r = registry_remote_open(config, NULL, why);
-	const bool ok = r != NULL && registry_remote_run(r, fn, arg, why);
+	bool is_old;
+
+	return registry_remote_if_kept(config, fn, arg, &is_old, why) && !is_old;
+}
+
+bool registry_remote_if_kept(const struct config *config, registry_update_fn *fn, void *arg, bool *is_old_r,
+                             struct fault *why)
+{
+	bool is_old;
+	struct registry_remote *r = registry_remote_open(config, &is_old, why);
+	const bool ok = r != NULL ? registry_remote_run(r, fn, arg, why) : is_old;
 
 	registry_remote_close(&r);
+	if (is_old_r != NULL)
+		*is_old_r = is_old;
 	return ok;
 }
 
@@ -427,29 +367,20 @@ bool registry_remote_try(const struct config *config, registry_update_fn *fn, vo
 
 	if (r == NULL)
 		return false;
-	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why) ||
+	ok = directory_link_level(r->link) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why) ||
 	     serves_daemons_without_registry(r);
 	registry_remote_close(&r);
 	return ok;
 }
 
-/* connect_remote() retries for seconds if the directory is down. */
-static struct registry_remote *connect_if_listening(const struct config *config, struct fault *why)
-{
-	if (mupdate_visit_probe(config))
-		return connect_remote(config, why);
-	(void)fault_set(why, FAULT_TRANSIENT, "the mupdate server accepts no connection");
-	return NULL;
-}
-
 bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why)
 {
-	struct registry_remote *r = connect_if_listening(config, why);
+	struct registry_remote *r = directory_is_listening(config, why) ? connect_remote(config, why) : NULL;
 	bool ok;
 
 	if (r == NULL)
 		return false;
-	ok = mupdate_client_level(r->client) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
+	ok = directory_link_level(r->link) < REGISTRY_LEVEL || registry_remote_run(r, fn, arg, why);
 	registry_remote_abandon(&r);
 	return ok;
 }
@@ -457,13 +388,17 @@ bool registry_remote_note(const struct config *config, registry_update_fn *fn, v
 /* In an update stream, NOOP is answered when the server has everything that etcd had committed. */
 struct registry_remote *registry_remote_open_current(const struct config *config)
 {
+	const struct directory_command noop = { .word = "NOOP" };
+	struct directory_call barrier = {
+		.commands = &noop, .count = 1, .timeout_ms = ANSWER_MS, .follows_changes = true
+	};
+	struct registry_remote *r = NULL;
 	struct fault ignored;
-	struct registry_remote *r = connect_if_listening(config, &ignored);
-	const bool is_usable = r != NULL && mupdate_client_level(r->client) >= MUPDATE_LEVEL_RANGES;
 
-	if (is_usable)
-		loop_post(r->loop, follow_changes, r);
-	if (!is_usable || !call(r, "NOOP", NULL, 0, NULL))
+	if (directory_is_listening(config, NULL))
+		r = open_registry(directory_link_new(NULL), config, false, NULL, &ignored);
+	if (r != NULL && (directory_link_level(r->link) < MUPDATE_LEVEL_RANGES ||
+	                  directory_link_call(r->link, &barrier) != DIRECTORY_OK))
 		registry_remote_close(&r);
 	return r;
 }
@@ -475,7 +410,7 @@ void registry_remote_wait_once(const struct config *config)
 
 	if (r == NULL)
 		confirmation_is_unknown(&why);
-	else if (mupdate_client_level(r->client) >= REGISTRY_LEVEL)
+	else if (directory_link_level(r->link) >= REGISTRY_LEVEL)
 		confirmation_await(r, config);
 	registry_remote_close(&r);
 }

@@ -1,4 +1,5 @@
-/* registry_remote.h - a command's connection to the registry at the directory. Each read is a round trip. Blocks. */
+/* registry_remote.h - a command's access to the registry at the directory, through the shared link (directory_link.h).
+ * Each read is a round trip. The functions block, and a handle is for one thread at a time. */
 #ifndef ROOST_CLI_REGISTRY_REMOTE_H
 #define ROOST_CLI_REGISTRY_REMOTE_H
 
@@ -11,6 +12,8 @@ struct registry_remote;
 /* Connect. NULL with WHY: the directory cannot be reached, or the cluster keeps no accounts yet because some daemons
  * are of an earlier release. *IS_OLD_R, which may be NULL, is true only in the second case. */
 struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why);
+/* The same on a link of its own, which the long calls of other threads cannot delay. */
+struct registry_remote *registry_remote_open_separate(const struct config *config, struct fault *why);
 /* If there were updates, first wait for the daemons (confirmation.h). Sets *R to NULL; NULL is allowed. */
 void registry_remote_close(struct registry_remote **r);
 /* The same without waiting. */
@@ -19,8 +22,12 @@ void registry_remote_abandon(struct registry_remote **r);
 /* Call FN and commit its changes, again and again while other updates interfere. FN may also only read. False with WHY
  * if FN or a read has failed, or the commit. */
 bool registry_remote_run(struct registry_remote *r, registry_update_fn *fn, void *arg, struct fault *why);
-/* The same on a connection of its own. */
+/* Open the registry, run FN, and close it. */
 bool registry_remote_once(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
+/* The same, but it succeeds without calling FN if the cluster keeps no accounts yet. IS_OLD_R and WHY are then set as
+ * by registry_remote_open(). */
+bool registry_remote_if_kept(const struct config *config, registry_update_fn *fn, void *arg, bool *is_old_r,
+                             struct fault *why);
 #define REGISTRY_REMOTE_MAX_UPDATES 32
 /* registry_remote_run() for each of COUNT ARGS, in a few round trips for all. FN is first called with incomplete data,
  * to learn what it reads, and must not call registry_remote_account(). After a failure, some may be committed. */
@@ -35,7 +42,7 @@ bool registry_remote_try(const struct config *config, registry_update_fn *fn, vo
 /* As registry_remote_once(), for an update that nobody waits for. It fails quickly if the directory is down, and does
  * nothing if the directory has no registry. */
 bool registry_remote_note(const struct config *config, registry_update_fn *fn, void *arg, struct fault *why);
-/* Wait for the daemons (confirmation.h) on a connection of its own, after updates that the directory has made on a
+/* Wait for the daemons (confirmation.h) after updates that the directory has made on a
  * command's behalf. */
 void registry_remote_wait_once(const struct config *config);
 

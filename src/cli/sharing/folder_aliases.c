@@ -33,17 +33,12 @@ static bool read_folder_aliases(void *arg, struct registry_txn *t, struct fault 
 bool folder_aliases_find(struct folder_admin *f, struct bytes root, struct folder_aliases *list_r, struct fault *why)
 {
 	struct folder_alias_search s = { &f->arena, root, list_r };
-	struct registry_remote *r;
 	size_t offset;
-	bool is_old, ok;
 
 	*list_r = (struct folder_aliases){ 0 };
 	if (names_owner_level(root, &offset).n > 0)
 		return true;
-	r = registry_remote_open(f->args->config, &is_old, why);
-	ok = r != NULL ? registry_remote_run(r, read_folder_aliases, &s, why) : is_old;
-	registry_remote_close(&r);
-	return ok;
+	return registry_remote_if_kept(f->args->config, read_folder_aliases, &s, NULL, why);
 }
 
 bool folder_aliases_check_none(struct folder_admin *f, const struct folder_aliases *list, struct fault *why)

@@ -146,14 +146,12 @@ static bool store_logout(void *user, struct registry_txn *t, struct fault *why)
 /* A cluster without accounts serves no pages. */
 static bool end_browser_sessions(const struct config *config, const char *user, struct fault *why)
 {
-	bool is_old, ok;
-	struct registry_remote *r = registry_remote_open(config, &is_old, why);
 	struct buffer name = { 0 };
+	bool ok;
 
 	user_name_canonical(config, user_name_short(config, bytes_of(user)), &name);
 	buffer_add_u8(&name, '\0');
-	ok = r != NULL ? registry_remote_run(r, store_logout, name.p, why) : is_old;
-	registry_remote_close(&r);
+	ok = registry_remote_if_kept(config, store_logout, name.p, NULL, why);
 	buffer_fini(&name);
 	return ok || fault_context(why, "the user's browsers are still logged in");
 }

@@ -89,12 +89,9 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 
 bool account_summary_print(const struct config *config, struct bytes user, struct printer *out, struct fault *why)
 {
-	bool is_old;
-	struct registry_remote *r = registry_remote_open(config, &is_old, why);
 	struct summary s = { .config = config, .user = bytes_to_str(user), .out = out };
-	const bool ok = r != NULL ? registry_remote_run(r, print_summary, &s, why) : is_old;
+	const bool ok = registry_remote_if_kept(config, print_summary, &s, NULL, why);
 
-	registry_remote_close(&r);
 	free(s.user);
 	return ok;
 }

@@ -11,22 +11,20 @@
 #include "clock.h"
 #include "command.h"
 #include "job_note.h"
+#include "job_watch.h"
 #include "kept_mail.h"
 #include "location.h"
-#include "mupdate_visit.h"
 #include "names.h"
 #include "option_words.h"
 #include "registry_remote.h"
 
-#define QUIET_MS 600000     /* without news of any: a source may have a very large mailbox to read */
 #define TELL_MS 2000        /* between two lines about one that is under way */
 #define STEPS_PER_MOVE 1000 /* in the progress of a command */
 #define ROUNDS_MOST 5       /* of a drain: meanwhile somebody may have got new mailboxes there */
 
 struct move_visit {
-	struct mupdate_visit visit;
+	struct job_watch watch;
 	struct fault *why;
-	bool has_listed;
 
 	struct move_wishes *wishes;
 	size_t next, running, at_once, failed;
@@ -98,30 +96,6 @@ char *move_job_target(const struct user_job_line *job)
 	if (partition.n == 0 || (job->is_moved && !bytes_equal(job->source, job->target)))
 		return bytes_to_str(job->target);
 	return must_printf("%.*s!%.*s", BYTES_FMT(job->target), BYTES_FMT(partition));
-}
-
-static void late(void *arg)
-{
-	struct move_visit *v = arg;
-
-	if (v->has_listed)
-		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "no progress has been reported for a long time; moves that have started continue: see "
-		                "`roost user jobs`");
-	else if (mupdate_client_is_up(v->visit.client))
-		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "the mupdate server has not responded in time; nothing was changed");
-	else
-		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
-		                mupdate_client_problem(v->visit.client));
-	mupdate_visit_end(&v->visit, false);
-}
-
-/* What stands in brackets is for daemons. */
-static struct bytes text_of(struct bytes answer)
-{
-	return bytes_starts(answer, BYTES_LIT("[")) ? bytes_trim(bytes_from(answer, bytes_find(answer, ']') + 1))
-	                                            : answer;
 }
 
 static void begin_more(struct move_visit *v);
@@ -205,7 +179,7 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 	struct asked a = *(struct asked *)arg;
 
 	free(arg);
-	if (a.visit->visit.is_over || a.wish->state != MOVE_ASKED)
+	if (directory_call_is_over(&a.visit->watch.call) || a.wish->state != MOVE_ASKED)
 		return;
 	/* A refusal does not matter if an earlier job has just moved the tree to the same place. */
 	if (a.wish->early_end != NULL &&
@@ -217,8 +191,8 @@ static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 		a.wish->state = MOVE_OPEN;
 	} else if (a.wish->source != NULL && bytes_starts(text, BYTES_LIT("[NONEXISTENT]"))) {
 		pass_over(a.visit, a.wish);
-	} else if (outcome != MUPDATE_OUTCOME_LOST) { /* else on_down() follows */
-		end_wish(a.visit, a.wish, text_of(text));
+	} else if (outcome != MUPDATE_OUTCOME_LOST) { /* a loss ends the call */
+		end_wish(a.visit, a.wish, job_text_without_code(text));
 	}
 }
 
@@ -238,7 +212,7 @@ static void ask(struct move_visit *v, struct move_wish *w)
 	*a = (struct asked){ v, w };
 	w->state = MOVE_ASKED;
 	v->running++;
-	if (!mupdate_client_send(v->visit.client, "XUSER", args, 3, NULL, answered, a))
+	if (!directory_call_send(&v->watch.call, (struct directory_command){ "XUSER", args, 3 }, answered, a))
 		free(a);
 	buffer_fini(&options);
 }
@@ -248,12 +222,12 @@ static void begin_more(struct move_visit *v)
 	while (v->next < v->wishes->count && v->running < v->at_once)
 		ask(v, &v->wishes->at[v->next++]);
 	report_progress(v);
-	if (v->running > 0 || v->visit.is_over)
+	if (v->running > 0 || directory_call_is_over(&v->watch.call))
 		return;
 	if (v->failed > 0 && v->wishes->count > 1)
 		(void)fault_set(v->why, FAULT_CLIENT, "%zu of %zu could not be moved, see above; run it again",
 		                v->failed, v->wishes->count);
-	mupdate_visit_end(&v->visit, v->failed == 0);
+	directory_call_end(&v->watch.call, v->failed == 0 ? DIRECTORY_OK : DIRECTORY_REFUSED);
 }
 
 static bool user_job_is_taken_back(const struct user_job_line *job)
@@ -295,7 +269,7 @@ static void on_wish(struct move_visit *v, struct move_wish *w, const struct user
 
 	if (names_damage) {
 		free(w->damaged);
-		w->damaged = decode_root_in(text_of(job->note), w->root);
+		w->damaged = decode_root_in(job_text_without_code(job->note), w->root);
 	}
 	if (user_job_is_taken_back(job) || (job->missing.n == 0 && !job->is_moved)) {
 		note_job_end(v, w, job,
@@ -333,17 +307,17 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 {
 	struct move_visit *v = arg;
 
-	if (v->visit.is_over || job->kind != USER_JOB_MOVE)
+	if (job->kind != USER_JOB_MOVE)
 		return;
 	if (v->cancelled != NULL && bytes_equal_str(job->from, v->cancelled)) {
 		buffer_clear(&v->id);
 		buffer_add(&v->id, job->id);
 	}
-	if (v->wishes != NULL && !v->has_listed)
+	if (v->wishes != NULL && !v->watch.has_listed)
 		adopt(v->wishes, job);
 	for (size_t i = 0; v->wishes != NULL && i < v->next; i++) {
 		if (is_about(&v->wishes->at[i], job)) {
-			timer_start(v->visit.deadline, QUIET_MS, 0);
+			directory_call_set_timeout(&v->watch.call, JOB_QUIET_MS);
 			on_wish(v, &v->wishes->at[i], job);
 			return;
 		}
@@ -354,13 +328,13 @@ static void cancel_answered(void *arg, enum mupdate_outcome outcome, struct byte
 {
 	struct move_visit *v = arg;
 
-	if (v->visit.is_over)
+	if (directory_call_is_over(&v->watch.call))
 		return;
 	if (outcome != MUPDATE_OUTCOME_OK)
 		(void)fault_set(v->why, FAULT_CLIENT, "%.*s",
 		                BYTES_FMT(outcome == MUPDATE_OUTCOME_LOST ? BYTES_LIT("the mupdate server was lost")
-		                                                          : text_of(text)));
-	mupdate_visit_end(&v->visit, outcome == MUPDATE_OUTCOME_OK);
+		                                                          : job_text_without_code(text)));
+	directory_call_end(&v->watch.call, outcome == MUPDATE_OUTCOME_OK ? DIRECTORY_OK : DIRECTORY_REFUSED);
 }
 
 static void cancel(struct move_visit *v)
@@ -369,9 +343,10 @@ static void cancel(struct move_visit *v)
 
 	if (v->id.n == 0) {
 		(void)fault_set(v->why, FAULT_CLIENT, "%s is not being moved", v->cancelled);
-		mupdate_visit_end(&v->visit, false);
+		directory_call_end(&v->watch.call, DIRECTORY_REFUSED);
 	} else {
-		(void)mupdate_client_send(v->visit.client, "XUSERDONE", args, 3, NULL, cancel_answered, v);
+		(void)directory_call_send(&v->watch.call, (struct directory_command){ "XUSERDONE", args, 3 },
+		                          cancel_answered, v);
 	}
 }
 
@@ -379,50 +354,34 @@ static void on_user_jobs(void *arg)
 {
 	struct move_visit *v = arg;
 
-	/* One of level 3 tells of other jobs; late() says what is to be done. */
-	if (v->visit.is_over || v->has_listed || mupdate_client_level(v->visit.client) < MUPDATE_LEVEL_MOVES)
+	/* A directory of level 3 lists only other jobs, so the watch times out. */
+	if (v->watch.has_listed || directory_link_level(v->watch.call.link) < MUPDATE_LEVEL_MOVES)
 		return;
-	v->has_listed = true;
+	v->watch.has_listed = true;
 	if (v->cancelled != NULL) {
 		cancel(v);
 		return;
 	}
-	timer_start(v->visit.deadline, QUIET_MS, 0);
+	directory_call_set_timeout(&v->watch.call, JOB_QUIET_MS);
 	begin_more(v);
 }
 
-static void on_up(void *arg, bool is_roost)
-{
-	struct move_visit *v = arg;
-
-	(void)is_roost;
-	if (mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_JOBS || v->visit.is_over)
-		return;
-	(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server is too old to move users: upgrade it");
-	mupdate_visit_end(&v->visit, false);
-}
-
-static void on_down(void *arg)
-{
-	struct move_visit *v = arg;
-
-	if (!v->has_listed || v->visit.is_over)
-		return;
-	(void)fault_set(v->why, FAULT_TRANSIENT,
-	                "the connection to the mupdate server was lost; moves that have started continue: run it "
-	                "again, or see `roost user jobs`");
-	mupdate_visit_end(&v->visit, false);
-}
-
-static const struct mupdate_client_events events = {
-	.on_up = on_up, .on_down = on_down, .on_user_job = on_user_job, .on_user_jobs = on_user_jobs
-};
+static const struct mupdate_client_events events = { .on_user_job = on_user_job, .on_user_jobs = on_user_jobs };
 
 static bool visit(struct move_visit *v, const struct config *config)
 {
-	struct mupdate_client_options o = { .is_watcher = true, .events = &events, .arg = v };
+	const enum directory_outcome outcome = job_watch_run(&v->watch, config, "move users", &events, v, v->why);
 
-	return mupdate_visit_run(&v->visit, config, &o, late, v->why);
+	if (outcome == DIRECTORY_LATE)
+		return fault_set(v->why, FAULT_TRANSIENT,
+		                 "no progress has been reported for a long time; moves that have started continue: see "
+		                 "`roost user jobs`");
+	if (outcome == DIRECTORY_LOST)
+		return fault_set(
+			v->why, FAULT_TRANSIENT,
+			"the connection to the mupdate server was lost; moves that have started continue: run it "
+			"again, or see `roost user jobs`");
+	return outcome == DIRECTORY_OK;
 }
 
 bool move_jobs_run(const struct config *config, struct move_wishes *w, size_t at_once, struct fault *why)

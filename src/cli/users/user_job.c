@@ -8,8 +8,8 @@
 
 #include "alloc.h"
 #include "cluster.h"
+#include "job_watch.h"
 #include "move_jobs.h"
-#include "mupdate_visit.h"
 #include "names.h"
 #include "option_words.h"
 #include "registry_remote.h"
@@ -20,38 +20,16 @@
 
 #define UNAVAILABLE "[UNAVAILABLE] " /* such a refusal may leave the outcome open */
 #define JOB_START_MS 30000
-#define QUIET_MS 600000 /* without news of the job: a server may have a very large user */
 
 struct job_visit {
-	struct mupdate_visit visit;
+	struct job_watch watch;
 	struct buffer from, to, options; /* internal names; FROM is empty: only list */
 	struct buffer missing, down;     /* who has yet to do its part, once it has begun */
 	struct buffer id, heard_id;      /* of the job that has begun; of the one that MISSING and DOWN belong to */
 	struct fault *why;
 	struct printer *out; /* for the list */
-	bool has_asked, has_begun;
+	bool has_begun;
 };
-
-static void late(void *arg)
-{
-	struct job_visit *v = arg;
-
-	if (v->has_begun)
-		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "no progress from %.*s for a long time; the job continues: see `roost user jobs`",
-		                BYTES_FMT(buffer_bytes(&v->missing)));
-	else if (v->has_asked)
-		(void)fault_set(
-			v->why, FAULT_TRANSIENT,
-			"the mupdate server has not responded in time: `roost user jobs` shows whether the job has started");
-	else if (mupdate_client_is_up(v->visit.client))
-		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "the mupdate server has not responded in time; nothing was changed");
-	else
-		(void)fault_set(v->why, FAULT_TRANSIENT, "cannot query the mupdate server: %s",
-		                mupdate_client_problem(v->visit.client));
-	mupdate_visit_end(&v->visit, false);
-}
 
 static void print_words(struct bytes words, struct bytes but, const char *behind)
 {
@@ -73,46 +51,28 @@ static void end_if_settled(struct job_visit *v)
 	    !bytes_equal(buffer_bytes(&v->missing), down))
 		return;
 	print_words(down, BYTES_NONE, "is down, and will do its part automatically when it is back");
-	mupdate_visit_end(&v->visit, true);
+	directory_call_end(&v->watch.call, DIRECTORY_OK);
 }
 
 static void answered(void *arg, enum mupdate_outcome outcome, struct bytes text)
 {
 	struct job_visit *v = arg;
 
-	if (v->visit.is_over)
+	if (directory_call_is_over(&v->watch.call) || outcome == MUPDATE_OUTCOME_LOST)
 		return;
 	if (outcome == MUPDATE_OUTCOME_OK) {
 		v->has_begun = true;
 		buffer_add(&v->id, text);
-		timer_start(v->visit.deadline, QUIET_MS, 0);
+		directory_call_set_timeout(&v->watch.call, JOB_QUIET_MS);
 		end_if_settled(v);
 		return;
 	}
-	if (outcome == MUPDATE_OUTCOME_LOST) {
-		(void)fault_set(v->why, FAULT_TRANSIENT,
-		                "the connection to the mupdate server was lost before it responded: `roost user jobs` "
-		                "shows whether the job has started");
-	} else if (bytes_starts(text, BYTES_LIT(UNAVAILABLE))) {
-		(void)fault_set(v->why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(bytes_from(text, strlen(UNAVAILABLE))));
-	} else {
-		/* What stands in brackets is for daemons. */
-		if (bytes_starts(text, BYTES_LIT("[")))
-			text = bytes_trim(bytes_from(text, bytes_find(text, ']') + 1));
-		(void)fault_set(v->why, FAULT_CLIENT, "%.*s; nothing was changed", BYTES_FMT(text));
-	}
-	mupdate_visit_end(&v->visit, false);
-}
-
-static void on_up(void *arg, bool is_roost)
-{
-	struct job_visit *v = arg;
-
-	(void)is_roost;
-	if (mupdate_client_level(v->visit.client) >= MUPDATE_LEVEL_JOBS || v->visit.is_over)
-		return;
-	(void)fault_set(v->why, FAULT_CLIENT, "the mupdate server is too old to rename or delete users: upgrade it");
-	mupdate_visit_end(&v->visit, false);
+	if (bytes_starts(text, BYTES_LIT(UNAVAILABLE)))
+		(void)fault_set(v->why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(job_text_without_code(text)));
+	else
+		(void)fault_set(v->why, FAULT_CLIENT, "%.*s; nothing was changed",
+		                BYTES_FMT(job_text_without_code(text)));
+	directory_call_end(&v->watch.call, DIRECTORY_REFUSED);
 }
 
 static const struct table_column job_columns[] = {
@@ -152,8 +112,6 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 {
 	struct job_visit *v = arg;
 
-	if (v->visit.is_over)
-		return;
 	if (v->from.n == 0) {
 		list_job(v, job);
 		return;
@@ -164,7 +122,7 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 	if (v->has_begun && !bytes_equal(job->id, buffer_bytes(&v->id)))
 		return;
 	if (v->has_begun)
-		timer_start(v->visit.deadline, QUIET_MS, 0);
+		directory_call_set_timeout(&v->watch.call, JOB_QUIET_MS);
 	if (bytes_equal(job->id, buffer_bytes(&v->heard_id)))
 		print_words(buffer_bytes(&v->missing), job->missing, "done");
 	buffer_clear(&v->heard_id);
@@ -185,35 +143,32 @@ static void on_user_jobs(void *arg)
 	if (v->from.n == 0) {
 		if (v->out->rows == 0)
 			printer_text(v->out, "no user is being renamed, deleted or moved\n");
-		mupdate_visit_end(&v->visit, true);
-	} else if (!v->has_asked) {
-		v->has_asked = true;
-		timer_start(v->visit.deadline, JOB_START_MS, 0);
-		(void)mupdate_client_send(v->visit.client, "XUSER", args, 3, NULL, answered, v);
+		directory_call_end(&v->watch.call, DIRECTORY_OK);
+	} else if (!v->watch.has_listed) {
+		directory_call_set_timeout(&v->watch.call, JOB_START_MS);
+		(void)directory_call_send(&v->watch.call, (struct directory_command){ "XUSER", args, 3 }, answered, v);
 	}
+	v->watch.has_listed = true;
 }
 
-static void on_down(void *arg)
-{
-	struct job_visit *v = arg;
-
-	if (v->has_begun && !v->visit.is_over) {
-		(void)fault_set(
-			v->why, FAULT_TRANSIENT,
-			"the connection to the mupdate server was lost; the job continues: see `roost user jobs`");
-		mupdate_visit_end(&v->visit, false);
-	}
-}
-
-static const struct mupdate_client_events events = {
-	.on_up = on_up, .on_down = on_down, .on_user_job = on_user_job, .on_user_jobs = on_user_jobs
-};
+static const struct mupdate_client_events events = { .on_user_job = on_user_job, .on_user_jobs = on_user_jobs };
 
 static bool visit(struct job_visit *v, const struct config *config)
 {
-	struct mupdate_client_options o = { .is_watcher = true, .events = &events, .arg = v };
+	const enum directory_outcome outcome = job_watch_run(&v->watch, config, "rename or delete users", &events, v,
+	                                                     v->why);
+	const char *advice = v->has_begun ? "; the job continues: see `roost user jobs`"
+	                                  : ": `roost user jobs` shows whether the job has started";
 
-	return mupdate_visit_run(&v->visit, config, &o, late, v->why);
+	if (outcome == DIRECTORY_LATE && v->has_begun)
+		return fault_set(v->why, FAULT_TRANSIENT, "no progress from %.*s for a long time%s",
+		                 BYTES_FMT(buffer_bytes(&v->missing)), advice);
+	if (outcome == DIRECTORY_LATE)
+		return fault_set(v->why, FAULT_TRANSIENT, "the mupdate server has not responded in time%s", advice);
+	if (outcome == DIRECTORY_LOST)
+		return fault_set(v->why, FAULT_TRANSIENT, "the connection to the mupdate server was lost%s%s",
+		                 v->has_begun ? "" : " before it responded", advice);
+	return outcome == DIRECTORY_OK;
 }
 
 /* A user with a reserved name can be renamed or deleted. */

@@ -14,18 +14,18 @@
 
 const char *known_server(struct api_call *call, const char *text)
 {
+	const struct cluster_server *server;
 	const char *name = NULL;
 	struct cluster c;
 	struct fault why;
 
 	if (!cluster_read(call->config, &c, &why))
 		return api_fail_with(call, &why);
-	for (size_t i = 0; i < c.server_count; i++) {
-		if (strcasecmp(c.servers[i].name, text) == 0)
-			name = registry_copy(call->registry, bytes_of(c.servers[i].name));
-	}
+	server = cluster_server(&c, bytes_of(text));
+	if (server != NULL)
+		name = registry_copy(call->registry, bytes_of(server->name));
 	/* After a restore, the directory may know no more of a server than that it awaits its mailboxes. */
-	if (name == NULL && bytes_has_word(bytes_of(c.awaited), bytes_of(text)))
+	if (name == NULL && cluster_awaits(&c, bytes_of(text)))
 		name = text;
 	cluster_fini(&c);
 	return name != NULL ? name : api_fail(call, 404, "there is no server %s", text);

@@ -16,15 +16,13 @@ static json_t *fail_over(struct api_call *call)
 
 static bool check_member(struct api_call *call, const char *server, const char *member)
 {
-	bool is_known = false;
+	bool is_known;
 	struct cluster c;
 	struct fault why;
 
 	if (!cluster_read(call->config, &c, &why))
 		return api_fail_with(call, &why) != NULL;
-	for (size_t i = 0; i < c.member_count; i++)
-		is_known = is_known ||
-		           (strcmp(c.members[i].server, server) == 0 && strcmp(c.members[i].name, member) == 0);
+	is_known = cluster_node(&c, bytes_of(server), bytes_of(member)) != NULL;
 	cluster_fini(&c);
 	return is_known || api_fail(call, 422, "%s has no member %s", server, member) != NULL;
 }

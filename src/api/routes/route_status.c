@@ -201,14 +201,13 @@ static json_t *show_server(struct api_call *call)
 
 static const char *known_frontend(struct api_call *call, const char *text)
 {
-	bool is_known = false;
+	bool is_known;
 	struct cluster c;
 	struct fault why;
 
 	if (!cluster_read(call->config, &c, &why))
 		return api_fail_with(call, &why);
-	for (size_t i = 0; i < c.front_count; i++)
-		is_known = is_known || strcmp(c.fronts[i].name, text) == 0;
+	is_known = cluster_node(&c, BYTES_NONE, bytes_of(text)) != NULL;
 	cluster_fini(&c);
 	return is_known ? text : api_fail(call, 404, "there is no frontend %s", text);
 }

@@ -168,19 +168,11 @@ static enum backup_state state_without_directory(const struct source *s)
 	return BACKUP_UNCONFIRMED;
 }
 
-static bool is_member_up(const struct source *s, const struct cluster *c, const char *name)
-{
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (strcasecmp(c->members[i].server, s->server) == 0 && strcmp(c->members[i].name, name) == 0)
-			return c->members[i].is_up;
-	}
-	return false;
-}
-
 static enum backup_state state_in_term(const struct source *s, const struct cluster *c,
                                        const struct cluster_server *term)
 {
-	const bool is_master = strcmp(term->master, s->member) == 0, has_master = is_member_up(s, c, term->master);
+	const bool is_master = strcmp(term->master, s->member) == 0,
+		   has_master = cluster_is_member_up(c, s->server, term->master);
 
 	/* A master that is up without this partition being in use runs on another copy of the disk. */
 	if (!s->is_running && has_master)
@@ -208,13 +200,9 @@ static enum backup_state find_state(const struct source *s)
 	/* The directory does not know how far a remote member is. */
 	if (is_remote(s, bytes_of(s->member)))
 		return s->is_running ? state_by_own_account(s) : stale(s, "is a remote member that is not running");
-	if (cluster_read(s->config, &c, s->reason)) {
-		for (size_t i = 0; i < c.server_count; i++) {
-			if (strcasecmp(c.servers[i].name, s->server) == 0 && c.servers[i].in_sync[0] != '\0')
-				term = &c.servers[i];
-		}
-	}
-	state = term != NULL ? state_in_term(s, &c, term) : state_without_directory(s);
+	if (cluster_read(s->config, &c, s->reason))
+		term = cluster_server(&c, bytes_of(s->server));
+	state = term != NULL && term->in_sync[0] != '\0' ? state_in_term(s, &c, term) : state_without_directory(s);
 	cluster_fini(&c);
 	return state;
 }

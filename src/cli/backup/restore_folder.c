@@ -219,13 +219,8 @@ static void read_examined(void *arg, struct bytes line)
 /* An account whose INBOX is missing gets it on its own server. */
 static bool create_inbox(struct restoring *r, const struct mailbox *box, struct fault *why)
 {
-	bool is_home_up = false;
-
-	for (const struct cluster_node *m = r->cluster->members;
-	     m != NULL && m < r->cluster->members + r->cluster->member_count; m++)
-		is_home_up = is_home_up || (m->is_up && bytes_equal_nocase_str(r->id.home, m->server));
 	restore_begin(r, "CREATE");
-	if (r->is_frontend && is_home_up) {
+	if (r->is_frontend && cluster_connected_member(r->cluster, r->id.home) != NULL) {
 		buffer_add_u8(&r->command, ' ');
 		imap_write_string(&r->command, r->id.home, true);
 	}

@@ -6,44 +6,28 @@
 #include <string.h>
 
 #include "hidden_names.h"
-#include "location.h"
 #include "restore_private.h"
 #include "restore_source.h"
 #include "user_data.h"
-
-#define FIND_MS 10000
-
-static void note_server(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
-{
-	(void)name;
-	(void)acl;
-	if (is_active)
-		buffer_add(arg, location_of(location).server);
-}
 
 /* The master of the server that has NAME, or the nearest mailbox above it; else that of the first server. */
 static const struct services *find_master(struct restoring *r, struct bytes name, struct fault *why)
 {
 	const struct cluster *c = r->cluster;
-	const struct services *at = NULL;
-	struct buffer server = { 0 };
-	bool ok = true;
+	const struct cluster_node *master = NULL;
+	struct cluster_record found = { 0 };
 
-	for (; ok && server.n == 0 && name.n > 0; name = names_above(name))
-		ok = cluster_command(r->names.config, "FIND", &name, 1, FIND_MS, note_server, &server, why);
-	for (size_t i = 0; ok && at == NULL && i < c->server_count; i++) {
-		if (server.n > 0 && !bytes_equal_nocase_str(buffer_bytes(&server), c->servers[i].name))
-			continue;
-		for (size_t k = 0; k < c->member_count; k++) {
-			if (strcmp(c->members[k].server, c->servers[i].name) == 0 &&
-			    strcmp(c->members[k].name, c->servers[i].master) == 0)
-				at = &c->members[k].at;
-		}
+	for (; !found.is_active && name.n > 0; name = names_above(name)) {
+		if (!cluster_look_up(r->names.config, name, &found, why))
+			return NULL;
 	}
-	if (ok && at == NULL)
+	if (found.is_active)
+		master = cluster_master(c, bytes_of(found.server));
+	for (size_t i = 0; !found.is_active && master == NULL && i < c->server_count; i++)
+		master = cluster_master(c, bytes_of(c->servers[i].name));
+	if (master == NULL)
 		(void)fault_set(why, FAULT_TRANSIENT, "its server has no master, or is not a Roost server");
-	buffer_fini(&server);
-	return at;
+	return master != NULL ? &master->at : NULL;
 }
 
 static bool restore_at_master(struct restoring *r, const struct mailbox *box, const struct type_repair *repair,
@@ -147,17 +131,12 @@ static bool restore_tree(struct restoring *r, struct fault *why)
 /* A frontend, which knows where everything is; without one the first server's master. */
 static const struct services *choose_daemon(const struct cluster *c, bool *is_frontend_r)
 {
-	*is_frontend_r = true;
-	for (size_t i = 0; i < c->front_count; i++) {
-		if (c->fronts[i].is_up)
-			return &c->fronts[i].at;
-	}
-	*is_frontend_r = false;
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (c->server_count > 0 && strcmp(c->members[i].name, c->servers[0].master) == 0)
-			return &c->members[i].at;
-	}
-	return NULL;
+	const struct cluster_node *daemon = cluster_connected_frontend(c);
+
+	*is_frontend_r = daemon != NULL;
+	if (daemon == NULL && c->server_count > 0)
+		daemon = cluster_master(c, bytes_of(c->servers[0].name));
+	return daemon != NULL ? &daemon->at : NULL;
 }
 
 /* A user who still has their INBOX has not lost this kind of data. */

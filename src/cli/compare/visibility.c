@@ -11,15 +11,6 @@
 
 #define VISIBILITY_LIST_MS 120000
 
-static const struct cluster_node *roost_master_at(const struct cluster *c, struct bytes server)
-{
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (location_same_server(server, bytes_of(c->servers[i].name)))
-			return standby_master(c, &c->servers[i]);
-	}
-	return NULL;
-}
-
 static void note_visible_record(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
 	struct visibility *v = arg;
@@ -29,7 +20,7 @@ static void note_visible_record(void *arg, struct bytes name, struct bytes locat
 	if (!names_is_in_tree(name, v->root))
 		return;
 	(void)map_put(&v->listed, name, v);
-	master = roost_master_at(v->cluster, server);
+	master = standby_master(v->cluster, server);
 	if (master != NULL && (v->home == NULL || bytes_equal(name, v->root)))
 		v->home = master;
 	if (master != NULL && is_active) {
@@ -54,7 +45,7 @@ bool visibility_check(struct visibility *v, const struct config *config, struct 
 	bool ok = cluster_list_tree(config, v->root, VISIBILITY_LIST_MS, note_visible_record, v, why);
 
 	for (size_t i = 0; ok && i < v->cluster->server_count; i++) {
-		const struct cluster_node *master = standby_master(v->cluster, &v->cluster->servers[i]);
+		const struct cluster_node *master = standby_master(v->cluster, bytes_of(v->cluster->servers[i].name));
 
 		if (master != NULL && (v->home == NULL || master == v->home))
 			ok = standby_list_read(&copies, config, master, v->root, why);

@@ -137,16 +137,15 @@ static bool set_domain(void *arg, struct registry_txn *t, struct fault *why)
 static bool choose_server(struct domain_command *c, struct fault *why)
 {
 	const struct given_option *given = args_find(c->args, "--server");
+	const struct cluster_server *server;
 	struct cluster cluster;
 
 	if (given == NULL || strcmp(given->text, "none") == 0)
 		return true;
-	if (!cluster_read_for_server(c->config, bytes_of(given->text), &cluster, why))
+	if (!cluster_read_for_server(c->config, bytes_of(given->text), &cluster, &server, why))
 		return false;
-	for (size_t i = 0; c->server.n == 0 && i < cluster.server_count; i++) {
-		if (bytes_equal_nocase_str(bytes_of(given->text), cluster.servers[i].name))
-			user_name_lower(bytes_of(given->text), &c->server);
-	}
+	if (server != NULL)
+		user_name_lower(bytes_of(server->name), &c->server);
 	cluster_fini(&cluster);
 	return c->server.n > 0 || fault_set(why, FAULT_CLIENT, "the cluster has no server %s", given->text);
 }

@@ -2,12 +2,10 @@
 #include "quota_remote.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
 #include "imap_admin.h"
 #include "imap_writer.h"
-#include "location.h"
 #include "names.h"
 #include "quota_size.h"
 #include "words.h"
@@ -46,24 +44,9 @@ void quota_remote_close(struct quota_remote *r)
 	cluster_fini(&r->cluster);
 }
 
-static const struct services *master_services(const struct cluster *c, struct bytes server)
-{
-	const char *master = "";
-
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (location_same_server(server, bytes_of(c->servers[i].name)))
-			master = c->servers[i].master;
-	}
-	for (const struct cluster_node *n = c->members; n != NULL && n < c->members + c->member_count; n++) {
-		if (n->is_up && strcmp(n->name, master) == 0 && location_same_server(server, bytes_of(n->server)))
-			return &n->at;
-	}
-	return NULL;
-}
-
 static struct quota_master *connect_master(struct quota_remote *r, struct bytes server)
 {
-	const struct services *at = master_services(&r->cluster, server);
+	const struct services *at = cluster_connected_master(&r->cluster, server);
 	struct quota_master *m = must_calloc(1, sizeof(*m));
 
 	m->names = names_of(r->config, BYTES_NONE, true);

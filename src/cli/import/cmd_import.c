@@ -30,14 +30,14 @@ static void *import_users(void *arg)
 /* A fault that all users would meet is told once. */
 static bool check_both_ends(struct import_job *j, struct fault *why)
 {
-	struct cluster c = { 0 };
-	bool ok = cluster_read_for_server(j->config, bytes_of(j->server), &c, why), has_server = j->server == NULL;
+	const struct cluster_server *server;
+	struct cluster c;
+	bool has_server;
 
-	for (size_t i = 0; !has_server && i < c.server_count; i++)
-		has_server = strcmp(c.servers[i].name, j->server) == 0;
-	cluster_fini(&c);
-	if (!ok)
+	if (!cluster_read_for_server(j->config, bytes_of(j->server), &c, &server, why))
 		return false;
+	has_server = j->server == NULL || server != NULL;
+	cluster_fini(&c);
 	if (!has_server)
 		return fault_set(why, FAULT_CLIENT, "the cluster has no server %s", j->server);
 	return j->source->check(j, why);

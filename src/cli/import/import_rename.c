@@ -76,7 +76,7 @@ static bool search_cluster(struct inbox_search *s)
 	bool ok = cluster_read(u->job->config, &c, &u->why);
 
 	for (size_t i = 0; ok && i < c.server_count; i++) {
-		const struct cluster_node *master = standby_master(&c, &c.servers[i]);
+		const struct cluster_node *master = standby_master(&c, bytes_of(c.servers[i].name));
 
 		if (master != NULL)
 			ok = search_server(s, master);

@@ -25,21 +25,15 @@ struct target_listing {
 /* Of SERVER; with NULL of the next server in turn that has a master. */
 static bool choose_master(struct import_user *u, const struct cluster *c, const char *server)
 {
-	size_t first = server == NULL ? u->job->placed++ : 0;
+	const size_t first = server == NULL ? u->job->placed++ : 0;
+	const struct services *at = server != NULL ? cluster_connected_master(c, bytes_of(server)) : NULL;
 
-	for (size_t i = 0; i < c->server_count; i++) {
-		const struct cluster_server *s = &c->servers[(first + i) % c->server_count];
-
-		for (size_t k = 0; k < c->member_count && (server == NULL || strcmp(server, s->name) == 0); k++) {
-			const struct cluster_node *m = &c->members[k];
-
-			if (m->is_up && strcmp(m->server, s->name) == 0 && strcmp(m->name, s->master) == 0) {
-				u->at = m->at;
-				return true;
-			}
-		}
-	}
-	return fault_set(&u->why, FAULT_TRANSIENT, "%s has no master", server != NULL ? server : "the cluster");
+	for (size_t i = 0; server == NULL && at == NULL && i < c->server_count; i++)
+		at = cluster_connected_master(c, bytes_of(c->servers[(first + i) % c->server_count].name));
+	if (at == NULL)
+		return fault_set(&u->why, FAULT_TRANSIENT, "%s has no master", server != NULL ? server : "the cluster");
+	u->at = *at;
+	return true;
 }
 
 /* Append the internal name of the INBOX, or of the top of a shared tree. The administrator imports that. */

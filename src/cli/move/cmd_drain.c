@@ -120,13 +120,13 @@ static bool check_nothing_waits(const struct config *config, const char *server,
 
 static bool check_server_exists(const struct config *config, const char *name, struct fault *why)
 {
+	const struct cluster_server *server;
 	struct cluster c;
-	bool is_known = false;
+	bool is_known;
 
-	if (!cluster_read_for_server(config, bytes_of(name), &c, why))
+	if (!cluster_read_for_server(config, bytes_of(name), &c, &server, why))
 		return false;
-	for (size_t i = 0; i < c.server_count; i++)
-		is_known = is_known || strcasecmp(c.servers[i].name, name) == 0;
+	is_known = server != NULL;
 	cluster_fini(&c);
 	return is_known || fault_set(why, FAULT_CLIENT, "there is no server %s", name);
 }

@@ -49,7 +49,7 @@ static bool ask_what_fits(const struct config *config, struct bytes root, struct
 static bool find_kind(const struct config *config, struct bytes server, bool *is_roost, struct fault *why)
 {
 	struct cluster c;
-	const bool ok = cluster_read_for_server(config, server, &c, why);
+	const bool ok = cluster_read(config, &c, why) && cluster_check_not_pending(&c, server, why);
 	const enum server_kind kind = cluster_server_kind(&c, server);
 
 	cluster_fini(&c);

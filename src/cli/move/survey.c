@@ -94,18 +94,6 @@ static void add_size(void *arg, struct bytes line)
 	arena_fini(&a);
 }
 
-/* NULL: it has none that is connected. */
-static const struct cluster_node *master_of(const struct cluster *c, const struct cluster_server *server)
-{
-	for (size_t i = 0; i < c->member_count; i++) {
-		const struct cluster_node *m = &c->members[i];
-
-		if (m->is_up && strcmp(m->server, server->name) == 0 && strcmp(m->name, server->master) == 0)
-			return m;
-	}
-	return NULL;
-}
-
 static bool ask_sizes(struct survey *s, const struct config *config, const char *server, const struct services *at,
                       struct fault *why)
 {
@@ -125,10 +113,11 @@ static void add_up(struct survey *s, const struct cluster *c, struct bytes drain
 	s->server_count = c->server_count;
 	s->servers = must_calloc(c->server_count + 1, sizeof(*s->servers));
 	for (size_t i = 0; i < c->server_count; i++)
-		s->servers[i] = (struct survey_server){ .name = must_strdup(c->servers[i].name),
-			                                .is_up = master_of(c, &c->servers[i]) != NULL,
-			                                .is_drained = bytes_has_word(drained,
-			                                                             bytes_of(c->servers[i].name)) };
+		s->servers[i] = (struct survey_server){
+			.name = must_strdup(c->servers[i].name),
+			.is_up = cluster_connected_master(c, bytes_of(c->servers[i].name)) != NULL,
+			.is_drained = bytes_has_word(drained, bytes_of(c->servers[i].name))
+		};
 	for (size_t i = 0; i < s->part_count; i++) {
 		struct survey_server *server = survey_server(s, s->parts[i].server);
 
@@ -156,10 +145,10 @@ bool survey_make(struct survey *s, const struct config *config, bool with_bytes,
 		return false;
 	}
 	for (size_t i = 0; s->has_bytes && i < c.server_count; i++) {
-		const struct cluster_node *master = master_of(&c, &c.servers[i]);
+		const struct services *master = cluster_connected_master(&c, bytes_of(c.servers[i].name));
 		struct fault one;
 
-		if (master != NULL && !ask_sizes(s, config, c.servers[i].name, &master->at, &one)) {
+		if (master != NULL && !ask_sizes(s, config, c.servers[i].name, master, &one)) {
 			(void)fprintf(stderr, "%s does not report sizes, so mailboxes are counted instead: %s\n",
 			              c.servers[i].name, one.what);
 			s->has_bytes = false;

@@ -11,6 +11,7 @@
 #include "location.h"
 #include "mailbox_type.h"
 #include "names.h"
+#include "words.h"
 
 #define READ_MS 5000
 #define FIND_MS 10000
@@ -142,11 +143,13 @@ bool cluster_read(const struct config *config, struct cluster *c, struct fault *
 	return true;
 }
 
-bool cluster_read_for_server(const struct config *config, struct bytes server, struct cluster *c, struct fault *why)
+bool cluster_read_for_server(const struct config *config, struct bytes name, struct cluster *c,
+                             const struct cluster_server **server_r, struct fault *why)
 {
 	if (!cluster_read(config, c, why))
 		return false;
-	if (cluster_check_not_pending(c, server, why))
+	*server_r = cluster_server(c, name);
+	if (cluster_check_not_pending(c, name, why))
 		return true;
 	cluster_fini(c);
 	return false;
@@ -193,6 +196,45 @@ const struct cluster_node *cluster_node(const struct cluster *c, struct bytes se
 	return NULL;
 }
 
+const struct cluster_node *cluster_master(const struct cluster *c, struct bytes server)
+{
+	const struct cluster_server *s = cluster_server(c, server);
+
+	return s != NULL ? cluster_node(c, server, bytes_of(s->master)) : NULL;
+}
+
+const struct services *cluster_connected_master(const struct cluster *c, struct bytes server)
+{
+	const struct cluster_node *master = cluster_master(c, server);
+
+	return master != NULL && master->is_up ? &master->at : NULL;
+}
+
+const struct cluster_node *cluster_connected_member(const struct cluster *c, struct bytes server)
+{
+	for (size_t i = 0; i < c->member_count; i++) {
+		if (c->members[i].is_up && location_same_server(bytes_of(c->members[i].server), server))
+			return &c->members[i];
+	}
+	return NULL;
+}
+
+const struct cluster_node *cluster_connected_frontend(const struct cluster *c)
+{
+	for (size_t i = 0; i < c->front_count; i++) {
+		if (c->fronts[i].is_up)
+			return &c->fronts[i];
+	}
+	return NULL;
+}
+
+bool cluster_is_member_up(const struct cluster *c, const char *server, const char *member)
+{
+	const struct cluster_node *n = cluster_node(c, bytes_of(server), bytes_of(member));
+
+	return n != NULL && n->is_up;
+}
+
 enum server_kind cluster_server_kind(const struct cluster *c, struct bytes server)
 {
 	enum server_kind kind = SERVER_UNKNOWN;
@@ -207,21 +249,14 @@ enum server_kind cluster_server_kind(const struct cluster *c, struct bytes serve
 	return kind == SERVER_UNKNOWN && cluster_server(c, server) != NULL ? SERVER_ROOST : kind;
 }
 
-static bool awaits_server(const struct cluster *c, struct bytes server)
+bool cluster_awaits(const struct cluster *c, struct bytes server)
 {
-	struct buffer name = { 0 };
-	bool is_awaited;
-
-	buffer_add(&name, server);
-	bytes_lower(name.p, buffer_bytes(&name));
-	is_awaited = bytes_has_word(bytes_of(c->awaited), buffer_bytes(&name));
-	buffer_fini(&name);
-	return is_awaited;
+	return words_have(bytes_of(c->awaited), server);
 }
 
 bool cluster_check_not_pending(const struct cluster *c, struct bytes server, struct fault *why)
 {
-	return server.n == 0 || cluster_server_kind(c, server) != SERVER_UNKNOWN || !awaits_server(c, server) ||
+	return server.n == 0 || cluster_server_kind(c, server) != SERVER_UNKNOWN || !cluster_awaits(c, server) ||
 	       fault_set(why, FAULT_TRANSIENT, "%.*s has not connected to the mupdate server yet; see `roost status`",
 	                 BYTES_FMT(server));
 }
@@ -286,7 +321,7 @@ static void note_location(void *arg, struct bytes name, struct bytes location, b
 	if (!is_active)
 		return;
 	buffer_add(f->location, location);
-	f->was_awaited = awaits_server(f->cluster, location_of(location).server);
+	f->was_awaited = cluster_awaits(f->cluster, location_of(location).server);
 }
 
 bool cluster_locate(const struct config *config, struct bytes name, struct buffer *location, struct fault *why)

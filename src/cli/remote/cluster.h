@@ -32,8 +32,10 @@ struct cluster {
  * extension. The caller ends with cluster_fini(). */
 bool cluster_read(const struct config *config, struct cluster *c, struct fault *why);
 void cluster_fini(struct cluster *c);
-/* The same for a command that names SERVER. It also fails if cluster_check_not_pending() does. */
-bool cluster_read_for_server(const struct config *config, struct bytes server, struct cluster *c, struct fault *why);
+/* The same for a command that names the server NAME, which is stored in *SERVER_R, or NULL if it does not exist. It
+ * also fails if cluster_check_not_pending() does. */
+bool cluster_read_for_server(const struct config *config, struct bytes name, struct cluster *c,
+                             const struct cluster_server **server_r, struct fault *why);
 /* Like cluster_read(), but into ROSTER. */
 bool cluster_read_roster(const struct config *config, struct roster *roster, struct fault *why);
 
@@ -41,6 +43,16 @@ bool cluster_read_roster(const struct config *config, struct roster *roster, str
 const struct cluster_server *cluster_server(const struct cluster *c, struct bytes name);
 /* The member NAME of SERVER, or the frontend NAME if SERVER is empty. */
 const struct cluster_node *cluster_node(const struct cluster *c, struct bytes server, struct bytes name);
+/* The member that has SERVER's term. It may be down, and it has no addresses if it is Cyrus. */
+const struct cluster_node *cluster_master(const struct cluster *c, struct bytes server);
+/* The addresses of that member, if it is connected to the directory. */
+const struct services *cluster_connected_master(const struct cluster *c, struct bytes server);
+/* The first member of SERVER, or the first frontend, that is connected to the directory. */
+const struct cluster_node *cluster_connected_member(const struct cluster *c, struct bytes server);
+const struct cluster_node *cluster_connected_frontend(const struct cluster *c);
+bool cluster_is_member_up(const struct cluster *c, const char *server, const char *member);
+/* Whether SERVER has yet to report its mailboxes. */
+bool cluster_awaits(const struct cluster *c, struct bytes server);
 
 /* A mupdate server that has restarted lists a server of Roost without members until they connect. The members of other
  * mail servers come from its configuration, and have no addresses. */

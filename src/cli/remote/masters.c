@@ -2,7 +2,6 @@
 #include "masters.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
 #include "imap_writer.h"
@@ -27,39 +26,25 @@ void masters_close(struct masters *m)
 	arena_fini(&m->arena);
 }
 
-static size_t server_index(const struct cluster *c, struct bytes server)
-{
-	size_t i = 0;
-
-	while (i < c->server_count && !bytes_equal_nocase_str(server, c->servers[i].name))
-		i++;
-	return i;
-}
-
 const struct services *masters_address(const struct masters *m, struct bytes server)
 {
-	const struct cluster *c = &m->cluster;
-	const size_t index = server_index(c, server);
+	const struct services *at = cluster_connected_master(&m->cluster, server);
 
-	for (size_t i = 0; index < c->server_count && i < c->member_count; i++) {
-		const struct cluster_node *n = &c->members[i];
-
-		if (n->is_up && strcmp(n->server, c->servers[index].name) == 0 &&
-		    strcmp(n->name, c->servers[index].master) == 0 && !services_empty(&n->at))
-			return &n->at;
-	}
-	return NULL;
+	return at != NULL && !services_empty(at) ? at : NULL;
 }
 
 struct imap_client *masters_client(struct masters *m, struct bytes server, struct fault *why)
 {
 	const struct services *at = masters_address(m, server);
-	struct imap_client **client = &m->clients[server_index(&m->cluster, server)];
+	struct imap_client **client;
 
-	if (at == NULL)
+	if (at == NULL) {
 		(void)fault_set(why, FAULT_TRANSIENT, "%.*s currently has no master, or is not a Roost server",
 		                BYTES_FMT(server));
-	else if (*client == NULL)
+		return NULL;
+	}
+	client = &m->clients[cluster_server(&m->cluster, server) - m->cluster.servers];
+	if (*client == NULL)
 		*client = imap_admin_new(m->config, at, why);
 	return *client;
 }

@@ -43,20 +43,11 @@ static void note_home(void *arg, struct bytes name, struct bytes location, bool 
 
 static const struct services *home_address(const struct cluster *c, const struct home_search *s)
 {
-	const char *master = "";
+	const struct cluster_node *frontend = cluster_connected_frontend(c);
 
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (bytes_equal_nocase_str(buffer_bytes(&s->server), c->servers[i].name))
-			master = c->servers[i].master;
-	}
-	for (size_t i = 0; i < (s->is_spread ? c->front_count : c->member_count); i++) {
-		const struct cluster_node *n = s->is_spread ? &c->fronts[i] : &c->members[i];
-
-		if (n->is_up && (s->is_spread || (strcmp(n->name, master) == 0 &&
-		                                  bytes_equal_nocase_str(buffer_bytes(&s->server), n->server))))
-			return &n->at;
-	}
-	return NULL;
+	if (s->is_spread)
+		return frontend != NULL ? &frontend->at : NULL;
+	return cluster_connected_master(c, buffer_bytes(&s->server));
 }
 
 static bool find_home(struct tree_home *h, const struct config *config, struct home_search *s, struct fault *why)

@@ -15,33 +15,19 @@
 #define SERVING_MS 10000
 #define ASK_MS 1000
 
-static const struct cluster_server *find_server(const struct cluster *c, const char *name)
-{
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (strcasecmp(c->servers[i].name, name) == 0)
-			return &c->servers[i];
-	}
-	return NULL;
-}
-
 /* The directory's word is given before the new master has taken it up: wait until it says so itself. False: it
  * has not done so in time. */
 static bool wait_serving(const struct cluster *c, const struct cluster_server *s)
 {
 	const struct timespec pause = { .tv_nsec = 2000000 };
 	uint64_t end = clock_mono_ms() + SERVING_MS;
+	const struct cluster_node *master = cluster_master(c, bytes_of(s->name));
+	const char *admin = master != NULL ? master->at.at[SERVICE_ADMIN] : "";
 
-	for (size_t i = 0; i < c->member_count; i++) {
-		const struct cluster_node *m = &c->members[i];
-
-		if (strcmp(m->server, s->name) != 0 || strcmp(m->name, s->master) != 0 ||
-		    m->at.at[SERVICE_ADMIN][0] == '\0')
-			continue;
-		while (http_get(m->at.at[SERVICE_ADMIN], "/role", ASK_MS, NULL) != 200) {
-			if (clock_mono_ms() >= end)
-				return false;
-			(void)nanosleep(&pause, NULL);
-		}
+	while (admin[0] != '\0' && http_get(admin, "/role", ASK_MS, NULL) != 200) {
+		if (clock_mono_ms() >= end)
+			return false;
+		(void)nanosleep(&pause, NULL);
 	}
 	return true;
 }
@@ -54,7 +40,7 @@ static int print_master(const struct args *a, const char *before, bool is_forced
 
 	if (!cluster_read(a->config, &c, &why))
 		return command_failed(&why);
-	s = find_server(&c, a->operands[0]);
+	s = cluster_server(&c, bytes_of(a->operands[0]));
 	if (s != NULL) {
 		if (!wait_serving(&c, s))
 			(void)fprintf(
@@ -86,9 +72,8 @@ static int hand_over_to(const struct args *a, const char *member, bool is_forced
 	uint64_t began;
 	int status;
 
-	if (!cluster_read_for_server(a->config, args[0], &c, &why))
+	if (!cluster_read_for_server(a->config, args[0], &c, &s, &why))
 		return command_failed(&why);
-	s = find_server(&c, a->operands[0]);
 	if (s == NULL) {
 		(void)fault_set(&why, FAULT_CLIENT, "there is no server %s; `roost status` lists the servers",
 		                a->operands[0]);

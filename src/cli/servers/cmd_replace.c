@@ -19,27 +19,15 @@ struct replacement {
 	bool has_several; /* partitions */
 };
 
-static bool is_up(const struct cluster *c, const struct replacement *r)
-{
-	for (size_t i = 0; i < c->member_count; i++) {
-		const struct cluster_node *m = &c->members[i];
-
-		if (strcasecmp(m->server, r->server) == 0 && strcmp(m->name, r->member) == 0)
-			return m->is_up;
-	}
-	return false;
-}
-
 /* Whether the member is down, and what is lost with its old disk is meant to be. */
 static bool check_replacement(struct replacement *r, const struct cluster *c, struct fault *why)
 {
-	if (is_up(c, r))
+	const struct cluster_server *server = cluster_server(c, bytes_of(r->server));
+
+	if (cluster_is_member_up(c, r->server, r->member))
 		return fault_set(why, FAULT_OPERATOR, "member %s of %s is running: stop it first", r->member,
 		                 r->server);
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (strcasecmp(c->servers[i].name, r->server) == 0)
-			r->is_only = strcmp(c->servers[i].in_sync, r->member) == 0;
-	}
+	r->is_only = server != NULL && strcmp(server->in_sync, r->member) == 0;
 	if (r->is_only && !r->is_meant && r->has_several && !store_has_journal(r->dir))
 		return fault_set(
 			why, FAULT_CLIENT,

@@ -22,37 +22,18 @@ struct resync {
 	char *master;
 };
 
-static bool has_word(const char *words, const char *word)
-{
-	size_t n = strlen(word);
-
-	for (const char *at = strstr(words, word); at != NULL; at = strstr(at + 1, word)) {
-		if ((at == words || at[-1] == ' ') && (at[n] == ' ' || at[n] == '\0'))
-			return true;
-	}
-	return false;
-}
-
 static bool serves(const struct cluster *c, const struct cluster_server *s)
 {
-	for (size_t i = 0; i < c->member_count; i++) {
-		const struct cluster_node *m = &c->members[i];
+	const struct services *master = cluster_connected_master(c, bytes_of(s->name));
 
-		if (strcmp(m->server, s->name) == 0 && strcmp(m->name, s->master) == 0)
-			return m->is_up && (m->at.at[SERVICE_ADMIN][0] == '\0' ||
-			                    http_get(m->at.at[SERVICE_ADMIN], "/role", ASK_MS, NULL) == 200);
-	}
-	return false;
+	return master != NULL && (master->at[SERVICE_ADMIN][0] == '\0' ||
+	                          http_get(master->at[SERVICE_ADMIN], "/role", ASK_MS, NULL) == 200);
 }
 
 static bool is_dispensable(struct resync *r, const struct cluster *c, struct fault *why)
 {
-	const struct cluster_server *s = NULL;
+	const struct cluster_server *s = cluster_server(c, bytes_of(r->server));
 
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (strcasecmp(c->servers[i].name, r->server) == 0)
-			s = &c->servers[i];
-	}
 	if (s == NULL || s->master[0] == '\0')
 		return fault_set(why, FAULT_OPERATOR,
 		                 "the directory has no master for %s: this member may be the only one with its mail",
@@ -61,13 +42,13 @@ static bool is_dispensable(struct resync *r, const struct cluster *c, struct fau
 		return fault_set(why, FAULT_OPERATOR,
 		                 "%s is the master of %s: the other members copy their mail from it", r->member,
 		                 s->name);
-	if (has_word(s->in_sync, r->member))
+	if (bytes_has_word(bytes_of(s->in_sync), bytes_of(r->member)))
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s is still in the in-sync set of %s, and may be needed if %s is lost: wait until the "
 			"master removes it from the set, which takes about a second if the master is running",
 			r->member, s->name, s->master);
-	if (!has_word(s->in_sync, s->master) || !serves(c, s))
+	if (!bytes_has_word(bytes_of(s->in_sync), bytes_of(s->master)) || !serves(c, s))
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s, the master of %s, is down or not serving, so there is no member to copy the mail from",

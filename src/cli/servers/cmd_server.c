@@ -36,27 +36,25 @@ static void keep_name(void *arg, struct bytes name, struct bytes location, bool 
 /* A server that lives would tell the directory of its mailboxes again. */
 static bool is_lost(const struct config *config, struct bytes server, uint64_t *epoch_r, struct fault *why)
 {
+	const struct cluster_node *connected;
+	const struct cluster_server *s;
 	struct cluster c;
-	bool ok = true, is_known = false;
+	bool ok = true;
 
 	if (!cluster_read(config, &c, why))
 		return false;
-	for (size_t i = 0; i < c.server_count; i++) {
-		if (location_same_server(bytes_of(c.servers[i].name), server)) {
-			is_known = true;
-			*epoch_r = c.servers[i].epoch;
-		}
-	}
-	for (size_t i = 0; ok && i < c.member_count; i++) {
-		if (c.members[i].is_up && location_same_server(bytes_of(c.members[i].server), server))
-			ok = fault_set(why, FAULT_CLIENT,
-			               "%s of %.*s is connected: only a server whose members are all down can be "
-			               "forgotten; stop them first",
-			               c.members[i].name, BYTES_FMT(server));
-	}
-	cluster_fini(&c);
-	if (ok && !is_known)
+	s = cluster_server(&c, server);
+	connected = cluster_connected_member(&c, server);
+	if (connected != NULL)
+		ok = fault_set(why, FAULT_CLIENT,
+		               "%s of %.*s is connected: only a server whose members are all down can be "
+		               "forgotten; stop them first",
+		               connected->name, BYTES_FMT(server));
+	else if (s == NULL)
 		ok = fault_set(why, FAULT_CLIENT, "the directory has no server %.*s", BYTES_FMT(server));
+	else
+		*epoch_r = s->epoch;
+	cluster_fini(&c);
 	return ok;
 }
 

@@ -40,7 +40,7 @@ static bool gather_standbys(struct standby_run *s, const char *only)
 	size_t asked = 0;
 
 	for (size_t i = 0; i < s->cluster.server_count; i++) {
-		const struct cluster_node *master = standby_master(&s->cluster, &s->cluster.servers[i]);
+		const struct cluster_node *master = standby_master(&s->cluster, bytes_of(s->cluster.servers[i].name));
 
 		if (master == NULL || (only != NULL && !bytes_equal_nocase_str(bytes_of(only), master->server)))
 			continue;
@@ -128,14 +128,11 @@ static void note_old_record(void *arg, struct bytes name, struct bytes location,
 
 static bool check_old_record(struct standby_run *s, const struct old_record *r)
 {
-	for (size_t i = 0; i < s->cluster.server_count; i++) {
-		const struct cluster_server *server = &s->cluster.servers[i];
+	const struct cluster_node *master = standby_master(&s->cluster, location_of(r->location).server);
 
-		if (standby_master(&s->cluster, server) != NULL &&
-		    location_same_server(location_of(r->location).server, bytes_of(server->name)))
-			return fault_set(&s->why, FAULT_CLIENT, "%.*s is on %s, which is a Roost server",
-			                 BYTES_FMT(r->name), server->name);
-	}
+	if (master != NULL)
+		return fault_set(&s->why, FAULT_CLIENT, "%.*s is on %s, which is a Roost server", BYTES_FMT(r->name),
+		                 master->server);
 	return map_get(&s->by_name, r->name) != NULL || bytes_equal_str(bytes_from(r->name, s->top.n), ".#sieve") ||
 	       fault_set(&s->why, FAULT_CLIENT, "%.*s has not been sent; run sync_client again", BYTES_FMT(r->name));
 }

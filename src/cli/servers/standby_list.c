@@ -1,8 +1,6 @@
 /* standby_list.c - SYNCGET XSTANDBY, page by page. */
 #include "standby_list.h"
 
-#include <string.h>
-
 #include "arena_grow.h"
 #include "csync_read.h"
 #include "csync_write.h"
@@ -76,12 +74,9 @@ bool standby_list_read(struct standby_list *l, const struct config *config, cons
 	return ok || why->code == IMAP_ERROR_UNKNOWN_COMMAND || fault_context(why, "%s", master->server);
 }
 
-const struct cluster_node *standby_master(const struct cluster *c, const struct cluster_server *server)
+const struct cluster_node *standby_master(const struct cluster *c, struct bytes server)
 {
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (strcmp(c->members[i].server, server->name) == 0 && strcmp(c->members[i].name, server->master) == 0)
-			return c->members[i].at.at[SERVICE_SYNC][0] != '\0' || c->members[i].is_up ? &c->members[i]
-			                                                                           : NULL;
-	}
-	return NULL;
+	const struct cluster_node *master = cluster_master(c, server);
+
+	return master != NULL && (master->at.at[SERVICE_SYNC][0] != '\0' || master->is_up) ? master : NULL;
 }

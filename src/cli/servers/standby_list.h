@@ -24,6 +24,6 @@ struct standby_list {
 bool standby_list_read(struct standby_list *l, const struct config *config, const struct cluster_node *master,
                        struct bytes top, struct fault *why);
 /* The master of SERVER, in C. NULL: it has none, or is no Roost server. */
-const struct cluster_node *standby_master(const struct cluster *c, const struct cluster_server *server);
+const struct cluster_node *standby_master(const struct cluster *c, struct bytes server);
 
 #endif

@@ -252,13 +252,9 @@ static int list_failing_users(const struct config *config, const struct cluster 
 
 	printer_list(out, "failures", failure_columns);
 	for (const struct cluster_server *s = c->servers; s < c->servers + c->server_count; s++) {
-		const struct services *master = NULL;
+		const struct services *master = cluster_connected_master(c, bytes_of(s->name));
 		struct fault why;
 
-		for (const struct cluster_node *m = c->members; m < c->members + c->member_count; m++) {
-			if (m->is_up && strcmp(m->server, s->name) == 0 && strcmp(m->name, s->master) == 0)
-				master = &m->at;
-		}
 		if (master != NULL ? print_failing_users(config, master, out, &why)
 		                   : fault_set(&why, FAULT_TRANSIENT, "it has no master"))
 			continue;

@@ -54,33 +54,28 @@ static bool member_is_spare(const struct awaited *w, const struct cluster *c, co
 static bool member_is_back(const struct awaited *w, const struct cluster *c, const struct cluster_server *s,
                            struct fault *why)
 {
-	for (size_t i = 0; i < c->member_count; i++) {
-		const struct cluster_node *m = &c->members[i];
-		const char *admin = m->at.at[SERVICE_ADMIN];
+	const struct cluster_node *m = cluster_node(c, bytes_of(s->name), bytes_of(w->member));
+	const char *admin;
 
-		if (strcmp(m->server, s->name) != 0 || strcmp(m->name, w->member) != 0 || !m->is_up)
-			continue;
-		if (!words_have(bytes_of(s->in_sync), bytes_of(m->name)) &&
-		    !config_has_word(w->config, "sync_remote", bytes_of(m->name)))
-			return fault_set(why, FAULT_TRANSIENT, "%s is still behind", m->name);
-		return admin[0] == '\0' || http_get(admin, "/readyz", WAIT_ASK_MS, NULL) == 200 ||
-		       fault_set(why, FAULT_TRANSIENT, "%s is not ready: see http://%s/", m->name, admin);
-	}
-	return fault_set(why, FAULT_TRANSIENT, "%s is not connected to the mupdate server", w->member);
+	if (m == NULL || !m->is_up)
+		return fault_set(why, FAULT_TRANSIENT, "%s is not connected to the mupdate server", w->member);
+	if (!words_have(bytes_of(s->in_sync), bytes_of(m->name)) &&
+	    !config_has_word(w->config, "sync_remote", bytes_of(m->name)))
+		return fault_set(why, FAULT_TRANSIENT, "%s is still behind", m->name);
+	admin = m->at.at[SERVICE_ADMIN];
+	return admin[0] == '\0' || http_get(admin, "/readyz", WAIT_ASK_MS, NULL) == 200 ||
+	       fault_set(why, FAULT_TRANSIENT, "%s is not ready: see http://%s/", m->name, admin);
 }
 
 static bool awaited_holds(const struct awaited *w, struct fault *why)
 {
-	const struct cluster_server *s = NULL;
+	const struct cluster_server *s;
 	struct cluster c;
 	bool holds;
 
 	if (!cluster_read(w->config, &c, why))
 		return false;
-	for (size_t i = 0; i < c.server_count; i++) {
-		if (strcasecmp(c.servers[i].name, w->server) == 0)
-			s = &c.servers[i];
-	}
+	s = cluster_server(&c, bytes_of(w->server));
 	holds = s != NULL ? w->holds(w, &c, s, why)
 	                  : fault_set(why, FAULT_TRANSIENT, "the mupdate server does not know %s", w->server);
 	cluster_fini(&c);

@@ -77,7 +77,7 @@ static bool read_copies(struct quarantine_run *r, const struct config *config)
 	for (size_t i = 0; i < r->masters.cluster.server_count; i++) {
 		const struct cluster_server *server = &r->masters.cluster.servers[i];
 
-		r->asked = standby_master(&r->masters.cluster, server);
+		r->asked = standby_master(&r->masters.cluster, bytes_of(server->name));
 		if (r->asked != NULL && r->asked->at.at[SERVICE_SYNC][0] == '\0') /* Cyrus */
 			continue;
 		if (r->asked == NULL || !ask_for_copies(r))

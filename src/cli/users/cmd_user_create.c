@@ -309,11 +309,8 @@ static bool read_operands(const struct args *a, struct new_users *users, struct 
 
 static bool has_frontend(const struct cluster *c, struct fault *why)
 {
-	for (size_t i = 0; i < c->front_count; i++) {
-		if (c->fronts[i].is_up)
-			return true;
-	}
-	return fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
+	return cluster_connected_frontend(c) != NULL ||
+	       fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
 }
 
 /* An INBOX that was just created may not have its account yet. */

@@ -60,11 +60,7 @@ static void fail_login(struct login_import *job, struct file_login *l, const cha
 
 static bool is_privileged(const struct login_import *job, struct bytes name)
 {
-	for (size_t i = 0; i < job->cluster.server_count; i++) {
-		if (bytes_equal_nocase_str(name, job->cluster.servers[i].name))
-			return true;
-	}
-	return login_name_is_special(job->config, name);
+	return cluster_server(&job->cluster, name) != NULL || login_name_is_special(job->config, name);
 }
 
 /* REST follows the password in a passwd-file. Importing such a line would lift its restriction. */

@@ -147,15 +147,6 @@ static void check_lock_at(const struct cluster_node *n, bool must_be_up, const c
 		buffer_addf(problems, "; %s runs an earlier release, which %s", n->name, consequence);
 }
 
-static bool is_master_of_its_server(const struct cluster *c, const struct cluster_node *member)
-{
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (strcmp(c->servers[i].name, member->server) == 0)
-			return strcmp(c->servers[i].master, member->name) == 0;
-	}
-	return false;
-}
-
 static void check_lock_in_cluster(const struct account_locking *l, struct buffer *problems)
 {
 	struct cluster c;
@@ -169,7 +160,7 @@ static void check_lock_in_cluster(const struct account_locking *l, struct buffer
 		check_lock_at(&c.fronts[i], true, "does not end SMTP sessions", problems);
 	for (const struct cluster_node *m = c.members; m < c.members + c.member_count; m++) {
 		if (bytes_equal_nocase_str(bytes_of(m->server), l->server))
-			check_lock_at(m, is_master_of_its_server(&c, m), "keeps forwarding", problems);
+			check_lock_at(m, m == cluster_master(&c, bytes_of(m->server)), "keeps forwarding", problems);
 	}
 	cluster_fini(&c);
 }

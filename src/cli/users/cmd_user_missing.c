@@ -63,15 +63,6 @@ struct recreation {
 	enum account_state state;
 };
 
-static bool is_connected(const struct cluster *c, struct bytes server)
-{
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (c->members[i].is_up && location_same_server(bytes_of(c->members[i].server), server))
-			return true;
-	}
-	return false;
-}
-
 /* The home creates the INBOX of an ACCOUNT_NEW. */
 static bool renew_account(void *arg, struct registry_txn *t, struct fault *why)
 {
@@ -85,7 +76,7 @@ static bool renew_account(void *arg, struct registry_txn *t, struct fault *why)
 	(void)snprintf(r->id, sizeof(r->id), "%s", a.id);
 	(void)snprintf(r->server, sizeof(r->server), "%s",
 	               args_has(r->args, "--server") ? args_text(r->args, "--server") : a.server);
-	if (!is_connected(&r->cluster, bytes_of(r->server)))
+	if (cluster_connected_member(&r->cluster, bytes_of(r->server)) == NULL)
 		return fault_set(why, FAULT_CLIENT, "%s is not a running Roost server; choose one with --server",
 		                 r->server);
 	if (!server_check_not_drained(t, bytes_of(r->server), why))

@@ -28,15 +28,6 @@
 #define LONG_PAUSE_MS 100
 #define USERS_PER_PAUSE_MS 20 /* a look at many users takes the directory's time */
 
-static bool has_server(const struct cluster *c, struct bytes name)
-{
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (bytes_equal_nocase_str(name, c->servers[i].name))
-			return true;
-	}
-	return false;
-}
-
 bool new_user_check_name(const struct config *config, const struct cluster *c, struct bytes name, struct fault *why)
 {
 	const struct names names = names_of(config, name, false);
@@ -45,7 +36,7 @@ bool new_user_check_name(const struct config *config, const struct cluster *c, s
 		(void)user_check_address(name, why); /* its message is more helpful, if it has one */
 		return false;
 	}
-	if (has_server(c, name))
+	if (cluster_server(c, name) != NULL)
 		return fault_set(why, FAULT_CLIENT, "%.*s is a server's account; choose another name", BYTES_FMT(name));
 	if (auth_is_admin(config, name) || auth_is_daemon(config, name) ||
 	    user_name_is_listed(config, "lmtp_admins", name) ||
@@ -313,11 +304,7 @@ static bool run_all_groups(struct new_users *users, struct registry_remote *r, r
 
 static bool is_down(const struct cluster *c, const char *server)
 {
-	for (size_t i = 0; i < c->member_count; i++) {
-		if (c->members[i].is_up && location_same_server(bytes_of(c->members[i].server), bytes_of(server)))
-			return false;
-	}
-	return server[0] != '\0';
+	return server[0] != '\0' && cluster_connected_member(c, bytes_of(server)) == NULL;
 }
 
 /* Without the users whose server was down when the command began. */

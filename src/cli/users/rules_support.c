@@ -81,15 +81,6 @@ static bool has_old_replica(const struct masters *m, const char *server)
 	return false;
 }
 
-static bool is_roost_server(const struct cluster *c, const char *server)
-{
-	for (size_t i = 0; i < c->server_count; i++) {
-		if (bytes_equal_nocase_str(bytes_of(c->servers[i].name), server))
-			return true;
-	}
-	return false;
-}
-
 /* Returns the code of the problem, which WHY describes, or NULL. */
 static const char *read_policy(const struct config *config, const char *user, const char *server,
                                struct server_policy *p, struct fault *why)
@@ -102,7 +93,7 @@ static const char *read_policy(const struct config *config, const char *user, co
 		return "no_mailbox";
 	}
 	if (!masters_open(&m, config, why) ||
-	    (is_roost_server(&m.cluster, server) && !ask_master(&m, user, server, p, why))) {
+	    (cluster_server(&m.cluster, bytes_of(server)) != NULL && !ask_master(&m, user, server, p, why))) {
 		why->kind = FAULT_TRANSIENT;
 		(void)fault_context(why, "the user's server cannot be asked");
 		code = "unreachable";

@@ -8,11 +8,8 @@ bool restore_connect(struct restoring *r, struct fault *why)
 {
 	r->names.virt = bytes_find(r->id.to, '!') < r->id.to.n;
 	imap_client_free(&r->to);
-	r->to = imap_admin_new(r->names.config, r->at, why);
-	if (r->to == NULL || !imap_client_separator(r->to, &r->names.sep, why))
-		return false;
-	r->names.unix_sep = r->names.sep == '/';
-	return imap_admin_use_owner_seen(r->to, &r->has_owner_seen, why);
+	r->to = imap_admin_open(r->names.config, r->at, &r->names, why);
+	return r->to != NULL && imap_admin_use_owner_seen(r->to, &r->has_owner_seen, why);
 }
 
 void restore_select_name(struct restoring *r, struct bytes internal)
@@ -58,14 +55,6 @@ bool restore_send_for(struct imap_client *to, const struct names *names, const c
 	return ok;
 }
 
-static void read_namespace(void *arg, struct bytes line)
-{
-	struct names *names = arg;
-
-	if (bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ")))
-		names->alt = bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ((\"\" "));
-}
-
 struct restore_session *restore_session(struct restoring *r, struct bytes user, struct fault *why)
 {
 	struct restore_session *s = map_get(&r->sessions, user);
@@ -75,16 +64,12 @@ struct restore_session *restore_session(struct restoring *r, struct bytes user, 
 		return s;
 	name = arena_str(&r->id.arena, user);
 	s = arena_alloc(&r->id.arena, sizeof(*s));
-	*s = (struct restore_session){ imap_admin_new(r->names.config, r->at, why), r->names };
-	if (s->client == NULL)
-		return NULL;
+	s->names = r->names;
 	s->names.is_admin = false;
 	s->names.user = bytes_of(name);
-	imap_client_act_as(s->client, name);
-	if (!imap_client_run(s->client, BYTES_LIT("NAMESPACE"), read_namespace, &s->names, why)) {
-		imap_client_free(&s->client);
+	s->client = imap_admin_open_as(r->names.config, r->at, name, &s->names, why);
+	if (s->client == NULL)
 		return NULL;
-	}
 	(void)map_put(&r->sessions, user, s);
 	return s;
 }

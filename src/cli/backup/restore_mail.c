@@ -34,7 +34,7 @@ static bool restore_at_master(struct restoring *r, const struct mailbox *box, co
                               struct fault *why)
 {
 	const struct services *at = find_master(r, box->name, why);
-	struct imap_client *master = at == NULL ? NULL : imap_admin_new(r->names.config, at, why);
+	struct imap_client *master = at == NULL ? NULL : imap_admin_open(r->names.config, at, NULL, why);
 	const bool ok = master != NULL && restore_typed(r, master, box, repair, why);
 
 	imap_client_free(&master);

@@ -182,8 +182,7 @@ static void note_compared_script(void *arg, uint64_t number, const struct imap_v
 
 static bool read_scripts_here(struct compare_run *c, const struct services *at, struct names names)
 {
-	struct import_link link = { .asker = imap_admin_new(c->args->config, at, &c->why),
-		                    .literal_max = COMPARE_LITERAL_MAX };
+	struct import_link link = { .literal_max = COMPARE_LITERAL_MAX };
 	struct buffer inbox = { 0 };
 	bool ok;
 
@@ -193,7 +192,8 @@ static bool read_scripts_here(struct compare_run *c, const struct services *at, 
 	names_to_external(&names, c->root, &inbox);
 	import_link_begin(&link, "XSCRIPTS");
 	import_link_add(&link, buffer_bytes(&inbox));
-	ok = link.asker != NULL && import_link_run(&link, note_compared_script, c, &c->why);
+	ok = import_link_to_cluster(&link, c->args->config, at, NULL, &c->why) &&
+	     import_link_run(&link, note_compared_script, c, &c->why);
 	import_link_close(&link);
 	buffer_fini(&inbox);
 	return ok;
@@ -219,14 +219,12 @@ static void compare_with_directory(const struct inventory_reader *r, struct visi
 
 static bool read_this_side(struct compare_run *c, struct visibility *v)
 {
-	struct import_link link = { .asker = imap_admin_new(c->args->config, &v->home->at, &c->why),
-		                    .literal_max = COMPARE_LITERAL_MAX };
+	struct import_link link = { .literal_max = COMPARE_LITERAL_MAX };
 	struct inventory_reader r = reader_of_side(c, &c->here, &link);
-	bool ok = link.asker != NULL, has_root = false;
+	const bool ok = import_link_to_cluster(&link, c->args->config, &v->home->at, c->reader, &c->why) &&
+	                inventory_read_imap(&r, &c->why);
+	bool has_root = false;
 
-	if (ok && c->reader != NULL)
-		imap_client_act_as(link.asker, c->reader);
-	ok = ok && inventory_read_imap(&r, &c->why);
 	import_link_close(&link);
 	c->folders = r.folder_count;
 	c->messages = r.message_count;

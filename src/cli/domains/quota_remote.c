@@ -54,10 +54,7 @@ static struct quota_master *connect_master(struct quota_remote *r, struct bytes 
 		(void)fault_set(&m->failure, FAULT_TRANSIENT, "%.*s is down, or is not a Roost server",
 		                BYTES_FMT(server));
 	else
-		m->client = imap_admin_new(r->config, at, &m->failure);
-	if (m->client != NULL && !imap_client_separator(m->client, &m->names.sep, &m->failure))
-		imap_client_free(&m->client);
-	m->names.unix_sep = m->names.sep == '/';
+		m->client = imap_admin_open(r->config, at, &m->names, &m->failure);
 	(void)map_put(&r->masters, server, m);
 	return m;
 }
@@ -105,7 +102,7 @@ static bool run_quota_command(struct quota_remote *r, struct bytes server, struc
 		m->failure = *why;
 		imap_client_free(&m->client);
 	} else if (!ok && limits == NULL) {
-		ok = bytes_equal_str(m->client->response.code, "NONEXISTENT");
+		ok = why->code == IMAP_ERROR_NONEXISTENT;
 	}
 	buffer_fini(&command);
 	buffer_fini(&name);

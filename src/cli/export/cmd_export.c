@@ -48,12 +48,6 @@ static const char *exported_name(struct exporting *e, struct bytes name)
 	                        e->names.sep);
 }
 
-static void note_namespace(void *arg, struct bytes line)
-{
-	if (bytes_starts_nocase(line, BYTES_LIT("* NAMESPACE ((\"\" ")))
-		((struct exporting *)arg)->names.alt = true;
-}
-
 static void note_subscribed(struct exporting *e, struct bytes name)
 {
 	if (is_exported(e, name))
@@ -187,17 +181,14 @@ static void export_kind(struct user_export *x, enum user_data kind)
 /* The mail comes last, because the other connections would be idle for too long meanwhile. */
 static void export_user(struct exporting *e, const struct tree_home *home, const char *user)
 {
-	struct user_export x = { e,
-		                 home,
-		                 imap_admin_new(e->names.config, home->at, &e->files.why),
-		                 { &e->files, e->names.config, user, NULL, 0 } };
+	struct user_export x = { e, home, NULL, { &e->files, e->names.config, user, NULL, 0 } };
 
+	if (export_is_ok(&e->files))
+		x.client = imap_admin_open_as(e->names.config, home->at, user, &e->names, &e->files.why);
 	if (x.client == NULL)
 		return;
-	imap_client_act_as(x.client, user);
 	x.account.account = json_object();
 	e->top = BYTES_LIT("INBOX");
-	ask_for_export(e, x.client, "NAMESPACE", BYTES_NONE, note_namespace);
 	for (enum user_data kind = 0; kind < USER_DATA_KINDS && export_is_ok(&e->files); kind++) {
 		if (kind != USER_MAIL)
 			export_kind(&x, kind);

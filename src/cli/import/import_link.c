@@ -38,6 +38,15 @@ struct imap_client *import_link_dial(const struct imap_dial *dial, struct fault 
 	return s != NULL ? imap_client_new(s) : NULL;
 }
 
+bool import_link_to_cluster(struct import_link *l, const struct config *config, const struct services *at,
+                            const char *user, struct fault *why)
+{
+	l->asker = imap_admin_new(config, at, why);
+	if (l->asker != NULL && user != NULL)
+		imap_client_act_as(l->asker, user);
+	return l->asker != NULL;
+}
+
 static bool mentions(struct bytes text, const char *lower_case)
 {
 	return bytes_search_lower(text, bytes_of(lower_case)) < text.n;

@@ -43,6 +43,9 @@ struct import_link {
  * status has one value, its response code as a list. All is lent for the call. */
 typedef void import_answer_fn(void *arg, uint64_t number, const struct imap_value *word);
 
+/* Give L a connection to the cluster's daemon AT, on behalf of USER, or with NULL as the administrator. */
+bool import_link_to_cluster(struct import_link *l, const struct config *config, const struct services *at,
+                            const char *user, struct fault *why);
 /* Begin a command with words of our own; add a blank and any bytes. */
 void import_link_begin(struct import_link *l, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void import_link_add(struct import_link *l, struct bytes text);

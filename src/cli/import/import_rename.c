@@ -58,13 +58,13 @@ static void take_listed_inbox(void *arg, uint64_t number, const struct imap_valu
 static bool search_server(struct inbox_search *s, const struct cluster_node *master)
 {
 	struct import_user *u = s->user;
-	struct import_link l = { .asker = imap_admin_new(u->job->config, &master->at, &u->why),
-		                 .literal_max = u->admin.literal_max };
+	struct import_link l = { .literal_max = u->admin.literal_max };
 	bool ok;
 
 	import_link_begin(&l, "LIST \"\" (\"user%c%%\" \"user%c%%@*\") RETURN (STATUS (MAILBOXID))", u->names.sep,
 	                  u->names.sep);
-	ok = l.asker != NULL && import_link_run(&l, take_listed_inbox, s, &u->why);
+	ok = import_link_to_cluster(&l, u->job->config, &master->at, NULL, &u->why) &&
+	     import_link_run(&l, take_listed_inbox, s, &u->why);
 	import_link_close(&l);
 	return ok || fault_context(&u->why, "%s", master->server);
 }

@@ -87,9 +87,7 @@ bool import_target_find(struct import_user *u)
 	(void)pthread_mutex_lock(&placement_lock);
 	ok = ask_for_home(u);
 	(void)pthread_mutex_unlock(&placement_lock);
-	ok = ok && (u->admin.asker = imap_admin_new(u->job->config, &u->at, &u->why)) != NULL &&
-	     imap_client_separator(u->admin.asker, &u->names.sep, &u->why);
-	u->names.unix_sep = u->names.sep == '/';
+	ok = ok && (u->admin.asker = imap_admin_open(u->job->config, &u->at, &u->names, &u->why)) != NULL;
 	if (!ok)
 		import_link_close(&u->admin);
 	return ok;
@@ -111,11 +109,8 @@ static void take_target_facts(void *arg, uint64_t number, const struct imap_valu
 
 bool import_target_login(struct import_user *u)
 {
-	u->own.asker = imap_admin_new(u->job->config, &u->at, &u->why);
-	if (u->own.asker == NULL)
+	if (!import_link_to_cluster(&u->own, u->job->config, &u->at, u->job->is_shared ? NULL : u->name, &u->why))
 		return false;
-	if (!u->job->is_shared)
-		imap_client_act_as(u->own.asker, u->name);
 	import_link_begin(&u->own, "NAMESPACE");
 	if (!import_link_run(&u->own, take_target_facts, u, &u->why))
 		return false;

@@ -98,12 +98,11 @@ static bool ask_sizes(struct survey *s, const struct config *config, const char 
                       struct fault *why)
 {
 	struct asked q = { .survey = s, .names = names_of(config, BYTES_NONE, true), .server = server };
-	struct imap_client *a = imap_admin_new(config, at, why);
-	bool ok = a != NULL && imap_client_separator(a, &q.names.sep, why);
+	struct imap_client *a = imap_admin_open(config, at, &q.names, why);
+	bool ok;
 
 	q.names.default_domain = NULL;
-	q.names.unix_sep = q.names.sep == '/';
-	ok = ok && imap_client_run(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
+	ok = a != NULL && imap_client_run(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
 	imap_client_free(&a);
 	return ok;
 }

@@ -58,15 +58,58 @@ struct imap_client *imap_admin_new(const struct config *config, const struct ser
 	return new_admin_client(config, at, patience_ms, why);
 }
 
-struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,
+struct imap_client *imap_admin_open(const struct config *config, const struct services *at, struct names *names,
+                                    struct fault *why)
+{
+	struct imap_client *c = imap_admin_new(config, at, why);
+
+	if (c == NULL)
+		return NULL;
+	if (!(names != NULL ? imap_client_separator(c, &names->sep, why) : client_stream_open(c->stream, why)))
+		imap_client_free(&c);
+	else if (names != NULL)
+		names->unix_sep = names->sep == '/';
+	return c;
+}
+
+static void note_personal_namespace(void *arg, struct bytes response)
+{
+	struct names *names = arg;
+
+	if (bytes_starts_nocase(response, BYTES_LIT("* NAMESPACE ")))
+		names->alt = bytes_starts_nocase(response, BYTES_LIT("* NAMESPACE ((\"\" "));
+}
+
+struct imap_client *imap_admin_open_as(const struct config *config, const struct services *at, const char *user,
+                                       struct names *names, struct fault *why)
+{
+	struct imap_client *c = imap_admin_new(config, at, why);
+
+	if (c == NULL)
+		return NULL;
+	imap_client_act_as(c, user);
+	if (!imap_client_run(c, BYTES_LIT("NAMESPACE"), note_personal_namespace, names, why))
+		imap_client_free(&c);
+	return c;
+}
+
+struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator,
                                            struct fault *why)
 {
 	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
 	for (size_t i = 0; i < c->front_count; i++) {
-		struct imap_client *to = c->fronts[i].is_up ? imap_admin_new(config, &c->fronts[i].at, why) : NULL;
+		struct names names = { 0 };
+		struct imap_client *to = c->fronts[i].is_up ? imap_admin_open(config, &c->fronts[i].at, &names, why)
+		                                            : NULL;
 
-		if (to != NULL && imap_client_separator(to, separator_r, why))
+		if (to == NULL)
+			continue;
+		if (*separator == '\0' || *separator == names.sep) {
+			*separator = names.sep;
 			return to;
+		}
+		(void)fault_set(why, FAULT_OPERATOR, "`unixhierarchysep` differs between the frontend and %s",
+		                config_path(config));
 		imap_client_free(&to);
 	}
 	return NULL;

@@ -5,6 +5,7 @@
 #include "cluster.h"
 #include "config.h"
 #include "imap_client.h"
+#include "names.h"
 #include "services.h"
 
 /* How a tool reaches the daemon at ADDRESS: it logs in with mupdate_authname and mupdate_password. From another host it
@@ -15,10 +16,17 @@ struct client_stream_options imap_admin_options(const struct config *config, con
 /* A client for the IMAP or IMAPS service of AT. It connects and logs in with its first command. Returns NULL with WHY
  * if there is no such service or no password. */
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why);
+/* The same, but it logs in immediately. NAMES, unless it is NULL, receives the daemon's hierarchy separator. */
+struct imap_client *imap_admin_open(const struct config *config, const struct services *at, struct names *names,
+                                    struct fault *why);
+/* Log in on behalf of USER, and note in NAMES whether their folders are beside the INBOX or below it. */
+struct imap_client *imap_admin_open_as(const struct config *config, const struct services *at, const char *user,
+                                       struct names *names, struct fault *why);
 /* The clients that imap_admin_new() makes in this process from now on wait at most MS at a time. */
 void imap_admin_set_patience(uint64_t ms);
-/* A client that is logged in at the first frontend of C that accepts it. It borrows from C. NULL with WHY. */
-struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator_r,
+/* A client that is logged in at the first frontend of C that accepts it; NULL with WHY. *SEPARATOR receives its
+ * hierarchy separator. Unless that is NUL at first, frontends with another one are skipped. */
+struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator,
                                            struct fault *why);
 /* Run one COMMAND on a connection of its own, and wait at most TIMEOUT_MS at a time. */
 bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,

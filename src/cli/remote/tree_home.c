@@ -1,8 +1,6 @@
 /* tree_home.c - the directory's list says which servers have the tree. */
 #include "tree_home.h"
 
-#include <string.h>
-
 #include "dav_records.h"
 #include "location.h"
 #include "names.h"
@@ -71,12 +69,10 @@ bool tree_home_open(struct tree_home *h, const struct config *config, struct byt
 {
 	struct names names = names_of(config, BYTES_NONE, true);
 	struct home_search s = { .root = root, .not_mail = &h->not_mail, .collections = &h->collections };
-	bool ok = find_home(h, config, &s, why) && (h->asker = imap_admin_new(config, h->at, why)) != NULL &&
-	          imap_client_separator(h->asker, &h->separator, why);
+	bool ok = find_home(h, config, &s, why) && (h->asker = imap_admin_open(config, h->at, &names, why)) != NULL;
 
 	if (ok) {
-		names.sep = h->separator;
-		names.unix_sep = h->separator == '/';
+		h->separator = names.sep;
 		names_to_external(&names, root, &h->name);
 	}
 	buffer_fini(&s.server);

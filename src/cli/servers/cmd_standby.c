@@ -96,7 +96,7 @@ static bool reach_standby_server(struct standby_run *s)
 			                 l->at[0].master->server, l->at[i].master->server);
 		(void)map_put(&s->by_name, l->at[i].cyrus_name, &l->at[i]);
 	}
-	s->asker = imap_admin_new(s->config, &l->at[0].master->at, &s->why);
+	s->asker = imap_admin_open(s->config, &l->at[0].master->at, NULL, &s->why);
 	return s->asker != NULL;
 }
 

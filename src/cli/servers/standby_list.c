@@ -63,7 +63,7 @@ bool standby_list_read(struct standby_list *l, const struct config *config, cons
                        struct bytes top, struct fault *why)
 {
 	struct standby_page p = { .list = l, .master = master, .top = top };
-	struct imap_client *asker = imap_admin_new(config, &master->at, why);
+	struct imap_client *asker = imap_admin_open(config, &master->at, NULL, why);
 	bool ok = asker != NULL && read_standby_pages(&p, asker, top, why) &&
 	          (top.n == 0 ||
 	           read_standby_pages(&p, asker, bytes_of(arena_printf(&l->arena, "DELETED.%.*s", BYTES_FMT(top))),

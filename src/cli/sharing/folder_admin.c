@@ -140,35 +140,15 @@ bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_l
 	                              fault_set(why, FAULT_CLIENT, "there is no folder %s", folder_display(f, root))));
 }
 
-static void free_cluster(void *cluster)
-{
-	cluster_fini(cluster);
-}
-
 /* With another separator, a name would mean another folder. */
-static bool check_separator(struct folder_admin *f, struct fault *why)
-{
-	char separator;
-
-	return imap_client_separator(f->imap, &separator, why) &&
-	       (separator == names_of(f->args->config, BYTES_NONE, true).sep ||
-	        fault_set(why, FAULT_OPERATOR, "`unixhierarchysep` differs between the frontend and %s",
-	                  config_path(f->args->config)));
-}
-
 static bool connect_to_frontend(struct folder_admin *f, struct fault *why)
 {
-	struct cluster *c = arena_zalloc(&f->arena, sizeof(*c));
+	char separator = names_of(f->args->config, BYTES_NONE, true).sep;
+	struct cluster c;
 
-	arena_on_free(&f->arena, free_cluster, c);
-	if (!cluster_read(f->args->config, c, why))
-		return false;
-	(void)fault_set(why, FAULT_TRANSIENT, "no frontend is connected to the mupdate server; see `roost status`");
-	for (size_t i = 0; f->imap == NULL && i < c->front_count; i++) {
-		f->imap = c->fronts[i].is_up ? imap_admin_new(f->args->config, &c->fronts[i].at, why) : NULL;
-		if (f->imap != NULL && !check_separator(f, why))
-			imap_client_free(&f->imap);
-	}
+	if (cluster_read(f->args->config, &c, why))
+		f->imap = imap_admin_at_frontend(f->args->config, &c, &separator, why);
+	cluster_fini(&c);
 	return f->imap != NULL;
 }
 

@@ -131,7 +131,7 @@ static bool read_user_scripts(const struct config *config, const char *user, con
 {
 	struct imap_client *asker;
 	struct cluster c;
-	char separator;
+	char separator = '\0';
 	bool ok;
 
 	if (!cluster_read(config, &c, why))
@@ -224,7 +224,7 @@ static bool print_failing_users(const struct config *config, const struct servic
                                 struct fault *why)
 {
 	struct failing_users f = { .out = out };
-	struct imap_client *asker = imap_admin_new(config, master, why);
+	struct imap_client *asker = imap_admin_open(config, master, NULL, why);
 	bool ok = asker != NULL && imap_client_run(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
 
 	if (f.count > 0)

@@ -73,7 +73,7 @@ static void create_inbox(struct new_users *users, struct new_user *u, struct ima
 static bool create_remaining_inboxes(struct new_users *users, struct fault *why)
 {
 	struct imap_client *frontend = NULL;
-	char separator = '/';
+	char separator = '\0';
 
 	for (size_t i = 0; i < users->count; i++) {
 		if (users->at[i].outcome != NEW_USER_NEEDS_CREATE)

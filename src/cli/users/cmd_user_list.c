@@ -32,18 +32,6 @@
 #define ASK_MS 60000L
 #define UNKNOWN "-"
 
-/* One that is up, to be asked; NULL: there is none. */
-static const struct services *find_frontend(const struct cluster *c)
-{
-	const struct services *at = NULL;
-
-	for (size_t i = 0; i < c->front_count; i++) {
-		if (c->fronts[i].is_up)
-			at = &c->fronts[i].at;
-	}
-	return at;
-}
-
 /* A murder that does not use partitions is not told of them. */
 static bool is_partition_shown(struct bytes location)
 {
@@ -128,11 +116,12 @@ static void note_login(void *arg, struct bytes user, struct bytes when)
 static void read_logins(const struct config *config, const struct cluster *c, struct user_list *l)
 {
 	struct imap_client *frontend = NULL;
-	const struct services *at = find_frontend(c);
+	char separator = '\0';
 	struct fault why;
 
-	if (at != NULL && ((frontend = imap_admin_new(config, at, &why)) == NULL ||
-	                   !last_logins_ask(frontend, BYTES_NONE, note_login, l, &why)))
+	if (cluster_connected_frontend(c) != NULL &&
+	    ((frontend = imap_admin_at_frontend(config, c, &separator, &why)) == NULL ||
+	     !last_logins_ask(frontend, BYTES_NONE, note_login, l, &why)))
 		(void)command_failed(&why);
 	imap_client_free(&frontend);
 }

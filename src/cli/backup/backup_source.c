@@ -96,8 +96,7 @@ static bool is_known_stopped(struct bytes address)
 static json_t *read_own_status(const struct source *s)
 {
 	const char *listen = config_string(s->config, "admin_listen");
-	struct buffer text = { 0 };
-	json_t *page = NULL;
+	json_t *page;
 	struct bytes first;
 	char *address;
 
@@ -106,9 +105,7 @@ static json_t *read_own_status(const struct source *s)
 	first = bytes_sub(bytes_of(listen), 0, strcspn(listen, " \t"));
 	address = listen[0] == '*' ? must_printf("localhost%.*s", BYTES_FMT(bytes_from(first, 1)))
 	                           : bytes_to_str(first);
-	if (http_get(address, "/status.json", ASK_S * 1000L, &text) == 200)
-		page = json_loadb((const char *)text.p, text.n, 0, NULL);
-	buffer_fini(&text);
+	page = http_get_status_page(address, ASK_S * 1000L);
 	free(address);
 	return page;
 }

@@ -36,13 +36,9 @@ static struct bytes copy_member(struct dns_command *c, const json_t *object, con
 /* False: the frontend does not answer, or is of an earlier release. */
 static bool ask_frontend(struct dns_command *c, const struct cluster_node *front)
 {
-	struct buffer body = { 0 };
-	json_t *page = NULL;
-	const json_t *public;
+	json_t *page = front->is_up ? http_get_status_page(front->at.at[SERVICE_ADMIN], FRONTEND_TIMEOUT_MS) : NULL;
+	const json_t *public = json_object_get(page, "public");
 
-	if (front->is_up && http_get(front->at.at[SERVICE_ADMIN], "/status.json", FRONTEND_TIMEOUT_MS, &body) == 200)
-		page = json_loadb((const char *)body.p, body.n, 0, NULL);
-	public = json_object_get(page, "public");
 	c->site.name = copy_member(c, public, "name");
 	c->site.submission_server = copy_member(c, public, "submission_server");
 	c->site.mx_hosts = copy_member(c, public, "mx_hosts");
@@ -54,7 +50,6 @@ static bool ask_frontend(struct dns_command *c, const struct cluster_node *front
 	for (enum public_service s = 0; s < PUBLIC_SERVICE_COUNT; s++)
 		c->site.ports[s] = (unsigned)json_integer_value(json_object_get(public, public_service_name(s)));
 	json_decref(page);
-	buffer_fini(&body);
 	return public != NULL;
 }
 

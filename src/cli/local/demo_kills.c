@@ -30,7 +30,6 @@ static void kill_master(struct demo *d, const char *name, uint64_t now)
 void demo_kill_masters(struct demo *d)
 {
 	uint64_t now = clock_mono_ms();
-	struct buffer body = { 0 };
 	json_t *status, *server;
 	const char *name;
 	size_t i = 0;
@@ -38,8 +37,7 @@ void demo_kill_masters(struct demo *d)
 	if (now < d->look_ms)
 		return;
 	d->look_ms = now + LOOK_EVERY_MS;
-	(void)http_get(daemon_address(d->m->mupdate, "admin_listen"), "/status.json", ASK_MS, &body);
-	status = json_loadb((const char *)buffer_bytes(&body).p, buffer_bytes(&body).n, 0, NULL);
+	status = http_get_status_page(daemon_address(d->m->mupdate, "admin_listen"), ASK_MS);
 	json_object_foreach (json_object_get(status, "servers"), name, server) {
 		const char *master = json_string_value(json_object_get(server, "master"));
 		const char *in_sync = json_string_value(json_object_get(server, "in_sync"));
@@ -53,5 +51,4 @@ void demo_kill_masters(struct demo *d)
 		i++;
 	}
 	json_decref(status);
-	buffer_fini(&body);
 }

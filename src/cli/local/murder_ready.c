@@ -37,7 +37,7 @@ bool murder_nap(unsigned ms)
 
 static bool daemon_is_ready(const struct daemon *d)
 {
-	return http_get(daemon_address(d, "admin_listen"), "/readyz", ASK_MS, NULL) == 200;
+	return http_get(daemon_address(d, "admin_listen"), "/readyz", ASK_MS) == 200;
 }
 
 /* After a restore, the directory lacks the mailboxes of a server until that server has reported them. */

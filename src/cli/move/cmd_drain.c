@@ -71,12 +71,9 @@ static void note_highest(const json_t *status, const char *key, json_int_t *high
 
 static void add_waiting_work(const struct cluster_node *member, struct waiting_work *w)
 {
-	const char *admin = member->at.at[SERVICE_ADMIN], *name;
-	struct buffer body = { 0 };
-	json_t *status = NULL, *partitions, *page;
+	json_t *status = http_get_status_page(member->at.at[SERVICE_ADMIN], STATUS_MS), *partitions, *page;
+	const char *name;
 
-	if (admin[0] != '\0' && http_get(admin, "/status.json", STATUS_MS, &body) == 200)
-		status = json_loadb((const char *)body.p, body.n, 0, NULL);
 	w->is_known = w->is_known || status != NULL;
 	note_highest(status, "outbox_jobs", &w->outbox_jobs);
 	note_highest(status, "quarantined", &w->quarantined);
@@ -86,7 +83,6 @@ static void add_waiting_work(const struct cluster_node *member, struct waiting_w
 	json_object_foreach (partitions, name, page)
 		w->salvaged_items += salvaged_items_in(page);
 	json_decref(status);
-	buffer_fini(&body);
 }
 
 static bool check_nothing_waits(const struct config *config, const char *server, struct fault *why)

@@ -53,11 +53,9 @@ static void count_at_location(void *arg, struct bytes name, struct bytes locatio
 static void add_empty_partitions(struct location_rows *rows, const struct cluster_node *m)
 {
 	struct buffer text = { 0 };
-	json_t *page = NULL, *partition;
-	const char *name, *admin = m->at.at[SERVICE_ADMIN];
+	json_t *page = m->is_up ? http_get_status_page(m->at.at[SERVICE_ADMIN], STATUS_PAGE_MS) : NULL, *partition;
+	const char *name;
 
-	if (m->is_up && admin[0] != '\0' && http_get(admin, "/status.json", STATUS_PAGE_MS, &text) == 200)
-		page = json_loadb((const char *)text.p, text.n, 0, NULL);
 	json_object_foreach (json_object_get(page, "partitions"), name, partition) {
 		buffer_clear(&text);
 		buffer_addf(&text, "%s!%s", m->server, name);

@@ -6,18 +6,33 @@
 #include "alloc.h"
 #include "http_client.h"
 
-long http_get(const char *address, const char *path, long timeout_ms, struct buffer *to)
+/* The body is parsed into *JSON_R, unless that is NULL. */
+static long get_from_admin_port(const char *address, const char *path, long timeout_ms, json_t **json_r)
 {
 	char *url = must_printf("http://%s%s", address, path);
 	const struct http_request request = { .url = url,
 		                              .timeout_ms = (uint64_t)timeout_ms,
-		                              .truncates_body = to == NULL };
+		                              .truncates_body = json_r == NULL };
 	struct http_response response;
 	const bool is_answered = http_client_send(NULL, &request, &response);
 
-	if (to != NULL)
-		buffer_add(to, buffer_bytes(&response.body));
+	if (json_r != NULL && is_answered && response.status == 200)
+		*json_r = json_loadb((const char *)response.body.p, response.body.n, 0, NULL);
 	http_response_fini(&response);
 	free(url);
 	return is_answered ? response.status : 0;
+}
+
+long http_get(const char *address, const char *path, long timeout_ms)
+{
+	return get_from_admin_port(address, path, timeout_ms, NULL);
+}
+
+json_t *http_get_status_page(const char *address, long timeout_ms)
+{
+	json_t *page = NULL;
+
+	if (address[0] != '\0')
+		(void)get_from_admin_port(address, "/status.json", timeout_ms, &page);
+	return page;
 }

@@ -2,10 +2,11 @@
 #ifndef ROOST_VERBS_HTTP_GET_H
 #define ROOST_VERBS_HTTP_GET_H
 
-#include "buffer.h"
+#include <jansson.h>
 
-/* GET http://ADDRESS PATH; the body (at most 1 MiB) is appended to TO (NULL: dropped). Returns the status code, or 0
- * where there was no answer within TIMEOUT_MS. */
-long http_get(const char *address, const char *path, long timeout_ms, struct buffer *to);
+/* GET http://ADDRESS PATH. Returns the status code, or 0 if there was no answer within TIMEOUT_MS. */
+long http_get(const char *address, const char *path, long timeout_ms);
+/* Read the daemon's status.json, which the caller releases. NULL: ADDRESS is empty, or the daemon has not sent it. */
+json_t *http_get_status_page(const char *address, long timeout_ms);
 
 #endif

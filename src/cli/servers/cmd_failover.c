@@ -24,7 +24,7 @@ static bool wait_serving(const struct cluster *c, const struct cluster_server *s
 	const struct cluster_node *master = cluster_master(c, bytes_of(s->name));
 	const char *admin = master != NULL ? master->at.at[SERVICE_ADMIN] : "";
 
-	while (admin[0] != '\0' && http_get(admin, "/role", ASK_MS, NULL) != 200) {
+	while (admin[0] != '\0' && http_get(admin, "/role", ASK_MS) != 200) {
 		if (clock_mono_ms() >= end)
 			return false;
 		(void)nanosleep(&pause, NULL);

@@ -26,8 +26,8 @@ static bool serves(const struct cluster *c, const struct cluster_server *s)
 {
 	const struct services *master = cluster_connected_master(c, bytes_of(s->name));
 
-	return master != NULL && (master->at[SERVICE_ADMIN][0] == '\0' ||
-	                          http_get(master->at[SERVICE_ADMIN], "/role", ASK_MS, NULL) == 200);
+	return master != NULL &&
+	       (master->at[SERVICE_ADMIN][0] == '\0' || http_get(master->at[SERVICE_ADMIN], "/role", ASK_MS) == 200);
 }
 
 static bool is_dispensable(struct resync *r, const struct cluster *c, struct fault *why)

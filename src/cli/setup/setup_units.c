@@ -67,7 +67,7 @@ static bool daemon_is_ready(struct setup *s, const struct setup_daemon *d)
 {
 	const char *address = setup_status_address(s, d->config);
 
-	return address != NULL ? http_get(address, "/readyz", SETUP_ASK_MS, NULL) == 200
+	return address != NULL ? http_get(address, "/readyz", SETUP_ASK_MS) == 200
 	                       : setup_unit_is(s, "is-active", d->unit);
 }
 

@@ -63,7 +63,7 @@ static bool member_is_back(const struct awaited *w, const struct cluster *c, con
 	    !config_has_word(w->config, "sync_remote", bytes_of(m->name)))
 		return fault_set(why, FAULT_TRANSIENT, "%s is still behind", m->name);
 	admin = m->at.at[SERVICE_ADMIN];
-	return admin[0] == '\0' || http_get(admin, "/readyz", WAIT_ASK_MS, NULL) == 200 ||
+	return admin[0] == '\0' || http_get(admin, "/readyz", WAIT_ASK_MS) == 200 ||
 	       fault_set(why, FAULT_TRANSIENT, "%s is not ready: see http://%s/", m->name, admin);
 }
 
@@ -118,7 +118,7 @@ static bool await_ready(const struct config *config, uint64_t seconds, struct fa
 
 	if (address == NULL)
 		return false;
-	while ((code = http_get(address, "/readyz", WAIT_ASK_MS, NULL)) != 200 && pause_until_next_try(end))
+	while ((code = http_get(address, "/readyz", WAIT_ASK_MS)) != 200 && pause_until_next_try(end))
 		continue;
 	if (code == 0)
 		(void)fault_set(why, FAULT_TRANSIENT, "no daemon answers at %s", address);

@@ -54,16 +54,10 @@ static bool ask_master(struct masters *m, const char *user, const char *server, 
 
 bool rules_support_lacks_field(const struct cluster_node *n, const char *field)
 {
-	const char *address = n->at.at[SERVICE_ADMIN];
-	struct buffer text = { 0 };
-	json_t *status = NULL;
-	bool is_old;
+	json_t *status = n->is_up ? http_get_status_page(n->at.at[SERVICE_ADMIN], STATUS_TIMEOUT_MS) : NULL;
+	const bool is_old = status != NULL && json_object_get(status, field) == NULL;
 
-	if (n->is_up && address[0] != '\0' && http_get(address, "/status.json", STATUS_TIMEOUT_MS, &text) == 200)
-		status = json_loadb((const char *)text.p, text.n, 0, NULL);
-	is_old = status != NULL && json_object_get(status, field) == NULL;
 	json_decref(status);
-	buffer_fini(&text);
 	return is_old;
 }
 

@@ -78,17 +78,13 @@ static bool are_parts_proved(struct setup *s, struct path_wait *w, const json_t 
 
 static bool is_path_proved(struct setup *s, struct path_wait *w, struct fault *why)
 {
-	struct buffer body = { 0 };
-	json_t *status = http_get(w->address, "/status.json", PATH_ASK_MS, &body) == 200
-	                         ? json_loadb((const char *)body.p, body.n, 0, NULL)
-	                         : NULL;
+	json_t *status = http_get_status_page(w->address, PATH_ASK_MS);
 	const json_t *path = json_object_get(status, "mail_path");
 	const bool ok = json_integer_value(json_object_get(path, "list_changed_us")) == w->list_changed_us
 	                        ? are_parts_proved(s, w, json_object_get(path, "parts"), why)
 	                        : fault_set(why, FAULT_OPERATOR, "the frontend has not checked it");
 
 	json_decref(status);
-	buffer_fini(&body);
 	return ok;
 }
 
@@ -111,7 +107,7 @@ static bool await_path_proof(struct setup *s, const struct config *frontend, str
 		               .has_other_hosts = config_word(frontend, "admin_networks", 1, &second_host) };
 
 	if (w.address == NULL || !setup_exists(config_string(frontend, "mail_programs_file")) ||
-	    (w.has_other_hosts && http_get(w.address, "/readyz", PATH_ASK_MS, NULL) != 200))
+	    (w.has_other_hosts && http_get(w.address, "/readyz", PATH_ASK_MS) != 200))
 		return true;
 	if (!request_path_check(s, config_string(frontend, "mail_programs_file"), &w, why))
 		return false;

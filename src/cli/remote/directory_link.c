@@ -244,9 +244,9 @@ static void send_call_commands(struct directory_call *call)
 	for (; call->sent < call->count && call->unanswered < MAX_UNANSWERED_COMMANDS; call->unanswered++) {
 		const struct directory_command *c = &call->commands[call->sent++];
 
-		/* A command may use a backend's account. From that account, the directory takes LIST and a later NOOP
-		 * for a complete report of the server's mailboxes, as Cyrus makes it. */
-		if (strcmp(c->word, "LIST") == 0)
+		/* A command may use a backend's account. The directory takes the LIST of that server and a later NOOP
+		 * for a complete report of its mailboxes, as Cyrus makes it. */
+		if (strcmp(c->word, "LIST") == 0 && c->count > 0)
 			l->must_close = true;
 		(void)mupdate_client_send(l->client, c->word, c->args, c->count, pass_record, on_call_answer, call);
 	}

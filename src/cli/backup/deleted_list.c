@@ -5,8 +5,6 @@
 #include <stdlib.h>
 
 #include "arena_grow.h"
-#include "imap_lex.h"
-#include "imap_writer.h"
 
 struct deleted_query {
 	struct deleted_list *list;
@@ -15,20 +13,19 @@ struct deleted_query {
 };
 
 /* "* STATUS name (MESSAGES 3 SIZE 1234)" */
-static void read_deleted_status(void *arg, struct bytes line)
+static void read_deleted_status(void *arg, const struct imap_value *word)
 {
 	const struct deleted_query *q = arg;
 	struct deleted_list *l = q->list;
 	struct arena *a = &l->masters.arena;
-	struct cursor c = cursor_of(line);
-	struct deleted_mailbox k = { .server = q->server, .owner = "" };
+	const struct imap_value *items = imap_value_after(word, 2);
+	struct deleted_mailbox k = { .server = q->server, .owner = "", .external = imap_value_text(word->next) };
 	struct buffer internal = { 0 };
 	struct fault why;
 
-	if (cursor_take_nocase(&c, BYTES_LIT("* STATUS ")) && imap_take_astring(&c, a, &k.external, &why) &&
-	    cursor_take_nocase(&c, BYTES_LIT(" (MESSAGES ")) && imap_take_number(&c, UINT64_MAX, &k.messages, &why) &&
-	    cursor_take_nocase(&c, BYTES_LIT(" SIZE ")) && imap_take_number(&c, UINT64_MAX, &k.size, &why) &&
-	    names_to_internal(&l->names, k.external, &internal, &why)) {
+	if (imap_value_is(word, "STATUS") && names_to_internal(&l->names, k.external, &internal, &why)) {
+		k.messages = imap_value_number(imap_value_get(items, "MESSAGES"), UINT64_MAX);
+		k.size = imap_value_number(imap_value_get(items, "SIZE"), UINT64_MAX);
 		k.external = arena_copy(a, k.external);
 		k.internal = arena_copy(a, buffer_bytes(&internal));
 		if (names_is_deleted(k.internal, &k.name, &k.time) && !names_is_stale(k.internal, NULL) &&
@@ -45,7 +42,7 @@ static bool list_deleted_at(struct deleted_query *q, struct fault *why)
 {
 	struct names *names = &q->list->names;
 	struct imap_client *master = masters_client(&q->list->masters, bytes_of(q->server), why);
-	struct buffer pattern = { 0 }, command = { 0 };
+	struct buffer pattern = { 0 };
 	struct bytes name = q->root;
 	bool ok;
 
@@ -60,12 +57,9 @@ static bool list_deleted_at(struct deleted_query *q, struct fault *why)
 	/* After "DELETED" a leading '*' is shown as its substitute, which also changes the encoding of what follows. */
 	pattern.n = bytes_find(buffer_bytes(&pattern), '*');
 	buffer_add_u8(&pattern, '*');
-	buffer_add_str(&command, "LIST \"\" ");
-	imap_write_string(&command, buffer_bytes(&pattern), true);
-	buffer_add_str(&command, " RETURN (STATUS (MESSAGES SIZE))");
-	ok = imap_client_run(master, buffer_bytes(&command), read_deleted_status, q, why);
+	ok = imap_admin_ask(master, "LIST \"\" ? RETURN (STATUS (MESSAGES SIZE))",
+	                    (struct bytes[]){ buffer_bytes(&pattern) }, read_deleted_status, q, why);
 	buffer_fini(&pattern);
-	buffer_fini(&command);
 	return ok;
 }
 

@@ -2,7 +2,6 @@
 #include "expunged_list.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "arena_grow.h"
 #include "imap_lex.h"

@@ -1,7 +1,6 @@
 /* restore_folder.c - a new folder inherits its parent's rights, which may be wider than its own were. So it is prepared
  * under a temporary name and renamed when it has the right ones; only then does it get messages. An INBOX, which starts
  * with its owner's rights alone, is created directly. */
-#include <string.h>
 
 #include <xxhash.h>
 

@@ -1,5 +1,4 @@
 /* restore_settings.c - scripts and quotas are set by the administrator, and subscriptions in the user's name. */
-#include <string.h>
 
 #include "hidden_names.h"
 #include "restore_private.h"

@@ -1,7 +1,6 @@
 /* restore_typed.c - IMAP cannot reach a mailbox that is not for mail, so it is sent by Cyrus's replication protocol.
  * The messages are uploaded one by one, and then one command describes the mailbox. */
 #include <openssl/sha.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "body.h"

@@ -2,7 +2,6 @@
 #include "undelete_mailboxes.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "kept_mail.h"
 #include "location.h"

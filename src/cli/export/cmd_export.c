@@ -8,7 +8,6 @@
 #include "export_account.h"
 #include "export_fetch.h"
 #include "imap_lex.h"
-#include "imap_writer.h"
 #include "names.h"
 #include "tree_home.h"
 #include "user_data.h"
@@ -56,48 +55,32 @@ static void note_subscribed(struct exporting *e, struct bytes name)
 		(void)printf("left out: the subscription to %.*s\n", BYTES_FMT(name));
 }
 
-static void note_exported_name(void *arg, struct bytes line)
+static void note_exported_name(void *arg, const struct imap_value *word)
 {
 	struct exporting *e = arg;
-	const struct bytes head = bytes_sub(line, 0, bytes_find(line, ')'));
-	const bool is_lsub = bytes_starts_nocase(line, BYTES_LIT("* LSUB "));
-	struct cursor c = cursor_of(bytes_from(line, head.n + 2));
-	struct bytes name;
+	const struct bytes name = imap_value_text(imap_value_after(word, 3));
 
-	if ((!is_lsub && !bytes_starts_nocase(line, BYTES_LIT("* LIST "))) ||
-	    !imap_take_nstring(&c, &e->arena, &name, &e->files.why) || !imap_take_space(&c, &e->files.why) ||
-	    !imap_take_astring(&c, &e->arena, &name, &e->files.why))
-		return;
-	if (is_lsub)
+	if (imap_value_is(word, "LSUB"))
 		note_subscribed(e, name);
-	else if (is_exported(e, name) && bytes_search_lower(head, BYTES_LIT("\\noselect")) == head.n &&
-	         bytes_search_lower(head, BYTES_LIT("\\nonexistent")) == head.n)
+	else if (imap_value_is(word, "LIST") && is_exported(e, name) && imap_admin_is_selectable(word->next))
 		buffer_add_bytes32(&e->mailboxes, name);
 }
 
-static void note_exported_script(void *arg, struct bytes line)
+static void note_exported_script(void *arg, const struct imap_value *word)
 {
 	struct exporting *e = arg;
-	struct cursor c = cursor_of(line);
-	struct bytes name, text;
+	const struct imap_value *text = imap_value_after(word, 2);
 
-	if (cursor_take_nocase(&c, BYTES_LIT("* XSCRIPT ")) && imap_take_astring(&c, &e->arena, &name, &e->files.why) &&
-	    imap_take_space(&c, &e->files.why) && imap_take_astring(&c, &e->arena, &text, &e->files.why))
-		export_script(&e->files, name, text, bytes_equal_str(cursor_rest(&c), " ACTIVE"));
+	if (imap_value_is(word, "XSCRIPT") && text != NULL)
+		export_script(&e->files, word->next->text, text->text, imap_value_is(text->next, "ACTIVE"));
 }
 
-/* Send VERB, and ARGUMENT unless that is empty. */
-static void ask_for_export(struct exporting *e, struct imap_client *k, const char *verb, struct bytes argument,
-                           imap_untagged_fn *fn)
+/* Send FORM (imap_admin_ask()), unless the export has failed. */
+static void ask_for_export(struct exporting *e, struct imap_client *k, const char *form, struct bytes argument,
+                           imap_values_fn *fn)
 {
-	struct buffer command = { 0 };
-
-	buffer_add_str(&command, verb);
-	if (argument.n > 0)
-		imap_write_string(&command, argument, true);
 	if (export_is_ok(&e->files))
-		(void)imap_client_run(k, buffer_bytes(&command), fn, e, &e->files.why);
-	buffer_fini(&command);
+		(void)imap_admin_ask(k, form, &argument, fn, e, &e->files.why);
 }
 
 static void export_mailboxes(struct exporting *e, struct imap_client *k, const char *pattern)
@@ -105,7 +88,7 @@ static void export_mailboxes(struct exporting *e, struct imap_client *k, const c
 	struct bytes name;
 	struct cursor c;
 
-	ask_for_export(e, k, "LIST \"\" ", bytes_of(pattern), note_exported_name);
+	ask_for_export(e, k, "LIST \"\" ?", bytes_of(pattern), note_exported_name);
 	if (export_is_ok(&e->files) && e->mailboxes.n == 0)
 		(void)fault_set(&e->files.why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(e->top));
 	c = cursor_of(buffer_bytes(&e->mailboxes));
@@ -141,7 +124,7 @@ static void export_kind(struct user_export *x, enum user_data kind)
 			(void)printf("%.*s", BYTES_FMT(collections));
 		break;
 	case USER_SCRIPTS:
-		ask_for_export(e, x->home->asker, "XSCRIPTS ", buffer_bytes(&x->home->name), note_exported_script);
+		ask_for_export(e, x->home->asker, "XSCRIPTS ?", buffer_bytes(&x->home->name), note_exported_script);
 		break;
 	case USER_SUBSCRIPTIONS:
 		ask_for_export(e, x->client, "LSUB \"\" *", BYTES_NONE, note_exported_name);

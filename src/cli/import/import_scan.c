@@ -3,7 +3,6 @@
  * expunged because of a list that is too short. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "import_private.h"
 

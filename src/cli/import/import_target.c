@@ -1,7 +1,6 @@
 /* import_target.c - finding the user's backend, and what plain IMAP does there. The import acts as the user, since
  * \Seen and subscriptions are each reader's own. */
 #include <pthread.h>
-#include <string.h>
 
 #include "import_private.h"
 

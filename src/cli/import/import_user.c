@@ -1,7 +1,6 @@
 /* import_user.c - one user: INBOX, the other folders, views, folders that are gone, settings. A folder that fails is
  * reported and the others go on. If the backend is lost, the user is begun again at its next master. */
 #include <poll.h>
-#include <string.h>
 
 #include "import_private.h"
 

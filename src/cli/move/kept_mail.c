@@ -3,11 +3,9 @@
 #include "kept_mail.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "arena_grow.h"
 #include "imap_lex.h"
-#include "imap_writer.h"
 #include "location.h"
 #include "names.h"
 
@@ -102,19 +100,9 @@ static bool remove_kept(struct masters *m, const struct kept_row *row, struct fa
 static bool fetch_kept(struct masters *m, const struct kept_row *row, struct location to, struct fault *why)
 {
 	const struct bytes words[] = { row->name, to.partition, row->server, row->partition };
-	struct buffer command = { 0 };
-	bool ok;
 
-	buffer_add_str(&command, "XKEPT \"FETCH\"");
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
-		buffer_add_u8(&command, ' ');
-		imap_write_string(&command, words[i], true);
-	}
-	buffer_add_u8(&command, '\0');
-	ok = imap_admin_run(m->config, masters_address(m, to.server), (const char *)command.p, FETCH_MS, NULL, NULL,
-	                    why);
-	buffer_fini(&command);
-	return ok;
+	return imap_admin_ask_once(m->config, masters_address(m, to.server), FETCH_MS, "XKEPT \"FETCH\" ? ? ? ?", words,
+	                           NULL, NULL, why);
 }
 
 static bool move_kept_row(struct masters *m, const struct kept_row *row, struct location to, struct fault *why)

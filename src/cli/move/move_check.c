@@ -1,8 +1,6 @@
 /* move_check.c - the source is asked with XFERCHECK. */
 #include "move_check.h"
 
-#include "imap_lex.h"
-#include "imap_writer.h"
 #include "tree_home.h"
 
 struct misfits {
@@ -10,38 +8,30 @@ struct misfits {
 	size_t refusals;
 };
 
-static void print_misfit(void *arg, struct bytes line)
+static void print_misfit(void *arg, const struct imap_value *word)
 {
 	struct misfits *m = arg;
-	struct cursor c = cursor_of(line);
-	const bool refuses = cursor_take_nocase(&c, BYTES_LIT("* XFERCHECK REFUSED "));
-	struct arena a = { 0 };
-	struct bytes text;
-	struct fault why;
+	const bool refuses = imap_value_is(word->next, "REFUSED");
+	const struct bytes text = imap_value_text(imap_value_after(word, 2));
 
-	if ((refuses || cursor_take_nocase(&c, BYTES_LIT("* XFERCHECK LOST "))) &&
-	    imap_take_string(&c, &a, &text, &why)) {
-		PRINTER_ROW(m->out, cell_bool(refuses), cell_text(text));
-		printer_text(m->out, "%s: %.*s\n", refuses ? "in the way" : "left out", BYTES_FMT(text));
-	}
+	if (!imap_value_is(word, "XFERCHECK") || !(refuses || imap_value_is(word->next, "LOST")))
+		return;
+	PRINTER_ROW(m->out, cell_bool(refuses), cell_text(text));
+	printer_text(m->out, "%s: %.*s\n", refuses ? "in the way" : "left out", BYTES_FMT(text));
 	m->refusals += refuses;
-	arena_fini(&a);
 }
 
 static bool ask_what_fits(const struct config *config, struct bytes root, struct misfits *m, struct fault *why)
 {
 	struct tree_home home = { 0 };
-	struct buffer command = { 0 };
 	bool ok = tree_home_open(&home, config, root, why);
 
 	if (ok) {
 		printer_text(m->out,
 		             "new at Cyrus: the EMAILIDs and THREADIDs of messages that did not come from there\n");
-		buffer_add_str(&command, "XFERCHECK ");
-		imap_write_string(&command, buffer_bytes(&home.name), true);
-		ok = imap_client_run(home.asker, buffer_bytes(&command), print_misfit, m, why);
+		ok = imap_admin_ask(home.asker, "XFERCHECK ?", (struct bytes[]){ buffer_bytes(&home.name) },
+		                    print_misfit, m, why);
 	}
-	buffer_fini(&command);
 	tree_home_close(&home);
 	return ok;
 }

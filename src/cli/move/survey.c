@@ -11,7 +11,6 @@
 #include "cluster.h"
 #include "drained_servers.h"
 #include "imap_admin.h"
-#include "imap_lex.h"
 #include "location.h"
 #include "names.h"
 
@@ -67,31 +66,24 @@ struct asked {
 };
 
 /* * STATUS name (SIZE 1234) */
-static void add_size(void *arg, struct bytes line)
+static void add_size(void *arg, const struct imap_value *word)
 {
 	struct asked *q = arg;
-	struct cursor c = cursor_of(line);
-	struct arena a = { 0 };
+	const struct bytes name = imap_value_text(word->next);
 	struct buffer internal = { 0 }, encoded = { 0 };
 	struct survey_part *p;
-	struct bytes name;
 	struct fault why;
-	uint64_t n;
 
-	if (!cursor_take_nocase(&c, BYTES_LIT("* STATUS ")) || !imap_take_astring(&c, &a, &name, &why)) {
-		arena_fini(&a);
+	if (!imap_value_is(word, "STATUS"))
 		return;
-	}
 	q->names.virt = bytes_find(name, '@') < name.n;
-	if (cursor_take_nocase(&c, BYTES_LIT(" (SIZE ")) && imap_take_number(&c, UINT64_MAX, &n, &why) &&
-	    names_to_internal(&q->names, name, &internal, &why) &&
+	if (names_to_internal(&q->names, name, &internal, &why) &&
 	    ((p = part_of(q->survey, buffer_bytes(&internal), bytes_of(q->server), false)) != NULL ||
 	     (p = part_of(q->survey, names_encode_owner(buffer_bytes(&internal), &encoded), bytes_of(q->server),
 	                  false)) != NULL))
-		p->bytes += n;
+		p->bytes += imap_value_number(imap_value_get(imap_value_after(word, 2), "SIZE"), UINT64_MAX);
 	buffer_fini(&encoded);
 	buffer_fini(&internal);
-	arena_fini(&a);
 }
 
 static bool ask_sizes(struct survey *s, const struct config *config, const char *server, const struct services *at,
@@ -102,7 +94,7 @@ static bool ask_sizes(struct survey *s, const struct config *config, const char 
 	bool ok;
 
 	q.names.default_domain = NULL;
-	ok = a != NULL && imap_client_run(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
+	ok = a != NULL && imap_client_query(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
 	imap_client_free(&a);
 	return ok;
 }

@@ -1,6 +1,7 @@
 /* imap_admin.c - the administrator's account and the rules for TLS, from a tool's configuration. */
 #include "imap_admin.h"
 
+#include "imap_writer.h"
 #include "net_address.h"
 
 #define ADMIN_CONNECT_MS 5000
@@ -115,14 +116,55 @@ struct imap_client *imap_admin_at_frontend(const struct config *config, const st
 	return NULL;
 }
 
-bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,
-                    imap_untagged_fn *untagged, void *arg, struct fault *why)
+bool imap_admin_ask(struct imap_client *c, const char *form, const struct bytes *strings, imap_values_fn *fn, void *arg,
+                    struct fault *why)
 {
-	struct imap_client *c = new_admin_client(config, at, (uint64_t)timeout_ms, why);
-	const bool ok = c != NULL && imap_client_run(c, bytes_of(command), untagged, arg, why);
+	struct buffer command = { 0 };
+	bool ok;
+
+	for (; *form != '\0'; form++) {
+		if (*form == '?')
+			imap_write_string(&command, *strings++, true);
+		else
+			buffer_add_u8(&command, (uint8_t)*form);
+	}
+	ok = imap_client_query(c, buffer_bytes(&command), fn, arg, why);
+	buffer_fini(&command);
+	return ok;
+}
+
+bool imap_admin_ask_once(const struct config *config, const struct services *at, uint64_t timeout_ms, const char *form,
+                         const struct bytes *strings, imap_values_fn *fn, void *arg, struct fault *why)
+{
+	struct imap_client *c = new_admin_client(config, at, timeout_ms, why);
+	const bool ok = c != NULL && imap_admin_ask(c, form, strings, fn, arg, why);
 
 	imap_client_free(&c);
 	return ok;
+}
+
+bool imap_admin_ask_scripts(struct imap_client *c, struct bytes user, imap_values_fn *fn, void *arg, struct fault *why)
+{
+	struct buffer inbox = { 0 };
+	char separator;
+	bool ok;
+
+	if (!imap_client_separator(c, &separator, why))
+		return false;
+	buffer_addf(&inbox, "user%c", separator);
+	names_encode_user(user, &inbox);
+	ok = imap_admin_ask(c, "XSCRIPTS ?", (struct bytes[]){ buffer_bytes(&inbox) }, fn, arg, why);
+	buffer_fini(&inbox);
+	return ok;
+}
+
+bool imap_admin_is_selectable(const struct imap_value *attributes)
+{
+	for (const struct imap_value *v = imap_value_first(attributes); v != NULL; v = v->next) {
+		if (imap_value_is(v, "\\Noselect") || imap_value_is(v, "\\NonExistent"))
+			return false;
+	}
+	return true;
 }
 
 static void note_owner_seen(void *arg, struct bytes response)

@@ -28,9 +28,16 @@ void imap_admin_set_patience(uint64_t ms);
  * hierarchy separator. Unless that is NUL at first, frontends with another one are skipped. */
 struct imap_client *imap_admin_at_frontend(const struct config *config, const struct cluster *c, char *separator,
                                            struct fault *why);
-/* Run one COMMAND on a connection of its own, and wait at most TIMEOUT_MS at a time. */
-bool imap_admin_run(const struct config *config, const struct services *at, const char *command, long timeout_ms,
-                    imap_untagged_fn *untagged, void *arg, struct fault *why);
+/* Like imap_client_query(), for the command FORM. Each '?' in it stands for the next of STRINGS, which is quoted. */
+bool imap_admin_ask(struct imap_client *c, const char *form, const struct bytes *strings, imap_values_fn *fn, void *arg,
+                    struct fault *why);
+/* The same on a connection of its own, which waits at most TIMEOUT_MS at a time. */
+bool imap_admin_ask_once(const struct config *config, const struct services *at, uint64_t timeout_ms, const char *form,
+                         const struct bytes *strings, imap_values_fn *fn, void *arg, struct fault *why);
+/* Send XSCRIPTS for USER. */
+bool imap_admin_ask_scripts(struct imap_client *c, struct bytes user, imap_values_fn *fn, void *arg, struct fault *why);
+/* Whether a mailbox with these ATTRIBUTES of a LIST response can be opened. */
+bool imap_admin_is_selectable(const struct imap_value *attributes);
 /* From now on \Seen is that of each mailbox's owner, not the administrator's. *IS_CERTAIN_R is false if the daemon does
  * not support that. */
 bool imap_admin_use_owner_seen(struct imap_client *c, bool *is_certain_r, struct fault *why);

@@ -1,8 +1,6 @@
 /* master_call.c - each attempt of a call looks for the user's server and its master again. */
 #include "master_call.h"
 
-#include <string.h>
-
 #include "clock.h"
 #include "location.h"
 #include "names.h"

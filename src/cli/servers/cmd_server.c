@@ -1,10 +1,8 @@
 /* cmd_server.c - `roost server forget SERVER --yes`: the directory forgets the mailboxes of a server that is lost for
  * good, so that their users can have new ones, or restored ones, on others. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "arena_grow.h"
 #include "cluster.h"
 #include "command.h"
@@ -12,7 +10,6 @@
 #include "drained.h"
 #include "registry_remote.h"
 #include "site_naming.h"
-#include "location.h"
 
 #define LIST_MS 600000
 #define ASK_MS 60000

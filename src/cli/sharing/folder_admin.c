@@ -153,15 +153,13 @@ static bool connect_to_frontend(struct folder_admin *f, struct fault *why)
 }
 
 /* Append the entries of an untagged ACL response in the form of acl.h. */
-static void read_acl_response(void *arg, struct bytes response)
+static void read_acl_response(void *arg, const struct imap_value *word)
 {
 	struct folder_admin *f = arg;
-	const struct imap_value *word, *v;
-	uint64_t number;
 
-	if (!imap_value_parse(response, &f->arena, &word, &number) || !imap_value_is(word, "ACL"))
+	if (!imap_value_is(word, "ACL"))
 		return;
-	for (v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next)
+	for (const struct imap_value *v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next)
 		buffer_addf(&f->acl, "%.*s\t%.*s\t", BYTES_FMT(v->text), BYTES_FMT(v->next->text));
 }
 
@@ -177,7 +175,7 @@ bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, con
 
 	if (f->imap == NULL && !connect_to_frontend(f, why))
 		return false;
-	if (imap_client_run(f->imap, bytes_of(command), read_acl_response, f, why))
+	if (imap_client_query(f->imap, bytes_of(command), read_acl_response, f, why))
 		return true;
 	if (imap_client_is_done(f->imap))
 		(void)fault_set(why, kind_of_refusal(f->imap->response.code, why->kind), "%.*s",

@@ -3,15 +3,12 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "arena_grow.h"
 #include "cluster.h"
 #include "cmd_sieve.h"
 #include "command.h"
 #include "imap_admin.h"
-#include "imap_lex.h"
-#include "imap_writer.h"
 #include "names.h"
 
 static const struct table_column script_columns[] = {
@@ -36,27 +33,12 @@ struct script_listing {
 	struct fault failure; /* why the active script cannot run */
 };
 
-/* The string behind START, in A. False: LINE is another response. */
-static bool read_script_response(struct bytes line, const char *start, struct arena *a, struct bytes *text_r)
-{
-	struct cursor c = cursor_of(line);
-	struct fault why;
-
-	if (!cursor_take_nocase(&c, bytes_of(start)) || !imap_take_astring(&c, a, text_r, &why))
-		return false;
-	*text_r = arena_copy(a, *text_r);
-	return true;
-}
-
-static void note_script_failure(void *arg, struct bytes line)
+static void note_script_failure(void *arg, const struct imap_value *word)
 {
 	struct script_listing *l = arg;
-	struct arena a = { 0 };
-	struct bytes text;
 
-	if (read_script_response(line, "* XCANNOTRUN ", &a, &text))
-		(void)fault_set(&l->failure, FAULT_CLIENT, "%.*s", BYTES_FMT(text));
-	arena_fini(&a);
+	if (imap_value_is(word, "XCANNOTRUN"))
+		(void)fault_set(&l->failure, FAULT_CLIENT, "%.*s", BYTES_FMT(imap_value_text(word->next)));
 }
 
 /* No line of the script can pass for one of the command's. */
@@ -70,59 +52,34 @@ static void print_indented_script(struct printer *out, struct bytes text)
 	}
 }
 
-static void print_script(void *arg, struct bytes line)
+static void print_script(void *arg, const struct imap_value *word)
 {
 	struct script_listing *l = arg;
-	struct cursor c = cursor_of(line);
-	struct bytes state, name, text;
-	struct arena a = { 0 };
-	struct fault why;
-	bool ok = cursor_take_nocase(&c, BYTES_LIT("* XSCRIPT ")) && imap_take_astring(&c, &a, &name, &why) &&
-	          cursor_take(&c, ' ') && imap_take_astring(&c, &a, &text, &why) && cursor_take(&c, ' ') &&
-	          imap_take_atom(&c, &state, &why);
+	const struct bytes name = imap_value_text(word->next), text = imap_value_text(imap_value_after(word, 2));
+	const bool is_active = imap_value_is(imap_value_after(word, 3), "ACTIVE");
 
-	note_script_failure(l, line);
-	if (ok && l->out == NULL) {
-		l->has_active |= bytes_equal_str(state, "ACTIVE");
-	} else if (ok && l->is_review) {
-		const bool is_active = bytes_equal_str(state, "ACTIVE");
+	note_script_failure(l, word);
+	if (!imap_value_is(word, "XSCRIPT"))
+		return;
+	if (l->out == NULL) {
+		l->has_active |= is_active;
+	} else if (l->is_review) {
 
 		PRINTER_ROW(l->out, cell_text(name), cell_bool(is_active),
 		            is_active ? cell_text(text) : cell_str(NULL));
 		printer_text(l->out, "script: %.*s%s\n", BYTES_FMT(name), is_active ? ", active" : "");
 		if (is_active)
 			print_indented_script(l->out, text);
-	} else if (ok && l->only == NULL) {
-		const bool is_active = bytes_equal_str(state, "ACTIVE");
+	} else if (l->only == NULL) {
 		const char *label = !is_active ? "no" : l->failure.kind != FAULT_NONE ? "fails" : "yes";
 
 		l->count++;
 		PRINTER_ROW(l->out, cell_str(label), cell_bool(is_active), cell_number(text.n), cell_text(name));
-	} else if (ok && bytes_equal_str(name, l->only)) {
+	} else if (bytes_equal_str(name, l->only)) {
 		l->count++;
 		printer_field(l->out, "text", cell_text(text));
 		printer_text(l->out, "%.*s", BYTES_FMT(text));
 	}
-	arena_fini(&a);
-}
-
-static bool ask_for_scripts(struct imap_client *asker, struct bytes user, imap_untagged_fn *answered,
-                            struct script_listing *l, struct fault *why)
-{
-	struct buffer inbox = { 0 }, command = { 0 };
-	char separator;
-	bool ok = imap_client_separator(asker, &separator, why);
-
-	if (ok) {
-		buffer_addf(&inbox, "user%c", separator);
-		names_encode_user(user, &inbox);
-		buffer_add_str(&command, "XSCRIPTS ");
-		imap_write_string(&command, buffer_bytes(&inbox), true);
-		ok = imap_client_run(asker, buffer_bytes(&command), answered, l, why);
-	}
-	buffer_fini(&inbox);
-	buffer_fini(&command);
-	return ok;
 }
 
 /* COLUMNS is NULL if no list is printed. */
@@ -139,7 +96,7 @@ static bool read_user_scripts(const struct config *config, const char *user, con
 	if (columns != NULL)
 		printer_list(l->out, "scripts", columns);
 	asker = imap_admin_at_frontend(config, &c, &separator, why);
-	ok = asker != NULL && ask_for_scripts(asker, bytes_of(user), print_script, l, why);
+	ok = asker != NULL && imap_admin_ask_scripts(asker, bytes_of(user), print_script, l, why);
 	imap_client_free(&asker);
 	cluster_fini(&c);
 	return ok;
@@ -198,21 +155,20 @@ struct failing_users {
 	struct bytes incomplete; /* why some may be missing */
 };
 
-static void note_failing_user(void *arg, struct bytes line)
+static void note_failing_user(void *arg, const struct imap_value *word)
 {
 	struct failing_users *f = arg;
-	struct bytes text;
+	const struct bytes text = arena_copy(&f->arena, imap_value_text(word->next));
 
-	if (read_script_response(line, "* XINCOMPLETE ", &f->arena, &text))
+	if (imap_value_is(word, "XINCOMPLETE")) {
 		f->incomplete = text;
-	if (read_script_response(line, "* XFAILINGENTRY ", &f->arena, &text)) {
+	} else if (imap_value_is(word, "XFAILINGENTRY")) {
 		PRINTER_ROW(f->out, cell_str(NULL), cell_text(text));
 		printer_text(f->out, "%.*s\n", BYTES_FMT(text));
+	} else if (imap_value_is(word, "XFAILING")) {
+		f->at = arena_grow(&f->arena, f->at, f->count, &f->cap, sizeof(*f->at));
+		f->at[f->count++] = text;
 	}
-	if (!read_script_response(line, "* XFAILING ", &f->arena, &text))
-		return;
-	f->at = arena_grow(&f->arena, f->at, f->count, &f->cap, sizeof(*f->at));
-	f->at[f->count++] = text;
 }
 
 static int compare_failing_users(const void *a, const void *b)
@@ -225,7 +181,7 @@ static bool print_failing_users(const struct config *config, const struct servic
 {
 	struct failing_users f = { .out = out };
 	struct imap_client *asker = imap_admin_open(config, master, NULL, why);
-	bool ok = asker != NULL && imap_client_run(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
+	bool ok = asker != NULL && imap_client_query(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
 
 	if (f.count > 0)
 		qsort(f.at, f.count, sizeof(*f.at), compare_failing_users);
@@ -233,7 +189,7 @@ static bool print_failing_users(const struct config *config, const struct servic
 		struct script_listing l = { .count = 0 };
 
 		/* A refusal means that the user has just been moved or deleted. */
-		ok = ask_for_scripts(asker, f.at[i], note_script_failure, &l, why) || imap_client_is_done(asker);
+		ok = imap_admin_ask_scripts(asker, f.at[i], note_script_failure, &l, why) || imap_client_is_done(asker);
 		if (l.failure.kind != FAULT_NONE) {
 			PRINTER_ROW(out, cell_text(f.at[i]), cell_str(l.failure.what));
 			printer_text(out, "%.*s: %s\n", BYTES_FMT(f.at[i]), l.failure.what);

@@ -8,8 +8,6 @@
 #include "cluster.h"
 #include "command.h"
 #include "imap_admin.h"
-#include "imap_lex.h"
-#include "imap_writer.h"
 #include "net_probe.h"
 #include "registry_remote.h"
 #include "user_name.h"
@@ -37,27 +35,23 @@ struct session_list {
 };
 
 /* "* XSESSION protocol user address began server mailbox [client]" */
-static void print_session(void *arg, struct bytes line)
+static void print_session(void *arg, const struct imap_value *word)
 {
 	struct session_list *l = arg;
-	struct bytes word[6], client;
-	struct cursor c = cursor_of(line);
-	struct arena a = { 0 };
-	struct fault why;
+	const struct imap_value *client = imap_value_after(word, 7);
+	struct bytes field[6];
 	uint64_t began;
 	char text[UTC_TEXT] = "?";
-	bool ok = cursor_take_nocase(&c, BYTES_LIT("* XSESSION"));
 
-	for (size_t i = 0; ok && i < 6; i++)
-		ok = cursor_take(&c, ' ') && imap_take_astring(&c, &a, &word[i], &why);
-	if (ok && bytes_to_u64(word[3], INT64_MAX, &began))
+	if (!imap_value_is(word, "XSESSION") || imap_value_after(word, 6) == NULL)
+		return;
+	for (size_t i = 0; i < 6; i++)
+		field[i] = imap_value_after(word, i + 1)->text;
+	if (bytes_to_u64(field[3], INT64_MAX, &began))
 		utc_text((int64_t)began, UTC_READABLE, text);
-	if (ok)
-		PRINTER_ROW(l->out, cell_text(word[1]), cell_text(word[0]), cell_text(word[2]), cell_str(text),
-		            cell_str(l->frontend), cell_text(word[4]), cell_text(word[5]),
-		            cursor_take(&c, ' ') && imap_take_astring(&c, &a, &client, &why) ? cell_text(client)
-		                                                                             : cell_str(NULL));
-	arena_fini(&a);
+	PRINTER_ROW(l->out, cell_text(field[1]), cell_text(field[0]), cell_text(field[2]), cell_str(text),
+	            cell_str(l->frontend), cell_text(field[4]), cell_text(field[5]),
+	            client != NULL ? cell_text(client->text) : cell_str(NULL));
 }
 
 /* Nothing is known of a frontend whose address now leads to another. */
@@ -85,8 +79,10 @@ static bool may_be_asked(const struct cluster *c, const struct cluster_node *f)
 }
 
 /* Ask each frontend that runs. Those that cannot be asked are named, and the others are asked all the same. */
-static int ask_frontends(const struct args *a, const char *command)
+static int request_sessions(const struct args *a, const char *user, bool is_end)
 {
+	const struct bytes words[] = { bytes_of(is_end ? "END" : "LIST"), bytes_of(user) };
+	const char *form = user != NULL ? "XSESSIONS ? ?" : "XSESSIONS ?";
 	const struct config *config = a->config;
 	struct session_list l = { .out = a->out };
 	struct cluster c;
@@ -100,29 +96,14 @@ static int ask_frontends(const struct args *a, const char *command)
 		const struct cluster_node *f = &c.fronts[i];
 
 		l.frontend = f->name;
-		if (!may_be_asked(&c, f) || imap_admin_run(config, &f->at, command, ASK_MS, print_session, &l, &why))
+		if (!may_be_asked(&c, f) ||
+		    imap_admin_ask_once(config, &f->at, ASK_MS, form, words, print_session, &l, &why))
 			continue;
 		why.kind = FAULT_TRANSIENT; /* a frontend of an earlier release refuses the API's account */
 		(void)fault_context(&why, "the sessions at %s cannot be reached", f->name);
 		status = command_failed(&why);
 	}
 	cluster_fini(&c);
-	return status;
-}
-
-static int request_sessions(const struct args *a, const char *user, bool is_end)
-{
-	struct buffer command = { 0 };
-	int status;
-
-	buffer_add_str(&command, is_end ? "XSESSIONS \"END\"" : "XSESSIONS \"LIST\"");
-	if (user != NULL) {
-		buffer_add_u8(&command, ' ');
-		imap_write_string(&command, bytes_of(user), true);
-	}
-	buffer_add_u8(&command, '\0');
-	status = ask_frontends(a, (const char *)command.p);
-	buffer_fini(&command);
 	return status;
 }
 

@@ -13,8 +13,6 @@
 #include "command.h"
 #include "hidden_names.h"
 #include "imap_admin.h"
-#include "imap_lex.h"
-#include "imap_writer.h"
 #include "last_logins.h"
 #include "location.h"
 #include "mailbox_type.h"
@@ -317,14 +315,10 @@ struct shown {
 	struct buffer unavailable; /* the mailboxes without a STATUS, each followed by a NUL */
 };
 
-/* The number behind the word ITEM. */
-static uint64_t status_item(struct bytes line, const char *item)
+/* WORD is that of a STATUS response. */
+static uint64_t status_item(const struct imap_value *word, const char *item)
 {
-	struct cursor c = cursor_of(bytes_from(line, bytes_search(line, bytes_of(item)) + strlen(item)));
-	struct fault why;
-	uint64_t n;
-
-	return imap_take_number(&c, UINT64_MAX, &n, &why) ? n : 0;
+	return imap_value_number(imap_value_get(imap_value_after(word, 2), item), UINT64_MAX);
 }
 
 /* The pattern for a user of the default domain also matches the folders of namesakes in other domains. */
@@ -343,20 +337,13 @@ static void note_unavailable(struct shown *s)
 }
 
 /* * LIST (attributes) "/" name. A frontend leaves out the STATUS of a mailbox whose server does not answer. */
-static void note_listed(struct shown *s, struct bytes line)
+static void note_listed(struct shown *s, const struct imap_value *word)
 {
-	const struct bytes attributes = bytes_sub(line, 0, bytes_find(line, ')'));
-	struct cursor c = cursor_of(bytes_from(line, attributes.n + strlen(") \"/\" ")));
-	struct arena a = { 0 };
-	struct bytes name;
-	struct fault why;
+	const struct bytes name = imap_value_text(imap_value_after(word, 3));
 
 	note_unavailable(s);
-	if (bytes_search(attributes, BYTES_LIT("\\NonExistent")) == attributes.n &&
-	    bytes_search(attributes, BYTES_LIT("\\Noselect")) == attributes.n &&
-	    imap_take_astring(&c, &a, &name, &why) && !is_of_namesake(s, name))
+	if (imap_admin_is_selectable(word->next) && !is_of_namesake(s, name))
 		buffer_add(&s->listed, name);
-	arena_fini(&a);
 }
 
 static void print_unavailable(const struct shown *s)
@@ -375,55 +362,46 @@ static void print_unavailable(const struct shown *s)
 }
 
 /* * STATUS name (MESSAGES 3 UNSEEN 1 SIZE 1234) */
-static void hear_status(void *arg, struct bytes line)
+static void hear_status(void *arg, const struct imap_value *word)
 {
 	struct shown *s = arg;
-	struct cursor c = cursor_of(line);
-	struct arena a = { 0 };
+	const struct bytes name = imap_value_text(word->next);
 	struct buffer text = { 0 };
-	struct bytes name, rest;
-	struct fault why;
 
-	if (bytes_starts(line, BYTES_LIT("* LIST (")))
-		note_listed(s, line);
-	if (cursor_take(&c, '*') && cursor_take_nocase(&c, BYTES_LIT(" STATUS ")) &&
-	    imap_take_astring(&c, &a, &name, &why) && !is_of_namesake(s, name)) {
-		s->mailboxes++;
-		buffer_clear(&s->listed);
-		/* Not what stands in the name. */
-		rest = cursor_rest(&c);
-		s->messages += status_item(rest, "MESSAGES ");
-		s->bytes += status_item(rest, "SIZE ");
-		names_mutf7_to_utf8(name, &text);
-		PRINTER_ROW(s->out, cell_number(status_item(rest, "MESSAGES ")),
-		            cell_number(status_item(rest, "UNSEEN ")), cell_number(status_item(rest, "SIZE ")),
-		            cell_text(buffer_bytes(&text)));
-	}
+	if (imap_value_is(word, "LIST"))
+		note_listed(s, word);
+	if (!imap_value_is(word, "STATUS") || is_of_namesake(s, name))
+		return;
+	s->mailboxes++;
+	buffer_clear(&s->listed);
+	s->messages += status_item(word, "MESSAGES");
+	s->bytes += status_item(word, "SIZE");
+	names_mutf7_to_utf8(name, &text);
+	PRINTER_ROW(s->out, cell_number(status_item(word, "MESSAGES")), cell_number(status_item(word, "UNSEEN")),
+	            cell_number(status_item(word, "SIZE")), cell_text(buffer_bytes(&text)));
 	buffer_fini(&text);
-	arena_fini(&a);
 }
 
 /* * QUOTA root (STORAGE 12 1048576 MESSAGE 3 100000) */
-static void hear_quota(void *arg, struct bytes line)
+static void hear_quota(void *arg, const struct imap_value *word)
 {
 	struct shown *s = arg;
-	size_t at = bytes_rfind(line, '(');
 
-	if (bytes_starts(line, BYTES_LIT("* QUOTA ")) && at < line.n && line.n > at + 2)
-		buffer_add(&s->quotas, bytes_sub(line, at + 1, line.n - at - 2));
+	if (!imap_value_is(word, "QUOTA"))
+		return;
+	for (const struct imap_value *v = imap_value_first(imap_value_after(word, 2)); v != NULL; v = v->next)
+		buffer_addf(&s->quotas, "%.*s ", BYTES_FMT(v->text));
 }
 
-static void hear_session(void *arg, struct bytes line)
+static void hear_session(void *arg, const struct imap_value *word)
 {
-	struct shown *s = arg;
-
-	s->sessions += bytes_starts(line, BYTES_LIT("* XSESSION "));
+	((struct shown *)arg)->sessions += imap_value_is(word, "XSESSION");
 }
 
 static bool show_mailboxes(struct shown *s, struct fault *why)
 {
 	const struct bytes domain = user_name_domain(s->config, s->user);
-	struct buffer command = { 0 }, below = { 0 };
+	struct buffer below = { 0 };
 	bool ok;
 
 	if (!imap_admin_use_owner_seen(s->frontend, &s->has_owner_seen, why))
@@ -434,14 +412,9 @@ static bool show_mailboxes(struct shown *s, struct fault *why)
 	below.n -= bytes_ends(buffer_bytes(&below), domain) ? domain.n : 0;
 	buffer_addf(&below, "%c*%.*s", s->separator, BYTES_FMT(domain));
 	printer_list(s->out, "mailboxes", shown_mailbox_columns);
-	buffer_add_str(&command, "LIST \"\" (");
-	imap_write_string(&command, buffer_bytes(&s->root), true);
-	buffer_add_u8(&command, ' ');
-	imap_write_string(&command, buffer_bytes(&below), true);
+	ok = imap_admin_ask(s->frontend, "LIST \"\" (? ?) RETURN (STATUS (MESSAGES UNSEEN SIZE))",
+	                    (struct bytes[]){ buffer_bytes(&s->root), buffer_bytes(&below) }, hear_status, s, why);
 	buffer_fini(&below);
-	buffer_add_str(&command, ") RETURN (STATUS (MESSAGES UNSEEN SIZE))");
-	ok = imap_client_run(s->frontend, buffer_bytes(&command), hear_status, s, why);
-	buffer_fini(&command);
 	note_unavailable(s);
 	if (ok && s->mailboxes == 0 && s->unavailable.n > 0)
 		return fault_set(why, FAULT_TRANSIENT, "the server of %.*s does not answer; see roost status",
@@ -525,25 +498,18 @@ static void show_quotas(struct shown *s)
 static bool show_rest(struct shown *s, const struct cluster *c, struct fault *why)
 {
 	const struct names n = { .virt = bytes_find(s->user, '@') < s->user.n };
-	struct buffer command = { 0 }, inbox = { 0 };
-	bool ok;
+	const struct bytes root = buffer_bytes(&s->root);
+	struct buffer inbox = { 0 };
+	bool ok = imap_admin_ask(s->frontend, "GETQUOTAROOT ?", &root, hear_quota, s, why);
 
-	buffer_add_str(&command, "GETQUOTAROOT ");
-	imap_write_string(&command, buffer_bytes(&s->root), true);
-	ok = imap_client_run(s->frontend, buffer_bytes(&command), hear_quota, s, why);
-	buffer_clear(&command);
-	buffer_add_str(&command, "XSESSIONS \"LIST\" ");
-	imap_write_string(&command, s->user, true);
-	buffer_add_u8(&command, '\0');
 	for (size_t i = 0; ok && i < c->front_count; i++) {
 		struct fault one;
 
 		/* One of an earlier version does not know the command: the rest is shown all the same. */
-		if (c->fronts[i].is_up && !imap_admin_run(s->config, &c->fronts[i].at, (const char *)command.p, ASK_MS,
-		                                          hear_session, s, &one))
+		if (c->fronts[i].is_up && !imap_admin_ask_once(s->config, &c->fronts[i].at, ASK_MS,
+		                                               "XSESSIONS \"LIST\" ?", &s->user, hear_session, s, &one))
 			(void)command_failed(&one);
 	}
-	buffer_fini(&command);
 	if (!ok)
 		return false;
 	printer_text(s->out, "%9" PRIu64 " %9s %14" PRIu64 "  in all %zu\n\n", s->messages, "", s->bytes, s->mailboxes);

@@ -6,7 +6,6 @@
 #include "cluster.h"
 #include "command.h"
 #include "drained.h"
-#include "location.h"
 #include "missing.h"
 #include "registry_remote.h"
 #include "utc.h"

@@ -2,9 +2,7 @@
  * do not have the entry. */
 #include "last_logins.h"
 
-#include "arena.h"
-#include "imap_lex.h"
-#include "imap_writer.h"
+#include "imap_admin.h"
 #include "names.h"
 
 #define ENTRY "/shared/vendor/roost/lastlogin"
@@ -16,30 +14,25 @@ struct asking {
 };
 
 /* * METADATA user/fred (/shared/vendor/roost/lastlogin "2026-12-21T12:23:00Z") */
-static void hear_metadata(void *arg, struct bytes line)
+static void hear_metadata(void *arg, const struct imap_value *word)
 {
 	const struct asking *k = arg;
-	struct bytes prefix = buffer_bytes(&k->prefix), name, entry, when;
-	struct cursor c = cursor_of(line);
+	const struct bytes prefix = buffer_bytes(&k->prefix), name = imap_value_text(word->next);
+	const struct imap_value *when = imap_value_get(imap_value_after(word, 2), ENTRY);
 	struct buffer user = { 0 };
-	struct arena a = { 0 };
-	struct fault why;
 
-	if (cursor_take(&c, '*') && cursor_take_nocase(&c, BYTES_LIT(" METADATA ")) &&
-	    imap_take_astring(&c, &a, &name, &why) && bytes_starts(name, prefix) && cursor_take(&c, ' ') &&
-	    cursor_take(&c, '(') && imap_take_astring(&c, &a, &entry, &why) && bytes_equal_str(entry, ENTRY) &&
-	    cursor_take(&c, ' ') && imap_take_string(&c, &a, &when, &why)) {
-		names_mutf7_to_utf8(bytes_from(name, prefix.n), &user);
-		k->told(k->arg, buffer_bytes(&user), when);
-	}
+	if (!imap_value_is(word, "METADATA") || !bytes_starts(name, prefix) || when == NULL ||
+	    when->kind != IMAP_VALUE_TEXT)
+		return;
+	names_mutf7_to_utf8(bytes_from(name, prefix.n), &user);
+	k->told(k->arg, buffer_bytes(&user), when->text);
 	buffer_fini(&user);
-	arena_fini(&a);
 }
 
 bool last_logins_ask(struct imap_client *frontend, struct bytes user, last_login_fn *told, void *arg, struct fault *why)
 {
 	struct asking k = { .told = told, .arg = arg };
-	struct buffer command = { 0 }, pattern = { 0 };
+	struct buffer pattern = { 0 };
 	char separator;
 	bool ok = imap_client_separator(frontend, &separator, why);
 
@@ -47,13 +40,10 @@ bool last_logins_ask(struct imap_client *frontend, struct bytes user, last_login
 		buffer_addf(&k.prefix, "user%c", separator);
 		buffer_add(&pattern, buffer_bytes(&k.prefix));
 		names_encode_user(user.n > 0 ? user : BYTES_LIT("%"), &pattern);
-		buffer_add_str(&command, "LIST \"\" ");
-		imap_write_string(&command, buffer_bytes(&pattern), true);
-		buffer_add_str(&command, " RETURN (METADATA (" ENTRY "))");
-		ok = imap_client_run(frontend, buffer_bytes(&command), hear_metadata, &k, why);
+		ok = imap_admin_ask(frontend, "LIST \"\" ? RETURN (METADATA (" ENTRY "))",
+		                    (struct bytes[]){ buffer_bytes(&pattern) }, hear_metadata, &k, why);
 	}
 	buffer_fini(&k.prefix);
 	buffer_fini(&pattern);
-	buffer_fini(&command);
 	return ok;
 }

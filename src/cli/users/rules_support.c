@@ -6,10 +6,8 @@
 #include <string.h>
 
 #include "http_get.h"
-#include "imap_lex.h"
 #include "masters.h"
 #include "names.h"
-#include "words.h"
 
 #define STATUS_TIMEOUT_MS 1000
 
@@ -19,37 +17,26 @@ struct server_policy {
 };
 
 /* "* XRULES max-addresses [VACATION] [MTA]" */
-static void note_policy(void *arg, struct bytes line)
+static void note_policy(void *arg, const struct imap_value *word)
 {
 	struct server_policy *p = arg;
-	struct cursor c = cursor_of(line);
-	struct fault why;
 
-	if (!cursor_take_nocase(&c, BYTES_LIT("* XRULES ")) ||
-	    !imap_take_number(&c, UINT32_MAX, &p->max_addresses, &why))
+	if (!imap_value_is(word, "XRULES") || !bytes_to_u64(imap_value_text(word->next), UINT32_MAX, &p->max_addresses))
 		return;
 	p->is_reported = true;
-	p->allows_vacation = words_have(cursor_rest(&c), BYTES_LIT("VACATION"));
-	p->has_mta = words_have(cursor_rest(&c), BYTES_LIT("MTA"));
+	for (const struct imap_value *v = word->next; v != NULL; v = v->next) {
+		p->allows_vacation |= imap_value_is(v, "VACATION");
+		p->has_mta |= imap_value_is(v, "MTA");
+	}
 }
 
 static bool ask_master(struct masters *m, const char *user, const char *server, struct server_policy *p,
                        struct fault *why)
 {
 	struct imap_client *client = masters_client(m, bytes_of(server), why);
-	struct buffer inbox = { 0 };
-	struct bytes name;
-	char separator;
-	bool ok;
 
-	if (client == NULL || !imap_client_separator(client, &separator, why))
-		return false;
-	buffer_addf(&inbox, "user%c", separator);
-	names_encode_user(bytes_of(user), &inbox);
-	name = buffer_bytes(&inbox);
-	ok = masters_run(m, bytes_of(server), "XSCRIPTS", &name, 1, note_policy, p, why) || imap_client_is_too_old(why);
-	buffer_fini(&inbox);
-	return ok;
+	return client != NULL &&
+	       (imap_admin_ask_scripts(client, bytes_of(user), note_policy, p, why) || imap_client_is_too_old(why));
 }
 
 bool rules_support_lacks_field(const struct cluster_node *n, const char *field)

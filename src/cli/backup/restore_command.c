@@ -28,9 +28,9 @@ void restore_begin(struct restoring *r, const char *word)
 	imap_write_string(&r->command, buffer_bytes(&r->extern_name), true);
 }
 
-bool restore_send(struct restoring *r, imap_untagged_fn *untagged, void *arg, struct fault *why)
+bool restore_send(struct restoring *r, imap_values_fn *fn, void *arg, struct fault *why)
 {
-	return imap_client_run(r->to, buffer_bytes(&r->command), untagged, arg, why);
+	return imap_client_query(r->to, buffer_bytes(&r->command), fn, arg, why);
 }
 
 void restore_add_literal(struct buffer *to, struct bytes value)

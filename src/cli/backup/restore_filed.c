@@ -68,23 +68,23 @@ static void note_present_folder(void *arg, struct bytes name, struct bytes locat
 		buffer_add_bytes32(&s->mailboxes, name);
 }
 
-static void note_filed_copy(void *arg, struct bytes line)
+static void note_filed_copy(void *arg, const struct imap_value *word)
 {
 	struct filed_search *s = arg;
 	struct restoring *r = s->r;
-	const struct bytes id = restore_email_id_in(line);
+	const struct bytes id = restore_email_id_in(word);
 	struct filed_copy *copy;
 
 	if (id.n == 0)
 		return;
 	copy = arena_alloc(&r->id.arena, sizeof(*copy));
-	*copy = (struct filed_copy){ s->mailbox, (uint32_t)restore_uid_in(line), COPY_UNREAD,
+	*copy = (struct filed_copy){ s->mailbox, (uint32_t)restore_uid_in(word), COPY_UNREAD,
 		                     map_get(&r->filed.present, id) };
 	(void)map_put(&r->filed.present, id, copy);
 }
 
 /* Run COMMAND in MAILBOX. A refusal only means that its copies do not count. */
-static bool fetch_in_folder(struct filed_search *s, const char *command, imap_untagged_fn *fn, struct fault *why)
+static bool fetch_in_folder(struct filed_search *s, const char *command, imap_values_fn *fn, struct fault *why)
 {
 	struct restoring *r = s->r;
 	struct imap_limits *limits = &r->to->input.limits;
@@ -94,10 +94,10 @@ static bool fetch_in_folder(struct filed_search *s, const char *command, imap_un
 	restore_select_name(r, s->mailbox);
 	restore_begin(r, "EXAMINE");
 	if (!restore_send(r, NULL, NULL, why))
-		return imap_client_is_done(r->to) && bytes_equal_str(r->to->response.code, "NONEXISTENT");
+		return why->code == IMAP_ERROR_NONEXISTENT;
 	limits->literal = 0;
 	limits->skips_literals = true;
-	ok = imap_client_run(r->to, bytes_of(command), fn, s, why);
+	ok = imap_client_query(r->to, bytes_of(command), fn, s, why);
 	*limits = usual;
 	s->has_body = s->has_body && ok;
 	/* A server that finds damage in the middle of a large message can only close the connection. */
@@ -121,9 +121,9 @@ static bool count_both_trees(struct restoring *r, struct fault *why)
 	return ok;
 }
 
-static void note_readable_copy(void *arg, struct bytes line)
+static void note_readable_copy(void *arg, const struct imap_value *word)
 {
-	((struct filed_search *)arg)->has_body |= restore_email_id_in(line).n > 0;
+	((struct filed_search *)arg)->has_body |= restore_email_id_in(word).n > 0;
 }
 
 /* Only reading a message shows that it is intact. */

@@ -5,7 +5,6 @@
 #include <xxhash.h>
 
 #include "acl_words.h"
-#include "imap_lex.h"
 #include "imap_writer.h"
 #include "restore_private.h"
 
@@ -28,25 +27,19 @@ static bool has_same_rights(struct bytes acl, struct bytes who, struct bytes let
 }
 
 /* "* ACL name identifier rights identifier rights" */
-static void take_acl(void *arg, struct bytes line)
+static void take_acl(void *arg, const struct imap_value *word)
 {
 	struct identifiers *i = arg;
-	struct cursor c = cursor_of(line);
-	struct arena a = { 0 };
-	struct bytes word, rights;
-	struct fault why;
 
-	if (cursor_take_nocase(&c, BYTES_LIT("* ACL ")) && imap_take_astring(&c, &a, &word, &why)) {
-		while (cursor_take(&c, ' ') && imap_take_astring(&c, &a, &word, &why) && cursor_take(&c, ' ') &&
-		       imap_take_astring(&c, &a, &rights, &why)) {
-			i->equal += has_same_rights(i->acl, word, rights);
-			if (acl_get(i->acl, word) == 0) {
-				buffer_add(&i->others, word);
-				buffer_add_u8(&i->others, '\0');
-			}
+	if (!imap_value_is(word, "ACL"))
+		return;
+	for (const struct imap_value *v = imap_value_after(word, 2); v != NULL && v->next != NULL; v = v->next->next) {
+		i->equal += has_same_rights(i->acl, v->text, v->next->text);
+		if (acl_get(i->acl, v->text) == 0) {
+			buffer_add(&i->others, v->text);
+			buffer_add_u8(&i->others, '\0');
 		}
 	}
-	arena_fini(&a);
 }
 
 /* After SETACL was refused. The entry of a group that has been deleted would have no effect, and is left out. */
@@ -199,20 +192,15 @@ struct examined {
 	uint64_t uidvalidity, uidnext;
 };
 
-static void read_code(struct bytes line, struct bytes start, uint64_t *number_r)
-{
-	struct bytes rest = bytes_from(line, start.n);
-
-	if (bytes_starts(line, start))
-		(void)bytes_to_u64(bytes_sub(rest, 0, bytes_find(rest, ']')), UINT32_MAX, number_r);
-}
-
-static void read_examined(void *arg, struct bytes line)
+static void read_examined(void *arg, const struct imap_value *word)
 {
 	struct examined *e = arg;
+	const struct imap_value *code = imap_value_is(word, "OK") ? imap_value_first(word->next) : NULL;
 
-	read_code(line, BYTES_LIT("* OK [UIDVALIDITY "), &e->uidvalidity);
-	read_code(line, BYTES_LIT("* OK [UIDNEXT "), &e->uidnext);
+	if (imap_value_is(code, "UIDVALIDITY"))
+		e->uidvalidity = imap_value_number(imap_value_after(code, 1), UINT32_MAX);
+	else if (imap_value_is(code, "UIDNEXT"))
+		e->uidnext = imap_value_number(imap_value_after(code, 1), UINT32_MAX);
 }
 
 /* An account whose INBOX is missing gets it on its own server. */

@@ -22,44 +22,33 @@
 
 #define NOTED_UIDS 100
 
-uint64_t restore_uid_in(struct bytes line)
+uint64_t restore_uid_in(const struct imap_value *word)
 {
-	const size_t at = bytes_search(line, BYTES_LIT("UID "));
-	const struct bytes rest = at < line.n ? bytes_from(line, at + 4) : BYTES_NONE;
-	uint64_t uid = 0;
-	size_t n = 0;
-
-	while (n < rest.n && rest.p[n] >= '0' && rest.p[n] <= '9')
-		n++;
-	return bytes_to_u64(bytes_sub(rest, 0, n), UINT32_MAX, &uid) ? uid : 0;
+	return imap_value_is(word, "FETCH") ? imap_value_number(imap_value_get(word->next, "UID"), UINT32_MAX) : 0;
 }
 
-static void take_present_uid(void *arg, struct bytes line)
+static void take_present_uid(void *arg, const struct imap_value *word)
 {
-	const uint64_t uid = restore_uid_in(line);
+	const uint64_t uid = restore_uid_in(word);
 
 	if (uid != 0)
 		number_set_add(arg, uid);
 }
 
 /* "* 1 FETCH (UID 1 EMAILID (S...) BODY[] NIL)" */
-struct bytes restore_email_id_in(struct bytes line)
+struct bytes restore_email_id_in(const struct imap_value *word)
 {
-	const struct bytes word = BYTES_LIT("EMAILID (");
-	const size_t at = bytes_search(line, word);
-	const struct bytes rest = at < line.n ? bytes_from(line, at + word.n) : BYTES_NONE;
-
-	return bytes_sub(rest, 0, bytes_find(rest, ')'));
+	return imap_value_text(imap_value_first(imap_value_get(word->next, "EMAILID")));
 }
 
-static void take_id(void *arg, struct bytes line)
+static void take_id(void *arg, const struct imap_value *word)
 {
 	struct restoring *r = arg;
-	const struct bytes id = restore_email_id_in(line);
+	const struct bytes id = restore_email_id_in(word);
 
 	if (id.n == 0)
 		return;
-	number_set_add(&r->readable, restore_uid_in(line));
+	number_set_add(&r->readable, restore_uid_in(word));
 	(void)map_put(&r->there, id, (void *)((uintptr_t)map_get(&r->there, id) + 1));
 }
 
@@ -245,7 +234,7 @@ static bool fetch_readable(struct restoring *r, uint64_t from, struct fault *why
 
 	limits->literal = 0;
 	limits->skips_literals = true;
-	ok = imap_client_run(r->to, bytes_of(command), take_id, r, why);
+	ok = imap_client_query(r->to, bytes_of(command), take_id, r, why);
 	*limits = usual;
 	free(command);
 	if (!ok && imap_client_is_done(r->to) && bytes_equal_str(r->to->response.code, "UNAVAILABLE"))
@@ -305,7 +294,7 @@ static bool count_present(struct restoring *r, struct fault *why)
 {
 	struct number_set all = { 0 };
 	const bool ok = examine_present(r, why) &&
-	                imap_client_run(r->to, BYTES_LIT("UID FETCH 1:* (UID)"), take_present_uid, &all, why) &&
+	                imap_client_query(r->to, BYTES_LIT("UID FETCH 1:* (UID)"), take_present_uid, &all, why) &&
 	                find_readable(r, &all, why) && imap_client_run(r->to, BYTES_LIT("UNSELECT"), NULL, NULL, why);
 
 	number_set_fini(&all);

@@ -85,7 +85,7 @@ void restore_select_name(struct restoring *r, struct bytes internal);
 /* Begin r->command with WORD and that mailbox. */
 void restore_begin(struct restoring *r, const char *word);
 /* Send r->command as the administrator. */
-bool restore_send(struct restoring *r, imap_untagged_fn *untagged, void *arg, struct fault *why);
+bool restore_send(struct restoring *r, imap_values_fn *fn, void *arg, struct fault *why);
 void restore_add_literal(struct buffer *to, struct bytes value);
 /* A connection as USER. It belongs to R. NULL with WHY. */
 struct restore_session *restore_session(struct restoring *r, struct bytes user, struct fault *why);
@@ -108,8 +108,8 @@ bool restore_folder(struct restoring *r, const struct mailbox *box, bool *is_new
 bool restore_messages(struct restoring *r, const struct mailbox *box, bool is_new, struct fault *why);
 
 /* The UID and the EMAILID in a FETCH response; 0 or empty if it has none. */
-uint64_t restore_uid_in(struct bytes line);
-struct bytes restore_email_id_in(struct bytes line);
+uint64_t restore_uid_in(const struct imap_value *word);
+struct bytes restore_email_id_in(const struct imap_value *word);
 
 /* ---- restore_filed.c ---- */
 

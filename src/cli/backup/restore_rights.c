@@ -13,12 +13,11 @@
 #define RIGHTS_LIST_MS 30000
 
 /* "* STATUS name (UIDVALIDITY 1)" */
-static void read_uidvalidity(void *arg, struct bytes line)
+static void read_uidvalidity(void *arg, const struct imap_value *word)
 {
-	const struct bytes number = bytes_from(line, bytes_rfind(line, ' ') + 1);
-
-	if (bytes_starts_nocase(line, BYTES_LIT("* STATUS ")))
-		(void)bytes_to_u64(bytes_sub(number, 0, bytes_find(number, ')')), UINT32_MAX, arg);
+	if (imap_value_is(word, "STATUS"))
+		*(uint64_t *)arg = imap_value_number(imap_value_get(imap_value_after(word, 2), "UIDVALIDITY"),
+		                                     UINT32_MAX);
 }
 
 static acl_rights_t former_rights(struct restoring *r, struct bytes acl, const char *sign)

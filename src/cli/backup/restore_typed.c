@@ -9,7 +9,6 @@
 #include "dav_path.h"
 #include "dav_records.h"
 #include "imap_flags.h"
-#include "imap_writer.h"
 #include "restore_private.h"
 #include "view_keywords.h"
 #include "view_others.h"
@@ -208,18 +207,6 @@ static bool push_restored(struct typed_restore *t, struct fault *why)
 	return ok && !t->has_failed && imap_client_run(t->to, buffer_bytes(&t->command), NULL, NULL, why);
 }
 
-static bool ask_about_name(struct imap_client *to, const char *words, struct bytes name, struct fault *why)
-{
-	struct buffer command = { 0 };
-	bool ok;
-
-	buffer_addf(&command, "%s ", words);
-	imap_write_string(&command, name, true);
-	ok = imap_client_run(to, buffer_bytes(&command), NULL, NULL, why);
-	buffer_fini(&command);
-	return ok;
-}
-
 static bool restore_into_present(struct restoring *r, struct typed_restore *t, const char *type, struct fault *why)
 {
 	const struct mailbox *box = t->box;
@@ -252,15 +239,15 @@ bool restore_typed(struct restoring *r, struct imap_client *to, const struct mai
 	const char *type = mailbox_type_name(mailbox_type_of(repair->acl));
 	bool ok;
 
-	if (ask_about_name(to, "GETACL", external, why))
+	if (imap_admin_ask(to, "GETACL ?", &external, NULL, NULL, why))
 		return restore_into_present(r, &t, type, why);
 	if (why->code != IMAP_ERROR_NONEXISTENT)
 		return false;
 	ok = push_restored(&t, why) && imap_client_run(to, BYTES_LIT("SYNCRESTART"), NULL, NULL, why);
 	buffer_fini(&t.command);
 	/* Below an INBOX that was created here it is still a standby copy. */
-	if (!ok ||
-	    !(ask_about_name(to, "GETACL", external, why) || ask_about_name(to, "SYNCAPPLY XADOPT", box->name, why)))
+	if (!ok || !(imap_admin_ask(to, "GETACL ?", &external, NULL, NULL, why) ||
+	             imap_admin_ask(to, "SYNCAPPLY XADOPT ?", &box->name, NULL, NULL, why)))
 		return false;
 	restore_report_mailbox(r, box, true, t.added);
 	(void)map_put(&r->created, box->name, r);

@@ -53,17 +53,6 @@ static bool next_peer(const struct source *s, size_t *at, struct bytes *name_r, 
 	return false;
 }
 
-static bool is_remote(const struct source *s, struct bytes name)
-{
-	struct bytes word;
-
-	for (size_t i = 0; config_word(s->config, "sync_remote", i, &word); i++) {
-		if (bytes_equal(word, name))
-			return true;
-	}
-	return false;
-}
-
 /* Only a refused connection proves that no daemon runs at ADDRESS: without an answer it may just be cut off. */
 static bool is_known_stopped(struct bytes address)
 {
@@ -145,7 +134,8 @@ static enum backup_state state_by_own_account(const struct source *s)
 	else if (!follows_master(page) || json_object_get(page, "failed") != NULL)
 		state = stale(s, "follows no master");
 	else if (json_is_true(json_object_get(page, "diverged")) ||
-	         (!is_remote(s, bytes_of(s->member)) && !page_lists(page, "in_sync", s->member)))
+	         (!config_has_word(s->config, "sync_remote", bytes_of(s->member)) &&
+	          !page_lists(page, "in_sync", s->member)))
 		state = stale(s, "is not in sync");
 	json_decref(page);
 	return state;
@@ -158,7 +148,7 @@ static enum backup_state state_without_directory(const struct source *s)
 	if (s->is_running)
 		return state_by_own_account(s);
 	for (size_t at = 0; next_peer(s, &at, &name, &address);) {
-		if (!is_remote(s, name) && !is_known_stopped(address))
+		if (!config_has_word(s->config, "sync_remote", name) && !is_known_stopped(address))
 			return stale(s, "is not running, while another member is running or cannot be reached");
 	}
 	return BACKUP_UNCONFIRMED;
@@ -194,7 +184,7 @@ static enum backup_state find_state(const struct source *s)
 	if (!next_peer(s, &at, &name, &address))
 		return s->is_running ? BACKUP_IN_SYNC : BACKUP_STOPPED;
 	/* The directory does not know how far a remote member is. */
-	if (is_remote(s, bytes_of(s->member)))
+	if (config_has_word(s->config, "sync_remote", bytes_of(s->member)))
 		return s->is_running ? state_by_own_account(s) : stale(s, "is a remote member that is not running");
 	if (cluster_read(s->config, &c, s->reason))
 		term = cluster_server(&c, bytes_of(s->server));

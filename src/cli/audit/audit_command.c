@@ -12,27 +12,8 @@
 #include "alloc.h"
 #include "audit_log.h"
 #include "clock.h"
-#include "command.h"
+#include "commands.h"
 #include "registry_remote.h"
-
-/* The commands that change a running cluster. */
-static const char *const audited_commands[] = {
-	"acl remove",     "acl set",           "alias add",          "alias delete",       "alias remove",
-	"clock confirm",  "domain create",     "domain delete",      "domain set",         "failover",
-	"folder create",  "folder delete",     "folder rename",      "frontend forget",    "group add",
-	"group create",   "group delete",      "group remove",       "mailbox give-up",    "partition drain",
-	"promote",        "quarantine delete", "quarantine release", "quota remove",       "quota set",
-	"rebalance",      "server drain",      "server forget",      "server undrain",     "session end",
-	"standby adopt",  "standby drop",      "token create",       "token revoke",       "undelete",
-	"user adopt",     "user app-password", "user confirm",       "user create",        "user delete",
-	"user disable",   "user enable",       "user gather",        "user import-logins", "user move",
-	"user passwd",    "user rebind",       "user recreate",      "user rename",        "user set",
-	"sieve activate", "sieve deactivate",  "sieve delete",       "sieve put",          "user forward",
-	"user vacation",  "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
-	"adopt-storage",  "user lock",         "user unlock",        "user limit",         "domain limit",
-	"queue retry",    "queue hold",        "queue release",      "queue delete",       "dkim create",
-	"dkim import",    "dkim rotate",       "dkim activate",
-};
 
 /* These commands show a setting unless they are given a change. */
 static bool only_shows(const struct args *a)
@@ -58,11 +39,7 @@ static bool is_audited(const struct args *a)
 	/* An export changes nothing, but it reads a user's private data. */
 	if (bytes_starts(name, BYTES_LIT("calendar ")) || bytes_starts(name, BYTES_LIT("addressbook ")))
 		return !bytes_ends(name, BYTES_LIT(" list"));
-	for (size_t i = 0; i < sizeof(audited_commands) / sizeof(audited_commands[0]); i++) {
-		if (strcmp(audited_commands[i], a->command->name) == 0)
-			return true;
-	}
-	return false;
+	return commands_is_audited(a->command);
 }
 
 /* No command takes a password as an argument. */

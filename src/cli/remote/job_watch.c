@@ -18,6 +18,9 @@ enum directory_outcome job_watch_run(struct job_watch *w, const struct config *c
 	struct directory_link *l = directory_link_new(NULL);
 	enum directory_outcome outcome;
 
+	/* Of several mupdate servers, a new connection reaches the first that works. The questions after the job should
+	 * go to the one that has seen its end. */
+	directory_link_disconnect(directory_link_shared());
 	/* No change is sent before the list has ended, so it is safe to begin again. */
 	do {
 		w->call = (struct directory_call){

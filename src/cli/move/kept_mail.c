@@ -119,9 +119,12 @@ static bool move_kept_row(struct masters *m, const struct kept_row *row, struct 
 			return remove_kept(m, row, why);
 		if (copy != NULL && !remove_kept(m, copy, why))
 			return false;
-		if (attempt == FETCH_ATTEMPTS)
-			return fault_set(why, FAULT_TRANSIENT, "cannot move %.*s to %.*s: %s", BYTES_FMT(row->name),
-			                 BYTES_FMT(to.server), failure.what);
+		if (attempt == FETCH_ATTEMPTS) {
+			*why = failure;
+			why->kind = FAULT_TRANSIENT;
+			return fault_context(why, "cannot move %.*s to %.*s", BYTES_FMT(row->name),
+			                     BYTES_FMT(to.server));
+		}
 		(void)fetch_kept(m, row, to, &failure);
 	}
 	return false;

@@ -64,7 +64,6 @@ static void print_script(void *arg, const struct imap_value *word)
 	if (l->out == NULL) {
 		l->has_active |= is_active;
 	} else if (l->is_review) {
-
 		PRINTER_ROW(l->out, cell_text(name), cell_bool(is_active),
 		            is_active ? cell_text(text) : cell_str(NULL));
 		printer_text(l->out, "script: %.*s%s\n", BYTES_FMT(name), is_active ? ", active" : "");

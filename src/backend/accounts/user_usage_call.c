@@ -5,6 +5,7 @@
 
 #include "hidden_names.h"
 #include "mail_metadata.h"
+#include "mailbox_walk.h"
 #include "move_gate.h"
 #include "user_usage_wire.h"
 
@@ -72,36 +73,28 @@ static bool add_usage_of_named(struct call *c, struct store_view *v, const json_
 	return ok;
 }
 
-static bool add_usage_of_all(struct call *c, struct store_view *v)
+static bool add_usage_of_all(struct call *c)
 {
 	const struct names names = { .virt = true };
-	struct buffer user = { 0 }, inbox = { 0 };
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	struct name_walk w = { .stores = c->backend->stores };
+	struct buffer user = { 0 };
 	bool ok = true;
 
-	for (store_view_names(v, BYTES_NONE, &it); ok && view_names_next(&it, &name, &id);) {
+	while (ok && name_walk_next(&w)) {
 		buffer_clear(&user);
-		if (!names_is_user_root(name) || !names_owner(&names, name, &user))
-			continue;
-		buffer_clear(&inbox);
-		buffer_add(&inbox, name);
-		ok = !atomic_load(&c->task.is_abandoned) &&
-		     add_usage_line(c, v, buffer_bytes(&inbox), buffer_bytes(&user));
+		if (names_is_user_root(w.name) && names_owner(&names, w.name, &user))
+			ok = !atomic_load(&c->task.is_abandoned) &&
+			     add_usage_line(c, w.view, w.name, buffer_bytes(&user));
 	}
-	view_names_end(&it);
 	buffer_fini(&user);
-	buffer_fini(&inbox);
-	return ok && it.result == STORE_OK;
+	return name_walk_end(&w) && ok;
 }
 
 static bool serve_user_usage(struct call *c)
 {
 	const json_t *users = json_object_get(c->head.arguments, "users");
-	struct fault why;
-	struct store_view *v = store_set_view(c->backend->stores, &why);
-	const bool ok = v != NULL && (users != NULL ? add_usage_of_named(c, v, users) : add_usage_of_all(c, v));
+	struct store_view *v = users != NULL ? backend_view(c->backend, NULL) : NULL;
+	const bool ok = users != NULL ? v != NULL && add_usage_of_named(c, v, users) : add_usage_of_all(c);
 
 	store_view_close(&v);
 	return ok ? call_respond(c, NULL, json_object())

@@ -44,6 +44,7 @@
 #include "store_erase.h"
 #include "trace.h"
 #include "user_jobs.h"
+#include "wind_down.h"
 
 /* member_events: on the writer thread. */
 

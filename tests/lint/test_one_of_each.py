@@ -17,7 +17,7 @@ RULES = {
     # Only the code that maintains a copy, waits for it, or reports on it may ask for its state.
     "registry-state": (r"\bregistry_is_(complete|current|loading|stuck|behind)\b",
                        ["src/access/registry/", "src/daemon/peer/registry_sync.c", "src/frontend/locations_interim.c",
-                        "src/daemon/role/role_facts.c", "src/backend/backend_ready.c",
+                        "src/daemon/role/role_facts.c", "src/backend/core/backend_ready.c",
                         "src/backend/accounts/", "src/access/login/login_fetch.c", "src/frontend/web/fe_api.c",
                         "src/backend/call/call.c"],
                        "registry_certainty() or registry_can_update()"),

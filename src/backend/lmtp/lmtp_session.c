@@ -199,7 +199,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	if (why != NULL)
 		log_event(LOG_DEBUG, "lmtp.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
 	prefetcher_cancel(&s->prefetcher);
-	client_leave(&s->client);
+	client_fini(&s->client);
 	lmtp_reset(s);
 	line_session_fini(&s->line);
 	free(s->recipients);

@@ -175,7 +175,7 @@ static void managesieve_closed(struct managesieve_front *f)
 	struct managesieve_session *s = managesieve_session_of(f);
 
 	prefetcher_cancel(&s->prefetcher);
-	client_leave(&s->client);
+	client_fini(&s->client);
 	buffer_fini(&s->inbox);
 	free(s);
 }

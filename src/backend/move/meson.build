@@ -3,7 +3,6 @@ layer_sources += files(
   'move_archive.c',
   'move_arrival.c',
   'move_departure.c',
-  'move_gate.c',
   'move_leftovers.c',
   'move_marker.c',
   'move_partition.c',

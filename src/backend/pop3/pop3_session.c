@@ -181,7 +181,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 		log_event(LOG_DEBUG, "pop3.session.broken", LOG_U64("conn", s->client.id), LOG_FAULT(why));
 	body_read_cancel(&s->reader);
 	prefetcher_cancel(&s->prefetcher);
-	client_leave(&s->client);
+	client_fini(&s->client);
 	pop3_auth_fini(&s->auth);
 	pop3_drop_fini(&s->drop);
 	free(s);

@@ -170,7 +170,7 @@ static void csync_closed(struct conn *conn, void *arg, const struct fault *why)
 	(void)conn;
 	(void)why;
 	receiver_free(&s->receiver);
-	client_leave(&s->client);
+	client_fini(&s->client);
 	login_fini(&s->login);
 	identity_fini(&s->identity);
 	free(s);

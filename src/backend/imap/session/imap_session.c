@@ -17,6 +17,7 @@
 #include "domain.h"
 #include "log.h"
 #include "managesieve_front.h"
+#include "move_source.h"
 #include "notify.h"
 #include "policy.h"
 #include "position_gate.h"
@@ -321,7 +322,8 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	notify_free(&s->notify);
 	session_end_jmap_watches(s);
 	receiver_free(&s->receiver);
-	client_leave(&s->client);
+	move_source_left(s->backend->move_source, s->client.id);
+	client_fini(&s->client);
 	imap_input_fini(&s->input);
 	buffer_fini(&s->news);
 	while (s->cmd != NULL || session_take_ahead(s))

@@ -4,11 +4,11 @@
 
 #include "arena.h"
 #include "conn.h"
-#include "local_member.h"
 #include "imap_command.h"
 #include "imap_framer.h"
 #include "intent.h"
 #include "list.h"
+#include "local_member.h"
 #include "login.h"
 #include "loop_watch.h"
 #include "mail_access.h"
@@ -16,9 +16,9 @@
 #include "names.h"
 #include "readiness.h"
 #include "recent.h"
+#include "role.h"
 #include "store_identity.h"
 #include "store_view.h"
-#include "wind_down.h"
 
 struct backend;
 struct catch_up;
@@ -32,7 +32,6 @@ struct move_reports;
 struct move_source;
 struct salvage_forwards;
 struct outbox;
-struct role;
 struct scripts;
 struct server_addresses;
 struct user_jobs;
@@ -56,6 +55,14 @@ struct backend_limits {
 	struct imap_frame_limits frame;
 	struct imap_command_limits command;
 	const struct backend_limits *older;
+};
+
+/* The state of wind_down.h. It is zeroed at first. The main thread's, but for the counts. */
+struct wind_down {
+	enum { WIND_SERVING, WIND_FINISHING, WIND_LEAVING } stage;
+	uint64_t until_ms;         /* the latest end of WIND_FINISHING */
+	atomic_size_t shards_left; /* that have yet to look at their clients */
+	atomic_size_t awaited;     /* commands that they have found */
 };
 
 struct backend {
@@ -115,8 +122,6 @@ extern const struct mail_driver backend_driver;
 
 /* Enter C, whose class is set, for the connection that a listener just made. False: the shard is ending. */
 bool client_enter(struct client *c, struct backend *b, struct conn *conn);
-/* The connection is gone and the session about to be freed. */
-void client_leave(struct client *c);
 /* Count and log that a quota has refused something. USER and MAILBOX are empty where they are not known. */
 void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox);
 /* A view of all partitions (store_set.h). NULL with WHY. */

@@ -7,7 +7,6 @@
 #include "backend_private.h"
 #include "log.h"
 #include "login_admins.h"
-#include "move_source.h"
 
 static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
 {
@@ -26,12 +25,6 @@ bool client_enter(struct client *c, struct backend *b, struct conn *conn)
 	c->conn = conn;
 	client_init(c, s, conn_id(conn));
 	return !s->is_ending;
-}
-
-void client_leave(struct client *c)
-{
-	move_source_left(backend_of(c->shard)->move_source, c->id);
-	client_fini(c);
 }
 
 void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox)

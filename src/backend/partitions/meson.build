@@ -1,3 +1,0 @@
-layer_sources += files(
-  'routing.c',
-)

@@ -58,7 +58,7 @@ static void find_for_event(struct absent_call *c)
 
 	c->absent->acl = blocking_call_directory(b, b->shards[0].loop, &r, c->filter->kept).acl;
 	c->absent->state = r.is_found ? ABSENT_ELSEWHERE : ABSENT_NOWHERE;
-	c->is_unavailable = !directory_find_settles(b, &r, c->absent);
+	c->is_unavailable = !directory_find_settles(b, &r, c->absent->is_own);
 }
 
 static enum event_outcome decide_event(struct filter *f)

@@ -108,8 +108,6 @@ bool filter_leave_out(struct filter *f, size_t script);
 bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r);
 /* Whether the mailbox INTERNAL of the user of NAMES is for spam or trash. */
 bool filter_is_for_spam(const struct names *names, struct store_view *v, struct bytes internal);
-/* The key, in A, of the memory that MESSAGE, as it goes out, was redirected to RECIPIENT. */
-struct bytes filter_redirect_key(struct arena *a, struct bytes recipient, struct bytes message);
 /* The next one whose state has to be changed before another run; NULL: none. */
 struct absent_mailbox *filter_wanted(const struct filter *f);
 /* Add the creation of A, with its special uses, to OP. A counts as created from now on. */

@@ -1,20 +1,11 @@
-/* filter_redirect.c - recognizes a message that has been redirected before by its content. A Message-ID alone would let
- * anybody who can guess it stop the forwarding of another message. */
+/* filter_redirect.c - the memories and job ids that keep a message from being redirected twice. */
 #include <openssl/sha.h>
 
 #include "filter_private.h"
 #include "new_message.h"
-#include "words.h"
-
-/* Longer than the keys that scripts choose, so that no script can suppress the operator's redirects. */
-#define REDIRECT_KEY_SIZE (SIEVE_KEY_SIZE + 4)
+#include "redirect_key.h"
 
 #define JOB_ID_SIZE 16
-
-/* Fields that record the way of one copy. */
-#define TRANSIT_FIELDS \
-	"Received Return-Path Delivered-To Delivery-Date Envelope-To X-Envelope-To X-Original-To Original-Recipient " \
-	"X-Received Received-SPF Authentication-Results"
 
 static struct bytes sha256_in(struct arena *a, struct bytes data)
 {
@@ -22,31 +13,6 @@ static struct bytes sha256_in(struct arena *a, struct bytes data)
 
 	(void)SHA256(data.p, data.n, digest);
 	return bytes_make(digest, SHA256_DIGEST_LENGTH);
-}
-
-static struct bytes redirect_key(struct arena *a, struct bytes recipient, struct bytes header, struct bytes body_digest)
-{
-	struct bytes name, value, digest;
-	struct buffer all = { 0 };
-
-	buffer_add_bytes32(&all, recipient);
-	buffer_add(&all, body_digest);
-	while (mime_next_field(&header, &name, &value)) {
-		if (words_have(BYTES_LIT(TRANSIT_FIELDS), name))
-			continue;
-		buffer_add_bytes32(&all, name);
-		buffer_add_bytes32(&all, value);
-	}
-	digest = sha256_in(a, buffer_bytes(&all));
-	buffer_fini(&all);
-	return filter_hex(a, bytes_sub(digest, 0, REDIRECT_KEY_SIZE));
-}
-
-struct bytes filter_redirect_key(struct arena *a, struct bytes recipient, struct bytes message)
-{
-	const struct bytes header = mime_header_of(message);
-
-	return redirect_key(a, recipient, header, sha256_in(a, bytes_from(message, header.n)));
 }
 
 bool filter_redirect_memory(struct filter *f, const struct sieve_action *action, struct append_memory *m_r)

@@ -113,9 +113,9 @@ static void absent_found(void *arg)
 	struct filtering *x = arg;
 	struct member_directory_request *r = &x->directory;
 
-	x->asked->state = r->is_found                                       ? ABSENT_ELSEWHERE
-	                  : directory_find_settles(x->backend, r, x->asked) ? ABSENT_NOWHERE
-	                                                                    : ABSENT_UNAVAILABLE;
+	x->asked->state = r->is_found                                               ? ABSENT_ELSEWHERE
+	                  : directory_find_settles(x->backend, r, x->asked->is_own) ? ABSENT_NOWHERE
+	                                                                            : ABSENT_UNAVAILABLE;
 	x->asked->acl = arena_copy(&x->sub->arena, buffer_bytes(&r->found_acl));
 	buffer_fini(&r->found_name);
 	buffer_fini(&r->found_server);

@@ -1,5 +1,4 @@
 layer_sources += files(
-  'directory_find.c',
   'event_filter.c',
   'event_queue.c',
   'event_run.c',
@@ -12,8 +11,7 @@ layer_sources += files(
   'filter_sender.c',
   'filtered_delivery.c',
   'learner.c',
-  'lists.c',
-  'own_address.c',
+  'lmtp_route.c',
   'script_cache.c',
   'script_watch.c',
   'scripts.c',

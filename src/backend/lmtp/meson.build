@@ -4,7 +4,6 @@ layer_sources += files(
   'lmtp_envelope.c',
   'lmtp_quota.c',
   'lmtp_recipient.c',
-  'lmtp_route.c',
   'lmtp_session.c',
   'lmtp_trace.c',
   'lmtp_verdict.c',

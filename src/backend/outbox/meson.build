@@ -10,6 +10,7 @@ layer_sources += files(
   'outbox_scan.c',
   'outbox_smtp.c',
   'outbox_work.c',
+  'redirect_key.c',
   'submission_notice.c',
   'submission_sender.c',
   'submission_store.c',

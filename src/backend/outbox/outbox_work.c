@@ -7,11 +7,11 @@
 #include "account_login.h"
 #include "body.h"
 #include "clock.h"
-#include "filter.h"
 #include "imap_flags.h"
 #include "log.h"
 #include "outbox_file.h"
 #include "outbox_inbox.h"
+#include "redirect_key.h"
 #include "sending.h"
 #include "time_trust.h"
 #include "trace.h"
@@ -370,7 +370,7 @@ static void forget_redirect(struct job_work *w)
 	store_view_close(&v);
 	if (in.attribute.name.n == 0 || w->job.recipient_count == 0)
 		return;
-	change.name = filter_redirect_key(&w->arena, w->job.recipients[0], buffer_bytes(&w->text));
+	change.name = redirect_key_of(&w->arena, w->job.recipients[0], buffer_bytes(&w->text));
 	(void)outbox_commit(w->outbox, w->at->partition, &in, &w->arena);
 }
 

@@ -3,7 +3,6 @@
 
 #include <assert.h>
 
-#include "filter.h"
 #include "role.h"
 #include "roster_query.h"
 
@@ -14,8 +13,7 @@ bool directory_find_is_certain(const struct backend *b, const struct member_dire
 	       (r->is_found || !roster_awaits_other_server(b->role->roster, bytes_of(b->server)));
 }
 
-bool directory_find_settles(const struct backend *b, const struct member_directory_request *r,
-                            const struct absent_mailbox *a)
+bool directory_find_settles(const struct backend *b, const struct member_directory_request *r, bool is_own)
 {
-	return a->is_own ? r->outcome == MUPDATE_OUTCOME_OK : directory_find_is_certain(b, r);
+	return is_own ? r->outcome == MUPDATE_OUTCOME_OK : directory_find_is_certain(b, r);
 }

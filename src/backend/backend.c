@@ -43,7 +43,7 @@
 #include "store.h"
 #include "store_erase.h"
 #include "trace.h"
-#include "user_jobs.h"
+#include "user_jobs_run.h"
 #include "wind_down.h"
 
 /* member_events: on the writer thread. */

@@ -19,13 +19,10 @@ layer_sources += files(
   'registry_journal.c',
   'session_account.c',
   'site_migration.c',
-  'user_data_call.c',
   'user_jobs.c',
-  'user_jobs_run.c',
   'user_jobs_wait.c',
   'user_part.c',
   'user_plan.c',
   'user_remains.c',
   'user_remains_sweep.c',
-  'user_usage_call.c',
 )

@@ -12,18 +12,6 @@
 struct change;
 struct user_jobs;
 
-/* Once B has its shards. */
-struct user_jobs *user_jobs_new(struct backend *b);
-/* Nothing new is begun. While the loops run. */
-void user_jobs_stop(struct user_jobs *j);
-/* When they have ended. Sets *J to NULL; NULL is allowed. */
-void user_jobs_free(struct user_jobs **j);
-
-/* What the directory tells (mupdate_client.h). Any thread. */
-void user_jobs_told(struct user_jobs *j, const struct user_job_line *line);
-void user_jobs_all_told(struct user_jobs *j);
-/* A new connection begins. Jobs that its first list lacks are over, even if they began after the previous list. */
-void user_jobs_expect_list(struct user_jobs *j);
 /* This member serves from now on, or has applied more changes (catch_up.h). Any thread. */
 void user_jobs_serve(struct user_jobs *j);
 

@@ -18,6 +18,7 @@ struct job_end {
 struct user_jobs {
 	struct backend *backend;
 	struct loop *loop;
+	loop_fn *look;        /* begins the parts that are due (user_jobs_run.h) */
 	char *server;         /* lower-cased */
 	struct map all;       /* struct open_job by id */
 	struct map finished;  /* a set of the ids of recent moves that were reversed */
@@ -49,15 +50,13 @@ struct open_job {
 	uint64_t again_ms, pause_ms; /* its part is begun then */
 };
 
+struct bytes open_job_marker(const struct open_job *o);
 bool open_job_waits_for(const struct open_job *o, const char *server);
 /* Whether O is a move to Cyrus that has been taken back; and one in which the source has yet to do Cyrus's part. */
 bool open_job_is_reversed(const struct open_job *o);
 bool open_job_waits_for_cyrus(const struct open_job *o);
 /* Whether mailboxes are on their way here that neither their old server nor this one can change. */
 bool user_jobs_have_closing_move(const struct user_jobs *j);
-
-/* Begin the parts that are due, and remove what finished moves have left. */
-void user_jobs_run(struct user_jobs *j);
 
 /* Answer the commands that need not wait any longer. */
 void user_jobs_check_waiters(struct user_jobs *j);

@@ -134,7 +134,7 @@ static void wait_here(void *arg)
 	struct waiter *w = arg;
 
 	list_push(&w->jobs->waiters, &w->in_jobs);
-	user_jobs_run(w->jobs);
+	w->jobs->look(w->jobs);
 }
 
 void user_jobs_wait(struct user_jobs *j, const char *id, user_job_fn *fn, void *arg)

@@ -15,6 +15,7 @@
 #include "move_target.h"
 #include "store.h"
 #include "user_jobs_private.h"
+#include "user_jobs_run.h"
 #include "user_part.h"
 
 #define LAST_PAUSE_MS 30000

@@ -5,6 +5,8 @@
 # layer_dirs (its sub-folders) where it needs them, and layer_private_dirs for folders of headers that its users must not see.
 #
 # A layer without sources stands for the layers that it uses: its users get their include directories.
+#
+# A part of the backend is named by its complete path, and its users may also use everything that it may use.
 layer_uses = {
   'base': [],
   'protocol/mime': ['base'],
@@ -71,7 +73,26 @@ layer_uses = {
   'engine/converter': ['base', 'mime', 'store'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts', 'dav'],
-  'backend': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'call', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
+  'backend/core': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'call', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
+  'backend/background': ['backend/core'],
+  'backend/call': ['backend/core'],
+  'backend/queue': ['backend/background'],
+  'backend/addresses': ['backend/background'],
+  'backend/departure': ['backend/background'],
+  'backend/accounts': ['backend/departure'],
+  'backend/outbox': ['backend/queue', 'backend/addresses', 'backend/accounts'],
+  'backend/delivery': ['backend/outbox'],
+  'backend/move': ['backend/outbox'],
+  'backend/cyrus': ['backend/delivery', 'backend/move'],
+  'backend/upkeep': ['backend/addresses'],
+  'backend/managesieve': ['backend/delivery'],
+  'backend/jmap': ['backend/call', 'backend/managesieve'],
+  'backend/dav': ['backend/call', 'backend/delivery'],
+  'backend/admin': ['backend/cyrus', 'backend/jmap'],
+  'backend/lmtp': ['backend/dav'],
+  'backend/pop3': ['backend/accounts'],
+  'backend/imap': ['backend/cyrus', 'backend/jmap'],
+  'backend': ['backend/upkeep', 'backend/admin', 'backend/lmtp', 'backend/pop3', 'backend/imap'],
   'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'call', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts', 'tokens', 'sources'],
   'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'sending', 'sources', 'tokens', 'jmap', 'call', 'dav', 'postfix', 'mta'],
@@ -88,8 +109,18 @@ subdir('web')
 layer_dirs_of = {}
 layer_visible_dirs_of = {}
 layer_dep_of = {}
-foreach path, uses : layer_uses
-  name = path.split('/')[-1]
+layer_passes_on = {}
+foreach path, direct_uses : layer_uses
+  name = path.startswith('backend/') ? path : path.split('/')[-1]
+  uses = []
+  foreach direct : direct_uses
+    foreach u : layer_passes_on.get(direct, []) + [direct]
+      uses += u in uses ? [] : [u]
+    endforeach
+  endforeach
+  if path.startswith('backend/')
+    layer_passes_on += { name: uses }
+  endif
   layer_sources = []
   layer_deps = []
   layer_dirs = []
@@ -105,7 +136,7 @@ foreach path, uses : layer_uses
   dirs_seen_by_used = []
   foreach u : uses
     used_dirs += layer_dirs_of[u]
-    used_deps += layer_dep_of[u]
+    used_deps += u in direct_uses ? layer_dep_of[u] : []
     dirs_seen_by_used += layer_visible_dirs_of[u]
   endforeach
   if layer_sources.length() == 0
@@ -131,7 +162,7 @@ foreach path, uses : layer_uses
     endif
     layer_sources = run_command(find_program('group-sources'), meson.current_build_dir() / 'grouped' / name, layer_sources, check: true).stdout().strip().split('\n')
   endif
-  lib = static_library('roost_' + name, layer_sources,
+  lib = static_library('roost_' + name.underscorify(), layer_sources,
     include_directories: dirs + used_dirs,
     implicit_include_directories: false,
     override_options: options,

@@ -37,15 +37,21 @@ def layer_rows():
     """The table layer_uses of src/meson.build: each layer's path, and the names of the layers that it uses."""
     table = re.search(r"^layer_uses = \{(.*?)^\}", read("src/meson.build"), re.M | re.S)
     assert table, "src/meson.build has no layer_uses"
-    return {m[1]: re.findall(r"'([\w-]+)'", m[2]) for m in re.finditer(r"'([\w/-]+)': \[([^\]]*)\]", table[1])}
+    return {m[1]: re.findall(r"'([\w/-]+)'", m[2]) for m in re.finditer(r"'([\w/-]+)': \[([^\]]*)\]", table[1])}
 
 
 LAYER_ROWS = layer_rows()
 
 
+def layer_name(path):
+    return path if path.startswith("backend/") else os.path.basename(path)
+
+
 def layers():
     """The layers that each layer may use. A layer without files of its own stands for those that it uses."""
-    uses = {os.path.basename(path): used for path, used in LAYER_ROWS.items()}
+    uses = {}
+    for path, used in LAYER_ROWS.items():
+        uses[layer_name(path)] = sorted({*used, *(passed for u in used if u.startswith("backend/") for passed in uses.get(u, []))})
     with_files = {layer_of(name) for name in c_files("src")}
     return {layer: used + [part for u in used if u not in with_files for part in uses.get(u, [])] for layer, used in uses.items()}
 
@@ -53,7 +59,7 @@ def layers():
 def layer_of(name):
     """The name of the innermost layer that holds the file, or None."""
     paths = [path for path in LAYER_ROWS if name.startswith(f"src/{path}/")]
-    return os.path.basename(max(paths, key=len)) if paths else None
+    return layer_name(max(paths, key=len)) if paths else None
 
 
 def headers_by_layer(uses):
@@ -88,7 +94,7 @@ def test_includes_respect_the_layers():
                 found.append(f"{name}:{line}: nobody has {header}")
             elif not owners & set([layer] + uses[layer]):
                 found.append(f"{name}:{line}: {header} is of {'/'.join(sorted(owners))}, which {layer} may not use")
-            elif header.endswith("_private.h") and layer not in owners:
+            elif header.endswith("_private.h") and layer.split("/")[0] not in {owner.split("/")[0] for owner in owners}:
                 found.append(f"{name}:{line}: {header} is private to {'/'.join(sorted(owners))}")
     fail_on(found)
 

@@ -1,0 +1,1 @@
+layer_dirs = ['receive', 'send']

@@ -6,3 +6,4 @@ layer_sources += files(
   'dav_put.c',
   'dav_request.c',
 )
+layer_dirs = ['jobs', 'manage', 'properties', 'reports', 'scheduling', 'sharing']

@@ -24,3 +24,4 @@ layer_sources += files(
   'url.c',
   'user_command.c',
 )
+layer_dirs = ['commands', 'session']

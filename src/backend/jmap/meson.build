@@ -3,3 +3,4 @@ layer_sources += files(
   'jmap_history.c',
   'jmap_states.c',
 )
+layer_dirs = ['contacts', 'mailboxes', 'objects', 'push', 'reading', 'search', 'submission', 'writing']

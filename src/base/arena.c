@@ -97,6 +97,14 @@ struct bytes arena_copy(struct arena *a, struct bytes b)
 	return (struct bytes){ p, b.n };
 }
 
+char *arena_adopt_str(struct arena *a, struct buffer *b)
+{
+	char *copy = arena_str(a, buffer_bytes(b));
+
+	buffer_fini(b);
+	return copy;
+}
+
 struct bytes arena_adopt(struct arena *a, struct buffer *b)
 {
 	const struct bytes copy = arena_copy(a, buffer_bytes(b));

@@ -30,6 +30,7 @@ char *arena_str(struct arena *a, struct bytes b) __attribute__((returns_nonnull)
 char *arena_printf(struct arena *a, const char *fmt, ...) __attribute__((returns_nonnull, format(printf, 2, 3)));
 /* Returns a copy of the content of B, and frees B as buffer_fini() does. */
 struct bytes arena_adopt(struct arena *a, struct buffer *b);
+char *arena_adopt_str(struct arena *a, struct buffer *b) __attribute__((returns_nonnull));
 /* Call FN(OBJ) at arena_fini(): for descriptors and other things that memory alone does not hold. */
 void arena_on_free(struct arena *a, arena_cleanup_fn *fn, void *obj);
 

@@ -34,6 +34,14 @@ struct map_iter {
 };
 bool map_next(const struct map *m, struct map_iter *it, struct bytes *key_r, void **value_r);
 
+struct map_entry {
+	struct bytes key;
+	void *value;
+	struct map_iter iter;
+};
+/* The same as a loop, which declares the struct map_entry E. */
+#define MAP_EACH(e, map) for (struct map_entry e = { 0 }; map_next((map), &e.iter, &e.key, &e.value);)
+
 /* The same keyed by a number. */
 void *map_get_u64(const struct map *m, uint64_t key);
 void *map_put_u64(struct map *m, uint64_t key, void *value);

@@ -693,3 +693,11 @@ void names_write_namespace(const struct names *n, struct buffer *to)
 	else
 		buffer_addf(to, "((\"\" \"%c\"))", n->sep);
 }
+
+struct bytes names_inbox_in(struct arena *a, const struct names *n, struct bytes user)
+{
+	struct buffer name = { 0 };
+
+	names_inbox(n, user, &name);
+	return arena_adopt(a, &name);
+}

@@ -11,6 +11,7 @@
 #define ROOST_IMAP_NAMES_H
 
 #include "acl.h"
+#include "arena.h"
 #include "buffer.h"
 #include "bytes.h"
 #include "config.h"
@@ -88,6 +89,8 @@ bool names_check_new_user(const struct names *n, struct bytes user, struct fault
 bool names_check_new_owner(const struct names *n, struct bytes internal, struct fault *why);
 /* Append the internal name of USER's INBOX. */
 void names_inbox(const struct names *n, struct bytes user, struct buffer *to);
+/* The same as a copy in A. */
+struct bytes names_inbox_in(struct arena *a, const struct names *n, struct bytes user);
 /* Whether INTERNAL is USER's: his INBOX or below it. */
 bool names_is_owner(const struct names *n, struct bytes internal, struct bytes user);
 bool names_is_inbox(const struct names *n, struct bytes internal, struct bytes user);

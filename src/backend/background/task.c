@@ -65,7 +65,8 @@ bool task_sleep(struct task *t, uint64_t ms)
 
 /* ---- the store and the directory ---- */
 
-/* The member refuses a request without a tenure, so each item gets a result in the usual way. */
+/* The member refuses a request without a tenure, so each item gets a result in the usual way. Such a request
+ * bypasses the move gate, where it would wait for a move that may be waiting for this task. */
 static void submit_task_batch(void *arg)
 {
 	struct task_call *c = arg;
@@ -74,7 +75,7 @@ static void submit_task_batch(void *arg)
 	                        (t->precondition == NULL || t->precondition(t->arg));
 
 	c->batch->tenure = is_allowed ? t->tenure : MEMBER_NO_TENURE;
-	c->batch->is_of_move = t->is_of_move;
+	c->batch->is_of_move = t->is_of_move || !is_allowed;
 	intent_batch_submit(c->batch, t->backend, completion_signal, &c->done);
 }
 

@@ -214,7 +214,8 @@ void routing_submit(struct local_member *m, struct store_set *stores, struct mem
 
 		if (s == NULL)
 			continue;
-		s->request = (struct member_request){ .intent = &s->intent,
+		s->request = (struct member_request){ .tenure = request->tenure,
+			                              .intent = &s->intent,
 			                              .arena = r->count == 1 ? request->arena : &s->arena,
 			                              .done = share_answered,
 			                              .arg = s };

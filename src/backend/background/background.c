@@ -91,7 +91,7 @@ static void begin_background_job(void *arg)
 	job->due_ms = 0;
 	(void)pthread_mutex_unlock(&runner.lock);
 	if (!job->runs_on_replicas && background_term() == 0) {
-		job->failing_since_ms = 0;
+		note_job_result(job, NULL);
 		plan_next_run(job);
 	} else if (!job->runs_on_replicas && (tenure == MEMBER_NO_TENURE || !backend_may_serve(b))) {
 		background_wake(job, SERVING_POLL_MS);

@@ -145,8 +145,7 @@ static void add_mailbox_locked(struct background_job *job, mailbox_id_t id, uint
 {
 	const struct bytes key = bytes_make(&id, sizeof(id));
 
-	if (background_term() != 0)
-		(void)map_put(&job->mailboxes, key, (void *)((uintptr_t)map_get(&job->mailboxes, key) | what));
+	(void)map_put(&job->mailboxes, key, (void *)((uintptr_t)map_get(&job->mailboxes, key) | what));
 }
 
 void background_add_mailbox(struct background_job *job, mailbox_id_t id, uint32_t what)
@@ -205,8 +204,7 @@ void background_set_serving(bool serves)
 	(void)pthread_mutex_lock(&runner.lock);
 	atomic_store(&runner.term, serves ? ++runner.last_term : 0);
 	for (size_t i = 0; runner.jobs[i] != NULL; i++) {
-		map_fini(&runner.jobs[i]->mailboxes);
-		if (serves && runner.jobs[i]->on_new_term)
+		if (serves && (runner.jobs[i]->on_new_term || runner.jobs[i]->mailboxes.n > 0))
 			wake_job_locked(runner.jobs[i], runner.jobs[i]->delay_ms);
 	}
 	(void)pthread_mutex_unlock(&runner.lock);

@@ -57,8 +57,8 @@ uint64_t background_every_second(const struct backend *b);
 /* All jobs, followed by NULL. */
 struct background_job *const *background_jobs(void);
 
-/* Each job has a set of mailboxes that need its attention, by tagged id; 0 stands for the server. ON_CHANGES fills it,
- * and the end of a term empties it. */
+/* Each job has a set of mailboxes that need its attention, by tagged id; 0 stands for the server. ON_CHANGES fills it.
+ * It outlasts a term, which may have ended only because a lease lapsed, and causes a run when the next one begins. */
 
 /* Add a mailbox with the bits WHAT, of which there is at least one. This does not wake JOB. */
 void background_add_mailbox(struct background_job *job, mailbox_id_t id, uint32_t what);

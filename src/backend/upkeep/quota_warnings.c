@@ -224,11 +224,17 @@ static void examine_quota_of(struct backend *b, struct task *t, mailbox_id_t mai
 static bool examine_changed_quotas(struct task *t)
 {
 	struct store_changes changed = background_take_mailboxes(&quota_warnings);
+	bool ok = true;
 
-	for (size_t i = 0; i < changed.n && task_may_continue(t); i++)
-		examine_quota_of(t->backend, t, changed.of[i].mailbox);
+	for (size_t i = 0; i < changed.n; i++) {
+		if (ok)
+			examine_quota_of(t->backend, t, changed.of[i].mailbox);
+		ok = ok && task_may_continue(t);
+		if (!ok)
+			background_add_mailbox(&quota_warnings, changed.of[i].mailbox, changed.of[i].what);
+	}
 	store_changes_fini(&changed);
-	return true;
+	return ok;
 }
 
 struct background_job quota_warnings = {

@@ -15,12 +15,24 @@
 /* A job that is in the registry will start, but only when the directory has stored it. */
 #define LOGGED_JOB_WAIT_MS 600000
 
+/* On the loop. */
+static bool are_jobs_as_in_verdict(void *arg)
+{
+	const struct change_step *s = arg;
+
+	return user_jobs_state_of(s->backend->user_jobs, s->verdict.change) ==
+	       (s->verdict.has_job ? JOB_OPEN : JOB_NONE);
+}
+
 static bool settle_arrived_tree(struct task *t, struct change_step *s, uint32_t partitions)
 {
 	const char *root = s->verdict.change->mailbox;
 	const struct intent in = { .op = INTENT_ARRIVE, .arrive = { .how = ARRIVE_SETTLE, .root = bytes_of(root) } };
-	const enum store_result result = task_commit(t, (size_t)__builtin_ctz(partitions), in).result;
+	enum store_result result;
 
+	t->precondition = are_jobs_as_in_verdict;
+	result = task_commit(t, (size_t)__builtin_ctz(partitions), in).result;
+	t->precondition = NULL;
 	s->is_unreported = true;
 	if (result != STORE_OK && result != STORE_NOT_MASTER)
 		log_event(LOG_WARNING, "backend.move.delayed", LOG_STR("mbox", root),
@@ -98,11 +110,10 @@ static bool awaits_job(struct change_step *s)
 static void confirm_verdict(void *arg)
 {
 	struct change_step *s = arg;
-	const enum job_state state = user_jobs_state_of(s->backend->user_jobs, s->verdict.change);
 
 	if (!s->verdict.is_ok)
 		s->result = CHANGE_STEP_FAILED;
-	else if (state != (s->verdict.has_job ? JOB_OPEN : JOB_NONE) || awaits_job(s))
+	else if (!are_jobs_as_in_verdict(s) || awaits_job(s))
 		s->result = CHANGE_STEP_WAITS;
 	else
 		s->result = CHANGE_STEP_DONE;

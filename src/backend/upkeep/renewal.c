@@ -6,6 +6,8 @@
  * structure.
  *
  * BUGS: a message that is damaged or archived when the walk passes it keeps its old structure. */
+#include <sys/param.h>
+
 #include "background.h"
 #include "body.h"
 #include "log.h"
@@ -149,35 +151,44 @@ static bool renew_batch(struct task *t, size_t partition, struct renewal *r)
 	return ok;
 }
 
-static bool renew_partition(struct task *t, size_t partition, struct renewal *r)
+static void report_renewed_partition(struct renewal *r)
+{
+	if (r->changed > 0)
+		column_cache_clear(&r->backend->mail.columns); /* SORT has cached the old addresses */
+	log_event(LOG_INFO, "backend.structure.renewed", LOG_U64("messages", r->parsed),
+	          LOG_U64("changed", r->changed));
+	r->parsed = r->changed = 0;
+}
+
+/* Returns the pause before the partition's next batch; 0: it has none in this run. */
+static uint64_t renew_partition(struct task *t, size_t partition, struct renewal *r)
 {
 	r->backend = t->backend;
 	r->store = t->backend->stores->stores[partition];
-	if (store_format_level(r->store) < STORE_LEVEL_RENEW)
-		return true;
-	do {
-		if (!renew_batch(t, partition, r))
-			return false;
-	} while (!r->is_at_end &&
-	         task_sleep(t, BATCH_PAUSE_MS * (r->bytes > BATCH_BYTES ? r->bytes / BATCH_BYTES : 1)));
-	if (r->is_at_end && r->parsed > 0) {
-		if (r->changed > 0)
-			column_cache_clear(&r->backend->mail.columns); /* SORT has cached the old addresses */
-		log_event(LOG_INFO, "backend.structure.renewed", LOG_U64("messages", r->parsed),
-		          LOG_U64("changed", r->changed));
-		r->parsed = r->changed = 0;
-	}
-	return true;
+	if (store_format_level(r->store) < STORE_LEVEL_RENEW || !renew_batch(t, partition, r))
+		return 0;
+	if (r->is_at_end && r->parsed > 0)
+		report_renewed_partition(r);
+	return r->is_at_end ? 0 : BATCH_PAUSE_MS * MAX(r->bytes / BATCH_BYTES, 1);
 }
 
+/* The partitions take turns and share the pauses, so that a large or unreadable one does not delay the others. */
 static bool renew_structures(struct task *t)
 {
 	static struct renewal partitions[PARTITIONS_MAX];
-	bool ok = true;
+	bool has_ended[PARTITIONS_MAX] = { false };
+	uint64_t longest_ms;
 
-	for (size_t i = 0; i < t->backend->stores->count && task_may_continue(t); i++)
-		ok = renew_partition(t, i, &partitions[i]) && ok;
-	return ok;
+	do {
+		longest_ms = 0;
+		for (size_t i = 0; i < t->backend->stores->count; i++) {
+			const uint64_t pause_ms = has_ended[i] ? 0 : renew_partition(t, i, &partitions[i]);
+
+			has_ended[i] = pause_ms == 0;
+			longest_ms = MAX(longest_ms, pause_ms);
+		}
+	} while (longest_ms > 0 && task_sleep(t, longest_ms));
+	return t->why.kind == FAULT_NONE;
 }
 
 struct background_job renewal = {

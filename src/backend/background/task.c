@@ -1,8 +1,11 @@
 /* task.c - starts tasks in their own pool, and turns the callbacks of the member and the registry into waits. */
 #include "task.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "pool.h"
@@ -21,11 +24,27 @@ struct task_call {
 	bool is_ok;
 };
 
+/* A test holds tasks at POINT by creating the empty file KIND.POINT in the directory ROOST_HELD_TASKS. A task shows its
+ * arrival by giving the file a size, and continues when the file is gone. */
+static void hold_task_for_test(const struct task *t, const char *point)
+{
+	const char *dir = secure_getenv("ROOST_HELD_TASKS");
+	char path[PATH_MAX];
+
+	if (dir == NULL || dir[0] == '\0')
+		return;
+	(void)snprintf(path, sizeof(path), "%s/%s.%s", dir, t->kind, point);
+	while (truncate(path, 1) == 0)
+		thread_sleep_us(1000 * SLEEP_SLICE_MS);
+}
+
 static void run_task(void *task)
 {
 	struct task *t = task;
 
+	hold_task_for_test(t, "start");
 	t->run(t, t->arg);
+	hold_task_for_test(t, "end");
 }
 
 static void end_task(void *task)
@@ -83,8 +102,10 @@ enum store_result task_submit(struct task *t, struct intent_batch *batch)
 {
 	struct task_call c = { .task = t, .batch = batch };
 
-	if (batch->count > 0)
+	if (batch->count > 0) {
+		hold_task_for_test(t, "change");
 		loop_wait(t->loop, submit_task_batch, &c, &c.done);
+	}
 	if (batch->result != STORE_OK)
 		(void)fault_set(&t->why, FAULT_TRANSIENT, "%s", store_result_name(batch->result));
 	return batch->result;
@@ -106,6 +127,7 @@ struct intent_answer task_commit(struct task *t, size_t partition, struct intent
 
 static bool begin_registry_call(struct task_call *c)
 {
+	hold_task_for_test(c->task, "change");
 	completion_init(&c->done);
 	return task_may_continue(c->task) ||
 	       fault_set(&c->task->why, FAULT_TRANSIENT, "this member has ceased to serve");

@@ -28,7 +28,7 @@
 struct renewal {
 	struct backend *backend;
 	struct store *store;
-	uint64_t epoch; /* in which AT holds; 0: go on from what is journaled */
+	uint64_t epoch; /* in which AT holds; 0: continue from what is journaled */
 	lsn_t at;       /* bodies up to here are done */
 	uint64_t unnoted_bodies, unnoted_bytes;
 	uint64_t parsed, changed; /* since the walk last came to the end */

@@ -2,6 +2,7 @@ layer_sources += files(
   'account_placer.c',
   'capabilities.c',
   'capabilities_merge.c',
+  'fe_pause.c',
   'frontend.c',
   'frontend_certificates.c',
   'frontend_moves.c',

@@ -14,6 +14,7 @@
 #include <pthread.h>
 
 #include "call_wire.h"
+#include "fe_pause.h"
 #include "frontend_private.h"
 #include "jmap_json.h"
 
@@ -21,7 +22,7 @@
 #define FE_CALL_PEER_SIZE 64
 /* How long a login or a list of accounts waits for the frontend's copies. */
 #define FE_CALL_COPY_PATIENCE_MS 6000
-/* The reason for a temporary error where fe_call_pause_may_refuse() is false. */
+/* The reason for a temporary error where fe_pause_may_refuse() is false. */
 #define FE_CALL_LIST_UNCERTAIN "this frontend's list of mailboxes may be outdated or incomplete"
 
 struct fe_calls {
@@ -59,7 +60,7 @@ typedef void fe_call_handler(struct http_exchange *x, const struct fe_caller *us
 void fe_call_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
                     fe_call_handler *handler);
 
-/* ---- limits and pauses ---- */
+/* ---- limits ---- */
 
 enum fe_call_work { FE_CALL_REQUEST, FE_CALL_UPLOAD, FE_CALL_DOWNLOAD, FE_CALL_DAV, FE_CALL_FEED, FE_CALL_WORK_COUNT };
 
@@ -69,29 +70,6 @@ bool fe_call_admit(const struct fe_caller *user, enum fe_call_work work, struct 
 void fe_call_dismiss(const struct fe_caller *user, enum fe_call_work work);
 /* inflight_charge() for USER. Small amounts are never refused. */
 bool fe_call_charge(const struct fe_caller *user, struct inflight_share *share, size_t n);
-
-/* One delayed call of FN(ARG) at a time. Set the first three fields, and zero the rest. */
-struct fe_call_pause {
-	struct fe_shard *shard;
-	loop_fn *fn;
-	void *arg;
-	struct timer *timer;
-	struct fe_call_barrier *barrier; /* while it waits for the directory */
-	bool has_passed_barrier;
-	struct fe_wait wait;
-	uint64_t deadline_ms; /* 0 before the first retry */
-};
-
-/* Call it in the loop's next turn. */
-void fe_call_pause_briefly(struct fe_call_pause *p);
-/* Call it after a growing delay. False, without a call: PATIENCE_MS have passed since the first of these. */
-bool fe_call_pause_to_retry(struct fe_call_pause *p, uint64_t patience_ms);
-/* Call it when the list has the directory's latest changes, or the directory has proved too slow. */
-void fe_call_pause_for_directory(struct fe_call_pause *p);
-/* Whether the directory has answered that pause, and the list is complete. Otherwise a mailbox that is not in the list
- * may still exist, so the client gets a temporary error. */
-bool fe_call_pause_may_refuse(const struct fe_call_pause *p);
-void fe_call_pause_fini(struct fe_call_pause *p);
 
 /* ---- accounts ---- */
 
@@ -119,7 +97,7 @@ struct fe_call_accounts {
 /* False, with *ACCOUNTS_R empty: the frontend's copies cannot answer now (on_demand.h), or the user is gone. */
 bool fe_call_accounts_read(const struct fe_caller *user, struct fe_call_accounts *accounts_r);
 /* fe_call_accounts_read(), which also sets IS_CERTAIN if the directory has answered PAUSE. */
-bool fe_call_accounts_read_after(const struct fe_call_pause *pause, const struct fe_caller *user,
+bool fe_call_accounts_read_after(const struct fe_pause *pause, const struct fe_caller *user,
                                  struct fe_call_accounts *accounts_r);
 void fe_call_accounts_fini(struct fe_call_accounts *accounts);
 /* NULL: there is none with ID. */

@@ -173,13 +173,13 @@ bool fe_call_accounts_read(const struct fe_caller *user, struct fe_call_accounts
 	return ok;
 }
 
-bool fe_call_accounts_read_after(const struct fe_call_pause *pause, const struct fe_caller *user,
+bool fe_call_accounts_read_after(const struct fe_pause *pause, const struct fe_caller *user,
                                  struct fe_call_accounts *accounts)
 {
-	const bool was_certain = fe_call_pause_may_refuse(pause); /* a server's report may end during the read */
+	const bool was_certain = fe_pause_may_refuse(pause); /* a server's report may end during the read */
 	const bool ok = fe_call_accounts_read(user, accounts);
 
-	accounts->is_certain = ok && was_certain && fe_call_pause_may_refuse(pause);
+	accounts->is_certain = ok && was_certain && fe_pause_may_refuse(pause);
 	return ok;
 }
 
@@ -201,7 +201,7 @@ const struct fe_call_account *fe_call_account_of(const struct fe_call_accounts *
 
 struct fe_call_lookup {
 	struct fe_caller user;
-	struct fe_call_pause pause;
+	struct fe_pause pause;
 	fe_call_accounts_fn *fn;
 	void *arg;
 };
@@ -212,7 +212,7 @@ static void try_account_lookup(void *arg)
 	struct fe_call_accounts accounts;
 	const bool ok = fe_call_accounts_read_after(&l->pause, &l->user, &accounts);
 
-	if (!ok && fe_call_pause_to_retry(&l->pause, FE_CALL_COPY_PATIENCE_MS))
+	if (!ok && fe_pause_to_retry(&l->pause, FE_CALL_COPY_PATIENCE_MS))
 		return;
 	l->fn(l->arg, ok ? &accounts : NULL);
 	fe_call_accounts_fini(&accounts);
@@ -223,18 +223,18 @@ struct fe_call_lookup *fe_call_look_up(const struct fe_caller *user, bool is_fre
 {
 	struct fe_call_lookup *l = must_alloc(sizeof(*l));
 
-	*l = (struct fe_call_lookup){ *user, { .shard = user->shard, .fn = try_account_lookup, .arg = l }, fn, arg };
+	*l = (struct fe_call_lookup){ *user, { .fe = user->shard->fe, .fn = try_account_lookup, .arg = l }, fn, arg };
 	if (is_fresh)
-		fe_call_pause_for_directory(&l->pause);
+		fe_pause_to_refresh(&l->pause);
 	else
-		fe_call_pause_briefly(&l->pause);
+		fe_pause_for(&l->pause, 0);
 	return l;
 }
 
 void fe_call_lookup_cancel(struct fe_call_lookup **lookup)
 {
 	if (*lookup != NULL)
-		fe_call_pause_fini(&(*lookup)->pause);
+		fe_pause_cancel(&(*lookup)->pause);
 	free(*lookup);
 	*lookup = NULL;
 }

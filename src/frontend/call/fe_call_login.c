@@ -14,7 +14,7 @@ struct caller_login {
 	struct http_exchange *x;
 	fe_call_handler *handler;
 	struct fe_caller user;
-	struct fe_call_pause pause;
+	struct fe_pause pause;
 	struct own_link *link; /* for XAUTOCREATE */
 	bool has_refreshed, has_autocreated;
 };
@@ -24,7 +24,7 @@ static void free_caller_login(void *arg)
 	struct caller_login *l = arg;
 
 	own_link_drop(&l->link);
-	fe_call_pause_fini(&l->pause);
+	fe_pause_cancel(&l->pause);
 	free(l);
 }
 
@@ -48,12 +48,12 @@ static void on_autocreate_answered(void *arg, const struct imap_response *r)
 
 	l->link = NULL;
 	l->has_autocreated = true;
-	fe_call_pause_for_directory(&l->pause);
+	fe_pause_to_refresh(&l->pause);
 }
 
 static void retry_caller_login(struct caller_login *l, const char *detail)
 {
-	if (!fe_call_pause_to_retry(&l->pause, FE_CALL_COPY_PATIENCE_MS))
+	if (!fe_pause_to_retry(&l->pause, FE_CALL_COPY_PATIENCE_MS))
 		refuse_caller_login(l, 503, detail);
 }
 
@@ -127,11 +127,11 @@ static void find_own_account(void *arg)
 		finish_caller_login(l);
 	} else if (!l->has_refreshed) {
 		l->has_refreshed = true;
-		fe_call_pause_for_directory(&l->pause);
+		fe_pause_to_refresh(&l->pause);
 	} else if (found == LOCATIONS_FOUND) {
 		retry_caller_login(l,
 		                   "The user has no account id yet. Ids are assigned when all daemons are upgraded.");
-	} else if (!fe_call_pause_may_refuse(&l->pause)) {
+	} else if (!fe_pause_may_refuse(&l->pause)) {
 		refuse_caller_login(l, 503, "The user's INBOX is not known now: " FE_CALL_LIST_UNCERTAIN ".");
 	} else if (account_awaits_inbox(fe->config, names.user)) {
 		retry_caller_login(l, "The user's INBOX is still being created.");
@@ -166,7 +166,7 @@ static void start_caller_login(struct frontend *fe, struct http_exchange *x, enu
 	l->handler = handler;
 	l->user.protocol = protocol;
 	l->user.shard = fe_shard_of(fe, http_loop(x));
-	l->pause = (struct fe_call_pause){ .shard = l->user.shard, .fn = find_own_account, .arg = l };
+	l->pause = (struct fe_pause){ .fe = fe, .fn = find_own_account, .arg = l };
 	http_on_abort(x, free_caller_login, l);
 	http_login_for_mail(x, protocol, on_caller_known, l);
 }

@@ -23,7 +23,7 @@ struct fe_call_sender {
 	fe_call_reply_fn *fn;
 	void *arg;
 
-	struct fe_call_pause pause;
+	struct fe_pause pause;
 	char root[NAMES_MAX + 1], server[LOCATIONS_SERVER_MAX]; /* empty until the account is found */
 	bool has_refreshed;                                     /* the list of mailboxes */
 	struct call_lane *lane;                                 /* NULL: the call changes nothing */
@@ -89,7 +89,7 @@ void fe_call_send_cancel(struct fe_call_sender **sender)
 		return;
 	*sender = NULL;
 	own_link_drop(&s->link);
-	fe_call_pause_fini(&s->pause);
+	fe_pause_cancel(&s->pause);
 	discard_reply(s);
 	free(s->lane);
 	free(s);
@@ -139,7 +139,7 @@ static void fail_sending(struct fe_call_sender *s, const char *type, const char 
 static void retry_sending(struct fe_call_sender *s, const char *why)
 {
 	discard_reply(s);
-	if (!fe_call_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	if (!fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
 
@@ -290,7 +290,7 @@ static void route_call(struct fe_call_sender *s, const struct fe_call_accounts *
 		retry_sending(s, "the account is being moved");
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
-		fe_call_pause_for_directory(&s->pause);
+		fe_pause_to_refresh(&s->pause);
 	} else if (!accounts->is_certain) {
 		fail_sending(s, "serverUnavailable", FE_CALL_LIST_UNCERTAIN);
 	} else if (a == NULL) {
@@ -324,8 +324,8 @@ static void attempt_call_by_mailbox(void *arg)
 		send_to_server(s, place.server);
 	} else if (!s->has_refreshed) {
 		s->has_refreshed = true;
-		fe_call_pause_for_directory(&s->pause);
-	} else if (!fe_call_pause_may_refuse(&s->pause)) {
+		fe_pause_to_refresh(&s->pause);
+	} else if (!fe_pause_may_refuse(&s->pause)) {
 		fail_sending(s, "serverUnavailable", FE_CALL_LIST_UNCERTAIN);
 	} else {
 		fail_sending(s, "accountNotFound", "there is no such user");
@@ -355,13 +355,13 @@ struct fe_call_sender *fe_call_send(const struct fe_caller *user, const struct f
 		                      .call = *call,
 		                      .fn = fn,
 		                      .arg = arg,
-		                      .pause = { .shard = user->shard,
+		                      .pause = { .fe = user->shard->fe,
 		                                 .fn = call->mailbox.n > 0 ? attempt_call_by_mailbox
 		                                                           : attempt_call_by_account,
 		                                 .arg = s },
 		                      .lane = call->changes ? take_call_lane(user->shard) : NULL,
 		                      .time = clock_wall_s() };
-	fe_call_pause_briefly(&s->pause);
+	fe_pause_for(&s->pause, 0);
 	return s;
 }
 

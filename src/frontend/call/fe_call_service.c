@@ -1,5 +1,4 @@
-/* fe_call_service.c - what all JMAP and DAV requests of a frontend share: limits for each user, counters, and waiting.
- */
+/* fe_call_service.c - what all JMAP and DAV requests of a frontend share: limits for each user, and counters. */
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -106,66 +105,4 @@ bool fe_call_charge(const struct fe_caller *user, struct inflight_share *share, 
 		fits = inflight_charge(budget, account, share, n);
 	inflight_user_release(budget, &account);
 	return fits;
-}
-
-static void start_pause_timer(struct fe_call_pause *p, uint64_t ms)
-{
-	if (p->timer == NULL)
-		p->timer = timer_new(p->shard->loop, p->fn, p->arg);
-	timer_start(p->timer, ms, 0);
-}
-
-void fe_call_pause_briefly(struct fe_call_pause *p)
-{
-	start_pause_timer(p, 0);
-}
-
-bool fe_call_pause_to_retry(struct fe_call_pause *p, uint64_t patience_ms)
-{
-	const uint64_t now_ms = loop_now_ms(p->shard->loop);
-
-	if (p->deadline_ms == 0)
-		p->deadline_ms = now_ms + patience_ms;
-	if (now_ms >= p->deadline_ms)
-		return false;
-	start_pause_timer(p, fe_wait_ms(&p->wait, p->deadline_ms, now_ms));
-	return true;
-}
-
-struct fe_call_barrier {
-	struct fe_call_pause *pause; /* NULL if it has ended meanwhile */
-	bool has_given_up;
-};
-
-static void end_directory_pause(void *arg)
-{
-	const struct fe_call_barrier barrier = *(struct fe_call_barrier *)arg;
-	struct fe_call_pause *p = barrier.pause;
-
-	free(arg);
-	if (p != NULL) {
-		p->barrier = NULL;
-		p->has_passed_barrier = !barrier.has_given_up;
-		p->fn(p->arg);
-	}
-}
-
-void fe_call_pause_for_directory(struct fe_call_pause *p)
-{
-	p->barrier = must_alloc(sizeof(*p->barrier));
-	*p->barrier = (struct fe_call_barrier){ .pause = p };
-	locations_refresh(p->shard->fe->locations, end_directory_pause, p->barrier, &p->barrier->has_given_up);
-}
-
-bool fe_call_pause_may_refuse(const struct fe_call_pause *p)
-{
-	return p->has_passed_barrier && locations_is_complete(p->shard->fe->locations);
-}
-
-void fe_call_pause_fini(struct fe_call_pause *p)
-{
-	timer_free(&p->timer);
-	if (p->barrier != NULL)
-		p->barrier->pause = NULL;
-	p->barrier = NULL;
 }

@@ -259,5 +259,5 @@ static void ask_for_home_members(struct fe_dav_request *r)
 /* A master reports a change of rights to the directory before it responds, so this sees the user's latest changes. */
 void fe_dav_list_home(struct fe_dav_request *r)
 {
-	fe_call_pause_for_directory(fe_dav_pause(r, ask_for_home_members));
+	fe_pause_to_refresh(fe_dav_pause(r, ask_for_home_members));
 }

@@ -18,7 +18,7 @@ static void free_dav_request(void *arg)
 		return;
 	}
 	fe_dav_free_calls(r);
-	fe_call_pause_fini(&r->pause);
+	fe_pause_cancel(&r->pause);
 	if (r->is_admitted)
 		fe_call_dismiss(&r->user, r->load);
 	buffer_fini(&r->out);
@@ -71,7 +71,7 @@ struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct 
 	r->user = *user;
 	r->names = frontend_names(r->fe, bytes_of(r->user.name), false);
 	r->path = arena_copy(&r->arena, http_request_of(x)->path);
-	r->pause = (struct fe_call_pause){ .shard = user->shard, .fn = run_dav_stage, .arg = r };
+	r->pause = (struct fe_pause){ .fe = user->shard->fe, .fn = run_dav_stage, .arg = r };
 	read_dav_head(r);
 	atomic_fetch_add(&r->fe->calls->requests[HTTP_DAV], 1);
 	http_on_abort(x, free_dav_request, r);
@@ -135,7 +135,7 @@ void fe_dav_refuse(struct fe_dav_request *r, unsigned status, const char *condit
 
 /* ---- waiting ---- */
 
-struct fe_call_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next)
+struct fe_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next)
 {
 	r->stage = next;
 	return &r->pause;
@@ -143,7 +143,7 @@ struct fe_call_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next)
 
 void fe_dav_retry(struct fe_dav_request *r, fe_dav_stage *stage)
 {
-	if (!fe_call_pause_to_retry(fe_dav_pause(r, stage), FE_CALL_COPY_PATIENCE_MS))
+	if (!fe_pause_to_retry(fe_dav_pause(r, stage), FE_CALL_COPY_PATIENCE_MS))
 		fe_dav_refuse(r, 503, NULL, "This frontend cannot read its users, groups or mailboxes now.");
 }
 
@@ -153,7 +153,7 @@ static void ask_for_dav_turn(struct fe_dav_request *r)
 	if (r->is_admitted) {
 		r->pause.deadline_ms = 0;
 		r->work(r);
-	} else if (!fe_call_pause_to_retry(fe_dav_pause(r, ask_for_dav_turn), FRONTEND_PATIENCE_MS)) {
+	} else if (!fe_pause_to_retry(fe_dav_pause(r, ask_for_dav_turn), FRONTEND_PATIENCE_MS)) {
 		fe_dav_refuse(r, 503, NULL, "Too many other requests for this user are running.");
 	}
 }

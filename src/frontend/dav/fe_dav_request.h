@@ -41,7 +41,7 @@ struct fe_dav_request {
 
 	/* Private. */
 	fe_dav_stage *stage, *work, *after_work;
-	struct fe_call_pause pause;
+	struct fe_pause pause;
 	enum fe_call_work load;
 	bool is_admitted, is_complete;
 	struct pool_job *job;
@@ -72,7 +72,7 @@ void fe_dav_finish_own(struct fe_dav_request *r);
 void fe_dav_refuse(struct fe_dav_request *r, unsigned status, const char *condition, const char *text);
 
 /* Prepare r->pause to continue with NEXT. */
-struct fe_call_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next);
+struct fe_pause *fe_dav_pause(struct fe_dav_request *r, fe_dav_stage *next);
 /* Run STAGE again shortly, because the frontend's copies could not answer. After several seconds, answer 503. */
 void fe_dav_retry(struct fe_dav_request *r, fe_dav_stage *stage);
 /* Continue with NEXT when the user has few enough running requests of that kind. */

@@ -27,7 +27,7 @@ struct fe_jmap_request {
 	struct fe_call_accounts accounts;
 	bool has_refreshed; /* ACCOUNTS */
 
-	struct fe_call_pause pause;
+	struct fe_pause pause;
 	struct fe_call_lookup *lookup;
 	struct fe_call_sender *sender;
 	struct fe_jmap_invocation invocation;
@@ -54,7 +54,7 @@ void fe_jmap_run_cancel(struct fe_jmap_request **request)
 		r->invocation.cancel(r->invocation.cancel_arg);
 	fe_call_send_cancel(&r->sender);
 	fe_call_lookup_cancel(&r->lookup);
-	fe_call_pause_fini(&r->pause);
+	fe_pause_cancel(&r->pause);
 	if (r->is_admitted)
 		fe_call_dismiss(&r->user, FE_CALL_REQUEST);
 	(void)fe_call_charge(&r->user, &r->share, 0);
@@ -120,7 +120,7 @@ void fe_jmap_fail(struct fe_jmap_invocation *i, const char *type, const char *fo
 void fe_jmap_finish(struct fe_jmap_invocation *i)
 {
 	i->cancel = NULL;
-	fe_call_pause_briefly(&request_of_invocation(i)->pause);
+	fe_pause_for(&request_of_invocation(i)->pause, 0);
 }
 
 /* ---- calls ---- */
@@ -292,7 +292,7 @@ struct fe_jmap_request *fe_jmap_run(const struct fe_caller *user, struct bytes t
 		                       .fn = fn,
 		                       .arg = arg,
 		                       .status = 200,
-		                       .pause = { .shard = user->shard, .fn = run_next_call, .arg = r } };
+		                       .pause = { .fe = user->shard->fe, .fn = run_next_call, .arg = r } };
 	atomic_fetch_add(&user->shard->fe->calls->requests[HTTP_JMAP], 1);
 	r->is_admitted = fe_call_admit(user, FE_CALL_REQUEST, &r->body);
 	if (r->is_admitted) {
@@ -300,7 +300,7 @@ struct fe_jmap_request *fe_jmap_run(const struct fe_caller *user, struct bytes t
 		r->lookup = fe_call_look_up(user, false, run_first_call, r);
 	} else {
 		r->status = 429;
-		fe_call_pause_briefly(&r->pause);
+		fe_pause_for(&r->pause, 0);
 	}
 	return r;
 }

@@ -290,22 +290,6 @@ static struct bytes unmarked_address(struct fe_lookup *l, struct bytes address)
 	                             BYTES_FMT(bytes_from(address, local.n))));
 }
 
-struct lookup_sync {
-	struct fe_lookup *lookup; /* NULL: it has ended */
-};
-
-static void lookup_synced(void *arg)
-{
-	struct fe_lookup *l = ((struct lookup_sync *)arg)->lookup;
-
-	free(arg);
-	if (l == NULL)
-		return;
-	l->sync = NULL;
-	l->has_synced = true;
-	l->asker.wake(l->asker.arg);
-}
-
 enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l)
 {
 	if (!locations_is_complete(l->fe->locations))
@@ -313,12 +297,11 @@ enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l)
 	/* The directory may serve its list but not its registry. */
 	if (!registry_suits(REGISTRY_TO_DESTROY))
 		on_demand_count_miss();
-	if (l->has_synced)
+	if (l->sync.has_passed_barrier)
 		return FE_ADDRESS_UNKNOWN;
-	if (l->sync == NULL) {
-		l->sync = must_alloc(sizeof(*l->sync));
-		l->sync->lookup = l;
-		locations_sync(l->fe->locations, lookup_synced, l->sync);
+	if (!l->sync.is_pending) {
+		l->sync = (struct fe_pause){ .fe = l->fe, .fn = l->asker.wake, .arg = l->asker.arg };
+		fe_pause_to_sync(&l->sync);
 	}
 	return FE_ADDRESS_WAITS;
 }
@@ -378,10 +361,7 @@ enum fe_address_result fe_lookup_check(struct fe_lookup *l, uint64_t mark, enum 
 
 void fe_lookup_end(struct fe_lookup *l)
 {
-	if (l->sync != NULL)
-		l->sync->lookup = NULL;
-	l->sync = NULL;
-	l->has_synced = false;
+	fe_pause_cancel(&l->sync);
 	timer_free(&l->retry);
 	l->fetch = (struct on_demand_wait){ 0 };
 	sources_end(&l->asker);

@@ -6,6 +6,7 @@
 
 #include "address.h"
 #include "fe_lmtp.h"
+#include "fe_pause.h"
 #include "on_demand.h"
 #include "sources.h"
 
@@ -35,8 +36,7 @@ struct fe_lookup {
 	/* Private. */
 	struct arena arena;
 	struct map visited;
-	struct lookup_sync *sync; /* while it waits for the directory */
-	bool has_synced;
+	struct fe_pause sync; /* waits for the directory */
 	struct on_demand_wait fetch;
 	struct timer *retry;
 };

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "fe_pause.h"
 #include "locations_site.h"
 #include "log.h"
 #include "missing.h"
@@ -20,14 +21,12 @@ struct fe_sieve {
 	struct fe_session base;
 	struct managesieve_front front;
 	struct sieve_link *link;
-	struct timer *retry;
+	struct fe_pause pause;
 	struct buffer inbox; /* internal name; empty: an administrator */
 	char server[LOCATIONS_SERVER_MAX];
 	struct sieve_request request;
 	struct sieve_task {
 		enum { TASK_NONE, TASK_LOGIN, TASK_COMMAND } kind;
-		uint64_t deadline_ms;
-		struct fe_wait wait;
 		bool has_synced, has_asked_for_inbox;
 		/* Of a command that goes round the servers: */
 		bool is_done_somewhere, is_unknown_somewhere;
@@ -35,7 +34,6 @@ struct fe_sieve {
 		struct buffer missed;  /* the names of those that have not done it */
 		struct buffer refusal; /* of one of them */
 	} task;
-	bool is_syncing, is_dead;
 };
 
 static void task_route(void *arg);
@@ -47,7 +45,7 @@ static struct locations *task_locations(const struct fe_sieve *s)
 
 static void task_clear(struct fe_sieve *s)
 {
-	timer_free(&s->retry);
+	fe_pause_cancel(&s->pause);
 	buffer_fini(&s->request.line);
 	buffer_fini(&s->task.missed);
 	buffer_fini(&s->task.refusal);
@@ -81,7 +79,7 @@ static void fe_sieve_end(struct fe_sieve *s, const char *bye)
 static void task_start(struct fe_sieve *s)
 {
 	s->request.losses = 0;
-	s->task.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
+	s->pause.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
 	task_route(s);
 }
 
@@ -159,15 +157,9 @@ static void task_give_up(struct fe_sieve *s, const char *why)
 
 static void task_retry(struct fe_sieve *s, const char *why)
 {
-	uint64_t now = loop_now_ms(s->base.shard->loop);
-
 	sieve_link_drop(&s->link);
-	if (now >= s->task.deadline_ms || locations_is_down(task_locations(s), s->server)) {
+	if (locations_is_down(task_locations(s), s->server) || !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		task_give_up(s, why);
-		return;
-	}
-	s->retry = timer_new(s->base.shard->loop, task_route, s);
-	timer_start(s->retry, fe_wait_ms(&s->task.wait, s->task.deadline_ms, now), 0);
 }
 
 static void task_answered(void *arg, struct bytes lines, const struct managesieve_response *last)
@@ -224,24 +216,13 @@ static void task_send(struct fe_sieve *s)
 	sieve_link_ask(s->link, &s->request);
 }
 
-static void task_synced(void *arg)
-{
-	struct fe_sieve *s = arg;
-
-	s->is_syncing = false;
-	if (s->is_dead)
-		free(s);
-	else if (s->task.kind != TASK_NONE)
-		task_route(s);
-}
-
 static void task_without_inbox(struct fe_sieve *s, enum locations_result found)
 {
 	sieve_link_drop(&s->link);
 	s->server[0] = '\0';
 	if (!s->task.has_synced) {
-		s->task.has_synced = s->is_syncing = true;
-		locations_sync(task_locations(s), task_synced, s);
+		s->task.has_synced = true;
+		fe_pause_to_sync(&s->pause);
 	} else if (found != LOCATIONS_NONE) {
 		task_retry(s, "the mailbox list is not complete");
 	} else if (account_awaits_inbox(s->base.shard->fe->config, bytes_of(s->front.line.identity.user))) {
@@ -263,7 +244,6 @@ static void task_route(void *arg)
 	struct arena a = { 0 };
 	struct place place;
 
-	timer_free(&s->retry);
 	if (s->inbox.n == 0) {
 		if (s->task.uses_registry && !s->task.is_past_registry)
 			(void)locations_site_server(task_locations(s), SERVICE_SIEVE, s->server);
@@ -335,9 +315,7 @@ static void fe_sieve_closed(struct managesieve_front *f)
 	task_clear(s);
 	buffer_fini(&s->inbox);
 	list_remove(&s->base.in_shard);
-	s->is_dead = true;
-	if (!s->is_syncing) /* else task_synced() frees it */
-		free(s);
+	free(s);
 }
 
 static void fe_sieve_notice(struct fe_session *base, enum fe_notice why)
@@ -368,6 +346,7 @@ void fe_managesieve_accept(struct conn *c, void *frontend)
 	const struct line_server server = frontend_line_server(fe);
 	struct fe_sieve *s = must_calloc(1, sizeof(*s));
 
+	s->pause = (struct fe_pause){ .fe = fe, .fn = task_route, .arg = s };
 	fe_choose_id(s->request.session);
 	managesieve_init(&s->front, &hooks, &server, c);
 	fe_session_begin(&s->base, &class, fe, c);

@@ -15,6 +15,7 @@
 #include "arena.h"
 #include "buffer.h"
 #include "fe_link.h"
+#include "fe_pause.h"
 #include "pop3_answer.h"
 #include "pop3_auth.h"
 #include "pop3_marks.h"
@@ -64,13 +65,10 @@ struct fe_pop3 {
 	char *user;        /* owned; authenticated, */
 	bool is_own_login; /* and not by an administrator who acts for him */
 	struct pop3_link *link;
-	struct timer *retry;
-	uint64_t deadline_ms;
-	struct fe_wait wait;
+	struct fe_pause pause; /* before the next attempt to open the INBOX */
 	struct fe_pop3_relay relay;
 	char server[LOCATIONS_SERVER_MAX];
 	bool has_synced; /* the mailbox list was brought up to date for this login */
-	bool is_syncing, is_dead;
 };
 
 void fe_pop3_accept(struct conn *c, void *frontend);
@@ -84,8 +82,6 @@ void fe_pop3_link_refused(struct fe_pop3 *s, struct bytes text);
 void fe_pop3_link_lost(struct fe_pop3 *s, const char *why); /* WHY NULL: it has ended in order */
 /* The backend has said IN. How much of it was dealt with; 0: more is needed. The link may be dropped within. */
 size_t fe_pop3_link_said(struct fe_pop3 *s, struct bytes in);
-/* Log in at whoever is master in MS. */
-void fe_pop3_open_in(struct fe_pop3 *s, uint64_t ms);
 /* TEXT: the last reply; NULL: none. */
 void fe_pop3_end(struct fe_pop3 *s, const char *text);
 

@@ -98,12 +98,12 @@ static size_t command_at(const struct fe_pop3 *s, size_t off, struct pop3_comman
 
 static void find_backend(struct fe_pop3 *s)
 {
-	if (s->link != NULL || s->retry != NULL || s->is_syncing)
+	if (s->link != NULL || s->pause.is_pending)
 		return;
-	s->deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
+	s->pause.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
 	s->has_synced = false;
 	set_homeless(s, true);
-	fe_pop3_open_in(s, fe_pop3_relay_delay_ms(s));
+	fe_pause_for(&s->pause, fe_pop3_relay_delay_ms(s));
 }
 
 /* False: it cannot go now. */

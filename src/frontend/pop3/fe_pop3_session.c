@@ -20,7 +20,7 @@ struct frontend *fe_pop3_frontend(const struct fe_pop3 *s)
 
 void fe_pop3_end(struct fe_pop3 *s, const char *text)
 {
-	timer_free(&s->retry);
+	fe_pause_cancel(&s->pause);
 	if (s->auth.line.state != FPOP3_PIPE && s->link != NULL) {
 		fe_link_abort(&s->link->base); /* without QUIT nothing is deleted */
 		s->link = NULL;
@@ -59,16 +59,6 @@ static const struct fe_session_class session_class = { notice, describe, NULL };
 
 /* ---- the way to the INBOX ---- */
 
-static void open_inbox(struct fe_pop3 *s);
-
-static void retry_now(void *arg)
-{
-	struct fe_pop3 *s = arg;
-
-	timer_free(&s->retry);
-	open_inbox(s);
-}
-
 static void not_opened(struct fe_pop3 *s, const char *text)
 {
 	if (s->auth.line.state == FPOP3_RELAY) {
@@ -84,35 +74,18 @@ static void not_opened(struct fe_pop3 *s, const char *text)
 		conn_pause(s->auth.line.conn, false);
 }
 
-void fe_pop3_open_in(struct fe_pop3 *s, uint64_t ms)
-{
-	timer_free(&s->retry);
-	s->retry = timer_new(s->base.shard->loop, retry_now, s);
-	timer_start(s->retry, ms, 0);
-}
-
 static void try_later(struct fe_pop3 *s, const char *why)
 {
 	uint64_t now = loop_now_ms(s->base.shard->loop);
 
-	if (now < s->deadline_ms && !locations_is_down(fe_pop3_frontend(s)->locations, s->server)) {
-		fe_pop3_open_in(s, fe_wait_ms(&s->wait, s->deadline_ms, now) + fe_pop3_relay_delay_ms(s));
+	if (now < s->pause.deadline_ms && !locations_is_down(fe_pop3_frontend(s)->locations, s->server)) {
+		fe_pause_for(&s->pause,
+		             fe_wait_ms(&s->pause.wait, s->pause.deadline_ms, now) + fe_pop3_relay_delay_ms(s));
 		return;
 	}
 	log_event(LOG_WARNING, "frontend.pop3.given_up", LOG_U64("conn", s->id), LOG_STR("server", s->server),
 	          LOG_STR("why", why));
 	not_opened(s, "-ERR [SYS/TEMP] your INBOX cannot be reached now, try again later");
-}
-
-static void synced(void *arg)
-{
-	struct fe_pop3 *s = arg;
-
-	s->is_syncing = false;
-	if (s->is_dead)
-		free(s);
-	else if (s->auth.line.state == FPOP3_OPENING || s->auth.line.state == FPOP3_RELAY)
-		open_inbox(s);
 }
 
 static enum locations_result find_inbox(struct fe_pop3 *s, bool *is_active_r)
@@ -157,8 +130,8 @@ static void open_inbox(struct fe_pop3 *s)
 			                      : "-ERR [SYS/PERM] you have no INBOX");
 			return;
 		}
-		s->has_synced = s->is_syncing = true;
-		locations_sync(locations, synced, s);
+		s->has_synced = true;
+		fe_pause_to_sync(&s->pause);
 		return;
 	case LOCATIONS_FAILED:
 		try_later(s, "the mailbox list cannot be read");
@@ -174,6 +147,14 @@ static void open_inbox(struct fe_pop3 *s)
 		try_later(s, "TLS with the server cannot be had");
 	else
 		s->link = pop3_link_dial(s, address);
+}
+
+static void open_inbox_again(void *arg)
+{
+	struct fe_pop3 *s = arg;
+
+	if (s->auth.line.state == FPOP3_OPENING || s->auth.line.state == FPOP3_RELAY)
+		open_inbox(s);
 }
 
 void fe_pop3_link_ready(struct fe_pop3 *s, struct bytes text)
@@ -252,7 +233,7 @@ static void logged_in(struct line_session *line)
 	}
 	line_session_enter(line, FPOP3_OPENING);
 	s->has_synced = false;
-	s->deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
+	s->pause.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
 	conn_pause(line->conn, true);
 	open_inbox(s);
 }
@@ -343,10 +324,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 {
 	struct fe_pop3 *s = arg;
 
-	(void)c;
-	(void)why;
-	s->is_dead = true;
-	timer_free(&s->retry);
+	fe_pause_cancel(&s->pause);
 	if (s->link != NULL)
 		fe_link_abort(&s->link->base); /* without QUIT nothing is deleted */
 	list_remove(&s->base.in_shard);
@@ -354,10 +332,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	pop3_auth_fini(&s->auth);
 	fe_pop3_relay_fini(s);
 	free(s->user);
-	s->user = NULL;
-	/* A list being brought up to date still knows the session: its answer frees it. */
-	if (!s->is_syncing)
-		free(s);
+	free(s);
 }
 
 static const struct conn_events events = {
@@ -380,6 +355,7 @@ void fe_pop3_accept(struct conn *c, void *arg)
 	struct fe_pop3 *s = must_calloc(1, sizeof(*s));
 
 	s->id = conn_id(c);
+	s->pause = (struct fe_pause){ .fe = fe, .fn = open_inbox_again, .arg = s };
 	line_session_init(&s->auth.line, &lines, &server, c);
 	fe_session_begin(&s->base, &session_class, fe, c);
 	(void)atomic_fetch_add(&fe->pop3_sessions, 1);

@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "api_token.h"
+#include "fe_pause.h"
 #include "fe_web.h"
 #include "http_url.h"
 #include "log.h"
@@ -235,16 +236,16 @@ static void dispatch_api(const struct api_arrival *a, struct http_exchange *x)
  * it. */
 struct held_request {
 	struct api_arrival arrival;
-	struct http_exchange *x; /* NULL: the client has left before the barrier */
+	struct http_exchange *x;
 	struct on_demand_wait wait;
-	struct timer *retry;
+	struct fe_pause pause;
 };
 
 static void free_held_request(void *arg)
 {
 	struct held_request *h = arg;
 
-	timer_free(&h->retry);
+	fe_pause_cancel(&h->pause);
 	free(h);
 }
 
@@ -258,9 +259,10 @@ static void try_held_request(void *arg)
 		on_demand_count_miss();
 	result = on_demand_check(&h->wait, mark);
 	if (result == ON_DEMAND_RETRY) {
-		timer_start(h->retry, h->wait.delay_ms, 0);
+		fe_pause_for(&h->pause, h->wait.delay_ms);
 		return;
 	}
+	h->arrival.has_missed_barrier = !h->pause.has_passed_barrier;
 	http_on_abort(h->x, NULL, NULL);
 	if (result == ON_DEMAND_COMPLETE)
 		dispatch_api(&h->arrival, h->x);
@@ -269,34 +271,15 @@ static void try_held_request(void *arg)
 	free_held_request(h);
 }
 
-static void forget_exchange(void *arg)
-{
-	struct held_request *h = arg;
-
-	h->x = NULL;
-}
-
-static void on_barrier_passed(void *arg)
-{
-	struct held_request *h = arg;
-
-	if (h->x == NULL) {
-		free_held_request(h);
-		return;
-	}
-	h->retry = timer_new(http_loop(h->x), try_held_request, h);
-	http_on_abort(h->x, free_held_request, h);
-	try_held_request(h);
-}
-
 static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
 {
 	struct held_request *h = must_calloc(1, sizeof(*h));
 
 	*h = (struct held_request){ .arrival = { .fe = fe, .port = port }, .x = x };
 	h->arrival.had_awaited_servers = locations_has_awaited(fe->locations);
-	http_on_abort(x, forget_exchange, h);
-	locations_refresh(fe->locations, on_barrier_passed, h, &h->arrival.has_missed_barrier);
+	h->pause = (struct fe_pause){ .fe = fe, .fn = try_held_request, .arg = h };
+	http_on_abort(x, free_held_request, h);
+	fe_pause_to_refresh(&h->pause);
 }
 
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x)

@@ -112,13 +112,12 @@ static void find_own_account(void *arg)
 	const uint64_t mark = on_demand_mark();
 	const struct names names = frontend_names(fe, bytes_of(l->user.name), false);
 	const enum account_state state = read_own_account(&l->user);
-	struct buffer inbox = { 0 };
 	struct arena arena = { 0 };
+	const struct bytes inbox = fe_inbox_name(&names, names.user, &arena);
 	struct place place;
 	enum locations_result found;
 
-	names_inbox(&names, names.user, &inbox);
-	found = locations_find(fe->locations, buffer_bytes(&inbox), &arena, &place);
+	found = locations_find(fe->locations, inbox, &arena, &place);
 	if (found == LOCATIONS_FOUND && !place.is_active && state == ACCOUNT_NEW)
 		found = LOCATIONS_NONE; /* only its name is reserved */
 	if (on_demand_mark() != mark || found == LOCATIONS_UNKNOWN || found == LOCATIONS_FAILED) {
@@ -136,10 +135,9 @@ static void find_own_account(void *arg)
 	} else if (account_awaits_inbox(fe->config, names.user)) {
 		retry_caller_login(l, "The user's INBOX is still being created.");
 	} else {
-		autocreate_or_refuse(l, buffer_bytes(&inbox));
+		autocreate_or_refuse(l, inbox);
 	}
 	arena_fini(&arena);
-	buffer_fini(&inbox);
 }
 
 static void on_caller_known(struct http_exchange *x, const struct identity *who, void *arg)

@@ -31,12 +31,9 @@ static void answer_feed(struct fe_dav_request *r)
 static void send_feed_call(struct fe_dav_request *r)
 {
 	const struct feed_address *f = r->context;
-	struct buffer inbox = { 0 };
 
-	names_inbox(&r->names, r->names.user, &inbox);
-	(void)fe_dav_add_call(r, arena_copy(&r->arena, buffer_bytes(&inbox)), DAV_FEED_CALL,
+	(void)fe_dav_add_call(r, fe_inbox_name(&r->names, r->names.user, &r->arena), DAV_FEED_CALL,
 	                      json_pack("{s:o, s:O}", "secret", jmap_string(f->secret), "fields", r->head.fields));
-	buffer_fini(&inbox);
 	fe_dav_send_calls(r, answer_feed);
 }
 

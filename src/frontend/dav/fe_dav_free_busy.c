@@ -57,15 +57,11 @@ static bool check_busy_organizer(struct fe_dav_request *r, const struct busy_loo
 
 static struct bytes root_of_busy_attendee(struct fe_dav_request *r, struct bytes address)
 {
-	struct buffer inbox = { 0 };
 	struct principal p;
-	struct bytes root;
 
-	if (fe_dav_principal_at(r, address, &p) && !p.is_group)
-		names_inbox(&r->names, p.identifier, &inbox);
-	root = arena_copy(&r->arena, buffer_bytes(&inbox));
-	buffer_fini(&inbox);
-	return root;
+	if (!fe_dav_principal_at(r, address, &p) || p.is_group)
+		return BYTES_NONE;
+	return fe_inbox_name(&r->names, p.identifier, &r->arena);
 }
 
 static void prepare_busy_lookup(struct fe_dav_request *r)

@@ -89,13 +89,9 @@ struct bytes fe_dav_address_of(struct fe_dav_request *r, const struct principal 
 
 struct bytes fe_dav_home_of(struct fe_dav_request *r, const struct principal *p, enum mailbox_type type)
 {
-	struct buffer inbox = { 0 };
-	struct bytes href;
+	const struct bytes inbox = fe_inbox_name(&r->names, p->identifier, &r->arena);
 
-	names_inbox(&r->names, p->identifier, &inbox);
-	href = dav_href_of(&r->names, dav_home_name(buffer_bytes(&inbox), type, &r->arena), &r->arena);
-	buffer_fini(&inbox);
-	return href;
+	return dav_href_of(&r->names, dav_home_name(inbox, type, &r->arena), &r->arena);
 }
 
 /* ---- the request's user ---- */

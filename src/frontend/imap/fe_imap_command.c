@@ -44,17 +44,6 @@ enum fe_step fe_imap_choose_for(struct fe_imap *s, struct bytes internal, const 
 	return step;
 }
 
-enum fe_step fe_imap_choose_for_inbox(struct fe_imap *s, const char *server)
-{
-	struct buffer inbox = { 0 };
-	enum fe_step step;
-
-	names_inbox(&s->names, bytes_of(s->user), &inbox);
-	step = fe_imap_choose_for(s, buffer_bytes(&inbox), server);
-	buffer_fini(&inbox);
-	return step;
-}
-
 void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count)
 {
 	s->cmd.others = names;

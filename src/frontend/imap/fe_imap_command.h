@@ -101,7 +101,6 @@ enum fe_step fe_imap_missing(struct fe_imap *s, const char *text);
 enum fe_step fe_imap_choose(struct fe_imap *s, const char *server);
 /* The same because the mailbox INTERNAL is there: if it has moved before anything is done, its new server gets it. */
 enum fe_step fe_imap_choose_for(struct fe_imap *s, struct bytes internal, const char *server);
-enum fe_step fe_imap_choose_for_inbox(struct fe_imap *s, const char *server);
 /* The chosen server must also have the COUNT mailboxes NAMES (internal; all in the command's arena). If a move
  * separates them, the command's handler is run again. */
 void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count);

@@ -37,13 +37,8 @@ static void read_path(struct fe_imap *s, struct bytes internal, struct arena *a)
 /* Returns the internal name, in A; empty: there is none. */
 static struct bytes read_named(struct fe_imap *s, struct bytes external, struct arena *a)
 {
-	struct buffer internal = { 0 };
-	struct bytes name = BYTES_NONE;
-	struct fault why;
+	const struct bytes name = fe_internal_name(&s->names, external, a);
 
-	if (external.n > 0 && names_to_internal(&s->names, external, &internal, &why))
-		name = arena_copy(a, buffer_bytes(&internal));
-	buffer_fini(&internal);
 	read_path(s, name, a);
 	return name;
 }
@@ -148,11 +143,9 @@ static void read_for_command(struct fe_imap *s)
 {
 	const struct imap_command *c = &s->cmd.c;
 	struct arena a = { 0 };
-	struct buffer inbox = { 0 };
 	const struct bytes name = read_named(s, c->mailbox, &a);
 
-	names_inbox(&s->names, bytes_of(s->user), &inbox);
-	read_path(s, buffer_bytes(&inbox), &a);
+	read_path(s, fe_inbox_name(&s->names, bytes_of(s->user), &a), &a);
 	(void)fe_imap_awaits_inbox(s);
 	if (read_named(s, c->target, &a).n > 0 || c->verb == IMAP_REPLACE)
 		read_path(s, buffer_bytes(&s->selected.name), &a);
@@ -170,7 +163,6 @@ static void read_for_command(struct fe_imap *s)
 		read_tree(s, name, &a);
 	else if (has_urls_only(c) || c->message_count > 0)
 		fe_urls_read_places(s);
-	buffer_fini(&inbox);
 	arena_fini(&a);
 }
 

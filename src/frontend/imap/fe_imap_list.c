@@ -257,16 +257,14 @@ static void await_turn(struct fe_imap *s)
 static void tell_rows(struct fe_imap *s)
 {
 	struct listing *j = listing_of(s);
-	struct buffer own = { 0 }, from = j->from;
+	struct buffer from = j->from;
 
 	j->from = (struct buffer){ 0 };
 	j->until_ns = clock_mono_ns() + loop_slice_ns();
-	names_inbox(&s->names, bytes_of(s->user), &own);
 	if (lister_wants_names(&j->lister) && !j->has_all_names)
 		locations_each_within(fe_imap_locations(s), j->scope,
-		                      looks_elsewhere(s) ? BYTES_NONE : buffer_bytes(&own), buffer_bytes(&from),
+		                      looks_elsewhere(s) ? BYTES_NONE : fe_imap_inbox(s), buffer_bytes(&from),
 		                      tell_name, s);
-	buffer_fini(&own);
 	buffer_fini(&from);
 	j->has_all_names = j->from.n == 0;
 	while (j->has_all_names && !(j->has_all_rows = lister_finish_step(&j->lister)) && may_continue(s))
@@ -473,13 +471,9 @@ static void ask_uses(struct fe_imap *s)
 
 static void begin_uses(struct fe_imap *s)
 {
-	struct buffer inbox = { 0 };
-
-	names_inbox(&s->names, bytes_of(s->user), &inbox);
 	if (!s->is_admin)
-		locations_each_within(fe_imap_locations(s), listing_of(s)->scope, buffer_bytes(&inbox), BYTES_NONE,
+		locations_each_within(fe_imap_locations(s), listing_of(s)->scope, fe_imap_inbox(s), BYTES_NONE,
 		                      note_server, s);
-	buffer_fini(&inbox);
 	ask_uses(s);
 }
 
@@ -595,7 +589,7 @@ enum fe_step fe_cmd_list(struct fe_imap *s)
 	j->source = (struct list_source){ s, exists, has_children, is_selectable, tell_row, &j->uses };
 	lister_init(&j->lister, &s->names, &s->cmd.c, &j->source);
 	if (lister_wants_subscriptions(&j->lister) && inbox == LOCATIONS_FOUND)
-		fe_operation_ask_inbox(s, place.server);
+		fe_operation_ask(s, fe_imap_inbox(s), place.server);
 	else
 		begin_uses(s); /* a user without INBOX has no subscriptions */
 	return FE_WAITS;

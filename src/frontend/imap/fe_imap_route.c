@@ -123,15 +123,14 @@ enum fe_step fe_to_selected(struct fe_imap *s)
 	return FE_FORWARD;
 }
 
+struct bytes fe_imap_inbox(struct fe_imap *s)
+{
+	return fe_inbox_name(&s->names, bytes_of(s->user), &s->cmd.arena);
+}
+
 enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_r)
 {
-	struct buffer inbox = { 0 };
-	enum locations_result result;
-
-	names_inbox(&s->names, bytes_of(s->user), &inbox);
-	result = locations_find(fe_imap_locations(s), buffer_bytes(&inbox), &s->cmd.arena, place_r);
-	buffer_fini(&inbox);
-	return result;
+	return locations_find(fe_imap_locations(s), fe_imap_inbox(s), &s->cmd.arena, place_r);
 }
 
 bool fe_imap_awaits_inbox(struct fe_imap *s)
@@ -149,7 +148,7 @@ enum fe_step fe_to_inbox(struct fe_imap *s)
 	enum locations_result result = fe_imap_find_inbox(s, &place);
 
 	if (result == LOCATIONS_FOUND)
-		return fe_imap_choose_for_inbox(s, place.server);
+		return fe_imap_choose_for(s, fe_imap_inbox(s), place.server);
 	if (result != LOCATIONS_NONE)
 		return fe_imap_missing(s, "[UNAVAILABLE] where your INBOX is is not known now");
 	if (is_awaited)
@@ -459,16 +458,11 @@ static bool look_elsewhere(void *arg, struct bytes name, struct bytes location, 
 /* An administrator renames or deletes a user: all servers do it, and whichever is asked sees to it. */
 static bool is_of_user(struct fe_imap *s, const struct found *f)
 {
-	struct buffer target = { 0 };
-	struct fault why;
-	bool is = names_administers(&s->names, f->internal) && names_is_user_root(f->internal) &&
-	          locations_has_user_jobs(fe_imap_locations(s));
-
-	if (is && s->cmd.c.verb == IMAP_RENAME)
-		is = names_to_internal(&s->names, s->cmd.c.target, &target, &why) &&
-		     names_is_user_root(buffer_bytes(&target));
-	buffer_fini(&target);
-	return is;
+	if (!names_administers(&s->names, f->internal) || !names_is_user_root(f->internal) ||
+	    !locations_has_user_jobs(fe_imap_locations(s)))
+		return false;
+	return s->cmd.c.verb != IMAP_RENAME ||
+	       names_is_user_root(fe_internal_name(&s->names, s->cmd.c.target, &s->cmd.arena));
 }
 
 /* Why not all that the command changes is on one server, which does it: a mailbox is renamed with all below it, and a

@@ -37,16 +37,13 @@ static void prefer_server_of_scripts(struct frontend *fe, struct arena *a, struc
                                      struct place *place, struct buffer *folder)
 {
 	const struct names n = names_of(fe->config, BYTES_NONE, true);
-	struct buffer inbox = { 0 };
 	struct place home;
 
-	names_inbox(&n, user, &inbox);
-	if (locations_find(fe->locations, buffer_bytes(&inbox), a, &home) == LOCATIONS_FOUND &&
+	if (locations_find(fe->locations, fe_inbox_name(&n, user, a), a, &home) == LOCATIONS_FOUND &&
 	    strcmp(home.server, place->server) != 0) {
 		*place = home;
 		buffer_add(folder, name);
 	}
-	buffer_fini(&inbox);
 }
 
 /* The server of the folder if anyone may post there, else that of the user's INBOX; the backend finds the mailbox

@@ -93,19 +93,17 @@ static enum locations_result find_inbox(struct fe_pop3 *s, bool *is_active_r)
 	struct frontend *fe = fe_pop3_frontend(s);
 	struct bytes user = bytes_of(s->user);
 	struct names n = names_of(fe->config, user, auth_is_admin(fe->config, user));
-	struct buffer inbox = { 0 };
 	struct arena a = { 0 };
+	const struct bytes inbox = fe_inbox_name(&n, user, &a);
 	struct place place;
 	enum locations_result result = LOCATIONS_NONE;
 
-	names_inbox(&n, user, &inbox);
 	if (inbox.n <= NAMES_MAX)
-		result = locations_find(fe->locations, buffer_bytes(&inbox), &a, &place);
+		result = locations_find(fe->locations, inbox, &a, &place);
 	if (result == LOCATIONS_FOUND) {
 		(void)snprintf(s->server, sizeof(s->server), "%s", place.server);
 		*is_active_r = place.is_active;
 	}
-	buffer_fini(&inbox);
 	arena_fini(&a);
 	return result;
 }

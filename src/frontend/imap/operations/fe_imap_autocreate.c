@@ -8,29 +8,15 @@
 
 #define PATIENCE_MS 10000
 
-static struct frontend *fe_of(const struct fe_imap *s)
-{
-	return fe_imap_frontend(s);
-}
-
-static enum locations_result find_inbox(struct fe_imap *s, struct buffer *internal)
-{
-	struct place ignored;
-
-	names_inbox(&s->names, bytes_of(s->user), internal);
-	return locations_find(fe_of(s)->locations, buffer_bytes(internal), &s->cmd.arena, &ignored);
-}
-
 bool fe_autocreate_is_due(struct fe_imap *s)
 {
-	struct bytes user = bytes_of(s->user);
-	struct buffer inbox = { 0 };
-	bool is_due = config_switch(fe_of(s)->config, "autocreate") && !auth_is_any_admin(fe_of(s)->config, user) &&
-	              !auth_is_proxy(fe_of(s)->config, user) && locations_is_ready(fe_of(s)->locations) &&
-	              find_inbox(s, &inbox) == LOCATIONS_NONE;
+	const struct frontend *fe = fe_imap_frontend(s);
+	const struct bytes user = bytes_of(s->user);
+	struct place place;
 
-	buffer_fini(&inbox);
-	return is_due;
+	return config_switch(fe->config, "autocreate") && !auth_is_any_admin(fe->config, user) &&
+	       !auth_is_proxy(fe->config, user) && locations_is_ready(fe->locations) &&
+	       fe_imap_find_inbox(s, &place) == LOCATIONS_NONE;
 }
 
 static void autocreate_write(struct fe_imap *s, struct buffer *to)
@@ -56,12 +42,10 @@ static void autocreate_lost(struct fe_imap *s, const char *why)
 static void choose_server(struct fe_imap *s)
 {
 	char server[LOCATIONS_SERVER_MAX];
-	struct buffer inbox = { 0 };
-	bool is_due = find_inbox(s, &inbox) == LOCATIONS_NONE &&
-	              locations_any_server(fe_of(s)->locations, buffer_bytes(&inbox), server);
+	struct place place;
 
-	buffer_fini(&inbox);
-	if (is_due) {
+	if (fe_imap_find_inbox(s, &place) == LOCATIONS_NONE &&
+	    locations_any_server(fe_imap_locations(s), fe_imap_inbox(s), server)) {
 		(void)fe_imap_choose(s, server);
 		fe_imap_try(s);
 	} else {

@@ -303,7 +303,7 @@ enum fe_step fe_cmd_esearch(struct fe_imap *s)
 		mailbox_filter_each_prefix(f, &s->names, add_prefix, s);
 	}
 	if (wants_subscriptions && fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND)
-		fe_operation_ask_inbox(s, place.server);
+		fe_operation_ask(s, fe_imap_inbox(s), place.server);
 	else
 		collected(s);
 	return FE_WAITS;

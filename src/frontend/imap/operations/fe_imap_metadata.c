@@ -235,17 +235,12 @@ static void walk_lost(struct fe_imap *s, const char *why)
  * counts. */
 static bool is_mailbox_name(struct fe_imap *s)
 {
-	struct buffer internal = { 0 };
+	const struct bytes internal = fe_internal_name(&s->names, s->cmd.c.mailbox, &s->cmd.arena);
 	struct place place;
-	struct fault why;
-	const bool is_name = names_to_internal(&s->names, s->cmd.c.mailbox, &internal, &why) &&
-	                     locations_find(fe_imap_locations(s), buffer_bytes(&internal), &s->cmd.arena, &place) ==
-	                             LOCATIONS_FOUND &&
-	                     (!place.is_active ||
-	                      !access_hides(s->cmd.c.verb, fe_imap_rights(s, buffer_bytes(&internal), place.acl)));
 
-	buffer_fini(&internal);
-	return is_name;
+	if (internal.n == 0 || locations_find(fe_imap_locations(s), internal, &s->cmd.arena, &place) != LOCATIONS_FOUND)
+		return false;
+	return !place.is_active || !access_hides(s->cmd.c.verb, fe_imap_rights(s, internal, place.acl));
 }
 
 enum fe_step fe_cmd_metadata_pattern(struct fe_imap *s)

@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "arena_grow.h"
 #include "fe_imap.h"
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
@@ -43,7 +44,7 @@ struct fe_notify {
 	struct imap_command cmd; /* its groups as they were written; filters are resolved */
 	char inbox_server[LOCATIONS_SERVER_MAX];
 	bool wants_inbox, wants_subscribed;
-	struct subscription *subscribed; /* owned */
+	struct subscription *subscribed; /* in the arena */
 	size_t subscribed_count, subscribed_cap;
 	struct buffer servers; /* that have something to report, each followed by a space */
 };
@@ -72,7 +73,6 @@ static void free_wishes(struct fe_notify **np)
 	*np = NULL;
 	if (n == NULL)
 		return;
-	free(n->subscribed);
 	buffer_fini(&n->servers);
 	arena_fini(&n->arena);
 	free(n);
@@ -247,7 +247,7 @@ static bool find_servers(struct fe_imap *s, struct fe_notify *n)
 	struct arena a = { 0 };
 	struct server_search f = { s, n, locations_scope_of(fe_imap_locations(s), &s->names, &a), NULL };
 	struct mailbox_filters filters;
-	struct buffer inbox = { 0 };
+	const struct bytes inbox = fe_inbox_name(&s->names, bytes_of(s->user), &a);
 	char server[LOCATIONS_SERVER_MAX];
 	bool has_changed = false;
 
@@ -257,13 +257,11 @@ static bool find_servers(struct fe_imap *s, struct fe_notify *n)
 		f.filter = &filters.at[i];
 		mailbox_filter_each_prefix(f.filter, &s->names, add_prefix, &f);
 	}
-	arena_fini(&a);
-	names_inbox(&s->names, bytes_of(s->user), &inbox);
-	if (fe_moved_locate(s, buffer_bytes(&inbox), server) && strcmp(server, n->inbox_server) != 0) {
+	if (fe_moved_locate(s, inbox, server) && strcmp(server, n->inbox_server) != 0) {
 		(void)snprintf(n->inbox_server, sizeof(n->inbox_server), "%s", server);
 		has_changed = true;
 	}
-	buffer_fini(&inbox);
+	arena_fini(&a);
 	if (n->wants_inbox || n->wants_subscribed)
 		add_server(n, bytes_of(n->inbox_server));
 	for (size_t i = 0; i < n->subscribed_count; i++) {
@@ -515,19 +513,13 @@ static void notify_write(struct fe_imap *s, struct buffer *out)
 static void take_subscription(struct fe_imap *s, struct bytes external)
 {
 	struct fe_notify *n = update_of(s)->next;
-	struct buffer internal = { 0 };
-	struct fault why;
+	const struct bytes internal = fe_internal_name(&s->names, external, &n->arena);
 
-	if (external.n > 0 && names_to_internal(&s->names, external, &internal, &why)) {
-		if (n->subscribed_count == n->subscribed_cap) {
-			n->subscribed_cap = n->subscribed_cap == 0 ? 16 : 2 * n->subscribed_cap;
-			n->subscribed = must_realloc(n->subscribed, n->subscribed_cap, sizeof(*n->subscribed));
-		}
-		n->subscribed[n->subscribed_count++] = (struct subscription){
-			arena_copy(&n->arena, external), arena_copy(&n->arena, buffer_bytes(&internal)), ""
-		};
-	}
-	buffer_fini(&internal);
+	if (internal.n == 0)
+		return;
+	n->subscribed = arena_grow(&n->arena, n->subscribed, n->subscribed_count, &n->subscribed_cap,
+	                           sizeof(*n->subscribed));
+	n->subscribed[n->subscribed_count++] = (struct subscription){ arena_copy(&n->arena, external), internal, "" };
 }
 
 static bool notify_untagged(struct fe_imap *s, struct bytes response)
@@ -610,7 +602,7 @@ enum fe_step fe_cmd_notify(struct fe_imap *s)
 	if (!take_wishes(s, n))
 		return FE_WAITS; /* it is over */
 	if (n->wants_subscribed && fe_imap_find_inbox(s, &place) == LOCATIONS_FOUND)
-		fe_operation_ask_inbox(s, place.server);
+		fe_operation_ask(s, fe_imap_inbox(s), place.server);
 	else
 		begin_asking(s);
 	return FE_WAITS;

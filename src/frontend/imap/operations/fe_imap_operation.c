@@ -62,12 +62,6 @@ void fe_operation_ask_selected(struct fe_imap *s)
 	begin_step(s);
 }
 
-void fe_operation_ask_inbox(struct fe_imap *s, const char *server)
-{
-	(void)fe_imap_choose_for_inbox(s, server);
-	begin_step(s);
-}
-
 bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l)
 {
 	return s->cmd.operation != NULL && s->cmd.link == l;

@@ -62,9 +62,8 @@ void fe_operation_end(struct fe_imap *s);
 /* Begin a step at SERVER, or wherever the mailbox PLACE is by now. PLACE is an internal name that stays valid during
  * the step; if it is empty, the step belongs to SERVER itself. Each step has its own deadline. */
 void fe_operation_ask(struct fe_imap *s, struct bytes place, const char *server);
-/* The same for the selected mailbox, and for the user's INBOX, which is on SERVER. */
+/* The same for the selected mailbox. */
 void fe_operation_ask_selected(struct fe_imap *s);
-void fe_operation_ask_inbox(struct fe_imap *s, const char *server);
 /* Whether what comes from L is for the present operation. */
 bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l);
 

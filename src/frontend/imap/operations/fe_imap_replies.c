@@ -26,18 +26,14 @@ bool fe_take_listed(struct fe_imap *s, struct bytes response, struct bytes what,
 
 static bool is_mail_name(struct fe_imap *s, struct bytes external)
 {
-	struct buffer internal = { 0 };
 	struct arena a = { 0 };
 	struct place place = { .acl = BYTES_NONE };
-	struct fault why;
-	struct bytes name = names_to_internal(&s->names, external, &internal, &why) ? buffer_bytes(&internal)
-	                                                                            : BYTES_NONE;
+	struct bytes name = fe_internal_name(&s->names, external, &a);
 	bool is_mail;
 
 	while (name.n > 0 && locations_find(fe_imap_locations(s), name, &a, &place) != LOCATIONS_FOUND)
 		name = names_above(name);
 	is_mail = mailbox_is_mail(place.acl);
-	buffer_fini(&internal);
 	arena_fini(&a);
 	return is_mail;
 }

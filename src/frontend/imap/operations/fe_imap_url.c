@@ -66,19 +66,6 @@ static struct imap_command_limits limits_of(const struct fe_imap *s)
 		                             (size_t)config_number(cfg, "imap_max_depth") };
 }
 
-/* The internal form of NAME as N's user has it, in the command's arena; empty: it is no name. */
-static struct bytes internal_name(struct fe_imap *s, const struct names *n, struct bytes name)
-{
-	struct buffer internal = { 0 };
-	struct bytes kept = BYTES_NONE;
-	struct fault why;
-
-	if (names_to_internal(n, name, &internal, &why))
-		kept = arena_copy(&s->cmd.arena, buffer_bytes(&internal));
-	buffer_fini(&internal);
-	return kept;
-}
-
 /* The names that the user of a URL has for mailboxes, whatever the capitals of his own are. */
 static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 {
@@ -112,7 +99,7 @@ static void locate_url(struct fe_imap *s, struct url_item *item)
 		names = names_of_owner(s, u.user);
 	names.is_utf8 = true;
 	if (u.mailbox.p != NULL) {
-		item->mailbox = internal_name(s, &names, u.mailbox);
+		item->mailbox = fe_internal_name(&names, u.mailbox, &s->cmd.arena);
 		/* The target would refuse a missing mailbox in a tree that has just left it. */
 		if (!fe_moved_locate(s, item->mailbox, item->server) && is_catenate(s) && s->cmd.has_synced)
 			(void)fe_moved_locate_near(s, item->mailbox, item->server);
@@ -421,7 +408,7 @@ static enum fe_step forward_urls(struct fe_imap *s)
 		(void)fe_imap_choose_for(s, names[0], j->items[0].server);
 	fe_operation_end(s);
 	if (is_catenate(s)) {
-		names[count++] = internal_name(s, &s->names, s->cmd.c.mailbox);
+		names[count++] = fe_internal_name(&s->names, s->cmd.c.mailbox, &s->cmd.arena);
 		step = fe_to_message_target(s); /* which says so if the mailbox is not there */
 	}
 	if (step == FE_FORWARD)
@@ -436,7 +423,7 @@ enum fe_step fe_cmd_urls(struct fe_imap *s)
 
 	collect_items(s, j);
 	if (is_catenate(s))
-		is_there = fe_moved_locate(s, internal_name(s, &s->names, s->cmd.c.mailbox), j->target);
+		is_there = fe_moved_locate(s, fe_internal_name(&s->names, s->cmd.c.mailbox, &s->cmd.arena), j->target);
 	if (!s->cmd.has_synced && (!is_there || has_unknown(j)))
 		return FE_SYNC;
 	if (!is_there || is_at_one(s, j))

@@ -168,6 +168,9 @@ void fe_once_open_lane(struct fe_imap *s, struct fe_command *cmd);
 /* fe_imap_lost.c */
 /* The selected mailbox's server is not there any more as it was, because of WHY: the client has to come again. */
 void fe_imap_selected_lost(struct fe_imap *s, const char *why);
+/* Fail the current step of an operation, or else the command with NO and TEXT. The session continues, unless the client
+ * has a part of a response. */
+void fe_imap_give_up(struct fe_imap *s, const char *why, const char *text);
 /* To send the command at hand twice is to do it once; or there is none. */
 bool fe_imap_may_repeat(const struct fe_imap *s);
 /* L's server has answered the command at hand with XNOTMASTER: it has done nothing. */

@@ -205,11 +205,17 @@ static enum fe_step dispatch(struct fe_imap *s)
 	return handler(s);
 }
 
+struct imap_command_limits fe_imap_limits(const struct fe_imap *s)
+{
+	const struct config *cfg = fe_imap_frontend(s)->config;
+
+	return (struct imap_command_limits){ (size_t)config_number(cfg, "imap_max_list"),
+		                             (size_t)config_number(cfg, "imap_max_depth") };
+}
+
 static bool parse_raw(const struct fe_imap *s, struct fe_command *cmd, struct fault *why)
 {
-	const struct config *config = fe_imap_frontend(s)->config;
-	const struct imap_command_limits limits = { (size_t)config_number(config, "imap_max_list"),
-		                                    (size_t)config_number(config, "imap_max_depth") };
+	const struct imap_command_limits limits = fe_imap_limits(s);
 
 	return imap_command_parse(buffer_bytes(&cmd->raw), &limits, &cmd->arena, &cmd->c, why) == IMAP_PARSE_OK;
 }

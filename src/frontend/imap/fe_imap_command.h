@@ -67,6 +67,8 @@ struct fe_command {
 /* The handler of VERB; NULL: clients have no such command. */
 fe_handler *fe_imap_handler(enum imap_verb verb);
 
+/* The configured limits for parsing. */
+struct imap_command_limits fe_imap_limits(const struct fe_imap *s);
 /* Copy the complete command BYTES to the zeroed CMD and parse it there. False with WHY: it is malformed. */
 bool fe_imap_parse(const struct fe_imap *s, struct bytes bytes, struct fe_command *cmd, struct fault *why);
 /* A complete command: parse it, refuse it where it is not allowed now, and run its handler. BYTES are the beginning of

@@ -52,13 +52,10 @@ void fe_imap_try_later(struct fe_imap *s, const char *why)
 	               why);
 	log_event(LOG_WARNING, "frontend.imap.given_up", LOG_U64("conn", s->id), LOG_STR("server", s->cmd.server),
 	          LOG_STR("why", why));
-	if (s->output.is_cut ||
-	    (fe_has_selected(s) && s->selected.link == NULL && strcmp(s->selected.server, s->cmd.server) == 0))
+	if (fe_has_selected(s) && s->selected.link == NULL && strcmp(s->selected.server, s->cmd.server) == 0)
 		fe_imap_selected_lost(s, why);
-	else if (s->cmd.operation != NULL)
-		s->cmd.operation->kind->lost(s, why);
 	else
-		fe_imap_end(s, "NO", text);
+		fe_imap_give_up(s, why, text);
 }
 
 static void send_command(struct fe_imap *s)

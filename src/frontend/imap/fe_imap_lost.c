@@ -66,7 +66,16 @@ bool fe_imap_may_repeat(const struct fe_imap *s)
 	return (s->cmd.c.row->traits & IMAP_T_REPEATABLE) != 0 || s->cmd.change != 0;
 }
 
-/* The session continues, unless the client has a part of a response. */
+void fe_imap_give_up(struct fe_imap *s, const char *why, const char *text)
+{
+	if (s->output.is_cut)
+		fe_imap_selected_lost(s, why);
+	else if (s->cmd.operation != NULL)
+		s->cmd.operation->kind->lost(s, why);
+	else
+		fe_imap_end(s, "NO", text);
+}
+
 static void refuse_resend(struct fe_imap *s, const char *why)
 {
 	const bool is_change = (s->cmd.c.row->traits & IMAP_T_CHANGES) != 0;
@@ -74,14 +83,9 @@ static void refuse_resend(struct fe_imap *s, const char *why)
 	log_event(LOG_WARNING, "frontend.imap.not_resent", LOG_U64("conn", s->id), LOG_STR("user", s->user),
 	          LOG_STR("command", imap_command_name(&s->cmd.c)), LOG_STR("server", s->cmd.server),
 	          LOG_STR("why", why));
-	if (s->output.is_cut)
-		fe_imap_selected_lost(s, why);
-	else if (s->cmd.operation != NULL)
-		s->cmd.operation->kind->lost(s, why);
-	else
-		fe_imap_end(s, "NO",
-		            arena_printf(&s->cmd.arena, "[UNAVAILABLE] %s, so it was not tried again%s", why,
-		                         is_change ? "; it may have taken effect" : ""));
+	fe_imap_give_up(s, why,
+	                arena_printf(&s->cmd.arena, "[UNAVAILABLE] %s, so it was not tried again%s", why,
+	                             is_change ? "; it may have taken effect" : ""));
 }
 
 /* The command at hand was sent to a server that is lost. */
@@ -100,12 +104,8 @@ static void send_again(struct fe_imap *s, const struct imap_link *l, const char 
 		(void)fe_answer_lost(&s->cmd.answer);
 		s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + FRONTEND_PATIENCE_MS;
 		fe_imap_try_later(s, why);
-	} else if (s->output.is_cut) {
-		fe_imap_selected_lost(s, why);
-	} else if (s->cmd.operation != NULL) {
-		s->cmd.operation->kind->lost(s, why);
 	} else {
-		fe_imap_end(s, "NO", FE_OUTCOME_UNKNOWN);
+		fe_imap_give_up(s, why, FE_OUTCOME_UNKNOWN);
 	}
 }
 

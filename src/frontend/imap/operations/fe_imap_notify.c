@@ -422,12 +422,7 @@ static void fail_job(struct fe_imap *s, const char *status, const char *text)
 static size_t lost_target(const struct fe_imap *s, const struct notify_update *j)
 {
 	for (size_t i = 0; i < j->count; i++) {
-		bool is_there = !j->targets[i].has_mailboxes;
-
-		LIST_EACH(m, &s->links)
-		is_there = is_there ||
-		           strcmp(j->targets[i].server, LIST_OBJECT(m, struct imap_link, in_session)->base.server) == 0;
-		if (!is_there)
+		if (j->targets[i].has_mailboxes && link_to(s, bytes_of(j->targets[i].server)) == NULL)
 			return i;
 	}
 	return j->count;
@@ -558,9 +553,7 @@ static void notify_lost(struct fe_imap *s, const char *why)
 /* What is wanted, from the command at hand. False: it is answered. */
 static bool take_wishes(struct fe_imap *s, struct fe_notify *n)
 {
-	const struct config *cfg = fe_imap_frontend(s)->config;
-	const struct imap_command_limits limits = { (size_t)config_number(cfg, "imap_max_list"),
-		                                    (size_t)config_number(cfg, "imap_max_depth") };
+	const struct imap_command_limits limits = fe_imap_limits(s);
 	struct fault why;
 
 	if (imap_command_parse(arena_copy(&n->arena, buffer_bytes(&s->cmd.raw)), &limits, &n->arena, &n->cmd, &why) !=

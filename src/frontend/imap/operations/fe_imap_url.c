@@ -16,6 +16,7 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
+#include "fe_imap_replies.h"
 #include "imap_url.h"
 #include "imap_writer.h"
 #include "policy.h"
@@ -58,14 +59,6 @@ static bool is_catenate(const struct fe_imap *s)
 	return s->cmd.c.verb == IMAP_APPEND || s->cmd.c.verb == IMAP_REPLACE;
 }
 
-static struct imap_command_limits limits_of(const struct fe_imap *s)
-{
-	const struct config *cfg = fe_imap_frontend(s)->config;
-
-	return (struct imap_command_limits){ (size_t)config_number(cfg, "imap_max_list"),
-		                             (size_t)config_number(cfg, "imap_max_depth") };
-}
-
 /* The names that the user of a URL has for mailboxes, whatever the capitals of his own are. */
 static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 {
@@ -83,7 +76,7 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 /* Where ITEM has to be asked for. */
 static void locate_url(struct fe_imap *s, struct url_item *item)
 {
-	const struct imap_command_limits limits = limits_of(s);
+	const struct imap_command_limits limits = fe_imap_limits(s);
 	struct names names = s->names;
 	struct imap_url u;
 	struct fault why;
@@ -294,8 +287,7 @@ static void urls_tagged(struct fe_imap *s, const struct imap_response *r)
 
 	if (!is_ok && (bytes_equal_str(r->code, "LIMIT") || bytes_equal_str(r->code, "UNAVAILABLE") ||
 	               (!is_catenate(s) && s->cmd.c.verb != IMAP_URLFETCH))) {
-		fe_imap_end(s, bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO",
-		            arena_str(&s->cmd.arena, bytes_trim(r->rest)));
+		fe_imap_end(s, bytes_equal_nocase_str(r->word, "BAD") ? "BAD" : "NO", fe_failure_text(s, r));
 	} else if (s->cmd.c.verb != IMAP_GENURLAUTH && s->cmd.c.verb != IMAP_RESETKEY && !item->has_bytes) {
 		skip_missing(s);
 	} else if (!is_catenate(s) || count_bytes(s, item)) {

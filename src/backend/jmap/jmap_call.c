@@ -1,6 +1,8 @@
 /* jmap_call.c - SetErrors, creation ids, and access to the ledger. */
 #include "jmap_call.h"
 
+#include "json.h"
+
 bool jmap_refuse(struct call *c, const char *type, const char *format, ...)
 {
 	va_list args;
@@ -164,4 +166,27 @@ void jmap_close_ledger(struct call *c)
 bool jmap_has_ledger(const struct call *c)
 {
 	return c->ledger != NULL;
+}
+
+/* ---- /get ---- */
+
+void jmap_list_begin(struct call *c, struct buffer *text, const char *type)
+{
+	buffer_add_u8(text, '{');
+	json_key_string(text, "accountId", bytes_of(c->head.account_id));
+	if (type != NULL)
+		json_key_string(text, "state", jmap_bytes(call_keep(c, jmap_state(c, type))));
+	buffer_add_str(text, ",\"list\":[");
+}
+
+bool jmap_list_respond(struct call *c, struct buffer *text, const json_t *not_found)
+{
+	bool ok;
+
+	buffer_add_str(text, "],\"notFound\":");
+	jmap_json_write(text, not_found);
+	buffer_add_u8(text, '}');
+	ok = !call_has_failed(c) && call_respond_text(c, NULL, buffer_bytes(text));
+	buffer_fini(text);
+	return ok;
 }

@@ -62,6 +62,14 @@ json_t *jmap_check_state(struct call *c, const char *type, unsigned objects);
  * client does not skip those changes. */
 void jmap_add_states(struct call *c, const char *type, json_t *old_state, const json_t *own_ids, json_t *response);
 
+/* ---- /get, written as text because that is faster for long lists ---- */
+
+/* Begin the response in TEXT, up to the first element of "list". It has the state of TYPE in the open ledger, unless
+ * TYPE is NULL. */
+void jmap_list_begin(struct call *c, struct buffer *text, const char *type);
+/* Complete TEXT with the array NOT_FOUND, respond with it unless the call has failed, and free it. */
+bool jmap_list_respond(struct call *c, struct buffer *text, const json_t *not_found);
+
 /* ---- /changes ---- */
 
 /* Respond to the /changes of TYPE from the open ledger. MINOR_PROPERTIES, which is borrowed, is the value of

@@ -92,18 +92,16 @@ static bool run_thread_get(struct call *c)
 {
 	json_t *ids = NULL, *properties = NULL, *missing = call_keep(c, json_array());
 	struct buffer text = { 0 };
-	bool with_emails, ok;
+	bool with_emails;
 
 	if (!call_allow_arguments(c, "ids properties") || !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) ||
 	    !call_argument(c, "properties", JSON_ARRAY, &properties) || !check_thread_properties(c, properties) ||
 	    jmap_ledger(c) == NULL)
 		return false;
 	with_emails = properties == NULL || jmap_list_has(properties, "emailIds");
-	buffer_add_u8(&text, '{');
-	json_key_string(&text, "accountId", bytes_of(c->head.account_id));
-	json_key_string(&text, "state", jmap_bytes(call_keep(c, jmap_state(c, LEDGER_THREAD))));
-	buffer_add_str(&text, ",\"list\":[");
-	ok = ids != NULL || write_all_threads(c, &text, with_emails);
+	jmap_list_begin(c, &text, LEDGER_THREAD);
+	if (ids == NULL)
+		(void)write_all_threads(c, &text, with_emails);
 	for (size_t i = 0; i < json_array_size(ids); i++) {
 		const uint32_t thread = ledger_find_thread(c->ledger, jmap_bytes(json_array_get(ids, i)));
 
@@ -112,12 +110,7 @@ static bool run_thread_get(struct call *c)
 		else
 			(void)json_array_append(missing, json_array_get(ids, i));
 	}
-	buffer_add_str(&text, "],\"notFound\":");
-	jmap_json_write(&text, missing);
-	buffer_add_u8(&text, '}');
-	ok = ok && call_respond_text(c, NULL, buffer_bytes(&text));
-	buffer_fini(&text);
-	return ok;
+	return jmap_list_respond(c, &text, missing);
 }
 
 const struct call_handler jmap_history_handlers[] = {

@@ -289,11 +289,7 @@ static bool set_default_book(struct call *c, unsigned object, json_t *response)
 	struct mail_error e;
 	mailbox_id_t old;
 
-	if (id.p == NULL || !c->is_owner ||
-	    json_object_size(json_object_get(response, "notCreated")) +
-	                    json_object_size(json_object_get(response, "notUpdated")) +
-	                    json_object_size(json_object_get(response, "notDestroyed")) >
-	            0)
+	if (id.p == NULL || !c->is_owner || type_has_refusals(response))
 		return true;
 	book = contacts_refresh(c) != NULL ? contacts_book(c, id) : NULL;
 	old = find_default_book(c);

@@ -158,21 +158,13 @@ bool contact_get(struct call *c)
 	    !call_argument(c, "properties", JSON_ARRAY, &properties) ||
 	    (properties != NULL && !read_wanted_contact_properties(&g, type, properties)) || !jmap_track(c, type))
 		return false;
-	buffer_add_u8(&g.text, '{');
-	json_key_string(&g.text, "accountId", bytes_of(c->head.account_id));
-	json_key_string(&g.text, "state", jmap_bytes(call_keep(c, jmap_state(c, type->name))));
+	jmap_list_begin(c, &g.text, type->name);
 	jmap_close_ledger(c);
-	buffer_add_str(&g.text, ",\"list\":[");
 	ok = ids != NULL || write_all_contacts(&g);
 	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
 		if (!write_contact(&g, contacts_card(c, jmap_bytes(json_array_get(ids, i)))))
 			(void)json_array_append(missing, json_array_get(ids, i));
 		ok = !call_has_failed(c);
 	}
-	buffer_add_str(&g.text, "],\"notFound\":");
-	jmap_json_write(&g.text, missing);
-	buffer_add_u8(&g.text, '}');
-	ok = ok && call_respond_text(c, NULL, buffer_bytes(&g.text));
-	buffer_fini(&g.text);
-	return ok;
+	return jmap_list_respond(c, &g.text, missing);
 }

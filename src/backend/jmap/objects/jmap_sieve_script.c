@@ -269,13 +269,6 @@ static void report_sieve_activation(json_t *response, const json_t *scripts, con
 	}
 }
 
-static bool has_sieve_refusals(const json_t *response)
-{
-	return json_object_size(json_object_get(response, "notCreated")) > 0 ||
-	       json_object_size(json_object_get(response, "notUpdated")) > 0 ||
-	       json_object_size(json_object_get(response, "notDestroyed")) > 0;
-}
-
 static bool activate_sieve_script(struct call *c, unsigned object, json_t *response)
 {
 	const struct bytes id = jmap_bytes(json_object_get(c->head.arguments, "onSuccessActivateScript"));
@@ -285,7 +278,7 @@ static bool activate_sieve_script(struct call *c, unsigned object, json_t *respo
 	const bool was_done = call_was_done(c, (struct call_place){ object, 0 });
 	json_t *scripts, *chosen;
 
-	if (!was_done && (has_sieve_refusals(response) || (id.p == NULL && !deactivates)))
+	if (!was_done && (type_has_refusals(response) || (id.p == NULL && !deactivates)))
 		return true;
 	if ((scripts = list_sieve_scripts(c)) == NULL)
 		return false;

@@ -195,3 +195,10 @@ bool type_is_created_in(json_t *response, struct bytes id)
 	}
 	return false;
 }
+
+bool type_has_refusals(const json_t *response)
+{
+	return json_object_size(json_object_get(response, "notCreated")) > 0 ||
+	       json_object_size(json_object_get(response, "notUpdated")) > 0 ||
+	       json_object_size(json_object_get(response, "notDestroyed")) > 0;
+}

@@ -15,6 +15,8 @@ json_t *type_value(const json_t *object, const char *name);
 struct bytes type_id_of(const json_t *object);
 /* Whether the RESPONSE of a /set lists the object ID as created. */
 bool type_is_created_in(json_t *response, struct bytes id);
+/* Whether it lists an object as refused. */
+bool type_has_refusals(const json_t *response);
 /* The objects of the array ALL by their ids. It lasts as long as the call. */
 json_t *type_index(struct call *c, json_t *all);
 /* call_allow_arguments() with the STANDARD names and the FURTHER ones, which may be NULL. */

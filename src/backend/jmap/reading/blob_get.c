@@ -125,32 +125,25 @@ static bool write_blob_object(struct call *c, struct buffer *to, const struct bl
 
 static bool respond_with_blobs(struct call *c, const struct blob_request *r, const json_t *ids)
 {
-	struct buffer response = { 0 }, not_found = { 0 }, blob = { 0 };
+	struct buffer response = { 0 }, blob = { 0 };
+	json_t *not_found = call_keep(c, json_array());
 	uint64_t work = 0;
 	bool ok = true;
 
-	buffer_add_u8(&response, '{');
-	json_key_string(&response, "accountId", bytes_of(c->head.account_id));
-	buffer_add_str(&response, ",\"list\":[");
+	jmap_list_begin(c, &response, NULL);
 	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
 		const struct bytes id = jmap_bytes(json_array_get(ids, i));
 		struct blob_slice slice = { { r->range.off, r->needs_content ? r->range.len : 0 }, &blob, &work, 0 };
 		const enum blob_result result = blob_read_slice(c, id, &slice);
 
 		if (result == BLOB_NOT_FOUND)
-			reading_add_id(&not_found, id);
+			(void)json_array_append(not_found, json_array_get(ids, i));
 		else
 			ok = result == BLOB_FOUND && write_blob_object(c, &response, r, id, &slice);
 		buffer_fini(&blob);
 		ok = ok && reading_may_continue(c, work, response.n);
 	}
-	buffer_add_str(&response, "],\"notFound\":[");
-	buffer_add(&response, buffer_bytes(&not_found));
-	buffer_add_str(&response, "]}");
-	ok = ok && call_respond_text(c, NULL, buffer_bytes(&response));
-	buffer_fini(&response);
-	buffer_fini(&not_found);
-	return ok;
+	return jmap_list_respond(c, &response, not_found);
 }
 
 bool jmap_blob_get(struct call *c)

@@ -92,15 +92,10 @@ bool jmap_blob_lookup(struct call *c)
 		return call_fail(c, "invalidArguments", "ids and typeNames are required");
 	l = jmap_ledger(c);
 	ok = l != NULL;
-	buffer_add_u8(&response, '{');
-	json_key_string(&response, "accountId", bytes_of(c->head.account_id));
-	buffer_add_str(&response, ",\"list\":[");
+	jmap_list_begin(c, &response, NULL);
 	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
 		write_blob_info(&response, l, jmap_bytes(json_array_get(ids, i)), is_wanted);
 		ok = reading_may_continue(c, 0, response.n);
 	}
-	buffer_add_str(&response, "],\"notFound\":[]}");
-	ok = ok && call_respond_text(c, NULL, buffer_bytes(&response));
-	buffer_fini(&response);
-	return ok;
+	return jmap_list_respond(c, &response, call_keep(c, json_array()));
 }

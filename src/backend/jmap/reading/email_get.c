@@ -188,13 +188,11 @@ static bool use_email_index(struct email_getter *g, const json_t *ids)
 	struct call *c = g->call;
 	struct ledger *l = jmap_ledger(c);
 	struct email_finder f = { .call = c, .ledger = l };
-	char state[LEDGER_STATE_MAX];
 	bool ok = l != NULL && list_wanted_emails(g, l, ids) && (f.view = call_view(c)) != NULL;
 
 	if (!ok)
 		return false;
-	ledger_state(l, LEDGER_EMAIL, state);
-	json_key_string(&g->response, "state", bytes_of(state));
+	jmap_list_begin(c, &g->response, LEDGER_EMAIL);
 	for (size_t i = 0; ok && i < g->count; i++)
 		ok = use_email_ledger(g, &f, &g->emails[i]);
 	jmap_close_ledger(c);
@@ -244,20 +242,17 @@ static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
 
 static bool respond_with_emails(struct email_getter *g)
 {
+	json_t *not_found = call_keep(g->call, json_array());
+
 	g->writer.to = &g->response;
-	buffer_add_str(&g->response, ",\"list\":[");
 	for (size_t i = 0; i < g->count; i++) {
 		if (g->emails[i].is_found && !write_wanted_email(g, &g->emails[i]))
 			return false;
-	}
-	buffer_add_str(&g->response, "],\"notFound\":[");
-	for (size_t i = 0; i < g->count; i++) {
 		if (!g->emails[i].is_found)
-			reading_add_id(&g->response, g->emails[i].id);
+			(void)json_array_append_new(not_found, jmap_string(g->emails[i].id));
 	}
-	buffer_add_str(&g->response, "]}");
 	buffer_fini(&g->text); /* before the response is copied */
-	return call_respond_text(g->call, NULL, buffer_bytes(&g->response));
+	return jmap_list_respond(g->call, &g->response, not_found);
 }
 
 bool jmap_email_get(struct call *c)
@@ -269,8 +264,6 @@ bool jmap_email_get(struct call *c)
 	if (!call_allow_arguments(c, "ids " EMAIL_REQUEST_ARGUMENTS) ||
 	    !jmap_ids_argument(c, "ids", JMAP_MAX_GET, &ids) || !reading_begin_emails(c, true, &g.text, &g.writer))
 		return false;
-	buffer_add_u8(&g.response, '{');
-	json_key_string(&g.response, "accountId", bytes_of(c->head.account_id));
 	ok = use_email_index(&g, ids) && respond_with_emails(&g);
 	buffer_fini(&g.text);
 	buffer_fini(&g.response);

@@ -98,18 +98,29 @@ void fe_session_notice(struct fe_session *s, enum fe_notice why)
 	s->class->notice(s, why);
 }
 
-struct master_change {
+struct shard_message {
 	struct fe_shard *shard;
-	char server[LOCATIONS_SERVER_MAX];
+	fe_shard_fn *fn;
+	char *name;
 };
 
-/* Whoever waits for the former master. */
-static void master_changed(void *arg)
+static void deliver_shard_message(void *arg)
 {
-	struct master_change *m = arg;
+	struct shard_message *m = arg;
 
-	fe_links_check_master(m->shard, m->server);
+	m->fn(m->shard, m->name);
+	free(m->name);
 	free(m);
+}
+
+void frontend_post_to_shards(struct frontend *fe, fe_shard_fn *fn, struct bytes name)
+{
+	for (size_t i = 0; i < fe->loops.count && !fe->is_stopping; i++) {
+		struct shard_message *m = must_alloc(sizeof(*m));
+
+		*m = (struct shard_message){ &fe->shards[i], fn, bytes_to_str(name) };
+		loop_post(fe->loops.at[i], deliver_shard_message, m);
+	}
 }
 
 static void account_refused(const struct imap_login *login, struct bytes answer)
@@ -139,17 +150,6 @@ struct imap_login frontend_imap_login(const struct frontend *fe, const char *add
 		                    .on_refused = account_refused };
 }
 
-void frontend_tell_shards(struct frontend *fe, struct bytes server)
-{
-	for (size_t i = 0; i < fe->loops.count && !fe->is_stopping; i++) {
-		struct master_change *m = must_alloc(sizeof(*m));
-
-		m->shard = &fe->shards[i];
-		(void)snprintf(m->server, sizeof(m->server), "%.*s", BYTES_FMT(server));
-		loop_post(fe->loops.at[i], master_changed, m);
-	}
-}
-
 /* Deliveries and commands that wait for a master look again by themselves. */
 static void on_server_changed(void *arg, struct bytes server)
 {
@@ -157,7 +157,7 @@ static void on_server_changed(void *arg, struct bytes server)
 
 	reach_forget(fe->reach, server);
 	capabilities_look(fe->capabilities, server);
-	frontend_tell_shards(fe, server);
+	frontend_post_to_shards(fe, fe_links_check_master, server);
 }
 
 static void on_master_lost(void *arg, struct bytes server)

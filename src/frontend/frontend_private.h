@@ -138,8 +138,9 @@ bool frontend_check_certificate_keys(const struct config *c, struct fault *why);
 
 /* frontend_moves.c: the `moved` of struct locations_events; ARG is the frontend. */
 void frontend_tree_moved(void *arg, struct bytes root);
-/* Have all links check whether they wait for a former or frozen master of SERVER. On the home loop. */
-void frontend_tell_shards(struct frontend *fe, struct bytes server);
+/* Call FN with a copy of NAME on the loop of each shard, unless the frontend is stopping. On the home loop. */
+typedef void fe_shard_fn(struct fe_shard *shard, const char *name);
+void frontend_post_to_shards(struct frontend *fe, fe_shard_fn *fn, struct bytes name);
 /* For line_session_init(). */
 struct line_server frontend_line_server(struct frontend *fe);
 /* A login of the frontend's at the backend at ADDRESS for USER ("": for itself); all is lent. */

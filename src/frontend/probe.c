@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "fe_link.h"
 
 struct probe {
 	struct list in_fe;
@@ -53,7 +54,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	(void)why;
 	p->conn = NULL;
 	if (locations_set_silent(p->fe->locations, p->server, p->address, !p->is_answered))
-		frontend_tell_shards(p->fe, bytes_of(p->server));
+		frontend_post_to_shards(p->fe, fe_links_check_master, bytes_of(p->server));
 	timer_start(p->again, conn_daemon_patience(), 0);
 }
 

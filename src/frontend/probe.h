@@ -7,7 +7,7 @@
 #include "frontend_private.h"
 
 /* The directory has lost SERVER's master. Until it is back the master is asked again and again; locations_set_silent()
- * and frontend_tell_shards() follow when that shows something new. */
+ * and fe_links_check_master() follow when that shows something new. */
 void probe_begin(struct frontend *fe, struct bytes server);
 void probes_stop(struct frontend *fe);
 

@@ -36,23 +36,8 @@ static bool is_in_mta_networks(const struct config *config, const char *peer)
 	return false;
 }
 
-static void ignore_input(struct conn *c, void *arg)
-{
-	(void)c;
-	(void)arg;
-}
-
-static void ignore_close(struct conn *c, void *arg, const struct fault *why)
-{
-	(void)c;
-	(void)arg;
-	(void)why;
-}
-
 bool fe_mta_admit(struct frontend *fe, struct conn *c, const char *service)
 {
-	static const struct conn_events refused = { .on_input = ignore_input, .on_closed = ignore_close };
-
 	if (conn_is_loopback(c) || is_in_mta_networks(fe->config, conn_peer(c))) {
 		conn_serve_client(c, &fe->inflight);
 		conn_set_timeout(c, MTA_IDLE_MS);
@@ -60,7 +45,7 @@ bool fe_mta_admit(struct frontend *fe, struct conn *c, const char *service)
 	}
 	log_event(LOG_WARNING, "frontend.mta.refused", LOG_STR("service", service), LOG_STR("peer", conn_peer(c)),
 	          LOG_STR("why", "the address is not in mta_networks"));
-	conn_set_events(c, &refused, NULL);
+	conn_set_events(c, NULL, NULL);
 	conn_abort(c);
 	return false;
 }

@@ -118,19 +118,6 @@ static bool expand_node_property(struct expansion *e, struct dav_node *node, con
 	return is_found;
 }
 
-/* The name comes from an attribute, and is written as a tag. */
-static bool is_property_name(const char *ns, const char *name)
-{
-	const struct bytes text = bytes_of(name);
-
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alpha(text.p[i]) && text.p[i] != '_' &&
-		    (i == 0 || strchr("0123456789-.", text.p[i]) == NULL))
-			return false;
-	}
-	return text.n > 0 && strlen(ns) + text.n <= XML_MAX_NAME;
-}
-
 /* NODE is NULL for a resource at another server, of which no property is known here. */
 static void add_expanded_response(struct expansion *e, struct buffer *to, struct bytes href, struct dav_node *node,
                                   const struct xml_node *parent)
@@ -147,7 +134,7 @@ static void add_expanded_response(struct expansion *e, struct buffer *to, struct
 		struct dav_stored_property p = { .ns = ns != NULL ? ns : NS_DAV, .name = xml_attribute(asked, "name") };
 
 		e->values++;
-		e->has_bad_name = e->has_bad_name || !is_property_name(p.ns, p.name);
+		e->has_bad_name = e->has_bad_name || !dav_is_property_name(p.ns, p.name);
 		if (!may_expand_further(e))
 			return;
 		*end = arena_alloc(a, sizeof(**end));

@@ -258,12 +258,8 @@ void fe_dav_end_listing(struct dav_listing *l, struct bytes href)
 {
 	struct fe_dav_request *r = l->request;
 
-	if (l->count > l->max) {
-		buffer_add_str(&r->out, "<D:response>");
-		dav_add_href(&r->out, href, BYTES_NONE);
-		dav_add_status(&r->out, 507);
-		buffer_add_str(&r->out, "<D:error><D:number-of-matches-within-limits/></D:error></D:response>");
-	}
+	if (l->count > l->max)
+		dav_add_truncation(&r->out, href);
 	dav_end_tag(&r->out, "D:multistatus");
 	r->status = 207;
 	r->type = DAV_XML_TYPE;

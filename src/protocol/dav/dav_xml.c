@@ -82,6 +82,26 @@ void dav_add_status_response(struct buffer *to, struct bytes base, struct bytes 
 	buffer_add_str(to, "</D:response>");
 }
 
+void dav_add_truncation(struct buffer *to, struct bytes href)
+{
+	buffer_add_str(to, "<D:response>");
+	dav_add_href(to, href, BYTES_NONE);
+	dav_add_status(to, 507);
+	buffer_add_str(to, "<D:error><D:number-of-matches-within-limits/></D:error></D:response>");
+}
+
+bool dav_is_property_name(const char *ns, const char *name)
+{
+	const struct bytes text = bytes_of(name);
+
+	for (size_t i = 0; i < text.n; i++) {
+		if (!ascii_is_alpha(text.p[i]) && text.p[i] != '_' &&
+		    (i == 0 || strchr("0123456789-.", text.p[i]) == NULL))
+			return false;
+	}
+	return text.n > 0 && strlen(ns) + text.n <= XML_MAX_NAME;
+}
+
 void dav_add_error(struct buffer *to, const char *condition, struct bytes text)
 {
 	dav_begin_document(to, "D:error");

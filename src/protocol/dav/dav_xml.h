@@ -29,6 +29,10 @@ void dav_add_href(struct buffer *to, struct bytes base, struct bytes name);
 /* Append D:status; and a D:response that has only that. */
 void dav_add_status(struct buffer *to, unsigned status);
 void dav_add_status_response(struct buffer *to, struct bytes base, struct bytes name, unsigned status);
+/* Append the D:response that marks the list of HREF as incomplete. */
+void dav_add_truncation(struct buffer *to, struct bytes href);
+/* Whether NAME, which comes from an attribute and may be NULL, is certainly valid as a tag. */
+bool dav_is_property_name(const char *ns, const char *name);
 /* Append a D:error document. CONDITION is XML, such as "<C:valid-calendar-data/>", or NULL. TEXT is for people. */
 void dav_add_error(struct buffer *to, const char *condition, struct bytes text);
 /* The content of the root element of DOCUMENT, which these functions have written. */

@@ -66,14 +66,6 @@ bool report_read_limit(struct dav_request *r, const struct xml_node *root, const
 	return true;
 }
 
-void report_add_truncation(struct dav_request *r)
-{
-	buffer_add_str(r->out, "<D:response>");
-	dav_add_href(r->out, r->head.target.href, BYTES_NONE);
-	dav_add_status(r->out, 507);
-	buffer_add_str(r->out, "<D:error><D:number-of-matches-within-limits/></D:error></D:response>");
-}
-
 bool dav_report(struct dav_request *r)
 {
 	const enum report_place place = report_place_of(&r->collection, r->head.target.level == DAV_RESOURCE);

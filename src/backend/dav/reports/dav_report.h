@@ -16,8 +16,6 @@ unsigned dav_add_principal(struct buffer *to, struct bytes user, const struct xm
 
 /* Read the limit element of namespace NS in ROOT. *LIMIT is unchanged if there is none. */
 bool report_read_limit(struct dav_request *r, const struct xml_node *root, const char *ns, size_t *limit);
-/* Append the response that marks a truncated list. */
-void report_add_truncation(struct dav_request *r);
 
 /* A listing of resources of the request's collection, in its arena. */
 struct report {

@@ -4,18 +4,6 @@
 
 #include "dav_report.h"
 
-/* These names are written as tags, so they are restricted to those that are certainly valid. */
-static bool is_plain_xml_name(struct bytes name)
-{
-	for (size_t i = 0; i < name.n; i++) {
-		const uint8_t c = name.p[i];
-
-		if (!ascii_is_alpha(c) && c != '_' && (i == 0 || (!ascii_is_digit(c) && c != '-' && c != '.')))
-			return false;
-	}
-	return name.n > 0;
-}
-
 /* Turn the D:property elements of PARENT into a D:prop in A. Each property keeps the children of its element. */
 static bool read_expansion(const struct xml_node *parent, struct arena *a, struct dav_selection *s_r, struct fault *why)
 {
@@ -29,7 +17,7 @@ static bool read_expansion(const struct xml_node *parent, struct arena *a, struc
 
 		if (ns == NULL)
 			ns = NS_DAV;
-		if (!is_plain_xml_name(bytes_of(name)) || strlen(ns) + strlen(name) > XML_MAX_NAME)
+		if (!dav_is_property_name(ns, name))
 			return fault_set(why, FAULT_CLIENT, "a DAV:property element has no valid name");
 		*tail = arena_alloc(a, sizeof(**tail));
 		**tail = (struct xml_node){ .ns = ns, .name = name, .parent = list, .first = n->first };

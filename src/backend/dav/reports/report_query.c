@@ -60,7 +60,7 @@ bool report_query(struct dav_request *r, const struct xml_node *root)
 		/* A client may take the missing cards for deleted, so a passing shortage truncates nothing. */
 		if (may_truncate && (matches > limit || (!dav_may_fit_later(r, r->out->n) && !dav_has_room(r)))) {
 			r->out->n = start;
-			report_add_truncation(r);
+			dav_add_truncation(r->out, r->head.target.href);
 			break;
 		}
 		if (!dav_listing_fits(&p->listing))

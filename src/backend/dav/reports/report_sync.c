@@ -54,7 +54,7 @@ bool report_sync(struct dav_request *r, const struct xml_node *root)
 			return false;
 	} while (limit < tried);
 	if (changes.has_more)
-		report_add_truncation(r);
+		dav_add_truncation(r->out, r->head.target.href);
 	dav_add_element(r->out, "D:sync-token", changes.token);
 	return dav_listing_end(&p->listing);
 }

@@ -48,8 +48,7 @@ static void reply_formatted(struct line_session *s, const char *fmt, va_list ap)
 
 	buffer_vaddf(&text, fmt, ap);
 	buffer_add_str(&text, "\r\n");
-	conn_write(s->conn, buffer_bytes(&text));
-	buffer_fini(&text);
+	conn_write_buffer(s->conn, &text);
 }
 
 void line_session_replyf(struct line_session *s, const char *fmt, ...)

@@ -27,12 +27,6 @@ static bool front_has_user(const struct managesieve_front *f)
 	return f->line.identity.user != NULL;
 }
 
-static void front_send(struct managesieve_front *f, struct buffer *given)
-{
-	conn_write(f->line.conn, buffer_bytes(given));
-	buffer_fini(given);
-}
-
 static void front_set_timeout(struct managesieve_front *f)
 {
 	const struct config *c = f->line.server.config;
@@ -109,7 +103,7 @@ void managesieve_greet(struct managesieve_front *f)
 		buffer_add_str(&out, "\"" POSITION_CAPABILITY "\"\r\n");
 	buffer_add_str(&out, "\"UNAUTHENTICATE\"\r\nOK\r\n");
 	buffer_fini(&words);
-	front_send(f, &out);
+	conn_write_buffer(f->line.conn, &out);
 }
 
 static void front_starttls(struct managesieve_front *f)
@@ -133,7 +127,7 @@ static void front_noop(struct managesieve_front *f, const struct managesieve_com
 		buffer_add_str(&out, ") ");
 	}
 	buffer_add_str(&out, "\"done\"\r\n");
-	front_send(f, &out);
+	conn_write_buffer(f->line.conn, &out);
 }
 
 static void front_dispatch(struct managesieve_front *f, const struct managesieve_command *cmd, struct bytes line)

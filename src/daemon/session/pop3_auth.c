@@ -58,8 +58,7 @@ void pop3_capa(struct pop3_auth *a)
 	if (offers_tls(a))
 		buffer_add_str(&out, "STLS\r\n");
 	buffer_add_str(&out, "IMPLEMENTATION Roost\r\n.\r\n");
-	conn_write(a->line.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(a->line.conn, &out);
 	buffer_fini(&words);
 }
 
@@ -98,8 +97,7 @@ static void list_mechanisms(struct pop3_auth *a)
 	for (rest = buffer_bytes(&words); words_next(&rest, &word);)
 		buffer_addf(&out, "%.*s\r\n", BYTES_FMT(word));
 	buffer_add_str(&out, ".\r\n");
-	conn_write(a->line.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(a->line.conn, &out);
 	buffer_fini(&words);
 }
 

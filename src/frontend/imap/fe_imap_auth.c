@@ -125,15 +125,13 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	buffer_add_str(&out, " OK [");
 	fe_auth_write_capability(s, &out);
 	buffer_add_str(&out, "] logged in\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 /* A step of the login has this result: answer it. */
 static void answer_login(struct fe_imap *s, enum login_result result)
 {
 	struct bytes tag = bytes_of(s->auth.tag);
-	struct buffer out = { 0 };
 
 	s->auth.is_waiting = result == LOGIN_WAITS;
 	s->auth.is_reading = result == LOGIN_CONTINUE;
@@ -141,11 +139,7 @@ static void answer_login(struct fe_imap *s, enum login_result result)
 	case LOGIN_WAITS:
 		return;
 	case LOGIN_CONTINUE:
-		buffer_add_str(&out, "+ ");
-		buffer_add(&out, login_challenge(&s->auth.login));
-		buffer_add_str(&out, "\r\n");
-		conn_write(s->conn, buffer_bytes(&out));
-		buffer_fini(&out);
+		conn_writef(s->conn, "+ %.*s\r\n", BYTES_FMT(login_challenge(&s->auth.login)));
 		return;
 	case LOGIN_OK:
 		logged_in(s, tag, bytes_of(s->auth.identity.user));
@@ -217,8 +211,7 @@ void fe_auth_tell_capabilities(struct fe_imap *s)
 	buffer_add_str(&out, "* ");
 	fe_auth_write_capability(s, &out);
 	buffer_add_str(&out, "\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 enum fe_step fe_cmd_capability(struct fe_imap *s)

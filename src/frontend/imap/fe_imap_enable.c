@@ -31,8 +31,7 @@ static enum fe_step enable_here(struct fe_imap *s)
 	/* XOWNERSEEN takes effect on every server that has it, but is confirmed only if all do. */
 	imap_write_features(&out, features & ~s->features & capabilities_features(fe_imap_frontend(s)->capabilities));
 	buffer_add_str(&out, "\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 	enable(s, features);
 	fe_imap_enable_all(s);
 	return fe_imap_reply(s, "OK", "done");

@@ -57,8 +57,7 @@ static void send_more(struct imap_link *l)
 	struct buffer out = { 0 };
 
 	l->unsent_at = imap_framer_add_minus(&out, buffer_bytes(&l->unsent), l->unsent_at);
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(l->base.conn, &out);
 	if (l->unsent_at == l->unsent.n)
 		buffer_fini(&l->unsent);
 }
@@ -117,8 +116,7 @@ void imap_link_enable(struct imap_link *l)
 	buffer_add_str(&out, "FE ENABLE");
 	imap_write_features(&out, missing);
 	buffer_add_str(&out, "\r\n");
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(l->base.conn, &out);
 	fe_notify_link(l);
 }
 
@@ -145,13 +143,9 @@ static bool is_of_enable(struct imap_link *l, struct bytes seg)
  * addresses, and keeps the second. */
 static void tell_peer(struct imap_link *l)
 {
-	struct buffer out = { 0 };
-
 	if (l->session->auth.account != NULL)
-		buffer_addf(&out, "FP XPEER \"account=%s\"\r\n", l->session->auth.account);
-	buffer_addf(&out, "FP XPEER \"%s\"\r\n", conn_peer(l->session->conn));
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+		conn_writef(l->base.conn, "FP XPEER \"account=%s\"\r\n", l->session->auth.account);
+	conn_writef(l->base.conn, "FP XPEER \"%s\"\r\n", conn_peer(l->session->conn));
 }
 
 static void free_login(struct imap_link *l)

@@ -18,7 +18,6 @@ void fe_once_open_lane(struct fe_imap *s, struct fe_command *cmd)
 
 bool fe_once_tell(struct fe_imap *s, struct imap_link *l, struct fe_command *cmd)
 {
-	struct buffer out = { 0 };
 	uint8_t first = 0;
 
 	if (!l->does_once)
@@ -29,9 +28,7 @@ bool fe_once_tell(struct fe_imap *s, struct imap_link *l, struct fe_command *cmd
 		cmd->change = ++s->changes;
 	/* Lanes differ in the first byte: servers find expired ids by their neighbours, and need them scattered. */
 	(void)bytes_read_hex(bytes_make(s->key, 2), &first, 1); /* the key is hexadecimal */
-	buffer_addf(&out, "FO XOPERATION %02x%s %llu\r\n", (unsigned)(first ^ cmd->lane), s->key + 2,
+	conn_writef(l->base.conn, "FO XOPERATION %02x%s %llu\r\n", (unsigned)(first ^ cmd->lane), s->key + 2,
 	            (unsigned long long)cmd->change);
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
 	return true;
 }

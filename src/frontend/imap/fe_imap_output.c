@@ -32,8 +32,7 @@ void fe_imap_passed(struct fe_imap *s, struct imap_link *l, bool has_more)
 	if (!s->output.is_awaited && s->output.held.n == 0)
 		return;
 	s->output.is_awaited = false;
-	conn_write(s->conn, buffer_bytes(&s->output.held));
-	buffer_fini(&s->output.held);
+	conn_write_buffer(s->conn, &s->output.held);
 	LIST_EACH(m, &s->links)
 	{
 		struct imap_link *other = LIST_OBJECT(m, struct imap_link, in_session);

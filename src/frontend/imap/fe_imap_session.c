@@ -205,8 +205,7 @@ static void greet(struct fe_imap *s)
 	buffer_add_str(&out, "* OK [");
 	fe_auth_write_capability(s, &out);
 	buffer_addf(&out, "] %s Roost ready\r\n", fe_imap_frontend(s)->name);
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 static void on_closed(struct conn *c, void *arg, const struct fault *why)

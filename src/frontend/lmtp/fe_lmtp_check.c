@@ -63,8 +63,7 @@ static void send_check(void *arg)
 	(void)lmtp_address_write(&out, bytes_of(c->request.recipient->address));
 	buffer_add_str(&out, "> XROOST-CHECK\r\nRSET\r\n");
 	fe_link_send_position(&c->link->base);
-	conn_write(c->link->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(c->link->base.conn, &out);
 }
 
 static void check_replied(void *arg, const struct lmtp_reply *r)

@@ -268,8 +268,7 @@ static void on_ready(void *arg)
 	}
 	buffer_add_str(&out, is_at_once ? "XROOST-DATA\r\n" : "DATA\r\n");
 	fe_link_send_position(&d->link->base);
-	conn_write(d->link->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(d->link->base.conn, &out);
 	if (is_at_once)
 		send_message(d);
 }

@@ -53,14 +53,11 @@ static void lmtp_ready(struct lmtp_link *l)
 
 static void send_lhlo(struct lmtp_link *l)
 {
-	char line[300];
-
 	buffer_clear(&l->mechanisms);
 	l->has = (struct lmtp_extensions){ 0 };
 	l->base.position.is_offered = false;
 	l->base.state = LINK_CAPABILITIES;
-	(void)snprintf(line, sizeof(line), "LHLO %.200s\r\n", l->base.shard->fe->name);
-	conn_write(l->base.conn, bytes_of(line));
+	conn_writef(l->base.conn, "LHLO %.200s\r\n", l->base.shard->fe->name);
 }
 
 static void lhlo_reply(struct lmtp_link *l, const struct lmtp_reply *r)

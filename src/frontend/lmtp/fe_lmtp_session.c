@@ -132,8 +132,7 @@ static void cmd_lhlo(struct line_session *line, const struct lmtp_command *cmd)
 		s->fe->name);
 	lmtp_add_login_extensions(line, &out);
 	buffer_addf(&out, "250 SIZE %llu\r\n", (unsigned long long)s->fe->max_message);
-	conn_write(line->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(line->conn, &out);
 }
 
 /* Whose mail comes from another machine. */

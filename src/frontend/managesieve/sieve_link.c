@@ -44,21 +44,17 @@ static void slink_lost(struct fe_link *link, const char *why)
 
 void sieve_link_ask(struct sieve_link *l, struct sieve_request *r)
 {
-	struct buffer out = { 0 };
-
 	l->request = r;
 	if (l->base.state != LINK_READY)
 		return;
+	fe_link_send_position(&l->base);
 	/* An earlier release ignores this line, because it is no session id. */
 	if (r->account != NULL && l->takes_ids)
-		buffer_addf(&out, "XOPERATION \"account=%s\" 1\r\n", r->account);
+		conn_writef(l->base.conn, "XOPERATION \"account=%s\" 1\r\n", r->account);
 	if (r->changes && l->takes_ids)
-		buffer_addf(&out, "XOPERATION \"%s\" %u\r\n", r->session, r->number);
-	buffer_add(&out, buffer_bytes(&r->line));
-	fe_link_send_position(&l->base);
-	conn_write(l->base.conn, buffer_bytes(&out));
+		conn_writef(l->base.conn, "XOPERATION \"%s\" %u\r\n", r->session, r->number);
+	conn_write(l->base.conn, buffer_bytes(&r->line));
 	fe_link_set_timeout(&l->base, FE_LINK_REPLY_MS);
-	buffer_fini(&out);
 }
 
 static bool slink_offers(struct bytes greeting, const char *text)

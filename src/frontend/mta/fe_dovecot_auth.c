@@ -63,8 +63,7 @@ static void send_auth_reply(struct fe_dovecot_auth *s, const char *word, uint64_
 	if (name != NULL)
 		dovecot_auth_write_parameter(&out, name, bytes_of(value));
 	buffer_add_u8(&out, '\n');
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 /* Postfix 3.7 and Exim 4.96, which announce version 1.0, report every FAIL as a wrong password. Only a lost connection
@@ -77,15 +76,6 @@ static void fail_temporarily(struct fe_dovecot_auth *s, uint64_t id, const char 
 		send_auth_reply(s, "FAIL", id, "\ttemp\tcode=temp_fail", "reason", reason);
 }
 
-static void send_auth_challenge(struct fe_dovecot_auth *s)
-{
-	struct buffer out = { 0 };
-
-	buffer_addf(&out, "CONT\t%llu\t%.*s\n", (unsigned long long)s->id, BYTES_FMT(login_challenge(&s->login)));
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
-}
-
 static void handle_login_result(struct fe_dovecot_auth *s, enum login_result result)
 {
 	struct frontend *fe = s->base.shard->fe;
@@ -93,7 +83,8 @@ static void handle_login_result(struct fe_dovecot_auth *s, enum login_result res
 	switch (result) {
 	case LOGIN_CONTINUE:
 		s->state = AUTH_EXCHANGE;
-		send_auth_challenge(s);
+		conn_writef(s->conn, "CONT\t%llu\t%.*s\n", (unsigned long long)s->id,
+		            BYTES_FMT(login_challenge(&s->login)));
 		return;
 	case LOGIN_WAITS:
 		s->state = AUTH_CHECKING;

@@ -71,8 +71,7 @@ static void send_map_reply(struct fe_socketmap *s, enum socketmap_status status,
 	struct buffer out = { 0 };
 
 	socketmap_write_reply(&out, status, text);
-	conn_write(s->mta.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->mta.conn, &out);
 }
 
 static const struct map_row *find_map(struct bytes name)

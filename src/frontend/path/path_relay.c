@@ -47,8 +47,7 @@ static void send_relay_envelope(void *arg)
 		buffer_addf(&out, "RCPT TO:<" PROBE_ADDRESS_PREFIX "%s@localhost> XROOST-PROBE\r\nDATA\r\n", r->id);
 	else
 		buffer_add_str(&out, "RSET\r\n");
-	conn_write(r->link->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(r->link->base.conn, &out);
 }
 
 static void read_relay_reply(void *arg, const struct lmtp_reply *reply)

@@ -52,8 +52,7 @@ static void open_maildrop(struct pop3_link *l, struct bytes welcome)
 		buffer_addf(&out, "XMARK %u %u\r\n", first, count);
 		l->awaited++;
 	}
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(l->base.conn, &out);
 }
 
 static void maildrop_answered(struct pop3_link *l, const struct pop3_reply *r)

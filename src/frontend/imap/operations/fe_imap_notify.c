@@ -160,8 +160,7 @@ void fe_notify_link(struct imap_link *l)
 		write_notify(s->notify, l->base.server, l->wants_status, &out);
 	l->wants_status = false;
 	fe_link_send_position(&l->base);
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(l->base.conn, &out);
 }
 
 bool fe_notify_is_answer(struct imap_link *l, struct bytes segment)

@@ -67,16 +67,6 @@ bool fe_operation_uses(const struct fe_imap *s, const struct imap_link *l)
 	return s->cmd.operation != NULL && s->cmd.link == l;
 }
 
-/* It has no answer. */
-static void send_cause(struct imap_link *l, const char *cause)
-{
-	struct buffer out = { 0 };
-
-	buffer_addf(&out, "FC XCAUSE \"%s\"\r\n", cause);
-	conn_write(l->base.conn, buffer_bytes(&out));
-	buffer_fini(&out);
-}
-
 void fe_operation_link_ready(struct fe_imap *s, struct imap_link *l)
 {
 	struct fe_operation *op = s->cmd.operation;
@@ -91,7 +81,7 @@ void fe_operation_link_ready(struct fe_imap *s, struct imap_link *l)
 	op->cause = NULL;
 	op->kind->write(s, &out);
 	if (op->cause != NULL && l->takes_cause)
-		send_cause(l, op->cause);
+		conn_writef(l->base.conn, "FC XCAUSE \"%s\"\r\n", op->cause); /* it has no response */
 	s->cmd.is_sent = true;
 	imap_link_command(l, buffer_bytes(&out));
 	buffer_fini(&out);

@@ -33,8 +33,7 @@ static void send_watch_command(const struct push_account *a, bool adds)
 	}
 	buffer_add_str(&line, "\r\n");
 	fe_link_send_position(&a->server->link->base);
-	conn_write(a->server->link->base.conn, buffer_bytes(&line));
-	buffer_fini(&line);
+	conn_write_buffer(a->server->link->base.conn, &line);
 }
 
 static void watch_all_accounts(void *arg, struct conn *c)

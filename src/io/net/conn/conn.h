@@ -129,8 +129,11 @@ bool conn_has_time(struct conn *c, uint64_t until_ns, const char *user);
 
 /* Queue a copy of B. After conn_close(), conn_abort() or the peer's end it is dropped silently (on_closed comes). */
 void conn_write(struct conn *c, struct bytes b);
-/* The same for what is large and comes piece by piece: what the system takes at once, behind nothing that waits, is not
- * copied. */
+/* The same for the content of B, which is then freed and empty, and for formatted text. */
+void conn_write_buffer(struct conn *c, struct buffer *b);
+void conn_writef(struct conn *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* conn_write() for what is large and comes piece by piece: what the system takes at once, behind nothing that waits, is
+ * not copied. */
 void conn_write_through(struct conn *c, struct bytes b);
 /* Queue B without copying (large bodies); RELEASE(ARG) is called exactly once, when B is no longer needed. */
 void conn_write_lent(struct conn *c, struct bytes b, loop_fn *release, void *arg);

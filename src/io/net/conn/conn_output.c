@@ -202,6 +202,23 @@ void conn_write(struct conn *c, struct bytes b)
 	wrote(c);
 }
 
+void conn_write_buffer(struct conn *c, struct buffer *b)
+{
+	conn_write(c, buffer_bytes(b));
+	buffer_fini(b);
+}
+
+void conn_writef(struct conn *c, const char *format, ...)
+{
+	struct buffer text = { 0 };
+	va_list args;
+
+	va_start(args, format);
+	buffer_vaddf(&text, format, args);
+	va_end(args);
+	conn_write_buffer(c, &text);
+}
+
 void conn_write_through(struct conn *c, struct bytes b)
 {
 	uv_buf_t buf = uv_buf_init((char *)(uintptr_t)b.p, (unsigned)(b.n > 1u << 30 ? 1u << 30 : b.n));

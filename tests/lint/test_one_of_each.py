@@ -1,4 +1,4 @@
-"""Facilities that have one implementation: starting threads, using libcurl, framing IMAP responses, judging a copy's age, and the frontend's link to backends."""
+"""Facilities that have one implementation (docs/internals/architecture.md, "One of each mechanism")."""
 import re
 
 import pytest
@@ -9,6 +9,8 @@ from project import c_files, code_of, fail_on, line_of, read
 RULES = {
     "threads": (r"\b(pthread_create|thrd_create|uv_thread_create\w*|pthread_setname_np)\b", ["src/base/thread.c"], "thread_start()"),
     "priorities": (r"\b(setpriority|SYS_ioprio_set)\b", ["src/base/thread.c"], "thread_set_priority()"),
+    "programs": (r"\bposix_spawnp?\b", ["src/base/process.c"], "process_start()"),
+    "imap-logins": (r"\bimap_login_line\b", ["src/daemon/peer/imap_login.", "src/frontend/imap/fe_imap_link.c"], "own_link.h or imap_peer.h"),
     "curl-handles": (r"\bcurl_(easy_init|easy_duphandle|easy_reset|multi_init|global_init)\b", ["src/io/client/client_curl.c"], "client_curl_new()"),
     "curl": (r"\bcurl_\w+(?=\s*\()|<curl/", ["src/io/client/"], "http_client.h or client_stream.h"),
     # The frontend's two operations look for the literal inside a response that is already complete.
@@ -36,6 +38,30 @@ def test_a_facility_has_one_home(sources, rule):
             for code in [code_of(text)] for m in re.finditer(pattern, code)]
     assert any(name.startswith(homes[0]) for name, _, _ in uses), f"{homes[0]} no longer matches the rule"
     fail_on([f"{name}:{line}: {word} belongs in {homes[0]}; use {instead}" for name, line, word in uses if not name.startswith(tuple(homes))])
+
+
+# What is matched in C sources, including their strings; a pattern for their paths below src/; how many may have it; and what others use.
+LIMITS = {
+    "waits": (r"\bsem_wait\(", "", 0, "completion.h"),
+    "backend-threads": (r"\bthread_start\(", "backend/", 3, "task.h"),
+    "backend-work": (r"\bloop_work\(", "backend/", 9, "task.h"),
+    "member-requests": (r"\bstruct member_request\b", "backend/", 14, "task_commit()"),
+    # A search from id 0 only asks whether there is any mailbox.
+    "walks": (r"\bstore_view_(names(_from)?\([^,]+, BYTES_NONE|next_(mailbox|with_attributes)\([^,]+, [^0])", "backend/(?!imap/)", 5, "mailbox_walk.h"),
+    "job-outcomes": (r'"outbox\.job\.deferred"', "", 1, "the outbox's function for outcomes"),
+    "texts-of-faults": (r"\b(strstr|strn?cmp|bytes_search\w*)\([^;]*(\.|->)what\b", "(cli|api)/", 0, "the fault's code"),
+    "admin-sessions": (r"\bimap_admin_new\(", "(cli/(?!remote/)|api/)", 2, "masters.h"),
+    "calls": (r"XJMAP CALL", "(?!protocol/call/)", 0, "call_wire.h"),
+    "http-servers": (r'"HTTP/1\.[01] (%|\d{3} )', "", 1, "daemon/http_server/"),
+}
+
+
+@pytest.mark.parametrize("rule", LIMITS)
+def test_a_mechanism_is_not_copied(sources, rule):
+    pattern, paths, limit, instead = LIMITS[rule]
+    users = [name for name, text in sources.items() if name.endswith(".c") and re.match("src/" + paths, name)
+             and re.search(pattern, text) and re.search(pattern, code_of(text, keep_strings=True))]
+    assert len(users) <= limit, f"at most {limit} files may match {pattern}; use {instead}"
 
 
 def test_the_frontend_has_one_link_to_backends(sources):

@@ -262,6 +262,8 @@ void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg)
 void http_abort_at_eof(struct http_exchange *x)
 {
 	x->connection->aborts_at_eof = true;
+	if (conn_input_has_ended(x->connection->conn))
+		http_connection_close(x->connection);
 }
 
 void http_hide_path(struct http_exchange *x)

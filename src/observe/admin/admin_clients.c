@@ -1,28 +1,42 @@
 /* admin_clients.c - the addresses of the host names are cached. A client that is not among them causes a new lookup, at
- * most once a second, so that a host that has just been added to DNS or to the key is admitted quickly. A lookup
- * holds up the other requests, so the pause after a slow one is longer. */
+ * most once a second, so that a host that has just been added to DNS or to the key is admitted quickly. The pause
+ * after a slow lookup is longer.
+ *
+ * The cache belongs to the admin port's loop. One lookup runs at a time, and only the clients that depend on it wait.
+ * It has its own thread, because a disk that hangs can occupy the pools, and monitoring must still be admitted then. */
 #include "admin_clients.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "clock.h"
 #include "ip_address.h"
 #include "net_address.h"
+#include "thread.h"
+#include "words.h"
 
 #define ADMIN_NAMES_KEPT_MS 60000
 #define ADMIN_NAMES_RETRY_MS 1000
-#define ADMIN_NAMES_PAUSE_FACTOR 10
+#define ADMIN_NAMES_PAUSE_FACTOR 9
+
+struct admin_lookup {
+	struct buffer names, addresses; /* as in the cache */
+	bool has_failed;                /* the name servers did not answer for some name */
+	uint64_t duration_ms;
+	struct loop *loop;
+	loop_fn *done;
+	void *arg;
+};
 
 static struct {
-	pthread_mutex_t lock;
 	struct buffer names;     /* the value of the key when it was resolved */
 	struct buffer addresses; /* an array of struct ip_address */
-	uint64_t rested_ms;      /* the start of the last lookup, plus a multiple of its duration */
-} admitted_hosts = { .lock = PTHREAD_MUTEX_INITIALIZER };
+	uint64_t rested_ms;      /* the end of the last lookup, plus a multiple of its duration */
+	bool is_looking_up;
+} admitted_hosts;
 
 static struct ip_address ip_of_sockaddr(const struct sockaddr *a)
 {
@@ -51,7 +65,7 @@ static void cache_host(struct ip_address address)
 }
 
 /* False: the name servers do not answer. */
-static bool add_admitted_host(struct bytes name)
+static bool resolve_admitted_host(struct bytes name, struct buffer *addresses)
 {
 	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
 	char *text = bytes_to_str(name);
@@ -59,8 +73,11 @@ static bool add_admitted_host(struct bytes name)
 	const int error = getaddrinfo(text, NULL, &hints, &all);
 
 	if (error == 0) {
-		for (const struct addrinfo *a = all; a != NULL; a = a->ai_next)
-			cache_host(ip_of_sockaddr(a->ai_addr));
+		for (const struct addrinfo *a = all; a != NULL; a = a->ai_next) {
+			const struct ip_address address = ip_of_sockaddr(a->ai_addr);
+
+			buffer_add(addresses, bytes_make(&address, sizeof(address)));
+		}
 		freeaddrinfo(all);
 	}
 	free(text);
@@ -68,58 +85,83 @@ static bool add_admitted_host(struct bytes name)
 }
 
 /* While the name servers are down, the known addresses stay valid, unless the key has changed. */
-static void resolve_admitted_hosts(const struct config *c, bool is_same_key)
+static void finish_admin_lookup(void *arg)
 {
-	const uint64_t began = clock_mono_ms();
-	struct buffer known = admitted_hosts.addresses;
+	struct admin_lookup *l = arg;
+	const struct ip_address *found = (const void *)l->addresses.p;
+
+	if (!l->has_failed || !bytes_equal(buffer_bytes(&admitted_hosts.names), buffer_bytes(&l->names)))
+		buffer_clear(&admitted_hosts.addresses);
+	for (size_t i = 0; i < l->addresses.n / sizeof(*found); i++)
+		cache_host(found[i]);
+	buffer_fini(&admitted_hosts.names);
+	admitted_hosts.names = l->names;
+	admitted_hosts.rested_ms = clock_mono_ms() + l->duration_ms * ADMIN_NAMES_PAUSE_FACTOR;
+	admitted_hosts.is_looking_up = false;
+	l->done(l->arg);
+	loop_release(l->loop);
+	buffer_fini(&l->addresses);
+	free(l);
+}
+
+static void *run_admin_lookup(void *arg)
+{
+	struct admin_lookup *l = arg;
+	const uint64_t began_ms = clock_mono_ms();
+	struct bytes rest = buffer_bytes(&l->names), word;
 	struct ip_network network;
-	struct bytes word;
-	bool is_complete = true;
 
-	buffer_clear(&admitted_hosts.names);
-	buffer_add(&admitted_hosts.names, config_words(c, "admin_networks"));
-	admitted_hosts.addresses = (struct buffer){ 0 };
-	for (size_t i = 0; config_word(c, "admin_networks", i, &word); i++) {
-		if (!ip_network_parse(word, &network) && !add_admitted_host(word))
-			is_complete = false;
+	while (words_next(&rest, &word)) {
+		if (!ip_network_parse(word, &network) && !resolve_admitted_host(word, &l->addresses))
+			l->has_failed = true;
 	}
-	for (size_t i = 0; is_same_key && !is_complete && i < known.n / sizeof(struct ip_address); i++)
-		cache_host(((const struct ip_address *)(const void *)known.p)[i]);
-	buffer_fini(&known);
-	admitted_hosts.rested_ms = began + (clock_mono_ms() - began) * ADMIN_NAMES_PAUSE_FACTOR;
+	l->duration_ms = clock_mono_ms() - began_ms;
+	loop_post(l->loop, finish_admin_lookup, l);
+	return NULL;
 }
 
-static bool is_admitted_host(const struct config *c, const struct ip_address *from)
+void admin_clients_look_up(const struct config *c, loop_fn *done, void *arg)
 {
-	bool is_same_key, is_admitted;
+	struct admin_lookup *l;
 
-	(void)pthread_mutex_lock(&admitted_hosts.lock);
-	is_same_key = bytes_equal(buffer_bytes(&admitted_hosts.names), config_words(c, "admin_networks"));
-	if (!is_same_key || clock_mono_ms() >= admitted_hosts.rested_ms + (is_cached_host(from) ? ADMIN_NAMES_KEPT_MS
-	                                                                                        : ADMIN_NAMES_RETRY_MS))
-		resolve_admitted_hosts(c, is_same_key);
-	is_admitted = is_cached_host(from);
-	(void)pthread_mutex_unlock(&admitted_hosts.lock);
-	return is_admitted;
+	if (admitted_hosts.is_looking_up)
+		return;
+	admitted_hosts.is_looking_up = true;
+	l = must_alloc(sizeof(*l));
+	*l = (struct admin_lookup){ .loop = loop_current(), .done = done, .arg = arg };
+	buffer_add(&l->names, config_words(c, "admin_networks"));
+	loop_hold(l->loop);
+	if (!thread_start(NULL, "resolver", run_admin_lookup, l, NULL))
+		(void)run_admin_lookup(l);
 }
 
-bool admin_client_is_admitted(const struct config *c, const char *peer)
+static enum admin_access access_by_host_name(const struct config *c, const struct ip_address *from)
+{
+	const bool is_cached = is_cached_host(from);
+
+	if (!bytes_equal(buffer_bytes(&admitted_hosts.names), config_words(c, "admin_networks")) ||
+	    clock_mono_ms() >= admitted_hosts.rested_ms + (is_cached ? ADMIN_NAMES_KEPT_MS : ADMIN_NAMES_RETRY_MS))
+		return ADMIN_NEEDS_LOOKUP;
+	return is_cached ? ADMIN_ADMITTED : ADMIN_REFUSED;
+}
+
+enum admin_access admin_client_access(const struct config *c, const char *peer)
 {
 	struct ip_address from;
 	struct ip_network network;
 	struct bytes word;
 
 	if (!config_word(c, "admin_networks", 0, &word))
-		return true;
+		return ADMIN_ADMITTED;
 	if (!ip_address_parse(net_address_host(bytes_of(peer)), &from))
-		return false;
+		return ADMIN_REFUSED;
 	if (ip_address_is_loopback(&from))
-		return true;
+		return ADMIN_ADMITTED;
 	for (size_t i = 0; config_word(c, "admin_networks", i, &word); i++) {
 		if (ip_network_parse(word, &network) && ip_network_has(&network, &from))
-			return true;
+			return ADMIN_ADMITTED;
 	}
-	return is_admitted_host(c, &from);
+	return access_by_host_name(c, &from);
 }
 
 static bool is_host_name(struct bytes word)

@@ -130,6 +130,16 @@ def test_another_host_needs_verified_tls(m, tmp_path):
     assert state == "failed" and why.endswith("says: wrong name or password, or not one of admins")
 
 
+def test_every_kind_of_request_waits_for_the_lookup_of_admin_networks(m):
+    """The C library resolves these names without DNS: 10.99.1 is REMOTE. Each new value causes a lookup."""
+    requests = {b"GET /healthz HTTP/1.0\r\n\r\n": 200, TUNNEL: 200, b"GET /trace HTTP/1.1\r\nUpgrade: roost-trace\r\n\r\n": 101, head(): 100}
+    for request, admitted in requests.items():
+        for names, status in ("10.99.2 10.99.1", admitted), ("10.99.2", 403):
+            with reloaded(m.first, admin_networks=names, allowplaintext="yes"), connect(m, REMOTE) as s:
+                s.sendall(request)
+                assert read_head(s).startswith(f"HTTP/1.1 {status} ")
+
+
 def test_the_line_protocol_works_at_both_ends(m):
     """Without PLAIN the daemon cannot check Basic credentials, so the tool does what it does with release 0.2.0."""
     with reloaded(m.first, sasl_mech_list="LOGIN SCRAM-SHA-256"):

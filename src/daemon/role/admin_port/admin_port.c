@@ -2,7 +2,7 @@
  *
  * Monitoring needs its answers most when the daemon is in trouble. The port therefore runs the common HTTP server on a
  * loop of its own, which never waits for another loop, and it may use the reserve of descriptors. The watchdog ignores
- * this loop, because it may block while it resolves admin_networks.
+ * this loop, because a page that waits for a disk is no reason to restart the daemon.
  *
  * A connection carries one request. A request for a page goes to admin_pages.c. One that needs a login or a token
  * begins a trace session (trace_port.c), which lasts as long as the connection.
@@ -29,6 +29,7 @@ struct admin_client {
 	struct admin *port;
 	struct conn *conn;
 	struct trace_session *session; /* NULL: none */
+	struct http_exchange *waiting; /* for the lookup of admin_networks; NULL: none */
 };
 
 static bool needs_trace_session(struct http_exchange *x)
@@ -41,15 +42,27 @@ static bool needs_trace_session(struct http_exchange *x)
 	       (bytes_equal_str(r->path, "/trace") && bytes_equal_str(http_field(x, "Upgrade"), "roost-trace"));
 }
 
+static void resume_admin_clients(void *arg);
+
+static void await_admin_lookup(struct admin_client *client, struct http_exchange *x)
+{
+	client->waiting = x;
+	conn_set_timeout(client->conn, 0);
+	admin_clients_look_up(client->port->role->config, resume_admin_clients, client->port);
+}
+
 static void route_admin_request(void *arg, struct http_exchange *x)
 {
 	struct admin_client *client = arg;
 	struct admin *a = client->port;
 	const struct http_request *r = http_request_of(x);
+	const enum admin_access verdict = admin_client_access(a->role->config, r->peer);
 
 	if (client->session != NULL)
 		trace_http_continue(client->session, x);
-	else if (!admin_client_is_admitted(a->role->config, r->peer))
+	else if (verdict == ADMIN_NEEDS_LOOKUP)
+		await_admin_lookup(client, x);
+	else if (verdict != ADMIN_ADMITTED)
 		http_respond_line(x, 403, "your address is not in admin_networks");
 	else if (trace_is_on() && !a->is_local && needs_trace_session(x))
 		client->session = trace_session_begin(a, x);
@@ -57,6 +70,21 @@ static void route_admin_request(void *arg, struct http_exchange *x)
 		admin_serve_page(a, x);
 	else
 		http_respond_line(x, 405, "only GET is served here");
+}
+
+static void resume_admin_clients(void *arg)
+{
+	struct admin *a = arg;
+
+	LIST_EACH(at, &a->clients)
+	{
+		struct admin_client *client = LIST_OBJECT(at, struct admin_client, in_port);
+		struct http_exchange *x = client->waiting;
+
+		client->waiting = NULL;
+		if (x != NULL && !a->is_stopped)
+			route_admin_request(client, x);
+	}
 }
 
 static void free_admin_client(void *arg)

@@ -80,6 +80,15 @@ void http_accept_tunnel(struct http_exchange *x, struct tls_context *tls)
 	http_exchange_free(x);
 }
 
+void http_fail_tunnel(struct conn *c, unsigned status, const char *reason)
+{
+	struct http_connection *h = conn_arg(c);
+	struct http_exchange *x = current_exchange(h);
+
+	if (!h->is_closing)
+		http_exchange_fail(x != NULL ? x : http_exchange_new(h), status, reason);
+}
+
 static void finish_response(struct http_connection *h, bool is_last)
 {
 	if (is_last)

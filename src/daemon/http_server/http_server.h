@@ -54,6 +54,8 @@ void http_on_abort(struct http_exchange *x, loop_fn *fn, void *arg);
 void http_abort_at_eof(struct http_exchange *x);
 /* Accept a CONNECT request at the admin port, and end X. TLS starts, and one more request follows inside it. */
 void http_accept_tunnel(struct http_exchange *x, struct tls_context *tls);
+/* Stop waiting for that request: send an error on C, and close it. Does nothing if C is already closing. */
+void http_fail_tunnel(struct conn *c, unsigned status, const char *reason);
 
 /* Without IS_COMPLETE the body is too large, and FN must respond before it returns. */
 typedef void http_body_fn(struct http_exchange *x, bool is_complete, void *arg);

@@ -115,6 +115,12 @@ def test_malformed_requests_are_rejected(m):
     assert exchange(connect(m), f"CONNECT 127.0.0.1:{m.first.imap} HTTP/1.1\r\nHost: x\r\n\r\n".encode())[0] == 405
 
 
+def test_a_tunnel_without_a_complete_request_gets_408(m):
+    with reloaded(m.first, trace_login_timeout_s=3), connect(m, tls=True) as silent, connect(m, tls=True) as slow:
+        slow.sendall(b"POST /trace HTTP/1.1\r\n")
+        assert read_head(silent).split()[1] == read_head(slow).split()[1] == "408"
+
+
 def test_another_host_needs_verified_tls(m, tmp_path):
     answered = ("answered", None, ["mail.message.delivered"])
     assert exchange(connect(m, REMOTE), head())[::2] == (403, b"a password is accepted only over TLS\n")

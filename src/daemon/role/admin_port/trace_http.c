@@ -230,11 +230,12 @@ static void on_trace_request_closed(struct trace_session *s)
 static void on_trace_login_timeout(void *arg)
 {
 	struct trace_request *q = arg;
+	const char *reason = "it took too long to log in (trace_login_timeout_s)";
 
 	if (q->exchange == NULL)
-		conn_close(q->session.conn);
+		http_fail_tunnel(q->session.conn, 408, reason);
 	else if (q->session.work == NULL)
-		reject_trace_request(q, 408, "it took too long to log in (trace_login_timeout_s)");
+		reject_trace_request(q, 408, reason);
 }
 
 /* A frontend's other `proxyservers`, such as webmail, may not act as an administrator. */

@@ -175,7 +175,6 @@ bool role_serve_admin(struct role *r, struct fault *why)
 	r->source = r->class->admin;
 	r->source.arg = r->arg;
 	role_facts_begin(r);
-	r->source.finish_metrics = monitoring_finish_metrics;
 	return r->admin == NULL || admin_serve(r->admin, r, why);
 }
 

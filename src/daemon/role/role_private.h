@@ -30,7 +30,7 @@ void role_stop_serving(struct role *r);
 /* role_facts.c. The admin port is about to answer. */
 void role_facts_begin(struct role *r);
 
-/* monitoring.c. Start: begin to send events, as IDENTITY. Finish metrics: admin_source's. */
+/* monitoring.c. Start: begin to send events, as IDENTITY. Finish metrics: turn the lines into a page. */
 void monitoring_start(const struct role *r, const char *identity);
 void monitoring_finish_metrics(struct buffer *page);
 

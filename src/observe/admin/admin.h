@@ -32,8 +32,6 @@ struct admin_source {
 	void (*status_json)(void *arg, struct buffer *to);
 	/* Append Prometheus text lines. */
 	void (*metrics)(void *arg, struct buffer *to);
-	/* Make a page of all those lines. */
-	void (*finish_metrics)(struct buffer *page);
 	/* Somebody judges the murder: begin to renew facts that take time. NULL: there are none. */
 	void (*probe)(void *arg);
 	void *arg;

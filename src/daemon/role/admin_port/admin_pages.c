@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "graphs.h"
 #include "http_url.h"
+#include "role_private.h"
 #include "status_page.h"
 #include "trace.h"
 
@@ -97,7 +98,7 @@ static void route_page(struct page_request *p)
 	} else if (is_page(p, "/metrics")) {
 		s->metrics(s->arg, &p->body);
 		overview_metrics(p->port->overview, &p->body);
-		s->finish_metrics(&p->body);
+		monitoring_finish_metrics(&p->body);
 		send_page(p, "text/plain; version=0.0.4; charset=utf-8");
 	} else if (is_page(p, "/status.json")) {
 		if (s->probe != NULL && has_parameter(p, "probe"))

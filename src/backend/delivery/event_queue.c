@@ -16,7 +16,7 @@ static void run_event_turn(struct job_turn *t)
 
 void event_queue_add(struct job_queue *q, mailbox_id_t mailbox, struct bytes name)
 {
-	static const struct job_kind event_kind = { LANE_SCRIPTS, run_event_turn };
+	static const struct job_kind event_kind = { .lane = LANE_SCRIPTS, .run_turn = run_event_turn };
 	size_t offset;
 	const struct bytes level = names_owner_level(name, &offset);
 

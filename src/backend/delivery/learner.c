@@ -32,7 +32,7 @@ struct noted_arrival {
 
 static void examine_next_arrival(struct job_turn *t);
 
-static const struct job_kind arrival_kind = { LANE_UPKEEP, examine_next_arrival };
+static const struct job_kind arrival_kind = { .lane = LANE_UPKEEP, .run_turn = examine_next_arrival };
 
 void learner_note_arrival(const struct backend *b, struct bytes user, mailbox_id_t from, bool is_move,
                           const struct intent_answer *a)

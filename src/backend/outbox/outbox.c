@@ -21,7 +21,7 @@
 
 static void count_outboxes(struct job_turn *t);
 
-static const struct job_kind outbox_count_kind = { LANE_UPKEEP, count_outboxes };
+static const struct job_kind outbox_count_kind = { .lane = LANE_UPKEEP, .run_turn = count_outboxes };
 
 void outbox_record_outcome(struct outbox *o, const struct job_label *job, enum attempt outcome, const struct fault *why)
 {

@@ -33,9 +33,9 @@ struct due_list {
 static void attempt_listed_job(struct job_turn *t);
 
 static const struct job_kind due_list_kinds[OUTBOX_LANES] = {
-	[LANE_MTA] = { LANE_MTA, attempt_listed_job },
-	[LANE_FILE] = { LANE_FILE, attempt_listed_job },
-	[LANE_LEARN] = { LANE_LEARN, attempt_listed_job },
+	[LANE_MTA] = { .lane = LANE_MTA, .run_turn = attempt_listed_job },
+	[LANE_FILE] = { .lane = LANE_FILE, .run_turn = attempt_listed_job },
+	[LANE_LEARN] = { .lane = LANE_LEARN, .run_turn = attempt_listed_job },
 };
 
 static enum job_lane lane_of_job(struct bytes value)
@@ -257,7 +257,7 @@ static void run_scan_turn(struct job_turn *t)
 
 void outbox_scan_soon(struct outbox *o, size_t partition)
 {
-	static const struct job_kind scan_kind = { LANE_UPKEEP, run_scan_turn };
+	static const struct job_kind scan_kind = { .lane = LANE_UPKEEP, .run_turn = run_scan_turn };
 
 	job_queue_add(o->backend->job_queue, &scan_kind, partition, 0, TURN_NORMAL);
 }

@@ -377,7 +377,6 @@ static enum attempt load_submissions(struct submission_run *r, mailbox_id_t id)
 /* Returns when the next normal turn is due, or 0. A job has been deferred if it is due later than its user asked. */
 static int64_t work_on_submissions(struct submission_run *r)
 {
-	struct job_backlog *backlog = &r->turn->backlog;
 	int64_t retry = INT64_MAX;
 	bool is_due;
 	const int64_t now = clock_wall_s();
@@ -391,9 +390,6 @@ static int64_t work_on_submissions(struct submission_run *r)
 			retry = MIN(retry, job->time);
 		else if (r->job == NULL || job->time < r->job->time)
 			r->job = job;
-		if (job->message.internaldate <= now &&
-		    (backlog->jobs++ == 0 || job->message.internaldate < backlog->oldest))
-			backlog->oldest = job->message.internaldate;
 	}
 	remove_old_submissions(r);
 	is_due = r->job != NULL && r->job->time <= now;
@@ -420,4 +416,22 @@ static void run_submission_turn(struct job_turn *t)
 	arena_fini(&r.arena);
 }
 
-const struct job_kind submission_kind = { LANE_MTA, run_submission_turn };
+/* A delayed submission counts from the time of its release. */
+static void count_waiting_submissions(struct job_turn *t)
+{
+	struct submission_run r = { .outbox = t->backend->outbox };
+	const bool is_loaded = load_submissions(&r, t->id) == ATTEMPT_DONE;
+
+	for (size_t i = 0; is_loaded && i < r.all.jobs.count; i++) {
+		const int64_t release = r.all.jobs.at[i].message.internaldate;
+
+		if (release <= clock_wall_s())
+			job_backlog_add(&t->backlog, 1, release);
+		else if (t->due_ms[TURN_NORMAL] == 0 || 1000 * release < t->due_ms[TURN_NORMAL])
+			t->due_ms[TURN_NORMAL] = 1000 * release;
+	}
+	arena_fini(&r.arena);
+}
+
+static const struct job_kind submission_counter = { LANE_COUNT, count_waiting_submissions, NULL };
+const struct job_kind submission_kind = { LANE_MTA, run_submission_turn, &submission_counter };

@@ -27,6 +27,7 @@ static const struct lane_rules {
 	[LANE_FILE] = { .workers = LANE_WORKERS, .brake_ms = 50 }, /* the other servers may be working */
 	[LANE_LEARN] = { .workers = 2, .brake_ms = 1000 },
 	[LANE_CALENDAR] = { .workers = LANE_WORKERS },
+	[LANE_COUNT] = { .workers = 2 },
 	[LANE_SCRIPTS] = { .workers = 2, .is_internal = true },
 	[LANE_UPKEEP] = { .workers = LANE_WORKERS, .is_internal = true },
 };
@@ -60,7 +61,6 @@ struct job_source {
 	uint64_t owner;
 	struct job_ticket tickets[TURN_TYPES];
 	struct job_backlog backlog;
-	struct list in_overdue;
 	bool is_running, is_detached, has_attempted;
 };
 
@@ -72,8 +72,7 @@ struct job_queue {
 	pthread_mutex_t lock; /* guards the rest and the sources, and is never held over I/O */
 	struct lane lanes[LANES];
 	struct list wheel[WHEEL_SLOTS];
-	int64_t tick;        /* the last one that was handled */
-	struct list overdue; /* the sources that have a backlog */
+	int64_t tick; /* the last one that was handled */
 	uint64_t paused_until_ms;
 	bool is_dispatch_posted;
 };
@@ -139,6 +138,41 @@ static void withdraw_tickets(struct job_source *s)
 
 /* ---- turns ---- */
 
+static struct job_source *find_or_add_job_source(struct job_queue *q, struct job_source_key key, uint64_t owner)
+{
+	struct lane *l = &q->lanes[key.kind->lane];
+	struct job_source *s = map_get(&l->sources, job_key_bytes(&key));
+
+	if (s != NULL)
+		return s;
+	s = must_alloc(sizeof(*s));
+	*s = (struct job_source){
+		.turn = { .backend = q->backend, .id = key.id }, .key = key, .queue = q, .lane = l, .owner = owner
+	};
+	for (size_t i = 0; i < TURN_TYPES; i++) {
+		s->tickets[i].source = s;
+		list_init(&s->tickets[i].in_wheel);
+	}
+	(void)map_put(&l->sources, job_key_bytes(&key), s);
+	return s;
+}
+
+static void request_job_turn(struct job_source *s, enum turn_type type)
+{
+	if (s->is_running)
+		s->tickets[type].is_requested = true;
+	else
+		make_ticket_ready(&s->tickets[type]);
+}
+
+static void request_job_count(const struct job_source *s)
+{
+	const struct job_source_key key = { s->key.kind->counter, s->key.id };
+
+	if (key.kind != NULL)
+		request_job_turn(find_or_add_job_source(s->queue, key, key.id), TURN_NORMAL);
+}
+
 /* The lease may have ended while the task waited for a thread. */
 static void run_job_turn(struct task *task, void *source)
 {
@@ -150,7 +184,7 @@ static void run_job_turn(struct task *task, void *source)
 		s->turn.due_ms[s->turn.type] = TURN_NOW;
 }
 
-/* False: S needs no further turn. */
+/* False: S needs no further turn, and has no backlog. */
 static bool reschedule_job_source(struct job_queue *q, struct job_source *s)
 {
 	bool is_needed = false;
@@ -164,9 +198,7 @@ static bool reschedule_job_source(struct job_queue *q, struct job_source *s)
 		}
 	}
 	s->backlog = s->turn.backlog;
-	if (is_needed && s->backlog.jobs > 0)
-		list_push(&q->overdue, &s->in_overdue);
-	return is_needed;
+	return is_needed || s->backlog.jobs > 0;
 }
 
 static void end_job_turn(void *source)
@@ -180,7 +212,7 @@ static void end_job_turn(void *source)
 	if (s->turn.type == TURN_RETRY && !s->has_attempted)
 		s->lane->next_retry_ms = 0; /* another source gets this retry */
 	withdraw_tickets(s);
-	list_remove(&s->in_overdue);
+	request_job_count(s);
 	if (s->is_detached)
 		free(s);
 	else if (!reschedule_job_source(q, s))
@@ -266,7 +298,6 @@ bool job_turn_confirm_owner(struct job_turn *t, struct bytes user)
 		return true;
 	s->owner = map_hash(user); /* no other thread reads it during a turn */
 	t->due_ms[TURN_NORMAL] = TURN_NOW;
-	t->backlog = s->backlog;
 	return false;
 }
 
@@ -325,40 +356,17 @@ int64_t job_retry_time(int64_t created)
 
 /* ---- the queue ---- */
 
-static struct job_source *find_or_add_job_source(struct job_queue *q, struct job_source_key key, uint64_t owner)
-{
-	struct lane *l = &q->lanes[key.kind->lane];
-	struct job_source *s = map_get(&l->sources, job_key_bytes(&key));
-
-	if (s != NULL)
-		return s;
-	s = must_alloc(sizeof(*s));
-	*s = (struct job_source){
-		.turn = { .backend = q->backend, .id = key.id }, .key = key, .queue = q, .lane = l, .owner = owner
-	};
-	list_init(&s->in_overdue);
-	for (size_t i = 0; i < TURN_TYPES; i++) {
-		s->tickets[i].source = s;
-		list_init(&s->tickets[i].in_wheel);
-	}
-	(void)map_put(&l->sources, job_key_bytes(&key), s);
-	return s;
-}
-
 void job_queue_add(struct job_queue *q, const struct job_kind *kind, uint64_t id, uint64_t owner, enum turn_type type)
 {
 	struct job_source *s;
 
 	(void)pthread_mutex_lock(&q->lock);
 	s = find_or_add_job_source(q, (struct job_source_key){ kind, id }, owner);
-	if (s->is_running) {
-		s->tickets[type].is_requested = true;
-	} else if (!q->is_stopping) {
-		make_ticket_ready(&s->tickets[type]);
-		if (!q->is_dispatch_posted)
-			loop_post(q->backend->shards[0].loop, dispatch_turns, q);
-		q->is_dispatch_posted = true;
-	}
+	request_job_turn(s, type);
+	request_job_count(s);
+	if (!q->is_dispatch_posted && !q->is_stopping)
+		loop_post(q->backend->shards[0].loop, dispatch_turns, q);
+	q->is_dispatch_posted = true;
 	(void)pthread_mutex_unlock(&q->lock);
 }
 
@@ -372,19 +380,26 @@ uint64_t job_queue_length(struct job_queue *q, enum job_lane lane)
 	return length;
 }
 
+void job_backlog_add(struct job_backlog *sum, uint64_t jobs, int64_t oldest)
+{
+	if (jobs > 0 && (sum->jobs == 0 || oldest < sum->oldest))
+		sum->oldest = oldest;
+	sum->jobs += jobs;
+}
+
 struct job_backlog job_queue_backlog(struct job_queue *q)
 {
 	struct job_backlog sum = { 0 };
+	struct bytes key;
+	void *source;
 
 	if (!backend_may_serve(q->backend))
 		return sum;
 	(void)pthread_mutex_lock(&q->lock);
-	LIST_EACH(at, &q->overdue)
-	{
-		const struct job_backlog *one = &LIST_OBJECT(at, struct job_source, in_overdue)->backlog;
+	for (struct map_iter it = { 0 }; map_next(&q->lanes[LANE_COUNT].sources, &it, &key, &source);) {
+		const struct job_source *s = source;
 
-		sum.oldest = sum.jobs == 0 ? one->oldest : MIN(sum.oldest, one->oldest);
-		sum.jobs += one->jobs;
+		job_backlog_add(&sum, s->backlog.jobs, s->backlog.oldest);
 	}
 	(void)pthread_mutex_unlock(&q->lock);
 	return sum;
@@ -396,7 +411,6 @@ struct job_queue *job_queue_new(struct backend *b)
 
 	q->backend = b;
 	(void)pthread_mutex_init(&q->lock, NULL);
-	list_init(&q->overdue);
 	for (size_t i = 0; i < WHEEL_SLOTS; i++)
 		list_init(&q->wheel[i]);
 	for (size_t i = 0; i < LANES; i++) {

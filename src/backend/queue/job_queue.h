@@ -14,6 +14,9 @@
  *  - After 16 failed attempts in a row, the lane's brake keeps a distance between retries, until an attempt succeeds.
  *    New jobs are still attempted immediately.
  *
+ * A source may wait long for a worker, but the status must show its jobs meanwhile. They are therefore counted in a
+ * separate lane, whenever the source is added or has had a turn.
+ *
  * Any thread may call these functions. */
 #ifndef ROOST_BACKEND_QUEUE_JOB_QUEUE_H
 #define ROOST_BACKEND_QUEUE_JOB_QUEUE_H
@@ -23,7 +26,7 @@
 #define LANE_WORKERS 4 /* of the largest lanes */
 
 /* The last two lanes have no effect outside this server. They also run on a replica, and during a hand-over. */
-enum job_lane { LANE_MTA, LANE_FILE, LANE_LEARN, LANE_CALENDAR, LANE_SCRIPTS, LANE_UPKEEP, LANES };
+enum job_lane { LANE_MTA, LANE_FILE, LANE_LEARN, LANE_CALENDAR, LANE_COUNT, LANE_SCRIPTS, LANE_UPKEEP, LANES };
 
 enum turn_type { TURN_NORMAL, TURN_RETRY, TURN_TYPES };
 
@@ -32,8 +35,10 @@ enum turn_type { TURN_NORMAL, TURN_RETRY, TURN_TYPES };
 /* The jobs that should have been done by now. */
 struct job_backlog {
 	uint64_t jobs;
-	int64_t oldest; /* seconds since 1970; 0: there is none */
+	int64_t oldest; /* seconds since 1970 */
 };
+
+void job_backlog_add(struct job_backlog *sum, uint64_t jobs, int64_t oldest);
 
 struct job_turn {
 	struct backend *backend;
@@ -42,7 +47,7 @@ struct job_turn {
 
 	/* The results, which are zero when the turn begins. */
 	int64_t due_ms[TURN_TYPES]; /* since 1970; 0: the source needs no turn of that type */
-	struct job_backlog backlog;
+	struct job_backlog backlog; /* only in LANE_COUNT */
 
 	/* These last from turn to turn, for a kind that does not store which of its jobs have been attempted. */
 	size_t deferred_count, retry_count;
@@ -52,6 +57,8 @@ struct job_kind {
 	enum job_lane lane;
 	/* It may block. A source has one turn at a time. */
 	void (*run_turn)(struct job_turn *t);
+	/* The kind in LANE_COUNT that reports the backlog of the same sources, or NULL. */
+	const struct job_kind *counter;
 };
 
 /* B's shards must exist. */

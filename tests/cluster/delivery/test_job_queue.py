@@ -174,3 +174,17 @@ def test_all_mail_obeys_one_brake(m):
     wait_for(lambda: len({to.partition("@")[2] for to in m.mta.attempts()[before:]}) == len(effects), "each kind is retried")
     m.mta.set_down(False)
     wait_for(lambda: all(done() == dict.fromkeys(range(count), 1) for done in effects), "each message is sent once", 120)
+
+
+def test_jobs_that_wait_for_a_worker_are_counted(m):
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    for user in m.user(), m.user():
+        m.mta.held.add(user.name)
+        redirects(m, user, WORKERS)
+    wait_for(lambda: len(m.mta.hanging) == WORKERS, "all workers hang")
+    for kind in submissions, invitations:
+        kind(m, m.user(), 1)
+    wait_for(lambda: status(master)["outbox_jobs"] == 2 * WORKERS + 2, "all jobs are counted")
+    assert len(m.mta.hanging) == WORKERS
+    m.mta.is_released.set()
+    wait_for(lambda: status(master)["outbox_jobs"] == 0, "no job is left")

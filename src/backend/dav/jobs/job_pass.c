@@ -363,21 +363,14 @@ static bool work_through_jobs(struct job_pass *p, const struct job_list *jobs)
 	return true;
 }
 
-/* Returns when the jobs that still wait are due, or 0. A job that waits for both routes counts once. */
-static int64_t survey_waiting_jobs(const struct job_pass *p, const struct job_list *jobs, struct job_backlog *backlog)
+/* Returns when the jobs that still wait are due, or 0. The newest one decides. */
+static int64_t retry_time_of_pass(const struct job_pass *p, const struct job_list *jobs)
 {
-	int64_t newest = 0;
-
-	for (size_t i = 0; i < jobs->count; i++) {
-		const struct listed_job *j = &jobs->at[i];
-
-		if (!job_waits_for(j, p->route))
-			continue;
-		newest = j->resource.message.internaldate;
-		if ((p->route == JOB_LOCAL || !job_waits_for(j, JOB_LOCAL)) && backlog->jobs++ == 0)
-			backlog->oldest = newest;
+	for (size_t i = jobs->count; i > 0; i--) {
+		if (job_waits_for(&jobs->at[i - 1], p->route))
+			return job_retry_time(jobs->at[i - 1].resource.message.internaldate);
 	}
-	return newest != 0 ? job_retry_time(newest) : 0;
+	return 0;
 }
 
 static struct bytes account_id_of_pass(struct job_pass *p)
@@ -425,7 +418,7 @@ static void run_job_pass(struct job_pass *p)
 	struct job_turn *t = p->turn;
 	struct job_list jobs = { 0 };
 	const bool ok = list_users_jobs(p, &jobs) && work_through_jobs(p, &jobs);
-	const int64_t retry = survey_waiting_jobs(p, &jobs, &t->backlog);
+	const int64_t retry = retry_time_of_pass(p, &jobs);
 
 	if (!ok || p->has_progress)
 		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + !ok);
@@ -473,5 +466,21 @@ static void run_imip_turn(struct job_turn *t)
 	run_calendar_turn(t, JOB_MAIL);
 }
 
-static const struct job_kind itip_kind = { LANE_CALENDAR, run_itip_turn }, imip_kind = { LANE_MTA, run_imip_turn };
+static void count_calendar_jobs(struct job_turn *t)
+{
+	struct job_pass p = { .backend = t->backend };
+	struct job_list jobs = { 0 };
+
+	if (begin_job_pass(&p, t->id) == ATTEMPT_DONE)
+		(void)list_users_jobs(&p, &jobs);
+	for (size_t i = 0; i < jobs.count; i++) {
+		if (!job_is_complete(&jobs.at[i]))
+			job_backlog_add(&t->backlog, 1, jobs.at[i].resource.message.internaldate);
+	}
+	mail_task_fini(&p.task);
+}
+
+static const struct job_kind calendar_job_counter = { LANE_COUNT, count_calendar_jobs, NULL };
+static const struct job_kind itip_kind = { LANE_CALENDAR, run_itip_turn, &calendar_job_counter };
+static const struct job_kind imip_kind = { LANE_MTA, run_imip_turn, &calendar_job_counter };
 const struct job_kind *const calendar_job_kinds[] = { [JOB_LOCAL] = &itip_kind, [JOB_MAIL] = &imip_kind, NULL };

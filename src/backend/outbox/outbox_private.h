@@ -97,8 +97,8 @@ struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbo
 void outbox_scan_soon(struct outbox *o, size_t partition);
 void outbox_scan_fini(struct outbox_scan *s);
 
-/* outbox_work.c: try the job AT, and journal what came of it. False: it waits for another attempt. */
-bool outbox_work(struct outbox *o, const struct job_place *at);
+/* outbox_work.c: try the job AT, journal the outcome, and report it to the brake. */
+void outbox_work(struct job_turn *t, const struct job_place *at);
 /* Whether M can go once it has no job. */
 bool outbox_may_expunge(const struct message *m);
 

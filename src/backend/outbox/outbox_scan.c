@@ -332,7 +332,8 @@ static void attempt_listed_job(struct job_turn *t)
 	(void)pthread_mutex_unlock(&o->scan_lock);
 	if (!is_found)
 		return;
-	job_turn_note_attempt(t, !o->is_stopping && outbox_work(o, &at));
+	if (!o->is_stopping)
+		outbox_work(t, &at);
 	(void)pthread_mutex_lock(&o->scan_lock);
 	list_remove(&at.in_attempts);
 	(void)pthread_mutex_unlock(&o->scan_lock);

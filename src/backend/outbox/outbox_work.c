@@ -29,6 +29,7 @@ struct job_work {
 	struct outbox_job job;
 	struct buffer text; /* as it goes out */
 	bool is_taken;      /* the journal has the reply as empty */
+	bool is_over_limit; /* the user may send no more for now */
 	struct fault why;
 };
 
@@ -253,7 +254,8 @@ static enum attempt attempt_sending_for_user(struct job_work *w)
 		(void)fault_set(&w->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
 		return ATTEMPT_REFUSED;
 	}
-	if (!sending_charge(config, w->job.user, count, SENDING_BY_STRANGER, &charge, &w->why))
+	w->is_over_limit = !sending_charge(config, w->job.user, count, SENDING_BY_STRANGER, &charge, &w->why);
+	if (w->is_over_limit)
 		return ATTEMPT_LATER;
 	result = attempt_sending(w);
 	if (result == ATTEMPT_LATER || result == ATTEMPT_REFUSED)
@@ -403,9 +405,9 @@ static bool settle_job(struct job_work *w, enum attempt result)
 	return turn_job_to_inbox(w, BYTES_LIT("$SieveFailed")) && settle_inbox_job(w, attempt_job(w));
 }
 
-bool outbox_work(struct outbox *o, const struct job_place *at)
+void outbox_work(struct job_turn *t, const struct job_place *at)
 {
-	struct job_work w = { .outbox = o, .at = at, .began_ns = clock_mono_ns() };
+	struct job_work w = { .outbox = t->backend->outbox, .at = at, .began_ns = clock_mono_ns() };
 	bool is_over = true;
 
 	if (load_job(&w)) {
@@ -415,7 +417,8 @@ bool outbox_work(struct outbox *o, const struct job_place *at)
 		else
 			defer_job(&w);
 	}
+	if (!w.is_over_limit)
+		job_turn_note_attempt(t, is_over);
 	buffer_fini(&w.text);
 	arena_fini(&w.arena);
-	return is_over;
 }

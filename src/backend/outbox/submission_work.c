@@ -42,8 +42,9 @@ struct submission_run {
 	json_t *value, *object;
 	struct buffer text;
 	bool has_lost_address; /* it names a sender that is no longer the user's */
-	bool is_withheld;      /* because of a lock */
-	bool is_outdated;      /* a change of the job has failed */
+	bool has_tried_mta;
+	bool is_withheld; /* because of a lock */
+	bool is_outdated; /* a change of the job has failed */
 };
 
 static struct intent_answer commit_submission(struct submission_run *r, struct intent *in)
@@ -133,7 +134,8 @@ static enum attempt send_submission(struct submission_run *r, struct outgoing *m
 	                                 bytes_of(registry_text(r->value, SUBMISSION_ADDRESS)), mail->message,
 	                                 &r->arena, &r->why);
 	r->has_lost_address = result == ATTEMPT_REFUSED;
-	return result == ATTEMPT_DONE ? outbox_send(r->outbox, mail, &r->arena, &r->why) : result;
+	r->has_tried_mta = result == ATTEMPT_DONE;
+	return r->has_tried_mta ? outbox_send(r->outbox, mail, &r->arena, &r->why) : result;
 }
 
 /* MTA_REPLY may be NULL. Its text may hold addresses in any form. */
@@ -201,7 +203,6 @@ static void log_submission(struct submission_run *r, const struct bytes examples
 		if (to.n > 0)
 			outbox_record_outcome(r->outbox, &label, outcomes[i], &r->why);
 	}
-	job_turn_note_attempt(r->turn, examples[ATTEMPT_DONE].n > 0 || examples[ATTEMPT_LATER].n == 0);
 }
 
 /* False: the result is not journaled. */
@@ -228,6 +229,8 @@ static bool attempt_submission(struct submission_run *r, const struct outbox_job
 	if (result != ATTEMPT_REFUSED && submission_overdue_s(r) >= 0)
 		(void)fault_context(&r->why, "expired");
 	log_submission(r, examples);
+	if (r->has_tried_mta)
+		job_turn_note_attempt(r->turn, examples[ATTEMPT_DONE].n > 0 || examples[ATTEMPT_LATER].n == 0);
 	registry_set_flag(r->value, SUBMISSION_CLAIMED, was_claimed || result == ATTEMPT_UNKNOWN);
 	if (examples[ATTEMPT_LATER].n > 0)
 		return store_submission(r, job_retry_time(r->job->message.internaldate));

@@ -95,7 +95,8 @@ int64_t job_retry_time(int64_t created);
 bool job_turn_confirm_owner(struct job_turn *t, struct bytes user);
 /* Forget the source, so that adding it again can start a concurrent turn. T must leave its results zero. */
 void job_turn_detach(struct job_turn *t);
-/* Report an attempt to the brake. IS_OVER: the job has succeeded, or has failed permanently. */
+/* Report an attempt to the brake. IS_OVER: the job has succeeded, or has failed permanently. Do not report
+ * mail that waits because of its sender, as for a sending limit, or one user would slow the retries of all. */
 void job_turn_note_attempt(struct job_turn *t, bool is_over);
 /* While this is true, a TURN_RETRY may retry one job, and a TURN_NORMAL none. */
 bool job_turn_is_braked(const struct job_turn *t);

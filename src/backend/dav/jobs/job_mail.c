@@ -23,6 +23,7 @@ struct job_mailing {
 	struct recipient_result results[JOB_MAIL_MAX_RECIPIENTS];
 	size_t count;
 	struct buffer text;
+	bool has_tried_mta;
 };
 
 /* Another master may have the job by now. */
@@ -65,6 +66,7 @@ static enum attempt send_within_limit(struct job_mailing *m, uint64_t max)
 		                               &r->arena));
 		return ATTEMPT_LATER;
 	}
+	m->has_tried_mta = true;
 	result = outbox_send(p->outbox, &mail, &r->arena, &r->why);
 	for (size_t i = 0; i < m->count; i++)
 		unsent += (m->results[i].reply != NULL ? m->results[i].attempt : result) != ATTEMPT_DONE;
@@ -147,7 +149,8 @@ static void settle_mailing(struct job_mailing *m, const char *common)
 		deferred += strcmp(state, JOB_WAITS) == 0;
 	}
 	r->pass->deferred_mailings += deferred > 0;
-	job_turn_note_attempt(r->pass->turn, deferred < m->count);
+	if (m->has_tried_mta)
+		job_turn_note_attempt(r->pass->turn, deferred < m->count);
 }
 
 /* Attempts are not stored, but a pass goes from old to new, so it first meets the mailings that the last one has

@@ -11,7 +11,6 @@
 #include "thread.h"
 #include "trace.h"
 
-#define OUTBOX_IDLE_MS 1000
 #define OUTBOX_STOP_MS 1000
 #define OUTBOX_STOP_POLL_US 5000
 #define COUNTED_PER_MS 20 /* jobs, on average: a long queue is counted less often */
@@ -109,7 +108,7 @@ static void count_outboxes(struct job_turn *t)
 {
 	for (size_t i = 0; i < t->backend->stores->count; i++)
 		count_outbox(t->backend->outbox, i);
-	t->due_ms[TURN_NORMAL] = job_due_in(OUTBOX_IDLE_MS);
+	t->due_ms[TURN_NORMAL] = job_due_next_second();
 }
 
 void outbox_start(struct backend *b, const struct job_kind *const *calendar_kinds)

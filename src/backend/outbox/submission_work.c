@@ -411,7 +411,7 @@ static void run_submission_turn(struct job_turn *t)
 	const enum attempt found = load_submissions(&r, t->id);
 
 	if (found == ATTEMPT_LATER)
-		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + 1);
+		t->due_ms[TURN_NORMAL] = job_due_next_second();
 	else if (found == ATTEMPT_DONE && job_turn_confirm_owner(t, r.user))
 		t->due_ms[TURN_NORMAL] = 1000 * work_on_submissions(&r);
 	json_decref(r.value);

@@ -13,6 +13,8 @@
 
 #define WHEEL_TICK_MS 250
 #define WHEEL_SLOTS 1024
+#define MAX_SLEEP_TICKS 8    /* a step of the clock is noticed within this time */
+#define SERVING_CHECK_MS 250 /* no event reports that a master has its lease back */
 #define HAND_OVER_PAUSE_MS 2000
 #define MAX_RETRY_PAUSE_S 256
 #define FAILURES_TO_BRAKE 16
@@ -91,6 +93,11 @@ int64_t job_due_in(int64_t delay_ms)
 	return clock_wall_us() / 1000 + delay_ms;
 }
 
+int64_t job_due_next_second(void)
+{
+	return 1000 * (job_due_in(0) / 1000 + 1);
+}
+
 static void make_ticket_ready(struct job_ticket *t)
 {
 	struct job_source *s = t->source;
@@ -126,6 +133,16 @@ static void advance_wheel(struct job_queue *q)
 		}
 	}
 	q->tick = now;
+}
+
+static uint64_t ms_until_next_ticket(const struct job_queue *q)
+{
+	int64_t ticks = 1, wait_ms;
+
+	while (ticks < MAX_SLEEP_TICKS && list_is_empty(&q->wheel[(q->tick + ticks) % WHEEL_SLOTS]))
+		ticks++;
+	wait_ms = (q->tick + ticks) * WHEEL_TICK_MS - job_due_in(0);
+	return (uint64_t)MIN(MAX(wait_ms, 1), ticks * WHEEL_TICK_MS);
 }
 
 static void withdraw_tickets(struct job_source *s)
@@ -267,7 +284,7 @@ static void dispatch_turns(void *queue)
 {
 	struct job_queue *q = queue;
 	const uint64_t now_ms = clock_mono_ms();
-	uint64_t wait_ms = WHEEL_TICK_MS;
+	uint64_t wait_ms;
 	bool may_serve;
 
 	if (q->is_stopping) {
@@ -278,9 +295,12 @@ static void dispatch_turns(void *queue)
 	(void)pthread_mutex_lock(&q->lock);
 	q->is_dispatch_posted = false;
 	advance_wheel(q);
+	wait_ms = ms_until_next_ticket(q);
 	for (struct lane *l = q->lanes; l < q->lanes + LANES; l++) {
 		if (l->rules->is_internal || (may_serve && now_ms >= q->paused_until_ms))
 			fill_lane(l, now_ms);
+		else if (l->sources.n > 0)
+			wait_ms = MIN(wait_ms, SERVING_CHECK_MS);
 		if (l->next_retry_ms > now_ms)
 			wait_ms = MIN(wait_ms, l->next_retry_ms - now_ms);
 	}

@@ -83,6 +83,8 @@ uint64_t job_queue_recoveries(struct job_queue *q, enum job_lane lane);
 
 /* The due time that is DELAY_MS from now. */
 int64_t job_due_in(int64_t delay_ms);
+/* The due time at which the next second begins. */
+int64_t job_due_next_second(void);
 /* The pause before a job is retried: a power of two from 1 to 256, and at most a quarter of its age. */
 int64_t job_retry_pause_s(int64_t age_s);
 /* When to retry a job that has waited since CREATED, in seconds since 1970. */

@@ -421,7 +421,7 @@ static void run_job_pass(struct job_pass *p)
 	const int64_t retry = retry_time_of_pass(p, &jobs);
 
 	if (!ok || p->has_progress)
-		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + !ok);
+		t->due_ms[TURN_NORMAL] = ok ? TURN_NOW : job_due_next_second();
 	else if (retry != 0 && t->type == TURN_NORMAL && job_turn_is_braked(t))
 		t->due_ms[TURN_RETRY] = TURN_NOW; /* frequent changes must not postpone the retry forever */
 	else
@@ -448,7 +448,7 @@ static void run_calendar_turn(struct job_turn *t, enum job_route route)
 	const enum attempt found = begin_job_pass(&p, t->id);
 
 	if (found == ATTEMPT_LATER)
-		t->due_ms[TURN_NORMAL] = 1000 * (clock_wall_s() + 1);
+		t->due_ms[TURN_NORMAL] = job_due_next_second();
 	else if (found == ATTEMPT_DONE && (route == JOB_LOCAL || job_turn_confirm_owner(t, p.task.user.names.user)))
 		run_job_pass(&p);
 	map_fini(&p.blocked);

@@ -162,38 +162,34 @@ struct send_limit *outbox_send_limit(struct outbox *o)
 	return o->send_limit;
 }
 
-static uint64_t waiting_jobs(const struct outbox *o)
+static struct job_backlog waiting_jobs(const struct outbox *o)
 {
-	uint64_t jobs = job_queue_backlog(o->backend->job_queue).jobs;
-
-	for (size_t i = 0; i < PARTITIONS_MAX; i++)
-		jobs += o->counts[i].jobs;
-	return jobs;
-}
-
-static uint64_t oldest_job_s(const struct outbox *o)
-{
-	const int64_t now = clock_wall_s();
-	const int64_t submitted = job_queue_backlog(o->backend->job_queue).oldest;
-	int64_t oldest = submitted != 0 && submitted < now ? submitted : now;
+	struct job_backlog sum = job_queue_backlog(o->backend->job_queue);
 
 	for (size_t i = 0; i < PARTITIONS_MAX; i++) {
-		const int64_t time = o->counts[i].oldest;
+		const int64_t oldest = o->counts[i].oldest;
 
-		if (time != 0 && time < oldest)
-			oldest = time;
+		job_backlog_add(&sum, o->counts[i].jobs, oldest != 0 ? oldest : INT64_MAX);
 	}
-	return (uint64_t)(now - oldest);
+	return sum;
+}
+
+static uint64_t oldest_job_s(struct job_backlog waiting)
+{
+	const int64_t now = clock_wall_s();
+
+	return waiting.jobs > 0 && waiting.oldest < now ? (uint64_t)(now - waiting.oldest) : 0;
 }
 
 void outbox_status_json(struct outbox *o, struct buffer *to)
 {
+	const struct job_backlog waiting = waiting_jobs(o);
 	struct fault why;
 
 	if (outbox_learner_fails(o, &why))
 		json_key_string(to, "learner_failure", bytes_of(why.what));
-	json_key_u64(to, "outbox_jobs", waiting_jobs(o));
-	json_key_u64(to, "outbox_oldest_s", oldest_job_s(o));
+	json_key_u64(to, "outbox_jobs", waiting.jobs);
+	json_key_u64(to, "outbox_oldest_s", oldest_job_s(waiting));
 	json_key_u64(to, "outbox_warn_s", config_number(o->backend->cfg, "outbox_warn_s"));
 	json_key_u64(to, "outbox_sent", o->sent);
 	json_key_u64(to, "outbox_failed", o->failed);
@@ -201,7 +197,8 @@ void outbox_status_json(struct outbox *o, struct buffer *to)
 
 void outbox_problems_json(struct outbox *o, struct buffer *to)
 {
-	const uint64_t age = oldest_job_s(o), jobs = waiting_jobs(o);
+	const struct job_backlog waiting = waiting_jobs(o);
+	const uint64_t age = oldest_job_s(waiting);
 	struct bytes reason;
 	char *text;
 
@@ -209,8 +206,8 @@ void outbox_problems_json(struct outbox *o, struct buffer *to)
 		return;
 	(void)pthread_mutex_lock(&o->lock);
 	reason = trace_censor(bytes_of(o->deferred > 0 ? o->last_deferral.what : "no attempt has failed"));
-	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %.*s", (unsigned long long)jobs,
-	                   (unsigned long long)age, BYTES_FMT(reason));
+	text = must_printf("%llu jobs wait in the outbox, the oldest for %llu s: %.*s",
+	                   (unsigned long long)waiting.jobs, (unsigned long long)age, BYTES_FMT(reason));
 	(void)pthread_mutex_unlock(&o->lock);
 	json_sep(to);
 	json_add_text(to, bytes_of(text));
@@ -219,8 +216,10 @@ void outbox_problems_json(struct outbox *o, struct buffer *to)
 
 void outbox_metrics(struct outbox *o, struct buffer *to)
 {
-	metric_add(to, "roost_outbox_jobs", waiting_jobs(o));
-	metric_add(to, "roost_outbox_oldest_seconds", oldest_job_s(o));
+	const struct job_backlog waiting = waiting_jobs(o);
+
+	metric_add(to, "roost_outbox_jobs", waiting.jobs);
+	metric_add(to, "roost_outbox_oldest_seconds", oldest_job_s(waiting));
 	metric_add(to, "roost_outbox_sent_total", o->sent);
 	metric_add(to, "roost_outbox_deferred_total", o->deferred);
 	metric_add(to, "roost_outbox_failed_total", o->failed);

@@ -71,7 +71,7 @@ static void probe_for_exim(struct outbox *o, const char *program)
 
 	if (is_same_program(o->probed_sendmail, program))
 		return;
-	(void)outbox_run_to_end(o, argv, BYTES_NONE, &end, &ignored);
+	(void)outbox_run(o, argv, BYTES_NONE, &end, &ignored);
 	if (strstr(end.output, "Exim version ") != NULL)
 		o->exim_sendmail = program;
 	if (end.status >= 0)
@@ -117,7 +117,7 @@ static enum attempt send_by_program(struct outbox *o, const struct outgoing *mai
 		(void)fault_set(why, FAULT_TRANSIENT, "the journal takes no entry");
 		return ATTEMPT_LATER;
 	}
-	result = outbox_run_to_end(o, argv, mail->message, &end, why);
+	result = outbox_run(o, argv, mail->message, &end, why);
 	/* Postfix reports a message over its message_size_limit as a temporary error. */
 	if (end.status == EX_TEMPFAIL && strstr(end.output, ": message file too big") != NULL)
 		return ATTEMPT_REFUSED;

@@ -118,15 +118,13 @@ enum attempt outbox_call_server(struct outbox *o, struct server_call *call, stru
 enum attempt outbox_xfile(struct outbox *o, const char *server, const struct bytes *words, size_t count,
                           struct buffer *answer, struct fault *why);
 
-/* outbox_program.c: run ARGV, which ends with NULL, with INPUT. */
-enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct fault *why);
-/* The same, and *END_R is set. */
 struct program_end {
 	int status;        /* as a shell reports it; -1: it has not started, or not ended */
 	char output[1024]; /* the start of it, even where the log may not show it */
 };
-enum attempt outbox_run_to_end(struct outbox *o, const char *const *argv, struct bytes input, struct program_end *end_r,
-                               struct fault *why);
+/* outbox_program.c: run ARGV, which ends with NULL, with INPUT. */
+enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct program_end *end_r,
+                        struct fault *why);
 
 struct recipient_result {
 	enum attempt attempt;

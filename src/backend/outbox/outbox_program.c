@@ -107,8 +107,8 @@ static enum attempt await_program(struct outbox *o, pid_t pid, int *output, stru
 	return result;
 }
 
-enum attempt outbox_run_to_end(struct outbox *o, const char *const *argv, struct bytes input, struct program_end *end_r,
-                               struct fault *why)
+enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct program_end *end_r,
+                        struct fault *why)
 {
 	int file = file_in_memory(input), output[2] = { -1, -1 };
 	enum attempt result = ATTEMPT_LATER;
@@ -127,11 +127,4 @@ enum attempt outbox_run_to_end(struct outbox *o, const char *const *argv, struct
 	if (result != ATTEMPT_DONE)
 		(void)fault_context(why, "%s", argv[0]);
 	return result;
-}
-
-enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes input, struct fault *why)
-{
-	struct program_end end;
-
-	return outbox_run_to_end(o, argv, input, &end, why);
 }

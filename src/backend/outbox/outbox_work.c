@@ -212,6 +212,7 @@ static enum attempt attempt_learning(struct job_work *w)
 	const bool is_spam = w->job.kind == OUTBOX_LEARN_SPAM;
 	const char *key = is_spam ? "sieve_learn_spam" : "sieve_learn_ham";
 	const char *argv[] = { config_string(w->outbox->backend->cfg, key), arena_str(&w->arena, w->job.user), NULL };
+	struct program_end end;
 	struct fault shown;
 	enum attempt result;
 
@@ -221,7 +222,7 @@ static enum attempt attempt_learning(struct job_work *w)
 		(void)fault_set(&w->why, FAULT_OPERATOR, "%s is not set", key);
 		return ATTEMPT_REFUSED;
 	}
-	result = outbox_run(w->outbox, argv, buffer_bytes(&w->text), &w->why);
+	result = outbox_run(w->outbox, argv, buffer_bytes(&w->text), &end, &w->why);
 	/* The program's output may quote the message, and the status needs no login. */
 	(void)fault_set(&shown, FAULT_OPERATOR, "%s: %s has failed", key, argv[0]);
 	outbox_note_learning(w->outbox, is_spam ? LEARNER_SPAM_PROGRAM : LEARNER_HAM_PROGRAM,

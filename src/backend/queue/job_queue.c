@@ -23,9 +23,10 @@
 static const struct lane_rules {
 	size_t workers;
 	uint64_t brake_ms; /* the distance between retries */
+	bool alternates;   /* between retries and new jobs */
 	bool is_internal;
 } lane_rules[LANES] = {
-	[LANE_MTA] = { .workers = LANE_WORKERS, .brake_ms = 1000 },
+	[LANE_MTA] = { .workers = LANE_WORKERS, .brake_ms = 1000, .alternates = true },
 	[LANE_FILE] = { .workers = LANE_WORKERS, .brake_ms = 50 }, /* the other servers may be working */
 	[LANE_LEARN] = { .workers = 2, .brake_ms = 1000 },
 	[LANE_CALENDAR] = { .workers = LANE_WORKERS },
@@ -42,6 +43,7 @@ struct lane {
 	atomic_uint_fast64_t failures; /* in a row */
 	atomic_uint_fast64_t recoveries;
 	uint64_t next_retry_ms, next_recovery_ms;
+	bool has_ended_retry; /* since the lane was last filled */
 };
 
 struct job_ticket {
@@ -226,6 +228,7 @@ static void end_job_turn(void *source)
 	(void)pthread_mutex_lock(&q->lock);
 	s->is_running = false;
 	s->lane->running[s->turn.type]--;
+	s->lane->has_ended_retry = s->turn.type == TURN_RETRY;
 	if (s->turn.type == TURN_RETRY && !s->has_attempted)
 		s->lane->next_retry_ms = 0; /* another source gets this retry */
 	withdraw_tickets(s);
@@ -269,6 +272,9 @@ static size_t running_in_lane(const struct lane *l)
 
 static void fill_lane(struct lane *l, uint64_t now_ms)
 {
+	if (l->rules->alternates && l->has_ended_retry)
+		(void)begin_job_turn(l, TURN_NORMAL);
+	l->has_ended_retry = false;
 	while (running_in_lane(l) < l->rules->workers) {
 		const bool may_retry = l->running[TURN_RETRY] + 1 < l->rules->workers &&
 		                       (l->failures < FAILURES_TO_BRAKE || now_ms >= l->next_retry_ms);

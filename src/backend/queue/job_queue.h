@@ -11,6 +11,8 @@
  *
  *  - The owners of the sources are served in rotation. No owner gets the last worker, since all their jobs may hang.
  *  - Turns for retries come first, but they do not get the last worker either. It is left for new jobs.
+ *  - In the MTA's lane, a worker that has made a retry offers its next turn to new jobs. Otherwise an owner's slow
+ *    redirects would occupy all of that owner's workers, and their submissions would starve.
  *  - After 16 failed attempts in a row, the lane's brake keeps a distance between retries, until an attempt succeeds.
  *    New jobs are still attempted immediately.
  *

@@ -188,3 +188,28 @@ def test_jobs_that_wait_for_a_worker_are_counted(m):
     assert len(m.mta.hanging) == WORKERS
     m.mta.is_released.set()
     wait_for(lambda: status(master)["outbox_jobs"] == 0, "no job is left")
+
+
+class SlowSession(SmtpSession):
+    """Waits for one of the server's .permits before it accepts the recipient of a numbered job."""
+
+    def answer(self, line):
+        if line.startswith("RCPT") and "job-" in line:
+            self.server.hanging.append(line)
+            self.server.permits.acquire()
+        return super().answer(line)
+
+
+def test_slow_retries_do_not_starve_their_users_new_mail(m):
+    user, count = m.user(), 40
+    m.mta.set_down(True)
+    redirects(m, user, count)
+    wait_for(lambda: len(set(m.mta.attempts())) == count, "each job has had its first attempt")
+    m.mta.permits, m.mta.RequestHandlerClass = threading.Semaphore(0), SlowSession
+    m.mta.set_down(False)
+    wait_for(lambda: len(m.mta.hanging) == WORKERS - 1, "retries occupy the user's workers")
+    s = Sender(m, user.mail)
+    user.mail.call("EmailSubmission/set", create={"k": s.new(s.draft(), envelope=envelope(s.address, "new@example.net"))})
+    m.mta.permits.release(WORKERS)
+    wait_for(lambda: any("new@example.net" in mail.recipients for mail in m.mta.mails()), "the submission is sent")
+    m.mta.permits.release(count)

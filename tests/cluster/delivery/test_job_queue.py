@@ -13,7 +13,7 @@ from invitations import invite, with_calendars
 from jmap import JmapCluster
 from managesieve import ManageSieve
 from mta import SmtpSession
-from roost import status, wait_for
+from roost import metric, status, wait_for
 from sending import Sender, envelope
 from tools import roost
 
@@ -213,3 +213,13 @@ def test_slow_retries_do_not_starve_their_users_new_mail(m):
     m.mta.permits.release(WORKERS)
     wait_for(lambda: any("new@example.net" in mail.recipients for mail in m.mta.mails()), "the submission is sent")
     m.mta.permits.release(count)
+
+
+def test_a_disabled_user_does_not_engage_the_brake(m):
+    master, user, count = wait_for(m.in_sync_master, "the pair is in sync"), m.user(), 4 * FAILURES_TO_BRAKE
+    m.mta.held.add(user.name)
+    submissions(m, user, count)
+    roost("user", "disable", user.name, "-C", m.config)
+    m.mta.is_released.set()
+    # With the brake, the retries alone would take 2 * COUNT seconds.
+    wait_for(lambda: metric(master, "roost_outbox_deferred_total") >= 3 * count, "retries keep their pace", count)

@@ -17,6 +17,7 @@
 #define SERVING_CHECK_MS 250 /* no event reports that a master has its lease back */
 #define HAND_OVER_PAUSE_MS 2000
 #define MAX_RETRY_PAUSE_S 256
+#define LONG_BACKLOG 32 /* jobs */
 #define FAILURES_TO_BRAKE 16
 #define RECOVERY_DISTANCE_MS 30000
 
@@ -111,6 +112,7 @@ static void make_ticket_ready(struct job_ticket *t)
 
 static void schedule_ticket(struct job_queue *q, struct job_ticket *t, int64_t due_ms)
 {
+	list_remove(&t->in_wheel);
 	t->due_tick = (due_ms + WHEEL_TICK_MS - 1) / WHEEL_TICK_MS;
 	if (t->due_tick <= q->tick)
 		make_ticket_ready(t);
@@ -176,12 +178,18 @@ static struct job_source *find_or_add_job_source(struct job_queue *q, struct job
 	return s;
 }
 
+/* Counting reads all jobs of a source, so a long backlog is counted only once a second. */
+static int64_t requested_due_time(const struct job_source *s)
+{
+	return s->backlog.jobs < LONG_BACKLOG ? TURN_NOW : job_due_next_second();
+}
+
 static void request_job_turn(struct job_source *s, enum turn_type type)
 {
 	if (s->is_running)
 		s->tickets[type].is_requested = true;
 	else
-		make_ticket_ready(&s->tickets[type]);
+		schedule_ticket(s->queue, &s->tickets[type], requested_due_time(s));
 }
 
 static void request_job_count(const struct job_source *s)
@@ -208,15 +216,15 @@ static bool reschedule_job_source(struct job_queue *q, struct job_source *s)
 {
 	bool is_needed = false;
 
+	s->backlog = s->turn.backlog;
 	for (size_t i = 0; i < TURN_TYPES; i++) {
-		const int64_t due_ms = s->tickets[i].is_requested ? TURN_NOW : s->turn.due_ms[i];
+		const int64_t due_ms = s->tickets[i].is_requested ? requested_due_time(s) : s->turn.due_ms[i];
 
 		if (due_ms > 0) {
 			schedule_ticket(q, &s->tickets[i], due_ms);
 			is_needed = true;
 		}
 	}
-	s->backlog = s->turn.backlog;
 	return is_needed || s->backlog.jobs > 0;
 }
 

@@ -210,7 +210,9 @@ def test_slow_retries_do_not_starve_their_users_new_mail(m):
     wait_for(lambda: len(m.mta.hanging) == WORKERS - 1, "retries occupy the user's workers")
     s = Sender(m, user.mail)
     user.mail.call("EmailSubmission/set", create={"k": s.new(s.draft(), envelope=envelope(s.address, "new@example.net"))})
-    m.mta.permits.release(WORKERS)
+    for begun in range(WORKERS, 2 * WORKERS):
+        m.mta.permits.release()
+        wait_for(lambda: len(m.mta.hanging) == begun, "the next retry has begun")
     wait_for(lambda: any("new@example.net" in mail.recipients for mail in m.mta.mails()), "the submission is sent")
     m.mta.permits.release(count)
 

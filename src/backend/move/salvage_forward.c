@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "blocking_call.h"
+#include "imap_flags.h"
 #include "log.h"
 #include "outbox_file.h"
 #include "salvage_route.h"
@@ -118,7 +119,6 @@ static void start_forward_task(void *forward)
 
 static void describe_filing(struct forward *x, const struct salvage_item *item)
 {
-	static const char *const flag_names[] = { "\\Answered ", "\\Flagged ", "\\Deleted ", "\\Seen ", "\\Draft " };
 	const int64_t date = item->internaldate < 0            ? 0
 	                     : item->internaldate > UINT32_MAX ? UINT32_MAX
 	                                                       : item->internaldate;
@@ -127,8 +127,8 @@ static void describe_filing(struct forward *x, const struct salvage_item *item)
 	salvage_item_delivery_id(item, &text);
 	x->words[XFILE_ID] = arena_copy(&x->arena, buffer_bytes(&text));
 	buffer_clear(&text);
-	for (size_t i = 0; i < sizeof(flag_names) / sizeof(flag_names[0]); i++)
-		buffer_add_str(&text, (item->flags >> i & 1) != 0 ? flag_names[i] : "");
+	for (uint32_t flags = item->flags & IMAP_FLAGS_ALL; flags != 0;)
+		buffer_addf(&text, "%s ", imap_flags_next(&flags));
 	for (size_t i = 0; i < item->keyword_count; i++)
 		buffer_addf(&text, "%.*s ", BYTES_FMT(item->keywords[i]));
 	x->words[XFILE_FLAGS] = arena_copy(&x->arena, buffer_bytes(&text));

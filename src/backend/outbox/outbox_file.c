@@ -25,9 +25,7 @@ struct bytes outbox_file_inbox(const struct backend *b, struct bytes user, struc
 	if (name.n > 0)
 		return name;
 	names_inbox(&names, user, &inbox);
-	name = arena_copy(a, buffer_bytes(&inbox));
-	buffer_fini(&inbox);
-	return name;
+	return arena_adopt(a, &inbox);
 }
 
 static struct bytes mailbox_to_file_in(const struct backend *b, const struct bytes *words, struct arena *a)
@@ -37,15 +35,11 @@ static struct bytes mailbox_to_file_in(const struct backend *b, const struct byt
 
 void outbox_file_flags(struct append_target *t, struct bytes flags, acl_rights_t rights, struct arena *a)
 {
-	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
 	struct bytes *keywords = NULL, word;
 	size_t cap = 0;
 
 	while (words_next(&flags, &word)) {
-		for (size_t i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
-			if (bytes_equal_nocase_str(word, by_bit[i]))
-				t->flags |= (1u << i) & access_flags(rights);
-		}
+		t->flags |= imap_flag_of(word) & access_flags(rights);
 		if ((rights & ACL_WRITE) != 0 && t->keyword_count < KEYWORD_SLOTS && keyword_is_valid(word)) {
 			t->keywords = keywords = arena_grow(a, keywords, t->keyword_count, &cap, sizeof(*keywords));
 			keywords[t->keyword_count++] = word;

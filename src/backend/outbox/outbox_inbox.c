@@ -8,13 +8,10 @@ static struct bytes mailboxid_in(const struct backend *b, size_t partition, cons
 {
 	struct buffer text = { 0 };
 	struct mailbox of_set = *m;
-	struct bytes id;
 
 	of_set.id = tagged(partition, untagged(m->id));
 	mail_mailbox_id(&b->mail, &of_set, &text);
-	id = arena_copy(a, buffer_bytes(&text));
-	buffer_fini(&text);
-	return id;
+	return arena_adopt(a, &text);
 }
 
 /* A renewal of the UIDVALIDITY changes the middle of "Mnumber-uidvalidity-server". */

@@ -159,8 +159,7 @@ static enum attempt follow_job_user(struct job_work *w)
 		(void)fault_set(&w->why, FAULT_CLIENT, "the INBOX has become a folder");
 		return ATTEMPT_NO_MAILBOX;
 	}
-	w->job.user = arena_copy(&w->arena, buffer_bytes(&user));
-	buffer_fini(&user);
+	w->job.user = arena_adopt(&w->arena, &user);
 	if (is_own)
 		w->job.mailbox = bytes_of(
 			arena_printf(&w->arena, "%.*s%.*s", BYTES_FMT(inbox), BYTES_FMT(bytes_from(target, former.n))));
@@ -334,8 +333,7 @@ static bool turn_job_to_inbox(struct job_work *w, struct bytes flags)
 	struct buffer value = { 0 };
 
 	outbox_job_write(&value, &job);
-	w->value = arena_copy(&w->arena, buffer_bytes(&value));
-	buffer_fini(&value);
+	w->value = arena_adopt(&w->arena, &value);
 	return set_job_value(w, w->value, true);
 }
 

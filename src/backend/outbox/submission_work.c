@@ -370,8 +370,7 @@ static enum attempt load_submissions(struct submission_run *r, mailbox_id_t id)
 	if (result == STORE_OK && submissions_read(v, &m, &r->arena, &r->all, &r->why))
 		r->root = arena_copy(&r->arena, names_above(m.name));
 	store_view_close(&v);
-	r->user = arena_copy(&r->arena, buffer_bytes(&user));
-	buffer_fini(&user);
+	r->user = arena_adopt(&r->arena, &user);
 	if (result == STORE_NO_MAILBOX)
 		return ATTEMPT_NO_MAILBOX;
 	return r->root.n > 0 && !move_gate_has_moved(b, r->root) ? ATTEMPT_DONE : ATTEMPT_LATER;

@@ -231,9 +231,7 @@ struct bytes http_field(struct http_exchange *x, const char *name)
 		if (http_fields_get(fields, name, NULL) == 0)
 			return value;
 		(void)http_fields_get(buffer_bytes(&x->message.fields), name, &joined);
-		value = arena_copy(&x->joined, buffer_bytes(&joined));
-		buffer_fini(&joined);
-		return value;
+		return arena_adopt(&x->joined, &joined);
 	}
 	return BYTES_NONE;
 }

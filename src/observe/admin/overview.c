@@ -216,15 +216,11 @@ void overview_metrics(struct overview *o, struct buffer *to)
 struct overview *overview_new(const struct admin_source *source, pthread_mutex_t *source_lock)
 {
 	struct overview *o = must_calloc(1, sizeof(*o));
-	pthread_condattr_t attr;
 
 	o->source = source;
 	o->source_lock = source_lock;
 	(void)pthread_mutex_init(&o->lock, NULL);
-	(void)pthread_condattr_init(&attr);
-	(void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&o->wake, &attr);
-	(void)pthread_condattr_destroy(&attr);
+	thread_cond_init(&o->wake);
 	return o;
 }
 

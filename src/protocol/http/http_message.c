@@ -173,9 +173,8 @@ void http_fields_add(struct buffer *fields, struct bytes name, struct bytes valu
 
 bool http_fields_next(struct bytes *fields, struct bytes *name_r, struct bytes *value_r)
 {
-	const struct bytes line = bytes_sub(*fields, 0, bytes_find(*fields, '\n'));
+	const struct bytes line = bytes_cut(fields, '\n');
 
-	*fields = bytes_from(*fields, line.n + 1);
 	*name_r = bytes_sub(line, 0, bytes_find(line, ':'));
 	*value_r = bytes_from(line, name_r->n + 1);
 	return line.n > 0;

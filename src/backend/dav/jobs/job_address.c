@@ -20,13 +20,8 @@ struct job_lookup {
 static struct bytes inbox_of_recipient(const struct job_lookup *l, struct bytes user)
 {
 	const struct names names = mail_names(&l->run->pass->backend->mail, BYTES_NONE, false);
-	struct buffer name = { 0 };
-	struct bytes inbox;
 
-	names_inbox(&names, user, &name);
-	inbox = arena_copy(&l->run->arena, buffer_bytes(&name));
-	buffer_fini(&name);
-	return inbox;
+	return names_inbox_in(&l->run->arena, &names, user);
 }
 
 static const char *add_single_recipient(struct job_lookup *l, struct bytes user)

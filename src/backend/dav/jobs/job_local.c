@@ -44,13 +44,10 @@ static struct bytes head_of_schedule_call(struct arena *a, struct bytes inbox, s
 		                        .arguments = arguments,
 		                        .time = clock_wall_s() };
 	struct buffer text = { 0 };
-	struct bytes result;
 
 	call_head_write(&text, &head);
 	json_decref(arguments);
-	result = arena_copy(a, buffer_bytes(&text));
-	buffer_fini(&text);
-	return result;
+	return arena_adopt(a, &text);
 }
 
 /* Released servers answer BAD or NOPERM. */
@@ -118,8 +115,7 @@ static const char *deliver_to_inbox_owner(struct job_run *r, const struct job_sl
 	struct bytes user;
 
 	(void)names_owner(&names, inbox, &owner);
-	user = arena_copy(&r->arena, buffer_bytes(&owner));
-	buffer_fini(&owner);
+	user = arena_adopt(&r->arena, &owner);
 	(void)fault_set(&r->why, FAULT_CLIENT, "the recipient's calendar has refused it");
 	state = job_serves_recipient(b, inbox, user) ? receive_on_this_server(r, inbox, user, &offer)
 	                                             : receive_on_other_server(r, inbox, user, &offer);

@@ -184,6 +184,7 @@ def test_known_users_are_served_without_the_directory(site):
 def test_a_stalled_backend_makes_only_direct_logins_wait(site):
     name, other = new_user(site), new_user(site)
     user(site, "passwd", other, text="new")
+    registry.wait_for_copies(site)  # a session waits, as it should, for each change that its frontend has
     with threads.stopped(site.first.process.pid, "registry", anywhere=True):
         session = Raw(site.front.imap).login("fred")
         site.relay.move(1)  # the frontend does not learn of the change, so the backend need not wait for it

@@ -4,13 +4,13 @@
 #include "directory_link.h"
 
 #include <pthread.h>
-#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "client_stream.h"
+#include "loop_wait.h"
 #include "net_address.h"
 #include "site_naming.h"
 
@@ -26,7 +26,7 @@ struct directory_link {
 	struct config *config;
 	struct tls_context *tls;
 	struct loop *loop; /* NULL while the link is disconnected */
-	sem_t is_settled;
+	struct completion settled;
 
 	/* These belong to the loop. */
 	struct mupdate_client *client;
@@ -58,7 +58,7 @@ static void settle_link(void *arg)
 	if (l->call != NULL) {
 		l->call = NULL;
 		timer_free(&l->deadline);
-		(void)sem_post(&l->is_settled);
+		completion_signal(&l->settled);
 	}
 }
 
@@ -279,9 +279,7 @@ static enum directory_outcome await_link_call(struct directory_link *l, loop_fn 
 		return DIRECTORY_LOST;
 	call->link = l;
 	call->refusal = DIRECTORY_OK;
-	loop_post(l->loop, begin, call);
-	while (sem_wait(&l->is_settled) != 0)
-		continue;
+	loop_wait(l->loop, begin, call, &l->settled);
 	return call->outcome;
 }
 
@@ -291,7 +289,6 @@ static void stop_link(struct directory_link *l)
 		loop_post(l->loop, close_link_connection, l);
 		loop_stop(l->loop);
 		loop_join(&l->loop);
-		(void)sem_destroy(&l->is_settled);
 	}
 	tls_free(&l->tls);
 	config_free(&l->config);
@@ -307,7 +304,6 @@ static bool start_link(struct directory_link *l, const struct config *config, st
 	l->tls = tls_client_new(config_string(config, "tls_client_ca_file"), why);
 	if (l->tls == NULL || (l->loop = loop_start("directory-link", why)) == NULL)
 		return false;
-	(void)sem_init(&l->is_settled, 0, 0);
 	config_pack(config, &packed);
 	l->config = config_unpack(buffer_bytes(&packed), config_path(config));
 	explicit_bzero(packed.p, packed.n);

@@ -27,6 +27,7 @@ struct cluster_reading {
 /* L is connected. */
 static bool call_directory(struct directory_link *l, struct directory_call call, struct fault *why)
 {
+	const char *last = call.count > 0 ? call.commands[call.count - 1].word : "XWATCH";
 	struct buffer text = { 0 };
 	enum directory_outcome outcome;
 
@@ -34,7 +35,7 @@ static bool call_directory(struct directory_link *l, struct directory_call call,
 	outcome = directory_link_call(l, &call);
 	if (outcome == DIRECTORY_LATE)
 		(void)fault_set(why, FAULT_TRANSIENT, "the mupdate server did not answer %s in time",
-		                call.count > 0 ? call.commands[call.count - 1].word : "XWATCH");
+		                strcmp(last, "XPREFIX") == 0 ? "LIST" : last);
 	else if (outcome == DIRECTORY_LOST)
 		(void)fault_set(why, FAULT_TRANSIENT,
 		                "the connection to the mupdate server was lost before it responded");

@@ -317,7 +317,7 @@ static bool check_no_rules_resume(const struct account_locking *l, struct fault 
 	return !has_script || refuse_unlock(l, "an active script", "sieve deactivate NAME", why);
 }
 
-/* No connection stays open while the operator types. */
+/* No transaction is open while the operator types. */
 static bool unlock_account(const struct args *a, struct account_locking *l, struct fault *why)
 {
 	l->sets_password = !args_has(a, "--password-changed");

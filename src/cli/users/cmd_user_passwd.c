@@ -100,7 +100,7 @@ static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-/* No connection stays open while the operator types. */
+/* No transaction is open while the operator types. */
 static bool change_with_cluster(struct password_change *c, struct fault *why)
 {
 	if (c->is_for_cluster) {

@@ -21,7 +21,7 @@ static bool record_storage_adoption(void *id, struct registry_txn *t, struct fau
 	return true;
 }
 
-static bool adopt_storage(const struct args *a, struct fault *why)
+static bool run_adopt_storage(const struct args *a, struct fault *why)
 {
 	uint64_t id;
 
@@ -32,17 +32,10 @@ static bool adopt_storage(const struct args *a, struct fault *why)
 	if (getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id))
 		return fault_errno(why, FAULT_OPERATOR, errno, "no random bytes");
 	id = id >> 1 | 1;
-	return registry_remote_once(a->config, record_storage_adoption, &id, why);
-}
-
-static int run_adopt_storage(const struct args *a)
-{
-	struct fault why;
-
-	if (!adopt_storage(a, &why))
-		return command_failed(&why);
+	if (!registry_remote_once(a->config, record_storage_adoption, &id, why))
+		return false;
 	printer_text(a->out, "this cluster now makes scheduled backups, and deletes what has expired\n");
-	return 0;
+	return true;
 }
 
 /* clang-format off */

@@ -133,33 +133,31 @@ static bool cancel_recall(void *was_recalling, struct registry_txn *t, struct fa
 	return true;
 }
 
-static int run_archive_recall(const struct args *a)
+static bool run_archive_recall(const struct args *a, struct fault *why)
 {
 	const struct recall_survey first = survey_recall(a->config, a->out);
-	struct fault why;
 
 	if (!first.may_have_archive) {
 		printer_text(a->out, "no server has an archive, so there is nothing to recall\n");
-		return 0;
+		return true;
 	}
-	if (!registry_remote_once(a->config, request_recall, NULL, &why) || !await_recall(a, first.left, &why))
-		return command_failed(&why);
+	if (!registry_remote_once(a->config, request_recall, NULL, why) || !await_recall(a, first.left, why))
+		return false;
 	printer_text(a->out, "all mail is on the members' disks; archiving is off until you run roost archive resume\n"
 	                     "earlier backups may still need the archive\n");
-	return 0;
+	return true;
 }
 
-static int run_archive_resume(const struct args *a)
+static bool run_archive_resume(const struct args *a, struct fault *why)
 {
 	bool was_recalling = false;
-	struct fault why;
 
-	if (!registry_remote_once(a->config, cancel_recall, &was_recalling, &why))
-		return command_failed(&why);
+	if (!registry_remote_once(a->config, cancel_recall, &was_recalling, why))
+		return false;
 	printer_text(a->out, "%s\n",
 	             was_recalling ? "servers with archive_url archive old mail again"
 	                           : "the archive was not recalled, so nothing has changed");
-	return 0;
+	return true;
 }
 
 /* clang-format off */

@@ -45,38 +45,37 @@ static bool add_older_keys(const char *path, struct buffer *to, struct fault *wh
 	return ok;
 }
 
-static int run_archive_new_key(const struct args *a)
+static bool run_archive_new_key(const struct args *a, struct fault *why)
 {
 	const char *path = a->operands[0];
 	const bool exists = access(path, F_OK) == 0 || errno != ENOENT;
 	struct buffer text = { 0 };
-	struct fault why;
-	const bool ok = add_new_key_line(&text, &why) && (!exists || add_older_keys(path, &text, &why)) &&
-	                file_replace(path, buffer_bytes(&text), 0600, &why);
+	const bool ok = add_new_key_line(&text, why) && (!exists || add_older_keys(path, &text, why)) &&
+	                file_replace(path, buffer_bytes(&text), 0600, why);
 
 	buffer_fini(&text);
 	if (!ok)
-		return command_failed(&why);
+		return false;
 	printer_text(
 		a->out,
 		"%s %s\ncopy it to every host that has archive_url or backup_url, and to a safe place outside the cluster\n",
 		exists ? "added a new key to" : "created", path);
-	return 0;
+	return true;
 }
 
-static int run_on_archive(const struct args *a,
-                          bool (*fn)(const struct args *a, struct archive *archive, struct fault *why))
+static bool run_on_archive(const struct args *a,
+                           bool (*fn)(const struct args *a, struct archive *archive, struct fault *why),
+                           struct fault *why)
 {
 	struct archive *archive;
-	struct fault why;
-	const bool ok = archive_open(a->config, &archive, &why) &&
+	const bool ok = archive_open(a->config, &archive, why) &&
 	                (archive != NULL
-	                         ? fn(a, archive, &why)
-	                         : config_fault(a->config, "archive_url", &why,
+	                         ? fn(a, archive, why)
+	                         : config_fault(a->config, "archive_url", why,
 	                                        "is not set; use the configuration of a backend with an archive"));
 
 	archive_close(&archive);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* registry_update_fn. */
@@ -118,9 +117,9 @@ static bool init_archive_label(const struct args *a, struct archive *archive, st
 	return true;
 }
 
-static int run_archive_init(const struct args *a)
+static bool run_archive_init(const struct args *a, struct fault *why)
 {
-	return run_on_archive(a, init_archive_label);
+	return run_on_archive(a, init_archive_label, why);
 }
 
 static bool drop_old_holds(const struct args *a, struct archive *archive, struct fault *why)
@@ -141,9 +140,9 @@ static bool drop_old_holds(const struct args *a, struct archive *archive, struct
 	return true;
 }
 
-static int run_archive_drop_holds(const struct args *a)
+static bool run_archive_drop_holds(const struct args *a, struct fault *why)
 {
-	return run_on_archive(a, drop_old_holds);
+	return run_on_archive(a, drop_old_holds, why);
 }
 
 /* clang-format off */

@@ -26,7 +26,7 @@ static struct cell audit_cell(const json_t *entry, const char *field)
 	return cell_str(json_string_value(json_object_get(entry, field)));
 }
 
-static int run_audit(const struct args *a)
+static bool run_audit(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = { { .key = "id", .heading = "ID", .width = 6 },
 		                                       { .key = "time", .heading = "TIME", .width = -20 },
@@ -41,8 +41,7 @@ static int run_audit(const struct args *a)
 	struct audit_reading r = { .query = { .ring = args_has(a, "--users") ? AUDIT_OF_USERS : AUDIT_OF_ADMINS,
 		                              .text = a->operands[0],
 		                              .limit = args_number(a, "--limit", DEFAULT_AUDIT_LIMIT) } };
-	struct fault why;
-	const bool ok = registry_remote_once(a->config, read_audit_page, &r, &why);
+	const bool ok = registry_remote_once(a->config, read_audit_page, &r, why);
 	const json_t *items = ok ? json_object_get(r.page, "items") : NULL;
 
 	if (ok)
@@ -57,7 +56,7 @@ static int run_audit(const struct args *a)
 		free(input);
 	}
 	json_decref(r.page);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -33,35 +33,30 @@ static bool check_token_owner(const struct config *config, const char *owner, st
 	       fault_set(why, FAULT_CLIENT, "%s is not an administrator; name the token's owner with --owner", owner);
 }
 
-static int run_token_create(const struct args *a)
+static bool run_token_create(const struct args *a, struct fault *why)
 {
 	const uint64_t days = args_number(a, "--days", 0);
 	const char *given_domain = args_text(a, "--domain"), *owner = args_text(a, "--owner");
 	struct token_command c = { .args = a, .secret = api_token_new_secret() };
 	struct buffer scopes = { 0 }, domain = { 0 };
-	struct fault why;
-	bool ok = given_domain == NULL || domain_normalize(bytes_of(given_domain), &domain, &why);
+	bool ok = given_domain == NULL || domain_normalize(bytes_of(given_domain), &domain, why);
 
 	for (size_t i = 1; i < a->count; i++)
 		buffer_addf(&scopes, "%s%s", i > 1 ? " " : "", a->operands[i]);
-	buffer_add_u8(&scopes, '\0');
-	buffer_add_u8(&domain, '\0');
 	c.token = (struct api_token){ .name = a->operands[0],
 		                      .owner = owner != NULL ? owner : config_string(a->config, "mupdate_authname"),
-		                      .scopes = (const char *)scopes.p,
-		                      .domain = given_domain != NULL ? (const char *)domain.p : NULL,
+		                      .scopes = arena_adopt_str(a->arena, &scopes),
+		                      .domain = given_domain != NULL ? arena_adopt_str(a->arena, &domain) : NULL,
 		                      .expires = days > 0 ? clock_wall_s() + (int64_t)days * 86400 : 0 };
-	ok = ok && check_token_owner(a->config, c.token.owner, &why) &&
-	     registry_remote_once(a->config, store_token, &c, &why);
+	ok = ok && check_token_owner(a->config, c.token.owner, why) &&
+	     registry_remote_once(a->config, store_token, &c, why);
 	if (ok) {
 		printer_field(a->out, "id", cell_text(api_token_id(bytes_of(c.secret))));
 		printer_field(a->out, "secret", cell_str(c.secret));
 		printer_text(a->out, "%s\n", c.secret);
 	}
 	free(c.secret);
-	buffer_fini(&scopes);
-	buffer_fini(&domain);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 static struct cell token_time(const json_t *record, const char *field, char text[UTC_TEXT])
@@ -98,11 +93,9 @@ static bool print_tokens(void *out, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static int run_token_list(const struct args *a)
+static bool run_token_list(const struct args *a, struct fault *why)
 {
-	struct fault why;
-
-	return registry_remote_once(a->config, print_tokens, a->out, &why) ? 0 : command_failed(&why);
+	return registry_remote_once(a->config, print_tokens, a->out, why);
 }
 
 static bool remove_token(void *arg, struct registry_txn *t, struct fault *why)
@@ -123,17 +116,16 @@ static bool check_token_id(const struct args *a, struct fault *why)
 	       fault_set(why, FAULT_CLIENT, "ID has %d characters; see `roost token list`", API_TOKEN_ID_LENGTH);
 }
 
-static int run_token_revoke(const struct args *a)
+static bool run_token_revoke(const struct args *a, struct fault *why)
 {
 	struct token_command c = { .args = a };
-	struct fault why;
 
-	if (!registry_remote_once(a->config, remove_token, &c, &why))
-		return command_failed(&why);
+	if (!registry_remote_once(a->config, remove_token, &c, why))
+		return false;
 	printer_field(a->out, "id", cell_str(a->operands[0]));
 	if (!confirmation_has_failed())
 		printer_text(a->out, "%s: revoked\n", a->operands[0]);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

@@ -93,14 +93,12 @@ static bool cluster_has_backup_url(const struct config *c)
 static int run_with_settings(const struct args *a)
 {
 	const char *place = a->operands[0], *dir = place != NULL && !repository_is_at(place) ? place : NULL;
-	struct arena arena = { 0 };
 	const struct config *c = backup_settings_of(a->config, dir == NULL ? place : NULL, args_text(a, "--key-file"),
-	                                            &arena);
+	                                            a->arena);
 	struct fault why;
 	bool ok;
 
 	if (place == NULL && !args_has(a, "--files") && !args_has(a, "--confirm-key") && !cluster_has_backup_url(c)) {
-		arena_fini(&arena);
 		(void)fault_set(&why, FAULT_CLIENT,
 		                "DIR is missing, and neither this host nor a reachable member has backup_url");
 		return command_usage_error(a->command, &why);
@@ -115,7 +113,6 @@ static int run_with_settings(const struct args *a)
 		ok = cluster_backup_confirm_key(c, args_text(a, "--confirm-key"), &why);
 	else
 		ok = cluster_backup_make(a, c, &why);
-	arena_fini(&arena);
 	return ok ? 0 : command_failed(&why);
 }
 
@@ -195,6 +192,6 @@ const struct cli_command roost_backup = {
 		OPTION_CLUSTER),
 	.choose_config = config_for_backup,
 	.check = check_backup,
-	.run = run_backup,
+	.run_with_status = run_backup,
 };
 /* clang-format on */

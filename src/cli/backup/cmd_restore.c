@@ -87,10 +87,9 @@ static bool check_restore(const struct args *a, struct fault *why)
 
 static int run_restore(const struct args *a)
 {
-	struct arena arena = { 0 };
 	const char *dir = member_directory(a);
 	const struct config *settings = backup_settings_of(a->config, dir == NULL ? args_text(a, "--from") : NULL,
-	                                                   args_text(a, "--key-file"), &arena);
+	                                                   args_text(a, "--key-file"), a->arena);
 	const struct restore_selection selection = { .config = a->config,
 		                                     .out = a->out,
 		                                     .from = dir,
@@ -107,7 +106,6 @@ static int run_restore(const struct args *a)
 	bool ok;
 
 	if (dir == NULL && config_string(settings, "backup_url") == NULL) {
-		arena_fini(&arena);
 		(void)fault_set(&why, FAULT_CLIENT, "--from is required, because backup_url is not set");
 		return command_usage_error(a->command, &why);
 	}
@@ -123,7 +121,6 @@ static int run_restore(const struct args *a)
 		ok = cluster_restore_host(a, settings, &why);
 	else
 		ok = dir != NULL ? restore_partitions(a, settings, &why) : cluster_restore_member(a, settings, &why);
-	arena_fini(&arena);
 	return ok ? 0 : command_failed(&why);
 }
 
@@ -184,6 +181,6 @@ const struct cli_command roost_restore = {
 		OPTION_CLUSTER),
 	.choose_config = config_for_restore,
 	.check = check_restore,
-	.run = run_restore,
+	.run_with_status = run_restore,
 };
 /* clang-format on */

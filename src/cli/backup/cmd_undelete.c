@@ -95,15 +95,11 @@ static bool check_undelete(const struct args *a, struct fault *why)
 	              fault_set(why, FAULT_CLIENT, "--messages and --uid cannot be combined with --folders or --as"));
 }
 
-static int run_undelete(const struct args *a)
+static bool run_undelete(const struct args *a, struct fault *why)
 {
-	struct arena arena = { 0 };
 	struct intent_undelete in;
-	struct fault why;
-	const bool ok = read_undelete_intent(a, &arena, &in, &why) && undelete(a, &in, &arena, &why);
 
-	arena_fini(&arena);
-	return ok ? 0 : command_failed(&why);
+	return read_undelete_intent(a, a->arena, &in, why) && undelete(a, &in, a->arena, why);
 }
 
 /* clang-format off */

@@ -37,20 +37,19 @@ static bool check_collection_texts(const struct args *a, struct fault *why)
 	       fault_set(why, FAULT_CLIENT, "give a setting to change");
 }
 
-static int run_collection_command(const struct args *a)
+static bool run_collection_command(const struct args *a, struct fault *why)
 {
 	struct collection_remote r;
-	struct fault why;
 	size_t i = 0;
 	bool ok;
 
 	while (!is_subcommand(a, collection_actions[i].word))
 		i++;
-	ok = collection_remote_open(&r, a, &why) && collection_actions[i].run(&r, &why);
+	ok = collection_remote_open(&r, a, why) && collection_actions[i].run(&r, why);
 	if (r.call.is_missing)
 		printer_field(a->out, "missing", cell_bool(true));
 	collection_remote_close(&r);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -191,9 +191,9 @@ bool args_parse(struct args *a, const struct cli_command *c, int argc, char **ar
 	struct scanner s;
 
 	a->command = c;
-	a->operands = arena_array(&a->arena, (size_t)argc, sizeof(*a->operands));
-	a->given = arena_array(&a->arena, (size_t)argc, sizeof(*a->given));
-	scanner_init(&s, &a->arena, c, argc, argv);
+	a->operands = arena_array(&a->parsed, (size_t)argc, sizeof(*a->operands));
+	a->given = arena_array(&a->parsed, (size_t)argc, sizeof(*a->given));
+	scanner_init(&s, &a->parsed, c, argc, argv);
 	for (enum token t; (t = scan(&s, ok ? why : NULL)) != TOKEN_END;) {
 		if (t == TOKEN_OPERAND && expects_subcommand)
 			expects_subcommand = false;
@@ -272,5 +272,5 @@ bool args_parse_rate(const char *text, uint64_t *rate_r)
 void args_fini(struct args *a)
 {
 	config_free(&a->config);
-	arena_fini(&a->arena);
+	arena_fini(&a->parsed);
 }

@@ -26,12 +26,14 @@ struct args {
 	size_t count;          /* of OPERANDS */
 	struct config *config; /* owned; NULL if the command uses INSTALLED_NONE */
 	struct printer *out;
+	/* For the function that runs the command. Its clean-ups precede the report of the outcome. */
+	struct arena *arena;
 	const struct cli_daemon *daemons;
 
 	struct given_option *given; /* in the order of the command line */
 	size_t given_count;
 	bool wants_help;
-	struct arena arena;
+	struct arena parsed;
 };
 
 /* In these functions NAME is spelled as in the table, such as "--yes". The process aborts if the command does not

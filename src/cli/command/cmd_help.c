@@ -67,11 +67,11 @@ static int run_help(const struct args *a)
 		help_print_overview(stdout);
 		return 0;
 	}
-	argv = arena_array(&other.arena, a->count + 2, sizeof(*argv));
+	argv = arena_array(a->arena, a->count + 2, sizeof(*argv));
 	for (size_t i = 0; i < a->count; i++) {
-		argv[argc++] = arena_str(&other.arena, bytes_of(a->operands[i]));
+		argv[argc++] = arena_str(a->arena, bytes_of(a->operands[i]));
 		if (i == 0 && !validates)
-			argv[argc++] = arena_str(&other.arena, BYTES_LIT("--help"));
+			argv[argc++] = arena_str(a->arena, BYTES_LIT("--help"));
 	}
 	status = command_parse(&other, argc, argv);
 	if (status == 0 && !validates)
@@ -98,6 +98,6 @@ const struct cli_command roost_help = {
 		          "is 0 if it is valid, and 2 otherwise." },
 		{ .name = "--json", .help = "Print all commands and their options as one JSON object." }),
 	.check = check_help,
-	.run = run_help,
+	.run_with_status = run_help,
 };
 /* clang-format on */

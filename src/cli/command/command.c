@@ -51,6 +51,11 @@ int command_usage_error(const struct cli_command *c, const struct fault *why)
 	return EXIT_USAGE;
 }
 
+bool command_is_group(const struct cli_command *c)
+{
+	return c->run == NULL && c->run_with_status == NULL;
+}
+
 static int report_unknown_command(const char *word)
 {
 	struct suggestion s = { .typed = bytes_of(word) };
@@ -97,7 +102,7 @@ static const struct cli_command *select_subcommand(const struct cli_command *par
 		has_valid_options = true;
 		typed = typed != NULL ? typed : word;
 	}
-	if (first != NULL && !has_valid_options && parent->run == NULL) {
+	if (first != NULL && !has_valid_options && command_is_group(parent)) {
 		struct args invalid = { 0 };
 
 		(void)args_parse(&invalid, first, argc, argv, why);
@@ -125,7 +130,7 @@ int command_parse(struct args *a, int argc, char **argv)
 	if (c == NULL)
 		return command_usage_error(parent, &why);
 	ok = args_parse(a, c, argc, argv, &why);
-	if (c->run == NULL)
+	if (command_is_group(c))
 		ok = fault_set(&why, FAULT_CLIENT, "a subcommand is missing");
 	return ok || a->wants_help ? 0 : command_usage_error(c, &why);
 }
@@ -176,6 +181,23 @@ static int end_confirmation(int status)
 	return command_failed(&why);
 }
 
+static int run_in_arena(struct args *a)
+{
+	struct arena arena = { 0 };
+	struct fault why = { .kind = FAULT_NONE };
+	bool ok = true;
+	int status = 0;
+
+	a->arena = &arena;
+	if (a->command->run != NULL)
+		ok = a->command->run(a, &why);
+	else
+		status = a->command->run_with_status(a);
+	arena_fini(&arena);
+	a->arena = NULL;
+	return ok ? status : command_failed(&why);
+}
+
 static int run_configured(struct args *a)
 {
 	struct printer out = { .is_json = args_find(a, "--json") != NULL, .copies_text = embedding != NULL };
@@ -188,7 +210,7 @@ static int run_configured(struct args *a)
 	a->out = &out;
 	deferred_error.kind = FAULT_NONE;
 	confirmation_begin(need);
-	status = a->command->run(a);
+	status = run_in_arena(a);
 	/* The output of an unconfirmed change can have a new password, which is shown only once. */
 	keeps_output = status == 0 && deferred_error.kind == FAULT_NONE && need != CONFIRM_REVOCATION;
 	status = end_confirmation(status);

@@ -58,8 +58,11 @@ struct cli_command {
 	/* Optional. Checks the rules that the table cannot express; false is a usage error. It must have no side
 	 * effects, and the configuration is not loaded yet. */
 	bool (*check)(const struct args *a, struct fault *why);
-	/* Returns the exit status. NULL for a command that only groups subcommands. */
-	int (*run)(const struct args *a);
+	/* Runs the command. After a failure, WHY is printed and the exit status is 1. */
+	bool (*run)(const struct args *a, struct fault *why);
+	/* Replaces RUN in a command that reports several errors or has other exit statuses. It prints its errors with
+	 * command_failed(), and returns the status. A command that only groups subcommands has neither function. */
+	int (*run_with_status)(const struct args *a);
 };
 
 /* clang-format off */
@@ -82,6 +85,8 @@ struct cli_command {
 	  .expects = "a number of bytes per second, such as 20M" }
 /* clang-format on */
 
+/* Whether C only groups subcommands. */
+bool command_is_group(const struct cli_command *c);
 /* Run the command that ARGV names, and return its exit status. DAEMONS is passed on in struct args. */
 int command_main(int argc, char **argv, const struct cli_daemon *daemons);
 /* Find the command that ARGV[0] names, and parse its arguments into *A. Returns 0, or the exit status after printing a

@@ -98,7 +98,7 @@ void help_add_synopsis(struct buffer *to, const struct cli_command *c, size_t in
 
 	if (c->usage != NULL)
 		buffer_add_str(&forms, c->usage);
-	else if (c->run != NULL)
+	else if (!command_is_group(c))
 		add_default_form(&forms, c);
 	for (rest = buffer_bytes(&forms); rest.n > 0; buffer_clear(&line)) {
 		const struct bytes form = bytes_trim(next_line(&rest));

@@ -334,6 +334,6 @@ const struct cli_command roost_user_compare = {
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_compare,
-	.run = run_user_compare,
+	.run_with_status = run_user_compare,
 };
 /* clang-format on */

@@ -180,7 +180,7 @@ static bool read_key_file(struct dkim_command *c, struct fault *why)
 }
 
 /* STEP may be NULL. */
-static int run_dkim_step(const struct args *a, dkim_step_fn *step)
+static bool run_dkim_step(const struct args *a, dkim_step_fn *step, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ "domain", NULL, 0, false },
@@ -192,15 +192,14 @@ static int run_dkim_step(const struct args *a, dkim_step_fn *step)
 		{ 0 },
 	};
 	struct dkim_command c = { .args = a, .arena.is_secret = true, .domains = json_array() };
-	struct fault why;
-	bool ok = (step != import_key || read_key_file(&c, &why)) &&
-	          (c.registry = registry_remote_open(a->config, NULL, &why)) != NULL && choose_dkim_domains(&c, &why);
+	bool ok = (step != import_key || read_key_file(&c, why)) &&
+	          (c.registry = registry_remote_open(a->config, NULL, why)) != NULL && choose_dkim_domains(&c, why);
 
 	if (ok && json_array_size(c.domains) == 0)
 		printer_list(a->out, "keys", columns);
 	for (size_t i = 0; ok && i < json_array_size(c.domains); i++) {
 		c.domain = bytes_of(json_string_value(json_array_get(c.domains, i)));
-		ok = reread_keys(&c, &why) && (step == NULL || step(&c, &why));
+		ok = reread_keys(&c, why) && (step == NULL || step(&c, why));
 		if (ok && i == 0)
 			printer_list(a->out, "keys", columns);
 		if (ok)
@@ -209,32 +208,32 @@ static int run_dkim_step(const struct args *a, dkim_step_fn *step)
 	registry_remote_close(&c.registry);
 	json_decref(c.domains);
 	arena_fini(&c.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_dkim_show(const struct args *a)
+static bool run_dkim_show(const struct args *a, struct fault *why)
 {
-	return run_dkim_step(a, NULL);
+	return run_dkim_step(a, NULL, why);
 }
 
-static int run_dkim_create(const struct args *a)
+static bool run_dkim_create(const struct args *a, struct fault *why)
 {
-	return run_dkim_step(a, create_first_key);
+	return run_dkim_step(a, create_first_key, why);
 }
 
-static int run_dkim_import(const struct args *a)
+static bool run_dkim_import(const struct args *a, struct fault *why)
 {
-	return run_dkim_step(a, import_key);
+	return run_dkim_step(a, import_key, why);
 }
 
-static int run_dkim_rotate(const struct args *a)
+static bool run_dkim_rotate(const struct args *a, struct fault *why)
 {
-	return run_dkim_step(a, begin_rotation);
+	return run_dkim_step(a, begin_rotation, why);
 }
 
-static int run_dkim_activate(const struct args *a)
+static bool run_dkim_activate(const struct args *a, struct fault *why)
 {
-	return run_dkim_step(a, finish_rotation);
+	return run_dkim_step(a, finish_rotation, why);
 }
 
 /* clang-format off */

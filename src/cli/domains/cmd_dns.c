@@ -226,6 +226,6 @@ const struct cli_command roost_dns = {
 		          "checked." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.run = run_dns,
+	.run_with_status = run_dns,
 };
 /* clang-format on */

@@ -16,7 +16,6 @@
 struct domain_command {
 	const struct args *args;
 	const struct config *config;
-	struct arena arena;
 	struct bytes domain;
 	struct buffer server; /* --server, in lower case; empty for none */
 	struct registry_txn *txn;
@@ -43,7 +42,7 @@ static bool find_admin(struct domain_command *c, struct registry_txn *t, const c
 		return fault_set(why, FAULT_CLIENT, "the default domain is administered by the accounts in `admins`");
 	if (at != NULL && !domain_is_same(bytes_of(at + 1), c->domain))
 		return fault_set(why, FAULT_CLIENT, "an administrator must be a user of %.*s", BYTES_FMT(c->domain));
-	name = arena_printf(&c->arena, "%.*s@%.*s", length, name, BYTES_FMT(c->domain));
+	name = arena_printf(c->args->arena, "%.*s@%.*s", length, name, BYTES_FMT(c->domain));
 	return registry_remote_account(t, c->config, name, account_r, why);
 }
 
@@ -163,7 +162,7 @@ static bool match_name(void *arg, struct bytes name, const json_t *record)
 	const size_t at = bytes_rfind(name, '@');
 
 	if (at < name.n && domain_is_same(bytes_from(name, at + 1), s->command->domain))
-		s->found = arena_printf(&s->command->arena, "%.*s", BYTES_FMT(name));
+		s->found = arena_printf(s->command->args->arena, "%.*s", BYTES_FMT(name));
 	return s->found == NULL;
 }
 
@@ -238,8 +237,8 @@ static bool print_domain_row(void *arg, struct bytes domain, const json_t *recor
 	struct domain_command *c = arg;
 	const struct domain_facts f = read_facts(c->txn, domain, record);
 
-	PRINTER_ROW(c->args->out, cell_text(domain), quota_size_cell(&c->arena, f.used_kb),
-	            quota_size_cell(&c->arena, f.quota_kb), quota_size_cell(&c->arena, f.user_quota_kb),
+	PRINTER_ROW(c->args->out, cell_text(domain), quota_size_cell(c->args->arena, f.used_kb),
+	            quota_size_cell(c->args->arena, f.quota_kb), quota_size_cell(c->args->arena, f.user_quota_kb),
 	            quota_number_cell(f.used_kb), quota_number_cell(f.quota_kb), quota_number_cell(f.user_quota_kb),
 	            cell_str(f.server));
 	return true;
@@ -259,7 +258,7 @@ static void print_size(struct domain_command *c, const char *key, const char *la
 {
 	printer_field(c->args->out, key, quota_number_cell(kb));
 	if (kb != QUOTA_NONE)
-		printer_text(c->args->out, "%s: %.*s\n", label, BYTES_FMT(quota_size_cell(&c->arena, kb).text));
+		printer_text(c->args->out, "%s: %.*s\n", label, BYTES_FMT(quota_size_cell(c->args->arena, kb).text));
 }
 
 static void print_admins(struct domain_command *c, struct registry_txn *t, const json_t *admins)
@@ -316,16 +315,15 @@ static void warn_without_postmaster(struct domain_command *c)
 	struct fault ignored;
 
 	if (registry_remote_once(c->config, find_postmaster, c, &ignored) && !c->has_postmaster)
-		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(&c->arena, c->domain));
+		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(c->args->arena, c->domain));
 }
 
 /* OUTCOME is printed after a change; NULL for a command that only reads. */
-static int run_on_domain(const struct args *a, registry_update_fn *fn, const char *outcome)
+static bool run_on_domain(const struct args *a, registry_update_fn *fn, const char *outcome, struct fault *why)
 {
 	struct domain_command c = { .args = a, .config = a->config };
-	struct fault why;
-	const bool ok = (a->count == 0 || domain_operand(a->operands[0], &c.arena, &c.domain, &why)) &&
-	                choose_server(&c, &why) && registry_remote_once(a->config, fn, &c, &why);
+	const bool ok = (a->count == 0 || domain_operand(a->operands[0], a->arena, &c.domain, why)) &&
+	                choose_server(&c, why) && registry_remote_once(a->config, fn, &c, why);
 
 	if (ok && outcome != NULL) {
 		printer_field(a->out, "domain", cell_text(c.domain));
@@ -335,33 +333,32 @@ static int run_on_domain(const struct args *a, registry_update_fn *fn, const cha
 	if (ok && (fn == create_domain || fn == show_domain))
 		warn_without_postmaster(&c);
 	buffer_fini(&c.server);
-	arena_fini(&c.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_domain_create(const struct args *a)
+static bool run_domain_create(const struct args *a, struct fault *why)
 {
-	return run_on_domain(a, create_domain, "created");
+	return run_on_domain(a, create_domain, "created", why);
 }
 
-static int run_domain_set(const struct args *a)
+static bool run_domain_set(const struct args *a, struct fault *why)
 {
-	return run_on_domain(a, set_domain, "changed");
+	return run_on_domain(a, set_domain, "changed", why);
 }
 
-static int run_domain_delete(const struct args *a)
+static bool run_domain_delete(const struct args *a, struct fault *why)
 {
-	return run_on_domain(a, delete_domain, "deleted");
+	return run_on_domain(a, delete_domain, "deleted", why);
 }
 
-static int run_domain_list(const struct args *a)
+static bool run_domain_list(const struct args *a, struct fault *why)
 {
-	return run_on_domain(a, list_domains, NULL);
+	return run_on_domain(a, list_domains, NULL, why);
 }
 
-static int run_domain_show(const struct args *a)
+static bool run_domain_show(const struct args *a, struct fault *why)
 {
-	return run_on_domain(a, show_domain, NULL);
+	return run_on_domain(a, show_domain, NULL, why);
 }
 
 static bool check_domain_set(const struct args *a, struct fault *why)

@@ -22,7 +22,6 @@ struct placed_mailbox {
 
 struct quota_command {
 	const struct args *args;
-	struct arena arena;
 	struct quota_remote remote;
 	struct registry_txn *txn;
 
@@ -78,7 +77,7 @@ static void print_root(struct quota_command *c, struct bytes root)
 
 static void print_domain(struct quota_command *c, struct bytes domain)
 {
-	print_figures(c->args->out, bytes_of(arena_printf(&c->arena, "@%.*s", BYTES_FMT(domain))), "domain",
+	print_figures(c->args->out, bytes_of(arena_printf(c->args->arena, "@%.*s", BYTES_FMT(domain))), "domain",
 	              &c->figures);
 }
 
@@ -104,7 +103,7 @@ static bool change_domain(void *arg, struct registry_txn *t, struct fault *why)
 
 static bool run_for_domain(struct quota_command *c, bool changes, struct fault *why)
 {
-	if (!domain_operand(c->args->operands[0], &c->arena, &c->domain, why) ||
+	if (!domain_operand(c->args->operands[0], c->args->arena, &c->domain, why) ||
 	    !registry_remote_once(c->args->config, changes ? change_domain : read_domain, c, why))
 		return false;
 	printer_list(c->args->out, "quotas", quota_columns);
@@ -116,9 +115,9 @@ static bool run_for_domain(struct quota_command *c, bool changes, struct fault *
 
 static void keep_mailbox(struct quota_command *c, struct bytes name, struct bytes location)
 {
-	c->mailboxes = arena_grow(&c->arena, c->mailboxes, c->count, &c->room, sizeof(*c->mailboxes));
-	c->mailboxes[c->count++] = (struct placed_mailbox){ arena_copy(&c->arena, name),
-		                                            arena_copy(&c->arena, location_of(location).server) };
+	c->mailboxes = arena_grow(c->args->arena, c->mailboxes, c->count, &c->room, sizeof(*c->mailboxes));
+	c->mailboxes[c->count++] = (struct placed_mailbox){ arena_copy(c->args->arena, name),
+		                                            arena_copy(c->args->arena, location_of(location).server) };
 }
 
 static void note_active(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -135,7 +134,7 @@ static bool find_root(struct quota_command *c, struct fault *why)
 	struct buffer root = { 0 };
 	bool ok = tree_home_root(a->config, a->operands[0], is_folder, &root, why);
 
-	c->root = arena_copy(&c->arena, buffer_bytes(&root));
+	c->root = arena_copy(c->args->arena, buffer_bytes(&root));
 	buffer_fini(&root);
 	ok = ok && user_check_owner_in_domain(a->config, c->root, why) &&
 	     cluster_find(a->config, c->root, note_active, c, why);
@@ -249,7 +248,7 @@ static bool list_quotas(struct quota_command *c, struct fault *why)
 	const char *domain = args_text(c->args, "--domain");
 	bool ok = true;
 
-	if ((domain != NULL && !domain_operand(domain, &c->arena, &c->domain, why)) ||
+	if ((domain != NULL && !domain_operand(domain, c->args->arena, &c->domain, why)) ||
 	    !quota_remote_open(&c->remote, config, why) ||
 	    !cluster_command(config, "LIST", NULL, 0, LIST_MS, note_candidate, c, why))
 		return false;
@@ -276,24 +275,22 @@ static bool names_a_domain(const struct args *a)
 	return a->operands[0][0] == '@' && !args_has(a, "--folder");
 }
 
-static int run_quota(struct quota_command *c, bool changes)
+static bool run_quota(struct quota_command *c, bool changes, struct fault *why)
 {
-	struct fault why;
-	const bool ok = c->args->count == 0       ? list_quotas(c, &why)
-	                : names_a_domain(c->args) ? run_for_domain(c, changes, &why)
-	                                          : run_for_root(c, changes, &why);
+	const bool ok = c->args->count == 0       ? list_quotas(c, why)
+	                : names_a_domain(c->args) ? run_for_domain(c, changes, why)
+	                                          : run_for_root(c, changes, why);
 
 	quota_remote_close(&c->remote);
-	arena_fini(&c->arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_quota_read(const struct args *a)
+static bool run_quota_read(const struct args *a, struct fault *why)
 {
-	return run_quota(&(struct quota_command){ .args = a }, false);
+	return run_quota(&(struct quota_command){ .args = a }, false, why);
 }
 
-static int run_quota_set(const struct args *a)
+static bool run_quota_set(const struct args *a, struct fault *why)
 {
 	struct quota_command c = {
 		.args = a,
@@ -303,16 +300,16 @@ static int run_quota_set(const struct args *a)
 
 	if (a->count > 1)
 		(void)quota_parse_kb(a->operands[1], &c.wanted[QUOTA_STORAGE]);
-	return run_quota(&c, true);
+	return run_quota(&c, true, why);
 }
 
-static int run_quota_remove(const struct args *a)
+static bool run_quota_remove(const struct args *a, struct fault *why)
 {
 	struct quota_command c = { .args = a,
 		                   .is_given = { true, true, true },
 		                   .wanted = { QUOTA_NONE, QUOTA_NONE, QUOTA_NONE } };
 
-	return run_quota(&c, true);
+	return run_quota(&c, true, why);
 }
 
 static bool check_quota_set(const struct args *a, struct fault *why)

@@ -269,6 +269,6 @@ const struct cli_command roost_export = {
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_export,
-	.run = run_export,
+	.run_with_status = run_export,
 };
 /* clang-format on */

@@ -156,6 +156,6 @@ const struct cli_command roost_import = {
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = import_options_check,
-	.run = run_import,
+	.run_with_status = run_import,
 };
 /* clang-format on */

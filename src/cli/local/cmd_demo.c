@@ -84,29 +84,28 @@ static bool run_demo(struct demo *d, const char *dir, struct fault *why)
 	return ok && murder_run(d->m, serve, d, why);
 }
 
-static int run_demo_command(const struct args *a)
+static bool run_demo_command(const struct args *a, struct fault *why)
 {
 	static struct demo d;
 	char dir[] = "/tmp/roost-demo.XXXXXX";
-	struct fault why;
 	bool ok;
 
 	d.seconds = args_number(a, "--seconds", SECONDS_MAX);
 	d.m = murder_new();
 	d.m->port_base = args_number(a, "--port-base", PORT_BASE);
 	d.m->writers = 1; /* its clients are few */
-	ok = mkdtemp(dir) != NULL ? run_demo(&d, dir, &why) : fault_errno(&why, FAULT_OPERATOR, errno, "%s", dir);
+	ok = mkdtemp(dir) != NULL ? run_demo(&d, dir, why) : fault_errno(why, FAULT_OPERATOR, errno, "%s", dir);
 	if (ok && (d.disconnected > 0 || d.counts.once != d.counts.acknowledged || d.counts.twice > 0))
-		ok = fault_set(&why, FAULT_OPERATOR, "clients were affected by a failover; logs and mail are in %s",
+		ok = fault_set(why, FAULT_OPERATOR, "clients were affected by a failover; logs and mail are in %s",
 		               dir);
 	if (ok)
 		(void)printf("No client was disconnected, and every acknowledged message is stored exactly once.\n");
-	ok = ok && store_remove_tree(dir, TREE_DEPTH, &why);
+	ok = ok && store_remove_tree(dir, TREE_DEPTH, why);
 	murder_free(d.m);
 	for (size_t i = 0; i < DEMO_CLIENTS; i++)
 		imap_collector_fini(&d.clients[i].input);
 	free(d.changes);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

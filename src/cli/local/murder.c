@@ -212,14 +212,13 @@ void murder_free(struct murder *m)
 	free(m);
 }
 
-static int run_local_cluster(const struct args *a)
+static bool run_local_cluster(const struct args *a, struct fault *why)
 {
 	struct murder *m = murder_new();
-	struct fault why;
-	const bool ok = apply_options(m, a, &why) && murder_run(m, watch_children, NULL, &why);
+	const bool ok = apply_options(m, a, why) && murder_run(m, watch_children, NULL, why);
 
 	murder_free(m);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

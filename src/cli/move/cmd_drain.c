@@ -146,57 +146,49 @@ static bool mark_drained(const struct config *config, const char *name, struct f
 	return ok || is_old;
 }
 
-static bool drain(const struct config *config, const char *name, size_t at_once, struct printer *out, struct fault *why)
+static bool run_server_drain(const struct args *a, struct fault *why)
 {
-	const struct gather_request spread = { .config = config, .server = name, .at_once = at_once, .out = out };
-	bool ok = check_server_exists(config, name, why) && mark_drained(config, name, why);
+	const char *name = a->operands[0];
+	const size_t at_once = args_number(a, "--at-once", MOVES_AT_ONCE);
+	const struct gather_request spread = { .config = a->config, .server = name, .at_once = at_once, .out = a->out };
+	bool ok = check_server_exists(a->config, name, why) && mark_drained(a->config, name, why);
 	size_t count = 1, moved = 0;
 
 	/* A tree leaves its server from one partition. If this fails, the tree's own move reports it. */
 	if (ok)
 		(void)user_gather(&spread, &(size_t){ 0 }, why);
 	for (size_t round = 0; ok && count > 0; round++) {
-		struct move_wishes w = { .out = out };
+		struct move_wishes w = { .out = a->out };
 		struct survey s;
 
-		ok = survey_make(&s, config, round == 0, why) && wish_all_away(&s, name, &w, why) &&
-		     move_jobs_drain(config, name, round, &w, at_once, why);
+		ok = survey_make(&s, a->config, round == 0, why) && wish_all_away(&s, name, &w, why) &&
+		     move_jobs_drain(a->config, name, round, &w, at_once, why);
 		count = w.count;
 		moved += w.moved;
 		if (ok && count == 0) {
 			const struct survey_server *spare = survey_lightest(&s, survey_server(&s, name));
 
-			ok = kept_mail_evacuate(config, name, spare != NULL ? spare->name : NULL, out, why);
+			ok = kept_mail_evacuate(a->config, name, spare != NULL ? spare->name : NULL, a->out, why);
 		}
 		move_wishes_fini(&w);
 		survey_fini(&s);
 	}
 	if (ok)
-		printer_field(out, "moved", cell_number(moved));
-	return ok && check_nothing_waits(config, name, why);
+		printer_field(a->out, "moved", cell_number(moved));
+	return ok && check_nothing_waits(a->config, name, why);
 }
 
-static int run_server_drain(const struct args *a)
-{
-	struct fault why;
-
-	return drain(a->config, a->operands[0], args_number(a, "--at-once", MOVES_AT_ONCE), a->out, &why)
-	               ? 0
-	               : command_failed(&why);
-}
-
-static int run_server_undrain(const struct args *a)
+static bool run_server_undrain(const struct args *a, struct fault *why)
 {
 	const char *name = a->operands[0];
-	struct fault why;
 	bool is_old;
 
-	if (!check_server_exists(a->config, name, &why) || !drained_servers_set(a->config, name, false, &is_old, &why))
-		return command_failed(&why);
+	if (!check_server_exists(a->config, name, why) || !drained_servers_set(a->config, name, false, &is_old, why))
+		return false;
 	printer_field(a->out, "server", cell_str(name));
 	printer_field(a->out, "drained", cell_bool(false));
 	printer_text(a->out, "%s accepts new users again\n", name);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

@@ -11,7 +11,7 @@ static bool check_gather(const struct args *a, struct fault *why)
 	return (a->count == 1) != args_has(a, "--all") || fault_set(why, FAULT_CLIENT, "give either NAME or --all");
 }
 
-static int run_user_gather(const struct args *a)
+static bool run_user_gather(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "mailbox" }, { .key = "from" }, { .key = "to" }, { .key = "error" }, { 0 },
@@ -20,18 +20,17 @@ static int run_user_gather(const struct args *a)
 		                    .at_once = args_number(a, "--at-once", MOVES_AT_ONCE),
 		                    .out = a->out };
 	struct buffer inbox = { 0 };
-	struct fault why;
 	size_t count;
-	bool ok = a->count == 0 || tree_home_root(a->config, a->operands[0], false, &inbox, &why);
+	bool ok = a->count == 0 || tree_home_root(a->config, a->operands[0], false, &inbox, why);
 
 	buffer_add_u8(&inbox, '\0');
 	r.inbox = a->count == 0 ? NULL : (const char *)inbox.p;
 	printer_list(a->out, "moves", columns);
-	ok = ok && user_gather(&r, &count, &why);
+	ok = ok && user_gather(&r, &count, why);
 	if (ok && count == 0)
 		printer_text(a->out, "all folders are with their INBOX\n");
 	buffer_fini(&inbox);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -84,19 +84,18 @@ static bool move_user(const struct args *a, const char *root, struct fault *why)
 	return ok;
 }
 
-static int run_user_move(const struct args *a)
+static bool run_user_move(const struct args *a, struct fault *why)
 {
 	struct buffer root = { 0 };
-	struct fault why;
-	bool ok = tree_home_root(a->config, a->operands[0], args_has(a, "--shared"), &root, &why);
+	bool ok = tree_home_root(a->config, a->operands[0], args_has(a, "--shared"), &root, why);
 	char *name = bytes_to_str(buffer_bytes(&root));
 
-	ok = ok && (args_has(a, "--cancel") ? move_job_cancel(a->config, name, &why) : move_user(a, name, &why));
+	ok = ok && (args_has(a, "--cancel") ? move_job_cancel(a->config, name, why) : move_user(a, name, why));
 	if (ok)
 		printer_field(a->out, "mailbox", cell_str(name));
 	free(name);
 	buffer_fini(&root);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* ---- rebalance ---- */
@@ -192,12 +191,11 @@ static void print_servers(const struct survey *s, const char *when, struct print
 	(void)fflush(stdout);
 }
 
-static int run_rebalance(const struct args *a)
+static bool run_rebalance(const struct args *a, struct fault *why)
 {
 	struct move_wishes w = { .out = a->out };
 	struct survey s = { 0 };
-	struct fault why;
-	bool ok = survey_make(&s, a->config, true, &why);
+	bool ok = survey_make(&s, a->config, true, why);
 
 	if (ok) {
 		print_servers(&s, "has", a->out);
@@ -206,7 +204,7 @@ static int run_rebalance(const struct args *a)
 			printer_text(a->out, "the servers are even\n");
 		else
 			printer_text(a->out, "%zu users to move\n", w.count);
-		ok = move_jobs_run(a->config, &w, args_number(a, "--at-once", MOVES_AT_ONCE), &why);
+		ok = move_jobs_run(a->config, &w, args_number(a, "--at-once", MOVES_AT_ONCE), why);
 	}
 	if (ok && w.count > 0)
 		print_servers(&s, "now has", a->out);
@@ -214,7 +212,7 @@ static int run_rebalance(const struct args *a)
 		printer_field(a->out, "moved", cell_number(w.moved));
 	move_wishes_fini(&w);
 	survey_fini(&s);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
+#include "arena_grow.h"
 #include "cluster.h"
 #include "command.h"
 #include "http_get.h"
@@ -25,7 +25,8 @@ struct location_rows {
 		char *location;
 		size_t users, mailboxes;
 	} * at;
-	size_t count;
+	size_t count, cap;
+	struct arena *arena;
 };
 
 static struct location_row *row_of_location(struct location_rows *rows, struct bytes location)
@@ -34,8 +35,8 @@ static struct location_row *row_of_location(struct location_rows *rows, struct b
 		if (location_equal(bytes_of(rows->at[i].location), location))
 			return &rows->at[i];
 	}
-	rows->at = must_realloc(rows->at, rows->count + 1, sizeof(*rows->at));
-	rows->at[rows->count] = (struct location_row){ .location = bytes_to_str(location) };
+	rows->at = arena_grow(rows->arena, rows->at, rows->count, &rows->cap, sizeof(*rows->at));
+	rows->at[rows->count] = (struct location_row){ .location = arena_str(rows->arena, location) };
 	return &rows->at[rows->count++];
 }
 
@@ -52,17 +53,12 @@ static void count_at_location(void *arg, struct bytes name, struct bytes locatio
 /* The directory's list does not show a partition without mailboxes. */
 static void add_empty_partitions(struct location_rows *rows, const struct cluster_node *m)
 {
-	struct buffer text = { 0 };
 	json_t *page = m->is_up ? http_get_status_page(m->at.at[SERVICE_ADMIN], STATUS_PAGE_MS) : NULL, *partition;
 	const char *name;
 
-	json_object_foreach (json_object_get(page, "partitions"), name, partition) {
-		buffer_clear(&text);
-		buffer_addf(&text, "%s!%s", m->server, name);
-		(void)row_of_location(rows, buffer_bytes(&text));
-	}
+	json_object_foreach (json_object_get(page, "partitions"), name, partition)
+		(void)row_of_location(rows, bytes_of(arena_printf(rows->arena, "%s!%s", m->server, name)));
 	json_decref(page);
-	buffer_fini(&text);
 }
 
 static int location_order(const void *a, const void *b)
@@ -72,7 +68,7 @@ static int location_order(const void *a, const void *b)
 	return strcmp(x->location, y->location);
 }
 
-static bool list_partitions(const struct config *config, struct printer *out, struct fault *why)
+static bool run_partition_list(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "location", .heading = "PARTITION", .width = -24 },
@@ -80,34 +76,23 @@ static bool list_partitions(const struct config *config, struct printer *out, st
 		{ .key = "mailboxes", .heading = "MAILBOXES", .width = 9 },
 		{ 0 },
 	};
-	struct location_rows rows = { 0 };
+	struct location_rows rows = { .arena = a->arena };
 	struct cluster c;
-	bool ok = cluster_read(config, &c, why) &&
-	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_at_location, &rows, why);
+	bool ok = cluster_read(a->config, &c, why) &&
+	          cluster_command(a->config, "LIST", NULL, 0, LIST_MS, count_at_location, &rows, why);
 
 	for (size_t i = 0; ok && i < c.member_count; i++)
 		add_empty_partitions(&rows, &c.members[i]);
 	if (ok && rows.count > 0)
 		qsort(rows.at, rows.count, sizeof(*rows.at), location_order);
-	printer_list(out, "partitions", columns);
-	for (size_t i = 0; i < rows.count; i++) {
-		if (ok)
-			PRINTER_ROW(out, cell_str(rows.at[i].location), cell_number(rows.at[i].users),
-			            cell_number(rows.at[i].mailboxes));
-		free(rows.at[i].location);
-	}
-	free(rows.at);
+	printer_list(a->out, "partitions", columns);
+	for (size_t i = 0; ok && i < rows.count; i++)
+		PRINTER_ROW(a->out, cell_str(rows.at[i].location), cell_number(rows.at[i].users),
+		            cell_number(rows.at[i].mailboxes));
 	if (ok)
 		cluster_warn_of_awaited(&c, "partitions");
 	cluster_fini(&c);
 	return ok;
-}
-
-static int run_partition_list(const struct args *a)
-{
-	struct fault why;
-
-	return list_partitions(a->config, a->out, &why) ? 0 : command_failed(&why);
 }
 
 /* ---- drain ---- */
@@ -136,7 +121,7 @@ static void wish_off_partition(void *arg, struct bytes name, struct bytes locati
 	free(root);
 }
 
-static bool drain_partition(const struct args *a, struct fault *why)
+static bool run_partition_drain(const struct args *a, struct fault *why)
 {
 	const char *from = a->operands[0], *to = a->operands[1];
 	bool ok = true, is_empty = false;
@@ -161,13 +146,6 @@ static bool drain_partition(const struct args *a, struct fault *why)
 	if (ok)
 		printer_field(a->out, "moved", cell_number(moved));
 	return ok && kept_mail_evacuate(a->config, from, to, a->out, why);
-}
-
-static int run_partition_drain(const struct args *a)
-{
-	struct fault why;
-
-	return drain_partition(a, &why) ? 0 : command_failed(&why);
 }
 
 /* clang-format off */

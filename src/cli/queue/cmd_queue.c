@@ -298,7 +298,7 @@ const struct cli_command roost_queue = {
 	.options = OPTIONS(OPTION_QUEUE_LIMIT, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_filters,
-	.run = run_queue_list,
+	.run_with_status = run_queue_list,
 };
 
 const struct cli_command roost_queue_list = {
@@ -310,7 +310,7 @@ const struct cli_command roost_queue_list = {
 	.options = OPTIONS(OPTION_QUEUE_LIMIT, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_filters,
-	.run = run_queue_list,
+	.run_with_status = run_queue_list,
 };
 
 const struct cli_command roost_queue_retry = {
@@ -323,7 +323,7 @@ const struct cli_command roost_queue_retry = {
 	.options = OPTIONS(OPTION_ALL_QUEUED, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_change,
-	.run = run_queue_retry,
+	.run_with_status = run_queue_retry,
 };
 
 const struct cli_command roost_queue_hold = {
@@ -335,7 +335,7 @@ const struct cli_command roost_queue_hold = {
 	.options = OPTIONS(OPTION_ALL_QUEUED, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_change,
-	.run = run_queue_hold,
+	.run_with_status = run_queue_hold,
 };
 
 const struct cli_command roost_queue_release = {
@@ -347,7 +347,7 @@ const struct cli_command roost_queue_release = {
 	.options = OPTIONS(OPTION_ALL_QUEUED, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_change,
-	.run = run_queue_release,
+	.run_with_status = run_queue_release,
 };
 
 const struct cli_command roost_queue_delete = {
@@ -362,6 +362,6 @@ const struct cli_command roost_queue_delete = {
 		QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_deletion,
-	.run = run_queue_delete,
+	.run_with_status = run_queue_delete,
 };
 /* clang-format on */

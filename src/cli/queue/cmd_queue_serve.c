@@ -124,24 +124,22 @@ static bool accept_queue_connection(int listener, const char *unit, size_t proce
 	return pid > 0;
 }
 
-static int run_queue_service(const struct args *a)
+static bool run_queue_service(const struct args *a, struct fault *why)
 {
 	const char *unit = args_text(a, "--unit");
 	size_t processes = 0;
-	struct fault why;
-	const int listener = (unit != NULL ? local_listen_for_all(a->operands[0], &why)
-	                                   : local_listen(a->operands[0], SOCK_STREAM, &why));
+	const int listener = (unit != NULL ? local_listen_for_all(a->operands[0], why)
+	                                   : local_listen(a->operands[0], SOCK_STREAM, why));
 
 	if (listener < 0)
-		return command_failed(&why);
+		return false;
 	(void)signal(SIGPIPE, SIG_IGN);
 	while (poll(&(struct pollfd){ .fd = listener, .events = POLLIN }, 1, QUEUE_REAP_MS) >= 0 || errno == EINTR) {
 		while (processes > 0 && waitpid(-1, NULL, WNOHANG) > 0)
 			processes--;
 		processes += accept_queue_connection(listener, unit, processes);
 	}
-	(void)fault_errno(&why, FAULT_OPERATOR, errno, "%s", a->operands[0]);
-	return command_failed(&why);
+	return fault_errno(why, FAULT_OPERATOR, errno, "%s", a->operands[0]);
 }
 
 /* clang-format off */

@@ -137,6 +137,22 @@ struct registry_remote *registry_remote_open(const struct config *config, bool *
 	return open_registry(directory_link_shared(), config, true, is_old_r, why);
 }
 
+static void close_registry_of_arena(void *arg)
+{
+	struct registry_remote *r = arg;
+
+	registry_remote_close(&r);
+}
+
+struct registry_remote *registry_remote_open_in(struct arena *a, const struct config *config, bool *is_old_r,
+                                                struct fault *why)
+{
+	struct registry_remote *r = registry_remote_open(config, is_old_r, why);
+
+	arena_on_free(a, close_registry_of_arena, r);
+	return r;
+}
+
 struct registry_remote *registry_remote_open_separate(const struct config *config, struct fault *why)
 {
 	return open_registry(directory_link_new(NULL), config, true, NULL, why);

@@ -4,6 +4,7 @@
 #define ROOST_CLI_REGISTRY_REMOTE_H
 
 #include "account.h"
+#include "arena.h"
 #include "config.h"
 #include "registry_txn.h"
 
@@ -12,7 +13,10 @@ struct registry_remote;
 /* Connect. NULL with WHY: the directory cannot be reached, or the cluster keeps no accounts yet because some daemons
  * are of an earlier release. *IS_OLD_R, which may be NULL, is true only in the second case. */
 struct registry_remote *registry_remote_open(const struct config *config, bool *is_old_r, struct fault *why);
-/* The same on a link of its own, which the long calls of other threads cannot delay. */
+/* The same for a handle that arena_fini(A) closes. */
+struct registry_remote *registry_remote_open_in(struct arena *a, const struct config *config, bool *is_old_r,
+                                                struct fault *why);
+/* Like registry_remote_open(), on a link of its own, which the long calls of other threads cannot delay. */
 struct registry_remote *registry_remote_open_separate(const struct config *config, struct fault *why);
 /* If there were updates, first wait for the daemons (confirmation.h). Sets *R to NULL; NULL is allowed. */
 void registry_remote_close(struct registry_remote **r);

@@ -15,20 +15,17 @@ static bool write_confirmed_time(void *arg, struct registry_txn *t, struct fault
 	return true;
 }
 
-static int run_clock_confirm(const struct args *a)
+static bool run_clock_confirm(const struct args *a, struct fault *why)
 {
 	char now[UTC_TEXT];
-	struct fault why;
 
 	utc_text(clock_wall_s(), UTC_READABLE, now);
-	if (!args_has(a, "--yes")) {
-		(void)fault_set(&why, FAULT_CLIENT, "this host's clock shows %s; if that is correct, add --yes", now);
-		return command_failed(&why);
-	}
-	if (!registry_remote_once(a->config, write_confirmed_time, NULL, &why))
-		return command_failed(&why);
+	if (!args_has(a, "--yes"))
+		return fault_set(why, FAULT_CLIENT, "this host's clock shows %s; if that is correct, add --yes", now);
+	if (!registry_remote_once(a->config, write_confirmed_time, NULL, why))
+		return false;
 	(void)printf("confirmed %s; expiry continues on the running members whose clocks show this time\n", now);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

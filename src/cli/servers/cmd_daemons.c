@@ -116,7 +116,7 @@ const struct cli_command roost_backend = {
 	           "roost backend -C /etc/roost/backend-backenda1.conf",
 	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_backend,
+	.run_with_status = run_backend,
 };
 
 const struct cli_command roost_frontend = {
@@ -134,7 +134,7 @@ const struct cli_command roost_frontend = {
 	           "roost frontend -C /etc/roost/frontend.conf",
 	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_frontend,
+	.run_with_status = run_frontend,
 };
 
 const struct cli_command roost_mupdate = {
@@ -147,7 +147,7 @@ const struct cli_command roost_mupdate = {
 	           "roost mupdate -C /etc/roost/mupdate.conf",
 	.manual = "cluster.md reference/mupdate.md",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_mupdate,
+	.run_with_status = run_mupdate,
 };
 
 const struct cli_command roost_mupdate_export = {
@@ -156,7 +156,7 @@ const struct cli_command roost_mupdate_export = {
 	.description = "Prints all records of the directory in the format that `roost mupdate import` reads.",
 	.example = "roost mupdate export > directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_mupdate_export,
+	.run_with_status = run_mupdate_export,
 };
 
 const struct cli_command roost_mupdate_import = {
@@ -166,7 +166,7 @@ const struct cli_command roost_mupdate_import = {
 	               "mupdate server must be stopped.",
 	.example = "roost mupdate import < directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_mupdate_import,
+	.run_with_status = run_mupdate_import,
 };
 
 const struct cli_command roost_mupdate_convert = {
@@ -177,7 +177,7 @@ const struct cli_command roost_mupdate_convert = {
 	               "lets etcd take over. If it is interrupted, run it again.",
 	.example = "roost mupdate convert",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_mupdate_convert,
+	.run_with_status = run_mupdate_convert,
 };
 
 const struct cli_command roost_mupdate_etcd = {
@@ -189,6 +189,6 @@ const struct cli_command roost_mupdate_etcd = {
 	.example = "systemctl enable --now roost-etcd\n"
 	           "roost mupdate etcd -C /etc/roost/mupdate.conf",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run = run_mupdate_etcd,
+	.run_with_status = run_mupdate_etcd,
 };
 /* clang-format on */

@@ -32,14 +32,13 @@ static bool wait_serving(const struct cluster *c, const struct cluster_server *s
 	return true;
 }
 
-static int print_master(const struct args *a, const char *before, bool is_forced, uint64_t began_ms)
+static bool print_master(const struct args *a, const char *before, bool is_forced, uint64_t began_ms, struct fault *why)
 {
 	struct cluster c;
-	struct fault why;
 	const struct cluster_server *s;
 
-	if (!cluster_read(a->config, &c, &why))
-		return command_failed(&why);
+	if (!cluster_read(a->config, &c, why))
+		return false;
 	s = cluster_server(&c, bytes_of(a->operands[0]));
 	if (s != NULL) {
 		if (!wait_serving(&c, s))
@@ -59,46 +58,37 @@ static int print_master(const struct args *a, const char *before, bool is_forced
 		printer_text(a->out, "%s: %s is the master now (epoch %llu); it took %llu ms\n", s->name, s->master,
 		             (unsigned long long)s->epoch, (unsigned long long)(clock_mono_ms() - began_ms));
 	cluster_fini(&c);
-	return 0;
+	return true;
 }
 
-static int hand_over_to(const struct args *a, const char *member, bool is_forced)
+static bool hand_over_to(const struct args *a, const char *member, bool is_forced, struct fault *why)
 {
 	struct bytes args[] = { bytes_of(a->operands[0]), bytes_of(member) };
 	struct cluster c;
-	struct fault why;
 	const struct cluster_server *s;
 	char *before;
 	uint64_t began;
-	int status;
 
-	if (!cluster_read_for_server(a->config, args[0], &c, &s, &why))
-		return command_failed(&why);
-	if (s == NULL) {
-		(void)fault_set(&why, FAULT_CLIENT, "there is no server %s; `roost status` lists the servers",
-		                a->operands[0]);
-		cluster_fini(&c);
-		return command_failed(&why);
-	}
-	before = bytes_to_str(bytes_of(s->master));
+	if (!cluster_read_for_server(a->config, args[0], &c, &s, why))
+		return false;
+	before = s != NULL ? arena_str(a->arena, bytes_of(s->master)) : NULL;
 	cluster_fini(&c);
+	if (before == NULL)
+		return fault_set(why, FAULT_CLIENT, "there is no server %s; `roost status` lists the servers",
+		                 a->operands[0]);
 	began = clock_mono_ms();
-	if (cluster_command(a->config, is_forced ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, &why))
-		status = print_master(a, before, is_forced, began);
-	else
-		status = command_failed(&why);
-	free(before);
-	return status;
+	return cluster_command(a->config, is_forced ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, why) &&
+	       print_master(a, before, is_forced, began, why);
 }
 
-static int run_promote(const struct args *a)
+static bool run_promote(const struct args *a, struct fault *why)
 {
-	return hand_over_to(a, a->operands[1], args_has(a, "--yes"));
+	return hand_over_to(a, a->operands[1], args_has(a, "--yes"), why);
 }
 
-static int run_failover(const struct args *a)
+static bool run_failover(const struct args *a, struct fault *why)
 {
-	return hand_over_to(a, "", false);
+	return hand_over_to(a, "", false, why);
 }
 
 /* clang-format off */

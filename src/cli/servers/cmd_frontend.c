@@ -14,16 +14,15 @@ static bool forget_mx_record(void *name, struct registry_txn *t, struct fault *w
 	return true;
 }
 
-static int run_frontend_forget(const struct args *a)
+static bool run_frontend_forget(const struct args *a, struct fault *why)
 {
 	struct bytes name = bytes_of(a->operands[0]);
-	struct fault why;
 
-	if (!cluster_command(a->config, "XFORGET", &name, 1, FORGET_MS, NULL, NULL, &why))
-		return command_failed(&why);
-	(void)registry_remote_note(a->config, forget_mx_record, &name, &why);
+	if (!cluster_command(a->config, "XFORGET", &name, 1, FORGET_MS, NULL, NULL, why))
+		return false;
+	(void)registry_remote_note(a->config, forget_mx_record, &name, why);
 	(void)printf("the frontend %s is forgotten\n", a->operands[0]);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

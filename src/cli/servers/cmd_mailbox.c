@@ -30,15 +30,12 @@ static void print_record(void *arg, struct bytes name, struct bytes location, bo
 	printer_text(out, "%.*s\t%.*s\t%s\t%.*s\n", BYTES_FMT(name), BYTES_FMT(location), state, BYTES_FMT(acl));
 }
 
-static int list_mailboxes(const struct args *a)
+static bool list_mailboxes(const struct args *a, struct fault *why)
 {
 	struct bytes args[1] = { a->count > 0 ? bytes_of(a->operands[0]) : BYTES_NONE };
-	struct fault why;
 
 	printer_list(a->out, "mailboxes", record_columns);
-	if (!cluster_command(a->config, "LIST", args, a->count, LIST_MS, print_record, a->out, &why))
-		return command_failed(&why);
-	return 0;
+	return cluster_command(a->config, "LIST", args, a->count, LIST_MS, print_record, a->out, why);
 }
 
 /* The same for a mailbox of a user whose name is written with capitals. */
@@ -57,22 +54,20 @@ static bool find_canonical(const struct config *config, struct bytes name, struc
 	return ok;
 }
 
-static int find_mailbox_server(const struct args *a)
+static bool find_mailbox_server(const struct args *a, struct fault *why)
 {
 	struct bytes args[1] = { bytes_of(a->operands[0]) };
-	struct fault why;
 
 	printer_list(a->out, "mailboxes", record_columns);
-	if (!cluster_command(a->config, "FIND", args, 1, LIST_MS, print_record, a->out, &why))
-		return command_failed(&why);
-	if (a->out->rows == 0 && !find_canonical(a->config, args[0], a->out, &why))
-		return command_failed(&why);
+	if (!cluster_command(a->config, "FIND", args, 1, LIST_MS, print_record, a->out, why))
+		return false;
+	if (a->out->rows == 0 && !find_canonical(a->config, args[0], a->out, why))
+		return false;
 	if (a->out->rows > 0)
-		return 0;
-	(void)fault_set(&why, FAULT_CLIENT,
-	                "the directory has no mailbox %s (use the internal name, such as user.fred.Sent)",
-	                a->operands[0]);
-	return command_failed(&why);
+		return true;
+	return fault_set(why, FAULT_CLIENT,
+	                 "the directory has no mailbox %s (use the internal name, such as user.fred.Sent)",
+	                 a->operands[0]);
 }
 
 static char *record_text(struct bytes location, bool is_active, struct bytes acl)
@@ -219,37 +214,32 @@ static bool check_against(const struct config *config, const char *server, const
 	                        c.differences));
 }
 
-static int check_mailboxes(const struct args *a)
+static bool check_mailboxes(const struct args *a, struct fault *why)
 {
 	const char *server = config_string(a->config, "servername"), *name, *dir;
 	struct chosen_partitions p;
-	struct fault why;
 
-	if (server == NULL || !config_family(a->config, "partition-", 0, &name, &dir)) {
-		(void)config_fault(a->config, "servername", &why,
-		                   "is missing; use the configuration of the backend to check with -C");
-		return command_failed(&why);
-	}
+	if (server == NULL || !config_family(a->config, "partition-", 0, &name, &dir))
+		return config_fault(a->config, "servername", why,
+		                    "is missing; use the configuration of the backend to check with -C");
 	differences_begin(a->out);
-	if (!chosen_partitions_read(a->config, NULL, &p, &why) ||
-	    !check_against(a->config, server, &p.all, a->out, &why))
-		return command_failed(&why);
+	if (!chosen_partitions_read(a->config, NULL, &p, why) || !check_against(a->config, server, &p.all, a->out, why))
+		return false;
 	printer_text(a->out, "no difference\n");
-	return 0;
+	return true;
 }
 
 /* What SERVER has yet to tell a directory that was lost is not waited for. */
-static int give_up(const struct args *a)
+static bool give_up(const struct args *a, struct fault *why)
 {
 	const struct bytes server = bytes_of(a->operands[0]);
-	struct fault why;
 
-	if (!cluster_command(a->config, "XTOLD", &server, 1, ASK_MS, NULL, NULL, &why))
-		return command_failed(&why);
+	if (!cluster_command(a->config, "XTOLD", &server, 1, ASK_MS, NULL, NULL, why))
+		return false;
 	(void)printf("no longer waiting for %s: any of its mailboxes that are not in the directory now count "
 	             "as nonexistent\n",
 	             a->operands[0]);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

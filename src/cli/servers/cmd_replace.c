@@ -50,7 +50,7 @@ static bool check_replacement(struct replacement *r, const struct cluster *c, st
 	return true;
 }
 
-static bool replace(const struct args *a, struct fault *why)
+static bool run_replace(const struct args *a, struct fault *why)
 {
 	struct replacement r = { config_string(a->config, "servername"),
 		                 config_string(a->config, "member"),
@@ -86,13 +86,6 @@ static bool replace(const struct args *a, struct fault *why)
 			             i + 1 < p.end ? "" : " Start the member: `roost status` shows its progress.");
 	}
 	return ok;
-}
-
-static int run_replace(const struct args *a)
-{
-	struct fault why;
-
-	return replace(a, &why) ? 0 : command_failed(&why);
 }
 
 /* clang-format off */

@@ -93,7 +93,7 @@ static bool resync_partition(struct resync *r, const char *dir, bool is_last, st
 	return true;
 }
 
-static bool resync_chosen(const struct args *a, struct fault *why)
+static bool run_resync(const struct args *a, struct fault *why)
 {
 	struct resync r = { a->config, config_string(a->config, "servername"), config_string(a->config, "member"),
 		            args_has(a, "--yes"), NULL };
@@ -112,13 +112,6 @@ static bool resync_chosen(const struct args *a, struct fault *why)
 	}
 	free(r.master);
 	return ok;
-}
-
-static int run_resync(const struct args *a)
-{
-	struct fault why;
-
-	return resync_chosen(a, &why) ? 0 : command_failed(&why);
 }
 
 /* clang-format off */

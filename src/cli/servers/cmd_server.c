@@ -17,7 +17,7 @@
 struct mailboxes {
 	struct bytes server;
 	uint64_t epoch; /* the server's last one */
-	struct arena arena;
+	struct arena *arena;
 	struct bytes *names;
 	size_t count, cap;
 };
@@ -26,8 +26,8 @@ static void keep_name(void *arg, struct bytes name, struct bytes location, bool 
 {
 	struct mailboxes *m = arg;
 
-	m->names = arena_grow(&m->arena, m->names, m->count, &m->cap, sizeof(*m->names));
-	m->names[m->count++] = arena_copy(&m->arena, name);
+	m->names = arena_grow(m->arena, m->names, m->count, &m->cap, sizeof(*m->names));
+	m->names[m->count++] = arena_copy(m->arena, name);
 }
 
 /* A server that lives would tell the directory of its mailboxes again. */
@@ -71,40 +71,32 @@ static bool mark_forgotten(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static bool forget(const struct args *a, struct mailboxes *m, struct fault *why)
+static bool run_server_forget(const struct args *a, struct fault *why)
 {
-	if (!is_lost(a->config, m->server, &m->epoch, why) ||
-	    !cluster_list_server(a->config, m->server, LIST_MS, keep_name, m, why))
+	struct mailboxes m = { .server = bytes_of(a->operands[0]), .arena = a->arena };
+
+	if (!is_lost(a->config, m.server, &m.epoch, why) ||
+	    !cluster_list_server(a->config, m.server, LIST_MS, keep_name, &m, why))
 		return false;
 	if (!args_has(a, "--yes")) {
-		print_forgotten(a, m);
-		printer_text(a->out, "%zu mailboxes of %s would be forgotten; add --yes to do so\n", m->count,
+		print_forgotten(a, &m);
+		printer_text(a->out, "%zu mailboxes of %s would be forgotten; add --yes to do so\n", m.count,
 		             a->operands[0]);
 		return true;
 	}
-	if (m->count > 0 && !cluster_command_each(a->config, "DELETE", m->names, m->count, ASK_MS, why))
+	if (m.count > 0 && !cluster_command_each(a->config, "DELETE", m.names, m.count, ASK_MS, why))
 		return false;
 	/* What it has yet to tell is not waited for. */
-	if (!registry_remote_try(a->config, mark_forgotten, m, why) ||
-	    !cluster_command(a->config, "XTOLD", &m->server, 1, ASK_MS, NULL, NULL, why) ||
-	    !domains_forget_server(a->config, m->server, why))
+	if (!registry_remote_try(a->config, mark_forgotten, &m, why) ||
+	    !cluster_command(a->config, "XTOLD", &m.server, 1, ASK_MS, NULL, NULL, why) ||
+	    !domains_forget_server(a->config, m.server, why))
 		return false;
-	site_naming_forget_server(a->config, m->server);
-	print_forgotten(a, m);
-	printer_text(a->out, "%zu mailboxes of %s are forgotten\n", m->count, a->operands[0]);
-	if (m->count > 0)
+	site_naming_forget_server(a->config, m.server);
+	print_forgotten(a, &m);
+	printer_text(a->out, "%zu mailboxes of %s are forgotten\n", m.count, a->operands[0]);
+	if (m.count > 0)
 		(void)fputs("Mail for their users is deferred; see `roost user missing`.\n", stderr);
 	return true;
-}
-
-static int run_server_forget(const struct args *a)
-{
-	struct mailboxes m = { .server = bytes_of(a->operands[0]) };
-	struct fault why;
-	const bool ok = forget(a, &m, &why);
-
-	arena_fini(&m.arena);
-	return ok ? 0 : command_failed(&why);
 }
 
 /* clang-format off */

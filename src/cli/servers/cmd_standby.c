@@ -32,7 +32,7 @@ struct standby_run {
 	struct map by_name;         /* of LIST, as Cyrus calls them */
 	struct old_record *records; /* of other servers, in LIST's arena */
 	struct imap_client *asker;
-	struct fault why;
+	struct fault *why;
 };
 
 static bool gather_standbys(struct standby_run *s, const char *only)
@@ -45,10 +45,10 @@ static bool gather_standbys(struct standby_run *s, const char *only)
 		if (master == NULL || (only != NULL && !bytes_equal_nocase_str(bytes_of(only), master->server)))
 			continue;
 		asked++;
-		if (!standby_list_read(&s->list, s->config, master, s->top, &s->why))
+		if (!standby_list_read(&s->list, s->config, master, s->top, s->why))
 			return false;
 	}
-	return asked > 0 || fault_set(&s->why, FAULT_TRANSIENT, "no matching server has a master");
+	return asked > 0 || fault_set(s->why, FAULT_TRANSIENT, "no matching server has a master");
 }
 
 static int compare_standbys(const void *a, const void *b)
@@ -89,14 +89,14 @@ static bool reach_standby_server(struct standby_run *s)
 	const struct standby_list *l = &s->list;
 
 	if (l->count == 0)
-		return fault_set(&s->why, FAULT_CLIENT, "there is no standby copy of %.*s", BYTES_FMT(s->top));
+		return fault_set(s->why, FAULT_CLIENT, "there is no standby copy of %.*s", BYTES_FMT(s->top));
 	for (size_t i = 0; i < l->count; i++) {
 		if (l->at[i].master != l->at[0].master)
-			return fault_set(&s->why, FAULT_CLIENT, "%s and %s have a copy: name the server",
+			return fault_set(s->why, FAULT_CLIENT, "%s and %s have a copy: name the server",
 			                 l->at[0].master->server, l->at[i].master->server);
 		(void)map_put(&s->by_name, l->at[i].cyrus_name, &l->at[i]);
 	}
-	s->asker = imap_admin_open(s->config, &l->at[0].master->at, NULL, &s->why);
+	s->asker = imap_admin_open(s->config, &l->at[0].master->at, NULL, s->why);
 	return s->asker != NULL;
 }
 
@@ -106,7 +106,7 @@ static bool ask_about_standby(struct standby_run *s, const char *words, struct b
 	bool ok;
 
 	csync_put_text(&(struct csync_writer){ .out = &command }, words, name);
-	ok = imap_client_run(s->asker, buffer_bytes(&command), NULL, NULL, &s->why);
+	ok = imap_client_run(s->asker, buffer_bytes(&command), NULL, NULL, s->why);
 	buffer_fini(&command);
 	return ok;
 }
@@ -131,10 +131,10 @@ static bool check_old_record(struct standby_run *s, const struct old_record *r)
 	const struct cluster_node *master = standby_master(&s->cluster, location_of(r->location).server);
 
 	if (master != NULL)
-		return fault_set(&s->why, FAULT_CLIENT, "%.*s is on %s, which is a Roost server", BYTES_FMT(r->name),
+		return fault_set(s->why, FAULT_CLIENT, "%.*s is on %s, which is a Roost server", BYTES_FMT(r->name),
 		                 master->server);
 	return map_get(&s->by_name, r->name) != NULL || bytes_equal_str(bytes_from(r->name, s->top.n), ".#sieve") ||
-	       fault_set(&s->why, FAULT_CLIENT, "%.*s has not been sent; run sync_client again", BYTES_FMT(r->name));
+	       fault_set(s->why, FAULT_CLIENT, "%.*s has not been sent; run sync_client again", BYTES_FMT(r->name));
 }
 
 static bool confirm_adoption(struct standby_run *s)
@@ -143,19 +143,19 @@ static bool confirm_adoption(struct standby_run *s)
 	bool ok;
 
 	differences_begin(s->out);
-	ok = visibility_check(&v, s->config, &s->why);
+	ok = visibility_check(&v, s->config, s->why);
 	visibility_fini(&v);
 	return ok && (v.problems == 0 ||
-	              fault_set(&s->why, FAULT_TRANSIENT, "%.*s is not completely visible", BYTES_FMT(s->top)));
+	              fault_set(s->why, FAULT_TRANSIENT, "%.*s is not completely visible", BYTES_FMT(s->top)));
 }
 
 static bool adopt_standbys(struct standby_run *s)
 {
-	bool ok = cluster_command(s->config, "LIST", NULL, 0, STANDBY_DIRECTORY_MS, note_old_record, s, &s->why);
+	bool ok = cluster_command(s->config, "LIST", NULL, 0, STANDBY_DIRECTORY_MS, note_old_record, s, s->why);
 
 	for (size_t i = 0; ok && i < s->list.count; i++)
 		ok = s->list.at[i].is_complete ||
-		     fault_set(&s->why, FAULT_CLIENT, "%.*s is incomplete; run sync_client again",
+		     fault_set(s->why, FAULT_CLIENT, "%.*s is incomplete; run sync_client again",
 		               BYTES_FMT(s->list.at[i].name));
 	for (const struct old_record *r = s->records; ok && r != NULL; r = r->next)
 		ok = check_old_record(s, r);
@@ -164,7 +164,7 @@ static bool adopt_standbys(struct standby_run *s)
 		return false;
 	for (const struct old_record *r = s->records; ok && r != NULL; r = r->next)
 		ok = !r->is_active || cluster_command(s->config, "DEACTIVATE", (struct bytes[]){ r->name, r->location },
-		                                      2, STANDBY_DIRECTORY_MS, NULL, NULL, &s->why);
+		                                      2, STANDBY_DIRECTORY_MS, NULL, NULL, s->why);
 	for (size_t i = 0; ok && i < s->list.count; i++)
 		ok = ask_about_standby(s, "SYNCAPPLY XADOPT", s->list.at[i].name);
 	for (const struct old_record *r = s->records; ok && r != NULL; r = r->next)
@@ -172,7 +172,7 @@ static bool adopt_standbys(struct standby_run *s)
 	ok = ok && confirm_adoption(s);
 	if (ok)
 		(void)printf("%.*s is on %s\n", BYTES_FMT(s->top), s->list.at[0].master->server);
-	return ok || fault_context(&s->why, "mail may be deferred until you repeat this command");
+	return ok || fault_context(s->why, "mail may be deferred until you repeat this command");
 }
 
 static bool drop_standbys(struct standby_run *s)
@@ -187,14 +187,14 @@ static bool drop_standbys(struct standby_run *s)
 }
 
 /* Without ACT they are listed. */
-static int run_standby(const struct args *a, struct bytes top, bool (*act)(struct standby_run *s))
+static bool run_standby(const struct args *a, struct bytes top, bool (*act)(struct standby_run *s), struct fault *why)
 {
 	const size_t server_at = act == NULL ? 0 : 1;
-	struct standby_run s = { .config = a->config, .out = a->out, .top = top };
+	struct standby_run s = { .config = a->config, .out = a->out, .top = top, .why = why };
 	bool ok;
 
-	if (!cluster_read(a->config, &s.cluster, &s.why))
-		return command_failed(&s.why);
+	if (!cluster_read(a->config, &s.cluster, why))
+		return false;
 	ok = gather_standbys(&s, a->operands[server_at]);
 	if (s.list.count > 0)
 		qsort(s.list.at, s.list.count, sizeof(*s.list.at), compare_standbys);
@@ -206,7 +206,7 @@ static int run_standby(const struct args *a, struct bytes top, bool (*act)(struc
 	map_fini(&s.by_name);
 	arena_fini(&s.list.arena);
 	cluster_fini(&s.cluster);
-	return ok ? 0 : command_failed(&s.why);
+	return ok;
 }
 
 static bool check_standby_name(const struct args *a, struct fault *why)
@@ -214,31 +214,26 @@ static bool check_standby_name(const struct args *a, struct fault *why)
 	return a->operands[0][0] != '\0' || fault_set(why, FAULT_CLIENT, "NAME must not be empty");
 }
 
-static int run_standby_list(const struct args *a)
+static bool run_standby_list(const struct args *a, struct fault *why)
 {
-	return run_standby(a, BYTES_NONE, NULL);
+	return run_standby(a, BYTES_NONE, NULL, why);
 }
 
-static int run_standby_adopt(const struct args *a)
+static bool run_standby_adopt(const struct args *a, struct fault *why)
 {
-	return run_standby(a, bytes_of(a->operands[0]), adopt_standbys);
+	return run_standby(a, bytes_of(a->operands[0]), adopt_standbys, why);
 }
 
-static int run_standby_drop(const struct args *a)
+static bool run_standby_drop(const struct args *a, struct fault *why)
 {
-	return run_standby(a, bytes_of(a->operands[0]), drop_standbys);
+	return run_standby(a, bytes_of(a->operands[0]), drop_standbys, why);
 }
 
-static int run_user_adopt(const struct args *a)
+static bool run_user_adopt(const struct args *a, struct fault *why)
 {
 	const struct names names = names_of(a->config, BYTES_NONE, true);
-	struct buffer inbox = { 0 };
-	int status;
 
-	names_inbox(&names, bytes_of(a->operands[0]), &inbox);
-	status = run_standby(a, buffer_bytes(&inbox), adopt_standbys);
-	buffer_fini(&inbox);
-	return status;
+	return run_standby(a, names_inbox_in(a->arena, &names, bytes_of(a->operands[0])), adopt_standbys, why);
 }
 
 /* clang-format off */

@@ -228,7 +228,7 @@ const struct cli_command roost_config_check = {
 		{ .name = "--role", .value = "backend|frontend|mupdate",
 		  .help = "Check the file for this daemon. By default the role is guessed from the keys, if "
 		          "possible." }),
-	.run = run_config_check,
+	.run_with_status = run_config_check,
 };
 
 const struct cli_command roost_config_convert = {
@@ -241,6 +241,6 @@ const struct cli_command roost_config_convert = {
 	.options = OPTIONS(
 		{ .name = "--role", .value = "backend|frontend|mupdate",
 		  .help = "Also check that the file has everything that this daemon needs." }),
-	.run = run_config_convert,
+	.run_with_status = run_config_convert,
 };
 /* clang-format on */

@@ -386,66 +386,61 @@ static bool upgrades_site(const struct args *a)
 	return upgrades;
 }
 
-static int run_setup(const struct args *a)
+static bool run_setup(const struct args *a, struct fault *why)
 {
 	const bool is_dry_run = args_has(a, "--dry-run");
-	struct fault why;
 
-	if (!is_dry_run && upgrades_site(a) && !(set_up(a, true, &why) && site_preview_confirm(&why)))
-		return command_failed(&why);
-	return set_up(a, is_dry_run, &why) ? 0 : command_failed(&why);
+	if (!is_dry_run && upgrades_site(a) && !(set_up(a, true, why) && site_preview_confirm(why)))
+		return false;
+	return set_up(a, is_dry_run, why);
 }
 
-static int run_setup_install(const struct args *a)
+static bool run_setup_install(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true, .conflict = chosen_conflict(a) };
-	struct fault why;
-	const bool ok = setup_install(&s, a->operands[0], &why);
+	const bool ok = setup_install(&s, a->operands[0], why);
 
 	arena_fini(&s.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_setup_invite(const struct args *a)
+static bool run_setup_invite(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true };
-	struct fault why;
 	bool ok;
 
 	s.dir = choose_setup_dir(&s, a, false);
 	s.starts_hosts = strcmp(s.dir, site_dir(&s)) == 0;
-	ok = setup_plan_read(&s, &why) && setup_invite(&s, a->operands[0], &why);
+	ok = setup_plan_read(&s, why) && setup_invite(&s, a->operands[0], why);
 	arena_fini(&s.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_setup_join(const struct args *a)
+static bool run_setup_join(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true,
 		           .conflict = chosen_conflict(a),
 		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		           .is_dry_run = args_has(a, "--dry-run") };
-	struct fault why;
-	const bool ok = setup_can_start(&s, &why) && setup_join(&s, &why);
+	const bool ok = setup_can_start(&s, why) && setup_join(&s, why);
 
 	(void)fflush(stdout);
 	arena_fini(&s.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_setup_renew_due(const struct args *a)
+static bool run_setup_renew_due(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true, .conflict = SETUP_KEEP, .days = SETUP_DAYS };
-	struct fault why;
 	int lock = -1;
 	bool ok;
 
 	s.dir = choose_setup_dir(&s, a, false);
-	ok = (!setup_exists(s.dir) || setup_lock_dir(s.dir, &lock, &why)) && setup_plan_read(&s, &why) &&
-	     setup_renew_due(&s, &why);
+	ok = (!setup_exists(s.dir) || setup_lock_dir(s.dir, &lock, why)) && setup_plan_read(&s, why) &&
+	     setup_renew_due(&s, why);
 	file_close(&lock);
 	arena_fini(&s.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -19,52 +19,38 @@ static const char *letters_of(struct folder_admin *f, acl_rights_t rights)
 	const char *kept;
 
 	acl_rights_write(&letters, rights, false);
-	kept = arena_str(&f->arena, buffer_bytes(&letters));
+	kept = arena_str(f->arena, buffer_bytes(&letters));
 	buffer_fini(&letters);
 	return kept;
 }
 
 struct acl_command {
-	struct folder_admin f;
+	struct folder_admin *f;
 	struct registry_remote *registry;
 	const char *who; /* as it is stored, without the minus of a denial */
 	bool is_known;
 };
 
-static int finish_acl_command(struct acl_command *c, bool ok, const struct fault *why)
-{
-	registry_remote_close(&c->registry);
-	return folder_admin_finish(&c->f, ok, why);
-}
-
-static bool show_acl(struct acl_command *c, struct fault *why)
+static bool run_acl_show(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = { { "identifier", "WHO", -24, false },
 		                                       { "rights", "RIGHTS", -12, true },
 		                                       { "name", "NAME", 0, true },
 		                                       { 0 } };
-	struct printer *out = c->f.args->out;
+	struct folder_admin *f = folder_admin_new(a);
+	struct printer *out = a->out;
 	struct bytes name, who;
 	acl_rights_t rights;
 
-	if (!folder_parse(&c->f, c->f.args->operands[0], &name, why) || !folder_get_acl(&c->f, name, why))
+	if (!folder_parse(f, a->operands[0], &name, why) || !folder_get_acl(f, name, why))
 		return false;
-	printer_field(out, "folder", cell_str(folder_display(&c->f, name)));
+	printer_field(out, "folder", cell_str(folder_display(f, name)));
 	printer_list(out, "acl", columns);
-	for (struct bytes rest = buffer_bytes(&c->f.acl); acl_next(&rest, &who, &rights);)
-		PRINTER_ROW(out, cell_text(who), cell_str(letters_of(&c->f, rights)),
-		            cell_str(acl_word_of_rights(rights)));
-	if (c->f.acl.n == 0)
-		printer_text(out, "nobody has rights in %s\n", folder_display(&c->f, name));
+	for (struct bytes rest = buffer_bytes(&f->acl); acl_next(&rest, &who, &rights);)
+		PRINTER_ROW(out, cell_text(who), cell_str(letters_of(f, rights)), cell_str(acl_word_of_rights(rights)));
+	if (f->acl.n == 0)
+		printer_text(out, "nobody has rights in %s\n", folder_display(f, name));
 	return true;
-}
-
-static int run_acl_show(const struct args *a)
-{
-	struct acl_command c = { .f.args = a };
-	struct fault why;
-
-	return finish_acl_command(&c, show_acl(&c, &why), &why);
 }
 
 /* ---- set and remove ---- */
@@ -108,7 +94,7 @@ static bool is_group(const char *who)
 static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct acl_command *c = arg;
-	const struct config *config = c->f.args->config;
+	const struct config *config = c->f->args->config;
 	struct account account;
 
 	if (is_group(c->who)) {
@@ -116,7 +102,7 @@ static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *
 
 		c->is_known = registry_get(t, GROUP_RECORDS, name) != NULL;
 	} else if (account_by_name(t, config, bytes_of(c->who), &account)) {
-		c->who = arena_str(&c->f.arena, bytes_of(account.name));
+		c->who = arena_str(c->f->arena, bytes_of(account.name));
 		c->is_known = true;
 	} else {
 		return registry_remote_find_inbox(c->registry, config, bytes_of(c->who), &c->is_known, why);
@@ -127,14 +113,14 @@ static bool look_up_identifier(void *arg, struct registry_txn *t, struct fault *
 /* A group may come from another source, which only the backend knows. Without accounts nothing can be checked. */
 static bool check_identifier(struct acl_command *c, struct fault *why)
 {
-	const struct args *a = c->f.args;
+	const struct args *a = c->f->args;
 	bool is_old;
 
 	if (strcmp(c->who, "anyone") == 0) {
 		c->is_known = true;
 		return true;
 	}
-	c->registry = registry_remote_open(a->config, &is_old, why);
+	c->registry = registry_remote_open_in(a->arena, a->config, &is_old, why);
 	if (c->registry == NULL)
 		return is_old;
 	return registry_remote_run(c->registry, look_up_identifier, c, why) &&
@@ -146,7 +132,7 @@ static bool check_identifier(struct acl_command *c, struct fault *why)
 /* Users see only the folders of their own domain. */
 static bool check_same_domain(struct acl_command *c, struct bytes folder, struct fault *why)
 {
-	const struct args *a = c->f.args;
+	const struct args *a = c->f->args;
 	const struct names names = names_of(a->config, bytes_of(c->who), false);
 
 	if (!names.virt || user_name_is_acl_keyword(names.user) || args_has(a, "--force") ||
@@ -154,34 +140,34 @@ static bool check_same_domain(struct acl_command *c, struct bytes folder, struct
 		return true;
 	return fault_set(why, FAULT_CLIENT,
 	                 "%s cannot see %s, which is in another domain; %s--force sets the rights anyway", c->who,
-	                 folder_display(&c->f, folder),
+	                 folder_display(c->f, folder),
 	                 strchr(c->who, '@') == NULL ? "write the user as NAME@DOMAIN, or " : "");
 }
 
 /* Sets c->who, and *SIGN_R to the prefix of the entry. */
 static bool parse_identifier(struct acl_command *c, const char **sign_r, struct fault *why)
 {
-	const char *typed = c->f.args->operands[1];
+	const char *typed = c->f->args->operands[1];
 	struct buffer spelled = { 0 };
 	bool ok = true;
 
 	c->who = typed + (typed[0] == '-');
-	if (!is_group(c->who) && !bytes_is_ascii(user_name_domain(c->f.args->config, bytes_of(c->who)))) {
-		ok = cluster_spell_user(c->f.args->config, bytes_of(c->who), &spelled, why);
-		c->who = arena_str(&c->f.arena, buffer_bytes(&spelled));
+	if (!is_group(c->who) && !bytes_is_ascii(user_name_domain(c->f->args->config, bytes_of(c->who)))) {
+		ok = cluster_spell_user(c->f->args->config, bytes_of(c->who), &spelled, why);
+		c->who = arena_str(c->f->arena, buffer_bytes(&spelled));
 	}
 	buffer_fini(&spelled);
-	*sign_r = typed[0] == '-' || args_has(c->f.args, "--deny") ? "-" : "";
+	*sign_r = typed[0] == '-' || args_has(c->f->args, "--deny") ? "-" : "";
 	return ok;
 }
 
 static bool find_targets(struct acl_command *c, struct folder_list *list_r, struct fault *why)
 {
-	struct folder *only = arena_zalloc(&c->f.arena, sizeof(*only));
+	struct folder *only = arena_zalloc(c->f->arena, sizeof(*only));
 
 	*list_r = (struct folder_list){ .at = only, .count = 1 };
-	return folder_parse(&c->f, c->f.args->operands[0], &only->name, why) &&
-	       (!args_has(c->f.args, "--recursive") || folder_find_tree(&c->f, only->name, list_r, why));
+	return folder_parse(c->f, c->f->args->operands[0], &only->name, why) &&
+	       (!args_has(c->f->args, "--recursive") || folder_find_tree(c->f, only->name, list_r, why));
 }
 
 static const struct table_column change_columns[] = {
@@ -191,11 +177,11 @@ static const struct table_column change_columns[] = {
 static bool change_entry(struct acl_command *c, struct bytes name, const char *identifier, acl_rights_t rights,
                          struct fault *why)
 {
-	struct folder_admin *f = &c->f;
+	struct folder_admin *f = c->f;
 	const char *who = folder_quote(f, bytes_of(identifier)), *letters = letters_of(f, rights);
 
 	if (rights == 0 ? !folder_run(f, "DELETEACL", name, who, why)
-	                : !folder_run(f, "SETACL", name, arena_printf(&f->arena, "%s %s", who, letters), why))
+	                : !folder_run(f, "SETACL", name, arena_printf(f->arena, "%s %s", who, letters), why))
 		return false;
 	PRINTER_ROW(f->args->out, cell_str(folder_display(f, name)), cell_str(identifier), cell_str(letters));
 	if (rights == 0)
@@ -206,66 +192,52 @@ static bool change_entry(struct acl_command *c, struct bytes name, const char *i
 	return true;
 }
 
-static bool set_acl(struct acl_command *c, struct fault *why)
+static bool run_acl_set(const struct args *a, struct fault *why)
 {
+	struct acl_command c = { .f = folder_admin_new(a) };
 	struct folder_list targets;
 	const char *sign;
 	acl_rights_t rights = 0;
 
-	(void)parse_rights(c->f.args->operands[2], &rights);
-	if (!parse_identifier(c, &sign, why) || !find_targets(c, &targets, why) ||
-	    (rights != 0 && (!check_same_domain(c, targets.at->name, why) || !check_identifier(c, why))))
+	(void)parse_rights(a->operands[2], &rights);
+	if (!parse_identifier(&c, &sign, why) || !find_targets(&c, &targets, why) ||
+	    (rights != 0 && (!check_same_domain(&c, targets.at->name, why) || !check_identifier(&c, why))))
 		return false;
-	printer_list(c->f.args->out, "changed", change_columns);
+	printer_list(a->out, "changed", change_columns);
 	for (size_t i = 0; i < targets.count; i++) {
-		if (!change_entry(c, targets.at[i].name, arena_printf(&c->f.arena, "%s%s", sign, c->who), rights, why))
+		if (!change_entry(&c, targets.at[i].name, arena_printf(c.f->arena, "%s%s", sign, c.who), rights, why))
 			return false;
 	}
-	if (!c->is_known && c->registry != NULL && is_group(c->who))
+	if (!c.is_known && c.registry != NULL && is_group(c.who))
 		(void)fprintf(stderr,
 		              "warning: `roost group` does not know %s; it must come from groups_file, the "
 		              "system or LDAP\n",
-		              c->who);
+		              c.who);
 	return true;
 }
 
-static int run_acl_set(const struct args *a)
+static bool run_acl_remove(const struct args *a, struct fault *why)
 {
-	struct acl_command c = { .f.args = a };
-	struct fault why;
-
-	return finish_acl_command(&c, set_acl(&c, &why), &why);
-}
-
-static bool remove_acl(struct acl_command *c, struct fault *why)
-{
+	struct acl_command c = { .f = folder_admin_new(a) };
 	const char *sign, *identifier;
 	struct folder_list targets;
 	bool was_found = false;
 
-	if (!parse_identifier(c, &sign, why) || !find_targets(c, &targets, why))
+	if (!parse_identifier(&c, &sign, why) || !find_targets(&c, &targets, why))
 		return false;
-	identifier = arena_printf(&c->f.arena, "%s%s", sign, c->who);
-	printer_list(c->f.args->out, "changed", change_columns);
+	identifier = arena_printf(c.f->arena, "%s%s", sign, c.who);
+	printer_list(a->out, "changed", change_columns);
 	for (size_t i = 0; i < targets.count; i++) {
-		if (!folder_get_acl(&c->f, targets.at[i].name, why))
+		if (!folder_get_acl(c.f, targets.at[i].name, why))
 			return false;
-		if (acl_get_for(buffer_bytes(&c->f.acl), c->f.args->config, bytes_of(identifier)) == 0)
+		if (acl_get_for(buffer_bytes(&c.f->acl), a->config, bytes_of(identifier)) == 0)
 			continue;
 		was_found = true;
-		if (!change_entry(c, targets.at[i].name, identifier, 0, why))
+		if (!change_entry(&c, targets.at[i].name, identifier, 0, why))
 			return false;
 	}
-	return was_found || fault_set(why, FAULT_CLIENT, "%s has no entry for %s; see `roost acl show`",
-	                              c->f.args->operands[0], identifier);
-}
-
-static int run_acl_remove(const struct args *a)
-{
-	struct acl_command c = { .f.args = a };
-	struct fault why;
-
-	return finish_acl_command(&c, remove_acl(&c, &why), &why);
+	return was_found ||
+	       fault_set(why, FAULT_CLIENT, "%s has no entry for %s; see `roost acl show`", a->operands[0], identifier);
 }
 
 /* clang-format off */

@@ -47,14 +47,14 @@ static bool remove_all_rights(struct folder_admin *f, struct bytes name, struct 
 	acl_rights_t rights;
 	bool ok = folder_get_acl(f, name, why);
 
-	for (rest = arena_copy(&f->arena, buffer_bytes(&f->acl)); ok && acl_next(&rest, &who, &rights);)
+	for (rest = arena_copy(f->arena, buffer_bytes(&f->acl)); ok && acl_next(&rest, &who, &rights);)
 		ok = folder_run(f, "DELETEACL", name, folder_quote(f, who), why);
 	return ok || fault_context(why, "the folder was created, but may not be private");
 }
 
-static bool create_folder(struct folder_admin *f, struct fault *why)
+static bool run_folder_create(const struct args *a, struct fault *why)
 {
-	const struct args *a = f->args;
+	struct folder_admin *f = folder_admin_new(a);
 	const char *rest = a->count > 1 ? folder_quote(f, bytes_of(a->operands[1])) : NULL;
 	struct bytes name;
 	bool is_private;
@@ -63,7 +63,7 @@ static bool create_folder(struct folder_admin *f, struct fault *why)
 		return false;
 	is_private = inbox_above(name).n == 0 && !args_has(a, "--inherit");
 	if (is_private)
-		rest = rest != NULL ? arena_printf(&f->arena, "(XPRIVATE) %s", rest) : "(XPRIVATE)";
+		rest = rest != NULL ? arena_printf(f->arena, "(XPRIVATE) %s", rest) : "(XPRIVATE)";
 	if (!folder_run(f, "CREATE", name, rest, why) || (is_private && !remove_all_rights(f, name, why)))
 		return false;
 	printer_field(a->out, "created", cell_str(folder_display(f, name)));
@@ -72,18 +72,10 @@ static bool create_folder(struct folder_admin *f, struct fault *why)
 	return true;
 }
 
-static int run_folder_create(const struct args *a)
-{
-	struct folder_admin f = { .args = a };
-	struct fault why;
-
-	return folder_admin_finish(&f, create_folder(&f, &why), &why);
-}
-
-static bool delete_folders(struct folder_admin *f, struct fault *why)
+static bool run_folder_delete(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = { { .key = "name" }, { 0 } };
-	const struct args *a = f->args;
+	struct folder_admin *f = folder_admin_new(a);
 	struct folder_aliases aliases;
 	struct folder_list tree;
 	struct bytes root;
@@ -105,17 +97,9 @@ static bool delete_folders(struct folder_admin *f, struct fault *why)
 	return true;
 }
 
-static int run_folder_delete(const struct args *a)
+static bool run_folder_rename(const struct args *a, struct fault *why)
 {
-	struct folder_admin f = { .args = a };
-	struct fault why;
-
-	return folder_admin_finish(&f, delete_folders(&f, &why), &why);
-}
-
-static bool rename_folder(struct folder_admin *f, struct fault *why)
-{
-	const struct args *a = f->args;
+	struct folder_admin *f = folder_admin_new(a);
 	struct folder_aliases aliases;
 	struct bytes from, to;
 
@@ -130,26 +114,18 @@ static bool rename_folder(struct folder_admin *f, struct fault *why)
 	return folder_aliases_follow(f, &aliases, from, to, why);
 }
 
-static int run_folder_rename(const struct args *a)
-{
-	struct folder_admin f = { .args = a };
-	struct fault why;
-
-	return folder_admin_finish(&f, rename_folder(&f, &why), &why);
-}
-
 static bool is_shared(void *arg, struct bytes name, struct bytes acl)
 {
 	(void)arg;
 	return mailbox_is_mail(acl) && inbox_above(name).n == 0;
 }
 
-static bool list_folders(struct folder_admin *f, struct fault *why)
+static bool run_folder_list(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = { { "server", "SERVER", -12, false },
 		                                       { "name", "FOLDER", 0, true },
 		                                       { 0 } };
-	const struct args *a = f->args;
+	struct folder_admin *f = folder_admin_new(a);
 	const char *typed = a->count > 0 ? a->operands[0] : args_has(a, "--user") ? "INBOX" : NULL;
 	struct folder_list list;
 	struct bytes root;
@@ -161,14 +137,6 @@ static bool list_folders(struct folder_admin *f, struct fault *why)
 	for (size_t i = 0; i < list.count; i++)
 		PRINTER_ROW(a->out, cell_text(list.at[i].server), cell_str(folder_display(f, list.at[i].name)));
 	return true;
-}
-
-static int run_folder_list(const struct args *a)
-{
-	struct folder_admin f = { .args = a };
-	struct fault why;
-
-	return folder_admin_finish(&f, list_folders(&f, &why), &why);
 }
 
 /* clang-format off */

@@ -19,7 +19,7 @@ struct group_member {
 };
 
 struct group_command {
-	struct folder_admin f;
+	struct folder_admin *f;
 	struct registry_remote *registry;
 	const char *name;   /* as it is stored */
 	const char *prefix; /* of the records of its members */
@@ -33,14 +33,8 @@ struct group_command {
 
 static bool open_registry(struct group_command *c, struct fault *why)
 {
-	c->registry = registry_remote_open(c->f.args->config, NULL, why);
+	c->registry = registry_remote_open_in(c->f->arena, c->f->args->config, NULL, why);
 	return c->registry != NULL;
-}
-
-static int finish_group_command(struct group_command *c, bool ok, const struct fault *why)
-{
-	registry_remote_close(&c->registry);
-	return folder_admin_finish(&c->f, ok, why);
 }
 
 static struct bytes typed_name(const struct args *a)
@@ -53,12 +47,12 @@ static struct bytes typed_name(const struct args *a)
 /* Sets c->name, and c->prefix if the group exists. */
 static const json_t *find_group(struct group_command *c, struct registry_txn *t, struct fault *why)
 {
-	const struct bytes name = group_name(t, c->f.args->config, typed_name(c->f.args));
+	const struct bytes name = group_name(t, c->f->args->config, typed_name(c->f->args));
 	const json_t *group = registry_get(t, GROUP_RECORDS, name);
 
-	c->name = arena_str(&c->f.arena, name);
+	c->name = arena_str(c->f->arena, name);
 	if (group != NULL)
-		c->prefix = arena_str(&c->f.arena, group_member_name(t, group, ""));
+		c->prefix = arena_str(c->f->arena, group_member_name(t, group, ""));
 	else
 		(void)fault_set(why, FAULT_CLIENT, "there is no group %s", c->name);
 	return group;
@@ -66,13 +60,13 @@ static const json_t *find_group(struct group_command *c, struct registry_txn *t,
 
 static struct bytes member_name(struct group_command *c, const struct group_member *m)
 {
-	return bytes_of(arena_printf(&c->f.arena, "%s%s", c->prefix, m->id));
+	return bytes_of(arena_printf(c->f->arena, "%s%s", c->prefix, m->id));
 }
 
 static struct group_member *add_member(struct group_command *c, struct bytes id)
 {
-	c->members = arena_grow(&c->f.arena, c->members, c->count, &c->cap, sizeof(*c->members));
-	c->members[c->count] = (struct group_member){ .id = arena_str(&c->f.arena, id) };
+	c->members = arena_grow(c->f->arena, c->members, c->count, &c->cap, sizeof(*c->members));
+	c->members[c->count] = (struct group_member){ .id = arena_str(c->f->arena, id) };
 	return &c->members[c->count++];
 }
 
@@ -86,8 +80,8 @@ static bool names_group(void *arg, struct bytes name, struct bytes acl)
 
 	(void)name;
 	while (acl_next(&acl, &who, &rights)) {
-		if (acl_is_group(who) &&
-		    user_name_same(c->f.args->config, bytes_from(who, bytes_find(who, ':') + 1), typed_name(c->f.args)))
+		if (acl_is_group(who) && user_name_same(c->f->args->config, bytes_from(who, bytes_find(who, ':') + 1),
+		                                        typed_name(c->f->args)))
 			return true;
 	}
 	return false;
@@ -96,14 +90,14 @@ static bool names_group(void *arg, struct bytes name, struct bytes acl)
 static void print_folders(struct group_command *c, const struct folder_list *list, const char *heading)
 {
 	static const struct table_column columns[] = { { .key = "name" }, { 0 } };
-	struct printer *out = c->f.args->out;
+	struct printer *out = c->f->args->out;
 
 	printer_list(out, "folders", columns);
 	if (list->count > 0)
 		printer_text(out, "%s\n", heading);
 	for (size_t i = 0; i < list->count; i++) {
-		PRINTER_ROW(out, cell_str(folder_display(&c->f, list->at[i].name)));
-		printer_text(out, "  %s\n", folder_display(&c->f, list->at[i].name));
+		PRINTER_ROW(out, cell_str(folder_display(c->f, list->at[i].name)));
+		printer_text(out, "  %s\n", folder_display(c->f, list->at[i].name));
 	}
 }
 
@@ -112,7 +106,7 @@ static void print_folders(struct group_command *c, const struct folder_list *lis
 static bool find_named_members(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct group_command *c = arg;
-	const struct args *a = c->f.args;
+	const struct args *a = c->f->args;
 	const size_t end = c->count + MEMBERS_PER_UPDATE;
 	struct account account;
 
@@ -123,14 +117,14 @@ static bool find_named_members(void *arg, struct registry_txn *t, struct fault *
 		if ((c->adds || !account_by_id(t, bytes_of(typed), &account)) &&
 		    !registry_remote_account(t, a->config, typed, &account, why))
 			return false;
-		add_member(c, bytes_of(account.id))->name = arena_str(&c->f.arena, bytes_of(account.name));
+		add_member(c, bytes_of(account.id))->name = arena_str(c->f->arena, bytes_of(account.name));
 	}
 	return true;
 }
 
 static bool find_all_named_members(struct group_command *c, struct fault *why)
 {
-	while (c->count + 1 < c->f.args->count) {
+	while (c->count + 1 < c->f->args->count) {
 		if (!registry_remote_run(c->registry, find_named_members, c, why))
 			return false;
 	}
@@ -167,7 +161,7 @@ static bool change_members(void *arg, struct registry_txn *t, struct fault *why)
 
 static bool apply_members(struct group_command *c, struct fault *why)
 {
-	struct printer *out = c->f.args->out;
+	struct printer *out = c->f->args->out;
 	size_t changed = 0;
 
 	for (c->next = 0; c->next < c->count; c->next += MEMBERS_PER_UPDATE) {
@@ -198,24 +192,22 @@ static bool warn_about_aliases(void *arg, struct registry_txn *t, struct fault *
 	return true;
 }
 
-static int run_change(const struct args *a, bool adds)
+static bool run_change(const struct args *a, bool adds, struct fault *why)
 {
-	struct group_command c = { .f.args = a, .adds = adds };
-	struct fault why;
-	const bool ok = open_registry(&c, &why) && find_all_named_members(&c, &why) && apply_members(&c, &why) &&
-	                (!adds || registry_remote_run(c.registry, warn_about_aliases, &c, &why));
+	struct group_command c = { .f = folder_admin_new(a), .adds = adds };
 
-	return finish_group_command(&c, ok, &why);
+	return open_registry(&c, why) && find_all_named_members(&c, why) && apply_members(&c, why) &&
+	       (!adds || registry_remote_run(c.registry, warn_about_aliases, &c, why));
 }
 
-static int run_group_add(const struct args *a)
+static bool run_group_add(const struct args *a, struct fault *why)
 {
-	return run_change(a, true);
+	return run_change(a, true, why);
 }
 
-static int run_group_remove(const struct args *a)
+static bool run_group_remove(const struct args *a, struct fault *why)
 {
-	return run_change(a, false);
+	return run_change(a, false, why);
 }
 
 static bool note_member(void *arg, struct bytes name, const json_t *record)
@@ -272,35 +264,27 @@ static bool write_group(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static bool create_group(struct group_command *c, struct fault *why)
+static bool run_group_create(const struct args *a, struct fault *why)
 {
+	struct group_command c = { .f = folder_admin_new(a), .adds = true };
 	struct folder_list folders;
 
-	if (!open_registry(c, why) || !registry_remote_run(c->registry, check_absent, c, why) ||
-	    !find_all_named_members(c, why) || !folder_find(&c->f, names_group, c, &folders, why))
+	if (!open_registry(&c, why) || !registry_remote_run(c.registry, check_absent, &c, why) ||
+	    !find_all_named_members(&c, why) || !folder_find(c.f, names_group, &c, &folders, why))
 		return false;
-	if (folders.count > 0 && !args_has(c->f.args, "--keep-rights"))
+	if (folders.count > 0 && !args_has(a, "--keep-rights"))
 		return fault_set(why, FAULT_LIMIT,
 		                 "group:%s is still in the rights of %s%s; remove it with `roost acl remove`, or add "
 		                 "--keep-rights to give those rights to the new group",
-		                 c->name, folder_display(&c->f, folders.at[0].name),
-		                 folders.count > 1 ? arena_printf(&c->f.arena, " and %zu more", folders.count - 1)
-		                                   : "");
-	if (!registry_remote_run(c->registry, write_group, c, why))
+		                 c.name, folder_display(c.f, folders.at[0].name),
+		                 folders.count > 1 ? arena_printf(c.f->arena, " and %zu more", folders.count - 1) : "");
+	if (!registry_remote_run(c.registry, write_group, &c, why))
 		return false;
-	printer_text(c->f.args->out, "created the group %s\n", c->name);
-	if (!apply_members(c, why))
+	printer_text(a->out, "created the group %s\n", c.name);
+	if (!apply_members(&c, why))
 		return false;
-	print_folders(c, &folders, "these folders name it in their rights:");
+	print_folders(&c, &folders, "these folders name it in their rights:");
 	return true;
-}
-
-static int run_group_create(const struct args *a)
-{
-	struct group_command c = { .f.args = a, .adds = true };
-	struct fault why;
-
-	return finish_group_command(&c, create_group(&c, &why), &why);
 }
 
 static bool remove_group(void *arg, struct registry_txn *t, struct fault *why)
@@ -323,28 +307,21 @@ static bool remove_member_records(void *arg, struct registry_txn *t, struct faul
 	return true;
 }
 
-static bool delete_group(struct group_command *c, struct fault *why)
+static bool run_group_delete(const struct args *a, struct fault *why)
 {
+	struct group_command c = { .f = folder_admin_new(a) };
 	struct folder_list folders;
 
-	if (!open_registry(c, why) || !folder_find(&c->f, names_group, c, &folders, why) ||
-	    !registry_remote_run(c->registry, remove_group, c, why))
+	if (!open_registry(&c, why) || !folder_find(c.f, names_group, &c, &folders, why) ||
+	    !registry_remote_run(c.registry, remove_group, &c, why))
 		return false;
 	/* Records that a failure leaves behind have no effect. */
-	while (c->next < c->count && registry_remote_run(c->registry, remove_member_records, c, why))
-		c->next += MEMBERS_PER_UPDATE;
-	printer_field(c->f.args->out, "deleted", cell_str(c->name));
-	printer_text(c->f.args->out, "deleted the group %s\n", c->name);
-	print_folders(c, &folders, "these folders still name it; remove the entries with `roost acl remove`:");
+	while (c.next < c.count && registry_remote_run(c.registry, remove_member_records, &c, why))
+		c.next += MEMBERS_PER_UPDATE;
+	printer_field(a->out, "deleted", cell_str(c.name));
+	printer_text(a->out, "deleted the group %s\n", c.name);
+	print_folders(&c, &folders, "these folders still name it; remove the entries with `roost acl remove`:");
 	return true;
-}
-
-static int run_group_delete(const struct args *a)
-{
-	struct group_command c = { .f.args = a };
-	struct fault why;
-
-	return finish_group_command(&c, delete_group(&c, &why), &why);
 }
 
 /* ---- list and show ---- */
@@ -367,11 +344,9 @@ static bool print_groups(void *out, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static int run_group_list(const struct args *a)
+static bool run_group_list(const struct args *a, struct fault *why)
 {
-	struct fault why;
-
-	return registry_remote_once(a->config, print_groups, a->out, &why) ? 0 : command_failed(&why);
+	return registry_remote_once(a->config, print_groups, a->out, why);
 }
 
 static int compare_members(const void *a, const void *b)
@@ -388,7 +363,7 @@ static bool read_members(void *arg, struct registry_txn *t, struct fault *why)
 		return false;
 	for (struct group_member *m = c->members; m != NULL && m < c->members + c->count; m++) {
 		account_from_record(m->id, registry_peek(t, ACCOUNT_RECORDS, bytes_of(m->id)), &account);
-		m->name = arena_str(&c->f.arena, bytes_of(account.name));
+		m->name = arena_str(c->f->arena, bytes_of(account.name));
 		m->is_deleted = account.state == ACCOUNT_DELETED || account.record == NULL;
 	}
 	if (c->count > 1)
@@ -396,37 +371,30 @@ static bool read_members(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static bool show_group(struct group_command *c, struct fault *why)
+static bool run_group_show(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "name" }, { .key = "account" }, { .key = "deleted" }, { 0 }
 	};
-	struct printer *out = c->f.args->out;
+	struct group_command c = { .f = folder_admin_new(a) };
+	struct printer *out = a->out;
 	struct folder_list folders;
 
-	if (!open_registry(c, why) || !registry_remote_run(c->registry, read_members, c, why) ||
-	    !folder_find(&c->f, names_group, c, &folders, why))
+	if (!open_registry(&c, why) || !registry_remote_run(c.registry, read_members, &c, why) ||
+	    !folder_find(c.f, names_group, &c, &folders, why))
 		return false;
-	printer_field(out, "name", cell_str(c->name));
+	printer_field(out, "name", cell_str(c.name));
 	printer_list(out, "members", columns);
-	printer_text(out, "%s\n", c->count > 0 ? "members:" : "the group has no members");
-	for (size_t i = 0; i < c->count; i++) {
-		const struct group_member *m = &c->members[i];
+	printer_text(out, "%s\n", c.count > 0 ? "members:" : "the group has no members");
+	for (size_t i = 0; i < c.count; i++) {
+		const struct group_member *m = &c.members[i];
 
 		PRINTER_ROW(out, cell_str(m->name), cell_str(m->id), cell_bool(m->is_deleted));
 		printer_text(out, "  %s%s\n", m->name,
-		             m->is_deleted ? arena_printf(&c->f.arena, " (deleted, account %s)", m->id) : "");
+		             m->is_deleted ? arena_printf(c.f->arena, " (deleted, account %s)", m->id) : "");
 	}
-	print_folders(c, &folders, "folders:");
+	print_folders(&c, &folders, "folders:");
 	return true;
-}
-
-static int run_group_show(const struct args *a)
-{
-	struct group_command c = { .f.args = a };
-	struct fault why;
-
-	return finish_group_command(&c, show_group(&c, &why), &why);
 }
 
 /* clang-format off */

@@ -12,12 +12,21 @@
 
 #define FOLDER_LIST_MS 120000
 
-int folder_admin_finish(struct folder_admin *f, bool ok, const struct fault *why)
+static void close_folder_admin(void *arg)
 {
+	struct folder_admin *f = arg;
+
 	imap_client_free(&f->imap);
 	buffer_fini(&f->acl);
-	arena_fini(&f->arena);
-	return ok ? 0 : command_failed(why);
+}
+
+struct folder_admin *folder_admin_new(const struct args *a)
+{
+	struct folder_admin *f = arena_alloc(a->arena, sizeof(*f));
+
+	*f = (struct folder_admin){ .args = a, .arena = a->arena };
+	arena_on_free(a->arena, close_folder_admin, f);
+	return f;
 }
 
 /* Whether the end of the administrator's name for the mailbox INTERNAL would be read as a domain. */
@@ -42,7 +51,7 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 	if (ok && needs_default_domain(&names, buffer_bytes(&name)) && names.default_domain == NULL)
 		ok = fault_set(why, FAULT_CLIENT,
 		               "%s: without `defaultdomain`, only the owner can name a folder with '@'", typed);
-	*name_r = arena_copy(&f->arena, buffer_bytes(&name));
+	*name_r = arena_copy(f->arena, buffer_bytes(&name));
 	buffer_fini(&user);
 	buffer_fini(&name);
 	return ok;
@@ -58,7 +67,7 @@ static const char *external_name(struct folder_admin *f, struct bytes name, bool
 	names_to_external(&names, name, &external);
 	if (needs_default_domain(&names, name) && names.default_domain != NULL)
 		buffer_addf(&external, "@%s", names.default_domain);
-	kept = arena_str(&f->arena, buffer_bytes(&external));
+	kept = arena_str(f->arena, buffer_bytes(&external));
 	buffer_fini(&external);
 	return kept;
 }
@@ -74,7 +83,7 @@ const char *folder_quote(struct folder_admin *f, struct bytes text)
 	const char *kept;
 
 	imap_write_astring(&quoted, text, true);
-	kept = arena_str(&f->arena, buffer_bytes(&quoted));
+	kept = arena_str(f->arena, buffer_bytes(&quoted));
 	buffer_fini(&quoted);
 	return kept;
 }
@@ -112,7 +121,7 @@ static int compare_folders(const void *a, const void *b)
 static bool find_with_prefix(struct folder_admin *f, struct bytes prefix, folder_filter_fn *filter, void *arg,
                              struct folder_list *list_r, struct fault *why)
 {
-	struct folder_search s = { &f->arena, filter, arg, list_r };
+	struct folder_search s = { f->arena, filter, arg, list_r };
 
 	*list_r = (struct folder_list){ 0 };
 	if (!cluster_list(f->args->config, prefix, FOLDER_LIST_MS, note_folder, &s, why))
@@ -170,7 +179,7 @@ static enum fault_kind kind_of_refusal(struct bytes code, enum fault_kind otherw
 
 bool folder_run(struct folder_admin *f, const char *verb, struct bytes name, const char *rest, struct fault *why)
 {
-	const char *command = arena_printf(&f->arena, "%s %s%s%s", verb, folder_argument(f, name),
+	const char *command = arena_printf(f->arena, "%s %s%s%s", verb, folder_argument(f, name),
 	                                   rest != NULL ? " " : "", rest != NULL ? rest : "");
 
 	if (f->imap == NULL && !connect_to_frontend(f, why))

@@ -14,10 +14,10 @@
 	          "have complete names such as `user/fred/Work`." }
 /* clang-format on */
 
-/* Set ARGS, and leave the rest zero. All results are in ARENA. */
+/* It and all results are in the command's arena. */
 struct folder_admin {
 	const struct args *args;
-	struct arena arena;
+	struct arena *arena;
 	struct imap_client *imap; /* NULL until the first command */
 	struct buffer acl;        /* of the last folder_get_acl() */
 };
@@ -32,8 +32,7 @@ struct folder_list {
 	size_t count, cap;
 };
 
-/* Free F, and return the command's exit status. */
-int folder_admin_finish(struct folder_admin *f, bool ok, const struct fault *why);
+struct folder_admin *folder_admin_new(const struct args *a);
 
 /* The internal name of the folder that the operator calls TYPED. The command has OPTION_FOLDER_OWNER. */
 bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why);

@@ -32,7 +32,7 @@ static bool read_folder_aliases(void *arg, struct registry_txn *t, struct fault 
 
 bool folder_aliases_find(struct folder_admin *f, struct bytes root, struct folder_aliases *list_r, struct fault *why)
 {
-	struct folder_alias_search s = { &f->arena, root, list_r };
+	struct folder_alias_search s = { f->arena, root, list_r };
 	size_t offset;
 
 	*list_r = (struct folder_aliases){ 0 };
@@ -73,7 +73,7 @@ bool folder_aliases_follow(struct folder_admin *f, const struct folder_aliases *
 	printer_list(f->args->out, "aliases", columns);
 	for (size_t i = 0; ok && i < list->count; i++) {
 		const struct folder_alias *old = &list->at[i];
-		struct folder_alias_update u = { old, arena_printf(&f->arena, "%.*s%s", BYTES_FMT(to),
+		struct folder_alias_update u = { old, arena_printf(f->arena, "%.*s%s", BYTES_FMT(to),
 			                                           old->folder + from.n) };
 
 		ok = r != NULL && registry_remote_run(r, replace_alias_folder, &u, &failure);

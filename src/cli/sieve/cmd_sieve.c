@@ -224,7 +224,7 @@ const struct cli_command roost_sieve_check = {
 		{ .name = "--to", .value = "ADDRESS" }),
 	.accepts_stdin = true,
 	.config = INSTALLED_DEFAULTS,
-	.run = run_sieve_check,
+	.run_with_status = run_sieve_check,
 };
 
 const struct cli_command roost_sieve_run = {
@@ -242,6 +242,6 @@ const struct cli_command roost_sieve_run = {
 		OPTION_SIEVE_CONFIG),
 	.accepts_stdin = true,
 	.config = INSTALLED_DEFAULTS,
-	.run = run_sieve_run,
+	.run_with_status = run_sieve_run,
 };
 /* clang-format on */

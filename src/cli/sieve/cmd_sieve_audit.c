@@ -217,6 +217,6 @@ const struct cli_command roost_sieve_audit = {
 		OPTION_SIEVE_CONFIG),
 	.config = INSTALLED_DEFAULTS,
 	.check = check_audit,
-	.run = run_sieve_audit,
+	.run_with_status = run_sieve_audit,
 };
 /* clang-format on */

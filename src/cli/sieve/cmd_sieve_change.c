@@ -31,16 +31,12 @@ static bool delete_named_script(const struct args *a, struct sieve_remote *r, st
 	return sieve_remote_delete(r, bytes_of(a->operands[1]), why);
 }
 
-static int run_script_change(const struct args *a, script_change_fn *change, const char *outcome)
+static bool run_script_change(const struct args *a, script_change_fn *change, const char *outcome, struct fault *why)
 {
-	struct arena arena = { 0 };
-	struct fault why;
-	struct sieve_remote *r = sieve_admin_open(a->config, a->operands[0], &arena, &why);
-	const bool ok = r != NULL && change(a, r, &why);
+	struct sieve_remote *r = sieve_admin_open(a->config, a->operands[0], a->arena, why);
 
-	arena_fini(&arena);
-	if (!ok)
-		return command_failed(&why);
+	if (r == NULL || !change(a, r, why))
+		return false;
 	printer_field(a->out, "user", cell_str(a->operands[0]));
 	printer_field(a->out, "script", cell_str(a->operands[1]));
 	printer_field(a->out, "result", cell_str(outcome));
@@ -48,22 +44,22 @@ static int run_script_change(const struct args *a, script_change_fn *change, con
 		printer_text(a->out, "%s: %s\n", a->operands[1], outcome);
 	else
 		printer_text(a->out, "%s has no active script\n", a->operands[0]);
-	return 0;
+	return true;
 }
 
-static int run_sieve_put(const struct args *a)
+static bool run_sieve_put(const struct args *a, struct fault *why)
 {
-	return run_script_change(a, upload_script, args_has(a, "--activate") ? "activated" : "stored");
+	return run_script_change(a, upload_script, args_has(a, "--activate") ? "activated" : "stored", why);
 }
 
-static int run_sieve_activate(const struct args *a)
+static bool run_sieve_activate(const struct args *a, struct fault *why)
 {
-	return run_script_change(a, activate_named_script, a->count > 1 ? "activated" : "deactivated");
+	return run_script_change(a, activate_named_script, a->count > 1 ? "activated" : "deactivated", why);
 }
 
-static int run_sieve_delete(const struct args *a)
+static bool run_sieve_delete(const struct args *a, struct fault *why)
 {
-	return run_script_change(a, delete_named_script, "deleted");
+	return run_script_change(a, delete_named_script, "deleted", why);
 }
 
 /* In ManageSieve, the empty name deactivates the active script. */

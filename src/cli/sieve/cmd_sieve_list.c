@@ -137,11 +137,9 @@ static bool list_scripts(const struct config *config, const char *user, const ch
 	return ok;
 }
 
-static int run_sieve_list(const struct args *a)
+static bool run_sieve_list(const struct args *a, struct fault *why)
 {
-	struct fault why;
-
-	return list_scripts(a->config, a->operands[0], a->operands[1], a->out, &why) ? 0 : command_failed(&why);
+	return list_scripts(a->config, a->operands[0], a->operands[1], a->out, why);
 }
 
 /* ---- roost sieve failing ---- */
@@ -257,6 +255,6 @@ const struct cli_command roost_sieve_failing = {
 	.example = "roost sieve failing",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.run = run_sieve_failing,
+	.run_with_status = run_sieve_failing,
 };
 /* clang-format on */

@@ -123,7 +123,7 @@ static void print_graph_notes(struct printer *out, const json_t *frontends, size
 	arena_fini(&a);
 }
 
-static int run_graphs(const struct args *a)
+static bool run_graphs(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "name", .heading = "FIGURE", .width = -14 },
@@ -137,10 +137,9 @@ static int run_graphs(const struct args *a)
 	bool has_queue = false;
 	json_t *frontends;
 	struct health h;
-	struct fault why;
 
-	if (murder_health_without_retry(a->config, &h, &why) == MURDER_UNSEEN)
-		return command_failed(&why);
+	if (murder_health_without_retry(a->config, &h, why) == MURDER_UNSEEN)
+		return false;
 	frontends = ask_for_graphs(&h);
 	for (size_t i = 0; i < json_array_size(frontends); i++)
 		has_queue = has_queue || graph_series_of(json_array_get(frontends, i), GRAPH_QUEUED) != NULL;
@@ -152,7 +151,7 @@ static int run_graphs(const struct args *a)
 	print_graph_notes(a->out, frontends, minutes);
 	json_decref(frontends);
 	health_fini(&h);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

@@ -20,7 +20,7 @@ static struct cell event_cell(const json_t *event, const char *key)
 	return cell_str(json_string_value(json_object_get(event, key)));
 }
 
-static int run_history(const struct args *a)
+static bool run_history(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "id" },
@@ -33,8 +33,7 @@ static int run_history(const struct args *a)
 		{ 0 },
 	};
 	json_t *events = NULL;
-	struct fault why;
-	const bool ok = registry_remote_once(a->config, read_history, &events, &why);
+	const bool ok = registry_remote_once(a->config, read_history, &events, why);
 
 	printer_list(a->out, "events", columns);
 	for (size_t i = 0; ok && i < json_array_size(events) && i < args_number(a, "--limit", DEFAULT_EVENTS); i++) {
@@ -45,7 +44,7 @@ static int run_history(const struct args *a)
 		            event_cell(e, "text"));
 	}
 	json_decref(events);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -166,7 +166,7 @@ const struct cli_command roost_session_list = {
 	.example = "roost session list fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.run = run_session_list,
+	.run_with_status = run_session_list,
 };
 
 const struct cli_command roost_session_end = {
@@ -178,6 +178,6 @@ const struct cli_command roost_session_end = {
 	.example = "roost session end fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.run = run_session_end,
+	.run_with_status = run_session_end,
 };
 /* clang-format on */

@@ -516,6 +516,6 @@ const struct cli_command roost_status = {
 		OPTION_NO_RETRY,
 		OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
-	.run = run_status,
+	.run_with_status = run_status,
 };
 /* clang-format on */

@@ -151,18 +151,17 @@ static void follow_murder(const struct config *config, struct top *t)
 	restore_terminal();
 }
 
-static int run_top(const struct args *a)
+static bool run_top(const struct args *a, struct fault *why)
 {
 	const struct config *config = a->config;
 	const char *term = getenv("TERM");
 	struct top t = { .style = { .columns = 100, .has_utf8 = locale_is_utf8() } };
 	struct buffer text = { 0 };
-	struct fault why;
 
 	t.style.is_terminal = isatty(STDOUT_FILENO) && term != NULL && strcmp(term, "dumb") != 0;
 	t.style.has_colour = t.style.is_terminal && getenv("NO_COLOR") == NULL;
-	if (murder_health(config, NULL, &t.health, &why) == MURDER_UNSEEN)
-		return command_failed(&why);
+	if (murder_health(config, NULL, &t.health, why) == MURDER_UNSEEN)
+		return false;
 	if (t.style.is_terminal) {
 		follow_murder(config, &t);
 	} else {
@@ -171,7 +170,7 @@ static int run_top(const struct args *a)
 	}
 	buffer_fini(&text);
 	health_fini(&t.health);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

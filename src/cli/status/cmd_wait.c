@@ -159,31 +159,28 @@ static bool check_wait(const struct args *a, struct fault *why)
 	return read_wait_seconds(a, &seconds, why);
 }
 
-static int run_wait(const struct args *a, bool wants_spare)
+static bool run_wait(const struct args *a, bool wants_spare, struct fault *why)
 {
-	struct fault why;
-	uint64_t seconds;
-	const bool ok = read_wait_seconds(a, &seconds, &why) && await_member(a->config, wants_spare, seconds, &why);
-
-	return ok ? 0 : command_failed(&why);
-}
-
-static int run_wait_spare(const struct args *a)
-{
-	return run_wait(a, true);
-}
-
-static int run_wait_in_sync(const struct args *a)
-{
-	return run_wait(a, false);
-}
-
-static int run_wait_ready(const struct args *a)
-{
-	struct fault why;
 	uint64_t seconds;
 
-	return read_wait_seconds(a, &seconds, &why) && await_ready(a->config, seconds, &why) ? 0 : command_failed(&why);
+	return read_wait_seconds(a, &seconds, why) && await_member(a->config, wants_spare, seconds, why);
+}
+
+static bool run_wait_spare(const struct args *a, struct fault *why)
+{
+	return run_wait(a, true, why);
+}
+
+static bool run_wait_in_sync(const struct args *a, struct fault *why)
+{
+	return run_wait(a, false, why);
+}
+
+static bool run_wait_ready(const struct args *a, struct fault *why)
+{
+	uint64_t seconds;
+
+	return read_wait_seconds(a, &seconds, why) && await_ready(a->config, seconds, why);
 }
 
 /* clang-format off */

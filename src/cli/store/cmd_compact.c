@@ -237,6 +237,6 @@ const struct cli_command roost_compact = {
 	.manual = "cluster.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_JSON, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
-	.run = run_compact,
+	.run_with_status = run_compact,
 };
 /* clang-format on */

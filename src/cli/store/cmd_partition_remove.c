@@ -89,7 +89,7 @@ static void print_next_step(const struct config *c, const char *name)
 		             name);
 }
 
-static bool remove_partition(const struct args *a, struct fault *why)
+static bool run_partition_remove(const struct args *a, struct fault *why)
 {
 	const char *name = a->operands[0];
 	struct chosen_partitions p;
@@ -100,13 +100,6 @@ static bool remove_partition(const struct args *a, struct fault *why)
 	if (ok)
 		print_next_step(a->config, name);
 	return ok;
-}
-
-static int run_partition_remove(const struct args *a)
-{
-	struct fault why;
-
-	return remove_partition(a, &why) ? 0 : command_failed(&why);
 }
 
 /* clang-format off */

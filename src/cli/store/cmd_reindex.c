@@ -9,26 +9,24 @@
 #include "file.h"
 #include "store_tool.h"
 
-static int run_reindex(const struct args *a)
+static bool run_reindex(const struct args *a, struct fault *why)
 {
 	struct chosen_partitions p;
-	struct fault why;
-	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, &why);
+	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, why);
 
 	if (ok && !config_switch(a->config, "search_index"))
-		ok = fault_set(&why, FAULT_OPERATOR, "search_index is off: there is no index");
+		ok = fault_set(why, FAULT_OPERATOR, "search_index is off: there is no index");
 	for (size_t i = p.first; ok && i < p.end; i++) {
-		char *dir = must_printf("%s/search", p.all.at[i].dir), *path = must_printf("%s/anew", dir);
+		char *dir = arena_printf(a->arena, "%s/search", p.all.at[i].dir),
+		     *path = arena_printf(a->arena, "%s/anew", dir);
 
-		ok = file_make_dirs(dir, 0700, &why) && file_replace(path, BYTES_NONE, 0600, &why);
-		free(path);
-		free(dir);
+		ok = file_make_dirs(dir, 0700, why) && file_replace(path, BYTES_NONE, 0600, why);
 	}
 	if (!ok)
-		return command_failed(&why);
+		return false;
 	(void)printf("the member will rebuild its search index, at its next start if it is not running; "
 	             "\"search_index\" in its /status.json shows when it has finished\n");
-	return 0;
+	return true;
 }
 
 /* clang-format off */

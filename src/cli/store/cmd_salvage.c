@@ -223,50 +223,35 @@ static bool salvage_from(const struct config *c, const struct store_options *o, 
 	return true;
 }
 
+static const char *salvage_dir_of(const struct args *a, const struct store_options *o)
+{
+	return arena_printf(a->arena, "%s/salvage", o->dir);
+}
+
 static bool list_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	char *dir = must_printf("%s/salvage", o->dir);
-	const bool ok = list_files(dir, name, a->out, why);
-
-	free(dir);
-	return ok;
+	return list_files(salvage_dir_of(a, o), name, a->out, why);
 }
 
 static bool show_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	char *dir = must_printf("%s/salvage", o->dir);
-	const bool ok = show_items(dir, a->operands[0], why);
-
-	free(dir);
-	return ok;
+	return show_items(salvage_dir_of(a, o), a->operands[0], why);
 }
 
 static bool apply_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	char *dir = must_printf("%s/salvage", o->dir);
-	const bool ok = decide_words(dir, a, true, why);
-
-	free(dir);
-	return ok;
+	return decide_words(salvage_dir_of(a, o), a, true, why);
 }
 
 static bool discard_in_partition(const struct args *a, const char *name, const struct store_options *o,
                                  struct fault *why)
 {
-	char *dir = must_printf("%s/salvage", o->dir);
-	const bool ok = decide_words(dir, a, false, why);
-
-	free(dir);
-	return ok;
+	return decide_words(salvage_dir_of(a, o), a, false, why);
 }
 
 static bool take_in_partition(const struct args *a, const char *name, const struct store_options *o, struct fault *why)
 {
-	char *dir = must_printf("%s/salvage", o->dir);
-	const bool ok = salvage_from(a->config, o, dir, a->operands[0], why);
-
-	free(dir);
-	return ok;
+	return salvage_from(a->config, o, salvage_dir_of(a, o), a->operands[0], why);
 }
 
 /* Journals of different partitions look alike, so only the disk can say which one it is. */
@@ -283,23 +268,22 @@ static bool choose_by_disk(struct chosen_partitions *p, const struct args *a, st
 	return chosen_partitions_narrow(p, name, why);
 }
 
-static int run_salvage(const struct args *a, chosen_partition_fn *action)
+static bool run_salvage(const struct args *a, chosen_partition_fn *action, struct fault *why)
 {
 	struct chosen_partitions p;
-	struct fault why;
-	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, &why);
+	bool ok = chosen_partitions_read(a->config, args_text(a, "--partition"), &p, why);
 
 	if (ok && a->count > 0 && action == take_in_partition)
-		ok = choose_by_disk(&p, a, &why);
+		ok = choose_by_disk(&p, a, why);
 	if (ok && a->count > 0 && p.end - p.first > 1)
-		ok = fault_set(&why, FAULT_CLIENT, "each partition numbers its own items: give --partition NAME");
-	ok = ok && chosen_partitions_each(&p, a, action, &why);
+		ok = fault_set(why, FAULT_CLIENT, "each partition numbers its own items: give --partition NAME");
+	ok = ok && chosen_partitions_each(&p, a, action, why);
 	if (ok && fflush(stdout) != 0)
-		ok = fault_set(&why, FAULT_OPERATOR, "the output could not be written");
-	return ok ? 0 : command_failed(&why);
+		ok = fault_set(why, FAULT_OPERATOR, "the output could not be written");
+	return ok;
 }
 
-static int run_salvage_list(const struct args *a)
+static bool run_salvage_list(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "partition" },   { .key = "item" },   { .key = "state" },
@@ -307,27 +291,27 @@ static int run_salvage_list(const struct args *a)
 	};
 
 	printer_list(a->out, "items", columns);
-	return run_salvage(a, list_in_partition);
+	return run_salvage(a, list_in_partition, why);
 }
 
-static int run_salvage_show(const struct args *a)
+static bool run_salvage_show(const struct args *a, struct fault *why)
 {
-	return run_salvage(a, show_in_partition);
+	return run_salvage(a, show_in_partition, why);
 }
 
-static int run_salvage_apply(const struct args *a)
+static bool run_salvage_apply(const struct args *a, struct fault *why)
 {
-	return run_salvage(a, apply_in_partition);
+	return run_salvage(a, apply_in_partition, why);
 }
 
-static int run_salvage_discard(const struct args *a)
+static bool run_salvage_discard(const struct args *a, struct fault *why)
 {
-	return run_salvage(a, discard_in_partition);
+	return run_salvage(a, discard_in_partition, why);
 }
 
-static int run_salvage_take(const struct args *a)
+static bool run_salvage_take(const struct args *a, struct fault *why)
 {
-	return run_salvage(a, take_in_partition);
+	return run_salvage(a, take_in_partition, why);
 }
 
 /* clang-format off */

@@ -98,7 +98,7 @@ const struct cli_command roost_dump = {
 	.manual = "troubleshooting.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
-	.run = run_dump,
+	.run_with_status = run_dump,
 };
 
 const struct cli_command roost_verify = {
@@ -118,7 +118,7 @@ const struct cli_command roost_verify = {
 		OPTION_PARTITION,
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
-	.run = run_verify,
+	.run_with_status = run_verify,
 };
 
 const struct cli_command roost_rebuild = {
@@ -131,6 +131,6 @@ const struct cli_command roost_rebuild = {
 	.manual = "troubleshooting.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
-	.run = run_rebuild,
+	.run_with_status = run_rebuild,
 };
 /* clang-format on */

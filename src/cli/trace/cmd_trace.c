@@ -127,6 +127,6 @@ const struct cli_command roost_trace = {
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_trace,
-	.run = run_trace,
+	.run_with_status = run_trace,
 };
 /* clang-format on */

@@ -14,7 +14,6 @@
 
 struct alias_change {
 	const struct args *args;
-	struct arena arena;
 	struct bytes name;
 	struct address_target targets[ALIAS_MAX_CHANGES];
 	size_t count;
@@ -24,7 +23,7 @@ struct alias_change {
 
 static const char *key_of(struct alias_change *c, const char *address)
 {
-	return arena_str(&c->arena, address_key(c->args->config, bytes_of(address), &c->arena));
+	return arena_str(c->args->arena, address_key(c->args->config, bytes_of(address), c->args->arena));
 }
 
 /* Users of Cyrus backends, and those whom the directory has yet to adopt, have an INBOX but no account. */
@@ -59,8 +58,8 @@ static bool read_folder_option(struct alias_change *c, const char *folder, bool 
 	if (ok && names_owner_level(buffer_bytes(&internal), &offset).n > 0)
 		ok = fault_set(why, FAULT_CLIENT, "%s is a user's folder; only a shared one can be a target", folder);
 	ok = ok && (!must_exist || cluster_look_up(c->args->config, buffer_bytes(&internal), &found, why));
-	c->targets[c->count++] = (struct address_target){ TARGET_FOLDER, arena_str(&c->arena, buffer_bytes(&internal)),
-		                                          folder };
+	c->targets[c->count++] = (struct address_target){ TARGET_FOLDER,
+		                                          arena_str(c->args->arena, buffer_bytes(&internal)), folder };
 	buffer_fini(&internal);
 	return ok && (found.exists || fault_set(why, FAULT_CLIENT, "there is no shared folder %s", folder));
 }
@@ -94,7 +93,7 @@ static bool may_be_local(struct alias_change *c, struct registry_txn *t, const c
 /* A name without a domain is in the default domain, and not in that of the alias. */
 static bool no_such_target(struct alias_change *c, struct registry_txn *t, const char *word, struct fault *why)
 {
-	const char *full = arena_printf(&c->arena, "%s@%.*s", word, BYTES_FMT(address_split(c->name).domain));
+	const char *full = arena_printf(c->args->arena, "%s@%.*s", word, BYTES_FMT(address_split(c->name).domain));
 	struct account user;
 
 	if (account_by_name(t, c->args->config, bytes_of(full), &user) ||
@@ -118,7 +117,7 @@ static bool find_group_target(struct alias_change *c, struct registry_txn *t, co
 	if (group == NULL)
 		return fault_set(why, FAULT_CLIENT, "there is no group %.*s; see `roost group list`", BYTES_FMT(given));
 	value = alias_group_value(t, group_name(t, c->args->config, given), group);
-	*target_r = (struct address_target){ TARGET_GROUP, arena_str(&c->arena, bytes_of(value)), word };
+	*target_r = (struct address_target){ TARGET_GROUP, arena_str(c->args->arena, bytes_of(value)), word };
 	return true;
 }
 
@@ -156,9 +155,10 @@ static bool find_address_target(struct alias_change *c, struct registry_txn *t, 
 		                 word);
 	if ((strchr(word, '+') == NULL && account_by_name(t, config, bytes_of(word), &user)) ||
 	    (is_local && address_account(t, config, bytes_of(word), &user)))
-		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(&c->arena, bytes_of(user.id)), word };
+		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(c->args->arena, bytes_of(user.id)),
+			                             word };
 	else if (alias.n > 0 && (is_local || alias.n == strlen(key)))
-		*target_r = (struct address_target){ TARGET_ALIAS, arena_str(&c->arena, alias), word };
+		*target_r = (struct address_target){ TARGET_ALIAS, arena_str(c->args->arena, alias), word };
 	else if (bytes_equal_str(c->name, key))
 		return fault_set(why, FAULT_CLIENT, "that would be a loop: %s cannot be its own target", word);
 	else if (!is_local)
@@ -166,7 +166,8 @@ static bool find_address_target(struct alias_change *c, struct registry_txn *t, 
 	else if (!registry_remote_account(t, config, word, &user, why))
 		return no_such_target(c, t, word, why);
 	else
-		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(&c->arena, bytes_of(user.id)), word };
+		*target_r = (struct address_target){ TARGET_ACCOUNT, arena_str(c->args->arena, bytes_of(user.id)),
+			                             word };
 	return target_r->kind != TARGET_FORWARD || alias_check_forward(bytes_of(word), why);
 }
 
@@ -179,8 +180,8 @@ static bool find_target(struct alias_change *c, struct registry_txn *t, const ch
 		return find_group_target(c, t, word, target_r, why);
 	if (word[0] == '@')
 		return find_domain_target(c, t, word, target_r, why);
-	real = address_follow_domain(t, c->args->config, bytes_of(word), &c->arena);
-	return find_address_target(c, t, arena_str(&c->arena, real), target_r, why);
+	real = address_follow_domain(t, c->args->config, bytes_of(word), c->args->arena);
+	return find_address_target(c, t, arena_str(c->args->arena, real), target_r, why);
 }
 
 static bool check_daemons_know_targets(const struct args *a, struct fault *why)
@@ -219,7 +220,7 @@ static bool remove_account_named(struct alias_change *c, struct registry_txn *t,
 	if (!user_names_have_domains(config) && may_be_local(c, t, word))
 		name = bytes_sub(name, 0, bytes_rfind(name, '@'));
 	for (size_t i = 0; alias_target_at(record, TARGET_ACCOUNT, i) != NULL; i++) {
-		const char *id = arena_str(&c->arena, bytes_of(alias_target_at(record, TARGET_ACCOUNT, i)));
+		const char *id = arena_str(c->args->arena, bytes_of(alias_target_at(record, TARGET_ACCOUNT, i)));
 		const struct bytes user = bytes_of(
 			registry_text(registry_peek(t, ACCOUNT_RECORDS, bytes_of(id)), "name"));
 
@@ -240,8 +241,8 @@ static bool remove_group_named(struct alias_change *c, struct registry_txn *t, c
 	for (size_t i = 0; (value = alias_target_at(record, TARGET_GROUP, i)) != NULL; i++) {
 		if (bytes_equal(target_group_name(bytes_of(value)), name))
 			return alias_remove(t, c->name,
-			                    &(struct address_target){ TARGET_GROUP,
-			                                              arena_str(&c->arena, bytes_of(value)), word });
+			                    &(struct address_target){
+						    TARGET_GROUP, arena_str(c->args->arena, bytes_of(value)), word });
 	}
 	return false;
 }
@@ -320,40 +321,39 @@ static void print_alias_change(struct alias_change *c, bool is_addition)
 		(void)fprintf(stderr, "warning: the cluster has no domain %.*s; `roost domain create` adds it\n",
 		              BYTES_FMT(address_split(c->name).domain));
 	if (c->lacks_postmaster)
-		printer_text(out, ADDRESS_POSTMASTER_HINT "\n", arena_str(&c->arena, address_split(c->name).domain));
+		printer_text(out, ADDRESS_POSTMASTER_HINT "\n",
+		             arena_str(c->args->arena, address_split(c->name).domain));
 }
 
-static int change_alias(const struct args *a, registry_update_fn *fn)
+static bool change_alias(const struct args *a, registry_update_fn *fn, struct fault *why)
 {
 	struct alias_change c = { .args = a };
 	const bool is_addition = fn == add_alias_targets;
-	struct fault why;
 	bool ok;
 
-	c.name = address_key(a->config, bytes_of(a->operands[0]), &c.arena);
-	ok = alias_check_name(bytes_of(a->operands[0]), &why) &&
-	     (fn == delete_alias || read_target_options(&c, is_addition, &why)) &&
-	     (!is_addition || (check_no_inbox(&c, &why) && check_daemons_know_targets(a, &why))) &&
-	     registry_remote_once(a->config, fn, &c, &why);
+	c.name = address_key(a->config, bytes_of(a->operands[0]), a->arena);
+	ok = alias_check_name(bytes_of(a->operands[0]), why) &&
+	     (fn == delete_alias || read_target_options(&c, is_addition, why)) &&
+	     (!is_addition || (check_no_inbox(&c, why) && check_daemons_know_targets(a, why))) &&
+	     registry_remote_once(a->config, fn, &c, why);
 	if (ok)
 		print_alias_change(&c, is_addition);
-	arena_fini(&c.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_alias_add(const struct args *a)
+static bool run_alias_add(const struct args *a, struct fault *why)
 {
-	return change_alias(a, add_alias_targets);
+	return change_alias(a, add_alias_targets, why);
 }
 
-static int run_alias_remove(const struct args *a)
+static bool run_alias_remove(const struct args *a, struct fault *why)
 {
-	return change_alias(a, remove_alias_targets);
+	return change_alias(a, remove_alias_targets, why);
 }
 
-static int run_alias_delete(const struct args *a)
+static bool run_alias_delete(const struct args *a, struct fault *why)
 {
-	return change_alias(a, delete_alias);
+	return change_alias(a, delete_alias, why);
 }
 
 static bool check_target_count(const struct args *a, struct fault *why)

@@ -16,7 +16,6 @@ static const struct table_column alias_columns[] = {
 struct alias_listing {
 	const struct args *args;
 	struct registry_txn *t;
-	struct arena arena;
 	struct bytes name;   /* the alias to show, or "@DOMAIN" to list */
 	const char *account; /* the id whose aliases are listed; NULL: all */
 };
@@ -83,23 +82,19 @@ static bool find_listed_user(void *arg, struct registry_txn *t, struct fault *wh
 
 	if (!registry_remote_account(t, l->args->config, args_text(l->args, "--user"), &user, why))
 		return false;
-	l->account = arena_str(&l->arena, bytes_of(user.id));
+	l->account = arena_str(l->args->arena, bytes_of(user.id));
 	return true;
 }
 
-static int run_alias_list(const struct args *a)
+static bool run_alias_list(const struct args *a, struct fault *why)
 {
 	struct alias_listing l = { .args = a };
-	struct fault why;
-	bool ok;
 
 	if (args_has(a, "--domain"))
-		l.name = address_key(a->config, bytes_of(arena_printf(&l.arena, "@%s", args_text(a, "--domain"))),
-		                     &l.arena);
-	ok = (!args_has(a, "--user") || registry_remote_once(a->config, find_listed_user, &l, &why)) &&
-	     registry_remote_once(a->config, list_aliases, &l, &why);
-	arena_fini(&l.arena);
-	return ok ? 0 : command_failed(&why);
+		l.name = address_key(a->config, bytes_of(arena_printf(a->arena, "@%s", args_text(a, "--domain"))),
+		                     a->arena);
+	return (!args_has(a, "--user") || registry_remote_once(a->config, find_listed_user, &l, why)) &&
+	       registry_remote_once(a->config, list_aliases, &l, why);
 }
 
 static bool show_alias(void *arg, struct registry_txn *t, struct fault *why)
@@ -117,16 +112,12 @@ static bool show_alias(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static int run_alias_show(const struct args *a)
+static bool run_alias_show(const struct args *a, struct fault *why)
 {
 	struct alias_listing l = { .args = a };
-	struct fault why;
-	bool ok;
 
-	l.name = address_key(a->config, bytes_of(a->operands[0]), &l.arena);
-	ok = registry_remote_once(a->config, show_alias, &l, &why);
-	arena_fini(&l.arena);
-	return ok ? 0 : command_failed(&why);
+	l.name = address_key(a->config, bytes_of(a->operands[0]), a->arena);
+	return registry_remote_once(a->config, show_alias, &l, why);
 }
 
 /* clang-format off */

@@ -23,11 +23,10 @@ struct listed_copy {
 struct quarantine_run {
 	const struct args *args;
 	struct masters masters;
-	struct arena arena;
 	const struct cluster_node *asked;
 	struct listed_copy *copies, **end;
 	struct buffer unanswered; /* the names of servers */
-	struct fault why;
+	struct fault *why;
 
 	/* Of a release. */
 	const struct listed_copy *copy;
@@ -50,13 +49,14 @@ static void note_copy(void *arg, struct bytes response)
 {
 	struct quarantine_run *r = arg;
 	const struct bytes hex = option_words_find(response, "root");
-	uint8_t *root = arena_alloc(&r->arena, hex.n / 2 + 1);
+	uint8_t *root = arena_alloc(&r->masters.arena, hex.n / 2 + 1);
 	struct listed_copy *copy;
 
 	if (!bytes_starts(response, BYTES_LIT("* XQUARANTINE ")) || !bytes_read_hex(hex, root, hex.n / 2))
 		return;
-	copy = arena_alloc(&r->arena, sizeof(*copy));
-	*copy = (struct listed_copy){ NULL, r->asked, arena_copy(&r->arena, response), bytes_make(root, hex.n / 2) };
+	copy = arena_alloc(&r->masters.arena, sizeof(*copy));
+	*copy = (struct listed_copy){ NULL, r->asked, arena_copy(&r->masters.arena, response),
+		                      bytes_make(root, hex.n / 2) };
 	*r->end = copy;
 	r->end = &copy->next;
 }
@@ -65,14 +65,14 @@ static void note_copy(void *arg, struct bytes response)
 static bool ask_for_copies(struct quarantine_run *r)
 {
 	return masters_run(&r->masters, bytes_of(r->asked->server), "XQUARANTINE", &BYTES_LIT("LIST"), 1, note_copy, r,
-	                   &r->why) ||
-	       imap_client_is_too_old(&r->why);
+	                   r->why) ||
+	       imap_client_is_too_old(r->why);
 }
 
 static bool read_copies(struct quarantine_run *r, const struct config *config)
 {
 	r->end = &r->copies;
-	if (!masters_open(&r->masters, config, &r->why))
+	if (!masters_open(&r->masters, config, r->why))
 		return false;
 	for (size_t i = 0; i < r->masters.cluster.server_count; i++) {
 		const struct cluster_server *server = &r->masters.cluster.servers[i];
@@ -89,21 +89,16 @@ static bool read_copies(struct quarantine_run *r, const struct config *config)
 static bool check_all_answered(struct quarantine_run *r)
 {
 	return r->unanswered.n == 0 ||
-	       fault_set(&r->why, FAULT_TRANSIENT, "the quarantine of %.*s cannot be read; see roost status",
+	       fault_set(r->why, FAULT_TRANSIENT, "the quarantine of %.*s cannot be read; see roost status",
 	                 BYTES_FMT(buffer_bytes(&r->unanswered)));
 }
 
-static void end_quarantine_run(struct quarantine_run *r)
+/* Frees R, and returns OK. */
+static bool finish(struct quarantine_run *r, bool ok)
 {
 	buffer_fini(&r->unanswered);
-	arena_fini(&r->arena);
 	masters_close(&r->masters);
-}
-
-static int finish(struct quarantine_run *r, bool ok)
-{
-	end_quarantine_run(r);
-	return ok ? 0 : command_failed(&r->why);
+	return ok;
 }
 
 /* A copy keeps the name that its owner had at the time. */
@@ -117,7 +112,7 @@ static bool is_copy_of_user(const struct listed_copy *copy, struct bytes account
 bool quarantine_check_no_copies(const struct config *config, struct bytes account, struct bytes inbox,
                                 struct fault *why)
 {
-	struct quarantine_run r = { 0 };
+	struct quarantine_run r = { .why = why };
 	struct buffer commands = { 0 };
 	bool ok = read_copies(&r, config);
 
@@ -127,18 +122,15 @@ bool quarantine_check_no_copies(const struct config *config, struct bytes accoun
 			            c->master->server);
 	}
 	if (commands.n > 0)
-		ok = fault_set(&r.why, FAULT_CLIENT,
+		ok = fault_set(why, FAULT_CLIENT,
 		               "the user is deleted, but mail remains in quarantine: run %.*sand repeat this command",
 		               BYTES_FMT(buffer_bytes(&commands)));
 	ok = ok && check_all_answered(&r);
-	if (!ok)
-		*why = r.why;
 	buffer_fini(&commands);
-	end_quarantine_run(&r);
-	return ok;
+	return finish(&r, ok);
 }
 
-static int run_quarantine_list(const struct args *a)
+static bool run_quarantine_list(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "id", .heading = "ID", .width = -12 },
@@ -153,7 +145,7 @@ static int run_quarantine_list(const struct args *a)
 		{ .key = "since", .heading = "SINCE", .has_gap = true },
 		{ 0 },
 	};
-	struct quarantine_run r = { .args = a };
+	struct quarantine_run r = { .args = a, .why = why };
 	char since[UTC_TEXT];
 
 	if (!read_copies(&r, a->config))
@@ -179,7 +171,7 @@ static bool find_copy(struct quarantine_run *r)
 			return true;
 	}
 	return check_all_answered(r) &&
-	       fault_set(&r->why, FAULT_CLIENT, "there is no such copy; roost quarantine list shows their ids");
+	       fault_set(r->why, FAULT_CLIENT, "there is no such copy; roost quarantine list shows their ids");
 }
 
 /* USER is NULL for a deletion. */
@@ -187,7 +179,7 @@ static bool end_copy(struct quarantine_run *r, const char *how, const char *user
 {
 	const struct bytes words[] = { bytes_of(how), word_of(r->copy, "id"), bytes_of(user) };
 	const bool ok = masters_run(&r->masters, bytes_of(r->copy->master->server), "XQUARANTINE", words,
-	                            user != NULL ? 3 : 2, NULL, NULL, &r->why);
+	                            user != NULL ? 3 : 2, NULL, NULL, r->why);
 
 	if (ok) {
 		printer_field(r->args->out, "id", cell_text(word_of(r->copy, "id")));
@@ -196,9 +188,9 @@ static bool end_copy(struct quarantine_run *r, const char *how, const char *user
 	return ok;
 }
 
-static int run_quarantine_delete(const struct args *a)
+static bool run_quarantine_delete(const struct args *a, struct fault *why)
 {
-	struct quarantine_run r = { .args = a };
+	struct quarantine_run r = { .args = a, .why = why };
 	const bool ok = find_copy(&r) && end_copy(&r, "DELETE", NULL);
 
 	if (ok)
@@ -215,17 +207,17 @@ static bool find_receiver(void *arg, struct registry_txn *t, struct fault *why)
 
 	if (!registry_remote_account(t, r->args->config, args_text(r->args, "--user"), &account, why))
 		return false;
-	r->user = arena_str(&r->arena, bytes_of(account.name));
+	r->user = arena_str(&r->masters.arena, bytes_of(account.name));
 	return account.state == ACCOUNT_ACTIVE || fault_set(why, FAULT_CLIENT, "%s has no INBOX", r->user);
 }
 
 static bool release_to_folder(struct quarantine_run *r)
 {
-	if (!registry_remote_once(r->args->config, find_receiver, r, &r->why) || !end_copy(r, "FOLDER", r->user))
+	if (!registry_remote_once(r->args->config, find_receiver, r, r->why) || !end_copy(r, "FOLDER", r->user))
 		return false;
 	printer_field(r->args->out, "user", cell_str(r->user));
 	printer_field(r->args->out, "folder",
-	              cell_str(arena_printf(&r->arena, "Recovered-%.*s", BYTES_FMT(word_of(r->copy, "id")))));
+	              cell_str(arena_printf(&r->masters.arena, "Recovered-%.*s", BYTES_FMT(word_of(r->copy, "id")))));
 	printer_text(r->args->out, "released into the folder Recovered-%.*s of %s, on %s\n",
 	             BYTES_FMT(word_of(r->copy, "id")), r->user, r->copy->master->server);
 	return true;
@@ -234,19 +226,16 @@ static bool release_to_folder(struct quarantine_run *r)
 static bool check_is_missing(struct quarantine_run *r, const struct account *account, struct fault *why)
 {
 	const struct names names = names_of(r->args->config, BYTES_NONE, true);
-	struct buffer inbox = { 0 };
+	const struct bytes inbox = names_inbox_in(r->args->arena, &names, bytes_of(account->name));
 	struct cluster_record found;
-	bool ok;
 
 	if (r->masters.cluster.awaited != NULL && r->masters.cluster.awaited[0] != '\0')
 		return fault_set(why, FAULT_TRANSIENT, "%s has not reported its mailboxes yet",
 		                 r->masters.cluster.awaited);
-	names_inbox(&names, bytes_of(account->name), &inbox);
-	ok = cluster_look_up(r->args->config, buffer_bytes(&inbox), &found, why);
-	buffer_fini(&inbox);
-	return ok && (!found.is_active ||
-	              fault_set(why, FAULT_CLIENT, "%s has an INBOX; use --user to release the copy into a folder",
-	                        account->name));
+	return cluster_look_up(r->args->config, inbox, &found, why) &&
+	       (!found.is_active ||
+	        fault_set(why, FAULT_CLIENT, "%s has an INBOX; use --user to release the copy into a folder",
+	                  account->name));
 }
 
 /* The server of the copy becomes the home first, so that the INBOX is not taken for a new user's. */
@@ -259,7 +248,7 @@ static bool prepare_account(void *arg, struct registry_txn *t, struct fault *why
 	if (!account_by_id(t, word_of(r->copy, "account"), &account) ||
 	    (!has_inbox && account.state == ACCOUNT_DELETED))
 		return fault_set(why, FAULT_CLIENT, "the copy has no owner; use --user to release it into a folder");
-	r->user = arena_str(&r->arena, bytes_of(account.name));
+	r->user = arena_str(&r->masters.arena, bytes_of(account.name));
 	/* The directory may lack the INBOX of a user who is being renamed. */
 	if (registry_get(t, BUSY_RECORDS, bytes_of(r->user)) != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s is being renamed, moved or deleted; see roost user jobs",
@@ -282,7 +271,7 @@ static bool release_to_owner(struct quarantine_run *r)
 	const bool is_shared = names_owner_level(r->copy->root, &offset).n == 0;
 
 	r->user = "";
-	if ((!is_shared && !registry_remote_once(r->args->config, prepare_account, r, &r->why)) ||
+	if ((!is_shared && !registry_remote_once(r->args->config, prepare_account, r, r->why)) ||
 	    !end_copy(r, "RESTORE", r->user))
 		return false;
 	printer_field(r->args->out, "user", cell_str(is_shared ? NULL : r->user));
@@ -291,9 +280,9 @@ static bool release_to_owner(struct quarantine_run *r)
 	return true;
 }
 
-static int run_quarantine_release(const struct args *a)
+static bool run_quarantine_release(const struct args *a, struct fault *why)
 {
-	struct quarantine_run r = { .args = a };
+	struct quarantine_run r = { .args = a, .why = why };
 
 	return finish(&r,
 	              find_copy(&r) && (args_text(a, "--user") != NULL ? release_to_folder(&r) : release_to_owner(&r)));

@@ -89,7 +89,7 @@ static struct limit_change begin_limit_change(const struct args *a)
 	return c;
 }
 
-static int print_limit(struct printer *out, const struct limit_change *c, const char *default_key)
+static void print_limit(struct printer *out, const struct limit_change *c, const char *default_key)
 {
 	printer_field(out, "limit", c->setting.is_default ? cell_str(NULL) : cell_number(c->setting.max));
 	printer_field(out, "sent", cell_number(c->sent));
@@ -100,30 +100,28 @@ static int print_limit(struct printer *out, const struct limit_change *c, const 
 	else
 		printer_text(out, "limit: %" PRIu64 " recipients an hour\n", c->setting.max);
 	printer_text(out, "counted in the last hour: %" PRIu64 "\n", c->sent);
-	return 0;
 }
 
-static int run_user_limit(const struct args *a)
+static bool run_user_limit(const struct args *a, struct fault *why)
 {
 	struct limit_change c = begin_limit_change(a);
-	struct fault why;
 
-	if (!user_access_change(&c.user, change_user_limit, &c, &why))
-		return command_failed(&why);
-	return print_limit(a->out, &c, "user_max_sent_per_hour");
+	if (!user_access_change(&c.user, change_user_limit, &c, why))
+		return false;
+	print_limit(a->out, &c, "user_max_sent_per_hour");
+	return true;
 }
 
-static int run_domain_limit(const struct args *a)
+static bool run_domain_limit(const struct args *a, struct fault *why)
 {
 	struct limit_change c = begin_limit_change(a);
-	struct arena arena = { 0 };
-	struct fault why;
-	const bool ok = domain_operand(a->operands[0], &arena, &c.domain, &why) &&
-	                domain_check_virtual(a->config, "a domain's limit", &why) &&
-	                registry_remote_once(a->config, change_domain_limit, &c, &why);
+	const bool ok = domain_operand(a->operands[0], a->arena, &c.domain, why) &&
+	                domain_check_virtual(a->config, "a domain's limit", why) &&
+	                registry_remote_once(a->config, change_domain_limit, &c, why);
 
-	arena_fini(&arena);
-	return ok ? print_limit(a->out, &c, "domain_max_sent_per_hour") : command_failed(&why);
+	if (ok)
+		print_limit(a->out, &c, "domain_max_sent_per_hour");
+	return ok;
 }
 
 /* clang-format off */

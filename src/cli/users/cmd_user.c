@@ -79,11 +79,10 @@ static bool remove_account(const struct config *config, const char *file, const 
 
 typedef bool account_change_fn(const struct config *config, const char *file, const char *name, struct fault *why);
 
-static int change_account(const struct args *a, account_change_fn *change)
+static bool change_account(const struct args *a, account_change_fn *change, struct fault *why)
 {
-	struct fault why;
-	char *name = account_file_name(a->config, a->operands[0], &why);
-	const bool ok = name != NULL && change(a->config, config_string(a->config, "users_file"), name, &why);
+	char *name = account_file_name(a->config, a->operands[0], why);
+	const bool ok = name != NULL && change(a->config, config_string(a->config, "users_file"), name, why);
 
 	if ((ok || change == remove_account) && name != NULL && login_overrides_file(a->config, name))
 		(void)fprintf(
@@ -91,17 +90,17 @@ static int change_account(const struct args *a, account_change_fn *change)
 			"%s has a login in the cluster, which overrides users_file and is unchanged. Use `roost user passwd` or `roost user disable`.\n",
 			name);
 	free(name);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_user_add(const struct args *a)
+static bool run_user_add(const struct args *a, struct fault *why)
 {
-	return change_account(a, add_account);
+	return change_account(a, add_account, why);
 }
 
-static int run_user_del(const struct args *a)
+static bool run_user_del(const struct args *a, struct fault *why)
 {
-	return change_account(a, remove_account);
+	return change_account(a, remove_account, why);
 }
 
 /* clang-format off */

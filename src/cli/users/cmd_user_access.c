@@ -68,13 +68,12 @@ static int run_user_disable(const struct args *a)
 	return status;
 }
 
-static int run_user_enable(const struct args *a)
+static bool run_user_enable(const struct args *a, struct fault *why)
 {
 	struct access_change c = { .args = a, .user = { .config = a->config, .name = a->operands[0] } };
-	struct fault why;
 
-	if (!user_access_change(&c.user, set_disabled, &c, &why))
-		return command_failed(&why);
+	if (!user_access_change(&c.user, set_disabled, &c, why))
+		return false;
 	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(false));
 	printer_text(a->out, "%s is enabled.\n", c.user.account_name);
@@ -82,7 +81,7 @@ static int run_user_enable(const struct args *a)
 		(void)fputs(
 			"The login came from a backup, and is held until `roost user confirm` or `roost user passwd`.\n",
 			stderr);
-	return 0;
+	return true;
 }
 
 /* Append the protocols of --protocols, or all, separated by spaces and in a fixed order. */
@@ -123,10 +122,8 @@ static bool add_app_password(struct access_change *c, struct fault *why)
 
 	app_password_make(password);
 	(void)app_password_hash(bytes_of(password), &hash);
-	buffer_add_u8(&hash, '\0');
-	buffer_add_u8(&protocols, '\0');
-	c->password.hash = (const char *)hash.p;
-	c->password.protocols = (const char *)protocols.p;
+	c->password.hash = arena_adopt_str(c->args->arena, &hash);
+	c->password.protocols = arena_adopt_str(c->args->arena, &protocols);
 	c->password.created_us = (uint64_t)clock_wall_us();
 	ok = ok && user_access_change(&c->user, store_app_password, c, why);
 	if (ok) {
@@ -137,8 +134,6 @@ static bool add_app_password(struct access_change *c, struct fault *why)
 		printer_text(c->args->out, "%s\n", password);
 	}
 	explicit_bzero(password, sizeof(password));
-	buffer_fini(&hash);
-	buffer_fini(&protocols);
 	return ok;
 }
 
@@ -207,19 +202,15 @@ static bool check_app_password(const struct args *a, struct fault *why)
 	return ok;
 }
 
-static int run_user_app_password(const struct args *a)
+static bool run_user_app_password(const struct args *a, struct fault *why)
 {
 	struct access_change c = { .args = a,
 		                   .user = { .config = a->config, .name = a->operands[1] },
 		                   .password.name = a->operands[2] };
-	struct fault why;
-	bool ok;
 
 	if (is_action(a, "list"))
-		ok = registry_remote_once(a->config, print_app_passwords, &c, &why);
-	else
-		ok = is_action(a, "add") ? add_app_password(&c, &why) : revoke_app_password(&c, &why);
-	return ok ? 0 : command_failed(&why);
+		return registry_remote_once(a->config, print_app_passwords, &c, why);
+	return is_action(a, "add") ? add_app_password(&c, why) : revoke_app_password(&c, why);
 }
 
 /* clang-format off */
@@ -233,7 +224,7 @@ const struct cli_command roost_user_disable = {
 	.example = "roost user disable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.run = run_user_disable,
+	.run_with_status = run_user_disable,
 };
 
 const struct cli_command roost_user_enable = {

@@ -99,22 +99,19 @@ static bool is_login_free(const struct config *config, const char *from, const c
 	return ok;
 }
 
-static int run_user_rename(const struct args *a)
+static bool run_user_rename(const struct args *a, struct fault *why)
 {
 	const char *from = a->operands[0], *to = a->operands[1];
-	struct fault why;
 	const bool is_in_cluster = login_overrides_file(a->config, from);
 	const bool keeps_file = args_has(a, "--keep-file");
-	const bool ok = (keeps_file || is_login_free(a->config, from, to, &why)) &&
-	                user_job_run(a->config, from, to, false, NULL, &why) &&
-	                (keeps_file || change_login(a->config, from, to, is_in_cluster, &why));
 
-	return ok ? 0 : command_failed(&why);
+	return (keeps_file || is_login_free(a->config, from, to, why)) &&
+	       user_job_run(a->config, from, to, false, NULL, why) &&
+	       (keeps_file || change_login(a->config, from, to, is_in_cluster, why));
 }
 
-static int run_user_delete(const struct args *a)
+static bool run_user_delete(const struct args *a, struct fault *why)
 {
-	struct fault why;
 	const bool is_in_cluster = login_overrides_file(a->config, a->operands[0]);
 	const bool waits = args_has(a, "--wait");
 	struct purge_start start = { 0 };
@@ -123,19 +120,17 @@ static int run_user_delete(const struct args *a)
 
 	if (waits)
 		purge_wait_prepare(a->config, a->operands[0], &start);
-	ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &postponed, &why) &&
-	     (args_has(a, "--keep-file") || change_login(a->config, a->operands[0], NULL, is_in_cluster, &why)) &&
-	     (!waits || purge_wait(a->config, &start, buffer_bytes(&postponed), &why));
+	ok = user_job_run(a->config, a->operands[0], NULL, args_has(a, "--purge"), &postponed, why) &&
+	     (args_has(a, "--keep-file") || change_login(a->config, a->operands[0], NULL, is_in_cluster, why)) &&
+	     (!waits || purge_wait(a->config, &start, buffer_bytes(&postponed), why));
 	purge_wait_fini(&start);
 	buffer_fini(&postponed);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
-static int run_user_jobs(const struct args *a)
+static bool run_user_jobs(const struct args *a, struct fault *why)
 {
-	struct fault why;
-
-	return user_job_list(a->config, a->out, &why) ? 0 : command_failed(&why);
+	return user_job_list(a->config, a->out, why);
 }
 
 /* clang-format off */

@@ -16,20 +16,19 @@ struct blocked_user {
 
 struct blocked_users {
 	const struct args *args;
-	struct arena arena;
 	struct blocked_user **at;
 	size_t count, capacity;
 };
 
 static void add_blocked_user(struct blocked_users *b, struct bytes id, const struct account *a)
 {
-	struct blocked_user *u = arena_alloc(&b->arena, sizeof(*u));
+	struct blocked_user *u = arena_alloc(b->args->arena, sizeof(*u));
 
-	*u = (struct blocked_user){ .id = arena_str(&b->arena, id),
-		                    .name = arena_str(&b->arena, bytes_of(a->name)),
+	*u = (struct blocked_user){ .id = arena_str(b->args->arena, id),
+		                    .name = arena_str(b->args->arena, bytes_of(a->name)),
 		                    .is_held = registry_flag(a->record, "held"),
 		                    .is_disabled = registry_flag(a->record, "disabled") };
-	b->at = arena_grow(&b->arena, b->at, b->count, &b->capacity, sizeof(u));
+	b->at = arena_grow(b->args->arena, b->at, b->count, &b->capacity, sizeof(u));
 	b->at[b->count++] = u;
 }
 
@@ -60,7 +59,7 @@ static bool find_all_blocked(void *arg, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
-static int run_user_blocked(const struct args *a)
+static bool run_user_blocked(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
 		{ .key = "name", .heading = "USER", .width = -24 },
@@ -69,16 +68,14 @@ static int run_user_blocked(const struct args *a)
 		{ 0 },
 	};
 	struct blocked_users b = { .args = a };
-	struct fault why;
-	const bool ok = registry_remote_once(a->config, find_all_blocked, &b, &why);
+	const bool ok = registry_remote_once(a->config, find_all_blocked, &b, why);
 
 	if (ok)
 		printer_list(a->out, "users", columns);
 	for (size_t i = 0; ok && i < b.count; i++)
 		PRINTER_ROW(a->out, cell_str(b.at[i]->name), cell_bool(b.at[i]->is_held),
 		            cell_bool(b.at[i]->is_disabled));
-	arena_fini(&b.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 static bool find_named_user(void *arg, struct registry_txn *t, struct fault *why)
@@ -142,20 +139,18 @@ static void report_confirmed(const struct blocked_users *b, struct printer *out)
 		             b->at[0]->is_disabled ? " The account stays disabled." : "");
 }
 
-static int run_user_confirm(const struct args *a)
+static bool run_user_confirm(const struct args *a, struct fault *why)
 {
 	struct blocked_users b = { .args = a };
-	struct fault why;
-	struct registry_remote *r = registry_remote_open(a->config, NULL, &why);
+	struct registry_remote *r = registry_remote_open(a->config, NULL, why);
 	const bool ok = r != NULL &&
-	                registry_remote_run(r, a->count == 0 ? find_all_blocked : find_named_user, &b, &why) &&
-	                confirm_logins(&b, r, &why);
+	                registry_remote_run(r, a->count == 0 ? find_all_blocked : find_named_user, &b, why) &&
+	                confirm_logins(&b, r, why);
 
 	registry_remote_close(&r);
 	if (ok)
 		report_confirmed(&b, a->out);
-	arena_fini(&b.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 static bool check_user_confirm(const struct args *a, struct fault *why)

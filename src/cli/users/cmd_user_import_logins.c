@@ -296,6 +296,6 @@ const struct cli_command roost_user_import_logins = {
 		  .help = "Import only the login of this user." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.choose_config = account_choose_config,
-	.run = run_user_import_logins,
+	.run_with_status = run_user_import_logins,
 };
 /* clang-format on */

@@ -41,9 +41,9 @@ static bool is_partition_shown(struct bytes location)
 /* ---- list ---- */
 
 struct user {
-	char *name, *server; /* SERVER: of the INBOX; NULL: there is none */
-	char *partition;     /* likewise */
-	char *last_login;    /* NULL: it is not known */
+	const char *name, *server; /* SERVER: of the INBOX; NULL: there is none */
+	const char *partition;     /* likewise */
+	const char *last_login;    /* NULL: it is not known */
 	size_t mailboxes, elsewhere;
 };
 
@@ -56,7 +56,6 @@ struct user_list {
 	bool shows_partitions;
 	struct user_usages usages;
 	struct map found; /* the names that --search has found */
-	struct arena arena;
 };
 
 static struct user *user_of(struct user_list *l, struct bytes name)
@@ -69,7 +68,7 @@ static struct user *user_of(struct user_list *l, struct bytes name)
 		l->room = l->room * 2 + 256;
 		l->at = must_realloc(l->at, l->room, sizeof(*l->at));
 	}
-	l->at[l->count++] = (struct user){ .name = bytes_to_str(name) };
+	l->at[l->count++] = (struct user){ .name = arena_str(l->args->arena, name) };
 	(void)map_put(&l->by_name, name, (void *)(uintptr_t)l->count);
 	return &l->at[l->count - 1];
 }
@@ -90,10 +89,10 @@ static void count_mailbox(void *arg, struct bytes name, struct bytes location, b
 		l->shows_partitions = l->shows_partitions || is_partition_shown(location);
 		u->mailboxes += !hidden_is_mailbox(name, acl);
 		if (u->partition == NULL)
-			u->partition = bytes_to_str(location_of(location).partition);
+			u->partition = arena_str(l->args->arena, location_of(location).partition);
 		/* In the directory's order an INBOX comes before what is below it. */
 		if (u->server == NULL)
-			u->server = bytes_to_str(location_of(location).server);
+			u->server = arena_str(l->args->arena, location_of(location).server);
 		else if (!location_same_server(location_of(location).server, bytes_of(u->server)))
 			u->elsewhere++;
 	}
@@ -107,7 +106,7 @@ static void note_login(void *arg, struct bytes user, struct bytes when)
 	size_t i = (size_t)(uintptr_t)map_get(&l->by_name, user);
 
 	if (i > 0 && l->at[i - 1].last_login == NULL)
-		l->at[i - 1].last_login = bytes_to_str(when);
+		l->at[i - 1].last_login = arena_str(l->args->arena, when);
 }
 
 /* The rest is shown without, too: where there is no frontend, or Cyrus's mupdate server, which names none. */
@@ -143,7 +142,7 @@ static bool read_usages(const struct cluster *c, struct user_list *l)
 		const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(l->at[i].name));
 
 		if (usage != NULL && usage->last_login != NULL)
-			l->at[i].last_login = must_strdup(usage->last_login);
+			l->at[i].last_login = usage->last_login;
 	}
 	return is_complete;
 }
@@ -154,7 +153,7 @@ static bool search_listed_users(void *arg, struct registry_txn *t, struct fault 
 	const struct user_query query = { .text = bytes_of(args_text(l->args, "--search")) };
 	struct found_user *users;
 	size_t total;
-	const size_t count = user_search(t, l->config, &query, &l->arena, &users, &total);
+	const size_t count = user_search(t, l->config, &query, l->args->arena, &users, &total);
 
 	for (size_t i = 0; i < count; i++)
 		(void)map_put(&l->found, bytes_of(users[i].name), l);
@@ -165,7 +164,7 @@ static bool search_listed_users(void *arg, struct registry_txn *t, struct fault 
 static size_t rank_users(struct user_list *l, struct user_rank **ranks_r)
 {
 	const enum user_order order = (enum user_order)args_number(l->args, "--sort", USERS_BY_NAME);
-	struct user_rank *ranks = *ranks_r = arena_array(&l->arena, l->count + 1, sizeof(*ranks));
+	struct user_rank *ranks = *ranks_r = arena_array(l->args->arena, l->count + 1, sizeof(*ranks));
 	size_t count = 0;
 
 	for (size_t i = 0; i < l->count; i++) {
@@ -173,8 +172,9 @@ static size_t rank_users(struct user_list *l, struct user_rank **ranks_r)
 		const struct user_usage *usage = map_get(&l->usages.by_name, bytes_of(u->name));
 
 		if (!args_has(l->args, "--search") || map_get(&l->found, bytes_of(u->name)) != NULL)
-			ranks[count++] = (struct user_rank){ user_rank_figure(order, usage, u->last_login, &l->arena),
-				                             u->name, u };
+			ranks[count++] = (struct user_rank){
+				user_rank_figure(order, usage, u->last_login, l->args->arena), u->name, u
+			};
 	}
 	if (args_has(l->args, "--sort"))
 		qsort(ranks, count, sizeof(*ranks), user_rank_compare);
@@ -194,9 +194,9 @@ static const struct user_usage *print_user(struct user_list *l, const struct use
 
 	PRINTER_ROW(l->args->out, cell_str(u->name), cell_str(u->server), cell_number(u->mailboxes),
 	            cell_number(u->elsewhere), cell_str(u->last_login), cell_str(u->partition),
-	            usage != NULL ? size_cell(&l->arena, usage->used) : cell_str(NULL),
-	            quota_size_cell(&l->arena, quota_kb), usage != NULL ? cell_number(usage->used) : cell_str(NULL),
-	            quota_number_cell(quota_kb));
+	            usage != NULL ? size_cell(l->args->arena, usage->used) : cell_str(NULL),
+	            quota_size_cell(l->args->arena, quota_kb),
+	            usage != NULL ? cell_number(usage->used) : cell_str(NULL), quota_number_cell(quota_kb));
 	return usage;
 }
 
@@ -233,7 +233,7 @@ static void print_users(struct user_list *l)
 	/* Scripts take every line after the first for a user. */
 	if (args_has(l->args, "--total") || isatty(STDOUT_FILENO))
 		printer_text(out, "%zu user%s, %s%.*s\n", count, count == 1 ? "" : "s", is_complete ? "" : "at least ",
-		             BYTES_FMT(size_cell(&l->arena, bytes).text));
+		             BYTES_FMT(size_cell(l->args->arena, bytes).text));
 }
 
 static bool parse_user_order(const char *text, uint64_t *order_r)
@@ -244,17 +244,16 @@ static bool parse_user_order(const char *text, uint64_t *order_r)
 	return *order_r != USERS_BY_NAME || strcmp(text, "name") == 0;
 }
 
-static int list_users(const struct args *a)
+static bool list_users(const struct args *a, struct fault *why)
 {
 	const struct config *config = a->config;
 	struct user_list l = { .args = a, .config = config };
 	struct cluster c;
-	struct fault why;
 	/* Cyrus's mupdate server refuses this. */
-	const bool has_cluster = cluster_read(config, &c, &why);
-	bool ok = (has_cluster || why.kind == FAULT_CLIENT) &&
-	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, &why) &&
-	          (!args_has(a, "--search") || registry_remote_once(config, search_listed_users, &l, &why));
+	const bool has_cluster = cluster_read(config, &c, why);
+	bool ok = (has_cluster || why->kind == FAULT_CLIENT) &&
+	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, why) &&
+	          (!args_has(a, "--search") || registry_remote_once(config, search_listed_users, &l, why));
 
 	if (ok && has_cluster)
 		cluster_warn_of_awaited(&c, "users");
@@ -263,18 +262,11 @@ static int list_users(const struct args *a)
 	cluster_fini(&c);
 	if (ok)
 		print_users(&l);
-	for (size_t i = 0; i < l.count; i++) {
-		free(l.at[i].partition);
-		free(l.at[i].name);
-		free(l.at[i].server);
-		free(l.at[i].last_login);
-	}
 	free(l.at);
 	map_fini(&l.by_name);
 	map_fini(&l.found);
 	user_usages_fini(&l.usages);
-	arena_fini(&l.arena);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* ---- show ---- */
@@ -534,19 +526,18 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 	return ok && account_summary_print(s->config, s->user, s->out, why);
 }
 
-static int show_user(const struct args *a)
+static bool show_user(const struct args *a, struct fault *why)
 {
 	const struct config *config = a->config;
 	struct buffer spelled = { 0 };
 	struct shown s = { .out = a->out, .config = config };
 	struct cluster c;
-	struct fault why;
-	bool ok = cluster_read(config, &c, &why) && user_check_reachable(config, bytes_of(a->operands[0]), &why);
+	bool ok = cluster_read(config, &c, why) && user_check_reachable(config, bytes_of(a->operands[0]), why);
 
-	ok = ok && cluster_spell_user(config, bytes_of(a->operands[0]), &spelled, &why);
+	ok = ok && cluster_spell_user(config, bytes_of(a->operands[0]), &spelled, why);
 	s.user = buffer_bytes(&spelled);
-	ok = ok && (s.frontend = imap_admin_at_frontend(config, &c, &s.separator, &why)) != NULL &&
-	     show_mailboxes(&s, &why) && show_rest(&s, &c, &why);
+	ok = ok && (s.frontend = imap_admin_at_frontend(config, &c, &s.separator, why)) != NULL &&
+	     show_mailboxes(&s, why) && show_rest(&s, &c, why);
 	imap_client_free(&s.frontend);
 	cluster_fini(&c);
 	buffer_fini(&s.root);
@@ -555,7 +546,7 @@ static int show_user(const struct args *a)
 	buffer_fini(&s.listed);
 	buffer_fini(&s.unavailable);
 	buffer_fini(&spelled);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

@@ -370,7 +370,7 @@ const struct cli_command roost_user_lock = {
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_lock,
-	.run = run_user_lock,
+	.run_with_status = run_user_lock,
 };
 
 const struct cli_command roost_user_unlock = {
@@ -390,6 +390,6 @@ const struct cli_command roost_user_unlock = {
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.check = check_unlock_options,
-	.run = run_user_unlock,
+	.run_with_status = run_user_unlock,
 };
 /* clang-format on */

@@ -38,12 +38,10 @@ static bool print_accounts(void *out, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static int run_user_missing(const struct args *a)
+static bool run_user_missing(const struct args *a, struct fault *why)
 {
-	struct fault why;
-
-	if (!registry_remote_once(a->config, print_accounts, a->out, &why))
-		return command_failed(&why);
+	if (!registry_remote_once(a->config, print_accounts, a->out, why))
+		return false;
 	printer_text(
 		a->out, "%s",
 		a->out->rows == 0
@@ -52,7 +50,7 @@ static int run_user_missing(const struct args *a)
 			  "  roost restore --user NAME   restores the mail from backup_url, or with --from DIR from a directory\n"
 			  "  roost user recreate NAME    creates an empty INBOX\n"
 			  "  roost user delete NAME      deletes the user; their mail then bounces\n");
-	return 0;
+	return true;
 }
 
 struct recreation {
@@ -109,23 +107,22 @@ static bool wait_for_inbox(struct registry_remote *remote, struct recreation *r,
 	                 r->server);
 }
 
-static int run_user_recreate(const struct args *a)
+static bool run_user_recreate(const struct args *a, struct fault *why)
 {
 	struct recreation r = { .args = a };
 	struct registry_remote *remote = NULL;
-	struct fault why;
-	const bool ok = cluster_read(a->config, &r.cluster, &why) &&
-	                (remote = registry_remote_open(a->config, NULL, &why)) != NULL &&
-	                registry_remote_run(remote, renew_account, &r, &why) && wait_for_inbox(remote, &r, &why);
+	const bool ok = cluster_read(a->config, &r.cluster, why) &&
+	                (remote = registry_remote_open(a->config, NULL, why)) != NULL &&
+	                registry_remote_run(remote, renew_account, &r, why) && wait_for_inbox(remote, &r, why);
 
 	registry_remote_close(&remote);
 	cluster_fini(&r.cluster);
 	if (!ok)
-		return command_failed(&why);
+		return false;
 	printer_field(a->out, "user", cell_str(a->operands[0]));
 	printer_field(a->out, "server", cell_str(r.server));
 	printer_text(a->out, "%s has an empty INBOX on %s.\n", a->operands[0], r.server);
-	return 0;
+	return true;
 }
 
 /* clang-format off */

@@ -167,14 +167,13 @@ static bool change_password(struct password_change *c, struct fault *why)
 	return ok && change_with_cluster(c, why);
 }
 
-static int run_user_passwd(const struct args *a)
+static bool run_user_passwd(const struct args *a, struct fault *why)
 {
 	struct password_change c = { .config = a->config, .name = a->operands[0], .reads_hash = args_has(a, "--hash") };
-	struct fault why;
-	const bool ok = change_password(&c, &why);
+	const bool ok = change_password(&c, why);
 
 	buffer_fini(&c.hash);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

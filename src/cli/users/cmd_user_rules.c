@@ -18,17 +18,10 @@
 struct rules_edit {
 	const struct args *args;
 	void (*apply)(const struct args *a, json_t *record);
-	/* Results, which edit_fini() releases. */
-	json_t *record;
-	struct arena arena;
+	/* Results. */
+	json_t *record; /* owned */
 	const char *id, *user, *server;
 };
-
-static void edit_fini(struct rules_edit *e)
-{
-	arena_fini(&e->arena);
-	json_decref(e->record);
-}
 
 /* Find the account, and the record as it would be after the command. */
 static bool preview_edit(void *arg, struct registry_txn *t, struct fault *why)
@@ -40,9 +33,9 @@ static bool preview_edit(void *arg, struct registry_txn *t, struct fault *why)
 	if (!registry_remote_account(t, e->args->config, e->args->operands[0], &a, why))
 		return false;
 	stored = registry_get(t, RULES_RECORDS, bytes_of(a.id));
-	e->id = arena_str(&e->arena, bytes_of(a.id));
-	e->user = arena_str(&e->arena, bytes_of(a.name));
-	e->server = arena_str(&e->arena, bytes_of(a.server));
+	e->id = arena_str(e->args->arena, bytes_of(a.id));
+	e->user = arena_str(e->args->arena, bytes_of(a.name));
+	e->server = arena_str(e->args->arena, bytes_of(a.server));
 	json_decref(e->record);
 	e->record = stored != NULL ? json_deep_copy(stored) : json_object();
 	e->apply(e->args, e->record);
@@ -178,14 +171,13 @@ static bool edit_vacation(struct rules_edit *e, struct fault *why)
 	return true;
 }
 
-static int run_user_vacation(const struct args *a)
+static bool run_user_vacation(const struct args *a, struct fault *why)
 {
 	struct rules_edit e = { .args = a, .apply = apply_vacation };
-	struct fault why;
-	const bool ok = edit_vacation(&e, &why);
+	const bool ok = edit_vacation(&e, why);
 
-	edit_fini(&e);
-	return ok ? 0 : command_failed(&why);
+	json_decref(e.record);
+	return ok;
 }
 
 /* ---- roost user forward ---- */
@@ -260,14 +252,13 @@ static bool edit_forwarding(struct rules_edit *e, struct fault *why)
 	return true;
 }
 
-static int run_user_forward(const struct args *a)
+static bool run_user_forward(const struct args *a, struct fault *why)
 {
 	struct rules_edit e = { .args = a, .apply = apply_forwarding };
-	struct fault why;
-	const bool ok = edit_forwarding(&e, &why);
+	const bool ok = edit_forwarding(&e, why);
 
-	edit_fini(&e);
-	return ok ? 0 : command_failed(&why);
+	json_decref(e.record);
+	return ok;
 }
 
 /* clang-format off */

@@ -7,7 +7,6 @@
 struct search_command {
 	const struct args *args;
 	struct user_query query;
-	struct arena arena;
 };
 
 static struct cell text_or_null_cell(const char *text)
@@ -28,7 +27,7 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 	struct search_command *c = arg;
 	struct found_user *users;
 	size_t total;
-	const size_t count = user_search(t, c->args->config, &c->query, &c->arena, &users, &total);
+	const size_t count = user_search(t, c->args->config, &c->query, c->args->arena, &users, &total);
 
 	if (registry_has_failed(t, why))
 		return false;
@@ -43,18 +42,15 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 	return true;
 }
 
-static int run_user_search(const struct args *a)
+static bool run_user_search(const struct args *a, struct fault *why)
 {
 	struct search_command c = { .args = a,
 		                    .query.text = bytes_of(a->operands[0]),
 		                    .query.only_rooms = args_has(a, "--rooms") };
 	const char *domain = args_text(a, "--domain");
-	struct fault why;
-	const bool ok = (domain == NULL || domain_operand(domain, &c.arena, &c.query.domain, &why)) &&
-	                registry_remote_once(a->config, print_found_users, &c, &why);
 
-	arena_fini(&c.arena);
-	return ok ? 0 : command_failed(&why);
+	return (domain == NULL || domain_operand(domain, a->arena, &c.query.domain, why)) &&
+	       registry_remote_once(a->config, print_found_users, &c, why);
 }
 
 /* clang-format off */

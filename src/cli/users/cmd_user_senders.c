@@ -7,7 +7,7 @@
 struct senders_edit {
 	const struct args *args;
 	json_t *record; /* the result; owned */
-	struct buffer user;
+	const char *user;
 };
 
 static enum sender_action chosen_sender_action(const struct args *a)
@@ -38,24 +38,21 @@ static bool edit_user_senders(void *arg, struct registry_txn *t, struct fault *w
 		                      chosen_sender_action(a), why))
 			return a->count > 2 && fault_context(why, "sender %zu", i);
 	}
-	buffer_clear(&e->user);
-	buffer_add_str(&e->user, account.name);
+	e->user = arena_str(a->arena, bytes_of(account.name));
 	json_decref(e->record);
 	e->record = json_deep_copy(registry_get(t, RULES_RECORDS, id));
 	return true;
 }
 
-static int run_user_senders(const struct args *a)
+static bool run_user_senders(const struct args *a, struct fault *why)
 {
 	struct senders_edit e = { .args = a };
-	struct fault why;
-	const bool ok = registry_remote_once(a->config, edit_user_senders, &e, &why);
+	const bool ok = registry_remote_once(a->config, edit_user_senders, &e, why);
 
 	if (ok && !account_summary_print_senders(e.record, "", a->out))
-		printer_text(a->out, "%.*s has not allowed or blocked any sender.\n", BYTES_FMT(buffer_bytes(&e.user)));
+		printer_text(a->out, "%s has not allowed or blocked any sender.\n", e.user);
 	json_decref(e.record);
-	buffer_fini(&e.user);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* clang-format off */

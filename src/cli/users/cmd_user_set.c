@@ -29,13 +29,12 @@ static bool store_user_settings(void *arg, struct registry_txn *t, struct fault 
 	return true;
 }
 
-static int run_user_set(const struct args *a)
+static bool run_user_set(const struct args *a, struct fault *why)
 {
 	const char *name = args_text(a, "--display-name");
-	struct fault why;
 
-	if (!registry_remote_once(a->config, store_user_settings, &a, &why))
-		return command_failed(&why);
+	if (!registry_remote_once(a->config, store_user_settings, &a, why))
+		return false;
 	printer_field(a->out, "user", cell_str(a->operands[0]));
 	if (name != NULL) {
 		printer_field(a->out, "display_name", cell_str(name[0] != '\0' ? name : NULL));
@@ -46,7 +45,7 @@ static int run_user_set(const struct args *a)
 		printer_field(a->out, "room", cell_bool(args_has(a, "--room")));
 		printer_text(a->out, "%s is %s\n", a->operands[0], args_has(a, "--room") ? "a room" : "not a room");
 	}
-	return 0;
+	return true;
 }
 
 /* clang-format off */

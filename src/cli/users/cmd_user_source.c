@@ -106,18 +106,17 @@ static void print_entry_user(struct printer *p, struct entry_lookup *l)
 	print_entry_account(p, l);
 }
 
-static int run_user_lookup(const struct args *a)
+static bool run_user_lookup(const struct args *a, struct fault *why)
 {
 	struct entry_lookup l = { .config = a->config, .driver = source_driver_of(a->config) };
-	struct fault why;
-	bool ok = source_check_config(a->config, &why);
+	bool ok = source_check_config(a->config, why);
 
 	if (ok && l.driver == NULL)
-		ok = config_fault(a->config, "account_source", &why,
+		ok = config_fault(a->config, "account_source", why,
 		                  "is not set; use the configuration of a frontend that has it");
-	ok = ok && fetch_user_and_address(&l, bytes_of(a->operands[0]), &why);
+	ok = ok && fetch_user_and_address(&l, bytes_of(a->operands[0]), why);
 	if (ok && !source_entry_exists(l.entry))
-		ok = fault_set(&why, FAULT_CLIENT, "the source has no user or address %s", a->operands[0]);
+		ok = fault_set(why, FAULT_CLIENT, "the source has no user or address %s", a->operands[0]);
 	if (ok && l.entry->name != NULL)
 		print_entry_user(a->out, &l);
 	if (ok) {
@@ -127,7 +126,7 @@ static int run_user_lookup(const struct args *a)
 	source_entry_fini(&l.address);
 	source_entry_fini(&l.login);
 	source_list_fini(&l.groups);
-	return ok ? 0 : command_failed(&why);
+	return ok;
 }
 
 /* ---- rebind ---- */
@@ -198,20 +197,19 @@ static bool unbind_all(struct rebinding *r, struct fault *why)
 	return ok;
 }
 
-static int run_user_rebind(const struct args *a)
+static bool run_user_rebind(const struct args *a, struct fault *why)
 {
 	struct rebinding r = { .args = a };
-	struct fault why;
 
-	if (!(a->count == 0 ? unbind_all(&r, &why) : registry_remote_once(a->config, unbind_named, &r, &why)))
-		return command_failed(&why);
+	if (!(a->count == 0 ? unbind_all(&r, why) : registry_remote_once(a->config, unbind_named, &r, why)))
+		return false;
 	printer_field(a->out, "accounts", cell_number(r.count));
 	if (a->count == 0)
 		printer_text(a->out, "Accounts that will be bound to the entry of their name at its next use: %zu\n",
 		             r.count);
 	else
 		printer_text(a->out, "%s will be bound to the entry of that name at its next use.\n", a->operands[0]);
-	return 0;
+	return true;
 }
 
 static bool check_user_rebind(const struct args *a, struct fault *why)

@@ -103,22 +103,13 @@ static bool check_missing(struct restoring *r, const struct mailbox *box, const 
 
 static void add_flags(struct restoring *r, const struct mailbox *box, const struct message *m)
 {
-	static const struct {
-		uint32_t flag;
-		const char *name;
-	} flags[] = { { IMAP_FLAG_ANSWERED, "\\Answered " },
-		      { IMAP_FLAG_FLAGGED, "\\Flagged " },
-		      { IMAP_FLAG_DELETED, "\\Deleted " },
-		      { IMAP_FLAG_SEEN, "\\Seen " },
-		      { IMAP_FLAG_DRAFT, "\\Draft " } };
+	uint32_t flags = m->flags;
 	struct keyword_walk walk;
 	struct bytes name;
 
 	buffer_add_str(&r->command, " (");
-	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
-		if ((m->flags & flags[i].flag) != 0)
-			buffer_add_str(&r->command, flags[i].name);
-	}
+	for (const char *flag; (flag = imap_flags_next(&flags)) != NULL;)
+		buffer_addf(&r->command, "%s ", flag);
 	for (keyword_walk_begin(store_view_keywords(r->v, box), m->keywords, &walk); keyword_walk_next(&walk, &name);) {
 		buffer_add(&r->command, name);
 		buffer_add_u8(&r->command, ' ');

@@ -96,7 +96,7 @@ static void put_restored_head(struct typed_restore *t)
 
 static void put_restored_record(struct typed_restore *t, const struct message *m, struct bytes guid)
 {
-	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	uint32_t flags = m->flags;
 	struct keyword_walk walk;
 	struct bytes name;
 
@@ -104,10 +104,8 @@ static void put_restored_record(struct typed_restore *t, const struct message *m
 	csync_put_number(&t->w, "UID", m->uid);
 	csync_put_number(&t->w, "MODSEQ", m->modseq);
 	csync_open_list(&t->w, "FLAGS");
-	for (unsigned i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
-		if ((m->flags >> i & 1) != 0)
-			csync_put_words(&t->w, by_bit[i]);
-	}
+	for (const char *flag; (flag = imap_flags_next(&flags)) != NULL;)
+		csync_put_words(&t->w, flag);
 	for (keyword_walk_begin(store_view_keywords(t->v, t->box), m->keywords, &walk);
 	     keyword_walk_next(&walk, &name);)
 		csync_put_flag(&t->w, name);

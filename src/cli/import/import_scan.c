@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "imap_flags.h"
 #include "import_private.h"
 
 #include "imap_lex.h"
@@ -53,7 +54,7 @@ static bool can_keep_flag(struct import_pass *p, struct bytes flag)
 	bool ok = flag.n < KEYWORD_NAME_MAX;
 
 	if (flag.p[0] == '\\')
-		return words_have(BYTES_LIT("\\Seen \\Answered \\Flagged \\Deleted \\Draft"), flag);
+		return imap_flag_of(flag) != 0;
 	for (size_t i = 0; i < flag.n; i++)
 		ok = ok && imap_is_atom_char(flag.p[i]);
 	user_name_lower(flag, &lower);

@@ -82,13 +82,12 @@ static bool run_at_directory(struct api_change *c, registry_update_fn *fn, struc
 static const char *digest_of(struct arena *arena, struct bytes text, struct bytes salt, int rounds)
 {
 	uint8_t digest[DIGEST_BYTES];
-	const char *hex = "";
+	char *hex = arena_alloc(arena, 2 * sizeof(digest) + 1);
 
 	if (PKCS5_PBKDF2_HMAC((const char *)text.p, (int)text.n, salt.p, (int)salt.n, rounds, EVP_sha256(),
 	                      DIGEST_BYTES, digest) != 1)
 		abort();
-	for (size_t i = 0; i < sizeof(digest); i++)
-		hex = arena_printf(arena, "%s%02x", hex, digest[i]);
+	bytes_write_hex(hex, bytes_make(digest, sizeof(digest)));
 	return hex;
 }
 

@@ -81,11 +81,10 @@ json_t *api_lines(struct bytes text)
 
 	buffer_add_u8(&array, '[');
 	while (text.n > 0) {
-		const struct bytes line = bytes_sub(text, 0, bytes_find(text, '\n'));
+		const struct bytes line = bytes_cut(&text, '\n');
 
 		json_sep(&array);
 		json_add_text(&array, bytes_sub(line, 0, bytes_find(line, '\0')));
-		text = bytes_from(text, line.n + 1);
 	}
 	buffer_add_u8(&array, ']');
 	lines = json_loadb((const char *)array.p, array.n, 0, NULL);

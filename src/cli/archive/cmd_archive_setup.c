@@ -14,19 +14,17 @@
 #include "registry_remote.h"
 #include "storage_guard.h"
 #include "time_option.h"
+#include "utc.h"
 
 static bool add_new_key_line(struct buffer *to, struct fault *why)
 {
-	const time_t now = (time_t)clock_wall_s();
 	struct seal_key key;
-	struct tm utc;
-	char date[32];
+	char date[UTC_TEXT];
 
 	if (getrandom(key.secret, sizeof(key.secret), 0) != (ssize_t)sizeof(key.secret))
 		return fault_errno(why, FAULT_OPERATOR, errno, "no random bytes");
-	for (size_t i = 0; i < sizeof(key.secret); i++)
-		buffer_addf(to, "%02x", key.secret[i]);
-	(void)strftime(date, sizeof(date), "%Y-%m-%d", gmtime_r(&now, &utc));
+	buffer_add_hex(to, bytes_make(key.secret, sizeof(key.secret)));
+	utc_text(clock_wall_s(), "%Y-%m-%d", date);
 	buffer_addf(to, " # created on %s\n", date);
 	return true;
 }

@@ -32,7 +32,7 @@ static bool print_overview(const struct args *a, const struct intent_undelete *i
 }
 
 /* A member's configuration means messages. With an administrator's, deleted mailboxes come first. */
-static bool undelete(const struct args *a, const struct intent_undelete *in, struct arena *arena, struct fault *why)
+static bool undelete(const struct args *a, const struct intent_undelete *in, struct fault *why)
 {
 	struct undelete_wish folders = { a->operands[0], in->since, args_text(a, "--as"), args_has(a, "--list") };
 	struct expunged_wish messages = { a->config, *in, args_text(a, "--uid"), folders.only_lists, a->out };
@@ -41,7 +41,7 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 	size_t count;
 
 	if (a->count > 0 && !args_has(a, "--internal"))
-		undelete_resolve_names(a->config, &folders.name, &folders.as, arena);
+		undelete_resolve_names(a->config, &folders.name, &folders.as, a->arena);
 	if (args_has(a, "--all") || args_has(a, "--users"))
 		return print_overview(a, in, folders.name, why);
 	messages.intent.name = bytes_of(folders.name);
@@ -99,7 +99,7 @@ static bool run_undelete(const struct args *a, struct fault *why)
 {
 	struct intent_undelete in;
 
-	return read_undelete_intent(a, a->arena, &in, why) && undelete(a, &in, a->arena, why);
+	return read_undelete_intent(a, a->arena, &in, why) && undelete(a, &in, why);
 }
 
 /* clang-format off */

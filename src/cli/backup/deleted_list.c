@@ -96,11 +96,8 @@ bool deleted_list_read(struct deleted_list *l, const struct config *config, stru
 struct bytes deleted_list_external(struct deleted_list *l, struct bytes internal)
 {
 	struct buffer external = { 0 };
-	struct bytes kept;
 
 	l->names.virt = bytes_find(internal, '!') < internal.n;
 	names_to_external(&l->names, internal, &external);
-	kept = arena_copy(&l->masters.arena, buffer_bytes(&external));
-	buffer_fini(&external);
-	return kept;
+	return arena_adopt(&l->masters.arena, &external);
 }

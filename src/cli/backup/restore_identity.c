@@ -19,22 +19,12 @@
 #define US_PER_S 1000000
 #define ADOPTION_S 5 /* an INBOX that was created by IMAP gets its account a moment later */
 
-static struct bytes keep_buffer(struct restore_identity *id, struct buffer *b)
-{
-	const struct bytes kept = arena_copy(&id->arena, buffer_bytes(b));
-
-	buffer_fini(b);
-	return kept;
-}
-
 static struct bytes inbox_of_user(struct restore_identity *id, struct bytes user)
 {
 	struct names names = names_of(id->config, BYTES_NONE, true);
-	struct buffer inbox = { 0 };
 
 	names.virt = bytes_find(user, '@') < user.n;
-	names_inbox(&names, user, &inbox);
-	return keep_buffer(id, &inbox);
+	return names_inbox_in(&id->arena, &names, user);
 }
 
 static struct bytes owner_of_tree(struct restore_identity *id, struct bytes name)
@@ -43,19 +33,12 @@ static struct bytes owner_of_tree(struct restore_identity *id, struct bytes name
 	struct buffer owner = { 0 };
 
 	(void)names_owner(&names, name, &owner);
-	return keep_buffer(id, &owner);
+	return arena_adopt(&id->arena, &owner);
 }
 
 static struct bytes replace_top(struct restore_identity *id, struct bytes name, struct bytes top, struct bytes new_top)
 {
 	return bytes_of(arena_printf(&id->arena, "%.*s%.*s", BYTES_FMT(new_top), BYTES_FMT(bytes_from(name, top.n))));
-}
-
-static struct bytes top_of_tree(struct bytes name)
-{
-	while (names_above(name).n > 0)
-		name = names_above(name);
-	return name;
 }
 
 struct identity_search {
@@ -191,7 +174,7 @@ static bool choose_destination(struct identity_search *s, struct fault *why)
 	    strcmp(holder.id, s->account) != 0)
 		return refuse_other_person(s, &holder, why);
 	if (s->as.n > 0)
-		inbox = top_of_tree(s->as);
+		inbox = names_top(s->as);
 	id->to = s->as.n > 0 ? s->as : replace_top(id, id->from, s->inbox, inbox);
 	if (!names_is_user_root(inbox)) /* --as names a shared folder */
 		return true;
@@ -266,7 +249,7 @@ static struct identity_search begin_identity_search(struct restore_identity *id,
 	*id = (struct restore_identity){ .config = a->config, .time = time, .since = last_change_in(v, time) };
 	s.asked = a->user != NULL ? inbox_of_user(id, bytes_of(a->user)) : bytes_of(a->mailbox);
 	s.as = a->user != NULL && a->as != NULL ? inbox_of_user(id, bytes_of(a->as)) : bytes_of(a->as);
-	s.asked_inbox = top_of_tree(s.asked);
+	s.asked_inbox = names_top(s.asked);
 	id->from = s.asked;
 	id->to = s.as.n > 0 ? s.as : s.asked;
 	return s;
@@ -458,6 +441,6 @@ bool restore_identity_acl(struct restore_identity *id, struct bytes acl, struct 
 		buffer_fini(&out);
 		out = more;
 	}
-	*acl_r = keep_buffer(id, &out);
+	*acl_r = arena_adopt(&id->arena, &out);
 	return ok;
 }

@@ -201,10 +201,7 @@ static void note_added(struct restoring *r, const struct message *m)
 	uint64_t uid = 0;
 
 	(void)bytes_to_u64(bytes_from(code, bytes_rfind(code, ' ') + 1), UINT32_MAX, &uid);
-	if (r->added_count == r->added_cap) {
-		r->added_cap = r->added_cap * 2 + 256;
-		r->added = must_realloc(r->added, r->added_cap, sizeof(*r->added));
-	}
+	r->added = must_grow(r->added, r->added_count, &r->added_cap, sizeof(*r->added));
 	r->added[r->added_count++] = (struct restored_uid){ m->uid, (uint32_t)uid };
 	r->seen_added += (m->flags & IMAP_FLAG_SEEN) != 0;
 }

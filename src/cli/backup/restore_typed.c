@@ -150,8 +150,7 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 
 	if (ok) {
 		(void)SHA1(body.p, body.n, sha1);
-		for (size_t i = 0; i < sizeof(sha1); i++)
-			buffer_addf(&guid, "%02x", sha1[i]);
+		buffer_add_hex(&guid, bytes_make(sha1, sizeof(sha1)));
 		csync_put_words(&w, "SYNCAPPLY MESSAGE");
 		csync_open_list(&w, NULL);
 		csync_put_file(&w, BYTES_LIT("default"), buffer_bytes(&guid), body.n);

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "alloc.h"
 #include "chosen_partitions.h"
@@ -12,6 +11,7 @@
 #include "location.h"
 #include "masters.h"
 #include "names.h"
+#include "thread.h"
 #include "utc.h"
 
 #define WAIT_MS 30000
@@ -72,7 +72,6 @@ static void print_restored(const struct expunged_wish *w, uint64_t first, uint64
 
 static bool wait_answer(const char *dir, const char *name, struct buffer *text, struct fault *why)
 {
-	const struct timespec pause = { .tv_nsec = 20000000 };
 	uint64_t end = clock_mono_ms() + WAIT_MS;
 
 	while (!undelete_answered(dir, name, text)) {
@@ -86,7 +85,7 @@ static bool wait_answer(const char *dir, const char *name, struct buffer *text, 
 						 why, FAULT_OPERATOR,
 						 "%s: the backend picked up the request but did not respond; see its log",
 						 dir);
-		(void)nanosleep(&pause, NULL);
+		thread_sleep_us(20000);
 	}
 	return true;
 }

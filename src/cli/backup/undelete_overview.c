@@ -27,9 +27,7 @@ const char *overview_folder_name(struct bytes root, struct bytes internal, struc
 	for (char *p = name; *p != '\0'; p++)
 		*p = (char)(*p == '.' ? '/' : *p == '^' ? '.' : *p);
 	names_mutf7_to_utf8(bytes_of(name), &utf8);
-	name = arena_str(a, buffer_bytes(&utf8));
-	buffer_fini(&utf8);
-	return name;
+	return arena_adopt_str(a, &utf8);
 }
 
 /* ---- folders ---- */

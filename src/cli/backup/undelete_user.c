@@ -75,7 +75,7 @@ void undelete_user_begin(struct user_undelete *u, bool only_live)
 	struct fault why;
 
 	(void)names_owner(&o->list->names, o->as.n > 0 ? o->as : o->inbox, &user);
-	u->user = arena_str(&m->arena, buffer_bytes(&user));
+	u->user = arena_adopt_str(&m->arena, &user);
 	if (master_call_open(&call, m->config, u->user, &why) && inbox != NULL)
 		deletions = read_deletions(&call, o, inbox->server);
 	deletion = deletions != NULL ? deletion_of(deletions, inbox) : 0;
@@ -84,7 +84,6 @@ void undelete_user_begin(struct user_undelete *u, bool only_live)
 		leave_earlier_deleted(u, &call, deletion);
 	json_decref(deletions);
 	master_call_close(&call);
-	buffer_fini(&user);
 }
 
 static void print_undelete_note(void *arg, const char *text)

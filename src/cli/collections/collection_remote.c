@@ -18,8 +18,7 @@ bool collection_remote_open_user(struct collection_remote *r, const struct confi
 	r->user = r->call.user;
 	if (site.name.n > 0)
 		public_site_add_origin(&site, &origin);
-	r->origin = arena_str(&r->call.arena, buffer_bytes(&origin));
-	buffer_fini(&origin);
+	r->origin = arena_adopt_str(&r->call.arena, &origin);
 	return ok;
 }
 

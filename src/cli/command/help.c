@@ -10,14 +10,6 @@
 #define USAGE_PREFIX "usage: "
 #define DEFINITION_COLUMN 24
 
-static struct bytes next_line(struct bytes *text)
-{
-	const struct bytes line = bytes_sub(*text, 0, bytes_find(*text, '\n'));
-
-	*text = bytes_from(*text, line.n + 1);
-	return line;
-}
-
 /* The length of the first part of a synopsis that stays on one line: a group in brackets, or an option and its value.
  */
 static size_t synopsis_part_length(struct bytes text)
@@ -101,7 +93,7 @@ void help_add_synopsis(struct buffer *to, const struct cli_command *c, size_t in
 	else if (!command_is_group(c))
 		add_default_form(&forms, c);
 	for (rest = buffer_bytes(&forms); rest.n > 0; buffer_clear(&line)) {
-		const struct bytes form = bytes_trim(next_line(&rest));
+		const struct bytes form = bytes_trim(bytes_cut(&rest, '\n'));
 
 		buffer_addf(&line, "roost %s%s%.*s", c->name, c->name[0] != '\0' ? " " : "", BYTES_FMT(form));
 		add_wrapped(to, buffer_bytes(&line), 0, 4, HELP_WIDTH - indent, synopsis_part_length);
@@ -114,7 +106,7 @@ void help_add_synopsis(struct buffer *to, const struct cli_command *c, size_t in
 static void add_indented(struct buffer *to, const char *prefix, struct bytes text)
 {
 	for (const char *shown = prefix; text.n > 0; shown = "") {
-		const struct bytes line = next_line(&text);
+		const struct bytes line = bytes_cut(&text, '\n');
 
 		buffer_addf(to, "%-*s%.*s\n", (int)strlen(prefix), shown, BYTES_FMT(line));
 	}
@@ -134,7 +126,7 @@ static void add_usage(struct buffer *to, const struct cli_command *c)
 static void add_paragraphs(struct buffer *to, struct bytes text)
 {
 	while (text.n > 0) {
-		const struct bytes line = next_line(&text);
+		const struct bytes line = bytes_cut(&text, '\n');
 
 		add_wrapped(to, line, 0, bytes_starts(line, BYTES_LIT("- ")) ? 2 : 0, HELP_WIDTH, word_length);
 	}

@@ -79,15 +79,6 @@ bool inventory_save(const struct inventory *inv, const char *path, const char *s
 	return ok;
 }
 
-/* Take from *TEXT what precedes the next END, and END itself. */
-static struct bytes take_inventory_part(struct bytes *text, uint8_t end)
-{
-	const struct bytes part = bytes_sub(*text, 0, bytes_find(*text, end));
-
-	*text = bytes_from(*text, part.n + 1);
-	return part;
-}
-
 static bool parse_inventory(struct inventory *inv, struct bytes text, const char *subject, struct fault *why)
 {
 	const struct bytes head = BYTES_LIT(INVENTORY_HEAD), end = BYTES_LIT(INVENTORY_END);
@@ -96,11 +87,11 @@ static bool parse_inventory(struct inventory *inv, struct bytes text, const char
 	if (!bytes_starts(text, head) || !bytes_ends(text, end))
 		return fault_set(why, FAULT_CLIENT, "it was not written by --save, or is incomplete");
 	text = bytes_sub(text, head.n, text.n - head.n - end.n);
-	line = take_inventory_part(&text, '\n');
+	line = bytes_cut(&text, '\n');
 	if (!bytes_equal_str(line, subject))
 		return fault_set(why, FAULT_CLIENT, "it describes %.*s, not %s", BYTES_FMT(line), subject);
 	while (text.n > 0) {
-		line = take_inventory_part(&text, '\n');
+		line = bytes_cut(&text, '\n');
 		add_inventory_item(inv, bytes_sub(line, 0, bytes_find(line, '\t')),
 		                   bytes_from(line, bytes_find(line, '\t')));
 	}
@@ -122,8 +113,8 @@ bool inventory_load(struct inventory *inv, const char *path, const char *subject
 static bool next_inventory_field(struct bytes *fields, struct bytes *name_r, struct bytes *value_r)
 {
 	*fields = bytes_from(*fields, bytes_starts(*fields, BYTES_LIT("\t")));
-	*value_r = take_inventory_part(fields, '\t');
-	*name_r = take_inventory_part(value_r, '=');
+	*value_r = bytes_cut(fields, '\t');
+	*name_r = bytes_cut(value_r, '=');
 	return name_r->n > 0;
 }
 
@@ -162,7 +153,7 @@ static bool may_be_higher(struct bytes name, bool ignores_new)
 static bool is_newer_message(const struct inventory_item *item, const struct map *folders)
 {
 	struct bytes key = bytes_of(item->key), uidnext;
-	const struct inventory_item *folder = map_get(folders, take_inventory_part(&key, ':'));
+	const struct inventory_item *folder = map_get(folders, bytes_cut(&key, ':'));
 
 	return folder != NULL && bytes_starts(key, BYTES_LIT(" UID ")) &&
 	       find_inventory_field(folder, BYTES_LIT("UIDNEXT"), &uidnext) &&

@@ -6,6 +6,7 @@
 #include "arena_grow.h"
 #include "imap_date.h"
 #include "metadata_pattern.h"
+#include "order.h"
 
 #define INVENTORY_WINDOW 1000 /* messages in one FETCH; no MESSAGELIMIT is lower */
 #define CYRUS_ENTRIES "/vendor/cmu/cyrus-imapd/"
@@ -29,8 +30,7 @@ static void note_inventory_server(void *arg, uint64_t number, const struct imap_
 
 		for (const struct imap_value *v = word->next; v != NULL; v = v->next)
 			buffer_addf(&all, "%.*s ", BYTES_FMT(v->text));
-		r->capabilities = arena_copy(a, buffer_bytes(&all));
-		buffer_fini(&all);
+		r->capabilities = arena_adopt(a, &all);
 	} else if (imap_value_is(word, "LIST") && imap_value_text(imap_value_after(word, 2)).n == 1) {
 		r->names.sep = (char)imap_value_after(word, 2)->text.p[0];
 		r->names.unix_sep = r->names.sep == '/';
@@ -140,11 +140,6 @@ static void add_inventory_attributes(struct buffer *fields, const struct imap_va
 
 /* ---- messages ---- */
 
-static int order_flag_names(const void *a, const void *b)
-{
-	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
 /* An administrator's \Seen is left out: the two sides have different administrators. */
 static void add_inventory_flags(struct buffer *fields, const struct imap_value *list, bool is_admin)
 {
@@ -160,7 +155,7 @@ static void add_inventory_flags(struct buffer *fields, const struct imap_value *
 		if (!imap_value_is(v, "\\Recent") && !(is_admin && imap_value_is(v, "\\Seen")))
 			flags[count++] = bytes_make(lower, v->text.n);
 	}
-	qsort(flags, count, sizeof(*flags), order_flag_names);
+	qsort(flags, count, sizeof(*flags), order_bytes);
 	for (size_t i = 0; i < count; i++)
 		buffer_addf(&text, "%s%.*s", i > 0 ? " " : "", BYTES_FMT(flags[i]));
 	inventory_field(fields, "flags", BYTES_NONE, buffer_bytes(&text));

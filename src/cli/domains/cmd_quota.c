@@ -134,8 +134,7 @@ static bool find_root(struct quota_command *c, struct fault *why)
 	struct buffer root = { 0 };
 	bool ok = tree_home_root(a->config, a->operands[0], is_folder, &root, why);
 
-	c->root = arena_copy(c->args->arena, buffer_bytes(&root));
-	buffer_fini(&root);
+	c->root = arena_adopt(c->args->arena, &root);
 	ok = ok && user_check_owner_in_domain(a->config, c->root, why) &&
 	     cluster_find(a->config, c->root, note_active, c, why);
 	return ok && (c->count > 0 ||

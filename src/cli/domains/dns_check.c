@@ -64,8 +64,7 @@ static struct dns_verdict with_answer(struct dns_resolver *r, const struct dns_a
 		return (struct dns_verdict){ DNS_MISSING, "", "" };
 	for (size_t i = 0; i < answer->count; i++)
 		buffer_addf(&found, "%s%s", i > 0 ? ", " : "", answer->values[i]);
-	v.found = arena_str(&r->arena, buffer_bytes(&found));
-	buffer_fini(&found);
+	v.found = arena_adopt_str(&r->arena, &found);
 	return v;
 }
 

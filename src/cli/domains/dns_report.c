@@ -37,8 +37,7 @@ void dns_report_note(struct dns_report *r, const char *format, ...)
 	va_start(ap, format);
 	buffer_vaddf(&text, format, ap);
 	va_end(ap);
-	append_dns_item(r, &r->notes, (struct dns_item){ .record.purpose = arena_str(r->arena, buffer_bytes(&text)) });
-	buffer_fini(&text);
+	append_dns_item(r, &r->notes, (struct dns_item){ .record.purpose = arena_adopt_str(r->arena, &text) });
 }
 
 void dns_report_add(struct dns_report *r, const char *domain, const struct dns_record *record)

@@ -10,8 +10,7 @@ bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, s
 	struct buffer name = { 0 };
 	const bool ok = domain_normalize(bytes_of(word + (word[0] == '@')), &name, why);
 
-	*domain_r = arena_copy(a, buffer_bytes(&name));
-	buffer_fini(&name);
+	*domain_r = arena_adopt(a, &name);
 	return ok;
 }
 

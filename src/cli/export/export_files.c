@@ -114,7 +114,6 @@ const char *export_file_name(struct export_files *x, struct arena *a, struct byt
 	const bool is_reserved = bytes_equal_nocase_str(name, "INBOX") || bytes_starts(name, BYTES_LIT("~"));
 	uint8_t hash[SHA256_DIGEST_LENGTH];
 	struct buffer b = { 0 };
-	const char *result;
 
 	for (size_t i = 0; i < name.n; i++) {
 		const uint8_t c = name.p[i];
@@ -131,14 +130,11 @@ const char *export_file_name(struct export_files *x, struct arena *a, struct byt
 
 		b.n = EXPORT_NAME_MAX - 2 * EXPORT_HASH_BYTES;
 		(void)SHA256(name.p, name.n, hash);
-		for (size_t i = 0; i < EXPORT_HASH_BYTES; i++)
-			buffer_addf(&b, "%02x", hash[i]);
+		buffer_add_hex(&b, bytes_make(hash, EXPORT_HASH_BYTES));
 		buffer_addf(&x->long_names, "%.*s\t%s\n", BYTES_FMT(buffer_bytes(&b)), full);
 		(void)printf("shortened: %.*s is %.*s\n", BYTES_FMT(name), BYTES_FMT(buffer_bytes(&b)));
 	}
-	result = arena_str(a, buffer_bytes(&b));
-	buffer_fini(&b);
-	return result;
+	return arena_adopt_str(a, &b);
 }
 
 /* ---- folders ---- */

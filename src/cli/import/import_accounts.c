@@ -81,8 +81,7 @@ static bool add_account(struct import_job *j, const struct bytes cells[COLUMNS],
 		buffer_add(&canonical, old);
 	else
 		user_name_canonical(j->config, name.n > 0 ? name : old, &canonical);
-	new_name = arena_str(&j->arena, buffer_bytes(&canonical));
-	buffer_fini(&canonical);
+	new_name = arena_adopt_str(&j->arena, &canonical);
 	if (!j->is_shared && !names_check_new_user(&names, bytes_of(new_name), why))
 		return fault_set(why, FAULT_CLIENT, "the user needs a new name that is valid in Roost");
 	if (map_put(&j->new_names, old, new_name) != NULL)

@@ -20,16 +20,13 @@ static const char *content_id(struct arena *a, struct bytes text)
 {
 	uint8_t hash[SHA256_DIGEST_LENGTH];
 	struct buffer id = { 0 };
-	const char *kept;
 
 	(void)SHA256(text.p, text.n, hash);
 	buffer_add_u8(&id, 'S');
 	base64_encode(&id, bytes_make(hash, CONTENT_ID_BYTES));
 	for (size_t i = 1; i < id.n; i++)
 		id.p[i] = id.p[i] == '+' ? '-' : id.p[i] == '/' ? '_' : id.p[i];
-	kept = arena_str(a, buffer_bytes(&id));
-	buffer_fini(&id);
-	return kept;
+	return arena_adopt_str(a, &id);
 }
 
 static struct bytes id_in(const struct map *by_id, const struct import_body *b)

@@ -17,9 +17,8 @@ static const struct file_format *format_of(const struct import_pass *p)
 
 struct bytes import_next_line(struct bytes *text)
 {
-	struct bytes line = bytes_sub(*text, 0, bytes_find(*text, '\n'));
+	struct bytes line = bytes_cut(text, '\n');
 
-	*text = bytes_from(*text, line.n + 1);
 	line.n -= bytes_ends(line, BYTES_LIT("\r"));
 	return line;
 }

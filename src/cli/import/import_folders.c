@@ -83,8 +83,7 @@ static void add_source_folder(struct folder_listing *l, struct import_folder f, 
 	names_mutf7_to_utf8(name, &shown);
 	f.source = arena_str(&u->arena, name);
 	f.levels = f.source + prefix;
-	f.shown = arena_str(&u->arena, buffer_bytes(&shown));
-	buffer_fini(&shown);
+	f.shown = arena_adopt_str(&u->arena, &shown);
 	import_folders_add(u, f);
 	(void)map_put(&l->places, name, (void *)(uintptr_t)u->folder_count);
 }

@@ -38,9 +38,8 @@ bool import_login_prepare(struct import_user *u, struct import_login *l)
 	else
 		buffer_addf(&plain, "%s%c%s%c%s", l->needs_sasl ? user : "", 0, l->name, 0, l->secret);
 	base64_encode(&encoded, buffer_bytes(&plain));
-	l->response = arena_str(&l->arena, buffer_bytes(&encoded));
+	l->response = arena_adopt_str(&l->arena, &encoded);
 	buffer_fini(&plain);
-	buffer_fini(&encoded);
 	return true;
 }
 

@@ -13,13 +13,10 @@ const char *import_names_external(struct import_user *u, const char *internal, b
 {
 	struct names n = u->names;
 	struct buffer name = { 0 };
-	const char *text;
 
 	n.is_admin |= is_admin;
 	names_to_external(&n, bytes_of(internal), &name);
-	text = arena_str(&u->arena, buffer_bytes(&name));
-	buffer_fini(&name);
-	return text;
+	return arena_adopt_str(&u->arena, &name);
 }
 
 void import_levels_to_utf8(const char *levels, struct buffer *to)

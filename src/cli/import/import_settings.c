@@ -20,12 +20,9 @@ struct import_wishes {
 static const char *quote_setting(struct arena *a, struct bytes text)
 {
 	struct buffer b = { 0 };
-	const char *quoted;
 
 	imap_write_string(&b, text, true);
-	quoted = arena_str(a, buffer_bytes(&b));
-	buffer_fini(&b);
-	return quoted;
+	return arena_adopt_str(a, &b);
 }
 
 static void wish_for(struct import_wishes *w, char *command, const char *undo)

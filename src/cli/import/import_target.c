@@ -46,9 +46,8 @@ static bool name_root(struct import_user *u, struct buffer *to)
 		buffer_add(&name, bytes_of(config_string(j->config, "mupdate_authname")));
 	else
 		ok = cluster_spell_user(j->config, bytes_of(u->account->new_name), &name, &u->why);
-	u->name = arena_str(&u->arena, buffer_bytes(&name));
+	u->name = arena_adopt_str(&u->arena, &name);
 	u->names = names_of(j->config, bytes_of(u->name), j->is_shared);
-	buffer_fini(&name);
 	if (!ok)
 		return false;
 	if (j->is_shared)

@@ -19,9 +19,8 @@
 
 static const char *next_component(struct arena *a, struct bytes *path)
 {
-	const struct bytes name = bytes_sub(*path, 0, bytes_find(*path, '/'));
+	const struct bytes name = bytes_cut(path, '/');
 
-	*path = bytes_from(*path, name.n + 1);
 	return name.n > 0 ? arena_str(a, name) : ".";
 }
 

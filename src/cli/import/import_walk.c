@@ -84,8 +84,7 @@ static const char *shown_levels(struct arena *a, const char *levels)
 	char *shown;
 
 	import_levels_to_utf8(levels, &b);
-	shown = arena_str(a, buffer_bytes(&b));
-	buffer_fini(&b);
+	shown = arena_adopt_str(a, &b);
 	for (char *c = shown; (c = strchr(c, FILES_SEPARATOR)) != NULL;)
 		*c = '/';
 	return shown;
@@ -299,10 +298,9 @@ static void subscribe_to(struct tree_walk *w, struct bytes line, bool is_version
 	uintptr_t place = bytes_equal_nocase_str(line, "INBOX");
 
 	for (struct bytes rest = line; is_version_2 && place == 0 && rest.n > 0;) {
-		const struct bytes level = bytes_sub(rest, 0, bytes_find(rest, '\t'));
+		const struct bytes level = bytes_cut(&rest, '\t');
 
 		levels = below_levels(w, levels, level, false);
-		rest = bytes_from(rest, level.n + 1);
 	}
 	if (place == 0)
 		place = (uintptr_t)(is_version_2 ? map_get(&w->by_levels, bytes_of(levels))

@@ -62,10 +62,7 @@ static void client_write(struct demo *d, struct demo_client *c)
 	int n = snprintf(text, sizeof(text), "From: roost@example.org\r\nSubject: change %zu\r\n\r\nHello.\r\n",
 	                 d->change_count);
 
-	if (d->change_count == d->change_room) {
-		d->change_room = d->change_room * 2 + 1024;
-		d->changes = must_realloc(d->changes, d->change_room, sizeof(*d->changes));
-	}
+	d->changes = must_grow(d->changes, d->change_count, &d->change_room, sizeof(*d->changes));
 	d->changes[d->change_count] = (struct demo_change){ .user = c->user };
 	c->change = d->change_count++;
 	client_ask(d, c, STEP_ASKED, "a APPEND INBOX {%d+}\r\n%s\r\n", n, text);

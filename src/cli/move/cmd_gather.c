@@ -23,13 +23,11 @@ static bool run_user_gather(const struct args *a, struct fault *why)
 	size_t count;
 	bool ok = a->count == 0 || tree_home_root(a->config, a->operands[0], false, &inbox, why);
 
-	buffer_add_u8(&inbox, '\0');
-	r.inbox = a->count == 0 ? NULL : (const char *)inbox.p;
+	r.inbox = a->count == 0 ? NULL : arena_adopt_str(a->arena, &inbox);
 	printer_list(a->out, "moves", columns);
 	ok = ok && user_gather(&r, &count, why);
 	if (ok && count == 0)
 		printer_text(a->out, "all folders are with their INBOX\n");
-	buffer_fini(&inbox);
 	return ok;
 }
 

@@ -88,13 +88,11 @@ static bool run_user_move(const struct args *a, struct fault *why)
 {
 	struct buffer root = { 0 };
 	bool ok = tree_home_root(a->config, a->operands[0], args_has(a, "--shared"), &root, why);
-	char *name = bytes_to_str(buffer_bytes(&root));
+	char *name = arena_adopt_str(a->arena, &root);
 
 	ok = ok && (args_has(a, "--cancel") ? move_job_cancel(a->config, name, why) : move_user(a, name, why));
 	if (ok)
 		printer_field(a->out, "mailbox", cell_str(name));
-	free(name);
-	buffer_fini(&root);
 	return ok;
 }
 

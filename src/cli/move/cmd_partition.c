@@ -110,8 +110,7 @@ static void wish_off_partition(void *arg, struct bytes name, struct bytes locati
 
 	(void)is_active;
 	(void)acl;
-	while (names_above(name).n > 0)
-		name = names_above(name);
+	name = names_top(name);
 	if (!location_equal(location, bytes_of(d->from)) || map_put(&d->roots, name, d) != NULL)
 		return;
 	root = bytes_to_str(name);

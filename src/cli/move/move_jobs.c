@@ -52,10 +52,7 @@ static char *decode_root_in(struct bytes text, const char *root)
 
 void move_wishes_add(struct move_wishes *w, const char *root, const char *source, const char *target)
 {
-	if (w->count == w->room) {
-		w->room = w->room * 2 + 64;
-		w->at = must_realloc(w->at, w->room, sizeof(*w->at));
-	}
+	w->at = must_grow(w->at, w->count, &w->room, sizeof(*w->at));
 	w->at[w->count++] = (struct move_wish){ .root = must_strdup(root),
 		                                .label = decode_root_in(bytes_of(root), root),
 		                                .source = source == NULL ? NULL : must_strdup(source),

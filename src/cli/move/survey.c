@@ -13,28 +13,23 @@
 #include "imap_admin.h"
 #include "location.h"
 #include "names.h"
+#include "user_name.h"
 
 #define LIST_MS 600000
 
 static struct survey_part *part_of(struct survey *s, struct bytes name, struct bytes server, bool create)
 {
-	struct bytes root = name, above;
+	const struct bytes root = names_top(name);
 	struct buffer key = { 0 };
 	struct survey_part *p = NULL;
 	size_t i;
 
-	while ((above = names_above(root)).n > 0)
-		root = above;
-	for (i = 0; i < server.n; i++)
-		buffer_add_u8(&key, ascii_lower(server.p[i]));
+	user_name_lower(server, &key);
 	buffer_add_u8(&key, '!');
 	buffer_add(&key, root);
 	i = (size_t)(uintptr_t)map_get(&s->by_key, buffer_bytes(&key));
 	if (i == 0 && create) {
-		if (s->part_count == s->part_room) {
-			s->part_room = s->part_room * 2 + 256;
-			s->parts = must_realloc(s->parts, s->part_room, sizeof(*s->parts));
-		}
+		s->parts = must_grow(s->parts, s->part_count, &s->part_room, sizeof(*s->parts));
 		s->parts[s->part_count] = (struct survey_part){
 			.root = bytes_to_str(root), .server = bytes_to_str(bytes_sub(buffer_bytes(&key), 0, server.n))
 		};

@@ -39,8 +39,7 @@ static void note_placed(void *arg, struct bytes name, struct bytes location, boo
 	    (r->server != NULL && !location_same_server(location_of(location).server, bytes_of(r->server))))
 		return;
 	p = (struct placed){ .name = arena_str(a, name), .location = arena_str(a, location) };
-	for (p.root = bytes_of(p.name); names_above(p.root).n > 0;)
-		p.root = names_above(p.root);
+	p.root = names_top(bytes_of(p.name));
 	g->at = arena_grow(a, g->at, g->count, &g->cap, sizeof(*g->at));
 	g->at[g->count++] = p;
 }

@@ -30,10 +30,8 @@ static bool find_called_root(struct master_call *r, struct fault *why)
 	const bool ok = user_job_inbox(r->config, r->user, false, &root, why);
 
 	(void)names_owner(&names, buffer_bytes(&root), &owner);
-	r->root = arena_str(&r->arena, buffer_bytes(&root));
-	r->head.user = arena_str(&r->arena, buffer_bytes(&owner));
-	buffer_fini(&root);
-	buffer_fini(&owner);
+	r->root = arena_adopt_str(&r->arena, &root);
+	r->head.user = arena_adopt_str(&r->arena, &owner);
 	return ok;
 }
 

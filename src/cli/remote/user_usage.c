@@ -7,24 +7,16 @@
 #include "master_call.h"
 #include "user_usage_wire.h"
 
-static struct bytes take_usage_field(struct bytes *rest, uint8_t end)
-{
-	const struct bytes field = bytes_sub(*rest, 0, bytes_find(*rest, end));
-
-	*rest = bytes_from(*rest, field.n + 1);
-	return field;
-}
-
 static void add_usage(struct user_usages *u, struct bytes line)
 {
 	struct user_usage *usage = arena_zalloc(&u->arena, sizeof(*usage));
 	struct bytes last_login;
 
-	if (!bytes_to_u64(take_usage_field(&line, '\t'), INT64_MAX, &usage->used))
+	if (!bytes_to_u64(bytes_cut(&line, '\t'), INT64_MAX, &usage->used))
 		return;
-	if (!bytes_to_u64(take_usage_field(&line, '\t'), INT64_MAX, &usage->quota_kb))
+	if (!bytes_to_u64(bytes_cut(&line, '\t'), INT64_MAX, &usage->quota_kb))
 		usage->quota_kb = UINT64_MAX;
-	last_login = take_usage_field(&line, '\t');
+	last_login = bytes_cut(&line, '\t');
 	usage->last_login = last_login.n > 0 ? arena_str(&u->arena, last_login) : NULL;
 	(void)map_put(&u->by_name, line, usage);
 }
@@ -41,7 +33,7 @@ bool user_usages_read(struct user_usages *u, const struct config *config, const 
 	response = master_call_send(&call, USER_USAGE_CALL, json_pack("{s:O*}", "users", users), BYTES_NONE, why);
 	ok = response != NULL;
 	for (struct bytes rest = buffer_bytes(&call.reply); ok && rest.n > 0;)
-		add_usage(u, take_usage_field(&rest, '\n'));
+		add_usage(u, bytes_cut(&rest, '\n'));
 	u->is_too_old = call.is_too_old;
 	json_decref(response);
 	master_call_close(&call);

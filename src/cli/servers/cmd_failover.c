@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "clock.h"
 #include "cluster.h"
 #include "command.h"
 #include "http_get.h"
+#include "thread.h"
 
 /* A little longer than the mupdate server itself waits. */
 #define PROMOTE_MS 35000
@@ -19,7 +19,6 @@
  * has not done so in time. */
 static bool wait_serving(const struct cluster *c, const struct cluster_server *s)
 {
-	const struct timespec pause = { .tv_nsec = 2000000 };
 	uint64_t end = clock_mono_ms() + SERVING_MS;
 	const struct cluster_node *master = cluster_master(c, bytes_of(s->name));
 	const char *admin = master != NULL ? master->at.at[SERVICE_ADMIN] : "";
@@ -27,7 +26,7 @@ static bool wait_serving(const struct cluster *c, const struct cluster_server *s
 	while (admin[0] != '\0' && http_get(admin, "/role", ASK_MS) != 200) {
 		if (clock_mono_ms() >= end)
 			return false;
-		(void)nanosleep(&pause, NULL);
+		thread_sleep_us(2000);
 	}
 	return true;
 }

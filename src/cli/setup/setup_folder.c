@@ -22,8 +22,7 @@ bool setup_read(struct setup *s, const char *path, struct bytes *content_r, stru
 	struct buffer text = { 0 };
 	bool ok = file_read_all(path, SETUP_FILE_MAX, &text, NULL, why);
 
-	*content_r = arena_copy(&s->arena, buffer_bytes(&text));
-	buffer_fini(&text);
+	*content_r = arena_adopt(&s->arena, &text);
 	return ok;
 }
 

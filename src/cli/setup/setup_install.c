@@ -40,9 +40,7 @@ static struct bytes with_paths_in(struct setup *s, struct bytes text, const char
 	for (size_t at; (at = bytes_search(text, usual)) < text.n; text = bytes_from(text, at + usual.n))
 		buffer_addf(&moved, "%.*s: %s/", BYTES_FMT(bytes_sub(text, 0, at)), dir);
 	buffer_add(&moved, text);
-	text = arena_copy(&s->arena, buffer_bytes(&moved));
-	buffer_fini(&moved);
-	return text;
+	return arena_adopt(&s->arena, &moved);
 }
 
 static bool take_host_file(struct setup *s, struct setup_folder *f, const char *from, const char *name,

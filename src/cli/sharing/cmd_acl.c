@@ -16,12 +16,9 @@
 static const char *letters_of(struct folder_admin *f, acl_rights_t rights)
 {
 	struct buffer letters = { 0 };
-	const char *kept;
 
 	acl_rights_write(&letters, rights, false);
-	kept = arena_str(f->arena, buffer_bytes(&letters));
-	buffer_fini(&letters);
-	return kept;
+	return arena_adopt_str(f->arena, &letters);
 }
 
 struct acl_command {

@@ -9,6 +9,7 @@
 #include "imap_value.h"
 #include "imap_writer.h"
 #include "location.h"
+#include "order.h"
 
 #define FOLDER_LIST_MS 120000
 
@@ -51,9 +52,8 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 	if (ok && needs_default_domain(&names, buffer_bytes(&name)) && names.default_domain == NULL)
 		ok = fault_set(why, FAULT_CLIENT,
 		               "%s: without `defaultdomain`, only the owner can name a folder with '@'", typed);
-	*name_r = arena_copy(f->arena, buffer_bytes(&name));
+	*name_r = arena_adopt(f->arena, &name);
 	buffer_fini(&user);
-	buffer_fini(&name);
 	return ok;
 }
 
@@ -61,15 +61,12 @@ static const char *external_name(struct folder_admin *f, struct bytes name, bool
 {
 	struct names names = names_of(f->args->config, BYTES_NONE, true);
 	struct buffer external = { 0 };
-	const char *kept;
 
 	names.is_utf8 = is_utf8;
 	names_to_external(&names, name, &external);
 	if (needs_default_domain(&names, name) && names.default_domain != NULL)
 		buffer_addf(&external, "@%s", names.default_domain);
-	kept = arena_str(f->arena, buffer_bytes(&external));
-	buffer_fini(&external);
-	return kept;
+	return arena_adopt_str(f->arena, &external);
 }
 
 const char *folder_display(struct folder_admin *f, struct bytes name)
@@ -80,12 +77,9 @@ const char *folder_display(struct folder_admin *f, struct bytes name)
 const char *folder_quote(struct folder_admin *f, struct bytes text)
 {
 	struct buffer quoted = { 0 };
-	const char *kept;
 
 	imap_write_astring(&quoted, text, true);
-	kept = arena_str(f->arena, buffer_bytes(&quoted));
-	buffer_fini(&quoted);
-	return kept;
+	return arena_adopt_str(f->arena, &quoted);
 }
 
 const char *folder_argument(struct folder_admin *f, struct bytes name)
@@ -113,11 +107,6 @@ static void note_folder(void *arg, struct bytes name, struct bytes location, boo
 		                             arena_copy(s->arena, acl) };
 }
 
-static int compare_folders(const void *a, const void *b)
-{
-	return bytes_compare(((const struct folder *)a)->name, ((const struct folder *)b)->name);
-}
-
 static bool find_with_prefix(struct folder_admin *f, struct bytes prefix, folder_filter_fn *filter, void *arg,
                              struct folder_list *list_r, struct fault *why)
 {
@@ -127,7 +116,7 @@ static bool find_with_prefix(struct folder_admin *f, struct bytes prefix, folder
 	if (!cluster_list(f->args->config, prefix, FOLDER_LIST_MS, note_folder, &s, why))
 		return false;
 	if (list_r->count > 1)
-		qsort(list_r->at, list_r->count, sizeof(*list_r->at), compare_folders);
+		qsort(list_r->at, list_r->count, sizeof(*list_r->at), order_bytes);
 	return true;
 }
 

@@ -23,7 +23,7 @@ struct folder_admin {
 };
 
 struct folder {
-	struct bytes name; /* internal */
+	struct bytes name; /* internal; first, for order_bytes() */
 	struct bytes server, acl;
 };
 

@@ -100,11 +100,10 @@ static bool read_tried_message(const char *path, struct buffer *to, struct fault
 	if (bytes_starts(rest, BYTES_LIT("From ")))
 		rest = bytes_from(rest, bytes_find(rest, '\n') + 1);
 	while (ok && rest.n > 0) {
-		const struct bytes line = bytes_sub(rest, 0, bytes_find(rest, '\n'));
+		const struct bytes line = bytes_cut(&rest, '\n');
 
 		buffer_add(to, line);
 		buffer_add_str(to, bytes_ends(line, BYTES_LIT("\r")) ? "\n" : "\r\n");
-		rest = bytes_from(rest, line.n + 1);
 	}
 	buffer_fini(&file);
 	return ok;

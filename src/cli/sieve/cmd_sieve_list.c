@@ -10,6 +10,7 @@
 #include "command.h"
 #include "imap_admin.h"
 #include "names.h"
+#include "order.h"
 
 static const struct table_column script_columns[] = {
 	{ .heading = "ACTIVE", .width = -6 },
@@ -168,11 +169,6 @@ static void note_failing_user(void *arg, const struct imap_value *word)
 	}
 }
 
-static int compare_failing_users(const void *a, const void *b)
-{
-	return bytes_compare(*(const struct bytes *)a, *(const struct bytes *)b);
-}
-
 static bool print_failing_users(const struct config *config, const struct services *master, struct printer *out,
                                 struct fault *why)
 {
@@ -181,7 +177,7 @@ static bool print_failing_users(const struct config *config, const struct servic
 	bool ok = asker != NULL && imap_client_query(asker, BYTES_LIT("XSCRIPTS \"\""), note_failing_user, &f, why);
 
 	if (f.count > 0)
-		qsort(f.at, f.count, sizeof(*f.at), compare_failing_users);
+		qsort(f.at, f.count, sizeof(*f.at), order_bytes);
 	for (size_t i = 0; ok && i < f.count; i++) {
 		struct script_listing l = { .count = 0 };
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -15,6 +14,7 @@
 #include "store_salvage_from.h"
 #include "store_tool.h"
 #include "archive.h"
+#include "thread.h"
 
 /* How long a running member is waited for. */
 #define TAKEN_MS 5000
@@ -168,7 +168,6 @@ static bool decide_all(const char *dir, size_t *count, struct fault *why)
 /* Whether the member has taken the decisions in; it need not run. */
 static bool is_taken(const char *dir)
 {
-	const struct timespec pause = { 0, 50 * 1000 * 1000 };
 	struct fault why;
 
 	for (int ms = 0; ms < TAKEN_MS; ms += 50) {
@@ -178,7 +177,7 @@ static bool is_taken(const char *dir)
 		free(names);
 		if (names == NULL || count == 0)
 			return names != NULL;
-		(void)nanosleep(&pause, NULL);
+		thread_sleep_us(50 * 1000);
 	}
 	return false;
 }

@@ -233,9 +233,8 @@ static bool read_hash(struct new_users *users, struct new_user *u, bool is_hash,
 	struct buffer hash = { 0 };
 	const bool ok = password_prompt_hash(users->config, is_hash, &hash, why);
 
-	u->hash = arena_str(&users->arena, buffer_bytes(&hash));
+	u->hash = arena_adopt_str(&users->arena, &hash);
 	u->adds_login = true;
-	buffer_fini(&hash);
 	return ok;
 }
 

@@ -64,10 +64,7 @@ static struct user *user_of(struct user_list *l, struct bytes name)
 
 	if (i > 0)
 		return &l->at[i - 1];
-	if (l->count == l->room) {
-		l->room = l->room * 2 + 256;
-		l->at = must_realloc(l->at, l->room, sizeof(*l->at));
-	}
+	l->at = must_grow(l->at, l->count, &l->room, sizeof(*l->at));
 	l->at[l->count++] = (struct user){ .name = arena_str(l->args->arena, name) };
 	(void)map_put(&l->by_name, name, (void *)(uintptr_t)l->count);
 	return &l->at[l->count - 1];
@@ -345,11 +342,10 @@ static void print_unavailable(const struct shown *s)
 	if (s->unavailable.n > 0)
 		printer_list(s->out, "unavailable", columns);
 	for (struct bytes rest = buffer_bytes(&s->unavailable); rest.n > 0;) {
-		const struct bytes name = bytes_sub(rest, 0, bytes_find(rest, '\0'));
+		const struct bytes name = bytes_cut(&rest, '\0');
 
 		PRINTER_ROW(s->out, cell_text(name));
 		printer_text(s->out, "not counted, because its server does not answer: %.*s\n", BYTES_FMT(name));
-		rest = bytes_from(rest, name.n + 1);
 	}
 }
 

@@ -37,8 +37,7 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 		ok = password_hash_new(users->config, password, false, &stored, why);
 	else if (hash.n > 0)
 		ok = password_hash_new(users->config, hash, true, &stored, why);
-	u->hash = arena_str(&users->arena, buffer_bytes(&stored));
-	buffer_fini(&stored);
+	u->hash = arena_adopt_str(&users->arena, &stored);
 	return ok;
 }
 

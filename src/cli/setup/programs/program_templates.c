@@ -37,7 +37,6 @@ const char *setup_template(struct setup *s, const char *name, const char *host, 
 	const struct embedded_file *file = embedded_find(setup_files, bytes_of(name));
 	struct buffer text = { 0 };
 	struct bytes rest;
-	const char *result;
 
 	if (file == NULL) {
 		(void)fault_set(why, FAULT_OPERATOR, "this build lacks the template %s", name);
@@ -54,9 +53,7 @@ const char *setup_template(struct setup *s, const char *name, const char *host, 
 		rest = value != NULL ? bytes_from(after, end + 1) : after;
 	}
 	buffer_add(&text, rest);
-	result = arena_str(&s->arena, buffer_bytes(&text));
-	buffer_fini(&text);
-	return result;
+	return arena_adopt_str(&s->arena, &text);
 }
 
 bool programs_add_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)

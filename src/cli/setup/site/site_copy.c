@@ -72,8 +72,7 @@ bool site_copy_pack(struct setup *s, struct bytes *text_r, struct fault *why)
 	struct buffer text = { 0 };
 	const bool ok = pack_setup_directory(s, "", 0, &text, why);
 
-	*text_r = arena_copy(&s->arena, buffer_bytes(&text));
-	buffer_fini(&text);
+	*text_r = arena_adopt(&s->arena, &text);
 	return ok;
 }
 

@@ -31,7 +31,8 @@ static struct survey_part *part_of(struct survey *s, struct bytes name, struct b
 	if (i == 0 && create) {
 		s->parts = must_grow(s->parts, s->part_count, &s->part_room, sizeof(*s->parts));
 		s->parts[s->part_count] = (struct survey_part){
-			.root = bytes_to_str(root), .server = bytes_to_str(bytes_sub(buffer_bytes(&key), 0, server.n))
+			.root = arena_str(&s->arena, root),
+			.server = arena_str(&s->arena, bytes_sub(buffer_bytes(&key), 0, server.n))
 		};
 		i = ++s->part_count;
 		(void)map_put(&s->by_key, buffer_bytes(&key), (void *)(uintptr_t)i);
@@ -44,12 +45,13 @@ static struct survey_part *part_of(struct survey *s, struct bytes name, struct b
 
 static void count_mailbox(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
 {
-	struct survey_part *p = part_of(arg, name, location_of(location).server, true);
+	struct survey *s = arg;
+	struct survey_part *p = part_of(s, name, location_of(location).server, true);
 
 	(void)is_active;
 	(void)acl;
 	if (p->mailboxes++ == 0)
-		p->partition = bytes_to_str(location_of(location).partition);
+		p->partition = arena_str(&s->arena, location_of(location).partition);
 	p->is_spread = p->is_spread || !bytes_equal_str(location_of(location).partition, p->partition);
 	p->has_root = p->has_root || bytes_equal_str(name, p->root);
 }
@@ -100,7 +102,7 @@ static void add_up(struct survey *s, const struct cluster *c, struct bytes drain
 	s->servers = must_calloc(c->server_count + 1, sizeof(*s->servers));
 	for (size_t i = 0; i < c->server_count; i++)
 		s->servers[i] = (struct survey_server){
-			.name = must_strdup(c->servers[i].name),
+			.name = arena_str(&s->arena, bytes_of(c->servers[i].name)),
 			.is_up = cluster_connected_master(c, bytes_of(c->servers[i].name)) != NULL,
 			.is_drained = bytes_has_word(drained, bytes_of(c->servers[i].name))
 		};
@@ -150,13 +152,7 @@ bool survey_make(struct survey *s, const struct config *config, bool with_bytes,
 
 void survey_fini(struct survey *s)
 {
-	for (size_t i = 0; i < s->part_count; i++) {
-		free(s->parts[i].root);
-		free(s->parts[i].server);
-		free(s->parts[i].partition);
-	}
-	for (size_t i = 0; i < s->server_count; i++)
-		free(s->servers[i].name);
+	arena_fini(&s->arena);
 	free(s->parts);
 	free(s->servers);
 	map_fini(&s->by_key);

@@ -2,6 +2,7 @@
 #ifndef ROOST_VERBS_SURVEY_H
 #define ROOST_VERBS_SURVEY_H
 
+#include "arena.h"
 #include "config.h"
 #include "fault.h"
 #include "map.h"
@@ -27,6 +28,7 @@ struct survey_server {
 };
 
 struct survey {
+	struct arena arena; /* of the texts */
 	struct survey_part *parts;
 	size_t part_count, part_room;
 	struct map by_key; /* place in PARTS plus 1, as a pointer */

@@ -68,26 +68,17 @@ static int server_order(const void *a, const void *b)
 	return strcmp(x->name, y->name);
 }
 
-static void free_cluster_server(struct cluster_server *s)
-{
-	free(s->name);
-	free(s->master);
-	free(s->in_sync);
-}
-
 static void on_server(void *arg, struct bytes server, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
 	struct cluster *c = ((struct cluster_reading *)arg)->cluster;
 	const struct cluster_server *known = cluster_server(c, server);
 	const size_t i = known != NULL ? (size_t)(known - c->servers) : c->server_count;
 
-	if (known != NULL)
-		free_cluster_server(&c->servers[i]);
-	else
+	if (known == NULL)
 		c->servers = must_realloc(c->servers, ++c->server_count, sizeof(*c->servers));
-	c->servers[i] = (struct cluster_server){ .name = bytes_to_str(server),
-		                                 .master = bytes_to_str(master),
-		                                 .in_sync = bytes_to_str(in_sync),
+	c->servers[i] = (struct cluster_server){ .name = arena_str(&c->arena, server),
+		                                 .master = arena_str(&c->arena, master),
+		                                 .in_sync = arena_str(&c->arena, in_sync),
 		                                 .epoch = epoch };
 }
 
@@ -101,7 +92,8 @@ static void on_node(void *arg, const struct node_line *n)
 
 	if (known == NULL) {
 		*all = must_realloc(*all, ++*count, sizeof(**all));
-		(*all)[i] = (struct cluster_node){ .server = bytes_to_str(n->server), .name = bytes_to_str(n->name) };
+		(*all)[i] = (struct cluster_node){ .server = arena_str(&c->arena, n->server),
+			                           .name = arena_str(&c->arena, n->name) };
 	}
 	(*all)[i].at = n->at;
 	(*all)[i].is_up = n->is_up;
@@ -111,8 +103,7 @@ static void on_awaited(void *arg, struct bytes servers)
 {
 	struct cluster *c = ((struct cluster_reading *)arg)->cluster;
 
-	free(c->awaited);
-	c->awaited = bytes_to_str(servers);
+	c->awaited = arena_str(&c->arena, servers);
 }
 
 static const struct mupdate_client_events cluster_events = { .on_server = on_server,
@@ -165,15 +156,6 @@ bool cluster_read_roster(const struct config *config, struct roster *roster, str
 	directory_link_free(&l);
 	cluster_fini(&c);
 	return ok;
-}
-
-static void free_nodes(struct cluster_node *nodes, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		free(nodes[i].server);
-		free(nodes[i].name);
-	}
-	free(nodes);
 }
 
 const struct cluster_server *cluster_server(const struct cluster *c, struct bytes name)
@@ -264,12 +246,10 @@ bool cluster_check_not_pending(const struct cluster *c, struct bytes server, str
 
 void cluster_fini(struct cluster *c)
 {
-	for (size_t i = 0; i < c->server_count; i++)
-		free_cluster_server(&c->servers[i]);
 	free(c->servers);
-	free_nodes(c->members, c->member_count);
-	free_nodes(c->fronts, c->front_count);
-	free(c->awaited);
+	free(c->members);
+	free(c->fronts);
+	arena_fini(&c->arena);
 	*c = (struct cluster){ 0 };
 }
 

@@ -4,6 +4,7 @@
 #ifndef ROOST_VERBS_CLUSTER_H
 #define ROOST_VERBS_CLUSTER_H
 
+#include "arena.h"
 #include "config.h"
 #include "mupdate_client.h"
 
@@ -21,6 +22,7 @@ struct cluster_node {
 
 /* Sorted by name. */
 struct cluster {
+	struct arena arena; /* of the texts */
 	struct cluster_server *servers;
 	struct cluster_node *members, *fronts;
 	size_t server_count, member_count, front_count;

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "arena_grow.h"
-#include "imap_lex.h"
 #include "undelete.h"
 
 struct expunged_query {
@@ -13,21 +12,19 @@ struct expunged_query {
 };
 
 /* "* XKEPT uid size expunged received" */
-static void read_expunged(void *arg, struct bytes line)
+static void read_expunged(void *arg, const struct imap_value *word)
 {
 	struct expunged_query *q = arg;
 	struct expunged_list *l = q->list;
-	struct cursor c = cursor_of(line);
 	uint64_t expunged, received;
-	struct fault why;
+	struct bytes field[4];
 	bool is_negative;
 
-	if (!cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) || !imap_take_number(&c, UINT32_MAX, &q->last.uid, &why) ||
-	    !cursor_take(&c, ' ') || !imap_take_number(&c, UINT32_MAX, &q->last.size, &why) || !cursor_take(&c, ' ') ||
-	    !imap_take_number(&c, INT64_MAX, &expunged, &why) || !cursor_take(&c, ' '))
+	if (!imap_admin_fields(word, "XKEPT", field, 4) || !bytes_to_u64(field[0], UINT32_MAX, &q->last.uid) ||
+	    !bytes_to_u64(field[1], UINT32_MAX, &q->last.size) || !bytes_to_u64(field[2], INT64_MAX, &expunged))
 		return;
-	is_negative = cursor_take(&c, '-');
-	if (!imap_take_number(&c, INT64_MAX, &received, &why) || (int64_t)expunged < l->since)
+	is_negative = bytes_starts(field[3], BYTES_LIT("-"));
+	if (!bytes_to_u64(bytes_from(field[3], is_negative), INT64_MAX, &received) || (int64_t)expunged < l->since)
 		return;
 	q->last.expunged = (int64_t)expunged;
 	q->last.received = is_negative ? -(int64_t)received : (int64_t)received;
@@ -59,19 +56,18 @@ struct headline_query {
 };
 
 /* "* XKEPT uid sent from subject" */
-static void read_headline(void *arg, struct bytes line)
+static void read_headline(void *arg, const struct imap_value *word)
 {
 	struct headline_query *q = arg;
-	struct cursor c = cursor_of(arena_copy(q->arena, line));
 	struct mime_headline h;
 	uint64_t uid, sent;
-	struct fault why;
+	struct bytes field[4];
 
-	if (!cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) || !imap_take_number(&c, UINT32_MAX, &uid, &why) ||
-	    !cursor_take(&c, ' ') || !imap_take_number(&c, INT64_MAX, &sent, &why) || !cursor_take(&c, ' ') ||
-	    !imap_take_string(&c, q->arena, &h.from, &why) || !cursor_take(&c, ' ') ||
-	    !imap_take_string(&c, q->arena, &h.subject, &why))
+	if (!imap_admin_fields(word, "XKEPT", field, 4) || !bytes_to_u64(field[0], UINT32_MAX, &uid) ||
+	    !bytes_to_u64(field[1], INT64_MAX, &sent))
 		return;
+	h.from = arena_copy(q->arena, field[2]);
+	h.subject = arena_copy(q->arena, field[3]);
 	h.sent = (int64_t)sent;
 	for (size_t i = 0; i < q->count; i++) {
 		if (q->messages[i]->uid == uid) {

@@ -202,14 +202,13 @@ static bool list_remotely(struct remote_undelete *r, struct fault *why)
 }
 
 /* "* XKEPT first last" */
-static void read_new_uids(void *arg, struct bytes line)
+static void read_new_uids(void *arg, const struct imap_value *word)
 {
 	struct remote_undelete *r = arg;
-	struct cursor c = cursor_of(line);
-	struct fault why;
+	struct bytes field[2];
 
-	if (cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) && imap_take_number(&c, UINT32_MAX, &r->first, &why) &&
-	    cursor_take(&c, ' ') && imap_take_number(&c, UINT32_MAX, &r->last, &why))
+	if (imap_admin_fields(word, "XKEPT", field, 2) && bytes_to_u64(field[0], UINT32_MAX, &r->first) &&
+	    bytes_to_u64(field[1], UINT32_MAX, &r->last))
 		r->count = r->last - r->first + 1;
 }
 

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "arena_grow.h"
-#include "imap_lex.h"
 #include "location.h"
 #include "names.h"
 
@@ -15,22 +14,21 @@
 #define FETCH_ATTEMPTS 3 /* the cleanup after a move can drop a copy that is incomplete */
 
 /* "* XKEPT name partition uidvalidity messages account owner" */
-static void read_kept_row(void *arg, struct bytes line)
+static void read_kept_row(void *arg, const struct imap_value *word)
 {
 	struct kept_rows *rows = arg;
 	struct kept_row row = { .server = rows->server };
-	struct cursor c = cursor_of(arena_copy(rows->arena, line));
-	struct fault why;
+	struct bytes field[6];
 
-	if (cursor_take_nocase(&c, BYTES_LIT("* XKEPT ")) && imap_take_string(&c, rows->arena, &row.name, &why) &&
-	    cursor_take(&c, ' ') && imap_take_string(&c, rows->arena, &row.partition, &why) && cursor_take(&c, ' ') &&
-	    imap_take_number(&c, UINT32_MAX, &row.uidvalidity, &why) && cursor_take(&c, ' ') &&
-	    imap_take_number(&c, UINT32_MAX, &row.messages, &why) && cursor_take(&c, ' ') &&
-	    imap_take_string(&c, rows->arena, &row.account, &why) && cursor_take(&c, ' ') &&
-	    imap_take_string(&c, rows->arena, &row.owner, &why)) {
-		rows->at = arena_grow(rows->arena, rows->at, rows->count, &rows->cap, sizeof(*rows->at));
-		rows->at[rows->count++] = row;
-	}
+	if (!imap_admin_fields(word, "XKEPT", field, 6) || !bytes_to_u64(field[2], UINT32_MAX, &row.uidvalidity) ||
+	    !bytes_to_u64(field[3], UINT32_MAX, &row.messages))
+		return;
+	row.name = arena_copy(rows->arena, field[0]);
+	row.partition = arena_copy(rows->arena, field[1]);
+	row.account = arena_copy(rows->arena, field[4]);
+	row.owner = arena_copy(rows->arena, field[5]);
+	rows->at = arena_grow(rows->arena, rows->at, rows->count, &rows->cap, sizeof(*rows->at));
+	rows->at[rows->count++] = row;
 }
 
 static bool append_kept_rows(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows_r,

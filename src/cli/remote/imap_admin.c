@@ -158,6 +158,13 @@ bool imap_admin_ask_scripts(struct imap_client *c, struct bytes user, imap_value
 	return ok;
 }
 
+bool imap_admin_fields(const struct imap_value *word, const char *name, struct bytes *fields_r, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		fields_r[i] = imap_value_text(imap_value_after(word, i + 1));
+	return imap_value_is(word, name) && imap_value_after(word, count) != NULL;
+}
+
 bool imap_admin_is_selectable(const struct imap_value *attributes)
 {
 	for (const struct imap_value *v = imap_value_first(attributes); v != NULL; v = v->next) {

@@ -36,6 +36,8 @@ bool imap_admin_ask_once(const struct config *config, const struct services *at,
                          const struct bytes *strings, imap_values_fn *fn, void *arg, struct fault *why);
 /* Send XSCRIPTS for USER. */
 bool imap_admin_ask_scripts(struct imap_client *c, struct bytes user, imap_values_fn *fn, void *arg, struct fault *why);
+/* If WORD begins the response NAME and has at least COUNT values, store their texts in FIELDS_R, and return true. */
+bool imap_admin_fields(const struct imap_value *word, const char *name, struct bytes *fields_r, size_t count);
 /* Whether a mailbox with these ATTRIBUTES of a LIST response can be opened. */
 bool imap_admin_is_selectable(const struct imap_value *attributes);
 /* From now on \Seen is that of each mailbox's owner, not the administrator's. *IS_CERTAIN_R is false if the daemon does

@@ -50,7 +50,7 @@ struct imap_client *masters_client(struct masters *m, struct bytes server, struc
 }
 
 bool masters_run(struct masters *m, struct bytes server, const char *command, const struct bytes *words, size_t count,
-                 imap_untagged_fn *untagged, void *arg, struct fault *why)
+                 imap_values_fn *fn, void *arg, struct fault *why)
 {
 	struct imap_client *client = masters_client(m, server, why);
 	struct buffer line = { 0 };
@@ -61,7 +61,7 @@ bool masters_run(struct masters *m, struct bytes server, const char *command, co
 		buffer_add_u8(&line, ' ');
 		imap_write_string(&line, words[i], true);
 	}
-	ok = client != NULL && imap_client_run(client, buffer_bytes(&line), untagged, arg, why);
+	ok = client != NULL && imap_client_query(client, buffer_bytes(&line), fn, arg, why);
 	buffer_fini(&line);
 	return ok;
 }

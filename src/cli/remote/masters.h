@@ -26,7 +26,7 @@ const struct services *masters_address(const struct masters *m, struct bytes ser
 struct imap_client *masters_client(struct masters *m, struct bytes server, struct fault *why);
 /* Send COMMAND with COUNT strings to SERVER. */
 bool masters_run(struct masters *m, struct bytes server, const char *command, const struct bytes *words, size_t count,
-                 imap_untagged_fn *untagged, void *arg, struct fault *why);
+                 imap_values_fn *fn, void *arg, struct fault *why);
 
 /* The "server!partition" of the mailbox NAME, or of the nearest one above it; empty if there is none. It belongs to M,
  * which asks the directory once for each name. */

@@ -43,10 +43,8 @@ static void print_session(void *arg, const struct imap_value *word)
 	uint64_t began;
 	char text[UTC_TEXT] = "?";
 
-	if (!imap_value_is(word, "XSESSION") || imap_value_after(word, 6) == NULL)
+	if (!imap_admin_fields(word, "XSESSION", field, 6))
 		return;
-	for (size_t i = 0; i < 6; i++)
-		field[i] = imap_value_after(word, i + 1)->text;
 	if (bytes_to_u64(field[3], INT64_MAX, &began))
 		utc_text((int64_t)began, UTC_READABLE, text);
 	PRINTER_ROW(l->out, cell_text(field[1]), cell_text(field[0]), cell_text(field[2]), cell_str(text),

@@ -64,9 +64,10 @@ static void note_copy(void *arg, struct bytes response)
 /* A server of an earlier release does not know the command, and has no quarantine. */
 static bool ask_for_copies(struct quarantine_run *r)
 {
-	return masters_run(&r->masters, bytes_of(r->asked->server), "XQUARANTINE", &BYTES_LIT("LIST"), 1, note_copy, r,
-	                   r->why) ||
-	       imap_client_is_too_old(r->why);
+	struct imap_client *master = masters_client(&r->masters, bytes_of(r->asked->server), r->why);
+
+	return master != NULL && (imap_client_run(master, BYTES_LIT("XQUARANTINE \"LIST\""), note_copy, r, r->why) ||
+	                          imap_client_is_too_old(r->why));
 }
 
 static bool read_copies(struct quarantine_run *r, const struct config *config)

@@ -269,6 +269,11 @@ bool args_parse_rate(const char *text, uint64_t *rate_r)
 	return quantity_parse_cyrus(b, QUANTITY_BYTES, 1, rate_r);
 }
 
+bool args_check_name_or_all(const struct args *a, struct fault *why)
+{
+	return (a->count == 0) == args_has(a, "--all") || fault_set(why, FAULT_CLIENT, "give either NAME or --all");
+}
+
 void args_fini(struct args *a)
 {
 	config_free(&a->config);

@@ -46,6 +46,8 @@ uint64_t args_number(const struct args *a, const char *name, uint64_t fallback);
 /* Iterates over the values of a repeated option. *POSITION starts at 0. Returns NULL after the last value. */
 char *args_next(const struct args *a, const char *name, size_t *position);
 
+/* A check for struct cli_command: the command takes either the operand NAME or --all. */
+bool args_check_name_or_all(const struct args *a, struct fault *why);
 /* A parser for struct cli_option: a size such as 20M or 2MiB, optionally followed by "/s". */
 bool args_parse_rate(const char *text, uint64_t *rate_r);
 

@@ -63,6 +63,7 @@ struct cli_command {
 	/* Replaces RUN in a command that reports several errors or has other exit statuses. It prints its errors with
 	 * command_failed(), and returns the status. A command that only groups subcommands has neither function. */
 	int (*run_with_status)(const struct args *a);
+	unsigned action; /* distinguishes the commands that share one of these functions */
 };
 
 /* clang-format off */

@@ -6,11 +6,6 @@
 #include "move_jobs.h"
 #include "tree_home.h"
 
-static bool check_gather(const struct args *a, struct fault *why)
-{
-	return (a->count == 1) != args_has(a, "--all") || fault_set(why, FAULT_CLIENT, "give either NAME or --all");
-}
-
 static bool run_user_gather(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = {
@@ -44,7 +39,7 @@ const struct cli_command roost_user_gather = {
 		{ .name = "--all", .help = "Do this for every user." },
 		OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.check = check_gather,
+	.check = args_check_name_or_all,
 	.run = run_user_gather,
 };
 /* clang-format on */

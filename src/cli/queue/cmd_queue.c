@@ -217,8 +217,9 @@ static int report_queue_result(const struct args *a, const struct queue_hosts *h
 	return command_failed(&why);
 }
 
-static int run_queue_command(const struct args *a, enum queue_action action)
+static int run_queue_command(const struct args *a)
 {
+	const enum queue_action action = a->command->action;
 	struct buffer ids = { 0 }, user = { 0 };
 	struct queue_request r = queue_request_of(a, action, &ids);
 	struct queue_hosts hosts;
@@ -239,31 +240,6 @@ static int run_queue_command(const struct args *a, enum queue_action action)
 	buffer_fini(&ids);
 	buffer_fini(&user);
 	return status;
-}
-
-static int run_queue_list(const struct args *a)
-{
-	return run_queue_command(a, QUEUE_LIST);
-}
-
-static int run_queue_retry(const struct args *a)
-{
-	return run_queue_command(a, QUEUE_RETRY);
-}
-
-static int run_queue_hold(const struct args *a)
-{
-	return run_queue_command(a, QUEUE_HOLD);
-}
-
-static int run_queue_release(const struct args *a)
-{
-	return run_queue_command(a, QUEUE_RELEASE);
-}
-
-static int run_queue_delete(const struct args *a)
-{
-	return run_queue_command(a, QUEUE_DELETE);
 }
 
 /* clang-format off */
@@ -298,7 +274,8 @@ const struct cli_command roost_queue = {
 	.options = OPTIONS(OPTION_QUEUE_LIMIT, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_filters,
-	.run_with_status = run_queue_list,
+	.run_with_status = run_queue_command,
+	.action = QUEUE_LIST,
 };
 
 const struct cli_command roost_queue_list = {
@@ -310,7 +287,8 @@ const struct cli_command roost_queue_list = {
 	.options = OPTIONS(OPTION_QUEUE_LIMIT, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_filters,
-	.run_with_status = run_queue_list,
+	.run_with_status = run_queue_command,
+	.action = QUEUE_LIST,
 };
 
 const struct cli_command roost_queue_retry = {
@@ -323,7 +301,8 @@ const struct cli_command roost_queue_retry = {
 	.options = OPTIONS(OPTION_ALL_QUEUED, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_change,
-	.run_with_status = run_queue_retry,
+	.run_with_status = run_queue_command,
+	.action = QUEUE_RETRY,
 };
 
 const struct cli_command roost_queue_hold = {
@@ -335,7 +314,8 @@ const struct cli_command roost_queue_hold = {
 	.options = OPTIONS(OPTION_ALL_QUEUED, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_change,
-	.run_with_status = run_queue_hold,
+	.run_with_status = run_queue_command,
+	.action = QUEUE_HOLD,
 };
 
 const struct cli_command roost_queue_release = {
@@ -347,7 +327,8 @@ const struct cli_command roost_queue_release = {
 	.options = OPTIONS(OPTION_ALL_QUEUED, QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_change,
-	.run_with_status = run_queue_release,
+	.run_with_status = run_queue_command,
+	.action = QUEUE_RELEASE,
 };
 
 const struct cli_command roost_queue_delete = {
@@ -362,6 +343,7 @@ const struct cli_command roost_queue_delete = {
 		QUEUE_OPTIONS),
 	.config = INSTALLED_ADMIN,
 	.check = check_queue_deletion,
-	.run_with_status = run_queue_delete,
+	.run_with_status = run_queue_command,
+	.action = QUEUE_DELETE,
 };
 /* clang-format on */

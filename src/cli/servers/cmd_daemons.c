@@ -48,8 +48,11 @@ static int run_with_log(const struct cli_daemon *d, const struct config *config,
 }
 
 /* A daemon loads its configuration itself, so that it can report all problems and not only the first. */
-static int run_daemon(const struct args *a, const char *name, enum daemon_action action)
+static int run_daemon(const struct args *a)
 {
+	const enum daemon_action action = a->command->action;
+	struct bytes words = bytes_of(a->command->name);
+	const char *name = arena_str(a->arena, bytes_cut(&words, ' '));
 	const struct cli_daemon *d = config_find_role(a->daemons, name);
 	struct fault why;
 	char *path = args_has(a, "-C") ? must_strdup(args_text(a, "-C")) : installed_of_role(name, &why);
@@ -69,41 +72,6 @@ static int run_daemon(const struct args *a, const char *name, enum daemon_action
 	return status;
 }
 
-static int run_backend(const struct args *a)
-{
-	return run_daemon(a, "backend", ACTION_SERVE);
-}
-
-static int run_frontend(const struct args *a)
-{
-	return run_daemon(a, "frontend", ACTION_SERVE);
-}
-
-static int run_mupdate(const struct args *a)
-{
-	return run_daemon(a, "mupdate", ACTION_SERVE);
-}
-
-static int run_mupdate_export(const struct args *a)
-{
-	return run_daemon(a, "mupdate", ACTION_EXPORT);
-}
-
-static int run_mupdate_import(const struct args *a)
-{
-	return run_daemon(a, "mupdate", ACTION_IMPORT);
-}
-
-static int run_mupdate_convert(const struct args *a)
-{
-	return run_daemon(a, "mupdate", ACTION_CONVERT);
-}
-
-static int run_mupdate_etcd(const struct args *a)
-{
-	return run_daemon(a, "mupdate", ACTION_ETCD);
-}
-
 /* clang-format off */
 const struct cli_command roost_backend = {
 	.name = "backend",
@@ -116,7 +84,8 @@ const struct cli_command roost_backend = {
 	           "roost backend -C /etc/roost/backend-backenda1.conf",
 	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_backend,
+	.run_with_status = run_daemon,
+	.action = ACTION_SERVE,
 };
 
 const struct cli_command roost_frontend = {
@@ -134,7 +103,8 @@ const struct cli_command roost_frontend = {
 	           "roost frontend -C /etc/roost/frontend.conf",
 	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_frontend,
+	.run_with_status = run_daemon,
+	.action = ACTION_SERVE,
 };
 
 const struct cli_command roost_mupdate = {
@@ -147,7 +117,8 @@ const struct cli_command roost_mupdate = {
 	           "roost mupdate -C /etc/roost/mupdate.conf",
 	.manual = "cluster.md reference/mupdate.md",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_mupdate,
+	.run_with_status = run_daemon,
+	.action = ACTION_SERVE,
 };
 
 const struct cli_command roost_mupdate_export = {
@@ -156,7 +127,8 @@ const struct cli_command roost_mupdate_export = {
 	.description = "Prints all records of the directory in the format that `roost mupdate import` reads.",
 	.example = "roost mupdate export > directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_mupdate_export,
+	.run_with_status = run_daemon,
+	.action = ACTION_EXPORT,
 };
 
 const struct cli_command roost_mupdate_import = {
@@ -166,7 +138,8 @@ const struct cli_command roost_mupdate_import = {
 	               "mupdate server must be stopped.",
 	.example = "roost mupdate import < directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_mupdate_import,
+	.run_with_status = run_daemon,
+	.action = ACTION_IMPORT,
 };
 
 const struct cli_command roost_mupdate_convert = {
@@ -177,7 +150,8 @@ const struct cli_command roost_mupdate_convert = {
 	               "lets etcd take over. If it is interrupted, run it again.",
 	.example = "roost mupdate convert",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_mupdate_convert,
+	.run_with_status = run_daemon,
+	.action = ACTION_CONVERT,
 };
 
 const struct cli_command roost_mupdate_etcd = {
@@ -189,6 +163,7 @@ const struct cli_command roost_mupdate_etcd = {
 	.example = "systemctl enable --now roost-etcd\n"
 	           "roost mupdate etcd -C /etc/roost/mupdate.conf",
 	.options = OPTIONS(OPTION_CONFIG),
-	.run_with_status = run_mupdate_etcd,
+	.run_with_status = run_daemon,
+	.action = ACTION_ETCD,
 };
 /* clang-format on */

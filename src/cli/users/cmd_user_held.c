@@ -153,11 +153,6 @@ static bool run_user_confirm(const struct args *a, struct fault *why)
 	return ok;
 }
 
-static bool check_user_confirm(const struct args *a, struct fault *why)
-{
-	return (a->count == 0) == args_has(a, "--all") || fault_set(why, FAULT_CLIENT, "give either NAME or --all");
-}
-
 /* clang-format off */
 const struct cli_command roost_user_blocked = {
 	.name = "user blocked",
@@ -182,7 +177,7 @@ const struct cli_command roost_user_confirm = {
 		{ .name = "--all", .help = "Accept all held logins." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.check = check_user_confirm,
+	.check = args_check_name_or_all,
 	.run = run_user_confirm,
 };
 /* clang-format on */

@@ -212,11 +212,6 @@ static bool run_user_rebind(const struct args *a, struct fault *why)
 	return true;
 }
 
-static bool check_user_rebind(const struct args *a, struct fault *why)
-{
-	return (a->count == 0) == args_has(a, "--all") || fault_set(why, FAULT_CLIENT, "give either NAME or --all");
-}
-
 /* clang-format off */
 const struct cli_command roost_user_lookup = {
 	.name = "user lookup",
@@ -242,7 +237,7 @@ const struct cli_command roost_user_rebind = {
 		{ .name = "--all", .help = "Do this for all accounts, after a change of the source or of all its keys." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.check = check_user_rebind,
+	.check = args_check_name_or_all,
 	.run = run_user_rebind,
 };
 /* clang-format on */

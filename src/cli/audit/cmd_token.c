@@ -9,7 +9,6 @@
 #include "domain.h"
 #include "policy.h"
 #include "registry_remote.h"
-#include "utc.h"
 
 #define MAX_TOKEN_DAYS 3650
 
@@ -59,21 +58,18 @@ static bool run_token_create(const struct args *a, struct fault *why)
 	return ok;
 }
 
-static struct cell token_time(const json_t *record, const char *field, char text[UTC_TEXT])
+static struct cell token_time(const json_t *record, const char *field)
 {
-	utc_text((int64_t)registry_number(record, field), UTC_READABLE, text);
-	return cell_str(registry_number(record, field) != 0 ? text : NULL);
+	return registry_number(record, field) != 0 ? cell_time((int64_t)registry_number(record, field))
+	                                           : cell_str(NULL);
 }
 
 static bool print_token(void *out, struct bytes id, const json_t *record)
 {
-	char created[UTC_TEXT], expires[UTC_TEXT];
-
 	PRINTER_ROW(out, cell_text(id), cell_str(registry_text(record, "name")),
 	            cell_str(registry_text(record, "owner")),
-	            cell_str(json_string_value(json_object_get(record, "domain"))),
-	            token_time(record, "created", created), token_time(record, "expires", expires),
-	            cell_str(registry_text(record, "scopes")));
+	            cell_str(json_string_value(json_object_get(record, "domain"))), token_time(record, "created"),
+	            token_time(record, "expires"), cell_str(registry_text(record, "scopes")));
 	return true;
 }
 

@@ -13,7 +13,6 @@
 #include "undelete_mailboxes.h"
 #include "undelete_messages.h"
 #include "undelete_owner.h"
-#include "utc.h"
 
 #define LIST_MS 60000
 
@@ -272,7 +271,6 @@ static void print_deleted_users(const struct overview_request *r, const struct m
 	const struct names names = names_of(r->config, BYTES_NONE, true);
 	struct deleted_user *users = arena_array(a, by_inbox->n + 1, sizeof(*users));
 	struct buffer name = { 0 };
-	char time[UTC_TEXT];
 	struct bytes inbox;
 	size_t count = 0;
 	void *value;
@@ -284,8 +282,7 @@ static void print_deleted_users(const struct overview_request *r, const struct m
 	for (const struct deleted_user *u = users; u < users + count && u->time >= r->since; u++) {
 		buffer_clear(&name);
 		(void)names_owner(&names, u->inbox, &name);
-		utc_text(u->time, UTC_READABLE, time);
-		PRINTER_ROW(r->out, cell_text(buffer_bytes(&name)), cell_str(time), cell_text(u->row->server),
+		PRINTER_ROW(r->out, cell_text(buffer_bytes(&name)), cell_time(u->time), cell_text(u->row->server),
 		            cell_number(u->folders), cell_number(u->messages), cell_text(u->inbox));
 	}
 	buffer_fini(&name);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "json.h"
+#include "utc.h"
 
 struct cell cell_text(struct bytes text)
 {
@@ -15,6 +16,16 @@ struct cell cell_text(struct bytes text)
 struct cell cell_str(const char *text)
 {
 	return text != NULL ? cell_text(bytes_of(text)) : (struct cell){ .type = CELL_NULL };
+}
+
+struct cell cell_optional(struct bytes text)
+{
+	return text.n > 0 ? cell_text(text) : cell_str(NULL);
+}
+
+struct cell cell_time(int64_t seconds)
+{
+	return (struct cell){ .type = CELL_TIME, .number = (uint64_t)seconds };
 }
 
 struct cell cell_number(uint64_t number)
@@ -47,6 +58,12 @@ static void flush_pending(struct printer *p)
 
 static void add_cell(struct buffer *to, struct cell c, bool is_json)
 {
+	char time[UTC_TEXT];
+
+	if (c.type == CELL_TIME) {
+		utc_text((int64_t)c.number, UTC_READABLE, time);
+		c = cell_str(time);
+	}
 	if (c.type == CELL_NULL)
 		buffer_add_str(to, is_json ? "null" : "-");
 	else if (c.type == CELL_NUMBER)

@@ -25,7 +25,7 @@ struct table_column {
 };
 
 struct cell {
-	enum { CELL_NULL, CELL_TEXT, CELL_NUMBER, CELL_BOOL, CELL_JSON } type;
+	enum { CELL_NULL, CELL_TEXT, CELL_NUMBER, CELL_BOOL, CELL_TIME, CELL_JSON } type;
 	struct bytes text; /* borrowed */
 	uint64_t number;
 };
@@ -43,6 +43,10 @@ struct printer {
 struct cell cell_text(struct bytes text);
 /* NULL is printed as "-" in a table and as null in JSON. */
 struct cell cell_str(const char *text);
+/* An empty TEXT is printed like NULL. */
+struct cell cell_optional(struct bytes text);
+/* SECONDS since 1970 are printed as a date and time in UTC. */
+struct cell cell_time(int64_t seconds);
 struct cell cell_number(uint64_t number);
 struct cell cell_bool(bool value);
 /* TEXT is valid JSON. It is for a column without a heading. */

@@ -110,7 +110,7 @@ static void print_queued_message(struct printer *out, const struct message_at_ho
 	PRINTER_ROW(out, cell_str(health_string(m, "id")), cell_str(at->host), cell_str(health_string(m, "state")),
 	            cell_str(queue_age_text(&a, health_number(m, "age_s"))),
 	            cell_number((uint64_t)health_number(m, "age_s")), cell_number((uint64_t)health_number(m, "size")),
-	            cell_str(user[0] != '\0' ? user : NULL), cell_str(sender[0] != '\0' ? sender : "<>"),
+	            cell_optional(bytes_of(user)), cell_str(sender[0] != '\0' ? sender : "<>"),
 	            cell_number((uint64_t)health_number(m, "recipient_count")), cell_json(list));
 	for (size_t i = 0; i < json_array_size(recipients); i++) {
 		const char *reason = queue_line_text(&a, json_array_get(recipients, i), "reason");

@@ -22,13 +22,11 @@ static void print_points(const struct args *a, const struct backup_points *all)
 		                                       { "is_complete", "COMPLETE", -9, false },
 		                                       { "has_archive", "ARCHIVE COPY", 0, false },
 		                                       { 0 } };
-	char time[UTC_TEXT];
 
 	printer_list(a->out, "backups", columns);
 	for (size_t i = 0; i < all->count; i++) {
-		utc_text((int64_t)all->at[i].time, UTC_READABLE, time);
-		PRINTER_ROW(a->out, cell_str(all->at[i].server), cell_str(time), cell_bool(!all->at[i].is_incomplete),
-		            cell_bool(all->at[i].has_archive));
+		PRINTER_ROW(a->out, cell_str(all->at[i].server), cell_time((int64_t)all->at[i].time),
+		            cell_bool(!all->at[i].is_incomplete), cell_bool(all->at[i].has_archive));
 	}
 }
 
@@ -44,14 +42,13 @@ static void print_saved_hosts(struct printer *out, const struct repository_listi
 	static const struct table_column columns[] = { { "host", "HOST", -16, false },
 		                                       { "changed", "FILES CHANGED", 0, false },
 		                                       { 0 } };
-	char time[UTC_TEXT];
 
 	printer_text(out, "\n");
 	printer_list(out, "hosts", columns);
 	for (size_t i = 0; i < l->count; i++) {
-		utc_text((int64_t)host_files_time(l->at[i].name), UTC_READABLE, time);
 		if (host_files_is_latest(l, i))
-			PRINTER_ROW(out, cell_text(host_of_bundle(l->at[i].name)), cell_str(time));
+			PRINTER_ROW(out, cell_text(host_of_bundle(l->at[i].name)),
+			            cell_time((int64_t)host_files_time(l->at[i].name)));
 	}
 }
 

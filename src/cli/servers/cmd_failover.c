@@ -47,7 +47,7 @@ static bool print_master(const struct args *a, const char *before, bool is_force
 				s->master);
 		printer_field(a->out, "server", cell_str(s->name));
 		printer_field(a->out, "master", cell_str(s->master));
-		printer_field(a->out, "previous_master", cell_str(before[0] != '\0' ? before : NULL));
+		printer_field(a->out, "previous_master", cell_optional(bytes_of(before)));
 		printer_field(a->out, "epoch", cell_number(s->epoch));
 	}
 	if (s != NULL && !is_forced && strcmp(before, s->master) == 0)

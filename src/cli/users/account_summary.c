@@ -73,7 +73,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	printer_field(s->out, "id", cell_str(a.id));
 	printer_field(s->out, "state", cell_str(account_state_name(a.state)));
 	printer_field(s->out, "generation", cell_number(a.generation));
-	printer_field(s->out, "display_name", cell_str(display_name[0] != '\0' ? display_name : NULL));
+	printer_field(s->out, "display_name", cell_optional(bytes_of(display_name)));
 	printer_text(s->out, "account: %s\n", a.id);
 	if (display_name[0] != '\0')
 		printer_text(s->out, "display name: %s\n", display_name);

@@ -12,7 +12,6 @@
 #include "option_words.h"
 #include "registry_remote.h"
 #include "standby_list.h"
-#include "utc.h"
 
 struct listed_copy {
 	struct listed_copy *next;
@@ -147,18 +146,17 @@ static bool run_quarantine_list(const struct args *a, struct fault *why)
 		{ 0 },
 	};
 	struct quarantine_run r = { .args = a, .why = why };
-	char since[UTC_TEXT];
 
 	if (!read_copies(&r, a->config))
 		return finish(&r, false);
 	printer_list(a->out, "copies", columns);
 	printer_headings(a->out);
 	for (const struct listed_copy *c = r.copies; c != NULL; c = c->next) {
-		utc_text((int64_t)number_of(c, "time"), UTC_READABLE, since);
 		PRINTER_ROW(a->out, cell_text(word_of(c, "id")), cell_text(c->root), cell_str(c->master->server),
 		            cell_text(word_of(c, "partition")), cell_text(word_of(c, "account")),
 		            cell_text(word_of(c, "reason")), cell_number(number_of(c, "mailboxes")),
-		            cell_number(number_of(c, "messages")), cell_number(number_of(c, "bytes")), cell_str(since));
+		            cell_number(number_of(c, "messages")), cell_number(number_of(c, "bytes")),
+		            cell_time((int64_t)number_of(c, "time")));
 	}
 	return finish(&r, check_all_answered(&r));
 }

@@ -12,7 +12,6 @@
 #include "registry_remote.h"
 #include "user_access.h"
 #include "web_session.h"
-#include "utc.h"
 #include "words.h"
 
 struct access_change {
@@ -167,7 +166,6 @@ static bool print_app_passwords(void *arg, struct registry_txn *t, struct fault 
 		{ 0 },
 	};
 	struct access_change *c = arg;
-	char created[UTC_TEXT];
 	struct app_password p;
 	struct account a;
 
@@ -175,8 +173,8 @@ static bool print_app_passwords(void *arg, struct registry_txn *t, struct fault 
 		return false;
 	printer_list(c->args->out, "app_passwords", columns);
 	for (size_t i = 0; account_app_password(t, &a, i, &p); i++) {
-		utc_text((int64_t)(p.created_us / 1000000), UTC_READABLE, created);
-		PRINTER_ROW(c->args->out, cell_str(p.name), cell_str(p.protocols), cell_str(created));
+		PRINTER_ROW(c->args->out, cell_str(p.name), cell_str(p.protocols),
+		            cell_time((int64_t)(p.created_us / 1000000)));
 	}
 	return true;
 }

@@ -135,9 +135,8 @@ static int print_results(const struct args *a, const struct new_users *users)
 		if (has_failed && counts[NEW_USER_PENDING] + counts[NEW_USER_FAILED] <= MAX_LISTED_FAILURES)
 			(void)command_failed(&why);
 		PRINTER_ROW(a->out, cell_str(u->name), cell_str(outcome_names[u->outcome]),
-		            cell_str(u->id[0] != '\0' ? u->id : NULL),
-		            cell_str(u->server[0] != '\0' ? u->server : NULL), cell_str(has_failed ? why.what : NULL),
-		            cell_bool(u->got_login));
+		            cell_optional(bytes_of(u->id)), cell_optional(bytes_of(u->server)),
+		            cell_str(has_failed ? why.what : NULL), cell_bool(u->got_login));
 	}
 	if (args_has(a, "--csv"))
 		printer_text(a->out, "%zu created, %zu existed already, %zu waiting for their server, %zu failed\n",

@@ -8,7 +8,6 @@
 #include "drained.h"
 #include "missing.h"
 #include "registry_remote.h"
-#include "utc.h"
 
 #define WAIT_STEPS 200
 #define WAIT_STEP_NS 50000000L
@@ -23,10 +22,8 @@ static const struct table_column missing_columns[] = {
 
 static bool print_account(void *out, const struct account *a, uint64_t since_us)
 {
-	char since[UTC_TEXT];
-
-	utc_text((int64_t)(since_us / 1000000), UTC_READABLE, since);
-	PRINTER_ROW(out, cell_str(a->name), cell_str(a->server), cell_str(since), cell_str(a->id));
+	PRINTER_ROW(out, cell_str(a->name), cell_str(a->server), cell_time((int64_t)(since_us / 1000000)),
+	            cell_str(a->id));
 	return true;
 }
 

@@ -9,11 +9,6 @@ struct search_command {
 	struct user_query query;
 };
 
-static struct cell text_or_null_cell(const char *text)
-{
-	return cell_str(text[0] != '\0' ? text : NULL);
-}
-
 /* It changes nothing, so it is not repeated. */
 static bool print_found_users(void *arg, struct registry_txn *t, struct fault *why)
 {
@@ -35,8 +30,9 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 	for (size_t i = 0; i < count; i++) {
 		const json_t *record = registry_peek(t, ACCOUNT_RECORDS, bytes_of(users[i].id));
 
-		PRINTER_ROW(c->args->out, cell_str(users[i].name), text_or_null_cell(registry_text(record, "server")),
-		            text_or_null_cell(registry_text(record, "display_name")), cell_str(users[i].id));
+		PRINTER_ROW(c->args->out, cell_str(users[i].name),
+		            cell_optional(bytes_of(registry_text(record, "server"))),
+		            cell_optional(bytes_of(registry_text(record, "display_name"))), cell_str(users[i].id));
 	}
 	printer_field(c->args->out, "total", cell_number(total));
 	return true;

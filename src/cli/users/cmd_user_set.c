@@ -37,7 +37,7 @@ static bool run_user_set(const struct args *a, struct fault *why)
 		return false;
 	printer_field(a->out, "user", cell_str(a->operands[0]));
 	if (name != NULL) {
-		printer_field(a->out, "display_name", cell_str(name[0] != '\0' ? name : NULL));
+		printer_field(a->out, "display_name", cell_optional(bytes_of(name)));
 		printer_text(a->out, "%s the display name of %s\n", name[0] != '\0' ? "set" : "removed",
 		             a->operands[0]);
 	}

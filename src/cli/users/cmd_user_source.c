@@ -75,7 +75,7 @@ static void print_entry_account(struct printer *p, struct entry_lookup *l)
 	const bool is_known = registry_remote_once(l->config, find_entry_account, l, &why);
 
 	printer_field(p, "binding", cell_str(is_known ? words[l->binding] : NULL));
-	printer_field(p, "account", cell_str(l->account[0] != '\0' ? l->account : NULL));
+	printer_field(p, "account", cell_optional(bytes_of(l->account)));
 	if (!is_known)
 		printer_text(p, "account:      unknown: %s\n", why.what);
 	else if (l->binding == BINDING_NO_ACCOUNT)

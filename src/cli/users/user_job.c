@@ -80,20 +80,15 @@ static const struct table_column job_columns[] = {
 	{ .key = "note" },    { .key = "waits_for" },    { .key = "down" },        { 0 },
 };
 
-static struct cell optional_cell(struct bytes text)
-{
-	return text.n > 0 ? cell_text(text) : cell_str(NULL);
-}
-
 static void list_job(struct job_visit *v, const struct user_job_line *job)
 {
 	const bool is_move = job->kind == USER_JOB_MOVE;
 	const char *action = is_move ? "move" : job->to.n > 0 ? "rename" : "delete";
 	char *target = is_move ? move_job_target(job) : NULL, *progress = is_move ? move_job_progress(job) : NULL;
 
-	PRINTER_ROW(v->out, cell_text(job->from), cell_str(action), optional_cell(is_move ? BYTES_NONE : job->to),
-	            optional_cell(job->source), cell_str(target), cell_number(job->copied), cell_number(job->total),
-	            cell_bool(job->is_moved), optional_cell(job->note), cell_text(job->missing), cell_text(job->down));
+	PRINTER_ROW(v->out, cell_text(job->from), cell_str(action), cell_optional(is_move ? BYTES_NONE : job->to),
+	            cell_optional(job->source), cell_str(target), cell_number(job->copied), cell_number(job->total),
+	            cell_bool(job->is_moved), cell_optional(job->note), cell_text(job->missing), cell_text(job->down));
 	printer_text(v->out, "%.*s\t", BYTES_FMT(job->from));
 	if (is_move)
 		printer_text(v->out, "from %.*s to %s\t%s", BYTES_FMT(job->source), target,

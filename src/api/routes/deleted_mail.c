@@ -18,19 +18,17 @@
 #define MAX_RESTORED_FOLDERS 100
 #define KEPT_PREFIX "DELETED."
 
-/* The internal name of USER's INBOX; NULL after api_fail(). */
-static const char *inbox_of(struct api_call *call, const char *user)
+/* The internal name of the user's INBOX; NULL after api_fail(). */
+static const char *inbox_of(struct api_call *call)
 {
+	const char *user = route_user(call);
 	struct buffer name = { 0 };
 	struct account account;
-	const char *inbox;
 
 	if (!account_by_name(call->registry, call->config, bytes_of(user), &account))
 		return api_fail(call, 404, "there is no user %s", user);
 	history_inbox(call->config, &account, &name);
-	inbox = registry_copy(call->registry, buffer_bytes(&name));
-	buffer_fini(&name);
-	return inbox;
+	return registry_adopt(call->registry, &name);
 }
 
 static json_t *folder_name(const char *inbox, const char *internal)
@@ -87,7 +85,7 @@ static bool exceeds_limit(const json_t *quota, const char *used, const char *lim
 }
 
 /* `roost undelete` ignores quotas, so users could otherwise store any amount by deleting and restoring it. */
-static bool check_quota(struct api_call *call, const char *user, const json_t *items)
+static bool check_quota(struct api_call *call, const json_t *items)
 {
 	uint64_t bytes = 0, messages = 0;
 	const json_t *quota;
@@ -101,7 +99,7 @@ static bool check_quota(struct api_call *call, const char *user, const json_t *i
 		bytes += registry_number(item, "bytes");
 		messages += json_object_get(item, "messages") != NULL ? registry_number(item, "messages") : 1;
 	}
-	quotas = take_member(api_run(call, "quota show", user, NULL), "quotas");
+	quotas = take_member(api_run(call, "quota show", route_user(call), NULL), "quotas");
 	quota = json_array_get(quotas, 0);
 	if (exceeds_limit(quota, "used_kb", "quota_kb", bytes / 1024) ||
 	    exceeds_limit(quota, "messages", "max_messages", messages))
@@ -119,9 +117,9 @@ static json_t *read_messages(struct api_call *call, const char *inbox, json_t *o
 	                   "messages");
 }
 
-json_t *deleted_messages_list(struct api_call *call, const char *user)
+json_t *deleted_messages_list(struct api_call *call)
 {
-	const char *inbox = inbox_of(call, user), *after = api_text(call, "after"), *next = NULL;
+	const char *inbox = inbox_of(call), *after = api_text(call, "after"), *next = NULL;
 	const size_t limit = api_page_limit(call);
 	json_t *options, *items;
 
@@ -200,14 +198,13 @@ static json_t *restore_messages(struct api_call *call, const json_t *messages)
 	return call->error_status == 0 ? json_pack("{s:I}", "restored", (json_int_t)count) : NULL;
 }
 
-json_t *deleted_messages_restore(struct api_call *call, const char *user)
+json_t *deleted_messages_restore(struct api_call *call)
 {
-	const char *inbox = inbox_of(call, user);
+	const char *inbox = inbox_of(call);
 	const json_t *ids = inbox != NULL ? chosen_ids(call, MAX_RESTORED_MESSAGES) : NULL;
 	json_t *options = ids != NULL ? uid_option_of_ids(call, ids) : NULL;
 	json_t *messages = options != NULL ? select_by_id(call, read_messages(call, inbox, options), ids) : NULL;
-	json_t *result = messages != NULL && check_quota(call, user, messages) ? restore_messages(call, messages)
-	                                                                       : NULL;
+	json_t *result = messages != NULL && check_quota(call, messages) ? restore_messages(call, messages) : NULL;
 
 	json_decref(messages);
 	return result;
@@ -231,9 +228,9 @@ static json_t *read_folders(struct api_call *call, const char *inbox)
 	return items;
 }
 
-json_t *deleted_folders_list(struct api_call *call, const char *user)
+json_t *deleted_folders_list(struct api_call *call)
 {
-	const char *inbox = inbox_of(call, user);
+	const char *inbox = inbox_of(call);
 
 	return inbox != NULL ? newest_first_page(call, read_folders(call, inbox), "deleted", "id", "folder") : NULL;
 }
@@ -284,13 +281,12 @@ static json_t *restore_folders(struct api_call *call, const char *inbox, const j
 	return json_pack("{s:o}", "folders", restored);
 }
 
-json_t *deleted_folders_restore(struct api_call *call, const char *user)
+json_t *deleted_folders_restore(struct api_call *call)
 {
-	const char *inbox = inbox_of(call, user);
+	const char *inbox = inbox_of(call);
 	const json_t *ids = inbox != NULL ? chosen_ids(call, MAX_RESTORED_FOLDERS) : NULL;
 	json_t *folders = ids != NULL ? select_by_id(call, read_folders(call, inbox), ids) : NULL;
-	json_t *result = folders != NULL && check_quota(call, user, folders) ? restore_folders(call, inbox, folders)
-	                                                                     : NULL;
+	json_t *result = folders != NULL && check_quota(call, folders) ? restore_folders(call, inbox, folders) : NULL;
 
 	json_decref(folders);
 	return result;

@@ -18,11 +18,11 @@
 	  .help = "The ids from the list, of at most 1,000 messages or 100 folders." }
 /* clang-format on */
 
-/* Each returns the route's result, or NULL after api_fail(). The lists are pages, with the latest deletion first.
+/* These are handlers, for the user of route_user(). The lists are pages, with the latest deletion first.
  * A route of the role API_USER cannot restore more than the quota allows. */
-json_t *deleted_messages_list(struct api_call *call, const char *user);
-json_t *deleted_messages_restore(struct api_call *call, const char *user);
-json_t *deleted_folders_list(struct api_call *call, const char *user);
-json_t *deleted_folders_restore(struct api_call *call, const char *user);
+json_t *deleted_messages_list(struct api_call *call);
+json_t *deleted_messages_restore(struct api_call *call);
+json_t *deleted_folders_list(struct api_call *call);
+json_t *deleted_folders_restore(struct api_call *call);
 
 #endif

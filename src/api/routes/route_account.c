@@ -174,28 +174,6 @@ static json_t *run_on_own_sessions(struct api_call *call)
 	return result;
 }
 
-/* ---- deleted mail ---- */
-
-static json_t *list_own_deleted_messages(struct api_call *call)
-{
-	return deleted_messages_list(call, call->caller.name);
-}
-
-static json_t *restore_own_messages(struct api_call *call)
-{
-	return deleted_messages_restore(call, call->caller.name);
-}
-
-static json_t *list_own_deleted_folders(struct api_call *call)
-{
-	return deleted_folders_list(call, call->caller.name);
-}
-
-static json_t *restore_own_folders(struct api_call *call)
-{
-	return deleted_folders_restore(call, call->caller.name);
-}
-
 /* clang-format off */
 #define MAIL_SERVICE_TYPE "{host:string|null port:integer security:'tls'|'starttls'|'none'}|null"
 #define OWN_SESSIONS_TYPE "{items:[{protocol:string address:string client:string|null since:time}]}"
@@ -223,16 +201,16 @@ const struct api_route account_routes[] = {
 
 	{ .method = "GET", .path = "/account/deleted-messages", .id = "listOwnDeletedMessages",
 	  .summary = "List your deleted messages", .scope = "mail", .role = API_USER,
-	  .result = DELETED_MESSAGE_TYPE, .page_key = "id", .handle = list_own_deleted_messages },
+	  .result = DELETED_MESSAGE_TYPE, .page_key = "id", .handle = deleted_messages_list },
 	{ .method = "POST", .path = "/account/deleted-messages/restore", .id = "restoreOwnMessages",
 	  .summary = "Restore your deleted messages", .scope = "mail", .role = API_USER,
-	  .inputs = API_INPUTS(DELETED_IDS_INPUT), .result = RESTORED_MESSAGES_TYPE, .handle = restore_own_messages },
+	  .inputs = API_INPUTS(DELETED_IDS_INPUT), .result = RESTORED_MESSAGES_TYPE, .handle = deleted_messages_restore },
 	{ .method = "GET", .path = "/account/deleted-folders", .id = "listOwnDeletedFolders",
 	  .summary = "List your deleted folders", .scope = "mail", .role = API_USER,
-	  .result = DELETED_FOLDER_TYPE, .page_key = "id", .handle = list_own_deleted_folders },
+	  .result = DELETED_FOLDER_TYPE, .page_key = "id", .handle = deleted_folders_list },
 	{ .method = "POST", .path = "/account/deleted-folders/restore", .id = "restoreOwnFolders",
 	  .summary = "Restore your deleted folders", .scope = "mail", .role = API_USER,
-	  .inputs = API_INPUTS(DELETED_IDS_INPUT), .result = RESTORED_FOLDERS_TYPE, .handle = restore_own_folders },
+	  .inputs = API_INPUTS(DELETED_IDS_INPUT), .result = RESTORED_FOLDERS_TYPE, .handle = deleted_folders_restore },
 	{ 0 },
 };
 /* clang-format on */

@@ -12,26 +12,6 @@
 #include "user_checks.h"
 #include "utc.h"
 
-static json_t *list_messages(struct api_call *call)
-{
-	return deleted_messages_list(call, api_text(call, "user"));
-}
-
-static json_t *restore_messages(struct api_call *call)
-{
-	return deleted_messages_restore(call, api_text(call, "user"));
-}
-
-static json_t *list_folders(struct api_call *call)
-{
-	return deleted_folders_list(call, api_text(call, "user"));
-}
-
-static json_t *restore_folders(struct api_call *call)
-{
-	return deleted_folders_restore(call, api_text(call, "user"));
-}
-
 static bool is_name_taken(struct api_call *call, const char *user)
 {
 	return !account_check_name_free(call->registry, call->config, bytes_of(user), &(struct fault){ 0 });
@@ -194,19 +174,19 @@ const struct api_route deleted_routes[] = {
 	  .description = "The latest deletion comes first, and `q` searches the sender, subject and folder. A server "
 	                 "of an earlier release reports no sender, subject or date.",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT),
-	  .result = DELETED_MESSAGE_TYPE, .page_key = "id", .command = "undelete", .handle = list_messages },
+	  .result = DELETED_MESSAGE_TYPE, .page_key = "id", .command = "undelete", .handle = deleted_messages_list },
 	{ "POST", "/users/{user}/deleted-messages/restore", "restoreDeletedMessages", "Restore expunged messages",
 	  .description = "The messages return to their folders with new UIDs. Those that are no longer kept are skipped.",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT, DELETED_IDS_INPUT),
-	  .result = RESTORED_MESSAGES_TYPE, .command = "undelete", .handle = restore_messages },
+	  .result = RESTORED_MESSAGES_TYPE, .command = "undelete", .handle = deleted_messages_restore },
 	{ "GET", "/users/{user}/deleted-folders", "listDeletedFolders", "List a user's deleted folders",
 	  .description = "The latest deletion comes first. Each subfolder is an item of its own.",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT),
-	  .result = DELETED_FOLDER_TYPE, .page_key = "id", .command = "undelete", .handle = list_folders },
+	  .result = DELETED_FOLDER_TYPE, .page_key = "id", .command = "undelete", .handle = deleted_folders_list },
 	{ "POST", "/users/{user}/deleted-folders/restore", "restoreDeletedFolders", "Restore deleted folders",
 	  .description = "If a folder's name is in use again, it gets a suffix with the time of its deletion.",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(USER_INPUT, DELETED_IDS_INPUT),
-	  .result = RESTORED_FOLDERS_TYPE, .command = "undelete", .handle = restore_folders },
+	  .result = RESTORED_FOLDERS_TYPE, .command = "undelete", .handle = deleted_folders_restore },
 	{ "GET", "/deleted-users", "listDeletedUsers", "List the deleted users who can be restored",
 	  .description = "The latest deletion comes first. Of several users with one name, only the last is listed.",
 	  .scope = "mail", .role = API_DOMAIN_ADMIN,

@@ -26,8 +26,7 @@ const char *api_any_user(struct api_call *call, const char *text)
 		buffer_add_str(&spelled, account.name);
 	else
 		domain_spell_user(call->config, bytes_of(text), &spelled);
-	name = bytes_of(registry_copy(call->registry, buffer_bytes(&spelled)));
-	buffer_fini(&spelled);
+	name = bytes_of(registry_adopt(call->registry, &spelled));
 	if (call->caller.domain == NULL)
 		return (const char *)name.p;
 	if (!is_callers_domain(call, domain_of_user(call->config, name)))

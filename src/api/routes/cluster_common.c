@@ -11,6 +11,7 @@
 #include "location.h"
 #include "mime.h"
 #include "route_values.h"
+#include "words.h"
 
 const char *known_server(struct api_call *call, const char *text)
 {
@@ -100,6 +101,41 @@ json_t *split_locations(json_t *items)
 		(void)json_object_set_new(item, "partition", json_sprintf("%.*s", BYTES_FMT(at.partition)));
 	}
 	return items;
+}
+
+void split_words(json_t *object, const char *key)
+{
+	struct bytes rest = bytes_of(registry_text(object, key)), word;
+	json_t *words = json_array();
+
+	while (words_next(&rest, &word))
+		(void)json_array_append_new(words, json_sprintf("%.*s", BYTES_FMT(word)));
+	(void)json_object_set_new(object, key, words);
+}
+
+json_t *as_items(json_t *items)
+{
+	return items != NULL ? json_pack("{s:o}", "items", items) : NULL;
+}
+
+json_t *items_in_domain(const struct api_call *call, json_t *items, const char *key, const char *domain)
+{
+	json_t *kept = items != NULL ? json_array() : NULL, *item;
+
+	for (size_t i = 0; (item = json_array_get(items, i)) != NULL; i++) {
+		if (route_is_in_domain(call, bytes_of(registry_text(item, key)), domain))
+			(void)json_array_append(kept, item);
+	}
+	json_decref(items);
+	return kept;
+}
+
+json_t *result_or_partial(struct api_call *call, json_t *result, const char *key)
+{
+	if (result != NULL || json_object_get(api_failed_output(call), key) == NULL)
+		return result;
+	call->error_status = 0;
+	return json_deep_copy(api_failed_output(call));
 }
 
 struct keyed_item {

@@ -32,6 +32,15 @@ json_t *take_member(json_t *result, const char *key);
 void rename_member(json_t *object, const char *from, const char *to);
 /* Add the members `server` and `partition` for the member `location` of each object in ITEMS. Returns ITEMS. */
 json_t *split_locations(json_t *items);
+/* Replace the text KEY of OBJECT by an array of its words. */
+void split_words(json_t *object, const char *key);
+/* The next two release ITEMS, and return NULL if that is NULL. The first returns an object with the member "items". The
+ * second returns the items whose member KEY is a name in DOMAIN (route_is_in_domain()). */
+json_t *as_items(json_t *items);
+json_t *items_in_domain(const struct api_call *call, json_t *items, const char *key, const char *domain);
+/* RESULT is a command's. If that has failed after printing the member KEY, withdraw the failure and return its output.
+ */
+json_t *result_or_partial(struct api_call *call, json_t *result, const char *key);
 
 /* The requested page of ITEMS, in descending order of their string members FIRST_KEY and SECOND_KEY. The input `q` is
  * searched in the member SEARCH_KEY. It releases ITEMS, and returns NULL if they are NULL. */

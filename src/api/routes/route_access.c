@@ -4,9 +4,9 @@
 
 #include "api_names.h"
 #include "api_private.h"
+#include "cluster_common.h"
 #include "confirmation.h"
 #include "web_session.h"
-#include "words.h"
 
 #define CALLER_TYPE "{name:string role:'admin'|'domain_admin'|'user' domain:string|null}"
 #define TOKEN_MEMBERS \
@@ -74,14 +74,11 @@ static json_t *list_tokens(struct api_call *call)
 	json_t *items = all != NULL ? json_array() : NULL;
 
 	for (size_t i = 0; i < json_array_size(tokens); i++) {
-		json_t *token = json_array_get(tokens, i), *scopes;
-		struct bytes rest = bytes_of(registry_text(token, "scopes")), word;
+		json_t *token = json_array_get(tokens, i);
 
 		if (!may_see_token(call, registry_text(token, "id")))
 			continue;
-		for (scopes = json_array(); words_next(&rest, &word);)
-			(void)json_array_append_new(scopes, json_stringn((const char *)word.p, word.n));
-		(void)json_object_set_new(token, "scopes", scopes);
+		split_words(token, "scopes");
 		(void)json_array_append(items, token);
 	}
 	json_decref(all);

@@ -4,12 +4,7 @@
 /* The command fails while the directory is down, but still prints what the members report. */
 static json_t *show_archive_status(struct api_call *call)
 {
-	json_t *status = api_run(call, "archive status --no-retry", NULL);
-
-	if (status != NULL || json_object_get(api_failed_output(call), "members") == NULL)
-		return status;
-	call->error_status = 0;
-	return json_deep_copy(api_failed_output(call));
+	return result_or_partial(call, api_run(call, "archive status --no-retry", NULL), "members");
 }
 
 /* clang-format off */

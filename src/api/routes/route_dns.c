@@ -20,12 +20,8 @@ static json_t *list_dns_records(struct api_call *call)
 /* The command's exit status only repeats what it has printed. */
 static json_t *check_dns_of_domain(struct api_call *call)
 {
-	json_t *printed = api_run_route(call);
+	json_t *printed = result_or_partial(call, api_run_route(call), "records");
 
-	if (printed == NULL && json_object_get(api_failed_output(call), "records") != NULL) {
-		call->error_status = 0;
-		printed = json_deep_copy(api_failed_output(call));
-	}
 	if (printed != NULL)
 		rename_member(printed, "records", "items");
 	return printed;

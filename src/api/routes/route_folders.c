@@ -9,16 +9,7 @@
 
 static json_t *get_folders(struct api_call *call)
 {
-	json_t *all = api_run_route(call), *listed = all != NULL ? json_array() : NULL;
-
-	for (size_t i = 0; i < json_array_size(all); i++) {
-		json_t *folder = json_array_get(all, i);
-
-		if (route_is_in_domain(call, bytes_of(registry_text(folder, "name")), route_listed_domain(call)))
-			(void)json_array_append(listed, folder);
-	}
-	json_decref(all);
-	return listed;
+	return items_in_domain(call, api_run_route(call), "name", route_listed_domain(call));
 }
 
 static json_t *describe_folder(struct api_call *call, const char *name)

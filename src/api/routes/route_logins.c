@@ -3,24 +3,16 @@
 
 #include "account_login.h"
 #include "api_names.h"
+#include "cluster_common.h"
 #include "route_values.h"
 #include "user_checks.h"
-#include "words.h"
 
 static json_t *list_app_passwords(struct api_call *call)
 {
-	json_t *result = api_run(call, "user app-password", "list", route_user(call), NULL);
-	json_t *list = json_incref(json_object_get(result, "app_passwords"));
+	json_t *list = take_member(api_run(call, "user app-password", "list", route_user(call), NULL), "app_passwords");
 
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		json_t *item = json_array_get(list, i), *protocols = json_array();
-		struct bytes rest = bytes_of(registry_text(item, "protocols")), word;
-
-		while (words_next(&rest, &word))
-			(void)json_array_append_new(protocols, route_text_or_null(word));
-		(void)json_object_set_new(item, "protocols", protocols);
-	}
-	json_decref(result);
+	for (size_t i = 0; i < json_array_size(list); i++)
+		split_words(json_array_get(list, i), "protocols");
 	return list;
 }
 

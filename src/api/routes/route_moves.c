@@ -1,23 +1,13 @@
 /* route_moves.c - the routes that move users and shared folders, and that list the moves in progress. */
 #include "api_names.h"
 #include "cluster_common.h"
+#include "folder_names.h"
 #include "location.h"
 #include "names.h"
 #include "route_values.h"
 #include "tree_home.h"
-#include "words.h"
 
 #define LIST_MS 60000
-
-static void split_words(json_t *object, const char *key)
-{
-	struct bytes rest = bytes_of(registry_text(object, key)), word;
-	json_t *words = json_array();
-
-	while (words_next(&rest, &word))
-		(void)json_array_append_new(words, json_sprintf("%.*s", BYTES_FMT(word)));
-	(void)json_object_set_new(object, key, words);
-}
 
 static json_t *owner_of(const struct api_call *call, const char *mailbox)
 {
@@ -42,22 +32,16 @@ static json_t *list_moves(struct api_call *call)
 		split_words(job, "waits_for");
 		split_words(job, "down");
 	}
-	return jobs != NULL ? json_pack("{s:o}", "items", jobs) : NULL;
+	return as_items(jobs);
 }
 
 static const char *known_shared_folder(struct api_call *call, const char *text)
 {
-	struct buffer root = { 0 }, location = { 0 };
-	struct fault why;
+	const char *server = folder_server(call, text);
 
-	if (!tree_home_root(call->config, text, true, &root, &why) ||
-	    !cluster_locate(call->config, buffer_bytes(&root), &location, &why))
-		(void)api_fail_with(call, &why);
-	else if (location.n == 0)
-		(void)api_fail(call, 404, "there is no folder %s", text);
-	buffer_fini(&root);
-	buffer_fini(&location);
-	return call->error_status == 0 ? text : NULL;
+	if (server == NULL)
+		return NULL;
+	return server[0] != '\0' ? text : api_fail(call, 404, "there is no folder %s", text);
 }
 
 /* Where the mailboxes of a user or shared folder are, compared with the target of a move. */

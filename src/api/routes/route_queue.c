@@ -9,12 +9,10 @@ static json_t *run_queue_route(struct api_call *call)
 
 	if (ids != NULL && json_array_size(ids) == 0) /* the other filters alone would select more */
 		return api_fail(call, 422, "ids is empty");
-	if ((result = api_run_route(call)) != NULL || json_object_get(api_failed_output(call), "hosts") == NULL)
-		return result;
-	if (registry_flag(api_failed_output(call), "complete"))
+	result = api_run_route(call);
+	if (result == NULL && registry_flag(api_failed_output(call), "complete"))
 		return api_fail(call, 404, "no message with such an id is in a state that permits this");
-	call->error_status = 0;
-	return json_deep_copy(api_failed_output(call));
+	return result_or_partial(call, result, "hosts");
 }
 
 /* clang-format off */

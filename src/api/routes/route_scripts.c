@@ -1,6 +1,7 @@
 /* route_scripts.c - users' Sieve scripts. */
 #include <string.h>
 
+#include "cluster_common.h"
 #include "route_values.h"
 #include "user_checks.h"
 
@@ -98,17 +99,13 @@ static json_t *post_script_check(struct api_call *call)
 /* The command also fails if its list is complete, but not empty. */
 static json_t *get_script_failures(struct api_call *call)
 {
-	json_t *result = api_run(call, "sieve failing", NULL), *visible, *failure;
+	json_t *result = api_run(call, "sieve failing", NULL), *visible;
 	const json_t *report = result != NULL ? result : api_failed_output(call);
 
 	if (!registry_flag(report, "complete"))
 		return NULL;
 	call->error_status = 0;
-	visible = json_array();
-	for (size_t i = 0; (failure = json_array_get(json_object_get(report, "failures"), i)) != NULL; i++) {
-		if (route_is_in_domain(call, bytes_of(registry_text(failure, "user")), call->caller.domain))
-			(void)json_array_append(visible, failure);
-	}
+	visible = items_in_domain(call, json_incref(json_object_get(report, "failures")), "user", call->caller.domain);
 	json_decref(result);
 	return visible;
 }

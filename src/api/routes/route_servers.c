@@ -34,9 +34,7 @@ static json_t *promote(struct api_call *call)
 
 static json_t *list_partitions(struct api_call *call)
 {
-	json_t *items = split_locations(take_member(api_run(call, "partition list", NULL), "partitions"));
-
-	return items != NULL ? json_pack("{s:o}", "items", items) : NULL;
+	return as_items(split_locations(take_member(api_run(call, "partition list", NULL), "partitions")));
 }
 
 /* The command would report a partition that does not exist as emptied. */

@@ -1,5 +1,6 @@
 /* route_sessions.c - the sessions of mail clients at all frontends. */
 #include "api_names.h"
+#include "cluster_common.h"
 #include "route_values.h"
 #include "user_checks.h"
 
@@ -10,17 +11,13 @@ static void copy_session_text(json_t *session, const char *from, const char *to)
 
 static json_t *get_sessions(struct api_call *call)
 {
-	json_t *all = api_run_route(call), *visible = all != NULL ? json_array() : NULL, *session;
+	json_t *visible = items_in_domain(call, api_run_route(call), "user", call->caller.domain), *session;
 
-	for (size_t i = 0; (session = json_array_get(all, i)) != NULL; i++) {
-		if (!route_is_in_domain(call, bytes_of(registry_text(session, "user")), call->caller.domain))
-			continue;
+	for (size_t i = 0; (session = json_array_get(visible, i)) != NULL; i++) {
 		(void)json_object_set(session, "address", json_object_get(session, "from"));
 		copy_session_text(session, "server", "server");
 		copy_session_text(session, "mailbox", "folder");
-		(void)json_array_append(visible, session);
 	}
-	json_decref(all);
 	return visible;
 }
 

@@ -133,13 +133,10 @@ static json_t *status_of_isolation(const char *reason)
 /* The command fails while the directory is down, but still prints what the other daemons know. */
 static json_t *run_status(struct api_call *call)
 {
-	json_t *status = api_run(call, "status --no-retry", NULL);
+	json_t *status = result_or_partial(call, api_run(call, "status --no-retry", NULL), "health");
 
-	if (status != NULL)
-		return status;
 	call->error_status = 0;
-	return json_object_get(api_failed_output(call), "health") != NULL ? json_deep_copy(api_failed_output(call))
-	                                                                  : status_of_isolation(call->error.what);
+	return status != NULL ? status : status_of_isolation(call->error.what);
 }
 
 static json_t *read_status(struct api_call *call)
@@ -169,11 +166,6 @@ static json_t *read_daemons(struct api_call *call, const char *key)
 		return take_member(status, key);
 	json_decref(status);
 	return api_fail(call, 503, "the directory is down");
-}
-
-static json_t *as_items(json_t *items)
-{
-	return items != NULL ? json_pack("{s:o}", "items", items) : NULL;
 }
 
 static json_t *list_servers(struct api_call *call)

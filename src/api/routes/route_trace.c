@@ -50,21 +50,18 @@ static bool is_complete(const json_t *story)
 static json_t *trace(struct api_call *call)
 {
 	const bool has_people = api_text(call, "user") != NULL || api_text(call, "from") != NULL;
-	const json_t *story;
-	json_t *printed, *result;
+	json_t *story, *result;
 
 	if ((api_text(call, "id") != NULL) + (api_text(call, "mailbox") != NULL) + has_people != 1)
 		return api_fail(call, 422, "send either id or mailbox, or search with user and from");
 	/* The command fails if it finds nothing, or if a host does not answer. */
-	printed = api_run_route(call);
-	story = printed != NULL ? printed : api_failed_output(call);
-	if (json_object_get(story, "hosts") == NULL)
+	story = result_or_partial(call, api_run_route(call), "hosts");
+	if (story == NULL)
 		return NULL;
-	call->error_status = 0;
 	result = json_pack("{s:o, s:o, s:o, s:b}", "events", newest_items(story, "events"), "last_seen",
 	                   newest_items(story, "last_seen"), "hosts", newest_items(story, "hosts"), "complete",
 	                   is_complete(story));
-	json_decref(printed);
+	json_decref(story);
 	return result;
 }
 

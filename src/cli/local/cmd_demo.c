@@ -71,7 +71,7 @@ static bool run_demo(struct demo *d, const char *dir, struct fault *why)
 	char password[PASSWORD_SIZE + 1];
 	bool ok = murder_make_password(password, why);
 
-	d->m->dir = must_strdup(dir);
+	d->m->dir = arena_str(d->m->arena, bytes_of(dir));
 	d->m->is_quiet = true;
 	d->m->restart_ms = RESTART_MS;
 	d->m->pairs = DEMO_SERVERS;
@@ -91,7 +91,7 @@ static bool run_demo_command(const struct args *a, struct fault *why)
 	bool ok;
 
 	d.seconds = args_number(a, "--seconds", SECONDS_MAX);
-	d.m = murder_new();
+	d.m = murder_new(a->arena);
 	d.m->port_base = args_number(a, "--port-base", PORT_BASE);
 	d.m->writers = 1; /* its clients are few */
 	ok = mkdtemp(dir) != NULL ? run_demo(&d, dir, why) : fault_errno(why, FAULT_OPERATOR, errno, "%s", dir);
@@ -101,7 +101,6 @@ static bool run_demo_command(const struct args *a, struct fault *why)
 	if (ok)
 		(void)printf("No client was disconnected, and every acknowledged message is stored exactly once.\n");
 	ok = ok && store_remove_tree(dir, TREE_DEPTH, why);
-	murder_free(d.m);
 	for (size_t i = 0; i < DEMO_CLIENTS; i++)
 		imap_collector_fini(&d.clients[i].input);
 	free(d.changes);

@@ -1,6 +1,7 @@
 /* murder.c - `roost murder`: a whole murder on this machine under one supervisor. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,7 +36,7 @@ static bool read_count(const struct args *a, const char *option, uint64_t min, u
 static bool take_user(struct murder *m, char *pair, struct fault *why)
 {
 	char password[PASSWORD_LINE_MAX];
-	char *colon = strchr(pair, ':'), *prompt, *both;
+	char *colon = strchr(pair, ':'), *both;
 	bool ok;
 
 	if (colon != NULL) {
@@ -43,10 +44,7 @@ static bool take_user(struct murder *m, char *pair, struct fault *why)
 		memset(colon + 1, '*', strlen(colon + 1));
 		return ok;
 	}
-	prompt = must_printf("Password of %s: ", pair);
-	ok = password_prompt(prompt, password, why);
-	free(prompt);
-	if (!ok)
+	if (!password_prompt(arena_printf(m->arena, "Password of %s: ", pair), password, why))
 		return false;
 	both = must_printf("%s:%s", pair, password);
 	ok = murder_add_user(m, both, why);
@@ -67,7 +65,7 @@ static bool apply_options(struct murder *m, const struct args *a, struct fault *
 	          read_count(a, "--writers", 1, WRITERS_MAX, &m->writers, why) &&
 	          read_count(a, "--port-base", 0, UINT16_MAX, &m->port_base, why);
 
-	m->dir = must_strdup(args_text(a, "--dir"));
+	m->dir = arena_str(m->arena, bytes_of(args_text(a, "--dir")));
 	m->pairs = pairs;
 	m->fronts = fronts;
 	m->is_restarting = !args_has(a, "--no-restart");
@@ -82,28 +80,20 @@ static bool apply_options(struct murder *m, const struct args *a, struct fault *
 /* The directory's real path, and a lock on it so that no two murders run in it. */
 static bool take_dir(struct murder *m, int *lock_r, struct fault *why)
 {
-	char *real, *path;
-	bool ok;
+	char real[PATH_MAX];
 
 	if (!file_make_dirs(m->dir, 0700, why))
 		return false;
-	real = realpath(m->dir, NULL);
-	if (real == NULL)
+	if (realpath(m->dir, real) == NULL)
 		return fault_errno(why, FAULT_OPERATOR, errno, "%s", m->dir);
-	if (strpbrk(real, "\r\n#") != NULL || strchr(real, ' ') != NULL) {
-		(void)fault_set(why, FAULT_CLIENT, "%s: choose a --dir without spaces or '#' in its path", real);
-		free(real);
+	if (strpbrk(real, "\r\n#") != NULL || strchr(real, ' ') != NULL)
+		return fault_set(why, FAULT_CLIENT, "%s: choose a --dir without spaces or '#' in its path", real);
+	m->dir = arena_str(m->arena, bytes_of(real));
+	*lock_r = file_open(murder_path(m, "lock"), O_RDWR | O_CREAT, 0600, why);
+	if (*lock_r < 0)
 		return false;
-	}
-	free(m->dir);
-	m->dir = real;
-	path = must_printf("%s/lock", m->dir);
-	*lock_r = file_open(path, O_RDWR | O_CREAT, 0600, why);
-	ok = *lock_r >= 0;
-	if (ok && flock(*lock_r, LOCK_EX | LOCK_NB) != 0)
-		ok = fault_set(why, FAULT_OPERATOR, "a cluster is already running in %s", m->dir);
-	free(path);
-	return ok;
+	return flock(*lock_r, LOCK_EX | LOCK_NB) == 0 ||
+	       fault_set(why, FAULT_OPERATOR, "a cluster is already running in %s", m->dir);
 }
 
 static bool take_program(struct murder *m, struct fault *why)
@@ -150,15 +140,13 @@ static void block_signals(void)
 
 static bool run_in_dir(struct murder *m, murder_serve_fn *serve, void *arg, struct fault *why)
 {
-	char *json = must_printf("%s/murder.json", m->dir);
+	const char *json = murder_path(m, "murder.json");
 	bool ok;
 
 	block_signals();
 	(void)unlink(json); /* of a supervisor that was killed: it is there only while all serves */
-	if (!murder_prepare(m, why) || !murder_check_ports(m, why)) {
-		free(json);
+	if (!murder_prepare(m, why) || !murder_check_ports(m, why))
 		return false;
-	}
 	(void)printf("Starting %zu daemons in %s ...\n", m->count, m->dir);
 	(void)fflush(stdout);
 	ok = start_all(m, why);
@@ -169,7 +157,6 @@ static bool run_in_dir(struct murder *m, murder_serve_fn *serve, void *arg, stru
 	}
 	murder_stop(m);
 	(void)unlink(json);
-	free(json);
 	return ok;
 }
 
@@ -183,42 +170,38 @@ bool murder_run(struct murder *m, murder_serve_fn *serve, void *arg, struct faul
 	return ok;
 }
 
-struct murder *murder_new(void)
+static void free_local_cluster(void *arg)
 {
-	struct murder *m = must_calloc(1, sizeof(*m));
+	struct murder *m = arg;
 
+	for (size_t i = 0; i < m->count; i++)
+		config_free(&m->daemons[i].config);
+	config_free(&m->client);
+	free(m->daemons);
+	free(m->program);
+}
+
+struct murder *murder_new(struct arena *a)
+{
+	struct murder *m = arena_zalloc(a, sizeof(*m));
+
+	arena_on_free(a, free_local_cluster, m);
+	m->arena = a;
 	m->is_restarting = true;
 	m->port_base = DEFAULT_PORT_BASE;
 	return m;
 }
 
-void murder_free(struct murder *m)
+const char *murder_path(const struct murder *m, const char *name)
 {
-	for (size_t i = 0; i < m->count; i++) {
-		config_free(&m->daemons[i].config);
-		free(m->daemons[i].name);
-		free(m->daemons[i].server);
-		free(m->daemons[i].path);
-	}
-	for (size_t i = 0; i < m->user_count; i++) {
-		free(m->users[i].name);
-		free(m->users[i].password);
-	}
-	config_free(&m->client);
-	free(m->daemons);
-	free(m->program);
-	free(m->admin_password);
-	free(m->dir);
-	free(m);
+	return arena_printf(m->arena, "%s/%s", m->dir, name);
 }
 
 static bool run_local_cluster(const struct args *a, struct fault *why)
 {
-	struct murder *m = murder_new();
-	const bool ok = apply_options(m, a, why) && murder_run(m, watch_children, NULL, why);
+	struct murder *m = murder_new(a->arena);
 
-	murder_free(m);
-	return ok;
+	return apply_options(m, a, why) && murder_run(m, watch_children, NULL, why);
 }
 
 /* clang-format off */

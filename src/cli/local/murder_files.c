@@ -98,18 +98,9 @@ static struct daemon *add_daemon(struct murder *m, enum daemon_kind kind, char *
 	m->daemons = must_realloc(m->daemons, m->count + 1, sizeof(*m->daemons));
 	d = &m->daemons[m->count++];
 	*d = (struct daemon){
-		.kind = kind, .name = name, .server = server, .path = must_printf("%s/%s.conf", m->dir, name)
+		.kind = kind, .name = name, .server = server, .path = arena_printf(m->arena, "%s/%s.conf", m->dir, name)
 	};
 	return d;
-}
-
-static bool has_file(const struct murder *m, const char *name)
-{
-	char *path = must_printf("%s/%s.conf", m->dir, name);
-	bool is_there = access(path, F_OK) == 0;
-
-	free(path);
-	return is_there;
 }
 
 /* How many of what there are in DIR: backenda1, backendb1, ... or frontend1, frontend2, ... */
@@ -117,14 +108,10 @@ static size_t count_found(const struct murder *m, bool are_fronts)
 {
 	size_t n = 0;
 
-	for (;; n++) {
-		char *name = are_fronts ? must_printf("frontend%zu", n + 1) : must_printf("backend%c1", (int)('a' + n));
-		bool is_there = n < 26 && has_file(m, name);
-
-		free(name);
-		if (!is_there)
-			return n;
-	}
+	while (n < 26 && file_exists_in(m->dir, are_fronts ? arena_printf(m->arena, "frontend%zu.conf", n + 1)
+	                                                   : arena_printf(m->arena, "backend%c1.conf", (int)('a' + n))))
+		n++;
+	return n;
 }
 
 static bool lay_out(struct murder *m, struct fault *why)
@@ -137,14 +124,14 @@ static bool lay_out(struct murder *m, struct fault *why)
 	m->is_old = pairs > 0;
 	m->pairs = pairs > 0 ? pairs : m->pairs > 0 ? m->pairs : 2;
 	m->fronts = m->fronts > fronts ? m->fronts : fronts > 0 ? fronts : 1;
-	(void)add_daemon(m, DAEMON_MUPDATE, must_strdup("mupdate"), NULL);
+	(void)add_daemon(m, DAEMON_MUPDATE, arena_str(m->arena, bytes_of("mupdate")), NULL);
 	for (size_t i = 0; i < m->pairs; i++) {
 		for (int k = 1; k <= MURDER_MEMBERS; k++)
-			(void)add_daemon(m, DAEMON_BACKEND, must_printf("backend%c%d", (int)('a' + i), k),
-			                 must_printf("backend%c", (int)('a' + i)));
+			(void)add_daemon(m, DAEMON_BACKEND, arena_printf(m->arena, "backend%c%d", (int)('a' + i), k),
+			                 arena_printf(m->arena, "backend%c", (int)('a' + i)));
 	}
 	for (size_t i = 1; i <= m->fronts; i++)
-		(void)add_daemon(m, DAEMON_FRONTEND, must_printf("frontend%zu", i), NULL);
+		(void)add_daemon(m, DAEMON_FRONTEND, arena_printf(m->arena, "frontend%zu", i), NULL);
 	m->mupdate = &m->daemons[0];
 	return true;
 }
@@ -222,9 +209,9 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 	struct daemon *pair = &m->daemons[1 + i * MURDER_MEMBERS];
 	struct services at[MURDER_MEMBERS];
 	struct buffer peers = { 0 };
-	char password[PASSWORD_SIZE + 1], *users = must_printf("%s/users", m->dir);
+	char password[PASSWORD_SIZE + 1];
 	bool ok = murder_make_password(password, why) &&
-	          users_set_password(users, bytes_of(pair[0].server), bytes_of(password), why);
+	          users_set_password(murder_path(m, "users"), bytes_of(pair[0].server), bytes_of(password), why);
 
 	for (size_t k = 0; ok && k < MURDER_MEMBERS; k++) {
 		ok = choose_services(p, true, 100 + 20 * i + 10 * k, &at[k], why);
@@ -245,7 +232,6 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 		ok = settle(&pair[k], &text, why);
 	}
 	buffer_fini(&peers);
-	free(users);
 	explicit_bzero(password, sizeof(password));
 	return ok;
 }
@@ -253,9 +239,6 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 /* All frontends share one account, whose password the first that is there knows. */
 static bool proxy_password(const struct murder *m, char to[PASSWORD_SIZE + 1], struct fault *why)
 {
-	char *users;
-	bool ok;
-
 	for (size_t i = 0; i < m->count; i++) {
 		const struct daemon *d = &m->daemons[i];
 
@@ -265,10 +248,8 @@ static bool proxy_password(const struct murder *m, char to[PASSWORD_SIZE + 1], s
 			return true;
 		}
 	}
-	users = must_printf("%s/users", m->dir);
-	ok = murder_make_password(to, why) && users_set_password(users, BYTES_LIT("proxy"), bytes_of(to), why);
-	free(users);
-	return ok;
+	return murder_make_password(to, why) &&
+	       users_set_password(murder_path(m, "users"), BYTES_LIT("proxy"), bytes_of(to), why);
 }
 
 static bool write_front(struct murder *m, size_t i, struct ports *p, struct fault *why)
@@ -352,7 +333,7 @@ static bool write_missing(struct murder *m, struct ports *p, struct fault *why)
 bool murder_prepare(struct murder *m, struct fault *why)
 {
 	struct ports ports = { .base = m->port_base };
-	char *log = must_printf("%s/log", m->dir);
+	const char *log = murder_path(m, "log");
 	bool ok = file_make_dirs(m->dir, 0700, why) && file_make_dirs(log, 0700, why) && lay_out(m, why) &&
 	          read_found(m, why) && write_missing(m, &ports, why) && murder_prepare_users(m, why);
 
@@ -360,6 +341,5 @@ bool murder_prepare(struct murder *m, struct fault *why)
 		ok = file_make_dirs(config_string(m->daemons[i].config, "configdirectory"), 0700, why);
 	for (size_t i = 0; i < ports.count; i++)
 		(void)close(ports.held[i]);
-	free(log);
 	return ok;
 }

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include "arena.h"
 #include "config.h"
 #include "services.h"
 
@@ -31,6 +32,7 @@ struct murder_user {
 };
 
 struct murder {
+	struct arena *arena; /* the command's; it holds names and paths */
 	/* as asked for */
 	char *dir;            /* absolute */
 	size_t pairs, fronts; /* 0: as found, else the default */
@@ -55,9 +57,10 @@ struct murder {
 
 /* murder.c */
 typedef bool murder_serve_fn(struct murder *m, void *arg, struct fault *why);
-/* With what `roost murder` does if nothing else is asked for; its directory is for the caller to name (owned). */
-struct murder *murder_new(void);
-void murder_free(struct murder *m);
+/* A cluster with the defaults of `roost murder`, which is freed with A. The caller sets its directory. */
+struct murder *murder_new(struct arena *a);
+/* The path of the file NAME in the cluster's directory, in the arena. */
+const char *murder_path(const struct murder *m, const char *name);
 /* Start all, call SERVE, and stop all when it returns. Signals are blocked: murder_nap() tells of them. False with WHY.
  */
 bool murder_run(struct murder *m, murder_serve_fn *serve, void *arg, struct fault *why);

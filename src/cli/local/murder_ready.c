@@ -107,9 +107,9 @@ static bool imap_do(const struct murder *m, const char *address, const char *com
 }
 
 /* "user.NAME", a '.' in the name as '^'. */
-static char *inbox_of(const char *user)
+static char *inbox_of(const struct murder *m, const char *user)
 {
-	char *name = must_printf("user.%s", user);
+	char *name = arena_printf(m->arena, "user.%s", user);
 
 	for (char *p = name + 5; *p != '\0'; p++) {
 		if (*p == '.')
@@ -120,23 +120,15 @@ static char *inbox_of(const char *user)
 
 static bool make_inbox(struct murder *m, const char *user, size_t server, const char *front, struct fault *why)
 {
-	char *internal = inbox_of(user);
+	struct buffer encoded = { 0 };
 	struct cluster_record found;
-	bool ok = cluster_look_up(m->client, bytes_of(internal), &found, why);
+	const char *command;
 
-	if (ok && !found.is_active) {
-		struct buffer encoded = { 0 };
-		char *command;
-
-		names_encode_user(bytes_of(user), &encoded);
-		command = must_printf("CREATE \"user/%.*s\" backend%c", BYTES_FMT(buffer_bytes(&encoded)),
-		                      (int)('a' + server));
-		buffer_fini(&encoded);
-		ok = imap_do(m, front, command, why);
-		free(command);
-	}
-	free(internal);
-	return ok;
+	names_encode_user(bytes_of(user), &encoded);
+	command = arena_printf(m->arena, "CREATE \"user/%s\" backend%c", arena_adopt_str(m->arena, &encoded),
+	                       (int)('a' + server));
+	return cluster_look_up(m->client, bytes_of(inbox_of(m, user)), &found, why) &&
+	       (found.is_active || imap_do(m, front, command, why));
 }
 
 bool murder_make_inboxes(struct murder *m, struct fault *why)

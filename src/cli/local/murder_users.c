@@ -13,7 +13,7 @@
 /* cli.conf: how the command line's verbs reach this murder as its administrator. */
 static bool prepare_client(struct murder *m, struct fault *why)
 {
-	char *path = must_printf("%s/cli.conf", m->dir), *users = must_printf("%s/users", m->dir);
+	const char *path = murder_path(m, "cli.conf"), *users = murder_path(m, "users");
 	char password[PASSWORD_SIZE + 1];
 	const char *given = NULL;
 	struct buffer text = { 0 };
@@ -43,9 +43,7 @@ static bool prepare_client(struct murder *m, struct fault *why)
 	if (ok)
 		m->client = config_read(path, why);
 	if (m->client != NULL && config_string(m->client, "mupdate_password") != NULL)
-		m->admin_password = must_strdup(config_string(m->client, "mupdate_password"));
-	free(path);
-	free(users);
+		m->admin_password = arena_str(m->arena, bytes_of(config_string(m->client, "mupdate_password")));
 	return m->client != NULL &&
 	       (m->admin_password != NULL || config_fault(m->client, "mupdate_password", why,
 	                                                  "is missing; it must be the administrator's password"));
@@ -61,9 +59,9 @@ bool murder_add_user(struct murder *m, const char *pair, struct fault *why)
 		                 (int)strcspn(pair, ":"), pair);
 	if (m->user_count == MURDER_USERS_MAX)
 		return fault_set(why, FAULT_LIMIT, "more than %d --user", MURDER_USERS_MAX);
-	m->users[m->user_count++] = (struct murder_user){
-		.name = bytes_to_str(bytes_make(pair, (size_t)(colon - pair))), .password = must_strdup(colon + 1)
-	};
+	m->users[m->user_count++] = (struct murder_user){ .name = arena_str(m->arena,
+		                                                            bytes_make(pair, (size_t)(colon - pair))),
+		                                          .password = arena_str(m->arena, bytes_of(colon + 1)) };
 	return true;
 }
 
@@ -96,12 +94,10 @@ static bool take_made_up(struct murder *m, const char *path, struct fault *why)
 
 	rest = buffer_bytes(&text);
 	while (ok && rest.n > 0) {
-		char *line = bytes_to_str(bytes_trim(bytes_sub(rest, 0, bytes_find(rest, '\n'))));
+		char *line = arena_str(m->arena, bytes_trim(bytes_cut(&rest, '\n')));
 
 		if (line[0] != '\0')
 			ok = murder_add_user(m, line, why);
-		rest = bytes_from(rest, bytes_find(rest, '\n') + 1);
-		free(line);
 	}
 	buffer_fini(&text);
 	return ok;
@@ -110,22 +106,19 @@ static bool take_made_up(struct murder *m, const char *path, struct fault *why)
 /* A message to try things with. */
 static bool write_hello(const struct murder *m, struct fault *why)
 {
-	char *path = must_printf("%s/hello.eml", m->dir);
-	bool ok = access(path, F_OK) == 0 ||
-	          file_replace(path,
-	                       BYTES_LIT(
-				       "From: Roost <roost@localhost>\r\nTo: you@localhost\r\nSubject: Hello\r\n"
-				       "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n"
-				       "If you can read this, two machines had it on disk before it was accepted.\r\n"),
-	                       0644, why);
+	const char *path = murder_path(m, "hello.eml");
 
-	free(path);
-	return ok;
+	return access(path, F_OK) == 0 ||
+	       file_replace(path,
+	                    BYTES_LIT("From: Roost <roost@localhost>\r\nTo: you@localhost\r\nSubject: Hello\r\n"
+	                              "MIME-Version: 1.0\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n"
+	                              "If you can read this, two machines had it on disk before it was accepted.\r\n"),
+	                    0644, why);
 }
 
 bool murder_prepare_users(struct murder *m, struct fault *why)
 {
-	char *file = must_printf("%s/users", m->dir), *kept = must_printf("%s/made-up-passwords", m->dir);
+	const char *file = murder_path(m, "users"), *kept = murder_path(m, "made-up-passwords");
 	size_t given = 0;
 	bool ok = prepare_client(m, why) && write_hello(m, why);
 
@@ -149,7 +142,5 @@ bool murder_prepare_users(struct murder *m, struct fault *why)
 		}
 		ok = ok && users_set_password(file, bytes_of(u->name), bytes_of(u->password), why);
 	}
-	free(file);
-	free(kept);
 	return ok;
 }

@@ -33,6 +33,19 @@ bool restore_send(struct restoring *r, imap_values_fn *fn, void *arg, struct fau
 	return imap_client_query(r->to, buffer_bytes(&r->command), fn, arg, why);
 }
 
+bool restore_fetch(struct restoring *r, const char *command, imap_values_fn *fn, void *arg, struct fault *why)
+{
+	struct imap_limits *limits = &r->to->input.limits;
+	const struct imap_limits usual = *limits;
+	bool ok;
+
+	limits->literal = 0;
+	limits->skips_literals = true;
+	ok = imap_client_query(r->to, bytes_of(command), fn, arg, why);
+	*limits = usual;
+	return ok;
+}
+
 void restore_add_literal(struct buffer *to, struct bytes value)
 {
 	buffer_addf(to, "%s{%zu+}\r\n", bytes_find(value, '\0') < value.n ? "~" : "", value.n);

@@ -87,18 +87,13 @@ static void note_filed_copy(void *arg, const struct imap_value *word)
 static bool fetch_in_folder(struct filed_search *s, const char *command, imap_values_fn *fn, struct fault *why)
 {
 	struct restoring *r = s->r;
-	struct imap_limits *limits = &r->to->input.limits;
-	const struct imap_limits usual = *limits;
 	bool ok;
 
 	restore_select_name(r, s->mailbox);
 	restore_begin(r, "EXAMINE");
 	if (!restore_send(r, NULL, NULL, why))
 		return why->code == IMAP_ERROR_NONEXISTENT;
-	limits->literal = 0;
-	limits->skips_literals = true;
-	ok = imap_client_query(r->to, bytes_of(command), fn, s, why);
-	*limits = usual;
+	ok = restore_fetch(r, command, fn, s, why);
 	s->has_body = s->has_body && ok;
 	/* A server that finds damage in the middle of a large message can only close the connection. */
 	if (!ok && !imap_client_is_done(r->to))

@@ -216,14 +216,8 @@ static bool examine_present(struct restoring *r, struct fault *why)
 static bool fetch_readable(struct restoring *r, uint64_t from, struct fault *why)
 {
 	char *command = must_printf("UID FETCH %llu:* (EMAILID BODY.PEEK[])", (unsigned long long)from);
-	struct imap_limits *limits = &r->to->input.limits;
-	const struct imap_limits usual = *limits;
-	bool ok;
+	const bool ok = restore_fetch(r, command, take_id, r, why);
 
-	limits->literal = 0;
-	limits->skips_literals = true;
-	ok = imap_client_query(r->to, bytes_of(command), take_id, r, why);
-	*limits = usual;
 	free(command);
 	if (!ok && imap_client_is_done(r->to) && bytes_equal_str(r->to->response.code, "UNAVAILABLE"))
 		return fault_context(

@@ -86,6 +86,8 @@ void restore_select_name(struct restoring *r, struct bytes internal);
 void restore_begin(struct restoring *r, const char *word);
 /* Send r->command as the administrator. */
 bool restore_send(struct restoring *r, imap_values_fn *fn, void *arg, struct fault *why);
+/* Send COMMAND, which may fetch messages. Their texts are read and dropped. */
+bool restore_fetch(struct restoring *r, const char *command, imap_values_fn *fn, void *arg, struct fault *why);
 void restore_add_literal(struct buffer *to, struct bytes value);
 /* A connection as USER. It belongs to R. NULL with WHY. */
 struct restore_session *restore_session(struct restoring *r, struct bytes user, struct fault *why);

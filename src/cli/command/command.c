@@ -29,6 +29,17 @@ void command_progress(uint64_t done, uint64_t total)
 		embedding->on_progress(done, total);
 }
 
+static void release_kept_json(void *value)
+{
+	json_decref(value);
+}
+
+json_t *command_keep_json(const struct args *a, json_t *value)
+{
+	arena_on_free(a->arena, release_kept_json, value);
+	return value;
+}
+
 int command_failed(const struct fault *why)
 {
 	last_error = *why;

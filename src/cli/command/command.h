@@ -10,6 +10,8 @@
 #ifndef ROOST_CLI_COMMAND_H
 #define ROOST_CLI_COMMAND_H
 
+#include <jansson.h>
+
 #include "args.h"
 #include "installed.h"
 #include "printer.h"
@@ -103,6 +105,8 @@ struct command_embedding {
 };
 /* Run the command that ARGV[0] names, and return its exit status. */
 int command_run_embedded(struct command_embedding *e, int argc, char **argv);
+/* Returns VALUE, which may be NULL, and releases it when the command ends. */
+json_t *command_keep_json(const struct args *a, json_t *value);
 /* Report that DONE of TOTAL units of long work are finished. An API job shows this. */
 void command_progress(uint64_t done, uint64_t total);
 

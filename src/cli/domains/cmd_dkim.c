@@ -191,7 +191,7 @@ static bool run_dkim_step(const struct args *a, dkim_step_fn *step, struct fault
 		{ "value", NULL, 0, false },
 		{ 0 },
 	};
-	struct dkim_command c = { .args = a, .arena.is_secret = true, .domains = json_array() };
+	struct dkim_command c = { .args = a, .arena.is_secret = true, .domains = command_keep_json(a, json_array()) };
 	bool ok = (step != import_key || read_key_file(&c, why)) &&
 	          (c.registry = registry_remote_open(a->config, NULL, why)) != NULL && choose_dkim_domains(&c, why);
 
@@ -206,7 +206,6 @@ static bool run_dkim_step(const struct args *a, dkim_step_fn *step, struct fault
 			print_dkim_keys(&c);
 	}
 	registry_remote_close(&c.registry);
-	json_decref(c.domains);
 	arena_fini(&c.arena);
 	return ok;
 }

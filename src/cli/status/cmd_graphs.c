@@ -140,7 +140,7 @@ static bool run_graphs(const struct args *a, struct fault *why)
 
 	if (murder_health_without_retry(a->config, &h, why) == MURDER_UNSEEN)
 		return false;
-	frontends = ask_for_graphs(&h);
+	frontends = command_keep_json(a, ask_for_graphs(&h));
 	for (size_t i = 0; i < json_array_size(frontends); i++)
 		has_queue = has_queue || graph_series_of(json_array_get(frontends, i), GRAPH_QUEUED) != NULL;
 	printer_list(a->out, "figures", columns);
@@ -149,7 +149,6 @@ static bool run_graphs(const struct args *a, struct fault *why)
 			print_graph(a->out, frontends, figure, minutes);
 	}
 	print_graph_notes(a->out, frontends, minutes);
-	json_decref(frontends);
 	health_fini(&h);
 	return true;
 }

@@ -20,7 +20,7 @@ struct access_change {
 	bool disables;
 	struct app_password password;
 	bool is_held;  /* a result */
-	json_t *rules; /* likewise; owned */
+	json_t *rules; /* likewise */
 };
 
 static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
@@ -35,8 +35,7 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, "%s is locked; `roost user unlock` sets a new password", a.name);
 	if (c->disables) {
 		web_session_end_all(t, a.name); /* or they would continue when the user is enabled again */
-		json_decref(c->rules);
-		c->rules = account_is_locked(&a) ? NULL : account_summary_copy_rules(t, &a);
+		c->rules = account_is_locked(&a) ? NULL : command_keep_json(c->args, account_summary_copy_rules(t, &a));
 	}
 	account_set_disabled(t, &a, c->disables);
 	return true;
@@ -50,17 +49,14 @@ static int run_user_disable(const struct args *a)
 	struct fault why;
 	int status;
 
-	if (!user_access_change(&c.user, set_disabled, &c, &why)) {
-		json_decref(c.rules);
+	if (!user_access_change(&c.user, set_disabled, &c, &why))
 		return command_failed(&why);
-	}
 	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(true));
 	if (!confirmation_has_failed())
 		printer_text(a->out, "%s is disabled, and still receives mail.\n", c.user.account_name);
 	if (account_summary_print_forwarding(c.rules, a->out))
 		printer_text(a->out, "The mail is still forwarded; `roost user forward NAME --off` stops that.\n");
-	json_decref(c.rules);
 	status = session_end_all(a, c.user.account_name);
 	if (status != 0)
 		(void)fputs("roost user: some sessions may continue; end them with `roost session end`\n", stderr);

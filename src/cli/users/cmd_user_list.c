@@ -288,6 +288,7 @@ static const struct table_column quota_columns[] = {
 };
 
 struct shown {
+	struct arena *arena;
 	struct printer *out;
 	const struct config *config;
 	struct imap_client *frontend;
@@ -464,7 +465,6 @@ static void show_login(struct shown *s)
 static void show_quotas(struct shown *s)
 {
 	struct bytes rest = buffer_bytes(&s->quotas), resource, word;
-	struct arena a = { 0 };
 	uint64_t used, limit;
 
 	if (rest.n == 0)
@@ -474,20 +474,19 @@ static void show_quotas(struct shown *s)
 	       words_next(&rest, &word) && bytes_to_u64(word, UINT64_MAX, &limit)) {
 		PRINTER_ROW(s->out, cell_text(resource), cell_number(used), cell_number(limit));
 		if (bytes_equal_str(resource, "STORAGE"))
-			printer_text(s->out, "quota: %.*s used of %.*s\n", BYTES_FMT(quota_size_cell(&a, used).text),
-			             BYTES_FMT(quota_size_cell(&a, limit).text));
+			printer_text(s->out, "quota: %.*s used of %.*s\n",
+			             BYTES_FMT(quota_size_cell(s->arena, used).text),
+			             BYTES_FMT(quota_size_cell(s->arena, limit).text));
 		else
 			printer_text(s->out, "quota: %" PRIu64 " of %" PRIu64 " %s\n", used, limit,
 			             bytes_equal_str(resource, "MESSAGE") ? "messages" : "mailboxes");
 	}
-	arena_fini(&a);
 }
 
 static bool show_rest(struct shown *s, const struct cluster *c, struct fault *why)
 {
 	const struct names n = { .virt = bytes_find(s->user, '@') < s->user.n };
 	const struct bytes root = buffer_bytes(&s->root);
-	struct buffer inbox = { 0 };
 	bool ok = imap_admin_ask(s->frontend, "GETQUOTAROOT ?", &root, hear_quota, s, why);
 
 	for (size_t i = 0; ok && i < c->front_count; i++) {
@@ -509,12 +508,10 @@ static bool show_rest(struct shown *s, const struct cluster *c, struct fault *wh
 		printer_text(
 			s->out,
 			"UNSEEN may be the administrator's count: a daemon is Cyrus or an earlier version of Roost\n");
-	names_inbox(&n, s->user, &inbox);
-	s->inbox = buffer_bytes(&inbox);
+	s->inbox = names_inbox_in(s->arena, &n, s->user);
 	ok = cluster_find(s->config, s->inbox, print_server, s, why);
 	printer_list(s->out, "not_mail", not_mail_columns);
 	ok = ok && (s->server.n == 0 || cluster_list_tree(s->config, s->inbox, LIST_MS, print_not_mail, s, why));
-	buffer_fini(&inbox);
 	show_quotas(s);
 	printer_field(s->out, "sessions", cell_number(s->sessions));
 	printer_text(s->out, "sessions: %zu\n", s->sessions);
@@ -526,12 +523,12 @@ static bool show_user(const struct args *a, struct fault *why)
 {
 	const struct config *config = a->config;
 	struct buffer spelled = { 0 };
-	struct shown s = { .out = a->out, .config = config };
+	struct shown s = { .arena = a->arena, .out = a->out, .config = config };
 	struct cluster c;
 	bool ok = cluster_read(config, &c, why) && user_check_reachable(config, bytes_of(a->operands[0]), why);
 
 	ok = ok && cluster_spell_user(config, bytes_of(a->operands[0]), &spelled, why);
-	s.user = buffer_bytes(&spelled);
+	s.user = arena_adopt(a->arena, &spelled);
 	ok = ok && (s.frontend = imap_admin_at_frontend(config, &c, &s.separator, why)) != NULL &&
 	     show_mailboxes(&s, why) && show_rest(&s, &c, why);
 	imap_client_free(&s.frontend);
@@ -541,7 +538,6 @@ static bool show_user(const struct args *a, struct fault *why)
 	buffer_fini(&s.server);
 	buffer_fini(&s.listed);
 	buffer_fini(&s.unavailable);
-	buffer_fini(&spelled);
 	return ok;
 }
 

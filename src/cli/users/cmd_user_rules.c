@@ -18,8 +18,8 @@
 struct rules_edit {
 	const struct args *args;
 	void (*apply)(const struct args *a, json_t *record);
-	/* Results. */
-	json_t *record; /* owned */
+	/* Results, in the command's arena. */
+	json_t *record;
 	const char *id, *user, *server;
 };
 
@@ -36,8 +36,7 @@ static bool preview_edit(void *arg, struct registry_txn *t, struct fault *why)
 	e->id = arena_str(e->args->arena, bytes_of(a.id));
 	e->user = arena_str(e->args->arena, bytes_of(a.name));
 	e->server = arena_str(e->args->arena, bytes_of(a.server));
-	json_decref(e->record);
-	e->record = stored != NULL ? json_deep_copy(stored) : json_object();
+	e->record = command_keep_json(e->args, stored != NULL ? json_deep_copy(stored) : json_object());
 	e->apply(e->args, e->record);
 	return true;
 }
@@ -153,31 +152,22 @@ static void print_vacation(const struct rules_edit *e, const struct vacation *v,
 	}
 }
 
-static bool edit_vacation(struct rules_edit *e, struct fault *why)
-{
-	const struct args *a = e->args;
-	struct rules_support s;
-	struct vacation v;
-
-	if (!registry_remote_once(a->config, preview_edit, e, why))
-		return false;
-	v = changed_vacation(a, e->record);
-	if (changes_vacation(a) && !vacation_check(&v, (uint64_t)clock_wall_s(), why))
-		return false;
-	s = rules_support_vacation(a->config, e->user, e->server);
-	if (changes_vacation(a) && !store_if_supported(e, v.is_enabled, &s, why))
-		return false;
-	print_vacation(e, &v, &s);
-	return true;
-}
-
 static bool run_user_vacation(const struct args *a, struct fault *why)
 {
 	struct rules_edit e = { .args = a, .apply = apply_vacation };
-	const bool ok = edit_vacation(&e, why);
+	struct rules_support s;
+	struct vacation v;
 
-	json_decref(e.record);
-	return ok;
+	if (!registry_remote_once(a->config, preview_edit, &e, why))
+		return false;
+	v = changed_vacation(a, e.record);
+	if (changes_vacation(a) && !vacation_check(&v, (uint64_t)clock_wall_s(), why))
+		return false;
+	s = rules_support_vacation(a->config, e.user, e.server);
+	if (changes_vacation(a) && !store_if_supported(&e, v.is_enabled, &s, why))
+		return false;
+	print_vacation(&e, &v, &s);
+	return true;
 }
 
 /* ---- roost user forward ---- */
@@ -236,29 +226,20 @@ static void print_forwarding(const struct rules_edit *e, const struct forwarding
 	print_problem(out, s);
 }
 
-static bool edit_forwarding(struct rules_edit *e, struct fault *why)
-{
-	const struct args *a = e->args;
-	struct rules_support s;
-	struct forwarding f;
-
-	if (!registry_remote_once(a->config, preview_edit, e, why))
-		return false;
-	f = forwarding_from_record(e->record);
-	s = rules_support_forwarding(a->config, e->user, e->server, f.count);
-	if (changes_forwarding(a) && !store_if_supported(e, f.count > 0, &s, why))
-		return false;
-	print_forwarding(e, &f, &s);
-	return true;
-}
-
 static bool run_user_forward(const struct args *a, struct fault *why)
 {
 	struct rules_edit e = { .args = a, .apply = apply_forwarding };
-	const bool ok = edit_forwarding(&e, why);
+	struct rules_support s;
+	struct forwarding f;
 
-	json_decref(e.record);
-	return ok;
+	if (!registry_remote_once(a->config, preview_edit, &e, why))
+		return false;
+	f = forwarding_from_record(e.record);
+	s = rules_support_forwarding(a->config, e.user, e.server, f.count);
+	if (changes_forwarding(a) && !store_if_supported(&e, f.count > 0, &s, why))
+		return false;
+	print_forwarding(&e, &f, &s);
+	return true;
 }
 
 /* clang-format off */

@@ -6,7 +6,7 @@
 
 struct senders_edit {
 	const struct args *args;
-	json_t *record; /* the result; owned */
+	json_t *record; /* the result */
 	const char *user;
 };
 
@@ -39,8 +39,7 @@ static bool edit_user_senders(void *arg, struct registry_txn *t, struct fault *w
 			return a->count > 2 && fault_context(why, "sender %zu", i);
 	}
 	e->user = arena_str(a->arena, bytes_of(account.name));
-	json_decref(e->record);
-	e->record = json_deep_copy(registry_get(t, RULES_RECORDS, id));
+	e->record = command_keep_json(a, json_deep_copy(registry_get(t, RULES_RECORDS, id)));
 	return true;
 }
 
@@ -51,7 +50,6 @@ static bool run_user_senders(const struct args *a, struct fault *why)
 
 	if (ok && !account_summary_print_senders(e.record, "", a->out))
 		printer_text(a->out, "%s has not allowed or blocked any sender.\n", e.user);
-	json_decref(e.record);
 	return ok;
 }
 

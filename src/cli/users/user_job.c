@@ -22,9 +22,10 @@
 
 struct job_visit {
 	struct job_watch watch;
-	struct buffer from, to, options; /* internal names; FROM is empty: only list */
-	struct buffer missing, down;     /* who has yet to do its part, once it has begun */
-	struct buffer id, heard_id;      /* of the job that has begun; of the one that MISSING and DOWN belong to */
+	struct buffer options;
+	struct bytes from, to;       /* internal names; FROM is empty: only list */
+	struct buffer missing, down; /* who has yet to do its part, once it has begun */
+	struct buffer id, heard_id;  /* of the job that has begun; of the one that MISSING and DOWN belong to */
 	struct fault *why;
 	struct printer *out; /* for the list */
 	bool has_begun;
@@ -110,7 +111,7 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 		list_job(v, job);
 		return;
 	}
-	if (!bytes_equal(job->from, buffer_bytes(&v->from)) || !bytes_equal(job->to, buffer_bytes(&v->to)))
+	if (!bytes_equal(job->from, v->from) || !bytes_equal(job->to, v->to))
 		return;
 	/* The directory may announce the job before it answers with the id, or an earlier job with the same names. */
 	if (v->has_begun && !bytes_equal(job->id, buffer_bytes(&v->id)))
@@ -132,7 +133,7 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 static void on_user_jobs(void *arg)
 {
 	struct job_visit *v = arg;
-	const struct bytes args[] = { buffer_bytes(&v->from), buffer_bytes(&v->to), buffer_bytes(&v->options) };
+	const struct bytes args[] = { v->from, v->to, buffer_bytes(&v->options) };
 
 	if (v->from.n == 0) {
 		if (v->out->rows == 0)
@@ -192,18 +193,14 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
 static bool run_job(const struct config *config, struct bytes from, struct bytes to, bool purges,
                     struct buffer *postponed, struct fault *why)
 {
-	struct job_visit v = { .why = why };
+	struct job_visit v = { .from = from, .to = to, .why = why };
 	bool ok;
 
-	buffer_add(&v.from, from);
-	buffer_add(&v.to, to);
 	if (purges)
 		option_words_add(&v.options, "purge", BYTES_LIT("1"));
 	ok = visit(&v, config);
 	if (postponed != NULL)
 		buffer_add(postponed, buffer_bytes(&v.missing));
-	buffer_fini(&v.from);
-	buffer_fini(&v.to);
 	buffer_fini(&v.options);
 	buffer_fini(&v.missing);
 	buffer_fini(&v.down);

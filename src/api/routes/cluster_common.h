@@ -38,8 +38,7 @@ void split_words(json_t *object, const char *key);
  * second returns the items whose member KEY is a name in DOMAIN (route_is_in_domain()). */
 json_t *as_items(json_t *items);
 json_t *items_in_domain(const struct api_call *call, json_t *items, const char *key, const char *domain);
-/* RESULT is a command's. If that has failed after printing the member KEY, withdraw the failure and return its output.
- */
+/* Returns a command's RESULT. If it failed after printing the member KEY, ignore the failure and return its output. */
 json_t *result_or_partial(struct api_call *call, json_t *result, const char *key);
 
 /* The requested page of ITEMS, in descending order of their string members FIRST_KEY and SECOND_KEY. The input `q` is

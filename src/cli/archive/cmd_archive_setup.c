@@ -1,7 +1,6 @@
 /* cmd_archive_setup.c - `roost archive new-key|init|drop-holds`, which change the key file or the archive directly. */
 #include <errno.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "archive_relabel.h"

@@ -2,11 +2,9 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "alloc.h"
 #include "clock.h"
 #include "cluster.h"
 #include "http_get.h"

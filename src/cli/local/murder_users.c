@@ -1,9 +1,7 @@
 /* murder_users.c - who may use a local murder: the administrator with cli.conf, the users asked for or made up. */
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "alloc.h"
 #include "file.h"
 #include "murder_private.h"
 #include "users.h"
@@ -59,9 +57,8 @@ bool murder_add_user(struct murder *m, const char *pair, struct fault *why)
 		                 (int)strcspn(pair, ":"), pair);
 	if (m->user_count == MURDER_USERS_MAX)
 		return fault_set(why, FAULT_LIMIT, "more than %d --user", MURDER_USERS_MAX);
-	m->users[m->user_count++] = (struct murder_user){ .name = arena_str(m->arena,
-		                                                            bytes_make(pair, (size_t)(colon - pair))),
-		                                          .password = arena_str(m->arena, bytes_of(colon + 1)) };
+	m->users[m->user_count].name = arena_str(m->arena, bytes_make(pair, (size_t)(colon - pair)));
+	m->users[m->user_count++].password = arena_str(m->arena, bytes_of(colon + 1));
 	return true;
 }
 

@@ -1,7 +1,6 @@
 /* cmd_move.c - `roost user move NAME SERVER` and `roost rebalance`: users go to other
  * servers while they work. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"

@@ -1,7 +1,6 @@
 /* cmd_failover.c - `roost promote SERVER MEMBER` and `roost failover SERVER`: ask the mupdate server, which asks the
  * master; the answer comes when the new term stands. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "clock.h"

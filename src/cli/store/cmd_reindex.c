@@ -1,9 +1,7 @@
 /* cmd_reindex.c - `roost reindex -C FILE`: have a member's search index rebuilt, by the daemon, which may be running:
  * a file asks it. */
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "alloc.h"
 #include "chosen_partitions.h"
 #include "command.h"
 #include "file.h"

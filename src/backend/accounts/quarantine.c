@@ -33,14 +33,6 @@ struct attribute_change quarantine_record(const struct quarantined *q, bool is_s
 		                          .is_set = is_set };
 }
 
-static struct bytes take_field(struct bytes *rest)
-{
-	const struct bytes field = bytes_sub(*rest, 0, bytes_find(*rest, ' '));
-
-	*rest = bytes_from(*rest, field.n + 1);
-	return field;
-}
-
 bool quarantine_read(struct store_view *v, struct bytes id, struct quarantined *q_r)
 {
 	char name[sizeof(RECORD_PREFIX) + QUARANTINE_ID_LENGTH];
@@ -55,9 +47,9 @@ bool quarantine_read(struct store_view *v, struct bytes id, struct quarantined *
 	of.name = bytes_of(name);
 	if (store_view_attribute(v, 0, &of, &q_r->root, &why) != STORE_OK)
 		return false;
-	q_r->reason = take_field(&q_r->root);
-	(void)bytes_to_u64(take_field(&q_r->root), INT64_MAX, &q_r->time);
-	q_r->account = take_field(&q_r->root);
+	q_r->reason = bytes_cut(&q_r->root, ' ');
+	(void)bytes_to_u64(bytes_cut(&q_r->root, ' '), INT64_MAX, &q_r->time);
+	q_r->account = bytes_cut(&q_r->root, ' ');
 	return true;
 }
 

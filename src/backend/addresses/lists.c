@@ -118,12 +118,8 @@ static void add_list_member(struct buffer *to, struct bytes member)
 
 static void add_ldap_members(struct buffer *to, struct bytes values)
 {
-	while (values.n > 0) {
-		const size_t n = bytes_find(values, '\t');
-
-		add_list_member(to, bytes_sub(values, 0, n));
-		values = bytes_from(values, n + 1);
-	}
+	while (values.n > 0)
+		add_list_member(to, bytes_cut(&values, '\t'));
 }
 
 static bool add_file_members(struct buffer *to, struct bytes content, const char *path, struct fault *why)

@@ -60,26 +60,18 @@ void move_marker_remove(struct backend *b, const struct move_marker *m, uint64_t
 	intent_batch_submit(batch, b, free_marker_batch, batch);
 }
 
-static struct bytes take_marker_field(struct bytes *rest, uint8_t separator)
-{
-	const struct bytes field = bytes_sub(*rest, 0, bytes_find(*rest, separator));
-
-	*rest = bytes_from(*rest, field.n + 1);
-	return field;
-}
-
 /* M has its kind and its partition. */
 static bool read_marker(const struct backend *b, struct attribute of, struct move_marker *m)
 {
 	lsn_t lsn;
 
-	if (!bytes_equal_str(take_marker_field(&of.name, ':'), marker_words[m->kind]))
+	if (!bytes_equal_str(bytes_cut(&of.name, ':'), marker_words[m->kind]))
 		return false;
-	m->job = take_marker_field(&of.name, ':');
+	m->job = bytes_cut(&of.name, ':');
 	if (!bytes_to_u64(of.name, UINT64_MAX, &m->attempt) ||
-	    !bytes_to_u64(take_marker_field(&of.value, ' '), UINT64_MAX, &lsn))
+	    !bytes_to_u64(bytes_cut(&of.value, ' '), UINT64_MAX, &lsn))
 		return false;
-	m->server = take_marker_field(&of.value, ' ');
+	m->server = bytes_cut(&of.value, ' ');
 	m->root = of.value;
 	m->is_restored = lsn < store_restored_lsn(b->stores->stores[m->partition]);
 	return true;

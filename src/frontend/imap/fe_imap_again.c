@@ -5,12 +5,10 @@
 static uint32_t fetch_number(struct bytes text)
 {
 	struct bytes rest = bytes_from(text, 2);
-	size_t n = bytes_find(rest, ' ');
 	uint64_t number;
 
-	if (!bytes_starts(text, BYTES_LIT("* ")) || !bytes_to_u64(bytes_sub(rest, 0, n), UINT32_MAX, &number))
+	if (!bytes_starts(text, BYTES_LIT("* ")) || !bytes_to_u64(bytes_cut(&rest, ' '), UINT32_MAX, &number))
 		return 0;
-	rest = bytes_from(rest, n + 1);
 	return bytes_starts_nocase(rest, BYTES_LIT("FETCH (")) || bytes_starts_nocase(rest, BYTES_LIT("UIDFETCH ("))
 	               ? (uint32_t)number
 	               : 0;

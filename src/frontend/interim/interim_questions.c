@@ -58,22 +58,20 @@ static void take_mailbox(void *arg, struct bytes name, struct bytes location, bo
 /* TEXT has the next group, and then the groups before it, separated by TABs. Returns the next group. */
 static struct bytes store_groups(struct kv_txn *t, struct bytes text)
 {
-	const struct bytes next = bytes_sub(text, 0, bytes_find(text, '\t'));
+	const struct bytes next = bytes_cut(&text, '\t');
 
-	for (struct bytes group = next; (text = bytes_from(text, group.n + 1)).n > 0;) {
-		group = bytes_sub(text, 0, bytes_find(text, '\t'));
-		(void)grants_note_group(t, T_META, group);
-	}
+	while (text.n > 0)
+		(void)grants_note_group(t, T_META, bytes_cut(&text, '\t'));
 	return next;
 }
 
 /* TEXT has the page's last key unless the page is the last one, a line feed, and the records. */
 static void store_registry_page(struct kv_txn *t, const struct question *q, struct bytes text)
 {
-	const struct bytes last = bytes_sub(text, 0, bytes_find(text, '\n'));
+	const struct bytes last = bytes_cut(&text, '\n');
 	struct buffer next = { 0 };
 
-	interim_put_registry(t, bytes_from(text, last.n + 1));
+	interim_put_registry(t, text);
 	buffer_add(&next, last);
 	buffer_add_u8(&next, '\0');
 	key_ranges_add(t, KNOWN_REGISTRY, buffer_bytes(&q->from), buffer_bytes(last.n > 0 ? &next : &q->to));

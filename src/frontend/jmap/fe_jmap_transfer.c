@@ -52,10 +52,7 @@ static const char *decode_url_part(struct jmap_transfer *t, struct bytes text)
 
 static const char *take_path_segment(struct jmap_transfer *t, struct bytes *path)
 {
-	const struct bytes segment = bytes_sub(*path, 0, bytes_find(*path, '/'));
-
-	*path = bytes_from(*path, segment.n + 1);
-	return decode_url_part(t, segment);
+	return decode_url_part(t, bytes_cut(path, '/'));
 }
 
 /* Sets *REST_R to the path after PREFIX and the account's id. */

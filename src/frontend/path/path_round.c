@@ -74,12 +74,8 @@ static bool read_program_list(struct round_work *w, const char *list, struct fau
 		return fault_errno(why, FAULT_OPERATOR, errno, "cannot read %s", list);
 	w->round->list_changed_us = st.st_mtim.tv_sec * 1000000 + st.st_mtim.tv_nsec / 1000;
 	ok = file_read_all(list, PATH_MAX_LIST_SIZE, &text, NULL, why);
-	for (struct bytes rest = buffer_bytes(&text); ok && rest.n > 0;) {
-		const size_t end = bytes_find(rest, '\n');
-
-		ok = read_program_line(w, bytes_trim(bytes_sub(rest, 0, end)), why) || fault_context(why, "%s", list);
-		rest = bytes_from(rest, end + 1);
-	}
+	for (struct bytes rest = buffer_bytes(&text); ok && rest.n > 0;)
+		ok = read_program_line(w, bytes_trim(bytes_cut(&rest, '\n')), why) || fault_context(why, "%s", list);
 	buffer_fini(&text);
 	return ok && (check_named(w, "smtp") != NULL || fault_set(why, FAULT_OPERATOR, "%s lacks smtp", list));
 }

@@ -25,12 +25,11 @@ static bool is_folding_space(uint8_t c)
 static struct bytes raw_signature_tag(struct bytes tags, const char *name)
 {
 	while (tags.n > 0) {
-		const struct bytes tag = bytes_sub(tags, 0, bytes_find(tags, ';'));
+		const struct bytes tag = bytes_cut(&tags, ';');
 		const size_t equals = bytes_find(tag, '=');
 
 		if (equals < tag.n && bytes_equal_str(bytes_trim(bytes_sub(tag, 0, equals)), name))
 			return bytes_from(tag, equals + 1);
-		tags = bytes_from(tags, tag.n + 1);
 	}
 	return BYTES_NONE;
 }
@@ -84,12 +83,11 @@ static bool has_body_hash(struct bytes body, struct bytes wanted)
 	size_t size = 0; /* without the empty lines at the end */
 
 	while (body.n > 0) {
-		const size_t end = bytes_find(body, '\n'), before = text.n;
+		const size_t before = text.n;
 
-		add_relaxed_text(&text, bytes_sub(body, 0, end));
+		add_relaxed_text(&text, bytes_cut(&body, '\n'));
 		buffer_add_str(&text, "\r\n");
 		size = text.n > before + 2 ? text.n : size;
-		body = bytes_from(body, end + 1);
 	}
 	(void)SHA256(text.p, size, hash);
 	buffer_fini(&text);
@@ -108,8 +106,7 @@ static void add_signed_header(struct buffer *to, struct bytes header, struct byt
 	while (count < SIGNATURE_MAX_FIELDS && mime_next_field(&header, &fields[count].name, &fields[count].body))
 		count++;
 	for (struct bytes names = raw_signature_tag(signature, "h"); names.n > 0;) {
-		const size_t end = bytes_find(names, ':');
-		const struct bytes name = bytes_trim(bytes_sub(names, 0, end));
+		const struct bytes name = bytes_trim(bytes_cut(&names, ':'));
 		size_t i = count;
 
 		while (i > 0 && (fields[i - 1].is_used || !bytes_equal_nocase(fields[i - 1].name, name)))
@@ -119,7 +116,6 @@ static void add_signed_header(struct buffer *to, struct bytes header, struct byt
 			add_relaxed_field(to, name, fields[i - 1].body);
 			buffer_add_str(to, "\r\n");
 		}
-		names = bytes_from(names, end + 1);
 	}
 	buffer_add(&blank, bytes_sub(signature, 0, value_at));
 	buffer_add(&blank, bytes_from(signature, value_at + value.n));

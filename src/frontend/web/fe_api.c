@@ -172,12 +172,11 @@ static void authenticate_by_token(const struct api_arrival *a, struct http_excha
 static struct bytes find_cookie(struct bytes cookies, const char *name)
 {
 	while (cookies.n > 0) {
-		const struct bytes pair = bytes_sub(cookies, 0, bytes_find(cookies, ';'));
+		const struct bytes pair = bytes_cut(&cookies, ';');
 		const size_t equals = bytes_find(pair, '=');
 
 		if (bytes_equal_str(bytes_trim(bytes_sub(pair, 0, equals)), name))
 			return bytes_trim(bytes_from(pair, equals + 1));
-		cookies = bytes_from(cookies, pair.n + 1);
 	}
 	return BYTES_NONE;
 }

@@ -80,8 +80,7 @@ static bool is_encoded_word(struct bytes word)
 	if (!bytes_starts(word, BYTES_LIT("=?")) || !bytes_ends(word, BYTES_LIT("?=")))
 		return false;
 	rest = bytes_from(bytes_sub(word, 0, word.n - 2), 2);
-	label = bytes_sub(rest, 0, bytes_find(rest, '?'));
-	rest = bytes_from(rest, label.n + 1);
+	label = bytes_cut(&rest, '?');
 	if (rest.n < 2 || (ascii_lower(rest.p[0]) != 'q' && ascii_lower(rest.p[0]) != 'b') || rest.p[1] != '?')
 		return false;
 	rest = bytes_from(rest, 2);

@@ -41,17 +41,6 @@ struct names frontend_names(const struct frontend *fe, struct bytes user, bool i
 	return n;
 }
 
-struct bytes fe_inbox_name(const struct names *n, struct bytes user, struct arena *a)
-{
-	struct buffer inbox = { 0 };
-	struct bytes name;
-
-	names_inbox(n, user, &inbox);
-	name = arena_copy(a, buffer_bytes(&inbox));
-	buffer_fini(&inbox);
-	return name;
-}
-
 struct bytes fe_internal_name(const struct names *n, struct bytes external, struct arena *a)
 {
 	struct buffer internal = { 0 };

@@ -147,8 +147,7 @@ struct line_server frontend_line_server(struct frontend *fe);
 struct imap_login frontend_imap_login(const struct frontend *fe, const char *address, const char *user);
 /* The names that USER has for mailboxes, with those of the directory (names.h). */
 struct names frontend_names(const struct frontend *fe, struct bytes user, bool is_admin);
-/* names_inbox() and names_to_internal(), with the result in A. The second is empty if EXTERNAL is invalid. */
-struct bytes fe_inbox_name(const struct names *n, struct bytes user, struct arena *a);
+/* names_to_internal(), with the result in A. It is empty if EXTERNAL is invalid. */
 struct bytes fe_internal_name(const struct names *n, struct bytes external, struct arena *a);
 void frontend_names_init(struct frontend *fe);
 /* After frontend_names_init(). False with WHY. */

@@ -282,9 +282,7 @@ static struct bytes copy_typed_acl(struct arena *a, enum mailbox_type type, stru
 	if (type == MAILBOX_MAIL)
 		return arena_copy(a, acl);
 	acl_write_typed(&typed, type, acl);
-	acl = arena_copy(a, buffer_bytes(&typed));
-	buffer_fini(&typed);
-	return acl;
+	return arena_adopt(a, &typed);
 }
 
 enum locations_result locations_find(struct locations *p, struct bytes name, struct arena *a, struct place *place_r)

@@ -76,8 +76,7 @@ static bool choose_users_root(struct ending *e, struct registry_txn *t)
 		buffer_addf(&root, ".Recovered-%s", e->copy.id);
 	else
 		buffer_add(&root, bytes_from(e->copy.root, offset + owner.n));
-	e->root = arena_copy(&e->arena, buffer_bytes(&root));
-	buffer_fini(&root);
+	e->root = arena_adopt(&e->arena, &root);
 	if (names_is_user_root(e->root))
 		e->stamp = account_stamp_change(&account, &e->arena);
 	return true;
@@ -110,9 +109,7 @@ static struct bytes owners_acl(struct bytes acl, struct bytes owner, struct aren
 	if (owner.n == 0)
 		return arena_copy(a, acl);
 	acl_set(&next, acl, owner, ACL_ALL);
-	acl = arena_copy(a, buffer_bytes(&next));
-	buffer_fini(&next);
-	return acl;
+	return arena_adopt(a, &next);
 }
 
 static void plan_attributes(struct ending *e, const struct mailbox *m, struct bytes name)

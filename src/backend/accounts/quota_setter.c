@@ -38,7 +38,6 @@ static bool prepare_quota(struct due_quota *s, struct registry_txn *t, const str
 	const struct names names = names_of(config, BYTES_NONE, true);
 	struct intent_set_quota *set = &s->intent.set_quota;
 	uint64_t kb = registry_number(a->record, "source_quota_kb");
-	struct buffer inbox = { 0 };
 	struct quota old;
 	struct fault why;
 	struct store_view *v = backend_view(s->backend, &why);
@@ -49,16 +48,14 @@ static bool prepare_quota(struct due_quota *s, struct registry_txn *t, const str
 		kb = registry_number(domain_find(t, domain_of_user(config, bytes_of(a->name))), "user_quota_kb");
 	if (kb == 0)
 		kb = config_number(config, "autocreate_quota");
-	names_inbox(&names, bytes_of(a->name), &inbox);
 	s->intent = (struct intent){ .op = INTENT_SET_QUOTA };
-	set->name = arena_copy(&s->arena, buffer_bytes(&inbox));
+	set->name = names_inbox_in(&s->arena, &names, bytes_of(a->name));
 	result = v == NULL ? STORE_FAILED : store_view_quota(v, set->name, &old, &why);
 	if (result == STORE_OK)
 		set->limits = old.limits;
 	set->limits.is_limited[QUOTA_STORAGE] = kb > 0;
 	set->limits.limit[QUOTA_STORAGE] = kb;
 	store_view_close(&v);
-	buffer_fini(&inbox);
 	return result == STORE_OK || result == STORE_NO_MAILBOX;
 }
 

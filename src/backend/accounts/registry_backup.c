@@ -72,8 +72,7 @@ struct attribute_change registry_backup_change(const struct registry_line *line,
 
 	if (is_set)
 		registry_batch_add(&text, line);
-	change.value = arena_copy(a, buffer_bytes(&text));
-	buffer_fini(&text);
+	change.value = arena_adopt(a, &text);
 	return change;
 }
 

@@ -315,13 +315,10 @@ static struct bytes owner_of(struct user_part *p, struct bytes root)
 {
 	const struct names names = names_of(p->backend->cfg, BYTES_NONE, true);
 	struct buffer owner = { 0 };
-	struct bytes copy;
 
 	if (names_is_user_root(root))
 		(void)names_owner(&names, root, &owner);
-	copy = arena_copy(&p->arena, buffer_bytes(&owner));
-	buffer_fini(&owner);
-	return copy;
+	return arena_adopt(&p->arena, &owner);
 }
 
 static bool keeps_remains(const struct backend *b, const struct user_order *order)

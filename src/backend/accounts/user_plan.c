@@ -203,10 +203,8 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 			choose_new_name(v, c, p, h.names[from], &taken, &to);
 		else if (c->copy != NULL)
 			quarantine_hide_name(c->copy, h.names[from], h.ids[from], &to);
-		p->mailboxes[p->mailbox_count] = (struct user_mailbox){
-			{ h.names[from], arena_copy(&p->arena, buffer_bytes(&to)) }, h.acls[from]
-		};
-		buffer_fini(&to);
+		p->mailboxes[p->mailbox_count] = (struct user_mailbox){ { h.names[from], arena_adopt(&p->arena, &to) },
+			                                                h.acls[from] };
 	}
 	map_fini(&taken);
 }
@@ -560,10 +558,9 @@ bool user_plan_made(struct store *store, const struct user_change *change, struc
 		struct buffer from = { 0 };
 
 		user_plan_new_name(&back, h.names[p->mailbox_count], &from);
-		p->mailboxes[p->mailbox_count] = (struct user_mailbox){ { arena_copy(&p->arena, buffer_bytes(&from)),
-			                                                  h.names[p->mailbox_count] },
-			                                                h.acls[p->mailbox_count] };
-		buffer_fini(&from);
+		p->mailboxes[p->mailbox_count] = (struct user_mailbox){
+			{ arena_adopt(&p->arena, &from), h.names[p->mailbox_count] }, h.acls[p->mailbox_count]
+		};
 	}
 	return true;
 }

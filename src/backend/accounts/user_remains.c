@@ -382,13 +382,11 @@ void remains_plan_end(struct store_view *v, const struct backend *b, const struc
 	const struct bytes user = remains_user(r, &p->arena), notes = user_of_notes(r, &p->arena);
 	struct remains_return back = { .view = v, .backend = b, .heir = heir, .plan = p };
 	struct view_everyone it = { .view = v };
-	struct buffer inbox = { 0 };
 	struct attribute of;
 	mailbox_id_t mailbox;
 
 	if (heir.n > 0)
-		names_inbox(&names, heir, &inbox);
-	back.inbox = buffer_bytes(&inbox);
+		back.inbox = names_inbox_in(&p->arena, &names, heir);
 	while (p->remains_note_count + p->acl_count + p->subscription_count + p->place_count < USER_PLAN_MAX_ITEMS &&
 	       view_everyone_attribute(&it, &mailbox, &of)) {
 		const bool is_note = bytes_equal(of.user, notes);
@@ -402,5 +400,4 @@ void remains_plan_end(struct store_view *v, const struct backend *b, const struc
 	}
 	view_everyone_end(&it);
 	user_plan_pass_private_state(v, user, heir, p);
-	buffer_fini(&inbox);
 }

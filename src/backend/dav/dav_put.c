@@ -87,9 +87,7 @@ static bool refuse_uid(struct dav_request *r, struct bytes href, const struct re
 	buffer_addf(&condition, "<%s>", tag);
 	dav_add_href(&condition, href, other->name);
 	dav_end_tag(&condition, tag);
-	(void)dav_fail(r, 409, arena_str(r->arena, buffer_bytes(&condition)), "%s", reason);
-	buffer_fini(&condition);
-	return false;
+	return dav_fail(r, 409, arena_adopt_str(r->arena, &condition), "%s", reason);
 }
 
 /* RFC 4791 section 5.3.2.1. No resource of PUT's collection but OLD and MOVED, which may be NULL, may have its UID.
@@ -130,8 +128,7 @@ static bool schedule_put(struct dav_request *r, struct resource_put *put, struct
 	if (!change.has_changed_object)
 		return true;
 	vobject_write(&text, object);
-	put->data = arena_copy(r->arena, buffer_bytes(&text));
-	buffer_fini(&text);
+	put->data = arena_adopt(r->arena, &text);
 	return dav_examine(r->task, put->collection, put->data, &put->facts, &change.refusal) != NULL ||
 	       dav_refuse(r, &change.refusal);
 }

@@ -53,9 +53,7 @@ bool dav_require(struct dav_request *r, const struct collection *c, acl_rights_t
 	                                 : dav_href_of(&r->task->user.names, c->mailbox.name, r->arena),
 	             BYTES_NONE);
 	buffer_addf(&condition, "<D:privilege><%s/></D:privilege></D:resource></D:need-privileges>", privilege);
-	(void)dav_fail(r, 403, arena_str(r->arena, buffer_bytes(&condition)), "you do not have the right to do this");
-	buffer_fini(&condition);
-	return false;
+	return dav_fail(r, 403, arena_adopt_str(r->arena, &condition), "you do not have the right to do this");
 }
 
 bool dav_check_state(struct dav_request *r, const struct dav_state *state)

@@ -64,7 +64,6 @@ static struct bytes event_flag_words(struct keyword_table keywords, uint64_t sys
 	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
 	struct keyword_set ones, others;
 	struct buffer words = { 0 };
-	struct bytes text;
 
 	for (size_t i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
 		if ((system >> i & 1) != 0)
@@ -76,9 +75,7 @@ static struct bytes event_flag_words(struct keyword_table keywords, uint64_t sys
 		if (keyword_set_has(&ones, slot) != keyword_set_has(&others, slot))
 			append_flag_word(&words, keyword_lookup(keywords, slot));
 	}
-	text = bytes_of(arena_str(a, buffer_bytes(&words)));
-	buffer_fini(&words);
-	return text;
+	return bytes_of(arena_adopt_str(a, &words));
 }
 
 /* The flags of an event's current message as text. */

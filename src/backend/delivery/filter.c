@@ -253,8 +253,7 @@ static bool find_own_mailboxes(struct filter *f)
 	buffer_add(&name, folder_of_user(f->user));
 	if (name.n == 0)
 		names_inbox(&f->as.names, f->user, &name);
-	f->decision.inbox = arena_copy(&f->arena, buffer_bytes(&name));
-	buffer_fini(&name);
+	f->decision.inbox = arena_adopt(&f->arena, &name);
 	if (store_view_mailbox(f->view, f->decision.inbox, &inbox, &f->why) != STORE_OK)
 		return fault_set(&f->why, FAULT_TRANSIENT, "the INBOX cannot be found");
 	f->inbox = inbox.id;

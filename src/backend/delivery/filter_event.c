@@ -7,13 +7,10 @@ static struct bytes event_mailbox_name(struct filter *f)
 {
 	struct names names = f->as.names;
 	struct buffer to = { 0 };
-	struct bytes name;
 
 	names.is_utf8 = true;
 	names_to_external(&names, f->event->mailbox, &to);
-	name = arena_copy(&f->scratch, buffer_bytes(&to));
-	buffer_fini(&to);
-	return name;
+	return arena_adopt(&f->scratch, &to);
 }
 
 /* The address of a login without a domain has the default one, or else the name of the server. */

@@ -241,15 +241,12 @@ static struct bytes mailboxid_for_jobs(struct filter *f)
 {
 	struct buffer text = { 0 };
 	struct mailbox inbox;
-	struct bytes id;
 	struct fault why;
 
 	if (store_set_level(f->backend->stores) >= STORE_LEVEL_OUTBOX_MAILBOXIDS &&
 	    store_view_mailbox_by_id(f->view, f->inbox, &inbox, &why) == STORE_OK)
 		mail_mailbox_id(&f->backend->mail, &inbox, &text);
-	id = arena_copy(&f->scratch, buffer_bytes(&text));
-	buffer_fini(&text);
-	return id;
+	return arena_adopt(&f->scratch, &text);
 }
 
 static void plan_outbox(const struct planning *p)
@@ -266,14 +263,12 @@ static void plan_outbox(const struct planning *p)
 		job->mailboxid = mailboxid;
 		if (job->header.n == 0 && job->text.n == 0 && f->header.n > 0)
 			job->header = mime_header_of(f->input.message);
-		buffer_clear(&value);
 		outbox_job_write(&value, job);
 		at[i] = (struct attribute_change){ .name = p->job_ids[i].n > 0 ? p->job_ids[i]
 			                                                       : filter_random_id(&f->arena),
-			                           .value = arena_copy(&f->arena, buffer_bytes(&value)),
+			                           .value = arena_adopt(&f->arena, &value),
 			                           .is_set = true };
 	}
-	buffer_fini(&value);
 	f->filed_by[f->decision.filing_count] = SCRIPT_UNKNOWN;
 	f->decision.filings[f->decision.filing_count++] =
 		(struct append_target){ .mailbox = BYTES_LIT(OUTBOX_NAME),

@@ -116,10 +116,9 @@ static void absent_found(void *arg)
 	x->asked->state = r->is_found                                               ? ABSENT_ELSEWHERE
 	                  : directory_find_settles(x->backend, r, x->asked->is_own) ? ABSENT_NOWHERE
 	                                                                            : ABSENT_UNAVAILABLE;
-	x->asked->acl = arena_copy(&x->sub->arena, buffer_bytes(&r->found_acl));
+	x->asked->acl = arena_adopt(&x->sub->arena, &r->found_acl);
 	buffer_fini(&r->found_name);
 	buffer_fini(&r->found_server);
-	buffer_fini(&r->found_acl);
 	filtering_step(x);
 }
 

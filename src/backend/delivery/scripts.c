@@ -142,8 +142,7 @@ static bool read_site_script(const struct backend *b, struct bytes name, struct 
 	*result_r = found == SITE_MISSING                                   ? STORE_NO_MAILBOX
 	            : found == SITE_FOUND && record.n >= SCRIPT_DIGEST_SIZE ? STORE_OK
 	                                                                    : STORE_FAILED;
-	*record_r = arena_copy(a, buffer_bytes(&record));
-	buffer_fini(&record);
+	*record_r = arena_adopt(a, &record);
 	registry_end(&t);
 	return is_decided;
 }

@@ -38,8 +38,7 @@ struct spam_facts spam_facts_of(const struct config *config, struct bytes messag
 		facts.verified = bytes_trim(mime_field(header, "X-Roost-Verified-From"));
 	buffer_addf(&claimed, "%.*s\n", BYTES_FMT(sender));
 	mime_each_address(bytes_sub(mime_field(header, "From"), 0, MAX_FROM_FIELD), add_claimed_sender, &claimed);
-	facts.claimed = arena_copy(a, buffer_bytes(&claimed));
-	buffer_fini(&claimed);
+	facts.claimed = arena_adopt(a, &claimed);
 	return facts;
 }
 

@@ -116,8 +116,7 @@ static struct salvage_route route_personal(struct route_search *s, bool is_force
 	if (result == OWNER_UNCERTAIN || owner.state == ACCOUNT_DELETED)
 		return (struct salvage_route){ .kind = SALVAGE_ROUTE_NOWHERE };
 	history_inbox(s->backend->cfg, &owner, &inbox);
-	route.inbox = arena_copy(s->arena, buffer_bytes(&inbox));
-	buffer_fini(&inbox);
+	route.inbox = arena_adopt(s->arena, &inbox);
 	route.server = arena_str(s->arena, bytes_of(owner.server));
 	route.mailbox = bytes_of(arena_printf(s->arena, "%.*s%.*s", BYTES_FMT(route.inbox),
 	                                      BYTES_FMT(bytes_from(s->item->name, s->root.n))));

@@ -91,8 +91,7 @@ static void name_shared_account(struct account_walk *w, struct fe_call_account *
 	fe_call_digest(bytes_of(a->root), id + 1, FE_CALL_ID_SIZE - 1);
 	names_to_external(&w->names, bytes_of(a->root), &name);
 	a->id = id;
-	a->name = arena_str(&w->accounts->arena, buffer_bytes(&name));
-	buffer_fini(&name);
+	a->name = arena_adopt_str(&w->accounts->arena, &name);
 }
 
 static void name_user_account(struct account_walk *w, struct registry_txn *t, struct fe_call_account *a)
@@ -153,20 +152,17 @@ bool fe_call_accounts_read(const struct fe_caller *user, struct fe_call_accounts
 	const uint64_t mark = on_demand_mark();
 	struct account_walk w = { .names = frontend_names(fe, bytes_of(user->name), false), .accounts = accounts };
 	const struct grants_scope *scope;
-	struct buffer inbox = { 0 };
 	bool ok;
 
 	*accounts = (struct fe_call_accounts){ 0 };
 	w.names.is_utf8 = true;
 	w.serves_contacts = config_switch(fe->config, "dav");
-	names_inbox(&w.names, bytes_of(user->name), &inbox);
-	(void)account_at_root(&w, buffer_bytes(&inbox));
+	(void)account_at_root(&w, names_inbox_in(&accounts->arena, &w.names, bytes_of(user->name)));
 	scope = locations_scope_of(fe->locations, &w.names, &accounts->arena);
 	locations_each_within(fe->locations, scope, BYTES_NONE, BYTES_NONE, add_to_account, &w);
 	put_mail_accounts_first(accounts);
 	ok = locations_has_scope(fe->locations, scope) && accounts->at[0].server != NULL && name_accounts(&w) &&
 	     accounts->count > 0 && strcmp(accounts->at[0].id, user->id) == 0 && on_demand_mark() == mark;
-	buffer_fini(&inbox);
 	map_fini(&w.places);
 	if (!ok)
 		fe_call_accounts_fini(accounts);

@@ -113,7 +113,7 @@ static void find_own_account(void *arg)
 	const struct names names = frontend_names(fe, bytes_of(l->user.name), false);
 	const enum account_state state = read_own_account(&l->user);
 	struct arena arena = { 0 };
-	const struct bytes inbox = fe_inbox_name(&names, names.user, &arena);
+	const struct bytes inbox = names_inbox_in(&arena, &names, names.user);
 	struct place place;
 	enum locations_result found;
 

@@ -112,9 +112,8 @@ static bool expand_node_property(struct expansion *e, struct dav_node *node, con
 	else if (is_found)
 		buffer_add(&expanded, buffer_bytes(&value));
 	e->bytes += expanded.n;
-	p->content = arena_copy(&e->request->arena, buffer_bytes(&expanded));
+	p->content = arena_adopt(&e->request->arena, &expanded);
 	buffer_fini(&value);
-	buffer_fini(&expanded);
 	return is_found;
 }
 

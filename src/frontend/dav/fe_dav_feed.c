@@ -32,7 +32,7 @@ static void send_feed_call(struct fe_dav_request *r)
 {
 	const struct feed_address *f = r->context;
 
-	(void)fe_dav_add_call(r, fe_inbox_name(&r->names, r->names.user, &r->arena), DAV_FEED_CALL,
+	(void)fe_dav_add_call(r, names_inbox_in(&r->arena, &r->names, r->names.user), DAV_FEED_CALL,
 	                      json_pack("{s:o, s:O}", "secret", jmap_string(f->secret), "fields", r->head.fields));
 	fe_dav_send_calls(r, answer_feed);
 }

@@ -61,7 +61,7 @@ static struct bytes root_of_busy_attendee(struct fe_dav_request *r, struct bytes
 
 	if (!fe_dav_principal_at(r, address, &p) || p.is_group)
 		return BYTES_NONE;
-	return fe_inbox_name(&r->names, p.identifier, &r->arena);
+	return names_inbox_in(&r->arena, &r->names, p.identifier);
 }
 
 static void prepare_busy_lookup(struct fe_dav_request *r)

@@ -89,7 +89,7 @@ struct bytes fe_dav_address_of(struct fe_dav_request *r, const struct principal 
 
 struct bytes fe_dav_home_of(struct fe_dav_request *r, const struct principal *p, enum mailbox_type type)
 {
-	const struct bytes inbox = fe_inbox_name(&r->names, p->identifier, &r->arena);
+	const struct bytes inbox = names_inbox_in(&r->arena, &r->names, p->identifier);
 
 	return dav_href_of(&r->names, dav_home_name(inbox, type, &r->arena), &r->arena);
 }

@@ -52,8 +52,7 @@ static void read_dav_head(struct fe_dav_request *r)
 	fe_web_add_origin(r->fe, r->x, &origin);
 	r->head = (struct dav_head){ .method = arena_str(&r->arena, http_request_of(r->x)->method),
 		                     .fields = fe_dav_keep(r, json_object()),
-		                     .origin = arena_str(&r->arena, buffer_bytes(&origin)) };
-	buffer_fini(&origin);
+		                     .origin = arena_adopt_str(&r->arena, &origin) };
 	while (words_next(&names, &name)) {
 		const struct bytes value = http_field(r->x, arena_str(&r->arena, name));
 

@@ -74,10 +74,9 @@ static bool add_search_term(struct fe_dav_request *r, struct dav_search *s, unsi
 	jmap_collation_key(JMAP_UNICODE_CASEMAP, text, &folded);
 	t = &s->terms[s->count++];
 	*t = (struct search_term){ .fields = fields,
-		                   .text = arena_copy(&r->arena, buffer_bytes(&folded)),
+		                   .text = arena_adopt(&r->arena, &folded),
 		                   .is_anchored = bytes_equal_str(type, "starts-with"),
 		                   .is_exact = bytes_equal_str(type, "equals") };
-	buffer_fini(&folded);
 	if ((fields & (SEARCH_NAME | SEARCH_ADDRESS)) != 0)
 		resolve_search_term(r, t, text);
 	return true;

@@ -145,7 +145,7 @@ static void read_for_command(struct fe_imap *s)
 	struct arena a = { 0 };
 	const struct bytes name = read_named(s, c->mailbox, &a);
 
-	read_path(s, fe_inbox_name(&s->names, bytes_of(s->user), &a), &a);
+	read_path(s, names_inbox_in(&a, &s->names, bytes_of(s->user)), &a);
 	(void)fe_imap_awaits_inbox(s);
 	if (read_named(s, c->target, &a).n > 0 || c->verb == IMAP_REPLACE)
 		read_path(s, buffer_bytes(&s->selected.name), &a);

@@ -71,8 +71,7 @@ static bool find(struct fe_imap *s, struct bytes external, struct found *f_r, en
 		buffer_fini(&internal);
 		return false;
 	}
-	f_r->internal = arena_copy(&s->cmd.arena, buffer_bytes(&internal));
-	buffer_fini(&internal);
+	f_r->internal = arena_adopt(&s->cmd.arena, &internal);
 	/* This comes first, because the INBOX can appear between the two reads. */
 	is_awaited = s->cmd.has_synced && names_is_owner(&s->names, f_r->internal, bytes_of(s->user)) &&
 	             fe_imap_awaits_inbox(s);
@@ -125,7 +124,7 @@ enum fe_step fe_to_selected(struct fe_imap *s)
 
 struct bytes fe_imap_inbox(struct fe_imap *s)
 {
-	return fe_inbox_name(&s->names, bytes_of(s->user), &s->cmd.arena);
+	return names_inbox_in(&s->cmd.arena, &s->names, bytes_of(s->user));
 }
 
 enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_r)

@@ -39,7 +39,7 @@ static void prefer_server_of_scripts(struct frontend *fe, struct arena *a, struc
 	const struct names n = names_of(fe->config, BYTES_NONE, true);
 	struct place home;
 
-	if (locations_find(fe->locations, fe_inbox_name(&n, user, a), a, &home) == LOCATIONS_FOUND &&
+	if (locations_find(fe->locations, names_inbox_in(a, &n, user), a, &home) == LOCATIONS_FOUND &&
 	    strcmp(home.server, place->server) != 0) {
 		*place = home;
 		buffer_add(folder, name);

@@ -43,17 +43,14 @@ static bool has_signature_tag(struct bytes tags, const char *name, const char *v
 static struct bytes decode_folded_base64(struct bytes text, struct arena *a)
 {
 	struct buffer joined = { 0 }, decoded = { 0 };
-	struct bytes result;
 
 	for (size_t i = 0; i < text.n; i++) {
 		if (!is_folding_space(text.p[i]))
 			buffer_add_u8(&joined, text.p[i]);
 	}
 	(void)base64_decode(&decoded, buffer_bytes(&joined));
-	result = arena_copy(a, buffer_bytes(&decoded));
 	buffer_fini(&joined);
-	buffer_fini(&decoded);
-	return result;
+	return arena_adopt(a, &decoded);
 }
 
 /* Each run of white space becomes one space, and that at the end is dropped. */

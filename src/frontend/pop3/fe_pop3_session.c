@@ -94,7 +94,7 @@ static enum locations_result find_inbox(struct fe_pop3 *s, bool *is_active_r)
 	struct bytes user = bytes_of(s->user);
 	struct names n = names_of(fe->config, user, auth_is_admin(fe->config, user));
 	struct arena a = { 0 };
-	const struct bytes inbox = fe_inbox_name(&n, user, &a);
+	const struct bytes inbox = names_inbox_in(&a, &n, user);
 	struct place place;
 	enum locations_result result = LOCATIONS_NONE;
 

@@ -49,8 +49,7 @@ static struct attribute_change managed_property(struct manage_call *m, const cha
 	struct bytes content;
 
 	xml_add_text(&xml, text);
-	content = arena_copy(&m->task->arena, buffer_bytes(&xml));
-	buffer_fini(&xml);
+	content = arena_adopt(&m->task->arena, &xml);
 	return collection_property_change(BYTES_NONE, ns, name, text.n > 0 ? &content : NULL, &m->task->arena);
 }
 

@@ -36,14 +36,6 @@ static bool updates_plain_calendar(const struct property_update *u)
 	       (u->collection == NULL || u->collection->role == COLLECTION_PLAIN);
 }
 
-static struct bytes keep_update_content(const struct property_update *u, struct buffer *content)
-{
-	const struct bytes copy = arena_copy(u->request->arena, buffer_bytes(content));
-
-	buffer_fini(content);
-	return copy;
-}
-
 /* ---- the live properties that clients can set ---- */
 
 static void check_text_property(const struct property_update *u, struct property_instruction *i)
@@ -146,7 +138,7 @@ static void check_default_calendar(const struct property_update *u, struct prope
 		return;
 	}
 	xml_add_text(&segment, dav_segment_of(target.mailbox, r->arena));
-	i->content = keep_update_content(u, &segment);
+	i->content = arena_adopt(u->request->arena, &segment);
 }
 
 static const struct property_rule {
@@ -174,7 +166,7 @@ static void check_instruction(const struct property_update *u, struct property_i
 		rule++;
 	if (!i->is_removal)
 		xml_add_content(&content, n);
-	i->content = keep_update_content(u, &content);
+	i->content = arena_adopt(u->request->arena, &content);
 	if (rule->name == NULL && (strcmp(n->ns, NS_DAV) == 0 || dav_is_live_property(n->ns, n->name)))
 		refuse_as_protected(i);
 	else if (u->request->head.target.level == DAV_RESOURCE)

@@ -142,7 +142,6 @@ struct bytes scheduler_take_job(struct scheduler *s, struct bytes uid)
 {
 	char id[ACCOUNT_ID_LENGTH + 1];
 	struct buffer text = { 0 };
-	struct bytes job;
 
 	if (s->itip.message_count == 0)
 		return BYTES_NONE;
@@ -151,9 +150,7 @@ struct bytes scheduler_take_job(struct scheduler *s, struct bytes uid)
 	                                                  s->itip.message_count });
 	s->itip.message_count = 0;
 	s->itip.sender = BYTES_NONE;
-	job = arena_copy(s->arena, buffer_bytes(&text));
-	buffer_fini(&text);
-	return job;
+	return arena_adopt(s->arena, &text);
 }
 
 bool scheduler_read(struct scheduler *s, const struct resource *r, struct arena *a, struct vcomponent **calendar_r,

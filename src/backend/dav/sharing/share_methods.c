@@ -75,8 +75,7 @@ static bool add_ace_entry(struct dav_request *r, const struct xml_node *ace, boo
 	if (denial != NULL)
 		identifier = bytes_of(arena_printf(r->arena, "-%.*s", BYTES_FMT(identifier)));
 	acl_set(&changed, *entries, identifier, rights | acl_get(*entries, identifier));
-	*entries = arena_copy(r->arena, buffer_bytes(&changed));
-	buffer_fini(&changed);
+	*entries = arena_adopt(r->arena, &changed);
 	return true;
 }
 
@@ -100,8 +99,7 @@ bool dav_acl(struct dav_request *r)
 		return dav_fail(r, 400, NULL, "the body must be a D:acl");
 	if (owner.n > 0) {
 		acl_set(&first, BYTES_NONE, owner, acl_get(c->mailbox.acl, owner));
-		entries = arena_copy(r->arena, buffer_bytes(&first));
-		buffer_fini(&first);
+		entries = arena_adopt(r->arena, &first);
 	}
 	for (const struct xml_node *ace = xml_child(root, NS_DAV, "ace"); ace != NULL; ace = xml_next_like(ace)) {
 		if (++count > COLLECTION_MAX_SHARES)

@@ -89,8 +89,7 @@ static void replace_entry(struct mail_task *t, struct bytes *acl, struct bytes i
 	struct buffer changed = { 0 };
 
 	acl_set_for(&changed, *acl, t->user.server->cfg, identifier, rights);
-	*acl = arena_copy(&t->arena, buffer_bytes(&changed));
-	buffer_fini(&changed);
+	*acl = arena_adopt(&t->arena, &changed);
 }
 
 static bool apply_share(struct mail_task *t, const struct collection *c, struct collection_share change,

@@ -117,8 +117,7 @@ static void change_book_text(struct book_changes *x, const char *property, const
 	struct bytes content;
 
 	xml_add_text(&xml, jmap_bytes(json_object_get(x->after, property)));
-	content = arena_copy(&c->task.arena, buffer_bytes(&xml));
-	buffer_fini(&xml);
+	content = arena_adopt(&c->task.arena, &xml);
 	x->at[x->count++] = collection_property_change(c->is_owner ? BYTES_NONE : c->task.user.names.user, ns, name,
 	                                               content.n > 0 ? &content : NULL, &c->task.arena);
 }

@@ -141,16 +141,13 @@ static const char *new_contact_name(struct call *c, unsigned object)
 {
 	uint8_t k[SESSION_ID_SIZE];
 	struct buffer text = { 0 };
-	const char *name;
 
 	call_place_key(c, place_of_contact(object), k);
 	k[6] = (uint8_t)((k[6] & 0x0f) | 0x40); /* a UUID of version 4 */
 	k[8] = (uint8_t)((k[8] & 0x3f) | 0x80);
 	for (size_t i = 0; i < 16; i++)
 		buffer_addf(&text, "%s%02x", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", k[i]);
-	name = arena_str(&c->task.arena, buffer_bytes(&text));
-	buffer_fini(&text);
-	return name;
+	return arena_adopt_str(&c->task.arena, &text);
 }
 
 static struct bytes new_resource_name(struct call *c, unsigned object)

@@ -33,12 +33,9 @@ static struct folder_tree *tree_for_change(struct call *c, const json_t *object)
 static struct bytes special_use_text(struct folder_tree *t, unsigned use)
 {
 	struct buffer text = { 0 };
-	const char *kept;
 
 	special_use_write(&text, use);
-	kept = arena_str(&t->scratch, buffer_bytes(&text));
-	buffer_fini(&text);
-	return bytes_of(kept);
+	return bytes_of(arena_adopt_str(&t->scratch, &text));
 }
 
 /* The entries in which F differs from P. */

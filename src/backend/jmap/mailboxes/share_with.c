@@ -171,8 +171,7 @@ static bool write_planned_acl(struct call *c, const struct share_scope *t, struc
 	for (size_t i = 0; ok && i < p->count; i++)
 		ok = write_sharee_entry(c, t, txn, &p->changes[i], &acl);
 	registry_end(&txn);
-	p->acl = arena_copy(t->arena, buffer_bytes(&acl));
-	buffer_fini(&acl);
+	p->acl = arena_adopt(t->arena, &acl);
 	return ok && (p->acl.n <= MAILBOX_ACL_MAX ||
 	              jmap_refuse(c, "tooLarge", "the ACL of a mailbox has at most %u bytes", MAILBOX_ACL_MAX));
 }

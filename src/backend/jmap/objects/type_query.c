@@ -105,9 +105,8 @@ static struct object_sort_key object_sort_key_of(const json_t *object, const str
 		key.number = json_integer_value(value);
 	if (json_is_string(value)) {
 		jmap_collation_key(by->collation, jmap_bytes(value), &text);
-		key.text = arena_copy(a, buffer_bytes(&text));
+		key.text = arena_adopt(a, &text);
 	}
-	buffer_fini(&text);
 	return key;
 }
 

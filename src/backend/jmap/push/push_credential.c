@@ -23,13 +23,10 @@ static const char *digest_of_credential(struct call *c, struct bytes facts)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH] = { 0 };
 	struct buffer text = { 0 };
-	const char *result;
 
 	(void)SHA256(facts.p, facts.n, digest);
 	base64url_encode(&text, bytes_make(digest, CREDENTIAL_DIGEST_SIZE));
-	result = arena_str(&c->task.arena, buffer_bytes(&text));
-	buffer_fini(&text);
-	return result;
+	return arena_adopt_str(&c->task.arena, &text);
 }
 
 /* NULL: it does not exist. */

@@ -257,7 +257,7 @@ static struct push_message *new_push_message(const char *root, const json_t *sub
 	origin = http_url_origin(m->request.url);
 	m->origin = arena_str(a, bytes_of(origin));
 	jmap_json_write(&text, object);
-	m->text = arena_copy(a, buffer_bytes(&text));
+	m->text = arena_adopt(a, &text);
 	m->has_keys = !jmap_is_null(keys);
 	m->has_bad_keys = m->has_keys && !web_push_read_receiver(keys, &m->receiver);
 	m->deadline = clock_wall_s() + PUSH_MAX_WAIT_S;
@@ -265,7 +265,6 @@ static struct push_message *new_push_message(const char *root, const json_t *sub
 	m->outcome = (struct push_outcome){ .root = arena_str(a, bytes_of(root)),
 		                            .id = arena_str(a, bytes_of(registry_text(subscription, "id"))),
 		                            .known = known != NULL ? arena_str(a, bytes_of(known)) : NULL };
-	buffer_fini(&text);
 	free(origin);
 	return m;
 }

@@ -32,8 +32,7 @@ static void add_snippet_keys(struct snippet_terms *t, const struct search_key *k
 		if (is_negated || k->string.n == 0)
 			continue;
 		(void)mime_fold_key(k->string, BYTES_NONE, &folded);
-		term = arena_copy(t->arena, buffer_bytes(&folded));
-		buffer_fini(&folded);
+		term = arena_adopt(t->arena, &folded);
 		if (k->type == SEARCH_TEXT || bytes_equal_nocase_str(k->field, "Subject"))
 			t->in_subject[t->subject_count++] = term;
 		if (k->type != SEARCH_HEADER)

@@ -39,8 +39,7 @@ static json_t *patched_properties(struct call *c, json_t *patch)
 		const char *name;
 
 		(void)jmap_patch_next(&rest, &first);
-		name = arena_str(&c->task.arena, buffer_bytes(&first));
-		buffer_fini(&first);
+		name = arena_adopt_str(&c->task.arena, &first);
 		if (!is_email_property(name))
 			(void)jmap_refuse_property(c, name, "an Email has no such property");
 		else if (!jmap_list_has(names, name))

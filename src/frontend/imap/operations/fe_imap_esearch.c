@@ -84,8 +84,7 @@ static void add_place(struct fe_imap *s, struct bytes internal, struct bytes loc
 	    !names_is_visible(&s->names, internal))
 		return;
 	names_to_external(&s->names, internal, &external);
-	add_target(s, internal, arena_copy(&s->cmd.arena, buffer_bytes(&external)), server_of(s, location));
-	buffer_fini(&external);
+	add_target(s, internal, arena_adopt(&s->cmd.arena, &external), server_of(s, location));
 }
 
 static bool add_if_wanted(void *arg, struct bytes name, struct bytes location, struct bytes acl)

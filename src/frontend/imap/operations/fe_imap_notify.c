@@ -246,7 +246,7 @@ static bool find_servers(struct fe_imap *s, struct fe_notify *n)
 	struct arena a = { 0 };
 	struct server_search f = { s, n, locations_scope_of(fe_imap_locations(s), &s->names, &a), NULL };
 	struct mailbox_filters filters;
-	const struct bytes inbox = fe_inbox_name(&s->names, bytes_of(s->user), &a);
+	const struct bytes inbox = names_inbox_in(&a, &s->names, bytes_of(s->user));
 	char server[LOCATIONS_SERVER_MAX];
 	bool has_changed = false;
 

@@ -67,9 +67,8 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 	struct buffer name = { 0 };
 
 	names_stored_user(&n, user, &name);
-	n.user = arena_copy(&s->cmd.arena, buffer_bytes(&name));
+	n.user = arena_adopt(&s->cmd.arena, &name);
 	domain_allow_admin(&n);
-	buffer_fini(&name);
 	return n;
 }
 

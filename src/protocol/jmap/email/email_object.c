@@ -315,8 +315,7 @@ static void parse_email_source(struct email_output *o)
 	s->has_attachment = email_leaves_have_attachment(&o->leaves);
 	if (is_requested(&o->writer->request->content, EMAIL_PREVIEW))
 		mime_preview_of(s->message, o->root, &preview);
-	s->preview = arena_copy(&o->arena, buffer_bytes(&preview));
-	buffer_fini(&preview);
+	s->preview = arena_adopt(&o->arena, &preview);
 }
 
 static void write_content_property(struct email_output *o, const struct email_property *p)

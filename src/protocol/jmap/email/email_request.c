@@ -74,8 +74,7 @@ static const char *request_property(struct email_request *r, struct bytes name, 
 		                    BYTES_FMT(bytes_sub(name, 0, EMAIL_MAX_PROPERTY_BYTES)), why);
 	json_add_text(&key, name);
 	buffer_add_u8(&key, ':');
-	p.key = arena_copy(a, buffer_bytes(&key));
-	buffer_fini(&key);
+	p.key = arena_adopt(a, &key);
 	for (size_t i = 0; i < to->count; i++) {
 		if (bytes_equal(to->at[i].key, p.key))
 			return NULL;

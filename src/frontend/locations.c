@@ -185,20 +185,15 @@ void locations_stop(struct locations *p)
 void locations_free(struct locations **pp)
 {
 	struct locations *p = *pp;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
 	if (p == NULL)
 		return;
 	*pp = NULL;
-	while (map_next(&p->servers, &it, &key, &value))
-		locations_free_server(value);
-	map_fini(&p->servers);
+	map_fini_with(&p->servers, locations_free_server);
 	map_fini(&p->awaited);
 	map_fini(&p->settling);
 	buffer_fini(&p->position);
-	locations_free_loads(p);
+	map_fini_with(&p->loads, free);
 	interim_free(&p->interim);
 	kv_close(&p->kv);
 	if (p->part == LOCATIONS_SUCCESSOR)

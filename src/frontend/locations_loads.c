@@ -169,14 +169,3 @@ void locations_read_loads(struct locations *p, struct kv_txn *t)
 			l->now = counts;
 	}
 }
-
-void locations_free_loads(struct locations *p)
-{
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&p->loads, &it, &name, &value))
-		free(value);
-	map_fini(&p->loads);
-}

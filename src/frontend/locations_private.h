@@ -120,7 +120,6 @@ bool locations_has_mailboxes(const struct locations *p, struct bytes server);
 /* Store the counts in the turn's transaction, or read them at the start. */
 void locations_store_loads(struct locations *p);
 void locations_read_loads(struct locations *p, struct kv_txn *t);
-void locations_free_loads(struct locations *p);
 
 /* locations_servers.c, on the home loop. Read the stored servers at the start. */
 void locations_recall_servers(struct locations *p);
@@ -129,7 +128,7 @@ void locations_drop_recalled(struct locations *p);
 /* An epoch, a master or an address has changed. The next commit stores them with the second function. */
 void locations_servers_changed(struct locations *p);
 void locations_store_servers(struct locations *p);
-void locations_free_server(struct known_server *s);
+void locations_free_server(void *value);
 
 /* locations_grants.c. The mailbox NAME has ACL from now on; empty: it is deleted. Call it before the record changes in
  * T. Neither argument may be lent by T. */

@@ -11,15 +11,11 @@
 
 #define SERVERS_KEY BYTES_LIT("servers")
 
-void locations_free_server(struct known_server *s)
+void locations_free_server(void *value)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *where;
+	struct known_server *s = value;
 
-	while (map_next(&s->members, &it, &name, &where))
-		free(where);
-	map_fini(&s->members);
+	map_fini_with(&s->members, free);
 	free(s->in_sync);
 	free(s);
 }

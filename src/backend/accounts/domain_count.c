@@ -52,22 +52,11 @@ struct domain_count *domain_count_new(const struct config *config, struct store_
 	return c;
 }
 
-static void free_values(struct map *m)
-{
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(m, &it, &key, &value))
-		free(value);
-	map_fini(m);
-}
-
 void domain_count_reset(struct domain_count *c)
 {
 	(void)pthread_mutex_lock(&c->lock);
-	free_values(&c->blocks);
-	free_values(&c->totals);
+	map_fini_with(&c->blocks, free);
+	map_fini_with(&c->totals, free);
 	map_fini(&c->new_domains);
 	c->resets++;
 	c->is_complete = false;

@@ -68,16 +68,12 @@ static struct {
 /* Lock the state, and reset it if it is of another term. Returns whether this member serves. */
 static bool lock_journaled(void)
 {
-	struct bytes key;
 	uint64_t term;
-	void *name;
 
 	(void)pthread_mutex_lock(&journaled.lock);
 	term = background_term();
 	if (term == 0 || term != journaled.term) {
-		for (struct map_iter it = { 0 }; map_next(&journaled.held, &it, &key, &name);)
-			free(name);
-		map_fini(&journaled.held);
+		map_fini_with(&journaled.held, free);
 		map_fini(&journaled.changed);
 		map_fini(&journaled.purges);
 		journaled.erasure = 0;

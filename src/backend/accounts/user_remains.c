@@ -91,10 +91,7 @@ static void note_remains_user(void *arg, struct bytes user, modseq_t unused)
 	    map_put(&s->known, key, s) != NULL)
 		return;
 	memcpy(r.account, key.p, ACCOUNT_ID_LENGTH);
-	if (l->count == l->cap) {
-		l->cap = 2 * l->cap + 8;
-		l->at = must_realloc(l->at, l->cap, sizeof(*l->at));
-	}
+	l->at = must_grow(l->at, l->count, &l->cap, sizeof(*l->at));
 	l->at[l->count++] = r;
 }
 

@@ -18,8 +18,10 @@
 #define FIRST_PAUSE_MS 500
 #define REMAINS_DELAY_MS 1000 /* so that a series of changes causes one search */
 
-static void free_job(struct open_job *o)
+static void free_job(void *value)
 {
+	struct open_job *o = value;
+
 	free(o->id);
 	free(o->from);
 	free(o->to);
@@ -222,16 +224,11 @@ void user_jobs_stop(struct user_jobs *j)
 void user_jobs_free(struct user_jobs **jp)
 {
 	struct user_jobs *j = *jp;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
 	if (j == NULL)
 		return;
 	*jp = NULL;
-	while (map_next(&j->all, &it, &key, &value))
-		free_job(value);
-	map_fini(&j->all);
+	map_fini_with(&j->all, free_job);
 	map_fini(&j->moving);
 	map_fini(&j->finished);
 	user_jobs_free_ends(j);

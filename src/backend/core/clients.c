@@ -7,6 +7,7 @@
 #include "backend_private.h"
 #include "log.h"
 #include "login_admins.h"
+#include "order.h"
 
 static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
 {
@@ -75,13 +76,6 @@ struct end_message {
 	mailbox_id_t ids[]; /* ascending */
 };
 
-static int compare_ids(const void *a, const void *b)
-{
-	const mailbox_id_t *x = a, *y = b;
-
-	return *x < *y ? -1 : *x > *y;
-}
-
 static void end_clients_here(void *arg)
 {
 	struct end_message *m = arg;
@@ -99,7 +93,7 @@ static void end_clients_here(void *arg)
 
 		if ((user != NULL && strcmp(user, m->user) == 0) ||
 		    (authcid != NULL && strcmp(authcid, m->user) == 0) ||
-		    (selected != 0 && bsearch(&selected, m->ids, m->count, sizeof(selected), compare_ids) != NULL))
+		    (selected != 0 && bsearch(&selected, m->ids, m->count, sizeof(selected), order_u64) != NULL))
 			c->class->notice(c, m->why);
 	}
 	free(m->user);
@@ -118,7 +112,7 @@ static void end_clients(struct backend *b, enum notice why, struct bytes user, c
 		m->count = count;
 		if (count > 0)
 			memcpy(m->ids, ids, count * sizeof(m->ids[0]));
-		qsort(m->ids, count, sizeof(m->ids[0]), compare_ids);
+		qsort(m->ids, count, sizeof(m->ids[0]), order_u64);
 		loop_post(b->shards[i].loop, end_clients_here, m);
 	}
 }

@@ -30,13 +30,7 @@ void recent_init(struct recent *r)
 
 void recent_fini(struct recent *r)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *row;
-
-	while (map_next(&r->claimed, &it, &key, &row))
-		free(row);
-	map_fini(&r->claimed);
+	map_fini_with(&r->claimed, free);
 	map_fini(&r->unstored);
 	pthread_mutex_destroy(&r->lock);
 }

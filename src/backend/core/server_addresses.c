@@ -23,17 +23,6 @@ struct server_addresses *server_addresses_new(void)
 	return a;
 }
 
-static void free_values(struct map *m)
-{
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(m, &it, &key, &value))
-		free(value);
-	map_fini(m);
-}
-
 void server_addresses_free(struct server_addresses **ap)
 {
 	struct server_addresses *a = *ap;
@@ -41,9 +30,9 @@ void server_addresses_free(struct server_addresses **ap)
 	if (a == NULL)
 		return;
 	*ap = NULL;
-	free_values(&a->servers);
-	free_values(&a->masters);
-	free_values(&a->members);
+	map_fini_with(&a->servers, free);
+	map_fini_with(&a->masters, free);
+	map_fini_with(&a->members, free);
 	(void)pthread_mutex_destroy(&a->lock);
 	free(a);
 }

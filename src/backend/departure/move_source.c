@@ -23,8 +23,10 @@ struct move_source *move_source_new(struct backend *b)
 	return m;
 }
 
-static void free_leaving(struct leaving *l)
+static void free_leaving(void *value)
 {
+	struct leaving *l = value;
+
 	free(l->id);
 	free(l->root);
 	free(l->target);
@@ -36,18 +38,13 @@ static void free_leaving(struct leaving *l)
 void move_source_free(struct move_source **mp)
 {
 	struct move_source *m = *mp;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
 	if (m == NULL)
 		return;
 	*mp = NULL;
-	while (map_next(&m->all, &it, &key, &value))
-		free_leaving(value);
+	map_fini_with(&m->all, free_leaving);
 	LIST_EACH(at, &m->ended)
 	free_leaving(LIST_OBJECT(at, struct leaving, in_ended));
-	map_fini(&m->all);
 	map_fini(&m->outgoing);
 	(void)pthread_mutex_destroy(&m->lock);
 	free(m);
@@ -178,10 +175,7 @@ static void end_sessions(const struct leaving *l)
 	while (view_names_next(&it, &name, &id)) {
 		if (!names_is_in_tree(name, root))
 			continue;
-		if (count == cap) {
-			cap = cap * 2 + 16;
-			ids = must_realloc(ids, cap, sizeof(*ids));
-		}
+		ids = must_grow(ids, count, &cap, sizeof(*ids));
 		ids[count++] = id;
 	}
 	view_names_end(&it);

@@ -140,10 +140,7 @@ static bool has_children(void *arg, struct bytes internal)
 static void want_status(struct listing *j, struct bytes external, struct bytes internal, const char *server,
                         size_t start, bool is_metadata)
 {
-	if (j->want_count == j->want_cap) {
-		j->want_cap = j->want_cap == 0 ? 32 : 2 * j->want_cap;
-		j->wants = must_realloc(j->wants, j->want_cap, sizeof(*j->wants));
-	}
+	j->wants = must_grow(j->wants, j->want_count, &j->want_cap, sizeof(*j->wants));
 	j->wants[j->want_count++] = (struct status_want){ .name = arena_copy(&j->batch, external),
 		                                          .internal = arena_copy(&j->batch, internal),
 		                                          .server = arena_str(&j->batch, bytes_of(server)),

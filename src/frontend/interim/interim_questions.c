@@ -30,8 +30,10 @@ static struct buffer question_key(const struct question *q)
 	return key;
 }
 
-static void free_question(struct question *q)
+static void free_question(void *value)
 {
+	struct question *q = value;
+
 	buffer_fini(&q->from);
 	buffer_fini(&q->to);
 	free(q);
@@ -188,11 +190,5 @@ bool interim_require(struct interim *i, struct kv_txn *t, enum interim_ranges ra
 
 void interim_free_questions(struct interim *i)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *q;
-
-	while (map_next(&i->questions, &it, &key, &q))
-		free_question(q);
-	map_fini(&i->questions);
+	map_fini_with(&i->questions, free_question);
 }

@@ -5,6 +5,7 @@
 #include "mail_quota.h"
 #include "map.h"
 #include "objects_types.h"
+#include "order.h"
 #include "type_private.h"
 
 static const struct quota_kind {
@@ -70,11 +71,6 @@ static bool add_quotas_of(struct call *c, struct store_view *v, struct bytes mai
 	return true;
 }
 
-static int compare_quota_folders(const void *left, const void *right)
-{
-	return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
-}
-
 static json_t *list_quotas(struct call *c)
 {
 	const struct ledger *l = jmap_ledger(c);
@@ -92,7 +88,7 @@ static json_t *list_quotas(struct call *c)
 		if (l->folders[i].id != NULL)
 			names[count++] = bytes_of(l->folders[i].name);
 	}
-	qsort(names, count, sizeof(*names), compare_quota_folders);
+	qsort(names, count, sizeof(*names), order_bytes);
 	quotas = call_keep(c, json_array());
 	for (size_t i = 0; ok && i < count; i++)
 		ok = add_quotas_of(c, v, names[i], &roots, quotas);

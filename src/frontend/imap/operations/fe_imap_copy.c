@@ -202,10 +202,7 @@ static bool note_uid(struct copy *j, struct bytes response)
 
 	if (!fe_take_uid(response, &uid))
 		return false;
-	if (j->count == j->cap) {
-		j->cap = j->cap == 0 ? 64 : j->cap * 2;
-		j->uids = must_realloc(j->uids, j->cap, sizeof(*j->uids));
-	}
+	j->uids = must_grow(j->uids, j->count, &j->cap, sizeof(*j->uids));
 	j->uids[j->count++] = uid;
 	return true;
 }

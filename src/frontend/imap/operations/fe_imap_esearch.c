@@ -61,10 +61,7 @@ static void add_target(struct fe_imap *s, struct bytes internal, struct bytes ex
 		return;
 	}
 	(void)map_put(&j->known, internal, j);
-	if (j->count == j->cap) {
-		j->cap = j->cap == 0 ? 16 : 2 * j->cap;
-		j->targets = must_realloc(j->targets, j->cap, sizeof(*j->targets));
-	}
+	j->targets = must_grow(j->targets, j->count, &j->cap, sizeof(*j->targets));
 	j->targets[j->count++] =
 		(struct target){ external, external.n > 0 ? arena_copy(&s->cmd.arena, internal) : BYTES_NONE, server };
 }

@@ -61,14 +61,12 @@ static void append_flag_word(struct buffer *to, struct bytes word)
 static struct bytes event_flag_words(struct keyword_table keywords, uint64_t system, uint64_t one, uint64_t other,
                                      struct arena *a)
 {
-	static const char *const by_bit[] = { "\\Answered", "\\Flagged", "\\Deleted", "\\Seen", "\\Draft" };
+	uint32_t flags = (uint32_t)system;
 	struct keyword_set ones, others;
 	struct buffer words = { 0 };
 
-	for (size_t i = 0; i < sizeof(by_bit) / sizeof(by_bit[0]); i++) {
-		if ((system >> i & 1) != 0)
-			append_flag_word(&words, bytes_of(by_bit[i]));
-	}
+	for (const char *name; (name = imap_flags_next(&flags)) != NULL;)
+		append_flag_word(&words, bytes_of(name));
 	keyword_slots_of(keywords, one, &ones);
 	keyword_slots_of(keywords, other, &others);
 	for (unsigned slot = 0; one != other && slot < KEYWORD_SLOTS; slot++) {

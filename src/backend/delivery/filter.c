@@ -22,13 +22,10 @@
 
 struct bytes filter_hex(struct arena *a, struct bytes bytes)
 {
-	char *to = arena_alloc(a, 2 * bytes.n);
+	char *to = arena_alloc(a, 2 * bytes.n + 1);
 
-	for (size_t i = 0; i < bytes.n; i++) {
-		to[2 * i] = "0123456789abcdef"[bytes.p[i] >> 4];
-		to[2 * i + 1] = "0123456789abcdef"[bytes.p[i] & 15];
-	}
-	return bytes_make(to, 2 * bytes.n);
+	bytes_write_hex(to, bytes);
+	return bytes_of(to);
 }
 
 struct bytes filter_random_id(struct arena *a)

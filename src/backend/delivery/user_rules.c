@@ -71,13 +71,8 @@ bool user_rules_apply(const struct backend *b, const struct rules_owner *owner, 
 
 static void write_string(struct buffer *to, const char *text)
 {
-	buffer_add_str(to, " \"");
-	for (; *text != '\0'; text++) {
-		if (*text == '"' || *text == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, (uint8_t)*text);
-	}
-	buffer_add_u8(to, '"');
+	buffer_add_u8(to, ' ');
+	buffer_add_quoted(to, bytes_of(text));
 }
 
 /* Neither part can contain the boundary, which is made of their hashes. Sieve encodes the parts. */

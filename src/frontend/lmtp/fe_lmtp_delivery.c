@@ -209,8 +209,7 @@ static void bypass_scripts(struct fe_delivery *d, struct fe_recipient *r)
 static void write_in_hex(struct buffer *to, const char *parameter, const char *value)
 {
 	buffer_addf(to, " %s=", parameter);
-	for (const char *c = value; *c != '\0'; c++)
-		buffer_addf(to, "%02x", (unsigned char)*c);
+	buffer_add_hex(to, bytes_of(value));
 }
 
 static void write_rcpt(struct buffer *to, const struct fe_recipient *r, const struct lmtp_extensions *has)

@@ -35,8 +35,7 @@ static bool create_srs_key(void *arg, struct registry_txn *t, struct fault *why)
 		return true;
 	if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random))
 		return fault_set(why, FAULT_OPERATOR, "the system provides no random numbers");
-	for (size_t i = 0; i < sizeof(random); i++)
-		buffer_addf(&hex, "%02x", random[i]);
+	buffer_add_hex(&hex, bytes_make(random, sizeof(random)));
 	registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key", buffer_bytes(&hex));
 	buffer_fini(&hex);
 	return true;

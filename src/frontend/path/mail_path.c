@@ -174,16 +174,12 @@ static void *run_rounds(void *arg)
 struct mail_path *mail_path_new(struct frontend *fe)
 {
 	struct mail_path *p = must_calloc(1, sizeof(*p));
-	pthread_condattr_t monotonic;
 
 	p->fe = fe;
 	p->wanted_ms = clock_mono_ms();
 	list_init(&p->probes);
 	(void)pthread_mutex_init(&p->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&p->changed, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&p->changed);
 	return p;
 }
 

@@ -34,8 +34,7 @@ void call_head_write(struct buffer *to, const struct call_head *h)
 	json_key_u64(to, "attempt", h->attempt);
 	json_key_u64(to, "number", h->number);
 	buffer_add_str(to, ",\"lane\":\"");
-	for (size_t i = 0; i < CALL_LANE_SIZE; i++)
-		buffer_addf(to, "%02x", h->lane[i]);
+	buffer_add_hex(to, bytes_make(h->lane, CALL_LANE_SIZE));
 	buffer_add_str(to, "\"}");
 }
 

@@ -23,8 +23,7 @@ static json_t *sieve_blob_id(struct bytes digest)
 	json_t *id;
 
 	buffer_add_u8(&text, BLOB_OF_SCRIPT);
-	for (size_t i = 0; i < digest.n; i++)
-		buffer_addf(&text, "%02x", digest.p[i]);
+	buffer_add_hex(&text, digest);
 	id = jmap_string(buffer_bytes(&text));
 	buffer_fini(&text);
 	return id;

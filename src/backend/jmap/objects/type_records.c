@@ -97,10 +97,9 @@ bool jmap_put_record(struct call *c, struct call_place place, const char *kind, 
 const char *jmap_new_id(struct call *c, struct call_place place, char prefix)
 {
 	uint8_t key[SESSION_ID_SIZE];
-	const char *id = arena_printf(&c->task.arena, "%c", prefix);
+	char hex[2 * NEW_ID_BYTES + 1];
 
 	call_place_key(c, place, key);
-	for (size_t i = 0; i < NEW_ID_BYTES; i++)
-		id = arena_printf(&c->task.arena, "%s%02x", id, key[i]);
-	return id;
+	bytes_write_hex(hex, bytes_make(key, NEW_ID_BYTES));
+	return arena_printf(&c->task.arena, "%c%s", prefix, hex);
 }

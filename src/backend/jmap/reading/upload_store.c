@@ -30,8 +30,7 @@ static struct upload_key upload_key_of(const uint8_t *bytes)
 {
 	struct upload_key key;
 
-	for (size_t i = 0; i < SESSION_ID_SIZE; i++)
-		(void)snprintf(key.text + 2 * i, 3, "%02x", bytes[i]);
+	bytes_write_hex(key.text, bytes_make(bytes, SESSION_ID_SIZE));
 	return key;
 }
 

@@ -24,17 +24,6 @@ bool compose_is_word(struct bytes text, const char *excluded)
 	return text.n > 0;
 }
 
-void compose_quoted(struct buffer *to, struct bytes text)
-{
-	buffer_add_u8(to, '"');
-	for (size_t i = 0; i < text.n; i++) {
-		if (text.p[i] == '"' || text.p[i] == '\\')
-			buffer_add_u8(to, '\\');
-		buffer_add_u8(to, text.p[i]);
-	}
-	buffer_add_u8(to, '"');
-}
-
 void compose_date(struct buffer *to, int64_t seconds, int zone)
 {
 	char text[UTC_TEXT];
@@ -106,7 +95,7 @@ static bool write_display_phrase(struct buffer *body, struct bytes name)
 		mime_encode_words(body, name, "");
 	} else if (name.n > 0) {
 		buffer_add_u8(body, ' ');
-		compose_quoted(body, name);
+		buffer_add_quoted(body, name);
 	}
 	buffer_fini(&clean);
 	return name.n > 0;
@@ -136,7 +125,7 @@ static void write_addr_spec(struct buffer *body, struct bytes email)
 	if (local.n == 0 || compose_is_word(local, ADDRESS_SPECIALS) || is_quoted_local_part(local))
 		buffer_add(body, local);
 	else
-		compose_quoted(body, local);
+		buffer_add_quoted(body, local);
 	buffer_add(body, bytes_from(email, local.n));
 }
 

@@ -11,8 +11,6 @@
 const char *compose_field(struct buffer *to, const struct email_field *field, const json_t *value);
 /* Append a field whose BODY has no control characters, and fold it. The result is as above. */
 const char *compose_folded_field(struct buffer *to, struct bytes name, struct bytes body);
-/* Append the ASCII TEXT as a quoted string. */
-void compose_quoted(struct buffer *to, struct bytes text);
 /* Append a date-time (RFC 5322 section 3.3). ZONE is in minutes east of UTC. */
 void compose_date(struct buffer *to, int64_t seconds, int zone);
 /* Whether TEXT is not empty, and has neither control characters nor spaces nor any of EXCLUDED. */

@@ -136,7 +136,7 @@ static void add_name_parameter(struct part_draft *p, struct buffer *body, const 
 		reject_in_part(p, "name", "is too long");
 	} else if (bytes_is_ascii(name) && name.n <= MAX_QUOTED_PARAMETER) {
 		buffer_addf(body, "; %s=", parameter);
-		compose_quoted(body, name);
+		buffer_add_quoted(body, name);
 	} else {
 		mime_encode_parameter(body, bytes_of(parameter), name);
 	}

@@ -34,7 +34,7 @@ static bool needs_quotes(struct bytes local)
 static void add_local_part(struct buffer *to, struct bytes local)
 {
 	if (needs_quotes(local))
-		compose_quoted(to, local);
+		buffer_add_quoted(to, local);
 	else
 		buffer_add(to, local);
 }

@@ -85,9 +85,7 @@ static enum websocket_event begin_frame_data(struct websocket_reader *r)
 {
 	const size_t size = extended_length_size(r);
 
-	r->length = size == 0 ? r->head[1] & FRAME_LENGTH : 0;
-	for (size_t i = 0; i < size; i++)
-		r->length = r->length << 8 | r->head[2 + i];
+	r->length = size == 0 ? r->head[1] & FRAME_LENGTH : bytes_read_be(bytes_make(r->head + 2, size));
 	if (size > 0 && (r->length < (size == 2 ? FRAME_LENGTH_16 : 0x10000) || r->length > INT64_MAX))
 		return fail_websocket(r, WEBSOCKET_PROTOCOL_ERROR, "The length of a frame is malformed.");
 	if ((r->head[0] & FRAME_OPCODE) == WEBSOCKET_BINARY)

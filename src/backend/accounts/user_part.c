@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "log.h"
+#include "mailbox_tree.h"
 #include "names.h"
 #include "purge_erasure.h"
 
@@ -313,12 +314,7 @@ static void change_partition(struct user_part *p, size_t partition, uint64_t cau
 
 static struct bytes owner_of(struct user_part *p, struct bytes root)
 {
-	const struct names names = names_of(p->backend->cfg, BYTES_NONE, true);
-	struct buffer owner = { 0 };
-
-	if (names_is_user_root(root))
-		(void)names_owner(&names, root, &owner);
-	return arena_adopt(&p->arena, &owner);
+	return names_is_user_root(root) ? mailbox_owner_in(&p->arena, root) : BYTES_LIT("");
 }
 
 static bool keeps_remains(const struct backend *b, const struct user_order *order)

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "holds.h"
 #include "intent_subject.h"
+#include "mailbox_tree.h"
 #include "store.h"
 
 struct gate_closure {
@@ -314,14 +315,11 @@ static struct gate_tree *find_tree(struct move_gate *g, struct bytes root)
 
 static struct gate_tree *add_tree(struct move_gate *g, struct bytes root)
 {
-	const struct names names = names_of(g->backend->cfg, BYTES_NONE, true);
 	struct gate_tree *t = must_calloc(1, sizeof(*t));
-	struct buffer user = { 0 };
 
 	t->root = bytes_to_str(root);
-	if (names_is_user_root(root) && names_owner(&names, root, &user))
-		t->user = bytes_to_str(buffer_bytes(&user));
-	buffer_fini(&user);
+	if (names_is_user_root(root) && !names_is_deleted(root, NULL, NULL))
+		t->user = mailbox_tree_user(root);
 	list_init(&t->closures);
 	list_init(&t->waiting);
 	list_push(&g->trees, &t->in_gate);

@@ -12,6 +12,7 @@
 #include "imap_event.h"
 #include "imap_flags.h"
 #include "log.h"
+#include "mailbox_tree.h"
 #include "mailbox_walk.h"
 #include "outbox_file.h"
 #include "scripts.h"
@@ -304,21 +305,17 @@ static struct bytes shared_mailbox_address(struct slice *s)
 static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t *inbox_r)
 {
 	struct names names = mail_names(&s->backend->mail, BYTES_NONE, false);
-	struct buffer text = { 0 };
 	struct mailbox inbox;
 	struct fault why;
 
 	*inbox_r = 0;
 	s->rights = ACL_ALL;
-	if (names_owner(&names, s->mailbox.name, &text)) {
-		struct mail_user owner;
+	s->owner = mailbox_owner_in(&s->arena, s->mailbox.name);
+	if (s->owner.n > 0) {
+		const struct mail_user owner = mail_absent_user(&s->backend->mail, s->owner);
 
-		s->owner = arena_copy(&s->arena, buffer_bytes(&text));
-		owner = mail_absent_user(&s->backend->mail, s->owner);
 		s->rights = mail_rights(&owner, s->mailbox.name, s->mailbox.acl);
-		buffer_clear(&text);
-		names_inbox(&names, s->owner, &text);
-		s->inbox = arena_copy(&s->arena, buffer_bytes(&text));
+		s->inbox = names_inbox_in(&s->arena, &names, s->owner);
 		if (store_view_mailbox(v, s->inbox, &inbox, &why) == STORE_OK)
 			*inbox_r = inbox.id;
 	} else {
@@ -327,7 +324,6 @@ static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t
 		s->address = shared_mailbox_address(s);
 		*inbox_r = s->id;
 	}
-	buffer_fini(&text);
 }
 
 /* Without a script that can run, the events are only removed. A missing one is not an error (section 2.3.1). */

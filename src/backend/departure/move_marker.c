@@ -8,6 +8,7 @@
 #include "account_records.h"
 #include "alloc.h"
 #include "intent_batch.h"
+#include "mailbox_tree.h"
 #include "option_words.h"
 #include "store.h"
 
@@ -104,19 +105,9 @@ bool move_marker_each(const struct backend *b, enum move_marker_kind kind, move_
 
 bool move_tree_is_absent(const struct backend *b, struct bytes root)
 {
-	struct view_names it;
-	struct bytes name;
-	struct fault why;
-	mailbox_id_t id;
-	struct store_view *v = backend_view(b, &why);
-	bool is_found = false;
+	struct store_view *v = backend_view(b, NULL);
+	const bool is_absent = mailbox_tree_find(v, root) == STORE_NO_MAILBOX;
 
-	if (v == NULL)
-		return false;
-	store_view_names(v, root, &it);
-	while (!is_found && view_names_next(&it, &name, &id))
-		is_found = names_is_in_tree(name, root);
-	view_names_end(&it);
 	store_view_close(&v);
-	return !is_found && it.result == STORE_OK;
+	return is_absent;
 }

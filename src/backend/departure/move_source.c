@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "log.h"
+#include "mailbox_tree.h"
 #include "move_gate.h"
 #include "move_marker.h"
 #include "move_partition.h"
@@ -52,20 +53,15 @@ void move_source_free(struct move_source **mp)
 
 static struct leaving *add_leaving(struct move_source *m, const struct user_job_line *line, size_t kept)
 {
-	const struct names names = names_of(m->backend->cfg, BYTES_NONE, true);
 	struct leaving *l = must_calloc(1, sizeof(*l));
-	struct buffer user = { 0 };
 
-	if (names_is_user_root(line->from))
-		(void)names_owner(&names, line->from, &user);
 	l->moves = m;
 	l->kept = kept;
 	l->departure.is_local = kept != PARTITION_NONE;
 	l->id = bytes_to_str(line->id);
 	l->root = bytes_to_str(line->from);
 	l->target = bytes_to_str(line->target);
-	l->user = bytes_to_str(buffer_bytes(&user));
-	buffer_fini(&user);
+	l->user = mailbox_tree_user(line->from);
 	(void)map_put(&m->all, line->id, l);
 	return l;
 }

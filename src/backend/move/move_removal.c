@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "inbox_audit.h"
 #include "log.h"
+#include "mailbox_tree.h"
 #include "move_marker.h"
 #include "move_source.h"
 #include "names.h"
@@ -199,21 +200,16 @@ static void end_removal(void *arg)
 static struct move_removal *new_removal(struct backend *b, struct bytes job, struct bytes root, size_t kept,
                                         user_part_fn *done, void *arg)
 {
-	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	struct move_removal *r = must_calloc(1, sizeof(*r));
-	struct buffer user = { 0 };
 
-	if (names_is_user_root(root))
-		(void)names_owner(&names, root, &user);
 	r->backend = b;
 	r->kept = kept;
 	r->messages_left = kept == PARTITION_NONE ? MAX_REMOVED_MESSAGES : 0;
 	r->job = bytes_to_str(job);
 	r->root = bytes_to_str(root);
-	r->user = bytes_to_str(buffer_bytes(&user));
+	r->user = mailbox_tree_user(root);
 	r->done = done;
 	r->arg = arg;
-	buffer_fini(&user);
 	return r;
 }
 

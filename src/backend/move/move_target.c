@@ -11,6 +11,7 @@
 #include "job_note.h"
 #include "location.h"
 #include "log.h"
+#include "mailbox_tree.h"
 #include "move_archive.h"
 #include "move_gate.h"
 #include "move_partition.h"
@@ -142,17 +143,8 @@ static bool is_in_place(const struct arriving *a)
 {
 	struct fault why;
 	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], &why);
-	struct bytes name, root = bytes_of(a->root);
-	struct view_names it;
-	mailbox_id_t id;
-	bool is_there = false;
+	const bool is_there = mailbox_tree_find(v, bytes_of(a->root)) == STORE_OK;
 
-	if (v == NULL)
-		return false;
-	store_view_names(v, root, &it);
-	while (!is_there && view_names_next(&it, &name, &id))
-		is_there = names_is_in_tree(name, root);
-	view_names_end(&it);
 	store_view_close(&v);
 	return is_there;
 }
@@ -397,19 +389,15 @@ static void start_attempt(void *arg)
 void move_target_start(struct backend *b, const struct user_job_line *job, uint64_t tenure, user_part_fn *done,
                        void *arg)
 {
-	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	struct arriving *a = must_calloc(1, sizeof(*a));
-	struct buffer user = { 0 };
 
-	if (names_is_user_root(job->from))
-		(void)names_owner(&names, job->from, &user);
 	a->backend = b;
 	a->tenure = tenure;
 	a->id = bytes_to_str(job->id);
 	a->marker_job = bytes_to_str(move_marker_job(job->id, job->options));
 	a->root = bytes_to_str(job->from);
 	a->source = bytes_to_str(job->source);
-	a->user = bytes_to_str(buffer_bytes(&user));
+	a->user = mailbox_tree_user(job->from);
 	a->done = done;
 	a->arg = arg;
 	a->partition = move_partition_of_target(b, job);
@@ -421,7 +409,6 @@ void move_target_start(struct backend *b, const struct user_job_line *job, uint6
 		                           .is_moved = job->is_moved };
 	if (bytes_starts(job->note, BYTES_LIT(JOB_NOTE_DAMAGED)))
 		(void)snprintf(a->damage, sizeof(a->damage), "%.*s", BYTES_FMT(job->note));
-	buffer_fini(&user);
 	loop_post(loop_current(), start_attempt, a);
 }
 

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "compose_field.h"
 #include "import.h"
+#include "mailbox_tree.h"
 #include "move_gate.h"
 #include "new_message.h"
 #include "own_address.h"
@@ -105,8 +106,6 @@ static bool read_warning_record(struct store_view *v, const struct mailbox *inbo
 /* False: MAILBOX does not count towards a quota whose user can be warned now. */
 static bool read_quota_state(struct backend *b, mailbox_id_t mailbox, struct arena *a, struct quota_state *s)
 {
-	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
-	struct buffer user = { 0 };
 	struct mailbox m, inbox;
 	struct fault why;
 	struct quota q;
@@ -114,15 +113,14 @@ static bool read_quota_state(struct backend *b, mailbox_id_t mailbox, struct are
 	const bool ok = v != NULL && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK &&
 	                !names_is_moving(m.name) && store_view_quota_of(v, m.name, &q, &why) == STORE_OK &&
 	                find_fuller_resource(&q, s) && names_is_user_root(q.root) &&
-	                names_owner(&names, q.root, &user) && !move_gate_has_moved(b, q.root) &&
+	                !names_is_deleted(q.root, NULL, NULL) && !move_gate_has_moved(b, q.root) &&
 	                store_view_mailbox(v, q.root, &inbox, &why) == STORE_OK && read_warning_record(v, &inbox, s);
 
 	if (ok) {
 		s->inbox = arena_copy(a, q.root);
-		s->user = arena_copy(a, buffer_bytes(&user));
+		s->user = mailbox_owner_in(a, q.root);
 	}
 	store_view_close(&v);
-	buffer_fini(&user);
 	return ok;
 }
 

@@ -4,6 +4,7 @@
 #include "account_history.h"
 #include "address.h"
 #include "clock.h"
+#include "mailbox_tree.h"
 #include "own_address.h"
 #include "registry.h"
 
@@ -82,22 +83,20 @@ static struct calendar_user *new_calendar_user(struct scheduler *s)
 
 void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t, struct bytes root)
 {
-	struct buffer name = { 0 };
 	struct calendar_user *owner;
 	struct registry_txn *txn;
 	struct account account;
 
 	*s = (struct scheduler){ .backend = b, .task = t, .arena = &t->arena, .root = root };
 	owner = new_calendar_user(s);
-	if (names_owner(&t->user.names, root, &name)) {
-		owner->name = arena_copy(s->arena, buffer_bytes(&name));
+	owner->name = mailbox_owner_in(s->arena, root);
+	if (owner->name.n > 0) {
 		txn = registry_read();
 		owner->address = own_address_main(b, txn, owner->name, s->arena);
 		s->is_room = account_by_name(txn, b->cfg, owner->name, &account) && account_is_room(&account);
 		s->is_closed = s->is_room && registry_flag(account.record, "disabled");
 		registry_end(&txn);
 	}
-	buffer_fini(&name);
 	s->itip = (struct itip_context){ .arena = s->arena,
 		                         .ical = ical_context_new(BYTES_NONE, s->arena),
 		                         .owner = { cached_relation, owner },

@@ -3,6 +3,7 @@
 #include "address_books.h"
 #include "contacts_private.h"
 #include "folder_tree.h"
+#include "mailbox_tree.h"
 #include "share_with.h"
 #include "utf8.h"
 
@@ -22,12 +23,9 @@ const struct share_right address_book_share_rights[] = {
 static struct share_scope scope_of_book(struct call *c, acl_rights_t own_rights)
 {
 	struct names *owner = arena_alloc(&c->task.arena, sizeof(*owner));
-	struct buffer user = { 0 };
 
 	*owner = mail_names(c->task.user.server, BYTES_NONE, false);
-	if (names_owner(owner, c->root, &user))
-		owner->user = arena_copy(&c->task.arena, buffer_bytes(&user));
-	buffer_fini(&user);
+	owner->user = mailbox_owner_in(&c->task.arena, c->root);
 	return (struct share_scope){ address_book_share_rights, "address book", owner, own_rights, &c->task.arena };
 }
 

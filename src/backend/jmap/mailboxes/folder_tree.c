@@ -7,6 +7,7 @@
 #include "arena_grow.h"
 #include "folder_label.h"
 #include "mail_metadata.h"
+#include "mailbox_tree.h"
 
 #define INBOX_LABEL "Inbox"
 #define MAX_PLACEHOLDERS 20000 /* one mailbox can need over 200 */
@@ -244,7 +245,6 @@ static void free_tree_folders(struct folder_tree *t)
 bool folder_tree_load(struct call *c, struct folder_tree *t)
 {
 	struct mail_error e = { .code = MAIL_FAULT };
-	struct buffer owner = { 0 };
 	struct tree_loader l;
 	bool ok;
 
@@ -252,9 +252,7 @@ bool folder_tree_load(struct call *c, struct folder_tree *t)
 	*t = (struct folder_tree){ .scratch = t->scratch,
 		                   .root = c->root,
 		                   .owner = mail_names(c->task.user.server, BYTES_NONE, false) };
-	if (names_owner(&t->owner, c->root, &owner))
-		t->owner.user = arena_copy(&t->arena, buffer_bytes(&owner));
-	buffer_fini(&owner);
+	t->owner.user = mailbox_owner_in(&t->arena, c->root);
 	if (!open_tree_loader(c, t, &l))
 		return false;
 	if (t->owner.user.n > 0)

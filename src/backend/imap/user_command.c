@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "account_history.h"
 #include "alloc.h"
 #include "answer.h"
 #include "inbox_audit.h"
@@ -219,7 +220,7 @@ static const char *other_home(struct backend *b, struct bytes inbox, struct aren
 {
 	struct registry_txn *t = registry_read();
 	struct account owner;
-	const bool is_elsewhere = account_of_inbox(t, b, inbox, &owner) && owner.server[0] != '\0' &&
+	const bool is_elsewhere = history_holder(t, b->cfg, inbox, &owner) && owner.server[0] != '\0' &&
 	                          !bytes_equal_nocase_str(bytes_of(owner.server), b->server);
 	const char *home = is_elsewhere ? arena_str(a, bytes_of(owner.server)) : NULL;
 

@@ -1,6 +1,7 @@
 /* CREATE (RFC 3501 section 6.3.3; RFC 6154 section 3). */
 #include <string.h>
 
+#include "account_history.h"
 #include "answer.h"
 #include "dispatch.h"
 #include "inbox_audit.h"
@@ -34,8 +35,7 @@ static bool has_account_arrived(const struct mail_user *u, struct bytes inbox)
 	struct registry_txn *t = registry_read();
 	struct account account;
 	const bool has = !accounts_are_kept(t) ||
-	                 (account_of_inbox(t, (const struct backend *)u->server, inbox, &account) &&
-	                  account.state != ACCOUNT_EMPTY);
+	                 (history_holder(t, u->server->cfg, inbox, &account) && account.state != ACCOUNT_EMPTY);
 
 	registry_end(&t);
 	return has;

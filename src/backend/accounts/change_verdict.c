@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "account_history.h"
 #include "account_stamp.h"
 #include "inbox_audit.h"
 #include "parcel.h"
@@ -54,7 +55,7 @@ static bool has_newer_inbox(const struct judge *j, size_t partition)
 		       (owner.created_us > c->number || (owner.state != ACCOUNT_DELETED && c->account[0] != '\0'));
 	/* An account becomes active when its home reports the INBOX. */
 	return !is_replay(j, partition) && !j->verdict->has_job &&
-	       account_of_inbox(j->t, j->backend, inbox.name, &owner) && strcmp(owner.id, c->account) != 0 &&
+	       history_holder(j->t, j->backend->cfg, inbox.name, &owner) && strcmp(owner.id, c->account) != 0 &&
 	       owner.state == ACCOUNT_ACTIVE && is_this_server(j->backend, owner.server);
 }
 
@@ -90,7 +91,7 @@ static bool is_revived(const struct judge *j, size_t partition)
 	    account.state == ACCOUNT_DELETED ||
 	    (has_mailbox(j, partition, root) && !is_this_server(j->backend, account.server)))
 		return false;
-	return (account_of_inbox(j->t, j->backend, root, &owner) && strcmp(owner.id, account.id) == 0) ||
+	return (history_holder(j->t, j->backend->cfg, root, &owner) && strcmp(owner.id, account.id) == 0) ||
 	       is_renamed_later(j);
 }
 

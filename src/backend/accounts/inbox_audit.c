@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "account_history.h"
 #include "account_stamp.h"
 #include "change_survey.h"
 #include "drained.h"
@@ -19,17 +20,6 @@ struct inbox_copies {
 	mailbox_id_t ids[PARTITIONS_MAX];
 	struct account_stamp stamps[PARTITIONS_MAX];
 };
-
-bool account_of_inbox(struct registry_txn *t, const struct backend *b, struct bytes inbox, struct account *account_r)
-{
-	const struct names names = names_of(b->cfg, BYTES_NONE, true);
-	struct buffer user = { 0 };
-	const bool found = names_owner(&names, inbox, &user) &&
-	                   account_by_name(t, b->cfg, buffer_bytes(&user), account_r);
-
-	buffer_fini(&user);
-	return found;
-}
 
 static void add_copy(struct inbox_audit *a, const struct inbox_copies *c, size_t partition, const char *account,
                      const char *reason)
@@ -81,7 +71,7 @@ static bool was_replaced(const struct backend *b, struct registry_txn *t, struct
 {
 	struct account owner;
 
-	return registry_is_current() && account_of_inbox(t, b, root, &owner) && strcmp(owner.id, stamp->id) == 0 &&
+	return registry_is_current() && history_holder(t, b->cfg, root, &owner) && strcmp(owner.id, stamp->id) == 0 &&
 	       !account_is_missing(t, &owner);
 }
 
@@ -90,8 +80,8 @@ static bool was_replaced_unstamped(const struct backend *b, struct registry_txn 
                                    struct account *owner_r)
 {
 	return server_forgotten_before(t, bytes_of(b->server)) > 0 && registry_is_current() &&
-	       account_of_inbox(t, b, root, owner_r) && owner_r->state == ACCOUNT_ACTIVE && owner_r->generation > 1 &&
-	       !is_this_server(b, owner_r->server) && !account_is_missing(t, owner_r);
+	       history_holder(t, b->cfg, root, owner_r) && owner_r->state == ACCOUNT_ACTIVE &&
+	       owner_r->generation > 1 && !is_this_server(b, owner_r->server) && !account_is_missing(t, owner_r);
 }
 
 static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct inbox_copies *c)
@@ -111,7 +101,7 @@ static void audit_copies(struct inbox_audit *a, struct registry_txn *t, struct i
 			c->partitions &= ~(1u << i);
 		}
 	}
-	if (__builtin_popcount(c->partitions) < 2 || !account_of_inbox(t, b, c->root, &owner) ||
+	if (__builtin_popcount(c->partitions) < 2 || !history_holder(t, b->cfg, c->root, &owner) ||
 	    !is_this_server(b, owner.server) || (newest = newest_partition(b, c, &owner)) == PARTITION_NONE)
 		return;
 	for (size_t i = 0; i < b->stores->count; i++) {

@@ -30,7 +30,4 @@ bool inbox_audit_confirm(const struct inbox_audit *a, const struct old_copy *cop
 /* Add the trees that an audit may find, before the changes are applied. */
 void inbox_audit_hold_suspects(struct backend *b, struct held_trees *holds);
 
-/* The account that now has the name of the owner of INBOX. Any thread. */
-bool account_of_inbox(struct registry_txn *t, const struct backend *b, struct bytes inbox, struct account *account_r);
-
 #endif

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_history.h"
 #include "alloc.h"
 #include "inbox_audit.h"
 #include "log.h"
@@ -157,7 +158,7 @@ static enum user_part_result quarantine_copy(struct task *t, const struct move_r
 	struct account owner;
 	size_t omissions = 0;
 
-	if (r->user[0] != '\0' && account_of_inbox(txn, r->backend, order.from_root, &owner))
+	if (r->user[0] != '\0' && history_holder(txn, r->backend->cfg, order.from_root, &owner))
 		memcpy(id, owner.id, ACCOUNT_ID_LENGTH);
 	registry_end(&txn);
 	return user_part_run(t, &order, &omissions);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "account.h"
+#include "account_history.h"
 #include "arena_grow.h"
 #include "fe_dav_request.h"
 #include "http_message.h"
@@ -11,7 +12,6 @@
 /* Empty for a tree without an account. */
 static const char *account_id_of_tree(struct fe_dav_request *r, struct bytes mailbox)
 {
-	struct buffer owner = { 0 };
 	struct registry_txn *t;
 	struct account account;
 	const char *id = "";
@@ -19,11 +19,9 @@ static const char *account_id_of_tree(struct fe_dav_request *r, struct bytes mai
 	if (names_is_owner(&r->names, mailbox, r->names.user))
 		return r->user.id;
 	t = registry_read();
-	if (names_owner(&r->names, mailbox, &owner) &&
-	    account_by_name(t, r->fe->config, buffer_bytes(&owner), &account))
+	if (history_holder(t, r->fe->config, mailbox, &account))
 		id = arena_str(&r->arena, bytes_of(account.id));
 	registry_end(&t);
-	buffer_fini(&owner);
 	return id;
 }
 

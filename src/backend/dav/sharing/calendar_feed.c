@@ -2,6 +2,7 @@
 #include <openssl/crypto.h>
 
 #include "account.h"
+#include "account_history.h"
 #include "dav_handlers.h"
 #include "dav_records.h"
 #include "registry.h"
@@ -18,15 +19,12 @@ static bool make_feed_path(struct mail_task *t, const struct collection *c, stru
                            struct mail_error *e)
 {
 	struct registry_txn *txn = registry_read();
-	struct buffer owner = { 0 };
 	struct account account;
-	const bool is_found = names_owner(&t->user.names, c->mailbox.name, &owner) &&
-	                      account_by_name(txn, t->user.server->cfg, buffer_bytes(&owner), &account);
+	const bool is_found = history_holder(txn, t->user.server->cfg, c->mailbox.name, &account);
 
 	if (is_found)
 		*path_r = bytes_of(arena_printf(&t->arena, DAV_FEEDS "%s/%.*s.ics", account.id, BYTES_FMT(secret)));
 	registry_end(&txn);
-	buffer_fini(&owner);
 	return is_found || mail_fail(e, MAIL_UNAVAILABLE, "this server has not received the owner's account yet");
 }
 

@@ -136,6 +136,11 @@ bool call_fail_with(struct call *c, const struct mail_error *e)
 	}
 }
 
+bool call_fail_with_fault(struct call *c, const struct fault *why)
+{
+	return call_fail_with(c, &(struct mail_error){ .code = MAIL_FAULT, .why = *why });
+}
+
 struct store_view *call_view(struct call *c)
 {
 	struct mail_error e = { .code = MAIL_FAULT };

@@ -83,6 +83,8 @@ bool call_respond_text(struct call *c, const char *name, struct bytes arguments)
 bool call_fail(struct call *c, const char *type, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* For an error of the mail layer. After NOT_MASTER and the like, the call is sent again instead. */
 bool call_fail_with(struct call *c, const struct mail_error *e);
+/* The same for a fault of the store. */
+bool call_fail_with_fault(struct call *c, const struct fault *why);
 bool call_has_failed(const struct call *c);
 /* A new error object. A long description is truncated. */
 json_t *call_new_error(const char *type, const char *format, va_list args) __attribute__((format(printf, 2, 0)));

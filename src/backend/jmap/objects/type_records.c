@@ -16,10 +16,8 @@ bool type_find_root(struct call *c, struct store_view *v, struct mailbox *m_r)
 	const enum store_result result = store_view_mailbox(v, c->root, m_r, &why);
 
 	if (result == STORE_FAILED)
-		(void)mail_fail_with(&e, &why);
-	else if (mail_store_succeeded(result, &e))
-		return true;
-	return call_fail_with(c, &e);
+		return call_fail_with_fault(c, &why);
+	return mail_store_succeeded(result, &e) || call_fail_with(c, &e);
 }
 
 static bool read_records(struct store_view *v, mailbox_id_t inbox, struct bytes user, json_t *to, struct mail_error *e)

@@ -7,10 +7,7 @@
 
 enum blob_result jmap_body_fail(struct call *c, const struct fault *why)
 {
-	struct mail_error e;
-
-	(void)mail_fail_with(&e, why);
-	(void)call_fail_with(c, &e);
+	(void)call_fail_with_fault(c, why);
 	return BLOB_FAILED;
 }
 

@@ -19,14 +19,6 @@
 #define MAX_WAITING_SUBMISSIONS 200
 #define MAX_WAITING_SUBMISSION_BYTES (256u << 20) /* the message that passes it is accepted */
 
-static bool fail_reading_submissions(struct call *c, const struct fault *why)
-{
-	struct mail_error e;
-
-	(void)mail_fail_with(&e, why);
-	return call_fail_with(c, &e);
-}
-
 bool submissions_of_account(struct call *c, struct arena *a, struct submissions *all_r)
 {
 	struct store_view *v = call_view(c);
@@ -41,7 +33,7 @@ bool submissions_of_account(struct call *c, struct arena *a, struct submissions 
 	result = hidden_mailbox_find(v, c->root, HIDDEN_SUBMISSIONS, &m, &why);
 	ok = result == STORE_NO_MAILBOX || (result == STORE_OK && submissions_read(v, &m, a, all_r, &why));
 	store_view_close(&v);
-	return ok || fail_reading_submissions(c, &why);
+	return ok || call_fail_with_fault(c, &why);
 }
 
 static bool check_submission_size(struct call *c, uint64_t size)
@@ -124,7 +116,7 @@ static bool prepare_submission_mailbox(struct call *c, struct mailbox *m_r)
 		return false;
 	ok = store_view_mailbox_by_id(v, id, m_r, &why) == STORE_OK;
 	store_view_close(&v);
-	return ok || fail_reading_submissions(c, &why);
+	return ok || call_fail_with_fault(c, &why);
 }
 
 static void log_new_submission(struct call *c, const struct new_submission *s)

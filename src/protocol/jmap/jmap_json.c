@@ -71,6 +71,22 @@ json_t *jmap_string(struct bytes text)
 	return string;
 }
 
+json_t *jmap_adopt_string(struct buffer *text)
+{
+	json_t *string = jmap_string(buffer_bytes(text));
+
+	buffer_fini(text);
+	return string;
+}
+
+json_t *jmap_null_if_empty(json_t *value)
+{
+	if (json_object_size(value) + json_array_size(value) > 0)
+		return value;
+	json_decref(value);
+	return json_null();
+}
+
 bool jmap_is_null(const json_t *value)
 {
 	return value == NULL || json_is_null(value);

@@ -15,6 +15,10 @@ void jmap_json_write(struct buffer *to, const json_t *value);
 struct bytes jmap_bytes(const json_t *value);
 /* A new string. Bytes that are not UTF-8 become U+FFFD. */
 json_t *jmap_string(struct bytes text);
+/* The same for the content of TEXT, which is then freed and empty. */
+json_t *jmap_adopt_string(struct buffer *text);
+/* Takes an object or an array, and returns it, or null if it is empty. */
+json_t *jmap_null_if_empty(json_t *value);
 /* Whether VALUE is NULL or null. */
 bool jmap_is_null(const json_t *value);
 /* Whether LIST is an array that has only strings. */

@@ -137,9 +137,8 @@ static bool embed_medium_data(struct call *c, json_t *medium, struct bytes data)
 		                            is_photo ? "a photo must be an image" : "a blob needs a mediaType");
 	buffer_addf(&uri, "data:%.*s;base64,", BYTES_FMT(type));
 	base64_encode(&uri, data);
-	(void)json_object_set_new(medium, "uri", jmap_string(buffer_bytes(&uri)));
+	(void)json_object_set_new(medium, "uri", jmap_adopt_string(&uri));
 	(void)json_object_set_new(medium, "mediaType", jmap_string(type));
-	buffer_fini(&uri);
 	return true;
 }
 

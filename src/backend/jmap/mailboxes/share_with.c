@@ -65,10 +65,7 @@ json_t *share_with_json(const struct share_scope *t, struct bytes acl)
 			                                                          jmap_get_member(sharees, id))));
 	}
 	registry_end(&txn);
-	if (json_object_size(sharees) > 0)
-		return sharees;
-	json_decref(sharees);
-	return json_null();
+	return jmap_null_if_empty(sharees);
 }
 
 /* ---- planning ---- */

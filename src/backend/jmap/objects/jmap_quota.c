@@ -27,14 +27,11 @@ static json_t *quota_amount(uint64_t count, uint64_t unit)
 static json_t *quota_root_name(const struct call *c, struct bytes root)
 {
 	struct buffer external = { 0 }, text = { 0 };
-	json_t *name;
 
 	names_to_external(&c->task.user.names, root, &external);
 	names_mutf7_to_utf8(buffer_bytes(&external), &text);
-	name = jmap_string(buffer_bytes(&text));
 	buffer_fini(&external);
-	buffer_fini(&text);
-	return name;
+	return jmap_adopt_string(&text);
 }
 
 static json_t *quota_object(const struct call *c, const struct quota *q, const struct quota_kind *kind)

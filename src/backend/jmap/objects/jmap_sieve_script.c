@@ -20,13 +20,10 @@ static json_t *sieve_id_text(uint64_t id)
 static json_t *sieve_blob_id(struct bytes digest)
 {
 	struct buffer text = { 0 };
-	json_t *id;
 
 	buffer_add_u8(&text, BLOB_OF_SCRIPT);
 	buffer_add_hex(&text, digest);
-	id = jmap_string(buffer_bytes(&text));
-	buffer_fini(&text);
-	return id;
+	return jmap_adopt_string(&text);
 }
 
 static bool read_sieve_scripts(struct call *c, struct store_view *v, mailbox_id_t inbox, json_t *scripts)

@@ -30,8 +30,7 @@ static json_t *advance_subscription(struct call *c, const json_t *subscription, 
 	push_state_read(bytes_of(known), &digests);
 	change = push_state_advance(&digests, accounts, types);
 	push_state_write(buffer_bytes(&digests), &text);
-	result = json_pack("{s:o*,s:o}", "change", change, "known", jmap_string(buffer_bytes(&text)));
-	buffer_fini(&text);
+	result = json_pack("{s:o*,s:o}", "change", change, "known", jmap_adopt_string(&text));
 	buffer_fini(&digests);
 	free(types);
 	return call_keep(c, result);

@@ -56,12 +56,11 @@ static json_t *mdn_subject(struct bytes header, struct arena *a)
 {
 	const struct bytes body = mime_field(header, "Subject");
 	struct buffer text = { 0 };
-	json_t *subject;
 
+	if (body.p == NULL)
+		return json_null();
 	charset_decode_header(mime_unfold(body, a), &text);
-	subject = body.p != NULL ? jmap_string(buffer_bytes(&text)) : json_null();
-	buffer_fini(&text);
-	return subject;
+	return jmap_adopt_string(&text);
 }
 
 /* "action-mode/sending-mode; type", perhaps with modifiers. NULL: it is malformed. */
@@ -97,8 +96,7 @@ static json_t *parse_disposition(struct bytes body, struct arena *a)
 /* Set KEY of OBJECT to the list or object VALUE, which is given, or to null if that is empty. */
 static void set_unless_empty(json_t *object, const char *key, json_t *value)
 {
-	(void)json_object_set(object, key, json_array_size(value) + json_object_size(value) > 0 ? value : json_null());
-	json_decref(value);
+	(void)json_object_set_new(object, key, jmap_null_if_empty(value));
 }
 
 static void add_mdn_report(json_t *mdn, struct bytes report, struct arena *a)

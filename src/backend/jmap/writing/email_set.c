@@ -171,10 +171,7 @@ static json_t *unexpected_properties(const struct ledger *l, const struct email_
 		if (json_equal(value, json_object_get(e->expected, name)))
 			json_object_del(now, name);
 	}
-	if (json_object_size(now) > 0)
-		return now;
-	json_decref(now);
-	return json_null();
+	return jmap_null_if_empty(now);
 }
 
 static void report_email_edit(struct email_setting *x, const struct email_edit *e, bool is_update)

@@ -65,8 +65,7 @@ static void write_key_member(json_t *object, const char *name, const uint8_t *ke
 	struct buffer text = { 0 };
 
 	base64url_encode(&text, bytes_make(key, size));
-	(void)json_object_set_new(object, name, jmap_string(buffer_bytes(&text)));
-	buffer_fini(&text);
+	(void)json_object_set_new(object, name, jmap_adopt_string(&text));
 }
 
 static bool read_key_member(const json_t *object, const char *name, uint8_t *key_r, size_t size)

@@ -9,6 +9,7 @@
 #include "mime.h"
 #include "principal_methods.h"
 #include "registry.h"
+#include "type_private.h"
 
 /* Each condition is tested against each user of the domain. */
 #define MAX_PRINCIPAL_CONDITIONS 16
@@ -210,11 +211,7 @@ bool principal_query(struct call *c)
 	size_t anchor = 0;
 	json_t *ids;
 
-	if (!call_allow_arguments(c, JMAP_QUERY_ARGUMENTS " " JMAP_OWNED_ACCOUNTS))
-		return false;
-	if (!jmap_query_read(c->head.arguments, &s.q, &e))
-		return call_fail(c, e.type, "%s", e.text);
-	if (!search_principals(&s))
+	if (!type_read_query(c, JMAP_OWNED_ACCOUNTS, &s.q) || !search_principals(&s))
 		return false;
 	while (anchor < s.count && !bytes_equal(s.matches[anchor].id, s.q.anchor))
 		anchor++;
@@ -231,11 +228,7 @@ bool principal_query_changes(struct call *c)
 	struct principal_search s = { .call = c };
 	struct jmap_query_error e;
 
-	if (!call_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS " " JMAP_OWNED_ACCOUNTS))
-		return false;
-	if (!jmap_query_read_changes(c->head.arguments, &s.q, &e))
-		return call_fail(c, e.type, "%s", e.text);
-	if (!search_principals(&s))
+	if (!type_read_query_changes(c, JMAP_OWNED_ACCOUNTS, &s.q) || !search_principals(&s))
 		return false;
 	if (!bytes_equal(s.q.since, jmap_bytes(s.state)))
 		return call_fail(c, "cannotCalculateChanges", "principals have no history");

@@ -2,6 +2,7 @@
 #ifndef ROOST_BACKEND_JMAP_OBJECTS_TYPE_PRIVATE_H
 #define ROOST_BACKEND_JMAP_OBJECTS_TYPE_PRIVATE_H
 
+#include "jmap_query.h"
 #include "jmap_type.h"
 
 /* The most bytes of a client's text that a description repeats. */
@@ -21,6 +22,9 @@ bool type_has_refusals(const json_t *response);
 json_t *type_index(struct call *c, json_t *all);
 /* call_allow_arguments() with the STANDARD names and the FURTHER ones, which may be NULL. */
 bool type_allow_arguments(struct call *c, const char *standard, const char *further);
+/* Check and read the arguments of a /query or a /queryChanges, which may have the FURTHER ones too. */
+bool type_read_query(struct call *c, const char *further, struct jmap_query *q_r);
+bool type_read_query_changes(struct call *c, const char *further, struct jmap_query *q_r);
 /* Look up the account's INBOX in V. False: the call has failed. */
 bool type_find_root(struct call *c, struct store_view *v, struct mailbox *m_r);
 /* For check_condition: CONDITION may have the STRINGS and the BOOLEANS, whose names are separated by spaces. */

@@ -31,6 +31,22 @@ static bool fail_listed_query(struct call *c, const struct jmap_query_error *e)
 	return call_fail(c, e->type, "%s", e->text);
 }
 
+bool type_read_query(struct call *c, const char *further, struct jmap_query *q_r)
+{
+	struct jmap_query_error e;
+
+	return type_allow_arguments(c, JMAP_QUERY_ARGUMENTS, further) &&
+	       (jmap_query_read(c->head.arguments, q_r, &e) || fail_listed_query(c, &e));
+}
+
+bool type_read_query_changes(struct call *c, const char *further, struct jmap_query *q_r)
+{
+	struct jmap_query_error e;
+
+	return type_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS, further) &&
+	       (jmap_query_read_changes(c->head.arguments, q_r, &e) || fail_listed_query(c, &e));
+}
+
 bool type_check_condition(struct call *c, json_t *condition, const char *strings, const char *booleans)
 {
 	for (void *it = json_object_iter(condition); it != NULL; it = json_object_iter_next(condition, it)) {
@@ -206,10 +222,8 @@ bool jmap_query(struct call *c)
 	struct jmap_window w;
 	json_t *ids;
 
-	if (!type_allow_arguments(c, JMAP_QUERY_ARGUMENTS, type->query_arguments))
+	if (!type_read_query(c, type->query_arguments, &x.q))
 		return false;
-	if (!jmap_query_read(c->head.arguments, &x.q, &e))
-		return fail_listed_query(c, &e);
 	if (!begin_listed_query(&x) || !run_listed_query(&x))
 		return false;
 	if (!jmap_query_window(&x.q, json_array_size(x.result), index_of_listed_anchor(&x), &w, &e))
@@ -282,14 +296,11 @@ bool jmap_query_changes(struct call *c)
 	const struct jmap_type *type = c->handler->type;
 	struct listed_query x = { .call = c, .type = type };
 	struct ledger_changes changes;
-	struct jmap_query_error e;
 	const struct ledger *l;
 	json_t *moved;
 
-	if (!type_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS, type->query_arguments))
+	if (!type_read_query_changes(c, type->query_arguments, &x.q))
 		return false;
-	if (!jmap_query_read_changes(c->head.arguments, &x.q, &e))
-		return fail_listed_query(c, &e);
 	if (!begin_listed_query(&x) || (l = jmap_ledger(c)) == NULL)
 		return false;
 	if (!ledger_changes(l, type->name, x.q.since, JMAP_MAX_QUERY_IDS, &c->task.arena, &changes))

@@ -1,5 +1,6 @@
 /* email_query.c - Email/query (RFC 8621 section 4.4). Its queryState is the state of all emails. */
 #include "email_search.h"
+#include "type_private.h"
 
 struct query_page {
 	const struct email_search *search;
@@ -62,11 +63,6 @@ static bool run_query_pass(struct email_search *s)
 bool jmap_email_query(struct call *c)
 {
 	struct email_search s = { .call = c };
-	struct jmap_query_error e;
 
-	if (!call_allow_arguments(c, JMAP_QUERY_ARGUMENTS " collapseThreads"))
-		return false;
-	if (!jmap_query_read(c->head.arguments, &s.query, &e))
-		return call_fail(c, e.type, "%s", e.text);
-	return email_search_run(&s, run_query_pass);
+	return type_read_query(c, "collapseThreads", &s.query) && email_search_run(&s, run_query_pass);
 }

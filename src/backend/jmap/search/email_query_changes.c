@@ -3,6 +3,7 @@
  * Old results are not stored. Each email whose place may have changed is *affected*: it is reported as removed unless
  * it is new, and as added if it is among the results now. The results are only listed as far as the last of those. */
 #include "email_search.h"
+#include "type_private.h"
 
 #include <stdlib.h>
 
@@ -163,11 +164,6 @@ static bool run_diff_pass(struct email_search *s)
 bool jmap_email_query_changes(struct call *c)
 {
 	struct email_search s = { .call = c };
-	struct jmap_query_error e;
 
-	if (!call_allow_arguments(c, JMAP_QUERY_CHANGES_ARGUMENTS " collapseThreads"))
-		return false;
-	if (!jmap_query_read_changes(c->head.arguments, &s.query, &e))
-		return call_fail(c, e.type, "%s", e.text);
-	return email_search_run(&s, run_diff_pass);
+	return type_read_query_changes(c, "collapseThreads", &s.query) && email_search_run(&s, run_diff_pass);
 }

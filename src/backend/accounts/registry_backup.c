@@ -104,6 +104,17 @@ static bool is_newer(struct registry_txn *t, const struct registry_line *line)
 	return line->version > known.version;
 }
 
+/* Offers LINE with RECORD as its value, and releases RECORD. */
+static void add_edited_record(struct offering *o, struct registry_line line, json_t *record)
+{
+	char *text = json_dumps(record, JSON_COMPACT);
+
+	line.value = bytes_of(text);
+	registry_batch_add(&o->lines, &line);
+	free(text);
+	json_decref(record);
+}
+
 /* Add the account that has the newer of STORED's and the registry's record, with `held`. Its version rises only by
  * one, so that a copy which has survived elsewhere still wins. */
 static void add_held_account(struct offering *o, struct registry_txn *t, const struct registry_line *stored)
@@ -112,33 +123,23 @@ static void add_held_account(struct offering *o, struct registry_txn *t, const s
 	struct registry_line line = *stored;
 	json_t *record = is_stored ? json_loadb((const char *)line.value.p, line.value.n, 0, NULL)
 	                           : json_deep_copy(registry_peek(t, "", line.key));
-	char *text;
 
 	if (record == NULL)
 		return;
 	registry_set_flag(record, "held", true);
-	text = json_dumps(record, JSON_COMPACT);
 	line.version = (is_stored ? line.version : registry_version(t, "", line.key)) + 1;
-	line.value = bytes_of(text);
-	registry_batch_add(&o->lines, &line);
+	add_edited_record(o, line, record);
 	o->held++;
-	free(text);
-	json_decref(record);
 }
 
 /* The token may have been revoked after the backup. Its version rises as a held account's does. */
 static void add_expired_token(struct offering *o, struct registry_line line)
 {
 	json_t *record = json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
-	char *text;
 
 	registry_set_number(record, "expires", registry_number(record, "created"));
-	text = json_dumps(record, JSON_COMPACT);
 	line.version++;
-	line.value = bytes_of(text);
-	registry_batch_add(&o->lines, &line);
-	free(text);
-	json_decref(record);
+	add_edited_record(o, line, record);
 }
 
 /* Whether LINE is an account whose login only the backup has. */
@@ -176,15 +177,10 @@ static void add_pending_adoption(struct offering *o, struct registry_txn *t)
 {
 	struct registry_line line = { .key = BYTES_LIT(ADOPTION_KEY) };
 	json_t *record = json_object();
-	char *text;
 
 	adoption_set_pending(record, (uint64_t)clock_wall_s());
-	text = json_dumps(record, JSON_COMPACT);
 	line.version = registry_version(t, "", line.key) + 1;
-	line.value = bytes_of(text);
-	registry_batch_add(&o->lines, &line);
-	free(text);
-	json_decref(record);
+	add_edited_record(o, line, record);
 }
 
 /* Accounts precede logins in a bucket, so an account is held before its login is known. Returns the records read. */

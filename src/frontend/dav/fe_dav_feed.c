@@ -7,6 +7,7 @@
 #include "account_login.h"
 #include "fe_dav.h"
 #include "fe_dav_request.h"
+#include "fe_web.h"
 
 struct feed_address {
 	struct bytes account_id, secret;
@@ -90,12 +91,6 @@ static void begin_feed_request(struct frontend *fe, struct http_exchange *x)
 
 void fe_dav_serve_feed(struct frontend *fe, struct http_exchange *x)
 {
-	if (!fe_dav_check_offered(fe, x, true))
-		return;
-	if (bytes_has_word(BYTES_LIT("GET HEAD"), http_request_of(x)->method)) {
+	if (fe_dav_check_offered(fe, x, true) && fe_web_require_get(x, "A feed can only be read."))
 		begin_feed_request(fe, x);
-		return;
-	}
-	http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
-	http_respond_problem(x, 405, "A feed can only be read.");
 }

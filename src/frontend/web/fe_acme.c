@@ -106,10 +106,9 @@ void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x)
 	const char *dir = config_string(fe->config, "acme_challenge_dir");
 	struct challenge *c;
 
-	if (!bytes_equal_str(r->method, "GET") && !bytes_equal_str(r->method, "HEAD")) {
-		http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
-		http_respond_problem(x, 405, "Use GET here.");
-	} else if (!is_token(token)) {
+	if (!fe_web_require_get(x, "Use GET here."))
+		return;
+	if (!is_token(token)) {
 		http_respond_problem(x, 404, "There is no such challenge.");
 	} else if (dir == NULL) {
 		redirect_to_next_peer(fe->config, x);

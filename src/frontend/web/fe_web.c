@@ -189,3 +189,12 @@ void fe_web_begin(struct frontend *fe)
 	fe->https_port = listening_port(fe, "https_listen");
 	fe_mx_begin(fe);
 }
+
+bool fe_web_require_get(struct http_exchange *x, const char *detail)
+{
+	if (bytes_has_word(BYTES_LIT("GET HEAD"), http_request_of(x)->method))
+		return true;
+	http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
+	http_respond_problem(x, 405, "%s", detail);
+	return false;
+}

@@ -43,4 +43,7 @@ void fe_web_serve_apple_profile(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_autodiscover(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_autodiscover_json(struct frontend *fe, struct http_exchange *x);
 
+/* Returns whether the method is GET or HEAD. Otherwise it responds with status 405 and DETAIL. */
+bool fe_web_require_get(struct http_exchange *x, const char *detail);
+
 #endif

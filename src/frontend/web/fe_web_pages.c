@@ -31,17 +31,13 @@ static bool has_current_copy(struct http_exchange *x, const struct embedded_file
 static void serve_web_file(struct http_exchange *x, struct bytes name)
 {
 	const struct embedded_file *file = embedded_find(web_files, name);
-	const struct bytes method = http_request_of(x)->method;
 
 	if (file == NULL) {
 		http_respond_problem(x, 404, "There is nothing at this path.");
 		return;
 	}
-	if (!bytes_equal_str(method, "GET") && !bytes_equal_str(method, "HEAD")) {
-		http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
-		http_respond_problem(x, 405, "A page can only be read.");
+	if (!fe_web_require_get(x, "A page can only be read."))
 		return;
-	}
 	http_add_field(x, "ETag", bytes_of(file->etag));
 	http_add_field(x, "Cache-Control", BYTES_LIT("no-cache"));
 	http_add_field(x, "Content-Security-Policy", BYTES_LIT(PAGE_POLICY));

@@ -14,11 +14,8 @@ void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
 	struct registry_txn *t;
 	bool is_known;
 
-	if (!bytes_equal_str(r->method, "GET") && !bytes_equal_str(r->method, "HEAD")) {
-		http_add_field(x, "Allow", BYTES_LIT("GET, HEAD"));
-		http_respond_problem(x, 405, "Use GET here.");
+	if (!fe_web_require_get(x, "Use GET here."))
 		return;
-	}
 	if (site.name.n == 0 || public_host_is_address(site.name) ||
 	    !bytes_starts_nocase(r->host, BYTES_LIT("mta-sts."))) {
 		http_respond_problem(x, 404, "A site with a public_name has its policy at mta-sts.DOMAIN.");

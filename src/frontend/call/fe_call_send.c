@@ -171,10 +171,9 @@ static void write_call(void *arg, struct conn *c)
 	s->is_sent = true;
 	buffer_add_str(&text, OWN_LINK_TAG " ");
 	call_write_command(&text, &head, s->call.data.n);
-	conn_write(c, buffer_bytes(&text));
+	conn_write_buffer(c, &text);
 	conn_write(c, s->call.data);
 	conn_write(c, BYTES_LIT("\r\n"));
-	buffer_fini(&text);
 }
 
 /* The outcome of a change must reach the client in any case. */

@@ -102,8 +102,6 @@ void fe_imap_enable_all(struct fe_imap *s);
 /* fe_imap_route.c */
 /* The mailbox list. */
 struct locations *fe_imap_locations(const struct fe_imap *s);
-/* The server in LOCATION, "server!partition". */
-struct bytes fe_server_of(struct bytes location);
 /* The internal name of the user's INBOX, in the command's arena, and its place. */
 struct bytes fe_imap_inbox(struct fe_imap *s);
 enum locations_result fe_imap_find_inbox(struct fe_imap *s, struct place *place_r);

@@ -22,6 +22,7 @@
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
 #include "lister.h"
+#include "location.h"
 #include "loop_step.h"
 #include "words.h"
 
@@ -432,7 +433,7 @@ static bool take_use(struct fe_imap *s, struct bytes response)
 static bool note_server(void *arg, struct bytes name, struct bytes location, struct bytes acl)
 {
 	struct fe_imap *s = arg;
-	struct bytes server = fe_server_of(location);
+	struct bytes server = location_of(location).server;
 	struct use_server *u = listing_of(s)->servers;
 
 	(void)acl;

@@ -10,6 +10,7 @@
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
 #include "imap_writer.h"
+#include "location.h"
 #include "locations_site.h"
 #include "metadata_pattern.h"
 #include "missing.h"
@@ -22,11 +23,6 @@ acl_rights_t fe_imap_rights(const struct fe_imap *s, struct bytes internal, stru
 struct locations *fe_imap_locations(const struct fe_imap *s)
 {
 	return fe_imap_frontend(s)->locations;
-}
-
-struct bytes fe_server_of(struct bytes location)
-{
-	return bytes_sub(location, 0, bytes_find(location, '!'));
 }
 
 /* A mailbox that the client named, as the list has it. */
@@ -220,7 +216,7 @@ static bool find_above(struct fe_imap *s, struct bytes *internal, acl_rights_t r
 /* The server that CREATE names, for who may choose one; ABOVE is that of the mailbox above. */
 static enum fe_step choose_named(struct fe_imap *s, const char *above)
 {
-	struct bytes named = bytes_sub(s->cmd.c.partition, 0, bytes_find(s->cmd.c.partition, '!'));
+	struct bytes named = location_of(s->cmd.c.partition).server;
 	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
 	uint64_t epoch;
 
@@ -316,7 +312,7 @@ static bool take_first(void *arg, struct bytes name, struct bytes location, stru
 {
 	(void)name;
 	(void)acl;
-	(void)snprintf(arg, LOCATIONS_SERVER_MAX, "%.*s", BYTES_FMT(fe_server_of(location)));
+	(void)snprintf(arg, LOCATIONS_SERVER_MAX, "%.*s", BYTES_FMT(location_of(location).server));
 	return false;
 }
 
@@ -442,7 +438,7 @@ struct elsewhere {
 static bool look_elsewhere(void *arg, struct bytes name, struct bytes location, struct bytes acl)
 {
 	struct elsewhere *e = arg;
-	struct bytes server = fe_server_of(location);
+	struct bytes server = location_of(location).server;
 	struct buffer external = { 0 };
 
 	if (bytes_equal_nocase_str(server, e->server) || !names_is_below(name, e->parent))

@@ -269,9 +269,8 @@ static void send_handshake(struct fe_dovecot_auth *s)
 	fe_choose_id(cookie);
 	buffer_addf(&out, "SPID\t%ld\nCUID\t%u\nCOOKIE\t%s\nDONE\n", (long)getpid(), (unsigned)conn_id(s->conn),
 	            cookie);
-	conn_write(s->conn, buffer_bytes(&out));
+	conn_write_buffer(s->conn, &out);
 	buffer_fini(&allowed);
-	buffer_fini(&out);
 	s->state = AUTH_HANDSHAKE;
 }
 

@@ -16,6 +16,7 @@
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
+#include "location.h"
 #include "mailbox_filter.h"
 
 struct target {
@@ -66,12 +67,6 @@ static void add_target(struct fe_imap *s, struct bytes internal, struct bytes ex
 		(struct target){ external, external.n > 0 ? arena_copy(&s->cmd.arena, internal) : BYTES_NONE, server };
 }
 
-static const char *server_of(struct fe_imap *s, struct bytes location)
-{
-	/* Few servers, many mailboxes: one copy of each name would do, but the arena goes with the command. */
-	return arena_str(&s->cmd.arena, fe_server_of(location));
-}
-
 static void add_place(struct fe_imap *s, struct bytes internal, struct bytes location, struct bytes acl, bool is_named)
 {
 	struct buffer external = { 0 };
@@ -81,7 +76,9 @@ static void add_place(struct fe_imap *s, struct bytes internal, struct bytes loc
 	    !names_is_visible(&s->names, internal))
 		return;
 	names_to_external(&s->names, internal, &external);
-	add_target(s, internal, arena_adopt(&s->cmd.arena, &external), server_of(s, location));
+	/* Few servers, many mailboxes: one copy of each name would do, but the arena goes with the command. */
+	add_target(s, internal, arena_adopt(&s->cmd.arena, &external),
+	           arena_str(&s->cmd.arena, location_of(location).server));
 }
 
 static bool add_if_wanted(void *arg, struct bytes name, struct bytes location, struct bytes acl)
@@ -219,16 +216,14 @@ static bool is_result(const struct fe_imap *s, struct bytes response)
 static bool esearch_untagged(struct fe_imap *s, struct bytes response)
 {
 	struct esearch *j = esearch_of(s);
-	struct buffer internal = { 0 };
-	struct bytes external;
-	struct fault why;
+	struct bytes external, internal;
 
 	if (!j->is_asking) {
 		if (!fe_take_lsub(s, response, &external))
 			return false;
-		if (external.n > 0 && names_to_internal(&s->names, external, &internal, &why))
-			add_named(s, buffer_bytes(&internal), false);
-		buffer_fini(&internal);
+		internal = fe_internal_name(&s->names, external, &s->cmd.arena);
+		if (internal.n > 0)
+			add_named(s, internal, false);
 		return true;
 	}
 	if (!j->has_result || !is_result(s, response))

@@ -13,6 +13,7 @@
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
+#include "location.h"
 #include "metadata_pattern.h"
 
 #define READ_BATCH_MAX 1000
@@ -101,7 +102,7 @@ static bool collect_target(void *arg, struct bytes name, struct bytes location, 
 		j->targets = arena_grow(&j->batch, j->targets, j->count, &j->cap, sizeof(*j->targets));
 		j->targets[j->count++] = (struct metadata_target){ arena_copy(&j->batch, buffer_bytes(&j->external)),
 			                                           arena_copy(&j->batch, name),
-			                                           arena_str(&j->batch, fe_server_of(location)) };
+			                                           arena_str(&j->batch, location_of(location).server) };
 		j->has_match = true;
 	}
 	if (clock_mono_ns() < j->until_ns && !is_batch_full(s))

@@ -26,6 +26,7 @@
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
+#include "location.h"
 #include "mailbox_filter.h"
 #include "words.h"
 
@@ -225,7 +226,7 @@ static bool add_server_of(void *arg, struct bytes name, struct bytes location, s
 
 	if (mailbox_filter_has(f->filter, &f->s->names, name) &&
 	    access_allows(IMAP_NOTIFY, ACCESS_FOUND, fe_imap_rights(f->s, name, acl), NULL))
-		add_server(f->n, fe_server_of(location));
+		add_server(f->n, location_of(location).server);
 	return true;
 }
 

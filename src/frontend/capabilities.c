@@ -64,15 +64,6 @@ struct capabilities {
 
 static void try_look(void *arg);
 
-static void lower_name(char to[LOCATIONS_SERVER_MAX], struct bytes name)
-{
-	size_t n = name.n < LOCATIONS_SERVER_MAX - 1 ? name.n : LOCATIONS_SERVER_MAX - 1;
-
-	for (size_t i = 0; i < n; i++)
-		to[i] = (char)ascii_lower(name.p[i]);
-	to[n] = '\0';
-}
-
 static void consider_settled(struct capabilities *c)
 {
 	struct map_iter it = { 0 };
@@ -168,10 +159,8 @@ static void set_offered(struct capabilities *c, struct known *k, struct bytes of
 static struct known *known_of(struct capabilities *c, struct bytes server, bool create)
 {
 	char name[LOCATIONS_SERVER_MAX];
-	struct known *k;
+	struct known *k = map_get(&c->servers, locations_server_key(name, server));
 
-	lower_name(name, server);
-	k = map_get(&c->servers, bytes_of(name));
 	if (k == NULL && create) {
 		k = must_calloc(1, sizeof(*k));
 		k->owner = c;
@@ -404,9 +393,8 @@ void capabilities_learn(struct capabilities *c, const char *server, const char *
 	struct lesson *l;
 	bool is_news;
 
-	lower_name(name, bytes_of(server));
 	(void)pthread_mutex_lock(&c->lock);
-	k = map_get(&c->servers, bytes_of(name));
+	k = map_get(&c->servers, locations_server_key(name, bytes_of(server)));
 	is_news = offered.n > 0 && (k == NULL || !bytes_equal(offered, buffer_bytes(&k->offered)));
 	(void)pthread_mutex_unlock(&c->lock);
 	if (!is_news)

@@ -48,18 +48,23 @@ void locations_put(struct kv_txn *t, uint64_t generation, struct bytes name, str
 	buffer_fini(&b);
 }
 
+struct bytes locations_server_key(char key_r[LOCATIONS_SERVER_MAX], struct bytes name)
+{
+	name = bytes_sub(name, 0, LOCATIONS_SERVER_MAX - 1);
+	bytes_lower((uint8_t *)key_r, name);
+	key_r[name.n] = '\0';
+	return bytes_of(key_r);
+}
+
 struct known_server *locations_server_of(struct locations *p, struct bytes name, bool create)
 {
 	char lower[LOCATIONS_SERVER_MAX];
-	struct known_server *s;
-	size_t n = name.n < sizeof(lower) - 1 ? name.n : sizeof(lower) - 1;
+	const struct bytes key = locations_server_key(lower, name);
+	struct known_server *s = map_get(&p->servers, key);
 
-	for (size_t i = 0; i < n; i++)
-		lower[i] = (char)ascii_lower(name.p[i]);
-	s = map_get(&p->servers, bytes_make(lower, n));
 	if (s == NULL && create) {
 		s = must_calloc(1, sizeof(*s));
-		(void)map_put(&p->servers, bytes_make(lower, n), s);
+		(void)map_put(&p->servers, key, s);
 	}
 	return s;
 }

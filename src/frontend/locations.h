@@ -140,6 +140,8 @@ bool locations_set_silent(struct locations *p, const char *server, const char *a
 bool locations_first_server(struct locations *p, char server_r[LOCATIONS_SERVER_MAX]);
 /* The server whose name comes next behind AFTER, which may be SERVER_R; false: there is none. */
 bool locations_next_server(struct locations *p, const char *after, char server_r[LOCATIONS_SERVER_MAX]);
+/* Writes NAME in lower case, as the key of a server, and returns that. A name that is too long is truncated. */
+struct bytes locations_server_key(char key_r[LOCATIONS_SERVER_MAX], struct bytes name);
 /* Whether nobody should wait for SERVER: for LOCATIONS_DOWN_MS no member was connected to the directory that could be
  * its master. */
 #define LOCATIONS_DOWN_MS 5000

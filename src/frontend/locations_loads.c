@@ -23,13 +23,12 @@ struct load {
 /* NULL: the name is not a server's. Under the lock. */
 static struct load *load_of(struct locations *p, struct bytes server)
 {
-	uint8_t lower[LOCATIONS_SERVER_MAX];
+	char lower[LOCATIONS_SERVER_MAX];
 	struct load *l;
 
 	if (server.n == 0 || server.n >= sizeof(lower))
 		return NULL;
-	bytes_lower(lower, server);
-	server = bytes_make(lower, server.n);
+	server = locations_server_key(lower, server);
 	l = map_get(&p->loads, server);
 	if (l == NULL) {
 		l = must_calloc(1, sizeof(*l));

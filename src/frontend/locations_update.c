@@ -148,10 +148,8 @@ bool locations_awaits_server(struct locations *p, struct bytes location)
 
 	if (name.n >= sizeof(server))
 		return false;
-	for (size_t i = 0; i < name.n; i++)
-		server[i] = (char)ascii_lower(name.p[i]);
 	(void)pthread_mutex_lock(&p->lock);
-	is = map_get(&p->awaited, bytes_make(server, name.n)) != NULL;
+	is = map_get(&p->awaited, locations_server_key(server, name)) != NULL;
 	(void)pthread_mutex_unlock(&p->lock);
 	return is;
 }

@@ -42,10 +42,8 @@ struct reach {
 static struct reach_target *target_of(struct reach *r, struct bytes server)
 {
 	char name[LOCATIONS_SERVER_MAX] = "";
-	struct reach_target *t;
+	struct reach_target *t = map_get(&r->targets, locations_server_key(name, server));
 
-	bytes_lower((uint8_t *)name, bytes_sub(server, 0, sizeof(name) - 1));
-	t = map_get(&r->targets, bytes_of(name));
 	if (t == NULL) {
 		t = must_calloc(1, sizeof(*t));
 		t->owner = r;

@@ -112,6 +112,15 @@ bool jmap_list_has(const json_t *list, const char *text)
 	return false;
 }
 
+json_t *jmap_list_find(const json_t *list, struct bytes id)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		if (bytes_equal(jmap_bytes(json_object_get(json_array_get(list, i), "id")), id))
+			return json_array_get(list, i);
+	}
+	return NULL;
+}
+
 json_t *jmap_get_member(const json_t *object, struct bytes key)
 {
 	return json_object_getn(object, (const char *)key.p, key.n);

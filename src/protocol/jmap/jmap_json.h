@@ -25,6 +25,8 @@ bool jmap_is_null(const json_t *value);
 bool jmap_is_string_list(const json_t *list);
 /* Whether the array LIST has the string TEXT. */
 bool jmap_list_has(const json_t *list, const char *text);
+/* The first object of LIST whose "id" is ID, or NULL. */
+json_t *jmap_list_find(const json_t *list, struct bytes id);
 
 /* The members of an object by bytes. A key with p NULL names no member. VALUE is given. */
 json_t *jmap_get_member(const json_t *object, struct bytes key);

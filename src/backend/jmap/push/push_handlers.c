@@ -35,13 +35,7 @@ static bool read_credential_of_call(struct call *c, struct push_credential *cred
 /* The record of KIND with ID, for as long as the call lasts. NULL if there is none, or the call has failed. */
 static json_t *find_push_record(struct call *c, const char *kind, const char *id)
 {
-	json_t *records = call_keep(c, jmap_records(c, kind));
-
-	for (size_t i = 0; i < json_array_size(records); i++) {
-		if (strcmp(registry_text(json_array_get(records, i), "id"), id) == 0)
-			return json_array_get(records, i);
-	}
-	return NULL;
+	return jmap_list_find(call_keep(c, jmap_records(c, kind)), bytes_of(id));
 }
 
 static bool store_subscription(struct call *c, unsigned object, const json_t *record, size_t max)

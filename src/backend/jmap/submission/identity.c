@@ -82,15 +82,6 @@ static json_t *default_addresses(struct call *c, json_t **name_r)
 
 /* ---- listing ---- */
 
-static json_t *with_identity_id(json_t *list, struct bytes id)
-{
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		if (bytes_equal(jmap_bytes(json_object_get(json_array_get(list, i), "id")), id))
-			return json_array_get(list, i);
-	}
-	return NULL;
-}
-
 static json_t *blank_identity(json_t *name, json_t *email)
 {
 	return json_pack("{sOsOsnsnsssssb}", "name", name, "email", email, "replyTo", "bcc", "textSignature", "",
@@ -102,12 +93,11 @@ static void add_default_identity(struct call *c, json_t *list, json_t *changes, 
 	const bool is_main = json_array_size(list) == 0;
 	const char *id = arena_printf(&c->task.arena, DEFAULT_IDENTITY_PREFIX "%016" PRIx64,
 	                              entry_hash(jmap_bytes(address)));
-	json_t *change = with_identity_id(changes, bytes_of(is_main ? MAIN_IDENTITY : id)), *identity;
+	json_t *change = jmap_list_find(changes, bytes_of(is_main ? MAIN_IDENTITY : id)), *identity;
 
-	if (!is_main &&
-	    (json_object_get(change, "isDestroyed") != NULL || with_identity_id(list, bytes_of(id)) != NULL ||
-	     own_address_alias(c->backend->cfg, bytes_of(c->head.user), jmap_bytes(address), &c->task.arena) !=
-	             ALIAS_OF_USER))
+	if (!is_main && (json_object_get(change, "isDestroyed") != NULL || jmap_list_find(list, bytes_of(id)) != NULL ||
+	                 own_address_alias(c->backend->cfg, bytes_of(c->head.user), jmap_bytes(address),
+	                                   &c->task.arena) != ALIAS_OF_USER))
 		return;
 	identity = blank_identity(name, address);
 	(void)json_object_update_existing(identity, change);
@@ -132,7 +122,7 @@ static json_t *list_identities(struct call *c)
 
 json_t *identity_find(struct call *c, struct bytes id)
 {
-	json_t *list = list_identities(c), *identity = json_incref(with_identity_id(list, id));
+	json_t *list = list_identities(c), *identity = json_incref(jmap_list_find(list, id));
 
 	json_decref(list);
 	return identity != NULL ? call_keep(c, identity) : NULL;
@@ -310,8 +300,8 @@ bool identity_add_records(struct call *c, json_t *response)
 		for (size_t i = 0; i < json_array_size(given) && !call_has_failed(c); i++, object++) {
 			json_t *record = json_array_get(given, i);
 
-			if (with_identity_id(json_object_get(present, lists[k]),
-			                     jmap_bytes(json_object_get(record, "id"))) != NULL)
+			if (jmap_list_find(json_object_get(present, lists[k]),
+			                   jmap_bytes(json_object_get(record, "id"))) != NULL)
 				continue;
 			if (add_identity_record(c, object, record, k == 0))
 				added++;

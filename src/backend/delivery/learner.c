@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "alloc.h"
 #include "body.h"
 #include "clock.h"
+#include "filter_private.h"
 #include "log.h"
 #include "mail_metadata.h"
 #include "outbox_private.h"
@@ -97,14 +97,6 @@ static bool is_lesson_for_program(const struct backend *b, const struct noted_ar
 	                                 : n->is_move && config_string(b->cfg, "sieve_learn_ham") != NULL;
 }
 
-static struct bytes new_lesson_id(struct arena *a)
-{
-	unsigned long long random[2] = { 0 };
-
-	(void)!getrandom(random, sizeof(random), 0); /* so few bytes come complete (getrandom(2)) */
-	return bytes_of(arena_printf(a, "%016llx%016llx", random[0], random[1]));
-}
-
 static enum body_result read_lesson(struct outbox *o, const struct body_handle *h, struct buffer *to, struct fault *why)
 {
 	enum body_result result = body_read_local(h, BODY_ALL, to, why);
@@ -140,7 +132,7 @@ static enum store_result queue_lesson(struct outbox *o, const struct noted_arriv
 	struct store_view *v = backend_view(o->backend, &why);
 
 	for (size_t i = 0; i < job_count; i++)
-		changes[i] = (struct attribute_change){ .name = new_lesson_id(&a),
+		changes[i] = (struct attribute_change){ .name = filter_random_id(&a),
 			                                .value = buffer_bytes(&jobs[i]),
 			                                .is_set = true };
 	if (v != NULL && store_view_message(v, mailbox, uid, &m, &why) == STORE_OK &&

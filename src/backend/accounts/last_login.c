@@ -2,21 +2,12 @@
  * stored. */
 #include "last_login.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "clock.h"
 #include "utc.h"
 
 #define MINUTE_S 60
-
-struct last_login {
-	struct arena arena; /* holds what the intent points to */
-	struct attribute_change change;
-	struct intent intent;
-	struct member_request request;
-};
 
 /* Whether what is noted for USER is as new as it has to be. A moment that is far in the future is from a wrong clock.
  */
@@ -48,29 +39,15 @@ static bool has_inbox(struct backend *b, struct store_view *v, struct bytes user
 	return has;
 }
 
-/* loop_fn on the loop that submitted. */
-static void noted(void *arg)
-{
-	struct last_login *l = arg;
-
-	arena_fini(&l->arena);
-	free(l);
-}
-
 static void submit(struct backend *b, struct bytes user, int64_t now)
 {
-	struct last_login *l = must_calloc(1, sizeof(*l));
+	struct attribute login = { .user = user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
 	char text[UTC_TEXT];
 
 	/* To the minute: the connections that a mail program opens at once write the same, which is one entry. */
 	utc_text(now - now % MINUTE_S, UTC_READABLE, text);
-	l->change = (struct attribute_change){ .user = arena_copy(&l->arena, user),
-		                               .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE),
-		                               .value = arena_copy(&l->arena, bytes_of(text)),
-		                               .is_set = true };
-	l->intent = (struct intent){ .op = INTENT_ATTRIBUTE, .attribute.changes = { .at = &l->change, .count = 1 } };
-	l->request = (struct member_request){ .intent = &l->intent, .arena = &l->arena, .done = noted, .arg = l };
-	backend_submit(b, &l->request);
+	login.value = bytes_of(text);
+	backend_post_attribute(b, BYTES_NONE, &login);
 }
 
 void last_login_note(struct backend *b, struct bytes user)

@@ -139,6 +139,9 @@ void backend_submit_to(struct backend *b, size_t partition, struct member_reques
 /* The same for a change of what has moved away (move_gate.h). */
 void backend_submit_moved(struct backend *b, size_t partition, struct member_request *r);
 void backend_call_directory(struct backend *b, struct member_directory_request *r);
+/* Sets an attribute of MAILBOX, or of the server if that is empty, and ignores the result. The arguments are copied. On
+ * any loop. */
+void backend_post_attribute(struct backend *b, struct bytes mailbox, const struct attribute *attribute);
 void backend_compare_list(struct backend *b);
 void backend_name_begin(struct backend *b, struct bytes name);
 void backend_name_end(struct backend *b, struct bytes name);

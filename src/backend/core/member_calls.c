@@ -1,4 +1,7 @@
 /* member_calls.c - what sessions ask of the store and the member, which may be stopped meanwhile. */
+#include <stdlib.h>
+
+#include "alloc.h"
 #include "backend_private.h"
 #include "move_gate.h"
 #include "policy.h"
@@ -113,4 +116,36 @@ void backend_name_end(struct backend *b, struct bytes name)
 	if (d != NULL)
 		member_name_end(d, name);
 	(void)pthread_rwlock_unlock(&b->member_lock);
+}
+
+struct posted_attribute {
+	struct arena arena; /* holds what the intent points to */
+	struct attribute_change change;
+	struct intent intent;
+	struct member_request request;
+};
+
+static void free_posted_attribute(void *arg)
+{
+	struct posted_attribute *p = arg;
+
+	arena_fini(&p->arena);
+	free(p);
+}
+
+void backend_post_attribute(struct backend *b, struct bytes mailbox, const struct attribute *attribute)
+{
+	struct posted_attribute *p = must_calloc(1, sizeof(*p));
+
+	p->change = (struct attribute_change){ .user = arena_copy(&p->arena, attribute->user),
+		                               .name = arena_copy(&p->arena, attribute->name),
+		                               .value = arena_copy(&p->arena, attribute->value),
+		                               .is_set = true };
+	p->intent = (struct intent){ .op = INTENT_ATTRIBUTE, .attribute.changes = { .at = &p->change, .count = 1 } };
+	if (mailbox.n > 0)
+		p->intent.attribute.name = arena_copy(&p->arena, mailbox);
+	p->request = (struct member_request){
+		.intent = &p->intent, .arena = &p->arena, .done = free_posted_attribute, .arg = p
+	};
+	backend_submit(b, &p->request);
 }

@@ -1,6 +1,7 @@
 /* recent.c - a table of claimed UIDs by mailbox, under one lock. */
 #include "recent.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -13,13 +14,6 @@ struct recent_row {
 	mailbox_id_t mailbox; /* never changes, so it is read without the lock */
 	uint32_t claimed;     /* highest UID that is nobody's recent any more */
 	uint32_t uidvalidity;
-};
-
-struct recent_write {
-	struct arena arena; /* holds what the intent points to */
-	struct attribute_change change;
-	struct intent intent;
-	struct member_request request;
 };
 
 void recent_init(struct recent *r)
@@ -66,28 +60,14 @@ uint32_t recent_claimed(struct recent *r, struct store_view *v, const struct mai
 	return claimed;
 }
 
-/* loop_fn on the loop that submitted. */
-static void free_write(void *arg)
-{
-	struct recent_write *w = arg;
-
-	arena_fini(&w->arena);
-	free(w);
-}
-
 static void store_claim(struct backend *b, const struct mailbox *m, uint32_t uid)
 {
-	struct recent_write *w = must_calloc(1, sizeof(*w));
+	struct attribute claim = { .user = BYTES_LIT(RECENT_USER), .name = BYTES_LIT(RECENT_NAME) };
+	char text[32];
 
-	w->change = (struct attribute_change){ .user = BYTES_LIT(RECENT_USER),
-		                               .name = BYTES_LIT(RECENT_NAME),
-		                               .value = bytes_of(arena_printf(&w->arena, "%u %u", m->uidvalidity, uid)),
-		                               .is_set = true };
-	w->intent = (struct intent){ .op = INTENT_ATTRIBUTE,
-		                     .attribute = { .name = arena_copy(&w->arena, m->name),
-		                                    .changes = { .at = &w->change, .count = 1 } } };
-	w->request = (struct member_request){ .intent = &w->intent, .arena = &w->arena, .done = free_write, .arg = w };
-	backend_submit(b, &w->request);
+	(void)snprintf(text, sizeof(text), "%u %u", m->uidvalidity, uid);
+	claim.value = bytes_of(text);
+	backend_post_attribute(b, m->name, &claim);
 }
 
 void recent_store(struct backend *b)

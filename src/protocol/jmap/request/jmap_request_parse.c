@@ -1,4 +1,5 @@
 /* jmap_request_parse.c - the checks that can reject a complete request (RFC 8620 sections 3.3 and 3.6.1). */
+#include "jmap_json.h"
 #include "jmap_limits.h"
 #include "jmap_request.h"
 #include "json.h"
@@ -92,11 +93,6 @@ static bool is_list_of(const json_t *list, bool (*is_item)(const json_t *item))
 	return json_is_array(list);
 }
 
-static bool is_string_item(const json_t *item)
-{
-	return json_is_string(item);
-}
-
 static bool is_invocation(const json_t *item)
 {
 	return json_array_size(item) == 3 && json_is_string(json_array_get(item, 0)) &&
@@ -146,7 +142,7 @@ bool jmap_request_parse(struct jmap_request *r, struct bytes text, struct buffer
 	r->created_ids = r->returns_created_ids ? json_incref(created_ids) : json_object();
 	if (!json_is_object(r->parsed))
 		return reject_request(problem, "The request must be a JSON object.");
-	if (!is_list_of(using, is_string_item))
+	if (!jmap_is_string_list(using))
 		return reject_request(problem, "using must be an array of strings.");
 	if (!is_list_of(r->calls, is_invocation))
 		return reject_request(problem, "methodCalls must be an array of [name, arguments, call id].");

@@ -1,6 +1,5 @@
 /* locations_loads.c - how many mailboxes and users each server has. The counts are stored with the list, because a
  * stream that resumes does not name every mailbox. */
-#include <stdlib.h>
 
 #include "alloc.h"
 #include "cursor.h"

@@ -5,7 +5,6 @@
 
 #include "account_history.h"
 #include "account_stamp.h"
-#include "inbox_audit.h"
 #include "parcel.h"
 #include "registry.h"
 #include "view_others.h"

@@ -10,7 +10,6 @@
 
 #include "account_history.h"
 #include "alloc.h"
-#include "inbox_audit.h"
 #include "log.h"
 #include "mailbox_tree.h"
 #include "move_marker.h"

@@ -1,10 +1,7 @@
 /* fe_address.c - a lookup that has to wait for LDAP or SQL starts from the beginning when the answer has arrived. */
 #include "fe_address.h"
 
-#include <stdlib.h>
-
 #include "alias_edit.h"
-#include "alloc.h"
 #include "registry.h"
 #include "user_name.h"
 

@@ -1,6 +1,5 @@
 /* fe_lmtp_link.c - LMTP over a link (fe_link.h), and each loop's pool of idle links. A link carries one delivery at a
  * time. */
-#include <stdio.h>
 #include <string.h>
 
 #include "fe_lmtp.h"

@@ -1,6 +1,5 @@
 /* upload_store.c - an upload is a message in the account's hidden mailbox: a header, and then the bytes unchanged
  * (docs/internals/formats.md, "Uploads"). Its id has its UID, and a key that no other upload has. */
-#include <stdio.h>
 
 #include <openssl/sha.h>
 

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "arena_grow.h"
-#include "compose_field.h"
 #include "email_text.h"
 #include "jmap_json.h"
 #include "json.h"

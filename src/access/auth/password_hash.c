@@ -11,6 +11,7 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "chars.h"
 #include "sasl_name.h"
 #include "users_private.h"
 #include "utf8.h"
@@ -78,11 +79,7 @@ static bool read_number(struct bytes field, const char *prefix, uint64_t *number
 
 static bool is_crypt_text(struct bytes text, size_t length)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (memchr(crypt_digits, text.p[i], sizeof(crypt_digits) - 1) == NULL)
-			return false;
-	}
-	return text.n == length;
+	return chars_are_alnum_or(text, "./") && text.n == length;
 }
 
 /* REST is "SALT$RESULT". */

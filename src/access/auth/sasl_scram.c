@@ -14,6 +14,7 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "chars.h"
 #include "sasl_name.h"
 #include "sasl_private.h"
 
@@ -71,11 +72,7 @@ static const char *take_binding(const struct sasl_server *s, struct bytes flag, 
 
 static bool is_printable(struct bytes b)
 {
-	for (size_t i = 0; i < b.n; i++) {
-		if (b.p[i] < 0x21 || b.p[i] > 0x7e || b.p[i] == ',')
-			return false;
-	}
-	return b.n > 0;
+	return chars_are_visible_except(b, ",") && b.n > 0;
 }
 
 static bool read_name(struct bytes text, struct buffer *to)

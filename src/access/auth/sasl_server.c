@@ -7,15 +7,12 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "chars.h"
 #include "sasl_private.h"
 
 bool sasl_name_is_fine(struct bytes name)
 {
-	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] < ' ' || name.p[i] == 0x7f)
-			return false;
-	}
-	return name.n > 0 && name.n <= USERS_NAME_MAX;
+	return !chars_have_control(name) && name.n > 0 && name.n <= USERS_NAME_MAX;
 }
 
 static void wipe(struct sasl_server *s)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "chars.h"
 #include "groups_private.h"
 #include "ldap_pattern.h"
 #include "log.h"
@@ -411,12 +412,9 @@ static bool check_filter(struct arena *a, const char *pattern, bool has_dn, stru
 
 static bool check_attribute(struct arena *a, const char *name, bool has_dn, struct fault *why)
 {
-	bool ok = name[0] != '\0';
-
 	(void)a, (void)has_dn;
-	for (const char *p = name; *p != '\0'; p++)
-		ok = ok && (ascii_is_alnum((uint8_t)*p) || strchr("-_.;:", *p) != NULL);
-	return ok || fault_set(why, FAULT_OPERATOR, "expected the name of one attribute");
+	return (name[0] != '\0' && chars_are_alnum_or(bytes_of(name), "-_.;:")) ||
+	       fault_set(why, FAULT_OPERATOR, "expected the name of one attribute");
 }
 
 bool groups_ldap_check_filter(const struct config *c, const char *key, struct fault *why)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "chars.h"
 #include "clock.h"
 #include "login_admins.h"
 #include "login_cluster.h"
@@ -49,11 +50,7 @@ static bool is_local_account(const struct login_service *s, struct bytes name)
 
 static bool is_usable_name(struct bytes name)
 {
-	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] < ' ' || name.p[i] == 0x7f)
-			return false;
-	}
-	return name.n <= USERS_NAME_MAX && !user_name_is_acl_keyword(name);
+	return !chars_have_control(name) && name.n <= USERS_NAME_MAX && !user_name_is_acl_keyword(name);
 }
 
 /* The wait is long enough for one server to time out and the next one to answer. */

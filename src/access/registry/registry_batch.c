@@ -1,6 +1,7 @@
 /* registry_batch.c - lines of records. */
 #include "registry_batch.h"
 
+#include "chars.h"
 #include "registry_txn.h"
 
 void registry_batch_add(struct buffer *batch, const struct registry_line *line)
@@ -31,11 +32,7 @@ bool registry_batch_next(struct bytes *batch, struct registry_line *line_r)
 
 bool registry_key_is_valid(struct bytes key)
 {
-	for (size_t i = 0; i < key.n; i++) {
-		if (key.p[i] < ' ' || key.p[i] == 0x7f)
-			return false;
-	}
-	return key.n > 0 && key.n <= REGISTRY_MAX_KEY;
+	return !chars_have_control(key) && key.n > 0 && key.n <= REGISTRY_MAX_KEY;
 }
 
 static bool is_object(struct bytes text)

@@ -1,6 +1,7 @@
 /* uidl.c - a message's own id, else the format of its mailbox. Both are attributes, and so move with it. */
 #include "uidl.h"
 
+#include "chars.h"
 #include "import.h"
 
 #define UIDL_MAX 70
@@ -18,11 +19,7 @@ static struct bytes uidl_attribute(struct store_view *v, mailbox_id_t mailbox, u
 /* Users can set the annotation. */
 static bool can_be_uidl(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (text.p[i] < '!' || text.p[i] > '~')
-			return false;
-	}
-	return text.n > 0 && text.n <= UIDL_MAX;
+	return chars_are_visible_except(text, "") && text.n > 0 && text.n <= UIDL_MAX;
 }
 
 void uidl_write(struct store_view *v, const struct pop3_drop *drop, uint32_t uid, struct buffer *to)

@@ -1,5 +1,6 @@
 layer_sources += files(
   'base64.c',
+  'chars.c',
   'charset_iconv.c',
   'edit_distance.c',
   'json.c',

@@ -1,6 +1,7 @@
 /* mailbox_acl.c - changes an ACL, or one entry of it. While LDAP looks a name up, the change is retried from its start.
  */
 #include "acl_words.h"
+#include "chars.h"
 #include "clock.h"
 #include "mailbox_call.h"
 #include "registry.h"
@@ -19,11 +20,8 @@ struct acl_call {
 
 bool mail_acl_is_identifier(struct bytes identifier)
 {
-	for (size_t i = 0; i < identifier.n; i++) {
-		if (identifier.p[i] < ' ' || identifier.p[i] == 0x7f)
-			return false;
-	}
-	return identifier.n > 0 && identifier.n <= 255 && !bytes_equal_str(identifier, "-");
+	return !chars_have_control(identifier) && identifier.n > 0 && identifier.n <= 255 &&
+	       !bytes_equal_str(identifier, "-");
 }
 
 /* With virtual domains, users name others of their own domain without it, but ACLs have complete names. */

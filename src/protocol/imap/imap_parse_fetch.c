@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "chars.h"
 #include "imap_parse_private.h"
 #include "imap_writer.h"
 
@@ -47,11 +48,7 @@ static bool take_parts(struct imap_parser *p, struct fetch_item *item)
 /* A literal may bring bytes that no header field's name has (RFC 5322 section 2.2). */
 static bool is_field_name(struct bytes name)
 {
-	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] < ' ' || name.p[i] == 0x7f)
-			return false;
-	}
-	return true;
+	return !chars_have_control(name);
 }
 
 static bool take_fields(struct imap_parser *p, struct fetch_item *item)

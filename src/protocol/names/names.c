@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "chars.h"
 #include "names_escape.h"
 #include "names_fuzzy.h"
 #include "user_name.h"
@@ -233,11 +234,7 @@ static bool personal(const struct names *n, struct bytes external, struct buffer
 
 static bool is_domain(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '.' && text.p[i] != '_')
-			return false;
-	}
-	return text.n > 0;
+	return chars_are_alnum_or(text, "-._") && text.n > 0;
 }
 
 /* A deleted mailbox of a domain, DELETED/user/fred/Work/67A1B2C3@example.com. False and nothing: it is none. */

@@ -2,27 +2,19 @@
  * selecting more mail than was meant. */
 #include "queue_request.h"
 
+#include "chars.h"
 #include "words.h"
 
 static const char *const queue_actions[] = { "list", "retry", "hold", "release", "delete", "status", "log" };
 
-static bool is_made_of(struct bytes text, struct bytes symbols)
-{
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alnum(text.p[i]) && bytes_find(symbols, text.p[i]) == symbols.n)
-			return false;
-	}
-	return true;
-}
-
 bool queue_id_is_valid(struct bytes text)
 {
-	return text.n >= 6 && text.n <= 32 && is_made_of(text, BYTES_NONE) && !bytes_equal_str(text, "NOQUEUE");
+	return text.n >= 6 && text.n <= 32 && chars_are_alnum_or(text, "") && !bytes_equal_str(text, "NOQUEUE");
 }
 
 bool queue_cursor_is_valid(struct bytes text)
 {
-	return bytes_starts(text, BYTES_LIT("s=")) && text.n <= QUEUE_MAX_VALUE && is_made_of(text, BYTES_LIT("=;"));
+	return bytes_starts(text, BYTES_LIT("s=")) && text.n <= QUEUE_MAX_VALUE && chars_are_alnum_or(text, "=;");
 }
 
 static bool is_filter_value(struct bytes text)

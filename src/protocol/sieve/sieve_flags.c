@@ -1,7 +1,6 @@
 /* sieve_flags.c - imap4flags (RFC 5232), and mark and unmark of its draft "imapflags". */
-#include <string.h>
-
 #include "arena_grow.h"
+#include "chars.h"
 #include "imap_flags.h"
 #include "sieve_run_private.h"
 
@@ -12,10 +11,8 @@ static struct bytes settable_flag(struct bytes word)
 
 	if (flag != 0)
 		return bytes_of(imap_flags_next(&flag));
-	for (size_t i = 0; i < word.n; i++) {
-		if (word.p[i] <= ' ' || word.p[i] >= 127 || strchr("(){%*\"\\]", word.p[i]) != NULL)
-			return BYTES_NONE;
-	}
+	if (!chars_are_visible_except(word, "(){%*\"\\]"))
+		return BYTES_NONE;
 	return word;
 }
 

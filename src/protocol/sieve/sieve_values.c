@@ -2,6 +2,7 @@
  * string with variables when it is used. */
 #include <string.h>
 
+#include "chars.h"
 #include "sieve_script_private.h"
 #include "utf8.h"
 #include "words.h"
@@ -44,11 +45,7 @@ bool sieve_is_printable(struct bytes text)
 
 bool sieve_is_field_name(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (text.p[i] <= ' ' || text.p[i] >= 127 || text.p[i] == ':')
-			return false;
-	}
-	return text.n > 0 && text.n <= FIELD_NAME_MAX;
+	return chars_are_visible_except(text, ":") && text.n > 0 && text.n <= FIELD_NAME_MAX;
 }
 
 static bool is_local_part(struct bytes text)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "chars.h"
 
 #define SLOT_DIGITS 3
 #define REFERENCE_DIGITS 12
@@ -118,13 +119,7 @@ bool keyword_row_reference(const struct attribute *row, uint64_t *reference_r)
 
 bool keyword_is_valid(struct bytes name)
 {
-	if (name.n == 0 || name.n > KEYWORD_NAME_MAX)
-		return false;
-	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] <= ' ' || name.p[i] >= 0x7f || strchr("(){%*\"\\]", name.p[i]) != NULL)
-			return false;
-	}
-	return true;
+	return name.n > 0 && name.n <= KEYWORD_NAME_MAX && chars_are_visible_except(name, "(){%*\"\\]");
 }
 
 static uint64_t named_keyword_bits(const struct mailbox *m)

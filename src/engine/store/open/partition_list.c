@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "chars.h"
 #include "file.h"
 #include "words.h"
 
@@ -16,11 +17,7 @@
 
 bool partition_name_is_good(struct bytes name)
 {
-	for (size_t i = 0; i < name.n; i++) {
-		if (!ascii_is_alnum(name.p[i]) && name.p[i] != '-' && name.p[i] != '_' && name.p[i] != '.')
-			return false;
-	}
-	return name.n > 0 && name.n <= PARTITION_NAME_MAX;
+	return chars_are_alnum_or(name, "-_.") && name.n > 0 && name.n <= PARTITION_NAME_MAX;
 }
 
 static bool parse_listed(struct bytes line, struct listed_partition *p)

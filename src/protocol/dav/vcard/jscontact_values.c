@@ -1,15 +1,12 @@
 /* jscontact_values.c - the forms of simple values: texts, URIs, dates and times. */
 #include <string.h>
 
+#include "chars.h"
 #include "jscontact_private.h"
 
 bool card_is_name(struct bytes name)
 {
-	for (size_t i = 0; i < name.n; i++) {
-		if (!ascii_is_alnum(name.p[i]) && name.p[i] != '-' && name.p[i] != '_')
-			return false;
-	}
-	return name.n > 0;
+	return chars_are_alnum_or(name, "-_") && name.n > 0;
 }
 
 struct bytes card_with_case(struct bytes text, uint8_t (*convert)(uint8_t c), struct arena *a)

@@ -4,6 +4,7 @@ layer_sources += files(
   'charset_iconv.c',
   'edit_distance.c',
   'json.c',
+  'percent.c',
   'quantity.c',
   'terminal.c',
   'typed_table.c',

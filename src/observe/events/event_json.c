@@ -10,6 +10,7 @@
 #include "json.h"
 #include "names.h"
 #include "net_address.h"
+#include "percent.h"
 #include "utc.h"
 #include "version.h"
 
@@ -140,12 +141,7 @@ static void put_url(const struct event_writer *w, const char *key, struct bytes 
 	names.is_utf8 = true;
 	names_to_external(&names, internal, &name);
 	buffer_addf(&url, "imap://%s/", w->e->origin->server);
-	for (size_t i = 0; i < name.n; i++) {
-		if (ascii_is_alnum(name.p[i]) || (name.p[i] != 0 && strchr("-._~/@", name.p[i]) != NULL))
-			buffer_add_u8(&url, name.p[i]);
-		else
-			buffer_addf(&url, "%%%02X", name.p[i]);
-	}
+	percent_encode(&url, buffer_bytes(&name), "-._~/@");
 	if (uidvalidity != 0)
 		buffer_addf(&url, ";UIDVALIDITY=%llu", (unsigned long long)uidvalidity);
 	if (uid != 0)

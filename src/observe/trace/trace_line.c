@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "percent.h"
+
 const char *const trace_events[TRACE_KINDS] = {
 	[TRACE_RELAYED] = "mail.message.relayed",
 	[TRACE_DELIVERED] = "mail.message.delivered",
@@ -129,19 +131,7 @@ struct bytes trace_take(struct bytes *rest, uint8_t separator)
 
 static struct bytes unescape(struct bytes value, struct arena *a)
 {
-	uint8_t *p;
-	size_t n = 0;
-
-	if (a == NULL || bytes_find(value, '%') == value.n)
-		return value;
-	p = arena_alloc(a, value.n);
-	for (size_t i = 0; i < value.n; i++, n++) {
-		if (value.p[i] == '%' && bytes_read_hex(bytes_sub(value, i + 1, 2), p + n, 1))
-			i += 2;
-		else
-			p[n] = value.p[i];
-	}
-	return bytes_make(p, n);
+	return a == NULL ? value : percent_decode(value, a);
 }
 
 /* COUNT: it is not there. */

@@ -5,6 +5,7 @@
 
 #include "dav_limits.h"
 #include "http_url.h"
+#include "percent.h"
 #include "user_name.h"
 #include "utf8.h"
 
@@ -22,17 +23,8 @@ static const char *service_path_of(enum mailbox_type type)
 
 void dav_add_segment(struct buffer *to, struct bytes text)
 {
-	static const char plain[] = "-_.!~*'()@:="; /* as Cyrus has it, because some clients compare paths as text */
-	size_t start = 0;
-
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alnum(text.p[i]) && memchr(plain, text.p[i], sizeof(plain) - 1) == NULL) {
-			buffer_add(to, bytes_sub(text, start, i - start));
-			buffer_addf(to, "%%%02X", text.p[i]);
-			start = i + 1;
-		}
-	}
-	buffer_add(to, bytes_from(text, start));
+	/* These are Cyrus's symbols, because some clients compare paths as text. */
+	percent_encode(to, text, "-_.!~*'()@:=");
 }
 
 static struct bytes keep_path(struct buffer *text, struct arena *a)

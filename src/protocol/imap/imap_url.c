@@ -25,10 +25,7 @@ static bool decode_percent(struct bytes text, struct arena *a, struct bytes *out
 		uint8_t c = text.p[i];
 
 		if (c == '%') {
-			ok = i + 2 < text.n && ascii_hex_value(text.p[i + 1]) >= 0 &&
-			     ascii_hex_value(text.p[i + 2]) >= 0;
-			if (ok)
-				c = (uint8_t)(ascii_hex_value(text.p[i + 1]) << 4 | ascii_hex_value(text.p[i + 2]));
+			ok = bytes_read_hex(bytes_sub(text, i + 1, 2), &c, 1);
 			i += 2;
 		}
 		ok = ok && c != '\0' && c != '\r' && c != '\n';

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "mime_private.h"
+#include "percent.h"
 
 #define PARAMS_MAX 128 /* pieces count one by one */
 
@@ -82,14 +83,7 @@ static int by_piece_number(const void *a, const void *b)
 
 static void add_percent_coded(struct buffer *to, struct bytes value)
 {
-	for (size_t i = 0; i < value.n; i++) {
-		uint8_t c = value.p[i];
-
-		if (ascii_is_alnum(c) || c == '.' || c == '-' || c == '_')
-			buffer_add_u8(to, c);
-		else
-			buffer_addf(to, "%%%02X", c);
-	}
+	percent_encode(to, value, ".-_");
 }
 
 /* Make FIRST of all the pieces of its name among the COUNT from it on. */

@@ -1,5 +1,6 @@
 /* sieve_notify.c - enotify (RFC 5435) with the method mailto (RFC 5436, RFC 6068), and its draft "notify" as Cyrus has
  * it. */
+#include "percent.h"
 #include "sieve_run_private.h"
 
 #define MAILTO_RECIPIENTS_MAX 100
@@ -17,16 +18,6 @@ struct sieve_old_notice {
 	struct bytes to, message, id;
 	struct sieve_old_notice *next;
 };
-
-static struct bytes percent_decoded(struct bytes text, struct arena *a)
-{
-	struct buffer b = { 0 };
-
-	if (bytes_find(text, '%') == text.n)
-		return text;
-	mime_decode_escapes(text, '%', false, &b);
-	return arena_adopt(a, &b);
-}
 
 static bool add_recipients(struct mailto *m, struct bytes list, bool is_cc)
 {
@@ -61,13 +52,13 @@ static bool is_uri_text(struct bytes uri)
 static bool read_mailto(struct bytes uri, struct arena *a, struct mailto *m)
 {
 	if (!is_uri_text(uri) || !bytes_equal_nocase_str(bytes_cut(&uri, ':'), "mailto") ||
-	    !add_recipients(m, percent_decoded(bytes_cut(&uri, '?'), a), false))
+	    !add_recipients(m, percent_decode(bytes_cut(&uri, '?'), a), false))
 		return false;
 	while (uri.n > 0) {
 		struct bytes value = bytes_cut(&uri, '&'), name = bytes_cut(&value, '=');
 		bool is_cc = bytes_equal_nocase_str(name, "cc");
 
-		value = percent_decoded(value, a);
+		value = percent_decode(value, a);
 		if (bytes_equal_nocase_str(name, "subject"))
 			m->subject = value;
 		else if (bytes_equal_nocase_str(name, "body"))

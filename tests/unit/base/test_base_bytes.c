@@ -11,6 +11,7 @@
 #include "buffer.h"
 #include "bytes.h"
 #include "imap_flags.h"
+#include "percent.h"
 #include "radix.h"
 #include "utf8.h"
 
@@ -259,9 +260,27 @@ static void only_system_flags_have_names(void **state)
 	assert_int_equal(imap_flag_of(BYTES_LIT("\\Recent")), 0);
 }
 
+static void every_byte_survives_percent_encoding(void **state)
+{
+	struct arena a = { 0 };
+
+	(void)state;
+	for (unsigned i = 0; i <= UINT8_MAX; i++) {
+		const uint8_t text[] = { 'a', (uint8_t)i, 'z' };
+		struct buffer b = { 0 };
+
+		percent_encode(&b, bytes_make(text, 3), PERCENT_VISIBLE);
+		assert_int_equal(b.n, i > ' ' && i <= '~' && i != '%' ? 3 : 5);
+		assert_true(bytes_equal(percent_decode(arena_adopt(&a, &b), &a), bytes_make(text, 3)));
+	}
+	assert_true(bytes_equal_str(percent_decode(BYTES_LIT("%%41%zz%4"), &a), "%A%zz%4"));
+	arena_fini(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_byte_survives_percent_encoding),
 		cmocka_unit_test(fields_may_be_empty_or_unterminated),
 		cmocka_unit_test(numbers_and_strings_are_encoded),
 		cmocka_unit_test(only_system_flags_have_names),

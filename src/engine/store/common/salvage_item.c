@@ -8,6 +8,7 @@
 #include "cursor.h"
 #include "imap_flags.h"
 #include "keywords.h"
+#include "percent.h"
 #include "quota.h"
 #include "utc.h"
 
@@ -175,12 +176,7 @@ struct bytes salvage_mailbox_key(const struct salvage_item *item, uint8_t to[SAL
 
 static void put_text(struct buffer *to, struct bytes b)
 {
-	for (size_t i = 0; i < b.n; i++) {
-		if (b.p[i] > ' ' && b.p[i] <= '~' && b.p[i] != '%')
-			buffer_add_u8(to, b.p[i]);
-		else
-			buffer_addf(to, "%%%02X", b.p[i]);
-	}
+	percent_encode(to, b, PERCENT_VISIBLE);
 }
 
 static void put_flags(struct buffer *to, char sign, uint32_t flags, const struct bytes *keywords, size_t count)

@@ -2,6 +2,7 @@
 #include "itip_event.h"
 
 #include "map.h"
+#include "percent.h"
 
 static bool is_plausible_address(struct bytes address)
 {
@@ -14,29 +15,11 @@ static bool is_plausible_address(struct bytes address)
 	return at > 0 && at + 1 < address.n && address.n <= ITIP_MAX_ADDRESS;
 }
 
-/* Clients do not encode a percent sign, so it is kept unless it begins an escape. */
-static struct bytes decode_mailto(struct bytes text, struct arena *a)
-{
-	uint8_t *to;
-	size_t n = 0;
-
-	if (bytes_find(text, '%') == text.n)
-		return text;
-	to = arena_alloc(a, text.n);
-	for (size_t i = 0; i < text.n; i++, n++) {
-		if (text.p[i] == '%' && bytes_read_hex(bytes_sub(text, i + 1, 2), &to[n], 1))
-			i += 2;
-		else
-			to[n] = text.p[i];
-	}
-	return bytes_make(to, n);
-}
-
 struct bytes itip_address(const struct vproperty *p, struct arena *a)
 {
 	const struct bytes value = p == NULL ? BYTES_NONE : bytes_trim(p->value), scheme = BYTES_LIT("mailto:");
 	/* Apple's clients may name a user by the URL of their principal. */
-	const struct bytes address = bytes_starts_nocase(value, scheme) ? decode_mailto(bytes_from(value, scheme.n), a)
+	const struct bytes address = bytes_starts_nocase(value, scheme) ? percent_decode(bytes_from(value, scheme.n), a)
 	                                                                : vproperty_parameter(p, "EMAIL");
 
 	return is_plausible_address(address) ? address : BYTES_NONE;

@@ -24,3 +24,33 @@ void civil_date(int64_t days, int *year, int *month, int *day)
 	*month = (int)(m < 10 ? m + 3 : m - 9);
 	*year = (int)(y + era * 400 + (*month <= 2));
 }
+
+const char *civil_month_name(int month)
+{
+	static const char names[][4] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
+		                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec" };
+
+	return names[month - 1];
+}
+
+int civil_read_month(struct cursor *c)
+{
+	for (int month = 1; month <= 12; month++) {
+		if (cursor_take_nocase(c, bytes_of(civil_month_name(month))))
+			return month;
+	}
+	return 0;
+}
+
+bool civil_read_digits(struct cursor *c, size_t min, size_t max, int *v_r)
+{
+	size_t n = 0;
+	int v = 0;
+
+	while (n < max && !cursor_at_end(c) && ascii_is_digit(*c->p)) {
+		v = v * 10 + (*c->p++ - '0');
+		n++;
+	}
+	*v_r = v;
+	return n >= min;
+}

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "civil_date.h"
 #include "clock.h"
 #include "lmtp_command.h"
 #include "net_address.h"
@@ -18,8 +19,6 @@ void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, co
                       const char *server, bool is_authenticated, bool is_utf8)
 {
 	static const char days[][4] = { "Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat" };
-	static const char months[][4] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
-		                          "Jul", "Aug", "Sep", "Oct", "Nov", "Dec" };
 	struct bytes peer = net_address_host(bytes_of(conn_peer(c)));
 	time_t now = (time_t)clock_wall_s();
 	struct tm tm;
@@ -35,5 +34,5 @@ void lmtp_trace_write(struct buffer *to, struct bytes from, const char *helo, co
 		add_address_comment(to, "client ", origin);
 	buffer_addf(to, "\r\n\tby %s (Roost) with %sLMTP%s%s;\r\n\t%s, %d %s %d %02d:%02d:%02d +0000\r\n", server,
 	            is_utf8 ? "UTF8" : "", conn_is_tls(c) ? "S" : "", is_authenticated ? "A" : "", days[tm.tm_wday],
-	            tm.tm_mday, months[tm.tm_mon], tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
+	            tm.tm_mday, civil_month_name(tm.tm_mon + 1), tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
 }

@@ -4,45 +4,20 @@
 #include "civil_date.h"
 #include "cursor.h"
 
-static const char *const months[] = {
-	"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"
-};
-
-int64_t imap_days(int year, int month, int day)
-{
-	return civil_days(year, month, day);
-}
-
-static bool take_int(struct cursor *c, size_t min, size_t max, int *v_r)
-{
-	size_t n = 0;
-	int v = 0;
-
-	while (n < max && !cursor_at_end(c) && ascii_is_digit(*c->p)) {
-		v = v * 10 + (*c->p++ - '0');
-		n++;
-	}
-	*v_r = v;
-	return n >= min;
-}
-
 /* "1-Feb-1994" */
 static bool take_date(struct cursor *c, int64_t *days_r)
 {
-	int day, month = 0, year;
+	int day, month, year;
 
-	if (!take_int(c, 1, 2, &day) || !cursor_take(c, '-'))
+	if (!civil_read_digits(c, 1, 2, &day) || !cursor_take(c, '-'))
 		return false;
-	for (int i = 0; i < 12 && month == 0; i++) {
-		if (cursor_take_nocase(c, bytes_of(months[i])))
-			month = i + 1;
-	}
-	if (month == 0 || !cursor_take(c, '-') || !take_int(c, 4, 4, &year) || year == 0)
+	month = civil_read_month(c);
+	if (month == 0 || !cursor_take(c, '-') || !civil_read_digits(c, 4, 4, &year) || year == 0)
 		return false;
-	*days_r = imap_days(year, month, day);
+	*days_r = civil_days(year, month, day);
 	/* The day must be one of that month. */
 	return day >= 1 && day <= 31 &&
-	       *days_r < imap_days(month == 12 ? year + 1 : year, month == 12 ? 1 : month + 1, 1);
+	       *days_r < civil_days(month == 12 ? year + 1 : year, month == 12 ? 1 : month + 1, 1);
 }
 
 bool imap_datetime_parse(struct bytes text, int64_t *seconds_r)
@@ -53,14 +28,14 @@ bool imap_datetime_parse(struct bytes text, int64_t *seconds_r)
 	bool is_east;
 
 	(void)cursor_take(&c, ' ');
-	if (!take_date(&c, &days) || !cursor_take(&c, ' ') || !take_int(&c, 2, 2, &hour) || !cursor_take(&c, ':') ||
-	    !take_int(&c, 2, 2, &minute) || !cursor_take(&c, ':') || !take_int(&c, 2, 2, &second) ||
-	    !cursor_take(&c, ' '))
+	if (!take_date(&c, &days) || !cursor_take(&c, ' ') || !civil_read_digits(&c, 2, 2, &hour) ||
+	    !cursor_take(&c, ':') || !civil_read_digits(&c, 2, 2, &minute) || !cursor_take(&c, ':') ||
+	    !civil_read_digits(&c, 2, 2, &second) || !cursor_take(&c, ' '))
 		return false;
 	is_east = cursor_take(&c, '+');
 	if (!is_east && !cursor_take(&c, '-'))
 		return false;
-	if (!take_int(&c, 4, 4, &zone) || !cursor_at_end(&c) || hour > 23 || minute > 59 || second > 60 ||
+	if (!civil_read_digits(&c, 4, 4, &zone) || !cursor_at_end(&c) || hour > 23 || minute > 59 || second > 60 ||
 	    zone % 100 > 59)
 		return false;
 	zone = (zone / 100 * 60 + zone % 100) * 60;
@@ -89,7 +64,7 @@ void imap_datetime_write(struct buffer *to, int64_t seconds)
 	buffer_add_str(to, "\"");
 	add_two(to, day, ' ');
 	buffer_add_u8(to, '-');
-	buffer_add_str(to, months[month - 1]);
+	buffer_add_str(to, civil_month_name(month));
 	buffer_add_u8(to, '-');
 	add_two(to, year / 100, '0');
 	add_two(to, year % 100, '0');
@@ -119,24 +94,24 @@ bool imap_rfc3339_parse(struct bytes text, int64_t *seconds_r)
 	int64_t days;
 	bool is_east = true;
 
-	if (!take_int(&c, 4, 4, &year) || !cursor_take(&c, '-') || !take_int(&c, 2, 2, &month) ||
-	    !cursor_take(&c, '-') || !take_int(&c, 2, 2, &day) || !cursor_take_nocase(&c, BYTES_LIT("T")) ||
-	    !take_int(&c, 2, 2, &hour) || !cursor_take(&c, ':') || !take_int(&c, 2, 2, &minute) ||
-	    !cursor_take(&c, ':') || !take_int(&c, 2, 2, &second))
+	if (!civil_read_digits(&c, 4, 4, &year) || !cursor_take(&c, '-') || !civil_read_digits(&c, 2, 2, &month) ||
+	    !cursor_take(&c, '-') || !civil_read_digits(&c, 2, 2, &day) || !cursor_take_nocase(&c, BYTES_LIT("T")) ||
+	    !civil_read_digits(&c, 2, 2, &hour) || !cursor_take(&c, ':') || !civil_read_digits(&c, 2, 2, &minute) ||
+	    !cursor_take(&c, ':') || !civil_read_digits(&c, 2, 2, &second))
 		return false;
-	if (cursor_take(&c, '.') && !take_int(&c, 1, 9, &fraction))
+	if (cursor_take(&c, '.') && !civil_read_digits(&c, 1, 9, &fraction))
 		return false;
 	if (!cursor_take_nocase(&c, BYTES_LIT("Z"))) {
 		is_east = cursor_take(&c, '+');
-		if ((!is_east && !cursor_take(&c, '-')) || !take_int(&c, 2, 2, &zone_hour) || !cursor_take(&c, ':') ||
-		    !take_int(&c, 2, 2, &zone_minute))
+		if ((!is_east && !cursor_take(&c, '-')) || !civil_read_digits(&c, 2, 2, &zone_hour) ||
+		    !cursor_take(&c, ':') || !civil_read_digits(&c, 2, 2, &zone_minute))
 			return false;
 	}
 	if (!cursor_at_end(&c) || year < 1 || month < 1 || month > 12 || hour > 23 || minute > 59 || second > 60 ||
 	    zone_hour > 23 || zone_minute > 59)
 		return false;
-	days = imap_days(year, month, day);
-	if (day < 1 || days >= imap_days(month == 12 ? year + 1 : year, month == 12 ? 1 : month + 1, 1))
+	days = civil_days(year, month, day);
+	if (day < 1 || days >= civil_days(month == 12 ? year + 1 : year, month == 12 ? 1 : month + 1, 1))
 		return false;
 	zone_minute = (zone_hour * 60 + zone_minute) * 60;
 	*seconds_r = days * 86400 + hour * 3600 + minute * 60 + second - (is_east ? zone_minute : -zone_minute);

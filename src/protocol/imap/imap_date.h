@@ -5,8 +5,6 @@
 #include "buffer.h"
 #include "bytes.h"
 
-/* Days since 1970-01-01. */
-int64_t imap_days(int year, int month, int day);
 /* Seconds since 1970 of "17-Jul-1996 02:44:25 -0700" (the day may be " 7"). False: not a date-time. */
 bool imap_datetime_parse(struct bytes text, int64_t *seconds_r);
 /* Append it quoted, in UTC: "17-Jul-1996 09:44:25 +0000". */

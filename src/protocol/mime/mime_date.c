@@ -1,32 +1,11 @@
 /* mime_date.c - the Date field. */
+#include "civil_date.h"
 #include "mime_private.h"
-
-static const char *const months[] = {
-	"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"
-};
 
 static bool take_int(struct cursor *c, int *v_r)
 {
-	int v = 0, n = 0;
-
 	mime_skip_cfws(c);
-	while (n < 6 && !cursor_at_end(c) && ascii_is_digit(*c->p)) {
-		v = v * 10 + (*c->p++ - '0');
-		n++;
-	}
-	*v_r = v;
-	return n > 0;
-}
-
-static int64_t days_of(int year, int month, int day)
-{
-	static const int before[] = { 0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334 };
-	int64_t y = year - 1;
-	int64_t days = y * 365 + y / 4 - y / 100 + y / 400 + before[month - 1] + day - 1;
-
-	if (month > 2 && year % 4 == 0 && (year % 100 != 0 || year % 400 == 0))
-		days++;
-	return days - 719162;
+	return civil_read_digits(c, 1, 6, v_r);
 }
 
 /* RFC 5322 section 4.3: obsolete zones; what is unknown counts as UTC. */
@@ -56,7 +35,7 @@ static int take_zone(struct cursor *c)
 bool mime_date_and_zone(struct bytes body, int64_t *seconds_r, int64_t *local_days_r, int *zone_r)
 {
 	struct cursor c = cursor_of(body);
-	int day, month = 0, year, hour = 0, minute = 0, second = 0;
+	int day, month, year, hour = 0, minute = 0, second = 0;
 	size_t comma = bytes_find(body, ',');
 
 	if (comma < body.n)
@@ -65,10 +44,7 @@ bool mime_date_and_zone(struct bytes body, int64_t *seconds_r, int64_t *local_da
 		return false;
 	mime_skip_cfws(&c);
 	(void)cursor_take(&c, '-');
-	for (int i = 0; i < 12 && month == 0; i++) {
-		if (cursor_take_nocase(&c, bytes_of(months[i])))
-			month = i + 1;
-	}
+	month = civil_read_month(&c);
 	while (!cursor_at_end(&c) && ascii_is_alpha(*c.p))
 		c.p++;
 	(void)cursor_take(&c, '-');
@@ -81,7 +57,7 @@ bool mime_date_and_zone(struct bytes body, int64_t *seconds_r, int64_t *local_da
 		(void)take_int(&c, &second);
 	if (hour > 24 || minute > 60 || second > 61)
 		return false;
-	*local_days_r = days_of(year, month, day);
+	*local_days_r = civil_days(year, month, day);
 	*zone_r = take_zone(&c) / 60;
 	*seconds_r = *local_days_r * 86400 + hour * 3600 + minute * 60 + second - *zone_r * 60;
 	return true;

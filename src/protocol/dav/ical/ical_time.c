@@ -7,13 +7,7 @@
 
 static bool read_time_digits(struct cursor *c, size_t count, int max, int *value_r)
 {
-	*value_r = 0;
-	for (; count > 0; count--, c->p++) {
-		if (cursor_at_end(c) || *c->p < '0' || *c->p > '9')
-			return false;
-		*value_r = *value_r * 10 + (*c->p - '0');
-	}
-	return *value_r <= max;
+	return civil_read_digits(c, count, count, value_r) && *value_r <= max;
 }
 
 bool ical_read_time(struct bytes text, int64_t *local_r, enum ical_form *form_r)

@@ -2,10 +2,10 @@
 #include "event_history.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "arena_grow.h"
+#include "order.h"
 #include "utc.h"
 
 #define US_PER_S 1000000
@@ -88,8 +88,7 @@ json_t *event_history_read(struct registry_txn *t)
 	json_t *all = json_array();
 
 	registry_list(t, HISTORY_RECORDS, BYTES_NONE, BYTES_NONE, collect_events, &m);
-	if (m.count > 0)
-		qsort(m.at, m.count, sizeof(json_t *), compare_newest_event_first);
+	order_sort(m.at, m.count, sizeof(json_t *), compare_newest_event_first);
 	for (size_t i = 0; i < m.count; i++)
 		(void)json_array_append_new(all, m.at[i]);
 	arena_fini(&m.arena);

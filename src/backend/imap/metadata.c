@@ -90,8 +90,7 @@ static const struct stored_names *stored_names_of(struct collecting *c, struct b
 			add_stored_name(names, of.name, 0);
 		view_attributes_end(&it);
 	}
-	if (names->count > 0)
-		qsort(names->at, names->count, sizeof(*names->at), order_bytes);
+	order_sort(names->at, names->count, sizeof(*names->at), order_bytes);
 	return names;
 }
 

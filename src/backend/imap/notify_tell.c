@@ -4,13 +4,14 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "selected.h"
 #include "imap_writer.h"
 #include "metadata.h"
 #include "move_gate.h"
 #include "notify_private.h"
-#include "status.h"
+#include "order.h"
+#include "selected.h"
 #include "server_entries.h"
+#include "status.h"
 
 #define TELL_TURN 200   /* mailboxes told of in one turn */
 #define CHILDREN_MAX 50 /* names below one that are looked at for one that the user may list */
@@ -116,12 +117,7 @@ static void read_of(struct session *s, struct store_view *v, mailbox_id_t mailbo
 	view_attributes_end(&it);
 }
 
-static int by_name(const void *a, const void *b)
-{
-	const struct notify_entry *x = a, *y = b;
-
-	return strcmp(x->name, y->name);
-}
+_Static_assert(offsetof(struct notify_entry, name) == 0, "for order_string()");
 
 static void add_changed(struct buffer *changed, const char *name)
 {
@@ -138,8 +134,7 @@ void notify_read_entries(struct session *s, struct store_view *v, mailbox_id_t m
 
 	read_of(s, v, mailbox, bytes_of(s->identity.user), &now);
 	read_of(s, v, mailbox, BYTES_NONE, &now);
-	if (now.count > 1)
-		qsort(now.at, now.count, sizeof(*now.at), by_name);
+	order_sort(now.at, now.count, sizeof(*now.at), order_string);
 	for (size_t i = 0, k = 0; i < now.count || k < e->count;) {
 		int order = i == now.count ? 1 : k == e->count ? -1 : strcmp(now.at[i].name, e->at[k].name);
 

@@ -6,18 +6,14 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "order.h"
 
-static int listed_by_name(const void *a, const void *b)
-{
-	const struct listed *x = a, *y = b;
-
-	return bytes_compare(x->name, y->name);
-}
+_Static_assert(offsetof(struct listed, name) == 0, "for order_bytes()");
 
 void listed_add(struct listed_names *l, struct listed row)
 {
 	l->rows = must_grow(l->rows, l->n, &l->cap, sizeof(*l->rows));
-	if (l->n > 0 && listed_by_name(&l->rows[l->n - 1], &row) >= 0)
+	if (l->n > 0 && order_bytes(&l->rows[l->n - 1], &row) >= 0)
 		l->is_unsorted = true;
 	row.name = arena_copy(&l->arena, row.name);
 	row.acl = arena_copy(&l->arena, row.acl);
@@ -31,7 +27,7 @@ void listed_finish(struct listed_names *l)
 
 	if (!l->is_unsorted)
 		return;
-	qsort(l->rows, l->n, sizeof(*l->rows), listed_by_name);
+	qsort(l->rows, l->n, sizeof(*l->rows), order_bytes);
 	for (size_t i = 1; i < l->n; i++) {
 		if (!bytes_equal(l->rows[i].name, l->rows[last].name))
 			l->rows[++last] = l->rows[i];

@@ -17,6 +17,7 @@
 #include "file.h"
 #include "kv_page.h"
 #include "kv_private.h"
+#include "order.h"
 
 /* One mincore() covers a window of pages. Its result is kept for the rest of a period of 2^27 ns. */
 #define WINDOW_PAGES 32
@@ -245,8 +246,7 @@ static size_t request_pages(const struct kv_miss *pages, size_t count)
 
 void kv_misses_request(struct kv_misses *m)
 {
-	if (m->count > 1)
-		qsort(m->pages, m->count, sizeof(*m->pages), compare_misses);
+	order_sort(m->pages, m->count, sizeof(*m->pages), compare_misses);
 	for (size_t i = 0; i < m->count;)
 		i += request_pages(m->pages + i, m->count - i);
 }

@@ -8,6 +8,7 @@
 #include "collection_private.h"
 #include "dav_limits.h"
 #include "new_message.h"
+#include "order.h"
 
 #define HIDDEN_VERSIONS_PER_STEP 500 /* so that their tombstones fit */
 
@@ -79,8 +80,7 @@ static bool remove_hidden_versions(struct mail_task *t, const struct collection 
 	struct resource_list hidden;
 	bool ok = list_hidden_versions(t, c, &hidden, e);
 
-	if (hidden.count > 0)
-		qsort(hidden.at, hidden.count, sizeof(*hidden.at), compare_message_uids);
+	order_sort(hidden.at, hidden.count, sizeof(*hidden.at), compare_message_uids);
 	for (size_t done = 0; ok && done < hidden.count; done += HIDDEN_VERSIONS_PER_STEP) {
 		const size_t left = hidden.count - done;
 

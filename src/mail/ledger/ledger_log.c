@@ -6,6 +6,7 @@
 
 #include "cursor.h"
 #include "ledger_private.h"
+#include "order.h"
 
 /* The first element of an array, which is unused. */
 #define UNUSED_ELEMENT(at, count) ((at) = must_calloc(1, sizeof(*(at))), (count) = 1)
@@ -291,12 +292,7 @@ void ledger_emit(struct ledger_content *c, struct ledger_op op)
 	(void)fits;
 }
 
-static int compare_history(const void *a, const void *b)
-{
-	const struct ledger_pair *x = a, *y = b;
-
-	return (x->key > y->key) - (x->key < y->key);
-}
+_Static_assert(offsetof(struct ledger_pair, key) == 0, "for order_u32()");
 
 bool ledger_replay(struct ledger_content *c, struct bytes log)
 {
@@ -310,7 +306,7 @@ bool ledger_replay(struct ledger_content *c, struct bytes log)
 	ledger_settle(c, false);
 	for (struct ledger_type *t = c->types; t != NULL && t < c->types + c->type_count; t++) {
 		if (t->is_unsorted)
-			qsort(t->history.at, t->history.count, sizeof(*t->history.at), compare_history);
+			qsort(t->history.at, t->history.count, sizeof(*t->history.at), order_u32);
 		t->is_unsorted = false;
 	}
 	return c->type_count >= LEDGER_FIXED_TYPES && c->branches.count > 0;

@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "mail_user.h"
+#include "order.h"
 
 #define HITS_PER_CLOCK 256
 #define ANNOTATION_BYTES 1000 /* of a value that are compared */
@@ -118,12 +119,7 @@ enum query_state query_rank_by_column(const struct query *q, struct query_ranks 
 	return QUERY_DONE;
 }
 
-static int by_text(const void *x, const void *y)
-{
-	const struct annotation_value *a = x, *b = y;
-
-	return bytes_compare(a->text, b->text);
-}
+_Static_assert(offsetof(struct annotation_value, text) == 0, "for order_bytes()");
 
 static void read_annotation(const struct query *q, struct query_ranks *r, const struct sort_criterion *by,
                             struct store_view *v)
@@ -166,7 +162,7 @@ enum query_state query_rank_by_annotation(const struct query *q, struct query_ra
 	store_view_close(&v);
 	if (r->done < q->result.count)
 		return QUERY_AGAIN;
-	qsort(r->values, r->value_count, sizeof(*r->values), by_text);
+	qsort(r->values, r->value_count, sizeof(*r->values), order_bytes);
 	for (size_t i = 0; i < r->value_count; i++) {
 		rank += i == 0 || !bytes_equal(r->values[i].text, r->values[i - 1].text);
 		r->of_hit[r->values[i].hit] = rank;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "health_private.h"
+#include "order.h"
 #include "services.h"
 #include "words.h"
 
@@ -197,17 +198,14 @@ static int by_role_and_name(const void *a, const void *b)
 	return order != 0 ? order : strcmp(x->name, y->name);
 }
 
-static int by_server_name(const void *a, const void *b)
-{
-	return strcmp(((const struct health_server *)a)->name, ((const struct health_server *)b)->name);
-}
+_Static_assert(offsetof(struct health_server, name) == 0, "for order_string()");
 
 static void sort_into_groups(struct health *h)
 {
 	struct health_daemon *d = h->daemons;
 
 	qsort(h->daemons, h->daemon_count, sizeof(*h->daemons), by_role_and_name);
-	qsort(h->servers, h->server_count, sizeof(*h->servers), by_server_name);
+	qsort(h->servers, h->server_count, sizeof(*h->servers), order_string);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		for (s->members = d; d->role == HEALTH_MEMBER && strcmp(d->server, s->name) == 0; d++)
 			s->count++;

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "order.h"
+
 #define INDEX_OLDEST 6
 #define INDEX_SUMMED 12
 #define INDEX_ALIGNED 19
@@ -128,12 +130,7 @@ static bool add_index_records(const struct index_file *f, uint32_t flags, struct
 	return true;
 }
 
-static int compare_index_records(const void *a, const void *b)
-{
-	const struct cyrus_record *x = a, *y = b;
-
-	return (x->uid > y->uid) - (x->uid < y->uid);
-}
+_Static_assert(offsetof(struct cyrus_record, uid) == 0, "for order_u32()");
 
 bool cyrus_index_read(struct bytes file, struct bytes expunge, struct arena *a, struct cyrus_index *x,
                       struct fault *why)
@@ -157,7 +154,7 @@ bool cyrus_index_read(struct bytes file, struct bytes expunge, struct arena *a, 
 		return fault_context(why, "cyrus.index");
 	if (!add_index_records(&gone, CYRUS_FLAG_EXPUNGED, x, why))
 		return fault_context(why, "cyrus.expunge");
-	qsort(x->records, x->count, sizeof(*x->records), compare_index_records);
+	qsort(x->records, x->count, sizeof(*x->records), order_u32);
 	for (size_t i = 1; i < x->count; i++) {
 		if (x->records[i].uid == x->records[i - 1].uid)
 			return fault_set(why, FAULT_CLIENT, "UID %u has two records", x->records[i].uid);

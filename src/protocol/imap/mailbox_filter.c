@@ -4,7 +4,7 @@
  * A resolved filter's names are sorted so that a tree is contiguous, and are found by bisection. */
 #include "mailbox_filter.h"
 
-#include <stdlib.h>
+#include "order.h"
 
 static bool is_below_name(struct bytes internal, struct bytes parent, bool is_one_level)
 {
@@ -91,8 +91,7 @@ static void sort_names(struct mailbox_filter *f, const struct names *n)
 {
 	const size_t count = f->name_count;
 
-	if (count > 1)
-		qsort(f->names, count, sizeof(*f->names), compare_names);
+	order_sort(f->names, count, sizeof(*f->names), compare_names);
 	f->name_count = 0;
 	for (size_t i = 0; i < count; i++) {
 		if (f->kind == FILTER_SUBTREE ? !is_in_trees(f, n, f->names[i]) : !has_name(f, f->names[i]))

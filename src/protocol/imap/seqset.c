@@ -1,10 +1,9 @@
 /* seqset.c - sets as sorted, merged ranges. */
 #include "seqset.h"
 
-#include <stdlib.h>
-
 #include "arena_grow.h"
 #include "imap_lex.h"
+#include "order.h"
 
 static bool take_number(struct cursor *in, uint32_t *n_r)
 {
@@ -63,12 +62,7 @@ bool seqset_parse(struct cursor *in, struct arena *a, size_t limit, struct seqse
 	return true;
 }
 
-static int by_first(const void *a, const void *b)
-{
-	const struct seq_range *x = a, *y = b;
-
-	return x->first < y->first ? -1 : x->first > y->first;
-}
+_Static_assert(offsetof(struct seq_range, first) == 0, "for order_u32()");
 
 void seqset_resolve(struct seqset *set, uint32_t max)
 {
@@ -90,8 +84,7 @@ void seqset_resolve(struct seqset *set, uint32_t max)
 			r->last = first;
 		}
 	}
-	if (set->count > 1)
-		qsort(set->ranges, set->count, sizeof(*set->ranges), by_first);
+	order_sort(set->ranges, set->count, sizeof(*set->ranges), order_u32);
 	for (size_t i = 0; i < set->count; i++) {
 		struct seq_range r = set->ranges[i];
 

@@ -14,6 +14,7 @@
 #include "imap_flags.h"
 #include "mail_metadata.h"
 #include "mime.h"
+#include "order.h"
 #include "view_keywords.h"
 #include "view_others.h"
 
@@ -243,13 +244,8 @@ static void put_message_record(struct cyrus_copy *c, struct csync_writer *w, con
 	csync_close(w);
 }
 
-/* For structs that begin with a UID. */
-static int by_leading_uid(const void *a, const void *b)
-{
-	const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
-}
+_Static_assert(offsetof(struct copied_message, uid) == 0, "for order_u32()");
+_Static_assert(offsetof(struct view_change, uid) == 0, "for order_u32()");
 
 static void send_change(struct cyrus_copy *c, struct csync_writer *records, struct copied_mailbox *k,
                         const struct mailbox *m, const struct view_change *change)
@@ -259,7 +255,7 @@ static void send_change(struct cyrus_copy *c, struct csync_writer *records, stru
 	struct copied_message fresh = { .uid = change->uid, .guid = { 1 }, .is_gone = is_gone };
 	struct copied_message *sent = k->messages.n == 0 ? NULL
 	                                                 : bsearch(&fresh, k->messages.p, k->messages.n / sizeof(fresh),
-	                                                           sizeof(fresh), by_leading_uid);
+	                                                           sizeof(fresh), order_u32);
 
 	if (is_gone)
 		msg = (struct message){ .uid = change->uid,
@@ -335,7 +331,7 @@ static void collect_changes(struct cyrus_copy *c, struct copied_mailbox *k, cons
 	if (it.result != STORE_OK)
 		(void)fault_set(&c->why, FAULT_OPERATOR, "the index cannot be read");
 	if (k->changes.n > 0)
-		qsort(k->changes.p, k->changes.n / sizeof(change), sizeof(change), by_leading_uid);
+		qsort(k->changes.p, k->changes.n / sizeof(change), sizeof(change), order_u32);
 	k->next_change = 0;
 	k->modseq = m->highestmodseq;
 	k->uidnext = m->uidnext;

@@ -34,18 +34,8 @@ void number_set_sort(struct number_set *s)
 
 size_t number_set_rank(struct number_set *s, uint64_t number)
 {
-	size_t low = 0, high;
-
 	number_set_sort(s);
-	for (high = s->count; low < high;) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (s->at[middle] < number)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank_u64(s->at, s->count, sizeof(*s->at), number);
 }
 
 bool number_set_has(struct number_set *s, uint64_t number)

@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "order.h"
 
 bool store_read_lsn(const char *path, lsn_t *lsn_r, struct fault *why)
 {
@@ -102,7 +103,6 @@ bool store_list_lsns(const char *dir, const char *suffix, lsn_t **lsns_r, size_t
 		(*lsns_r)[(*count_r)++] = lsn;
 	}
 	(void)closedir(d);
-	if (*count_r > 0)
-		qsort(*lsns_r, *count_r, sizeof(**lsns_r), newest_first);
+	order_sort(*lsns_r, *count_r, sizeof(**lsns_r), newest_first);
 	return true;
 }

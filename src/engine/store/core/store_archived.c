@@ -3,12 +3,11 @@
  */
 #include "store_archived.h"
 
-#include <stdlib.h>
-
 #include "archive_read.h"
 #include "arena_grow.h"
 #include "index_archive.h"
 #include "index_probe.h"
+#include "order.h"
 #include "store_core.h"
 
 struct brief_read {
@@ -119,8 +118,7 @@ bool store_archived_bodies(struct store *s, lsn_t number, struct arena *a, struc
 		*bodies_r = arena_grow(a, *bodies_r, *count_r, &capacity, sizeof(b));
 		(*bodies_r)[(*count_r)++] = b;
 	}
-	if (*count_r > 0)
-		qsort(*bodies_r, *count_r, sizeof(b), compare_places);
+	order_sort(*bodies_r, *count_r, sizeof(b), compare_places);
 	return end_brief_read(&r, index_scan_end(&scan) ? KV_OK : KV_FAILED, why) == STORE_OK;
 }
 

@@ -1,7 +1,6 @@
 /* parcel_form.c - parcels as bytes. */
 #include "parcel_form.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "index.h"
@@ -294,8 +293,7 @@ static bool are_apart(const struct parcel_head *h, struct arena *a)
 
 	for (size_t i = 0; i < h->name_count; i++)
 		names[i] = h->names[i].name;
-	if (h->name_count > 0)
-		qsort(names, h->name_count, sizeof(*names), order_bytes);
+	order_sort(names, h->name_count, sizeof(*names), order_bytes);
 	for (size_t i = 1; i < h->name_count; i++) {
 		if (bytes_equal(names[i - 1], names[i]))
 			return false;

@@ -10,6 +10,7 @@
 #include "file.h"
 #include "journal_private.h"
 #include "log.h"
+#include "order.h"
 
 static void take_epochs(struct journal *j, const struct segment *s)
 {
@@ -152,11 +153,6 @@ bool journal_settle(struct journal *j, lsn_t known, struct fault *why)
 	return journal_cut_tail(j, why);
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static char **list_segments(const char *dir, size_t *count_r, struct fault *why)
 {
 	DIR *d = opendir(dir);
@@ -176,7 +172,7 @@ static char **list_segments(const char *dir, size_t *count_r, struct fault *why)
 		names[(*count_r)++] = must_strdup(e->d_name);
 	}
 	(void)closedir(d);
-	qsort(names, *count_r, sizeof(*names), by_name);
+	qsort(names, *count_r, sizeof(*names), order_string);
 	return names;
 }
 

@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "compressed_body.h"
 #include "cursor.h"
+#include "order.h"
 
 #define HASH_SIZE 8
 
@@ -150,32 +151,14 @@ bool extent_read(struct bytes b, struct extent *e_r)
 
 size_t extent_seek_item(const struct extent *e, uint64_t key)
 {
-	size_t low = 0, high = e->item_count;
-
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (e->items[middle].key < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	_Static_assert(offsetof(struct extent_item, key) == 0, "for order_rank_u64()");
+	return order_rank_u64(e->items, e->item_count, sizeof(*e->items), key);
 }
 
 size_t extent_seek_use(const struct extent *e, uint64_t key)
 {
-	size_t low = 0, high = e->use_count;
-
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (e->uses[middle].key < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	_Static_assert(offsetof(struct extent_use, key) == 0, "for order_rank_u64()");
+	return order_rank_u64(e->uses, e->use_count, sizeof(*e->uses), key);
 }
 
 size_t extent_block_at(const struct extent *e, uint64_t position)

@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "extent_builder.h"
 #include "log.h"
+#include "order.h"
 #include "pack_check.h"
 #include "pack_job.h"
 
@@ -41,17 +42,8 @@ static void drop_sources(struct merge *m)
 
 static size_t count_changes_below(const struct pack_changes *c, uint64_t key)
 {
-	size_t low = 0, high = c->count;
-
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (c->at[middle].key < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	_Static_assert(offsetof(struct pack_change, key) == 0, "for order_rank_u64()");
+	return order_rank_u64(c->at, c->count, sizeof(*c->at), key);
 }
 
 static bool is_changed(const struct pack_changes *c, uint64_t key)

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "file.h"
 #include "log.h"
+#include "order.h"
 #include "pack_cache.h"
 #include "pack_check.h"
 #include "pack_job.h"
@@ -84,8 +85,7 @@ struct extent *packs_extents_of(const struct packs *p, struct kv_txn *t, uint64_
 		search_catalog(t, pack, &list);
 	}
 	*count_r = list.n / sizeof(e);
-	if (*count_r > 1)
-		qsort(list.p, *count_r, sizeof(e), by_extent_offset);
+	order_sort(list.p, *count_r, sizeof(e), by_extent_offset);
 	buffer_fini(&contents);
 	file_close(&fd);
 	free(path);

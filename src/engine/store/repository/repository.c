@@ -10,6 +10,7 @@
 #include "cursor.h"
 #include "file.h"
 #include "keyring.h"
+#include "order.h"
 #include "repository_private.h"
 
 #define REPOSITORY_LABEL "repository"
@@ -208,10 +209,7 @@ static void add_to_listing(void *arg, const struct object_info *info)
 	l->at[l->count++].name = arena_str(g->arena, bytes_of(info->name));
 }
 
-static int compare_listed(const void *a, const void *b)
-{
-	return strcmp(((const struct object_info *)a)->name, ((const struct object_info *)b)->name);
-}
+_Static_assert(offsetof(struct object_info, name) == 0, "for order_string()");
 
 bool repository_list(struct repository *r, const char *prefix, struct repository_listing *l_r, struct fault *why)
 {
@@ -220,8 +218,7 @@ bool repository_list(struct repository *r, const char *prefix, struct repository
 	const bool ok = repository_send(r->objects, &list, why);
 
 	*l_r = g.listing;
-	if (l_r->count > 0)
-		qsort(l_r->at, l_r->count, sizeof(*l_r->at), compare_listed);
+	order_sort(l_r->at, l_r->count, sizeof(*l_r->at), order_string);
 	return ok;
 }
 
@@ -229,7 +226,7 @@ const struct object_info *repository_listed(const struct repository_listing *l, 
 {
 	const struct object_info wanted = { .name = name };
 
-	return l->count > 0 ? bsearch(&wanted, l->at, l->count, sizeof(*l->at), compare_listed) : NULL;
+	return l->count > 0 ? bsearch(&wanted, l->at, l->count, sizeof(*l->at), order_string) : NULL;
 }
 
 /* The id shows whether several hosts see the same directory. */

@@ -1,13 +1,12 @@
 /* salvage_compare.c - what the suffix came to: each thing at its end against the common point. */
 #include "salvage.h"
 
-#include <stdlib.h>
-
 #include "alloc.h"
 #include "arena_grow.h"
 #include "imap_flags.h"
 #include "mailbox_type.h"
 #include "names.h"
+#include "order.h"
 #include "sieve_records.h"
 
 static struct salvage_item *add_item(struct salvage *s, enum salvage_kind kind, epoch_t epoch, lsn_t lsn)
@@ -240,8 +239,7 @@ bool salvage_items(struct salvage *s, const struct salvage_item **items_r, size_
 		item->acl = root->limits;
 		item->from = root->first_limits;
 	}
-	if (s->count > 0)
-		qsort(s->items, s->count, sizeof(*s->items), by_order);
+	order_sort(s->items, s->count, sizeof(*s->items), by_order);
 	*items_r = s->items;
 	*count_r = s->count;
 	return true;

@@ -14,6 +14,7 @@
 #include "alloc.h"
 #include "cursor.h"
 #include "file.h"
+#include "order.h"
 
 #define OUT_PIECE (1u << 20)
 
@@ -70,8 +71,7 @@ struct salvage_name *salvage_names(const char *dir, const char *extension, size_
 		names[(*count_r)++] = name;
 	}
 	(void)closedir(d);
-	if (*count_r > 1)
-		qsort(names, *count_r, sizeof(*names), by_place);
+	order_sort(names, *count_r, sizeof(*names), by_place);
 	return names;
 }
 

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "object_store.h"
+#include "order.h"
 #include "thread.h"
 
 #define ORPHAN_MIN_AGE_S 3600
@@ -76,8 +77,7 @@ bool archive_listing_read(struct archive_listing *l, struct archive *a, struct f
 		if (!list_archive_prefix(l, a, ARCHIVE_MAIL, why) || !list_archive_prefix(l, a, ARCHIVE_CLAIMS, why))
 			return false;
 	}
-	if (l->count > 0)
-		qsort(l->at, l->count, sizeof(*l->at), compare_archive_items);
+	order_sort(l->at, l->count, sizeof(*l->at), compare_archive_items);
 	return true;
 }
 

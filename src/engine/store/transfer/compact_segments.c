@@ -19,6 +19,7 @@
 #include "file.h"
 #include "index.h"
 #include "log.h"
+#include "order.h"
 #include "sparse.h"
 #include "store_damage.h"
 #include "store_message.h"
@@ -237,8 +238,7 @@ static bool survey(struct store *s, struct compaction *c)
 
 		i = is_packed ? i + 1 : add_run(c, i, s->journal.segment_size);
 	}
-	if (c->queue_count > 1)
-		qsort(c->queue, c->queue_count, sizeof(*c->queue), least_live_first);
+	order_sort(c->queue, c->queue_count, sizeof(*c->queue), least_live_first);
 	c->surveyed_to = c->old_count > 0 ? c->old[c->old_count - 1].last : 0;
 	return true;
 }

@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "order.h"
 #include "pack_check.h"
 #include "pack_copy.h"
 #include "pack_file.h"
@@ -52,12 +53,7 @@ static bool parse_staged(const char *name, struct staged_pack *pack_r)
 	return end == name + 33 && *end == '\0';
 }
 
-static int compare_staged(const void *x, const void *y)
-{
-	const struct staged_pack *a = x, *b = y;
-
-	return (a->number > b->number) - (a->number < b->number);
-}
+_Static_assert(offsetof(struct staged_pack, number) == 0, "for order_u64()");
 
 static bool find_earlier(struct pack_target *t, struct fault *why)
 {
@@ -72,8 +68,7 @@ static bool find_earlier(struct pack_target *t, struct fault *why)
 			add_staged(&t->earlier, &t->earlier_count, pack);
 	}
 	(void)closedir(d);
-	if (t->earlier_count > 1)
-		qsort(t->earlier, t->earlier_count, sizeof(*t->earlier), compare_staged);
+	order_sort(t->earlier, t->earlier_count, sizeof(*t->earlier), order_u64);
 	return true;
 }
 

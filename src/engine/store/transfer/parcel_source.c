@@ -181,8 +181,7 @@ static enum parcel_next read_list(struct parcel_source *p, struct kv_txn *t, str
 	uint64_t hash;
 
 	list_numbers(t, p->tree.root, &numbers);
-	if (numbers.count > 0)
-		qsort(numbers.at, numbers.count, sizeof(*numbers.at), order_u64);
+	order_sort(numbers.at, numbers.count, sizeof(*numbers.at), order_u64);
 	parcel_list_write(&data, &limits);
 	if (!has_limits || add_names(p, t, &numbers, &data) != KV_OK || kv_has_failed(t)) {
 		next = PARCEL_FAILED;
@@ -210,18 +209,11 @@ static enum parcel_next read_list(struct parcel_source *p, struct kv_txn *t, str
 
 static mailbox_id_t mailbox_of_tree(void *arg, mailbox_id_t mailbox)
 {
+	_Static_assert(offsetof(struct parcel_place, id) == 0, "for order_rank_u64()");
 	const struct parcel_source *p = arg;
-	size_t low = 0, high = p->at.count;
+	const size_t i = order_rank_u64(p->at.places, p->at.count, sizeof(*p->at.places), mailbox);
 
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (p->at.places[middle].id < mailbox)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < p->at.count && p->at.places[low].id == mailbox ? mailbox : 0;
+	return i < p->at.count && p->at.places[i].id == mailbox ? mailbox : 0;
 }
 
 static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, struct buffer *parcel)

@@ -8,6 +8,7 @@
 #include "index.h"
 #include "index_modseq.h"
 #include "index_seen.h"
+#include "order.h"
 #include "store_view_private.h"
 
 struct seen_change {
@@ -59,8 +60,7 @@ void store_view_changes_from(struct store_view *v, mailbox_id_t mailbox, modseq_
 		return;
 	if (seen_each_change(reader, modseq == 0 ? 0 : modseq - 1, gather_change, &g) != KV_OK)
 		it_r->result = STORE_FAILED;
-	if (it_r->seen_count > 1)
-		qsort(it_r->seen, it_r->seen_count, sizeof(*it_r->seen), by_modseq);
+	order_sort(it_r->seen, it_r->seen_count, sizeof(*it_r->seen), by_modseq);
 }
 
 bool store_view_has_changed(struct store_view *v, const struct mailbox *m, modseq_t since)

@@ -1,11 +1,10 @@
 /* ical_shape.c - returns parts of an object: calendar-data (RFC 4791 section 9.6), and the mask for private events. */
 #include "ical_series.h"
 
-#include <stdlib.h>
-
 #include "arena_grow.h"
 #include "dav_limits.h"
 #include "dav_xml.h"
+#include "order.h"
 
 #define ICAL_MAX_SHAPE_NODES 200
 
@@ -227,8 +226,7 @@ static bool write_expanded_children(struct shape_writer *w)
 		            : !ical_part_each(&w->s, part, w->shape->expansion.range, collect_occurrence, w))
 			return false;
 	}
-	if (w->count > 0)
-		qsort(w->occurrences, w->count, sizeof(w->occurrences[0]), compare_occurrences);
+	order_sort(w->occurrences, w->count, sizeof(w->occurrences[0]), compare_occurrences);
 	for (size_t i = 0; i < w->count; i++)
 		if (!write_shaped_child(w, w->occurrences[i].part->component, &w->occurrences[i]))
 			return false;

@@ -6,6 +6,7 @@
 #include "arena_grow.h"
 #include "ical_time.h"
 #include "map.h"
+#include "order.h"
 #include "words.h"
 
 /* These are copied from one line to those of all instances, so their length needs a limit. */
@@ -114,12 +115,7 @@ static void read_part_times(struct itip_context *x, const struct vcomponent *cal
 		p->end = p->start + (vobject_value(c, "DTSTART").n == 8 ? ICAL_DAY : 0);
 }
 
-static int compare_attendee_keys(const void *a, const void *b)
-{
-	const struct itip_attendee *first = a, *second = b;
-
-	return (first->key > second->key) - (first->key < second->key);
-}
+_Static_assert(offsetof(struct itip_attendee, key) == 0, "for order_u64()");
 
 static void read_part_attendees(struct itip_context *x, struct itip_part *p)
 {
@@ -134,8 +130,7 @@ static void read_part_attendees(struct itip_context *x, struct itip_part *p)
 		p->attendees[p->attendee_count++] = (struct itip_attendee){ itip_key(name), address, line };
 		p->content += hash_named(name, role.n > 0 ? role : BYTES_LIT("REQ-PARTICIPANT"));
 	}
-	if (p->attendee_count > 1)
-		qsort(p->attendees, p->attendee_count, sizeof(*p->attendees), compare_attendee_keys);
+	order_sort(p->attendees, p->attendee_count, sizeof(*p->attendees), order_u64);
 }
 
 static bool is_content_line(const struct vproperty *line)
@@ -332,7 +327,7 @@ const struct itip_attendee *itip_attendee(const struct itip_part *p, uint64_t ke
 
 	if (p->attendee_count == 0)
 		return NULL;
-	return bsearch(&wanted, p->attendees, p->attendee_count, sizeof(wanted), compare_attendee_keys);
+	return bsearch(&wanted, p->attendees, p->attendee_count, sizeof(wanted), order_u64);
 }
 
 const struct itip_attendee *itip_attendee_for(const struct itip_part *p, const struct itip_user *user)

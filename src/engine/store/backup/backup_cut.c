@@ -7,18 +7,15 @@
  * BUGS: that holds for a member in sync. One that is behind may lack the entry. */
 #include "backup_cut.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "alloc.h"
 #include "clock.h"
 #include "entry.h"
-#include "file.h"
 #include "index.h"
 #include "names.h"
+#include "partition_files.h"
 #include "sieve_records.h"
 #include "store_core.h"
 #include "words.h"
@@ -182,8 +179,10 @@ static bool parse_cut_line(struct bytes line, bool is_first, struct cut_partitio
 	return is_first || partition_name_is_good(line);
 }
 
-static bool parse_cut(struct bytes text, struct backup_cut *cut)
+static bool parse_cut(struct bytes text, void *to)
 {
+	struct backup_cut *cut = to;
+
 	if (!bytes_starts(text, BYTES_LIT(CUT_HEAD)))
 		return false;
 	for (text = bytes_from(text, strlen(CUT_HEAD)); !bytes_equal_str(text, CUT_END); cut->count++) {
@@ -196,32 +195,17 @@ static bool parse_cut(struct bytes text, struct backup_cut *cut)
 
 bool backup_cut_read(const char *dir, struct backup_cut *cut_r, struct fault *why)
 {
-	char *path = must_printf("%s/cut", dir);
-	struct buffer text = { 0 };
-	int no = 0;
-	bool ok;
-
 	*cut_r = (struct backup_cut){ 0 };
-	ok = file_read_all(path, CUT_FILE_MAX, &text, &no, why) &&
-	     (parse_cut(buffer_bytes(&text), cut_r) ||
-	      fault_set(why, FAULT_OPERATOR, "%s: damaged, or of a newer version", path));
-	buffer_fini(&text);
-	free(path);
-	return ok || no == ENOENT;
+	return store_read_file(dir, "cut", CUT_FILE_MAX, parse_cut, cut_r, why);
 }
 
 bool backup_cut_write(const char *dir, const struct backup_cut *cut, struct fault *why)
 {
-	char *path = must_printf("%s/cut", dir);
 	struct buffer text = { 0 };
-	bool ok;
 
 	buffer_add_str(&text, CUT_HEAD);
 	for (size_t i = 0; i < cut->count; i++)
 		buffer_addf(&text, "%llu %s\n", (unsigned long long)cut->at[i].lsn, cut->at[i].name);
 	buffer_add_str(&text, CUT_END);
-	ok = file_replace(path, buffer_bytes(&text), 0600, why);
-	buffer_fini(&text);
-	free(path);
-	return ok;
+	return store_write_file(dir, "cut", &text, why);
 }

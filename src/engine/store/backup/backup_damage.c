@@ -2,48 +2,35 @@
 #include "backup_damage.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "alloc.h"
 #include "buffer.h"
 #include "cursor.h"
 #include "file.h"
+#include "partition_files.h"
 #include "store_repair.h"
 
+#define DAMAGE_LIST_FILE "damaged"
 #define DAMAGE_LIST_MAX (1u << 30)
-
-static char *damage_list_path(const char *base)
-{
-	return must_printf("%s/damaged", base);
-}
 
 bool backup_damage_write(const char *base, struct number_set *bodies, struct fault *why)
 {
-	char *path = damage_list_path(base);
 	struct buffer list = { 0 };
-	bool ok;
 
 	number_set_sort(bodies);
 	for (size_t i = 0; i < bodies->count; i++)
 		buffer_add_u64le(&list, bodies->at[i]);
-	ok = file_replace(path, buffer_bytes(&list), 0600, why);
-	buffer_fini(&list);
-	free(path);
-	return ok;
+	return store_write_file(base, DAMAGE_LIST_FILE, &list, why);
 }
 
 bool backup_damage_exists(const char *base)
 {
-	char *path = damage_list_path(base);
-	const bool exists = access(path, F_OK) == 0;
-
-	free(path);
-	return exists;
+	return file_exists_in(base, DAMAGE_LIST_FILE);
 }
 
 bool backup_damage_remains(const char *base, struct store *s, struct number_set *bodies)
 {
-	char *path = damage_list_path(base);
+	char *path = must_printf("%s/" DAMAGE_LIST_FILE, base);
 	struct buffer list = { 0 }, raw = { 0 };
 	enum store_result result = STORE_GONE;
 	struct fault ignored;

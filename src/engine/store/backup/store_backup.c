@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -338,19 +337,6 @@ static bool claim_backup(const struct backup *b, struct fault *why)
 	return backup_manifest_write(b->dir, m, why);
 }
 
-static int lock_backup(const char *dir, struct fault *why)
-{
-	char *path = must_printf("%s/lock", dir);
-	int fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
-
-	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process", dir);
-		file_close(&fd);
-	}
-	free(path);
-	return fd;
-}
-
 /* Whether BASE has damage that a new base would not have. */
 static bool is_base_improvable(struct backup *b, lsn_t base)
 {
@@ -418,7 +404,7 @@ static bool read_own_manifest(const char *dir, const char *server, struct backup
 bool store_backup(const struct store_options *o, const char *dir, const struct backup_request *r, struct fault *why)
 {
 	struct backup_manifest manifest = { 0 };
-	int lock = file_make_dirs(dir, 0700, why) ? lock_backup(dir, why) : -1;
+	int lock = file_make_dirs(dir, 0700, why) ? store_lock_dir(dir, why) : -1;
 	lsn_t bare = 0;
 	bool ok = false, may_try = lock >= 0 && read_own_manifest(dir, r->run.server, &manifest, why);
 
@@ -443,7 +429,7 @@ bool store_backup(const struct store_options *o, const char *dir, const struct b
 bool store_backup_record(const char *dir, const struct backup_run *run, size_t partitions, struct fault *why)
 {
 	struct backup_manifest m = { 0 };
-	int lock = lock_backup(dir, why);
+	int lock = store_lock_dir(dir, why);
 	bool ok = lock >= 0 && read_own_manifest(dir, run->server, &m, why);
 
 	m.run = *run;
@@ -458,7 +444,7 @@ bool store_backup_record(const char *dir, const struct backup_run *run, size_t p
 
 bool store_backup_prune(const char *dir, size_t keep, FILE *out, struct fault *why)
 {
-	int lock = lock_backup(dir, why);
+	int lock = store_lock_dir(dir, why);
 	const bool ok = lock >= 0 && backup_prune_bases(dir, keep, out, why);
 
 	file_close(&lock);

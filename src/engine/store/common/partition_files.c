@@ -6,14 +6,41 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "file.h"
 #include "order.h"
 
-bool store_read_lsn(const char *path, lsn_t *lsn_r, struct fault *why)
+bool store_read_file(const char *dir, const char *name, size_t limit, bool (*parse)(struct bytes text, void *to),
+                     void *to, struct fault *why)
 {
+	char *path = must_printf("%s/%s", dir, name);
+	struct buffer text = { 0 };
+	int no = 0;
+	bool ok = file_read_all(path, limit, &text, &no, why) &&
+	          (parse(buffer_bytes(&text), to) ||
+	           fault_set(why, FAULT_OPERATOR, "%s: damaged, or of a newer version", path));
+
+	buffer_fini(&text);
+	free(path);
+	return ok || no == ENOENT;
+}
+
+bool store_write_file(const char *dir, const char *name, struct buffer *content, struct fault *why)
+{
+	char *path = must_printf("%s/%s", dir, name);
+	bool ok = file_replace(path, buffer_bytes(content), 0600, why);
+
+	buffer_fini(content);
+	free(path);
+	return ok;
+}
+
+bool store_read_lsn(const char *dir, const char *name, lsn_t *lsn_r, struct fault *why)
+{
+	char *path = must_printf("%s/%s", dir, name);
 	struct buffer is = { 0 };
 	struct bytes text;
 	int no = 0;
@@ -30,16 +57,16 @@ bool store_read_lsn(const char *path, lsn_t *lsn_r, struct fault *why)
 		ok = no == ENOENT;
 	}
 	buffer_fini(&is);
+	free(path);
 	return ok;
 }
 
-bool store_write_lsn(const char *path, lsn_t lsn, struct fault *why)
+bool store_write_lsn(const char *dir, const char *name, lsn_t lsn, struct fault *why)
 {
-	char *text = must_printf("%llu\n", (unsigned long long)lsn);
-	bool ok = file_replace(path, bytes_of(text), 0600, why);
+	struct buffer text = { 0 };
 
-	free(text);
-	return ok;
+	buffer_addf(&text, "%llu\n", (unsigned long long)lsn);
+	return store_write_file(dir, name, &text, why);
 }
 
 /* NAME is relative to the directory PARENT, and DIR is its path for messages. */
@@ -105,4 +132,27 @@ bool store_list_lsns(const char *dir, const char *suffix, lsn_t **lsns_r, size_t
 	(void)closedir(d);
 	order_sort(*lsns_r, *count_r, sizeof(**lsns_r), newest_first);
 	return true;
+}
+
+static int lock_with_advice(const char *dir, const char *advice, struct fault *why)
+{
+	char *path = must_printf("%s/lock", dir);
+	int fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
+
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
+		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process%s", dir, advice);
+		file_close(&fd);
+	}
+	free(path);
+	return fd;
+}
+
+int store_lock_dir(const char *dir, struct fault *why)
+{
+	return lock_with_advice(dir, "", why);
+}
+
+int store_lock_stopped(const char *dir, struct fault *why)
+{
+	return lock_with_advice(dir, ": stop the member first", why);
 }

@@ -1,15 +1,27 @@
-/* partition_files.h - small files that mark something in a partition's directory, and removing directories. */
+/* partition_files.h - the lock and the small files of a partition's directory, and removing directories. */
 #ifndef ROOST_STORE_PARTITION_FILES_H
 #define ROOST_STORE_PARTITION_FILES_H
 
+#include "buffer.h"
 #include "store_types.h"
 
 /* The file beside the segments that keeps space for compacting a full disk. */
 #define COMPACTION_RESERVE "reserve"
 
-/* A file that holds an LSN in decimal; a missing one is 0. */
-bool store_read_lsn(const char *path, lsn_t *lsn_r, struct fault *why);
-bool store_write_lsn(const char *path, lsn_t lsn, struct fault *why);
+/* Reads DIR/NAME, which has at most LIMIT bytes, and passes it to PARSE, which returns false if it is damaged. A
+ * missing file is no failure, and leaves TO unchanged. */
+bool store_read_file(const char *dir, const char *name, size_t limit, bool (*parse)(struct bytes text, void *to),
+                     void *to, struct fault *why);
+/* Replaces DIR/NAME as file_replace() does, and frees CONTENT. */
+bool store_write_file(const char *dir, const char *name, struct buffer *content, struct fault *why);
+/* The file DIR/NAME holds an LSN in decimal; a missing one is 0. */
+bool store_read_lsn(const char *dir, const char *name, lsn_t *lsn_r, struct fault *why);
+bool store_write_lsn(const char *dir, const char *name, lsn_t lsn, struct fault *why);
+/* Locks DIR/lock without waiting, and returns the descriptor that holds the lock, or -1. */
+int store_lock_dir(const char *dir, struct fault *why);
+/* The same for a tool, which thereby keeps daemons from opening DIR. If the lock is held, WHY advises the operator to
+ * stop the member. */
+int store_lock_stopped(const char *dir, struct fault *why);
 /* The LSNs of the files in DIR that are called LSN (16 hexadecimal digits) and SUFFIX, the newest first; the caller
  * frees. */
 bool store_list_lsns(const char *dir, const char *suffix, lsn_t **lsns_r, size_t *count_r, struct fault *why);

@@ -8,9 +8,6 @@
  * removed at an opening. */
 #include "store_restored.h"
 
-#include <stdlib.h>
-
-#include "alloc.h"
 #include "file.h"
 #include "log.h"
 #include "partition_files.h"
@@ -18,18 +15,9 @@
 
 #define RESTORED_MARK_FILE "restored"
 
-static char *mark_path(const char *dir)
-{
-	return must_printf("%s/" RESTORED_MARK_FILE, dir);
-}
-
 bool store_mark_restored(const char *dir, lsn_t lsn, struct fault *why)
 {
-	char *path = mark_path(dir);
-	bool ok = store_write_lsn(path, lsn, why);
-
-	free(path);
-	return ok;
+	return store_write_lsn(dir, RESTORED_MARK_FILE, lsn, why);
 }
 
 bool store_unmark_restored(const char *dir, struct fault *why)
@@ -39,11 +27,9 @@ bool store_unmark_restored(const char *dir, struct fault *why)
 
 bool store_read_restored(struct store *s, struct fault *why)
 {
-	char *path = mark_path(s->dir);
 	lsn_t restored = 0;
-	bool ok = store_read_lsn(path, &restored, why);
+	bool ok = store_read_lsn(s->dir, RESTORED_MARK_FILE, &restored, why);
 
-	free(path);
 	s->restored = restored;
 	/* Applied is committed: it is never cut off in the face of a term that has it not. */
 	if (ok && s->restored != 0 && store_applied_lsn(s) > s->restored) {

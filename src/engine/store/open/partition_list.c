@@ -1,14 +1,11 @@
 /* partition_list.c - two small text files. */
 #include "partition_list.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "chars.h"
-#include "file.h"
+#include "partition_files.h"
 #include "words.h"
 
 #define LIST_FILE_MAX 8192
@@ -56,36 +53,10 @@ static bool parse_partition_name(struct bytes text, void *to)
 	return true;
 }
 
-static bool read_if_there(const char *dir, const char *file, bool (*parse)(struct bytes text, void *to), void *to,
-                          struct fault *why)
-{
-	char *path = must_printf("%s/%s", dir, file);
-	struct buffer text = { 0 };
-	int no = 0;
-	bool ok = file_read_all(path, LIST_FILE_MAX, &text, &no, why) &&
-	          (parse(buffer_bytes(&text), to) ||
-	           fault_set(why, FAULT_OPERATOR, "%s: damaged, or of a newer version", path));
-
-	buffer_fini(&text);
-	free(path);
-	return ok || no == ENOENT;
-}
-
-/* TEXT is given. */
-static bool write_text_file(const char *dir, const char *file, struct buffer *text, struct fault *why)
-{
-	char *path = must_printf("%s/%s", dir, file);
-	bool ok = file_replace(path, buffer_bytes(text), 0600, why);
-
-	buffer_fini(text);
-	free(path);
-	return ok;
-}
-
 bool partition_list_read(const char *dir, struct partition_list *list_r, struct fault *why)
 {
 	list_r->count = 0;
-	return read_if_there(dir, "partitions", parse_partition_list, list_r, why);
+	return store_read_file(dir, "partitions", LIST_FILE_MAX, parse_partition_list, list_r, why);
 }
 
 bool partition_list_write(const char *dir, const struct partition_list *list, struct fault *why)
@@ -97,7 +68,7 @@ bool partition_list_write(const char *dir, const struct partition_list *list, st
 		buffer_addf(&text, "%s %s %llu %s\n", p->name, p->id, (unsigned long long)p->run,
 		            p->is_new ? "new" : "used");
 	buffer_add_str(&text, LIST_END);
-	return write_text_file(dir, "partitions", &text, why);
+	return store_write_file(dir, "partitions", &text, why);
 }
 
 struct listed_partition *partition_list_find(struct partition_list *list, const char *name)
@@ -112,7 +83,7 @@ struct listed_partition *partition_list_find(struct partition_list *list, const 
 bool partition_name_read(const char *dir, char name_r[PARTITION_NAME_MAX + 1], struct fault *why)
 {
 	name_r[0] = '\0';
-	return read_if_there(dir, "name", parse_partition_name, name_r, why);
+	return store_read_file(dir, "name", LIST_FILE_MAX, parse_partition_name, name_r, why);
 }
 
 bool partition_name_write(const char *dir, const char *name, struct fault *why)
@@ -120,5 +91,5 @@ bool partition_name_write(const char *dir, const char *name, struct fault *why)
 	struct buffer text = { 0 };
 
 	buffer_addf(&text, "%s\n", name);
-	return write_text_file(dir, "name", &text, why);
+	return store_write_file(dir, "name", &text, why);
 }

@@ -1,8 +1,8 @@
 /* store.c - opening and closing a partition, and its figures. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -35,14 +35,7 @@ struct opened_store {
 
 static bool lock_dir(struct opened_store *o, struct fault *why)
 {
-	char *path = must_printf("%s/lock", o->store.dir);
-
-	o->lock_fd = file_open(path, O_RDWR | O_CREAT, 0600, why);
-	if (o->lock_fd >= 0 && flock(o->lock_fd, LOCK_EX | LOCK_NB) != 0) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process", o->store.dir);
-		file_close(&o->lock_fd);
-	}
-	free(path);
+	o->lock_fd = store_lock_dir(o->store.dir, why);
 	return o->lock_fd >= 0;
 }
 
@@ -182,16 +175,14 @@ bool store_reopen_run(struct store *s, struct fault *why)
 static bool remove_journal(const char *dir, lsn_t applied, struct fault *why)
 {
 	char *journal = must_printf("%s/journal", dir), *old = must_printf("%s/journal.old", dir);
-	char *floor_path = must_printf("%s/floor", dir);
 	const bool ok = store_incoming_remove(dir, why) && store_distrust_index(dir, why) &&
 	                (rename(journal, old) == 0 ||
 	                 fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot become %s", journal, old)) &&
 	                file_sync_dir(dir, why) && store_unmark_restored(dir, why) &&
-	                store_remove_tree(old, JOURNAL_TREE_DEPTH, why) && store_write_lsn(floor_path, applied, why);
+	                store_remove_tree(old, JOURNAL_TREE_DEPTH, why) && store_write_lsn(dir, "floor", applied, why);
 
 	free(journal);
 	free(old);
-	free(floor_path);
 	return ok;
 }
 

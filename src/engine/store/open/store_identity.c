@@ -3,12 +3,10 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/file.h>
 #include <sys/random.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -16,13 +14,10 @@
 #include "alloc.h"
 #include "damaged_files.h"
 #include "file.h"
+#include "partition_files.h"
 
+#define IDENTITY_FILE "identity"
 #define FILE_MAX 2048
-
-static char *path_of(const char *dir)
-{
-	return must_printf("%s/identity", dir);
-}
 
 /* Take "NAME VALUE\n" off *REST. VALUE goes to TO, of SIZE. */
 static bool take_line(struct bytes *rest, const char *name, char *to, size_t size)
@@ -83,7 +78,7 @@ static bool parse_corrected_identity(struct buffer *text, struct store_identity 
 /* DAMAGED gets the content of a file that had to be corrected. */
 static bool read_identity(const char *dir, struct store_identity *id_r, struct buffer *damaged, struct fault *why)
 {
-	char *path = path_of(dir);
+	char *path = must_printf("%s/" IDENTITY_FILE, dir);
 	struct buffer text = { 0 };
 	int no = 0;
 	bool ok;
@@ -132,18 +127,13 @@ static bool read_identity_for_run(const char *dir, struct store_identity *id_r, 
 
 static bool write_identity(const char *dir, const struct store_identity *id, struct fault *why)
 {
-	char *path = path_of(dir);
 	struct buffer text = { 0 };
-	bool ok;
 
 	buffer_addf(&text, "roost-identity 1\nserver %s\nmember %s\nid %s\nrun %llu\ntokens %s\nreplaces %s\n",
 	            id->server, id->member, id->id, (unsigned long long)id->run, id->tokens,
 	            id->replaces ? "yes" : "no");
 	buffer_addf(&text, "hash %016llx\n", (unsigned long long)sum_of(buffer_bytes(&text)));
-	ok = file_replace(path, buffer_bytes(&text), 0600, why);
-	buffer_fini(&text);
-	free(path);
-	return ok;
+	return store_write_file(dir, IDENTITY_FILE, &text, why);
 }
 
 static bool is_of(const struct store_identity *id, const char *server, const char *member)
@@ -270,20 +260,16 @@ bool store_identity_settle(const char *dir, const struct store_identity *id, str
 bool store_identity_replace(const char *dir, const char *server, const char *member, bool replaces, struct fault *why)
 {
 	struct store_identity id;
-	char *lock;
 	int fd;
 	bool ok;
 
 	if (!file_make_dirs(dir, 0700, why))
 		return false;
-	lock = must_printf("%s/lock", dir);
-	fd = file_open(lock, O_RDWR | O_CREAT, 0600, why);
-	free(lock);
+	fd = store_lock_stopped(dir, why);
 	if (fd < 0)
 		return false;
-	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		ok = fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop the member first", dir);
-	else if ((ok = make_identity(&id, server, member, why))) {
+	ok = make_identity(&id, server, member, why);
+	if (ok) {
 		id.replaces = replaces;
 		ok = write_identity(dir, &id, why);
 	}

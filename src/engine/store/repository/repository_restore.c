@@ -57,7 +57,7 @@ static bool is_unused_restore(struct repository *r, const struct restore_part *p
 	lsn_t lsn = 0;
 	bool is;
 
-	if (store_read_lsn(arena_printf(&r->arena, "%s/restored", dir), &lsn, &ignored) && lsn == part->lsn)
+	if (store_read_lsn(dir, "restored", &lsn, &ignored) && lsn == part->lsn)
 		s = store_open_reader(part->options, NULL, &ignored);
 	is = s != NULL && store_applied_lsn(s) == lsn;
 	if (s != NULL)

@@ -54,17 +54,18 @@ static int lock_private_dir(const char *path)
 /* The file BEGUN has the time of the first attempt, and contains the serial of its point, which becomes *FIRST_R.
  * Another object with the same content says nothing about the one that a test must read. So only chunks up to that
  * serial may be reused, and only for a P that is not older, because the first point then has the same ones. */
-static bool renew_old_download(const char *begun, const char *dir, const struct backup_point *p, uint64_t *first_r,
-                               struct fault *why)
+static bool renew_old_download(struct arena *a, const char *scratch, const char *dir, const struct backup_point *p,
+                               uint64_t *first_r, struct fault *why)
 {
 	struct fault ignored;
 	struct stat st;
 
-	if (stat(begun, &st) == 0 && llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S &&
-	    store_read_lsn(begun, first_r, &ignored) && *first_r <= p->serial)
+	if (stat(arena_printf(a, "%s/begun", scratch), &st) == 0 &&
+	    llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S &&
+	    store_read_lsn(scratch, "begun", first_r, &ignored) && *first_r <= p->serial)
 		return true;
 	*first_r = p->serial;
-	return store_remove_tree(dir, DOWNLOAD_TREE_DEPTH, why) && store_write_lsn(begun, p->serial, why);
+	return store_remove_tree(dir, DOWNLOAD_TREE_DEPTH, why) && store_write_lsn(scratch, "begun", p->serial, why);
 }
 
 const char *repository_download_scratch(struct repository *r, const struct backup_point *p,
@@ -87,8 +88,8 @@ const char *repository_download_scratch(struct repository *r, const struct backu
 	arena_on_free(a, release_download_scratch, s);
 	dir = arena_printf(a, "%s/download", s->path);
 	r->is_interrupted = false;
-	if (renew_old_download(arena_printf(a, "%s/begun", s->path), dir, p, &first, why) &&
-	    file_make_dirs(dir, 0700, why) && repository_download_point(r, p, what, first, dir, why))
+	if (renew_old_download(a, s->path, dir, p, &first, why) && file_make_dirs(dir, 0700, why) &&
+	    repository_download_point(r, p, what, first, dir, why))
 		return dir;
 	s->is_kept = r->is_interrupted && s->lock >= 0;
 	if (s->is_kept)

@@ -15,6 +15,7 @@
 #include "store_reader.h"
 #include "store_tool.h"
 
+#define PROGRESS_FILE "archive.restored"
 #define RESUMED_WITHIN_S 86400
 
 struct object_task;
@@ -166,13 +167,13 @@ static enum object_result complete_object(struct object_task *t)
  * written. */
 static bool complete_partition(struct object_walk *w, const struct store_options *o, struct fault *why)
 {
-	char *path = must_printf("%s/archive.restored", o->dir);
+	char *path = must_printf("%s/" PROGRESS_FILE, o->dir);
 	struct fault ignored;
 	struct stat st;
 	bool ok;
 
 	if (stat(path, &st) != 0 || llabs(clock_wall_s() - st.st_mtime) > RESUMED_WITHIN_S ||
-	    !store_read_lsn(path, &w->resumed, &ignored))
+	    !store_read_lsn(o->dir, PROGRESS_FILE, &w->resumed, &ignored))
 		w->resumed = 0;
 	w->intact = 0;
 	w->has_gap = false;
@@ -180,7 +181,7 @@ static bool complete_partition(struct object_walk *w, const struct store_options
 	if (w->copy != NULL && ok)
 		(void)unlink(path);
 	else if (w->copy != NULL && w->intact > w->resumed)
-		(void)store_write_lsn(path, w->intact, &ignored);
+		(void)store_write_lsn(o->dir, PROGRESS_FILE, w->intact, &ignored);
 	free(path);
 	return ok;
 }

@@ -16,6 +16,7 @@
 #include "salvage_out.h"
 #include "segment.h"
 
+#define WANTED_FILE "wanted"
 #define RECORD 24
 #define STATE_ROW 24
 #define MAGIC_ITEMS "ROOSTSV1"
@@ -274,14 +275,9 @@ bool salvage_file_remove(struct salvage_file *f, struct fault *why)
 	       salvage_out_remove(f->dir, f->name, ".asked", why);
 }
 
-static char *wanted_path(const char *dir)
-{
-	return must_printf("%s/wanted", dir);
-}
-
 bool salvage_want(const char *dir, struct fault *why)
 {
-	char *path = wanted_path(dir);
+	char *path = must_printf("%s/" WANTED_FILE, dir);
 	bool ok = file_make_dirs(dir, 0700, why) && file_replace(path, BYTES_NONE, 0600, why);
 
 	free(path);
@@ -290,19 +286,12 @@ bool salvage_want(const char *dir, struct fault *why)
 
 bool salvage_is_wanted(const char *dir)
 {
-	char *path = wanted_path(dir);
-	bool is = access(path, F_OK) == 0;
-
-	free(path);
-	return is;
+	return file_exists_in(dir, WANTED_FILE);
 }
 
 void salvage_want_no_more(const char *dir)
 {
-	char *path = wanted_path(dir);
-
-	(void)unlink(path);
-	free(path);
+	(void)file_remove_in(dir, WANTED_FILE, NULL);
 }
 
 /* Decisions. Lines "apply N" and "discard N"; the directory's lock keeps who adds from who takes. */

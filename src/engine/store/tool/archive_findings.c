@@ -8,13 +8,15 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "partition_files.h"
 
+#define FINDINGS_FILE "findings"
 #define FINDINGS_PER_KIND_MAX 1000000
 #define FINDINGS_SIZE_MAX (64u << 20)
 
 static char *findings_path(const char *dir)
 {
-	return must_printf("%s/findings", dir);
+	return must_printf("%s/" FINDINGS_FILE, dir);
 }
 
 static void add_finding_lines(struct buffer *to, const char *kind, const struct number_set *numbers)
@@ -25,16 +27,11 @@ static void add_finding_lines(struct buffer *to, const char *kind, const struct 
 
 bool archive_findings_write(const char *dir, const struct archive_findings *f, struct fault *why)
 {
-	char *path = findings_path(dir);
 	struct buffer text = { 0 };
-	bool ok;
 
 	add_finding_lines(&text, "object", &f->objects);
 	add_finding_lines(&text, "claim", &f->claims);
-	ok = file_replace(path, buffer_bytes(&text), 0600, why);
-	buffer_fini(&text);
-	free(path);
-	return ok;
+	return store_write_file(dir, FINDINGS_FILE, &text, why);
 }
 
 uint64_t archive_findings_version(const char *dir)

@@ -1,15 +1,14 @@
 /* store_quarantine.c - taking a partition out of the way as it is, so that the member gets all of it again. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "file.h"
+#include "partition_files.h"
 #include "store_tool.h"
 #include "utc.h"
 
@@ -40,19 +39,6 @@ static bool move_parts(const char *dir, const char *aside, struct fault *why)
 		free(to);
 	}
 	return ok;
-}
-
-int store_lock_stopped(const char *dir, struct fault *why)
-{
-	char *lock = must_printf("%s/lock", dir);
-	int fd = file_open(lock, O_RDWR | O_CREAT, 0600, why);
-
-	free(lock);
-	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s: in use by another process: stop the member first", dir);
-		file_close(&fd);
-	}
-	return fd;
 }
 
 bool store_quarantine(const char *dir, store_confirm_fn *confirm, void *arg, char **aside_r, struct fault *why)

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "partition_files.h"
 #include "store.h"
 
 /* Print the partition's logical content at the last commit to OUT: sorted text, byte-identical on members at one LSN
@@ -43,7 +44,5 @@ typedef bool store_confirm_fn(void *arg, struct fault *why);
 bool store_quarantine(const char *dir, store_confirm_fn *confirm, void *arg, char **aside_r, struct fault *why);
 /* Whether DIR has anything that store_quarantine() would move. */
 bool store_has_content(const char *dir);
-/* Keep daemons from opening DIR until the descriptor is closed. -1 with WHY: also where one has it open. */
-int store_lock_stopped(const char *dir, struct fault *why);
 
 #endif

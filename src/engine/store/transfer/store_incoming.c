@@ -52,20 +52,17 @@ static bool rename_synced(const char *from, const char *to, const char *dir, str
  * there. */
 static bool swap_journals(const char *dir, const char *incoming, struct fault *why)
 {
-	char *boot = must_printf("%s/index.boot", dir), *old = must_printf("%s/journal.old", dir);
+	char *old = must_printf("%s/journal.old", dir);
 	char *journal = must_printf("%s/journal", dir), *fresh = must_printf("%s/journal", incoming);
 	bool ok = true;
 
 	if (path_exists(fresh)) {
-		if (unlink(boot) != 0 && errno != ENOENT)
-			ok = fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be removed", boot);
-		ok = ok && file_sync_dir(dir, why);
+		ok = file_remove_in(dir, "index.boot", why) && file_sync_dir(dir, why);
 		if (ok && path_exists(journal))
 			ok = store_unmark_restored(dir, why) && store_remove_tree(old, JOURNAL_TREE_DEPTH, why) &&
 			     rename_synced(journal, old, dir, why);
 		ok = ok && rename_synced(fresh, journal, dir, why);
 	}
-	free(boot);
 	free(old);
 	free(journal);
 	free(fresh);
@@ -74,32 +71,25 @@ static bool swap_journals(const char *dir, const char *incoming, struct fault *w
 
 bool store_take_incoming(const char *dir, struct fault *why)
 {
-	char *incoming = must_printf("%s/incoming", dir), *complete = must_printf("%s/incoming/complete", dir);
-	char *old = must_printf("%s/journal.old", dir), *first_complete_lsn = must_printf("%s/floor", dir);
+	char *incoming = must_printf("%s/incoming", dir), *old = must_printf("%s/journal.old", dir);
 	bool ok = true;
 	lsn_t lsn;
 
-	if (path_exists(complete)) {
+	if (file_exists_in(incoming, "complete")) {
 		log_event(LOG_INFO, "store.copy.taken", LOG_STR("dir", dir));
-		ok = store_read_lsn(complete, &lsn, why) && swap_journals(dir, incoming, why) &&
-		     store_write_lsn(first_complete_lsn, lsn, why) &&
+		ok = store_read_lsn(incoming, "complete", &lsn, why) && swap_journals(dir, incoming, why) &&
+		     store_write_lsn(dir, "floor", lsn, why) &&
 		     store_remove_tree(incoming, JOURNAL_TREE_DEPTH + 1, why);
 	}
 	ok = ok && store_remove_tree(old, JOURNAL_TREE_DEPTH, why);
 	free(incoming);
-	free(complete);
 	free(old);
-	free(first_complete_lsn);
 	return ok;
 }
 
 bool store_read_first_complete_lsn(struct store *s, struct fault *why)
 {
-	char *path = must_printf("%s/floor", s->dir);
-	bool ok = store_read_lsn(path, &s->transfer->first_complete_lsn, why);
-
-	free(path);
-	return ok;
+	return store_read_lsn(s->dir, "floor", &s->transfer->first_complete_lsn, why);
 }
 
 lsn_t store_first_complete_lsn(const struct store *s)
@@ -174,13 +164,9 @@ static bool resume_segments(struct store_incoming *in, struct fault *why)
 /* The directory is for the copy of one checkpoint. */
 static bool is_for(const struct store_incoming *in)
 {
-	char *path = must_printf("%s/lsn", in->dir);
-	struct fault why;
 	lsn_t lsn;
-	bool ok = store_read_lsn(path, &lsn, &why) && lsn == in->lsn;
 
-	free(path);
-	return ok;
+	return store_read_lsn(in->dir, "lsn", &lsn, NULL) && lsn == in->lsn;
 }
 
 static bool clear_incoming_journal(struct store_incoming *in, struct fault *why)
@@ -192,14 +178,10 @@ static bool clear_incoming_journal(struct store_incoming *in, struct fault *why)
 /* Only the staged packs are kept. */
 static bool begin_incoming(struct store_incoming *in, struct fault *why)
 {
-	char *path = must_printf("%s/lsn", in->dir);
-	bool ok = file_make_dirs(in->dir, 0700, why) && file_remove_in(in->dir, "complete", why) &&
-	          file_remove_in(in->dir, "lsn", why) && file_sync_dir(in->dir, why) &&
-	          file_remove_in(in->dir, "checkpoint.part", why) && clear_incoming_journal(in, why) &&
-	          store_write_lsn(path, in->lsn, why);
-
-	free(path);
-	return ok;
+	return file_make_dirs(in->dir, 0700, why) && file_remove_in(in->dir, "complete", why) &&
+	       file_remove_in(in->dir, "lsn", why) && file_sync_dir(in->dir, why) &&
+	       file_remove_in(in->dir, "checkpoint.part", why) && clear_incoming_journal(in, why) &&
+	       store_write_lsn(in->dir, "lsn", in->lsn, why);
 }
 
 static bool resume_packs(struct store_incoming *in, struct fault *why)
@@ -213,13 +195,12 @@ static bool resume_packs(struct store_incoming *in, struct fault *why)
 
 bool store_incoming_set_origin(struct store_incoming *in, uint64_t origin, struct fault *why)
 {
-	char *path = must_printf("%s/origin", in->dir);
 	uint64_t before;
-	bool ok = store_read_lsn(path, &before, why);
+	bool ok = store_read_lsn(in->dir, "origin", &before, why);
 
 	if (ok && before != origin)
-		ok = (before == 0 || clear_incoming_journal(in, why)) && store_write_lsn(path, origin, why);
-	free(path);
+		ok = (before == 0 || clear_incoming_journal(in, why)) &&
+		     store_write_lsn(in->dir, "origin", origin, why);
 	return ok;
 }
 
@@ -230,14 +211,9 @@ struct pack_target *store_incoming_packs(struct store_incoming *in)
 
 lsn_t store_incoming_begun(const char *dir)
 {
-	char *path = must_printf("%s/incoming/lsn", dir);
-	struct fault why;
 	lsn_t lsn;
 
-	if (!store_read_lsn(path, &lsn, &why))
-		lsn = 0;
-	free(path);
-	return lsn;
+	return store_read_lsn(dir, "incoming/lsn", &lsn, NULL) ? lsn : 0;
 }
 
 bool store_incoming_remove(const char *dir, struct fault *why)
@@ -408,7 +384,7 @@ bool store_incoming_entry(struct store_incoming *in, struct bytes raw, struct fa
 
 bool store_incoming_finish(struct store_incoming *in, lsn_t first_complete_lsn, struct fault *why)
 {
-	char *complete = must_printf("%s/complete", in->dir), *path = checkpoint_path(in->journal, in->lsn);
+	char *path = checkpoint_path(in->journal, in->lsn);
 	bool ok = is_wanted(in, why);
 
 	if (ok && !in->reader.is_whole)
@@ -423,8 +399,7 @@ bool store_incoming_finish(struct store_incoming *in, lsn_t first_complete_lsn, 
 		ok = fsync(in->fd) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: sync", in->path);
 	}
 	ok = ok && pack_target_finish(in->packs, in->journal, why) && rename_synced(in->path, path, in->journal, why) &&
-	     file_sync_dir(in->dir, why) && store_write_lsn(complete, first_complete_lsn, why);
-	free(complete);
+	     file_sync_dir(in->dir, why) && store_write_lsn(in->dir, "complete", first_complete_lsn, why);
 	free(path);
 	return ok;
 }

@@ -179,7 +179,5 @@ void answer_send(struct session *s, struct command *cmd)
 		buffer_add_str(&line, "] ");
 	}
 	buffer_add(&line, buffer_bytes(&cmd->text));
-	buffer_add_str(&line, "\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send_line(s, &line);
 }

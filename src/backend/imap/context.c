@@ -141,8 +141,7 @@ static void write_noupdate(struct session *s, struct bytes tag, const char *why)
 	buffer_add_str(&line, "* NO [NOUPDATE ");
 	imap_write_string(&line, tag, false);
 	buffer_addf(&line, "] %s\r\n", why);
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 }
 
 static void refuse(struct session *s, struct command *cmd, const char *why)

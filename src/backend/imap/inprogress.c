@@ -27,8 +27,7 @@ void inprogress_tell(struct session *s, struct command *cmd, uint64_t done, uint
 	else
 		buffer_addf(&line, " %llu %llu)] %llu%% done\r\n", (unsigned long long)done, (unsigned long long)total,
 		            (unsigned long long)(total < UINT64_MAX / 100 ? done * 100 / total : 0));
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 	if (s->client.conn != NULL && !s->is_in_response)
 		conn_mark_boundary(s->client.conn);
 }

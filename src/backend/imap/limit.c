@@ -80,6 +80,5 @@ void limit_tell(struct session *s, struct command *cmd)
 	}
 	buffer_addf(&line, "* NO [MESSAGELIMIT %zu %u] not all: too many messages for one command\r\n", most(s),
 	            cmd->limited_uid);
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 }

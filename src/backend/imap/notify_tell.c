@@ -361,8 +361,7 @@ bool notify_tell(struct session *s)
 		tell_box(LIST_OBJECT(n->pending.next, struct notify_mailbox, in_pending), v, &out);
 	is_all = list_is_empty(&n->pending);
 	store_view_close(&v);
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 	if (n->is_over)
 		overflow(s);
 	return is_all || n->is_over;

@@ -198,8 +198,7 @@ static void tell_gone(struct session *s)
 			buffer_clear(&out);
 		}
 	}
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 	drop_from_contexts(selected);
 	selected_drop_gone(selected);
 }
@@ -211,8 +210,7 @@ static void tell_count(struct session *s)
 	buffer_addf(&out, "* %zu EXISTS\r\n", s->selected->count);
 	if ((s->features & IMAP_F_REV2) == 0)
 		buffer_addf(&out, "* %zu RECENT\r\n", selected_recent_count(s->selected));
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 }
 
 /* Whether the client does not want to hear of the selected mailbox (RFC 5465 section 3.1), but for what it does itself.

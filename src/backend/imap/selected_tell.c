@@ -40,8 +40,7 @@ void selected_write_flags(struct session *s, struct store_view *v, const struct 
 			imap_add_flag(&line, BYTES_LIT("\\*"));
 	}
 	buffer_add_str(&line, "] these are kept\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 	s->selected->keyword_stamp = keyword_stamp(m);
 }
 
@@ -98,8 +97,7 @@ void selected_write_fetch_flags(struct session *s, struct store_view *v, uint32_
 		add_modseq(msg, &line);
 	}
 	buffer_add_str(&line, ")\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 }
 
 void selected_write_fetch_modseq(struct session *s, uint32_t number, const struct message *msg)
@@ -109,8 +107,7 @@ void selected_write_fetch_modseq(struct session *s, uint32_t number, const struc
 	add_head(s, number, msg, true, &line);
 	add_modseq(msg, &line);
 	buffer_add_str(&line, ")\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 }
 
 static void write_vanished(struct session *s, const char *what, const struct seq_range *ranges, size_t count)

@@ -86,8 +86,7 @@ static void send_saved(struct session *s)
 	if (out.n > TICKET_MOST)
 		out.n = strlen("* XSAVED (");
 	buffer_add_str(&out, ")\r\n");
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 }
 
 static bool is_due(const struct session *s)
@@ -111,8 +110,7 @@ void ticket_give_up(struct session *s)
 
 	s->news = (struct buffer){ 0 };
 	s->collects_news = false;
-	session_write(s, buffer_bytes(&news));
-	buffer_fini(&news);
+	session_send(s, &news);
 }
 
 void ticket_send(struct session *s)
@@ -139,8 +137,7 @@ void ticket_send(struct session *s)
 			buffer_add(&out, buffer_bytes(&s->news));
 			buffer_add_str(&out, "\r\n");
 		}
-		session_write(s, buffer_bytes(&out));
-		buffer_fini(&out);
+		session_send(s, &out);
 		selected->tags_are_new = false;
 		selected->sent = (struct ticket_sent){ selected->modseq, selected->sum, selected->modseq_uid,
 			                               selected->last_uid };

@@ -40,9 +40,7 @@ enum cmd_step cmd_getacl(struct session *s, struct command *cmd)
 		buffer_add_u8(&line, ' ');
 		acl_rights_write(&line, rights, true);
 	}
-	buffer_add_str(&line, "\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send_line(s, &line);
 	return answer_ok(cmd, "done");
 }
 
@@ -58,9 +56,7 @@ enum cmd_step cmd_myrights(struct session *s, struct command *cmd)
 	imap_write_mailbox(&line, cmd->c.mailbox, s->user.names.is_utf8);
 	buffer_add_u8(&line, ' ');
 	acl_rights_write(&line, rights, true);
-	buffer_add_str(&line, "\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send_line(s, &line);
 	return answer_ok(cmd, "done");
 }
 
@@ -98,9 +94,7 @@ enum cmd_step cmd_listrights(struct session *s, struct command *cmd)
 	imap_write_astring(&line, cmd->c.identifier, false);
 	buffer_add_u8(&line, ' ');
 	write_grantable(&line, mail_acl_fixed_rights(&s->user, internal, cmd->c.identifier));
-	buffer_add_str(&line, "\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send_line(s, &line);
 	return answer_ok(cmd, "done");
 }
 

@@ -58,8 +58,7 @@ static enum cmd_step answer_replaced(struct session *s, struct command *cmd, con
 	buffer_add_str(&line, "* OK [");
 	write_append_uid(&line, a);
 	buffer_add_str(&line, "] the replacement is kept\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 	cmd->tells_modseq = true;
 	return answer_ok(cmd, "replaced");
 }

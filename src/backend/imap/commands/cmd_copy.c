@@ -36,8 +36,7 @@ static enum cmd_step answer_copied(struct session *s, struct command *cmd, const
 		buffer_add_str(&line, "* OK [");
 		write_copyuid(&line, a);
 		buffer_add_str(&line, "] moved\r\n");
-		session_write(s, buffer_bytes(&line));
-		buffer_fini(&line);
+		session_send(s, &line);
 	}
 	cmd->tells_modseq = a->uid_count > 0 && cmd->c.verb == IMAP_MOVE;
 	(void)answer_ok(cmd, cmd->c.verb == IMAP_MOVE ? "moved" : "copied");

@@ -18,9 +18,7 @@ enum cmd_step cmd_enable(struct session *s, struct command *cmd)
 		last_login_note(s->backend, bytes_of(s->identity.user));
 	buffer_add_str(&line, "* ENABLED");
 	imap_write_features(&line, features & ~s->features);
-	buffer_add_str(&line, "\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send_line(s, &line);
 	/* A frontend sends it before its client's FETCH or STORE, whose numbers an EXPUNGE would shift. */
 	cmd->is_quiet = true;
 	session_enable(s, features);

@@ -319,8 +319,7 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 
 	if (lister_wants_separator(&cmd->c)) {
 		buffer_addf(&line, "* LIST (\\Noselect) \"%c\" \"\"\r\n", s->user.names.sep);
-		session_write(s, buffer_bytes(&line));
-		buffer_fini(&line);
+		session_send(s, &line);
 		return answer_ok(cmd, "done");
 	}
 	l = arena_zalloc(&cmd->arena, sizeof(*l));

@@ -8,8 +8,6 @@ enum cmd_step cmd_namespace(struct session *s, struct command *cmd)
 
 	buffer_add_str(&line, "* NAMESPACE ");
 	names_write_namespace(&s->user.names, &line);
-	buffer_add_str(&line, "\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send_line(s, &line);
 	return answer_ok(cmd, "done");
 }

@@ -28,8 +28,7 @@ static enum cmd_step go_on(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	is_all = notify_write_first(st->next, v, cmd->c.wants_status, &out);
 	store_view_close(&v);
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 	if (!is_all)
 		return session_is_full(s) ? CMD_WANT_OUTPUT : CMD_WANT_TURN;
 	notify_free(&s->notify);

@@ -54,8 +54,7 @@ static enum cmd_step send_domain_quota(struct session *s, struct command *cmd, s
 		buffer_addf(&line, "STORAGE %llu %llu", (unsigned long long)quota_used(&q, QUOTA_STORAGE),
 		            (unsigned long long)q.limits.limit[QUOTA_STORAGE]);
 	buffer_add_str(&line, ")\r\n");
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 	return answer_ok(cmd, "done");
 }
 

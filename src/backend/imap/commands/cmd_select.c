@@ -48,8 +48,7 @@ static void tell(struct session *s, struct store_view *v, const struct mailbox *
 	else
 		buffer_addf(&out, "* OK [ANNOTATIONS %llu] octets of a value\r\n",
 		            (unsigned long long)config_number(s->backend->cfg, "annotation_max_value"));
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 }
 
 /* Who can make room is told that there is little. */
@@ -59,8 +58,7 @@ static void warn(struct session *s, struct store_view *v, const struct mailbox *
 
 	if (!s->selected->is_readonly && (s->selected->rights & ACL_EXPUNGE) != 0)
 		quota_answer_warn(s, v, m, &out);
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 }
 
 static enum cmd_step answer_selected(struct session *s, struct command *cmd)

@@ -83,8 +83,7 @@ static enum cmd_step list_kept_mailboxes(struct session *s, struct command *cmd)
 			                        KEPT_PAGE - count, stores->names[i], &out, &has_failed);
 		store_view_close(&v);
 	}
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 	return has_failed ? answer_store_result(s, cmd, STORE_FAILED) : answer_ok(cmd, "listed");
 }
 
@@ -337,8 +336,7 @@ static enum cmd_step list_expunged_messages(struct session *s, struct command *c
 	result = undelete_list_view(view_numbered(v, store_view_partition(v, cmd->c.words[ARG_NAME])),
 	                            cmd->c.words[ARG_NAME], (uint32_t)uid, KEPT_PAGE, write_expunged, &out);
 	store_view_close(&v);
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 	return answer_store_result(s, cmd, result);
 }
 
@@ -400,8 +398,7 @@ static enum cmd_step describe_expunged(struct session *s, struct command *cmd)
 		result = undelete_list_view(d.view, name, d.uid, 1, write_headline, &d);
 	}
 	store_view_close(&v);
-	session_write(s, buffer_bytes(&d.out));
-	buffer_fini(&d.out);
+	session_send(s, &d.out);
 	return answer_store_result(s, cmd, result);
 }
 

@@ -177,8 +177,7 @@ static void end_contexts(struct session *s, struct bytes tags)
 		            BYTES_FMT(bytes_sub(tags, 0, n)));
 		tags = bytes_from(tags, n);
 	}
-	session_write(s, buffer_bytes(&out));
-	buffer_fini(&out);
+	session_send(s, &out);
 }
 
 /* Any mailbox with the ticket's id: it has got another name since. The copy that a move has left has that id, too. */

@@ -57,6 +57,18 @@ void session_write(struct session *s, struct bytes b)
 		conn_write(s->client.conn, b);
 }
 
+void session_send(struct session *s, struct buffer *responses)
+{
+	session_write(s, buffer_bytes(responses));
+	buffer_fini(responses);
+}
+
+void session_send_line(struct session *s, struct buffer *line)
+{
+	buffer_add_str(line, "\r\n");
+	session_send(s, line);
+}
+
 void session_write_piece(struct session *s, struct buffer *piece, bool ends_in_response)
 {
 	s->is_in_response = false;
@@ -194,8 +206,7 @@ void session_tell_modseq(struct session *s)
 
 	buffer_addf(&line, "* OK [HIGHESTMODSEQ %llu] highest\r\n",
 	            (unsigned long long)(selected->gone_count > 0 ? selected->before_gone : selected->modseq));
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 }
 
 void session_enable(struct session *s, unsigned features)
@@ -272,8 +283,7 @@ static void greet(struct session *s)
 	buffer_add_str(&line, "* OK [CAPABILITY ");
 	session_capabilities(s, &line);
 	buffer_addf(&line, "] %s Roost ready (" GREETING_FOR_CYRUS ")\r\n", s->backend->server);
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 }
 
 static void on_ready(struct conn *c, void *arg)

@@ -145,6 +145,10 @@ void session_capabilities(struct session *s, struct buffer *to);
 /* Write to the client. */
 void session_write(struct session *s, struct bytes b);
 void session_write_str(struct session *s, const char *text);
+/* Writes the content of RESPONSES, and frees the buffer. */
+void session_send(struct session *s, struct buffer *responses);
+/* The same for a LINE that still lacks its CRLF. */
+void session_send_line(struct session *s, struct buffer *line);
 /* Write PIECE, which is empty afterwards. If it ENDS_IN_RESPONSE, nothing but further pieces reaches the client until
  * that response is complete, not even a BYE, since it would be taken for a part of the message. */
 void session_write_piece(struct session *s, struct buffer *piece, bool ends_in_response);

@@ -27,8 +27,7 @@ static void on_refusal(struct imap_input *i, const struct imap_refusal *r)
 	session_leave_for(s, conn_input(i->conn));
 	buffer_add(&line, r->tag);
 	buffer_addf(&line, " %s %s\r\n", r->status, r->text);
-	session_write(s, buffer_bytes(&line));
-	buffer_fini(&line);
+	session_send(s, &line);
 	s->bad++;
 	if (r->found != FRAME_MORE && s->bad >= IMAP_BAD_MAX)
 		session_bye(s, "too many bad commands");

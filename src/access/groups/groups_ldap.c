@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "alloc.h"
 #include "chars.h"
 #include "groups_private.h"
 #include "ldap_pattern.h"
@@ -326,20 +325,6 @@ static bool find_canonical_name(void *client, struct bytes login, struct buffer 
 
 /* ---- connections and lists ---- */
 
-static void *open_client(const struct config *config)
-{
-	struct ldap_client *c = must_calloc(1, sizeof(*c));
-
-	c->config = config;
-	return c;
-}
-
-static void close_client(void *client)
-{
-	ldap_client_close(client);
-	free(client);
-}
-
 static bool client_is_up(void *client)
 {
 	struct fault why;
@@ -481,19 +466,19 @@ bool groups_search_check(const struct config *c, const char *key, const struct g
 
 static const struct groups_source canonical_names = {
 	.name = "LDAP (logins)",
-	.open = open_client,
+	.open = ldap_client_new,
 	.find = find_canonical_name,
-	.close = close_client,
+	.close = ldap_client_free,
 	.is_up = client_is_up,
 	.is_for_logins = true,
 };
 
 const struct groups_source groups_ldap = {
 	.name = "LDAP",
-	.open = open_client,
+	.open = ldap_client_new,
 	.find = groups_ldap_find_groups,
 	.find_bound = find_bound_groups,
-	.close = close_client,
+	.close = ldap_client_free,
 	.is_up = client_is_up,
 	.check = groups_ldap_check_keys,
 	.names = &canonical_names,

@@ -483,3 +483,17 @@ bool ldap_client_check(const struct config *c, struct fault *why)
 	return check_urls(c, "ldap_uri", &uses_tls, why) && check_urls(c, "ldap_referral_uri", &uses_tls, why) &&
 	       (!uses_tls || ldap_link_check(c, why));
 }
+
+void *ldap_client_new(const struct config *config)
+{
+	struct ldap_client *c = must_calloc(1, sizeof(*c));
+
+	c->config = config;
+	return c;
+}
+
+void ldap_client_free(void *client)
+{
+	ldap_client_close(client);
+	free(client);
+}

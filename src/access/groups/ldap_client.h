@@ -46,6 +46,9 @@ bool ldap_client_check_password(struct ldap_client *c, const char *dn, struct by
 /* Whether any server answers. False with WHY. */
 bool ldap_client_is_up(struct ldap_client *c, struct fault *why);
 void ldap_client_close(struct ldap_client *c);
+/* These allocate and free a struct ldap_client, with the types that the drivers of groups and accounts need. */
+void *ldap_client_new(const struct config *config);
+void ldap_client_free(void *client);
 void ldap_found_fini(struct ldap_found *found);
 
 /* Whether the URLs and the files for TLS can be used. Makes no connection. */

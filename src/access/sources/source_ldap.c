@@ -1,7 +1,4 @@
 /* source_ldap.c - users and addresses in LDAP. A password is checked by a bind as the user's entry. */
-#include <stdlib.h>
-
-#include "alloc.h"
 #include "groups_ldap.h"
 #include "log.h"
 #include "source_driver.h"
@@ -118,20 +115,6 @@ static bool find_ldap_groups(void *connection, struct bytes user, struct source_
 	return ok;
 }
 
-static void *open_ldap(const struct config *config)
-{
-	struct ldap_client *client = must_calloc(1, sizeof(*client));
-
-	client->config = config;
-	return client;
-}
-
-static void close_ldap(void *client)
-{
-	ldap_client_close(client);
-	free(client);
-}
-
 static bool ldap_is_up(void *client, struct fault *why)
 {
 	return ldap_client_is_up(client, why);
@@ -160,8 +143,8 @@ const struct source_driver source_ldap = {
 	.title = "LDAP (accounts)",
 	.timeout_key = "ldap_timeout",
 	.check = check_ldap_source,
-	.open = open_ldap,
-	.close = close_ldap,
+	.open = ldap_client_new,
+	.close = ldap_client_free,
 	.is_up = ldap_is_up,
 	.find_user = find_ldap_user,
 	.find_address = find_ldap_address,

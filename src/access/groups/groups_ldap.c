@@ -215,13 +215,10 @@ static struct bytes binary_key(struct arena *a, struct bytes key)
 static const char *escape_all(struct arena *a, struct bytes value)
 {
 	struct buffer escaped = { 0 };
-	const char *text;
 
 	for (size_t i = 0; i < value.n; i++)
 		buffer_addf(&escaped, "\\%02x", value.p[i]);
-	text = arena_str(a, buffer_bytes(&escaped));
-	buffer_fini(&escaped);
-	return text;
+	return arena_adopt_str(a, &escaped);
 }
 
 /* The name is tried first, because servers often have no index of the key. */

@@ -87,7 +87,6 @@ static const char *expand_pattern(struct arena *a, const char *pattern, struct b
 {
 	struct buffer to = { 0 };
 	struct bytes value;
-	const char *text;
 
 	for (const char *p = pattern; *p != '\0'; p++) {
 		if (*p != '%' || !placeholder_value(p[1], user, dn, &value))
@@ -97,9 +96,7 @@ static const char *expand_pattern(struct arena *a, const char *pattern, struct b
 		else
 			add_escaped(&to, value);
 	}
-	text = arena_str(a, buffer_bytes(&to));
-	buffer_fini(&to);
-	return text;
+	return arena_adopt_str(a, &to);
 }
 
 const char *ldap_pattern_filter(struct arena *a, const char *pattern, struct bytes user, const char *dn)

@@ -59,7 +59,6 @@ bool sql_template_expand(struct arena *a, const char *query, bool is_numbered, s
 
 	*s = (struct sql_statement){ 0 };
 	ok = translate_query(a, query, is_numbered, name, s, &text, why);
-	s->text = arena_str(a, buffer_bytes(&text));
-	buffer_fini(&text);
+	s->text = arena_adopt_str(a, &text);
 	return ok;
 }

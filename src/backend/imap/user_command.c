@@ -185,8 +185,7 @@ static void add_request(struct buffer *options, const struct client *c)
 
 	if (!c->has_operation)
 		return;
-	for (size_t i = 0; i < sizeof(c->operation.session); i++)
-		buffer_addf(&id, "%02x", c->operation.session[i]);
+	buffer_add_hex(&id, bytes_make(c->operation.session, sizeof(c->operation.session)));
 	buffer_addf(&id, ".%u", c->operation.number);
 	option_words_add(options, "request", buffer_bytes(&id));
 	buffer_fini(&id);

@@ -298,7 +298,6 @@ struct dir_etcd *dir_etcd_new(const struct config *c, struct kv *copy, struct lo
                               const struct dir_etcd_events *events, void *arg, struct fault *why)
 {
 	struct dir_etcd *e = must_calloc(1, sizeof(*e));
-	pthread_condattr_t monotonic;
 	uint64_t id = 0;
 
 	if (getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id)) {
@@ -319,10 +318,7 @@ struct dir_etcd *dir_etcd_new(const struct config *c, struct kv *copy, struct lo
 	e->waiting_last = &e->waiting;
 	e->sayings_last = &e->sayings;
 	(void)pthread_mutex_init(&e->lock, NULL);
-	(void)pthread_condattr_init(&monotonic);
-	(void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&e->wake, &monotonic);
-	(void)pthread_condattr_destroy(&monotonic);
+	thread_cond_init(&e->wake);
 	if (!open_all(e, why))
 		dir_etcd_stop(&e);
 	return e;

@@ -392,17 +392,12 @@ void dir_etcd_registry_end_list(void)
 
 bool dir_etcd_registry_start(const struct config *c, struct fault *why)
 {
-	pthread_condattr_t attributes;
-
 	shared.etcd = dir_etcd_client(c, why);
 	if (shared.etcd == NULL)
 		return false;
 	shared.prefix = bytes_of(config_string(c, "etcd_prefix"));
 	list_init(&shared.queue);
-	(void)pthread_condattr_init(&attributes);
-	(void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	(void)pthread_cond_init(&shared.wake, &attributes);
-	(void)pthread_condattr_destroy(&attributes);
+	thread_cond_init(&shared.wake);
 	shared.is_running = true;
 	if (thread_start(&shared.thread, "etcd-registry", run, NULL, why))
 		return true;

@@ -10,8 +10,7 @@ static void refuse_for_job(struct dir_change *c, const struct job *job)
 
 	buffer_add_str(&text, "[INUSE] "); /* a response code of IMAP: who asks passes it on */
 	job_write_refusal(&text, job);
-	change_refuse(c, arena_str(&c->arena, buffer_bytes(&text)));
-	buffer_fini(&text);
+	change_refuse(c, arena_adopt_str(&c->arena, &text));
 }
 
 enum kv_result change_check_jobs(const struct dir_view *v, void *at, struct dir_change *c, bool *may_r)

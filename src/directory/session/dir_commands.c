@@ -120,8 +120,7 @@ static struct bytes lower_copy(struct arena *a, struct bytes b)
 {
 	uint8_t *to = arena_alloc(a, b.n);
 
-	for (size_t i = 0; i < b.n; i++)
-		to[i] = ascii_lower(b.p[i]);
+	bytes_lower(to, b);
 	return bytes_make(to, b.n);
 }
 

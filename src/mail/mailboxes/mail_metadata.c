@@ -160,10 +160,8 @@ bool mail_metadata_change(const struct mail_user *u, struct bytes name, const st
 	    names_is_inbox(&u->names, name, user))
 		return mail_fail(e, MAIL_BAD_SPECIAL_USE, "no such special use, or not of this mailbox");
 	special_use_write(&text, uses);
-	change_r->value = arena_copy(a, buffer_bytes(&text));
-	buffer_clear(&text);
-	names_inbox(&u->names, user, &text);
-	change_r->words_unique_below = arena_adopt(a, &text);
+	change_r->value = arena_adopt(a, &text);
+	change_r->words_unique_below = names_inbox_in(a, &u->names, user);
 	return true;
 }
 

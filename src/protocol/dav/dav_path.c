@@ -29,10 +29,7 @@ void dav_add_segment(struct buffer *to, struct bytes text)
 
 static struct bytes keep_path(struct buffer *text, struct arena *a)
 {
-	const struct bytes kept = bytes_of(arena_str(a, buffer_bytes(text)));
-
-	buffer_fini(text);
-	return kept;
+	return bytes_of(arena_adopt_str(a, text));
 }
 
 static struct bytes path_of_url(struct bytes url)

@@ -44,8 +44,7 @@ static void list_copy(struct copy_list *l, struct store_view *v, size_t partitio
 	            " messages=%" PRIu64 " bytes=%" PRIu64 " has_root=%d root=",
 	            q->id, l->backend->stores->names[partition], BYTES_FMT(q->account), BYTES_FMT(q->reason), q->time,
 	            mailboxes, messages, bytes, has_root);
-	for (size_t i = 0; i < q->root.n; i++)
-		buffer_addf(&l->out, "%02x", q->root.p[i]);
+	buffer_add_hex(&l->out, q->root);
 	buffer_add_str(&l->out, "\r\n");
 	buffer_fini(&name);
 	arena_fini(&a);

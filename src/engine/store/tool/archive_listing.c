@@ -38,10 +38,7 @@ static void add_archive_item(void *arg, const struct object_info *info)
 			add_foreign_name(l, info->name);
 		return;
 	}
-	if (l->count == l->capacity) {
-		l->capacity = 2 * l->capacity + 1;
-		l->at = must_realloc(l->at, l->capacity, sizeof(item));
-	}
+	l->at = must_grow(l->at, l->count, &l->capacity, sizeof(item));
 	l->at[l->count++] = item;
 }
 

@@ -451,10 +451,7 @@ bool loop_try_post(struct loop *l, loop_fn *fn, void *arg)
 		(void)pthread_mutex_unlock(&l->lock);
 		return false;
 	}
-	if (l->post_count == l->post_cap) {
-		l->post_cap = l->post_cap == 0 ? 16 : l->post_cap * 2;
-		l->posts = must_realloc(l->posts, l->post_cap, sizeof(*l->posts));
-	}
+	l->posts = must_grow(l->posts, l->post_count, &l->post_cap, sizeof(*l->posts));
 	is_first = l->post_count == 0;
 	l->posts[l->post_count++] = (struct post){ fn, arg };
 	if (is_first)

@@ -45,7 +45,7 @@ void etcd_switch(struct etcd *e);
 #define ETCD_TXN_KEYS 120
 struct etcd_txn {
 	struct buffer compares, writes, reads;
-	size_t compare_count, write_count;
+	size_t write_count;
 };
 void etcd_txn_fini(struct etcd_txn *t);
 /* KEY has VALUE / is not there; also: should any comparison fail, KEY is read. */

@@ -9,12 +9,11 @@ void etcd_txn_fini(struct etcd_txn *t)
 	buffer_fini(&t->compares);
 	buffer_fini(&t->writes);
 	buffer_fini(&t->reads);
-	t->compare_count = t->write_count = 0;
+	t->write_count = 0;
 }
 
 static void begin_compare(struct etcd_txn *t, struct bytes key)
 {
-	t->compare_count++;
 	json_sep(&t->reads);
 	buffer_add_str(&t->reads, "{\"requestRange\":{");
 	etcd_add_bytes(&t->reads, "key", key);

@@ -37,7 +37,6 @@ struct listener {
 	struct door doors[NET_LISTEN_MAX];
 	size_t door_count, open_doors; /* open: not closed yet, be it that they are about to be */
 	bool is_barred, is_stopped, is_closing;
-	struct loop *home;
 	const struct loops *to;
 	size_t next;
 	int spare; /* a descriptor to give up when there is no other; -1: none */
@@ -186,7 +185,6 @@ static struct listener *new_listener(struct loop *home, const struct loops *to, 
 {
 	struct listener *l = must_calloc(1, sizeof(*l));
 
-	l->home = home;
 	l->to = to;
 	l->spare = -1;
 	l->max = max;

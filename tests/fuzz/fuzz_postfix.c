@@ -6,7 +6,7 @@
 
 static void fuzz_log_line(struct bytes input, struct arena *a)
 {
-	const struct bytes program = trace_take(&input, ' ');
+	const struct bytes program = bytes_cut(&input, ' ');
 	struct trace_line l;
 
 	if (postfix_log_read(program, input, a, &l)) {

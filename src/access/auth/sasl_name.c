@@ -1,11 +1,6 @@
 /* sasl_name.c - fields and names of a GS2 header. */
 #include "sasl_name.h"
 
-struct bytes sasl_field(struct bytes *rest, uint8_t end)
-{
-	return bytes_cut(rest, end);
-}
-
 bool sasl_name_decode(struct bytes text, struct buffer *to)
 {
 	for (size_t i = 0; i < text.n; i++) {

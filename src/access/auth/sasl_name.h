@@ -4,8 +4,6 @@
 
 #include "buffer.h"
 
-/* The field that *REST begins with, up to the byte END, which is skipped, or to the end of it all. Borrowed from it. */
-struct bytes sasl_field(struct bytes *rest, uint8_t end);
 /* Append the name that TEXT, a saslname, stands for: "=2C" is a comma, "=3D" an equals sign, no other "=" may be there.
  * False: it is none. */
 bool sasl_name_decode(struct bytes text, struct buffer *to);

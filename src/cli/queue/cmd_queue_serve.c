@@ -39,7 +39,7 @@ static bool is_in_unit(pid_t pid, const char *unit)
 	bool is_found = false;
 
 	for (struct bytes own = bytes_from(control_groups_of(getpid(), &a), 1); own.n > 0 && !is_found;) {
-		const struct bytes line = trace_take(&own, '\n'), slice = bytes_sub(line, 0, bytes_rfind(line, '/'));
+		const struct bytes line = bytes_cut(&own, '\n'), slice = bytes_sub(line, 0, bytes_rfind(line, '/'));
 		const char *wanted = arena_printf(&a, "\n%.*s/%s\n", BYTES_FMT(slice), unit);
 
 		is_found = bytes_search(groups, bytes_of(wanted)) < groups.n;

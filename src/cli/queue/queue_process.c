@@ -82,7 +82,7 @@ static uint64_t next_setting_number(struct bytes *lines)
 {
 	uint64_t value;
 
-	return bytes_to_u64(trace_take(lines, '\n'), INT64_MAX, &value) ? value : 0;
+	return bytes_to_u64(bytes_cut(lines, '\n'), INT64_MAX, &value) ? value : 0;
 }
 
 bool postfix_queue_find(struct postfix_queue *queue_r, struct fault *why)
@@ -90,7 +90,7 @@ bool postfix_queue_find(struct postfix_queue *queue_r, struct fault *why)
 	struct buffer output = { 0 };
 	bool ok = run_postconf(&output, why);
 	struct bytes lines = buffer_bytes(&output);
-	char *directory = bytes_to_str(trace_take(&lines, '\n')), *incoming = must_printf("%s/incoming", directory);
+	char *directory = bytes_to_str(bytes_cut(&lines, '\n')), *incoming = must_printf("%s/incoming", directory);
 	const uint64_t for_message = next_setting_number(&lines) / 2 * 3, reserve = next_setting_number(&lines);
 	struct stat st = { 0 };
 

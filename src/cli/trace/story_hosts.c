@@ -51,7 +51,7 @@ void story_ask(struct story *s)
 		else
 			(void)ask_story_host(h);
 		for (struct bytes rest = buffer_bytes(&h->answer); rest.n > 0;)
-			take_story_line(s, h, bytes_trim(trace_take(&rest, '\n')));
+			take_story_line(s, h, bytes_trim(bytes_cut(&rest, '\n')));
 		buffer_fini(&h->answer);
 	}
 	buffer_clear(&s->terms);

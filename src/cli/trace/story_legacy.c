@@ -58,7 +58,7 @@ static bool send_legacy_terms(struct story_host *h)
 
 	for (struct bytes rest = buffer_bytes(&h->story->terms); rest.n > 0;) {
 		buffer_add_str(&commands, "TERM ");
-		buffer_add(&commands, trace_take(&rest, '\n'));
+		buffer_add(&commands, bytes_cut(&rest, '\n'));
 		buffer_add_u8(&commands, '\n');
 	}
 	buffer_add_str(&commands, "SEARCH\r\n");
@@ -70,9 +70,9 @@ static bool send_legacy_terms(struct story_host *h)
 /* "+OK oldest lost all|cut" */
 static bool parse_search_status(struct story_host *h, struct bytes line)
 {
-	if (!bytes_equal_str(trace_take(&line, ' '), "+OK") ||
-	    !bytes_to_u64(trace_take(&line, ' '), INT64_MAX, &h->oldest_us) ||
-	    !bytes_to_u64(trace_take(&line, ' '), INT64_MAX, &h->lost))
+	if (!bytes_equal_str(bytes_cut(&line, ' '), "+OK") ||
+	    !bytes_to_u64(bytes_cut(&line, ' '), INT64_MAX, &h->oldest_us) ||
+	    !bytes_to_u64(bytes_cut(&line, ' '), INT64_MAX, &h->lost))
 		return fault_set(&h->why, FAULT_TRANSIENT, "%.*s", BYTES_FMT(line));
 	h->is_cut = h->is_cut || bytes_starts(line, BYTES_LIT("cut"));
 	return true;

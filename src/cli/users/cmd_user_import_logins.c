@@ -11,7 +11,6 @@
 #include "file.h"
 #include "password_hash.h"
 #include "registry_remote.h"
-#include "sasl_name.h"
 #include "source_account.h"
 #include "strict_accounts.h"
 #include "typed_text.h"
@@ -69,9 +68,9 @@ static bool check_unrestricted(struct bytes rest, struct fault *why)
 	struct bytes word;
 
 	for (size_t i = 0; i < 5; i++) /* uid, gid, gecos, home and shell */
-		(void)sasl_field(&rest, ':');
+		(void)bytes_cut(&rest, ':');
 	while (typed_next_word(&rest, &word)) {
-		const struct bytes key = sasl_field(&word, '=');
+		const struct bytes key = bytes_cut(&word, '=');
 
 		if (bytes_has_word(BYTES_LIT("nologin allow_nets allow_real_nets noauthenticate fail"), key))
 			return fault_set(why, FAULT_CLIENT, "the field %.*s is not supported", BYTES_FMT(key));
@@ -82,7 +81,7 @@ static bool check_unrestricted(struct bytes rest, struct fault *why)
 /* REST follows the name. */
 static bool read_hash(struct login_import *job, struct file_login *l, struct bytes rest, struct fault *why)
 {
-	const struct bytes text = l->is_of_users_file ? typed_before_remark(rest) : sasl_field(&rest, ':');
+	const struct bytes text = l->is_of_users_file ? typed_before_remark(rest) : bytes_cut(&rest, ':');
 	struct buffer given = { 0 }, stored = { 0 };
 	bool ok;
 
@@ -131,7 +130,7 @@ static void add_line(struct login_import *job, struct bytes line, unsigned numbe
 	struct fault why;
 
 	*l = (struct file_login){ .job = job,
-		                  .name = arena_copy(&job->arena, typed_trim(sasl_field(&line, ':'))),
+		                  .name = arena_copy(&job->arena, typed_trim(bytes_cut(&line, ':'))),
 		                  .line = number };
 	if (job->only_user != NULL && !is_same_login(job->config, l->name, bytes_of(job->only_user)))
 		return;

@@ -173,7 +173,7 @@ static bool hold_mail_of_former_names(const struct account_locking *l, uint64_t 
 	bool ok = true;
 
 	for (struct bytes rest = buffer_bytes(&l->former_names); rest.n > 0;) {
-		const struct bytes name = trace_take(&rest, '\n');
+		const struct bytes name = bytes_cut(&rest, '\n');
 		const uint64_t before = *held;
 
 		ok = queue_hold_user(l->user.config, name, held, &unasked, why) && ok;
@@ -181,7 +181,7 @@ static bool hold_mail_of_former_names(const struct account_locking *l, uint64_t 
 			buffer_addf(notice, "Held mail is also listed under the former name %.*s.\n", BYTES_FMT(name));
 	}
 	for (struct bytes rest = buffer_bytes(&l->reused_names); rest.n > 0;) {
-		const struct bytes name = trace_take(&rest, '\n');
+		const struct bytes name = bytes_cut(&rest, '\n');
 
 		buffer_addf(notice,
 		            "Mail under the former name %.*s was not held, because that name has been reused.\n",

@@ -115,7 +115,7 @@ static void read_queue_stream(struct queue_stream *s)
 	s->heard_ms = clock_mono_ms();
 	s->input.n += (size_t)n;
 	for (rest = buffer_bytes(&s->input); s->fd >= 0 && bytes_find(rest, '\n') < rest.n;)
-		handle_stream_line(s, trace_take(&rest, '\n'));
+		handle_stream_line(s, bytes_cut(&rest, '\n'));
 	buffer_drop_front(&s->input, s->input.n - rest.n);
 	if (n == STREAM_READ_SIZE)
 		(void)trace_flush(); /* a backlog must not overrun the record's buffer */

@@ -124,11 +124,6 @@ void trace_line_write(struct buffer *to, const struct trace_line *l)
 	buffer_add_str(to, " .\n");
 }
 
-struct bytes trace_take(struct bytes *rest, uint8_t separator)
-{
-	return bytes_cut(rest, separator);
-}
-
 static struct bytes unescape(struct bytes value, struct arena *a)
 {
 	return a == NULL ? value : percent_decode(value, a);

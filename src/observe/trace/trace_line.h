@@ -101,8 +101,6 @@ void trace_line_write(struct buffer *to, const struct trace_line *l);
 /* TEXT has no line end. *L_R borrows from it and from A; with A NULL its texts stay escaped. False: it is torn, or of
  * an unknown kind. */
 bool trace_line_read(struct bytes text, struct arena *a, struct trace_line *l_r);
-/* Take from *REST what stands before the next SEPARATOR, and that. */
-struct bytes trace_take(struct bytes *rest, uint8_t separator);
 
 bool trace_is_of_mta(const struct trace_line *l);
 /* Whether L is about a mailbox with all its messages. */

@@ -53,7 +53,7 @@ static void command_of_stranger(struct line_session *line, struct bytes command,
 		line_session_reply(line, "+OK");
 		conn_start_tls_server_for(line->conn, line->server.tls, TLS_FOR_CLUSTER);
 	} else if (bytes_equal_str(command, "AUTH")) {
-		const struct bytes mechanism = trace_take(&rest, ' ');
+		const struct bytes mechanism = bytes_cut(&rest, ' ');
 
 		line_session_login(line, login_start(&line->login, mechanism, rest.n > 0, rest));
 	} else {
@@ -64,7 +64,7 @@ static void command_of_stranger(struct line_session *line, struct bytes command,
 static void trace_command(struct line_session *line, struct bytes text)
 {
 	struct trace_session *s = &LIST_OBJECT(line, struct trace_lines, line)->session;
-	const struct bytes command = trace_take(&text, ' ');
+	const struct bytes command = bytes_cut(&text, ' ');
 
 	if (bytes_equal_str(command, "QUIT")) {
 		line_session_end(line, "+OK");

@@ -404,8 +404,7 @@ static void begin_here(void *arg)
 	const struct mupdate_client_options o = {
 		.config = f->config, .tls = f->tls, .is_follower = true, .is_watcher = true, .events = &events, .arg = f
 	};
-	struct fault why;
-	struct kv_txn *t = kv_read(f->copy, &why);
+	struct kv_txn *t = kv_read(f->copy, NULL);
 
 	if (t != NULL)
 		buffer_add(&f->position, history_source(t));

@@ -86,10 +86,9 @@ enum store_result mail_find_inbox(const struct mail_user *u, struct store_view *
 bool mail_is_mail_name(struct store_view *v, struct bytes name)
 {
 	struct mailbox m;
-	struct fault why;
 
 	for (; name.n > 0; name = names_above(name)) {
-		if (store_view_mailbox(v, name, &m, &why) == STORE_OK)
+		if (store_view_mailbox(v, name, &m, NULL) == STORE_OK)
 			return mailbox_is_mail(m.acl);
 	}
 	return true;

@@ -24,8 +24,7 @@ bool mail_first_mailbox(struct store_view *v, struct bytes prefix, struct buffer
 static bool first_mailbox(void *arg, struct bytes prefix, struct buffer *name)
 {
 	const struct mail_server *s = arg;
-	struct fault ignored;
-	struct store_view *v = store_set_view(s->stores, &ignored);
+	struct store_view *v = store_set_view(s->stores, NULL);
 	const bool has = v != NULL && mail_first_mailbox(v, prefix, name);
 
 	store_view_close(&v);

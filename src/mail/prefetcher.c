@@ -83,8 +83,7 @@ struct names_source prefetcher_names_source(struct prefetch *p)
 bool prefetcher_wait_for_login(struct prefetcher *f, struct bytes authcid, struct bytes authzid)
 {
 	const struct mail_server *server = f->client->shard->server;
-	struct fault why;
-	struct prefetch p = { .view = store_set_view(server->stores, &why) };
+	struct prefetch p = { .view = store_set_view(server->stores, NULL) };
 	const struct names_source source = prefetcher_names_source(&p);
 	struct names names = mail_names(server, BYTES_NONE, false);
 	struct buffer spelled = { 0 };

@@ -35,9 +35,8 @@ static struct bytes value_of(struct session *s, struct store_view *v, mailbox_id
 {
 	const struct attribute of = { .uid = uid, .user = user_of(s, is_shared), .name = entry };
 	struct bytes value;
-	struct fault why;
 
-	if (store_view_attribute(v, mailbox, &of, &value, &why) != STORE_OK)
+	if (store_view_attribute(v, mailbox, &of, &value, NULL) != STORE_OK)
 		return BYTES_NONE;
 	return value.n == 0 ? BYTES_LIT("") : value;
 }

@@ -336,9 +336,8 @@ static bool look_again(struct context *x, struct session *s, struct store_view *
 {
 	const uint32_t number = selected_number(s->selected, uid);
 	struct message msg;
-	struct fault why;
 
-	if (clock_mono_ns() > until_ns || (number != 0 && store_view_message(v, m->id, uid, &msg, &why) == STORE_OK &&
+	if (clock_mono_ns() > until_ns || (number != 0 && store_view_message(v, m->id, uid, &msg, NULL) == STORE_OK &&
 	                                   !look(x, s, v, m, &msg, number - 1, until_ns)))
 		return false;
 	(void)map_take_u64(&x->undecided, uid);

@@ -77,13 +77,12 @@ void flag_events_log(struct session *s, const struct mail_result *r)
 {
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 
 	if (!log_is_wanted(LOG_DEBUG) || r->error.code != MAIL_OK || r->intent->op != INTENT_STORE ||
 	    r->answer->uid_count == 0 || s->state != SESSION_SELECTED)
 		return;
-	v = mail_view(&s->user, &why);
-	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK)
+	v = mail_view(&s->user, NULL);
+	if (v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_OK)
 		log_flags_in(s, r, &m);
 	store_view_close(&v);
 }

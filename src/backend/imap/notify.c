@@ -147,11 +147,10 @@ void notify_reconsider(struct notify *n, struct store_view *v)
 		struct notify_mailbox *b = value;
 		unsigned wanted = notify_events_of(n, bytes_of(b->name));
 		struct mailbox m;
-		struct fault why;
 
 		if (wanted == 0)
 			notify_drop_box(b);
-		else if (store_view_mailbox_by_id(v, b->id, &m, &why) == STORE_OK)
+		else if (store_view_mailbox_by_id(v, b->id, &m, NULL) == STORE_OK)
 			b->events = allowed(rights_of(n, &m), wanted);
 	}
 	notify_collect(n, v);
@@ -163,15 +162,14 @@ static void list_changed(struct watcher *w, mailbox_id_t mailbox, uint32_t what)
 	struct notify_mailbox *b = map_get_u64(&n->mailboxes, mailbox);
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 
 	if ((what & STORE_CHANGE_DELETED) != 0) {
 		if (b != NULL)
 			notify_mark(b, PENDING_GONE);
 		return;
 	}
-	v = mail_view(&n->session->user, &why);
-	if (v != NULL && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK)
+	v = mail_view(&n->session->user, NULL);
+	if (v != NULL && store_view_mailbox_by_id(v, mailbox, &m, NULL) == STORE_OK)
 		look_at(n, v, &m, what);
 	store_view_close(&v);
 }
@@ -238,9 +236,8 @@ struct collecting {
 static void collect_name(const struct collecting *c, struct bytes internal)
 {
 	struct mailbox m;
-	struct fault why;
 
-	if (store_view_mailbox(c->v, internal, &m, &why) == STORE_OK)
+	if (store_view_mailbox(c->v, internal, &m, NULL) == STORE_OK)
 		look_at(c->n, c->v, &m, 0);
 }
 
@@ -480,12 +477,11 @@ static void know(struct notify *n, mailbox_id_t id, modseq_t modseq, size_t coun
 	struct notify_mailbox *b = map_get_u64(&n->mailboxes, id);
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 
 	if (b == NULL || count == 0 || b->modseq + count != modseq)
 		return;
-	v = mail_view(&n->session->user, &why);
-	if (v != NULL && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && m.highestmodseq == modseq) {
+	v = mail_view(&n->session->user, NULL);
+	if (v != NULL && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK && m.highestmodseq == modseq) {
 		b->exists = m.exists;
 		b->uidnext = m.uidnext;
 		b->unseen = m.unseen;
@@ -523,8 +519,7 @@ void notify_committed(struct session *s, const struct submission *sub)
 static bool is_named(struct session *s, struct bytes external, struct bytes internal)
 {
 	struct buffer named = { 0 };
-	struct fault why;
-	bool is = external.n > 0 && names_to_internal(&s->user.names, external, &named, &why) &&
+	bool is = external.n > 0 && names_to_internal(&s->user.names, external, &named, NULL) &&
 	          names_is_in_tree(internal, buffer_bytes(&named));
 
 	buffer_fini(&named);
@@ -536,7 +531,6 @@ void notify_forget(struct session *s, const struct command *cmd)
 	struct notify *n = s->notify;
 	const struct imap_command *c = &cmd->c;
 	struct store_view *v;
-	struct fault why;
 
 	if (n == NULL || cmd->status != ANSWER_OK)
 		return;
@@ -564,7 +558,7 @@ void notify_forget(struct session *s, const struct command *cmd)
 		break;
 	case IMAP_SUBSCRIBE:
 	case IMAP_UNSUBSCRIBE:
-		if (!n->is_subscribed_known || (v = mail_view(&s->user, &why)) == NULL)
+		if (!n->is_subscribed_known || (v = mail_view(&s->user, NULL)) == NULL)
 			break;
 		notify_read_subscriptions(n, v, NULL);
 		notify_reconsider(n, v);

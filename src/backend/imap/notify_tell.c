@@ -24,14 +24,13 @@ static bool has_children(struct session *s, struct store_view *v, struct bytes i
 	struct bytes name;
 	mailbox_id_t id;
 	struct mailbox m;
-	struct fault why;
 	bool has = false;
 
 	buffer_add(&prefix, internal);
 	buffer_add_u8(&prefix, '.');
 	store_view_names(v, buffer_bytes(&prefix), &it);
 	for (unsigned n = 0; !has && n < CHILDREN_MAX && view_names_next(&it, &name, &id); n++)
-		has = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK &&
+		has = store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
 		      mail_may(&s->user, MAY_LIST, name, m.acl);
 	view_names_end(&it);
 	buffer_fini(&prefix);
@@ -51,8 +50,7 @@ void notify_write_list(struct session *s, struct store_view *v, struct bytes int
                        const char *attribute, struct buffer *to)
 {
 	struct mailbox m;
-	struct fault why;
-	bool is_there = store_view_mailbox(v, internal, &m, &why) == STORE_OK &&
+	bool is_there = store_view_mailbox(v, internal, &m, NULL) == STORE_OK &&
 	                mail_may(&s->user, MAY_LIST, internal, m.acl);
 	struct buffer parent = { 0 };
 
@@ -269,13 +267,12 @@ static bool tell_name(struct notify_mailbox *b, struct store_view *v, struct buf
 static void tell_box(struct notify_mailbox *b, struct store_view *v, struct buffer *to)
 {
 	struct mailbox m;
-	struct fault why;
 
 	if (!tell_name(b, v, to)) {
 		notify_drop_box(b);
 		return;
 	}
-	if ((b->pending & PENDING_CHANGED) != 0 && store_view_mailbox_by_id(v, b->id, &m, &why) == STORE_OK) {
+	if ((b->pending & PENDING_CHANGED) != 0 && store_view_mailbox_by_id(v, b->id, &m, NULL) == STORE_OK) {
 		tell_status(b, v, &m, to);
 		if ((b->events & NOTIFY_MAILBOX_METADATA) != 0)
 			tell_entries(b, v, &m, to);
@@ -344,12 +341,11 @@ bool notify_tell(struct session *s)
 	struct notify *n = s->notify;
 	struct buffer out = { 0 };
 	struct store_view *v;
-	struct fault why;
 	bool is_all;
 
 	if (n == NULL || (list_is_empty(&n->pending) && !n->subscriptions_changed && !n->server_changed && !n->is_over))
 		return true;
-	if (session_is_full(s) || (v = mail_view(&s->user, &why)) == NULL)
+	if (session_is_full(s) || (v = mail_view(&s->user, NULL)) == NULL)
 		return false;
 	if (n->server_changed)
 		tell_server(n, v, &out);
@@ -376,7 +372,6 @@ bool notify_write_first(struct notify *n, struct store_view *v, bool wants_statu
 		struct notify_mailbox *b = n->first[n->first_at];
 		struct buffer external = { 0 };
 		struct mailbox m;
-		struct fault why;
 
 		if ((b->pending & PENDING_ACCESS) != 0) {
 			notify_write_list(s, v, bytes_of(b->name), NULL, "\\NoAccess", to);
@@ -384,7 +379,7 @@ bool notify_write_first(struct notify *n, struct store_view *v, bool wants_statu
 		}
 		if (!wants_status || (b->events & NOTIFY_BOTH) == 0 ||
 		    (s->selected != NULL && s->selected->id == b->id) ||
-		    store_view_mailbox_by_id(v, b->id, &m, &why) != STORE_OK)
+		    store_view_mailbox_by_id(v, b->id, &m, NULL) != STORE_OK)
 			continue;
 		names_to_external(&s->user.names, m.name, &external);
 		status_write(s, v, &m, buffer_bytes(&external),

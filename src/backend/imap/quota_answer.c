@@ -31,14 +31,13 @@ void quota_answer_write(struct session *s, const struct quota *q, struct buffer 
 void quota_answer_warn(struct session *s, struct store_view *v, const struct mailbox *m, struct buffer *to)
 {
 	struct quota q;
-	struct fault why;
 	double percent;
 
 	if (domains_quota_of(s->backend->domains, m->name, &q) && quota_is_over(&q)) {
 		buffer_add_str(to, "* NO [OVERQUOTA] Domain is over quota\r\n");
 		return;
 	}
-	if (store_view_quota_of(v, m->name, &q, &why) != STORE_OK)
+	if (store_view_quota_of(v, m->name, &q, NULL) != STORE_OK)
 		return;
 	if (quota_is_over(&q)) {
 		buffer_add_str(to, "* NO [OVERQUOTA] Mailbox is over quota\r\n");

@@ -41,7 +41,6 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 	struct view_change c;
 	struct number_list gone = { 0 };
 	struct message msg;
-	struct fault why;
 	bool with_uid = (cmd != NULL && cmd->c.is_uid) || s->notify != NULL; /* RFC 5465 section 5.1 */
 	unsigned events = notify_selected(s) & NOTIFY_CHANGES;
 	bool is_all = true, has_contexts = contexts_are_there(selected);
@@ -69,7 +68,7 @@ static bool tell_changes(struct session *s, const struct command *cmd, struct st
 			if (has_contexts && number != 0)
 				contexts_gone(s, number - 1);
 		} else if (number != 0 && (!was_told || has_contexts) &&
-		           store_view_message(v, selected->id, c.uid, &msg, &why) == STORE_OK) {
+		           store_view_message(v, selected->id, c.uid, &msg, NULL) == STORE_OK) {
 			if (!was_told && (events & NOTIFY_FLAG_CHANGE) != 0)
 				selected_write_fetch_flags(s, v, number, &msg, m, with_uid);
 			if (!was_told && (events & NOTIFY_ANNOTATION_CHANGE) != 0)

@@ -43,11 +43,10 @@ static void add_mailbox(struct buffer *to, struct session *s)
 {
 	struct store_view *v = NULL;
 	struct mailbox m;
-	struct fault why;
 
 	if (store_set_level(s->backend->stores) >= STORE_LEVEL_ARRIVE)
-		v = backend_view(s->backend, &why);
-	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
+		v = backend_view(s->backend, NULL);
+	if (v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_OK) {
 		buffer_add_str(to, "2 ");
 		mail_mailbox_id(s->user.server, &m, to);
 		buffer_add_u8(to, ' ');

@@ -22,7 +22,6 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 	mailbox_id_t inbox = r->id;
 	struct names names;
 	struct mailbox m;
-	struct fault why;
 
 	while (names_above(root).n > 0)
 		root = names_above(root);
@@ -34,7 +33,7 @@ static void find_scripts(struct backend *b, struct store_view *v, struct bytes a
 		return;
 	}
 	if (root.n < r->mailbox.n)
-		inbox = store_view_mailbox(v, root, &m, &why) == STORE_OK ? m.id : 0;
+		inbox = store_view_mailbox(v, root, &m, NULL) == STORE_OK ? m.id : 0;
 	if (inbox == 0 || store_set_level(b->stores) < STORE_LEVEL_SIEVE)
 		return;
 	names = mail_names(&b->mail, BYTES_NONE, false);

@@ -73,7 +73,6 @@ static enum store_result room_for_script(struct managesieve_session *s, struct s
 	uint64_t more[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = size };
 	struct view_scripts it;
 	struct quota q;
-	struct fault why;
 	size_t count = 0;
 	bool is_new = true;
 	struct script_count global = { .wanted = wanted };
@@ -90,7 +89,7 @@ static enum store_result room_for_script(struct managesieve_session *s, struct s
 		return STORE_FAILED;
 	if (is_new && count >= most_scripts(s))
 		return STORE_LIMIT;
-	if (inbox != 0 && store_view_quota_of(v, buffer_bytes(&s->inbox), &q, &why) == STORE_OK &&
+	if (inbox != 0 && store_view_quota_of(v, buffer_bytes(&s->inbox), &q, NULL) == STORE_OK &&
 	    quota_is_exceeded_by(&q, more))
 		return STORE_OVER_QUOTA;
 	return STORE_OK;

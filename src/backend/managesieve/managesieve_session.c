@@ -70,8 +70,7 @@ static void managesieve_have_inbox(struct managesieve_session *s)
 static bool managesieve_must_wait(struct managesieve_front *f)
 {
 	struct managesieve_session *s = managesieve_session_of(f);
-	struct fault why;
-	struct prefetch p = { .view = backend_view(s->backend, &why) };
+	struct prefetch p = { .view = backend_view(s->backend, NULL) };
 	struct mailbox m;
 	bool waits;
 

@@ -29,8 +29,7 @@ static bool end_pop3_prefetch(struct pop3_session *s, struct prefetch *p)
 
 bool pop3_login_must_wait(struct pop3_session *s)
 {
-	struct fault why;
-	struct prefetch p = { .view = backend_view(s->backend, &why) };
+	struct prefetch p = { .view = backend_view(s->backend, NULL) };
 
 	if (p.view == NULL)
 		return false;

@@ -25,8 +25,7 @@ static void no_such_message(struct pop3_session *s)
 /* NULL: the connection ends, as a wrong UIDL would make the client fetch the message again. */
 static struct store_view *view_for_rows(struct pop3_session *s)
 {
-	struct fault why;
-	struct store_view *v = backend_view(s->backend, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
 
 	if (v == NULL)
 		conn_abort(s->client.conn);
@@ -191,8 +190,7 @@ static void preload_message(struct pop3_session *s)
 static void measure_sizes(struct pop3_session *s)
 {
 	struct pop3_sending *f = &s->sending;
-	struct fault why;
-	struct store_view *v = backend_view(s->backend, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
 
 	f->is_measured = v == NULL ||
 	                 (f->item != NULL ? pop3_item_measure(&f->measuring, &s->reader, v, &s->drop, f->item)
@@ -300,12 +298,11 @@ static struct mail_user session_user(struct pop3_session *s)
 static bool may_delete(struct pop3_session *s, struct mail_handle *mailbox_r)
 {
 	const struct mail_user user = session_user(s);
-	struct fault why;
-	struct store_view *v = mail_view(&user, &why);
+	struct store_view *v = mail_view(&user, NULL);
 	struct mailbox m;
 
 	*mailbox_r = (struct mail_handle){ .rights = 0 };
-	if (v != NULL && store_view_mailbox_by_id(v, s->drop.mailbox, &m, &why) == STORE_OK &&
+	if (v != NULL && store_view_mailbox_by_id(v, s->drop.mailbox, &m, NULL) == STORE_OK &&
 	    !names_is_deleted(m.name, NULL, NULL))
 		*mailbox_r = mail_handle_of(&user, &m);
 	store_view_close(&v);

@@ -11,9 +11,8 @@ static struct bytes uidl_attribute(struct store_view *v, mailbox_id_t mailbox, u
 {
 	const struct attribute of = { .uid = uid, .user = bytes_of(user), .name = bytes_of(name) };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(v, mailbox, &of, &value, &why) == STORE_OK ? value : BYTES_NONE;
+	return store_view_attribute(v, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
 }
 
 /* Users can set the annotation. */

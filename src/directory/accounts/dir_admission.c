@@ -90,9 +90,8 @@ static enum admission admit_member(struct dir_accounts *a, struct dir_session *s
 /* A record that names the server of EXCEPT does not count. */
 static bool has_record(struct directory *d, struct bytes name, struct bytes except)
 {
-	struct fault why;
 	struct record record;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	const bool has = t == NULL || record_get(t, name, &record) != KV_OK ||
 	                 (record.state != RECORD_NONE &&
 	                  (except.n == 0 ||

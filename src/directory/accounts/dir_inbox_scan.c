@@ -93,8 +93,7 @@ static bool scan_mailboxes(struct dir_accounts *a)
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(a->dir->kv, &why);
+	struct kv_txn *t = kv_read(a->dir->kv, NULL);
 	size_t records = 0, inboxes = 0;
 	bool has_more;
 
@@ -148,8 +147,7 @@ static bool check_account(void *arg, struct bytes id, const json_t *record)
 /* Returns whether more may follow. */
 static bool scan_accounts(struct dir_accounts *a)
 {
-	struct fault why;
-	struct account_step step = { .accounts = a, .records = kv_read(a->dir->kv, &why) };
+	struct account_step step = { .accounts = a, .records = kv_read(a->dir->kv, NULL) };
 	struct registry_txn *t;
 
 	if (step.records == NULL)

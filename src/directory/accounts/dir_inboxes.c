@@ -378,8 +378,7 @@ static bool has_due_checks(const struct dir_accounts *a)
 
 static void run_round(struct dir_accounts *a)
 {
-	struct fault why;
-	struct kv_txn *kv = kv_read(a->dir->kv, &why);
+	struct kv_txn *kv = kv_read(a->dir->kv, NULL);
 	bool is_renaming = false;
 
 	/* A rename ends the round, because the new name must not be adopted meanwhile. */

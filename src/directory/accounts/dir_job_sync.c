@@ -164,8 +164,7 @@ static void begin_job(struct dir_accounts *a, struct dir_change *c)
 	struct buffer text = { 0 };
 	struct job open = { .id = BYTES_NONE };
 	struct record inbox;
-	struct fault why;
-	struct kv_txn *t = kv_read(a->dir->kv, &why);
+	struct kv_txn *t = kv_read(a->dir->kv, NULL);
 
 	if (t == NULL || job_get(t, job_scope_of(c->job.from), &open) != KV_OK ||
 	    (open.id.n == 0 && c->job.to.n > 0 && job_get(t, c->job.to, &open) != KV_OK) ||

@@ -25,8 +25,7 @@ static bool find_progress(const struct config *c, struct kv_txn *t, struct curso
 
 static bool has_progress(const struct config *c, struct kv *kv)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(kv, &why);
+	struct kv_txn *t = kv_read(kv, NULL);
 	struct cursor rest;
 	const bool has = find_progress(c, t, &rest);
 
@@ -73,8 +72,7 @@ bool dir_etcd_save_progress(struct dir_etcd *e, struct fault *why)
 
 void dir_etcd_load_progress(struct dir_etcd *e)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(e->copy, &why);
+	struct kv_txn *t = kv_read(e->copy, NULL);
 	struct bytes key, value;
 	struct cursor c;
 	uint64_t revision;

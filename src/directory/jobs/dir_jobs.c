@@ -148,8 +148,7 @@ bool dir_has_mailboxes(struct directory *d, struct bytes root, struct bytes serv
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	bool has = false;
 
 	*is_ok = t != NULL;
@@ -189,9 +188,8 @@ static const char *other_server_of(struct dir_session *s, const struct job *job)
 	const struct server *home = s->has_joined && job->to.n == 0
 	                                    ? dir_accounts_other_home(s->dir, root, bytes_of(s->server))
 	                                    : NULL;
-	struct fault why;
 	struct record record;
-	struct kv_txn *t = s->has_joined ? kv_read(s->dir->kv, &why) : NULL;
+	struct kv_txn *t = s->has_joined ? kv_read(s->dir->kv, NULL) : NULL;
 	const char *server = home != NULL ? home->name : NULL;
 
 	if (t != NULL && record_get(t, root, &record) == KV_OK && record.state == RECORD_ACTIVE &&

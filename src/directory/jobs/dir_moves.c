@@ -58,8 +58,7 @@ static bool find_source(struct directory *d, struct bytes root, struct arena *a,
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	bool ok;
 
 	*server_r = BYTES_NONE;
@@ -113,8 +112,7 @@ static bool has_rows_to_move(struct directory *d, const struct job *job)
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	bool has = false;
 
 	if (t == NULL)
@@ -356,8 +354,7 @@ static size_t add_rows(struct directory *d, const struct job *job, struct dir_ch
 	struct record_cursor at;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	struct dir_change *c = NULL;
 	size_t n = 0;
 

@@ -16,8 +16,7 @@ static const char *first_at_target(struct directory *d, const struct job *job, s
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	const char *found = NULL;
 
 	*is_ok = t != NULL;

@@ -213,8 +213,7 @@ static bool find_here(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct buffer out = { 0 };
 	struct record record;
-	struct fault why;
-	struct kv_txn *t = kv_read(s->dir->kv, &why);
+	struct kv_txn *t = kv_read(s->dir->kv, NULL);
 
 	if (t == NULL || record_get(t, line->args[0], &record) != KV_OK) {
 		dir_answer(s, line->tag, "NO", "the directory cannot be read now");
@@ -271,8 +270,7 @@ static bool cmd_below(struct dir_session *s, const struct mupdate_line *line)
 	struct record_cursor c;
 	struct record record;
 	struct bytes name;
-	struct fault why;
-	struct kv_txn *t = kv_read(s->dir->kv, &why);
+	struct kv_txn *t = kv_read(s->dir->kv, NULL);
 	bool ok = t != NULL;
 
 	buffer_add(&prefix, line->args[0]);

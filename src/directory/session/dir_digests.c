@@ -24,8 +24,7 @@ void dir_digests_send(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct digest_range all = { 0 };
 	struct buffer ranges = { 0 };
-	struct fault why;
-	struct kv_txn *t = kv_read(s->dir->kv, &why);
+	struct kv_txn *t = kv_read(s->dir->kv, NULL);
 	bool ok = t != NULL;
 
 	dir_awaited_reporting(s, line->args[0]);
@@ -63,8 +62,7 @@ static bool write_rows(struct kv_txn *t, const struct mupdate_line *line, struct
 void dir_digests_send_rows(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct buffer rows = { 0 }, next = { 0 };
-	struct fault why;
-	struct kv_txn *t = kv_read(s->dir->kv, &why);
+	struct kv_txn *t = kv_read(s->dir->kv, NULL);
 	const bool ok = t != NULL && write_rows(t, line, &rows, &next);
 
 	if (ok)

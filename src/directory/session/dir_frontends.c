@@ -71,8 +71,7 @@ static void apply_frontend_list(struct directory *d, struct bytes list)
 
 void dir_frontends_load(struct directory *d)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(d->kv, &why);
+	struct kv_txn *t = kv_read(d->kv, NULL);
 	struct bytes list;
 
 	if (t != NULL && frontends_get(t, &list) == KV_OK)

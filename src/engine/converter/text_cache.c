@@ -75,8 +75,7 @@ bool text_cache_get(struct text_cache *c, const struct text_key *key, size_t max
 {
 	char *path = text_path(c, key->hex);
 	struct buffer file = { 0 };
-	struct fault ignored;
-	const bool ok = file_read_all(path, 2 * max, &file, NULL, &ignored) &&
+	const bool ok = file_read_all(path, 2 * max, &file, NULL, NULL) &&
 	                text_entry_decode(buffer_bytes(&file), max, e);
 	struct stat st;
 

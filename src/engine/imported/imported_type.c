@@ -62,9 +62,8 @@ static struct bytes present_value(const struct repairing *r, struct bytes user, 
 {
 	const struct attribute of = { .user = user, .name = name };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(r->view, r->mailbox->id, &of, &value, &why) == STORE_OK ? value : BYTES_NONE;
+	return store_view_attribute(r->view, r->mailbox->id, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
 }
 
 static bool first_message_from(const struct repairing *r, uint32_t uid, struct message *m_r)
@@ -112,9 +111,8 @@ static bool is_scheduling_job(const struct repairing *r, uint32_t uid)
 {
 	const struct attribute mark = { uid, BYTES_LIT(COLLECTION_USER), BYTES_LIT(CALENDAR_JOB_MARK), BYTES_NONE };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(r->view, r->mailbox->id, &mark, &value, &why) == STORE_OK;
+	return store_view_attribute(r->view, r->mailbox->id, &mark, &value, NULL) == STORE_OK;
 }
 
 /* Whether a mailbox that has a type, or would get one, is in use as a mail folder. A master of an earlier version lets

@@ -49,8 +49,7 @@ static bool take_all(struct indexer *ix)
 	bool is_over = false, ok = true;
 
 	while (ok && !is_over) {
-		struct fault why;
-		struct store_view *v = store_view_open(ix->store, &why);
+		struct store_view *v = store_view_open(ix->store, NULL);
 		struct view_names it;
 		struct bytes name;
 		size_t n = 0;

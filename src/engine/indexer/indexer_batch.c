@@ -71,14 +71,12 @@ bool batch_abandon(struct indexer *ix)
  * generation, but not of an older one. */
 static struct store_view *open_batch_view(struct indexer *ix)
 {
-	struct fault ignored;
-
 	if (!ix->batch->is_open) {
 		(void)pthread_mutex_lock(&ix->history);
 		ix->batch->generation = ix->generation;
 		(void)pthread_mutex_unlock(&ix->history);
 	}
-	return store_view_open(ix->store, &ignored);
+	return store_view_open(ix->store, NULL);
 }
 
 /* The index is about to be changed according to V. */
@@ -220,9 +218,8 @@ static bool take_messages(struct indexer *ix, mailbox_id_t id, struct mailbox_st
 {
 	struct store_view *v = open_batch_view(ix);
 	struct batch *b = ix->batch;
-	struct fault ignored;
 	struct mailbox box;
-	const enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, id, &box, &ignored);
+	const enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, id, &box, NULL);
 	bool ok = result != STORE_FAILED;
 
 	b->count = 0;
@@ -245,9 +242,8 @@ static bool take_messages(struct indexer *ix, mailbox_id_t id, struct mailbox_st
 static bool count_messages_below(struct indexer *ix, mailbox_id_t id, uint32_t next, uint32_t *count_r)
 {
 	struct store_view *v = open_batch_view(ix);
-	struct fault ignored;
 	struct mailbox box;
-	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, id, &box, &ignored);
+	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, id, &box, NULL);
 
 	*count_r = result == STORE_OK ? box.exists : 0;
 	if (*count_r > 0 && box.uidnext > next) {

@@ -9,9 +9,8 @@ static void compare_mailbox(struct store_view *v, mailbox_id_t id, const struct 
                             const struct comparison_events *events, void *arg)
 {
 	struct mailbox mailbox;
-	struct fault why;
 
-	if (store_view_mailbox_by_id(v, id, &mailbox, &why) != STORE_OK)
+	if (store_view_mailbox_by_id(v, id, &mailbox, NULL) != STORE_OK)
 		return;
 	if (row == NULL || !row->is_active || row->partition != partition_of(id) || !bytes_equal(mailbox.acl, row->acl))
 		events->on_missing(arg, &mailbox);
@@ -57,14 +56,13 @@ enum comparison_state comparison_sum(struct comparison *c, struct store_view *v,
 
 	for (size_t done = 0; next_name(c, &it, &name, &id); done++) {
 		struct mailbox mailbox;
-		struct fault why;
 
 		if (done == COMPARISON_STEP) {
 			stop_at(c, name);
 			state = COMPARISON_MORE;
 			break;
 		}
-		if (names_is_deleted(name, NULL, NULL) || store_view_mailbox_by_id(v, id, &mailbox, &why) != STORE_OK)
+		if (names_is_deleted(name, NULL, NULL) || store_view_mailbox_by_id(v, id, &mailbox, NULL) != STORE_OK)
 			continue;
 		list_digest_add(&c->sum,
 		                list_digest_of(name, true, bytes_of(set->names[partition_of(id)]), mailbox.acl));

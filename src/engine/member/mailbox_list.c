@@ -125,13 +125,12 @@ static bool activate(struct announcement *a)
 	enum store_result result;
 	struct mailbox mailbox;
 	struct store_view *v;
-	struct fault why;
 	bool is_sent = false;
 
 	if (m->is_closed)
 		return false;
-	v = store_set_view(&m->o.partitions->set, &why);
-	result = v != NULL ? store_view_mailbox(v, args[0], &mailbox, &why) : STORE_FAILED;
+	v = store_set_view(&m->o.partitions->set, NULL);
+	result = v != NULL ? store_view_mailbox(v, args[0], &mailbox, NULL) : STORE_FAILED;
 	if (result == STORE_OK)
 		args[2] = mailbox.acl;
 	if (result != STORE_NO_MAILBOX)
@@ -159,10 +158,9 @@ static bool is_untold_adoption(const struct announcement *a)
 	const struct attribute of = { .user = BYTES_LIT(IMPORT_USER), .name = BYTES_LIT(IMPORT_ADOPTED) };
 	struct mailbox mailbox;
 	struct bytes value;
-	struct fault why;
-	struct store_view *v = a->is_active ? NULL : store_set_view(&a->member->o.partitions->set, &why);
-	bool is = v != NULL && store_view_mailbox(v, bytes_of(a->name), &mailbox, &why) == STORE_OK &&
-	          store_view_attribute(v, mailbox.id, &of, &value, &why) == STORE_OK &&
+	struct store_view *v = a->is_active ? NULL : store_set_view(&a->member->o.partitions->set, NULL);
+	bool is = v != NULL && store_view_mailbox(v, bytes_of(a->name), &mailbox, NULL) == STORE_OK &&
+	          store_view_attribute(v, mailbox.id, &of, &value, NULL) == STORE_OK &&
 	          bytes_equal_str(value, IMPORT_UNTOLD);
 
 	store_view_close(&v);
@@ -250,9 +248,8 @@ void mailbox_list_retract(struct local_member *m, struct bytes name)
 static void tell_as_it_is(struct writer *w, const void *name)
 {
 	struct mailbox mailbox;
-	struct fault why;
-	struct store_view *v = store_set_view(&w->o->partitions->set, &why);
-	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox(v, bytes_of(name), &mailbox, &why);
+	struct store_view *v = store_set_view(&w->o->partitions->set, NULL);
+	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox(v, bytes_of(name), &mailbox, NULL);
 
 	if (result == STORE_OK)
 		mailbox_list_add(w->member, &mailbox);
@@ -318,14 +315,13 @@ bool mailbox_list_announce(struct local_member *m, struct bytes name)
 {
 	struct mailbox mailbox;
 	struct store_view *v;
-	struct fault why;
 
 	if (m->is_closed || !m->is_serving || !m->mailboxes->is_named || names_is_deleted(name, NULL, NULL) ||
 	    names_is_moving(name))
 		return true;
-	if (mailbox_list_is_busy(m, name) || (v = store_set_view(&m->o.partitions->set, &why)) == NULL)
+	if (mailbox_list_is_busy(m, name) || (v = store_set_view(&m->o.partitions->set, NULL)) == NULL)
 		return false;
-	if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK)
+	if (store_view_mailbox(v, name, &mailbox, NULL) == STORE_OK)
 		mailbox_list_add(m, &mailbox);
 	store_view_close(&v);
 	return true;
@@ -338,7 +334,6 @@ static void retry_contested(struct local_member *m)
 	struct map_iter it = { 0 };
 	struct store_view *v;
 	struct bytes name;
-	struct fault why;
 	void *value;
 
 	if (l->contested.n == 0 || l->open > 0 || !l->report.is_compared || !m->is_serving ||
@@ -346,13 +341,13 @@ static void retry_contested(struct local_member *m)
 		return;
 	l->pause_ms = l->pause_ms * 2 > LAST_PAUSE_MS ? LAST_PAUSE_MS : l->pause_ms * 2;
 	l->again_ms = clock_mono_ms() + l->pause_ms;
-	v = store_set_view(&m->o.partitions->set, &why);
+	v = store_set_view(&m->o.partitions->set, NULL);
 	if (v == NULL)
 		return;
 	while (map_next(&l->contested, &it, &name, &value)) {
 		struct mailbox mailbox;
 
-		if (store_view_mailbox(v, name, &mailbox, &why) == STORE_OK && !mailbox_list_is_busy(m, name))
+		if (store_view_mailbox(v, name, &mailbox, NULL) == STORE_OK && !mailbox_list_is_busy(m, name))
 			mailbox_list_add(m, &mailbox);
 		else
 			free(map_take(&l->contested, name));

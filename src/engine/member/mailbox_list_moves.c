@@ -11,15 +11,14 @@ static void announce_tree(struct local_member *m, struct bytes root)
 	struct mailbox mailbox;
 	struct bytes name;
 	mailbox_id_t id;
-	struct fault why;
-	struct store_view *v = store_set_view(&m->o.partitions->set, &why);
+	struct store_view *v = store_set_view(&m->o.partitions->set, NULL);
 
 	if (v == NULL)
 		return;
 	store_view_names(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
 		if (names_is_in_tree(name, root) && !mailbox_list_is_withheld(m, name) &&
-		    store_view_mailbox_by_id(v, id, &mailbox, &why) == STORE_OK)
+		    store_view_mailbox_by_id(v, id, &mailbox, NULL) == STORE_OK)
 			mailbox_list_add(m, &mailbox);
 	}
 	view_names_end(&it);
@@ -31,14 +30,13 @@ static void retract_if_absent(void *member, struct bytes name, struct bytes loca
 	struct local_member *m = member;
 	struct mailbox mailbox;
 	struct store_view *v;
-	struct fault why;
 
 	(void)acl;
 	if (!is_active || !m->is_serving || m->is_closed ||
 	    !location_same_server(location_of(location).server, bytes_of(m->server)) || mailbox_list_is_busy(m, name) ||
-	    (v = store_set_view(&m->o.partitions->set, &why)) == NULL)
+	    (v = store_set_view(&m->o.partitions->set, NULL)) == NULL)
 		return;
-	if (store_view_mailbox(v, name, &mailbox, &why) == STORE_NO_MAILBOX)
+	if (store_view_mailbox(v, name, &mailbox, NULL) == STORE_NO_MAILBOX)
 		mailbox_list_retract(m, name);
 	store_view_close(&v);
 }

@@ -339,11 +339,10 @@ static bool waits_for_records(struct local_member *m)
 {
 	struct mailbox_report *r = &m->mailboxes->report;
 	struct prefetch p = { 0 };
-	struct fault why;
 
 	if (r->load.misses != NULL)
 		return true;
-	if ((p.view = store_set_view(&m->o.partitions->set, &why)) == NULL)
+	if ((p.view = store_set_view(&m->o.partitions->set, NULL)) == NULL)
 		return false;
 	prefetch_names_from(&p, buffer_bytes(&r->comparison.from), COMPARISON_STEP + 1);
 	r->load.loaded = resume_steps;

@@ -184,8 +184,7 @@ static const struct said {
 static struct bytes location_to_tell(const struct member_directory_request *r)
 {
 	const struct local_member *m = r->member;
-	struct fault why;
-	struct store_view *v = m->count > 1 && r->verb == MEMBER_ACTIVATE ? store_set_view(&m->o.partitions->set, &why)
+	struct store_view *v = m->count > 1 && r->verb == MEMBER_ACTIVATE ? store_set_view(&m->o.partitions->set, NULL)
 	                                                                  : NULL;
 	size_t found_on = v == NULL ? PARTITION_NONE : store_view_partition(v, r->name);
 

@@ -60,7 +60,7 @@ void kv_close(struct kv **kv);
 /* Bring all commits to the disk. */
 bool kv_sync(struct kv *kv, struct fault *why);
 
-/* NULL with WHY (too many readers, or a damaged file). */
+/* NULL with WHY (too many readers, or a damaged file). WHY may be NULL. */
 struct kv_txn *kv_read(struct kv *kv, struct fault *why);
 struct kv_txn *kv_write(struct kv *kv, struct fault *why);
 /* End a write transaction, keeping its changes. On failure nothing was kept; it fails where any access in T has. Sets

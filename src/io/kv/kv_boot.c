@@ -52,8 +52,7 @@ bool kv_boot_mark_checksums(const char *path, bool is_clean, struct fault *why)
 bool kv_boot_is_sound(const char *path)
 {
 	struct buffer was = { 0 }, is = { 0 };
-	struct fault ignored;
-	bool ok = file_read_all(path, 256, &was, NULL, &ignored);
+	bool ok = file_read_all(path, 256, &was, NULL, NULL);
 
 	if (bytes_starts(buffer_bytes(&was), BYTES_LIT(CHECKSUMS_PREFIX)))
 		buffer_drop_front(&was, sizeof(CHECKSUMS_PREFIX) - 1);

@@ -34,11 +34,10 @@ static bool find_best_book(struct store_view *v, struct bytes home, book_rank_fn
 	unsigned best_rank = 0, rank;
 	struct view_names it;
 	struct bytes name;
-	struct fault why;
 
 	store_view_names(v, bytes_of(arena_printf(a, "%.*s.", BYTES_FMT(home))), &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (dav_is_collection(name, NULL) && store_view_mailbox_by_id(v, id, m_r, &why) == STORE_OK &&
+		if (dav_is_collection(name, NULL) && store_view_mailbox_by_id(v, id, m_r, NULL) == STORE_OK &&
 		    mailbox_type_of(m_r->acl) == MAILBOX_ADDRESSBOOK &&
 		    (rank = rank_of(v, m_r, wanted, a)) > best_rank) {
 			best = id;
@@ -46,7 +45,7 @@ static bool find_best_book(struct store_view *v, struct bytes home, book_rank_fn
 		}
 	}
 	view_names_end(&it);
-	return best != 0 && store_view_mailbox_by_id(v, best, m_r, &why) == STORE_OK;
+	return best != 0 && store_view_mailbox_by_id(v, best, m_r, NULL) == STORE_OK;
 }
 
 static unsigned rank_as_default(struct store_view *v, const struct mailbox *m, struct bytes chosen, struct arena *a)
@@ -60,8 +59,7 @@ bool address_book_default(struct store_view *v, struct bytes root, struct mailbo
 {
 	struct arena a = { 0 };
 	const struct bytes home = dav_home_name(root, MAILBOX_ADDRESSBOOK, &a);
-	struct fault why;
-	const bool is_found = store_view_mailbox(v, home, m_r, &why) == STORE_OK &&
+	const bool is_found = store_view_mailbox(v, home, m_r, NULL) == STORE_OK &&
 	                      find_best_book(v, home, rank_as_default,
 	                                     collection_value(v, m_r->id, 0, COLLECTION_USER,
 	                                                      BYTES_LIT(DEFAULT_BOOK_ATTRIBUTE)),

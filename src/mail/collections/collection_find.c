@@ -53,9 +53,8 @@ struct bytes collection_value(struct store_view *v, mailbox_id_t mailbox, uint32
 {
 	const struct attribute of = { .uid = uid, .user = bytes_of(user), .name = name };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(v, mailbox, &of, &value, &why) == STORE_OK ? value : BYTES_NONE;
+	return store_view_attribute(v, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
 }
 
 struct attribute_change collection_own_attribute(const char *name, struct bytes value)
@@ -157,9 +156,8 @@ bool collection_list(struct mail_task *t, struct bytes root, enum mailbox_type t
 	store_view_names(v, bytes_of(arena_printf(&t->arena, "%.*s.", BYTES_FMT(home))), &it);
 	while (ok && view_names_next(&it, &name, &id)) {
 		struct mailbox m;
-		struct fault why;
 
-		if (store_view_mailbox_by_id(v, id, &m, &why) != STORE_OK || !is_dav_mailbox(&m))
+		if (store_view_mailbox_by_id(v, id, &m, NULL) != STORE_OK || !is_dav_mailbox(&m))
 			continue;
 		*list_r = arena_grow(&t->arena, *list_r, *count_r, &cap, sizeof(**list_r));
 		ok = describe_collection(t, v, &m, &(*list_r)[*count_r], e);

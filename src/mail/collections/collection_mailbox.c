@@ -59,10 +59,9 @@ static bool plan_collection(struct mail_task *t, struct store_view *v, struct by
                             acl_rights_t of_anyone, struct attribute_changes attributes, struct provision *p)
 {
 	struct mailbox m;
-	struct fault why;
 
 	p->last = name;
-	if (store_view_mailbox(v, name, &m, &why) == STORE_OK)
+	if (store_view_mailbox(v, name, &m, NULL) == STORE_OK)
 		return mailbox_type_of(m.acl) == type;
 	p->missing[p->count++] = (struct new_collection){ name, first_collection_acl(t, name, type, of_anyone),
 		                                          attributes };
@@ -170,15 +169,14 @@ static bool may_create_collection(struct mailbox_call *c, enum mailbox_type type
 {
 	struct store_view *v = mail_call_view(&c->call);
 	struct mailbox m;
-	struct fault why;
 	bool may;
 
 	if (v == NULL)
 		return false;
-	if (store_view_mailbox(v, c->name, &m, &why) == STORE_OK)
+	if (store_view_mailbox(v, c->name, &m, NULL) == STORE_OK)
 		may = mail_fail(c->error, MAIL_EXISTS, "there is a collection of that name");
 	else
-		may = (store_view_mailbox(v, names_above(c->name), &m, &why) == STORE_OK &&
+		may = (store_view_mailbox(v, names_above(c->name), &m, NULL) == STORE_OK &&
 		       mailbox_type_of(m.acl) == type) ||
 		      mail_fail(c->error, MAIL_NO_MAILBOX, "there is no such home");
 	return collection_close_view(&v, c->error) && may;

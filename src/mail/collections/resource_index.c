@@ -157,11 +157,10 @@ static enum store_result note_changed_messages(struct resource_index *index, str
 	struct view_changes it;
 	struct view_change change;
 	struct message m;
-	struct fault why;
 
 	store_view_changes(v, mailbox, index->modseq, &it);
 	while (view_changes_next(&it, &change)) {
-		if (!change.is_gone && store_view_message(v, mailbox, change.uid, &m, &why) == STORE_OK)
+		if (!change.is_gone && store_view_message(v, mailbox, change.uid, &m, NULL) == STORE_OK)
 			note_message(index, v, &m, arrivals);
 		else
 			remove_indexed(index, change.uid);

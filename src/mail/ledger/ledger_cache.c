@@ -133,13 +133,12 @@ static bool find_ledger_mailbox(struct store_view *v, struct bytes root, mailbox
 {
 	struct buffer below = { 0 }, first = { 0 };
 	struct mailbox m = { .id = 0 };
-	struct fault why;
-	enum store_result result = store_view_mailbox(v, root, &m, &why);
+	enum store_result result = store_view_mailbox(v, root, &m, NULL);
 
 	if (result == STORE_NO_MAILBOX) {
 		buffer_addf(&below, "%.*s.", BYTES_FMT(root));
 		if (mail_first_mailbox(v, buffer_bytes(&below), &first))
-			result = store_view_mailbox(v, buffer_bytes(&first), &m, &why);
+			result = store_view_mailbox(v, buffer_bytes(&first), &m, NULL);
 	}
 	buffer_fini(&below);
 	buffer_fini(&first);

@@ -80,13 +80,12 @@ static enum store_result follow_changes(struct follow_round *r)
 	struct view_changes it;
 	struct view_change change;
 	struct message m;
-	struct fault why;
 
 	store_view_changes(r->view, r->mailbox.id, r->c->l.folders[r->folder].modseq, &it);
 	while (result == STORE_OK && round_continues(r) && view_changes_next(&it, &change)) {
 		if (change.is_gone)
 			note_removal(r, change.uid);
-		else if ((result = store_view_message(r->view, r->mailbox.id, change.uid, &m, &why)) == STORE_OK)
+		else if ((result = store_view_message(r->view, r->mailbox.id, change.uid, &m, NULL)) == STORE_OK)
 			follow_message(r, &m);
 	}
 	view_changes_end(&it);
@@ -187,9 +186,8 @@ static bool follow_mailbox(struct follow_round *r, mailbox_id_t id, bool *is_vis
 {
 	const struct mailbox *m = &r->mailbox;
 	acl_rights_t rights;
-	struct fault why;
 
-	if (store_view_mailbox_by_id(r->view, id, &r->mailbox, &why) != STORE_OK)
+	if (store_view_mailbox_by_id(r->view, id, &r->mailbox, NULL) != STORE_OK)
 		return mail_store_succeeded(STORE_FAILED, r->error);
 	if (!mailbox_is_mail(m->acl))
 		return *is_visible || mailbox_type_of(m->acl) != MAILBOX_ADDRESSBOOK ||

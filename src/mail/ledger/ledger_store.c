@@ -60,10 +60,9 @@ static enum store_result read_ledger_attribute(struct store_view *v, mailbox_id_
                                                struct bytes *value_r)
 {
 	const struct attribute of = { .user = BYTES_LIT(LEDGER_USER), .name = name };
-	struct fault why;
 
 	*value_r = BYTES_NONE;
-	return store_view_attribute(v, mailbox, &of, value_r, &why);
+	return store_view_attribute(v, mailbox, &of, value_r, NULL);
 }
 
 bool ledger_is_stored(struct store_view *v, mailbox_id_t mailbox, const char *viewer)

@@ -75,9 +75,8 @@ static void copy_folder_threads(struct thread_map *map, const struct ledger *l, 
 	struct view_messages it;
 	struct mailbox mailbox;
 	struct message m;
-	struct fault why;
 
-	if (store_view_mailbox_by_id(v, l->folders[folder].handle.id, &mailbox, &why) != STORE_OK)
+	if (store_view_mailbox_by_id(v, l->folders[folder].handle.id, &mailbox, NULL) != STORE_OK)
 		return;
 	of = arena_alloc(&map->arena, sizeof(*of) + mailbox.exists * sizeof(*of->at));
 	of->count = 0;

@@ -66,9 +66,8 @@ static bool check_folders(const struct config *cfg, const char *key, uint64_t ma
 
 	while (ok && next_folder(&rest, &folder)) {
 		struct buffer internal = { 0 };
-		struct fault what;
 
-		if (!names_to_internal(&n, folder, &internal, &what) ||
+		if (!names_to_internal(&n, folder, &internal, NULL) ||
 		    !names_is_owner(&n, buffer_bytes(&internal), n.user))
 			ok = config_fault(cfg, key, why, "\"%.*s\" cannot be the name of a user's folder",
 			                  BYTES_FMT(folder));
@@ -125,7 +124,6 @@ bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_m
 {
 	struct names n = names_of(s->cfg, user, false);
 	struct buffer inbox = { 0 };
-	struct fault why;
 	struct mailbox m;
 	struct store_view *v;
 	bool is_due = false;
@@ -137,9 +135,9 @@ bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_m
 	    !strict_check_owner(s->cfg, user, NULL))
 		return false;
 	names_inbox(&n, user, &inbox);
-	v = inbox.n <= NAMES_MAX ? store_set_view(s->stores, &why) : NULL;
+	v = inbox.n <= NAMES_MAX ? store_set_view(s->stores, NULL) : NULL;
 	if (v != NULL)
-		is_due = store_view_mailbox(v, buffer_bytes(&inbox), &m, &why) == STORE_NO_MAILBOX;
+		is_due = store_view_mailbox(v, buffer_bytes(&inbox), &m, NULL) == STORE_NO_MAILBOX;
 	store_view_close(&v);
 	buffer_fini(&inbox);
 	return is_due;
@@ -165,10 +163,9 @@ static void add_folder(struct mailbox_op *op, const struct names *n, struct byte
 		.user = n->user, .name = BYTES_LIT(METADATA_SPECIAL_USE), .is_set = true, .words_unique_below = inbox
 	};
 	struct attribute_changes uses = { .at = &use };
-	struct fault why;
 
 	/* Checked at the start; but with this user's name before it, it may be too long. */
-	if (names_to_internal(n, folder, &internal, &why)) {
+	if (names_to_internal(n, folder, &internal, NULL)) {
 		special_use_write(&text, special_uses);
 		use.value = buffer_bytes(&text);
 		uses.count = use.value.n > 0;

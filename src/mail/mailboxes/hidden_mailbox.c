@@ -135,18 +135,17 @@ size_t hidden_mailbox_orphans(struct store_view *v, struct bytes name, struct ar
 	bool are_orphans = true;
 	struct view_names it;
 	struct mailbox m;
-	struct fault why;
 	mailbox_id_t id;
 
 	*names_r = NULL;
 	if (names_is_user_root(top) || names_is_deleted(name, NULL, NULL) ||
-	    store_view_mailbox(v, top, &m, &why) != STORE_NO_MAILBOX)
+	    store_view_mailbox(v, top, &m, NULL) != STORE_NO_MAILBOX)
 		return 0;
 	store_view_names(v, bytes_of(arena_printf(a, "%.*s.", BYTES_FMT(top))), &it);
 	while (are_orphans && view_names_next(&it, &name, &id)) {
 		if (!names_is_below(name, top))
 			continue;
-		are_orphans = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && hidden_is_mailbox(name, m.acl);
+		are_orphans = store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK && hidden_is_mailbox(name, m.acl);
 		*names_r = arena_grow(a, *names_r, count, &cap, sizeof(**names_r));
 		(*names_r)[count++] = arena_copy(a, name);
 	}

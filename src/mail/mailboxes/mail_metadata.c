@@ -42,7 +42,6 @@ struct bytes mail_metadata_value(const struct mail_user *u, struct store_view *v
 	const struct attribute login = { .user = of->user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
 	const bool is_login = bytes_equal_str(of->name, METADATA_LAST_LOGIN);
 	struct bytes value;
-	struct fault why;
 
 	buffer_clear(scratch);
 	if (metadata_cyrus_value(u, v, mailbox, of->name, scratch))
@@ -51,7 +50,7 @@ struct bytes mail_metadata_value(const struct mail_user *u, struct store_view *v
 		return bytes_of(config_string(u->server->cfg, "metadata_admin"));
 	if (site != NULL && !is_login)
 		return server_entries_value(site, of->name, scratch);
-	if (store_view_attribute(v, is_login ? 0 : mailbox, is_login ? &login : of, &value, &why) != STORE_OK)
+	if (store_view_attribute(v, is_login ? 0 : mailbox, is_login ? &login : of, &value, NULL) != STORE_OK)
 		return BYTES_NONE;
 	return value.n == 0 ? BYTES_LIT("") : value;
 }
@@ -74,7 +73,6 @@ void mail_special_uses(const struct names *names, struct store_view *v, struct s
 	struct buffer inbox = { 0 };
 	struct view_names it;
 	struct bytes name, value;
-	struct fault why;
 	mailbox_id_t id;
 	unsigned set;
 
@@ -83,7 +81,7 @@ void mail_special_uses(const struct names *names, struct store_view *v, struct s
 	store_view_names(v, buffer_bytes(&inbox), &it);
 	while (view_names_next(&it, &name, &id)) {
 		if (names_is_below(name, bytes_sub(buffer_bytes(&inbox), 0, inbox.n - 1)) &&
-		    store_view_attribute(v, id, &of, &value, &why) == STORE_OK && special_use_parse(value, &set))
+		    store_view_attribute(v, id, &of, &value, NULL) == STORE_OK && special_use_parse(value, &set))
 			special_uses_add(uses, name, set);
 	}
 	view_names_end(&it);

@@ -107,8 +107,7 @@ static void orphans_deleted(const struct mailbox_op *op, void *arg)
  * still succeeded, and the expiry of uploads deletes them. False: there are none. */
 static bool delete_orphans(struct mailbox_call *c, struct shard *shard)
 {
-	struct fault why;
-	struct store_view *v = store_set_view(shard->server->stores, &why);
+	struct store_view *v = store_set_view(shard->server->stores, NULL);
 	struct bytes *names = NULL;
 	const size_t count = v != NULL ? hidden_mailbox_orphans(v, c->name, &c->call.arena, &names) : 0;
 	struct mailbox_op *op;

@@ -214,7 +214,6 @@ void mailbox_op_set_acl(struct mailbox_op *op, struct bytes name, struct bytes o
 
 void mailbox_op_repeat(struct mailbox_op *op, struct store_view *v, const struct rename_pair *pairs, size_t count)
 {
-	struct fault why;
 	struct mailbox m;
 
 	set_intents(op, 1, INTENT_DELETE)->only_repeats = true;
@@ -223,9 +222,9 @@ void mailbox_op_repeat(struct mailbox_op *op, struct store_view *v, const struct
 	for (size_t i = 0; i < count; i++) {
 		const struct rename_pair *p = &pairs[i];
 
-		if (p->to.n > 0 && store_view_mailbox(v, p->to, &m, &why) == STORE_OK)
+		if (p->to.n > 0 && store_view_mailbox(v, p->to, &m, NULL) == STORE_OK)
 			op->activate[op->activate_count++] = (struct op_name){ copy(op, p->to), copy(op, m.acl) };
-		if (p->from.n > 0 && store_view_mailbox(v, p->from, &m, &why) == STORE_NO_MAILBOX &&
+		if (p->from.n > 0 && store_view_mailbox(v, p->from, &m, NULL) == STORE_NO_MAILBOX &&
 		    !names_is_deleted(p->from, NULL, NULL))
 			op->remove[op->remove_count++].name = copy(op, p->from);
 	}
@@ -234,10 +233,9 @@ void mailbox_op_repeat(struct mailbox_op *op, struct store_view *v, const struct
 /* Somebody else has made it meanwhile: what the directory says of it is his. */
 static bool is_made(struct mailbox_op *op, struct bytes name)
 {
-	struct fault why;
-	struct store_view *v = store_set_view(op->server->stores, &why);
+	struct store_view *v = store_set_view(op->server->stores, NULL);
 	struct mailbox m;
-	bool is = v != NULL && store_view_mailbox(v, name, &m, &why) == STORE_OK;
+	bool is = v != NULL && store_view_mailbox(v, name, &m, NULL) == STORE_OK;
 
 	store_view_close(&v);
 	return is;

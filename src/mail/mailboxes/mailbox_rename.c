@@ -42,10 +42,9 @@ static void check_renamed(struct mailbox_call *c, const struct mailbox *m, struc
 static bool stays_behind(struct store_view *v, struct bytes from, struct bytes name, mailbox_id_t id)
 {
 	struct mailbox m;
-	struct fault why;
 
 	return names_above(from).n == 0 && !names_is_user_root(from) && name.n > from.n &&
-	       store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && hidden_is_mailbox(name, m.acl);
+	       store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK && hidden_is_mailbox(name, m.acl);
 }
 
 /* FROM and all mailboxes below it, with their new names. */
@@ -57,7 +56,6 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 	struct bytes name;
 	mailbox_id_t id;
 	struct mailbox m;
-	struct fault why;
 	size_t cap = 0;
 
 	store_view_names(v, from, &it);
@@ -82,11 +80,11 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 		p->to = bytes_of(arena_printf(a, "%.*s%.*s", BYTES_FMT(to), BYTES_FMT(bytes_from(name, from.n))));
 		if (p->to.n > NAMES_MAX)
 			t->limit = (struct limit_hit){ "a new name has too many bytes", NULL, NAMES_MAX };
-		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK) {
+		if (store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK) {
 			t->acls[t->count] = arena_copy(a, m.acl);
 			check_renamed(c, &m, p->to, name.n == from.n, t);
 		}
-		t->has_clash = t->has_clash || store_view_mailbox(v, p->to, &m, &why) == STORE_OK;
+		t->has_clash = t->has_clash || store_view_mailbox(v, p->to, &m, NULL) == STORE_OK;
 		t->count++;
 	}
 	view_names_end(&it);
@@ -103,10 +101,9 @@ static bool keeps_scripts_with_owner(struct mailbox_call *c, struct store_view *
 	for (size_t i = 0; i < count; i++) {
 		struct bytes value;
 		struct mailbox m;
-		struct fault why;
 
-		if (store_view_mailbox(v, pairs[i].from, &m, &why) == STORE_OK &&
-		    store_view_attribute(v, m.id, &script, &value, &why) != STORE_NO_MAILBOX)
+		if (store_view_mailbox(v, pairs[i].from, &m, NULL) == STORE_OK &&
+		    store_view_attribute(v, m.id, &script, &value, NULL) != STORE_NO_MAILBOX)
 			return mail_fail(c->error, MAIL_DENIED,
 			                 "a mailbox with " METADATA_EVENT_SCRIPT
 			                 " cannot get another owner: remove the entry first");
@@ -210,8 +207,7 @@ static bool rename_inbox(struct mailbox_call *c)
 	struct store_view *v = mail_call_view(&c->call);
 	const bool can = v != NULL && keeps_scripts_with_owner(c, v, &pair, 1);
 	struct mailbox m;
-	struct fault why;
-	const uint64_t messages = can && store_view_mailbox(v, pair.from, &m, &why) == STORE_OK ? m.exists : 0;
+	const uint64_t messages = can && store_view_mailbox(v, pair.from, &m, NULL) == STORE_OK ? m.exists : 0;
 	struct mailbox_op *op;
 
 	store_view_close(&v);
@@ -242,7 +238,6 @@ static bool may_rename_level(const struct mail_user *u, struct store_view *v, st
 	struct bytes name;
 	mailbox_id_t id;
 	struct mailbox m;
-	struct fault why;
 	size_t count = 0;
 
 	buffer_add(&prefix, level);
@@ -253,7 +248,7 @@ static bool may_rename_level(const struct mail_user *u, struct store_view *v, st
 
 		if (!names_is_below(name, level))
 			continue;
-		if (store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
+		if (store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK)
 			rights = mail_rights(u, name, m.acl);
 		is_listed = is_listed || access_grants(MAY_LIST, rights);
 		has_all_rights = has_all_rights && access_grants(MAY_RENAME, rights);

@@ -43,10 +43,9 @@ bool metadata_cyrus_value(const struct mail_user *u, struct store_view *v, mailb
 	const struct bytes server = bytes_of(u->server->name);
 	const size_t which = computed_entry_of(name);
 	struct mailbox m;
-	struct fault why;
 
 	/* STATUS tells size and id only with the right r, which GETMETADATA does not need. */
-	if (which == COMPUTED_COUNT || mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, &why) != STORE_OK ||
+	if (which == COMPUTED_COUNT || mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, NULL) != STORE_OK ||
 	    (!u->names.is_admin && !mail_may(u, MAY_READ, m.name, m.acl)))
 		return false;
 	if (which == COMPUTED_SIZE)

@@ -110,10 +110,9 @@ size_t placement_on_disk(const struct mail_server *s, struct bytes partition, st
 size_t placement_of(const struct mail_server *s, struct bytes name)
 {
 	struct store_view *v;
-	struct fault why;
 	size_t partition;
 
-	if (s->stores->count == 1 || (v = store_set_view(s->stores, &why)) == NULL)
+	if (s->stores->count == 1 || (v = store_set_view(s->stores, NULL)) == NULL)
 		return 0;
 	partition = store_view_partition_near(v, name);
 	while (names_above(name).n > 0)

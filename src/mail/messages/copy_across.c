@@ -280,10 +280,9 @@ static bool may_cross(struct copying *x, struct store_view *v)
 	uint64_t more[QUOTA_RESOURCES] = { 0 };
 	struct message msg;
 	struct quota quota;
-	struct fault why;
 
 	for (size_t i = 0; i < x->count; i++) {
-		if (store_view_message(v, x->source, x->uids[i], &msg, &why) == STORE_OK) {
+		if (store_view_message(v, x->source, x->uids[i], &msg, NULL) == STORE_OK) {
 			more[QUOTA_MESSAGE]++;
 			more[QUOTA_STORAGE] += msg.size;
 		}
@@ -292,7 +291,7 @@ static bool may_cross(struct copying *x, struct store_view *v)
 		return mail_fail_expunged(x->error);
 	if (more[QUOTA_MESSAGE] / ACROSS_MESSAGES + more[QUOTA_STORAGE] / x->batch_bytes >= ACROSS_BATCHES)
 		return mail_fail(x->error, MAIL_LIMIT, "too much mail in one copy to another partition");
-	if (store_view_quota_of(v, x->target, &quota, &why) == STORE_OK && quota_is_exceeded_by(&quota, more) &&
+	if (store_view_quota_of(v, x->target, &quota, NULL) == STORE_OK && quota_is_exceeded_by(&quota, more) &&
 	    !stays_in_root(x, v, quota.root))
 		return mail_store_succeeded(STORE_OVER_QUOTA, x->error);
 	return true;
@@ -458,13 +457,12 @@ static bool list_originals(struct copying *x, const struct message_set *set)
 	struct store_view *v = mail_call_view(&x->call);
 	enum store_result result = STORE_OK;
 	struct mailbox m;
-	struct fault why;
 	size_t cap = 0;
 
 	if (v == NULL)
 		return false;
 	x->reads_deleted = x->call.user.names.is_admin &&
-	                   store_view_mailbox_by_id(v, x->source, &m, &why) == STORE_OK &&
+	                   store_view_mailbox_by_id(v, x->source, &m, NULL) == STORE_OK &&
 	                   names_is_deleted(m.name, NULL, NULL);
 	for (size_t i = 0; result != STORE_FAILED && i < set->uid_count; i++) {
 		struct view_messages it;

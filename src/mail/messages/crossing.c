@@ -129,8 +129,7 @@ static void submit_expunge(struct crossing *x, mailbox_id_t mailbox, const struc
 static bool find_doubles(struct crossing *x, struct uid_range **uids_r, size_t *count_r)
 {
 	const struct intent_answer *sum = &x->sum;
-	struct fault why;
-	struct store_view *v = store_set_view(x->shard->server->stores, &why);
+	struct store_view *v = store_set_view(x->shard->server->stores, NULL);
 	bool is_whole = v != NULL;
 	size_t cap = 0, range = 0;
 	uint32_t offset = 0;
@@ -141,13 +140,13 @@ static bool find_doubles(struct crossing *x, struct uid_range **uids_r, size_t *
 		for (uint64_t uid = sum->uids[i].first; uid <= sum->uids[i].last && range < sum->new_uid_count; uid++) {
 			const uint32_t copy = sum->new_uids[range].first + offset++;
 			struct message msg;
-			const enum store_result original = store_view_message(v, x->source, (uint32_t)uid, &msg, &why);
+			const enum store_result original = store_view_message(v, x->source, (uint32_t)uid, &msg, NULL);
 
 			if (copy == sum->new_uids[range].last) {
 				range++;
 				offset = 0;
 			}
-			if (original == STORE_OK && store_view_message(v, sum->mailbox, copy, &msg, &why) == STORE_OK)
+			if (original == STORE_OK && store_view_message(v, sum->mailbox, copy, &msg, NULL) == STORE_OK)
 				crossing_add_range(&x->arena, uids_r, count_r, &cap, (struct uid_range){ copy, copy });
 			else if (original == STORE_OK || original == STORE_FAILED)
 				is_whole = false;

@@ -38,11 +38,10 @@ static enum store_result read_site_entry(struct bytes *value_r)
 static enum store_result read_script_entry(struct store_view *v, mailbox_id_t mailbox, struct bytes *value_r)
 {
 	const struct attribute of = { .name = BYTES_LIT(METADATA_EVENT_SCRIPT) };
-	struct fault why;
 
 	if (mailbox == 0 && site_metadata_is_migrated())
 		return read_site_entry(value_r);
-	return store_view_attribute(v, mailbox, &of, value_r, &why);
+	return store_view_attribute(v, mailbox, &of, value_r, NULL);
 }
 
 struct event_script event_script_of(const struct mail_server *s, struct store_view *v, const struct mailbox *m)

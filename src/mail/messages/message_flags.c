@@ -15,11 +15,10 @@ bool mail_store_is_allowed(acl_rights_t rights, const struct flag_change *change
 
 static void mark_flag_event(const struct mail_user *u, mailbox_id_t mailbox, struct submission *sub)
 {
-	struct fault why;
-	struct store_view *v = store_set_view(u->server->stores, &why);
+	struct store_view *v = store_set_view(u->server->stores, NULL);
 	struct mailbox m;
 
-	if (v != NULL && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK)
+	if (v != NULL && store_view_mailbox_by_id(v, mailbox, &m, NULL) == STORE_OK)
 		message_change_mark_event(u, v, &m, EVENT_FLAG, sub);
 	store_view_close(&v);
 }

@@ -130,9 +130,8 @@ static void read_annotation(const struct query *q, struct query_ranks *r, const 
 		                      .name = by->entry };
 	struct buffer folded = { 0 };
 	struct bytes value;
-	struct fault why;
 
-	if (store_view_attribute(v, hit.mailbox, &of, &value, &why) == STORE_OK && value.n > 0)
+	if (store_view_attribute(v, hit.mailbox, &of, &value, NULL) == STORE_OK && value.n > 0)
 		mime_casemap(value, &folded);
 	if (folded.n > 0) {
 		value = arena_copy(&r->arena, bytes_sub(buffer_bytes(&folded), 0, ANNOTATION_BYTES));

@@ -154,7 +154,6 @@ size_t query_place(struct store_view *v, mailbox_id_t mailbox, const struct sort
 	struct placing p = { .criteria = criteria, .criterion_count = criterion_count, .uid = msg->uid };
 	size_t low = 0, high = count;
 	struct message other;
-	struct fault why;
 
 	for (size_t i = 0; i < criterion_count; i++)
 		p.values[i] = column_of_message(v, msg, column_for(criteria[i].by));
@@ -163,7 +162,7 @@ size_t query_place(struct store_view *v, mailbox_id_t mailbox, const struct sort
 		size_t probe = middle;
 
 		/* The list may still have expunged messages, which cannot be compared. */
-		while (probe < high && store_view_message(v, mailbox, uids[probe], &other, &why) != STORE_OK)
+		while (probe < high && store_view_message(v, mailbox, uids[probe], &other, NULL) != STORE_OK)
 			probe++;
 		if (probe < high && belongs_after(&p, v, &other))
 			low = probe + 1;

@@ -67,9 +67,8 @@ static bool read_changes(struct changes *ch, struct store_view *v, const struct 
 static bool is_unseen(struct store_view *v, uint64_t mailbox, uint32_t uid)
 {
 	struct message msg;
-	struct fault why;
 
-	return store_view_message(v, mailbox, uid, &msg, &why) == STORE_OK && (msg.flags & IMAP_FLAG_SEEN) == 0;
+	return store_view_message(v, mailbox, uid, &msg, NULL) == STORE_OK && (msg.flags & IMAP_FLAG_SEEN) == 0;
 }
 
 /* The first message that is not seen among those that BEFORE had, 0: there is none. */

@@ -202,14 +202,13 @@ static void tell_parents(struct lister *l, struct bytes external, const struct l
 	while (list_matches_parent(m, external, l->names->sep, &n)) {
 		struct bytes parent = bytes_sub(external, 0, n);
 		struct buffer internal = { 0 };
-		struct fault why;
 		bool exists;
 
 		if (map_put(&l->told, parent, l) != NULL)
 			continue;
 		if (!lister_wants_names(l) && map_get(&l->subscribed, parent) != NULL)
 			continue; /* has a row of its own */
-		exists = names_to_internal(l->names, parent, &internal, &why) &&
+		exists = names_to_internal(l->names, parent, &internal, NULL) &&
 		         l->source->exists(l->source->arg, buffer_bytes(&internal));
 		if (!exists)
 			write_row(l, parent, BYTES_NONE, kind | ROW_NONEXISTENT | ROW_HAS_CHILDREN, 0);
@@ -304,9 +303,8 @@ static int by_name(const void *a, const void *b)
 static void tell_subscription(struct lister *l, struct bytes external)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
 	unsigned uses = 0;
-	bool exists = names_to_internal(l->names, external, &internal, &why) &&
+	bool exists = names_to_internal(l->names, external, &internal, NULL) &&
 	              l->source->exists(l->source->arg, buffer_bytes(&internal));
 	unsigned kind = exists ? 0 : ROW_NONEXISTENT;
 

@@ -102,12 +102,11 @@ static void sort_names(struct mailbox_filter *f, const struct names *n)
 void mailbox_filter_resolve(struct mailbox_filter *f, const struct names *n, struct arena *a)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
 	size_t count = 0;
 
 	for (size_t i = 0; i < f->name_count; i++) {
 		buffer_clear(&internal);
-		if (names_to_internal(n, f->names[i], &internal, &why))
+		if (names_to_internal(n, f->names[i], &internal, NULL))
 			f->names[count++] = arena_copy(a, buffer_bytes(&internal));
 	}
 	buffer_fini(&internal);

@@ -110,9 +110,8 @@ struct bytes name_from_external(struct receiver *r, struct bytes text, bool has_
 {
 	struct names names = mail_names(&r->backend->mail, BYTES_NONE, true);
 	struct buffer internal = { 0 };
-	struct fault why;
 
 	names.virt = names.virt && has_domain;
-	(void)names_to_internal(&names, text, &internal, &why);
+	(void)names_to_internal(&names, text, &internal, NULL);
 	return receiver_keep(r, &internal);
 }

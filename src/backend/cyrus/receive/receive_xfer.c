@@ -170,8 +170,7 @@ bool xfer_undo_activations(struct receiver *r)
 
 void receiver_status_json(struct backend *b, struct buffer *to)
 {
-	struct fault why;
-	struct store_view *v = backend_may_serve(b) ? backend_view(b, &why) : NULL;
+	struct store_view *v = backend_may_serve(b) ? backend_view(b, NULL) : NULL;
 	struct view_attributes it;
 	struct attribute marker;
 	size_t count = 0;

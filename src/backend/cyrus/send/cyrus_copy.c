@@ -118,12 +118,11 @@ static struct copied_mailbox *copied_of(struct cyrus_copy *c, const struct mailb
 static void drop_outdated(struct cyrus_copy *c)
 {
 	struct mailbox m;
-	struct fault why;
 
 	for (; c->count > 0; c->count--) {
 		struct copied_mailbox *k = c->order[c->count - 1];
 
-		if (store_view_mailbox_by_id(c->view, k->id, &m, &why) == STORE_OK && bytes_equal(m.name, k->name) &&
+		if (store_view_mailbox_by_id(c->view, k->id, &m, NULL) == STORE_OK && bytes_equal(m.name, k->name) &&
 		    bytes_equal(m.acl, k->acl) && m.uidvalidity == k->uidvalidity &&
 		    m.resync_modseq == k->resync_modseq)
 			continue;

@@ -32,9 +32,8 @@ static void note_remote_name(struct cyrus_copy *c, struct bytes external)
 {
 	const struct names names = names_of(c->backend->cfg, BYTES_NONE, true);
 	struct buffer name = { 0 };
-	struct fault why;
 
-	if (names_to_internal(&names, external, &name, &why) && cyrus_in_tree(c, buffer_bytes(&name)))
+	if (names_to_internal(&names, external, &name, NULL) && cyrus_in_tree(c, buffer_bytes(&name)))
 		buffer_add_bytes32(&c->listed, buffer_bytes(&name));
 	buffer_fini(&name);
 }
@@ -119,9 +118,8 @@ static bool is_deleted_at_cyrus(struct bytes name)
 static bool has_own_mailbox(const struct cyrus_copy *c, struct bytes name)
 {
 	struct mailbox m;
-	struct fault why;
 
-	return store_view_mailbox(c->view, name, &m, &why) == STORE_OK;
+	return store_view_mailbox(c->view, name, &m, NULL) == STORE_OK;
 }
 
 /* IDS: the mailboxes here by their unique ids. */

@@ -91,10 +91,9 @@ static bool is_scheduling_job(struct fitting *f, const struct message *msg)
 	const struct attribute mark = { msg->uid, BYTES_LIT(COLLECTION_USER), BYTES_LIT(CALENDAR_JOB_MARK),
 		                        BYTES_NONE };
 	struct bytes value;
-	struct fault why;
 
 	return (msg->flags & IMAP_FLAG_DELETED) != 0 &&
-	       store_view_attribute(f->view, msg->mailbox, &mark, &value, &why) == STORE_OK;
+	       store_view_attribute(f->view, msg->mailbox, &mark, &value, NULL) == STORE_OK;
 }
 
 static void fit_mailbox(struct fitting *f, const struct mailbox *m)
@@ -164,13 +163,12 @@ static void fit_tree(struct fitting *f, struct bytes root)
 	struct view_names it;
 	struct bytes name;
 	struct mailbox m;
-	struct fault why;
 	struct quota q;
 	mailbox_id_t id;
 	uint64_t deleted = 0;
 
 	for (store_view_names(f->view, root, &it); view_names_next(&it, &name, &id);) {
-		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(f->view, id, &m, &why) == STORE_OK)
+		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(f->view, id, &m, NULL) == STORE_OK)
 			fit_mailbox(f, &m);
 	}
 	view_names_end(&it);
@@ -178,7 +176,7 @@ static void fit_tree(struct fitting *f, struct bytes root)
 	while (view_names_next(&it, &name, &id))
 		deleted += !names_is_stale(name, &name);
 	view_names_end(&it);
-	if (store_view_quota_of(f->view, root, &q, &why) == STORE_OK && !bytes_equal(q.root, root))
+	if (store_view_quota_of(f->view, root, &q, NULL) == STORE_OK && !bytes_equal(q.root, root))
 		f->fn(f->arg, false,
 		      arena_printf(&f->arena, "the quota of %.*s, which is above it", BYTES_FMT(q.root)));
 	tell_count(f, deleted, "deleted folders that `roost undelete` could bring back");

@@ -14,13 +14,12 @@
 static void add_mailbox_id(struct session *s)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
 	struct mailbox m;
-	struct store_view *v = backend_view(s->backend, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
 
 	if (v != NULL && s->state != SESSION_ENDING &&
-	    names_to_internal(&s->user.names, s->cmd->c.mailbox, &internal, &why) &&
-	    store_view_mailbox(v, buffer_bytes(&internal), &m, &why) == STORE_OK) {
+	    names_to_internal(&s->user.names, s->cmd->c.mailbox, &internal, NULL) &&
+	    store_view_mailbox(v, buffer_bytes(&internal), &m, NULL) == STORE_OK) {
 		buffer_add_str(answer_code(s->cmd), "MAILBOXID (");
 		mail_mailbox_id(s->user.server, &m, answer_code(s->cmd));
 		buffer_add_u8(answer_code(s->cmd), ')');

@@ -11,15 +11,14 @@ static void mailbox_deleted(struct client *c, const struct mail_result *r)
 	struct session *s = (struct session *)c;
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 
 	if (r->error.code != MAIL_OK) {
 		answer_change(c, r);
 		return;
 	}
 	/* Who deletes the mailbox it has selected is left without one, not disconnected. */
-	v = s->state == SESSION_SELECTED ? backend_view(s->backend, &why) : NULL;
-	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_NO_MAILBOX)
+	v = s->state == SESSION_SELECTED ? backend_view(s->backend, NULL) : NULL;
+	if (v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_NO_MAILBOX)
 		session_enter(s, SESSION_AUTHED);
 	store_view_close(&v);
 	session_resume(s, answer_ok(s->cmd, "deleted"));

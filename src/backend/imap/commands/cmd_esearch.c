@@ -75,9 +75,8 @@ struct collecting {
 static void add_by_name(const struct collecting *c, struct bytes internal, bool is_named)
 {
 	struct mailbox m;
-	struct fault why;
 
-	if (store_view_mailbox(c->v, internal, &m, &why) == STORE_OK && may_search(c->s, &m, is_named))
+	if (store_view_mailbox(c->v, internal, &m, NULL) == STORE_OK && may_search(c->s, &m, is_named))
 		add(c->s, c->e, &m);
 }
 

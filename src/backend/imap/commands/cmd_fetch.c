@@ -127,8 +127,7 @@ static bool write_responses(struct session *s, struct command *cmd, struct store
 	struct fetch_answer *o = &f->answer;
 	struct message_reader reader = { .view = v, .mailbox = s->selected->id };
 	struct mailbox m;
-	struct fault why;
-	const bool has_mailbox = selected_mailbox(s->selected, v, &m, &why) == STORE_OK;
+	const bool has_mailbox = selected_mailbox(s->selected, v, &m, NULL) == STORE_OK;
 	bool needs_repair = false;
 
 	o->v = v;
@@ -328,8 +327,7 @@ static enum cmd_step prepare_seen_batch(struct session *s, struct command *cmd, 
 static bool submit_seen(struct session *s, struct command *cmd)
 {
 	struct fetching *f = cmd->state;
-	struct fault why;
-	struct store_view *v = mail_view(&s->user, &why);
+	struct store_view *v = mail_view(&s->user, NULL);
 	struct message msg;
 	uint32_t *unseen;
 	size_t n = 0;
@@ -338,7 +336,7 @@ static bool submit_seen(struct session *s, struct command *cmd)
 		return false;
 	unseen = arena_array(&cmd->arena, f->count, sizeof(*unseen));
 	for (size_t i = 0; i < f->count; i++) {
-		if (store_view_message(v, s->selected->id, s->selected->uids[f->index[i]], &msg, &why) == STORE_OK &&
+		if (store_view_message(v, s->selected->id, s->selected->uids[f->index[i]], &msg, NULL) == STORE_OK &&
 		    (msg.flags & IMAP_FLAG_SEEN) == 0)
 			unseen[n++] = f->index[i];
 	}

@@ -61,9 +61,8 @@ static void free_listing(void *arg)
 static bool may_look_up(struct listing *l, struct bytes internal, mailbox_id_t id)
 {
 	struct mailbox m;
-	struct fault why;
 
-	if (store_view_mailbox_by_id(l->v, id, &m, &why) != STORE_OK)
+	if (store_view_mailbox_by_id(l->v, id, &m, NULL) != STORE_OK)
 		return false;
 	return (mailbox_is_mail(m.acl) && names_is_owner(&l->s->user.names, internal, bytes_of(l->s->identity.user))) ||
 	       mail_may(&l->s->user, MAY_LIST, internal, m.acl);
@@ -73,18 +72,16 @@ static bool exists(void *arg, struct bytes internal)
 {
 	struct listing *l = arg;
 	struct mailbox m;
-	struct fault why;
 
-	return store_view_mailbox(l->v, internal, &m, &why) == STORE_OK && may_look_up(l, internal, m.id);
+	return store_view_mailbox(l->v, internal, &m, NULL) == STORE_OK && may_look_up(l, internal, m.id);
 }
 
 static bool is_selectable(void *arg, struct bytes internal)
 {
 	struct listing *l = arg;
 	struct mailbox m;
-	struct fault why;
 
-	return store_view_mailbox(l->v, internal, &m, &why) == STORE_OK &&
+	return store_view_mailbox(l->v, internal, &m, NULL) == STORE_OK &&
 	       mail_may(&l->s->user, MAY_READ, internal, m.acl);
 }
 
@@ -126,11 +123,10 @@ static void add_more(struct listing *l, struct bytes external, struct bytes inte
 {
 	unsigned options = l->cmd->c.list_options;
 	struct mailbox m;
-	struct fault why;
 	acl_rights_t rights;
 
 	if (internal.n == 0 || (options & (LIST_RETURN_MYRIGHTS | LIST_RETURN_STATUS | LIST_RETURN_METADATA)) == 0 ||
-	    store_view_mailbox(l->v, internal, &m, &why) != STORE_OK)
+	    store_view_mailbox(l->v, internal, &m, NULL) != STORE_OK)
 		return;
 	rights = mail_rights(&l->s->user, internal, m.acl);
 	if ((options & LIST_RETURN_MYRIGHTS) != 0) {
@@ -251,10 +247,9 @@ static void tell_some(struct session *s, struct command *cmd, struct store_view 
 {
 	const struct metadata_want *want = w->first;
 	struct mailbox m;
-	struct fault why;
 
 	if (!w->is_begun) {
-		w->is_begun = store_view_mailbox(v, want->internal, &m, &why) == STORE_OK;
+		w->is_begun = store_view_mailbox(v, want->internal, &m, NULL) == STORE_OK;
 		if (w->is_begun)
 			metadata_collect(s, v, &cmd->arena, m.id, want->internal, want->external, cmd->c.metadata,
 			                 &w->rows);

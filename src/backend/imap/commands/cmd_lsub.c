@@ -40,8 +40,7 @@ static void write_row(struct listing *l, const char *attributes, struct bytes ex
 static bool is_subscribed(struct listing *l, struct bytes external)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
-	bool is = names_to_internal(&l->s->user.names, external, &internal, &why) &&
+	bool is = names_to_internal(&l->s->user.names, external, &internal, NULL) &&
 	          store_view_is_subscribed(l->v, bytes_of(l->s->identity.user), buffer_bytes(&internal));
 
 	buffer_fini(&internal);

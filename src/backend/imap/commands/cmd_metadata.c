@@ -49,13 +49,12 @@ static bool has_pattern(struct session *s, struct command *cmd, struct store_vie
 {
 	struct buffer internal = { 0 };
 	struct mailbox m;
-	struct fault why;
 	bool is_name;
 
 	if (!metadata_has_wildcard(cmd->c.mailbox) || (s->features & IMAP_F_RESUME) != 0)
 		return false;
-	is_name = names_to_internal(&s->user.names, cmd->c.mailbox, &internal, &why) &&
-	          store_view_mailbox(v, buffer_bytes(&internal), &m, &why) == STORE_OK &&
+	is_name = names_to_internal(&s->user.names, cmd->c.mailbox, &internal, NULL) &&
+	          store_view_mailbox(v, buffer_bytes(&internal), &m, NULL) == STORE_OK &&
 	          access_decide(MAY_USE_METADATA, mail_rights(&s->user, m.name, m.acl)) != ACCESS_HIDDEN;
 	buffer_fini(&internal);
 	return metadata_is_pattern(&cmd->c, is_name);
@@ -86,14 +85,13 @@ static bool next_match(struct session *s, struct command *cmd, struct store_view
 	struct metadata_command *j = cmd->state;
 	struct view_names it;
 	struct bytes name;
-	struct fault why;
 	mailbox_id_t id;
 	bool is_found = false;
 
 	store_view_names_from(v, BYTES_NONE, buffer_bytes(&j->from), &it);
 	it.scope = j->scope;
 	while ((j->is_walking = view_names_next(&it, &name, &id))) {
-		is_found = store_view_mailbox_by_id(v, id, m_r, &why) == STORE_OK &&
+		is_found = store_view_mailbox_by_id(v, id, m_r, NULL) == STORE_OK &&
 		           metadata_pattern_selects(&cmd->c, &s->user.names, name,
 		                                    mail_rights(&s->user, name, m_r->acl), &j->external);
 		if (is_found || clock_mono_ns() > until)

@@ -75,13 +75,12 @@ static enum cmd_step tell_changed(struct session *s, struct command *cmd)
 	struct store_view *v;
 	struct mailbox m;
 	struct message msg;
-	struct fault why;
 	size_t told = 0;
 
 	cmd->resume = tell_changed;
 	if (s->state != SESSION_SELECTED || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	if (selected_mailbox(s->selected, v, &m, &why) != STORE_OK)
+	if (selected_mailbox(s->selected, v, &m, NULL) != STORE_OK)
 		r->at = r->changes.count; /* it was deleted: the next command tells */
 	else if (selected_needs_flags(s->selected, &m))
 		selected_write_flags(s, v, &m);
@@ -89,7 +88,7 @@ static enum cmd_step tell_changed(struct session *s, struct command *cmd)
 		uint32_t index = r->changes.index[r->at], uid = s->selected->uids[index];
 
 		if ((!cmd->c.qresync->has_known || seqset_has(&cmd->c.qresync->known, uid)) &&
-		    store_view_message(v, s->selected->id, uid, &msg, &why) == STORE_OK)
+		    store_view_message(v, s->selected->id, uid, &msg, NULL) == STORE_OK)
 			selected_write_fetch_flags(s, v, index + 1, &msg, &m, true);
 	}
 	store_view_close(&v);

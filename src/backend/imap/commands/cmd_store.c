@@ -74,7 +74,6 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 	struct store_view *v;
 	struct mailbox m;
 	struct message msg;
-	struct fault why;
 	struct message_reader reader = { .mailbox = 0 };
 	size_t told = 0;
 
@@ -83,7 +82,7 @@ static enum cmd_step tell(struct session *s, struct command *cmd)
 		return CMD_DONE;
 	reader.view = v;
 	reader.mailbox = s->selected->id;
-	if (selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
+	if (selected_mailbox(s->selected, v, &m, NULL) == STORE_OK) {
 		if (selected_needs_flags(s->selected, &m))
 			selected_write_flags(s, v, &m);
 		for (; st->at < st->count && !session_is_full(s) && told < STORE_TURN; st->at++, told++) {

@@ -127,16 +127,15 @@ static uint64_t total_of(struct store *store, struct bytes root)
 	struct view_names it;
 	struct bytes name;
 	struct mailbox m;
-	struct fault why;
 	mailbox_id_t id;
 	uint64_t total = 0;
-	struct store_view *v = store_view_open(store, &why);
+	struct store_view *v = store_view_open(store, NULL);
 
 	if (v == NULL)
 		return 0;
 	store_view_names(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK)
+		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK)
 			total += m.bytes;
 	}
 	view_names_end(&it);

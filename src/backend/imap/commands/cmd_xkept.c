@@ -44,7 +44,6 @@ static size_t list_partition(struct store_view *v, struct bytes prefix, struct b
 	struct view_names it;
 	struct bytes found;
 	struct mailbox m;
-	struct fault why;
 	mailbox_id_t id;
 	size_t count = 0;
 
@@ -52,7 +51,7 @@ static size_t list_partition(struct store_view *v, struct bytes prefix, struct b
 	while (count < max && !*has_failed && view_names_next(&it, &found, &id)) {
 		if (bytes_equal(found, after) || !names_is_deleted(found, NULL, NULL) || names_is_stale(found, NULL))
 			continue;
-		*has_failed = store_view_mailbox_by_id(v, id, &m, &why) != STORE_OK;
+		*has_failed = store_view_mailbox_by_id(v, id, &m, NULL) != STORE_OK;
 		if (!*has_failed)
 			write_kept_mailbox(to, v, name, &m);
 		count++;
@@ -74,8 +73,7 @@ static enum cmd_step list_kept_mailboxes(struct session *s, struct command *cmd)
 	if (first == PARTITION_NONE || !bytes_starts(words[ARG_NAME], BYTES_LIT("DELETED.")))
 		return answer_bad(cmd, "LIST takes the beginning of deleted names, and a row of its own response");
 	for (size_t i = first, count = 0; i < stores->count && count < KEPT_PAGE && !has_failed; i++) {
-		struct fault why;
-		struct store_view *v = store_view_open(stores->stores[i], &why);
+		struct store_view *v = store_view_open(stores->stores[i], NULL);
 
 		has_failed = v == NULL;
 		if (v != NULL)
@@ -125,7 +123,6 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 	enum store_result result;
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 	size_t partition;
 
 	/* parcel_source_next() checks the mailboxes of a tree once, at its end. */
@@ -133,8 +130,8 @@ static bool is_still_kept(struct session *s, struct command *cmd)
 		return true;
 	if (!find_kept_partition(s, cmd, &partition))
 		return false;
-	v = store_view_open(s->backend->stores->stores[partition], &why);
-	result = v == NULL ? STORE_FAILED : store_view_mailbox(v, cmd->c.words[ARG_NAME], &m, &why);
+	v = store_view_open(s->backend->stores->stores[partition], NULL);
+	result = v == NULL ? STORE_FAILED : store_view_mailbox(v, cmd->c.words[ARG_NAME], &m, NULL);
 	store_view_close(&v);
 	if (result != STORE_OK)
 		(void)answer_store_result(s, cmd, result);
@@ -146,9 +143,8 @@ static bool has_only_kept(struct store *store, struct bytes prefix)
 {
 	struct view_names it;
 	struct bytes name;
-	struct fault why;
 	mailbox_id_t id;
-	struct store_view *v = store_view_open(store, &why);
+	struct store_view *v = store_view_open(store, NULL);
 	bool ok = true;
 
 	if (v == NULL)

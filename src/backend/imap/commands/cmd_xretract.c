@@ -11,17 +11,16 @@ static mailbox_id_t find_copies(const struct session *s, struct store_view *v, s
 {
 	struct view_names it;
 	struct mailbox m;
-	struct fault why;
 	mailbox_id_t found = 0, next;
 
-	if (store_view_mailbox(v, name, &m, &why) == STORE_OK && m.uidvalidity == uidvalidity &&
+	if (store_view_mailbox(v, name, &m, NULL) == STORE_OK && m.uidvalidity == uidvalidity &&
 	    (id.n == 0 || mail_mailbox_has_id(s->user.server, &m, id)))
 		return m.id;
 	if (id.n == 0)
 		return 0;
 	store_view_names(v, BYTES_NONE, &it);
 	while (found == 0 && view_names_next(&it, &name, &next)) {
-		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, next, &m, &why) == STORE_OK &&
+		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, next, &m, NULL) == STORE_OK &&
 		    m.uidvalidity == uidvalidity && mail_mailbox_has_id(s->user.server, &m, id))
 			found = next;
 	}

@@ -110,8 +110,7 @@ static enum store_result report_failing_users(struct script_report *r, struct st
 static void make_script_report(void *arg)
 {
 	struct script_report *r = arg;
-	struct fault why;
-	struct store_view *v = backend_view(r->backend, &why);
+	struct store_view *v = backend_view(r->backend, NULL);
 
 	if (v != NULL)
 		r->result = r->inbox != 0 ? report_scripts(r, v) : report_failing_users(r, v);
@@ -142,11 +141,10 @@ enum cmd_step cmd_xscripts(struct session *s, struct command *cmd)
 		enum store_result result;
 		struct store_view *v;
 		struct bytes inbox;
-		struct fault why;
 
 		if (!session_name(s, cmd, cmd->c.mailbox, &inbox) || (v = session_view(s, cmd)) == NULL)
 			return CMD_DONE;
-		result = store_view_mailbox(v, inbox, &m, &why);
+		result = store_view_mailbox(v, inbox, &m, NULL);
 		store_view_close(&v);
 		if (result != STORE_OK)
 			return answer_store_result(s, cmd, result);

@@ -30,8 +30,7 @@ static void transferred(void *arg, enum user_part_result result)
 /* Mailboxes below ROOT were stored before the domain became the default one, and are not this user's. */
 static bool needs_transfer(const struct backend *b, struct bytes long_name, struct bytes root)
 {
-	struct fault why;
-	struct store_view *v = backend_view(b, &why);
+	struct store_view *v = backend_view(b, NULL);
 	struct view_subscriptions it;
 	struct bytes name;
 	bool needs;

@@ -61,14 +61,13 @@ bool session_has_new_rights(const struct session *s)
 {
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 
 	if (s->state != SESSION_SELECTED)
 		return false;
 	/* No event reports a change of groups. A source that is down revokes nothing. */
 	if (!s->selected->has_new_rights && s->selected->has_group_rights && mail_knows_groups(&s->user)) {
-		v = backend_view(s->backend, &why);
-		s->selected->has_new_rights = v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK &&
+		v = backend_view(s->backend, NULL);
+		s->selected->has_new_rights = v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_OK &&
 		                              mail_rights(&s->user, m.name, m.acl) != s->selected->rights;
 		store_view_close(&v);
 	}
@@ -77,13 +76,12 @@ bool session_has_new_rights(const struct session *s)
 
 void session_take_rights(struct session *s)
 {
-	struct fault why;
 	struct mailbox m;
 	acl_rights_t rights;
-	struct store_view *v = backend_view(s->backend, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
 
 	s->selected->has_new_rights = false;
-	if (v != NULL && selected_mailbox(s->selected, v, &m, &why) == STORE_OK) {
+	if (v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_OK) {
 		rights = mail_rights(&s->user, m.name, m.acl);
 		s->selected->reader = mail_reader(&s->user, m.name);
 		s->selected->has_group_rights = mail_depends_on_groups(&s->user, m.name, m.acl);

@@ -12,8 +12,7 @@
 static bool has_name_moved(struct session *s, const struct names *n, struct bytes name)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
-	const bool has = name.n > 0 && names_to_internal(n, name, &internal, &why) &&
+	const bool has = name.n > 0 && names_to_internal(n, name, &internal, NULL) &&
 	                 move_gate_has_moved(s->backend, buffer_bytes(&internal));
 
 	buffer_fini(&internal);
@@ -112,8 +111,7 @@ bool session_names_moved(struct session *s, const struct command *cmd)
 static bool is_new_name_elsewhere(struct session *s, struct bytes name)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
-	const bool is_elsewhere = names_to_internal(&s->user.names, name, &internal, &why) &&
+	const bool is_elsewhere = names_to_internal(&s->user.names, name, &internal, NULL) &&
 	                          move_source_check_name(s->backend->move_source, buffer_bytes(&internal));
 
 	buffer_fini(&internal);

@@ -17,11 +17,10 @@ static mailbox_id_t prefetch_external(struct prefetch *p, struct session *s, str
 	const struct names_source source = prefetcher_names_source(p);
 	struct names names = s->user.names;
 	struct buffer internal = { 0 };
-	struct fault why;
 	mailbox_id_t id = 0;
 
 	names.source = names.source != NULL ? &source : NULL;
-	if (name.n > 0 && names_to_internal(&names, name, &internal, &why))
+	if (name.n > 0 && names_to_internal(&names, name, &internal, NULL))
 		id = prefetch_name(p, buffer_bytes(&internal), m_r);
 	buffer_fini(&internal);
 	return id;
@@ -156,11 +155,10 @@ static void prefetch_for_verb(struct prefetch *p, struct session *s, const struc
 bool session_prefetch(struct session *s, const struct command *cmd)
 {
 	const struct imap_command *c = &cmd->c;
-	struct fault why;
 	struct prefetch p = { 0 };
 	bool waits;
 
-	if (s->state == SESSION_NOT_AUTHED || (p.view = backend_view(s->backend, &why)) == NULL)
+	if (s->state == SESSION_NOT_AUTHED || (p.view = backend_view(s->backend, NULL)) == NULL)
 		return false;
 	prefetch_operation(&p, &s->next_operation);
 	if (s->state == SESSION_SELECTED)

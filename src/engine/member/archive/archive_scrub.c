@@ -59,8 +59,7 @@ static void load_check_progress(const struct archiver *a, struct check_progress 
 	uint64_t hash = 0;
 	char *path = check_file_path(a);
 	struct buffer file = { 0 };
-	struct fault ignored;
-	bool ok = file_read_all(path, CHECK_FILE_MAX, &file, NULL, &ignored);
+	bool ok = file_read_all(path, CHECK_FILE_MAX, &file, NULL, NULL);
 	struct cursor c = cursor_of(buffer_bytes(&file));
 
 	ok = ok && cursor_u64le(&c, &hash) && hash == entry_hash(bytes_from(buffer_bytes(&file), sizeof(hash)));
@@ -75,12 +74,11 @@ static void save_check_progress(const struct archiver *a, const struct check_pro
 {
 	struct buffer content = { 0 }, file = { 0 };
 	char *path = check_file_path(a);
-	struct fault ignored;
 
 	archive_scrub_write(&content, p);
 	buffer_add_u64le(&file, entry_hash(buffer_bytes(&content)));
 	buffer_add(&file, buffer_bytes(&content));
-	(void)file_replace(path, buffer_bytes(&file), 0600, &ignored);
+	(void)file_replace(path, buffer_bytes(&file), 0600, NULL);
 	buffer_fini(&content);
 	buffer_fini(&file);
 	free(path);

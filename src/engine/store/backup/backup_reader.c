@@ -58,10 +58,9 @@ struct store *backup_reader_open_damaged(const char *dir, const char *scratch, l
 		.server = "", .is_exact = true, .is_forced = true, .out = stderr, .is_damaged_r = is_damaged_r
 	};
 	struct store *s = store_restore(&part, 1, false, &r, why) ? store_open_reader(&o, NULL, why) : NULL;
-	struct fault ignored;
 
 	if (s == NULL)
-		(void)store_remove_tree(scratch, JOURNAL_TREE_DEPTH + 1, &ignored);
+		(void)store_remove_tree(scratch, JOURNAL_TREE_DEPTH + 1, NULL);
 	free(from);
 	return s;
 }
@@ -88,13 +87,12 @@ bool backup_reader_check_files(const char *dir, lsn_t lsn, struct fault *why)
 void backup_reader_close(struct store **sp)
 {
 	struct store *s = *sp;
-	struct fault ignored;
 
 	if (s == NULL)
 		return;
 	*sp = NULL;
 	store_close_files(s);
-	(void)store_remove_tree(s->dir, JOURNAL_TREE_DEPTH + 1, &ignored);
+	(void)store_remove_tree(s->dir, JOURNAL_TREE_DEPTH + 1, NULL);
 	store_fini(s);
 	free(s);
 }

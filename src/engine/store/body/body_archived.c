@@ -19,8 +19,7 @@ static bool locate_in_archive(struct store *s, lsn_t body, struct arena *a, stru
 /* Request the other objects that the next messages of H's mailbox are in. H is in the object NUMBER. */
 static void request_next_objects(const struct body_handle *h, lsn_t number)
 {
-	struct fault ignored;
-	struct store_view *v = store_view_open(h->store, &ignored);
+	struct store_view *v = store_view_open(h->store, NULL);
 	struct arena a = { 0 };
 	struct view_messages it;
 	struct message m;

@@ -377,8 +377,7 @@ struct kept_weight store_weigh_expunged(struct store *s, uint64_t enough)
 
 bool store_has_reclaimable(struct store *s, int64_t before)
 {
-	struct fault ignored;
-	struct kv_txn *t = kv_read(s->kv, &ignored);
+	struct kv_txn *t = kv_read(s->kv, NULL);
 	const bool has = t != NULL && turn_has_reclaimable(t, before);
 
 	kv_end(&t);

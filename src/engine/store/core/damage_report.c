@@ -30,13 +30,12 @@ void damage_report_fini(struct damage_report *r)
 static void read_report_file(const char *path, struct damage_report *r)
 {
 	struct buffer file = { 0 };
-	struct fault ignored;
 	struct cursor c;
 	uint64_t number;
 	uint8_t kind;
 	int error;
 
-	(void)file_read_all(path, (2 * MAX_REPORTED + 1) * REPORT_ROW, &file, &error, &ignored);
+	(void)file_read_all(path, (2 * MAX_REPORTED + 1) * REPORT_ROW, &file, &error, NULL);
 	for (c = cursor_of(buffer_bytes(&file)); cursor_u8(&c, &kind) && cursor_u64le(&c, &number);) {
 		r->wants_check = r->wants_check || kind == REPORTED_OTHER;
 		if (number != 0 && (kind == REPORTED_ENTRY || kind == REPORTED_PACK))

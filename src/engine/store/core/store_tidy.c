@@ -60,13 +60,12 @@ static bool strip_step(struct kv_txn *t, struct store_stripping *st)
 
 static bool wants_blocks(struct store *s, bool may_convert)
 {
-	struct fault ignored;
 	struct kv_txn *t;
 	bool wants;
 
 	if (!may_convert || s->is_full || (int64_t)clock_mono_ms() < s->tidy.rows_retry_ms)
 		return false;
-	t = kv_read(s->kv, &ignored);
+	t = kv_read(s->kv, NULL);
 	wants = t != NULL && index_has_rows_to_convert(t);
 	kv_end(&t);
 	return wants;

@@ -94,12 +94,11 @@ bool journal_keep_spare(struct journal *j, struct fault *why)
 static int use_spare(struct journal *j, const char *fresh, uint64_t need, uint64_t *size_r)
 {
 	char *path = spare_path(j);
-	struct fault ignored;
 	struct stat st;
 	int fd = -1;
 
 	if (stat(path, &st) == 0 && (uint64_t)st.st_size >= need && rename(path, fresh) == 0)
-		fd = file_open(fresh, O_RDWR, 0600, &ignored);
+		fd = file_open(fresh, O_RDWR, 0600, NULL);
 	if (fd >= 0)
 		*size_r = (uint64_t)st.st_size;
 	j->has_spare = false;
@@ -123,9 +122,8 @@ static char *newest_text(lsn_t first)
 static void note_newest(const struct journal *j, lsn_t first)
 {
 	char *path = newest_path(j), *text = newest_text(first);
-	struct fault ignored;
 
-	if (!file_replace(path, bytes_of(text), 0600, &ignored))
+	if (!file_replace(path, bytes_of(text), 0600, NULL))
 		(void)unlink(path);
 	free(text);
 	free(path);
@@ -155,10 +153,9 @@ bool journal_has_newest(const struct journal *j, struct fault *why)
 {
 	char *path = newest_path(j);
 	struct buffer text = { 0 };
-	struct fault ignored;
 	lsn_t newest = 0;
 
-	if (file_read_all(path, 64, &text, NULL, &ignored)) {
+	if (file_read_all(path, 64, &text, NULL, NULL)) {
 		buffer_add_u8(&text, 0);
 		newest = parse_newest(&text);
 		if (newest == 0 && j->count > 0)

@@ -29,8 +29,7 @@ bool restore_marker_is_committed(const char *dir, struct bytes plan)
 {
 	char *path = must_printf("%s/" COMMITTED, dir);
 	struct buffer text = { 0 };
-	struct fault ignored;
-	bool is = file_read_all(path, plan.n + 1, &text, NULL, &ignored) && bytes_equal(buffer_bytes(&text), plan);
+	bool is = file_read_all(path, plan.n + 1, &text, NULL, NULL) && bytes_equal(buffer_bytes(&text), plan);
 
 	buffer_fini(&text);
 	free(path);

@@ -205,8 +205,7 @@ void store_reopen_done(struct store *s)
 
 void store_get_stats(struct store *s, struct store_stats *st)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(s->kv, &why);
+	struct kv_txn *t = kv_read(s->kv, NULL);
 
 	*st = (struct store_stats){ .last = s->journal.last,
 		                    .durable = s->journal.durable,

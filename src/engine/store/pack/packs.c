@@ -220,11 +220,10 @@ static bool is_catalog_behind(struct packs *p)
 
 static bool lacks_files(const struct packs *p, const char *suffix)
 {
-	struct fault ignored;
 	uint64_t *packs;
 	size_t count;
 
-	if (!store_list_lsns(p->dir, suffix, &packs, &count, &ignored))
+	if (!store_list_lsns(p->dir, suffix, &packs, &count, NULL))
 		return false;
 	free(packs);
 	return count == 0;

@@ -71,7 +71,6 @@ static bool restore_parts(struct repository *r, const struct backup_point *p, co
                           size_t first, size_t end, struct restore_request request, struct fault *why)
 {
 	const enum repository_download what = request.is_forced ? DOWNLOAD_INTACT : DOWNLOAD_ALL;
-	struct fault ignored;
 	bool ok = true;
 
 	request.consumes = true;
@@ -84,7 +83,7 @@ static bool restore_parts(struct repository *r, const struct backup_point *p, co
 	ok = ok && store_restore(parts + first, end - first, end - first > 1, &request, why);
 	for (size_t i = first; i < end; i++) {
 		if (ok)
-			(void)store_remove_tree(parts[i].from, JOURNAL_TREE_DEPTH, &ignored);
+			(void)store_remove_tree(parts[i].from, JOURNAL_TREE_DEPTH, NULL);
 		else if (access(parts[i].from, F_OK) == 0)
 			repository_note_kept(parts[i].from, request.out);
 	}

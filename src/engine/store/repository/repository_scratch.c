@@ -32,10 +32,9 @@ void repository_note_kept(const char *dir, FILE *out)
 static void release_download_scratch(void *arg)
 {
 	struct download_scratch *s = arg;
-	struct fault ignored;
 
 	if (!s->is_kept)
-		(void)store_remove_tree(s->path, DOWNLOAD_TREE_DEPTH, &ignored);
+		(void)store_remove_tree(s->path, DOWNLOAD_TREE_DEPTH, NULL);
 	file_close(&s->lock);
 }
 
@@ -57,12 +56,11 @@ static int lock_private_dir(const char *path)
 static bool renew_old_download(struct arena *a, const char *scratch, const char *dir, const struct backup_point *p,
                                uint64_t *first_r, struct fault *why)
 {
-	struct fault ignored;
 	struct stat st;
 
 	if (stat(arena_printf(a, "%s/begun", scratch), &st) == 0 &&
-	    llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S &&
-	    store_read_lsn(scratch, "begun", first_r, &ignored) && *first_r <= p->serial)
+	    llabs(clock_wall_s() - st.st_mtime) <= DOWNLOAD_KEPT_S && store_read_lsn(scratch, "begun", first_r, NULL) &&
+	    *first_r <= p->serial)
 		return true;
 	*first_r = p->serial;
 	return store_remove_tree(dir, DOWNLOAD_TREE_DEPTH, why) && store_write_lsn(scratch, "begun", p->serial, why);

@@ -297,7 +297,6 @@ bool repository_upload(struct repository_run *run, struct fault *why)
 {
 	struct repository *r = run->repository;
 	const json_t *parent = NULL;
-	struct fault ignored;
 	bool ok;
 
 	run->scratch = arena_printf(&r->arena, "%s/upload", run->partitions->at[0].dir);
@@ -308,6 +307,6 @@ bool repository_upload(struct repository_run *run, struct fault *why)
 	ok = find_predecessor(run, &parent, why) && store_remove_tree(run->scratch, 1, why) &&
 	     file_make_dirs(run->scratch, 0700, why) && upload_all_partitions(run, parent, why);
 	ok = chunks_flush(run, ok ? why : NULL) && ok;
-	(void)store_remove_tree(run->scratch, 1, &ignored);
+	(void)store_remove_tree(run->scratch, 1, NULL);
 	return ok;
 }

@@ -168,12 +168,11 @@ static enum object_result complete_object(struct object_task *t)
 static bool complete_partition(struct object_walk *w, const struct store_options *o, struct fault *why)
 {
 	char *path = must_printf("%s/" PROGRESS_FILE, o->dir);
-	struct fault ignored;
 	struct stat st;
 	bool ok;
 
 	if (stat(path, &st) != 0 || llabs(clock_wall_s() - st.st_mtime) > RESUMED_WITHIN_S ||
-	    !store_read_lsn(o->dir, PROGRESS_FILE, &w->resumed, &ignored))
+	    !store_read_lsn(o->dir, PROGRESS_FILE, &w->resumed, NULL))
 		w->resumed = 0;
 	w->intact = 0;
 	w->has_gap = false;
@@ -181,7 +180,7 @@ static bool complete_partition(struct object_walk *w, const struct store_options
 	if (w->copy != NULL && ok)
 		(void)unlink(path);
 	else if (w->copy != NULL && w->intact > w->resumed)
-		(void)store_write_lsn(o->dir, PROGRESS_FILE, w->intact, &ignored);
+		(void)store_write_lsn(o->dir, PROGRESS_FILE, w->intact, NULL);
 	free(path);
 	return ok;
 }

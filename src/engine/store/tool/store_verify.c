@@ -50,8 +50,7 @@ static bool is_body(struct verify *v, lsn_t lsn)
 static bool is_still_there(const struct verify *v, lsn_t body)
 {
 	struct index_body b;
-	struct fault why;
-	struct kv_txn *t = kv_read(v->s->kv, &why);
+	struct kv_txn *t = kv_read(v->s->kv, NULL);
 	bool is = t == NULL || index_body(t, body, &b) != KV_NOT_FOUND;
 
 	kv_end(&t);

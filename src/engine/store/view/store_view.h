@@ -5,7 +5,7 @@
  * wait. What is lent lives until the view is closed.
  *
  * A function that returns enum store_result answers OK, the result named beside it, or FAILED with WHY set (operator).
- */
+ * WHY may be NULL when opening a view, and when looking up a mailbox, a message, a quota or an attribute. */
 #ifndef ROOST_STORE_VIEW_H
 #define ROOST_STORE_VIEW_H
 

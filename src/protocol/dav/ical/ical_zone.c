@@ -273,12 +273,11 @@ static struct ical_zone *load_system_zone(struct bytes name, int64_t *steps)
 	char path[sizeof(ZONE_DIRECTORY "/") + ZONE_MAX_NAME];
 	struct buffer file = { 0 };
 	struct ical_zone *z = NULL;
-	struct fault why;
 	int error = 0;
 	bool is_read;
 
 	snprintf(path, sizeof(path), ZONE_DIRECTORY "/%.*s", BYTES_FMT(name));
-	is_read = file_read_all(path, ZONE_MAX_FILE_BYTES, &file, &error, &why);
+	is_read = file_read_all(path, ZONE_MAX_FILE_BYTES, &file, &error, NULL);
 	if (!is_read && (error == EMFILE || error == ENFILE || error == ENOMEM || error == EIO)) {
 		*steps = 0;
 	} else {

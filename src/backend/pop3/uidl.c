@@ -6,15 +6,6 @@
 
 #define UIDL_MAX 70
 
-static struct bytes uidl_attribute(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, const char *user,
-                                   const char *name)
-{
-	const struct attribute of = { .uid = uid, .user = bytes_of(user), .name = bytes_of(name) };
-	struct bytes value;
-
-	return store_view_attribute(v, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
-}
-
 /* Users can set the annotation. */
 static bool can_be_uidl(struct bytes text)
 {
@@ -23,8 +14,9 @@ static bool can_be_uidl(struct bytes text)
 
 void uidl_write(struct store_view *v, const struct pop3_drop *drop, uint32_t uid, struct buffer *to)
 {
-	const struct bytes own = uidl_attribute(v, drop->mailbox, uid, "", IMPORT_OWN_UIDL);
-	const struct bytes format = uidl_attribute(v, drop->mailbox, 0, IMPORT_USER, IMPORT_UIDL);
+	const struct bytes own = store_view_value(v, drop->mailbox, uid, BYTES_LIT(""), BYTES_LIT(IMPORT_OWN_UIDL));
+	const struct bytes format = store_view_value(v, drop->mailbox, 0, BYTES_LIT(IMPORT_USER),
+	                                             BYTES_LIT(IMPORT_UIDL));
 
 	if (can_be_uidl(own))
 		buffer_add(to, own);

@@ -60,10 +60,7 @@ struct repairing {
 /* Empty if there is none. */
 static struct bytes present_value(const struct repairing *r, struct bytes user, struct bytes name)
 {
-	const struct attribute of = { .user = user, .name = name };
-	struct bytes value;
-
-	return store_view_attribute(r->view, r->mailbox->id, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
+	return store_view_value(r->view, r->mailbox->id, 0, user, name);
 }
 
 static bool first_message_from(const struct repairing *r, uint32_t uid, struct message *m_r)

@@ -51,10 +51,7 @@ struct store_view *collection_view(struct mail_task *t, const struct collection 
 struct bytes collection_value(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, const char *user,
                               struct bytes name)
 {
-	const struct attribute of = { .uid = uid, .user = bytes_of(user), .name = name };
-	struct bytes value;
-
-	return store_view_attribute(v, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
+	return store_view_value(v, mailbox, uid, bytes_of(user), name);
 }
 
 struct attribute_change collection_own_attribute(const char *name, struct bytes value)

@@ -334,6 +334,15 @@ enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbo
 	return view_result(v, index_attribute(v->txn, mailbox, of, value_r), why);
 }
 
+struct bytes store_view_value(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
+                              struct bytes name)
+{
+	const struct attribute of = { .uid = uid, .user = user, .name = name };
+	struct bytes value;
+
+	return store_view_attribute(v, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
+}
+
 bool view_everyone_subscription(struct view_everyone *it, struct bytes *user_r, struct bytes *name_r)
 {
 	if (!it->is_started)

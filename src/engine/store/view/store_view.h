@@ -168,6 +168,9 @@ void view_attributes_end(struct view_attributes *it);
 /* One of them, OF's value; NO_MAILBOX: there is none. */
 enum store_result store_view_attribute(struct store_view *v, mailbox_id_t mailbox, const struct attribute *of,
                                        struct bytes *value_r, struct fault *why);
+/* The same for callers that treat an unreadable attribute as a missing one. Returns BYTES_NONE for both. */
+struct bytes store_view_value(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
+                              struct bytes name);
 
 /* All subscriptions, and all attributes, of every user: for who looks for a name that may be anywhere. These read whole
  * tables. Begin with { .view = v }. */

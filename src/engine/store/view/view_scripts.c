@@ -7,11 +7,8 @@
 
 void store_view_scripts(struct store_view *v, mailbox_id_t inbox, struct view_scripts *it_r)
 {
-	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = BYTES_LIT(SCRIPT_ACTIVE) };
-
-	if (store_view_attribute(v, inbox, &of, &it_r->active, NULL) != STORE_OK)
-		it_r->active = BYTES_NONE;
-	store_view_attributes(v, inbox, 0, of.user, &it_r->attributes);
+	it_r->active = store_view_value(v, inbox, 0, BYTES_LIT(SCRIPTS_USER), BYTES_LIT(SCRIPT_ACTIVE));
+	store_view_attributes(v, inbox, 0, BYTES_LIT(SCRIPTS_USER), &it_r->attributes);
 }
 
 bool view_scripts_next(struct view_scripts *it)

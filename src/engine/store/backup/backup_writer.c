@@ -41,8 +41,7 @@ void backup_writer_close(struct backup_writer *w)
 {
 	kv_end(&w->t);
 	number_set_fini(&w->damage.bodies);
-	if (w->s != NULL)
-		store_close_reader(w->s);
+	store_close_reader(w->s);
 	file_close(&w->hold);
 	buffer_fini(&w->raw);
 	free(w->base);

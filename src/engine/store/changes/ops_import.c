@@ -163,11 +163,6 @@ static enum store_result import_seen(struct importing *w)
 	return result;
 }
 
-static bool can_be_stored_name(struct bytes name)
-{
-	return name.n > 0 && name.n <= MAILBOX_NAME_MAX && bytes_find(name, '\0') == name.n;
-}
-
 static enum store_result check_imported_pair(struct importing *w, const struct rename_pair *pair)
 {
 	enum store_result result = can_be_stored_name(pair->to) ? find_mailbox(w->turn, pair->to, &w->m) : STORE_BAD;

@@ -43,7 +43,7 @@ enum store_result find_mailbox(struct store_turn *turn, struct bytes name, struc
 	return result_of_kv(r);
 }
 
-static bool is_good_name(struct bytes name)
+bool can_be_stored_name(struct bytes name)
 {
 	return name.n > 0 && name.n <= MAILBOX_NAME_MAX && bytes_find(name, '\0') == name.n;
 }
@@ -127,7 +127,7 @@ static enum store_result make_mailbox(struct store_turn *turn, const struct inte
 	enum store_result result;
 	uint64_t last;
 
-	if (!is_good_name(in->name) || !is_good_acl(in->acl) || in->partition.n > 255)
+	if (!can_be_stored_name(in->name) || !is_good_acl(in->acl) || in->partition.n > 255)
 		return STORE_BAD;
 	result = find_mailbox(turn, in->name, &m);
 	if (result != STORE_NO_MAILBOX)
@@ -282,7 +282,7 @@ static enum store_result run_rename(struct store_turn *turn, struct intent *inte
 	for (size_t i = 0; i < in->count; i++) {
 		struct mailbox m;
 
-		result = is_good_name(in->pairs[i].to) ? find_mailbox(turn, in->pairs[i].from, &m) : STORE_BAD;
+		result = can_be_stored_name(in->pairs[i].to) ? find_mailbox(turn, in->pairs[i].from, &m) : STORE_BAD;
 
 		out->at = i;
 		if (result == STORE_OK)
@@ -391,7 +391,8 @@ static enum store_result run_subscribe(struct store_turn *turn, struct intent *i
 
 	(void)a;
 	(void)out;
-	if (!is_good_name(in->user) || !is_good_name(in->name) || !index_subscription_fits(in->user, in->name))
+	if (!can_be_stored_name(in->user) || !can_be_stored_name(in->name) ||
+	    !index_subscription_fits(in->user, in->name))
 		return STORE_BAD;
 	r = index_subscription(turn->txn, in->user, in->name);
 	if (r == KV_FAILED)

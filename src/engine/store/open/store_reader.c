@@ -51,6 +51,8 @@ struct store *store_open_reader(const struct store_options *o, struct kv_txn **t
 
 void store_close_reader(struct store *s)
 {
+	if (s == NULL)
+		return;
 	store_fini(s);
 	free(s);
 }

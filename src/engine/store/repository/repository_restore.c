@@ -60,8 +60,7 @@ static bool is_unused_restore(struct repository *r, const struct restore_part *p
 	if (store_read_lsn(dir, "restored", &lsn, &ignored) && lsn == part->lsn)
 		s = store_open_reader(part->options, NULL, &ignored);
 	is = s != NULL && store_applied_lsn(s) == lsn;
-	if (s != NULL)
-		store_close_reader(s);
+	store_close_reader(s);
 	return is;
 }
 

@@ -136,8 +136,7 @@ static bool walk_partition(struct object_walk *w, const struct store_options *o,
 	struct store *s = store_open_reader(o, NULL, why);
 	const bool ok = s != NULL && walk_store(w, s, why);
 
-	if (s != NULL)
-		store_close_reader(s);
+	store_close_reader(s);
 	return ok;
 }
 

@@ -252,7 +252,6 @@ bool store_dump(const struct store_options *options, FILE *out, struct fault *wh
 	struct store *s = store_open_reader(options, NULL, why);
 	bool ok = s != NULL && dump_view(s, out, why);
 
-	if (s != NULL)
-		store_close_reader(s);
+	store_close_reader(s);
 	return ok;
 }

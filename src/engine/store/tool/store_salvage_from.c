@@ -21,8 +21,7 @@ static bool find_common(const struct store *s, const struct store_options *to, l
 	bool ok = member != NULL && store_find_term(member, why);
 
 	*common_r = ok ? store_common_lsn(s, member) : 0;
-	if (member != NULL)
-		store_close_reader(member);
+	store_close_reader(member);
 	if (ok && *common_r == 0)
 		ok = fault_set(why, FAULT_OPERATOR,
 		               "%s and %s have no entry in common: they belong to different servers", store_dir(s),

@@ -34,8 +34,7 @@ bool store_each_mailbox(const struct store_options *options, store_mailbox_fn *f
 		view_names_end(&it);
 	}
 	store_view_close(&v);
-	if (s != NULL)
-		store_close_reader(s);
+	store_close_reader(s);
 	return ok;
 }
 
@@ -58,8 +57,7 @@ bool store_count_hidden(const struct store_options *options, const char *prefix,
 		ok = it.result == STORE_OK || fault_set(why, FAULT_OPERATOR, "the index is damaged: roost verify");
 	}
 	store_view_close(&v);
-	if (s != NULL)
-		store_close_reader(s);
+	store_close_reader(s);
 	return ok;
 }
 
@@ -75,8 +73,7 @@ bool store_count_jobs(const struct store_options *options, uint64_t *jobs_r, str
 		store_view_tally_outbox(v, m.id, SIZE_MAX, &tally);
 	*jobs_r = tally.jobs;
 	store_view_close(&v);
-	if (s != NULL)
-		store_close_reader(s);
+	store_close_reader(s);
 	return result != STORE_FAILED;
 }
 

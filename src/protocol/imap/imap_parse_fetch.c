@@ -45,12 +45,6 @@ static bool take_parts(struct imap_parser *p, struct fetch_item *item)
 	return true;
 }
 
-/* A literal may bring bytes that no header field's name has (RFC 5322 section 2.2). */
-static bool is_field_name(struct bytes name)
-{
-	return !chars_have_control(name);
-}
-
 static bool take_fields(struct imap_parser *p, struct fetch_item *item)
 {
 	struct bytes_list fields = { 0 };
@@ -63,7 +57,8 @@ static bool take_fields(struct imap_parser *p, struct fetch_item *item)
 	do {
 		if (!imap_take_astring(&p->c, p->a, &name, p->why))
 			return false;
-		if (!is_field_name(name))
+		/* A literal may bring bytes that no header field's name has (RFC 5322 section 2.2). */
+		if (chars_have_control(name))
 			return imap_expected(&p->c, "a header field's name without control characters", p->why);
 		if (!bytes_list_add(p, &fields, name))
 			return false;

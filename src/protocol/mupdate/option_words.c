@@ -14,13 +14,11 @@ void option_words_add(struct buffer *to, const char *name, struct bytes value)
 struct bytes option_words_find(struct bytes words, const char *name)
 {
 	while (words.n > 0) {
-		size_t n = bytes_find(words, ' ');
-		struct bytes word = bytes_sub(words, 0, n);
-		size_t mark = bytes_find(word, '=');
+		const struct bytes word = bytes_cut(&words, ' ');
+		const size_t mark = bytes_find(word, '=');
 
 		if (mark < word.n && bytes_equal_str(bytes_sub(word, 0, mark), name))
 			return bytes_from(word, mark + 1);
-		words = n < words.n ? bytes_from(words, n + 1) : BYTES_NONE;
 	}
 	return BYTES_NONE;
 }

@@ -1,6 +1,7 @@
 /* sieve_actions.c - the list of actions with its limits and conflicts, and the commands that send no mail. */
 #include "arena_grow.h"
 #include "sieve_run_private.h"
+#include "utf8.h"
 
 #define LOG_LINES_MAX 32
 #define LOG_TEXT_MAX 1000
@@ -97,12 +98,12 @@ static bool file_into(struct sieve_state *r, const struct sieve_node *n, struct 
 {
 	struct bytes id = sieve_tag_string(r, n, TAG_MAILBOXID);
 
-	if (name.n == 0 || name.n > MAILBOX_TEXT_MAX || !sieve_is_printable(name))
+	if (name.n == 0 || name.n > MAILBOX_TEXT_MAX || !utf8_is_printable(name))
 		return sieve_fail(r, FAULT_CLIENT, "\"%.*s\" is not a valid mailbox name", SIEVE_SHOWN(name));
 	action.kind = SIEVE_FILE;
 	action.mailbox.name = bytes_equal_nocase_str(name, "INBOX") ? BYTES_LIT("INBOX") : sieve_copy(r, name);
 	action.mailbox.special_use = sieve_copy(r, sieve_tag_string(r, n, TAG_SPECIALUSE));
-	if (sieve_is_printable(id))
+	if (utf8_is_printable(id))
 		action.mailbox.id = sieve_copy(r, id);
 	action.creates = HAS_TAG(n, CREATE);
 	action.flags = sieve_flags_of(r, n, action.flags);

@@ -5,6 +5,7 @@
 
 #include "arena_grow.h"
 #include "sieve_run_private.h"
+#include "utf8.h"
 
 #define MEMORIES_MAX 64
 #define DUPLICATE_DEFAULT_S (7 * 86400)
@@ -12,7 +13,7 @@
 /* The host is spared names that nothing can have. */
 static bool may_ask(struct sieve_state *r, struct bytes name)
 {
-	return sieve_spend(r, SIEVE_HOST_STEPS + name.n) && name.n > 0 && sieve_is_printable(name);
+	return sieve_spend(r, SIEVE_HOST_STEPS + name.n) && name.n > 0 && utf8_is_printable(name);
 }
 
 /* Whether M exists with each of VALUES in its member *SLOT. */

@@ -1,5 +1,6 @@
 /* sieve_reject.c - the mail that carries the reason of a reject (RFC 5429 section 2.2.1, RFC 8098). */
 #include "sieve_run_private.h"
+#include "utf8.h"
 
 #define REPLY_REASON_MAX 190 /* bytes that a frontend passes on in an LMTP reply */
 #define ORIGINAL_ID_MAX 900
@@ -12,7 +13,7 @@ static void write_disposition(struct sieve_state *r, struct buffer *to, struct b
 	buffer_addf(to, "Content-Type: message/%sdisposition-notification\r\n", is_ascii ? "" : "global-");
 	buffer_add_str(to, is_ascii ? "\r\n" : "Content-Transfer-Encoding: 8bit\r\n\r\n");
 	buffer_addf(to, "Final-Recipient: %s; %.*s\r\n", is_ascii ? "rfc822" : "utf-8", BYTES_FMT(recipient));
-	if (id.n > 0 && id.n <= ORIGINAL_ID_MAX && bytes_is_ascii(id) && sieve_is_printable(id))
+	if (id.n > 0 && id.n <= ORIGINAL_ID_MAX && bytes_is_ascii(id) && utf8_is_printable(id))
 		buffer_addf(to, "Original-Message-ID: %.*s\r\n", BYTES_FMT(id));
 	buffer_add_str(to, "Disposition: automatic-action/MDN-sent-automatically; deleted\r\n");
 }

@@ -254,8 +254,6 @@ bool sieve_apply_rules(struct sieve_parser *p, struct sieve_node *n);
 /* sieve_values.c: whether VALUE is of TYPE. */
 bool sieve_value_check(char type, struct bytes value, struct fault *why);
 bool sieve_is_identifier(struct bytes text);
-/* UTF-8 without control characters. */
-bool sieve_is_printable(struct bytes text);
 bool sieve_is_field_name(struct bytes text);
 /* One address as in a From field (RFC 5322 section 3.4). ADDRESS has no comments or optional spaces, and may be
  * invalid. NAME is the display name with its quotes, or else a comment. It is borrowed from TEXT; ADDRESS lives in A.

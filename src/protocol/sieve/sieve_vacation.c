@@ -1,5 +1,6 @@
 /* sieve_vacation.c - vacation (RFC 5230, RFC 6131): who is answered, and with what. */
 #include "sieve_run_private.h"
+#include "utf8.h"
 
 #define VACATION_DEFAULT_DAYS 7
 #define MESSAGE_ID_MAX 900
@@ -161,7 +162,7 @@ static struct bytes take_message_id(struct bytes *text)
 
 		*text = bytes_from(rest, id.n);
 		if (id.n <= MESSAGE_ID_MAX && bytes_ends(id, BYTES_LIT(">")) && bytes_is_ascii(id) &&
-		    sieve_is_printable(id))
+		    utf8_is_printable(id))
 			return id;
 	}
 	return BYTES_NONE;

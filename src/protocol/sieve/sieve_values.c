@@ -31,18 +31,6 @@ bool sieve_is_identifier(struct bytes text)
 	return consists_of(text, "_", false) && !ascii_is_digit(text.p[0]);
 }
 
-bool sieve_is_printable(struct bytes text)
-{
-	while (text.n > 0) {
-		size_t n = utf8_valid(text);
-
-		if (n == 0 || text.p[0] < ' ' || text.p[0] == 127)
-			return false;
-		text = bytes_from(text, n);
-	}
-	return true;
-}
-
 bool sieve_is_field_name(struct bytes text)
 {
 	return chars_are_visible_except(text, ":") && text.n > 0 && text.n <= FIELD_NAME_MAX;
@@ -71,7 +59,7 @@ bool sieve_is_address(struct bytes text)
 {
 	size_t at = bytes_rfind(text, '@');
 
-	return text.n <= ADDRESS_MAX && sieve_is_printable(text) && is_local_part(bytes_sub(text, 0, at)) &&
+	return text.n <= ADDRESS_MAX && utf8_is_printable(text) && is_local_part(bytes_sub(text, 0, at)) &&
 	       is_domain(bytes_from(text, at + 1));
 }
 
@@ -199,7 +187,7 @@ static const char *lacking_type(char type, struct bytes v)
 	case 'u':
 		return consists_of(bytes_from(v, 1), "-_.", false) && v.p[0] == '\\' ? NULL : "special use";
 	case 'p':
-		return v.n > 0 && sieve_is_printable(v) ? NULL : "script name";
+		return v.n > 0 && utf8_is_printable(v) ? NULL : "script name";
 	default:
 		return NULL;
 	}

@@ -43,12 +43,9 @@ static void dismiss_if_pooled(struct client *c)
 static void survey_shard(void *arg)
 {
 	struct client_survey *s = arg;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *client;
 
-	while (map_next(&s->shard->clients, &it, &key, &client))
-		s->visit(client);
+	MAP_EACH (entry, &s->shard->clients)
+		s->visit(entry.value);
 	atomic_fetch_sub(&backend_of(s->shard)->wind_down.shards_left, 1);
 	free(s);
 }

@@ -53,16 +53,13 @@ const struct server *dir_first_awaited(const struct directory *d)
 
 void dir_awaited_write(const struct directory *d, struct buffer *to)
 {
-	struct map_iter it = { 0 };
 	struct buffer names = { 0 };
-	struct bytes name;
-	void *value;
 
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		if (!dir_is_awaited(d, value))
+	MAP_EACH (entry, &d->nodes.servers) {
+		if (!dir_is_awaited(d, entry.value))
 			continue;
 		buffer_add_str(&names, names.n > 0 ? " " : "");
-		buffer_add(&names, name);
+		buffer_add(&names, entry.key);
 	}
 	buffer_add_str(to, "* XAWAITED");
 	mupdate_add_string(to, buffer_bytes(&names));
@@ -118,13 +115,10 @@ static void await_all(struct directory *d, bool is_store_empty, const char *why)
 /* Nobody who has joined had a configuration, and somebody has: there was none. */
 static bool is_new_murder(const struct directory *d)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
 	bool has_members = false;
-	void *value;
 
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		const struct server *s = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *s = entry.value;
 
 		LIST_EACH(at, &s->members)
 		{
@@ -141,14 +135,11 @@ static bool is_new_murder(const struct directory *d)
 static void settled(void *arg)
 {
 	struct directory *d = arg;
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 	bool is_new = d->began_empty && is_new_murder(d), has_changed = false;
 	const bool awaits_absent = config_switch(d->config, "new_servers_wait");
 
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		struct server *s = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		struct server *s = entry.value;
 
 		has_changed = has_changed || s->is_unheard;
 		s->is_unheard = s->is_unheard && s->held_epoch != 0; /* a held record may lack mailboxes, too */
@@ -198,13 +189,9 @@ void dir_awaited_joined(struct directory *d)
 
 void dir_awaited_again(struct directory *d, const char *why)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
 	await_all(d, false, why);
-	while (map_next(&d->sessions, &it, &name, &value)) {
-		struct dir_session *s = value;
+	MAP_EACH (entry, &d->sessions) {
+		struct dir_session *s = entry.value;
 
 		if (s->has_joined)
 			conn_close(s->conn);

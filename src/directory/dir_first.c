@@ -32,12 +32,9 @@ static bool has_only_released_members(const struct server *s)
 static void try_all(void *arg)
 {
 	struct directory *d = arg;
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 
-	while (map_next(&d->nodes.servers, &it, &name, &value))
-		dir_try_first(d, value);
+	MAP_EACH (entry, &d->nodes.servers)
+		dir_try_first(d, entry.value);
 }
 
 void dir_first_begin(struct directory *d)

@@ -145,16 +145,13 @@ void dir_hold_done(struct directory *d, const struct dir_change *c)
 {
 	const struct term unknown = { 0 };
 	struct server *behind = node_table_server(&d->nodes, c->server, true);
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 
 	if (c->is_changed)
 		dir_term_done(d, c);
 	if (!c->is_ok || !c->is_old)
 		return;
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		const struct server *s = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *s = entry.value;
 
 		if (s != behind && s->epoch > 0 && !s->is_foreign)
 			submit_hold(d, s, &unknown);

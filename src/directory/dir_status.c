@@ -164,14 +164,10 @@ static void problems_of_server(struct directory *d, struct buffer *b, const stru
 
 static void status_problems(struct directory *d, struct buffer *b)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
 	json_key(b, "problems");
 	buffer_add_u8(b, '[');
-	while (map_next(&d->nodes.servers, &it, &name, &value))
-		problems_of_server(d, b, value);
+	MAP_EACH (entry, &d->nodes.servers)
+		problems_of_server(d, b, entry.value);
 	buffer_add_u8(b, ']');
 }
 
@@ -225,12 +221,8 @@ static void metric_of_member(struct buffer *b, const char *metric, const struct 
 
 static void metrics_of_presence(struct directory *d, struct buffer *b)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		const struct server *server = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *server = entry.value;
 
 		LIST_EACH(at, &server->members)
 		{
@@ -240,9 +232,8 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 				metric_of_member(b, "roost_directory_member_up", server, m, m->node.session != 0);
 		}
 	}
-	it = (struct map_iter){ 0 };
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		const struct server *server = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *server = entry.value;
 
 		buffer_add_str(b, "roost_directory_server_awaited{");
 		metric_add_label(b, "server", server->name);
@@ -252,12 +243,8 @@ static void metrics_of_presence(struct directory *d, struct buffer *b)
 
 static void status_servers(struct directory *d, struct buffer *status, struct buffer *metrics, struct map *roles)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		const struct server *server = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *server = entry.value;
 
 		status_server(d, status, server);
 		LIST_EACH(at, &server->members)
@@ -290,15 +277,13 @@ static void update_roster(struct directory *d)
 {
 	struct roster *roster = d->role->roster;
 	struct buffer awaited = { 0 };
-	struct bytes name;
-	void *value;
 
 	node_table_each(&d->nodes, list_in_roster, roster);
-	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &value);) {
-		const struct server *s = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *s = entry.value;
 
 		if (server_is_known(s))
-			roster_note_term(roster, name, s->epoch, bytes_of(s->master), bytes_of(s->in_sync));
+			roster_note_term(roster, entry.key, s->epoch, bytes_of(s->master), bytes_of(s->in_sync));
 		if (dir_is_awaited(d, s))
 			buffer_addf(&awaited, "%s ", s->name);
 	}
@@ -318,22 +303,18 @@ static void write_status(void *arg)
 	struct directory *d = arg;
 	struct buffer status = { 0 }, metrics = { 0 };
 	struct map roles = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 
 	buffer_add_str(&status, "\"servers\":{");
 	status_servers(d, &status, &metrics, &roles);
 	buffer_add_str(&status, "},\"frontends\":{");
-	while (map_next(&d->nodes.fronts, &it, &name, &value))
-		status_front(&status, value);
+	MAP_EACH (entry, &d->nodes.fronts)
+		status_front(&status, entry.value);
 	buffer_add_str(&status, "},\"awaited\":[");
-	it = (struct map_iter){ 0 };
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		if (!dir_is_awaited(d, value))
+	MAP_EACH (entry, &d->nodes.servers) {
+		if (!dir_is_awaited(d, entry.value))
 			continue;
 		json_sep(&status);
-		json_add_text(&status, name);
+		json_add_text(&status, entry.key);
 	}
 	buffer_add_u8(&status, ']');
 	status_problems(d, &status);

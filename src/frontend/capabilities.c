@@ -66,14 +66,10 @@ static void try_look(void *arg);
 
 static void consider_settled(struct capabilities *c)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
 	if (!c->knows_servers || atomic_load(&c->is_settled))
 		return;
-	while (map_next(&c->servers, &it, &key, &value)) {
-		const struct known *k = value;
+	MAP_EACH (entry, &c->servers) {
+		const struct known *k = entry.value;
 
 		if (!k->was_looked_at)
 			return;
@@ -93,14 +89,11 @@ static void merge(struct capabilities *c)
 {
 	struct bytes *of = must_calloc(c->servers.n + 1, sizeof(*of));
 	struct buffer inside = { 0 }, outside = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 	size_t n = 0, with_jmap = 0;
 	unsigned features;
 
-	while (map_next(&c->servers, &it, &key, &value)) {
-		const struct known *k = value;
+	MAP_EACH (entry, &c->servers) {
+		const struct known *k = entry.value;
 
 		if (k->offered.n > 0)
 			of[n++] = buffer_bytes(&k->offered);
@@ -335,12 +328,8 @@ void capabilities_forget(struct capabilities *c, struct bytes server)
 /* What was kept of servers that are no more is dropped. */
 void capabilities_list_is_whole(struct capabilities *c)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&c->servers, &it, &key, &value)) {
-		struct known *k = value;
+	MAP_EACH (entry, &c->servers) {
+		struct known *k = entry.value;
 
 		if (!k->was_heard_of)
 			capabilities_forget(c, bytes_of(k->name));
@@ -467,14 +456,10 @@ void capabilities_recall(struct capabilities *c)
 
 void capabilities_stop(struct capabilities *c)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
 	c->is_stopped = true;
 	timer_free(&c->settle);
-	while (map_next(&c->servers, &it, &key, &value)) {
-		struct known *k = value;
+	MAP_EACH (entry, &c->servers) {
+		struct known *k = entry.value;
 
 		timer_free(&k->retry);
 		if (k->look != NULL) {

@@ -373,14 +373,11 @@ bool locations_is_roost_server(struct locations *p, struct bytes server)
  * and who of them serves is found under the server's name. Under the lock. */
 bool locations_is_foreign(const struct known_server *s)
 {
-	struct map_iter it = { 0 };
-	struct bytes member;
-	void *value;
 	bool has_members = false;
 
-	while (map_next(&s->members, &it, &member, &value)) {
+	MAP_EACH (entry, &s->members) {
 		has_members = true;
-		if (!services_empty(&((const struct where *)value)->at))
+		if (!services_empty(&((const struct where *)entry.value)->at))
 			return false;
 	}
 	return has_members;
@@ -589,41 +586,35 @@ size_t locations_count(struct locations *p)
 
 void locations_status_json(struct locations *p, struct buffer *to)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
 	json_key_u64(to, "mailboxes", locations_count(p));
 	json_key_bool(to, "directory", atomic_load(&p->is_connected));
 	json_key_bool(to, "loading", interim_is_active(p->interim));
 	json_key(to, "awaited");
 	buffer_add_u8(to, '[');
 	(void)pthread_mutex_lock(&p->lock);
-	while (map_next(&p->awaited, &it, &name, &value)) {
+	MAP_EACH (entry, &p->awaited) {
 		json_sep(to);
-		json_add_text(to, name);
+		json_add_text(to, entry.key);
 	}
 	(void)pthread_mutex_unlock(&p->lock);
 	buffer_add_u8(to, ']');
-	it = (struct map_iter){ 0 };
 	json_key(to, "down");
 	buffer_add_u8(to, '[');
 	(void)pthread_mutex_lock(&p->lock);
-	while (map_next(&p->servers, &it, &name, &value)) {
-		if (((const struct known_server *)value)->down_ms == 0)
+	MAP_EACH (entry, &p->servers) {
+		if (((const struct known_server *)entry.value)->down_ms == 0)
 			continue;
 		json_sep(to);
-		json_add_text(to, name);
+		json_add_text(to, entry.key);
 	}
 	buffer_add_u8(to, ']');
-	it = (struct map_iter){ 0 };
 	json_key(to, "masters");
 	buffer_add_u8(to, '{');
-	while (map_next(&p->servers, &it, &name, &value)) {
-		struct known_server *s = value;
+	MAP_EACH (entry, &p->servers) {
+		struct known_server *s = entry.value;
 
 		json_sep(to);
-		json_add_text(to, name);
+		json_add_text(to, entry.key);
 		buffer_add_u8(to, ':');
 		json_add_text(to, bytes_of(s->master));
 	}

@@ -77,13 +77,9 @@ void locations_count_mailbox(struct locations *p, struct bytes name, struct byte
 
 void locations_count_list(struct locations *p, bool is_complete)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
 	(void)pthread_mutex_lock(&p->lock);
-	while (map_next(&p->loads, &it, &name, &value)) {
-		struct load *l = value;
+	MAP_EACH (entry, &p->loads) {
+		struct load *l = entry.value;
 
 		if (is_complete)
 			l->now = l->listed;
@@ -133,19 +129,16 @@ bool locations_has_mailboxes(const struct locations *p, struct bytes server)
 void locations_store_loads(struct locations *p)
 {
 	struct buffer all = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 
 	if (!p->are_loads_changed)
 		return;
 	p->are_loads_changed = false;
-	while (map_next(&p->loads, &it, &name, &value)) {
-		const struct load *l = value;
+	MAP_EACH (entry, &p->loads) {
+		const struct load *l = entry.value;
 
 		if (l->now.mailboxes == 0)
 			continue;
-		buffer_add_bytes32(&all, name);
+		buffer_add_bytes32(&all, entry.key);
 		buffer_add_u64le(&all, l->now.mailboxes);
 		buffer_add_u64le(&all, l->now.inboxes);
 	}

@@ -50,15 +50,12 @@ static void write_server(struct buffer *to, struct bytes name, const struct know
 void locations_store_servers(struct locations *p)
 {
 	struct buffer all = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 
 	if (!p->are_servers_changed || locations_lacks_servers(p))
 		return;
 	buffer_add_u64le(&all, p->servers.n);
-	while (map_next(&p->servers, &it, &name, &value))
-		write_server(&all, name, value);
+	MAP_EACH (entry, &p->servers)
+		write_server(&all, entry.key, entry.value);
 	kv_put_in_series(p->txn, T_META, SERVERS_KEY, buffer_bytes(&all));
 	buffer_fini(&all);
 }

@@ -567,10 +567,7 @@ static void abandon(struct job *j)
 
 static void *run(void *unused)
 {
-	struct map_iter it = { 0 };
 	struct list jobs, *m;
-	struct bytes key;
-	void *j;
 
 	(void)unused;
 	list_init(&jobs);
@@ -585,8 +582,8 @@ static void *run(void *unused)
 	}
 	while ((m = list_shift(&registry.queue)) != NULL || (m = list_shift(&registry.watchers)) != NULL)
 		abandon(LIST_OBJECT(m, struct job, in_list));
-	while (map_next(&registry.sent, &it, &key, &j))
-		abandon(j);
+	MAP_EACH (entry, &registry.sent)
+		abandon(entry.value);
 	map_fini(&registry.sent);
 	return NULL;
 }

@@ -137,16 +137,13 @@ static void publish_counts(const char *subject)
 static void publish_after_outage(void *unused, struct bytes changed)
 {
 	struct buffer subjects = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes subject;
-	void *p;
 
 	(void)unused;
 	if (changed.n > 0)
 		return;
 	(void)pthread_mutex_lock(&counting.lock);
-	while (map_next(&counting.unpublished, &it, &subject, &p)) {
-		buffer_add(&subjects, subject);
+	MAP_EACH (entry, &counting.unpublished) {
+		buffer_add(&subjects, entry.key);
 		buffer_add_u8(&subjects, '\0');
 	}
 	(void)pthread_mutex_unlock(&counting.lock);

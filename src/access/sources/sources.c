@@ -364,15 +364,12 @@ enum source_result sources_check_password(struct source_asker *asker, struct byt
 void sources_end(struct source_asker *asker)
 {
 	struct source_state *s = asker->state;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
 	if (s == NULL)
 		return;
 	asker->state = NULL;
-	while (map_next(&s->progress, &it, &key, &value)) {
-		struct source_progress *p = value;
+	MAP_EACH (entry, &s->progress) {
+		struct source_progress *p = entry.value;
 
 		source_cache_release(the_source.cache, p->lookup);
 		source_update_release(&p->update);

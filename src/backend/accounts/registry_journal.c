@@ -229,18 +229,14 @@ static void compare_account(struct journal_round *r, struct bytes id)
 /* Keys that do not fit into this round are left for a later one. */
 static void export_lines(struct journal_round *r, struct buffer *text)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
 	if (r->keys.n == 0)
 		r->has_more = registry_export(r->t, BYTES_NONE, buffer_bytes(&journaled.scanned), BYTES_PER_ROUND, text,
 		                              &r->last);
-	while (map_next(&r->keys, &it, &key, &value)) {
+	MAP_EACH (entry, &r->keys) {
 		if (text->n < 8 * BYTES_PER_ROUND)
-			(void)registry_export_record(r->t, key, text);
+			(void)registry_export_record(r->t, entry.key, text);
 		else
-			(void)add_changed_key(key);
+			(void)add_changed_key(entry.key);
 	}
 }
 

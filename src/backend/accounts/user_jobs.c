@@ -28,12 +28,8 @@ bool open_job_waits_for_cyrus(const struct open_job *o)
 
 bool user_jobs_have_closing_move(const struct user_jobs *j)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&j->all, &it, &key, &value)) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (strcmp(o->target, j->server) == 0 && open_job_waits_for(o, j->server) &&
 		    (o->is_closing || o->is_moved))
@@ -45,15 +41,12 @@ bool user_jobs_have_closing_move(const struct user_jobs *j)
 bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 {
 	struct open_job *move = map_get(&j->all, bytes_of(id));
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
 	if (move == NULL ||
 	    !catch_up_may_move(j->backend->catch_up, bytes_of(move->from), catch_up_cursor(j->backend->catch_up)))
 		return false;
-	while (map_next(&j->all, &it, &key, &value)) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (o->kind != USER_JOB_MOVE &&
 		    (open_job_waits_for(o, move->source) || open_job_waits_for(o, move->target)))
@@ -65,12 +58,8 @@ bool user_jobs_begin_freeze(struct user_jobs *j, const char *id)
 
 bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&j->all, &it, &key, &value)) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (o->kind != USER_JOB_MOVE && (names_is_in_tree(mailbox, bytes_of(o->from)) ||
 		                                 (o->to[0] != '\0' && names_is_in_tree(mailbox, bytes_of(o->to)))))
@@ -82,12 +71,8 @@ bool user_jobs_is_changing(const struct user_jobs *j, struct bytes mailbox)
 /* TARGET NULL: to any server. */
 static bool has_move(const struct user_jobs *j, struct bytes root, const char *target)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&j->all, &it, &key, &value)) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (o->kind == USER_JOB_MOVE && bytes_equal_str(root, o->from) &&
 		    (target == NULL || strcmp(o->target, target) == 0))
@@ -113,11 +98,8 @@ struct bytes open_job_marker(const struct open_job *o)
 
 bool user_jobs_has_commit(const struct user_jobs *j, struct bytes job)
 {
-	struct bytes key;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&j->all, &it, &key, &value);) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (o->is_moved && bytes_equal(open_job_marker(o), job))
 			return true;
@@ -127,11 +109,8 @@ bool user_jobs_has_commit(const struct user_jobs *j, struct bytes job)
 
 const char *user_jobs_uncommitted_arrival(const struct user_jobs *j, struct bytes root)
 {
-	struct bytes key;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&j->all, &it, &key, &value);) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (!o->is_moved && strcmp(o->target, j->server) == 0 && bytes_equal_str(root, o->from))
 			return o->id;
@@ -141,11 +120,8 @@ const char *user_jobs_uncommitted_arrival(const struct user_jobs *j, struct byte
 
 bool user_jobs_expect_names(const struct user_jobs *j)
 {
-	struct bytes key;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&j->all, &it, &key, &value);) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (o->is_moved && !o->is_tried && strcmp(o->target, j->server) == 0 &&
 		    open_job_waits_for(o, j->server))
@@ -163,13 +139,9 @@ bool user_jobs_have_unread_news(const struct user_jobs *j)
 
 static struct open_job *job_of_change(const struct user_jobs *j, uint64_t number)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&j->all, &it, &key, &value)) {
-		if (((struct open_job *)value)->change == number)
-			return value;
+	MAP_EACH (entry, &j->all) {
+		if (((struct open_job *)entry.value)->change == number)
+			return entry.value;
 	}
 	return NULL;
 }
@@ -177,12 +149,9 @@ static struct open_job *job_of_change(const struct user_jobs *j, uint64_t number
 bool user_jobs_next_change(const struct user_jobs *j, uint64_t number, struct arena *a, struct change *change_r)
 {
 	const struct open_job *first = NULL;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
-	while (map_next(&j->all, &it, &key, &value)) {
-		const struct open_job *o = value;
+	MAP_EACH (entry, &j->all) {
+		const struct open_job *o = entry.value;
 
 		if (o->kind != USER_JOB_MOVE && o->change > number && open_job_waits_for(o, j->server) &&
 		    (first == NULL || o->change < first->change))

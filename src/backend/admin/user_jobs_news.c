@@ -93,13 +93,9 @@ static void take_news(struct user_jobs *j, struct open_job *news)
 
 static void end_round(struct user_jobs *j)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&j->all, &it, &key, &value)) {
-		if (((struct open_job *)value)->round != j->round)
-			drop_job(j, ((struct open_job *)value)->id);
+	MAP_EACH (entry, &j->all) {
+		if (((struct open_job *)entry.value)->round != j->round)
+			drop_job(j, ((struct open_job *)entry.value)->id);
 	}
 	j->round++;
 	j->are_known = true;

@@ -193,16 +193,12 @@ static void swept(void *arg)
 
 static void sweep_if_due(struct user_jobs *j, uint64_t tenure)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
 	/* A change may show that what has arrived is complete. */
 	if (!j->wants_sweep || j->is_sweeping || !backend_may_serve(j->backend) ||
 	    !catch_up_is_idle(j->backend->catch_up))
 		return;
-	while (map_next(&j->all, &it, &key, &value)) {
-		if (((struct open_job *)value)->is_running)
+	MAP_EACH (entry, &j->all) {
+		if (((struct open_job *)entry.value)->is_running)
 			return;
 	}
 	j->wants_sweep = false;

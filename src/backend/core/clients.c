@@ -43,17 +43,14 @@ struct notice_message {
 static void notice_here(void *arg)
 {
 	struct notice_message *m = arg;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *client;
 
 	if (m->why == NOTICE_STOPPING) {
 		recent_stop(m->shard);
 		m->shard->is_ending = true;
 	}
 	/* A shutdown notice closes a connection; the client leaves only when on_closed comes from the loop. */
-	while (map_next(&m->shard->clients, &it, &key, &client)) {
-		struct client *c = client;
+	MAP_EACH (entry, &m->shard->clients) {
+		struct client *c = entry.value;
 
 		c->class->notice(c, m->why);
 	}
@@ -79,14 +76,11 @@ struct end_message {
 static void end_clients_here(void *arg)
 {
 	struct end_message *m = arg;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *client;
 	const bool ends_acting = m->why == NOTICE_USER &&
 	                         login_rights_are_revocable(backend_of(m->shard)->cfg, bytes_of(m->user));
 
-	while (map_next(&m->shard->clients, &it, &key, &client)) {
-		struct client *c = client;
+	MAP_EACH (entry, &m->shard->clients) {
+		struct client *c = entry.value;
 		const char *authcid = !ends_acting || c->class->authcid == NULL ? NULL : c->class->authcid(c);
 		const char *user = c->class->user == NULL ? NULL : c->class->user(c);
 		mailbox_id_t selected = c->watcher.key;

@@ -100,16 +100,13 @@ bool server_addresses_is_known(struct server_addresses *a, const char *server)
 
 const char *const *server_addresses_list(struct server_addresses *a, struct arena *arena)
 {
-	struct map_iter it = { 0 };
 	const char **servers;
-	struct bytes key;
 	size_t count = 0;
-	void *value;
 
 	(void)pthread_mutex_lock(&a->lock);
 	servers = arena_array(arena, a->masters.n + 1, sizeof(*servers));
-	while (map_next(&a->masters, &it, &key, &value))
-		servers[count++] = arena_str(arena, key);
+	MAP_EACH (entry, &a->masters)
+		servers[count++] = arena_str(arena, entry.key);
 	(void)pthread_mutex_unlock(&a->lock);
 	servers[count] = NULL;
 	return servers;

@@ -64,13 +64,10 @@ static void encode_frozen(const struct leaving *l, struct buffer *to)
 /* A tree that has left is also recorded as frozen, in case the directory loses the commit. Under the lock. */
 static void encode_record(const struct move_record *r, struct buffer *to)
 {
-	struct bytes key;
-	void *value;
-
 	buffer_add_str(to, RECORD_HEAD);
 	buffer_add_u64le(to, r->epoch);
-	for (struct map_iter it = { 0 }; map_next(&r->backend->move_source->all, &it, &key, &value);) {
-		const struct leaving *l = value;
+	MAP_EACH (entry, &r->backend->move_source->all) {
+		const struct leaving *l = entry.value;
 
 		if (l->departure.state != DEPARTURE_COPYING)
 			encode_frozen(l, to);

@@ -324,13 +324,11 @@ static bool overlaps_tree(struct bytes root, struct bytes name)
 static bool step_each(struct move_source *m, leaving_filter_fn *matches, struct bytes name,
                       struct departure_event event)
 {
-	struct bytes key;
-	void *value;
 	bool has_any;
 
 	(void)pthread_mutex_lock(&m->lock);
-	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
-		struct leaving *l = value;
+	MAP_EACH (entry, &m->all) {
+		struct leaving *l = entry.value;
 
 		if (matches == NULL || matches(bytes_of(l->root), name))
 			(void)leaving_step(l, event);
@@ -417,12 +415,10 @@ bool move_source_tick(struct move_source *m)
 bool move_source_check_name(struct move_source *m, struct bytes name)
 {
 	bool is_elsewhere = false;
-	struct bytes key;
-	void *value;
 
 	(void)pthread_mutex_lock(&m->lock);
-	for (struct map_iter it = { 0 }; map_next(&m->all, &it, &key, &value);) {
-		struct leaving *l = value;
+	MAP_EACH (entry, &m->all) {
+		struct leaving *l = entry.value;
 
 		if (!names_is_in_tree(name, bytes_of(l->root)))
 			continue;

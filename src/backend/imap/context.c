@@ -348,15 +348,12 @@ static bool look_again(struct context *x, struct session *s, struct store_view *
 static bool look_at_changed(struct context *x, struct session *s, struct store_view *v, const struct mailbox *m,
                             uint64_t until_ns)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
 	uint64_t uid = matcher_suspended_uid(x->matcher);
-	void *value;
 
 	if (map_get_u64(&x->undecided, uid) != NULL && !look_again(x, s, v, m, (uint32_t)uid, until_ns))
 		return false;
-	while (map_next(&x->undecided, &it, &key, &value)) {
-		memcpy(&uid, key.p, sizeof(uid));
+	MAP_EACH (entry, &x->undecided) {
+		memcpy(&uid, entry.key.p, sizeof(uid));
 		if (!look_again(x, s, v, m, (uint32_t)uid, until_ns))
 			return false;
 	}

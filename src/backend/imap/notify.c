@@ -139,12 +139,8 @@ static void look_at(struct notify *n, struct store_view *v, const struct mailbox
 
 void notify_reconsider(struct notify *n, struct store_view *v)
 {
-	struct map_iter at = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&n->mailboxes, &at, &key, &value)) {
-		struct notify_mailbox *b = value;
+	MAP_EACH (entry, &n->mailboxes) {
+		struct notify_mailbox *b = entry.value;
 		unsigned wanted = notify_events_of(n, bytes_of(b->name));
 		struct mailbox m;
 
@@ -283,15 +279,12 @@ void notify_collect(struct notify *n, struct store_view *v)
 void notify_silence(struct notify *n)
 {
 	struct shard *shard = n->session->client.shard;
-	struct map_iter at = { 0 };
-	struct bytes key;
-	void *b;
 
 	watcher_set(shard, &n->list_watcher, 0);
 	watcher_set(shard, &n->subscription_watcher, 0);
 	watcher_set(shard, &n->server_watcher, 0);
-	while (map_next(&n->mailboxes, &at, &key, &b))
-		notify_drop_box(b);
+	MAP_EACH (entry, &n->mailboxes)
+		notify_drop_box(entry.value);
 	map_fini(&n->mailboxes);
 	map_fini(&n->subscribed);
 	notify_entries_fini(&n->server_entries);
@@ -371,9 +364,6 @@ static bool begin(struct notify *n, struct command *cmd)
 struct notify *notify_new(struct session *s, struct command *cmd)
 {
 	struct notify *n = must_calloc(1, sizeof(*n));
-	struct map_iter at = { 0 };
-	struct bytes key;
-	void *b;
 	struct fault why;
 
 	n->session = s;
@@ -388,8 +378,8 @@ struct notify *notify_new(struct session *s, struct command *cmd)
 		return NULL;
 	}
 	n->first = must_realloc(NULL, n->mailboxes.n + 1, sizeof(struct notify_mailbox *));
-	while (map_next(&n->mailboxes, &at, &key, &b))
-		n->first[n->first_count++] = b;
+	MAP_EACH (entry, &n->mailboxes)
+		n->first[n->first_count++] = entry.value;
 	return n;
 }
 

@@ -47,16 +47,13 @@ struct salvage_forwards *salvage_forwards_new(struct backend *b)
 void salvage_forwards_free(struct salvage_forwards **fp)
 {
 	struct salvage_forwards *f = *fp;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
 	if (f == NULL)
 		return;
 	*fp = NULL;
-	while (map_next(&f->all, &it, &key, &value)) {
-		arena_fini(&((struct forward *)value)->arena);
-		free(value);
+	MAP_EACH (entry, &f->all) {
+		arena_fini(&((struct forward *)entry.value)->arena);
+		free(entry.value);
 	}
 	map_fini(&f->all);
 	(void)pthread_mutex_destroy(&f->lock);

@@ -424,14 +424,12 @@ void job_backlog_add(struct job_backlog *sum, uint64_t jobs, int64_t oldest)
 struct job_backlog job_queue_backlog(struct job_queue *q)
 {
 	struct job_backlog sum = { 0 };
-	struct bytes key;
-	void *source;
 
 	if (!backend_may_serve(q->backend))
 		return sum;
 	(void)pthread_mutex_lock(&q->lock);
-	for (struct map_iter it = { 0 }; map_next(&q->lanes[LANE_COUNT].sources, &it, &key, &source);) {
-		const struct job_source *s = source;
+	MAP_EACH (entry, &q->lanes[LANE_COUNT].sources) {
+		const struct job_source *s = entry.value;
 
 		job_backlog_add(&sum, s->backlog.jobs, s->backlog.oldest);
 	}

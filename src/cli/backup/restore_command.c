@@ -89,11 +89,7 @@ struct restore_session *restore_session(struct restoring *r, struct bytes user, 
 
 void restore_sessions_end(struct restoring *r)
 {
-	struct map_iter it = { 0 };
-	struct bytes user;
-	void *value;
-
-	while (map_next(&r->sessions, &it, &user, &value))
-		imap_client_free(&((struct restore_session *)value)->client);
+	MAP_EACH (entry, &r->sessions)
+		imap_client_free(&((struct restore_session *)entry.value)->client);
 	map_fini(&r->sessions);
 }

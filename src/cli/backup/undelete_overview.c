@@ -271,12 +271,10 @@ static void print_deleted_users(const struct overview_request *r, const struct m
 	const struct names names = names_of(r->config, BYTES_NONE, true);
 	struct deleted_user *users = arena_array(a, by_inbox->n + 1, sizeof(*users));
 	struct buffer name = { 0 };
-	struct bytes inbox;
 	size_t count = 0;
-	void *value;
 
-	for (struct map_iter it = { 0 }; map_next(by_inbox, &it, &inbox, &value);)
-		users[count++] = *(struct deleted_user *)value;
+	MAP_EACH (entry, by_inbox)
+		users[count++] = *(struct deleted_user *)entry.value;
 	qsort(users, count, sizeof(*users), compare_newest_user_first);
 	printer_list(r->out, "users", columns);
 	for (const struct deleted_user *u = users; u < users + count && u->time >= r->since; u++) {

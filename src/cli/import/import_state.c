@@ -124,15 +124,12 @@ static bool read_state_table(struct import_user *u, const char *path, struct map
 static bool write_state_table(struct import_user *u, const char *path, const struct map *table)
 {
 	struct buffer content = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 	bool ok;
 
 	buffer_add_str(&content, STATE_MAGIC);
-	while (map_next(table, &it, &key, &value)) {
-		buffer_add_bytes32(&content, key);
-		buffer_add_bytes32(&content, bytes_of(value));
+	MAP_EACH (entry, table) {
+		buffer_add_bytes32(&content, entry.key);
+		buffer_add_bytes32(&content, bytes_of(entry.value));
 	}
 	ok = file_replace(path, buffer_bytes(&content), 0600, &u->why);
 	buffer_fini(&content);
@@ -283,17 +280,14 @@ bool import_ledger_load(struct import_pass *p)
 bool import_ledger_save(struct import_pass *p)
 {
 	struct buffer content = { 0 };
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *m;
 	bool ok;
 
 	buffer_add_str(&content, STATE_MAGIC);
 	buffer_add_u32le(&content, p->source.validity);
 	buffer_add_u32le(&content, p->target.validity != 0 ? p->target.validity : p->old_target_validity);
 	buffer_add_u64le(&content, p->old_modseq);
-	while (map_next(&p->messages, &it, &key, &m))
-		write_ledger_row(&content, m);
+	MAP_EACH (entry, &p->messages)
+		write_ledger_row(&content, entry.value);
 	ok = file_replace(p->ledger, buffer_bytes(&content), 0600, &p->user->why);
 	buffer_fini(&content);
 	return ok;

@@ -240,14 +240,11 @@ static bool retry_selection(const struct queue_selection *s, struct fault *why)
 
 static bool send_selected_ids(const struct queue_selection *s, int fd)
 {
-	struct map_iter it = { 0 };
 	struct buffer lines = { 0 };
-	struct bytes id;
-	void *unused;
 	bool ok;
 
-	while (map_next(&s->matched, &it, &id, &unused))
-		buffer_addf(&lines, "%.*s\n", BYTES_FMT(id));
+	MAP_EACH (entry, &s->matched)
+		buffer_addf(&lines, "%.*s\n", BYTES_FMT(entry.key));
 	ok = queue_write(fd, buffer_bytes(&lines));
 	buffer_fini(&lines);
 	return ok;

@@ -175,14 +175,11 @@ static void compare_one(void *arg, struct bytes name, struct bytes partition, st
 
 static size_t print_left(struct printer *out, struct map *records)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
 	size_t n = 0;
 
-	while (map_next(records, &it, &name, &value)) {
-		differences_add(out, name, "here nothing; in the directory %s", (char *)value);
-		free(value);
+	MAP_EACH (entry, records) {
+		differences_add(out, entry.key, "here nothing; in the directory %s", (char *)entry.value);
+		free(entry.value);
 		n++;
 	}
 	return n;

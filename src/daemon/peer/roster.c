@@ -106,13 +106,11 @@ static void free_daemon(struct roster_daemon *d)
 void roster_free(struct roster **rp)
 {
 	struct roster *r = *rp;
-	struct bytes key;
-	void *value;
 
-	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);)
-		free_daemon(value);
-	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
-		struct roster_term *t = value;
+	MAP_EACH (entry, &r->daemons)
+		free_daemon(entry.value);
+	MAP_EACH (entry, &r->terms) {
+		struct roster_term *t = entry.value;
 
 		buffer_fini(&t->master);
 		buffer_fini(&t->in_sync);
@@ -136,20 +134,17 @@ static bool lock_roster(struct roster *r)
 
 void roster_connected(struct roster *r, struct bytes mupdate_server)
 {
-	struct bytes key;
-	void *value;
-
 	if (!lock_roster(r))
 		return;
-	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
-		struct roster_daemon *d = value;
+	MAP_EACH (entry, &r->daemons) {
+		struct roster_daemon *d = entry.value;
 
 		d->is_named = d == r->directory;
 		d->was_up = d->is_up && !d->is_self;
 		set_presence(d, d->is_named || d->is_self);
 	}
-	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);)
-		((struct roster_term *)value)->is_named = false;
+	MAP_EACH (entry, &r->terms)
+		((struct roster_term *)entry.value)->is_named = false;
 	replace_text(&r->mupdate_server, mupdate_server);
 	buffer_clear(&r->directory->at);
 	buffer_clear(&r->awaited);
@@ -382,23 +377,20 @@ static void term_json(struct bytes server, const struct roster_term *t, struct b
 
 void roster_json(struct roster *r, struct buffer *to)
 {
-	struct bytes key;
-	void *value;
-
 	(void)pthread_mutex_lock(&r->lock);
 	buffer_add_str(to, "{\"daemons\":[");
-	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
-		const struct roster_daemon *d = value;
+	MAP_EACH (entry, &r->daemons) {
+		const struct roster_daemon *d = entry.value;
 
 		if (d->is_self || is_kept(r, d->is_named))
 			daemon_json(r, d, to);
 	}
 	buffer_add_str(to, "],\"servers\":[");
-	for (struct map_iter it = { 0 }; map_next(&r->terms, &it, &key, &value);) {
-		const struct roster_term *t = value;
+	MAP_EACH (entry, &r->terms) {
+		const struct roster_term *t = entry.value;
 
 		if (is_kept(r, t->is_named))
-			term_json(key, t, to);
+			term_json(entry.key, t, to);
 	}
 	buffer_add_u8(to, ']');
 	json_key_string(to, "mupdate_server", buffer_bytes(&r->mupdate_server));
@@ -420,19 +412,16 @@ bool roster_is_joining(struct roster *r)
 
 void roster_lost_json(struct roster *r, struct buffer *to)
 {
-	struct bytes key;
-	void *value;
-
 	json_key(to, "lost_s");
 	buffer_add_u8(to, '{');
 	(void)pthread_mutex_lock(&r->lock);
-	for (struct map_iter it = { 0 }; map_next(&r->daemons, &it, &key, &value);) {
-		const struct roster_daemon *d = value;
+	MAP_EACH (entry, &r->daemons) {
+		const struct roster_daemon *d = entry.value;
 
 		if (d->is_up || d->is_self || is_cyrus_member(d))
 			continue;
 		json_sep(to);
-		json_add_text(to, key);
+		json_add_text(to, entry.key);
 		buffer_add_u8(to, ':');
 		buffer_add_u64(to, (clock_mono_ms() - d->lost_ms) / 1000);
 	}

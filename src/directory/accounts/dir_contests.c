@@ -49,10 +49,7 @@ bool contests_await_home(struct dir_accounts *a, struct bytes user, struct bytes
 
 void contests_fini(struct dir_accounts *a)
 {
-	struct bytes user;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&a->contests, &it, &user, &value);)
-		free_contest(value);
+	MAP_EACH (entry, &a->contests)
+		free_contest(entry.value);
 	map_fini(&a->contests);
 }

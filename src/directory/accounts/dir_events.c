@@ -247,16 +247,14 @@ static void round_written(void *arg, const struct fault *why)
 static struct event_round *collect_findings(struct dir_accounts *a)
 {
 	struct event_round *r = must_calloc(1, sizeof(*r));
-	struct bytes name;
-	void *server;
 
 	r->accounts = a;
 	r->t = registry_read();
 	r->now_us = (uint64_t)clock_wall_us();
 	examine_start(r);
 	node_table_each(&a->dir->nodes, examine_connection, r);
-	for (struct map_iter it = { 0 }; map_next(&a->dir->nodes.servers, &it, &name, &server);)
-		examine_server(r, server);
+	MAP_EACH (entry, &a->dir->nodes.servers)
+		examine_server(r, entry.value);
 	if (r->count > 0)
 		registry_list_raw(r->t, HISTORY_RECORDS, BYTES_LIT("frontend/"), BYTES_NONE, find_obsolete_frontend, r);
 	registry_end(&r->t);

@@ -168,12 +168,9 @@ bool scan_has_work(const struct dir_accounts *a)
 
 static void check_deferred(struct dir_accounts *a)
 {
-	struct bytes user;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&a->scan.deferred, &it, &user, &value);) {
-		if (((uintptr_t)value & a->scan.reported) != 0)
-			inboxes_check(a, user, 0);
+	MAP_EACH (entry, &a->scan.deferred) {
+		if (((uintptr_t)entry.value & a->scan.reported) != 0)
+			inboxes_check(a, entry.key, 0);
 	}
 	a->scan.reported = 0;
 }

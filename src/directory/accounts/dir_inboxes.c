@@ -144,12 +144,9 @@ void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to
 
 static void expire_expectations(struct dir_accounts *a)
 {
-	struct bytes from;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&a->expected, &it, &from, &value);) {
-		if (((const struct expectation *)value)->until_ms <= loop_now_ms(a->dir->loop))
-			drop_expectation(a, from);
+	MAP_EACH (entry, &a->expected) {
+		if (((const struct expectation *)entry.value)->until_ms <= loop_now_ms(a->dir->loop))
+			drop_expectation(a, entry.key);
 		else
 			accounts_wake(a, ACCOUNTS_RETRY_MS);
 	}
@@ -158,11 +155,8 @@ static void expire_expectations(struct dir_accounts *a)
 /* Whether an existing account is about to get INBOX by a rename. */
 static bool is_expected(const struct dir_accounts *a, struct bytes inbox)
 {
-	struct bytes from;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&a->expected, &it, &from, &value);) {
-		if (bytes_equal_str(inbox, ((const struct expectation *)value)->to))
+	MAP_EACH (entry, &a->expected) {
+		if (bytes_equal_str(inbox, ((const struct expectation *)entry.value)->to))
 			return true;
 	}
 	return false;
@@ -445,14 +439,11 @@ void inboxes_work(struct dir_accounts *a)
 
 void inboxes_fini(struct dir_accounts *a)
 {
-	struct bytes key;
-	void *value;
-
-	for (struct map_iter it = { 0 }; map_next(&a->checks, &it, &key, &value);)
-		free_check(value);
-	for (struct map_iter it = { 0 }; map_next(&a->expected, &it, &key, &value);) {
-		free(((struct expectation *)value)->to);
-		free(value);
+	MAP_EACH (entry, &a->checks)
+		free_check(entry.value);
+	MAP_EACH (entry, &a->expected) {
+		free(((struct expectation *)entry.value)->to);
+		free(entry.value);
 	}
 	map_fini(&a->checks);
 	map_fini(&a->expected);

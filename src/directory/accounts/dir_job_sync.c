@@ -348,13 +348,11 @@ bool jobs_sync(struct dir_accounts *a, bool is_urgent)
 {
 	struct registry_txn *t = registry_read();
 	bool is_synced = true;
-	struct bytes key;
-	void *value;
 
-	for (struct map_iter it = { 0 }; map_next(&a->dir->jobs.open, &it, &key, &value);)
-		is_synced = sync_open_job(a, t, &((const struct open_job *)value)->job) && is_synced;
-	for (struct map_iter it = { 0 }; map_next(&a->jobs, &it, &key, &value);)
-		is_synced = sync_tracked_job(a, t, key, value, is_urgent) && is_synced;
+	MAP_EACH (entry, &a->dir->jobs.open)
+		is_synced = sync_open_job(a, t, &((const struct open_job *)entry.value)->job) && is_synced;
+	MAP_EACH (entry, &a->jobs)
+		is_synced = sync_tracked_job(a, t, entry.key, entry.value, is_urgent) && is_synced;
 	registry_end(&t);
 	return is_synced;
 }

@@ -108,28 +108,25 @@ static void survey_server(struct survey *v, struct server *server)
 
 static void survey_begin(struct directory *d, struct survey *v)
 {
-	struct bytes name;
-	void *value;
-
 	*v = (struct survey){ .dir = d, .t = registry_read() };
-	for (struct map_iter it = { 0 }; map_next(&d->nodes.fronts, &it, &name, &value);)
-		survey_daemon(v, "", name, value);
-	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &value);) {
-		struct server *server = value;
+	MAP_EACH (entry, &d->nodes.fronts)
+		survey_daemon(v, "", entry.key, entry.value);
+	MAP_EACH (entry, &d->nodes.servers) {
+		struct server *server = entry.value;
 
 		if (!server->is_foreign && dir_is_configured(d, server->name))
 			survey_server(v, server);
 	}
 	/* A directory that was lost knows nothing about the members of these. Their journals may have the site, which
 	 * their masters offer before they report. */
-	for (struct map_iter it = { 0 }; map_next(&d->nodes.servers, &it, &name, &value);) {
-		const struct server *server = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *server = entry.value;
 		const bool may_have_site = v->has_history || !v->has_members ||
 		                           (server->epoch == 0 && config_switch(d->config, "new_servers_wait"));
 
 		if (may_have_site && !server->is_foreign && dir_is_awaited(d, server) &&
 		    (server->is_awaited || (server->epoch == 0 && list_is_empty(&server->members))))
-			add_name(&v->awaited, name);
+			add_name(&v->awaited, entry.key);
 	}
 }
 

@@ -94,13 +94,9 @@ struct attempt {
 
 static void forget_found(struct attempt *a)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&a->found, &it, &key, &value)) {
-		buffer_fini(value);
-		free(value);
+	MAP_EACH (entry, &a->found) {
+		buffer_fini(entry.value);
+		free(entry.value);
 	}
 	map_fini(&a->found);
 }

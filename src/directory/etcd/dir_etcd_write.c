@@ -73,15 +73,12 @@ static void free_recent(struct recent *r)
 void dir_etcd_forget(struct dir_etcd *e, bool all)
 {
 	int64_t copied = atomic_load(&e->copied);
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
 
-	while (map_next(&e->recent, &it, &key, &value)) {
-		struct recent *r = value;
+	MAP_EACH (entry, &e->recent) {
+		struct recent *r = entry.value;
 
 		if (all || r->revision <= copied) {
-			(void)map_take(&e->recent, key);
+			(void)map_take(&e->recent, entry.key);
 			free_recent(r);
 		}
 	}

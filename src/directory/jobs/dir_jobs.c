@@ -64,12 +64,8 @@ bool dir_jobs_load(struct directory *d, struct fault *why)
 
 void dir_jobs_fini(struct directory *d)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->jobs.open, &it, &key, &value))
-		free_job(value);
+	MAP_EACH (entry, &d->jobs.open)
+		free_job(entry.value);
 	map_fini(&d->jobs.open);
 	buffer_fini(&d->jobs.done);
 }
@@ -125,19 +121,15 @@ static bool takes_part(const struct directory *d, const struct server *s)
  * without mailboxes. */
 static const char *participants(struct directory *d, bool has_mailboxes, struct buffer *to)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&d->nodes.servers, &it, &name, &value)) {
-		const struct server *s = value;
+	MAP_EACH (entry, &d->nodes.servers) {
+		const struct server *s = entry.value;
 
 		if (!takes_part(d, s) || (s->is_foreign && !has_mailboxes))
 			continue;
 		if (s->is_foreign || dir_server_is_old(s, DIR_LEVEL_JOBS))
 			return s->name;
 		buffer_add_str(to, to->n > 0 ? " " : "");
-		buffer_add(to, name);
+		buffer_add(to, entry.key);
 	}
 	return NULL;
 }
@@ -339,12 +331,8 @@ void dir_job_done(struct dir_session *s, const struct mupdate_line *line)
 
 void dir_jobs_give_up(struct directory *d, const char *server)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->jobs.open, &it, &key, &value)) {
-		const struct job *job = &((struct open_job *)value)->job;
+	MAP_EACH (entry, &d->jobs.open) {
+		const struct job *job = &((struct open_job *)entry.value)->job;
 		struct dir_change *c;
 
 		if (!bytes_has_word(job->missing, bytes_of(server)))
@@ -397,13 +385,9 @@ static void write_job(struct directory *d, struct buffer *to, const struct job *
 
 static void write_some(struct directory *d, struct buffer *to, bool are_moves)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->jobs.open, &it, &key, &value)) {
-		if (job_is_move(&((struct open_job *)value)->job) == are_moves)
-			write_job(d, to, &((struct open_job *)value)->job);
+	MAP_EACH (entry, &d->jobs.open) {
+		if (job_is_move(&((struct open_job *)entry.value)->job) == are_moves)
+			write_job(d, to, &((struct open_job *)entry.value)->job);
 	}
 }
 

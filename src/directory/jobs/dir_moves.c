@@ -36,12 +36,8 @@ const struct open_job *dir_move_open(struct directory *d, struct bytes from)
 
 bool dir_move_has(struct directory *d, struct bytes name)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->jobs.open, &it, &key, &value)) {
-		const struct job *job = &((const struct open_job *)value)->job;
+	MAP_EACH (entry, &d->jobs.open) {
+		const struct job *job = &((const struct open_job *)entry.value)->job;
 
 		if (job->move.is_moved && job_concerns(job, name))
 			return true;
@@ -428,12 +424,8 @@ void dir_move_row_noted(struct directory *d, const struct dir_change *c)
 
 void dir_moves_resume(struct directory *d)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->jobs.open, &it, &key, &value))
-		(void)dir_move_follow(d, &((const struct open_job *)value)->job);
+	MAP_EACH (entry, &d->jobs.open)
+		(void)dir_move_follow(d, &((const struct open_job *)entry.value)->job);
 }
 
 /* ---- telling ---- */

@@ -59,12 +59,8 @@ const char *dir_move_prepare_foreign(struct dir_session *s, struct job *job, con
 
 void dir_moves_target_lists(struct directory *d, struct bytes server)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->jobs.open, &it, &key, &value)) {
-		const struct job *job = &((const struct open_job *)value)->job;
+	MAP_EACH (entry, &d->jobs.open) {
+		const struct job *job = &((const struct open_job *)entry.value)->job;
 		struct dir_change *c;
 
 		if (!job_is_foreign(job) || job->move.is_moved || !location_same_server(job->move.target, server))

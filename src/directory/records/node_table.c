@@ -44,16 +44,11 @@ static void server_free(struct server *s)
 
 void node_table_fini(struct node_table *table)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&table->servers, &it, &key, &value))
-		server_free(value);
+	MAP_EACH (entry, &table->servers)
+		server_free(entry.value);
 	map_fini(&table->servers);
-	it = (struct map_iter){ 0 };
-	while (map_next(&table->fronts, &it, &key, &value))
-		front_free(value);
+	MAP_EACH (entry, &table->fronts)
+		front_free(entry.value);
 	map_fini(&table->fronts);
 }
 
@@ -125,15 +120,11 @@ void node_table_remove_front(struct node_table *table, struct bytes name)
 
 static bool forget_front(struct node_table *table)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&table->fronts, &it, &key, &value)) {
-		struct node *f = value;
+	MAP_EACH (entry, &table->fronts) {
+		struct node *f = entry.value;
 
 		if (f->session == 0) {
-			node_table_remove_front(table, key);
+			node_table_remove_front(table, entry.key);
 			return true;
 		}
 	}
@@ -157,17 +148,12 @@ struct node *node_table_front(struct node_table *table, struct bytes name, bool 
 
 void node_table_each(const struct node_table *table, node_table_fn *fn, void *arg)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&table->servers, &it, &key, &value)) {
-		LIST_EACH(at, &((struct server *)value)->members)
+	MAP_EACH (entry, &table->servers) {
+		LIST_EACH(at, &((struct server *)entry.value)->members)
 		fn(arg, &LIST_OBJECT(at, struct member, in_server)->node);
 	}
-	it = (struct map_iter){ 0 };
-	while (map_next(&table->fronts, &it, &key, &value))
-		fn(arg, value);
+	MAP_EACH (entry, &table->fronts)
+		fn(arg, entry.value);
 }
 
 struct term server_term(const struct server *s)
@@ -284,12 +270,8 @@ void node_table_write_node(struct buffer *to, const struct node *n, unsigned lev
 
 void node_table_write_all(struct buffer *to, const struct node_table *table, unsigned level)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&table->servers, &it, &key, &value)) {
-		struct server *s = value;
+	MAP_EACH (entry, &table->servers) {
+		struct server *s = entry.value;
 
 		/* Members first: whoever hears of a master knows its addresses already. */
 		LIST_EACH(at, &s->members)
@@ -303,7 +285,6 @@ void node_table_write_all(struct buffer *to, const struct node_table *table, uns
 		if (server_is_known(s))
 			node_table_write_server(to, s);
 	}
-	it = (struct map_iter){ 0 };
-	while (map_next(&table->fronts, &it, &key, &value))
-		node_table_write_node(to, value, level);
+	MAP_EACH (entry, &table->fronts)
+		node_table_write_node(to, entry.value, level);
 }

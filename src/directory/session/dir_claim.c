@@ -51,12 +51,8 @@ static bool ask_owner(struct dir_session *s, const struct mupdate_line *line, co
 bool dir_claim_addresses(struct dir_session *s, const struct mupdate_line *line, const struct node_line *claim,
                          const struct member *m)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&s->dir->nodes.servers, &it, &key, &value)) {
-		const struct server *other = value;
+	MAP_EACH (entry, &s->dir->nodes.servers) {
+		const struct server *other = entry.value;
 
 		LIST_EACH(at, &other->members)
 		{

@@ -172,12 +172,8 @@ static bool submit_record(struct dir_session *s, const struct mupdate_line *line
 /* Those of the last release join without options. */
 static bool has_old_frontend(const struct directory *d)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&d->nodes.fronts, &it, &name, &value)) {
-		const struct node *n = value;
+	MAP_EACH (entry, &d->nodes.fronts) {
+		const struct node *n = entry.value;
 
 		if (n->session != 0 && (n->options == NULL || n->options[0] == '\0'))
 			return true;

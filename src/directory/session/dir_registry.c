@@ -192,12 +192,8 @@ void dir_registry_get(struct dir_session *s, const struct mupdate_line *line)
 
 static bool has_released_daemon(void)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&server.dir->sessions, &it, &key, &value)) {
-		const struct dir_session *s = value;
+	MAP_EACH (entry, &server.dir->sessions) {
+		const struct dir_session *s = entry.value;
 
 		if ((s->has_joined || s->front != NULL) && !s->follows_registry)
 			return true;

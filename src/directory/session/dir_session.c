@@ -479,12 +479,8 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 
 void dir_sessions_end(struct directory *d, const char *text)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&d->sessions, &it, &key, &value))
-		end_with(value, text);
+	MAP_EACH (entry, &d->sessions)
+		end_with(entry.value, text);
 }
 
 static const struct conn_events events = {

@@ -56,32 +56,23 @@ void moving_trees_begin_list(struct moving_trees *t)
 
 void moving_trees_all_told(struct moving_trees *t)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(&t->all, &it, &name, &value)) {
-		const struct moving_tree *tree = value;
+	MAP_EACH (entry, &t->all) {
+		const struct moving_tree *tree = entry.value;
 
 		if (tree->round != t->round && !tree->is_over)
-			end(t, name);
+			end(t, entry.key);
 	}
-	it = (struct map_iter){ 0 };
-	while (map_next(&t->copied, &it, &name, &value)) {
-		if (value != (void *)(uintptr_t)(t->round + 1))
-			(void)map_take(&t->copied, name);
+	MAP_EACH (entry, &t->copied) {
+		if (entry.value != (void *)(uintptr_t)(t->round + 1))
+			(void)map_take(&t->copied, entry.key);
 	}
 	t->round++;
 }
 
 static bool has_root_of(const struct map *trees, struct bytes name)
 {
-	struct map_iter it = { 0 };
-	struct bytes root;
-	void *value;
-
-	while (map_next(trees, &it, &root, &value)) {
-		if (names_is_in_tree(name, root))
+	MAP_EACH (entry, trees) {
+		if (names_is_in_tree(name, entry.key))
 			return true;
 	}
 	return false;
@@ -95,13 +86,10 @@ bool moving_trees_have(const struct moving_trees *t, struct bytes name)
 /* Until a move between partitions is over, a name may be that of the old copy. */
 bool moving_trees_withhold(const struct moving_trees *t, struct bytes name)
 {
-	struct bytes root;
-	void *value;
+	MAP_EACH (entry, &t->all) {
+		const struct moving_tree *tree = entry.value;
 
-	for (struct map_iter it = { 0 }; map_next(&t->all, &it, &root, &value);) {
-		const struct moving_tree *tree = value;
-
-		if (names_is_in_tree(name, root) && tree->is_source && !(tree->is_target && tree->is_over))
+		if (names_is_in_tree(name, entry.key) && tree->is_source && !(tree->is_target && tree->is_over))
 			return true;
 	}
 	return false;
@@ -114,14 +102,10 @@ bool moving_trees_concern(const struct moving_trees *t, struct bytes name)
 
 void moving_trees_compared(struct moving_trees *t)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
 	t->is_comparing = false;
-	while (map_next(&t->all, &it, &name, &value)) {
-		if (((struct moving_tree *)value)->is_over)
-			free(map_take(&t->all, name));
+	MAP_EACH (entry, &t->all) {
+		if (((struct moving_tree *)entry.value)->is_over)
+			free(map_take(&t->all, entry.key));
 	}
 }
 

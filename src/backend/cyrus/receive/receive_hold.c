@@ -47,13 +47,9 @@ bool hold_is_taken(struct bytes root)
 
 void hold_release(struct receiver *r)
 {
-	struct map_iter it = { 0 };
-	struct bytes root;
-	void *value;
-
 	(void)pthread_mutex_lock(&holds_lock);
-	while (map_next(&r->held, &it, &root, &value))
-		(void)map_take(&holders, root);
+	MAP_EACH (entry, &r->held)
+		(void)map_take(&holders, entry.key);
 	(void)pthread_cond_broadcast(&holds_released);
 	(void)pthread_mutex_unlock(&holds_lock);
 	map_fini(&r->held);

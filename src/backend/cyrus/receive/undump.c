@@ -88,12 +88,8 @@ bool receive_localcreate(struct receiver *r, const struct csync_value *arg)
 
 static bool is_any_dump_waiting(const struct receiver *r)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *d;
-
-	while (map_next(&r->dumps, &it, &name, &d)) {
-		if (((struct dump *)d)->is_waiting)
+	MAP_EACH (entry, &r->dumps) {
+		if (((struct dump *)entry.value)->is_waiting)
 			return true;
 	}
 	return false;

@@ -140,13 +140,10 @@ static bool clear_for_dump(struct receiver *r, struct dump *d)
 
 static void warn_of_dump(struct receiver *r, const struct dump *d)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
 	size_t strays = 0;
-	void *guid;
 
-	while (map_next(&d->files, &it, &name, &guid))
-		strays += bytes_ends(name, BYTES_LIT("."));
+	MAP_EACH (entry, &d->files)
+		strays += bytes_ends(entry.key, BYTES_LIT("."));
 	if (strays > 0)
 		(void)receiver_warn(d->name,
 		                    arena_printf(&r->arena, "%zu files without a record are left out", strays));

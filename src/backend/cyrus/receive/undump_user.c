@@ -45,12 +45,9 @@ static bool has_dumped_source(struct dump *inbox, struct bytes bytecode)
 
 static bool has_script_dump(struct receiver *r, const struct dump *inbox)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *d;
-
-	while (map_next(&r->dumps, &it, &name, &d)) {
-		if (((struct dump *)d)->type == MAILBOX_SIEVE && bytes_equal(name_root(name), inbox->name))
+	MAP_EACH (entry, &r->dumps) {
+		if (((struct dump *)entry.value)->type == MAILBOX_SIEVE &&
+		    bytes_equal(name_root(entry.key), inbox->name))
 			return true;
 	}
 	return false;
@@ -102,14 +99,10 @@ static bool discard_unannounced(struct receiver *r, const struct dump *inbox)
 
 static bool store_waiting_dumps(struct receiver *r, const struct dump *inbox, const struct cyrus_db *seen)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
+	MAP_EACH (entry, &r->dumps) {
+		struct dump *d = entry.value;
 
-	while (map_next(&r->dumps, &it, &name, &value)) {
-		struct dump *d = value;
-
-		if (!d->is_waiting || !bytes_equal(name_root(name), inbox->name))
+		if (!d->is_waiting || !bytes_equal(name_root(entry.key), inbox->name))
 			continue;
 		if (!dump_store(r, d, seen))
 			return false;

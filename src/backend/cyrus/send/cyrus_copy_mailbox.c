@@ -94,13 +94,9 @@ struct archived_upload {
 
 void cyrus_forget_archived(struct cyrus_copy *c)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
-	while (map_next(&c->archived, &it, &key, &value)) {
-		buffer_fini(&((struct archived_upload *)value)->bytes);
-		free(value);
+	MAP_EACH (entry, &c->archived) {
+		buffer_fini(&((struct archived_upload *)entry.value)->bytes);
+		free(entry.value);
 	}
 	map_fini(&c->archived);
 	c->needs_archive = false;

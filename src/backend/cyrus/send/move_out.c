@@ -454,12 +454,8 @@ static void out_lost(void *arg, const char *why)
 
 void move_out_break_off(struct backend *b)
 {
-	struct map_iter it = { 0 };
-	struct bytes root;
-	void *value;
-
-	while (map_next(&b->move_source->outgoing, &it, &root, &value)) {
-		struct move_out *o = value;
+	MAP_EACH (entry, &b->move_source->outgoing) {
+		struct move_out *o = entry.value;
 
 		if (o->link == NULL)
 			continue;

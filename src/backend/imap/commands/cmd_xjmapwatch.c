@@ -39,14 +39,10 @@ static void free_jmap_watch(struct jmap_watch *w)
 
 void session_end_jmap_watches(struct session *s)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *w;
-
 	if (s->jmap_watches == NULL)
 		return;
-	while (map_next(s->jmap_watches, &it, &key, &w))
-		free_jmap_watch(w);
+	MAP_EACH (entry, s->jmap_watches)
+		free_jmap_watch(entry.value);
 	map_fini(s->jmap_watches);
 	free(s->jmap_watches);
 	s->jmap_watches = NULL;

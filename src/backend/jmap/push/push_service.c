@@ -64,14 +64,10 @@ static void free_push_endpoint(struct pushed_account *a, struct bytes id)
 
 static void forget_pushed_account(struct pushed_account *a)
 {
-	struct map_iter it = { 0 };
-	struct bytes id;
-	void *e;
-
 	if (a->round != NULL)
 		a->round->account = NULL;
-	while (map_next(&a->endpoints, &it, &id, &e))
-		free_push_endpoint(a, id);
+	MAP_EACH (entry, &a->endpoints)
+		free_push_endpoint(a, entry.key);
 	map_fini(&a->endpoints);
 	(void)map_take(&a->service->accounts, bytes_of(a->root));
 	account_watcher_stop(&a->watcher);
@@ -89,14 +85,11 @@ static void schedule_push_round(struct pushed_account *a)
 	const uint64_t now_ms = loop_now_ms(a->service->shard->loop);
 	const int64_t expiry_s = a->next_expiry - clock_wall_s();
 	uint64_t due_ms = a->is_stale ? now_ms : now_ms + 1000 * (uint64_t)(expiry_s > 0 ? expiry_s : 0);
-	struct map_iter it = { 0 };
-	struct bytes id;
-	void *value;
 
 	if (a->round != NULL)
 		return;
-	while (map_next(&a->endpoints, &it, &id, &value)) {
-		const struct push_endpoint *e = value;
+	MAP_EACH (entry, &a->endpoints) {
+		const struct push_endpoint *e = entry.value;
 
 		if (e->resume_ms != 0 && e->resume_ms < due_ms)
 			due_ms = e->resume_ms;
@@ -328,12 +321,9 @@ void push_service_watch(struct push_service *s, struct bytes root, const char *i
 static void forget_pushed_accounts(void *arg)
 {
 	struct push_service *s = arg;
-	struct map_iter it = { 0 };
-	struct bytes root;
-	void *a;
 
-	while (map_next(&s->accounts, &it, &root, &a))
-		forget_pushed_account(a);
+	MAP_EACH (entry, &s->accounts)
+		forget_pushed_account(entry.value);
 }
 
 static bool has_vapid_key(void)

@@ -65,14 +65,10 @@ struct keyword_edit *keyword_edit_begin(struct store_turn *turn, mailbox_id_t ma
 /* The slots and sets that the edit has returned count as used, although no message has them yet. */
 static void add_edit_to_census(struct keyword_edit *ed, struct keyword_census *c)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *set;
-
 	keyword_set_join(&c->live, &ed->given);
 	keyword_set_join(&c->used, &ed->given);
-	while (map_next(&ed->sets, &it, &key, &set))
-		(void)map_put(&c->sets, key, set);
+	MAP_EACH (entry, &ed->sets)
+		(void)map_put(&c->sets, entry.key, entry.value);
 }
 
 /* Free the unused names and sets, if the mailbox is small enough for a census in one step. */

@@ -124,14 +124,11 @@ bool repository_load(struct repository *r, struct backup_point *p, struct fault 
 uint64_t repository_point_size(const struct backup_point *p)
 {
 	struct map chunks = { 0 };
-	struct map_iter it = { 0 };
 	uint64_t size = 0;
-	struct bytes name;
-	void *chunk;
 
 	point_note_chunks(p->record, &chunks);
-	while (map_next(&chunks, &it, &name, &chunk))
-		size += point_number(chunk, "size");
+	MAP_EACH (entry, &chunks)
+		size += point_number(entry.value, "size");
 	map_fini(&chunks);
 	return size;
 }

@@ -491,13 +491,9 @@ void repository_verify(struct repository_run *run, const struct backup_points *p
 /* The name of a chunk ends with the hash of its content. */
 static const char *find_equal_chunk(const struct map *names, const char *chunk)
 {
-	struct map_iter it = { 0 };
-	struct bytes name;
-	void *value;
-
-	while (map_next(names, &it, &name, &value)) {
-		if (bytes_ends(name, bytes_of(strrchr(chunk, '-'))))
-			return point_text(value, "name");
+	MAP_EACH (entry, names) {
+		if (bytes_ends(entry.key, bytes_of(strrchr(chunk, '-'))))
+			return point_text(entry.value, "name");
 	}
 	return NULL;
 }

@@ -22,18 +22,14 @@ static void add_to_set(struct map *set, mailbox_id_t mailbox)
 
 static void move_set(struct map *to, struct map *from)
 {
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *value;
-
 	if (to->n < from->n) {
 		const struct map larger = *from;
 
 		*from = *to;
 		*to = larger;
 	}
-	while (map_next(from, &it, &key, &value))
-		(void)map_put(to, key, value);
+	MAP_EACH (entry, from)
+		(void)map_put(to, entry.key, entry.value);
 	map_fini(from);
 }
 

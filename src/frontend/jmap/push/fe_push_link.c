@@ -39,13 +39,10 @@ static void send_watch_command(const struct push_account *a, bool adds)
 static void watch_all_accounts(void *arg, struct conn *c)
 {
 	struct push_server *s = arg;
-	struct map_iter it = { 0 };
-	struct bytes key;
-	void *a;
 
 	fe_link_set_timeout(&s->link->base, FE_LINK_REPLY_MS);
-	while (map_next(&s->accounts, &it, &key, &a))
-		send_watch_command(a, true);
+	MAP_EACH (entry, &s->accounts)
+		send_watch_command(entry.value, true);
 }
 
 static void handle_watch_response(void *arg, const struct imap_response *r)

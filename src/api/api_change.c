@@ -129,7 +129,7 @@ static bool read_earlier_attempt(void *arg, struct registry_txn *t, struct fault
 /* A request is carried out again only after an attempt that has failed. */
 static bool is_settled(const struct api_change *c)
 {
-	return c->earlier != NULL && (strcmp(registry_text(c->earlier, "request"), c->digest) != 0 ||
+	return c->earlier != NULL && (strcmp(json_get_text(c->earlier, "request"), c->digest) != 0 ||
 	                              has_state(c->earlier, "running") || has_state(c->earlier, "succeeded"));
 }
 
@@ -138,7 +138,7 @@ static void respond_with_job(struct api_request *r, const json_t *entry)
 	json_t *job = audit_describe(entry);
 
 	r->out.at[API_FIELD_LOCATION] = bytes_of(
-		arena_printf(&r->arena, API_PREFIX "/jobs/%s", registry_text(entry, "id")));
+		arena_printf(&r->arena, API_PREFIX "/jobs/%s", json_get_text(entry, "id")));
 	api_respond(r, 202, job);
 	json_decref(job);
 }
@@ -149,7 +149,7 @@ static void replay_response(const struct api_change *c)
 	const struct api_route *route = r->call.route;
 	const json_t *result = json_object_get(c->earlier, "result");
 
-	if (strcmp(registry_text(c->earlier, "request"), c->digest) != 0) {
+	if (strcmp(json_get_text(c->earlier, "request"), c->digest) != 0) {
 		(void)api_fail(&r->call, 422, "this Idempotency-Key was used for a different request");
 	} else if (!route->is_job && has_state(c->earlier, "running")) {
 		(void)api_fail(&r->call, 409, "the request with this Idempotency-Key is still running");
@@ -159,7 +159,7 @@ static void replay_response(const struct api_change *c)
 		               route->has_secret_result ? "secret, and is not stored" : "too large to be stored");
 	} else {
 		r->out.at[API_FIELD_REPLAYED] = BYTES_LIT("true");
-		r->out.at[API_FIELD_WARNING] = bytes_of(registry_text(c->earlier, "warning"));
+		r->out.at[API_FIELD_WARNING] = bytes_of(json_get_text(c->earlier, "warning"));
 		if (route->is_job)
 			respond_with_job(r, c->earlier);
 		else
@@ -283,7 +283,7 @@ static void log_change(const struct api_change *c, bool is_recorded)
 	log_detach();
 	log_event(LOG_INFO, "api.change.finished", LOG_STR("id", c->id), LOG_STR("user", r->call.caller.name),
 	          LOG_STR("peer", r->call.caller.address), LOG_STR("operation", r->call.route->id),
-	          LOG_STR("state", registry_text(c->entry, "state")), LOG_STR("input", input));
+	          LOG_STR("state", json_get_text(c->entry, "state")), LOG_STR("input", input));
 	if (!is_recorded)
 		log_event(LOG_ERROR, "api.change.unrecorded", LOG_STR("id", c->id));
 	log_drain();
@@ -297,7 +297,7 @@ static bool read_cancellation(void *arg, struct registry_txn *t, struct fault *w
 {
 	struct api_change *c = arg;
 
-	c->is_cancelled = registry_flag(audit_find(t, c->id), "cancel");
+	c->is_cancelled = json_get_flag(audit_find(t, c->id), "cancel");
 	return true;
 }
 
@@ -367,7 +367,7 @@ static void store_warning(struct api_change *c)
 	json_t *lines = api_lines(bytes_of(confirmation_warning()));
 
 	(void)json_object_update_new(c->entry, json_pack("{s:O*}", "warning", json_array_get(lines, 0)));
-	c->request->out.at[API_FIELD_WARNING] = bytes_of(registry_text(c->entry, "warning"));
+	c->request->out.at[API_FIELD_WARNING] = bytes_of(json_get_text(c->entry, "warning"));
 	json_decref(lines);
 }
 
@@ -431,7 +431,7 @@ static bool begin_change(struct api_change *c)
 	if (is_settled(c))
 		return true;
 	call->is_retry = c->earlier != NULL &&
-	                 (has_state(c->earlier, "interrupted") || registry_number(c->earlier, "status") >= 500);
+	                 (has_state(c->earlier, "interrupted") || json_get_number(c->earlier, "status") >= 500);
 	if (!api_input_resolve(call))
 		return false;
 	c->entry = new_entry(c);

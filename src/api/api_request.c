@@ -66,7 +66,7 @@ static bool limit_to_token(struct api_call *call)
 	const char *domain = json_string_value(json_object_get(token, "domain"));
 	struct fault why;
 
-	caller->scopes = registry_text(token, "scopes");
+	caller->scopes = json_get_text(token, "scopes");
 	if (domain == NULL)
 		return true;
 	if (!api_token_check_domain(call->config, domain, &why))

@@ -143,7 +143,7 @@ static bool has_schema_type(const json_t *schema, const json_t *value)
 		[JSON_INTEGER] = "integer number", [JSON_REAL] = "number", [JSON_TRUE] = "boolean",
 		[JSON_FALSE] = "boolean",          [JSON_NULL] = "null",
 	};
-	const struct bytes type = bytes_of(registry_text(schema, "type"));
+	const struct bytes type = bytes_of(json_get_text(schema, "type"));
 	const json_t *words = json_object_get(schema, "enum");
 
 	for (size_t i = 0; i < json_array_size(words); i++) {
@@ -168,7 +168,7 @@ static const json_t *schema_for_value(const json_t *schema, const json_t *value)
 static void describe_schema(const json_t *schema, struct buffer *to)
 {
 	const json_t *choices = json_object_get(schema, "anyOf"), *words = json_object_get(schema, "enum");
-	const char *type = registry_text(schema, "type");
+	const char *type = json_get_text(schema, "type");
 
 	for (size_t i = 0; i < json_array_size(choices); i++)
 		describe_schema(json_array_get(choices, i), to);

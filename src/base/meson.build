@@ -33,4 +33,5 @@ layer_sources += files(
 )
 layer_sources += configure_file(
   input: 'version.c.in', output: 'version.c', configuration: { 'VERSION': meson.project_version() })
+layer_deps = [dep_jansson]
 layer_dirs = ['config', 'log', 'metrics', 'text']

@@ -34,7 +34,7 @@ static bool choose_home(struct frontend *fe, struct registry_txn *t, const struc
 {
 	const struct names names = names_of(fe->config, BYTES_NONE, true);
 	const struct bytes preferred = bytes_of(
-		registry_text(domain_find(t, domain_of_user(fe->config, bytes_of(a->name))), "server"));
+		json_get_text(domain_find(t, domain_of_user(fe->config, bytes_of(a->name))), "server"));
 	struct buffer inbox = { 0 };
 	bool found;
 

@@ -33,7 +33,7 @@ foreach f : ['pthread_create', 'pthread_join', 'pthread_cond_wait', 'pthread_con
     'pwritev64', 'fdatasync', 'fsync', 'fallocate64', 'posix_fallocate64', 'rename', 'unlink',
     'file_read_all', 'kill', 'getrandom', 'nanosleep', 'store_turn_add', 'kv_erase',
     'pthread_cond_timedwait', 'pthread_self', 'pthread_setname_np',
-    'registry_flag', 'store_make_stubs', 'store_walk_archived', 'archive_verify', 'archive_judge_header']
+    'json_get_flag', 'store_make_stubs', 'store_walk_archived', 'archive_verify', 'archive_judge_header']
   whole_wraps += '-Wl,--wrap=' + f
 endforeach
 if get_option('grouped')

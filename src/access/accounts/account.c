@@ -26,7 +26,7 @@ const char *account_state_name(enum account_state state)
 
 bool account_is_room(const struct account *a)
 {
-	return registry_flag(a->record, "room");
+	return json_get_flag(a->record, "room");
 }
 
 bool accounts_are_kept(struct registry_txn *t)
@@ -37,15 +37,15 @@ bool accounts_are_kept(struct registry_txn *t)
 void account_from_record(const char *id, const json_t *record, struct account *account_r)
 {
 	*account_r = (struct account){ .id = id,
-		                       .name = registry_text(record, "name"),
+		                       .name = json_get_text(record, "name"),
 		                       .state = ACCOUNT_ACTIVE,
-		                       .server = registry_text(record, "server"),
-		                       .partition = registry_text(record, "partition"),
-		                       .generation = registry_number(record, "generation"),
-		                       .created_us = registry_number(record, "created"),
+		                       .server = json_get_text(record, "server"),
+		                       .partition = json_get_text(record, "partition"),
+		                       .generation = json_get_number(record, "generation"),
+		                       .created_us = json_get_number(record, "created"),
 		                       .record = record };
 	for (size_t i = 0; i < sizeof(state_names) / sizeof(state_names[0]); i++) {
-		if (strcmp(registry_text(record, "state"), state_names[i]) == 0)
+		if (strcmp(json_get_text(record, "state"), state_names[i]) == 0)
 			account_r->state = (enum account_state)i;
 	}
 }
@@ -64,7 +64,7 @@ bool account_by_exact_name(struct registry_txn *t, struct bytes name, struct acc
 {
 	const json_t *claim = registry_get(t, NAME_RECORDS, name);
 
-	return claim != NULL && account_by_id(t, bytes_of(registry_text(claim, "account")), account_r) &&
+	return claim != NULL && account_by_id(t, bytes_of(json_get_text(claim, "account")), account_r) &&
 	       account_r->state != ACCOUNT_DELETED && bytes_equal_str(name, account_r->name);
 }
 
@@ -146,7 +146,7 @@ static void claim_name(struct registry_txn *t, const struct account *a)
 
 static void release_name(struct registry_txn *t, const struct account *a)
 {
-	if (strcmp(registry_text(registry_get(t, NAME_RECORDS, bytes_of(a->name)), "account"), a->id) == 0)
+	if (strcmp(json_get_text(registry_get(t, NAME_RECORDS, bytes_of(a->name)), "account"), a->id) == 0)
 		registry_remove(t, NAME_RECORDS, bytes_of(a->name));
 }
 

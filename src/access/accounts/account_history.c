@@ -29,7 +29,7 @@ bool history_former_holder(struct registry_txn *t, const struct config *config, 
 	const json_t *record = registry_get(t, FORMER_NAME_RECORDS, name);
 
 	if (record == NULL || alias_find(t, key).n > 0 || address_account(t, config, address, account_r) ||
-	    !account_by_id(t, bytes_of(registry_text(record, "account")), account_r) ||
+	    !account_by_id(t, bytes_of(json_get_text(record, "account")), account_r) ||
 	    account_r->state == ACCOUNT_DELETED)
 		return false;
 	return account_has_domain(t, config, account_r, parts.domain, a);
@@ -55,7 +55,7 @@ static bool note_former_name(void *arg, const struct change *c)
 		const char *holder;
 
 		user_name_lower(buffer_bytes(&user), &lower);
-		holder = registry_text(registry_peek(s->t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
+		holder = json_get_text(registry_peek(s->t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
 		buffer_addf(strcmp(holder, s->account->id) == 0 ? s->own : s->reused, "%.*s\n",
 		            BYTES_FMT(buffer_bytes(&user)));
 	}

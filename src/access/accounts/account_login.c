@@ -17,7 +17,7 @@
 
 const char *account_login_hash(struct registry_txn *t, const struct account *a)
 {
-	return registry_text(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "hash");
+	return json_get_text(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "hash");
 }
 
 bool account_name_has_login(const struct config *config, struct bytes name)
@@ -54,7 +54,7 @@ size_t account_end_hold(struct registry_txn *t, const struct account *a)
 {
 	size_t count;
 
-	if (!registry_flag(a->record, "held"))
+	if (!json_get_flag(a->record, "held"))
 		return 0;
 	count = account_revoke_app_passwords(t, a);
 	account_confirm_login(t, a);
@@ -65,9 +65,9 @@ bool account_check_enabled(const struct account *a, struct fault *why)
 {
 	if (account_is_locked(a))
 		return fault_set(why, FAULT_CLIENT, "the account is locked; `roost user unlock` allows its logins");
-	if (registry_flag(a->record, "disabled"))
+	if (json_get_flag(a->record, "disabled"))
 		return fault_set(why, FAULT_CLIENT, "the account is disabled; `roost user enable` allows its logins");
-	return !registry_flag(a->record, "held") ||
+	return !json_get_flag(a->record, "held") ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "the account was restored from a backup, and may have an old password; "
 	                 "`roost user passwd` or `roost user confirm` allows its logins");
@@ -80,15 +80,15 @@ void account_set_disabled(struct registry_txn *t, const struct account *a, bool 
 
 bool account_is_locked(const struct account *a)
 {
-	return registry_flag(a->record, "locked");
+	return json_get_flag(a->record, "locked");
 }
 
 void account_lock(struct registry_txn *t, const struct account *a)
 {
 	json_t *record = account_edit(t, a);
 
-	if (!registry_flag(record, "locked"))
-		registry_set_flag(record, "stays_disabled", registry_flag(record, "disabled"));
+	if (!json_get_flag(record, "locked"))
+		registry_set_flag(record, "stays_disabled", json_get_flag(record, "disabled"));
 	registry_set_flag(record, "disabled", true);
 	registry_set_flag(record, "locked", true);
 }
@@ -97,7 +97,7 @@ void account_unlock(struct registry_txn *t, const struct account *a, uint64_t no
 {
 	json_t *record = account_edit(t, a);
 
-	registry_set_flag(record, "disabled", registry_flag(record, "stays_disabled"));
+	registry_set_flag(record, "disabled", json_get_flag(record, "stays_disabled"));
 	registry_set_flag(record, "stays_disabled", false);
 	registry_set_flag(record, "locked", false);
 	registry_set_number(record, "unlocked", now_s);
@@ -106,7 +106,7 @@ void account_unlock(struct registry_txn *t, const struct account *a, uint64_t no
 /* A time that is far in the future is from a wrong clock, and would withhold all mail until then. */
 static bool account_withholds(const struct account *a, int64_t queued_s)
 {
-	const int64_t unlocked_s = (int64_t)registry_number(a->record, "unlocked");
+	const int64_t unlocked_s = (int64_t)json_get_number(a->record, "unlocked");
 
 	return account_is_locked(a) || (queued_s < unlocked_s && unlocked_s <= clock_wall_s() + MAX_CLOCK_SKEW_S);
 }
@@ -182,10 +182,10 @@ bool account_app_password(struct registry_txn *t, const struct account *a, size_
 	const json_t *login = registry_get(t, LOGIN_RECORDS, bytes_of(a->id));
 	const json_t *entry = json_array_get(json_object_get(login, "app_passwords"), index);
 
-	*p_r = (struct app_password){ .name = registry_text(entry, "name"),
-		                      .hash = registry_text(entry, "hash"),
-		                      .protocols = registry_text(entry, "protocols"),
-		                      .created_us = registry_number(entry, "created") };
+	*p_r = (struct app_password){ .name = json_get_text(entry, "name"),
+		                      .hash = json_get_text(entry, "hash"),
+		                      .protocols = json_get_text(entry, "protocols"),
+		                      .created_us = json_get_number(entry, "created") };
 	return entry != NULL;
 }
 
@@ -275,7 +275,7 @@ bool login_account_follow(struct registry_txn *t, const struct config *config, s
 	if (login_account_find(t, config, name, account_r))
 		return true;
 	user_name_lower(user_name_short(config, name), &lower);
-	id = registry_text(registry_peek(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
+	id = json_get_text(registry_peek(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
 	buffer_fini(&lower);
 	return id[0] != '\0' && account_by_id(t, bytes_of(id), account_r);
 }

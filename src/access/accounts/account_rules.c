@@ -7,19 +7,19 @@
 
 struct vacation vacation_from_record(const json_t *record)
 {
-	return (struct vacation){ .is_enabled = registry_flag(record, "vacation"),
-		                  .subject = registry_text(record, "subject"),
-		                  .text = registry_text(record, "text"),
-		                  .html = registry_text(record, "html"),
-		                  .is_text_generated = registry_flag(record, "generated_text"),
-		                  .start = registry_number(record, "start"),
-		                  .end = registry_number(record, "end") };
+	return (struct vacation){ .is_enabled = json_get_flag(record, "vacation"),
+		                  .subject = json_get_text(record, "subject"),
+		                  .text = json_get_text(record, "text"),
+		                  .html = json_get_text(record, "html"),
+		                  .is_text_generated = json_get_flag(record, "generated_text"),
+		                  .start = json_get_number(record, "start"),
+		                  .end = json_get_number(record, "end") };
 }
 
 struct forwarding forwarding_from_record(const json_t *record)
 {
 	const json_t *addresses = json_object_get(record, "forward");
-	struct forwarding f = { .keeps_copy = !registry_flag(record, "no_copy") };
+	struct forwarding f = { .keeps_copy = !json_get_flag(record, "no_copy") };
 
 	while (f.count < MAX_FORWARD_ADDRESSES &&
 	       (f.addresses[f.count] = json_string_value(json_array_get(addresses, f.count))) != NULL)

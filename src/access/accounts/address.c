@@ -35,7 +35,7 @@ const json_t *target_group(struct registry_txn *t, struct bytes value)
 {
 	const json_t *group = registry_peek(t, GROUP_RECORDS, target_group_name(value));
 
-	return bytes_equal_str(bytes_sub(value, 0, bytes_find(value, '/')), registry_text(group, "id")) ? group : NULL;
+	return bytes_equal_str(bytes_sub(value, 0, bytes_find(value, '/')), json_get_text(group, "id")) ? group : NULL;
 }
 
 struct address address_split(struct bytes text)

@@ -121,7 +121,7 @@ struct folder_walk {
 static bool report_folder_in_tree(void *arg, struct bytes key, const json_t *record)
 {
 	const struct folder_walk *w = arg;
-	const struct bytes folder = bytes_of(registry_text(record, "target"));
+	const struct bytes folder = bytes_of(json_get_text(record, "target"));
 
 	if (names_is_in_tree(folder, w->root))
 		w->fn(w->arg, alias_of_index_key(key), folder);
@@ -293,7 +293,7 @@ const char *alias_group_value(struct registry_txn *t, struct bytes name, const j
 {
 	struct buffer value = { 0 };
 
-	buffer_addf(&value, "%s/%.*s", registry_text(group, "id"), BYTES_FMT(name));
+	buffer_addf(&value, "%s/%.*s", json_get_text(group, "id"), BYTES_FMT(name));
 	return registry_adopt(t, &value);
 }
 
@@ -323,7 +323,7 @@ void alias_begin_addition(struct registry_txn *t)
 {
 	json_t *serial = registry_edit(t, SITE_RECORDS, BYTES_LIT(ALIAS_SERIAL));
 
-	registry_set_number(serial, "number", registry_number(serial, "number") + 1);
+	registry_set_number(serial, "number", json_get_number(serial, "number") + 1);
 }
 
 static bool check_new_alias_name(struct registry_txn *t, const struct config *config, struct bytes name,

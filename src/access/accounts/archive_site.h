@@ -7,19 +7,19 @@
 /* The site's id, lent by T; empty until the cluster keeps accounts. */
 static inline const char *archive_site_id(struct registry_txn *t)
 {
-	return registry_text(registry_get(t, SITE_RECORDS, BYTES_LIT("id")), "id");
+	return json_get_text(registry_get(t, SITE_RECORDS, BYTES_LIT("id")), "id");
 }
 
 /* Whether the masters bring all mail back to their disks, and archive nothing. */
 static inline bool archive_site_is_recalling(struct registry_txn *t)
 {
-	return registry_flag(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "recall");
+	return json_get_flag(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "recall");
 }
 
 /* Counts the calls of the next function, after each of which the members read the label and retry immediately. */
 static inline uint64_t archive_site_requests(struct registry_txn *t)
 {
-	return registry_number(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "requests");
+	return json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT("archive")), "requests");
 }
 
 static inline void archive_site_wake_members(struct registry_txn *t)

@@ -36,8 +36,8 @@ static json_t *edit_directory_list(struct registry_txn *t, const char *server)
 /* MEMBER may be NULL, which matches all. */
 static bool is_directory_entry(const json_t *entry, const char *member, const char *directory)
 {
-	return (member == NULL || strcmp(registry_text(entry, "member"), member) == 0) &&
-	       strcmp(registry_text(entry, "directory"), directory) == 0;
+	return (member == NULL || strcmp(json_get_text(entry, "member"), member) == 0) &&
+	       strcmp(json_get_text(entry, "directory"), directory) == 0;
 }
 
 static json_t *find_directory_entry(const json_t *list, const char *member, const char *directory)
@@ -51,7 +51,7 @@ static json_t *find_directory_entry(const json_t *list, const char *member, cons
 
 static uint64_t age_of_field(const json_t *entry, const char *field)
 {
-	return (uint64_t)llabs(clock_wall_s() - (int64_t)registry_number(entry, field));
+	return (uint64_t)llabs(clock_wall_s() - (int64_t)json_get_number(entry, field));
 }
 
 bool backup_directory_is_due(struct registry_txn *t, const struct backup_outcome *o, enum backup_check check,
@@ -63,10 +63,10 @@ bool backup_directory_is_due(struct registry_txn *t, const struct backup_outcome
 
 	if (interval == 0 && check == BACKUP_RESTORE_TEST)
 		return false;
-	if (check == BACKUP_VERIFICATION && registry_text(entry, "damage")[0] != '\0')
+	if (check == BACKUP_VERIFICATION && json_get_text(entry, "damage")[0] != '\0')
 		return true;
 	if (interval == 0 || (interval > VERIFICATION_INTERVAL_S &&
-	                      (check == BACKUP_VERIFICATION || registry_text(entry, "test_error")[0] != '\0')))
+	                      (check == BACKUP_VERIFICATION || json_get_text(entry, "test_error")[0] != '\0')))
 		interval = VERIFICATION_INTERVAL_S;
 	return age_of_field(entry, check == BACKUP_VERIFICATION ? "verified" : "tested") >= interval;
 }
@@ -80,10 +80,10 @@ uint64_t backup_directory_last_test(struct registry_txn *t, struct bytes server,
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *entry = json_array_get(list, i);
 
-		if (registry_number(entry, "passed") > last)
-			last = registry_number(entry, "passed");
-		if (registry_text(entry, "test_error")[0] != '\0')
-			*error_r = registry_text(entry, "test_error");
+		if (json_get_number(entry, "passed") > last)
+			last = json_get_number(entry, "passed");
+		if (json_get_text(entry, "test_error")[0] != '\0')
+			*error_r = json_get_text(entry, "test_error");
 	}
 	return last;
 }
@@ -94,20 +94,20 @@ static void add_directory_problem(json_t *problems, const json_t *entry, bool is
 {
 	static const char *const errors[] = { "error", "damage", "test_error" };
 	const uint64_t max_age = config_number(c, "backup_directory_max_age_s");
-	const uint64_t passed = registry_number(entry, "passed"), expected = registry_number(entry, "expected");
-	const bool is_overdue = is_relied_on && max_age != 0 && registry_number(entry, "time") != 0 &&
+	const uint64_t passed = json_get_number(entry, "passed"), expected = json_get_number(entry, "expected");
+	const bool is_overdue = is_relied_on && max_age != 0 && json_get_number(entry, "time") != 0 &&
 	                        age_of_field(entry, "time") > max_age;
 	json_t *problem = json_object();
 
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
-		registry_set_text(problem, errors[i], bytes_of(registry_text(entry, errors[i])));
+		registry_set_text(problem, errors[i], bytes_of(json_get_text(entry, errors[i])));
 	registry_set_flag(problem, "is_overdue", is_overdue);
 	registry_set_flag(problem, "is_test_overdue",
 	                  !is_overdue && expected != 0 &&
 	                          backup_test_is_overdue(passed > expected ? passed : expected, c));
 	if (json_object_size(problem) > 0) {
-		registry_set_text(problem, "member", bytes_of(registry_text(entry, "member")));
-		registry_set_text(problem, "directory", bytes_of(registry_text(entry, "directory")));
+		registry_set_text(problem, "member", bytes_of(json_get_text(entry, "member")));
+		registry_set_text(problem, "directory", bytes_of(json_get_text(entry, "directory")));
 		(void)json_array_append(problems, problem);
 	}
 	json_decref(problem);
@@ -118,19 +118,19 @@ json_t *backup_directory_problems(struct registry_txn *t, struct bytes server, c
 	const json_t *list = read_directory_list(t, server);
 	const json_t *record = config_string(c, "backup_url") == NULL ? registry_peek(t, BACKUP_RECORDS, server) : NULL;
 	const json_t *success = json_object_get(record, "success");
-	const json_t *last = registry_flag(record, "has_failed") ? json_object_get(record, "failure") : success;
+	const json_t *last = json_get_flag(record, "has_failed") ? json_object_get(record, "failure") : success;
 	json_t *problems = json_array();
 
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *entry = json_array_get(list, i);
-		const bool is_newest = success != NULL && is_directory_entry(entry, registry_text(success, "member"),
-		                                                             registry_text(success, "directory"));
+		const bool is_newest = success != NULL && is_directory_entry(entry, json_get_text(success, "member"),
+		                                                             json_get_text(success, "directory"));
 
-		add_directory_problem(problems, entry, is_newest || registry_flag(entry, "is_repeated"), c);
+		add_directory_problem(problems, entry, is_newest || json_get_flag(entry, "is_repeated"), c);
 	}
 	/* Older releases record only the server's last run. */
 	if (last != NULL &&
-	    find_directory_entry(list, registry_text(last, "member"), registry_text(last, "directory")) == NULL)
+	    find_directory_entry(list, json_get_text(last, "member"), json_get_text(last, "directory")) == NULL)
 		add_directory_problem(problems, last, true, c);
 	return problems;
 }
@@ -141,7 +141,7 @@ static void drop_mistyped_directories(json_t *list, const char *member)
 	for (size_t i = json_array_size(list); i-- > 0;) {
 		const json_t *entry = json_array_get(list, i);
 
-		if (registry_number(entry, "time") == 0 && strcmp(registry_text(entry, "member"), member) == 0)
+		if (json_get_number(entry, "time") == 0 && strcmp(json_get_text(entry, "member"), member) == 0)
 			(void)json_array_remove(list, i);
 	}
 }
@@ -153,7 +153,7 @@ static void make_room_for_directory(json_t *list)
 
 	if (json_array_size(list) < MAX_BACKUP_DIRECTORIES)
 		return;
-	while (oldest < json_array_size(list) && registry_flag(json_array_get(list, oldest), "is_repeated"))
+	while (oldest < json_array_size(list) && json_get_flag(json_array_get(list, oldest), "is_repeated"))
 		oldest++;
 	(void)json_array_remove(list, oldest < json_array_size(list) ? oldest : 0);
 }
@@ -180,9 +180,9 @@ void backup_directory_note_run(struct registry_txn *t, const struct backup_outco
 	set_directory_error(entry, "error", o->error);
 	if (o->error != NULL)
 		return;
-	registry_set_flag(entry, "is_repeated", is_checked || registry_number(entry, "time") != 0);
+	registry_set_flag(entry, "is_repeated", is_checked || json_get_number(entry, "time") != 0);
 	registry_set_number(entry, "time", (uint64_t)o->time);
-	if (!is_checked || registry_number(entry, "expected") == 0)
+	if (!is_checked || json_get_number(entry, "expected") == 0)
 		registry_set_number(entry, "expected", is_checked ? (uint64_t)o->time : 0);
 }
 

@@ -31,5 +31,5 @@ bool backup_key_is_confirmed(struct registry_txn *t, uint64_t id)
 {
 	const struct key_id_text wanted = key_id_text(id);
 
-	return strcmp(registry_text(registry_peek(t, SITE_RECORDS, KEY_RECORD), "id"), wanted.text) == 0;
+	return strcmp(json_get_text(registry_peek(t, SITE_RECORDS, KEY_RECORD), "id"), wanted.text) == 0;
 }

@@ -41,9 +41,9 @@ static json_t *describe_run(const json_t *run, bool is_failure)
 
 	if (run == NULL)
 		return json_null();
-	utc_text((int64_t)registry_number(run, "time"), UTC_READABLE, time);
-	return json_pack("{s:s, s:s, s:s, s:s*}", "time", time, "member", registry_text(run, "member"), "directory",
-	                 registry_text(run, "directory"), "error", is_failure ? registry_text(run, "error") : NULL);
+	utc_text((int64_t)json_get_number(run, "time"), UTC_READABLE, time);
+	return json_pack("{s:s, s:s, s:s, s:s*}", "time", time, "member", json_get_text(run, "member"), "directory",
+	                 json_get_text(run, "directory"), "error", is_failure ? json_get_text(run, "error") : NULL);
 }
 
 /* NULL if there has been none. */
@@ -74,9 +74,9 @@ json_t *backup_record_read(struct registry_txn *t, const char *server)
 	test = describe_restore_test(t, buffer_bytes(&name));
 	buffer_fini(&name);
 	success = json_object_get(record, "success");
-	age = clock_wall_s() - (int64_t)registry_number(success, "time");
+	age = clock_wall_s() - (int64_t)json_get_number(success, "time");
 	return json_pack("{s:s, s:o, s:o, s:o, s:o*}", "state",
-	                 registry_flag(record, "has_failed") ? "failed"
+	                 json_get_flag(record, "has_failed") ? "failed"
 	                 : success != NULL                   ? "ok"
 	                                                     : "never",
 	                 "age_seconds", success != NULL ? json_integer(age > 0 ? age : 0) : json_null(), "last_success",

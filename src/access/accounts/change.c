@@ -25,7 +25,7 @@ static struct bytes name_of(uint64_t number, char name[NUMBER_DIGITS + 1])
 
 uint64_t change_last(struct registry_txn *t)
 {
-	return registry_number(registry_get(t, SITE_RECORDS, BYTES_LIT("changes")), "last");
+	return json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT("changes")), "last");
 }
 
 static void add_move_to_history(struct registry_txn *t, const struct change *c)
@@ -71,7 +71,7 @@ struct search {
 
 static const char *copy_field(struct search *s, const json_t *record, const char *field)
 {
-	return registry_copy(s->t, bytes_of(registry_text(record, field)));
+	return registry_copy(s->t, bytes_of(json_get_text(record, field)));
 }
 
 /* Changes of a kind that a later release has added are skipped. */
@@ -81,7 +81,7 @@ static bool read_change(void *arg, struct bytes name, const json_t *record)
 	struct change *c = s->change;
 
 	for (size_t i = 0; i < sizeof(kind_names) / sizeof(kind_names[0]); i++) {
-		if (strcmp(registry_text(record, "kind"), kind_names[i]) != 0)
+		if (strcmp(json_get_text(record, "kind"), kind_names[i]) != 0)
 			continue;
 		*c = (struct change){ .kind = (enum change_kind)i,
 			              .account = copy_field(s, record, "account"),
@@ -132,5 +132,5 @@ bool change_job_waits_for(struct registry_txn *t, const struct change *c, const 
 {
 	const json_t *job = registry_get(t, JOB_RECORDS, bytes_of(c->job));
 
-	return words_have(bytes_of(registry_text(job, "waits_for")), bytes_of(server));
+	return words_have(bytes_of(json_get_text(job, "waits_for")), bytes_of(server));
 }

@@ -16,7 +16,7 @@ void confirmed_time_set(struct registry_txn *t)
 static void apply_confirmed_time(void *arg, struct bytes name)
 {
 	struct registry_txn *t = registry_read();
-	const uint64_t time_us = registry_number(registry_get(t, CLOCK_RECORDS, CONFIRMED_RECORD), "time_us");
+	const uint64_t time_us = json_get_number(registry_get(t, CLOCK_RECORDS, CONFIRMED_RECORD), "time_us");
 
 	(void)arg;
 	(void)name;

@@ -25,9 +25,9 @@ static bool add_record(void *arg, struct bytes name, const json_t *record)
 	struct usage_sum *sum = arg;
 
 	if (is_of_server(name, sum->server))
-		sum->usage.here = registry_number(record, "bytes");
+		sum->usage.here = json_get_number(record, "bytes");
 	else
-		sum->usage.elsewhere += registry_number(record, "bytes");
+		sum->usage.elsewhere += json_get_number(record, "bytes");
 	sum->usage.servers++;
 	return true;
 }
@@ -43,7 +43,7 @@ struct domain_usage domain_usage_read(struct registry_txn *t, struct bytes domai
 	const json_t *record = registry_peek(t, DOMAIN_RECORDS, domain);
 	struct usage_sum sum = { server,
 		                 { .is_limited = json_object_get(record, "quota_kb") != NULL,
-		                   .limit_kb = registry_number(record, "quota_kb") } };
+		                   .limit_kb = json_get_number(record, "quota_kb") } };
 	struct buffer prefix = { 0 };
 
 	add_record_name(domain, BYTES_NONE, &prefix);

@@ -10,7 +10,7 @@ bool server_is_drained(struct registry_txn *t, struct bytes name)
 	bool is_drained;
 
 	user_name_lower(name, &lower);
-	is_drained = lower.n > 0 && registry_flag(registry_peek(t, SERVER_RECORDS, buffer_bytes(&lower)), "drained");
+	is_drained = lower.n > 0 && json_get_flag(registry_peek(t, SERVER_RECORDS, buffer_bytes(&lower)), "drained");
 	buffer_fini(&lower);
 	return is_drained;
 }
@@ -38,7 +38,7 @@ uint64_t server_forgotten_before(struct registry_txn *t, struct bytes name)
 	uint64_t epoch;
 
 	user_name_lower(name, &lower);
-	epoch = registry_number(registry_peek(t, SERVER_RECORDS, buffer_bytes(&lower)), "forgotten_before");
+	epoch = json_get_number(registry_peek(t, SERVER_RECORDS, buffer_bytes(&lower)), "forgotten_before");
 	buffer_fini(&lower);
 	return epoch;
 }

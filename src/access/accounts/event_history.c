@@ -27,7 +27,7 @@ void event_history_add(struct registry_txn *t, const char *name, const struct cl
 		(void)json_object_set_new(record, "events", json_array());
 	events = json_object_get(record, "events");
 	/* The times of one record rise, so that they identify its events. */
-	next_us = registry_number(json_array_get(events, json_array_size(events) - 1), "time_us") + 1;
+	next_us = json_get_number(json_array_get(events, json_array_size(events) - 1), "time_us") + 1;
 	(void)json_array_append_new(events,
 	                            json_pack("{s:I, s:s, s:b, s:o, s:o, s:o}", "time_us",
 	                                      (json_int_t)(e->time_us > next_us ? e->time_us : next_us), "kind",
@@ -43,7 +43,7 @@ size_t event_history_count(const json_t *record, uint64_t after_us)
 	size_t count = 0;
 
 	for (size_t i = 0; i < json_array_size(events); i++)
-		count += registry_number(json_array_get(events, i), "time_us") > after_us;
+		count += json_get_number(json_array_get(events, i), "time_us") > after_us;
 	return count;
 }
 
@@ -60,8 +60,8 @@ static bool collect_events(void *arg, struct bytes name, const json_t *record)
 
 	for (size_t i = 0; i < json_array_size(events); i++) {
 		const json_t *e = json_array_get(events, i);
-		const uint64_t time_us = registry_number(e, "time_us");
-		const char *server = registry_text(e, "server");
+		const uint64_t time_us = json_get_number(e, "time_us");
+		const char *server = json_get_text(e, "server");
 		char time[UTC_TEXT];
 
 		utc_text((int64_t)(time_us / US_PER_S), UTC_READABLE, time);
@@ -69,17 +69,17 @@ static bool collect_events(void *arg, struct bytes name, const json_t *record)
 		m->at[m->count++] = json_pack("{s:o, s:s, s:s, s:s, s:s?, s:s, s:s}", "id",
 		                              storable_text(arena_printf(&m->arena, "%020" PRIu64 "-%.*s", time_us,
 		                                                         BYTES_FMT(name))),
-		                              "time", time, "kind", registry_text(e, "kind"), "severity",
-		                              registry_flag(e, "warning") ? "warning" : "info", "server",
-		                              server[0] != '\0' ? server : NULL, "subject", registry_text(e, "subject"),
-		                              "text", registry_text(e, "text"));
+		                              "time", time, "kind", json_get_text(e, "kind"), "severity",
+		                              json_get_flag(e, "warning") ? "warning" : "info", "server",
+		                              server[0] != '\0' ? server : NULL, "subject", json_get_text(e, "subject"),
+		                              "text", json_get_text(e, "text"));
 	}
 	return true;
 }
 
 static int compare_newest_event_first(const void *a, const void *b)
 {
-	return strcmp(registry_text(*(json_t *const *)b, "id"), registry_text(*(json_t *const *)a, "id"));
+	return strcmp(json_get_text(*(json_t *const *)b, "id"), json_get_text(*(json_t *const *)a, "id"));
 }
 
 json_t *event_history_read(struct registry_txn *t)

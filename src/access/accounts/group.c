@@ -17,7 +17,7 @@ struct bytes group_member_name(struct registry_txn *t, const json_t *group, cons
 {
 	struct buffer name = { 0 };
 
-	buffer_addf(&name, "%s/%s", registry_text(group, "id"), account);
+	buffer_addf(&name, "%s/%s", json_get_text(group, "id"), account);
 	return bytes_of(registry_adopt(t, &name));
 }
 

@@ -10,7 +10,7 @@ static const char *const outcome_words[] = { [JOB_OUTCOME_DONE] = "done", [JOB_O
 
 static struct bytes outcomes_near(struct registry_txn *t, struct bytes id)
 {
-	return bytes_of(registry_text(registry_get(t, JOB_OUTCOME_RECORDS, bytes_sub(id, 0, KEY_DIGITS)), "jobs"));
+	return bytes_of(json_get_text(registry_get(t, JOB_OUTCOME_RECORDS, bytes_sub(id, 0, KEY_DIGITS)), "jobs"));
 }
 
 static struct bytes find_outcome(struct bytes outcomes, struct bytes id)

@@ -49,7 +49,7 @@ static bool list_account(void *arg, struct bytes id, const json_t *mark)
 	struct account a;
 
 	account_from_record(registry_copy(l->t, id), record, &a);
-	return record == NULL || a.state != ACCOUNT_ACTIVE || l->fn(l->arg, &a, registry_number(mark, "since"));
+	return record == NULL || a.state != ACCOUNT_ACTIVE || l->fn(l->arg, &a, json_get_number(mark, "since"));
 }
 
 void accounts_list_missing(struct registry_txn *t, missing_account_fn *fn, void *arg)

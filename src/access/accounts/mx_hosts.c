@@ -10,8 +10,8 @@
 
 static struct mx_host mx_host_in(const json_t *record)
 {
-	return (struct mx_host){ registry_text(record, "host"), registry_text(record, "key_digest"),
-		                 (int64_t)registry_number(record, "trusted_until") };
+	return (struct mx_host){ json_get_text(record, "host"), json_get_text(record, "key_digest"),
+		                 (int64_t)json_get_number(record, "trusted_until") };
 }
 
 struct mx_host mx_hosts_read(struct registry_txn *t, struct bytes frontend)

@@ -53,7 +53,7 @@ bool naming_differs(const json_t *record, const struct config *config, struct bu
 	bool differs = false;
 
 	for (const char *const *key = naming_keys; *key != NULL; key++) {
-		const char *value = registry_text(record, *key);
+		const char *value = json_get_text(record, *key);
 
 		if (bytes_equal_nocase_str(rule_of(config, *key), value))
 			continue;
@@ -71,10 +71,10 @@ void naming_inherit(const struct config *config, const json_t *record)
 	struct fault why;
 
 	for (const char *const *key = naming_keys; *key != NULL; key++) {
-		if (registry_text(record, *key)[0] != '\0')
-			buffer_addf(&text, "%s: %s\n", *key, registry_text(record, *key));
+		if (json_get_text(record, *key)[0] != '\0')
+			buffer_addf(&text, "%s: %s\n", *key, json_get_text(record, *key));
 	}
-	if (registry_flag(record, NAMING_STRICT))
+	if (json_get_flag(record, NAMING_STRICT))
 		buffer_add_str(&text, "strict_accounts: yes\n");
 	rules = config_parse(buffer_bytes(&text), "the site's naming rules", &why);
 	if (rules != NULL)
@@ -121,8 +121,8 @@ bool naming_misreads(const struct config *config, struct bytes address)
 	t = registry_read();
 	site = naming_of_site(t);
 	misreads = site != NULL &&
-	           is_other_domain(domain, bytes_of(registry_text(site, "virtdomains")),
-	                           bytes_of(registry_text(site, "defaultdomain"))) !=
+	           is_other_domain(domain, bytes_of(json_get_text(site, "virtdomains")),
+	                           bytes_of(json_get_text(site, "defaultdomain"))) !=
 	                   is_other_domain(domain, rule_of(config, "virtdomains"), rule_of(config, "defaultdomain")) &&
 	           accounts_are_kept(t);
 	registry_end(&t);

@@ -28,7 +28,7 @@ struct new_accounts {
 bool new_accounts_find(const struct new_accounts *n, struct registry_txn *t, struct bytes id, struct account *account_r)
 {
 	return account_by_id(t, id, account_r) &&
-	       (n->is_for_quotas ? account_r->state == ACCOUNT_ACTIVE && registry_flag(account_r->record, "quota_due")
+	       (n->is_for_quotas ? account_r->state == ACCOUNT_ACTIVE && json_get_flag(account_r->record, "quota_due")
 	                         : account_r->state == ACCOUNT_NEW) &&
 	       bytes_equal_nocase_str(bytes_of(account_r->server), n->server);
 }

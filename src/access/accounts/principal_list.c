@@ -26,7 +26,7 @@ bool principal_of_account(const struct config *config, struct bytes viewer, cons
 {
 	*p = (struct principal){ .id = bytes_of(account->id),
 		                 .identifier = bytes_of(account->name),
-		                 .name = bytes_of(registry_text(account->record, "display_name")),
+		                 .name = bytes_of(json_get_text(account->record, "display_name")),
 		                 .is_room = account_is_room(account) };
 	/* Somebody who only knows a user's name must not learn more. */
 	if (p->name.n == 0 || (!principals_are_listed(config) && !names_same_user(config, p->identifier, viewer)))

@@ -122,13 +122,13 @@ bool private_extra_change(struct registry_txn *t, struct bytes name, struct byte
 	if (stored == NULL)
 		return false;
 	record = registry_edit(t, PRIVATE_RECORDS, name);
-	bytes = registry_number(record, "extra_bytes") - private_entry_size(entry.n, registry_number(stored, "size"));
+	bytes = json_get_number(record, "extra_bytes") - private_entry_size(entry.n, json_get_number(stored, "size"));
 	if (value.p != NULL) {
 		(void)site_table_put(t, &private_extras, extra, value, "");
 		bytes += private_entry_size(entry.n, value.n);
 	} else {
 		site_table_remove(t, &private_extras, extra);
-		registry_set_number(record, "extra_count", registry_number(record, "extra_count") - 1);
+		registry_set_number(record, "extra_count", json_get_number(record, "extra_count") - 1);
 	}
 	registry_set_number(record, "extra_bytes", bytes);
 	return true;

@@ -80,7 +80,7 @@ bool sender_lists_set(json_t *record, struct bytes text, enum sender_action acti
 
 const json_t *sender_lists_of(struct registry_txn *t, struct bytes user)
 {
-	const char *id = registry_text(registry_peek(t, NAME_RECORDS, user), "account");
+	const char *id = json_get_text(registry_peek(t, NAME_RECORDS, user), "account");
 	const json_t *record = id[0] != '\0' ? registry_peek(t, RULES_RECORDS, bytes_of(id)) : NULL;
 	const json_t *lists = json_object_get(record, SENDER_LISTS_MEMBER);
 	struct account account;

@@ -33,7 +33,7 @@ static struct bytes part_name(struct registry_txn *t, const char *id, size_t num
 
 static bool read_data(const json_t *record, struct buffer *to)
 {
-	return record != NULL && base64_decode(to, bytes_of(registry_text(record, "data")));
+	return record != NULL && base64_decode(to, bytes_of(json_get_text(record, "data")));
 }
 
 static void write_data(json_t *record, struct bytes data)
@@ -53,8 +53,8 @@ enum site_lookup site_table_get(struct registry_txn *t, const struct site_table 
 
 	if (record == NULL)
 		return registry_has_failed(t, NULL) ? SITE_UNREADABLE : SITE_MISSING;
-	for (size_t i = 0; ok && i < registry_number(record, "parts"); i++)
-		ok = read_data(registry_peek(t, PART_RECORDS, part_name(t, registry_text(record, "id"), i)), to);
+	for (size_t i = 0; ok && i < json_get_number(record, "parts"); i++)
+		ok = read_data(registry_peek(t, PART_RECORDS, part_name(t, json_get_text(record, "id"), i)), to);
 	return ok ? SITE_FOUND : SITE_UNREADABLE;
 }
 
@@ -66,7 +66,7 @@ bool site_table_has(struct registry_txn *t, const struct site_table *table, stru
 static void change_count(struct registry_txn *t, const struct site_table *table, bool is_added)
 {
 	json_t *head = table->head != NULL ? site_table_edit_head(t, table) : NULL;
-	const uint64_t count = registry_number(head, "count");
+	const uint64_t count = json_get_number(head, "count");
 
 	if (head != NULL)
 		registry_set_number(head, "count", is_added ? count + 1 : count - (count > 0));
@@ -74,8 +74,8 @@ static void change_count(struct registry_txn *t, const struct site_table *table,
 
 static void remove_parts(struct registry_txn *t, const json_t *record)
 {
-	for (size_t i = 0; i < registry_number(record, "parts"); i++)
-		registry_remove(t, PART_RECORDS, part_name(t, registry_text(record, "id"), i));
+	for (size_t i = 0; i < json_get_number(record, "parts"); i++)
+		registry_remove(t, PART_RECORDS, part_name(t, json_get_text(record, "id"), i));
 }
 
 bool site_table_put(struct registry_txn *t, const struct site_table *table, struct bytes name, struct bytes value,
@@ -94,7 +94,7 @@ bool site_table_put(struct registry_txn *t, const struct site_table *table, stru
 	if (!site_table_has(t, table, name))
 		change_count(t, table, true);
 	record = registry_edit(t, table->kind, name);
-	if (!bytes_equal_str(bytes_of(id), registry_text(record, "id")))
+	if (!bytes_equal_str(bytes_of(id), json_get_text(record, "id")))
 		remove_parts(t, record);
 	write_data(record, parts == 0 ? value : BYTES_NONE);
 	registry_set_text(record, "id", parts == 0 ? BYTES_NONE : bytes_of(id));
@@ -126,7 +126,7 @@ bool site_metadata_is_migrated(void)
 	if (is_migrated)
 		return true;
 	t = registry_read();
-	if (registry_flag(site_table_head(t, &site_metadata), "migrated"))
+	if (json_get_flag(site_table_head(t, &site_metadata), "migrated"))
 		is_migrated = true;
 	registry_end(&t);
 	return is_migrated;
@@ -142,7 +142,7 @@ static const char *server_key(struct registry_txn *t, const char *server)
 
 bool site_scripts_are_migrated(struct registry_txn *t, const char *server)
 {
-	return registry_flag(json_object_get(site_table_head(t, &site_scripts), "migrated"), server_key(t, server));
+	return json_get_flag(json_object_get(site_table_head(t, &site_scripts), "migrated"), server_key(t, server));
 }
 
 void site_scripts_set_migrated(struct registry_txn *t, const char *server)

@@ -18,12 +18,12 @@ static inline const json_t *adoption_record(struct registry_txn *t)
 /* When the cluster was restored; 0 if it was not, or has adopted the storage. RECORD may be NULL, as in the next. */
 static inline uint64_t adoption_pending_since(const json_t *record)
 {
-	return registry_number(record, "restored");
+	return json_get_number(record, "restored");
 }
 
 static inline uint64_t adoption_id(const json_t *record)
 {
-	return registry_number(record, "id");
+	return json_get_number(record, "id");
 }
 
 static inline void adoption_set_pending(json_t *record, uint64_t time)

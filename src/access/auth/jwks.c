@@ -2,7 +2,6 @@
  * is read, and all are of public keys: a token cannot choose that a public key is taken for a secret. */
 #include "jwks.h"
 
-#include <jansson.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
@@ -14,6 +13,7 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "json_get.h"
 
 #define RSA_BITS_MIN 2048
 #define RSA_BITS_MAX 8192
@@ -30,17 +30,10 @@ struct jwks {
 	size_t n;
 };
 
-static struct bytes text_of(const json_t *object, const char *name)
-{
-	const json_t *v = json_object_get(object, name);
-
-	return json_is_string(v) ? bytes_make(json_string_value(v), json_string_length(v)) : BYTES_NONE;
-}
-
 /* The bytes that member NAME encodes; false: none, or more than MAX. */
 static bool size_in_bytes(const json_t *object, const char *name, size_t max, struct buffer *to)
 {
-	struct bytes text = text_of(object, name);
+	struct bytes text = json_get_bytes(object, name);
 
 	return text.n > 0 && text.n <= max * 2 && base64url_decode(to, text) && to->n > 0 && to->n <= max;
 }
@@ -100,8 +93,9 @@ static EVP_PKEY *p256_key(const json_t *jwk)
 	OSSL_PARAM_BLD *build = OSSL_PARAM_BLD_new();
 	EVP_PKEY *key = NULL;
 
-	if (build != NULL && bytes_equal_str(text_of(jwk, "crv"), "P-256") && size_in_bytes(jwk, "x", P256_SIZE, &x) &&
-	    size_in_bytes(jwk, "y", P256_SIZE, &y) && x.n == P256_SIZE && y.n == P256_SIZE) {
+	if (build != NULL && bytes_equal_str(json_get_bytes(jwk, "crv"), "P-256") &&
+	    size_in_bytes(jwk, "x", P256_SIZE, &x) && size_in_bytes(jwk, "y", P256_SIZE, &y) && x.n == P256_SIZE &&
+	    y.n == P256_SIZE) {
 		memcpy(point + 1, x.p, P256_SIZE);
 		memcpy(point + 1 + P256_SIZE, y.p, P256_SIZE);
 		if (OSSL_PARAM_BLD_push_utf8_string(build, OSSL_PKEY_PARAM_GROUP_NAME, "prime256v1", 0) == 1 &&
@@ -124,7 +118,7 @@ static EVP_PKEY *ed25519_key(const json_t *jwk)
 	struct buffer x = { 0 };
 	EVP_PKEY *key = NULL;
 
-	if (bytes_equal_str(text_of(jwk, "crv"), "Ed25519") && size_in_bytes(jwk, "x", 32, &x) && x.n == 32)
+	if (bytes_equal_str(json_get_bytes(jwk, "crv"), "Ed25519") && size_in_bytes(jwk, "x", 32, &x) && x.n == 32)
 		key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, x.p, x.n);
 	buffer_fini(&x);
 	return key;
@@ -135,13 +129,13 @@ static bool is_meant_for(const json_t *jwk, const char *algorithm)
 {
 	const json_t *use = json_object_get(jwk, "use"), *alg = json_object_get(jwk, "alg");
 
-	return (use == NULL || bytes_equal_str(text_of(jwk, "use"), "sig")) &&
-	       (alg == NULL || bytes_equal_str(text_of(jwk, "alg"), algorithm));
+	return (use == NULL || bytes_equal_str(json_get_bytes(jwk, "use"), "sig")) &&
+	       (alg == NULL || bytes_equal_str(json_get_bytes(jwk, "alg"), algorithm));
 }
 
 static bool take_key(const json_t *jwk, struct key *k)
 {
-	struct bytes kty = text_of(jwk, "kty"), kid = text_of(jwk, "kid");
+	struct bytes kty = json_get_bytes(jwk, "kty"), kid = json_get_bytes(jwk, "kid");
 
 	*k = (struct key){ 0 };
 	if (bytes_equal_str(kty, "RSA") && is_meant_for(jwk, "RS256")) {

@@ -3,10 +3,10 @@
  * no token for us, JSON with a name twice. */
 #include "jwt.h"
 
-#include <jansson.h>
 #include <string.h>
 
 #include "base64.h"
+#include "json_get.h"
 #include "users.h"
 
 #define TOKEN_MAX 16384
@@ -14,13 +14,6 @@
 void jwt_claims_fini(struct jwt_claims *c)
 {
 	buffer_fini(&c->name);
-}
-
-static struct bytes text_of(const json_t *object, const char *name)
-{
-	const json_t *v = json_object_get(object, name);
-
-	return json_is_string(v) ? bytes_make(json_string_value(v), json_string_length(v)) : BYTES_NONE;
 }
 
 static enum jwt_result wrong(struct fault *why, const char *text)
@@ -74,7 +67,7 @@ static bool take_head(const json_t *head, enum jwt_algorithm *algorithm_r, struc
 		const char *name;
 		enum jwt_algorithm algorithm;
 	} rows[] = { { "RS256", JWT_RS256 }, { "ES256", JWT_ES256 }, { "EdDSA", JWT_EDDSA }, { "Ed25519", JWT_EDDSA } };
-	struct bytes alg = text_of(head, "alg"), typ = text_of(head, "typ");
+	struct bytes alg = json_get_bytes(head, "alg"), typ = json_get_bytes(head, "typ");
 
 	/* RFC 7515 section 4.1.11: who does not understand what is critical refuses. */
 	if (json_object_get(head, "crit") != NULL)
@@ -135,7 +128,7 @@ static bool is_for_us(const json_t *claims, const struct config *cfg)
 	size_t i;
 
 	if (json_is_string(aud))
-		return config_has_word(cfg, "oauth_audience", text_of(claims, "aud"));
+		return config_has_word(cfg, "oauth_audience", json_get_bytes(claims, "aud"));
 	json_array_foreach ((json_t *)(uintptr_t)aud, i, one) {
 		if (json_is_string(one) &&
 		    config_has_word(cfg, "oauth_audience", bytes_make(json_string_value(one), json_string_length(one))))
@@ -153,7 +146,7 @@ static bool has_scope(const json_t *claims, struct bytes scope)
 		const json_t *v = json_object_get(claims, names[k]), *one;
 		size_t i;
 
-		if (bytes_has_word(text_of(claims, names[k]), scope))
+		if (bytes_has_word(json_get_bytes(claims, names[k]), scope))
 			return true;
 		json_array_foreach ((json_t *)(uintptr_t)v, i, one) {
 			if (json_is_string(one) && bytes_equal_str(scope, json_string_value(one)))
@@ -176,7 +169,7 @@ struct bytes jwt_user_of(const struct jwt_rules *rules, struct bytes name)
 static enum jwt_result take_name(const json_t *claims, const struct jwt_rules *rules, struct jwt_claims *r,
                                  struct fault *why)
 {
-	struct bytes name = jwt_user_of(rules, text_of(claims, rules->name_claim));
+	struct bytes name = jwt_user_of(rules, json_get_bytes(claims, rules->name_claim));
 
 	for (size_t i = 0; i < name.n; i++) {
 		if (name.p[i] <= ' ' || name.p[i] == 0x7f)
@@ -199,7 +192,7 @@ static enum jwt_result check_claims(const json_t *claims, const struct jwt_rules
 
 	/* Who was asked about the token is the issuer, and need not say so (RFC 7662 section 2.2). */
 	if (rules->issuer != NULL && (has_issuer || !is_introspected) &&
-	    !bytes_equal_str(text_of(claims, "iss"), rules->issuer))
+	    !bytes_equal_str(json_get_bytes(claims, "iss"), rules->issuer))
 		return wrong(why, "the token is another issuer's");
 	if (config_word(rules->audiences, "oauth_audience", 0, &audience) && !is_for_us(claims, rules->audiences))
 		return wrong(why, json_object_get(claims, "aud") == NULL ? "the token names no audience"
@@ -233,7 +226,7 @@ enum jwt_result jwt_verify(struct bytes token, const struct jwks *keys, const st
 	}
 	if (!take_head(head, &algorithm, why))
 		goto out;
-	switch (jwks_verify(keys, algorithm, text_of(head, "kid"), p.signed_bytes, buffer_bytes(&signature))) {
+	switch (jwks_verify(keys, algorithm, json_get_bytes(head, "kid"), p.signed_bytes, buffer_bytes(&signature))) {
 	case JWKS_RIGHT:
 		break;
 	case JWKS_NO_KEY:
@@ -263,7 +256,7 @@ enum jwt_result jwt_introspected(struct bytes text, const struct jwt_rules *rule
 	enum jwt_result result;
 
 	*claims_r = (struct jwt_claims){ 0 };
-	if (!json_is_true(json_object_get(claims, "active")))
+	if (!json_get_flag(claims, "active"))
 		result = wrong(why, "the issuer says that the token is not active");
 	else
 		result = check_claims(claims, rules, now, true, claims_r, why);
@@ -274,7 +267,7 @@ enum jwt_result jwt_introspected(struct bytes text, const struct jwt_rules *rule
 bool jwt_not_introspected(struct bytes text, struct fault *why)
 {
 	json_t *answer = json_loadb(text.n == 0 ? "" : (const char *)text.p, text.n, JSON_REJECT_DUPLICATES, NULL);
-	struct bytes error = text_of(answer, "error"), description = text_of(answer, "error_description");
+	struct bytes error = json_get_bytes(answer, "error"), description = json_get_bytes(answer, "error_description");
 	/* RFC 7009 section 2.2.1. Issuers say it of signed tokens, which everybody can check by himself. */
 	bool is_final = bytes_equal_str(error, "unsupported_token_type");
 	struct fault status = *why;

@@ -32,9 +32,9 @@ static enum cache_state get_cached_groups(struct groups *g, struct bytes user, g
 	struct account a;
 
 	if (account_by_name(t, g->config, user, &a)) {
-		const bool is_in_ldap = bytes_equal_str(bytes_of(registry_text(a.record, "source")), "ldap");
+		const bool is_in_ldap = bytes_equal_str(bytes_of(json_get_text(a.record, "source")), "ldap");
 
-		groups_cache_set_owner(g->cache, user, a.id, is_in_ldap ? registry_text(a.record, "source_key") : "");
+		groups_cache_set_owner(g->cache, user, a.id, is_in_ldap ? json_get_text(a.record, "source_key") : "");
 	} else if (!registry_has_failed(t, NULL)) {
 		groups_cache_set_owner(g->cache, user, "", "");
 	}

@@ -157,7 +157,7 @@ static bool take_decoy(void *arg, struct bytes id, const json_t *record)
 {
 	struct decoy *d = arg;
 
-	buffer_add_str(d->hash, registry_text(record, "hash"));
+	buffer_add_str(d->hash, json_get_text(record, "hash"));
 	return d->hash->n == 0 && ++d->records < MAX_DECOY_RECORDS;
 }
 

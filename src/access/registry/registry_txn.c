@@ -384,25 +384,6 @@ bool registry_txn_decide(struct registry_txn *t, registry_update_fn *fn, void *a
 
 /* Fields. */
 
-const char *registry_text(const json_t *record, const char *field)
-{
-	const char *text = json_string_value(json_object_get(record, field));
-
-	return text != NULL ? text : "";
-}
-
-uint64_t registry_number(const json_t *record, const char *field)
-{
-	const json_int_t number = json_integer_value(json_object_get(record, field));
-
-	return number > 0 ? (uint64_t)number : 0;
-}
-
-bool registry_flag(const json_t *record, const char *field)
-{
-	return json_is_true(json_object_get(record, field));
-}
-
 static void set_field(json_t *record, const char *field, json_t *value)
 {
 	if (value != NULL)

@@ -7,11 +7,10 @@
 #ifndef ROOST_REGISTRY_REGISTRY_TXN_H
 #define ROOST_REGISTRY_REGISTRY_TXN_H
 
-#include <jansson.h>
-
 #include "buffer.h"
 #include "certainty.h"
 #include "fault.h"
+#include "json_get.h"
 
 #define REGISTRY_MAX_KEY 500            /* bytes; a key has no control characters */
 #define REGISTRY_MAX_VALUE (192u << 10) /* bytes of one record */
@@ -77,11 +76,8 @@ bool registry_is_certain(const struct registry_txn *t, enum registry_use use);
  * ARG. Return false with WHY to change nothing. */
 typedef bool registry_update_fn(void *arg, struct registry_txn *t, struct fault *why);
 
-/* Fields of a record. RECORD may be NULL. A missing field is "", 0 or false. */
-const char *registry_text(const json_t *record, const char *field);
-uint64_t registry_number(const json_t *record, const char *field);
-bool registry_flag(const json_t *record, const char *field);
-/* "", 0 and false remove the field. Bytes of TEXT that are not UTF-8 make the commit fail. */
+/* These set the fields of a record, which json_get.h reads.
+ * "", 0 and false remove the field. Bytes of TEXT that are not UTF-8 make the commit fail. */
 void registry_set_text(json_t *record, const char *field, struct bytes text);
 void registry_set_number(json_t *record, const char *field, uint64_t number);
 void registry_set_flag(json_t *record, const char *field, bool flag);

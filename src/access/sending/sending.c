@@ -45,7 +45,7 @@ static struct {
 /* RECORD may be NULL. */
 static uint64_t limit_in_force(const struct config *config, enum sending_scope scope, const json_t *record)
 {
-	return json_object_get(record, SENDING_LIMIT_FIELD) != NULL ? registry_number(record, SENDING_LIMIT_FIELD)
+	return json_object_get(record, SENDING_LIMIT_FIELD) != NULL ? json_get_number(record, SENDING_LIMIT_FIELD)
 	                                                            : config_number(config, sending_scopes[scope].key);
 }
 

@@ -17,18 +17,18 @@ static struct bytes link_name(char to[REGISTRY_MAX_KEY], const char *source, con
 
 bool source_account_is_bound(const struct account *a)
 {
-	return registry_text(a->record, "source")[0] != '\0';
+	return json_get_text(a->record, "source")[0] != '\0';
 }
 
 static bool is_bound_to(const struct account *a, const char *source, const char *key)
 {
-	return strcmp(registry_text(a->record, "source"), source) == 0 &&
-	       strcmp(registry_text(a->record, "source_key"), key) == 0;
+	return strcmp(json_get_text(a->record, "source"), source) == 0 &&
+	       strcmp(json_get_text(a->record, "source_key"), key) == 0;
 }
 
 const char *source_account_entry_name(const struct account *a)
 {
-	const char *name = registry_text(a->record, "source_name");
+	const char *name = json_get_text(a->record, "source_name");
 
 	return bytes_equal_nocase_str(bytes_of(a->name), name) ? "" : name;
 }
@@ -56,7 +56,7 @@ enum source_binding source_account_find(struct registry_txn *t, const struct con
 	char name[REGISTRY_MAX_KEY];
 	const json_t *link = registry_get(t, EXTERNAL_RECORDS, link_name(name, source, e->key));
 
-	if (link != NULL && account_by_id(t, bytes_of(registry_text(link, "account")), a) &&
+	if (link != NULL && account_by_id(t, bytes_of(json_get_text(link, "account")), a) &&
 	    a->state != ACCOUNT_DELETED && is_bound_to(a, source, e->key))
 		return BINDING_MADE;
 	if (!account_by_name(t, config, bytes_of(e->name), a))
@@ -75,13 +75,13 @@ static const char *differing_name(const struct account *a, const struct source_e
 
 static bool has_new_quota(const struct account *a, const struct source_entry *e)
 {
-	return e->has_quota && e->quota_kb != registry_number(a->record, "source_quota_kb");
+	return e->has_quota && e->quota_kb != json_get_number(a->record, "source_quota_kb");
 }
 
 bool source_account_is_current(const struct account *a, const struct source_entry *e)
 {
-	return strcmp(registry_text(a->record, "source_name"), differing_name(a, e)) == 0 && !has_new_quota(a, e) &&
-	       (e->display_name == NULL || strcmp(registry_text(a->record, "display_name"), e->display_name) == 0);
+	return strcmp(json_get_text(a->record, "source_name"), differing_name(a, e)) == 0 && !has_new_quota(a, e) &&
+	       (e->display_name == NULL || strcmp(json_get_text(a->record, "display_name"), e->display_name) == 0);
 }
 
 static void copy_entry_values(struct registry_txn *t, const struct account *a, const struct source_entry *e,
@@ -127,7 +127,7 @@ bool source_account_write(struct registry_txn *t, const struct config *config, c
 	is_new = a.state == ACCOUNT_EMPTY && server[0] != '\0';
 	if (is_new) {
 		const json_t *domain = domain_find(t, domain_of_user(config, bytes_of(a.name)));
-		const struct bytes preferred = bytes_of(registry_text(domain, "server"));
+		const struct bytes preferred = bytes_of(json_get_text(domain, "server"));
 
 		account_set_home(t, &a,
 		                 preferred.n > 0 && !server_is_drained(t, preferred) ? preferred : bytes_of(server),
@@ -146,10 +146,10 @@ void source_account_unbind(struct registry_txn *t, const struct account *a)
 {
 	static const char *const fields[] = { "source", "source_key", "source_name" };
 	char text[REGISTRY_MAX_KEY];
-	const struct bytes name = link_name(text, registry_text(a->record, "source"),
-	                                    registry_text(a->record, "source_key"));
+	const struct bytes name = link_name(text, json_get_text(a->record, "source"),
+	                                    json_get_text(a->record, "source_key"));
 
-	if (strcmp(registry_text(registry_get(t, EXTERNAL_RECORDS, name), "account"), a->id) == 0)
+	if (strcmp(json_get_text(registry_get(t, EXTERNAL_RECORDS, name), "account"), a->id) == 0)
 		registry_remove(t, EXTERNAL_RECORDS, name);
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
 		registry_set_text(account_edit(t, a), fields[i], BYTES_NONE);

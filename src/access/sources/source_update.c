@@ -44,7 +44,7 @@ static bool decide_source_update(void *arg, struct registry_txn *t, struct fault
 	u->old_name = NULL;
 	u->before = source_account_find(t, u->config, u->source, &u->entry, &a, why);
 	if (u->before == BINDING_MADE && !bytes_equal_nocase_str(name, a.name) &&
-	    !bytes_equal_str(name, registry_text(a.record, "source_name")))
+	    !bytes_equal_str(name, json_get_text(a.record, "source_name")))
 		u->old_name = must_strdup(a.name);
 	return source_account_write(t, u->config, u->source, &u->entry, u->server, why);
 }

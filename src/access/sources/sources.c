@@ -215,7 +215,7 @@ static enum source_result find_account_of_entry(struct asking *k)
 		                : SOURCE_FOUND;
 	if (account == NULL && !names_check_new_user(&names, bytes_of(k->user), k->why))
 		return SOURCE_REFUSED;
-	if (is_login && account != NULL && registry_flag(account->record, "disabled"))
+	if (is_login && account != NULL && json_get_flag(account->record, "disabled"))
 		return end_with(k, SOURCE_REFUSED, "the account is disabled");
 	return k->question == SOURCE_ADDRESS || !is_kept ? SOURCE_FOUND : prepare_account(k, binding, account);
 }

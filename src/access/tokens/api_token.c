@@ -87,7 +87,7 @@ static bool count_owned_token(void *arg, struct bytes id, const json_t *record)
 {
 	struct owned_tokens *owned = arg;
 
-	owned->count += strcmp(registry_text(record, "owner"), owned->owner) == 0;
+	owned->count += strcmp(json_get_text(record, "owner"), owned->owner) == 0;
 	return true;
 }
 
@@ -143,11 +143,11 @@ bool api_token_create(struct registry_txn *t, const struct config *config, const
 
 const char *api_token_owner(struct registry_txn *t, const json_t *record)
 {
-	const struct bytes id = bytes_of(registry_text(record, "account"));
+	const struct bytes id = bytes_of(json_get_text(record, "account"));
 	struct account account;
 
 	if (id.n == 0)
-		return registry_copy(t, bytes_of(registry_text(record, "owner")));
+		return registry_copy(t, bytes_of(json_get_text(record, "owner")));
 	if (!account_by_id(t, id, &account) || account.state == ACCOUNT_DELETED ||
 	    !account_check_enabled(&account, NULL))
 		return NULL;
@@ -158,8 +158,8 @@ const char *api_token_verify(struct registry_txn *t, struct bytes secret, struct
 {
 	const struct bytes id = api_token_id(secret), digest = token_digest(t, secret);
 	const json_t *record = id.n > 0 ? registry_peek(t, TOKEN_RECORDS, id) : NULL;
-	const struct bytes stored = bytes_of(registry_text(record, "digest"));
-	const uint64_t expires = registry_number(record, "expires");
+	const struct bytes stored = bytes_of(json_get_text(record, "digest"));
+	const uint64_t expires = json_get_number(record, "expires");
 	const char *owner = NULL;
 
 	if (stored.n != digest.n || CRYPTO_memcmp(stored.p, digest.p, digest.n) != 0)

@@ -15,18 +15,18 @@ const char *dkim_state_name(enum dkim_state state)
 
 static bool belongs_to_domain(const json_t *record, const json_t *domain)
 {
-	return domain != NULL && registry_number(record, "domain_created") == registry_number(domain, "created");
+	return domain != NULL && json_get_number(record, "domain_created") == json_get_number(domain, "created");
 }
 
 static void list_dkim_key(struct dkim_keys *keys, enum dkim_state state, const json_t *stored)
 {
-	const int64_t since_s = (int64_t)registry_number(stored, "since");
+	const int64_t since_s = (int64_t)json_get_number(stored, "since");
 
 	if (stored == NULL || keys->count == DKIM_MAX_KEYS ||
 	    (state == DKIM_RETIRED && clock_wall_s() - since_s > DKIM_RETIRED_DAYS * 86400))
 		return;
-	keys->at[keys->count++] = (struct dkim_key){ state, registry_text(stored, "selector"),
-		                                     registry_text(stored, "public"), registry_text(stored, "private"),
+	keys->at[keys->count++] = (struct dkim_key){ state, json_get_text(stored, "selector"),
+		                                     json_get_text(stored, "public"), json_get_text(stored, "private"),
 		                                     since_s };
 }
 
@@ -65,7 +65,7 @@ static json_t *edit_dkim_record(struct registry_txn *t, struct bytes domain)
 
 	if (!belongs_to_domain(record, owner))
 		(void)json_object_clear(record);
-	registry_set_number(record, "domain_created", registry_number(owner, "created"));
+	registry_set_number(record, "domain_created", json_get_number(owner, "created"));
 	return record;
 }
 
@@ -97,8 +97,8 @@ bool dkim_keys_activate(struct registry_txn *t, struct bytes domain, const struc
 	const struct dkim_keys keys = dkim_keys_of(record);
 	const json_int_t now_s = clock_wall_s();
 
-	if (strcmp(registry_text(waiting, "selector"), key->selector) != 0 ||
-	    strcmp(registry_text(waiting, "public"), key->public_key) != 0)
+	if (strcmp(json_get_text(waiting, "selector"), key->selector) != 0 ||
+	    strcmp(json_get_text(waiting, "public"), key->public_key) != 0)
 		return fault_set(why, FAULT_CLIENT, "the key %s of %.*s is no longer waiting", key->selector,
 		                 BYTES_FMT(domain));
 	retired = json_array();

@@ -37,7 +37,7 @@ static void add_signature(const struct web_session_context *c, uint64_t began_us
 	unsigned size = 0;
 
 	buffer_add_bytes32(&text, bytes_of(c->purpose));
-	buffer_add_bytes32(&text, bytes_of(registry_text(site, "id")));
+	buffer_add_bytes32(&text, bytes_of(json_get_text(site, "id")));
 	buffer_add_u64le(&text, began_us);
 	buffer_add_bytes32(&text, user);
 	add_credentials(c, user, &text);
@@ -50,7 +50,7 @@ static void add_signature(const struct web_session_context *c, uint64_t began_us
 void web_session_begin(const struct web_session_context *c, const char *user, struct buffer *cookie)
 {
 	const uint64_t now_us = (uint64_t)clock_wall_us();
-	const uint64_t before_us = registry_number(registry_peek(c->registry, LOGOUT_RECORDS, bytes_of(user)),
+	const uint64_t before_us = json_get_number(registry_peek(c->registry, LOGOUT_RECORDS, bytes_of(user)),
 	                                           "before");
 	const uint64_t began_us = now_us > before_us ? now_us : before_us + 1; /* clocks differ between hosts */
 
@@ -69,7 +69,7 @@ static bool has_logged_out(struct registry_txn *t, struct bytes user, uint64_t b
 		if ((uint64_t)json_integer_value(json_array_get(ended, i)) == began_us)
 			return true;
 	}
-	return began_us <= registry_number(record, "before");
+	return began_us <= json_get_number(record, "before");
 }
 
 static bool has_valid_signature(const struct web_session_context *c, uint64_t began_us, struct bytes user,
@@ -103,7 +103,7 @@ uint64_t web_session_verify(const struct web_session_context *c, struct bytes co
 
 static void end_sessions_until(json_t *record, uint64_t us)
 {
-	if (us > registry_number(record, "before"))
+	if (us > json_get_number(record, "before"))
 		registry_set_number(record, "before", us);
 }
 

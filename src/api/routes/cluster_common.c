@@ -53,7 +53,7 @@ bool check_target_partition(struct api_call *call, const char *server, const cha
 	for (size_t i = 0; i < json_array_size(servers); i++) {
 		const json_t *s = json_array_get(servers, i);
 
-		if (strcasecmp(registry_text(s, "name"), server) == 0 && lacks_partition(s, partition))
+		if (strcasecmp(json_get_text(s, "name"), server) == 0 && lacks_partition(s, partition))
 			(void)api_fail(call, 422, "not all members of %s have a partition %s", server, partition);
 	}
 	json_decref(servers);
@@ -95,7 +95,7 @@ json_t *split_locations(json_t *items)
 {
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		json_t *item = json_array_get(items, i);
-		const struct location at = location_of(bytes_of(registry_text(item, "location")));
+		const struct location at = location_of(bytes_of(json_get_text(item, "location")));
 
 		(void)json_object_set_new(item, "server", json_sprintf("%.*s", BYTES_FMT(at.server)));
 		(void)json_object_set_new(item, "partition", json_sprintf("%.*s", BYTES_FMT(at.partition)));
@@ -105,7 +105,7 @@ json_t *split_locations(json_t *items)
 
 void split_words(json_t *object, const char *key)
 {
-	struct bytes rest = bytes_of(registry_text(object, key)), word;
+	struct bytes rest = bytes_of(json_get_text(object, key)), word;
 	json_t *words = json_array();
 
 	while (words_next(&rest, &word))
@@ -123,7 +123,7 @@ json_t *items_in_domain(const struct api_call *call, json_t *items, const char *
 	json_t *kept = items != NULL ? json_array() : NULL, *item;
 
 	for (size_t i = 0; (item = json_array_get(items, i)) != NULL; i++) {
-		if (route_is_in_domain(call, bytes_of(registry_text(item, key)), domain))
+		if (route_is_in_domain(call, bytes_of(json_get_text(item, key)), domain))
 			(void)json_array_append(kept, item);
 	}
 	json_decref(items);
@@ -165,11 +165,11 @@ json_t *newest_first_page(struct api_call *call, json_t *items, const char *firs
 	wanted = arena_array(&arena, json_array_size(items) + 1, sizeof(*wanted));
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		json_t *item = json_array_get(items, i);
-		const char *key = arena_printf(&arena, "%s_%s", registry_text(item, first_key),
-		                               registry_text(item, second_key));
+		const char *key = arena_printf(&arena, "%s_%s", json_get_text(item, first_key),
+		                               json_get_text(item, second_key));
 
 		if ((after == NULL || strcmp(key, after) < 0) &&
-		    mime_casemap_contains(bytes_of(registry_text(item, search_key)), bytes_of(api_text(call, "q"))))
+		    mime_casemap_contains(bytes_of(json_get_text(item, search_key)), bytes_of(api_text(call, "q"))))
 			wanted[count++] = (struct keyed_item){ key, item };
 	}
 	qsort(wanted, count, sizeof(*wanted), compare_descending);

@@ -67,7 +67,7 @@ static json_t *select_by_id(struct api_call *call, json_t *items, const json_t *
 	for (size_t i = 0; i < json_array_size(ids); i++)
 		(void)map_put(&wanted, bytes_of(json_string_value(json_array_get(ids, i))), chosen);
 	for (size_t i = 0; i < json_array_size(items); i++) {
-		if (map_get(&wanted, bytes_of(registry_text(json_array_get(items, i), "id"))) != NULL)
+		if (map_get(&wanted, bytes_of(json_get_text(json_array_get(items, i), "id"))) != NULL)
 			(void)json_array_append(chosen, json_array_get(items, i));
 	}
 	map_fini(&wanted);
@@ -81,7 +81,7 @@ static json_t *select_by_id(struct api_call *call, json_t *items, const json_t *
 static bool exceeds_limit(const json_t *quota, const char *used, const char *limit, uint64_t more)
 {
 	return json_is_integer(json_object_get(quota, limit)) &&
-	       registry_number(quota, used) + more > registry_number(quota, limit);
+	       json_get_number(quota, used) + more > json_get_number(quota, limit);
 }
 
 /* `roost undelete` ignores quotas, so users could otherwise store any amount by deleting and restoring it. */
@@ -96,8 +96,8 @@ static bool check_quota(struct api_call *call, const json_t *items)
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		const json_t *item = json_array_get(items, i);
 
-		bytes += registry_number(item, "bytes");
-		messages += json_object_get(item, "messages") != NULL ? registry_number(item, "messages") : 1;
+		bytes += json_get_number(item, "bytes");
+		messages += json_object_get(item, "messages") != NULL ? json_get_number(item, "messages") : 1;
 	}
 	quotas = take_member(api_run(call, "quota show", route_user(call), NULL), "quotas");
 	quota = json_array_get(quotas, 0);
@@ -133,12 +133,12 @@ json_t *deleted_messages_list(struct api_call *call)
 	if ((items = read_messages(call, inbox, options)) == NULL)
 		return NULL;
 	if (json_array_remove(items, limit) == 0)
-		next = registry_text(json_array_get(items, limit - 1), "id");
+		next = json_get_text(json_array_get(items, limit - 1), "id");
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		json_t *m = json_array_get(items, i);
 
 		rename_member(m, "expunged", "deleted");
-		(void)json_object_set_new(m, "folder", folder_name(inbox, registry_text(m, "mailbox")));
+		(void)json_object_set_new(m, "folder", folder_name(inbox, json_get_text(m, "mailbox")));
 	}
 	return json_pack("{s:o, s:s?}", "items", items, "next", next);
 }
@@ -169,11 +169,11 @@ static json_t *uid_options_by_mailbox(const json_t *messages)
 
 	for (size_t i = 0; i < json_array_size(messages); i++) {
 		const json_t *m = json_array_get(messages, i);
-		const char *mailbox = registry_text(m, "mailbox"), *before = registry_text(options, mailbox);
+		const char *mailbox = json_get_text(m, "mailbox"), *before = json_get_text(options, mailbox);
 
 		(void)json_object_set_new(options, mailbox,
 		                          json_sprintf("%s%s%" PRIu64, before,
-		                                       before[0] != '\0' ? "," : "--uid=", registry_number(m, "uid")));
+		                                       before[0] != '\0' ? "," : "--uid=", json_get_number(m, "uid")));
 	}
 	return options;
 }
@@ -189,7 +189,7 @@ static json_t *restore_messages(struct api_call *call, const json_t *messages)
 
 		if (result == NULL)
 			break;
-		count += registry_number(result, "restored");
+		count += json_get_number(result, "restored");
 		json_decref(result);
 	}
 	json_decref(by_mailbox);
@@ -219,11 +219,11 @@ static json_t *read_folders(struct api_call *call, const char *inbox)
 
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		json_t *f = json_array_get(items, i);
-		const struct bytes id = bytes_from(bytes_of(registry_text(f, "kept_as")),
+		const struct bytes id = bytes_from(bytes_of(json_get_text(f, "kept_as")),
 		                                   strlen(KEPT_PREFIX) + strlen(inbox));
 
 		(void)json_object_set_new(f, "id", json_sprintf("%.*s", BYTES_FMT(id)));
-		(void)json_object_set_new(f, "folder", folder_name(inbox, registry_text(f, "name")));
+		(void)json_object_set_new(f, "folder", folder_name(inbox, json_get_text(f, "name")));
 	}
 	return items;
 }
@@ -239,24 +239,24 @@ json_t *deleted_folders_list(struct api_call *call)
 static int compare_restore_order(const void *a, const void *b)
 {
 	const json_t *x = *(const json_t *const *)a, *y = *(const json_t *const *)b;
-	const int order = strcmp(registry_text(x, "name"), registry_text(y, "name"));
+	const int order = strcmp(json_get_text(x, "name"), json_get_text(y, "name"));
 
-	return order != 0 ? order : strcmp(registry_text(y, "deleted"), registry_text(x, "deleted"));
+	return order != 0 ? order : strcmp(json_get_text(y, "deleted"), json_get_text(x, "deleted"));
 }
 
 static bool restore_folder(struct api_call *call, const char *inbox, const json_t *folder, json_t *restored)
 {
 	json_t *rows = take_member(run_undelete(call, "undelete --internal --folders", NULL,
-	                                        registry_text(folder, "kept_as")),
+	                                        json_get_text(folder, "kept_as")),
 	                           "mailboxes");
 	const json_t *row = json_array_get(rows, 0);
 
 	if (row != NULL)
 		(void)json_array_append_new(restored,
-		                            json_pack("{s:s, s:o, s:I}", "folder", registry_text(folder, "folder"),
+		                            json_pack("{s:s, s:o, s:I}", "folder", json_get_text(folder, "folder"),
 		                                      "restored_as",
-		                                      folder_name(inbox, registry_text(row, "restored_as")), "messages",
-		                                      (json_int_t)registry_number(row, "messages")));
+		                                      folder_name(inbox, json_get_text(row, "restored_as")), "messages",
+		                                      (json_int_t)json_get_number(row, "messages")));
 	else if (json_array_size(restored) > 0)
 		(void)fault_context(&call->error, "only %zu of the folders were restored", json_array_size(restored));
 	json_decref(rows);

@@ -76,7 +76,7 @@ static json_t *list_tokens(struct api_call *call)
 	for (size_t i = 0; i < json_array_size(tokens); i++) {
 		json_t *token = json_array_get(tokens, i);
 
-		if (!may_see_token(call, registry_text(token, "id")))
+		if (!may_see_token(call, json_get_text(token, "id")))
 			continue;
 		split_words(token, "scopes");
 		(void)json_array_append(items, token);
@@ -101,7 +101,7 @@ static json_t *create_token(struct api_call *call)
 	created = api_run_with(call, "token create", options, operands, NULL);
 	tokens = created != NULL ? list_tokens(call) : NULL;
 	for (size_t i = 0; i < json_array_size(tokens); i++) {
-		if (strcmp(registry_text(json_array_get(tokens, i), "id"), registry_text(created, "id")) == 0)
+		if (strcmp(json_get_text(json_array_get(tokens, i), "id"), json_get_text(created, "id")) == 0)
 			(void)json_object_update(created, json_array_get(tokens, i));
 	}
 	json_decref(tokens);

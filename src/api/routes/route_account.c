@@ -35,7 +35,7 @@ static const char *password_obstacle(const struct api_call *call)
 		return "the frontend's users_file cannot be read";
 	if (is_in_file)
 		return NULL;
-	return has_account && registry_text(a.record, "source")[0] != '\0'
+	return has_account && json_get_text(a.record, "source")[0] != '\0'
 	               ? "the password is kept in LDAP or SQL; change it there"
 	               : "the password is kept by another service, such as PAM; change it there";
 }
@@ -118,12 +118,12 @@ static void add_storage(struct api_call *call, json_t *account)
 	(void)json_object_set(account, "last_login", json_object_get(shown, "last_login"));
 	(void)json_object_set(account, "used", json_object_get(shown, "bytes"));
 	json_array_foreach (json_object_get(shown, "quotas"), i, quota) {
-		if (strcmp(registry_text(quota, "resource"), "STORAGE") != 0)
+		if (strcmp(json_get_text(quota, "resource"), "STORAGE") != 0)
 			continue;
 		(void)json_object_update_new(account,
 		                             json_pack("{s:I,s:I}", "used",
-		                                       (json_int_t)registry_number(quota, "used") * 1024, "quota",
-		                                       (json_int_t)registry_number(quota, "limit") * 1024));
+		                                       (json_int_t)json_get_number(quota, "used") * 1024, "quota",
+		                                       (json_int_t)json_get_number(quota, "limit") * 1024));
 		break;
 	}
 	json_decref(shown);
@@ -135,7 +135,7 @@ static json_t *get_own_account(struct api_call *call)
 	const char *obstacle = password_obstacle(call);
 	struct account a;
 	const bool has_account = login_account_find(call->registry, call->config, bytes_of(call->caller.name), &a);
-	const char *display_name = has_account ? registry_text(a.record, "display_name") : "";
+	const char *display_name = has_account ? json_get_text(a.record, "display_name") : "";
 	json_t *account = json_pack("{s:s,s:s?,s:o,s:n,s:n,s:n}", "name", call->caller.name, "display_name",
 	                            display_name[0] != '\0' ? display_name : NULL, "addresses",
 	                            own_addresses(call, has_account ? &a : NULL), "used", "quota", "last_login");
@@ -169,7 +169,7 @@ static json_t *run_on_own_sessions(struct api_call *call)
 
 	json_array_foreach (sessions, i, session)
 		(void)json_object_set_new(session, "address",
-		                          address_without_port(bytes_of(registry_text(session, "from"))));
+		                          address_without_port(bytes_of(json_get_text(session, "from"))));
 	(void)json_object_set(result, "items", sessions);
 	return result;
 }

@@ -17,7 +17,7 @@ static const char *token_filter(const struct api_call *call, bool is_change)
 static json_t *list_audit_entries(struct api_call *call, bool only_jobs)
 {
 	const struct audit_query query = {
-		.ring = json_is_true(json_object_get(call->input, "users")) ? AUDIT_OF_USERS : AUDIT_OF_ADMINS,
+		.ring = json_get_flag(call->input, "users") ? AUDIT_OF_USERS : AUDIT_OF_ADMINS,
 		.only_jobs = only_jobs,
 		.after = api_text(call, "after"),
 		.text = api_text(call, "q"),
@@ -45,7 +45,7 @@ static const char *resolve_job(struct api_call *call, const char *id)
 	const json_t *entry = audit_find(call->registry, id);
 	const char *token = token_filter(call, api_route_is_change(call->route));
 
-	if (!registry_flag(entry, "job") || (token != NULL && strcmp(registry_text(entry, "token"), token) != 0) ||
+	if (!json_get_flag(entry, "job") || (token != NULL && strcmp(json_get_text(entry, "token"), token) != 0) ||
 	    !audit_is_of_domain(call->registry, entry, call->caller.domain))
 		return api_fail(call, 404, "there is no such job");
 	return id;

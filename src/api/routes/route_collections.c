@@ -22,7 +22,7 @@ static json_t *run_on_collection(struct api_call *call, json_t *options, const c
 	}
 	result = api_run_with(call, call->route->command, options,
 	                      json_pack("[s s* s*]", route_user(call), api_text(call, "id"), last_operand), NULL);
-	if (result == NULL && registry_flag(api_failed_output(call), "missing"))
+	if (result == NULL && json_get_flag(api_failed_output(call), "missing"))
 		call->error_status = 404;
 	return result;
 }
@@ -86,7 +86,7 @@ static json_t *import_into_collection(struct api_call *call)
 {
 	json_t *report = run_on_collection(call, NULL, "-");
 
-	return report != NULL || registry_number(api_failed_output(call), "refused") == 0
+	return report != NULL || json_get_number(api_failed_output(call), "refused") == 0
 	               ? report
 	               : json_deep_copy(api_failed_output(call));
 }

@@ -25,10 +25,10 @@ static bool may_see_deleted_user(struct api_call *call, const json_t *user)
 
 	if (own == NULL)
 		return true;
-	utc_text((int64_t)registry_number(domain_find(call->registry, bytes_of(own)), "created"), UTC_READABLE,
+	utc_text((int64_t)json_get_number(domain_find(call->registry, bytes_of(own)), "created"), UTC_READABLE,
 	         created);
-	return route_is_in_domain(call, bytes_of(registry_text(user, "user")), own) &&
-	       strcmp(registry_text(user, "deleted"), created) >= 0;
+	return route_is_in_domain(call, bytes_of(json_get_text(user, "user")), own) &&
+	       strcmp(json_get_text(user, "deleted"), created) >= 0;
 }
 
 static json_t *read_deleted_users(struct api_call *call)
@@ -40,7 +40,7 @@ static json_t *read_deleted_users(struct api_call *call)
 		json_t *user = json_array_get(all, i);
 
 		(void)json_object_set_new(user, "name_taken",
-		                          json_boolean(is_name_taken(call, registry_text(user, "user"))));
+		                          json_boolean(is_name_taken(call, json_get_text(user, "user"))));
 		if (may_see_deleted_user(call, user))
 			(void)json_array_append(visible, user);
 	}
@@ -62,8 +62,8 @@ static const char *find_deleted_inbox(struct api_call *call, const char *user)
 	for (size_t i = 0; i < json_array_size(users); i++) {
 		const json_t *one = json_array_get(users, i);
 
-		if (names_same_user(call->config, bytes_of(registry_text(one, "user")), bytes_of(user)))
-			inbox = registry_copy(call->registry, bytes_of(registry_text(one, "mailbox")));
+		if (names_same_user(call->config, bytes_of(json_get_text(one, "user")), bytes_of(user)))
+			inbox = registry_copy(call->registry, bytes_of(json_get_text(one, "mailbox")));
 	}
 	json_decref(users);
 	return inbox != NULL || call->error_status != 0 ? inbox
@@ -159,7 +159,7 @@ static json_t *restore_user(struct api_call *call)
 	if (rows == NULL)
 		return refusal_as(call, 409, NULL);
 	for (size_t i = 0; i < json_array_size(rows); i++)
-		messages += registry_number(json_array_get(rows, i), "messages");
+		messages += json_get_number(json_array_get(rows, i), "messages");
 	result = json_pack("{s:s, s:I, s:I}", "user", as != NULL ? as : user, "folders",
 	                   (json_int_t)json_array_size(rows), "messages", (json_int_t)messages);
 	json_decref(rows);

@@ -40,7 +40,7 @@ static json_t *describe_domain(struct api_call *call, const char *name)
 		"quota", bytes_or_null(quota_kb),
 		"used", bytes_or_null(used_kb),
 		"user_quota", route_bytes_of_kb(json_object_get(record, "user_quota_kb")),
-		"server", route_text_or_null(bytes_of(registry_text(record, "server"))),
+		"server", route_text_or_null(bytes_of(json_get_text(record, "server"))),
 		"admins", admins_of_domain(call, name, json_object_get(record, "admins")),
 		"has_postmaster", address_has_postmaster(call->registry, call->config, bytes_of(name)));
 	/* clang-format on */

@@ -43,7 +43,7 @@ static json_t *describe_group(struct api_call *call, const char *name)
 
 	if (record == NULL)
 		return route_fail_stale(call);
-	return json_pack("{s:s s:I}", "name", name, "members", (json_int_t)registry_number(record, "members"));
+	return json_pack("{s:s s:I}", "name", name, "members", (json_int_t)json_get_number(record, "members"));
 }
 
 static json_t *get_groups(struct api_call *call)
@@ -82,7 +82,7 @@ static json_t *get_group(struct api_call *call)
 		return route_refused_as(call, 404);
 	folders = json_array();
 	for (size_t i = 0; (folder = json_array_get(json_object_get(shown, "folders"), i)) != NULL; i++) {
-		if (route_is_in_domain(call, bytes_of(registry_text(folder, "name")), call->caller.domain))
+		if (route_is_in_domain(call, bytes_of(json_get_text(folder, "name")), call->caller.domain))
 			(void)json_array_append(folders, json_object_get(folder, "name"));
 	}
 	group = json_pack("{s:s s:I s:o}", "name", api_text(call, "group"), "members",
@@ -135,7 +135,7 @@ static json_t *delete_group_member(struct api_call *call)
 {
 	json_t *result = api_run_route(call);
 
-	if (result == NULL || registry_number(result, "removed") > 0)
+	if (result == NULL || json_get_number(result, "removed") > 0)
 		return result;
 	json_decref(result);
 	return api_fail(call, 404, "%s is not a member of %s", api_text(call, "member"), api_text(call, "group"));

@@ -39,7 +39,7 @@ static void add_to_mailbox_page(void *arg, struct bytes name, struct bytes locat
 
 	if (bytes_compare(name, p->after) <= 0)
 		return;
-	while (at > 0 && bytes_compare(name, bytes_of(registry_text(json_array_get(p->items, at - 1), "name"))) < 0)
+	while (at > 0 && bytes_compare(name, bytes_of(json_get_text(json_array_get(p->items, at - 1), "name"))) < 0)
 		at--;
 	if (at == p->max || !mime_casemap_contains(name, p->search))
 		return;
@@ -77,7 +77,7 @@ static const char *require_listed(struct api_call *call, json_t *items, const ch
 
 	for (size_t i = 0; i < json_array_size(items); i++)
 		is_listed = is_listed ||
-		            names_is_in_tree(bytes_of(text), bytes_of(registry_text(json_array_get(items, i), key)));
+		            names_is_in_tree(bytes_of(text), bytes_of(json_get_text(json_array_get(items, i), key)));
 	json_decref(items);
 	if (call->error_status != 0)
 		return NULL;

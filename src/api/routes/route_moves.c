@@ -28,7 +28,7 @@ static json_t *list_moves(struct api_call *call)
 	for (size_t i = 0; i < json_array_size(jobs); i++) {
 		json_t *job = json_array_get(jobs, i);
 
-		(void)json_object_set_new(job, "user", owner_of(call, registry_text(job, "mailbox")));
+		(void)json_object_set_new(job, "user", owner_of(call, json_get_text(job, "mailbox")));
 		split_words(job, "waits_for");
 		split_words(job, "down");
 	}
@@ -101,7 +101,7 @@ static json_t *check_move(struct api_call *call)
 	for (size_t i = 0; i < json_array_size(findings); i++) {
 		const json_t *f = json_array_get(findings, i);
 
-		(void)json_array_append(registry_flag(f, "prevents_move") ? obstacles : omitted,
+		(void)json_array_append(json_get_flag(f, "prevents_move") ? obstacles : omitted,
 		                        json_object_get(f, "text"));
 	}
 	json_decref(result);

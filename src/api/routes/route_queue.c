@@ -10,7 +10,7 @@ static json_t *run_queue_route(struct api_call *call)
 	if (ids != NULL && json_array_size(ids) == 0) /* the other filters alone would select more */
 		return api_fail(call, 422, "ids is empty");
 	result = api_run_route(call);
-	if (result == NULL && registry_flag(api_failed_output(call), "complete"))
+	if (result == NULL && json_get_flag(api_failed_output(call), "complete"))
 		return api_fail(call, 404, "no message with such an id is in a state that permits this");
 	return result_or_partial(call, result, "hosts");
 }

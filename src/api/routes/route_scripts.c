@@ -14,7 +14,7 @@ static json_t *get_scripts(struct api_call *call)
 
 	for (size_t i = 0; (script = json_array_get(scripts, i)) != NULL; i++)
 		(void)json_object_set(script, "problem",
-		                      registry_flag(script, "active") ? json_object_get(result, "failure")
+		                      json_get_flag(script, "active") ? json_object_get(result, "failure")
 		                                                      : json_null());
 	json_decref(result);
 	return scripts != NULL ? scripts : route_refused_as(call, 503);
@@ -28,7 +28,7 @@ static json_t *describe_script(struct api_call *call)
 	if (scripts == NULL)
 		return NULL;
 	for (size_t i = 0; (script = json_array_get(scripts, i)) != NULL; i++) {
-		if (found == NULL && strcmp(registry_text(script, "name"), name) == 0)
+		if (found == NULL && strcmp(json_get_text(script, "name"), name) == 0)
 			found = json_incref(script);
 	}
 	json_decref(scripts);
@@ -54,7 +54,7 @@ static json_t *patch_script(struct api_call *call)
 	const bool activates = route_is_true(call, "active");
 	json_t *script = describe_script(call), *result;
 
-	if (script == NULL || !route_has(call, "active") || registry_flag(script, "active") == activates)
+	if (script == NULL || !route_has(call, "active") || json_get_flag(script, "active") == activates)
 		return script;
 	json_decref(script);
 	result = activates ? api_run(call, "sieve activate", user, api_text(call, "script"), NULL)
@@ -84,7 +84,7 @@ static json_t *post_script_check(struct api_call *call)
 	json_t *result = api_run_with(call, "sieve check", NULL, json_pack("[s]", CHECKED_FILE),
 	                              api_text(call, "text"));
 	const json_t *checked = json_array_get(json_object_get(api_failed_output(call), "scripts"), 0);
-	struct bytes problem = bytes_of(registry_text(checked, "problem"));
+	struct bytes problem = bytes_of(json_get_text(checked, "problem"));
 
 	if (route_succeeded(result))
 		return json_pack("{s:b s:n}", "valid", true, "problem");
@@ -102,7 +102,7 @@ static json_t *get_script_failures(struct api_call *call)
 	json_t *result = api_run(call, "sieve failing", NULL), *visible;
 	const json_t *report = result != NULL ? result : api_failed_output(call);
 
-	if (!registry_flag(report, "complete"))
+	if (!json_get_flag(report, "complete"))
 		return NULL;
 	call->error_status = 0;
 	visible = items_in_domain(call, json_incref(json_object_get(report, "failures")), "user", call->caller.domain);

@@ -13,7 +13,7 @@ static json_t *post_lock(struct api_call *call)
 	if (!user_check_manageable(call, route_user(call)))
 		return NULL;
 	result = api_run_route(call);
-	if (result == NULL && registry_flag(api_failed_output(call), "locked"))
+	if (result == NULL && json_get_flag(api_failed_output(call), "locked"))
 		(void)fault_context(&call->error, "new logins are refused");
 	if (call->caller.scopes != NULL && !api_scopes_allow(call->caller.scopes, "scripts", false)) {
 		(void)json_object_del(result, "forwarding");

@@ -47,8 +47,8 @@ static const char *known_partition(struct api_call *call, const char *text)
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		const json_t *p = json_array_get(items, i);
 
-		is_known = is_known || (bytes_equal_nocase_str(bytes_of(server), registry_text(p, "server")) &&
-		                        strcmp(registry_text(p, "partition"), text) == 0);
+		is_known = is_known || (bytes_equal_nocase_str(bytes_of(server), json_get_text(p, "server")) &&
+		                        strcmp(json_get_text(p, "partition"), text) == 0);
 	}
 	json_decref(items);
 	if (call->error_status != 0)

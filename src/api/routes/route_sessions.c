@@ -6,7 +6,7 @@
 
 static void copy_session_text(json_t *session, const char *from, const char *to)
 {
-	(void)json_object_set_new(session, to, route_text_or_null(bytes_of(registry_text(session, from))));
+	(void)json_object_set_new(session, to, route_text_or_null(bytes_of(json_get_text(session, from))));
 }
 
 static json_t *get_sessions(struct api_call *call)

@@ -24,12 +24,12 @@ static json_t *member_or_null(const json_t *object, const char *key, json_type t
 
 static json_t *text_or_null(const json_t *object, const char *key)
 {
-	return registry_text(object, key)[0] != '\0' ? json_incref(json_object_get(object, key)) : json_null();
+	return json_get_text(object, key)[0] != '\0' ? json_incref(json_object_get(object, key)) : json_null();
 }
 
 static double free_share(const json_t *disk)
 {
-	return (double)registry_number(disk, "free") / (double)(registry_number(disk, "size") + 1);
+	return (double)json_get_number(disk, "free") / (double)(json_get_number(disk, "size") + 1);
 }
 
 static const json_t *fullest_disk(const json_t *page)
@@ -65,13 +65,13 @@ static void describe_server(struct api_call *call, json_t *server)
 	(void)json_object_set_new(server, "archived_bytes", member_or_null(server, "archived_bytes", JSON_INTEGER));
 	(void)json_object_set_new(server, "drained",
 	                          json_boolean(
-					  server_is_drained(call->registry, bytes_of(registry_text(server, "name")))));
+					  server_is_drained(call->registry, bytes_of(json_get_text(server, "name")))));
 	for (size_t i = 0; i < json_array_size(members); i++) {
 		json_t *m = json_array_get(members, i);
-		const char *role = registry_text(m, "role");
+		const char *role = json_get_text(m, "role");
 
 		describe_daemon(m);
-		if (strcmp(role, "master") == 0 && registry_flag(m, "joins"))
+		if (strcmp(role, "master") == 0 && json_get_flag(m, "joins"))
 			(void)json_object_set(server, "mailboxes", json_object_get(m, "mailboxes"));
 		if (strcmp(role, "master") != 0 && strcmp(role, "replica") != 0)
 			(void)json_object_set_new(m, "role", json_string("unknown"));
@@ -80,7 +80,7 @@ static void describe_server(struct api_call *call, json_t *server)
 
 static const char *path_state_of(const json_t *object)
 {
-	const char *state = registry_text(object, "state");
+	const char *state = json_get_text(object, "state");
 
 	return strcmp(state, "passed") == 0 || strcmp(state, "failed") == 0 ? state : "unknown";
 }
@@ -94,20 +94,20 @@ static json_t *describe_mail_path(const json_t *path)
 		const json_t *p = json_array_get(reported, i);
 
 		(void)json_array_append_new(parts, json_pack("{s:s, s:s, s:s, s:o, s:o, s:o}", "name",
-		                                             registry_text(p, "name"), "title",
-		                                             registry_text(p, "title"), "state", path_state_of(p),
+		                                             json_get_text(p, "name"), "title",
+		                                             json_get_text(p, "title"), "state", path_state_of(p),
 		                                             "address", text_or_null(p, "address"), "server",
 		                                             text_or_null(p, "server"), "why", text_or_null(p, "why")));
 	}
 	return json_pack("{s:s, s:I, s:o}", "state", path_state_of(path), "age_seconds",
-	                 (json_int_t)registry_number(path, "age_s"), "parts", parts);
+	                 (json_int_t)json_get_number(path, "age_s"), "parts", parts);
 }
 
 static void describe_frontend(json_t *frontend)
 {
 	const json_t *page = json_object_get(frontend, "status");
-	const uint64_t sessions = registry_number(page, "imap_sessions") + registry_number(page, "pop3_sessions") +
-	                          registry_number(page, "managesieve_sessions");
+	const uint64_t sessions = json_get_number(page, "imap_sessions") + json_get_number(page, "pop3_sessions") +
+	                          json_get_number(page, "managesieve_sessions");
 
 	describe_daemon(frontend);
 	if (json_object_get(page, "mail_path") != NULL)
@@ -161,7 +161,7 @@ static json_t *read_daemons(struct api_call *call, const char *key)
 {
 	json_t *status = read_status(call);
 
-	if (registry_flag(json_object_get(status, "directory"), "up") ||
+	if (json_get_flag(json_object_get(status, "directory"), "up") ||
 	    json_array_size(json_object_get(status, key)) > 0)
 		return take_member(status, key);
 	json_decref(status);
@@ -184,7 +184,7 @@ static json_t *show_server(struct api_call *call)
 	json_t *servers = read_daemons(call, "servers"), *found = NULL;
 
 	for (size_t i = 0; found == NULL && i < json_array_size(servers); i++) {
-		if (strcasecmp(registry_text(json_array_get(servers, i), "name"), name) == 0)
+		if (strcasecmp(json_get_text(json_array_get(servers, i), "name"), name) == 0)
 			found = json_incref(json_array_get(servers, i));
 	}
 	json_decref(servers);
@@ -214,7 +214,7 @@ static json_t *list_backups(struct api_call *call)
 	json_t *servers = read_daemons(call, "servers");
 
 	for (size_t i = 0; i < json_array_size(servers); i++) {
-		const char *name = registry_text(json_array_get(servers, i), "name");
+		const char *name = json_get_text(json_array_get(servers, i), "name");
 		json_t *backup = backup_record_read(call->registry, name);
 
 		(void)json_object_set_new(backup, "server", json_string(name));
@@ -227,13 +227,13 @@ static json_t *list_backups(struct api_call *call)
 static void add_certificate(json_t *items, const json_t *daemon, const char *kind, const char *name, int64_t from_s,
                             int64_t to_s, bool ends_soon)
 {
-	const int64_t now_s = (int64_t)registry_number(json_object_get(daemon, "status"), "time");
+	const int64_t now_s = (int64_t)json_get_number(json_object_get(daemon, "status"), "time");
 	char end[UTC_TEXT];
 
 	if (to_s == 0)
 		return;
 	utc_text(to_s, UTC_READABLE, end);
-	(void)json_array_append_new(items, json_pack("{s:s s:s s:s? s:s s:s}", "daemon", registry_text(daemon, "name"),
+	(void)json_array_append_new(items, json_pack("{s:s s:s s:s? s:s s:s}", "daemon", json_get_text(daemon, "name"),
 	                                             "kind", kind, "name", name, "expires", end, "state",
 	                                             !health_certificate_is_valid(from_s, to_s, now_s) ? "invalid"
 	                                             : ends_soon                                       ? "expiring"
@@ -249,13 +249,13 @@ static void add_certificates_of(json_t *items, const json_t *daemon)
 
 	if (json_object_size(page) == 0)
 		(void)json_array_append_new(items,
-		                            json_pack("{s:s s:s s:n s:n s:s}", "daemon", registry_text(daemon, "name"),
+		                            json_pack("{s:s s:s s:n s:n s:s}", "daemon", json_get_text(daemon, "name"),
 		                                      "kind", "cluster", "name", "expires", "state", "unknown"));
 	for (size_t i = 0; i < json_array_size(public); i++) {
 		const json_t *c = json_array_get(public, i);
 
-		add_certificate(items, daemon, "public", health_string(c, "name"), health_number(c, "not_before"),
-		                health_number(c, "not_after"), health_flag(c, "expires_soon"));
+		add_certificate(items, daemon, "public", json_get_text(c, "name"), health_number(c, "not_before"),
+		                health_number(c, "not_after"), json_get_flag(c, "expires_soon"));
 	}
 	add_certificate(items, daemon, "cluster", NULL, health_number(own, "not_before"), own_s,
 	                own_s - now_s < HEALTH_CERTIFICATE_SOON_S);
@@ -274,7 +274,7 @@ static json_t *list_certificates(struct api_call *call)
 		json_array_foreach (json_object_get(server, "members"), j, daemon)
 			add_certificates_of(items, daemon);
 	}
-	if (json_array_size(items) == 0 && !registry_flag(json_object_get(status, "directory"), "up")) {
+	if (json_array_size(items) == 0 && !json_get_flag(json_object_get(status, "directory"), "up")) {
 		json_decref(items);
 		items = api_fail(call, 503, "the directory is down");
 	}

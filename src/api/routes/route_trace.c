@@ -40,11 +40,11 @@ static bool is_complete(const json_t *story)
 	for (size_t i = 0; i < json_array_size(hosts); i++) {
 		const json_t *host = json_array_get(hosts, i);
 
-		if (strcmp(registry_text(host, "state"), "answered") != 0 || registry_flag(host, "cut") ||
-		    registry_number(host, "lost") > 0)
+		if (strcmp(json_get_text(host, "state"), "answered") != 0 || json_get_flag(host, "cut") ||
+		    json_get_number(host, "lost") > 0)
 			return false;
 	}
-	return !registry_flag(story, "cut") && json_array_size(json_object_get(story, "events")) <= MAX_EVENTS;
+	return !json_get_flag(story, "cut") && json_array_size(json_object_get(story, "events")) <= MAX_EVENTS;
 }
 
 static json_t *trace(struct api_call *call)

@@ -23,8 +23,8 @@ static void add_csv_cell(struct buffer *table, const char *text, char end)
 
 static bool add_imported_user(struct api_call *call, const json_t *user, struct buffer *table)
 {
-	const char *display_name = registry_text(user, "display_name"), *server = registry_text(user, "server");
-	const char *name = api_any_user(call, registry_text(user, "name")), *hash, *quota;
+	const char *display_name = json_get_text(user, "display_name"), *server = json_get_text(user, "server");
+	const char *name = api_any_user(call, json_get_text(user, "name")), *hash, *quota;
 	struct account a;
 	struct fault why;
 
@@ -70,7 +70,7 @@ static size_t count_outcome(const json_t *users, const char *outcome)
 	size_t count = 0;
 
 	for (size_t i = 0; i < json_array_size(users); i++)
-		count += strcmp(registry_text(json_array_get(users, i), "result"), outcome) == 0;
+		count += strcmp(json_get_text(json_array_get(users, i), "result"), outcome) == 0;
 	return count;
 }
 

@@ -47,14 +47,14 @@ static bool check_user_is_new(struct api_call *call, const char *name, bool has_
 static bool check_user_was_created(struct api_call *call, const json_t *result, bool has_password)
 {
 	const json_t *user = json_array_get(json_object_get(result, "users"), 0);
-	const char *outcome = registry_text(user, "result");
+	const char *outcome = json_get_text(user, "result");
 
 	if (user == NULL || strcmp(outcome, "failed") == 0)
 		return false;
 	call->error_status = 0;
-	if (call->is_retry || (has_password ? registry_flag(user, "login_added") : strcmp(outcome, "existed") != 0))
+	if (call->is_retry || (has_password ? json_get_flag(user, "login_added") : strcmp(outcome, "existed") != 0))
 		return true;
-	return api_fail(call, 409, "the user %s exists already", registry_text(user, "name"));
+	return api_fail(call, 409, "the user %s exists already", json_get_text(user, "name"));
 }
 
 static json_t *post_user(struct api_call *call)

@@ -84,7 +84,7 @@ static json_t *update_disabled(const struct user_update *u)
 	json_t *result = api_run(u->call, route_is_true(u->call, "disabled") ? "user disable" : "user enable", u->user,
 	                         NULL);
 
-	if (result == NULL && registry_flag(api_failed_output(u->call), "disabled"))
+	if (result == NULL && json_get_flag(api_failed_output(u->call), "disabled"))
 		(void)fault_context(&u->call->error, "new logins are refused, but sessions may continue");
 	return result;
 }

@@ -18,13 +18,13 @@ json_t *user_view_summary(struct api_call *call, const struct account *a)
 	return json_pack("{s:s s:s s:o s:o s:s s:o s:b s:b s:b s:b s:s?}",
 		"name", a->name,
 		"id", a->id,
-		"display_name", route_text_or_null(bytes_of(registry_text(a->record, "display_name"))),
+		"display_name", route_text_or_null(bytes_of(json_get_text(a->record, "display_name"))),
 		"domain", route_text_or_null(domain_of_user(call->config, bytes_of(a->name))),
 		"state", account_state_name(a->state),
 		"server", route_text_or_null(bytes_of(a->server)),
-		"disabled", registry_flag(a->record, "disabled"),
+		"disabled", json_get_flag(a->record, "disabled"),
 		"locked", account_is_locked(a),
-		"held", registry_flag(a->record, "held"),
+		"held", json_get_flag(a->record, "held"),
 		"room", account_is_room(a),
 		"created", a->created_us > 0 ? created : NULL);
 	/* clang-format on */
@@ -75,7 +75,7 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 	else if (call->has_awaited_servers)
 		call->warning = "not all servers have reported their mailboxes, so the server may be out of date";
 	user = user_view_summary(call, &a);
-	login = account_login_hash(call->registry, &a)[0] != '\0' ? "cluster" : registry_text(a.record, "source");
+	login = account_login_hash(call->registry, &a)[0] != '\0' ? "cluster" : json_get_text(a.record, "source");
 	aliases.list = json_array();
 	aliases_of_account(call->registry, bytes_of(a.id), add_visible_alias, &aliases);
 	(void)json_object_set_new(user, "login", route_text_or_null(bytes_of(login)));

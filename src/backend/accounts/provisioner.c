@@ -240,10 +240,10 @@ static void on_created(const struct mailbox_op *op, void *arg)
 
 static uint64_t first_quota_kb(const struct config *config, struct registry_txn *t, const struct account *a)
 {
-	const uint64_t own = registry_number(a->record, "quota_kb");
+	const uint64_t own = json_get_number(a->record, "quota_kb");
 
 	return own > 0 ? own
-	               : registry_number(domain_find(t, domain_of_user(config, bytes_of(a->name))), "user_quota_kb");
+	               : json_get_number(domain_find(t, domain_of_user(config, bytes_of(a->name))), "user_quota_kb");
 }
 
 static void start_op(struct creation *c, struct registry_txn *t, const struct account *a, size_t partition)

@@ -26,7 +26,7 @@ static bool clear_quota_due(void *arg, struct registry_txn *t, struct fault *why
 
 	(void)why;
 	if (new_accounts_find(due_quotas, t, bytes_of(s->id), &a) &&
-	    registry_number(a.record, "source_quota_kb") == s->source_kb)
+	    json_get_number(a.record, "source_quota_kb") == s->source_kb)
 		registry_set_flag(account_edit(t, &a), "quota_due", false);
 	return true;
 }
@@ -37,7 +37,7 @@ static bool prepare_quota(struct due_quota *s, struct registry_txn *t, const str
 	const struct config *config = s->backend->cfg;
 	const struct names names = names_of(config, BYTES_NONE, true);
 	struct intent_set_quota *set = &s->intent.set_quota;
-	uint64_t kb = registry_number(a->record, "source_quota_kb");
+	uint64_t kb = json_get_number(a->record, "source_quota_kb");
 	struct quota old;
 	struct fault why;
 	struct store_view *v = backend_view(s->backend, &why);
@@ -45,7 +45,7 @@ static bool prepare_quota(struct due_quota *s, struct registry_txn *t, const str
 
 	s->source_kb = kb;
 	if (kb == 0)
-		kb = registry_number(domain_find(t, domain_of_user(config, bytes_of(a->name))), "user_quota_kb");
+		kb = json_get_number(domain_find(t, domain_of_user(config, bytes_of(a->name))), "user_quota_kb");
 	if (kb == 0)
 		kb = config_number(config, "autocreate_quota");
 	s->intent = (struct intent){ .op = INTENT_SET_QUOTA };

@@ -137,7 +137,7 @@ static void add_expired_token(struct offering *o, struct registry_line line)
 {
 	json_t *record = json_loadb((const char *)line.value.p, line.value.n, 0, NULL);
 
-	registry_set_number(record, "expires", registry_number(record, "created"));
+	registry_set_number(record, "expires", json_get_number(record, "created"));
 	line.version++;
 	add_edited_record(o, line, record);
 }

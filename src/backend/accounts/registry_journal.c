@@ -117,7 +117,7 @@ static bool is_wanted(struct journal_round *r, struct bytes key)
 	struct account account;
 
 	if (bytes_starts(key, BYTES_LIT(NAME_RECORDS)))
-		id = bytes_of(registry_text(registry_peek(r->t, NAME_RECORDS, id), "account"));
+		id = bytes_of(json_get_text(registry_peek(r->t, NAME_RECORDS, id), "account"));
 	else if (!bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) && !bytes_starts(key, BYTES_LIT(LOGIN_RECORDS)) &&
 	         !bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)) && !bytes_starts(key, BYTES_LIT(RULES_RECORDS)))
 		return !is_volatile(key);
@@ -187,7 +187,7 @@ static void stamp_inbox(struct journal_round *r, const struct account *a)
 
 static void note_held(const struct journal_round *r, const struct account *a)
 {
-	const bool is_held = registry_flag(a->record, "held") && a->state != ACCOUNT_DELETED && is_ours(r->backend, a);
+	const bool is_held = json_get_flag(a->record, "held") && a->state != ACCOUNT_DELETED && is_ours(r->backend, a);
 
 	(void)lock_journaled();
 	free(is_held ? map_put(&journaled.held, bytes_of(a->id), must_strdup(a->name))

@@ -110,7 +110,7 @@ static void import_active(struct registry_txn *t, struct bytes name)
 {
 	json_t *head = site_table_edit_head(t, &site_scripts);
 
-	if (registry_text(head, "operation")[0] == '\0' && registry_text(head, "active")[0] == '\0')
+	if (json_get_text(head, "operation")[0] == '\0' && json_get_text(head, "active")[0] == '\0')
 		registry_set_text(head, "active", name);
 }
 
@@ -206,7 +206,7 @@ static bool import_batch(void *arg, struct registry_txn *t, struct fault *why)
 
 	(void)arg;
 	/* Clients may already have changed what another member has migrated. */
-	if (migration.wants_metadata && registry_flag(site_table_head(t, &site_metadata), "migrated"))
+	if (migration.wants_metadata && json_get_flag(site_table_head(t, &site_metadata), "migrated"))
 		return fault_set(why, FAULT_TRANSIENT, "the metadata has been migrated already");
 	if (migration.wants_metadata && !have_names_stayed(t))
 		return fault_set(why, FAULT_TRANSIENT, "a user has been renamed or deleted meanwhile");

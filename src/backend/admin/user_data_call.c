@@ -14,7 +14,7 @@
 
 static struct bytes text_argument(const struct call *c, const char *name)
 {
-	return jmap_bytes(json_object_get(c->head.arguments, name));
+	return json_get_bytes(c->head.arguments, name);
 }
 
 static struct store_view *view_partition(struct call *c, size_t partition)

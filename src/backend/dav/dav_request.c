@@ -9,7 +9,7 @@
 
 struct bytes dav_field(const struct dav_request *r, const char *name)
 {
-	return jmap_bytes(json_object_get(r->head.fields, name));
+	return json_get_bytes(r->head.fields, name);
 }
 
 bool dav_prefers(const struct dav_request *r, const char *token)

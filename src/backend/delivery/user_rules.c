@@ -32,7 +32,7 @@ struct rules {
  * its account has been made. */
 static const json_t *find_record(struct registry_txn *t, const struct rules_owner *owner)
 {
-	const char *id = registry_text(registry_peek(t, NAME_RECORDS, owner->name), "account");
+	const char *id = json_get_text(registry_peek(t, NAME_RECORDS, owner->name), "account");
 	const json_t *record = id[0] != '\0' ? registry_peek(t, RULES_RECORDS, bytes_of(id)) : NULL;
 	struct account_stamp stamp;
 	struct account account;

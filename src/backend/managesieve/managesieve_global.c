@@ -26,10 +26,10 @@ static enum store_result apply_change(struct global_change *x, struct registry_t
 {
 	const struct intent_script *in = &x->intent.script;
 	const bool exists = in->name.n > 0 && site_table_has(t, &site_scripts, in->name);
-	const bool is_active = bytes_equal_str(in->name, registry_text(head, "active"));
+	const bool is_active = bytes_equal_str(in->name, json_get_text(head, "active"));
 
 	if (in->how == SCRIPT_PUT) {
-		if (!exists && registry_number(head, "count") >= in->most)
+		if (!exists && json_get_number(head, "count") >= in->most)
 			return STORE_LIMIT;
 		x->site.has_more = !site_table_put(t, &site_scripts, in->name, in->record, x->site.id);
 	} else if (!exists && (in->how != SCRIPT_ACTIVATE || in->name.n > 0)) {
@@ -60,7 +60,7 @@ static bool decide_change(struct site_call *c, struct registry_txn *t)
 		return mail_fail(&c->error, MAIL_UNAVAILABLE, "the global scripts are being migrated: try again later");
 	head = site_table_edit_head(t, &site_scripts);
 	x->answer.result = STORE_OK;
-	if (bytes_equal_str(operation, registry_text(head, "operation")))
+	if (bytes_equal_str(operation, json_get_text(head, "operation")))
 		return true;
 	x->answer.result = apply_change(x, t, head);
 	if (x->answer.result == STORE_OK && !c->has_more)
@@ -111,7 +111,7 @@ static bool report_script(void *arg, struct bytes name, const json_t *record)
 bool global_scripts_each(const struct backend *b, global_script_fn *fn, void *arg)
 {
 	struct registry_txn *t = registry_read();
-	struct script_walk w = { registry_text(site_table_head(t, &site_scripts), "active"), fn, arg };
+	struct script_walk w = { json_get_text(site_table_head(t, &site_scripts), "active"), fn, arg };
 	const bool are_migrated = site_scripts_are_migrated(t, b->server);
 
 	if (are_migrated)

@@ -80,7 +80,7 @@ json_t *submission_parse(const struct submission_entry *e)
 
 struct bytes submission_sender(const json_t *object)
 {
-	return jmap_bytes(json_object_get(json_object_get(json_object_get(object, "envelope"), "mailFrom"), "email"));
+	return json_get_bytes(json_object_get(json_object_get(object, "envelope"), "mailFrom"), "email");
 }
 
 struct trace_line submission_trace_line(enum trace_kind kind, const json_t *object, struct bytes user,
@@ -89,7 +89,7 @@ struct trace_line submission_trace_line(enum trace_kind kind, const json_t *obje
 	struct trace_line l = { .kind = kind,
 		                .text = { [TRACE_FROM] = submission_sender(object),
 		                          [TRACE_USER] = user,
-		                          [TRACE_JOB] = jmap_bytes(json_object_get(object, "id")) },
+		                          [TRACE_JOB] = json_get_bytes(object, "id") },
 		                .number[TRACE_SIZE] = message.n };
 
 	if (message.n > 0)

@@ -56,7 +56,7 @@ static bool store_submission(struct submission_run *r, int64_t due)
 {
 	struct intent_answer answer;
 
-	registry_set_number(r->value, SUBMISSION_ATTEMPTS, registry_number(r->value, SUBMISSION_ATTEMPTS) + 1);
+	registry_set_number(r->value, SUBMISSION_ATTEMPTS, json_get_number(r->value, SUBMISSION_ATTEMPTS) + 1);
 	answer = commit_submission(r,
 	                           submission_job_intent(untagged(r->all.mailbox), r->job, due, r->value, &r->arena));
 	r->is_outdated = answer.result != STORE_OK || answer.uid_count == 0;
@@ -96,7 +96,7 @@ static struct outbox_job remaining_envelope(struct submission_run *r)
 	const char *address;
 
 	json_object_foreach (statuses, address, status) {
-		if (bytes_equal_str(jmap_bytes(json_object_get(status, "delivered")), "queued"))
+		if (bytes_equal_str(json_get_bytes(status, "delivered"), "queued"))
 			recipients[envelope.recipient_count++] = bytes_of(address);
 	}
 	return envelope;
@@ -131,7 +131,7 @@ static enum attempt send_submission(struct submission_run *r, struct outgoing *m
 	}
 	mail->message = buffer_bytes(&r->text);
 	result = submission_check_sender(r->outbox->backend, r->root, r->user, submission_sender(r->object),
-	                                 bytes_of(registry_text(r->value, SUBMISSION_ADDRESS)), mail->message,
+	                                 bytes_of(json_get_text(r->value, SUBMISSION_ADDRESS)), mail->message,
 	                                 &r->arena, &r->why);
 	r->has_lost_address = result == ATTEMPT_REFUSED;
 	r->has_tried_mta = result == ATTEMPT_DONE;
@@ -214,8 +214,8 @@ static bool attempt_submission(struct submission_run *r, const struct outbox_job
 		                 .arg = r,
 		                 .results = results,
 		                 .user = r->user,
-		                 .trace_id = jmap_bytes(json_object_get(r->object, "id")) };
-	const bool was_claimed = registry_flag(r->value, SUBMISSION_CLAIMED);
+		                 .trace_id = json_get_bytes(r->object, "id") };
+	const bool was_claimed = json_get_flag(r->value, SUBMISSION_CLAIMED);
 	const enum attempt result = send_submission(r, &mail);
 	struct bytes examples[ATTEMPT_NO_MAILBOX] = { { NULL, 0 } };
 
@@ -243,7 +243,7 @@ static bool file_submission_notice(struct submission_run *r)
 {
 	const int64_t now = clock_wall_s();
 	const char *id = arena_printf(&r->arena, "%.*s.%llu", BYTES_FMT(r->job->id),
-	                              (unsigned long long)registry_number(r->value, SUBMISSION_ATTEMPTS));
+	                              (unsigned long long)json_get_number(r->value, SUBMISSION_ATTEMPTS));
 	struct bytes words[XFILE_WORDS] = { [XFILE_ID] = bytes_of(arena_printf(&r->arena, XFILE_NOTICE "%s", id)),
 		                            [XFILE_USER] = r->user,
 		                            [XFILE_DATE] = bytes_of(arena_printf(&r->arena, "%lld", (long long)now)) };
@@ -261,7 +261,7 @@ static bool file_submission_notice(struct submission_run *r)
 
 static bool report_failed_recipients(struct submission_run *r)
 {
-	if (json_object_get(r->value, SUBMISSION_UNREPORTED) == NULL || registry_flag(r->value, SUBMISSION_UNLISTED))
+	if (json_object_get(r->value, SUBMISSION_UNREPORTED) == NULL || json_get_flag(r->value, SUBMISSION_UNLISTED))
 		return true;
 	if (!file_submission_notice(r))
 		return false;
@@ -286,7 +286,7 @@ static bool finish_submission(struct submission_run *r)
 	struct intent *in = submission_record_intent(untagged(r->all.mailbox), record, 1, &r->arena);
 
 	in->attribute.only_new = true;
-	return (registry_flag(r->value, SUBMISSION_UNLISTED) || commit_submission(r, in).result == STORE_OK) &&
+	return (json_get_flag(r->value, SUBMISSION_UNLISTED) || commit_submission(r, in).result == STORE_OK) &&
 	       expunge_submission(r);
 }
 

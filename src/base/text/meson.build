@@ -4,6 +4,7 @@ layer_sources += files(
   'charset_iconv.c',
   'edit_distance.c',
   'json.c',
+  'json_get.c',
   'percent.c',
   'quantity.c',
   'terminal.c',

@@ -36,7 +36,7 @@ static void survey_recalling_member(struct recall_survey *r, const struct health
 	if (m->page == NULL)
 		(void)fault_set(&r->obstacle, FAULT_TRANSIENT, "%s %s", m->name,
 		                m->life == HEALTH_DOWN ? "is down" : "does not report its status on admin_listen");
-	else if (m != s->serving && !health_flag(health_peer(s->serving->page, m->name), "connected"))
+	else if (m != s->serving && !json_get_flag(health_peer(s->serving->page, m->name), "connected"))
 		(void)fault_set(&r->obstacle, FAULT_TRANSIENT, "%s is not connected to its master", m->name);
 	else if (m == s->serving && a.problem[0] != '\0')
 		(void)fault_set(&r->obstacle, FAULT_OPERATOR, "%s: %s", m->name, a.problem);

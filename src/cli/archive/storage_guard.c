@@ -44,7 +44,7 @@ static bool check_original_is_silent(struct repository *r, uint64_t restored, st
 			continue;
 		if (!repository_load(r, p, why))
 			return false;
-		if (registry_number(p->record, "restored") != restored)
+		if (json_get_number(p->record, "restored") != restored)
 			return fault_set(
 				why, FAULT_OPERATOR,
 				"another cluster has made backups at %s since this one was restored from there; "
@@ -91,7 +91,7 @@ void storage_guard_mark(struct backup_point *p, struct storage_standing standing
 
 void storage_guard_warn(const struct backup_point *p)
 {
-	if (registry_number(p->record, "restored") != 0)
+	if (json_get_number(p->record, "restored") != 0)
 		(void)fprintf(
 			stderr,
 			"warning: this backup of %s was made by a restored cluster that had not adopted the storage; "

@@ -62,14 +62,14 @@ const json_t *audit_find(struct registry_txn *t, const char *id)
 	struct audit_position at;
 	const json_t *entry = parse_audit_id(id, &at) ? registry_peek(t, AUDIT_RECORDS, slot_name(at, name)) : NULL;
 
-	return entry != NULL && strcmp(registry_text(entry, "id"), id) == 0 ? entry : NULL;
+	return entry != NULL && strcmp(json_get_text(entry, "id"), id) == 0 ? entry : NULL;
 }
 
 const char *audit_state(const json_t *entry)
 {
-	const char *state = registry_text(entry, "state");
+	const char *state = json_get_text(entry, "state");
 
-	if (strcmp(state, "running") == 0 && registry_number(entry, "updated") + SILENT_S < (uint64_t)clock_wall_s())
+	if (strcmp(state, "running") == 0 && json_get_number(entry, "updated") + SILENT_S < (uint64_t)clock_wall_s())
 		return "interrupted";
 	return state;
 }
@@ -78,9 +78,9 @@ static json_t *entry_time(const json_t *entry, const char *field)
 {
 	char text[UTC_TEXT];
 
-	if (registry_number(entry, field) == 0)
+	if (json_get_number(entry, field) == 0)
 		return json_null();
-	utc_text((int64_t)registry_number(entry, field), UTC_READABLE, text);
+	utc_text((int64_t)json_get_number(entry, field), UTC_READABLE, text);
 	return json_string(text);
 }
 
@@ -89,7 +89,7 @@ json_t *audit_describe(const json_t *entry)
 	static const char *const copied[] = { "id",        "caller",  "address", "token",
 		                              "operation", "summary", "input",   "error" };
 	/* The stored state is "failed", which earlier releases know. Clients that wait for a job expect it, too. */
-	const bool is_unconfirmed = registry_flag(entry, "unconfirmed") && !registry_flag(entry, "job");
+	const bool is_unconfirmed = json_get_flag(entry, "unconfirmed") && !json_get_flag(entry, "job");
 	json_t *shown = json_pack("{s:o s:o s:s}", "time", entry_time(entry, "time"), "finished",
 	                          entry_time(entry, "finished"), "state",
 	                          is_unconfirmed ? "unconfirmed" : audit_state(entry));
@@ -99,7 +99,7 @@ json_t *audit_describe(const json_t *entry)
 
 		(void)json_object_set(shown, copied[i], value != NULL ? value : json_null());
 	}
-	if (registry_flag(entry, "job")) {
+	if (json_get_flag(entry, "job")) {
 		json_t *progress = json_pack("{s:O s:O}", "done", json_object_get(entry, "done"), "total",
 		                             json_object_get(entry, "total"));
 
@@ -193,7 +193,7 @@ static bool slot_has_text(struct registry_txn *t, struct audit_position at, cons
 
 static bool has_field(const json_t *entry, const char *field, const char *value)
 {
-	return value == NULL || strcmp(registry_text(entry, field), value) == 0;
+	return value == NULL || strcmp(json_get_text(entry, field), value) == 0;
 }
 
 /* A domain that was deleted and created again may be another customer's. */
@@ -201,7 +201,7 @@ bool audit_is_of_domain(struct registry_txn *t, const json_t *entry, const char 
 {
 	return domain == NULL ||
 	       (has_field(entry, "domain", domain) &&
-	        registry_number(entry, "time") >= registry_number(domain_find(t, bytes_of(domain)), "created"));
+	        json_get_number(entry, "time") >= json_get_number(domain_find(t, bytes_of(domain)), "created"));
 }
 
 /* Returns false when PAGE is full. */
@@ -247,7 +247,7 @@ static void list_audited_jobs(struct registry_txn *t, const struct audit_query *
 
 json_t *audit_list(struct registry_txn *t, const struct audit_query *q)
 {
-	const uint64_t last = registry_number(registry_peek(t, AUDIT_RECORDS, counter_name(q->ring)), "last");
+	const uint64_t last = json_get_number(registry_peek(t, AUDIT_RECORDS, counter_name(q->ring)), "last");
 	const uint64_t oldest = last > rings[q->ring].slots ? last - rings[q->ring].slots + 1 : 1;
 	struct audit_position at = { q->ring, last + 1 };
 	json_t *page;
@@ -296,7 +296,7 @@ static void add_job_id(struct registry_txn *t, const char *id)
 void audit_append(struct registry_txn *t, enum audit_ring ring, const json_t *entry, char id_r[AUDIT_ID_SIZE])
 {
 	json_t *counter = registry_edit(t, AUDIT_RECORDS, counter_name(ring)), *record;
-	struct audit_position at = { ring, registry_number(counter, "last") + 1 };
+	struct audit_position at = { ring, json_get_number(counter, "last") + 1 };
 	char name[AUDIT_NAME_SIZE];
 
 	/* A long job keeps its slot, or nobody could follow or cancel it. */
@@ -310,7 +310,7 @@ void audit_append(struct registry_txn *t, enum audit_ring ring, const json_t *en
 	registry_set_number(record, "time", (uint64_t)clock_wall_s());
 	registry_set_number(record, "updated", (uint64_t)clock_wall_s());
 	(void)json_object_update_new(record, json_deep_copy(entry));
-	if (registry_flag(entry, "job"))
+	if (json_get_flag(entry, "job"))
 		add_job_id(t, id_r);
 }
 

@@ -60,16 +60,16 @@ static bool run_token_create(const struct args *a, struct fault *why)
 
 static struct cell token_time(const json_t *record, const char *field)
 {
-	return registry_number(record, field) != 0 ? cell_time((int64_t)registry_number(record, field))
+	return json_get_number(record, field) != 0 ? cell_time((int64_t)json_get_number(record, field))
 	                                           : cell_str(NULL);
 }
 
 static bool print_token(void *out, struct bytes id, const json_t *record)
 {
-	PRINTER_ROW(out, cell_text(id), cell_str(registry_text(record, "name")),
-	            cell_str(registry_text(record, "owner")),
+	PRINTER_ROW(out, cell_text(id), cell_str(json_get_text(record, "name")),
+	            cell_str(json_get_text(record, "owner")),
 	            cell_str(json_string_value(json_object_get(record, "domain"))), token_time(record, "created"),
-	            token_time(record, "expires"), cell_str(registry_text(record, "scopes")));
+	            token_time(record, "expires"), cell_str(json_get_text(record, "scopes")));
 	return true;
 }
 

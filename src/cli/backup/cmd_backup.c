@@ -84,7 +84,7 @@ static bool cluster_has_backup_url(const struct config *c)
 		return has_url;
 	HEALTH_EACH (s, h.servers, h.server_count) {
 		HEALTH_EACH (m, s->members, s->count)
-			has_url = has_url || health_flag(m->page, "has_backup_url");
+			has_url = has_url || json_get_flag(m->page, "has_backup_url");
 	}
 	health_fini(&h);
 	return has_url;

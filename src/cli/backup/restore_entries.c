@@ -219,7 +219,7 @@ bool restore_groups(struct restoring *r, struct fault *why)
 	bool ok = true;
 
 	for (void *at = json_object_iter(groups); ok && at != NULL; at = json_object_iter_next(groups, at)) {
-		const char *id = registry_text(json_object_iter_value(at), "id");
+		const char *id = json_get_text(json_object_iter_value(at), "id");
 		struct membership_check c = { r->id.account, json_object_iter_key(at), false };
 
 		if (json_object_get(members, arena_printf(a, "%s/%.*s", id, BYTES_FMT(c.account))) == NULL)

@@ -90,7 +90,7 @@ static bool restore_feed(struct restoring *r, struct bytes name, struct bytes se
 	ok = response != NULL || call.is_too_old || call.is_missing;
 	if (response != NULL && is_wanted)
 		printer_text(r->out, "%.*s: feed restored\n", BYTES_FMT(name));
-	else if (ok && !registry_flag(response, "had_feed"))
+	else if (ok && !json_get_flag(response, "had_feed"))
 		restore_note(r, name, "left out: the address of its feed; `roost calendar feed` creates a new one");
 	json_decref(response);
 	master_call_close(&call);

@@ -79,7 +79,7 @@ void undelete_user_begin(struct user_undelete *u, bool only_live)
 	if (master_call_open(&call, m->config, u->user, &why) && inbox != NULL)
 		deletions = read_deletions(&call, o, inbox->server);
 	deletion = deletions != NULL ? deletion_of(deletions, inbox) : 0;
-	u->has_remains = deletion != 0 && deletion >= registry_number(deletions, "kept_since");
+	u->has_remains = deletion != 0 && deletion >= json_get_number(deletions, "kept_since");
 	if (deletion != 0 && only_live)
 		leave_earlier_deleted(u, &call, deletion);
 	json_decref(deletions);

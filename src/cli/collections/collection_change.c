@@ -25,7 +25,7 @@ static void print_collections(struct collection_remote *r, const json_t *collect
 	printer_list(r->args->out, "collections", columns);
 	json_array_foreach (collections, i, c)
 		PRINTER_ROW(r->args->out, member_cell(c, "id"), member_cell(c, "name"), member_cell(c, "color"),
-		            cell_number(registry_number(c, "items")), cell_number(registry_number(c, "bytes")),
+		            cell_number(json_get_number(c, "items")), cell_number(json_get_number(c, "bytes")),
 		            cell_str(collection_remote_url(r, c, "path")),
 		            cell_str(collection_remote_url(r, c, "feed")));
 }
@@ -39,12 +39,12 @@ static void print_collection_shares(struct collection_remote *r, const json_t *c
 
 	printer_list(out, "shares", columns);
 	json_array_foreach (collections, i, c) {
-		const char *id = registry_text(c, "id"), *feed = collection_remote_url(r, c, "feed");
+		const char *id = json_get_text(c, "id"), *feed = collection_remote_url(r, c, "feed");
 
 		json_array_foreach (json_object_get(c, "shares"), j, share) {
 			PRINTER_ROW(out, cell_str(id), member_cell(share, "with"), member_cell(share, "access"));
-			printer_text(out, "%s: %s may %s\n", id, registry_text(share, "with"),
-			             registry_text(share, "access"));
+			printer_text(out, "%s: %s may %s\n", id, json_get_text(share, "with"),
+			             json_get_text(share, "access"));
 		}
 		if (feed != NULL)
 			printer_text(out, "%s: the feed is %s\n", id, feed);

@@ -130,7 +130,7 @@ static void count_import_results(struct file_import *f, size_t end, const json_t
 		const struct bytes outcome = bytes_of(json_string_value(result));
 
 		if (item->refusal == NULL && outcome.n == 0)
-			item->refusal = arena_str(&f->arena, bytes_of(registry_text(result, "refused")));
+			item->refusal = arena_str(&f->arena, bytes_of(json_get_text(result, "refused")));
 		f->added += bytes_equal_str(outcome, "added");
 		f->replaced += bytes_equal_str(outcome, "replaced");
 		f->unchanged += bytes_equal_str(outcome, "unchanged");

@@ -56,7 +56,7 @@ json_t *collection_remote_call(struct collection_remote *r, const char *action, 
 
 const char *collection_remote_url(struct collection_remote *r, const json_t *object, const char *field)
 {
-	const char *path = registry_text(object, field);
+	const char *path = json_get_text(object, field);
 
 	return path[0] != '\0' ? arena_printf(&r->call.arena, "%s%s", r->origin, path) : NULL;
 }

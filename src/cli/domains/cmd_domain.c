@@ -181,7 +181,7 @@ static bool revoke_token_of_domain(void *arg, struct bytes id, const json_t *rec
 {
 	const struct domain_command *c = arg;
 
-	if (bytes_equal_str(c->domain, registry_text(record, "domain")) && json_object_get(record, "account") == NULL)
+	if (bytes_equal_str(c->domain, json_get_text(record, "domain")) && json_object_get(record, "account") == NULL)
 		registry_remove(c->txn, TOKEN_RECORDS, id);
 	return true;
 }
@@ -225,10 +225,10 @@ static struct domain_facts read_facts(struct registry_txn *t, struct bytes domai
 
 	if (json_object_get(record, "quota_kb") != NULL)
 		domain_quota_figures(t, domain, &f.used_kb, &f.quota_kb);
-	if (registry_number(record, "user_quota_kb") > 0)
-		f.user_quota_kb = registry_number(record, "user_quota_kb");
-	if (registry_text(record, "server")[0] != '\0')
-		f.server = registry_text(record, "server");
+	if (json_get_number(record, "user_quota_kb") > 0)
+		f.user_quota_kb = json_get_number(record, "user_quota_kb");
+	if (json_get_text(record, "server")[0] != '\0')
+		f.server = json_get_text(record, "server");
 	return f;
 }
 

@@ -102,9 +102,9 @@ static void export_collection(struct account_export *x, struct collection_remote
 	struct fault why;
 
 	(void)json_array_append_new(list, entry);
-	if (registry_number(collection, "items") == 0)
+	if (json_get_number(collection, "items") == 0)
 		return;
-	r->id = registry_text(collection, "id");
+	r->id = json_get_text(collection, "id");
 	response = collection_remote_call(r, "export", NULL, BYTES_NONE, &why);
 	if (response == NULL && why.kind != FAULT_TRANSIENT) {
 		(void)printf("left out: the content of the %s %s: %s\n", r->noun, r->id, why.what);

@@ -240,7 +240,7 @@ static bool import_collection(struct account_import *x, const json_t *entry, str
 	struct collection_remote r;
 	bool ok = collection_remote_open_user(&r, u->job->config, u->name, is_calendar, &u->why);
 
-	r.id = registry_text(entry, "id");
+	r.id = json_get_text(entry, "id");
 	ok = ok && (send_collection_action(&r, "set", entry, &u->why) ||
 	            (r.call.is_missing && send_collection_action(&r, "create", entry, &u->why)));
 	ok = ok && (file.n == 0 || collection_import_text(&r, file, &u->why));
@@ -279,8 +279,8 @@ static bool import_collections(struct account_import *x, const char *member, acc
 		json_t *entry = json_array_get(list, i);
 		struct buffer file = { 0 };
 
-		if (read_collection_file(u, registry_text(entry, "file"), &file))
-			ok = import_part_once(x, arena_printf(&u->arena, "%s/%s", member, registry_text(entry, "id")),
+		if (read_collection_file(u, json_get_text(entry, "file"), &file))
+			ok = import_part_once(x, arena_printf(&u->arena, "%s/%s", member, json_get_text(entry, "id")),
 			                      entry, buffer_bytes(&file), fn);
 		else
 			import_problem(u, NULL);

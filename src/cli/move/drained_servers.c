@@ -8,7 +8,7 @@ static bool add_if_drained(void *arg, struct bytes name, const json_t *record)
 {
 	struct buffer *names = arg;
 
-	if (registry_flag(record, "drained"))
+	if (json_get_flag(record, "drained"))
 		buffer_addf(names, "%s%.*s", names->n > 0 ? " " : "", BYTES_FMT(name));
 	return true;
 }

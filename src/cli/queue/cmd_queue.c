@@ -92,7 +92,7 @@ static const char *queue_age_text(struct arena *a, long long s)
 /* One line of text, whatever a stranger has put into it. */
 static const char *queue_line_text(struct arena *a, const json_t *object, const char *key)
 {
-	char *text = arena_str(a, bytes_of(health_string(object, key)));
+	char *text = arena_str(a, bytes_of(json_get_text(object, key)));
 
 	for (char *p = text; *p != '\0'; p++)
 		*p = (uint8_t)*p < ' ' ? '?' : *p;
@@ -107,7 +107,7 @@ static void print_queued_message(struct printer *out, const struct message_at_ho
 	const char *sender = queue_line_text(&a, m, "sender"), *user = queue_line_text(&a, m, "user");
 	char *list = json_dumps(recipients, JSON_COMPACT);
 
-	PRINTER_ROW(out, cell_str(health_string(m, "id")), cell_str(at->host), cell_str(health_string(m, "state")),
+	PRINTER_ROW(out, cell_str(json_get_text(m, "id")), cell_str(at->host), cell_str(json_get_text(m, "state")),
 	            cell_str(queue_age_text(&a, health_number(m, "age_s"))),
 	            cell_number((uint64_t)health_number(m, "age_s")), cell_number((uint64_t)health_number(m, "size")),
 	            cell_optional(bytes_of(user)), cell_str(sender[0] != '\0' ? sender : "<>"),

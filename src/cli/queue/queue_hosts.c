@@ -20,7 +20,7 @@ static bool read_queue_response(struct queue_host *h, const struct admin_link *l
 	if (r->result == HTTP_ANSWERED && r->status == 200)
 		*result_r = json_loadb((const char *)r->body.p, r->body.n, JSON_ALLOW_NUL, NULL);
 	if (json_object_get(*result_r, "error") != NULL)
-		return fault_set(&h->why, FAULT_OPERATOR, "%s", health_string(*result_r, "error"));
+		return fault_set(&h->why, FAULT_OPERATOR, "%s", json_get_text(*result_r, "error"));
 	return json_object_get(*result_r, "matched") != NULL || admin_link_explain(link, r, &h->why);
 }
 
@@ -36,7 +36,7 @@ static bool note_queue_result(struct queue_host *h, json_t *result)
 	if (unchanged > 0)
 		return fault_set(&h->why, FAULT_TRANSIENT, "Postfix has left %lld of the messages unchanged",
 		                 unchanged);
-	if (health_flag(result, "complete")) {
+	if (json_get_flag(result, "complete")) {
 		h->state = QUEUE_HOST_ANSWERED;
 		return false;
 	}

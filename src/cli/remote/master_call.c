@@ -152,7 +152,7 @@ static bool deliver_master_call(struct master_call *r, struct bytes data, struct
 
 static void explain_call_error(struct master_call *r, const json_t *error, struct fault *why)
 {
-	const struct bytes type = bytes_of(registry_text(error, "type"));
+	const struct bytes type = bytes_of(json_get_text(error, "type"));
 	enum fault_kind kind = FAULT_OPERATOR;
 
 	if (bytes_has_word(BYTES_LIT("notFound invalidArguments forbidden"), type))
@@ -166,7 +166,7 @@ static void explain_call_error(struct master_call *r, const json_t *error, struc
 		(void)fail_as_too_old(r, why);
 	else
 		(void)fault_set(why, kind, "%s",
-		                error != NULL ? registry_text(error, "description") : "the server sent no response");
+		                error != NULL ? json_get_text(error, "description") : "the server sent no response");
 }
 
 json_t *master_call_send(struct master_call *r, const char *method, json_t *arguments, struct bytes data,

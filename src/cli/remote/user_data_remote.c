@@ -62,7 +62,7 @@ bool user_data_has_remains(const struct config *config, const char *user, struct
 			continue;
 		master_call_choose_server(&c, cluster.servers[i].name);
 		response = user_data_send(&c, "deletions", json_pack("{so}", "tree", jmap_string(inbox)), &why);
-		is_kept = !c.is_too_old && deletion >= registry_number(response, "kept_since");
+		is_kept = !c.is_too_old && deletion >= json_get_number(response, "kept_since");
 		is_listed = is_listed || lists_deletion(response, deletion);
 		json_decref(response);
 	}
@@ -74,7 +74,7 @@ bool user_data_has_remains(const struct config *config, const char *user, struct
 /* The subscriber has had another home since the deletion. */
 static void subscribe_at_home(const struct config *config, const json_t *subscription, struct omission_sink to)
 {
-	const char *user = registry_text(subscription, "user"), *mailbox = registry_text(subscription, "mailbox");
+	const char *user = json_get_text(subscription, "user"), *mailbox = json_get_text(subscription, "mailbox");
 	struct master_call c;
 	struct fault why;
 	json_t *response = master_call_open(&c, config, user, &why)
@@ -94,7 +94,7 @@ static json_t *wait_for_remains(struct master_call *c, struct fault *why)
 	for (uint64_t pause_us = REMAINS_FIRST_PAUSE_US;; pause_us *= pause_us < REMAINS_MAX_PAUSE_US ? 2 : 1) {
 		json_t *response = user_data_send(c, "return_remains", NULL, why);
 
-		if (!registry_flag(response, "pending") || clock_mono_ms() >= deadline)
+		if (!json_get_flag(response, "pending") || clock_mono_ms() >= deadline)
 			return response;
 		json_decref(response);
 		thread_sleep_us(pause_us);
@@ -111,7 +111,7 @@ static bool return_remains_at(struct master_call *c, const char *server, struct 
 
 	master_call_choose_server(c, server);
 	response = wait_for_remains(c, &why);
-	is_done = response != NULL && !registry_flag(response, "pending");
+	is_done = response != NULL && !json_get_flag(response, "pending");
 	if (c->is_too_old)
 		report_omission(to, "left out: subscriptions and rights on %s, which runs an earlier version of Roost",
 		                server);
@@ -161,7 +161,7 @@ bool user_data_add_identities(struct master_call *c, json_t *identities, struct 
 	const json_t *reason;
 	size_t i;
 
-	*added_r = registry_number(response, "added");
+	*added_r = json_get_number(response, "added");
 	if (c->is_too_old)
 		report_omission(to, "left out: JMAP identities, because %s", why->what);
 	if (response == NULL)

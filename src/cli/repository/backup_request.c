@@ -55,10 +55,10 @@ static bool begin_requested_round(void *arg, struct registry_txn *t, struct faul
 static bool copy_run_record(void *arg, struct bytes server, const json_t *run)
 {
 	const struct round_watch *w = arg;
-	const char *waiting = registry_text(run, "waiting");
+	const char *waiting = json_get_text(run, "waiting");
 
 	if (waiting[0] != '\0' && backup_run_is_open(run) &&
-	    strcmp(waiting, registry_text(json_object_getn(w->runs, (const char *)server.p, server.n), "waiting")) != 0)
+	    strcmp(waiting, json_get_text(json_object_getn(w->runs, (const char *)server.p, server.n), "waiting")) != 0)
 		(void)fprintf(stderr, "warning: %.*s: %s\n", BYTES_FMT(server), waiting);
 	return json_object_setn_new(w->runs, (const char *)server.p, server.n, json_deep_copy(run)) == 0;
 }
@@ -67,7 +67,7 @@ static bool copy_host_record(void *arg, struct bytes daemon, const json_t *recor
 {
 	const struct round_watch *w = arg;
 
-	if (registry_number(record, "done") >= w->round)
+	if (json_get_number(record, "done") >= w->round)
 		(void)json_object_setn_new_nocheck(w->hosts, (const char *)daemon.p, daemon.n,
 		                                   json_deep_copy(json_object_get(record, "outcome")));
 	return true;
@@ -83,7 +83,7 @@ static bool read_round(void *arg, struct registry_txn *t, struct fault *why)
 	registry_list(t, BACKUP_RUN_RECORDS, BYTES_NONE, BYTES_NONE, copy_run_record, w);
 	registry_list(t, BACKUP_HOST_RECORDS, BYTES_NONE, BYTES_NONE, copy_host_record, w);
 	registry_list(t, BACKUP_TEST_RECORDS, BYTES_NONE, BYTES_NONE, note_test_record, w);
-	repeated = registry_number(backup_round_request(t), "repeated");
+	repeated = json_get_number(backup_round_request(t), "repeated");
 	w->goal = repeated > w->goal ? repeated : w->goal;
 	return true;
 }
@@ -110,15 +110,15 @@ static enum run_progress progress_of(const struct round_watch *w, const char *se
 	const json_t *run = json_object_get(w->runs, server);
 	enum run_progress progress = RUN_DOWN;
 
-	if (registry_number(run, "done") >= w->goal)
+	if (json_get_number(run, "done") >= w->goal)
 		return RUN_DONE;
 	for (size_t i = 0; i < w->cluster.member_count; i++) {
 		const struct cluster_node *m = &w->cluster.members[i];
 
 		if (!m->is_up || strcasecmp(m->server, server) != 0)
 			continue;
-		if (backup_run_is_open(run) && registry_flag(run, "has_started") &&
-		    strcmp(registry_text(run, "member"), m->name) == 0)
+		if (backup_run_is_open(run) && json_get_flag(run, "has_started") &&
+		    strcmp(json_get_text(run, "member"), m->name) == 0)
 			return RUN_WORKING;
 		progress = RUN_AWAITED;
 	}
@@ -135,7 +135,7 @@ static size_t count_hosts_with(const struct round_watch *w, const char *name)
 	json_object_foreach (w->hosts, key, outcome) {
 		json_object_foreach (json_object_get(outcome, "daemons"), path, daemon) {
 			if (bytes_equal_str(bytes_of(json_string_value(daemon)), name))
-				(void)json_object_set_new(found, registry_text(outcome, "host"), json_true());
+				(void)json_object_set_new(found, json_get_text(outcome, "host"), json_true());
 		}
 	}
 	count = json_object_size(found);
@@ -220,11 +220,11 @@ static bool await_runs(struct round_watch *w, struct fault *why)
 /* Returns whether it is a success. Otherwise it is printed and counted. */
 static bool check_outcome(struct round_watch *w, const char *name, const json_t *outcome)
 {
-	const char *error = registry_text(outcome, "error");
+	const char *error = json_get_text(outcome, "error");
 
 	if (error[0] == '\0' && w->repository == NULL)
-		w->repository = arena_str(&w->arena, bytes_of(registry_text(outcome, "repository")));
-	if (error[0] == '\0' && strcmp(w->repository, registry_text(outcome, "repository")) != 0)
+		w->repository = arena_str(&w->arena, bytes_of(json_get_text(outcome, "repository")));
+	if (error[0] == '\0' && strcmp(w->repository, json_get_text(outcome, "repository")) != 0)
 		error = "its backup_url is not the same place as that of the others; all hosts must share it";
 	if (error[0] == '\0')
 		return true;
@@ -247,25 +247,25 @@ static void report_run(struct round_watch *w, const char *server)
 				: "no backup was started: the server has no master, or its master runs an older release");
 		w->failures++;
 	} else if (check_outcome(w, server, outcome)) {
-		utc_text((int64_t)registry_number(run, "success"), UTC_READABLE, time);
+		utc_text((int64_t)json_get_number(run, "success"), UTC_READABLE, time);
 		(void)printf("%s: backed up at %s by %s, %llu bytes uploaded\n", server, time,
-		             registry_text(outcome, "member"), (unsigned long long)registry_number(outcome, "bytes"));
-		if (registry_number(run, "offline") > 0)
+		             json_get_text(outcome, "member"), (unsigned long long)json_get_number(outcome, "bytes"));
+		if (json_get_number(run, "offline") > 0)
 			(void)printf(
 				"warning: %s: some of its backups are in an offline storage class; see `roost status`\n",
 				server);
 	}
 	if (progress == RUN_DONE && json_object_get(run, "damage") != NULL)
 		(void)printf("warning: some earlier backups of %s are damaged: %s\n", server,
-		             registry_text(run, "damage"));
+		             json_get_text(run, "damage"));
 }
 
 static void print_host_outcome(const json_t *outcome)
 {
-	(void)printf("host %s: its files are backed up\n", registry_text(outcome, "host"));
+	(void)printf("host %s: its files are backed up\n", json_get_text(outcome, "host"));
 	if (json_object_get(outcome, "unsaved") != NULL)
 		(void)printf("warning: %s on %s is not backed up; run `roost backup --files` there as root\n",
-		             registry_text(outcome, "unsaved"), registry_text(outcome, "host"));
+		             json_get_text(outcome, "unsaved"), json_get_text(outcome, "host"));
 }
 
 /* This command's own outcome comes last and counts for its host, because it may read more than the daemons. */
@@ -285,7 +285,7 @@ static bool report_hosts(struct round_watch *w, struct fault *why)
 		(void)json_object_set(w->hosts, "this host", own);
 	json_object_foreach (w->hosts, name, outcome) {
 		if (check_outcome(w, name, outcome) && json_object_get(outcome, "daemons") != NULL)
-			(void)json_object_set(by_host, registry_text(outcome, "host"), outcome);
+			(void)json_object_set(by_host, json_get_text(outcome, "host"), outcome);
 	}
 	json_object_foreach (by_host, name, outcome)
 		print_host_outcome(outcome);

@@ -202,7 +202,7 @@ static void note_archive_of_member(void *arg, const struct config *c)
 		return;
 	s->is_of_member = s->is_of_member || bytes_equal(url, config_url(s->config, "archive_url"));
 	if (is_member_of(c, s->point, s->arena) &&
-	    (s->url == NULL || strcmp(config_string(c, "member"), registry_text(s->point->record, "member")) == 0))
+	    (s->url == NULL || strcmp(config_string(c, "member"), json_get_text(s->point->record, "member")) == 0))
 		s->url = arena_str(s->arena, url);
 }
 

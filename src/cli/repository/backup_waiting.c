@@ -13,7 +13,7 @@ static bool record_waiting_run(void *text, struct registry_txn *t, struct fault 
 {
 	if (backup_run_is_current(t, waiting_job))
 		(void)json_object_set_new(registry_edit(t, BACKUP_RUN_RECORDS,
-		                                        bytes_of(registry_text(waiting_job, "server"))),
+		                                        bytes_of(json_get_text(waiting_job, "server"))),
 		                          "waiting", backup_record_text(text));
 	return true;
 }

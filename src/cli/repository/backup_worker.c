@@ -66,7 +66,7 @@ static void report_findings(const struct repository_run *run, json_t *outcome)
 		if (f->what != NULL)
 			(void)json_object_set_new(outcome, "damage", backup_record_text(f->what));
 	}
-	registry_set_number(outcome, "replaced", registry_number(outcome, "replaced") + run->replaced);
+	registry_set_number(outcome, "replaced", json_get_number(outcome, "replaced") + run->replaced);
 }
 
 static bool store_point(struct repository_run *run, const json_t *job, json_t *outcome, struct fault *why)
@@ -84,7 +84,7 @@ static bool store_point(struct repository_run *run, const json_t *job, json_t *o
 	if (run->damage.kind == FAULT_NONE && !known_damage_check(run->partitions, run->archive, &damage))
 		run->damage = damage;
 	registry_set_text(run->point.record, "member", bytes_of(config_string(r->config, "member")));
-	registry_set_number(run->point.record, "settled", registry_number(job, "settled"));
+	registry_set_number(run->point.record, "settled", json_get_number(job, "settled"));
 	(void)json_object_set(run->point.record, "arrivals", review.arrivals);
 	(void)json_object_set(outcome, "arrivals", review.arrivals);
 	storage_guard_mark(&run->point, standing_of_job(job));
@@ -117,11 +117,11 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 	struct chosen_partitions p;
 	struct repository_run run = { .repository = r,
 		                      .partitions = &p.all,
-		                      .server = repository_name(registry_text(job, "server"), &r->arena),
-		                      .is_full = registry_flag(job, "is_full"),
-		                      .verifies_all = registry_flag(job, "verifies_all"),
-		                      .cutoff = registry_number(job, "cutoff"),
-		                      .point = { .is_undated = registry_flag(job, "is_undated") } };
+		                      .server = repository_name(json_get_text(job, "server"), &r->arena),
+		                      .is_full = json_get_flag(job, "is_full"),
+		                      .verifies_all = json_get_flag(job, "verifies_all"),
+		                      .cutoff = json_get_number(job, "cutoff"),
+		                      .point = { .is_undated = json_get_flag(job, "is_undated") } };
 	const struct storage_standing standing = standing_of_job(job);
 
 	if (!chosen_partitions_read(r->config, NULL, &p, why) ||
@@ -159,8 +159,8 @@ static bool test_newest_point(const struct restore_test *t, const void *arg, str
 	struct backup_points chosen, now;
 	struct repository r;
 	struct fault ignored;
-	bool ok = repository_open_known(&r, j->config, NULL, registry_text(j->job, "repository"), why) &&
-	          repository_points(&r, registry_text(j->job, "test"), &chosen, why);
+	bool ok = repository_open_known(&r, j->config, NULL, json_get_text(j->job, "repository"), why) &&
+	          repository_points(&r, json_get_text(j->job, "test"), &chosen, why);
 
 	if (!ok || chosen.count == 0) {
 		if (ok)
@@ -184,7 +184,7 @@ static bool test_newest_point(const struct restore_test *t, const void *arg, str
 static bool do_test_job(const struct config *c, const json_t *job, json_t *outcome, struct fault *why)
 {
 	const struct test_job j = { c, job };
-	const bool ok = scheduled_test_run(c, registry_flag(job, "reads_archive"), test_newest_point, &j, why);
+	const bool ok = scheduled_test_run(c, json_get_flag(job, "reads_archive"), test_newest_point, &j, why);
 
 	registry_set_flag(outcome, "is_conclusive", ok || why->kind != FAULT_TRANSIENT);
 	return ok;
@@ -196,11 +196,11 @@ static bool do_upload_job(const struct config *c, const json_t *job, json_t *out
 	bool ok;
 
 	scheduled_test_clean(c);
-	ok = repository_open_known(&r, c, registry_text(job, "site"), registry_text(job, "repository"), why) &&
+	ok = repository_open_known(&r, c, json_get_text(job, "site"), json_get_text(job, "repository"), why) &&
 	     storage_guard_admit(&r, standing_of_job(job), why) &&
 	     (json_object_get(job, "server") != NULL
 	              ? back_up_server(&r, job, outcome, why)
-	              : host_files_save(&r, registry_number(job, "round"), outcome, why));
+	              : host_files_save(&r, json_get_number(job, "round"), outcome, why));
 	registry_set_number(outcome, "bytes", r.uploaded);
 	registry_set_text(outcome, "repository", bytes_of(r.id));
 	repository_close(&r);
@@ -209,7 +209,7 @@ static bool do_upload_job(const struct config *c, const json_t *job, json_t *out
 
 static int do_backup_job(const json_t *job, struct bytes settings)
 {
-	struct config *c = config_unpack(settings, registry_text(job, "config"));
+	struct config *c = config_unpack(settings, json_get_text(job, "config"));
 	json_t *outcome = json_pack("{s:I}", "time", (json_int_t)clock_wall_s());
 	struct fault why;
 	int status;
@@ -242,7 +242,7 @@ int backup_worker_main(void)
 		input.n += (size_t)n;
 	line = bytes_find(buffer_bytes(&input), '\n');
 	job = json_loadb((const char *)input.p, line, 0, NULL);
-	if (job != NULL && registry_number(job, "parent") == (uint64_t)getppid())
+	if (job != NULL && json_get_number(job, "parent") == (uint64_t)getppid())
 		status = do_backup_job(job, bytes_from(buffer_bytes(&input), line + 1));
 	directory_link_disconnect(directory_link_shared());
 	json_decref(job);

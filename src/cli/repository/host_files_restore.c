@@ -49,7 +49,7 @@ static void forget_conversion(const char *path, const json_t *file, struct buffe
 
 	if (bytes_ends(bytes_of(path), BYTES_LIT("setup/private/etcd"))) {
 		buffer_clear(content);
-	} else if (registry_flag(file, "is_config") && at < content->n) {
+	} else if (json_get_flag(file, "is_config") && at < content->n) {
 		const size_t end = at + 1 + bytes_find(bytes_from(buffer_bytes(content), at + 1), '\n');
 
 		memmove(content->p + at, content->p + end, content->n - end);
@@ -60,12 +60,12 @@ static void forget_conversion(const char *path, const json_t *file, struct buffe
 static bool read_bundled_content(const struct repository *r, const struct host_restore *h, const json_t *file,
                                  struct buffer *to, struct fault *why)
 {
-	if (registry_flag(file, "is_key"))
+	if (json_get_flag(file, "is_key"))
 		return file_read_all(config_string(r->config, "archive_key_file"), MAX_RESTORED_KEY_FILE, to, NULL,
 		                     why);
-	if (!base64_decode(to, bytes_of(registry_text(file, "content"))))
+	if (!base64_decode(to, bytes_of(json_get_text(file, "content"))))
 		return fault_set(why, FAULT_OPERATOR, "%s: a host's files are malformed", r->url);
-	if (h->drill != NULL && registry_flag(file, "is_config") && !rewrite_for_drill(to, h->drill))
+	if (h->drill != NULL && json_get_flag(file, "is_config") && !rewrite_for_drill(to, h->drill))
 		return fault_set(why, FAULT_CLIENT, "--drill needs a place that the live cluster does not use");
 	return true;
 }
@@ -73,23 +73,23 @@ static bool read_bundled_content(const struct repository *r, const struct host_r
 static bool create_host_file(struct repository *r, const char *path, const json_t *file, struct bytes content,
                              struct fault *why)
 {
-	const struct passwd *owner = getpwnam(registry_text(file, "owner"));
-	const struct group *group = getgrnam(registry_text(file, "group"));
-	const mode_t mode = registry_number(file, "mode") & 0777;
+	const struct passwd *owner = getpwnam(json_get_text(file, "owner"));
+	const struct group *group = getgrnam(json_get_text(file, "group"));
+	const mode_t mode = json_get_number(file, "mode") & 0777;
 
 	if (geteuid() == 0 && ((owner == NULL && json_object_get(file, "owner") != NULL) ||
 	                       (group == NULL && json_object_get(file, "group") != NULL)))
 		return fault_set(why, FAULT_OPERATOR,
 		                 "%s belonged to %s:%s; create this user and group, or install the package", path,
-		                 registry_text(file, "owner"), registry_text(file, "group"));
+		                 json_get_text(file, "owner"), json_get_text(file, "group"));
 	if (!file_make_dirs(dirname(arena_str(&r->arena, bytes_of(path))), 0755, why) ||
-	    !(registry_flag(file, "is_directory") ? file_make_dirs(path, mode, why)
+	    !(json_get_flag(file, "is_directory") ? file_make_dirs(path, mode, why)
 	                                          : file_replace(path, content, mode, why)))
 		return false;
 	if (geteuid() == 0 &&
 	    lchown(path, owner != NULL ? owner->pw_uid : (uid_t)-1, group != NULL ? group->gr_gid : (gid_t)-1) != 0)
 		return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot set the owner", path);
-	if (!registry_flag(file, "is_directory"))
+	if (!json_get_flag(file, "is_directory"))
 		(void)printf("restored %s\n", path);
 	return true;
 }
@@ -104,7 +104,7 @@ static bool restore_host_file(struct repository *r, const struct host_restore *h
 	forget_conversion(path, file, &content);
 	if (ok && lstat(path, &st) != 0)
 		ok = create_host_file(r, path, file, buffer_bytes(&content), why);
-	else if (ok && !registry_flag(file, "is_directory") &&
+	else if (ok && !json_get_flag(file, "is_directory") &&
 	         !(file_read_all(path, content.n, &present, NULL, why) &&
 	           bytes_equal(buffer_bytes(&present), buffer_bytes(&content))))
 		(void)printf("kept %s, which differs from the backup\n", path);

@@ -135,7 +135,7 @@ static bool change_members(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct group_command *c = arg;
 	const json_t *group = find_group(c, t, why);
-	uint64_t count = registry_number(group, "members");
+	uint64_t count = json_get_number(group, "members");
 
 	c->changed = 0;
 	for (size_t i = c->next; group != NULL && i < c->count && i < c->next + MEMBERS_PER_UPDATE; i++) {
@@ -328,7 +328,7 @@ static bool run_group_delete(const struct args *a, struct fault *why)
 
 static bool print_group(void *out, struct bytes name, const json_t *record)
 {
-	PRINTER_ROW(out, cell_text(name), cell_number(registry_number(record, "members")));
+	PRINTER_ROW(out, cell_text(name), cell_number(json_get_number(record, "members")));
 	return true;
 }
 

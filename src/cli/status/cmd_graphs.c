@@ -92,7 +92,7 @@ static const char *graph_note(struct arena *a, const json_t *frontend, size_t mi
 	const json_t *queued = graph_series_of(frontend, GRAPH_QUEUED);
 	const size_t known = known_graph_minutes(sessions, minutes), queue_known = known_graph_minutes(queued, minutes);
 
-	if (health_flag(frontend, "lacks_path"))
+	if (json_get_flag(frontend, "lacks_path"))
 		return "is not included, because its version keeps no figures";
 	if (sessions == NULL)
 		return "is not included, because it does not answer at admin_listen";
@@ -113,7 +113,7 @@ static void print_graph_notes(struct printer *out, const json_t *frontends, size
 	printer_list(out, "notes", columns);
 	for (size_t i = 0; i < json_array_size(frontends); i++) {
 		const json_t *frontend = json_array_get(frontends, i);
-		const char *name = health_string(frontend, "name"), *note = graph_note(&a, frontend, minutes);
+		const char *name = json_get_text(frontend, "name"), *note = graph_note(&a, frontend, minutes);
 
 		if (note != NULL) {
 			PRINTER_ROW(out, cell_str(name), cell_str(note));

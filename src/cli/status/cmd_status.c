@@ -69,7 +69,7 @@ static json_t *is_served(const json_t *members)
 
 		if (strcmp(role, "master") == 0)
 			return json_true();
-		is_known = is_known && (strcmp(role, "unknown") != 0 || !json_is_true(json_object_get(m, "up")));
+		is_known = is_known && (strcmp(role, "unknown") != 0 || !json_get_flag(m, "up"));
 	}
 	return is_known ? json_false() : json_null();
 }
@@ -93,7 +93,7 @@ static bool add_server_records(void *servers, struct registry_txn *t, struct fau
 	(void)why;
 	for (size_t i = 0; i < json_array_size(servers); i++) {
 		json_t *s = json_array_get(servers, i);
-		const char *name = health_string(s, "name");
+		const char *name = json_get_text(s, "name");
 
 		(void)json_object_set_new(s, "drained", json_boolean(server_is_drained(t, bytes_of(name))));
 		(void)json_object_set_new(s, "backup", backup_record_read(t, name));
@@ -104,7 +104,7 @@ static bool add_server_records(void *servers, struct registry_txn *t, struct fau
 static json_t *collect_status(const struct config *config, const struct health *h, bool has_directory)
 {
 	json_t *servers = json_array(), *fronts = json_array();
-	struct bytes host = bytes_of(health_string(h->facts, "mupdate_server"));
+	struct bytes host = bytes_of(json_get_text(h->facts, "mupdate_server"));
 	struct fault ignored;
 
 	if (!h->mupdate->is_joined || host.n == 0)
@@ -126,31 +126,14 @@ static json_t *collect_status(const struct config *config, const struct health *
 	                 "frontends", fronts, "health", health_report_json(h));
 }
 
-static json_int_t json_number(const json_t *j, const char *key)
-{
-	return json_integer_value(json_object_get(j, key));
-}
-
-static const char *json_text(const json_t *j, const char *key)
-{
-	const char *s = json_string_value(json_object_get(j, key));
-
-	return s != NULL ? s : "";
-}
-
 static struct cell text_cell(const json_t *j, const char *key)
 {
-	return cell_str(json_text(j, key));
+	return cell_str(json_get_text(j, key));
 }
 
 static struct cell number_cell(const json_t *j, const char *key)
 {
-	return cell_number((uint64_t)json_number(j, key));
-}
-
-static bool is_set(const json_t *j, const char *key)
-{
-	return json_is_true(json_object_get(j, key));
+	return cell_number(json_get_number(j, key));
 }
 
 /* What member M says of PARTITION; NULL: of its only one. */
@@ -178,7 +161,8 @@ static void print_partitions(const json_t *s, const json_t *m, const json_t *of,
 
 static json_int_t page_number(const json_t *page, const char *peer, const char *key)
 {
-	return json_number(peer == NULL ? page : json_object_get(json_object_get(page, "peers"), peer), key);
+	return (json_int_t)json_get_number(peer == NULL ? page : json_object_get(json_object_get(page, "peers"), peer),
+	                                   key);
 }
 
 /* The sum over M's partitions of what it says of PEER; NULL: of itself. */
@@ -199,11 +183,11 @@ static json_t *member_lag(const json_t *members, const char *name)
 	for (size_t i = 0; i < json_array_size(members); i++) {
 		const json_t *m = json_array_get(members, i);
 
-		if (strcmp(json_text(m, "role"), "master") != 0)
+		if (strcmp(json_get_text(m, "role"), "master") != 0)
 			continue;
 		if (json_object_get(json_object_get(json_object_get(m, "status"), "peers"), name) != NULL)
 			return json_integer(member_sum(m, name, "lag"));
-		if (is_set(m, "joins") && strcmp(json_text(m, "name"), name) == 0)
+		if (json_get_flag(m, "joins") && strcmp(json_get_text(m, "name"), name) == 0)
 			return json_integer(0);
 	}
 	return json_null();
@@ -212,9 +196,9 @@ static json_t *member_lag(const json_t *members, const char *name)
 /* Of one that does not join nobody knows. */
 static const char *state_text(const json_t *m)
 {
-	if (!is_set(m, "joins"))
+	if (!json_get_flag(m, "joins"))
 		return "-";
-	return !is_set(m, "up") ? "down" : is_set(m, "in_sync") ? "in-sync" : "behind";
+	return !json_get_flag(m, "up") ? "down" : json_get_flag(m, "in_sync") ? "in-sync" : "behind";
 }
 
 static void add_lags_and_states(json_t *members)
@@ -222,8 +206,9 @@ static void add_lags_and_states(json_t *members)
 	for (size_t i = 0; i < json_array_size(members); i++) {
 		json_t *m = json_array_get(members, i);
 
-		(void)json_object_set_new(m, "lag", member_lag(members, json_text(m, "name")));
-		(void)json_object_set_new(m, "state", json_string(is_set(m, "joins") ? state_text(m) : "unknown"));
+		(void)json_object_set_new(m, "lag", member_lag(members, json_get_text(m, "name")));
+		(void)json_object_set_new(m, "state",
+		                          json_string(json_get_flag(m, "joins") ? state_text(m) : "unknown"));
 		(void)json_object_set_new(m, "mailboxes", json_integer(member_sum(m, NULL, "mailboxes")));
 	}
 }
@@ -235,13 +220,13 @@ static const json_t *serving_master(const json_t *members)
 	json_t *m;
 
 	json_array_foreach (members, i, m) {
-		if (strcmp(json_text(m, "role"), "master") == 0)
+		if (strcmp(json_get_text(m, "role"), "master") == 0)
 			return m;
 	}
 	return NULL;
 }
 
-static void size_text(json_int_t bytes, char *to, size_t size)
+static void size_text(uint64_t bytes, char *to, size_t size)
 {
 	static const char units[] = "KMGTP";
 	double n = (double)bytes / 1024;
@@ -255,7 +240,7 @@ static void size_text(json_int_t bytes, char *to, size_t size)
 /* "1h 20m", "3m 05s", "12s"; empty: nobody knows. */
 static void time_text(const json_t *p, char *to, size_t size)
 {
-	json_int_t s = json_number(p, "seconds_left");
+	uint64_t s = json_get_number(p, "seconds_left");
 
 	if (json_object_get(p, "seconds_left") == NULL)
 		(void)snprintf(to, size, "time left unknown");
@@ -271,7 +256,7 @@ static void time_text(const json_t *p, char *to, size_t size)
 static void print_progress(const json_t *s, const json_t *m, const char *partition)
 {
 	const json_t *master = partition_page(serving_master(json_object_get(s, "members")), partition);
-	const json_t *seen = json_object_get(json_object_get(master, "peers"), json_text(m, "name"));
+	const json_t *seen = json_object_get(json_object_get(master, "peers"), json_get_text(m, "name"));
 	const json_t *copy = json_object_get(partition_page(m, partition), "copy"),
 		     *lag = json_object_get(seen, "catching_up");
 	char total[24], rate[24], left[48];
@@ -281,15 +266,16 @@ static void print_progress(const json_t *s, const json_t *m, const char *partiti
 	if (copy != NULL || lag != NULL)
 		(void)printf("%19s%s%s", "", partition != NULL ? partition : "", partition != NULL ? ": " : "");
 	if (copy != NULL) {
-		size_text(json_number(copy, "total"), total, sizeof(total));
-		size_text(json_number(copy, "rate"), rate, sizeof(rate));
+		size_text(json_get_number(copy, "total"), total, sizeof(total));
+		size_text(json_get_number(copy, "rate"), rate, sizeof(rate));
 		time_text(copy, left, sizeof(left));
-		(void)printf("copy, %.10s: %lld%% of %s, %s/s, %s\n", json_text(copy, "state"),
-		             (long long)json_number(copy, "percent"), total, rate, left);
+		(void)printf("copy, %.10s: %lld%% of %s, %s/s, %s\n", json_get_text(copy, "state"),
+		             (long long)json_get_number(copy, "percent"), total, rate, left);
 	} else if (lag != NULL) {
 		time_text(lag, left, sizeof(left));
-		(void)printf("catches up: %lld%% of %lld entries, %lld/s, %s\n", (long long)json_number(lag, "percent"),
-		             (long long)json_number(lag, "total"), (long long)json_number(lag, "rate"), left);
+		(void)printf("catches up: %lld%% of %lld entries, %lld/s, %s\n",
+		             (long long)json_get_number(lag, "percent"), (long long)json_get_number(lag, "total"),
+		             (long long)json_get_number(lag, "rate"), left);
 	}
 }
 
@@ -297,18 +283,18 @@ static void print_progress(const json_t *s, const json_t *m, const char *partiti
 static void print_conversion(const json_t *s, const json_t *m, const char *partition)
 {
 	const json_t *page = partition_page(m, partition);
-	const bool is_running = strcmp(json_text(page, "conversion"), "running") == 0;
+	const bool is_running = strcmp(json_get_text(page, "conversion"), "running") == 0;
 	char left[24];
 
 	(void)s;
-	if (!is_running && json_number(page, "unconverted_bytes") == 0)
+	if (!is_running && json_get_number(page, "unconverted_bytes") == 0)
 		return;
-	size_text(json_number(page, "unconverted_bytes"), left, sizeof(left));
+	size_text(json_get_number(page, "unconverted_bytes"), left, sizeof(left));
 	(void)printf("%19s%s%s", "", partition != NULL ? partition : "", partition != NULL ? ": " : "");
 	if (is_running)
 		(void)printf("converts its mail: %s left\n", left);
 	else
-		(void)printf("waits to convert %s: %s\n", left, json_text(page, "conversion_waits_because"));
+		(void)printf("waits to convert %s: %s\n", left, json_get_text(page, "conversion_waits_because"));
 }
 
 /* WIDTH, or the length of the longest name in LIST if that is more. */
@@ -318,8 +304,8 @@ static int name_width(const json_t *list, int width)
 	json_t *one;
 
 	json_array_foreach (list, i, one) {
-		if ((int)strlen(json_text(one, "name")) > width)
-			width = (int)strlen(json_text(one, "name"));
+		if ((int)strlen(json_get_text(one, "name")) > width)
+			width = (int)strlen(json_get_text(one, "name"));
 	}
 	return width;
 }
@@ -347,17 +333,18 @@ static void print_backup_note(const json_t *s)
 		     *test = json_object_get(backup, "restore_test");
 
 	if (json_is_object(success))
-		(void)printf("%s was last backed up at %s, on %s (%lld min ago), to %s\n", json_text(s, "name"),
-		             json_text(success, "time"), json_text(success, "member"),
-		             (long long)health_number(backup, "age_seconds") / 60, json_text(success, "directory"));
+		(void)printf("%s was last backed up at %s, on %s (%lld min ago), to %s\n", json_get_text(s, "name"),
+		             json_get_text(success, "time"), json_get_text(success, "member"),
+		             (long long)health_number(backup, "age_seconds") / 60, json_get_text(success, "directory"));
 	if (json_is_string(json_object_get(test, "last_passed")))
-		(void)printf("the backup of %s last passed a restore test at %s\n", json_text(s, "name"),
-		             json_text(test, "last_passed"));
+		(void)printf("the backup of %s last passed a restore test at %s\n", json_get_text(s, "name"),
+		             json_get_text(test, "last_passed"));
 	else if (json_is_object(success))
-		(void)printf("the backup of %s has not passed a restore test yet\n", json_text(s, "name"));
-	if (strcmp(json_text(backup, "state"), "failed") == 0)
-		(void)printf("the last backup of %s failed at %s, on %s: %s\n", json_text(s, "name"),
-		             json_text(failure, "time"), json_text(failure, "member"), json_text(failure, "error"));
+		(void)printf("the backup of %s has not passed a restore test yet\n", json_get_text(s, "name"));
+	if (strcmp(json_get_text(backup, "state"), "failed") == 0)
+		(void)printf("the last backup of %s failed at %s, on %s: %s\n", json_get_text(s, "name"),
+		             json_get_text(failure, "time"), json_get_text(failure, "member"),
+		             json_get_text(failure, "error"));
 }
 
 /* What a reader of the table has to know. */
@@ -367,18 +354,18 @@ static void print_notes(const json_t *s)
 	size_t i;
 
 	print_backup_note(s);
-	if (is_set(s, "drained"))
-		(void)printf("%s is drained, and gets no new users\n", json_text(s, "name"));
-	if (is_set(s, "awaited"))
-		(void)printf("%s has not yet reported its mailboxes to the mupdate server\n", json_text(s, "name"));
+	if (json_get_flag(s, "drained"))
+		(void)printf("%s is drained, and gets no new users\n", json_get_text(s, "name"));
+	if (json_get_flag(s, "awaited"))
+		(void)printf("%s has not yet reported its mailboxes to the mupdate server\n", json_get_text(s, "name"));
 	json_array_foreach (members, i, m) {
 		json_t *own = json_object_get(m, "status");
 
-		if (is_set(m, "named_master") && strcmp(json_text(own, "sync_mode"), "async") == 0)
+		if (json_get_flag(m, "named_master") && strcmp(json_get_text(own, "sync_mode"), "async") == 0)
 			(void)printf(
 				"%s is asynchronous: changes that the other members have not received yet are only on "
 				"the master's disk\n",
-				json_text(s, "name"));
+				json_get_text(s, "name"));
 	}
 }
 
@@ -430,9 +417,9 @@ static void print_frontend_table(const json_t *fronts, struct printer *out)
 	printer_headings(out);
 	for (size_t i = 0; i < json_array_size(fronts); i++) {
 		const json_t *f = json_array_get(fronts, i), *own = json_object_get(f, "status");
-		char *addresses = must_printf("%s, %s", json_text(f, "imap"), json_text(f, "lmtp"));
+		char *addresses = must_printf("%s, %s", json_get_text(f, "imap"), json_get_text(f, "lmtp"));
 
-		PRINTER_ROW(out, text_cell(f, "name"), cell_str(is_set(f, "up") ? "up" : "down"),
+		PRINTER_ROW(out, text_cell(f, "name"), cell_str(json_get_flag(f, "up") ? "up" : "down"),
 		            number_cell(own, "imap_sessions"), number_cell(own, "accepted"),
 		            number_cell(own, "mailboxes"), cell_str(addresses));
 		free(addresses);
@@ -443,8 +430,8 @@ static void print_all(struct health *h, const json_t *all, struct printer *out)
 {
 	const json_t *directory = json_object_get(all, "directory");
 
-	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_text(directory, "server"),
-	             json_number(directory, "port"));
+	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_get_text(directory, "server"),
+	             (json_int_t)json_get_number(directory, "port"));
 	print_server_table(json_object_get(all, "servers"), out);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (health_archive(s->serving).is_used)

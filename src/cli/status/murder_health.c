@@ -86,7 +86,7 @@ static size_t worth_of_roster(const json_t *roster)
 {
 	size_t count = json_array_size(json_object_get(roster, "daemons"));
 
-	return health_string(roster, "disconnected")[0] == '\0' ? 2 * count : count;
+	return json_get_text(roster, "disconnected")[0] == '\0' ? 2 * count : count;
 }
 
 /* SOURCES is given. NULL: none of them answers. */
@@ -102,7 +102,7 @@ static json_t *roster_of_daemons(struct gather *g, json_t *sources)
 	}
 	facts = json_incref(json_object_get(best, "status"));
 	json_array_foreach (json_object_get(facts, "daemons"), i, j) {
-		if (health_flag(j, "self") && health_string(j, "at")[0] == '\0')
+		if (json_get_flag(j, "self") && json_get_text(j, "at")[0] == '\0')
 			(void)json_object_set(j, "at", json_object_get(best, "at"));
 		(void)json_object_del(j, "self");
 	}
@@ -139,7 +139,7 @@ static void await_probes(struct gather *g, const json_t *daemons)
 	size_t i;
 
 	json_array_foreach (daemons, i, d) {
-		if (health_flag(json_object_get(d, "status"), "probing"))
+		if (json_get_flag(json_object_get(d, "status"), "probing"))
 			(void)json_array_append(probing, d);
 	}
 	if (json_array_size(probing) > 0) {

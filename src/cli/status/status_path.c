@@ -10,7 +10,7 @@
 
 static bool has_part_passed(const json_t *part)
 {
-	return strcmp(health_string(part, "state"), "passed") == 0;
+	return strcmp(json_get_text(part, "state"), "passed") == 0;
 }
 
 /* The ports of Postfix share a title, which is listed once, and only if all of them have passed. */
@@ -21,11 +21,11 @@ static const char *titles_of_passed(struct health *h, const json_t *parts)
 	size_t i, k;
 
 	json_array_foreach (parts, i, part) {
-		const char *title = health_string(part, "title");
+		const char *title = json_get_text(part, "title");
 		bool is_listed = true;
 
 		json_array_foreach (parts, k, other) {
-			if (strcmp(health_string(other, "title"), title) == 0 && (k < i || !has_part_passed(other)))
+			if (strcmp(json_get_text(other, "title"), title) == 0 && (k < i || !has_part_passed(other)))
 				is_listed = false;
 		}
 		if (is_listed)
@@ -40,16 +40,16 @@ static void print_path_of(struct health *h, const struct health_daemon *f, const
 	const char *age = health_say(h, "%s ago", health_duration(h, health_number(path, "age_s")));
 	size_t i;
 
-	(void)printf(PATH_ROW, f->name, health_say(h, "%s", health_string(path, "state")),
+	(void)printf(PATH_ROW, f->name, health_say(h, "%s", json_get_text(path, "state")),
 	             json_array_size(parts) > 0 ? age : "not yet", titles_of_passed(h, parts));
 	json_array_foreach (parts, i, part) {
-		const char *address = health_string(part, "address");
+		const char *address = json_get_text(part, "address");
 
 		if (!has_part_passed(part))
 			(void)printf("%16s%s\n", "",
-			             health_say(h, "%-7s %s%s%s: %s", health_string(part, "state"),
-			                        health_string(part, "title"), address[0] != '\0' ? " at " : "", address,
-			                        health_string(part, "why")));
+			             health_say(h, "%-7s %s%s%s: %s", json_get_text(part, "state"),
+			                        json_get_text(part, "title"), address[0] != '\0' ? " at " : "", address,
+			                        json_get_text(part, "why")));
 	}
 }
 

@@ -26,9 +26,9 @@ static bool print_alias(void *arg, struct bytes alias)
 
 static void print_login(struct summary *s, struct registry_txn *t, const struct account *a)
 {
-	const char *source = registry_text(a->record, "source");
+	const char *source = json_get_text(a->record, "source");
 	const char *login = account_login_hash(t, a)[0] != '\0' ? "cluster" : source[0] != '\0' ? source : NULL;
-	const bool is_disabled = registry_flag(a->record, "disabled"), is_held = registry_flag(a->record, "held");
+	const bool is_disabled = json_get_flag(a->record, "disabled"), is_held = json_get_flag(a->record, "held");
 
 	printer_field(s->out, "login", cell_str(login));
 	printer_field(s->out, "disabled", cell_bool(is_disabled));
@@ -69,7 +69,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	(void)why;
 	if (!registry_remote_account(t, s->config, s->user, &a, NULL))
 		return true;
-	display_name = registry_text(a.record, "display_name");
+	display_name = json_get_text(a.record, "display_name");
 	printer_field(s->out, "id", cell_str(a.id));
 	printer_field(s->out, "state", cell_str(account_state_name(a.state)));
 	printer_field(s->out, "generation", cell_number(a.generation));

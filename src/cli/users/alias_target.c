@@ -53,7 +53,7 @@ static bool check_daemon_release(struct registry_txn *t, const struct cluster_no
 
 	user_name_lower(bytes_of(node->server), &name);
 	buffer_addf(&name, "/%s", node->name);
-	knows = registry_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), NAMING_KNOWS_GROUPS_AND_DOMAINS);
+	knows = json_get_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), NAMING_KNOWS_GROUPS_AND_DOMAINS);
 	buffer_fini(&name);
 	/* A Cyrus backend has no addresses here, and never looks up aliases. */
 	return knows || services_empty(&node->at) ||

@@ -222,7 +222,7 @@ static bool remove_account_named(struct alias_change *c, struct registry_txn *t,
 	for (size_t i = 0; alias_target_at(record, TARGET_ACCOUNT, i) != NULL; i++) {
 		const char *id = arena_str(c->args->arena, bytes_of(alias_target_at(record, TARGET_ACCOUNT, i)));
 		const struct bytes user = bytes_of(
-			registry_text(registry_peek(t, ACCOUNT_RECORDS, bytes_of(id)), "name"));
+			json_get_text(registry_peek(t, ACCOUNT_RECORDS, bytes_of(id)), "name"));
 
 		if (user_name_same(config, user, name) || user_name_same(config, user, bytes_of(word)) ||
 		    strcmp(id, word) == 0)

@@ -30,7 +30,7 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 
 	if (!user_access_find(t, &c->user, &a, why))
 		return false;
-	c->is_held = registry_flag(a.record, "held");
+	c->is_held = json_get_flag(a.record, "held");
 	if (!c->disables && account_is_locked(&a))
 		return fault_set(why, FAULT_CLIENT, "%s is locked; `roost user unlock` sets a new password", a.name);
 	if (c->disables) {

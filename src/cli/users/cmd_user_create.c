@@ -223,7 +223,7 @@ static bool search_login(void *arg, struct registry_txn *t, struct fault *why)
 	struct account a;
 
 	s->has_login = registry_remote_account(t, s->config, s->name, &a, NULL) &&
-	               (account_login_hash(t, &a)[0] != '\0' || registry_text(a.record, "source")[0] != '\0');
+	               (account_login_hash(t, &a)[0] != '\0' || json_get_text(a.record, "source")[0] != '\0');
 	return true;
 }
 

@@ -26,8 +26,8 @@ static void add_blocked_user(struct blocked_users *b, struct bytes id, const str
 
 	*u = (struct blocked_user){ .id = arena_str(b->args->arena, id),
 		                    .name = arena_str(b->args->arena, bytes_of(a->name)),
-		                    .is_held = registry_flag(a->record, "held"),
-		                    .is_disabled = registry_flag(a->record, "disabled") };
+		                    .is_held = json_get_flag(a->record, "held"),
+		                    .is_disabled = json_get_flag(a->record, "disabled") };
 	b->at = arena_grow(b->args->arena, b->at, b->count, &b->capacity, sizeof(u));
 	b->at[b->count++] = u;
 }
@@ -97,9 +97,9 @@ static bool confirm_login(void *arg, struct registry_txn *t, struct fault *why)
 	struct account a;
 
 	(void)why;
-	u->is_confirmed = account_by_id(t, bytes_of(u->id), &a) && registry_flag(a.record, "held");
+	u->is_confirmed = account_by_id(t, bytes_of(u->id), &a) && json_get_flag(a.record, "held");
 	if (u->is_confirmed) {
-		u->is_disabled = registry_flag(a.record, "disabled");
+		u->is_disabled = json_get_flag(a.record, "disabled");
 		account_confirm_login(t, &a);
 	}
 	return true;

@@ -80,7 +80,7 @@ static bool revoke_token(void *arg, struct bytes name, const json_t *record)
 {
 	struct account_locking *l = arg;
 
-	if (strcmp(registry_text(record, "account"), l->id) == 0) {
+	if (strcmp(json_get_text(record, "account"), l->id) == 0) {
 		registry_remove(l->t, TOKEN_RECORDS, name);
 		l->tokens++;
 	}
@@ -290,7 +290,7 @@ static bool store_unlock(void *arg, struct registry_txn *t, struct fault *why)
 		return false;
 	if (l->sets_password)
 		replace_password(l, t, &a);
-	l->is_disabled = registry_flag(a.record, "stays_disabled");
+	l->is_disabled = json_get_flag(a.record, "stays_disabled");
 	account_confirm_login(t, &a);
 	account_unlock(t, &a, (uint64_t)clock_wall_s());
 	return true;

@@ -45,8 +45,8 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 	struct account a;
 	const bool has_account = login_account_find(t, c->config, bytes_of(c->name), &a);
 
-	c->is_disabled = has_account && registry_flag(a.record, "disabled");
-	c->is_held = has_account && registry_flag(a.record, "held");
+	c->is_disabled = has_account && json_get_flag(a.record, "disabled");
+	c->is_held = has_account && json_get_flag(a.record, "held");
 	c->is_for_cluster = true;
 	if (has_account && account_login_hash(t, &a)[0] != '\0')
 		return true;
@@ -58,7 +58,7 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 		return fault_set(why, FAULT_CLIENT,
 		                 "%s is neither in the cluster nor in users_file; `roost user create` creates a user",
 		                 c->name);
-	return registry_text(a.record, "source")[0] == '\0' ||
+	return json_get_text(a.record, "source")[0] == '\0' ||
 	       fault_set(why, FAULT_CLIENT, "the password of %s is kept in LDAP or SQL; change it there", c->name);
 }
 

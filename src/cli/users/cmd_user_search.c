@@ -31,8 +31,8 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 		const json_t *record = registry_peek(t, ACCOUNT_RECORDS, bytes_of(users[i].id));
 
 		PRINTER_ROW(c->args->out, cell_str(users[i].name),
-		            cell_optional(bytes_of(registry_text(record, "server"))),
-		            cell_optional(bytes_of(registry_text(record, "display_name"))), cell_str(users[i].id));
+		            cell_optional(bytes_of(json_get_text(record, "server"))),
+		            cell_optional(bytes_of(json_get_text(record, "display_name"))), cell_str(users[i].id));
 	}
 	printer_field(c->args->out, "total", cell_number(total));
 	return true;

@@ -247,8 +247,8 @@ static bool examine_group(void *arg, struct registry_txn *t, struct fault *why)
 			u->outcome = NEW_USER_CREATED;
 		else if (a.state == ACCOUNT_DELETED)
 			refuse_user(g->users, u, "the user was deleted meanwhile");
-		else if (a.state == ACCOUNT_EMPTY && registry_text(a.record, "problem")[0] != '\0')
-			refuse_user(g->users, u, registry_text(a.record, "problem"));
+		else if (a.state == ACCOUNT_EMPTY && json_get_text(a.record, "problem")[0] != '\0')
+			refuse_user(g->users, u, json_get_text(a.record, "problem"));
 		else if (a.state == ACCOUNT_EMPTY)
 			u->outcome = NEW_USER_NEEDS_CREATE;
 	}

@@ -49,7 +49,7 @@ static bool is_journaling(const struct health_server *server)
 	const json_t *erasure = json_object_get(page, "registry_erasure");
 
 	return erasure != NULL && json_object_get(page, "no_room") == NULL &&
-	       (!health_flag(page, "registry_journaled") || !shows_erasure(page, json_integer_value(erasure)));
+	       (!json_get_flag(page, "registry_journaled") || !shows_erasure(page, json_integer_value(erasure)));
 }
 
 /* NULL if the daemon cannot erase its copy now. */
@@ -57,7 +57,7 @@ static const json_t *erased_version(const struct health_daemon *d)
 {
 	const json_t *copy = json_object_get(d->page, "registry");
 
-	return health_flag(copy, "current") && json_object_get(copy, "problem") == NULL
+	return json_get_flag(copy, "current") && json_object_get(copy, "problem") == NULL
 	               ? json_object_get(copy, "erased")
 	               : NULL;
 }

@@ -37,7 +37,7 @@ struct purge_survey {
 
 static void print_member_once(struct purge_survey *s, const char *name, const char *text)
 {
-	if (strcmp(health_string(s->printed, name), text) == 0)
+	if (strcmp(json_get_text(s->printed, name), text) == 0)
 		return;
 	(void)json_object_set_new(s->printed, name, json_string(text));
 	(void)printf("%s: %s\n", name, text);
@@ -99,9 +99,9 @@ static void survey_member(struct purge_survey *s, const struct health_server *se
 			return;
 		}
 		if (json_integer_value(json_object_get(page, "purge_erased")) < json_integer_value(number))
-			activity = health_string(page, "cleanup");
-		if (health_string(page, "not_erased")[0] != '\0')
-			not_erased = health_say(h, ", except in %s", health_string(page, "not_erased"));
+			activity = json_get_text(page, "cleanup");
+		if (json_get_text(page, "not_erased")[0] != '\0')
+			not_erased = health_say(h, ", except in %s", json_get_text(page, "not_erased"));
 	}
 	if (health_archive(m).objects > 0)
 		not_erased =

@@ -86,7 +86,7 @@ static bool decide_agent_update(void *arg, struct registry_txn *t, struct fault 
 
 static void request_round(struct registry_txn *t)
 {
-	if (registry_number(backup_round_request(t), "round") == agent.round)
+	if (json_get_number(backup_round_request(t), "round") == agent.round)
 		(void)backup_round_begin(t, false);
 }
 
@@ -95,28 +95,28 @@ static void assign_run(struct registry_txn *t)
 	const json_t *request = backup_round_request(t);
 	json_t *run;
 
-	if (registry_number(own_run(t), "attempt") != agent.attempt || registry_number(request, "round") != agent.round)
+	if (json_get_number(own_run(t), "attempt") != agent.attempt || json_get_number(request, "round") != agent.round)
 		return;
 	run = registry_edit(t, BACKUP_RUN_RECORDS, buffer_bytes(&agent.server));
 	registry_set_number(run, "attempt", agent.attempt + 1);
 	registry_set_number(run, "round", agent.round);
-	registry_set_number(run, "change", registry_number(request, "change"));
+	registry_set_number(run, "change", json_get_number(request, "change"));
 	registry_set_number(run, "settled", agent.settled);
 	registry_set_text(run, "server", buffer_bytes(&agent.server));
 	registry_set_text(run, "member", buffer_bytes(&agent.assignee));
-	registry_set_flag(run, "is_full", registry_number(request, "full") > registry_number(run, "stored"));
+	registry_set_flag(run, "is_full", json_get_number(request, "full") > json_get_number(run, "stored"));
 	registry_set_flag(run, "has_started", false);
 	(void)json_object_del(run, "damage"); /* a member of release 0.3.0 would leave it */
 	if (!is_own_member(buffer_bytes(&agent.assignee)))
 		registry_set_text(run, "preferred", buffer_bytes(&agent.assignee));
-	if (registry_number(run, "first") == 0)
+	if (json_get_number(run, "first") == 0)
 		registry_set_number(run, "first", (uint64_t)clock_wall_s());
 	backup_test_expect(t, buffer_bytes(&agent.server));
 }
 
 static void accept_run(struct registry_txn *t)
 {
-	if (registry_number(own_run(t), "attempt") == agent.attempt)
+	if (json_get_number(own_run(t), "attempt") == agent.attempt)
 		registry_set_flag(registry_edit(t, BACKUP_RUN_RECORDS, buffer_bytes(&agent.server)), "has_started",
 		                  true);
 }
@@ -131,17 +131,17 @@ static void record_host_files(struct registry_txn *t)
 {
 	json_t *record = registry_edit(t, BACKUP_HOST_RECORDS, buffer_bytes(&agent.name));
 
-	registry_set_number(record, "done", registry_number(agent.files.job, "round"));
+	registry_set_number(record, "done", json_get_number(agent.files.job, "round"));
 	(void)json_object_set_new(record, "outcome", json_deep_copy(agent.files.outcome));
 }
 
 static void record_test(struct registry_txn *t)
 {
 	const struct backup_test_outcome outcome = {
-		.began = registry_number(agent.test.job, "began"),
-		.stored = registry_number(agent.test.job, "stored"),
+		.began = json_get_number(agent.test.job, "began"),
+		.stored = json_get_number(agent.test.job, "stored"),
 		.error = json_string_value(json_object_get(agent.test.outcome, "error")),
-		.is_inconclusive = !registry_flag(agent.test.outcome, "is_conclusive"),
+		.is_inconclusive = !json_get_flag(agent.test.outcome, "is_conclusive"),
 	};
 
 	backup_test_record(t, buffer_bytes(&agent.server), &outcome);
@@ -159,10 +159,10 @@ static void start_agent_job(struct backup_process *p, struct registry_txn *t, js
 
 static agent_update_fn *step_as_host(struct registry_txn *t)
 {
-	const uint64_t done = registry_number(registry_get(t, BACKUP_HOST_RECORDS, buffer_bytes(&agent.name)), "done");
+	const uint64_t done = json_get_number(registry_get(t, BACKUP_HOST_RECORDS, buffer_bytes(&agent.name)), "done");
 
 	if (backup_process_poll(&agent.files, agent.role->config)) {
-		if (done < registry_number(agent.files.job, "round"))
+		if (done < json_get_number(agent.files.job, "round"))
 			return record_host_files;
 		backup_process_end(&agent.files);
 	}
@@ -177,7 +177,7 @@ static bool is_tester(const json_t *run, bool is_master)
 {
 	const json_t *outcome = json_object_get(run, "outcome");
 
-	return registry_flag(outcome, "can_test") ? is_own_member(bytes_of(registry_text(outcome, "member")))
+	return json_get_flag(outcome, "can_test") ? is_own_member(bytes_of(json_get_text(outcome, "member")))
 	                                          : is_master;
 }
 
@@ -186,17 +186,17 @@ static agent_update_fn *step_as_tester(struct registry_txn *t, bool is_master)
 	const json_t *run = own_run(t), *state = backup_test_state(t, buffer_bytes(&agent.server));
 
 	if (backup_process_poll(&agent.test, agent.role->config)) {
-		if (registry_number(state, "began") != registry_number(agent.test.job, "began"))
+		if (json_get_number(state, "began") != json_get_number(agent.test.job, "began"))
 			return record_test;
 		backup_process_end(&agent.test);
 	}
-	if (agent.test.job != NULL || !has_backup_url() || registry_number(run, "stored") == 0 ||
+	if (agent.test.job != NULL || !has_backup_url() || json_get_number(run, "stored") == 0 ||
 	    !is_tester(run, is_master) || !backup_test_is_due(t, buffer_bytes(&agent.server), agent.role->config))
 		return NULL;
 	start_agent_job(&agent.test, t,
-	                json_pack("{s:s, s:I, s:I, s:b}", "test", registry_text(run, "server"), "began",
-	                          (json_int_t)clock_wall_us(), "stored", (json_int_t)registry_number(run, "stored"),
-	                          "reads_archive", registry_flag(state, "has_failed")));
+	                json_pack("{s:s, s:I, s:I, s:b}", "test", json_get_text(run, "server"), "began",
+	                          (json_int_t)clock_wall_us(), "stored", (json_int_t)json_get_number(run, "stored"),
+	                          "reads_archive", json_get_flag(state, "has_failed")));
 	return NULL;
 }
 
@@ -208,7 +208,7 @@ static void start_run_job(struct registry_txn *t, const json_t *run)
 	registry_set_number(job, "cutoff", cutoff > 0 ? (uint64_t)cutoff : 0);
 	registry_set_flag(job, "is_undated", !time_is_trusted());
 	registry_set_flag(job, "verifies_all",
-	                  registry_flag(backup_test_state(t, buffer_bytes(&agent.server)), "verifies_all"));
+	                  json_get_flag(backup_test_state(t, buffer_bytes(&agent.server)), "verifies_all"));
 	start_agent_job(&agent.mail, t, job);
 }
 
@@ -226,9 +226,9 @@ static agent_update_fn *step_as_member(struct registry_txn *t, bool is_master)
 			return NULL;
 		backup_process_end(&agent.mail);
 	}
-	if (!backup_run_is_open(run) || !is_own_member(bytes_of(registry_text(run, "member"))))
+	if (!backup_run_is_open(run) || !is_own_member(bytes_of(json_get_text(run, "member"))))
 		return NULL;
-	if (!registry_flag(run, "has_started"))
+	if (!json_get_flag(run, "has_started"))
 		return is_master || has_backup_url() ? accept_run : NULL;
 	start_run_job(t, run);
 	return NULL;
@@ -247,7 +247,7 @@ static bool may_back_up(struct bytes member)
 static struct bytes choose_assignee(const json_t *run)
 {
 	const struct config *c = agent.role->config;
-	struct bytes name = bytes_of(only_member() != NULL ? only_member() : registry_text(run, "preferred"));
+	struct bytes name = bytes_of(only_member() != NULL ? only_member() : json_get_text(run, "preferred"));
 
 	if (backup_run_is_open(run))
 		return bytes_of(config_string(c, "member"));
@@ -264,9 +264,9 @@ static struct bytes choose_assignee(const json_t *run)
 static bool needs_assignment(const json_t *run, uint64_t now)
 {
 	if (!backup_run_is_open(run))
-		return registry_number(run, "round") < agent.round;
-	return !may_back_up(bytes_of(registry_text(run, "member"))) ||
-	       (!registry_flag(run, "has_started") && now > agent.attempt_ms + AGENT_ACCEPT_MS);
+		return json_get_number(run, "round") < agent.round;
+	return !may_back_up(bytes_of(json_get_text(run, "member"))) ||
+	       (!json_get_flag(run, "has_started") && now > agent.attempt_ms + AGENT_ACCEPT_MS);
 }
 
 static agent_update_fn *step_as_master(struct registry_txn *t, const struct role_backup_state *state, uint64_t now)
@@ -295,12 +295,12 @@ static agent_update_fn *step_as_master(struct registry_txn *t, const struct role
 static void note_round(struct registry_txn *t, uint64_t now)
 {
 	const json_t *request = backup_round_request(t);
-	const int64_t age = clock_wall_s() - (int64_t)registry_number(request, "time");
+	const int64_t age = clock_wall_s() - (int64_t)json_get_number(request, "time");
 
-	if (registry_number(request, "round") == agent.round)
+	if (json_get_number(request, "round") == agent.round)
 		return;
 	agent.round_age_s = agent.round == 0 && age > 0 ? (uint64_t)age : 0;
-	agent.round = registry_number(request, "round");
+	agent.round = json_get_number(request, "round");
 	agent.round_ms = now;
 }
 
@@ -315,9 +315,9 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 		return NULL;
 	if ((update = step_as_host(t)) != NULL || agent.role->class->backup_state == NULL)
 		return update;
-	if (registry_number(own_run(t), "attempt") != agent.attempt)
+	if (json_get_number(own_run(t), "attempt") != agent.attempt)
 		agent.attempt_ms = now;
-	agent.attempt = registry_number(own_run(t), "attempt");
+	agent.attempt = json_get_number(own_run(t), "attempt");
 	state = agent.role->class->backup_state(agent.role->arg, t);
 	if (!state.is_master)
 		agent.unsettled_ms = 0;

@@ -54,20 +54,20 @@ static void conclude_backup_process(struct backup_process *p, const struct confi
 	if (p->outcome == NULL)
 		p->outcome = json_pack("{s:s, s:I}", "error", why->what, "time", (json_int_t)clock_wall_s());
 	(void)json_object_set_new(p->outcome, "url", json_string(config_string(c, "backup_url")));
-	error = registry_text(p->outcome, "error");
+	error = json_get_text(p->outcome, "error");
 	if (json_object_get(p->outcome, "damage") != NULL)
-		log_event(LOG_WARNING, "backup.damage.found", LOG_STR("why", registry_text(p->outcome, "damage")));
-	if (registry_number(p->outcome, "replaced") > 0)
+		log_event(LOG_WARNING, "backup.damage.found", LOG_STR("why", json_get_text(p->outcome, "damage")));
+	if (json_get_number(p->outcome, "replaced") > 0)
 		log_event(LOG_WARNING, "backup.damage.replaced",
-		          LOG_U64("objects", registry_number(p->outcome, "replaced")));
+		          LOG_U64("objects", json_get_number(p->outcome, "replaced")));
 	if (json_object_get(p->job, "test") != NULL && error[0] != '\0')
 		log_event(LOG_WARNING, "backup.test.failed", LOG_STR("why", error));
 	else if (json_object_get(p->job, "test") != NULL)
-		log_event(LOG_INFO, "backup.test.passed", LOG_STR("server", registry_text(p->job, "test")));
+		log_event(LOG_INFO, "backup.test.passed", LOG_STR("server", json_get_text(p->job, "test")));
 	else if (error[0] != '\0')
 		log_event(LOG_WARNING, "backup.run.failed", LOG_STR("why", error));
 	else if (json_object_get(p->job, "server") != NULL)
-		log_event(LOG_INFO, "backup.run.finished", LOG_U64("bytes", registry_number(p->outcome, "bytes")));
+		log_event(LOG_INFO, "backup.run.finished", LOG_U64("bytes", json_get_number(p->outcome, "bytes")));
 }
 
 void backup_process_start(struct backup_process *p, const struct config *c, json_t *job)

@@ -45,11 +45,11 @@ struct backup_facts {
 /* Only the last two rounds count, so that a daemon which was removed is forgotten. */
 static bool find_failed_host(void *arg, struct bytes daemon, const json_t *record)
 {
-	const char *error = registry_text(json_object_get(record, "outcome"), "error");
+	const char *error = json_get_text(json_object_get(record, "outcome"), "error");
 	struct backup_facts *f = arg;
 
 	if (error[0] == '\0' ||
-	    registry_number(record, "done") < registry_number(backup_round_request(f->txn), "previous"))
+	    json_get_number(record, "done") < json_get_number(backup_round_request(f->txn), "previous"))
 		return true;
 	f->files_daemon = registry_copy(f->txn, daemon);
 	f->files_error = registry_copy(f->txn, bytes_of(error));
@@ -72,19 +72,19 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 		const json_t *run = registry_peek(t, BACKUP_RUN_RECORDS, buffer_bytes(&server));
 		const json_t *test = backup_test_state(t, buffer_bytes(&server));
 
-		success = registry_number(run, "success");
-		since = success != 0 ? success : registry_number(run, "first");
+		success = json_get_number(run, "success");
+		since = success != 0 ? success : json_get_number(run, "first");
 		f.error = archive_site_id(t)[0] == '\0' ? "it waits until the cluster keeps accounts"
-		                                        : registry_text(json_object_get(run, "outcome"), "error");
-		f.test_error = registry_text(registry_peek(t, BACKUP_TEST_RECORDS, buffer_bytes(&server)), "error");
-		f.offline = registry_number(run, "offline");
-		f.keeps_versions = registry_flag(run, "keeps_versions");
-		f.damage = registry_text(test, "damage");
+		                                        : json_get_text(json_object_get(run, "outcome"), "error");
+		f.test_error = json_get_text(registry_peek(t, BACKUP_TEST_RECORDS, buffer_bytes(&server)), "error");
+		f.offline = json_get_number(run, "offline");
+		f.keeps_versions = json_get_flag(run, "keeps_versions");
+		f.damage = json_get_text(test, "damage");
 		f.is_test_overdue =
-			backup_test_is_overdue(f.test_passed != 0 ? f.test_passed : registry_number(test, "since"), c);
+			backup_test_is_overdue(f.test_passed != 0 ? f.test_passed : json_get_number(test, "since"), c);
 		registry_list(t, BACKUP_HOST_RECORDS, BYTES_NONE, BYTES_NONE, find_failed_host, &f);
 	} else {
-		success = registry_number(json_object_get(registry_peek(t, BACKUP_RECORDS, buffer_bytes(&server)),
+		success = json_get_number(json_object_get(registry_peek(t, BACKUP_RECORDS, buffer_bytes(&server)),
 		                                          "success"),
 		                          "time");
 	}

@@ -38,7 +38,7 @@ static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault
 	(void)why;
 	if (!accounts_are_kept(t))
 		return true;
-	stored = registry_text(registry_get(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name);
+	stored = json_get_text(registry_get(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name);
 	if (strlen(stored) == ACCOUNT_ID_LENGTH) {
 		memcpy(token, stored, sizeof(token));
 	} else {

@@ -46,7 +46,7 @@ static bool should_adopt(struct registry_txn *t)
 
 static bool find_strict_daemon(void *found, struct bytes name, const json_t *record)
 {
-	*(bool *)found = registry_flag(record, NAMING_STRICT) && !bytes_equal(name, buffer_bytes(&naming.name)) &&
+	*(bool *)found = json_get_flag(record, NAMING_STRICT) && !bytes_equal(name, buffer_bytes(&naming.name)) &&
 	                 roster_may_have(naming.role->roster, name);
 	return !*(bool *)found;
 }
@@ -57,14 +57,14 @@ static bool should_switch_strictness(struct registry_txn *t)
 	const json_t *site = naming_of_site(t);
 	bool is_strict = strict_accounts(naming.role->config);
 
-	if (!is_strict && registry_flag(site, NAMING_STRICT))
+	if (!is_strict && json_get_flag(site, NAMING_STRICT))
 		registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_strict_daemon, &is_strict);
-	return site != NULL && is_strict != registry_flag(site, NAMING_STRICT);
+	return site != NULL && is_strict != json_get_flag(site, NAMING_STRICT);
 }
 
 static bool has_published_strictness(struct registry_txn *t)
 {
-	return registry_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name)), NAMING_STRICT) ==
+	return json_get_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name)), NAMING_STRICT) ==
 	       strict_accounts(naming.role->config);
 }
 

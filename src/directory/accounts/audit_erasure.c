@@ -92,7 +92,7 @@ static bool value_has_name(const struct audit_erasure *e, json_t *value, struct 
 
 static bool field_names_account(const struct audit_erasure *e, const json_t *entry, const char *field)
 {
-	const uint64_t began_s = registry_number(entry, "time"), finished_s = registry_number(entry, "finished");
+	const uint64_t began_s = json_get_number(entry, "time"), finished_s = json_get_number(entry, "finished");
 
 	for (const struct held_name *n = e->names; n < e->names + e->name_count; n++) {
 		if ((finished_s > began_s ? finished_s : began_s) + NAME_MARGIN_S >= n->from_s &&

@@ -45,8 +45,8 @@ static const char *order_field(struct event_round *r, const struct finding *f)
 
 static bool must_wait(struct event_round *r, const json_t *record, const struct finding *f)
 {
-	return registry_number(record, "quiet_until_us") > r->now_us ||
-	       (f->order < registry_number(record, order_field(r, f)) &&
+	return json_get_number(record, "quiet_until_us") > r->now_us ||
+	       (f->order < json_get_number(record, order_field(r, f)) &&
 	        event_history_count(record, r->now_us - STALE_VIEW_US) > 0);
 }
 
@@ -58,7 +58,7 @@ static void write_finding(struct event_round *r, struct registry_txn *t, const s
 	struct cluster_event event = f->event;
 	const char *value = f->value;
 
-	if (strcmp(registry_text(record, f->field), f->value) == 0 || must_wait(r, record, f))
+	if (strcmp(json_get_text(record, f->field), f->value) == 0 || must_wait(r, record, f))
 		return;
 	if (event_history_count(record, r->now_us - FLAPPING_US) >= FLAPPING_EVENTS) {
 		event.kind = "flapping";

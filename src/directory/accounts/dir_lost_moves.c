@@ -42,7 +42,7 @@ bool dir_accounts_awaits_target(struct directory *d, struct bytes mailbox, struc
 	else if (!is_open && job_log_find(t, id, &job) == JOB_OPEN) /* the loss is not on record yet */
 		target = job.move.target;
 	else
-		target = bytes_of(registry_text(registry_get(t, LOST_MOVE_RECORDS, id), "target"));
+		target = bytes_of(json_get_text(registry_get(t, LOST_MOVE_RECORDS, id), "target"));
 	awaits = registry_has_failed(t, NULL) || owes_report(d->accounts, target);
 	registry_end(&t);
 	return awaits;
@@ -59,8 +59,8 @@ static bool find_unreported(void *arg, struct bytes id, const json_t *record)
 	struct lost_move_search *s = arg;
 
 	(void)id;
-	s->is_found = bytes_equal_str(s->mailbox, registry_text(record, "mailbox")) &&
-	              owes_report(s->accounts, bytes_of(registry_text(record, "target")));
+	s->is_found = bytes_equal_str(s->mailbox, json_get_text(record, "mailbox")) &&
+	              owes_report(s->accounts, bytes_of(json_get_text(record, "target")));
 	return !s->is_found;
 }
 
@@ -85,7 +85,7 @@ struct removal {
 
 static bool is_report_complete(struct dir_accounts *a, const json_t *record, const char *field)
 {
-	return scan_server_facts(a, bytes_of(registry_text(record, field))).is_complete;
+	return scan_server_facts(a, bytes_of(json_get_text(record, field))).is_complete;
 }
 
 /* The source's report counts too, because it reveals an old copy of the directory. A commit that the target has
@@ -96,7 +96,7 @@ static bool find_settled(void *arg, struct bytes id, const json_t *record)
 	struct dir_accounts *a = r->accounts;
 
 	if (is_report_complete(a, record, "target") && is_report_complete(a, record, "source") &&
-	    dir_move_open(a->dir, bytes_of(registry_text(record, "mailbox"))) == NULL)
+	    dir_move_open(a->dir, bytes_of(json_get_text(record, "mailbox"))) == NULL)
 		r->id = bytes_to_str(id);
 	return r->id == NULL;
 }

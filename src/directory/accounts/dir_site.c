@@ -46,7 +46,7 @@ static void survey_daemon(struct survey *v, const char *server, struct bytes nam
 	const json_t *record = daemon_record(v, server, name);
 	const struct dir_session *s = node != NULL ? dir_session_find(v->dir, node->session) : NULL;
 
-	if (s != NULL ? s->follows_registry : registry_flag(record, "follows")) {
+	if (s != NULL ? s->follows_registry : json_get_flag(record, "follows")) {
 		v->following++;
 		return;
 	}
@@ -200,7 +200,7 @@ static void remember_daemon(void *arg, struct node *node)
 	const struct dir_session *s = dir_session_find(v->dir, node->session);
 	const json_t *record = s != NULL ? daemon_record(v, node->server, bytes_of(node->name)) : NULL;
 
-	if (s != NULL && (record == NULL || registry_flag(record, "follows") != s->follows_registry))
+	if (s != NULL && (record == NULL || json_get_flag(record, "follows") != s->follows_registry))
 		submit_note(v->dir->accounts, must_printf("%s/%s", node->server, node->name), s->follows_registry);
 }
 

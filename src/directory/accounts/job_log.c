@@ -27,7 +27,7 @@ static struct bytes owner_of(struct registry_txn *t, struct bytes mailbox)
 
 static struct bytes field(struct registry_txn *t, const json_t *record, const char *name)
 {
-	return bytes_of(registry_copy(t, bytes_of(registry_text(record, name))));
+	return bytes_of(registry_copy(t, bytes_of(json_get_text(record, name))));
 }
 
 enum job_log_state job_log_find(struct registry_txn *t, struct bytes id, struct job *job_r)
@@ -43,9 +43,9 @@ enum job_log_state job_log_find(struct registry_txn *t, struct bytes id, struct 
 		               .missing = field(t, r, "waits_for"),
 		               .move = { .source = field(t, r, "source"),
 		                         .target = field(t, r, "target"),
-		                         .is_moved = registry_flag(r, "moved"),
+		                         .is_moved = json_get_flag(r, "moved"),
 		                         .location = field(t, r, "location"),
-		                         .attempt = registry_number(r, "attempt") } };
+		                         .attempt = json_get_number(r, "attempt") } };
 	return JOB_OPEN;
 }
 
@@ -65,7 +65,7 @@ static void store(struct registry_txn *t, const struct job *job)
 	for (size_t i = 0; i < 2 && users[i].n > 0; i++) {
 		if (job->missing.n > 0)
 			registry_set_text(registry_edit(t, BUSY_RECORDS, users[i]), "job", job->id);
-		else if (bytes_equal_str(job->id, registry_text(registry_get(t, BUSY_RECORDS, users[i]), "job")))
+		else if (bytes_equal_str(job->id, json_get_text(registry_get(t, BUSY_RECORDS, users[i]), "job")))
 			registry_remove(t, BUSY_RECORDS, users[i]);
 	}
 	if (job->missing.n == 0) {

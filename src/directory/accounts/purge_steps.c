@@ -65,7 +65,7 @@ static bool remove_own_token(void *arg, struct bytes name, const json_t *record)
 {
 	struct purge_step *s = arg;
 
-	if (strcmp(registry_text(record, "account"), s->account->id) != 0)
+	if (strcmp(json_get_text(record, "account"), s->account->id) != 0)
 		return true;
 	registry_remove(s->t, TOKEN_RECORDS, name);
 	return count_purged(s, name, 1);
@@ -89,8 +89,8 @@ static bool remove_share_notices(void *arg, struct bytes name, struct bytes reco
 	for (size_t i = json_array_size(list); i-- > 0;) {
 		const json_t *notice = json_array_get(list, i);
 
-		if (strcmp(registry_text(notice, "by"), id) == 0 ||
-		    strstr(registry_text(notice, "account"), id) != NULL)
+		if (strcmp(json_get_text(notice, "by"), id) == 0 ||
+		    strstr(json_get_text(notice, "account"), id) != NULL)
 			(void)json_array_remove(list, i);
 	}
 	if (json_array_size(list) == 0)
@@ -148,7 +148,7 @@ static void finish_purge(struct registry_txn *t, struct bytes id)
 {
 	json_t *counter = registry_edit(t, "", BYTES_LIT(REGISTRY_ERASURE_KEY));
 
-	registry_set_number(counter, "count", registry_number(counter, "count") + 1);
+	registry_set_number(counter, "count", json_get_number(counter, "count") + 1);
 	registry_remove(t, PURGE_RECORDS, id);
 }
 
@@ -157,12 +157,12 @@ void purge_continue(struct registry_txn *t, const struct config *config, struct 
 	const json_t *stored = registry_get(t, PURGE_RECORDS, id);
 	struct account account;
 	struct purge_step s = { t, config, &account,
-		                bytes_of(registry_copy(t, bytes_of(registry_text(stored, "after")))),
+		                bytes_of(registry_copy(t, bytes_of(json_get_text(stored, "after")))),
 		                RECORDS_PER_PURGE_UPDATE };
 	/* An account that has been restored meanwhile keeps what is left. */
 	const bool is_deleted = stored != NULL && account_by_id(t, id, &account) && account.state == ACCOUNT_DELETED;
 
-	for (uint64_t step = registry_number(stored, "step");
+	for (uint64_t step = json_get_number(stored, "step");
 	     is_deleted && step < sizeof(purge_steps) / sizeof(purge_steps[0]); step++) {
 		purge_steps[step](&s);
 		if (s.room == 0) {

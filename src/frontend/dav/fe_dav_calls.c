@@ -66,8 +66,8 @@ static void fail_dav_call(struct fe_dav_call *c, unsigned status, const char *wh
 
 static void read_method_error(struct fe_dav_call *c)
 {
-	const struct bytes type = jmap_bytes(json_object_get(c->result, "type"));
-	const struct bytes description = jmap_bytes(json_object_get(c->result, "description"));
+	const struct bytes type = json_get_bytes(c->result, "type");
+	const struct bytes description = json_get_bytes(c->result, "description");
 
 	if (bytes_equal_str(type, "unknownMethod"))
 		fail_dav_call(c, 503, "The collection's server runs a release without DAV, and must be upgraded.");

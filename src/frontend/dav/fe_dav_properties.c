@@ -158,10 +158,10 @@ static unsigned get_group_members(void *subject, const struct xml_node *asked, s
 	if (!principals_are_listed(r->fe->config) ||
 	    (group = registry_peek(r->txn, GROUP_RECORDS, n->principal.name)) == NULL)
 		return 403;
-	if (registry_number(group, "members") <= DAV_MAX_PRINCIPALS)
+	if (json_get_number(group, "members") <= DAV_MAX_PRINCIPALS)
 		registry_list_raw(r->txn, MEMBER_RECORDS, group_member_name(r->txn, group, ""), BYTES_NONE,
 		                  add_group_member, &l);
-	return registry_number(group, "members") <= DAV_MAX_PRINCIPALS && l.count <= DAV_MAX_PRINCIPALS ? DAV_FOUND
+	return json_get_number(group, "members") <= DAV_MAX_PRINCIPALS && l.count <= DAV_MAX_PRINCIPALS ? DAV_FOUND
 	                                                                                                : 507;
 }
 

@@ -79,7 +79,7 @@ struct fe_dav_request *fe_dav_request_new(struct http_exchange *x, const struct 
 
 struct bytes fe_dav_field(const struct fe_dav_request *r, const char *name)
 {
-	return jmap_bytes(json_object_get(r->head.fields, name));
+	return json_get_bytes(r->head.fields, name);
 }
 
 struct bytes fe_dav_media_type(const struct fe_dav_request *r)

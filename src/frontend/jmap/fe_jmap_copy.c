@@ -11,9 +11,7 @@
 
 json_t *copy_argument(const struct account_copy *x, const char *name)
 {
-	json_t *value = json_object_get(x->invocation->arguments, name);
-
-	return jmap_is_null(value) ? NULL : value;
+	return json_get_value(x->invocation->arguments, name);
 }
 
 static void release_copied_data(struct account_copy *x)
@@ -75,7 +73,7 @@ json_t *receive_for_copy(struct account_copy *x, const struct call_reply *reply,
 
 void fail_account_copy(struct account_copy *x, json_t *error, bool is_of_source)
 {
-	if (is_of_source && bytes_equal_str(jmap_bytes(json_object_get(error, "type")), "accountNotFound"))
+	if (is_of_source && bytes_equal_str(json_get_bytes(error, "type"), "accountNotFound"))
 		json_object_set_new(error, "type", json_string("fromAccountNotFound"));
 	fe_jmap_respond(x->invocation, "error", json_incref(error));
 	end_account_copy(x);
@@ -171,8 +169,8 @@ static bool check_copy_arguments(struct fe_jmap_invocation *i, const struct copy
 
 static const struct fe_call_account *source_of_copy(struct fe_jmap_invocation *i, size_t count)
 {
-	const struct fe_call_account *from =
-		fe_call_account_of(i->accounts, jmap_bytes(json_object_get(i->arguments, "fromAccountId")));
+	const struct fe_call_account *from = fe_call_account_of(i->accounts,
+	                                                        json_get_bytes(i->arguments, "fromAccountId"));
 
 	if (from == NULL)
 		fe_jmap_fail(i, "fromAccountNotFound", "you have no account with the id fromAccountId");

@@ -189,7 +189,7 @@ static void run_current_call(struct fe_jmap_request *r)
 {
 	const struct jmap_request *q = &r->request;
 	const struct bytes id = q->method->lacks_account ? bytes_of(r->user.id)
-	                                                 : jmap_bytes(json_object_get(q->arguments, "accountId"));
+	                                                 : json_get_bytes(q->arguments, "accountId");
 	fe_jmap_method_fn *own = fe_jmap_own_method(q->method->name);
 	struct fe_jmap_invocation *i = &r->invocation;
 

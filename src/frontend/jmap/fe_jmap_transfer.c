@@ -101,8 +101,8 @@ static json_t *take_transfer_result(struct jmap_transfer *t, const struct call_r
 {
 	const struct call_response *last = &reply->responses[reply->count - 1];
 	json_t *result = call_response_parse(last);
-	const struct bytes type = jmap_bytes(json_object_get(result, "type"));
-	const struct bytes description = jmap_bytes(json_object_get(result, "description"));
+	const struct bytes type = json_get_bytes(result, "type");
+	const struct bytes description = json_get_bytes(result, "description");
 
 	t->sender = NULL;
 	if (!call_is_error(last))

@@ -20,7 +20,7 @@ static struct bytes srs_domain(const struct config *config)
 static struct srs_site read_srs_site(struct registry_txn *t, const struct config *config)
 {
 	return (struct srs_site){
-		.key = bytes_of(registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key")),
+		.key = bytes_of(json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(SRS_RECORD)), "key")),
 		.domain = srs_domain(config),
 		.now = (uint64_t)clock_wall_s(),
 	};

@@ -97,7 +97,7 @@ static struct smtp_credentials read_smtp_credentials(const struct smtp_sessions 
 	}
 	if (users_lookup(s->users_file, user, &key))
 		buffer_add(&all, bytes_make(key.server, sizeof(key.server)));
-	buffer_add_u64le(&all, registry_number(registry_peek(t, LOGOUT_RECORDS, has_account ? bytes_of(a.name) : user),
+	buffer_add_u64le(&all, json_get_number(registry_peek(t, LOGOUT_RECORDS, has_account ? bytes_of(a.name) : user),
 	                                       "before"));
 	c.secrets = !has_account || account_check_enabled(&a, NULL) ? map_hash(buffer_bytes(&all)) | 1 : 0;
 	registry_end(&t);

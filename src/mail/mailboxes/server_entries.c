@@ -47,7 +47,7 @@ static json_t *own_entries(struct server_entries *e)
 		const struct bytes name = private_entries_name(t, e->config, e->user);
 		const json_t *stored = private_entries_get(t, name);
 
-		if (registry_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_count") > 0)
+		if (json_get_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_count") > 0)
 			e->extras = bytes_to_str(name);
 		e->own = stored != NULL ? json_deep_copy(stored) : json_object();
 		registry_end(&t);
@@ -123,13 +123,13 @@ void server_entries_each(struct server_entries *e, bool is_private, server_entry
 static uint64_t private_bytes(struct registry_txn *t, struct bytes name)
 {
 	return private_entries_size(private_entries_get(t, name)) +
-	       registry_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_bytes");
+	       json_get_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_bytes");
 }
 
 static uint64_t private_count(struct registry_txn *t, struct bytes name)
 {
 	return json_object_size(private_entries_get(t, name)) +
-	       registry_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_count");
+	       json_get_number(registry_peek(t, PRIVATE_RECORDS, name), "extra_count");
 }
 
 uint64_t server_entries_usage(const struct config *config, struct bytes user, struct bytes mailbox)
@@ -153,7 +153,7 @@ bool server_entries_are_readable(const struct mail_user *u, struct bytes name)
 	struct registry_txn *t = registry_read();
 	bool are_readable;
 
-	if (registry_flag(site_table_head(t, &site_metadata), "migrated"))
+	if (json_get_flag(site_table_head(t, &site_metadata), "migrated"))
 		are_readable = registry_is_certain(t, REGISTRY_TO_REFUSE);
 	else
 		are_readable = !accounts_are_kept(t) || atomic_load(&u->server->keeps_server_entries) ||
@@ -191,7 +191,7 @@ static bool is_count_allowed(struct entries_change *x, uint64_t before, uint64_t
 static bool change_shared(struct entries_change *x, struct registry_txn *t)
 {
 	const struct attribute_changes *changes = &x->intent.attribute.changes;
-	const uint64_t before = registry_number(site_table_head(t, &site_metadata), "count");
+	const uint64_t before = json_get_number(site_table_head(t, &site_metadata), "count");
 
 	for (const struct attribute_change *c = changes->at; c < changes->at + changes->count; c++) {
 		if (c->user.n > 0)
@@ -205,7 +205,7 @@ static bool change_shared(struct entries_change *x, struct registry_txn *t)
 			return false;
 		x->site.has_more = !site_table_put(t, &site_metadata, c->name, c->value, x->site.id);
 	}
-	return is_count_allowed(x, before, registry_number(site_table_head(t, &site_metadata), "count"));
+	return is_count_allowed(x, before, json_get_number(site_table_head(t, &site_metadata), "count"));
 }
 
 static bool change_private(struct entries_change *x, struct registry_txn *t)
@@ -250,7 +250,7 @@ static bool decide_entries(struct site_call *c, struct registry_txn *t)
 {
 	struct entries_change *x = (struct entries_change *)c;
 
-	if (!registry_flag(site_table_head(t, &site_metadata), "migrated"))
+	if (!json_get_flag(site_table_head(t, &site_metadata), "migrated"))
 		return mail_fail(&c->error, MAIL_UNAVAILABLE,
 		                 "the server's entries are being migrated: try again later");
 	return change_shared(x, t) && (!x->has_private || change_private(x, t));

@@ -55,7 +55,7 @@ static json_t *ask_daemons(struct gather *g, json_t *daemons, const char *path, 
 		json_t *daemon = json_array_get(daemons, i);
 		const char *address = health_admin_address(&a, daemon);
 
-		if (address[0] == '\0' || health_flag(daemon, "self"))
+		if (address[0] == '\0' || json_get_flag(daemon, "self"))
 			continue;
 		asked[count] = daemon;
 		requests[count++] = (struct http_request){ .url = arena_printf(&a, "http://%s%s", address, path),

@@ -71,7 +71,7 @@ static json_t *own_facts(const struct admin_source *s)
 	}
 	facts = json_loadb((const char *)roster.p, roster.n, 0, NULL);
 	json_array_foreach (json_object_get(facts, "daemons"), i, daemon) {
-		if (health_flag(daemon, "self"))
+		if (json_get_flag(daemon, "self"))
 			(void)gather_note(daemon, buffer_bytes(&status));
 	}
 	buffer_fini(&status);

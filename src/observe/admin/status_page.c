@@ -191,7 +191,7 @@ static void write_server(struct health *h, const struct health_server *s, struct
 		page_add(to, "<span>Cyrus server</span>");
 	else if (s->count < 2)
 		page_add(to, "<span>%s</span>", s->count == 1 ? "One member: no second copy" : "No member has joined");
-	if (s->serving != NULL && strcmp(health_string(s->serving->page, "sync_mode"), "async") == 0)
+	if (s->serving != NULL && strcmp(json_get_text(s->serving->page, "sync_mode"), "async") == 0)
 		page_add(to, "<span>Asynchronous</span>");
 	if (archived[0] != '\0')
 		page_add(to, "<span>Has %s</span>", archived);

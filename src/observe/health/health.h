@@ -10,9 +10,8 @@
 #ifndef ROOST_HEALTH_H
 #define ROOST_HEALTH_H
 
-#include <jansson.h>
-
 #include "arena.h"
+#include "json_get.h"
 
 enum health_severity {
 	HEALTH_OK,
@@ -82,10 +81,8 @@ bool health_certificate_is_valid(int64_t not_before, int64_t not_after, int64_t 
 /* Where the status of a roster's DAEMON is, in A. "" unless it is a plain host and port, as it becomes part of URLs. */
 const char *health_admin_address(struct arena *a, const json_t *daemon);
 
-/* Members of a JSON object that may be NULL. Numbers are cut to 0..2^50, so that sums do not overflow. */
+/* Like json_get_number(), but cut to 0..2^50, so that sums do not overflow. */
 int64_t health_count(const json_t *value);
 int64_t health_number(const json_t *object, const char *key);
-const char *health_string(const json_t *object, const char *key);
-bool health_flag(const json_t *object, const char *key);
 
 #endif

@@ -19,12 +19,12 @@ static void add_partition_archive(struct health_archive *sum, const json_t *page
 
 	if (!json_is_object(a))
 		return;
-	sum->is_available = (sum->is_available || !sum->is_used) && health_flag(a, "available");
-	sum->is_recalling = (sum->is_recalling || !sum->is_used) && health_flag(a, "recalling");
-	sum->is_checking = sum->is_checking || health_flag(a, "checking");
-	sum->is_check_overdue = sum->is_check_overdue || health_flag(a, "check_overdue");
+	sum->is_available = (sum->is_available || !sum->is_used) && json_get_flag(a, "available");
+	sum->is_recalling = (sum->is_recalling || !sum->is_used) && json_get_flag(a, "recalling");
+	sum->is_checking = sum->is_checking || json_get_flag(a, "checking");
+	sum->is_check_overdue = sum->is_check_overdue || json_get_flag(a, "check_overdue");
 	sum->is_used = true;
-	sum->url = health_string(a, "url");
+	sum->url = json_get_text(a, "url");
 	sum->objects += health_number(a, "objects");
 	sum->bytes += health_number(a, "bytes");
 	sum->unused_bytes += health_number(a, "unused_bytes");
@@ -35,7 +35,7 @@ static void add_partition_archive(struct health_archive *sum, const json_t *page
 	if (sum->checking_s < health_number(a, "checking_s"))
 		sum->checking_s = health_number(a, "checking_s");
 	if (sum->problem[0] == '\0')
-		sum->problem = health_string(a, "problem");
+		sum->problem = json_get_text(a, "problem");
 }
 
 struct health_archive health_archive(const struct health_daemon *m)
@@ -150,8 +150,8 @@ static void judge_recall(struct health *h, struct health_server *s)
 static void judge_adoption(struct health *h)
 {
 	HEALTH_EACH (m, h->daemons, h->daemon_count) {
-		if (!health_flag(m->page, "storage_not_adopted") ||
-		    !(health_flag(m->page, "has_backup_url") || health_archive(m).url[0] != '\0'))
+		if (!json_get_flag(m->page, "storage_not_adopted") ||
+		    !(json_get_flag(m->page, "has_backup_url") || health_archive(m).url[0] != '\0'))
 			continue;
 		health_add(
 			h,

@@ -29,23 +29,11 @@ int64_t health_number(const json_t *object, const char *key)
 	return health_count(json_object_get(object, key));
 }
 
-const char *health_string(const json_t *object, const char *key)
-{
-	const char *s = json_string_value(json_object_get(object, key));
-
-	return s != NULL ? s : "";
-}
-
-bool health_flag(const json_t *object, const char *key)
-{
-	return json_is_true(json_object_get(object, key));
-}
-
 const char *health_admin_address(struct arena *a, const json_t *daemon)
 {
 	struct services at;
 
-	if (!services_parse(bytes_of(health_string(daemon, "at")), &at))
+	if (!services_parse(bytes_of(json_get_text(daemon, "at")), &at))
 		return "";
 	for (const char *c = at.at[SERVICE_ADMIN]; *c != '\0'; c++) {
 		if (!ascii_is_alnum((uint8_t)*c) && strchr(".:-_[]", *c) == NULL)
@@ -56,7 +44,7 @@ const char *health_admin_address(struct arena *a, const json_t *daemon)
 
 static const char *clean_string(struct health *h, const json_t *object, const char *key)
 {
-	return health_say(h, "%s", health_string(object, key));
+	return health_say(h, "%s", json_get_text(object, key));
 }
 
 /* Room for one more. An array of COUNT has room up to the next power of two. */
@@ -97,9 +85,9 @@ static struct health_daemon *daemon_named(struct health *h, enum health_role rol
 static bool is_page_of(const json_t *page, const struct health_daemon *d)
 {
 	if (d->role == HEALTH_MUPDATE)
-		return strcmp(health_string(page, "role"), "mupdate") == 0;
-	return strcmp(health_string(page, d->role == HEALTH_MEMBER ? "member" : "name"), d->name) == 0 &&
-	       strcasecmp(health_string(page, "server"), d->server) == 0;
+		return strcmp(json_get_text(page, "role"), "mupdate") == 0;
+	return strcmp(json_get_text(page, d->role == HEALTH_MEMBER ? "member" : "name"), d->name) == 0 &&
+	       strcasecmp(json_get_text(page, "server"), d->server) == 0;
 }
 
 static bool is_younger_than(const struct health_daemon *d, int64_t seconds)
@@ -109,7 +97,7 @@ static bool is_younger_than(const struct health_daemon *d, int64_t seconds)
 
 static void read_daemon(struct health *h, const json_t *j)
 {
-	const char *kind = health_string(j, "kind"), *name = clean_string(h, j, "name");
+	const char *kind = json_get_text(j, "kind"), *name = clean_string(h, j, "name");
 	struct health_daemon *d;
 
 	if (strcmp(kind, "mupdate") == 0)
@@ -118,12 +106,12 @@ static void read_daemon(struct health *h, const json_t *j)
 		d = daemon_named(h, HEALTH_FRONTEND, "", name);
 	else
 		d = daemon_named(h, HEALTH_MEMBER, server_named(h, clean_string(h, j, "server"))->name, name);
-	d->at = health_string(j, "at");
+	d->at = json_get_text(j, "at");
 	d->admin = health_admin_address(&h->arena, j);
 	d->is_listed = true;
-	d->is_joined = health_flag(j, "up");
-	d->is_self = health_flag(j, "self");
-	d->is_expected = health_flag(j, "expected");
+	d->is_joined = json_get_flag(j, "up");
+	d->is_self = json_get_flag(j, "self");
+	d->is_expected = json_get_flag(j, "expected");
 	d->is_cyrus = strcmp(kind, "cyrus") == 0;
 	d->silence = clean_string(h, j, "silence");
 	d->page = json_object_get(j, "status");
@@ -132,7 +120,7 @@ static void read_daemon(struct health *h, const json_t *j)
 		d->silence = "another program answers there";
 	}
 	d->is_starting = is_younger_than(d, STARTING_S);
-	d->is_stopping = health_flag(d->page, "draining") || health_flag(d->page, "exiting");
+	d->is_stopping = json_get_flag(d->page, "draining") || json_get_flag(d->page, "exiting");
 	if (health_number(d->page, "time") > 0)
 		d->ahead_s = health_number(d->page, "time") - health_number(j, "heard");
 }
@@ -227,7 +215,7 @@ static bool vouches_for(const struct health_daemon *other, const struct health_d
 {
 	if (d->role == HEALTH_MUPDATE)
 		return health_has_directory(other);
-	return strcmp(other->server, d->server) == 0 && health_flag(health_peer(other->page, d->name), "connected");
+	return strcmp(other->server, d->server) == 0 && json_get_flag(health_peer(other->page, d->name), "connected");
 }
 
 /* A partner misses a silent master before the mupdate server does. */
@@ -237,8 +225,8 @@ static void date_loss_by_failover(const struct health *h, struct health_daemon *
 		const json_t *f = json_object_get(other->page, "last_failover");
 		const int64_t ago_s = health_number(f, "ago_s");
 
-		if (strcmp(other->server, d->server) == 0 && strcmp(health_string(f, "from"), d->name) == 0 &&
-		    strcmp(health_string(f, "why"), "silent") == 0 && ago_s > d->lost_s &&
+		if (strcmp(other->server, d->server) == 0 && strcmp(json_get_text(f, "from"), d->name) == 0 &&
+		    strcmp(json_get_text(f, "why"), "silent") == 0 && ago_s > d->lost_s &&
 		    ago_s - d->lost_s <= MISSED_WITHIN_S)
 			d->lost_s = ago_s;
 	}
@@ -250,9 +238,9 @@ static void note_departure(const struct health *h, struct health_daemon *d)
 	HEALTH_EACH (other, h->daemons, h->daemon_count) {
 		const json_t *peer = strcmp(other->server, d->server) == 0 ? health_peer(other->page, d->name) : NULL;
 
-		if (!health_flag(peer, "leaving"))
+		if (!json_get_flag(peer, "leaving"))
 			continue;
-		d->is_stopping = health_flag(peer, "connected");
+		d->is_stopping = json_get_flag(peer, "connected");
 		if (!d->is_stopping)
 			d->life = HEALTH_DOWN;
 	}
@@ -266,7 +254,7 @@ static bool may_be_reconnecting(const struct health *h, const struct health_daem
 		if (strcmp(other->server, d->server) == 0 && health_peer(other->page, d->name) != NULL)
 			return false;
 	}
-	if (health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), d->server), "awaits_members"))
+	if (json_get_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), d->server), "awaits_members"))
 		return false;
 	return d->is_expected || h->mupdate->is_stopping ||
 	       (is_younger_than(h->mupdate, RECONNECT_S) && (!d->is_listed || d->admin[0] != '\0'));
@@ -294,7 +282,7 @@ static void find_life(struct health *h, struct health_daemon *d)
 		if (health_count(lost_s) > d->lost_s)
 			d->lost_s = health_count(lost_s);
 		if (strcmp(other->server, d->server) == 0 &&
-		    bytes_has_word(bytes_of(health_string(other->page, "remote")), bytes_of(d->name)))
+		    bytes_has_word(bytes_of(json_get_text(other->page, "remote")), bytes_of(d->name)))
 			d->is_remote = true;
 	}
 	lives = lives || (is_vouched_for && !(is_missed && is_just_lost_replica(h, d)));
@@ -314,10 +302,10 @@ static void find_successor(struct health *h, struct health_server *s)
 {
 	HEALTH_EACH (m, s->members, s->count) {
 		const json_t *f = json_object_get(m->page, "last_failover");
-		const char *why = health_string(f, "why");
-		const bool has_stayed = bytes_has_word(bytes_of(health_string(m->page, "in_sync")),
-		                                       bytes_of(health_string(f, "from")));
-		const bool is_leaving = m->is_stopping && strcmp(health_string(f, "from"), m->name) == 0;
+		const char *why = json_get_text(f, "why");
+		const bool has_stayed = bytes_has_word(bytes_of(json_get_text(m->page, "in_sync")),
+		                                       bytes_of(json_get_text(f, "from")));
+		const bool is_leaving = m->is_stopping && strcmp(json_get_text(f, "from"), m->name) == 0;
 
 		if (f != NULL && health_number(f, "ago_s") < HAND_OVER_S &&
 		    (strcmp(why, "handed_over") == 0 || (why[0] == '\0' && (has_stayed || is_leaving))))
@@ -331,7 +319,7 @@ static void find_serving(struct health_server *s)
 		bool is_presumed = m->page == NULL && m->life != HEALTH_DOWN && !m->is_cyrus &&
 		                   strcmp(m->name, s->master) == 0;
 
-		if (strcmp(health_string(m->page, "role"), "master") == 0 || (is_presumed && s->serving == NULL))
+		if (strcmp(json_get_text(m->page, "role"), "master") == 0 || (is_presumed && s->serving == NULL))
 			s->serving = m;
 	}
 }

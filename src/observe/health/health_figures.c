@@ -13,7 +13,7 @@ int64_t health_lag(const struct health_server *s, const struct health_daemon *m)
 	const char *name;
 	uint64_t sum = 0;
 
-	if (!health_flag(health_peer(master, m->name), "connected"))
+	if (!json_get_flag(health_peer(master, m->name), "connected"))
 		return -1;
 	json_object_foreach (partitions, name, page)
 		sum += (uint64_t)health_number(health_peer(page, m->name), "lag");
@@ -68,7 +68,7 @@ struct health_certificate health_certificate(const struct health_daemon *d)
 
 	return (struct health_certificate){ .is_known = is_known,
 		                            .is_invalid = is_invalid,
-		                            .locks_out = is_invalid && health_flag(c, "needed"),
+		                            .locks_out = is_invalid && json_get_flag(c, "needed"),
 		                            .ends_soon = is_known && end - now < HEALTH_CERTIFICATE_SOON_S,
 		                            .left_s = end - now };
 }
@@ -78,7 +78,7 @@ enum health_life health_reach(const struct health_daemon *frontend, const struct
 	const json_t *said = json_object_get(json_object_get(frontend->page, "reaches"), s->name);
 	const json_t *ok = json_object_get(said, "ok");
 
-	*why_r = health_string(said, "why");
+	*why_r = json_get_text(said, "why");
 	return json_is_true(ok) ? HEALTH_UP : json_is_false(ok) ? HEALTH_DOWN : HEALTH_UNKNOWN;
 }
 

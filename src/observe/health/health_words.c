@@ -111,7 +111,7 @@ const char *health_certificate_text(struct health *h, const struct health_daemon
 
 const char *health_version(struct health *h, const struct health_daemon *d)
 {
-	const char *version = health_string(d->page, "version");
+	const char *version = json_get_text(d->page, "version");
 
 	return d->page != NULL && version[0] == '\0' ? "older" : health_say(h, "%s", version);
 }
@@ -133,7 +133,7 @@ const char *health_state(const struct health_server *s, const struct health_daem
 		return strcmp(s->master, d->name) == 0 ? "Cyrus master" : "Cyrus replica";
 	if (d->life != HEALTH_UP)
 		return d->life == HEALTH_DOWN ? "down" : "unknown";
-	if (health_flag(d->page, "draining"))
+	if (json_get_flag(d->page, "draining"))
 		return "draining";
 	if (s != NULL)
 		return member_state(s, d);
@@ -155,13 +155,13 @@ const char *health_failover_text(struct health *h, const struct health_server *s
 	}
 	if (last == NULL)
 		return "";
-	why = health_string(last, "why");
+	why = json_get_text(last, "why");
 	did = strcmp(why, "ended") == 0         ? "'s process ended"
 	      : strcmp(why, "silent") == 0      ? " stopped answering"
 	      : strcmp(why, "handed_over") == 0 ? " handed over in order"
 	                                        : " was master";
 	return health_say(h, "%s ago: %s%s, %s took over", health_duration(h, health_number(last, "ago_s")),
-	                  health_string(last, "from"), did, health_string(last, "to"));
+	                  json_get_text(last, "from"), did, json_get_text(last, "to"));
 }
 
 /* Only a frontend knows whether it checks its mail path, and with which result. */

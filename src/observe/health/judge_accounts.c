@@ -29,7 +29,7 @@ void judge_missing_accounts(struct health *h)
 	health_add(h, (struct health_problem){
 			      HEALTH_CRITICAL, "accounts_missing", "murder",
 			      health_say(h, "%s%lld user%s no INBOX, and their mail is deferred: %s",
-	                                 health_flag(missing, "more") ? "At least " : "", (long long)count,
+	                                 json_get_flag(missing, "more") ? "At least " : "", (long long)count,
 	                                 count == 1 ? " has" : "s have",
 	                                 join_names(h, names, (size_t)count > json_array_size(names))),
 			      "Run: roost user missing (it changes nothing, and shows how to restore them)" });
@@ -43,7 +43,7 @@ static void judge_sending(struct health *h, const struct health_daemon *d)
 
 	json_array_foreach (json_object_get(d->page, "sending_limited"), i, one) {
 		const bool is_user = json_object_get(one, "user") != NULL;
-		const char *noun = is_user ? "user" : "domain", *name = health_string(one, noun);
+		const char *noun = is_user ? "user" : "domain", *name = json_get_text(one, noun);
 		const char *text = health_say(h, "The %s %s has reached the limit of %lld recipients an hour", noun,
 		                              name, (long long)health_number(one, "limit"));
 		const char *advice =
@@ -57,11 +57,11 @@ static void judge_sending(struct health *h, const struct health_daemon *d)
 void judge_registry(struct health *h, struct health_daemon *d)
 {
 	const json_t *copy = json_object_get(d->page, "registry");
-	const char *problem = health_string(copy, "problem");
+	const char *problem = json_get_text(copy, "problem");
 	const int64_t outdated_s = health_number(copy, "outdated_s"), stalled_s = health_number(copy, "stalled_s");
 	const char *effect =
-		d->role == HEALTH_MUPDATE                        ? "Accounts and passwords cannot be changed"
-		: !json_is_true(json_object_get(copy, "behind")) ? "It may accept old passwords and not know new users"
+		d->role == HEALTH_MUPDATE        ? "Accounts and passwords cannot be changed"
+		: !json_get_flag(copy, "behind") ? "It may accept old passwords and not know new users"
 		: d->role == HEALTH_FRONTEND
 			? "Its logins and deliveries depend on the mupdate server, and its API is unavailable"
 			: "Logins directly at this member fail, and new users may have to wait";
@@ -72,7 +72,7 @@ void judge_registry(struct health *h, struct health_daemon *d)
 		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
 		             health_say(h, "%s cannot store its copy of the accounts: %s", health_name(h, d), problem),
 		             health_say(h, "%s. Free space in its configdirectory, or raise index_map_size. %s", effect,
-		                        json_is_true(json_object_get(copy, "temporary"))
+		                        json_get_flag(copy, "temporary")
 		                                ? "Then restart it, because it opens that copy only at its start."
 		                                : "Restart it if this warning stays."));
 	else if (problem[0] == '\0' && stalled_s >= STALLED_S)
@@ -137,7 +137,7 @@ struct naming_groups {
 
 static void add_to_naming_group(struct health *h, struct naming_groups *g, struct health_daemon *d)
 {
-	const char *rules = health_string(d->page, "site_naming");
+	const char *rules = json_get_text(d->page, "site_naming");
 
 	if (rules[0] != '\0') {
 		g->differing = health_join(h, g->differing, health_name(h, d));

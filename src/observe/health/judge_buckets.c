@@ -12,14 +12,14 @@ static void judge_server_buckets(struct health *h, struct health_server *s)
 	bool has_versions = false;
 
 	HEALTH_EACH (m, s->members, s->count)
-		has_versions = has_versions || health_flag(json_object_get(m->page, "archive"), "keeps_versions");
+		has_versions = has_versions || json_get_flag(json_object_get(m->page, "archive"), "keeps_versions");
 	if (has_versions)
 		health_blame_server(
 			h, s, HEALTH_NOTICE, "archive_keeps_versions",
 			health_say(h, "the archive of %s keeps old versions, so purged mail stays in its bucket",
 		                   s->name),
 			VERSIONS_ADVICE);
-	if (health_flag(page, "backup_keeps_versions"))
+	if (json_get_flag(page, "backup_keeps_versions"))
 		health_blame_server(
 			h, s, HEALTH_NOTICE, "backup_keeps_versions",
 			health_say(

@@ -7,10 +7,10 @@ static bool has_unchecked_index(const json_t *page)
 	json_t *partition;
 
 	json_object_foreach (json_object_get(page, "partitions"), name, partition) {
-		if (health_flag(partition, "index_unchecked"))
+		if (json_get_flag(partition, "index_unchecked"))
 			return true;
 	}
-	return health_flag(page, "index_unchecked");
+	return json_get_flag(page, "index_unchecked");
 }
 
 static void judge_files_of(struct health *h, struct health_daemon *d)

@@ -60,13 +60,13 @@ static void judge_public_certificate(struct health *h, struct health_daemon *d, 
 	struct health_problem p = { HEALTH_WARNING, "certificate_expiring", .advice = RENEW_PUBLIC };
 	const char *state = "is not valid yet";
 
-	if (is_valid && !health_flag(c, "expires_soon"))
+	if (is_valid && !json_get_flag(c, "expires_soon"))
 		return;
 	if (is_valid || end <= now)
 		state = health_say(h, is_valid ? "will expire in %s" : "expired %s ago", health_duration(h, end - now));
-	p.subject = health_say(h, "%s of %s", health_string(c, "name"), health_name(h, d));
+	p.subject = health_say(h, "%s of %s", json_get_text(c, "name"), health_name(h, d));
 	p.text = health_say(h, "The public certificate %s %s", p.subject, state);
-	if (!is_valid && health_flag(c, "default")) {
+	if (!is_valid && json_get_flag(c, "default")) {
 		p.severity = HEALTH_CRITICAL;
 		p.kind = "certificate_invalid";
 		p.text = health_say(h, "Users are locked out: the public certificate %s %s", p.subject, state);
@@ -100,7 +100,7 @@ static void judge_authorities(struct health *h)
 			continue;
 		least_s = left_s < least_s ? left_s : least_s;
 		p.subject = health_join(h, p.subject, health_name(h, d));
-		if (left_s <= 0 && health_flag(c, "needed")) {
+		if (left_s <= 0 && json_get_flag(c, "needed")) {
 			p.severity = HEALTH_CRITICAL;
 			p.kind = "certificate_invalid";
 		}
@@ -139,7 +139,7 @@ void judge_certificates(struct health *h)
 /* As are the partitions of `writers`. */
 static bool is_part_of(const json_t *disk, const json_t *other)
 {
-	const char *path = health_string(disk, "path"), *above = health_string(other, "path");
+	const char *path = json_get_text(disk, "path"), *above = json_get_text(other, "path");
 
 	return health_number(disk, "size") == health_number(other, "size") &&
 	       strncmp(path, above, strlen(above)) == 0 && path[strlen(above)] == '/';
@@ -159,7 +159,7 @@ static void judge_disks(struct health *h, struct health_daemon *d)
 		health_blame(h, d, HEALTH_WARNING, "disk_low",
 		             health_say(h, "%s has only %s of its disk free", health_name(h, d),
 		                        health_disk_text(h, disk)),
-		             health_say(h, "Enlarge the disk of %s, or make room on it.", health_string(disk, "path")));
+		             health_say(h, "Enlarge the disk of %s, or make room on it.", json_get_text(disk, "path")));
 	}
 }
 
@@ -182,14 +182,14 @@ static void judge_reloads(struct health *h, struct health_daemon *d)
 static void judge_lookups(struct health *h, struct health_daemon *d)
 {
 	const json_t *failed = json_object_get(d->page, "failed_lookups");
-	const bool refuses_logins = health_flag(failed, "refuses_logins");
-	const bool is_about_accounts = strstr(health_string(failed, "source"), "(accounts)") != NULL;
+	const bool refuses_logins = json_get_flag(failed, "refuses_logins");
+	const bool is_about_accounts = strstr(json_get_text(failed, "source"), "(accounts)") != NULL;
 
 	if (health_number(failed, "count") > 0)
 		health_blame(
 			h, d, refuses_logins ? HEALTH_CRITICAL : HEALTH_WARNING, "lookup_failed",
 			health_say(h, "Lookups of %s in %s fail: %s", health_name(h, d),
-		                   health_string(failed, "source"), health_string(failed, "why")),
+		                   json_get_text(failed, "source"), json_get_text(failed, "why")),
 			is_about_accounts
 				? "The users concerned cannot log in, and their mail is deferred. `roost user lookup NAME` "
 				  "on that host shows what the source answers."
@@ -206,7 +206,7 @@ static void judge_ports(struct health *h, struct health_daemon *d)
 
 	json_object_foreach (full, port, value) {
 		ports = health_join(h, ports, port);
-		limit = health_string(full, port);
+		limit = json_get_text(full, port);
 	}
 	if (limit[0] != '\0')
 		health_blame(h, d, HEALTH_CRITICAL, "connections_full",
@@ -229,10 +229,10 @@ static void judge_host(struct health *h, struct health_daemon *d)
 			health_say(h, "The clock of %s is %s %s the others", name, health_duration(h, d->ahead_s),
 		                   d->ahead_s > 0 ? "ahead of" : "behind"),
 			"Turn on NTP there: timedatectl set-ntp true. Dates of mail, tokens and certificates need it.");
-	if (health_string(d->page, "clock_doubt")[0] != '\0')
+	if (json_get_text(d->page, "clock_doubt")[0] != '\0')
 		health_blame(h, d, HEALTH_WARNING, "expiry_waits",
 		             health_say(h, "Expiry, erasure and pruning wait on %s, because its clock %s", name,
-		                        health_string(d->page, "clock_doubt")),
+		                        json_get_text(d->page, "clock_doubt")),
 		             "Correct the wrong clock. If the time is right already, run roost clock confirm.");
 	if (d->is_stopping)
 		health_blame(h, d, HEALTH_NOTICE, "draining",
@@ -275,12 +275,12 @@ static void judge_saved_files(struct health *h)
 {
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		const json_t *page = s->serving != NULL ? s->serving->page : NULL;
-		const char *error = health_string(page, "backup_files_error"), *text;
+		const char *error = json_get_text(page, "backup_files_error"), *text;
 
 		if (error[0] == '\0')
 			continue;
 		text = health_say(h, "the files of %s were not backed up: %s",
-		                  health_string(page, "backup_files_daemon"), error);
+		                  json_get_text(page, "backup_files_daemon"), error);
 		health_add(h, (struct health_problem){ HEALTH_WARNING, "backup_files_failed", "murder", text,
 		                                       "Remove the cause on that host, and run roost backup." });
 		return;

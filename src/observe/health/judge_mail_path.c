@@ -45,7 +45,7 @@ static const struct path_effect *effect_of_part(const json_t *part)
 		                                  "Read the frontend's log." };
 
 	HEALTH_EACH (e, path_effects, sizeof(path_effects) / sizeof(path_effects[0])) {
-		if (strcmp(e->part, health_string(part, "name")) == 0)
+		if (strcmp(e->part, json_get_text(part, "name")) == 0)
 			return e;
 	}
 	return &other;
@@ -53,28 +53,28 @@ static const struct path_effect *effect_of_part(const json_t *part)
 
 static bool has_part_failed(const json_t *part)
 {
-	return strcmp(health_string(part, "state"), "failed") == 0;
+	return strcmp(json_get_text(part, "state"), "failed") == 0;
 }
 
 /* One problem names all failing ports of a program. */
 static void blame_program(struct health *h, struct health_daemon *f, const json_t *parts, const json_t *part)
 {
 	const struct path_effect *e = effect_of_part(part);
-	const char *unit = health_string(part, "unit"), *addresses = "";
+	const char *unit = json_get_text(part, "unit"), *addresses = "";
 	const json_t *other;
 	size_t i;
 
 	json_array_foreach (parts, i, other) {
-		if (has_part_failed(other) && strcmp(health_string(other, "unit"), unit) == 0)
-			addresses = health_join(h, addresses, health_string(other, "address"));
+		if (has_part_failed(other) && strcmp(json_get_text(other, "unit"), unit) == 0)
+			addresses = health_join(h, addresses, json_get_text(other, "address"));
 	}
 	health_raise(&f->severity, e->severity);
 	health_add(h, (struct health_problem){
 			      e->severity, "mail_program_down", health_say(h, "%s/%s", f->name, unit),
-			      health_say(h, "%s does not work on %s (%s): %s", health_string(part, "title"),
+			      health_say(h, "%s does not work on %s (%s): %s", json_get_text(part, "title"),
 	                                 health_host(h, f), f->name, e->effect),
 			      health_say(h, "Read `journalctl -u '%s*'` there, then run: systemctl restart %s (%s: %s)",
-	                                 unit, unit, addresses, health_string(part, "why")) });
+	                                 unit, unit, addresses, json_get_text(part, "why")) });
 }
 
 /* Otherwise the server has its problem already, or the failure is that of a former master. */
@@ -83,7 +83,7 @@ static bool should_deliver(const struct health *h, const struct health_daemon *f
 	const char *why;
 
 	HEALTH_EACH (s, h->servers, h->server_count) {
-		if (strcasecmp(s->name, health_string(part, "server")) == 0)
+		if (strcasecmp(s->name, json_get_text(part, "server")) == 0)
 			return health_reach(f, s, &why) != HEALTH_DOWN &&
 			       (s->is_cyrus || (s->serving != NULL && !s->serving->is_stopping &&
 			                        s->successor == NULL && s->epoch == health_number(part, "epoch")));
@@ -94,16 +94,16 @@ static bool should_deliver(const struct health *h, const struct health_daemon *f
 static void blame_stage(struct health *h, struct health_daemon *f, const json_t *part)
 {
 	const struct path_effect *e = effect_of_part(part);
-	const char *server = health_string(part, "server");
+	const char *server = json_get_text(part, "server");
 
 	health_raise(&f->severity, e->severity);
 	health_add(h, (struct health_problem){ e->severity, "mail_path_broken",
-	                                       health_say(h, "%s/%s%s%s", f->name, health_string(part, "name"),
+	                                       health_say(h, "%s/%s%s%s", f->name, json_get_text(part, "name"),
 	                                                  server[0] != '\0' ? "/" : "", server),
 	                                       health_say(h, "%s %s%s%s %s (%s): %s", e->effect,
 	                                                  server[0] != '\0' ? "to " : "", server,
 	                                                  server[0] != '\0' ? " from" : "on", health_host(h, f),
-	                                                  f->name, health_string(part, "why")),
+	                                                  f->name, json_get_text(part, "why")),
 	                                       e->advice });
 }
 
@@ -119,7 +119,7 @@ static bool judge_path_parts(struct health *h, struct health_daemon *f, const js
 			continue;
 		if (effect_of_part(part)->advice == NULL)
 			blame_program(h, f, parts, part);
-		else if (health_string(part, "server")[0] == '\0' || should_deliver(h, f, part))
+		else if (json_get_text(part, "server")[0] == '\0' || should_deliver(h, f, part))
 			blame_stage(h, f, part);
 	}
 	return h->problem_count > before;
@@ -131,8 +131,8 @@ static const char *first_open_part(struct health *h, const json_t *parts)
 	size_t i;
 
 	json_array_foreach (parts, i, part) {
-		if (strcmp(health_string(part, "state"), "passed") != 0)
-			return health_say(h, " (%s: %s)", health_string(part, "title"), health_string(part, "why"));
+		if (strcmp(json_get_text(part, "state"), "passed") != 0)
+			return health_say(h, " (%s: %s)", json_get_text(part, "title"), json_get_text(part, "why"));
 	}
 	return "";
 }
@@ -141,12 +141,12 @@ static void judge_path_of(struct health *h, struct health_daemon *f, const json_
 {
 	const json_t *parts = json_object_get(path, "parts");
 
-	if (health_flag(path, "overdue"))
+	if (json_get_flag(path, "overdue"))
 		health_blame(h, f, HEALTH_WARNING, "mail_path_overdue",
 		             health_say(h, "The mail path of %s has not been checked for %s", f->name,
 		                        health_duration(h, health_number(path, "age_s"))),
 		             "Read its log, and restart it if this lasts.");
-	else if (!judge_path_parts(h, f, parts) && strcmp(health_string(path, "state"), "passed") != 0)
+	else if (!judge_path_parts(h, f, parts) && strcmp(json_get_text(path, "state"), "passed") != 0)
 		health_blame(h, f, HEALTH_NOTICE, HEALTH_PATH_UNPROVED,
 		             health_say(h, "The mail path of %s is being checked", f->name),
 		             health_say(h, "Ask again in a moment%s.", first_open_part(h, parts)));

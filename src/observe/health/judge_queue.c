@@ -62,12 +62,12 @@ void judge_queues(struct health *h)
 			health_blame(
 				h, d, HEALTH_WARNING, "queue_service_down",
 				health_say(h, "the mail queue at %s cannot be examined: %s", health_name(h, d),
-			                   health_string(queue, "error")),
+			                   json_get_text(queue, "error")),
 				"Postfix does not depend on this. Run `systemctl restart roost-queue` on that host.");
 		else if (json_object_get(queue, "log_error") != NULL)
 			health_blame(h, d, HEALTH_WARNING, "queue_log_unread",
 			             health_say(h, "%s cannot read Postfix's log, so `roost trace` is incomplete: %s",
-			                        health_name(h, d), health_string(queue, "log_error")),
+			                        health_name(h, d), json_get_text(queue, "log_error")),
 			             "Check that `journalctl --facility mail` works on that host.");
 		judge_queue_disk(h, d, queue);
 		judge_queued_mail(h, d, queue);

@@ -13,7 +13,7 @@ bool judge_start(struct health *h)
 	struct health_daemon *self = NULL;
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
-		self = d->is_self && d->is_starting && health_flag(d->page, "joining") ? d : self;
+		self = d->is_self && d->is_starting && json_get_flag(d->page, "joining") ? d : self;
 	if (self == NULL)
 		return false;
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
@@ -48,7 +48,7 @@ bool judge_isolation(struct health *h)
 
 static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 {
-	const char *why = health_string(d->page, "directory");
+	const char *why = json_get_text(d->page, "directory");
 	bool says_so = json_object_get(d->page, "directory") != NULL && !health_has_directory(d);
 
 	if (d->life != HEALTH_UP || d->is_starting || d->is_stopping || h->mupdate->is_starting ||
@@ -64,7 +64,7 @@ static void judge_mupdate_addresses(struct health *h, struct health_daemon *d)
 {
 	const size_t servers = json_array_size(json_object_get(h->mupdate->page, "etcd_members"));
 
-	if (servers < 2 || health_flag(h->mupdate->page, "awaits_conversion") ||
+	if (servers < 2 || json_get_flag(h->mupdate->page, "awaits_conversion") ||
 	    health_number(d->page, "mupdate_addresses") != 1)
 		return;
 	health_blame(
@@ -84,7 +84,7 @@ static bool etcd_lacks_majority(const json_t *page)
 	size_t i;
 
 	json_array_foreach (members, i, m) {
-		if (health_flag(m, "up"))
+		if (json_get_flag(m, "up"))
 			return false;
 	}
 	return json_array_size(members) > 0;
@@ -97,17 +97,17 @@ static void judge_etcd_members(struct health *h)
 	size_t i;
 
 	json_array_foreach (members, i, m) {
-		const char *url = health_string(m, "url");
+		const char *url = json_get_text(m, "url");
 
-		if (!health_flag(m, "up"))
+		if (!json_get_flag(m, "up"))
 			health_blame(
 				h, h->mupdate, HEALTH_WARNING, "etcd_member_down",
 				health_say(h, "etcd at %s is down: if another member fails, there is no failover", url),
 				health_say(
 					h,
 					"Check that host, then run there: systemctl start roost-etcd roost-mupdate (%s)",
-					health_string(m, "problem")));
-		else if (!health_flag(m, "mupdate_up"))
+					json_get_text(m, "problem")));
+		else if (!json_get_flag(m, "mupdate_up"))
 			health_blame(h, h->mupdate, HEALTH_WARNING, "mupdate_spare_down",
 			             health_say(h, "The mupdate server beside %s is down", url),
 			             "Run on that host: systemctl start roost-mupdate");
@@ -123,12 +123,12 @@ static const json_t *surveyed_etcd(const json_t *page)
 
 static bool judge_etcd_writes(struct health *h)
 {
-	const char *error = health_string(h->mupdate->page, "etcd_write_error"), *alarms = "";
+	const char *error = json_get_text(h->mupdate->page, "etcd_write_error"), *alarms = "";
 	const json_t *m;
 	size_t i;
 
 	json_array_foreach (surveyed_etcd(h->mupdate->page), i, m)
-		alarms = alarms[0] != '\0' ? alarms : health_string(m, "alarms");
+		alarms = alarms[0] != '\0' ? alarms : json_get_text(m, "alarms");
 	if (error[0] == '\0' && alarms[0] == '\0')
 		return false;
 	health_blame(
@@ -155,7 +155,7 @@ static void judge_etcd_size(struct health *h)
 		if (quota > 0 && health_number(m, "bytes") > quota / 5 * 4)
 			health_blame(h, h->mupdate, HEALTH_WARNING, "etcd_nearly_full",
 			             health_say(h, "etcd at %s has used more than 80%% of its quota of %lld MiB",
-			                        health_string(m, "url"), quota >> 20),
+			                        json_get_text(m, "url"), quota >> 20),
 			             "Defragment it with etcdctl. A full etcd allows no failover.");
 	}
 	if (!is_known)
@@ -175,10 +175,10 @@ void judge_mupdate(struct health *h)
 		             health_say(h, "The mupdate server is %s: no failover, no new mailboxes",
 		                        health_down_text(h, m)),
 		             health_say(h, "Check %s, then run there: systemctl start roost-mupdate (%s)",
-		                        health_host(h, m), health_string(h->facts, "disconnected")));
+		                        health_host(h, m), json_get_text(h->facts, "disconnected")));
 		return;
 	}
-	if (health_flag(m->page, "awaits_conversion")) {
+	if (json_get_flag(m->page, "awaits_conversion")) {
 		health_blame(h, m, HEALTH_WARNING, "conversion_pending",
 		             "The directory is not in etcd yet, so the additional mupdate servers serve nobody",
 		             "Run on the host of the first mupdate server: roost mupdate convert");
@@ -290,7 +290,7 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
  * `proxyservers`, or users who log in at the backends. Earlier versions do not report those logins. */
 static void judge_lack_of_frontends(struct health *h)
 {
-	if (!health_flag(h->mupdate->page, "expects_frontends") || h->mupdate->is_starting ||
+	if (!json_get_flag(h->mupdate->page, "expects_frontends") || h->mupdate->is_starting ||
 	    health_number(h->mupdate->page, "followers") > 0)
 		return;
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
@@ -319,7 +319,7 @@ static void judge_deferring(struct health *h)
 			continue;
 		*(d->role == HEALTH_FRONTEND ? &at_frontends : &at_members) += count;
 		names = health_join(h, names, health_name(h, d));
-		reply = health_string(deferring, "reply");
+		reply = json_get_text(deferring, "reply");
 	}
 	count = at_frontends > at_members ? at_frontends : at_members;
 	if (count == 0 || h->severity == HEALTH_CRITICAL)

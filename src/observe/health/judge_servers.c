@@ -16,7 +16,7 @@ static bool is_refused(const struct health *h, const struct health_daemon *m)
 {
 	const json_t *server = json_object_get(json_object_get(h->mupdate->page, "servers"), m->server);
 
-	return health_flag(json_object_get(json_object_get(server, "members"), m->name), "refused");
+	return json_get_flag(json_object_get(json_object_get(server, "members"), m->name), "refused");
 }
 
 static void judge_masterless(struct health *h, struct health_server *s)
@@ -34,9 +34,10 @@ static void judge_masterless(struct health *h, struct health_server *s)
 		down = health_join(h, down, health_say(h, "%s %s", m->name, state));
 		health_raise(&m->severity, HEALTH_CRITICAL);
 	}
-	if (has_candidate && h->mupdate->severity >= HEALTH_WARNING && !health_flag(h->mupdate->page, "store_in_reach"))
+	if (has_candidate && h->mupdate->severity >= HEALTH_WARNING &&
+	    !json_get_flag(h->mupdate->page, "store_in_reach"))
 		advice = "Bring the mupdate server back: without it no member can take over.";
-	else if (has_candidate && health_string(h->mupdate->page, "etcd_write_error")[0] != '\0')
+	else if (has_candidate && json_get_text(h->mupdate->page, "etcd_write_error")[0] != '\0')
 		advice = "Make etcd accept writes again: until then no member can take over.";
 	else if (has_candidate)
 		advice = "A failover takes seconds. If this lasts, read the members' logs.";
@@ -73,14 +74,14 @@ static bool judge_hand_over(struct health *h, struct health_server *s)
 
 static bool awaits_members(const struct health *h, const struct health_server *s)
 {
-	return health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "awaits_members");
+	return json_get_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "awaits_members");
 }
 
 static bool judge_first_start(struct health *h, struct health_server *s)
 {
 	const char *missing = "", *candidate = "MEMBER";
 
-	if (!health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "seems_new"))
+	if (!json_get_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "seems_new"))
 		return false;
 	HEALTH_EACH (m, s->members, s->count) {
 		if (!m->is_joined)
@@ -139,7 +140,7 @@ static const char *what_is_left(struct health *h, const struct health_server *s)
 static bool is_too_old(const struct health_server *s, const struct health_daemon *m)
 {
 	return health_number(m->page, "format_level_needed") > 0 ||
-	       bytes_has_word(bytes_of(health_string(s->serving->page, "format_level_too_old")), bytes_of(m->name));
+	       bytes_has_word(bytes_of(json_get_text(s->serving->page, "format_level_too_old")), bytes_of(m->name));
 }
 
 /* Released members do not say who is remote, but their master complains of all others that are not in sync. */
@@ -239,7 +240,7 @@ static void judge_upkeep(struct health *h, struct health_daemon *m, const json_t
 	const int64_t overdue_s = health_number(page, "erasure_overdue_s");
 	/* This number is too large for health_number(). */
 	const json_t *purge = json_object_get(page, "purge_requested");
-	const char *step = health_string(page, "cleanup"), *not_erased = health_string(page, "not_erased");
+	const char *step = json_get_text(page, "cleanup"), *not_erased = json_get_text(page, "not_erased");
 
 	if (overdue_s > 0)
 		health_blame(h, m, HEALTH_WARNING, "erasure_overdue",
@@ -292,7 +293,7 @@ static void judge_space(struct health *h, struct health_daemon *m, const json_t 
 			h, m, HEALTH_WARNING, "replica_full",
 			health_say(h, "%s cannot follow its master, because its disk is full", name),
 			"Enlarge its disk, or delete or move mail. It returns automatically when the server's mail fits.");
-	if (health_flag(page, "conversion_stuck"))
+	if (json_get_flag(page, "conversion_stuck"))
 		health_blame(h, m, HEALTH_WARNING, "conversion_stuck",
 		             health_say(h, "%s cannot convert its mail to packs, and lets the other members go first",
 		                        name),
@@ -306,12 +307,12 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 	long long kept = health_number(page, "salvage_kept"), pending = health_number(page, "salvage_pending");
 	long long damaged = health_number(page, "damaged");
 	long long lost = health_number(page, "not_mended") - health_number(page, "not_mended_gone");
-	const char *search = health_string(page, "search_index");
+	const char *search = json_get_text(page, "search_index");
 
 	if (json_object_get(page, "no_room") != NULL)
 		health_blame(h, m, HEALTH_CRITICAL, "no_room",
 		             health_say(h, "%s%s has no room for mail: %s", m->server, suffix,
-		                        health_string(page, "no_room")),
+		                        json_get_text(page, "no_room")),
 		             "Enlarge the disk or delete mail. The MTA keeps new mail meanwhile.");
 	else if (strcmp(search, "full") == 0 || strcmp(search, "failed") == 0)
 		health_blame(h, m, HEALTH_NOTICE, "search_index",
@@ -320,9 +321,9 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 	judge_space(h, m, page, name);
 	if (json_object_get(page, "failed") != NULL)
 		health_blame(h, m, HEALTH_CRITICAL, "store_failed",
-		             health_say(h, "%s has stopped serving: %s", name, health_string(page, "failed")),
+		             health_say(h, "%s has stopped serving: %s", name, json_get_text(page, "failed")),
 		             "Check its disk, then restart it.");
-	if (health_flag(page, "diverged"))
+	if (json_get_flag(page, "diverged"))
 		health_blame(
 			h, m, HEALTH_CRITICAL, "histories_differ",
 			health_say(
@@ -337,14 +338,14 @@ static void judge_partition(struct health *h, struct health_daemon *m, const jso
 		                        damaged, lost),
 		             "roost verify there shows what is still damaged. Replace the disk, unless the damage has "
 		             "arrived with a move, a snapshot or a restore.");
-	if (health_flag(page, "verify_overdue"))
+	if (json_get_flag(page, "verify_overdue"))
 		health_blame(h, m, HEALTH_WARNING, "verify_overdue",
 		             health_say(h, "%s has not checked all of its mail for more than 30 days", name),
 		             "Raise verify_rate, and restart it. A rate of 0 turns the check off.");
 	if (json_object_get(page, "differs_in") != NULL)
 		health_blame(h, m, HEALTH_WARNING, "copies_differ",
 		             health_say(h, "%s differs from its master, last in %s: roost verify", name,
-		                        health_string(page, "differs_in")),
+		                        json_get_text(page, "differs_in")),
 		             "Verify both members, then rebuild or resync the wrong one.");
 	judge_upkeep(h, m, page, name);
 	if (kept + pending > 0)
@@ -365,7 +366,7 @@ static void judge_slow_start(struct health *h, struct health_daemon *m)
 	if (m->is_stopping || health_number(m->page, "uptime_s") < SLOW_START_S)
 		return;
 	for (size_t i = 0; i < sizeof(conditions) / sizeof(conditions[0]); i++) {
-		const char *problem = health_string(json_object_get(m->page, "unmet"), conditions[i]);
+		const char *problem = json_get_text(json_object_get(m->page, "unmet"), conditions[i]);
 
 		if (problem[0] == '\0')
 			continue;
@@ -407,7 +408,7 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 		health_blame_server(
 			h, s, HEALTH_WARNING, "logins_held",
 			health_say(h, "%s has users whose logins came from a backup and are held: %lld, such as %s",
-		                   s->name, held, health_string(page, "held_account")),
+		                   s->name, held, json_get_text(page, "held_account")),
 			"roost user blocked lists them. Set a new password with roost user passwd, or accept the old one "
 			"with roost user confirm NAME (or --all).");
 	if (stuck_s >= 60)
@@ -419,8 +420,8 @@ static void judge_recovery(struct health *h, struct health_server *s, const json
 
 static void judge_cluster_backup(struct health *h, struct health_server *s, const json_t *page)
 {
-	const char *error = health_string(page, "backup_error"), *test_error = health_string(page, "backup_test_error");
-	const char *damage = health_string(page, "backup_damage");
+	const char *error = json_get_text(page, "backup_error"), *test_error = json_get_text(page, "backup_test_error");
+	const char *damage = json_get_text(page, "backup_damage");
 
 	if (test_error[0] != '\0')
 		health_blame_server(
@@ -433,7 +434,7 @@ static void judge_cluster_backup(struct health *h, struct health_server *s, cons
 			health_say(h, "some earlier backups of %s are damaged: %s", s->name, damage),
 			"roost backup --list shows them as not complete, and new backups do not rely on them. "
 			"Check the storage, and run roost backup --test.");
-	else if (health_flag(page, "backup_test_overdue"))
+	else if (json_get_flag(page, "backup_test_overdue"))
 		health_blame_server(h, s, HEALTH_WARNING, "backup_test_overdue",
 		                    health_say(h, "the restore test of the backup of %s is overdue", s->name),
 		                    "Run roost backup --test. Check the members' versions, their clocks, and their "
@@ -444,7 +445,7 @@ static void judge_cluster_backup(struct health *h, struct health_server *s, cons
 			health_say(h, "the last backup of %s has failed: %s", s->name, error),
 			"Remove the cause, and run roost backup. If the storage is full, enlarge it or lower "
 			"backup_keep_s.");
-	else if (health_flag(page, "backup_overdue"))
+	else if (json_get_flag(page, "backup_overdue"))
 		health_blame_server(
 			h, s, HEALTH_WARNING, "backup_overdue", health_say(h, "the backup of %s is overdue", s->name),
 			"A first backup can take long. Otherwise, check the members' clocks, and their roost-backup processes.");
@@ -452,10 +453,10 @@ static void judge_cluster_backup(struct health *h, struct health_server *s, cons
 
 static void judge_backup_directory(struct health *h, struct health_server *s, const json_t *d)
 {
-	const char *error = health_string(d, "error"), *damage = health_string(d, "damage");
-	const char *test_error = health_string(d, "test_error");
-	const char *name = health_say(h, "the backup of %s in %s on %s", s->name, health_string(d, "directory"),
-	                              health_string(d, "member"));
+	const char *error = json_get_text(d, "error"), *damage = json_get_text(d, "damage");
+	const char *test_error = json_get_text(d, "test_error");
+	const char *name = health_say(h, "the backup of %s in %s on %s", s->name, json_get_text(d, "directory"),
+	                              json_get_text(d, "member"));
 	const char *retire =
 		health_say(h, "If this backup is no longer wanted, run roost backup --retire DIR --server %s.",
 	                   s->name);
@@ -464,7 +465,7 @@ static void judge_backup_directory(struct health *h, struct health_server *s, co
 		health_blame_server(h, s, HEALTH_WARNING, "backup_failed",
 		                    health_say(h, "%s has failed: %s", name, error),
 		                    health_say(h, "Remove the cause, and run roost backup DIR there. %s", retire));
-	else if (health_flag(d, "is_overdue"))
+	else if (json_get_flag(d, "is_overdue"))
 		health_blame_server(h, s, HEALTH_WARNING, "backup_overdue", health_say(h, "%s is overdue", name),
 		                    health_say(h, "Check its timer and that host's clock. %s", retire));
 	if (damage[0] != '\0')
@@ -476,7 +477,7 @@ static void judge_backup_directory(struct health *h, struct health_server *s, co
 		health_blame_server(h, s, HEALTH_WARNING, "backup_test_failed",
 		                    health_say(h, "%s has failed its last test: %s", name, test_error),
 		                    "Remove the cause, and run roost backup --test DIR there.");
-	else if (health_flag(d, "is_test_overdue"))
+	else if (json_get_flag(d, "is_test_overdue"))
 		health_blame_server(h, s, HEALTH_WARNING, "backup_test_overdue",
 		                    health_say(h, "the restore test of %s is overdue", name),
 		                    "Run roost backup --test DIR there, and check the log of its timer.");
@@ -487,7 +488,7 @@ static void judge_backups(struct health *h, struct health_server *s, const json_
 	const json_t *directories = json_object_get(page, "backup_directory_problems");
 
 	judge_cluster_backup(h, s, page);
-	if (health_flag(page, "backup_key_unconfirmed"))
+	if (json_get_flag(page, "backup_key_unconfirmed"))
 		health_blame_server(
 			h, s, HEALTH_WARNING, "backup_key_unconfirmed",
 			health_say(h, "no copy of the key for the backups of %s has been confirmed", s->name),
@@ -500,7 +501,7 @@ static void judge_backups(struct health *h, struct health_server *s, const json_
 /* A master that is too old itself does not know that there is a higher level. */
 static const char *members_holding_level(struct health *h, const struct health_server *s)
 {
-	const char *held_by = health_string(s->serving->page, "format_level_held_by"), *old = "";
+	const char *held_by = json_get_text(s->serving->page, "format_level_held_by"), *old = "";
 	const int64_t level = health_number(s->serving->page, "format_level");
 	bool has_newer = false;
 
@@ -536,18 +537,18 @@ static void judge_master(struct health *h, struct health_server *s)
 		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,
 		                               jobs, health_duration(h, oldest_s)),
 		                    "The master's log says why. Check the MTA that takes redirects and replies.");
-	if (health_string(page, "learner_failure")[0] != '\0')
+	if (json_get_text(page, "learner_failure")[0] != '\0')
 		health_blame_server(
 			h, s, HEALTH_WARNING, "learner_failing",
 			health_say(h, "%s cannot train a spam filter: %s", s->name,
-		                   health_string(page, "learner_failure")),
+		                   json_get_text(page, "learner_failure")),
 			"Start the frontend, rspamd and redis-server@roost on that host, or repair the program. The lessons wait for outbox_expire_s.");
 	if (xfers > 0)
 		health_blame_server(
 			h, s, HEALTH_WARNING, "xfer_unfinished",
 			health_say(h, "%s has invisible mailboxes from %lld unfinished %s, such as those of %s",
 		                   s->name, xfers, xfers == 1 ? "XFER" : "XFERs",
-		                   health_string(page, "first_unfinished_xfer")),
+		                   json_get_text(page, "first_unfinished_xfer")),
 			"If Cyrus has deleted them, run roost standby adopt NAME. If it still serves them, repeat the XFER.");
 	if (failing > 0)
 		health_blame_server(
@@ -569,7 +570,7 @@ static void judge_master(struct health *h, struct health_server *s)
 static bool judge_forgotten(struct health *h, struct health_server *s)
 {
 	if (s->is_awaited ||
-	    !health_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "forgotten"))
+	    !json_get_flag(json_object_get(json_object_get(h->mupdate->page, "servers"), s->name), "forgotten"))
 		return false;
 	HEALTH_EACH (m, s->members, s->count) {
 		if (m->life == HEALTH_UP || m->is_joined || is_refused(h, m))

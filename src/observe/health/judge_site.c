@@ -4,7 +4,7 @@
 static void judge_unsigned_domains(struct health *h, const json_t *domains)
 {
 	const long long count = health_number(domains, "count");
-	const char *first = health_string(domains, "first");
+	const char *first = json_get_text(domains, "first");
 	struct health_problem p = { HEALTH_WARNING, "dkim_key_missing", "dkim",
 		                    .advice = "Run `roost dkim create`, or import an existing key, and publish the "
 		                              "records that `roost dns` prints." };
@@ -21,7 +21,7 @@ static void judge_unsigned_domains(struct health *h, const json_t *domains)
 
 static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 {
-	const char *name = health_string(f->page, "untrusted_mx");
+	const char *name = json_get_text(f->page, "untrusted_mx");
 
 	if (name[0] == '\0')
 		return;

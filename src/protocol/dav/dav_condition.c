@@ -96,7 +96,7 @@ static unsigned check_if_field(struct bytes text, const struct dav_state *s)
 static bool has_condition(const json_t *fields, const char *name, struct bytes *value_r, const char **field_r)
 {
 	*field_r = name;
-	*value_r = bytes_trim(jmap_bytes(json_object_get(fields, name)));
+	*value_r = bytes_trim(json_get_bytes(fields, name));
 	return value_r->n > 0;
 }
 

@@ -26,11 +26,11 @@ static bool read_dav_target(json_t *object, struct dav_target *t)
 		return false;
 	*t = (struct dav_target){
 		.level = (enum dav_level)level,
-		.type = json_is_true(json_object_get(object, "isCalendar")) ? MAILBOX_CALENDAR : MAILBOX_ADDRESSBOOK,
-		.mailbox = jmap_bytes(json_object_get(object, "mailbox")),
-		.href = jmap_bytes(json_object_get(object, "href")),
-		.resource = jmap_bytes(json_object_get(object, "resource")),
-		.is_in_guest_home = json_is_true(json_object_get(object, "isInGuestHome")),
+		.type = json_get_flag(object, "isCalendar") ? MAILBOX_CALENDAR : MAILBOX_ADDRESSBOOK,
+		.mailbox = json_get_bytes(object, "mailbox"),
+		.href = json_get_bytes(object, "href"),
+		.resource = json_get_bytes(object, "resource"),
+		.is_in_guest_home = json_get_flag(object, "isInGuestHome"),
 	};
 	return t->mailbox.n > 0 && t->mailbox.n <= NAMES_MAX && (t->level == DAV_RESOURCE) == (t->resource.n > 0);
 }

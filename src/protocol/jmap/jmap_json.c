@@ -115,7 +115,7 @@ bool jmap_list_has(const json_t *list, const char *text)
 json_t *jmap_list_find(const json_t *list, struct bytes id)
 {
 	for (size_t i = 0; i < json_array_size(list); i++) {
-		if (bytes_equal(jmap_bytes(json_object_get(json_array_get(list, i), "id")), id))
+		if (bytes_equal(json_get_bytes(json_array_get(list, i), "id"), id))
 			return json_array_get(list, i);
 	}
 	return NULL;

@@ -2,9 +2,8 @@
 #ifndef ROOST_PROTOCOL_JMAP_JSON_H
 #define ROOST_PROTOCOL_JMAP_JSON_H
 
-#include <jansson.h>
-
 #include "buffer.h"
+#include "json_get.h"
 
 #define JMAP_MAX_INT 9007199254740991ll
 

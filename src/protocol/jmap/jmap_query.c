@@ -28,7 +28,7 @@ __attribute__((format(printf, 3, 4))) static bool reject_query(struct jmap_query
 
 enum jmap_operator jmap_filter_operator(const json_t *node)
 {
-	const struct bytes name = jmap_bytes(json_object_get(node, "operator"));
+	const struct bytes name = json_get_bytes(node, "operator");
 
 	return bytes_equal_str(name, "AND")   ? JMAP_AND
 	       : bytes_equal_str(name, "OR")  ? JMAP_OR
@@ -148,7 +148,7 @@ static bool read_query_comparator(json_t *given, struct jmap_comparator *to, str
 	struct bytes collation = bytes_of(jmap_collation_names[JMAP_UNICODE_CASEMAP]);
 
 	*to = (struct jmap_comparator){
-		.property = jmap_bytes(json_object_get(given, "property")),
+		.property = json_get_bytes(given, "property"),
 		.is_ascending = true,
 		.given = given,
 	};

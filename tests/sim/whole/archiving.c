@@ -234,15 +234,15 @@ bool archiving_report(const uint64_t counts[ARCHIVE_COUNTS])
 
 /* ---- functions that the linker wraps ---- */
 
-__typeof__(registry_flag) __real_registry_flag, __wrap_registry_flag;
+__typeof__(json_get_flag) __real_json_get_flag, __wrap_json_get_flag;
 __typeof__(store_make_stubs) __real_store_make_stubs, __wrap_store_make_stubs;
 __typeof__(store_walk_archived) __real_store_walk_archived, __wrap_store_walk_archived;
 __typeof__(archive_verify) __real_archive_verify, __wrap_archive_verify;
 __typeof__(archive_judge_header) __real_archive_judge_header, __wrap_archive_judge_header;
 
-bool __wrap_registry_flag(const json_t *record, const char *field)
+bool __wrap_json_get_flag(const json_t *record, const char *field)
 {
-	return strcmp(field, "recall") == 0 ? w.archive.recall_until > w.now : __real_registry_flag(record, field);
+	return strcmp(field, "recall") == 0 ? w.archive.recall_until > w.now : __real_json_get_flag(record, field);
 }
 
 bool __wrap_store_make_stubs(struct store *s, const struct stub_request *r, struct fault *why)

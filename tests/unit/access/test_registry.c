@@ -124,8 +124,8 @@ static void an_older_record_does_not_undo_a_removal(void **state)
 
 static bool add_up(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const uint64_t sum = registry_number(registry_get(t, "t/", BYTES_LIT("read")), "n") +
-	                     registry_number(registry_peek(t, "t/", BYTES_LIT("peeked")), "n");
+	const uint64_t sum = json_get_number(registry_get(t, "t/", BYTES_LIT("read")), "n") +
+	                     json_get_number(registry_peek(t, "t/", BYTES_LIT("peeked")), "n");
 
 	registry_set_number(registry_edit(t, "t/", BYTES_LIT("sum")), "n", sum);
 	return true;
@@ -183,7 +183,7 @@ static void text_cannot_add_a_line(void **state)
 
 static const char *owner_of(struct registry_txn *t, const char *name)
 {
-	return registry_text(registry_get(t, NAME_RECORDS, bytes_of(name)), "account");
+	return json_get_text(registry_get(t, NAME_RECORDS, bytes_of(name)), "account");
 }
 
 static bool create_fred(void *id_r, struct registry_txn *t, struct fault *why)
@@ -349,7 +349,7 @@ static bool add_to_listing(void *arg, struct bytes name, const json_t *record)
 {
 	struct listing *l = arg;
 
-	buffer_addf(&l->text, "%.*s%u", BYTES_FMT(name), (unsigned)registry_number(record, "n"));
+	buffer_addf(&l->text, "%.*s%u", BYTES_FMT(name), (unsigned)json_get_number(record, "n"));
 	return --l->left > 0;
 }
 

@@ -66,7 +66,7 @@ static const char *state_of_schedule_reply(struct job_run *r, const struct serve
 	description = json_string_value(json_object_get(response, "description"));
 	if (status != NULL && status[0] != '\0' && strchr(status, ' ') == NULL)
 		state = arena_str(&r->arena, bytes_of(status));
-	else if (bytes_equal_str(jmap_bytes(json_object_get(response, "type")), "unknownMethod"))
+	else if (bytes_equal_str(json_get_bytes(response, "type"), "unknownMethod"))
 		state = JOB_BY_MAIL;
 	(void)fault_set(&r->why, FAULT_TRANSIENT, "%s: %s", call->server,
 	                description != NULL ? description : "the recipient's calendar has refused it");

@@ -83,15 +83,13 @@ bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, c
 bool calendar_jobs_receive_call(struct call *c)
 {
 	const json_t *arguments = c->head.arguments;
-	const struct job_offer offer = {
-		.delivery = { .id = jmap_bytes(json_object_get(arguments, "id")),
-		              .sender = jmap_bytes(json_object_get(arguments, "sender")),
-		              .text = c->data,
-		              .sender_name = jmap_bytes(json_object_get(arguments, "senderName")),
-		              .sender_id = jmap_bytes(json_object_get(arguments, "senderId")) },
-		.has_mta = json_is_true(json_object_get(arguments, "hasMta")),
-		.mailed_uid = jmap_bytes(json_object_get(arguments, "mailedUid"))
-	};
+	const struct job_offer offer = { .delivery = { .id = json_get_bytes(arguments, "id"),
+		                                       .sender = json_get_bytes(arguments, "sender"),
+		                                       .text = c->data,
+		                                       .sender_name = json_get_bytes(arguments, "senderName"),
+		                                       .sender_id = json_get_bytes(arguments, "senderId") },
+		                         .has_mta = json_get_flag(arguments, "hasMta"),
+		                         .mailed_uid = json_get_bytes(arguments, "mailedUid") };
 	const char *status;
 	struct mail_error e;
 

@@ -29,7 +29,7 @@ bool manage_fail_with(struct manage_call *m, const struct mail_error *e)
 /* p is NULL if it is missing. */
 static struct bytes manage_argument(const struct manage_call *m, const char *name)
 {
-	return jmap_bytes(json_object_get(m->call->head.arguments, name));
+	return json_get_bytes(m->call->head.arguments, name);
 }
 
 /* ---- settings ---- */

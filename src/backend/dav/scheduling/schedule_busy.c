@@ -131,8 +131,8 @@ bool schedule_free_busy_call(struct call *c)
 {
 	struct scheduler s;
 	struct busy_search q = { .s = &s,
-		                 .masked_uid = jmap_bytes(json_object_get(c->head.arguments, "maskedUid")),
-		                 .organizer = jmap_bytes(json_object_get(c->head.arguments, "organizer")) };
+		                 .masked_uid = json_get_bytes(c->head.arguments, "maskedUid"),
+		                 .organizer = json_get_bytes(c->head.arguments, "organizer") };
 	struct mail_error e;
 	json_t *list;
 

@@ -57,7 +57,7 @@ bool collection_set_feed(struct mail_task *t, const struct collection *c, bool h
 
 static bool send_feed(struct dav_request *r)
 {
-	const struct bytes given = jmap_bytes(json_object_get(r->call->head.arguments, "secret"));
+	const struct bytes given = json_get_bytes(r->call->head.arguments, "secret");
 	struct collection *all;
 	struct mail_error e;
 	size_t count = 0;

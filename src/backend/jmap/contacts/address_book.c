@@ -114,7 +114,7 @@ static void change_book_text(struct book_changes *x, const char *property, const
 	struct buffer xml = { 0 };
 	struct bytes content;
 
-	xml_add_text(&xml, jmap_bytes(json_object_get(x->after, property)));
+	xml_add_text(&xml, json_get_bytes(x->after, property));
 	content = arena_adopt(&c->task.arena, &xml);
 	x->at[x->count++] = collection_property_change(c->is_owner ? BYTES_NONE : c->task.user.names.user, ns, name,
 	                                               content.n > 0 ? &content : NULL, &c->task.arena);
@@ -132,7 +132,7 @@ static bool plan_book_changes(struct book_changes *x)
 {
 	const json_t *description = type_value(x->after, "description"), *order = type_value(x->after, "sortOrder");
 	const json_t *subscribed = type_value(x->after, "isSubscribed");
-	const struct bytes name = jmap_bytes(json_object_get(x->after, "name"));
+	const struct bytes name = json_get_bytes(x->after, "name");
 	struct call *c = x->call;
 	int64_t number = 0;
 
@@ -205,7 +205,7 @@ static bool apply_book_sharing(struct call *c, unsigned object, const struct col
 		return true;
 	notices = arena_array(&c->task.arena, plan->count, sizeof(*notices));
 	share_notices_send(c, place, SHARED_ADDRESS_BOOK, arena_str(&c->task.arena, book->id),
-	                   jmap_bytes(json_object_get(after, "name")), notices,
+	                   json_get_bytes(after, "name"), notices,
 	                   share_with_notices(c, plan, book->mailbox.name, acl_entries(book->mailbox.acl),
 	                                      rights_of_book_sharee, notices));
 	return true;
@@ -264,7 +264,7 @@ static bool destroy_address_book(struct call *c, unsigned object, json_t *before
 	if (book == NULL || (book->rights & ACL_DELETE_MAILBOX) == 0)
 		return jmap_refuse(c, "forbidden", "you may not delete this address book");
 	if (book->mailbox.exists > book->mailbox.deleted &&
-	    !json_is_true(json_object_get(c->head.arguments, "onDestroyRemoveContents")))
+	    !json_get_flag(c->head.arguments, "onDestroyRemoveContents"))
 		return jmap_refuse(c, "addressBookHasContents", "it has cards, and onDestroyRemoveContents is not set");
 	return collection_delete(&c->task, book, &operation, &e) || jmap_refuse_with(c, &e);
 }
@@ -279,7 +279,7 @@ static void report_default_book(json_t *response, const struct collection *book,
 /* RFC 9610 section 2.3: a choice that is not possible is ignored. */
 static bool set_default_book(struct call *c, unsigned object, json_t *response)
 {
-	const struct bytes id = jmap_bytes(json_object_get(c->head.arguments, "onSuccessSetIsDefault"));
+	const struct bytes id = json_get_bytes(c->head.arguments, "onSuccessSetIsDefault");
 	const struct call_place place = { object, BOOK_STORE };
 	const struct operation_id operation = call_operation(c, place);
 	const struct collection *book;

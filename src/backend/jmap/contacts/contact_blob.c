@@ -12,7 +12,7 @@ static bool find_inline_data(const json_t *medium, struct bytes *base64_r)
 {
 	struct bytes type;
 
-	return vcard_read_data_uri(jmap_bytes(json_object_get(medium, "uri")), &type, base64_r);
+	return vcard_read_data_uri(json_get_bytes(medium, "uri"), &type, base64_r);
 }
 
 static json_t *blob_id_of_medium(struct bytes card_id, struct bytes base64)
@@ -126,8 +126,8 @@ static bool is_plain_media_type(struct bytes type)
 
 static bool embed_medium_data(struct call *c, json_t *medium, struct bytes data)
 {
-	const bool is_photo = bytes_equal_str(jmap_bytes(json_object_get(medium, "kind")), "photo");
-	struct bytes type = jmap_bytes(json_object_get(medium, "mediaType"));
+	const bool is_photo = bytes_equal_str(json_get_bytes(medium, "kind"), "photo");
+	struct bytes type = json_get_bytes(medium, "mediaType");
 	struct buffer uri = { 0 };
 
 	if (is_photo || type.n == 0)
@@ -166,7 +166,7 @@ bool contact_media_from_blobs(struct call *c, json_t *object, const char *id, co
 		(void)json_object_set_new(object, "media", media);
 	for (void *it = json_object_iter(media); it != NULL; it = json_object_iter_next(media, it)) {
 		json_t *medium = json_object_iter_value(it), *old = NULL;
-		const struct bytes blob_id = jmap_bytes(json_object_get(medium, "blobId"));
+		const struct bytes blob_id = json_get_bytes(medium, "blobId");
 		struct bytes base64;
 
 		if (blob_id.p != NULL && jmap_is_null(json_object_get(medium, "uri"))) {

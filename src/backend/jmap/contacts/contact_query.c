@@ -168,7 +168,7 @@ static json_t *next_name_component(const json_t *object, struct bytes kind, size
 	while (*at < json_array_size(components)) {
 		const json_t *component = json_array_get(components, (*at)++);
 
-		if (bytes_equal(jmap_bytes(json_object_get(component, "kind")), kind))
+		if (bytes_equal(json_get_bytes(component, "kind"), kind))
 			return json_object_get(component, "value");
 	}
 	return NULL;

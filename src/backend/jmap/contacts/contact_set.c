@@ -175,7 +175,7 @@ static bool prepare_new_contact(struct contact_change *x, unsigned object, json_
 	if (c->data.n == 0)
 		set_missing_date(c, x->object, "created");
 	set_missing_date(c, x->object, "updated");
-	uid = jmap_bytes(json_object_get(x->object, "uid"));
+	uid = json_get_bytes(x->object, "uid");
 	if (uid.n == 0 || uid.n > DAV_MAX_UID_BYTES || !utf8_is_printable(uid))
 		return jmap_refuse_property(c, "uid", "\"uid\" must be text of 1 to %d bytes", DAV_MAX_UID_BYTES);
 	contact_id_of(uid, x->id);

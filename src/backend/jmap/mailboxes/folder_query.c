@@ -61,7 +61,7 @@ struct query_node {
 
 static struct query_node *query_node_of(const struct map *by_id, const json_t *object, const char *property)
 {
-	const struct bytes id = jmap_bytes(json_object_get(object, property));
+	const struct bytes id = json_get_bytes(object, property);
 
 	return id.p != NULL ? map_get(by_id, id) : NULL;
 }
@@ -93,7 +93,7 @@ static struct query_node *link_query_nodes(json_t *all, json_t *matches, struct 
 
 	json_array_foreach (all, i, object) {
 		nodes[i].object = object;
-		(void)map_put(&by_id, jmap_bytes(json_object_get(object, "id")), &nodes[i]);
+		(void)map_put(&by_id, json_get_bytes(object, "id"), &nodes[i]);
 	}
 	json_array_foreach (matches, i, object) {
 		query_node_of(&by_id, object, "id")->is_match = true;

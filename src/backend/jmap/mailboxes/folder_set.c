@@ -176,7 +176,7 @@ json_t *folder_create(struct call *c, unsigned object, json_t *given)
 
 static const struct folder *find_listed_folder(struct call *c, const struct folder_tree *t, json_t *object)
 {
-	const struct folder *f = folder_by_id(t, jmap_bytes(json_object_get(object, "id")));
+	const struct folder *f = folder_by_id(t, json_get_bytes(object, "id"));
 
 	if (f == NULL)
 		(void)jmap_refuse(c, "notFound", "the mailbox no longer exists");
@@ -204,7 +204,7 @@ static bool fail_partial_update(struct call *c, const struct folder *f)
 	json_t *refusal = call_keep(c, jmap_take_refusal(c));
 
 	return call_fail(c, "serverPartialFail", "mailbox %s was changed only in part: %.*s", f->id,
-	                 BYTES_FMT(jmap_bytes(json_object_get(refusal, "description"))));
+	                 BYTES_FMT(json_get_bytes(refusal, "description")));
 }
 
 bool folder_update(struct call *c, unsigned object, json_t *before, json_t *after)
@@ -242,8 +242,8 @@ bool folder_update(struct call *c, unsigned object, json_t *before, json_t *afte
 bool folder_destroy(struct call *c, unsigned object, json_t *before)
 {
 	struct folder_tree *t = tree_for_change(c, before);
-	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
-	const bool removes_emails = json_is_true(json_object_get(c->head.arguments, "onDestroyRemoveEmails"));
+	const struct bytes id = json_get_bytes(before, "id");
+	const bool removes_emails = json_get_flag(c->head.arguments, "onDestroyRemoveEmails");
 	const struct folder *f;
 
 	if (t == NULL)
@@ -269,7 +269,7 @@ bool folder_destroy(struct call *c, unsigned object, json_t *before)
 
 size_t folder_destroy_rank(struct call *c, json_t *object)
 {
-	const struct folder *f = folder_by_id(c->context, jmap_bytes(json_object_get(object, "id")));
+	const struct folder *f = folder_by_id(c->context, json_get_bytes(object, "id"));
 
 	return f != NULL ? f->name.n : 0;
 }

@@ -53,7 +53,7 @@ static bool report_named_candidates(void *arg, json_t *condition)
 	struct account account;
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-		const struct bytes text = jmap_bytes(json_object_get(condition, keys[i]));
+		const struct bytes text = json_get_bytes(condition, keys[i]);
 
 		if (text.n > ADDRESS_MAX_LENGTH || !mail_acl_is_identifier(text))
 			continue;

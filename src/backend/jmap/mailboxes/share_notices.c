@@ -32,7 +32,7 @@ struct notice_call {
 
 static bool is_notice_current(const json_t *entry)
 {
-	return (int64_t)registry_number(entry, "time") > time_trust_cutoff(SHARE_NOTICE_SECONDS);
+	return (int64_t)json_get_number(entry, "time") > time_trust_cutoff(SHARE_NOTICE_SECONDS);
 }
 
 /* The index in LIST of the entry whose FIELD is VALUE; its size if there is none. */
@@ -40,7 +40,7 @@ static size_t find_notice(const json_t *list, const char *field, const char *val
 {
 	size_t i = 0;
 
-	while (i < json_array_size(list) && strcmp(registry_text(json_array_get(list, i), field), value) != 0)
+	while (i < json_array_size(list) && strcmp(json_get_text(json_array_get(list, i), field), value) != 0)
 		i++;
 	return i;
 }
@@ -48,11 +48,11 @@ static size_t find_notice(const json_t *list, const char *field, const char *val
 /* An earlier notification about the same mailbox is merged into the new one. */
 static void append_notice(json_t *list, const json_t *model, const struct share_notice *n)
 {
-	const size_t earlier = find_notice(list, "mailbox", registry_text(model, "mailbox"));
+	const size_t earlier = find_notice(list, "mailbox", json_get_text(model, "mailbox"));
 	json_t *entry = json_deep_copy(model);
 
 	registry_set_number(entry, "old",
-	                    earlier < json_array_size(list) ? registry_number(json_array_get(list, earlier), "old")
+	                    earlier < json_array_size(list) ? json_get_number(json_array_get(list, earlier), "old")
 	                                                    : n->old_rights);
 	registry_set_number(entry, "new", n->new_rights);
 	(void)json_array_remove(list, earlier);
@@ -153,11 +153,11 @@ void share_notices_send(struct call *c, struct call_place place, enum shared_typ
 
 static json_t *notified_rights(const json_t *entry, const char *field)
 {
-	const acl_rights_t rights = (acl_rights_t)registry_number(entry, field);
+	const acl_rights_t rights = (acl_rights_t)json_get_number(entry, field);
 
 	if (rights == 0)
 		return json_null();
-	return share_rights_json(registry_flag(entry, "is_address_book") ? address_book_share_rights
+	return share_rights_json(json_get_flag(entry, "is_address_book") ? address_book_share_rights
 	                                                                 : mailbox_share_rights,
 	                         rights);
 }
@@ -165,13 +165,13 @@ static json_t *notified_rights(const json_t *entry, const char *field)
 static json_t *notice_object(const json_t *entry)
 {
 	return json_pack("{s:s, s:o, s:{s:s, s:s?, s:s?}, s:s, s:s, s:s, s:s, s:o, s:o}", "id",
-	                 registry_text(entry, "id"), "created", jmap_date((int64_t)registry_number(entry, "time"), 0),
-	                 "changedBy", "name", registry_text(entry, "by_name"), "email",
+	                 json_get_text(entry, "id"), "created", jmap_date((int64_t)json_get_number(entry, "time"), 0),
+	                 "changedBy", "name", json_get_text(entry, "by_name"), "email",
 	                 json_string_value(json_object_get(entry, "by_email")), "principalId",
 	                 json_string_value(json_object_get(entry, "by")), "objectType",
-	                 registry_flag(entry, "is_address_book") ? "AddressBook" : "Mailbox", "objectAccountId",
-	                 registry_text(entry, "account"), "objectId", registry_text(entry, "mailbox"), "name",
-	                 registry_text(entry, "name"), "oldRights", notified_rights(entry, "old"), "newRights",
+	                 json_get_flag(entry, "is_address_book") ? "AddressBook" : "Mailbox", "objectAccountId",
+	                 json_get_text(entry, "account"), "objectId", json_get_text(entry, "mailbox"), "name",
+	                 json_get_text(entry, "name"), "oldRights", notified_rights(entry, "old"), "newRights",
 	                 notified_rights(entry, "new"));
 }
 
@@ -228,7 +228,7 @@ static bool matches_notice(struct call *c, json_t *condition, json_t *object)
 static bool dismiss_notice(struct call *c, unsigned object, json_t *before)
 {
 	const struct share_notice own = { .account = bytes_of(c->head.user_id) };
-	struct notice_change x = { .notices = &own, .count = 1, .id = registry_text(before, "id") };
+	struct notice_change x = { .notices = &own, .count = 1, .id = json_get_text(before, "id") };
 	struct mail_error e;
 
 	(void)object;

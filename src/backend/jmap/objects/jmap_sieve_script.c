@@ -233,7 +233,7 @@ static bool update_sieve_script(struct call *c, unsigned object, json_t *before,
 	json_t *blob_id = json_object_get(after, "blobId");
 	const bool keeps_text = json_equal(blob_id, json_object_get(before, "blobId"));
 	struct intent_script change = { .how = keeps_text ? SCRIPT_RENAME : SCRIPT_UPDATE,
-		                        .name = jmap_bytes(json_object_get(before, "name")) };
+		                        .name = json_get_bytes(before, "name") };
 
 	if (!check_sieve_properties(c, after, json_object_get(before, "id"), &change.new_name))
 		return false;
@@ -243,8 +243,7 @@ static bool update_sieve_script(struct call *c, unsigned object, json_t *before,
 
 static bool destroy_sieve_script(struct call *c, unsigned object, json_t *before)
 {
-	const struct intent_script change = { .how = SCRIPT_DELETE,
-		                              .name = jmap_bytes(json_object_get(before, "name")) };
+	const struct intent_script change = { .how = SCRIPT_DELETE, .name = json_get_bytes(before, "name") };
 
 	return change_sieve_script(c, object, change, NULL);
 }
@@ -257,7 +256,7 @@ static void report_sieve_activation(json_t *response, const json_t *scripts, con
 {
 	for (size_t i = 0; i < json_array_size(scripts); i++) {
 		const json_t *script = json_array_get(scripts, i);
-		const bool was_active = json_is_true(json_object_get(script, "isActive"));
+		const bool was_active = json_get_flag(script, "isActive");
 
 		if ((was_done || was_active || script == chosen) && !type_is_created_in(response, type_id_of(script)))
 			jmap_set_member(json_object_get(response, "updated"), type_id_of(script),
@@ -267,8 +266,8 @@ static void report_sieve_activation(json_t *response, const json_t *scripts, con
 
 static bool activate_sieve_script(struct call *c, unsigned object, json_t *response)
 {
-	const struct bytes id = jmap_bytes(json_object_get(c->head.arguments, "onSuccessActivateScript"));
-	const bool deactivates = json_is_true(json_object_get(c->head.arguments, "onSuccessDeactivateScript"));
+	const struct bytes id = json_get_bytes(c->head.arguments, "onSuccessActivateScript");
+	const bool deactivates = json_get_flag(c->head.arguments, "onSuccessDeactivateScript");
 	struct intent_script change = { .how = SCRIPT_ACTIVATE };
 	const struct mail_step *step;
 	const bool was_done = call_was_done(c, (struct call_place){ object, 0 });
@@ -281,7 +280,7 @@ static bool activate_sieve_script(struct call *c, unsigned object, json_t *respo
 	chosen = jmap_get_member(type_index(c, call_keep(c, scripts)), jmap_resolve_id(c, id));
 	if (!was_done && chosen == NULL && !deactivates)
 		return true;
-	change.name = jmap_bytes(json_object_get(chosen, "name"));
+	change.name = json_get_bytes(chosen, "name");
 	if (!was_done && (step = submit_sieve_change(c, object, change))->error.code != MAIL_OK)
 		return step->answer.result == STORE_GONE || call_fail_with(c, &step->error);
 	report_sieve_activation(response, scripts, chosen, was_done);

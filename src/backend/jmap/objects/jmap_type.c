@@ -26,7 +26,7 @@ json_t *type_value(const json_t *object, const char *name)
 
 struct bytes type_id_of(const json_t *object)
 {
-	return jmap_bytes(json_object_get(object, "id"));
+	return json_get_bytes(object, "id");
 }
 
 json_t *type_index(struct call *c, json_t *all)

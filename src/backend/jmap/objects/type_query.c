@@ -68,9 +68,9 @@ bool type_check_condition(struct call *c, json_t *condition, const char *strings
 
 bool type_name_matches(const json_t *condition, const json_t *object)
 {
-	const struct bytes part = jmap_bytes(json_object_get(condition, "name"));
+	const struct bytes part = json_get_bytes(condition, "name");
 
-	return part.n == 0 || mime_casemap_contains(jmap_bytes(json_object_get(object, "name")), part);
+	return part.n == 0 || mime_casemap_contains(json_get_bytes(object, "name"), part);
 }
 
 bool type_property_matches(const json_t *condition, const json_t *object, const char *name)

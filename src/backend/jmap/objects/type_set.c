@@ -94,7 +94,7 @@ static void refuse_unknown_properties(struct listed_set *s, json_t *object)
 /* The creation id in OBJECT's property P, without its #; p is NULL if there is none. */
 static struct bytes creation_id_in(const json_t *object, const struct jmap_property *p)
 {
-	const struct bytes value = jmap_bytes(json_object_get(object, p->name));
+	const struct bytes value = json_get_bytes(object, p->name);
 
 	return (p->flags & JMAP_REFERENCE) != 0 && bytes_starts(value, BYTES_LIT("#")) ? bytes_from(value, 1)
 	                                                                               : BYTES_NONE;

@@ -62,7 +62,7 @@ static void read_login_secret(struct call *c, struct bytes hash, struct push_cre
 static enum push_validity read_push_credential(struct call *c, struct registry_txn *t, const char *name,
                                                struct push_credential *to)
 {
-	const char *key = registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public");
+	const char *key = json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public");
 	const struct bytes app = BYTES_LIT(CALL_APP_CREDENTIAL);
 	struct account a;
 
@@ -71,7 +71,7 @@ static enum push_validity read_push_credential(struct call *c, struct registry_t
 		return PUSH_DOUBTFUL;
 	/* Otherwise it was restored from a backup, and waits for an administrator. */
 	if (!account_check_enabled(&a, NULL))
-		return registry_flag(a.record, "disabled") ? PUSH_REVOKED : PUSH_DOUBTFUL;
+		return json_get_flag(a.record, "disabled") ? PUSH_REVOKED : PUSH_DOUBTFUL;
 	to->digest = digest_of_credential(c, bytes_of(arena_printf(&c->task.arena, "%s %s %s", a.id, key, name)));
 	if (bytes_starts(bytes_of(name), app))
 		return (to->secret = digest_of_app_password(c, t, &a, name + app.n)) != NULL ? PUSH_VALID
@@ -102,7 +102,7 @@ enum push_validity push_credential_check(const struct push_credential *credentia
 
 	if (credential->validity != PUSH_VALID)
 		return credential->validity;
-	if (strcmp(credential->digest, registry_text(subscription, "digest")) != 0)
+	if (strcmp(credential->digest, json_get_text(subscription, "digest")) != 0)
 		return PUSH_REVOKED;
 	if (credential->secret == NULL)
 		return knows_holder ? PUSH_DOUBTFUL : PUSH_VALID;

@@ -41,7 +41,7 @@ static json_t *find_push_record(struct call *c, const char *kind, const char *id
 static bool store_subscription(struct call *c, unsigned object, const json_t *record, size_t max)
 {
 	return jmap_put_record(c, (struct call_place){ object, PUSH_STORE }, PUSH_SUBSCRIPTIONS,
-	                       bytes_of(registry_text(record, "id")), record, max);
+	                       bytes_of(json_get_text(record, "id")), record, max);
 }
 
 static json_t *list_subscriptions(struct call *c)
@@ -53,7 +53,7 @@ static json_t *list_subscriptions(struct call *c)
 
 	for (size_t i = 0; i < json_array_size(records); i++) {
 		json_t *r = json_array_get(records, i);
-		const int64_t expires = (int64_t)registry_number(r, "expires");
+		const int64_t expires = (int64_t)json_get_number(r, "expires");
 
 		if (push_credential_check(&credential, r) != PUSH_VALID || expires <= clock_wall_s())
 			continue;
@@ -61,7 +61,7 @@ static json_t *list_subscriptions(struct call *c)
 			all, json_pack("{s:O,s:O,s:O,s:O?,s:O?,s:o,s:O?}", "id", json_object_get(r, "id"),
 		                       "deviceClientId", json_object_get(r, "device"), "url", json_object_get(r, "url"),
 		                       "keys", json_object_get(r, "keys"), "verificationCode",
-		                       registry_flag(r, "verified") ? json_object_get(r, "code") : NULL, "expires",
+		                       json_get_flag(r, "verified") ? json_object_get(r, "code") : NULL, "expires",
 		                       jmap_date(expires, 0), "types", json_object_get(r, "types")));
 	}
 	return all;
@@ -87,9 +87,9 @@ static void read_subscription_settings(struct call *c, json_t *object, json_t *r
 
 static void check_new_subscription(struct call *c, const json_t *given)
 {
-	const struct bytes device = jmap_bytes(json_object_get(given, "deviceClientId"));
+	const struct bytes device = json_get_bytes(given, "deviceClientId");
 	const char *problem = push_target_check_url(config_words(c->backend->cfg, "jmap_push_networks"),
-	                                            jmap_bytes(json_object_get(given, "url")));
+	                                            json_get_bytes(given, "url"));
 	const json_t *keys = json_object_get(given, "keys");
 	struct web_push_receiver receiver;
 
@@ -111,9 +111,9 @@ static bool count_subscription(struct call *c, unsigned object)
 {
 	const struct call_place place = { object, PUSH_COUNT };
 	const json_t *record = find_push_record(c, PUSH_CREATIONS, "created");
-	const int64_t since = (int64_t)registry_number(record, "since");
+	const int64_t since = (int64_t)json_get_number(record, "since");
 	const bool is_current = llabs(c->head.time - since) < PUSH_CREATION_PERIOD_S;
-	const uint64_t count = is_current ? registry_number(record, "count") : 0;
+	const uint64_t count = is_current ? json_get_number(record, "count") : 0;
 
 	if (call_was_done(c, place) || call_has_failed(c))
 		return !call_has_failed(c);
@@ -132,12 +132,12 @@ static void send_verification(struct call *c, const char *id)
 	json_t *record = find_push_record(c, PUSH_SUBSCRIPTIONS, id);
 	struct push_service *service = c->backend->push_service;
 
-	if (record == NULL || registry_flag(record, "verified"))
+	if (record == NULL || json_get_flag(record, "verified"))
 		return;
 	push_search_add(service, c->root, c->head.user_id);
 	push_sender_send(service->sender, c->head.root, record,
 	                 call_keep(c, json_pack("{s:s,s:s,s:s}", "@type", "PushVerification", "pushSubscriptionId", id,
-	                                        "verificationCode", registry_text(record, "code"))),
+	                                        "verificationCode", json_get_text(record, "code"))),
 	                 NULL);
 }
 
@@ -173,10 +173,10 @@ static json_t *create_subscription(struct call *c, unsigned object, json_t *give
 
 static bool update_subscription(struct call *c, unsigned object, json_t *before, json_t *after)
 {
-	json_t *record = find_push_record(c, PUSH_SUBSCRIPTIONS, registry_text(before, "id"));
+	json_t *record = find_push_record(c, PUSH_SUBSCRIPTIONS, json_get_text(before, "id"));
 	const json_t *given = json_object_get(after, "verificationCode");
-	const struct bytes code = bytes_of(registry_text(record, "code")), guess = jmap_bytes(given);
-	const bool was_verified = registry_flag(record, "verified");
+	const struct bytes code = bytes_of(json_get_text(record, "code")), guess = jmap_bytes(given);
+	const bool was_verified = json_get_flag(record, "verified");
 	const bool is_verified = code.n > 0 && guess.n == code.n && CRYPTO_memcmp(guess.p, code.p, code.n) == 0;
 
 	if (record == NULL)
@@ -197,7 +197,7 @@ static bool update_subscription(struct call *c, unsigned object, json_t *before,
 
 static bool destroy_subscription(struct call *c, unsigned object, json_t *before)
 {
-	const struct bytes id = jmap_bytes(json_object_get(before, "id"));
+	const struct bytes id = json_get_bytes(before, "id");
 
 	return jmap_put_record(c, (struct call_place){ object, PUSH_STORE }, PUSH_SUBSCRIPTIONS, id, NULL, SIZE_MAX);
 }

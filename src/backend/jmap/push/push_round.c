@@ -48,7 +48,7 @@ bool push_store_current_states(struct call *c, struct call_place place, const js
 	json_t *states = jmap_read_states(c, NULL);
 
 	return states != NULL &&
-	       store_known_states(c, place, registry_text(subscription, "id"),
+	       store_known_states(c, place, json_get_text(subscription, "id"),
 	                          json_object_get(advance_subscription(c, subscription, "", states), "known"));
 }
 
@@ -62,9 +62,9 @@ static void note_push_expiry(struct push_round *r, int64_t time)
 static bool review_subscription(struct push_round *r, json_t *subscription, json_t *active)
 {
 	struct call *c = &r->call;
-	const char *id = registry_text(subscription, "id"), *end = NULL;
-	const int64_t expires = (int64_t)registry_number(subscription, "expires"), now = clock_wall_s();
-	const struct push_credential credential = push_credential_read(c, registry_text(subscription, "credential"));
+	const char *id = json_get_text(subscription, "id"), *end = NULL;
+	const int64_t expires = (int64_t)json_get_number(subscription, "expires"), now = clock_wall_s();
+	const struct push_credential credential = push_credential_read(c, json_get_text(subscription, "credential"));
 	const enum push_validity validity = push_credential_check(&credential, subscription);
 
 	if (json_object_get(r->gone, id) != NULL)
@@ -83,7 +83,7 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 		return false;
 	note_push_expiry(r, validity == PUSH_VALID && expires > now ? expires : now + REVOCATION_RECHECK_S);
 	(void)json_object_set_new(r->remaining, id, json_true());
-	if (validity == PUSH_VALID && expires > now && registry_flag(subscription, "verified") &&
+	if (validity == PUSH_VALID && expires > now && json_get_flag(subscription, "verified") &&
 	    json_object_get(r->waiting, id) == NULL)
 		(void)json_array_append(active, subscription);
 	return true;
@@ -96,7 +96,7 @@ static bool settle_known_states(struct push_round *r, json_t *known)
 	json_t *records = call_keep(c, jmap_records(c, PUSH_KNOWN_STATES));
 
 	for (size_t i = 0; i < json_array_size(records); i++) {
-		const char *id = registry_text(json_array_get(records, i), "id");
+		const char *id = json_get_text(json_array_get(records, i), "id");
 		json_t *delivered = json_object_get(r->delivered, id);
 		const bool remains = json_object_get(r->remaining, id) != NULL;
 
@@ -116,8 +116,8 @@ static bool compose_push_messages(struct push_round *r, json_t *active, const js
 
 	for (size_t i = 0; states != NULL && i < json_array_size(active); i++) {
 		json_t *subscription = json_array_get(active, i);
-		const char *id = registry_text(subscription, "id");
-		json_t *message = advance_subscription(&r->call, subscription, registry_text(known, id), states);
+		const char *id = json_get_text(subscription, "id");
+		json_t *message = advance_subscription(&r->call, subscription, json_get_text(known, id), states);
 
 		if (json_object_get(message, "change") != NULL) {
 			(void)json_object_set(message, "subscription", subscription);

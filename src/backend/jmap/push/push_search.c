@@ -41,7 +41,7 @@ static void find_subscriptions(struct backend *b, struct store_view *v, mailbox_
 	    names_is_user_root(m.name)) {
 		json_t *record = json_loadb((const char *)of.value.p, of.value.n, JSON_ALLOW_NUL, NULL);
 
-		push_search_add(b->push_service, m.name, registry_text(record, "account"));
+		push_search_add(b->push_service, m.name, json_get_text(record, "account"));
 		json_decref(record);
 	}
 	view_attributes_end(&it);

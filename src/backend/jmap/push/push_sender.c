@@ -247,13 +247,13 @@ static struct push_message *new_push_message(const char *root, const json_t *sub
 {
 	struct push_message *m = must_calloc(1, sizeof(*m));
 	const json_t *keys = json_object_get(subscription, "keys");
-	const int64_t expires = (int64_t)registry_number(subscription, "expires");
+	const int64_t expires = (int64_t)json_get_number(subscription, "expires");
 	struct arena *a = &m->arena;
 	struct buffer text = { 0 };
 	char *origin;
 
 	a->is_secret = true;
-	m->request.url = arena_str(a, bytes_of(registry_text(subscription, "url")));
+	m->request.url = arena_str(a, bytes_of(json_get_text(subscription, "url")));
 	origin = http_url_origin(m->request.url);
 	m->origin = arena_str(a, bytes_of(origin));
 	jmap_json_write(&text, object);
@@ -263,7 +263,7 @@ static struct push_message *new_push_message(const char *root, const json_t *sub
 	m->deadline = clock_wall_s() + PUSH_MAX_WAIT_S;
 	m->deadline = expires < m->deadline ? expires : m->deadline;
 	m->outcome = (struct push_outcome){ .root = arena_str(a, bytes_of(root)),
-		                            .id = arena_str(a, bytes_of(registry_text(subscription, "id"))),
+		                            .id = arena_str(a, bytes_of(json_get_text(subscription, "id"))),
 		                            .known = known != NULL ? arena_str(a, bytes_of(known)) : NULL };
 	free(origin);
 	return m;

@@ -135,7 +135,7 @@ static void send_round_messages(struct pushed_account *a, json_t *messages)
 			(void)map_put(&a->endpoints, bytes_of(id), e = must_calloc(1, sizeof(*e)));
 		e->is_sending = true;
 		push_sender_send(a->service->sender, a->root, json_object_get(m, "subscription"),
-		                 json_object_get(m, "change"), registry_text(m, "known"));
+		                 json_object_get(m, "change"), json_get_text(m, "known"));
 	}
 }
 

@@ -58,8 +58,8 @@ static bool add_source_range(struct blob_uploads *u, json_t *source, struct buff
 
 static bool add_data_source(struct blob_uploads *u, json_t *source, struct buffer *to)
 {
-	const struct bytes text = jmap_bytes(json_object_get(source, "data:asText"));
-	const struct bytes base64 = jmap_bytes(json_object_get(source, "data:asBase64"));
+	const struct bytes text = json_get_bytes(source, "data:asText");
+	const struct bytes base64 = json_get_bytes(source, "data:asBase64");
 
 	if (text.p != NULL && has_only_members(source, BYTES_LIT("data:asText"))) {
 		buffer_add(to, text);

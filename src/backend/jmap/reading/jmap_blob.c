@@ -141,8 +141,7 @@ enum blob_result jmap_blob_read(struct call *c, struct bytes id, struct buffer *
 
 bool jmap_download(struct call *c)
 {
-	const enum blob_result result = jmap_blob_read(c, jmap_bytes(json_object_get(c->head.arguments, "blobId")),
-	                                               &c->data_out);
+	const enum blob_result result = jmap_blob_read(c, json_get_bytes(c->head.arguments, "blobId"), &c->data_out);
 
 	if (result == BLOB_NOT_FOUND)
 		return call_fail(c, "notFound", "there is no such blob");

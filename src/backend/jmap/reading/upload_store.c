@@ -249,7 +249,7 @@ bool jmap_upload(struct call *c)
 
 	if (id == NULL)
 		return refusal != NULL && call_fail(c, json_string_value(json_object_get(refusal, "type")), "%.*s",
-		                                    BYTES_FMT(jmap_bytes(json_object_get(refusal, "description"))));
+		                                    BYTES_FMT(json_get_bytes(refusal, "description")));
 	return call_respond(c, NULL,
 	                    json_pack("{s:s, s:O?, s:I}", "blobId", id, "type",
 	                              json_object_get(c->head.arguments, "type"), "size", (json_int_t)c->data.n));

@@ -40,7 +40,7 @@ bool identity_is_allowed(struct call *c, struct bytes address)
 
 bool identity_has_address(const json_t *identity, struct bytes address)
 {
-	return own_address_is_same(jmap_bytes(json_object_get(identity, "email")), address);
+	return own_address_is_same(json_get_bytes(identity, "email"), address);
 }
 
 struct alias_addresses {
@@ -70,7 +70,7 @@ static json_t *default_addresses(struct call *c, json_t **name_r)
 	struct alias_addresses all = { call_keep(c, json_pack("[o]", jmap_string(own))), address_split(own).domain };
 	struct fault why;
 
-	*name_r = call_keep(c, json_string(registry_text(registry_peek(t, ACCOUNT_RECORDS, id), "display_name")));
+	*name_r = call_keep(c, json_string(json_get_text(registry_peek(t, ACCOUNT_RECORDS, id), "display_name")));
 	aliases_of_account(t, id, add_alias_address, &all);
 	if (registry_has_failed(t, &why)) {
 		(void)call_fail(c, "serverUnavailable", "the user's addresses cannot be read");
@@ -187,7 +187,7 @@ static json_t *identity_settings(struct call *c, json_t *given)
 static bool store_identity(struct call *c, unsigned object, json_t *identity, json_t *settings)
 {
 	const struct call_place place = { object, 0 };
-	const struct bytes id = jmap_bytes(json_object_get(identity, "id"));
+	const struct bytes id = json_get_bytes(identity, "id");
 
 	if (json_is_false(json_object_get(identity, "mayDelete")))
 		return jmap_put_record(c, place, CHANGED_IDENTITIES, BYTES_LIT(MAIN_IDENTITY), settings,
@@ -266,8 +266,8 @@ bool identity_read_records(struct call *c, json_t *response)
 /* RECORD may come from a file, so it is checked like a client's object. */
 static bool add_identity_record(struct call *c, unsigned object, json_t *record, bool is_created)
 {
-	const struct bytes id = jmap_bytes(json_object_get(record, "id"));
-	const struct bytes email = jmap_bytes(json_object_get(record, "email"));
+	const struct bytes id = json_get_bytes(record, "id");
+	const struct bytes email = json_get_bytes(record, "email");
 	const bool is_main = bytes_equal_str(id, MAIN_IDENTITY);
 	const bool is_default = is_main || bytes_starts(id, BYTES_LIT(DEFAULT_IDENTITY_PREFIX));
 	json_t *settings;
@@ -300,8 +300,7 @@ bool identity_add_records(struct call *c, json_t *response)
 		for (size_t i = 0; i < json_array_size(given) && !call_has_failed(c); i++, object++) {
 			json_t *record = json_array_get(given, i);
 
-			if (jmap_list_find(json_object_get(present, lists[k]),
-			                   jmap_bytes(json_object_get(record, "id"))) != NULL)
+			if (jmap_list_find(json_object_get(present, lists[k]), json_get_bytes(record, "id")) != NULL)
 				continue;
 			if (add_identity_record(c, object, record, k == 0))
 				added++;

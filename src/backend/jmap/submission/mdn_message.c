@@ -31,9 +31,9 @@ static bool is_mdn_switch(const json_t *value)
 static bool is_mdn_disposition(const json_t *value)
 {
 	return json_object_size(value) == 3 &&
-	       bytes_has_word(BYTES_LIT(MDN_ACTION_MODES), jmap_bytes(json_object_get(value, "actionMode"))) &&
-	       bytes_has_word(BYTES_LIT(MDN_SENDING_MODES), jmap_bytes(json_object_get(value, "sendingMode"))) &&
-	       bytes_has_word(BYTES_LIT(MDN_TYPES), jmap_bytes(json_object_get(value, "type")));
+	       bytes_has_word(BYTES_LIT(MDN_ACTION_MODES), json_get_bytes(value, "actionMode")) &&
+	       bytes_has_word(BYTES_LIT(MDN_SENDING_MODES), json_get_bytes(value, "sendingMode")) &&
+	       bytes_has_word(BYTES_LIT(MDN_TYPES), json_get_bytes(value, "type"));
 }
 
 static bool are_mdn_extensions(const json_t *value)
@@ -169,7 +169,7 @@ static bool write_mdn_field(struct call *c, struct buffer *to, const char *name,
 
 static bool write_mdn_header(struct call *c, const struct mdn_source *s, struct buffer *to)
 {
-	const struct bytes address = jmap_bytes(json_object_get(s->identity, "email"));
+	const struct bytes address = json_get_bytes(s->identity, "email");
 	const json_t *from = call_keep(c, json_pack("[{sOsO}]", "name", json_object_get(s->identity, "name"), "email",
 	                                            json_object_get(s->identity, "email")));
 	json_t *recipients = call_keep(c, json_array());
@@ -206,10 +206,10 @@ static void write_mdn_body(const struct mdn_source *s, struct bytes report, stru
 	                                          : "message/global-disposition-notification";
 	struct buffer parts = { 0 };
 	enum content_domain domain = write_mdn_part(&parts, s, "text/plain; charset=utf-8",
-	                                            jmap_bytes(json_object_get(s->mdn, "textBody")), CONTENT_7BIT);
+	                                            json_get_bytes(s->mdn, "textBody"), CONTENT_7BIT);
 
 	domain = write_mdn_part(&parts, s, type, report, domain);
-	if (json_is_true(json_object_get(s->mdn, "includeOriginalMessage")))
+	if (json_get_flag(s->mdn, "includeOriginalMessage"))
 		domain = write_mdn_part(&parts, s, "message/rfc822", s->original, domain);
 	buffer_addf(to, "%sContent-Type: multipart/report; report-type=%s;\r\n boundary=\"%s\"\r\n",
 	            compose_domain_field(domain), type + sizeof("message/") - 1, s->unique);

@@ -195,7 +195,7 @@ static bool find_mdn_originals(struct call *c, json_t *parsed)
 
 	for (void *it = json_object_iter(parsed); it != NULL; it = json_object_iter_next(parsed, it)) {
 		json_t *mdn = json_object_iter_value(it);
-		json_t *email = jmap_get_member(ids, jmap_bytes(json_object_get(mdn, "originalMessageId")));
+		json_t *email = jmap_get_member(ids, json_get_bytes(mdn, "originalMessageId"));
 
 		if (email != NULL)
 			(void)json_object_set(mdn, "forEmailId", email);

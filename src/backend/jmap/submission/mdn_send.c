@@ -19,19 +19,19 @@ static json_t *patch_for_mdn(const struct mdn_call *m, struct bytes key, const j
 	json_t *patch = jmap_get_member(m->patches,
 	                                bytes_of(arena_printf(&m->call->task.arena, "#%.*s", BYTES_FMT(key))));
 
-	return patch != NULL ? patch : jmap_get_member(m->patches, jmap_bytes(json_object_get(given, "forEmailId")));
+	return patch != NULL ? patch : jmap_get_member(m->patches, json_get_bytes(given, "forEmailId"));
 }
 
 static bool sets_mdn_sent(const json_t *patch)
 {
-	return json_is_true(json_object_get(patch, "keywords/$mdnsent")) ||
-	       json_is_true(json_object_get(json_object_get(patch, "keywords"), "$mdnsent"));
+	return json_get_flag(patch, "keywords/$mdnsent") ||
+	       json_get_flag(json_object_get(patch, "keywords"), "$mdnsent");
 }
 
 /* "type; address" */
 static bool check_final_recipient(struct call *c, const json_t *given)
 {
-	const struct bytes value = jmap_bytes(json_object_get(given, "finalRecipient"));
+	const struct bytes value = json_get_bytes(given, "finalRecipient");
 	const size_t end = bytes_find(value, ';');
 
 	if (value.p == NULL)
@@ -82,7 +82,7 @@ static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, u
 	if (bytes_has_word(ledger_keywords(l, l->emails[email].keywords), BYTES_LIT("$mdnsent")) ||
 	    json_object_get(m->update, l->emails[email].id) != NULL)
 		return jmap_refuse(c, "mdnAlreadySent", "the Email has the keyword $mdnsent");
-	if (!identity_is_allowed(c, jmap_bytes(json_object_get(m->identity, "email"))))
+	if (!identity_is_allowed(c, json_get_bytes(m->identity, "email")))
 		return jmap_refuse(c, "forbiddenFrom", "the address of the Identity is no longer one of the user's");
 	return check_final_recipient(c, given) &&
 	       jmap_email_check_patch(c, email, patch_for_mdn(m, key, given), c->context);
@@ -92,7 +92,7 @@ static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, u
 static json_t *send_mdn(const struct mdn_call *m, unsigned object, struct bytes key, json_t *given)
 {
 	struct call *c = m->call;
-	const struct bytes id = jmap_resolve_id(c, jmap_bytes(json_object_get(given, "forEmailId")));
+	const struct bytes id = jmap_resolve_id(c, json_get_bytes(given, "forEmailId"));
 	const bool was_sent = call_was_done(c, (struct call_place){ object, 0 });
 	const struct ledger *l = jmap_ledger(c);
 	const uint32_t email = l != NULL ? ledger_find_email(l, id) : 0;

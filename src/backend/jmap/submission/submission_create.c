@@ -22,12 +22,12 @@ struct submission_draft {
 static bool find_submitted_objects(struct submission_draft *d, const struct ledger *l, const json_t *given)
 {
 	const json_t *status = json_object_get(given, "undoStatus");
-	const uint32_t email = ledger_find_email(l, jmap_bytes(json_object_get(given, "emailId")));
+	const uint32_t email = ledger_find_email(l, json_get_bytes(given, "emailId"));
 	struct call *c = d->call;
 	bool ok = true;
 
 	d->email = &l->emails[email];
-	d->identity = identity_find(c, jmap_bytes(json_object_get(given, "identityId")));
+	d->identity = identity_find(c, json_get_bytes(given, "identityId"));
 	if (call_has_failed(c))
 		return false;
 	if (d->identity == NULL)
@@ -56,7 +56,7 @@ static void copy_outgoing_fields(struct buffer *to, struct bytes header)
 static void write_outgoing_message(struct submission_draft *d)
 {
 	const struct bytes message = buffer_bytes(&d->original), header = mime_header_of(message);
-	const struct bytes sender = jmap_bytes(json_object_get(d->identity, "email"));
+	const struct bytes sender = json_get_bytes(d->identity, "email");
 
 	if (mime_field(header, "Date").p == NULL) {
 		buffer_add_str(&d->outgoing, "Date: ");
@@ -165,7 +165,7 @@ static bool derive_envelope(struct submission_draft *d)
 	if (sender.n == 0)
 		sender = jmap_bytes(json_array_get(addresses_in_header(d->call, header, "From"), 0));
 	if (!identity_has_address(d->identity, sender))
-		sender = jmap_bytes(json_object_get(d->identity, "email"));
+		sender = json_get_bytes(d->identity, "email");
 	d->envelope = envelope_from_addresses(d->call, sender, addresses_in_header(d->call, header, "To Cc Bcc"));
 	return d->envelope != NULL;
 }
@@ -185,7 +185,7 @@ static bool prepare_submission(struct submission_draft *d, json_t *envelope)
 	if (!check_outgoing_header(c, header) || (d->envelope == NULL && !derive_envelope(d)) ||
 	    !check_outgoing_authors(c, header))
 		return false;
-	sender = jmap_bytes(json_object_get(json_object_get(d->envelope, "mailFrom"), "email"));
+	sender = json_get_bytes(json_object_get(d->envelope, "mailFrom"), "email");
 	return identity_is_allowed(c, sender) ||
 	       jmap_refuse(c, "forbiddenMailFrom", "<%.*s> is not one of the user's addresses", BYTES_FMT(sender));
 }

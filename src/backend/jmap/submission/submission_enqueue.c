@@ -93,7 +93,7 @@ static uint32_t add_submission_state(const struct new_submission *s)
 	json_t *statuses = json_object();
 
 	for (size_t i = 0; i < json_array_size(recipients); i++)
-		jmap_set_member(statuses, jmap_bytes(json_object_get(json_array_get(recipients, i), "email")),
+		jmap_set_member(statuses, json_get_bytes(json_array_get(recipients, i), "email"),
 		                submission_status("queued", "250 2.0.0 The message is waiting to be sent"));
 	(void)json_object_update_new(s->object,
 	                             json_pack("{sosssos[]s[]}", "sendAt", jmap_date(s->release, 0), "undoStatus",
@@ -145,7 +145,7 @@ static json_t *new_submission_job(struct call *c, const struct new_submission *s
 static bool append_submission(struct call *c, unsigned object, const struct new_submission *s, const struct mailbox *m,
                               struct arena *a)
 {
-	const struct submission_entry entry = { .id = jmap_bytes(json_object_get(s->object, "id")),
+	const struct submission_entry entry = { .id = json_get_bytes(s->object, "id"),
 		                                .time = s->release,
 		                                .uidvalidity = m->uidvalidity };
 	const json_t *job = new_submission_job(c, s, a);

@@ -22,7 +22,7 @@ static json_t *stored_submission(const struct submissions *all, struct bytes id)
 	if (record != NULL)
 		return submission_parse(record);
 	job = submission_parse(submission_find(&all->jobs, id));
-	if (!json_is_true(json_object_get(job, SUBMISSION_UNLISTED)))
+	if (!json_get_flag(job, SUBMISSION_UNLISTED))
 		object = json_incref(json_object_get(job, SUBMISSION_OBJECT));
 	json_decref(job);
 	return object;
@@ -137,7 +137,7 @@ bool submission_query_changes(struct call *c)
 
 static bool has_undo_status(const json_t *object, const char *status)
 {
-	return bytes_equal_str(jmap_bytes(json_object_get(object, "undoStatus")), status);
+	return bytes_equal_str(json_get_bytes(object, "undoStatus"), status);
 }
 
 /* *IS_CANCELED_R is false after a success if the job has changed meanwhile. */
@@ -153,8 +153,7 @@ static bool try_cancelling(struct call *c, unsigned object, struct bytes id, str
 	entry = submission_find(&all.records, id) == NULL ? submission_find(&all.jobs, id) : NULL;
 	job = call_keep(c, entry != NULL ? submission_parse(entry) : json_object());
 	submission = json_object_get(job, SUBMISSION_OBJECT);
-	if (!has_undo_status(submission, "pending") || json_is_true(json_object_get(job, SUBMISSION_CLAIMED)) ||
-	    entry->is_recovered)
+	if (!has_undo_status(submission, "pending") || json_get_flag(job, SUBMISSION_CLAIMED) || entry->is_recovered)
 		return jmap_refuse(c, "cannotUnsend", "the message may have been passed to the mail server");
 	(void)json_object_update_new(submission, json_pack("{sssn}", "undoStatus", "canceled", "deliveryStatus"));
 	(void)json_object_del(job, SUBMISSION_UNREPORTED);
@@ -186,7 +185,7 @@ static bool update_submission(struct call *c, unsigned object, json_t *before, j
 	for (unsigned i = 0; ok && !is_canceled && i < MAX_CANCEL_ATTEMPTS; i++) {
 		struct arena a = { 0 };
 
-		ok = try_cancelling(c, object, jmap_bytes(json_object_get(before, "id")), &a, &is_canceled);
+		ok = try_cancelling(c, object, json_get_bytes(before, "id"), &a, &is_canceled);
 		arena_fini(&a);
 	}
 	if (is_canceled)
@@ -198,7 +197,7 @@ static bool update_submission(struct call *c, unsigned object, json_t *before, j
 static bool destroy_submission(struct call *c, unsigned object, json_t *before)
 {
 	const json_t *rest = call_keep(c, json_pack("{sO}", "emailId", json_object_get(before, "emailId")));
-	const struct submission_entry e = { .id = jmap_bytes(json_object_get(before, "id")), .time = clock_wall_s() };
+	const struct submission_entry e = { .id = json_get_bytes(before, "id"), .time = clock_wall_s() };
 	struct arena a = { 0 };
 	struct submissions all;
 	const bool ok = submissions_of_account(c, &a, &all) &&
@@ -220,7 +219,7 @@ static json_t *email_of_success(struct call *c, const struct submissions *all, c
 	const json_t *created = bytes_starts(name, BYTES_LIT("#"))
 	                                ? jmap_get_member(json_object_get(response, "created"), bytes_from(name, 1))
 	                                : NULL;
-	const struct bytes id = created != NULL ? jmap_bytes(json_object_get(created, "id")) : jmap_resolve_id(c, name);
+	const struct bytes id = created != NULL ? json_get_bytes(created, "id") : jmap_resolve_id(c, name);
 	json_t *submission;
 
 	if (created == NULL && jmap_get_member(json_object_get(response, "updated"), id) == NULL &&

@@ -53,7 +53,7 @@ static json_t *patched_properties(struct call *c, json_t *patch)
 
 static bool add_content_properties(struct call *c, const struct email_request *request, json_t *current, uint64_t *work)
 {
-	struct email_source source = { .blob_id = jmap_bytes(json_object_get(current, "blobId")) };
+	struct email_source source = { .blob_id = json_get_bytes(current, "blobId") };
 	struct buffer message = { 0 }, text = { 0 };
 	struct email_writer w = { .request = request,
 		                  .limits = &c->task.user.server->mime_limits,

@@ -53,7 +53,7 @@ static void read_received_date(struct bytes message, int64_t *received)
 static bool read_imported_blob(struct call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
                                uint64_t *work)
 {
-	const struct bytes id = jmap_bytes(json_object_get(given, "blobId"));
+	const struct bytes id = json_get_bytes(given, "blobId");
 	enum blob_result result;
 
 	if (!has_import_properties_only(c, given))

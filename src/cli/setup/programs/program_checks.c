@@ -63,17 +63,17 @@ static bool are_parts_proved(struct setup *s, struct path_wait *w, const json_t 
 
 	w->undelivered = "";
 	json_array_foreach (parts, i, part) {
-		if (strcmp(health_string(part, "state"), "passed") == 0 ||
-		    strcmp(health_string(part, "name"), "dns") == 0)
+		if (strcmp(json_get_text(part, "state"), "passed") == 0 ||
+		    strcmp(json_get_text(part, "name"), "dns") == 0)
 			continue;
-		if (w->has_other_hosts && health_string(part, "server")[0] != '\0')
+		if (w->has_other_hosts && json_get_text(part, "server")[0] != '\0')
 			w->undelivered = arena_printf(&s->arena, "%s %s", w->undelivered,
-			                              health_string(part, "server"));
-		else if (open == NULL || (health_flag(part, "failing") && !health_flag(open, "failing")))
+			                              json_get_text(part, "server"));
+		else if (open == NULL || (json_get_flag(part, "failing") && !json_get_flag(open, "failing")))
 			open = part;
 	}
 	return open == NULL || w->undelivered[0] != '\0' ||
-	       fault_set(why, FAULT_OPERATOR, "%s: %s", health_string(open, "title"), health_string(open, "why"));
+	       fault_set(why, FAULT_OPERATOR, "%s: %s", json_get_text(open, "title"), json_get_text(open, "why"));
 }
 
 static bool is_path_proved(struct setup *s, struct path_wait *w, struct fault *why)

@@ -17,13 +17,6 @@
 #define REPOSITORY_FORMAT 1
 #define DELETED_TOGETHER 1000
 
-const char *point_text(const json_t *record, const char *field)
-{
-	const char *text = json_string_value(json_object_get(record, field));
-
-	return text != NULL ? text : "";
-}
-
 uint64_t point_number(const json_t *record, const char *field)
 {
 	return (uint64_t)json_integer_value(json_object_get(record, field));
@@ -268,7 +261,7 @@ static bool replace_missing_label(struct repository *r, const char *site, struct
 		return false;
 	if (all.count == 0 && r->id != NULL)
 		return report_lost_repository(r, why);
-	r->site = all.count > 0 ? point_text(all.at[all.count - 1].record, "site") : site;
+	r->site = all.count > 0 ? json_get_text(all.at[all.count - 1].record, "site") : site;
 	if (r->site == NULL)
 		return fault_set(why, FAULT_CLIENT, "%s contains no backup", r->url);
 	return site == NULL || write_repository_label(r, r->site, why);
@@ -293,14 +286,14 @@ static bool check_repository_label(struct repository *r, const char *site, struc
 		return false;
 	if (point_number(label, "format") != REPOSITORY_FORMAT)
 		return fault_set(why, FAULT_OPERATOR, "%s was written by a newer version of Roost", r->url);
-	r->site = point_text(label, "site");
+	r->site = json_get_text(label, "site");
 	if (site != NULL && strcmp(site, r->site) != 0)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "%s has the backups of another cluster; give each cluster its own backup_url", r->url);
-	if (r->id != NULL && strcmp(r->id, point_text(label, "id")) != 0)
+	if (r->id != NULL && strcmp(r->id, json_get_text(label, "id")) != 0)
 		return report_lost_repository(r, why);
-	r->id = point_text(label, "id");
-	r->has_older_key = strcmp(point_text(label, "key"), repository_key(r)) != 0;
+	r->id = json_get_text(label, "id");
+	r->has_older_key = strcmp(json_get_text(label, "key"), repository_key(r)) != 0;
 	return true;
 }
 

@@ -132,7 +132,7 @@ bool chunks_are_stored(const struct repository_run *run, const json_t *chunks)
 {
 	for (size_t i = 0; i < json_array_size(chunks); i++) {
 		const json_t *chunk = json_array_get(chunks, i);
-		const struct object_info *stored = repository_listed(&run->stored, point_text(chunk, "name"));
+		const struct object_info *stored = repository_listed(&run->stored, json_get_text(chunk, "name"));
 
 		if (stored == NULL || stored->is_offline || stored->size != point_number(chunk, "size"))
 			return false;
@@ -152,14 +152,14 @@ size_t repository_count_offline(const struct repository_run *run)
 void chunks_note(json_t *chunks, struct map *names)
 {
 	for (size_t i = 0; i < json_array_size(chunks); i++)
-		(void)map_put(names, bytes_of(point_text(json_array_get(chunks, i), "name")),
+		(void)map_put(names, bytes_of(json_get_text(json_array_get(chunks, i), "name")),
 		              json_array_get(chunks, i));
 }
 
 bool chunks_read(struct repository *r, const json_t *chunks, struct buffer *to, struct fault *why)
 {
 	for (size_t i = 0; i < json_array_size(chunks); i++) {
-		if (!repository_read(r, point_text(json_array_get(chunks, i), "name"), to, why))
+		if (!repository_read(r, json_get_text(json_array_get(chunks, i), "name"), to, why))
 			return false;
 	}
 	return true;

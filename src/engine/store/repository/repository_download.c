@@ -191,7 +191,7 @@ static bool start_file_download(struct partition_download *d, const json_t *chun
 		struct chunk_download *c = must_alloc(sizeof(*c));
 
 		*c = (struct chunk_download){ .d = d,
-			                      .name = point_text(chunk, "name"),
+			                      .name = json_get_text(chunk, "name"),
 			                      .path = path,
 			                      .offset = (uint64_t)i * REPOSITORY_CHUNK,
 			                      .length = i + 1 < count || length > REPOSITORY_CHUNK ? REPOSITORY_CHUNK
@@ -261,7 +261,7 @@ static bool choose_point_files(const struct partition_download *d, const json_t 
                                struct map *wanted, struct fault *why)
 {
 	for (size_t i = 0; i < json_array_size(files); i++) {
-		const char *name = point_text(json_array_get(files, i), "name");
+		const char *name = json_get_text(json_array_get(files, i), "name");
 		json_t *chunks = json_object_get(json_array_get(files, i), "chunks");
 
 		if (strstr(name, "..") != NULL || chunks == NULL)
@@ -279,7 +279,7 @@ static bool download_point_files(struct partition_download *d, const json_t *fil
 
 	for (size_t i = 0; ok && i < json_array_size(files); i++) {
 		const char *path = arena_printf(&d->r->arena, "%s/%s", base,
-		                                point_text(json_array_get(files, i), "name"));
+		                                json_get_text(json_array_get(files, i), "name"));
 		const json_t *chunks = map_take(wanted, bytes_of(path));
 
 		ok = chunks == NULL || start_file_download(d, chunks, path, why);
@@ -298,7 +298,7 @@ bool repository_download_partition(struct repository *r, const struct backup_poi
 	struct partition_download d = { .r = r,
 		                        .point = p,
 		                        .what = what,
-		                        .key = strtoull(point_text(p->record, "key"), NULL, 16),
+		                        .key = strtoull(json_get_text(p->record, "key"), NULL, 16),
 		                        .last_reused = last_reused };
 	struct backup_manifest m = { .run = { .state = BACKUP_IN_SYNC, .time = p->time } };
 	struct map wanted = { 0 };

@@ -94,7 +94,7 @@ enum point_needs repository_check_needs(struct repository_run *run, const struct
 		return NEEDS_PRESENT;
 	/* Another member may have its own archive. The run has damage already if ours is unavailable. */
 	if (run->archive == NULL || run->damage.kind != FAULT_NONE ||
-	    strcmp(point_text(record, "member"), config_string(run->repository->config, "member")) != 0)
+	    strcmp(json_get_text(record, "member"), config_string(run->repository->config, "member")) != 0)
 		return NEEDS_UNKNOWN;
 	if (chunks_read(run->repository, chunks, &ids, why) && store_readers_open(&set, run->partitions, why))
 		result = probe_needed_objects(run, &set, buffer_bytes(&ids), why);

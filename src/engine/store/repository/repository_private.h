@@ -2,6 +2,7 @@
 #ifndef ROOST_STORE_REPOSITORY_REPOSITORY_PRIVATE_H
 #define ROOST_STORE_REPOSITORY_REPOSITORY_PRIVATE_H
 
+#include "json_get.h"
 #include "repository.h"
 
 #define REPOSITORY_CHUNK (16u << 20)
@@ -9,8 +10,7 @@
 #define REPOSITORY_ZSTD_LEVEL 3
 #define POINT_SERIAL_DIGITS 10
 
-/* Fields of a record, which may be NULL. A missing field is "" or 0. Numbers have 64 bits. */
-const char *point_text(const json_t *record, const char *field);
+/* Unlike json_get_number(), these keep all 64 bits, because some numbers are hashes. */
 uint64_t point_number(const json_t *record, const char *field);
 void point_set_number(json_t *record, const char *field, uint64_t number);
 /* Returns whether the result is OK. */

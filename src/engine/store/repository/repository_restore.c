@@ -16,7 +16,7 @@ void repository_cut(const struct backup_point *p, struct backup_cut *cut_r)
 		const json_t *part = json_array_get(parts, cut_r->count);
 		struct cut_partition *at = &cut_r->at[cut_r->count];
 
-		(void)snprintf(at->name, sizeof(at->name), "%s", point_text(part, "name"));
+		(void)snprintf(at->name, sizeof(at->name), "%s", json_get_text(part, "name"));
 		at->lsn = point_number(part, "last");
 		at->digest = point_number(part, "digest");
 	}

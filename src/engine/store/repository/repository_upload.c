@@ -209,7 +209,7 @@ static json_t *inherit_partition(const struct repository_run *run, const json_t 
 	size_t i;
 
 	json_array_foreach (json_object_get(parent, "partitions"), i, each) {
-		if (strcmp(point_text(each, "name"), name) == 0)
+		if (strcmp(json_get_text(each, "name"), name) == 0)
 			part = each;
 	}
 	part = part != NULL ? json_deep_copy(part) : json_pack("{s:s}", "name", name);
@@ -284,7 +284,7 @@ static bool find_predecessor(struct repository_run *run, const json_t **usable_r
 		return true;
 	if (run->parent != NULL && !repository_load(r, run->parent, why) && why->kind == FAULT_TRANSIENT)
 		return false;
-	if (run->parent != NULL && strcmp(point_text(run->parent->record, "key"), repository_key(r)) == 0)
+	if (run->parent != NULL && strcmp(json_get_text(run->parent->record, "key"), repository_key(r)) == 0)
 		*usable_r = run->parent->record;
 	if (!repository_list(r, arena_printf(&r->arena, "data/%s/", run->server), &run->stored, why))
 		return false;

@@ -204,7 +204,7 @@ static bool has_missing_chunk(const struct repository_run *run, const json_t *re
 
 	point_note_chunks(record, &chunks);
 	while (!is_missing && map_next(&chunks, &it, &name, &chunk)) {
-		const struct object_info *stored = repository_listed(&run->stored, point_text(chunk, "name"));
+		const struct object_info *stored = repository_listed(&run->stored, json_get_text(chunk, "name"));
 
 		is_missing = stored == NULL || stored->is_offline;
 	}
@@ -318,7 +318,7 @@ static void judge_chunk_read(struct back_read *t)
 static void read_chunks_back(struct read_back *b, bool is_current)
 {
 	const struct repository_listing *l = &b->run->stored;
-	const char *position = point_text(b->state, position_of_chunks(is_current));
+	const char *position = json_get_text(b->state, position_of_chunks(is_current));
 	size_t start = 0;
 
 	while (start < l->count && strcmp(l->at[start].name, position) <= 0)
@@ -493,7 +493,7 @@ static const char *find_equal_chunk(const struct map *names, const char *chunk)
 {
 	MAP_EACH (entry, names) {
 		if (bytes_ends(entry.key, bytes_of(strrchr(chunk, '-'))))
-			return point_text(entry.value, "name");
+			return json_get_text(entry.value, "name");
 	}
 	return NULL;
 }

@@ -118,7 +118,7 @@ void fe_push_add_vapid_key(struct buffer *to)
 {
 	struct registry_txn *t = registry_read();
 
-	buffer_add_str(to, registry_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public"));
+	buffer_add_str(to, json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public"));
 	registry_end(&t);
 }
 

@@ -161,7 +161,7 @@ static void enable_socket_push(struct jmap_socket *s, const json_t *message)
 
 static void dispatch_socket_message(struct jmap_socket *s, json_t *message, struct bytes text)
 {
-	const struct bytes type = jmap_bytes(json_object_get(message, "@type"));
+	const struct bytes type = json_get_bytes(message, "@type");
 	json_t *id = json_object_get(message, "id");
 
 	if (json_is_string(id) && json_string_length(id) <= SOCKET_MAX_REQUEST_ID)

@@ -232,7 +232,7 @@ static bool read_organization_value(const struct card_row *row, struct vproperty
 /* The first or the last field for the kind of COMPONENT; l->count if there is none. */
 static size_t field_of_component(const struct field_layout *l, const json_t *component, bool prefers_new)
 {
-	const struct bytes kind = jmap_bytes(json_object_get(component, "kind"));
+	const struct bytes kind = json_get_bytes(component, "kind");
 	size_t found = l->count;
 
 	for (size_t i = 0; i < l->count; i++) {
@@ -303,19 +303,19 @@ static bool write_components(const struct field_layout *l, json_t *entry, struct
 		const json_t *component = json_array_get(components, i);
 		const size_t field = field_of_component(l, component, is_extended);
 
-		text = vcard_clean(jmap_bytes(json_object_get(component, "value")), a);
+		text = vcard_clean(json_get_bytes(component, "value"), a);
 		if (field < l->count && text.n > 0) {
 			buffer_addf(&order, ";%zu", field);
 			if (counts[field]++ > 0)
 				buffer_addf(&order, ",%zu", counts[field] - 1);
 			v.at[v.count++] = (struct field_value){ .field = field, .text = text };
-		} else if (bytes_equal_str(jmap_bytes(json_object_get(component, "kind")), "separator")) {
+		} else if (bytes_equal_str(json_get_bytes(component, "kind"), "separator")) {
 			buffer_add_u8(&order, ';');
 			add_separator_entry(&order, text, a);
 		}
 	}
 	text = vcard_keep(&order, a);
-	if (json_is_true(json_object_get(entry, "isOrdered")) && v.count > 0)
+	if (json_get_flag(entry, "isOrdered") && v.count > 0)
 		vproperty_add_parameter(p, "JSCOMPS", text, a);
 	p->value = join_field_values(l, &v, is_extended ? l->count : l->old_count, a);
 	return true;

@@ -38,7 +38,7 @@ static bool add_jcard_line(struct vcomponent *card, const json_t *element, struc
 	struct buffer value = { 0 };
 
 	p->name = card_with_case(jmap_bytes(json_array_get(element, 0)), ascii_upper, a);
-	p->group = jmap_bytes(json_object_get(parameters, "group"));
+	p->group = json_get_bytes(parameters, "group");
 	if (vcard_line_is(p, "VERSION"))
 		return true;
 	if (json_array_size(element) < 4 || !card_is_name(p->name) || vcard_line_is(p, "BEGIN END UID JSPROP") ||

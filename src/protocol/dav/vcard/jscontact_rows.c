@@ -108,7 +108,7 @@ static const char *kind_member_of(const struct card_row *row)
 
 const struct card_row *card_row_for(const struct card_row *first, const json_t *entry)
 {
-	const struct bytes kind = jmap_bytes(json_object_get(entry, kind_member_of(first)));
+	const struct bytes kind = json_get_bytes(entry, kind_member_of(first));
 
 	for (const struct card_row *row = first; row->name != NULL && strcmp(row->path, first->path) == 0; row++) {
 		if (row->kind != NULL && bytes_equal_str(kind, row->kind))

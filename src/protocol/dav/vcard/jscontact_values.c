@@ -80,7 +80,7 @@ static bool write_uri_value(const struct card_row *row, json_t *entry, struct vp
 
 static bool write_phone_value(const struct card_row *row, json_t *entry, struct vproperty *p, struct arena *a)
 {
-	const struct bytes number = jmap_bytes(json_object_get(entry, row->member));
+	const struct bytes number = json_get_bytes(entry, row->member);
 
 	if (!bytes_starts_nocase(number, BYTES_LIT("tel:")) && !bytes_starts_nocase(number, BYTES_LIT("sip:")))
 		return write_text_value(row, entry, p, a);

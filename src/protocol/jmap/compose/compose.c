@@ -141,13 +141,6 @@ static void insert_missing_fields(struct composer *x, const struct header_draft 
 
 /* ---- the body ---- */
 
-static json_t *email_member(const struct composer *x, const char *name)
-{
-	json_t *value = json_object_get(x->in->email, name);
-
-	return jmap_is_null(value) ? NULL : value;
-}
-
 static void check_body_value(struct composer *x, const char *id, json_t *given)
 {
 	const char *path = arena_printf(&x->arena, "bodyValues/%.200s/", id), *name;
@@ -167,7 +160,7 @@ static void check_body_value(struct composer *x, const char *id, json_t *given)
 
 static void check_body_values(struct composer *x)
 {
-	json_t *values = email_member(x, "bodyValues"), *value;
+	json_t *values = json_get_value(x->in->email, "bodyValues"), *value;
 	const char *id;
 
 	if (values != NULL && !json_is_object(values))
@@ -192,7 +185,7 @@ static void adopt_multipart(struct part_source *parent, const struct part_source
 
 static void adopt_body(struct composer *x, struct part_source *parent, const char *property, const char *type)
 {
-	const json_t *list = email_member(x, property);
+	const json_t *list = json_get_value(x->in->email, property);
 
 	if (json_array_size(list) == 1)
 		parent->children[parent->child_count++] = (struct part_source){
@@ -208,16 +201,16 @@ static void adopt_body(struct composer *x, struct part_source *parent, const cha
 static bool is_inline_attachment(const json_t *given)
 {
 	return json_is_string(json_object_get(given, "cid")) &&
-	       !bytes_equal_nocase_str(jmap_bytes(json_object_get(given, "disposition")), "attachment");
+	       !bytes_equal_nocase_str(json_get_bytes(given, "disposition"), "attachment");
 }
 
 /* Adopt the first COUNT attachments that belong to the HTML body, or those that do not. */
 static void adopt_attachments(struct composer *x, struct part_source *parent, size_t count, bool is_related)
 {
-	const bool has_html = email_member(x, "htmlBody") != NULL;
+	const bool has_html = json_get_value(x->in->email, "htmlBody") != NULL;
 
 	for (size_t i = 0; i < count; i++) {
-		json_t *given = json_array_get(email_member(x, "attachments"), i);
+		json_t *given = json_array_get(json_get_value(x->in->email, "attachments"), i);
 
 		if ((has_html && is_inline_attachment(given)) == is_related)
 			parent->children[parent->child_count++] = (struct part_source){
@@ -230,7 +223,7 @@ static void adopt_attachments(struct composer *x, struct part_source *parent, si
 
 static struct part_source arrange_parts(struct composer *x)
 {
-	const json_t *attachments = email_member(x, "attachments");
+	const json_t *attachments = json_get_value(x->in->email, "attachments");
 	/* One more than the limit is enough to exceed it. */
 	const size_t count = json_array_size(attachments) <= COMPOSE_MAX_PARTS ? json_array_size(attachments)
 	                                                                       : COMPOSE_MAX_PARTS + 1;
@@ -254,12 +247,12 @@ static struct part_source arrange_parts(struct composer *x)
 static struct part_source outermost_part(struct composer *x)
 {
 	static const char *const lists[] = { "textBody", "htmlBody", "attachments" };
-	json_t *structure = email_member(x, "bodyStructure");
+	json_t *structure = json_get_value(x->in->email, "bodyStructure");
 
 	if (structure == NULL)
 		return arrange_parts(x);
 	for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++) {
-		if (email_member(x, lists[i]) != NULL)
+		if (json_get_value(x->in->email, lists[i]) != NULL)
 			composer_reject(x, "", lists[i], "cannot be given with a bodyStructure");
 	}
 	return (struct part_source){ .given = structure, .path = "bodyStructure/" };

@@ -148,8 +148,7 @@ static const char *write_one_address(struct buffer *body, const json_t *address)
 		return "has an address that is not an object with a name and an email";
 	if (!utf8_is_printable(email))
 		return "has an address with a control character";
-	has_brackets = write_display_phrase(body, jmap_bytes(json_object_get(address, "name"))) ||
-	               bytes_find(email, '@') == email.n;
+	has_brackets = write_display_phrase(body, json_get_bytes(address, "name")) || bytes_find(email, '@') == email.n;
 	buffer_add_str(body, has_brackets ? " <" : " ");
 	write_addr_spec(body, email);
 	buffer_add_str(body, has_brackets ? ">" : "");
@@ -186,7 +185,7 @@ static const char *write_one_group(struct buffer *body, const json_t *group)
 
 	if (!has_name_and(group, "addresses"))
 		return "has a group that is not an object with a name and addresses";
-	has_name = write_display_phrase(body, jmap_bytes(json_object_get(group, "name")));
+	has_name = write_display_phrase(body, json_get_bytes(group, "name"));
 	if (has_name) /* an encoded word must be followed by white space */
 		buffer_add_str(body, body->p[body->n - 1] == '"' ? ":" : " :");
 	problem = write_addresses_form(body, json_object_get(group, "addresses"));

@@ -19,13 +19,6 @@ struct part_draft {
 	const char *boundary; /* NULL: it is not a multipart */
 };
 
-static json_t *part_member(const struct part_draft *p, const char *name)
-{
-	json_t *value = json_object_get(p->source->given, name);
-
-	return jmap_is_null(value) ? NULL : value;
-}
-
 static void reject_in_part(const struct part_draft *p, const char *name, const char *reason)
 {
 	composer_reject(p->x, p->source->path, name, reason);
@@ -50,8 +43,8 @@ static void read_content_type_field(struct part_draft *p, const struct email_fie
 		reject_in_part(p, property, problem);
 	} else if (mime_next_field(&rest, &name, &body)) {
 		body = mime_unfold(arena_copy(&p->x->arena, body), &p->x->arena);
-		if (rest.n > 0 || p->type_property != NULL || part_member(p, "type") != NULL ||
-		    part_member(p, "charset") != NULL)
+		if (rest.n > 0 || p->type_property != NULL || json_get_value(p->source->given, "type") != NULL ||
+		    json_get_value(p->source->given, "charset") != NULL)
 			reject_in_part(p, property, "stands for a header field that is given twice");
 		p->type = bytes_trim(bytes_sub(body, 0, bytes_find(body, ';')));
 		p->parameters = bytes_from(body, bytes_find(body, ';'));
@@ -107,13 +100,13 @@ static void choose_part_type(struct part_draft *p)
 
 	if (p->type_property == NULL) {
 		p->type_property = "type";
-		p->type = jmap_bytes(part_member(p, "type"));
+		p->type = jmap_bytes(json_get_value(p->source->given, "type"));
 	}
 	if (p->type.p == NULL)
-		p->type = bytes_of(s->type != NULL                      ? s->type
-		                   : part_member(p, "subParts") != NULL ? "multipart/mixed"
-		                   : part_member(p, "blobId") != NULL   ? "application/octet-stream"
-		                                                        : "text/plain");
+		p->type = bytes_of(s->type != NULL                                        ? s->type
+		                   : json_get_value(p->source->given, "subParts") != NULL ? "multipart/mixed"
+		                   : json_get_value(p->source->given, "blobId") != NULL   ? "application/octet-stream"
+		                                                                          : "text/plain");
 	slash = bytes_find(p->type, '/');
 	if (!is_mime_token(bytes_sub(p->type, 0, slash)) || !is_mime_token(bytes_from(p->type, slash + 1)))
 		reject_in_part(p, p->type_property, "must be a media type such as text/plain");
@@ -126,7 +119,7 @@ static void choose_part_type(struct part_draft *p)
 
 static void add_name_parameter(struct part_draft *p, struct buffer *body, const char *parameter)
 {
-	const struct bytes name = jmap_bytes(part_member(p, "name"));
+	const struct bytes name = jmap_bytes(json_get_value(p->source->given, "name"));
 
 	if (name.n == 0)
 		return;
@@ -156,9 +149,9 @@ static void add_content_field(struct part_draft *p, const char *name, const char
 
 static void add_charset_parameter(struct part_draft *p, struct buffer *body, struct bytes in_field)
 {
-	const struct bytes charset = jmap_bytes(part_member(p, "charset"));
+	const struct bytes charset = jmap_bytes(json_get_value(p->source->given, "charset"));
 
-	if (part_member(p, "partId") == NULL) {
+	if (json_get_value(p->source->given, "partId") == NULL) {
 		if (charset.p != NULL && !is_mime_token(charset))
 			reject_in_part(p, "charset", "must be the name of a charset");
 		else if (charset.p != NULL)
@@ -196,7 +189,7 @@ static void add_content_type(struct part_draft *p)
 
 static void add_content_disposition(struct part_draft *p)
 {
-	struct bytes disposition = jmap_bytes(part_member(p, "disposition"));
+	struct bytes disposition = jmap_bytes(json_get_value(p->source->given, "disposition"));
 	struct buffer body = { 0 };
 
 	if (disposition.p == NULL && json_object_get(p->header->names, "content-disposition") == NULL)
@@ -212,7 +205,7 @@ static void add_content_disposition(struct part_draft *p)
 
 static void add_content_language(struct part_draft *p)
 {
-	const json_t *tags = part_member(p, "language");
+	const json_t *tags = json_get_value(p->source->given, "language");
 	struct buffer body = { 0 };
 
 	if (tags != NULL && !json_is_array(tags))
@@ -231,7 +224,7 @@ static void add_content_language(struct part_draft *p)
 
 static void add_content_word(struct part_draft *p, const char *name, const char *property, bool has_brackets)
 {
-	const struct bytes word = jmap_bytes(part_member(p, property));
+	const struct bytes word = jmap_bytes(json_get_value(p->source->given, property));
 	struct buffer body = { 0 };
 
 	if (word.n == 0)
@@ -256,14 +249,14 @@ static enum content_domain write_child_part(struct composer *x, const struct par
 static enum content_domain write_multipart_body(struct part_draft *p, unsigned depth)
 {
 	const struct part_source *s = p->source;
-	const json_t *given = part_member(p, "subParts");
+	const json_t *given = json_get_value(p->source->given, "subParts");
 	const size_t count = s->children != NULL ? s->child_count : json_array_size(given), header_end = p->x->to->n;
 	enum content_domain widest = CONTENT_7BIT;
 
 	if (count == 0)
 		reject_in_part(p, "subParts", "must be a list of at least one part in a multipart");
-	if (part_member(p, "partId") != NULL || part_member(p, "blobId") != NULL)
-		reject_in_part(p, part_member(p, "partId") != NULL ? "partId" : "blobId",
+	if (json_get_value(p->source->given, "partId") != NULL || json_get_value(p->source->given, "blobId") != NULL)
+		reject_in_part(p, json_get_value(p->source->given, "partId") != NULL ? "partId" : "blobId",
 		               "cannot be given for a multipart");
 	for (size_t i = 0; i < count && p->x->too_large == NULL; i++) {
 		const struct part_source child = { .given = json_array_get(given, i),
@@ -286,9 +279,9 @@ static struct bytes value_of_part(struct part_draft *p, struct bytes id)
 
 	if (value == NULL)
 		reject_in_part(p, "partId", "is not a key of bodyValues");
-	if (part_member(p, "size") != NULL)
+	if (json_get_value(p->source->given, "size") != NULL)
 		reject_in_part(p, "size", "cannot be given with a partId");
-	return jmap_bytes(json_object_get(value, "value"));
+	return json_get_bytes(value, "value");
 }
 
 static struct bytes blob_of_part(struct part_draft *p, struct bytes id, struct buffer *memory)
@@ -302,13 +295,14 @@ static struct bytes blob_of_part(struct part_draft *p, struct bytes id, struct b
 
 static enum content_domain write_leaf_body(struct part_draft *p)
 {
-	const struct bytes part_id = jmap_bytes(part_member(p, "partId"));
-	const struct bytes blob_id = jmap_bytes(part_member(p, "blobId"));
+	const struct bytes part_id = jmap_bytes(json_get_value(p->source->given, "partId"));
+	const struct bytes blob_id = jmap_bytes(json_get_value(p->source->given, "blobId"));
 	struct bytes content = BYTES_NONE;
 	enum content_domain domain = CONTENT_7BIT;
 	struct buffer memory = { 0 };
 
-	if (part_member(p, "subParts") != NULL && json_array_size(part_member(p, "subParts")) > 0)
+	if (json_get_value(p->source->given, "subParts") != NULL &&
+	    json_array_size(json_get_value(p->source->given, "subParts")) > 0)
 		reject_in_part(p, "subParts", "can be given only for a multipart");
 	else if (part_id.p != NULL && blob_id.p != NULL)
 		reject_in_part(p, "blobId", "cannot be given with a partId");

@@ -70,7 +70,7 @@ static void write_key_member(json_t *object, const char *name, const uint8_t *ke
 
 static bool read_key_member(const json_t *object, const char *name, uint8_t *key_r, size_t size)
 {
-	struct bytes text = jmap_bytes(json_object_get(object, name));
+	struct bytes text = json_get_bytes(object, name);
 	struct buffer raw = { 0 };
 	bool ok;
 

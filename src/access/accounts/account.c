@@ -95,13 +95,7 @@ json_t *account_edit(struct registry_txn *t, const struct account *a)
 
 static bool is_alias(struct registry_txn *t, struct bytes address)
 {
-	struct buffer lower = { 0 };
-	bool found;
-
-	user_name_lower(address, &lower);
-	found = registry_get(t, ALIAS_RECORDS, buffer_bytes(&lower)) != NULL;
-	buffer_fini(&lower);
-	return found;
+	return registry_get(t, ALIAS_RECORDS, registry_lower(t, address)) != NULL;
 }
 
 bool account_check_name_free(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why)
@@ -128,14 +122,12 @@ bool account_check_name_free(struct registry_txn *t, const struct config *config
 /* ID is NULL if nobody is. */
 static void set_former_holder(struct registry_txn *t, const char *name, const char *id)
 {
-	struct buffer lower = { 0 };
+	const struct bytes lower = registry_lower(t, bytes_of(name));
 
-	user_name_lower(bytes_of(name), &lower);
 	if (id != NULL)
-		registry_set_text(registry_edit(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account", bytes_of(id));
-	else if (registry_peek(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)) != NULL)
-		registry_remove(t, FORMER_NAME_RECORDS, buffer_bytes(&lower));
-	buffer_fini(&lower);
+		registry_set_text(registry_edit(t, FORMER_NAME_RECORDS, lower), "account", bytes_of(id));
+	else if (registry_peek(t, FORMER_NAME_RECORDS, lower) != NULL)
+		registry_remove(t, FORMER_NAME_RECORDS, lower);
 }
 
 static void claim_name(struct registry_txn *t, const struct account *a)

@@ -168,12 +168,8 @@ void account_note_imported(struct registry_txn *t, const struct config *config, 
 bool account_is_imported(struct registry_txn *t, const struct config *config, struct bytes name,
                          struct bytes stored_key)
 {
-	struct buffer lower = { 0 };
-	const json_t *record;
+	const json_t *record = registry_peek(t, IMPORTED_RECORDS, registry_lower(t, user_name_short(config, name)));
 
-	user_name_lower(user_name_short(config, name), &lower);
-	record = registry_peek(t, IMPORTED_RECORDS, buffer_bytes(&lower));
-	buffer_fini(&lower);
 	return record != NULL && has_key(json_object_get(record, "keys"), stored_key);
 }
 

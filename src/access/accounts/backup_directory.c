@@ -13,10 +13,7 @@
 
 static const char *lower_server_name(struct registry_txn *t, const char *server)
 {
-	struct buffer lower = { 0 };
-
-	user_name_lower(bytes_of(server), &lower);
-	return registry_adopt(t, &lower);
+	return (const char *)registry_lower(t, bytes_of(server)).p;
 }
 
 static const json_t *read_directory_list(struct registry_txn *t, struct bytes server)

@@ -134,10 +134,7 @@ bool site_metadata_is_migrated(void)
 
 static const char *server_key(struct registry_txn *t, const char *server)
 {
-	struct buffer lower = { 0 };
-
-	user_name_lower(bytes_of(server), &lower);
-	return registry_adopt(t, &lower);
+	return (const char *)registry_lower(t, bytes_of(server)).p;
 }
 
 bool site_scripts_are_migrated(struct registry_txn *t, const char *server)

@@ -4,6 +4,7 @@
 
 #include "alloc.h"
 #include "arena.h"
+#include "chars.h"
 #include "registry.h"
 #include "registry_source.h"
 
@@ -383,6 +384,11 @@ bool registry_txn_decide(struct registry_txn *t, registry_update_fn *fn, void *a
 }
 
 /* Fields. */
+
+struct bytes registry_lower(struct registry_txn *t, struct bytes name)
+{
+	return chars_lower(&t->arena, name);
+}
 
 static void set_field(json_t *record, const char *field, json_t *value)
 {

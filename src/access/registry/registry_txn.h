@@ -55,6 +55,8 @@ struct bytes registry_raw_text(struct bytes record, struct bytes opening, struct
 const char *registry_copy(struct registry_txn *t, struct bytes text);
 /* Copies the content of TEXT in the same way, and frees the buffer. */
 const char *registry_adopt(struct registry_txn *t, struct buffer *text);
+/* NAME in lower case, as most records are named. It lasts as long as T, and a NUL follows it. */
+struct bytes registry_lower(struct registry_txn *t, struct bytes name);
 
 /* True with WHY, which may be NULL, if a read has failed. A missing record then proves nothing. */
 bool registry_has_failed(const struct registry_txn *t, struct fault *why);

@@ -4,6 +4,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "chars.h"
 #include "outbox_private.h"
 
 #define HELO_NAME_MAX 255
@@ -130,11 +131,7 @@ static enum attempt send_by_program(struct outbox *o, const struct outgoing *mai
 
 static bool fits_an_envelope(struct bytes address)
 {
-	for (size_t i = 0; i < address.n; i++) {
-		if (address.p[i] < ' ')
-			return false;
-	}
-	return true;
+	return !chars_have_c0_control(address);
 }
 
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why)

@@ -34,3 +34,20 @@ bool chars_have_control(struct bytes text)
 	}
 	return false;
 }
+
+bool chars_have_c0_control(struct bytes text)
+{
+	for (size_t i = 0; i < text.n; i++) {
+		if (text.p[i] < ' ')
+			return true;
+	}
+	return false;
+}
+
+struct bytes chars_lower(struct arena *a, struct bytes text)
+{
+	uint8_t *lower = (uint8_t *)arena_str(a, text);
+
+	bytes_lower(lower, text);
+	return bytes_make(lower, text.n);
+}

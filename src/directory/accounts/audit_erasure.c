@@ -7,6 +7,7 @@
 
 #include "arena_grow.h"
 #include "change.h"
+#include "chars.h"
 #include "group.h"
 #include "inbox_plan.h"
 #include "purge_records.h"
@@ -38,12 +39,10 @@ struct audit_erasure {
 
 static void add_held_name(struct audit_erasure *e, struct bytes name, uint64_t until_s)
 {
-	struct buffer lower = { 0 };
+	const struct bytes lower = chars_lower(&e->arena, bytes_sub(name, 0, bytes_find(name, '@')));
 
-	user_name_lower(bytes_sub(name, 0, bytes_find(name, '@')), &lower);
 	e->names = arena_grow(&e->arena, e->names, e->name_count, &e->name_capacity, sizeof(*e->names));
-	e->names[e->name_count++] = (struct held_name){ arena_copy(&e->arena, name), arena_adopt(&e->arena, &lower),
-		                                        e->since_s, until_s };
+	e->names[e->name_count++] = (struct held_name){ arena_copy(&e->arena, name), lower, e->since_s, until_s };
 }
 
 static bool note_former_name(void *arg, const struct change *c)

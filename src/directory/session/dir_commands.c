@@ -1,6 +1,7 @@
 /* dir_commands.c - the commands of RFC 3656 section 4 after authentication: the one table, and what each does. */
 #include <string.h>
 
+#include "chars.h"
 #include "dir_accounts.h"
 #include "dir_confirm.h"
 #include "dir_digests.h"
@@ -116,14 +117,6 @@ static const char *write_refusal(const struct dir_session *s, struct bytes name,
 	return NULL;
 }
 
-static struct bytes lower_copy(struct arena *a, struct bytes b)
-{
-	uint8_t *to = arena_alloc(a, b.n);
-
-	bytes_lower(to, b);
-	return bytes_make(to, b.n);
-}
-
 /* At the end of an XFER, Cyrus 3.12 activates some of the mailboxes that it has just deleted. So a Roost member may
  * deactivate the records of a server that is not Roost. */
 static bool may_deactivate_at(const struct dir_session *s, struct bytes location)
@@ -159,7 +152,7 @@ static bool submit_record(struct dir_session *s, const struct mupdate_line *line
 	if (line->count > 2)
 		c->acl = arena_copy(&c->arena, line->args[2]);
 	if (s->server != NULL)
-		c->server = lower_copy(&c->arena, bytes_of(s->server));
+		c->server = chars_lower(&c->arena, bytes_of(s->server));
 	if (s->member != NULL)
 		c->member = arena_copy(&c->arena, bytes_of(s->member));
 	c->has_joined = s->has_joined;

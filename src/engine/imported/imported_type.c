@@ -4,6 +4,7 @@
 #include "arena_grow.h"
 #include "body.h"
 #include "calendar_job.h"
+#include "chars.h"
 #include "csync_read.h"
 #include "hidden_names.h"
 #include "import.h"
@@ -155,14 +156,6 @@ static struct bytes sent_key(const struct repairing *r, struct bytes user, struc
 	return bytes_of(arena_printf(r->arena, "%.*s\t%.*s", BYTES_FMT(user), BYTES_FMT(name)));
 }
 
-static struct bytes in_lower_case(const struct repairing *r, struct bytes text)
-{
-	uint8_t *lower = arena_alloc(r->arena, text.n);
-
-	bytes_lower(lower, text);
-	return bytes_make(lower, text.n);
-}
-
 static struct bytes sent_name(const struct repairing *r, enum mailbox_type type, const struct csync_value *annotation)
 {
 	struct buffer name = { 0 };
@@ -179,7 +172,7 @@ static void repair_sent_names(struct repairing *r, enum mailbox_type type)
 
 	for (const struct csync_value *v = first; v != NULL; v = v->next) {
 		const struct bytes user = csync_get_text(v, "USERID"), name = sent_name(r, type, v);
-		const struct bytes key = sent_key(r, user, in_lower_case(r, name));
+		const struct bytes key = sent_key(r, user, chars_lower(r->arena, name));
 
 		(void)map_put(&r->sent, sent_key(r, user, name), r);
 		(void)map_put(&spellings, key, (void *)((uintptr_t)map_get(&spellings, key) + 1));
@@ -188,7 +181,7 @@ static void repair_sent_names(struct repairing *r, enum mailbox_type type)
 	}
 	for (const struct csync_value *v = first; v != NULL; v = v->next) {
 		const struct bytes user = csync_get_text(v, "USERID"), name = sent_name(r, type, v);
-		const struct bytes lower = in_lower_case(r, name), value = present_value(r, user, lower);
+		const struct bytes lower = chars_lower(r->arena, name), value = present_value(r, user, lower);
 		const struct bytes key = sent_key(r, user, lower);
 
 		if (value.n == 0)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "chars.h"
 #include "fe_web.h"
 #include "file.h"
 #include "http_url.h"
@@ -32,11 +33,7 @@ struct challenge {
 
 static bool is_token(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
-			return false;
-	}
-	return text.n > 0 && text.n <= MAX_TOKEN_LENGTH;
+	return text.n > 0 && text.n <= MAX_TOKEN_LENGTH && chars_are_alnum_or(text, "-_");
 }
 
 /* On a pool thread. Only a small regular file is served, and never the target of a link. */

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "chars.h"
 #include "clock.h"
 #include "ip_address.h"
 #include "net_address.h"
@@ -166,11 +167,7 @@ enum admin_access admin_client_access(const struct config *c, const char *peer)
 
 static bool is_host_name(struct bytes word)
 {
-	for (size_t i = 0; i < word.n; i++) {
-		if (!ascii_is_alnum(word.p[i]) && word.p[i] != '.' && word.p[i] != '-' && word.p[i] != '_')
-			return false;
-	}
-	return word.n < NET_HOST_MAX;
+	return word.n < NET_HOST_MAX && chars_are_alnum_or(word, ".-_");
 }
 
 bool admin_clients_check_config(const struct config *c, struct fault *why)

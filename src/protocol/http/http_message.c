@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "chars.h"
+
 #define MAX_METHOD 32
 #define MAX_HOST 262 /* a domain name and a port */
 
@@ -28,15 +30,6 @@ bool http_message_refuse(struct http_message *m, unsigned status, const char *re
 	return false;
 }
 
-static bool has_only(struct bytes text, struct bytes punctuation)
-{
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alnum(text.p[i]) && bytes_find(punctuation, text.p[i]) == punctuation.n)
-			return false;
-	}
-	return true;
-}
-
 static bool is_control_byte(uint8_t c)
 {
 	return (c < ' ' && c != '\t') || c == 0x7f;
@@ -44,7 +37,7 @@ static bool is_control_byte(uint8_t c)
 
 bool http_is_token(struct bytes text)
 {
-	return text.n > 0 && has_only(text, BYTES_LIT("!#$%&'*+-.^_`|~"));
+	return text.n > 0 && chars_are_alnum_or(text, "!#$%&'*+-.^_`|~");
 }
 
 bool http_message_set_method(struct http_message *m, struct bytes method)
@@ -82,8 +75,8 @@ static bool is_host_with_port(struct bytes text)
 		return false;
 	if (port.n > 0 && (port.p[0] != ':' || !bytes_to_u64(bytes_from(port, 1), UINT16_MAX, &number)))
 		return false;
-	return is_ipv6 ? end > 2 && has_only(bytes_sub(text, 1, end - 2), BYTES_LIT(":."))
-	               : has_only(bytes_sub(text, 0, end), BYTES_LIT("-._"));
+	return is_ipv6 ? end > 2 && chars_are_alnum_or(bytes_sub(text, 1, end - 2), ":.")
+	               : chars_are_alnum_or(bytes_sub(text, 0, end), "-._");
 }
 
 bool http_message_set_host(struct http_message *m, struct bytes host)

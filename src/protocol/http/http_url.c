@@ -2,17 +2,11 @@
 #include "http_url.h"
 
 #include "base64.h"
+#include "percent.h"
 
 void http_percent_encode(struct buffer *to, struct bytes text)
 {
-	const struct bytes unreserved = BYTES_LIT("-._~");
-
-	for (size_t i = 0; i < text.n; i++) {
-		if (ascii_is_alnum(text.p[i]) || bytes_find(unreserved, text.p[i]) < unreserved.n)
-			buffer_add_u8(to, text.p[i]);
-		else
-			buffer_addf(to, "%%%02X", text.p[i]);
-	}
+	percent_encode(to, text, "-._~");
 }
 
 bool http_percent_decode(struct bytes text, bool plus_is_space, struct buffer *to)

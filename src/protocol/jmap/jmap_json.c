@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "chars.h"
 #include "cursor.h"
 #include "json.h"
 #include "utf8.h"
@@ -138,11 +139,7 @@ struct bytes jmap_iter_key(void *iterator)
 
 bool jmap_is_id(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (!ascii_is_alnum(text.p[i]) && text.p[i] != '-' && text.p[i] != '_')
-			return false;
-	}
-	return text.n > 0 && text.n <= MAX_ID;
+	return text.n > 0 && text.n <= MAX_ID && chars_are_alnum_or(text, "-_");
 }
 
 bool jmap_read_int(const json_t *value, int64_t min, int64_t *number_r)

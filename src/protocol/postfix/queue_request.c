@@ -19,11 +19,7 @@ bool queue_cursor_is_valid(struct bytes text)
 
 static bool is_filter_value(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (text.p[i] < ' ')
-			return false;
-	}
-	return text.n <= QUEUE_MAX_VALUE;
+	return text.n <= QUEUE_MAX_VALUE && !chars_have_c0_control(text);
 }
 
 bool queue_request_check(const struct queue_request *r, struct fault *why)

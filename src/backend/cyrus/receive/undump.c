@@ -3,6 +3,7 @@
  * all is checked and stored before. */
 #include "undump.h"
 
+#include "chars.h"
 #include "placement.h"
 
 static void free_dump(void *arg)
@@ -154,11 +155,7 @@ bool receive_getacl(struct receiver *r, const struct csync_value *arg)
 
 static bool is_dump_acl_field(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (text.p[i] < ' ')
-			return false;
-	}
-	return true;
+	return !chars_have_c0_control(text);
 }
 
 /* The letters are those that Cyrus has stored: from a client, c and d would mean more. */

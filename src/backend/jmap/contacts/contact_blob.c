@@ -2,6 +2,7 @@
 #include "contact_blob.h"
 
 #include "base64.h"
+#include "chars.h"
 #include "contacts_private.h"
 #include "dav_limits.h"
 #include "mime.h"
@@ -117,11 +118,7 @@ static struct bytes image_type_of(struct bytes data)
 
 static bool is_plain_media_type(struct bytes type)
 {
-	for (size_t i = 0; i < type.n; i++) {
-		if (!ascii_is_alnum(type.p[i]) && bytes_find(BYTES_LIT("/+-."), type.p[i]) == 4)
-			return false;
-	}
-	return type.n <= 255 && bytes_find(type, '/') < type.n;
+	return type.n <= 255 && bytes_find(type, '/') < type.n && chars_are_alnum_or(type, "/+-.");
 }
 
 static bool embed_medium_data(struct call *c, json_t *medium, struct bytes data)

@@ -1,4 +1,5 @@
 /* email_filter.c - reads a filter (RFC 8621 section 4.4.1) into a tree of conditions in the call's arena. */
+#include "chars.h"
 #include "email_search.h"
 
 #define FILTER_MAX_TEXT_BYTES 4096
@@ -159,11 +160,7 @@ static bool add_search_term(struct email_search *s, struct email_condition *grou
 
 static bool is_visible_ascii(struct bytes text)
 {
-	for (size_t i = 0; i < text.n; i++) {
-		if (text.p[i] <= ' ' || text.p[i] > '~')
-			return false;
-	}
-	return text.n > 0;
+	return text.n > 0 && chars_are_visible_except(text, "");
 }
 
 static bool read_text_condition(struct email_search *s, const struct filter_property *p, const json_t *value,

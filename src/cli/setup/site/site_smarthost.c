@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chars.h"
 #include "file.h"
 #include "net_address.h"
 #include "site_programs.h"
@@ -37,11 +38,8 @@ static const char *smarthost_login_path(struct setup *s)
 
 static bool is_login_line(struct bytes line)
 {
-	for (size_t i = 0; i < line.n; i++) {
-		if (line.p[i] < ' ')
-			return false;
-	}
-	return line.n <= SMARTHOST_LOGIN_MAX && bytes_find(line, ':') > 0 && bytes_find(line, ':') + 1 < line.n;
+	return line.n <= SMARTHOST_LOGIN_MAX && !chars_have_c0_control(line) && bytes_find(line, ':') > 0 &&
+	       bytes_find(line, ':') + 1 < line.n;
 }
 
 /* The stored line begins with the smarthost, as Postfix's table does. The login of one smarthost is therefore never

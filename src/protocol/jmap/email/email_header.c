@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "chars.h"
 #include "email_text.h"
 #include "jmap_json.h"
 #include "json.h"
@@ -286,11 +287,7 @@ static bool is_form_allowed(const struct email_field *field)
 
 bool email_is_field_name(struct bytes name)
 {
-	for (size_t i = 0; i < name.n; i++) {
-		if (name.p[i] <= ' ' || name.p[i] > '~' || name.p[i] == ':')
-			return false;
-	}
-	return name.n > 0;
+	return name.n > 0 && chars_are_visible_except(name, ":");
 }
 
 const char *email_field_parse(struct bytes property, struct email_field *field_r)

@@ -112,8 +112,7 @@ static enum store_result send_script_names(struct managesieve_session *s, struct
 			write_script_name(&out, it.name, it.is_active);
 		result = view_scripts_end(&it);
 	}
-	conn_write(s->client.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->client.conn, &out);
 	return result;
 }
 

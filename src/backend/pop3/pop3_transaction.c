@@ -74,8 +74,7 @@ static void send_rows(struct pop3_session *s)
 	store_view_close(&v);
 	if (f->at == s->drop.count)
 		buffer_add_str(&out, ".\r\n");
-	conn_write(s->client.conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->client.conn, &out);
 	if (f->at == s->drop.count)
 		end_sending(s);
 }
@@ -89,8 +88,7 @@ static void send_row(struct pop3_session *s)
 		buffer_add_str(&row, "+OK ");
 		add_row(s, v, &row, s->sending.verb, (size_t)(s->sending.item - s->drop.items));
 		store_view_close(&v);
-		conn_write(s->client.conn, buffer_bytes(&row));
-		buffer_fini(&row);
+		conn_write_buffer(s->client.conn, &row);
 	}
 	end_sending(s);
 }

@@ -69,8 +69,7 @@ static void write_response_head(struct http_exchange *x, unsigned status, bool i
 	while (http_fields_next(&fields, &name, &value))
 		buffer_addf(&head, "%.*s: %.*s\r\n", BYTES_FMT(name), BYTES_FMT(value));
 	buffer_add_str(&head, is_last ? "Connection: close\r\n\r\n" : "\r\n");
-	conn_write(x->connection->conn, buffer_bytes(&head));
-	buffer_fini(&head);
+	conn_write_buffer(x->connection->conn, &head);
 }
 
 void http_accept_tunnel(struct http_exchange *x, struct tls_context *tls)

@@ -239,8 +239,7 @@ static void answer_found(struct dir_session *s, const struct dir_change *c)
 
 	if (c->is_ok && c->after.state != RECORD_NONE)
 		dir_write_record(&out, c->tag, c->name, &c->after);
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 static bool cmd_find(struct dir_session *s, const struct mupdate_line *line)

@@ -99,8 +99,7 @@ static void begin_watching(struct dir_session *s)
 	dir_awaited_write(s->dir, &out);
 	if (s->level >= DIR_LEVEL_JOBS)
 		dir_jobs_write(s->dir, &out, s->level);
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 	list_remove(&s->watcher);
 	list_push(&s->dir->watchers, &s->watcher);
 }

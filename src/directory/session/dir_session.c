@@ -43,8 +43,7 @@ void dir_answer(struct dir_session *s, struct bytes tag, const char *status, con
 	buffer_addf(&out, " %s", status);
 	mupdate_add_text(&out, bytes_of(text));
 	buffer_add_str(&out, "\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 void dir_answer_data(struct dir_session *s, struct bytes tag, struct bytes data)
@@ -55,8 +54,7 @@ void dir_answer_data(struct dir_session *s, struct bytes tag, struct bytes data)
 	buffer_add_str(&out, " OK");
 	mupdate_add_string(&out, data);
 	buffer_add_str(&out, "\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 static void send_banner(struct dir_session *s)
@@ -83,8 +81,7 @@ static void send_banner(struct dir_session *s)
 	buffer_addf(&out, " \"Roost\" \"%s\"", roost_version);
 	mupdate_add_text(&out, bytes_of(s->dir->url));
 	buffer_add_str(&out, "\r\n");
-	conn_write(s->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(s->conn, &out);
 }
 
 static void end_with(struct dir_session *s, const char *text)

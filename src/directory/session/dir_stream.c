@@ -84,8 +84,7 @@ static void list_over(struct dir_session *s)
 
 	if (s->list.kind == LIST_UPDATE) {
 		dir_answer(s, tag, "OK", "streaming starts");
-		conn_write(s->conn, buffer_bytes(&s->list.held));
-		buffer_fini(&s->list.held);
+		conn_write_buffer(s->conn, &s->list.held);
 	} else {
 		dir_answer(s, tag, "OK", "list complete");
 		for (size_t i = 0; i < s->list.filter_count; i++)
@@ -184,8 +183,7 @@ void dir_list_go_on(struct dir_session *s)
 			buffer_fini(&out);
 			return;
 		}
-		conn_write(s->conn, buffer_bytes(&out));
-		buffer_fini(&out);
+		conn_write_buffer(s->conn, &out);
 	}
 	if (!has_more)
 		list_over(s);

@@ -290,8 +290,7 @@ void dir_ask_master(struct dir_session *to, const struct server *server, struct 
 	mupdate_add_string(&out, bytes_of(server->name));
 	mupdate_add_string(&out, member);
 	buffer_add_str(&out, "\r\n");
-	conn_write(to->conn, buffer_bytes(&out));
-	buffer_fini(&out);
+	conn_write_buffer(to->conn, &out);
 }
 
 /* XPROMOTE server member */

@@ -74,11 +74,6 @@ bool replica_is_able(const struct replica *r)
 	return replica_is_whole(r) && !r->is_failed;
 }
 
-bool replica_lease_holds(const struct replica *r)
-{
-	return r->now_ms < replica_act_until(r) || replica_act_until(r) == UINT64_MAX;
-}
-
 uint64_t replica_grace_ms(const struct replica *r)
 {
 	return r->o.lease_ms + r->o.lease_ms / 4;

@@ -103,8 +103,6 @@ void replica_advance(struct replica *r);
 /* Whether the journal can be what the directory's word of the in-sync set says: not where a disk was lost, or a copy is
  * not whole yet. */
 bool replica_is_whole(const struct replica *r);
-/* Master: whether the lease of all required members holds now. */
-bool replica_lease_holds(const struct replica *r);
 /* How long a beacon that is acknowledged now may let its sender act: its lease, counted by a clock that is slower than
  * ours. */
 uint64_t replica_grace_ms(const struct replica *r);

@@ -48,8 +48,7 @@ static void csync_greet(struct conn *conn, void *arg)
 	if (s->backend->tls != NULL && !conn_is_tls(conn))
 		buffer_add_str(&text, "\r\n* STARTTLS");
 	buffer_addf(&text, "\r\n* SIEVE-MAILBOX\r\n* OK %s Roost sync server\r\n", s->backend->server);
-	conn_write(conn, buffer_bytes(&text));
-	buffer_fini(&text);
+	conn_write_buffer(conn, &text);
 	s->state = CSYNC_AT_COMMAND;
 }
 

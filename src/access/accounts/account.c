@@ -210,13 +210,11 @@ void account_set_home(struct registry_txn *t, struct account *a, struct bytes se
 	const bool is_other_server = a->server[0] != '\0' && !bytes_equal_nocase_str(server, a->server);
 	const bool is_other_partition = a->partition[0] != '\0' && partition.n > 0 &&
 	                                !bytes_equal_str(partition, a->partition);
-	struct buffer lower = { 0 };
+	const struct bytes lower = registry_lower(t, server);
 
-	user_name_lower(server, &lower);
 	if (is_other_server || is_other_partition)
 		registry_set_number(record, "generation", a->generation + 1);
 	registry_set_text(record, "partition", partition);
-	registry_set_text(record, "server", buffer_bytes(&lower));
-	buffer_fini(&lower);
+	registry_set_text(record, "server", lower);
 	account_from_record(a->id, record, a);
 }

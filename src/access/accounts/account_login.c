@@ -153,16 +153,14 @@ static bool has_key(const json_t *keys, struct bytes stored_key)
 void account_note_imported(struct registry_txn *t, const struct config *config, struct bytes name,
                            struct bytes stored_key)
 {
-	struct buffer lower = { 0 };
+	const struct bytes lower = registry_lower(t, user_name_short(config, name));
 	json_t *keys;
 
-	user_name_lower(user_name_short(config, name), &lower);
-	keys = array_field(registry_edit(t, IMPORTED_RECORDS, buffer_bytes(&lower)), "keys");
+	keys = array_field(registry_edit(t, IMPORTED_RECORDS, lower), "keys");
 	if (!has_key(keys, stored_key))
 		(void)json_array_append_new(keys, key_prefix(stored_key));
 	if (json_array_size(keys) > MAX_IMPORTED_KEYS)
 		(void)json_array_remove(keys, 0);
-	buffer_fini(&lower);
 }
 
 bool account_is_imported(struct registry_txn *t, const struct config *config, struct bytes name,
@@ -265,13 +263,11 @@ bool login_account_find(struct registry_txn *t, const struct config *config, str
 bool login_account_follow(struct registry_txn *t, const struct config *config, struct bytes name,
                           struct account *account_r)
 {
-	struct buffer lower = { 0 };
+	const struct bytes lower = registry_lower(t, user_name_short(config, name));
 	const char *id;
 
 	if (login_account_find(t, config, name, account_r))
 		return true;
-	user_name_lower(user_name_short(config, name), &lower);
-	id = json_get_text(registry_peek(t, FORMER_NAME_RECORDS, buffer_bytes(&lower)), "account");
-	buffer_fini(&lower);
+	id = json_get_text(registry_peek(t, FORMER_NAME_RECORDS, lower), "account");
 	return id[0] != '\0' && account_by_id(t, bytes_of(id), account_r);
 }

@@ -21,18 +21,16 @@ json_t *backup_record_text(const char *text)
 
 void backup_record_write(struct registry_txn *t, const struct backup_outcome *outcome)
 {
-	struct buffer server = { 0 };
+	const struct bytes server = registry_lower(t, bytes_of(outcome->server));
 	json_t *record, *run = json_pack("{s:I}", "time", (json_int_t)outcome->time);
 
 	/* A text that is not valid UTF-8 is left out. */
 	(void)json_object_set_new(run, "member", json_string(outcome->member));
 	(void)json_object_set_new(run, "directory", json_string(outcome->directory));
 	(void)json_object_set_new(run, "error", outcome->error != NULL ? backup_record_text(outcome->error) : NULL);
-	user_name_lower(bytes_of(outcome->server), &server);
-	record = registry_edit(t, BACKUP_RECORDS, buffer_bytes(&server));
+	record = registry_edit(t, BACKUP_RECORDS, server);
 	(void)json_object_set_new(record, outcome->error != NULL ? "failure" : "success", run);
 	registry_set_flag(record, "has_failed", outcome->error != NULL);
-	buffer_fini(&server);
 }
 
 static json_t *describe_run(const json_t *run, bool is_failure)
@@ -64,15 +62,13 @@ static json_t *describe_restore_test(struct registry_txn *t, struct bytes server
 
 json_t *backup_record_read(struct registry_txn *t, const char *server)
 {
-	struct buffer name = { 0 };
+	const struct bytes name = registry_lower(t, bytes_of(server));
 	const json_t *record, *success;
 	json_t *test;
 	int64_t age;
 
-	user_name_lower(bytes_of(server), &name);
-	record = registry_peek(t, BACKUP_RECORDS, buffer_bytes(&name));
-	test = describe_restore_test(t, buffer_bytes(&name));
-	buffer_fini(&name);
+	record = registry_peek(t, BACKUP_RECORDS, name);
+	test = describe_restore_test(t, name);
 	success = json_object_get(record, "success");
 	age = clock_wall_s() - (int64_t)json_get_number(success, "time");
 	return json_pack("{s:s, s:o, s:o, s:o, s:o*}", "state",

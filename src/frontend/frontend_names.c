@@ -45,9 +45,8 @@ struct bytes fe_internal_name(const struct names *n, struct bytes external, stru
 {
 	struct buffer internal = { 0 };
 	struct bytes name = BYTES_NONE;
-	struct fault why;
 
-	if (external.n > 0 && names_to_internal(n, external, &internal, &why))
+	if (external.n > 0 && names_to_internal(n, external, &internal, NULL))
 		name = arena_copy(a, buffer_bytes(&internal));
 	buffer_fini(&internal);
 	return name;

@@ -248,13 +248,12 @@ static bool is_unconverted_calendar(struct locations *p, struct bytes name)
 	struct bytes value, location, acl;
 	uint64_t generation;
 	bool is_active, is;
-	struct fault why;
 	struct kv_txn *t;
 
 	while (names_type_at_cyrus(names_above(name)) != MAILBOX_MAIL)
 		name = names_above(name);
 	if ((t = locations_read_interim_at(p, name)) == NULL)
-		t = kv_read(p->kv, &why);
+		t = kv_read(p->kv, NULL);
 	is = t != NULL && kv_get(t, T_MAILBOX, name, &value) == KV_OK &&
 	     locations_decode(value, &generation, &is_active, &location, &acl) && mailbox_is_mail(acl) &&
 	     bytes_search(acl, BYTES_LIT("\tanyone\t9\t")) < acl.n &&
@@ -348,8 +347,7 @@ bool locations_walk(struct locations *p, struct kv_txn *t, struct bytes prefix, 
 
 void locations_each_from(struct locations *p, struct bytes prefix, struct bytes from, locations_each_fn *fn, void *arg)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(p->kv, &why);
+	struct kv_txn *t = kv_read(p->kv, NULL);
 
 	if (t != NULL)
 		(void)locations_walk(p, t, prefix, bytes_compare(from, prefix) > 0 ? from : prefix, BYTES_NONE, fn,
@@ -559,8 +557,7 @@ void locations_note(struct locations *p, struct bytes key, struct bytes value)
 void locations_notes(struct locations *p, struct bytes prefix, locations_note_fn *fn, void *arg)
 {
 	struct bytes key, value;
-	struct fault why;
-	struct kv_txn *t = kv_read(p->kv, &why);
+	struct kv_txn *t = kv_read(p->kv, NULL);
 	struct kv_cursor *c = t == NULL ? NULL : kv_seek(t, T_META, prefix, &key, &value);
 
 	if (c != NULL) {
@@ -576,8 +573,7 @@ void locations_notes(struct locations *p, struct bytes prefix, locations_note_fn
 
 size_t locations_count(struct locations *p)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(p->kv, &why);
+	struct kv_txn *t = kv_read(p->kv, NULL);
 	size_t n = t == NULL ? 0 : kv_count(t, T_MAILBOX);
 
 	kv_end(&t);

@@ -76,7 +76,6 @@ void locations_open_grants(struct locations *p)
 const struct grants_scope *locations_scope_of(struct locations *p, const struct names *n, struct arena *a)
 {
 	struct grants_scope *scope;
-	struct fault why;
 	struct kv_txn *t;
 
 	if (n->is_admin || !p->has_grants)
@@ -84,7 +83,7 @@ const struct grants_scope *locations_scope_of(struct locations *p, const struct 
 	t = locations_read_interim(p);
 	if (t != NULL && !interim_require(p->interim, t, KNOWN_GROUPS, BYTES_NONE, BYTES_NONE))
 		kv_end(&t);
-	if (t == NULL && (t = kv_read(p->kv, &why)) == NULL)
+	if (t == NULL && (t = kv_read(p->kv, NULL)) == NULL)
 		return NULL;
 	scope = grants_scope_new(n, a);
 	grants_scope_add_groups(scope, t, T_META);
@@ -132,7 +131,6 @@ void locations_each_within(struct locations *p, const struct grants_scope *scope
 {
 	struct grants_walk *w;
 	struct bytes name, value;
-	struct fault why;
 	struct kv_txn *t;
 
 	if (scope == NULL) {
@@ -140,7 +138,7 @@ void locations_each_within(struct locations *p, const struct grants_scope *scope
 		return;
 	}
 	t = read_interim_within(p, scope);
-	if (t == NULL && (t = kv_read(p->kv, &why)) == NULL)
+	if (t == NULL && (t = kv_read(p->kv, NULL)) == NULL)
 		return;
 	w = grants_walk_open(t, T_MAILBOX, T_META, scope, bytes_compare(from, prefix) > 0 ? from : prefix);
 	while (grants_walk_next(w, &name, &value) && bytes_starts(name, prefix) &&

@@ -106,8 +106,7 @@ static void recall_if_ours(void *arg, struct bytes key, struct bytes offered)
 
 void locations_recall_servers(struct locations *p)
 {
-	struct fault why;
-	struct kv_txn *t = kv_read(p->kv, &why);
+	struct kv_txn *t = kv_read(p->kv, NULL);
 	struct cursor c = cursor_of(t == NULL ? BYTES_NONE : kv_get_in_series(t, T_META, SERVERS_KEY));
 	uint64_t count = 0;
 	bool is_read = cursor_u64le(&c, &count);

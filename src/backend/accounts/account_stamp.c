@@ -26,10 +26,9 @@ bool account_stamp_read(struct store_view *v, mailbox_id_t inbox, struct account
 {
 	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_STAMP) };
 	struct bytes value;
-	struct fault why;
 
 	*stamp_r = (struct account_stamp){ .generation = 0 };
-	if (store_view_attribute(v, inbox, &of, &value, &why) != STORE_OK ||
+	if (store_view_attribute(v, inbox, &of, &value, NULL) != STORE_OK ||
 	    bytes_find(value, ' ') != ACCOUNT_ID_LENGTH ||
 	    !bytes_to_u64(bytes_from(value, ACCOUNT_ID_LENGTH + 1), UINT64_MAX, &stamp_r->generation))
 		return false;
@@ -51,9 +50,8 @@ struct bytes former_owner_of(struct store_view *v, mailbox_id_t mailbox, struct 
 {
 	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(FORMER_OWNER) };
 	struct bytes value;
-	struct fault why;
 
-	if (store_view_attribute(v, mailbox, &of, &value, &why) != STORE_OK ||
+	if (store_view_attribute(v, mailbox, &of, &value, NULL) != STORE_OK ||
 	    !bytes_equal(bytes_from(value, bytes_find(value, ' ') + 1), name))
 		return BYTES_NONE;
 	return bytes_sub(value, 0, bytes_find(value, ' '));

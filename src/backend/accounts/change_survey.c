@@ -29,9 +29,8 @@ static struct partition_mark read_mark(struct store_view *v)
 {
 	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_MARK) };
 	struct bytes words;
-	struct fault why;
 
-	if (store_view_attribute(v, 0, &of, &words, &why) != STORE_OK)
+	if (store_view_attribute(v, 0, &of, &words, NULL) != STORE_OK)
 		words = BYTES_NONE;
 	return (struct partition_mark){ .applied = number_in(words, "applied"),
 		                        .restored_lsn = number_in(words, "restored_lsn"),
@@ -98,8 +97,7 @@ static void survey_partition(struct change_survey *s, size_t partition)
 {
 	struct store *store = s->backend->stores->stores[partition];
 	struct partition_mark *mark = &s->position.marks[partition];
-	struct fault why;
-	struct store_view *v = store_view_open(store, &why);
+	struct store_view *v = store_view_open(store, NULL);
 
 	if (v == NULL) {
 		s->is_ok = false;

@@ -32,9 +32,8 @@ static bool is_replay(const struct judge *j, size_t partition)
 static bool has_mailbox(const struct judge *j, size_t partition, struct bytes name)
 {
 	struct mailbox m;
-	struct fault why;
 
-	return store_view_mailbox(j->views[partition], name, &m, &why) == STORE_OK;
+	return store_view_mailbox(j->views[partition], name, &m, NULL) == STORE_OK;
 }
 
 /* ---- renames and deletions ---- */
@@ -45,9 +44,8 @@ static bool has_newer_inbox(const struct judge *j, size_t partition)
 	struct account_stamp stamp;
 	struct account owner;
 	struct mailbox inbox;
-	struct fault why;
 
-	if (store_view_mailbox(j->views[partition], bytes_of(c->mailbox), &inbox, &why) != STORE_OK)
+	if (store_view_mailbox(j->views[partition], bytes_of(c->mailbox), &inbox, NULL) != STORE_OK)
 		return false;
 	if (account_stamp_read(j->views[partition], inbox.id, &stamp))
 		return strcmp(stamp.id, c->account) != 0 && account_by_id(j->t, bytes_of(stamp.id), &owner) &&
@@ -99,10 +97,9 @@ static bool has_unproven_inbox(const struct judge *j)
 {
 	struct account_stamp stamp;
 	struct mailbox inbox;
-	struct fault why;
 
 	for (size_t i = 0; i < j->backend->stores->count; i++) {
-		if (store_view_mailbox(j->views[i], bytes_of(j->change->mailbox), &inbox, &why) == STORE_OK &&
+		if (store_view_mailbox(j->views[i], bytes_of(j->change->mailbox), &inbox, NULL) == STORE_OK &&
 		    (!account_stamp_read(j->views[i], inbox.id, &stamp) || strcmp(stamp.id, j->change->account) != 0))
 			return true;
 	}
@@ -193,12 +190,11 @@ void change_verdict_run(struct change_verdict *v)
 {
 	struct judge j = { .verdict = v, .backend = v->backend, .change = v->change, .t = registry_read() };
 	const size_t count = v->backend->stores->count;
-	struct fault why;
 
 	v->is_ok = true;
 	v->is_job_logged = v->change->kind != CHANGE_MOVE && change_job_waits_for(j.t, v->change, v->backend->server);
 	for (size_t i = 0; v->is_ok && i < count; i++)
-		v->is_ok = (j.views[i] = store_view_open(v->backend->stores->stores[i], &why)) != NULL;
+		v->is_ok = (j.views[i] = store_view_open(v->backend->stores->stores[i], NULL)) != NULL;
 	for (size_t i = 0; v->is_ok && i < count; i++) {
 		if (!is_pending(&j, i))
 			continue;

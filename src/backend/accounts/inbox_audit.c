@@ -116,10 +116,9 @@ static void audit_inbox(struct inbox_audit *a, struct registry_txn *t, struct st
 {
 	struct inbox_copies c = { .root = root };
 	struct mailbox m;
-	struct fault why;
 
 	for (size_t i = first; i != PARTITION_NONE; i = store_view_partition_after(v, i, root)) {
-		if (store_view_mailbox(view_numbered(v, i), root, &m, &why) != STORE_OK)
+		if (store_view_mailbox(view_numbered(v, i), root, &m, NULL) != STORE_OK)
 			return;
 		c.partitions |= 1u << i;
 		c.ids[i] = untagged(m.id);
@@ -130,8 +129,7 @@ static void audit_inbox(struct inbox_audit *a, struct registry_txn *t, struct st
 
 void inbox_audit_run(struct inbox_audit *a)
 {
-	struct fault why;
-	struct store_view *v = backend_view(a->backend, &why);
+	struct store_view *v = backend_view(a->backend, NULL);
 	struct registry_txn *t = NULL;
 	struct view_names it;
 	struct bytes name;
@@ -161,8 +159,7 @@ bool inbox_audit_confirm(const struct inbox_audit *a, const struct old_copy *cop
 {
 	struct inbox_audit again = { .backend = a->backend, .restored = a->restored };
 	struct registry_txn *t = registry_read();
-	struct fault why;
-	struct store_view *v = backend_view(a->backend, &why);
+	struct store_view *v = backend_view(a->backend, NULL);
 	bool is_found = false;
 
 	if (v != NULL)

@@ -16,9 +16,8 @@ static bool is_noted(struct store_view *v, struct bytes user, int64_t now, int64
 	const struct attribute of = { .user = user, .name = BYTES_LIT(LAST_LOGIN_ATTRIBUTE) };
 	char from[UTC_TEXT], to[UTC_TEXT];
 	struct bytes noted;
-	struct fault why;
 
-	if (store_view_attribute(v, 0, &of, &noted, &why) != STORE_OK)
+	if (store_view_attribute(v, 0, &of, &noted, NULL) != STORE_OK)
 		return false;
 	utc_text(now - interval_s, UTC_READABLE, from);
 	utc_text(now + interval_s, UTC_READABLE, to);
@@ -30,11 +29,10 @@ static bool has_inbox(struct backend *b, struct store_view *v, struct bytes user
 	const struct names n = mail_names(&b->mail, user, false);
 	struct buffer inbox = { 0 };
 	struct mailbox m;
-	struct fault why;
 	bool has;
 
 	names_inbox(&n, user, &inbox);
-	has = inbox.n <= NAMES_MAX && store_view_mailbox(v, buffer_bytes(&inbox), &m, &why) == STORE_OK;
+	has = inbox.n <= NAMES_MAX && store_view_mailbox(v, buffer_bytes(&inbox), &m, NULL) == STORE_OK;
 	buffer_fini(&inbox);
 	return has;
 }
@@ -53,8 +51,7 @@ static void submit(struct backend *b, struct bytes user, int64_t now)
 void last_login_note(struct backend *b, struct bytes user)
 {
 	int64_t now = (int64_t)clock_wall_s(), interval_s = (int64_t)config_number(b->cfg, "lastlogin_interval_s");
-	struct fault why;
-	struct store_view *v = interval_s == 0 ? NULL : backend_view(b, &why);
+	struct store_view *v = interval_s == 0 ? NULL : backend_view(b, NULL);
 	bool is_due = v != NULL && !is_noted(v, user, now, interval_s) && has_inbox(b, v, user);
 
 	store_view_close(&v);

@@ -70,11 +70,10 @@ enum inbox_state { INBOX_ABSENT, INBOX_OWN, INBOX_UNSTAMPED, INBOX_FOREIGN, INBO
 
 static enum inbox_state examine_inbox(const struct creation *c)
 {
-	struct fault why;
-	struct store_view *v = backend_view(c->provisioner->backend, &why);
+	struct store_view *v = backend_view(c->provisioner->backend, NULL);
 	struct account_stamp stamp;
 	struct mailbox m;
-	const enum store_result result = v != NULL ? store_view_mailbox(v, buffer_bytes(&c->inbox), &m, &why)
+	const enum store_result result = v != NULL ? store_view_mailbox(v, buffer_bytes(&c->inbox), &m, NULL)
 	                                           : STORE_FAILED;
 	enum inbox_state state = result == STORE_NO_MAILBOX ? INBOX_ABSENT : INBOX_UNKNOWN;
 
@@ -99,7 +98,6 @@ static size_t list_unused(struct store_view *v, struct bytes inbox, struct arena
 {
 	struct view_names it;
 	struct bytes name;
-	struct fault why;
 	struct mailbox m;
 	mailbox_id_t id;
 	size_t count = 0;
@@ -109,7 +107,7 @@ static size_t list_unused(struct store_view *v, struct bytes inbox, struct arena
 	while (is_unused && view_names_next(&it, &name, &id)) {
 		if (!names_is_in_tree(name, inbox))
 			continue;
-		is_unused = count < MAX_CREATED && store_view_mailbox(v, name, &m, &why) == STORE_OK && m.exists == 0;
+		is_unused = count < MAX_CREATED && store_view_mailbox(v, name, &m, NULL) == STORE_OK && m.exists == 0;
 		if (is_unused)
 			names_r[count++] = arena_copy(a, name);
 	}
@@ -122,9 +120,8 @@ static void remove_obsolete(struct creation *c)
 {
 	struct backend *b = c->provisioner->backend;
 	const struct bytes inbox = buffer_bytes(&c->inbox);
-	struct fault why;
 	const bool is_own = examine_inbox(c) == INBOX_OWN && !holds_mailbox(b->holds, inbox);
-	struct store_view *v = is_own ? backend_view(b, &why) : NULL;
+	struct store_view *v = is_own ? backend_view(b, NULL) : NULL;
 	struct bytes names[MAX_CREATED];
 	struct arena arena = { 0 };
 	const size_t count = v != NULL ? list_unused(v, inbox, &arena, names) : 0;

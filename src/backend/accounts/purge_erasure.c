@@ -65,10 +65,9 @@ bool purge_erasure_concerns(const struct backend *b, struct registry_txn *t, str
 static bool may_have_note(struct store *s)
 {
 	const struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ERASURE_NOTE) };
-	struct fault why;
 	struct bytes value;
-	struct store_view *v = store_view_open(s, &why);
-	const bool may = v == NULL || store_view_attribute(v, 0, &of, &value, &why) != STORE_NO_MAILBOX;
+	struct store_view *v = store_view_open(s, NULL);
+	const bool may = v == NULL || store_view_attribute(v, 0, &of, &value, NULL) != STORE_NO_MAILBOX;
 
 	store_view_close(&v);
 	return may;

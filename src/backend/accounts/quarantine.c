@@ -37,7 +37,6 @@ bool quarantine_read(struct store_view *v, struct bytes id, struct quarantined *
 {
 	char name[sizeof(RECORD_PREFIX) + QUARANTINE_ID_LENGTH];
 	struct attribute of = { .user = BYTES_LIT(ACCOUNT_USER) };
-	struct fault why;
 
 	if (id.n != QUARANTINE_ID_LENGTH)
 		return false;
@@ -45,7 +44,7 @@ bool quarantine_read(struct store_view *v, struct bytes id, struct quarantined *
 	memcpy(q_r->id, id.p, id.n);
 	(void)snprintf(name, sizeof(name), RECORD_PREFIX "%s", q_r->id);
 	of.name = bytes_of(name);
-	if (store_view_attribute(v, 0, &of, &q_r->root, &why) != STORE_OK)
+	if (store_view_attribute(v, 0, &of, &q_r->root, NULL) != STORE_OK)
 		return false;
 	q_r->reason = bytes_cut(&q_r->root, ' ');
 	(void)bytes_to_u64(bytes_cut(&q_r->root, ' '), INT64_MAX, &q_r->time);
@@ -79,8 +78,7 @@ size_t quarantine_count(const struct backend *b)
 
 	for (size_t i = 0; i < b->stores->count; i++) {
 		char id[QUARANTINE_ID_LENGTH + 1] = "";
-		struct fault why;
-		struct store_view *v = store_view_open(b->stores->stores[i], &why);
+		struct store_view *v = store_view_open(b->stores->stores[i], NULL);
 
 		while (v != NULL && count < MAX_COUNTED && quarantine_next(v, id))
 			count++;

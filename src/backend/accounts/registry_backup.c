@@ -49,8 +49,7 @@ bool registry_backup_find(struct store_view *v, struct bytes key, struct registr
 	struct arena a = { 0 };
 	const struct attribute of = attribute_of(key, &a);
 	struct bytes value;
-	struct fault why;
-	const bool found = store_view_attribute(v, 0, &of, &value, &why) == STORE_OK &&
+	const bool found = store_view_attribute(v, 0, &of, &value, NULL) == STORE_OK &&
 	                   registry_batch_next(&value, line_r);
 
 	arena_fini(&a);
@@ -217,8 +216,7 @@ static size_t read_bucket(struct offering *o, struct store_view *v, struct regis
 static void read_buckets(struct offering *o)
 {
 	struct registry_txn *t = registry_read();
-	struct fault why;
-	struct store_view *v = store_view_open(o->backend->stores->stores[0], &why);
+	struct store_view *v = store_view_open(o->backend->stores->stores[0], NULL);
 
 	buffer_clear(&o->lines);
 	for (size_t count = 0; v != NULL && o->bucket < BUCKETS && count < RECORDS_PER_STEP;)

@@ -169,11 +169,10 @@ static void stamp_inbox(struct journal_round *r, const struct account *a)
 	struct account_stamp stamp;
 	struct account other;
 	struct mailbox inbox;
-	struct fault why;
 	bool is_due;
 
 	names_inbox(&names, names.user, &name);
-	is_due = name.n <= NAMES_MAX && store_view_mailbox(r->view, buffer_bytes(&name), &inbox, &why) == STORE_OK &&
+	is_due = name.n <= NAMES_MAX && store_view_mailbox(r->view, buffer_bytes(&name), &inbox, NULL) == STORE_OK &&
 	         store_view_partition_after(r->view, partition_of(inbox.id), inbox.name) == PARTITION_NONE;
 	buffer_fini(&name);
 	if (is_due && account_stamp_read(r->view, inbox.id, &stamp))

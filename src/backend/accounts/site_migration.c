@@ -70,8 +70,7 @@ static void add_item(const struct attribute *of)
 /* The first partition has the server's attributes, and they precede those of mailboxes. */
 static bool read_store(void)
 {
-	struct fault why;
-	struct store_view *v = store_view_open(migration.backend->stores->stores[0], &why);
+	struct store_view *v = store_view_open(migration.backend->stores->stores[0], NULL);
 	struct view_everyone it = { .view = v };
 	struct attribute of;
 	mailbox_id_t mailbox;

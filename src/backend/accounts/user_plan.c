@@ -90,13 +90,12 @@ static void choose_new_name(struct store_view *v, const struct user_change *c, s
 {
 	uint32_t attempt = 0;
 	struct mailbox m;
-	struct fault why;
 	bool is_altered;
 
 	do {
 		buffer_clear(to);
 		is_altered = write_new_name(c, name, attempt++, to);
-	} while (!bytes_equal(name, c->from_root) && (store_view_mailbox(v, buffer_bytes(to), &m, &why) == STORE_OK ||
+	} while (!bytes_equal(name, c->from_root) && (store_view_mailbox(v, buffer_bytes(to), &m, NULL) == STORE_OK ||
 	                                              map_put(taken, buffer_bytes(to), p) != NULL));
 	if (is_altered)
 		note_omission(p, "the folder's new name is too long or taken, so it got another", name,
@@ -166,7 +165,6 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 	while (view_names_next(&it, &name, &id)) {
 		const struct bytes plain = bytes_from(name, names_is_standby(name));
 		struct mailbox m;
-		struct fault why;
 
 		if ((!is_his(c, plain) && !is_his_deleted(c, plain)) || is_of_earlier_user(v, c, id, name))
 			continue;
@@ -175,7 +173,7 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 		h->ids = arena_grow(&p->arena, h->ids, h->count, &ids_cap, sizeof(*h->ids));
 		h->ids[h->count] = id;
 		h->names[h->count] = arena_copy(&p->arena, name);
-		h->acls[h->count] = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK ? arena_copy(&p->arena, m.acl)
+		h->acls[h->count] = store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK ? arena_copy(&p->arena, m.acl)
 		                                                                          : BYTES_NONE;
 		h->count++;
 	}
@@ -287,10 +285,9 @@ static void plan_acls(struct store_view *v, const struct user_change *c, struct 
 	while (p->acl_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id)) {
 		struct buffer acl = { 0 };
 		struct mailbox m;
-		struct fault why;
 
 		if (may_name_user(c, name) && !is_his(c, name) && !is_his_deleted(c, name) &&
-		    !names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK &&
+		    !names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
 		    user_plan_new_acl(c, m.acl, &acl)) {
 			shrink_acl(c, p, name, &acl);
 			user_plan_add_acl(p, &m, buffer_bytes(&acl));
@@ -340,9 +337,8 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 static bool goes_along(struct store_view *v, const struct user_change *c, mailbox_id_t mailbox)
 {
 	struct mailbox m;
-	struct fault why;
 
-	if (mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, &why) != STORE_OK)
+	if (mailbox == 0 || store_view_mailbox_by_id(v, mailbox, &m, NULL) != STORE_OK)
 		return false;
 	/* The copy that a move has left accepts no changes, and is being removed. */
 	if (names_is_stale(m.name, NULL))
@@ -384,8 +380,7 @@ static void plan_import_note(const struct user_change *c, struct user_plan *p, c
 static void note_lost_attribute(struct store_view *v, struct user_plan *p, mailbox_id_t mailbox, struct bytes name)
 {
 	struct mailbox m;
-	struct fault why;
-	const bool has_mailbox = mailbox != 0 && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK;
+	const bool has_mailbox = mailbox != 0 && store_view_mailbox_by_id(v, mailbox, &m, NULL) == STORE_OK;
 
 	note_omission(p, "the private entry's name is too long, so it was removed", has_mailbox ? m.name : BYTES_NONE,
 	              name);

@@ -55,10 +55,9 @@ uint64_t remains_deletion_of(struct store_view *v, mailbox_id_t mailbox)
 {
 	const struct attribute of = { .user = BYTES_LIT(REMAINS_USER), .name = BYTES_LIT(DELETION_MARK) };
 	struct bytes value;
-	struct fault why;
 	uint64_t number;
 
-	return store_view_attribute(v, mailbox, &of, &value, &why) == STORE_OK &&
+	return store_view_attribute(v, mailbox, &of, &value, NULL) == STORE_OK &&
 	                       bytes_to_u64(value, UINT64_MAX, &number)
 	               ? number
 	               : 0;
@@ -99,9 +98,8 @@ static void note_remains_user(void *arg, struct bytes user, modseq_t unused)
 static bool is_left_by_move(struct store_view *v, mailbox_id_t mailbox)
 {
 	struct mailbox m;
-	struct fault why;
 
-	return mailbox != 0 && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK &&
+	return mailbox != 0 && store_view_mailbox_by_id(v, mailbox, &m, NULL) == STORE_OK &&
 	       names_is_stale(m.name, NULL);
 }
 
@@ -169,8 +167,7 @@ static void plan_note(struct user_plan *p, mailbox_id_t mailbox, const struct at
 static void plan_missing_note(struct store_view *v, struct user_plan *p, mailbox_id_t mailbox, struct attribute of)
 {
 	struct bytes stored;
-	struct fault why;
-	const enum store_result result = store_view_attribute(v, mailbox, &of, &stored, &why);
+	const enum store_result result = store_view_attribute(v, mailbox, &of, &stored, NULL);
 
 	/* Two subscriptions with the same hash would replace each other's note for ever. */
 	if (result == STORE_NO_MAILBOX || (result == STORE_OK && mailbox != 0 && !bytes_equal(stored, of.value)))
@@ -204,13 +201,12 @@ static void note_mailboxes(struct store_view *v, const struct user_change *c, st
 		struct bytes was = name;
 		const bool is_deleted = names_is_deleted(name, &was, NULL);
 		struct mailbox m;
-		struct fault why;
 
 		if (names_is_in_tree(was, c->from_root)) {
 			if (!is_deleted)
 				plan_missing_note(v, p, id, mark);
 		} else if (!user_name_is_acl_keyword(c->from) && !names_is_stale(name, NULL) &&
-		           store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK) {
+		           store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK) {
 			const acl_rights_t granted = acl_get_for(m.acl, c->config, c->from);
 			const acl_rights_t taken = acl_get_for(m.acl, c->config, denied);
 
@@ -293,9 +289,8 @@ static void add_noted_rights(const struct remains_return *r, mailbox_id_t mailbo
 	struct buffer changed = { 0 };
 	acl_rights_t rights;
 	struct bytes letters;
-	struct fault why;
 
-	if (store_view_attribute(r->view, mailbox, &of, &letters, &why) != STORE_OK ||
+	if (store_view_attribute(r->view, mailbox, &of, &letters, NULL) != STORE_OK ||
 	    !acl_rights_parse(letters, &rights) || (rights & ~present) == 0)
 		return;
 	acl_set_for(&changed, buffer_bytes(acl), r->backend->cfg, who, rights | present);
@@ -309,10 +304,9 @@ static bool return_rights(const struct remains_return *r, mailbox_id_t mailbox, 
 	struct user_plan *p = r->plan;
 	struct buffer acl = { 0 };
 	struct mailbox m;
-	struct fault why;
 	bool is_done;
 
-	if (store_view_mailbox_by_id(r->view, mailbox, &m, &why) != STORE_OK || names_is_moving(m.name))
+	if (store_view_mailbox_by_id(r->view, mailbox, &m, NULL) != STORE_OK || names_is_moving(m.name))
 		return false;
 	buffer_add(&acl, m.acl);
 	add_noted_rights(r, mailbox, notes, true, &acl);

@@ -44,8 +44,7 @@ static void search_for_remains(const struct store_set *stores)
 	registry_end(&t);
 	sweeping.list.count = 0;
 	for (size_t i = 0; has_deletions && i < stores->count; i++) {
-		struct fault why;
-		struct store_view *v = store_view_open(stores->stores[i], &why);
+		struct store_view *v = store_view_open(stores->stores[i], NULL);
 
 		if (v != NULL)
 			remains_list_add(&sweeping.list, v, BYTES_NONE);

@@ -80,10 +80,9 @@ static bool ask_directory_for_acl(struct acl_question *q, struct bytes folder, s
 static bool find_acl_blocking(void *arg, struct bytes folder, struct bytes *acl_r)
 {
 	struct acl_question *q = arg;
-	struct fault ignored;
-	struct store_view *v = store_set_view(q->backend->stores, &ignored);
+	struct store_view *v = store_set_view(q->backend->stores, NULL);
 	struct mailbox m;
-	const bool is_here = v != NULL && store_view_mailbox(v, folder, &m, &ignored) == STORE_OK;
+	const bool is_here = v != NULL && store_view_mailbox(v, folder, &m, NULL) == STORE_OK;
 
 	if (is_here)
 		*acl_r = arena_copy(q->arena, m.acl);

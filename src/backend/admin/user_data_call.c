@@ -19,8 +19,7 @@ static struct bytes text_argument(const struct call *c, const char *name)
 
 static struct store_view *view_partition(struct call *c, size_t partition)
 {
-	struct fault why;
-	struct store_view *v = store_view_open(c->backend->stores->stores[partition], &why);
+	struct store_view *v = store_view_open(c->backend->stores->stores[partition], NULL);
 
 	if (v == NULL)
 		(void)call_fail(c, "serverUnavailable", "a partition cannot be read");
@@ -133,16 +132,15 @@ static bool add_feed(struct call *c, json_t *response)
 	struct store_view *v = call_view(c);
 	struct bytes present;
 	struct mailbox m;
-	struct fault why;
 	bool is_calendar;
 
 	if (v == NULL)
 		return false;
 	is_calendar = names_is_in_tree(in.attribute.name, c->root) &&
-	              store_view_mailbox(v, in.attribute.name, &m, &why) == STORE_OK &&
+	              store_view_mailbox(v, in.attribute.name, &m, NULL) == STORE_OK &&
 	              mailbox_type_of(m.acl) == MAILBOX_CALENDAR;
 	registry_set_flag(response, "had_feed",
-	                  is_calendar && store_view_attribute(v, m.id, &of, &present, &why) == STORE_OK);
+	                  is_calendar && store_view_attribute(v, m.id, &of, &present, NULL) == STORE_OK);
 	store_view_close(&v);
 	if (!is_calendar)
 		return call_fail(c, "notFound", "the user has no such calendar");

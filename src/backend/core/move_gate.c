@@ -99,9 +99,8 @@ static bool has_name(const struct gate_tree *t, struct bytes name)
 static bool has_mailbox(const struct gate_tree *t, struct store_view *v, mailbox_id_t id)
 {
 	struct mailbox m;
-	struct fault why;
 
-	return id != 0 && v != NULL && store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && has_name(t, m.name);
+	return id != 0 && v != NULL && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK && has_name(t, m.name);
 }
 
 static bool is_users(const struct gate_tree *t, struct bytes user)
@@ -155,10 +154,9 @@ static void refuse(struct member_request *r)
 
 static struct gate_tree *tree_of(struct move_gate *g, size_t partition, const struct intent *in)
 {
-	struct fault why;
 	struct store_view *v = partition == PARTITION_NONE
-	                               ? backend_view(g->backend, &why)
-	                               : store_view_open(g->backend->stores->stores[partition], &why);
+	                               ? backend_view(g->backend, NULL)
+	                               : store_view_open(g->backend->stores->stores[partition], NULL);
 	struct gate_tree *found = NULL;
 
 	LIST_EACH(at, &g->trees)

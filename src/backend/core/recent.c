@@ -34,9 +34,8 @@ uint32_t recent_stored(struct store_view *v, const struct mailbox *m)
 	const struct attribute of = { .user = BYTES_LIT(RECENT_USER), .name = BYTES_LIT(RECENT_NAME) };
 	uint64_t uidvalidity, uid;
 	struct bytes value;
-	struct fault why;
 
-	if (store_view_attribute(v, m->id, &of, &value, &why) != STORE_OK ||
+	if (store_view_attribute(v, m->id, &of, &value, NULL) != STORE_OK ||
 	    !bytes_to_u64(bytes_sub(value, 0, bytes_find(value, ' ')), UINT32_MAX, &uidvalidity) ||
 	    !bytes_to_u64(bytes_from(value, bytes_find(value, ' ') + 1), UINT32_MAX, &uid) ||
 	    uidvalidity != m->uidvalidity)
@@ -73,8 +72,7 @@ static void store_claim(struct backend *b, const struct mailbox *m, uint32_t uid
 void recent_store(struct backend *b)
 {
 	struct recent *r = &b->recent;
-	struct fault why;
-	struct store_view *v = backend_may_serve(b) ? backend_view(b, &why) : NULL;
+	struct store_view *v = backend_may_serve(b) ? backend_view(b, NULL) : NULL;
 	struct map_iter it = { 0 };
 	struct map rows;
 	struct mailbox m;
@@ -86,7 +84,7 @@ void recent_store(struct backend *b)
 	r->unstored = (struct map){ 0 };
 	pthread_mutex_unlock(&r->lock);
 	while (v != NULL && map_next(&rows, &it, &key, &row)) {
-		if (store_view_mailbox_by_id(v, ((const struct recent_row *)row)->mailbox, &m, &why) == STORE_OK)
+		if (store_view_mailbox_by_id(v, ((const struct recent_row *)row)->mailbox, &m, NULL) == STORE_OK)
 			store_claim(b, &m, recent_claimed(r, v, &m));
 	}
 	store_view_close(&v);

@@ -191,8 +191,7 @@ static bool names_stale_copy(struct store_view *v, struct intent *in)
 void routing_submit(struct local_member *m, struct store_set *stores, struct member_request *request)
 {
 	struct routed *r = must_calloc(1, sizeof(*r));
-	struct fault why;
-	struct store_view *v = store_set_view(stores, &why);
+	struct store_view *v = store_set_view(stores, NULL);
 	/* A move may be over, and its gate open, before a busy loop has told the session. */
 	const bool has_moved = v != NULL && names_stale_copy(v, request->intent);
 

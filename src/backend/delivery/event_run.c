@@ -280,9 +280,8 @@ static void read_slice_progress(struct slice *s, struct store_view *v)
 	const struct attribute of = { .user = BYTES_LIT(SCRIPTS_USER), .name = BYTES_LIT(SCRIPT_PROGRESS) };
 	struct bytes value;
 	struct cursor c;
-	struct fault why;
 
-	if (store_view_attribute(v, s->id, &of, &value, &why) != STORE_OK)
+	if (store_view_attribute(v, s->id, &of, &value, NULL) != STORE_OK)
 		return;
 	c = cursor_of(value);
 	if (!cursor_u64le(&c, &s->modseq) || !cursor_u32le(&c, &s->uid))
@@ -306,7 +305,6 @@ static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t
 {
 	struct names names = mail_names(&s->backend->mail, BYTES_NONE, false);
 	struct mailbox inbox;
-	struct fault why;
 
 	*inbox_r = 0;
 	s->rights = ACL_ALL;
@@ -316,7 +314,7 @@ static void find_slice_owner(struct slice *s, struct store_view *v, mailbox_id_t
 
 		s->rights = mail_rights(&owner, s->mailbox.name, s->mailbox.acl);
 		s->inbox = names_inbox_in(&s->arena, &names, s->owner);
-		if (store_view_mailbox(v, s->inbox, &inbox, &why) == STORE_OK)
+		if (store_view_mailbox(v, s->inbox, &inbox, NULL) == STORE_OK)
 			*inbox_r = inbox.id;
 	} else {
 		s->owner = bytes_of(arena_printf(&s->arena, FOLDER_USER "%.*s", BYTES_FMT(s->mailbox.name)));
@@ -350,9 +348,8 @@ static void find_slice_script(struct slice *s, struct store_view *v)
 static enum store_result begin_slice(struct slice *s)
 {
 	struct mailbox *m = &s->mailbox;
-	struct fault why;
-	struct store_view *v = backend_view(s->backend, &why);
-	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, s->id, m, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
+	enum store_result result = v == NULL ? STORE_FAILED : store_view_mailbox_by_id(v, s->id, m, NULL);
 
 	if (result == STORE_OK &&
 	    (names_is_deleted(m->name, NULL, NULL) || names_is_moving(m->name) || !store_view_has_events(v, s->id)))
@@ -369,8 +366,7 @@ static enum store_result begin_slice(struct slice *s)
 /* Events that are newer than the slice may use a script that it does not know. */
 static enum event_slice read_next_event(struct slice *s, modseq_t from, struct imap_event *e_r)
 {
-	struct fault why;
-	struct store_view *v = backend_view(s->backend, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
 	const enum store_result result = v == NULL ? STORE_FAILED : store_view_event(v, s->id, from, &s->arena, e_r);
 
 	store_view_close(&v);

@@ -76,7 +76,6 @@ static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, st
 	uint8_t lower[ATTRIBUTE_NAME_MAX] = { 0 };
 	struct attribute of = { .name = bytes_make(lower, name.n) };
 	struct filter_mailbox m = { .id = 0 };
-	struct fault why;
 
 	if (name.n > sizeof(lower))
 		return false;
@@ -92,7 +91,7 @@ static bool host_metadata(void *arg, struct bytes mailbox, struct bytes name, st
 	if (mailbox.n > 0 &&
 	    (!filter_find_named(f, mailbox, &m) || m.id == 0 || !access_grants(MAY_LIST_AND_READ, m.rights)))
 		return false;
-	return store_view_attribute(f->view, m.id, &of, value_r, &why) == STORE_OK;
+	return store_view_attribute(f->view, m.id, &of, value_r, NULL) == STORE_OK;
 }
 
 /* Compiling can take long, so it is left to the pool. */
@@ -113,9 +112,8 @@ bool filter_remembers(struct filter *f, struct bytes key)
 {
 	const struct attribute of = { .user = BYTES_LIT(MEMORY_USER), .name = key };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(f->view, f->inbox, &of, &value, &why) == STORE_OK &&
+	return store_view_attribute(f->view, f->inbox, &of, &value, NULL) == STORE_OK &&
 	       memory_holds(value, f->input.now);
 }
 
@@ -264,10 +262,9 @@ static bool find_own_mailboxes(struct filter *f)
 bool filter_folder_script(struct backend *b, struct store_view *v, mailbox_id_t folder, struct bytes *name_r)
 {
 	const struct attribute of = { .name = BYTES_LIT(METADATA_FOLDER_SCRIPT) };
-	struct fault why;
 
 	return store_set_level(b->stores) >= STORE_LEVEL_FOLDER_SCRIPTS &&
-	       store_view_attribute(v, folder, &of, name_r, &why) == STORE_OK && name_r->n > 0;
+	       store_view_attribute(v, folder, &of, name_r, NULL) == STORE_OK && name_r->n > 0;
 }
 
 /* As scripts_for_delivery(). The operator's files are for users only. */

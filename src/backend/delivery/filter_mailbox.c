@@ -54,9 +54,8 @@ static bool find_with_acl(struct filter *f, struct bytes internal, struct filter
 	const struct absent_mailbox *a;
 	struct mail_error e;
 	struct mailbox m;
-	struct fault why;
 
-	if (store_view_mailbox(f->view, internal, &m, &why) == STORE_OK) {
+	if (store_view_mailbox(f->view, internal, &m, NULL) == STORE_OK) {
 		*m_r = (struct filter_mailbox){ .id = m.id };
 		*acl_r = m.acl;
 	} else if ((a = note_absent(f, internal)) != NULL && a->state == ABSENT_ELSEWHERE) {
@@ -104,7 +103,6 @@ static struct bytes internal_name_of(struct filter *f, struct bytes name, bool i
 {
 	struct names names = f->as.names;
 	struct buffer to = { 0 };
-	struct fault why;
 
 	names.is_utf8 = is_utf8;
 	/* A shared folder is its own INBOX and has no other personal mailbox: such names are read as an
@@ -112,11 +110,11 @@ static struct bytes internal_name_of(struct filter *f, struct bytes name, bool i
 	if (folder_of_user(f->user).n > 0) {
 		if (bytes_equal_nocase_str(name, "INBOX"))
 			return f->decision.inbox;
-		names.is_admin = !names_to_internal(&names, name, &to, &why) ||
+		names.is_admin = !names_to_internal(&names, name, &to, NULL) ||
 		                 names_is_owner(&names, buffer_bytes(&to), names.user);
 		buffer_clear(&to);
 	}
-	name = names_to_internal(&names, name, &to, &why) ? arena_copy(&f->scratch, buffer_bytes(&to)) : BYTES_NONE;
+	name = names_to_internal(&names, name, &to, NULL) ? arena_copy(&f->scratch, buffer_bytes(&to)) : BYTES_NONE;
 	buffer_fini(&to);
 	return name;
 }
@@ -145,10 +143,9 @@ static bool has_object_id(struct filter *f, mailbox_id_t id, struct bytes wanted
 {
 	struct buffer is = { 0 };
 	struct mailbox m;
-	struct fault why;
 	bool has;
 
-	if (store_view_mailbox_by_id(f->view, id, &m, &why) == STORE_OK)
+	if (store_view_mailbox_by_id(f->view, id, &m, NULL) == STORE_OK)
 		mail_mailbox_id(&f->backend->mail, &m, &is);
 	has = bytes_equal(buffer_bytes(&is), wanted);
 	buffer_fini(&is);

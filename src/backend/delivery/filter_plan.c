@@ -241,10 +241,9 @@ static struct bytes mailboxid_for_jobs(struct filter *f)
 {
 	struct buffer text = { 0 };
 	struct mailbox inbox;
-	struct fault why;
 
 	if (store_set_level(f->backend->stores) >= STORE_LEVEL_OUTBOX_MAILBOXIDS &&
-	    store_view_mailbox_by_id(f->view, f->inbox, &inbox, &why) == STORE_OK)
+	    store_view_mailbox_by_id(f->view, f->inbox, &inbox, NULL) == STORE_OK)
 		mail_mailbox_id(&f->backend->mail, &inbox, &text);
 	return arena_adopt(&f->scratch, &text);
 }

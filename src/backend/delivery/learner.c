@@ -72,15 +72,14 @@ static bool lesson_of_arrival(const struct backend *b, const struct noted_arriva
 	struct special_uses uses = { 0 };
 	unsigned from = 0, to = 0;
 	struct mailbox m;
-	struct fault why;
-	struct store_view *v = backend_view(b, &why);
+	struct store_view *v = backend_view(b, NULL);
 
 	if (v == NULL)
 		return false;
 	mail_special_uses(&names, v, &uses);
-	if (n->from != 0 && store_view_mailbox_by_id(v, n->from, &m, &why) == STORE_OK)
+	if (n->from != 0 && store_view_mailbox_by_id(v, n->from, &m, NULL) == STORE_OK)
 		from = special_use_of(&uses, &names, m.name);
-	if (store_view_mailbox_by_id(v, n->to, &m, &why) == STORE_OK)
+	if (store_view_mailbox_by_id(v, n->to, &m, NULL) == STORE_OK)
 		to = special_use_of(&uses, &names, m.name);
 	special_uses_fini(&uses);
 	store_view_close(&v);

@@ -32,8 +32,7 @@ struct intent move_marker_intent(const struct backend *b, const struct move_mark
 {
 	const lsn_t restored = store_restored_lsn(b->stores->stores[m->partition]);
 	struct attribute_change *change = arena_alloc(a, sizeof(*change));
-	struct fault why;
-	struct store_view *v = store_view_open(b->stores->stores[m->partition], &why);
+	struct store_view *v = store_view_open(b->stores->stores[m->partition], NULL);
 	const lsn_t lsn = v != NULL ? store_view_lsn(v) : restored;
 
 	store_view_close(&v);
@@ -86,8 +85,7 @@ bool move_marker_each(const struct backend *b, enum move_marker_kind kind, move_
 	for (struct move_marker m = { .kind = kind }; is_ok && m.partition < count; m.partition++) {
 		struct view_attributes it;
 		struct attribute of;
-		struct fault why;
-		struct store_view *v = store_view_open(b->stores->stores[m.partition], &why);
+		struct store_view *v = store_view_open(b->stores->stores[m.partition], NULL);
 
 		if (v == NULL)
 			return false;

@@ -160,10 +160,9 @@ static void end_sessions(const struct leaving *l)
 	struct backend *b = l->moves->backend;
 	struct view_names it;
 	struct bytes name, root = bytes_of(l->root);
-	struct fault why;
 	mailbox_id_t id, *ids = NULL;
 	size_t count = 0, cap = 0;
-	struct store_view *v = backend_view(b, &why);
+	struct store_view *v = backend_view(b, NULL);
 
 	if (v == NULL)
 		return;
@@ -185,9 +184,8 @@ static void end_sessions(const struct leaving *l)
 static mailbox_id_t root_id(const struct leaving *l)
 {
 	struct mailbox root;
-	struct fault why;
-	struct store_view *v = backend_view(l->moves->backend, &why);
-	const bool exists = v != NULL && store_view_mailbox(v, bytes_of(l->root), &root, &why) == STORE_OK;
+	struct store_view *v = backend_view(l->moves->backend, NULL);
+	const bool exists = v != NULL && store_view_mailbox(v, bytes_of(l->root), &root, NULL) == STORE_OK;
 	const mailbox_id_t id = exists ? root.id : 0;
 
 	store_view_close(&v);

@@ -7,7 +7,6 @@
 #include "account_history.h"
 #include "alloc.h"
 #include "answer.h"
-#include "inbox_audit.h"
 #include "location.h"
 #include "mailbox_op.h"
 #include "move_target.h"

@@ -62,13 +62,12 @@ static bool has_arrived(const struct move_removal *r, struct bytes name)
 {
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 	bool has;
 
 	if (r->kept == PARTITION_NONE)
 		return true;
-	v = store_view_open(r->backend->stores->stores[r->kept], &why);
-	has = v != NULL && store_view_mailbox(v, name, &m, &why) == STORE_OK;
+	v = store_view_open(r->backend->stores->stores[r->kept], NULL);
+	has = v != NULL && store_view_mailbox(v, name, &m, NULL) == STORE_OK;
 	store_view_close(&v);
 	return has;
 }

@@ -141,8 +141,7 @@ static void dropped_some(void *arg)
 /* Whether the mailboxes have their names: an earlier attempt has settled them. */
 static bool is_in_place(const struct arriving *a)
 {
-	struct fault why;
-	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], &why);
+	struct store_view *v = store_view_open(a->backend->stores->stores[a->partition], NULL);
 	const bool is_there = mailbox_tree_find(v, bytes_of(a->root)) == STORE_OK;
 
 	store_view_close(&v);

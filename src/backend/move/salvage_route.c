@@ -129,10 +129,9 @@ static struct salvage_route route_personal(struct route_search *s, bool is_force
 static bool has_mailbox_here(struct route_search *s)
 {
 	struct mailbox m;
-	struct fault why;
 
 	if (s->item->mailbox == 0 || s->item->mailbox_epoch != 0 ||
-	    store_view_mailbox_by_id(s->view, tagged(s->partition, s->item->mailbox), &m, &why) != STORE_OK)
+	    store_view_mailbox_by_id(s->view, tagged(s->partition, s->item->mailbox), &m, NULL) != STORE_OK)
 		return false;
 	s->has_old_copy = names_is_stale(m.name, NULL) || names_is_moving(m.name);
 	return !s->has_old_copy;
@@ -143,12 +142,11 @@ struct salvage_route salvage_route_find(struct backend *b, size_t partition, con
 {
 	struct route_search s = { .backend = b, .item = item, .partition = partition, .arena = a, .root = item->name };
 	struct salvage_route route = { .kind = SALVAGE_ROUTE_HERE };
-	struct fault why;
 
 	if (!salvage_item_names_account(item) || names_is_deleted(item->name, NULL, NULL) ||
 	    bytes_equal_str(item->name, OUTBOX_NAME))
 		return route;
-	if ((s.view = backend_view(b, &why)) == NULL)
+	if ((s.view = backend_view(b, NULL)) == NULL)
 		return (struct salvage_route){ .kind = SALVAGE_ROUTE_LATER };
 	while (names_above(s.root).n > 0)
 		s.root = names_above(s.root);

@@ -72,10 +72,9 @@ void outbox_examine_calendars(struct outbox *o, mailbox_id_t home)
 
 struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r)
 {
-	struct fault why;
-	struct store_view *v = store_view_open(o->backend->stores->stores[partition], &why);
+	struct store_view *v = store_view_open(o->backend->stores->stores[partition], NULL);
 
-	if (v != NULL && store_view_mailbox(v, BYTES_LIT(OUTBOX_NAME), m_r, &why) != STORE_OK)
+	if (v != NULL && store_view_mailbox(v, BYTES_LIT(OUTBOX_NAME), m_r, NULL) != STORE_OK)
 		store_view_close(&v);
 	return v;
 }

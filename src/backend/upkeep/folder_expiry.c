@@ -98,8 +98,7 @@ static void examine_folder(struct expiry_batch *x, struct store_view *v, struct 
 	const uint64_t age_s = expiry_age_s(x->backend->cfg, uses), now = (uint64_t)clock_wall_s();
 	uint64_t noted_uses, since;
 	struct bytes note, word;
-	struct fault why;
-	const bool has_note = store_view_attribute(v, id, &of, &note, &why) == STORE_OK;
+	const bool has_note = store_view_attribute(v, id, &of, &note, NULL) == STORE_OK;
 
 	if ((age_s == 0 && !has_note) || move_gate_has_moved(x->backend, name))
 		return;

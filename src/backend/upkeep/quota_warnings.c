@@ -79,8 +79,7 @@ static bool read_inbox_record(struct store_view *v, mailbox_id_t inbox, const ch
                               struct bytes *value_r)
 {
 	const struct attribute of = { .user = bytes_of(user), .name = bytes_of(name) };
-	struct fault why;
-	const enum store_result result = store_view_attribute(v, inbox, &of, value_r, &why);
+	const enum store_result result = store_view_attribute(v, inbox, &of, value_r, NULL);
 
 	if (result != STORE_OK)
 		*value_r = BYTES_NONE;
@@ -107,14 +106,13 @@ static bool read_warning_record(struct store_view *v, const struct mailbox *inbo
 static bool read_quota_state(struct backend *b, mailbox_id_t mailbox, struct arena *a, struct quota_state *s)
 {
 	struct mailbox m, inbox;
-	struct fault why;
 	struct quota q;
-	struct store_view *v = backend_view(b, &why);
-	const bool ok = v != NULL && store_view_mailbox_by_id(v, mailbox, &m, &why) == STORE_OK &&
-	                !names_is_moving(m.name) && store_view_quota_of(v, m.name, &q, &why) == STORE_OK &&
+	struct store_view *v = backend_view(b, NULL);
+	const bool ok = v != NULL && store_view_mailbox_by_id(v, mailbox, &m, NULL) == STORE_OK &&
+	                !names_is_moving(m.name) && store_view_quota_of(v, m.name, &q, NULL) == STORE_OK &&
 	                find_fuller_resource(&q, s) && names_is_user_root(q.root) &&
 	                !names_is_deleted(q.root, NULL, NULL) && !move_gate_has_moved(b, q.root) &&
-	                store_view_mailbox(v, q.root, &inbox, &why) == STORE_OK && read_warning_record(v, &inbox, s);
+	                store_view_mailbox(v, q.root, &inbox, NULL) == STORE_OK && read_warning_record(v, &inbox, s);
 
 	if (ok) {
 		s->inbox = arena_copy(a, q.root);

@@ -97,8 +97,7 @@ static void make_batch(struct renewal *r)
 {
 	struct buffer old = { 0 };
 	struct body_handle h;
-	struct fault why;
-	struct store_view *v = store_view_open(r->store, &why);
+	struct store_view *v = store_view_open(r->store, NULL);
 	size_t left = BATCH_BODIES;
 
 	r->count = r->bytes = 0;
@@ -116,7 +115,7 @@ static void make_batch(struct renewal *r)
 		renew_body(r, &h, buffer_bytes(&old));
 		buffer_clear(&old);
 		if (r->count < BATCH_RENEWED && r->bytes < BATCH_BYTES)
-			v = store_view_open(r->store, &why);
+			v = store_view_open(r->store, NULL);
 	}
 	r->unnoted_bytes += r->bytes;
 	store_view_close(&v);

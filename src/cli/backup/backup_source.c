@@ -30,8 +30,7 @@ struct source {
 bool backup_source_is_in_use(const char *dir)
 {
 	char *path = must_printf("%s/lock", dir);
-	struct fault ignored;
-	int fd = file_open(path, O_RDONLY, 0, &ignored);
+	int fd = file_open(path, O_RDONLY, 0, NULL);
 	bool is = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
 
 	file_close(&fd);

@@ -21,9 +21,8 @@ static void read_deleted_status(void *arg, const struct imap_value *word)
 	const struct imap_value *items = imap_value_after(word, 2);
 	struct deleted_mailbox k = { .server = q->server, .owner = "", .external = imap_value_text(word->next) };
 	struct buffer internal = { 0 };
-	struct fault why;
 
-	if (imap_value_is(word, "STATUS") && names_to_internal(&l->names, k.external, &internal, &why)) {
+	if (imap_value_is(word, "STATUS") && names_to_internal(&l->names, k.external, &internal, NULL)) {
 		k.messages = imap_value_number(imap_value_get(items, "MESSAGES"), UINT64_MAX);
 		k.size = imap_value_number(imap_value_get(items, "SIZE"), UINT64_MAX);
 		k.external = arena_copy(a, k.external);

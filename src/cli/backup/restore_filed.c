@@ -48,11 +48,10 @@ static void count_backup_tree(struct restoring *r)
 	struct view_names it;
 	struct bytes name;
 	struct mailbox m;
-	struct fault why;
 	mailbox_id_t id;
 
 	for (store_view_names(r->v, r->id.from, &it); view_names_next(&it, &name, &id);) {
-		if (names_is_in_tree(name, r->id.from) && store_view_mailbox_by_id(r->v, id, &m, &why) == STORE_OK &&
+		if (names_is_in_tree(name, r->id.from) && store_view_mailbox_by_id(r->v, id, &m, NULL) == STORE_OK &&
 		    mailbox_is_mail(m.acl))
 			count_backup_mailbox(r, id);
 	}

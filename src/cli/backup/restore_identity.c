@@ -59,12 +59,11 @@ static const char *account_in_backup(struct identity_search *s, struct bytes inb
 	struct account a;
 	struct bytes value;
 	struct mailbox m;
-	struct fault why;
-	const bool has_inbox = store_view_mailbox(s->view, inbox, &m, &why) == STORE_OK;
+	const bool has_inbox = store_view_mailbox(s->view, inbox, &m, NULL) == STORE_OK;
 
 	if (!has_inbox && store_view_partitions_below(s->view, inbox) == 0)
 		return NULL;
-	if (has_inbox && store_view_attribute(s->view, m.id, &stamp, &value, &why) == STORE_OK)
+	if (has_inbox && store_view_attribute(s->view, m.id, &stamp, &value, NULL) == STORE_OK)
 		return arena_str(&s->id->arena, bytes_sub(value, 0, ACCOUNT_ID_LENGTH));
 	if (history_owner(s->t, s->id->config, inbox, s->id->since, &a) &&
 	    a.created_us / US_PER_S <= s->id->time + ADOPTION_S)
@@ -150,9 +149,8 @@ static void import_account(struct identity_search *s, struct account *a_r)
 static bool has_inbox_in_backup(struct identity_search *s)
 {
 	struct mailbox m;
-	struct fault why;
 
-	return bytes_equal(s->id->from, s->inbox) && store_view_mailbox(s->view, s->inbox, &m, &why) == STORE_OK;
+	return bytes_equal(s->id->from, s->inbox) && store_view_mailbox(s->view, s->inbox, &m, NULL) == STORE_OK;
 }
 
 static void note_home(struct identity_search *s, const struct account *a)
@@ -234,9 +232,8 @@ static uint64_t last_change_in(struct store_view *v, uint64_t time)
 	const struct attribute mark = { .user = BYTES_LIT(ACCOUNT_USER), .name = BYTES_LIT(ACCOUNT_MARK) };
 	uint64_t applied = 0;
 	struct bytes words;
-	struct fault why;
 
-	if (store_view_attribute(v, 0, &mark, &words, &why) == STORE_OK)
+	if (store_view_attribute(v, 0, &mark, &words, NULL) == STORE_OK)
 		(void)bytes_to_u64(option_words_find(words, "applied"), UINT64_MAX, &applied);
 	return applied > 0 ? applied : time * US_PER_S;
 }

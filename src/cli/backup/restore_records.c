@@ -26,9 +26,8 @@ static const char *restored_user(struct restoring *r)
 static mailbox_id_t inbox_in_backup(struct restoring *r)
 {
 	struct mailbox inbox;
-	struct fault why;
 
-	return store_view_mailbox(r->v, r->id.from, &inbox, &why) == STORE_OK ? inbox.id : 0;
+	return store_view_mailbox(r->v, r->id.from, &inbox, NULL) == STORE_OK ? inbox.id : 0;
 }
 
 /* A new array of the backup's JMAP records of USER, each with its id. */
@@ -141,13 +140,12 @@ bool restore_has_url_keys(struct restoring *r)
 	const struct attribute key = { .user = r->id.from_owner, .name = BYTES_LIT(ATTRIBUTE_SECRET "urlauth") };
 	struct view_names it;
 	struct bytes name, value;
-	struct fault why;
 	mailbox_id_t id;
 	bool has = false;
 
 	for (store_view_names(r->v, r->id.from, &it); !has && view_names_next(&it, &name, &id);)
 		has = names_is_in_tree(name, r->id.from) &&
-		      store_view_attribute(r->v, id, &key, &value, &why) == STORE_OK;
+		      store_view_attribute(r->v, id, &key, &value, NULL) == STORE_OK;
 	view_names_end(&it);
 	return has;
 }

@@ -48,10 +48,9 @@ static void note_inventory_server(void *arg, uint64_t number, const struct imap_
 static struct bytes inventory_name(struct inventory_reader *r, struct bytes external, bool *is_valid_r)
 {
 	struct buffer internal = { 0 };
-	struct fault why;
 	struct bytes name;
 
-	*is_valid_r = names_to_internal(&r->names, external, &internal, &why);
+	*is_valid_r = names_to_internal(&r->names, external, &internal, NULL);
 	name = arena_copy(&r->inventory->arena, *is_valid_r ? buffer_bytes(&internal) : external);
 	buffer_fini(&internal);
 	return name;

@@ -62,8 +62,7 @@ static bool clean_levels(const struct import_user *u, const struct import_folder
 static bool is_usable_name(struct import_user *u, const char *internal)
 {
 	struct buffer back = { 0 };
-	struct fault ignored;
-	bool ok = names_to_internal(&u->names, bytes_of(import_names_external(u, internal, false)), &back, &ignored) &&
+	bool ok = names_to_internal(&u->names, bytes_of(import_names_external(u, internal, false)), &back, NULL) &&
 	          bytes_equal_str(buffer_bytes(&back), internal);
 
 	buffer_fini(&back);

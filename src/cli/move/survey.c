@@ -69,12 +69,11 @@ static void add_size(void *arg, const struct imap_value *word)
 	const struct bytes name = imap_value_text(word->next);
 	struct buffer internal = { 0 }, encoded = { 0 };
 	struct survey_part *p;
-	struct fault why;
 
 	if (!imap_value_is(word, "STATUS"))
 		return;
 	q->names.virt = bytes_find(name, '@') < name.n;
-	if (names_to_internal(&q->names, name, &internal, &why) &&
+	if (names_to_internal(&q->names, name, &internal, NULL) &&
 	    ((p = part_of(q->survey, buffer_bytes(&internal), bytes_of(q->server), false)) != NULL ||
 	     (p = part_of(q->survey, names_encode_owner(buffer_bytes(&internal), &encoded), bytes_of(q->server),
 	                  false)) != NULL))

@@ -223,9 +223,7 @@ bool backup_settings_open_archive_of(const struct repository *r, const struct ba
 
 static void remove_scratch(void *path)
 {
-	struct fault ignored;
-
-	(void)store_remove_tree(path, SCRATCH_DEPTH, &ignored);
+	(void)store_remove_tree(path, SCRATCH_DEPTH, NULL);
 }
 
 const char *backup_settings_scratch(struct arena *a, struct fault *why)

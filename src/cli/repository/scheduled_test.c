@@ -146,7 +146,6 @@ bool scheduled_test_run(const struct config *c, bool reads_archive, scheduled_te
 	struct arena arena = { 0 };
 	const char *dir = test_directory_of(c, &arena);
 	struct restore_test t = { .reads_archive = reads_archive };
-	struct fault ignored;
 	int lock = -1;
 	bool ok;
 
@@ -159,7 +158,7 @@ bool scheduled_test_run(const struct config *c, bool reads_archive, scheduled_te
 		why->kind = FAULT_TRANSIENT;
 	ok = ok && scheduled_test_check_room(c, t.scratch, 0, why) && fork_test(c, &t, fn, arg, why);
 	if (lock >= 0)
-		(void)store_remove_tree(dir, TEST_TREE_DEPTH + 1, &ignored);
+		(void)store_remove_tree(dir, TEST_TREE_DEPTH + 1, NULL);
 	file_close(&lock);
 	arena_fini(&arena);
 	return ok;

@@ -14,11 +14,10 @@ static void begin_with_mailbox(struct story *s, struct bytes name)
 {
 	struct names names = names_of(s->config, BYTES_NONE, true);
 	struct buffer internal = { 0 };
-	struct fault why;
 
 	story_add_mailbox(s, name);
 	names.is_utf8 = !bytes_is_ascii(name);
-	if (names_to_internal(&names, name, &internal, &why))
+	if (names_to_internal(&names, name, &internal, NULL))
 		story_add_mailbox(s, buffer_bytes(&internal));
 	buffer_fini(&internal);
 }

@@ -86,7 +86,6 @@ static bool host_can_learn(const struct config *config)
 	const char *path = config_string(config, "mail_programs_file");
 	struct buffer list = { 0 };
 	bool can_learn;
-	struct fault why;
 	int error;
 
 	if (config_string(config, "spam_filter_socket") == NULL)
@@ -94,7 +93,7 @@ static bool host_can_learn(const struct config *config)
 	if (path == NULL)
 		return true;
 	buffer_add_u8(&list, '\n');
-	if (file_read_all(path, MAX_PROGRAM_LIST_BYTES, &list, &error, &why))
+	if (file_read_all(path, MAX_PROGRAM_LIST_BYTES, &list, &error, NULL))
 		can_learn = list_has_program(&list, "\nrspamd ") && list_has_program(&list, "\nredis ");
 	else
 		can_learn = error != ENOENT;

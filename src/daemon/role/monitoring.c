@@ -30,10 +30,9 @@ static void add_memory_metrics(struct buffer *to)
 {
 	static const char *const names[] = { "process_virtual_memory_bytes", "process_resident_memory_bytes" };
 	struct buffer text = { 0 };
-	struct fault why;
 	int error;
 
-	if (file_read_all("/proc/self/statm", 4096, &text, &error, &why)) {
+	if (file_read_all("/proc/self/statm", 4096, &text, &error, NULL)) {
 		struct bytes rest = buffer_bytes(&text), word;
 		uint64_t pages;
 
@@ -67,10 +66,9 @@ static uint64_t faults_of_loop(const char *tid)
 	char *path = must_printf("/proc/self/task/%s/stat", tid);
 	struct buffer text = { 0 };
 	uint64_t faults = 0;
-	struct fault why;
 	int error;
 
-	if (file_read_all(path, 4096, &text, &error, &why)) {
+	if (file_read_all(path, 4096, &text, &error, NULL)) {
 		struct bytes rest = bytes_from(buffer_bytes(&text), bytes_find(buffer_bytes(&text), '(')), word;
 		const bool is_loop = bytes_starts(rest, BYTES_LIT("(loop-")) ||
 		                     bytes_starts(rest, BYTES_LIT("(writer)"));

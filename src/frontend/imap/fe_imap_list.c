@@ -413,7 +413,6 @@ static bool take_use(struct fe_imap *s, struct bytes response)
 {
 	struct buffer internal = { 0 };
 	struct bytes attributes, name, word;
-	struct fault why;
 	unsigned uses = 0;
 
 	if (!fe_take_listed(s, response, BYTES_LIT("* LIST ("), &attributes, &name))
@@ -424,7 +423,7 @@ static bool take_use(struct fe_imap *s, struct bytes response)
 		if (special_use_parse(word, &use))
 			uses |= use;
 	}
-	if (uses != 0 && names_to_internal(&s->names, name, &internal, &why))
+	if (uses != 0 && names_to_internal(&s->names, name, &internal, NULL))
 		special_uses_add(&listing_of(s)->uses, buffer_bytes(&internal), uses);
 	buffer_fini(&internal);
 	return true;

@@ -44,14 +44,12 @@ void fe_selected_opened(struct fe_imap *s, struct imap_link *l)
 /* L's server has selected the mailbox that the command at hand names. */
 static void enter(struct fe_imap *s, struct imap_link *l, const struct imap_response *r)
 {
-	struct fault why;
-
 	free(s->selected.server);
 	s->selected.server = must_strdup(l->base.server);
 	fe_selected_opened(s, l);
 	s->selected.is_readonly = bytes_starts_nocase(r->code, BYTES_LIT("READ-ONLY"));
 	buffer_clear(&s->selected.name);
-	(void)names_to_internal(&s->names, s->cmd.c.mailbox, &s->selected.name, &why);
+	(void)names_to_internal(&s->names, s->cmd.c.mailbox, &s->selected.name, NULL);
 }
 
 /* Whoever deletes the mailbox that it has selected, or renames it, is left without one, or with one of another name. */
@@ -59,10 +57,9 @@ static void follow_name(struct fe_imap *s)
 {
 	struct buffer from = { 0 }, to = { 0 };
 	struct bytes name = buffer_bytes(&s->selected.name), root;
-	struct fault why;
 
 	if (!fe_has_selected(s) || s->selected.renamed_in == s->cmd.number ||
-	    !names_to_internal(&s->names, s->cmd.c.mailbox, &from, &why))
+	    !names_to_internal(&s->names, s->cmd.c.mailbox, &from, NULL))
 		return;
 	root = buffer_bytes(&from);
 	if (names_is_in_tree(name, root)) {
@@ -71,7 +68,7 @@ static void follow_name(struct fe_imap *s)
 			if (bytes_equal(name, root) || names_is_user_root(root))
 				fe_selected_leave(s);
 		} else if (!names_is_inbox(&s->names, root, bytes_of(s->user)) &&
-		           names_to_internal(&s->names, s->cmd.c.target, &to, &why)) {
+		           names_to_internal(&s->names, s->cmd.c.target, &to, NULL)) {
 			buffer_add(&to, bytes_from(name, root.n));
 			buffer_clear(&s->selected.name);
 			buffer_add(&s->selected.name, buffer_bytes(&to));

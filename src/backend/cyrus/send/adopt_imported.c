@@ -20,16 +20,14 @@ static bool has_import_note(struct store_view *v, mailbox_id_t id, const char *n
 {
 	const struct attribute of = { .user = BYTES_LIT(IMPORT_USER), .name = bytes_of(name) };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(v, id, &of, &value, &why) == STORE_OK;
+	return store_view_attribute(v, id, &of, &value, NULL) == STORE_OK;
 }
 
 /* Sets NAME. NO_MAILBOX: there is no more. */
 static enum store_result find_unadopted(struct adopting *a, mailbox_id_t *id_r)
 {
-	struct fault why;
-	struct store_view *v = backend_view(a->backend, &why);
+	struct store_view *v = backend_view(a->backend, NULL);
 	enum store_result result = STORE_NO_MAILBOX;
 	struct view_names it;
 	struct bytes name;

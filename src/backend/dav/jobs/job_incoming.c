@@ -31,9 +31,8 @@ static struct append_target *job_for_recipient(struct backend *b, struct store_v
 	struct attribute_change *mark;
 	struct append_target *job;
 	struct mailbox outbox;
-	struct fault why;
 
-	if (store_view_mailbox(v, name, &outbox, &why) != STORE_OK || mailbox_type_of(outbox.acl) != MAILBOX_CALENDAR ||
+	if (store_view_mailbox(v, name, &outbox, NULL) != STORE_OK || mailbox_type_of(outbox.acl) != MAILBOX_CALENDAR ||
 	    store_view_partition(v, target->mailbox) != partition_of(outbox.id) ||
 	    filter_is_for_spam(&names, v, target->mailbox))
 		return NULL;
@@ -55,11 +54,10 @@ static struct append_target *job_for_recipient(struct backend *b, struct store_v
 void calendar_jobs_add_to_delivery(struct backend *b, struct intent_append *in, struct arena *a)
 {
 	struct store_view *v;
-	struct fault why;
 
 	if (!imip_may_be_in(in->structure) || !job_serves_calendars(b) || imip_policy_is(b, "none"))
 		return;
-	v = backend_view(b, &why);
+	v = backend_view(b, NULL);
 	for (size_t i = 0; v != NULL && i < in->target_count; i++) {
 		if (in->targets[i].owner.n > 0)
 			in->targets[i].extra = job_for_recipient(b, v, &in->targets[i], a);

@@ -392,9 +392,8 @@ static enum attempt begin_job_pass(struct job_pass *p, mailbox_id_t home)
 	const struct names names = mail_names(&b->mail, BYTES_NONE, false);
 	struct buffer user = { 0 };
 	struct mailbox m;
-	struct fault why;
-	struct store_view *v = backend_view(b, &why);
-	enum store_result result = v != NULL ? store_view_mailbox_by_id(v, home, &m, &why) : STORE_FAILED;
+	struct store_view *v = backend_view(b, NULL);
+	enum store_result result = v != NULL ? store_view_mailbox_by_id(v, home, &m, NULL) : STORE_FAILED;
 
 	if (result == STORE_OK && (names_is_moving(m.name) || names_is_deleted(m.name, NULL, NULL) ||
 	                           !names_is_user_root(names_above(m.name)) || !names_owner(&names, m.name, &user)))

@@ -15,9 +15,8 @@ bool job_serves_calendars(const struct backend *b)
 bool job_serves_recipient(struct backend *b, struct bytes inbox, struct bytes user)
 {
 	struct mailbox m;
-	struct fault why;
-	struct store_view *v = backend_view(b, &why);
-	const bool exists = v != NULL && store_view_mailbox(v, inbox, &m, &why) == STORE_OK;
+	struct store_view *v = backend_view(b, NULL);
+	const bool exists = v != NULL && store_view_mailbox(v, inbox, &m, NULL) == STORE_OK;
 
 	store_view_close(&v);
 	return exists && !move_gate_has_moved(b, inbox) && !holds_user(b, user);

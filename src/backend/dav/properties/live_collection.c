@@ -118,12 +118,11 @@ static unsigned get_sync_token(void *subject, const struct xml_node *asked, stru
 /* Q_R->root is empty if there is no quota root. */
 static bool find_collection_quota(const struct dav_subject *s, struct quota *q_r)
 {
-	struct fault why;
-	struct store_view *v = mail_view(&s->request->task->user, &why);
+	struct store_view *v = mail_view(&s->request->task->user, NULL);
 	enum store_result result = STORE_FAILED;
 
 	if (v != NULL)
-		result = store_view_quota_of(v, s->collection->mailbox.name, q_r, &why);
+		result = store_view_quota_of(v, s->collection->mailbox.name, q_r, NULL);
 	if (result != STORE_OK)
 		*q_r = (struct quota){ 0 };
 	store_view_close(&v);

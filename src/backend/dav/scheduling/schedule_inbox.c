@@ -117,11 +117,10 @@ static bool is_unanswered(struct bytes name, uint64_t request)
 
 static void lower_to_share_of_quota(struct scheduler *s, const struct collection *c, uint64_t max[QUOTA_RESOURCES])
 {
-	struct fault why;
-	struct store_view *v = backend_view(s->backend, &why);
+	struct store_view *v = backend_view(s->backend, NULL);
 	struct quota q;
 
-	if (v != NULL && store_view_quota_of(v, c->mailbox.name, &q, &why) == STORE_OK) {
+	if (v != NULL && store_view_quota_of(v, c->mailbox.name, &q, NULL) == STORE_OK) {
 		for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
 			const uint64_t unit = i == QUOTA_STORAGE ? 1024 : 1;
 

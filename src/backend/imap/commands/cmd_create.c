@@ -4,7 +4,6 @@
 #include "account_history.h"
 #include "answer.h"
 #include "dispatch.h"
-#include "inbox_audit.h"
 #include "mail_mailbox.h"
 #include "placement.h"
 #include "registry.h"

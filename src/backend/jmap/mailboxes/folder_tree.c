@@ -114,9 +114,8 @@ static struct bytes private_folder_entry(struct tree_loader *l, mailbox_id_t mai
 {
 	const struct attribute of = { .user = l->call->task.user.names.user, .name = bytes_of(entry) };
 	struct bytes value;
-	struct fault why;
 
-	return store_view_attribute(l->view, mailbox, &of, &value, &why) == STORE_OK ? value : BYTES_NONE;
+	return store_view_attribute(l->view, mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
 }
 
 static void read_folder_settings(struct tree_loader *l, struct folder *f)
@@ -288,13 +287,12 @@ static bool add_tree_leaf(struct tree_loader *l, const struct mailbox *m, acl_ri
 	const struct attribute use = { .user = t->owner.user, .name = BYTES_LIT(METADATA_SPECIAL_USE) };
 	const struct bytes above = names_above(m->name);
 	struct bytes value;
-	struct fault why;
 
 	if (folder_by_name(t, m->name) != NULL || bytes_equal(m->name, l->below_inbox) ||
 	    folder_by_name(t, bytes_equal(above, l->below_inbox) ? t->root : above) == NULL)
 		return false;
 	if (names_special_use(&t->owner, m->name) != NULL ||
-	    store_view_attribute(l->view, m->id, &use, &value, &why) != STORE_NO_MAILBOX)
+	    store_view_attribute(l->view, m->id, &use, &value, NULL) != STORE_NO_MAILBOX)
 		return false;
 	add_tree_mailbox(l, m, rights);
 	return true;
@@ -304,9 +302,8 @@ static bool follow_tree_mailbox(struct tree_loader *l, mailbox_id_t mailbox, str
 {
 	struct folder_tree *t = l->tree;
 	struct mailbox m;
-	struct fault why;
-	const enum store_result result = mailbox != 0 ? store_view_mailbox_by_id(l->view, mailbox, &m, &why)
-	                                              : store_view_mailbox(l->view, name, &m, &why);
+	const enum store_result result = mailbox != 0 ? store_view_mailbox_by_id(l->view, mailbox, &m, NULL)
+	                                              : store_view_mailbox(l->view, name, &m, NULL);
 	const bool is_in_tree = result == STORE_OK && names_is_in_tree(m.name, t->root);
 	const acl_rights_t rights = is_in_tree ? mail_rights(&l->call->task.user, m.name, m.acl) : 0;
 	const bool is_listed = is_in_tree && access_grants(MAY_LIST, rights);

@@ -95,14 +95,13 @@ static void on_mailbox_named(struct watcher *w, mailbox_id_t mailbox, uint32_t w
 	struct map_iter it = { 0 };
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 	struct bytes root;
 	void *t;
 
 	if ((what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) == 0)
 		return;
-	v = backend_view(s->all->backend, &why);
-	result = v != NULL ? store_view_mailbox_by_id(v, mailbox, &m, &why) : STORE_FAILED;
+	v = backend_view(s->all->backend, NULL);
+	result = v != NULL ? store_view_mailbox_by_id(v, mailbox, &m, NULL) : STORE_FAILED;
 	if (result == STORE_OK && (t = map_get(&s->trees, names_top(m.name))) != NULL)
 		list_tree_soon(t);
 	while (result == STORE_FAILED && map_next(&s->trees, &it, &root, &t))
@@ -187,9 +186,8 @@ static void list_watched_trees(void *arg)
 		const struct bytes root = bytes_of(t->root);
 		struct view_names it;
 		struct bytes name;
-		struct fault why;
 		mailbox_id_t id;
-		struct store_view *v = backend_view(job->watches->all->backend, &why);
+		struct store_view *v = backend_view(job->watches->all->backend, NULL);
 
 		if (v == NULL)
 			continue;

@@ -131,8 +131,7 @@ static bool is_inbox_missing(struct call *c)
 {
 	struct store_view *v = call_view(c);
 	struct mailbox m;
-	struct fault why;
-	const bool is_missing = v != NULL && store_view_mailbox(v, c->root, &m, &why) == STORE_NO_MAILBOX;
+	const bool is_missing = v != NULL && store_view_mailbox(v, c->root, &m, NULL) == STORE_NO_MAILBOX;
 
 	store_view_close(&v);
 	return is_missing;

@@ -50,14 +50,13 @@ static enum blob_result read_script_blob(struct call *c, struct bytes hex, struc
 	struct view_scripts it;
 	struct store_view *v;
 	struct mailbox inbox;
-	struct fault why;
 
 	if (!c->is_owner || !bytes_read_hex(hex, wanted, sizeof(wanted)))
 		return BLOB_NOT_FOUND;
 	v = call_view(c);
 	if (v == NULL)
 		return BLOB_FAILED;
-	if (store_view_mailbox(v, c->root, &inbox, &why) == STORE_OK) {
+	if (store_view_mailbox(v, c->root, &inbox, NULL) == STORE_OK) {
 		store_view_scripts(v, inbox.id, &it);
 		while (result == BLOB_NOT_FOUND && view_scripts_next(&it)) {
 			if (memcmp(SHA256(it.text.p, it.text.n, digest), wanted, sizeof(wanted)) != 0)

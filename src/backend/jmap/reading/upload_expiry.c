@@ -24,11 +24,10 @@ static bool is_upload_orphan(struct store_view *v, const struct mailbox *box)
 	struct bytes *names;
 	const bool has_lost_tree = hidden_mailbox_orphans(v, box->name, &a, &names) > 0;
 	struct mailbox parent;
-	struct fault why;
 
 	arena_fini(&a);
 	return has_lost_tree ||
-	       (box->exists == 0 && store_view_mailbox(v, names_above(box->name), &parent, &why) == STORE_NO_MAILBOX);
+	       (box->exists == 0 && store_view_mailbox(v, names_above(box->name), &parent, NULL) == STORE_NO_MAILBOX);
 }
 
 static void find_expired_uploads(const struct config *config, struct store_view *v, const struct mailbox *box,

@@ -97,9 +97,8 @@ static bool copies_remain(struct email_search *s, const struct email_lookup *loo
 		struct message_reader reader = { .view = v, .mailbox = l->mailbox.id };
 		struct message m;
 		struct mailbox mailbox;
-		struct fault why;
 
-		remain = store_view_mailbox_by_id(v, l->mailbox.id, &mailbox, &why) == STORE_OK &&
+		remain = store_view_mailbox_by_id(v, l->mailbox.id, &mailbox, NULL) == STORE_OK &&
 		         !names_is_deleted(mailbox.name, NULL, NULL);
 		for (size_t i = 0; remain && i < l->count; i++)
 			remain = message_reader_get(&reader, l->uids[i], &m);

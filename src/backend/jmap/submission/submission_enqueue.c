@@ -64,8 +64,7 @@ static bool check_room_for_notice(struct call *c)
 {
 	struct store_view *v = call_view(c);
 	struct quota quota;
-	struct fault why;
-	const bool is_over = v != NULL && store_view_quota_of(v, c->root, &quota, &why) == STORE_OK &&
+	const bool is_over = v != NULL && store_view_quota_of(v, c->root, &quota, NULL) == STORE_OK &&
 	                     quota_is_over(&quota);
 
 	store_view_close(&v);

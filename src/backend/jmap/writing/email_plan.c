@@ -66,7 +66,6 @@ static bool check_keyword_room(struct call *c, const struct ledger_folder *folde
 	const unsigned limit = (unsigned)config_number(c->task.user.server->cfg, "imap_max_keywords");
 	struct store_view *v;
 	struct mailbox m;
-	struct fault why;
 	bool fits;
 
 	if (f->keyword_count == 0)
@@ -74,7 +73,7 @@ static bool check_keyword_room(struct call *c, const struct ledger_folder *folde
 	v = call_view(c);
 	if (v == NULL)
 		return false;
-	fits = store_view_mailbox_by_id(v, folder->handle.id, &m, &why) != STORE_OK ||
+	fits = store_view_mailbox_by_id(v, folder->handle.id, &m, NULL) != STORE_OK ||
 	       mailbox_has_room(v, &m, f, limit);
 	store_view_close(&v);
 	return fits || jmap_refuse(c, "tooManyKeywords",

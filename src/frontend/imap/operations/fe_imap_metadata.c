@@ -79,11 +79,10 @@ static bool is_usable_name(const struct fe_imap *s, struct bytes external)
 {
 	struct names names = s->names;
 	struct buffer internal = { 0 };
-	struct fault why;
 	bool is_usable;
 
 	names.source = NULL; /* the mailbox list is being read already */
-	is_usable = names_to_internal(&names, external, &internal, &why);
+	is_usable = names_to_internal(&names, external, &internal, NULL);
 	buffer_fini(&internal);
 	return is_usable;
 }

@@ -27,7 +27,7 @@ struct upload_key {
 
 static struct upload_key upload_key_of(const uint8_t *bytes)
 {
-	struct upload_key key;
+	struct upload_key key = { "" };
 
 	bytes_write_hex(key.text, bytes_make(bytes, SESSION_ID_SIZE));
 	return key;

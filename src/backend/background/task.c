@@ -1,6 +1,7 @@
 /* task.c - starts tasks in their own pool, and turns the callbacks of the member and the registry into waits. */
 #include "task.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,8 +35,10 @@ static void hold_task_for_test(const struct task *t, const char *point)
 	if (dir == NULL || dir[0] == '\0')
 		return;
 	(void)snprintf(path, sizeof(path), "%s/%s.%s", dir, t->kind, point);
-	while (truncate(path, 1) == 0)
+	for (int fd; (fd = open(path, O_WRONLY | O_CLOEXEC)) >= 0; (void)close(fd)) {
+		(void)!ftruncate(fd, 1);
 		thread_sleep_us(1000 * SLEEP_SLICE_MS);
+	}
 }
 
 static void run_task(void *task)

@@ -87,7 +87,7 @@ def test_a_long_command_survives_a_restart_of_the_directory(m, relay):
         m.mupdate.stop()
         m.mupdate.start()
         wait_for(m.mupdate.has_started, "the directory has started")
-        wait_for(lambda: status(m.front)["directory"] and status(m.first)["directory"], "the daemons are back")
+        wait_for(lambda: status(m.front)["directory"] and status(m.first)["directory"] == "", "the daemons are back")
         output = command.communicate(PASSWORD + "\n", timeout=60)[0]
     assert command.returncode == 0, output
     assert sent(relay, b"AUTHENTICATE") == 2

@@ -37,14 +37,14 @@ def promote(m, member, timeout=30):
     wait_for(lambda: re.findall(r"driver\.serving\.(\w+)", member.text())[-1:] == ["began"], f"{member.name} serves")
 
 
-def reuse_name(m, first, second, step, is_rename):
+def reuse_name(m, first, second, threads, step, is_rename):
     """Returns whether the first member has done its part before it stalled."""
     def is_done():
         return "directory.user.done" in m.mupdate.text()[log:]
 
     name, log, earlier_faults = f"user{step}", len(m.mupdate.text()), len(schedule.fired())
     must(admin_at(m, first), f"CREATE user/{name}")
-    with schedule.faults(f"stall,backend:{first.name}/loop-0,600000,{step}"):
+    with schedule.faults(f"stall,backend:{first.name}/{threads},600000,{step}"):
         Mupdate(m, "admin").ok("XUSER", f"user.{name}", f"user.renamed{step}" if is_rename else "", "")
         wait_for(lambda: len(schedule.fired()) > earlier_faults or is_done(), "the master has stalled or finished")
         is_in_time = bool(re.search(rf"backend\.user\.changed .*user={name} ", first.text()))
@@ -61,10 +61,11 @@ def reuse_name(m, first, second, step, is_rename):
     return is_in_time
 
 
+@pytest.mark.parametrize("threads", ["loop-0", "background"])
 @pytest.mark.parametrize("is_rename", [False, True])
-def test_a_stalled_part_spares_the_next_user_of_the_name(m, is_rename):
+def test_a_stalled_part_spares_the_next_user_of_the_name(m, is_rename, threads):
     first = wait_for(m.in_sync_master, "both members are in sync")
     second, = (member for member in m.members.values() if member is not first)
     for step in itertools.count(1, STRIDE):
-        if reuse_name(m, first, second, step, is_rename):
+        if reuse_name(m, first, second, threads, step, is_rename):
             break

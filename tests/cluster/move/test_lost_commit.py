@@ -25,6 +25,8 @@ class LostCommit(Site):
 
     def commit_and_kill_directory(self):
         """The copy "old" of the directory has the job without its commit."""
+        # The directory serves a connection in order, so a new server's own update of the registry would be blocked ahead of its commit.
+        wait_for(lambda: len((self.registry().get("site/scripts") or {}).get("migrated", ())) == 2, "both servers have finished their start")
         with contextlib.ExitStack() as registry_is_blocked:
             with threads.stopped(self.b.process.pid, "loop"):
                 Mupdate(self.m, "admin").ok("XUSER", "user.fred", "user.fred", "move=backendb")

@@ -29,6 +29,7 @@ struct arrived_tree {
 struct move_reports {
 	struct backend *backend;
 	struct list trees;
+	uint64_t tenure; /* of the last run */
 	atomic_bool wants_markers, is_complete, was_refused;
 };
 
@@ -178,6 +179,11 @@ void move_reports_run(struct move_reports *r, uint64_t tenure)
 	/* A directory that was lost would take mailboxes that the report lacks for missing. */
 	bool is_complete = !user_jobs_expect_names(r->backend->user_jobs);
 
+	/* A tenure is visible before move_reports_set_serving() is called. Without the markers, a tree that has arrived
+	 * could be copied again. */
+	if (tenure != r->tenure)
+		atomic_store(&r->wants_markers, true);
+	r->tenure = tenure;
 	if (atomic_load(&r->wants_markers) && !read_arrival_markers(r))
 		return;
 	LIST_EACH(at, &r->trees)

@@ -87,7 +87,6 @@ bool users_key_parse(struct bytes text, const char separators[3], struct users_k
 bool users_line_parse(struct bytes line, struct users_line *line_r, struct fault *why)
 {
 	*line_r = (struct users_line){ 0 };
-	line = bytes_trim(line);
 	if (typed_is_comment(line))
 		return true;
 	line_r->name = typed_trim(bytes_cut(&line, ':'));

@@ -77,8 +77,9 @@ foreach name, layers : fuzz_targets
   short_tests += is_short ? program : []
   test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: is_short ? ['fuzz', 'short'] : 'fuzz',
     timeout: 120)
-  # For tests/fuzz/briefly, in a build that measures coverage.
+  # For tests/fuzz/briefly, in a build that measures coverage. libFuzzer's choices depend on the offsets of code within a page.
+  # The code begins on its own page, so the length of the source paths that precede it does not change the search.
   fuzzers += executable('libfuzzer_' + name, objects: program.extract_all_objects(recursive: false), build_by_default: false,
-    link_args: test_link_args + ['-fsanitize=fuzzer'], dependencies: deps + [dep_threads])
+    link_args: test_link_args + ['-fsanitize=fuzzer', '-Wl,-z,separate-code'], dependencies: deps + [dep_threads])
 endforeach
 alias_target('fuzzers', fuzzers)

@@ -49,11 +49,9 @@ struct found_record blocking_call_directory(struct backend *b, struct loop *loop
 	r->arg = &c.done;
 	loop_wait(loop, begin_blocking_request, &c, &c.done);
 	r->arg = NULL;
-	found.server = arena_copy(a, buffer_bytes(&r->found_server));
-	found.acl = arena_copy(a, buffer_bytes(&r->found_acl));
+	found.server = arena_adopt(a, &r->found_server);
+	found.acl = arena_adopt(a, &r->found_acl);
 	buffer_fini(&r->found_name);
-	buffer_fini(&r->found_server);
-	buffer_fini(&r->found_acl);
 	return found;
 }
 

@@ -111,6 +111,7 @@ enum store_result task_submit(struct task *t, struct intent_batch *batch)
 	}
 	if (batch->result != STORE_OK)
 		(void)fault_set(&t->why, FAULT_TRANSIENT, "%s", store_result_name(batch->result));
+	t->disk_failures += batch->result == STORE_NO_SPACE || batch->result == STORE_FAILED;
 	return batch->result;
 }
 

@@ -27,6 +27,8 @@ struct task {
 	const char *kind;
 	uint64_t tenure;  /* 0: its changes are valid in any tenure */
 	struct fault why; /* of the last call that has failed */
+	/* How many submissions have failed because the disk is full or faulty. They are worth repeating later. */
+	size_t disk_failures;
 
 	/* The task may set these for its following changes. */
 	bool is_of_move; /* as in struct intent_batch */

@@ -20,6 +20,8 @@
 #include "words.h"
 
 #define QUOTA_WARNING_DELAY_MS 500
+#define QUOTA_WARNING_RETRY_MS 5000
+#define QUOTA_WARNING_RECENT_S 3600
 #define QUOTA_WARNING_MARGIN 5      /* percent by which the usage must fall before a warning is repeated */
 #define QUOTA_WARNING_MIN_LIMIT 100 /* KiB or messages; of less, a warning would take more than one percent */
 
@@ -196,11 +198,13 @@ static void record_quota_warning(struct task *t, struct bytes inbox, const char 
 	struct intent in = { .op = INTENT_ATTRIBUTE,
 		             .attribute = { .name = inbox, .changes = { .at = &change, .count = 1 } } };
 
-	(void)commit_for_warning(t, in); /* the next change of the user's mail tries again */
+	(void)commit_for_warning(t, in);
 }
 
-static void examine_quota_of(struct backend *b, struct task *t, mailbox_id_t mailbox)
+/* False: the mailbox has to be examined again. */
+static bool examine_quota_of(struct backend *b, struct task *t, mailbox_id_t mailbox)
 {
+	const size_t earlier_failures = t->disk_failures;
 	struct quota_state s = { 0 };
 	struct arena a = { 0 };
 
@@ -215,6 +219,7 @@ static void examine_quota_of(struct backend *b, struct task *t, mailbox_id_t mai
 			record_quota_warning(t, s.inbox, record);
 	}
 	arena_fini(&a);
+	return t->disk_failures == earlier_failures && task_may_continue(t);
 }
 
 static bool examine_changed_quotas(struct task *t)
@@ -223,19 +228,49 @@ static bool examine_changed_quotas(struct task *t)
 	bool ok = true;
 
 	for (size_t i = 0; i < changed.n; i++) {
-		if (ok)
-			examine_quota_of(t->backend, t, changed.of[i].mailbox);
-		ok = ok && task_may_continue(t);
-		if (!ok)
+		if (!task_may_continue(t) || !examine_quota_of(t->backend, t, changed.of[i].mailbox)) {
 			background_add_mailbox(&quota_warnings, changed.of[i].mailbox, changed.of[i].what);
+			ok = false;
+		}
 	}
 	store_changes_fini(&changed);
 	return ok;
 }
 
+static bool has_recent_arrival(struct store_view *v, const struct mailbox *box)
+{
+	struct view_messages it;
+	struct message m;
+	bool is_recent;
+
+	store_view_messages(v, box->id, box->uidnext - 1, &it);
+	is_recent = view_messages_next(&it, &m) && m.savedate >= clock_wall_s() - QUOTA_WARNING_RECENT_S;
+	view_messages_end(&it);
+	return is_recent;
+}
+
+/* The last master may have ended before it examined a change. Only recent mail counts, so that an upgrade does not
+ * warn all users of full mailboxes before the operator can turn the warnings off. */
+static void find_unexamined_quota(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	struct quota_state s = { 0 };
+	struct mailbox box;
+	struct quota q;
+
+	if (what == 0 && store_view_mailbox_by_id(v, id, &box, NULL) == STORE_OK && box.exists > 0 &&
+	    store_view_quota_of(v, box.name, &q, NULL) == STORE_OK && find_fuller_resource(&q, &s) &&
+	    quota_threshold(b->cfg, s.percent) > 0 && has_recent_arrival(v, &box)) {
+		background_add_mailbox(&quota_warnings, id, STORE_CHANGE_MESSAGES);
+		background_wake(&quota_warnings, QUOTA_WARNING_DELAY_MS);
+	}
+}
+
 struct background_job quota_warnings = {
 	.name = "quota-warnings",
 	.run = examine_changed_quotas,
+	.retry_ms = QUOTA_WARNING_RETRY_MS,
 	.on_changes = STORE_CHANGE_MESSAGES,
 	.delay_ms = QUOTA_WARNING_DELAY_MS,
+	.visit = find_unexamined_quota,
+	.visits_all = true,
 };

@@ -295,16 +295,12 @@ def folder_expiry(site):
 
 @work(daily_use)
 def quota_warnings(site):
-    def is_warned():
-        user.append(mailbox="Other")  # a warning that has failed waits for the user's next change
-        return messages(user.own_imap) == 1
-
     user = site.new_user()
     user.imap("CREATE Other")
     site.m.admin(f"SETQUOTA user/{user.name} (STORAGE 200)")
     with site.catching("quota-warnings"):
         user.append(incompressible(2150), "Other")
-    return is_warned
+    return lambda: messages(user.own_imap) == 1
 
 
 @work(daily_use)

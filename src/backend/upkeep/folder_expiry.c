@@ -18,6 +18,7 @@
 
 #define EXPIRING_SINCE "expiring"       /* ACCOUNT_USER's attribute of a folder: "USES TIME" */
 #define FOLDER_EXPIRY_MAX_MESSAGES 1024 /* in one change, besides those of an unknown age */
+#define FOLDER_EXPIRY_RETRY_MS 60000
 #define FOLDER_EXPIRY_MAX_PAUSE_MS (3600 * 1000)
 
 struct expiry_batch {
@@ -166,7 +167,7 @@ static bool expire_folders(struct task *t)
 	}
 	clear_expiry_batch(&x);
 	(void)name_walk_end(&w);
-	return true;
+	return t->disk_failures == 0;
 }
 
 static uint64_t folder_expiry_pause_ms(const struct backend *b)
@@ -177,5 +178,6 @@ static uint64_t folder_expiry_pause_ms(const struct backend *b)
 struct background_job folder_expiry = {
 	.name = "folder-expiry",
 	.run = expire_folders,
+	.retry_ms = FOLDER_EXPIRY_RETRY_MS,
 	.interval_ms = folder_expiry_pause_ms,
 };

@@ -278,7 +278,7 @@ def move_purge(site):
 def upload_expiry(site):
     user = site.new_user()
     blob = user.upload(b"old")
-    with site.catching("upload-expiry", "start"):
+    with site.catching("upload-expiry"):
         reload(site.master, jmap_upload_expiry=1)
     return lambda: user.try_download(blob).status == 404
 

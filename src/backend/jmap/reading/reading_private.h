@@ -50,8 +50,5 @@ enum blob_result upload_read(struct call *c, struct bytes id, struct blob_slice 
 uint64_t upload_weight(uint64_t size);
 /* Whether M, a message of a mailbox for uploads, is an upload of any user and not one of Cyrus's. */
 bool upload_is_ours(struct store_view *v, const struct message *m);
-/* Remove COUNT messages of MAILBOX, with no view open. */
-bool upload_remove(struct mail_task *t, mailbox_id_t mailbox, const struct uid_range *uids, size_t count,
-                   struct mail_error *e);
 
 #endif

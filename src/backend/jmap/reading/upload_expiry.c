@@ -2,6 +2,7 @@
  * needs no state that a failover or a move could lose. Whatever fails is left to the next run. */
 #include <sys/param.h>
 
+#include "clock.h"
 #include "hidden_mailbox.h"
 #include "mailbox_walk.h"
 #include "move_gate.h"
@@ -9,6 +10,7 @@
 #include "time_trust.h"
 
 #define EXPIRY_MAX_UPLOADS 1024 /* in one change */
+#define EXPIRY_RETRY_MS 60000
 #define EXPIRY_MAX_PAUSE_MS (30 * 60 * 1000)
 
 struct expired_uploads {
@@ -48,20 +50,37 @@ static void find_expired_uploads(const struct config *config, struct store_view 
 	view_messages_end(&it);
 }
 
-static void expire_uploads_of(struct task *t, struct name_walk *w, const struct mailbox *box)
+static void delete_upload_orphan(struct backend *b, struct bytes name)
 {
-	struct expired_uploads x = { 0 };
 	struct mail_task as_server = { 0 };
 	struct mail_error e;
 
+	mail_task_init(&as_server, &b->shards[0], BYTES_NONE, "expiry", "");
+	(void)hidden_mailbox_delete(&as_server, name, &e);
+	mail_task_fini(&as_server);
+}
+
+static bool expunge_expired_uploads(struct task *t, mailbox_id_t id, const struct expired_uploads *x)
+{
+	const struct intent_origin origin = { .via = BYTES_LIT("expiry"), .began_ns = clock_mono_ns() };
+	const struct intent in = { .op = INTENT_EXPUNGE,
+		                   .origin = &origin,
+		                   .expunge = {
+					   .mailbox = id, .uids = x->uids, .uid_count = x->count, .most = x->count } };
+
+	return task_commit(t, PARTITION_NONE, in).result == STORE_OK;
+}
+
+static void expire_uploads_of(struct task *t, struct name_walk *w, const struct mailbox *box)
+{
+	struct expired_uploads x = { 0 };
+
 	find_expired_uploads(t->backend->cfg, w->view, box, &x);
 	name_walk_pause(w);
-	mail_task_init(&as_server, &t->backend->shards[0], BYTES_NONE, "expiry", "");
 	if (x.is_orphan && !move_gate_has_moved(t->backend, w->name))
-		(void)hidden_mailbox_delete(&as_server, w->name, &e);
-	if (upload_remove(&as_server, w->id, x.uids, x.count, &e) && x.count == EXPIRY_MAX_UPLOADS)
+		delete_upload_orphan(t->backend, w->name);
+	if (x.count > 0 && expunge_expired_uploads(t, w->id, &x) && x.count == EXPIRY_MAX_UPLOADS)
 		name_walk_repeat(w);
-	mail_task_fini(&as_server);
 }
 
 static bool expire_uploads(struct task *t)
@@ -76,7 +95,7 @@ static bool expire_uploads(struct task *t)
 			expire_uploads_of(t, &w, &box);
 	}
 	(void)name_walk_end(&w);
-	return true;
+	return t->disk_failures == 0;
 }
 
 static uint64_t upload_expiry_pause_ms(const struct backend *b)
@@ -87,5 +106,6 @@ static uint64_t upload_expiry_pause_ms(const struct backend *b)
 struct background_job upload_expiry = {
 	.name = "upload-expiry",
 	.run = expire_uploads,
+	.retry_ms = EXPIRY_RETRY_MS,
 	.interval_ms = upload_expiry_pause_ms,
 };

@@ -108,8 +108,9 @@ uint64_t upload_weight(uint64_t size)
 	return size > UPLOAD_MIN_WEIGHT ? size : UPLOAD_MIN_WEIGHT;
 }
 
-bool upload_remove(struct mail_task *t, mailbox_id_t mailbox, const struct uid_range *uids, size_t count,
-                   struct mail_error *e)
+/* Remove COUNT messages of MAILBOX, with no view open. */
+static bool upload_remove(struct mail_task *t, mailbox_id_t mailbox, const struct uid_range *uids, size_t count,
+                          struct mail_error *e)
 {
 	struct intent in = { .op = INTENT_EXPUNGE,
 		             .expunge = { .mailbox = mailbox, .uids = uids, .uid_count = count, .most = count } };

@@ -3,6 +3,7 @@
 
 #include "archive.h"
 #include "attachment_text.h"
+#include "background.h"
 #include "catch_up.h"
 #include "indexer.h"
 #include "json.h"
@@ -104,6 +105,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		outbox_status_json(b->outbox, to);
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
+		background_status_json(to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count());
 		json_key_u64(to, "sieve_event_mailboxes", job_queue_length(b->job_queue, LANE_SCRIPTS));
 	}

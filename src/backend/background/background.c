@@ -5,12 +5,14 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "json.h"
 #include "log.h"
 #include "registry.h"
 
 #define DEFAULT_RETRY_MS 1000
 #define SERVING_POLL_MS 100 /* no event reports that a master admits clients, or has its lease back */
 #define QUIET_FAILURE_MS 60000
+#define STALLED_RUN_MS (5 * 60000)
 
 static struct {
 	struct backend *backend;
@@ -48,15 +50,20 @@ static void plan_next_run(void *arg)
 
 static void note_job_result(struct background_job *job, const struct fault *failure)
 {
-	if (failure == NULL) {
+	const uint64_t now_ms = clock_mono_ms();
+	struct fault lasting = { 0 };
+
+	if (failure == NULL)
 		job->failing_since_ms = 0;
-		job->was_failure_logged = false;
-	} else if (job->failing_since_ms == 0) {
-		job->failing_since_ms = clock_mono_ms();
-	} else if (!job->was_failure_logged && clock_mono_ms() - job->failing_since_ms >= QUIET_FAILURE_MS) {
-		job->was_failure_logged = true;
-		log_event(LOG_WARNING, "backend.background.delayed", LOG_STR("job", job->name), LOG_FAULT(failure));
-	}
+	else if (job->failing_since_ms == 0)
+		job->failing_since_ms = now_ms;
+	else if (now_ms - job->failing_since_ms >= QUIET_FAILURE_MS)
+		lasting = *failure;
+	if (lasting.kind != FAULT_NONE && job->lasting_failure.kind == FAULT_NONE)
+		log_event(LOG_WARNING, "backend.background.delayed", LOG_STR("job", job->name), LOG_FAULT(&lasting));
+	(void)pthread_mutex_lock(&runner.lock);
+	job->lasting_failure = lasting;
+	(void)pthread_mutex_unlock(&runner.lock);
 }
 
 /* On the task's thread. */
@@ -64,6 +71,7 @@ static void run_background_job(struct task *t, void *arg)
 {
 	struct background_job *job = arg;
 
+	t->progress_ms = &job->progress_ms;
 	job->is_finished = job->run(t);
 	note_job_result(job, !job->is_finished && t->why.kind != FAULT_NONE && task_may_continue(t) ? &t->why : NULL);
 }
@@ -73,6 +81,7 @@ static void end_background_job(void *arg)
 	struct background_job *job = arg;
 
 	job->is_running = false;
+	atomic_store(&job->progress_ms, 0);
 	if (job->is_finished) {
 		plan_next_run(job);
 	} else {
@@ -97,6 +106,7 @@ static void begin_background_job(void *arg)
 		background_wake(job, SERVING_POLL_MS);
 	} else {
 		job->is_running = true;
+		atomic_store(&job->progress_ms, clock_mono_ms());
 		task_start(b, job->name, tenure, run_background_job, end_background_job, job);
 	}
 }
@@ -230,6 +240,29 @@ uint64_t background_every_second(const struct backend *b)
 struct background_job *const *background_jobs(void)
 {
 	return runner.jobs;
+}
+
+/* ---- the status ---- */
+
+static void add_job_delay_locked(const struct background_job *job, struct buffer *to)
+{
+	const uint64_t progress_ms = atomic_load(&job->progress_ms);
+
+	if (progress_ms != 0 && clock_mono_ms() >= progress_ms + STALLED_RUN_MS)
+		json_key_string(to, job->name, BYTES_LIT("it makes no progress"));
+	else if (job->lasting_failure.kind != FAULT_NONE)
+		json_key_string(to, job->name, bytes_of(job->lasting_failure.what));
+}
+
+void background_status_json(struct buffer *to)
+{
+	json_key(to, "delayed_jobs");
+	buffer_add_u8(to, '{');
+	(void)pthread_mutex_lock(&runner.lock);
+	for (size_t i = 0; runner.jobs[i] != NULL; i++)
+		add_job_delay_locked(runner.jobs[i], to);
+	(void)pthread_mutex_unlock(&runner.lock);
+	buffer_add_u8(to, '}');
 }
 
 /* ---- on the main thread ---- */

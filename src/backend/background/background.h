@@ -6,8 +6,9 @@
  * as a task (task.h). A job never runs twice concurrently; an event during a run causes another run afterwards.
  *
  * A run that returns false is repeated after the job's pause. If the task has a fault then, and the failures last for a
- * minute, the runner logs that once. A replica ignores events, so a job must find its unfinished work in the store or
- * the registry when a term begins.
+ * minute, the runner logs that once, and the status reports it. The status also reports a run that has made no progress
+ * for five minutes. A replica ignores events, so a job must find its unfinished work in the store or the registry when
+ * a term begins.
  *
  * A process has one backend, so a job keeps its state in static variables, and frees nothing at the end. State that
  * only its runs use needs no lock. State that is valid for one term is stored with the number of background_term(). */
@@ -38,10 +39,12 @@ struct background_job {
 
 	/* The runner's. */
 	struct timer *timer;
-	uint64_t due_ms; /* 0: never. Under the runner's lock, as is the next */
+	uint64_t due_ms; /* 0: never. Under the runner's lock, as are the next two */
 	struct map mailboxes;
+	struct fault lasting_failure;
 	uint64_t failing_since_ms;
-	bool is_running, is_finished, was_failure_logged;
+	atomic_uint_fast64_t progress_ms; /* 0 between runs */
+	bool is_running, is_finished;
 };
 
 /* ---- for jobs, and for the code that gives them work; any thread ---- */
@@ -72,6 +75,8 @@ void background_start(struct backend *b, struct background_job *const *jobs);
 void background_reload(void);
 /* No further run begins, and the loop ends after the current ones. It is allowed without a start. */
 void background_stop(void);
+/* Append "delayed_jobs" to a JSON object. Any thread, after the start. */
+void background_status_json(struct buffer *to);
 /* The member's events, on a writer's thread. */
 void background_set_serving(bool serves);
 void background_note_commit(size_t partition, const struct store_changes *changes);

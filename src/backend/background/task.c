@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "pool.h"
 #include "registry.h"
 #include "thread.h"
@@ -72,8 +73,15 @@ void task_start(struct backend *b, const char *kind, uint64_t tenure, task_fn *r
 	(void)pool_run(t->loop, POOL_BACKGROUND, bytes_of(kind), run_task, end_task, t);
 }
 
+static void note_task_progress(const struct task *t)
+{
+	if (t->progress_ms != NULL)
+		atomic_store(t->progress_ms, clock_mono_ms());
+}
+
 bool task_may_continue(const struct task *t)
 {
+	note_task_progress(t);
 	return !atomic_load(&t->backend->is_stopping) && t->tenure != MEMBER_NO_TENURE &&
 	       (t->tenure == 0 || t->tenure == backend_tenure(t->backend));
 }
@@ -108,6 +116,7 @@ enum store_result task_submit(struct task *t, struct intent_batch *batch)
 	if (batch->count > 0) {
 		hold_task_for_test(t, "change");
 		loop_wait(t->loop, submit_task_batch, &c, &c.done);
+		note_task_progress(t);
 	}
 	if (batch->result != STORE_OK)
 		(void)fault_set(&t->why, FAULT_TRANSIENT, "%s", store_result_name(batch->result));
@@ -148,6 +157,7 @@ static void end_registry_call(void *arg, const struct fault *why)
 {
 	struct task_call *c = arg;
 
+	note_task_progress(c->task);
 	c->is_ok = why == NULL;
 	if (why != NULL)
 		c->task->why = *why;

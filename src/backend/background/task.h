@@ -36,6 +36,9 @@ struct task {
 	 * returns false, they fail with STORE_NOT_MASTER. */
 	bool (*precondition)(void *arg);
 
+	/* If this is set, it gets the time of each call of task_may_continue(), and of each finished change. */
+	atomic_uint_fast64_t *progress_ms;
+
 	/* Private. */
 	task_fn *run;
 	loop_fn *done;

@@ -5,6 +5,7 @@ complete. A row without such a function is caught at the start of its first run.
 import collections
 import contextlib
 import functools
+import json
 import os
 import re
 import signal
@@ -111,6 +112,10 @@ class Site:
 
     def run(self, *words):
         return roost(*words, "-C", f"{self.m.dir}/admin.conf")
+
+    def delay_report(self):
+        problems = json.loads(roost("status", "--json", "-C", f"{self.m.dir}/admin.conf", status=None))["health"]["problems"]
+        return "".join(problem["text"] for problem in problems if problem["kind"] == "background_delayed")
 
     def registry(self):
         return contextlib.closing(registry.connect(self.m))
@@ -398,3 +403,29 @@ def test_a_job_that_fails_for_a_minute_is_reported_once(small_disk):
                 site.wait_until_held("renewal")
                 site.finish_runs()
                 assert len(re.findall(r" warning backend\.background\.delayed .*job=renewal .*why=", site.master.text())) == reports
+                assert ("renewal (no space)" in site.delay_report()) == bool(reports)
+
+
+def test_the_status_names_jobs_that_fail_until_they_succeed(small_disk):
+    site = daily_use(1, small_disk("48m"))
+    with site.cleanup:
+        jobs = "folder-expiry", "quota-warnings"
+        conditions = [WORK[daily_use][job](site) for job in jobs]
+        with disk_filled(site):
+            site.finish_runs()
+            wait_for(lambda: set(jobs) <= set(status(site.master)["delayed_jobs"]), "the failures have lasted", PATIENCE_S)
+            assert set(jobs) <= set(re.findall(r"(\S+) \(no space\)", site.delay_report()))
+        wait_for(lambda: all(is_complete() for is_complete in conditions), "the jobs complete their work", PATIENCE_S)
+        wait_for(lambda: not site.delay_report(), "the warning has ended", PATIENCE_S)
+
+
+def test_the_status_names_a_job_that_hangs():
+    site = Site(Murder(backends=members(1)), None)
+    with site.cleanup:
+        with site.catching("move-purge", "start"):
+            site.start()
+        assert not site.delay_report()
+        wait_for(lambda: status(site.master)["delayed_jobs"], "the job counts as stalled", 300 + PATIENCE_S)
+        assert site.delay_report() == "backenda cannot finish its background work: move-purge (it makes no progress)"
+        site.finish_runs()
+        wait_for(lambda: not site.delay_report(), "the warning has ended")

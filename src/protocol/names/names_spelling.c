@@ -201,6 +201,22 @@ static void add_spelled(const struct names *n, struct bytes internal, bool is_as
 	buffer_fini(&inbox);
 }
 
+/* Whether clients see the same owner in both names, apart from case. A change of case can alter what modified UTF-7
+ * stands for, or make plain text look like it. */
+static bool shows_same_owner(struct bytes a, struct bytes b)
+{
+	struct buffer shown_a = { 0 }, shown_b = { 0 };
+	size_t at;
+	bool is_same;
+
+	names_mutf7_to_utf8(names_owner_level(a, &at), &shown_a);
+	names_mutf7_to_utf8(names_owner_level(b, &at), &shown_b);
+	is_same = bytes_equal_nocase(buffer_bytes(&shown_a), buffer_bytes(&shown_b));
+	buffer_fini(&shown_a);
+	buffer_fini(&shown_b);
+	return is_same;
+}
+
 void names_spell_internal(const struct names *n, struct buffer *internal, size_t start)
 {
 	struct buffer scratch = { 0 }, spelled = { 0 };
@@ -211,6 +227,10 @@ void names_spell_internal(const struct names *n, struct buffer *internal, size_t
 	/* Each mailbox is found under the name that it has; a new one goes to the INBOX that its owner uses. */
 	if (!may_be_encoded || !has_mailbox(n, written)) {
 		add_spelled(n, decoded, may_be_encoded && !has_mailbox(n, decoded), &spelled);
+		if (bytes_find(written, '&') < written.n && !shows_same_owner(written, buffer_bytes(&spelled))) {
+			buffer_clear(&spelled);
+			buffer_add(&spelled, decoded);
+		}
 		internal->n = start;
 		buffer_add(internal, buffer_bytes(&spelled));
 	}

@@ -13,4 +13,4 @@ layer_sources += files(
   'names_utf8.c',
   'special_use.c',
 )
-layer_deps = [dep_idn2]
+layer_deps = [dep_utf8proc, dep_idn2]

@@ -1,6 +1,8 @@
 /* names_utf8.c - modified UTF-7 (RFC 3501 section 5.1.3) to UTF-8 and back. */
 #include "names.h"
 
+#include <utf8proc.h>
+
 #include "utf8.h"
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+,";
@@ -74,21 +76,7 @@ bool names_utf8_to_mutf7(struct bytes utf8, struct buffer *to)
 
 static void add_utf8(struct buffer *to, uint32_t c)
 {
-	if (c < 0x80) {
-		buffer_add_u8(to, (uint8_t)c);
-	} else if (c < 0x800) {
-		buffer_add_u8(to, (uint8_t)(0xc0 | c >> 6));
-		buffer_add_u8(to, (uint8_t)(0x80 | (c & 0x3f)));
-	} else if (c < 0x10000) {
-		buffer_add_u8(to, (uint8_t)(0xe0 | c >> 12));
-		buffer_add_u8(to, (uint8_t)(0x80 | (c >> 6 & 0x3f)));
-		buffer_add_u8(to, (uint8_t)(0x80 | (c & 0x3f)));
-	} else {
-		buffer_add_u8(to, (uint8_t)(0xf0 | c >> 18));
-		buffer_add_u8(to, (uint8_t)(0x80 | (c >> 12 & 0x3f)));
-		buffer_add_u8(to, (uint8_t)(0x80 | (c >> 6 & 0x3f)));
-		buffer_add_u8(to, (uint8_t)(0x80 | (c & 0x3f)));
-	}
+	to->n += (size_t)utf8proc_encode_char((utf8proc_int32_t)c, buffer_reserve(to, 4));
 }
 
 /* RUN is what stands between '&' and '-', of names_is_mutf7()'s. */

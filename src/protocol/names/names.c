@@ -29,66 +29,6 @@ struct names names_of(const struct config *config, struct bytes user, bool is_ad
 	return n;
 }
 
-static int base64_value(uint8_t c)
-{
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (ascii_is_digit(c))
-		return c - '0' + 52;
-	return c == '+' ? 62 : c == ',' ? 63 : -1;
-}
-
-/* The UTF-16 of one shifted run: no lone surrogates, no printable ASCII. */
-static bool is_good_run(struct bytes run)
-{
-	uint32_t bits = 0, high = 0;
-	unsigned have = 0;
-
-	for (size_t i = 0; i < run.n; i++) {
-		int v = base64_value(run.p[i]);
-		uint32_t unit;
-
-		if (v < 0)
-			return false;
-		bits = bits << 6 | (uint32_t)v;
-		have += 6;
-		if (have < 16)
-			continue;
-		have -= 16;
-		unit = bits >> have & 0xffff;
-		bits &= (1u << have) - 1;
-		if (high != 0 ? unit < 0xdc00 || unit > 0xdfff : unit >= 0xdc00 && unit <= 0xdfff)
-			return false;
-		high = unit >= 0xd800 && unit <= 0xdbff ? unit : 0;
-		if (unit >= 0x20 && unit <= 0x7e)
-			return false;
-		if (unit == 0)
-			return false;
-	}
-	return run.n > 0 && have < 6 && bits == 0 && high == 0;
-}
-
-bool names_is_mutf7(struct bytes text)
-{
-	while (text.n > 0) {
-		size_t end;
-
-		if (text.p[0] < ' ' || text.p[0] > '~')
-			return false;
-		if (text.p[0] != '&') {
-			text = bytes_from(text, 1);
-			continue;
-		}
-		end = bytes_find(text, '-');
-		if (end == text.n || (end > 1 && !is_good_run(bytes_sub(text, 1, end - 1))))
-			return false;
-		text = bytes_from(text, end + 1);
-	}
-	return true;
-}
-
 /* Append one or more levels, the separator, '.' and '!' exchanged for the internal ones. */
 static void add_levels(const struct names *n, struct buffer *to, struct bytes external)
 {

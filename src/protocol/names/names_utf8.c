@@ -7,6 +7,61 @@
 
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+,";
 
+/* 64: C is not in the alphabet. */
+static uint32_t base64_value(uint8_t c)
+{
+	return (uint32_t)bytes_find(bytes_of(alphabet), c);
+}
+
+/* The UTF-16 of one shifted run: no lone surrogates, no printable ASCII. */
+static bool is_good_run(struct bytes run)
+{
+	uint32_t bits = 0, high = 0;
+	unsigned have = 0;
+
+	for (size_t i = 0; i < run.n; i++) {
+		uint32_t v = base64_value(run.p[i]);
+		uint32_t unit;
+
+		if (v == 64)
+			return false;
+		bits = bits << 6 | v;
+		have += 6;
+		if (have < 16)
+			continue;
+		have -= 16;
+		unit = bits >> have & 0xffff;
+		bits &= (1u << have) - 1;
+		if (high != 0 ? unit < 0xdc00 || unit > 0xdfff : unit >= 0xdc00 && unit <= 0xdfff)
+			return false;
+		high = unit >= 0xd800 && unit <= 0xdbff ? unit : 0;
+		if (unit >= 0x20 && unit <= 0x7e)
+			return false;
+		if (unit == 0)
+			return false;
+	}
+	return run.n > 0 && have < 6 && bits == 0 && high == 0;
+}
+
+bool names_is_mutf7(struct bytes text)
+{
+	while (text.n > 0) {
+		size_t end;
+
+		if (text.p[0] < ' ' || text.p[0] > '~')
+			return false;
+		if (text.p[0] != '&') {
+			text = bytes_from(text, 1);
+			continue;
+		}
+		end = bytes_find(text, '-');
+		if (end == text.n || (end > 1 && !is_good_run(bytes_sub(text, 1, end - 1))))
+			return false;
+		text = bytes_from(text, end + 1);
+	}
+	return true;
+}
+
 /* The next character of TEXT, taken off. False: not UTF-8 (RFC 3629), or a control. */
 static bool take_character(struct bytes *text, uint32_t *c_r)
 {
@@ -86,11 +141,9 @@ static void add_run(struct buffer *to, struct bytes run)
 	unsigned have = 0;
 
 	for (size_t i = 0; i < run.n; i++) {
-		size_t v = bytes_find(BYTES_LIT("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+,"),
-		                      run.p[i]);
 		uint32_t unit;
 
-		bits = bits << 6 | (uint32_t)v;
+		bits = bits << 6 | base64_value(run.p[i]);
 		have += 6;
 		if (have < 16)
 			continue;

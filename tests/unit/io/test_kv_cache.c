@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <link.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -99,6 +100,23 @@ static long major_faults(void)
 	return usage.ru_majflt;
 }
 
+/* The count of faults includes the pages of this program and its libraries, so they are read in advance. */
+__attribute__((no_sanitize_address)) static int load_segments(struct dl_phdr_info *object, size_t size, void *arg)
+{
+	const uintptr_t page_size = (uintptr_t)sysconf(_SC_PAGESIZE);
+
+	for (size_t i = 0; i < object->dlpi_phnum; i++) {
+		const uintptr_t start = object->dlpi_addr + object->dlpi_phdr[i].p_vaddr;
+		const uintptr_t end = start + object->dlpi_phdr[i].p_filesz;
+
+		if (object->dlpi_phdr[i].p_type != PT_LOAD)
+			continue;
+		for (uintptr_t page = start - start % page_size; page < end; page += page_size)
+			(void)*(const volatile uint8_t *)page;
+	}
+	return 0;
+}
+
 static void touch(struct bytes value)
 {
 	for (size_t i = 0; i < value.n; i += 100)
@@ -132,6 +150,7 @@ static void loaded_ranges_are_read_without_a_fault(void **state)
 	unsigned seed = 29;
 
 	(void)state;
+	(void)dl_iterate_phdr(load_segments, NULL);
 	for (unsigned trial = 0; trial < TRIALS; trial++) {
 		evict(t);
 		for (unsigned at = trial; at < KEYS + 200; at += 151) {

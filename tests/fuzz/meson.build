@@ -63,6 +63,7 @@ fuzz_targets = {
 fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
 fuzz_flags = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 fuzz_before = get_option('fuzz') ? ['-runs=0'] : []
+fixed_random = static_library('fixed_random', 'fixed_random.c', build_by_default: false)
 fuzzers = []
 foreach name, layers : fuzz_targets
   dirs = []
@@ -80,6 +81,7 @@ foreach name, layers : fuzz_targets
   # For tests/fuzz/briefly, in a build that measures coverage. libFuzzer's choices depend on the offsets of code within a page.
   # The code begins on its own page, so the length of the source paths that precede it does not change the search.
   fuzzers += executable('libfuzzer_' + name, objects: program.extract_all_objects(recursive: false), build_by_default: false,
-    link_args: test_link_args + ['-fsanitize=fuzzer', '-Wl,-z,separate-code'], dependencies: deps + [dep_threads])
+    link_args: test_link_args + ['-fsanitize=fuzzer', '-Wl,-z,separate-code,--wrap=getrandom'], link_whole: fixed_random,
+    dependencies: deps + [dep_threads])
 endforeach
 alias_target('fuzzers', fuzzers)

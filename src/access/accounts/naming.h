@@ -12,6 +12,9 @@
 #define NAMING_STRICT "strict"
 /* A flag in such a record: the daemon follows the targets of aliases that are groups or domains. */
 #define NAMING_KNOWS_GROUPS_AND_DOMAINS "group_and_domain_aliases"
+/* A flag in such a record: the daemon enforces second factors, appointed administrators, and the suspension and limits
+ * of domains. */
+#define NAMING_KNOWS_ACCESS_RULES "access_rules"
 
 /* The record of the site's rules; NULL until the first backend has published its own. */
 const json_t *naming_of_site(struct registry_txn *t);

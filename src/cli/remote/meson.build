@@ -2,6 +2,7 @@ layer_sources += files(
   'admin_link.c',
   'cluster.c',
   'confirmation.c',
+  'daemon_features.c',
   'directory_link.c',
   'http_get.c',
   'imap_admin.c',

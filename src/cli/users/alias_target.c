@@ -1,10 +1,8 @@
 /* alias_target.c - a record has the ids of users and the internal names of folders. */
 #include "alias_target.h"
 
-#include "cluster.h"
+#include "daemon_features.h"
 #include "names.h"
-#include "naming.h"
-#include "registry_remote.h"
 #include "user_name.h"
 
 const char *alias_target_kind(enum target_kind kind)
@@ -46,39 +44,8 @@ bool alias_target_name(struct registry_txn *t, const struct config *config, enum
 	return kind != TARGET_ALIAS || registry_peek(t, ALIAS_RECORDS, value) != NULL;
 }
 
-static bool check_daemon_release(struct registry_txn *t, const struct cluster_node *node, struct fault *why)
-{
-	struct buffer name = { 0 };
-	bool knows;
-
-	user_name_lower(bytes_of(node->server), &name);
-	buffer_addf(&name, "/%s", node->name);
-	knows = json_get_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), NAMING_KNOWS_GROUPS_AND_DOMAINS);
-	buffer_fini(&name);
-	/* A Cyrus backend has no addresses here, and never looks up aliases. */
-	return knows || services_empty(&node->at) ||
-	       fault_set(why, FAULT_LIMIT,
-	                 "a group or a domain can be a target only after all daemons are upgraded, and %s is not",
-	                 node->name);
-}
-
-static bool check_daemon_releases(void *arg, struct registry_txn *t, struct fault *why)
-{
-	const struct cluster *c = arg;
-	bool ok = true;
-
-	for (size_t i = 0; ok && i < c->front_count; i++)
-		ok = check_daemon_release(t, &c->fronts[i], why);
-	for (size_t i = 0; ok && i < c->member_count; i++)
-		ok = check_daemon_release(t, &c->members[i], why);
-	return ok;
-}
-
 bool alias_check_daemons(const struct config *config, struct fault *why)
 {
-	struct cluster c;
-	const bool ok = cluster_read(config, &c, why) && registry_remote_once(config, check_daemon_releases, &c, why);
-
-	cluster_fini(&c);
-	return ok;
+	return daemon_features_check(config, NAMING_KNOWS_GROUPS_AND_DOMAINS, "a group or a domain can be a target",
+	                             why);
 }

@@ -76,6 +76,7 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	(void)arg;
 	naming_write(own, config);
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
+	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
 	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
 	if (should_adopt(t))
 		naming_adopt(t, config);

@@ -1,0 +1,50 @@
+/* daemon_features.c - each daemon publishes its features with its naming rules. */
+#include "daemon_features.h"
+
+#include "cluster.h"
+#include "registry_remote.h"
+#include "user_name.h"
+
+struct feature_check {
+	const char *feature, *what;
+	struct cluster cluster;
+};
+
+static bool check_daemon_release(const struct feature_check *check, struct registry_txn *t,
+                                 const struct cluster_node *node, struct fault *why)
+{
+	struct buffer name = { 0 };
+	bool knows;
+
+	user_name_lower(bytes_of(node->server), &name);
+	buffer_addf(&name, "/%s", node->name);
+	knows = json_get_flag(registry_peek(t, NAMING_RECORDS, buffer_bytes(&name)), check->feature);
+	buffer_fini(&name);
+	/* A Cyrus backend has no addresses here, and never reads the registry. */
+	return knows || services_empty(&node->at) ||
+	       fault_set(why, FAULT_LIMIT, "%s only after all daemons are upgraded, and %s is not", check->what,
+	                 node->name);
+}
+
+static bool check_daemon_releases(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct feature_check *check = arg;
+	const struct cluster *c = &check->cluster;
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < c->front_count; i++)
+		ok = check_daemon_release(check, t, &c->fronts[i], why);
+	for (size_t i = 0; ok && i < c->member_count; i++)
+		ok = check_daemon_release(check, t, &c->members[i], why);
+	return ok;
+}
+
+bool daemon_features_check(const struct config *config, const char *feature, const char *what, struct fault *why)
+{
+	struct feature_check check = { .feature = feature, .what = what };
+	const bool ok = cluster_read(config, &check.cluster, why) &&
+	                registry_remote_once(config, check_daemon_releases, &check, why);
+
+	cluster_fini(&check.cluster);
+	return ok;
+}

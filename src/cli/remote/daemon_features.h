@@ -1,0 +1,13 @@
+/* daemon_features.h - checks that all daemons know a feature before a command turns it on. Blocks. */
+#ifndef ROOST_CLI_DAEMON_FEATURES_H
+#define ROOST_CLI_DAEMON_FEATURES_H
+
+#include "config.h"
+#include "fault.h"
+#include "naming.h"
+
+/* FEATURE is one of the flags NAMING_KNOWS_... False with WHY, which begins with WHAT, such as "a domain can be
+ * suspended", and names a frontend or member that lacks the feature. */
+bool daemon_features_check(const struct config *config, const char *feature, const char *what, struct fault *why);
+
+#endif

@@ -7,8 +7,8 @@
  * An entry has the texts `id`, `caller`, `address`, `token`, `domain` (to which the caller was limited), `operation`,
  * `summary`, `state` and `error`; `input`; and the seconds `time`, `updated` and `finished`. A job also has `job`,
  * `done`, `total`, `output`, `result` and `cancel`. */
-#ifndef ROOST_CLI_AUDIT_LOG_H
-#define ROOST_CLI_AUDIT_LOG_H
+#ifndef ROOST_AUDIT_AUDIT_LOG_H
+#define ROOST_AUDIT_AUDIT_LOG_H
 
 #include "registry_txn.h"
 

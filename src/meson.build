@@ -37,7 +37,7 @@ layer_uses = {
   'access/accounts': ['base', 'names', 'registry'],
   'access/groups': ['base', 'names', 'registry', 'accounts'],
   'access/grants': ['base', 'names', 'kv'],
-  'access/audit': ['base', 'auth', 'registry', 'accounts'],
+  'access/audit': ['base', 'net', 'auth', 'registry', 'accounts'],
   'access/tokens': ['base', 'auth', 'registry', 'accounts', 'audit'],
   'access/sending': ['base', 'names', 'auth', 'registry', 'accounts'],
   'access/sources': ['base', 'names', 'net', 'auth', 'groups', 'registry', 'accounts'],

@@ -14,7 +14,6 @@
 #include "registry_remote.h"
 #include "thread.h"
 
-#define MAX_RUNNING_JOBS 32
 #define MAX_STORED_RESULT (16u << 10) /* bytes, for a repeated request */
 #define MAX_JOB_RESULT (128u << 10)
 #define MAX_STORED_INPUT 4096
@@ -210,6 +209,8 @@ static json_t *new_entry(const struct api_change *c)
 	                          "summary", call->route->summary, "input", audited_input(call), "state", "running",
 	                          "request", c->digest);
 
+	if (c->ring == AUDIT_OF_USERS)
+		audit_set_customer(call->registry, call->config, entry, bytes_of(call->caller.name));
 	if (call->route->is_job)
 		(void)json_object_update_new(entry, json_pack("{s:b s:[]}", "job", true, "output"));
 	return entry;
@@ -222,8 +223,8 @@ static bool append_entry(void *arg, struct registry_txn *t, struct fault *why)
 	(void)read_earlier_attempt(c, t, why);
 	if (is_settled(c))
 		return true;
-	if (c->request->call.route->is_job && audit_running_jobs(t) >= MAX_RUNNING_JOBS)
-		return fault_set(why, FAULT_LIMIT, "%d jobs are running, which is the limit", MAX_RUNNING_JOBS);
+	if (c->request->call.route->is_job && !audit_check_job_room(t, c->entry, why))
+		return false;
 	audit_append(t, c->ring, c->entry, c->id);
 	if (c->key != NULL)
 		audit_note_key(t, c->ring, c->key, c->id);

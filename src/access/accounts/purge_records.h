@@ -7,7 +7,10 @@
  * removal also changes the record REGISTRY_ERASURE_KEY. */
 #define PURGE_RECORDS "purge/"
 
-/* The audit log's entries are below its rings' letters, "a/" and "u/". */
+/* The audit log's entries are below its rings' letters, such as "a/" and "u/". */
 #define AUDIT_RECORDS "audit/"
+/* The rings of the daemons' events, which masters do not journal. */
+#define AUDIT_ACCESS_RECORDS AUDIT_RECORDS "e"
+#define AUDIT_FAILED_LOGIN_RECORDS AUDIT_RECORDS "f"
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "audit_reserve.h"
 #include "clock.h"
 #include "domain.h"
 #include "purge_records.h"
@@ -15,6 +16,12 @@
 #define JOBS_RECORD BYTES_LIT("jobs") /* { "ids": [...] }, oldest first */
 #define AUDIT_NAME_SIZE 32
 
+/* Of the running jobs, the operator may have all. Customers leave some to the operator, and those who have a job leave
+ * some to the customers who have none. */
+#define MAX_RUNNING_JOBS 32
+#define MAX_CUSTOMER_JOBS 24
+#define MAX_CUSTOMER_JOBS_TO_ADD_MORE 12
+#define MAX_DOMAIN_JOBS 4
 #define MAX_LISTED_JOBS 200
 #define SILENT_S (6 * AUDIT_HEARTBEAT_S)
 #define KEY_LIFETIME_S 86400
@@ -27,7 +34,12 @@ static const struct {
 	char letter;
 	const char *id_prefix;
 	uint64_t slots;
-} rings[] = { [AUDIT_OF_ADMINS] = { 'a', "", 50000 }, [AUDIT_OF_USERS] = { 'u', "u", 10000 } };
+} rings[] = {
+	[AUDIT_OF_ADMINS] = { 'a', "", 50000 },
+	[AUDIT_OF_USERS] = { 'u', "u", 10000 },
+	[AUDIT_OF_ACCESS] = { 'e', "e", 10000 },
+	[AUDIT_OF_FAILED_LOGINS] = { 'f', "f", 10000 },
+};
 
 struct audit_position {
 	enum audit_ring ring;
@@ -36,7 +48,11 @@ struct audit_position {
 
 static bool parse_audit_id(const char *id, struct audit_position *at_r)
 {
-	at_r->ring = id != NULL && id[0] == 'u' ? AUDIT_OF_USERS : AUDIT_OF_ADMINS;
+	at_r->ring = AUDIT_OF_ADMINS;
+	for (enum audit_ring ring = 0; ring < sizeof(rings) / sizeof(rings[0]); ring++) {
+		if (id != NULL && id[0] == rings[ring].id_prefix[0])
+			at_r->ring = ring;
+	}
 	return bytes_to_u64(bytes_from(bytes_of(id), strlen(rings[at_r->ring].id_prefix)), INT64_MAX, &at_r->number);
 }
 
@@ -72,6 +88,22 @@ const char *audit_state(const json_t *entry)
 	if (strcmp(state, "running") == 0 && json_get_number(entry, "updated") + SILENT_S < (uint64_t)clock_wall_s())
 		return "interrupted";
 	return state;
+}
+
+const char *audit_share(const json_t *entry)
+{
+	return json_string_value(json_object_get(entry, "domain"));
+}
+
+/* A domain that the site does not have must not get a reserve. */
+void audit_set_customer(struct registry_txn *t, const struct config *config, json_t *entry, struct bytes user)
+{
+	const struct bytes domain = domain_of_user(config, user);
+	struct buffer normalized = { 0 };
+
+	if (domain_find(t, domain) != NULL)
+		(void)domain_normalize(domain, &normalized, NULL);
+	(void)json_object_set_new(entry, "domain", json_string(registry_adopt(t, &normalized)));
 }
 
 static json_t *entry_time(const json_t *entry, const char *field)
@@ -204,18 +236,20 @@ bool audit_is_of_domain(struct registry_txn *t, const json_t *entry, const char 
 	        json_get_number(entry, "time") >= json_get_number(domain_find(t, bytes_of(domain)), "created"));
 }
 
-/* Returns false when PAGE is full. */
-static bool add_to_audit_page(struct registry_txn *t, const struct audit_query *q, struct audit_position at,
-                              json_t *page)
-{
-	json_t *items = json_object_get(page, "items");
-	char id[AUDIT_ID_SIZE];
-	const json_t *entry;
-	json_t *shown;
+struct audit_listing {
+	struct registry_txn *t;
+	const struct audit_query *query;
+	json_t *page;
+};
 
-	write_audit_id(at, id);
-	entry = slot_has_text(t, at, q->text) && slot_has_text(t, at, q->domain) ? audit_find(t, id) : NULL;
-	if (entry == NULL || !audit_is_of_domain(t, entry, q->domain) || !has_field(entry, "token", q->token))
+/* ENTRY may be NULL. Returns false when the page is full. */
+static bool list_audit_entry(void *arg, const json_t *entry)
+{
+	const struct audit_listing *l = arg;
+	const struct audit_query *q = l->query;
+	json_t *items = json_object_get(l->page, "items"), *shown;
+
+	if (entry == NULL || !audit_is_of_domain(l->t, entry, q->domain) || !has_field(entry, "token", q->token))
 		return true;
 	shown = audit_describe(entry);
 	if (q->text == NULL || value_has_text(shown, q->text))
@@ -224,8 +258,17 @@ static bool add_to_audit_page(struct registry_txn *t, const struct audit_query *
 	if (json_array_size(items) <= q->limit)
 		return true;
 	(void)json_array_remove(items, q->limit);
-	(void)json_object_set(page, "next", json_object_get(json_array_get(items, q->limit - 1), "id"));
+	(void)json_object_set(l->page, "next", json_object_get(json_array_get(items, q->limit - 1), "id"));
 	return false;
+}
+
+static bool list_audit_slot(struct audit_listing *l, struct audit_position at)
+{
+	char id[AUDIT_ID_SIZE];
+
+	write_audit_id(at, id);
+	return !slot_has_text(l->t, at, l->query->text) || !slot_has_text(l->t, at, l->query->domain) ||
+	       list_audit_entry(l, audit_find(l->t, id));
 }
 
 static const json_t *job_ids(struct registry_txn *t)
@@ -233,63 +276,118 @@ static const json_t *job_ids(struct registry_txn *t)
 	return json_object_get(registry_peek(t, AUDIT_RECORDS, JOBS_RECORD), "ids");
 }
 
-static void list_audited_jobs(struct registry_txn *t, const struct audit_query *q, uint64_t before, json_t *page)
+static void list_audited_jobs(struct audit_listing *l, uint64_t before)
 {
-	const json_t *ids = job_ids(t);
+	const json_t *ids = job_ids(l->t);
 	struct audit_position at;
 
 	for (size_t i = json_array_size(ids); i-- > 0;) {
-		if (parse_audit_id(json_string_value(json_array_get(ids, i)), &at) && at.ring == q->ring &&
-		    at.number < before && !add_to_audit_page(t, q, at, page))
+		if (parse_audit_id(json_string_value(json_array_get(ids, i)), &at) && at.ring == l->query->ring &&
+		    at.number < before && !list_audit_slot(l, at))
 			return;
 	}
+}
+
+static void list_audit_ring(struct audit_listing *l, uint64_t before, uint64_t last)
+{
+	const enum audit_ring ring = l->query->ring;
+	const uint64_t overwritten = last > rings[ring].slots ? last - rings[ring].slots : 0;
+
+	for (uint64_t next = before; next > overwritten + 1; next--) {
+		if (!list_audit_slot(l, (struct audit_position){ ring, next - 1 }))
+			return;
+	}
+	if (overwritten > 0)
+		audit_reserve_each(l->t, rings[ring].letter, l->query->domain, before, list_audit_entry, l);
 }
 
 json_t *audit_list(struct registry_txn *t, const struct audit_query *q)
 {
 	const uint64_t last = json_get_number(registry_peek(t, AUDIT_RECORDS, counter_name(q->ring)), "last");
-	const uint64_t oldest = last > rings[q->ring].slots ? last - rings[q->ring].slots + 1 : 1;
 	struct audit_position at = { q->ring, last + 1 };
-	json_t *page;
+	struct audit_listing l = { .t = t, .query = q };
 
 	if (q->after != NULL && (!parse_audit_id(q->after, &at) || at.ring != q->ring || at.number > last + 1))
 		return NULL;
-	page = json_pack("{s:[] s:n}", "items", "next");
+	l.page = json_pack("{s:[] s:n}", "items", "next");
 	if (q->only_jobs)
-		list_audited_jobs(t, q, at.number, page);
-	while (!q->only_jobs && at.number-- > oldest && add_to_audit_page(t, q, at, page))
-		continue;
-	return page;
+		list_audited_jobs(&l, at.number);
+	else
+		list_audit_ring(&l, at.number, last);
+	return l.page;
 }
 
 /* Updates. */
 
-static bool is_running_job(struct registry_txn *t, const json_t *id)
+/* NULL if it has been overwritten. */
+static const json_t *listed_job(struct registry_txn *t, const json_t *ids, size_t index)
 {
-	return strcmp(audit_state(audit_find(t, json_string_value(id))), "running") == 0;
+	return audit_find(t, json_string_value(json_array_get(ids, index)));
 }
 
-size_t audit_running_jobs(struct registry_txn *t)
+static bool is_running_entry(const json_t *entry)
 {
-	const json_t *ids = job_ids(t);
-	size_t count = 0;
-
-	for (size_t i = 0; i < json_array_size(ids); i++)
-		count += is_running_job(t, json_array_get(ids, i));
-	return count;
+	return strcmp(audit_state(entry), "running") == 0;
 }
 
-/* The oldest job that has ended makes room. */
+bool audit_check_job_room(struct registry_txn *t, const json_t *entry, struct fault *why)
+{
+	const json_t *ids = json_object_get(registry_get(t, AUDIT_RECORDS, JOBS_RECORD), "ids");
+	const char *domain = audit_share(entry);
+	size_t all = 0, of_customers = 0, of_domain = 0;
+
+	for (size_t i = 0; i < json_array_size(ids); i++) {
+		const json_t *job = listed_job(t, ids, i);
+
+		if (!is_running_entry(job))
+			continue;
+		all++;
+		of_customers += audit_share(job) != NULL;
+		of_domain += audit_share(job) != NULL && has_field(job, "domain", domain);
+	}
+	if (all >= MAX_RUNNING_JOBS)
+		return fault_set(why, FAULT_LIMIT, "%d jobs are running, which is the limit", MAX_RUNNING_JOBS);
+	if (domain == NULL)
+		return true;
+	if (of_domain >= MAX_DOMAIN_JOBS)
+		return fault_set(why, FAULT_LIMIT, "%d jobs of your domain are running, which is the limit",
+		                 MAX_DOMAIN_JOBS);
+	return of_customers < (of_domain > 0 ? MAX_CUSTOMER_JOBS_TO_ADD_MORE : MAX_CUSTOMER_JOBS) ||
+	       fault_set(why, FAULT_LIMIT, "too many jobs are running; try again when one has ended");
+}
+
+/* Of the domain with the most jobs that have ended, the oldest one. */
+static size_t job_to_unlist(struct registry_txn *t, const json_t *ids)
+{
+	json_t *counts = json_object();
+	uint64_t most = 0;
+	size_t chosen = 0;
+
+	for (size_t i = json_array_size(ids); i-- > 0;) {
+		const json_t *job = listed_job(t, ids, i);
+		const char *domain = json_get_text(job, "domain");
+		const uint64_t count = json_get_number(counts, domain) + 1;
+
+		if (is_running_entry(job))
+			continue;
+		registry_set_number(counts, domain, count);
+		if (count >= most) {
+			most = count;
+			chosen = i;
+		}
+	}
+	json_decref(counts);
+	return chosen;
+}
+
 static void add_job_id(struct registry_txn *t, const char *id)
 {
 	json_t *record = registry_edit(t, AUDIT_RECORDS, JOBS_RECORD), *ids = json_object_get(record, "ids");
 
 	if (ids == NULL)
 		(void)json_object_set_new(record, "ids", ids = json_array());
-	for (size_t i = 0; json_array_size(ids) >= MAX_LISTED_JOBS && i < json_array_size(ids); i++) {
-		if (!is_running_job(t, json_array_get(ids, i)))
-			(void)json_array_remove(ids, i);
-	}
+	if (json_array_size(ids) >= MAX_LISTED_JOBS)
+		(void)json_array_remove(ids, job_to_unlist(t, ids));
 	(void)json_array_append_new(ids, json_string(id));
 }
 
@@ -300,11 +398,13 @@ void audit_append(struct registry_txn *t, enum audit_ring ring, const json_t *en
 	char name[AUDIT_NAME_SIZE];
 
 	/* A long job keeps its slot, or nobody could follow or cancel it. */
-	while (strcmp(audit_state(registry_peek(t, AUDIT_RECORDS, slot_name(at, name))), "running") == 0)
+	while (is_running_entry(registry_peek(t, AUDIT_RECORDS, slot_name(at, name))))
 		at.number++;
 	registry_set_number(counter, "last", at.number);
 	write_audit_id(at, id_r);
 	record = registry_edit(t, AUDIT_RECORDS, slot_name(at, name));
+	if (json_object_size(record) > 0)
+		audit_reserve_add(t, rings[ring].letter, audit_share(record), record);
 	(void)json_object_clear(record);
 	registry_set_text(record, "id", bytes_of(id_r));
 	registry_set_number(record, "time", (uint64_t)clock_wall_s());

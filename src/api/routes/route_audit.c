@@ -14,10 +14,19 @@ static const char *token_filter(const struct api_call *call, bool is_change)
 	               : NULL;
 }
 
+static enum audit_ring requested_ring(struct api_call *call)
+{
+	const char *events = api_text(call, "events");
+
+	if (events != NULL)
+		return strcmp(events, "access") == 0 ? AUDIT_OF_ACCESS : AUDIT_OF_FAILED_LOGINS;
+	return json_get_flag(call->input, "users") ? AUDIT_OF_USERS : AUDIT_OF_ADMINS;
+}
+
 static json_t *list_audit_entries(struct api_call *call, bool only_jobs)
 {
 	const struct audit_query query = {
-		.ring = json_get_flag(call->input, "users") ? AUDIT_OF_USERS : AUDIT_OF_ADMINS,
+		.ring = requested_ring(call),
 		.only_jobs = only_jobs,
 		.after = api_text(call, "after"),
 		.text = api_text(call, "q"),
@@ -32,6 +41,8 @@ static json_t *list_audit_entries(struct api_call *call, bool only_jobs)
 
 static json_t *list_changes(struct api_call *call)
 {
+	if (json_get_flag(call->input, "users") && api_text(call, "events") != NULL)
+		return api_fail(call, 400, "give either users or events");
 	return list_audit_entries(call, false);
 }
 
@@ -80,7 +91,10 @@ static json_t *cancel_api_job(struct api_call *call)
 const struct api_route audit_routes[] = {
 	{ "GET", "/audit", "listChanges", "List the audit log, newest first", .scope = "audit", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS({ "users", "boolean", .flags = API_CLUSTER_ONLY,
-	                         .help = "List the changes that users have made to their own accounts instead." }),
+	                         .help = "List the changes that users have made to their own accounts instead." },
+	                       { "events", "'access'|'failed_logins'",
+	                         .help = "List these events instead. Those of access are ended sessions, refused requests, "
+	                                 "and what administrators have done by IMAP or ManageSieve." }),
 	  .result = "{" API_ENTRY_MEMBERS "}", .page_key = "id", .command = "audit", .handle = list_changes },
 	{ "GET", "/jobs", "listJobs", "List the recent jobs, newest first", .scope = "", .role = API_DOMAIN_ADMIN,
 	  .description = "A token without the scope audit:read sees only its own jobs.",

@@ -103,7 +103,9 @@ static bool is_volatile(struct bytes key)
 	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
 	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS)) ||
 	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS)) || bytes_starts(key, BYTES_LIT(SENT_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(JOB_OUTCOME_RECORDS));
+	       bytes_starts(key, BYTES_LIT(JOB_OUTCOME_RECORDS)) ||
+	       bytes_starts(key, BYTES_LIT(AUDIT_ACCESS_RECORDS)) ||
+	       bytes_starts(key, BYTES_LIT(AUDIT_FAILED_LOGIN_RECORDS));
 }
 
 static bool is_ours(const struct backend *b, const struct account *a)

@@ -26,6 +26,21 @@ static struct cell audit_cell(const json_t *entry, const char *field)
 	return cell_str(json_string_value(json_object_get(entry, field)));
 }
 
+static bool check_audit_options(const struct args *a, struct fault *why)
+{
+	return args_has(a, "--users") + args_has(a, "--access") + args_has(a, "--failed-logins") <= 1 ||
+	       fault_set(why, FAULT_CLIENT, "give only one of --users, --access and --failed-logins");
+}
+
+static enum audit_ring chosen_audit_ring(const struct args *a)
+{
+	if (args_has(a, "--access"))
+		return AUDIT_OF_ACCESS;
+	if (args_has(a, "--failed-logins"))
+		return AUDIT_OF_FAILED_LOGINS;
+	return args_has(a, "--users") ? AUDIT_OF_USERS : AUDIT_OF_ADMINS;
+}
+
 static bool run_audit(const struct args *a, struct fault *why)
 {
 	static const struct table_column columns[] = { { .key = "id", .heading = "ID", .width = 6 },
@@ -38,7 +53,7 @@ static bool run_audit(const struct args *a, struct fault *why)
 		                                       { .key = "input", .heading = "INPUT" },
 		                                       { .key = "error" },
 		                                       { 0 } };
-	struct audit_reading r = { .query = { .ring = args_has(a, "--users") ? AUDIT_OF_USERS : AUDIT_OF_ADMINS,
+	struct audit_reading r = { .query = { .ring = chosen_audit_ring(a),
 		                              .text = a->operands[0],
 		                              .limit = args_number(a, "--limit", DEFAULT_AUDIT_LIMIT) } };
 	const bool ok = registry_remote_once(a->config, read_audit_page, &r, why);
@@ -71,9 +86,13 @@ const struct cli_command roost_audit = {
 	.manual = "api.md",
 	.options = OPTIONS(
 		{ .name = "--users", .help = "List the changes that users have made on the account page instead." },
+		{ .name = "--access", .help = "List ended sessions, refused requests, and what administrators have done by IMAP or "
+		                              "ManageSieve instead." },
+		{ .name = "--failed-logins", .help = "List failed logins instead." },
 		{ .name = "--limit", .value = "N", .min = 1, .max = 50000, .help = "List at most N entries. The default is 50." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.check = check_audit_options,
 	.run = run_audit,
 };
 /* clang-format on */

@@ -10,6 +10,7 @@ layer_sources += files(
   'monitoring.c',
   'queue_link.c',
   'role.c',
+  'role_audit.c',
   'role_config.c',
   'role_facts.c',
   'role_host.c',

@@ -22,6 +22,7 @@
 #include "registry.h"
 #include "registry_offline.h"
 #include "reload.h"
+#include "role_audit.h"
 #include "role_naming.h"
 #include "thread.h"
 #include "time_trust.h"
@@ -205,6 +206,7 @@ void role_begin_serving(struct role *r)
 	}
 	r->class->started(r->arg);
 	role_naming_start(r);
+	role_audit_start(r);
 	backup_agent_start(r);
 	if (r->class->kind == ROSTER_FRONTEND)
 		lesson_port_start(r->config);
@@ -233,6 +235,7 @@ void role_stop_serving(struct role *r)
 	close_listeners(r);
 	registry_stop();
 	role_naming_stop();
+	role_audit_stop();
 	backup_agent_stop();
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */

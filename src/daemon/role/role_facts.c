@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "account.h"
+#include "audit_event.h"
 #include "backup_agent.h"
 #include "clock.h"
 #include "conn_limits.h"
@@ -159,6 +160,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	login_service_refresh(r->login_service);
 	reload_state_json(to);
 	registry_json(to);
+	audit_events_json(to);
 	damaged_files_json(to);
 	accounts_json(to);
 	backup_agent_json(r, to);

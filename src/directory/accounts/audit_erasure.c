@@ -158,7 +158,7 @@ static bool erase_in_entry(void *arg, struct bytes slot, struct bytes record)
 	struct audit_erasure *e = arg;
 	const json_t *stored = may_name_account(e, record) ? registry_peek(e->t, AUDIT_RECORDS, slot) : NULL;
 	const bool is_caller = field_names_account(e, stored, "caller");
-	const bool is_subject = (is_caller && slot.p[0] == 'u') || field_names_account(e, stored, "input") ||
+	const bool is_subject = (is_caller && slot.p[0] != 'a') || field_names_account(e, stored, "input") ||
 	                        field_names_account(e, stored, "result");
 	json_t *entry;
 

@@ -1,0 +1,283 @@
+/* audit_event.c - each of the two rings has a queue, of which one batch at a time is being written. */
+#include "audit_event.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "account_login.h"
+#include "audit_log.h"
+#include "clock.h"
+#include "json.h"
+#include "log.h"
+#include "net_address.h"
+#include "policy.h"
+#include "registry.h"
+#include "utf8.h"
+
+#define EVENTS_PER_UPDATE 25 /* each takes up to three keys */
+#define MAX_EVENT_TEXT 320   /* bytes */
+#define MAX_FULL_SHARES 10   /* the customers' waiting events together, in multiples of one share's limit */
+
+struct event_queue {
+	enum audit_ring ring;
+	size_t share_limit;
+	bool is_paced;   /* only one batch is written in each interval */
+	json_t *waiting; /* entries by their text without time and count, oldest first */
+	json_t *counts;  /* the number of these, by share */
+	json_t *batch;   /* an array of entries; it stays until it is stored */
+	uint64_t batch_ms;
+	bool is_writing;
+};
+
+enum { ACCESS_QUEUE, FAILED_LOGIN_QUEUE, EVENT_QUEUES };
+
+static struct {
+	pthread_mutex_t lock;
+	const struct config *_Atomic config; /* NULL unless the daemon is running */
+	struct event_queue queues[EVENT_QUEUES];
+} recorder = { .lock = PTHREAD_MUTEX_INITIALIZER,
+	       .queues = { [ACCESS_QUEUE] = { .ring = AUDIT_OF_ACCESS, .share_limit = 500 },
+	                   [FAILED_LOGIN_QUEUE] = {
+				   .ring = AUDIT_OF_FAILED_LOGINS, .share_limit = 20, .is_paced = true } } };
+
+/* Entries. */
+
+static void set_event_text(json_t *object, const char *field, struct bytes text)
+{
+	struct buffer valid = { 0 };
+
+	while (text.n > 0 && valid.n < MAX_EVENT_TEXT) {
+		const size_t length = utf8_valid(text);
+		const struct bytes character = bytes_sub(text, 0, length > 0 ? length : 1);
+
+		buffer_add(&valid, utf8_is_printable(character) ? character : BYTES_LIT("?"));
+		text = bytes_from(text, character.n);
+	}
+	registry_set_text(object, field, buffer_bytes(&valid));
+	buffer_fini(&valid);
+}
+
+static bool is_known_user(struct registry_txn *t, const struct config *config, struct bytes name)
+{
+	struct account account;
+
+	return name.n > 0 && name.n <= MAX_EVENT_TEXT && utf8_is_printable(name) &&
+	       (auth_is_privileged(config, name) || login_account_follow(t, config, name, &account));
+}
+
+static json_t *entry_of_event(const struct config *config, const struct audit_event *e)
+{
+	struct registry_txn *t = registry_read();
+	/* People type their password into the field for the name. */
+	const struct bytes caller = !e->is_failed_login || is_known_user(t, config, e->caller) ? e->caller : BYTES_NONE;
+	json_t *entry = json_pack("{s:s s:s s:s s:{}}", "operation", e->operation, "summary", e->summary, "state",
+	                          e->error.n > 0 ? "failed" : "succeeded", "input");
+	json_t *input = json_object_get(entry, "input");
+
+	set_event_text(entry, "caller", caller);
+	set_event_text(entry, "address", net_address_host(e->address));
+	set_event_text(entry, "token", e->token);
+	set_event_text(entry, "error", e->error);
+	set_event_text(input, "user", e->user);
+	set_event_text(input, "protocol", e->protocol);
+	set_event_text(input, "detail", e->detail);
+	if (!auth_is_privileged(config, caller) || auth_only_administers_domain(config, caller))
+		audit_set_customer(t, config, entry, caller);
+	registry_end(&t);
+	return entry;
+}
+
+/* The entry that counts the events for which the share of ENTRY has no room. */
+static json_t *overflow_entry(const json_t *entry)
+{
+	return json_pack("{s:s s:s s:s s:s s:{} s:O*}", "operation", "omitEvents", "summary",
+	                 "Events that are not recorded", "state", "failed", "error",
+	                 "there were too many events, so only their number is recorded", "input", "domain",
+	                 json_object_get(entry, "domain"));
+}
+
+/* A purge may have cleaned the log while ENTRY was waiting. */
+static void forget_deleted_users(struct registry_txn *t, json_t *entry)
+{
+	json_t *input = json_object_get(entry, "input");
+	const struct bytes caller = bytes_of(json_get_text(entry, "caller")),
+			   user = bytes_of(json_get_text(input, "user"));
+
+	if (caller.n > 0 && !is_known_user(t, recorder.config, caller))
+		(void)json_object_del(entry, "address");
+	if (user.n > 0 && !is_known_user(t, recorder.config, user))
+		(void)json_object_del(input, "detail");
+}
+
+/* Queues. The caller holds the lock. */
+
+static const char *share_key(const json_t *entry)
+{
+	return audit_share(entry) != NULL ? audit_share(entry) : "@operator";
+}
+
+static bool share_has_room(const struct event_queue *q, const json_t *entry)
+{
+	return json_get_number(q->counts, share_key(entry)) < q->share_limit &&
+	       (audit_share(entry) == NULL || json_object_size(q->waiting) < MAX_FULL_SHARES * q->share_limit);
+}
+
+/* False: no equal entry is waiting, and MAY_ADD is false. */
+static bool count_event(struct event_queue *q, json_t *entry, bool may_add)
+{
+	char *text = json_dumps(entry, JSON_COMPACT);
+	json_t *waiting = json_object_get(q->waiting, text);
+
+	if (waiting == NULL && may_add) {
+		(void)json_object_set(q->waiting, text, waiting = entry);
+		registry_set_number(q->counts, share_key(entry), json_get_number(q->counts, share_key(entry)) + 1);
+		registry_set_number(entry, "time", (uint64_t)clock_wall_s());
+	}
+	free(text);
+	if (waiting == NULL)
+		return false;
+	registry_set_number(waiting, "finished", (uint64_t)clock_wall_s());
+	registry_set_number(json_object_get(waiting, "input"), "count",
+	                    json_get_number(json_object_get(waiting, "input"), "count") + 1);
+	return true;
+}
+
+static void fill_batch(struct event_queue *q)
+{
+	if (json_array_size(q->batch) == 0)
+		q->batch_ms = clock_mono_ms();
+	while (json_array_size(q->batch) < EVENTS_PER_UPDATE && json_object_size(q->waiting) > 0) {
+		void *oldest = json_object_iter(q->waiting);
+		json_t *entry = json_object_iter_value(oldest);
+
+		registry_set_number(q->counts, share_key(entry), json_get_number(q->counts, share_key(entry)) - 1);
+		(void)json_array_append(q->batch, entry);
+		(void)json_object_del(q->waiting, json_object_iter_key(oldest));
+	}
+}
+
+static size_t count_unwritten(void)
+{
+	size_t count = 0;
+
+	for (const struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++)
+		count += json_object_size(q->waiting) + json_array_size(q->batch);
+	return count;
+}
+
+void audit_event(const struct audit_event *event)
+{
+	struct event_queue *q = &recorder.queues[event->is_failed_login ? FAILED_LOGIN_QUEUE : ACCESS_QUEUE];
+	const struct config *config = recorder.config;
+	json_t *entry;
+
+	if (config == NULL)
+		return;
+	entry = entry_of_event(config, event);
+	(void)pthread_mutex_lock(&recorder.lock);
+	if (recorder.config != NULL && !count_event(q, entry, share_has_room(q, entry))) {
+		json_t *overflow = overflow_entry(entry);
+
+		(void)count_event(q, overflow, true);
+		json_decref(overflow);
+	}
+	json_decref(entry);
+	(void)pthread_mutex_unlock(&recorder.lock);
+}
+
+/* Writing. */
+
+static bool append_batch(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct event_queue *q = arg;
+	char id[AUDIT_ID_SIZE];
+
+	for (size_t i = 0; i < json_array_size(q->batch) && accounts_are_kept(t); i++) {
+		audit_append(t, q->ring, json_array_get(q->batch, i), id);
+		forget_deleted_users(t, audit_edit(t, id));
+	}
+	return !registry_has_failed(t, why);
+}
+
+static void write_batch(struct event_queue *q);
+
+static void end_batch(void *arg, const struct fault *why)
+{
+	struct event_queue *q = arg;
+	bool continues;
+
+	(void)pthread_mutex_lock(&recorder.lock);
+	if (why == NULL)
+		(void)json_array_clear(q->batch);
+	q->is_writing = false;
+	continues = why == NULL && !q->is_paced && json_object_size(q->waiting) >= EVENTS_PER_UPDATE;
+	(void)pthread_mutex_unlock(&recorder.lock);
+	if (continues)
+		write_batch(q);
+}
+
+static void write_batch(struct event_queue *q)
+{
+	bool starts = false;
+
+	(void)pthread_mutex_lock(&recorder.lock);
+	if (!q->is_writing && registry_can_update()) {
+		fill_batch(q);
+		q->is_writing = starts = json_array_size(q->batch) > 0;
+	}
+	(void)pthread_mutex_unlock(&recorder.lock);
+	if (starts)
+		registry_update(append_batch, end_batch, q);
+}
+
+void audit_events_write(void)
+{
+	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++)
+		write_batch(q);
+}
+
+void audit_events_start(const struct config *config)
+{
+	(void)pthread_mutex_lock(&recorder.lock);
+	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++) {
+		q->waiting = json_object();
+		q->counts = json_object();
+		q->batch = json_array();
+	}
+	recorder.config = config;
+	(void)pthread_mutex_unlock(&recorder.lock);
+}
+
+void audit_events_stop(void)
+{
+	(void)pthread_mutex_lock(&recorder.lock);
+	if (count_unwritten() > 0)
+		log_event(LOG_INFO, "audit.events.unrecorded", LOG_U64("entries", count_unwritten()));
+	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++) {
+		json_decref(q->waiting);
+		json_decref(q->counts);
+		json_decref(q->batch);
+		q->waiting = q->counts = q->batch = NULL;
+	}
+	recorder.config = NULL;
+	(void)pthread_mutex_unlock(&recorder.lock);
+}
+
+void audit_events_json(struct buffer *to)
+{
+	uint64_t now_ms, oldest_ms;
+
+	(void)pthread_mutex_lock(&recorder.lock);
+	now_ms = oldest_ms = clock_mono_ms();
+	for (const struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++) {
+		if (json_array_size(q->batch) > 0 && q->batch_ms < oldest_ms)
+			oldest_ms = q->batch_ms;
+	}
+	json_key(to, "audit_events");
+	buffer_add_u8(to, '{');
+	json_key_u64(to, "waiting", count_unwritten());
+	json_key_u64(to, "failing_s", (now_ms - oldest_ms) / 1000);
+	buffer_add_u8(to, '}');
+	(void)pthread_mutex_unlock(&recorder.lock);
+}

@@ -1,5 +1,6 @@
 layer_sources += files(
   'app_password.c',
+  'credential.c',
   'jwks.c',
   'jwt.c',
   'oauth_message.c',

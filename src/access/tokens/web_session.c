@@ -1,8 +1,10 @@
-/* web_session.c - a cookie is BEGAN.USER.SIGNATURE, the last two in base64. */
+/* web_session.c - a cookie is BEGAN.USER.SIGNATURE, the last two in base64. After a login with more than a password,
+ * .KIND.ID follows, with the id in base64. Earlier releases refuse such a cookie. */
 #include "web_session.h"
 
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
+#include <stdio.h>
 
 #include "account_login.h"
 #include "base64.h"
@@ -28,7 +30,8 @@ static void add_credentials(const struct web_session_context *c, struct bytes us
 
 /* The key is the password that all frontends share. It can act as any user, so it is at least as valuable as a cookie.
  */
-static void add_signature(const struct web_session_context *c, uint64_t began_us, struct bytes user, struct buffer *to)
+static void add_signature(const struct web_session_context *c, const struct web_login *login, struct bytes user,
+                          struct buffer *to)
 {
 	const struct bytes key = bytes_of(config_string(c->config, "proxy_password"));
 	const json_t *site = registry_peek(c->registry, SITE_RECORDS, BYTES_LIT("id"));
@@ -36,9 +39,13 @@ static void add_signature(const struct web_session_context *c, uint64_t began_us
 	struct buffer text = { 0 };
 	unsigned size = 0;
 
+	if (login->kind != CREDENTIAL_PASSWORD) {
+		buffer_add_bytes32(&text, bytes_of(credential_name(login->kind)));
+		buffer_add_bytes32(&text, bytes_of(login->id));
+	}
 	buffer_add_bytes32(&text, bytes_of(c->purpose));
 	buffer_add_bytes32(&text, bytes_of(json_get_text(site, "id")));
-	buffer_add_u64le(&text, began_us);
+	buffer_add_u64le(&text, login->began_us);
 	buffer_add_bytes32(&text, user);
 	add_credentials(c, user, &text);
 	if (key.n == 0 || HMAC(EVP_sha256(), key.p, (int)key.n, text.p, text.n, mac, &size) == NULL)
@@ -47,18 +54,24 @@ static void add_signature(const struct web_session_context *c, uint64_t began_us
 	buffer_fini(&text);
 }
 
-void web_session_begin(const struct web_session_context *c, const char *user, struct buffer *cookie)
+void web_session_begin(const struct web_session_context *c, const char *user, const struct web_login *login,
+                       struct buffer *cookie)
 {
 	const uint64_t now_us = (uint64_t)clock_wall_us();
 	const uint64_t before_us = json_get_number(registry_peek(c->registry, LOGOUT_RECORDS, bytes_of(user)),
 	                                           "before");
-	const uint64_t began_us = now_us > before_us ? now_us : before_us + 1; /* clocks differ between hosts */
+	struct web_login begun = *login;
 
-	buffer_add_u64(cookie, began_us);
+	begun.began_us = now_us > before_us ? now_us : before_us + 1; /* clocks differ between hosts */
+	buffer_add_u64(cookie, begun.began_us);
 	buffer_add_u8(cookie, '.');
 	base64_encode(cookie, bytes_of(user));
 	buffer_add_u8(cookie, '.');
-	add_signature(c, began_us, bytes_of(user), cookie);
+	add_signature(c, &begun, bytes_of(user), cookie);
+	if (login->kind != CREDENTIAL_PASSWORD) {
+		buffer_addf(cookie, ".%s.", credential_name(login->kind));
+		base64_encode(cookie, bytes_of(login->id));
+	}
 }
 
 static bool has_logged_out(struct registry_txn *t, struct bytes user, uint64_t began_us)
@@ -72,33 +85,48 @@ static bool has_logged_out(struct registry_txn *t, struct bytes user, uint64_t b
 	return began_us <= json_get_number(record, "before");
 }
 
-static bool has_valid_signature(const struct web_session_context *c, uint64_t began_us, struct bytes user,
+static bool has_valid_signature(const struct web_session_context *c, const struct web_login *login, struct bytes user,
                                 struct bytes signature)
 {
 	struct buffer expected = { 0 };
 	bool is_valid;
 
-	add_signature(c, began_us, user, &expected);
+	add_signature(c, login, user, &expected);
 	is_valid = expected.n > 0 && expected.n == signature.n &&
 	           CRYPTO_memcmp(expected.p, signature.p, expected.n) == 0;
 	buffer_fini(&expected);
 	return is_valid;
 }
 
-uint64_t web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r)
+/* TEXT is KIND.ID. */
+static bool parse_cookie_credential(struct bytes text, struct web_login *login_r)
 {
-	const struct bytes began = bytes_sub(cookie, 0, bytes_find(cookie, '.')),
-			   rest = bytes_from(cookie, began.n + 1);
-	const struct bytes user = bytes_sub(rest, 0, bytes_find(rest, '.'));
-	const uint64_t lifetime_us = config_number(c->config, "http_session_timeout_s") * 1000000;
-	uint64_t began_us;
+	const struct bytes kind = bytes_cut(&text, '.');
+	struct buffer id = { 0 };
+	const bool ok = credential_by_name(kind, &login_r->kind) && login_r->kind != CREDENTIAL_PASSWORD &&
+	                base64_decode(&id, text) && id.n <= CREDENTIAL_ID_MAX;
 
-	if (!bytes_to_u64(began, INT64_MAX, &began_us) || began_us + lifetime_us <= (uint64_t)clock_wall_us() ||
-	    user.n > 2 * USERS_NAME_MAX || !base64_decode(user_r, user) ||
-	    !has_valid_signature(c, began_us, buffer_bytes(user_r), bytes_from(rest, user.n + 1)) ||
-	    has_logged_out(c->registry, buffer_bytes(user_r), began_us) || registry_has_failed(c->registry, NULL))
-		return 0;
-	return began_us;
+	if (ok && id.n > 0)
+		(void)snprintf(login_r->id, sizeof(login_r->id), "%.*s", BYTES_FMT(buffer_bytes(&id)));
+	buffer_fini(&id);
+	return ok;
+}
+
+bool web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r,
+                        struct web_login *login_r)
+{
+	const struct bytes began = bytes_cut(&cookie, '.');
+	const struct bytes user = bytes_cut(&cookie, '.');
+	const struct bytes signature = bytes_cut(&cookie, '.');
+	const uint64_t lifetime_us = config_number(c->config, "http_session_timeout_s") * 1000000;
+
+	*login_r = (struct web_login){ 0 };
+	return bytes_to_u64(began, INT64_MAX, &login_r->began_us) &&
+	       login_r->began_us + lifetime_us > (uint64_t)clock_wall_us() && user.n <= 2 * USERS_NAME_MAX &&
+	       base64_decode(user_r, user) && (cookie.n == 0 || parse_cookie_credential(cookie, login_r)) &&
+	       has_valid_signature(c, login_r, buffer_bytes(user_r), signature) &&
+	       !has_logged_out(c->registry, buffer_bytes(user_r), login_r->began_us) &&
+	       !registry_has_failed(c->registry, NULL);
 }
 
 static void end_sessions_until(json_t *record, uint64_t us)

@@ -7,6 +7,7 @@
 #define ROOST_TOKENS_WEB_SESSION_H
 
 #include "account.h"
+#include "credential.h"
 #include "users.h"
 
 /* By user name: { "before": microseconds, "ended": [microseconds...] }. A session is known by the time of its login. */
@@ -19,10 +20,19 @@ struct web_session_context {
 	const char *purpose; /* a cookie is valid only for the purpose that it was made for */
 };
 
+/* How and when the user of a session has logged in. A zeroed struct stands for a password alone. */
+struct web_login {
+	enum credential_kind kind;      /* PASSWORD, SECOND_FACTOR, PASSKEY or SINGLE_SIGN_ON */
+	char id[CREDENTIAL_ID_MAX + 1]; /* of the factor or passkey; the browser can read it */
+	uint64_t began_us;              /* wall clock; web_session_begin() ignores it */
+};
+
 /* Append the cookie's value for USER, who has just logged in. */
-void web_session_begin(const struct web_session_context *c, const char *user, struct buffer *cookie);
-/* If COOKIE is valid, append its user to USER_R, and return the time of its login. Otherwise return 0. */
-uint64_t web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r);
+void web_session_begin(const struct web_session_context *c, const char *user, const struct web_login *login,
+                       struct buffer *cookie);
+/* Whether COOKIE is valid. If so, append its user to USER_R, and fill *LOGIN_R. */
+bool web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r,
+                        struct web_login *login_r);
 
 /* In an update: end USER's session that began at BEGAN_US, or all their sessions so far. */
 void web_session_end(struct registry_txn *t, const char *user, uint64_t began_us);

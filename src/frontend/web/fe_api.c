@@ -79,6 +79,18 @@ static struct web_session_context open_session_context(const struct api_arrival 
 	return (struct web_session_context){ registry_read(), a->fe->config, a->fe->users, a->port->cookie };
 }
 
+void fe_api_begin_session(struct frontend *fe, struct http_exchange *x, bool is_console, const char *user,
+                          const struct web_login *login, struct buffer *set_cookie)
+{
+	const struct api_arrival a = { .fe = fe, .port = is_console ? &admin_port : &user_port };
+	struct web_session_context context = open_session_context(&a);
+
+	buffer_addf(set_cookie, "%s=", a.port->cookie);
+	web_session_begin(&context, user, login, set_cookie);
+	add_cookie_attributes(x, set_cookie);
+	registry_end(&context.registry);
+}
+
 /* WHO names the caller. */
 static void forward_to_worker(const struct api_arrival *a, struct http_exchange *x, struct api_message who,
                               struct bytes set_cookie)
@@ -96,14 +108,9 @@ static void continue_with_password(struct http_exchange *x, const struct identit
 	const struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(identity->user) } };
 	struct buffer cookie = { 0 };
 
-	if (check->begins_session) {
-		struct web_session_context context = open_session_context(&check->arrival);
-
-		buffer_addf(&cookie, "%s=", check->arrival.port->cookie);
-		web_session_begin(&context, identity->user, &cookie);
-		add_cookie_attributes(x, &cookie);
-		registry_end(&context.registry);
-	}
+	if (check->begins_session)
+		fe_api_begin_session(check->arrival.fe, x, check->arrival.port == &admin_port, identity->user,
+		                     &(struct web_login){ .kind = CREDENTIAL_PASSWORD }, &cookie);
 	http_on_abort(x, NULL, NULL);
 	forward_to_worker(&check->arrival, x, who, buffer_bytes(&cookie));
 	buffer_fini(&cookie);
@@ -185,15 +192,16 @@ static void authenticate_by_cookie(const struct api_arrival *a, struct http_exch
 {
 	struct web_session_context context = open_session_context(a);
 	struct buffer user = { 0 }, began = { 0 }, removal = { 0 };
-	const uint64_t began_us = web_session_verify(&context, cookie, &user);
+	struct web_login login;
+	const bool is_valid = web_session_verify(&context, cookie, &user, &login);
 
-	buffer_add_u64(&began, began_us);
+	buffer_add_u64(&began, login.began_us);
 	if (is_api_request(http_request_of(x), "DELETE", "/login")) {
 		buffer_addf(&removal, "%s=; Max-Age=0", a->port->cookie);
 		add_cookie_attributes(x, &removal);
 		http_add_field(x, "Set-Cookie", buffer_bytes(&removal));
 	}
-	if (began_us == 0)
+	if (!is_valid)
 		refuse_unauthenticated(x, "the session has ended; log in again");
 	else
 		forward_to_worker(a, x,

@@ -5,10 +5,15 @@
 #include "api_message.h"
 #include "frontend_private.h"
 #include "http_server.h"
+#include "web_session.h"
 
 /* The handlers for API_PREFIX at api_listen, and at the users' ports. */
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x);
 void fe_api_serve_user(struct frontend *fe, struct http_exchange *x);
+/* Begin a session of the console, or else of the account page, for USER, whose login the caller has accepted. Append
+ * the value of Set-Cookie for the response to X. */
+void fe_api_begin_session(struct frontend *fe, struct http_exchange *x, bool is_console, const char *user,
+                          const struct web_login *login, struct buffer *set_cookie);
 /* False with WHY: C has an HTTP port, and lacks what the workers need to run commands. */
 bool fe_api_check_config(const struct config *c, struct fault *why);
 

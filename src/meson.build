@@ -47,7 +47,7 @@ layer_uses = {
   'observe/events': ['base', 'names', 'net', 'client'],
   'observe/admin': ['base', 'health', 'net', 'client'],
   'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts'],
-  'daemon/session': ['base', 'names', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'audit', 'sources'],
+  'daemon/session': ['base', 'names', 'search', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'audit', 'sources'],
   'daemon/http_server': ['base', 'http', 'net', 'auth', 'registry', 'login'],
   'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'client', 'objects', 'events', 'auth', 'groups', 'login', 'session', 'http_server', 'peer', 'admin', 'registry', 'accounts', 'audit', 'sending', 'sources', 'postfix'],
   'engine/replica': ['base'],

@@ -73,6 +73,9 @@ static void send_response(struct api_request *r, unsigned status)
 void api_respond_failure(struct api_request *r)
 {
 	r->out.at[API_FIELD_PROBLEM] = bytes_of(r->call.error.what);
+	/* The frontend records a refusal in the audit log. */
+	r->out.at[API_FIELD_CALLER] = r->in.at[API_FIELD_CALLER];
+	r->out.at[API_FIELD_TOKEN] = r->in.at[API_FIELD_TOKEN];
 	send_response(r, r->call.error_status);
 }
 

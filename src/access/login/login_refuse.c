@@ -1,4 +1,5 @@
 /* login_refuse.c - an attempt that fails: it is counted and logged, and its answer is delayed. */
+#include "audit_event.h"
 #include "clock.h"
 #include "log.h"
 #include "login_canonical.h"
@@ -12,6 +13,16 @@ const char *const login_reasons[REASON_COUNT] = {
 	[REASON_SCOPE] = "scope",
 	[REASON_AUTHORIZATION] = "authorization",
 	[REASON_MALFORMED] = "malformed",
+};
+
+/* For the audit log. A fault's text could quote what the client has sent. */
+static const char *const reason_texts[REASON_COUNT] = {
+	[REASON_CREDENTIALS] = "wrong name or password",
+	[REASON_TOKEN] = "the token is invalid",
+	[REASON_EXPIRED] = "the token has expired",
+	[REASON_SCOPE] = "the token lacks a scope",
+	[REASON_AUTHORIZATION] = "this login is not allowed; the daemon's log has the reason",
+	[REASON_MALFORMED] = "the client's message is invalid",
 };
 
 static void penalty_over(void *arg)
@@ -52,6 +63,13 @@ void login_note_failure(struct login *l, enum login_reason reason, const struct 
 	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_BYTES("user", said_name(l)),
 	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_STR("reason", login_reasons[reason]),
 	          LOG_U64("failures", l->failures), LOG_U64("of_address", there), LOG_FAULT(why));
+	audit_event(&(struct audit_event){ .operation = "logIn",
+	                                   .summary = "Log in",
+	                                   .caller = said_name(l),
+	                                   .address = bytes_of(conn_peer(l->conn)),
+	                                   .protocol = bytes_of(l->class->protocol),
+	                                   .error = bytes_of(reason_texts[reason]),
+	                                   .is_failed_login = true });
 }
 
 /* Hold the answer back. Whoever waits for his refusal is not inside any more: others of his address may be looked at.

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin_audit.h"
 #include "list.h"
 #include "names.h"
 #include "net_address.h"
@@ -130,6 +131,14 @@ static void front_noop(struct managesieve_front *f, const struct managesieve_com
 	conn_write_buffer(f->line.conn, &out);
 }
 
+static void front_begin_audit(struct managesieve_front *f, const struct managesieve_command *cmd)
+{
+	const struct identity *id = &f->line.identity;
+	const struct names names = names_of(f->line.server.config, bytes_of(id->user), id->is_admin);
+
+	f->audit = admin_audit_sieve(&f->audit_arena, f->line.conn, &names, id->authcid, cmd);
+}
+
 static void front_dispatch(struct managesieve_front *f, const struct managesieve_command *cmd, struct bytes line)
 {
 	switch (cmd->verb) {
@@ -156,6 +165,7 @@ static void front_dispatch(struct managesieve_front *f, const struct managesieve
 	default:
 		f->line.errors = 0;
 		line_session_enter(&f->line, MANAGESIEVE_BUSY);
+		front_begin_audit(f, cmd);
 		f->role->command(f, cmd, line);
 		break;
 	}
@@ -309,6 +319,10 @@ static void front_write_answer(struct managesieve_front *f, struct bytes lines)
 
 void managesieve_answer_lines(struct managesieve_front *f, struct bytes lines)
 {
+	admin_audit_answer(&f->audit_arena, f->audit, bytes_starts_nocase(lines, BYTES_LIT("OK")),
+	                   bytes_sub(lines, 0, bytes_find(lines, '\r')));
+	f->audit = NULL;
+	arena_fini(&f->audit_arena);
 	if (f->line.state == LINE_ENDING)
 		return;
 	(void)conn_charge(f->line.conn, &f->share, 0);
@@ -386,6 +400,8 @@ static void front_on_closed(struct conn *c, void *arg, const struct fault *why)
 
 	(void)why;
 	(void)conn_charge(c, &f->share, 0);
+	f->audit = NULL;
+	arena_fini(&f->audit_arena);
 	line_session_fini(&f->line);
 	f->role->closed(f);
 }

@@ -36,6 +36,8 @@ struct managesieve_front {
 	const char *refusal;         /* the answer to the command that is being skipped; NULL: none is */
 	const char *no_room;         /* instead: the memory budget's refusal of it */
 	uint64_t to_skip;            /* bytes of it, up to the end of a literal */
+	struct audit_event *audit;   /* of the command that the role works on; may be NULL */
+	struct arena audit_arena;
 	bool is_reading, awaits_script;
 };
 

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'admin_audit.c',
   'imap_input.c',
   'line_session.c',
   'lmtp_commands.c',

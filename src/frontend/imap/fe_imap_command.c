@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "admin_audit.h"
 #include "alloc.h"
 #include "fe_imap.h"
 #include "fe_imap_ahead.h"
@@ -14,6 +16,7 @@
 
 enum fe_step fe_imap_reply(struct fe_imap *s, const char *status, const char *text)
 {
+	admin_audit_answer(&s->cmd.arena, s->cmd.audit, strcmp(status, "OK") == 0, bytes_of(text));
 	fe_imap_answer(s, s->cmd.c.tag, status, text);
 	return FE_DONE;
 }
@@ -52,7 +55,7 @@ void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count)
 
 void fe_imap_end(struct fe_imap *s, const char *status, const char *text)
 {
-	fe_imap_answer(s, s->cmd.c.tag, status, text);
+	(void)fe_imap_reply(s, status, text);
 	fe_imap_done(s);
 }
 
@@ -60,6 +63,13 @@ void fe_imap_begin(struct fe_imap *s, uint64_t patience_ms)
 {
 	s->cmd.number = ++s->commands;
 	s->cmd.deadline_ms = loop_now_ms(s->base.shard->loop) + patience_ms;
+}
+
+void fe_imap_begin_audit(struct fe_imap *s, struct fe_command *cmd)
+{
+	if (s->user != NULL && admin_audit_applies(&s->names, s->auth.authcid, &cmd->c))
+		cmd->audit = admin_audit_imap(&cmd->arena, s->conn, &s->names, s->auth.authcid, &cmd->c,
+		                              buffer_bytes(&s->selected.name));
 }
 
 void fe_imap_forget(struct fe_imap *s)
@@ -260,5 +270,6 @@ void fe_imap_command(struct fe_imap *s, struct bytes bytes)
 	    s->auth.told_version != capabilities_version(fe->capabilities))
 		fe_auth_tell_capabilities(s);
 	fe_imap_begin(s, FRONTEND_PATIENCE_MS);
+	fe_imap_begin_audit(s, &s->cmd);
 	fe_imap_run(s, dispatch);
 }

@@ -36,7 +36,8 @@ struct fe_command {
 	struct arena arena; /* lives as long as the command */
 	uint64_t deadline_ms;
 	fe_handler *handler;
-	bool has_synced; /* the mailbox list was brought up to date for it */
+	struct audit_event *audit; /* in the arena; NULL for most commands */
+	bool has_synced;           /* the mailbox list was brought up to date for it */
 	struct on_demand_wait fetch;
 	bool is_idling, is_idling_here; /* IDLE: the next line is DONE; no server knows of it */
 
@@ -111,6 +112,8 @@ void fe_imap_choose_with(struct fe_imap *s, struct bytes *names, size_t count);
 void fe_imap_bad(struct fe_imap *s, struct bytes tag, const char *text);
 /* The command at hand has its answer: forget it, and read the next one. */
 void fe_imap_done(struct fe_imap *s);
+/* Give CMD, which is about to run, its event for the audit log if it needs one. */
+void fe_imap_begin_audit(struct fe_imap *s, struct fe_command *cmd);
 /* The same without reading: the session ends. */
 void fe_imap_forget(struct fe_imap *s);
 /* Answer the command at hand; that is its end. */

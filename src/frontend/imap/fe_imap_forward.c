@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admin_audit.h"
 #include "fe_imap.h"
 #include "fe_imap_ahead.h"
 #include "fe_imap_command.h"
@@ -126,6 +127,7 @@ static void finish(struct fe_imap *s, struct imap_link *l, struct bytes segment,
 		return;
 	}
 	fe_selected_answered(s, l, r);
+	admin_audit_answer(&s->cmd.arena, s->cmd.audit, is_ok, r->rest);
 	buffer_add(&s->cmd.final, segment);
 	s->cmd.link = NULL; /* the command is done, even if the connection is lost now */
 	if (is_ok && (s->cmd.c.row->traits & IMAP_T_CHANGES_LIST) != 0) {

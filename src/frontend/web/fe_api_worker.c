@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "audit_event.h"
 #include "fe_api.h"
 #include "file.h"
 #include "local_socket.h"
@@ -94,6 +95,23 @@ static void respond_with_download(struct http_exchange *x, const struct api_mess
 	free(type);
 }
 
+static void audit_refused_request(struct http_exchange *x, const struct api_message *response)
+{
+	const struct http_request *r = http_request_of(x);
+	char *request = must_printf("%.*s %.*s", BYTES_FMT(r->method), BYTES_FMT(r->path));
+
+	audit_event(&(struct audit_event){ .operation = "refuseRequest",
+	                                   .summary = "Make a request without the rights for it",
+	                                   .caller = response->at[API_FIELD_CALLER],
+	                                   .address = bytes_of(r->peer),
+	                                   .token = response->at[API_FIELD_TOKEN],
+	                                   .protocol = BYTES_LIT("api"),
+	                                   .detail = bytes_of(request),
+	                                   .error = response->at[API_FIELD_PROBLEM],
+	                                   .is_failed_login = response->at[API_FIELD_CALLER].n == 0 });
+	free(request);
+}
+
 static void relay_worker_response(const struct worker_link *l, const struct api_message *m)
 {
 	const struct bytes body = m->at[API_FIELD_BODY];
@@ -104,6 +122,8 @@ static void relay_worker_response(const struct worker_link *l, const struct api_
 	add_field_if_set(l->x, "Allow", m->at[API_FIELD_ALLOW]);
 	add_field_if_set(l->x, "Idempotent-Replayed", m->at[API_FIELD_REPLAYED]);
 	add_field_if_set(l->x, "Roost-Warning", m->at[API_FIELD_WARNING]);
+	if (status == 403)
+		audit_refused_request(l->x, m);
 	if (status >= 400) {
 		http_respond_problem(l->x, (unsigned)status, "%.*s", BYTES_FMT(m->at[API_FIELD_PROBLEM]));
 		return;

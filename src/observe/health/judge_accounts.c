@@ -54,6 +54,18 @@ static void judge_sending(struct health *h, const struct health_daemon *d)
 	}
 }
 
+static void judge_audit_events(struct health *h, struct health_daemon *d)
+{
+	const int64_t failing_s = health_number(json_object_get(d->page, "audit_events"), "failing_s");
+
+	if (failing_s >= OUTDATED_S && json_get_flag(json_object_get(d->page, "registry"), "current"))
+		health_blame(
+			h, d, HEALTH_WARNING, "audit_delayed",
+			health_say(h, "%s has been unable to write to the audit log for %s", health_name(h, d),
+		                   health_duration(h, failing_s)),
+			"Its events wait in memory, and are lost if it stops. Check the disk and the log of the mupdate server.");
+}
+
 void judge_registry(struct health *h, struct health_daemon *d)
 {
 	const json_t *copy = json_object_get(d->page, "registry");
@@ -67,6 +79,7 @@ void judge_registry(struct health *h, struct health_daemon *d)
 			: "Logins directly at this member fail, and new users may have to wait";
 
 	judge_sending(h, d);
+	judge_audit_events(h, d);
 	/* A full disk under a member's store has its own problem. */
 	if (problem[0] != '\0' && json_object_get(d->page, "no_room") == NULL)
 		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",

@@ -76,7 +76,9 @@ bool managesieve_command_parse(struct bytes line, struct arena *a, struct manage
 		if (++i == sizeof(verb_rows) / sizeof(verb_rows[0]))
 			return fault_set(why, FAULT_CLIENT, "unknown command");
 	}
-	*cmd_r = (struct managesieve_command){ .verb = (enum managesieve_verb)i, .traits = verb_rows[i].traits };
+	*cmd_r = (struct managesieve_command){ .verb = (enum managesieve_verb)i,
+		                               .name = verb_rows[i].name,
+		                               .traits = verb_rows[i].traits };
 	for (const char *kind = verb_rows[i].args; *kind != '\0'; kind++) {
 		if (!take_argument(&c, *kind, a, cmd_r, why))
 			return false;

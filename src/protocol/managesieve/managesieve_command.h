@@ -36,6 +36,7 @@ enum managesieve_trait {
 
 struct managesieve_command {
 	enum managesieve_verb verb;
+	const char *name; /* fixed text */
 	unsigned traits;
 	struct bytes args[2]; /* in their order; names of scripts are valid */
 	size_t count;

@@ -2,7 +2,7 @@
 
 import { showDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
-import { checkbox } from "../shared/form.js";
+import { select } from "../shared/form.js";
 import { time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { rememberQuery } from "../shared/shell.js";
@@ -17,7 +17,8 @@ const OUTCOMES = {
 	interrupted: ["warning", "Interrupted"],
 };
 // The inputs that name the subject of a change, the most specific first. A command that was run in a shell has only arguments.
-const SUBJECTS = ["user", "alias", "group", "folder", "mailbox", "domain", "name", "address", "server", "frontend", "id"];
+const SUBJECTS = ["user", "alias", "group", "folder", "mailbox", "domain", "name", "address", "server", "frontend", "id", "detail"];
+const LISTS = [["", "Administrators' changes"], ["users", "Users' own changes"], ["access", "Ended and refused access, and IMAP"], ["failed_logins", "Failed logins"]];
 
 export const outcome = record => state(...OUTCOMES[record.state] ?? ["unknown", record.state]);
 
@@ -44,19 +45,20 @@ function showRecord(record) {
 export function auditPage({ caller, query }) {
 	const filter = {};
 	function onchange({ target }) {
-		filter.users = target.checked || null;
+		filter.users = target.value === "users" || null;
+		filter.events = filter.users ? null : target.value || null;
 		list.restart();
 	}
 	const list = pagedList({
 		route: "/audit",
 		query: filter,
-		tools: caller.role === "admin" && checkbox("Show users' own changes instead", "users", { onchange }),
+		tools: select("Show", "list", LISTS.filter(([name]) => name !== "users" || caller.role === "admin"), { onchange }),
 		search: "Search the audit log",
 		q: query.q,
 		onSearch: q => rememberQuery({ q }),
-		none: "Nothing has been changed yet.",
+		none: "Nothing has been recorded yet.",
 		columns: [
-			{ title: "Change", cell: record => record.operation.startsWith("roost ") ? h("code", record.operation) : record.summary },
+			{ title: "Action", cell: record => record.operation.startsWith("roost ") ? h("code", record.operation) : record.summary },
 			{ title: "Subject", cell: subjectOf },
 			{ title: "By", cell: record => record.caller },
 			{ title: "Outcome", kind: "tight", cell: outcome },
@@ -64,5 +66,5 @@ export function auditPage({ caller, query }) {
 			{ kind: "actions", cell: record => rowButton("Details", `of ${record.summary}`, () => showRecord(record)) },
 		],
 	});
-	return [heading("Audit log", { about: "The changes that administrators have made, newest first." }), card(null, {}, list)];
+	return [heading("Audit log", { about: "Who has done what, newest first." }), card(null, {}, list)];
 }

@@ -49,11 +49,12 @@ struct command {
 	enum cmd_step (*on_line)(struct session *s, struct command *cmd, struct bytes line);
 	void *state; /* the handler's own, in the arena */
 	uint64_t started_ns;
-	bool is_quiet;        /* no news of the selected mailbox before the tagged answer */
-	bool tells_modseq;    /* the answer ends with the mailbox's HIGHESTMODSEQ, where QRESYNC is enabled */
-	size_t missed;        /* messages that were asked for and are gone: [EXPUNGEISSUED] */
-	uint32_t limited_uid; /* below this UID nothing was done, as it was too much (limit.h); 0: all was done */
-	uint64_t progress_ns; /* when the client was last told how far it is; 0: never */
+	struct audit_event *audit; /* in the arena; NULL for most commands */
+	bool is_quiet;             /* no news of the selected mailbox before the tagged answer */
+	bool tells_modseq;         /* the answer ends with the mailbox's HIGHESTMODSEQ, where QRESYNC is enabled */
+	size_t missed;             /* messages that were asked for and are gone: [EXPUNGEISSUED] */
+	uint32_t limited_uid;      /* below this UID nothing was done, as it was too much (limit.h); 0: all was done */
+	uint64_t progress_ns;      /* when the client was last told how far it is; 0: never */
 	uint64_t progress_done, progress_total; /* how far it said that it is; a total of 0: not known */
 	/* The command's own answer told the flags of these messages: changes of them up to the modseq are not told
 	 * again. */

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "admin_audit.h"
 #include "alloc.h"
 #include "answer.h"
 #include "selected.h"
@@ -28,6 +29,8 @@ struct command *session_command_new(const struct session *s)
 
 void session_command_free(struct command *cmd)
 {
+	if (cmd->has_answer)
+		admin_audit_answer(&cmd->arena, cmd->audit, cmd->status == ANSWER_OK, buffer_bytes(&cmd->text));
 	buffer_fini(&cmd->code);
 	buffer_fini(&cmd->text);
 	arena_fini(&cmd->arena);
@@ -263,6 +266,22 @@ static unsigned state_bit(const struct session *s)
 	                                      : IMAP_ST_AUTHED;
 }
 
+static void begin_command_audit(struct session *s, struct command *cmd)
+{
+	struct mailbox selected = { 0 };
+	struct store_view *v = NULL;
+	struct fault why;
+
+	if (cmd->audit != NULL || s->client.conn == NULL ||
+	    !admin_audit_applies(&s->user.names, s->identity.authcid, &cmd->c))
+		return;
+	if (cmd->c.row->states == IMAP_ST_SELECTED && (v = mail_view(&s->user, &why)) != NULL)
+		(void)store_view_mailbox_by_id(v, s->selected->id, &selected, &why);
+	cmd->audit = admin_audit_imap(&cmd->arena, s->client.conn, &s->user.names, s->identity.authcid, &cmd->c,
+	                              selected.name);
+	store_view_close(&v);
+}
+
 enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 {
 	cmd_fn *handler;
@@ -293,6 +312,7 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		s->features |= imap_command_enables(&cmd->c);
 	else
 		session_enable(s, imap_command_enables(&cmd->c));
+	begin_command_audit(s, cmd);
 	handler = dispatch_handler(cmd->c.verb);
 	return handler != NULL ? session_with_threads(s, cmd, handler) : answer_bad(cmd, "unknown command");
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin_audit.h"
 #include "alloc.h"
 #include "cyrus_ids.h"
 #include "domain_usage.h"
@@ -411,6 +412,7 @@ static void appended(struct fe_imap *s, const struct imap_response *r)
 		begin_removal(s);
 	} else {
 		write_copyuid(s, s->cmd.c.tag, "done");
+		admin_audit_answer(&s->cmd.arena, s->cmd.audit, true, BYTES_NONE);
 		fe_imap_done(s);
 	}
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api_permit.h"
 #include "api_private.h"
 #include "audit_log.h"
 #include "clock.h"
@@ -33,7 +34,7 @@ struct api_change {
 	json_t *earlier; /* the entry of an attempt with the same key */
 	char id[AUDIT_ID_SIZE];
 	pthread_t reporter;
-	bool is_cancelled;
+	const char *interruption; /* why the job must end */
 };
 
 /* What the commands report. The process has one change. */
@@ -298,7 +299,8 @@ static bool read_cancellation(void *arg, struct registry_txn *t, struct fault *w
 {
 	struct api_change *c = arg;
 
-	c->is_cancelled = json_get_flag(audit_find(t, c->id), "cancel");
+	c->interruption = json_get_flag(audit_find(t, c->id), "cancel") ? "the job was cancelled"
+	                                                                : api_permit_refusal(t);
 	return true;
 }
 
@@ -324,9 +326,10 @@ static void *report_progress(void *arg)
 	struct fault why;
 
 	while (await_next_report()) {
-		if (c->request->call.route->is_job && run_at_directory(c, read_cancellation, &why) && c->is_cancelled) {
+		if (c->request->call.route->is_job && run_at_directory(c, read_cancellation, &why) &&
+		    c->interruption != NULL) {
 			/* Every command can be interrupted, as by Ctrl-C. */
-			set_outcome(c, "interrupted", "the job was cancelled");
+			set_outcome(c, "interrupted", c->interruption);
 			log_change(c, run_at_directory(c, update_entry, &why));
 			_exit(0);
 		}
@@ -436,6 +439,8 @@ static bool begin_change(struct api_change *c)
 	if (!api_input_resolve(call))
 		return false;
 	c->entry = new_entry(c);
+	if (call->route->is_job)
+		api_permit_issue(c->request);
 	registry_release(call->registry);
 	return run_at_directory(c, append_entry, &why) || fail_unrecorded(c, &why);
 }

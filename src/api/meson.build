@@ -6,6 +6,7 @@ layer_sources += files(
   'api_names.c',
   'api_openapi.c',
   'api_page.c',
+  'api_permit.c',
   'api_request.c',
   'api_routes.c',
   'api_schema.c',

@@ -1,19 +1,15 @@
 /* frontend.c - the role: the services that a frontend offers, the directory's follower, what it tells of itself. */
 #include "frontend.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
-#include "account.h"
 #include "account_placer.h"
 #include "alloc.h"
 #include "capabilities.h"
-#include "change.h"
 #include "clock.h"
 #include "config_advice.h"
-#include "domain.h"
 #include "fe_api.h"
 #include "fe_call.h"
 #include "fe_imap.h"
@@ -23,12 +19,12 @@
 #include "fe_pop3.h"
 #include "fe_push.h"
 #include "fe_queue.h"
+#include "fe_recheck.h"
 #include "fe_unsigned.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "line_session.h"
 #include "log.h"
-#include "login_admins.h"
 #include "mail_path.h"
 #include "names.h"
 #include "policy.h"
@@ -168,91 +164,21 @@ static void on_master_lost(void *arg, struct bytes server)
 		probe_begin(fe, server);
 }
 
-struct user_end {
-	struct fe_shard *shard;
-	char *user;
-	char account[ACCOUNT_ID_LENGTH + 1]; /* only the sessions that logged in to this one; empty: all */
-};
-
-static void end_user(void *arg)
+static void end_sessions_of_name(struct fe_shard *shard, const char *user)
 {
-	struct user_end *e = arg;
-	const struct config *config = e->shard->fe->config;
-	const bool ends_own = !auth_is_admin(config, bytes_of(e->user));
-	const bool ends_acting = login_rights_are_revocable(config, bytes_of(e->user));
-
-	LIST_EACH(m, &e->shard->sessions)
+	LIST_EACH(m, &shard->sessions)
 	{
 		struct fe_session *s = LIST_OBJECT(m, struct fe_session, in_shard);
 		struct fe_session_facts f = { .user = NULL };
 
 		if (s->class->describe != NULL)
 			s->class->describe(s, &f);
-		if (e->account[0] != '\0' && (f.account == NULL || strcmp(f.account, e->account) != 0))
-			continue;
-		if ((ends_own && f.user != NULL && strcmp(f.user, e->user) == 0) ||
-		    (ends_acting && f.authcid != NULL && strcmp(f.authcid, e->user) == 0))
+		if (f.user != NULL && strcmp(f.user, user) == 0)
 			fe_session_notice(s, FE_NOTICE_ENDED);
 	}
-	free(e->user);
-	free(e);
 }
 
-/* Any thread, until the loops stop. */
-static void end_sessions_of_account(struct frontend *fe, struct bytes user, const char *account)
-{
-	for (size_t i = 0; i < fe->loops.count; i++) {
-		struct user_end *e = must_alloc(sizeof(*e));
-
-		*e = (struct user_end){ .shard = &fe->shards[i], .user = bytes_to_str(user) };
-		(void)snprintf(e->account, sizeof(e->account), "%s", account);
-		loop_post(fe->loops.at[i], end_user, e);
-	}
-}
-
-static void end_sessions_of(void *fe, struct bytes user)
-{
-	end_sessions_of_account(fe, user, "");
-}
-
-/* A frontend that was stopped or cut off has missed the jobs of that time, and finds them only in the log of changes.
- */
-static void end_sessions_of_changes(void *arg, struct bytes record)
-{
-	struct frontend *fe = arg;
-	const struct names names = names_of(fe->config, BYTES_NONE, true);
-	struct buffer user = { 0 };
-	struct registry_txn *t;
-	struct account owner;
-	struct change c;
-
-	(void)record;
-	if (!registry_can_update())
-		return;
-	t = registry_read();
-	if (fe->seen_change == UINT64_MAX)
-		fe->seen_change = change_last(t);
-	for (; change_after(t, fe->seen_change, &c); fe->seen_change = c.number) {
-		buffer_clear(&user);
-		if (c.kind != CHANGE_MOVE && c.account[0] != '\0' && names_owner(&names, bytes_of(c.mailbox), &user) &&
-		    !(account_by_name(t, fe->config, buffer_bytes(&user), &owner) && strcmp(owner.id, c.account) == 0))
-			end_sessions_of_account(fe, buffer_bytes(&user), c.account);
-	}
-	registry_end(&t);
-	buffer_fini(&user);
-}
-
-/* A frontend without a copy of the registry skips the history that it is about to receive. */
-static void watch_user_changes(struct frontend *fe)
-{
-	struct registry_txn *t = registry_read();
-
-	fe->seen_change = registry_is_certain(t, REGISTRY_TO_READ) ? change_last(t) : UINT64_MAX;
-	registry_end(&t);
-	registry_watch(CHANGE_RECORDS, end_sessions_of_changes, fe);
-}
-
-/* Who is logged in under a name that is nobody's any more would go on with nothing. */
+/* A permit does not notice the rename or deletion of a user without an account, as in a cluster that keeps none. */
 static void on_user_leaves(void *arg, struct bytes root)
 {
 	struct frontend *fe = arg;
@@ -260,8 +186,8 @@ static void on_user_leaves(void *arg, struct bytes root)
 	struct buffer user = { 0 };
 
 	(void)names_owner(&names, root, &user);
-	if (!fe->is_stopping)
-		end_sessions_of(fe, buffer_bytes(&user));
+	if (!auth_is_admin(fe->config, buffer_bytes(&user)))
+		frontend_post_to_shards(fe, end_sessions_of_name, buffer_bytes(&user));
 	buffer_fini(&user);
 }
 
@@ -364,6 +290,7 @@ static void open_shards(struct frontend *fe)
 		fe->shards[i].fe = fe;
 		fe->shards[i].loop = fe->loops.at[i];
 		list_init(&fe->shards[i].sessions);
+		list_init(&fe->shards[i].disabled);
 		list_init(&fe->shards[i].lmtp_idle);
 		list_init(&fe->shards[i].own_idle);
 		list_init(&fe->shards[i].call_lanes);
@@ -395,8 +322,6 @@ static bool begin(void *arg, struct fault *why)
 	if (fe->locations == NULL)
 		return false;
 	capabilities_recall(fe->capabilities);
-	fe->domain_watch = domain_watch_admins(end_sessions_of, fe);
-	watch_user_changes(fe);
 	frontend_names_init(fe);
 	fe->placer = account_placer_new(fe);
 	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);
@@ -438,6 +363,7 @@ static void started(void *arg)
 	config_advise(fe->config, ADVICE_FRONTEND);
 	mail_path_start(fe->mail_path);
 	fe_queue_start(fe->config);
+	fe_recheck_start(fe);
 	log_event(LOG_INFO, "frontend.role.started", LOG_STR("imap", role_address(fe->role, "imap_listen")),
 	          LOG_STR("lmtp", role_address(fe->role, "lmtp_listen")),
 	          LOG_STR("pop3", role_address(fe->role, "pop3_listen")));
@@ -472,6 +398,7 @@ static void stop(void *arg)
 		loop_post_behind_input(fe->loops.at[i], end_shard, &fe->shards[i]);
 	mail_path_stop(fe->mail_path);
 	probes_stop(fe);
+	fe_recheck_stop();
 	fe_queue_stop();
 	frontend_names_stop(fe);
 	account_placer_stop(fe->placer);
@@ -493,10 +420,11 @@ static bool close_all(void *arg, struct fault *why)
 	smtp_sessions_free(&fe->smtp_sessions);
 	capabilities_free(&fe->capabilities);
 	account_placer_free(&fe->placer);
-	domain_watch_free(&fe->domain_watch);
 	locations_free(&fe->locations);
-	for (size_t i = 0; i < fe->loops.count; i++)
+	for (size_t i = 0; i < fe->loops.count; i++) {
 		map_fini(&fe->shards[i].imap_sessions);
+		fe_sessions_forget_disabled(&fe->shards[i]);
+	}
 	free(fe->shards);
 	return true;
 }

@@ -32,6 +32,7 @@ struct fe_shard {
 	struct frontend *fe;
 	struct loop *loop;
 	struct list sessions;     /* struct fe_session */
+	struct list disabled;     /* fe_imap_sessions.c */
 	struct map imap_sessions; /* struct fe_imap by id: who waits for something may be gone when it comes */
 	struct list links;        /* struct fe_link, in use */
 	struct list lmtp_idle;    /* struct fe_link, not in use */
@@ -63,9 +64,7 @@ struct frontend {
 	struct capabilities *capabilities;
 	struct reach *reach;
 	struct mail_path *mail_path;
-	struct domain_watch *domain_watch;
-	uint64_t seen_change; /* the last one of the log for which sessions were ended; on the registry's thread */
-	struct list probes;   /* probe.c */
+	struct list probes; /* probe.c */
 	bool is_stopping;
 	unsigned certificate_reloads; /* requested since the running one began, including it */
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */
@@ -93,8 +92,6 @@ enum fe_notice {
 /* What an administrator is told of a session; lent while the session has its turn. */
 struct fe_session_facts {
 	const char *protocol, *user; /* USER is NULL before the login */
-	const char *authcid;         /* whose password was given; NULL before the login */
-	const char *account;         /* the id of USER's account at the login; NULL: none */
 	const struct conn *conn;
 	const char *server;   /* where its mailbox is; NULL: none is selected */
 	struct bytes mailbox; /* internal name */
@@ -114,13 +111,16 @@ struct fe_session {
 	struct fe_shard *shard;
 	const struct fe_session_class *class;
 	int64_t began; /* seconds since 1970 UTC */
-	bool has_notice;
+	bool has_notice, is_revoked;
 };
 
 /* S, which was just accepted on C, is one of the frontend's from now on, until it leaves by list_remove(). */
 void fe_session_begin(struct fe_session *s, const struct fe_session_class *class, struct frontend *fe,
                       const struct conn *c);
 void fe_session_notice(struct fe_session *s, enum fe_notice why);
+/* fe_imap_sessions.c: end the struct fe_session SESSION, whose permit is revoked. */
+void fe_session_revoke(void *session, const char *reason);
+void fe_sessions_forget_disabled(struct fe_shard *shard);
 
 /* frontend_status.c: for struct admin_source. */
 const char *frontend_role(const struct readiness *r);

@@ -3,6 +3,7 @@ layer_sources += files(
   'capabilities.c',
   'capabilities_merge.c',
   'fe_pause.c',
+  'fe_recheck.c',
   'frontend.c',
   'frontend_certificates.c',
   'frontend_moves.c',

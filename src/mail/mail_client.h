@@ -19,7 +19,7 @@ struct submission;
 enum notice {
 	NOTICE_NOT_MASTER, /* another member is master, or this one's lease is lost */
 	NOTICE_STOPPING,   /* the process ends */
-	NOTICE_USER,       /* the user has another name, or was deleted */
+	NOTICE_USER,       /* the user was renamed or deleted, or the login was revoked */
 	NOTICE_BEHIND,     /* the registry has not reached the frontend's position in time */
 };
 
@@ -33,8 +33,6 @@ struct client_class {
 	void (*committed)(struct client *c, const struct submission *s);
 	/* Whose mail it serves; NULL: nobody's, or an administrator's. NULL: it is never a single user's. */
 	const char *(*user)(const struct client *c);
-	/* Whose password was given; NULL before the login. May be NULL. */
-	const char *(*authcid)(const struct client *c);
 	/* Whether a command is under way, for which an orderly stop waits. NULL: while client->waiting. */
 	bool (*is_busy)(const struct client *c);
 	bool is_pooled; /* peers keep idle connections for later, and lose nothing with them */

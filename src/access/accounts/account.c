@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "account_ending.h"
 #include "account_history.h"
 #include "address.h"
 #include "clock.h"
@@ -186,16 +187,28 @@ void account_set_state(struct registry_txn *t, struct account *a, enum account_s
 
 	registry_set_text(record, "state", bytes_of(state_names[state]));
 	account_from_record(a->id, record, a);
+	if (was_deleted != (state == ACCOUNT_DELETED))
+		account_end_access(t, a, ENDS_SESSIONS | ENDS_TOKENS); /* an undelete restores subscriptions */
 	if (state == ACCOUNT_DELETED)
 		release_name(t, a);
 	else if (was_deleted)
 		claim_name(t, a);
 }
 
+static struct bytes domain_suffix_of(struct bytes name)
+{
+	return bytes_from(name, bytes_rfind(name, '@'));
+}
+
+/* An administrator who leaves their domain loses the role, and with it their tokens. */
 void account_set_name(struct registry_txn *t, struct account *a, struct bytes name)
 {
 	json_t *record = account_edit(t, a);
 
+	if (!bytes_equal_str(name, a->name))
+		account_end_access(t, a, ENDS_SESSIONS);
+	if (!bytes_equal_nocase(domain_suffix_of(name), domain_suffix_of(bytes_of(a->name))))
+		account_end_access(t, a, ENDS_TOKENS);
 	release_name(t, a);
 	if (a->state != ACCOUNT_DELETED)
 		set_former_holder(t, a->name, a->id);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "account_ending.h"
 #include "account_history.h"
 #include "base64.h"
 #include "clock.h"
@@ -32,11 +33,24 @@ bool account_name_has_login(const struct config *config, struct bytes name)
 
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash)
 {
-	registry_set_text(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "hash", hash);
+	json_t *login = registry_edit(t, LOGIN_RECORDS, bytes_of(a->id));
+	const struct bytes former = json_get_bytes(login, "hash");
+
+	if (former.n > 0 && !bytes_equal(former, hash))
+		account_raise_mark(login, "changed");
+	registry_set_text(login, "hash", hash);
+}
+
+uint64_t account_login_mark(struct registry_txn *t, const struct account *a)
+{
+	return json_get_number(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "changed");
 }
 
 void account_confirm_login(struct registry_txn *t, const struct account *a)
 {
+	/* The backup does not know which browsers were logged out after it. */
+	if (json_get_flag(a->record, "held"))
+		account_end_access(t, a, ENDS_SESSIONS);
 	registry_set_flag(account_edit(t, a), "held", false);
 }
 
@@ -75,6 +89,8 @@ bool account_check_enabled(const struct account *a, struct fault *why)
 
 void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled)
 {
+	if (is_disabled)
+		account_end_access(t, a, ENDS_EVERYTHING);
 	registry_set_flag(account_edit(t, a), account_is_locked(a) ? "stays_disabled" : "disabled", is_disabled);
 }
 
@@ -91,6 +107,7 @@ void account_lock(struct registry_txn *t, const struct account *a)
 		registry_set_flag(record, "stays_disabled", json_get_flag(record, "disabled"));
 	registry_set_flag(record, "disabled", true);
 	registry_set_flag(record, "locked", true);
+	account_end_access(t, a, ENDS_EVERYTHING);
 }
 
 void account_unlock(struct registry_txn *t, const struct account *a, uint64_t now_s)

@@ -17,6 +17,8 @@ const char *account_login_hash(struct registry_txn *t, const struct account *a);
 bool account_name_has_login(const struct config *config, struct bytes name);
 /* HASH is a result of password_hash_make() or password_hash_import(). */
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash);
+/* A mark (account_ending.h) that rises when the password is replaced. */
+uint64_t account_login_mark(struct registry_txn *t, const struct account *a);
 /* Accept a held login as it was in the backup. */
 void account_confirm_login(struct registry_txn *t, const struct account *a);
 /* For a user who gets a new password. If the login is held, this ends the hold, and revokes the application passwords,

@@ -1,6 +1,7 @@
 layer_sources += files(
   'account.c',
   'account_address.c',
+  'account_ending.c',
   'account_history.c',
   'account_login.c',
   'account_rules.c',

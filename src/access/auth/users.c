@@ -44,7 +44,7 @@ struct users {
 	struct timespec mtime;
 	ino_t inode;
 	off_t size;
-	uint64_t looked_ms;
+	uint64_t looked_ms, version;
 };
 
 /* Both are those of the file's first user, which is known to whoever has the file and to nobody else. */
@@ -192,6 +192,7 @@ static void look_again(struct users *u, bool is_retry)
 	reload_state_set(RELOAD_USERS, NULL);
 	map_fini_with(&u->by_name, free);
 	u->by_name = fresh;
+	u->version++;
 	index_names(u);
 	log_event(LOG_INFO, "auth.users.reloaded", LOG_STR("file", u->path), LOG_U64("users", u->by_name.n));
 }
@@ -240,6 +241,17 @@ void users_refresh(struct users *u)
 	(void)pthread_mutex_lock(&u->lock);
 	look_again(u, reload_state_is_refused(RELOAD_USERS));
 	(void)pthread_mutex_unlock(&u->lock);
+}
+
+uint64_t users_version(struct users *u)
+{
+	uint64_t version;
+
+	(void)pthread_mutex_lock(&u->lock);
+	look_again(u, false);
+	version = u->version;
+	(void)pthread_mutex_unlock(&u->lock);
+	return version;
 }
 
 void users_ignore_case(struct users *u)

@@ -32,6 +32,8 @@ struct users *users_open(const char *path, struct fault *why);
 void users_ignore_case(struct users *u);
 /* Read the file again if it has changed or was refused last time (reload_state.h). Any thread. */
 void users_refresh(struct users *u);
+/* How often the file has been read again, which it is now if that is due. Any thread. */
+uint64_t users_version(struct users *u);
 /* Find accounts with and without the default domain of CONFIG, which is borrowed. If the file has both forms, each has
  * its own password. Call it before users_ignore_case(), and before other threads ask. */
 void users_use_default_domain(struct users *u, const struct config *config);

@@ -20,6 +20,7 @@
 #include "login_private.h"
 #include "login_source.h"
 #include "net_address.h"
+#include "permit_watch.h"
 #include "policy.h"
 #include "registry.h"
 #include "secret_digest.h"
@@ -34,6 +35,7 @@ void identity_fini(struct identity *id)
 	free(id->authcid);
 	free(id->app_password);
 	free(id->account);
+	free(id->permit);
 	*id = (struct identity){ 0 };
 }
 
@@ -81,6 +83,7 @@ void login_fini(struct login *l)
 {
 	login_end_attempt(l);
 	timer_free(&l->deadline);
+	permit_watch_stop(&l->watch);
 	buffer_fini(&l->success);
 }
 

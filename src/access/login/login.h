@@ -31,6 +31,7 @@ struct identity {
 	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
 	bool suits_jmap;         /* the same credentials would open USER's JMAP session */
+	struct permit *permit;   /* owned; NULL between daemons, and after login_on_revoked() */
 	struct login_stay *stay; /* owned; may be NULL */
 };
 void identity_fini(struct identity *id);
@@ -111,6 +112,10 @@ struct login {
 	struct login_source *external;     /* owned; NULL unless this attempt has asked `account_source` */
 	struct on_demand_wait fetch;
 	struct login_proof proof;
+	uint64_t file_secret;       /* permit_file_secret() when the password was looked up */
+	struct permit_watch *watch; /* owned; of the login in force */
+	void (*revoked)(void *arg, const char *reason);
+	void *revoked_arg;
 	struct registry_txn *registry; /* owned; while a check and its verdict share their reads */
 	struct throttle_address address;
 	bool is_inside;    /* the gate counts us */
@@ -127,6 +132,8 @@ struct login {
 /* Zero-initialised before; IDENTITY is the session's. CLASS lives for ever. */
 void login_init(struct login *l, const struct login_class *class, struct login_service *service, struct conn *conn,
                 struct identity *identity, void *arg);
+/* Call FN, which must end the session, if a login on this connection is revoked later (permit_watch.h). */
+void login_on_revoked(struct login *l, void (*fn)(void *arg, const char *reason), void *arg);
 /* The connection is gone, or nobody wants to know any more. */
 void login_fini(struct login *l);
 /* The session has dropped its identity and awaits a login again, with a new deadline unless one is running. */

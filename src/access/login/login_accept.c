@@ -9,6 +9,7 @@
 #include "login_cluster.h"
 #include "login_fetch.h"
 #include "login_limits.h"
+#include "login_permit.h"
 #include "login_private.h"
 #include "login_source.h"
 #include "names.h"
@@ -146,6 +147,24 @@ static void log_login(const struct login *l)
 	log_set_deferred(false);
 }
 
+/* Set the identity's names and permit. The permit is issued first, so a concurrent change either refuses the login or
+ * revokes it. */
+static bool admit_identity(struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)
+{
+	struct identity *id = l->identity;
+	char *holder = bytes_equal(authcid, authzid) ? NULL : stored_name(l, authcid);
+
+	identity_fini(id);
+	id->user = stored_name(l, authzid);
+	id->authcid = bytes_to_str(authcid);
+	id->permit = login_permit_issue(l, id->authcid, holder != NULL ? holder : id->user, id->user);
+	free(holder);
+	if (login_permit_is_current(l, why) && login_cluster_admit(l, authcid, authzid, why))
+		return true;
+	identity_fini(id);
+	return false;
+}
+
 /* AUTHCID has proved itself: may it be AUTHZID? */
 static enum login_result accept_as(struct login *l, struct bytes authcid, struct bytes authzid)
 {
@@ -170,12 +189,9 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		authzid = user_name_short(cfg, authzid);
 	if (!may_be(l, authcid, authzid, &why))
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
-	if (!login_cluster_admit(l, authcid, authzid, &why))
+	if (!admit_identity(l, authcid, authzid, &why))
 		return why.kind == FAULT_CLIENT ? login_refuse(l, REASON_AUTHORIZATION, &why)
 		                                : login_unavailable(l, &why);
-	identity_fini(id);
-	id->user = stored_name(l, authzid);
-	id->authcid = bytes_to_str(authcid);
 	id->app_password = l->proof.app_password[0] != '\0' ? must_strdup(l->proof.app_password) : NULL;
 	if (l->class->has_mailboxes && l->class->daemons == LOGIN_NO_DAEMONS)
 		id->account = login_cluster_account(l, authzid);
@@ -208,6 +224,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	atomic_fetch_add(&l->service->accepted, 1);
 	log_login(l);
 	id->stay = login_stay_begin(l);
+	login_permit_watch(l);
 	return let_in(l);
 }
 

@@ -22,8 +22,3 @@ bool login_is_own(const struct config *c, struct bytes authcid, struct bytes aut
 {
 	return user_name_same(c, authcid, authzid) || !login_is_any_admin(c, authcid);
 }
-
-bool login_rights_are_revocable(const struct config *c, struct bytes name)
-{
-	return !auth_is_admin(c, name) && !auth_is_proxy(c, name);
-}

@@ -11,8 +11,5 @@ bool login_is_any_admin(const struct config *c, struct bytes name);
 bool login_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid);
 /* Whether the login is AUTHZID's own, also through a proxy, and not that of an administrator who acts for the user. */
 bool login_is_own(const struct config *c, struct bytes authcid, struct bytes authzid);
-/* Whether the sessions in which NAME acts as another user end together with NAME's own. Those of the cluster's
- * administrators and proxies do not, because their rights do not depend on an account. */
-bool login_rights_are_revocable(const struct config *c, struct bytes name);
 
 #endif

@@ -11,8 +11,10 @@
 #include "login_private.h"
 #include "map.h"
 #include "names.h"
+#include "permit.h"
 #include "policy.h"
 #include "registry.h"
+#include "user_name.h"
 
 #define MAX_DECOY_RECORDS 16 /* that are read to find a hash */
 
@@ -114,8 +116,8 @@ static void match_app_password(struct login *l, struct registry_txn *t, const st
 	buffer_fini(&hash);
 }
 
-bool login_cluster_find(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
-                        struct fault *why)
+static bool find_cluster_password(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
+                                  struct fault *why)
 {
 	struct registry_txn *t;
 	struct account a;
@@ -133,6 +135,16 @@ bool login_cluster_find(struct login *l, struct bytes name, struct bytes passwor
 		}
 	}
 	return end_reading(l, t, why);
+}
+
+bool login_cluster_find(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
+                        struct fault *why)
+{
+	if (!find_cluster_password(l, name, password, hash_r, why))
+		return false;
+	if (l->proof.credential == 0)
+		l->file_secret = permit_file_secret(l->service->users, user_name_short(l->service->config, name));
+	return true;
 }
 
 bool login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key)

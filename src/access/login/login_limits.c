@@ -8,6 +8,7 @@
 #include "log.h"
 #include "login_private.h"
 #include "net_address.h"
+#include "permit_watch.h"
 #include "policy.h"
 
 #define IPV6_PREFIX_BYTES 8
@@ -128,6 +129,7 @@ bool login_limits_accept(struct login *l)
 
 void login_logged_out(struct login *l)
 {
+	permit_watch_stop(&l->watch);
 	if (l->class->has_mailboxes)
 		(void)count_for_address(l->service, l->conn, 0);
 	if (l->deadline == NULL)

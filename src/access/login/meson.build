@@ -10,6 +10,7 @@ layer_sources += files(
   'login_http.c',
   'login_limits.c',
   'login_oauth.c',
+  'login_permit.c',
   'login_refuse.c',
   'login_saslauthd.c',
   'login_service.c',
@@ -17,5 +18,6 @@ layer_sources += files(
   'login_stay.c',
   'login_throttle.c',
   'login_workers.c',
+  'permit_watch.c',
 )
 layer_deps = [dep_ssl, dep_jansson]

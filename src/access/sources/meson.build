@@ -3,6 +3,7 @@ layer_sources += files(
   'source_cache.c',
   'source_driver.c',
   'source_entry.c',
+  'source_presence.c',
   'source_sql.c',
   'source_update.c',
   'sources.c',

@@ -144,7 +144,7 @@ bool source_account_write(struct registry_txn *t, const struct config *config, c
 
 void source_account_unbind(struct registry_txn *t, const struct account *a)
 {
-	static const char *const fields[] = { "source", "source_key", "source_name" };
+	static const char *const fields[] = { "source", "source_key", "source_name", "source_login", "source_gone" };
 	char text[REGISTRY_MAX_KEY];
 	const struct bytes name = link_name(text, json_get_text(a->record, "source"),
 	                                    json_get_text(a->record, "source_key"));

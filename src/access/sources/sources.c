@@ -22,6 +22,7 @@
 #include "registry.h"
 #include "source_account.h"
 #include "source_cache.h"
+#include "source_presence.h"
 #include "source_update.h"
 #include "sources_host.h"
 #include "user_name.h"
@@ -189,6 +190,15 @@ static enum source_result prepare_account(struct asking *k, enum source_binding 
 	return result;
 }
 
+/* False: it waits, because a cached entry may be from before its loss. */
+static bool confirm_presence(struct asking *k, const struct account *account)
+{
+	if (source_presence_is_gone(account) && renews_entry(k))
+		return false;
+	source_presence_confirm(account, k->query.name);
+	return true;
+}
+
 /* Set K->user from the entry, which is a user. */
 static enum source_result find_account_of_entry(struct asking *k)
 {
@@ -217,6 +227,8 @@ static enum source_result find_account_of_entry(struct asking *k)
 		return SOURCE_REFUSED;
 	if (is_login && account != NULL && json_get_flag(account->record, "disabled"))
 		return end_with(k, SOURCE_REFUSED, "the account is disabled");
+	if (is_login && binding == BINDING_MADE && !confirm_presence(k, account))
+		return SOURCE_WAITS;
 	return k->question == SOURCE_ADDRESS || !is_kept ? SOURCE_FOUND : prepare_account(k, binding, account);
 }
 
@@ -312,6 +324,15 @@ static bool has_domains(void)
 	return key != NULL && config_string(the_source.host.config, key) != NULL;
 }
 
+static struct source_state *state_of_asker(struct source_asker *asker)
+{
+	if (asker->state == NULL) {
+		asker->state = must_calloc(1, sizeof(*asker->state));
+		asker->state->began_ns = clock_mono_ns();
+	}
+	return asker->state;
+}
+
 static enum source_result ask_the_source(struct source_asker *asker, enum source_question question, struct bytes name,
                                          const struct bytes *password, struct source_answer *answer_r,
                                          struct fault *why)
@@ -323,12 +344,8 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 
 	if (!sources_are_used() || name.n > SOURCE_MAX_NAME || (question == SOURCE_DOMAIN && !has_domains()))
 		return SOURCE_NOT_FOUND;
-	if (asker->state == NULL) {
-		asker->state = must_calloc(1, sizeof(*asker->state));
-		asker->state->began_ns = clock_mono_ns();
-	}
 	user_name_canonical(the_source.host.config, name, &canonical);
-	k.state = asker->state;
+	k.state = state_of_asker(asker);
 	k.query = (struct source_query){ question == SOURCE_LOGIN    ? SOURCE_ABOUT_USER
 		                         : question == SOURCE_DOMAIN ? SOURCE_ABOUT_DOMAIN
 		                                                     : SOURCE_ABOUT_ADDRESS,
@@ -359,6 +376,59 @@ enum source_result sources_check_password(struct source_asker *asker, struct byt
                                           struct source_answer *answer_r, struct fault *why)
 {
 	return ask_the_source(asker, SOURCE_LOGIN, name, &password, answer_r, why);
+}
+
+/* SOURCE_FOUND if NAME finds the entry of A. Only an answer in the user's favour may come from the cache. */
+static enum source_result find_own_entry(struct asking *k, const struct account *a, const char *name, bool is_fresh)
+{
+	enum source_result result;
+
+	k->query = (struct source_query){ SOURCE_ABOUT_USER, bytes_of(name), BYTES_NONE };
+	result = look_up_entry(k);
+	if (result == SOURCE_WAITS || result == SOURCE_UNAVAILABLE)
+		return result;
+	if (!bytes_equal_str(bytes_of(k->entry->key), json_get_text(a->record, "source_key")))
+		result = SOURCE_NOT_FOUND;
+	return (is_fresh || result != SOURCE_FOUND || k->entry->is_disabled) && renews_entry(k) ? SOURCE_WAITS : result;
+}
+
+static enum source_standing recheck_bound_account(struct asking *k, const struct account *a, bool is_fresh)
+{
+	const char *login = source_presence_login(a), *renamed = source_account_entry_name(a);
+	enum source_result result = login[0] != '\0' ? find_own_entry(k, a, login, is_fresh) : SOURCE_NOT_FOUND;
+
+	if (result == SOURCE_NOT_FOUND)
+		result = find_own_entry(k, a, renamed[0] != '\0' ? renamed : a->name, is_fresh);
+	if (result == SOURCE_WAITS)
+		return STANDING_WAITS;
+	if (result == SOURCE_UNAVAILABLE)
+		return source_presence_is_gone(a) ? STANDING_LOST : STANDING_GOOD;
+	if (result == SOURCE_FOUND && !k->entry->is_disabled)
+		return confirm_presence(k, a) ? STANDING_GOOD : STANDING_WAITS;
+	if (result == SOURCE_NOT_FOUND && login[0] == '\0')
+		return STANDING_NEVER_FOUND;
+	source_presence_end(a, result == SOURCE_FOUND ? "the entry is disabled" : "the entry was deleted or replaced");
+	return STANDING_LOST;
+}
+
+enum source_standing sources_recheck(struct source_asker *asker, struct bytes user, bool is_fresh)
+{
+	const uint64_t mark = on_demand_mark();
+	enum source_standing standing = STANDING_GOOD;
+	struct fault why;
+	struct asking k = { .question = SOURCE_LOGIN, .why = &why };
+	struct account a;
+
+	if (!sources_are_used() || has_special_rights(user))
+		return STANDING_GOOD;
+	k.state = state_of_asker(asker);
+	k.t = registry_read();
+	if (account_by_name(k.t, the_source.host.config, user, &a) &&
+	    bytes_equal_str(json_get_bytes(a.record, "source"), the_source.driver->name) &&
+	    !has_own_login(k.t, user, &a) && mark == on_demand_mark() && registry_is_certain(k.t, REGISTRY_TO_REFUSE))
+		standing = recheck_bound_account(&k, &a, is_fresh);
+	registry_end(&k.t);
+	return standing == STANDING_WAITS && wait_or_give_up(asker) != SOURCE_WAITS ? STANDING_GOOD : standing;
 }
 
 void sources_end(struct source_asker *asker)

@@ -52,6 +52,16 @@ enum source_result sources_ask(struct source_asker *asker, enum source_question 
 /* SOURCE_LOGIN for a client that has sent PASSWORD. A wrong password is SOURCE_REFUSED. */
 enum source_result sources_check_password(struct source_asker *asker, struct bytes name, struct bytes password,
                                           struct source_answer *answer_r, struct fault *why);
+
+enum source_standing {
+	STANDING_GOOD,        /* also if the user is not the source's, or the source cannot answer */
+	STANDING_LOST,        /* the entry is deleted, disabled or replaced; the account's access is being ended */
+	STANDING_NEVER_FOUND, /* no name is known that has ever found the entry (source_presence.h) */
+	STANDING_WAITS,
+};
+
+/* Whether the account named USER, who has logged in earlier, still could. IS_FRESH: no cached answer will do. */
+enum source_standing sources_recheck(struct source_asker *asker, struct bytes user, bool is_fresh);
 /* Cancel the wake, and free the answers. ASKER can then be used for another command. */
 void sources_end(struct source_asker *asker);
 

@@ -7,11 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_ending.h"
 #include "account_login.h"
 #include "alloc.h"
 #include "base64.h"
 #include "clock.h"
 #include "domain.h"
+#include "permit.h"
 #include "user_name.h"
 #include "utf8.h"
 #include "words.h"
@@ -133,6 +135,9 @@ bool api_token_create(struct registry_txn *t, const struct config *config, const
 	registry_set_text(record, "owner", owner);
 	if (user_name_domain(config, owner).n > 0 && account_by_name(t, config, owner, &account))
 		registry_set_text(record, "account", bytes_of(account.id));
+	if (account_by_name(t, config, owner, &account))
+		(void)json_object_set_new(record, "mark",
+		                          json_integer((json_int_t)account_ending_mark(&account, ENDS_TOKENS)));
 	registry_set_text(record, "scopes", bytes_of(token->scopes));
 	registry_set_text(record, "domain", bytes_of(token->domain));
 	registry_set_text(record, "digest", token_digest(t, bytes_of(secret)));
@@ -154,19 +159,47 @@ const char *api_token_owner(struct registry_txn *t, const json_t *record)
 	return account.name;
 }
 
-const char *api_token_verify(struct registry_txn *t, struct bytes secret, struct fault *why)
+/* Earlier releases store no mark. */
+static uint64_t mark_of_token(const json_t *record)
+{
+	return json_object_get(record, "mark") != NULL ? json_get_number(record, "mark")
+	                                               : json_get_number(record, "created") * 1000000;
+}
+
+uint64_t api_token_expiry(struct registry_txn *t, const json_t *record)
+{
+	const struct bytes id = json_get_bytes(record, "account");
+	const uint64_t expires = json_get_number(record, "expires");
+	const struct account a = { .record = id.n > 0 ? registry_peek(t, ACCOUNT_RECORDS, id) : NULL };
+	const uint64_t mark = account_ending_mark(&a, ENDS_TOKENS);
+
+	return mark > mark_of_token(record) && (expires == 0 || mark / 1000000 < expires) ? mark / 1000000 : expires;
+}
+
+static struct permit_verdict judge_stored_token(struct registry_txn *t, const struct config *config, struct bytes id,
+                                                const json_t *record)
+{
+	struct permit p = { .form = PERMIT_TOKEN,
+		            .kind = CREDENTIAL_API_TOKEN,
+		            .id = registry_copy(t, id),
+		            .holder = { .name = json_get_text(record, "owner"), .mark = mark_of_token(record) } };
+
+	permit_set_account(&p.holder, bytes_of(json_get_text(record, "account")));
+	return permit_judge(&(struct permit_context){ t, config, NULL }, &p);
+}
+
+const char *api_token_verify(struct registry_txn *t, const struct config *config, struct bytes secret,
+                             struct fault *why)
 {
 	const struct bytes id = api_token_id(secret), digest = token_digest(t, secret);
 	const json_t *record = id.n > 0 ? registry_peek(t, TOKEN_RECORDS, id) : NULL;
 	const struct bytes stored = bytes_of(json_get_text(record, "digest"));
-	const uint64_t expires = json_get_number(record, "expires");
-	const char *owner = NULL;
+	struct permit_verdict v = { PERMIT_REVOKED, "the token is unknown or has been revoked" };
 
-	if (stored.n != digest.n || CRYPTO_memcmp(stored.p, digest.p, digest.n) != 0)
-		(void)fault_set(why, FAULT_CLIENT, "the token is unknown or has been revoked");
-	else if (expires != 0 && expires <= (uint64_t)clock_wall_s())
-		(void)fault_set(why, FAULT_CLIENT, "the token has expired");
-	else if ((owner = api_token_owner(t, record)) == NULL)
-		(void)fault_set(why, FAULT_CLIENT, "the account of the token's owner is deleted or disabled");
-	return owner;
+	if (stored.n == digest.n && CRYPTO_memcmp(stored.p, digest.p, digest.n) == 0)
+		v = judge_stored_token(t, config, id, record);
+	if (v.state == PERMIT_VALID)
+		return api_token_owner(t, record);
+	(void)fault_set(why, FAULT_CLIENT, "%s", v.reason);
+	return NULL;
 }

@@ -1,7 +1,7 @@
 /* api_token.h - the tokens with which programs use the API. The registry has only a digest of each secret. Any thread.
  *
  * A record has the fields `name`, `owner`, `account` (the owner's id, unless they are one of `admins`), `scopes`,
- * `domain`, `digest`, and `created` and `expires` in seconds since 1970. */
+ * `domain`, `digest`, `mark` (account_ending.h), and `created` and `expires` in seconds since 1970. */
 #ifndef ROOST_TOKENS_API_TOKEN_H
 #define ROOST_TOKENS_API_TOKEN_H
 
@@ -36,7 +36,10 @@ bool api_token_create(struct registry_txn *t, const struct config *config, const
                       const char *secret, struct fault *why);
 /* The present name of the owner of RECORD. NULL if their account is deleted or disabled. It belongs to T. */
 const char *api_token_owner(struct registry_txn *t, const json_t *record);
+/* When RECORD expires, or has ended with its owner's access, in seconds; 0: never. */
+uint64_t api_token_expiry(struct registry_txn *t, const json_t *record);
 /* The owner of the token SECRET, as above. NULL with WHY: it is unknown, revoked or expired. */
-const char *api_token_verify(struct registry_txn *t, struct bytes secret, struct fault *why);
+const char *api_token_verify(struct registry_txn *t, const struct config *config, struct bytes secret,
+                             struct fault *why);
 
 #endif

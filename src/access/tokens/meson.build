@@ -1,6 +1,7 @@
 layer_sources += files(
   'api_token.c',
   'dkim_keys.c',
+  'permit.c',
   'web_session.c',
 )
 layer_deps = [dep_ssl]

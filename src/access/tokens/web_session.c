@@ -6,9 +6,11 @@
 #include <openssl/hmac.h>
 #include <stdio.h>
 
+#include "account_ending.h"
 #include "account_login.h"
 #include "base64.h"
 #include "clock.h"
+#include "permit.h"
 
 #define MAX_STORED_LOGOUTS 20 /* of one user; an older one also ends the sessions that began before it */
 
@@ -54,15 +56,44 @@ static void add_signature(const struct web_session_context *c, const struct web_
 	buffer_fini(&text);
 }
 
+/* The latest time at which all of USER's cookies were ended. */
+static uint64_t end_of_cookies(const struct web_session_context *c, struct bytes user)
+{
+	uint64_t us = json_get_number(registry_peek(c->registry, LOGOUT_RECORDS, user), "before");
+	struct account a;
+
+	if (!login_account_find(c->registry, c->config, user, &a))
+		return us;
+	if (account_login_mark(c->registry, &a) > us)
+		us = account_login_mark(c->registry, &a);
+	return account_ending_mark(&a, ENDS_SESSIONS) > us ? account_ending_mark(&a, ENDS_SESSIONS) : us;
+}
+
+static bool has_logged_out(const struct web_session_context *c, struct bytes user, uint64_t began_us)
+{
+	const json_t *ended = json_object_get(registry_peek(c->registry, LOGOUT_RECORDS, user), "ended");
+
+	for (size_t i = 0; i < json_array_size(ended); i++) {
+		if ((uint64_t)json_integer_value(json_array_get(ended, i)) == began_us)
+			return true;
+	}
+	return began_us <= end_of_cookies(c, user);
+}
+
 void web_session_begin(const struct web_session_context *c, const char *user, const struct web_login *login,
                        struct buffer *cookie)
 {
 	const uint64_t now_us = (uint64_t)clock_wall_us();
-	const uint64_t before_us = json_get_number(registry_peek(c->registry, LOGOUT_RECORDS, bytes_of(user)),
-	                                           "before");
+	const uint64_t before_us = end_of_cookies(c, bytes_of(user));
 	struct web_login begun = *login;
+	struct account a;
 
+	if (login_account_find(c->registry, c->config, bytes_of(user), &a))
+		permit_request_rechecks(c->registry, &a,
+		                        now_us / 1000000 + config_number(c->config, "http_session_timeout_s"));
 	begun.began_us = now_us > before_us ? now_us : before_us + 1; /* clocks differ between hosts */
+	while (has_logged_out(c, bytes_of(user), begun.began_us))
+		begun.began_us++;
 	buffer_add_u64(cookie, begun.began_us);
 	buffer_add_u8(cookie, '.');
 	base64_encode(cookie, bytes_of(user));
@@ -74,15 +105,15 @@ void web_session_begin(const struct web_session_context *c, const char *user, co
 	}
 }
 
-static bool has_logged_out(struct registry_txn *t, struct bytes user, uint64_t began_us)
+static bool is_cookie_refused(const struct web_session_context *c, struct bytes user, const struct web_login *login)
 {
-	const json_t *record = registry_peek(t, LOGOUT_RECORDS, user), *ended = json_object_get(record, "ended");
+	struct permit p = { .form = PERMIT_COOKIE,
+		            .kind = login->kind,
+		            .id = login->id,
+		            .holder = { .name = registry_copy(c->registry, user), .mark = login->began_us } };
 
-	for (size_t i = 0; i < json_array_size(ended); i++) {
-		if ((uint64_t)json_integer_value(json_array_get(ended, i)) == began_us)
-			return true;
-	}
-	return began_us <= json_get_number(record, "before");
+	return has_logged_out(c, user, login->began_us) ||
+	       permit_judge(&(struct permit_context){ c->registry, c->config, NULL }, &p).state != PERMIT_VALID;
 }
 
 static bool has_valid_signature(const struct web_session_context *c, const struct web_login *login, struct bytes user,
@@ -125,8 +156,7 @@ bool web_session_verify(const struct web_session_context *c, struct bytes cookie
 	       login_r->began_us + lifetime_us > (uint64_t)clock_wall_us() && user.n <= 2 * USERS_NAME_MAX &&
 	       base64_decode(user_r, user) && (cookie.n == 0 || parse_cookie_credential(cookie, login_r)) &&
 	       has_valid_signature(c, login_r, buffer_bytes(user_r), signature) &&
-	       !has_logged_out(c->registry, buffer_bytes(user_r), login_r->began_us) &&
-	       !registry_has_failed(c->registry, NULL);
+	       !is_cookie_refused(c, buffer_bytes(user_r), login_r);
 }
 
 static void end_sessions_until(json_t *record, uint64_t us)

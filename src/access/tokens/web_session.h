@@ -1,8 +1,8 @@
 /* web_session.h - the sessions of the console and the account page. Any thread.
  *
  * A session is a signed cookie, so every frontend accepts it, and logging in does not need the directory. The signature
- * covers the user's account and password hash. The session therefore ends when the password changes, or the account is
- * renamed, disabled or deleted. Only logouts are stored. */
+ * covers the user's account and password hash. Its other checks are those of permit.h, with the time of the login as
+ * its mark. Only logouts are stored. */
 #ifndef ROOST_TOKENS_WEB_SESSION_H
 #define ROOST_TOKENS_WEB_SESSION_H
 

@@ -187,7 +187,7 @@ const struct api_route account_routes[] = {
 	            "last_login:time|null password:{can_change:boolean problem:string|null min_length:integer} "
 	            "imap:" MAIL_SERVICE_TYPE " smtp:" MAIL_SERVICE_TYPE "}" },
 	{ .method = "PUT", .path = "/account/password", .id = "changeOwnPassword", .summary = "Change your password",
-	  .description = "Browser sessions end. Mail clients stay connected, and application passwords stay valid.",
+	  .description = "Browser sessions end, and so do those of mail clients with the old password. Application passwords stay valid.",
 	  .scope = "users", .role = API_USER, .needs_password = true, .handle = change_own_password,
 	  .inputs = API_INPUTS({ .name = "password", .flags = API_REQUIRED | API_SECRET,
 	                         .help = "The new password, of at least 10 characters." }) },

@@ -122,6 +122,8 @@ extern const struct mail_driver backend_driver;
 
 /* Enter C, whose class is set, for the connection that a listener just made. False: the shard is ending. */
 bool client_enter(struct client *c, struct backend *b, struct conn *conn);
+/* For login_on_revoked(), with a struct client. */
+void client_revoke(void *client, const char *reason);
 /* Count and log that a quota has refused something. USER and MAILBOX are empty where they are not known. */
 void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox);
 /* A view of all partitions (store_set.h). NULL with WHY. */

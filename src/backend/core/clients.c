@@ -6,7 +6,6 @@
 #include "alloc.h"
 #include "backend_private.h"
 #include "log.h"
-#include "login_admins.h"
 #include "order.h"
 
 static struct shard *shard_of_loop(struct backend *b, const struct loop *loop)
@@ -26,6 +25,13 @@ bool client_enter(struct client *c, struct backend *b, struct conn *conn)
 	c->conn = conn;
 	client_init(c, s, conn_id(conn));
 	return !s->is_ending;
+}
+
+void client_revoke(void *client, const char *reason)
+{
+	struct client *c = client;
+
+	c->class->notice(c, NOTICE_USER);
 }
 
 void client_over_quota(const struct client *c, const char *protocol, const char *user, struct bytes mailbox)
@@ -76,17 +82,13 @@ struct end_message {
 static void end_clients_here(void *arg)
 {
 	struct end_message *m = arg;
-	const bool ends_acting = m->why == NOTICE_USER &&
-	                         login_rights_are_revocable(backend_of(m->shard)->cfg, bytes_of(m->user));
 
 	MAP_EACH (entry, &m->shard->clients) {
 		struct client *c = entry.value;
-		const char *authcid = !ends_acting || c->class->authcid == NULL ? NULL : c->class->authcid(c);
 		const char *user = c->class->user == NULL ? NULL : c->class->user(c);
 		mailbox_id_t selected = c->watcher.key;
 
 		if ((user != NULL && strcmp(user, m->user) == 0) ||
-		    (authcid != NULL && strcmp(authcid, m->user) == 0) ||
 		    (selected != 0 && bsearch(&selected, m->ids, m->count, sizeof(selected), order_u64) != NULL))
 			c->class->notice(c, m->why);
 	}

@@ -193,7 +193,7 @@ static void managesieve_notice(struct client *c, enum notice why)
 	else if (why == NOTICE_BEHIND)
 		line_session_end(&s->front.line, "BYE (TRYLATER) \"" POSITION_BEHIND_TEXT "\"");
 	else if (why == NOTICE_USER)
-		line_session_end(&s->front.line, "BYE \"this user was renamed or deleted\"");
+		line_session_end(&s->front.line, "BYE \"this user was renamed or deleted, or the login was revoked\"");
 	else
 		managesieve_answer_result(s, STORE_NOT_MASTER);
 }
@@ -205,17 +205,11 @@ static const char *managesieve_user(const struct client *c)
 	return id->is_admin ? NULL : id->user;
 }
 
-static const char *managesieve_authcid(const struct client *c)
-{
-	return ((const struct managesieve_session *)c)->front.line.identity.authcid;
-}
-
 void managesieve_session_accept(struct conn *conn, void *backend)
 {
 	static const struct client_class class = { .notice = managesieve_notice,
 		                                   .is_busy = managesieve_is_busy,
-		                                   .user = managesieve_user,
-		                                   .authcid = managesieve_authcid };
+		                                   .user = managesieve_user };
 	static const struct managesieve_role hooks = { .logged_in = managesieve_logged_in,
 		                                       .command = managesieve_on_command,
 		                                       .closed = managesieve_closed,
@@ -236,6 +230,7 @@ void managesieve_session_accept(struct conn *conn, void *backend)
 	s->client.class = &class;
 	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = managesieve_prefetched, .arg = s };
 	managesieve_init(&s->front, &hooks, &server, conn);
+	login_on_revoked(&s->front.line.login, client_revoke, &s->client);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
 		managesieve_notice(&s->client, NOTICE_STOPPING);

@@ -61,7 +61,7 @@ static void say_notice(struct pop3_session *s)
 	else if (s->client.notice == NOTICE_BEHIND)
 		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] " POSITION_BEHIND_TEXT);
 	else if (s->client.notice == NOTICE_USER)
-		line_session_end(&s->auth.line, "-ERR this user has another name now, or was deleted");
+		line_session_end(&s->auth.line, "-ERR this user was renamed or deleted, or the login was revoked");
 	else
 		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] this member is not the master");
 }
@@ -210,11 +210,6 @@ static const char *user(const struct client *c)
 	return ((const struct pop3_session *)c)->auth.line.identity.user;
 }
 
-static const char *pop3_authcid(const struct client *c)
-{
-	return ((const struct pop3_session *)c)->auth.line.identity.authcid;
-}
-
 static void describe_pop3(const struct client *c, struct intent_origin *o)
 {
 	o->user = bytes_of(((const struct pop3_session *)c)->auth.line.identity.user);
@@ -235,7 +230,6 @@ void pop3_session_accept(struct conn *conn, void *arg)
 		.notice = notice,
 		.is_busy = pop3_is_busy,
 		.user = user,
-		.authcid = pop3_authcid,
 		.describe = describe_pop3,
 		.crash_reply = "-ERR [SYS/TEMP] the server has failed during this command\r\n",
 	};
@@ -266,6 +260,7 @@ void pop3_session_accept(struct conn *conn, void *arg)
 	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = records_arrived, .arg = s };
 	conn_set_events(conn, &events, s);
 	line_session_init(&s->auth.line, &lines, &server, conn);
+	login_on_revoked(&s->auth.line.login, client_revoke, &s->client);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn))
 		s->client.notice = NOTICE_STOPPING;

@@ -58,18 +58,25 @@ static bool run_token_create(const struct args *a, struct fault *why)
 	return ok;
 }
 
-static struct cell token_time(const json_t *record, const char *field)
+static struct cell token_time(uint64_t seconds)
 {
-	return json_get_number(record, field) != 0 ? cell_time((int64_t)json_get_number(record, field))
-	                                           : cell_str(NULL);
+	return seconds != 0 ? cell_time((int64_t)seconds) : cell_str(NULL);
 }
 
-static bool print_token(void *out, struct bytes id, const json_t *record)
+struct token_listing {
+	struct printer *out;
+	struct registry_txn *t;
+};
+
+static bool print_token(void *arg, struct bytes id, const json_t *record)
 {
-	PRINTER_ROW(out, cell_text(id), cell_str(json_get_text(record, "name")),
+	const struct token_listing *l = arg;
+
+	PRINTER_ROW(l->out, cell_text(id), cell_str(json_get_text(record, "name")),
 	            cell_str(json_get_text(record, "owner")),
-	            cell_str(json_string_value(json_object_get(record, "domain"))), token_time(record, "created"),
-	            token_time(record, "expires"), cell_str(json_get_text(record, "scopes")));
+	            cell_str(json_string_value(json_object_get(record, "domain"))),
+	            token_time(json_get_number(record, "created")), token_time(api_token_expiry(l->t, record)),
+	            cell_str(json_get_text(record, "scopes")));
 	return true;
 }
 
@@ -85,7 +92,7 @@ static bool print_tokens(void *out, struct registry_txn *t, struct fault *why)
 		                                       { 0 } };
 
 	printer_list(out, "tokens", columns);
-	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, print_token, out);
+	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, print_token, &(struct token_listing){ out, t });
 	return true;
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "account_ending.h"
 #include "address.h"
 #include "alias_edit.h"
 #include "api_token.h"
@@ -88,6 +89,7 @@ static bool edit_admins(struct domain_command *c, struct registry_txn *t, struct
 		if (!remove_id(admins, account.id))
 			return fault_set(why, FAULT_CLIENT, "%s is not an administrator in the domain's record",
 			                 account.name);
+		account_end_access(t, &account, ENDS_SESSIONS | ENDS_TOKENS);
 	}
 	for (size_t at = 0; (name = args_next(c->args, "--add-admin", &at)) != NULL;) {
 		if (!find_admin(c, t, name, &account, why))

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "account_ending.h"
+#include "account_login.h"
 #include "arena.h"
 #include "cluster.h"
 #include "command.h"
@@ -115,24 +117,32 @@ int session_end_all(const struct args *a, const char *user)
 	return request_sessions(a, user, true);
 }
 
-static bool store_logout(void *user, struct registry_txn *t, struct fault *why)
+struct stored_ending {
+	const struct config *config;
+	const char *user;
+};
+
+static bool store_ending(void *arg, struct registry_txn *t, struct fault *why)
 {
-	(void)why;
-	web_session_end_all(t, user);
+	const struct stored_ending *e = arg;
+	struct account a;
+
+	if (login_account_find(t, e->config, bytes_of(e->user), &a))
+		account_end_access(t, &a, ENDS_SESSIONS | ENDS_SUBSCRIPTIONS);
+	web_session_end_all(t, e->user);
 	return true;
 }
 
-/* A cluster without accounts serves no pages. */
-static bool end_browser_sessions(const struct config *config, const char *user, struct fault *why)
+/* This reaches browsers, subscriptions, and the sessions at backends and at frontends that could not be asked. */
+static bool end_sessions_in_registry(const struct args *a, struct fault *why)
 {
+	struct stored_ending e = { .config = a->config };
 	struct buffer name = { 0 };
-	bool ok;
 
-	user_name_canonical(config, user_name_short(config, bytes_of(user)), &name);
-	buffer_add_u8(&name, '\0');
-	ok = registry_remote_if_kept(config, store_logout, name.p, NULL, why);
-	buffer_fini(&name);
-	return ok || fault_context(why, "the user's browsers are still logged in");
+	user_name_canonical(a->config, user_name_short(a->config, bytes_of(a->operands[0])), &name);
+	e.user = arena_adopt_str(a->arena, &name);
+	return registry_remote_if_kept(a->config, store_ending, &e, NULL, why) ||
+	       fault_context(why, "the user's browsers are still logged in");
 }
 
 static int run_session_end(const struct args *a)
@@ -143,7 +153,7 @@ static int run_session_end(const struct args *a)
 	if (status == 0 && a->out->rows == 0)
 		(void)fprintf(stderr,
 		              "roost session: found no session to end; `roost session list` shows the users' names\n");
-	return end_browser_sessions(a->config, a->operands[0], &why) ? status : command_failed(&why);
+	return end_sessions_in_registry(a, &why) ? status : command_failed(&why);
 }
 
 /* clang-format off */
@@ -171,8 +181,8 @@ const struct cli_command roost_session_end = {
 	.name = "session end",
 	.summary = "Disconnect a user's mail clients",
 	.operands = "USER",
-	.description = "Ends and lists all sessions of USER, for example after a password change. USER must be the "
-	               "name that `roost session list` shows, not an alias. The user's browsers are logged out too.",
+	.description = "Ends and lists all sessions of USER, logs their browsers out, and ends their push subscriptions. "
+	               "USER must be the name that `roost session list` shows, not an alias.",
 	.example = "roost session end fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -34,7 +34,7 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 	if (!c->disables && account_is_locked(&a))
 		return fault_set(why, FAULT_CLIENT, "%s is locked; `roost user unlock` sets a new password", a.name);
 	if (c->disables) {
-		web_session_end_all(t, a.name); /* or they would continue when the user is enabled again */
+		web_session_end_all(t, a.name); /* for frontends of earlier releases */
 		c->rules = account_is_locked(&a) ? NULL : command_keep_json(c->args, account_summary_copy_rules(t, &a));
 	}
 	account_set_disabled(t, &a, c->disables);
@@ -147,8 +147,7 @@ static bool revoke_app_password(struct access_change *c, struct fault *why)
 	printer_field(c->args->out, "user", cell_str(c->user.account_name));
 	printer_field(c->args->out, "revoked", cell_str(c->password.name));
 	if (!confirmation_has_failed())
-		printer_text(c->args->out,
-		             "The password is revoked. Open sessions continue until `roost session end`.\n");
+		printer_text(c->args->out, "The password is revoked, and its sessions end.\n");
 	return true;
 }
 
@@ -225,7 +224,7 @@ const struct cli_command roost_user_enable = {
 	.name = "user enable",
 	.summary = "Allow a user's logins again",
 	.operands = "NAME",
-	.description = "Undoes `roost user disable`.",
+	.description = "Undoes `roost user disable`. The sessions and API tokens that it has ended stay invalid.",
 	.example = "roost user enable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

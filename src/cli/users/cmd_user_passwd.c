@@ -185,7 +185,7 @@ const struct cli_command roost_user_passwd = {
 	               "the cluster changes at all frontends. A login in `users_file` changes only in that file, and "
 	               "needs no running cluster. A user who has neither gets a login in the cluster.\n"
 	               "\n"
-	               "Open sessions continue until `roost session end`, and application passwords stay valid. Those of "
+	               "The sessions of the old password end, and application passwords stay valid. Those of "
 	               "a login that is held after a restore are revoked.",
 	.example = "roost user passwd fred\n"
 	           "openssl passwd -6 | roost user passwd fred --hash",

@@ -19,6 +19,7 @@
 #include "lesson_port.h"
 #include "log.h"
 #include "login_limits.h"
+#include "permit_watch.h"
 #include "registry.h"
 #include "registry_offline.h"
 #include "reload.h"
@@ -234,6 +235,7 @@ void role_stop_serving(struct role *r)
 	timer_free(&r->sampler);
 	close_listeners(r);
 	registry_stop();
+	permit_watches_stop();
 	role_naming_stop();
 	role_audit_stop();
 	backup_agent_stop();
@@ -264,6 +266,7 @@ static void on_reload_signal(void *arg)
 	login_service_reload(r->login_service);
 	lesson_port_reload();
 	login_service_refresh(r->login_service);
+	permit_watches_check_all();
 	r->class->reloaded(r->arg, has_tls ? NULL : &why);
 }
 
@@ -314,6 +317,8 @@ static bool open_all(struct role *r, struct fault *why)
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
 	if (r->login_service == NULL || !r->class->open(r->arg, r, why))
 		return false;
+	if (r->class->serves_people)
+		permit_watches_open(r->home, c, r->users, r->tls_server);
 	r->opened_ms = clock_mono_ms();
 	return start_loops(r, why) && open_listeners(r, why) && bind_admin(r, why) && take_signals(r, why) &&
 	       r->class->begin(r->arg, why) && (r->takeover != NULL || role_serve_admin(r, why));
@@ -335,6 +340,7 @@ static bool close_all(struct role *r, struct fault *why)
 	is_well = r->class->close(r->arg, why);
 	tls_free(&r->tls_server);
 	tls_free(&r->tls_client);
+	permit_watches_close();
 	login_service_close(&r->login_service);
 	users_close(&r->users);
 	registry_close();

@@ -7,6 +7,7 @@
 #include "fe_call.h"
 #include "missing.h"
 #include "own_link.h"
+#include "permit.h"
 #include "policy.h"
 #include "registry.h"
 
@@ -14,6 +15,7 @@ struct caller_login {
 	struct http_exchange *x;
 	fe_call_handler *handler;
 	struct fe_caller user;
+	struct permit *permit;
 	struct fe_pause pause;
 	struct own_link *link; /* for XAUTOCREATE */
 	bool has_refreshed, has_autocreated;
@@ -25,6 +27,7 @@ static void free_caller_login(void *arg)
 
 	own_link_drop(&l->link);
 	fe_pause_cancel(&l->pause);
+	free(l->permit);
 	free(l);
 }
 
@@ -145,7 +148,7 @@ static void on_caller_known(struct http_exchange *x, const struct identity *who,
 	struct caller_login *l = arg;
 
 	(void)snprintf(l->user.name, sizeof(l->user.name), "%s", who->user);
-	(void)snprintf(l->user.authcid, sizeof(l->user.authcid), "%s", who->authcid);
+	l->user.permit = l->permit = permit_copy(who->permit);
 	(void)snprintf(l->user.peer, sizeof(l->user.peer), "%s", http_request_of(x)->peer);
 	if (who->app_password != NULL)
 		(void)snprintf(l->user.credential, sizeof(l->user.credential), CALL_APP_CREDENTIAL "%s",

@@ -4,13 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "account_login.h"
 #include "fe_dav.h"
 #include "fe_dav_request.h"
 #include "fe_web.h"
+#include "permit.h"
+#include "sources.h"
 
 struct feed_address {
 	struct bytes account_id, secret;
+	struct source_asker asker;
 };
 
 /* The answer is the same for every cause, so that it reveals nothing about an account. */
@@ -38,6 +40,31 @@ static void send_feed_call(struct fe_dav_request *r)
 	fe_dav_send_calls(r, answer_feed);
 }
 
+static void recheck_feed_owner(void *request)
+{
+	struct fe_dav_request *r = request;
+	struct feed_address *f = r->context;
+	const enum source_standing standing = sources_recheck(&f->asker, r->names.user, false);
+
+	if (standing == STANDING_LOST)
+		deny_feed(r);
+	else if (standing != STANDING_WAITS)
+		fe_dav_wait_for_turn(r, FE_CALL_FEED, send_feed_call);
+}
+
+static void end_feed_recheck(void *asker)
+{
+	sources_end(asker);
+}
+
+static bool is_feed_permitted(struct registry_txn *t, const struct config *config, const struct account *owner)
+{
+	struct permit p = { .form = PERMIT_FEED, .kind = CREDENTIAL_FEED_SECRET, .id = "", .holder.name = owner->name };
+
+	permit_set_account(&p.holder, bytes_of(owner->id));
+	return permit_judge(&(struct permit_context){ t, config, NULL }, &p).state == PERMIT_VALID;
+}
+
 /* The request acts as the owner from here on. */
 static void find_feed_owner(struct fe_dav_request *r)
 {
@@ -45,10 +72,8 @@ static void find_feed_owner(struct fe_dav_request *r)
 	const uint64_t mark = on_demand_mark();
 	struct registry_txn *t = registry_read();
 	struct account owner;
-	struct fault why;
-	const bool is_served = account_by_id(t, f->account_id, &owner) &&
-	                       (owner.state == ACCOUNT_ACTIVE || owner.state == ACCOUNT_NEW) &&
-	                       account_check_enabled(&owner, &why);
+	const bool is_served = account_by_id(t, f->account_id, &owner) && owner.state != ACCOUNT_EMPTY &&
+	                       is_feed_permitted(t, r->fe->config, &owner);
 	const bool is_certain = registry_is_certain(t, REGISTRY_TO_REFUSE) && on_demand_mark() == mark;
 
 	if (is_served) {
@@ -60,7 +85,7 @@ static void find_feed_owner(struct fe_dav_request *r)
 	if (!is_certain)
 		fe_dav_retry(r, find_feed_owner);
 	else if (is_served)
-		fe_dav_wait_for_turn(r, FE_CALL_FEED, send_feed_call);
+		recheck_feed_owner(r);
 	else
 		deny_feed(r);
 }
@@ -80,10 +105,13 @@ static void begin_feed_request(struct frontend *fe, struct http_exchange *x)
 {
 	struct fe_caller nobody = { .shard = fe_shard_of(fe, http_loop(x)), .protocol = HTTP_DAV };
 	struct fe_dav_request *r = fe_dav_request_new(x, &nobody);
+	struct feed_address *f = arena_alloc(&r->arena, sizeof(*f));
 
 	(void)snprintf(r->user.peer, sizeof(r->user.peer), "%s", http_request_of(x)->peer);
-	r->context = arena_alloc(&r->arena, sizeof(struct feed_address));
-	if (parse_feed_path(r->path, r->context))
+	f->asker = (struct source_asker){ .wake = recheck_feed_owner, .arg = r };
+	arena_on_free(&r->arena, end_feed_recheck, &f->asker);
+	r->context = f;
+	if (parse_feed_path(r->path, f))
 		find_feed_owner(r);
 	else
 		deny_feed(r);

@@ -88,6 +88,7 @@ void fe_auth_init(struct fe_imap *s)
 		                                   .has_mailboxes = true };
 
 	login_init(&s->auth.login, &logins, fe_imap_frontend(s)->login_service, s->conn, &s->auth.identity, s);
+	login_on_revoked(&s->auth.login, fe_session_revoke, &s->base);
 }
 
 void fe_auth_fini(struct fe_imap *s)

@@ -32,8 +32,6 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 
 	*f_r = (struct fe_session_facts){ .protocol = "imap",
 		                          .user = s->user,
-		                          .authcid = s->auth.authcid,
-		                          .account = s->auth.account,
 		                          .conn = s->conn,
 		                          .client = s->client,
 		                          .server = s->selected.server,

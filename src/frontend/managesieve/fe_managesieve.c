@@ -329,11 +329,7 @@ static void fe_sieve_describe(const struct fe_session *base, struct fe_session_f
 {
 	const struct line_session *line = &LIST_OBJECT(base, const struct fe_sieve, base)->front.line;
 
-	*f_r = (struct fe_session_facts){ .protocol = "sieve",
-		                          .user = line->identity.user,
-		                          .authcid = line->identity.authcid,
-		                          .account = line->identity.account,
-		                          .conn = line->conn };
+	*f_r = (struct fe_session_facts){ .protocol = "sieve", .user = line->identity.user, .conn = line->conn };
 }
 
 void fe_managesieve_accept(struct conn *c, void *frontend)
@@ -350,6 +346,7 @@ void fe_managesieve_accept(struct conn *c, void *frontend)
 	fe_choose_id(s->request.session);
 	managesieve_init(&s->front, &hooks, &server, c);
 	fe_session_begin(&s->base, &class, fe, c);
+	login_on_revoked(&s->front.line.login, fe_session_revoke, &s->base);
 	if (s->base.shard->is_ending)
 		fe_session_notice(&s->base, FE_NOTICE_STOPPING);
 	else

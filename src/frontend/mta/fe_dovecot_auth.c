@@ -93,7 +93,7 @@ static void handle_login_result(struct fe_dovecot_auth *s, enum login_result res
 	case LOGIN_OK:
 		(void)atomic_fetch_add(&fe->logins, 1);
 		conn_tally_remove(s->conn); /* the connection remains the MTA's */
-		smtp_sessions_login(fe->smtp_sessions, bytes_of(s->identity.user));
+		smtp_sessions_login(fe->smtp_sessions, s->identity.permit);
 		send_auth_reply(s, "OK", s->id, "", "user", s->identity.user);
 		break;
 	case LOGIN_UNAVAILABLE:

@@ -3,6 +3,7 @@
  * A request stays in the input until it is answered. */
 #include <stdio.h>
 
+#include "audit_event.h"
 #include "fe_address.h"
 #include "fe_mta.h"
 #include "line_session.h"
@@ -78,6 +79,12 @@ static bool judge_submission(struct fe_policy *s, const struct policy_request *r
 	if (!is_valid) {
 		log_event(LOG_INFO, "frontend.smtp.ended", LOG_BYTES("user", r->user),
 		          LOG_BYTES("address", r->client_address));
+		audit_event(&(struct audit_event){ .operation = "endSession",
+		                                   .summary = "End a session",
+		                                   .caller = r->user,
+		                                   .address = r->client_address,
+		                                   .user = r->user,
+		                                   .protocol = BYTES_LIT("smtp") });
 		return answer_policy(s, "421 4.7.0 this session has been ended; connect and log in again");
 	}
 	if (is_allowed && bytes_equal_str(r->state, "END-OF-MESSAGE"))
@@ -87,8 +94,14 @@ static bool judge_submission(struct fe_policy *s, const struct policy_request *r
 
 static bool answer_submission(struct fe_policy *s, const struct policy_request *r)
 {
+	const enum source_standing standing = r->user.n > 0 ? sources_recheck(&s->mta.lookup.asker, r->user, false)
+	                                                    : STANDING_GOOD;
 	char connection[160];
 
+	if (standing == STANDING_WAITS)
+		return false;
+	if (standing == STANDING_LOST)
+		smtp_sessions_end(s->mta.lookup.fe->smtp_sessions, r->user);
 	(void)snprintf(connection, sizeof(connection), "%.*s %.*s %.*s %.*s", BYTES_FMT(r->client_address),
 	               BYTES_FMT(r->client_port), BYTES_FMT(r->server_address), BYTES_FMT(r->server_port));
 	if (bytes_equal_str(r->state, "CONNECT") || bytes_equal_str(r->state, "XCLIENT"))

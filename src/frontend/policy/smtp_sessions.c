@@ -4,27 +4,26 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "account_login.h"
 #include "alloc.h"
 #include "list.h"
 #include "map.h"
 #include "registry.h"
 #include "user_name.h"
-#include "web_session.h"
 
-/* Hashes of everything whose change ends a user's sessions. */
-struct smtp_credentials {
-	uint64_t secrets; /* 0: they cannot log in */
-	uint64_t account; /* 0: they have none yet */
+/* A user's logins with one credential. */
+struct smtp_login {
+	struct smtp_login *next;
+	struct permit *permit;
+	uint64_t latest;
 };
 
 /* A connection, or a user. */
 struct smtp_entry {
 	struct list by_use;
 	char *key;
-	uint64_t latest;                     /* the number of the connection, or of the user's latest login */
-	struct smtp_credentials credentials; /* the user's at that login */
-	uint64_t void_until;                 /* the number of the user's last login with other credentials */
+	uint64_t latest;           /* the number of the connection, or of the user's latest login */
+	struct smtp_login *logins; /* that were valid when they were last judged */
+	uint64_t void_until;       /* the number of the user's last login that is revoked */
 };
 
 struct smtp_table {
@@ -41,6 +40,17 @@ struct smtp_sessions {
 	struct smtp_table connections, users;
 };
 
+static void void_smtp_login(struct smtp_entry *e, struct smtp_login **at)
+{
+	struct smtp_login *l = *at;
+
+	if (l->latest > e->void_until)
+		e->void_until = l->latest;
+	*at = l->next;
+	free(l->permit);
+	free(l);
+}
+
 static void forget_oldest_entry(struct smtp_table *t)
 {
 	struct smtp_entry *e = LIST_OBJECT(list_shift(&t->by_use), struct smtp_entry, by_use);
@@ -48,6 +58,8 @@ static void forget_oldest_entry(struct smtp_table *t)
 	if (e->latest > t->forgotten)
 		t->forgotten = e->latest;
 	(void)map_take(&t->entries, bytes_of(e->key));
+	while (e->logins != NULL)
+		void_smtp_login(e, &e->logins);
 	free(e->key);
 	free(e);
 }
@@ -73,44 +85,38 @@ static struct smtp_entry *provide_smtp_entry(struct smtp_table *t, struct bytes 
 	if (t->entries.n == SMTP_SESSIONS_MAX)
 		forget_oldest_entry(t);
 	e = must_alloc(sizeof(*e));
-	*e = (struct smtp_entry){ .key = bytes_to_str(key), .latest = t->forgotten };
+	*e = (struct smtp_entry){ .key = bytes_to_str(key), .void_until = t->forgotten };
 	list_push(&t->by_use, &e->by_use);
 	(void)map_put(&t->entries, key, e);
 	return e;
 }
 
-static struct smtp_credentials read_smtp_credentials(const struct smtp_sessions *s, struct bytes user)
+static void judge_smtp_logins(const struct smtp_sessions *s, struct smtp_entry *e)
 {
-	struct registry_txn *t = registry_read();
-	struct buffer all = { 0 };
-	struct app_password p;
-	struct users_key key;
-	struct account a;
-	const bool has_account = login_account_find(t, s->config, user, &a);
-	struct smtp_credentials c = { 0 };
+	struct permit_context c = { registry_read(), s->config, s->users_file };
 
-	if (has_account) {
-		c.account = map_hash(bytes_of(a.id)) | 1;
-		buffer_add_str(&all, account_login_hash(t, &a));
-		for (size_t i = 0; account_app_password(t, &a, i, &p); i++)
-			buffer_add_str(&all, p.hash);
+	for (struct smtp_login **at = &e->logins; *at != NULL;) {
+		if (permit_is_refused(permit_judge(&c, (*at)->permit)))
+			void_smtp_login(e, at);
+		else
+			at = &(*at)->next;
 	}
-	if (users_lookup(s->users_file, user, &key))
-		buffer_add(&all, bytes_make(key.server, sizeof(key.server)));
-	buffer_add_u64le(&all, json_get_number(registry_peek(t, LOGOUT_RECORDS, has_account ? bytes_of(a.name) : user),
-	                                       "before"));
-	c.secrets = !has_account || account_check_enabled(&a, NULL) ? map_hash(buffer_bytes(&all)) | 1 : 0;
-	registry_end(&t);
-	buffer_fini(&all);
-	return c;
+	registry_end(&c.registry);
 }
 
-/* Whether the logins of the user E still hold. A user of users_file may get their first account at any moment. */
-static bool confirm_smtp_credentials(struct smtp_entry *e, struct smtp_credentials now)
+static struct smtp_login *provide_smtp_login(struct smtp_entry *e, const struct permit *p)
 {
-	if (e->credentials.account == 0)
-		e->credentials.account = now.account;
-	return now.secrets != 0 && e->credentials.secrets == now.secrets && e->credentials.account == now.account;
+	struct smtp_login *l = e->logins;
+
+	while (l != NULL && (l->permit->kind != p->kind || l->permit->secret != p->secret ||
+	                     l->permit->holder.mark != p->holder.mark))
+		l = l->next;
+	if (l == NULL) {
+		l = must_alloc(sizeof(*l));
+		*l = (struct smtp_login){ .next = e->logins, .permit = permit_copy(p) };
+		e->logins = l;
+	}
+	return l;
 }
 
 static struct buffer key_of_smtp_user(const struct smtp_sessions *s, struct bytes user)
@@ -128,18 +134,15 @@ void smtp_sessions_connect(struct smtp_sessions *s, struct bytes connection)
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
-void smtp_sessions_login(struct smtp_sessions *s, struct bytes user)
+void smtp_sessions_login(struct smtp_sessions *s, const struct permit *permit)
 {
-	const struct smtp_credentials credentials = read_smtp_credentials(s, user);
-	struct buffer key = key_of_smtp_user(s, user);
+	struct buffer key = key_of_smtp_user(s, bytes_of(permit->holder.name));
 	struct smtp_entry *e;
 
 	(void)pthread_mutex_lock(&s->lock);
 	e = provide_smtp_entry(&s->users, buffer_bytes(&key));
-	if (!confirm_smtp_credentials(e, credentials))
-		e->void_until = e->latest;
-	e->credentials = credentials;
-	e->latest = ++s->counter;
+	judge_smtp_logins(s, e);
+	provide_smtp_login(e, permit)->latest = e->latest = ++s->counter;
 	(void)pthread_mutex_unlock(&s->lock);
 	buffer_fini(&key);
 }
@@ -151,15 +154,14 @@ void smtp_sessions_end(struct smtp_sessions *s, struct bytes user)
 
 	(void)pthread_mutex_lock(&s->lock);
 	e = find_smtp_entry(&s->users, buffer_bytes(&key));
-	if (e != NULL)
-		e->credentials.secrets = 0;
+	while (e != NULL && e->logins != NULL)
+		void_smtp_login(e, &e->logins);
 	(void)pthread_mutex_unlock(&s->lock);
 	buffer_fini(&key);
 }
 
 bool smtp_sessions_is_valid(struct smtp_sessions *s, struct bytes connection, struct bytes user)
 {
-	const struct smtp_credentials credentials = read_smtp_credentials(s, user);
 	struct buffer key = key_of_smtp_user(s, user);
 	struct smtp_entry *c, *u;
 	bool is_valid;
@@ -167,7 +169,9 @@ bool smtp_sessions_is_valid(struct smtp_sessions *s, struct bytes connection, st
 	(void)pthread_mutex_lock(&s->lock);
 	c = find_smtp_entry(&s->connections, connection);
 	u = find_smtp_entry(&s->users, buffer_bytes(&key));
-	is_valid = c != NULL && u != NULL && confirm_smtp_credentials(u, credentials) && c->latest > u->void_until;
+	if (u != NULL)
+		judge_smtp_logins(s, u);
+	is_valid = c != NULL && u != NULL && u->logins != NULL && c->latest > u->void_until;
 	(void)pthread_mutex_unlock(&s->lock);
 	buffer_fini(&key);
 	return is_valid;

@@ -7,7 +7,7 @@
 #define ROOST_FRONTEND_POLICY_SMTP_SESSIONS_H
 
 #include "config.h"
-#include "users.h"
+#include "permit.h"
 
 /* Of connections and of users each. The least recently used one is forgotten, and has to log in again. */
 #define SMTP_SESSIONS_MAX 50000
@@ -19,7 +19,7 @@ void smtp_sessions_free(struct smtp_sessions **s);
 
 /* CONNECTION identifies the client's address and port. */
 void smtp_sessions_connect(struct smtp_sessions *s, struct bytes connection);
-void smtp_sessions_login(struct smtp_sessions *s, struct bytes user);
+void smtp_sessions_login(struct smtp_sessions *s, const struct permit *permit);
 /* End the sessions in which USER has logged in so far. */
 void smtp_sessions_end(struct smtp_sessions *s, struct bytes user);
 /* Whether CONNECTION may still send as USER. It may not if its connection or login was never reported. */

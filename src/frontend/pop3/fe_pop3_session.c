@@ -44,11 +44,7 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 {
 	const struct fe_pop3 *s = LIST_OBJECT(base, const struct fe_pop3, base);
 
-	*f_r = (struct fe_session_facts){ .protocol = "pop3",
-		                          .user = s->user,
-		                          .authcid = s->auth.line.identity.authcid,
-		                          .account = s->auth.line.identity.account,
-		                          .conn = s->auth.line.conn };
+	*f_r = (struct fe_session_facts){ .protocol = "pop3", .user = s->user, .conn = s->auth.line.conn };
 	if (s->user == NULL || s->server[0] == '\0')
 		return;
 	f_r->server = s->server;
@@ -356,6 +352,7 @@ void fe_pop3_accept(struct conn *c, void *arg)
 	s->pause = (struct fe_pause){ .fe = fe, .fn = open_inbox_again, .arg = s };
 	line_session_init(&s->auth.line, &lines, &server, c);
 	fe_session_begin(&s->base, &session_class, fe, c);
+	login_on_revoked(&s->auth.line.login, fe_session_revoke, &s->base);
 	(void)atomic_fetch_add(&fe->pop3_sessions, 1);
 	conn_set_events(c, &events, s);
 	if (s->base.shard->is_ending)

@@ -99,7 +99,7 @@ static void forward_to_worker(const struct api_arrival *a, struct http_exchange 
 	who.at[API_FIELD_HAS_MISSED_BARRIER] = bytes_of(a->has_missed_barrier ? "yes" : "");
 	if (a->had_awaited_servers || locations_has_awaited(a->fe->locations))
 		who.at[API_FIELD_HAS_AWAITED_SERVERS] = BYTES_LIT("yes");
-	fe_api_forward(a->fe, x, &who, set_cookie);
+	fe_api_recheck_and_forward(a->fe, x, &who, set_cookie);
 }
 
 static void continue_with_password(struct http_exchange *x, const struct identity *identity, void *arg)
@@ -160,7 +160,8 @@ static void authenticate_by_token(const struct api_arrival *a, struct http_excha
 {
 	struct registry_txn *t = registry_read();
 	struct fault why;
-	const struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(api_token_verify(t, secret, &why)),
+	const struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(
+							 api_token_verify(t, a->fe->config, secret, &why)),
 		                                 [API_FIELD_TOKEN] = api_token_id(secret) } };
 
 	if (who.at[API_FIELD_CALLER].n > 0) {
@@ -205,8 +206,11 @@ static void authenticate_by_cookie(const struct api_arrival *a, struct http_exch
 		refuse_unauthenticated(x, "the session has ended; log in again");
 	else
 		forward_to_worker(a, x,
-		                  (struct api_message){ .at = { [API_FIELD_CALLER] = buffer_bytes(&user),
-		                                                [API_FIELD_SESSION] = buffer_bytes(&began) } },
+		                  (struct api_message){
+					  .at = { [API_FIELD_CALLER] = buffer_bytes(&user),
+		                                  [API_FIELD_CREDENTIAL] = bytes_of(credential_name(login.kind)),
+		                                  [API_FIELD_CREDENTIAL_ID] = bytes_of(login.id),
+		                                  [API_FIELD_SESSION] = buffer_bytes(&began) } },
 		                  BYTES_NONE);
 	registry_end(&context.registry);
 	buffer_fini(&user);

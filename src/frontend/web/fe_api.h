@@ -10,7 +10,7 @@
 /* The handlers for API_PREFIX at api_listen, and at the users' ports. */
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x);
 void fe_api_serve_user(struct frontend *fe, struct http_exchange *x);
-/* Begin a session of the console, or else of the account page, for USER, whose login the caller has accepted. Append
+/* Begin a session at the console, or else at the account page, for USER, whose login the caller has accepted. Append
  * the value of Set-Cookie for the response to X. */
 void fe_api_begin_session(struct frontend *fe, struct http_exchange *x, bool is_console, const char *user,
                           const struct web_login *login, struct buffer *set_cookie);
@@ -21,5 +21,8 @@ bool fe_api_check_config(const struct config *c, struct fault *why);
  * caller. SET_COOKIE, which may be empty, is sent with a success. Both are copied. */
 void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                     struct bytes set_cookie);
+/* fe_api_recheck.c. The same, unless LDAP or SQL has lost the caller. */
+void fe_api_recheck_and_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
+                                struct bytes set_cookie);
 
 #endif

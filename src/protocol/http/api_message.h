@@ -27,6 +27,8 @@ enum api_field {
 	API_FIELD_IS_CURRENT,          /* not empty if the frontend's copy of the registry is current */
 	API_FIELD_HAS_MISSED_BARRIER,  /* not empty if the directory has not answered in time */
 	API_FIELD_HAS_AWAITED_SERVERS, /* not empty if a server has yet to report to the directory */
+	API_FIELD_CREDENTIAL,          /* with a cookie, the name of its kind of credential */
+	API_FIELD_CREDENTIAL_ID,
 	API_FIELD_ADDRESS,
 	API_FIELD_METHOD,
 	API_FIELD_PATH, /* after API_PREFIX, and still encoded */

@@ -44,7 +44,7 @@ function passwordForm({ name, password: { min_length } }) {
 		fields: [hiddenName(name), currentPassword(),
 			newPassword("New password", "password", `At least ${min_length} characters. Several unrelated words make a good password.`),
 			newPassword("New password again", "again"),
-			checkbox("Disconnect my devices", "disconnects", { checked: true, hint: "Recommended if somebody else may know the old password." })],
+			checkbox("Disconnect my devices", "disconnects", { checked: true, hint: "Also those with an app password. The others are disconnected in any case." })],
 		action: "Change password",
 		submit,
 	})));

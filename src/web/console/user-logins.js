@@ -40,7 +40,7 @@ function sessionCard(user) {
 function appPasswordCard(user) {
 	const revoke = ({ name }) => change({
 		title: `Revoke ${name}?`,
-		text: "The client that uses this password can no longer log in.",
+		text: "The client that uses this password is disconnected, and can no longer log in.",
 		action: "Revoke",
 		danger: true,
 		submit: () => remove(path`/users/${user}/app-passwords/${name}`),

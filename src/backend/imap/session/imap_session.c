@@ -118,7 +118,7 @@ void session_bye(struct session *s, const char *text)
 void session_say_notice(struct session *s)
 {
 	session_bye(s, s->client.notice == NOTICE_STOPPING ? "[UNAVAILABLE] shutting down"
-	               : s->client.notice == NOTICE_USER   ? "this user has another name now, or was deleted"
+	               : s->client.notice == NOTICE_USER ? "this user was renamed or deleted, or the login was revoked"
 	               : s->client.notice == NOTICE_BEHIND ? "[UNAVAILABLE] " POSITION_BEHIND_TEXT
 	                                                   : "[UNAVAILABLE] this member is not the master");
 }
@@ -373,11 +373,6 @@ static const char *user(const struct client *c)
 	return s->state == SESSION_NOT_AUTHED || s->identity.is_admin ? NULL : s->identity.user;
 }
 
-static const char *imap_authcid(const struct client *c)
-{
-	return ((const struct session *)c)->identity.authcid;
-}
-
 static void describe_imap(const struct client *c, struct intent_origin *o)
 {
 	const struct session *s = (const struct session *)c;
@@ -429,7 +424,6 @@ void imap_session_accept(struct conn *conn, void *arg)
 		.changed = changed,
 		.committed = committed,
 		.user = user,
-		.authcid = imap_authcid,
 		.describe = describe_imap,
 		.crash_reply = "* BYE [UNAVAILABLE] XCRASH the server has failed during this command\r\n"
 	};
@@ -450,6 +444,7 @@ void imap_session_accept(struct conn *conn, void *arg)
 	s->prefetcher = (struct prefetcher){ .client = &s->client, .done = session_read_ended, .arg = s };
 	session_input_init(s, b, conn);
 	login_init(&s->login, &logins, b->login_service, conn, &s->identity, s);
+	login_on_revoked(&s->login, client_revoke, &s->client);
 	s->backend = b;
 	if (!client_enter(&s->client, b, conn)) {
 		s->client.notice = NOTICE_STOPPING;

@@ -2,14 +2,16 @@
  * key that was advertised then (RFC 9749 section 5).
  *
  * Only the passwords of the registry and of users_file are known here. Any other password counts as one credential, as
- * do all OAuth tokens, and these last as long as the account is enabled. Members can have different lines in users_file
- * for one password, so a subscription remembers the line of each member that has been its master. */
+ * do all OAuth tokens, and these last as long as the account's access does. Members can have different lines in
+ * users_file for one password, so a subscription remembers the line of each member that has been its master. */
 #include <openssl/sha.h>
 #include <string.h>
 
+#include "account_ending.h"
 #include "account_login.h"
 #include "base64.h"
 #include "password_hash.h"
+#include "permit.h"
 #include "push_private.h"
 #include "registry.h"
 #include "users.h"
@@ -59,19 +61,38 @@ static void read_login_secret(struct call *c, struct bytes hash, struct push_cre
 		to->secret = digest_of_credential(c, hash);
 }
 
+/* One verdict serves all subscriptions of a credential, so push_credential_check() compares their marks. */
+static enum permit_state judge_push_credential(struct call *c, struct registry_txn *t, const struct account *a,
+                                               const char *name)
+{
+	struct permit p = { .form = PERMIT_SUBSCRIPTION,
+		            .kind = name[0] == '\0' ? CREDENTIAL_PASSWORD : CREDENTIAL_OAUTH_TOKEN,
+		            .id = "",
+		            .holder = { .name = a->name, .mark = UINT64_MAX } };
+
+	if (bytes_starts(bytes_of(name), BYTES_LIT(CALL_APP_CREDENTIAL))) {
+		p.kind = CREDENTIAL_APP_PASSWORD;
+		p.id = name + strlen(CALL_APP_CREDENTIAL);
+	}
+	permit_set_account(&p.holder, bytes_of(a->id));
+	return permit_judge(&(struct permit_context){ t, c->backend->cfg, NULL }, &p).state;
+}
+
 static enum push_validity read_push_credential(struct call *c, struct registry_txn *t, const char *name,
                                                struct push_credential *to)
 {
 	const char *key = json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public");
 	const struct bytes app = BYTES_LIT(CALL_APP_CREDENTIAL);
+	enum permit_state state;
 	struct account a;
 
 	/* During a rename, the INBOX and the account have different names for a moment. */
 	if (key[0] == '\0' || !account_by_name(t, c->backend->cfg, bytes_of(c->head.user), &a))
 		return PUSH_DOUBTFUL;
-	/* Otherwise it was restored from a backup, and waits for an administrator. */
-	if (!account_check_enabled(&a, NULL))
-		return json_get_flag(a.record, "disabled") ? PUSH_REVOKED : PUSH_DOUBTFUL;
+	state = judge_push_credential(c, t, &a, name);
+	if (state != PERMIT_VALID)
+		return state == PERMIT_REVOKED ? PUSH_REVOKED : PUSH_DOUBTFUL;
+	to->mark = account_ending_mark(&a, ENDS_SUBSCRIPTIONS);
 	to->digest = digest_of_credential(c, bytes_of(arena_printf(&c->task.arena, "%s %s %s", a.id, key, name)));
 	if (bytes_starts(bytes_of(name), app))
 		return (to->secret = digest_of_app_password(c, t, &a, name + app.n)) != NULL ? PUSH_VALID
@@ -102,7 +123,8 @@ enum push_validity push_credential_check(const struct push_credential *credentia
 
 	if (credential->validity != PUSH_VALID)
 		return credential->validity;
-	if (strcmp(credential->digest, json_get_text(subscription, "digest")) != 0)
+	if (strcmp(credential->digest, json_get_text(subscription, "digest")) != 0 ||
+	    credential->mark > json_get_number(subscription, "mark"))
 		return PUSH_REVOKED;
 	if (credential->secret == NULL)
 		return knows_holder ? PUSH_DOUBTFUL : PUSH_VALID;
@@ -111,6 +133,16 @@ enum push_validity push_credential_check(const struct push_credential *credentia
 			return PUSH_VALID;
 	}
 	return knows_holder || strcmp(credential->holder, HELD_BY_REGISTRY) == 0 ? PUSH_REVOKED : PUSH_VALID;
+}
+
+void push_credential_request_rechecks(struct call *c, const json_t *subscription)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+
+	if (account_by_name(t, c->backend->cfg, bytes_of(c->head.user), &a))
+		permit_request_rechecks(t, &a, json_get_number(subscription, "expires"));
+	registry_end(&t);
 }
 
 bool push_credential_remember(const struct push_credential *credential, json_t *subscription)

@@ -162,6 +162,7 @@ static json_t *create_subscription(struct call *c, unsigned object, json_t *give
 	                                "credential", credential_of_call(c), "digest", credential.digest, "code", code,
 	                                "device", json_object_get(given, "deviceClientId"), "url",
 	                                json_object_get(given, "url"), "keys", json_object_get(given, "keys")));
+	registry_set_number(record, "mark", credential.mark);
 	(void)push_credential_remember(&credential, record);
 	check_new_subscription(c, given);
 	read_subscription_settings(c, given, record);

@@ -40,6 +40,7 @@ enum push_validity { PUSH_VALID, PUSH_DOUBTFUL, PUSH_REVOKED };
 struct push_credential {
 	bool is_current; /* it is recent enough to end a subscription */
 	enum push_validity validity;
+	uint64_t mark;      /* the account's, for subscriptions (account_ending.h) */
 	const char *digest; /* of the account's id, the credential's name and the VAPID key */
 	const char *secret; /* a digest of the password's hash; NULL: none is known */
 	const char *holder; /* of that hash: the registry, or this member */
@@ -51,6 +52,8 @@ struct push_credential push_credential_read(struct call *c, const char *name);
 enum push_validity push_credential_check(const struct push_credential *credential, const json_t *subscription);
 /* Add its secret to a new or valid SUBSCRIPTION. False: nothing was added. */
 bool push_credential_remember(const struct push_credential *credential, json_t *subscription);
+/* Have the frontends look the user up in LDAP or SQL for as long as SUBSCRIPTION lasts. */
+void push_credential_request_rechecks(struct call *c, const json_t *subscription);
 
 /* ---- push_round.c ---- */
 

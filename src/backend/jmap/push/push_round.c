@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "audit_event.h"
 #include "clock.h"
 #include "holds.h"
 #include "jmap_call.h"
@@ -73,6 +74,12 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 		end = "it has expired";
 	else if (validity == PUSH_REVOKED && credential.is_current)
 		end = "its credentials are no longer valid";
+	if (end != NULL && validity == PUSH_REVOKED)
+		audit_event(&(struct audit_event){ .operation = "endSubscription",
+		                                   .summary = "End a push subscription",
+		                                   .caller = bytes_of(c->head.user),
+		                                   .user = bytes_of(c->head.user),
+		                                   .detail = bytes_of(end) });
 	if (end != NULL) {
 		log_event(LOG_INFO, "backend.push.ended", LOG_STR("user", c->head.user), LOG_STR("id", id),
 		          LOG_STR("why", end));
@@ -81,6 +88,7 @@ static bool review_subscription(struct push_round *r, json_t *subscription, json
 	if (validity == PUSH_VALID && push_credential_remember(&credential, subscription) &&
 	    !jmap_put_record(c, round_place, PUSH_SUBSCRIPTIONS, bytes_of(id), subscription, SIZE_MAX))
 		return false;
+	push_credential_request_rechecks(c, subscription);
 	note_push_expiry(r, validity == PUSH_VALID && expires > now ? expires : now + REVOCATION_RECHECK_S);
 	(void)json_object_set_new(r->remaining, id, json_true());
 	if (validity == PUSH_VALID && expires > now && json_get_flag(subscription, "verified") &&

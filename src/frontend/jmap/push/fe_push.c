@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "fe_push_private.h"
 #include "jmap_method.h"
+#include "permit_watch.h"
 #include "registry.h"
 #include "web_push.h"
 
@@ -34,9 +35,7 @@ static void describe_push_client(const struct fe_session *s, struct fe_session_f
 	const struct push_client *c = push_client_of(s);
 	const struct conn *conn = c->stream != NULL ? http_stream_conn(c->stream) : http_conn(c->exchange);
 
-	*f_r = (struct fe_session_facts){
-		.protocol = "jmap", .user = conn != NULL ? c->name : NULL, .authcid = c->authcid, .conn = conn
-	};
+	*f_r = (struct fe_session_facts){ .protocol = "jmap", .user = conn != NULL ? c->name : NULL, .conn = conn };
 }
 
 static void follow_moved_account(struct fe_session *s, struct bytes root)
@@ -72,9 +71,11 @@ bool push_client_init(struct push_client *c, struct http_exchange *x, const stru
 	}
 	c->exchange = x;
 	c->name = must_strdup(user->name);
-	c->authcid = must_strdup(user->authcid);
 	memcpy(c->id, user->id, sizeof(c->id));
 	fe_session_begin(&c->session, &class, fe, http_conn(x));
+	c->watch = permit_watch_start(permit_copy(user->permit),
+	                              &(struct permit_session){ "jmap", NULL, fe_session_revoke, &c->session });
+	permit_watch_check(c->watch);
 	return true;
 }
 
@@ -83,7 +84,7 @@ void push_client_fini(struct push_client *c)
 	(void)count_push_client(c->session.shard->fe->push, c->id, -1, UINT64_MAX);
 	list_remove(&c->session.in_shard);
 	free(c->name);
-	free(c->authcid);
+	permit_watch_stop(&c->watch);
 }
 
 /* ---- the VAPID key ---- */

@@ -41,7 +41,8 @@ struct push_shard *push_shard_of(const struct fe_shard *shard);
 /* It is listed and ended like the user's other sessions. */
 struct push_client {
 	struct fe_session session;
-	char *name, *authcid;
+	char *name;
+	struct permit_watch *watch;
 	char id[FE_CALL_ID_SIZE];
 	struct http_exchange *exchange; /* until the stream begins; else NULL */
 	struct http_stream *stream;

@@ -26,7 +26,6 @@ void push_user_identify(const struct push_user *u, struct fe_caller *user_r)
 {
 	*user_r = (struct fe_caller){ .shard = u->shard->shard };
 	(void)snprintf(user_r->name, sizeof(user_r->name), "%s", u->name);
-	(void)snprintf(user_r->authcid, sizeof(user_r->authcid), "%s", u->name);
 	memcpy(user_r->id, u->id, sizeof(user_r->id));
 }
 

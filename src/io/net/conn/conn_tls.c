@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include "conn_certificate.h"
 #include "conn_private.h"
 #include "loop_private.h"
 #include "tls_private.h"
@@ -335,4 +336,30 @@ bool conn_peer_name(const struct conn *c, enum conn_name kind, struct buffer *to
 	ok = kind == CONN_NAME_CN ? add_common_name(cert, to) : add_email(cert, to);
 	ERR_clear_error();
 	return ok;
+}
+
+static bool is_refused_by(const SSL_CTX *ctx, const SSL *session)
+{
+	X509_STORE_CTX *check = X509_STORE_CTX_new();
+	bool is_refused = false;
+
+	if (check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(ctx), SSL_get0_peer_certificate(session),
+	                                         SSL_get_peer_cert_chain(session)) == 1) {
+		X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
+		is_refused = X509_verify_cert(check) == 0;
+	}
+	X509_STORE_CTX_free(check);
+	ERR_clear_error();
+	return is_refused;
+}
+
+/* A new session keeps the current context alive during the check. */
+bool conn_certificate_is_revoked(const struct conn *c, struct tls_context *tls)
+{
+	SSL *fresh = conn_ends_tls(c) ? tls_session_new(tls, NULL, NULL) : NULL;
+	const bool is_revoked = fresh != NULL && SSL_get_SSL_CTX(fresh) != SSL_get_SSL_CTX(c->ssl) &&
+	                        is_refused_by(SSL_get_SSL_CTX(fresh), c->ssl);
+
+	SSL_free(fresh);
+	return is_revoked;
 }

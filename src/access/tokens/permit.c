@@ -1,0 +1,312 @@
+/* permit.c - a permit is valid if its holder, its credential and its user all are. A new rule about accounts or domains
+ * belongs in judge_standing(), and one about a kind of credential in judge_credential(). */
+#include "permit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "account_ending.h"
+#include "account_login.h"
+#include "alloc.h"
+#include "api_token.h"
+#include "clock.h"
+#include "domain.h"
+#include "map.h"
+#include "on_demand.h"
+#include "password_hash.h"
+#include "policy.h"
+#include "registry.h"
+#include "user_name.h"
+
+#define RECHECK_SLACK_S 86400 /* so that an account's record is written at most once a day */
+
+static const struct permit_verdict still_valid = { PERMIT_VALID, NULL },
+				   not_known = { PERMIT_UNKNOWN, "the accounts cannot be read now" };
+
+static struct permit_verdict revoked_because(const char *reason)
+{
+	return (struct permit_verdict){ PERMIT_REVOKED, reason };
+}
+
+bool permit_is_refused(struct permit_verdict v)
+{
+	return v.state == PERMIT_PAUSED || v.state == PERMIT_REVOKED;
+}
+
+/* ---- the present facts ---- */
+
+/* The names with special rights in the configuration do not depend on the registry. */
+static bool depends_on_account(const struct config *c, struct bytes name)
+{
+	return (!auth_is_privileged(c, name) && !user_name_is_listed(c, "submitservers", name)) ||
+	       auth_only_administers_domain(c, name);
+}
+
+/* Returns A, or NULL if the party has no account. */
+static struct account *account_of_party(const struct permit_context *c, const struct permit_party *party,
+                                        struct account *a)
+{
+	const struct bytes name = bytes_of(party->name);
+
+	if (party->account[0] != '\0')
+		return account_by_id(c->registry, bytes_of(party->account), a) ? a : NULL;
+	return depends_on_account(c->config, name) && account_by_name(c->registry, c->config, name, a) ? a : NULL;
+}
+
+/* A session's rights and mailbox names are chosen at its login, so it also ends when it gains a role. */
+static uint8_t roles_of_party(const struct permit_context *c, const struct permit_party *party)
+{
+	const struct bytes name = bytes_of(party->name);
+	const bool is_appointed = party->account[0] != '\0' && domain_has_admin(c->registry, c->config, name);
+
+	return (uint8_t)(auth_is_any_admin(c->config, name) | auth_is_proxy(c->config, name) << 1 | is_appointed << 2);
+}
+
+static uint64_t mark_for_permit(const struct permit *p, const struct account *a)
+{
+	if (p->kind == CREDENTIAL_API_TOKEN)
+		return account_ending_mark(a, ENDS_TOKENS);
+	return account_ending_mark(a, p->form == PERMIT_SUBSCRIPTION ? ENDS_SUBSCRIPTIONS : ENDS_SESSIONS);
+}
+
+static uint64_t secret_of_key(const struct users_key *key)
+{
+	return map_hash(bytes_make(key->stored, sizeof(key->stored))) | 1;
+}
+
+uint64_t permit_file_secret(struct users *users, struct bytes login)
+{
+	struct users_key key;
+
+	return users != NULL && users_lookup(users, login, &key) ? secret_of_key(&key) : 0;
+}
+
+/* A line of users_file keeps its value when it is imported into the cluster. */
+static uint64_t password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
+{
+	const struct bytes hash = bytes_of(a != NULL ? account_login_hash(c->registry, a) : "");
+	struct users_key key;
+
+	if (hash.n == 0)
+		return permit_file_secret(c->users, bytes_of(p->login));
+	return password_hash_scram_key(hash, &key) ? secret_of_key(&key) : map_hash(hash) | 1;
+}
+
+static uint64_t app_password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
+{
+	struct app_password found;
+
+	for (size_t i = 0; a != NULL && account_app_password(c->registry, a, i, &found); i++) {
+		if (strcmp(found.name, p->id) == 0)
+			return map_hash(bytes_of(found.hash)) | 1;
+	}
+	return 0;
+}
+
+/* ---- issuing ---- */
+
+void permit_set_account(struct permit_party *party, struct bytes id)
+{
+	(void)snprintf(party->account, sizeof(party->account), "%.*s", BYTES_FMT(id));
+}
+
+static void bind_party(const struct permit *p, struct permit_party *party, const struct account *a)
+{
+	permit_set_account(party, bytes_of(a->id));
+	party->mark = mark_for_permit(p, a);
+}
+
+/* Returns as account_of_party() does. */
+static struct account *record_party(const struct permit_context *c, const struct permit *p, struct permit_party *party,
+                                    struct account *a)
+{
+	a = account_of_party(c, party, a);
+	if (a != NULL)
+		bind_party(p, party, a);
+	party->roles = roles_of_party(c, party);
+	return a;
+}
+
+struct permit *permit_copy(const struct permit *p)
+{
+	const char *const texts[] = { p->id, p->login, p->holder.name, p->user.name };
+	size_t size = sizeof(*p);
+	struct permit *copy;
+	char *at;
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		size += bytes_of(texts[i]).n + 1;
+	copy = must_alloc(size);
+	*copy = *p;
+	at = (char *)(copy + 1);
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		const char **const fields[] = { &copy->id, &copy->login, &copy->holder.name, &copy->user.name };
+
+		if (texts[i] != NULL) {
+			*fields[i] = at;
+			at = stpcpy(at, texts[i]) + 1;
+		}
+	}
+	return copy;
+}
+
+struct permit *permit_issue(const struct permit_context *c, const struct permit *login)
+{
+	struct permit *p = permit_copy(login);
+	struct account found;
+	const struct account *a = record_party(c, p, &p->holder, &found);
+
+	p->secret = p->kind == CREDENTIAL_APP_PASSWORD ? app_password_secret(c, p, a) : password_secret(c, p, a);
+	if (p->user.name != NULL)
+		(void)record_party(c, p, &p->user, &found);
+	return p;
+}
+
+/* ---- judging ---- */
+
+/* Whether the owner of A may log in now. */
+static struct permit_verdict judge_standing(const struct permit_context *c, const struct account *a)
+{
+	if (json_get_flag(a->record, "disabled"))
+		return revoked_because(PERMIT_DISABLED_TEXT);
+	if (!account_check_enabled(a, NULL))
+		return (struct permit_verdict){ PERMIT_PAUSED, "the account's logins are suspended" };
+	return still_valid;
+}
+
+/* Tokens, subscriptions and feeds follow a rename. A feed has no mark, so it returns with its account. */
+static struct permit_verdict judge_history(const struct permit_context *c, const struct permit *p,
+                                           const struct permit_party *party, const struct account *a)
+{
+	struct account named;
+
+	if (a->state == ACCOUNT_DELETED)
+		return revoked_because("the account was deleted");
+	if (p->form == PERMIT_SESSION &&
+	    !(account_by_name(c->registry, c->config, bytes_of(party->name), &named) && strcmp(named.id, a->id) == 0))
+		return revoked_because("the account was renamed");
+	if (p->form != PERMIT_FEED && mark_for_permit(p, a) > party->mark)
+		return revoked_because(json_get_flag(a->record, "disabled") ? PERMIT_DISABLED_TEXT
+		                                                            : "the account's access was ended");
+	return still_valid;
+}
+
+const struct permit_party *permit_person(const struct config *c, const struct permit *p)
+{
+	const struct bytes holder = bytes_of(p->holder.name);
+
+	return p->user.name != NULL && auth_is_proxy(c, holder) && !auth_is_any_admin(c, holder) ? &p->user
+	                                                                                         : &p->holder;
+}
+
+/* A is NULL if the party's account was not found. */
+static struct permit_verdict judge_party(const struct permit_context *c, const struct permit *p,
+                                         struct permit_party *party, const struct account *a)
+{
+	struct permit_verdict v = still_valid;
+
+	/* A deleted account leaves a tombstone, so this copy has lost the record. */
+	if (a == NULL && party->account[0] != '\0')
+		return not_known;
+	if (a != NULL && p->form == PERMIT_SESSION && party->account[0] == '\0')
+		bind_party(p, party, a);
+	if (a != NULL)
+		v = judge_history(c, p, party, a);
+	if (v.state == PERMIT_VALID && p->form == PERMIT_SESSION && roles_of_party(c, party) != party->roles)
+		return revoked_because("an administrator's role has changed");
+	return v.state == PERMIT_VALID && a != NULL && party == permit_person(c->config, p) ? judge_standing(c, a) : v;
+}
+
+static struct permit_verdict judge_token(const json_t *record)
+{
+	const uint64_t expires = json_get_number(record, "expires");
+
+	if (record == NULL)
+		return revoked_because("the token was revoked");
+	return expires != 0 && expires <= (uint64_t)clock_wall_s() ? revoked_because("the token has expired")
+	                                                           : still_valid;
+}
+
+/* A is the holder's account, or NULL. A cookie's signature and a subscription's digest cover their password. */
+static struct permit_verdict judge_credential(const struct permit_context *c, const struct permit *p,
+                                              const struct account *a)
+{
+	switch (p->kind) {
+	case CREDENTIAL_PASSWORD:
+	case CREDENTIAL_FILE_PASSWORD:
+	case CREDENTIAL_SOURCE_PASSWORD:
+	case CREDENTIAL_SASLAUTHD_PASSWORD:
+	case CREDENTIAL_SECOND_FACTOR:
+		if (p->form == PERMIT_SESSION && password_secret(c, p, a) != p->secret)
+			return revoked_because("the password was changed or removed");
+		break;
+	case CREDENTIAL_APP_PASSWORD:
+		if (p->form == PERMIT_SESSION && app_password_secret(c, p, a) != p->secret)
+			return revoked_because("the application password was revoked");
+		break;
+	case CREDENTIAL_API_TOKEN:
+		return judge_token(registry_peek(c->registry, TOKEN_RECORDS, bytes_of(p->id)));
+	case CREDENTIAL_PASSKEY:
+	case CREDENTIAL_SINGLE_SIGN_ON:
+	case CREDENTIAL_OAUTH_TOKEN: /* the issuer reports no revocation */
+	case CREDENTIAL_CERTIFICATE: /* only the connection has it (permit_watch.c) */
+	case CREDENTIAL_FEED_SECRET: /* only the calendar's server has it */
+	case CREDENTIAL_KINDS:
+		break;
+	}
+	return still_valid;
+}
+
+struct permit_verdict permit_judge(const struct permit_context *c, struct permit *p)
+{
+	const uint64_t mark = on_demand_mark();
+	struct account found;
+	const struct account *a = account_of_party(c, &p->holder, &found);
+	struct permit_verdict v = judge_party(c, p, &p->holder, a);
+
+	if (v.state == PERMIT_VALID)
+		v = judge_credential(c, p, a);
+	if (v.state == PERMIT_VALID && p->user.name != NULL)
+		v = judge_party(c, p, &p->user, account_of_party(c, &p->user, &found));
+	/* A subscription is destroyed only by a current copy, which its server checks. */
+	if (on_demand_mark() != mark ||
+	    !registry_is_certain(c->registry, p->form == PERMIT_SUBSCRIPTION ? REGISTRY_TO_READ : REGISTRY_TO_ADMIT))
+		return not_known;
+	return v;
+}
+
+/* ---- rechecks in LDAP and SQL ---- */
+
+struct recheck_request {
+	char account[ACCOUNT_ID_LENGTH + 1];
+	uint64_t until_s;
+};
+
+static bool store_recheck_request(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct recheck_request *r = arg;
+	json_t *record = registry_edit(t, RECHECK_RECORDS, bytes_of(r->account));
+
+	if (json_get_number(record, "until") < r->until_s)
+		registry_set_number(record, "until", r->until_s + RECHECK_SLACK_S);
+	return true;
+}
+
+static void free_recheck_request(void *arg, const struct fault *why)
+{
+	free(arg);
+}
+
+void permit_request_rechecks(struct registry_txn *t, const struct account *a, uint64_t until_s)
+{
+	struct recheck_request *r;
+
+	if (json_get_text(a->record, "source")[0] == '\0' ||
+	    json_get_number(registry_peek(t, RECHECK_RECORDS, bytes_of(a->id)), "until") >= until_s)
+		return;
+	r = must_alloc(sizeof(*r));
+	r->until_s = until_s;
+	(void)snprintf(r->account, sizeof(r->account), "%s", a->id);
+	registry_update(store_recheck_request, free_recheck_request, r);
+}

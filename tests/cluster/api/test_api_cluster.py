@@ -137,6 +137,16 @@ def test_a_move_is_cancelled(m):
     assert home(m, "carl")[0] == "backenda"
 
 
+def test_a_job_ends_with_its_token(m, monkeypatch):
+    token = m.api.post("/tokens", {"name": "mover", "scopes": ["all:write"]})
+    monkeypatch.setattr(m.api, "headers", {"Authorization": "Bearer " + token["secret"]})
+    with stalled_move(m, "tony") as job:
+        monkeypatch.undo()
+        m.other_api.delete("/tokens/" + token["id"])
+        assert m.other_api.wait(job)["error"] == "the token was revoked"
+    wait_for(lambda: not m.other_api.get("/moves")["items"], "the move ends")
+
+
 def test_a_move_survives_the_frontend_of_its_job(m):
     with stalled_move(m, "finn") as job:
         m.frontends[0].kill()

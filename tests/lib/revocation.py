@@ -1,0 +1,291 @@
+"""A cluster that accepts every kind of credential, and the ways in which a person gets access to it.
+
+To add a way in, write a function with @way. It logs in, and returns a function that reports whether the access still works."""
+import collections
+import contextlib
+import itertools
+import os
+import pathlib
+import select
+import socket
+import subprocess
+from http.client import HTTPSConnection
+
+import issuer
+import login
+import saslauthd
+import scratch
+from api import PREFIX, Api, basic, bearer, exchange
+from certificates import certificate, unverified
+from jmap import USING, Client
+from jmap_push import TEXT, EventSource, PushService, WebSocket
+from policy import PolicyCluster, Submission
+from roost import PASSWORD, free_port, reload, scram_line, wait_for
+from slapd import Slapd, person
+
+DOMAIN = "a.example"
+PASSWORDS = {"password", "file", "source", "saslauthd"}
+FOR_MAIL = PASSWORDS | {"app-password", "oauth"}
+FOR_SASL = FOR_MAIL | {"certificate"}
+
+
+class Pushes(PushService):
+    def __init__(self, directory):
+        self.served = set()
+        super().__init__(directory)
+
+    def finish_request(self, request, address):
+        self.served.add(request)
+        try:
+            super().finish_request(request, address)
+        finally:
+            self.served.remove(request)
+
+    def disconnect(self):
+        for request in list(self.served):
+            with contextlib.suppress(OSError):
+                request.shutdown(socket.SHUT_RDWR)
+        wait_for(lambda: not self.served, "the connections end")
+
+
+class Site(PolicyCluster):
+    """A pair, two frontends, and an LDAP server whose filter accepts only the entries with the title "active"."""
+
+    def __init__(self):
+        self.files = scratch.directory("roost-revocation.")
+        self.slapd = Slapd(entries=[person("nobody")])
+        self.pushes, self.saslauthd = Pushes(self.files), saslauthd.Fake(self.files + "/mux")
+        self.saslauthd.behave = lambda name, password, *_: b"OK" if name.startswith("saslauthd") and password == PASSWORD else b"NO"
+        self.key, self.authority = issuer.Key("ES256", "key"), issuer.Authority()
+        pathlib.Path(self.files, "jwks").write_text(issuer.jwks(self.key))
+        os.mkdir(self.files + "/tls")
+        cert, key = certificate(self.files + "/tls")
+        super().__init__({"backenda": ["backenda1", "backenda2"]}, **self.pushes.values, tls_server_cert=cert, tls_server_key=key, tls_client_ca_file=cert,
+                         tls_login_ca_file=self.authority.write(self.files + "/ca"), oauth_jwks_file=self.files + "/jwks", oauth_issuer=issuer.ISSUER,
+                         oauth_audience=issuer.AUDIENCE, sasl_pwcheck_method="saslauthd", sasl_saslauthd_path=self.saslauthd.path, login_delay_ms=0,
+                         login_trusted_networks="127.0.0.1 192.0.2.0/24", login_max_failures=100, max_connections_per_user=200, loops=2)
+        self.expect_event("source.server.down")
+        self.people = itertools.count()
+
+    def add_frontend(self, limits=None, **options):
+        source = {"account_source": "ldap", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_name_attribute": "mail",
+                  "ldap_filter": "(&(description=%u)(title=active))", "account_cache_s": 1}
+        return super().add_frontend({**limits, **source, **{f"{name}_listen": f"127.0.0.1:{free_port()}" for name in ("imaps", "pop3s")}}, **options)
+
+    def start(self):
+        super().start()
+        self.add_frontend(self.values, web=True)
+        self.api = Api(f"127.0.0.1:{self.front.api}", basic("admin", PASSWORD))
+        wait_for(lambda: self.api.get("/events")["items"], "the cluster keeps accounts")
+        self.roost("domain", "create", DOMAIN)
+        self.colleague = Person(self, "password", is_admin=False)
+        return self
+
+    def stop(self):
+        with self.pushes, contextlib.ExitStack() as rest:
+            rest.callback(self.slapd.stop)
+            rest.callback(self.saslauthd.stop)
+            super().stop()
+
+    def master(self):
+        return wait_for(self.in_sync_master, "the pair is in sync")
+
+    def fail_over(self):
+        former = self.master()
+        self.roost("failover", "backenda")
+        assert self.master() is not former
+
+    def change_ldap(self, ldif):
+        subprocess.run(["ldapmodify", "-xa", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
+                       stdout=subprocess.DEVNULL, check=True)
+
+    def revoke_certificates(self, *certificates):
+        self.authority.write(self.files + "/ca", self.authority.revoke(*certificates))
+        for daemon in *self.frontends, *self.members.values():
+            reload(daemon)
+
+
+class Person:
+    """A domain's administrator with one credential of each kind. ORIGIN is the kind of their password. LDAP finds them as ALIAS, if that is given."""
+
+    def __init__(self, site, origin, is_admin=True, alias=None):
+        self.site, self.origin, self.uid = site, origin, f"{origin}{next(site.people)}"
+        self.name, self.connections = f"{self.uid}@{DOMAIN}", contextlib.ExitStack()
+        self.login, self.hash = alias or self.name, scram_line("", PASSWORD)[1:]
+        if origin == "source":
+            self.add_entry()
+        elif origin == "password":
+            site.api.post("/users", {"name": self.name, "password_hash": self.hash.strip()})
+        else:
+            site.admin(f"CREATE user/{self.name}")
+        if origin == "file":
+            self.set_line(scram_line(self.name, PASSWORD))
+        self.client(site.front, origin).session()
+        if is_admin:
+            site.roost("domain", "set", DOMAIN, "--add-admin", self.name)
+            self.token = site.roost("token", "create", "script", "users:read", "--owner", self.name, "--json")
+        self.app_password = self.add_app_password()
+        *self.key_files, self.certificate = site.authority.issue(site.files, self.uid, [self.name])
+        self.oauth = issuer.token(site.key, issuer.claims(self.login, exp=2 ** 32))
+
+    def add_entry(self):
+        self.site.change_ldap(person(self.uid, mail=self.name, description=self.login, title="active", userPassword=PASSWORD))
+
+    def delete_entry(self):
+        self.site.change_ldap(f"dn: uid={self.uid},dc=example\nchangetype: delete\n")
+
+    def set_title(self, title):
+        self.site.change_ldap(f"dn: uid={self.uid},dc=example\nchangetype: modify\nreplace: title\ntitle: {title}\n")
+
+    def set_line(self, line):
+        others = [x for x in pathlib.Path(self.site.users).read_text().splitlines(True) if not x.startswith(self.name + ":")]
+        new = pathlib.Path(self.site.users + ".new")
+        new.touch(0o600)
+        new.write_text("".join(others) + line)
+        new.rename(self.site.users)
+
+    def add_app_password(self):
+        return self.site.roost("user", "app-password", "add", self.name, "phone", "--json")["password"]
+
+    def run(self, command, *words, text=""):
+        return self.site.roost(*command.split(), self.name, *words, text=text)
+
+    def keep(self, connection):
+        return self.connections.enter_context(contextlib.closing(connection))
+
+    def password(self, kind):
+        return self.app_password if kind == "app-password" else PASSWORD
+
+    def client(self, front, kind):
+        return self.keep(Client(front, self.name, (bearer(self.oauth) if kind == "oauth" else basic(self.login, self.password(kind)))["Authorization"]))
+
+    def sasl(self, kind):
+        if kind == "certificate":
+            return "EXTERNAL", b""
+        if kind == "oauth":
+            return "OAUTHBEARER", f"n,,\1auth=Bearer {self.oauth}\1\1".encode()
+        return "PLAIN", f"\0{self.login}\0{self.password(kind)}".encode()
+
+
+Way = collections.namedtuple("Way", "name service form kinds is_direct open")
+WAYS = []
+
+
+def way(service, form, kinds, is_direct=False, name=None):
+    """FORM is "session", "cookie", "token", "subscription", "feed", or "request" if each request carries the credential. KINDS are the credentials
+    with which it works, or "another's". IS_DIRECT: it leads to the master, and not to each frontend."""
+    def register(function):
+        WAYS.append(Way(name or function.__name__, service, form, kinds, is_direct, function))
+        return function
+    return register
+
+
+def port_of(daemon, service):
+    return int(daemon.values[service + "_listen"].rpartition(":")[2])
+
+
+def line_session(p, daemon, service, mechanism, response):
+    protocol, context = service.removesuffix("s"), None
+    if mechanism == "EXTERNAL" or service != protocol:
+        context = unverified()
+        context.load_cert_chain(*p.key_files)
+    c = p.keep(login.Client(None, protocol, context=context, port=port_of(daemon, service), implicit=service != protocol))
+    assert c.auth(mechanism, response, initial=bool(response))[0] == "ok", c.said
+
+    def works():
+        c.raw.send({"imap": 'a LIST "" nothing', "pop3": "STAT", "sieve": 'HAVESPACE "a" 1'}[protocol] + "\r\n")
+        return next(filter(None, map(c.result, iter(c.line, None)))) == "ok"
+    return works
+
+
+def add_line_service(service, kinds, is_direct=False):
+    way(service, "session", kinds, is_direct, service)(lambda p, daemon, kind: line_session(p, daemon, service, *p.sasl(kind)))
+
+
+for line_service in "imap", "imaps", "pop3", "pop3s", "sieve":
+    add_line_service(line_service, FOR_SASL)
+for line_service in "imap", "pop3", "sieve":
+    add_line_service(line_service, FOR_SASL - {"source"}, is_direct=True)
+
+
+@way("imap", "session", PASSWORDS)
+def as_colleague(p, front, _):
+    return line_session(p, front, "imap", "PLAIN", f"{p.site.colleague.name}\0{p.login}\0{PASSWORD}".encode())
+
+
+@way("imap", "session", {"another's"})
+def by_administrator(p, front, _):
+    return line_session(p, front, "imap", "PLAIN", f"{p.name}\0admin\0{PASSWORD}".encode())
+
+
+@way("smtp", "session", PASSWORDS | {"app-password"})
+def smtp(p, front, kind):
+    session = Submission(front, p.login, p.password(kind))
+    return lambda: session.ask("MAIL") == "DUNNO"
+
+
+@way("http", "request", FOR_MAIL)
+def jmap(p, front, kind):
+    client = p.client(front, kind)
+    return lambda: client.http("GET", "/jmap/session").status == 200
+
+
+@way("https", "request", FOR_MAIL)
+def dav(p, front, kind):
+    client = p.client(front, kind)
+    client.connection = HTTPSConnection("127.0.0.1", front.https, context=unverified())
+    return lambda: client.http("PROPFIND", f"/dav/calendars/user/{p.name}/", fields={"Depth": "0"}).status == 207
+
+
+@way("http", "session", FOR_MAIL)
+def event_source(p, front, kind):
+    """It gets no events, so any input is its end."""
+    source = p.connections.enter_context(EventSource(p.client(front, kind), types="Nothing"))
+    assert source.response.status == 200
+    poll = select.poll()
+    poll.register(source.response, select.POLLIN)
+    return lambda: not poll.poll(0)
+
+
+@way("http", "session", FOR_MAIL)
+def websocket(p, front, kind):
+    stream = p.connections.enter_context(WebSocket(p.client(front, kind)))
+
+    def works():
+        stream.put("Request", using=USING, methodCalls=[["Core/echo", {}, "0"]])
+        return stream.frame()[0] == TEXT
+    return works
+
+
+@way("http", "subscription", FOR_MAIL)
+def push_subscription(p, front, kind):
+    """It reports whether something was pushed since it was last asked."""
+    endpoint = p.site.pushes.endpoint().subscribe(p.client(front, kind), types=["EmailDelivery"])
+    return lambda: bool([endpoint.posts.get() for _ in range(endpoint.posts.qsize())])
+
+
+def api_probe(port, fields):
+    return lambda: exchange(f"127.0.0.1:{port}", "GET", PREFIX + "/login", headers=fields).status == 200
+
+
+@way("http", "cookie", PASSWORDS)
+def account_page(p, front, _):
+    return api_probe(front.http, Api(f"127.0.0.1:{p.site.front.http}").log_in(p.login, PASSWORD).headers)
+
+
+@way("api", "cookie", PASSWORDS)
+def console(p, front, _):
+    return api_probe(front.api, Api(f"127.0.0.1:{p.site.front.api}").log_in(p.login, PASSWORD).headers)
+
+
+@way("api", "token", {"api-token"})
+def api_token(p, front, _):
+    return api_probe(front.api, bearer(p.token["secret"]))
+
+
+@way("http", "feed", {"feed"})
+def feed(p, front, _):
+    p.client(front, p.origin).http("PROPFIND", f"/dav/calendars/user/{p.name}/", fields={"Depth": "1"})
+    path = p.run("calendar feed", "Default", "--json")["feed"]
+    client = p.keep(Client(front, p.name))
+    return lambda: client.http("GET", path, fields={"Authorization": None}).status == 200

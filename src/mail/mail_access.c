@@ -42,6 +42,12 @@ bool mail_depends_on_groups(const struct mail_user *u, struct bytes name, struct
 	       acl_depends_on_groups(acl, &alone, names_is_owner(n, name, n->user));
 }
 
+bool mail_rights_can_lapse(const struct mail_user *u, struct bytes name, struct bytes acl)
+{
+	/* A domain's administrator loses the mailboxes of a user who is appointed too. */
+	return u->names.is_domain_admin || mail_depends_on_groups(u, name, acl);
+}
+
 static bool awaits_groups(const struct mail_user *u, struct bytes name, struct bytes acl)
 {
 	return u->is_absent && mail_depends_on_groups(u, name, acl) && !mail_knows_groups(u);

@@ -19,6 +19,8 @@ bool mail_check(const struct mail_user *u, enum mailbox_action action, struct by
                 acl_rights_t *rights_r, struct mail_error *e);
 /* Whether the rights of U in that mailbox can change when U joins or leaves a group. */
 bool mail_depends_on_groups(const struct mail_user *u, struct bytes name, struct bytes acl);
+/* Whether these rights can change without a change of the ACL, which is the only one that watchers learn of. */
+bool mail_rights_can_lapse(const struct mail_user *u, struct bytes name, struct bytes acl);
 /* Whether the groups of U are known. If not, their lookup has been started. */
 bool mail_knows_groups(const struct mail_user *u);
 

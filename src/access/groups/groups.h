@@ -3,7 +3,7 @@
  *
  * The file is in memory. The others may take long to answer, so a thread of their own asks them, one user after the
  * other, and the answers are remembered: whoever asks here is answered at once, by what is known. What is older than
- * `ptscache_timeout` is asked for again in the background while it is used. Where nobody can be asked, what was known
+ * `ptscache_timeout` is asked for again in the background. Where nobody can be asked, what was known
  * last goes on to count, and the log says so. A user whose groups are unknown gets no rights from any group, and is
  * subject to the denials of all.
  *

@@ -1,7 +1,10 @@
 /* groups_cache.c - the cache and its thread. Users without an answer are looked up before renewals and retries.
  *
  * When a lookup gets no answer, the source is probed. If the probe fails too, the source is down: lookups pause until a
- * probe succeeds. Any other failure belongs to one user, who is retried with a growing delay. */
+ * probe succeeds. Any other failure belongs to one user, who is retried with a growing delay.
+ *
+ * Groups are renewed when they expire, whether they are in use or not. Callers cannot wait, so the first request after
+ * a long silence would otherwise get rights that have ended. */
 #include "groups_cache.h"
 
 #include <pthread.h>
@@ -16,7 +19,7 @@
 #include "user_name.h"
 
 #define PROBE_MS 2000
-#define SCAN_MS 1000 /* how often failed entries are checked for a due retry */
+#define SCAN_MS 1000 /* how often entries are checked for a due retry or renewal */
 #define END_MS 500
 #define UNKNOWN_LOGIN_MS 10000 /* a new account must work soon, even if it was tried too early */
 #define RECENT_MS 5000
@@ -27,12 +30,12 @@
 #define IDLE_MS 3600000
 
 struct cache_entry {
-	struct list in_queue, by_use, in_failed;
+	struct list in_queue, by_use, in_failed, in_renewals;
 	char *user;
 	struct buffer id, key; /* see groups_cache_set_owner() */
 	struct buffer answer;
 	bool is_known;
-	uint64_t answered_ms, expires_ms, used_ms, retry_ms;
+	uint64_t answered_ms, expires_ms, used_ms, retry_ms, renewal_ms;
 	unsigned failures; /* in a row */
 	char *error;       /* owned; NULL without failures */
 };
@@ -47,6 +50,7 @@ struct groups_cache {
 	pthread_cond_t changed;
 	struct map entries; /* by user */
 	struct list urgent, background, failed;
+	struct list renewals;        /* by ascending renewal_ms */
 	struct list by_use, unfound; /* each entry is in one of them, least recently used first */
 	struct cache_entry *current; /* the thread is looking it up */
 	bool is_current_outdated;    /* its owner has changed meanwhile */
@@ -81,6 +85,7 @@ static void drop_entry(struct groups_cache *c, struct cache_entry *e)
 {
 	clear_failures(c, e);
 	list_remove(&e->in_queue);
+	list_remove(&e->in_renewals);
 	list_remove(&e->by_use);
 	(void)map_take(&c->entries, bytes_of(e->user));
 	buffer_fini(&e->id);
@@ -127,6 +132,7 @@ static struct cache_entry *use_entry(struct groups_cache *c, struct bytes user, 
 		list_init(&e->in_queue);
 		list_init(&e->by_use);
 		list_init(&e->in_failed);
+		list_init(&e->in_renewals);
 		(void)map_put(&c->entries, bytes_of(name), e);
 	}
 	free(name);
@@ -295,6 +301,31 @@ static bool sit_out_outage(struct groups_cache *c, void *own, const struct fault
 	return true;
 }
 
+/* Unknown groups give no rights, and a login name is not used after its expiry, so these need no renewal. */
+static void schedule_renewal(struct groups_cache *c, struct cache_entry *e)
+{
+	list_remove(&e->in_renewals);
+	if (c->source->is_for_logins || !e->is_known || bytes_equal_str(buffer_bytes(&e->answer), GROUPS_PARTIAL))
+		return;
+	e->renewal_ms = clock_mono_ms() + c->timeout_ms;
+	list_push(&c->renewals, &e->in_renewals);
+}
+
+static void queue_renewals(struct groups_cache *c)
+{
+	const uint64_t now = clock_mono_ms();
+
+	LIST_EACH(link, &c->renewals)
+	{
+		struct cache_entry *e = LIST_OBJECT(link, struct cache_entry, in_renewals);
+
+		if (now < e->renewal_ms)
+			return;
+		list_remove(link);
+		enqueue(c, e, false);
+	}
+}
+
 static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 {
 	struct buffer key = { 0 }, answer = { 0 };
@@ -320,6 +351,7 @@ static void look_up(struct groups_cache *c, void *own, struct cache_entry *e)
 		note_answer(c, e, buffer_bytes(&answer));
 	else if (!c->is_stopping)
 		note_failure(c, e, buffer_bytes(&answer), &why);
+	schedule_renewal(c, e);
 	buffer_fini(&key);
 	buffer_fini(&answer);
 }
@@ -354,10 +386,11 @@ static void *run_cache(void *arg)
 		struct list *next;
 
 		queue_retries(c);
+		queue_renewals(c);
 		next = list_shift(list_is_empty(&c->urgent) ? &c->background : &c->urgent);
 		if (next != NULL)
 			look_up(c, own, LIST_OBJECT(next, struct cache_entry, in_queue));
-		else if (list_is_empty(&c->failed))
+		else if (list_is_empty(&c->failed) && list_is_empty(&c->renewals))
 			(void)pthread_cond_wait(&c->changed, &c->lock);
 		else
 			(void)pthread_cond_timedwait(&c->changed, &c->lock, &until);
@@ -398,6 +431,7 @@ struct groups_cache *groups_cache_open(const struct config *config, const struct
 	list_init(&c->by_use);
 	list_init(&c->unfound);
 	list_init(&c->failed);
+	list_init(&c->renewals);
 	(void)pthread_mutex_init(&c->lock, NULL);
 	thread_cond_init(&c->changed);
 	if (thread_start(&c->thread, "groups", run_cache, c, why))

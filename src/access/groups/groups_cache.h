@@ -1,6 +1,6 @@
 /* groups_cache.h - the answers of a slow source, by user. A thread of its own asks the source, so callers never wait.
  *
- * An answer is renewed when it is used after `ptscache_timeout`. Meanwhile, and while the source is down, it stays in
+ * An answer is renewed after `ptscache_timeout`. Meanwhile, and while the source is down, it stays in
  * use, unless the source is for logins. All functions but open and close: any thread. */
 #ifndef ROOST_GROUPS_GROUPS_CACHE_H
 #define ROOST_GROUPS_GROUPS_CACHE_H

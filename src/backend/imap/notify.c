@@ -62,6 +62,8 @@ struct notify_mailbox *notify_add_box(struct notify *n, struct store_view *v, co
 		                      .unseen = m->unseen,
 		                      .uidvalidity = m->uidvalidity,
 		                      .modseq = m->highestmodseq };
+	b->knew_groups = mail_depends_on_groups(&n->session->user, m->name, m->acl) &&
+	                 mail_knows_groups(&n->session->user);
 	list_init(&b->in_pending);
 	b->watcher.changed = selected_changed;
 	(void)map_put_u64(&n->mailboxes, b->id, b);
@@ -135,6 +137,16 @@ static void look_at(struct notify *n, struct store_view *v, const struct mailbox
 	if (b->events != events && what == STORE_CHANGE_ACL)
 		notify_mark(b, PENDING_ACCESS);
 	b->events = events;
+}
+
+void notify_check_rights(struct notify_mailbox *b, struct store_view *v)
+{
+	const struct mail_user *u = &b->notify->session->user;
+	struct mailbox m;
+
+	if ((b->pending & PENDING_GONE) == 0 && store_view_mailbox_by_id(v, b->id, &m, NULL) == STORE_OK &&
+	    mail_rights_can_lapse(u, m.name, m.acl) && (!b->knew_groups || mail_knows_groups(u)))
+		look_at(b->notify, v, &m, STORE_CHANGE_ACL);
 }
 
 void notify_reconsider(struct notify *n, struct store_view *v)

@@ -34,6 +34,7 @@ struct notify_mailbox {
 	char *name, *old_name; /* internal; owned; OLD_NAME only while a rename waits */
 	unsigned events;       /* enum notify_event */
 	unsigned pending;
+	bool knew_groups; /* EVENTS may rest on groups, and these were known */
 	/* As the client was told, or knows. */
 	uint32_t exists, uidnext, unseen, uidvalidity;
 	modseq_t modseq;
@@ -78,6 +79,8 @@ void notify_read_subscriptions(struct notify *n, struct store_view *v,
                                void (*fn)(struct notify *n, struct bytes internal, bool is_on));
 /* Add the mailboxes that the groups name, and that may be looked up. */
 void notify_collect(struct notify *n, struct store_view *v);
+/* Call this before reporting on B. It treats rights that have lapsed like a change of the ACL. */
+void notify_check_rights(struct notify_mailbox *b, struct store_view *v);
 /* The subscriptions are others, and so is what "subscribed" names. */
 void notify_reconsider(struct notify *n, struct store_view *v);
 

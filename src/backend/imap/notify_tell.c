@@ -268,6 +268,7 @@ static void tell_box(struct notify_mailbox *b, struct store_view *v, struct buff
 {
 	struct mailbox m;
 
+	notify_check_rights(b, v);
 	if (!tell_name(b, v, to)) {
 		notify_drop_box(b);
 		return;

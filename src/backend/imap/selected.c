@@ -196,7 +196,8 @@ enum store_result selected_open(struct session *s, struct store_view *v, const s
 	selected->moves = store_view_moves(v);
 	selected->uidvalidity = m->uidvalidity;
 	selected->reader = mail_reader(&s->user, m->name);
-	selected->has_group_rights = mail_depends_on_groups(&s->user, m->name, m->acl);
+	selected->rights_can_lapse = mail_rights_can_lapse(&s->user, m->name, m->acl);
+	selected->knew_groups = selected->rights_can_lapse && mail_knows_groups(&s->user);
 	selected->is_examine = is_examine;
 	(void)selected_take_rights(selected, rights);
 	selected->modseq = m->highestmodseq;

@@ -24,7 +24,8 @@ struct selected {
 	bool is_readonly;        /* EXAMINE, or no right to change anything */
 	bool hears_annotations;  /* by SELECT (ANNOTATE) */
 	bool has_new_rights;     /* somebody has changed the ACL: see session_take_rights() */
-	bool has_group_rights;   /* mail_depends_on_groups() */
+	bool rights_can_lapse;   /* mail_rights_can_lapse() */
+	bool knew_groups;        /* if so: mail_knows_groups() when RIGHTS were computed */
 	const uint32_t *uids;    /* ascending; number N is uids[N - 1]; they are BLOCK's */
 	struct uid_block *block; /* held; other sessions may share it */
 	size_t count;

@@ -109,6 +109,20 @@ static void an_old_alias_is_verified_again(void **state)
 	groups_cache_close(&c);
 }
 
+static void groups_are_renewed_without_being_used(void **state)
+{
+	struct groups_cache *c = open_cache(false);
+
+	(void)state;
+	assert_int_equal(await_answer(c, "doe"), CACHE_KNOWN);
+	now_ms += 3600 * 1000;
+	while (lookups < 2)
+		(void)usleep(1000);
+	assert_int_equal(get(c, "doe"), CACHE_KNOWN);
+	groups_cache_close(&c);
+	assert_int_equal(lookups, 2);
+}
+
 static void count_event(enum log_level level, const char *name, const struct log_field *fields)
 {
 	(void)level, (void)fields;
@@ -151,6 +165,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names_of_clients_that_left_neither_delay_nor_displace_users),
 		cmocka_unit_test(an_old_alias_is_verified_again),
+		cmocka_unit_test(groups_are_renewed_without_being_used),
 		cmocka_unit_test(an_outage_of_a_source_without_a_probe_is_logged_once),
 	};
 

@@ -8,6 +8,12 @@
 #include "registry.h"
 #include "sharing.h"
 
+/* A guest who knew the address could continue to read the calendar after their rights have ended. */
+static bool may_manage_feed(const struct collection *c)
+{
+	return (c->rights & ACL_ADMIN) != 0 && (c->is_own || !names_is_user_root(names_top(c->mailbox.name)));
+}
+
 static bool read_feed_secret(struct mail_task *t, const struct collection *c, struct bytes *secret_r,
                              struct mail_error *e)
 {
@@ -33,7 +39,7 @@ bool collection_feed_path(struct mail_task *t, const struct collection *c, struc
 	struct bytes secret;
 
 	*path_r = BYTES_NONE;
-	return (c->rights & ACL_ADMIN) == 0 ||
+	return !may_manage_feed(c) ||
 	       (read_feed_secret(t, c, &secret, e) && (secret.n == 0 || make_feed_path(t, c, secret, path_r, e)));
 }
 
@@ -45,7 +51,7 @@ bool collection_set_feed(struct mail_task *t, const struct collection *c, bool h
 		                           .is_set = has_feed };
 	char secret[ACCOUNT_ID_LENGTH + 1];
 
-	if ((c->rights & ACL_ADMIN) == 0)
+	if (!may_manage_feed(c))
 		return mail_fail(e, MAIL_DENIED, "only its owner can publish a calendar");
 	if (c->type != MAILBOX_CALENDAR || c->role != COLLECTION_PLAIN ||
 	    !names_is_user_root(names_top(c->mailbox.name)))

@@ -64,8 +64,9 @@ bool session_has_new_rights(const struct session *s)
 
 	if (s->state != SESSION_SELECTED)
 		return false;
-	/* No event reports a change of groups. A source that is down revokes nothing. */
-	if (!s->selected->has_new_rights && s->selected->has_group_rights && mail_knows_groups(&s->user)) {
+	/* No event reports a change of groups. Groups that have become unknown revoke nothing. */
+	if (!s->selected->has_new_rights && s->selected->rights_can_lapse &&
+	    (!s->selected->knew_groups || mail_knows_groups(&s->user))) {
 		v = backend_view(s->backend, NULL);
 		s->selected->has_new_rights = v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_OK &&
 		                              mail_rights(&s->user, m.name, m.acl) != s->selected->rights;
@@ -84,7 +85,8 @@ void session_take_rights(struct session *s)
 	if (v != NULL && selected_mailbox(s->selected, v, &m, NULL) == STORE_OK) {
 		rights = mail_rights(&s->user, m.name, m.acl);
 		s->selected->reader = mail_reader(&s->user, m.name);
-		s->selected->has_group_rights = mail_depends_on_groups(&s->user, m.name, m.acl);
+		s->selected->rights_can_lapse = mail_rights_can_lapse(&s->user, m.name, m.acl);
+		s->selected->knew_groups = s->selected->rights_can_lapse && mail_knows_groups(&s->user);
 		if (!access_grants(MAY_READ, rights))
 			session_bye(s, "you may not read the mailbox any more");
 		else if (selected_take_rights(s->selected, rights))

@@ -141,7 +141,8 @@ def test_a_row_that_is_created_again_inherits_nothing(site):
 
 def test_another_schema(site):
     """The key stays when the name changes."""
-    site.db.run("CREATE TABLE people (number int, login varchar(50), locked boolean); INSERT INTO people VALUES (7, 'miller', false);"
+    flag = "boolean" if site.db.kind == "postgresql" else "BIT(1)"
+    site.db.run(f"CREATE TABLE people (number int, login varchar(50), locked {flag}); INSERT INTO people VALUES (7, 'miller', false);"
                 + "GRANT SELECT ON people TO roost;" * (site.db.kind == "postgresql"))
     front = site.m.add_frontend({**site.keys, "account_sql_user_query":
                                  f"SELECT login AS name, number AS id, '{ssha(PASSWORD)}' AS password, locked AS disabled FROM people WHERE login = %U"})

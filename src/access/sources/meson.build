@@ -1,4 +1,5 @@
 layer_sources += files(
+  'ldap_locks.c',
   'source_account.c',
   'source_cache.c',
   'source_driver.c',

@@ -81,6 +81,7 @@ static bool has_new_quota(const struct account *a, const struct source_entry *e)
 bool source_account_is_current(const struct account *a, const struct source_entry *e)
 {
 	return strcmp(json_get_text(a->record, "source_name"), differing_name(a, e)) == 0 && !has_new_quota(a, e) &&
+	       json_get_flag(a->record, "source_disabled") == e->is_disabled &&
 	       (e->display_name == NULL || strcmp(json_get_text(a->record, "display_name"), e->display_name) == 0);
 }
 
@@ -92,6 +93,7 @@ static void copy_entry_values(struct registry_txn *t, const struct account *a, c
 	json_t *record = account_edit(t, a);
 
 	registry_set_text(record, "source_name", bytes_of(name));
+	registry_set_flag(record, "source_disabled", e->is_disabled);
 	if (e->display_name != NULL)
 		registry_set_text(record, "display_name", bytes_of(e->display_name));
 	if (!changes_quota && !is_new)
@@ -144,7 +146,8 @@ bool source_account_write(struct registry_txn *t, const struct config *config, c
 
 void source_account_unbind(struct registry_txn *t, const struct account *a)
 {
-	static const char *const fields[] = { "source", "source_key", "source_name", "source_login", "source_gone" };
+	static const char *const fields[] = { "source",       "source_key",  "source_name",
+		                              "source_login", "source_gone", "source_disabled" };
 	char text[REGISTRY_MAX_KEY];
 	const struct bytes name = link_name(text, json_get_text(a->record, "source"),
 	                                    json_get_text(a->record, "source_key"));

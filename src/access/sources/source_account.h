@@ -2,6 +2,7 @@
  *
  * A bound account has the fields `source` and `source_key`. `source_name` is the entry's name if it differs from the
  * account's, and `source_quota_kb` is the last quota that the source had. `quota_due` asks the home server to apply it.
+ * `source_disabled` shows backends that the entry was disabled when it was last used.
  * SOURCE is the name of a driver. */
 #ifndef ROOST_SOURCES_SOURCE_ACCOUNT_H
 #define ROOST_SOURCES_SOURCE_ACCOUNT_H

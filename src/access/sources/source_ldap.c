@@ -1,10 +1,12 @@
 /* source_ldap.c - users and addresses in LDAP. A password is checked by a bind as the user's entry. */
+#include "clock.h"
 #include "groups_ldap.h"
+#include "ldap_locks.h"
 #include "log.h"
 #include "source_driver.h"
 
 enum user_attribute { AT_NAME, AT_KEY, AT_DISPLAY_NAME, AT_QUOTA, AT_ADDRESS, AT_FORWARD, AT_COUNT };
-_Static_assert(AT_COUNT <= LDAP_MAX_ATTRIBUTES, "one search gets all attributes");
+_Static_assert(AT_COUNT + LDAP_LOCKS <= LDAP_MAX_ATTRIBUTES, "one search gets all attributes");
 
 static const char *const attribute_keys[AT_COUNT] = {
 	[AT_NAME] = "ldap_name_attribute",
@@ -23,7 +25,7 @@ static const char *attribute_name(const struct config *c, enum user_attribute at
 	return name == NULL || name[0] == '\0' ? NULL : name;
 }
 
-static struct bytes attribute_value(const struct ldap_found *found, enum user_attribute at, int i)
+static struct bytes attribute_value(const struct ldap_found *found, size_t at, int i)
 {
 	struct berval **values = found->attributes[at];
 
@@ -49,6 +51,16 @@ static bool has_one_value(const struct config *c, const struct ldap_found *found
 	                               attribute_name(c, at), attribute_keys[at]);
 }
 
+/* The attribute that disables the entry, or NULL. */
+static const char *find_ldap_lock(const struct ldap_found *found)
+{
+	for (size_t i = 0; i < LDAP_LOCKS; i++) {
+		if (ldap_locks[i].disables(attribute_value(found, AT_COUNT + i, 0), clock_wall_s()))
+			return ldap_locks[i].attribute;
+	}
+	return NULL;
+}
+
 static bool copy_user(const struct config *c, const struct ldap_found *found, struct source_entry *e, struct fault *why)
 {
 	if (!has_one_value(c, found, AT_NAME, why) || !has_one_value(c, found, AT_KEY, why) ||
@@ -57,6 +69,8 @@ static bool copy_user(const struct config *c, const struct ldap_found *found, st
 	source_entry_set_display_name(e, attribute_value(found, AT_DISPLAY_NAME, 0));
 	if (attribute_name(c, AT_QUOTA) != NULL && !source_entry_set_quota(e, attribute_value(found, AT_QUOTA, 0)))
 		log_event(LOG_WARNING, "source.quota.ignored", LOG_STR("user", e->name));
+	e->disabled_by = find_ldap_lock(found);
+	e->is_disabled = e->disabled_by != NULL;
 	return copy_addresses(found, AT_ADDRESS, &e->addresses, why);
 }
 
@@ -70,6 +84,8 @@ static bool search_entry(struct ldap_client *client, bool is_address, struct byt
 
 	for (enum user_attribute at = 0; at < AT_COUNT; at++)
 		attributes[at] = attribute_name(c, at);
+	for (size_t i = 0; i < LDAP_LOCKS; i++)
+		attributes[AT_COUNT + i] = ldap_locks[i].attribute;
 	if (!groups_ldap_find_entry(client, config_string(c, filter_key), name, attributes, found, why))
 		return false;
 	if (found->has_several)

@@ -131,6 +131,14 @@ static bool verify_sql_password(const struct config *c, struct arena *a, struct 
 	return fault_context(why, "the column password");
 }
 
+/* MariaDB sends a column of the type BIT as raw bytes. */
+static bool is_sql_true(struct bytes value)
+{
+	while (value.n > 0 && value.p[0] == '\0')
+		value = bytes_from(value, 1);
+	return value.n > 0 && !words_have(BYTES_LIT("0 f false n no"), value);
+}
+
 static bool copy_sql_user(const struct config *c, const struct sql_result *r, struct bytes password,
                           struct source_entry *e, struct fault *why)
 {
@@ -142,7 +150,7 @@ static bool copy_sql_user(const struct config *c, const struct sql_result *r, st
 	source_entry_set_display_name(e, column_value(r, "display_name"));
 	if (quota.p != NULL && !source_entry_set_quota(e, quota))
 		log_event(LOG_WARNING, "source.quota.ignored", LOG_STR("user", e->name));
-	e->is_disabled = disabled.n > 0 && !words_have(BYTES_LIT("0 f false n no"), disabled);
+	e->is_disabled = is_sql_true(disabled);
 	return verify_sql_password(c, r->arena, column_value(r, "password"), password, e, why);
 }
 

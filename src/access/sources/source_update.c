@@ -77,6 +77,7 @@ struct source_update *source_update_begin(const struct config *config, const cha
 	u->server = bytes_to_str(server);
 	u->entry = (struct source_entry){ .name = must_strdup(e->name),
 		                          .key = must_strdup(e->key),
+		                          .is_disabled = e->is_disabled,
 		                          .has_quota = e->has_quota,
 		                          .quota_kb = e->quota_kb };
 	source_entry_set_display_name(&u->entry, bytes_of(e->display_name));

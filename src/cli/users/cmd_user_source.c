@@ -98,6 +98,8 @@ static void print_entry_user(struct printer *p, struct entry_lookup *l)
 	                  e->is_disabled   ? "disabled"
 	                  : e == &l->login ? "yes"
 	                                   : "not by this name");
+	if (e->disabled_by != NULL)
+		print_entry_field(p, "disabled_by", "disabled by:", e->disabled_by);
 	printer_field(p, "quota_kb", e->has_quota ? cell_number(e->quota_kb) : cell_str(NULL));
 	if (e->quota_kb > 0)
 		printer_text(p, "quota:        %llu KiB\n", (unsigned long long)e->quota_kb);

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "ldap_locks.h"
 #include "source_entry.h"
 #include "sql_template.h"
 
@@ -110,6 +111,43 @@ static void test_lists_of_addresses(void **state)
 	source_list_fini(&l);
 }
 
+static void test_locks_in_ldap(void **state)
+{
+	static const struct {
+		const char *attribute, *value;
+		bool disables;
+	} rows[] = {
+		{ "userAccountControl", "514", true },
+		{ "userAccountControl", "528", false }, /* a lockout */
+		{ "accountExpires", "133485408000000000", true },
+		{ "accountExpires", "133485408010000000", false },
+		{ "accountExpires", "0", false },
+		{ "accountExpires", "9223372036854775807", false },
+		{ "pwdAccountLockedTime", "000001010000Z", true },
+		{ "pwdAccountLockedTime", "20231231235959Z", false },
+		{ "pwdEndTime", "202401010130+0130", true },
+		{ "pwdEndTime", "20231231230001.5-01", false },
+		{ "pwdEndTime", "2023", false },
+		{ "nsAccountLock", "TRUE", true },
+		{ "nsAccountLock", "FALSE", false },
+		{ "krbPrincipalExpiration", "20240101000000Z", true },
+		{ "krbPrincipalExpiration", "20240101000001Z", false },
+		{ "krbPrincipalExpiration", "19700101000000Z", false },
+	};
+	const int64_t now = 1704067200; /* the start of 2024 */
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		bool disables = false;
+
+		for (const struct ldap_lock *l = ldap_locks; l < ldap_locks + LDAP_LOCKS; l++)
+			disables |= l->disables(strcmp(l->attribute, rows[i].attribute) == 0 ? bytes_of(rows[i].value)
+			                                                                     : BYTES_NONE,
+			                        now);
+		if (disables != rows[i].disables)
+			fail_msg("%s: %s", rows[i].attribute, rows[i].value);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -117,6 +155,7 @@ int main(void)
 		cmocka_unit_test(test_wrong_queries),
 		cmocka_unit_test(test_names_and_keys),
 		cmocka_unit_test(test_quotas),
+		cmocka_unit_test(test_locks_in_ldap),
 		cmocka_unit_test(test_lists_of_addresses),
 	};
 

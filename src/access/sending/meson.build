@@ -1,4 +1,5 @@
 layer_sources += files(
+  'muted_account.c',
   'send_limit.c',
   'sending.c',
   'sent_counts.c',

@@ -9,6 +9,7 @@
 #include "filter_event.h"
 #include "filter_private.h"
 #include "lists.h"
+#include "muted_account.h"
 #include "outbox_file.h"
 #include "pool.h"
 #include "scripts.h"
@@ -330,14 +331,20 @@ static bool find_rules(struct filter *f)
 	return true;
 }
 
-/* The script and the rules of a locked account may be an intruder's. */
-static void leave_out_if_locked(struct filter *f, const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY])
+/* The script of a disabled account still files mail. That of a locked account may be an intruder's, and does not run.
+ */
+static void restrict_if_muted(struct filter *f, const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY])
 {
 	if ((scripts[SCRIPT_OWN] == NULL && f->input.closing == NULL) || (f->event != NULL && f->event->is_global) ||
-	    !account_name_withholds(f->backend->cfg, f->user, INT64_MAX))
+	    !account_is_muted(f->backend->cfg, f->user, NULL))
 		return;
-	scripts[SCRIPT_OWN] = f->input.closing = NULL;
-	f->has_run[SCRIPT_OWN] = f->has_run[SCRIPT_RULES] = false;
+	f->input.muted_scripts = 1u << SCRIPT_OWN;
+	f->input.closing = NULL;
+	f->has_run[SCRIPT_RULES] = false;
+	if (account_name_withholds(f->backend->cfg, f->user, INT64_MAX)) {
+		scripts[SCRIPT_OWN] = NULL;
+		f->has_run[SCRIPT_OWN] = false;
+	}
 }
 
 static bool run_scripts(struct filter *f)
@@ -349,7 +356,7 @@ static bool run_scripts(struct filter *f)
 	    !(f->event != NULL ? filter_event_scripts(f, scripts) : find_filter_scripts(f, scripts)))
 		return false;
 	if (!f->is_spam)
-		leave_out_if_locked(f, scripts);
+		restrict_if_muted(f, scripts);
 	complete_input(f);
 	outcome = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
 	if (outcome != SIEVE_DONE)
@@ -385,6 +392,7 @@ enum filter_outcome filter_run(struct filter *f, bool may_block)
 	f->decision = (struct append_decision){ .is_rejected = false };
 	f->marked = f->keeps_in;
 	f->input.closing = NULL;
+	f->input.muted_scripts = 0;
 	f->header = f->rejection = f->refused_sender = BYTES_NONE;
 	memset(f->sent_counts, 0, sizeof(f->sent_counts));
 	f->failed_script = SCRIPT_UNKNOWN;

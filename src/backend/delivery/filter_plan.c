@@ -160,7 +160,8 @@ static void plan_rejection(struct planning *p, const struct sieve_action *action
 
 	f->decision.is_rejected = true;
 	f->rejection = arena_copy(&f->arena, action->text);
-	f->has_notice = action->notice.n > 0 && outbox_has_mta(f->backend->cfg);
+	f->has_notice = action->notice.n > 0 && outbox_has_mta(f->backend->cfg) &&
+	                (f->input.muted_scripts >> action->script & 1) == 0;
 	if (f->has_notice)
 		add_outbox_job(p, OUTBOX_REPLY, action)->text = action->notice;
 }

@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "imap_flags.h"
 #include "log.h"
+#include "muted_account.h"
 #include "outbox_file.h"
 #include "outbox_inbox.h"
 #include "redirect_key.h"
@@ -241,6 +242,15 @@ static enum attempt attempt_sending(struct job_work *w)
 	return outbox_send(w->outbox, &mail, &w->arena, &w->why);
 }
 
+static bool user_may_send_job(struct job_work *w)
+{
+	const struct config *config = w->outbox->backend->cfg;
+
+	if (account_name_withholds(config, w->job.user, w->message.savedate))
+		return fault_set(&w->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
+	return !account_is_muted(config, w->job.user, &w->why);
+}
+
 /* Mail above a limit waits like mail that the MTA has deferred. */
 static enum attempt attempt_sending_for_user(struct job_work *w)
 {
@@ -249,9 +259,8 @@ static enum attempt attempt_sending_for_user(struct job_work *w)
 	struct sending_charge charge;
 	enum attempt result;
 
-	if (account_name_withholds(config, w->job.user, w->message.savedate)) {
+	if (!user_may_send_job(w)) {
 		(void)load_job_text(w); /* for the trace */
-		(void)fault_set(&w->why, FAULT_CLIENT, ACCOUNT_WITHHELD_TEXT);
 		return ATTEMPT_REFUSED;
 	}
 	w->is_over_limit = !sending_charge(config, w->job.user, count, SENDING_BY_STRANGER, &charge, &w->why);

@@ -6,6 +6,7 @@
 #include "email_header.h"
 #include "mime.h"
 #include "mime_syntax.h"
+#include "muted_account.h"
 #include "own_address.h"
 #include "registry.h"
 #include "submission_private.h"
@@ -31,7 +32,7 @@ static bool find_enabled_sender(struct job_sender *s, struct bytes root, struct 
 	ok = ok ? account_check_enabled(&account, why)
 	        : fault_set(why, FAULT_TRANSIENT, "the user's account cannot be found");
 	registry_end(&t);
-	return ok;
+	return ok && !account_is_muted(s->backend->cfg, s->user, why);
 }
 
 /* The mail of a renamed user is sent from their former address, until somebody else gets that. */

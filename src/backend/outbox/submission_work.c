@@ -14,6 +14,7 @@
 #include "hidden_names.h"
 #include "jmap_json.h"
 #include "move_gate.h"
+#include "muted_account.h"
 #include "outbox_file.h"
 #include "registry.h"
 #include "submission_private.h"
@@ -418,13 +419,15 @@ static void run_submission_turn(struct job_turn *t)
 	arena_fini(&r.arena);
 }
 
-/* A delayed submission counts from the time of its release. */
+/* A delayed submission counts from the time of its release. The mail of a disabled user is meant to wait, so it is no
+ * backlog. */
 static void count_waiting_submissions(struct job_turn *t)
 {
 	struct submission_run r = { .outbox = t->backend->outbox };
-	const bool is_loaded = load_submissions(&r, t->id) == ATTEMPT_DONE;
+	const bool is_counted = load_submissions(&r, t->id) == ATTEMPT_DONE &&
+	                        !account_is_muted(t->backend->cfg, r.user, NULL);
 
-	for (size_t i = 0; is_loaded && i < r.all.jobs.count; i++) {
+	for (size_t i = 0; is_counted && i < r.all.jobs.count; i++) {
 		const int64_t release = r.all.jobs.at[i].message.internaldate;
 
 		if (release <= clock_wall_s())

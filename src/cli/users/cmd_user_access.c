@@ -56,7 +56,9 @@ static int run_user_disable(const struct args *a)
 	if (!confirmation_has_failed())
 		printer_text(a->out, "%s is disabled, and still receives mail.\n", c.user.account_name);
 	if (account_summary_print_forwarding(c.rules, a->out))
-		printer_text(a->out, "The mail is still forwarded; `roost user forward NAME --off` stops that.\n");
+		printer_text(
+			a->out,
+			"Forwarding is suspended. To pass the mail on, rename the user, and make the address an alias.\n");
 	status = session_end_all(a, c.user.account_name);
 	if (status != 0)
 		(void)fputs("roost user: some sessions may continue; end them with `roost session end`\n", stderr);

@@ -17,7 +17,7 @@ struct password_change {
 	bool reads_hash;
 	bool is_in_file;
 	struct users_key file_key;
-	bool is_for_cluster, is_disabled, is_held;
+	bool is_for_cluster, is_disabled, is_locked, is_held;
 	size_t revoked; /* application passwords */
 	struct buffer hash;
 };
@@ -46,6 +46,7 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 	const bool has_account = login_account_find(t, c->config, bytes_of(c->name), &a);
 
 	c->is_disabled = has_account && json_get_flag(a.record, "disabled");
+	c->is_locked = has_account && account_is_locked(&a);
 	c->is_held = has_account && json_get_flag(a.record, "held");
 	c->is_for_cluster = true;
 	if (has_account && account_login_hash(t, &a)[0] != '\0')
@@ -120,7 +121,9 @@ static bool change_with_cluster(struct password_change *c, struct fault *why)
 	if (c->revoked > 0)
 		(void)fprintf(stderr, "The login came from a backup, so its application passwords were revoked: %zu\n",
 		              c->revoked);
-	if (c->is_disabled)
+	if (c->is_locked)
+		(void)fputs("The account is locked; `roost user unlock` allows its logins.\n", stderr);
+	else if (c->is_disabled)
 		(void)fputs("The account is disabled; `roost user enable` allows its logins.\n", stderr);
 	return true;
 }

@@ -551,10 +551,11 @@ static void judge_master(struct health *h, struct health_server *s)
 			health_say(h, "%s has %lld mailboxes that another server has, too", s->name, contested),
 			"roost mailbox check on its master names them. Clients see the other server's. Rename a folder in a session at this master. For an INBOX, stop this server, run roost server forget, and start it: the old INBOX is quarantined.");
 	if (jobs > 0 && oldest_s >= health_number(page, "outbox_warn_s"))
-		health_blame_server(h, s, HEALTH_WARNING, "outbox_stuck",
-		                    health_say(h, "%s: %lld jobs of Sieve scripts wait, the oldest for %s", s->name,
-		                               jobs, health_duration(h, oldest_s)),
-		                    "The master's log says why. Check the MTA that takes redirects and replies.");
+		health_blame_server(
+			h, s, HEALTH_WARNING, "outbox_stuck",
+			health_say(h, "%s: %lld jobs of Sieve, JMAP or calendars wait, the oldest for %s", s->name,
+		                   jobs, health_duration(h, oldest_s)),
+			"The master's log says why. Check the MTA, the limits on sending, and held logins.");
 	if (json_get_text(page, "learner_failure")[0] != '\0')
 		health_blame_server(
 			h, s, HEALTH_WARNING, "learner_failing",

@@ -98,6 +98,8 @@ struct sieve_input {
 	bool is_imap_event;             /* RFC 6785: there is no envelope, and nobody to answer */
 	struct bytes flags;             /* of the message, at an IMAP event; separated by spaces */
 	bool last_may_not_discard;      /* discard has no effect in the last of sieve_run()'s scripts */
+	/* A bit for the index of each script that must send no mail. Its redirects keep the message instead. */
+	unsigned muted_scripts;
 	/* Optional. It runs after all other scripts, also if they have not kept the message, and has the next index. It
 	 * may only use redirect and vacation. Its vacation yields to that of an earlier script. */
 	const struct sieve_script *closing;

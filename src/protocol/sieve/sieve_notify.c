@@ -125,7 +125,8 @@ static bool is_notice_due(struct sieve_state *r, struct bytes target, struct byt
 {
 	struct sieve_memory same = sieve_memory_of(r, (const struct bytes[]){ target, message }, 2);
 
-	return !sieve_is_auto_submitted(r) && map_put(&r->notified, bytes_make(same.key, sizeof(same.key)), r) == NULL;
+	return !sieve_is_muted(r) && !sieve_is_auto_submitted(r) &&
+	       map_put(&r->notified, bytes_make(same.key, sizeof(same.key)), r) == NULL;
 }
 
 /* M lives as long as the result. */

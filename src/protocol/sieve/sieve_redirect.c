@@ -87,12 +87,12 @@ static bool redirect_omits(const struct sieve_state *r, struct bytes name)
 static bool run_redirect(struct sieve_state *r, const struct sieve_node *n)
 {
 	struct bytes target = sieve_string(r, n->at[0]), header;
-	const char *loop = find_loop(r);
+	const char *obstacle = sieve_is_muted(r) ? "not redirected: the account is disabled" : find_loop(r);
 	struct buffer b = { 0 };
 
-	if (loop != NULL) {
+	if (obstacle != NULL) {
 		r->ignores_discard = true; /* the script counts on the redirect to preserve the message */
-		return sieve_log(r, bytes_of(loop)) && (HAS_TAG(n, COPY) || keep_instead(r));
+		return sieve_log(r, bytes_of(obstacle)) && (HAS_TAG(n, COPY) || keep_instead(r));
 	}
 	if (!check_added_senders(r))
 		return false;

@@ -170,6 +170,11 @@ struct bytes sieve_first_part_text(struct sieve_state *r);
 /* sieve_flags.c: those of N's :flags, or OTHERWISE. */
 struct bytes sieve_flags_of(struct sieve_state *r, const struct sieve_node *n, struct bytes otherwise);
 
+static inline bool sieve_is_muted(const struct sieve_state *r)
+{
+	return (r->in->muted_scripts >> r->script & 1) != 0;
+}
+
 /* sieve_actions.c: ACTION borrows nothing from a script. */
 bool sieve_act(struct sieve_state *r, struct sieve_action action);
 bool sieve_keep(struct sieve_state *r, struct bytes flags);

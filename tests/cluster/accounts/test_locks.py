@@ -143,7 +143,7 @@ def test_waiting_mail_is_not_sent_during_a_lock_or_after_it(m, s):
 def test_a_login_in_users_file_is_replaced_and_a_disabled_user_stays_disabled(m, s):
     name = s.user.name
     m.roost("user", "forward", name, "private@example.net")
-    assert "still forwarded" in m.roost("user", "disable", name)
+    assert "Forwarding is suspended" in m.roost("user", "disable", name)
     assert "password: kept outside the cluster" in m.roost("user", "lock", name)
     assert m.roost("user", "unlock", name, "--keep-rules", "--json", text=NEW + "\n")["disabled"] and not can_log_in(m, name, NEW)
     m.roost("user", "enable", name)

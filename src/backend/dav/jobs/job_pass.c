@@ -12,6 +12,7 @@
 #include "imap_flags.h"
 #include "log.h"
 #include "move_gate.h"
+#include "muted_account.h"
 #include "registry.h"
 #include "time_trust.h"
 #include "words.h"
@@ -470,7 +471,9 @@ static void count_calendar_jobs(struct job_turn *t)
 	struct job_pass p = { .backend = t->backend };
 	struct job_list jobs = { 0 };
 
-	if (begin_job_pass(&p, t->id) == ATTEMPT_DONE)
+	/* The mail of a disabled user is meant to wait. */
+	if (begin_job_pass(&p, t->id) == ATTEMPT_DONE &&
+	    !account_is_muted(t->backend->cfg, p.task.user.names.user, NULL))
 		(void)list_users_jobs(&p, &jobs);
 	for (size_t i = 0; i < jobs.count; i++) {
 		if (!job_is_complete(&jobs.at[i]))

@@ -1,8 +1,10 @@
 /* jmap_sieve_script.c - SieveScript (RFC 9661): the scripts that ManageSieve has. Each change is one intent. */
+#include "account_login.h"
 #include "jmap_blob.h"
 #include "managesieve_command.h"
 #include "map.h"
 #include "objects_types.h"
+#include "registry.h"
 #include "script_cache.h"
 #include "script_rules.h"
 #include "type_private.h"
@@ -287,12 +289,44 @@ static bool activate_sieve_script(struct call *c, unsigned object, json_t *respo
 	return true;
 }
 
+/* The protocols of the caller's application password NAME, or NULL if this server does not know it. */
+static const char *callers_app_protocols(struct call *c, struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	const char *protocols = NULL;
+	struct app_password p;
+	struct account a;
+	const bool has_account = account_by_id(t, bytes_of(c->head.user_id), &a);
+
+	for (size_t i = 0; has_account && account_app_password(t, &a, i, &p); i++) {
+		if (bytes_equal_str(name, p.name))
+			protocols = arena_str(&c->task.arena, bytes_of(p.protocols));
+	}
+	registry_end(&t);
+	return protocols;
+}
+
+/* A script can redirect all mail, and outlives the password that has installed it. */
+static bool check_sieve_credential(struct call *c)
+{
+	const struct bytes credential = bytes_of(c->head.credential), prefix = BYTES_LIT(CALL_APP_CREDENTIAL);
+	const char *protocols;
+
+	if (!bytes_starts(credential, prefix))
+		return true;
+	protocols = callers_app_protocols(c, bytes_from(credential, prefix.n));
+	if (protocols == NULL)
+		return call_fail(c, "serverUnavailable", "the user's server does not know this application password");
+	return bytes_has_word(bytes_of(protocols), BYTES_LIT("sieve")) ||
+	       call_fail(c, "forbidden", "to change scripts, an application password needs the protocol sieve");
+}
+
 bool jmap_sieve_script_set(struct call *c)
 {
 	json_t *id = NULL;
 	bool deactivates = false;
 
-	return call_argument(c, "onSuccessActivateScript", JSON_STRING, &id) &&
+	return check_sieve_credential(c) && call_argument(c, "onSuccessActivateScript", JSON_STRING, &id) &&
 	       call_bool_argument(c, "onSuccessDeactivateScript", &deactivates) && jmap_set(c);
 }
 

@@ -18,7 +18,7 @@ from managesieve import ManageSieve
 from pop3 import Pop3
 from roost import PASSWORD, Daemon, send_signal, wait_for
 from slapd import Slapd, entry, person
-from tools import roost, run_on, tool
+from tools import roost, run_on, tool, write_admin_config
 
 pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
 
@@ -41,8 +41,8 @@ class Site(SourceSite):
                          backend_keys={**server, "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
                                        "ldap_member_filter": "(description=%u)"})
 
-    def change(self, ldif):
-        subprocess.run(["ldapmodify", "-xa", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
+    def change(self, ldif, *options):
+        subprocess.run(["ldapmodify", "-xa", *options, "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
                        stdout=subprocess.DEVNULL, check=True)
 
     def replace(self, uid, attribute, value=None):
@@ -63,7 +63,8 @@ class Site(SourceSite):
 
 @pytest.fixture(scope="module")
 def site():
-    slapd = Slapd("dbnosync\ndatabase frontend\nallow bind_anon_dn", [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
+    slapd = Slapd("dbnosync\nmoduleload ppolicy\noverlay ppolicy\ndatabase frontend\nallow bind_anon_dn",
+                  [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
     try:
         s = Site(slapd)
         yield s
@@ -187,6 +188,32 @@ def test_a_deleted_entry_ends_logins_and_mail(site):
     assert site.login("gone", application) == site.login("gone") == "OK"
     site.delete("gone")
     assert site.login("gone") == site.login("gone", application) == REFUSED and site.rcpt("gone@example.org") == 550
+
+
+@pytest.mark.parametrize("name, attribute, value, is_disabled", [
+    ("dismissed", "pwdAccountLockedTime", "000001010000Z", True), ("guessed", "pwdAccountLockedTime", "20240506070809Z", False),
+    ("expired", "pwdEndTime", "20240506070809Z", True)])
+def test_a_locked_entry_is_disabled_unless_a_guesser_has_locked_it(site, name, attribute, value, is_disabled):
+    site.add(name)
+    application = site.user("app-password", "add", name, "phone").split()[0]
+    change = f"dn: uid={name},dc=example\nchangetype: modify\nreplace: {attribute}\n"
+    site.change(f"{change}{attribute}: {value}\n", "-e", "relax")
+    assert site.login(name, application) == (REFUSED if is_disabled else "OK")
+    assert (f"disabled by:  {attribute}" in site.lookup(name)) == is_disabled
+    assert site.deliver(f"{name}@example.org") == 250 and ("source_disabled" in site.account(name)) == is_disabled
+    site.change(change, "-e", "relax")
+    assert site.messages(name) == 2 and "source_disabled" not in site.account(name)
+
+
+def test_a_name_that_administrators_cannot_type_breaks_no_list(site):
+    site.change(entry("cn=hara,dc=example", "inetOrgPerson", sn="hara", uid='o"hara', userPassword=ssha(PASSWORD)))
+    assert site.messages('o"hara') == 0
+    write_admin_config(config := site.m.dir + "/lists.conf", site.m.mupdate_port)
+    assert 'not listed: user.o"hara' in roost("quota", "list", "-C", config)
+    for subject in "user", "folder", "mailbox":
+        roost(subject, "list", "-C", config)
+    site.user("rename", 'o"hara', "ohara")
+    assert "not listed" not in roost("quota", "list", "-C", config)
 
 
 def test_a_disabled_account_has_no_login_under_any_name(site):

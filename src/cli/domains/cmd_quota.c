@@ -5,6 +5,7 @@
 #include "arena_grow.h"
 #include "command.h"
 #include "domain_edit.h"
+#include "imap_client.h"
 #include "location.h"
 #include "names.h"
 #include "quota_remote.h"
@@ -240,6 +241,24 @@ static bool has_limit(const struct quota_figures *f)
 	return false;
 }
 
+/* A name that its server refuses concerns one customer, and must not fail the list for all. */
+static bool list_root_quota(struct quota_command *c, const struct placed_mailbox *m, struct fault *why)
+{
+	struct fault failure;
+
+	if (!user_check_owner_in_domain(c->args->config, m->name, &failure)) {
+		(void)fprintf(stderr, "warning: not listed: %s\n", failure.what);
+	} else if (quota_remote_get(&c->remote, m->server, m->name, &c->figures, &failure)) {
+		if (has_limit(&c->figures))
+			print_root(c, m->name);
+	} else if (failure.code == IMAP_ERROR_CANNOT) {
+		(void)fprintf(stderr, "warning: not listed: %.*s: %s\n", BYTES_FMT(m->name), failure.what);
+	} else {
+		return fault_set(why, failure.kind, "the list is incomplete: %s", failure.what);
+	}
+	return true;
+}
+
 /* The list continues without a server that fails. */
 static bool list_quotas(struct quota_command *c, struct fault *why)
 {
@@ -254,16 +273,8 @@ static bool list_quotas(struct quota_command *c, struct fault *why)
 	printer_list(c->args->out, "quotas", quota_columns);
 	if (!registry_remote_if_kept(c->args->config, print_domains, c, NULL, why))
 		return false;
-	for (const struct placed_mailbox *m = c->mailboxes; m != NULL && m < c->mailboxes + c->count; m++) {
-		struct fault failure;
-
-		if (!user_check_owner_in_domain(config, m->name, &failure))
-			(void)fprintf(stderr, "warning: not listed: %s\n", failure.what);
-		else if (!quota_remote_get(&c->remote, m->server, m->name, &c->figures, &failure))
-			ok = fault_set(why, failure.kind, "the list is incomplete: %s", failure.what);
-		else if (has_limit(&c->figures))
-			print_root(c, m->name);
-	}
+	for (const struct placed_mailbox *m = c->mailboxes; m != NULL && m < c->mailboxes + c->count; m++)
+		ok = list_root_quota(c, m, why) && ok;
 	return ok;
 }
 

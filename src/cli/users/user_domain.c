@@ -8,6 +8,7 @@
 #include "dkim_material.h"
 #include "domain_edit.h"
 #include "names.h"
+#include "names_escape.h"
 #include "registry_remote.h"
 #include "user_name.h"
 
@@ -22,6 +23,11 @@ bool user_check_address(struct bytes name, struct fault *why)
 	if (!has_valid_domain)
 		return fault_set(why, FAULT_CLIENT,
 		                 "a user name with '@' must have the form NAME@DOMAIN, such as ann@example.com");
+	if (bytes_find(name, '"') < name.n || bytes_find(name, '\\') < name.n ||
+	    (!bytes_is_ascii(name) && names_has_substitute(name)))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"a user name must not contain a quotation mark, a backslash or a Unicode noncharacter");
 	return bytes_find(name, '+') >= at ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "a user name must not contain '+', which precedes a folder's name in an address");

@@ -36,8 +36,9 @@ bool domain_has_admin(struct registry_txn *t, const struct config *config, struc
 /* The remaining functions use this daemon's copy of the registry (domain_admin.c). */
 
 bool domain_is_admin(const struct config *config, struct bytes user);
-/* names_allow_domain_admin(), which also accepts the administrators in the registry. */
-void domain_allow_admin(struct names *n);
+/* names_allow_domain_admin(), which also accepts the administrators in the registry.
+ * MANAGES is login_may_act_as(): an administrator has the mailboxes of the users as whom they could log in. */
+void domain_allow_admin(struct names *n, bool (*manages)(const struct config *, struct bytes, struct bytes));
 /* Whether ROOT, a quota root that N's user has sent, is "@DOMAIN". It is so only for administrators, of any domain. If
  * so, append the normalized domain. */
 bool domain_of_quota_root(const struct names *n, struct bytes root, struct buffer *domain_r);

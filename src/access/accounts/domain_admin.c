@@ -21,8 +21,9 @@ bool domain_is_admin(const struct config *config, struct bytes user)
 	return is_admin;
 }
 
-void domain_allow_admin(struct names *n)
+void domain_allow_admin(struct names *n, bool (*manages)(const struct config *, struct bytes, struct bytes))
 {
+	n->manages = manages;
 	names_allow_domain_admin(n);
 	if (!n->is_admin && !n->is_domain_admin && domain_is_admin(n->config, n->user)) {
 		n->is_domain_admin = true;

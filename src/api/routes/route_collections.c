@@ -91,6 +91,12 @@ static json_t *import_into_collection(struct api_call *call)
 	               : json_deep_copy(api_failed_output(call));
 }
 
+/* Even the list reveals content, because it has the addresses of feeds. */
+static const char *user_of_collections(struct api_call *call, const char *text)
+{
+	return user_of_content(call, text) != NULL ? user_with_inbox(call, text) : NULL;
+}
+
 /* clang-format off */
 #define COLLECTION_TYPE \
 	"{id:string name:string color:string|null items:integer bytes:integer url:string feed?:string|null " \
@@ -99,7 +105,7 @@ static json_t *import_into_collection(struct api_call *call)
 	"{added:integer replaced:integer unchanged:integer refused:integer " \
 	"refusals:[{uid:string title:string reason:string}]}"
 
-#define IN_OWNER { "user", .help = "The user's name.", .resolve = user_with_inbox },
+#define IN_OWNER { "user", .help = "The user's name.", .resolve = user_of_collections },
 #define IN_NO_OWNER
 #define IN_ID { "id", .help = "The last segment of its URL.", .flags = API_REQUIRED }
 #define IN_NAME { "name", "string|null", .help = "The name that clients show." }

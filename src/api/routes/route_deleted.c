@@ -167,7 +167,7 @@ static json_t *restore_user(struct api_call *call)
 }
 
 /* clang-format off */
-#define USER_INPUT { .name = "user", .help = "The name of the user.", .flags = API_REQUIRED, .resolve = api_user }
+#define USER_INPUT { .name = "user", .help = "The name of the user.", .flags = API_REQUIRED, .resolve = user_of_content }
 
 const struct api_route deleted_routes[] = {
 	{ "GET", "/users/{user}/deleted-messages", "listDeletedMessages", "List a user's expunged messages",

@@ -1,6 +1,6 @@
 /* route_rules.c - the routes for a user's out-of-office reply and forwarding, for that user and for administrators. */
-#include "api_names.h"
 #include "route_values.h"
+#include "user_checks.h"
 
 #define PROBLEM_MEMBERS \
 	"problem:string|null problem_code:'forbidden'|'no_mta'|'old_server'|'no_mailbox'|'unreachable'|null"
@@ -56,7 +56,7 @@ static json_t *put_forwarding(struct api_call *call)
 }
 
 /* clang-format off */
-#define RULES_USER_INPUT { .name = "user", .help = "The user's name.", .resolve = api_user }
+#define RULES_USER_INPUT { .name = "user", .help = "The user's name.", .resolve = user_of_settings }
 #define VACATION_INPUTS \
 	{ .name = "enabled", .type = "boolean", .flags = API_REQUIRED, .help = "Whether replies are sent." }, \
 	{ .name = "subject", .help = "The subject. The default is `Auto:` and the subject of the message." }, \

@@ -1,8 +1,8 @@
 /* route_senders.c - the routes for the senders that a user allows or blocks, for that user and for administrators. */
 #include <string.h>
 
-#include "api_names.h"
 #include "route_values.h"
+#include "user_checks.h"
 
 #define SENDERS_TYPE "{senders:[{sender:string action:'allow'|'block'}]}"
 
@@ -25,7 +25,7 @@ static json_t *delete_listed_sender(struct api_call *call)
 }
 
 /* clang-format off */
-#define SENDERS_USER_INPUT { .name = "user", .help = "The user's name.", .resolve = api_user }
+#define SENDERS_USER_INPUT { .name = "user", .help = "The user's name.", .resolve = user_of_settings }
 #define SENDER_INPUT { .name = "sender", .help = "An address, or a domain with its subdomains." }
 #define SENDER_ACTION_INPUT \
 	{ .name = "action", .type = "'allow'|'block'", .flags = API_REQUIRED, \

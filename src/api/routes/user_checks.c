@@ -21,9 +21,35 @@ bool user_is_domain_admin(struct api_call *call, const char *name)
 	       domain_has_admin(call->registry, call->config, bytes_of(name));
 }
 
-const char *user_with_inbox(struct api_call *call, const char *text)
+static bool check_not_other_admin(struct api_call *call, const char *name)
+{
+	return call->caller.domain == NULL || !user_is_domain_admin(call, name) ||
+	       user_name_same(call->config, bytes_of(name), bytes_of(call->caller.name)) ||
+	       user_check_manageable(call, name);
+}
+
+bool user_check_data_change(struct api_call *call, const char *name)
+{
+	return strcmp(call->route->method, "GET") == 0 || check_not_other_admin(call, name);
+}
+
+const char *user_of_settings(struct api_call *call, const char *text)
 {
 	const char *name = api_user(call, text);
+
+	return name != NULL && user_check_data_change(call, name) ? name : NULL;
+}
+
+const char *user_of_content(struct api_call *call, const char *text)
+{
+	const char *name = api_user(call, text);
+
+	return name != NULL && check_not_other_admin(call, name) ? name : NULL;
+}
+
+const char *user_with_inbox(struct api_call *call, const char *text)
+{
+	const char *name = user_of_settings(call, text);
 	struct account a;
 
 	if (name != NULL && account_by_name(call->registry, call->config, bytes_of(name), &a) &&

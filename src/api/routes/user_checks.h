@@ -11,7 +11,14 @@
 
 /* Whether NAME administers a domain. It does not fail. */
 bool user_is_domain_admin(struct api_call *call, const char *name);
-/* A resolver for a user who has an INBOX. */
+/* The request only reads, or the caller may change the folders and settings of NAME. As in IMAP, a domain's
+ * administrator may not change those of another one. */
+bool user_check_data_change(struct api_call *call, const char *name);
+/* A resolver with that check. */
+const char *user_of_settings(struct api_call *call, const char *text);
+/* A resolver for routes that reveal mail, events or contacts. The check applies to reading too. */
+const char *user_of_content(struct api_call *call, const char *text);
+/* As user_of_settings(), for a user who has an INBOX. */
 const char *user_with_inbox(struct api_call *call, const char *text);
 /* The caller may disable, rename or delete NAME, or revoke a password. */
 bool user_check_manageable(struct api_call *call, const char *name);

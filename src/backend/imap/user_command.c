@@ -245,8 +245,8 @@ static enum cmd_step delete_if_home(struct session *s, struct asking *a)
 enum cmd_step user_command(struct session *s, struct command *cmd, struct bytes from, struct bytes to,
                            cmd_fn *only_mailboxes)
 {
-	if (!names_administers(&s->user.names, from) || !names_is_user_root(from) ||
-	    (to.n > 0 && !names_is_user_root(to)) ||
+	if (!names_administers_user(&s->user.names, from) ||
+	    (to.n > 0 && !names_administers_user(&s->user.names, to)) ||
 	    (to.n > 0 && names_is_inbox(&s->user.names, from, bytes_of(s->identity.user))) ||
 	    store_set_level(s->backend->stores) < STORE_LEVEL_USER)
 		return only_mailboxes(s, cmd);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "arena_grow.h"
+#include "user_name.h"
 
 struct deleted_query {
 	struct deleted_list *list;
@@ -48,11 +49,13 @@ static bool list_deleted_at(struct deleted_query *q, struct fault *why)
 	if (master == NULL || !imap_client_separator(master, &names->sep, why))
 		return false;
 	names->unix_sep = names->sep == '/';
-	names->virt = bytes_find(name, '!') < name.n;
-	if (names->virt)
+	names->virt = user_names_have_domains(names->config) || bytes_find(name, '!') < name.n;
+	if (bytes_find(name, '!') < name.n)
 		name = bytes_from(name, bytes_find(name, '!') + 1);
 	buffer_addf(&pattern, "DELETED%c", names->sep);
 	names_to_external(names, name, &pattern);
+	if (names->virt)
+		pattern.n = bytes_rfind(buffer_bytes(&pattern), '@');
 	/* After "DELETED" a leading '*' is shown as its substitute, which also changes the encoding of what follows. */
 	pattern.n = bytes_find(buffer_bytes(&pattern), '*');
 	buffer_add_u8(&pattern, '*');
@@ -76,7 +79,8 @@ static int compare_deleted(const void *a, const void *b)
 bool deleted_list_read(struct deleted_list *l, const struct config *config, struct bytes root, struct fault *why)
 {
 	*l = (struct deleted_list){ .names = names_of(config, BYTES_NONE, true) };
-	l->names.default_domain = NULL;
+	if (bytes_find(root, '!') < root.n)
+		l->names.default_domain = NULL;
 	if (!masters_open(&l->masters, config, why))
 		return false;
 	for (size_t i = 0; i < l->masters.cluster.server_count; i++) {
@@ -96,7 +100,7 @@ struct bytes deleted_list_external(struct deleted_list *l, struct bytes internal
 {
 	struct buffer external = { 0 };
 
-	l->names.virt = bytes_find(internal, '!') < internal.n;
+	l->names.virt = user_names_have_domains(l->names.config) || bytes_find(internal, '!') < internal.n;
 	names_to_external(&l->names, internal, &external);
 	return arena_adopt(&l->masters.arena, &external);
 }

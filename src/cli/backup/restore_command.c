@@ -3,10 +3,11 @@
 
 #include "imap_writer.h"
 #include "restore_private.h"
+#include "user_name.h"
 
 bool restore_connect(struct restoring *r, struct fault *why)
 {
-	r->names.virt = bytes_find(r->id.to, '!') < r->id.to.n;
+	r->names.virt = user_names_have_domains(r->names.config) || bytes_find(r->id.to, '!') < r->id.to.n;
 	imap_client_free(&r->to);
 	r->to = imap_admin_open(r->names.config, r->at, &r->names, why);
 	return r->to != NULL && imap_admin_use_owner_seen(r->to, &r->has_owner_seen, why);

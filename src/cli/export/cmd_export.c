@@ -11,13 +11,14 @@
 #include "names.h"
 #include "tree_home.h"
 #include "user_data.h"
+#include "user_name.h"
 
 struct exporting {
 	struct export_files files;
 	struct arena arena;
 	struct names names;      /* with the server's separator and namespace */
 	struct bytes top;        /* "INBOX", or the shared tree's name */
-	struct bytes domain;     /* "@example.org" behind each name of a shared tree; not part of TOP */
+	struct bytes domain;     /* of a shared tree, from names_cut_domain(); not part of TOP */
 	struct buffer mailboxes; /* each as of buffer_add_bytes32() */
 	struct buffer subscriptions;
 	struct buffer omitted; /* the names of the kinds of data that an export cannot store */
@@ -32,15 +33,14 @@ static bool is_at_or_below(const struct exporting *e, struct bytes name, struct 
 static bool is_exported(const struct exporting *e, struct bytes name)
 {
 	if (!e->names.alt)
-		return bytes_ends(name, e->domain) &&
-		       is_at_or_below(e, bytes_sub(name, 0, name.n - e->domain.n), e->top);
+		return bytes_equal(names_cut_domain(&e->names, &name), e->domain) && is_at_or_below(e, name, e->top);
 	return !is_at_or_below(e, name, bytes_of(names_others_prefix(&e->names))) &&
 	       !is_at_or_below(e, name, bytes_of(names_shared_prefix(&e->names)));
 }
 
 static const char *exported_name(struct exporting *e, struct bytes name)
 {
-	name.n -= e->domain.n;
+	(void)names_cut_domain(&e->names, &name);
 	if (bytes_equal(name, e->top))
 		return "";
 	return export_file_name(&e->files, &e->arena, e->names.alt ? name : bytes_from(name, e->top.n + 1),
@@ -183,7 +183,7 @@ static void export_user(struct exporting *e, const struct tree_home *home, const
 	imap_client_free(&x.client);
 }
 
-static void export_shared(struct exporting *e, const struct tree_home *home, bool has_domain)
+static void export_shared(struct exporting *e, const struct tree_home *home)
 {
 	static const enum user_data omitted[] = { USER_SHARING, USER_METADATA, USER_READERS, USER_KEPT_MAIL,
 		                                  USER_QUOTA };
@@ -192,9 +192,9 @@ static void export_shared(struct exporting *e, const struct tree_home *home, boo
 		note_omitted_kind(e, omitted[i]);
 	(void)printf("%.*s", BYTES_FMT(buffer_bytes(&home->collections)));
 	e->top = buffer_bytes(&home->name);
-	if (has_domain)
-		e->domain = bytes_from(e->top, bytes_rfind(e->top, '@'));
-	e->top.n -= e->domain.n;
+	e->names.virt = user_names_have_domains(e->names.config);
+	e->names.default_domain = config_string(e->names.config, "defaultdomain");
+	e->domain = names_cut_domain(&e->names, &e->top);
 	export_mailboxes(e, home->asker, arena_printf(&e->arena, "%.*s*", BYTES_FMT(e->top)));
 }
 
@@ -209,7 +209,7 @@ static void export_tree(struct exporting *e, const struct args *a)
 		export_begin(&e->files);
 		(void)printf("%.*s", BYTES_FMT(buffer_bytes(&home.not_mail)));
 		if (args_has(a, "--shared"))
-			export_shared(e, &home, bytes_find(buffer_bytes(&root), '!') < root.n);
+			export_shared(e, &home);
 		else
 			export_user(e, &home, a->operands[0]);
 		export_end(&e->files);

@@ -148,7 +148,7 @@ static bool is_refused_for_good(struct import_pass *p)
 	struct import_user *u = p->user;
 	bool is_bad_name = push_answer_has(u, " NO IMAP_MAILBOX_BADNAME ");
 
-	/* With domains, only its owner can name a folder that has '@' in it. */
+	/* With domains, a backend of an earlier release may refuse a folder that has '@' in it. */
 	if (is_bad_name && p->folder->kind != IMPORT_INBOX)
 		return true;
 	if (push_answer_has(u, " NO IMAP_MAILBOX_EXISTS ") || push_answer_has(u, " NO IMAP_PROTOCOL_BAD_PARAMETERS "))

@@ -89,7 +89,6 @@ static bool ask_sizes(struct survey *s, const struct config *config, const char 
 	struct imap_client *a = imap_admin_open(config, at, &q.names, why);
 	bool ok;
 
-	q.names.default_domain = NULL;
 	ok = a != NULL && imap_client_query(a, BYTES_LIT("LIST \"\" \"*\" RETURN (STATUS (SIZE))"), add_size, &q, why);
 	imap_client_free(&a);
 	return ok;

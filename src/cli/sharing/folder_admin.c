@@ -30,12 +30,6 @@ struct folder_admin *folder_admin_new(const struct args *a)
 	return f;
 }
 
-/* Whether the end of the administrator's name for the mailbox INTERNAL would be read as a domain. */
-static bool needs_default_domain(const struct names *n, struct bytes internal)
-{
-	return n->virt && bytes_find(internal, '!') == internal.n && bytes_find(internal, '@') < internal.n;
-}
-
 bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
 {
 	const char *owner = args_text(f->args, "--user");
@@ -49,9 +43,6 @@ bool folder_parse(struct folder_admin *f, const char *typed, struct bytes *name_
 	names.is_utf8 = true;
 	ok = ok && (owner == NULL || names_check_user(&names, names.user, why)) &&
 	     (names_to_internal(&names, bytes_of(typed), &name, why) || fault_context(why, "%s", typed));
-	if (ok && needs_default_domain(&names, buffer_bytes(&name)) && names.default_domain == NULL)
-		ok = fault_set(why, FAULT_CLIENT,
-		               "%s: without `defaultdomain`, only the owner can name a folder with '@'", typed);
 	*name_r = arena_adopt(f->arena, &name);
 	buffer_fini(&user);
 	return ok;
@@ -64,8 +55,6 @@ static const char *external_name(struct folder_admin *f, struct bytes name, bool
 
 	names.is_utf8 = is_utf8;
 	names_to_external(&names, name, &external);
-	if (needs_default_domain(&names, name) && names.default_domain != NULL)
-		buffer_addf(&external, "@%s", names.default_domain);
 	return arena_adopt_str(f->arena, &external);
 }
 

@@ -314,7 +314,9 @@ static uint64_t status_item(const struct imap_value *word, const char *item)
 /* The pattern for a user of the default domain also matches the folders of namesakes in other domains. */
 static bool is_of_namesake(const struct shown *s, struct bytes external)
 {
-	return bytes_find(s->user, '@') == s->user.n && user_name_domain(s->config, external).n > 0;
+	const struct names names = names_of(s->config, BYTES_NONE, true);
+
+	return bytes_find(s->user, '@') == s->user.n && names_cut_domain(&names, &external).n > 0;
 }
 
 static void note_unavailable(struct shown *s)

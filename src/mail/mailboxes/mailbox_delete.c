@@ -69,7 +69,7 @@ static bool begin_deletion(struct mailbox_call *c)
 		return false;
 	if (!names_is_user_root(c->name))
 		return commit_deletion(c, &c->name, 1);
-	if (!names_administers(&c->user->names, c->name))
+	if (!names_administers_user(&c->user->names, c->name))
 		return mail_fail(c->error, MAIL_CANNOT, "an INBOX is not deleted");
 	return mailbox_call_ask(c, MEMBER_BELOW, c->name, delete_tree);
 }

@@ -193,14 +193,30 @@ static void write_row(struct lister *l, struct bytes external, struct bytes inte
 	               (kind & (ROW_NONEXISTENT | ROW_MERE_PARENT)) != 0 ? BYTES_NONE : internal);
 }
 
+/* The level of EXTERNAL that ends at END. If it has an '@', an administrator needs the domain too, or the name would
+ * belong to another domain. */
+static struct bytes listed_parent(const struct names *n, struct bytes external, size_t end, struct buffer *scratch)
+{
+	const struct bytes parent = bytes_sub(external, 0, end);
+
+	if (!n->virt || !(n->is_admin || n->is_domain_admin) || bytes_find(parent, '@') == end ||
+	    bytes_rfind(external, '@') < end)
+		return parent;
+	buffer_clear(scratch);
+	buffer_add(scratch, parent);
+	buffer_add(scratch, bytes_from(external, bytes_rfind(external, '@')));
+	return buffer_bytes(scratch);
+}
+
 /* Levels above EXTERNAL that match: each once. Those that are mailboxes are told only if WITH_MAILBOXES. */
 static void tell_parents(struct lister *l, struct bytes external, const struct list_matches *m, bool with_mailboxes,
                          unsigned kind)
 {
+	struct buffer qualified = { 0 };
 	size_t n = 0;
 
 	while (list_matches_parent(m, external, l->names->sep, &n)) {
-		struct bytes parent = bytes_sub(external, 0, n);
+		struct bytes parent = listed_parent(l->names, external, n, &qualified);
 		struct buffer internal = { 0 };
 		bool exists;
 
@@ -217,6 +233,7 @@ static void tell_parents(struct lister *l, struct bytes external, const struct l
 			          use_of(l, buffer_bytes(&internal)));
 		buffer_fini(&internal);
 	}
+	buffer_fini(&qualified);
 }
 
 /* NEXT is a mailbox that is there, or empty: it may save the question. */

@@ -209,11 +209,16 @@ static bool as_admin(const struct names *n, struct bytes external, struct buffer
 		return true;
 	}
 	if (at < external.n) {
-		if (at == 0 || external.p[at - 1] == (uint8_t)n->sep || !is_domain(bytes_from(external, at + 1)))
+		const bool is_empty = at + 1 == external.n &&
+		                      bytes_find(external, '@') < at; /* see add_default_domain() */
+
+		if (at == 0 || external.p[at - 1] == (uint8_t)n->sep ||
+		    !(is_empty || is_domain(bytes_from(external, at + 1))))
 			return fault_set(why, FAULT_CLIENT, "behind '@' stands no domain, or nothing before it");
-		if (as_deleted(n, external, to))
+		if (!is_empty && as_deleted(n, external, to))
 			return true;
-		(void)add_domain(n, external, to);
+		if (!is_empty)
+			(void)add_domain(n, external, to);
 	}
 	add_levels(n, to, bytes_sub(external, 0, at));
 	return true;
@@ -534,6 +539,17 @@ void names_recipient(const struct config *config, const struct names_source *sou
 	buffer_fini(&whole);
 }
 
+/* An administrator's last '@' begins the domain, so a name that contains one must end in its own domain. That is empty
+ * if the site has no default domain, or if the name would become too long. */
+static void add_default_domain(const struct names *n, struct bytes local, struct buffer *to)
+{
+	const struct bytes domain = bytes_of(n->default_domain);
+
+	buffer_add_u8(to, '@');
+	if (is_domain(domain) && local.n + 1 + domain.n <= NAMES_MAX + PREFIX_MAX)
+		buffer_add(to, domain);
+}
+
 static void to_external(const struct names *n, struct bytes internal, struct buffer *to)
 {
 	struct buffer inbox = { 0 }, encoded = { 0 };
@@ -548,6 +564,10 @@ static void to_external(const struct names *n, struct bytes internal, struct buf
 		if (domain.n > 0) {
 			buffer_add_u8(to, '@');
 			buffer_add(to, domain);
+		} else if (n->virt && bytes_find(local, '@') < local.n) {
+			add_default_domain(n, local, to);
+		} else if (n->virt && n->default_domain != NULL && bytes_equal_nocase_str(local, "INBOX")) {
+			add_default_domain(n, local, to); /* a shared folder, not the administrator's INBOX */
 		}
 		buffer_fini(&encoded);
 		return;

@@ -38,6 +38,8 @@ struct names {
 	struct bytes user;           /* as authenticated; borrowed */
 	const struct config *config; /* for the names of special use; borrowed */
 	const struct names_source *source; /* what users' names are looked up in; borrowed. NULL: in nothing */
+	/* With IS_DOMAIN_ADMIN: whether ADMIN administers the mailboxes of OWNER, a user of the domain. NULL: yes. */
+	bool (*manages)(const struct config *config, struct bytes admin, struct bytes owner);
 };
 
 struct names names_of(const struct config *config, struct bytes user, bool is_admin);
@@ -46,6 +48,9 @@ struct names names_of(const struct config *config, struct bytes user, bool is_ad
 void names_allow_domain_admin(struct names *n);
 /* Whether N's user administers the mailbox INTERNAL, which need not exist. */
 bool names_administers(const struct names *n, struct bytes internal);
+/* Whether INBOX is the INBOX of a user whom N's user may rename or delete, or a name that they may give to a user. A
+ * domain's administrator cannot do that to their own account. */
+bool names_administers_user(const struct names *n, struct bytes inbox);
 
 /* Append the internal form of EXTERNAL (a trailing separator is dropped). What is taken is shown under a name that
  * leads back to it. False with WHY (FAULT_CLIENT), TO as before: empty or over-long, an empty level, bad modified
@@ -54,6 +59,8 @@ bool names_administers(const struct names *n, struct bytes internal);
 bool names_to_internal(const struct names *n, struct bytes external, struct buffer *to, struct fault *why);
 /* Append the external form of INTERNAL, as N's user sees it. */
 void names_to_external(const struct names *n, struct bytes internal, struct buffer *to);
+/* Remove the domain from an administrator's name for a mailbox, and return it. The default domain is returned empty. */
+struct bytes names_cut_domain(const struct names *n, struct bytes *external);
 
 /* Append USER as he is called here. With `username_tolower` that is in lower case (user_name.h), but mailboxes that
  * were stored under a name with capitals, before that key was set, are still found: of the names that mean USER the one

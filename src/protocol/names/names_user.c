@@ -76,6 +76,15 @@ bool names_check_new_owner(const struct names *n, struct bytes internal, struct 
 	return ok;
 }
 
+struct bytes names_cut_domain(const struct names *n, struct bytes *external)
+{
+	const size_t at = n->virt ? bytes_rfind(*external, '@') : external->n;
+	const struct bytes domain = bytes_from(*external, at + 1);
+
+	external->n = at;
+	return bytes_equal_nocase(domain, bytes_of(n->default_domain)) ? BYTES_NONE : domain;
+}
+
 void names_allow_domain_admin(struct names *n)
 {
 	n->is_domain_admin = !n->is_admin && user_name_domain(n->config, n->user).n > 0 &&
@@ -83,9 +92,27 @@ void names_allow_domain_admin(struct names *n)
 	n->alt = n->alt && !n->is_domain_admin;
 }
 
+static bool manages_owner_of(const struct names *n, struct bytes internal)
+{
+	struct buffer owner = { 0 }, login = { 0 };
+	const bool manages = n->manages == NULL || names_is_owner(n, internal, n->user) ||
+	                     !names_owner(n, internal, &owner) ||
+	                     n->manages(n->config, n->user, names_decode_user(buffer_bytes(&owner), &login));
+
+	buffer_fini(&owner);
+	buffer_fini(&login);
+	return manages;
+}
+
 bool names_administers(const struct names *n, struct bytes internal)
 {
-	return n->is_admin || (n->is_domain_admin && names_is_visible(n, internal));
+	return n->is_admin || (n->is_domain_admin && names_is_visible(n, internal) && manages_owner_of(n, internal));
+}
+
+bool names_administers_user(const struct names *n, struct bytes inbox)
+{
+	return names_is_user_root(inbox) && names_administers(n, inbox) &&
+	       (n->is_admin || !names_is_inbox(n, inbox, n->user));
 }
 
 acl_rights_t names_rights(const struct names *n, struct bytes internal, struct bytes acl)

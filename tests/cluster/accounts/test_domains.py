@@ -181,7 +181,7 @@ def test_namesakes_in_two_domains(m):
     m.run("folder", "create", "--user", "dan", "to@show.example")
     assert "user.dan.to@show^example" in m.run("mailbox", "list").stdout
     inside, outside = shown_folders(m, "dan"), shown_folders(m, "dan@show.example")
-    assert (len(inside), len(outside)) == (7, 6) and "user/dan/Sent@show.example" in outside - inside
+    assert (len(inside), len(outside)) == (8, 6) and "user/dan/Sent@show.example" in outside - inside
     assert "in another domain" in m.refusal("acl", "set", "user/dan/Mine", "dan@show.example", "read")
     assert "NAME@DOMAIN" in m.refusal("acl", "set", "user/dan/Sent@show.example", "dan", "read")
     assert "no domain nowhere.example" in m.run("alias", "add", "x@nowhere.example", "dan").stderr

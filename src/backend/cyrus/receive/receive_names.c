@@ -47,18 +47,6 @@ struct bytes name_root(struct bytes name)
 	return name;
 }
 
-/* An administrator would mean a domain by an '@' in a folder's name, but its owner can give it. */
-static struct bytes name_without_at(struct receiver *r, struct bytes name)
-{
-	char *copy = arena_str(&r->arena, name);
-
-	for (size_t i = name_root(name).n; i < name.n; i++) {
-		if (copy[i] == '@')
-			copy[i] = '_';
-	}
-	return bytes_make(copy, name.n);
-}
-
 /* Mail under a name that no client can give would be as good as lost. */
 bool receive_name(struct receiver *r, struct bytes text, struct bytes *name_r)
 {
@@ -71,7 +59,6 @@ bool receive_name(struct receiver *r, struct bytes text, struct bytes *name_r)
 		return receiver_refuse(r, NO_BAD, "a mailbox name has 1 to %d bytes: %.*s", NAMES_MAX - 1,
 		                       BYTES_FMT(text));
 	(void)names_is_deleted(name, &name, NULL);
-	name = name_without_at(r, name);
 	names_to_external(&r->names, name, &external);
 	ok = names_to_internal(&r->names, buffer_bytes(&external), &internal, &why) &&
 	     bytes_equal_nocase(buffer_bytes(&internal), names_decode_owner(name, &scratch));

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "dispatch.h"
 #include "imap_writer.h"
+#include "login_admins.h"
 #include "policy.h"
 #include "url.h"
 #include "url_token.h"
@@ -340,7 +341,7 @@ static bool open_url(struct session *s, struct command *cmd, struct store_view *
 		reader = (struct url_reader){ .user = mail_user_of(s->user.server, NULL, name_of_user(b, cmd, u.user),
 			                                           auth_is_admin(b->cfg, u.user)),
 			                      .budget = (size_t)b->limits->max_message };
-		domain_allow_admin(&reader.user.names);
+		domain_allow_admin(&reader.user.names, login_may_act_as);
 		reader.user.names.is_utf8 = true;
 		if (!has_token(v, &reader, &u))
 			return false;

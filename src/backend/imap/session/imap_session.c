@@ -16,6 +16,7 @@
 #include "alloc.h"
 #include "domain.h"
 #include "log.h"
+#include "login_admins.h"
 #include "managesieve_front.h"
 #include "move_source.h"
 #include "notify.h"
@@ -190,7 +191,7 @@ void session_logged_in(struct session *s)
 	atomic_fetch_add(&b->counters.logins, 1);
 	s->user = mail_user_of(&b->mail, &s->client, bytes_of(s->identity.user), s->identity.is_admin);
 	s->user.is_operator = is_by_operator(b->cfg, &s->identity);
-	domain_allow_admin(&s->user.names);
+	domain_allow_admin(&s->user.names, login_may_act_as);
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
 	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);

@@ -4,6 +4,7 @@
 #include "holds.h"
 #include "domain.h"
 #include "imap_url.h"
+#include "login_admins.h"
 #include "move_gate.h"
 #include "move_source.h"
 #include "policy.h"
@@ -55,7 +56,7 @@ static bool has_url_moved(struct session *s, const struct command *cmd, struct b
 		if (cmd->c.verb == IMAP_URLFETCH && u.access != URL_ACCESS_NONE && u.user.p != NULL) {
 			names_stored_user(&s->user.names, u.user, &owner);
 			names = mail_names(&b->mail, buffer_bytes(&owner), auth_is_admin(b->cfg, u.user));
-			domain_allow_admin(&names);
+			domain_allow_admin(&names, login_may_act_as);
 		}
 		names.is_utf8 = true;
 		has = has_name_moved(s, &names, u.mailbox) || holds_user(b, names.user);

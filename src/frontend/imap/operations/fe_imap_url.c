@@ -19,6 +19,7 @@
 #include "fe_imap_replies.h"
 #include "imap_url.h"
 #include "imap_writer.h"
+#include "login_admins.h"
 #include "policy.h"
 
 struct url_item {
@@ -68,7 +69,7 @@ static struct names names_of_owner(struct fe_imap *s, struct bytes user)
 
 	names_stored_user(&n, user, &name);
 	n.user = arena_adopt(&s->cmd.arena, &name);
-	domain_allow_admin(&n);
+	domain_allow_admin(&n, login_may_act_as);
 	return n;
 }
 

@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "admin_clients.h"
 #include "backup_agent.h"
 #include "balancers.h"
 #include "events.h"
 #include "local_socket.h"
 #include "login_oauth.h"
+#include "network_list.h"
 #include "role.h"
 #include "trusted_proxies.h"
 #include "words.h"
@@ -95,7 +95,7 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 		                                   check_advertised,
 		                                   login_service_check,
 		                                   events_check_config,
-		                                   admin_clients_check_config,
+		                                   network_lists_check,
 		                                   backup_agent_check_config,
 		                                   NULL };
 	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, trusted_proxies_check,

@@ -13,12 +13,14 @@ layer_sources += files(
   'net_address.c',
   'net_cure.c',
   'net_probe.c',
+  'network_list.c',
   'proxy_header.c',
   'trusted_proxies.c',
   'pulse.c',
   'tls.c',
   'tls_certificates.c',
   'tls_public.c',
+  'unlisted_daemons.c',
 )
 layer_deps = [dep_uv, dep_ssl, dep_zlib, dep_resolv]
 layer_dirs = ['conn', 'loop']

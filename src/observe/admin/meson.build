@@ -1,5 +1,4 @@
 layer_sources += files(
-  'admin_clients.c',
   'gather.c',
   'graphs.c',
   'overview.c',

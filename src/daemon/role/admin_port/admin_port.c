@@ -14,10 +14,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "admin_clients.h"
 #include "admin_private.h"
 #include "alloc.h"
 #include "local_socket.h"
+#include "network_list.h"
 #include "thread.h"
 #include "trace.h"
 
@@ -30,6 +30,7 @@ struct admin_client {
 	struct conn *conn;
 	struct trace_session *session; /* NULL: none */
 	struct http_exchange *waiting; /* for the lookup of admin_networks; NULL: none */
+	struct timer *retry;           /* for WAITING; NULL before the first wait */
 };
 
 static bool needs_trace_session(struct http_exchange *x)
@@ -42,13 +43,15 @@ static bool needs_trace_session(struct http_exchange *x)
 	       (bytes_equal_str(r->path, "/trace") && bytes_equal_str(http_field(x, "Upgrade"), "roost-trace"));
 }
 
-static void resume_admin_clients(void *arg);
+static void resume_admin_client(void *arg);
 
 static void await_admin_lookup(struct admin_client *client, struct http_exchange *x)
 {
 	client->waiting = x;
 	conn_set_timeout(client->conn, 0);
-	admin_clients_look_up(client->port->role->config, resume_admin_clients, client->port);
+	if (client->retry == NULL)
+		client->retry = timer_new(conn_loop(client->conn), resume_admin_client, client);
+	timer_start(client->retry, NETWORK_LIST_POLL_MS, 0);
 }
 
 static void route_admin_request(void *arg, struct http_exchange *x)
@@ -56,13 +59,12 @@ static void route_admin_request(void *arg, struct http_exchange *x)
 	struct admin_client *client = arg;
 	struct admin *a = client->port;
 	const struct http_request *r = http_request_of(x);
-	const enum admin_access verdict = admin_client_access(a->role->config, r->peer);
 
 	if (client->session != NULL)
 		trace_http_continue(client->session, x);
-	else if (verdict == ADMIN_NEEDS_LOOKUP)
+	else if (network_list_is_pending(a->role->config, ADMIN_NETWORKS, r->peer, false))
 		await_admin_lookup(client, x);
-	else if (verdict != ADMIN_ADMITTED)
+	else if (!network_list_has(a->role->config, ADMIN_NETWORKS, r->peer, false))
 		http_respond_line(x, 403, "your address is not in admin_networks");
 	else if (trace_is_on() && !a->is_local && needs_trace_session(x))
 		client->session = trace_session_begin(a, x);
@@ -72,19 +74,14 @@ static void route_admin_request(void *arg, struct http_exchange *x)
 		http_respond_line(x, 405, "only GET is served here");
 }
 
-static void resume_admin_clients(void *arg)
+static void resume_admin_client(void *arg)
 {
-	struct admin *a = arg;
+	struct admin_client *client = arg;
+	struct http_exchange *x = client->waiting;
 
-	LIST_EACH(at, &a->clients)
-	{
-		struct admin_client *client = LIST_OBJECT(at, struct admin_client, in_port);
-		struct http_exchange *x = client->waiting;
-
-		client->waiting = NULL;
-		if (x != NULL && !a->is_stopped)
-			route_admin_request(client, x);
-	}
+	client->waiting = NULL;
+	if (!client->port->is_stopped)
+		route_admin_request(client, x);
 }
 
 static void free_admin_client(void *arg)
@@ -93,6 +90,7 @@ static void free_admin_client(void *arg)
 
 	if (client->session != NULL)
 		trace_session_end(client->session);
+	timer_free(&client->retry);
 	list_remove(&client->in_port);
 	free(client);
 }

@@ -8,6 +8,7 @@
 #include "policy.h"
 #include "registry.h"
 #include "registry_offline.h"
+#include "user_checks.h"
 #include "user_name.h"
 
 static void end_registry_txn(void *txn)
@@ -94,7 +95,7 @@ static bool identify_caller(struct api_request *r)
 		return (caller->token == NULL &&
 		        (!auth_is_privileged(r->config, name) || auth_only_administers_domain(r->config, name))) ||
 		       api_fail(&r->call, 403, "this port is for users with mailboxes; administrators use api_listen");
-	if (auth_is_admin(r->config, name))
+	if (auth_is_admin(r->config, name) || user_calls_as_appointed_admin(&r->call))
 		caller->role = API_CLUSTER_ADMIN;
 	else if ((caller->domain = administered_domain(r, name)) != NULL)
 		caller->role = API_DOMAIN_ADMIN;

@@ -8,6 +8,7 @@ extern const struct api_route users_routes[], user_imports_routes[], logins_rout
 	groups_routes[], quotas_routes[], folders_routes[], sessions_routes[], scripts_routes[];
 extern const struct api_route access_routes[];
 extern const struct api_route account_routes[];
+extern const struct api_route admins_routes[];
 extern const struct api_route archive_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route collections_routes[];
@@ -26,6 +27,7 @@ static const struct {
 	{ "Users", users_routes },
 	{ "Users", user_imports_routes },
 	{ "Users' logins", logins_routes },
+	{ "Administrators", admins_routes },
 	{ "Domains", domains_routes },
 	{ "Domains", dns_routes },
 	{ "Aliases", aliases_routes },

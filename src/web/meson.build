@@ -10,6 +10,7 @@ web_files = files(
   'account/passwords.js',
   'account/rules.js',
   'account/setup.js',
+  'console/admins.js',
   'console/aliases.js',
   'console/audit.js',
   'console/backups.js',

@@ -384,6 +384,26 @@ def test_tokens_and_the_audit_log(page):
     page.look("audit-record")
 
 
+def test_an_administrator_is_appointed_and_dismissed(m, page):
+    for name in "olive", "oscar":
+        m.add_user(name)
+    m.run("admin", "appoint", "olive")
+    page.log_in("olive", password_of("olive"))
+    page.click("Administrators")
+    page.wait_text("tbody", "admin In the configuration file")
+    page.click("New administrator")
+    page.fill({"User": "oscar"})
+    submit(page, "Appoint")
+    page.wait_text("tbody", "oscar Appointed")
+    page.look("administrators")
+    page.click("Dismiss oscar")
+    submit(page, "Dismiss")
+    page.click("Dismiss olive")
+    page.click("Dismiss")
+    page.control("Password")
+    assert m.run("admin", "list").split() == ["NAME", "SOURCE", "admin", "configuration"]
+
+
 def test_markup_and_long_names_stay_text(m, page):
     name = "o'hara&co#1?" + "w" * 50
     m.add_user(name, "--display-name", MARKUP + "W" * 200)

@@ -9,6 +9,7 @@
 #include "account_ending.h"
 #include "account_history.h"
 #include "address.h"
+#include "admin_role.h"
 #include "clock.h"
 #include "user_name.h"
 #include "domain.h"
@@ -189,6 +190,9 @@ void account_set_state(struct registry_txn *t, struct account *a, enum account_s
 	account_from_record(a->id, record, a);
 	if (was_deleted != (state == ACCOUNT_DELETED))
 		account_end_access(t, a, ENDS_SESSIONS | ENDS_TOKENS); /* an undelete restores subscriptions */
+	/* A mupdate server of an earlier release leaves the role in the tombstone. */
+	if (state == ACCOUNT_DELETED || was_deleted)
+		(void)account_set_admin(t, a, false);
 	if (state == ACCOUNT_DELETED)
 		release_name(t, a);
 	else if (was_deleted)

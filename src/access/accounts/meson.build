@@ -6,6 +6,7 @@ layer_sources += files(
   'account_login.c',
   'account_rules.c',
   'address.c',
+  'admin_role.c',
   'alias_edit.c',
   'backup_directory.c',
   'backup_key.c',

@@ -4,6 +4,7 @@ layer_sources += files(
   'folder_names.c',
   'route_access.c',
   'route_account.c',
+  'route_admins.c',
   'route_aliases.c',
   'route_archive.c',
   'route_audit.c',

@@ -64,14 +64,21 @@ static json_t *delete_app_password(struct api_call *call)
 
 static json_t *import_logins(struct api_call *call)
 {
+	const char *what = "an import, which can give an administrator a login,";
 	json_t *options;
 
-	if (!route_check_admin_scopes(call, "an import, which can give an administrator a login,"))
+	if (!route_check_admin_scopes(call, what) || !user_check_all_logins(call, what))
 		return NULL;
 	options = json_array();
 	route_add_option(options, "--scheme", api_text(call, "scheme"));
 	return api_run_with(call, "user import-logins", options,
 	                    route_has(call, "text") ? json_pack("[s]", "/dev/stdin") : NULL, api_text(call, "text"));
+}
+
+static json_t *change_any_login(struct api_call *call)
+{
+	return user_check_all_logins(call, "a change that can affect an administrator's login") ? api_run_route(call)
+	                                                                                        : NULL;
 }
 
 static json_t *get_source_entry(struct api_call *call)
@@ -136,7 +143,7 @@ const struct api_route logins_routes[] = {
 	{ "POST", "/login-confirmations", "confirmLogins", "Accept all logins that were restored from a backup",
 	  .scope = "users",
 	  .result = "{confirmed:integer disabled:integer}",
-	  .command = "user confirm --all" },
+	  .command = "user confirm --all", .handle = change_any_login },
 	{ "GET", "/source-entries/{name}", "getSourceEntry", "Show what LDAP or SQL has for a user or an address",
 	  .scope = "users",
 	  .inputs = API_INPUTS({ "name", .help = "The user's name or address.", .as = API_OPERAND }),
@@ -150,7 +157,7 @@ const struct api_route logins_routes[] = {
 		{ "user", .help = "The user's name.", .resolve = api_user, .as = API_OPERAND },
 		{ "all", "boolean", .help = "Rebind all accounts instead.", .as = "--all" }),
 	  .result = "{accounts:integer}",
-	  .command = "user rebind" },
+	  .command = "user rebind", .handle = change_any_login },
 	{ 0 },
 };
 /* clang-format on */

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "account_login.h"
+#include "admin_role.h"
 #include "api_names.h"
 #include "api_private.h"
 #include "cmd_user.h"
@@ -21,9 +23,45 @@ bool user_is_domain_admin(struct api_call *call, const char *name)
 	       domain_has_admin(call->registry, call->config, bytes_of(name));
 }
 
+bool user_is_appointed_admin(struct api_call *call, const char *name)
+{
+	return admin_role_has(call->registry, call->config, bytes_of(name));
+}
+
+/* A token that has only its owner's name may be that of an earlier holder of the name. */
+bool user_calls_as_appointed_admin(struct api_call *call)
+{
+	const json_t *token;
+	struct account a;
+
+	if (!login_account_find(call->registry, call->config, bytes_of(call->caller.name), &a) || !account_is_admin(&a))
+		return false;
+	if (call->caller.token == NULL)
+		return true;
+	token = registry_peek(call->registry, TOKEN_RECORDS, bytes_of(call->caller.token));
+	return strcmp(json_get_text(token, "role_id"), account_role_id(&a)) == 0;
+}
+
+bool user_check_full_rights(struct api_call *call, const char *what)
+{
+	if (call->caller.role != API_CLUSTER_ADMIN)
+		return api_fail(call, 403, "%s needs an administrator of the cluster", what);
+	return route_check_scopes(call, API_SCOPES, what);
+}
+
+bool user_check_all_logins(struct api_call *call, const char *what)
+{
+	json_t *holders = admin_role_holders(call->registry);
+	const bool has_holders = json_array_size(holders) > 0;
+
+	json_decref(holders);
+	return !has_holders || user_check_full_rights(call, what);
+}
+
 static bool check_not_other_admin(struct api_call *call, const char *name)
 {
-	return call->caller.domain == NULL || !user_is_domain_admin(call, name) ||
+	return call->caller.domain == NULL ||
+	       !(user_is_domain_admin(call, name) || user_is_appointed_admin(call, name)) ||
 	       user_name_same(call->config, bytes_of(name), bytes_of(call->caller.name)) ||
 	       user_check_manageable(call, name);
 }
@@ -67,6 +105,10 @@ static bool check_ordinary_name(struct api_call *call, const char *name)
 
 bool user_check_manageable(struct api_call *call, const char *name)
 {
+	/* At the users' port, NAME is the caller's own. */
+	if (call->caller.role != API_USER && user_is_appointed_admin(call, name) &&
+	    !user_check_full_rights(call, "changing an appointed administrator's account"))
+		return false;
 	if (call->caller.domain != NULL && user_is_domain_admin(call, name))
 		return api_fail(call, 403, "%s administers the domain, so only the cluster's administrator can do that",
 		                name);

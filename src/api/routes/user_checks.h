@@ -11,6 +11,14 @@
 
 /* Whether NAME administers a domain. It does not fail. */
 bool user_is_domain_admin(struct api_call *call, const char *name);
+/* Whether NAME is an appointed administrator of the cluster. It does not fail. */
+bool user_is_appointed_admin(struct api_call *call, const char *name);
+/* Whether the caller is one, and a token of theirs was made during this appointment. It does not fail. */
+bool user_calls_as_appointed_admin(struct api_call *call);
+/* The caller has all rights of the cluster's administrators, and so gains nothing by WHAT. */
+bool user_check_full_rights(struct api_call *call, const char *what);
+/* The same if anybody is appointed, for a change that can affect the login of any account. */
+bool user_check_all_logins(struct api_call *call, const char *what);
 /* The request only reads, or the caller may change the folders and settings of NAME. As in IMAP, a domain's
  * administrator may not change those of another one. */
 bool user_check_data_change(struct api_call *call, const char *name);

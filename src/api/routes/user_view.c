@@ -79,6 +79,7 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 	aliases.list = json_array();
 	aliases_of_account(call->registry, bytes_of(a.id), add_visible_alias, &aliases);
 	(void)json_object_set_new(user, "login", route_text_or_null(bytes_of(login)));
+	(void)json_object_set_new(user, "admin", json_boolean(user_is_appointed_admin(call, a.name)));
 	(void)json_object_set_new(user, "domain_admin", json_boolean(user_is_domain_admin(call, a.name)));
 	(void)json_object_set_new(user, "aliases", aliases.list);
 	if (a.state == ACCOUNT_NEW)

@@ -9,7 +9,7 @@
 	"name:string id:string display_name:string|null domain:string|null state:'empty'|'new'|'active' " \
 	"server:string|null disabled:boolean locked:boolean held:boolean room:boolean created:time|null"
 #define USER_DETAIL \
-	"{" USER_MEMBERS " login:string|null domain_admin:boolean aliases:[string] quota?:integer|null " \
+	"{" USER_MEMBERS " login:string|null admin:boolean domain_admin:boolean aliases:[string] quota?:integer|null " \
 	"used?:integer|null problem?:string}"
 
 /* USER_MEMBERS for A. */

@@ -143,8 +143,10 @@ static const struct cli_command *const repair_commands[] = {
 	&roost_dump, &roost_compact, NULL
 };
 
+extern const struct cli_command roost_admin, roost_admin_appoint, roost_admin_dismiss, roost_admin_list;
 extern const struct cli_command roost_token, roost_token_create, roost_token_list, roost_token_revoke, roost_audit;
 static const struct cli_command *const api_commands[] = {
+	&roost_admin, &roost_admin_appoint, &roost_admin_dismiss, &roost_admin_list,
 	&roost_token, &roost_token_create, &roost_token_list, &roost_token_revoke, &roost_audit, NULL
 };
 
@@ -272,7 +274,7 @@ static const char *const audited_commands[] = {
 	"user vacation",  "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
 	"adopt-storage",  "user lock",         "user unlock",        "user limit",         "domain limit",
 	"queue retry",    "queue hold",        "queue release",      "queue delete",       "dkim create",
-	"dkim import",    "dkim rotate",       "dkim activate",
+	"dkim import",    "dkim rotate",       "dkim activate",      "admin appoint",      "admin dismiss",
 };
 
 bool commands_is_audited(const struct cli_command *c)

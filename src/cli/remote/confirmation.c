@@ -52,6 +52,7 @@ static const struct {
 	{ "user rename", CONFIRM_REVOCATION },
 	{ "user unlock", CONFIRM_REVOCATION },
 	{ "token revoke", CONFIRM_REVOCATION },
+	{ "admin", CONFIRM_REVOCATION },
 	{ "session end", CONFIRM_REVOCATION },
 	{ "acl", CONFIRM_CHANGE },
 	{ "alias", CONFIRM_CHANGE },

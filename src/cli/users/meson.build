@@ -1,6 +1,7 @@
 layer_sources += files(
   'account_summary.c',
   'alias_target.c',
+  'cmd_admin.c',
   'cmd_alias.c',
   'cmd_alias_list.c',
   'cmd_quarantine.c',

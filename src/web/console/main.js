@@ -1,6 +1,7 @@
 // Starts the console, and lists its pages for each kind of administrator.
 
 import { start } from "../shared/shell.js";
+import { adminsPage } from "./admins.js";
 import { aliasesPage, aliasPage } from "./aliases.js";
 import { auditPage } from "./audit.js";
 import { backupsPage } from "./backups.js";
@@ -45,6 +46,7 @@ function pages(caller) {
 		{ path: "/restore", show: restorePage, title: "Restore", symbol: "restore", group: "Mail" },
 
 		!isAdmin && { path: "/jobs", show: jobsPage, title: "Jobs", symbol: "move", group: "Administration" },
+		isAdmin && { path: "/admins", show: adminsPage, title: "Administrators", symbol: "shield", group: "Administration" },
 		{ path: "/audit", show: auditPage, title: "Audit log", symbol: "list", group: "Administration" },
 		{ path: "/tokens", show: tokensPage, title: "API tokens", symbol: "key", group: "Administration" },
 

@@ -124,7 +124,8 @@ function quota(user) {
 function loginCard(user, caller, reload) {
 	const badges = userBadges(user);
 	return card("Login", {}, facts([
-		["Name", [user.name, user.domain_admin && [" ", badge("notice", "Domain administrator")]], rowButton("Rename", "the user", () => rename(user, caller))],
+		["Name", [user.name, user.admin && [" ", badge("notice", "Administrator")],
+			user.domain_admin && [" ", badge("notice", "Domain administrator")]], rowButton("Rename", "the user", () => rename(user, caller))],
 		["Display name", user.display_name ?? quiet("None"), rowButton("Change", "the display name", () => setDisplayName(user, reload))],
 		["Password", LOGINS[user.login] ?? user.login ?? quiet("Not stored in the cluster"), rowButton("Change", "the password", () => setPassword(user, reload))],
 		["State", badges.length ? badges : badge("ok", "Active"), [user.held && rowButton("Release", "the user", () => release(user, reload)),
@@ -144,7 +145,7 @@ function mailCard(user, caller, reload) {
 		["Server", user.server, isAdmin && rowButton("Move", "the user", () => move(user))],
 		["Domain", user.domain && link(path`/domains/${user.domain}`, user.domain)],
 		["History", commas([isAdmin && link(path`/trace?user=${user.name}`, "Recent mail"), link(path`/audit?q=${user.name}`, "Changes")].filter(Boolean))],
-	]), sendLimit(path`/users/${user.name}`, isAdmin || !user.domain_admin));
+	]), sendLimit(path`/users/${user.name}`, isAdmin || !(user.admin || user.domain_admin)));
 }
 
 export function userPage({ caller, names: [name] }) {

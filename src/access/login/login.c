@@ -17,6 +17,7 @@
 #include "login_canonical.h"
 #include "login_fetch.h"
 #include "login_limits.h"
+#include "login_origin.h"
 #include "login_private.h"
 #include "login_source.h"
 #include "net_address.h"
@@ -327,6 +328,7 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 {
 	struct fault why = { 0 };
 	uint64_t delay_ms = 0;
+	enum login_result result;
 
 	if (has_response && must_wait_for_owner(l, response)) {
 		l->has_response = true;
@@ -343,6 +345,8 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 	case CANONICAL_UNAVAILABLE:
 		return login_unavailable(l, &why);
 	default:
+		if (has_response && !login_origin_admits(l, response, hold_over, &result))
+			return result;
 		return step_mechanism(l, has_response, response);
 	}
 }

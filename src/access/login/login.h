@@ -54,6 +54,9 @@ enum login_result {
 /* Which clients of a port are daemons of the murder. Between hosts they have to use TLS (auth_may_link()). */
 enum login_daemons { LOGIN_NO_DAEMONS, LOGIN_DAEMONS_ARE_PROXIES, LOGIN_DAEMONS_ARE_ALL };
 
+/* Whom a port serves, which decides about privileged accounts (login_origin.h). */
+enum login_audience { LOGIN_FOR_ALL, LOGIN_FOR_CONSOLE, LOGIN_FOR_ACCOUNT_PAGE, LOGIN_FOR_INBOX_OWNERS };
+
 /* What the sessions of one protocol have in common. */
 struct login_class {
 	const char *protocol; /* as services are called: "imap", "pop", "lmtp", "mupdate" */
@@ -73,6 +76,7 @@ struct login_class {
 	bool has_mailboxes;     /* whoever logs in has mailboxes of his own: his name has to be good for them */
 	bool has_success_data;  /* the mechanism's last message goes with the OK (RFC 4422 section 3.6) */
 	enum login_daemons daemons;
+	enum login_audience audience;
 };
 
 enum login_phase { LOGIN_IDLE, LOGIN_HELD, LOGIN_EXCHANGE, LOGIN_CHECKING, LOGIN_LOOKING_UP, LOGIN_PENALTY };
@@ -105,6 +109,7 @@ struct login {
 	struct buffer response;                                 /* while HELD; wiped */
 	bool has_response;
 	bool waits_for_owner; /* HELD by must_wait() */
+	bool is_from_webmail; /* the session sets it when one of `trusted_proxies` names its client */
 	struct timer *timer;
 	uint64_t groups_until_ms;          /* while LOOKING_UP the user's groups, who is in otherwise */
 	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */

@@ -10,6 +10,7 @@
 #include "login_fetch.h"
 #include "login_limits.h"
 #include "login_permit.h"
+#include "login_origin.h"
 #include "login_private.h"
 #include "login_source.h"
 #include "names.h"
@@ -187,6 +188,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	authcid = user_name_short(cfg, authcid);
 	if (!l->class->takes_any_authzid)
 		authzid = user_name_short(cfg, authzid);
+	if (!login_origin_confirm(l, authcid, &why))
+		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	if (!may_be(l, authcid, authzid, &why))
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	if (!admit_identity(l, authcid, authzid, &why))

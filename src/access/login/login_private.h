@@ -17,6 +17,7 @@ enum login_reason {
 	REASON_EXPIRED,       /* a token that was, or is not yet, right */
 	REASON_SCOPE,         /* a token that is not for this */
 	REASON_AUTHORIZATION, /* right, but may not act as that, or has no business here */
+	REASON_NETWORK,       /* the account may not log in from this address */
 	REASON_MALFORMED,
 	REASON_COUNT,
 };

@@ -12,6 +12,7 @@ const char *const login_reasons[REASON_COUNT] = {
 	[REASON_EXPIRED] = "expired",
 	[REASON_SCOPE] = "scope",
 	[REASON_AUTHORIZATION] = "authorization",
+	[REASON_NETWORK] = "network",
 	[REASON_MALFORMED] = "malformed",
 };
 
@@ -22,6 +23,7 @@ static const char *const reason_texts[REASON_COUNT] = {
 	[REASON_EXPIRED] = "the token has expired",
 	[REASON_SCOPE] = "the token lacks a scope",
 	[REASON_AUTHORIZATION] = "this login is not allowed; the daemon's log has the reason",
+	[REASON_NETWORK] = "the address is not in privileged_networks",
 	[REASON_MALFORMED] = "the client's message is invalid",
 };
 
@@ -49,7 +51,10 @@ void login_note_failure(struct login *l, enum login_reason reason, const struct 
 	struct login_service *s = l->service;
 	/* A token that the issuer did sign is nobody's guess: a hundred of them run out in any large office. */
 	bool is_genuine = reason == REASON_EXPIRED || reason == REASON_SCOPE;
-	unsigned there = is_genuine ? 0 : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
+	/* Nor is a password that was not checked. A daemon must get in quickly once its address is listed. */
+	unsigned there = is_genuine || reason == REASON_NETWORK
+	                         ? 0
+	                         : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
 
 	if (l->given_name != 0)
 		throttle_forget_proof(s->throttle, &l->address, l->given_name);

@@ -11,6 +11,7 @@ layer_sources += files(
   'login_limits.c',
   'login_oauth.c',
   'login_permit.c',
+  'login_origin.c',
   'login_refuse.c',
   'login_saslauthd.c',
   'login_service.c',

@@ -181,7 +181,7 @@ const struct metric_row metric_rows[] = {
 	/* Logins */
 	{ "roost_login_accepted_total", "counter", "successful logins" },
 	{ "roost_login_refused_total", "counter",
-	  "failed logins by reason: credentials, token, expired, scope, authorization, malformed" },
+	  "failed logins by reason: credentials, token, expired, scope, authorization, network, malformed" },
 	{ "roost_login_timeouts_total", "counter", "connections that were closed at their login deadline" },
 	{ "roost_connections_refused_total", "counter",
 	  "connections and logins that were refused, by the name of the limit" },

@@ -23,6 +23,8 @@ struct http_service {
 	void (*closed)(void *arg);
 	/* Whether the handler for PATH calls http_read_body(), so that it can get a request before its body. */
 	bool (*reads_body)(void *arg, struct bytes path);
+	/* Whether the connection is at the administrators' port. May be NULL. */
+	bool (*is_console)(void *arg);
 	atomic_uint_fast64_t responses;
 	atomic_uint_fast64_t refusals; /* of requests that were malformed, too large or too slow */
 };

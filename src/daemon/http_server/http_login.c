@@ -108,13 +108,30 @@ static void finish_attempt(struct http_logins *l, enum login_result result)
 static void on_attempt_done(void *arg, enum login_result result);
 
 /* An application password is valid for the protocols that it names, and it cannot name "http". */
-static const struct login_class http_login_class = { .protocol = "http",
-	                                             .done = on_attempt_done,
-	                                             .has_mailboxes = true };
-static const struct login_class mail_login_classes[HTTP_MAIL_PROTOCOLS] = {
-	[HTTP_JMAP] = { .protocol = "jmap", .done = on_attempt_done, .takes_tokens = true, .has_mailboxes = true },
-	[HTTP_DAV] = { .protocol = "dav", .done = on_attempt_done, .takes_tokens = true, .has_mailboxes = true },
+static const struct login_class http_login_class = {
+	.protocol = "http", .done = on_attempt_done, .has_mailboxes = true, .audience = LOGIN_FOR_ACCOUNT_PAGE
 };
+static const struct login_class console_login_class = {
+	.protocol = "http", .done = on_attempt_done, .has_mailboxes = true, .audience = LOGIN_FOR_CONSOLE
+};
+static const struct login_class mail_login_classes[HTTP_MAIL_PROTOCOLS] = {
+	[HTTP_JMAP] = { .protocol = "jmap",
+	                .done = on_attempt_done,
+	                .takes_tokens = true,
+	                .has_mailboxes = true,
+	                .audience = LOGIN_FOR_INBOX_OWNERS },
+	[HTTP_DAV] = { .protocol = "dav",
+	               .done = on_attempt_done,
+	               .takes_tokens = true,
+	               .has_mailboxes = true,
+	               .audience = LOGIN_FOR_INBOX_OWNERS },
+};
+
+static const struct login_class *api_login_class(const struct http_connection *h)
+{
+	return h->service->is_console != NULL && h->service->is_console(h->arg) ? &console_login_class
+	                                                                        : &http_login_class;
+}
 
 /* After a bad token, OAUTHBEARER sends a challenge and fails with the client's next line. */
 static enum login_result end_exchange(struct http_logins *l, enum login_result result)
@@ -128,7 +145,7 @@ static enum login_result check_attempt(struct http_logins *l, const struct http_
 
 	if (login_is_spent(&l->login))
 		return LOGIN_UNAVAILABLE;
-	login_set_class(&l->login, a->is_for_mail ? &mail_login_classes[a->protocol] : &http_login_class);
+	login_set_class(&l->login, a->is_for_mail ? &mail_login_classes[a->protocol] : api_login_class(l->connection));
 	if (a->is_token)
 		return end_exchange(l, login_token_of_request(&l->login, secret));
 	return login_password_of_request(&l->login, bytes_sub(secret, 0, a->name_length),

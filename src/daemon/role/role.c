@@ -2,6 +2,7 @@
  *
  * The main thread's loop accepts connections and takes signals. It runs once everything is open, so no function of the
  * role meets one that is half open, but for the admin port's: it answers once BEGIN has returned. */
+#include "network_list.h"
 #include "role_private.h"
 
 #include <assert.h>
@@ -264,6 +265,7 @@ static void on_reload_signal(void *arg)
 	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++)
 		listener_set_max(r->listeners[i], (size_t)config_number(r->config, "max_connections"));
 	login_service_reload(r->login_service);
+	network_list_prepare(r->config, PRIVILEGED_NETWORKS);
 	lesson_port_reload();
 	login_service_refresh(r->login_service);
 	permit_watches_check_all();
@@ -314,6 +316,7 @@ static bool open_all(struct role *r, struct fault *why)
 	if ((r->class->has_successors && !takeover_begin(r, why)) || !open_registry(r, why) ||
 	    !start_time_trust(r, why))
 		return false;
+	network_list_prepare(c, PRIVILEGED_NETWORKS);
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
 	if (r->login_service == NULL || !r->class->open(r->arg, r, why))
 		return false;

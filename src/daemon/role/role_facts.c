@@ -22,6 +22,7 @@
 #include "role_private.h"
 #include "sending.h"
 #include "tls_public.h"
+#include "unlisted_daemons.h"
 #include "version.h"
 
 /* A daemon serves from its stored copies if the mupdate server has neither answered nor refused it for this long. */
@@ -162,6 +163,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	registry_json(to);
 	audit_events_json(to);
 	damaged_files_json(to);
+	unlisted_daemon_json(r->config, to);
 	accounts_json(to);
 	backup_agent_json(r, to);
 	if (!r->class->serves_people)

@@ -53,6 +53,7 @@ static void follow_webmail(struct fe_imap *s, struct bytes address)
 	trusted_proxies_follow(config, address, &client);
 	conn_set_client(s->conn, &client);
 	login_follow_client(&s->auth.login);
+	s->auth.login.is_from_webmail = true;
 }
 
 static enum fe_step cmd_id(struct fe_imap *s)

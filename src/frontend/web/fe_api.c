@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "api_token.h"
+#include "fe_api_networks.h"
 #include "fe_pause.h"
 #include "fe_web.h"
 #include "http_url.h"
@@ -95,6 +96,8 @@ void fe_api_begin_session(struct frontend *fe, struct http_exchange *x, bool is_
 static void forward_to_worker(const struct api_arrival *a, struct http_exchange *x, struct api_message who,
                               struct bytes set_cookie)
 {
+	if (!fe_api_network_admits(a->fe, x, who.at[API_FIELD_CALLER], a->port == &admin_port))
+		return;
 	who.at[API_FIELD_PORT] = bytes_of(a->port->letter);
 	who.at[API_FIELD_HAS_MISSED_BARRIER] = bytes_of(a->has_missed_barrier ? "yes" : "");
 	if (a->had_awaited_servers || locations_has_awaited(a->fe->locations))
@@ -266,6 +269,10 @@ static void try_held_request(void *arg)
 	const uint64_t mark = on_demand_mark();
 	enum on_demand_result result;
 
+	if (h->arrival.port == &admin_port && fe_api_network_is_pending(h->arrival.fe, h->x)) {
+		fe_pause_for(&h->pause, NETWORK_LIST_POLL_MS);
+		return;
+	}
 	if (registry_is_behind())
 		on_demand_count_miss();
 	result = on_demand_check(&h->wait, mark);

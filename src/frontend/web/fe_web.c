@@ -90,6 +90,11 @@ static bool handler_reads_body(void *arg, struct bytes path)
 	return false;
 }
 
+static bool is_console_session(void *arg)
+{
+	return ((const struct fe_web *)arg)->port == WEB_ADMINS;
+}
+
 static void route_web_request(void *arg, struct http_exchange *x)
 {
 	const struct fe_web *s = arg;
@@ -184,6 +189,7 @@ void fe_web_begin(struct frontend *fe)
 	fe->http.inflight = &fe->inflight;
 	fe->http.handle = route_web_request;
 	fe->http.reads_body = handler_reads_body;
+	fe->http.is_console = is_console_session;
 	fe->http.closed = free_web_session;
 	fe->http_port = listening_port(fe, "http_listen");
 	fe->https_port = listening_port(fe, "https_listen");

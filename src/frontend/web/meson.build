@@ -2,6 +2,7 @@ layer_sources += files(
   'fe_acme.c',
   'fe_api.c',
   'fe_api_recheck.c',
+  'fe_api_networks.c',
   'fe_api_worker.c',
   'fe_autoconfig.c',
   'fe_mx.c',

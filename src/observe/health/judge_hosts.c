@@ -199,6 +199,20 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 				  "has the details, in events that begin with \"groups.\".");
 }
 
+static void judge_unlisted_daemon(struct health *h, struct health_daemon *d)
+{
+	const json_t *refused = json_object_get(d->page, "unlisted_daemon");
+
+	if (refused != NULL)
+		health_blame(
+			h, d, HEALTH_WARNING, "daemon_unlisted",
+			health_say(h, "%s refuses the account %s from %s, which is not in its privileged_networks",
+		                   health_name(h, d), json_get_text(refused, "account"),
+		                   json_get_text(refused, "address")),
+			"If that host is yours, add it to the key and reload, or use `roost setup --privileged-networks`. "
+			"Otherwise close the cluster's inner ports in your firewall.");
+}
+
 static void judge_ports(struct health *h, struct health_daemon *d)
 {
 	json_t *full = json_object_get(d->page, "full"), *value;
@@ -221,6 +235,7 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_ports(h, d);
 	judge_reloads(h, d);
 	judge_lookups(h, d);
+	judge_unlisted_daemon(h, d);
 	judge_registry(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)

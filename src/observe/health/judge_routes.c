@@ -54,9 +54,13 @@ static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
 	if (d->life != HEALTH_UP || d->is_starting || d->is_stopping || h->mupdate->is_starting ||
 	    !(says_so || (d->page == NULL && !d->is_joined && h->mupdate->is_joined)))
 		return;
-	health_blame(h, d, HEALTH_WARNING, "mupdate_unreachable",
-	             health_say(h, "%s is not connected to the mupdate server", health_name(h, d)),
-	             health_say(h, "Check the firewall, and its mupdate_server and mupdate_password. %s", why));
+	health_blame(
+		h, d, HEALTH_WARNING, "mupdate_unreachable",
+		health_say(h, "%s is not connected to the mupdate server", health_name(h, d)),
+		health_say(
+			h,
+			"Check the firewall, its mupdate_server and mupdate_password, and that server's privileged_networks. %s",
+			why));
 }
 
 /* Only clusters with `etcd_member` list their members. Elsewhere, one name may stand for several mupdate servers. */
@@ -199,7 +203,7 @@ void judge_mupdate(struct health *h)
 	if (json_is_false(json_object_get(m->page, "connected")))
 		health_blame(h, m, HEALTH_WARNING, "mupdate_unreachable",
 		             "This follower is not connected to its mupdate server",
-		             "Check that server, mupdate_server and mupdate_password.");
+		             "Check that server and its privileged_networks, and mupdate_server and mupdate_password.");
 	HEALTH_EACH (d, h->daemons, h->daemon_count - 1) {
 		judge_link_to_mupdate(h, d);
 		judge_mupdate_addresses(h, d);

@@ -38,7 +38,7 @@ def test_each_kind_of_caller_gets_in_only_at_its_port(m, api):
     assert api.get("/login") == {"name": "admin", "role": "admin", "domain": None}
     assert user_api(m, "fred").get("/login") == {"name": "fred", "role": "user", "domain": None}
     assert "not an administrator" in admin_api(m, "fred", password_of("fred")).refused(403, "GET", "/login")
-    user_api(m, "admin", ADMIN).refused(403, "GET", "/login")
+    user_api(m, "admin", ADMIN).refused(401, "GET", "/login")
     user_api(m, "fred").refused(404, "GET", "/tokens")
     Api(m.info["frontends"][0]["http"], api.with_token("all:write").headers).refused(403, "GET", "/login")
     r = Api(api.address).request("GET", "/tokens")

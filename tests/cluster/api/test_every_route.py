@@ -150,10 +150,10 @@ def test_administrators_at_the_users_port(site, unchanged):
     token = site.admin.with_token("all:write")
     unchanged()
     for request in requests(site, "user"):
-        request.expect(Api(site.user_address, site.admin.headers), 403)
+        request.expect(Api(site.user_address, site.admin.headers), 401)
         request.expect(Api(site.user_address, token.headers), 403)
     for request in requests(site, "admin", "domain_admin"):
-        request.expect(Api(site.user_address, site.admin.headers), 404, 405)
+        request.expect(Api(site.user_address, token.headers), 404, 405)
 
 
 def test_the_administrator_of_another_domain(site, unchanged):

@@ -10,7 +10,9 @@
 #include "links.h"
 #include "log.h"
 #include "member_roll_call.h"
+#include "network_list.h"
 #include "process_end.h"
+#include "unlisted_daemons.h"
 #include "writer.h"
 
 static void refuse_login(struct link *l, const char *text)
@@ -48,6 +50,25 @@ static bool is_member(struct link *l)
 	          LOG_BYTES("account", authcid), LOG_BYTES("as", authzid),
 	          LOG_STR("why", "sync_peers here does not name that member, or mupdate_authname is another"));
 	refuse_login(l, "its sync_peers does not name this member, or its mupdate_authname is another");
+	return false;
+}
+
+/* Acceptor: false if it is refused. It does not wait for a lookup of host names, because the other member dials again.
+ */
+static bool check_member_network(struct link *l)
+{
+	const struct config *config = l->writer->o->config;
+	const bool is_pending = network_list_is_pending(config, PRIVILEGED_NETWORKS, conn_peer(l->conn), false);
+
+	if (network_list_has(config, PRIVILEGED_NETWORKS, conn_peer(l->conn), false))
+		return true;
+	unlisted_daemon_note(l->conn, sasl_server_authcid(l->server));
+	log_event(LOG_WARNING, "driver.sync.refused", LOG_STR("peer", conn_peer(l->conn)),
+	          LOG_STR("why",
+	                  is_pending
+	                          ? "the address is not in privileged_networks, whose names are being looked up again"
+	                          : "the address is not in privileged_networks"));
+	refuse_login(l, "its privileged_networks does not have this member's address");
 	return false;
 }
 
@@ -89,7 +110,7 @@ static void server_step(struct link *l, struct bytes response)
 	switch (sasl_server_step(l->server, true, response, &out, &why)) {
 	case SASL_MORE:
 		/* Nobody tries users' passwords here, where failures cost nothing. */
-		if (is_member(l))
+		if (is_member(l) && check_member_network(l))
 			link_frame(l, BYTES_LIT("C"), buffer_bytes(&out));
 		break;
 	case SASL_OK:

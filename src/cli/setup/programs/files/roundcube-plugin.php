@@ -13,6 +13,8 @@ class roost extends rcube_plugin
         $this->add_hook('storage_connect', [$this, 'name_browser']);
         $this->add_hook('storage_connect', [$this, 'end_refused_session']);
         $this->add_hook('login_after', [$this, 'check_owner']);
+        $this->add_hook('login_after', [$this, 'remember_address']);
+        $this->add_hook('ready', [$this, 'check_new_address']);
         $this->add_hook('settings_actions', [$this, 'link_account_page']);
     }
 
@@ -32,14 +34,35 @@ class roost extends rcube_plugin
         return ['abort' => true, 'error' => rcmail::ERROR_RATE_LIMIT] + $args;
     }
 
-    // Each request of a session logs in again with the password that it has proved. Those logins do not name the browser,
-    // because one mistyped password would otherwise delay every click.
+    // Each request of a session logs in again with the password that it has proved. Those logins name the browser only if
+    // it has moved, because one mistyped password would otherwise delay every click.
     public function name_browser($args)
     {
-        if (empty($_SESSION['user_id'])) {
+        if (empty($_SESSION['user_id']) || $this->has_moved()) {
             $args['preauth_ident'] = ['name' => 'Roundcube', 'x-originating-ip' => rcube_utils::remote_addr()];
         }
         return $args;
+    }
+
+    private function has_moved()
+    {
+        return ($_SESSION['roost_address'] ?? null) !== rcube_utils::remote_addr();
+    }
+
+    public function remember_address($args)
+    {
+        $_SESSION['roost_address'] = rcube_utils::remote_addr();
+        return $args;
+    }
+
+    // The logins by ManageSieve and SMTP come from this host. A session therefore does nothing at a new address until IMAP
+    // has accepted its user from there.
+    public function check_new_address($args)
+    {
+        if ($this->has_moved() && !rcmail::get_instance()->storage_connect()) {
+            rcube::raise_error(['code' => 503, 'message' => 'Roost cannot check the login now'], false, true);
+        }
+        return $this->remember_address($args);
     }
 
     // After a new password or a lock, Roundcube would keep the session and show errors. It calls this hook a second time

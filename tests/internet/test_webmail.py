@@ -64,6 +64,15 @@ def test_a_wrong_password_counts_against_the_browsers_address(site):
     assert 'href="/account/"' in browser.request("_task=settings").text
 
 
+def test_privileged_networks_apply_to_the_browsers_address(site):
+    site.add_address("192.0.2.124")
+    assert not Roundcube(site, "192.0.2.124").log_in("admin", site.sh("cat /etc/roost/setup/passwords/admin"))
+    browser = logged_in(site, "fred")
+    browser.source = "192.0.2.124"
+    assert '"task":"settings"' in browser.request("_task=settings").text
+    site.host.until("journalctl -u roost-frontend | grep 'login.attempt.accepted.*address=192.0.2.124 user=fred'")
+
+
 def test_one_address_cannot_occupy_all_processes(site):
     """Roundcube keeps each failed login for a second."""
     site.add_address("192.0.2.123")

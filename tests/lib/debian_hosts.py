@@ -14,6 +14,8 @@ from roost import ROOT, wait_for
 
 CACHE = Path(ROOT, "build/site")
 ENVIRONMENT = {"ROOST_CORES": "2", "PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"}
+# The operator has logged in from internet.CLIENT, so a new site admits administrators from there.
+OPERATOR = {**ENVIRONMENT, "SSH_CONNECTION": "192.0.2.77 50000 192.0.2.1 22"}
 EXT4_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 libc = ctypes.CDLL(None)
 # The installation can reach the mirror, so policy-rc.d keeps all services from starting.
@@ -147,7 +149,7 @@ class Host:
 
     def sh(self, script):
         """Its output. Each command must succeed."""
-        return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=ENVIRONMENT).strip()
+        return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=OPERATOR).strip()
 
     def fails(self, command):
         """The output of a command that must fail."""

@@ -49,6 +49,7 @@ def test_the_console_and_the_users_page_answer(site):
     assert site.get("https://mail.example.org:8443/api/v1/users").status == 401
     response = site.get("https://mail.example.org:8443/api/v1/users/fred", headers={"Authorization": "Basic " + login})
     assert response.status == 200 and json.loads(response.body)["name"].startswith("fred")
+    assert site.get("https://mail.example.org:8443/api/v1/users", headers={"Authorization": "Basic " + login}, source=internet.STRANGER).status == 401
 
 
 def test_no_inner_port_serves_strangers(site):

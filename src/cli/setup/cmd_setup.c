@@ -95,6 +95,8 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 	    (asks && s->domain == NULL && !setup_ask(s, why)))
 		return false;
 	setup_mupdates_choose(s);
+	if (s->domain != NULL && s->old_hosts == 0 && !args_has(a, "--privileged-networks"))
+		setup_privileged_choose(s, !args_has(a, "--files-only"));
 	return setup_plan_check(s, why) && setup_mupdates_check(s, why) && setup_writers_choose(s, why);
 }
 
@@ -319,6 +321,8 @@ static bool write_setup(struct setup *s, bool is_files_only, struct fault *why)
 	setup_mupdates_print(s);
 	print_install_steps(s, folders);
 	print_later_steps(s);
+	if (s->old_hosts == 0)
+		setup_privileged_print(s);
 	return true;
 }
 
@@ -466,6 +470,10 @@ const struct cli_command roost_setup = {
 		{ .name = "--add-host", .value = "HOST", .flags = SETUP_VALUE | OPTION_REPEATS,
 		  .help = "Add a second or third host to a site, with a frontend, Postfix and a copy of the mail. With three, "
 		          "each also runs a mupdate server." },
+		{ .name = "--privileged-networks", .value = "LIST", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Let administrators and daemons log in only from the cluster's hosts and these networks, addresses or "
+		          "names, which commas separate. `hosts` adds none, and `any` ends the restriction. A new site begins "
+		          "with the address of your SSH session." },
 		{ .name = "--backups", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Write a site's encrypted backups to the storage that FILE describes with `backup_url` and the "
 		          "`s3_` keys. `local` is a directory on the first host, which new sites begin with." },

@@ -16,6 +16,7 @@ layer_sources += files(
   'setup_network.c',
   'setup_plan.c',
   'setup_postfix.c',
+  'setup_privileged.c',
   'setup_programs.c',
   'setup_renew.c',
   'setup_secrets.c',

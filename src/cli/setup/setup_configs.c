@@ -80,6 +80,7 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 	buffer_add_str(&h->text, "tls_server_cert: " INSTALLED_DIR "/cert.pem\n");
 	buffer_add_str(&h->text, "tls_server_key: " INSTALLED_DIR "/key.pem\n\n");
 	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);
+	setup_privileged_add_key(h->s, &h->text);
 	if (h->s->has_strict_accounts)
 		buffer_add_str(&h->text, "strict_accounts: yes\n");
 	add_revocation_key(h);
@@ -135,6 +136,8 @@ static bool add_frontend_conf(struct host_files *h, size_t number, struct fault 
 		buffer_addf(&h->text, "%s %s%s", i == 0 ? "spf_include:" : "", h->s->spf_includes.at[i],
 		            i + 1 == h->s->spf_includes.count ? "\n" : "");
 	add_daemon_keys(h, "users");
+	if (h->s->domain != NULL && h->s->privileged_networks != NULL)
+		buffer_add_str(&h->text, "privileged_accounts: " SETUP_RELAY_ACCOUNT "\n");
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, "proxyservers: proxy\n"); /* for the API's workers */
 	buffer_add_str(&h->text, "lmtp_admins: mta\n\n");

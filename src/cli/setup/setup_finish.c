@@ -88,6 +88,7 @@ static void print_site_summary(struct setup *s, bool is_new)
 	             s->web == SETUP_WEB_DIRECT ? frontend_url(s, "https_listen", "/account/")
 	                                        : arena_printf(&s->arena, "%s/account/", origin),
 	             frontend_url(s, "api_listen", "/"), s->dir);
+	setup_privileged_print(s);
 	(void)printf("\nSetup cannot do the following for you:\n"
 	             "  - Publish the DNS records that `roost dns %s` prints. Mail from other sites needs them.\n",
 	             s->domain);

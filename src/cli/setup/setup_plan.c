@@ -164,7 +164,7 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations"),
+			"revocations privileged-networks"),
 		bytes_of(kind));
 }
 
@@ -187,6 +187,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return site_smarthost_set(s, value, why);
 	if (strcmp(kind, "spf-include") == 0)
 		return plan_spf_include(s, value, why);
+	if (strcmp(kind, "privileged-networks") == 0)
+		return setup_privileged_set(s, value, why);
 	if (strcmp(kind, "web") == 0)
 		return setup_site_set_web(s, value, why);
 	if (strcmp(kind, "accounts") == 0) {
@@ -298,6 +300,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_add_str(&text, "size-limit shared\n");
 	if (s->has_encrypted_backups)
 		buffer_addf(&text, "backup %s\n", s->backup_storage != NULL ? "shared" : "local");
+	if (s->privileged_networks != NULL)
+		buffer_addf(&text, "privileged-networks hosts%s\n", s->privileged_networks);
 	if (s->smarthost != NULL)
 		buffer_addf(&text, "smarthost %s\n", s->smarthost);
 	for (size_t i = 0; i < s->spf_includes.count; i++)

@@ -76,6 +76,7 @@ struct setup {
 	const char *smarthost;       /* as Postfix writes it; NULL: there is none */
 	const char *smarthost_login; /* the file that this run was given; NULL: none */
 	struct setup_list spf_includes;
+	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
 
 	/* setup_mupdates.c's. */
@@ -237,6 +238,17 @@ bool setup_site_set_user(struct setup *s, const char *value, struct fault *why);
 bool setup_site_set_web(struct setup *s, const char *value, struct fault *why);
 /* Give this host the roles that a new site lacks. HOST is its name, or NULL for the machine's. */
 bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, struct fault *why);
+
+/* setup_privileged.c */
+
+/* Take the value of --privileged-networks, which replaces the earlier one. */
+bool setup_privileged_set(struct setup *s, const char *value, struct fault *why);
+/* Choose the networks of a new site. IS_ON_SITE: this run starts the site. */
+void setup_privileged_choose(struct setup *s, bool is_on_site);
+/* Append the key for a daemon's file. */
+void setup_privileged_add_key(const struct setup *s, struct buffer *text);
+/* Print from where administrators can log in, and how to change that. */
+void setup_privileged_print(const struct setup *s);
 
 /* setup_network.c */
 

@@ -151,6 +151,21 @@ def test_only_a_new_site_gets_strict_accounts(tmp_path):
     assert are_strict() == {False}
 
 
+def test_privileged_networks_follow_the_hosts_of_a_new_site(tmp_path):
+    def networks(*options):
+        roost("setup", "--dir", tmp_path, "--files-only", *options)
+        [value] = {"".join(re.findall(r"^privileged_networks: (.*)", f.read_text(), re.M))
+                   for name in ("frontend", "backend-*", "mupdate") for f in tmp_path.glob(f"hosts/*/{name}.conf")}
+        return value
+    assert "roost setup --privileged-networks" in roost("setup", "--dir", tmp_path, *SITE)
+    assert networks() == "a.test" and "privileged_accounts: sieve_relay" in (tmp_path / "hosts/a.test/frontend.conf").read_text()
+    assert networks("--privileged-networks", "192.0.2.0/24,vpn.test") == "a.test 192.0.2.0/24 vpn.test"
+    assert "is not a host name" in roost("setup", "--dir", tmp_path, "--files-only", "--privileged-networks", "192.0.2.0/33", status=1)
+    assert networks("--add-host", "b.test") == "a.test b.test 192.0.2.0/24 vpn.test"
+    assert networks("--privileged-networks", "any") == ""
+    assert "privileged" not in (tmp_path / "plan").read_text() and networks("--domain", "example.org") == ""
+
+
 def test_only_a_new_site_gets_strict_revocations(tmp_path):
     def are_strict():
         roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")

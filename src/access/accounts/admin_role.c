@@ -1,6 +1,7 @@
 /* admin_role.c - reads and writes the role in an account's record. */
 #include "admin_role.h"
 
+#include "account_ending.h"
 #include "account_login.h"
 #include "registry.h"
 
@@ -9,22 +10,15 @@ bool account_is_admin(const struct account *a)
 	return json_get_flag(a->record, "admin");
 }
 
-const char *account_role_id(const struct account *a)
-{
-	return json_get_text(a->record, "role_id");
-}
-
 bool account_set_admin(struct registry_txn *t, struct account *a, bool is_admin)
 {
-	char id[ACCOUNT_ID_LENGTH + 1];
 	json_t *record;
 
 	if (account_is_admin(a) == is_admin)
 		return false;
 	record = account_edit(t, a);
-	account_new_id(id);
 	registry_set_flag(record, "admin", is_admin);
-	registry_set_text(record, "role_id", bytes_of(id));
+	account_end_access(t, a, ENDS_SESSIONS | ENDS_TOKENS);
 	account_from_record(a->id, record, a);
 	return true;
 }

@@ -2,16 +2,14 @@
  * and the API only. Any thread.
  *
  * The role is the flag "admin" in the account's record, so it follows a rename, and a reused name does not inherit it.
- * Each appointment and dismissal also gives the record a random "role_id". Tokens and cookies are bound to that value,
- * so none that was made before an appointment gains the role, and none returns with a later one. */
+ * Each appointment and dismissal ends the account's sessions and tokens (account_ending.h), so none that began before
+ * an appointment gains the role, and none returns with a later one. */
 #ifndef ROOST_ACCOUNTS_ADMIN_ROLE_H
 #define ROOST_ACCOUNTS_ADMIN_ROLE_H
 
 #include "account.h"
 
 bool account_is_admin(const struct account *a);
-/* Empty if A was never appointed. It belongs to the transaction. */
-const char *account_role_id(const struct account *a);
 /* In an update; it refreshes *A. Returns false if nothing had to change. */
 bool account_set_admin(struct registry_txn *t, struct account *a, bool is_admin);
 

@@ -135,14 +135,11 @@ bool api_token_create(struct registry_txn *t, const struct config *config, const
 	registry_set_text(record, "name", bytes_of(token->name));
 	registry_set_text(record, "owner", owner);
 	if (account_by_name(t, config, owner, &account) &&
-	    (user_name_domain(config, owner).n > 0 || account_is_admin(&account))) {
+	    (user_name_domain(config, owner).n > 0 || account_is_admin(&account)))
 		registry_set_text(record, "account", bytes_of(account.id));
-	}
-	if (account_by_name(t, config, owner, &account)) {
+	if (account_by_name(t, config, owner, &account))
 		(void)json_object_set_new(record, "mark",
 		                          json_integer((json_int_t)account_ending_mark(&account, ENDS_TOKENS)));
-		registry_set_text(record, "role_id", bytes_of(account_role_id(&account)));
-	}
 	registry_set_text(record, "scopes", bytes_of(token->scopes));
 	registry_set_text(record, "domain", bytes_of(token->domain));
 	registry_set_text(record, "digest", token_digest(t, bytes_of(secret)));
@@ -159,8 +156,7 @@ const char *api_token_owner(struct registry_txn *t, const json_t *record)
 	if (id.n == 0)
 		return registry_copy(t, bytes_of(json_get_text(record, "owner")));
 	if (!account_by_id(t, id, &account) || account.state == ACCOUNT_DELETED ||
-	    !account_check_enabled(&account, NULL) ||
-	    strcmp(json_get_text(record, "role_id"), account_role_id(&account)) != 0)
+	    !account_check_enabled(&account, NULL))
 		return NULL;
 	return account.name;
 }

@@ -8,7 +8,6 @@
 
 #include "account_ending.h"
 #include "account_login.h"
-#include "admin_role.h"
 #include "base64.h"
 #include "clock.h"
 #include "permit.h"
@@ -25,7 +24,6 @@ static void add_credentials(const struct web_session_context *c, struct bytes us
 	if (login_account_find(c->registry, c->config, user, &account)) {
 		hash = bytes_of(account_login_hash(c->registry, &account));
 		buffer_addf(to, "%s %d ", account.id, account_check_enabled(&account, NULL));
-		buffer_add_str(to, account_role_id(&account));
 	}
 	if (hash.n == 0 && users_lookup(c->users, user, &key))
 		hash = bytes_make(key.server, sizeof(key.server));

@@ -32,7 +32,7 @@ const struct api_route admins_routes[] = {
 	  .inputs = API_INPUTS(INPUT_USER(api_user)),
 	  .command = "admin appoint", .handle = put_cluster_admin },
 	{ "DELETE", "/admins/{user}", "dismissAdmin", "Dismiss an appointed administrator",
-	  .description = "Their tokens and browser sessions end. A token needs write access in every scope.",
+	  .description = "Their tokens and sessions end. A token needs write access in every scope.",
 	  .scope = "users",
 	  .inputs = API_INPUTS(INPUT_USER(api_user)),
 	  .command = "admin dismiss", .handle = delete_cluster_admin },

@@ -39,7 +39,7 @@ bool user_calls_as_appointed_admin(struct api_call *call)
 	if (call->caller.token == NULL)
 		return true;
 	token = registry_peek(call->registry, TOKEN_RECORDS, bytes_of(call->caller.token));
-	return strcmp(json_get_text(token, "role_id"), account_role_id(&a)) == 0;
+	return strcmp(json_get_text(token, "account"), a.id) == 0;
 }
 
 bool user_check_full_rights(struct api_call *call, const char *what)

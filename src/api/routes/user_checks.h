@@ -13,7 +13,7 @@
 bool user_is_domain_admin(struct api_call *call, const char *name);
 /* Whether NAME is an appointed administrator of the cluster. It does not fail. */
 bool user_is_appointed_admin(struct api_call *call, const char *name);
-/* Whether the caller is one, and a token of theirs was made during this appointment. It does not fail. */
+/* Whether the caller is one, and a token of theirs is bound to their account. It does not fail. */
 bool user_calls_as_appointed_admin(struct api_call *call);
 /* The caller has all rights of the cluster's administrators, and so gains nothing by WHAT. */
 bool user_check_full_rights(struct api_call *call, const char *what);

@@ -1,10 +1,7 @@
 /* cmd_admin.c - `roost admin`: appoints, dismisses and lists the administrators of the cluster. */
 #include "cmd_admin.h"
 
-#include <string.h>
-
 #include "admin_role.h"
-#include "api_token.h"
 #include "command.h"
 #include "confirmation.h"
 #include "daemon_features.h"
@@ -16,32 +13,6 @@ struct role_change {
 	const struct args *args;
 	bool is_admin, has_changed;
 };
-
-struct ended_tokens {
-	struct registry_txn *t;
-	const char *account;
-	const char *ids[API_MAX_TOKENS_PER_OWNER];
-	size_t count;
-};
-
-static bool collect_ended_token(void *arg, struct bytes id, const json_t *record)
-{
-	struct ended_tokens *ended = arg;
-
-	if (strcmp(json_get_text(record, "account"), ended->account) == 0)
-		ended->ids[ended->count++] = registry_copy(ended->t, id);
-	return ended->count < API_MAX_TOKENS_PER_OWNER;
-}
-
-/* The new role id has made them invalid. They are removed so that they are not listed as if they worked. */
-static void remove_ended_tokens(struct registry_txn *t, const struct account *a)
-{
-	struct ended_tokens ended = { .t = t, .account = a->id };
-
-	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, collect_ended_token, &ended);
-	for (size_t i = 0; i < ended.count; i++)
-		registry_remove(t, TOKEN_RECORDS, bytes_of(ended.ids[i]));
-}
 
 static bool store_admin_role(void *arg, struct registry_txn *t, struct fault *why)
 {
@@ -56,8 +27,6 @@ static bool store_admin_role(void *arg, struct registry_txn *t, struct fault *wh
 	if (!registry_remote_account(t, config, name, &user, why))
 		return false;
 	c->has_changed = account_set_admin(t, &user, c->is_admin);
-	if (c->has_changed)
-		remove_ended_tokens(t, &user);
 	return true;
 }
 
@@ -150,7 +119,7 @@ const struct cli_command roost_admin_appoint = {
 	.name = "admin appoint",
 	.summary = "Make a user an administrator of the cluster",
 	.operands = "USER",
-	.description = "USER logs in to the console with their own password. Their earlier tokens and browser sessions end.",
+	.description = "USER logs in to the console with their own password. Their earlier tokens and sessions end.",
 	.example = "roost admin appoint ann",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
@@ -161,7 +130,7 @@ const struct cli_command roost_admin_dismiss = {
 	.name = "admin dismiss",
 	.summary = "Dismiss an appointed administrator",
 	.operands = "USER",
-	.description = "The tokens and browser sessions of USER end. They keep their account and their mail.",
+	.description = "The tokens and sessions of USER end. They keep their account and their mail.",
 	.example = "roost admin dismiss ann",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

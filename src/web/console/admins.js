@@ -24,7 +24,7 @@ function dismiss({ name }, caller, reload) {
 	const isSelf = name === caller.name;
 	return change({
 		title: `Dismiss ${name}?`,
-		text: isSelf ? "You lose your rights and your API tokens, and are logged out." : "Their API tokens and browser sessions end. They keep their account and their mail.",
+		text: isSelf ? "You lose your rights and your API tokens, and are logged out." : "Their API tokens and sessions end. They keep their account and their mail.",
 		action: "Dismiss",
 		danger: true,
 		submit: () => remove(path`/admins/${name}`),

@@ -51,7 +51,7 @@ def test_tokens_and_sessions_end_with_the_role_and_do_not_return(site):
     assert statuses(admin) == [200, 200, 200] and site.admin.get("/users/" + admin.name)["admin"]
     assert {("admin", "configuration"), (admin.name, "appointed")} <= {(a["name"], a["source"]) for a in admin.cookie.items("/admins")}
     site.admin.delete("/admins/" + admin.name)
-    assert statuses(admin) == [403, 401, 401] and admin.token.token not in [t["id"] for t in site.admin.items("/tokens")]
+    assert statuses(admin) == [403, 401, 401]
     site.admin.put("/admins/" + admin.name)
     assert statuses(admin) == [200, 401, 401]
     site.admin.refused(404, "PUT", "/admins/nobody")
@@ -62,7 +62,6 @@ def test_they_are_ordinary_users_of_their_mail(site):
     with contextlib.closing(Raw(site.front.imap).login(admin.name)) as c:
         assert not any("fred" in line for line in c.cmd('LIST "" *')[0]) and not acts_as(site, admin.name, "fred")
         assert Api(site.user_address, admin.password.headers).get("/login")["role"] == "user"
-        site.admin.delete("/admins/" + admin.name)
         assert c.cmd("SELECT INBOX")[1].startswith("OK")
 
 
@@ -87,6 +86,13 @@ def test_earlier_credentials_do_not_gain_the_role(site):
     site.admin.put("/admins/" + name)
     for api in earlier:
         api.refused(401, "GET", "/admins")
+
+
+def test_an_appointment_ends_the_sessions_of_those_who_act_as_the_user(site):
+    with contextlib.closing(Client(site.m, "frontend-imap")) as c:
+        assert c.auth("PLAIN", f"tom@two.example\0boss@two.example\0{PASSWORD}".encode())[0] == "ok"
+        site.admin.put("/admins/tom@two.example")
+        assert c.line().startswith("* BYE")
 
 
 def test_nobody_with_fewer_rights_takes_the_account(site):

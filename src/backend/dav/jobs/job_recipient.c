@@ -49,6 +49,24 @@ static bool is_room_account(const struct backend *b, struct bytes user)
 	return is_room;
 }
 
+/* Another domain's message may change a calendar only if `dav_imip` would let a mail do that. */
+static bool apply_policy_for_strangers(struct backend *b, struct mail_task *t, struct bytes root, struct bytes text,
+                                       bool *is_allowed_r, struct mail_error *e)
+{
+	const struct bytes policy = bytes_of(config_string(b->cfg, "dav_imip"));
+	const struct vcomponent *message;
+	struct bytes uid = BYTES_NONE;
+
+	*is_allowed_r = bytes_equal_str(policy, "invitations");
+	if (!bytes_equal_str(policy, "updates") || (message = vobject_parse(text, &t->arena, &e->why)) == NULL)
+		return true;
+	for (const struct vcomponent *c = message->children; c != NULL && uid.n == 0; c = c->next) {
+		if (!vcomponent_is(c, "VTIMEZONE"))
+			uid = vobject_value(c, "UID");
+	}
+	return job_find_event(t, root, uid, is_allowed_r, e) || e->code == MAIL_NO_MAILBOX;
+}
+
 /* A meeting that has begun by mail continues by mail, unless the user has put it into a calendar. */
 static bool choose_calendar_or_mail(struct backend *b, struct mail_task *t, struct bytes root,
                                     const struct job_offer *offer, bool *uses_calendar_r, struct mail_error *e)
@@ -71,6 +89,9 @@ bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, c
 
 	*status_r = JOB_BY_MAIL;
 	if (!choose_calendar_or_mail(b, t, root, offer, &uses_calendar, e))
+		return false;
+	if (uses_calendar && schedule_is_from_stranger(b, root, &offer->delivery) &&
+	    !apply_policy_for_strangers(b, t, root, offer->delivery.text, &uses_calendar, e))
 		return false;
 	if (uses_calendar)
 		return schedule_receive(b, t, root, &offer->delivery, status_r, e);

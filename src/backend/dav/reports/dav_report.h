@@ -29,7 +29,8 @@ struct report {
 	struct ical_shape *event_shape;
 	struct vcard_shape *card_shape;
 	struct bytes zone;
-	struct ical_context *context;
+	struct ical_context *context, *unanswered_context; /* see schedule_is_unanswered() */
+	size_t unanswered_bytes;                           /* that expansions have added to such resources */
 	unsigned failed_expansions;
 	struct buffer stored, shaped, repaired;
 };

@@ -2,9 +2,11 @@
  * parsed only if a filter or the shape of the data does. */
 #include "calendar_settings.h"
 #include "dav_report.h"
+#include "scheduling.h"
 
 #define REPORT_MAX_EXPANDED_BYTES (16u << 20) /* of one resource */
 #define REPORT_MAX_FAILED_EXPANSIONS 10
+#define REPORT_MAX_UNANSWERED_BYTES (4u << 20) /* that expansions add to all strangers' resources */
 
 static void free_report_buffers(void *report)
 {
@@ -54,14 +56,14 @@ struct report *report_begin(struct dav_request *r, const struct xml_node *root)
 	return p;
 }
 
-static struct ical_context *report_context(struct report *p)
+static struct ical_context *report_context(struct report *p, const struct resource *resource)
 {
+	struct ical_context **x = schedule_is_unanswered(resource) ? &p->unanswered_context : &p->context;
 	struct dav_request *r = p->listing.request;
 
-	if (p->context == NULL)
-		p->context = ical_context_new(p->zone.n > 0 ? p->zone : calendar_time_zone(r->task, &r->collection),
-		                              r->arena);
-	return p->context;
+	if (*x == NULL)
+		*x = ical_context_new(p->zone.n > 0 ? p->zone : calendar_time_zone(r->task, &r->collection), r->arena);
+	return *x;
 }
 
 /* The facts of a masked event describe more than the user may see. */
@@ -76,15 +78,33 @@ static enum ical_verdict judge_by_facts(const struct report *p, const struct res
 	return ical_filter_judge(p->event_filter, &resource->facts);
 }
 
-static bool report_matches(struct report *p, const struct vcomponent *object)
+static bool report_matches(struct report *p, const struct resource *resource, const struct vcomponent *object)
 {
 	return p->card_filter != NULL ? vcard_filter_matches(p->card_filter, object)
-	                              : ical_filter_matches(report_context(p), p->event_filter, object);
+	                              : ical_filter_matches(report_context(p, resource), p->event_filter, object);
 }
 
 static bool report_has_shape(const struct report *p)
 {
 	return p->event_shape != NULL || p->card_shape != NULL;
+}
+
+/* Write OBJECT to p->shaped. Twice its stored size is always allowed, so that a single event always fits. */
+static bool shape_report_event(struct report *p, const struct resource *resource, const struct vcomponent *object)
+{
+	const bool is_own = !schedule_is_unanswered(resource);
+	const size_t allowed = 2 * p->stored.n;
+	const size_t max = is_own ? REPORT_MAX_EXPANDED_BYTES
+	                          : allowed + REPORT_MAX_UNANSWERED_BYTES - p->unanswered_bytes;
+	const bool ok = ical_shape_write(report_context(p, resource), p->event_shape, object, max, &p->shaped);
+
+	if (is_own)
+		p->failed_expansions += !ok;
+	else if (!ok) /* so that many failures cannot each write the maximum */
+		p->unanswered_bytes += (REPORT_MAX_UNANSWERED_BYTES - p->unanswered_bytes) / 8;
+	else if (p->shaped.n > allowed)
+		p->unanswered_bytes += p->shaped.n - allowed;
+	return ok;
 }
 
 /* Set the data of S, from p->stored or else from its tree OBJECT. */
@@ -94,10 +114,8 @@ static void prepare_report_data(struct report *p, const struct vcomponent *objec
 	buffer_clear(&p->repaired);
 	if (p->card_shape != NULL) {
 		vcard_shape_write(p->card_shape, object, &p->shaped);
-	} else if (p->event_shape != NULL && !ical_shape_write(report_context(p), p->event_shape, object,
-	                                                       REPORT_MAX_EXPANDED_BYTES, &p->shaped)) {
+	} else if (p->event_shape != NULL && !shape_report_event(p, s->resource, object)) {
 		s->data_status = 507;
-		p->failed_expansions++;
 		return;
 	}
 	s->data = buffer_bytes(report_has_shape(p) ? &p->shaped : &p->stored);
@@ -131,7 +149,7 @@ static bool examine_for_report(struct report *p, struct dav_subject *s, enum ica
 		}
 	}
 	if (*verdict == ICAL_MUST_READ)
-		*verdict = report_matches(p, object) ? ICAL_YES : ICAL_NO;
+		*verdict = report_matches(p, s->resource, object) ? ICAL_YES : ICAL_NO;
 	if (*verdict == ICAL_YES && p->wants_data)
 		prepare_report_data(p, object, s);
 	arena_fini(&scratch);

@@ -11,6 +11,7 @@
 /* Two series are compared for this long. Single events are compared however far ahead they are. */
 #define ROOM_HORIZON_SECONDS (2 * 366 * 86400)
 #define BUSY_MAX_PERIODS 100000
+#define BUSY_MAX_UNANSWERED_PERIODS 20000
 
 struct busy_search {
 	struct scheduler *s;
@@ -19,6 +20,7 @@ struct busy_search {
 	struct bytes skipped_uid;           /* may be empty */
 	struct bytes masked_uid, organizer; /* see DAV_FREE_BUSY_CALL */
 	struct ical_periods periods;
+	size_t unanswered_periods; /* among PERIODS */
 };
 
 /* The values of the ATTENDEE lines that name the owner, each once. */
@@ -52,6 +54,14 @@ static bool is_masked_event(const struct busy_search *q, const struct collection
 	       (c->is_own || bytes_equal_nocase(vobject_value(event, "ORGANIZER"), q->organizer));
 }
 
+/* The periods from FIRST on are those of a stranger's event. Beyond the limit, each event keeps only one. */
+static void limit_unanswered_periods(struct busy_search *q, size_t first)
+{
+	if (q->periods.count > first && q->unanswered_periods + q->periods.count - first > BUSY_MAX_UNANSWERED_PERIODS)
+		q->periods.count = first + 1;
+	q->unanswered_periods += q->periods.count - first;
+}
+
 static bool add_busy_event(struct busy_search *q, const struct collection *c, struct ical_context *x,
                            const struct resource *r, struct mail_error *e)
 {
@@ -68,9 +78,12 @@ static bool add_busy_event(struct busy_search *q, const struct collection *c, st
 	ok = scheduler_read(q->s, r, &scratch, &calendar, e) || e->code == MAIL_EXPUNGED;
 	if (calendar != NULL && !is_masked_event(q, c, calendar)) {
 		const size_t count = own_attendee_values(q->s, calendar, &scratch, &own);
+		const size_t first = q->periods.count;
+		const bool is_complete = ical_add_busy(x, calendar, range, own, count, &q->periods, q->s->arena);
 
-		if (!ical_add_busy(x, calendar, range, own, count, &q->periods, q->s->arena) ||
-		    q->periods.count > BUSY_MAX_PERIODS)
+		if (schedule_is_unanswered(r))
+			limit_unanswered_periods(q, first);
+		else if (!is_complete || q->periods.count - q->unanswered_periods > BUSY_MAX_PERIODS)
 			ok = mail_fail(e, MAIL_LIMIT, "there are too many instances; ask for a shorter time range");
 	}
 	arena_fini(&scratch);
@@ -79,12 +92,14 @@ static bool add_busy_event(struct busy_search *q, const struct collection *c, st
 
 static bool add_busy_calendar(struct busy_search *q, const struct collection *c, struct mail_error *e)
 {
-	struct ical_context *x = ical_context_new(calendar_time_zone(q->s->task, c), q->s->arena);
+	const struct bytes zone = calendar_time_zone(q->s->task, c);
+	struct ical_context *own = ical_context_new(zone, q->s->arena);
+	struct ical_context *unanswered = ical_context_new(zone, q->s->arena);
 	struct resource_list events;
 	bool ok = collection_resources(q->s->task, c, &q->range, &events, e);
 
 	for (size_t i = 0; ok && i < events.count; i++)
-		ok = add_busy_event(q, c, x, &events.at[i], e);
+		ok = add_busy_event(q, c, schedule_is_unanswered(&events.at[i]) ? unanswered : own, &events.at[i], e);
 	return ok;
 }
 

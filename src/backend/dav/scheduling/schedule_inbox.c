@@ -1,9 +1,10 @@
 /* schedule_inbox.c - what is kept of received messages: copies in the inbox, histories as attributes of the outbox,
- * and a limited amount of events from mail. */
+ * and a limited amount of events from strangers. */
 #include "scheduler.h"
 
 #include "backend_private.h"
 #include "clock.h"
+#include "domains.h"
 #include "time_trust.h"
 
 #define SCHEDULE_HISTORY_PAGES 64
@@ -14,7 +15,7 @@
 /* Each removal is a commit, so an inbox that was imported shrinks gradually. */
 #define INBOX_MAX_REMOVALS 20
 
-/* For the events of a calendar that mail has written and the user has not changed since. */
+/* For the resources of a calendar or inbox that strangers have written and the user has not changed since. */
 #define UNANSWERED_MAX_CURRENT 1000 /* those that are recent or still to come */
 #define UNANSWERED_MAX_BYTES (64u << 20)
 #define UNANSWERED_QUOTA_DIVISOR 10
@@ -89,7 +90,9 @@ static bool prune_inbox(struct scheduler *s, const struct collection *inbox, siz
 bool schedule_inbox_add(struct scheduler *s, const struct schedule_delivery *d, const struct resource_facts *facts,
                         struct mail_error *e)
 {
-	const char *name = arena_printf(s->arena, "%016llx.ics", (unsigned long long)hash_of_both(d->id, d->text));
+	const char *prefix = schedule_is_from_stranger(s->backend, s->root, d) ? SCHEDULE_MAIL_PREFIX : "";
+	const char *name = arena_printf(s->arena, "%s%016llx.ics", prefix,
+	                                (unsigned long long)hash_of_both(d->id, d->text));
 	struct collection inbox;
 	struct resource_put put = { .collection = &inbox, .name = bytes_of(name), .data = d->text, .facts = *facts };
 	struct resource *existing;
@@ -99,7 +102,7 @@ bool schedule_inbox_add(struct scheduler *s, const struct schedule_delivery *d, 
 		return false;
 	if (existing != NULL)
 		return true;
-	if (!prune_inbox(s, &inbox, d->text.n, e))
+	if (!prune_inbox(s, &inbox, d->text.n, e) || !schedule_check_room_for_mail(s, &put, e))
 		return false;
 	if (collection_put(s->task, &put, 1))
 		return true;
@@ -115,20 +118,31 @@ static bool is_unanswered(struct bytes name, uint64_t request)
 	return request == 0 && bytes_starts(name, BYTES_LIT(SCHEDULE_MAIL_PREFIX));
 }
 
+bool schedule_is_unanswered(const struct resource *r)
+{
+	return is_unanswered(r->name, r->request);
+}
+
+static void lower_to_share(const struct quota_limits *limits, uint64_t max[QUOTA_RESOURCES])
+{
+	for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
+		const uint64_t unit = i == QUOTA_STORAGE ? 1024 : 1;
+
+		if (limits->is_limited[i] && limits->limit[i] / UNANSWERED_QUOTA_DIVISOR < max[i] / unit)
+			max[i] = limits->limit[i] * unit / UNANSWERED_QUOTA_DIVISOR;
+	}
+}
+
 static void lower_to_share_of_quota(struct scheduler *s, const struct collection *c, uint64_t max[QUOTA_RESOURCES])
 {
 	struct store_view *v = backend_view(s->backend, NULL);
 	struct quota q;
 
-	if (v != NULL && store_view_quota_of(v, c->mailbox.name, &q, NULL) == STORE_OK) {
-		for (size_t i = 0; i < QUOTA_RESOURCES; i++) {
-			const uint64_t unit = i == QUOTA_STORAGE ? 1024 : 1;
-
-			if (q.limits.is_limited[i] && q.limits.limit[i] / UNANSWERED_QUOTA_DIVISOR < max[i] / unit)
-				max[i] = q.limits.limit[i] * unit / UNANSWERED_QUOTA_DIVISOR;
-		}
-	}
+	if (v != NULL && store_view_quota_of(v, c->mailbox.name, &q, NULL) == STORE_OK)
+		lower_to_share(&q.limits, max);
 	store_view_close(&v);
+	if (domains_quota_of(s->backend->domains, c->mailbox.name, &q))
+		lower_to_share(&q.limits, max);
 }
 
 bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put *put, struct mail_error *e)
@@ -145,7 +159,7 @@ bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put
 	for (size_t i = 0; i < all.count; i++) {
 		const struct resource *r = &all.at[i];
 
-		if (!is_unanswered(r->name, r->request) || bytes_equal(r->name, put->name))
+		if (!schedule_is_unanswered(r) || bytes_equal(r->name, put->name))
 			continue;
 		bytes += r->message.size;
 		count++;
@@ -157,5 +171,5 @@ bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put
 	            ? bytes <= 2 * max[QUOTA_STORAGE]
 	            : bytes <= max[QUOTA_STORAGE] && count < max[QUOTA_MESSAGE] && current < UNANSWERED_MAX_CURRENT)
 		return true;
-	return mail_fail(e, MAIL_LIMIT, "the calendar has too many unanswered invitations from mail");
+	return mail_fail(e, MAIL_LIMIT, "the calendar has too many unanswered invitations from strangers");
 }

@@ -20,7 +20,7 @@ struct receipt {
 	struct resource_facts facts;
 	struct itip_user sender;
 	struct schedule_history history;
-	bool is_news;
+	bool is_news, is_from_stranger;
 	const char *status;
 	struct mail_error *error;
 };
@@ -69,7 +69,7 @@ static struct resource_put replacement_of(const struct schedule_copy *copy)
 
 static bool place_new_event(struct receipt *r, struct collection *calendar_r, struct resource_put *put)
 {
-	const char *prefix = r->delivery->is_from_outside ? SCHEDULE_MAIL_PREFIX : "";
+	const char *prefix = r->is_from_stranger ? SCHEDULE_MAIL_PREFIX : "";
 	char id[ACCOUNT_ID_LENGTH + 1];
 
 	account_new_id(id);
@@ -177,7 +177,7 @@ static bool deliver_locked(struct receipt *r)
 	if (!has_succeeded(r))
 		return true;
 	if (r->is_news && !schedule_inbox_add(&r->s, d, &r->facts, r->error) &&
-	    !(is_applied && r->error->code == MAIL_OVER_QUOTA))
+	    !(is_applied && (r->error->code == MAIL_OVER_QUOTA || r->error->code == MAIL_LIMIT)))
 		return false;
 	/* The stamps of mail have only seconds, so they cannot distinguish a repetition from the next message. */
 	if (d->is_from_outside && r->is_news)
@@ -205,11 +205,11 @@ static const char *status_of_error(const struct mail_error *e)
 	}
 }
 
-static bool is_from_own_domain(const struct receipt *r)
+bool schedule_is_from_stranger(struct backend *b, struct bytes root, const struct schedule_delivery *d)
 {
-	const struct names sender = mail_names(&r->s.backend->mail, r->delivery->sender_name, false);
+	const struct names sender = mail_names(&b->mail, d->sender_name, false);
 
-	return names_is_visible(&sender, r->s.root);
+	return d->is_from_outside || !names_is_visible(&sender, root);
 }
 
 static const char *examine_message(struct receipt *r)
@@ -226,13 +226,13 @@ static const char *examine_message(struct receipt *r)
 	if (r->message == NULL ||
 	    !ical_examine(ical_context_new(BYTES_NONE, r->s.arena), r->message, true, &r->facts, &refusal))
 		return ITIP_MALFORMED;
-	return r->s.is_room && has_method(r, "REQUEST") && !is_from_own_domain(r) ? ITIP_NO_AUTHORITY : ITIP_DELIVERED;
+	return r->s.is_room && has_method(r, "REQUEST") && r->is_from_stranger ? ITIP_NO_AUTHORITY : ITIP_DELIVERED;
 }
 
 bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
                       const char **status_r, struct mail_error *e)
 {
-	struct receipt r = { .delivery = d, .error = e };
+	struct receipt r = { .delivery = d, .is_from_stranger = schedule_is_from_stranger(b, root, d), .error = e };
 	struct collection_lock *lock;
 	bool ok;
 

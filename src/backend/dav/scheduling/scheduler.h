@@ -60,13 +60,13 @@ bool schedule_history_load(struct scheduler *s, struct bytes uid, struct bytes p
                            struct mail_error *e);
 /* It does nothing unless the entries have changed. */
 bool schedule_history_save(struct scheduler *s, const struct schedule_history *h, struct mail_error *e);
-/* Add D to the inbox unless it is there, and remove old messages. */
+/* Add D to the inbox unless it is there, and remove old messages. Errors: LIMIT for a stranger. */
 bool schedule_inbox_add(struct scheduler *s, const struct schedule_delivery *d, const struct resource_facts *facts,
                         struct mail_error *e);
 
-/* The start of the name of an event that mail has added. */
+/* The start of the name of a resource that a stranger has added. */
 #define SCHEDULE_MAIL_PREFIX "mail-"
-/* Whether PUT, whose data is set, keeps the events from mail within their limits. Errors: LIMIT. */
+/* Whether PUT, whose data is set, keeps the strangers' resources within their limits. Errors: LIMIT. */
 bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put *put, struct mail_error *e);
 
 /* ---- schedule_busy.c ---- */

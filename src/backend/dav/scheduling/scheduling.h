@@ -45,6 +45,11 @@ struct schedule_delivery {
 	bool is_from_outside;
 	struct bytes sender_name, sender_id; /* of a local user; the id is empty if their account is not known */
 };
+/* Whether D has come by mail, or from a local user of another domain than that of ROOT. */
+bool schedule_is_from_stranger(struct backend *b, struct bytes root, const struct schedule_delivery *d);
+/* Whether a stranger has written R, and the user has not changed it since. Requests give such resources a separate
+ * budget, and never fail because that is used up. */
+bool schedule_is_unanswered(const struct resource *r);
 /* Apply it to the user's calendars, and put it into their inbox. A room also answers. A REPLY is accepted only if
  * SENDER is an invited attendee, and other methods only from the organizer. *STATUS_R is a static SCHEDULE-STATUS, such
  * as "1.2" or "3.8". False: try again later. It takes the lock of ROOT. */

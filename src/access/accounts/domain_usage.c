@@ -23,11 +23,10 @@ static bool is_of_server(struct bytes name, struct bytes server)
 static bool add_record(void *arg, struct bytes name, const json_t *record)
 {
 	struct usage_sum *sum = arg;
+	struct domain_bytes *total = is_of_server(name, sum->server) ? &sum->usage.here : &sum->usage.elsewhere;
 
-	if (is_of_server(name, sum->server))
-		sum->usage.here = json_get_number(record, "bytes");
-	else
-		sum->usage.elsewhere += json_get_number(record, "bytes");
+	total->mail += json_get_number(record, "bytes");
+	total->hidden += json_get_number(record, "hidden_bytes");
 	sum->usage.servers++;
 	return true;
 }
@@ -86,14 +85,16 @@ void domain_set_quota(struct registry_txn *t, struct bytes domain, const uint64_
 		(void)json_object_del(record, "quota_kb");
 }
 
-void domain_usage_write(struct registry_txn *t, struct bytes domain, struct bytes server, uint64_t bytes)
+void domain_usage_write(struct registry_txn *t, struct bytes domain, struct bytes server, struct domain_bytes bytes)
 {
 	struct buffer name = { 0 };
+	json_t *record;
 
 	add_record_name(domain, server, &name);
-	if (bytes > 0)
-		registry_set_number(registry_edit(t, USAGE_RECORDS, buffer_bytes(&name)), "bytes", bytes);
-	else
+	record = registry_edit(t, USAGE_RECORDS, buffer_bytes(&name));
+	registry_set_number(record, "bytes", bytes.mail);
+	registry_set_number(record, "hidden_bytes", bytes.hidden);
+	if (bytes.mail + bytes.hidden == 0)
 		registry_remove(t, USAGE_RECORDS, buffer_bytes(&name));
 	buffer_fini(&name);
 }

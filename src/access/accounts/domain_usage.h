@@ -4,13 +4,18 @@
 
 #include "domain.h"
 
-#define USAGE_RECORDS "usage/" /* by DOMAIN/SERVER, in lower case: { "bytes": number } */
+#define USAGE_RECORDS "usage/" /* by DOMAIN/SERVER, in lower case: { "bytes", "hidden_bytes" } */
+
+struct domain_bytes {
+	uint64_t mail;   /* with calendars and contacts */
+	uint64_t hidden; /* JMAP's uploads and waiting submissions */
+};
 
 struct domain_usage {
 	bool is_limited;
 	uint64_t limit_kb;
-	uint64_t here, elsewhere; /* bytes on the given server, and on all others */
-	size_t servers;           /* that have published a figure */
+	struct domain_bytes here, elsewhere; /* on the given server, and on all others */
+	size_t servers;                      /* that have published a figure */
 };
 
 /* With an empty SERVER all usage is ELSEWHERE. */
@@ -27,8 +32,8 @@ bool domain_quota_is_shared(const struct config *config, struct bytes a, struct 
 
 /* LIMIT_KB is NULL for no limit. The domain exists. */
 void domain_set_quota(struct registry_txn *t, struct bytes domain, const uint64_t *limit_kb);
-/* 0 removes the record. */
-void domain_usage_write(struct registry_txn *t, struct bytes domain, struct bytes server, uint64_t bytes);
+/* Zeros remove the record. */
+void domain_usage_write(struct registry_txn *t, struct bytes domain, struct bytes server, struct domain_bytes bytes);
 /* Remove as many of SERVER's records as one update can. Returns whether there may be more. */
 bool domain_usage_forget(struct registry_txn *t, struct bytes server);
 

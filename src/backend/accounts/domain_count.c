@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "domain_usage.h"
 #include "hidden_names.h"
 #include "mailbox_walk.h"
 #include "map.h"
@@ -18,12 +17,13 @@
 #define COUNTED_CHANGES (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED | STORE_CHANGE_NAME)
 
 struct domain_total {
-	uint64_t bytes, inboxes;
+	struct domain_bytes bytes;
+	uint64_t inboxes;
 };
 
 struct counted_mailbox {
 	struct domain_total *domain; /* NULL: it does not count */
-	uint64_t bytes : 62, is_inbox : 1, is_known : 1;
+	uint64_t bytes : 61, is_hidden : 1, is_inbox : 1, is_known : 1;
 };
 
 struct domain_count {
@@ -84,6 +84,11 @@ static struct counted_mailbox *mailbox_slot(struct domain_count *c, mailbox_id_t
 	return &block[id % BLOCK_SIZE];
 }
 
+static uint64_t *total_of_mailbox(const struct counted_mailbox *m)
+{
+	return m->is_hidden ? &m->domain->bytes.hidden : &m->domain->bytes.mail;
+}
+
 /* DOMAIN is empty if M does not count. */
 static void replace_share(struct domain_count *c, struct counted_mailbox *slot, struct bytes domain,
                           const struct mailbox *m)
@@ -91,7 +96,7 @@ static void replace_share(struct domain_count *c, struct counted_mailbox *slot, 
 	const struct counted_mailbox old = *slot;
 
 	if (old.domain != NULL) {
-		old.domain->bytes -= old.bytes;
+		*total_of_mailbox(&old) -= old.bytes;
 		old.domain->inboxes -= old.is_inbox;
 	}
 	*slot = (struct counted_mailbox){ .is_known = true };
@@ -102,9 +107,10 @@ static void replace_share(struct domain_count *c, struct counted_mailbox *slot, 
 		slot->domain = must_calloc(1, sizeof(*slot->domain));
 		(void)map_put(&c->totals, domain, slot->domain);
 	}
-	slot->bytes = m->bytes & (UINT64_MAX >> 2);
+	slot->bytes = m->bytes & (UINT64_MAX >> 3);
+	slot->is_hidden = hidden_is_mailbox(m->name, m->acl);
 	slot->is_inbox = names_is_user_root(m->name);
-	slot->domain->bytes += slot->bytes;
+	*total_of_mailbox(slot) += slot->bytes;
 	slot->domain->inboxes += slot->is_inbox;
 	if (slot->is_inbox && (!old.is_inbox || old.domain != slot->domain))
 		(void)map_put(&c->new_domains, domain, slot->domain);
@@ -118,7 +124,7 @@ static void count_mailbox(struct domain_count *c, struct store_view *v, mailbox_
 	struct mailbox m;
 
 	if (store_view_mailbox_by_id(v, is_scan ? id : untagged(id), &m, NULL) == STORE_OK &&
-	    !bytes_equal_str(m.name, OUTBOX_NAME) && !hidden_is_mailbox(m.name, m.acl))
+	    !bytes_equal_str(m.name, OUTBOX_NAME))
 		(void)domain_of_mailbox(c->config, m.name, &domain);
 	(void)pthread_mutex_lock(&c->lock);
 	slot = mailbox_slot(c, id);
@@ -166,7 +172,7 @@ void domain_count_scan(struct domain_count *c, const struct task *t)
 	(void)pthread_mutex_unlock(&c->lock);
 }
 
-bool domain_count_bytes(struct domain_count *c, struct bytes domain, uint64_t *bytes_r)
+bool domain_count_bytes(struct domain_count *c, struct bytes domain, struct domain_bytes *bytes_r)
 {
 	const struct domain_total *total;
 	bool is_complete;
@@ -175,7 +181,7 @@ bool domain_count_bytes(struct domain_count *c, struct bytes domain, uint64_t *b
 	is_complete = c->is_complete;
 	total = map_get(&c->totals, domain);
 	if (is_complete)
-		*bytes_r = total == NULL ? 0 : total->bytes;
+		*bytes_r = total == NULL ? (struct domain_bytes){ 0 } : total->bytes;
 	(void)pthread_mutex_unlock(&c->lock);
 	return is_complete;
 }

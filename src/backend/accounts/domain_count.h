@@ -3,6 +3,7 @@
 #ifndef ROOST_BACKEND_ACCOUNTS_DOMAIN_COUNT_H
 #define ROOST_BACKEND_ACCOUNTS_DOMAIN_COUNT_H
 
+#include "domain_usage.h"
 #include "task.h"
 
 struct domain_count;
@@ -20,7 +21,7 @@ void domain_count_changed(struct domain_count *c, size_t partition, const struct
 void domain_count_reset(struct domain_count *c);
 
 /* False, and *BYTES_R is unchanged, until the scan is complete. */
-bool domain_count_bytes(struct domain_count *c, struct bytes domain, uint64_t *bytes_r);
+bool domain_count_bytes(struct domain_count *c, struct bytes domain, struct domain_bytes *bytes_r);
 /* Append a domain that has users here, and has gained one since it was last returned. False: there is none. */
 bool domain_count_take_new(struct domain_count *c, struct buffer *to);
 /* Have DOMAIN returned again. */

@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "domain_count.h"
 #include "domain_usage.h"
+#include "quota.h"
 #include "registry.h"
 #include "sieve_records.h"
 #include "store_quotas.h"
@@ -36,9 +37,14 @@ struct domains {
 	struct map quotas; /* struct domain_quota, by domain; none is removed */
 };
 
+static uint64_t all_domain_bytes(struct domain_bytes bytes)
+{
+	return bytes.mail + bytes.hidden;
+}
+
 /* ---- enforcing ---- */
 
-bool domains_quota(struct domains *d, struct bytes domain, struct quota *q_r)
+static bool read_domain_quota(struct domains *d, struct bytes domain, bool counts_hidden, struct quota *q_r)
 {
 	struct domain_usage usage = { 0 };
 	const struct domain_quota *q;
@@ -54,19 +60,39 @@ bool domains_quota(struct domains *d, struct bytes domain, struct quota *q_r)
 	*q_r = (struct quota){ .root = bytes_of(q->root),
 		               .limits.is_limited[QUOTA_STORAGE] = true,
 		               .limits.limit[QUOTA_STORAGE] = usage.limit_kb,
-		               .used[QUOTA_STORAGE] = usage.here + usage.elsewhere };
+		               .used[QUOTA_STORAGE] = usage.here.mail + usage.elsewhere.mail };
+	if (counts_hidden)
+		q_r->used[QUOTA_STORAGE] += usage.here.hidden + usage.elsewhere.hidden;
 	return true;
 }
 
-bool domains_quota_of(struct domains *d, struct bytes mailbox, struct quota *q_r)
+static bool read_domain_quota_of(struct domains *d, struct bytes mailbox, bool counts_hidden, struct quota *q_r)
 {
 	struct buffer domain = { 0 };
 	const bool has = atomic_load(&d->has_quotas) && !bytes_equal_str(mailbox, OUTBOX_NAME) &&
 	                 domain_of_mailbox(d->backend->cfg, mailbox, &domain) &&
-	                 domains_quota(d, buffer_bytes(&domain), q_r);
+	                 read_domain_quota(d, buffer_bytes(&domain), counts_hidden, q_r);
 
 	buffer_fini(&domain);
 	return has;
+}
+
+bool domains_quota(struct domains *d, struct bytes domain, struct quota *q_r)
+{
+	return read_domain_quota(d, domain, false, q_r);
+}
+
+bool domains_quota_of(struct domains *d, struct bytes mailbox, struct quota *q_r)
+{
+	return read_domain_quota_of(d, mailbox, false, q_r);
+}
+
+bool domains_have_hidden_room(struct domains *d, struct bytes root, uint64_t size)
+{
+	const uint64_t more[QUOTA_RESOURCES] = { [QUOTA_STORAGE] = size };
+	struct quota q;
+
+	return !read_domain_quota_of(d, root, true, &q) || !quota_is_exceeded_by(&q, more);
 }
 
 static bool quota_for_writer(void *arg, struct bytes mailbox, struct quota *q_r)
@@ -94,7 +120,7 @@ static bool load_quota(void *arg, struct bytes name, const json_t *record)
 		return false;
 	(void)pthread_mutex_lock(&d->lock);
 	q = map_get(&d->quotas, domain);
-	if (q == NULL && (usage.is_limited || usage.here > 0)) {
+	if (q == NULL && (usage.is_limited || all_domain_bytes(usage.here) > 0)) {
 		q = must_calloc(1, sizeof(*q));
 		q->root = must_printf("@%.*s", BYTES_FMT(domain));
 		(void)map_put(&d->quotas, domain, q);
@@ -143,13 +169,13 @@ struct publication {
 	size_t count;
 	struct {
 		struct bytes domain;
-		uint64_t bytes;
+		struct domain_bytes bytes;
 		bool is_new;
 	} at[REGISTRY_MAX_KEYS];
 };
 
-static void add_publication(struct domains *d, struct publication **list, struct bytes domain, uint64_t bytes,
-                            bool is_new)
+static void add_publication(struct domains *d, struct publication **list, struct bytes domain,
+                            struct domain_bytes bytes, bool is_new)
 {
 	struct publication *p = *list;
 
@@ -184,14 +210,15 @@ static uint64_t distance(uint64_t a, uint64_t b)
 
 /* Whether the other servers need to know that this one has BYTES now. All unpublished changes together stay below half
  * of the distance to the limit, so they cannot hide that it was crossed. */
-static bool is_significant(const struct domain_usage *u, uint64_t bytes)
+static bool is_significant(const struct domain_usage *u, struct domain_bytes bytes)
 {
 	const uint64_t limit = u->limit_kb > UINT64_MAX / 1024 ? UINT64_MAX : u->limit_kb * 1024;
 	const uint64_t shares = 2 * (u->servers + 1) > MIN_SHARES ? 2 * (u->servers + 1) : MIN_SHARES;
-	const uint64_t change = distance(bytes, u->here);
+	const uint64_t change = distance(bytes.mail, u->here.mail) + distance(bytes.hidden, u->here.hidden);
 
-	return u->here == 0 || bytes == 0 || change >= limit / 100 ||
-	       change >= distance(limit, u->here + u->elsewhere) / shares;
+	return u->here.mail == 0 || bytes.mail == 0 || change >= limit / 100 ||
+	       change >= distance(limit, u->here.mail + u->elsewhere.mail) / shares ||
+	       change >= distance(limit, all_domain_bytes(u->here) + all_domain_bytes(u->elsewhere)) / shares;
 }
 
 static void collect_figures(struct domains *d, struct publication **list)
@@ -204,11 +231,11 @@ static void collect_figures(struct domains *d, struct publication **list)
 	(void)pthread_mutex_lock(&d->lock);
 	while (map_next(&d->quotas, &it, &domain, &value)) {
 		struct domain_quota *q = value;
-		uint64_t bytes = 0;
+		struct domain_bytes bytes = { 0 };
 
 		if (q->published.is_limited && !domain_count_bytes(d->count, domain, &bytes))
 			continue;
-		if (bytes == q->published.here) {
+		if (bytes.mail == q->published.here.mail && bytes.hidden == q->published.here.hidden) {
 			q->differs_since_ms = 0;
 		} else if (is_significant(&q->published, bytes) ||
 		           (q->differs_since_ms != 0 && now_ms - q->differs_since_ms >= SMALL_CHANGE_MS)) {
@@ -229,7 +256,7 @@ static void collect_new_domains(struct domains *d, struct publication **list)
 	while (accounts_are_kept(t) && domain_count_take_new(d->count, &domain)) {
 		if (!domain_exists(t, buffer_bytes(&domain)) &&
 		    strict_check_domain(t, d->backend->cfg, buffer_bytes(&domain), NULL))
-			add_publication(d, list, buffer_bytes(&domain), 0, true);
+			add_publication(d, list, buffer_bytes(&domain), (struct domain_bytes){ 0 }, true);
 		buffer_clear(&domain);
 	}
 	buffer_fini(&domain);

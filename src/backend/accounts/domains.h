@@ -19,5 +19,9 @@ void domains_replaced(struct domains *d);
 bool domains_quota(struct domains *d, struct bytes domain, struct quota *q_r);
 /* The same for the domain of MAILBOX. */
 bool domains_quota_of(struct domains *d, struct bytes mailbox, struct quota *q_r);
+/* Whether SIZE more bytes in a hidden mailbox of the tree ROOT fit into its domain's quota, beside all mail and hidden
+ * mailboxes. Mail itself ignores the hidden mailboxes: users cannot delete uploads, and one user's uploads would
+ * otherwise block the mail of the entire domain. */
+bool domains_have_hidden_room(struct domains *d, struct bytes root, uint64_t size);
 
 #endif

@@ -60,7 +60,7 @@ void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t 
 {
 	const struct domain_usage usage = domain_usage_read(t, domain, BYTES_NONE);
 
-	*used_kb_r = usage.is_limited ? usage.elsewhere / 1024 : QUOTA_NONE;
+	*used_kb_r = usage.is_limited ? usage.elsewhere.mail / 1024 : QUOTA_NONE;
 	*limit_kb_r = usage.is_limited ? usage.limit_kb : QUOTA_NONE;
 }
 

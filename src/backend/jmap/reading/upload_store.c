@@ -6,6 +6,7 @@
 #include "arena_grow.h"
 #include "clock.h"
 #include "collection_rights.h"
+#include "domains.h"
 #include "hidden_mailbox.h"
 #include "new_message.h"
 #include "reading_private.h"
@@ -197,6 +198,12 @@ static bool may_upload(struct call *c)
 	return may || call_fail(c, "accountReadOnly", "the user may not add mail to any mailbox of this account");
 }
 
+static bool check_domain_has_room(struct call *c, uint64_t size)
+{
+	return domains_have_hidden_room(c->backend->domains, c->root, size) ||
+	       jmap_refuse(c, "overQuota", "the upload does not fit into the domain's quota");
+}
+
 /* Returns the UID, or 0. */
 static uint32_t append_upload(struct call *c, struct call_place place, const struct upload_key *key, struct bytes data)
 {
@@ -232,7 +239,7 @@ const char *jmap_blob_store(struct call *c, struct call_place place, struct byte
 		(void)jmap_refuse(c, "tooLarge", "a blob may have at most %llu bytes", (unsigned long long)max);
 		return NULL;
 	}
-	if (!may_upload(c) ||
+	if (!may_upload(c) || !check_domain_has_room(c, data.n) ||
 	    !(hidden_mailbox_ensure(&c->task, c->root, HIDDEN_UPLOADS, &mailbox, &e) || jmap_refuse_with(c, &e)))
 		return NULL;
 	call_place_key(c, place, unique);

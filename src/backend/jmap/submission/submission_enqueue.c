@@ -2,6 +2,7 @@
  * not depend on its Email. */
 #include "account_login.h"
 #include "clock.h"
+#include "domains.h"
 #include "email_goal.h"
 #include "hidden_mailbox.h"
 #include "jmap_blob.h"
@@ -71,11 +72,13 @@ static bool check_room_for_notice(struct call *c)
 	return !call_has_failed(c) && (!is_over || jmap_refuse(c, "overQuota", "the account is over its quota"));
 }
 
-static bool check_waiting_submissions(struct call *c, struct arena *a)
+static bool check_waiting_submissions(struct call *c, uint64_t size, struct arena *a)
 {
 	struct submissions all;
 	uint64_t bytes = 0;
 
+	if (!domains_have_hidden_room(c->backend->domains, c->root, size))
+		return jmap_refuse(c, "overQuota", "the message does not fit into the domain's quota");
 	if (!submissions_of_account(c, a, &all))
 		return false;
 	for (size_t i = 0; i < all.jobs.count; i++)
@@ -205,8 +208,8 @@ bool submission_enqueue(struct call *c, unsigned object, const struct new_submis
 	if (!outbox_has_mta(c->backend->cfg))
 		return jmap_refuse(c, "forbiddenToSend",
 		                   "this server cannot send mail: its sendmail program is missing");
-	ok = check_submission_size(c, s->message.n) && check_room_for_notice(c) && check_waiting_submissions(c, &a) &&
-	     append_within_send_limit(c, object, s, &a);
+	ok = check_submission_size(c, s->message.n) && check_room_for_notice(c) &&
+	     check_waiting_submissions(c, s->message.n, &a) && append_within_send_limit(c, object, s, &a);
 	arena_fini(&a);
 	return ok;
 }

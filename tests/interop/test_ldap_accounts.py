@@ -82,6 +82,21 @@ def test_the_first_login_creates_the_account(site):
     assert re.fullmatch(r"[0-9a-f-]{36}", account["source_key"]) and site.quota("ann") == 2048
 
 
+def test_a_full_or_suspended_domain_gets_no_new_account(site, tmp_path):
+    def domain(*words):
+        roost("domain", *words, "full.example", "-C", tmp_path / "admin.conf")
+
+    write_admin_config(tmp_path / "admin.conf", site.m.mupdate_port)
+    site.change(user("late@full.example", mail="late@full.example"))
+    domain("create", "--max-users", "0")
+    assert site.login("late@full.example") == UNAVAILABLE and site.rcpt("late@full.example") // 100 == 4
+    domain("set", "--max-users", "1")
+    domain("suspend")
+    assert site.login("late@full.example") == REFUSED and site.account("late@full.example") is None
+    domain("resume")
+    assert site.login("late@full.example") == "OK"
+
+
 def test_so_do_pop3_and_managesieve(site):
     site.change(user("pop") + "\n" + user("sieve"))
     with contextlib.closing(Pop3(site.front.pop3, "pop")) as c:

@@ -153,6 +153,28 @@ def test_create_a_domain_and_a_user(m, page):
     page.look("domains")
 
 
+def test_limit_suspend_and_erase_a_domain(m, page):
+    page.click("Domains")
+    page.click("New domain")
+    submit(page, "Create domain", {"Name": "unpaid.example", "Limit on users": "5"})
+    page.wait_text("main", "0 of 5")
+    page.click("Suspend domain")
+    submit(page, "Suspend")
+    page.wait_text("main", "This domain is suspended")
+    page.look("suspended-domain")
+    page.click("Resume domain")
+    submit(page, "Resume")
+    page.wait_text("main", "Suspend domain")
+    m.add_user("ann@unpaid.example")
+    page.click("Delete domain")
+    page.fill({"Type the domain's name to confirm": "unpaid.example"})
+    page.click("Delete domain")
+    page.wait_text("dialog [role=alert]", "still has users")
+    page.control("Erase all its users and mail").click()
+    submit(page, "Delete domain")
+    page.wait_text("main", "unpaid.example: deleted")
+
+
 def test_change_a_password_by_keyboard(m, page):
     m.add_user("kim")
     page.tab_to("Users")

@@ -13,6 +13,7 @@
 #include "clock.h"
 #include "user_name.h"
 #include "domain.h"
+#include "domain_limits.h"
 
 #define SHARED_DIGITS 8
 #define IDS_PER_PREFIX 64
@@ -56,9 +57,11 @@ bool account_by_id(struct registry_txn *t, struct bytes id, struct account *acco
 {
 	const json_t *record = registry_get(t, ACCOUNT_RECORDS, id);
 
-	if (record != NULL)
-		account_from_record(registry_copy(t, id), record, account_r);
-	return record != NULL;
+	if (record == NULL)
+		return false;
+	account_from_record(registry_copy(t, id), record, account_r);
+	account_r->txn = t;
+	return true;
 }
 
 /* After two copies of the registry have diverged, a claim may be older than its account's rename or deletion. */
@@ -121,6 +124,11 @@ bool account_check_name_free(struct registry_txn *t, const struct config *config
 	                              BYTES_FMT(name));
 }
 
+bool account_check_new(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why)
+{
+	return account_check_name_free(t, config, name, why) && domain_check_room(t, DOMAIN_USERS, name, why);
+}
+
 /* ID is NULL if nobody is. */
 static void set_former_holder(struct registry_txn *t, const char *name, const char *id)
 {
@@ -135,13 +143,17 @@ static void set_former_holder(struct registry_txn *t, const char *name, const ch
 static void claim_name(struct registry_txn *t, const struct account *a)
 {
 	set_former_holder(t, a->name, NULL);
+	if (registry_get(t, NAME_RECORDS, bytes_of(a->name)) == NULL)
+		domain_count_name(t, DOMAIN_USERS, bytes_of(a->name), +1);
 	registry_set_text(registry_edit(t, NAME_RECORDS, bytes_of(a->name)), "account", bytes_of(a->id));
 }
 
 static void release_name(struct registry_txn *t, const struct account *a)
 {
-	if (strcmp(json_get_text(registry_get(t, NAME_RECORDS, bytes_of(a->name)), "account"), a->id) == 0)
-		registry_remove(t, NAME_RECORDS, bytes_of(a->name));
+	if (strcmp(json_get_text(registry_get(t, NAME_RECORDS, bytes_of(a->name)), "account"), a->id) != 0)
+		return;
+	registry_remove(t, NAME_RECORDS, bytes_of(a->name));
+	domain_count_name(t, DOMAIN_USERS, bytes_of(a->name), -1);
 }
 
 void account_new_id(char id[ACCOUNT_ID_LENGTH + 1])

@@ -28,11 +28,12 @@ struct account {
 	const char *id;
 	const char *name; /* as in its INBOX, and without the default domain */
 	enum account_state state;
-	const char *server;    /* of the INBOX, in lower case; empty for ACCOUNT_EMPTY */
-	const char *partition; /* may be empty */
-	uint64_t generation;   /* from 1; it rises with each change of the home */
-	uint64_t created_us;   /* wall clock; 0 for a user who existed before accounts did */
-	const json_t *record;  /* for the other fields */
+	const char *server;       /* of the INBOX, in lower case; empty for ACCOUNT_EMPTY */
+	const char *partition;    /* may be empty */
+	uint64_t generation;      /* from 1; it rises with each change of the home */
+	uint64_t created_us;      /* wall clock; 0 for a user who existed before accounts did */
+	const json_t *record;     /* for the other fields */
+	struct registry_txn *txn; /* in which it was looked up; NULL after account_from_record() or an edit */
 };
 
 /* Whether the cluster keeps accounts. Until it does, nobody may write an account, or a record that refers to one. */
@@ -59,6 +60,8 @@ void account_new_id(char id[ACCOUNT_ID_LENGTH + 1]);
 json_t *account_edit(struct registry_txn *t, const struct account *a);
 /* False with WHY: an account or an alias has NAME. */
 bool account_check_name_free(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why);
+/* The same for an account that is about to be created or revived. It also fails if NAME's domain has no room. */
+bool account_check_new(struct registry_txn *t, const struct config *config, struct bytes name, struct fault *why);
 /* Create an ACCOUNT_EMPTY, and claim NAME for it. The caller has checked the name, and chosen its spelling. */
 void account_create(struct registry_txn *t, struct bytes name, struct account *a_r);
 /* ACCOUNT_DELETED releases the name, and leaving that state claims it again: the caller has checked that it is free. */

@@ -136,7 +136,7 @@ bool history_revive(struct registry_txn *t, const struct config *config, struct 
 	is_free = (bytes_equal_str(buffer_bytes(&user), a->name) ||
 	           (names_check_new_user(&names, buffer_bytes(&user), why) &&
 	            strict_check_name(t, config, buffer_bytes(&user), why))) &&
-	          account_check_name_free(t, config, buffer_bytes(&user), why);
+	          account_check_new(t, config, buffer_bytes(&user), why);
 	if (is_free) {
 		account_set_name(t, a, buffer_bytes(&user));
 		account_set_home(t, a, server, BYTES_NONE);

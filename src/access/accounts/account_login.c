@@ -7,6 +7,7 @@
 #include "account_history.h"
 #include "base64.h"
 #include "clock.h"
+#include "domain.h"
 #include "names.h"
 #include "registry.h"
 #include "user_name.h"
@@ -81,6 +82,8 @@ bool account_check_enabled(const struct account *a, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, "the account is locked; `roost user unlock` allows its logins");
 	if (json_get_flag(a->record, "disabled"))
 		return fault_set(why, FAULT_CLIENT, "the account is disabled; `roost user enable` allows its logins");
+	if (a->txn != NULL && !domain_check_active(a->txn, bytes_of(a->name), why))
+		return false;
 	return !json_get_flag(a->record, "held") ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "the account was restored from a backup, and may have an old password; "

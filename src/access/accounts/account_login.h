@@ -25,7 +25,8 @@ void account_confirm_login(struct registry_txn *t, const struct account *a);
  * which nobody has confirmed. Returns their number. */
 size_t account_end_hold(struct registry_txn *t, const struct account *a);
 
-/* False with WHY: A is locked, disabled or held. */
+/* False with WHY: A is locked, disabled or held, or its domain is suspended. The domain is checked only if A is
+ * the result of a lookup, and not of account_from_record(). */
 bool account_check_enabled(const struct account *a, struct fault *why);
 void account_set_disabled(struct registry_txn *t, const struct account *a, bool is_disabled);
 

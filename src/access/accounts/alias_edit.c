@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "domain_limits.h"
 #include "names.h"
 #include "strict_accounts.h"
 #include "utf8.h"
@@ -332,7 +333,7 @@ static bool check_new_alias_name(struct registry_txn *t, const struct config *co
 	const struct address parts = address_split(name);
 
 	return (parts.local.n == 0 || strict_check_plain(config, name, why)) &&
-	       strict_check_domain(t, config, parts.domain, why);
+	       strict_check_domain(t, config, parts.domain, why) && domain_check_room(t, DOMAIN_ALIASES, name, why);
 }
 
 bool alias_add(struct registry_txn *t, const struct config *config, struct bytes name,
@@ -344,8 +345,11 @@ bool alias_add(struct registry_txn *t, const struct config *config, struct bytes
 	if (address_account(t, config, name, &user))
 		return fault_set(why, FAULT_CLIENT, "%.*s is the address of the user %s, so it cannot be an alias",
 		                 BYTES_FMT(name), user.name);
-	if (registry_get(t, ALIAS_RECORDS, name) == NULL && !check_new_alias_name(t, config, name, why))
-		return false;
+	if (registry_get(t, ALIAS_RECORDS, name) == NULL) {
+		if (!check_new_alias_name(t, config, name, why))
+			return false;
+		domain_count_name(t, DOMAIN_ALIASES, name, +1);
+	}
 	record = registry_edit(t, ALIAS_RECORDS, name);
 	for (size_t i = 0; i < count; i++)
 		add_target(t, name, record, &targets[i]);
@@ -370,7 +374,7 @@ bool alias_remove(struct registry_txn *t, struct bytes name, const struct addres
 	(void)json_array_remove(json_object_get(record, field), position);
 	update_guard(record);
 	if (count_targets(record) == 0)
-		registry_remove(t, ALIAS_RECORDS, name);
+		(void)alias_delete(t, name);
 	return true;
 }
 
@@ -397,5 +401,6 @@ bool alias_delete(struct registry_txn *t, struct bytes name)
 			set_indexed(t, kind, value, name, false);
 	}
 	registry_remove(t, ALIAS_RECORDS, name);
+	domain_count_name(t, DOMAIN_ALIASES, name, -1);
 	return true;
 }

@@ -59,7 +59,7 @@ void change_add(struct registry_txn *t, struct change *c)
 	registry_set_text(record, "partition", bytes_of(c->partition));
 	registry_set_text(record, "job", bytes_of(c->job));
 	registry_set_text(record, "options", bytes_of(c->options));
-	if (c->kind == CHANGE_MOVE)
+	if (c->kind == CHANGE_MOVE && bytes_of(c->server).n > 0)
 		add_move_to_history(t, c);
 }
 

@@ -19,7 +19,7 @@ struct change {
 	const char *mailbox;     /* the internal name of the INBOX, or of the root of a moved tree */
 	const char *new_mailbox; /* of a rename */
 	const char *source;      /* of a move: the server that the tree has left, in lower case */
-	const char *server;      /* of a move: the new home, in lower case */
+	const char *server;      /* of a move: the new home, in lower case; empty if a domain was purged */
 	const char *partition;   /* of a move; empty: any */
 	const char *job;         /* the id of the directory's job */
 	const char *options;     /* the job's options (option_words.h) */

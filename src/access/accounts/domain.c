@@ -67,6 +67,41 @@ void domain_spell_user(const struct config *config, struct bytes user, struct bu
 	buffer_fini(&ascii);
 }
 
+bool domain_is_same(struct bytes name, struct bytes domain)
+{
+	struct buffer own = { 0 };
+	const bool is_same = domain_normalize(name, &own, NULL) && bytes_equal(buffer_bytes(&own), domain);
+
+	buffer_fini(&own);
+	return is_same;
+}
+
+static struct bytes text_after_at(struct bytes name)
+{
+	return bytes_from(name, bytes_rfind(name, '@') + 1);
+}
+
+bool domain_has_name(struct bytes domain, struct bytes name)
+{
+	return domain_is_same(text_after_at(name), domain);
+}
+
+bool domain_has_mailbox(struct bytes domain, struct bytes mailbox)
+{
+	const size_t end = bytes_find(mailbox, '!');
+
+	return end < mailbox.n && domain_is_same(bytes_sub(mailbox, 0, end), domain);
+}
+
+struct bytes domain_in_name(struct registry_txn *t, struct bytes name)
+{
+	struct buffer domain = { 0 };
+
+	if (text_after_at(name).n == 0 || !domain_normalize(text_after_at(name), &domain, NULL))
+		return BYTES_NONE;
+	return bytes_of(registry_adopt(t, &domain));
+}
+
 const json_t *domain_find(struct registry_txn *t, struct bytes domain)
 {
 	struct buffer name = { 0 };
@@ -83,14 +118,38 @@ bool domain_exists(struct registry_txn *t, struct bytes domain)
 	return domain_find(t, domain) != NULL;
 }
 
+static void create_domain_record(struct registry_txn *t, struct bytes domain)
+{
+	json_t *record = registry_edit(t, DOMAIN_RECORDS, domain);
+	char id[ACCOUNT_ID_LENGTH + 1];
+
+	registry_set_number(record, "created", (uint64_t)clock_wall_s());
+	if (registry_version(t, DOMAIN_RECORDS, domain) != 0) {
+		account_new_id(id);
+		registry_set_text(record, "id", bytes_of(id));
+	}
+}
+
 void domain_ensure(struct registry_txn *t, struct bytes domain)
 {
 	struct buffer name = { 0 };
 
-	if (domain_normalize(domain, &name, NULL) && !domain_exists(t, buffer_bytes(&name)))
-		registry_set_number(registry_edit(t, DOMAIN_RECORDS, buffer_bytes(&name)), "created",
-		                    (uint64_t)clock_wall_s());
+	if (domain_normalize(domain, &name, NULL) && !domain_exists(t, buffer_bytes(&name)) &&
+	    registry_get(t, DOMAIN_RECORDS, buffer_bytes(&name)) == NULL)
+		create_domain_record(t, buffer_bytes(&name));
 	buffer_fini(&name);
+}
+
+const char *domain_id(struct registry_txn *t, struct bytes domain)
+{
+	const char *id = json_get_text(domain_find(t, domain), "id");
+	struct buffer name = { 0 };
+
+	if (id[0] != '\0')
+		return id;
+	buffer_add_u8(&name, '@');
+	(void)domain_normalize(domain, &name, NULL);
+	return registry_adopt(t, &name);
 }
 
 bool domain_ensure_for_user(struct registry_txn *t, const struct config *config, struct bytes user)
@@ -101,6 +160,46 @@ bool domain_ensure_for_user(struct registry_txn *t, const struct config *config,
 	if (strict_check_domain(t, config, domain, NULL))
 		domain_ensure(t, domain);
 	return is_new && domain_exists(t, domain);
+}
+
+enum domain_state domain_state_of(const json_t *record)
+{
+	if (json_get_flag(record, "deleting"))
+		return DOMAIN_DELETING;
+	return json_get_flag(record, "suspended") ? DOMAIN_SUSPENDED : DOMAIN_ACTIVE;
+}
+
+const char *domain_state_name(enum domain_state state)
+{
+	static const char *const names[] = {
+		[DOMAIN_ACTIVE] = "active", [DOMAIN_SUSPENDED] = "suspended", [DOMAIN_DELETING] = "deleting"
+	};
+
+	return names[state];
+}
+
+void domain_set_state(json_t *record, enum domain_state state)
+{
+	if (domain_state_of(record) == DOMAIN_ACTIVE && state != DOMAIN_ACTIVE)
+		registry_set_number(record, "suspensions", json_get_number(record, "suspensions") + 1);
+	registry_set_flag(record, "suspended", state != DOMAIN_ACTIVE);
+	registry_set_flag(record, "deleting", state == DOMAIN_DELETING);
+}
+
+static const json_t *find_domain_of_name(struct registry_txn *t, struct bytes name)
+{
+	return text_after_at(name).n > 0 ? domain_find(t, text_after_at(name)) : NULL;
+}
+
+bool domain_check_active(struct registry_txn *t, struct bytes user, struct fault *why)
+{
+	return domain_state_of(find_domain_of_name(t, user)) == DOMAIN_ACTIVE ||
+	       fault_set(why, FAULT_CLIENT, "the domain is suspended; `roost domain resume` allows its logins");
+}
+
+uint64_t domain_suspensions(struct registry_txn *t, struct bytes user)
+{
+	return json_get_number(find_domain_of_name(t, user), "suspensions");
 }
 
 bool domain_has_admin(struct registry_txn *t, const struct config *config, struct bytes user)

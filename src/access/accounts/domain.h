@@ -18,17 +18,42 @@ struct bytes domain_of_user(const struct config *config, struct bytes user);
  * default domain. */
 void domain_spell_user(const struct config *config, struct bytes user, struct buffer *to);
 
+/* Whether NAME is a spelling of the normalized DOMAIN. */
+bool domain_is_same(struct bytes name, struct bytes domain);
+/* Whether NAME, such as that of a user, alias or group, ends in '@' and a spelling of the normalized DOMAIN. */
+bool domain_has_name(struct bytes domain, struct bytes name);
+/* The same for the internal name of a mailbox that is not deleted. */
+bool domain_has_mailbox(struct bytes domain, struct bytes mailbox);
+/* The normalized domain after the '@' of NAME, which belongs to T. Empty: NAME has no valid one. */
+struct bytes domain_in_name(struct registry_txn *t, struct bytes name);
+
 /* The functions below accept any spelling of DOMAIN. */
 
 /* The record, with the fields `admins`, `quota_kb`, `user_quota_kb` and `server`. NULL if there is none. An update does
  * not depend on it. */
 const json_t *domain_find(struct registry_txn *t, struct bytes domain);
 bool domain_exists(struct registry_txn *t, struct bytes domain);
+/* Distinguishes DOMAIN from other domains that have had its name: "@DOMAIN" for the first, and a random id for each
+ * later one. It belongs to T. */
+const char *domain_id(struct registry_txn *t, struct bytes domain);
 /* Create DOMAIN unless it exists, is empty or is invalid. Only in an update; a new domain takes one of its keys. */
 void domain_ensure(struct registry_txn *t, struct bytes domain);
 /* The same for the domain of USER; with `strict_accounts`, only for the default domain. Returns whether it has created
  * another one. */
 bool domain_ensure_for_user(struct registry_txn *t, const struct config *config, struct bytes user);
+
+/* A domain that is being deleted is also suspended. The default domain is always active. */
+enum domain_state { DOMAIN_ACTIVE, DOMAIN_SUSPENDED, DOMAIN_DELETING };
+/* RECORD may be NULL. */
+enum domain_state domain_state_of(const json_t *record);
+const char *domain_state_name(enum domain_state state);
+/* RECORD is a result of registry_edit(). */
+void domain_set_state(json_t *record, enum domain_state state);
+/* False with WHY: the domain of USER, who needs no account, is suspended. */
+bool domain_check_active(struct registry_txn *t, struct bytes user, struct fault *why);
+/* How often the domain of USER has been suspended. A session that includes this number stays invalid when the domain is
+ * resumed. */
+uint64_t domain_suspensions(struct registry_txn *t, struct bytes user);
 
 /* Whether the registry lists USER as an administrator of their own domain. The default domain has none. */
 bool domain_has_admin(struct registry_txn *t, const struct config *config, struct bytes user);

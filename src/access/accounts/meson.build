@@ -17,6 +17,7 @@ layer_sources += files(
   'confirmed_time.c',
   'domain.c',
   'domain_admin.c',
+  'domain_limits.c',
   'domain_usage.c',
   'drained.c',
   'event_history.c',

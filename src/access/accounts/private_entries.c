@@ -42,7 +42,7 @@ struct bytes private_entries_claim(struct registry_txn *t, const struct config *
 	const struct bytes name = private_entries_name(t, config, user);
 	struct account account;
 
-	if (name.n > 0 || !account_check_name_free(t, config, user, why))
+	if (name.n > 0 || !account_check_new(t, config, user, why))
 		return name;
 	account_create(t, user_name_short(config, user), &account);
 	registry_set_number(account_edit(t, &account), "created", 0); /* the user has existed for longer */

@@ -8,6 +8,7 @@
 #include "account_login.h"
 #include "alloc.h"
 #include "app_password.h"
+#include "domain.h"
 #include "login_private.h"
 #include "map.h"
 #include "names.h"
@@ -223,7 +224,7 @@ static bool admit_user(const struct login *l, struct bytes name, const struct lo
 	found = find_account(t, l->service, name, &a);
 	ok = (is_proof_current(proof, t, found ? &a : NULL) ||
 	      fault_set(why, FAULT_CLIENT, "the password is not this account's current one")) &&
-	     (!found || account_check_enabled(&a, why));
+	     (found ? account_check_enabled(&a, why) : domain_check_active(t, name, why));
 	if (!registry_is_certain(t, REGISTRY_TO_ADMIT))
 		ok = fault_set(why, FAULT_TRANSIENT, "this daemon's copy of the accounts is behind");
 	return end_reading(l, t, why) && ok;

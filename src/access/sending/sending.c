@@ -86,7 +86,7 @@ static void find_domain_limit(struct registry_txn *t, const struct config *confi
 	if (domain.n > 0 && domain_normalize(domain, &name, NULL)) {
 		l->max = limit_in_force(config, SENDING_DOMAIN, domain_find(t, domain));
 		(void)snprintf(l->name, sizeof(l->name), "%.*s", BYTES_FMT(buffer_bytes(&name)));
-		(void)snprintf(l->subject, sizeof(l->subject), "@%.*s", BYTES_FMT(buffer_bytes(&name)));
+		(void)snprintf(l->subject, sizeof(l->subject), "%s", domain_id(t, buffer_bytes(&name)));
 	}
 	buffer_fini(&name);
 }

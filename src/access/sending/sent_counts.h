@@ -1,7 +1,7 @@
 /* sent_counts.h - the recipients of the last hour, counted by all daemons together (docs/internals/site.md).
  *
  * A process counts in its own memory and publishes its part in the registry, so no function waits for the directory.
- * SUBJECT is an account's id, or "@DOMAIN". Any thread. */
+ * SUBJECT is an account's id, or a domain_id(). Any thread. */
 #ifndef ROOST_SENDING_SENT_COUNTS_H
 #define ROOST_SENDING_SENT_COUNTS_H
 

@@ -115,7 +115,7 @@ bool source_account_write(struct registry_txn *t, const struct config *config, c
 	case BINDING_CONFLICT:
 		return false;
 	case BINDING_NO_ACCOUNT:
-		if (!account_check_name_free(t, config, bytes_of(e->name), why))
+		if (!account_check_new(t, config, bytes_of(e->name), why))
 			return false;
 		account_create(t, bytes_of(e->name), &a);
 		break;

@@ -12,6 +12,7 @@
 #include "alloc.h"
 #include "arena.h"
 #include "clock.h"
+#include "domain.h"
 #include "groups_problems.h"
 #include "log.h"
 #include "loop.h"
@@ -229,6 +230,8 @@ static enum source_result find_account_of_entry(struct asking *k)
 		return end_with(k, SOURCE_REFUSED, "the account is disabled");
 	if (is_login && binding == BINDING_MADE && !confirm_presence(k, account))
 		return SOURCE_WAITS;
+	if (is_login && !domain_check_active(k->t, bytes_of(k->user), k->why))
+		return SOURCE_REFUSED;
 	return k->question == SOURCE_ADDRESS || !is_kept ? SOURCE_FOUND : prepare_account(k, binding, account);
 }
 

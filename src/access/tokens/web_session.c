@@ -11,12 +11,14 @@
 #include "base64.h"
 #include "clock.h"
 #include "permit.h"
+#include "domain.h"
 
 #define MAX_STORED_LOGOUTS 20 /* of one user; an older one also ends the sessions that began before it */
 
 /* Append everything about USER whose change must end their sessions. */
 static void add_credentials(const struct web_session_context *c, struct bytes user, struct buffer *to)
 {
+	const uint64_t suspensions = domain_suspensions(c->registry, user);
 	struct bytes hash = BYTES_NONE;
 	struct account account;
 	struct users_key key;
@@ -28,6 +30,8 @@ static void add_credentials(const struct web_session_context *c, struct bytes us
 	if (hash.n == 0 && users_lookup(c->users, user, &key))
 		hash = bytes_make(key.server, sizeof(key.server));
 	buffer_add(to, hash);
+	if (suspensions > 0) /* earlier releases sign without it */
+		buffer_add_u64le(to, suspensions);
 }
 
 /* The key is the password that all frontends share. It can act as any user, so it is at least as valuable as a cookie.

@@ -5,6 +5,7 @@
 #include "api_names.h"
 #include "cluster_common.h"
 #include "domain_edit.h"
+#include "domain_limits.h"
 #include "quota_size.h"
 #include "route_values.h"
 #include "user_checks.h"
@@ -12,6 +13,11 @@
 static json_t *bytes_or_null(uint64_t kb)
 {
 	return kb != QUOTA_NONE ? json_integer((json_int_t)kb * 1024) : json_null();
+}
+
+static json_t *count_or_null(uint64_t count)
+{
+	return count != DOMAIN_NO_LIMIT ? json_integer((json_int_t)count) : json_null();
 }
 
 static json_t *admins_of_domain(struct api_call *call, const char *domain, const json_t *ids)
@@ -30,15 +36,22 @@ static json_t *admins_of_domain(struct api_call *call, const char *domain, const
 static json_t *describe_domain(struct api_call *call, const char *name)
 {
 	const json_t *record = domain_find(call->registry, bytes_of(name));
+	const struct domain_limit users = domain_limit_read(call->registry, bytes_of(name), DOMAIN_USERS);
+	const struct domain_limit aliases = domain_limit_read(call->registry, bytes_of(name), DOMAIN_ALIASES);
 	uint64_t used_kb, quota_kb;
 
 	domain_quota_figures(call->registry, bytes_of(name), &used_kb, &quota_kb);
 	/* clang-format off */
-	return json_pack("{s:s s:b s:o s:o s:o s:o s:o s:b}",
+	return json_pack("{s:s s:s s:b s:o s:o s:o s:o s:o s:o s:o s:o s:o s:b}",
 		"name", name,
+		"state", domain_state_name(domain_state_of(record)),
 		"default", domain_is_same(bytes_of(config_string(call->config, "defaultdomain")), bytes_of(name)),
 		"quota", bytes_or_null(quota_kb),
 		"used", bytes_or_null(used_kb),
+		"max_users", count_or_null(users.max),
+		"users", count_or_null(users.count),
+		"max_aliases", count_or_null(aliases.max),
+		"aliases", count_or_null(aliases.count),
 		"user_quota", route_bytes_of_kb(json_object_get(record, "user_quota_kb")),
 		"server", route_text_or_null(bytes_of(json_get_text(record, "server"))),
 		"admins", admins_of_domain(call, name, json_object_get(record, "admins")),
@@ -70,6 +83,14 @@ static const char *any_domain(struct api_call *call, const char *text)
 	return domain;
 }
 
+static void add_count_option(json_t *options, const char *option, const json_t *value)
+{
+	if (json_is_integer(value))
+		(void)json_array_append_new(options, json_sprintf("%s=%lld", option, json_integer_value(value)));
+	else if (value != NULL)
+		route_add_option(options, option, "none");
+}
+
 /* The options for the settings that were given. NULL after api_fail(). */
 static json_t *domain_options(struct api_call *call)
 {
@@ -84,6 +105,8 @@ static json_t *domain_options(struct api_call *call)
 	route_add_option(options, "--quota", quota);
 	route_add_option(options, "--user-quota", user_quota);
 	route_add_option(options, "--server", removes_server ? "none" : api_text(call, "server"));
+	add_count_option(options, "--max-users", json_object_get(call->input, "max_users"));
+	add_count_option(options, "--max-aliases", json_object_get(call->input, "max_aliases"));
 	return options;
 }
 
@@ -113,6 +136,23 @@ static json_t *patch_domain(struct api_call *call)
 	return run_on_named_domain(call, "domain set", domain_options(call), api_text(call, "domain"));
 }
 
+static json_t *post_domain_state(struct api_call *call)
+{
+	return run_on_named_domain(call, call->route->command, json_array(), api_text(call, "domain"));
+}
+
+/* It refuses before the job starts. */
+static const char *confirmed_domain(struct api_call *call, const char *text)
+{
+	const char *domain = api_domain(call, text);
+
+	if (domain == NULL || !route_check_admin_scopes(call, "purging a domain"))
+		return NULL;
+	if (!domain_is_same(bytes_of(api_text(call, "confirm")), bytes_of(domain)))
+		return api_fail(call, 422, "confirm must be the domain's name");
+	return domain;
+}
+
 /* The command would take a user of the default domain for the namesake in this one. */
 static json_t *change_domain_admin(struct api_call *call, const char *option)
 {
@@ -137,11 +177,14 @@ static json_t *delete_domain_admin(struct api_call *call)
 /* clang-format off */
 #define DOMAIN_TYPE \
 	"{name:string default:boolean quota:integer|null used:integer|null user_quota:integer|null server:string|null " \
-	"admins:[string] has_postmaster:boolean}"
+	"state:'active'|'suspended'|'deleting' max_users:integer|null users:integer|null max_aliases:integer|null " \
+	"aliases:integer|null admins:[string] has_postmaster:boolean}"
 #define INPUT_DOMAIN { "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
 #define INPUTS_OF_DOMAIN \
 	{ "quota", SIZE_TYPE, .help = "The limit for all mail of the domain. " SIZE_HELP ". Null removes it." }, \
 	{ "user_quota", SIZE_TYPE, .help = "The quota of the domain's new users. " SIZE_HELP ". Null removes it." }, \
+	{ "max_users", "integer|null", .help = "The limit on the number of users and rooms. Null removes it." }, \
+	{ "max_aliases", "integer|null", .help = "The limit on the number of aliases. Null removes it." }, \
 	{ "server", "string|null", .help = "The server of the domain's new users. Null stands for any." }
 
 const struct api_route domains_routes[] = {
@@ -158,20 +201,39 @@ const struct api_route domains_routes[] = {
 	  .result = DOMAIN_TYPE, .status = 201,
 	  .command = "domain create", .handle = post_domain },
 	{ "GET", "/domains/{domain}", "getDomain", "Show a domain",
-	  .description = "Sizes are in bytes. `used` is known only for a domain that has a quota.",
+	  .description = "Sizes are in bytes. `used`, `users` and `aliases` are known only where they are limited.",
 	  .scope = "domains", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_DOMAIN),
 	  .result = DOMAIN_TYPE,
 	  .command = "domain show", .handle = get_domain },
-	{ "PATCH", "/domains/{domain}", "updateDomain", "Change a domain's quota or defaults",
+	{ "PATCH", "/domains/{domain}", "updateDomain", "Change a domain's limits or defaults",
 	  .scope = "domains",
 	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUTS_OF_DOMAIN),
 	  .result = DOMAIN_TYPE,
 	  .command = "domain set", .handle = patch_domain },
-	{ "DELETE", "/domains/{domain}", "deleteDomain", "Remove a domain that has no users or aliases",
+	{ "DELETE", "/domains/{domain}", "deleteDomain", "Remove a domain that has no content",
 	  .scope = "domains",
 	  .inputs = API_INPUTS(INPUT_DOMAIN),
 	  .command = "domain delete", .handle = run_or_conflict },
+	{ "POST", "/domains/{domain}/purge", "purgeDomain", "Erase a domain with all its users and mail",
+	  .description = "If the job fails, the domain stays in the state `deleting` until the request is repeated. "
+	                 "A token needs write access in every scope that a domain's administrator has.",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(
+		{ "domain", .help = "The domain's name.", .resolve = confirmed_domain, .as = API_OPERAND },
+		{ "confirm", .help = "The domain's name again.", .flags = API_REQUIRED }),
+	  .is_job = true, .command = "domain delete --purge --yes" },
+	{ "POST", "/domains/{domain}/suspend", "suspendDomain", "Lock out all users and administrators of a domain",
+	  .description = "Mail for them is still delivered.",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(INPUT_DOMAIN),
+	  .result = DOMAIN_TYPE,
+	  .command = "domain suspend", .handle = post_domain_state },
+	{ "POST", "/domains/{domain}/resume", "resumeDomain", "End a domain's suspension",
+	  .scope = "domains",
+	  .inputs = API_INPUTS(INPUT_DOMAIN),
+	  .result = DOMAIN_TYPE,
+	  .command = "domain resume", .handle = post_domain_state },
 	{ "PUT", "/domains/{domain}/admins/{user}", "addDomainAdmin", "Appoint an administrator of a domain",
 	  .description = "A token needs write access in every scope that the administrator gets.",
 	  .scope = "domains",

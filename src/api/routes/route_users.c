@@ -38,7 +38,7 @@ static bool check_user_is_new(struct api_call *call, const char *name, bool has_
 			return true;
 		return api_fail(call, 409, "the user %s exists already", name);
 	}
-	if (!account_check_name_free(call->registry, call->config, bytes_of(name), &why))
+	if (!account_check_new(call->registry, call->config, bytes_of(name), &why))
 		return route_refuse(call, 409, &why);
 	return !has_password || user_check_not_in_file(call, name);
 }

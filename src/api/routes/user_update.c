@@ -7,6 +7,7 @@
 #include "account_login.h"
 #include "api_names.h"
 #include "cluster_common.h"
+#include "domain_limits.h"
 #include "new_users.h"
 #include "route_values.h"
 #include "source_account.h"
@@ -54,7 +55,8 @@ static bool check_update_name(struct user_update *u)
 	/* In another domain an administrator is an ordinary user, who could get a password and be renamed back. */
 	if (!user_check_name(call, u->user) || !user_check_new_name(call, name))
 		return false;
-	if (!account_check_name_free(call->registry, call->config, bytes_of(name), &why))
+	if (!account_check_name_free(call->registry, call->config, bytes_of(name), &why) ||
+	    !domain_check_rename(call->registry, bytes_of(u->user), bytes_of(name), &why))
 		return route_refuse(call, 409, &why);
 	if (!user_check_not_in_file(call, name))
 		return false;

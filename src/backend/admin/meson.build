@@ -1,4 +1,5 @@
 layer_sources += files(
+  'domain_data_call.c',
   'user_data_call.c',
   'user_jobs_news.c',
   'user_jobs_run.c',

@@ -92,6 +92,8 @@ static struct salvage_route route_shared(struct route_search *s)
 {
 	if (!is_tree_on_partition(s)) /* the log can be long */
 		change_each(s->t, 0, note_move, s);
+	if (s->found != NULL && s->found[0] == '\0') /* it was erased with its domain */
+		return (struct salvage_route){ .kind = SALVAGE_ROUTE_NOWHERE };
 	if (s->found == NULL || is_tree_here(s, s->found))
 		return (struct salvage_route){ .kind = SALVAGE_ROUTE_HERE };
 	return (struct salvage_route){ SALVAGE_ROUTE_AWAY, arena_str(s->arena, bytes_of(s->found)), s->item->name,

@@ -68,11 +68,13 @@ static const struct cli_command *const address_commands[] = {
 };
 
 extern const struct cli_command
+	roost_domain_suspend, roost_domain_resume,
 	roost_domain, roost_domain_create, roost_domain_set, roost_domain_delete, roost_domain_list, roost_domain_show,
 	roost_quota, roost_quota_show, roost_quota_set, roost_quota_remove, roost_quota_list, roost_dkim,
 	roost_dkim_show, roost_dkim_create, roost_dkim_import, roost_dkim_rotate, roost_dkim_activate, roost_dns;
 static const struct cli_command *const domain_commands[] = {
-	&roost_domain, &roost_domain_create, &roost_domain_set, &roost_domain_limit, &roost_domain_delete, &roost_domain_list,
+	&roost_domain, &roost_domain_create, &roost_domain_set, &roost_domain_limit, &roost_domain_suspend,
+	&roost_domain_resume, &roost_domain_delete, &roost_domain_list,
 	&roost_domain_show, &roost_quota, &roost_quota_show, &roost_quota_set, &roost_quota_remove, &roost_quota_list,
 	&roost_dkim, &roost_dkim_show, &roost_dkim_create, &roost_dkim_import, &roost_dkim_rotate, &roost_dkim_activate,
 	&roost_dns, NULL
@@ -275,6 +277,7 @@ static const char *const audited_commands[] = {
 	"adopt-storage",  "user lock",         "user unlock",        "user limit",         "domain limit",
 	"queue retry",    "queue hold",        "queue release",      "queue delete",       "dkim create",
 	"dkim import",    "dkim rotate",       "dkim activate",      "admin appoint",      "admin dismiss",
+	"domain suspend", "domain resume",
 };
 
 bool commands_is_audited(const struct cli_command *c)

@@ -1,18 +1,27 @@
-/* cmd_domain.c - `roost domain create`, `set`, `delete`, `list` and `show`. */
+/* cmd_domain.c - `roost domain create`, `set`, `suspend`, `resume`, `list` and `show`. */
 #include <stdio.h>
 #include <string.h>
 
 #include "account_ending.h"
 #include "address.h"
-#include "alias_edit.h"
-#include "api_token.h"
 #include "cluster.h"
 #include "command.h"
+#include "daemon_features.h"
 #include "dkim_material.h"
 #include "domain_edit.h"
+#include "domain_limits.h"
 #include "quota_size.h"
 #include "registry_remote.h"
 #include "user_name.h"
+
+_Static_assert(DOMAIN_NO_LIMIT == QUOTA_NONE, "limits are printed like quotas");
+
+static const struct {
+	const char *option, *count_key, *max_key;
+} domain_limit_names[DOMAIN_ITEMS] = {
+	[DOMAIN_USERS] = { "--max-users", "users", "max_users" },
+	[DOMAIN_ALIASES] = { "--max-aliases", "aliases", "max_aliases" },
+};
 
 struct domain_command {
 	const struct args *args;
@@ -101,6 +110,53 @@ static bool edit_admins(struct domain_command *c, struct registry_txn *t, struct
 	       fault_set(why, FAULT_CLIENT, "a domain can have at most %d administrators", DOMAIN_MAX_ADMINS);
 }
 
+static bool parse_domain_limit(const char *text, uint64_t *max_r)
+{
+	*max_r = DOMAIN_NO_LIMIT;
+	return strcmp(text, "none") == 0 || bytes_to_u64(bytes_of(text), DOMAIN_MAX_LIMIT, max_r);
+}
+
+static bool sets_domain_limit(const struct args *a)
+{
+	return args_number(a, "--max-users", DOMAIN_NO_LIMIT) != DOMAIN_NO_LIMIT ||
+	       args_number(a, "--max-aliases", DOMAIN_NO_LIMIT) != DOMAIN_NO_LIMIT;
+}
+
+/* ACTION is "limited" or "suspended". The names of the default domain's users do not contain it. */
+static bool check_may_restrict(const struct domain_command *c, const char *action, struct fault *why)
+{
+	struct arena *a = c->args->arena;
+
+	if (is_default_domain(c))
+		return fault_set(why, FAULT_CLIENT, "the default domain cannot be %s", action);
+	return domain_check_virtual(c->config, arena_printf(a, "a %s domain", action), why) &&
+	       daemon_features_check(c->config, NAMING_KNOWS_ACCESS_RULES,
+	                             arena_printf(a, "a domain can be %s", action), why);
+}
+
+static bool recount_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	domain_limits_recount(t, ((const struct domain_command *)arg)->domain);
+	return true;
+}
+
+static void edit_domain_limits(const struct domain_command *c, struct registry_txn *t)
+{
+	for (enum domain_item item = 0; item < DOMAIN_ITEMS; item++) {
+		if (args_has(c->args, domain_limit_names[item].option))
+			domain_limit_set(t, c->domain, item, args_number(c->args, domain_limit_names[item].option, 0));
+	}
+	if (sets_domain_limit(c->args))
+		domain_limits_recount(t, c->domain);
+}
+
+static bool check_not_deleting(const struct domain_command *c, struct registry_txn *t, struct fault *why)
+{
+	return domain_state_of(registry_get(t, DOMAIN_RECORDS, c->domain)) != DOMAIN_DELETING ||
+	       fault_set(why, FAULT_LIMIT, "%.*s is being deleted; `roost domain delete --purge --yes` finishes that",
+	                 BYTES_FMT(c->domain));
+}
+
 static bool edit_settings(struct domain_command *c, struct registry_txn *t, struct fault *why)
 {
 	const struct args *a = c->args;
@@ -114,6 +170,7 @@ static bool edit_settings(struct domain_command *c, struct registry_txn *t, stru
 		registry_set_number(record, "user_quota_kb", user_kb == QUOTA_NONE ? 0 : user_kb);
 	if (args_has(a, "--server"))
 		registry_set_text(record, "server", buffer_bytes(&c->server));
+	edit_domain_limits(c, t);
 	return !args_has(a, "--quota") || domain_edit_quota(t, c->config, c->domain, args_number(a, "--quota", 0), why);
 }
 
@@ -121,10 +178,13 @@ static bool create_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct domain_command *c = arg;
 
+	if (!check_not_deleting(c, t, why))
+		return false;
 	if (registry_get(t, DOMAIN_RECORDS, c->domain) != NULL)
 		return fault_set(why, FAULT_CLIENT, "the domain %.*s already exists", BYTES_FMT(c->domain));
 	domain_ensure(t, c->domain);
 	dkim_keys_remove(t, c->domain);
+	registry_remove(t, DOMAIN_LIMIT_RECORDS, c->domain);
 	return edit_settings(c, t, why) && dkim_material_provide(t, c->config, c->domain, why);
 }
 
@@ -151,69 +211,35 @@ static bool choose_server(struct domain_command *c, struct fault *why)
 	return c->server.n > 0 || fault_set(why, FAULT_CLIENT, "the cluster has no server %s", given->text);
 }
 
-/* ---- delete ---- */
+/* ---- suspend and resume ---- */
 
-struct name_search {
-	struct domain_command *command;
-	const char *found;
-};
-
-static bool match_name(void *arg, struct bytes name, const json_t *record)
+static bool change_domain_state(const struct domain_command *c, struct registry_txn *t, enum domain_state state,
+                                struct fault *why)
 {
-	struct name_search *s = arg;
-	const size_t at = bytes_rfind(name, '@');
-
-	if (at < name.n && domain_is_same(bytes_from(name, at + 1), s->command->domain))
-		s->found = arena_printf(s->command->args->arena, "%.*s", BYTES_FMT(name));
-	return s->found == NULL;
-}
-
-static bool check_unused(struct domain_command *c, struct registry_txn *t, const char *kind, const char *what,
-                         struct fault *why)
-{
-	struct name_search s = { c, NULL };
-
-	registry_list(t, kind, BYTES_NONE, BYTES_NONE, match_name, &s);
-	return s.found == NULL ||
-	       fault_set(why, FAULT_CLIENT, "%.*s still has %s, such as %s", BYTES_FMT(c->domain), what, s.found);
-}
-
-/* Such a token could create the domain again, or manage it for its next owner. One that has an account ends with it. */
-static bool revoke_token_of_domain(void *arg, struct bytes id, const json_t *record)
-{
-	const struct domain_command *c = arg;
-
-	if (bytes_equal_str(c->domain, json_get_text(record, "domain")) && json_object_get(record, "account") == NULL)
-		registry_remove(c->txn, TOKEN_RECORDS, id);
-	return true;
-}
-
-static bool delete_domain(void *arg, struct registry_txn *t, struct fault *why)
-{
-	struct domain_command *c = arg;
-	struct bytes alias;
-
-	if (is_default_domain(c))
-		return fault_set(why, FAULT_CLIENT, "the default domain cannot be deleted");
-	if (!domain_check_exists(t, c->domain, why) || !check_unused(c, t, NAME_RECORDS, "users", why) ||
-	    !check_unused(c, t, ALIAS_RECORDS, "aliases", why))
+	if (!domain_check_exists(t, c->domain, why) || !check_not_deleting(c, t, why))
 		return false;
-	if ((alias = alias_domain_of(t, c->domain)).n > 0)
-		return fault_set(why, FAULT_CLIENT, "%.*s is still the target of the alias %.*s", BYTES_FMT(c->domain),
-		                 BYTES_FMT(alias));
-	c->txn = t;
-	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, revoke_token_of_domain, c);
-	dkim_keys_remove(t, c->domain);
-	registry_remove(t, DOMAIN_RECORDS, c->domain);
+	domain_set_state(registry_edit(t, DOMAIN_RECORDS, c->domain), state);
 	return true;
+}
+
+static bool suspend_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	return change_domain_state(arg, t, DOMAIN_SUSPENDED, why);
+}
+
+static bool resume_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	return change_domain_state(arg, t, DOMAIN_ACTIVE, why);
 }
 
 /* ---- list and show ---- */
 
 static const struct table_column domain_columns[] = {
-	{ "domain", "DOMAIN", -30, false },  { NULL, "USED", 8, false },      { NULL, "QUOTA", 8, false },
-	{ NULL, "USER-QUOTA", 10, false },   { "used_kb", NULL, 0, false },   { "quota_kb", NULL, 0, false },
-	{ "user_quota_kb", NULL, 0, false }, { "server", "SERVER", 0, true }, { 0 },
+	{ "domain", "DOMAIN", -30, false },  { NULL, "USED", 8, false },
+	{ NULL, "QUOTA", 8, false },         { NULL, "USER-QUOTA", 10, false },
+	{ "used_kb", NULL, 0, false },       { "quota_kb", NULL, 0, false },
+	{ "user_quota_kb", NULL, 0, false }, { "server", "SERVER", 0, true },
+	{ "state", NULL, 0, false },         { 0 },
 };
 
 struct domain_facts {
@@ -242,7 +268,7 @@ static bool print_domain_row(void *arg, struct bytes domain, const json_t *recor
 	PRINTER_ROW(c->args->out, cell_text(domain), quota_size_cell(c->args->arena, f.used_kb),
 	            quota_size_cell(c->args->arena, f.quota_kb), quota_size_cell(c->args->arena, f.user_quota_kb),
 	            quota_number_cell(f.used_kb), quota_number_cell(f.quota_kb), quota_number_cell(f.user_quota_kb),
-	            cell_str(f.server));
+	            cell_str(f.server), cell_str(domain_state_name(domain_state_of(record))));
 	return true;
 }
 
@@ -261,6 +287,24 @@ static void print_size(struct domain_command *c, const char *key, const char *la
 	printer_field(c->args->out, key, quota_number_cell(kb));
 	if (kb != QUOTA_NONE)
 		printer_text(c->args->out, "%s: %.*s\n", label, BYTES_FMT(quota_size_cell(c->args->arena, kb).text));
+}
+
+static void print_domain_restrictions(struct domain_command *c, struct registry_txn *t, enum domain_state state)
+{
+	struct printer *out = c->args->out;
+
+	printer_field(out, "state", cell_str(domain_state_name(state)));
+	if (state != DOMAIN_ACTIVE)
+		printer_text(out, "state: %s\n", domain_state_name(state));
+	for (enum domain_item item = 0; item < DOMAIN_ITEMS; item++) {
+		const struct domain_limit limit = domain_limit_read(t, c->domain, item);
+
+		printer_field(out, domain_limit_names[item].count_key, quota_number_cell(limit.count));
+		printer_field(out, domain_limit_names[item].max_key, quota_number_cell(limit.max));
+		if (limit.max != DOMAIN_NO_LIMIT)
+			printer_text(out, "%s: %llu of %llu\n", domain_limit_names[item].count_key,
+			             (unsigned long long)limit.count, (unsigned long long)limit.max);
+	}
 }
 
 static void print_admins(struct domain_command *c, struct registry_txn *t, const json_t *admins)
@@ -297,6 +341,7 @@ static bool show_domain(void *arg, struct registry_txn *t, struct fault *why)
 	printer_field(c->args->out, "server", cell_str(f.server));
 	if (f.server != NULL)
 		printer_text(c->args->out, "server of new users: %s\n", f.server);
+	print_domain_restrictions(c, t, domain_state_of(record));
 	print_admins(c, t, json_object_get(record, "admins"));
 	return true;
 }
@@ -320,18 +365,26 @@ static void warn_without_postmaster(struct domain_command *c)
 		(void)fprintf(stderr, ADDRESS_POSTMASTER_HINT "\n", arena_str(c->args->arena, c->domain));
 }
 
+static bool apply_to_domain(struct domain_command *c, registry_update_fn *fn, struct fault *why)
+{
+	const bool sets_limit = (fn == create_domain || fn == set_domain) && sets_domain_limit(c->args);
+
+	if ((sets_limit && !check_may_restrict(c, "limited", why)) ||
+	    (fn == suspend_domain && !check_may_restrict(c, "suspended", why)))
+		return false;
+	return registry_remote_once(c->config, fn, c, why) &&
+	       (!sets_limit || registry_remote_once(c->config, recount_domain, c, why));
+}
+
 /* OUTCOME is printed after a change; NULL for a command that only reads. */
 static bool run_on_domain(const struct args *a, registry_update_fn *fn, const char *outcome, struct fault *why)
 {
 	struct domain_command c = { .args = a, .config = a->config };
 	const bool ok = (a->count == 0 || domain_operand(a->operands[0], a->arena, &c.domain, why)) &&
-	                choose_server(&c, why) && registry_remote_once(a->config, fn, &c, why);
+	                choose_server(&c, why) && apply_to_domain(&c, fn, why);
 
-	if (ok && outcome != NULL) {
-		printer_field(a->out, "domain", cell_text(c.domain));
-		printer_field(a->out, "result", cell_str(outcome));
-		printer_text(a->out, "%.*s: %s\n", BYTES_FMT(c.domain), outcome);
-	}
+	if (ok && outcome != NULL)
+		domain_print_outcome(a->out, c.domain, outcome);
 	if (ok && (fn == create_domain || fn == show_domain))
 		warn_without_postmaster(&c);
 	buffer_fini(&c.server);
@@ -348,9 +401,14 @@ static bool run_domain_set(const struct args *a, struct fault *why)
 	return run_on_domain(a, set_domain, "changed", why);
 }
 
-static bool run_domain_delete(const struct args *a, struct fault *why)
+static bool run_domain_suspend(const struct args *a, struct fault *why)
 {
-	return run_on_domain(a, delete_domain, "deleted", why);
+	return run_on_domain(a, suspend_domain, "suspended", why);
+}
+
+static bool run_domain_resume(const struct args *a, struct fault *why)
+{
+	return run_on_domain(a, resume_domain, "resumed", why);
 }
 
 static bool run_domain_list(const struct args *a, struct fault *why)
@@ -366,8 +424,8 @@ static bool run_domain_show(const struct args *a, struct fault *why)
 static bool check_domain_set(const struct args *a, struct fault *why)
 {
 	return args_has(a, "--quota") || args_has(a, "--user-quota") || args_has(a, "--server") ||
-	       args_has(a, "--add-admin") || args_has(a, "--remove-admin") ||
-	       fault_set(why, FAULT_CLIENT, "give at least one setting");
+	       args_has(a, "--add-admin") || args_has(a, "--remove-admin") || args_has(a, "--max-users") ||
+	       args_has(a, "--max-aliases") || fault_set(why, FAULT_CLIENT, "give at least one setting");
 }
 
 /* clang-format off */
@@ -376,6 +434,10 @@ static bool check_domain_set(const struct args *a, struct fault *why)
 	  .help = "Limit the mail of the entire domain, such as to `50G`. `none` removes the limit." }, \
 	{ .name = "--user-quota", .value = "SIZE", .parse = quota_parse_kb, .expects = QUOTA_SIZE_FORMS, \
 	  .help = "The quota that `roost user create` gives the domain's new users, or `none`." }, \
+	{ .name = "--max-users", .value = "COUNT", .parse = parse_domain_limit, .expects = "a number, or none", \
+	  .help = "Limit the number of the domain's users and rooms. `none` removes the limit." }, \
+	{ .name = "--max-aliases", .value = "COUNT", .parse = parse_domain_limit, .expects = "a number, or none", \
+	  .help = "Limit the number of its aliases. `none` removes the limit." }, \
 	{ .name = "--server", .value = "SERVER", .flags = OPTION_NOT_EMPTY, \
 	  .help = "The server on which `roost user create` places them, or `none`." }
 
@@ -402,7 +464,7 @@ const struct cli_command roost_domain_create = {
 
 const struct cli_command roost_domain_set = {
 	.name = "domain set",
-	.summary = "Change a domain's quota, defaults or administrators",
+	.summary = "Change a domain's limits, defaults or administrators",
 	.operands = "DOMAIN",
 	.description = "Changes the given settings of DOMAIN, and keeps the others. "
 	               "A user who becomes an administrator, or ceases to be one, is disconnected.",
@@ -418,16 +480,27 @@ const struct cli_command roost_domain_set = {
 	.run = run_domain_set,
 };
 
-const struct cli_command roost_domain_delete = {
-	.name = "domain delete",
-	.summary = "Remove an unused domain",
+const struct cli_command roost_domain_suspend = {
+	.name = "domain suspend",
+	.summary = "Lock out all users of a domain",
 	.operands = "DOMAIN",
-	.description = "Removes DOMAIN with its settings and DKIM keys. "
-	               "This is refused while the domain has users or aliases.",
-	.example = "roost domain delete example.com",
+	.description = "Treats the users and administrators of DOMAIN as disabled: their sessions end, and their logins, "
+	               "tokens, feeds, sending and forwarding stop. Mail for them is still delivered.",
+	.example = "roost domain suspend example.com",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
-	.run = run_domain_delete,
+	.run = run_domain_suspend,
+};
+
+const struct cli_command roost_domain_resume = {
+	.name = "domain resume",
+	.summary = "End a domain's suspension",
+	.operands = "DOMAIN",
+	.description = "Lets the users of DOMAIN log in again, except for those who are disabled or locked individually.",
+	.example = "roost domain resume example.com",
+	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
+	.config = INSTALLED_ADMIN,
+	.run = run_domain_resume,
 };
 
 const struct cli_command roost_domain_list = {
@@ -444,7 +517,7 @@ const struct cli_command roost_domain_show = {
 	.name = "domain show",
 	.summary = "Show a domain's settings",
 	.operands = "DOMAIN",
-	.description = "Shows the quota, defaults and administrators of DOMAIN.",
+	.description = "Shows the state, limits, defaults and administrators of DOMAIN.",
 	.example = "roost domain show example.com",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -14,15 +14,6 @@ bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, s
 	return ok;
 }
 
-bool domain_is_same(struct bytes name, struct bytes domain)
-{
-	struct buffer own = { 0 };
-	const bool is_same = domain_normalize(name, &own, NULL) && bytes_equal(buffer_bytes(&own), domain);
-
-	buffer_fini(&own);
-	return is_same;
-}
-
 bool domain_listed_admin(struct registry_txn *t, const struct config *config, struct bytes domain, const char *id,
                          struct account *account_r)
 {
@@ -62,6 +53,13 @@ void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t 
 
 	*used_kb_r = usage.is_limited ? usage.elsewhere.mail / 1024 : QUOTA_NONE;
 	*limit_kb_r = usage.is_limited ? usage.limit_kb : QUOTA_NONE;
+}
+
+void domain_print_outcome(struct printer *out, struct bytes domain, const char *outcome)
+{
+	printer_field(out, "domain", cell_text(domain));
+	printer_field(out, "result", cell_str(outcome));
+	printer_text(out, "%.*s: %s\n", BYTES_FMT(domain), outcome);
 }
 
 struct lost_server {

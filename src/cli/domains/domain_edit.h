@@ -4,11 +4,10 @@
 
 #include "arena.h"
 #include "domain_usage.h"
+#include "printer.h"
 
 /* The normalized form of WORD, in A. WORD may begin with '@'. False with WHY. */
 bool domain_operand(const char *word, struct arena *a, struct bytes *domain_r, struct fault *why);
-/* Whether NAME is a spelling of the normalized DOMAIN. */
-bool domain_is_same(struct bytes name, struct bytes domain);
 /* False: the account ID, which DOMAIN's record lists, was deleted or has left the domain. ID may be NULL. */
 bool domain_listed_admin(struct registry_txn *t, const struct config *config, struct bytes domain, const char *id,
                          struct account *account_r);
@@ -21,6 +20,8 @@ bool domain_edit_quota(struct registry_txn *t, const struct config *config, stru
                        struct fault *why);
 /* Both are QUOTA_NONE if the domain has no quota. */
 void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t *used_kb_r, uint64_t *limit_kb_r);
+/* Print the result of a change, such as "created". */
+void domain_print_outcome(struct printer *out, struct bytes domain, const char *outcome);
 /* Stop counting the mail of SERVER, which is lost. It opens its own connection. False with WHY. */
 bool domains_forget_server(const struct config *config, struct bytes server, struct fault *why);
 

@@ -2,6 +2,7 @@ layer_sources += files(
   'cmd_dkim.c',
   'cmd_dns.c',
   'cmd_domain.c',
+  'cmd_domain_delete.c',
   'cmd_quota.c',
   'dkim_material.c',
   'dns_check.c',
@@ -10,6 +11,8 @@ layer_sources += files(
   'dns_report.c',
   'dns_spf.c',
   'domain_edit.c',
+  'domain_mailboxes.c',
+  'domain_records.c',
   'quota_remote.c',
   'quota_size.c',
 )

@@ -51,6 +51,7 @@ static const struct {
 	{ "user passwd", CONFIRM_REVOCATION },
 	{ "user rename", CONFIRM_REVOCATION },
 	{ "user unlock", CONFIRM_REVOCATION },
+	{ "domain suspend", CONFIRM_REVOCATION },
 	{ "token revoke", CONFIRM_REVOCATION },
 	{ "admin", CONFIRM_REVOCATION },
 	{ "session end", CONFIRM_REVOCATION },

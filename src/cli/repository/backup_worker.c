@@ -31,7 +31,7 @@ struct run_review {
 
 static bool note_arrival(void *arrivals, const struct change *c)
 {
-	if (c->kind == CHANGE_MOVE && !bytes_equal_str(bytes_of(c->source), c->server))
+	if (c->kind == CHANGE_MOVE && c->server[0] != '\0' && !bytes_equal_str(bytes_of(c->source), c->server))
 		registry_set_number(arrivals, c->server, c->number);
 	return true;
 }

@@ -7,6 +7,7 @@
 
 #include "change.h"
 #include "command.h"
+#include "domain_limits.h"
 #include "masters.h"
 #include "names.h"
 #include "option_words.h"
@@ -257,6 +258,8 @@ static bool prepare_account(void *arg, struct registry_txn *t, struct fault *why
 	if (account.state == ACCOUNT_DELETED && !account_check_name_free(t, r->args->config, bytes_of(r->user), why))
 		return fault_set(why, FAULT_CLIENT,
 		                 "the owner's name is taken; use --user to release the copy into a folder");
+	if (account.state == ACCOUNT_DELETED && !domain_check_room(t, DOMAIN_USERS, bytes_of(r->user), why))
+		return false;
 	if (!check_is_missing(r, &account, why))
 		return false;
 	account_set_state(t, &account, ACCOUNT_ACTIVE);

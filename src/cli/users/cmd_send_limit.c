@@ -66,7 +66,6 @@ static bool change_user_limit(void *arg, struct registry_txn *t, struct fault *w
 static bool change_domain_limit(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct limit_change *c = arg;
-	struct arena a = { 0 };
 
 	if (!domain_is_same(bytes_of(config_string(c->user.config, "defaultdomain")), c->domain)) {
 		if (!domain_check_exists(t, c->domain, why))
@@ -74,9 +73,8 @@ static bool change_domain_limit(void *arg, struct registry_txn *t, struct fault 
 	} else if (c->changes) {
 		domain_ensure(t, c->domain);
 	}
-	c->sent = sent_counts_published(t, arena_printf(&a, "@%.*s", BYTES_FMT(c->domain)));
+	c->sent = sent_counts_published(t, domain_id(t, c->domain));
 	apply_limit_change(c, t, DOMAIN_RECORDS, c->domain);
-	arena_fini(&a);
 	return true;
 }
 

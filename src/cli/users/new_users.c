@@ -22,7 +22,7 @@
 #include "utf8.h"
 #include "user_domain.h"
 
-#define GROUP_SIZE 13     /* a user involves up to 9 records */
+#define GROUP_SIZE 12     /* a user involves up to 10 records */
 #define PATIENCE_MS 15000 /* without any progress */
 #define SHORT_PAUSE_MS 2  /* between two looks at the accounts; it doubles */
 #define LONG_PAUSE_MS 100
@@ -149,7 +149,7 @@ static bool check_user(const struct new_users *users, const struct new_user *u, 
 	const struct bytes name = bytes_of(u->name), server = location_of(bytes_of(u->where)).server;
 
 	if (a == NULL && (!user_check_address(name, why) || !strict_check_name(t, users->config, name, why) ||
-	                  !account_check_name_free(t, users->config, name, why)))
+	                  !account_check_new(t, users->config, name, why)))
 		return false;
 	if (u->is_room && a != NULL && a->state != ACCOUNT_EMPTY && !account_is_room(a))
 		return fault_set(why, FAULT_CLIENT,

@@ -28,7 +28,7 @@ struct job_visit {
 	struct buffer id, heard_id;  /* of the job that has begun; of the one that MISSING and DOWN belong to */
 	struct fault *why;
 	struct printer *out; /* for the list */
-	bool has_begun;
+	bool has_begun, is_quiet;
 };
 
 static void print_words(struct bytes words, struct bytes but, const char *behind)
@@ -50,7 +50,8 @@ static void end_if_settled(struct job_visit *v)
 	if (!v->has_begun || !bytes_equal(buffer_bytes(&v->heard_id), buffer_bytes(&v->id)) ||
 	    !bytes_equal(buffer_bytes(&v->missing), down))
 		return;
-	print_words(down, BYTES_NONE, "is down, and will do its part automatically when it is back");
+	if (!v->is_quiet)
+		print_words(down, BYTES_NONE, "is down, and will do its part automatically when it is back");
 	directory_call_end(&v->watch.call, DIRECTORY_OK);
 }
 
@@ -118,7 +119,7 @@ static void on_user_job(void *arg, const struct user_job_line *job)
 		return;
 	if (v->has_begun)
 		directory_call_set_timeout(&v->watch.call, JOB_QUIET_MS);
-	if (bytes_equal(job->id, buffer_bytes(&v->heard_id)))
+	if (!v->is_quiet && bytes_equal(job->id, buffer_bytes(&v->heard_id)))
 		print_words(buffer_bytes(&v->missing), job->missing, "done");
 	buffer_clear(&v->heard_id);
 	buffer_add(&v->heard_id, job->id);
@@ -189,11 +190,8 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
 	return true;
 }
 
-/* FROM and TO are INBOXes. */
-static bool run_job(const struct config *config, struct bytes from, struct bytes to, bool purges,
-                    struct buffer *postponed, struct fault *why)
+static bool follow_user_job(const struct config *config, struct job_visit v, bool purges, struct buffer *postponed)
 {
-	struct job_visit v = { .from = from, .to = to, .why = why };
 	bool ok;
 
 	if (purges)
@@ -207,6 +205,18 @@ static bool run_job(const struct config *config, struct bytes from, struct bytes
 	buffer_fini(&v.id);
 	buffer_fini(&v.heard_id);
 	return ok;
+}
+
+/* FROM and TO are INBOXes. */
+static bool run_job(const struct config *config, struct bytes from, struct bytes to, bool purges,
+                    struct buffer *postponed, struct fault *why)
+{
+	return follow_user_job(config, (struct job_visit){ .from = from, .to = to, .why = why }, purges, postponed);
+}
+
+bool user_job_purge(const struct config *config, struct bytes inbox, struct fault *why)
+{
+	return follow_user_job(config, (struct job_visit){ .from = inbox, .why = why, .is_quiet = true }, true, NULL);
 }
 
 /* Whether the INBOXes differ, but their users' names do not. */

@@ -17,6 +17,8 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
  * says. */
 bool user_job_run(const struct config *config, const char *from, const char *to, bool purges, struct buffer *postponed,
                   struct fault *why);
+/* Purge the owner of INBOX in the same way, but print nothing, and do not wait for the frontends. */
+bool user_job_purge(const struct config *config, struct bytes inbox, struct fault *why);
 /* Print those that are under way. False with WHY. */
 bool user_job_list(const struct config *config, struct printer *out, struct fault *why);
 

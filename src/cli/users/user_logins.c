@@ -65,7 +65,7 @@ bool login_account_make(struct registry_txn *t, const struct config *config, str
 		return true;
 	domain_spell_user(config, name, &canonical);
 	name = buffer_bytes(&canonical);
-	ok = names_check_new_user(&names, name, why) && account_check_name_free(t, config, name, why);
+	ok = names_check_new_user(&names, name, why) && account_check_new(t, config, name, why);
 	if (ok) {
 		account_create(t, name, account_r);
 		(void)registry_create(t, LOGIN_RECORDS, bytes_of(account_r->id)); /* saves a round trip */

@@ -312,6 +312,7 @@ void dir_accounts_free(struct directory *d)
 	scan_fini(a);
 	contests_fini(a);
 	buffer_fini(&a->held);
+	buffer_fini(&a->seat.user);
 	buffer_fini(&a->news.keys);
 	(void)pthread_mutex_destroy(&a->news.lock);
 	free(a);

@@ -69,6 +69,11 @@ struct dir_accounts {
 		uint64_t retry_ms; /* UINT64_MAX during an update */
 	} purges;
 
+	struct {
+		struct buffer user; /* the registry's thread reads it during the update */
+		bool is_updating, has_failed;
+	} seat; /* see dir_seats.c */
+
 	uint64_t lost_moves_retry_ms; /* UINT64_MAX while a record is being removed */
 	struct map jobs;              /* struct tracked_job by id */
 };
@@ -101,8 +106,14 @@ void inboxes_noted(struct dir_accounts *a, const struct dir_change *c);
 /* A new INBOX must not inherit an account that is about to be deleted or renamed. ADMISSION_HELD makes that check due;
  * ADMISSION_REFUSED means that it cannot be done now. */
 enum admission inboxes_admit_name(struct dir_accounts *a, struct bytes user);
+/* Whether SESSION reserves INBOX for a rename that is not a job. */
+bool inboxes_is_rename(struct dir_accounts *a, uint64_t session, struct bytes inbox);
 void inboxes_work(struct dir_accounts *a);
 void inboxes_fini(struct dir_accounts *a);
+
+/* dir_seats.c */
+/* S may create the INBOX of USER by all other rules. The results are those of dir_accounts_admit(). */
+enum admission seats_admit(struct dir_session *s, struct registry_txn *t, struct bytes user, const char **refusal_r);
 
 /* dir_contests.c */
 /* C is a refused write of an INBOX. */

@@ -159,6 +159,8 @@ static enum admission admit_inbox(struct dir_accounts *a, struct dir_session *s,
 		t = registry_read();
 		*refusal_r = claim_refusal(s, t, buffer_bytes(&user), location_of(line->args[1]).server, is_creation);
 		result = *refusal_r != NULL ? ADMISSION_REFUSED : ADMISSION_GRANTED;
+		if (result == ADMISSION_GRANTED && is_creation && !inboxes_is_rename(a, s->id, line->args[0]))
+			result = seats_admit(s, t, buffer_bytes(&user), refusal_r);
 		registry_end(&t);
 	}
 	buffer_fini(&user);

@@ -162,6 +162,16 @@ static bool is_expected(const struct dir_accounts *a, struct bytes inbox)
 	return false;
 }
 
+bool inboxes_is_rename(struct dir_accounts *a, uint64_t session, struct bytes inbox)
+{
+	LIST_EACH(at, &a->deleting)
+	{
+		if (LIST_OBJECT(at, struct inbox_check, in_queue)->session == session)
+			return true;
+	}
+	return is_expected(a, inbox);
+}
+
 static void note_deletion(struct dir_accounts *a, const struct dir_change *c)
 {
 	const struct bytes server = location_of(c->before.location).server;

@@ -6,6 +6,7 @@
 
 #include "account_history.h"
 #include "change.h"
+#include "domain_limits.h"
 #include "inbox_plan.h"
 #include "job_outcome.h"
 #include "location.h"
@@ -122,7 +123,8 @@ static bool check_new_name(struct registry_txn *t, const struct config *config, 
 		return fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] the user %s exists already", owner.name);
 	if (a != NULL && account_by_name(t, config, name, &owner) && strcmp(owner.id, a->id) == 0)
 		return true;
-	if (!strict_check_name(t, config, name, &taken))
+	if (!strict_check_name(t, config, name, &taken) ||
+	    !domain_check_rename(t, a != NULL ? bytes_of(a->name) : BYTES_NONE, name, &taken))
 		return fault_set(why, FAULT_CLIENT, "[CANNOT] %s", taken.what);
 	return account_check_name_free(t, config, name, &taken) ||
 	       fault_set(why, FAULT_CLIENT, "[ALREADYEXISTS] %s", taken.what);

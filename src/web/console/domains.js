@@ -2,7 +2,7 @@
 
 import { get, patch, path, post, put, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { field } from "../shared/form.js";
+import { checkbox, field } from "../shared/form.js";
 import { size } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { loaded } from "../shared/load.js";
@@ -10,17 +10,28 @@ import { rememberQuery } from "../shared/shell.js";
 import { badge, banner, button, card, empty, facts, heading, quiet, usage } from "../shared/widgets.js";
 import { createAlias } from "./aliases.js";
 import { dnsCards } from "./domain-dns.js";
-import { addButton, change, commas, go, link, parseSize, qualified, rowButton, serverField, sizeField, userField, userLink, withoutEmpty } from "./parts.js";
+import { addButton, change, commas, go, link, parseSize, qualified, rowButton, serverField, showJob, sizeField, userField, userLink, withoutEmpty } from "./parts.js";
 import { sendLimit } from "./sending.js";
 import { createUser } from "./users.js";
 
+const STATES = {
+	suspended: { label: "Suspended", text: "This domain is suspended. Its users cannot log in or send mail, but mail for them is still delivered." },
+	deleting: { label: "Being deleted", text: "The deletion of this domain has not finished. If its job has failed, delete the domain again." },
+};
+
+function limitField(label, name, value) {
+	return field(label, name, { type: "number", min: "0", value: String(value ?? ""), hint: "Leave it empty for no limit." });
+}
+
 function settingFields(domain) {
 	return [sizeField("Quota of the domain", "quota", domain.quota), sizeField("Quota of new users", "user_quota", domain.user_quota),
+		limitField("Limit on users", "max_users", domain.max_users), limitField("Limit on aliases", "max_aliases", domain.max_aliases),
 		serverField({ any: "Any server", value: domain.server })];
 }
 
-function settingsOf({ quota, user_quota, server }) {
-	return { quota: parseSize(quota), user_quota: parseSize(user_quota), server: server || null };
+function settingsOf({ quota, user_quota, max_users, max_aliases, server }) {
+	const limit = text => text === "" ? null : Number(text);
+	return { quota: parseSize(quota), user_quota: parseSize(user_quota), max_users: limit(max_users), max_aliases: limit(max_aliases), server: server || null };
 }
 
 function createDomain() {
@@ -39,7 +50,8 @@ function storage({ quota, used }) {
 }
 
 export function domainsPage({ caller, query }) {
-	const badges = domain => [domain.default && [" ", badge("notice", "Default")], !domain.has_postmaster && [" ", badge("warning", "No postmaster")]];
+	const badges = domain => [domain.default && [" ", badge("notice", "Default")], !domain.has_postmaster && [" ", badge("warning", "No postmaster")],
+		STATES[domain.state] && [" ", badge("warning", STATES[domain.state].label)]];
 	return [heading("Domains", { actions: caller.role === "admin" && addButton("New domain", createDomain) }), card(null, {}, pagedList({
 		route: "/domains",
 		search: "Search domains",
@@ -91,21 +103,63 @@ function removeAdmin({ name }, user, after) {
 	});
 }
 
-function deleteDomain({ name }) {
+function suspendDomain({ name }, after) {
+	return change({
+		title: `Suspend ${name}?`,
+		text: "Its users and administrators are disconnected, and cannot log in, send or forward mail. Mail for them is still delivered.",
+		action: "Suspend",
+		danger: true,
+		submit: () => post(path`/domains/${name}/suspend`),
+		done: `${name} was suspended.`,
+		after,
+	});
+}
+
+function resumeDomain({ name }, after) {
+	return change({
+		title: `Resume ${name}?`,
+		text: "Its users can log in again, except for those who are disabled or locked individually.",
+		action: "Resume",
+		submit: () => post(path`/domains/${name}/resume`),
+		done: `${name} was resumed.`,
+		after,
+	});
+}
+
+function deleteDomain({ name, state }) {
 	return change({
 		title: `Delete ${name}?`,
-		text: "A domain can be deleted only when it has no users and no aliases.",
+		text: "A domain that has users, aliases, groups, folders or restorable mail is deleted only if you erase them too.",
+		fields: [field("Type the domain's name to confirm", "confirm", { required: true }),
+			checkbox("Erase all its users and mail", "purge", { checked: state === "deleting", hint: "They cannot be restored afterwards." })],
 		action: "Delete domain",
 		danger: true,
-		submit: () => remove(path`/domains/${name}`),
-		done: `${name} was deleted.`,
-		after: () => go("/domains"),
+		submit({ confirm, purge }) {
+			if (confirm !== name)
+				throw new Error(`The name must be ${name}.`);
+			return purge ? post(path`/domains/${name}/purge`, { confirm }) : remove(path`/domains/${name}`);
+		},
+		done: job => job.id ? `${name} is being deleted.` : `${name} was deleted.`,
+		after: job => job.id ? showJob(job) : go("/domains"),
 	});
+}
+
+function domainActions(domain, reload) {
+	return h("div.actions",
+		domain.state === "active" && button("Suspend domain", () => suspendDomain(domain, reload)),
+		domain.state === "suspended" && button("Resume domain", () => resumeDomain(domain, reload)),
+		button("Delete domain", () => deleteDomain(domain), { kind: "danger" }));
+}
+
+function countOf(count, max) {
+	return max === null ? quiet("No limit") : `${count} of ${max}`;
 }
 
 function settingsCard(domain, isAdmin, reload) {
 	return card("Settings", { actions: isAdmin && rowButton("Change", "the settings", () => editSettings(domain, reload)) }, facts([
 		["Quota", storage(domain)],
+		["Users", countOf(domain.users, domain.max_users)],
+		["Aliases", countOf(domain.aliases, domain.max_aliases)],
 		["New users", [domain.user_quota === null ? "No quota" : `${size(domain.user_quota)} each`, `, on ${domain.server ?? "any server"}`]],
 	]), sendLimit(path`/domains/${domain.name}`, isAdmin));
 }
@@ -119,11 +173,12 @@ function adminCard(domain, isAdmin, reload) {
 export function domainPage({ caller, names: [name] }) {
 	const isAdmin = caller.role === "admin";
 	const render = (domain, reload) => [
+		STATES[domain.state] && banner("warning", h("p", STATES[domain.state].text)),
 		!domain.has_postmaster && banner("warning", h("p", `Nobody receives the mail to postmaster@${domain.name}, so it is deferred.`),
 			button("Add an alias", () => createAlias(caller, { address: `postmaster@${domain.name}` }, reload), { kind: "small" })),
 		h("div.columns.even", settingsCard(domain, isAdmin, reload), adminCard(domain, isAdmin, reload)),
 		dnsCards(domain.name),
-		isAdmin && h("div.actions", button("Delete domain", () => deleteDomain(domain), { kind: "danger" })),
+		isAdmin && !domain.default && domainActions(domain, reload),
 	];
 	const actions = [h("a.button", { href: path`#/users?domain=${name}` }, "Show users"), addButton("New user", () => createUser(caller, name))];
 

@@ -81,8 +81,8 @@ def test_create_set_and_delete(m):
     assert m.run("domain", "create", "Bücher.Example", "--quota", "1.5G", "--user-quota", "200M").stdout == "xn--bcher-kva.example: created\n"
     assert "already exists" in m.refusal("domain", "create", "XN--BCHER-KVA.example")
     m.run("domain", "set", "bücher.example", "--server", "BackendB", "--user-quota", "none")
-    settings = {"domain": "xn--bcher-kva.example", "quota_kb": 1536 << 10, "used_kb": 0, "user_quota_kb": None, "server": "backendb"}
-    assert m.json("domain", "show", "bücher.example") == {**settings, "admins": []}
+    settings = {"domain": "xn--bcher-kva.example", "quota_kb": 1536 << 10, "used_kb": 0, "user_quota_kb": None, "server": "backendb", "state": "active"}
+    assert m.json("domain", "show", "bücher.example") == {**settings, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None}
     assert settings in m.json("domain", "list")["domains"]
     m.run("domain", "delete", "bücher.example")
     assert "there is no domain" in m.refusal("domain", "show", "bücher.example")

@@ -3,7 +3,6 @@ import contextlib
 import json
 import pathlib
 import subprocess
-import time
 import types
 
 import pytest
@@ -150,10 +149,8 @@ def test_a_domain_that_is_created_again_has_no_earlier_changes(site, admin):
     job = boss.wait(boss.request("POST", "/user-imports", {"users": [{"name": "client@reused.example"}]}).json)
     assert names(boss.items("/audit"), "id") == names(boss.items("/jobs"), "id") == [job["id"]]
     for name in "client", "boss":
-        admin.delete(f"/users/{name}@reused.example")
+        admin.delete(f"/users/{name}@reused.example", purge=True)
     admin.delete("/domains/reused.example")
-    deleted = int(time.time())
-    wait_for(lambda: time.time() >= deleted + 1, "the clock advances")
     boss = appoint()
     assert boss.items("/audit") == boss.items("/jobs") == []
     boss.refused(404, "GET", "/jobs/" + job["id"])
@@ -221,7 +218,7 @@ def test_application_passwords(site, admin):
 def test_domains(admin):
     domain = admin.post("/domains", {"name": "Drei.Example", "user_quota": "1M", "server": "backendb"})
     assert domain == {"name": "drei.example", "default": False, "quota": None, "used": None, "user_quota": 1 << 20, "server": "backendb", "admins": [],
-                      "has_postmaster": False}
+                      "has_postmaster": False, "state": "active", "users": None, "max_users": None, "aliases": None, "max_aliases": None}
     admin.refused(409, "POST", "/domains", {"name": "drei.example"})
     admin.refused(422, "POST", "/domains", {"name": "no domain"})
     user = admin.post("/users", {"name": "fred@drei.example"})

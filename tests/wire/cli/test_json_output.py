@@ -168,8 +168,8 @@ def test_aliases(site):
 def test_domains_and_quotas(site):
     assert result(site, "domain", "create", "new.example") == {"domain": "new.example", "result": "created"}
     assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}
-    row = {"domain": "new.example", "quota_kb": None, "used_kb": None, "user_quota_kb": None, "server": None}
-    assert result(site, "domain", "show", "new.example") == {**row, "admins": []}
+    row = {"domain": "new.example", "quota_kb": None, "used_kb": None, "user_quota_kb": None, "server": None, "state": "active"}
+    assert result(site, "domain", "show", "new.example") == {**row, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None}
     assert ("MX", "10 mail.new.example.") in pick(result(site, "dns", "new.example")["records"], "type", "value")
     assert result(site, "domain", "list") == {"domains": [row]}
     assert result(site, "dkim", "show") == {"keys": []}
@@ -349,3 +349,7 @@ def test_limits_and_locks(site):
     config = pathlib.Path(site.dir, "domains.conf")
     config.write_text(site.admin_conf.read_text() + "virtdomains: userid\ndefaultdomain: example.org\n")
     assert result(site, "domain", "limit", "example.org", config=config) == {"limit": None, "sent": 0}
+    assert run(site, "domain", "create", "unpaid.example").returncode == 0
+    assert result(site, "domain", "suspend", "unpaid.example", config=config) == {"domain": "unpaid.example", "result": "suspended"}
+    assert result(site, "domain", "resume", "unpaid.example", config=config) == {"domain": "unpaid.example", "result": "resumed"}
+    assert run(site, "domain", "delete", "unpaid.example").returncode == 0

@@ -4,6 +4,7 @@
 #include "account_history.h"
 #include "address.h"
 #include "clock.h"
+#include "domain.h"
 #include "mailbox_tree.h"
 #include "own_address.h"
 #include "registry.h"
@@ -94,7 +95,8 @@ void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t,
 		txn = registry_read();
 		owner->address = own_address_main(b, txn, owner->name, s->arena);
 		s->is_room = account_by_name(txn, b->cfg, owner->name, &account) && account_is_room(&account);
-		s->is_closed = s->is_room && json_get_flag(account.record, "disabled");
+		s->is_closed = s->is_room && (json_get_flag(account.record, "disabled") ||
+		                              !domain_check_active(txn, owner->name, NULL));
 		registry_end(&txn);
 	}
 	s->itip = (struct itip_context){ .arena = s->arena,

@@ -1,0 +1,257 @@
+"""A domain as one customer: its limits, its suspension, its deletion, and its protection from other domains."""
+import concurrent.futures
+import contextlib
+import json
+import shutil
+
+import pytest
+
+import dav
+import jmap
+import registry
+from api import Api, basic
+from imap_commands import append, must
+from invitations import CAROL, attendees, calendar_mail, invite, meeting, settle, with_calendars
+from local import Lmtp
+from mta import Smtp
+from retrying import retried
+from roost import PASSWORD, Murder, reload, status, wait_for, wait_for_level
+from tools import roost, write_admin_config
+
+KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "autocreate": "yes"}
+
+
+class Provider(Murder):
+    def __init__(self):
+        self.mta = Smtp()
+        super().__init__(users=("filed@seats.example", "filed@unpaid.example"), backends={"backenda": ["a"], "backendb": ["b"]},
+                         limits={**KEYS, "smtp_backend": "host", "smtp_host": self.mta.address})
+        self.config = self.dir + "/admin.conf"
+        write_admin_config(self.config, self.mupdate_port)
+        self.start()
+        wait_for_level(self)
+        self.front = self.add_frontend(KEYS, web=True)
+        self.api = self.api_of("admin")
+        wait_for(lambda: self.api.get("/events")["items"], "the cluster keeps accounts")
+
+    def api_of(self, user):
+        return Api(f"127.0.0.1:{self.front.api}", basic(user, PASSWORD))
+
+    def tool(self, line, status=0):
+        return roost(*line.split(), "-C", self.config, status=status)
+
+    def add_customer(self, domain, *users, **settings):
+        """USERS alternate between the servers. Returns the API client of boss, who administers the domain."""
+        self.api.post("/domains", {"name": domain, **settings})
+        for i, name in enumerate(users):
+            self.api.post("/users", {"name": f"{name}@{domain}", "password": PASSWORD, "server": "backend" + "ab"[i % 2]})
+        if "boss" in users:
+            self.api.put(f"/domains/{domain}/admins/boss@{domain}")
+        return self.api_of(f"boss@{domain}")
+
+    def at(self, user, daemon=None):
+        return self.raw((daemon or self.front).imap).login(user)
+
+    def accepts(self, user):
+        with contextlib.closing(self.raw(self.front.imap)) as c:
+            return c.cmd(f"LOGIN {user} {PASSWORD}")[1].startswith("OK")
+
+    def deliver(self, user, size=0):
+        with contextlib.closing(Lmtp(f"127.0.0.1:{self.front.lmtp}")) as c:
+            return c.deliver(CAROL, [user], b"Subject: news\r\n\r\n" + b"12345678\r\n" * (size // 10))[0][0]
+
+    def records(self, prefix=""):
+        with contextlib.closing(registry.connect(self)) as r:
+            return r.all(prefix)
+
+    def users_of(self, domain):
+        return [user["name"].partition("@")[0] for user in self.api.items("/users", domain=domain)]
+
+
+@pytest.fixture(scope="module")
+def m():
+    m = Provider()
+    yield m
+    m.stop()
+    m.mta.close()
+
+
+def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
+    boss = m.add_customer("seats.example", "boss", "ann", "gone")
+    m.tool("user create outsider --no-password")
+    boss.delete("/users/gone@seats.example")
+    m.tool("domain set Seats.Example --max-users 2")
+    assert "users: 2 of 2" in m.tool("domain show seats.example")
+    boss.refused(403, "PATCH", "/domains/seats.example", {"max_users": 3})
+    (tmp_path / "logins").write_text("new@seats.example:{PLAIN}a long password\n")
+    for refusal in (m.tool("user create new@SEATS.example --no-password", 1),
+                    m.tool(f"user import-logins {tmp_path}/logins", 1),
+                    m.tool("user rename outsider new@seats.example", 1),
+                    boss.refused(409, "POST", "/users", {"name": "new@seats.example"}),
+                    m.api.refused(409, "PATCH", "/users/outsider", {"name": "new@seats.example"}),
+                    boss.wait(boss.request("POST", "/user-imports", {"users": [{"name": "new@seats.example"}]}).json),
+                    boss.wait(boss.request("POST", "/deleted-users/gone@seats.example/restore", {}).json),
+                    m.at("boss@seats.example").cmd("CREATE user/new"),
+                    m.at("admin").cmd("RENAME user/outsider user/new@seats.example")):
+        assert "cannot have more users (limit: 2)" in str(refusal)
+    m.accepts("filed@seats.example")
+    boss.patch("/users/ann@seats.example", {"name": "anna@seats.example"})
+    assert m.users_of("seats.example") == ["anna", "boss"] and not must(m.at("admin"), 'LIST "" user/filed@seats.example')
+
+    m.tool("user rename anna@seats.example anna")
+    boss.post("/deleted-users/gone@seats.example/restore", {})
+    assert boss.get("/domains/seats.example")["users"] == 2
+    boss.delete("/users/gone@seats.example")
+    must(m.at("filed@seats.example"), "SELECT INBOX")
+    assert boss.get("/domains/seats.example")["users"] == 2
+    assert m.api.patch("/domains/seats.example", {"max_users": None})["users"] is None
+    boss.post("/users", {"name": "new@seats.example"})
+
+
+def test_concurrent_additions_fill_the_limits_exactly(m):
+    m.add_customer("rush.example", max_users=4, max_aliases=2)
+    sessions = [m.at("admin", m.members[name]) for name in "ababab"]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        answers = list(pool.map(lambda i: sessions[i].cmd(f"CREATE user/u{i}@rush.example")[1][:2], range(6)))
+        statuses = list(pool.map(lambda i: m.api.request("POST", "/aliases", {"address": f"a{i}@rush.example", "targets": [CAROL]}).status, range(4)))
+    assert sorted(answers) == ["NO"] * 2 + ["OK"] * 4 and sorted(statuses) == [201, 201, 409, 409]
+    alias = f"a{statuses.index(201)}@rush.example"
+    m.tool(f"alias add {alias} dave@example.net")
+    m.tool(f"alias remove {alias} dave@example.net {CAROL}")
+    m.tool(f"alias add @rush.example {CAROL}")
+    assert "cannot have more aliases" in m.tool(f"alias add {alias} {CAROL}", 1)
+
+    m.api.patch("/domains/rush.example", {"max_users": 20})
+    m.api.wait(m.api.request("POST", "/user-imports", {"users": [{"name": f"v{i}@rush.example"} for i in range(30)]}).json)
+    assert len(m.users_of("rush.example")) == m.api.get("/domains/rush.example")["users"] == 20
+
+
+def test_bad_requests(m):
+    m.add_customer("bad.example")
+    m.api.refused(422, "PATCH", "/domains/bad.example", {"max_users": -1})
+    m.api.refused(422, "POST", "/domains/bad.example/purge", {"confirm": "other.example"})
+    m.api.with_token("domains:write").refused(403, "POST", "/domains/bad.example/purge", {"confirm": "bad.example"})
+    assert "--yes" in m.tool("domain delete bad.example --purge", 2)
+    for line in "suspend example.org", "set example.org --max-users 5", "delete example.org --purge --yes":
+        assert "the default domain cannot" in m.tool("domain " + line, 1)
+
+
+def test_a_suspension(m):
+    boss = m.add_customer("unpaid.example", "boss", "ann", "off")
+    boss.patch("/users/off@unpaid.example", {"disabled": True})
+    tokens = boss.with_token("users:read"), m.api.with_token("users:read", domain="unpaid.example")
+    browser, session = boss.log_in("boss@unpaid.example", PASSWORD), m.at("ann@unpaid.example")
+    assert m.api.post("/domains/unpaid.example/suspend")["state"] == "suspended"
+    assert session.line().startswith("* BYE")
+    assert not any(m.accepts(name + "@unpaid.example") for name in ("boss", "ann", "filed"))
+    for api in boss, browser, *tokens:
+        api.refused(401, "GET", "/users")
+    assert m.deliver("ann@unpaid.example") == 250
+
+    m.tool("domain resume unpaid.example")
+    assert "* 1 EXISTS" in must(m.at("ann@unpaid.example"), "SELECT INBOX")
+    assert m.accepts("filed@unpaid.example") and not m.accepts("off@unpaid.example")
+    browser.refused(401, "GET", "/users")
+    for api in boss.log_in("boss@unpaid.example", PASSWORD), *tokens:
+        assert api.items("/users")
+
+
+def test_uploads_need_room_in_the_domain_but_do_not_block_mail(m):
+    m.add_customer("small.example", "ann", "bob", quota="100K")
+    with contextlib.ExitStack() as stack:
+        ann, bob = (stack.enter_context(contextlib.closing(jmap.Client(m.front, name + "@small.example"))) for name in ("ann", "bob"))
+        assert ann.try_upload(b"x" * 200_000).status == 507
+        ann.upload(b"x" * 90_000)
+        assert ann.try_upload(b"x" * 30_000).status == 507
+        wait_for(lambda: m.records("usage/small.example/"), "Ann's server has published its usage")
+        m.tool("domain set small.example --quota 101K")  # it waits until the other server has all records
+        assert bob.try_upload(b"x" * 30_000).status == 507
+    assert [m.deliver("ann@small.example", 30_000) for _ in range(2)] == [250, 250]
+
+
+@pytest.fixture
+def calendar_user(m):
+    with contextlib.ExitStack() as stack:
+        yield lambda name: with_calendars(stack.enter_context(contextlib.closing(dav.Client(m.front, name))))
+
+
+def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
+    m.add_customer("host.example", "ann")
+    m.add_customer("guest.example", "bea", "bob")
+    m.tool("quota set bob@guest.example 500K")
+    ann, bea, bob = map(calendar_user, ("ann@host.example", "bea@guest.example", "bob@guest.example"))
+
+    def outcome(organizer):
+        path = invite(organizer, bob.address, description="x" * 20_000)
+        return wait_for(lambda: (s := attendees(organizer, path, "SCHEDULE-STATUS")[bob.address]) != "1.0" and s, "the invitation is decided")
+
+    assert [outcome(user) for user in (ann, ann, ann, bea)] == ["1.2", "1.2", "5.1", "1.2"]
+    m.tool("quota remove bob@guest.example")
+    reload(m.members["b"], dav_imip="updates")
+    assert [outcome(user) for user in (ann, bea)] == ["1.1", "1.2"]
+    reload(m.members["b"], dav_imip=None)
+
+
+def test_a_strangers_rules_spoil_no_request(m, calendar_user):
+    m.add_customer("busy.example", "bob")
+    bob = calendar_user("bob@busy.example")
+    text = meeting(CAROL, bob.address, method="REQUEST", uid="UID-HERE", dtstart="00010104T090000Z", dtend="00010104T100000Z")
+    text = text.replace("END:VEVENT", "RRULE:FREQ=DAILY;BYMONTH=2;BYMONTHDAY=30;COUNT=5\r\n" * 8 + "END:VEVENT")
+    for i in range(12):
+        bob.mail.deliver(calendar_mail(text.replace("UID-HERE", f"never{i}")))
+    settle(bob)
+    assert len(bob.members(bob.calendar)) == 12
+    own = bob.add(dav.event(dtstart="20200104T090000Z", dtend="20200104T100000Z", rrule="FREQ=DAILY;COUNT=3000"))
+    assert dav.busy_times(bob, bob.mailto) == [("2.0", ["20270104T090000Z/20270104T100000Z"])]
+    found = bob.report(bob.calendar, "C:calendar-query", '<D:prop><C:calendar-data><C:expand start="20270104T000000Z" end="20270105T000000Z"/>'
+                       '</C:calendar-data></D:prop><C:filter><C:comp-filter name="VCALENDAR"/></C:filter>')
+    assert "RECURRENCE-ID:20270104T090000Z" in found[own]["C:calendar-data"]
+
+
+def test_the_next_customer_inherits_nothing(m, tmp_path):
+    boss, b = m.add_customer("sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
+    token = m.api.with_token("all:write", domain="sold.example")
+    for line in ("folder create Sales@sold.example backendb", "folder create Sales/Old@sold.example", "folder create Board@sold.example.net backendb",
+                 "acl set Sales@sold.example anyone read", "quota set --folder Sales@sold.example 1M", "folder delete Sales/Old@sold.example",
+                 "group create staff@sold.example ann@sold.example", "alias add info@sold.example ann@sold.example", "user rename left@sold.example left",
+                 "alias add all@example.org info@sold.example left", "dkim create sold.example"):
+        m.tool(line)
+    admin = m.at("admin")
+    must(admin, "SETACL Board@sold.example.net group:staff@sold.example lr")
+    must(admin, "SETQUOTA user@sold.example (STORAGE 777)")
+    append(admin, "Sales@sold.example", "secret")
+    boss.delete("/users/gone@sold.example")
+    refusal = m.api.refused(409, "DELETE", "/domains/sold.example")
+    assert all(word in refusal for word in ("users", "aliases", "all@example.org", "groups", "folders", "restorable", "rights")), refusal
+    roost("backup", tmp_path, b)
+
+    b.kill()
+    assert "backendb" in m.tool("domain delete sold.example --purge --yes", 1)
+    assert m.api.get("/domains/sold.example")["state"] == "deleting"
+    for line in "domain create sold.example", "domain resume sold.example", "user create new@sold.example --no-password":
+        assert "is being deleted" in m.tool(line, 1)
+    b.start()
+    wait_for(lambda: not m.records("job/"), "the server has deleted its users")
+    m.api.post("/domains/sold.example/purge", {"confirm": "sold.example"})
+    assert [key for key in m.records() if "sold.example" in key and not key.startswith(("audit/", "logout/")) or key.startswith("member/")] == []
+    for member in m.members.values():
+        assert [line for line in must(m.at("admin", member), 'LIST "" *') if "sold" in line and "Board" not in line] == []
+    assert "staff" not in m.tool("acl show Board@sold.example.net") and "info@" not in json.dumps(m.api.get("/aliases/all@example.org"))
+
+    boss = m.add_customer("sold.example", "boss", "ann")
+    token.refused(401, "GET", "/users")
+    for path in "/deleted-users", "/folders", "/groups", "/aliases", "/tokens", "/users/ann@sold.example/deleted-folders":
+        assert boss.items(path) == []
+    assert "gone" not in json.dumps(boss.items("/audit"))
+    boss.post("/folders", {"name": "Sales@sold.example"})
+    for name in "Sales", "user/ann", "user/boss":
+        assert "STORAGE" not in str(must(m.at("boss@sold.example"), f"GETQUOTAROOT {name}"))
+    boss.delete("/folders/Sales@sold.example")
+
+    b.kill()
+    shutil.rmtree(b.values["configdirectory"])
+    roost("restore", "--from", tmp_path, b)
+    b.start()
+    wait_for(lambda: status(b).get("has_applied_changes"), "the restored server has applied all changes")
+    assert "sold.example!Sales" in retried(lambda: m.tool("quarantine list --json"))
+    assert not must(m.at("admin", b), 'LIST "" Sales@sold.example')

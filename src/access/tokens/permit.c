@@ -23,6 +23,7 @@
 
 static const struct permit_verdict still_valid = { PERMIT_VALID, NULL },
 				   not_known = { PERMIT_UNKNOWN, "the accounts cannot be read now" };
+static const struct permit_verdict paused_with_domain = { PERMIT_PAUSED, "the domain is suspended" };
 
 static struct permit_verdict revoked_because(const char *reason)
 {
@@ -125,6 +126,7 @@ static struct account *record_party(const struct permit_context *c, const struct
 	if (a != NULL)
 		bind_party(p, party, a);
 	party->roles = roles_of_party(c, party);
+	party->suspensions = (uint32_t)domain_suspensions(c->registry, bytes_of(party->name));
 	return a;
 }
 
@@ -200,6 +202,20 @@ const struct permit_party *permit_person(const struct config *c, const struct pe
 	                                                                                         : &p->holder;
 }
 
+/* A suspension also applies to users without an account. It ends sessions, and pauses all other permits. */
+static struct permit_verdict judge_domain(const struct permit_context *c, const struct permit *p,
+                                          const struct permit_party *party, const struct account *a)
+{
+	const struct bytes name = bytes_of(a != NULL ? a->name : party->name);
+	const uint64_t suspensions = domain_suspensions(c->registry, name);
+
+	if (suspensions == 0 || !depends_on_account(c->config, name))
+		return still_valid;
+	if (p->form == PERMIT_SESSION && suspensions > party->suspensions)
+		return revoked_because("the domain was suspended");
+	return domain_check_active(c->registry, name, NULL) ? still_valid : paused_with_domain;
+}
+
 /* A is NULL if the party's account was not found. */
 static struct permit_verdict judge_party(const struct permit_context *c, const struct permit *p,
                                          struct permit_party *party, const struct account *a)
@@ -215,15 +231,19 @@ static struct permit_verdict judge_party(const struct permit_context *c, const s
 		v = judge_history(c, p, party, a);
 	if (v.state == PERMIT_VALID && p->form == PERMIT_SESSION && roles_of_party(c, party) != party->roles)
 		return revoked_because("an administrator's role has changed");
+	if (v.state == PERMIT_VALID && party == permit_person(c->config, p))
+		v = judge_domain(c, p, party, a);
 	return v.state == PERMIT_VALID && a != NULL && party == permit_person(c->config, p) ? judge_standing(c, a) : v;
 }
 
-static struct permit_verdict judge_token(const json_t *record)
+static struct permit_verdict judge_token(struct registry_txn *t, const json_t *record)
 {
 	const uint64_t expires = json_get_number(record, "expires");
 
 	if (record == NULL)
 		return revoked_because("the token was revoked");
+	if (domain_state_of(domain_find(t, json_get_bytes(record, "domain"))) != DOMAIN_ACTIVE)
+		return paused_with_domain;
 	return expires != 0 && expires <= (uint64_t)clock_wall_s() ? revoked_because("the token has expired")
 	                                                           : still_valid;
 }
@@ -246,7 +266,7 @@ static struct permit_verdict judge_credential(const struct permit_context *c, co
 			return revoked_because("the application password was revoked");
 		break;
 	case CREDENTIAL_API_TOKEN:
-		return judge_token(registry_peek(c->registry, TOKEN_RECORDS, bytes_of(p->id)));
+		return judge_token(c->registry, registry_peek(c->registry, TOKEN_RECORDS, bytes_of(p->id)));
 	case CREDENTIAL_PASSKEY:
 	case CREDENTIAL_SINGLE_SIGN_ON:
 	case CREDENTIAL_OAUTH_TOKEN: /* the issuer reports no revocation */

@@ -28,6 +28,7 @@ struct permit_party {
 	uint64_t mark;                       /* account_ending.h */
 	char account[ACCOUNT_ID_LENGTH + 1]; /* empty: the account is found by NAME, if there is one */
 	uint8_t roles;                       /* only of a session */
+	uint32_t suspensions;                /* only of a session: domain_suspensions() */
 };
 
 struct permit {

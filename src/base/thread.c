@@ -3,6 +3,7 @@
 #include "thread.h"
 
 #include <dirent.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -18,6 +19,8 @@
 
 #define URGENT_NICE (-10)
 #define BULK_NICE_INCREMENT 5 /* added to the main thread's value */
+#define GREEDY_NICE_INCREMENT 19
+#define YIELDING_SLICE_NS 3100000 /* just above the kernel's largest default */
 #define IDLE_NICE 15
 #define IOPRIO_DEFAULT 0
 #define IOPRIO_IDLE (3 << 13)
@@ -105,6 +108,25 @@ void thread_exit_if_abandoned(int status)
 	_exit(status);
 }
 
+/* Whatever its nice value is, a thread may finish its time slice before one that wakes up can run. Since Linux 6.12 it
+ * is preempted if its slice is the longer one. Earlier kernels ignore the slice. */
+static void lower_own_priority(int increment)
+{
+	struct {
+		uint32_t size, policy;
+		uint64_t flags;
+		int32_t nice;
+		uint32_t priority;
+		uint64_t runtime, deadline, period;
+	} attributes = { .size = sizeof(attributes),
+		         .policy = SCHED_OTHER,
+		         .nice = getpriority(PRIO_PROCESS, (id_t)getpid()) + increment,
+		         .runtime = YIELDING_SLICE_NS };
+
+	if (syscall(SYS_sched_setattr, 0, &attributes, 0) != 0)
+		(void)setpriority(PRIO_PROCESS, (id_t)gettid(), attributes.nice);
+}
+
 void thread_set_priority(enum thread_priority priority)
 {
 	const id_t self = (id_t)gettid();
@@ -116,7 +138,10 @@ void thread_set_priority(enum thread_priority priority)
 		(void)setpriority(PRIO_PROCESS, self, URGENT_NICE);
 		break;
 	case THREAD_BULK:
-		(void)setpriority(PRIO_PROCESS, self, getpriority(PRIO_PROCESS, (id_t)getpid()) + BULK_NICE_INCREMENT);
+		lower_own_priority(BULK_NICE_INCREMENT);
+		break;
+	case THREAD_GREEDY:
+		lower_own_priority(GREEDY_NICE_INCREMENT);
 		break;
 	case THREAD_IDLE:
 		(void)setpriority(PRIO_PROCESS, self, IDLE_NICE);

@@ -30,6 +30,7 @@ void thread_exit_if_abandoned(int status);
 enum thread_priority {
 	THREAD_URGENT, /* work with a deadline; needs CAP_SYS_NICE or RLIMIT_NICE */
 	THREAD_BULK,   /* long work for one user, which yields to the event loops */
+	THREAD_GREEDY, /* work for a domain that exceeds its share, which yields to that of other domains */
 	THREAD_IDLE,   /* background work that nobody waits for; it also gets the disk last */
 };
 

@@ -19,7 +19,8 @@ static const long unavailable[] = { SYS_io_uring_setup, SYS_epoll_pwait2, SYS_ti
 	                            SYS_sendfile,       SYS_splice,       SYS_copy_file_range, SYS_pidfd_send_signal };
 
 /* These succeed without an effect. On a busy machine, one thread with a low priority would hold up the complete run. */
-static const long without_effect[] = { SYS_setpriority, SYS_sched_setscheduler, SYS_sched_setaffinity };
+static const long without_effect[] = { SYS_setpriority, SYS_sched_setattr, SYS_sched_setscheduler,
+	                               SYS_sched_setaffinity };
 
 struct filter {
 	struct sock_filter code[MAX_CALL_NUMBER];

@@ -3,6 +3,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "fair_load.h"
 #include "log.h"
 #include "login_admins.h"
 #include "login_canonical.h"
@@ -121,6 +122,22 @@ static enum login_result let_in(struct login *l)
 	return LOGIN_WAITS;
 }
 
+/* At a frontend, the users of a domain that logs in too often wait briefly. */
+static enum login_result let_in_at_fair_pace(struct login *l)
+{
+	const struct bytes name = bytes_of(l->identity->authcid);
+	const bool is_paced = l->class->has_mailboxes && l->class->daemons == LOGIN_NO_DAEMONS &&
+	                      !login_is_privileged(l->service, name);
+	const uint64_t delay_ms = is_paced ? fair_load_pace_login(fair_domain_of(fair_key(name))) : 0;
+
+	if (delay_ms == 0)
+		return let_in(l);
+	login_end_attempt(l); /* other domains' logins from the same address must not wait for this one */
+	l->groups_until_ms = clock_mono_ms() + delay_ms + GROUPS_PATIENCE_MS;
+	login_wait(l, LOGIN_LOOKING_UP, look_for_groups, delay_ms);
+	return LOGIN_WAITS;
+}
+
 static const char *source_name(const struct login *l)
 {
 	if (login_uses_token(l))
@@ -228,7 +245,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	log_login(l);
 	id->stay = login_stay_begin(l);
 	login_permit_watch(l);
-	return let_in(l);
+	return let_in_at_fair_pace(l);
 }
 
 static void accept_again(void *arg);

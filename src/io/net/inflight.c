@@ -1,18 +1,25 @@
-/* inflight.c - atomic counters for the daemon and for each user. The lock is taken only to find or remove a user. */
+/* inflight.c - atomic counters for the daemon, each domain and each user. A domain has the same kind of account as a
+ * user. The lock is taken only to find or remove an account. */
 #include "inflight.h"
 
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "alloc.h"
+#include "fair_load.h"
 
 /* For the command around a message, or the trace fields in front of it. */
 #define MESSAGE_OVERHEAD (32u << 10)
+#define DOMAIN_TO_FREE_RATIO 3
+#define OPERATOR_FRACTION 16
 
 struct inflight_user {
 	atomic_size_t refs;
 	atomic_uint_fast64_t now, buffered;
+	struct inflight_user *domain; /* a counted reference; NULL for a domain, and for clients without a login */
+	uint32_t domain_key;
 	char name[];
 };
 
@@ -28,19 +35,44 @@ void inflight_configure(struct inflight *f, const struct config *config)
 	atomic_store(&f->message_max, config_number(config, "maxmessagesize") + MESSAGE_OVERHEAD);
 }
 
-struct inflight_user *inflight_user_get(struct inflight *f, const char *name)
+static const char *domain_account_name(const char *user)
+{
+	const char *at = strrchr(user, '@');
+
+	return at != NULL ? at : "@";
+}
+
+static bool is_domain_account(const struct inflight_user *account)
+{
+	return account->domain == NULL && account->name[0] == '@';
+}
+
+/* With the lock. */
+static struct inflight_user *refer_to_account(struct inflight *f, const char *name)
 {
 	const struct bytes key = bytes_of(name);
-	struct inflight_user *user;
+	struct inflight_user *user = map_get(&f->users, key);
 
-	(void)pthread_mutex_lock(&users_lock);
-	user = map_get(&f->users, key);
 	if (user == NULL) {
 		user = must_calloc(1, sizeof(*user) + key.n + 1);
 		memcpy(user->name, name, key.n);
+		user->domain_key = fair_domain_of(fair_key(key));
+		if (domain_account_name(name) == name)
+			f->domains++;
+		else if (key.n > 0)
+			user->domain = refer_to_account(f, domain_account_name(name));
 		(void)map_put(&f->users, key, user);
 	}
 	(void)atomic_fetch_add(&user->refs, 1);
+	return user;
+}
+
+struct inflight_user *inflight_user_get(struct inflight *f, const char *name)
+{
+	struct inflight_user *user;
+
+	(void)pthread_mutex_lock(&users_lock);
+	user = refer_to_account(f, name);
 	(void)pthread_mutex_unlock(&users_lock);
 	return user;
 }
@@ -59,9 +91,13 @@ void inflight_user_release(struct inflight *f, struct inflight_user **user_p)
 			return;
 	}
 	(void)pthread_mutex_lock(&users_lock);
-	if (atomic_fetch_sub(&user->refs, 1) == 1) {
+	while (user != NULL && atomic_fetch_sub(&user->refs, 1) == 1) {
+		struct inflight_user *domain = user->domain;
+
+		f->domains -= is_domain_account(user);
 		(void)map_take(&f->users, bytes_of(user->name));
 		free(user);
+		user = domain;
 		if (f->users.n == 0)
 			map_fini(&f->users);
 	}
@@ -79,6 +115,30 @@ static uint64_t total_limit(const struct inflight *f, bool is_for_user)
 	return max > least + reserved ? max - reserved : least;
 }
 
+/* The limit does not apply while the daemon holds no more than one user's share and another user's message. */
+static bool is_domain_over_share(const struct inflight *f, const struct inflight_user *user)
+{
+	const struct inflight_user *domain = user == NULL || is_domain_account(user) ? user : user->domain;
+	const uint64_t all = f->now + f->buffered, user_max = f->user_max, message = f->message_max;
+	uint64_t limit;
+
+	if (domain == NULL || user_max >= f->max || all <= MAX(user_max, message) + message)
+		return false;
+	limit = total_limit(f, true);
+	if (domain->domain_key != FAIR_OPERATOR)
+		limit -= limit / OPERATOR_FRACTION;
+	else if (f->domains == 1)
+		return false;
+	return all + (domain->now + domain->buffered) / DOMAIN_TO_FREE_RATIO > limit;
+}
+
+static void remove_bytes(struct inflight *f, struct inflight_user *user, uint64_t n)
+{
+	(void)atomic_fetch_sub(&f->now, n);
+	for (; user != NULL; user = user->domain)
+		(void)atomic_fetch_sub(&user->now, n);
+}
+
 /* Add MORE bytes. Returns the refusal if they do not fit, else NULL. */
 static const char *add_bytes(struct inflight *f, struct inflight_user *user, uint64_t more)
 {
@@ -87,15 +147,18 @@ static const char *add_bytes(struct inflight *f, struct inflight_user *user, uin
 	const uint64_t own = user == NULL ? 0 : atomic_fetch_add(&user->now, more) + more;
 	const char *refusal;
 
-	if (own > message && own + atomic_load(&user->buffered) > user_max && user_max < atomic_load(&f->max))
+	if (user != NULL && user->domain != NULL)
+		(void)atomic_fetch_add(&user->domain->now, more);
+	if (own > message && !is_domain_account(user) && own + atomic_load(&user->buffered) > user_max &&
+	    user_max < atomic_load(&f->max))
 		refusal = "you have too much data in transit, try later (limit: max_inflight_user_percent)";
 	else if (all > message && all + atomic_load(&f->buffered) > total_limit(f, user != NULL))
 		refusal = "too many messages at once, try later (limit: max_inflight)";
+	else if (all > message && is_domain_over_share(f, user))
+		refusal = "your domain has too much data in transit, try later (limit: max_inflight)";
 	else
 		return NULL;
-	(void)atomic_fetch_sub(&f->now, more);
-	if (user != NULL)
-		(void)atomic_fetch_sub(&user->now, more);
+	remove_bytes(f, user, more);
 	return refusal;
 }
 
@@ -111,9 +174,7 @@ bool inflight_charge(struct inflight *f, struct inflight_user *user, struct infl
 			(void)atomic_fetch_add(&user->refs, 1);
 		s->user = user;
 	} else if (n < s->bytes) {
-		(void)atomic_fetch_sub(&f->now, s->bytes - n);
-		if (user != NULL)
-			(void)atomic_fetch_sub(&user->now, s->bytes - n);
+		remove_bytes(f, user, s->bytes - n);
 		if (n == 0)
 			inflight_user_release(f, &s->user);
 	}
@@ -126,16 +187,34 @@ bool inflight_set(struct inflight *f, struct inflight_share *s, uint64_t n)
 	return inflight_charge(f, NULL, s, n);
 }
 
+bool inflight_move_to_domain(struct inflight *f, struct inflight_share *s, const char *user)
+{
+	struct inflight_user *domain = inflight_user_get(f, domain_account_name(user));
+	const uint64_t n = s->bytes;
+	const bool fits = inflight_set(f, s, 0) && inflight_charge(f, domain, s, n);
+
+	inflight_user_release(f, &domain);
+	return fits;
+}
+
+/* Names without a domain include the daemons' own, which must not make a site with one domain look contested. */
+void inflight_note_input(const struct inflight_user *user)
+{
+	if (user != NULL && user->domain_key != FAIR_OPERATOR)
+		fair_load_note_request(user->domain_key);
+}
+
 void inflight_count_buffers(struct inflight *f, struct inflight_user *user, uint64_t before, uint64_t n)
 {
 	/* The difference wraps around when the buffers shrink. */
 	(void)atomic_fetch_add(&f->buffered, n - before);
-	if (user != NULL)
+	for (; user != NULL; user = user->domain)
 		(void)atomic_fetch_add(&user->buffered, n - before);
 }
 
 bool inflight_is_exhausted(const struct inflight *f, const struct inflight_user *user)
 {
 	return atomic_load(&f->now) + atomic_load(&f->buffered) >= atomic_load(&f->max) ||
+	       is_domain_over_share(f, user) ||
 	       (user != NULL && atomic_load(&user->now) + atomic_load(&user->buffered) >= atomic_load(&f->user_max));
 }

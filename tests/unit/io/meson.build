@@ -4,6 +4,7 @@ unit_tests = {
   'compress': ['net'],
   'end_of_input': ['net'],
   'event_order': ['net'],
+  'fair': ['net'],
   'fulltext': ['fulltext'],
   'kv': ['kv'],
   'kv_cache': ['kv'],

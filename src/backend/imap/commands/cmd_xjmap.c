@@ -9,6 +9,7 @@
 #include "holds.h"
 #include "move_gate.h"
 #include "policy.h"
+#include "pool.h"
 #include "server_addresses.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
@@ -142,6 +143,7 @@ static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 {
 	struct call *c = &x->call;
 	struct xjmap **in_command;
+	struct mail_error e;
 
 	if (x->head != NULL)
 		c->handler = call_find_handler(s->backend->call_tables, c->head.method);
@@ -156,6 +158,12 @@ static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 		return is_malformed ? answer_no(s->cmd, "CANNOT", "the head of the call is malformed")
 		                    : answer_store_result(s, s->cmd, STORE_NOT_MASTER);
 	}
+	if (x->share.bytes > CONN_SMALL_INPUT &&
+	    !inflight_move_to_domain(&x->shard->server->inflight, &x->share, c->head.user)) {
+		(void)mail_fail(&e, MAIL_UNAVAILABLE, "%s", x->share.refusal);
+		free_xjmap(x);
+		return answer_error(s, s->cmd, &e);
+	}
 	in_command = x->in_command = arena_alloc(&s->cmd->arena, sizeof(*in_command));
 	*in_command = x;
 	arena_on_free(&s->cmd->arena, abandon_xjmap, in_command);
@@ -163,7 +171,7 @@ static enum cmd_step start_xjmap(struct session *s, struct xjmap *x)
 	timer_start(x->watch, XJMAP_WATCH_MS, XJMAP_WATCH_MS);
 	s->client.waiting++;
 	mail_task_init(&c->task, x->shard, bytes_of(c->head.user), "jmap", c->head.peer);
-	mail_task_start(&c->task, run_xjmap, end_xjmap, x);
+	(void)pool_run(x->shard->loop, POOL_CALL, c->task.user.names.user, run_xjmap, end_xjmap, x);
 	return CMD_WANT_COMMIT;
 }
 

@@ -252,8 +252,10 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 	conn_note_traffic(c);
 	if (c->state != CONN_OPEN)
 		return; /* thrown away while it closes */
-	if (c->budget.is_client)
+	if (c->budget.is_client) {
 		loop_slice_note_input(c->id);
+		inflight_note_input(c->budget.user);
+	}
 	if (c->ssl != NULL) {
 		conn_tls_input(c, bytes_make(buf->base, (size_t)n));
 		return;

@@ -198,7 +198,7 @@ void loop_step_queue(struct loop *l, struct loop_step *step, const char *user, l
 	if (loop_step_is_queued(step))
 		return;
 	*step = (struct loop_step){ .loop = l, .fn = fn, .arg = arg };
-	fair_queue_push(&l->steps, map_hash(bytes_of(user)), &step->item);
+	fair_queue_push(&l->steps, fair_key(bytes_of(user)), &step->item);
 	loop_wake(l);
 }
 

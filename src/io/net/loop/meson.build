@@ -1,4 +1,5 @@
 layer_sources += files(
+  'fair_load.c',
   'fair_queue.c',
   'loop.c',
   'loop_group.c',

@@ -2,15 +2,15 @@
 #include "pool.h"
 
 #include <stdlib.h>
-#include <unistd.h>
+#include <time.h>
 
 #include "alloc.h"
-#include "fair_queue.h"
+#include "fair_load.h"
 #include "loop_private.h"
 #include "thread.h"
 
 #define MIN_THREADS_PER_USER 2
-#define USERS_TO_FILL 4  /* how many users it takes to occupy every thread */
+#define USERS_TO_FILL 4  /* how many users it takes to occupy every shared thread */
 #define READS_PER_USER 8 /* these threads mostly sleep, and disks are faster with many requests */
 #define ARCHIVER_JOBS_PER_NAME 8
 #define TASKS_PER_USER 16
@@ -20,11 +20,11 @@
 struct pool {
 	const char *thread_name;
 	size_t threads_per_user; /* 0: it depends on the number of cores */
-	bool is_bulk;
+	bool is_bulk, is_greedy;
 	pthread_mutex_t lock;
 	pthread_cond_t job_ready;
 	struct fair_queue jobs;
-	size_t thread_count, running_count, queued_count;
+	size_t thread_count, queued_count;
 };
 
 struct pool_job {
@@ -33,7 +33,8 @@ struct pool_job {
 	struct loop *loop;
 	loop_fn *fn, *done;
 	void *arg;
-	bool is_queued;
+	uint64_t key;
+	bool is_queued, is_measured;
 };
 
 #define POOL_INIT(name) .thread_name = (name), .lock = PTHREAD_MUTEX_INITIALIZER, .job_ready = PTHREAD_COND_INITIALIZER
@@ -44,12 +45,13 @@ static struct pool archive_pool = { POOL_INIT("archive-pool"), .threads_per_user
 static struct pool archiver_pool = { POOL_INIT("archiver"), .threads_per_user = ARCHIVER_JOBS_PER_NAME,
 	                             .is_bulk = true };
 static struct pool task_pool = { POOL_INIT("task-pool"), .threads_per_user = TASKS_PER_USER };
+static struct pool greedy_pool = { POOL_INIT("greedy-pool"), .is_greedy = true };
 static struct pool background_pool = { POOL_INIT("background"), .threads_per_user = BACKGROUND_TASKS_PER_KIND };
 
 static struct pool *const pool_of_class[] = {
-	[POOL_COMMAND] = &work_pool,          [POOL_DELIVERY] = &work_pool,     [POOL_READ] = &read_pool,
-	[POOL_ARCHIVE] = &archive_pool,       [POOL_ARCHIVER] = &archiver_pool, [POOL_TASK] = &task_pool,
-	[POOL_BACKGROUND] = &background_pool,
+	[POOL_COMMAND] = &work_pool,    [POOL_DELIVERY] = &work_pool,         [POOL_READ] = &read_pool,
+	[POOL_ARCHIVE] = &archive_pool, [POOL_ARCHIVER] = &archiver_pool,     [POOL_TASK] = &task_pool,
+	[POOL_CALL] = &task_pool,       [POOL_BACKGROUND] = &background_pool,
 };
 
 static void finish_job(void *arg)
@@ -61,6 +63,24 @@ static void finish_job(void *arg)
 	free(job);
 }
 
+static uint64_t own_processor_ns(void)
+{
+	struct timespec used = { 0 };
+
+	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+	return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
+}
+
+static void call_job(void *arg)
+{
+	const struct pool_job *job = arg;
+	const uint64_t before_ns = job->is_measured ? own_processor_ns() : 0;
+
+	job->fn(job->arg);
+	if (job->is_measured)
+		fair_load_note_cost(fair_domain_of(job->key), own_processor_ns() - before_ns);
+}
+
 /* With the lock, which is released meanwhile. */
 static void run_job(struct pool_job *job)
 {
@@ -68,11 +88,12 @@ static void run_job(struct pool_job *job)
 
 	job->is_queued = false;
 	p->queued_count--;
-	p->running_count++;
+	/* The end of one job can bring several domains within their limits. */
+	if (p->jobs.domains.n > 1 && fair_queue_is_ready(&p->jobs))
+		(void)pthread_cond_signal(&p->job_ready);
 	(void)pthread_mutex_unlock(&p->lock);
-	job->fn(job->arg);
+	call_job(job);
 	(void)pthread_mutex_lock(&p->lock);
-	p->running_count--;
 	fair_queue_remove(&p->jobs, &job->item);
 	(void)pthread_mutex_unlock(&p->lock);
 	loop_post(job->loop, finish_job, job);
@@ -83,8 +104,8 @@ static void *pool_main(void *arg)
 {
 	struct pool *p = arg;
 
-	if (p->is_bulk)
-		thread_set_priority(THREAD_BULK);
+	if (p->is_bulk || p->is_greedy)
+		thread_set_priority(p->is_greedy ? THREAD_GREEDY : THREAD_BULK);
 	(void)pthread_mutex_lock(&p->lock);
 	for (;;) {
 		struct fair_item *item = fair_queue_take(&p->jobs);
@@ -97,54 +118,99 @@ static void *pool_main(void *arg)
 	return NULL;
 }
 
-/* For a process that could not start a single thread. */
-static void run_without_turns(void *arg)
-{
-	const struct pool_job *job = arg;
-
-	job->fn(job->arg);
-}
-
 /* With the lock. If the system refuses a thread, the existing ones do the work. */
 static void add_thread_if_needed(struct pool *p)
 {
-	if (p->thread_count < p->running_count + p->queued_count &&
-	    p->thread_count < p->jobs.max_active * USERS_TO_FILL &&
+	const struct fair_limits *limits = &p->jobs.limits;
+	const size_t max = limits->shared + (p->jobs.domains.n > 1 ? limits->reserve + limits->for_operator : 0);
+
+	if (p->thread_count < p->jobs.active + p->queued_count && p->thread_count < max &&
 	    thread_start(NULL, p->thread_name, pool_main, p, NULL))
 		p->thread_count++;
 }
 
 static size_t workers_per_user(void)
 {
-	const long half = sysconf(_SC_NPROCESSORS_ONLN) / 2;
+	const size_t half = fair_load_cores() / 2;
 
-	return half > MIN_THREADS_PER_USER ? (size_t)half : MIN_THREADS_PER_USER;
+	return half > MIN_THREADS_PER_USER ? half : MIN_THREADS_PER_USER;
+}
+
+static void init_pool_queue(struct pool *p)
+{
+	const size_t per_user = p->threads_per_user != 0 ? p->threads_per_user : workers_per_user();
+	const size_t shared = per_user * USERS_TO_FILL;
+
+	fair_queue_init(&p->jobs, per_user);
+	p->jobs.limits = (struct fair_limits){ .shared = shared, .reserve = shared / 2, .for_operator = 2 };
+}
+
+static size_t count_jobs_of_domain(struct pool *p, uint32_t domain)
+{
+	size_t count;
+
+	(void)pthread_mutex_lock(&p->lock);
+	count = fair_queue_count(&p->jobs, domain);
+	(void)pthread_mutex_unlock(&p->lock);
+	return count;
+}
+
+static void choose_pool_for_call(struct pool_job *job)
+{
+	const uint32_t domain = fair_domain_of(job->key);
+
+	fair_load_note_request(domain);
+	if (!fair_load_is_contested())
+		return;
+	job->is_measured = true;
+	if (fair_load_is_greedy(domain,
+	                        count_jobs_of_domain(&task_pool, domain) + count_jobs_of_domain(&greedy_pool, domain)))
+		job->pool = &greedy_pool;
+}
+
+/* With the lock. */
+static void unqueue_job(struct pool_job *job)
+{
+	job->is_queued = false;
+	job->pool->queued_count--;
+	fair_queue_remove(&job->pool->jobs, &job->item);
+}
+
+/* False: the pool could not start a single thread. */
+static bool queue_job(struct pool_job *job)
+{
+	struct pool *p = job->pool;
+	bool has_threads, is_ready;
+
+	(void)pthread_mutex_lock(&p->lock);
+	if (p->jobs.max_active == 0)
+		init_pool_queue(p);
+	job->is_queued = true;
+	p->queued_count++;
+	fair_queue_push(&p->jobs, job->key, &job->item);
+	add_thread_if_needed(p);
+	has_threads = p->thread_count > 0;
+	if (!has_threads)
+		unqueue_job(job);
+	is_ready = fair_queue_is_ready(&p->jobs);
+	(void)pthread_mutex_unlock(&p->lock);
+	if (is_ready)
+		(void)pthread_cond_signal(&p->job_ready);
+	return has_threads;
 }
 
 struct pool_job *pool_run(struct loop *l, enum pool_class class, struct bytes user, loop_fn *fn, loop_fn *done,
                           void *arg)
 {
-	struct pool *p = pool_of_class[class];
 	struct pool_job *job = must_alloc(sizeof(*job));
-	bool has_threads;
 
-	*job = (struct pool_job){ .pool = p, .loop = l, .fn = fn, .done = done, .arg = arg };
-	(void)pthread_mutex_lock(&p->lock);
-	if (p->jobs.max_active == 0)
-		fair_queue_init(&p->jobs, p->threads_per_user != 0 ? p->threads_per_user : workers_per_user());
-	p->queued_count++;
-	add_thread_if_needed(p);
-	has_threads = job->is_queued = p->thread_count > 0;
-	if (has_threads)
-		fair_queue_push(&p->jobs, map_hash(user) + (uint64_t) class, &job->item);
-	else
-		p->queued_count--;
-	(void)pthread_mutex_unlock(&p->lock);
+	*job = (struct pool_job){ .pool = pool_of_class[class], .loop = l, .fn = fn, .done = done, .arg = arg };
+	job->key = fair_key(user) ^ (class == POOL_DELIVERY ? 1u : 0u);
+	if (class == POOL_CALL && user.n > 0)
+		choose_pool_for_call(job);
 	loop_hold(l);
-	if (has_threads)
-		(void)pthread_cond_signal(&p->job_ready);
-	else
-		loop_work(l, run_without_turns, finish_job, job);
+	if (!queue_job(job))
+		loop_work(l, call_job, finish_job, job);
 	return job;
 }
 
@@ -155,11 +221,8 @@ void pool_cancel(struct pool_job *job)
 
 	(void)pthread_mutex_lock(&p->lock);
 	was_queued = job->is_queued;
-	if (was_queued) {
-		job->is_queued = false;
-		p->queued_count--;
-		fair_queue_remove(&p->jobs, &job->item);
-	}
+	if (was_queued)
+		unqueue_job(job);
 	(void)pthread_mutex_unlock(&p->lock);
 	if (was_queued)
 		loop_post(job->loop, finish_job, job);

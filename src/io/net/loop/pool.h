@@ -1,4 +1,5 @@
-/* pool.h - threads for work that users cause. Users take turns, and none can occupy more than a quarter of the threads.
+/* pool.h - threads for work that users cause. Domains and their users take turns (fair_queue.h). A user can occupy a
+ * quarter of a pool's shared threads, and a domain all of them, but half as many again are reserved for other domains.
  * The daemon's own jobs use loop_work(), which has other threads. */
 #ifndef ROOST_NET_POOL_H
 #define ROOST_NET_POOL_H
@@ -13,8 +14,18 @@
  * mostly wait for a disk; it has its own threads, so that a slow disk delays no other job. So do POOL_ARCHIVE, for
  * users' reads that wait for the archive or for DNS, and POOL_ARCHIVER, for its upkeep at low priority. POOL_TASK is
  * for jobs that also wait for commits and for other jobs. POOL_BACKGROUND is the same for a backend's own work, whose
- * kinds take the place of users. */
-enum pool_class { POOL_COMMAND, POOL_DELIVERY, POOL_READ, POOL_ARCHIVE, POOL_ARCHIVER, POOL_TASK, POOL_BACKGROUND };
+ * kinds take the place of users. POOL_CALL is POOL_TASK for a job that no other job waits for. If its domain is greedy
+ * (fair_load.h), it runs in a small pool of low priority instead. */
+enum pool_class {
+	POOL_COMMAND,
+	POOL_DELIVERY,
+	POOL_READ,
+	POOL_ARCHIVE,
+	POOL_ARCHIVER,
+	POOL_TASK,
+	POOL_CALL,
+	POOL_BACKGROUND
+};
 
 struct pool_job;
 

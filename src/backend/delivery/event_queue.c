@@ -2,6 +2,7 @@
 #include "event_queue.h"
 
 #include "event_run.h"
+#include "fair_queue.h"
 
 #define EVENT_RETRY_MS 500
 
@@ -19,6 +20,8 @@ void event_queue_add(struct job_queue *q, mailbox_id_t mailbox, struct bytes nam
 	static const struct job_kind event_kind = { .lane = LANE_SCRIPTS, .run_turn = run_event_turn };
 	size_t offset;
 	const struct bytes level = names_owner_level(name, &offset);
+	const size_t mark = bytes_find(name, '!');
+	const struct bytes domain = bytes_sub(name, 0, mark < offset ? mark : 0);
 
-	job_queue_add(q, &event_kind, mailbox, map_hash(bytes_sub(name, 0, offset + level.n)), TURN_NORMAL);
+	job_queue_add(q, &event_kind, mailbox, fair_key_in(domain, bytes_sub(name, 0, offset + level.n)), TURN_NORMAL);
 }

@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "fair_queue.h"
 #include "outbox_private.h"
 
 #define PASS_PAUSE_MS 200
@@ -17,7 +18,7 @@
 
 struct due_list {
 	uint64_t id;   /* of the source; it is tagged with the partition */
-	uint64_t user; /* a hash of the name; 0: the messages have no jobs, and are to be expunged */
+	uint64_t user; /* fair_key() of the name; 0: the messages have no jobs, and are to be expunged */
 	enum job_lane lane;
 	enum turn_type type;
 	struct buffer uids; /* those from the byte HEAD on are waiting */
@@ -145,7 +146,7 @@ static void list_jobs_of_message(struct outbox_scan *s, struct store_view *v, co
 	store_view_attributes(v, s->mailbox, m->uid, BYTES_NONE, &it);
 	while (view_attributes_next(&it, &job)) {
 		is_bare = false;
-		list_if_due(s, map_hash(outbox_job_user(job.value)), lane_of_job(job.value), type, m);
+		list_if_due(s, fair_key(outbox_job_user(job.value)), lane_of_job(job.value), type, m);
 	}
 	view_attributes_end(&it);
 	if (is_bare && outbox_may_expunge(m))
@@ -287,7 +288,7 @@ static bool step_in_message(const struct outbox *o, struct store_view *v, struct
 	while (!is_found && view_attributes_next(&it, &job)) {
 		if (lane_of_job(job.value) != l->lane || job.name.n > OP_ID_MAX ||
 		    bytes_compare(job.name, bytes_of(l->last_id)) <= 0 ||
-		    map_hash(outbox_job_user(job.value)) != l->user)
+		    fair_key(outbox_job_user(job.value)) != l->user)
 			continue;
 		(void)snprintf(at->id, sizeof(at->id), "%.*s", BYTES_FMT(job.name));
 		memcpy(l->last_id, at->id, sizeof(at->id));

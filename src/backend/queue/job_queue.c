@@ -23,16 +23,17 @@
 
 static const struct lane_rules {
 	size_t workers;
+	size_t reserve;    /* further workers, for new jobs of domains that have none; as many again for the operator */
 	uint64_t brake_ms; /* the distance between retries */
 	bool alternates;   /* between retries and new jobs */
 	bool is_internal;
 } lane_rules[LANES] = {
-	[LANE_MTA] = { .workers = LANE_WORKERS, .brake_ms = 1000, .alternates = true },
-	[LANE_FILE] = { .workers = LANE_WORKERS, .brake_ms = 50 }, /* the other servers may be working */
+	[LANE_MTA] = { .workers = LANE_WORKERS, .reserve = 1, .brake_ms = 1000, .alternates = true },
+	[LANE_FILE] = { .workers = LANE_WORKERS, .reserve = 1, .brake_ms = 50 }, /* the other servers may be working */
 	[LANE_LEARN] = { .workers = 2, .brake_ms = 1000 },
-	[LANE_CALENDAR] = { .workers = LANE_WORKERS },
+	[LANE_CALENDAR] = { .workers = LANE_WORKERS, .reserve = 1 },
 	[LANE_COUNT] = { .workers = 2 },
-	[LANE_SCRIPTS] = { .workers = 2, .is_internal = true },
+	[LANE_SCRIPTS] = { .workers = 2, .reserve = 1, .is_internal = true },
 	[LANE_UPKEEP] = { .workers = LANE_WORKERS, .is_internal = true },
 };
 
@@ -292,6 +293,8 @@ static void fill_lane(struct lane *l, uint64_t now_ms)
 		else if (!begin_job_turn(l, TURN_NORMAL))
 			return;
 	}
+	while (begin_job_turn(l, TURN_NORMAL)) /* within the reserve */
+		continue;
 }
 
 static void dispatch_turns(void *queue)
@@ -328,9 +331,9 @@ bool job_turn_confirm_owner(struct job_turn *t, struct bytes user)
 {
 	struct job_source *s = (struct job_source *)t;
 
-	if (s->owner == map_hash(user))
+	if (s->owner == fair_key(user))
 		return true;
-	s->owner = map_hash(user); /* no other thread reads it during a turn */
+	s->owner = fair_key(user); /* no other thread reads it during a turn */
 	t->due_ms[TURN_NORMAL] = TURN_NOW;
 	return false;
 }
@@ -449,6 +452,9 @@ struct job_queue *job_queue_new(struct backend *b)
 		q->lanes[i].rules = &lane_rules[i];
 		for (size_t type = 0; type < TURN_TYPES; type++)
 			fair_queue_init(&q->lanes[i].ready[type], lane_rules[i].workers - 1);
+		q->lanes[i].ready[TURN_NORMAL].limits = (struct fair_limits){ .shared = lane_rules[i].workers,
+			                                                      .reserve = lane_rules[i].reserve,
+			                                                      .for_operator = lane_rules[i].reserve };
 	}
 	return q;
 }

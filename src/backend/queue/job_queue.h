@@ -73,7 +73,7 @@ void job_queue_stop(struct job_queue *q);
 /* After the loops have ended. Sets *Q to NULL; NULL is allowed. */
 void job_queue_free(struct job_queue **q);
 
-/* Give the source ID of KIND a turn as soon as possible, and after any that it is having. OWNER is the map_hash() of
+/* Give the source ID of KIND a turn as soon as possible, and after any that it is having. OWNER is the fair_key() of
  * the user's name, or any other number; it is ignored if the source is known. */
 void job_queue_add(struct job_queue *q, const struct job_kind *kind, uint64_t id, uint64_t owner, enum turn_type type);
 /* The number of sources in LANE. */

@@ -449,7 +449,7 @@ static void run_calendar_turn(struct job_turn *t, enum job_route route)
 
 	if (found == ATTEMPT_LATER)
 		t->due_ms[TURN_NORMAL] = job_due_next_second();
-	else if (found == ATTEMPT_DONE && (route == JOB_LOCAL || job_turn_confirm_owner(t, p.task.user.names.user)))
+	else if (found == ATTEMPT_DONE && job_turn_confirm_owner(t, p.task.user.names.user))
 		run_job_pass(&p);
 	map_fini(&p.blocked);
 	buffer_fini(&p.mailed.hashes);

@@ -4,7 +4,9 @@
 
 #include "account.h"
 #include "alloc.h"
+#include "fair_load.h"
 #include "fe_call.h"
+#include "loop_step.h"
 #include "missing.h"
 #include "own_link.h"
 #include "permit.h"
@@ -17,6 +19,7 @@ struct caller_login {
 	struct fe_caller user;
 	struct permit *permit;
 	struct fe_pause pause;
+	struct loop_step turn;
 	struct own_link *link; /* for XAUTOCREATE */
 	bool has_refreshed, has_autocreated;
 };
@@ -28,6 +31,7 @@ static void free_caller_login(void *arg)
 	own_link_drop(&l->link);
 	fe_pause_cancel(&l->pause);
 	free(l->permit);
+	loop_step_cancel(&l->turn);
 	free(l);
 }
 
@@ -155,7 +159,11 @@ static void on_caller_known(struct http_exchange *x, const struct identity *who,
 		               who->app_password);
 	else if (who->has_token)
 		(void)snprintf(l->user.credential, sizeof(l->user.credential), "token");
-	find_own_account(l);
+	fair_load_note_request(fair_domain_of(fair_key(bytes_of(l->user.name))));
+	if (fair_load_is_contested())
+		loop_step_queue(l->user.shard->loop, &l->turn, l->user.name, find_own_account, l);
+	else
+		find_own_account(l);
 }
 
 static void start_caller_login(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,

@@ -6,7 +6,7 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "fe_call.h"
+#include "fe_call_turn.h"
 #include "log.h"
 #include "own_link.h"
 
@@ -32,6 +32,7 @@ struct fe_call_sender {
 	struct master_losses deaths;
 	bool may_have_changed; /* an earlier attempt has ended without an answer */
 
+	struct fe_call_turn turn;
 	struct own_link *link;
 	bool is_sent; /* on LINK */
 	struct call_reply reply;
@@ -89,6 +90,7 @@ void fe_call_send_cancel(struct fe_call_sender **sender)
 		return;
 	*sender = NULL;
 	own_link_drop(&s->link);
+	fe_call_turn_end(&s->turn);
 	fe_pause_cancel(&s->pause);
 	discard_reply(s);
 	free(s->lane);
@@ -139,6 +141,7 @@ static void fail_sending(struct fe_call_sender *s, const char *type, const char 
 static void retry_sending(struct fe_call_sender *s, const char *why)
 {
 	discard_reply(s);
+	fe_call_turn_end(&s->turn);
 	if (!fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
@@ -253,6 +256,8 @@ static void send_to_server(struct fe_call_sender *s, const char *server)
 
 	(void)snprintf(s->server, sizeof(s->server), "%s", server);
 	s->is_sent = false;
+	if (!fe_call_turn_ask(&s->turn, &s->user, s->server, &s->pause))
+		return;
 	s->link = own_link_start(s->user.shard, s->server, "", &events, s);
 	if (s->link != NULL)
 		return;

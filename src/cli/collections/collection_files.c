@@ -1,5 +1,8 @@
 /* collection_files.c - imports and exports .ics and .vcf files. The command splits a file and sends it in batches, so
- * the server never holds all of it, and the user's clients can write in between. */
+ * the server never holds all of it, and the user's clients can write in between.
+ *
+ * The items can be far larger than their file, so the command holds only one batch of them. It splits the file twice:
+ * first to check it against the limits, and then to send it. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,7 +23,7 @@
 #define MAX_ITEM_LABEL 200 /* bytes */
 
 struct file_item {
-	struct bytes data, uid, title;
+	struct bytes uid, title;
 	const char *refusal; /* NULL unless it was refused */
 };
 
@@ -30,8 +33,11 @@ struct file_import {
 	struct map uids;
 	struct file_item *items;
 	size_t count, capacity;
-	size_t bytes; /* of all items */
-	size_t done;  /* the items before it have an outcome */
+	size_t total, bytes; /* of all items in the file */
+	struct buffer batch; /* the items from DONE on that are not refused */
+	struct fault *why;
+	bool has_failed;
+	size_t done; /* the items before it have an outcome */
 	uint64_t added, replaced, unchanged, refused;
 };
 
@@ -45,11 +51,11 @@ static const struct vcomponent *main_component_of(const struct vcomponent *root)
 	return c;
 }
 
-static void label_file_item(struct file_import *f, struct file_item *item)
+static void label_file_item(struct file_import *f, struct file_item *item, struct bytes resource)
 {
 	struct arena scratch = { 0 };
 	struct fault why;
-	const struct vcomponent *c = main_component_of(vobject_parse(item->data, &scratch, &why));
+	const struct vcomponent *c = main_component_of(vobject_parse(resource, &scratch, &why));
 	const struct bytes title = vobject_unescape(vobject_value(c, f->remote->is_calendar ? "SUMMARY" : "FN"),
 	                                            &scratch);
 	const struct bytes first_line = bytes_sub(title, 0, bytes_find(title, '\n'));
@@ -59,34 +65,24 @@ static void label_file_item(struct file_import *f, struct file_item *item)
 	arena_fini(&scratch);
 }
 
-static bool add_file_item(void *arg, struct bytes resource)
+static bool measure_file_item(void *arg, struct bytes resource)
 {
 	struct file_import *f = arg;
-	struct file_item *item;
 
-	f->items = arena_grow(&f->arena, f->items, f->count, &f->capacity, sizeof(*f->items));
-	item = &f->items[f->count++];
-	*item = (struct file_item){ .data = arena_copy(&f->arena, resource) };
-	label_file_item(f, item);
-	if (resource.n > DAV_MAX_RESOURCE_BYTES)
-		item->refusal = arena_printf(&f->arena, "it is larger than %u MiB", DAV_MAX_RESOURCE_BYTES >> 20);
-	else if (item->uid.n > 0 && map_put(&f->uids, item->uid, f) != NULL)
-		item->refusal = "an earlier item of the file has the same UID";
-	if (item->refusal != NULL)
-		item->data = BYTES_NONE;
+	f->total++;
 	f->bytes += resource.n;
-	return f->count <= DAV_MAX_IMPORT_ITEMS && f->bytes <= MAX_SPLIT_BYTES;
+	return f->total <= DAV_MAX_IMPORT_ITEMS && f->bytes <= MAX_SPLIT_BYTES;
 }
 
-static bool split_import_file(struct file_import *f, struct bytes file, struct fault *why)
+static bool check_import_file(struct file_import *f, struct bytes file, struct fault *why)
 {
 	const char *format = f->remote->is_calendar ? "an iCalendar" : "a vCard";
 
 	why->kind = FAULT_NONE;
-	if (!(f->remote->is_calendar ? ical_split : vcard_split)(file, add_file_item, f, why) &&
+	if (!(f->remote->is_calendar ? ical_split : vcard_split)(file, measure_file_item, f, why) &&
 	    why->kind != FAULT_NONE)
 		return fault_context(why, "nothing was imported, because this is not %s file", format);
-	if (f->count > DAV_MAX_IMPORT_ITEMS || f->bytes > MAX_SPLIT_BYTES)
+	if (f->total > DAV_MAX_IMPORT_ITEMS || f->bytes > MAX_SPLIT_BYTES)
 		return fault_set(
 			why, FAULT_CLIENT,
 			"nothing was imported, because the file has more than %d items, or they need more than "
@@ -95,36 +91,9 @@ static bool split_import_file(struct file_import *f, struct bytes file, struct f
 	return true;
 }
 
-static bool read_import_file(struct file_import *f, const char *path, struct fault *why)
+static void count_import_results(struct file_import *f, const json_t *results)
 {
-	struct buffer file = { 0 };
-	const bool ok = file_read_all(strcmp(path, "-") == 0 ? "/dev/stdin" : path, DAV_MAX_IMPORT_BYTES, &file, NULL,
-	                              why) &&
-	                split_import_file(f, buffer_bytes(&file), why);
-
-	buffer_fini(&file);
-	return ok;
-}
-
-/* Returns the end of the items that were added to BATCH. */
-static size_t fill_import_batch(const struct file_import *f, struct buffer *batch)
-{
-	size_t end = f->done;
-
-	for (; end < f->count && end - f->done < DAV_MAX_IMPORT_BATCH; end++) {
-		const struct file_item *item = &f->items[end];
-
-		if (batch->n > 0 && batch->n + item->data.n > IMPORT_BATCH_BYTES)
-			break;
-		if (item->refusal == NULL)
-			buffer_add_bytes32(batch, item->data);
-	}
-	return end;
-}
-
-static void count_import_results(struct file_import *f, size_t end, const json_t *results)
-{
-	for (size_t sent = 0; f->done < end; f->done++) {
+	for (size_t sent = 0; f->done < f->count; f->done++) {
 		struct file_item *item = &f->items[f->done];
 		const json_t *result = item->refusal == NULL ? json_array_get(results, sent++) : NULL;
 		const struct bytes outcome = bytes_of(json_string_value(result));
@@ -140,17 +109,15 @@ static void count_import_results(struct file_import *f, size_t end, const json_t
 
 static bool send_import_batch(struct file_import *f, struct fault *why)
 {
-	struct buffer batch = { 0 };
-	const size_t end = fill_import_batch(f, &batch);
-	json_t *response = collection_remote_call(f->remote, "import", NULL, buffer_bytes(&batch), why);
+	json_t *response = collection_remote_call(f->remote, "import", NULL, buffer_bytes(&f->batch), why);
 
-	buffer_fini(&batch);
+	buffer_clear(&f->batch);
 	if (response == NULL)
 		return f->done > 0 && fault_context(why,
 		                                    "the import stopped after %zu of %zu items, and can be repeated "
 		                                    "without making duplicates",
-		                                    f->done, f->count);
-	count_import_results(f, end, json_object_get(response, "results"));
+		                                    f->done, f->total);
+	count_import_results(f, json_object_get(response, "results"));
 	json_decref(response);
 	return true;
 }
@@ -183,12 +150,35 @@ static void print_import_report(const struct file_import *f)
 	             f->added, f->replaced, f->unchanged, f->refused);
 }
 
-static bool send_import_batches(struct file_import *f, struct fault *why)
+static bool add_file_item(void *arg, struct bytes resource)
 {
-	bool ok = send_import_batch(f, why);
+	struct file_import *f = arg;
+	struct file_item item = { 0 };
 
-	while (ok && f->done < f->count)
-		ok = send_import_batch(f, why);
+	label_file_item(f, &item, resource);
+	if (resource.n > DAV_MAX_RESOURCE_BYTES)
+		item.refusal = arena_printf(&f->arena, "it is larger than %u MiB", DAV_MAX_RESOURCE_BYTES >> 20);
+	else if (item.uid.n > 0 && map_put(&f->uids, item.uid, f) != NULL)
+		item.refusal = "an earlier item of the file has the same UID";
+	if (f->count - f->done == DAV_MAX_IMPORT_BATCH ||
+	    (f->batch.n > 0 && f->batch.n + resource.n > IMPORT_BATCH_BYTES))
+		f->has_failed = !send_import_batch(f, f->why);
+	if (item.refusal == NULL)
+		buffer_add_bytes32(&f->batch, resource);
+	f->items = arena_grow(&f->arena, f->items, f->count, &f->capacity, sizeof(*f->items));
+	f->items[f->count++] = item;
+	return !f->has_failed;
+}
+
+static bool send_import_file(struct file_import *f, struct bytes file, struct fault *why)
+{
+	bool ok;
+
+	f->why = why;
+	ok = check_import_file(f, file, why) &&
+	     (f->remote->is_calendar ? ical_split : vcard_split)(file, add_file_item, f, why) && !f->has_failed &&
+	     send_import_batch(f, why);
+	buffer_fini(&f->batch);
 	return ok;
 }
 
@@ -201,7 +191,7 @@ static bool check_none_refused(const struct file_import *f, struct fault *why)
 bool collection_import_text(struct collection_remote *r, struct bytes file, struct fault *why)
 {
 	struct file_import f = { .remote = r };
-	const bool ok = split_import_file(&f, file, why) && send_import_batches(&f, why) && check_none_refused(&f, why);
+	const bool ok = send_import_file(&f, file, why) && check_none_refused(&f, why);
 
 	map_fini(&f.uids);
 	arena_fini(&f.arena);
@@ -211,8 +201,12 @@ bool collection_import_text(struct collection_remote *r, struct bytes file, stru
 bool collection_action_import(struct collection_remote *r, struct fault *why)
 {
 	struct file_import f = { .remote = r };
-	bool ok = read_import_file(&f, r->args->operands[2], why) && send_import_batches(&f, why);
+	const char *path = strcmp(r->args->operands[2], "-") == 0 ? "/dev/stdin" : r->args->operands[2];
+	struct buffer file = { 0 };
+	bool ok = file_read_all(path, DAV_MAX_IMPORT_BYTES, &file, NULL, why) &&
+	          send_import_file(&f, buffer_bytes(&file), why);
 
+	buffer_fini(&file);
 	if (ok)
 		print_import_report(&f);
 	ok = ok && check_none_refused(&f, why);

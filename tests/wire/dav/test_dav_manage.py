@@ -10,6 +10,7 @@ import pytest
 import dav
 from api import PREFIX, Api, basic, exchange
 from jmap import JmapCluster
+from mupdate import is_plain
 from roost import PASSWORD, ROOST, Raw, wait_for
 
 ICS = {"Content-Type": "text/calendar"}
@@ -107,6 +108,16 @@ def test_an_import_in_batches_with_a_repeated_uid(command, ann):
     report = command("addressbook", "import", ann.name, "Default", "-", "--json", text="".join(cards) + dav.card(uid="c0", fn="Twin"), status=1)
     assert (report["added"], [(r["title"], "same UID" in r["reason"]) for r in report["refusals"]]) == (260, [("Twin", True)])
     assert command("addressbook", "export", ann.name, "Default") == "".join(cards)
+
+
+def test_an_import_does_not_hold_a_zone_for_each_event(dav_cluster, ann):
+    zone = "BEGIN:VTIMEZONE\r\nTZID:Large\r\nCOMMENT:" + "x" * 120_000 + "\r\nEND:VTIMEZONE\r\n"
+    events = "".join(f"BEGIN:VEVENT\r\nUID:{n}\r\nDTSTART;TZID=Large:20270104T090000\r\nEND:VEVENT\r\n" for n in range(2300))
+    limit = ["prlimit", f"--data={128 << 20}"] if is_plain() else []
+    r = subprocess.run([*limit, ROOST, "calendar", "import", ann.name, "Default", "-", "-C", dav_cluster.config],
+                       input=f"BEGIN:VCALENDAR\r\n{zone}{events}END:VCALENDAR\r\n", text=True, capture_output=True, timeout=120, check=False)
+    assert r.returncode == 1 and "256 MiB with their time zones" in r.stderr, r.stderr
+    assert ann.members(ann.calendar) == []
 
 
 def test_an_import_respects_the_quota(dav_cluster, command, ann):

@@ -1,59 +1,88 @@
 /* api_spawner.c - a frontend has threads and cannot fork, and starting the executable takes as long as most requests.
- * This process has one thread, and also decides which requests may run. */
+ * This process has one thread, and also decides which requests may run.
+ *
+ * Each port has a fair queue. The requests of greedy domains (fair_load.h) go to a third one. Its workers have a low
+ * priority, and start at a limited rate, because much of their cost arises in the daemons at which they log in.
+ *
+ * A worker writes to its pipe while it waits for a failover. It is then *parked*, and does not count as running. */
 #include "api_spawner.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "alloc.h"
 #include "api_private.h"
+#include "clock.h"
+#include "fair_load.h"
 #include "local_socket.h"
+#include "thread.h"
 
-#define MAX_REQUESTS 512
+#define SHARED_REQUESTS 256
+#define RESERVED_REQUESTS 128
+#define OPERATOR_REQUESTS 32
+#define MAX_REQUESTS (2 * (SHARED_REQUESTS + RESERVED_REQUESTS + OPERATOR_REQUESTS))
+#define MAX_PARKED_WORKERS 32
+#define GREEDY_STARTS_PER_CORE 20 /* in a second */
 #define CALLER_SIZE 300
 
-struct request_limits {
-	size_t running, running_per_caller, accepted, accepted_per_caller;
+enum worker_queue { ADMIN_WORKERS, USER_WORKERS, GREEDY_WORKERS, WORKER_QUEUES };
+
+static const struct fair_limits accepted_at_port = { SHARED_REQUESTS, RESERVED_REQUESTS, OPERATOR_REQUESTS };
+
+static const struct {
+	struct fair_limits running;
+	size_t running_per_caller, accepted_per_caller;
+} worker_limits[WORKER_QUEUES] = {
+	[ADMIN_WORKERS] = { { .shared = 12, .reserve = 6, .for_operator = 4 }, 8, 128 },
+	[USER_WORKERS] = { { .shared = 8, .reserve = 8, .for_operator = 2 }, 2, 16 },
+	[GREEDY_WORKERS] = { .running = { .shared = 4, .reserve = 4 }, .running_per_caller = 2 },
 };
 
-static const struct request_limits admin_limits = { 12, 8, MAX_REQUESTS / 2, 128 },
-				   user_limits = { 8, 2, MAX_REQUESTS / 2, 16 };
-
 struct spawned_request {
-	char caller[CALLER_SIZE]; /* the port's letter and the name */
+	struct fair_item item;
+	uint64_t caller; /* fair_key() */
+	enum worker_queue port, queue;
 	int fd; /* the frontend's socket while it waits; then a pipe that the worker closes after its response */
-	bool is_running;
+	bool has_worker, is_parked;
 };
 
 struct spawner {
-	struct spawned_request at[MAX_REQUESTS]; /* in the order of their arrival */
-	size_t count;
+	struct spawned_request *at[MAX_REQUESTS]; /* owned */
+	size_t count, parked;
+	struct fair_queue queues[WORKER_QUEUES];
+	uint64_t next_greedy_ms;
 };
 
-static const struct request_limits *limits_for(const char *caller)
+/* Whether R is within the limits for accepted requests. */
+static bool has_room(const struct spawner *s, const struct spawned_request *r)
 {
-	return caller[0] == API_ADMIN_PORT[0] ? &admin_limits : &user_limits;
-}
+	const uint32_t domain = fair_domain_of(r->caller);
+	size_t at_port = 0, of_domain = 0, of_caller = 0;
 
-/* Whether CALLER is within the limits for running requests, or for all that have been accepted. */
-static bool has_room(const struct spawner *s, const char *caller, bool to_run)
-{
-	const struct request_limits *limits = limits_for(caller);
-	size_t at_port = 0, of_caller = 0;
-
-	for (const struct spawned_request *r = s->at; r < s->at + s->count; r++) {
-		if ((r->is_running || !to_run) && r->caller[0] == caller[0]) {
+	for (size_t i = 0; i < s->count; i++) {
+		if (s->at[i]->port == r->port) {
 			at_port++;
-			of_caller += strcmp(r->caller, caller) == 0;
+			of_domain += fair_domain_of(s->at[i]->caller) == domain;
+			of_caller += s->at[i]->caller == r->caller;
 		}
 	}
-	return to_run ? at_port < limits->running && of_caller < limits->running_per_caller
-	              : at_port < limits->accepted && of_caller < limits->accepted_per_caller;
+	return of_caller < worker_limits[r->port].accepted_per_caller &&
+	       fair_limits_allow(&accepted_at_port, domain, of_domain, at_port);
+}
+
+static bool is_from_greedy_domain(const struct spawner *s, const struct spawned_request *r)
+{
+	const uint32_t domain = fair_domain_of(r->caller);
+	const size_t unfinished = fair_queue_count(&s->queues[r->port], domain) +
+	                          fair_queue_count(&s->queues[GREEDY_WORKERS], domain);
+
+	return (r->port != ADMIN_WORKERS || domain != FAIR_OPERATOR) && fair_load_is_greedy(domain, unfinished);
 }
 
 static void refuse_request(int fd, const char *status, const char *detail)
@@ -69,27 +98,46 @@ static void refuse_request(int fd, const char *status, const char *detail)
 	(void)close(fd);
 }
 
+/* TEXT is described in api_message.h. Anonymous callers form a domain, so they cannot use the operator's reserve. */
+static void queue_request(struct spawner *s, const char *text, int fd)
+{
+	struct spawned_request *r = must_calloc(1, sizeof(*r));
+
+	r->fd = fd;
+	r->caller = fair_key(bytes_of(text[2] != '\0' ? text + 2 : "@-"));
+	r->port = text[0] == API_ADMIN_PORT[0] ? ADMIN_WORKERS : USER_WORKERS;
+	if (!has_room(s, r)) {
+		refuse_request(fd, "429", "too many requests are waiting; send fewer at a time");
+		free(r);
+		return;
+	}
+	r->queue = text[1] == '1' && is_from_greedy_domain(s, r) ? GREEDY_WORKERS : r->port;
+	fair_queue_push(&s->queues[r->queue], r->caller, &r->item);
+	s->at[s->count++] = r;
+}
+
 /* Returns false if the frontend has gone. */
 static bool accept_request(struct spawner *s)
 {
-	struct spawned_request r = { .fd = -1 };
+	char text[CALLER_SIZE] = "";
 	size_t count = 1;
+	int fd = -1;
 
-	if (!local_receive(STDIN_FILENO, r.caller, sizeof(r.caller), &r.fd, &count))
+	if (!local_receive(STDIN_FILENO, text, sizeof(text), &fd, &count))
 		return false;
-	if (count == 1 && has_room(s, r.caller, false))
-		s->at[s->count++] = r;
-	else if (count == 1)
-		refuse_request(r.fd, "429", "too many requests are waiting; send fewer at a time");
+	if (count == 1)
+		queue_request(s, text, fd);
 	return true;
 }
 
 static void become_worker(const struct spawner *s, const struct spawned_request *own, const int slot[2])
 {
-	for (const struct spawned_request *r = s->at; r < s->at + s->count; r++) {
-		if (r != own && r->fd >= 0)
-			(void)close(r->fd);
+	for (size_t i = 0; i < s->count; i++) {
+		if (s->at[i] != own && s->at[i]->fd >= 0)
+			(void)close(s->at[i]->fd);
 	}
+	if (own->queue == GREEDY_WORKERS)
+		thread_set_priority(THREAD_BULK);
 	(void)close(slot[0]);
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)prctl(PR_SET_NAME, "roost-api");
@@ -110,19 +158,55 @@ static void start_worker(struct spawner *s, struct spawned_request *r)
 		(void)close(r->fd);
 	(void)close(slot[1]);
 	r->fd = slot[0];
-	r->is_running = true;
+	r->has_worker = true;
 }
 
-/* Drop the requests that have ended, or whose client has left while they waited. */
-static void drop_ended(struct spawner *s, const struct pollfd *events)
+/* Returns the time after which another worker can start, in milliseconds, or -1 if that needs an event. */
+static int start_workers(struct spawner *s)
+{
+	const uint64_t now_ms = clock_mono_ms();
+
+	for (size_t i = 0; i < WORKER_QUEUES; i++) {
+		while (fair_queue_is_ready(&s->queues[i])) {
+			if (i == GREEDY_WORKERS && now_ms < s->next_greedy_ms)
+				return (int)(s->next_greedy_ms - now_ms);
+			if (i == GREEDY_WORKERS)
+				s->next_greedy_ms = now_ms + 1000 / (GREEDY_STARTS_PER_CORE * fair_load_cores());
+			start_worker(s, LIST_OBJECT(fair_queue_take(&s->queues[i]), struct spawned_request, item));
+		}
+	}
+	return -1;
+}
+
+static void park_worker(struct spawner *s, struct spawned_request *r)
+{
+	char byte;
+
+	if (read(r->fd, &byte, 1) != 1 || r->is_parked || s->parked == MAX_PARKED_WORKERS)
+		return;
+	fair_queue_remove(&s->queues[r->queue], &r->item);
+	r->is_parked = true;
+	s->parked++;
+}
+
+/* Park workers, and drop the requests that have ended, or whose client has left while they waited. */
+static void handle_request_events(struct spawner *s, const struct pollfd *events)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < s->count; i++) {
-		if (events[i].revents == 0 && s->at[i].fd >= 0)
-			s->at[kept++] = s->at[i];
-		else
-			(void)close(s->at[i].fd);
+		struct spawned_request *r = s->at[i];
+
+		if (events[i].revents == POLLIN)
+			park_worker(s, r);
+		if ((events[i].revents & ~POLLIN) == 0 && r->fd >= 0) {
+			s->at[kept++] = r;
+			continue;
+		}
+		fair_queue_remove(&s->queues[r->queue], &r->item);
+		s->parked -= r->is_parked;
+		(void)close(r->fd);
+		free(r);
 	}
 	s->count = kept;
 }
@@ -136,18 +220,21 @@ int api_spawner_main(void)
 	(void)signal(SIGCHLD, SIG_IGN);
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGPIPE, SIG_IGN);
+	for (size_t i = 0; i < WORKER_QUEUES; i++) {
+		fair_queue_init(&s.queues[i], worker_limits[i].running_per_caller);
+		s.queues[i].limits = worker_limits[i].running;
+	}
 	for (;;) {
+		const int timeout_ms = start_workers(&s);
+
 		events[0] = (struct pollfd){ .fd = STDIN_FILENO, .events = POLLIN };
 		for (size_t i = 0; i < s.count; i++)
-			events[1 + i] = (struct pollfd){ .fd = s.at[i].fd, .events = POLLRDHUP };
-		if (poll(events, 1 + s.count, -1) < 0 && errno != EINTR)
+			events[1 + i] = (struct pollfd){ .fd = s.at[i]->fd,
+				                         .events = s.at[i]->has_worker ? POLLIN : POLLRDHUP };
+		if (poll(events, 1 + s.count, timeout_ms) < 0 && errno != EINTR)
 			return 1;
-		drop_ended(&s, events + 1);
+		handle_request_events(&s, events + 1);
 		if (events[0].revents != 0 && !accept_request(&s))
 			return 0;
-		for (struct spawned_request *r = s.at; r < s.at + s.count; r++) {
-			if (!r->is_running && has_room(&s, r->caller, true))
-				start_worker(&s, r);
-		}
 	}
 }

@@ -10,6 +10,7 @@
 #include "directory_link.h"
 #include "file.h"
 #include "log.h"
+#include "master_wait.h"
 #include "policy.h"
 #include "words.h"
 
@@ -125,6 +126,22 @@ static struct config *command_config(struct api_request *r)
 	return config;
 }
 
+/* A request waits for a failover, and lets the spawner start another worker meanwhile. A job holds no place there, and
+ * outlives the frontend's knowledge of which servers are down. */
+static bool may_wait_for_master(void *request, struct bytes server)
+{
+	const struct api_request *r = request;
+	struct bytes down = r->in.at[API_FIELD_DOWN_SERVERS], name;
+
+	if (r->is_answered)
+		return true;
+	while (words_next(&down, &name)) {
+		if (bytes_equal_nocase(name, server))
+			return false;
+	}
+	return write(worker_slot, "w", 1) == 1 || errno == EPIPE;
+}
+
 void api_worker_run(int socket, int slot)
 {
 	struct api_request r = { .socket = socket, .call.input = json_object() };
@@ -141,6 +158,7 @@ void api_worker_run(int socket, int slot)
 	r.call.config = r.config;
 	log_set_level(LOG_ERROR);
 	log_set_identity(config_string(r.config, "member"));
+	master_wait_set_policy(may_wait_for_master, &r);
 	api_request_serve(&r);
 	directory_link_disconnect(directory_link_shared());
 }

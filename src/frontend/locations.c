@@ -503,18 +503,31 @@ bool locations_next_server(struct locations *p, const char *after, char server_r
 	return found;
 }
 
+/* The directory's last report means little while it is unreachable. Under the lock. */
+static bool is_known_to_be_down(const struct locations *p, const struct known_server *s)
+{
+	return atomic_load(&p->is_connected) && s != NULL && s->down_ms > 0 &&
+	       clock_mono_ms() >= s->down_ms + LOCATIONS_DOWN_MS;
+}
+
 bool locations_is_down(struct locations *p, const char *server)
 {
-	const struct known_server *s;
 	bool is;
 
 	(void)pthread_mutex_lock(&p->lock);
-	s = locations_server_of(p, bytes_of(server), false);
-	/* What the directory last said means little once it is away. */
-	is = atomic_load(&p->is_connected) && s != NULL && s->down_ms > 0 &&
-	     clock_mono_ms() >= s->down_ms + LOCATIONS_DOWN_MS;
+	is = is_known_to_be_down(p, locations_server_of(p, bytes_of(server), false));
 	(void)pthread_mutex_unlock(&p->lock);
 	return is;
+}
+
+void locations_list_down(struct locations *p, struct buffer *to)
+{
+	(void)pthread_mutex_lock(&p->lock);
+	MAP_EACH (entry, &p->servers) {
+		if (is_known_to_be_down(p, entry.value))
+			buffer_addf(to, "%.*s ", BYTES_FMT(entry.key));
+	}
+	(void)pthread_mutex_unlock(&p->lock);
 }
 
 bool locations_is_worth_trying(struct locations *p, const char *server)

@@ -146,6 +146,8 @@ struct bytes locations_server_key(char key_r[LOCATIONS_SERVER_MAX], struct bytes
  * its master. */
 #define LOCATIONS_DOWN_MS 5000
 bool locations_is_down(struct locations *p, const char *server);
+/* Append the names of all such servers, each followed by a blank. */
+void locations_list_down(struct locations *p, struct buffer *to);
 /* Whether to connect to SERVER: to one that is down only now and then, as a member that cannot reach the directory may
  * serve. */
 bool locations_is_worth_trying(struct locations *p, const char *server);

@@ -3,6 +3,7 @@
 
 #include "clock.h"
 #include "location.h"
+#include "master_wait.h"
 #include "names.h"
 #include "registry_remote.h"
 #include "thread.h"
@@ -76,18 +77,20 @@ void master_call_close(struct master_call *r)
 	arena_fini(&r->arena);
 }
 
-/* R's client stays NULL, with WHY, while the server has no master. False: the directory has failed. */
+/* R's client stays NULL, with WHY, while the server has no master. False: the directory has failed, or the
+ * server is not worth waiting for. */
 static bool find_called_master(struct master_call *r, struct fault *why)
 {
-	struct bytes location = bytes_of(r->server);
+	struct bytes location = bytes_of(r->server), server;
 
 	if (!masters_open(&r->masters, r->config, why) ||
 	    (r->server == NULL && !masters_locate(&r->masters, bytes_of(r->root), &location, why)))
 		return false;
 	if (location.n == 0)
 		return fault_set(why, FAULT_LIMIT, "%s has no INBOX", r->user);
-	r->client = masters_client(&r->masters, location_of(location).server, why);
-	return true;
+	server = location_of(location).server;
+	r->client = masters_client(&r->masters, server, why);
+	return r->client != NULL || master_wait_is_allowed(server);
 }
 
 static void note_call_reply(void *reply, struct bytes response)

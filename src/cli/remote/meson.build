@@ -8,6 +8,7 @@ layer_sources += files(
   'imap_admin.c',
   'job_watch.c',
   'master_call.c',
+  'master_wait.c',
   'masters.c',
   'registry_remote.c',
   'site_naming.c',

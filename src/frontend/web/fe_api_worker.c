@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "audit_event.h"
+#include "fair_load.h"
 #include "fe_api.h"
 #include "file.h"
 #include "local_socket.h"
@@ -67,7 +68,8 @@ static bool restart_spawner(void)
 /* False with errno. */
 static bool pass_to_spawner(const struct api_message *m, int fd)
 {
-	char *caller = must_printf("%.*s%.*s", BYTES_FMT(m->at[API_FIELD_PORT]), BYTES_FMT(m->at[API_FIELD_CALLER]));
+	char *caller = must_printf("%.*s%d%.*s", BYTES_FMT(m->at[API_FIELD_PORT]), fair_load_is_contested(),
+	                           BYTES_FMT(m->at[API_FIELD_CALLER]));
 	bool ok;
 
 	(void)pthread_mutex_lock(&spawner.lock);
@@ -197,12 +199,14 @@ static void write_worker_request(const struct frontend *fe, struct http_exchange
                                  struct buffer *to)
 {
 	const struct http_request *r = http_request_of(x);
-	struct buffer config = { 0 };
+	struct buffer config = { 0 }, down = { 0 };
 
 	config_pack(fe->config, &config);
 	m.at[API_FIELD_CONFIG_PATH] = bytes_of(config_path(fe->config));
 	m.at[API_FIELD_CONFIG] = buffer_bytes(&config);
 	m.at[API_FIELD_IS_CURRENT] = bytes_of(registry_can_update() ? "yes" : "");
+	locations_list_down(fe->locations, &down);
+	m.at[API_FIELD_DOWN_SERVERS] = buffer_bytes(&down);
 	m.at[API_FIELD_ADDRESS] = bytes_of(r->peer);
 	m.at[API_FIELD_METHOD] = r->method;
 	m.at[API_FIELD_PATH] = bytes_from(r->path, strlen(API_PREFIX));
@@ -212,6 +216,7 @@ static void write_worker_request(const struct frontend *fe, struct http_exchange
 	m.at[API_FIELD_BODY] = r->body;
 	api_message_write(&m, to);
 	buffer_fini(&config);
+	buffer_fini(&down);
 }
 
 /* NULL with errno. As much as possible is sent first, because a write would fail after a refusal, and hide it. */
@@ -245,6 +250,16 @@ static void charge_caller(struct frontend *fe, struct http_exchange *x, struct c
 	free(user);
 }
 
+/* The operator's requests do not count, so that monitoring does not slow down a site with one domain. */
+static void note_domain_of_caller(const struct api_message *who)
+{
+	const struct bytes caller = who->at[API_FIELD_CALLER];
+	const uint32_t domain = fair_domain_of(fair_key(caller));
+
+	if (domain != FAIR_OPERATOR || (caller.n > 0 && bytes_equal_str(who->at[API_FIELD_PORT], API_USER_PORT)))
+		fair_load_note_request(domain);
+}
+
 static void start_api_worker(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                              struct bytes set_cookie)
 {
@@ -254,6 +269,7 @@ static void start_api_worker(struct frontend *fe, struct http_exchange *x, const
 	struct conn *c;
 	struct fault why;
 
+	note_domain_of_caller(who);
 	write_worker_request(fe, x, *who, &request);
 	c = connect_to_worker(who, buffer_bytes(&request));
 	if (c == NULL)

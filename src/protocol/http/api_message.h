@@ -12,7 +12,7 @@
 #define API_MAX_UPLOAD (64u << 20)
 
 /* The frontend starts `roost api-workers` with a datagram socket as its standard input. For each request it sends one
- * socket, with a text that is one of these letters followed by the caller's name. */
+ * socket, with a text that is one of these letters, 1 or 0 for fair_load_is_contested(), and the caller's name. */
 #define API_SPAWNER_COMMAND "api-workers"
 #define API_ADMIN_PORT "A"
 #define API_USER_PORT "U"
@@ -29,6 +29,7 @@ enum api_field {
 	API_FIELD_HAS_AWAITED_SERVERS, /* not empty if a server has yet to report to the directory */
 	API_FIELD_CREDENTIAL,          /* with a cookie, the name of its kind of credential */
 	API_FIELD_CREDENTIAL_ID,
+	API_FIELD_DOWN_SERVERS, /* locations_list_down() */
 	API_FIELD_ADDRESS,
 	API_FIELD_METHOD,
 	API_FIELD_PATH, /* after API_PREFIX, and still encoded */

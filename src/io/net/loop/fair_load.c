@@ -16,7 +16,7 @@
 #define EXPENSIVE_WEIGHT 4   /* each request of such a domain counts this many times */
 #define EXPENSIVE_SLOTS 1024 /* a collision only makes a domain count as greedy sooner */
 #define LOGINS_PER_CORE 100  /* in a second */
-#define LOGIN_BURST_MS 1000
+#define LOGIN_BURST_MS 50
 #define MAX_LOGIN_DELAY_MS 2000
 #define LOGIN_SLOTS 1024 /* a collision gives a domain a new burst */
 

@@ -25,6 +25,8 @@ from roost import SEED  # noqa: E402
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
 # Nor do new servers get their writers by its cores.
 os.environ["ROOST_CORES"] = "2"
+# New passwords get 4,096 iterations, unless a test sets password_iterations.
+os.environ["ROOST_CHEAP_HASHES"] = "1"
 # By default, Python searches for reference cycles after every 700 new objects, which is a sixth of the time for collecting the tests.
 gc.set_threshold(50_000)
 

@@ -5,6 +5,8 @@ layer_sources += files(
   'jwt.c',
   'oauth_message.c',
   'password_hash.c',
+  'password_memory.c',
+  'password_new.c',
   'policy.c',
   'sasl_client.c',
   'sasl_name.c',

@@ -12,14 +12,10 @@
 #include "alloc.h"
 #include "base64.h"
 #include "chars.h"
-#include "sasl_name.h"
+#include "password_private.h"
 #include "users_private.h"
-#include "utf8.h"
 
-#define MAX_ROUNDS 1000000 /* of SHA-crypt, PBKDF2 and SCRAM */
 #define MAX_BCRYPT_COST 14
-#define MAX_MEMORY_KIB (256u << 10)
-#define MAX_ARGON2_WORK_KIB (1u << 20) /* memory times passes */
 #define MAX_ARGON2_LANES 16
 #define PBKDF2_SIZE 20
 
@@ -53,6 +49,10 @@ struct parsed {
 	uint8_t data[PASSWORD_HASH_MAX + 1]; /* decoded, without the scheme, and followed by a NUL */
 	size_t size;
 	struct users_key key; /* of SCRAM; PBKDF2 has its salt, rounds and result here too */
+	struct argon2_setting argon2;
+	uint8_t result[PASSWORD_HASH_MAX]; /* of Argon2 */
+	size_t result_size;
+	struct password_cost cost;
 };
 
 static struct bytes data_of(const struct parsed *p)
@@ -88,28 +88,32 @@ static bool has_salt_and_result(struct bytes rest, size_t max_salt, size_t lengt
 	return bytes_cut(&rest, '$').n <= max_salt && is_crypt_text(rest, length);
 }
 
-static bool check_sha_crypt(struct bytes rest, size_t length, struct fault *why)
+static bool check_sha_crypt(struct bytes rest, size_t length, struct password_cost *cost_r, struct fault *why)
 {
 	uint64_t rounds = 5000;
 
 	if ((bytes_starts(rest, BYTES_LIT("rounds=")) && !read_number(bytes_cut(&rest, '$'), "rounds=", &rounds)) ||
 	    rounds < 1000 || !has_salt_and_result(rest, 16, length))
 		return malformed("SHA-crypt", why);
+	cost_r->iterations = 2 * rounds; /* an upper bound for SHA-512 */
 	return check_cost(rounds, MAX_ROUNDS, "number of rounds", why);
 }
 
-static bool check_bcrypt(struct bytes rest, struct fault *why)
+static bool check_bcrypt(struct bytes rest, struct password_cost *cost_r, struct fault *why)
 {
 	const struct bytes field = bytes_cut(&rest, '$');
 	uint64_t cost;
 
 	if (field.n != 2 || !read_number(field, "", &cost) || cost < 4 || !is_crypt_text(rest, 53))
 		return malformed("bcrypt", why);
-	return check_cost(cost, MAX_BCRYPT_COST, "bcrypt cost", why);
+	if (!check_cost(cost, MAX_BCRYPT_COST, "bcrypt cost", why))
+		return false;
+	cost_r->work_kib = (OWASP_WORK_KIB << cost) >> OWASP_BCRYPT_COST;
+	return true;
 }
 
 /* crypt_gensalt(3) writes three digits: the variant, log2(N) - 1, and r - 1. The hash needs 128 * N * r bytes. */
-static bool check_yescrypt(struct bytes rest, struct fault *why)
+static bool check_yescrypt(struct bytes rest, struct password_cost *cost_r, struct fault *why)
 {
 	const struct bytes field = bytes_cut(&rest, '$');
 	uint64_t log_n, r;
@@ -120,10 +124,12 @@ static bool check_yescrypt(struct bytes rest, struct fault *why)
 	r = (uint64_t)(strchr(crypt_digits, field.p[2]) - crypt_digits) + 1;
 	if (log_n > 48 || r > 48) /* a higher digit begins a longer number */
 		return malformed("yescrypt", why);
-	return check_cost((r << log_n) / 8, MAX_MEMORY_KIB, "memory in KiB", why);
+	cost_r->memory_kib = (r << log_n) / 8;
+	cost_r->work_kib = 2 * cost_r->memory_kib;
+	return check_cost(cost_r->memory_kib, MAX_MEMORY_KIB, "memory in KiB", why);
 }
 
-static bool check_crypt(struct bytes rest, struct fault *why)
+static bool check_crypt(struct bytes rest, struct password_cost *cost_r, struct fault *why)
 {
 	struct bytes id;
 
@@ -134,17 +140,17 @@ static bool check_crypt(struct bytes rest, struct fault *why)
 	if (bytes_equal_str(id, "1"))
 		return has_salt_and_result(rest, 8, 22) || malformed("MD5-crypt", why);
 	if (bytes_equal_str(id, "5") || bytes_equal_str(id, "6"))
-		return check_sha_crypt(rest, id.p[0] == '5' ? 43 : 86, why);
+		return check_sha_crypt(rest, id.p[0] == '5' ? 43 : 86, cost_r, why);
 	if (bytes_has_word(BYTES_LIT("2a 2b 2x 2y"), id))
-		return check_bcrypt(rest, why);
+		return check_bcrypt(rest, cost_r, why);
 	if (bytes_has_word(BYTES_LIT("y gy"), id))
-		return check_yescrypt(rest, why);
+		return check_yescrypt(rest, cost_r, why);
 	return fault_set(why, FAULT_CLIENT,
 	                 "the crypt method is not supported; use SHA-crypt, MD5-crypt, bcrypt, yescrypt or Argon2");
 }
 
-/* Whether TEXT is base64 without padding, of at least MIN bytes. */
-static bool is_argon2_text(struct bytes text, size_t min)
+/* False: TEXT is not base64 without padding, of at least MIN bytes. */
+static bool decode_argon2_text(struct bytes text, size_t min, uint8_t to[PASSWORD_HASH_MAX], size_t *size_r)
 {
 	struct buffer padded = { 0 }, raw = { 0 };
 	bool ok;
@@ -153,26 +159,37 @@ static bool is_argon2_text(struct bytes text, size_t min)
 	while (padded.n % 4 != 0)
 		buffer_add_u8(&padded, '=');
 	ok = bytes_find(text, '=') == text.n && base64_decode(&raw, buffer_bytes(&padded)) && raw.n >= min;
+	if (ok)
+		memcpy(to, raw.p, raw.n);
+	*size_r = raw.n;
 	buffer_fini(&padded);
 	buffer_fini(&raw);
 	return ok;
 }
 
 /* $argon2id$v=19$m=KIB,t=PASSES,p=LANES$SALT$RESULT, where the version is optional. */
-static bool check_argon2(struct bytes rest, struct fault *why)
+static bool parse_argon2(struct parsed *p, struct fault *why)
 {
+	struct bytes rest = data_of(p);
 	const struct bytes before = bytes_cut(&rest, '$'), id = bytes_cut(&rest, '$');
 	struct bytes costs = bytes_cut(&rest, '$');
 	uint64_t memory, passes, lanes;
 
+	p->argon2.is_id = bytes_equal_str(id, "argon2id");
+	p->argon2.version = bytes_equal_str(costs, "v=19") ? ARGON2_VERSION_13 : ARGON2_VERSION_10;
 	if (bytes_has_word(BYTES_LIT("v=16 v=19"), costs))
 		costs = bytes_cut(&rest, '$');
 	if (before.n > 0 || !bytes_has_word(BYTES_LIT("argon2i argon2id"), id) ||
 	    !read_number(bytes_cut(&costs, ','), "m=", &memory) ||
 	    !read_number(bytes_cut(&costs, ','), "t=", &passes) || !read_number(costs, "p=", &lanes) ||
-	    memory < 8 * lanes || !is_argon2_text(bytes_cut(&rest, '$'), ARGON2_MIN_SALT_LENGTH) ||
-	    !is_argon2_text(rest, 16))
+	    memory < 8 * lanes ||
+	    !decode_argon2_text(bytes_cut(&rest, '$'), ARGON2_MIN_SALT_LENGTH, p->argon2.salt, &p->argon2.salt_size) ||
+	    !decode_argon2_text(rest, 16, p->result, &p->result_size))
 		return malformed("Argon2", why);
+	p->argon2.memory_kib = (uint32_t)memory;
+	p->argon2.passes = (uint32_t)passes;
+	p->argon2.lanes = (uint32_t)lanes;
+	p->cost = (struct password_cost){ .memory_kib = memory, .work_kib = memory * passes };
 	return check_cost(memory, MAX_MEMORY_KIB, "memory in KiB", why) &&
 	       check_cost(memory * passes, MAX_ARGON2_WORK_KIB, "memory in KiB times passes", why) &&
 	       check_cost(lanes, MAX_ARGON2_LANES, "number of lanes", why);
@@ -183,8 +200,11 @@ static bool parse_scram(struct parsed *p, struct fault *why)
 {
 	const char *separators = bytes_find(data_of(p), ',') < p->size ? ",,," : ":$:";
 
-	return (users_key_parse(data_of(p), separators, &p->key, NULL) || malformed("SCRAM-SHA-256", why)) &&
-	       check_cost(p->key.iterations, MAX_ROUNDS, "number of iterations", why);
+	if (!users_key_parse(data_of(p), separators, &p->key, NULL))
+		return malformed("SCRAM-SHA-256", why);
+	p->cost.is_scram = true;
+	p->cost.iterations = p->key.iterations;
+	return check_cost(p->key.iterations, MAX_ROUNDS, "number of iterations", why);
 }
 
 /* $1$SALT$ROUNDS$RESULT, with HMAC-SHA-1 and the result in hexadecimal. */
@@ -200,6 +220,7 @@ static bool parse_pbkdf2(struct parsed *p, struct fault *why)
 	memcpy(p->key.salt, salt.p, salt.n);
 	p->key.salt_size = salt.n;
 	p->key.iterations = (uint32_t)rounds;
+	p->cost.iterations = rounds;
 	return check_cost(rounds, MAX_ROUNDS, "number of rounds", why);
 }
 
@@ -257,10 +278,10 @@ static bool check_data(struct parsed *p, const char *scheme, struct fault *why)
 {
 	switch (p->family) {
 	case FAMILY_CRYPT:
-		return check_crypt(data_of(p), why) &&
+		return check_crypt(data_of(p), &p->cost, why) &&
 		       (crypt_checksalt((const char *)p->data) != CRYPT_SALT_INVALID || malformed("crypt", why));
 	case FAMILY_ARGON2:
-		return check_argon2(data_of(p), why);
+		return parse_argon2(p, why);
 	case FAMILY_SCRAM:
 		return parse_scram(p, why);
 	case FAMILY_PBKDF2:
@@ -307,66 +328,24 @@ bool password_hash_check(struct bytes hash, struct fault *why)
 	return ok;
 }
 
-static bool write_new_key(struct bytes password, struct buffer *to, struct fault *why)
-{
-	struct users_key key;
-
-	if (!users_key_make(password, &key, why))
-		return false;
-	users_key_write(to, &key);
-	return true;
-}
-
-bool password_hash_make(struct bytes password, struct buffer *to, struct fault *why)
-{
-	for (size_t i = 0, size; i < password.n; i += size) {
-		size = utf8_valid(bytes_from(password, i));
-		if (size == 0)
-			return fault_set(why, FAULT_CLIENT,
-			                 "the password is not UTF-8, which is the encoding that clients send");
-	}
-	return write_new_key(password, to, why);
-}
-
-bool password_hash_import(struct bytes hash, struct buffer *to, struct fault *why)
+struct password_cost password_hash_cost(struct bytes hash)
 {
 	struct parsed p;
-	bool ok = parse(hash, &p, why);
+	const struct password_cost cost = parse(hash, &p, NULL) ? p.cost : (struct password_cost){ 0 };
+
+	explicit_bzero(&p, sizeof(p));
+	return cost;
+}
+
+bool password_hash_plain_text(struct bytes hash, struct buffer *to, struct fault *why)
+{
+	struct parsed p;
+	const bool ok = parse(hash, &p, why);
 
 	if (ok && p.family == FAMILY_PLAIN)
-		ok = write_new_key(data_of(&p), to, why);
-	else if (ok)
-		buffer_add(to, hash);
+		buffer_add(to, data_of(&p));
 	explicit_bzero(&p, sizeof(p));
 	return ok;
-}
-
-bool password_check_length(struct bytes password, struct fault *why)
-{
-	size_t count = 0;
-
-	for (; password.n > 0; count++)
-		password = bytes_from(password, utf8_length(password));
-	return count >= PASSWORD_MIN_LENGTH ||
-	       fault_set(why, FAULT_CLIENT, "the password must have at least %d characters", PASSWORD_MIN_LENGTH);
-}
-
-bool password_check_new(const struct config *config, struct bytes password, struct fault *why)
-{
-	return !config_switch(config, "strict_accounts") || password_check_length(password, why);
-}
-
-bool password_hash_new(const struct config *config, struct bytes text, bool is_hash, struct buffer *to,
-                       struct fault *why)
-{
-	struct parsed p;
-	bool ok;
-
-	if (!is_hash)
-		return password_check_new(config, text, why) && password_hash_make(text, to, why);
-	ok = parse(text, &p, why) && (p.family != FAMILY_PLAIN || password_check_new(config, data_of(&p), why));
-	explicit_bzero(&p, sizeof(p));
-	return ok && password_hash_import(text, to, why);
 }
 
 bool password_hash_scram_key(struct bytes hash, struct users_key *key_r)
@@ -401,9 +380,11 @@ static enum password_match verify_crypt(const struct parsed *p, struct bytes pas
 		return PASSWORD_WRONG;
 	work = must_calloc(1, sizeof(*work));
 	memcpy(work->input, password.p, password.n);
+	password_memory_reserve(p->cost.memory_kib);
 	result = crypt_rn(work->input, (const char *)p->data, work, (int)sizeof(*work));
 	match = result != NULL ? compare(result, strlen(result), data_of(p))
 	                       : unchecked(errno == ENOMEM ? "out of memory" : "crypt(3) rejects it", why);
+	password_memory_release(p->cost.memory_kib);
 	explicit_bzero(work, sizeof(*work));
 	free(work);
 	return match;
@@ -411,12 +392,11 @@ static enum password_match verify_crypt(const struct parsed *p, struct bytes pas
 
 static enum password_match verify_argon2(const struct parsed *p, struct bytes password, struct fault *why)
 {
-	const int result = argon2_verify((const char *)p->data, password.p, password.n,
-	                                 bytes_starts(data_of(p), BYTES_LIT("$argon2id$")) ? Argon2_id : Argon2_i);
+	uint8_t result[PASSWORD_HASH_MAX];
 
-	if (result == ARGON2_OK)
-		return PASSWORD_RIGHT;
-	return result == ARGON2_VERIFY_MISMATCH ? PASSWORD_WRONG : unchecked(argon2_error_message(result), why);
+	if (!password_argon2(&p->argon2, password, result, p->result_size, why))
+		return PASSWORD_UNCHECKED;
+	return compare(result, p->result_size, bytes_make(p->result, p->result_size));
 }
 
 static enum password_match verify_pbkdf2(const struct users_key *key, struct bytes password, struct fault *why)

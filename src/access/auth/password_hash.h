@@ -15,9 +15,13 @@
 /* False with WHY: HASH is malformed, its scheme is unknown, or it costs too much time or memory. Does not block. */
 bool password_hash_check(struct bytes hash, struct fault *why);
 /* Check HASH, and append the form to store: HASH itself, or a new hash if it is a password in plain text. */
-bool password_hash_import(struct bytes hash, struct buffer *to, struct fault *why);
-/* Append a new hash, which also works with SCRAM-SHA-256. False with WHY: the password is not allowed. */
-bool password_hash_make(struct bytes password, struct buffer *to, struct fault *why);
+bool password_hash_import(const struct config *config, struct bytes hash, struct buffer *to, struct fault *why);
+/* Append a new hash that is as strong as CONFIG requires, and at least as strong as REPLACED, the user's present hash,
+ * which may be empty. It blocks. False with WHY: the password is not allowed. */
+bool password_hash_make(const struct config *config, struct bytes password, struct bytes replaced, struct buffer *to,
+                        struct fault *why);
+/* The iterations of a new SCRAM key. */
+uint32_t password_iterations(const struct config *config);
 
 #define PASSWORD_MIN_LENGTH 10 /* characters */
 
@@ -25,18 +29,22 @@ bool password_hash_make(struct bytes password, struct buffer *to, struct fault *
 bool password_check_length(struct bytes password, struct fault *why);
 /* The same for a password that is being set, if CONFIG has `strict_accounts`. */
 bool password_check_new(const struct config *config, struct bytes password, struct fault *why);
-/* password_hash_make(), or with IS_HASH password_hash_import(), after password_check_new() of any plain text. */
-bool password_hash_new(const struct config *config, struct bytes text, bool is_hash, struct buffer *to,
-                       struct fault *why);
+/* False with WHY: TEXT, a password or with IS_HASH a hash, may not be set. Does not block. */
+bool password_hash_check_new(const struct config *config, struct bytes text, bool is_hash, struct fault *why);
+/* That check, and then password_hash_make(), or with IS_HASH password_hash_import(). */
+bool password_hash_new(const struct config *config, struct bytes text, bool is_hash, struct bytes replaced,
+                       struct buffer *to, struct fault *why);
 
 enum password_match {
 	PASSWORD_RIGHT,
 	PASSWORD_WRONG,     /* an empty password always is */
 	PASSWORD_UNCHECKED, /* WHY is set: password_hash_check() fails, or memory is short */
 };
-/* Blocks for up to a few seconds. */
+/* Blocks for up to a few seconds, and while other hashes use the memory that it needs. */
 enum password_match password_hash_verify(struct bytes hash, struct bytes password, struct fault *why);
 /* False: HASH is not a SCRAM-SHA-256 key. */
 bool password_hash_scram_key(struct bytes hash, struct users_key *key_r);
+/* The reverse: append KEY as a hash. */
+void password_hash_of_key(const struct users_key *key, struct buffer *to);
 
 #endif

@@ -1,22 +1,42 @@
 /* sasl_client.c - the client's side by GNU SASL: all properties are set at the start, the steps only pass bytes on. */
 #include <gsasl.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "alloc.h"
 #include "sasl.h"
+#include "secret_digest.h"
+
+#define MAX_SALTED 64
 
 struct sasl_client {
 	Gsasl_session *session;
 };
+
+/* SCRAM derives a SaltedPassword with all of the key's iterations. A client may keep it (RFC 5802 section 5.1), so only
+ * a process's first connection to a server has that cost. */
+struct salted_password {
+	uint8_t source[SECRET_DIGEST_SIZE]; /* the digest of the password, the salt and the iterations */
+	char hex[2 * USERS_KEY_SIZE + 1];
+};
+
+static struct {
+	uint8_t secret[SECRET_DIGEST_SIZE];
+	pthread_mutex_t lock;
+	struct salted_password ring[MAX_SALTED];
+	size_t added;
+} salted_cache = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 static Gsasl *context;
 static pthread_once_t context_once = PTHREAD_ONCE_INIT;
 
 static void make_context(void)
 {
-	if (gsasl_init(&context) != GSASL_OK)
+	if (gsasl_init(&context) != GSASL_OK ||
+	    getrandom(salted_cache.secret, SECRET_DIGEST_SIZE, 0) != SECRET_DIGEST_SIZE)
 		abort();
 }
 
@@ -56,11 +76,55 @@ void sasl_client_free(struct sasl_client **c)
 	*c = NULL;
 }
 
+static bool reuse_salted_password(struct sasl_client *c, const uint8_t source[SECRET_DIGEST_SIZE])
+{
+	bool found = false;
+
+	(void)pthread_mutex_lock(&salted_cache.lock);
+	for (size_t i = 0; !found && i < MAX_SALTED; i++)
+		found = memcmp(salted_cache.ring[i].source, source, SECRET_DIGEST_SIZE) == 0 &&
+		        set(c, GSASL_SCRAM_SALTED_PASSWORD, bytes_of(salted_cache.ring[i].hex));
+	(void)pthread_mutex_unlock(&salted_cache.lock);
+	return found;
+}
+
+static void keep_salted_password(struct sasl_client *c, const uint8_t source[SECRET_DIGEST_SIZE])
+{
+	const char *hex = gsasl_property_fast(c->session, GSASL_SCRAM_SALTED_PASSWORD);
+	struct salted_password *kept;
+
+	if (hex == NULL)
+		return;
+	(void)pthread_mutex_lock(&salted_cache.lock);
+	kept = &salted_cache.ring[salted_cache.added++ % MAX_SALTED];
+	memcpy(kept->source, source, SECRET_DIGEST_SIZE);
+	(void)snprintf(kept->hex, sizeof(kept->hex), "%s", hex);
+	(void)pthread_mutex_unlock(&salted_cache.lock);
+}
+
+static int step_with_cache(struct sasl_client *c, struct bytes challenge, char **response_r, size_t *size_r)
+{
+	const struct bytes setting = bytes_from(challenge, bytes_search(challenge, BYTES_LIT(",s=")));
+	uint8_t source[SECRET_DIGEST_SIZE];
+	bool derives = setting.n > 0 && gsasl_property_fast(c->session, GSASL_SCRAM_SALTED_PASSWORD) == NULL;
+	int rc;
+
+	if (derives) {
+		secret_digest(salted_cache.secret, setting, bytes_of(gsasl_property_fast(c->session, GSASL_PASSWORD)),
+		              source);
+		derives = !reuse_salted_password(c, source);
+	}
+	rc = gsasl_step(c->session, challenge.n == 0 ? "" : (const char *)challenge.p, challenge.n, response_r, size_r);
+	if (derives && rc == GSASL_NEEDS_MORE)
+		keep_salted_password(c, source);
+	return rc;
+}
+
 enum sasl_result sasl_client_step(struct sasl_client *c, struct bytes challenge, struct buffer *out, struct fault *why)
 {
 	char *response = NULL;
 	size_t n = 0;
-	int rc = gsasl_step(c->session, challenge.n == 0 ? "" : (const char *)challenge.p, challenge.n, &response, &n);
+	int rc = step_with_cache(c, challenge, &response, &n);
 
 	if (rc != GSASL_OK && rc != GSASL_NEEDS_MORE) {
 		(void)fault_set(why, FAULT_OPERATOR, "%s", gsasl_strerror(rc));

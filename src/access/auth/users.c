@@ -15,6 +15,7 @@
 #include "log.h"
 #include "reload_state.h"
 #include "map.h"
+#include "policy.h"
 #include "typed_text.h"
 #include "secret_digest.h"
 #include "user_name.h"
@@ -40,6 +41,8 @@ struct users {
 	bool ignores_case;
 	uint32_t fake_iterations; /* of users that are not there, and what their salts are made with */
 	size_t fake_salt_size;
+	uint32_t *iterations; /* of each user without special rights, in ascending order */
+	size_t ordinary_count;
 	uint8_t fake_secret[USERS_KEY_SIZE];
 	struct timespec mtime;
 	ino_t inode;
@@ -99,6 +102,24 @@ static void index_names(struct users *u)
 	buffer_fini(&names);
 }
 
+static int compare_iterations(const void *a, const void *b)
+{
+	return (int)*(const uint32_t *)a - (int)*(const uint32_t *)b;
+}
+
+/* The list is sorted so that a change of the file gives few unknown names other iterations. */
+static void list_iterations(struct users *u)
+{
+	free(u->iterations);
+	u->iterations = must_calloc(u->by_name.n + 1, sizeof(*u->iterations));
+	u->ordinary_count = 0;
+	MAP_EACH (entry, &u->by_name) {
+		if (u->config != NULL && !auth_is_privileged(u->config, entry.key))
+			u->iterations[u->ordinary_count++] = ((const struct user *)entry.value)->key.iterations;
+	}
+	qsort(u->iterations, u->ordinary_count, sizeof(*u->iterations), compare_iterations);
+}
+
 /* The account with this form of the name; NULL: none. Under the lock. */
 static struct user *find_form(const struct users *u, struct bytes name)
 {
@@ -143,7 +164,11 @@ static bool load(struct users *u, struct map *to, struct fault *why)
 			(void)typed_text_fault(&lines, why);
 		} else if (line.name.n > 0) {
 			struct user *user = must_calloc(1, sizeof(*user));
+			const struct user *before = map_get(&u->by_name, line.name);
 
+			/* A change of one line must not make all other users' next logins slow. */
+			if (before != NULL && memcmp(before->key.stored, line.key.stored, USERS_KEY_SIZE) == 0)
+				*user = *before;
 			user->key = line.key;
 			if (to->n == 0)
 				note_first(u, &line.key);
@@ -194,6 +219,7 @@ static void look_again(struct users *u, bool is_retry)
 	u->by_name = fresh;
 	u->version++;
 	index_names(u);
+	list_iterations(u);
 	log_event(LOG_INFO, "auth.users.reloaded", LOG_STR("file", u->path), LOG_U64("users", u->by_name.n));
 }
 
@@ -232,6 +258,7 @@ void users_close(struct users **up)
 	explicit_bzero(u->secret, sizeof(u->secret));
 	explicit_bzero(u->fake_secret, sizeof(u->fake_secret));
 	(void)pthread_mutex_destroy(&u->lock);
+	free(u->iterations);
 	free(u->path);
 	free(u);
 }
@@ -265,6 +292,17 @@ void users_ignore_case(struct users *u)
 void users_use_default_domain(struct users *u, const struct config *config)
 {
 	u->config = config;
+	list_iterations(u);
+}
+
+bool users_has_ordinary(struct users *u)
+{
+	bool has;
+
+	(void)pthread_mutex_lock(&u->lock);
+	has = u->ordinary_count > 0;
+	(void)pthread_mutex_unlock(&u->lock);
+	return has;
 }
 
 bool users_has_both_forms(struct users *u, struct bytes name)
@@ -311,8 +349,11 @@ bool users_lookup_or_fake(struct users *u, struct bytes name, struct users_key *
 		                &same); /* a real account has one salt, too, however its name is typed */
 	else
 		buffer_add(&same, short_name(u, name));
-	if (HMAC(EVP_sha256(), u->fake_secret, USERS_KEY_SIZE, same.p, same.n, salt, &n) == NULL)
+	if (HMAC(EVP_sha256(), u->fake_secret, USERS_KEY_SIZE, same.p, same.n, salt, &n) == NULL ||
+	    HMAC(EVP_sha256(), salt, sizeof(salt), u->fake_secret, USERS_KEY_SIZE, key_r->server, &n) == NULL)
 		abort();
+	if (u->ordinary_count > 0)
+		key_r->iterations = u->iterations[key_r->server[USERS_KEY_SIZE - 1] * u->ordinary_count / 256];
 	(void)pthread_mutex_unlock(&u->lock);
 	buffer_fini(&same);
 	memcpy(key_r->salt, salt, key_r->salt_size);

@@ -14,7 +14,7 @@
 #define USERS_KEY_SIZE 32
 #define USERS_SALT_MAX 64
 #define USERS_NAME_MAX 255
-#define USERS_ITERATIONS 4096
+#define USERS_ITERATIONS 4096 /* RFC 7677's minimum, which is enough for a generated password */
 
 struct users;
 
@@ -50,14 +50,18 @@ bool users_verify(struct users *u, struct bytes name, struct bytes password);
 bool users_was_verified(struct users *u, struct bytes name, struct bytes password);
 /* Copy NAME's key. False: no such user. Any thread. */
 bool users_lookup(struct users *u, struct bytes name, struct users_key *key_r);
-/* The same for an exchange that must not tell who is there: where there is no such user *KEY_R is made up, with as many
- * iterations as the file's first user has and a salt that is always the same for NAME, also on other machines with this
- * file, as long as that user's password is not changed. No password fits it. Any thread. */
+/* The same for an exchange that must not reveal who exists. An unknown NAME gets a key that no password fits, with the
+ * iterations of one of the file's users. Its salt and its secret ServerKey are the same on all hosts with this file,
+ * until the password of the first user changes. Any thread. */
 bool users_lookup_or_fake(struct users *u, struct bytes name, struct users_key *key_r);
+/* Whether the file has users without special rights. Any thread. */
+bool users_has_ordinary(struct users *u);
 
 /* Change the file at PATH under its lock file (PATH.lock): make or change NAME with a new password; create the file if
- * missing. False with WHY: the name or the password is not allowed (empty, control characters, ':'), or I/O. Blocks. */
-bool users_set_password(const char *path, struct bytes name, struct bytes password, struct fault *why);
+ * missing. The key gets ITERATIONS, or those of the old key if it has more.
+ * False with WHY: the name or the password is not allowed (empty, control characters, ':'), or I/O. Blocks. */
+bool users_set_password(const char *path, struct bytes name, struct bytes password, uint32_t iterations,
+                        struct fault *why);
 /* Remove NAME. False with WHY also where there is no such user. */
 bool users_delete(const char *path, struct bytes name, struct fault *why);
 /* FROM is TO from now on, with the same password. False with WHY also where there is no FROM, or a TO already. */

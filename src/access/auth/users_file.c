@@ -128,11 +128,17 @@ static bool derive_keys(struct bytes password, struct users_key *key)
 	return ok;
 }
 
-bool users_key_make(struct bytes password, struct users_key *key_r, struct fault *why)
+bool users_check_password(struct bytes password, struct fault *why)
 {
-	*key_r = (struct users_key){ .iterations = USERS_ITERATIONS, .salt_size = SALT_SIZE };
-	if (password.n == 0 || password.n > USERS_PASSWORD_MAX || bytes_find(password, '\0') < password.n)
-		return fault_set(why, FAULT_CLIENT, "a password must be 1 to 1024 bytes long and must not contain NUL");
+	return (password.n > 0 && password.n <= USERS_PASSWORD_MAX && bytes_find(password, '\0') == password.n) ||
+	       fault_set(why, FAULT_CLIENT, "a password must be 1 to 1024 bytes long and must not contain NUL");
+}
+
+bool users_key_make(struct bytes password, uint32_t iterations, struct users_key *key_r, struct fault *why)
+{
+	*key_r = (struct users_key){ .iterations = iterations, .salt_size = SALT_SIZE };
+	if (!users_check_password(password, why))
+		return false;
 	if (getrandom(key_r->salt, SALT_SIZE, 0) != SALT_SIZE)
 		return fault_errno(why, FAULT_OPERATOR, errno, "random numbers");
 	return derive_keys(password, key_r) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
@@ -202,14 +208,27 @@ static int lock_file(const char *path, struct fault *why)
 	return fd;
 }
 
-bool users_set_password(const char *path, struct bytes name, struct bytes password, struct fault *why)
+static bool read_key(const char *path, struct bytes name, struct users_key *key_r, struct fault *why)
+{
+	struct users *u = users_open(path, why);
+	bool ok = u != NULL && (users_lookup(u, name, key_r) ||
+	                        fault_set(why, FAULT_CLIENT, "%s: no user \"%.*s\"", path, BYTES_FMT(name)));
+
+	users_close(&u);
+	return ok;
+}
+
+bool users_set_password(const char *path, struct bytes name, struct bytes password, uint32_t iterations,
+                        struct fault *why)
 {
 	struct users_key key;
 	struct buffer text = { 0 };
 	bool found, ok;
 	int lock;
 
-	if (!check_name(name, why) || !users_key_make(password, &key, why))
+	if (read_key(path, name, &key, &(struct fault){ 0 }) && key.iterations > iterations)
+		iterations = key.iterations;
+	if (!check_name(name, why) || !users_key_make(password, iterations, &key, why))
 		return false;
 	lock = lock_file(path, why);
 	ok = lock >= 0 && copy_others(path, name, &text, &found, why);
@@ -234,16 +253,6 @@ bool users_delete(const char *path, struct bytes name, struct fault *why)
 	ok = ok && file_replace(path, buffer_bytes(&text), 0600, why);
 	file_close(&lock);
 	buffer_fini(&text);
-	return ok;
-}
-
-static bool read_key(const char *path, struct bytes name, struct users_key *key_r, struct fault *why)
-{
-	struct users *u = users_open(path, why);
-	bool ok = u != NULL && (users_lookup(u, name, key_r) ||
-	                        fault_set(why, FAULT_CLIENT, "%s: no user \"%.*s\"", path, BYTES_FMT(name)));
-
-	users_close(&u);
 	return ok;
 }
 

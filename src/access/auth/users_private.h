@@ -18,8 +18,10 @@ void users_line_write(struct buffer *to, struct bytes name, const struct users_k
 /* TEXT is the iterations, the salt and both keys, with the three SEPARATORS between them. */
 bool users_key_parse(struct bytes text, const char separators[3], struct users_key *key_r, struct fault *why);
 void users_key_write(struct buffer *to, const struct users_key *key);
+/* False with WHY: PASSWORD is empty, too long or contains NUL. */
+bool users_check_password(struct bytes password, struct fault *why);
 /* A key with a new salt. False with WHY: the password is not allowed. */
-bool users_key_make(struct bytes password, struct users_key *key_r, struct fault *why);
+bool users_key_make(struct bytes password, uint32_t iterations, struct users_key *key_r, struct fault *why);
 bool users_key_matches(const struct users_key *key, struct bytes password);
 /* StoredKey and ServerKey of a prepared password (RFC 5802 section 3). */
 bool users_derive(struct bytes password, const uint8_t *salt, size_t salt_size, uint32_t iterations,

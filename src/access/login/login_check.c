@@ -313,6 +313,19 @@ enum check_result login_check(struct login *l, const struct sasl_question *q, st
 	return check_unknown_user(l, q, why);
 }
 
+/* SCRAM sends the iterations before any proof, so those of unknown names must vary as those of real users do. */
+static void imitate_cluster_key(const struct login *l, struct bytes name, struct users_key *fake)
+{
+	struct buffer decoy = { 0 };
+	struct users_key real;
+
+	login_cluster_decoy(l, name, &decoy);
+	if (password_hash_scram_key(buffer_bytes(&decoy), &real))
+		fake->iterations = real.iterations;
+	OPENSSL_cleanse(&real, sizeof(real));
+	login_wipe(&decoy);
+}
+
 bool login_find_key(void *arg, struct bytes name, struct users_key *key_r)
 {
 	struct login *l = arg;
@@ -332,6 +345,8 @@ bool login_find_key(void *arg, struct bytes name, struct users_key *key_r)
 		l->proof.is_undecided = !is_known && login_cluster_applies(l, name) &&
 		                        !login_cluster_check_complete(NULL);
 	}
+	if (!is_known && !on_demand_is_active())
+		imitate_cluster_key(l, name, key_r);
 	login_wipe(&hash);
 	return is_known;
 }

@@ -185,8 +185,11 @@ void login_cluster_decoy(const struct login *l, struct bytes name, struct buffer
 	if (!l->service->is_for_people)
 		return;
 	(void)users_lookup_or_fake(l->service->users, name, &fake);
-	(void)snprintf(start, sizeof(start), "%02x%02x%02x%02x", fake.salt[0], fake.salt[1], fake.salt[2],
-	               fake.salt[3]);
+	/* The choice must not depend on the salt, which clients see. Some names resemble the users of the file. */
+	if (fake.server[4] % 4 == 0 && users_has_ordinary(l->service->users))
+		return;
+	(void)snprintf(start, sizeof(start), "%02x%02x%02x%02x", fake.server[0], fake.server[1], fake.server[2],
+	               fake.server[3]);
 	t = registry_read();
 	registry_list(t, LOGIN_RECORDS, BYTES_NONE, bytes_of(start), take_decoy, &d);
 	if (hash_r->n == 0)

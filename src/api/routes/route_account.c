@@ -50,7 +50,7 @@ static json_t *change_own_password(struct api_call *call)
 		return api_fail(call, 409, "%s", obstacle);
 	if (!password_check_length(password, &why))
 		return route_refuse(call, 422, &why);
-	if (!user_read_password(call, call->input, &hash))
+	if (!user_read_password(call, call->caller.name, call->input, &hash))
 		return NULL;
 	return api_run_with(call, "user passwd --hash", NULL, json_pack("[s]", call->caller.name), hash);
 }

@@ -27,7 +27,7 @@ static json_t *post_unlock(struct api_call *call)
 	const char *user = route_user(call), *hash;
 	json_t *options;
 
-	if (!user_check_name(call, user) || !user_read_password(call, call->input, &hash))
+	if (!user_check_name(call, user) || !user_read_password(call, user, call->input, &hash))
 		return NULL;
 	if ((hash != NULL) == route_is_true(call, "password_changed"))
 		return api_fail(call, 422, "give one of password, password_hash and password_changed");

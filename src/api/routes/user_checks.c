@@ -171,10 +171,12 @@ bool user_import_file_login(struct api_call *call, const char *name)
 	                                               json_pack("[o]", json_sprintf("--user=%s", name)), NULL, NULL));
 }
 
-bool user_read_password(struct api_call *call, const json_t *input, const char **hash_r)
+bool user_read_password(struct api_call *call, const char *user, const json_t *input, const char **hash_r)
 {
 	const char *password = json_string_value(json_object_get(input, "password"));
 	const char *given = json_string_value(json_object_get(input, "password_hash"));
+	const struct bytes replaced = user != NULL ? login_present_hash(call->registry, call->config, user)
+	                                           : BYTES_NONE;
 	struct buffer hash = { 0 };
 	struct fault why;
 	bool ok = true;
@@ -182,9 +184,9 @@ bool user_read_password(struct api_call *call, const json_t *input, const char *
 	if (password != NULL && given != NULL)
 		ok = fault_set(&why, FAULT_CLIENT, "give either password or password_hash");
 	else if (password != NULL)
-		ok = password_hash_new(call->config, bytes_of(password), false, &hash, &why);
+		ok = password_hash_new(call->config, bytes_of(password), false, replaced, &hash, &why);
 	else if (given != NULL)
-		ok = password_hash_new(call->config, bytes_of(given), true, &hash, &why);
+		ok = password_hash_new(call->config, bytes_of(given), true, replaced, &hash, &why);
 	*hash_r = hash.n > 0 ? registry_copy(call->registry, buffer_bytes(&hash)) : NULL;
 	buffer_fini(&hash);
 	return ok || route_refuse(call, 422, &why);

@@ -42,7 +42,8 @@ bool user_check_not_in_file(struct api_call *call, const char *name);
 bool user_import_file_login(struct api_call *call, const char *name);
 /* For a repeated request that finds its work done: no frontend may still accept the old login. */
 bool user_check_revocation_confirmed(struct api_call *call);
-/* Set *HASH_R to the hash for the member `password` or `password_hash` of INPUT, or to NULL if it has neither. */
-bool user_read_password(struct api_call *call, const json_t *input, const char **hash_r);
+/* Set *HASH_R to the hash for the member `password` or `password_hash` of INPUT, or to NULL if it has neither.
+ * USER is the user whose password it replaces, or NULL for a new one. */
+bool user_read_password(struct api_call *call, const char *user, const json_t *input, const char **hash_r);
 
 #endif

@@ -20,7 +20,7 @@
 
 /* Patterns for config_name_fits(). Kubernetes defines the second group for each service whose name begins with roost.
  */
-#define OTHER_VARIABLES "ROOST_CONFIG_DIR=*|ROOST_CORES=*|ROOST_SLOW_READS=*"
+#define OTHER_VARIABLES "ROOST_CONFIG_DIR=*|ROOST_CORES=*|ROOST_SLOW_READS=*|ROOST_CHEAP_HASHES=*"
 #define SERVICE_VARIABLES "*_SERVICE_HOST=*|*_SERVICE_PORT*=*|*_PORT_[0-9]*_TCP*=*|*_PORT=tcp://*"
 
 static struct bytes variable_name(const char *entry)

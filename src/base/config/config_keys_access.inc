@@ -35,6 +35,10 @@
 	/* Passwords */
 	{ "sasl_mech_list", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "SASL mechanisms that may be offered; empty: all that can be used" },
+	{ "password_scheme", "MBFT", CONFIG_CHOICE, "scram", 0, 0, "scram argon2id",
+	  "Hash of new passwords in the cluster; argon2id is stronger, but does not work with the SCRAM mechanisms" },
+	{ "password_iterations", "MBFT", CONFIG_NUMBER, "65536", 4096, 1000000, NULL,
+	  "Iterations of new SCRAM keys; clients that use Cyrus SASL refuse SCRAM with more than the default" },
 	{ "sasl_pwcheck_method", "BF", CONFIG_CHOICE, "auxprop", 0, 0, "auxprop saslauthd",
 	  "Where passwords are checked: auxprop is users_file alone; with saslauthd, saslauthd is asked about users that users_file lacks" },
 	{ "sasl_saslauthd_path", "BF", CONFIG_STRING, "/var/run/saslauthd/mux", 0, 0, NULL, "Socket of saslauthd" },

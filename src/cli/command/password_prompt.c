@@ -55,11 +55,12 @@ bool password_prompt_new(char line[PASSWORD_LINE_MAX], struct fault *why)
 	return ok;
 }
 
-bool password_prompt_hash(const struct config *config, bool is_hash, struct buffer *to, struct fault *why)
+bool password_prompt_hash(const struct config *config, bool is_hash, struct bytes replaced, struct buffer *to,
+                          struct fault *why)
 {
 	char line[PASSWORD_LINE_MAX];
 	const bool ok = (is_hash ? password_prompt("Hash: ", line, why) : password_prompt_new(line, why)) &&
-	                password_hash_new(config, bytes_of(line), is_hash, to, why);
+	                password_hash_new(config, bytes_of(line), is_hash, replaced, to, why);
 
 	explicit_bzero(line, sizeof(line));
 	return ok;

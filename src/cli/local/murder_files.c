@@ -211,7 +211,8 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 	struct buffer peers = { 0 };
 	char password[PASSWORD_SIZE + 1];
 	bool ok = murder_make_password(password, why) &&
-	          users_set_password(murder_path(m, "users"), bytes_of(pair[0].server), bytes_of(password), why);
+	          users_set_password(murder_path(m, "users"), bytes_of(pair[0].server), bytes_of(password),
+	                             USERS_ITERATIONS, why);
 
 	for (size_t k = 0; ok && k < MURDER_MEMBERS; k++) {
 		ok = choose_services(p, true, 100 + 20 * i + 10 * k, &at[k], why);
@@ -249,7 +250,7 @@ static bool proxy_password(const struct murder *m, char to[PASSWORD_SIZE + 1], s
 		}
 	}
 	return murder_make_password(to, why) &&
-	       users_set_password(murder_path(m, "users"), BYTES_LIT("proxy"), bytes_of(to), why);
+	       users_set_password(murder_path(m, "users"), BYTES_LIT("proxy"), bytes_of(to), USERS_ITERATIONS, why);
 }
 
 static bool write_front(struct murder *m, size_t i, struct ports *p, struct fault *why)

@@ -25,7 +25,7 @@ static bool prepare_client(struct murder *m, struct fault *why)
 		ok = given != NULL || murder_make_password(password, why);
 		if (ok && given == NULL)
 			given = password;
-		ok = ok && users_set_password(users, BYTES_LIT("admin"), bytes_of(given), why);
+		ok = ok && users_set_password(users, BYTES_LIT("admin"), bytes_of(given), USERS_ITERATIONS, why);
 		if (ok) {
 			buffer_addf(&text,
 			            "# The administrator's configuration, for `roost status` and other commands.\n"
@@ -137,7 +137,7 @@ bool murder_prepare_users(struct murder *m, struct fault *why)
 				ok = fault_set(why, FAULT_CLIENT, "--user %s: that name is reserved for a daemon",
 				               u->name);
 		}
-		ok = ok && users_set_password(file, bytes_of(u->name), bytes_of(u->password), why);
+		ok = ok && users_set_password(file, bytes_of(u->name), bytes_of(u->password), USERS_ITERATIONS, why);
 	}
 	return ok;
 }

@@ -52,7 +52,7 @@ static bool provide_account(struct setup *s, const char *file, const char *accou
 	known = users_open(path, why);
 	is_right = known != NULL && users_verify(known, bytes_of(account), bytes_of(password));
 	users_close(&known);
-	return is_right || users_set_password(path, bytes_of(account), bytes_of(password), why);
+	return is_right || users_set_password(path, bytes_of(account), bytes_of(password), USERS_ITERATIONS, why);
 }
 
 bool setup_make_accounts(struct setup *s, struct fault *why)

@@ -9,10 +9,21 @@
 #include "command.h"
 #include "password_hash.h"
 #include "password_prompt.h"
+#include "policy.h"
 #include "strict_accounts.h"
 #include "user_logins.h"
 #include "user_name.h"
 #include "users.h"
+
+/* A daemon derives its key on an event loop, and earlier releases do so for each connection. */
+static uint32_t iterations_in_file(const struct config *config, struct bytes name)
+{
+	const bool is_daemon = auth_is_daemon(config, name) ||
+	                       user_name_same(config, name, bytes_of(config_string(config, "servername"))) ||
+	                       user_name_same(config, name, bytes_of(config_string(config, "proxy_authname")));
+
+	return is_daemon ? USERS_ITERATIONS : password_iterations(config);
+}
 
 bool account_set_password(const struct config *config, const char *name, bool is_new, struct fault *why)
 {
@@ -30,7 +41,8 @@ bool account_set_password(const struct config *config, const char *name, bool is
 	if (!exists && !is_new)
 		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` creates an account", name, file);
 	ok = password_prompt_new(password, why) && password_check_new(config, bytes_of(password), why) &&
-	     users_set_password(file, bytes_of(name), bytes_of(password), why);
+	     users_set_password(file, bytes_of(name), bytes_of(password), iterations_in_file(config, bytes_of(name)),
+	                        why);
 	explicit_bzero(password, sizeof(password));
 	return ok;
 }

@@ -230,7 +230,7 @@ static bool search_login(void *arg, struct registry_txn *t, struct fault *why)
 static bool read_hash(struct new_users *users, struct new_user *u, bool is_hash, struct fault *why)
 {
 	struct buffer hash = { 0 };
-	const bool ok = password_prompt_hash(users->config, is_hash, &hash, why);
+	const bool ok = password_prompt_hash(users->config, is_hash, BYTES_NONE, &hash, why);
 
 	u->hash = arena_adopt_str(&users->arena, &hash);
 	u->adds_login = true;

@@ -90,7 +90,7 @@ static bool read_hash(struct login_import *job, struct file_login *l, struct byt
 	buffer_add(&given, text);
 	ok = (text.n > 0 || fault_set(why, FAULT_CLIENT, "the line is not NAME:HASH")) &&
 	     (l->is_of_users_file || check_unrestricted(rest, why)) &&
-	     password_hash_import(buffer_bytes(&given), &stored, why);
+	     password_hash_import(job->config, buffer_bytes(&given), &stored, why);
 	l->hash = arena_adopt(&job->arena, &stored);
 	buffer_fini(&given);
 	return ok;

@@ -24,11 +24,13 @@
 #include "source_account.h"
 #include "trace_line.h"
 #include "user_access.h"
+#include "user_logins.h"
 #include "web_session.h"
 
 struct account_locking {
 	struct accessed_user user;
 	struct buffer hash; /* the new one; empty: the password is kept outside the cluster */
+	struct buffer replaced;
 	bool sets_password; /* when it unlocks */
 
 	struct registry_txn *t;
@@ -47,6 +49,8 @@ static bool find_locked_user(struct account_locking *l, struct registry_txn *t, 
 	(void)snprintf(l->server, sizeof(l->server), "%s", a->state == ACCOUNT_ACTIVE ? a->server : "");
 	json_decref(l->rules);
 	l->rules = account_summary_copy_rules(t, a);
+	buffer_clear(&l->replaced);
+	buffer_add(&l->replaced, login_present_hash(t, l->user.config, l->user.name));
 	return true;
 }
 
@@ -69,6 +73,7 @@ static int end_locking(struct account_locking *l, int status)
 {
 	json_decref(l->rules);
 	buffer_fini(&l->hash);
+	buffer_fini(&l->replaced);
 	buffer_fini(&l->former_names);
 	buffer_fini(&l->reused_names);
 	return status;
@@ -87,12 +92,24 @@ static bool revoke_token(void *arg, struct bytes name, const json_t *record)
 	return true;
 }
 
+/* Its hash is as strong as the revoked one, because the next password inherits that strength. */
+static bool make_unknown_password(struct account_locking *l, struct fault *why)
+{
+	char password[APP_PASSWORD_LENGTH + 1];
+	bool ok;
+
+	app_password_make(password);
+	ok = password_hash_make(l->user.config, bytes_of(password), buffer_bytes(&l->replaced), &l->hash, why);
+	explicit_bzero(password, sizeof(password));
+	return ok;
+}
+
 static bool store_lock(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct account_locking *l = arg;
 	struct account a;
 
-	if (!find_locked_user(l, t, &a, why))
+	if (!find_locked_user(l, t, &a, why) || (l->hash.n == 0 && !make_unknown_password(l, why)))
 		return false;
 	l->has_revoked_password = l->user.is_in_file || account_login_hash(t, &a)[0] != '\0';
 	if (l->has_revoked_password)
@@ -108,17 +125,6 @@ static bool store_lock(void *arg, struct registry_txn *t, struct fault *why)
 	history_former_names(t, l->user.config, &a, &l->former_names, &l->reused_names);
 	account_lock(t, &a);
 	return true;
-}
-
-static bool make_unknown_password(struct buffer *hash, struct fault *why)
-{
-	char password[APP_PASSWORD_LENGTH + 1];
-	bool ok;
-
-	app_password_make(password);
-	ok = password_hash_make(bytes_of(password), hash, why);
-	explicit_bzero(password, sizeof(password));
-	return ok;
 }
 
 static void print_revocations(struct printer *out, const struct account_locking *l)
@@ -246,7 +252,7 @@ static int run_user_lock(const struct args *a)
 	struct account_locking l = { .user = { .config = a->config, .name = a->operands[0] } };
 	struct fault why;
 
-	if (!make_unknown_password(&l.hash, &why) || !user_access_change(&l.user, store_lock, &l, &why))
+	if (!user_access_change(&l.user, store_lock, &l, &why))
 		return end_locking(&l, command_failed(&why));
 	print_revocations(a->out, &l);
 	return end_locking(&l, complete_lock(a, &l));
@@ -323,7 +329,8 @@ static bool unlock_account(const struct args *a, struct account_locking *l, stru
 	l->sets_password = !args_has(a, "--password-changed");
 	if (!user_access_change(&l->user, check_unlock, l, why) ||
 	    !(args_has(a, "--keep-rules") || check_no_rules_resume(l, why)) ||
-	    (l->sets_password && !password_prompt_hash(a->config, args_has(a, "--hash"), &l->hash, why)))
+	    (l->sets_password &&
+	     !password_prompt_hash(a->config, args_has(a, "--hash"), buffer_bytes(&l->replaced), &l->hash, why)))
 		return false;
 	/* Waiting mail has its time in seconds, and all that is from before the lock must be older than its end. */
 	(void)poll(NULL, 0, (int)(1000 - clock_wall_us() / 1000 % 1000));

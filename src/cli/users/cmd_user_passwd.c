@@ -19,7 +19,7 @@ struct password_change {
 	struct users_key file_key;
 	bool is_for_cluster, is_disabled, is_locked, is_held;
 	size_t revoked; /* application passwords */
-	struct buffer hash;
+	struct buffer hash, replaced;
 };
 
 static bool change_in_file(const struct password_change *c, struct fault *why)
@@ -49,6 +49,8 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 	c->is_locked = has_account && account_is_locked(&a);
 	c->is_held = has_account && json_get_flag(a.record, "held");
 	c->is_for_cluster = true;
+	buffer_clear(&c->replaced);
+	buffer_add(&c->replaced, login_present_hash(t, c->config, c->name));
 	if (has_account && account_login_hash(t, &a)[0] != '\0')
 		return true;
 	if (c->is_in_file) {
@@ -105,7 +107,8 @@ static bool release_hold(void *arg, struct registry_txn *t, struct fault *why)
 static bool change_with_cluster(struct password_change *c, struct fault *why)
 {
 	if (c->is_for_cluster) {
-		if (!password_prompt_hash(c->config, c->reads_hash, &c->hash, why) || !change_in_cluster(c, why))
+		if (!password_prompt_hash(c->config, c->reads_hash, buffer_bytes(&c->replaced), &c->hash, why) ||
+		    !change_in_cluster(c, why))
 			return false;
 		if (!confirmation_has_failed())
 			(void)fprintf(stderr, "The password of %s was changed in the cluster.\n", c->name);
@@ -176,6 +179,7 @@ static bool run_user_passwd(const struct args *a, struct fault *why)
 	const bool ok = change_password(&c, why);
 
 	buffer_fini(&c.hash);
+	buffer_fini(&c.replaced);
 	return ok;
 }
 

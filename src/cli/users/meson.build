@@ -24,6 +24,7 @@ layer_sources += files(
   'last_logins.c',
   'new_users.c',
   'new_users_csv.c',
+  'new_users_hashes.c',
   'purge_details.c',
   'purge_wait.c',
   'rules_support.c',

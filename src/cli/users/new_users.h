@@ -26,7 +26,8 @@ struct new_user {
 	const char *where; /* SERVER or SERVER!PARTITION */
 	uint64_t quota_kb;
 	bool is_room;
-	bool adds_login; /* an existing user without a login in the cluster gets HASH, too */
+	bool has_plain_password; /* HASH is a password, until new_users_hash_passwords() */
+	bool adds_login;         /* an existing user without a login in the cluster gets HASH, too */
 
 	enum new_user_outcome outcome;
 	const char *problem;
@@ -53,6 +54,8 @@ struct new_user *new_users_add(struct new_users *users, struct bytes name, struc
 /* False with WHY: the value is not allowed. An empty one is. */
 bool new_user_set_display_name(struct new_users *users, struct new_user *u, struct bytes text, struct fault *why);
 bool new_user_set_quota(struct new_user *u, struct bytes text, struct fault *why);
+/* Replace each password or imported hash by the hash to store, on all cores. False with WHY. */
+bool new_users_hash_passwords(struct new_users *users, struct fault *why);
 /* Append the users of a CSV file. False with WHY, which names the line. */
 bool new_users_read_csv(struct new_users *users, const char *path, struct fault *why);
 

@@ -24,7 +24,6 @@ static const char *const titles[] = { [C_NAME] = "name user username",
 static bool set_login(struct new_users *users, struct new_user *u, struct bytes password, struct bytes hash,
                       struct fault *why)
 {
-	struct buffer stored = { 0 };
 	bool ok = true;
 
 	if (bytes_find(password, '\n') < password.n || bytes_find(password, '\r') < password.n)
@@ -34,10 +33,11 @@ static bool set_login(struct new_users *users, struct new_user *u, struct bytes 
 	else if (password.n > 0 && password_hash_check(password, NULL))
 		ok = fault_set(why, FAULT_CLIENT, "the password is a hash; name that column \"hash\" in the first row");
 	else if (password.n > 0)
-		ok = password_hash_new(users->config, password, false, &stored, why);
+		ok = password_hash_check_new(users->config, password, false, why);
 	else if (hash.n > 0)
-		ok = password_hash_new(users->config, hash, true, &stored, why);
-	u->hash = arena_adopt_str(&users->arena, &stored);
+		ok = password_hash_check_new(users->config, hash, true, why);
+	u->has_plain_password = password.n > 0;
+	u->hash = arena_str(&users->arena, password.n > 0 ? password : hash);
 	return ok;
 }
 
@@ -122,7 +122,7 @@ bool new_users_read_csv(struct new_users *users, const char *path, struct fault 
 	struct typed_text text;
 	const bool ok = file_read_all(path, MAX_FILE_BYTES, &content, NULL, why) &&
 	                (typed_text_open(&text, buffer_bytes(&content), path, why) || fault_context(why, "%s", path)) &&
-	                read_rows(users, &text, why);
+	                read_rows(users, &text, why) && new_users_hash_passwords(users, why);
 
 	buffer_fini(&content);
 	return ok;

@@ -6,6 +6,7 @@
 
 #include "domain.h"
 #include "names.h"
+#include "password_hash.h"
 #include "policy.h"
 #include "registry_offline.h"
 #include "registry_remote.h"
@@ -110,6 +111,21 @@ bool login_file_lookup(const struct config *config, const char *name, bool *foun
 	*found_r = users_lookup(users, bytes_of(name), key_r);
 	users_close(&users);
 	return true;
+}
+
+struct bytes login_present_hash(struct registry_txn *t, const struct config *config, const char *name)
+{
+	struct buffer hash = { 0 };
+	struct users_key key;
+	struct account a;
+	struct fault why;
+	bool is_in_file;
+
+	if (login_account_find(t, config, bytes_of(name), &a))
+		buffer_add_str(&hash, account_login_hash(t, &a));
+	if (hash.n == 0 && login_file_lookup(config, name, &is_in_file, &key, &why) && is_in_file)
+		password_hash_of_key(&key, &hash);
+	return bytes_of(registry_adopt(t, &hash));
 }
 
 struct login_query {

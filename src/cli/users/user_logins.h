@@ -17,6 +17,9 @@ char *login_file_spell(const char *file, const struct config *config, struct byt
 /* Look NAME up in CONFIG's users_file, which need not exist. False with WHY: it cannot be read. */
 bool login_file_lookup(const struct config *config, const char *name, bool *found_r, struct users_key *key_r,
                        struct fault *why);
+/* The hash that a new password of NAME would replace, from the cluster or else from users_file. It belongs to T, and
+ * is empty if there is none. */
+struct bytes login_present_hash(struct registry_txn *t, const struct config *config, const char *name);
 /* Whether the cluster has a password for NAME, according to the copy of the registry that CONFIG's daemon keeps on this
  * host. False if there is no such copy. */
 bool login_is_in_local_copy(const struct config *config, const char *name);

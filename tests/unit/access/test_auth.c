@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -27,8 +28,8 @@ static int make_users(void **state)
 	(void)snprintf(dir, sizeof(dir), "/tmp/roost-test-auth-XXXXXX");
 	assert_non_null(mkdtemp(dir));
 	(void)snprintf(path, sizeof(path), "%s/users", dir);
-	assert_true(users_set_password(path, BYTES_LIT("fred"), BYTES_LIT("pencil"), &why));
-	assert_true(users_set_password(path, BYTES_LIT("proxy"), BYTES_LIT("p w"), &why));
+	assert_true(users_set_password(path, BYTES_LIT("fred"), BYTES_LIT("pencil"), USERS_ITERATIONS, &why));
+	assert_true(users_set_password(path, BYTES_LIT("proxy"), BYTES_LIT("p w"), USERS_ITERATIONS, &why));
 	return 0;
 }
 
@@ -110,8 +111,8 @@ static void deleted_and_unknown_users_are_told(void **state)
 	assert_true(users_delete(path, BYTES_LIT("fred"), &why));
 	assert_true(users_exists(path, BYTES_LIT("fred"), &found, &why));
 	assert_false(found);
-	assert_false(users_set_password(path, BYTES_LIT("a:b"), BYTES_LIT("x"), &why));
-	assert_true(users_set_password(path, BYTES_LIT("fred"), BYTES_LIT("pencil"), &why));
+	assert_false(users_set_password(path, BYTES_LIT("a:b"), BYTES_LIT("x"), USERS_ITERATIONS, &why));
+	assert_true(users_set_password(path, BYTES_LIT("fred"), BYTES_LIT("pencil"), USERS_ITERATIONS, &why));
 }
 
 /* Run a whole exchange; returns the server's result. */
@@ -147,6 +148,30 @@ static enum sasl_result exchange(struct users *u, const char *mechanism, const c
 	buffer_fini(&to_server);
 	buffer_fini(&to_client);
 	return sr;
+}
+
+static clock_t cost_of_scram(struct users *u, const char *password, enum sasl_result expected)
+{
+	const clock_t before = clock();
+	char as[64];
+
+	assert_int_equal(exchange(u, "SCRAM-SHA-256", "strong", "", password, as), expected);
+	return clock() - before;
+}
+
+static void a_client_derives_its_key_once(void **state)
+{
+	struct fault why;
+	struct users *u;
+	clock_t first;
+
+	(void)state;
+	assert_true(users_set_password(path, BYTES_LIT("strong"), BYTES_LIT("pencil"), 65536, &why));
+	u = users_open(path, &why);
+	first = cost_of_scram(u, "pencil", SASL_OK);
+	(void)cost_of_scram(u, "wrong", SASL_FAIL);
+	assert_true(cost_of_scram(u, "pencil", SASL_OK) * 4 < first);
+	users_close(&u);
 }
 
 static void both_mechanisms_tell_right_from_wrong(void **state)
@@ -331,6 +356,7 @@ int main(void)
 		cmocka_unit_test(only_the_right_password_is_right),
 		cmocka_unit_test(deleted_and_unknown_users_are_told),
 		cmocka_unit_test(both_mechanisms_tell_right_from_wrong),
+		cmocka_unit_test(a_client_derives_its_key_once),
 		cmocka_unit_test(scram_plus_is_bound),
 		cmocka_unit_test(who_is_not_there_gets_a_salt),
 		cmocka_unit_test(mechanisms_are_offered_by_what_there_is),

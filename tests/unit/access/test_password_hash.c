@@ -13,7 +13,23 @@
 
 #define RESULT_43 "5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5"
 #define RESULT_53 "CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
+#define SCRAM_KEY "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
+#define SCRAM_END ":c2FsdA==$" SCRAM_KEY ":" SCRAM_KEY
 #define ARGON2_END "$c29tZXNhbHQ$CTFhFdXPJO1aFaMaO6Mm5c8y7cJHAph8ArZWb2GRPPc"
+
+static struct config *settings;
+
+static int read_settings(void **state)
+{
+	settings = config_parse(BYTES_LIT("password_iterations: 5000\n"), "test", &(struct fault){ 0 });
+	return settings == NULL;
+}
+
+static int free_settings(void **state)
+{
+	config_free(&settings);
+	return 0;
+}
 
 static void expect_password(const char *hash, const char *password)
 {
@@ -98,7 +114,7 @@ static void expect_refusal(const char *hash, enum fault_kind kind)
 	struct buffer stored = { 0 };
 	struct fault why = { 0 };
 
-	if (password_hash_import(bytes_of(hash), &stored, &why) || why.kind != kind)
+	if (password_hash_import(settings, bytes_of(hash), &stored, &why) || why.kind != kind)
 		fail_msg("%s: %s", hash, why.what);
 	assert_int_equal(stored.n, 0);
 	assert_null(strstr(why.what, "hunter2"));
@@ -166,16 +182,41 @@ static void only_plain_text_is_converted(void **state)
 	struct buffer stored = { 0 };
 	struct users_key key;
 
-	assert_true(password_hash_import(BYTES_LIT("$2a$05$" RESULT_53), &stored, NULL));
+	assert_true(password_hash_import(settings, BYTES_LIT("$2a$05$" RESULT_53), &stored, NULL));
 	assert_true(bytes_equal_str(buffer_bytes(&stored), "$2a$05$" RESULT_53));
 	assert_false(password_hash_scram_key(buffer_bytes(&stored), &key));
 	buffer_clear(&stored);
-	assert_true(password_hash_import(BYTES_LIT("{PLAIN}hunter2"), &stored, NULL));
+	assert_true(password_hash_import(settings, BYTES_LIT("{PLAIN}hunter2"), &stored, NULL));
 	assert_true(password_hash_scram_key(buffer_bytes(&stored), &key));
-	assert_int_equal(key.iterations, USERS_ITERATIONS);
+	assert_int_equal(key.iterations, 5000);
 	buffer_add_u8(&stored, '\0');
 	expect_password((const char *)stored.p, "hunter2");
 	buffer_fini(&stored);
+}
+
+static void a_new_hash_is_at_least_as_strong_as_the_old_one(void **state)
+{
+	static const char *const rows[][2] = {
+		{ "", "SCRAM-SHA-256$5000:" },
+		{ "SCRAM-SHA-256$4096" SCRAM_END, "SCRAM-SHA-256$5000:" },
+		{ "SCRAM-SHA-256$70000" SCRAM_END, "SCRAM-SHA-256$70000:" },
+		{ "$5$salt$" RESULT_43, "SCRAM-SHA-256$10000:" },
+		{ "$5$rounds=400000$salt$" RESULT_43, "$argon2id$v=19$m=19456,t=3,p=1$" },
+		{ "$2b$11$" RESULT_53, "$argon2id$v=19$m=19456,t=4,p=1$" },
+		{ "$y$jAT$salt$" RESULT_43, "$argon2id$v=19$m=32768,t=2,p=1$" },
+		{ "$argon2i$v=19$m=256,t=2,p=2" ARGON2_END, "$argon2id$v=19$m=19456,t=2,p=1$" },
+		{ "$argon2id$v=19$m=20000,t=3,p=4" ARGON2_END, "$argon2id$v=19$m=20000,t=3,p=1$" },
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct buffer hash = { 0 };
+
+		assert_true(
+			password_hash_new(settings, BYTES_LIT("hunter2"), false, bytes_of(rows[i][0]), &hash, NULL));
+		assert_memory_equal(hash.p, rows[i][1], strlen(rows[i][1]));
+		assert_int_equal(password_hash_verify(buffer_bytes(&hash), BYTES_LIT("hunter2"), NULL), PASSWORD_RIGHT);
+		buffer_fini(&hash);
+	}
 }
 
 static void a_nul_does_not_end_a_password(void **state)
@@ -220,10 +261,11 @@ int main(void)
 		cmocka_unit_test(malformed_hashes_are_refused),
 		cmocka_unit_test(expensive_hashes_are_refused),
 		cmocka_unit_test(only_plain_text_is_converted),
+		cmocka_unit_test(a_new_hash_is_at_least_as_strong_as_the_old_one),
 		cmocka_unit_test(a_nul_does_not_end_a_password),
 		cmocka_unit_test(application_passwords_are_random),
 		cmocka_unit_test(the_cache_binds_a_password_to_its_hash),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, read_settings, free_settings);
 }

@@ -23,7 +23,9 @@ layer_sources += files(
   'event_history.c',
   'folder_senders.c',
   'group.c',
+  'guess_counts.c',
   'job_outcome.c',
+  'known_addresses.c',
   'missing.c',
   'mx_hosts.c',
   'naming.c',
@@ -35,3 +37,4 @@ layer_sources += files(
   'strict_accounts.c',
   'user_data.c',
 )
+layer_deps = [dep_ssl]

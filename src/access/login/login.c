@@ -13,14 +13,13 @@
 
 #include "base64.h"
 #include "clock.h"
-#include "log.h"
 #include "login_canonical.h"
 #include "login_fetch.h"
+#include "login_guess.h"
 #include "login_limits.h"
 #include "login_origin.h"
 #include "login_private.h"
 #include "login_source.h"
-#include "net_address.h"
 #include "permit_watch.h"
 #include "policy.h"
 #include "registry.h"
@@ -74,7 +73,7 @@ void login_end_attempt(struct login *l)
 	buffer_fini(&l->certificate);
 	if (l->is_inside)
 		throttle_leave(l->service->throttle, &l->address);
-	l->is_inside = l->has_spoken_last = l->waits_for_owner = false;
+	l->is_inside = l->has_spoken_last = l->waits_for_owner = l->is_guess = false;
 	l->proof = (struct login_proof){ 0 };
 	l->fetch = (struct on_demand_wait){ 0 };
 	l->phase = LOGIN_IDLE;
@@ -221,16 +220,28 @@ static enum login_result verdict(struct login *l, enum check_result result, stru
 	return answer;
 }
 
+static void ask_in_turn(void *arg)
+{
+	login_check_again(arg);
+}
+
 static enum login_result ask(struct login *l)
 {
 	struct sasl_question q;
 	struct buffer name = { 0 };
 	struct fault why = { 0 };
+	uint64_t wait_ms = 0;
 	enum check_result checked;
 	enum login_result answer;
 
 	sasl_server_question(l->sasl, &q);
 	l->what = print_of(l, &q);
+	if (q.kind == SASL_PASSWORD && !login_guess_admit(l, q.secret, &wait_ms))
+		return login_turn_away(l, "account");
+	if (wait_ms > 0) {
+		login_wait(l, LOGIN_HELD, ask_in_turn, wait_ms);
+		return LOGIN_WAITS;
+	}
 	l->registry = registry_read();
 	checked = login_check(l, &q, &name, &why);
 	answer = verdict(l, checked, buffer_bytes(&name), &why);
@@ -323,6 +334,20 @@ static enum canonical_result prepare_step(struct login *l, struct bytes response
 	return result;
 }
 
+static bool awaits_scram_proof(const struct login *l)
+{
+	return sasl_server_authcid(l->sasl).n > 0 &&
+	       bytes_starts(bytes_of(sasl_server_mechanism(l->sasl)), BYTES_LIT("SCRAM-"));
+}
+
+static enum login_result hold_response(struct login *l, bool has_response, struct bytes response, uint64_t ms)
+{
+	l->has_response = has_response;
+	buffer_add(&l->response, response);
+	login_wait(l, LOGIN_HELD, hold_over, ms);
+	return LOGIN_WAITS;
+}
+
 /* The name is made canonical first, so that the credentials that are checked are those of the account that it opens. */
 static enum login_result step(struct login *l, bool has_response, struct bytes response)
 {
@@ -336,12 +361,13 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 		l->phase = LOGIN_HELD;
 		return LOGIN_WAITS;
 	}
+	if (awaits_scram_proof(l) && !login_guess_admit(l, BYTES_NONE, &delay_ms))
+		return login_turn_away(l, "account");
+	if (delay_ms > 0)
+		return hold_response(l, has_response, response, delay_ms);
 	switch (has_response ? prepare_step(l, response, &delay_ms, &why) : CANONICAL_DONE) {
 	case CANONICAL_WAITS:
-		l->has_response = true;
-		buffer_add(&l->response, response);
-		login_wait(l, LOGIN_HELD, hold_over, delay_ms);
-		return LOGIN_WAITS;
+		return hold_response(l, true, response, delay_ms);
 	case CANONICAL_UNAVAILABLE:
 		return login_unavailable(l, &why);
 	default:
@@ -382,22 +408,12 @@ static enum login_result enter(struct login *l, bool has_response, struct bytes 
 	if (login_is_repeated(l) ||
 	    (l->given_name != 0 && throttle_is_proved(l->service->throttle, &l->address, l->given_name, l->given)))
 		return step(l, has_response, response);
-	if (!throttle_enter(l->service->throttle, &l->address, clock_mono_ms(), &wait_ms)) {
-		atomic_fetch_add(&l->service->turned_away, 1);
-		log_event(LOG_INFO, "login.attempt.turned_away", LOG_STR("protocol", l->class->protocol),
-		          LOG_U64("conn", conn_id(l->conn)),
-		          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))));
-		l->is_spent = true;
-		login_end_attempt(l);
-		return LOGIN_UNAVAILABLE;
-	}
+	if (!throttle_enter(l->service->throttle, &l->address, clock_mono_ms(), &wait_ms))
+		return login_turn_away(l, "address");
 	l->is_inside = true;
 	if (wait_ms == 0)
 		return step(l, has_response, response);
-	l->has_response = has_response;
-	buffer_add(&l->response, response);
-	login_wait(l, LOGIN_HELD, hold_over, wait_ms);
-	return LOGIN_WAITS;
+	return hold_response(l, has_response, response, wait_ms);
 }
 
 /* What the names that daemons send stand for is the session's business. */

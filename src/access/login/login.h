@@ -128,6 +128,7 @@ struct login {
 	bool is_counted;   /* it has failed already */
 	unsigned failures; /* on this connection */
 	bool is_spent;
+	bool is_guess, is_counted_guess;
 	uint64_t given, accepted; /* login_password_of_request(): keyed hashes of credentials; 0: none */
 	uint64_t given_name;      /* the same of the name alone, behind a proxy; otherwise 0 */
 	struct timer *deadline;   /* login_limits.c; NULL: none is running */

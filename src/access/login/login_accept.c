@@ -9,6 +9,7 @@
 #include "login_canonical.h"
 #include "login_cluster.h"
 #include "login_fetch.h"
+#include "login_guess.h"
 #include "login_limits.h"
 #include "login_permit.h"
 #include "login_origin.h"
@@ -229,6 +230,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	}
 	if (login_is_repeated(l))
 		return let_in(l);
+	login_guess_accept(l);
 	if (!login_limits_accept(l)) {
 		identity_fini(id);
 		login_end_attempt(l);

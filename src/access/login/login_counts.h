@@ -8,5 +8,7 @@ struct login_service;
 
 /* The logins that were refused for any reason, in any protocol. */
 uint64_t login_service_refusals(struct login_service *s);
+/* Publish the counts of wrong passwords, if they have changed. The role calls it every few seconds. */
+void login_service_share_guesses(struct login_service *s);
 
 #endif

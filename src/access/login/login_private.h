@@ -36,6 +36,7 @@ struct login_service {
 	void *servers_arg;
 	struct groups *groups; /* NULL: there are none */
 	struct throttle *throttle;
+	struct guess_table *guesses; /* NULL unless it is for people */
 	struct conn_tally *by_address, *by_user;
 	atomic_uint_fast64_t user_logins; /* by users themselves, not by daemons or administrators */
 	struct oauth *oauth;              /* NULL: no tokens */
@@ -96,6 +97,8 @@ enum login_result login_accept(struct login *l);
 void login_note_failure(struct login *l, enum login_reason reason, const struct fault *why);
 enum login_result login_hold_back(struct login *l);
 enum login_result login_refuse(struct login *l, enum login_reason reason, const struct fault *why);
+/* End the attempt and the connection without a check. LIMIT is "address" or "account". */
+enum login_result login_turn_away(struct login *l, const char *limit);
 enum login_result login_unavailable(struct login *l, const struct fault *why);
 
 #endif

@@ -97,6 +97,18 @@ enum login_result login_refuse(struct login *l, enum login_reason reason, const 
 	return login_hold_back(l);
 }
 
+enum login_result login_turn_away(struct login *l, const char *limit)
+{
+	atomic_fetch_add(&l->service->turned_away, 1);
+	log_event(LOG_INFO, "login.attempt.turned_away", LOG_STR("protocol", l->class->protocol),
+	          LOG_U64("conn", conn_id(l->conn)),
+	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_STR("limit", limit),
+	          LOG_BYTES("user", said_name(l)));
+	l->is_spent = true;
+	login_end_attempt(l);
+	return LOGIN_UNAVAILABLE;
+}
+
 enum login_result login_unavailable(struct login *l, const struct fault *why)
 {
 	atomic_fetch_add(&l->service->unavailable, 1);

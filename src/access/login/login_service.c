@@ -5,8 +5,10 @@
 #include <sys/random.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "conn_limits.h"
 #include "groups_problems.h"
+#include "guess_table.h"
 #include "json.h"
 #include "log.h"
 #include "login_cache.h"
@@ -49,6 +51,8 @@ static bool open_checks(struct login_service *s, struct fault *why)
 	const struct config *c = s->config;
 
 	s->cache = login_cache_new();
+	s->guesses = guess_table_new(s->throttle);
+	guess_counts_start();
 	s->slow_hashers = workers_start(SLOW_HASHERS, WAITING_MAX, why);
 	if (s->slow_hashers == NULL)
 		return false;
@@ -176,6 +180,7 @@ void login_service_close(struct login_service **sp)
 	workers_free(&s->slow_hashers);
 	login_cache_free(&s->cache);
 	oauth_close(&s->oauth);
+	guess_table_free(&s->guesses);
 	throttle_free(&s->throttle);
 	conn_tally_free(&s->by_address);
 	conn_tally_free(&s->by_user);
@@ -232,6 +237,8 @@ void login_service_metrics(struct login_service *s, struct buffer *to)
 	metric_add(to, "roost_login_turned_away_total", atomic_load(&s->turned_away));
 	metric_add(to, "roost_login_unavailable_total", atomic_load(&s->unavailable));
 	metric_add(to, "roost_login_slowed_addresses", throttle_count(s->throttle));
+	metric_add(to, "roost_login_slowed_accounts",
+	           s->guesses != NULL ? guess_table_paced_names(s->guesses, clock_mono_ms()) : 0);
 	if (s->workers != NULL)
 		metric_add(to, "roost_login_checks_waiting", workers_waiting(s->workers));
 	if (s->oauth != NULL) {

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'guess_table.c',
   'login.c',
   'login_accept.c',
   'login_admins.c',
@@ -7,6 +8,7 @@ layer_sources += files(
   'login_check.c',
   'login_cluster.c',
   'login_fetch.c',
+  'login_guess.c',
   'login_http.c',
   'login_limits.c',
   'login_oauth.c',

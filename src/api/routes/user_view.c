@@ -5,6 +5,7 @@
 #include "address.h"
 #include "change.h"
 #include "domain.h"
+#include "guess_counts.h"
 #include "route_values.h"
 #include "user_checks.h"
 #include "utc.h"
@@ -64,6 +65,7 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 {
 	struct visible_aliases aliases = { .call = call };
 	const char *login;
+	uint64_t guesses;
 	struct account a;
 	json_t *user;
 
@@ -81,6 +83,8 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 	(void)json_object_set_new(user, "login", route_text_or_null(bytes_of(login)));
 	(void)json_object_set_new(user, "admin", json_boolean(user_is_appointed_admin(call, a.name)));
 	(void)json_object_set_new(user, "domain_admin", json_boolean(user_is_domain_admin(call, a.name)));
+	guesses = guess_counts_published(call->registry, guess_name_digest(call->config, bytes_of(name)));
+	(void)json_object_set_new(user, "wrong_passwords", json_integer((json_int_t)guesses));
 	(void)json_object_set_new(user, "aliases", aliases.list);
 	if (a.state == ACCOUNT_NEW)
 		(void)json_object_set_new(user, "problem",

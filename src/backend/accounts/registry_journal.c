@@ -17,7 +17,9 @@
 #include "change_survey.h"
 #include "event_history.h"
 #include "format_levels.h"
+#include "guess_counts.h"
 #include "job_outcome.h"
+#include "known_addresses.h"
 #include "json.h"
 #include "log.h"
 #include "private_entries.h"
@@ -103,6 +105,7 @@ static bool is_volatile(struct bytes key)
 	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
 	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS)) ||
 	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS)) || bytes_starts(key, BYTES_LIT(SENT_RECORDS)) ||
+	       bytes_starts(key, BYTES_LIT(GUESS_RECORDS)) || bytes_starts(key, BYTES_LIT(KNOWN_ADDRESS_RECORDS)) ||
 	       bytes_starts(key, BYTES_LIT(JOB_OUTCOME_RECORDS)) ||
 	       bytes_starts(key, BYTES_LIT(AUDIT_ACCESS_RECORDS)) ||
 	       bytes_starts(key, BYTES_LIT(AUDIT_FAILED_LOGIN_RECORDS));

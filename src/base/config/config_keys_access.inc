@@ -49,6 +49,8 @@
 	{ "login_delay_max_ms", "MBF", CONFIG_NUMBER, "15000", 0, MS_MAX, NULL, "Longest such delay, in milliseconds" },
 	{ "login_max_failures", "MBF", CONFIG_NUMBER, "5", 1, 1000, NULL,
 	  "Failed logins after which a connection is closed" },
+	{ "login_account_failures", "BF", CONFIG_NUMBER, "20", 0, 1000000, NULL,
+	  "Wrong passwords for one name in an hour, at all frontends, after which its logins from new addresses are slowed down; 0: no limit" },
 	{ "login_forget_s", "MBF", CONFIG_NUMBER, "900", 1, 1u << 20, NULL,
 	  "Seconds without a failure after which an address is forgotten" },
 	{ "login_max_addresses", "MBF", CONFIG_NUMBER, "16384", 16, 1u << 24, NULL,

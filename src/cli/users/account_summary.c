@@ -6,6 +6,7 @@
 #include "account_login.h"
 #include "account_rules.h"
 #include "address.h"
+#include "guess_counts.h"
 #include "registry_remote.h"
 #include "sender_lists.h"
 
@@ -39,6 +40,16 @@ static void print_login(struct summary *s, struct registry_txn *t, const struct 
 	             : is_disabled        ? ", disabled"
 	             : is_held            ? ", held after a restore"
 	                                  : "");
+}
+
+static void print_guesses(struct summary *s, struct registry_txn *t)
+{
+	const uint64_t count = guess_counts_published(t, guess_name_digest(s->config, bytes_of(s->user)));
+
+	printer_field(s->out, "wrong_passwords", cell_number(count));
+	if (count > 0)
+		printer_text(s->out, "wrong passwords: %llu from new addresses in the last hour\n",
+		             (unsigned long long)count);
 }
 
 json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a)
@@ -81,6 +92,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	if (account_is_room(&a))
 		printer_text(s->out, "room: accepts invitations while it is free\n");
 	print_login(s, t, &a);
+	print_guesses(s, t);
 	(void)account_summary_print_forwarding(registry_peek(t, RULES_RECORDS, bytes_of(a.id)), s->out);
 	printer_list(s->out, "aliases", alias_columns);
 	aliases_of_account(t, bytes_of(a.id), print_alias, s);

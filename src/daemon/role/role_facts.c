@@ -204,6 +204,7 @@ static void sample_traffic(void *arg)
 	if (r->class->kind == ROSTER_FRONTEND)
 		graphs_sample(r->traffic.delivered, sessions, login_service_refusals(r->login_service));
 	traffic_sample(&r->traffic, sessions);
+	login_service_share_guesses(r->login_service);
 }
 
 static void tell_roster(void *arg, struct buffer *to)

@@ -7,6 +7,7 @@
 #include "alias_edit.h"
 #include "api_token.h"
 #include "audit_erasure.h"
+#include "known_addresses.h"
 #include "private_entries.h"
 #include "purge_records.h"
 #include "registry.h"
@@ -138,6 +139,8 @@ void purge_begin(struct registry_txn *t, struct account *a)
 		if (records != NULL && registry_get(t, records, bytes_of(a->id)) != NULL)
 			registry_remove(t, records, bytes_of(a->id));
 	}
+	if (registry_get(t, KNOWN_ADDRESS_RECORDS, bytes_of(a->id)) != NULL)
+		registry_remove(t, KNOWN_ADDRESS_RECORDS, bytes_of(a->id));
 	if (source_account_is_bound(a))
 		source_account_unbind(t, a);
 	strip_account(t, a);

@@ -131,6 +131,7 @@ function loginCard(user, caller, reload) {
 		["State", badges.length ? badges : badge("ok", "Active"), [user.held && rowButton("Release", "the user", () => release(user, reload)),
 			user.locked ? rowButton("Unlock", "the user", () => unlockUser(user, reload))
 				: rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],
+		...user.wrong_passwords ? [["Wrong passwords", `${user.wrong_passwords} from new addresses in the last hour`]] : [],
 		["Room", user.room ? "Accepts invitations while it is free" : quiet("No"), rowButton("Change", "the use as a room", () => toggleRoom(user, reload))],
 		["Created", time(user.created)],
 	]));

@@ -3,6 +3,7 @@ unit_tests = {
   'copy_age': ['registry'],
   'grants': ['store', 'index'],
   'groups_cache': ['imap', 'groups'],
+  'guess_table': ['login'],
   'login': ['login'],
   'password_hash': ['login'],
   'sources': ['sources'],

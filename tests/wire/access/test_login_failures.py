@@ -14,6 +14,7 @@ from slow_commands import ticks
 LIMITS = {"login_delay_ms": "100", "login_delay_max_ms": "400", "login_max_failures": "3", "login_trusted_networks": "127.0.0.1",
           "login_forget_s": "900", "max_connections": "200"}
 STRICT = {"login_delay_ms": "600000", "login_delay_max_ms": "600000", "login_trusted_networks": "127.0.0.1"}
+BY_ADDRESS_ONLY = {"login_account_failures": "0"}  # the tests share their accounts; test_guesses.py covers that limit
 addresses = (f"127.0.{a}.{b}" for a in range(1, 200) for b in range(1, 250))
 
 
@@ -21,8 +22,9 @@ def start_cluster():
     m = Murder(users=["fred", "bob"])
     for d in (m.mupdate, *m.members.values()):
         d.values.update(LIMITS)
+    m.first.values.update(BY_ADDRESS_ONLY)
     m.start()
-    m.add_frontend(LIMITS)
+    m.add_frontend({**LIMITS, **BY_ADDRESS_ONLY})
     m.create_user("fred")
     return m
 
@@ -36,10 +38,10 @@ def strict():
 
 
 def start_strict():
-    m = Murder(users=["fred"], limits=STRICT)
+    m = Murder(users=["fred"], limits={**STRICT, **BY_ADDRESS_ONLY})
     m.mupdate.values.update(STRICT)
     m.start()
-    m.add_frontend(STRICT)
+    m.add_frontend({**STRICT, **BY_ADDRESS_ONLY})
     m.create_user("fred")
     return m
 

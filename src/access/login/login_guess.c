@@ -1,0 +1,186 @@
+/* login_guess.c - a daemon remembers its users' addresses in the cache of passwords, so usual logins write nothing.
+ * Only while an account is paced are they also read from and written to the registry (known_addresses.h). */
+#include "login_guess.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "account_login.h"
+#include "app_password.h"
+#include "audit_event.h"
+#include "clock.h"
+#include "guess_table.h"
+#include "known_addresses.h"
+#include "log.h"
+#include "login_cache.h"
+#include "login_cluster.h"
+#include "login_counts.h"
+#include "login_private.h"
+#include "net_address.h"
+#include "registry.h"
+#include "secret_digest.h"
+
+#define VISIT_PERIOD_MS (30ull * 24 * 3600 * 1000) /* an address stays known in this period and the next */
+
+static struct bytes client_address(const struct login *l)
+{
+	return bytes_make(l->address.bytes, l->address.n);
+}
+
+static uint64_t hash_with_number(const struct login *l, uint64_t number, struct bytes text)
+{
+	uint8_t digest[SECRET_DIGEST_SIZE];
+
+	secret_digest(l->service->secret, bytes_make(&number, sizeof(number)), text, digest);
+	memcpy(&number, digest, sizeof(number));
+	return number;
+}
+
+/* Guesses at a public port must not delay the cluster's own connections, or the MTA's. */
+static bool is_internal_login(const struct login *l)
+{
+	return (l->class->daemons != LOGIN_NO_DAEMONS || l->class->is_for_delivery) &&
+	       login_is_privileged(l->service, sasl_server_authcid(l->sasl));
+}
+
+/* False: this client's guesses are not counted. */
+static bool describe_guess(const struct login *l, struct guess *g)
+{
+	const struct login_service *s = l->service;
+
+	if (l->address.n == 0 || s->guesses == NULL || login_is_repeated(l))
+		return false;
+	*g = (struct guess){ .limit = config_number(s->config, "login_account_failures"), .now_ms = clock_mono_ms() };
+	if (g->limit == 0 || throttle_is_trusted(s->throttle, &l->address, g->now_ms) || is_internal_login(l))
+		return false;
+	g->name = guess_name_digest(s->config, sasl_server_authcid(l->sasl));
+	g->elsewhere = guess_counts_elsewhere(g->name);
+	return true;
+}
+
+/* A network is an IPv4 /24 or an IPv6 /48. */
+static void describe_origin(const struct login *l, struct guess *g)
+{
+	g->network = hash_with_number(l, g->name, bytes_sub(client_address(l), 0, l->address.n * 3 / 4));
+	g->what = l->what != 0 ? hash_with_number(l, l->what, client_address(l)) : 0;
+}
+
+/* It takes the place of a hash in the cache, and differs from all hashes because it contains NUL. */
+struct visit {
+	uint64_t name, period;
+};
+
+static bool has_visited(const struct login *l, const struct guess *g, uint64_t periods_ago)
+{
+	const struct visit v = { g->name, g->now_ms / VISIT_PERIOD_MS - periods_ago };
+
+	return login_cache_has(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
+}
+
+static void remember_visit(const struct login *l, const struct guess *g)
+{
+	const struct visit v = { g->name, g->now_ms / VISIT_PERIOD_MS };
+
+	login_cache_add(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
+}
+
+static bool find_guessed_account(const struct login *l, struct registry_txn *t, struct account *a)
+{
+	const struct bytes name = sasl_server_authcid(l->sasl);
+
+	return login_cluster_applies(l, name) && login_account_find(t, l->service->config, name, a);
+}
+
+static bool is_known_in_cluster(const struct login *l)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool is_known = find_guessed_account(l, t, &a) && known_address_has(t, &a, client_address(l));
+
+	registry_end(&t);
+	return is_known;
+}
+
+static void make_known_in_cluster(const struct login *l)
+{
+	struct registry_txn *t = registry_read();
+	struct account a;
+
+	if (find_guessed_account(l, t, &a))
+		known_address_add(t, &a, client_address(l));
+	registry_end(&t);
+}
+
+static bool is_valid_app_password(struct login *l, struct bytes password)
+{
+	struct buffer hash = { 0 };
+	const bool is_valid = password.n == APP_PASSWORD_LENGTH &&
+	                      login_cluster_find(l, sasl_server_authcid(l->sasl), password, &hash, NULL) &&
+	                      l->proof.app_password[0] != '\0';
+
+	login_wipe(&hash);
+	return is_valid;
+}
+
+static void report_pacing(const struct login *l, const struct guess *g)
+{
+	const struct bytes name = sasl_server_authcid(l->sasl), peer = bytes_of(conn_peer(l->conn));
+
+	log_event(LOG_WARNING, "login.account.slowed", LOG_STR("protocol", l->class->protocol),
+	          LOG_BYTES("address", net_address_host(peer)), LOG_BYTES("user", name),
+	          LOG_U64("login_account_failures", g->limit));
+	audit_event(&(struct audit_event){ .operation = "slowLogins",
+	                                   .summary = "Slow an account's logins after many wrong passwords",
+	                                   .caller = name,
+	                                   .user = name,
+	                                   .address = peer,
+	                                   .protocol = bytes_of(l->class->protocol),
+	                                   .is_failed_login = true });
+}
+
+bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
+{
+	struct guess_table *table = l->service->guesses;
+	struct guess_turn turn;
+	struct guess g;
+
+	*wait_ms_r = 0;
+	if (l->is_guess || !describe_guess(l, &g) || has_visited(l, &g, 0) || has_visited(l, &g, 1) ||
+	    is_valid_app_password(l, password) || (guess_table_is_paced(table, &g) && is_known_in_cluster(l)))
+		return true;
+	describe_origin(l, &g);
+	turn = guess_table_add(table, &g);
+	if (turn.begins_pacing)
+		report_pacing(l, &g);
+	l->is_guess = true;
+	l->is_counted_guess = turn.is_counted;
+	*wait_ms_r = turn.wait_ms;
+	return !turn.is_refused;
+}
+
+void login_guess_accept(struct login *l)
+{
+	struct guess g;
+
+	if (!describe_guess(l, &g))
+		return;
+	remember_visit(l, &g);
+	if (l->is_guess) {
+		describe_origin(l, &g);
+		guess_table_take_back(l->service->guesses, &g, l->is_counted_guess);
+	}
+	if (guess_table_is_paced(l->service->guesses, &g))
+		make_known_in_cluster(l);
+}
+
+void login_service_share_guesses(struct login_service *s)
+{
+	struct guess_count *counts;
+	size_t n;
+
+	if (s->guesses == NULL || !guess_counts_are_due(guess_table_has_changes(s->guesses, clock_mono_ms())))
+		return;
+	counts = guess_table_export(s->guesses, clock_mono_ms(), &n);
+	guess_counts_publish(counts, n);
+	free(counts);
+}

@@ -1,0 +1,16 @@
+/* login_guess.h - decides which attempts are guesses at an account, and passes them to guess_table.h.
+ *
+ * A password or a SCRAM proof is a guess unless it is a valid application password, or comes from a trusted network or
+ * from an address at which that user has logged in. All on the login's loop. */
+#ifndef ROOST_LOGIN_LOGIN_GUESS_H
+#define ROOST_LOGIN_LOGIN_GUESS_H
+
+#include "login.h"
+
+/* Call it before the check. PASSWORD is empty with SCRAM. False: the attempt must fail temporarily without a check.
+ * Otherwise it has to wait for *WAIT_MS_R, which is 0 at all later calls for this attempt. */
+bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r);
+/* The attempt has succeeded, with any kind of credential. */
+void login_guess_accept(struct login *l);
+
+#endif

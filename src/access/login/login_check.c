@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "check_share.h"
 #include "clock.h"
 #include "log.h"
 #include "login_cache.h"
@@ -17,6 +18,9 @@
 #include "policy.h"
 #include "user_name.h"
 
+/* After a restart all users need a hash at the same time, so these may wait for several login_check_timeout_ms. */
+#define HASH_WAIT_TIMEOUTS 6
+
 struct login_check;
 
 /* Runs on a worker's thread. */
@@ -26,7 +30,8 @@ typedef enum check_result check_job_fn(struct login_check *c, struct worker *on)
 struct login_check {
 	struct work_item item;
 	struct login_service *service;
-	struct login *login; /* NULL: it is gone; on its loop's thread only */
+	struct login *login;    /* NULL: it is gone; on its loop's thread only */
+	atomic_bool is_dropped; /* the same, for the worker */
 	const char *protocol;
 	char client[INET6_ADDRSTRLEN]; /* address */
 	check_job_fn *job;
@@ -114,7 +119,7 @@ static void run(struct work_item *w, struct worker *on)
 {
 	struct login_check *c = (struct login_check *)w;
 
-	c->result = c->job(c, on);
+	c->result = c->is_dropped ? CHECK_UNAVAILABLE : c->job(c, on);
 }
 
 static void free_check(struct login_check *c)
@@ -144,20 +149,39 @@ static void done(struct work_item *w, bool was_run)
 
 void login_check_drop(struct login *l)
 {
-	if (l->check != NULL)
-		l->check->login = NULL;
+	if (l->check == NULL)
+		return;
+	l->check->login = NULL;
+	l->check->is_dropped = true;
 	l->check = NULL;
+}
+
+/* Each of the operator's accounts has a share of its own. Within a domain the addresses take turns, because a client
+ * can invent names; behind a trusted address the names do. */
+static uint64_t share_of_check(const struct login *l, const struct sasl_question *q)
+{
+	const struct config *c = l->service->config;
+	const struct bytes owner = l->address.n > 0 ? bytes_make(l->address.bytes, l->address.n) : q->name;
+
+	if (q->kind == SASL_TOKEN)
+		return fair_key_in(BYTES_LIT("(tokens)"), owner);
+	if (login_is_special(l->service, q->name) && !login_cluster_applies(l, q->name))
+		return fair_key_in(user_name_short(c, q->name), owner);
+	return check_share_key(c, q->name, owner);
 }
 
 static enum check_result ask(struct login *l, struct workers *whom, check_job_fn *job, const struct sasl_question *q,
                              struct bytes hash, struct fault *why)
 {
 	struct login_service *s = l->service;
+	const uint64_t wait_ms = s->timeout_ms * (whom == s->user_hashers ? HASH_WAIT_TIMEOUTS : 1);
 	struct login_check *c = must_calloc(1, sizeof(*c));
 
-	c->item = (struct work_item){
-		.run = run, .done = done, .loop = conn_loop(l->conn), .until_ms = clock_mono_ms() + s->timeout_ms
-	};
+	c->item = (struct work_item){ .run = run,
+		                      .done = done,
+		                      .loop = conn_loop(l->conn),
+		                      .until_ms = clock_mono_ms() + wait_ms,
+		                      .share = share_of_check(l, q) };
 	c->service = s;
 	c->login = l;
 	c->protocol = l->class->protocol;
@@ -222,10 +246,9 @@ static enum check_result check_token(struct login *l, const struct sasl_question
 static enum check_result ask_hasher(struct login *l, check_job_fn *job, const struct sasl_question *q,
                                     struct bytes hash, struct fault *why)
 {
-	struct users_key key;
-	const bool is_fast = hash.n == 0 || (password_hash_scram_key(hash, &key) && key.iterations <= USERS_ITERATIONS);
+	const bool is_reserved = hash.n == 0 && !login_cluster_applies(l, q->name);
 
-	return ask(l, is_fast ? l->service->hashers : l->service->slow_hashers, job, q, hash, why);
+	return ask(l, is_reserved ? l->service->hashers : l->service->user_hashers, job, q, hash, why);
 }
 
 static enum check_result check_cluster(struct login *l, const struct sasl_question *q, struct fault *why)

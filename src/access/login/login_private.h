@@ -42,8 +42,8 @@ struct login_service {
 	struct oauth *oauth;              /* NULL: no tokens */
 	const char *saslauthd;            /* path; NULL: passwords are the users_file's */
 	struct workers *workers;          /* NULL: nobody else is asked */
-	struct workers *hashers;          /* on which passwords are compared with the users_file's keys */
-	struct workers *slow_hashers;     /* for imported hashes; NULL unless it is for people */
+	struct workers *hashers;          /* for the passwords of administrators and daemons */
+	struct workers *user_hashers;     /* for all other names; NULL unless it is for people */
 	struct login_cache *cache;        /* NULL unless it is for people */
 	uint8_t secret[32];               /* of this process, for what stands for what was tried */
 	char *oauth_error;                /* owned; see sasl.h */

@@ -17,12 +17,9 @@
 #include "metric.h"
 #include "policy.h"
 #include "user_name.h"
+#include "writers.h"
 
-#define WAITING_MAX 1000
-/* A password costs thousands of hashes, as many as its account's line says: not on a loop. */
-#define HASHERS 2
-/* Imported hashes can be much slower, and must not delay the logins of daemons and administrators. */
-#define SLOW_HASHERS 4
+#define MAX_SHARED_HASHERS 8
 
 /* What a refused client is told beside the status (RFC 7628 section 3.2.2). */
 static char *error_of(const struct config *c)
@@ -46,6 +43,15 @@ static char *error_of(const struct config *c)
 	return copy;
 }
 
+/* One domain's hashes leave a core to the loops and to the other domains. */
+static struct workers *start_user_hashers(struct fault *why)
+{
+	const size_t cores = writers_cores();
+	const size_t shared = cores > MAX_SHARED_HASHERS ? MAX_SHARED_HASHERS : cores > 1 ? cores - 1 : 1;
+
+	return workers_start(shared, (shared + 1) / 2, why);
+}
+
 static bool open_checks(struct login_service *s, struct fault *why)
 {
 	const struct config *c = s->config;
@@ -53,8 +59,8 @@ static bool open_checks(struct login_service *s, struct fault *why)
 	s->cache = login_cache_new();
 	s->guesses = guess_table_new(s->throttle);
 	guess_counts_start();
-	s->slow_hashers = workers_start(SLOW_HASHERS, WAITING_MAX, why);
-	if (s->slow_hashers == NULL)
+	s->user_hashers = start_user_hashers(why);
+	if (s->user_hashers == NULL)
 		return false;
 	s->groups = groups_open(c, why);
 	if (s->groups == NULL)
@@ -65,7 +71,7 @@ static bool open_checks(struct login_service *s, struct fault *why)
 		s->saslauthd = config_string(c, "sasl_saslauthd_path");
 	if (s->oauth == NULL && s->saslauthd == NULL)
 		return true;
-	s->workers = workers_start((size_t)config_number(c, "login_check_threads"), WAITING_MAX, why);
+	s->workers = workers_start((size_t)config_number(c, "login_check_threads"), 0, why);
 	return s->workers != NULL;
 }
 
@@ -122,7 +128,7 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 		abort();
 	s->throttle = login_service_check(c, why) ? throttle_new(&go, why) : NULL;
 	if (s->throttle != NULL)
-		s->hashers = workers_start(HASHERS, WAITING_MAX, why);
+		s->hashers = workers_start(1, 1, why);
 	if (s->hashers == NULL || (for_people && !open_checks(s, why)))
 		login_service_close(&s);
 	return s;
@@ -165,7 +171,7 @@ void login_service_stop(struct login_service *s)
 		return;
 	workers_stop(s->workers);
 	workers_stop(s->hashers);
-	workers_stop(s->slow_hashers);
+	workers_stop(s->user_hashers);
 }
 
 void login_service_close(struct login_service **sp)
@@ -177,7 +183,7 @@ void login_service_close(struct login_service **sp)
 	*sp = NULL;
 	workers_free(&s->workers);
 	workers_free(&s->hashers);
-	workers_free(&s->slow_hashers);
+	workers_free(&s->user_hashers);
 	login_cache_free(&s->cache);
 	oauth_close(&s->oauth);
 	guess_table_free(&s->guesses);
@@ -239,6 +245,8 @@ void login_service_metrics(struct login_service *s, struct buffer *to)
 	metric_add(to, "roost_login_slowed_addresses", throttle_count(s->throttle));
 	metric_add(to, "roost_login_slowed_accounts",
 	           s->guesses != NULL ? guess_table_paced_names(s->guesses, clock_mono_ms()) : 0);
+	metric_add(to, "roost_login_hashes_waiting",
+	           workers_waiting(s->hashers) + (s->user_hashers != NULL ? workers_waiting(s->user_hashers) : 0));
 	if (s->workers != NULL)
 		metric_add(to, "roost_login_checks_waiting", workers_waiting(s->workers));
 	if (s->oauth != NULL) {

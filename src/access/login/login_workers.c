@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "check_share.h"
 #include "clock.h"
 #include "thread.h"
 
@@ -18,11 +19,11 @@ struct worker {
 
 struct workers {
 	struct worker *threads;
-	size_t count, max_waiting;
+	size_t count;
 	atomic_bool is_stopping;
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t come;
-	struct list queue;
+	struct fair_queue queue;
 	size_t waiting;
 };
 
@@ -33,17 +34,27 @@ static void give_back(void *arg)
 	w->done(w, w->was_run);
 }
 
+static void finish_item(struct workers *ws, struct work_item *w)
+{
+	(void)pthread_mutex_lock(&ws->lock);
+	fair_queue_remove(&ws->queue, &w->in_queue);
+	(void)pthread_mutex_unlock(&ws->lock);
+	loop_post(w->loop, give_back, w);
+}
+
 /* The next item; NULL: it is over. */
 static struct work_item *take(struct workers *ws)
 {
-	struct list *m = NULL;
+	struct fair_item *m = NULL;
 
 	(void)pthread_mutex_lock(&ws->lock);
-	while (!atomic_load(&ws->is_stopping) && list_is_empty(&ws->queue))
+	while (!atomic_load(&ws->is_stopping) && !fair_queue_is_ready(&ws->queue))
 		(void)pthread_cond_wait(&ws->come, &ws->lock);
 	if (!atomic_load(&ws->is_stopping)) {
-		m = list_shift(&ws->queue);
+		m = fair_queue_take(&ws->queue);
 		ws->waiting--;
+		if (fair_queue_is_ready(&ws->queue))
+			(void)pthread_cond_signal(&ws->come);
 	}
 	(void)pthread_mutex_unlock(&ws->lock);
 	return m == NULL ? NULL : LIST_OBJECT(m, struct work_item, in_queue);
@@ -58,20 +69,21 @@ static void *work(void *arg)
 		w->was_run = clock_mono_ms() <= w->until_ms;
 		if (w->was_run)
 			w->run(w, on);
-		loop_post(w->loop, give_back, w);
+		finish_item(on->of, w);
 	}
 	if (on->own != NULL)
 		on->free_own(on->own);
 	return NULL;
 }
 
-struct workers *workers_start(size_t count, size_t max_waiting, struct fault *why)
+struct workers *workers_start(size_t shared, size_t reserve, struct fault *why)
 {
+	const size_t count = shared + reserve;
 	struct workers *ws = must_calloc(1, sizeof(*ws));
 
 	ws->threads = must_calloc(count, sizeof(*ws->threads));
-	ws->max_waiting = max_waiting;
-	list_init(&ws->queue);
+	fair_queue_init(&ws->queue, SIZE_MAX);
+	ws->queue.limits = (struct fair_limits){ .shared = shared, .reserve = reserve };
 	(void)pthread_mutex_init(&ws->lock, NULL);
 	(void)pthread_cond_init(&ws->come, NULL);
 	for (size_t i = 0; i < count; i++) {
@@ -90,11 +102,10 @@ bool workers_add(struct workers *ws, struct work_item *w)
 	bool may;
 
 	w->was_run = false;
-	list_init(&w->in_queue);
 	(void)pthread_mutex_lock(&ws->lock);
-	may = !atomic_load(&ws->is_stopping) && ws->waiting < ws->max_waiting;
+	may = !atomic_load(&ws->is_stopping) && check_share_has_room(&ws->queue, ws->waiting, w->share);
 	if (may) {
-		list_push(&ws->queue, &w->in_queue);
+		fair_queue_push(&ws->queue, w->share, &w->in_queue);
 		ws->waiting++;
 		(void)pthread_cond_signal(&ws->come);
 	}
@@ -104,7 +115,7 @@ bool workers_add(struct workers *ws, struct work_item *w)
 
 void workers_stop(struct workers *ws)
 {
-	struct list *m;
+	struct fair_item *m;
 
 	if (ws == NULL || atomic_load(&ws->is_stopping))
 		return;
@@ -114,10 +125,10 @@ void workers_stop(struct workers *ws)
 	(void)pthread_mutex_unlock(&ws->lock);
 	for (size_t i = 0; i < ws->count; i++)
 		(void)pthread_join(ws->threads[i].thread, NULL);
-	while ((m = list_shift(&ws->queue)) != NULL) {
+	while ((m = fair_queue_take(&ws->queue)) != NULL) {
 		struct work_item *w = LIST_OBJECT(m, struct work_item, in_queue);
 
-		loop_post(w->loop, give_back, w);
+		finish_item(ws, w);
 	}
 }
 
@@ -131,6 +142,7 @@ void workers_free(struct workers **wp)
 	workers_stop(ws);
 	(void)pthread_cond_destroy(&ws->come);
 	(void)pthread_mutex_destroy(&ws->lock);
+	fair_queue_fini(&ws->queue);
 	free(ws->threads);
 	free(ws);
 }

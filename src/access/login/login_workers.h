@@ -1,10 +1,10 @@
-/* login_workers.h - threads on which somebody else is asked about a login (saslauthd, an issuer of tokens): it may take
- * seconds, and must hold up neither loops nor the pool that resolves names. So many jobs wait at most, and none longer
- * than it may take. */
+/* login_workers.h - threads that hash passwords, or ask saslauthd or an issuer of tokens. A check may take seconds, so
+ * it must not run on a loop or in the pool that resolves names. The domains share the threads and the queue fairly
+ * (check_share.h). */
 #ifndef ROOST_LOGIN_LOGIN_WORKERS_H
 #define ROOST_LOGIN_LOGIN_WORKERS_H
 
-#include "list.h"
+#include "fair_queue.h"
 #include "loop.h"
 
 struct workers;
@@ -18,14 +18,15 @@ struct work_item {
 	void (*done)(struct work_item *w, bool was_run);
 	struct loop *loop;
 	uint64_t until_ms; /* clock_mono_ms() until when it may begin */
+	uint64_t share;    /* its key in the fair queue */
 
 	/* workers': */
-	struct list in_queue;
+	struct fair_item in_queue;
 	bool was_run;
 };
 
-/* COUNT threads. NULL with WHY. */
-struct workers *workers_start(size_t count, size_t max_waiting, struct fault *why);
+/* One domain may use SHARED threads, and RESERVE further ones are for the others. NULL with WHY. */
+struct workers *workers_start(size_t shared, size_t reserve, struct fault *why);
 /* W is the workers' until done() is called. False: too many wait; done() is not called. Any thread. */
 bool workers_add(struct workers *ws, struct work_item *w);
 /* End the threads; what waits is given back as not run. Before the items' loops are stopped. NULL is allowed; adding

@@ -1,5 +1,6 @@
 layer_sources += files(
   'ldap_locks.c',
+  'check_share.c',
   'source_account.c',
   'source_cache.c',
   'source_driver.c',

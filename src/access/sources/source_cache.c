@@ -1,5 +1,6 @@
 /* source_cache.c - one lock guards the cache and the queues. A finished lookup never changes, so it is read without the
- * lock. Password checks have a queue of their own and leave one thread free, so guessing does not delay mail. */
+ * lock. Password checks have a queue of their own and leave one thread free, so guessing does not delay mail.
+ * The domains take turns in it. */
 #include "source_cache.h"
 
 #include <openssl/rand.h>
@@ -8,6 +9,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "check_share.h"
 #include "clock.h"
 #include "groups_problems.h"
 #include "list.h"
@@ -17,13 +19,13 @@
 #include "thread.h"
 
 #define MAX_CACHED 20000
-#define MAX_QUEUED 1000 /* in each queue */
 #define MAX_NOT_FOUND_MS 5000
 #define SOURCE_PROBE_MS 1000
 #define SOURCE_STOP_MS 2000 /* how long a stop waits for the requests in progress */
 
 struct source_lookup {
-	struct list in_list; /* in a queue, or among the finished lookups */
+	struct fair_item in_queue;
+	struct list in_list; /* among the finished lookups */
 	unsigned references; /* the cache has one while the lookup is in its map, and so has a queue or thread */
 	struct buffer key, name, password;
 	enum source_subject subject;
@@ -34,8 +36,8 @@ struct source_lookup {
 };
 
 struct lookup_queue {
-	struct list lookups;
-	size_t count, running;
+	struct fair_queue lookups;
+	size_t count; /* of those that wait */
 };
 
 struct source_cache {
@@ -121,7 +123,7 @@ static void finish_lookup(struct source_cache *c, struct source_lookup *l, bool 
 static struct source_lookup *dequeue_lookup(struct lookup_queue *q)
 {
 	q->count--;
-	return LIST_OBJECT(list_shift(&q->lookups), struct source_lookup, in_list);
+	return LIST_OBJECT(fair_queue_take(&q->lookups), struct source_lookup, in_queue);
 }
 
 static void fail_queued(struct source_cache *c, struct lookup_queue *q)
@@ -129,6 +131,7 @@ static void fail_queued(struct source_cache *c, struct lookup_queue *q)
 	while (q->count > 0) {
 		struct source_lookup *l = dequeue_lookup(q);
 
+		fair_queue_remove(&q->lookups, &l->in_queue);
 		l->why = c->outage;
 		finish_lookup(c, l, false);
 	}
@@ -182,14 +185,13 @@ static void run_lookup(struct source_cache *c, void *connection, struct lookup_q
 	const struct source_query query = { l->subject, buffer_bytes(&l->name), buffer_bytes(&l->password) };
 	bool ok;
 
-	q->running++;
 	c->asking++;
 	(void)pthread_mutex_unlock(&c->lock);
 	ok = source_fetch(c->config, connection, &query, &l->entry, &l->why);
 	report_lookup(c, l, ok);
 	(void)pthread_mutex_lock(&c->lock);
 	c->asking--;
-	q->running--;
+	fair_queue_remove(&q->lookups, &l->in_queue);
 	if (!ok && l->why.kind == FAULT_TRANSIENT)
 		set_outage(c, &l->why);
 	finish_lookup(c, l, ok);
@@ -217,8 +219,8 @@ static void probe_until_up(struct source_cache *c, void *connection)
 
 static struct lookup_queue *next_queue(struct source_cache *c)
 {
-	if (c->passwords.count > 0 && c->passwords.running + 1 < c->thread_count &&
-	    (c->plain.count == 0 || c->passwords.running <= c->plain.running))
+	if (c->passwords.count > 0 && c->passwords.lookups.active + 1 < c->thread_count &&
+	    (c->plain.count == 0 || c->passwords.lookups.active <= c->plain.lookups.active))
 		return &c->passwords;
 	return c->plain.count > 0 ? &c->plain : NULL;
 }
@@ -263,14 +265,15 @@ void source_cache_key(const struct source_cache *c, const struct source_query *q
 static struct source_lookup *begin_source_lookup(struct source_cache *c, const struct source_query *q, struct bytes key)
 {
 	struct lookup_queue *queue = q->password.n > 0 ? &c->passwords : &c->plain;
+	const uint64_t share = q->password.n > 0 ? check_share_key(c->config, q->name, q->name) : 0;
 	struct source_lookup *l = must_calloc(1, sizeof(*l));
 
 	l->began_ns = clock_mono_ns();
-	if (c->is_down || queue->count == MAX_QUEUED) {
+	if (c->is_down || !check_share_has_room(&queue->lookups, queue->count, share)) {
 		l->state = LOOKUP_FAILED;
 		l->why = c->outage;
 		if (!c->is_down)
-			(void)fault_set(&l->why, FAULT_TRANSIENT, "%d lookups are waiting already", MAX_QUEUED);
+			(void)fault_set(&l->why, FAULT_TRANSIENT, "%zu lookups are waiting already", queue->count);
 		return l;
 	}
 	l->references = 2;
@@ -279,7 +282,7 @@ static struct source_lookup *begin_source_lookup(struct source_cache *c, const s
 	buffer_add(&l->name, q->name);
 	buffer_add(&l->password, q->password);
 	(void)map_put(&c->lookups, key, l);
-	list_push(&queue->lookups, &l->in_list);
+	fair_queue_push(&queue->lookups, share, &l->in_queue);
 	queue->count++;
 	(void)pthread_cond_signal(&c->changed);
 	return l;
@@ -341,8 +344,8 @@ struct source_cache *source_cache_open(const struct config *config, struct fault
 	(void)pthread_mutex_init(&c->lock, NULL);
 	(void)pthread_cond_init(&c->changed, NULL);
 	list_init(&c->finished);
-	list_init(&c->plain.lookups);
-	list_init(&c->passwords.lookups);
+	fair_queue_init(&c->plain.lookups, SIZE_MAX);
+	fair_queue_init(&c->passwords.lookups, SIZE_MAX);
 	c->threads = must_calloc(count, sizeof(*c->threads));
 	(void)pthread_mutex_lock(&c->lock);
 	while (c->thread_count < count &&
@@ -395,6 +398,8 @@ void source_cache_close(struct source_cache **cp)
 		evict(c, LIST_OBJECT(m, struct source_lookup, in_list));
 	}
 	map_fini(&c->lookups);
+	fair_queue_fini(&c->plain.lookups);
+	fair_queue_fini(&c->passwords.lookups);
 	(void)pthread_cond_destroy(&c->changed);
 	(void)pthread_mutex_destroy(&c->lock);
 	free(c->threads);

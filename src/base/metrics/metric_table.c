@@ -191,6 +191,7 @@ const struct metric_row metric_rows[] = {
 	  "logins that could not be checked: saslauthd or the token issuer gave no answer" },
 	{ "roost_login_slowed_addresses", "gauge", "addresses whose logins are slowed down" },
 	{ "roost_login_slowed_accounts", "gauge", "names whose logins from new addresses are slowed down" },
+	{ "roost_login_hashes_waiting", "gauge", "passwords that wait for a thread to hash them" },
 	{ "roost_login_checks_waiting", "gauge",
 	  "questions to saslauthd or the issuer that wait; only where one is configured" },
 	{ "roost_login_tokens_remembered", "gauge",

@@ -107,6 +107,7 @@ bench: deps-test all
 	@bench/cold
 	@if command -v weed >/dev/null; then bench/archive; else echo "bench/archive is skipped: it needs weed (SeaweedFS) on PATH"; fi
 	@bench/accounts
+	@bench/passwords
 	@bench/api
 	@bench/jmap
 	@bench/dav

@@ -21,6 +21,7 @@ layer_sources += files(
   'domain_usage.c',
   'drained.c',
   'event_history.c',
+  'factors.c',
   'folder_senders.c',
   'group.c',
   'guess_counts.c',

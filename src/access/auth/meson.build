@@ -1,9 +1,11 @@
 layer_sources += files(
   'app_password.c',
   'credential.c',
+  'factor_seal.c',
   'jwks.c',
   'jwt.c',
   'oauth_message.c',
+  'passkey.c',
   'password_hash.c',
   'password_memory.c',
   'password_new.c',
@@ -14,8 +16,9 @@ layer_sources += files(
   'sasl_scram.c',
   'sasl_server.c',
   'secret_digest.c',
+  'totp.c',
   'url_token.c',
   'users.c',
   'users_file.c',
 )
-layer_deps = [dep_gsasl, dep_ssl, dep_jansson, dep_crypt, dep_argon2]
+layer_deps = [dep_gsasl, dep_ssl, dep_jansson, dep_crypt, dep_argon2, dep_fido2, dep_oath]

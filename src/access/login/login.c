@@ -14,6 +14,7 @@
 #include "base64.h"
 #include "clock.h"
 #include "login_canonical.h"
+#include "login_factor.h"
 #include "login_fetch.h"
 #include "login_guess.h"
 #include "login_limits.h"
@@ -243,7 +244,7 @@ static enum login_result ask(struct login *l)
 		return LOGIN_WAITS;
 	}
 	l->registry = registry_read();
-	checked = login_check(l, &q, &name, &why);
+	checked = login_factor_check(l, &q, &name, &why);
 	answer = verdict(l, checked, buffer_bytes(&name), &why);
 	registry_end(&l->registry);
 	buffer_fini(&name);
@@ -420,7 +421,7 @@ static enum login_result enter(struct login *l, bool has_response, struct bytes 
 static void let_spell(struct login *l, struct sasl_options *o)
 {
 	o->spell = l->class->takes_any_authzid ? NULL : login_canonical_spell;
-	o->find_key = login_find_key;
+	o->find_key = login_factor_find_key;
 	o->arg = l;
 }
 

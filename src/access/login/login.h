@@ -74,6 +74,7 @@ struct login_class {
 	bool takes_any_authzid; /* what it means is the session's business */
 	bool takes_tokens;      /* people come here; no token is taken for a daemon */
 	bool has_mailboxes;     /* whoever logs in has mailboxes of his own: his name has to be good for them */
+	bool asks_for_factor;   /* the session checks the second factor after the password (login_factor.h) */
 	bool has_success_data;  /* the mechanism's last message goes with the OK (RFC 4422 section 3.6) */
 	enum login_daemons daemons;
 	enum login_audience audience;
@@ -82,6 +83,7 @@ struct login_class {
 enum login_phase { LOGIN_IDLE, LOGIN_HELD, LOGIN_EXCHANGE, LOGIN_CHECKING, LOGIN_LOOKING_UP, LOGIN_PENALTY };
 
 #define LOGIN_APP_NAME_MAX 64
+#define LOGIN_FACTOR_ID_SIZE 33
 
 /* Where an attempt's password is checked. */
 struct login_proof {
@@ -89,6 +91,7 @@ struct login_proof {
 	uint64_t credential;                       /* identifies the account and its hash in the cluster; else 0 */
 	char app_password[LOGIN_APP_NAME_MAX + 1]; /* the name of the application password that was sent */
 	bool excludes_jmap;                        /* that application password is not valid for JMAP */
+	char factor[LOGIN_FACTOR_ID_SIZE];         /* the second factor that webmail's ticket proves, or empty */
 	bool is_undecided;                         /* SCRAM: it is not known whether the user exists */
 };
 

@@ -8,6 +8,7 @@
 #include "login_admins.h"
 #include "login_canonical.h"
 #include "login_cluster.h"
+#include "login_factor.h"
 #include "login_fetch.h"
 #include "login_guess.h"
 #include "login_limits.h"
@@ -204,6 +205,9 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	}
 	authcid = user_name_short(cfg, authcid);
+	if (!login_factor_admit(l, authcid, &why))
+		return why.kind == FAULT_CLIENT ? login_refuse(l, REASON_CREDENTIALS, &why)
+		                                : login_unavailable(l, &why);
 	if (!l->class->takes_any_authzid)
 		authzid = user_name_short(cfg, authzid);
 	if (!login_origin_confirm(l, authcid, &why))

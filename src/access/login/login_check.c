@@ -302,7 +302,7 @@ static const struct password_source {
 	{ "saslauthd", check_saslauthd },
 };
 
-static enum check_result check_unknown_user(struct login *l, const struct sasl_question *q, struct fault *why)
+enum check_result login_check_unknown_user(struct login *l, const struct sasl_question *q, struct fault *why)
 {
 	struct buffer decoy = { 0 };
 	enum check_result result;
@@ -333,7 +333,7 @@ enum check_result login_check(struct login *l, const struct sasl_question *q, st
 		if (result != CHECK_UNKNOWN)
 			return result;
 	}
-	return check_unknown_user(l, q, why);
+	return login_check_unknown_user(l, q, why);
 }
 
 /* SCRAM sends the iterations before any proof, so those of unknown names must vary as those of real users do. */

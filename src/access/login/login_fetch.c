@@ -3,6 +3,7 @@
 
 #include "domain.h"
 #include "login_cluster.h"
+#include "login_factor.h"
 #include "login_private.h"
 #include "names.h"
 #include "registry.h"
@@ -33,6 +34,7 @@ static void read_user(struct login *l, struct bytes given)
 	struct buffer name = { 0 }, stored = { 0 }, inbox = { 0 }, first = { 0 };
 	struct names n = names_of(s->config, given, false);
 
+	login_factor_fetch(l, given);
 	if (!depends_on_registry(l, given))
 		return;
 	n.source = s->mailboxes;

@@ -18,6 +18,8 @@ static enum credential_kind credential_of_login(const struct login *l)
 		return CREDENTIAL_CERTIFICATE;
 	if (l->proof.app_password[0] != '\0')
 		return CREDENTIAL_APP_PASSWORD;
+	if (l->proof.factor[0] != '\0')
+		return CREDENTIAL_SECOND_FACTOR;
 	if (strcmp(source, LOGIN_SOURCE_CLUSTER) == 0)
 		return CREDENTIAL_PASSWORD;
 	if (strcmp(source, LOGIN_SOURCE_FILE) == 0)
@@ -44,7 +46,8 @@ struct permit *login_permit_issue(const struct login *l, const char *authcid, co
 	if (l->registry == NULL)
 		c.registry = registry_read();
 	p = permit_issue(&c, &(struct permit){ .kind = credential_of_login(l),
-	                                       .id = l->proof.app_password,
+	                                       .id = l->proof.app_password[0] != '\0' ? l->proof.app_password
+	                                                                              : l->proof.factor,
 	                                       .login = authcid,
 	                                       .holder.name = holder,
 	                                       .user.name = strcmp(user, holder) != 0 ? user : NULL });

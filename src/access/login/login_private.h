@@ -69,6 +69,8 @@ enum check_result {
 enum check_result login_check(struct login *l, const struct sasl_question *q, struct buffer *name_r, struct fault *why);
 void login_checked(struct login *l, enum check_result result, struct bytes name, struct fault *why);
 void login_check_drop(struct login *l);
+/* As login_check() for a name that no source knows: the check fails after the time of a real one. */
+enum check_result login_check_unknown_user(struct login *l, const struct sasl_question *q, struct fault *why);
 /* For a source that has returned CHECK_WAITS without setting L->check: ask all sources again. */
 void login_check_again(struct login *l);
 /* As `find_key` of struct sasl_options, for the login ARG. */

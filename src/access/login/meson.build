@@ -7,6 +7,7 @@ layer_sources += files(
   'login_canonical.c',
   'login_check.c',
   'login_cluster.c',
+  'login_factor.c',
   'login_fetch.c',
   'login_guess.c',
   'login_http.c',

@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "conn_certificate.h"
 #include "domain.h"
+#include "factors.h"
 #include "list.h"
 #include "log.h"
 #include "registry.h"
@@ -323,6 +324,11 @@ static void check_permits_of_domain(void *arg, struct bytes name)
 		permit_watches_check_all();
 }
 
+static void check_every_permit(void *arg, struct bytes name)
+{
+	permit_watches_check_all();
+}
+
 static void tick_permit_watches(void *arg)
 {
 	const uint64_t version = users_version(permit_watches.users);
@@ -352,6 +358,8 @@ void permit_watches_open(struct loop *home, const struct config *config, struct 
 	for (size_t i = 0; i < sizeof(permit_records) / sizeof(permit_records[0]); i++)
 		registry_watch(permit_records[i], check_permits_of_account, NULL);
 	registry_watch(DOMAIN_RECORDS, check_permits_of_domain, NULL);
+	registry_watch(SITE_RECORDS SITE_FACTOR_RECORD, check_every_permit, NULL);
+	registry_watch(ADMIN_FACTOR_RECORDS, check_every_permit, NULL);
 }
 
 void permit_watches_stop(void)

@@ -1,6 +1,8 @@
 layer_sources += files(
   'api_token.c',
   'dkim_keys.c',
+  'factor_check.c',
+  'factor_enrol.c',
   'permit.c',
   'web_session.c',
 )

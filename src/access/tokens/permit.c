@@ -12,6 +12,7 @@
 #include "api_token.h"
 #include "clock.h"
 #include "domain.h"
+#include "factors.h"
 #include "map.h"
 #include "on_demand.h"
 #include "password_hash.h"
@@ -248,6 +249,21 @@ static struct permit_verdict judge_token(struct registry_txn *t, const json_t *r
 	                                                           : still_valid;
 }
 
+/* The commands of an administrator in `admins` use the password alone. A cookie's mark is the time of its login. */
+static struct permit_verdict judge_factor(const struct permit_context *c, const struct permit *p)
+{
+	const struct bytes name = bytes_of(p->holder.name);
+	const bool is_cookie = p->form == PERMIT_COOKIE, has_factor = p->kind == CREDENTIAL_SECOND_FACTOR;
+	struct factor_owner owner;
+
+	if (!is_cookie && !has_factor && !depends_on_account(c->config, name))
+		return still_valid;
+	owner = factor_owner_of(c->registry, c->config, name);
+	if (factors_allow_session(&owner, has_factor ? p->id : "", is_cookie ? p->holder.mark : UINT64_MAX))
+		return still_valid;
+	return revoked_because(has_factor ? "the second factor was removed" : "the account needs a second factor");
+}
+
 /* A is the holder's account, or NULL. A cookie's signature and a subscription's digest cover their password. */
 static struct permit_verdict judge_credential(const struct permit_context *c, const struct permit *p,
                                               const struct account *a)
@@ -260,7 +276,7 @@ static struct permit_verdict judge_credential(const struct permit_context *c, co
 	case CREDENTIAL_SECOND_FACTOR:
 		if (p->form == PERMIT_SESSION && password_secret(c, p, a) != p->secret)
 			return revoked_because("the password was changed or removed");
-		break;
+		return judge_factor(c, p);
 	case CREDENTIAL_APP_PASSWORD:
 		if (p->form == PERMIT_SESSION && app_password_secret(c, p, a) != p->secret)
 			return revoked_because("the application password was revoked");

@@ -18,6 +18,7 @@
 #include "event_history.h"
 #include "format_levels.h"
 #include "guess_counts.h"
+#include "factors.h"
 #include "job_outcome.h"
 #include "known_addresses.h"
 #include "json.h"
@@ -102,13 +103,24 @@ static bool add_changed_key(struct bytes key)
 
 static bool is_volatile(struct bytes key)
 {
-	return bytes_starts(key, BYTES_LIT("usage/")) || bytes_starts(key, BYTES_LIT("daemon/")) ||
-	       bytes_starts(key, BYTES_LIT(HISTORY_RECORDS)) || bytes_starts(key, BYTES_LIT(BACKUP_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(SHARE_RECORDS)) || bytes_starts(key, BYTES_LIT(SENT_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(GUESS_RECORDS)) || bytes_starts(key, BYTES_LIT(KNOWN_ADDRESS_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(JOB_OUTCOME_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(AUDIT_ACCESS_RECORDS)) ||
-	       bytes_starts(key, BYTES_LIT(AUDIT_FAILED_LOGIN_RECORDS));
+	static const char *const kinds[] = { "usage/",
+		                             "daemon/",
+		                             HISTORY_RECORDS,
+		                             BACKUP_RECORDS,
+		                             SHARE_RECORDS,
+		                             SENT_RECORDS,
+		                             GUESS_RECORDS,
+		                             KNOWN_ADDRESS_RECORDS,
+		                             JOB_OUTCOME_RECORDS,
+		                             AUDIT_ACCESS_RECORDS,
+		                             AUDIT_FAILED_LOGIN_RECORDS,
+		                             FACTOR_USE_RECORDS };
+
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+		if (bytes_starts(key, bytes_of(kinds[i])))
+			return true;
+	}
+	return false;
 }
 
 static bool is_ours(const struct backend *b, const struct account *a)

@@ -9,6 +9,7 @@
 #include "audit_erasure.h"
 #include "known_addresses.h"
 #include "private_entries.h"
+#include "factors.h"
 #include "purge_records.h"
 #include "registry.h"
 #include "share_records.h"
@@ -141,6 +142,7 @@ void purge_begin(struct registry_txn *t, struct account *a)
 	}
 	if (registry_get(t, KNOWN_ADDRESS_RECORDS, bytes_of(a->id)) != NULL)
 		registry_remove(t, KNOWN_ADDRESS_RECORDS, bytes_of(a->id));
+	factors_forget_use(t, bytes_of(a->id));
 	if (source_account_is_bound(a))
 		source_account_unbind(t, a);
 	strip_account(t, a);

@@ -39,7 +39,7 @@ struct api_caller {
 	const char *token;  /* the id of the token that was sent, or NULL */
 	const char *scopes; /* of that token, separated by spaces */
 	const char *address;
-	bool has_password; /* this request carried the caller's password */
+	bool has_password; /* this request carried the caller's password, or a session's confirmation */
 };
 
 struct api_call {
@@ -65,6 +65,7 @@ enum api_input_flag {
 	API_SECRET = 1 << 1,       /* it is left out of the audit log, except for the names in a list of objects */
 	API_CLUSTER_ONLY = 1 << 2, /* a domain's administrator may not send it */
 	API_LONG_TEXT = 1 << 3,    /* it may have line breaks, and be longer than 1024 bytes */
+	API_CONFIRMED = 1 << 4,    /* a session needs a confirmation to send it, unless it is false or an empty list */
 };
 
 #define API_OPERAND "operand"
@@ -106,7 +107,7 @@ struct api_route {
 	const char *page_members; /* further members of a page that the handler returns, or NULL */
 	unsigned status;          /* of a success; 0: 200, or 204 without RESULT */
 	bool is_job;         /* the response is 202 with a job, which gets the commands' output and later the result */
-	bool needs_password; /* a session or token is not enough */
+	bool needs_password; /* a token, or a session without a confirmation, is not enough */
 	bool is_unaudited;   /* it changes nothing in the cluster, although its method is not GET */
 	bool has_secret_result; /* the result is not stored for a retry */
 
@@ -129,6 +130,10 @@ struct api_route {
 void *api_fail(struct api_call *call, unsigned status, const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* The same for a fault. FAULT_CLIENT is 422, FAULT_LIMIT 409, FAULT_TRANSIENT 503, and all others 500. */
 void *api_fail_with(struct api_call *call, const struct fault *why);
+
+/* Refuse the request with DETAIL, because it lacks the caller's credentials. A page then asks for them. Returns NULL.
+ */
+void *api_fail_unconfirmed(struct api_call *call, const char *detail);
 
 /* The input NAME, or NULL if it was not given or is not a string. */
 const char *api_text(const struct api_call *call, const char *name);

@@ -27,10 +27,11 @@ static void describe_inputs(const struct api_route *route, json_t *operation)
 		const enum api_place place = api_input_place(route, in);
 		const bool is_required = place == API_IN_PATH || (in->flags & API_REQUIRED) != 0;
 		json_t *schema = api_schema(in->type, true);
-		json_t *help = json_sprintf("%s%s", in->help != NULL ? in->help : "",
-		                            (in->flags & API_CLUSTER_ONLY) != 0
-		                                    ? " Only for the cluster's administrators."
-		                                    : "");
+		json_t *help =
+			json_sprintf("%s%s%s", in->help != NULL ? in->help : "",
+		                     (in->flags & API_CONFIRMED) != 0 ? " A session needs `Roost-Confirmation`." : "",
+		                     (in->flags & API_CLUSTER_ONLY) != 0 ? " Only for the cluster's administrators."
+		                                                         : "");
 
 		if (place != API_IN_BODY) {
 			(void)json_array_append_new(parameters,

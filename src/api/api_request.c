@@ -88,7 +88,7 @@ static bool identify_caller(struct api_request *r)
 		                       .role = name.n > 0 ? API_USER : API_ANYBODY,
 		                       .token = request_text(r, API_FIELD_TOKEN),
 		                       .address = request_text(r, API_FIELD_ADDRESS) };
-	caller->has_password = name.n > 0 && caller->token == NULL && r->in.at[API_FIELD_SESSION].n == 0;
+	caller->has_password = name.n > 0 && caller->token == NULL && r->in.at[API_FIELD_CONFIRM_BY].n == 0;
 	if (name.n == 0)
 		return r->call.route->role == API_ANYBODY || api_fail(&r->call, 401, "log in first");
 	if (bytes_equal_str(r->in.at[API_FIELD_PORT], API_USER_PORT))
@@ -104,6 +104,29 @@ static bool identify_caller(struct api_request *r)
 	return caller->token == NULL || limit_to_token(&r->call);
 }
 
+void *api_fail_unconfirmed(struct api_call *call, const char *detail)
+{
+	struct api_request *r = api_request_of(call);
+
+	r->out.at[API_FIELD_CONFIRM_BY] = r->in.at[API_FIELD_CONFIRM_BY];
+	return api_fail(call, 403, "%s", detail);
+}
+
+/* A stolen cookie must not be enough for access that outlasts its session. */
+static bool authorize_inputs(struct api_request *r)
+{
+	if (r->in.at[API_FIELD_CONFIRM_BY].n == 0)
+		return true;
+	for (const struct api_input *in = r->call.route->inputs; in != NULL && in->name != NULL; in++) {
+		const json_t *value = json_get_value(r->call.input, in->name);
+
+		if ((in->flags & API_CONFIRMED) != 0 && value != NULL && !json_is_false(value) &&
+		    (!json_is_array(value) || json_array_size(value) > 0))
+			return api_fail_unconfirmed(&r->call, "this change needs your credentials again");
+	}
+	return true;
+}
+
 static bool authorize_caller(struct api_call *call)
 {
 	const struct api_route *route = call->route;
@@ -111,8 +134,10 @@ static bool authorize_caller(struct api_call *call)
 
 	if (call->caller.role > route->role)
 		return api_fail(call, 403, "only an administrator of the cluster may do this");
+	if (api_request_of(call)->in.at[API_FIELD_MUST_ENROL].n > 0 && route->role < API_AUTHENTICATED)
+		return api_fail(call, 403, "your account must have a second factor; add one first");
 	if (route->needs_password && !call->caller.has_password)
-		return api_fail(call, 403, "this request needs your password, in the field Authorization");
+		return api_fail_unconfirmed(call, "this request needs your password, in the field Authorization");
 	if (call->caller.token == NULL || route->role >= API_AUTHENTICATED)
 		return true;
 	if (route->scope == NULL)
@@ -183,7 +208,7 @@ static void serve_read(struct api_request *r)
 void api_request_serve(struct api_request *r)
 {
 	if (!api_route_find(r) || !open_frontend_registry(r) || !identify_caller(r) || !authorize_caller(&r->call) ||
-	    !api_input_read(r))
+	    !api_input_read(r) || !authorize_inputs(r))
 		api_respond_failure(r);
 	else if (api_route_is_change(r->call.route))
 		api_change_serve(r);

@@ -13,6 +13,7 @@ extern const struct api_route archive_routes[];
 extern const struct api_route audit_routes[];
 extern const struct api_route collections_routes[];
 extern const struct api_route dns_routes[];
+extern const struct api_route factors_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
 extern const struct api_route queue_routes[];
@@ -28,6 +29,7 @@ static const struct {
 	{ "Users", user_imports_routes },
 	{ "Users' logins", logins_routes },
 	{ "Administrators", admins_routes },
+	{ "Second factors", factors_routes },
 	{ "Domains", domains_routes },
 	{ "Domains", dns_routes },
 	{ "Aliases", aliases_routes },

@@ -13,5 +13,5 @@ layer_sources += files(
   'api_spawner.c',
   'api_worker.c',
 )
-layer_deps = [dep_jansson, dep_ssl, dep_utf8proc]
+layer_deps = [dep_jansson, dep_ssl, dep_utf8proc, dep_qrencode]
 layer_dirs = ['routes']

@@ -12,6 +12,7 @@ layer_sources += files(
   'route_deleted.c',
   'route_dns.c',
   'route_domains.c',
+  'route_factors.c',
   'route_folders.c',
   'route_groups.c',
   'route_logins.c',

@@ -8,13 +8,18 @@
 #include "confirmation.h"
 #include "web_session.h"
 
-#define CALLER_TYPE "{name:string role:'admin'|'domain_admin'|'user' domain:string|null}"
+#define CALLER_TYPE "{name:string role:'admin'|'domain_admin'|'user' domain:string|null must_enrol?:boolean}"
 #define TOKEN_MEMBERS \
 	"id:string name:string owner:string scopes:[string] domain:string|null created:time expires:time|null"
 
 static json_t *get_openapi(struct api_call *call)
 {
 	return api_openapi();
+}
+
+static bool must_enrol(struct api_call *call)
+{
+	return api_request_of(call)->in.at[API_FIELD_MUST_ENROL].n > 0;
 }
 
 static json_t *describe_caller(struct api_call *call)
@@ -25,8 +30,21 @@ static json_t *describe_caller(struct api_call *call)
 
 	if (call->caller.name == NULL)
 		return api_fail(call, 401, "log in first");
-	return json_pack("{s:s s:s s:s?}", "name", call->caller.name, "role", roles[call->caller.role], "domain",
-	                 call->caller.domain);
+	return json_pack("{s:s s:s s:s? s:o*}", "name", call->caller.name, "role", roles[call->caller.role], "domain",
+	                 call->caller.domain, "must_enrol", must_enrol(call) ? json_true() : NULL);
+}
+
+static json_t *get_login_ticket(struct api_call *call)
+{
+	struct api_request *r = api_request_of(call);
+
+	return json_pack("{s:s}", "ticket", arena_str(&r->arena, r->in.at[API_FIELD_TICKET]));
+}
+
+static json_t *get_webmail_ticket(struct api_call *call)
+{
+	return must_enrol(call) ? api_fail(call, 403, "your account must have a second factor; add one at /account/")
+	                        : get_login_ticket(call);
 }
 
 static bool end_callers_session(void *arg, struct registry_txn *t, struct fault *why)
@@ -112,14 +130,27 @@ static json_t *create_token(struct api_call *call)
 }
 
 /* clang-format off */
+#define LOGIN_INPUTS API_INPUTS( \
+	{ "name", .help = "The name of the user or administrator.", .flags = API_REQUIRED }, \
+	{ "password", .help = "Their password.", .flags = API_REQUIRED | API_SECRET }, \
+	{ "code", .help = "The code of their authenticator app, or a recovery code.", .flags = API_SECRET }, \
+	{ "passkey", "{id:string client_data:string authenticator_data:string signature:string}", \
+	  .help = "The assertion of their passkey, in base64url.", .flags = API_SECRET | API_LONG_TEXT })
+
 const struct api_route access_routes[] = {
 	{ "GET", "/openapi.json", "getOpenApi", "Get this description", .role = API_ANYBODY, .result = "{*:any}",
 	  .handle = get_openapi },
 	{ "POST", "/login", "logIn", "Log in, and get a session cookie", .role = API_ANYBODY,
-	  .inputs = API_INPUTS(
-		{ "name", .help = "The name of the user or administrator.", .flags = API_REQUIRED },
-		{ "password", .help = "Their password.", .flags = API_REQUIRED | API_SECRET }),
-	  .result = CALLER_TYPE, .is_unaudited = true, .handle = describe_caller },
+	  .description = "If a second factor is missing, the problem has `second_factor`, with a challenge for passkeys.",
+	  .inputs = LOGIN_INPUTS, .result = CALLER_TYPE, .is_unaudited = true, .handle = describe_caller },
+	{ "POST", "/login/confirmation", "confirmLogin", "Prove your credentials again", .role = API_ANYBODY,
+	  .description = "For five minutes, a session that sends the ticket in the field `Roost-Confirmation` may do "
+	                 "everything that needs the password.",
+	  .inputs = LOGIN_INPUTS, .result = "{ticket:string}", .is_unaudited = true, .handle = get_login_ticket },
+	{ "POST", "/login/webmail", "logInToWebmail", "Prove your second factor for webmail", .role = API_ANYBODY,
+	  .description = "The ticket, followed by the password, logs in by IMAP, SMTP and ManageSieve. It is empty if you "
+	                 "have no factor.",
+	  .inputs = LOGIN_INPUTS, .result = "{ticket:string}", .is_unaudited = true, .handle = get_webmail_ticket },
 	{ "GET", "/login", "getLogin", "Show who is logged in", .role = API_AUTHENTICATED, .result = CALLER_TYPE,
 	  .handle = describe_caller },
 	{ "DELETE", "/login", "logOut", "End this session", .role = API_AUTHENTICATED, .is_unaudited = true,
@@ -131,7 +162,7 @@ const struct api_route access_routes[] = {
 	  .description = "The secret is shown only in this response. Send it as `Authorization: Bearer SECRET`.",
 	  .inputs = API_INPUTS(
 		{ "name", .help = "What the token is for.", .flags = API_REQUIRED },
-		{ "scopes", "[string]", .flags = API_REQUIRED,
+		{ "scopes", "[string]", .flags = API_REQUIRED | API_CONFIRMED,
 		  .help = "Each is SUBJECT:read or SUBJECT:write, where SUBJECT is one of: all " API_SCOPES "." },
 		{ "domain", "string|null", .help = "Give the token only the rights of this domain's administrator.",
 		  .resolve = api_domain },

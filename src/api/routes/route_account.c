@@ -5,6 +5,7 @@
 #include "address.h"
 #include "api.h"
 #include "deleted_mail.h"
+#include "factors.h"
 #include "imap_admin.h"
 #include "password_hash.h"
 #include "public_site.h"
@@ -135,6 +136,7 @@ static json_t *get_own_account(struct api_call *call)
 	const char *obstacle = password_obstacle(call);
 	struct account a;
 	const bool has_account = login_account_find(call->registry, call->config, bytes_of(call->caller.name), &a);
+	const struct factor_owner owner = factor_owner_of(call->registry, call->config, bytes_of(call->caller.name));
 	const char *display_name = has_account ? json_get_text(a.record, "display_name") : "";
 	json_t *account = json_pack("{s:s,s:s?,s:o,s:n,s:n,s:n}", "name", call->caller.name, "display_name",
 	                            display_name[0] != '\0' ? display_name : NULL, "addresses",
@@ -145,6 +147,7 @@ static json_t *get_own_account(struct api_call *call)
 	                                       obstacle == NULL, "problem", obstacle, "min_length", PASSWORD_MIN_LENGTH,
 	                                       "imap", describe_service(&site, PUBLIC_IMAPS, PUBLIC_IMAP), "smtp",
 	                                       describe_service(&site, PUBLIC_SUBMISSIONS, PUBLIC_SUBMISSION)));
+	registry_set_flag(json_object_get(account, "password"), "needs_factor", factors_are_needed(&owner));
 	add_storage(call, account);
 	return account;
 }
@@ -184,7 +187,8 @@ const struct api_route account_routes[] = {
 	                 "`imap` and `smtp` are the settings for mail clients.",
 	  .scope = "users", .role = API_USER, .handle = get_own_account,
 	  .result = "{name:string display_name:string|null addresses:[string] used:integer|null quota:integer|null "
-	            "last_login:time|null password:{can_change:boolean problem:string|null min_length:integer} "
+	            "last_login:time|null password:{can_change:boolean problem:string|null min_length:integer "
+	            "needs_factor?:boolean} "
 	            "imap:" MAIL_SERVICE_TYPE " smtp:" MAIL_SERVICE_TYPE "}" },
 	{ .method = "PUT", .path = "/account/password", .id = "changeOwnPassword", .summary = "Change your password",
 	  .description = "Browser sessions end, and so do those of mail clients with the old password. Application passwords stay valid.",

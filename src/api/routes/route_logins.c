@@ -107,7 +107,7 @@ const struct api_route logins_routes[] = {
 	  .description = "Only this response has the password.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(api_user),
-		{ "name", .help = "The name of the device or program.", .flags = API_REQUIRED },
+		{ "name", .help = "The name of the device or program.", .flags = API_REQUIRED | API_CONFIRMED },
 		{ "protocols", PROTOCOL_LIST, .help = "The password works only for these. The default is all." }),
 	  .result = "{name:string password:string}", .status = 201, .has_secret_result = true,
 	  .command = "user app-password add", .handle = post_app_password },

@@ -64,7 +64,7 @@ static json_t *put_forwarding(struct api_call *call)
 	{ .name = "start", .type = "time|null", .help = "No replies are sent before this time." }, \
 	{ .name = "end", .type = "time|null", .help = "No replies are sent from this time on." }
 #define FORWARDING_INPUTS \
-	{ .name = "addresses", .type = "[string]", .flags = API_REQUIRED, \
+	{ .name = "addresses", .type = "[string]", .flags = API_REQUIRED | API_CONFIRMED, \
 	  .help = "Where the mail is sent. An empty list turns forwarding off." }, \
 	{ .name = "keep_copy", .type = "boolean", .help = "Whether the INBOX keeps a copy. The default is true." }
 

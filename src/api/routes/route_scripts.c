@@ -113,7 +113,7 @@ static json_t *get_script_failures(struct api_call *call)
 /* clang-format off */
 #define SCRIPT_MEMBERS "name:string active:boolean bytes:integer problem:string|null"
 #define INPUTS_OF_SCRIPT INPUT_USER(user_with_inbox), { "script", .help = "The script's name.", .as = API_OPERAND }
-#define INPUT_SCRIPT_TEXT { "text", .help = "The script.", .flags = API_REQUIRED | API_LONG_TEXT }
+#define INPUT_SCRIPT_TEXT(more) { "text", .help = "The script.", .flags = API_REQUIRED | API_LONG_TEXT | (more) }
 #define ACTIVE_HELP "Whether this is the one script that filters the user's mail."
 
 const struct api_route scripts_routes[] = {
@@ -131,12 +131,13 @@ const struct api_route scripts_routes[] = {
 	{ "PUT", "/users/{user}/scripts/{script}", "putScript", "Store a script",
 	  .description = "A script can forward the user's new mail to any address.",
 	  .scope = "scripts", .role = API_DOMAIN_ADMIN,
-	  .inputs = API_INPUTS(INPUTS_OF_SCRIPT, INPUT_SCRIPT_TEXT, { "active", "boolean", .help = ACTIVE_HELP }),
+	  .inputs = API_INPUTS(INPUTS_OF_SCRIPT, INPUT_SCRIPT_TEXT(API_CONFIRMED),
+		{ "active", "boolean", .help = ACTIVE_HELP }),
 	  .result = "{" SCRIPT_MEMBERS "}",
 	  .command = "sieve put", .handle = put_script },
 	{ "PATCH", "/users/{user}/scripts/{script}", "activateScript", "Activate or deactivate a script",
 	  .scope = "scripts", .role = API_DOMAIN_ADMIN,
-	  .inputs = API_INPUTS(INPUTS_OF_SCRIPT, { "active", "boolean", .help = ACTIVE_HELP, .flags = API_REQUIRED }),
+	  .inputs = API_INPUTS(INPUTS_OF_SCRIPT, { "active", "boolean", .help = ACTIVE_HELP, .flags = API_REQUIRED | API_CONFIRMED }),
 	  .result = "{" SCRIPT_MEMBERS "}",
 	  .command = "sieve activate", .handle = patch_script },
 	{ "DELETE", "/users/{user}/scripts/{script}", "deleteScript", "Delete a script that is not active",
@@ -146,7 +147,7 @@ const struct api_route scripts_routes[] = {
 	{ "POST", "/script-checks", "checkScript", "Check that a script is valid, without storing it",
 	  .description = "It uses the frontend's settings. A backend's own limits apply when the script is stored.",
 	  .scope = "scripts", .role = API_DOMAIN_ADMIN,
-	  .inputs = API_INPUTS(INPUT_SCRIPT_TEXT),
+	  .inputs = API_INPUTS(INPUT_SCRIPT_TEXT(0)),
 	  .result = "{valid:boolean problem:string|null}", .is_unaudited = true,
 	  .command = "sieve check", .handle = post_script_check },
 	{ "GET", "/script-failures", "listScriptFailures", "List the active scripts that cannot run",

@@ -119,7 +119,7 @@ bool user_check_login_change(struct api_call *call, const char *name)
 {
 	if (call->caller.domain != NULL && user_name_same(call->config, bytes_of(name), bytes_of(call->caller.name)))
 		return call->caller.has_password ||
-		       api_fail(call, 403, "to change your own login, send your password with the request");
+		       api_fail_unconfirmed(call, "to change your own login, send your password with the request");
 	return user_check_manageable(call, name) &&
 	       (!user_is_domain_admin(call, name) || route_check_admin_scopes(call, "an administrator's login"));
 }

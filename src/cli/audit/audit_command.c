@@ -24,6 +24,8 @@ static bool only_shows(const struct args *a)
 		if (args_find(a, changes[i]) != NULL)
 			return false;
 	}
+	if (strcmp(a->command->name, "factor require") == 0)
+		return a->count == 0;
 	return a->count == 1 &&
 	       (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0 ||
 	        bytes_ends(bytes_of(a->command->name), BYTES_LIT(" limit")));

@@ -43,6 +43,7 @@ extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
 extern const struct cli_command roost_user_senders;
 extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_limit, roost_domain_limit;
+extern const struct cli_command roost_factor, roost_factor_list, roost_factor_remove, roost_factor_require;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
 	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
@@ -55,7 +56,8 @@ static const struct cli_command *const user_commands[] = {
 	&roost_user_show, &roost_user_rename, &roost_user_delete, &roost_user_move, &roost_user_jobs,
 	&roost_user_gather, &roost_user_missing, &roost_user_recreate,
 	&roost_user_lookup, &roost_user_rebind,
-	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end, &roost_sieve,
+	&roost_user_adopt, &roost_user_compare, &roost_session, &roost_session_list, &roost_session_end,
+	&roost_factor, &roost_factor_list, &roost_factor_remove, &roost_factor_require, &roost_sieve,
 	&roost_sieve_check, &roost_sieve_run, &roost_sieve_list, &roost_sieve_put, &roost_sieve_activate,
 	&roost_sieve_deactivate, &roost_sieve_delete, &roost_sieve_failing, &roost_sieve_audit, NULL
 };
@@ -276,8 +278,8 @@ static const char *const audited_commands[] = {
 	"user vacation",  "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
 	"adopt-storage",  "user lock",         "user unlock",        "user limit",         "domain limit",
 	"queue retry",    "queue hold",        "queue release",      "queue delete",       "dkim create",
-	"dkim import",    "dkim rotate",       "dkim activate",      "admin appoint",      "admin dismiss",
-	"domain suspend", "domain resume",
+	"factor remove",  "factor require",    "dkim import",        "dkim rotate",        "dkim activate",
+	"admin appoint",  "admin dismiss",     "domain suspend",     "domain resume",
 };
 
 bool commands_is_audited(const struct cli_command *c)

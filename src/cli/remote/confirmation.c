@@ -52,6 +52,7 @@ static const struct {
 	{ "user rename", CONFIRM_REVOCATION },
 	{ "user unlock", CONFIRM_REVOCATION },
 	{ "domain suspend", CONFIRM_REVOCATION },
+	{ "factor", CONFIRM_REVOCATION },
 	{ "token revoke", CONFIRM_REVOCATION },
 	{ "admin", CONFIRM_REVOCATION },
 	{ "session end", CONFIRM_REVOCATION },

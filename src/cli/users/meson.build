@@ -4,6 +4,7 @@ layer_sources += files(
   'cmd_admin.c',
   'cmd_alias.c',
   'cmd_alias_list.c',
+  'cmd_factor.c',
   'cmd_quarantine.c',
   'cmd_send_limit.c',
   'cmd_user.c',

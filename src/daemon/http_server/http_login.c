@@ -17,7 +17,7 @@ struct http_attempt {
 	struct http_exchange *exchange; /* NULL: it has ended during the check */
 	struct buffer secret;           /* the name, then the password */
 	size_t name_length;
-	bool wants_challenge, is_for_mail;
+	bool wants_challenge, is_for_mail, is_form;
 	enum http_mail_protocol protocol; /* with IS_FOR_MAIL */
 	bool is_token;                    /* SECRET is an OAuth token */
 	http_login_fn *fn;
@@ -114,6 +114,9 @@ static const struct login_class http_login_class = {
 static const struct login_class console_login_class = {
 	.protocol = "http", .done = on_attempt_done, .has_mailboxes = true, .audience = LOGIN_FOR_CONSOLE
 };
+static const struct login_class form_login_class = {
+	.protocol = "http", .done = on_attempt_done, .has_mailboxes = true, .asks_for_factor = true
+};
 static const struct login_class mail_login_classes[HTTP_MAIL_PROTOCOLS] = {
 	[HTTP_JMAP] = { .protocol = "jmap",
 	                .done = on_attempt_done,
@@ -145,7 +148,9 @@ static enum login_result check_attempt(struct http_logins *l, const struct http_
 
 	if (login_is_spent(&l->login))
 		return LOGIN_UNAVAILABLE;
-	login_set_class(&l->login, a->is_for_mail ? &mail_login_classes[a->protocol] : api_login_class(l->connection));
+	login_set_class(&l->login, a->is_for_mail ? &mail_login_classes[a->protocol]
+	                           : a->is_form   ? &form_login_class
+	                                          : api_login_class(l->connection));
 	if (a->is_token)
 		return end_exchange(l, login_token_of_request(&l->login, secret));
 	return login_password_of_request(&l->login, bytes_sub(secret, 0, a->name_length),
@@ -234,6 +239,12 @@ static void queue_attempt(struct http_attempt attempt, struct bytes name, struct
 	a->exchange->attempt = a;
 	list_push(&l->queue, &a->in_queue);
 	run_attempts(l);
+}
+
+void http_login_before_factor(struct http_exchange *x, struct bytes name, struct bytes password, http_login_fn *fn,
+                              void *arg)
+{
+	queue_attempt((struct http_attempt){ .exchange = x, .is_form = true, .fn = fn, .arg = arg }, name, password);
 }
 
 void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,

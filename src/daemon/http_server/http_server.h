@@ -75,6 +75,9 @@ typedef void http_login_fn(struct http_exchange *x, const struct identity *who, 
  * Application passwords are not accepted. */
 void http_login(struct http_exchange *x, struct bytes name, struct bytes password, bool wants_challenge,
                 http_login_fn *fn, void *arg);
+/* The same for a login form. It also accepts the password of a user who needs a second factor, which FN must check. */
+void http_login_before_factor(struct http_exchange *x, struct bytes name, struct bytes password, http_login_fn *fn,
+                              void *arg);
 enum http_mail_protocol { HTTP_JMAP, HTTP_DAV, HTTP_MAIL_PROTOCOLS };
 /* The same with the credentials in the field Authorization, which must be present. It accepts application passwords
  * for PROTOCOL, OAuth tokens, and "NAME:PASSWORD" as a bearer token. */

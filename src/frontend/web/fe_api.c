@@ -7,6 +7,9 @@
 #include "alloc.h"
 #include "api_token.h"
 #include "fe_api_networks.h"
+#include "clock.h"
+#include "factor_check.h"
+#include "fe_factor.h"
 #include "fe_pause.h"
 #include "fe_web.h"
 #include "http_url.h"
@@ -18,14 +21,16 @@
 #include "words.h"
 
 #define MAX_LOGIN_BODY 8192
+#define CONFIRMATION_US INT64_C(300000000)
 
 struct api_port {
 	const char *letter;
-	const char *cookie; /* browsers send a host's cookies to all its ports */
+	const char *cookie;       /* browsers send a host's cookies to all its ports */
+	const char *confirmation; /* the purpose of its confirmations, which have the form of cookies */
 };
 
-static const struct api_port admin_port = { API_ADMIN_PORT, "roost-console" },
-			     user_port = { API_USER_PORT, "roost-account" };
+static const struct api_port admin_port = { API_ADMIN_PORT, "roost-console", "confirm-console" },
+			     user_port = { API_USER_PORT, "roost-account", "confirm-account" };
 
 /* Where and how a request has arrived. */
 struct api_arrival {
@@ -33,11 +38,6 @@ struct api_arrival {
 	const struct api_port *port;
 	bool has_missed_barrier;
 	bool had_awaited_servers; /* before the barrier, which may not cover what they have reported since */
-};
-
-struct password_check {
-	struct api_arrival arrival;
-	bool begins_session;
 };
 
 static bool is_api_request(const struct http_request *r, const char *method, const char *path)
@@ -105,29 +105,91 @@ static void forward_to_worker(const struct api_arrival *a, struct http_exchange 
 	fe_api_recheck_and_forward(a->fe, x, &who, set_cookie);
 }
 
-static void continue_with_password(struct http_exchange *x, const struct identity *identity, void *arg)
+static bool is_enrolling(const struct web_login *login)
 {
-	struct password_check *check = arg;
-	const struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(identity->user) } };
-	struct buffer cookie = { 0 };
-
-	if (check->begins_session)
-		fe_api_begin_session(check->arrival.fe, x, check->arrival.port == &admin_port, identity->user,
-		                     &(struct web_login){ .kind = CREDENTIAL_PASSWORD }, &cookie);
-	http_on_abort(x, NULL, NULL);
-	forward_to_worker(&check->arrival, x, who, buffer_bytes(&cookie));
-	buffer_fini(&cookie);
-	free(check);
+	return login->kind == CREDENTIAL_SECOND_FACTOR && strcmp(login->id, FACTOR_ENROLLING) == 0;
 }
 
-static void check_api_password(struct password_check check, struct http_exchange *x, struct bytes name,
-                               struct bytes password)
+/* The first factor ends the sessions that rest on the password alone. Its id is chosen here, so that the response can
+ * carry a cookie that rests on the factor. SESSION is NULL if the request has none. */
+static void forward_for_user(const struct api_arrival *a, struct http_exchange *x, struct api_message who,
+                             const struct web_login *session)
 {
-	struct password_check *copy = must_alloc(sizeof(*copy));
+	struct web_login next = { .kind = CREDENTIAL_SECOND_FACTOR };
+	struct buffer cookie = { 0 };
 
-	*copy = check;
+	if (is_api_request(http_request_of(x), "POST", API_FACTORS_PATH)) {
+		char *user = bytes_to_str(who.at[API_FIELD_CALLER]);
+
+		account_new_id(next.id);
+		who.at[API_FIELD_NEW_FACTOR] = bytes_of(next.id);
+		if (session != NULL && (session->kind == CREDENTIAL_PASSWORD || is_enrolling(session)))
+			fe_api_begin_session(a->fe, x, a->port == &admin_port, user, &next, &cookie);
+		free(user);
+	}
+	forward_to_worker(a, x, who, buffer_bytes(&cookie));
+	buffer_fini(&cookie);
+}
+
+/* A copy of A for the callback of a login, which frees it. It is also freed if X ends before that. */
+static struct api_arrival *keep_arrival(const struct api_arrival *a, struct http_exchange *x)
+{
+	struct api_arrival *copy = must_alloc(sizeof(*copy));
+
+	*copy = *a;
 	http_on_abort(x, free, copy);
-	http_login(x, name, password, !check.begins_session && wants_challenge(x), continue_with_password, copy);
+	return copy;
+}
+
+static void continue_with_password(struct http_exchange *x, const struct identity *identity, void *arrival)
+{
+	http_on_abort(x, NULL, NULL);
+	forward_for_user(arrival, x, (struct api_message){ .at = { [API_FIELD_CALLER] = bytes_of(identity->user) } },
+	                 NULL);
+	free(arrival);
+}
+
+static bool is_login_form(const struct http_request *r)
+{
+	return is_api_request(r, "POST", "/login") || is_api_request(r, "POST", "/login/confirmation") ||
+	       is_api_request(r, "POST", "/login/webmail");
+}
+
+static void make_confirmation(const struct api_arrival *a, const char *user, const struct web_login *login,
+                              struct buffer *ticket)
+{
+	struct web_session_context context = open_session_context(a);
+
+	context.purpose = a->port->confirmation;
+	web_session_begin(&context, user, login, ticket);
+	registry_end(&context.registry);
+}
+
+/* The cookie or ticket is sent only if the worker lets USER use this port. */
+static void complete_login_form(struct http_exchange *x, const char *user, const struct web_login *login, void *arrival)
+{
+	const struct api_arrival *a = arrival;
+	struct api_message who = { .at = { [API_FIELD_CALLER] = bytes_of(user) } };
+	struct buffer cookie = { 0 }, ticket = { 0 };
+
+	if (is_api_request(http_request_of(x), "POST", "/login"))
+		fe_api_begin_session(a->fe, x, a->port == &admin_port, user, login, &cookie);
+	else if (is_api_request(http_request_of(x), "POST", "/login/confirmation"))
+		make_confirmation(a, user, login, &ticket);
+	else if (login->kind == CREDENTIAL_SECOND_FACTOR && !is_enrolling(login))
+		factor_webmail_ticket(a->fe->config, login->id, &ticket);
+	who.at[API_FIELD_TICKET] = buffer_bytes(&ticket);
+	who.at[API_FIELD_MUST_ENROL] = bytes_of(is_enrolling(login) ? "yes" : "");
+	forward_to_worker(a, x, who, buffer_bytes(&cookie));
+	buffer_fini(&cookie);
+	buffer_fini(&ticket);
+}
+
+static void continue_with_factor(struct http_exchange *x, const struct identity *identity, void *arrival)
+{
+	struct api_arrival *a = arrival;
+
+	fe_factor_check(a->fe->config, x, identity->user, complete_login_form, a);
 }
 
 static void log_in_with_body(const struct api_arrival *a, struct http_exchange *x)
@@ -139,7 +201,8 @@ static void log_in_with_body(const struct api_arrival *a, struct http_exchange *
 	const char *name, *password;
 
 	if (json_unpack(given, "{s:s s:s}", "name", &name, "password", &password) == 0)
-		check_api_password((struct password_check){ *a, true }, x, bytes_of(name), bytes_of(password));
+		http_login_before_factor(x, bytes_of(name), bytes_of(password), continue_with_factor,
+		                         keep_arrival(a, x));
 	else
 		http_respond_problem(x, 400, "the body must be a JSON object with the strings name and password");
 	json_decref(given);
@@ -151,7 +214,7 @@ static void authenticate_by_password(const struct api_arrival *a, struct http_ex
 	struct bytes name, password;
 
 	if (http_basic_credentials(authorization, &secret, &name, &password))
-		check_api_password((struct password_check){ *a, false }, x, name, password);
+		http_login(x, name, password, wants_challenge(x), continue_with_password, keep_arrival(a, x));
 	else
 		refuse_unauthenticated(x, "the field Authorization must have a Basic password or a Bearer token");
 	if (secret.p != NULL)
@@ -192,14 +255,57 @@ static struct bytes find_cookie(struct bytes cookies, const char *name)
 	return BYTES_NONE;
 }
 
+/* The frontend that has accepted LOGIN may have a clock that is ahead. */
+static bool is_recent_login(const struct web_login *login)
+{
+	return llabs(clock_wall_us() - (int64_t)login->began_us) < CONFIRMATION_US;
+}
+
+/* How the USER of SESSION can prove their credentials again. It is empty if they have just done so. A single sign-on
+ * has an id only if the provider has asked for them. */
+static struct bytes way_to_confirm(const struct api_arrival *a, struct http_exchange *x,
+                                   struct web_session_context context, struct bytes user,
+                                   const struct web_login *session)
+{
+	struct buffer confirmed = { 0 };
+	struct web_login login;
+	bool is_confirmed;
+
+	context.purpose = a->port->confirmation;
+	is_confirmed = web_session_verify(&context, http_field(x, "Roost-Confirmation"), &confirmed, &login) &&
+	               bytes_equal(buffer_bytes(&confirmed), user) && is_recent_login(&login);
+	buffer_fini(&confirmed);
+	if (is_confirmed)
+		return BYTES_NONE;
+	if (session->kind != CREDENTIAL_SINGLE_SIGN_ON)
+		return BYTES_LIT("password");
+	return session->id[0] != '\0' && is_recent_login(session) ? BYTES_NONE : BYTES_LIT("provider");
+}
+
+static void forward_for_session(const struct api_arrival *a, struct http_exchange *x,
+                                const struct web_session_context *context, struct bytes user,
+                                const struct web_login *session)
+{
+	struct api_message who = { .at = { [API_FIELD_CALLER] = user } };
+	struct buffer began = { 0 };
+
+	buffer_add_u64(&began, session->began_us);
+	who.at[API_FIELD_SESSION] = buffer_bytes(&began);
+	who.at[API_FIELD_CREDENTIAL] = bytes_of(credential_name(session->kind));
+	who.at[API_FIELD_CREDENTIAL_ID] = bytes_of(session->id);
+	who.at[API_FIELD_CONFIRM_BY] = way_to_confirm(a, x, *context, user, session);
+	who.at[API_FIELD_MUST_ENROL] = bytes_of(is_enrolling(session) ? "yes" : "");
+	forward_for_user(a, x, who, session);
+	buffer_fini(&began);
+}
+
 static void authenticate_by_cookie(const struct api_arrival *a, struct http_exchange *x, struct bytes cookie)
 {
 	struct web_session_context context = open_session_context(a);
-	struct buffer user = { 0 }, began = { 0 }, removal = { 0 };
+	struct buffer user = { 0 }, removal = { 0 };
 	struct web_login login;
 	const bool is_valid = web_session_verify(&context, cookie, &user, &login);
 
-	buffer_add_u64(&began, login.began_us);
 	if (is_api_request(http_request_of(x), "DELETE", "/login")) {
 		buffer_addf(&removal, "%s=; Max-Age=0", a->port->cookie);
 		add_cookie_attributes(x, &removal);
@@ -208,16 +314,9 @@ static void authenticate_by_cookie(const struct api_arrival *a, struct http_exch
 	if (!is_valid)
 		refuse_unauthenticated(x, "the session has ended; log in again");
 	else
-		forward_to_worker(a, x,
-		                  (struct api_message){
-					  .at = { [API_FIELD_CALLER] = buffer_bytes(&user),
-		                                  [API_FIELD_CREDENTIAL] = bytes_of(credential_name(login.kind)),
-		                                  [API_FIELD_CREDENTIAL_ID] = bytes_of(login.id),
-		                                  [API_FIELD_SESSION] = buffer_bytes(&began) } },
-		                  BYTES_NONE);
+		forward_for_session(a, x, &context, buffer_bytes(&user), &login);
 	registry_end(&context.registry);
 	buffer_fini(&user);
-	buffer_fini(&began);
 	buffer_fini(&removal);
 }
 
@@ -233,7 +332,7 @@ static void dispatch_api(const struct api_arrival *a, struct http_exchange *x)
 		http_respond_problem(x, 403, "requests from pages of other origins are refused");
 	else if (!http_accepts_secrets(x))
 		http_respond_problem(x, 403, "the API needs HTTPS, except from this host or with allowplaintext");
-	else if (is_api_request(r, "POST", "/login"))
+	else if (is_login_form(r))
 		log_in_with_body(a, x);
 	else if (bytes_starts_nocase(authorization, bearer))
 		authenticate_by_token(a, x, bytes_trim(bytes_from(authorization, bearer.n)));

@@ -121,6 +121,7 @@ static void relay_worker_response(const struct worker_link *l, const struct api_
 
 	(void)bytes_to_u64(m->at[API_FIELD_STATUS], 599, &status);
 	add_field_if_set(l->x, "Location", m->at[API_FIELD_LOCATION]);
+	add_field_if_set(l->x, "Roost-Confirm-By", m->at[API_FIELD_CONFIRM_BY]);
 	add_field_if_set(l->x, "Allow", m->at[API_FIELD_ALLOW]);
 	add_field_if_set(l->x, "Idempotent-Replayed", m->at[API_FIELD_REPLAYED]);
 	add_field_if_set(l->x, "Roost-Warning", m->at[API_FIELD_WARNING]);

@@ -5,6 +5,7 @@ layer_sources += files(
   'fe_api_networks.c',
   'fe_api_worker.c',
   'fe_autoconfig.c',
+  'fe_factor.c',
   'fe_mx.c',
   'fe_web.c',
   'fe_web_origin.c',

@@ -10,6 +10,7 @@
 /* The body of a POST to a path with this end may be a file, which is read only after the caller is known. */
 #define API_UPLOAD_SUFFIX "/import"
 #define API_MAX_UPLOAD (64u << 20)
+#define API_FACTORS_PATH "/login/factors"
 
 /* The frontend starts `roost api-workers` with a datagram socket as its standard input. For each request it sends one
  * socket, with a text that is one of these letters, 1 or 0 for fair_load_is_contested(), and the caller's name. */
@@ -19,12 +20,17 @@
 
 enum api_field {
 	API_FIELD_CONFIG_PATH,
-	API_FIELD_CONFIG,              /* config_pack() */
-	API_FIELD_PORT,                /* API_ADMIN_PORT or API_USER_PORT */
-	API_FIELD_CALLER,              /* empty if nobody is authenticated */
-	API_FIELD_TOKEN,               /* its id, if the caller has sent a token */
-	API_FIELD_SESSION,             /* the time of its login, if the caller has sent a cookie */
-	API_FIELD_IS_CURRENT,          /* not empty if the frontend's copy of the registry is current */
+	API_FIELD_CONFIG,     /* config_pack() */
+	API_FIELD_PORT,       /* API_ADMIN_PORT or API_USER_PORT */
+	API_FIELD_CALLER,     /* empty if nobody is authenticated */
+	API_FIELD_TOKEN,      /* its id, if the caller has sent a token */
+	API_FIELD_SESSION,    /* the time of its login, if the caller has sent a cookie */
+	API_FIELD_CONFIRM_BY, /* "password" or "provider", if that session is not confirmed; also in a refusal for that
+	                       */
+	API_FIELD_MUST_ENROL, /* not empty if the caller may only add a second factor */
+	API_FIELD_NEW_FACTOR, /* the id for a factor that this request adds */
+	API_FIELD_TICKET,     /* the result of a login that yields no cookie */
+	API_FIELD_IS_CURRENT, /* not empty if the frontend's copy of the registry is current */
 	API_FIELD_HAS_MISSED_BARRIER,  /* not empty if the directory has not answered in time */
 	API_FIELD_HAS_AWAITED_SERVERS, /* not empty if a server has yet to report to the directory */
 	API_FIELD_CREDENTIAL,          /* with a cookie, the name of its kind of credential */

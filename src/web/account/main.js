@@ -1,5 +1,6 @@
 // The views of the users' page, and their order in the navigation.
 
+import { factorsPage } from "../shared/factors.js";
 import { start } from "../shared/shell.js";
 import { showCalendars } from "./calendars.js";
 import { showDeleted } from "./deleted.js";
@@ -21,6 +22,7 @@ start({
 		{ path: "/deleted", title: "Deleted mail", symbol: "restore", group: "Mail", show: showDeleted },
 		{ path: "/setup", title: "Set up a mail app", symbol: "mail", group: "Mail", show: showSetup },
 		{ path: "/password", title: "Password", symbol: "key", group: "Security", show: showPassword },
+		{ path: "/factors", title: "Second factors", symbol: "shield", group: "Security", show: factorsPage },
 		{ path: "/app-passwords", title: "App passwords", symbol: "list", group: "Security", show: showAppPasswords },
 		{ path: "/devices", title: "Devices", symbol: "device", group: "Security", show: showDevices },
 	],

@@ -4,7 +4,7 @@ import { get, path } from "../shared/api.js";
 import { h } from "../shared/dom.js";
 import { field } from "../shared/form.js";
 import { loaded } from "../shared/load.js";
-import { card, facts, heading } from "../shared/widgets.js";
+import { banner, card, facts, heading } from "../shared/widgets.js";
 
 const SECURITY = { tls: "SSL/TLS", starttls: "STARTTLS", none: "None" };
 
@@ -28,13 +28,17 @@ function appleCard(name, address) {
 		h("div.actions", link));
 }
 
-function instructions({ name, addresses, imap, smtp }) {
-	// Clients derive the login from the address, so an alias would not work.
-	const address = addresses.find(own => own === name || own.startsWith(name + "@"));
+// Clients derive the login from the address, so an alias would not work.
+export const loginAddress = ({ name, addresses }) => addresses.find(own => own === name || own.startsWith(name + "@"));
+
+function instructions({ name, addresses, imap, smtp, password }) {
+	const address = loginAddress({ name, addresses });
 	return [
-		imap && smtp && appleCard(name, address),
+		password.needs_factor && banner("notice", h("p", "Your own password does not work in apps. Create an ", h("a", { href: "#/app-passwords" }, "app password"),
+			", which comes with a QR code and a profile for Apple's devices.")),
+		!password.needs_factor && imap && smtp && appleCard(name, address),
 		card("Thunderbird, Outlook and other apps", {},
-			h("p", "Add an account with ", address ? h("strong", address) : "your address", " and your password or an ",
+			h("p", "Add an account with ", address ? h("strong", address) : "your address", password.needs_factor ? " and an " : " and your password or an ",
 				h("a", { href: "#/app-passwords" }, "app password"), ". If the app does not find the settings, enter these.")),
 		h("div.tiles", serverCard("Incoming mail (IMAP)", imap, name), serverCard("Outgoing mail (SMTP)", smtp, name)),
 	];

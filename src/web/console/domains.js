@@ -10,6 +10,7 @@ import { rememberQuery } from "../shared/shell.js";
 import { badge, banner, button, card, empty, facts, heading, quiet, usage } from "../shared/widgets.js";
 import { createAlias } from "./aliases.js";
 import { dnsCards } from "./domain-dns.js";
+import { factorRuleCard } from "./factors.js";
 import { addButton, change, commas, go, link, parseSize, qualified, rowButton, serverField, showJob, sizeField, userField, userLink, withoutEmpty } from "./parts.js";
 import { sendLimit } from "./sending.js";
 import { createUser } from "./users.js";
@@ -177,6 +178,7 @@ export function domainPage({ caller, names: [name] }) {
 		!domain.has_postmaster && banner("warning", h("p", `Nobody receives the mail to postmaster@${domain.name}, so it is deferred.`),
 			button("Add an alias", () => createAlias(caller, { address: `postmaster@${domain.name}` }, reload), { kind: "small" })),
 		h("div.columns.even", settingsCard(domain, isAdmin, reload), adminCard(domain, isAdmin, reload)),
+		factorRuleCard(path`/domains/${domain.name}`),
 		dnsCards(domain.name),
 		isAdmin && !domain.default && domainActions(domain, reload),
 	];

@@ -9,6 +9,7 @@ import { certificatesPage } from "./certificates.js";
 import { clusterPage } from "./cluster.js";
 import { domainPage, domainsPage } from "./domains.js";
 import { eventsPage } from "./events.js";
+import { adminFactorsPage } from "./factors.js";
 import { folderPage, foldersPage } from "./folders.js";
 import { groupPage, groupsPage } from "./groups.js";
 import { jobPage, jobsPage } from "./jobs.js";
@@ -48,6 +49,7 @@ function pages(caller) {
 		!isAdmin && { path: "/jobs", show: jobsPage, title: "Jobs", symbol: "move", group: "Administration" },
 		isAdmin && { path: "/admins", show: adminsPage, title: "Administrators", symbol: "shield", group: "Administration" },
 		{ path: "/audit", show: auditPage, title: "Audit log", symbol: "list", group: "Administration" },
+		{ path: "/factors", show: adminFactorsPage, title: "Second factors", symbol: "device", group: "Administration" },
 		{ path: "/tokens", show: tokensPage, title: "API tokens", symbol: "key", group: "Administration" },
 
 		{ path: "/users/*", show: userPage },

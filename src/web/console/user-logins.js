@@ -5,6 +5,7 @@ import { h } from "../shared/dom.js";
 import { ago, count, day } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
 import { button, card } from "../shared/widgets.js";
+import { userFactorCard } from "./factors.js";
 import { change, rowButton } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
@@ -61,5 +62,5 @@ function appPasswordCard(user) {
 }
 
 export function userLoginsPage({ names: [name] }) {
-	return [userTabs(name, "/logins"), sessionCard(name), appPasswordCard(name)];
+	return [userTabs(name, "/logins"), sessionCard(name), appPasswordCard(name), userFactorCard(name)];
 }

@@ -4,6 +4,7 @@ import { notifyWarning } from "./notice.js";
 
 const TIMEOUT_MS = 60000;
 const FILE_TIMEOUT_MS = 900000;
+const LOGIN_ROUTE = /^\/login(\/confirmation|\/webmail)?$/;
 
 export class ApiError extends Error {
 	// STATUS is 0 if there was no response.
@@ -14,6 +15,8 @@ export class ApiError extends Error {
 }
 
 let renewSession = null;
+let confirmSession = null;
+let confirmation = null;
 // The last change, unless it is known to have succeeded. If the user repeats it, it is sent with the same Idempotency-Key.
 // An error settles nothing, because it may only say that the first attempt is still running.
 let unsettled = null;
@@ -27,6 +30,16 @@ export function beginNewChange() {
 // RENEW is called after a 401. When its promise is fulfilled, the request is sent again.
 export function onSessionExpired(renew) {
 	renewSession = renew;
+}
+
+// CONFIRM(way) is called when a request needs the credentials again. If its promise gives true, the request is repeated.
+export function onConfirmationNeeded(confirm) {
+	confirmSession = confirm;
+}
+
+// TICKET is sent with all further requests. It is kept only in this page's memory, where a thief of cookies does not find it.
+export function setConfirmation(ticket) {
+	confirmation = ticket;
 }
 
 // A template tag that encodes each value as one segment: path`/users/${name}`.
@@ -82,21 +95,23 @@ async function exchange(url, init, timeoutMs) {
 			return await response.blob();
 		text = await response.text();
 	} catch {
-		const doubt = init.method === "GET" || url.endsWith("/login") ? "" : " The change may have been made. It is safe to try again.";
+		const doubt = init.method === "GET" || LOGIN_ROUTE.test(url.replace("/api/v1", "")) ? "" : " The change may have been made. It is safe to try again.";
 		throw new ApiError(0, "The server did not answer." + doubt);
 	}
 	const answer = text && response.headers.get("Content-Type")?.includes("json") ? JSON.parse(text) : null;
 	showWarning(init.method, response.headers.get("Roost-Warning"));
-	if (!response.ok || (text && !answer))
-		throw new ApiError(response.status, sentence(answer?.detail || answer?.title || `Unexpected response (HTTP ${response.status})`));
+	if (!response.ok || (text && !answer)) {
+		const error = new ApiError(response.status, sentence(answer?.detail || answer?.title || `Unexpected response (HTTP ${response.status})`));
+		throw Object.assign(error, { factorRequest: answer?.second_factor, confirmBy: response.headers.get("Roost-Confirm-By") });
+	}
 	return answer;
 }
 
-// CREDENTIALS, {name, password}, are for routes that need the password again. FILE, a Blob, is sent instead of BODY.
+// CREDENTIALS, {name, password}, are sent instead of the session. FILE, a Blob, is sent instead of BODY.
 export async function request(method, route, { query, body, file, credentials, timeoutMs = TIMEOUT_MS } = {}) {
 	const url = urlOf(route, query);
 	const init = { method, headers: { "X-Requested-With": "fetch" }, body: file ?? JSON.stringify(body) };
-	const isLogin = route === "/login";
+	const isLogin = LOGIN_ROUTE.test(route);
 
 	if (body !== undefined)
 		init.headers["Content-Type"] = "application/json";
@@ -106,12 +121,16 @@ export async function request(method, route, { query, body, file, credentials, t
 	if (method !== "GET" && !isLogin && !file)
 		init.headers["Idempotency-Key"] = idempotencyKey(`${method} ${url} ${init.body}`);
 	for (;;) {
+		if (confirmation)
+			init.headers["Roost-Confirmation"] = confirmation;
 		try {
 			const answer = await exchange(url, init, timeoutMs);
 			if (unsettled?.key === init.headers["Idempotency-Key"])
 				unsettled = null;
 			return answer;
 		} catch (error) {
+			if (error.confirmBy && await confirmSession?.(error.confirmBy))
+				continue;
 			if (error.status !== 401 || isLogin || credentials || !renewSession)
 				throw error;
 			await renewSession();
@@ -126,13 +145,15 @@ export const patch = (route, body, options) => request("PATCH", route, { body, .
 export const remove = (route, query, options) => request("DELETE", route, { query, ...options });
 export const upload = (route, file, type) => request("POST", route, { file: file.slice(0, file.size, type), timeoutMs: FILE_TIMEOUT_MS });
 
-// Saves the response in the browser's downloads.
-export async function download(route, name) {
-	const href = URL.createObjectURL(await request("POST", route, { timeoutMs: FILE_TIMEOUT_MS }));
+// Saves BLOB in the browser's downloads.
+export function saveFile(blob, name) {
+	const href = URL.createObjectURL(blob);
 
 	Object.assign(document.createElement("a"), { href, download: name }).click();
 	setTimeout(() => URL.revokeObjectURL(href), TIMEOUT_MS);
 }
+
+export const download = async (route, name) => saveFile(await request("POST", route, { timeoutMs: FILE_TIMEOUT_MS }), name);
 
 // All items of a list that is known to be short.
 export async function getAll(route, query) {

@@ -1,20 +1,18 @@
 // Logs in and out. When a session expires, a dialog asks for the password, so the page keeps what was typed.
 
-import { ApiError, get, onSessionExpired, post, remove } from "./api.js";
+import { ApiError, get, onConfirmationNeeded, onSessionExpired, remove } from "./api.js";
+import { askForConfirmation, confirmWith, passwordField, sendCredentials } from "./credentials.js";
 import { openDialog } from "./dialog.js";
 import { h, replace } from "./dom.js";
 import { field, form } from "./form.js";
 import { banner, button } from "./widgets.js";
 
-const passwordField = autofocus =>
-	field("Password", "password", { type: "password", autocomplete: "current-password", required: true, autofocus });
-
+// A user who has to add a factor is not asked for the password twice in a row.
 async function sendLogin(credentials) {
-	try {
-		return await post("/login", credentials);
-	} catch (error) {
-		throw error.status === 401 ? new ApiError(401, "The name or the password is wrong.") : error;
-	}
+	const caller = await sendCredentials("/login", credentials);
+	if (caller.must_enrol)
+		await confirmWith(credentials);
+	return caller;
 }
 
 function askForLogin(root, { title, nameLabel = "Name" }, problem) {
@@ -39,6 +37,8 @@ async function renew(name) {
 	}));
 	if (!isRenewed)
 		throw new ApiError(401, "Your session has expired.");
+	if (isRenewed.must_enrol)
+		location.reload();
 }
 
 // Shows the login form in ROOT unless there is a session. The promise gives the caller, {name, role, domain}.
@@ -52,6 +52,7 @@ export async function logIn(root, options) {
 	}
 	caller ??= await askForLogin(root, options, problem);
 	onSessionExpired(() => renewal ??= renew(caller.name).finally(() => renewal = null));
+	onConfirmationNeeded(way => askForConfirmation(caller.name, way));
 	return caller;
 }
 

@@ -1,6 +1,7 @@
 // The frame around the pages: the login, the navigation, and the routes, which are in the fragment of the URL.
 
 import { h, replace } from "./dom.js";
+import { factorsPage } from "./factors.js";
 import { icon } from "./icons.js";
 import { logIn, logOut } from "./session.js";
 import { button, heading } from "./widgets.js";
@@ -45,13 +46,13 @@ export async function start(options) {
 	const root = h("div");
 	document.body.prepend(root);
 	const caller = await logIn(root, options);
-	const pages = options.pages(caller).filter(Boolean);
+	const pages = caller.must_enrol ? [{ path: "/factors", title: "Second factors", symbol: "shield", show: factorsPage }] : options.pages(caller).filter(Boolean);
 	const main = h("main.page");
 	const focusHeading = () => main.querySelector("h1").focus({ preventScroll: true });
 
 	function showPage() {
 		const [, given, query] = /^#?([^?]*)\??(.*)$/.exec(location.hash);
-		const path = given === "" || given === "/" ? pages[0].path : given;
+		const path = given === "" || given === "/" || caller.must_enrol ? pages[0].path : given;
 		const page = pages.find(candidate => match(candidate.path, path));
 
 		document.querySelectorAll("dialog").forEach(dialog => dialog.close());

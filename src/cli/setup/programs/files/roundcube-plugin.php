@@ -10,12 +10,28 @@ class roost extends rcube_plugin
     public function init()
     {
         $this->add_hook('authenticate', [$this, 'limit_logins']);
+        $this->add_hook('authenticate', [$this, 'add_ticket']);
+        $this->add_hook('template_object_loginform', [$this, 'offer_second_factor']);
         $this->add_hook('storage_connect', [$this, 'name_browser']);
         $this->add_hook('storage_connect', [$this, 'end_refused_session']);
         $this->add_hook('login_after', [$this, 'check_owner']);
         $this->add_hook('login_after', [$this, 'remember_address']);
         $this->add_hook('ready', [$this, 'check_new_address']);
         $this->add_hook('settings_actions', [$this, 'link_account_page']);
+    }
+
+    // The script is Roost's. It asks for a code or a passkey, and fills the field _roost_ticket.
+    public function offer_second_factor($args)
+    {
+        $args['content'] .= '<script type="module">import "/account/webmail.js";</script>';
+        return $args;
+    }
+
+    // Roost accepts the password of a user with a second factor only after a ticket that proves the factor.
+    public function add_ticket($args)
+    {
+        $args['pass'] = rcube_utils::get_input_string('_roost_ticket', rcube_utils::INPUT_POST) . $args['pass'];
+        return $args;
     }
 
     // A login that Roost delays occupies a process, so one address could otherwise occupy them all. An IPv6 network counts

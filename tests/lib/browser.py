@@ -26,7 +26,7 @@ CONTROLS = "a[href], button, summary, input, select, textarea"
 
 
 @contextlib.contextmanager
-def chromium(hosts={}):
+def chromium(hosts={}, flags=()):
     """A browser that can reach only 127.0.0.1, and the names in HOSTS at their addresses."""
     rules = "".join(f"MAP {name} {address}, " for name, address in hosts.items())
     options = webdriver.ChromeOptions()
@@ -35,10 +35,17 @@ def chromium(hosts={}):
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
     for flag in ["headless", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking", "disable-sync",
                  "disable-component-update", "no-proxy-server", "hide-scrollbars", f"host-resolver-rules={rules}MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                 "disable-lcd-text", *(["no-sandbox"] if os.geteuid() == 0 else [])]:
+                 "disable-lcd-text", *flags, *(["no-sandbox"] if os.geteuid() == 0 else [])]:
         options.add_argument("--" + flag)
     with webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options) as driver:
         yield driver
+
+
+def add_authenticator(driver):
+    """A device for passkeys, whose user agrees to every request."""
+    driver.execute_cdp_cmd("WebAuthn.enable", {})
+    driver.execute_cdp_cmd("WebAuthn.addVirtualAuthenticator", {"options": {
+        "protocol": "ctap2", "transport": "internal", "hasResidentKey": True, "hasUserVerification": True, "isUserVerified": True}})
 
 
 def emulate(driver, width, height, scheme):
@@ -79,6 +86,11 @@ class Page:
         self.fill({label: name, "Password": password})
         self.click("Log in")
         self.wait_text(".caller", "Log out")
+
+    def confirm(self, password):
+        self.wait_text("dialog", "Confirm that it is you")
+        self.fill({"Password": password})
+        self.click("Confirm")
 
     def wait_text(self, selector, words):
         wait_text(self.driver, selector, words)

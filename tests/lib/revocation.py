@@ -16,6 +16,7 @@ import login
 import saslauthd
 import scratch
 from api import PREFIX, Api, basic, bearer, exchange
+from authenticator import Passkey, Person as Browser
 from certificates import certificate, unverified
 from jmap import USING, Client
 from jmap_push import TEXT, EventSource, PushService, WebSocket
@@ -25,6 +26,7 @@ from slapd import Slapd, person
 
 DOMAIN = "a.example"
 PASSWORDS = {"password", "file", "source", "saslauthd"}
+FACTOR = {"second-factor"}
 FOR_MAIL = PASSWORDS | {"app-password", "oauth"}
 FOR_SASL = FOR_MAIL | {"certificate"}
 
@@ -112,9 +114,10 @@ class Person:
         self.site, self.origin, self.uid = site, origin, f"{origin}{next(site.people)}"
         self.name, self.connections = f"{self.uid}@{DOMAIN}", contextlib.ExitStack()
         self.login, self.hash = alias or self.name, scram_line("", PASSWORD)[1:]
+        self.mail_kind = "app-password" if origin in FACTOR else origin
         if origin == "source":
             self.add_entry()
-        elif origin == "password":
+        elif origin in {"password"} | FACTOR:
             site.api.post("/users", {"name": self.name, "password_hash": self.hash.strip()})
         else:
             site.admin(f"CREATE user/{self.name}")
@@ -127,6 +130,21 @@ class Person:
         self.app_password = self.add_app_password()
         *self.key_files, self.certificate = site.authority.issue(site.files, self.uid, [self.name])
         self.oauth = issuer.token(site.key, issuer.claims(self.login, exp=2 ** 32))
+        if origin in FACTOR:
+            self.add_factor()
+
+    def add_factor(self):
+        self.passkey = Passkey()
+        Browser(f"127.0.0.1:{self.site.front.http}", self.login, PASSWORD).enrol(self.passkey)
+
+    def browser(self, port):
+        """One that has the person's passkey."""
+        browser = Browser(f"127.0.0.1:{port}", self.login, PASSWORD)
+        browser.factor = self.passkey
+        return browser
+
+    def webmail_password(self):
+        return self.browser(self.site.front.http).prove("/login/webmail").json["ticket"] + PASSWORD
 
     def add_entry(self):
         self.site.change_ldap(person(self.uid, mail=self.name, description=self.login, title="active", userPassword=PASSWORD))
@@ -278,6 +296,16 @@ def console(p, front, _):
     return api_probe(front.api, Api(f"127.0.0.1:{p.site.front.api}").log_in(p.login, PASSWORD).headers)
 
 
+def add_ways_with_factor(page, protocol):
+    way(page, "cookie", FACTOR, name=page)(lambda p, front, _: api_probe(port_of(front, page), p.browser(port_of(p.site.front, page)).log_in().headers))
+    way(protocol, "session", FACTOR, name=protocol)(
+        lambda p, front, _: line_session(p, front, protocol, "PLAIN", f"\0{p.login}\0{p.webmail_password()}".encode()))
+
+
+add_ways_with_factor("http", "imap")
+add_ways_with_factor("api", "sieve")
+
+
 @way("api", "token", {"api-token"})
 def api_token(p, front, _):
     return api_probe(front.api, bearer(p.token["secret"]))
@@ -285,7 +313,7 @@ def api_token(p, front, _):
 
 @way("http", "feed", {"feed"})
 def feed(p, front, _):
-    p.client(front, p.origin).http("PROPFIND", f"/dav/calendars/user/{p.name}/", fields={"Depth": "1"})
+    p.client(front, p.mail_kind).http("PROPFIND", f"/dav/calendars/user/{p.name}/", fields={"Depth": "1"})
     path = p.run("calendar feed", "Default", "--json")["feed"]
     client = p.keep(Client(front, p.name))
     return lambda: client.http("GET", path, fields={"Authorization": None}).status == 200

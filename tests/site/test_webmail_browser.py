@@ -9,7 +9,7 @@ from selenium.webdriver.support.select import Select
 
 import internet
 import scratch
-from browser import PICTURES, chromium, emulate, wait_text
+from browser import PICTURES, Page, add_authenticator, chromium, emulate, wait_text
 from packaged import PASSWORD
 from roost import wait_for
 from webmail import ORIGIN
@@ -141,3 +141,27 @@ def test_the_settings_lead_to_the_account_page(fred):
     fred.driver.switch_to.window(wait_for(lambda: fred.driver.window_handles[1:], "a new tab")[0])
     wait_text(fred.driver, "body", "Log in")
     assert fred.driver.current_url.startswith(ORIGIN + "/account/")
+
+
+def test_a_second_factor(site):
+    site.add_user("wilma")
+    with site.network(), chromium({internet.PUBLIC_NAME: site.host.address}, ["ignore-certificate-errors"]) as driver:
+        add_authenticator(driver)
+        page, wilma = Page(driver, ORIGIN + "/account/"), User(driver)
+        page.log_in("wilma", PASSWORD, "Address or user name")
+        page.click("Second factors")
+        page.click("Add a passkey")
+        page.confirm(PASSWORD)
+        page.click("Add")
+        page.wait_text("dialog", "Your recovery codes")
+        code = page.text("dialog pre").split()[0]
+        for typed, button, result in [("", "#rcmloginsubmit", "Login failed"), (code, "#rcmloginsubmit", "Inbox"),
+                                      (code, "#rcmloginsubmit", "has been used"), ("", "#roost-passkey", "Inbox")]:
+            driver.get("about:blank")
+            page.forget_cookies()
+            driver.get(ORIGIN + "/webmail/")
+            for selector, text in ("#roost-code", typed), ("#rcmloginuser", "wilma"), ("#rcmloginpwd", PASSWORD):
+                wilma.type(selector, text)
+            wilma.picture("factor")
+            wilma.click(button)
+            wait_text(driver, "body", result)

@@ -12,7 +12,7 @@ import recovering
 import revocation
 from local import Lmtp
 from project import TOP, read
-from revocation import DOMAIN, PASSWORDS, WAYS, Person, Site
+from revocation import DOMAIN, FACTOR, PASSWORDS, WAYS, Person, Site
 from roost import PASSWORD, scram_line, wait_for
 
 pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), rea
 PROMISED_S = 2
 SERVICES_OF_DAEMONS = {"lmtp", "csync", "sync", "admin"}
 # Nothing in src/frontend issues these, which the first test verifies.
-UNUSED_CREDENTIALS = {"second-factor", "passkey", "single-sign-on"}
+UNUSED_CREDENTIALS = {"passkey", "single-sign-on"}
 
 FORMS = {way.form for way in WAYS}
 KINDS = {kind for way in WAYS for kind in way.kinds}
@@ -34,15 +34,17 @@ def set_role(p, option):
 
 
 LOSSES = {
-    "password": Loss(lambda p: p.run("user passwd", text="another password\n"), lambda p: p.run("user passwd", "--hash", text=p.hash), kinds=PASSWORDS,
-                     origins=["password", "saslauthd"]),
+    "password": Loss(lambda p: p.run("user passwd", text="another password\n"), lambda p: p.run("user passwd", "--hash", text=p.hash), kinds=PASSWORDS | FACTOR,
+                     origins=["password", "saslauthd", *FACTOR]),
     "line": Loss(lambda p: p.set_line(""), lambda p: p.set_line(scram_line(p.name, PASSWORD, 4097)), kinds=PASSWORDS, origins=["file"]),
     "import": Loss(lambda p: p.site.roost("user", "import-logins", p.site.users), lambda p: p.set_line(""), forms={"cookie"}, origins=["file"]),
     "app-password": Loss(lambda p: p.run("user app-password revoke", "phone"), Person.add_app_password, kinds={"app-password"}),
+    "factor-added": Loss(Person.add_factor, lambda p: p.run("factor remove", "--all"), kinds=PASSWORDS),
+    "factor-removed": Loss(lambda p: p.run("factor remove", "--all"), Person.add_factor, kinds=FACTOR, origins=FACTOR),
     "token": Loss(lambda p: p.site.roost("token", "revoke", p.token["id"]), None, kinds={"api-token"}),
     "certificate": Loss(lambda p: p.site.revoke_certificates(p.certificate), lambda p: p.site.revoke_certificates(), kinds={"certificate"}),
     "feed": Loss(lambda p: p.run("calendar feed", "Default", "--revoke"), None, kinds={"feed"}),
-    "disable": Loss(lambda p: p.run("user disable"), lambda p: p.run("user enable"), origins=sorted(PASSWORDS)),
+    "disable": Loss(lambda p: p.run("user disable"), lambda p: p.run("user enable"), origins=sorted(PASSWORDS | FACTOR)),
     "lock": Loss(lambda p: p.run("user lock"), lambda p: p.run("user unlock", "--hash", "--keep-rules", text=p.hash)),
     "delete": Loss(lambda p: p.run("user delete"), lambda p: p.site.roost("undelete", f"{DOMAIN}!user.{p.uid}", "--folders"),
                    returns={"feed", "subscription"}),
@@ -73,7 +75,7 @@ def no_push_connection_outlives_its_test(site):
 
 def enter(p, kinds, daemons, is_direct=False):
     return [Access(f"{way.name} with {kind} at {daemon.name}", way.form, kind, way.open(p, daemon, kind))
-            for kind in kinds if kind == p.origin or kind not in PASSWORDS
+            for kind in kinds if kind == p.origin or kind not in PASSWORDS | FACTOR
             for way in WAYS if kind in way.kinds and way.is_direct == is_direct for daemon in daemons]
 
 
@@ -131,7 +133,7 @@ def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin)
             wait_for(lambda: any(e["operation"] == "endSession" for e in site.api.items("/audit", events="access", q=p.name)), "the audit log has it")
         if loss.undo:
             loss.undo(p)
-            wait_for(revocation.jmap(p, site.front, origin), "the person can log in again")
+            wait_for(revocation.jmap(p, site.front, p.mail_kind), "the person can log in again")
             expect(p, [a for a in accesses if a.form != "request"], lambda a: survives(a) or a.form in loss.returns)
 
 

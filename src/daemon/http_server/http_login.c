@@ -114,9 +114,16 @@ static const struct login_class http_login_class = {
 static const struct login_class console_login_class = {
 	.protocol = "http", .done = on_attempt_done, .has_mailboxes = true, .audience = LOGIN_FOR_CONSOLE
 };
-static const struct login_class form_login_class = {
-	.protocol = "http", .done = on_attempt_done, .has_mailboxes = true, .asks_for_factor = true
-};
+static const struct login_class form_login_class = { .protocol = "http",
+	                                             .done = on_attempt_done,
+	                                             .has_mailboxes = true,
+	                                             .asks_for_factor = true,
+	                                             .audience = LOGIN_FOR_ACCOUNT_PAGE };
+static const struct login_class console_form_login_class = { .protocol = "http",
+	                                                     .done = on_attempt_done,
+	                                                     .has_mailboxes = true,
+	                                                     .asks_for_factor = true,
+	                                                     .audience = LOGIN_FOR_CONSOLE };
 static const struct login_class mail_login_classes[HTTP_MAIL_PROTOCOLS] = {
 	[HTTP_JMAP] = { .protocol = "jmap",
 	                .done = on_attempt_done,
@@ -130,10 +137,11 @@ static const struct login_class mail_login_classes[HTTP_MAIL_PROTOCOLS] = {
 	               .audience = LOGIN_FOR_INBOX_OWNERS },
 };
 
-static const struct login_class *api_login_class(const struct http_connection *h)
+static const struct login_class *api_login_class(const struct http_connection *h, bool is_form)
 {
-	return h->service->is_console != NULL && h->service->is_console(h->arg) ? &console_login_class
-	                                                                        : &http_login_class;
+	if (h->service->is_console != NULL && h->service->is_console(h->arg))
+		return is_form ? &console_form_login_class : &console_login_class;
+	return is_form ? &form_login_class : &http_login_class;
 }
 
 /* After a bad token, OAUTHBEARER sends a challenge and fails with the client's next line. */
@@ -148,9 +156,8 @@ static enum login_result check_attempt(struct http_logins *l, const struct http_
 
 	if (login_is_spent(&l->login))
 		return LOGIN_UNAVAILABLE;
-	login_set_class(&l->login, a->is_for_mail ? &mail_login_classes[a->protocol]
-	                           : a->is_form   ? &form_login_class
-	                                          : api_login_class(l->connection));
+	login_set_class(&l->login,
+	                a->is_for_mail ? &mail_login_classes[a->protocol] : api_login_class(l->connection, a->is_form));
 	if (a->is_token)
 		return end_exchange(l, login_token_of_request(&l->login, secret));
 	return login_password_of_request(&l->login, bytes_sub(secret, 0, a->name_length),

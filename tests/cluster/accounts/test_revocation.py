@@ -108,7 +108,7 @@ def test_every_service_and_credential_has_a_way_in():
     assert {way.service for way in WAYS} == services - SERVICES_OF_DAEMONS | {"smtp"}
     assert KINDS == set(credentials.values()) - UNUSED_CREDENTIALS | {"another's"}
     sources = "".join(path.read_text() for path in pathlib.Path(TOP, "src/frontend").rglob("*.c"))
-    issued = set(map(credentials.get, re.findall(r"\bCREDENTIAL_(\w+)", sources)))
+    issued = set(map(credentials.get, re.findall(r"(?<![=!]= )\bCREDENTIAL_(\w+)", sources)))
     assert not issued & UNUSED_CREDENTIALS
 
 

@@ -182,7 +182,7 @@ def test_open_connections_end(m):
     webmail, command = connect("open", user.prove("/login/webmail").json["ticket"] + PASSWORD), connect("admin")
     m.tool("factor", "remove", "open", "--all")
     assert webmail.line().startswith("* BYE")
-    plain, cookie = connect("open"), user.log_in()
+    plain, cookie = connect("open"), session_of(m.page, user.send())
     m.tool("factor", "require", "everybody")
     assert plain.line().startswith("* BYE")
     m.tool("factor", "require", "nobody")

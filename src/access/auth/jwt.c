@@ -166,21 +166,55 @@ struct bytes jwt_user_of(const struct jwt_rules *rules, struct bytes name)
 	return bytes_sub(name, 0, at);
 }
 
-static enum jwt_result take_name(const json_t *claims, const struct jwt_rules *rules, struct jwt_claims *r,
-                                 struct fault *why)
+/* Some issuers send the flag as a string, and many omit it. */
+static bool has_unverified_address(const json_t *claims)
+{
+	const json_t *flag = json_get_value(claims, "email_verified");
+
+	return flag != NULL && !json_is_true(flag) &&
+	       !bytes_equal_nocase_str(bytes_of(json_string_value(flag)), "true") && json_integer_value(flag) != 1;
+}
+
+bool jwt_read_user(const json_t *claims, const struct jwt_rules *rules, struct buffer *name_r, struct fault *why)
 {
 	struct bytes name = jwt_user_of(rules, json_get_bytes(claims, rules->name_claim));
 
 	for (size_t i = 0; i < name.n; i++) {
 		if (name.p[i] <= ' ' || name.p[i] == 0x7f)
-			return wrong(why, "the token's user is no name");
+			return fault_set(why, FAULT_CLIENT, "the token's user is no name");
 	}
-	if (name.n == 0 || name.n > USERS_NAME_MAX) {
-		(void)fault_set(why, FAULT_CLIENT, "the token has no user in \"%s\"", rules->name_claim);
-		return JWT_WRONG;
+	if (name.n == 0 || name.n > USERS_NAME_MAX)
+		return fault_set(why, FAULT_CLIENT, "the token has no user in \"%s\"", rules->name_claim);
+	if (strcmp(rules->name_claim, "email") == 0 && has_unverified_address(claims))
+		return fault_set(why, FAULT_CLIENT, "the issuer has not verified the user's address (email_verified)");
+	buffer_add(name_r, name);
+	return true;
+}
+
+static bool claim_is(const json_t *claims, const char *name, const char *value)
+{
+	return bytes_equal_str(json_get_bytes(claims, name), value);
+}
+
+static bool names_audience(const json_t *claims, const char *audience)
+{
+	const json_t *list = json_object_get(claims, "aud");
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		if (bytes_equal_str(bytes_of(json_string_value(json_array_get(list, i))), audience))
+			return true;
 	}
-	buffer_add(&r->name, name);
-	return JWT_RIGHT;
+	return claim_is(claims, "aud", audience);
+}
+
+/* No standard claim marks an ID token, and some issuers put nonce and at_hash into access tokens too. This recognizes
+ * the marks of several issuers, and all ID tokens that were issued for the pages. */
+static bool is_id_token(const json_t *claims, const struct jwt_rules *rules)
+{
+	return claim_is(claims, "typ", "ID") || claim_is(claims, "token_use", "id") ||
+	       claim_is(claims, "token_type", "id_token") ||
+	       (rules->client_id != NULL && names_audience(claims, rules->client_id) &&
+	        json_object_get(claims, "nonce") != NULL);
 }
 
 static enum jwt_result check_claims(const json_t *claims, const struct jwt_rules *rules, int64_t now,
@@ -197,9 +231,11 @@ static enum jwt_result check_claims(const json_t *claims, const struct jwt_rules
 	if (config_word(rules->audiences, "oauth_audience", 0, &audience) && !is_for_us(claims, rules->audiences))
 		return wrong(why, json_object_get(claims, "aud") == NULL ? "the token names no audience"
 		                                                         : "the token is for another audience");
+	if (is_id_token(claims, rules))
+		return wrong(why, "the token is an ID token, not an access token");
 	result = check_times(claims, rules, now, is_introspected, r, why);
-	if (result == JWT_RIGHT)
-		result = take_name(claims, rules, r, why);
+	if (result == JWT_RIGHT && !jwt_read_user(claims, rules, &r->name, why))
+		result = JWT_WRONG;
 	for (size_t i = 0; result == JWT_RIGHT && config_word(rules->scopes, "oauth_scope", i, &scope); i++) {
 		if (!has_scope(claims, scope)) {
 			(void)fault_set(why, FAULT_CLIENT, "the token lacks the scope \"%.*s\"", BYTES_FMT(scope));
@@ -209,16 +245,17 @@ static enum jwt_result check_claims(const json_t *claims, const struct jwt_rules
 	return result;
 }
 
-enum jwt_result jwt_verify(struct bytes token, const struct jwks *keys, const struct jwt_rules *rules, int64_t now,
-                           struct jwt_claims *claims_r, struct fault *why)
+/* Check the signature. With JWT_RIGHT, the caller releases *CLAIMS_R. */
+static enum jwt_result open_signed_token(struct bytes token, const struct jwks *keys, json_t **claims_r,
+                                         bool *is_for_access_r, struct fault *why)
 {
 	enum jwt_result result = JWT_WRONG;
 	struct buffer signature = { 0 };
 	enum jwt_algorithm algorithm = JWT_RS256;
-	json_t *head = NULL, *claims = NULL;
+	json_t *head = NULL;
 	struct parts p;
 
-	*claims_r = (struct jwt_claims){ 0 };
+	*claims_r = NULL;
 	if (!split(token, &p) || !base64url_decode(&signature, p.signature) || signature.n == 0 ||
 	    (head = decode(p.head)) == NULL) {
 		(void)fault_set(why, FAULT_CLIENT, "the token is malformed");
@@ -237,16 +274,54 @@ enum jwt_result jwt_verify(struct bytes token, const struct jwks *keys, const st
 		(void)fault_set(why, FAULT_CLIENT, "the token's signature is wrong");
 		goto out;
 	}
-	claims = decode(p.claims);
-	if (claims == NULL)
+	*is_for_access_r = bytes_search_lower(json_get_bytes(head, "typ"), BYTES_LIT("at+jwt")) <
+	                   json_get_bytes(head, "typ").n;
+	*claims_r = decode(p.claims);
+	if (*claims_r == NULL)
 		(void)fault_set(why, FAULT_CLIENT, "the token is malformed");
 	else
-		result = check_claims(claims, rules, now, false, claims_r, why);
+		result = JWT_RIGHT;
 out:
 	json_decref(head);
-	json_decref(claims);
 	buffer_fini(&signature);
 	return result;
+}
+
+enum jwt_result jwt_verify(struct bytes token, const struct jwks *keys, const struct jwt_rules *rules, int64_t now,
+                           struct jwt_claims *claims_r, struct fault *why)
+{
+	json_t *claims;
+	bool is_for_access;
+	enum jwt_result result = open_signed_token(token, keys, &claims, &is_for_access, why);
+
+	*claims_r = (struct jwt_claims){ 0 };
+	if (result == JWT_RIGHT)
+		result = check_claims(claims, rules, now, false, claims_r, why);
+	json_decref(claims);
+	return result;
+}
+
+enum jwt_result jwt_verify_id(struct bytes token, const struct jwks *keys, const struct jwt_rules *rules,
+                              struct bytes nonce, int64_t now, json_t **claims_r, struct fault *why)
+{
+	bool is_for_access = false;
+	const enum jwt_result result = open_signed_token(token, keys, claims_r, &is_for_access, why);
+	const json_t *claims = *claims_r;
+
+	if (result != JWT_RIGHT)
+		return result;
+	if (is_for_access || claim_is(claims, "typ", "Bearer") || claim_is(claims, "token_use", "access"))
+		return wrong(why, "the token is an access token, not an ID token");
+	if (!claim_is(claims, "iss", rules->issuer))
+		return wrong(why, "the ID token is from another issuer");
+	if (!names_audience(claims, rules->client_id) ||
+	    (json_get_value(claims, "azp") != NULL && !claim_is(claims, "azp", rules->client_id)))
+		return wrong(why, "the ID token is for another client");
+	if (!bytes_equal(json_get_bytes(claims, "nonce"), nonce))
+		return wrong(why, "the ID token belongs to another login");
+	if (json_get_bytes(claims, "sub").n == 0 || json_get_value(claims, "iat") == NULL)
+		return wrong(why, "the ID token lacks sub or iat");
+	return check_times(claims, rules, now, false, &(struct jwt_claims){ 0 }, why);
 }
 
 enum jwt_result jwt_introspected(struct bytes text, const struct jwt_rules *rules, int64_t now,

@@ -3,6 +3,8 @@
 #ifndef ROOST_AUTH_JWT_H
 #define ROOST_AUTH_JWT_H
 
+#include <jansson.h>
+
 #include "buffer.h"
 #include "config.h"
 #include "fault.h"
@@ -24,6 +26,7 @@ struct jwt_rules {
 	const char *name_claim;
 	const char *name_domain; /* cut off behind an '@'; NULL: nothing is */
 	int64_t leeway_s;
+	const char *client_id; /* the audience of ID tokens; NULL without single sign-on */
 };
 
 /* Whose a token is, until when. */
@@ -39,7 +42,13 @@ bool jwt_is_one(struct bytes token);
  * part of it. */
 enum jwt_result jwt_verify(struct bytes token, const struct jwks *keys, const struct jwt_rules *rules, int64_t now,
                            struct jwt_claims *claims_r, struct fault *why);
-/* The same for the answer of an introspection: JSON, whose "active" must be true. */
+/* Check an ID token (OpenID Connect Core 1.0, section 3.1.3.7), except for its user. The caller releases *CLAIMS_R,
+ * which is NULL unless one of KEYS has signed the token. */
+enum jwt_result jwt_verify_id(struct bytes token, const struct jwks *keys, const struct jwt_rules *rules,
+                              struct bytes nonce, int64_t now, json_t **claims_r, struct fault *why);
+/* Append the user that CLAIMS name. False with WHY: there is none, or the issuer does not vouch for the name. */
+bool jwt_read_user(const json_t *claims, const struct jwt_rules *rules, struct buffer *name_r, struct fault *why);
+/* As jwt_verify(), for the answer of an introspection: JSON, whose "active" must be true. */
 enum jwt_result jwt_introspected(struct bytes json, const struct jwt_rules *rules, int64_t now,
                                  struct jwt_claims *claims_r, struct fault *why);
 /* The same for the answer of an issuer that gave an error instead (RFC 6749 section 5.2). What it says is put behind

@@ -17,7 +17,7 @@
 #include "smtp_sessions.h"
 #include "words.h"
 
-#define OFFERED_MECHANISMS "PLAIN LOGIN"
+#define OFFERED_MECHANISMS "PLAIN LOGIN OAUTHBEARER XOAUTH2"
 
 enum auth_state {
 	AUTH_HANDSHAKE, /* the client has yet to send its version */
@@ -137,9 +137,11 @@ static bool may_send_mail(void *arg, struct fault *why)
 /* An empty or invalid CLIENT leaves the MTA itself as the client. */
 static void begin_login_for(struct fe_dovecot_auth *s, struct bytes client)
 {
-	static const struct login_class smtp_logins = {
-		.protocol = "smtp", .done = login_checked_for_mta, .may = may_send_mail, .has_mailboxes = true
-	};
+	static const struct login_class smtp_logins = { .protocol = "smtp",
+		                                        .done = login_checked_for_mta,
+		                                        .may = may_send_mail,
+		                                        .takes_tokens = true,
+		                                        .has_mailboxes = true };
 	char peer[NET_ADDRESS_MAX];
 	struct ip_address ip;
 

@@ -20,6 +20,7 @@ extern const struct api_route queue_routes[];
 extern const struct api_route rules_routes[];
 extern const struct api_route sender_routes[];
 extern const struct api_route sending_routes[];
+extern const struct api_route sign_on_routes[];
 
 static const struct {
 	const char *tag; /* groups the routes in openapi.json */
@@ -40,6 +41,7 @@ static const struct {
 	{ "Locks and limits on sending", sending_routes },
 	{ "Scripts", scripts_routes },
 	{ "Logins and tokens", access_routes },
+	{ "Logins and tokens", sign_on_routes },
 	{ "Status", status_routes },
 	{ "Mail queue", queue_routes },
 	{ "Servers", servers_routes },

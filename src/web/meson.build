@@ -63,6 +63,7 @@ web_files = files(
   'shared/senders.js',
   'shared/session.js',
   'shared/shell.js',
+  'shared/sign-on.js',
   'shared/style.css',
   'shared/widgets.js',
 )

@@ -2,6 +2,7 @@
 certificates for all that want some."""
 import base64
 import datetime
+import hashlib
 import hmac
 import http.server
 import json
@@ -202,3 +203,35 @@ class Server:
         self.silent.set()
         self.http.shutdown()
         self.http.server_close()
+
+
+class OpenIdProvider(Server):
+    """An issuer with authorization codes and PKCE, for the confidential client CLIENT. `settings` are a frontend's."""
+    CLIENT, SECRET = "pages", "s3:cret"
+
+    def __init__(self, directory):
+        super().__init__(directory)
+        self.key, self.codes, self.id_token = Key("ES256", "first"), {}, None
+        self.metadata = {"issuer": ISSUER, **{name + "_endpoint": f"{self.url}/{name}" for name in ("authorization", "token", "userinfo")}}
+        self.answers.update({"/metadata": lambda _: (200, json.dumps(self.metadata)), "/keys": lambda _: (200, jwks(self.key)), "/token": self.redeem})
+        self.settings = {"oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_url": self.url + "/keys", "oauth_ca_file": self.ca,
+                         "oauth_discovery_url": self.url + "/metadata", "oauth_sso_client_id": self.CLIENT, "oauth_sso_client_secret": self.SECRET}
+
+    def authorize(self, url, user, head=None, key=None, **more):
+        """USER logs in at URL. Returns the code and the state for the page. MORE changes the claims of the ID token."""
+        asked = dict(urllib.parse.parse_qsl(url.removeprefix(self.url + "/authorization?")))
+        assert (asked["response_type"], asked["client_id"], asked["code_challenge_method"]) == ("code", self.CLIENT, "S256")
+        assert "openid" in asked["scope"].split()
+        self.id_token = token(key or self.key, claims(user, **{"aud": self.CLIENT, "scope": None, "nonce": asked["nonce"], **more}), head)
+        code = "a/b+c " + b64u(os.urandom(900))
+        self.codes[code] = asked["redirect_uri"], asked["code_challenge"], self.id_token
+        return {"code": code, "state": asked["state"]}
+
+    def redeem(self, form):
+        basic = "Basic " + base64.b64encode(f"{self.CLIENT}:{urllib.parse.quote(self.SECRET)}".encode()).decode()
+        if self.authorizations[-1] != basic and (form.get("client_id"), form.get("client_secret")) != (self.CLIENT, self.SECRET):
+            return 401, '{"error": "invalid_client"}'
+        *expected, id_token = self.codes.pop(form["code"], [None])
+        if expected != [form["redirect_uri"], b64u(hashlib.sha256(form["code_verifier"].encode()).digest())]:
+            return 400, '{"error": "invalid_grant"}'
+        return 200, json.dumps({"token_type": "Bearer", "access_token": "opaque", "id_token": id_token})

@@ -20,6 +20,7 @@
 #include "login_limits.h"
 #include "login_origin.h"
 #include "login_private.h"
+#include "login_sign_on.h"
 #include "login_source.h"
 #include "permit_watch.h"
 #include "policy.h"
@@ -77,6 +78,7 @@ void login_end_attempt(struct login *l)
 	l->is_inside = l->has_spoken_last = l->waits_for_owner = l->is_guess = false;
 	l->proof = (struct login_proof){ 0 };
 	l->fetch = (struct on_demand_wait){ 0 };
+	l->sign_on_problem = NULL;
 	l->phase = LOGIN_IDLE;
 }
 
@@ -165,6 +167,8 @@ void login_wait(struct login *l, enum login_phase phase, loop_fn *fn, uint64_t m
 
 const char *login_mechanism_name(const struct login *l)
 {
+	if (l->sign_on_problem != NULL)
+		return "single-sign-on";
 	return l->is_bare ? "password" : sasl_server_mechanism(l->sasl);
 }
 
@@ -193,6 +197,8 @@ static enum login_result verdict(struct login *l, enum check_result result, stru
 	struct fault own = { 0 };
 	enum login_result answer;
 
+	if (result != CHECK_WAITS && result != CHECK_RIGHT && l->sign_on_problem != NULL)
+		*l->sign_on_problem = *why;
 	switch (result) {
 	case CHECK_WAITS:
 		l->phase = LOGIN_CHECKING;
@@ -500,15 +506,38 @@ enum login_result login_password_of_request(struct login *l, struct bytes name, 
 	return login_password(l, name, password);
 }
 
+static void add_bearer_message(struct bytes token, struct buffer *to)
+{
+	buffer_add_str(to, "n,,\1auth=Bearer ");
+	buffer_add(to, token);
+	buffer_add_str(to, "\1\1");
+}
+
+enum login_result login_sign_on(struct login *l, struct bytes proof, struct fault *problem_r)
+{
+	struct sasl_options o = { .users = l->service->users };
+	struct buffer message = { 0 };
+	enum login_result result;
+
+	login_end_attempt(l);
+	let_spell(l, &o);
+	l->given = l->given_name = 0;
+	l->is_bare = false;
+	l->sign_on_problem = problem_r;
+	l->sasl = sasl_server_new(&o, BYTES_LIT("OAUTHBEARER"));
+	add_bearer_message(proof, &message);
+	result = enter(l, true, buffer_bytes(&message));
+	login_wipe(&message);
+	return result;
+}
+
 enum login_result login_token_of_request(struct login *l, struct bytes token)
 {
 	struct buffer message = { 0 }, base64 = { 0 };
 	enum login_result result;
 
 	note_request_credentials(l, BYTES_NONE, token);
-	buffer_add_str(&message, "n,,\1auth=Bearer ");
-	buffer_add(&message, token);
-	buffer_add_str(&message, "\1\1");
+	add_bearer_message(token, &message);
 	base64_encode(&base64, buffer_bytes(&message));
 	result = login_start(l, BYTES_LIT("OAUTHBEARER"), true, buffer_bytes(&base64));
 	login_wipe(&message);

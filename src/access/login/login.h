@@ -118,6 +118,7 @@ struct login {
 	struct login_canonical *canonical; /* owned; NULL unless this attempt has looked a name up in LDAP */
 	struct login_check *check;         /* while CHECKING; the service's, which is told if we go */
 	struct login_source *external;     /* owned; NULL unless this attempt has asked `account_source` */
+	struct fault *sign_on_problem;     /* lent; NULL unless this attempt is by login_sign_on() */
 	struct on_demand_wait fetch;
 	struct login_proof proof;
 	uint64_t file_secret;       /* permit_file_secret() when the password was looked up */

@@ -12,6 +12,7 @@
 #include "login_cluster.h"
 #include "login_private.h"
 #include "login_saslauthd.h"
+#include "login_sign_on.h"
 #include "login_source.h"
 #include "net_address.h"
 #include "password_hash.h"
@@ -77,6 +78,11 @@ static enum check_result verify_with_saslauthd(struct login_check *c, struct wor
 	if (result == SASLAUTHD_UNAVAILABLE)
 		return CHECK_UNAVAILABLE;
 	return result == SASLAUTHD_RIGHT ? CHECK_RIGHT : CHECK_WRONG;
+}
+
+static enum check_result verify_sign_on(struct login_check *c, struct worker *on)
+{
+	return check_of(sign_on_verify(c->service, buffer_bytes(&c->secret), on, &c->user, &c->why));
 }
 
 static enum check_result verify_token(struct login_check *c, struct worker *on)
@@ -237,6 +243,8 @@ static enum check_result check_token(struct login *l, const struct sasl_question
 
 	if (oauth_is_due(s->oauth))
 		refresh(s);
+	if (l->sign_on_problem != NULL)
+		return ask(l, s->workers, verify_sign_on, q, BYTES_NONE, why);
 	result = oauth_check(s->oauth, q->secret, name_r, why);
 	return result == OAUTH_ASK ? ask(l, s->workers, verify_token, q, BYTES_NONE, why) : check_of(result);
 }

@@ -18,11 +18,11 @@
 #include "clock.h"
 #include "file.h"
 #include "http_url.h"
-#include "jwt.h"
 #include "list.h"
 #include "log.h"
 #include "login_http.h"
 #include "map.h"
+#include "oauth_discovery.h"
 #include "oauth_message.h"
 #include "reload_state.h"
 
@@ -42,6 +42,7 @@ struct remembered {
 struct oauth {
 	const struct config *config;
 	struct jwt_rules rules;
+	struct oauth_discovery *discovery;
 	const char *file, *keys_url, *ask_url, *ca_file;
 	uint64_t timeout_ms, refresh_ms;
 	int64_t remember_s;
@@ -66,26 +67,49 @@ bool oauth_is_wanted(const struct config *c)
 	       config_string(c, "oauth_introspection_url") != NULL;
 }
 
+static bool check_issuer_url(const struct config *c, const char *key, struct fault *why)
+{
+	struct http_url url;
+
+	if (config_string(c, key) == NULL)
+		return true;
+	if (!http_url_parse(config_string(c, key), &url) || !url.is_private)
+		return config_fault(c, key, why,
+		                    "is no https URL; http is for this machine only (127.0.0.1, [::1], localhost)");
+	if (url.has_credentials) /* URLs appear in logs */
+		return config_fault(
+			c, key, why,
+			"has a name or password in it; they go into oauth_client_id and oauth_client_secret");
+	return true;
+}
+
+static bool check_sign_on_config(const struct config *c, bool has_issuer_keys, struct fault *why)
+{
+	const char *client = config_string(c, "oauth_sso_client_id");
+
+	if (client == NULL)
+		return true;
+	if (!has_issuer_keys)
+		return config_fault(c, "oauth_sso_client_id", why, "needs oauth_jwks_url or oauth_jwks_file");
+	if (config_has_word(c, "oauth_audience", bytes_of(client)))
+		return config_fault(c, "oauth_sso_client_id", why,
+		                    "is also in oauth_audience; register a separate client for the pages");
+	if (!config_has_word(c, "oauth_sso_scope", BYTES_LIT("openid")))
+		return config_fault(c, "oauth_sso_scope", why, "must include openid");
+	return check_issuer_url(c,
+	                        config_string(c, "oauth_discovery_url") != NULL ? "oauth_discovery_url"
+	                                                                        : "oauth_issuer",
+	                        why);
+}
+
 bool oauth_check_config(const struct config *c, struct fault *why)
 {
-	static const char *const urls[] = { "oauth_jwks_url", "oauth_introspection_url" };
 	bool has_file = config_string(c, "oauth_jwks_file") != NULL,
 	     has_url = config_string(c, "oauth_jwks_url") != NULL;
 
-	for (size_t i = 0; i < 2; i++) {
-		struct http_url url;
-
-		if (config_string(c, urls[i]) == NULL)
-			continue;
-		if (!http_url_parse(config_string(c, urls[i]), &url) || !url.is_private)
-			return config_fault(
-				c, urls[i], why,
-				"is no https URL; http is for this machine only (127.0.0.1, [::1], localhost)");
-		if (url.has_credentials) /* URLs appear in logs */
-			return config_fault(
-				c, urls[i], why,
-				"has a name or password in it; they go into oauth_client_id and oauth_client_secret");
-	}
+	if (!check_issuer_url(c, "oauth_jwks_url", why) || !check_issuer_url(c, "oauth_introspection_url", why) ||
+	    !check_sign_on_config(c, has_file || has_url, why))
+		return false;
 	if (has_file && has_url)
 		return config_fault(c, "oauth_jwks_url", why, "is given beside oauth_jwks_file; give one of them");
 	if ((has_file || has_url) && config_string(c, "oauth_issuer") == NULL)
@@ -184,9 +208,11 @@ struct oauth *oauth_open(const struct config *c, struct fault *why)
 	o->rules = (struct jwt_rules){ .issuer = config_string(c, "oauth_issuer"),
 		                       .audiences = c,
 		                       .scopes = c,
+		                       .client_id = config_string(c, "oauth_sso_client_id"),
 		                       .name_claim = config_string(c, "oauth_username_claim"),
 		                       .name_domain = config_string(c, "oauth_username_domain"),
 		                       .leeway_s = (int64_t)config_number(c, "oauth_leeway_s") };
+	o->discovery = oauth_discovery_new(c);
 	list_init(&o->by_age);
 	(void)pthread_mutex_init(&o->fetching, NULL);
 	(void)pthread_mutex_init(&o->lock, NULL);
@@ -218,10 +244,21 @@ void oauth_close(struct oauth **op)
 	forget(o, LIST_OBJECT(m, struct remembered, by_age));
 	map_fini(&o->tokens);
 	jwks_free(&o->keys);
+	oauth_discovery_free(&o->discovery);
 	(void)pthread_mutex_destroy(&o->fetching);
 	(void)pthread_mutex_destroy(&o->lock);
 	(void)pthread_rwlock_destroy(&o->keys_lock);
 	free(o);
+}
+
+const struct jwt_rules *oauth_rules(const struct oauth *o)
+{
+	return &o->rules;
+}
+
+struct oauth_discovery *oauth_discovery_of(const struct oauth *o)
+{
+	return o->discovery;
 }
 
 struct bytes oauth_user_of(const struct oauth *o, struct bytes name)
@@ -340,8 +377,9 @@ static enum oauth_result without_its_key(bool is_away, struct fault *why)
 	return OAUTH_UNAVAILABLE;
 }
 
-/* Ask for the keys, unless somebody just did. False with WHY: there are none, as the issuer cannot be asked. */
-static bool fetch(struct oauth *o, struct worker *on, struct fault *why)
+/* Ask for the keys, unless somebody just did and IS_URGENT is false. False with WHY: there are none, as the issuer
+ * cannot be asked. */
+static bool fetch(struct oauth *o, bool is_urgent, struct worker *on, struct fault *why)
 {
 	const struct http_request r = {
 		.url = o->keys_url, .tls.ca_file = o->ca_file, .timeout_ms = o->timeout_ms, .max_body = JWKS_SIZE_MAX
@@ -352,7 +390,7 @@ static bool fetch(struct oauth *o, struct worker *on, struct fault *why)
 	bool has;
 
 	(void)pthread_mutex_lock(&o->fetching);
-	if (!was_just_asked(o)) {
+	if (is_urgent || !was_just_asked(o)) {
 		if (login_http(&r, on, &text, why)) {
 			keys = jwks_parse(buffer_bytes(&text), why);
 			if (keys == NULL)
@@ -367,6 +405,7 @@ static bool fetch(struct oauth *o, struct worker *on, struct fault *why)
 		}
 		if (keys != NULL)
 			backoff_reset(&o->trouble);
+		login_http_report("keys", keys != NULL ? NULL : why);
 		atomic_store(&o->is_away, keys == NULL);
 		atomic_store(&o->asked_ms, clock_mono_ms());
 	} else {
@@ -394,35 +433,18 @@ void oauth_refresh(struct oauth *o, struct worker *on)
 	struct fault why;
 
 	if (on != NULL)
-		(void)fetch(o, on, &why);
+		(void)fetch(o, false, on, &why);
 	atomic_store(&o->is_refreshing, false);
 }
 
 /* ---- the issuer's word ---- */
 
-/* RFC 6749 section 2.3.1: name and secret are encoded before they are put together. The caller frees; NULL: not given.
- */
-static char *encoded(const struct config *c, const char *key)
-{
-	const char *value = config_string(c, key);
-	struct buffer text = { 0 };
-	char *copy;
-
-	if (value == NULL)
-		return NULL;
-	http_percent_encode(&text, bytes_of(value));
-	copy = bytes_to_str(buffer_bytes(&text));
-	buffer_fini(&text);
-	return copy;
-}
-
 static enum oauth_result introspect(struct oauth *o, struct bytes token, struct worker *on, struct buffer *name_r,
                                     struct fault *why)
 {
-	char *client = encoded(o->config, "oauth_client_id"), *secret = encoded(o->config, "oauth_client_secret");
 	struct http_request r = { .url = o->ask_url,
-		                  .user = client,
-		                  .password = secret,
+		                  .user = config_string(o->config, "oauth_client_id"),
+		                  .password = config_string(o->config, "oauth_client_secret"),
 		                  .tls.ca_file = o->ca_file,
 		                  .timeout_ms = o->timeout_ms,
 		                  .max_body = ANSWER_MAX,
@@ -440,13 +462,13 @@ static enum oauth_result introspect(struct oauth *o, struct bytes token, struct 
 		result = result_of(jwt_introspected(buffer_bytes(&answer), &o->rules, clock_wall_s(), &claims, why));
 	else if (jwt_not_introspected(buffer_bytes(&answer), why))
 		result = OAUTH_WRONG;
+	if (result != OAUTH_UNAVAILABLE || answer.n == 0) /* a client's token can cause an error message */
+		login_http_report("introspection", result == OAUTH_UNAVAILABLE ? why : NULL);
 	if (result == OAUTH_RIGHT) {
 		hash_of(token, hash);
 		remember(o, hash, buffer_bytes(&claims.name), claims.expires);
 		buffer_add(name_r, buffer_bytes(&claims.name));
 	}
-	free(client);
-	free(secret);
 	explicit_bzero(form.p, form.n);
 	buffer_fini(&form);
 	buffer_fini(&answer);
@@ -498,9 +520,49 @@ enum oauth_result oauth_ask(struct oauth *o, struct bytes token, struct worker *
 
 	if (!has_keys(o) || !jwt_is_one(token))
 		return introspect(o, token, on, name_r, why);
-	if (!fetch(o, on, why))
+	if (!fetch(o, false, on, why))
 		return OAUTH_UNAVAILABLE;
 	is_away = atomic_load(&o->is_away);
 	result = by_keys(o, token, &keys, name_r, why);
 	return keys == KEYS_ITS ? result : without_its_key(is_away, why);
+}
+
+/* ---- ID tokens ---- */
+
+static enum jwt_result verify_id_by_keys(struct oauth *o, struct bytes token, struct bytes nonce, json_t **claims_r,
+                                         struct fault *why)
+{
+	enum jwt_result result = JWT_NO_KEY;
+
+	(void)pthread_rwlock_rdlock(&o->keys_lock);
+	if (o->keys != NULL)
+		result = jwt_verify_id(token, o->keys, &o->rules, nonce, clock_wall_s(), claims_r, why);
+	(void)pthread_rwlock_unlock(&o->keys_lock);
+	return result;
+}
+
+/* No stranger has made this token up. A bad signature therefore justifies fetching the keys immediately, and a bad
+ * time shows that a clock is wrong. */
+json_t *oauth_verify_id_token(struct oauth *o, struct bytes token, struct bytes nonce, struct worker *on,
+                              struct fault *why)
+{
+	enum jwt_result result;
+	json_t *claims = NULL;
+
+	look_again(o);
+	result = verify_id_by_keys(o, token, nonce, &claims, why);
+	if (claims == NULL && o->keys_url != NULL && fetch(o, true, on, why) && !atomic_load(&o->is_away))
+		result = verify_id_by_keys(o, token, nonce, &claims, why);
+	if (result == JWT_RIGHT)
+		return claims;
+	if (claims == NULL) {
+		why->kind = FAULT_OPERATOR;
+		(void)fault_context(why, "the ID token cannot be verified with the keys of %s",
+		                    o->keys_url != NULL ? "oauth_jwks_url" : "oauth_jwks_file");
+	} else if (result == JWT_EXPIRED) {
+		(void)fault_set(why, FAULT_OPERATOR, "the clocks of this server and the issuer differ by %lld seconds",
+		                llabs(clock_wall_s() - (int64_t)json_number_value(json_object_get(claims, "iat"))));
+	}
+	json_decref(claims);
+	return NULL;
 }

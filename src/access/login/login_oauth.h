@@ -6,6 +6,7 @@
 #include "buffer.h"
 #include "config.h"
 #include "fault.h"
+#include "jwt.h"
 #include "login_workers.h"
 
 struct oauth;
@@ -31,6 +32,13 @@ enum oauth_result oauth_ask(struct oauth *o, struct bytes token, struct worker *
  * called on a worker. */
 bool oauth_is_due(struct oauth *o);
 void oauth_refresh(struct oauth *o, struct worker *on);
+/* Verify an ID token that the issuer itself has just sent, on a worker's thread. Returns its claims, which the caller
+ * releases, or NULL with WHY. The fault is a FAULT_CLIENT unless the keys or a clock are wrong. */
+json_t *oauth_verify_id_token(struct oauth *o, struct bytes token, struct bytes nonce, struct worker *on,
+                              struct fault *why);
+/* Both are lent for the life of O. */
+const struct jwt_rules *oauth_rules(const struct oauth *o);
+struct oauth_discovery *oauth_discovery_of(const struct oauth *o);
 /* NAME, as a client writes it, as a token names him. */
 struct bytes oauth_user_of(const struct oauth *o, struct bytes name);
 /* Tokens that are remembered; keys there are. */

@@ -18,10 +18,13 @@ layer_sources += files(
   'login_refuse.c',
   'login_saslauthd.c',
   'login_service.c',
+  'login_sign_on.c',
   'login_source.c',
   'login_stay.c',
   'login_throttle.c',
   'login_workers.c',
   'permit_watch.c',
+  'oauth_discovery.c',
+  'sign_on_flow.c',
 )
 layer_deps = [dep_ssl, dep_jansson]

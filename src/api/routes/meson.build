@@ -26,6 +26,7 @@ layer_sources += files(
   'route_sending.c',
   'route_servers.c',
   'route_sessions.c',
+  'route_sign_on.c',
   'route_status.c',
   'route_trace.c',
   'route_user_imports.c',

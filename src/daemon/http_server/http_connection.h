@@ -21,6 +21,8 @@ struct http_service {
 	/* Both get the ARG of http_connection_new(). The connection is gone when CLOSED is called. */
 	void (*handle)(void *arg, struct http_exchange *x);
 	void (*closed)(void *arg);
+	/* Append the URL at which the client of X finds the issuer of OAuth tokens (RFC 9728), if there is one. */
+	void (*add_metadata_url)(void *arg, struct http_exchange *x, struct buffer *to);
 	/* Whether the handler for PATH calls http_read_body(), so that it can get a request before its body. */
 	bool (*reads_body)(void *arg, struct bytes path);
 	/* Whether the connection is at the administrators' port. May be NULL. */

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "http_private.h"
 #include "http_url.h"
+#include "login_sign_on.h"
 
 #define BASIC_CHALLENGE "Basic realm=\"Roost\", charset=\"UTF-8\""
 
@@ -20,6 +21,7 @@ struct http_attempt {
 	bool wants_challenge, is_for_mail, is_form;
 	enum http_mail_protocol protocol; /* with IS_FOR_MAIL */
 	bool is_token;                    /* SECRET is an OAuth token */
+	struct fault *sign_on_problem;    /* owned; NULL unless SECRET is a proof of login_sign_on.h */
 	http_login_fn *fn;
 	void *arg;
 };
@@ -38,16 +40,30 @@ static void free_attempt(struct http_attempt *a)
 	if (a->secret.n > 0)
 		explicit_bzero(a->secret.p, a->secret.n);
 	buffer_fini(&a->secret);
+	free(a->sign_on_problem);
 	free(a);
+}
+
+static void add_bearer_challenge(struct http_exchange *x, bool has_bad_token)
+{
+	struct buffer challenge = { 0 }, url = { 0 };
+
+	buffer_addf(&challenge, "Bearer realm=\"Roost\"%s", has_bad_token ? ", error=\"invalid_token\"" : "");
+	x->connection->service->add_metadata_url(x->connection->arg, x, &url);
+	if (url.n > 0) {
+		buffer_add_str(&challenge, ", resource_metadata=");
+		buffer_add_quoted(&challenge, buffer_bytes(&url));
+	}
+	http_add_field(x, "WWW-Authenticate", buffer_bytes(&challenge));
+	buffer_fini(&challenge);
+	buffer_fini(&url);
 }
 
 void http_add_mail_challenges(struct http_exchange *x, bool has_bad_token)
 {
 	if (!has_bad_token)
 		http_add_field(x, "WWW-Authenticate", BYTES_LIT(BASIC_CHALLENGE));
-	http_add_field(x, "WWW-Authenticate",
-	               bytes_of(has_bad_token ? "Bearer realm=\"Roost\", error=\"invalid_token\""
-	                                      : "Bearer realm=\"Roost\""));
+	add_bearer_challenge(x, has_bad_token);
 }
 
 static void refuse_credentials(const struct http_attempt *a, const char *detail)
@@ -59,10 +75,27 @@ static void refuse_credentials(const struct http_attempt *a, const char *detail)
 	http_exchange_fail(a->exchange, 401, detail);
 }
 
+static void refuse_sign_on(const struct http_attempt *a, bool is_final)
+{
+	const char *of_account =
+		is_final ? "your account cannot use single sign-on here; the server's log has the reason"
+			 : "your account cannot be checked now; try again later";
+	char *detail = must_printf("The login has failed: %s.",
+	                           a->sign_on_problem->kind != FAULT_NONE ? a->sign_on_problem->what : of_account);
+
+	http_exchange_fail(a->exchange, is_final ? 401 : 503, detail);
+	free(detail);
+}
+
 static void refuse_login(struct http_logins *l, const struct http_attempt *a, enum login_result result)
 {
 	struct http_exchange *x = a->exchange;
 
+	if (a->sign_on_problem != NULL &&
+	    (result == LOGIN_REFUSED || (result == LOGIN_UNAVAILABLE && !login_is_spent(&l->login)))) {
+		refuse_sign_on(a, result == LOGIN_REFUSED);
+		return;
+	}
 	switch (result) {
 	case LOGIN_NEEDS_TLS:
 		http_exchange_fail(x, 403, "Passwords are accepted only over HTTPS.");
@@ -160,6 +193,8 @@ static enum login_result check_attempt(struct http_logins *l, const struct http_
 	                a->is_for_mail ? &mail_login_classes[a->protocol] : api_login_class(l->connection, a->is_form));
 	if (a->is_token)
 		return end_exchange(l, login_token_of_request(&l->login, secret));
+	if (a->sign_on_problem != NULL)
+		return end_exchange(l, login_sign_on(&l->login, secret, a->sign_on_problem));
 	return login_password_of_request(&l->login, bytes_sub(secret, 0, a->name_length),
 	                                 bytes_from(secret, a->name_length));
 }
@@ -259,6 +294,14 @@ void http_login(struct http_exchange *x, struct bytes name, struct bytes passwor
 {
 	queue_attempt((struct http_attempt){ .exchange = x, .wants_challenge = wants_challenge, .fn = fn, .arg = arg },
 	              name, password);
+}
+
+void http_login_by_sign_on(struct http_exchange *x, struct bytes proof, http_login_fn *fn, void *arg)
+{
+	struct fault *problem = must_calloc(1, sizeof(*problem));
+
+	queue_attempt((struct http_attempt){ .exchange = x, .sign_on_problem = problem, .fn = fn, .arg = arg },
+	              BYTES_NONE, proof);
 }
 
 /* An OAuth token cannot contain a colon. */

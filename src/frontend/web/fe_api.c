@@ -11,6 +11,7 @@
 #include "factor_check.h"
 #include "fe_factor.h"
 #include "fe_pause.h"
+#include "fe_sign_on.h"
 #include "fe_web.h"
 #include "http_url.h"
 #include "log.h"
@@ -334,6 +335,9 @@ static void dispatch_api(const struct api_arrival *a, struct http_exchange *x)
 		http_respond_problem(x, 403, "the API needs HTTPS, except from this host or with allowplaintext");
 	else if (is_login_form(r))
 		log_in_with_body(a, x);
+	else if (fe_sign_on_serves(r))
+		fe_sign_on_serve(a->fe, x, a->port == &admin_port,
+		                 find_cookie(http_field(x, "Cookie"), fe_sign_on_cookie(a->port == &admin_port)));
 	else if (bytes_starts_nocase(authorization, bearer))
 		authenticate_by_token(a, x, bytes_trim(bytes_from(authorization, bearer.n)));
 	else if (authorization.n > 0)
@@ -397,6 +401,14 @@ static void serve_api(struct frontend *fe, const struct api_port *port, struct h
 	h->pause = (struct fe_pause){ .fe = fe, .fn = try_held_request, .arg = h };
 	http_on_abort(x, free_held_request, h);
 	fe_pause_to_refresh(&h->pause);
+}
+
+void fe_api_continue_as(struct frontend *fe, struct http_exchange *x, bool is_console, const char *user,
+                        struct bytes set_cookie)
+{
+	const struct api_arrival a = { .fe = fe, .port = is_console ? &admin_port : &user_port };
+
+	forward_to_worker(&a, x, (struct api_message){ .at = { [API_FIELD_CALLER] = bytes_of(user) } }, set_cookie);
 }
 
 void fe_api_serve_admin(struct frontend *fe, struct http_exchange *x)

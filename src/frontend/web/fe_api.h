@@ -14,6 +14,10 @@ void fe_api_serve_user(struct frontend *fe, struct http_exchange *x);
  * the value of Set-Cookie for the response to X. */
 void fe_api_begin_session(struct frontend *fe, struct http_exchange *x, bool is_console, const char *user,
                           const struct web_login *login, struct buffer *set_cookie);
+/* Have a worker answer X for USER, whom the caller has authenticated for this request alone. SET_COOKIE may be empty.
+ */
+void fe_api_continue_as(struct frontend *fe, struct http_exchange *x, bool is_console, const char *user,
+                        struct bytes set_cookie);
 /* False with WHY: C has an HTTP port, and lacks what the workers need to run commands. */
 bool fe_api_check_config(const struct config *c, struct fault *why);
 

@@ -50,6 +50,7 @@ static const struct web_mount {
 	{ WEB_USERS | WEB_SECRET_PATH, DAV_FEEDS "*", fe_dav_serve_feed },
 	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX, fe_dav_serve },
 	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX "/*", fe_dav_serve },
+	{ WEB_USERS, FE_RESOURCE_METADATA "*", fe_web_serve_resource_metadata },
 	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
 	{ WEB_USERS, "/.well-known/mta-sts.txt", fe_web_serve_mta_sts },
 	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
@@ -120,6 +121,11 @@ static void route_web_request(void *arg, struct http_exchange *x)
 	http_respond_problem(x, 404, "%s", problem);
 }
 
+static void add_web_metadata_url(void *arg, struct http_exchange *x, struct buffer *to)
+{
+	fe_web_add_metadata_url(((const struct fe_web *)arg)->base.shard->fe, x, to);
+}
+
 static void dismiss_web_session(struct fe_session *base, enum fe_notice why)
 {
 	http_connection_retire(LIST_OBJECT(base, struct fe_web, base)->http);
@@ -187,6 +193,7 @@ void fe_web_begin(struct frontend *fe)
 	fe->http.config = fe->config;
 	fe->http.login_service = fe->login_service;
 	fe->http.inflight = &fe->inflight;
+	fe->http.add_metadata_url = add_web_metadata_url;
 	fe->http.handle = route_web_request;
 	fe->http.reads_body = handler_reads_body;
 	fe->http.is_console = is_console_session;

@@ -34,6 +34,12 @@ void fe_web_redirect_to_dav(struct frontend *fe, struct http_exchange *x);
 void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x);
 void fe_web_add_hsts(const struct frontend *fe, struct http_exchange *x);
 
+/* fe_web_oauth.c. The path of a resource follows this one. */
+#define FE_RESOURCE_METADATA "/.well-known/oauth-protected-resource"
+void fe_web_serve_resource_metadata(struct frontend *fe, struct http_exchange *x);
+/* Append the URL of the metadata for the path of X, if it has any. */
+void fe_web_add_metadata_url(const struct frontend *fe, struct http_exchange *x, struct buffer *to);
+
 /* fe_acme.c */
 void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x);
 

@@ -193,6 +193,9 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 			is_about_accounts
 				? "The users concerned cannot log in, and their mail is deferred. `roost user lookup NAME` "
 				  "on that host shows what the source answers."
+			: strstr(json_get_text(failed, "source"), "OAuth") != NULL
+				? "Single sign-on and logins with a token may fail. Check the issuer, the keys that begin with "
+				  "oauth_, and the clocks of both hosts."
 			: refuses_logins
 				? "Users who are not cached cannot log in. Check ldap_base and the servers in ldap_uri."
 				: "Some users may lack their groups' rights or Sieve lists, or be unable to log in. The daemon's log "

@@ -5,6 +5,7 @@ import { askForConfirmation, confirmWith, passwordField, sendCredentials } from 
 import { openDialog } from "./dialog.js";
 import { h, replace } from "./dom.js";
 import { field, form } from "./form.js";
+import { completeSignOn, signOnAgainButton, signOnButton } from "./sign-on.js";
 import { banner, button } from "./widgets.js";
 
 // A user who has to add a factor is not asked for the password twice in a row.
@@ -22,7 +23,7 @@ function askForLogin(root, { title, nameLabel = "Name" }, problem) {
 
 		document.title = `Log in · ${title}`;
 		replace(root, h("main.login", h("img", { src: "/shared/icon.svg", alt: "", width: 44, height: 44 }), h("h1", title),
-			problem && banner("critical", problem), h("div.card", form({ fields, action: "Log in", submit }))));
+			problem && banner("critical", problem), h("div.card", form({ fields, action: "Log in", submit })), signOnButton()));
 		root.querySelector("input").focus();
 	});
 }
@@ -30,7 +31,7 @@ function askForLogin(root, { title, nameLabel = "Name" }, problem) {
 async function renew(name) {
 	const isRenewed = await openDialog("Your session has expired", close => form({
 		fields: [h("p", "Log in again to continue where you were."),
-			field("Name", "name", { value: name, readonly: true, autocomplete: "username" }), passwordField(true)],
+			field("Name", "name", { value: name, readonly: true, autocomplete: "username" }), passwordField(true), signOnAgainButton(name, close)],
 		action: "Log in",
 		buttons: button("Log out", () => location.reload()),
 		submit: credentials => sendLogin(credentials).then(close),
@@ -46,6 +47,7 @@ async function renew(name) {
 export async function logIn(root, options) {
 	let caller, problem, renewal;
 	try {
+		await completeSignOn();
 		caller = await get("/login");
 	} catch (error) {
 		problem = error.status !== 401 && error.message;

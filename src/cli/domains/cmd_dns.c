@@ -3,18 +3,14 @@
 #include <errno.h>
 #include <string.h>
 
-#include "cluster.h"
 #include "command.h"
 #include "dns_report.h"
 #include "domain_edit.h"
 #include "file.h"
-#include "http_get.h"
-#include "ical.h"
-#include "local_account.h"
+#include "frontend_site.h"
 #include "registry_remote.h"
 #include "words.h"
 
-#define FRONTEND_TIMEOUT_MS 3000
 #define MAX_DKIM_SIZE 4096
 
 struct dns_command {
@@ -27,53 +23,6 @@ struct dns_command {
 	struct dns_report report;
 	const char *domain; /* whose records are being collected */
 };
-
-static struct bytes copy_member(struct dns_command *c, const json_t *object, const char *key)
-{
-	return arena_copy(&c->arena, bytes_of(json_string_value(json_object_get(object, key))));
-}
-
-/* False: the frontend does not answer, or is of an earlier release. */
-static bool ask_frontend(struct dns_command *c, const struct cluster_node *front)
-{
-	json_t *page = front->is_up ? http_get_status_page(front->at.at[SERVICE_ADMIN], FRONTEND_TIMEOUT_MS) : NULL;
-	const json_t *public = json_object_get(page, "public");
-
-	c->site.name = copy_member(c, public, "name");
-	c->site.submission_server = copy_member(c, public, "submission_server");
-	c->site.mx_hosts = copy_member(c, public, "mx_hosts");
-	c->site.spf_includes = copy_member(c, public, "spf_include");
-	c->site.mta_sts = copy_member(c, public, "mta_sts");
-	c->site.has_signer = json_is_true(json_object_get(public, "signer"));
-	c->site.has_caldav = json_is_true(json_object_get(public, "caldav"));
-	c->site.has_carddav = json_is_true(json_object_get(public, "carddav"));
-	for (enum public_service s = 0; s < PUBLIC_SERVICE_COUNT; s++)
-		c->site.ports[s] = (unsigned)json_integer_value(json_object_get(public, public_service_name(s)));
-	json_decref(page);
-	return public != NULL;
-}
-
-static bool find_public_site(struct dns_command *c, struct fault *why)
-{
-	struct cluster cluster;
-	bool found = false;
-
-	/* Only a frontend's configuration has the public ports. A backend may have the proxy's account, too. */
-	if (config_is_set(c->config, "proxy_authname") && !config_is_set(c->config, "servername")) {
-		c->site = public_site_of(c->config);
-		c->site.has_caldav = c->site.has_caldav && ical_is_built();
-		c->site.has_signer = local_account_exists(config_string(c->config, "dkim_signer"));
-		return public_site_check_config(c->config, why);
-	}
-	if (!cluster_read(c->config, &cluster, why))
-		return false;
-	for (size_t i = 0; !found && i < cluster.front_count; i++)
-		found = ask_frontend(c, &cluster.fronts[i]);
-	cluster_fini(&cluster);
-	return found || fault_set(why, FAULT_TRANSIENT,
-	                          "no frontend has reported its public name and ports; start or upgrade one, or name "
-	                          "its configuration with -C");
-}
 
 /* OpenDKIM signs with this key until setup has replaced it. */
 static bool read_shared_key(struct dns_command *c, struct fault *why)
@@ -191,7 +140,7 @@ static int run_dns(const struct args *a)
 	struct fault why;
 	int status = 0;
 	bool ok = (a->count == 0 || domain_operand(a->operands[0], &c.arena, &c.operand, &why)) &&
-	          find_public_site(&c, &why) && read_shared_key(&c, &why);
+	          frontend_site_find(c.config, &c.arena, &c.site, &why) && read_shared_key(&c, &why);
 
 	if (ok && c.operand.n > 0 && !c.site.has_signer && c.site.mx_hosts.n == 0)
 		ok = collect_records(&c, NULL, &why);

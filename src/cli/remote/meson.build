@@ -4,6 +4,7 @@ layer_sources += files(
   'confirmation.c',
   'daemon_features.c',
   'directory_link.c',
+  'frontend_site.c',
   'http_get.c',
   'imap_admin.c',
   'job_watch.c',

@@ -17,6 +17,7 @@ extern const struct api_route factors_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
 	trace_routes[];
 extern const struct api_route queue_routes[];
+extern const struct api_route reset_link_routes[];
 extern const struct api_route rules_routes[];
 extern const struct api_route sender_routes[];
 extern const struct api_route sending_routes[];
@@ -31,6 +32,7 @@ static const struct {
 	{ "Users' logins", logins_routes },
 	{ "Administrators", admins_routes },
 	{ "Second factors", factors_routes },
+	{ "Users' logins", reset_link_routes },
 	{ "Domains", domains_routes },
 	{ "Domains", dns_routes },
 	{ "Aliases", aliases_routes },

@@ -4,6 +4,7 @@ layer_sources += files(
   'factor_check.c',
   'factor_enrol.c',
   'permit.c',
+  'reset_link.c',
   'web_session.c',
 )
 layer_deps = [dep_ssl]

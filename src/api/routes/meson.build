@@ -20,6 +20,7 @@ layer_sources += files(
   'route_moves.c',
   'route_queue.c',
   'route_quotas.c',
+  'route_reset_links.c',
   'route_rules.c',
   'route_scripts.c',
   'route_senders.c',

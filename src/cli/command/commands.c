@@ -42,12 +42,12 @@ extern const struct cli_command roost_user_set;
 extern const struct cli_command roost_user_vacation;
 extern const struct cli_command roost_user_forward;
 extern const struct cli_command roost_user_senders;
-extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_limit, roost_domain_limit;
+extern const struct cli_command roost_user_lock, roost_user_unlock, roost_user_reset_link, roost_user_limit, roost_domain_limit;
 extern const struct cli_command roost_factor, roost_factor_list, roost_factor_remove, roost_factor_require;
 static const struct cli_command *const user_commands[] = {
 	&roost_user, &roost_user_create, &roost_user_add, &roost_user_passwd, &roost_user_del, &roost_user_list, &roost_user_search,
 	&roost_user_disable, &roost_user_enable, &roost_user_blocked, &roost_user_confirm,
-	&roost_user_lock, &roost_user_unlock, &roost_user_limit,
+	&roost_user_lock, &roost_user_unlock, &roost_user_reset_link, &roost_user_limit,
 	&roost_user_app_password, &roost_user_import_logins,
 	&roost_user_set,
 	&roost_user_vacation,
@@ -264,22 +264,22 @@ const char *commands_last_word(const struct cli_command *c)
 
 /* The commands that change a running cluster. */
 static const char *const audited_commands[] = {
-	"acl remove",     "acl set",           "alias add",          "alias delete",       "alias remove",
-	"clock confirm",  "domain create",     "domain delete",      "domain set",         "failover",
-	"folder create",  "folder delete",     "folder rename",      "frontend forget",    "group add",
-	"group create",   "group delete",      "group remove",       "mailbox give-up",    "partition drain",
-	"promote",        "quarantine delete", "quarantine release", "quota remove",       "quota set",
-	"rebalance",      "server drain",      "server forget",      "server undrain",     "session end",
-	"standby adopt",  "standby drop",      "token create",       "token revoke",       "undelete",
-	"user adopt",     "user app-password", "user confirm",       "user create",        "user delete",
-	"user disable",   "user enable",       "user gather",        "user import-logins", "user move",
-	"user passwd",    "user rebind",       "user recreate",      "user rename",        "user set",
-	"sieve activate", "sieve deactivate",  "sieve delete",       "sieve put",          "user forward",
-	"user vacation",  "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
-	"adopt-storage",  "user lock",         "user unlock",        "user limit",         "domain limit",
-	"queue retry",    "queue hold",        "queue release",      "queue delete",       "dkim create",
-	"factor remove",  "factor require",    "dkim import",        "dkim rotate",        "dkim activate",
-	"admin appoint",  "admin dismiss",     "domain suspend",     "domain resume",
+	"acl remove",      "acl set",           "alias add",          "alias delete",       "alias remove",
+	"clock confirm",   "domain create",     "domain delete",      "domain set",         "failover",
+	"folder create",   "folder delete",     "folder rename",      "frontend forget",    "group add",
+	"group create",    "group delete",      "group remove",       "mailbox give-up",    "partition drain",
+	"promote",         "quarantine delete", "quarantine release", "quota remove",       "quota set",
+	"rebalance",       "server drain",      "server forget",      "server undrain",     "session end",
+	"standby adopt",   "standby drop",      "token create",       "token revoke",       "undelete",
+	"user adopt",      "user app-password", "user confirm",       "user create",        "user delete",
+	"user disable",    "user enable",       "user gather",        "user import-logins", "user move",
+	"user passwd",     "user rebind",       "user recreate",      "user rename",        "user set",
+	"sieve activate",  "sieve deactivate",  "sieve delete",       "sieve put",          "user forward",
+	"user vacation",   "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
+	"adopt-storage",   "user lock",         "user unlock",        "user limit",         "domain limit",
+	"queue retry",     "queue hold",        "queue release",      "queue delete",       "dkim create",
+	"factor remove",   "factor require",    "dkim import",        "dkim rotate",        "dkim activate",
+	"user reset-link", "admin appoint",     "admin dismiss",      "domain suspend",     "domain resume",
 };
 
 bool commands_is_audited(const struct cli_command *c)

@@ -17,6 +17,7 @@ layer_sources += files(
   'cmd_user_lock.c',
   'cmd_user_missing.c',
   'cmd_user_passwd.c',
+  'cmd_user_reset_link.c',
   'cmd_user_rules.c',
   'cmd_user_search.c',
   'cmd_user_senders.c',

@@ -11,6 +11,7 @@
 #include "factor_check.h"
 #include "fe_factor.h"
 #include "fe_pause.h"
+#include "fe_reset_link.h"
 #include "fe_sign_on.h"
 #include "fe_web.h"
 #include "http_url.h"
@@ -335,6 +336,8 @@ static void dispatch_api(const struct api_arrival *a, struct http_exchange *x)
 		http_respond_problem(x, 403, "the API needs HTTPS, except from this host or with allowplaintext");
 	else if (is_login_form(r))
 		log_in_with_body(a, x);
+	else if (fe_reset_link_serves(r))
+		fe_reset_link_serve(a->fe, x, a->port == &admin_port);
 	else if (fe_sign_on_serves(r))
 		fe_sign_on_serve(a->fe, x, a->port == &admin_port,
 		                 find_cookie(http_field(x, "Cookie"), fe_sign_on_cookie(a->port == &admin_port)));

@@ -7,6 +7,7 @@ layer_sources += files(
   'fe_autoconfig.c',
   'fe_factor.c',
   'fe_mx.c',
+  'fe_reset_link.c',
   'fe_sign_on.c',
   'fe_web.c',
   'fe_web_oauth.c',

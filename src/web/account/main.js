@@ -7,9 +7,11 @@ import { showDeleted } from "./deleted.js";
 import { showDevices } from "./devices.js";
 import { showOverview } from "./overview.js";
 import { showAppPasswords, showPassword } from "./passwords.js";
+import { followResetLink } from "./reset.js";
 import { showForwarding, showSenders, showVacation } from "./rules.js";
 import { showSetup } from "./setup.js";
 
+await followResetLink();
 start({
 	title: "Mail account",
 	nameLabel: "Address or user name",

@@ -8,6 +8,7 @@ import { loaded } from "../shared/load.js";
 import { badge, banner, button, card, facts, quiet, usage } from "../shared/widgets.js";
 import { createAlias } from "./aliases.js";
 import { change, commas, go, link, newPasswordField, parseSize, qualified, rowButton, serverField, showJob, sizeField } from "./parts.js";
+import { resetLinkRow } from "./reset-link.js";
 import { toggleRoom } from "./rooms.js";
 import { lockUser, sendLimit, unlockUser } from "./sending.js";
 import { userTabs } from "./user-tabs.js";
@@ -128,6 +129,7 @@ function loginCard(user, caller, reload) {
 			user.domain_admin && [" ", badge("notice", "Domain administrator")]], rowButton("Rename", "the user", () => rename(user, caller))],
 		["Display name", user.display_name ?? quiet("None"), rowButton("Change", "the display name", () => setDisplayName(user, reload))],
 		["Password", LOGINS[user.login] ?? user.login ?? quiet("Not stored in the cluster"), rowButton("Change", "the password", () => setPassword(user, reload))],
+		resetLinkRow(user),
 		["State", badges.length ? badges : badge("ok", "Active"), [user.held && rowButton("Release", "the user", () => release(user, reload)),
 			user.locked ? rowButton("Unlock", "the user", () => unlockUser(user, reload))
 				: rowButton(user.disabled ? "Enable" : "Disable", "the user", () => setDisabled(user, reload))]],

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "admin_role.h"
 #include "clock.h"
 #include "domain.h"
 #include "user_name.h"
@@ -88,7 +89,8 @@ void factor_set_rule(struct registry_txn *t, struct bytes domain, const char *ru
 
 static bool owner_is_admin(const struct factor_owner *o)
 {
-	return user_name_is_listed(o->config, "admins", o->user) || domain_has_admin(o->t, o->config, o->user);
+	return user_name_is_listed(o->config, "admins", o->user) || domain_has_admin(o->t, o->config, o->user) ||
+	       admin_role_has(o->t, o->config, o->user);
 }
 
 static bool rule_covers_owner(const struct factor_owner *o, struct bytes domain)

@@ -19,7 +19,8 @@ static bool factors_apply(const struct login *l, struct bytes name)
 	if (l->class->asks_for_factor || !l->service->is_for_people)
 		return false;
 	return login_cluster_applies(l, name) ||
-	       (bytes_has_word(BYTES_LIT(PROTOCOLS_WITHOUT_COMMANDS), bytes_of(l->class->protocol)) &&
+	       ((l->is_from_webmail ||
+	         bytes_has_word(BYTES_LIT(PROTOCOLS_WITHOUT_COMMANDS), bytes_of(l->class->protocol))) &&
 	        auth_is_admin(l->service->config, name));
 }
 

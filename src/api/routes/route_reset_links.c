@@ -74,7 +74,7 @@ static json_t *reset_password(struct api_call *call)
 		return NULL;
 	if (!password_check_length(bytes_of(api_text(call, "password")), &why))
 		return route_refuse(call, 422, &why);
-	if (!user_read_password(call, call->input, &r.hash))
+	if (!user_read_password(call, user, call->input, &r.hash))
 		return NULL;
 	confirmation_begin(CONFIRM_REVOCATION);
 	if (!registry_remote_once(call->config, store_reset_password, &r, &why))

@@ -5,6 +5,7 @@ import { openDialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { field, form } from "./form.js";
 import { usablePasskeys, usePasskey } from "./passkey.js";
+import { signOnAgainButton } from "./sign-on.js";
 import { button } from "./widgets.js";
 
 export const passwordField = autofocus =>
@@ -52,16 +53,12 @@ export async function confirmWith(credentials) {
 
 // WAY is "password" or "provider". The promise tells whether the user has confirmed who they are.
 export function askForConfirmation(name, way) {
-	return openDialog("Confirm that it is you", close => form({
+	const byProvider = close => [h("p", "Log in at your provider again to make this change."), signOnAgainButton(name, close, { again: true })];
+
+	return openDialog("Confirm that it is you", way === "provider" ? byProvider : close => form({
+		fields: [h("input", { hidden: true, autocomplete: "username", value: name }), passwordField(true)],
+		action: "Confirm",
 		buttons: button("Cancel", () => close()),
-		...way === "provider" ? {
-			fields: h("p", "Log in at your provider again, and then repeat this change."),
-			action: "Log in again",
-			submit: () => location.assign("/api/v1/login/sso?again=1"),
-		} : {
-			fields: [h("input", { hidden: true, autocomplete: "username", value: name }), passwordField(true)],
-			action: "Confirm",
-			submit: ({ password }) => confirmWith({ name, password }).then(() => close(true)),
-		},
+		submit: ({ password }) => confirmWith({ name, password }).then(() => close(true)),
 	}));
 }

@@ -95,9 +95,9 @@ const struct cli_command roost_user_reset_link = {
 		{ .name = "--hours", .value = "N", .min = 1, .max = RESET_LINK_MAX_HOURS,
 		  .help = "Let the link expire after this many hours, at most 168. The default is 24." },
 		{ .name = "--revoke", .excludes = "--hours", .help = "End the user's link instead." },
-		/* The API names its caller with these. */
-		{ .name = "--maker", .value = "NAME", .flags = OPTION_NOT_EMPTY },
-		{ .name = "--token", .value = "ID", .needs = "--maker" },
+		{ .name = "--maker", .value = "NAME", .flags = OPTION_NOT_EMPTY,
+		  .help = "End the link with this administrator's rights. It needs a frontend's configuration." },
+		{ .name = "--token", .value = "ID", .needs = "--maker", .help = "Also end the link with this API token." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_user_reset_link,

@@ -72,7 +72,7 @@ def test_every_resource_needs_a_login(m, ann):
     """RFC 8620 sections 1.7 and 8.2."""
     for method, path in ("GET", "session"), ("POST", "api"), ("POST", f"upload/{ann.account}"), ("GET", f"download/{ann.account}/a/b"):
         r = ann.http(method, "/jmap/" + path, fields={"Authorization": None})
-        assert r.status == 401 and r.fields["www-authenticate"] == 'Basic realm="Roost", charset="UTF-8", Bearer realm="Roost"'
+        assert r.status == 401 and r.fields["www-authenticate"].startswith('Basic realm="Roost", charset="UTF-8", Bearer realm="Roost", resource_metadata=')
     for wrong in basic(ann.name, "wrong"), "Basic !", "Digest x":
         assert get(ann, wrong).status == 401
     wait_for(lambda: "login.attempt.refused name=frontend1 protocol=jmap" in m.front.text(), "the log line")

@@ -7,6 +7,32 @@
 
 #define DEFAULT_AUDIT_LIMIT 50
 
+static const struct table_column audit_change_columns[] = {
+	{ .key = "id", .heading = "ID", .width = 6 },
+	{ .key = "time", .heading = "TIME", .width = -20 },
+	{ .key = "caller", .heading = "CALLER", .width = -16 },
+	{ .key = "address" },
+	{ .key = "token" },
+	{ .key = "state", .heading = "STATE", .width = -11 },
+	{ .key = "operation", .heading = "OPERATION", .width = -20 },
+	{ .key = "input", .heading = "INPUT" },
+	{ .key = "error" },
+	{ 0 },
+};
+
+static const struct table_column audit_event_columns[] = {
+	{ .key = "id", .heading = "ID", .width = 6 },
+	{ .key = "time", .heading = "TIME", .width = -20 },
+	{ .key = "caller", .heading = "CALLER", .width = -16 },
+	{ .key = "address", .heading = "FROM", .width = -15 },
+	{ .key = "token" },
+	{ .key = "state" },
+	{ .key = "operation", .heading = "OPERATION", .width = -13 },
+	{ .key = "input", .heading = "INPUT" },
+	{ .key = "error", .heading = "ERROR" },
+	{ 0 },
+};
+
 struct audit_reading {
 	struct audit_query query;
 	json_t *page;
@@ -43,24 +69,15 @@ static enum audit_ring chosen_audit_ring(const struct args *a)
 
 static bool run_audit(const struct args *a, struct fault *why)
 {
-	static const struct table_column columns[] = { { .key = "id", .heading = "ID", .width = 6 },
-		                                       { .key = "time", .heading = "TIME", .width = -20 },
-		                                       { .key = "caller", .heading = "CALLER", .width = -16 },
-		                                       { .key = "address" },
-		                                       { .key = "token" },
-		                                       { .key = "state", .heading = "STATE", .width = -11 },
-		                                       { .key = "operation", .heading = "OPERATION", .width = -20 },
-		                                       { .key = "input", .heading = "INPUT" },
-		                                       { .key = "error" },
-		                                       { 0 } };
 	struct audit_reading r = { .query = { .ring = chosen_audit_ring(a),
 		                              .text = a->operands[0],
 		                              .limit = args_number(a, "--limit", DEFAULT_AUDIT_LIMIT) } };
+	const bool has_events = r.query.ring == AUDIT_OF_ACCESS || r.query.ring == AUDIT_OF_FAILED_LOGINS;
 	const bool ok = registry_remote_once(a->config, read_audit_page, &r, why);
 	const json_t *items = ok ? json_object_get(r.page, "items") : NULL;
 
 	if (ok)
-		printer_list(a->out, "entries", columns);
+		printer_list(a->out, "entries", has_events ? audit_event_columns : audit_change_columns);
 	for (size_t i = 0; i < json_array_size(items); i++) {
 		const json_t *e = json_array_get(items, i);
 		char *input = json_dumps(json_object_get(e, "input"), JSON_COMPACT);

@@ -60,8 +60,8 @@ export function auditPage({ caller, query }) {
 		columns: [
 			{ title: "Action", cell: record => record.operation.startsWith("roost ") ? h("code", record.operation) : record.summary },
 			{ title: "Subject", cell: subjectOf },
-			{ title: "By", cell: record => record.caller },
-			{ title: "Outcome", kind: "tight", cell: outcome },
+			{ title: "Account", cell: record => [record.caller ?? "Unknown", filter.events && record.address && ` from ${record.address}`] },
+			{ title: "Outcome", kind: "tight", cell: record => [outcome(record), filter.events && record.input.count > 1 && ` ${record.input.count} times`] },
 			{ title: "Time", kind: "tight", cell: record => time(record.time) },
 			{ kind: "actions", cell: record => rowButton("Details", `of ${record.summary}`, () => showRecord(record)) },
 		],

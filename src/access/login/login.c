@@ -355,12 +355,26 @@ static enum login_result hold_response(struct login *l, bool has_response, struc
 	return LOGIN_WAITS;
 }
 
+/* The network is checked first, so that clients outside it cannot slow an administrator's logins. */
+static enum login_result step_if_admitted(struct login *l, bool has_response, struct bytes response)
+{
+	uint64_t wait_ms = 0;
+	enum login_result result;
+
+	if (has_response && !login_origin_admits(l, response, hold_over, &result))
+		return result;
+	if (awaits_scram_proof(l) && !login_guess_admit(l, BYTES_NONE, &wait_ms))
+		return login_turn_away(l, "account");
+	if (wait_ms > 0)
+		return hold_response(l, has_response, response, wait_ms);
+	return step_mechanism(l, has_response, response);
+}
+
 /* The name is made canonical first, so that the credentials that are checked are those of the account that it opens. */
 static enum login_result step(struct login *l, bool has_response, struct bytes response)
 {
 	struct fault why = { 0 };
 	uint64_t delay_ms = 0;
-	enum login_result result;
 
 	if (has_response && must_wait_for_owner(l, response)) {
 		l->has_response = true;
@@ -368,19 +382,13 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 		l->phase = LOGIN_HELD;
 		return LOGIN_WAITS;
 	}
-	if (awaits_scram_proof(l) && !login_guess_admit(l, BYTES_NONE, &delay_ms))
-		return login_turn_away(l, "account");
-	if (delay_ms > 0)
-		return hold_response(l, has_response, response, delay_ms);
 	switch (has_response ? prepare_step(l, response, &delay_ms, &why) : CANONICAL_DONE) {
 	case CANONICAL_WAITS:
 		return hold_response(l, true, response, delay_ms);
 	case CANONICAL_UNAVAILABLE:
 		return login_unavailable(l, &why);
 	default:
-		if (has_response && !login_origin_admits(l, response, hold_over, &result))
-			return result;
-		return step_mechanism(l, has_response, response);
+		return step_if_admitted(l, has_response, response);
 	}
 }
 

@@ -210,8 +210,9 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 		                                : login_unavailable(l, &why);
 	if (!l->class->takes_any_authzid)
 		authzid = user_name_short(cfg, authzid);
+	/* A password has been checked by now, so it must slow its address as a wrong one does. */
 	if (!login_origin_confirm(l, authcid, &why))
-		return login_refuse(l, REASON_AUTHORIZATION, &why);
+		return login_refuse(l, login_uses_token(l) ? REASON_NETWORK : REASON_AUTHORIZATION, &why);
 	if (!may_be(l, authcid, authzid, &why))
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	if (!admit_identity(l, authcid, authzid, &why))

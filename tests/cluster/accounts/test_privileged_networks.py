@@ -10,7 +10,7 @@ from api import Api, basic
 from hosts import add_address, own_network
 from issuer import Authority
 from login import WHERE, Client, plain
-from roost import PASSWORD, Murder, Raw, free_port, reload, wait_for
+from roost import PASSWORD, Murder, Raw, free_port, metric, reload, wait_for
 from watched import problems
 
 OFFICE, OUTSIDE, PROXY, BALANCER = "10.1.0.1", "10.2.0.1", "10.1.0.8", "10.1.0.9"
@@ -81,6 +81,18 @@ def test_a_right_password_is_answered_like_a_wrong_one(m, where):
 def test_users_are_not_restricted_and_the_log_has_the_reason(m):
     assert logs_in(m, OUTSIDE, "fred") and not logs_in(m, "10.2.0.2", "admin")
     wait_for(lambda: "address=10.2.0.2 user=admin mechanism=PLAIN reason=network" in m.front.text(), "the log line")
+
+
+def test_a_refusal_for_the_network_is_not_a_guess(m):
+    def is_slowed_from(source):
+        before = metric(m.front, "roost_login_slowed_accounts")
+        for n, way in enumerate([Client.bare, Client.login, Client.scram] * 2):
+            with client(m, "frontend-imap", source) as c:
+                way(c, "chief", f"wrong{n}")
+        return metric(m.front, "roost_login_slowed_accounts") > before
+    reload(m.front, login_account_failures=1)
+    assert not is_slowed_from("10.2.0.3") and is_slowed_from("10.1.0.3")
+    reload(m.front, login_account_failures=None)
 
 
 def test_certificates(m):

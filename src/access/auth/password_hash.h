@@ -23,6 +23,12 @@ bool password_hash_make(const struct config *config, struct bytes password, stru
 /* The iterations of a new SCRAM key. */
 uint32_t password_iterations(const struct config *config);
 
+#define PASSWORD_GENERATED_LENGTH 24
+
+/* Whether PASSWORD has at least that length, and only the characters of base64. Such a password of a privileged account
+ * is assumed to be random. Other characters could be padding that SASLprep removes. */
+bool password_looks_generated(struct bytes password);
+
 #define PASSWORD_MIN_LENGTH 10 /* characters */
 
 /* False with WHY: PASSWORD is shorter than that. */

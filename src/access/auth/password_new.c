@@ -10,6 +10,7 @@
 #include <sys/random.h>
 
 #include "base64.h"
+#include "chars.h"
 #include "password_private.h"
 #include "users_private.h"
 #include "utf8.h"
@@ -123,6 +124,11 @@ static bool import_hash(const struct config *config, struct bytes hash, struct b
 bool password_hash_import(const struct config *config, struct bytes hash, struct buffer *to, struct fault *why)
 {
 	return import_hash(config, hash, BYTES_NONE, to, why);
+}
+
+bool password_looks_generated(struct bytes password)
+{
+	return password.n >= PASSWORD_GENERATED_LENGTH && chars_are_alnum_or(password, "+/=");
 }
 
 bool password_check_length(struct bytes password, struct fault *why)

@@ -243,7 +243,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	}
 	if (id->is_proxy) {
 		conn_mark_daemon(l->conn);
-		throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
+		if (!l->is_from_webmail) /* otherwise the address is a user's */
+			throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
 	}
 	if (l->given_name != 0)
 		throttle_prove(l->service->throttle, &l->address, l->given_name, l->given);

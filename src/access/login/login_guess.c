@@ -17,8 +17,11 @@
 #include "login_counts.h"
 #include "login_private.h"
 #include "net_address.h"
+#include "password_hash.h"
+#include "policy.h"
 #include "registry.h"
 #include "secret_digest.h"
+#include "user_name.h"
 
 #define VISIT_PERIOD_MS (30ull * 24 * 3600 * 1000) /* an address stays known in this period and the next */
 
@@ -36,11 +39,31 @@ static uint64_t hash_with_number(const struct login *l, uint64_t number, struct 
 	return number;
 }
 
-/* Guesses at a public port must not delay the cluster's own connections, or the MTA's. */
+/* Guesses at a public port must not delay the cluster's own connections, the MTA's, or those of webmail that acts for
+ * its users. All public ports have mailboxes. */
 static bool is_internal_login(const struct login *l)
 {
-	return (l->class->daemons != LOGIN_NO_DAEMONS || l->class->is_for_delivery) &&
-	       login_is_privileged(l->service, sasl_server_authcid(l->sasl));
+	const struct config *c = l->service->config;
+	const struct bytes name = sasl_server_authcid(l->sasl);
+
+	if (l->is_from_webmail)
+		return auth_is_proxy(c, name) && !user_name_same(c, name, sasl_server_authzid(l->sasl));
+	return (l->class->daemons != LOGIN_NO_DAEMONS || !l->class->has_mailboxes) &&
+	       login_is_privileged(l->service, name);
+}
+
+/* Commands and the API's workers also log in at the frontends' public ports. A guesser gains nothing from such
+ * attempts: they cannot match a short password, and a random one is out of reach. That holds only for users_file,
+ * because other sources may truncate passwords. */
+static bool is_generated_operator_password(const struct login *l, struct bytes password)
+{
+	const struct bytes name = sasl_server_authcid(l->sasl);
+	struct users_key key;
+	const bool is_generated = password_looks_generated(password) && !login_cluster_applies(l, name) &&
+	                          users_lookup(l->service->users, name, &key);
+
+	explicit_bzero(&key, sizeof(key));
+	return is_generated;
 }
 
 /* False: this client's guesses are not counted. */
@@ -146,7 +169,8 @@ bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms
 
 	*wait_ms_r = 0;
 	if (l->is_guess || !describe_guess(l, &g) || has_visited(l, &g, 0) || has_visited(l, &g, 1) ||
-	    is_valid_app_password(l, password) || (guess_table_is_paced(table, &g) && is_known_in_cluster(l)))
+	    is_valid_app_password(l, password) || is_generated_operator_password(l, password) ||
+	    (guess_table_is_paced(table, &g) && is_known_in_cluster(l)))
 		return true;
 	describe_origin(l, &g);
 	turn = guess_table_add(table, &g);

@@ -1,7 +1,7 @@
 /* login_guess.h - decides which attempts are guesses at an account, and passes them to guess_table.h.
  *
  * A password or a SCRAM proof is a guess unless it is a valid application password, or comes from a trusted network or
- * from an address at which that user has logged in. All on the login's loop. */
+ * from an address at which that user has logged in, or is one of the cluster's own logins. All on the login's loop. */
 #ifndef ROOST_LOGIN_LOGIN_GUESS_H
 #define ROOST_LOGIN_LOGIN_GUESS_H
 

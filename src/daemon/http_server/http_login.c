@@ -111,7 +111,9 @@ static void refuse_login(struct http_logins *l, const struct http_attempt *a, en
 		return;
 	case LOGIN_UNAVAILABLE:
 		if (login_is_spent(&l->login))
-			http_exchange_fail(x, 429, "Too many logins from this address have failed. Try again later.");
+			http_exchange_fail(
+				x, 429,
+				"Too many logins from this address or for this account have failed. Try again later.");
 		else
 			http_exchange_fail(x, 503, "The password cannot be checked now. Try again later.");
 		return;

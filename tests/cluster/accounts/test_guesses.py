@@ -8,13 +8,16 @@ import pytest
 
 import registry
 from api import Api, basic
-from login import Client
-from roost import PASSWORD, ROOST, Murder, http, metric, reload, wait_for
+from login import Client, plain
+from roost import PASSWORD, ROOST, Murder, Raw, http, metric, reload, wait_for
 from tools import write_admin_config
 
 LIMIT = 4
 WAIT_S = 5  # of an attempt that gets no turn
-KEYS = {"login_account_failures": LIMIT, "login_trusted_networks": "127.0.0.1", "login_delay_ms": 600000, "login_delay_max_ms": 600000}
+WEBMAIL = "127.0.4.1"
+GENERATED = "kT7vq2XhWm4RzbN8cYe3LpJa"
+KEYS = {"login_account_failures": LIMIT, "login_trusted_networks": "127.0.0.1", "login_delay_ms": 600000, "login_delay_max_ms": 600000,
+        "admins": "admin chief", "trusted_proxies": WEBMAIL, "allowplaintext": "yes"}
 BCRYPT = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
 ARGON2 = "$argon2id$v=19$m=19456,t=2,p=1$"
 guessers = (f"127.0.1.{n}" for n in range(1, 255))  # in one network
@@ -156,6 +159,26 @@ def test_the_owner_is_not_locked_out(m):
     reload(m.two, login_account_failures=0)
     assert log_in(m, m.two, next(guessers), "ann") == "ok"
     reload(m.two, login_account_failures=LIMIT)
+
+
+def test_guesses_do_not_keep_commands_and_daemons_out(m):
+    user(m, "add", "chief", text=GENERATED)
+    for name in "admin", "frontend", "chief":
+        guess(m, m.one, name, LIMIT)
+        use_up_turns(m, m.one, name)
+    assert log_in(m, m.one, next(guessers), "chief", GENERATED) == "ok"
+    assert log_in(m, m.one, next(guessers), "admin", PASSWORD + "\N{SOFT HYPHEN}" * 24) == "busy"
+    for name in "admin", "frontend":
+        assert log_in(m, m.first, next(guessers), name) == log_in(m, m.one, next(guessers), name, protocol="lmtp") == "ok"
+    with contextlib.closing(Raw(m.one.admin, source=next(guessers))) as c:
+        c.send(f"POST /trace HTTP/1.1\r\nAuthorization: {m.api.headers['Authorization']}\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n")
+        assert c.line().split()[1] == "100"
+
+    browser = next(guessers)
+    with connect(m, m.one, WEBMAIL) as c:
+        c.raw.cmd(f'ID ("x-originating-ip" "{browser}")')
+        assert c.raw.cmd("AUTHENTICATE PLAIN " + plain("frontend", authzid="ann"))[1].startswith("OK")
+    assert log_in(m, m.one, browser, "admin") == "busy"
 
 
 def test_guesses_count_while_the_directory_is_down(m):

@@ -5,8 +5,13 @@
 
 #include "file.h"
 #include "murder_private.h"
+#include "password_hash.h"
 #include "setup_private.h"
 #include "users.h"
+
+#define CHOSEN_PASSWORD_ITERATIONS 65536 /* the default of password_iterations */
+
+_Static_assert(PASSWORD_SIZE >= PASSWORD_GENERATED_LENGTH, "logins recognize setup's passwords");
 
 static const char *password_path(struct setup *s, const char *account)
 {
@@ -41,6 +46,14 @@ bool setup_provide_password(struct setup *s, const char *account, bool is_in_use
 	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
 }
 
+/* The operator may have replaced the generated password of admin with one that is easier to type. */
+static uint32_t setup_key_iterations(const char *account, const char *password)
+{
+	return strcmp(account, "admin") == 0 && !password_looks_generated(bytes_of(password))
+	               ? CHOSEN_PASSWORD_ITERATIONS
+	               : USERS_ITERATIONS;
+}
+
 static bool provide_account(struct setup *s, const char *file, const char *account, bool is_in_use, struct fault *why)
 {
 	const char *path = arena_printf(&s->arena, "%s/private/%s", s->dir, file), *password;
@@ -52,7 +65,8 @@ static bool provide_account(struct setup *s, const char *file, const char *accou
 	known = users_open(path, why);
 	is_right = known != NULL && users_verify(known, bytes_of(account), bytes_of(password));
 	users_close(&known);
-	return is_right || users_set_password(path, bytes_of(account), bytes_of(password), USERS_ITERATIONS, why);
+	return is_right || users_set_password(path, bytes_of(account), bytes_of(password),
+	                                      setup_key_iterations(account, password), why);
 }
 
 bool setup_make_accounts(struct setup *s, struct fault *why)

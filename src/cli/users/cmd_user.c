@@ -16,12 +16,17 @@
 #include "users.h"
 
 /* A daemon derives its key on an event loop, and earlier releases do so for each connection. */
-static uint32_t iterations_in_file(const struct config *config, struct bytes name)
+static uint32_t choose_file_iterations(const struct config *config, struct bytes name, struct bytes password)
 {
 	const bool is_daemon = auth_is_daemon(config, name) ||
 	                       user_name_same(config, name, bytes_of(config_string(config, "servername"))) ||
 	                       user_name_same(config, name, bytes_of(config_string(config, "proxy_authname")));
 
+	if (is_daemon && !password_looks_generated(password))
+		(void)fprintf(stderr,
+		              "A daemon's hash is quick to compute, so %.*s needs a long random password. "
+		              "`openssl rand -base64 18` prints one.\n",
+		              BYTES_FMT(name));
 	return is_daemon ? USERS_ITERATIONS : password_iterations(config);
 }
 
@@ -41,8 +46,8 @@ bool account_set_password(const struct config *config, const char *name, bool is
 	if (!exists && !is_new)
 		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` creates an account", name, file);
 	ok = password_prompt_new(password, why) && password_check_new(config, bytes_of(password), why) &&
-	     users_set_password(file, bytes_of(name), bytes_of(password), iterations_in_file(config, bytes_of(name)),
-	                        why);
+	     users_set_password(file, bytes_of(name), bytes_of(password),
+	                        choose_file_iterations(config, bytes_of(name), bytes_of(password)), why);
 	explicit_bzero(password, sizeof(password));
 	return ok;
 }

@@ -166,6 +166,18 @@ def test_privileged_networks_follow_the_hosts_of_a_new_site(tmp_path):
     assert "privileged" not in (tmp_path / "plan").read_text() and networks("--domain", "example.org") == ""
 
 
+def test_only_generated_passwords_get_cheap_hashes_silently(tmp_path):
+    users = tmp_path / "hosts/a.test/users"
+    roost("setup", "--dir", tmp_path, *SITE)
+    assert "admin:SCRAM-SHA-256$4096:" in users.read_text()
+    (tmp_path / "passwords/admin").write_text("easy to type\n")
+    roost("setup", "--dir", tmp_path, "--files-only")
+    assert "admin:SCRAM-SHA-256$65536:" in users.read_text()
+    (tmp_path / "roost.conf").write_text(f"users_file: {users}\nproxyservers: proxy\n")
+    for password, warns in ("easy to type", True), ((tmp_path / "passwords/proxy").read_text(), False):
+        assert ("long random password" in roost("user", "passwd", "proxy", "-C", tmp_path / "roost.conf", input=password)) == warns
+
+
 def test_only_a_new_site_gets_strict_revocations(tmp_path):
     def are_strict():
         roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")

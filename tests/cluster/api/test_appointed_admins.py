@@ -6,6 +6,7 @@ import types
 import pytest
 
 import api_site
+import registry
 from api import Api, basic
 from login import Client
 from roost import PASSWORD, Raw
@@ -40,8 +41,8 @@ def statuses(admin):
     return [api.request("GET", "/admins").status for api in (admin.password, admin.cookie, admin.token)]
 
 
-def acts_as(site, name, user):
-    with contextlib.closing(Client(site.m, "frontend-imap")) as c:
+def acts_as(site, name, user, where="frontend-imap"):
+    with contextlib.closing(Client(site.m, where)) as c:
         return c.auth("PLAIN", f"{user}\0{name}\0{PASSWORD}".encode())[0] == "ok"
 
 
@@ -110,3 +111,30 @@ def test_nobody_with_fewer_rights_takes_the_account(site):
     assert acts_as(site, "boss@one.example", "ann@one.example") and not acts_as(site, "boss@one.example", admin.name)
     assert statuses(admin) == [200, 200, 200]
     admin.token.patch(user, {"password": "a new password"})
+
+
+@pytest.mark.parametrize("where", ["frontend", "backend"])
+def test_a_domains_administrator_has_no_power_over_them_in_imap(site, where):
+    admin = appointed(site, "@one.example")
+    local = admin.name.partition("@")[0]
+    registry.wait_for_copies(site.m)
+    with contextlib.closing(Raw((site.front if where == "frontend" else site.m.first).imap).login("boss@one.example")) as boss:
+        assert boss.cmd("STATUS user/ann (MESSAGES)")[1].startswith("OK") and local not in str(boss.cmd('LIST "" *'))
+        for command in "EXAMINE %s", "STATUS %s (MESSAGES)", "SETACL %s boss lr", "SETQUOTA %s (STORAGE 1)", "RENAME %s user/taken", "DELETE %s":
+            for name in local, admin.name.upper(), local + "/Sent":
+                assert boss.cmd(command % f"user/{name}")[1].startswith("NO"), (command, name)
+    for port in f"{where}-imap", f"{where}-pop3", f"{where}-sieve":
+        assert acts_as(site, "boss@one.example", "ann@one.example", port)
+        assert not any(acts_as(site, "boss@one.example", name, port) for name in (admin.name, admin.name.upper()))
+    assert statuses(admin) == [200, 200, 200]
+
+
+def test_a_domains_administrator_cannot_reach_their_data_in_the_api(site):
+    name = appointed(site, "@one.example").name
+    user = "/users/" + name
+    for request in [*(("GET", f"{user}/{part}") for part in ("deleted-messages", "deleted-folders", "calendars", "address-books")),
+                    ("PUT", user + "/forwarding", {"addresses": ["boss@one.example"]}), ("PUT", user + "/scripts/x", {"text": "keep;"}),
+                    ("PATCH", user + "/quota", {"quota": "1M"}), ("POST", user + "/reset-link"), ("POST", user + "/lock"), ("POST", user + "/purge"),
+                    ("DELETE", user + "/sessions"), ("DELETE", user + "/factors/any"), ("PUT", user + "/senders/boss@one.example", {}),
+                    ("PUT", f"/folders/user%2F{name}/rights/boss@one.example", {"rights": "read"})]:
+        site.one.refused(403, *request)

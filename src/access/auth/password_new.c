@@ -27,7 +27,8 @@ static uint64_t higher_cost(uint64_t a, uint64_t b)
 /* The tests set a variable instead of the key, because they share their files with releases that lack the key. */
 uint32_t password_iterations(const struct config *config)
 {
-	if (!config_is_set(config, "password_iterations") && secure_getenv("ROOST_CHEAP_HASHES") != NULL)
+	if (!config_is_set(config, "password_iterations") &&
+	    bytes_equal_str(bytes_of(secure_getenv("ROOST_CHEAP_HASHES")), "1"))
 		return USERS_ITERATIONS;
 	return (uint32_t)config_number(config, "password_iterations");
 }

@@ -15,6 +15,7 @@
 #include "login_counts.h"
 #include "login_private.h"
 #include "metric.h"
+#include "password_hash.h"
 #include "policy.h"
 #include "user_name.h"
 #include "writers.h"
@@ -56,6 +57,9 @@ static bool open_checks(struct login_service *s, struct fault *why)
 {
 	const struct config *c = s->config;
 
+	if (password_iterations(c) < config_number(c, "password_iterations"))
+		log_event(LOG_INFO, "login.hashes.cheap",
+		          LOG_STR("why", "ROOST_CHEAP_HASHES is set, which is only for tests"));
 	s->cache = login_cache_new();
 	s->guesses = guess_table_new(s->throttle);
 	guess_counts_start();

@@ -153,7 +153,7 @@ def test_the_owner_is_not_locked_out(m):
     assert m.one.stop() == 0
     m.one.start()
     wait_for(lambda: http(f"127.0.0.1:{m.one.admin}", "/readyz")[0] == 200, "the frontend serves")
-    for frontend in m.frontends:
+    for frontend in m.one, m.two:
         use_up_turns(m, frontend, "ann")
         assert log_in(m, frontend, home, "ann") == "ok"
     reload(m.two, login_account_failures=0)
@@ -189,3 +189,11 @@ def test_guesses_count_while_the_directory_is_down(m):
     use_up_turns(m, m.one, "eve")
     m.mupdate.start()
     wait_for(lambda: m.api.request("GET", "/users/eve").json["wrong_passwords"] == LIMIT + 2, "the count is published")
+
+
+def test_the_default_strength_outside_tests(m, monkeypatch):
+    monkeypatch.delenv("ROOST_CHEAP_HASHES")
+    front = m.add_frontend(web=True)
+    Api(f"127.0.0.1:{front.api}", m.api.headers).post("/users", {"name": "fay", "password": PASSWORD})
+    assert hash_of(m, "fay").startswith("SCRAM-SHA-256$65536:") and log_in(m, front, None, "fay") == "ok"
+    assert "login.hashes.cheap" in m.first.text() and "login.hashes.cheap" not in front.text()

@@ -1,5 +1,5 @@
 # Each folder's meson.build sets unit_tests, with one program per row: the NAME of test_NAME.c, and the layers that it tests.
-unit_folders = ['access', 'backend', 'base', 'daemon', 'directory', 'frontend', 'io', 'mail', 'member', 'observe', 'protocol', 'store']
+unit_folders = ['access', 'backend', 'base', 'cli', 'daemon', 'directory', 'frontend', 'io', 'mail', 'member', 'observe', 'protocol', 'store']
 # Functions that a test replaces with its own, which have the prefix "__wrap_".
 unit_wraps = {
   'archive_read': ['clock_mono_ms', 'object_store_send'],

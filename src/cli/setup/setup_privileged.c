@@ -79,4 +79,8 @@ void setup_privileged_print(const struct setup *s)
 		             "Elsewhere their password is answered as if it were wrong. To list your networks:\n"
 		             "    roost setup --privileged-networks NETWORK,NETWORK\n",
 		             s->privileged_networks[0] != '\0' ? ", and from" : "", s->privileged_networks);
+	if (s->privileged_networks != NULL && s->privileged_networks[0] == '\0' && s->domain != NULL)
+		(void)printf(
+			"Do that before you open the console from another machine. On a frontend's own host, open\n"
+			"https://localhost:" SETUP_CONSOLE_PORT "/\n");
 }

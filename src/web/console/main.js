@@ -66,4 +66,4 @@ function pages(caller) {
 	];
 }
 
-start({ title: "Roost", pages });
+start({ title: "Roost", pages, refusalHint: "The cluster's administrators also get this answer outside the site's privileged_networks." });

@@ -16,9 +16,11 @@ async function sendLogin(credentials) {
 	return caller;
 }
 
-function askForLogin(root, { title, nameLabel = "Name" }, problem) {
+function askForLogin(root, { title, nameLabel = "Name", refusalHint }, problem) {
 	return new Promise(resolve => {
-		const submit = credentials => sendLogin(credentials).then(resolve);
+		const submit = credentials => sendLogin(credentials).then(resolve, error => {
+			throw error.status === 401 && refusalHint ? new ApiError(401, `${error.message} ${refusalHint}`) : error;
+		});
 		const fields = [field(nameLabel, "name", { autocomplete: "username", required: true }), passwordField(false)];
 
 		document.title = `Log in · ${title}`;
@@ -43,7 +45,7 @@ async function renew(name) {
 }
 
 // Shows the login form in ROOT unless there is a session. The promise gives the caller, {name, role, domain}.
-// OPTIONS are title and nameLabel.
+// OPTIONS are title, nameLabel and refusalHint.
 export async function logIn(root, options) {
 	let caller, problem, renewal;
 	try {

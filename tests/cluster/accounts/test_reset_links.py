@@ -82,6 +82,7 @@ ENDINGS = {
     "disabled": lambda site, user: [site.admin.patch(f"/users/{user}", {"disabled": flag}) for flag in (True, False)],
     "renamed": lambda site, user: [site.admin.patch(f"/users/{old}", {"name": new}) for old, new in ((user, "x" + user), ("x" + user, user))],
     "deleted": lambda site, user: [site.admin.delete(f"/users/{user}"), site.admin.post("/users", {"name": user, "password": PASSWORD})],
+    "appointed": lambda site, user: site.admin.put(f"/admins/{user}"),
     "promoted": lambda site, user: site.admin.put(f"/domains/one.example/admins/{user}"),
 }
 

@@ -42,7 +42,7 @@ const struct api_route sessions_routes[] = {
 	  .command = "session list", .list = "sessions", .handle = get_sessions },
 	{ "DELETE", "/users/{user}/sessions", "endSessions", "Disconnect a user's mail clients",
 	  .scope = "sessions", .role = API_DOMAIN_ADMIN,
-	  .inputs = API_INPUTS(INPUT_USER(api_user)),
+	  .inputs = API_INPUTS(INPUT_USER(user_of_settings)),
 	  .result = "{ended:[" SESSION_TYPE "]}",
 	  .command = "session end", .list = "sessions", .handle = delete_sessions },
 	{ 0 },

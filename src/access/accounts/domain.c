@@ -90,6 +90,9 @@ bool domain_has_mailbox(struct bytes domain, struct bytes mailbox)
 {
 	const size_t end = bytes_find(mailbox, '!');
 
+	/* "MOVING.example.com!" would be read as the domain moving.example.com. */
+	if (names_is_moving(mailbox) || names_is_deleted(mailbox, NULL, NULL))
+		return false;
 	return end < mailbox.n && domain_is_same(bytes_sub(mailbox, 0, end), domain);
 }
 

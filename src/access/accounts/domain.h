@@ -22,7 +22,7 @@ void domain_spell_user(const struct config *config, struct bytes user, struct bu
 bool domain_is_same(struct bytes name, struct bytes domain);
 /* Whether NAME, such as that of a user, alias or group, ends in '@' and a spelling of the normalized DOMAIN. */
 bool domain_has_name(struct bytes domain, struct bytes name);
-/* The same for the internal name of a mailbox that is not deleted. */
+/* The same for the internal name of a mailbox. It is false for one that is deleted, moving or quarantined. */
 bool domain_has_mailbox(struct bytes domain, struct bytes mailbox);
 /* The normalized domain after the '@' of NAME, which belongs to T. Empty: NAME has no valid one. */
 struct bytes domain_in_name(struct registry_txn *t, struct bytes name);

@@ -71,7 +71,7 @@ static bool examine_for_domain(struct domain_sweep *s)
 	struct mailbox m;
 
 	buffer_clear(&s->acl);
-	if (names_is_stale(s->walk.name, NULL))
+	if (names_is_stale(s->walk.name, NULL) || names_is_moving(name))
 		return false;
 	if (domain_has_mailbox(s->domain, name)) {
 		note_domain_data(s, is_deleted ? DOMAIN_DATA_DELETED : DOMAIN_DATA_FOLDERS, name);

@@ -14,10 +14,11 @@
 
 static bool check_domain_is_deletable(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const struct domain_content *c = arg;
+	struct domain_content *c = arg;
 
 	if (domain_is_same(domain_of_user(c->config, BYTES_NONE), c->domain))
 		return fault_set(why, FAULT_CLIENT, "the default domain cannot be deleted");
+	c->id = arena_str(c->arena, bytes_of(domain_id(t, c->domain)));
 	return domain_check_exists(t, c->domain, why);
 }
 
@@ -25,7 +26,7 @@ static bool mark_domain_as_deleting(void *arg, struct registry_txn *t, struct fa
 {
 	const struct domain_content *c = arg;
 
-	if (!domain_check_exists(t, c->domain, why))
+	if (!domain_check_unchanged(arg, t, why))
 		return false;
 	domain_set_state(registry_edit(t, DOMAIN_RECORDS, c->domain), DOMAIN_DELETING);
 	domain_limits_close(t, c->domain);
@@ -99,6 +100,8 @@ static bool remove_empty_domain(void *arg, struct registry_txn *t, struct fault 
 {
 	const struct domain_content *c = arg;
 
+	if (!domain_check_unchanged(arg, t, why))
+		return false;
 	dkim_keys_remove(t, c->domain);
 	registry_remove(t, SENT_RECORDS, bytes_of(domain_id(t, c->domain)));
 	registry_remove(t, DOMAIN_LIMIT_RECORDS, c->domain);

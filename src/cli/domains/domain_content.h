@@ -26,6 +26,7 @@ struct domain_content {
 	struct arena *arena;
 	struct registry_remote *registry;
 	struct bytes domain; /* normalized */
+	const char *id;      /* its domain_id() when the command began */
 
 	/* The surveys add to this. */
 	struct {
@@ -37,6 +38,8 @@ struct domain_content {
 /* All functions return false with WHY. */
 
 /* domain_records.c */
+/* A registry_update_fn. It fails if another command has deleted the domain, whose name may have a new owner. */
+bool domain_check_unchanged(void *content, struct registry_txn *t, struct fault *why);
 bool domain_records_survey(struct domain_content *c, struct fault *why);
 /* Erase the users, also deleted ones, the aliases and the groups. */
 bool domain_records_erase(struct domain_content *c, struct fault *why);

@@ -1,5 +1,7 @@
 /* domain_records.c - finds and removes a domain's records in the registry. Each kind is listed once, and its records
  * are then removed with one update each. */
+#include <string.h>
+
 #include "account_history.h"
 #include "alias_edit.h"
 #include "api_token.h"
@@ -111,6 +113,14 @@ static struct bytes choose_admin_entries(const struct domain_records *l, struct 
 	return domain_has_name(l->content->domain, bytes_sub(name, 0, bytes_find(name, '/'))) ? name : BYTES_NONE;
 }
 
+bool domain_check_unchanged(void *content, struct registry_txn *t, struct fault *why)
+{
+	const struct domain_content *c = content;
+
+	return (registry_get(t, DOMAIN_RECORDS, c->domain) != NULL && strcmp(domain_id(t, c->domain), c->id) == 0) ||
+	       fault_set(why, FAULT_CLIENT, "another command has deleted the domain meanwhile");
+}
+
 static bool collect_domain_record(void *arg, struct bytes name, const json_t *record)
 {
 	struct domain_records *l = arg;
@@ -130,7 +140,7 @@ static bool collect_domain_records(void *arg, struct registry_txn *t, struct fau
 	l->txn = t;
 	l->count = 0;
 	registry_list(t, l->kind, BYTES_NONE, BYTES_NONE, collect_domain_record, l);
-	return true;
+	return domain_check_unchanged(l->content, t, why);
 }
 
 static bool list_domain_records(struct domain_content *c, const char *kind, domain_record_fn *choose,
@@ -252,7 +262,8 @@ static bool purge_domain_users(struct domain_content *c, struct fault *why)
 		struct buffer inbox = { 0 };
 
 		names_inbox(&names, users.at[i].name, &inbox);
-		ok = user_job_purge(c->config, buffer_bytes(&inbox), why) || why->kind == FAULT_CLIENT;
+		ok = registry_remote_run(c->registry, domain_check_unchanged, c, why) &&
+		     (user_job_purge(c->config, buffer_bytes(&inbox), why) || why->kind == FAULT_CLIENT);
 		buffer_fini(&inbox);
 		command_progress(i + 1, users.count);
 	}

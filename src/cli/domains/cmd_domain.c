@@ -224,7 +224,9 @@ static bool change_domain_state(const struct domain_command *c, struct registry_
 
 static bool suspend_domain(void *arg, struct registry_txn *t, struct fault *why)
 {
-	return change_domain_state(arg, t, DOMAIN_SUSPENDED, why);
+	const struct domain_command *c = arg;
+
+	return domain_check_no_appointee(t, c->domain, why) && change_domain_state(c, t, DOMAIN_SUSPENDED, why);
 }
 
 static bool resume_domain(void *arg, struct registry_txn *t, struct fault *why)

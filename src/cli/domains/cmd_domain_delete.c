@@ -26,7 +26,7 @@ static bool mark_domain_as_deleting(void *arg, struct registry_txn *t, struct fa
 {
 	const struct domain_content *c = arg;
 
-	if (!domain_check_unchanged(arg, t, why))
+	if (!domain_check_unchanged(arg, t, why) || !domain_check_no_appointee(t, c->domain, why))
 		return false;
 	domain_set_state(registry_edit(t, DOMAIN_RECORDS, c->domain), DOMAIN_DELETING);
 	domain_limits_close(t, c->domain);

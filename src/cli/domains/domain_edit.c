@@ -1,6 +1,7 @@
 /* domain_edit.c - checks and changes that several commands make. */
 #include "domain_edit.h"
 
+#include "admin_role.h"
 #include "quota_size.h"
 #include "registry_remote.h"
 #include "user_name.h"
@@ -53,6 +54,22 @@ void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t 
 
 	*used_kb_r = usage.is_limited ? usage.elsewhere.mail / 1024 : QUOTA_NONE;
 	*limit_kb_r = usage.is_limited ? usage.limit_kb : QUOTA_NONE;
+}
+
+bool domain_check_no_appointee(struct registry_txn *t, struct bytes domain, struct fault *why)
+{
+	json_t *names = admin_role_holders(t);
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+
+		if (domain_has_name(domain, bytes_of(name)))
+			ok = fault_set(why, FAULT_CLIENT, "%s administers the cluster; run `roost admin dismiss` first",
+			               name);
+	}
+	json_decref(names);
+	return ok;
 }
 
 void domain_print_outcome(struct printer *out, struct bytes domain, const char *outcome)

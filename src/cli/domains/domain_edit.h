@@ -20,6 +20,9 @@ bool domain_edit_quota(struct registry_txn *t, const struct config *config, stru
                        struct fault *why);
 /* Both are QUOTA_NONE if the domain has no quota. */
 void domain_quota_figures(struct registry_txn *t, struct bytes domain, uint64_t *used_kb_r, uint64_t *limit_kb_r);
+/* False with WHY: a user of DOMAIN is an appointed administrator of the cluster. A suspension or purge would lock them
+ * out, which needs more rights, and would stop their own job halfway. */
+bool domain_check_no_appointee(struct registry_txn *t, struct bytes domain, struct fault *why);
 /* Print the result of a change, such as "created". */
 void domain_print_outcome(struct printer *out, struct bytes domain, const char *outcome);
 /* Stop counting the mail of SERVER, which is lost. It opens its own connection. False with WHY. */

@@ -130,6 +130,9 @@ static void create_domain_record(struct registry_txn *t, struct bytes domain)
 	if (registry_version(t, DOMAIN_RECORDS, domain) != 0) {
 		account_new_id(id);
 		registry_set_text(record, "id", bytes_of(id));
+		/* This is change_last(), without taking one of the update's keys. */
+		registry_set_number(record, "after_change",
+		                    json_get_number(registry_peek(t, SITE_RECORDS, BYTES_LIT("changes")), "last"));
 	}
 }
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "api_names.h"
+#include "change.h"
 #include "cluster.h"
 #include "cluster_common.h"
 #include "deleted_mail.h"
@@ -17,14 +18,36 @@ static bool is_name_taken(struct api_call *call, const char *user)
 	return !account_check_name_free(call->registry, call->config, bytes_of(user), &(struct fault){ 0 });
 }
 
+static bool note_deleted_account(void *ids, const struct change *c)
+{
+	if (c->kind == CHANGE_DELETE && c->account[0] != '\0')
+		registry_set_flag(ids, c->account, true);
+	return true;
+}
+
+/* An object whose keys are the accounts that were deleted after the caller's domain was created again. Unlike the times
+ * of deletions, it does not depend on the hosts' clocks. NULL if no earlier domain of that name is recorded. */
+static json_t *deletions_since_recreation(struct api_call *call)
+{
+	const uint64_t after = json_get_number(domain_find(call->registry, bytes_of(call->caller.domain)),
+	                                       "after_change");
+	json_t *ids = after > 0 ? json_object() : NULL;
+
+	if (ids != NULL)
+		change_each(call->registry, after, note_deleted_account, ids);
+	return ids;
+}
+
 /* A domain that was deleted and created again may be another customer's. */
-static bool may_see_deleted_user(struct api_call *call, const json_t *user)
+static bool may_see_deleted_user(struct api_call *call, const json_t *user, const json_t *recent)
 {
 	const char *own = call->caller.domain;
 	char created[UTC_TEXT];
 
 	if (own == NULL)
 		return true;
+	if (recent != NULL && !json_get_flag(recent, json_get_text(user, "account")))
+		return false;
 	utc_text((int64_t)json_get_number(domain_find(call->registry, bytes_of(own)), "created"), UTC_READABLE,
 	         created);
 	return route_is_in_domain(call, bytes_of(json_get_text(user, "user")), own) &&
@@ -35,15 +58,17 @@ static json_t *read_deleted_users(struct api_call *call)
 {
 	json_t *all = take_member(api_run(call, "undelete --list --users", NULL), "users");
 	json_t *visible = all != NULL ? json_array() : NULL;
+	json_t *recent = deletions_since_recreation(call);
 
 	for (size_t i = 0; i < json_array_size(all); i++) {
 		json_t *user = json_array_get(all, i);
 
 		(void)json_object_set_new(user, "name_taken",
 		                          json_boolean(is_name_taken(call, json_get_text(user, "user"))));
-		if (may_see_deleted_user(call, user))
+		if (may_see_deleted_user(call, user, recent))
 			(void)json_array_append(visible, user);
 	}
+	json_decref(recent);
 	json_decref(all);
 	return visible;
 }

@@ -266,6 +266,7 @@ static void print_deleted_users(const struct overview_request *r, const struct m
 		{ .key = "folders", .heading = "FOLDERS", .width = 7 },
 		{ .key = "messages", .heading = "MESSAGES", .width = 8 },
 		{ .key = "mailbox" },
+		{ .key = "account" },
 		{ 0 },
 	};
 	const struct names names = names_of(r->config, BYTES_NONE, true);
@@ -281,7 +282,8 @@ static void print_deleted_users(const struct overview_request *r, const struct m
 		buffer_clear(&name);
 		(void)names_owner(&names, u->inbox, &name);
 		PRINTER_ROW(r->out, cell_text(buffer_bytes(&name)), cell_time(u->time), cell_text(u->row->server),
-		            cell_number(u->folders), cell_number(u->messages), cell_text(u->inbox));
+		            cell_number(u->folders), cell_number(u->messages), cell_text(u->inbox),
+		            cell_text(u->row->account));
 	}
 	buffer_fini(&name);
 }

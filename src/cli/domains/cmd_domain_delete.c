@@ -18,6 +18,7 @@ static bool check_domain_is_deletable(void *arg, struct registry_txn *t, struct 
 
 	if (domain_is_same(domain_of_user(c->config, BYTES_NONE), c->domain))
 		return fault_set(why, FAULT_CLIENT, "the default domain cannot be deleted");
+	c->is_purge = c->is_purge || domain_state_of(domain_find(t, c->domain)) == DOMAIN_DELETING;
 	c->id = arena_str(c->arena, bytes_of(domain_id(t, c->domain)));
 	return domain_check_exists(t, c->domain, why);
 }
@@ -56,7 +57,7 @@ static bool purge_domain(struct domain_content *c, struct fault *why)
 	       fault_context(why, "%.*s stays suspended until you repeat its deletion", BYTES_FMT(c->domain));
 }
 
-/* Empty if nothing was found. */
+/* Empty if nothing prevents the deletion. */
 static const char *describe_domain_content(const struct domain_content *c)
 {
 	static const struct {
@@ -74,7 +75,8 @@ static const char *describe_domain_content(const struct domain_content *c)
 	struct buffer text = { 0 };
 
 	for (enum domain_content_kind kind = 0; kind < DOMAIN_CONTENT_KINDS; kind++) {
-		if (c->found[kind].count == 0)
+		if (c->found[kind].count == 0 ||
+		    (!c->is_purge && (kind == DOMAIN_CONTENT_DELETED || kind == DOMAIN_CONTENT_JOBS)))
 			continue;
 		buffer_addf(&text, "%s%s", text.n > 0 ? "; " : "", words[kind].noun);
 		if (text.n < MAX_EXAMPLES_LENGTH)
@@ -117,8 +119,8 @@ static void wait_for_next_second(void)
 
 static bool run_domain_delete(const struct args *a, struct fault *why)
 {
-	struct domain_content c = { .config = a->config, .arena = a->arena };
 	const bool purges = args_has(a, "--purge");
+	struct domain_content c = { .config = a->config, .arena = a->arena, .is_purge = purges };
 	const char *advice = purges ? "repeat the deletion later" : "--purge --yes erases all of it";
 
 	if (!domain_operand(a->operands[0], a->arena, &c.domain, why) ||
@@ -139,7 +141,7 @@ const struct cli_command roost_domain_delete = {
 	.summary = "Remove a domain",
 	.operands = "DOMAIN",
 	.description = "Removes DOMAIN with its settings, tokens and DKIM keys. This is refused while the domain has users, "
-	               "aliases, groups, folders or mail that can be restored, and while a server is down.",
+	               "aliases, groups or folders. Its deleted users can still be restored, but not by its next owner.",
 	.example = "roost domain delete example.com\nroost domain delete example.com --purge --yes",
 	.options = OPTIONS(
 		{ .name = "--purge", .needs = "--yes",

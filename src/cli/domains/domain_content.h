@@ -1,8 +1,9 @@
 /* domain_content.h - finds and erases everything that the cluster stores under a domain's name.
  *
- * The next owner of that name must inherit nothing. The domain's record is therefore removed last, after the registry
- * and every server have shown that nothing is left. A purge first marks the record, which suspends the domain and
- * refuses new users and aliases. It stores no position: a repetition erases whatever it still finds. Blocks. */
+ * The next owner of that name must inherit nothing, so the domain's record is removed last. A plain deletion leaves
+ * deleted mail, which only the cluster's administrators can restore. A purge first marks the record, which suspends the
+ * domain and refuses new users and aliases, and ends when every server has shown that nothing is left. It stores no
+ * position: a repetition erases whatever it still finds. Blocks. */
 #ifndef ROOST_CLI_DOMAINS_DOMAIN_CONTENT_H
 #define ROOST_CLI_DOMAINS_DOMAIN_CONTENT_H
 
@@ -27,6 +28,7 @@ struct domain_content {
 	struct registry_remote *registry;
 	struct bytes domain; /* normalized */
 	const char *id;      /* its domain_id() when the command began */
+	bool is_purge;       /* this command is a purge, or follows an unfinished one */
 
 	/* The surveys add to this. */
 	struct {

@@ -10,7 +10,7 @@
 struct domain_server {
 	struct domain_content *content;
 	const char *name;
-	bool is_foreign;
+	bool is_foreign, is_down;
 	struct master_call call;
 };
 
@@ -50,14 +50,15 @@ static json_t *send_domain_call(struct domain_server *s, bool erases, struct fau
 	                        BYTES_NONE, why);
 }
 
-/* Cyrus and earlier releases do not know the call. */
+/* The directory's list is used for Cyrus and earlier releases, which do not know the call. Except in a purge, it is
+ * also used for a server that is down. */
 static bool survey_domain_server(struct domain_server *s, struct fault *why)
 {
-	json_t *response = s->is_foreign ? NULL : send_domain_call(s, false, why);
+	json_t *response = s->is_foreign || s->is_down ? NULL : send_domain_call(s, false, why);
 	struct domain_content *c = s->content;
 
 	if (response == NULL)
-		return (s->is_foreign || s->call.is_too_old) &&
+		return (s->is_foreign || s->call.is_too_old || !c->is_purge) &&
 		       cluster_list_server(c->config, bytes_of(s->name), DOMAIN_LIST_TIMEOUT_MS, add_listed_mailbox, c,
 		                           why);
 	add_reported_mailboxes(c, DOMAIN_CONTENT_FOLDERS, json_object_get(response, DOMAIN_DATA_FOLDERS));
@@ -107,7 +108,8 @@ static bool visit_domain_server(struct domain_content *c, const struct cluster *
 		                   .is_foreign = cluster_server_kind(cluster, bytes_of(name)) == SERVER_FOREIGN };
 	bool ok;
 
-	if (!s.is_foreign && cluster_connected_member(cluster, bytes_of(name)) == NULL)
+	s.is_down = !s.is_foreign && cluster_connected_member(cluster, bytes_of(name)) == NULL;
+	if (s.is_down && c->is_purge)
 		return fault_set(why, FAULT_TRANSIENT, "%s is down, and may have mail of the domain; try again later",
 		                 name);
 	master_call_open_server(&s.call, c->config, name);

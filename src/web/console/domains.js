@@ -130,7 +130,7 @@ function resumeDomain({ name }, after) {
 function deleteDomain({ name, state }) {
 	return change({
 		title: `Delete ${name}?`,
-		text: "A domain that has users, aliases, groups, folders or restorable mail is deleted only if you erase them too.",
+		text: "A domain that has users, aliases, groups or folders is deleted only if you erase them too.",
 		fields: [field("Type the domain's name to confirm", "confirm", { required: true }),
 			checkbox("Erase all its users and mail", "purge", { checked: state === "deleting", hint: "They cannot be restored afterwards." })],
 		action: "Delete domain",

@@ -149,7 +149,7 @@ def test_a_domain_that_is_created_again_has_no_earlier_changes(site, admin):
     job = boss.wait(boss.request("POST", "/user-imports", {"users": [{"name": "client@reused.example"}]}).json)
     assert names(boss.items("/audit"), "id") == names(boss.items("/jobs"), "id") == [job["id"]]
     for name in "client", "boss":
-        admin.delete(f"/users/{name}@reused.example", purge=True)
+        admin.delete(f"/users/{name}@reused.example")
     admin.delete("/domains/reused.example")
     boss = appoint()
     assert boss.items("/audit") == boss.items("/jobs") == []

@@ -20,7 +20,7 @@
 #include "fe_push.h"
 #include "fe_queue.h"
 #include "fe_recheck.h"
-#include "fe_unsigned.h"
+#include "fe_domain_status.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "line_session.h"
@@ -314,7 +314,7 @@ static bool begin(void *arg, struct fault *why)
 
 	open_shards(fe);
 	fe_web_begin(fe);
-	fe_unsigned_begin();
+	fe_domain_status_begin();
 	fe->push = fe_push_new(fe);
 	fe->smtp_sessions = smtp_sessions_new(fe->config, fe->users);
 	fe->capabilities = capabilities_new(fe);

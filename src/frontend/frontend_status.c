@@ -4,7 +4,7 @@
 #include "fe_dav.h"
 #include "fe_mx.h"
 #include "fe_queue.h"
-#include "fe_unsigned.h"
+#include "fe_domain_status.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "json.h"
@@ -75,8 +75,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	mail_path_json(fe->mail_path, to);
 	fe_queue_json(to);
 	fe_mx_json(to);
-	if (site.has_signer)
-		fe_unsigned_json(to);
+	fe_domain_status_json(site.has_signer, to);
 	public_site_json(&site, to);
 	role_facts_json(fe->role, to);
 	buffer_add_u8(to, '}');

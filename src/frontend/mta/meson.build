@@ -1,4 +1,5 @@
 layer_sources += files(
+  'fe_domain_status.c',
   'fe_dovecot_auth.c',
   'fe_map_addresses.c',
   'fe_map_allowed.c',
@@ -8,5 +9,4 @@ layer_sources += files(
   'fe_mta.c',
   'fe_socketmap.c',
   'fe_srs.c',
-  'fe_unsigned.c',
 )

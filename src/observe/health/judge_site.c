@@ -1,4 +1,4 @@
-/* judge_site.c - what other sites need in order to trust this one: signatures, and a public certificate at each MX. */
+/* judge_site.c - the domains' signatures and unfinished deletions, and the public certificate of each MX. */
 #include "health_private.h"
 
 static void judge_unsigned_domains(struct health *h, const json_t *domains)
@@ -19,6 +19,24 @@ static void judge_unsigned_domains(struct health *h, const json_t *domains)
 	health_add(h, p);
 }
 
+static void judge_deleting_domains(struct health *h, const json_t *domains)
+{
+	const long long count = health_number(domains, "count");
+	const char *first = json_get_text(domains, "first");
+	struct health_problem p = {
+		HEALTH_WARNING, "domain_deletion_unfinished", "domains",
+		.advice = "Unless it is still running, repeat `roost domain delete DOMAIN --purge --yes`."
+	};
+
+	if (count <= 0)
+		return;
+	if (count == 1)
+		p.text = health_say(h, "The deletion of %s is unfinished", first);
+	else
+		p.text = health_say(h, "The deletion of %lld domains, such as %s, is unfinished", count, first);
+	health_add(h, p);
+}
+
 static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 {
 	const char *name = json_get_text(f->page, "untrusted_mx");
@@ -36,6 +54,7 @@ void judge_site(struct health *h)
 {
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		judge_unsigned_domains(h, json_object_get(f->page, "unsigned_domains"));
+		judge_deleting_domains(h, json_object_get(f->page, "deleting_domains"));
 		judge_mx_certificate(h, f);
 	}
 }

@@ -1,0 +1,98 @@
+/* fe_domain_status.c - the status is read often, so the domains are counted again only after a change. */
+#include "fe_domain_status.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "dkim_keys.h"
+#include "domain.h"
+#include "json.h"
+#include "registry.h"
+
+struct domain_tally {
+	size_t count;
+	char first[DOMAIN_MAX_LENGTH + 1];
+};
+
+struct domain_problems {
+	struct domain_tally keyless, deleting;
+};
+
+struct domain_problem_search {
+	struct registry_txn *txn;
+	struct domain_problems found;
+};
+
+/* A process has one frontend. */
+static struct {
+	atomic_bool is_outdated;
+	pthread_mutex_t lock; /* guards DOMAINS */
+	struct domain_problems domains;
+} domain_status = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+static void tally_domain(struct domain_tally *tally, struct bytes domain)
+{
+	if (tally->count++ == 0)
+		(void)snprintf(tally->first, sizeof(tally->first), "%.*s", BYTES_FMT(domain));
+}
+
+static bool note_domain_problem(void *arg, struct bytes domain, const json_t *record)
+{
+	struct domain_problem_search *s = arg;
+	const struct dkim_keys keys = dkim_keys_read(s->txn, domain);
+
+	if (domain_state_of(record) == DOMAIN_DELETING)
+		tally_domain(&s->found.deleting, domain);
+	else if (dkim_keys_find(&keys, DKIM_ACTIVE) == NULL)
+		tally_domain(&s->found.keyless, domain);
+	return true;
+}
+
+static void find_domain_problems(void)
+{
+	struct domain_problem_search s = { .txn = registry_read() };
+
+	registry_list(s.txn, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, note_domain_problem, &s);
+	if (registry_has_failed(s.txn, NULL))
+		domain_status.is_outdated = true;
+	else
+		domain_status.domains = s.found;
+	registry_end(&s.txn);
+}
+
+static void write_domain_tally(const char *key, const struct domain_tally *tally, struct buffer *to)
+{
+	if (tally->count == 0)
+		return;
+	json_key(to, key);
+	buffer_add_u8(to, '{');
+	json_key_u64(to, "count", tally->count);
+	json_key_string(to, "first", bytes_of(tally->first));
+	buffer_add_u8(to, '}');
+}
+
+void fe_domain_status_json(bool has_signer, struct buffer *to)
+{
+	struct domain_problems domains;
+
+	(void)pthread_mutex_lock(&domain_status.lock);
+	if (registry_can_update() && atomic_exchange(&domain_status.is_outdated, false))
+		find_domain_problems();
+	domains = domain_status.domains;
+	(void)pthread_mutex_unlock(&domain_status.lock);
+	write_domain_tally("deleting_domains", &domains.deleting, to);
+	if (has_signer)
+		write_domain_tally("unsigned_domains", &domains.keyless, to);
+}
+
+static void outdate_domain_status(void *arg, struct bytes name)
+{
+	domain_status.is_outdated = true;
+}
+
+void fe_domain_status_begin(void)
+{
+	registry_watch(DOMAIN_RECORDS, outdate_domain_status, NULL);
+	registry_watch(DKIM_RECORDS, outdate_domain_status, NULL);
+}

@@ -65,7 +65,7 @@ bool domain_check_no_appointee(struct registry_txn *t, struct bytes domain, stru
 		const char *name = json_string_value(json_array_get(names, i));
 
 		if (domain_has_name(domain, bytes_of(name)))
-			ok = fault_set(why, FAULT_CLIENT, "%s administers the cluster; run `roost admin dismiss` first",
+			ok = fault_set(why, FAULT_LIMIT, "%s administers the cluster; run `roost admin dismiss` first",
 			               name);
 	}
 	json_decref(names);

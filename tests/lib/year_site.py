@@ -45,6 +45,13 @@ class Session(Raw):
             raise (Refused if TEMPORARY_IMAP.match(done) else Denied)(f"{command[:60]}: {done}")
         return "\n".join(lines)
 
+    def has_ended(self):
+        try:
+            self.cmd("NOOP")
+        except (EOFError, ConnectionError):
+            return True
+        return False
+
     def append(self, folder, subject):
         text = text_of(subject)
         self.ok(f"APPEND {folder} {{{len(text)}+}}\r\n{text}")

@@ -12,7 +12,7 @@ from jmap_push import EventSource, WebSocket
 from managesieve import install
 from policy import PolicyCluster
 from roost import PASSWORD, metric, wait_for
-from sending import Sender
+from sending import Sender, parse
 from tools import roost
 
 BOSS, DEPUTY = "boss@shop.example", "deputy@shop.example"
@@ -127,6 +127,28 @@ def test_a_leavers_queued_mail_stays_and_an_alias_passes_new_mail_on(m, keep):
     m.roost("alias", "add", s.address, heir.name)
     heir.deliver(recipient=s.address)
     assert count(m, f"user/{heir.name}") == 1
+
+
+def test_a_suspended_domain_sends_nothing_and_loses_nothing(m, keep):
+    name, master = "ann@unpaid.example", m.members["backenda1"]
+    m.roost("user", "create", name, "backenda", text=PASSWORD + "\n")
+    s, postman = Sender(m, keep(Client(m.front, name))), keep(m.new_user())
+    s.to = "unpaid@example.net"
+    m.roost("user", "forward", name, s.to, "--no-copy")
+    m.mta.set_down(True)
+    try:
+        s.submit(s.draft(Subject="Submitted"))
+        postman.deliver(message("Queued"), recipient=name)
+        wait_for(lambda: metric(master, "roost_outbox_jobs") == 2, "both wait")
+        m.roost("domain", "suspend", "unpaid.example")
+    finally:
+        m.mta.set_down(False)
+    postman.deliver(message("During"), recipient=name)
+    wait_for(lambda: metric(master, "roost_outbox_jobs") == 0, "both are withheld")
+    assert count(m, f"user/{name}") == 3 and s.sent() == []  # the draft and both messages
+    m.roost("domain", "resume", "unpaid.example")
+    postman.deliver(message("Later"), recipient=name)
+    assert sorted(parse(mail.text)["Subject"] for mail in s.wait_for_mail(2)) == ["Later", "Submitted"]
 
 
 def test_a_new_password_of_a_locked_user_comes_with_the_right_advice(m):

@@ -14,6 +14,7 @@ from imap_commands import append, must
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, settle, with_calendars
 from local import Lmtp
 from mta import Smtp
+from recovering import paused
 from retrying import retried
 from roost import PASSWORD, Murder, reload, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
@@ -24,18 +25,25 @@ KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms
 class Provider(Murder):
     def __init__(self):
         self.mta = Smtp()
-        super().__init__(users=("filed@seats.example", "filed@unpaid.example"), backends={"backenda": ["a"], "backendb": ["b"]},
+        super().__init__(users=("filed@seats.example", "filed@unpaid.example"), backends={"backenda": ["a", "a2"], "backendb": ["b"]},
                          limits={**KEYS, "smtp_backend": "host", "smtp_host": self.mta.address})
         self.config = self.dir + "/admin.conf"
         write_admin_config(self.config, self.mupdate_port)
         self.start()
         wait_for_level(self)
         self.front = self.add_frontend(KEYS, web=True)
+        self.other = self.add_frontend(KEYS, web=True)
         self.api = self.api_of("admin")
         wait_for(lambda: self.api.get("/events")["items"], "the cluster keeps accounts")
 
-    def api_of(self, user):
-        return Api(f"127.0.0.1:{self.front.api}", basic(user, PASSWORD))
+    def api_of(self, user, front=None):
+        return Api(f"127.0.0.1:{(front or self.front).api}", basic(user, PASSWORD))
+
+    def masters(self):
+        return [wait_for(self.in_sync_master, "the pair is in sync"), self.members["b"]]
+
+    def problems_in_status(self):
+        return str(json.loads(self.tool("status --json", None))["health"]["problems"])
 
     def tool(self, line, status=0):
         return roost(*line.split(), "-C", self.config, status=status)
@@ -110,10 +118,11 @@ def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
 
 def test_concurrent_additions_fill_the_limits_exactly(m):
     m.add_customer("rush.example", max_users=4, max_aliases=2)
-    sessions = [m.at("admin", m.members[name]) for name in "ababab"]
+    sessions = [m.at("admin", daemon) for daemon in m.masters() * 2 + m.frontends]
+    apis = [m.api_of("admin", front) for front in m.frontends]
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         answers = list(pool.map(lambda i: sessions[i].cmd(f"CREATE user/u{i}@rush.example")[1][:2], range(6)))
-        statuses = list(pool.map(lambda i: m.api.request("POST", "/aliases", {"address": f"a{i}@rush.example", "targets": [CAROL]}).status, range(4)))
+        statuses = list(pool.map(lambda i: apis[i % 2].request("POST", "/aliases", {"address": f"a{i}@rush.example", "targets": [CAROL]}).status, range(4)))
     assert sorted(answers) == ["NO"] * 2 + ["OK"] * 4 and sorted(statuses) == [201, 201, 409, 409]
     alias = f"a{statuses.index(201)}@rush.example"
     m.tool(f"alias add {alias} dave@example.net")
@@ -122,11 +131,12 @@ def test_concurrent_additions_fill_the_limits_exactly(m):
     assert "cannot have more aliases" in m.tool(f"alias add {alias} {CAROL}", 1)
 
     m.api.patch("/domains/rush.example", {"max_users": 20})
-    m.api.wait(m.api.request("POST", "/user-imports", {"users": [{"name": f"v{i}@rush.example"} for i in range(30)]}).json)
+    for job in [api.request("POST", "/user-imports", {"users": [{"name": f"{x}{i}@rush.example"} for i in range(15)]}) for api, x in zip(apis, "vw")]:
+        m.api.wait(job.json)
     assert len(m.users_of("rush.example")) == m.api.get("/domains/rush.example")["users"] == 20
 
 
-def test_bad_requests(m):
+def test_bad_requests(m, tmp_path):
     m.add_customer("bad.example")
     m.api.refused(422, "PATCH", "/domains/bad.example", {"max_users": -1})
     m.api.refused(422, "POST", "/domains/bad.example/purge", {"confirm": "other.example"})
@@ -134,6 +144,32 @@ def test_bad_requests(m):
     assert "--yes" in m.tool("domain delete bad.example --purge", 2)
     for line in "suspend example.org", "set example.org --max-users 5", "delete example.org --purge --yes":
         assert "the default domain cannot" in m.tool("domain " + line, 1)
+    with open(shutil.copy(m.config, tmp_path), "a") as wrong:
+        wrong.write("virtdomains: userid\ndefaultdomain: bad.example\n")
+    assert "the default domain cannot" in roost("domain", "delete", "example.org", "--purge", "--yes", "-C", wrong.name, status=1)
+
+
+@pytest.mark.parametrize("record", ["naming//frontend2", "naming/backenda/a2"])
+def test_a_released_daemon_prevents_all_but_a_plain_deletion(m, record):
+    """Such a daemon lacks the flag in its record."""
+    m.add_customer("early.example")
+    with contextlib.closing(registry.connect(m)) as r:
+        present = r.get(record)
+        r.put(record, {key: value for key, value in present.items() if key != "access_rules"})
+        for words in "suspend", "set --max-users 5", "delete --purge --yes":
+            assert f"upgraded, and {record.rpartition('/')[2]} is not" in m.tool(f"domain {words} early.example", 1)
+        m.tool("domain delete early.example")
+        r.put(record, present)
+
+
+def test_an_appointed_administrator_is_not_locked_out(m):
+    m.add_customer("staff.example", "ann")
+    m.tool("admin appoint ann@staff.example")
+    assert "administers the cluster" in m.api.with_token("domains:write").refused(409, "POST", "/domains/staff.example/suspend")
+    assert "administers the cluster" in m.tool("domain delete staff.example --purge --yes", 1)
+    assert m.api_of("ann@staff.example").get("/domains/staff.example")["state"] == "active"
+    m.tool("admin dismiss ann@staff.example")
+    m.tool("domain suspend staff.example")
 
 
 def test_a_suspension(m):
@@ -208,6 +244,72 @@ def test_a_strangers_rules_spoil_no_request(m, calendar_user):
     assert "RECURRENCE-ID:20270104T090000Z" in found[own]["C:calendar-data"]
 
 
+def test_a_plain_deletion_keeps_deleted_users_for_the_provider_only(m):
+    m.add_customer("plain.example", "ann", "bob")
+    must(m.at("ann@plain.example"), "CREATE Secret")
+    must(m.at("ann@plain.example"), "DELETE Secret")
+    assert m.deliver("ann@plain.example") == 250
+    m.tool("user delete bob@plain.example")
+    m.members["b"].kill()
+    m.tool("user delete ann@plain.example")
+    m.api.delete("/domains/plain.example")
+    boss = m.add_customer("plain.example", "boss")
+    m.members["b"].start()
+    wait_for(lambda: not m.records("job/"), "the server has done its part")
+    with contextlib.closing(registry.connect(m)) as r:  # as if a host with a slow clock had created the domain
+        r.put("domain/plain.example", {**r.get("domain/plain.example"), "created": 1})
+
+    boss.post("/users", {"name": "ann@plain.example"})
+    for path in "/deleted-users", "/users/ann@plain.example/deleted-folders", "/users/ann@plain.example/deleted-messages":
+        assert boss.items(path) == []
+    for name in "ann", "bob":
+        boss.refused(404, "POST", f"/deleted-users/{name}@plain.example/restore", {"as": "mine@plain.example"})
+    assert not any(word in str(must(m.at("boss@plain.example"), 'LIST "" *')) for word in ("bob", "Secret"))
+    boss.delete("/users/ann@plain.example")
+    assert boss.post("/deleted-users/ann@plain.example/restore", {})["messages"] == 0
+    assert boss.items("/deleted-users") == []
+    assert m.api.post("/deleted-users/ann@plain.example/restore", {"as": "rescued"})["messages"] == 1
+
+
+def test_a_plain_deletion_waits_for_folders_that_the_next_customer_would_see(m):
+    m.add_customer("late.example", "boss", "bob")
+    m.members["b"].kill()
+    m.tool("user delete bob@late.example")
+    assert must(m.at("boss@late.example"), 'LIST "" user/bob*')
+    m.tool("user delete boss@late.example")
+    assert "user/bob@late.example" in m.tool("domain delete late.example", 1)
+    m.members["b"].start()
+    wait_for(lambda: not m.records("job/"), "the server has done its part")
+    m.tool("domain delete late.example")
+
+
+def test_a_purge_across_a_failover_spares_similar_names(m):
+    def others():
+        lines = [line for member in m.masters() for pattern in ("*", "DELETED/*") for line in must(m.at("admin", member), f'LIST "" {pattern}')]
+        return sorted(line for line in lines if "NonExistent" not in line and not line.rstrip('"').endswith("@deleted.ex"))
+
+    m.add_customer("deleted.ex", "kim", "lee", "max", "ned")
+    for domain in "deleted.ex", "ex", "sub.deleted.ex", "deleted.ex.net", "example.org":
+        m.api.post("/users", {"name": "twin@" + domain, "password": PASSWORD, "server": "backenda"})
+        m.tool(f"folder create deleted.ex!Desk@{domain} backenda")
+        session = m.at("twin@" + domain)
+        for command in "CREATE kim@deleted.ex", "CREATE Old", "DELETE Old":
+            must(session, command)
+    m.tool("user rename twin@deleted.ex emigrant")
+    before, master = others(), m.masters()[0]
+    assert "DELETED/user/emigrant/Old" in str(before)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with paused(m.members["b"]):
+            pool.submit(m.tool, "domain delete deleted.ex --purge --yes", None)
+            wait_for(lambda: m.records("job/"), "the purge has reached the users")
+            master.kill()
+    wait_for(lambda: m.is_master("a2" if master.name == "a" else "a"), "the other member takes over")
+    wait_for(lambda: "there is no domain" in m.tool("domain delete deleted.ex --purge --yes", None), "a repetition finishes the purge")
+    master.start()
+    assert others() == before and not any(key.endswith("@deleted.ex") for key in m.records("name/"))
+    assert "deleted.ex!Desk@deleted.ex" not in str(must(m.at("admin"), 'LIST "" *@deleted.ex'))
+
+
 def test_the_next_customer_inherits_nothing(m, tmp_path):
     boss, b = m.add_customer("sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
     token = m.api.with_token("all:write", domain="sold.example")
@@ -222,23 +324,26 @@ def test_the_next_customer_inherits_nothing(m, tmp_path):
     append(admin, "Sales@sold.example", "secret")
     boss.delete("/users/gone@sold.example")
     refusal = m.api.refused(409, "DELETE", "/domains/sold.example")
-    assert all(word in refusal for word in ("users", "aliases", "all@example.org", "groups", "folders", "restorable", "rights")), refusal
+    assert all(word in refusal for word in ("users", "aliases", "all@example.org", "groups", "folders", "rights")), refusal
     roost("backup", tmp_path, b)
 
+    m.tool("factor require everybody --domain sold.example")
     b.kill()
     assert "backendb" in m.tool("domain delete sold.example --purge --yes", 1)
     assert m.api.get("/domains/sold.example")["state"] == "deleting"
+    wait_for(lambda: "deletion of sold.example is unfinished" in m.problems_in_status(), "the status names the domain")
     for line in "domain create sold.example", "domain resume sold.example", "user create new@sold.example --no-password":
         assert "is being deleted" in m.tool(line, 1)
     b.start()
     wait_for(lambda: not m.records("job/"), "the server has deleted its users")
     m.api.post("/domains/sold.example/purge", {"confirm": "sold.example"})
     assert [key for key in m.records() if "sold.example" in key and not key.startswith(("audit/", "logout/")) or key.startswith("member/")] == []
-    for member in m.members.values():
+    for member in m.masters():
         assert [line for line in must(m.at("admin", member), 'LIST "" *') if "sold" in line and "Board" not in line] == []
     assert "staff" not in m.tool("acl show Board@sold.example.net") and "info@" not in json.dumps(m.api.get("/aliases/all@example.org"))
 
     boss = m.add_customer("sold.example", "boss", "ann")
+    assert "nobody" in m.tool("factor require --domain sold.example") and "deletion" not in m.problems_in_status()
     token.refused(401, "GET", "/users")
     for path in "/deleted-users", "/folders", "/groups", "/aliases", "/tokens", "/users/ann@sold.example/deleted-folders":
         assert boss.items(path) == []

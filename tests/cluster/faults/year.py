@@ -305,6 +305,18 @@ class Year:
         account.password = f"password{self.number()}"
         self.command("user", "passwd", account.name, text=account.password + "\n")
 
+    @step(1)
+    def disable_and_enable(self):
+        """The sessions at both frontends end, also if a daemon or the command dies meanwhile."""
+        if not (account := self.somebody()):
+            return False
+        self.pause_clients()
+        with contextlib.ExitStack() as stack:
+            sessions = [stack.enter_context(final_answer(lambda: self.site.session(account, i), "the user logs in")) for i in range(2)]
+            self.command("user", "disable", account.name)
+            wait_for(lambda: all(session.has_ended() for session in sessions), f"the sessions of {account} end", PATIENCE)
+        self.command("user", "enable", account.name)
+
     @step(4)
     def share(self):
         owner, reader = self.somebody(), self.rng.choice([self.somebody(), self.somebody(), GROUP])

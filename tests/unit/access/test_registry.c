@@ -10,6 +10,7 @@
 #include "account.h"
 #include "alloc.h"
 #include "change.h"
+#include "domain.h"
 #include "registry_link.h"
 #include "registry_source.h"
 #include "registry_store.h"
@@ -399,9 +400,19 @@ static void a_trial_write_needs_room_for_real_ones(void **state)
 
 #define WITH_COPY(test) cmocka_unit_test_setup_teardown(test, open_copy, close_copy)
 
+static void a_prefix_is_no_part_of_a_mailboxs_domain(void **state)
+{
+	const struct bytes moving = BYTES_LIT("moving.x.org");
+
+	assert_true(domain_has_mailbox(moving, BYTES_LIT("moving.x.org!user.ann")));
+	assert_false(domain_has_mailbox(moving, BYTES_LIT("MOVING.x.org!user.ann.000000000000002A")));
+	assert_false(domain_has_mailbox(BYTES_LIT("deleted.x.org"), BYTES_LIT("DELETED.x.org!user.ann.67A1B2C3")));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_prefix_is_no_part_of_a_mailboxs_domain),
 		cmocka_unit_test(malformed_batches_are_refused),
 		cmocka_unit_test(a_missing_result_is_a_failure),
 		WITH_COPY(an_older_record_does_not_undo_a_removal),

@@ -12,7 +12,6 @@
 	ROW(SASLAUTHD_PASSWORD, "saslauthd") \
 	ROW(APP_PASSWORD, "app-password") \
 	ROW(SECOND_FACTOR, "second-factor") /* a password, and the factor with the id */ \
-	ROW(PASSKEY, "passkey")             /* the passkey with the id, without a password */ \
 	ROW(SINGLE_SIGN_ON, "single-sign-on") \
 	ROW(OAUTH_TOKEN, "oauth") \
 	ROW(CERTIFICATE, "certificate") \

@@ -283,7 +283,6 @@ static struct permit_verdict judge_credential(const struct permit_context *c, co
 		break;
 	case CREDENTIAL_API_TOKEN:
 		return judge_token(c->registry, registry_peek(c->registry, TOKEN_RECORDS, bytes_of(p->id)));
-	case CREDENTIAL_PASSKEY:
 	case CREDENTIAL_SINGLE_SIGN_ON:
 	case CREDENTIAL_OAUTH_TOKEN: /* the issuer reports no revocation */
 	case CREDENTIAL_CERTIFICATE: /* only the connection has it (permit_watch.c) */

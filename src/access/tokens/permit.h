@@ -34,7 +34,7 @@ struct permit_party {
 struct permit {
 	enum permit_form form;
 	enum credential_kind kind;
-	/* The id of the token, factor or passkey, or the name of the application password. Never NULL. */
+	/* The id of the token or factor, or the name of the application password. Never NULL. */
 	const char *id;
 	const char *login;          /* only of a session: the holder's name in users_file */
 	uint64_t secret;            /* only of a session: identifies the stored password; 0 if Roost has none */

@@ -22,8 +22,8 @@ struct web_session_context {
 
 /* How and when the user of a session has logged in. A zeroed struct stands for a password alone. */
 struct web_login {
-	enum credential_kind kind;      /* PASSWORD, SECOND_FACTOR, PASSKEY or SINGLE_SIGN_ON */
-	char id[CREDENTIAL_ID_MAX + 1]; /* of the factor or passkey; the browser can read it */
+	enum credential_kind kind;      /* PASSWORD, SECOND_FACTOR or SINGLE_SIGN_ON */
+	char id[CREDENTIAL_ID_MAX + 1]; /* of the factor; the browser can read it */
 	uint64_t began_us;              /* wall clock; web_session_begin() ignores it */
 };
 

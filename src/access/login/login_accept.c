@@ -106,6 +106,11 @@ static void look_for_groups(void *arg)
 		return;
 	}
 	login_end_attempt(l);
+	if (login_permit_was_revoked(l)) {
+		identity_fini(l->identity);
+		login_report(l, LOGIN_REFUSED);
+		return;
+	}
 	login_report(l, LOGIN_OK);
 }
 

@@ -64,6 +64,19 @@ bool login_permit_is_current(const struct login *l, struct fault *why)
 	       fault_set(why, FAULT_CLIENT, "the password is not this account's current one");
 }
 
+bool login_permit_was_revoked(const struct login *l)
+{
+	struct permit_context c = { NULL, l->service->config, l->service->users };
+	bool is_refused;
+
+	if (l->identity->permit == NULL)
+		return false;
+	c.registry = registry_read();
+	is_refused = permit_is_refused(permit_judge(&c, l->identity->permit));
+	registry_end(&c.registry);
+	return is_refused;
+}
+
 void login_on_revoked(struct login *l, void (*fn)(void *arg, const char *reason), void *arg)
 {
 	l->revoked = fn;

@@ -3,6 +3,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "list.h"
@@ -109,7 +110,7 @@ static struct smtp_login *provide_smtp_login(struct smtp_entry *e, const struct 
 	struct smtp_login *l = e->logins;
 
 	while (l != NULL && (l->permit->kind != p->kind || l->permit->secret != p->secret ||
-	                     l->permit->holder.mark != p->holder.mark))
+	                     l->permit->holder.mark != p->holder.mark || strcmp(l->permit->id, p->id) != 0))
 		l = l->next;
 	if (l == NULL) {
 		l = must_alloc(sizeof(*l));

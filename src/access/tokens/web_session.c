@@ -10,15 +10,29 @@
 #include "account_login.h"
 #include "base64.h"
 #include "clock.h"
-#include "permit.h"
 #include "domain.h"
+#include "permit.h"
 
 #define MAX_STORED_LOGOUTS 20 /* of one user; an older one also ends the sessions that began before it */
+
+/* It is 0 as long as the cluster has daemons of earlier releases, which sign without it. */
+static uint64_t generation_of_cookies(struct registry_txn *t, struct bytes user)
+{
+	return domain_suspensions(t, user) + json_get_number(registry_peek(t, LOGOUT_RECORDS, user), "generation");
+}
+
+uint64_t web_session_epoch(struct registry_txn *t, const struct config *config, struct bytes user)
+{
+	struct account a;
+
+	return generation_of_cookies(t, user) +
+	       (login_account_find(t, config, user, &a) ? account_ending_mark(&a, ENDS_SESSIONS) : 0);
+}
 
 /* Append everything about USER whose change must end their sessions. */
 static void add_credentials(const struct web_session_context *c, struct bytes user, struct buffer *to)
 {
-	const uint64_t suspensions = domain_suspensions(c->registry, user);
+	const uint64_t generation = generation_of_cookies(c->registry, user);
 	struct bytes hash = BYTES_NONE;
 	struct account account;
 	struct users_key key;
@@ -30,8 +44,8 @@ static void add_credentials(const struct web_session_context *c, struct bytes us
 	if (hash.n == 0 && users_lookup(c->users, user, &key))
 		hash = bytes_make(key.server, sizeof(key.server));
 	buffer_add(to, hash);
-	if (suspensions > 0) /* earlier releases sign without it */
-		buffer_add_u64le(to, suspensions);
+	if (generation > 0)
+		buffer_add_u64le(to, generation);
 }
 
 /* The key is the password that all frontends share. It can act as any user, so it is at least as valuable as a cookie.
@@ -48,6 +62,7 @@ static void add_signature(const struct web_session_context *c, const struct web_
 	if (login->kind != CREDENTIAL_PASSWORD) {
 		buffer_add_bytes32(&text, bytes_of(credential_name(login->kind)));
 		buffer_add_bytes32(&text, bytes_of(login->id));
+		buffer_add_u64le(&text, web_session_epoch(c->registry, c->config, user));
 	}
 	buffer_add_bytes32(&text, bytes_of(c->purpose));
 	buffer_add_bytes32(&text, bytes_of(json_get_text(site, "id")));
@@ -185,4 +200,9 @@ void web_session_end(struct registry_txn *t, const char *user, uint64_t began_us
 void web_session_end_all(struct registry_txn *t, const char *user)
 {
 	end_sessions_until(registry_edit(t, LOGOUT_RECORDS, bytes_of(user)), (uint64_t)clock_wall_us());
+}
+
+void web_session_raise_generation(struct registry_txn *t, const char *user)
+{
+	account_raise_mark(registry_edit(t, LOGOUT_RECORDS, bytes_of(user)), "generation");
 }

@@ -10,7 +10,8 @@
 #include "credential.h"
 #include "users.h"
 
-/* By user name: { "before": microseconds, "ended": [microseconds...] }. A session is known by the time of its login. */
+/* By user name: { "before": microseconds, "ended": [microseconds...], "generation": number }. A session is known by
+ * the time of its login. */
 #define LOGOUT_RECORDS "logout/"
 
 struct web_session_context {
@@ -34,8 +35,14 @@ void web_session_begin(const struct web_session_context *c, const char *user, co
 bool web_session_verify(const struct web_session_context *c, struct bytes cookie, struct buffer *user_r,
                         struct web_login *login_r);
 
+/* A number that rises whenever all of USER's sessions are ended, whatever the clocks show. */
+uint64_t web_session_epoch(struct registry_txn *t, const struct config *config, struct bytes user);
+
 /* In an update: end USER's session that began at BEGAN_US, or all their sessions so far. */
 void web_session_end(struct registry_txn *t, const char *user, uint64_t began_us);
 void web_session_end_all(struct registry_txn *t, const char *user);
+/* In an update: also end the sessions from frontends whose clocks are ahead. Frontends of earlier releases cannot share
+ * USER's cookies with the others from then on. */
+void web_session_raise_generation(struct registry_txn *t, const char *user);
 
 #endif

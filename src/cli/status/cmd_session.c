@@ -9,6 +9,7 @@
 #include "arena.h"
 #include "cluster.h"
 #include "command.h"
+#include "daemon_features.h"
 #include "imap_admin.h"
 #include "net_probe.h"
 #include "registry_remote.h"
@@ -120,6 +121,7 @@ int session_end_all(const struct args *a, const char *user)
 struct stored_ending {
 	const struct config *config;
 	const char *user;
+	bool is_cluster_upgraded;
 };
 
 static bool store_ending(void *arg, struct registry_txn *t, struct fault *why)
@@ -130,6 +132,8 @@ static bool store_ending(void *arg, struct registry_txn *t, struct fault *why)
 	if (login_account_find(t, e->config, bytes_of(e->user), &a))
 		account_end_access(t, &a, ENDS_SESSIONS | ENDS_SUBSCRIPTIONS);
 	web_session_end_all(t, e->user);
+	if (e->is_cluster_upgraded)
+		web_session_raise_generation(t, e->user);
 	return true;
 }
 
@@ -141,6 +145,8 @@ static bool end_sessions_in_registry(const struct args *a, struct fault *why)
 
 	user_name_canonical(a->config, user_name_short(a->config, bytes_of(a->operands[0])), &name);
 	e.user = arena_adopt_str(a->arena, &name);
+	e.is_cluster_upgraded = daemon_features_check(a->config, NAMING_KNOWS_ACCESS_RULES, "cookies can change",
+	                                              &(struct fault){ 0 });
 	return registry_remote_if_kept(a->config, store_ending, &e, NULL, why) ||
 	       fault_context(why, "the user's browsers are still logged in");
 }

@@ -8,7 +8,7 @@
 
 enum seal_purpose { SEAL_NEW_PASSKEY, SEAL_ASSERTION, SEAL_WEBMAIL };
 
-/* Webmail logs in with this prefix, a sealed id of a factor, the end mark, and the password. */
+/* Webmail logs in with this prefix, a sealed value for factor_of_ticket(), the end mark, and the password. */
 #define WEBMAIL_TICKET_PREFIX "roost-factor~"
 #define WEBMAIL_TICKET_END '~'
 

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "factor_check.h"
 #include "factor_seal.h"
 #include "factors.h"
 #include "login_cluster.h"
@@ -24,7 +25,8 @@ static bool factors_apply(const struct login *l, struct bytes name)
 	        auth_is_admin(l->service->config, name));
 }
 
-/* FACTOR is the id in a ticket, or empty. */
+/* FACTOR is the value of a ticket, or empty. The records for a ticket are read in either case, for
+ * login_factor_fetch(). */
 static bool password_suffices(const struct login *l, struct bytes name, struct bytes factor, struct fault *why)
 {
 	struct factor_owner o;
@@ -35,7 +37,7 @@ static bool password_suffices(const struct login *l, struct bytes name, struct b
 		return true;
 	t = l->registry != NULL ? l->registry : registry_read();
 	o = factor_owner_of(t, l->service->config, name);
-	ok = (factor.n > 0 ? factor_find(&o, "id", factor) != NULL : !factors_are_needed(&o)) ||
+	ok = factor_of_ticket(&o, factor)[0] != '\0' || (factor.n == 0 && !factors_are_needed(&o)) ||
 	     fault_set(why, FAULT_CLIENT, "the account needs a second factor or an application password");
 	ok = !registry_has_failed(t, why) && ok;
 	if (t != l->registry)

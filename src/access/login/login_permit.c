@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "factor_check.h"
 #include "login_private.h"
 #include "permit_watch.h"
 #include "policy.h"
@@ -36,6 +37,16 @@ static bool is_between_daemons(const struct login *l, const char *authcid)
 	        (s->is_server != NULL && s->is_server(s->servers_arg, authcid)));
 }
 
+static const char *credential_id_of_login(const struct login *l, const struct permit_context *c, const char *holder)
+{
+	struct factor_owner owner;
+
+	if (credential_of_login(l) != CREDENTIAL_SECOND_FACTOR)
+		return l->proof.app_password;
+	owner = factor_owner_of(c->registry, c->config, bytes_of(holder));
+	return factor_of_ticket(&owner, bytes_of(l->proof.factor));
+}
+
 struct permit *login_permit_issue(const struct login *l, const char *authcid, const char *holder, const char *user)
 {
 	struct permit_context c = { l->registry, l->service->config, l->service->users };
@@ -46,8 +57,7 @@ struct permit *login_permit_issue(const struct login *l, const char *authcid, co
 	if (l->registry == NULL)
 		c.registry = registry_read();
 	p = permit_issue(&c, &(struct permit){ .kind = credential_of_login(l),
-	                                       .id = l->proof.app_password[0] != '\0' ? l->proof.app_password
-	                                                                              : l->proof.factor,
+	                                       .id = credential_id_of_login(l, &c, holder),
 	                                       .login = authcid,
 	                                       .holder.name = holder,
 	                                       .user.name = strcmp(user, holder) != 0 ? user : NULL });

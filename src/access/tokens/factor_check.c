@@ -12,6 +12,7 @@
 #include "passkey.h"
 #include "registry.h"
 #include "totp.h"
+#include "web_session.h"
 
 #define FREE_CODE_FAILURES 5
 #define FIRST_CODE_PAUSE_S UINT64_C(30) /* it doubles with each further failure */
@@ -237,9 +238,35 @@ json_t *factor_check_request(const struct factor_owner *o)
 	                 passkeys);
 }
 
-void factor_webmail_ticket(const struct config *config, const char *id, struct buffer *to)
+/* Half of the factor's random id and the owner's epoch, which together are as long as an id. */
+static struct bytes value_of_ticket(const struct factor_owner *o, const char *id)
 {
+	struct buffer value = { 0 };
+
+	buffer_addf(&value, "%.16s%016llx", id, (unsigned long long)web_session_epoch(o->t, o->config, o->user));
+	return bytes_of(registry_adopt(o->t, &value));
+}
+
+const char *factor_of_ticket(const struct factor_owner *o, struct bytes value)
+{
+	const json_t *list = factors_of(o);
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *id = json_get_text(json_array_get(list, i), "id");
+
+		if (bytes_equal(value, value_of_ticket(o, id)))
+			return id;
+	}
+	return "";
+}
+
+void factor_webmail_ticket(const struct config *config, const char *user, const char *id, struct buffer *to)
+{
+	struct registry_txn *t = registry_read();
+	const struct factor_owner o = factor_owner_of(t, config, bytes_of(user));
+
 	buffer_add_str(to, WEBMAIL_TICKET_PREFIX);
-	factor_seal(config, SEAL_WEBMAIL, BYTES_NONE, bytes_of(id), to);
+	factor_seal(config, SEAL_WEBMAIL, BYTES_NONE, value_of_ticket(&o, id), to);
 	buffer_add_u8(to, WEBMAIL_TICKET_END);
+	registry_end(&t);
 }

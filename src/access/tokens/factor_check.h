@@ -37,7 +37,10 @@ struct factor_check {
 void factor_check_start(struct factor_check *check);
 /* Returns a new object that describes the proofs that O can give: { kinds, challenge, passkeys: [{ id, host }] }. */
 json_t *factor_check_request(const struct factor_owner *o);
-/* Append the text that webmail puts before the password of the user who has proved the factor ID. */
-void factor_webmail_ticket(const struct config *config, const char *id, struct buffer *to);
+/* Append the text that webmail puts before the password of USER, who has proved the factor ID. */
+void factor_webmail_ticket(const struct config *config, const char *user, const char *id, struct buffer *to);
+/* The id of O's factor that the unsealed VALUE of a ticket proves. It is empty if the factor has been removed, or O's
+ * sessions have been ended since. */
+const char *factor_of_ticket(const struct factor_owner *o, struct bytes value);
 
 #endif

@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "domain.h"
 #include "permit.h"
+#include "user_name.h"
 
 #define MAX_STORED_LOGOUTS 20 /* of one user; an older one also ends the sessions that began before it */
 
@@ -23,10 +24,13 @@ static uint64_t generation_of_cookies(struct registry_txn *t, struct bytes user)
 
 uint64_t web_session_epoch(struct registry_txn *t, const struct config *config, struct bytes user)
 {
+	struct buffer name = { 0 };
 	struct account a;
 
-	return generation_of_cookies(t, user) +
-	       (login_account_find(t, config, user, &a) ? account_ending_mark(&a, ENDS_SESSIONS) : 0);
+	if (login_account_find(t, config, user, &a))
+		return domain_suspensions(t, bytes_of(a.name)) + account_ending_mark(&a, ENDS_SESSIONS);
+	user_name_canonical(config, user_name_short(config, user), &name);
+	return generation_of_cookies(t, bytes_of(registry_adopt(t, &name)));
 }
 
 /* Append everything about USER whose change must end their sessions. */

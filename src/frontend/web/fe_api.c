@@ -179,7 +179,7 @@ static void complete_login_form(struct http_exchange *x, const char *user, const
 	else if (is_api_request(http_request_of(x), "POST", "/login/confirmation"))
 		make_confirmation(a, user, login, &ticket);
 	else if (login->kind == CREDENTIAL_SECOND_FACTOR && !is_enrolling(login))
-		factor_webmail_ticket(a->fe->config, login->id, &ticket);
+		factor_webmail_ticket(a->fe->config, user, login->id, &ticket);
 	who.at[API_FIELD_TICKET] = buffer_bytes(&ticket);
 	who.at[API_FIELD_MUST_ENROL] = bytes_of(is_enrolling(login) ? "yes" : "");
 	forward_to_worker(a, x, who, buffer_bytes(&cookie));

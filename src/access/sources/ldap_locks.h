@@ -12,6 +12,7 @@ struct ldap_lock {
 	const char *attribute;
 	/* NOW is in seconds since 1970. An empty or malformed VALUE disables nobody. */
 	bool (*disables)(struct bytes value, int64_t now);
+	bool is_expiry; /* these rows are last, so that a lock is found first */
 };
 
 #define LDAP_LOCKS 6

@@ -25,6 +25,7 @@ struct source_entry {
 	bool has_quota;     /* the source is configured to provide quotas */
 	uint64_t quota_kb;  /* 0: no limit */
 	bool is_disabled;
+	bool has_expired;        /* it is disabled only by a date, according to this host's clock */
 	const char *disabled_by; /* static; the LDAP attribute that is the reason, or NULL */
 	bool is_password_right;
 	bool is_domain;

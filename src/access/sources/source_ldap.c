@@ -51,14 +51,16 @@ static bool has_one_value(const struct config *c, const struct ldap_found *found
 	                               attribute_name(c, at), attribute_keys[at]);
 }
 
-/* The attribute that disables the entry, or NULL. */
-static const char *find_ldap_lock(const struct ldap_found *found)
+static void copy_ldap_lock(const struct ldap_found *found, struct source_entry *e)
 {
 	for (size_t i = 0; i < LDAP_LOCKS; i++) {
-		if (ldap_locks[i].disables(attribute_value(found, AT_COUNT + i, 0), clock_wall_s()))
-			return ldap_locks[i].attribute;
+		if (ldap_locks[i].disables(attribute_value(found, AT_COUNT + i, 0), clock_wall_s())) {
+			e->is_disabled = true;
+			e->has_expired = ldap_locks[i].is_expiry;
+			e->disabled_by = ldap_locks[i].attribute;
+			return;
+		}
 	}
-	return NULL;
 }
 
 static bool copy_user(const struct config *c, const struct ldap_found *found, struct source_entry *e, struct fault *why)
@@ -69,8 +71,7 @@ static bool copy_user(const struct config *c, const struct ldap_found *found, st
 	source_entry_set_display_name(e, attribute_value(found, AT_DISPLAY_NAME, 0));
 	if (attribute_name(c, AT_QUOTA) != NULL && !source_entry_set_quota(e, attribute_value(found, AT_QUOTA, 0)))
 		log_event(LOG_WARNING, "source.quota.ignored", LOG_STR("user", e->name));
-	e->disabled_by = find_ldap_lock(found);
-	e->is_disabled = e->disabled_by != NULL;
+	copy_ldap_lock(found, e);
 	return copy_addresses(found, AT_ADDRESS, &e->addresses, why);
 }
 

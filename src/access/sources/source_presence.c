@@ -12,8 +12,8 @@
 
 struct presence_update {
 	char *account, *name, *key, *login;
-	const char *reason; /* NULL: the entry is present */
-	bool has_ended_access;
+	const char *reason; /* NULL: access does not end */
+	bool is_disabled, has_ended_access;
 };
 
 const char *source_presence_login(const struct account *a)
@@ -21,14 +21,20 @@ const char *source_presence_login(const struct account *a)
 	return json_get_text(a->record, "source_login");
 }
 
-bool source_presence_is_gone(const struct account *a)
+static bool source_presence_is_gone(const struct account *a)
 {
 	return json_get_flag(a->record, "source_gone");
+}
+
+bool source_presence_is_lost(const struct account *a)
+{
+	return source_presence_is_gone(a) || json_get_flag(a->record, "source_disabled");
 }
 
 static bool store_presence(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct presence_update *u = arg;
+	const bool may_log_in = u->reason == NULL && !u->is_disabled;
 	struct account a;
 
 	if (!account_by_id(t, bytes_of(u->account), &a) || strcmp(json_get_text(a.record, "source_key"), u->key) != 0)
@@ -36,9 +42,12 @@ static bool store_presence(void *arg, struct registry_txn *t, struct fault *why)
 	u->has_ended_access = u->reason != NULL && !source_presence_is_gone(&a);
 	if (u->has_ended_access)
 		account_end_access(t, &a, ENDS_EVERYTHING);
-	if (u->reason == NULL)
+	if (may_log_in)
 		registry_set_text(account_edit(t, &a), "source_login", bytes_of(u->login));
-	registry_set_flag(account_edit(t, &a), "source_gone", u->reason != NULL);
+	if (may_log_in || u->reason != NULL)
+		registry_set_flag(account_edit(t, &a), "source_gone", !may_log_in);
+	if (may_log_in || u->is_disabled)
+		registry_set_flag(account_edit(t, &a), "source_disabled", !may_log_in);
 	return true;
 }
 
@@ -61,7 +70,7 @@ static void finish_presence_update(void *arg, const struct fault *why)
 	free(u);
 }
 
-static void update_presence(const struct account *a, struct bytes login, const char *reason)
+static void update_presence(const struct account *a, struct bytes login, const char *reason, bool is_disabled)
 {
 	struct presence_update *u = must_alloc(sizeof(*u));
 
@@ -69,18 +78,23 @@ static void update_presence(const struct account *a, struct bytes login, const c
 		                       .name = must_strdup(a->name),
 		                       .key = must_strdup(json_get_text(a->record, "source_key")),
 		                       .login = bytes_to_str(login),
-		                       .reason = reason };
+		                       .reason = reason,
+		                       .is_disabled = is_disabled };
 	registry_update(store_presence, finish_presence_update, u);
 }
 
 void source_presence_confirm(const struct account *a, struct bytes login)
 {
-	if (source_presence_is_gone(a) || source_presence_login(a)[0] == '\0')
-		update_presence(a, login, NULL);
+	if (source_presence_is_lost(a) || source_presence_login(a)[0] == '\0')
+		update_presence(a, login, NULL, false);
 }
 
-void source_presence_end(const struct account *a, const char *reason)
+void source_presence_end(const struct account *a, const struct source_entry *entry)
 {
-	if (!source_presence_is_gone(a))
-		update_presence(a, BYTES_NONE, reason);
+	const char *reason = entry != NULL ? "the entry is disabled" : "the entry was deleted or replaced";
+
+	if (!source_presence_is_gone(a) && (entry == NULL || !entry->has_expired))
+		update_presence(a, BYTES_NONE, reason, entry != NULL);
+	else if (entry != NULL && !json_get_flag(a->record, "source_disabled"))
+		update_presence(a, BYTES_NONE, NULL, true);
 }

@@ -194,7 +194,7 @@ static enum source_result prepare_account(struct asking *k, enum source_binding 
 /* False: it waits, because a cached entry may be from before its loss. */
 static bool confirm_presence(struct asking *k, const struct account *account)
 {
-	if (source_presence_is_gone(account) && renews_entry(k))
+	if (source_presence_is_lost(account) && renews_entry(k))
 		return false;
 	source_presence_confirm(account, k->query.name);
 	return true;
@@ -405,12 +405,12 @@ static enum source_standing recheck_bound_account(struct asking *k, const struct
 	if (result == SOURCE_WAITS)
 		return STANDING_WAITS;
 	if (result == SOURCE_UNAVAILABLE)
-		return source_presence_is_gone(a) ? STANDING_LOST : STANDING_GOOD;
+		return source_presence_is_lost(a) ? STANDING_LOST : STANDING_GOOD;
 	if (result == SOURCE_FOUND && !k->entry->is_disabled)
 		return confirm_presence(k, a) ? STANDING_GOOD : STANDING_WAITS;
 	if (result == SOURCE_NOT_FOUND && login[0] == '\0')
 		return STANDING_NEVER_FOUND;
-	source_presence_end(a, result == SOURCE_FOUND ? "the entry is disabled" : "the entry was deleted or replaced");
+	source_presence_end(a, result == SOURCE_FOUND ? k->entry : NULL);
 	return STANDING_LOST;
 }
 

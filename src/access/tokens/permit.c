@@ -168,13 +168,17 @@ struct permit *permit_issue(const struct permit_context *c, const struct permit 
 
 /* ---- judging ---- */
 
-/* Whether the owner of A may log in now. */
-static struct permit_verdict judge_standing(const struct permit_context *c, const struct account *a)
+/* Whether the owner of A may log in now. The frontends ask LDAP or SQL themselves about all but subscriptions. */
+static struct permit_verdict judge_standing(const struct permit_context *c, const struct permit *p,
+                                            const struct account *a)
 {
 	if (json_get_flag(a->record, "disabled"))
 		return revoked_because(PERMIT_DISABLED_TEXT);
 	if (!account_check_enabled(a, NULL))
 		return (struct permit_verdict){ PERMIT_PAUSED, "the account's logins are suspended" };
+	if (p->form == PERMIT_SUBSCRIPTION && json_get_flag(a->record, "source_disabled") &&
+	    !json_get_flag(a->record, "source_gone") && account_login_hash(c->registry, a)[0] == '\0')
+		return (struct permit_verdict){ PERMIT_PAUSED, "the user's entry has expired" };
 	return still_valid;
 }
 
@@ -234,7 +238,8 @@ static struct permit_verdict judge_party(const struct permit_context *c, const s
 		return revoked_because("an administrator's role has changed");
 	if (v.state == PERMIT_VALID && party == permit_person(c->config, p))
 		v = judge_domain(c, p, party, a);
-	return v.state == PERMIT_VALID && a != NULL && party == permit_person(c->config, p) ? judge_standing(c, a) : v;
+	return v.state == PERMIT_VALID && a != NULL && party == permit_person(c->config, p) ? judge_standing(c, p, a)
+	                                                                                    : v;
 }
 
 static struct permit_verdict judge_token(struct registry_txn *t, const json_t *record)

@@ -204,14 +204,15 @@ static json_t *audited_input(const struct api_call *call)
 static json_t *new_entry(const struct api_change *c)
 {
 	const struct api_call *call = &c->request->call;
-	json_t *entry = json_pack("{s:o* s:s* s:s* s:s* s:s s:s s:o s:s s:s*}", "caller",
-	                          json_string(call->caller.name), "address", call->caller.address, "token",
-	                          call->caller.token, "domain", call->caller.domain, "operation", call->route->id,
-	                          "summary", call->route->summary, "input", audited_input(call), "state", "running",
-	                          "request", c->digest);
+	json_t *entry = json_pack("{s:o* s:s* s:s* s:s s:s s:o s:s s:s*}", "caller", json_string(call->caller.name),
+	                          "address", call->caller.address, "token", call->caller.token, "operation",
+	                          call->route->id, "summary", call->route->summary, "input", audited_input(call),
+	                          "state", "running", "request", c->digest);
 
 	if (c->ring == AUDIT_OF_USERS)
 		audit_set_customer(call->registry, call->config, entry, bytes_of(call->caller.name));
+	else if (call->caller.domain != NULL)
+		audit_set_domain(call->registry, entry, call->caller.domain);
 	if (call->route->is_job)
 		(void)json_object_update_new(entry, json_pack("{s:b s:[]}", "job", true, "output"));
 	return entry;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "account_login.h"
+#include "admin_role.h"
 #include "audit_log.h"
 #include "clock.h"
 #include "json.h"
@@ -66,6 +67,14 @@ static bool is_known_user(struct registry_txn *t, const struct config *config, s
 	       (auth_is_privileged(config, name) || login_account_follow(t, config, name, &account));
 }
 
+static bool is_of_operator(struct registry_txn *t, const struct config *config, struct bytes name)
+{
+	struct account account;
+
+	return (auth_is_privileged(config, name) && !auth_only_administers_domain(config, name)) ||
+	       (name.n > 0 && login_account_follow(t, config, name, &account) && account_is_admin(&account));
+}
+
 static json_t *entry_of_event(const struct config *config, const struct audit_event *e)
 {
 	struct registry_txn *t = registry_read();
@@ -82,7 +91,7 @@ static json_t *entry_of_event(const struct config *config, const struct audit_ev
 	set_event_text(input, "user", e->user);
 	set_event_text(input, "protocol", e->protocol);
 	set_event_text(input, "detail", e->detail);
-	if (!auth_is_privileged(config, caller) || auth_only_administers_domain(config, caller))
+	if (!is_of_operator(t, config, caller))
 		audit_set_customer(t, config, entry, caller);
 	registry_end(&t);
 	return entry;
@@ -91,10 +100,10 @@ static json_t *entry_of_event(const struct config *config, const struct audit_ev
 /* The entry that counts the events for which the share of ENTRY has no room. */
 static json_t *overflow_entry(const json_t *entry)
 {
-	return json_pack("{s:s s:s s:s s:s s:{} s:O*}", "operation", "omitEvents", "summary",
+	return json_pack("{s:s s:s s:s s:s s:{} s:O* s:O*}", "operation", "omitEvents", "summary",
 	                 "Events that are not recorded", "state", "failed", "error",
 	                 "there were too many events, so only their number is recorded", "input", "domain",
-	                 json_object_get(entry, "domain"));
+	                 json_object_get(entry, "domain"), "domain_id", json_object_get(entry, "domain_id"));
 }
 
 /* A purge may have cleaned the log while ENTRY was waiting. */

@@ -95,6 +95,23 @@ const char *audit_share(const json_t *entry)
 	return json_string_value(json_object_get(entry, "domain"));
 }
 
+/* Earlier releases give no new id to a domain that they create again, so its time of creation is added. */
+static const char *audited_domain_id(struct registry_txn *t, const char *domain)
+{
+	struct buffer id = { 0 };
+
+	buffer_addf(&id, "%s %" PRIu64, domain_id(t, bytes_of(domain)),
+	            json_get_number(domain_find(t, bytes_of(domain)), "created"));
+	return registry_adopt(t, &id);
+}
+
+void audit_set_domain(struct registry_txn *t, json_t *entry, const char *domain)
+{
+	(void)json_object_set_new(entry, "domain", json_string(domain));
+	if (domain[0] != '\0')
+		registry_set_text(entry, "domain_id", bytes_of(audited_domain_id(t, domain)));
+}
+
 /* A domain that the site does not have must not get a reserve. */
 void audit_set_customer(struct registry_txn *t, const struct config *config, json_t *entry, struct bytes user)
 {
@@ -103,7 +120,7 @@ void audit_set_customer(struct registry_txn *t, const struct config *config, jso
 
 	if (domain_find(t, domain) != NULL)
 		(void)domain_normalize(domain, &normalized, NULL);
-	(void)json_object_set_new(entry, "domain", json_string(registry_adopt(t, &normalized)));
+	audit_set_domain(t, entry, registry_adopt(t, &normalized));
 }
 
 static json_t *entry_time(const json_t *entry, const char *field)
@@ -228,12 +245,16 @@ static bool has_field(const json_t *entry, const char *field, const char *value)
 	return value == NULL || strcmp(json_get_text(entry, field), value) == 0;
 }
 
-/* A domain that was deleted and created again may be another customer's. */
+/* A domain that was deleted and created again may be another customer's. Earlier releases store no id. */
 bool audit_is_of_domain(struct registry_txn *t, const json_t *entry, const char *domain)
 {
-	return domain == NULL ||
-	       (has_field(entry, "domain", domain) &&
-	        json_get_number(entry, "time") >= json_get_number(domain_find(t, bytes_of(domain)), "created"));
+	if (domain == NULL)
+		return true;
+	if (!has_field(entry, "domain", domain))
+		return false;
+	if (json_object_get(entry, "domain_id") != NULL)
+		return has_field(entry, "domain_id", audited_domain_id(t, domain));
+	return json_get_number(entry, "time") >= json_get_number(domain_find(t, bytes_of(domain)), "created");
 }
 
 struct audit_listing {

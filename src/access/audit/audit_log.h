@@ -6,7 +6,7 @@
  * (audit_event.h). Within a ring, each entry belongs to a share, which is the operator's or a domain's. Each share has
  * a reserve of entries (audit_reserve.h), and a part of the jobs.
  *
- * An entry has the texts `id`, `caller`, `address`, `token`, `domain` (see audit_share()), `operation`,
+ * An entry has the texts `id`, `caller`, `address`, `token`, `domain` (see audit_share()), `domain_id`, `operation`,
  * `summary`, `state` and `error`; `input`; and the seconds `time`, `updated` and `finished`. A job also has `job`,
  * `done`, `total`, `output`, `result` and `cancel`. */
 #ifndef ROOST_AUDIT_AUDIT_LOG_H
@@ -27,6 +27,8 @@ const char *audit_state(const json_t *entry);
 /* The domain to which the caller of ENTRY was limited. It is empty for a user without one, and NULL for the operator.
  */
 const char *audit_share(const json_t *entry);
+/* Put ENTRY into the share of DOMAIN, which is normalized. */
+void audit_set_domain(struct registry_txn *t, json_t *entry, const char *domain);
 /* Put ENTRY into the share of USER's domain. */
 void audit_set_customer(struct registry_txn *t, const struct config *config, json_t *entry, struct bytes user);
 /* Whether the caller of ENTRY was limited to DOMAIN, since that was last created. True if DOMAIN is NULL. */

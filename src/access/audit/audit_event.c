@@ -64,7 +64,7 @@ static bool is_known_user(struct registry_txn *t, const struct config *config, s
 	struct account account;
 
 	return name.n > 0 && name.n <= MAX_EVENT_TEXT && utf8_is_printable(name) &&
-	       (auth_is_privileged(config, name) || login_account_follow(t, config, name, &account));
+	       (auth_is_privileged(config, name) || login_account_find(t, config, name, &account));
 }
 
 static bool is_of_operator(struct registry_txn *t, const struct config *config, struct bytes name)
@@ -89,6 +89,7 @@ static json_t *entry_of_event(const struct config *config, const struct audit_ev
 	set_event_text(entry, "token", e->token);
 	set_event_text(entry, "error", e->error);
 	set_event_text(input, "user", e->user);
+	set_event_text(input, "other_user", e->other_user);
 	set_event_text(input, "protocol", e->protocol);
 	set_event_text(input, "detail", e->detail);
 	if (!is_of_operator(t, config, caller))
@@ -106,17 +107,27 @@ static json_t *overflow_entry(const json_t *entry)
 	                 json_object_get(entry, "domain"), "domain_id", json_object_get(entry, "domain_id"));
 }
 
+static bool names_deleted_user(struct registry_txn *t, const json_t *object, const char *field)
+{
+	const struct bytes name = json_get_bytes(object, field);
+	struct account account;
+
+	return name.n > 0 && !auth_is_privileged(recorder.config, name) &&
+	       (!login_account_follow(t, recorder.config, name, &account) || account.state == ACCOUNT_DELETED);
+}
+
 /* A purge may have cleaned the log while ENTRY was waiting. */
 static void forget_deleted_users(struct registry_txn *t, json_t *entry)
 {
 	json_t *input = json_object_get(entry, "input");
-	const struct bytes caller = bytes_of(json_get_text(entry, "caller")),
-			   user = bytes_of(json_get_text(input, "user"));
+	const bool is_caller = names_deleted_user(t, entry, "caller");
 
-	if (caller.n > 0 && !is_known_user(t, recorder.config, caller))
+	if (is_caller)
 		(void)json_object_del(entry, "address");
-	if (user.n > 0 && !is_known_user(t, recorder.config, user))
+	if (is_caller || names_deleted_user(t, input, "user") || names_deleted_user(t, input, "other_user")) {
 		(void)json_object_del(input, "detail");
+		(void)json_object_del(entry, "error");
+	}
 }
 
 /* Queues. The caller holds the lock. */

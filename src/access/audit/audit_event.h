@@ -13,12 +13,13 @@
 
 /* All but the first two members may be empty or NULL. The texts may contain any bytes, and are shortened. */
 struct audit_event {
-	const char *operation; /* a name for programs, such as "endSession" */
-	const char *summary;   /* a fixed text, such as "End a session" */
-	struct bytes caller;   /* who has logged in, or tried to; their domain's administrators see the entry */
-	struct bytes address;  /* of the client; a port is dropped */
-	struct bytes token;    /* the id of the caller's API token */
-	struct bytes user;     /* whose account or mail is concerned */
+	const char *operation;   /* a name for programs, such as "endSession" */
+	const char *summary;     /* a fixed text, such as "End a session" */
+	struct bytes caller;     /* who has logged in, or tried to; their domain's administrators see the entry */
+	struct bytes address;    /* of the client; a port is dropped */
+	struct bytes token;      /* the id of the caller's API token */
+	struct bytes user;       /* whose account or mail is concerned */
+	struct bytes other_user; /* a second one, whose purge must also erase the detail */
 	struct bytes protocol;
 	struct bytes detail;
 	struct bytes error;   /* why the request was refused; empty if it succeeded */

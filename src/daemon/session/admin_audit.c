@@ -80,24 +80,26 @@ static struct bytes describe_imap_arguments(struct arena *a, struct bytes select
 	return arena_adopt(a, &text);
 }
 
-/* A domain's administrator is also a user. Returns whether the command concerns only their own mailboxes, and otherwise
- * sets *OWNER_R. */
+/* A domain's administrator is also a user. Returns whether the command concerns only their own mailboxes, and puts the
+ * other users into OWNERS, which begins empty. No command has more than two mailboxes. */
 static bool concerns_only_own_mail(struct arena *a, const struct names *n, struct bytes authcid, struct bytes selected,
-                                   const struct imap_command *c, struct bytes *owner_r)
+                                   const struct imap_command *c, struct bytes owners[2])
 {
 	const struct bytes mailboxes[] = { selected, c->mailbox, c->target };
-	bool is_own = false;
+	size_t count = 0, own = 0;
 
-	*owner_r = c->verb == IMAP_XSESSIONS && c->word_count > 1 ? arena_copy(a, c->words[1]) : BYTES_NONE;
+	if (c->verb == IMAP_XSESSIONS && c->word_count > 1)
+		owners[0] = arena_copy(a, c->words[1]);
 	for (size_t i = 0; i < sizeof(mailboxes) / sizeof(mailboxes[0]); i++) {
-		if (mailboxes[i].n == 0)
-			continue;
-		*owner_r = owner_of_argument(a, n, mailboxes[i]);
-		is_own = user_name_same(n->config, *owner_r, authcid);
-		if (!is_own)
-			return false;
+		const struct bytes owner = owner_of_argument(a, n, mailboxes[i]);
+
+		count += mailboxes[i].n > 0;
+		if (c->verb != IMAP_SETQUOTA && user_name_same(n->config, owner, authcid))
+			own++;
+		else if (owner.n > 0 && !bytes_equal(owner, owners[0]))
+			owners[owners[0].n > 0 ? 1 : 0] = owner;
 	}
-	return is_own && c->verb != IMAP_SETQUOTA;
+	return count > 0 && own == count;
 }
 
 struct audit_event *admin_audit_imap(struct arena *a, const struct conn *conn, const struct names *n,
@@ -105,18 +107,19 @@ struct audit_event *admin_audit_imap(struct arena *a, const struct conn *conn, c
 {
 	struct buffer external = { 0 };
 	struct audit_event *e;
-	struct bytes owner;
+	struct bytes owners[2] = { 0 };
 
 	if (c->row->states == IMAP_ST_SELECTED && selected.n > 0)
 		names_to_external(n, selected, &external);
 	selected = arena_adopt(a, &external);
-	if (concerns_only_own_mail(a, n, bytes_of(authcid), selected, c, &owner))
+	if (concerns_only_own_mail(a, n, bytes_of(authcid), selected, c, owners))
 		return NULL;
 	e = begin_command_event(a, conn, authcid);
 	e->operation = c->row->name;
 	e->summary = opens_mailbox(c) ? "Open a mailbox by IMAP" : "Make a change by IMAP";
 	e->protocol = BYTES_LIT("imap");
-	e->user = owner;
+	e->user = owners[0];
+	e->other_user = owners[1];
 	e->detail = describe_imap_arguments(a, selected, c);
 	return e;
 }

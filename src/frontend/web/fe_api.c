@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "api_token.h"
+#include "audit_event.h"
 #include "fe_api_networks.h"
 #include "clock.h"
 #include "factor_check.h"
@@ -224,6 +225,26 @@ static void authenticate_by_password(const struct api_arrival *a, struct http_ex
 	buffer_fini(&secret);
 }
 
+void fe_api_refuse_token(struct http_exchange *x, struct bytes id, const struct fault *why)
+{
+	const char *peer = http_request_of(x)->peer;
+	struct registry_txn *t = registry_read();
+	const json_t *record = id.n > 0 ? registry_peek(t, TOKEN_RECORDS, id) : NULL;
+
+	log_event(LOG_INFO, "api.token.refused", LOG_STR("peer", peer), LOG_BYTES("token", id), LOG_FAULT(why));
+	audit_event(&(struct audit_event){ .operation = "logIn",
+	                                   .summary = "Log in",
+	                                   .caller = bytes_of(api_token_owner(t, record)),
+	                                   .address = bytes_of(peer),
+	                                   .token = id,
+	                                   .protocol = BYTES_LIT("api"),
+	                                   .error = bytes_of(why->what),
+	                                   .is_failed_login = true });
+	registry_end(&t);
+	http_add_field(x, "WWW-Authenticate", BYTES_LIT("Bearer realm=\"Roost\", error=\"invalid_token\""));
+	http_respond_problem(x, 401, "%s", why->what);
+}
+
 static void authenticate_by_token(const struct api_arrival *a, struct http_exchange *x, struct bytes secret)
 {
 	struct registry_txn *t = registry_read();
@@ -237,10 +258,7 @@ static void authenticate_by_token(const struct api_arrival *a, struct http_excha
 	} else if (!registry_is_certain(t, REGISTRY_TO_REFUSE)) {
 		http_respond_problem(x, 503, "this frontend has not loaded the tokens yet");
 	} else {
-		log_event(LOG_INFO, "api.token.refused", LOG_STR("peer", http_request_of(x)->peer),
-		          LOG_BYTES("token", who.at[API_FIELD_TOKEN]), LOG_FAULT(&why));
-		http_add_field(x, "WWW-Authenticate", BYTES_LIT("Bearer realm=\"Roost\", error=\"invalid_token\""));
-		http_respond_problem(x, 401, "%s", why.what);
+		fe_api_refuse_token(x, who.at[API_FIELD_TOKEN], &why);
 	}
 	registry_end(&t);
 }

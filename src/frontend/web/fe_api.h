@@ -28,5 +28,7 @@ void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct a
 /* fe_api_recheck.c. The same, unless LDAP or SQL has lost the caller. */
 void fe_api_recheck_and_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                                 struct bytes set_cookie);
+/* Answer 401, and record a failed login with the token ID. */
+void fe_api_refuse_token(struct http_exchange *x, struct bytes id, const struct fault *why);
 
 #endif

@@ -5,6 +5,8 @@
 #include "fe_api.h"
 #include "sources.h"
 
+#define LOST_ENTRY_TEXT "the user's entry in LDAP or SQL is missing or disabled"
+
 struct caller_recheck {
 	struct frontend *fe;
 	struct http_exchange *x;
@@ -28,15 +30,19 @@ static void recheck_caller(void *arg)
 	struct caller_recheck *r = arg;
 	struct api_message who = { 0 };
 	enum source_standing standing;
+	struct fault why;
 
 	(void)api_message_read(buffer_bytes(&r->who), &who);
 	standing = sources_recheck(&r->asker, who.at[API_FIELD_CALLER], false);
 	if (standing == STANDING_WAITS)
 		return;
 	http_on_abort(r->x, NULL, NULL);
-	if (standing == STANDING_LOST || (standing == STANDING_NEVER_FOUND && who.at[API_FIELD_TOKEN].n > 0)) {
+	if (standing != STANDING_GOOD && who.at[API_FIELD_TOKEN].n > 0) {
+		(void)fault_set(&why, FAULT_CLIENT, LOST_ENTRY_TEXT);
+		fe_api_refuse_token(r->x, who.at[API_FIELD_TOKEN], &why);
+	} else if (standing == STANDING_LOST) {
 		http_add_field(r->x, "WWW-Authenticate", BYTES_LIT("Bearer realm=\"Roost\", error=\"invalid_token\""));
-		http_respond_problem(r->x, 401, "the user's entry in LDAP or SQL is missing or disabled");
+		http_respond_problem(r->x, 401, LOST_ENTRY_TEXT);
 	} else {
 		fe_api_forward(r->fe, r->x, &who, buffer_bytes(&r->set_cookie));
 	}

@@ -13,6 +13,7 @@
 #include "fair_load.h"
 #include "fe_api.h"
 #include "file.h"
+#include "http_url.h"
 #include "local_socket.h"
 #include "log.h"
 #include "process.h"
@@ -97,21 +98,24 @@ static void respond_with_download(struct http_exchange *x, const struct api_mess
 	free(type);
 }
 
+/* The path is decoded, so that a purge finds the user's name in it. */
 static void audit_refused_request(struct http_exchange *x, const struct api_message *response)
 {
 	const struct http_request *r = http_request_of(x);
-	char *request = must_printf("%.*s %.*s", BYTES_FMT(r->method), BYTES_FMT(r->path));
+	struct buffer request = { 0 };
 
+	buffer_addf(&request, "%.*s ", BYTES_FMT(r->method));
+	(void)http_percent_decode(r->path, false, &request);
 	audit_event(&(struct audit_event){ .operation = "refuseRequest",
 	                                   .summary = "Make a request without the rights for it",
 	                                   .caller = response->at[API_FIELD_CALLER],
 	                                   .address = bytes_of(r->peer),
 	                                   .token = response->at[API_FIELD_TOKEN],
 	                                   .protocol = BYTES_LIT("api"),
-	                                   .detail = bytes_of(request),
+	                                   .detail = buffer_bytes(&request),
 	                                   .error = response->at[API_FIELD_PROBLEM],
 	                                   .is_failed_login = response->at[API_FIELD_CALLER].n == 0 });
-	free(request);
+	buffer_fini(&request);
 }
 
 static void relay_worker_response(const struct worker_link *l, const struct api_message *m)

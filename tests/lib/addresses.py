@@ -110,6 +110,9 @@ class AuthClient:
         self.socket.sendall("\t".join(fields).encode() + b"\n")
         return self.lines.readline().split()
 
+    def bearer(self, token):
+        return self.ask("AUTH", "1", "OAUTHBEARER", "service=smtp", "resp=" + b64(f"n,,\1auth=Bearer {token}\1\1"))
+
     def plain(self, user, password=PASSWORD, acts_as="", client="192.0.2.1"):
         return self.ask("AUTH", "1", "PLAIN", "service=smtp", f"rip={client}", "resp=" + b64(f"{acts_as}\0{user}\0{password}"))
 

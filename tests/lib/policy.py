@@ -22,13 +22,13 @@ def ask_policy(port, **attributes):
 class Submission:
     """USER's SMTP session. FRONT is a frontend with policy_listen and dovecot_auth_listen."""
 
-    def __init__(self, front, user, password=PASSWORD):
+    def __init__(self, front, user, password=PASSWORD, token=None):
         self.policy, auth = (int(front.values[key].split(":")[1]) for key in ("policy_listen", "dovecot_auth_listen"))
         self.attributes = {"policy_context": "submission", "client_address": "192.0.2.1", "client_port": next(ports),
                            "server_address": "192.0.2.25", "server_port": 587}
         assert self.ask("CONNECT") == "DUNNO"
         with AuthClient(auth) as c:
-            reply = c.plain(user, password)
+            reply = c.bearer(token) if token else c.plain(user, password)
         assert reply[0] == "OK", reply
         self.attributes["sasl_username"] = reply[2].split("=", 1)[1]
 

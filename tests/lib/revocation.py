@@ -22,12 +22,14 @@ from jmap import USING, Client
 from jmap_push import TEXT, EventSource, PushService, WebSocket
 from policy import PolicyCluster, Submission
 from roost import PASSWORD, free_port, reload, scram_line, wait_for
+from sign_on import sign_on
 from slapd import Slapd, person
 
 DOMAIN = "a.example"
 PASSWORDS = {"password", "file", "source", "saslauthd"}
 FACTOR = {"second-factor"}
 FOR_MAIL = PASSWORDS | {"app-password", "oauth"}
+FOR_PAGES = PASSWORDS | FACTOR | {"single-sign-on"}
 FOR_SASL = FOR_MAIL | {"certificate"}
 
 
@@ -55,11 +57,11 @@ class Site(PolicyCluster):
 
     def __init__(self):
         self.files = scratch.directory("roost-revocation.")
-        self.slapd = Slapd(entries=[person("nobody")])
+        self.slapd = Slapd("dbnosync\nmoduleload ppolicy", entries=[person("nobody")])
         self.pushes, self.saslauthd = Pushes(self.files), saslauthd.Fake(self.files + "/mux")
         self.saslauthd.behave = lambda name, password, *_: b"OK" if name.startswith("saslauthd") and password == PASSWORD else b"NO"
-        self.key, self.authority = issuer.Key("ES256", "key"), issuer.Authority()
-        pathlib.Path(self.files, "jwks").write_text(issuer.jwks(self.key))
+        self.provider, self.authority = issuer.OpenIdProvider(self.files), issuer.Authority()
+        pathlib.Path(self.files, "jwks").write_text(issuer.jwks(self.provider.key))
         os.mkdir(self.files + "/tls")
         cert, key = certificate(self.files + "/tls")
         super().__init__({"backenda": ["backenda1", "backenda2"]}, **self.pushes.values, tls_server_cert=cert, tls_server_key=key, tls_client_ca_file=cert,
@@ -72,7 +74,9 @@ class Site(PolicyCluster):
     def add_frontend(self, limits=None, **options):
         source = {"account_source": "ldap", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_name_attribute": "mail",
                   "ldap_filter": "(&(description=%u)(title=active))", "account_cache_s": 1}
-        return super().add_frontend({**limits, **source, **{f"{name}_listen": f"127.0.0.1:{free_port()}" for name in ("imaps", "pop3s")}}, **options)
+        provider = {key: value for key, value in self.provider.settings.items() if key != "oauth_jwks_url"}
+        return super().add_frontend({**limits, **source, **provider, "public_name": "mail.example.org", "public_ports": "https=443",
+                                     **{f"{name}_listen": f"127.0.0.1:{free_port()}" for name in ("imaps", "pop3s")}}, **options)
 
     def start(self):
         super().start()
@@ -87,6 +91,7 @@ class Site(PolicyCluster):
         with self.pushes, contextlib.ExitStack() as rest:
             rest.callback(self.slapd.stop)
             rest.callback(self.saslauthd.stop)
+            rest.callback(self.provider.stop)
             super().stop()
 
     def master(self):
@@ -98,7 +103,7 @@ class Site(PolicyCluster):
         assert self.master() is not former
 
     def change_ldap(self, ldif):
-        subprocess.run(["ldapmodify", "-xa", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
+        subprocess.run(["ldapmodify", "-xa", "-e", "relax", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
                        stdout=subprocess.DEVNULL, check=True)
 
     def revoke_certificates(self, *certificates):
@@ -108,9 +113,10 @@ class Site(PolicyCluster):
 
 
 class Person:
-    """A domain's administrator with one credential of each kind. ORIGIN is the kind of their password. LDAP finds them as ALIAS, if that is given."""
+    """A domain's administrator with one credential of each kind. ORIGIN is the kind of their password. LDAP finds them as ALIAS, if that is given.
+    IS_APPOINTED: they also administer the cluster."""
 
-    def __init__(self, site, origin, is_admin=True, alias=None):
+    def __init__(self, site, origin, is_admin=True, alias=None, is_appointed=False):
         self.site, self.origin, self.uid = site, origin, f"{origin}{next(site.people)}"
         self.name, self.connections = f"{self.uid}@{DOMAIN}", contextlib.ExitStack()
         self.login, self.hash = alias or self.name, scram_line("", PASSWORD)[1:]
@@ -123,13 +129,15 @@ class Person:
             site.admin(f"CREATE user/{self.name}")
         if origin == "file":
             self.set_line(scram_line(self.name, PASSWORD))
-        self.client(site.front, origin).session()
+        self.client(site.front, "password").session()
+        if is_appointed:
+            self.run("admin appoint")
         if is_admin:
             site.roost("domain", "set", DOMAIN, "--add-admin", self.name)
             self.token = site.roost("token", "create", "script", "users:read", "--owner", self.name, "--json")
         self.app_password = self.add_app_password()
         *self.key_files, self.certificate = site.authority.issue(site.files, self.uid, [self.name])
-        self.oauth = issuer.token(site.key, issuer.claims(self.login, exp=2 ** 32))
+        self.oauth = issuer.token(site.provider.key, issuer.claims(self.login, exp=2 ** 32))
         if origin in FACTOR:
             self.add_factor()
 
@@ -143,17 +151,18 @@ class Person:
         browser.factor = self.passkey
         return browser
 
-    def webmail_password(self):
-        return self.browser(self.site.front.http).prove("/login/webmail").json["ticket"] + PASSWORD
-
     def add_entry(self):
         self.site.change_ldap(person(self.uid, mail=self.name, description=self.login, title="active", userPassword=PASSWORD))
 
     def delete_entry(self):
         self.site.change_ldap(f"dn: uid={self.uid},dc=example\nchangetype: delete\n")
 
-    def set_title(self, title):
-        self.site.change_ldap(f"dn: uid={self.uid},dc=example\nchangetype: modify\nreplace: title\ntitle: {title}\n")
+    def use_reset_link(self):
+        secret = self.site.api.post(f"/users/{self.name}/reset-link")["url"].rpartition("/")[2]
+        Api(f"127.0.0.1:{self.site.front.http}").post("/password-reset", {"secret": secret, "password": "another password"})
+
+    def set_attribute(self, name, *values):
+        self.site.change_ldap(f"dn: uid={self.uid},dc=example\nchangetype: modify\nreplace: {name}\n" + "".join(f"{name}: {value}\n" for value in values))
 
     def set_line(self, line):
         others = [x for x in pathlib.Path(self.site.users).read_text().splitlines(True) if not x.startswith(self.name + ":")]
@@ -172,6 +181,8 @@ class Person:
         return self.connections.enter_context(contextlib.closing(connection))
 
     def password(self, kind):
+        if kind in FACTOR:
+            return self.browser(self.site.front.http).prove("/login/webmail").json["ticket"] + PASSWORD
         return self.app_password if kind == "app-password" else PASSWORD
 
     def client(self, front, kind):
@@ -190,8 +201,8 @@ WAYS = []
 
 
 def way(service, form, kinds, is_direct=False, name=None):
-    """FORM is "session", "cookie", "token", "subscription", "feed", or "request" if each request carries the credential. KINDS are the credentials
-    with which it works, or "another's". IS_DIRECT: it leads to the master, and not to each frontend."""
+    """FORM is "session", "cookie", "ticket", "token", "subscription", "feed", or "request" if each request carries the credential. KINDS are the credentials
+    with which it works, or "another's". IS_DIRECT: it leads to the master, and not to a frontend."""
     def register(function):
         WAYS.append(Way(name or function.__name__, service, form, kinds, is_direct, function))
         return function
@@ -221,7 +232,7 @@ def add_line_service(service, kinds, is_direct=False):
 
 
 for line_service in "imap", "imaps", "pop3", "pop3s", "sieve":
-    add_line_service(line_service, FOR_SASL)
+    add_line_service(line_service, FOR_SASL if line_service.startswith("pop3") else FOR_SASL | FACTOR)
 for line_service in "imap", "pop3", "sieve":
     add_line_service(line_service, FOR_SASL - {"source"}, is_direct=True)
 
@@ -236,9 +247,9 @@ def by_administrator(p, front, _):
     return line_session(p, front, "imap", "PLAIN", f"{p.name}\0admin\0{PASSWORD}".encode())
 
 
-@way("smtp", "session", PASSWORDS | {"app-password"})
+@way("smtp", "session", FOR_MAIL | FACTOR)
 def smtp(p, front, kind):
-    session = Submission(front, p.login, p.password(kind))
+    session = Submission(front, p.login, p.password(kind), p.oauth if kind == "oauth" else None)
     return lambda: session.ask("MAIL") == "DUNNO"
 
 
@@ -286,24 +297,31 @@ def api_probe(port, fields):
     return lambda: exchange(f"127.0.0.1:{port}", "GET", PREFIX + "/login", headers=fields).status == 200
 
 
-@way("http", "cookie", PASSWORDS)
-def account_page(p, front, _):
-    return api_probe(front.http, Api(f"127.0.0.1:{p.site.front.http}").log_in(p.login, PASSWORD).headers)
+def cookie_probe(p, front, kind, service):
+    """The first frontend issues the cookie."""
+    port = port_of(p.site.front, service)
+    if kind == "single-sign-on":
+        session = sign_on(p.site.provider, f"127.0.0.1:{port}", p.login).session
+    else:
+        session = p.browser(port).log_in() if kind in FACTOR else Api(f"127.0.0.1:{port}").log_in(p.login, PASSWORD)
+    return api_probe(port_of(front, service), session.headers)
 
 
-@way("api", "cookie", PASSWORDS)
-def console(p, front, _):
-    return api_probe(front.api, Api(f"127.0.0.1:{p.site.front.api}").log_in(p.login, PASSWORD).headers)
+@way("http", "cookie", FOR_PAGES)
+def account_page(p, front, kind):
+    return cookie_probe(p, front, kind, "http")
 
 
-def add_ways_with_factor(page, protocol):
-    way(page, "cookie", FACTOR, name=page)(lambda p, front, _: api_probe(port_of(front, page), p.browser(port_of(p.site.front, page)).log_in().headers))
-    way(protocol, "session", FACTOR, name=protocol)(
-        lambda p, front, _: line_session(p, front, protocol, "PLAIN", f"\0{p.login}\0{p.webmail_password()}".encode()))
+@way("api", "cookie", FOR_PAGES)
+def console(p, front, kind):
+    return cookie_probe(p, front, kind, "api")
 
 
-add_ways_with_factor("http", "imap")
-add_ways_with_factor("api", "sieve")
+@way("imap", "ticket", FACTOR)
+def roundcube(p, front, kind):
+    """It keeps its ticket, and logs in for each request."""
+    credentials = p.sasl(kind)
+    return lambda: p.keep(login.Client(None, "imap", port=front.imap)).auth(*credentials, initial=True)[0] == "ok"
 
 
 @way("api", "token", {"api-token"})

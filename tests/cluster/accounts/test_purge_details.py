@@ -98,3 +98,20 @@ def test_other_users_records_lose_only_the_purged_users_part(m):
     records.put("token/0123456789abcdef", {"name": "Sam's laptop", "owner": "sam", "account": sam})
     m.tool("user", "delete", "sam", "--purge", "--wait")
     assert records.get("shares/reader") == {"list": [kept]} and not records.get("token/0123456789abcdef")
+
+
+def test_details_leave_the_events(m):
+    def events(kind, text):
+        return m.api.items("/audit", events=kind, q=text)
+    for user in "leon", "max":
+        m.add_user(user)
+    admin = m.at("admin")
+    must(admin, "CREATE user/leon/diagnosis")
+    admin.cmd("RENAME user/max/none user/leon/diagnosis/new")
+    m.api.with_token("users:read").refused(403, "DELETE", "/users/l%65on/app-passwords/diagnosis")
+    wait_for(lambda: len(events("access", "diagnosis")) == 3, "the events are recorded")
+    m.tool("user", "delete", "leon", "--purge", "--wait")
+    admin.cmd("EXAMINE user/leon/diagnosis")
+    Api(f"127.0.0.1:{m.frontends[0].http}", basic("leon", PASSWORD)).refused(401, "GET", "/login")
+    wait_for(lambda: events("access", "EXAMINE") and events("failed_logins", "logIn"), "the later events are recorded")
+    assert not events("access", "diagnosis") and not events("failed_logins", "leon")

@@ -7,6 +7,7 @@ import pytest
 
 import api_site
 import registry
+from api import Api, basic
 from roost import PASSWORD, Raw, wait_for
 
 BOSS, ANN = "boss@one.example", "ann@one.example"
@@ -99,6 +100,31 @@ def test_jobs_are_shared_among_customers_and_leave_room_for_the_operator(site, r
     records.put("audit/jobs", {"ids": [str(number) for number in running]})
     for api, name, expected in (site.one, f"new{others}@one.example", status), (site.admin, f"new{others}", 202):
         assert api.request("POST", "/user-imports", {"users": [{"name": name, "password": PASSWORD}]}).status == expected
+
+
+def test_a_domain_does_not_see_the_events_of_an_appointed_administrator(site):
+    name = site.admin.post("/users", {"name": "chief@one.example", "password": PASSWORD})["name"]
+    site.admin.put(f"/admins/{name}")
+    script = Api(site.admin.address, basic(name, PASSWORD)).with_token("users:read")
+    script.refused(403, "DELETE", "/users/tom@two.example")
+    assert events_until(site.admin, name)[-1]["token"] == script.token and not site.one.items("/audit", events="access", q=name)
+
+
+def test_a_refused_token_is_a_failed_login(site):
+    script = site.one.with_token("users:read")
+    site.one.delete(f"/tokens/{script.token}")
+    script.refused(401, "GET", "/users")
+    entry = events_until(site.admin, script.token, "failed_logins")[-1]
+    assert (entry["operation"], entry["token"], entry["address"]) == ("logIn", script.token, "127.0.0.1")
+
+
+def test_a_domains_next_customer_sees_no_entries_even_from_the_same_second(site, records):
+    site.two.patch("/users/tom@two.example", {"display_name": "Thomas"})
+    assert site.two.items("/audit", q="Thomas")
+    domain = records.get("domain/two.example")
+    records.put("domain/two.example", {**domain, "id": "0" * 32})
+    assert site.two.items("/audit") == []
+    records.put("domain/two.example", domain)
 
 
 def test_events_wait_for_the_directory_and_a_flood_displaces_none_of_others(site):

@@ -181,7 +181,7 @@ const struct api_route factors_routes[] = {
 	  .scope = "domains", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(INPUT_FACTOR_DOMAIN),
 	  .result = FACTOR_RULE_RESULT, .command = "factor require" },
 	{ "PUT", "/domains/{domain}/factor-rule", "setDomainFactorRule", "Set of whom a domain requires a second factor",
-	  .scope = "domains", .role = API_DOMAIN_ADMIN, .inputs = API_INPUTS(INPUT_FACTOR_DOMAIN, INPUT_FACTOR_RULE),
+	  .scope = "domains", .inputs = API_INPUTS(INPUT_FACTOR_DOMAIN, INPUT_FACTOR_RULE),
 	  .result = FACTOR_RULE_RESULT, .command = "factor require" },
 	{ 0 },
 };

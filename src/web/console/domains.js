@@ -178,7 +178,7 @@ export function domainPage({ caller, names: [name] }) {
 		!domain.has_postmaster && banner("warning", h("p", `Nobody receives the mail to postmaster@${domain.name}, so it is deferred.`),
 			button("Add an alias", () => createAlias(caller, { address: `postmaster@${domain.name}` }, reload), { kind: "small" })),
 		h("div.columns.even", settingsCard(domain, isAdmin, reload), adminCard(domain, isAdmin, reload)),
-		factorRuleCard(path`/domains/${domain.name}`),
+		factorRuleCard(path`/domains/${domain.name}`, isAdmin),
 		dnsCards(domain.name),
 		isAdmin && !domain.default && domainActions(domain, reload),
 	];

@@ -11,7 +11,7 @@ import { change, rowButton } from "./parts.js";
 const RULES = { nobody: "Nobody", admins: "Administrators", everybody: "Everybody" };
 
 // OWNER is the route of a domain, or "" for the site.
-export function factorRuleCard(owner) {
+export function factorRuleCard(owner, mayChange = true) {
 	const route = owner + "/factor-rule";
 	const edit = (value, after) => change({
 		title: "Require a second factor",
@@ -23,7 +23,7 @@ export function factorRuleCard(owner) {
 		after,
 	});
 	return card(`Second factors in this ${owner ? "domain" : "site"}`, {}, loaded(() => get(route), ({ required_of }, reload) =>
-		facts([["Required of", RULES[required_of], rowButton("Change", "who needs a second factor", () => edit(required_of, reload))]])));
+		facts([["Required of", RULES[required_of], mayChange && rowButton("Change", "who needs a second factor", () => edit(required_of, reload))]])));
 }
 
 export function userFactorCard(user) {

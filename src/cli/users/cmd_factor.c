@@ -181,7 +181,9 @@ const struct cli_command roost_factor_require = {
 	.summary = "Show or set who must have a second factor",
 	.operands = "[WHOM]",
 	.description = "WHOM is `nobody`, `admins` or `everybody`. The rules of the site and of a user's domain both "
-	               "apply. The passwords of these users immediately stop working in mail clients, and those who have "
+	               "apply, but only the site's covers the cluster's accounts in `admins`, such as `admin`.\n"
+	               "\n"
+	               "The passwords of the covered users immediately stop working in mail clients, and those who have "
 	               "no factor can only add one.",
 	.example = "roost factor require admins\n"
 	           "roost factor require everybody --domain example.com",

@@ -3,6 +3,7 @@
 #include "clock.h"
 #include "log.h"
 #include "login_canonical.h"
+#include "login_factor.h"
 #include "login_private.h"
 #include "net_address.h"
 
@@ -45,6 +46,12 @@ static struct bytes said_name(const struct login *l)
 	return name.n > 0 ? name : sasl_server_authzid(l->sasl);
 }
 
+/* A password that needs a second factor fails like a wrong one, but the log should give the real reason. */
+static bool lacks_second_factor(const struct login *l, struct fault *why)
+{
+	return l->proof.factor[0] == '\0' && !login_factor_admit(l, said_name(l), why) && why->kind == FAULT_CLIENT;
+}
+
 /* Count it and log it. The log line is one that is read by programs: docs/authentication.md. */
 void login_note_failure(struct login *l, enum login_reason reason, const struct fault *why)
 {
@@ -55,7 +62,10 @@ void login_note_failure(struct login *l, enum login_reason reason, const struct 
 	unsigned there = is_genuine || reason == REASON_NETWORK
 	                         ? 0
 	                         : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
+	struct fault factor_fault;
 
+	if (reason == REASON_CREDENTIALS && lacks_second_factor(l, &factor_fault))
+		why = &factor_fault;
 	if (l->given_name != 0)
 		throttle_forget_proof(s->throttle, &l->address, l->given_name);
 	l->is_counted = true;

@@ -151,6 +151,8 @@ def test_the_password_alone_opens_nothing(m):
     with contextlib.closing(Client(m, "frontend-imap")) as c:
         c.scram(user.name)
         assert " NO " in c.said[-1] and sum(line.startswith("+") for line in c.said) == 1, "the server's proof would confirm the password"
+    refusals = [line for line in m.frontends[0].text().splitlines() if "login.attempt.refused" in line and user.name in line]
+    assert refusals and [line for line in refusals if "needs a second factor" not in line] == []
     assert user.send(path="/login/confirmation").status == user.send(path="/login/webmail").status == 401
     assert m.opens(user.name, user.confirmed(session).post("/account/app-passwords", {"name": "phone"})["password"]) == PROTOCOLS
     user.confirmed(session).delete("/login/factors/" + user.factor.factor_id)

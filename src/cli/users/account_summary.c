@@ -6,6 +6,7 @@
 #include "account_login.h"
 #include "account_rules.h"
 #include "address.h"
+#include "factors.h"
 #include "guess_counts.h"
 #include "registry_remote.h"
 #include "sender_lists.h"
@@ -52,6 +53,20 @@ static void print_guesses(struct summary *s, struct registry_txn *t)
 		             (unsigned long long)count);
 }
 
+size_t account_summary_count_factors(struct registry_txn *t, const struct config *config, const struct account *a)
+{
+	const struct factor_owner o = factor_owner_of(t, config, bytes_of(a->name));
+
+	return json_array_size(factors_of(&o));
+}
+
+void account_summary_print_factors(size_t count, struct printer *out)
+{
+	printer_field(out, "second_factors", cell_number(count));
+	if (count > 0)
+		printer_text(out, "second factors: %zu; review them with `roost factor list`\n", count);
+}
+
 json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a)
 {
 	return json_deep_copy(registry_peek(t, RULES_RECORDS, bytes_of(a->id)));
@@ -92,6 +107,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	if (account_is_room(&a))
 		printer_text(s->out, "room: accepts invitations while it is free\n");
 	print_login(s, t, &a);
+	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);
 	print_guesses(s, t);
 	(void)account_summary_print_forwarding(registry_peek(t, RULES_RECORDS, bytes_of(a.id)), s->out);
 	printer_list(s->out, "aliases", alias_columns);

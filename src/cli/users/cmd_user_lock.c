@@ -38,7 +38,7 @@ struct account_locking {
 	char server[REGISTRY_MAX_KEY + 1];
 	json_t *rules; /* owned; may be NULL */
 	bool has_revoked_password, is_disabled;
-	size_t app_passwords, tokens;
+	size_t app_passwords, tokens, factors;
 	struct buffer former_names, reused_names; /* lines */
 };
 
@@ -115,6 +115,7 @@ static bool store_lock(void *arg, struct registry_txn *t, struct fault *why)
 	if (l->has_revoked_password)
 		replace_password(l, t, &a);
 	l->app_passwords = account_revoke_app_passwords(t, &a);
+	l->factors = account_summary_count_factors(t, l->user.config, &a);
 	l->t = t;
 	l->id = a.id;
 	l->tokens = 0;
@@ -225,6 +226,7 @@ static int complete_lock(const struct args *a, const struct account_locking *l)
 	int status = session_end_all(a, user);
 
 	hold_queued_mail(a->out, l, &problems);
+	account_summary_print_factors(l->factors, a->out);
 	(void)account_summary_print_forwarding(l->rules, a->out);
 	(void)account_summary_print_senders(l->rules, "senders: ", a->out);
 	check_lock_in_cluster(l, &problems);

@@ -215,6 +215,8 @@ def test_factors_belong_to_the_account(m):
     m.api.patch("/users/married", {"password": "a new password"})
     user.name, user.password = "married", "a new password"
     assert user.prove().status == m.person("maiden").send().status == 200
+    assert "second factors: 2" in m.tool("user", "show", "married") and "second factors" not in m.tool("user", "show", "maiden")
+    assert "second factors: 2" in m.tool("user", "lock", "married")
     with contextlib.closing(registry.connect(m)) as r:
         account = r.account("married")["id"]
         assert r.get("factor-use/" + account)

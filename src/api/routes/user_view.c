@@ -83,6 +83,8 @@ json_t *user_view_detail(struct api_call *call, const char *name)
 	(void)json_object_set_new(user, "login", route_text_or_null(bytes_of(login)));
 	(void)json_object_set_new(user, "admin", json_boolean(user_is_appointed_admin(call, a.name)));
 	(void)json_object_set_new(user, "domain_admin", json_boolean(user_is_domain_admin(call, a.name)));
+	(void)json_object_set_new(user, "domain_suspended",
+	                          json_boolean(!domain_check_active(call->registry, bytes_of(a.name), NULL)));
 	guesses = guess_counts_published(call->registry, guess_name_digest(call->config, bytes_of(name)));
 	(void)json_object_set_new(user, "wrong_passwords", json_integer((json_int_t)guesses));
 	(void)json_object_set_new(user, "aliases", aliases.list);

@@ -237,11 +237,17 @@ static bool resume_domain(void *arg, struct registry_txn *t, struct fault *why)
 /* ---- list and show ---- */
 
 static const struct table_column domain_columns[] = {
-	{ "domain", "DOMAIN", -30, false },  { NULL, "USED", 8, false },
-	{ NULL, "QUOTA", 8, false },         { NULL, "USER-QUOTA", 10, false },
-	{ "used_kb", NULL, 0, false },       { "quota_kb", NULL, 0, false },
-	{ "user_quota_kb", NULL, 0, false }, { "server", "SERVER", 0, true },
-	{ "state", NULL, 0, false },         { 0 },
+	{ "domain", "DOMAIN", -30, false },
+	{ NULL, "USED", 8, false },
+	{ NULL, "QUOTA", 8, false },
+	{ NULL, "USER-QUOTA", 10, false },
+	{ "used_kb", NULL, 0, false },
+	{ "quota_kb", NULL, 0, false },
+	{ "user_quota_kb", NULL, 0, false },
+	{ "server", NULL, 0, false },
+	{ NULL, "SERVER", 0, true },
+	{ "state", NULL, 0, false },
+	{ 0 },
 };
 
 struct domain_facts {
@@ -262,6 +268,14 @@ static struct domain_facts read_facts(struct registry_txn *t, struct bytes domai
 	return f;
 }
 
+/* The row of a domain that is not active ends with its state. */
+static struct cell last_domain_cell(struct arena *a, const char *server, enum domain_state state)
+{
+	if (state == DOMAIN_ACTIVE)
+		return cell_str(server);
+	return cell_str(arena_printf(a, "%s  (%s)", server != NULL ? server : "-", domain_state_name(state)));
+}
+
 static bool print_domain_row(void *arg, struct bytes domain, const json_t *record)
 {
 	struct domain_command *c = arg;
@@ -270,7 +284,8 @@ static bool print_domain_row(void *arg, struct bytes domain, const json_t *recor
 	PRINTER_ROW(c->args->out, cell_text(domain), quota_size_cell(c->args->arena, f.used_kb),
 	            quota_size_cell(c->args->arena, f.quota_kb), quota_size_cell(c->args->arena, f.user_quota_kb),
 	            quota_number_cell(f.used_kb), quota_number_cell(f.quota_kb), quota_number_cell(f.user_quota_kb),
-	            cell_str(f.server), cell_str(domain_state_name(domain_state_of(record))));
+	            cell_str(f.server), last_domain_cell(c->args->arena, f.server, domain_state_of(record)),
+	            cell_str(domain_state_name(domain_state_of(record))));
 	return true;
 }
 

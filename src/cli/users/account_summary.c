@@ -6,6 +6,7 @@
 #include "account_login.h"
 #include "account_rules.h"
 #include "address.h"
+#include "domain.h"
 #include "factors.h"
 #include "guess_counts.h"
 #include "registry_remote.h"
@@ -31,6 +32,7 @@ static void print_login(struct summary *s, struct registry_txn *t, const struct 
 	const char *source = json_get_text(a->record, "source");
 	const char *login = account_login_hash(t, a)[0] != '\0' ? "cluster" : source[0] != '\0' ? source : NULL;
 	const bool is_disabled = json_get_flag(a->record, "disabled"), is_held = json_get_flag(a->record, "held");
+	const bool is_suspended = !domain_check_active(t, bytes_of(a->name), NULL);
 
 	printer_field(s->out, "login", cell_str(login));
 	printer_field(s->out, "disabled", cell_bool(is_disabled));
@@ -41,6 +43,9 @@ static void print_login(struct summary *s, struct registry_txn *t, const struct 
 	             : is_disabled        ? ", disabled"
 	             : is_held            ? ", held after a restore"
 	                                  : "");
+	printer_field(s->out, "domain_suspended", cell_bool(is_suspended));
+	if (is_suspended)
+		printer_text(s->out, "domain: suspended, so the user cannot log in\n");
 }
 
 static void print_guesses(struct summary *s, struct registry_txn *t)

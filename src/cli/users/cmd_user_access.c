@@ -9,6 +9,7 @@
 #include "cmd_session.h"
 #include "command.h"
 #include "confirmation.h"
+#include "domain.h"
 #include "registry_remote.h"
 #include "user_access.h"
 #include "web_session.h"
@@ -19,8 +20,8 @@ struct access_change {
 	struct accessed_user user;
 	bool disables;
 	struct app_password password;
-	bool is_held;  /* a result */
-	json_t *rules; /* likewise */
+	bool is_held, is_suspended; /* results */
+	json_t *rules;              /* likewise */
 };
 
 static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
@@ -31,6 +32,7 @@ static bool set_disabled(void *arg, struct registry_txn *t, struct fault *why)
 	if (!user_access_find(t, &c->user, &a, why))
 		return false;
 	c->is_held = json_get_flag(a.record, "held");
+	c->is_suspended = !domain_check_active(t, bytes_of(a.name), NULL);
 	if (!c->disables && account_is_locked(&a))
 		return fault_set(why, FAULT_CLIENT, "%s is locked; `roost user unlock` sets a new password", a.name);
 	if (c->disables) {
@@ -74,6 +76,9 @@ static bool run_user_enable(const struct args *a, struct fault *why)
 	printer_field(a->out, "user", cell_str(c.user.account_name));
 	printer_field(a->out, "disabled", cell_bool(false));
 	printer_text(a->out, "%s is enabled.\n", c.user.account_name);
+	if (c.is_suspended)
+		(void)fputs("The domain is suspended, so the user cannot log in until `roost domain resume`.\n",
+		            stderr);
 	if (c.is_held)
 		(void)fputs(
 			"The login came from a backup, and is held until `roost user confirm` or `roost user passwd`.\n",

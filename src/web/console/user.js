@@ -124,6 +124,8 @@ function quota(user) {
 
 function loginCard(user, caller, reload) {
 	const badges = userBadges(user);
+	if (user.domain_suspended)
+		badges.push(" ", badge("warning", "Domain suspended"));
 	return card("Login", {}, facts([
 		["Name", [user.name, user.admin && [" ", badge("notice", "Administrator")],
 			user.domain_admin && [" ", badge("notice", "Domain administrator")]], rowButton("Rename", "the user", () => rename(user, caller))],

@@ -178,6 +178,9 @@ def test_a_suspension(m):
     tokens = boss.with_token("users:read"), m.api.with_token("users:read", domain="unpaid.example")
     browser, session = boss.log_in("boss@unpaid.example", PASSWORD), m.at("ann@unpaid.example")
     assert m.api.post("/domains/unpaid.example/suspend")["state"] == "suspended"
+    assert all("suspended" in m.tool(f"user {command} ann@unpaid.example") for command in ("show", "enable"))
+    assert m.api.get("/users/ann@unpaid.example")["domain_suspended"]
+    assert [line.split()[0] for line in m.tool("domain list").splitlines() if line.endswith("(suspended)")] == ["unpaid.example"]
     assert session.line().startswith("* BYE")
     assert not any(m.accepts(name + "@unpaid.example") for name in ("boss", "ann", "filed"))
     for api in boss, browser, *tokens:

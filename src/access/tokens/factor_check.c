@@ -17,6 +17,7 @@
 #define FREE_CODE_FAILURES 5
 #define FIRST_CODE_PAUSE_S UINT64_C(30) /* it doubles with each further failure */
 #define MAX_CODE_FAILURES 20            /* this limit holds whatever the clocks show */
+#define RECOVERY_GROUP_LENGTH 5
 
 /* The counts that the directory has not received, in the form of their records, by the owner's key. */
 static struct {
@@ -142,18 +143,39 @@ static bool check_app_code(struct factor_check *c, const struct factor_owner *o,
 	return fault_set(&c->why, FAULT_CLIENT, "the code is wrong");
 }
 
+/* Append CODE as it was issued, followed by a NUL. People type codes in either case, and group them as they like. */
+static void normalize_factor_code(const char *code, struct buffer *to)
+{
+	struct buffer bare = { 0 };
+
+	for (; *code != '\0'; code++) {
+		if (strchr(" \t\r\n-", *code) == NULL)
+			buffer_add_u8(&bare, ascii_lower((uint8_t)*code));
+	}
+	for (size_t i = 0; i < bare.n; i++) {
+		if (bare.n > TOTP_DIGITS && i > 0 && i % RECOVERY_GROUP_LENGTH == 0)
+			buffer_add_u8(to, '-');
+		buffer_add_u8(to, bare.p[i]);
+	}
+	buffer_add_u8(to, '\0');
+	buffer_fini(&bare);
+}
+
 static void check_factor_proof(struct factor_check *c, const struct factor_owner *o)
 {
 	const json_t *assertion = json_get_value(c->proof, "passkey");
-	const char *code = json_get_text(c->proof, "code");
-	struct buffer hash = { 0 };
+	struct buffer normalized = { 0 }, hash = { 0 };
+	const char *code;
 
+	normalize_factor_code(json_get_text(c->proof, "code"), &normalized);
+	code = (const char *)normalized.p;
 	if (assertion != NULL)
 		(void)check_assertion(c, o, assertion);
 	else if (app_password_hash(bytes_of(code), &hash))
 		(void)check_recovery_code(c, o, buffer_bytes(&hash));
 	else
 		(void)check_app_code(c, o, code);
+	buffer_fini(&normalized);
 	buffer_fini(&hash);
 }
 

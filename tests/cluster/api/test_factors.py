@@ -125,6 +125,7 @@ def test_bad_passkeys(m):
 def test_codes_work_once_and_guesses_are_limited(m):
     user = m.person("codes", App())
     proof = user.factor.proof()
+    proof["code"] = proof["code"][:3] + " " + proof["code"][3:]
     assert [user.send(proof, at=at).status for at in (m.page, m.other_page, m.page)] == [200, 401, 401]
     wrong = {"code": user.factor.code(3600)}
     assert [user.send(wrong, at=at).status for at in (m.page, m.other_page) * 3] == [401] * 5 + [429]
@@ -135,6 +136,8 @@ def test_codes_work_once_and_guesses_are_limited(m):
     user.session.headers["Roost-Confirmation"] = user.send({"code": user.codes[1]}, "/login/confirmation").json["ticket"]
     fresh = user.session.post("/login/factors", {"kind": "recovery"})["recovery_codes"]
     assert [user.send({"code": code}).status for code in (user.codes[2], fresh[0])] == [401, 200]
+    typed = fresh[1].upper(), fresh[2].replace("-", " "), fresh[3].replace("-", ""), fresh[3], " - "
+    assert [user.send({"code": code}).status for code in typed] == [200, 200, 200, 401, 401]
     with contextlib.closing(registry.connect(m)) as r:
         wait_for(lambda: "checkFactor" in str(r.all("audit")), "the wrong codes are in the audit log")
         recorded = str(r.all("audit")) + m.frontends[0].text()

@@ -117,7 +117,7 @@ static bool link_party_has_permit(const struct stored_link *l, const char *role,
 	       permit_judge(&(struct permit_context){ l->registry, l->config, NULL }, &p).state == PERMIT_VALID;
 }
 
-static bool link_is_intact(const struct stored_link *l, struct bytes secret)
+static bool link_has_secret(const struct stored_link *l, struct bytes secret)
 {
 	struct buffer facts = { 0 };
 	bool is_same;
@@ -125,7 +125,12 @@ static bool link_is_intact(const struct stored_link *l, struct bytes secret)
 	add_link_facts(l, &facts);
 	is_same = url_token_is_right(secret, buffer_bytes(&facts), json_get_bytes(l->json, "digest"));
 	buffer_fini(&facts);
-	return is_same && link_party_has_permit(l, "user", "") &&
+	return is_same;
+}
+
+static bool link_has_permits(const struct stored_link *l)
+{
+	return link_party_has_permit(l, "user", "") &&
 	       link_party_has_permit(l, "maker", json_get_text(l->json, "token"));
 }
 
@@ -134,12 +139,16 @@ bool reset_link_verify(struct registry_txn *t, const struct config *config, stru
 {
 	struct stored_link l = { t, config, NULL };
 	uint8_t decoded[RESET_LINK_SECRET_LENGTH / 2];
+	bool is_genuine;
 
 	if (secret.n != RESET_LINK_SECRET_LENGTH || !bytes_read_hex(secret, decoded, sizeof(decoded)))
 		return fault_set(why, FAULT_CLIENT, "this link is incomplete; copy all of it into the browser");
 	if (account_by_id(t, bytes_sub(secret, 0, ACCOUNT_ID_LENGTH), account_r))
 		l.json = link_of_account(t, account_r);
-	if (l.json != NULL && link_is_intact(&l, secret))
+	is_genuine = l.json != NULL && link_has_secret(&l, secret);
+	if (is_genuine && !domain_check_active(t, bytes_of(account_r->name), NULL))
+		return fault_set(why, FAULT_CLIENT, "this link cannot be used while your domain is suspended");
+	if (is_genuine && link_has_permits(&l))
 		return (uint64_t)clock_wall_s() < json_get_number(l.json, "expires") ||
 		       fault_set(why, FAULT_CLIENT, "this link has expired; ask your administrator for a new one");
 	if (!registry_is_certain(t, REGISTRY_TO_REFUSE))

@@ -109,10 +109,16 @@ def test_a_link_ends_with_its_makers_rights(site):
 
 
 def test_wrong_and_expired_links(site):
-    user, registry = new_user(site), Registry(site.m)
+    site.admin.post("/domains", {"name": "paused.example"})
+    user, registry = site.admin.post("/users", {"name": "ann@paused.example", "password": PASSWORD})["name"], Registry(site.m)
     secret = link(site, user)
     for wrong in "", secret[:-1], "\n" * 64:
         assert_ended(site, wrong, "incomplete")
+    site.admin.post("/domains/paused.example/suspend")
+    assert_ended(site, secret, "is suspended")
+    assert_ended(site, secret[:32] + "0" * 32)
+    site.admin.post("/domains/paused.example/resume")
+    assert site.pages[1].post("/password-reset/check", {"secret": secret})["name"] == user
     assert_ended(site, secret[:32] + "0" * 32)
     site.pages[0].refused(400, "POST", "/password-reset", b"[")
     site.admin.refused(422, "POST", f"/users/{user}/reset-link", {"expires_in_hours": 169})

@@ -9,6 +9,7 @@
  * monitoring must still be admitted then. */
 #include "network_list.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -203,13 +204,29 @@ void network_list_prepare(const struct config *c, enum network_list list)
 	(void)refresh_host_cache(c, &host_caches[list], HOSTS_RETRY_MS, 0);
 }
 
+/* Whether NAME has only digits and dots, but is not even a short form of an address that the resolver accepts. */
+static bool is_mistyped_address(struct bytes name)
+{
+	char *text = bytes_to_str(name);
+	struct in_addr address;
+	const bool is_mistyped = strspn(text, "0123456789.") == name.n && inet_aton(text, &address) == 0;
+
+	free(text);
+	return is_mistyped;
+}
+
 bool network_lists_check(const struct config *c, struct fault *why)
 {
 	for (size_t i = 0; i < NETWORK_LISTS; i++) {
+		const bool is_strict = i != ADMIN_NETWORKS; /* whose released values must stay valid */
 		struct bytes rest = config_words(c, host_caches[i].key), name;
 
 		while (next_host_name(&rest, &name)) {
-			if (name.n >= NET_HOST_MAX || !chars_are_alnum_or(name, ".-_"))
+			if (is_strict && bytes_equal_nocase_str(name, "any"))
+				return config_fault(c, host_caches[i].key, why,
+				                    "to admit any address, remove this key");
+			if (name.n >= NET_HOST_MAX || !chars_are_alnum_or(name, ".-_") ||
+			    (is_strict && is_mistyped_address(name)))
 				return config_fault(c, host_caches[i].key, why,
 				                    "%.*s is not a host name, an IP address or a network",
 				                    BYTES_FMT(name));

@@ -11,6 +11,7 @@ from hosts import add_address, own_network
 from issuer import Authority
 from login import WHERE, Client, plain
 from roost import PASSWORD, Murder, Raw, free_port, metric, reload, wait_for
+from tools import roost
 from watched import problems
 
 OFFICE, OUTSIDE, PROXY, BALANCER = "10.1.0.1", "10.2.0.1", "10.1.0.8", "10.1.0.9"
@@ -76,6 +77,13 @@ def test_a_right_password_is_answered_like_a_wrong_one(m, where):
         assert answer(OFFICE, way, "admin", PASSWORD) != wrong
         for name in "admin", "frontend", "ADMIN@example.org":
             assert answer(OUTSIDE, way, name, PASSWORD) == wrong
+
+
+def test_mistakes_are_not_taken_for_host_names(m, tmp_path):
+    for word, error in ("10.54.1.300", "is not a host name"), ("any", "remove this key"):
+        values = {**m.front.values, "privileged_networks": word}
+        (tmp_path / "frontend.conf").write_text("".join(f"{key}: {value}\n" for key, value in values.items() if value is not None))
+        assert error in roost("config", "check", tmp_path / "frontend.conf", status=1)
 
 
 def test_users_are_not_restricted_and_the_log_has_the_reason(m):

@@ -26,14 +26,19 @@ struct domain_limit domain_limit_read(struct registry_txn *t, struct bytes domai
 	return limit_in_record(get_domain_limits(t, domain), item);
 }
 
+bool domain_check_open(struct registry_txn *t, struct bytes domain, struct fault *why)
+{
+	return !json_get_flag(get_domain_limits(t, domain), "closed") ||
+	       fault_set(why, FAULT_LIMIT, "the domain %.*s is being deleted", BYTES_FMT(domain));
+}
+
 bool domain_check_room(struct registry_txn *t, enum domain_item item, struct bytes name, struct fault *why)
 {
 	const struct bytes domain = domain_in_name(t, name);
-	const json_t *record = get_domain_limits(t, domain);
-	const struct domain_limit limit = limit_in_record(record, item);
+	const struct domain_limit limit = domain_limit_read(t, domain, item);
 
-	if (json_get_flag(record, "closed"))
-		return fault_set(why, FAULT_LIMIT, "the domain %.*s is being deleted", BYTES_FMT(domain));
+	if (!domain_check_open(t, domain, why))
+		return false;
 	return limit.max == DOMAIN_NO_LIMIT || limit.count < limit.max ||
 	       fault_set(why, FAULT_LIMIT, "the domain %.*s cannot have more %s (limit: %llu)", BYTES_FMT(domain),
 	                 domain_items[item].count_field, (unsigned long long)limit.max);

@@ -23,6 +23,8 @@ struct domain_limit {
 };
 
 struct domain_limit domain_limit_read(struct registry_txn *t, struct bytes domain, enum domain_item item);
+/* False with WHY: the normalized DOMAIN, which may be empty, is being deleted. */
+bool domain_check_open(struct registry_txn *t, struct bytes domain, struct fault *why);
 /* False with WHY: the domain of NAME has reached its limit, or is being deleted. */
 bool domain_check_room(struct registry_txn *t, enum domain_item item, struct bytes name, struct fault *why);
 /* The same for a user who is renamed. A rename within a domain needs no room. */

@@ -14,6 +14,7 @@
 #include "base64.h"
 #include "clock.h"
 #include "domain.h"
+#include "domain_limits.h"
 #include "permit.h"
 #include "user_name.h"
 #include "utf8.h"
@@ -114,6 +115,8 @@ static bool check_new_token(struct registry_txn *t, const struct config *config,
 		return fault_set(why, FAULT_CLIENT, "a token's name must be 1 to %d bytes of text", API_TOKEN_MAX_NAME);
 	if (token->domain != NULL && !domain_exists(t, bytes_of(token->domain)))
 		return fault_set(why, FAULT_CLIENT, "there is no domain %s", token->domain);
+	if (token->domain != NULL && !domain_check_open(t, bytes_of(token->domain), why))
+		return false;
 	registry_list(t, TOKEN_RECORDS, BYTES_NONE, BYTES_NONE, count_owned_token, &owned);
 	if (owned.count >= API_MAX_TOKENS_PER_OWNER)
 		return fault_set(why, FAULT_LIMIT, "%s already has %d tokens; revoke one first", token->owner,

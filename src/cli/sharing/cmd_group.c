@@ -6,6 +6,7 @@
 
 #include "alias_edit.h"
 #include "arena_grow.h"
+#include "domain_limits.h"
 #include "folder_admin.h"
 #include "group.h"
 #include "registry_remote.h"
@@ -257,7 +258,7 @@ static bool write_group(void *arg, struct registry_txn *t, struct fault *why)
 	struct group_command *c = arg;
 	char id[ACCOUNT_ID_LENGTH + 1];
 
-	if (!check_absent(c, t, why))
+	if (!check_absent(c, t, why) || !domain_check_open(t, domain_in_name(t, bytes_of(c->name)), why))
 		return false;
 	account_new_id(id);
 	registry_set_text(registry_edit(t, GROUP_RECORDS, bytes_of(c->name)), "id", bytes_of(id));

@@ -337,6 +337,8 @@ def test_the_next_customer_inherits_nothing(m, tmp_path):
     wait_for(lambda: "deletion of sold.example is unfinished" in m.problems_in_status(), "the status names the domain")
     for line in "domain create sold.example", "domain resume sold.example", "user create new@sold.example --no-password":
         assert "is being deleted" in m.tool(line, 1)
+    for line in "group create late@sold.example", "token create late users:read --domain sold.example":
+        assert "is being deleted" in m.tool(line, 1)
     b.start()
     wait_for(lambda: not m.records("job/"), "the server has deleted its users")
     m.api.post("/domains/sold.example/purge", {"confirm": "sold.example"})

@@ -219,8 +219,8 @@ const struct cli_command roost_user_disable = {
 	.summary = "Refuse a user's logins, but keep delivering their mail",
 	.operands = "NAME",
 	.description = "Refuses the user's logins with any password, token or certificate, and ends and lists their "
-	               "sessions. Administrators can still act as the user. Their forwarding and Sieve scripts continue; "
-	               "`roost user lock` suspends those too.",
+	               "sessions. Administrators can still act as the user. Their scripts still file mail, but nothing is "
+	               "forwarded or answered.",
 	.example = "roost user disable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,

@@ -55,7 +55,7 @@ function setDisabled(user, reload) {
 	const action = user.disabled ? "Enable" : "Disable";
 	return change({
 		title: `${action} ${user.name}?`,
-		text: user.disabled ? "The user can log in again." : "The user is disconnected and cannot log in. Mail is still delivered, and their forwarding and scripts continue.",
+		text: user.disabled ? "The user can log in again." : "The user is disconnected and cannot log in. Mail is still delivered, but it is not forwarded or answered.",
 		action,
 		danger: !user.disabled,
 		submit: () => save(user, { disabled: !user.disabled }),

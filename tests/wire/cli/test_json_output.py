@@ -165,6 +165,19 @@ def test_aliases(site):
     assert result(site, "alias", "delete", "info") == {"alias": "info", "deleted": True}
 
 
+def test_roles_factors_and_reset_links(site):
+    assert result(site, "admin", "appoint", "ann") == {"user": "ann", "admin": True}
+    assert ("ann",) in pick(result(site, "admin", "list")["admins"], "name")
+    assert result(site, "admin", "dismiss", "ann") == {"user": "ann", "admin": False}
+    assert result(site, "factor", "require") == {"required_of": "nobody"}
+    assert result(site, "factor", "list", "ann")["factors"] == []
+    assert result(site, "factor", "remove", "ann", "--all") == {"removed": 0}
+    assert result(site, "user", "reset-link", "ann", "--revoke") == {"user": "ann", "revoked": False}
+    site.client.close()  # the change of role has ended it
+    site.client = site.raw(site.frontends[0].imap).login("ann")
+    assert site.client.cmd("SELECT INBOX")[1].startswith("OK")
+
+
 def test_domains_and_quotas(site):
     assert result(site, "domain", "create", "new.example") == {"domain": "new.example", "result": "created"}
     assert result(site, "domain", "set", "new.example", "--server", "none") == {"domain": "new.example", "result": "changed"}

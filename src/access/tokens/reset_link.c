@@ -102,12 +102,12 @@ bool reset_link_remove(struct registry_txn *t, const struct account *a)
 	       json_object_del(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "reset") == 0;
 }
 
-/* TOKEN may be empty. */
+/* TOKEN may be empty. Like a feed, the link then rests on a secret of its own, and needs no second factor. */
 static bool link_party_has_permit(const struct stored_link *l, const char *role, const char *token)
 {
 	const json_t *party = json_object_get(l->json, role);
 	struct permit p = { .form = token[0] != '\0' ? PERMIT_TOKEN : PERMIT_COOKIE,
-		            .kind = token[0] != '\0' ? CREDENTIAL_API_TOKEN : CREDENTIAL_PASSWORD,
+		            .kind = token[0] != '\0' ? CREDENTIAL_API_TOKEN : CREDENTIAL_FEED_SECRET,
 		            .id = token,
 		            .holder = { .name = json_get_text(party, "name"),
 		                        .mark = json_get_number(party, "mark") } };

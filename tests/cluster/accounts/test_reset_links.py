@@ -8,6 +8,7 @@ import pytest
 
 from api import Api, basic
 from api_site import can_log_in
+from authenticator import Passkey, Person
 from registry import Registry
 from roost import PASSWORD, Murder, Raw, wait_for
 from tools import roost, write_admin_config
@@ -84,6 +85,7 @@ ENDINGS = {
     "deleted": lambda site, user: [site.admin.delete(f"/users/{user}"), site.admin.post("/users", {"name": user, "password": PASSWORD})],
     "appointed": lambda site, user: site.admin.put(f"/admins/{user}"),
     "promoted": lambda site, user: site.admin.put(f"/domains/one.example/admins/{user}"),
+    "appointed": lambda site, user: site.admin.put(f"/admins/{user}"),
 }
 
 
@@ -106,6 +108,15 @@ def test_a_link_ends_with_its_makers_rights(site):
         end()
         assert_ended(site, secret)
     assert use(site.pages[1], link(site, user, maker)).status == 204
+
+
+def test_a_link_neither_needs_nor_replaces_a_second_factor(site):
+    user, boss = Person(site.pages[0].address, new_user(site), PASSWORD), Person(site.admin.address, new_user(site), PASSWORD)
+    site.admin.put(f"/domains/one.example/admins/{boss.name}")
+    user.enrol(Passkey())
+    assert use(site.pages[0], link(site, user.name, boss.confirmed(boss.enrol(Passkey())))).status == 204
+    user.password = NEW
+    assert (user.send().status, user.prove().status) == (401, 200)
 
 
 def test_wrong_and_expired_links(site):

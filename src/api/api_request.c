@@ -115,14 +115,12 @@ void *api_fail_unconfirmed(struct api_call *call, const char *detail)
 /* A stolen cookie must not be enough for access that outlasts its session. */
 static bool authorize_inputs(struct api_request *r)
 {
-	if (r->in.at[API_FIELD_CONFIRM_BY].n == 0)
-		return true;
 	for (const struct api_input *in = r->call.route->inputs; in != NULL && in->name != NULL; in++) {
 		const json_t *value = json_get_value(r->call.input, in->name);
 
 		if ((in->flags & API_CONFIRMED) != 0 && value != NULL && !json_is_false(value) &&
 		    (!json_is_array(value) || json_array_size(value) > 0))
-			return api_fail_unconfirmed(&r->call, "this change needs your credentials again");
+			return user_check_confirmed(&r->call);
 	}
 	return true;
 }

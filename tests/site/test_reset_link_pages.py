@@ -16,6 +16,7 @@ def test_a_forgotten_password(request):
         console.open("/users/fred")
         console.click("Create a reset link")
         console.click("Create link")
+        console.confirm(ADMIN)
         console.wait_text("dialog", "not shown again")
         console.look("reset-link")
         route = re.search(r"/account/#(/reset/[0-9a-f]{64})", console.text("dialog"))[1]

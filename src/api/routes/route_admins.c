@@ -29,7 +29,7 @@ const struct api_route admins_routes[] = {
 	{ "PUT", "/admins/{user}", "appointAdmin", "Appoint a user as an administrator of the cluster",
 	  .description = "A token needs write access in every scope.",
 	  .scope = "users",
-	  .inputs = API_INPUTS(INPUT_USER(api_user)),
+	  .inputs = API_INPUTS(INPUT_CONFIRMED_USER),
 	  .command = "admin appoint", .handle = put_cluster_admin },
 	{ "DELETE", "/admins/{user}", "dismissAdmin", "Dismiss an appointed administrator",
 	  .description = "Their tokens and sessions end. A token needs write access in every scope.",

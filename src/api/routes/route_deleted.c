@@ -120,7 +120,7 @@ static bool check_may_revive(struct api_call *call, const char *user)
 	if (call->caller.domain != NULL)
 		return api_fail(call, 403,
 		                "%s administered the domain, so only the cluster's administrator can do that", user);
-	return route_check_admin_scopes(call, "restoring an administrator");
+	return route_check_admin_scopes(call, "restoring an administrator") && user_check_confirmed(call);
 }
 
 /* It refuses before the job starts. */

@@ -237,7 +237,7 @@ const struct api_route domains_routes[] = {
 	{ "PUT", "/domains/{domain}/admins/{user}", "addDomainAdmin", "Appoint an administrator of a domain",
 	  .description = "A token needs write access in every scope that the administrator gets.",
 	  .scope = "domains",
-	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUT_USER(api_user)),
+	  .inputs = API_INPUTS(INPUT_DOMAIN, INPUT_CONFIRMED_USER),
 	  .result = DOMAIN_TYPE,
 	  .command = "domain set", .handle = put_domain_admin },
 	{ "DELETE", "/domains/{domain}/admins/{user}", "removeDomainAdmin", "Make an administrator an ordinary user again",

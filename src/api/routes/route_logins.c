@@ -136,7 +136,7 @@ const struct api_route logins_routes[] = {
 	  .scope = "users",
 	  .inputs = API_INPUTS(
 		{ "text", .help = "A passwd-file of Dovecot. The default is this frontend's users_file.",
-		  .flags = API_SECRET | API_LONG_TEXT },
+		  .flags = API_SECRET | API_LONG_TEXT | API_CONFIRMED },
 		{ "scheme", .help = "The scheme of the passwords that name none. The default is CRYPT." }),
 	  .result = "{imported:integer kept:integer privileged:integer external:integer}", .is_job = true,
 	  .command = "user import-logins", .handle = import_logins },

@@ -94,7 +94,7 @@ const struct api_route reset_link_routes[] = {
 	  .description = "Only this response has the link. It replaces the user's earlier link, and ends with the caller's "
 	                 "rights. Without `public_name`, it lacks the scheme and the host.",
 	  .scope = "users", .role = API_DOMAIN_ADMIN,
-	  .inputs = API_INPUTS(INPUT_USER(api_user),
+	  .inputs = API_INPUTS(INPUT_CONFIRMED_USER,
 		{ "expires_in_hours", "integer", .help = "The default is 24.", .max = RESET_LINK_MAX_HOURS }),
 	  .result = "{user:string url:string expires:time}", .status = 201, .has_secret_result = true,
 	  .command = "user reset-link", .handle = post_reset_link },

@@ -58,6 +58,12 @@ bool user_check_all_logins(struct api_call *call, const char *what)
 	return !has_holders || user_check_full_rights(call, what);
 }
 
+bool user_check_confirmed(struct api_call *call)
+{
+	return api_request_of(call)->in.at[API_FIELD_CONFIRM_BY].n == 0 ||
+	       api_fail_unconfirmed(call, "this change needs your credentials again");
+}
+
 static bool check_not_other_admin(struct api_call *call, const char *name)
 {
 	return call->caller.domain == NULL ||
@@ -120,8 +126,11 @@ bool user_check_login_change(struct api_call *call, const char *name)
 	if (call->caller.domain != NULL && user_name_same(call->config, bytes_of(name), bytes_of(call->caller.name)))
 		return call->caller.has_password ||
 		       api_fail_unconfirmed(call, "to change your own login, send your password with the request");
-	return user_check_manageable(call, name) &&
-	       (!user_is_domain_admin(call, name) || route_check_admin_scopes(call, "an administrator's login"));
+	if (!user_check_manageable(call, name))
+		return false;
+	if (!user_is_domain_admin(call, name) && !user_is_appointed_admin(call, name))
+		return true;
+	return route_check_admin_scopes(call, "an administrator's login") && user_check_confirmed(call);
 }
 
 bool user_check_name(struct api_call *call, const char *name)

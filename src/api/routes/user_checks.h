@@ -7,6 +7,8 @@
 
 /* clang-format off */
 #define INPUT_USER(resolver) { "user", .help = "The user's name.", .resolve = (resolver), .as = API_OPERAND }
+#define INPUT_CONFIRMED_USER \
+	{ "user", .help = "The user's name.", .flags = API_CONFIRMED, .resolve = api_user, .as = API_OPERAND }
 /* clang-format on */
 
 /* Whether NAME administers a domain. It does not fail. */
@@ -19,6 +21,8 @@ bool user_calls_as_appointed_admin(struct api_call *call);
 bool user_check_full_rights(struct api_call *call, const char *what);
 /* The same if anybody is appointed, for a change that can affect the login of any account. */
 bool user_check_all_logins(struct api_call *call, const char *what);
+/* The request has more than a cookie: a confirmation, a password or a token. */
+bool user_check_confirmed(struct api_call *call);
 /* The request only reads, or the caller may change the folders and settings of NAME. As in IMAP, a domain's
  * administrator may not change those of another one. */
 bool user_check_data_change(struct api_call *call, const char *name);

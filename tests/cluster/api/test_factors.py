@@ -93,6 +93,36 @@ def test_a_cookie_alone_creates_no_lasting_access(m):
     m.api.with_token("all:write").refused(403, "POST", "/login/factors", {"kind": "recovery"})
 
 
+@pytest.mark.parametrize("name, role", [("chief@one.example", "/admins/"), ("head@one.example", "/domains/one.example/admins/")])
+def test_a_cookie_alone_gets_no_administrators_login(m, name, role):
+    admin, user = Person(m.console, "admin", PASSWORD), "/users/" + m.person(name).name
+    console, password = admin.log_in(), {"password": "known to the thief"}
+
+    def assert_needs_confirmation(*request):
+        r = console.request(*request)
+        assert (r.status, r.headers["Roost-Confirm-By"]) == (403, "password"), request
+        admin.confirmed(console).call(*request)
+    console.patch(user, password)
+    assert_needs_confirmation("POST", user + "/reset-link")
+    assert_needs_confirmation("PUT", role + name)
+    assert_needs_confirmation("PATCH", user, password)
+    assert_needs_confirmation("POST", "/login-imports", {"text": name + ":{PLAIN}known to the thief\n"})
+    console.post(user + "/lock")
+    assert_needs_confirmation("POST", user + "/unlock", {"password": PASSWORD})
+    assert_needs_confirmation("PATCH", user, {"name": name.partition("@")[0]})
+
+
+def test_a_domains_administrator_cannot_remove_the_factor_of_an_appointed_one(m):
+    boss, appointed = m.person("local@one.example"), m.person("global@one.example", Passkey())
+    m.api.put("/domains/one.example/admins/" + boss.name)
+    m.api.put("/admins/" + appointed.name)
+    path = f"/users/{appointed.name}/factors/{appointed.factor.factor_id}"
+    for api in Api(m.console, basic(boss.name, PASSWORD)), m.api.with_token("users:write"):
+        api.refused(403, "DELETE", path)
+        api.refused(403, "POST", f"/users/{appointed.name}/reset-link")
+    m.api.delete(path)
+
+
 @pytest.mark.parametrize("algorithm", [ES256, EDDSA, RS256])
 def test_any_frontend_accepts_an_assertion_once(m, algorithm):
     user = m.person(f"key{-algorithm}", Passkey(algorithm))

@@ -25,6 +25,15 @@ static bool factors_apply(const struct login *l, struct bytes name)
 	        auth_is_admin(l->service->config, name));
 }
 
+/* users_file and LDAP know passwords even at a frontend that has yet to receive its first copy of the registry. */
+static bool check_factors_known(const struct login *l, const struct registry_txn *t, struct fault *why)
+{
+	return !registry_has_failed(t, why) &&
+	       (l->class->daemons != LOGIN_NO_DAEMONS || registry_is_certain(t, REGISTRY_TO_READ) ||
+	        fault_set(why, FAULT_TRANSIENT,
+	                  "this daemon has not yet received the accounts from the mupdate server"));
+}
+
 /* FACTOR is the value of a ticket, or empty. The records for a ticket are read in either case, for
  * login_factor_fetch(). */
 static bool password_suffices(const struct login *l, struct bytes name, struct bytes factor, struct fault *why)
@@ -39,7 +48,7 @@ static bool password_suffices(const struct login *l, struct bytes name, struct b
 	o = factor_owner_of(t, l->service->config, name);
 	ok = factor_of_ticket(&o, factor)[0] != '\0' || (factor.n == 0 && !factors_are_needed(&o)) ||
 	     fault_set(why, FAULT_CLIENT, "the account needs a second factor or an application password");
-	ok = !registry_has_failed(t, why) && ok;
+	ok = check_factors_known(l, t, why) && ok;
 	if (t != l->registry)
 		registry_end(&t);
 	return ok;

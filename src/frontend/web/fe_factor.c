@@ -108,7 +108,7 @@ static bool settle_without_proof(const struct factor_step *s)
 	struct registry_txn *t = registry_read();
 	const struct factor_owner o = factor_owner_of(t, s->check.config, bytes_of(s->user));
 	const bool has_factor = factors_of(&o) != NULL, is_needed = factors_are_needed(&o);
-	const bool is_known = !registry_has_failed(t, NULL);
+	const bool is_known = registry_is_certain(t, REGISTRY_TO_READ);
 
 	registry_end(&t);
 	if (!is_known)

@@ -1,6 +1,7 @@
 """Second factors on two frontends, and the changes for which a cookie is not enough (docs/reference/factors.md)."""
 import contextlib
 import os
+import shutil
 
 import pytest
 
@@ -22,7 +23,7 @@ TOKEN = {"name": "script", "scopes": ["users:read"]}
 
 class Site(Murder):
     def __init__(self):
-        super().__init__(users=("filed",), backends={"backenda": ["backenda1"]}, limits=KEYS, sieve=True)
+        super().__init__(users=("filed", "listed"), backends={"backenda": ["backenda1"]}, limits=KEYS, sieve=True)
         self.config, self.smtp_auth = os.path.join(self.dir, "admin.conf"), free_port()
         write_admin_config(self.config, self.mupdate_port)
         self.start()
@@ -285,6 +286,22 @@ def test_while_the_directory_is_down(m):
     m.tool("factor", "remove", "admin", "--all")
     m.wait_for_changes()
     assert user.send(code, at=m.other_page).status == 401
+
+
+def test_a_frontend_without_a_copy_skips_no_factor(m):
+    front, user = m.frontends[0], Person(m.page, "listed", PASSWORD)
+    user.enrol(Passkey())
+    front.stop()
+    m.mupdate.kill()
+    shutil.rmtree(front.values["configdirectory"] + "/registry-frontend")
+    front.start()
+    wait_for(lambda: "not loaded the second factors" in user.send().json["detail"], "the frontend has given up waiting")
+    assert Person(m.console, "admin", PASSWORD).send().status == m.api.request("GET", "/status").status == 503
+    with contextlib.closing(Client(m, "frontend-imap")) as c, AuthClient(m.smtp_auth) as smtp:
+        assert c.login(user.name) == "busy" and smtp.plain(user.name, PASSWORD)[0] == "FAIL"
+    m.mupdate.start()
+    m.wait_for_changes()
+    assert user.prove().status == 200
 
 
 def test_a_user_in_ldap_with_two_names(m):

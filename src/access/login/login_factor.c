@@ -47,7 +47,8 @@ static bool password_suffices(const struct login *l, struct bytes name, struct b
 	t = l->registry != NULL ? l->registry : registry_read();
 	o = factor_owner_of(t, l->service->config, name);
 	ok = factor_of_ticket(&o, factor)[0] != '\0' || (factor.n == 0 && !factors_are_needed(&o)) ||
-	     fault_set(why, FAULT_CLIENT, "the account needs a second factor or an application password");
+	     fault_set(why, FAULT_CLIENT, "the account needs a second factor%s",
+	               l->is_from_webmail ? "" : " or an application password");
 	ok = check_factors_known(l, t, why) && ok;
 	if (t != l->registry)
 		registry_end(&t);
@@ -118,9 +119,11 @@ bool login_factor_find_key(void *arg, struct bytes name, struct users_key *key_r
 	return false;
 }
 
+/* Webmail offers more than the protocols of an application password: an address book, and identities that can send a
+ * copy of each message to somebody else. */
 bool login_factor_admit(const struct login *l, struct bytes name, struct fault *why)
 {
-	return l->proof.source == NULL || l->proof.app_password[0] != '\0' ||
+	return l->proof.source == NULL || (l->proof.app_password[0] != '\0' && !l->is_from_webmail) ||
 	       password_suffices(l, name, bytes_of(l->proof.factor), why);
 }
 

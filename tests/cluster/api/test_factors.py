@@ -18,6 +18,7 @@ from wrong_clock import Clock
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1}
 PROTOCOLS = {"imap", "pop3", "sieve", "backend", "smtp", "jmap", "dav"}
+WEBMAIL = "127.0.0.8"
 TOKEN = {"name": "script", "scopes": ["users:read"]}
 
 
@@ -27,7 +28,7 @@ class Site(Murder):
         self.config, self.smtp_auth = os.path.join(self.dir, "admin.conf"), free_port()
         write_admin_config(self.config, self.mupdate_port)
         self.start()
-        first = self.add_frontend({**KEYS, "dovecot_auth_listen": f"127.0.0.1:{self.smtp_auth}"}, web=True)
+        first = self.add_frontend({**KEYS, "trusted_proxies": WEBMAIL, "dovecot_auth_listen": f"127.0.0.1:{self.smtp_auth}"}, web=True)
         self.page, self.console, self.other_page = (f"127.0.0.1:{port}" for port in (first.http, first.api, self.add_frontend(KEYS, web=True).http))
         self.api = Api(self.console, basic("admin", PASSWORD))
         self.wait_for_changes()
@@ -204,6 +205,18 @@ def test_a_ticket_for_webmail(m):
     m.api.delete("/users/web/factors/" + first.factor_id)
     m.api.refused(404, "DELETE", "/users/web/factors/" + first.factor_id)
     assert m.opens(user.name, ticket + PASSWORD) == set() and has_ended(user.session) and not has_ended(second)
+
+
+def test_an_application_password_is_no_way_into_webmail(m):
+    def log_in(password):
+        with contextlib.closing(Client(m, "frontend-imap", WEBMAIL)) as c:
+            c.raw.cmd('ID ("x-originating-ip" "192.0.2.7")')
+            return c.login(user.name, password)
+    user = m.person("roamer")
+    phone = m.api.post("/users/roamer/app-passwords", {"name": "phone"})["password"]
+    assert log_in(phone) == "ok"
+    user.enrol(Passkey())
+    assert [log_in(password) for password in (phone, PASSWORD, user.prove("/login/webmail").json["ticket"] + PASSWORD)] == ["no", "no", "ok"]
 
 
 def test_open_connections_end(m):

@@ -30,7 +30,7 @@ def site():
         admin.post("/users", {"name": name, "password": PASSWORD})
     admin.put("/domains/one.example/admins/boss@one.example")
     admin.patch("/users/gone", {"disabled": True})
-    yield types.SimpleNamespace(provider=provider, admin=admin, front=one, smtp=smtp, console=admin.address, page=f"127.0.0.1:{one.http}",
+    yield types.SimpleNamespace(m=m, provider=provider, admin=admin, front=one, smtp=smtp, console=admin.address, page=f"127.0.0.1:{one.http}",
                                 other=f"127.0.0.1:{two.http}")
     m.stop()
     provider.stop()
@@ -116,6 +116,34 @@ def test_again_needs_a_fresh_login(site):
     for auth_time, words in (None, "auth_time"), (time.time() - 100, "credentials again"):
         assert_refused(log_in(site, query="?again=1", auth_time=auth_time), 401, words)
     assert log_in(site, query="?again=1", auth_time=time.time()).session
+
+
+def test_the_provider_confirms_a_session(site):
+    request = "POST", "/account/app-passwords", {"name": "phone"}
+    r = log_in(site, auth_time=time.time()).session.request(*request)
+    assert (r.status, r.headers["Roost-Confirm-By"]) == (403, "provider")
+    assert Api(site.other, log_in(site, query="?again=1", auth_time=time.time()).session.headers).call(*request)["password"]
+
+
+def test_a_suspension_applies(site):
+    def sessions():
+        return [sign_on(site.provider, address, "boss@one.example").session for address in (site.console, site.page)]
+    before = sessions()
+    site.admin.post("/domains/one.example/suspend")
+    assert sessions() == [None, None]
+    site.admin.post("/domains/one.example/resume")
+    assert [session.request("GET", "/login").status for session in before + sessions()] == [401, 401, 200, 200]
+
+
+def test_an_appointed_administrator_needs_a_listed_network(site):
+    def complete(port, client):
+        flow = Flow(f"127.0.0.1:{port}")
+        return flow.complete(site.provider.authorize(flow.url, "chief"), headers={"X-Forwarded-For": client, "X-Forwarded-Proto": "https"})
+    site.admin.post("/users", {"name": "chief"})
+    site.admin.put("/admins/chief")
+    front = site.m.add_frontend({**DOMAINS, **site.provider.settings, "trusted_proxies": "127.0.0.1", "privileged_networks": "192.0.2.1"}, web=True)
+    assert_refused(complete(front.api, "192.0.2.2"), 401, "cannot use single sign-on")
+    assert complete(front.api, "192.0.2.1").session and complete(front.http, "192.0.2.2").session
 
 
 def test_the_issuer_changes_its_keys(site):

@@ -67,7 +67,7 @@ static bool is_generated_operator_password(const struct login *l, struct bytes p
 }
 
 /* False: this client's guesses are not counted. */
-static bool describe_guess(const struct login *l, struct guess *g)
+static bool describe_guess(const struct login *l, struct bytes name, struct guess *g)
 {
 	const struct login_service *s = l->service;
 
@@ -76,7 +76,7 @@ static bool describe_guess(const struct login *l, struct guess *g)
 	*g = (struct guess){ .limit = config_number(s->config, "login_account_failures"), .now_ms = clock_mono_ms() };
 	if (g->limit == 0 || throttle_is_trusted(s->throttle, &l->address, g->now_ms) || is_internal_login(l))
 		return false;
-	g->name = guess_name_digest(s->config, sasl_server_authcid(l->sasl));
+	g->name = guess_name_digest(s->config, name);
 	g->elsewhere = guess_counts_elsewhere(g->name);
 	return true;
 }
@@ -107,10 +107,8 @@ static void remember_visit(const struct login *l, const struct guess *g)
 	login_cache_add(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
 }
 
-static bool find_guessed_account(const struct login *l, struct registry_txn *t, struct account *a)
+static bool find_guessed_account(const struct login *l, struct bytes name, struct registry_txn *t, struct account *a)
 {
-	const struct bytes name = sasl_server_authcid(l->sasl);
-
 	return login_cluster_applies(l, name) && login_account_find(t, l->service->config, name, a);
 }
 
@@ -118,18 +116,19 @@ static bool is_known_in_cluster(const struct login *l)
 {
 	struct registry_txn *t = registry_read();
 	struct account a;
-	const bool is_known = find_guessed_account(l, t, &a) && known_address_has(t, &a, client_address(l));
+	const bool is_known = find_guessed_account(l, sasl_server_authcid(l->sasl), t, &a) &&
+	                      known_address_has(t, &a, client_address(l));
 
 	registry_end(&t);
 	return is_known;
 }
 
-static void make_known_in_cluster(const struct login *l)
+static void make_known_in_cluster(const struct login *l, struct bytes name)
 {
 	struct registry_txn *t = registry_read();
 	struct account a;
 
-	if (find_guessed_account(l, t, &a))
+	if (find_guessed_account(l, name, t, &a))
 		known_address_add(t, &a, client_address(l));
 	registry_end(&t);
 }
@@ -168,9 +167,9 @@ bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms
 	struct guess g;
 
 	*wait_ms_r = 0;
-	if (l->is_guess || !describe_guess(l, &g) || has_visited(l, &g, 0) || has_visited(l, &g, 1) ||
-	    is_valid_app_password(l, password) || is_generated_operator_password(l, password) ||
-	    (guess_table_is_paced(table, &g) && is_known_in_cluster(l)))
+	if (l->is_guess || !describe_guess(l, sasl_server_authcid(l->sasl), &g) || has_visited(l, &g, 0) ||
+	    has_visited(l, &g, 1) || is_valid_app_password(l, password) ||
+	    is_generated_operator_password(l, password) || (guess_table_is_paced(table, &g) && is_known_in_cluster(l)))
 		return true;
 	describe_origin(l, &g);
 	turn = guess_table_add(table, &g);
@@ -182,19 +181,38 @@ bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms
 	return !turn.is_refused;
 }
 
+static void make_address_known(const struct login *l, struct bytes name, const struct guess *g)
+{
+	remember_visit(l, g);
+	if (guess_table_is_paced(l->service->guesses, g))
+		make_known_in_cluster(l, name);
+}
+
 void login_guess_accept(struct login *l)
 {
 	struct guess g;
 
-	if (!describe_guess(l, &g))
+	if (!describe_guess(l, sasl_server_authcid(l->sasl), &g))
 		return;
-	remember_visit(l, &g);
 	if (l->is_guess) {
 		describe_origin(l, &g);
 		guess_table_take_back(l->service->guesses, &g, l->is_counted_guess);
 	}
-	if (guess_table_is_paced(l->service->guesses, &g))
-		make_known_in_cluster(l);
+	if (!l->class->asks_for_factor)
+		make_address_known(l, sasl_server_authcid(l->sasl), &g);
+}
+
+void login_guess_accept_form(struct login_service *s, struct bytes name, const char *peer, bool is_proxied)
+{
+	static const struct login_class of_people = { .protocol = "http" };
+	const struct login l = { .class = &of_people,
+		                 .service = s,
+		                 .address = (is_proxied ? throttle_address_told : throttle_address_of)(s->throttle,
+		                                                                                       peer) };
+	struct guess g;
+
+	if (describe_guess(&l, name, &g))
+		make_address_known(&l, name, &g);
 }
 
 void login_service_share_guesses(struct login_service *s)

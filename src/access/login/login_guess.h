@@ -12,5 +12,8 @@
 bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r);
 /* The attempt has succeeded, with any kind of credential. */
 void login_guess_accept(struct login *l);
+/* A login form has also accepted the second factor of NAME, if there is one. Only this makes its client's address
+ * known. */
+void login_guess_accept_form(struct login_service *s, struct bytes name, const char *peer, bool is_proxied);
 
 #endif

@@ -8,6 +8,7 @@
 #include "audit_event.h"
 #include "factor_check.h"
 #include "log.h"
+#include "login_guess.h"
 #include "net_address.h"
 #include "registry.h"
 
@@ -15,6 +16,7 @@ struct factor_step {
 	struct factor_check check; /* first, so that it can be cast to its step */
 	struct http_exchange *x;   /* NULL once the client has left */
 	struct loop *loop;
+	struct login_service *logins;
 	char *user, *peer;
 	json_t *body;
 	fe_factor_fn *fn;
@@ -67,6 +69,12 @@ static void record_factor_check(const struct factor_step *s)
 	                                   .error = bytes_of(s->check.why.what) });
 }
 
+static void accept_factor_step(const struct factor_step *s, const struct web_login *login)
+{
+	login_guess_accept_form(s->logins, json_get_bytes(s->body, "name"), s->peer, !http_request_of(s->x)->is_local);
+	s->fn(s->x, s->user, login, s->arg);
+}
+
 static void answer_factor_step(const struct factor_step *s)
 {
 	struct web_login login = { .kind = CREDENTIAL_SECOND_FACTOR };
@@ -75,7 +83,7 @@ static void answer_factor_step(const struct factor_step *s)
 	memcpy(login.id, s->check.id, sizeof(s->check.id));
 	http_on_abort(s->x, NULL, NULL);
 	if (login.id[0] != '\0')
-		s->fn(s->x, s->user, &login, s->arg);
+		accept_factor_step(s, &login);
 	else if (why->kind == FAULT_CLIENT)
 		ask_for_factor(s, why->what);
 	else
@@ -114,7 +122,7 @@ static bool settle_without_proof(const struct factor_step *s)
 	if (!is_known)
 		http_respond_problem(s->x, 503, "this frontend has not loaded the second factors yet");
 	else if (!has_factor)
-		s->fn(s->x, s->user, is_needed ? &enrolling : &plain, s->arg);
+		accept_factor_step(s, is_needed ? &enrolling : &plain);
 	else if (json_get_value(s->body, "passkey") == NULL && json_get_bytes(s->body, "code").n == 0)
 		ask_for_factor(s, "this account needs its second factor");
 	else
@@ -122,14 +130,15 @@ static bool settle_without_proof(const struct factor_step *s)
 	return true;
 }
 
-void fe_factor_check(const struct config *config, struct http_exchange *x, const char *user, fe_factor_fn *fn,
-                     void *arg)
+void fe_factor_check(const struct config *config, struct login_service *logins, struct http_exchange *x,
+                     const char *user, fe_factor_fn *fn, void *arg)
 {
 	const struct http_request *r = http_request_of(x);
 	struct factor_step *s = must_alloc(sizeof(*s));
 
 	*s = (struct factor_step){ .x = x,
 		                   .loop = http_loop(x),
+		                   .logins = logins,
 		                   .user = must_strdup(user),
 		                   .peer = must_strdup(r->peer),
 		                   .body = json_loadb((const char *)r->body.p, r->body.n, 0, NULL),

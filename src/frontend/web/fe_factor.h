@@ -13,7 +13,7 @@ typedef void fe_factor_fn(struct http_exchange *x, const char *user, const struc
 
 /* Check the factor in the body of X, whose USER has proved their password. Either FN is called, perhaps from within
  * this call, or X is answered. ARG is released with free() in any case. */
-void fe_factor_check(const struct config *config, struct http_exchange *x, const char *user, fe_factor_fn *fn,
-                     void *arg);
+void fe_factor_check(const struct config *config, struct login_service *logins, struct http_exchange *x,
+                     const char *user, fe_factor_fn *fn, void *arg);
 
 #endif

@@ -11,7 +11,7 @@ from addresses import AuthClient
 from api import Api, basic, exchange
 from authenticator import EDDSA, ES256, HAS_KEY, RS256, App, Passkey, Person, session_of
 from login import Client
-from roost import PASSWORD, Murder, free_port, status, wait_for
+from roost import PASSWORD, Murder, free_port, metric, status, wait_for
 from slapd import Slapd, person as ldap_person
 from tools import roost, write_admin_config
 from wrong_clock import Clock
@@ -217,6 +217,18 @@ def test_an_application_password_is_no_way_into_webmail(m):
     assert log_in(phone) == "ok"
     user.enrol(Passkey())
     assert [log_in(password) for password in (phone, PASSWORD, user.prove("/login/webmail").json["ticket"] + PASSWORD)] == ["no", "no", "ok"]
+
+
+def test_only_the_factor_makes_an_address_known(m):
+    def send(address, **more):
+        return Api(f"127.0.0.1:{front.http}", {"X-Forwarded-For": address, "X-Forwarded-Proto": "https"}).request(
+            "POST", "/login", {"name": user.name, "password": PASSWORD, **more})
+    user, owner, thief = m.person("guessed", Passkey()), "192.0.2.1", "192.0.2.2"
+    front = m.add_frontend({**KEYS, "trusted_proxies": "127.0.0.1", "login_account_failures": 3, "login_delay_ms": 1}, web=True)
+    assert "second_factor" in send(thief).json and send(owner, code=user.codes[0]).status == 200
+    for address, slowed in (owner, 0), (thief, 1):
+        assert {send(address, password=f"wrong{n}").status for n in range(4)} == {401}
+        assert metric(front, "roost_login_slowed_accounts") == slowed
 
 
 def test_open_connections_end(m):

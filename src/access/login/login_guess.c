@@ -41,10 +41,9 @@ static uint64_t hash_with_number(const struct login *l, uint64_t number, struct 
 
 /* Guesses at a public port must not delay the cluster's own connections, the MTA's, or those of webmail that acts for
  * its users. All public ports have mailboxes. */
-static bool is_internal_login(const struct login *l)
+static bool is_internal_login(const struct login *l, struct bytes name)
 {
 	const struct config *c = l->service->config;
-	const struct bytes name = sasl_server_authcid(l->sasl);
 
 	if (l->is_from_webmail)
 		return auth_is_proxy(c, name) && !user_name_same(c, name, sasl_server_authzid(l->sasl));
@@ -74,7 +73,7 @@ static bool describe_guess(const struct login *l, struct bytes name, struct gues
 	if (l->address.n == 0 || s->guesses == NULL || login_is_repeated(l))
 		return false;
 	*g = (struct guess){ .limit = config_number(s->config, "login_account_failures"), .now_ms = clock_mono_ms() };
-	if (g->limit == 0 || throttle_is_trusted(s->throttle, &l->address, g->now_ms) || is_internal_login(l))
+	if (g->limit == 0 || throttle_is_trusted(s->throttle, &l->address, g->now_ms) || is_internal_login(l, name))
 		return false;
 	g->name = guess_name_digest(s->config, name);
 	g->elsewhere = guess_counts_elsewhere(g->name);
@@ -204,7 +203,7 @@ void login_guess_accept(struct login *l)
 
 void login_guess_accept_form(struct login_service *s, struct bytes name, const char *peer, bool is_proxied)
 {
-	static const struct login_class of_people = { .protocol = "http" };
+	static const struct login_class of_people = { .protocol = "http", .has_mailboxes = true };
 	const struct login l = { .class = &of_people,
 		                 .service = s,
 		                 .address = (is_proxied ? throttle_address_told : throttle_address_of)(s->throttle,

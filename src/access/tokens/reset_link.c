@@ -52,7 +52,6 @@ static void add_party_facts(const struct stored_link *l, const char *role, struc
 		buffer_add_bytes32(to, bytes_of(account_login_hash(l->registry, &a)));
 		buffer_add_u64le(to, account_login_mark(l->registry, &a));
 		buffer_add_bytes32(to, json_get_bytes(a.record, "source"));
-		buffer_add_bytes32(to, json_get_bytes(a.record, "role_id"));
 		buffer_add_u8(to, domain_has_admin(l->registry, l->config, name));
 	}
 	buffer_add_bytes32(to, name);

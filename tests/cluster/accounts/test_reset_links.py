@@ -85,7 +85,6 @@ ENDINGS = {
     "deleted": lambda site, user: [site.admin.delete(f"/users/{user}"), site.admin.post("/users", {"name": user, "password": PASSWORD})],
     "appointed": lambda site, user: site.admin.put(f"/admins/{user}"),
     "promoted": lambda site, user: site.admin.put(f"/domains/one.example/admins/{user}"),
-    "appointed": lambda site, user: site.admin.put(f"/admins/{user}"),
 }
 
 

@@ -106,7 +106,7 @@ static void look_for_groups(void *arg)
 		return;
 	}
 	login_end_attempt(l);
-	if (login_permit_was_revoked(l)) {
+	if (login_permit_was_revoked(l->service, l->identity->permit)) {
 		identity_fini(l->identity);
 		login_report(l, LOGIN_REFUSED);
 		return;

@@ -58,6 +58,7 @@ struct permit *login_permit_issue(const struct login *l, const char *authcid, co
 		c.registry = registry_read();
 	p = permit_issue(&c, &(struct permit){ .kind = credential_of_login(l),
 	                                       .id = credential_id_of_login(l, &c, holder),
+	                                       .precedes_factor = l->class->asks_for_factor,
 	                                       .login = authcid,
 	                                       .holder.name = holder,
 	                                       .user.name = strcmp(user, holder) != 0 ? user : NULL });
@@ -74,15 +75,15 @@ bool login_permit_is_current(const struct login *l, struct fault *why)
 	       fault_set(why, FAULT_CLIENT, "the password is not this account's current one");
 }
 
-bool login_permit_was_revoked(const struct login *l)
+bool login_permit_was_revoked(const struct login_service *s, struct permit *p)
 {
-	struct permit_context c = { NULL, l->service->config, l->service->users };
+	struct permit_context c = { NULL, s->config, s->users };
 	bool is_refused;
 
-	if (l->identity->permit == NULL)
+	if (p == NULL)
 		return false;
 	c.registry = registry_read();
-	is_refused = permit_is_refused(permit_judge(&c, l->identity->permit));
+	is_refused = permit_is_refused(permit_judge(&c, p));
 	registry_end(&c.registry);
 	return is_refused;
 }

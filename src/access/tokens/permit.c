@@ -281,7 +281,7 @@ static struct permit_verdict judge_credential(const struct permit_context *c, co
 	case CREDENTIAL_SECOND_FACTOR:
 		if (p->form == PERMIT_SESSION && password_secret(c, p, a) != p->secret)
 			return revoked_because("the password was changed or removed");
-		return judge_factor(c, p);
+		return p->precedes_factor ? still_valid : judge_factor(c, p);
 	case CREDENTIAL_APP_PASSWORD:
 		if (p->form == PERMIT_SESSION && app_password_secret(c, p, a) != p->secret)
 			return revoked_because("the application password was revoked");

@@ -34,6 +34,7 @@ struct permit_party {
 struct permit {
 	enum permit_form form;
 	enum credential_kind kind;
+	bool precedes_factor; /* it is that of a login form, which has yet to ask for the second factor */
 	/* The id of the token or factor, or the name of the application password. Never NULL. */
 	const char *id;
 	const char *login;          /* only of a session: the holder's name in users_file */

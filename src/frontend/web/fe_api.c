@@ -192,7 +192,7 @@ static void continue_with_factor(struct http_exchange *x, const struct identity 
 {
 	struct api_arrival *a = arrival;
 
-	fe_factor_check(a->fe->config, a->fe->login_service, x, identity->user, complete_login_form, a);
+	fe_factor_check(a->fe->config, a->fe->login_service, x, identity, complete_login_form, a);
 }
 
 static void log_in_with_body(const struct api_arrival *a, struct http_exchange *x)

@@ -9,7 +9,9 @@
 #include "factor_check.h"
 #include "log.h"
 #include "login_guess.h"
+#include "login_permit.h"
 #include "net_address.h"
+#include "permit.h"
 #include "registry.h"
 
 struct factor_step {
@@ -18,6 +20,7 @@ struct factor_step {
 	struct loop *loop;
 	struct login_service *logins;
 	char *user, *peer;
+	struct permit *permit; /* of the password */
 	json_t *body;
 	fe_factor_fn *fn;
 	void *arg;
@@ -28,6 +31,7 @@ static void free_factor_step(struct factor_step *s)
 	json_decref(s->body);
 	free(s->user);
 	free(s->peer);
+	free(s->permit);
 	free(s->arg);
 	free(s);
 }
@@ -82,7 +86,9 @@ static void answer_factor_step(const struct factor_step *s)
 
 	memcpy(login.id, s->check.id, sizeof(s->check.id));
 	http_on_abort(s->x, NULL, NULL);
-	if (login.id[0] != '\0')
+	if (login_permit_was_revoked(s->logins, s->permit))
+		http_respond_problem(s->x, 401, "the account has changed during the login; log in again");
+	else if (login.id[0] != '\0')
 		accept_factor_step(s, &login);
 	else if (why->kind == FAULT_CLIENT)
 		ask_for_factor(s, why->what);
@@ -131,7 +137,7 @@ static bool settle_without_proof(const struct factor_step *s)
 }
 
 void fe_factor_check(const struct config *config, struct login_service *logins, struct http_exchange *x,
-                     const char *user, fe_factor_fn *fn, void *arg)
+                     const struct identity *who, fe_factor_fn *fn, void *arg)
 {
 	const struct http_request *r = http_request_of(x);
 	struct factor_step *s = must_alloc(sizeof(*s));
@@ -139,7 +145,8 @@ void fe_factor_check(const struct config *config, struct login_service *logins, 
 	*s = (struct factor_step){ .x = x,
 		                   .loop = http_loop(x),
 		                   .logins = logins,
-		                   .user = must_strdup(user),
+		                   .user = must_strdup(who->user),
+		                   .permit = who->permit != NULL ? permit_copy(who->permit) : NULL,
 		                   .peer = must_strdup(r->peer),
 		                   .body = json_loadb((const char *)r->body.p, r->body.n, 0, NULL),
 		                   .fn = fn,

@@ -11,9 +11,9 @@
 /* USER and LOGIN are borrowed for the call. */
 typedef void fe_factor_fn(struct http_exchange *x, const char *user, const struct web_login *login, void *arg);
 
-/* Check the factor in the body of X, whose USER has proved their password. Either FN is called, perhaps from within
- * this call, or X is answered. ARG is released with free() in any case. */
+/* Check the factor in the body of X, whose client has proved the password of WHO. Either FN is called, perhaps from
+ * within this call, or X is answered. ARG is released with free() in any case. */
 void fe_factor_check(const struct config *config, struct login_service *logins, struct http_exchange *x,
-                     const char *user, fe_factor_fn *fn, void *arg);
+                     const struct identity *who, fe_factor_fn *fn, void *arg);
 
 #endif

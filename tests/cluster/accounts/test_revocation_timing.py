@@ -7,6 +7,7 @@ import pytest
 
 from api import Api
 from api_cluster import DOMAINS, ApiCluster
+from authenticator import Passkey, Person
 from roost import PASSWORD, Raw, status, wait_for
 from wrong_clock import Clock
 
@@ -45,4 +46,7 @@ def test_a_login_that_waits_does_not_outlive_its_password(m):
             wait_for(lambda: front.text().count("login.attempt.accepted") == 2, "both passwords are accepted")
             m.api.patch("/users/slow", {"password": "another password"})
             assert imap.line().startswith("* BYE") and form.result().status == 401
+        user = Person(f"127.0.0.1:{front.http}", "slow", "another password")
+        user.enrol(Passkey())
+        assert user.prove().status == 200, "a form that has waited still asks for the factor"
         front.kill()

@@ -11,7 +11,6 @@ import threading
 import time
 
 import customers
-from api import Api, basic
 from customers import Request
 from local import Lmtp
 from roost import PASSWORD, Daemon, wait_for
@@ -40,7 +39,7 @@ def login(user: str) -> bytes:
 
 def furnish(frontend: Daemon, mail: bytes) -> Work:
     """Creates the users with their mail and events, and returns their requests."""
-    admin, users, work = Api(f"127.0.0.1:{frontend.api}", basic("admin", PASSWORD)), [*GREEDY, *MODEST.values()], {}
+    admin, users, work = customers.operator_api(frontend), [*GREEDY, *MODEST.values()], {}
     for domain in "greedy.example", "modest.example":
         admin.post("/domains", {"name": domain})
     admin.post("/user-imports", {"users": [{"name": user, "password": PASSWORD} for user in users]})

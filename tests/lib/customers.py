@@ -3,7 +3,7 @@ import dataclasses
 import http.client
 import uuid
 
-from api import basic
+from api import Api, basic
 from roost import PASSWORD
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "home.example"}
@@ -28,6 +28,10 @@ class Request:
         status, body = read_response(connection)
         assert status < 300, (self.method, self.path, status, body)
         return body
+
+
+def operator_api(frontend):
+    return Api(f"127.0.0.1:{frontend.api}", basic("admin", PASSWORD))
 
 
 def enable_domains(daemon):

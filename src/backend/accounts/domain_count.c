@@ -174,6 +174,7 @@ void domain_count_scan(struct domain_count *c, const struct task *t)
 
 bool domain_count_bytes(struct domain_count *c, struct bytes domain, struct domain_bytes *bytes_r)
 {
+	const struct domain_bytes none = { 0 };
 	const struct domain_total *total;
 	bool is_complete;
 
@@ -181,7 +182,7 @@ bool domain_count_bytes(struct domain_count *c, struct bytes domain, struct doma
 	is_complete = c->is_complete;
 	total = map_get(&c->totals, domain);
 	if (is_complete)
-		*bytes_r = total == NULL ? (struct domain_bytes){ 0 } : total->bytes;
+		*bytes_r = total != NULL ? total->bytes : none;
 	(void)pthread_mutex_unlock(&c->lock);
 	return is_complete;
 }

@@ -33,13 +33,13 @@ static struct server_turns *turns_of_server(const char *name)
 	return s;
 }
 
-/* ASKING, which may be NULL, needs no notification. */
-static void grant_call_turns(struct server_turns *s, const struct fe_call_turn *asking)
+/* The call with the pause ASKING, which may be NULL, needs no notification. */
+static void grant_call_turns(struct server_turns *s, const struct fe_pause *asking)
 {
 	for (struct fair_item *item; (item = fair_queue_take(&s->calls)) != NULL;) {
 		struct fe_call_turn *t = LIST_OBJECT(item, struct fe_call_turn, item);
 
-		if (t != asking)
+		if (t->waiting != asking)
 			fe_pause_for(t->waiting, 0);
 		t->waiting = NULL;
 	}
@@ -52,7 +52,7 @@ bool fe_call_turn_ask(struct fe_call_turn *t, const struct fe_caller *user, cons
 		t->server = turns_of_server(server);
 		t->waiting = pause;
 		fair_queue_push(&t->server->calls, fair_key(bytes_of(user->name)), &t->item);
-		grant_call_turns(t->server, t);
+		grant_call_turns(t->server, pause);
 	}
 	return t->waiting == NULL;
 }

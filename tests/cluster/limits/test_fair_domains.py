@@ -10,7 +10,6 @@ import pytest
 
 import customers
 import threads
-from api import Api, basic
 from customers import DOMAINS, Request, read_response
 from roost import PASSWORD, Murder, wait_for
 
@@ -23,7 +22,7 @@ def cluster():
     m = Murder(limits=DOMAINS)
     customers.enable_domains(m.mupdate)
     frontend = m.start().add_frontend({**DOMAINS, "loops": 1}, web=True)
-    admin = Api(f"127.0.0.1:{frontend.api}", basic("admin", PASSWORD))
+    admin = customers.operator_api(frontend)
     for domain in "a.example", "b.example":
         admin.post("/domains", {"name": domain})
     admin.post("/user-imports", {"users": [{"name": name, "password": PASSWORD} for name in (*GREEDY, BOB)]})

@@ -170,6 +170,7 @@ def test_an_appointed_administrator_is_not_locked_out(m):
     assert m.api_of("ann@staff.example").get("/domains/staff.example")["state"] == "active"
     m.tool("admin dismiss ann@staff.example")
     m.tool("domain suspend staff.example")
+    m.tool("domain resume staff.example")
 
 
 def test_a_suspension(m):

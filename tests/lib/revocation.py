@@ -132,6 +132,7 @@ class Person:
         self.client(site.front, "password").session()
         if is_appointed:
             self.run("admin appoint")
+            self.connections.callback(self.run, "admin dismiss")  # or the domain could not be suspended
         if is_admin:
             site.roost("domain", "set", DOMAIN, "--add-admin", self.name)
             self.token = site.roost("token", "create", "script", "users:read", "--owner", self.name, "--json")

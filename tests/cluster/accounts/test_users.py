@@ -149,7 +149,7 @@ def test_beside_an_older_daemon_only_mailboxes_are_renamed():
         must(ida, "CREATE Work")
         must(ida, "SUBSCRIBE Work")
         must(admin, "RENAME user/ida user/ina")
-        assert "ida" in rights(admin, "user/ina/Work") and "Work" in "".join(must(ida, 'LSUB "" *'))
+        assert "ida" in rights(admin, "user/ina/Work") and "Work" in "".join(must(m.raw().login("ida"), 'LSUB "" *'))
         assert "does not know such jobs" in tool(m, "rename", "ina", "iris2")[1]
         must(admin, "RENAME user/ina user/ida")
         assert old.stop() == 0

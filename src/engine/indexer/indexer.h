@@ -48,7 +48,7 @@ struct indexer_progress {
 };
 struct indexer_progress indexer_compact_progress(struct indexer *ix);
 
-/* One string of a search, folded (mime_fold_key()), and the messages that may contain it. */
+/* One string of a search, folded and simplified (mime_loose.h), and the messages that may contain it. */
 struct indexer_key {
 	struct bytes key;          /* fulltext_may_ask() */
 	unsigned kinds;            /* where it is looked for: enum fulltext_kind */

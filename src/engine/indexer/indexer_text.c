@@ -1,11 +1,13 @@
 /* indexer_text.c - reads a message and makes the filters of its text.
  *
- * The text is what SEARCH looks at: all header fields and text parts, decoded and folded. A message whose text is too
- * long, cannot be read, or has a header of which HEADER sees more, gets no filters, and every search reads it. */
+ * The text is what SEARCH looks at: all header fields and text parts, decoded, folded and simplified. A message whose
+ * text is too long, cannot be read, or has a header of which HEADER sees more, gets no filters, and every search reads
+ * it. */
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "indexer_private.h"
+#include "mime_loose.h"
 
 #define TEXT_MAX (1u << 20)
 /* Few headers of real mail need less, so it costs little to give short ones fewer false hits. */
@@ -48,17 +50,23 @@ void text_reader_free(struct text_reader *r)
 	free(r);
 }
 
-/* mime_text_fn. The filters ignore case and white space, so the text needs no further preparation. */
+/* mime_text_fn. The filters ignore case and white space, so ASCII needs no preparation. */
 static bool add_text(void *arg, struct bytes text, unsigned what)
 {
 	struct text_reader *r = arg;
+	struct buffer simplified = { 0 };
 
 	if (text.n >= r->room) {
 		r->is_complete = false;
 		return true;
 	}
 	r->room -= text.n + 1;
+	if ((what & MIME_TEXT_ASCII) == 0) {
+		mime_simplify(text, &simplified);
+		text = buffer_bytes(&simplified);
+	}
 	filter_add_text(r->makers[(what & MIME_TEXT_HEADER) != 0 ? FILTER_HEADER : FILTER_BODY], text);
+	buffer_fini(&simplified);
 	return false;
 }
 

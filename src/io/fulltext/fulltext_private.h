@@ -7,7 +7,7 @@
 #include "fulltext.h"
 
 #define FULLTEXT_APPLICATION 0x52544658 /* "RTFX", PRAGMA application_id */
-#define FULLTEXT_FORMAT 4               /* PRAGMA user_version; it grows when mime_each_text() gives other texts */
+#define FULLTEXT_FORMAT 5               /* PRAGMA user_version; it grows when mime_each_text() gives other texts */
 #define FULLTEXT_PAGE 4096
 /* 640 GiB. Below this, a page that begins with a page number cannot be mistaken for a leaf (fulltext_vfs.c). */
 #define FULLTEXT_PAGES_MAX 167772159

@@ -11,7 +11,9 @@
 #include "attachment_text.h"
 #include "list_pattern.h"
 #include "mail_user.h"
+#include "mime_loose.h"
 #include "view_keywords.h"
+#include "words.h"
 
 #define WORK_PER_MESSAGE 3
 #define BYTES_PER_WORK 64
@@ -225,31 +227,36 @@ static bool needs_pool(struct matcher *m, const struct string_term *s)
 	return mime_blob_section(structure, NULL, 0, MIME_HEADER, &off, &len) && len * weight >= POOL_MIN_BYTES;
 }
 
-/* NAMES are separated by spaces. */
-static bool any_field_contains(struct bytes header, struct bytes names, struct bytes folded)
+static bool field_contains(const struct search_key *k, struct bytes header, struct bytes name, struct bytes folded)
 {
-	for (size_t n; names.n > 0; names = bytes_from(names, n + 1)) {
-		n = bytes_find(names, ' ');
-		if (mime_header_contains(header, bytes_sub(names, 0, n), folded))
+	return (k->is_loose ? mime_loose_header : mime_header_contains)(header, name, folded);
+}
+
+static bool any_field_contains(const struct search_key *k, struct bytes header, struct bytes folded)
+{
+	for (struct bytes names = k->field, name; words_next(&names, &name);) {
+		if (field_contains(k, header, name, folded))
 			return true;
 	}
 	return false;
 }
 
-unsigned matcher_score_text(enum search_type type, struct bytes field, struct bytes folded, struct mime_fuzzy *fuzzy,
+unsigned matcher_score_text(const struct search_key *k, struct bytes folded, struct mime_fuzzy *fuzzy,
                             struct bytes text, const struct mime_limits *limits)
 {
-	if (type == SEARCH_HEADER && fuzzy != NULL)
-		return mime_fuzzy_header(fuzzy, text, field);
-	if (type == SEARCH_HEADER)
-		return mime_header_contains(text, field, folded) ? SCORE_EXACT : 0;
+	const bool with_headers = k->type == SEARCH_TEXT;
+
+	if (k->type == SEARCH_HEADER && fuzzy != NULL)
+		return mime_fuzzy_header(fuzzy, text, k->field);
+	if (k->type == SEARCH_HEADER)
+		return field_contains(k, text, k->field, folded) ? SCORE_EXACT : 0;
 	if (fuzzy != NULL)
-		return mime_fuzzy_text(fuzzy, text, limits, type == SEARCH_TEXT);
-	if (mime_text_contains(text, limits, folded, type == SEARCH_TEXT && field.n == 0))
+		return mime_fuzzy_text(fuzzy, text, limits, with_headers);
+	if ((k->is_loose ? mime_loose_text : mime_text_contains)(text, limits, folded, with_headers && k->field.n == 0))
 		return SCORE_EXACT;
-	if (type != SEARCH_TEXT || field.n == 0)
+	if (!with_headers || k->field.n == 0)
 		return 0;
-	return any_field_contains(bytes_sub(mime_header_of(text), 0, limits->header), field, folded) ? SCORE_EXACT : 0;
+	return any_field_contains(k, bytes_sub(mime_header_of(text), 0, limits->header), folded) ? SCORE_EXACT : 0;
 }
 
 bool matcher_needs_attachments(enum search_type type, unsigned score)
@@ -304,8 +311,7 @@ static void score_on_loop(struct matcher *m, struct string_term *s)
 		if (m->stop != MATCH_NO)
 			return;
 		m->work += (text.n * weight_of(s) + s->folded.n) / BYTES_PER_WORK;
-		s->score = matcher_score_text(k->type, k->field, s->folded, s->fuzzy, text,
-		                              &m->user->server->mime_limits);
+		s->score = matcher_score_text(k, s->folded, s->fuzzy, text, &m->user->server->mime_limits);
 		if (matcher_needs_attachments(k->type, s->score) && has_attachments(m)) {
 			score_on_pool(m, s);
 			return;
@@ -493,7 +499,10 @@ static struct string_term *new_string_term(struct matcher *m, const struct searc
 	struct string_term *s = arena_zalloc(&m->arena, sizeof(*s));
 	struct buffer folded = { 0 };
 
-	(void)mime_fold_key(k->string, m->spec.charset, &folded);
+	if (k->is_loose)
+		mime_loose_key(k->string, &folded);
+	else
+		(void)mime_fold_key(k->string, m->spec.charset, &folded);
 	s->key = k;
 	s->folded = arena_copy(&m->arena, buffer_bytes(&folded));
 	s->is_kept = k->type == SEARCH_HEADER && mime_is_kept_field(k->field);

@@ -10,6 +10,7 @@
 #include "loop_slice.h"
 #include "mail_user.h"
 #include "mime_attachment.h"
+#include "mime_loose.h"
 #include "pool.h"
 
 #define NS_PER_S 1000000000u
@@ -19,9 +20,8 @@
 
 struct offloaded_key {
 	struct string_term *term; /* valid while the job has its matcher */
-	enum search_type type;
-	struct bytes field, folded;
-	bool is_fuzzy;
+	struct search_key key;    /* a copy, without its string and links */
+	struct bytes folded;
 	unsigned score;
 };
 
@@ -72,7 +72,10 @@ static unsigned score_with_attached(const struct scoring_job *j, const struct of
 	const struct bytes attached = buffer_bytes(&j->attached);
 
 	if (fuzzy != NULL)
-		return mime_fuzzy_text_with(fuzzy, j->request.message, &j->limits, k->type == SEARCH_TEXT, attached);
+		return mime_fuzzy_text_with(fuzzy, j->request.message, &j->limits, k->key.type == SEARCH_TEXT,
+		                            attached);
+	if (k->key.is_loose)
+		return mime_loose_contains(attached, k->folded) ? SCORE_EXACT : 0;
 	return k->folded.n == 0 || bytes_search(attached, k->folded) < attached.n ? SCORE_EXACT : 0;
 }
 
@@ -80,13 +83,13 @@ static unsigned score_with_attached(const struct scoring_job *j, const struct of
 static bool score_key(struct scoring_job *j, struct offloaded_key *k, struct bytes text)
 {
 	struct arena a = { 0 };
-	struct mime_fuzzy *fuzzy = k->is_fuzzy ? mime_fuzzy_new(&a, k->folded) : NULL;
+	struct mime_fuzzy *fuzzy = k->key.is_fuzzy ? mime_fuzzy_new(&a, k->folded) : NULL;
 	uint64_t began = clock_mono_ns();
 	bool ok = true;
 
-	k->score = matcher_score_text(k->type, k->field, k->folded, fuzzy, text, &j->limits);
+	k->score = matcher_score_text(&k->key, k->folded, fuzzy, text, &j->limits);
 	loop_slice_spent(clock_mono_ns() - began);
-	if (matcher_needs_attachments(k->type, k->score) && (ok = load_attached(j)) && j->attached.n > 0) {
+	if (matcher_needs_attachments(k->key.type, k->score) && (ok = load_attached(j)) && j->attached.n > 0) {
 		began = clock_mono_ns();
 		k->score = score_with_attached(j, k, fuzzy);
 		loop_slice_spent(clock_mono_ns() - began);
@@ -113,7 +116,7 @@ static void score_keys(void *arg)
 	while (j->result == BODY_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
 		struct offloaded_key *k = &j->keys[j->scored];
 
-		if (!score_key(j, k, k->type == SEARCH_HEADER ? header : buffer_bytes(&body)))
+		if (!score_key(j, k, k->key.type == SEARCH_HEADER ? header : buffer_bytes(&body)))
 			break;
 		j->scored++;
 	}
@@ -168,10 +171,11 @@ void matcher_offload(struct matcher *m, struct string_term *first, const struct 
 			continue;
 		j->keys[j->count++] = (struct offloaded_key){
 			.term = s,
-			.type = s->key->type,
-			.field = arena_copy(&j->arena, s->key->field),
+			.key = { .type = s->key->type,
+			         .field = arena_copy(&j->arena, s->key->field),
+			         .is_fuzzy = s->fuzzy != NULL,
+			         .is_loose = s->key->is_loose },
 			.folded = arena_copy(&j->arena, s->folded),
-			.is_fuzzy = s->fuzzy != NULL,
 		};
 	}
 	m->job = &j->job;

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "indexer.h"
 #include "mail_user.h"
+#include "mime_loose.h"
 #include "uid_block.h"
 
 /* This many messages can be searched in the time that a lookup takes. */
@@ -71,17 +72,21 @@ void matcher_enter_mailbox(struct matcher *m, mailbox_id_t mailbox, const uint32
 	j = must_calloc(1, sizeof(*j));
 	for (struct string_term *s = m->strings; s != NULL && j->count < KEYS_MAX; s = s->next) {
 		const enum search_type type = s->key->type;
+		struct buffer simplified = { 0 };
 
-		if (s->fuzzy != NULL || type == SEARCH_ANNOTATION || (s->is_kept && count < SUMMARIES_MIN) ||
-		    !fulltext_may_ask(s->folded))
+		if (s->fuzzy != NULL || type == SEARCH_ANNOTATION || (s->is_kept && count < SUMMARIES_MIN))
+			continue;
+		mime_simplify(s->folded, &simplified);
+		j->keys[j->count].key = arena_adopt(&j->arena, &simplified);
+		if (!fulltext_may_ask(j->keys[j->count].key))
 			continue;
 		j->terms[j->count] = s;
-		j->keys[j->count].key = arena_copy(&j->arena, s->folded);
 		j->keys[j->count++].kinds = type == SEARCH_HEADER ? FULLTEXT_HEADER
 		                            : type == SEARCH_BODY ? FULLTEXT_BODY
 		                                                  : FULLTEXT_HEADER | FULLTEXT_BODY;
 	}
 	if (j->count == 0) {
+		arena_fini(&j->arena);
 		free(j);
 		return;
 	}

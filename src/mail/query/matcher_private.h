@@ -20,7 +20,7 @@
 struct string_term {
 	struct string_term *next; /* in the order of the filter */
 	const struct search_key *key;
-	struct bytes folded;      /* the string, by mime_fold_key() */
+	struct bytes folded;      /* the string, by mime_fold_key() or mime_loose_key() */
 	struct mime_fuzzy *fuzzy; /* NULL: it is matched exactly */
 	bool is_kept;             /* its header field is among those that are stored in the index */
 	unsigned score;           /* 0 to SCORE_EXACT, */
@@ -116,7 +116,7 @@ bool matcher_excludes(const struct matcher *m, struct string_term *s, const stru
 /* The full-text index has shown that no message from UID on matches, up to the UID that is returned. */
 uint32_t matcher_next_possible(struct matcher *m, uint32_t uid);
 /* The score of TEXT, which is a header for SEARCH_HEADER and a message otherwise. FUZZY may be NULL. Any thread. */
-unsigned matcher_score_text(enum search_type type, struct bytes field, struct bytes folded, struct mime_fuzzy *fuzzy,
+unsigned matcher_score_text(const struct search_key *k, struct bytes folded, struct mime_fuzzy *fuzzy,
                             struct bytes text, const struct mime_limits *limits);
 /* Whether the text of attachments could change SCORE, which the message has without it. Any thread. */
 bool matcher_needs_attachments(enum search_type type, unsigned score);

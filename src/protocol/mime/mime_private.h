@@ -34,4 +34,14 @@ bool charset_is_invisible(int32_t c);
 /* mime_text.c: FN for the body of one field NAME, as mime_each_text() does. */
 bool mime_field_text(struct bytes name, struct bytes body, mime_text_fn *fn, void *arg);
 
+struct mime_sought {
+	struct bytes key;  /* folded */
+	struct bytes word; /* its longest: a text without it need not be squeezed */
+};
+struct mime_sought mime_sought_of(struct bytes key);
+/* Whether TEXT, as a mime_text_fn gets it, has the bytes of KEY. */
+bool mime_has_string(struct bytes text, struct bytes key, unsigned what);
+/* mime_header_contains() with a TEST whose argument is a struct mime_sought. */
+bool mime_search_header(struct bytes header, struct bytes name, struct bytes key, mime_text_fn *test);
+
 #endif

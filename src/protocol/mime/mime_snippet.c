@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "mime_loose.h"
 #include "mime_private.h"
 
 #define SNIPPET_LEAD_BYTES 40 /* before the first match; escaped, they must leave room for its beginning */
@@ -25,29 +26,57 @@ static size_t snippet_character_end(struct bytes text, size_t at)
 	return at;
 }
 
-/* A text that is folded as a key is. */
+/* The words of a text, in the form of the keys. */
 struct folded_text {
 	struct bytes original;
 	struct buffer folded;
-	struct buffer origins; /* a uint32_t for each folded byte: the offset of its character; empty for ASCII */
+	struct buffer origins; /* a uint32_t for each folded byte: the offset of its character */
 };
+
+static void add_with_origin(struct folded_text *t, uint8_t c, uint32_t origin)
+{
+	const bool separates = mime_separates_words(c);
+
+	if (separates && t->folded.n > 0 && t->folded.p[t->folded.n - 1] == ' ')
+		return;
+	buffer_add_u8(&t->folded, separates ? ' ' : ascii_lower(c));
+	memcpy(buffer_reserve(&t->origins, sizeof(origin)), &origin, sizeof(origin));
+	t->origins.n += sizeof(origin);
+}
 
 static void fold_with_origins(struct folded_text *t)
 {
-	if (bytes_is_ascii(t->original)) {
+	struct buffer folded = { 0 }, simplified = { 0 };
+
+	for (size_t at = 0, end; at < t->original.n; at = end) {
+		end = snippet_character_end(t->original, at);
+		if (t->original.p[at] < 0x80) {
+			add_with_origin(t, t->original.p[at], (uint32_t)at);
+			continue;
+		}
+		buffer_clear(&folded);
+		buffer_clear(&simplified);
+		charset_fold(bytes_sub(t->original, at, end - at), &folded);
+		mime_simplify(buffer_bytes(&folded), &simplified);
+		for (size_t i = 0; i < simplified.n; i++)
+			add_with_origin(t, simplified.p[i], (uint32_t)at);
+	}
+	buffer_fini(&folded);
+	buffer_fini(&simplified);
+}
+
+/* Single words are found in ASCII without moving any byte, so such a text needs no origins. */
+static void fold_snippet_text(struct folded_text *t, struct snippet_keys keys)
+{
+	bool needs_origins = !bytes_is_ascii(t->original);
+
+	for (size_t i = 0; i < keys.count; i++)
+		needs_origins = needs_origins || bytes_find(keys.at[i], ' ') < keys.at[i].n;
+	if (needs_origins) {
+		fold_with_origins(t);
+	} else {
 		buffer_add(&t->folded, t->original);
 		bytes_lower(t->folded.p, buffer_bytes(&t->folded));
-		return;
-	}
-	for (size_t at = 0, end; at < t->original.n; at = end) {
-		const size_t before = t->folded.n;
-		const uint32_t origin = (uint32_t)at;
-
-		end = snippet_character_end(t->original, at);
-		charset_fold(bytes_sub(t->original, at, end - at), &t->folded);
-		mime_squeeze(&t->folded, before > 0 ? before - 1 : 0);
-		for (size_t i = before; i < t->folded.n; i++)
-			buffer_add(&t->origins, bytes_make(&origin, sizeof(origin)));
 	}
 }
 
@@ -78,7 +107,7 @@ static size_t mark_matches(struct bytes text, struct snippet_keys keys, size_t r
 	struct folded_text t = { .original = text };
 	size_t first, end;
 
-	fold_with_origins(&t);
+	fold_snippet_text(&t, keys);
 	first = t.folded.n;
 	for (size_t i = 0; i < keys.count; i++)
 		first = find_snippet_key(&t, keys.at[i], 0, first);

@@ -1,7 +1,7 @@
 /* mime_snippet.h - the places where a search has found its keys, as HTML. Pure.
  *
  * A snippet is one line of UTF-8 in which "&", "<" and ">" are escaped, and each match is within <mark> and </mark>.
- * The KEYS are made by mime_fold_key(), and match as they do in a search. */
+ * The KEYS are made by mime_add_words(), and match as they do in a loose search. */
 #ifndef ROOST_MIME_SNIPPET_H
 #define ROOST_MIME_SNIPPET_H
 

@@ -232,7 +232,7 @@ bool mime_field_text(struct bytes name, struct bytes body, mime_text_fn *fn, voi
 	return give_field(body, 0, fn, arg) || give_addresses(name, body, 0, fn, arg);
 }
 
-static bool has_string(struct bytes text, struct bytes key, unsigned what)
+bool mime_has_string(struct bytes text, struct bytes key, unsigned what)
 {
 	return key.n == 0 ||
 	       ((what & MIME_TEXT_ASCII) != 0 ? bytes_search_lower(text, key) : bytes_search(text, key)) < text.n;
@@ -251,42 +251,47 @@ static struct bytes longest_word(struct bytes key)
 	return longest;
 }
 
-struct sought {
-	struct bytes key;  /* folded */
-	struct bytes word; /* its longest: a text without it need not be squeezed */
-};
+struct mime_sought mime_sought_of(struct bytes key)
+{
+	return (struct mime_sought){ key, longest_word(key) };
+}
 
 /* mime_text_fn. */
 static bool contains(void *arg, struct bytes text, unsigned what)
 {
-	const struct sought *s = arg;
+	const struct mime_sought *s = arg;
 	struct buffer squeezed = { 0 };
-	bool has = has_string(text, s->word, what);
+	bool has = mime_has_string(text, s->word, what);
 
-	if (!has || s->word.n == s->key.n || has_string(text, s->key, what))
+	if (!has || s->word.n == s->key.n || mime_has_string(text, s->key, what))
 		return has;
 	buffer_add(&squeezed, text);
 	mime_squeeze(&squeezed, 0);
-	has = has_string(buffer_bytes(&squeezed), s->key, what);
+	has = mime_has_string(buffer_bytes(&squeezed), s->key, what);
 	buffer_fini(&squeezed);
 	return has;
 }
 
-bool mime_header_contains(struct bytes header, struct bytes name, struct bytes key)
+bool mime_search_header(struct bytes header, struct bytes name, struct bytes key, mime_text_fn *test)
 {
-	struct sought s = { key, longest_word(key) };
+	struct mime_sought s = mime_sought_of(key);
 	struct bytes body;
 
 	while (mime_next_named(&header, name, &body)) {
-		if (key.n == 0 || mime_field_text(name, body, contains, &s))
+		if (key.n == 0 || mime_field_text(name, body, test, &s))
 			return true;
 	}
 	return false;
 }
 
+bool mime_header_contains(struct bytes header, struct bytes name, struct bytes key)
+{
+	return mime_search_header(header, name, key, contains);
+}
+
 bool mime_text_contains(struct bytes message, const struct mime_limits *limits, struct bytes key, bool with_headers)
 {
-	struct sought s = { key, longest_word(key) };
+	struct mime_sought s = mime_sought_of(key);
 
 	return mime_each_text(message, limits, with_headers, contains, &s);
 }

@@ -47,6 +47,7 @@ struct search_key {
 	struct search_key *children;
 	uint32_t flags;
 	bool is_fuzzy; /* STRING is matched approximately, which gives the message a score (RFC 6203) */
+	bool is_loose; /* STRING is UTF-8, and is matched without accents and punctuation (mime_loose.h) */
 	uint64_t number;
 	struct bytes field, string;
 	void *custom;

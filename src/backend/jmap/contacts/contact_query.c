@@ -4,7 +4,8 @@
 
 #include "contacts_private.h"
 #include "jmap_query.h"
-#include "mime.h"
+#include "jmap_terms.h"
+#include "mime_loose.h"
 #include "reading_private.h"
 #include "words.h"
 
@@ -92,35 +93,19 @@ static void want_contact_properties(struct contact_search *s, struct bytes names
 	}
 }
 
-/* Take a word, or a phrase in quotes, in which a backslash escapes. */
-static void take_contact_term(struct bytes *text, struct buffer *term)
-{
-	const uint8_t quote = text->p[0] == '"' || text->p[0] == '\'' ? text->p[0] : 0;
-	size_t i = quote != 0;
-
-	for (; i < text->n && (quote != 0 ? text->p[i] != quote : text->p[i] > ' '); i++) {
-		i += quote != 0 && text->p[i] == '\\' && i + 1 < text->n;
-		buffer_add_u8(term, text->p[i]);
-	}
-	*text = bytes_from(*text, i + 1);
-}
-
 static json_t *split_contact_terms(struct contact_search *s, struct bytes text)
 {
-	struct buffer term = { 0 }, folded = { 0 };
+	const bool needs_words = mime_has_words(text);
+	struct buffer key = { 0 };
 	json_t *terms = json_array();
 
-	while (text.n > 0) {
-		buffer_clear(&term);
-		buffer_clear(&folded);
-		take_contact_term(&text, &term);
-		mime_casemap(buffer_bytes(&term), &folded);
-		if (folded.n > 0)
-			(void)json_array_append_new(terms, jmap_string(buffer_bytes(&folded)));
+	for (struct bytes term; jmap_next_term(&text, needs_words, &s->call->task.arena, &term);) {
+		buffer_clear(&key);
+		mime_loose_key(term, &key);
+		(void)json_array_append_new(terms, jmap_string(buffer_bytes(&key)));
 	}
 	s->term_count += json_array_size(terms);
-	buffer_fini(&term);
-	buffer_fini(&folded);
+	buffer_fini(&key);
 	return terms;
 }
 
@@ -144,8 +129,8 @@ static bool prepare_contact_condition(void *arg, json_t *condition)
 
 static void add_searched_text(struct buffer *to, struct bytes text)
 {
-	mime_casemap(text, to);
-	buffer_add_u8(to, '\n');
+	(void)mime_fold_key(text, BYTES_NONE, to);
+	buffer_add_u8(to, '\x7f'); /* so that no phrase spans two values */
 }
 
 static void add_searched_values(struct buffer *to, json_t *value)
@@ -199,7 +184,7 @@ static bool contact_has_terms(struct contact_search *s, const struct contact_con
 	if (text->n == 0)
 		collect_searched_text(s->object, row, text);
 	for (size_t i = 0; i < json_array_size(terms); i++) {
-		if (bytes_search(buffer_bytes(text), jmap_bytes(json_array_get(terms, i))) == text->n)
+		if (!mime_loose_contains(buffer_bytes(text), jmap_bytes(json_array_get(terms, i))))
 			return false;
 	}
 	return true;

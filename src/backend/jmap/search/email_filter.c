@@ -1,6 +1,8 @@
 /* email_filter.c - reads a filter (RFC 8621 section 4.4.1) into a tree of conditions in the call's arena. */
 #include "chars.h"
 #include "email_search.h"
+#include "jmap_terms.h"
+#include "mime_loose.h"
 
 #define FILTER_MAX_TEXT_BYTES 4096
 #define FILTER_MAX_KEYWORD_BYTES 255
@@ -111,38 +113,6 @@ static struct email_condition *simplified_group(struct email_condition *group)
 
 /* ---- texts ---- */
 
-/* Take a phrase off TEXT, which begins with its quotation mark. False: it has no end. */
-static bool take_search_phrase(struct bytes *text, struct buffer *to)
-{
-	for (size_t i = 1; i < text->n; i++) {
-		if (text->p[i] == text->p[0]) {
-			*text = bytes_from(*text, i + 1);
-			return true;
-		}
-		if (text->p[i] == '\\' && i + 1 < text->n && bytes_find(BYTES_LIT("'\"\\"), text->p[i + 1]) < 3)
-			i++;
-		buffer_add_u8(to, text->p[i]);
-	}
-	return false;
-}
-
-/* Take the next phrase or word off TEXT, which is trimmed and not empty. */
-static struct bytes take_search_term(struct bytes *text, struct arena *a)
-{
-	struct buffer phrase = { 0 };
-	struct bytes term = { text->p, 0 };
-
-	if ((text->p[0] == '"' || text->p[0] == '\'') && take_search_phrase(text, &phrase)) {
-		term = arena_copy(a, bytes_trim(buffer_bytes(&phrase)));
-	} else {
-		while (term.n < text->n && bytes_trim(bytes_sub(*text, term.n, 1)).n > 0)
-			term.n++;
-		*text = bytes_from(*text, term.n);
-	}
-	buffer_fini(&phrase);
-	return term;
-}
-
 static bool add_search_term(struct email_search *s, struct email_condition *group, const struct search_key *model,
                             struct bytes term)
 {
@@ -152,7 +122,7 @@ static bool add_search_term(struct email_search *s, struct email_condition *grou
 		return call_fail(s->call, "unsupportedFilter", "the filter has more than %d words and phrases",
 		                 EMAIL_FILTER_MAX_TERMS);
 	c->key = new_filter_key(s, model->type, NULL);
-	c->key->field = model->field;
+	*c->key = *model;
 	c->key->string = term;
 	add_filter_operand(s, group, c);
 	return true;
@@ -166,9 +136,11 @@ static bool is_visible_ascii(struct bytes text)
 static bool read_text_condition(struct email_search *s, const struct filter_property *p, const json_t *value,
                                 struct email_condition *group)
 {
-	struct search_key model = { .type = p->search, .field = bytes_of(p->fields) };
+	/* Programs use "header" to find ids, in which each character counts. */
+	struct search_key model = { .type = p->search, .field = bytes_of(p->fields), .is_loose = p->fields != NULL };
 	const unsigned terms_before = s->term_count;
 	struct bytes text = jmap_bytes(value);
+	bool needs_words;
 
 	if (p->fields == NULL) {
 		model.field = jmap_bytes(json_array_get(value, 0));
@@ -182,10 +154,9 @@ static bool read_text_condition(struct email_search *s, const struct filter_prop
 	if (text.n + model.field.n > FILTER_MAX_TEXT_BYTES)
 		return call_fail(s->call, "unsupportedFilter", "\"%s\" is too long (limit: %d bytes)", p->name,
 		                 FILTER_MAX_TEXT_BYTES);
-	while ((text = bytes_trim(text)).n > 0) {
-		const struct bytes term = take_search_term(&text, &s->call->task.arena);
-
-		if (term.n > 0 && !add_search_term(s, group, &model, term))
+	needs_words = model.is_loose && mime_has_words(text);
+	for (struct bytes term; jmap_next_term(&text, needs_words, &s->call->task.arena, &term);) {
+		if (!add_search_term(s, group, &model, term))
 			return false;
 	}
 	/* An empty term tests that the field exists. */

@@ -2,6 +2,7 @@
 #include "email_search.h"
 
 #include "jmap_body.h"
+#include "mime_loose.h"
 #include "mime_snippet.h"
 
 #define SNIPPET_MAX_EMAILS 500
@@ -25,14 +26,16 @@ struct snippet_source {
 static void add_snippet_keys(struct snippet_terms *t, const struct search_key *k, bool is_negated)
 {
 	for (; k != NULL; k = k->next) {
-		struct buffer folded = { 0 };
+		struct buffer key = { 0 }, words = { 0 };
 		struct bytes term;
 
 		add_snippet_keys(t, k->children, is_negated != (k->type == SEARCH_NOT));
 		if (is_negated || k->string.n == 0)
 			continue;
-		(void)mime_fold_key(k->string, BYTES_NONE, &folded);
-		term = arena_adopt(t->arena, &folded);
+		mime_loose_key(k->string, &key);
+		mime_add_words(buffer_bytes(&key), &words);
+		buffer_fini(&key);
+		term = arena_adopt(t->arena, &words);
 		if (k->type == SEARCH_TEXT || bytes_equal_nocase_str(k->field, "Subject"))
 			t->in_subject[t->subject_count++] = term;
 		if (k->type != SEARCH_HEADER)

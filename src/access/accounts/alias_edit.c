@@ -108,7 +108,7 @@ static void set_indexed(struct registry_txn *t, enum target_kind kind, const cha
 	buffer_fini(&key);
 }
 
-static struct bytes alias_of_index_key(struct bytes key)
+struct bytes alias_of_index_key(struct bytes key)
 {
 	return bytes_from(key, bytes_find(key, '/') + 1);
 }

@@ -39,4 +39,7 @@ typedef void alias_folder_fn(void *arg, struct bytes alias, struct bytes folder)
 /* Call FN for each target that is the shared folder ROOT or below it. It reads the index of all folder targets. */
 void aliases_of_folders(struct registry_txn *t, struct bytes root, alias_folder_fn *fn, void *arg);
 
+/* The alias in the name of one of the ALIAS_INDEX_RECORDS. */
+struct bytes alias_of_index_key(struct bytes key);
+
 #endif

@@ -1,4 +1,5 @@
 """Alias domains, groups as targets, shared addresses, and abuse@ (docs/reference/addresses.md)."""
+import contextlib
 import email
 import uuid
 
@@ -146,6 +147,32 @@ def test_those_who_work_in_a_folder_may_answer_for_it(m):
         allow("-fred", "w", {"bob"})
         assert may_send(m, "bob", "help@example.org") and not may_send(m, "fred", "help@example.org")
         allow("-group:helpers", "r", set())
+
+
+def test_jmap_clients_are_offered_the_shared_addresses(m):
+    """The folder is on another server than bob."""
+    def offered():
+        return {each["email"].partition("@")[0]: each["id"] for each in bob.call("Identity/get")["list"] if each["email"].startswith("shop")}
+
+    with contextlib.closing(Client(m.front, "bob")) as bob, m.imap("admin", member=m.front) as admin:
+        assert admin.xatom("CREATE", "Shop", "backenda")[0] == "OK"
+        m.roost("group", "create", "sellers", "fred")
+        m.alias("add", "shop@example.org", "--folder", "Shop")
+        m.alias("add", "shop-team", "group:sellers")
+        m.alias("add", "shop-old@example.org", "shop@example.org")
+        assert not offered()
+        m.change("group", "add", "sellers", "bob")
+        assert set(offered()) == {"shop-team"}
+        m.roost("acl", "set", "Shop", "group:sellers", "write")
+        wait_for(lambda: m.senders("shop@example.org") == {"fred", "bob"}, "the directory has the rights")
+        identities, state, sender = offered(), bob.call("Identity/get")["state"], Sender(m, bob)
+        assert set(identities) == {"shop", "shop-team", "shop-old"}
+        draft = sender.draft(From="shop@example.org")
+        sender.submit(draft, identityId=identities["shop"])
+        assert sender.wait_for_mail()[0].sender == "shop@example.org"
+        m.change("group", "remove", "sellers", "bob")
+        assert sender.refusal(draft, identityId=identities["shop"])["type"] == "forbiddenFrom"
+        assert set(bob.call("Identity/changes", sinceState=state)["destroyed"]) == set(identities.values())
 
 
 def test_the_addresses_follow_the_account_and_not_its_name(m):

@@ -94,6 +94,8 @@ json_t *jmap_records(struct call *c, const char *kind);
 #define JMAP_MAX_RECORD_BYTES (64u << 10)
 bool jmap_put_record(struct call *c, struct call_place place, const char *kind, struct bytes id, const json_t *record,
                      size_t max);
+/* Replace the only record of KIND, which can be derived again. A failure, as on a full disk, is ignored. */
+void jmap_cache_record(struct call *c, const char *kind, const json_t *record);
 /* An id for an object that PLACE creates: PREFIX and 24 hexadecimal digits, in the call's arena. */
 const char *jmap_new_id(struct call *c, struct call_place place, char prefix);
 

@@ -71,15 +71,29 @@ static struct bytes text_of_record(struct call *c, const json_t *record)
 	return copy;
 }
 
-bool jmap_put_record(struct call *c, struct call_place place, const char *kind, struct bytes id, const json_t *record,
-                     size_t max)
+static struct attribute_change change_of_record(struct call *c, const char *kind, struct bytes id, const json_t *record)
 {
-	const struct attribute_change change = {
+	return (struct attribute_change){
 		.user = user_of_records(c, kind),
 		.name = bytes_of(arena_printf(&c->task.arena, JMAP_RECORD_PREFIX "%.*s", BYTES_FMT(id))),
 		.value = record != NULL ? text_of_record(c, record) : BYTES_NONE,
 		.is_set = record != NULL,
 	};
+}
+
+void jmap_cache_record(struct call *c, const char *kind, const json_t *record)
+{
+	const struct attribute_change change = change_of_record(c, kind, BYTES_LIT("all"), record);
+	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute = { .name = c->root, .changes = { &change, 1, 0 } } };
+	struct mail_step step = { .start = mail_step_submit, .arg = &in }, *steps = &step;
+
+	(void)mail_task_run(&c->task, &steps, 1);
+}
+
+bool jmap_put_record(struct call *c, struct call_place place, const char *kind, struct bytes id, const json_t *record,
+                     size_t max)
+{
+	const struct attribute_change change = change_of_record(c, kind, id, record);
 	struct intent in = { .op = INTENT_ATTRIBUTE, .attribute = { .name = c->root, .changes = { &change, 1, max } } };
 	struct mail_step *step = call_step(c, place, mail_step_submit, &in);
 

@@ -43,6 +43,12 @@ bool identity_has_address(const json_t *identity, struct bytes address)
 	return own_address_is_same(json_get_bytes(identity, "email"), address);
 }
 
+json_t *identity_alias_address(struct bytes name, struct bytes domain)
+{
+	return bytes_find(name, '@') < name.n ? jmap_string(name)
+	                                      : json_sprintf("%.*s@%.*s", BYTES_FMT(name), BYTES_FMT(domain));
+}
+
 struct alias_addresses {
 	json_t *list;
 	struct bytes domain; /* for an alias that is valid in all */
@@ -51,13 +57,9 @@ struct alias_addresses {
 static bool add_alias_address(void *arg, struct bytes name)
 {
 	const struct alias_addresses *to = arg;
-	const size_t at = bytes_rfind(name, '@');
 
-	if (at == name.n)
-		(void)json_array_append_new(to->list,
-		                            json_sprintf("%.*s@%.*s", BYTES_FMT(name), BYTES_FMT(to->domain)));
-	else if (at > 0)
-		(void)json_array_append_new(to->list, jmap_string(name));
+	if (!bytes_starts(name, BYTES_LIT("@")))
+		(void)json_array_append_new(to->list, identity_alias_address(name, to->domain));
 	return json_array_size(to->list) <= MAX_ALIAS_IDENTITIES;
 }
 
@@ -95,9 +97,7 @@ static void add_default_identity(struct call *c, json_t *list, json_t *changes, 
 	                              entry_hash(jmap_bytes(address)));
 	json_t *change = jmap_list_find(changes, bytes_of(is_main ? MAIN_IDENTITY : id)), *identity;
 
-	if (!is_main && (json_object_get(change, "isDestroyed") != NULL || jmap_list_find(list, bytes_of(id)) != NULL ||
-	                 own_address_alias(c->backend->cfg, bytes_of(c->head.user), jmap_bytes(address),
-	                                   &c->task.arena) != ALIAS_OF_USER))
+	if (!is_main && (json_object_get(change, "isDestroyed") != NULL || jmap_list_find(list, bytes_of(id)) != NULL))
 		return;
 	identity = blank_identity(name, address);
 	(void)json_object_update_existing(identity, change);
@@ -106,14 +106,32 @@ static void add_default_identity(struct call *c, json_t *list, json_t *changes, 
 	(void)json_array_append_new(list, identity);
 }
 
+static bool has_identity_for(const json_t *list, const json_t *address)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		if (bytes_equal_nocase(json_get_bytes(json_array_get(list, i), "email"), jmap_bytes(address)))
+			return true;
+	}
+	return false;
+}
+
 static json_t *list_identities(struct call *c)
 {
 	json_t *name, *addresses = default_addresses(c, &name);
 	json_t *changes = jmap_records(c, CHANGED_IDENTITIES), *created = jmap_records(c, CREATED_IDENTITIES);
-	json_t *list = call_has_failed(c) ? NULL : json_array();
+	json_t *shared = identity_shared_addresses(c), *list = call_has_failed(c) ? NULL : json_array();
 
-	for (size_t i = 0; list != NULL && i < json_array_size(addresses); i++)
-		add_default_identity(c, list, changes, name, json_array_get(addresses, i));
+	for (size_t i = 0; list != NULL && i < json_array_size(addresses); i++) {
+		json_t *address = json_array_get(addresses, i);
+
+		if (i == 0 || own_address_alias(c->backend->cfg, bytes_of(c->head.user), jmap_bytes(address),
+		                                &c->task.arena) == ALIAS_OF_USER)
+			add_default_identity(c, list, changes, name, address);
+	}
+	for (size_t i = 0; list != NULL && i < json_array_size(shared); i++) {
+		if (!has_identity_for(created, json_array_get(shared, i)))
+			add_default_identity(c, list, changes, name, json_array_get(shared, i));
+	}
 	(void)json_array_extend(list, created);
 	json_decref(changes);
 	json_decref(created);

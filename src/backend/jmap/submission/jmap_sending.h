@@ -18,6 +18,14 @@ bool identity_has_address(const json_t *identity, struct bytes address);
 /* The actions "identities" and "add_identities" of user_data_wire.h. They fill RESPONSE. */
 bool identity_read_records(struct call *c, json_t *response);
 bool identity_add_records(struct call *c, json_t *response);
+/* A new string with the address of the alias NAME. An alias of all domains gets DOMAIN. */
+json_t *identity_alias_address(struct bytes name, struct bytes domain);
+
+/* identity_shared.c: the array of addresses that was last found. It lasts as long as the call. */
+json_t *identity_shared_addresses(struct call *c);
+/* For struct call_handler. They look for those addresses first. */
+bool identity_get(struct call *c);
+bool identity_changes(struct call *c);
 
 /* submission_type.c: for struct call_handler. */
 bool submission_query(struct call *c);

@@ -1,5 +1,6 @@
 layer_sources += files(
   'identity.c',
+  'identity_shared.c',
   'mdn_message.c',
   'mdn_parse.c',
   'mdn_send.c',

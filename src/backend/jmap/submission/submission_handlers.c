@@ -3,8 +3,8 @@
 #include "jmap_sending.h"
 
 const struct call_handler jmap_submission_handlers[] = {
-	{ "Identity/get", jmap_get, &jmap_identity_type, CALL_PERSONAL },
-	{ "Identity/changes", jmap_changes, &jmap_identity_type, CALL_PERSONAL },
+	{ "Identity/get", identity_get, &jmap_identity_type, CALL_PERSONAL },
+	{ "Identity/changes", identity_changes, &jmap_identity_type, CALL_PERSONAL },
 	{ "Identity/set", jmap_set, &jmap_identity_type, CALL_PERSONAL },
 	{ "EmailSubmission/get", jmap_get, &jmap_submission_type, CALL_PERSONAL },
 	{ "EmailSubmission/changes", jmap_changes, &jmap_submission_type, CALL_PERSONAL },

@@ -70,8 +70,9 @@ class SmtpSession(socketserver.StreamRequestHandler):
 
     def answer(self, line):
         verb, address = line[:4], "".join(re.findall("<(.*)>", line))
+        self.server.parameters[address] = line.rpartition(">")[2]
         if verb == "EHLO":
-            return "250-mock\r\n250 AUTH PLAIN"
+            return "250-mock\r\n250-DSN\r\n250 AUTH PLAIN"
         if verb == "AUTH":
             self.say("334 ")
             self.server.logins.add(base64.b64decode(self.rfile.readline()))
@@ -107,6 +108,7 @@ class Smtp(socketserver.ThreadingTCPServer):
         super().__init__((host, port), session)
         self.address = "%s:%d" % self.server_address
         self.is_down, self.tried, self.accepted, self.logins = False, [], [], set()
+        self.parameters = {}  # of the last MAIL or RCPT with each address
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def set_down(self, is_down):

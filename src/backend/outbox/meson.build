@@ -1,4 +1,5 @@
 layer_sources += files(
+  'dsn_parameters.c',
   'outbox.c',
   'outbox_calls.c',
   'outbox_file.c',

@@ -1,4 +1,5 @@
 /* outbox_mta.c - hands one message to the MTA: by its sendmail program, or by SMTP. */
+#include <idn2.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
@@ -95,6 +96,19 @@ static bool exim_refuses_for_good(const char *output)
 	return false;
 }
 
+const char *outbox_envelope_path(struct arena *a, struct bytes address)
+{
+	const struct bytes domain = bytes_from(address, bytes_rfind(address, '@') + 1);
+	char *ascii = NULL;
+	const char *path;
+
+	if (bytes_is_ascii(domain) || idn2_to_ascii_8z(arena_str(a, domain), &ascii, IDN2_NONTRANSITIONAL) != IDN2_OK)
+		return arena_str(a, address);
+	path = arena_printf(a, "%.*s%s", BYTES_FMT(bytes_sub(address, 0, address.n - domain.n)), ascii);
+	idn2_free(ascii);
+	return path;
+}
+
 static enum attempt send_by_program(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why)
 {
 	const struct outbox_job *job = mail->job;
@@ -110,10 +124,10 @@ static enum attempt send_by_program(struct outbox *o, const struct outgoing *mai
 		argv[n++] = "-oep";
 	argv[n++] = "-i";
 	argv[n++] = "-f";
-	argv[n++] = job->sender.n == 0 ? "<>" : arena_str(a, job->sender);
+	argv[n++] = job->sender.n == 0 ? "<>" : outbox_envelope_path(a, job->sender);
 	argv[n++] = "--";
 	for (size_t i = 0; i < job->recipient_count; i++)
-		argv[n++] = arena_str(a, job->recipients[i]);
+		argv[n++] = outbox_envelope_path(a, job->recipients[i]);
 	if (!mail->may_send(mail->arg)) {
 		(void)fault_set(why, FAULT_TRANSIENT, "the journal takes no entry");
 		return ATTEMPT_LATER;

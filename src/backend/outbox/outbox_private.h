@@ -3,6 +3,8 @@
 #ifndef ROOST_BACKEND_SIEVE_OUTBOX_PRIVATE_H
 #define ROOST_BACKEND_SIEVE_OUTBOX_PRIVATE_H
 
+#include <jansson.h>
+
 #include "blocking_call.h"
 #include "outbox.h"
 #include "outbox_job.h"
@@ -140,9 +142,12 @@ struct outgoing {
 	/* One for each recipient, zeroed. NULL: a recipient that is refused stops the message for all. */
 	struct recipient_result *results;
 	struct bytes user, trace_id; /* the sending user, and its `job` in the trace; either may be empty */
+	const json_t *envelope;      /* of a JMAP submission, for its dsn_parameters(); otherwise NULL */
 };
 enum attempt outbox_send(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
-/* outbox_smtp.c: the same by smtp_host, for an envelope without control characters. */
+/* ADDRESS with its domain in ASCII, which every server takes, in A. */
+const char *outbox_envelope_path(struct arena *a, struct bytes address);
+/* outbox_smtp.c: outbox_send() by smtp_host, for an envelope without control characters. */
 enum attempt outbox_send_by_smtp(struct outbox *o, const struct outgoing *mail, struct arena *a, struct fault *why);
 
 /* outbox_filters.c: whether any frontend has announced a spam filter. */

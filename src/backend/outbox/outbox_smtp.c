@@ -1,6 +1,5 @@
 /* outbox_smtp.c - sends one message to smtp_host. The stream connects, greets, starts TLS and logs in; the mail
  * transaction is done here. */
-#include <idn2.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +7,9 @@
 
 #include "client_stream.h"
 #include "clock.h"
+#include "dsn_parameters.h"
 #include "file.h"
+#include "jmap_json.h"
 #include "lmtp_reply.h"
 #include "mime.h"
 #include "net_address.h"
@@ -27,7 +28,7 @@ struct smtp_client {
 	struct outbox *outbox;
 	struct arena *arena;
 	struct client_stream *stream;
-	bool offers_8bitmime, offers_smtputf8, offers_ident;
+	bool offers_8bitmime, offers_smtputf8, offers_dsn, offers_ident;
 	bool has_sent_all;
 	unsigned code;       /* of the reply to the transaction's last command; 0: it has none */
 	char reply[256];     /* that reply, as one line of printable ASCII */
@@ -111,6 +112,7 @@ static void note_opening_line(void *arg, struct bytes line)
 		                     (s->offers_8bitmime || bytes_equal_nocase_str(reply.text, "8BITMIME"));
 		s->offers_smtputf8 = reply.code != 220 &&
 		                     (s->offers_smtputf8 || bytes_equal_nocase_str(reply.text, "SMTPUTF8"));
+		s->offers_dsn = reply.code != 220 && (s->offers_dsn || bytes_equal_nocase_str(reply.text, "DSN"));
 		s->offers_ident = reply.code != 220 &&
 		                  (s->offers_ident || (bytes_starts(reply.text, BYTES_LIT("XFORWARD ")) &&
 		                                       words_have(reply.text, BYTES_LIT("IDENT"))));
@@ -216,18 +218,24 @@ static bool run_smtp_command(struct smtp_client *s, const char *line, unsigned w
 
 /* ---- the transaction ---- */
 
-/* With its domain in ASCII, which every server takes. */
-static const char *envelope_path(struct arena *a, struct bytes address)
+/* ADDRESS is an object of a JMAP envelope, or NULL. */
+static const char *offered_dsn_parameters(const struct smtp_client *s, const json_t *address)
 {
-	const struct bytes domain = bytes_from(address, bytes_rfind(address, '@') + 1);
-	char *ascii = NULL;
-	const char *path;
+	const char *text = s->offers_dsn ? dsn_parameters(address, s->arena) : NULL;
 
-	if (bytes_is_ascii(domain) || idn2_to_ascii_8z(arena_str(a, domain), &ascii, IDN2_NONTRANSITIONAL) != IDN2_OK)
-		return arena_str(a, address);
-	path = arena_printf(a, "%.*s%s", BYTES_FMT(bytes_sub(address, 0, address.n - domain.n)), ascii);
-	idn2_free(ascii);
-	return path;
+	return text != NULL ? text : "";
+}
+
+static const json_t *recipient_in_envelope(const struct outgoing *mail, size_t index)
+{
+	const json_t *all = json_object_get(mail->envelope, "rcptTo");
+
+	/* The job has the same order, but lacks the recipients that are repeated or done. */
+	for (size_t i = index; i < json_array_size(all); i++) {
+		if (bytes_equal(json_get_bytes(json_array_get(all, i), "email"), mail->job->recipients[index]))
+			return json_array_get(all, i);
+	}
+	return NULL;
 }
 
 static bool is_utf8_header(struct bytes header)
@@ -250,7 +258,9 @@ static bool send_smtp_recipients(struct smtp_client *s, const struct outgoing *m
 	bool has_any = false;
 
 	for (size_t i = 0; i < mail->job->recipient_count; i++) {
-		const bool is_accepted = run_smtp_command(s, arena_printf(s->arena, "RCPT TO:<%s>\r\n", to[i]), 2);
+		const char *dsn = offered_dsn_parameters(s, recipient_in_envelope(mail, i));
+		const bool is_accepted = run_smtp_command(s, arena_printf(s->arena, "RCPT TO:<%s>%s\r\n", to[i], dsn),
+		                                          2);
 
 		if (!is_accepted && (mail->results == NULL || s->code < 400 || s->code == SMTP_CLOSING))
 			return false;
@@ -269,17 +279,18 @@ static bool send_smtp_envelope(struct smtp_client *s, const struct outgoing *mai
 {
 	const struct outbox_job *job = mail->job;
 	const struct bytes header = mime_header_of(mail->message);
-	const char *sender = envelope_path(s->arena, job->sender);
+	const char *sender = outbox_envelope_path(s->arena, job->sender);
 	const char **to = arena_array(s->arena, job->recipient_count, sizeof(*to));
 	bool is_utf8 = !bytes_is_ascii(bytes_of(sender)) || (!bytes_is_ascii(header) && is_utf8_header(header));
 	bool ok;
 
 	for (size_t i = 0; i < job->recipient_count; i++) {
-		to[i] = envelope_path(s->arena, job->recipients[i]);
+		to[i] = outbox_envelope_path(s->arena, job->recipients[i]);
 		is_utf8 = is_utf8 || !bytes_is_ascii(bytes_of(to[i]));
 	}
 	ok = run_smtp_command(s,
-	                      arena_printf(s->arena, "MAIL FROM:<%s>%s%s\r\n", sender,
+	                      arena_printf(s->arena, "MAIL FROM:<%s>%s%s%s\r\n", sender,
+	                                   offered_dsn_parameters(s, json_object_get(mail->envelope, "mailFrom")),
 	                                   s->offers_8bitmime && !bytes_is_ascii(mail->message) ? " BODY=8BITMIME" : "",
 	                                   s->offers_smtputf8 && is_utf8 ? " SMTPUTF8" : ""),
 	                      2);

@@ -30,6 +30,7 @@
 /* More are kept for a short time, so that a client sees the results of a large call. */
 #define SUBMISSION_RECENT_S 300
 #define SUBMISSION_MAX_RECENT_RECORDS 1000
+#define SUBMISSION_MAX_RECORD_BYTES (2u << 20) /* of all together, because each push reads them */
 
 struct submission_run {
 	struct job_turn *turn;
@@ -214,6 +215,7 @@ static bool attempt_submission(struct submission_run *r, const struct outbox_job
 		                 .may_send = claim_submission,
 		                 .arg = r,
 		                 .results = results,
+		                 .envelope = json_object_get(r->object, "envelope"),
 		                 .user = r->user,
 		                 .trace_id = json_get_bytes(r->object, "id") };
 	const bool was_claimed = json_get_flag(r->value, SUBMISSION_CLAIMED);
@@ -332,7 +334,7 @@ static void remove_old_submissions(struct submission_run *r)
 		      expired = time_trust_cutoff(SUBMISSION_RECORD_LIFE_S);
 	const struct submission_list *records = &r->all.records;
 	struct attribute_change *removals = arena_array(&r->arena, records->count, sizeof(*removals));
-	size_t count = 0;
+	size_t count = 0, bytes = 0;
 
 	if (records->count > 1)
 		qsort(records->at, records->count, sizeof(*records->at), compare_newest_first);
@@ -340,7 +342,9 @@ static void remove_old_submissions(struct submission_run *r)
 		const int64_t time = records->at[i].time;
 		const size_t max = time > recent ? SUBMISSION_MAX_RECENT_RECORDS : SUBMISSION_MAX_RECORDS;
 
-		if ((i >= max || time <= expired) && submission_find(&r->all.jobs, records->at[i].id) == NULL)
+		bytes += records->at[i].json.n;
+		if ((i >= max || bytes > SUBMISSION_MAX_RECORD_BYTES || time <= expired) &&
+		    submission_find(&r->all.jobs, records->at[i].id) == NULL)
 			removals[count++] = *submission_attribute(records->at[i], NULL, &r->arena);
 	}
 	if (count > 0)

@@ -87,6 +87,23 @@ def test_sending(s):
     assert "MESSAGES 1" in "".join(s.user.imap("STATUS Sent (MESSAGES)")) and len(s.user.imap('LIST "" *')) == 2
 
 
+def test_a_letter_to_a_club(s):
+    members = [f"member{n}@example.net" for n in range(300)]
+    assert len(s.wait_until_final(s.submit(s.draft(Bcc=",\r\n ".join([*members, "member7@EXAMPLE.net"]))))["deliveryStatus"]) == 301
+    assert s.sent()[0].recipients == [s.to, *members]
+
+
+def test_requests_for_delivery_notifications_reach_the_mta(s):
+    given = envelope(s.address, "other@example.net", "other@example.net", s.to, ret="HDRS", ENVID="a b=c")
+    for wrong in {"NOTIFY": "NEVER,DELAY"}, {"NOTIFY": "DELAY,"}, {"ORCPT": s.to}:
+        given["rcptTo"][2]["parameters"] = wrong
+        assert s.refusal(envelope=given)["properties"] == ["envelope"]
+    given["rcptTo"][2]["parameters"] = {"NOTIFY": "SUCCESS,FAILURE", "ORCPT": "rfc822;a+b@example.net"}
+    s.wait_until_final(s.submit(envelope=given))
+    assert [s.cluster.mta.parameters[address] for address in (s.address, "other@example.net", s.to)] == [
+        " RET=HDRS ENVID=a+20b+3Dc", "", " NOTIFY=SUCCESS,FAILURE ORCPT=rfc822;a+2Bb@example.net"]
+
+
 def test_the_fields_that_the_site_trusts_are_not_sent(s):
     draft = s.draft(X_Roost_Redirected_By="bob@example.com", x_roost_probe="1", Authentication_Results="mx;\r\n dmarc=pass", X_Note="kept,\r\n folded")
     s.wait_until_final(s.user.call("EmailSubmission/set", create={"k": s.new(draft)})["created"]["k"]["id"])
@@ -123,15 +140,17 @@ def test_refusals(s, new_user):
         "nobody": (s.new(s.draft(To=None)), "noRecipients"),
         "empty": (s.new(draft, envelope=envelope(s.address)), "noRecipients"),
         "invalid": (s.new(draft, envelope=envelope(s.address, s.to, "bob", "a@b>\r\nRCPT TO:<c@d")), "invalidRecipients"),
-        "many": (s.new(s.draft(To=",\r\n ".join(f"r{n}@example.net" for n in range(101)))), "tooManyRecipients")}
+        "many": (s.new(s.draft(To=",\r\n ".join(f"r{n}@example.net" for n in range(1001)))), "tooManyRecipients"),
+        "long list": (s.new(draft, envelope=envelope(s.address, *(f"{n:060}@{n:060}.example" for n in range(999)))), "tooManyRecipients")}
     envelopes = [[], {"mailFrom": s.address, "rcptTo": []}, *(envelope(s.address, s.to, **p) for p in [
-        {"RET": "FULL"}, {"HOLDFOR": "-1"}, {"HOLDFOR": 1}, {"HOLDFOR": "2592001"}, {"HOLDUNTIL": "soon"}, {"HOLDUNTIL": "2999-01-01T00:00:00Z"},
+        {"BY": "1;R"}, {"RET": "ALL"}, {"RET": "FULL", "ret": "HDRS"}, {"ENVID": "a\r\nRSET"}, {"NOTIFY": "NEVER"},
+        {"HOLDFOR": "-1"}, {"HOLDFOR": 1}, {"HOLDFOR": "2592001"}, {"HOLDUNTIL": "soon"}, {"HOLDUNTIL": "2999-01-01T00:00:00Z"},
         {"HOLDFOR": "1", "HOLDUNTIL": utc(0)}])]
     given.update({f"envelope {n}": (s.new(draft, envelope=e), "invalidProperties", "envelope") for n, e in enumerate(envelopes)})
     (_, result, _), = s.user.responses(("EmailSubmission/set", {"create": {k.replace(" ", "-"): v[0] for k, v in given.items()}, "onSuccessDestroyEmail": ["#many"]}))
     assert errors(result["notCreated"]) == {k.replace(" ", "-"): v[1:] for k, v in given.items()}
     assert len(result["notCreated"]["long"]["invalidRecipients"][0]) < 300
-    assert result["notCreated"]["many"]["maxRecipients"] == 100
+    assert result["notCreated"]["many"]["maxRecipients"] == 1000
     assert result["notCreated"]["invalid"]["invalidRecipients"] == ["bob", "a@b>\r\nRCPT TO:<c@d"]
     assert s.user.error("EmailSubmission/set", create={"k": s.new(draft)}, onSuccessUpdateEmail={"#k": 1}) == "invalidArguments"
     other.user.imap(f"SETACL INBOX {s.user.name} lrswipkxtea")

@@ -5,7 +5,7 @@
 #include "jmap_type.h"
 #include "submission_store.h"
 
-#define SUBMISSION_MAX_RECIPIENTS 100
+#define SUBMISSION_MAX_RECIPIENTS 1000
 
 extern const struct jmap_type jmap_identity_type, jmap_submission_type, jmap_vacation_type;
 

@@ -1,34 +1,35 @@
 /* submission_envelope.c - checks an Envelope (RFC 8621 section 7), and reads the parameters of FUTURERELEASE (RFC
  * 4865). The parameters that describe the message are accepted and ignored, because the outbox declares these itself.
  */
+#include "dsn_parameters.h"
 #include "email_header.h"
 #include "jmap_sending.h"
 #include "mime.h"
 #include "sieve.h"
 #include "words.h"
 
-#define SENDER_PARAMETERS "HOLDFOR HOLDUNTIL SIZE BODY SMTPUTF8"
-#define MAX_PARAMETER_BYTES 64
+#define SENDER_PARAMETERS "HOLDFOR HOLDUNTIL SIZE BODY SMTPUTF8 " DSN_SENDER_PARAMETERS
+#define MAX_PARAMETER_BYTES 300
+/* With the replies of the MTA, a submission then still fits into an attribute. */
+#define MAX_RECIPIENT_LIST_BYTES (128u << 10)
 #define MAX_EXAMINED_ADDRESSES 10000 /* including repeated ones */
 #define MAX_KEPT_ADDRESS_BYTES 260   /* what is cut off is still too long to be valid */
 
-/* Local parts may differ in their case, but domains do not. */
-static bool lists_mail_address(const json_t *list, struct bytes address)
+/* False: the keys of SEEN already include ADDRESS. Local parts may differ in their case, but domains do not. */
+static bool note_mail_address(json_t *seen, struct bytes address)
 {
-	const struct bytes local = bytes_sub(address, 0, bytes_rfind(address, '@'));
+	const size_t before = json_object_size(seen), at = bytes_rfind(address, '@');
+	uint8_t key[MAX_KEPT_ADDRESS_BYTES] = { 0 };
 
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		const struct bytes other = jmap_bytes(json_array_get(list, i));
-
-		if (bytes_equal_nocase(other, address) && bytes_starts(other, local))
-			return true;
-	}
-	return false;
+	for (size_t i = 0; i < address.n; i++)
+		key[i] = i < at ? address.p[i] : ascii_lower(address.p[i]);
+	(void)json_object_setn_new_nocheck(seen, (const char *)key, address.n, json_true());
+	return json_object_size(seen) > before;
 }
 
 json_t *addresses_in_header(struct call *c, struct bytes header, const char *names)
 {
-	json_t *list = call_keep(c, json_array());
+	json_t *list = call_keep(c, json_array()), *seen = json_object();
 	struct bytes name, body;
 	size_t examined = 0;
 
@@ -42,12 +43,13 @@ json_t *addresses_in_header(struct call *c, struct bytes header, const char *nam
 		for (size_t i = 0; i < count && json_array_size(list) <= SUBMISSION_MAX_RECIPIENTS; i++) {
 			const struct bytes address = bytes_sub(found[i].email, 0, MAX_KEPT_ADDRESS_BYTES);
 
-			if (!lists_mail_address(list, address))
+			if (note_mail_address(seen, address))
 				(void)json_array_append_new(list, jmap_string(address));
 		}
 		examined += count;
 		arena_fini(&a);
 	}
+	json_decref(seen);
 	return list;
 }
 
@@ -58,8 +60,8 @@ static json_t *envelope_address(struct bytes email)
 
 static bool refuse_many_recipients(struct call *c)
 {
-	(void)jmap_refuse(c, "tooManyRecipients", "a message can have at most %d recipients",
-	                  SUBMISSION_MAX_RECIPIENTS);
+	(void)jmap_refuse(c, "tooManyRecipients", "a message can have at most %d recipients, in %u KiB",
+	                  SUBMISSION_MAX_RECIPIENTS, MAX_RECIPIENT_LIST_BYTES >> 10);
 	(void)json_object_set_new(c->refusal, "maxRecipients", json_integer(SUBMISSION_MAX_RECIPIENTS));
 	return false;
 }
@@ -79,7 +81,8 @@ static bool check_envelope_recipients(struct call *c, const json_t *recipients)
 			(void)json_array_append(invalid, email);
 	}
 	if (json_array_size(invalid) == 0)
-		return true;
+		return json_dumpb(recipients, NULL, 0, JSON_COMPACT) <= MAX_RECIPIENT_LIST_BYTES ||
+		       refuse_many_recipients(c);
 	(void)jmap_refuse(c, "invalidRecipients", "each recipient must be of the form name@example.org");
 	(void)json_object_set(c->refusal, "invalidRecipients", invalid);
 	return false;
@@ -117,7 +120,8 @@ static bool check_envelope_address(struct call *c, json_t *address, const char *
 			return jmap_refuse_property(c, "envelope", "%.*s must be null or a text of at most %d bytes",
 			                            BYTES_FMT(name), MAX_PARAMETER_BYTES);
 	}
-	return true;
+	return dsn_parameters(address, &c->task.arena) != NULL ||
+	       jmap_refuse_property(c, "envelope", "RET, ENVID, NOTIFY or ORCPT is repeated or has an invalid value");
 }
 
 json_t *envelope_from_client(struct call *c, json_t *given)
@@ -132,7 +136,7 @@ json_t *envelope_from_client(struct call *c, json_t *given)
 		(void)jmap_refuse_property(c, "envelope", "an Envelope is an object with mailFrom and rcptTo");
 	ok = ok && check_envelope_address(c, json_object_get(envelope, "mailFrom"), SENDER_PARAMETERS);
 	for (size_t i = 0; ok && i < json_array_size(recipients); i++)
-		ok = check_envelope_address(c, json_array_get(recipients, i), "");
+		ok = check_envelope_address(c, json_array_get(recipients, i), DSN_RECIPIENT_PARAMETERS);
 	return ok && check_envelope_recipients(c, recipients) ? json_incref(envelope) : NULL;
 }
 

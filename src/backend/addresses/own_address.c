@@ -7,6 +7,7 @@
 #include "lists.h"
 #include "mime_syntax.h"
 #include "registry.h"
+#include "server_addresses.h"
 
 enum alias_owner own_address_alias(const struct config *config, struct bytes user, struct bytes address,
                                    struct arena *a)
@@ -93,6 +94,17 @@ static bool find_acl_blocking(void *arg, struct bytes folder, struct bytes *acl_
 struct bytes own_address_main(const struct backend *b, struct registry_txn *t, struct bytes user, struct arena *a)
 {
 	return account_main_address(t, b->cfg, user, b->server, a);
+}
+
+bool own_address_at_server(const struct backend *b, struct registry_txn *t, struct bytes address, struct arena *a,
+                           struct account *account_r)
+{
+	const struct address parts = address_split(address);
+
+	return !config_is_set(b->cfg, "defaultdomain") && !address_has_domain_records(t) &&
+	       address_account(t, b->cfg, parts.local, account_r) &&
+	       (account_has_domain(t, b->cfg, account_r, parts.domain, a) ||
+	        server_addresses_is_known(b->server_addresses, arena_str(a, parts.domain)));
 }
 
 bool own_address_is_same(struct bytes a, struct bytes b)

@@ -18,6 +18,9 @@ bool own_address_is_shared(const struct config *config, struct bytes user, struc
 
 /* account_main_address() for a USER of this server. */
 struct bytes own_address_main(const struct backend *b, struct registry_txn *t, struct bytes user, struct arena *a);
+/* On a site without a domain, find the account of an ADDRESS at any server's name, since the user may have moved. */
+bool own_address_at_server(const struct backend *b, struct registry_txn *t, struct bytes address, struct arena *a,
+                           struct account *account_r);
 /* Whether A and B differ at most in their case and their details. */
 bool own_address_is_same(struct bytes a, struct bytes b);
 /* Whether ADDRESS is that of USER, whose account has the ID, an alias that reaches them, a shared address of theirs, or

@@ -68,9 +68,10 @@ static const char *look_up_in_registry(struct job_lookup *l, struct registry_txn
 	const bool is_ours = address_domain_is_ours(t, l->config, address_split(key).domain);
 	struct account account;
 
-	if (address_account(t, l->config, address, &account) &&
-	    (is_ours ||
-	     own_address_is_same(key, own_address_main(r->pass->backend, t, bytes_of(account.name), &r->arena))))
+	if (own_address_at_server(r->pass->backend, t, address, &r->arena, &account) ||
+	    (address_account(t, l->config, address, &account) &&
+	     (is_ours ||
+	      own_address_is_same(key, own_address_main(r->pass->backend, t, bytes_of(account.name), &r->arena)))))
 		return account.state == ACCOUNT_EMPTY ? JOB_BY_MAIL : add_single_recipient(l, bytes_of(account.name));
 	if (alias.n > 0 && (is_ours || alias.n == key.n))
 		return add_alias_recipients(l, t, alias);

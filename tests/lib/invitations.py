@@ -39,7 +39,7 @@ def calendar_mail(text, **fields):
 def attendees(user, path, parameter):
     """The value of PARAMETER for each address, or None."""
     lines = [line for line in unfold(user.get(path).text) if line.startswith("ATTENDEE")]
-    return {line.partition("mailto:")[2]: (found := re.search(f';{parameter}="?([^;:"]*)', line)) and found[1] for line in lines}
+    return {line.rpartition("mailto:")[2]: (found := re.search(f';{parameter}="?([^;:"]*)', line)) and found[1] for line in lines}
 
 
 def wait_for_attendees(user, path, parameter, expected):

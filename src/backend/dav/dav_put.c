@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "dav_handlers.h"
+#include "schedule_adopt.h"
 #include "scheduling.h"
 
 /* For this long, a request that has stored the current version of its resource gets the same answer again. */
@@ -153,14 +154,16 @@ static bool put_resource(struct dav_request *r)
 	if (old != NULL && old->request == put.request &&
 	    r->call->head.time - old->message.internaldate < PUT_REPEAT_SECONDS)
 		return answer_repeated_put(r, dav_field(r, "if-none-match").n > 0 ? 201 : 204, old);
-	state = dav_state_of(c, old);
+	state = dav_state_of(c, dav_answers_unseen(r, old) ? NULL : old);
 	if (!check_writable(r, c, old) || !dav_check_state(r, &state))
 		return false;
 	put.replaced = old;
 	object = dav_examine(r->task, c, r->body, &put.facts, &refusal);
 	if (object == NULL)
 		return dav_refuse(r, &refusal);
-	if (!check_uid(r, &put, r->head.target.href, old, NULL) || !schedule_put(r, &put, object) ||
+	if (!dav_adopt_invitation(r, &put, &object))
+		return false;
+	if (!check_uid(r, &put, r->head.target.href, put.replaced, NULL) || !schedule_put(r, &put, object) ||
 	    !commit_put(r, &put, old != NULL))
 		return false;
 	dav_set_tag(r, "Schedule-Tag", put.schedule_tag);

@@ -188,7 +188,7 @@
 	{ "spam_to_junk", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "Whether mail with `X-Spam-Flag: YES` goes to the Junk folder instead of through the user's script" },
 	{ "spam_trust_verified_from", "B", CONFIG_SWITCH, "no", 0, 0, NULL,
-	  "Whether `X-Roost-Verified-From` shows that mail is from an allowed sender. Every MTA must remove a forged one" },
+	  "Whether `X-Roost-Verified-From` shows that mail is from an allowed sender or a meeting's sender. Every MTA must remove a forged one" },
 	{ "spam_filter_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "UNIX socket of the controller of this host's Rspamd, which is trained by the users' Junk folders" },
 	{ "sieve_learn_spam", "B", CONFIG_STRING, NULL, 0, 0, NULL,

@@ -658,7 +658,13 @@ static void replies_count_only_for_their_sender(void **state)
 		  "3.10",
 		  NULL,
 		  NULL },
-		{ "counter", "bob", EVENT(NINE BOB), { "METHOD:COUNTER\n" EVENT(TEN BOB) }, "1.2", NULL, NULL },
+		{ "counter",
+		  "bob",
+		  EVENT(NINE BOB),
+		  { "METHOD:COUNTER\n" EVENT(TEN BOB) },
+		  "1.2",
+		  NINE "|TIME=\"DTSTART:20300107T100000Z",
+		  NULL },
 	};
 
 	check_deliveries("ann", rows, COUNT(rows));

@@ -246,7 +246,7 @@ def test_suspect_and_filtered_mail_changes_nothing(ann):
     for name, fields in cases.items():
         ann.mail.deliver(calendar_mail(meeting(CAROL, ann.address, summary=name, method="REQUEST"), subject=name, **fields))
     settle(ann)
-    assert summaries(ann) == ["filed", "passed"]
+    assert summaries(ann) == ["filed", "passed", "stranger"]
 
 
 def test_a_job_is_no_second_delivery_and_leaves_nothing(dav_cluster, ann, new_dav_user):

@@ -93,10 +93,26 @@ static bool is_from_recipient(struct job_run *r, struct bytes sender)
 	return own_address_is_same(sender, own);
 }
 
-/* *STATUS_R stays NULL if dav_imip forbids it. */
-static bool receive_as_allowed(struct job_run *r, const struct imip_received *m, const char **status_r)
+/* Anyone can write Authentication-Results, but the site's MTA removes this field before its filter adds it. */
+static enum imip_proof proof_of_author(const struct config *config, struct bytes mail, struct bytes author)
 {
-	const struct schedule_delivery d = { r->job.id, m->sender, m->text, .is_from_outside = true };
+	const struct bytes verified = bytes_trim(mime_field(mime_header_of(mail), "X-Roost-Verified-From"));
+
+	if (!config_switch(config, "spam_trust_verified_from"))
+		return IMIP_UNCHECKED;
+	return bytes_equal_nocase(verified, author) ? IMIP_VERIFIED : IMIP_UNVERIFIED;
+}
+
+/* *STATUS_R stays NULL if dav_imip forbids it. r->why is set as by schedule_receive(). */
+static bool receive_as_allowed(struct job_run *r, const struct message *job, struct bytes mail,
+                               const struct imip_received *m, const char **status_r)
+{
+	const struct schedule_delivery d = { r->job.id,
+		                             m->sender,
+		                             m->text,
+		                             .is_from_outside = true,
+		                             .proof = proof_of_author(r->pass->backend->cfg, mail, m->sender),
+		                             .mail = job };
 	struct job_pass *p = r->pass;
 	bool is_allowed = imip_policy_is(p->backend, "invitations"), ok;
 	struct mail_task t = { 0 };
@@ -105,7 +121,7 @@ static bool receive_as_allowed(struct job_run *r, const struct imip_received *m,
 	mail_task_init(&t, p->task.shard, p->task.user.names.user, p->task.via, "");
 	ok = (!imip_policy_is(p->backend, "updates") || job_find_event(&t, p->root, m->uid, &is_allowed, &e)) &&
 	     (!is_allowed || schedule_receive(p->backend, &t, p->root, &d, status_r, &e));
-	if (!ok)
+	if (!ok || *status_r != NULL)
 		r->why = e.why;
 	mail_task_fini(&t);
 	return ok;
@@ -115,7 +131,7 @@ static bool receive_as_allowed(struct job_run *r, const struct imip_received *m,
 	LOG_BYTES("user", (r)->pass->task.user.names.user), LOG_BYTES("from", trace_censor((m).sender)), \
 		LOG_BYTES("msgid", trace_censor(msgid))
 
-bool job_apply_mail(struct job_run *r, struct bytes mail)
+bool job_apply_mail(struct job_run *r, const struct message *job, struct bytes mail)
 {
 	const struct backend *b = r->pass->backend;
 	struct bytes msgid = BYTES_NONE;
@@ -128,10 +144,13 @@ bool job_apply_mail(struct job_run *r, struct bytes mail)
 		obstacle = "its spam score has reached sieve_spam_max";
 	if (obstacle == NULL && is_from_recipient(r, m.sender))
 		obstacle = "it is from the user's own address";
-	if (obstacle == NULL && !receive_as_allowed(r, &m, &status))
+	if (obstacle == NULL && !receive_as_allowed(r, job, mail, &m, &status))
 		return false;
 	trace_header_read(mail, &msgid, NULL);
-	if (status != NULL)
+	if (status != NULL && r->why.what[0] != '\0')
+		log_event(LOG_INFO, "dav.imip.received", LOG_RECEIVED_MAIL(r, m, msgid), LOG_STR("status", status),
+		          LOG_STR("why", r->why.what));
+	else if (status != NULL)
 		log_event(LOG_INFO, "dav.imip.received", LOG_RECEIVED_MAIL(r, m, msgid), LOG_STR("status", status));
 	else
 		log_event(LOG_INFO, "dav.imip.ignored", LOG_RECEIVED_MAIL(r, m, msgid),

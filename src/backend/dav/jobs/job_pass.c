@@ -311,7 +311,7 @@ static bool work_on_received_mail(struct job_run *r, struct listed_job *j, struc
 	*progress = bytes_of(arena_printf(&r->pass->task.arena, "%.*s " JOB_BEGUN, BYTES_FMT(before)));
 	if (!journal_job_progress(r->pass, j))
 		return false;
-	j->is_over = job_apply_mail(r, mail);
+	j->is_over = job_apply_mail(r, &j->resource.message, mail);
 	if (j->is_over)
 		return true;
 	*progress = before;

@@ -102,7 +102,7 @@ bool job_take_offer(struct backend *b, struct mail_task *t, struct bytes root, c
  * are all that it means. Otherwise it returns the state for the rest. */
 const char *job_resolve(struct job_run *r, struct bytes address, struct bytes **inboxes_r, size_t *count_r);
 
-/* job_incoming.c: apply a received MAIL. False: try again later. */
-bool job_apply_mail(struct job_run *r, struct bytes mail);
+/* job_incoming.c: apply a received MAIL, which is the text of JOB. False: try again later. */
+bool job_apply_mail(struct job_run *r, const struct message *job, struct bytes mail);
 
 #endif

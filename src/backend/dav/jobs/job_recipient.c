@@ -67,13 +67,21 @@ static bool apply_policy_for_strangers(struct backend *b, struct mail_task *t, s
 	return job_find_event(t, root, uid, is_allowed_r, e) || e->code == MAIL_NO_MAILBOX;
 }
 
+/* The accompanying REPLY enters a proposal into the organizer's event, but most clients show only one in a mail. */
+static bool is_counter_offer(const struct job_offer *offer)
+{
+	const struct bytes text = offer->delivery.text;
+
+	return bytes_search_lower(text, BYTES_LIT("\nmethod:counter\r")) < text.n;
+}
+
 /* A meeting that has begun by mail continues by mail, unless the user has put it into a calendar. */
 static bool choose_calendar_or_mail(struct backend *b, struct mail_task *t, struct bytes root,
                                     const struct job_offer *offer, bool *uses_calendar_r, struct mail_error *e)
 {
 	struct collection home;
 
-	*uses_calendar_r = job_serves_calendars(b);
+	*uses_calendar_r = job_serves_calendars(b) && !(offer->has_mta && is_counter_offer(offer));
 	if (!*uses_calendar_r || !offer->has_mta || is_room_account(b, t->user.names.user))
 		return true;
 	*uses_calendar_r = collection_find(t, dav_home_name(root, MAILBOX_CALENDAR, &t->arena), &home, e);

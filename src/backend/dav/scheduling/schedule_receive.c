@@ -9,6 +9,7 @@
 #include "calendar_settings.h"
 #include "clock.h"
 #include "own_address.h"
+#include "schedule_sender.h"
 
 /* A full account still gets replies and cancellations, unless they add more than this to an event. */
 #define RECEIVE_FREE_BYTES 4096
@@ -18,16 +19,22 @@ struct receipt {
 	const struct schedule_delivery *delivery;
 	struct vcomponent *message;
 	struct resource_facts facts;
+	struct bytes party; /* the organizer or attendee for whom it is sent */
 	struct itip_user sender;
 	struct schedule_history history;
 	bool is_news, is_from_stranger;
-	const char *status;
+	const char *status, *why;
 	struct mail_error *error;
 };
 
 static bool has_method(const struct receipt *r, const char *method)
 {
 	return bytes_equal_nocase_str(vobject_value(r->message, "METHOD"), method);
+}
+
+static bool is_for_organizer(const struct receipt *r)
+{
+	return has_method(r, "REPLY") || has_method(r, "COUNTER") || has_method(r, "REFRESH");
 }
 
 static bool has_succeeded(const struct receipt *r)
@@ -95,8 +102,6 @@ static bool bind_to_organizer(struct receipt *r)
 	const struct schedule_delivery *d = r->delivery;
 	struct scheduler *s = &r->s;
 
-	if (d->is_from_outside || has_method(r, "REPLY"))
-		return true;
 	if (s->organizer_id.n > 0 && d->sender_id.n == 0)
 		return mail_fail(r->error, MAIL_UNAVAILABLE, "the sender's account cannot be found");
 	if (s->organizer_id.n > 0 && !bytes_equal(s->organizer_id, d->sender_id) &&
@@ -104,6 +109,15 @@ static bool bind_to_organizer(struct receipt *r)
 		return mail_fail(r->error, MAIL_DENIED, "the meeting belongs to an earlier user of this address");
 	s->organizer_id = d->sender_id;
 	return true;
+}
+
+static bool check_organizer(struct receipt *r, const struct itip_delivery *d, const struct schedule_copy *copy)
+{
+	if (is_for_organizer(r))
+		return true;
+	if (!d->is_from_outside)
+		return bind_to_organizer(r);
+	return schedule_bind_sender(&r->s, r->delivery, d, copy == NULL ? NULL : copy->resource, r->error);
 }
 
 /* COPY is NULL if the user does not have the event. */
@@ -120,10 +134,11 @@ static bool apply_to_copy(struct receipt *r, const struct schedule_copy *copy, s
 	if (copy != NULL && !scheduler_read(&r->s, copy->resource, r->s.arena, &d.copy, r->error))
 		return false;
 	scheduler_follow(&r->s, copy == NULL ? NULL : copy->resource);
-	if (!bind_to_organizer(r))
+	if (!check_organizer(r, &d, copy))
 		return false;
 	r->status = copy != NULL && d.copy == NULL ? ITIP_NO_AUTHORITY : itip_receive(&r->s.itip, &d);
 	r->is_news = d.is_news;
+	r->why = d.why;
 	if (!has_succeeded(r) || d.result == NULL)
 		return true;
 	if (copy != NULL)
@@ -149,6 +164,7 @@ static bool apply_to_copies(struct receipt *r)
 		return false;
 	if (copies.count == 0 && copies.has_plain) {
 		r->status = ITIP_NO_AUTHORITY;
+		r->why = "the UID belongs to an event without an organizer";
 		return true;
 	}
 	for (size_t i = 1; i < copies.count; i++) {
@@ -160,15 +176,20 @@ static bool apply_to_copies(struct receipt *r)
 	return apply_to_copy(r, copies.count > 0 ? &copies.at[0] : NULL, &r->history.entries);
 }
 
+static bool load_party_history(struct receipt *r)
+{
+	if (r->delivery->is_from_outside && !is_for_organizer(r))
+		return schedule_sender_history(&r->s, r->delivery, r->facts.uid, r->party, &r->history, r->error);
+	return schedule_history_load(&r->s, r->facts.uid, r->party, &r->history, r->error);
+}
+
 static bool deliver_locked(struct receipt *r)
 {
 	const struct schedule_delivery *d = r->delivery;
 	const struct itip_entry seen = { .kind = ITIP_SEEN, .instance = (int64_t)(entry_hash(d->id) >> 1) };
-	const bool is_reply = has_method(r, "REPLY"),
-		   is_applied = is_reply || has_method(r, "REQUEST") || has_method(r, "CANCEL");
-	const struct bytes party = is_reply ? d->sender : itip_organizer(r->message, r->s.arena);
+	const bool is_applied = !has_method(r, "ADD") && !has_method(r, "REFRESH");
 
-	if (!schedule_history_load(&r->s, r->facts.uid, party, &r->history, r->error))
+	if (!load_party_history(r))
 		return false;
 	if (itip_history_find(&r->history.entries, seen.kind, seen.instance) != NULL)
 		return true;
@@ -224,31 +245,84 @@ static const char *examine_message(struct receipt *r)
 		return ITIP_TOO_LARGE;
 	r->message = vobject_parse(r->delivery->text, r->s.arena, &refusal.why);
 	if (r->message == NULL ||
-	    !ical_examine(ical_context_new(BYTES_NONE, r->s.arena), r->message, true, &r->facts, &refusal))
+	    !ical_examine(ical_context_new(BYTES_NONE, r->s.arena), r->message, true, &r->facts, &refusal)) {
+		r->why = "the calendar data is malformed";
 		return ITIP_MALFORMED;
+	}
 	return r->s.is_room && has_method(r, "REQUEST") && r->is_from_stranger ? ITIP_NO_AUTHORITY : ITIP_DELIVERED;
+}
+
+/* An invitation that a local attendee forwards to a delegate has the same authority as their mail. */
+static void treat_as_mail(struct receipt *r)
+{
+	struct schedule_delivery *d = arena_alloc(r->s.arena, sizeof(*d));
+
+	*d = *r->delivery;
+	d->is_from_outside = r->is_from_stranger = true;
+	r->delivery = d;
+}
+
+static void identify_party(struct receipt *r)
+{
+	const struct schedule_delivery *d = r->delivery;
+
+	if (is_for_organizer(r)) {
+		r->party = d->is_from_outside ? schedule_replier(&r->s, d, r->message) : d->sender;
+		/* Local users without calendars reply by mail. */
+		r->sender = scheduler_sender(&r->s, r->party, true);
+		return;
+	}
+	r->party = itip_organizer(r->message, r->s.arena);
+	r->sender = scheduler_sender(&r->s, d->sender, true);
+	if (has_method(r, "REQUEST") && !r->s.is_room && !itip_is_user(&r->sender, r->party))
+		treat_as_mail(r);
+	/* check_organizer() decides for each copy whether the mail may act for this address. */
+	if (r->delivery->is_from_outside)
+		r->sender = scheduler_sender(&r->s, r->party, false);
+}
+
+static const char *reason_of_receipt(const struct receipt *r)
+{
+	if (r->why != NULL)
+		return r->why;
+	if (has_succeeded(r))
+		return r->is_news ? "" : "it is repeated or outdated, or concerns nothing in the user's calendars";
+	if (strcmp(r->status, ITIP_TOO_LARGE) == 0)
+		return "the event would be beyond the limits";
+	if (strcmp(r->status, ITIP_UNSUPPORTED) == 0)
+		return "its method, component or range is not supported";
+	if (strcmp(r->status, ITIP_NO_CALENDAR) == 0)
+		return "this server has no calendars";
+	return r->s.is_room ? "a room accepts only invitations from users of its domain"
+	                    : "the stored event cannot be read";
+}
+
+static bool deliver_examined(struct receipt *r)
+{
+	struct collection_lock *lock;
+	bool ok;
+
+	identify_party(r);
+	if (!collection_provide(r->s.task, r->s.root, MAILBOX_CALENDAR, r->error))
+		return false;
+	lock = collection_lock(r->s.task, r->s.root);
+	r->s.itip.stamp = clock_wall_us();
+	ok = deliver_locked(r);
+	collection_unlock(&lock);
+	return ok;
 }
 
 bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
                       const char **status_r, struct mail_error *e)
 {
 	struct receipt r = { .delivery = d, .is_from_stranger = schedule_is_from_stranger(b, root, d), .error = e };
-	struct collection_lock *lock;
 	bool ok;
 
 	scheduler_init(&r.s, b, t, root);
-	*status_r = r.status = examine_message(&r);
-	if (!has_succeeded(&r))
-		return true;
-	/* Local users without calendars reply by mail. */
-	r.sender = scheduler_sender(&r.s, d->sender, !d->is_from_outside || has_method(&r, "REPLY"));
-	ok = collection_provide(t, root, MAILBOX_CALENDAR, e);
-	if (ok) {
-		lock = collection_lock(t, root);
-		r.s.itip.stamp = clock_wall_us();
-		ok = deliver_locked(&r);
-		collection_unlock(&lock);
-	}
+	r.status = examine_message(&r);
+	ok = !has_succeeded(&r) || deliver_examined(&r);
+	if (ok)
+		(void)fault_set(&e->why, FAULT_CLIENT, "%s", reason_of_receipt(&r));
 	*status_r = ok ? r.status : status_of_error(e);
 	return *status_r != NULL;
 }

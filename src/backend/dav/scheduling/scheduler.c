@@ -24,6 +24,8 @@ static bool find_local_account(const struct calendar_user *u, struct registry_tx
 {
 	const struct bytes domain = address_split(address).domain;
 
+	if (own_address_at_server(u->backend, t, address, u->arena, account_r))
+		return true;
 	if (!address_account(t, u->backend->cfg, address, account_r))
 		return history_former_holder(t, u->backend->cfg, address, u->arena, account_r);
 	return address_domain_is_ours(t, u->backend->cfg, domain) ||
@@ -121,12 +123,13 @@ struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, boo
 void scheduler_follow(struct scheduler *s, const struct resource *old)
 {
 	const struct bytes tag = old != NULL ? old->schedule_tag : BYTES_NONE;
-	const size_t dash = bytes_find(tag, '-');
+	const size_t dash = bytes_find(tag, '-'), dot = bytes_find(tag, '.');
 	uint64_t stamp;
 
 	s->organizer_id = BYTES_NONE;
+	s->binding = bytes_from(tag, dot + 1);
 	/* A change also uses the stamp before its own. Tags from Cyrus are too long to be read as stamps. */
-	if (!bytes_to_u64(bytes_sub(tag, 0, dash), (uint64_t)1 << 56, &stamp))
+	if (!bytes_to_u64(bytes_sub(tag, 0, dot < dash ? dot : dash), (uint64_t)1 << 56, &stamp))
 		return;
 	s->organizer_id = bytes_from(tag, dash + 1);
 	if (s->itip.stamp < (int64_t)stamp + 2)
@@ -135,6 +138,8 @@ void scheduler_follow(struct scheduler *s, const struct resource *old)
 
 struct bytes scheduler_tag(const struct scheduler *s)
 {
+	if (s->organizer_id.n == 0 && s->binding.n > 0)
+		return bytes_of(arena_printf(s->arena, "%lld.%.*s", (long long)s->itip.stamp, BYTES_FMT(s->binding)));
 	return bytes_of(arena_printf(s->arena, "%lld%s%.*s", (long long)s->itip.stamp, s->organizer_id.n > 0 ? "-" : "",
 	                             BYTES_FMT(s->organizer_id)));
 }

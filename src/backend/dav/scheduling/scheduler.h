@@ -15,6 +15,7 @@ struct scheduler {
 	struct bytes root;
 	struct itip_context itip;
 	struct bytes organizer_id; /* the account that has sent the owner's copy; empty: unknown */
+	struct bytes binding;      /* of a copy that has come by mail (imip_sender.h); may be empty */
 	bool is_room, is_closed;   /* a room is closed while its account is disabled */
 };
 

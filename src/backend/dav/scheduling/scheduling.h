@@ -7,6 +7,7 @@
 #define ROOST_BACKEND_DAV_SCHEDULING_H
 
 #include "collection.h"
+#include "imip_sender.h"
 #include "itip.h"
 
 struct backend;
@@ -44,6 +45,8 @@ struct schedule_delivery {
 	struct bytes text;
 	bool is_from_outside;
 	struct bytes sender_name, sender_id; /* of a local user; the id is empty if their account is not known */
+	enum imip_proof proof;
+	const struct message *mail; /* the job of a received mail, or NULL */
 };
 /* Whether D has come by mail, or from a local user of another domain than that of ROOT. */
 bool schedule_is_from_stranger(struct backend *b, struct bytes root, const struct schedule_delivery *d);
@@ -52,7 +55,8 @@ bool schedule_is_from_stranger(struct backend *b, struct bytes root, const struc
 bool schedule_is_unanswered(const struct resource *r);
 /* Apply it to the user's calendars, and put it into their inbox. A room also answers. A REPLY is accepted only if
  * SENDER is an invited attendee, and other methods only from the organizer. *STATUS_R is a static SCHEDULE-STATUS, such
- * as "1.2" or "3.8". False: try again later. It takes the lock of ROOT. */
+ * as "1.2" or "3.8". False: try again later. It takes the lock of ROOT. For mail, imip_sender.h decides for whom
+ * SENDER acts. The text of E is empty, or is the reason why the message was not applied. */
 bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
                       const char **status_r, struct mail_error *e);
 

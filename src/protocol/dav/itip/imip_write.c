@@ -3,6 +3,7 @@
 #include "imip.h"
 
 #include "compose_field.h"
+#include "itip.h"
 #include "mime_encode.h"
 #include "mime_syntax.h"
 #include "utf8.h"
@@ -18,7 +19,7 @@ struct imip_writer {
 	struct arena arena;
 	struct bytes method;
 	const struct vcomponent *event; /* the first changed instance, the master, or else the first instance */
-	const struct vproperty *author; /* the ORGANIZER, or the ATTENDEE who replies */
+	const struct vproperty *author; /* the ORGANIZER, or the ATTENDEE who sends it */
 };
 
 bool imip_is_address(struct bytes address)
@@ -65,6 +66,10 @@ static const char *news_of_letter(const struct imip_writer *w)
 
 	if (bytes_equal_nocase_str(w->method, "CANCEL"))
 		return "Canceled";
+	if (bytes_equal_nocase_str(w->method, "COUNTER"))
+		return "New time proposed";
+	if (bytes_equal_nocase_str(w->method, "DECLINECOUNTER"))
+		return "Proposal declined";
 	if (!bytes_equal_nocase_str(w->method, "REPLY"))
 		return w->letter->news.is_update ? "Updated invitation" : "Invitation";
 	for (size_t i = 0; i < sizeof(answers) / sizeof(answers[0]); i++) {
@@ -227,6 +232,20 @@ static bool is_method_name(struct bytes method)
 	return method.n > 0 && method.n <= sizeof("DECLINECOUNTER");
 }
 
+static const struct vproperty *author_of_letter(struct imip_writer *w)
+{
+	const struct vproperty *organizer = vobject_property(w->event, "ORGANIZER");
+	const struct vproperty *line = vobject_property(w->event, "ATTENDEE");
+
+	if (words_have(BYTES_LIT("REPLY COUNTER"), w->method))
+		return line;
+	if (bytes_equal_nocase(itip_address(organizer, &w->arena), w->letter->sender))
+		return organizer;
+	while (line != NULL && !bytes_equal_nocase(itip_address(line, &w->arena), w->letter->sender))
+		line = vproperty_next_like(line);
+	return line != NULL ? line : organizer;
+}
+
 bool imip_write(struct buffer *to, const struct imip_letter *letter)
 {
 	struct imip_writer w = { .to = to, .letter = letter };
@@ -237,7 +256,7 @@ bool imip_write(struct buffer *to, const struct imip_letter *letter)
 	w.method = vobject_value(calendar, "METHOD");
 	if (calendar != NULL && (w.event = next_changed_instance(&w, calendar->children)) == NULL)
 		w.event = main_component_of(calendar);
-	w.author = vobject_property(w.event, bytes_equal_nocase_str(w.method, "REPLY") ? "ATTENDEE" : "ORGANIZER");
+	w.author = author_of_letter(&w);
 	ok = w.event != NULL && is_method_name(w.method) && add_letter_header(&w);
 	if (ok)
 		add_letter_parts(&w);

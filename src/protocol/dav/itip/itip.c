@@ -1,6 +1,8 @@
 /* itip.c - finds the role of the calendar's owner, and checks the authority of senders. */
 #include "itip_event.h"
 
+#include "itip_counter.h"
+#include "itip_delegate.h"
 #include "map.h"
 #include "words.h"
 
@@ -68,6 +70,16 @@ static bool change_without_address(struct itip_context *x, struct itip_change *c
 	return true;
 }
 
+/* Proposals and forwarded invitations accompany a reply, so the same conditions suppress them. */
+static bool change_as_attendee(struct itip_context *x, struct itip_change *c, const struct itip_event *old,
+                               struct itip_event *new)
+{
+	if (!itip_attendee_change(x, c, old, new))
+		return false;
+	return x->message_count == 0 || (itip_send_proposals(x, old, new) && itip_forward_to_delegates(x, old, new)) ||
+	       itip_refuse_size(c);
+}
+
 bool itip_change(struct itip_context *x, struct itip_change *c)
 {
 	struct itip_event old, new, none = { 0 };
@@ -84,15 +96,17 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 		return itip_refuse(c, "<C:same-organizer-in-all-components/>", "the event has more than one organizer");
 	if (c->was_scheduled && was == ITIP_NO_ROLE && is == ITIP_NO_ROLE && new.organizer.n > 0)
 		return change_without_address(x, c, &old, &new);
+	if (was == ITIP_ORGANIZER && is == ITIP_ORGANIZER && !itip_settle_proposals(x, c, &old, &new))
+		return itip_refuse_size(c);
 	if (was == ITIP_ORGANIZER)
 		return itip_organizer_change(x, c, &old, is == ITIP_ORGANIZER ? &new : &none);
 	if (was == ITIP_ATTENDEE && bytes_equal_nocase(old.organizer, new.organizer))
-		return itip_attendee_change(x, c, &old, &new);
+		return change_as_attendee(x, c, &old, &new);
 	if (was == ITIP_ATTENDEE && !itip_attendee_change(x, c, &old, &none))
 		return false;
 	if (is == ITIP_ORGANIZER)
 		return itip_organizer_change(x, c, &none, &new);
-	return is != ITIP_ATTENDEE || itip_attendee_change(x, c, &none, &new);
+	return is != ITIP_ATTENDEE || change_as_attendee(x, c, &none, &new);
 }
 
 struct itip_entry itip_entry_of(const struct itip_context *x, const struct itip_delivery *d, enum itip_entry_kind kind,
@@ -126,12 +140,20 @@ bool itip_outdates(const struct itip_delivery *d, const struct itip_entry *known
 	return known->stamp > e->stamp && known->sequence >= e->sequence;
 }
 
+static const char *deny_message(struct itip_delivery *d, const char *why)
+{
+	d->why = why;
+	return ITIP_NO_AUTHORITY;
+}
+
 static const char *receive_as_organizer(struct itip_context *x, struct itip_delivery *d, struct bytes method,
                                         const struct itip_event *message, const struct itip_event *copy)
 {
-	if (role_in(x, copy) != ITIP_ORGANIZER || !has_as_attendee(copy, &d->sender))
-		return ITIP_NO_AUTHORITY;
-	if (bytes_equal_nocase_str(method, "REPLY"))
+	if (role_in(x, copy) != ITIP_ORGANIZER)
+		return deny_message(d, "the user organizes no meeting with this UID");
+	if (!has_as_attendee(copy, &d->sender))
+		return deny_message(d, "the sender is neither an attendee nor an attendee's calendar service");
+	if (!bytes_equal_nocase_str(method, "REFRESH"))
 		return itip_receive_reply(x, d, message, copy);
 	d->is_news = true;
 	return ITIP_DELIVERED;
@@ -142,10 +164,10 @@ static const char *receive_as_attendee(struct itip_context *x, struct itip_deliv
 {
 	if (!itip_is_user(&d->sender, message->organizer) || message->has_two_organizers ||
 	    (d->copy != NULL && !itip_is_user(&d->sender, copy->organizer)))
-		return ITIP_NO_AUTHORITY;
+		return deny_message(d, "the meeting has another organizer");
 	/* Anyone can write a local user's address into a mail. */
 	if (d->is_from_outside && itip_relation(&x->owner, message->organizer) != ITIP_OUTSIDER)
-		return ITIP_NO_AUTHORITY;
+		return deny_message(d, "mail cannot act for a local organizer");
 	/* The organizer has invited a group that they are in. */
 	if (itip_is_user(&x->owner, message->organizer) || itip_is_user(&x->owner, copy->organizer))
 		return ITIP_DELIVERED;
@@ -153,8 +175,10 @@ static const char *receive_as_attendee(struct itip_context *x, struct itip_deliv
 		return itip_receive_request(x, d, message, copy);
 	if (bytes_equal_nocase_str(method, "CANCEL"))
 		return itip_receive_cancel(x, d, message, copy);
+	if (bytes_equal_nocase_str(method, "DECLINECOUNTER"))
+		itip_receive_decline(x, d, message, copy);
 	d->is_news = d->copy != NULL;
-	return d->is_news ? ITIP_DELIVERED : ITIP_NO_AUTHORITY;
+	return d->is_news ? ITIP_DELIVERED : deny_message(d, "the user has no meeting with this UID");
 }
 
 const char *itip_receive(struct itip_context *x, struct itip_delivery *d)
@@ -168,7 +192,7 @@ const char *itip_receive(struct itip_context *x, struct itip_delivery *d)
 		return ITIP_UNSUPPORTED;
 	if (d->copy != NULL &&
 	    (copy.count == 0 || !bytes_equal_nocase(copy.parts[0].component->name, message.parts[0].component->name)))
-		return ITIP_NO_AUTHORITY;
+		return deny_message(d, "the UID belongs to another type of item");
 	if (words_have(BYTES_LIT("REPLY COUNTER REFRESH"), method))
 		return receive_as_organizer(x, d, method, &message, &copy);
 	if (words_have(BYTES_LIT("REQUEST CANCEL ADD DECLINECOUNTER"), method))

@@ -90,6 +90,7 @@ struct itip_delivery {
 	struct vcomponent *result; /* to be stored; NULL: nothing changes */
 	bool is_news;              /* it belongs in the inbox */
 	bool keeps_tag;            /* only answers have changed */
+	const char *why;           /* the static reason for a refusal; may be NULL */
 };
 /* Returns the SCHEDULE-STATUS. A repeated or outdated message counts as delivered, and has no result. */
 const char *itip_receive(struct itip_context *x, struct itip_delivery *d);

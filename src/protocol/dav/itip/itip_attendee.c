@@ -1,6 +1,9 @@
 /* itip_attendee.c - a change by an attendee (RFC 6638 section 3.2.2), and their replies. */
 #include "itip_event.h"
 
+#include "itip_counter.h"
+#include "itip_delegate.h"
+
 #define ATTENDEE_CONDITION "<C:allowed-attendee-scheduling-object-change/>"
 
 static bool is_other_text(uint64_t old, uint64_t new)
@@ -10,11 +13,14 @@ static bool is_other_text(uint64_t old, uint64_t new)
 
 static bool adds_attendee(struct itip_context *x, const struct itip_event *old, const struct itip_pair *p)
 {
+	const struct itip_attendee *own = itip_attendee_for(&p->new, &x->owner);
+
 	for (size_t i = 0; i < p->new.attendee_count; i++) {
 		const struct itip_attendee *a = &p->new.attendees[i];
 
 		if (a->address.n > 0 && itip_attendee(&p->old, a->key) == NULL &&
-		    !itip_is_user(&x->owner, a->address) && !bytes_equal_nocase(a->address, old->organizer))
+		    !itip_delegates_to(x, own, a->address) && !itip_is_user(&x->owner, a->address) &&
+		    !bytes_equal_nocase(a->address, old->organizer))
 			return true;
 	}
 	return false;
@@ -57,6 +63,8 @@ static bool has_new_answer(struct itip_context *x, const struct itip_event *old,
 		return itip_is_live(&p->old) && !bytes_equal_nocase(own_answer(x, &p->old), ITIP_DECLINED);
 	if (itip_attendee_for(&p->new, &x->owner) == NULL || (old->master != NULL && old->master->is_cancelled))
 		return false;
+	if (itip_has_new_delegate(x, p) || itip_has_new_proposal(x, p))
+		return true;
 	if (old->count == 0 || (itip_is_live(&p->old) && itip_is_rescheduled(&p->old, &p->new)))
 		return !bytes_equal_nocase(own_answer(x, &p->new), ITIP_NEEDS_ACTION);
 	return !bytes_equal_nocase(own_answer(x, &p->old), own_answer(x, &p->new));
@@ -67,13 +75,17 @@ static void add_reply_part(struct itip_context *x, struct itip_draft *m, const s
 {
 	const struct itip_part *source = itip_is_live(&p->new) ? &p->new : &p->old;
 	const struct itip_attendee *own = itip_attendee_for(source, &x->owner);
+	struct vcomponent *c;
 	struct vproperty *line;
 
 	if (own == NULL || !itip_is_live(source))
 		return;
-	line = itip_draft_add_line(m, itip_draft_add_outline(m, e, source, source->sequence), own->line);
+	c = itip_draft_add_outline(m, e, source, source->sequence);
+	line = itip_draft_add_line(m, c, own->line);
 	vproperty_set_parameter(line, "PARTSTAT", own_answer(x, &p->new), &m->arena);
 	vproperty_set_parameter(line, "RSVP", BYTES_NONE, &m->arena);
+	if (source == &p->new)
+		itip_add_delegates(x, c, own, ITIP_INVITE_NOBODY);
 	if (x->sender.n == 0)
 		x->sender = own->address;
 }

@@ -1,6 +1,8 @@
-/* itip_reply.c - applies an attendee's REPLY to the organizer's event. */
+/* itip_reply.c - applies an attendee's REPLY or COUNTER to the organizer's event. */
 #include "itip_event.h"
 
+#include "itip_counter.h"
+#include "itip_delegate.h"
 #include "words.h"
 
 #define ITIP_ANSWERS "NEEDS-ACTION ACCEPTED DECLINED TENTATIVE DELEGATED COMPLETED IN-PROCESS"
@@ -10,7 +12,7 @@ struct reply_reading {
 	struct itip_delivery *d;
 	const struct itip_event *message, *event;
 	size_t part_count;
-	bool is_invited, has_changed_answer, lacks_room;
+	bool is_counter, is_invited, has_changed_answer, has_added_delegates, lacks_room;
 };
 
 /* A local user may reply under another of their addresses than the one that was invited. */
@@ -28,11 +30,26 @@ static bool answers_other_times(const struct itip_part *reply, const struct itip
 	return reply->sequence < p->sequence && itip_is_rescheduled(reply, p);
 }
 
-static void enter_answer(struct reply_reading *r, const struct itip_attendee *to, const struct itip_attendee *replier)
+static struct itip_proposal proposal_in_reply(const struct reply_reading *r, const struct itip_part *reply,
+                                              const struct itip_attendee *replier, const struct itip_part *p)
 {
+	const int64_t start = r->is_counter ? reply->start : itip_proposal_of(replier).start;
+
+	return (struct itip_proposal){ .start = start == p->start ? ITIP_NO_TIME : start };
+}
+
+/* The program that mails a delegation also forwards the invitation, but such a mail cannot reach a local calendar. */
+static void enter_answer(struct reply_reading *r, const struct itip_part *p, const struct itip_attendee *to,
+                         const struct itip_attendee *replier)
+{
+	const enum itip_invitees invitees = r->d->is_from_outside ? ITIP_INVITE_LOCALS : ITIP_INVITE_ALL;
+
+	if (r->is_counter && itip_has_answer(replier, ITIP_NEEDS_ACTION))
+		return;
 	r->has_changed_answer |= !itip_has_answer(to, itip_answer(replier));
 	itip_set_answer(r->x, to->line, itip_answer(replier));
-	itip_copy_parameter(r->x, to->line, replier->line, "DELEGATED-TO");
+	itip_copy_delegates(r->x, to->line, replier);
+	r->has_added_delegates |= itip_add_delegates(r->x, p->component, to, invitees);
 	vproperty_set_parameter(to->line, "SCHEDULE-STATUS", BYTES_LIT(ITIP_ANSWERED), r->x->arena);
 }
 
@@ -46,7 +63,7 @@ static void spread_answer(struct reply_reading *r, const struct itip_attendee *i
 
 		if (a != NULL && itip_has_answer(a, itip_answer(in_master)) && !itip_is_rescheduled(&plain, p) &&
 		    itip_find(r->message, p->id) == NULL && !itip_history_find(r->d->history, ITIP_UPDATED, p->id))
-			enter_answer(r, a, replier);
+			enter_answer(r, p, a, replier);
 	}
 }
 
@@ -54,6 +71,7 @@ static void read_reply_part(struct reply_reading *r, const struct itip_part *rep
 {
 	const struct itip_attendee *replier = itip_attendee_for(reply, &r->d->sender), *a;
 	struct itip_part p = itip_part_at(r->event, reply->id);
+	struct itip_proposal proposal;
 	struct itip_entry version;
 
 	if (replier == NULL || !words_have(BYTES_LIT(ITIP_ANSWERS), itip_answer(replier)) ||
@@ -66,7 +84,9 @@ static void read_reply_part(struct reply_reading *r, const struct itip_part *rep
 	if (answers_other_times(reply, &p) ||
 	    itip_outdates(r->d, itip_history_find(r->d->history, ITIP_UPDATED, p.id), &version))
 		return;
-	if (p.is_derived && !itip_has_answer(a, itip_answer(replier))) {
+	proposal = proposal_in_reply(r, reply, replier, &p);
+	if (p.is_derived && (!itip_has_answer(a, itip_answer(replier)) || proposal.start != ITIP_NO_TIME ||
+	                     itip_has_answer(replier, BYTES_LIT("DELEGATED")))) {
 		r->lacks_room |= r->part_count++ > ITIP_MAX_EXCEPTIONS || r->x->derived_bytes > DAV_MAX_RESOURCE_BYTES;
 		if (r->lacks_room)
 			return;
@@ -77,9 +97,26 @@ static void read_reply_part(struct reply_reading *r, const struct itip_part *rep
 	if (p.id == ITIP_MASTER)
 		spread_answer(r, a, replier);
 	if (!p.is_derived)
-		enter_answer(r, a, replier);
+		enter_answer(r, &p, a, replier);
+	if (!p.is_derived && proposal.start != itip_proposal_of(a).start)
+		itip_set_proposal(r->x, a, proposal);
 	itip_history_add(r->d->history, version, r->x->arena);
 	r->d->is_news = true;
+}
+
+static bool send_consequences(const struct reply_reading *r, const struct itip_event *result)
+{
+	size_t invitations;
+
+	if (r->has_added_delegates && !itip_invite(r->x, &(struct itip_event){ 0 }, result, true))
+		return false;
+	invitations = r->x->message_count;
+	if (r->has_changed_answer || r->has_added_delegates)
+		itip_pass_on_answers(r->x, result, &r->d->sender);
+	/* Beyond its limits, that drops all messages. */
+	if (r->x->message_count == 0)
+		r->x->message_count = invitations;
+	return true;
 }
 
 const char *itip_receive_reply(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
@@ -88,15 +125,19 @@ const char *itip_receive_reply(struct itip_context *x, struct itip_delivery *d, 
 	struct reply_reading r = { .x = x, .d = d, .message = message, .event = copy, .part_count = copy->count };
 	struct itip_event result;
 
+	r.is_counter = bytes_equal_nocase_str(vobject_value(d->message, "METHOD"), "COUNTER");
 	for (size_t i = 0; i < message->count; i++)
 		read_reply_part(&r, &message->parts[i]);
-	if (!r.is_invited)
+	if (!r.is_invited && !r.is_counter) {
+		d->why = "the reply has no answer of its sender to an instance to which they are invited";
 		return ITIP_NO_AUTHORITY;
+	}
 	if (r.lacks_room || !itip_read(x, copy->calendar, &result))
 		return ITIP_TOO_LARGE;
 	d->result = d->is_news ? copy->calendar : NULL;
-	d->keeps_tag = true;
-	if (r.has_changed_answer)
-		itip_pass_on_answers(x, &result, &d->sender);
-	return ITIP_DELIVERED;
+	/* The inbox also shows proposals that the event cannot hold. */
+	d->is_news |= r.is_counter;
+	/* A client that has not seen the delegates would remove them. */
+	d->keeps_tag = !r.has_added_delegates;
+	return send_consequences(&r, &result) ? ITIP_DELIVERED : ITIP_TOO_LARGE;
 }

@@ -3,6 +3,8 @@
  * A local REQUEST is always the attendee's complete view. One from outside may have single instances instead. */
 #include "itip_event.h"
 
+#include "itip_counter.h"
+#include "itip_delegate.h"
 #include "words.h"
 
 /* The attendee's values of the first always win, and those of the second if the message has none. */
@@ -192,7 +194,12 @@ static bool keep_own_answer(struct itip_context *x, const struct itip_event *cop
 			continue;
 		if (before == NULL)
 			before = itip_attendee_for(was, &x->owner);
-		itip_set_answer(x, a->line, is_moved || is_asked ? ITIP_NEEDS_ACTION : itip_answer(before));
+		if (is_moved || is_asked)
+			before = NULL;
+		itip_set_answer(x, a->line, itip_answer(before));
+		itip_copy_delegates(x, a->line, before);
+		if (itip_proposal_of(a).start != itip_proposal_of(before).start || !itip_proposal_of(a).is_declined)
+			itip_set_proposal(x, a, itip_proposal_of(before));
 	}
 	return !p->is_cancelled && (is_moved || is_revived);
 }

@@ -1,9 +1,12 @@
 layer_sources += files(
   'itip.c',
   'itip_address.c',
+  'itip_adopt.c',
   'itip_attendee.c',
   'itip_cancel.c',
   'itip_compare.c',
+  'itip_counter.c',
+  'itip_delegate.c',
   'itip_edit.c',
   'itip_event.c',
   'itip_history.c',
@@ -13,6 +16,7 @@ layer_sources += files(
   'itip_reply.c',
   'itip_request.c',
   'imip_read.c',
+  'imip_sender.c',
   'imip_write.c',
   'schedule_job.c',
 )

@@ -29,7 +29,8 @@ bool principal_of_account(const struct config *config, struct bytes viewer, cons
 		                 .name = bytes_of(json_get_text(account->record, "display_name")),
 		                 .is_room = account_is_room(account) };
 	/* Somebody who only knows a user's name must not learn more. */
-	if (p->name.n == 0 || (!principals_are_listed(config) && !names_same_user(config, p->identifier, viewer)))
+	if (p->name.n == 0 ||
+	    (!p->is_room && !principals_are_listed(config) && !names_same_user(config, p->identifier, viewer)))
 		p->name = p->identifier;
 	return account->state != ACCOUNT_DELETED && principal_is_in_domain_of(config, viewer, p->identifier);
 }
@@ -83,6 +84,21 @@ void principals_each(struct registry_txn *t, const struct config *config, struct
 	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_user_principal, &w);
 	registry_list_raw(t, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, report_group_principal, &w);
 	buffer_fini(&w.id);
+	buffer_fini(&w.identifier);
+	buffer_fini(&w.name);
+}
+
+static bool report_room_principal(void *arg, struct bytes id, struct bytes record)
+{
+	return !REGISTRY_RAW_HAS(record, "room", "true") || report_user_principal(arg, id, record);
+}
+
+void principals_each_room(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
+                          void *arg)
+{
+	struct principal_walk w = { .config = config, .viewer = viewer, .fn = fn, .arg = arg };
+
+	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_room_principal, &w);
 	buffer_fini(&w.identifier);
 	buffer_fini(&w.name);
 }

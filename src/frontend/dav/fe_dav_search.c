@@ -1,6 +1,7 @@
 /* fe_dav_search.c - searching for principals (RFC 3744 sections 9.4 and 9.5, and Apple's search by tokens).
  *
- * Unless principals are listed, a search finds only the user, and whoever it names by a complete name or address. */
+ * Unless principals are listed, a search finds only the user, the rooms of their domain, and whoever it names by a
+ * complete name or address. */
 #include <string.h>
 
 #include "fe_dav_nodes.h"
@@ -171,6 +172,8 @@ static void run_dav_search(struct dav_search *s, const struct dav_node *node, co
 	consider_principal(s, &self);
 	if (principals_are_listed(r->fe->config))
 		principals_each(r->txn, r->fe->config, r->names.user, consider_principal, s);
+	else if (s->types.n == 0 || bytes_has_word(s->types, BYTES_LIT("ROOM")))
+		principals_each_room(r->txn, r->fe->config, r->names.user, consider_principal, s);
 	fe_dav_end_listing(&s->listing, node->href);
 	map_fini(&s->reported);
 	buffer_fini(&s->text);

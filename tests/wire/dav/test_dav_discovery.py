@@ -72,25 +72,30 @@ def test_names_addresses_and_rooms(dav_cluster, ann, bob):
         administer(dav_cluster, "alias", "add", alias, ann.name)
     with contextlib.closing(connect(dav_cluster)) as registry:
         key = "account/" + registry.account(ann.name)["id"]
-        registry.put(key, {**registry.get(key), "display_name": "Änn <A>", "room": True})
+        registry.put(key, {**registry.get(key), "display_name": "Änn <A>"})
     wait_for_copies(dav_cluster)
     names = "D:displayname", "C:calendar-user-address-set", "CS:email-address-set", "C:calendar-user-type", "D:group-membership"
     mine, seen = (user.propfind(ann.principal, *names).only for user in (ann, bob))
     assert mine.hrefs("C:calendar-user-address-set") == [ann.mailto, f"mailto:{own}", f"mailto:{everywhere}@example.org"]
     assert mine["D:displayname"] == "Änn <A>" and len(mine.names("CS:email-address-set")) == 3
-    assert (seen["D:displayname"], seen.hrefs("C:calendar-user-address-set"), seen["C:calendar-user-type"]) == (ann.name, [ann.mailto], "ROOM")
+    assert (seen["D:displayname"], seen.hrefs("C:calendar-user-address-set"), seen["C:calendar-user-type"]) == (ann.name, [ann.mailto], "INDIVIDUAL")
     assert seen.statuses["D:group-membership"] == 403
     assert find(bob, term("CS:email-address-set", f"{everywhere}@example.org")) == [ann.principal]
     assert find(bob, term("D:displayname", "Änn")) == [] and find(ann, term("D:displayname", "änn")) == [ann.principal]
+    administer(dav_cluster, "user", "set", ann.name, "--room")
+    wait_for_copies(dav_cluster)
+    room = bob.propfind(ann.principal, *names).only
+    assert (room["D:displayname"], room["C:calendar-user-type"], find(bob, term("D:displayname", "Änn"))) == ("Änn <A>", "ROOM", [ann.principal])
 
 
 def test_an_unlisted_user_is_found_only_by_a_complete_name(ann, bob):
     for name, text in ("D:displayname", bob.name), ("C:calendar-user-address-set", bob.mailto), ("CS:email-address-set", bob.address.upper()):
         assert find(ann, term(name, text)) == [bob.principal]
-    assert find(ann, term("D:displayname", "u")) == find(ann) == [ann.principal]
+    people = 'type="INDIVIDUAL"'  # Other tests leave rooms.
+    assert find(ann, term("D:displayname", "u"), attributes=people) == find(ann, attributes=people) == [ann.principal]
     assert find(ann, term("CS:email-address-set", f"{bob.name}@example.net")) == find(ann, term("D:getetag", bob.name)) == []
     both = term("D:displayname", bob.name), term("C:calendar-user-type", "ROOM")
-    assert find(ann, *both) == [] and find(ann, *both, attributes='test="anyof"') == [bob.principal]
+    assert find(ann, *both) == [] and find(ann, *both, attributes=f'test="anyof" {people}') == [bob.principal]
     assert list(ann.report("/dav/principals/", TOKENS, f"<CS:search-token>{bob.address}</CS:search-token>{prop('D:displayname')}", 0)) == [bob.principal]
     r = ann.request("REPORT", "/dav/principals/", document("D:principal-search-property-set"), depth=0)
     assert r.status == 200 and r.xml.find(".//{DAV:}displayname") is not None

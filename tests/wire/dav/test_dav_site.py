@@ -28,6 +28,18 @@ def site():
     cluster.stop()
 
 
+def test_rooms_are_found_only_in_their_domain(site):
+    def search(user):
+        return list(user.report("/dav/principals/", "CS:calendarserver-principal-search", f"<CS:search-token>Great</CS:search-token>{prop('D:displayname')}", 0))
+    administer(site, "user", "create", "hall@b.example", "--room", "--no-password", "--display-name", "Great Hall")
+    reload(site.front, jmap_list_users="no")
+    try:
+        wait_for(lambda: search(site.stranger) == ["/dav/principals/user/hall@b.example/"], "the room is found")
+        assert search(site.ann) == []
+    finally:
+        reload(site.front, jmap_list_users="yes")
+
+
 def test_a_listed_domain(site):
     def search(token, attributes="", more=""):
         body = document("CS:calendarserver-principal-search", f"<CS:search-token>{token}</CS:search-token>{more}{prop('D:displayname')}", attributes)

@@ -1,6 +1,6 @@
 /* fuzz_itip.c - the input is a job; or two calendars, which are an old and a new version, and a copy and a message. */
 #include "fuzz.h"
-#include "itip.h"
+#include "itip_guest.h"
 
 static enum itip_relation relation_by_letter(void *own, struct bytes address)
 {
@@ -73,6 +73,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		calendars[i] = next_calendar(&text, &a);
 	for (unsigned mode = 0; (calendars[0] != NULL || calendars[1] != NULL) && mode < 8; mode++)
 		check_rules(calendars, mode & 1 ? 'a' : 'b', mode & 2, mode & 4);
+	if (calendars[1] != NULL)
+		(void)itip_set_alarms(calendars[1], itip_alarms_of(calendars[0], &a), &a);
 	arena_fini(&a);
 	return 0;
 }

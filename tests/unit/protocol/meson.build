@@ -12,6 +12,7 @@ unit_tests = {
   'imap_threads': ['imap'],
   'imap_url': ['imap'],
   'itip': ['base', 'dav'],
+  'itip_series': ['base', 'dav'],
   'jmap_objects': ['jmap'],
   'jmap_push': ['jmap', 'net'],
   'lmtp': ['lmtp'],

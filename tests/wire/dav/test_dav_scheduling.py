@@ -169,7 +169,7 @@ def test_nobody_takes_over_a_meeting(ann, bob, new_dav_user):
     copy = invitation_of(bob)
     text = read(bob, copy)
     for old, new in (START, "20400102T080000Z"), (f"ORGANIZER:{ann.mailto}", f"ORGANIZER:{bob.mailto}"):
-        assert bob.put(copy, text.replace(old, new)).refusal == (403, "C:allowed-attendee-scheduling-object-change")
+        assert bob.put(copy, text.replace(old, new)).status == 204 and read(bob, copy) == text
 
     rival = cy.add(meeting(cy, ann, bob, uid=uid, summary="Mine"))
     for victim in ann, bob:

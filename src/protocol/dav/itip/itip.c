@@ -90,6 +90,8 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 		return itip_refuse(c, "<C:max-instances/>",
 		                   "an event with an organizer has too many exceptions, lines or parameters");
 	was = role_in(x, &old);
+	if (was == ITIP_ATTENDEE && itip_oversteps(x, &old, &new) && !itip_keep_allowed(x, &old, &new))
+		return itip_refuse_size(c);
 	is = role_in(x, &new);
 	c->is_scheduling_object = is != ITIP_NO_ROLE;
 	if (c->is_scheduling_object && new.has_two_organizers)

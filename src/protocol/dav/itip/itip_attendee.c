@@ -4,8 +4,6 @@
 #include "itip_counter.h"
 #include "itip_delegate.h"
 
-#define ATTENDEE_CONDITION "<C:allowed-attendee-scheduling-object-change/>"
-
 static bool is_other_text(uint64_t old, uint64_t new)
 {
 	return old != 0 && new != 0 && old != new;
@@ -26,19 +24,41 @@ static bool adds_attendee(struct itip_context *x, const struct itip_event *old, 
 	return false;
 }
 
-/* Clients rewrite and drop much, so only changes that a user must have intended are refused. */
-static const char *forbidden_change(struct itip_context *x, const struct itip_event *old, struct itip_pair p)
+/* Clients rewrite and drop much, so only changes that a user must have intended count. */
+static bool is_forbidden_change(struct itip_context *x, const struct itip_event *old, struct itip_pair p)
 {
 	if (!itip_is_live(&p.new))
-		return NULL;
+		return false;
 	/* The attendee may take back the deletion of an instance. */
 	if (p.old.component == NULL)
 		p.old = itip_derive(old, p.old.id);
-	if (p.old.component == NULL || itip_is_rescheduled(&p.old, &p.new) || itip_is_rescheduled(&p.new, &p.old))
-		return "only the organizer can change the times of this event";
-	if (is_other_text(p.old.title, p.new.title) || is_other_text(p.old.location, p.new.location))
-		return "only the organizer can change the title or the location of this event";
-	return adds_attendee(x, old, &p) ? "only the organizer can invite others to this event" : NULL;
+	return p.old.component == NULL || itip_has_other_times(&p.old, &p.new) ||
+	       is_other_text(p.old.title, p.new.title) || is_other_text(p.old.location, p.new.location) ||
+	       adds_attendee(x, old, &p);
+}
+
+/* Updates from an outsider may arrive by mail, and be entered by the attendee's client. */
+static bool is_managed_copy(struct itip_context *x, const struct itip_event *e)
+{
+	return e->count > 0 && itip_is_served(e->organizer_line) &&
+	       itip_relation(&x->owner, e->organizer) != ITIP_OUTSIDER;
+}
+
+bool itip_oversteps(struct itip_context *x, const struct itip_event *old, const struct itip_event *new)
+{
+	const struct itip_pair *pairs;
+	size_t count;
+
+	if (new->has_two_organizers)
+		return true;
+	if (new->calendar == NULL || !is_managed_copy(x, old))
+		return false;
+	pairs = itip_pairs(x, old, new, &count);
+	for (size_t i = 0; i < count; i++) {
+		if (is_forbidden_change(x, old, pairs[i]))
+			return true;
+	}
+	return !bytes_equal_nocase(old->organizer, new->organizer);
 }
 
 static void keep_answers_of_others(struct itip_context *x, const struct itip_pair *p)
@@ -150,21 +170,13 @@ bool itip_attendee_change(struct itip_context *x, struct itip_change *c, const s
                           struct itip_event *new)
 {
 	const struct itip_event *e = new->count > 0 ? new : old;
-	/* Updates from an outsider may arrive by mail, and be entered by the attendee's client. */
-	const bool is_managed = old->count > 0 && itip_is_served(old->organizer_line) &&
-	                        itip_relation(&x->owner, old->organizer) != ITIP_OUTSIDER;
+	const bool is_managed = is_managed_copy(x, old);
 	const bool is_forced = bytes_equal_nocase_str(vproperty_parameter(new->organizer_line, "SCHEDULE-FORCE-SEND"),
 	                                              "REPLY");
 	size_t count;
 	struct itip_pair *pairs = itip_pairs(x, old, new, &count);
 
-	if (is_managed && c->new != NULL &&new->count == 0)
-		return itip_refuse(c, ATTENDEE_CONDITION, "an attendee cannot change the organizer of an event");
 	for (struct itip_pair *p = pairs; p < pairs + count; p++) {
-		const char *problem = is_managed ? forbidden_change(x, old, *p) : NULL;
-
-		if (problem != NULL)
-			return itip_refuse(c, ATTENDEE_CONDITION, problem);
 		if (p->old.component == NULL || p->new.component == NULL || p->new.is_derived)
 			continue;
 		if (is_managed || c->merges_replies)

@@ -46,6 +46,23 @@ void itip_add_zones(struct vcomponent *to, const struct vcomponent *from, struct
 	map_fini(&known);
 }
 
+void itip_replace_alarms(struct vcomponent *to, const struct vcomponent *from,
+                         bool (*with_line)(const struct vproperty *line), struct arena *a)
+{
+	for (struct vcomponent *alarm = vobject_child(to, "VALARM"); alarm; alarm = vcomponent_next_like(alarm))
+		vobject_remove_child(to, alarm);
+	for (struct vproperty *line = to->properties; line != NULL; line = line->next) {
+		if (with_line(line))
+			vobject_remove_property(to, line);
+	}
+	for (const struct vproperty *line = from->properties; line != NULL; line = line->next) {
+		if (with_line(line))
+			vobject_add_property(to, vproperty_copy(line, a));
+	}
+	for (const struct vcomponent *alarm = vobject_child(from, "VALARM"); alarm; alarm = vcomponent_next_like(alarm))
+		vobject_add_child(to, vcomponent_copy(alarm, a));
+}
+
 size_t itip_size(const struct vcomponent *c)
 {
 	struct buffer text = { 0 };

@@ -17,15 +17,15 @@
 	"ATTENDEE ORGANIZER DTSTAMP SEQUENCE LAST-MODIFIED CREATED DTSTART DTEND DUE DURATION EXDATE RECURRENCE-ID " \
 	"TRANSP COLOR REQUEST-STATUS"
 
-static bool is_schedulable(const struct vcomponent *c)
+bool itip_is_schedulable(const struct vcomponent *c)
 {
 	return vcomponent_is(c, "VEVENT") || vcomponent_is(c, "VTODO");
 }
 
-static struct vproperty *first_organizer_line(const struct vcomponent *calendar)
+struct vproperty *itip_organizer_line(const struct vcomponent *calendar)
 {
 	for (const struct vcomponent *c = calendar == NULL ? NULL : calendar->children; c != NULL; c = c->next) {
-		if (is_schedulable(c) && vobject_property(c, "ORGANIZER") != NULL)
+		if (itip_is_schedulable(c) && vobject_property(c, "ORGANIZER") != NULL)
 			return vobject_property(c, "ORGANIZER");
 	}
 	return NULL;
@@ -33,7 +33,7 @@ static struct vproperty *first_organizer_line(const struct vcomponent *calendar)
 
 struct bytes itip_organizer(const struct vcomponent *calendar, struct arena *a)
 {
-	return itip_address(first_organizer_line(calendar), a);
+	return itip_address(itip_organizer_line(calendar), a);
 }
 
 bool itip_is_personal(struct bytes name)
@@ -74,7 +74,7 @@ static void read_rule_line(struct itip_part *p, const struct vproperty *line)
 
 		if (words_have(BYTES_LIT("UNTIL COUNT"), name)) {
 			p->rule_end = item;
-		} else if (name.n > 0 && !bytes_equal_nocase_str(name, "WKST") &&
+		} else if (name.n > 0 && !bytes_equal_nocase_str(item, "WKST=MO") &&
 		           !bytes_equal_nocase_str(item, "INTERVAL=1")) {
 			while (vobject_split(&values, ',', &value))
 				p->rule += hash_named(name, value);
@@ -96,6 +96,22 @@ static void read_added_dates(struct itip_context *x, const struct vcomponent *ca
 	}
 }
 
+/* Days follow the clock of the zone, so one of them can have 23 or 25 hours. */
+static int64_t end_by_duration(struct itip_context *x, const struct vcomponent *calendar, const struct itip_part *p,
+                               struct ical_length length)
+{
+	struct vproperty line = *vobject_property(p->component, "DTSTART");
+	enum ical_form form;
+	int64_t time;
+
+	if (length.nominal > 0 && ical_read_time(line.value, &time, &form) && time + length.nominal <= ICAL_MAX_TIME) {
+		vproperty_set_value(&line, ical_time_text(time + length.nominal, form, x->arena));
+		if (ical_time_of(x->ical, calendar, &line, &time))
+			return time + length.exact;
+	}
+	return p->start + length.nominal + length.exact;
+}
+
 static void read_part_times(struct itip_context *x, const struct vcomponent *calendar, struct itip_part *p)
 {
 	const struct vcomponent *c = p->component;
@@ -105,13 +121,10 @@ static void read_part_times(struct itip_context *x, const struct vcomponent *cal
 
 	if (!ical_time_of(x->ical, calendar, vobject_property(c, "DTSTART"), &p->start))
 		p->start = ITIP_NO_TIME;
-	if (ical_time_of(x->ical, calendar, vobject_property(c, is_task ? "DUE" : "DTEND"), &p->end))
-		return;
-	if (p->start == ITIP_NO_TIME || (is_task && !has_length))
-		p->end = ITIP_NO_TIME;
-	else if (has_length)
-		p->end = p->start + length.nominal + length.exact;
-	else
+	if (!ical_time_of(x->ical, calendar, vobject_property(c, is_task ? "DUE" : "DTEND"), &p->end))
+		p->end = p->start != ITIP_NO_TIME && has_length ? end_by_duration(x, calendar, p, length)
+		                                                : ITIP_NO_TIME;
+	if (!is_task && p->start != ITIP_NO_TIME && p->end <= p->start)
 		p->end = p->start + (vobject_value(c, "DTSTART").n == 8 ? ICAL_DAY : 0);
 }
 
@@ -265,10 +278,10 @@ static void sort_event_parts(struct itip_event *e)
 		e->parts[i].is_cancelled = true;
 }
 
-static const struct vcomponent *master_component(const struct vcomponent *calendar)
+const struct vcomponent *itip_master_component(const struct vcomponent *calendar)
 {
 	for (const struct vcomponent *c = calendar == NULL ? NULL : calendar->children; c != NULL; c = c->next) {
-		if (is_schedulable(c) && id_line_of(c) == NULL)
+		if (itip_is_schedulable(c) && id_line_of(c) == NULL)
 			return c;
 	}
 	return NULL;
@@ -289,21 +302,23 @@ static bool add_event_component(struct itip_context *x, struct itip_event *e, si
 bool itip_read_message(struct itip_context *x, struct vcomponent *message, const struct itip_event *copy,
                        struct itip_event *e)
 {
-	const struct vcomponent *master = master_component(message);
+	const struct vcomponent *master = itip_master_component(message);
 	size_t cap = 0;
 
 	*e = (struct itip_event){ .calendar = message,
 		                  .series = master != NULL ? master : copy->series,
-		                  .organizer_line = first_organizer_line(message) };
+		                  .organizer_line = itip_organizer_line(message) };
 	e->organizer = itip_address(e->organizer_line, x->arena);
 	for (struct vcomponent *c = message == NULL ? NULL : message->children; c != NULL; c = c->next) {
-		if (is_schedulable(c) && !add_event_component(x, e, &cap, c)) {
+		if (itip_is_schedulable(c) && !add_event_component(x, e, &cap, c)) {
 			e->count = 0;
 			return false;
 		}
 	}
 	if (e->count > 0)
 		sort_event_parts(e);
+	if (e->master != NULL && e->master->start != ITIP_NO_TIME)
+		e->master->series = itip_series_new(x, e);
 	return true;
 }
 

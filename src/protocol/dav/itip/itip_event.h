@@ -41,6 +41,7 @@ struct itip_part {
 	uint64_t title, location;        /* 0: it has none */
 	struct itip_attendee *attendees; /* sorted by key */
 	size_t attendee_count;
+	struct itip_series *series; /* the instances of a master with a start; otherwise NULL */
 };
 
 /* Changes of components and of times show only after it has been read again. */
@@ -60,6 +61,12 @@ struct itip_pair {
 	struct itip_part old, new;
 };
 
+/* Whether C is an event or a task. */
+bool itip_is_schedulable(const struct vcomponent *c);
+/* The master and the first ORGANIZER of CALENDAR, which may be NULL. NULL: it has none. */
+const struct vcomponent *itip_master_component(const struct vcomponent *calendar);
+struct vproperty *itip_organizer_line(const struct vcomponent *calendar);
+
 /* CALENDAR may be NULL. False: it is beyond the limits, and *E_R has only the organizer. */
 bool itip_read(struct itip_context *x, struct vcomponent *calendar, struct itip_event *e_r);
 /* The same for a MESSAGE, which may name instances of COPY without having a master. */
@@ -72,6 +79,9 @@ struct itip_part *itip_find(const struct itip_event *e, int64_t id);
 /* The instance ID as the master gives it; and as the event has it. Neither checks that the rule has that instance. */
 struct itip_part itip_derive(const struct itip_event *e, int64_t id);
 struct itip_part itip_part_at(const struct itip_event *e, int64_t id);
+/* The same for the instance of P, which is of another version. Clients add and drop exclusions of dates that are no
+ * instances, so the rule is checked for those. */
+struct itip_part itip_counterpart(const struct itip_event *e, const struct itip_part *p);
 /* A pair for each part of either event, sorted by id. Both sides have the id line, if either has one. */
 struct itip_pair *itip_pairs(struct itip_context *x, const struct itip_event *old, const struct itip_event *new,
                              size_t *count_r);
@@ -80,6 +90,12 @@ struct itip_pair *itip_pairs(struct itip_context *x, const struct itip_event *ol
 bool itip_is_live(const struct itip_part *p);
 /* Whether NEW has times that OLD does not. A series that only ends earlier has none. */
 bool itip_is_rescheduled(const struct itip_part *old, const struct itip_part *new);
+/* Whether either has times that the other does not. */
+bool itip_has_other_times(const struct itip_part *old, const struct itip_part *new);
+/* Whether the rules of E are known to have no instance ID. Its exceptions do not count. */
+bool itip_lacks_instance(const struct itip_event *e, int64_t id);
+/* The instances of E's master, which are expanded when they are first needed. */
+struct itip_series *itip_series_new(const struct itip_context *x, const struct itip_event *e);
 /* Whether P has changed in a way that its attendees have to know. */
 bool itip_has_changed(const struct itip_pair *p);
 /* Whether NEW has an instance again that OLD excludes. */
@@ -107,6 +123,9 @@ void itip_set_sequence(struct itip_context *x, struct itip_part *p, uint32_t seq
 void itip_add_renamed(struct vcomponent *c, const char *name, const struct vproperty *line, struct arena *a);
 /* Add the zones of FROM, which may be NULL, that TO lacks. */
 void itip_add_zones(struct vcomponent *to, const struct vcomponent *from, struct arena *a);
+/* Replace the alarms of TO, and the lines that WITH_LINE selects, with those of FROM. */
+void itip_replace_alarms(struct vcomponent *to, const struct vcomponent *from,
+                         bool (*with_line)(const struct vproperty *line), struct arena *a);
 /* The bytes of C when it is written. */
 size_t itip_size(const struct vcomponent *c);
 /* Add an override for the instance ID to E's calendar. Its component is NULL if there is no such instance or no room.
@@ -153,6 +172,10 @@ bool itip_organizer_change(struct itip_context *x, struct itip_change *c, const 
                            struct itip_event *new);
 bool itip_attendee_change(struct itip_context *x, struct itip_change *c, const struct itip_event *old,
                           struct itip_event *new);
+/* Whether NEW, an attendee's edit of OLD, changes what only the organizer may change. */
+bool itip_oversteps(struct itip_context *x, const struct itip_event *old, const struct itip_event *new);
+/* Reduce such an EDIT to what is allowed, and read it again. False: the result is beyond the limits. */
+bool itip_keep_allowed(struct itip_context *x, const struct itip_event *old, struct itip_event *edit);
 bool itip_refuse(struct itip_change *c, const char *condition, const char *text);
 bool itip_refuse_size(struct itip_change *c);
 

@@ -87,7 +87,7 @@ static bool withdraws_something(const struct itip_part *was, const struct itip_p
 static bool excludes_more(const struct itip_event *old, const struct itip_event *new)
 {
 	for (size_t i = 0; i < new->count; i++) {
-		if (new->parts[i].component == NULL && itip_part_at(old, new->parts[i].id).component != NULL)
+		if (new->parts[i].component == NULL && itip_counterpart(old, &new->parts[i]).component != NULL)
 			return true;
 	}
 	return false;

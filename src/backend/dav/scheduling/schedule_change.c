@@ -77,6 +77,8 @@ static bool apply_rules(struct scheduler *s, struct schedule_change *c, struct i
 {
 	const uint64_t before = hash_of_tree(c->object);
 
+	if (!c->calendar->is_own && c->object != NULL)
+		scheduler_act_for_owner(s, change);
 	if (!itip_change(&s->itip, change)) {
 		c->refusal = change->refusal;
 		return false;

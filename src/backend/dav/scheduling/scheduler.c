@@ -5,6 +5,7 @@
 #include "address.h"
 #include "clock.h"
 #include "domain.h"
+#include "itip_guest.h"
 #include "mailbox_tree.h"
 #include "own_address.h"
 #include "registry.h"
@@ -118,6 +119,20 @@ struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, boo
 		u->name = arena_copy(s->arena, bytes_of(account.name));
 	registry_end(&t);
 	return (struct itip_user){ cached_relation, u };
+}
+
+void scheduler_act_for_owner(struct scheduler *s, const struct itip_change *change)
+{
+	const struct calendar_user *owner = s->itip.owner.arg;
+	struct calendar_user *guest = new_calendar_user(s);
+	struct registry_txn *t = registry_read();
+
+	guest->name = s->task->user.names.user;
+	guest->address = own_address_main(s->backend, t, guest->name, s->arena);
+	registry_end(&t);
+	if (owner->address.n > 0)
+		itip_act_for_owner(&s->itip, change,
+		                   &(struct itip_guest){ { cached_relation, guest }, guest->address, owner->address });
 }
 
 void scheduler_follow(struct scheduler *s, const struct resource *old)

@@ -24,6 +24,9 @@ void scheduler_init(struct scheduler *s, struct backend *b, struct mail_task *t,
 /* The sender with ADDRESS. With MAY_BE_LOCAL, a local one also has their other addresses. */
 struct itip_user scheduler_sender(struct scheduler *s, struct bytes address, bool may_be_local);
 
+/* itip_act_for_owner() for the task's user, who is a guest. */
+void scheduler_act_for_owner(struct scheduler *s, const struct itip_change *change);
+
 /* The schedule tag has the stamp of the change, and the organizer's id. Take that id from OLD, which may be NULL, and
  * keep stamps rising after it, even if the clock has been set back. */
 void scheduler_follow(struct scheduler *s, const struct resource *old);

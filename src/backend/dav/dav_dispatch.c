@@ -5,6 +5,7 @@
 #include "dav_handlers.h"
 #include "scheduling.h"
 #include "dav_manage.h"
+#include "dav_recovery.h"
 #include "sharing.h"
 
 static const struct dav_method {
@@ -92,7 +93,8 @@ bool dav_run(struct call *c, dav_handler *handler)
 		                 .out = &c->data_out };
 
 	c->task.via = "dav";
-	(void)handler(&r);
+	if (!handler(&r))
+		dav_offer_stored_version(&r);
 	if (call_has_failed(c)) {
 		buffer_clear(r.out);
 		return false;

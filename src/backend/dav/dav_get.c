@@ -1,5 +1,6 @@
 /* dav_get.c - GET and HEAD of a resource, and of a collection as one file. */
 #include "dav_handlers.h"
+#include "guest_alarms.h"
 #include "utc.h"
 #include "vcard.h"
 
@@ -25,17 +26,24 @@ bool dav_find_resource(struct dav_request *r, struct resource **resource_r)
 {
 	struct mail_error e;
 
-	if (!collection_resource(r->task, &r->collection, r->head.target.resource, resource_r, &e))
+	if (!collection_resource(r->task, &r->collection, r->head.target.resource, resource_r, &e) ||
+	    !guest_alarms_load(r, &e))
 		return dav_fail_with(r, &e);
-	return *resource_r != NULL || dav_fail(r, 404, NULL, "there is no such resource");
+	if (*resource_r == NULL)
+		return dav_fail(r, 404, NULL, "there is no such resource");
+	guest_alarms_set_etag(r, *resource_r, 0);
+	return true;
 }
 
 /* Set the fields for RESOURCE. False: the conditions of the request have decided on another response. */
 static bool begin_resource_response(struct dav_request *r, const struct resource *resource)
 {
-	const struct dav_state state = dav_state_of(&r->collection, resource);
+	struct resource seen = *resource;
+	struct dav_state state;
 	char modified[UTC_TEXT];
 
+	guest_alarms_set_etag(r, &seen, 0);
+	state = dav_state_of(&r->collection, &seen);
 	(void)json_object_clear(r->fields);
 	utc_text(state.modified, UTC_IN_HTTP, modified);
 	dav_set_field(r, "Last-Modified", bytes_of(modified));
@@ -55,6 +63,7 @@ static bool send_resource(struct dav_request *r, const struct resource *found)
 		return dav_fail(r, 503, NULL, "%s", r->call->share.refusal);
 	if (!dav_read_current(r->task, &r->collection, &current, r->out, &e))
 		return e.code == MAIL_EXPUNGED ? dav_fail(r, 404, NULL, "%s", e.why.what) : dav_fail_with(r, &e);
+	guest_alarms_show(r, current, r->out);
 	return (current == found || begin_resource_response(r, current)) &&
 	       dav_respond(r, 200, data_type_of(&r->collection));
 }

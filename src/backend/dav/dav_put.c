@@ -3,6 +3,8 @@
 
 #include "dav_handlers.h"
 #include "schedule_adopt.h"
+#include "dav_recovery.h"
+#include "guest_alarms.h"
 #include "scheduling.h"
 
 /* For this long, a request that has stored the current version of its resource gets the same answer again. */
@@ -24,8 +26,8 @@ static bool answer_repeated_put(struct dav_request *r, unsigned status, const st
 
 	if (stored != NULL) {
 		dav_set_tag(r, "Schedule-Tag", stored->schedule_tag);
-		if (stored->size == r->body.n && collection_read(r->task, stored, &data, &e) &&
-		    bytes_equal(buffer_bytes(&data), r->body))
+		if (stored->size == r->body.n && guest_alarms_load(r, &e) && !guest_alarms_exist(r, stored) &&
+		    collection_read(r->task, stored, &data, &e) && bytes_equal(buffer_bytes(&data), r->body))
 			dav_set_tag(r, "ETag", bytes_of(stored->etag));
 	}
 	buffer_fini(&data);
@@ -112,11 +114,15 @@ static bool check_uid(struct dav_request *r, const struct resource_put *put, str
 static bool commit_put(struct dav_request *r, struct resource_put *put, bool replaces)
 {
 	put->operation = put_operation(r, replaces ? PUT_REPLACES : PUT_CREATES);
-	return collection_put(r->task, put, 1) ? dav_respond(r, replaces ? 204 : 201, NULL)
-	                                       : dav_fail_with(r, &put->error);
+	if (!collection_put(r->task, put, 1)) {
+		put->ignores_quota = put->error.code == MAIL_OVER_QUOTA && dav_fits_quota_reserve(r, put);
+		if (!put->ignores_quota || !collection_put(r->task, put, 1))
+			return dav_fail_with(r, &put->error);
+	}
+	return dav_respond(r, replaces ? 204 : 201, NULL);
 }
 
-/* Scheduling may change the data. */
+/* Scheduling may change the data. Data that differs from the request's is checked against the limits again. */
 static bool schedule_put(struct dav_request *r, struct resource_put *put, struct vcomponent *object)
 {
 	struct schedule_change change = { .old = put->replaced, .object = object, .facts = put->facts };
@@ -126,12 +132,34 @@ static bool schedule_put(struct dav_request *r, struct resource_put *put, struct
 		return false;
 	put->schedule_tag = change.schedule_tag;
 	put->job = change.job;
-	if (!change.has_changed_object)
+	if (!change.has_changed_object && put->data.p == r->body.p)
 		return true;
 	vobject_write(&text, object);
 	put->data = arena_adopt(r->arena, &text);
 	return dav_examine(r->task, put->collection, put->data, &put->facts, &change.refusal) != NULL ||
 	       dav_refuse(r, &change.refusal);
+}
+
+/* Check the data of PUT, whose conditions hold, and store it. */
+static bool store_put(struct dav_request *r, struct resource_put *put)
+{
+	const bool replaces = put->replaced != NULL;
+	struct dav_refusal refusal;
+	struct vcomponent *object = dav_examine(r->task, put->collection, put->data, &put->facts, &refusal);
+	struct bytes alarms;
+
+	if (object == NULL && dav_repair_data(r, put))
+		object = dav_examine(r->task, put->collection, put->data, &put->facts, &refusal);
+	if (object == NULL)
+		return dav_refuse(r, &refusal);
+	if (!dav_adopt_invitation(r, put, &object) || !check_uid(r, put, r->head.target.href, put->replaced, NULL) ||
+	    !guest_alarms_separate(r, put, object, &alarms) || !schedule_put(r, put, object) ||
+	    !guest_alarms_save(r, put, alarms) || !commit_put(r, put, replaces))
+		return false;
+	dav_set_tag(r, "Schedule-Tag", put->schedule_tag);
+	if (alarms.n == 0 && bytes_equal(put->data, r->body))
+		dav_set_tag(r, "ETag", bytes_of(put->etag));
+	return true;
 }
 
 static bool put_resource(struct dav_request *r)
@@ -140,36 +168,25 @@ static bool put_resource(struct dav_request *r)
 	struct resource_put put = {
 		.collection = c, .name = r->head.target.resource, .data = r->body, .request = hash_put_request(r)
 	};
-	struct dav_refusal refusal;
-	struct vcomponent *object;
 	struct dav_state state;
 	struct resource *old;
 	struct mail_error e;
 
 	if (!is_still_to_do(r))
 		return false;
-	if (!collection_resource(r->task, c, put.name, &old, &e))
+	if (!collection_resource(r->task, c, put.name, &old, &e) || !guest_alarms_load(r, &e))
 		return dav_fail_with(r, &e);
 	/* This comes before the rights, because a guest who has stored a private event cannot change it again. */
 	if (old != NULL && old->request == put.request &&
 	    r->call->head.time - old->message.internaldate < PUT_REPEAT_SECONDS)
 		return answer_repeated_put(r, dav_field(r, "if-none-match").n > 0 ? 201 : 204, old);
+	if (old != NULL)
+		guest_alarms_set_etag(r, old, put.request);
 	state = dav_state_of(c, dav_answers_unseen(r, old) ? NULL : old);
 	if (!check_writable(r, c, old) || !dav_check_state(r, &state))
 		return false;
 	put.replaced = old;
-	object = dav_examine(r->task, c, r->body, &put.facts, &refusal);
-	if (object == NULL)
-		return dav_refuse(r, &refusal);
-	if (!dav_adopt_invitation(r, &put, &object))
-		return false;
-	if (!check_uid(r, &put, r->head.target.href, put.replaced, NULL) || !schedule_put(r, &put, object) ||
-	    !commit_put(r, &put, old != NULL))
-		return false;
-	dav_set_tag(r, "Schedule-Tag", put.schedule_tag);
-	if (bytes_equal(put.data, r->body))
-		dav_set_tag(r, "ETag", bytes_of(put.etag));
-	return true;
+	return store_put(r, &put);
 }
 
 /* ---- COPY and MOVE ---- */

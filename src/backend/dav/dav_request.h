@@ -20,6 +20,7 @@ struct dav_request {
 	 * without one. */
 	struct collection collection;
 	bool has_collection;
+	struct guest_alarms *guest_alarms; /* NULL: they are not loaded, or the user is no guest */
 
 	/* The response. */
 	unsigned status;
@@ -40,7 +41,7 @@ bool dav_read_depth(struct dav_request *r, unsigned *depth);
 bool dav_read_xml(struct dav_request *r, const struct xml_node **root_r);
 /* Check that the user has all RIGHTS in C. PRIVILEGE, such as "D:read", is named in the refusal. */
 bool dav_require(struct dav_request *r, const struct collection *c, acl_rights_t rights, const char *privilege);
-/* The target, which is a resource; 404 if there is none. */
+/* The target, which is a resource, with the ETag that the user sees; 404 if there is none. */
 bool dav_find_resource(struct dav_request *r, struct resource **resource_r);
 /* Check that the user may see RESOURCE completely, and so may change it. */
 bool dav_check_unmasked(struct dav_request *r, const struct collection *c, const struct resource *resource);

@@ -4,6 +4,7 @@ layer_sources += files(
   'dav_dispatch.c',
   'dav_get.c',
   'dav_put.c',
+  'dav_recovery.c',
   'dav_request.c',
 )
 layer_dirs = ['jobs', 'manage', 'properties', 'reports', 'scheduling', 'sharing']

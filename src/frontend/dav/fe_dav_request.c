@@ -113,6 +113,10 @@ void fe_dav_finish(struct fe_dav_request *r)
 	if (r->is_admitted)
 		fe_call_dismiss(&r->user, r->load);
 	r->is_admitted = false;
+	if ((r->status == 403 || r->status == 413) && bytes_equal_str(bytes_of(r->head.method), "PUT")) {
+		r->status = 403;
+		dav_mark_refusal_final(&r->out);
+	}
 	http_respond_buffer(r->x, r->status, r->type, &r->out);
 	free_dav_request(r);
 }

@@ -110,6 +110,9 @@ struct collection_changes {
 bool collection_changes(struct mail_task *t, const struct collection *c, struct bytes token, size_t max,
                         struct collection_changes *changes_r, struct mail_error *e);
 
+/* Let collection_changes() list R again, although it has not changed. It needs no lock. */
+bool collection_touch(struct mail_task *t, const struct collection *c, const struct resource *r, struct mail_error *e);
+
 /* ---- changing resources ---- */
 
 /* Whoever changes resources holds the lock of their tree from the first lookup to the commit, which keeps names and

@@ -143,3 +143,16 @@ bool collection_changes(struct mail_task *t, const struct collection *c, struct 
 	ok = read_position(open.view, &open.mailbox, token, &at, e) && collect_changes(&w, at, max > 0 ? max : 1, e);
 	return resource_index_close(t, &open, e) && ok;
 }
+
+/* A message gets a new modseq when one of its attributes gets a new value. */
+bool collection_touch(struct mail_task *t, const struct collection *c, const struct resource *r, struct mail_error *e)
+{
+	const struct attribute_change stamp = collection_own_attribute(COLLECTION_STAMP, c->ctag);
+	const struct uid_range uid = { r->message.uid, r->message.uid };
+	const struct intent in = {
+		.op = INTENT_ATTRIBUTE,
+		.attribute = { .mailbox = c->mailbox.id, .uids = &uid, .uid_count = 1, .changes = { &stamp, 1, 0 } },
+	};
+
+	return collection_submit(t, &in, NULL, e);
+}

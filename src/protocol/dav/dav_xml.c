@@ -111,6 +111,17 @@ void dav_add_error(struct buffer *to, const char *condition, struct bytes text)
 	buffer_add_str(to, "</D:error>\n");
 }
 
+void dav_mark_refusal_final(struct buffer *error)
+{
+	const struct bytes text = buffer_bytes(error);
+	const size_t end = bytes_search(text, BYTES_LIT("</D:error>"));
+
+	if (end == text.n || bytes_search(text, BYTES_LIT("<D:need-privileges")) < text.n)
+		return;
+	error->n = end;
+	buffer_add_str(error, "<D:need-privileges/></D:error>\n");
+}
+
 struct bytes dav_document_content(struct bytes document)
 {
 	const struct bytes root = bytes_from(document, strlen(DAV_DECLARATION));

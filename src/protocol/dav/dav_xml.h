@@ -35,6 +35,9 @@ void dav_add_truncation(struct buffer *to, struct bytes href);
 bool dav_is_property_name(const char *ns, const char *name);
 /* Append a D:error document. CONDITION is XML, such as "<C:valid-calendar-data/>", or NULL. TEXT is for people. */
 void dav_add_error(struct buffer *to, const char *condition, struct bytes text);
+/* Add need-privileges to such a document. After a 403 without it, DAVx5 repeats a PUT forever, and synchronizes nothing
+ * else in the collection. Other clients read the status and the first condition, which stay. */
+void dav_mark_refusal_final(struct buffer *error);
 /* The content of the root element of DOCUMENT, which these functions have written. */
 struct bytes dav_document_content(struct bytes document);
 

@@ -22,7 +22,7 @@ def test_a_large_body_is_read_after_the_login(dav_cluster, ann):
     for method, target, length, status in ("PUT", path, 11 << 20, 403), ("REPORT", ann.calendar, 5 << 20, 413), ("PROPFIND", "/dav/", 1 << 20, 413):
         with Http1(dav_cluster.front.http) as c:
             r = c.get(target, *fields, f"Content-Length: {length}", method=method)
-            assert r.status == status and (b"max-resource-size" in r.body) == (method == "PUT")
+            assert r.status == status and (b"max-resource-size" in r.body) == (b"need-privileges" in r.body) == (method == "PUT")
     assert metric(dav_cluster.front, "roost_frontend_dav_requests_total") >= requests + 6
     with Http2(dav_cluster.front.http) as c:
         login = "authorization", ann.mail.authorization

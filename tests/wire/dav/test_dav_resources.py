@@ -91,7 +91,7 @@ def test_bad_resources_are_refused_with_their_cause(ann):
             (ann.calendar + "a", "", (403, "C:valid-calendar-data")), (ann.calendar + "a", event()[:-20], (403, "C:valid-calendar-data")),
             (ann.calendar + "a", event(*guests), (403, "C:max-attendees-per-instance")), (ann.addressbook + "a", card()[:-9], (403, "A:valid-address-data")),
             (ann.calendar + "a", event(uid="taken"), (409, "C:no-uid-conflict")), (taken, event(), (409, "C:no-uid-conflict")),
-            (tasks + "a", event(), (403, "C:supported-calendar-component")), (ann.inbox + "a", event(), (403, None)),
+            (tasks + "a", event(), (403, "C:supported-calendar-component")), (ann.inbox + "a", event(), (403, "D:need-privileges")),
             (ann.calendars + "Missing/a", event(), (409, None)), (ann.calendar, event(), (405, None))]:
         r = ann.put(path, data)
         assert r.refusal == refusal and r.xml.findtext("{DAV:}responsedescription"), r

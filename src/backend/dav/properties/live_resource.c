@@ -1,5 +1,6 @@
 /* live_resource.c - the live properties of events, tasks and cards. Resources have no dead properties. */
 #include "dav_report.h"
+#include "guest_alarms.h"
 #include "utc.h"
 #include "vcard.h"
 
@@ -11,9 +12,14 @@ static unsigned get_resource_type(void *subject, const struct xml_node *asked, s
 static unsigned get_resource_etag(void *subject, const struct xml_node *asked, struct buffer *to)
 {
 	const struct dav_subject *s = subject;
+	struct resource seen = *s->resource;
+	struct mail_error e;
 
+	if (!guest_alarms_load(s->request, &e))
+		return 503;
+	guest_alarms_set_etag(s->request, &seen, 0);
 	buffer_add_u8(to, '"');
-	buffer_add_str(to, s->resource->etag);
+	buffer_add_str(to, seen.etag);
 	buffer_add_u8(to, '"');
 	return DAV_FOUND;
 }
@@ -29,8 +35,10 @@ static unsigned get_content_type(void *subject, const struct xml_node *asked, st
 static unsigned get_content_length(void *subject, const struct xml_node *asked, struct buffer *to)
 {
 	const struct dav_subject *s = subject;
+	struct mail_error e;
 
-	if (dav_is_masked(s->collection, s->resource))
+	if (dav_is_masked(s->collection, s->resource) || !guest_alarms_load(s->request, &e) ||
+	    guest_alarms_exist(s->request, s->resource))
 		return DAV_ABSENT;
 	buffer_add_u64(to, s->resource->size);
 	return DAV_FOUND;

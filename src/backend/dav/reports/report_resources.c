@@ -2,6 +2,7 @@
  * parsed only if a filter or the shape of the data does. */
 #include "calendar_settings.h"
 #include "dav_report.h"
+#include "guest_alarms.h"
 #include "scheduling.h"
 
 #define REPORT_MAX_EXPANDED_BYTES (16u << 20) /* of one resource */
@@ -138,6 +139,7 @@ static bool examine_for_report(struct report *p, struct dav_subject *s, enum ica
 	buffer_clear(&p->stored);
 	if (!dav_read_current(s->request->task, s->collection, &s->resource, &p->stored, e))
 		return false;
+	guest_alarms_show(s->request, s->resource, &p->stored);
 	if (s->resource != listed)
 		*verdict = judge_by_facts(p, s->resource);
 	if (*verdict == ICAL_MUST_READ || report_has_shape(p)) {
@@ -165,6 +167,10 @@ enum report_outcome report_add(struct report *p, const struct resource *resource
 	enum ical_verdict verdict = judge_by_facts(p, resource);
 	struct mail_error e;
 
+	if (!guest_alarms_load(r, &e)) {
+		dav_fail_with(r, &e);
+		return REPORT_FAILED;
+	}
 	if ((verdict == ICAL_MUST_READ || (verdict == ICAL_YES && p->wants_data)) &&
 	    !examine_for_report(p, &s, &verdict, &e)) {
 		if (e.code == MAIL_EXPUNGED)

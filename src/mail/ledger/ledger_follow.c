@@ -1,7 +1,8 @@
 /* ledger_follow.c - compares a ledger with the mailboxes of its tree.
  *
- * A round adds and changes copies first. Copies are removed, and modseqs are noted, only by a round that has seen all
- * mailboxes in one view. So a message that was moved never appears destroyed, and an incomplete round can be repeated.
+ * A round changes copies immediately. Copies are added and removed, and modseqs are noted, only by a round that has
+ * seen all mailboxes in one view. So a message that was moved never appears destroyed, and an incomplete round can be
+ * repeated.
  */
 #include <stdlib.h>
 
@@ -18,6 +19,7 @@ struct follow_round {
 	const struct mail_user *user;
 	struct store_view *view;
 	uint64_t visit;
+	uint32_t topics_until;
 	size_t budget;                /* of new messages */
 	struct ledger_pairs removals; /* folder, UID */
 	struct followed_folder {
@@ -33,6 +35,7 @@ struct follow_round {
 	struct mailbox mailbox;
 	uint32_t folder;
 	bool is_incomplete;
+	size_t additions;
 	struct message last; /* whose keywords are LAST_KEYWORDS; UID 0: none */
 	uint32_t last_keywords;
 };
@@ -47,7 +50,7 @@ static void follow_message(struct follow_round *r, const struct message *m)
 {
 	struct ledger_content *c = r->c;
 	const struct ledger_copy known = c->l.copies[ledger_copy_at(c, r->folder, m->uid)];
-	uint32_t email = known.email;
+	const uint32_t email = known.email;
 
 	if ((m->flags & IMAP_FLAG_DELETED) != 0) {
 		note_removal(r, m->uid);
@@ -57,14 +60,15 @@ static void follow_message(struct follow_round *r, const struct message *m)
 		r->last = *m;
 		r->last_keywords = ledger_log_keywords(c, r->view, &r->mailbox, m);
 	}
-	if (email == 0) {
-		email = ledger_identify(c, r->view, m, r->unreadable);
-		r->is_incomplete |= email == 0;
-		r->budget -= email != 0;
-	} else if (c->sets[known.keywords].logged == r->last_keywords) {
-		return;
+	if (email == 0 || (r->topics_until != UINT32_MAX && c->l.emails[email].stamp.created > r->topics_until)) {
+		const struct ledger_copy copy = {
+			.folder = r->folder, .uid = m->uid, .keywords = r->last_keywords, .email = email
+		};
+
+		r->is_incomplete |= !ledger_add_to_batch(c, r->view, m, copy, &r->budget, r->unreadable);
+		r->additions += email == 0;
 	}
-	if (email != 0)
+	if (email != 0 && c->sets[known.keywords].logged != r->last_keywords)
 		ledger_emit(c,
 		            (struct ledger_op){ LEDGER_OP_COPY, .n = { r->folder, m->uid, email, r->last_keywords } });
 }
@@ -137,6 +141,7 @@ static void enter_folder(struct follow_round *r)
 	}
 	r->last.uid = 0;
 	r->is_incomplete = false;
+	r->additions = 0;
 }
 
 static bool follow_folder(struct follow_round *r)
@@ -150,15 +155,16 @@ static bool follow_folder(struct follow_round *r)
 	enter_folder(r);
 	f = &r->c->l.folders[r->folder];
 	shares_seen = f->handle.reader.n > 0 && store_view_shares_seen(r->view, m->id);
-	if (f->modseq == m->highestmodseq && f->shares_seen == shares_seen)
+	can_follow = f->shares_seen == shares_seen && r->topics_until == UINT32_MAX;
+	if (can_follow && f->modseq == m->highestmodseq)
 		return true;
-	can_follow = f->shares_seen == shares_seen && f->modseq != 0 && f->modseq < m->highestmodseq;
+	can_follow = can_follow && f->modseq != 0 && f->modseq < m->highestmodseq;
 	if (can_follow)
 		result = follow_changes(r);
 	/* The count also reveals messages that have come or gone without a modseq. */
 	if (result == STORE_OK && round_continues(r) &&
-	    (!can_follow ||
-	     f->slot_count - f->unused_slots - (r->removals.count - removals) != m->exists - m->deleted)) {
+	    (!can_follow || f->slot_count - f->unused_slots + r->additions - (r->removals.count - removals) !=
+	                            m->exists - m->deleted)) {
 		r->removals.count = removals;
 		result = follow_all_messages(r);
 	}
@@ -227,6 +233,7 @@ static void finish_follow_round(struct follow_round *r)
 {
 	struct ledger_content *c = r->c;
 
+	ledger_log_batch(c);
 	for (size_t i = 0; i < r->removals.count; i++)
 		ledger_emit(c, (struct ledger_op){ LEDGER_OP_COPY,
 		                                   .n = { r->removals.at[i].key, r->removals.at[i].value } });
@@ -259,6 +266,7 @@ enum ledger_progress ledger_follow(struct ledger_content *c, const struct mail_u
 		                  .user = u,
 		                  .view = v,
 		                  .visit = ++c->mark,
+		                  .topics_until = ledger_topics_until(c),
 		                  .budget = MESSAGES_PER_ROUND,
 		                  .unreadable = unreadable_r,
 		                  .error = e };
@@ -270,7 +278,13 @@ enum ledger_progress ledger_follow(struct ledger_content *c, const struct mail_u
 
 	if (ok && r.budget > 0)
 		finish_follow_round(&r);
+	else if (ok)
+		ledger_postpone_batch(c);
+	else
+		ledger_drop_batch(c);
 	ledger_settle(c, true);
+	if (ok && r.budget > 0)
+		ledger_note_topics(c);
 	free(r.removals.at);
 	free(r.followed);
 	return !ok ? LEDGER_FAILED : r.budget > 0 ? LEDGER_FOLLOWED : LEDGER_HAS_MORE;

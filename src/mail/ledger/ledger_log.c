@@ -56,6 +56,7 @@ void ledger_content_fini(struct ledger_content *c)
 		free(arrays[i]);
 	for (size_t i = 0; i < sizeof(indexes) / sizeof(indexes[0]); i++)
 		hash_index_fini(indexes[i]);
+	ledger_drop_batch(c);
 	map_fini(&c->set_texts);
 	arena_fini(&c->set_memory);
 	buffer_fini(&c->pending);

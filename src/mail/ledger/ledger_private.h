@@ -80,7 +80,8 @@ struct unsettled_email {
 struct ledger_content {
 	struct ledger l; /* first: ledger_content() */
 	struct hash_index email_ids, thread_ids, folder_ids;
-	struct hash_index thread_keys; /* hash of a base subject and a Message-ID -> thread */
+	struct hash_index thread_keys; /* hash of a topic or base subject and a Message-ID -> thread */
+	struct ledger_batch *batch;    /* messages that were read and are not logged yet; may be NULL */
 	uint32_t free_copies;
 	uint32_t live_emails;
 
@@ -171,9 +172,18 @@ void ledger_track_items(struct ledger_content *c, const char *type, const struct
 
 /* ---- ledger_identify.c ---- */
 
-/* The email of MESSAGE, which is logged with its thread unless it is known. 0 with WHY: it cannot be read. */
-uint32_t ledger_identify(struct ledger_content *c, struct store_view *v, const struct message *message,
-                         struct fault *why);
+/* Note that this round has seen MESSAGE. COPY has a logged set of keywords, and an email only if it is logged already.
+ * The first time, the message is read and *BUDGET is decremented. False with WHY: it cannot be read. */
+bool ledger_add_to_batch(struct ledger_content *c, struct store_view *v, const struct message *message,
+                         struct ledger_copy copy, size_t *budget, struct fault *why);
+/* Each round ends with one of these. The first logs the threads, emails and copies of the messages that it has seen. */
+void ledger_log_batch(struct ledger_content *c);
+void ledger_postpone_batch(struct ledger_content *c);
+void ledger_drop_batch(struct ledger_content *c);
+/* Emails that were created after this change have to pass through a batch again. UINT32_MAX: there are none. */
+uint32_t ledger_topics_until(const struct ledger_content *c);
+/* Log that there are none. */
+void ledger_note_topics(struct ledger_content *c);
 
 /* ---- ledger_follow.c ---- */
 

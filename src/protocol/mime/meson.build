@@ -22,6 +22,7 @@ layer_sources += files(
   'mime_snippet.c',
   'mime_subject.c',
   'mime_text.c',
+  'mime_topic.c',
   'mime_write.c',
 )
 layer_deps = [dep_utf8proc]

@@ -1,0 +1,38 @@
+/* mime_topic.c - a topic is the text after the last colon of a subject, without tags in brackets.
+ *
+ * This removes the prefixes of every language and gateway without knowing them. It may also remove words of the author,
+ * but it removes the same words from each reply. Topics are compared only between messages that refer to each other. */
+#include "mime_topic.h"
+
+/* The length of the tag with which TEXT begins, or 0. A tag contains no further opening bracket. */
+static size_t topic_tag_length(struct bytes text, struct bytes open, struct bytes close)
+{
+	if (text.p[0] != open.p[0] || !bytes_starts(text, open))
+		return 0;
+	for (size_t i = open.n; i < text.n && !bytes_starts(bytes_from(text, i), open); i++) {
+		if (bytes_starts(bytes_from(text, i), close))
+			return i + close.n;
+	}
+	return 0;
+}
+
+/* A base subject is decomposed, so full-width colons, brackets and spaces have become those of ASCII. */
+void mime_topic(struct bytes base, struct buffer *to)
+{
+	uint8_t *topic = buffer_reserve(to, base.n + 1);
+	size_t n = 0;
+
+	for (size_t i = 0; i < base.n; i++) {
+		const struct bytes rest = { base.p + i, base.n - i };
+		const size_t tag = topic_tag_length(rest, BYTES_LIT("["), BYTES_LIT("]")) +
+		                   topic_tag_length(rest, BYTES_LIT("\u3010"), BYTES_LIT("\u3011"));
+
+		if (tag > 0)
+			i += tag - 1;
+		else if (base.p[i] == ':')
+			n = 0;
+		else if (base.p[i] != ' ' || (n > 0 && topic[n - 1] != ' '))
+			topic[n++] = base.p[i];
+	}
+	to->n += n - (n > 0 && topic[n - 1] == ' ');
+}

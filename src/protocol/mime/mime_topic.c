@@ -7,7 +7,7 @@
 /* The length of the tag with which TEXT begins, or 0. A tag contains no further opening bracket. */
 static size_t topic_tag_length(struct bytes text, struct bytes open, struct bytes close)
 {
-	if (text.p[0] != open.p[0] || !bytes_starts(text, open))
+	if (!bytes_starts(text, open))
 		return 0;
 	for (size_t i = open.n; i < text.n && !bytes_starts(bytes_from(text, i), open); i++) {
 		if (bytes_starts(bytes_from(text, i), close))
@@ -23,16 +23,18 @@ void mime_topic(struct bytes base, struct buffer *to)
 	size_t n = 0;
 
 	for (size_t i = 0; i < base.n; i++) {
-		const struct bytes rest = { base.p + i, base.n - i };
-		const size_t tag = topic_tag_length(rest, BYTES_LIT("["), BYTES_LIT("]")) +
-		                   topic_tag_length(rest, BYTES_LIT("\u3010"), BYTES_LIT("\u3011"));
+		const uint8_t c = base.p[i];
+		const size_t tag = c == '['    ? topic_tag_length(bytes_from(base, i), BYTES_LIT("["), BYTES_LIT("]"))
+		                   : c >= 0xe0 ? topic_tag_length(bytes_from(base, i), BYTES_LIT("\u3010"),
+		                                                  BYTES_LIT("\u3011"))
+		                               : 0;
 
 		if (tag > 0)
 			i += tag - 1;
-		else if (base.p[i] == ':')
+		else if (c == ':')
 			n = 0;
-		else if (base.p[i] != ' ' || (n > 0 && topic[n - 1] != ' '))
-			topic[n++] = base.p[i];
+		else if (c != ' ' || (n > 0 && topic[n - 1] != ' '))
+			topic[n++] = c;
 	}
 	to->n += n - (n > 0 && topic[n - 1] == ' ');
 }

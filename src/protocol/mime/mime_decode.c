@@ -3,6 +3,7 @@
 
 /* An encoded word has at most 75 bytes (RFC 2047 section 2). Some write longer ones, but not beyond a line. */
 #define ENCODED_WORD_MAX 1000
+#define FOOTER_LOOKAHEAD 40 /* the bytes of a line that show whether it begins a footer */
 
 void mime_decode_escapes(struct bytes in, uint8_t mark, bool is_word, struct buffer *to)
 {
@@ -35,26 +36,33 @@ static void decode_quoted_printable(struct bytes in, struct buffer *to)
 	}
 }
 
-static void continue_base64(struct mime_decoder *d, struct bytes in, struct buffer *to)
+#define DIGITS_2(c, v) [c] = (v), [(c) + 1] = (v) + 1
+#define DIGITS_8(c, v) \
+	DIGITS_2(c, v), DIGITS_2((c) + 2, (v) + 2), DIGITS_2((c) + 4, (v) + 4), DIGITS_2((c) + 6, (v) + 6)
+#define DIGITS_26(c, v) \
+	DIGITS_8(c, v), DIGITS_8((c) + 8, (v) + 8), DIGITS_8((c) + 16, (v) + 16), DIGITS_2((c) + 24, (v) + 24)
+
+/* Returns whether IN has a digit. */
+static bool decode_base64_digits(struct mime_decoder *d, struct bytes in, struct buffer *to)
 {
+	/* Each value plus 1. Comparisons would be mispredicted for most bytes. */
+	static const uint8_t digits[256] = { DIGITS_26('A', 1), DIGITS_26('a', 27), DIGITS_8('0', 53),
+		                             DIGITS_2('8', 61), ['+'] = 63,         ['/'] = 64 };
 	uint8_t *out = buffer_reserve(to, in.n), *p = out;
 	uint32_t bits = d->bits;
 	unsigned have = d->have;
+	size_t others = 0;
 
 	for (size_t i = 0; i < in.n; i++) {
-		uint8_t c = in.p[i];
-		int v = c >= 'A' && c <= 'Z'   ? c - 'A'
-		        : c >= 'a' && c <= 'z' ? c - 'a' + 26
-		        : ascii_is_digit(c)    ? c - '0' + 52
-		        : c == '+'             ? 62
-		        : c == '/'             ? 63
-		                               : -1;
+		const uint32_t digit = digits[in.p[i]];
 
-		if (v < 0) {
-			have = c == '=' ? 0 : have; /* another piece may follow the padding */
+		if (digit == 0) {
+			others++;
+			d->is_padded |= in.p[i] == '=';
+			have = in.p[i] == '=' ? 0 : have; /* another piece may follow the padding */
 			continue;
 		}
-		bits = bits << 6 | (uint32_t)v;
+		bits = bits << 6 | (digit - 1);
 		have += 6;
 		if (have >= 8) {
 			have -= 8;
@@ -64,11 +72,49 @@ static void continue_base64(struct mime_decoder *d, struct bytes in, struct buff
 	to->n += (size_t)(p - out);
 	d->bits = bits;
 	d->have = have;
+	return others < in.n;
+}
+
+/* Mailing lists append plain text to base64. It begins with a rule, or with words after padding or an empty line.
+ * Other foreign characters are ignored, as RFC 2045 section 6.8 requires. */
+static bool begins_footer(struct bytes line, bool is_after_gap)
+{
+	if (line.n > 1 && line.p[0] == line.p[1] && (line.p[0] == '-' || line.p[0] == '_' || line.p[0] == '*'))
+		return true;
+	if (!is_after_gap)
+		return false;
+	line = bytes_trim(bytes_sub(line, 0, FOOTER_LOOKAHEAD));
+	return bytes_find(line, ' ') < line.n || bytes_find(line, ':') < line.n;
+}
+
+/* As mime_decode_piece(). The start of a line is left for the next piece if it is too short to be judged. */
+static size_t continue_base64(struct mime_decoder *d, struct bytes in, bool is_last, struct buffer *to)
+{
+	(void)buffer_reserve(to, in.n);
+	for (size_t at = 0; at < in.n && d->place != MIME_IN_FOOTER;) {
+		const struct bytes rest = bytes_from(in, at), line = bytes_sub(rest, 0, bytes_find(rest, '\n'));
+		const bool is_new_line = d->place == MIME_AT_LINE || d->place == MIME_AFTER_GAP;
+
+		if (is_new_line && !is_last && at > 0 && line.n == rest.n && line.n < FOOTER_LOOKAHEAD)
+			return at;
+		if (is_new_line && begins_footer(line, d->place == MIME_AFTER_GAP)) {
+			d->place = MIME_IN_FOOTER;
+			break;
+		}
+		if (decode_base64_digits(d, line, to))
+			d->place = MIME_IN_LINE;
+		if (line.n < rest.n && d->place != MIME_BEFORE_DATA) {
+			d->place = d->place == MIME_IN_LINE && !d->is_padded ? MIME_AT_LINE : MIME_AFTER_GAP;
+			d->is_padded = false;
+		}
+		at += line.n + 1;
+	}
+	return in.n;
 }
 
 static void decode_base64(struct bytes in, struct buffer *to)
 {
-	continue_base64(&(struct mime_decoder){ .encoding = MIME_BASE64 }, in, to);
+	(void)continue_base64(&(struct mime_decoder){ .encoding = MIME_BASE64 }, in, true, to);
 }
 
 bool mime_decode_transfer(struct bytes encoding, struct bytes in, struct buffer *to)
@@ -122,9 +168,9 @@ static size_t decode_long_line(struct bytes in, struct buffer *to)
 
 size_t mime_decode_piece(struct mime_decoder *d, struct bytes in, bool is_last, struct buffer *to)
 {
-	if (d->encoding == MIME_BASE64) {
-		continue_base64(d, in, to);
-	} else if (d->encoding == MIME_QUOTED_PRINTABLE) {
+	if (d->encoding == MIME_BASE64)
+		return continue_base64(d, in, is_last, to);
+	if (d->encoding == MIME_QUOTED_PRINTABLE) {
 		const size_t last_end = bytes_rfind(in, '\n');
 
 		if (!is_last && last_end == in.n)

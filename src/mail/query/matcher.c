@@ -12,6 +12,7 @@
 #include "list_pattern.h"
 #include "mail_user.h"
 #include "mime_loose.h"
+#include "mime_raw.h"
 #include "view_keywords.h"
 #include "words.h"
 
@@ -108,6 +109,17 @@ static struct bytes header_of(struct matcher *m, bool is_kept)
 		return BYTES_NONE;
 	m->loaded = LOADED_HEADER;
 	return buffer_bytes(&m->bytes);
+}
+
+/* The same with raw text in UTF-8. It lasts until the next call. */
+static struct bytes readable_header_of(struct matcher *m, bool is_kept)
+{
+	const struct bytes header = header_of(m, is_kept);
+
+	if (!mime_is_raw(header))
+		return header;
+	arena_fini(&m->converted);
+	return mime_raw_by_structure(header, structure_of(m), &m->converted);
 }
 
 static struct bytes message_of(struct matcher *m)
@@ -232,13 +244,17 @@ static bool field_contains(const struct search_key *k, struct bytes header, stru
 	return (k->is_loose ? mime_loose_header : mime_header_contains)(header, name, folded);
 }
 
-static bool any_field_contains(const struct search_key *k, struct bytes header, struct bytes folded)
+static bool any_field_contains(const struct search_key *k, struct bytes message, const struct mime_limits *limits,
+                               struct bytes folded)
 {
-	for (struct bytes names = k->field, name; words_next(&names, &name);) {
-		if (field_contains(k, header, name, folded))
-			return true;
-	}
-	return false;
+	struct arena a = { 0 };
+	const struct bytes header = bytes_sub(mime_raw_header(message, limits, &a), 0, limits->header);
+	bool contains = false;
+
+	for (struct bytes names = k->field, name; !contains && words_next(&names, &name);)
+		contains = field_contains(k, header, name, folded);
+	arena_fini(&a);
+	return contains;
 }
 
 unsigned matcher_score_text(const struct search_key *k, struct bytes folded, struct mime_fuzzy *fuzzy,
@@ -256,7 +272,7 @@ unsigned matcher_score_text(const struct search_key *k, struct bytes folded, str
 		return SCORE_EXACT;
 	if (!with_headers || k->field.n == 0)
 		return 0;
-	return any_field_contains(k, bytes_sub(mime_header_of(text), 0, limits->header), folded) ? SCORE_EXACT : 0;
+	return any_field_contains(k, text, limits, folded) ? SCORE_EXACT : 0;
 }
 
 bool matcher_needs_attachments(enum search_type type, unsigned score)
@@ -291,6 +307,8 @@ static void score_on_pool(struct matcher *m, struct string_term *s)
 		stop_reading(m, result);
 		return;
 	}
+	if (has_kept && mime_is_raw(kept))
+		kept = readable_header_of(m, true);
 	m->stop = MATCH_WAITS;
 	matcher_offload(m, s, &body, kept);
 }
@@ -306,7 +324,7 @@ static void score_on_loop(struct matcher *m, struct string_term *s)
 	if (k->type == SEARCH_ANNOTATION) {
 		s->score = has_annotation(m, s) ? SCORE_EXACT : 0;
 	} else {
-		const struct bytes text = k->type == SEARCH_HEADER ? header_of(m, s->is_kept) : message_of(m);
+		const struct bytes text = k->type == SEARCH_HEADER ? readable_header_of(m, s->is_kept) : message_of(m);
 
 		if (m->stop != MATCH_NO)
 			return;
@@ -593,6 +611,7 @@ void matcher_free(struct matcher **mp)
 	body_read_cancel(&m->reader);
 	prefetcher_cancel(&m->prefetcher);
 	matcher_leave_mailbox(m);
+	arena_fini(&m->converted);
 	arena_fini(&m->arena);
 	free(m);
 }

@@ -11,6 +11,7 @@
 #include "mail_user.h"
 #include "mime_attachment.h"
 #include "mime_loose.h"
+#include "mime_raw.h"
 #include "pool.h"
 
 #define NS_PER_S 1000000000u
@@ -104,6 +105,7 @@ static void score_keys(void *arg)
 	struct scoring_job *j = arg;
 	const uint64_t began = clock_mono_ns();
 	struct buffer body = { 0 };
+	struct arena a = { 0 };
 	struct bytes header;
 	uint64_t until;
 
@@ -111,7 +113,7 @@ static void score_keys(void *arg)
 		j->result = (j->waits_for_archive ? body_read_blocking : body_read_local)(&j->body, BODY_ALL, &body,
 		                                                                          &j->why);
 	j->request.message = buffer_bytes(&body);
-	header = j->body.id == 0 ? j->kept : mime_header_of(buffer_bytes(&body));
+	header = j->body.id == 0 ? j->kept : mime_raw_header(buffer_bytes(&body), &j->limits, &a);
 	until = began + (1 + SCORING_PER_READ) * (clock_mono_ns() - began) + POOL_SLICE_NS;
 	while (j->result == BODY_OK && j->scored < j->count && (j->scored == 0 || clock_mono_ns() < until)) {
 		struct offloaded_key *k = &j->keys[j->scored];
@@ -122,6 +124,7 @@ static void score_keys(void *arg)
 	}
 	buffer_fini(&j->attached);
 	buffer_fini(&body);
+	arena_fini(&a);
 }
 
 /* client_worked_fn. */

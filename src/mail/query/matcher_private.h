@@ -49,6 +49,7 @@ struct matcher_job {
 struct matcher {
 	struct mail_user *user;
 	struct filter_spec spec;
+	struct arena converted; /* for readable_header_of() */
 	struct arena arena;
 	struct term *terms; /* the tree of keys */
 	struct string_term *strings;

@@ -18,6 +18,7 @@ layer_sources += files(
   'mime_params.c',
   'mime_parse.c',
   'mime_preview.c',
+  'mime_raw.c',
   'mime_readable.c',
   'mime_snippet.c',
   'mime_subject.c',

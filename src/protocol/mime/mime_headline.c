@@ -3,6 +3,7 @@
 
 #include "mime.h"
 #include "mime_envelope.h"
+#include "mime_raw.h"
 #include "mime_syntax.h"
 #include "utf8.h"
 
@@ -62,8 +63,9 @@ bool mime_headline_read(struct bytes blob, struct arena *a, struct mime_headline
 
 	if (!envelope_read(mime_blob_envelope(blob), ENVELOPE_FROM, a, &e))
 		return false;
+	e.from.name = mime_raw_by_structure(e.from.name, blob, a);
 	headline_r->from = sender_line(&e.from, a);
-	headline_r->subject = decoded_line(e.subject, HEADLINE_MAX_CHARS, a);
+	headline_r->subject = decoded_line(mime_raw_by_structure(e.subject, blob, a), HEADLINE_MAX_CHARS, a);
 	headline_r->sent = mime_date(e.date, &sent, &days) && sent > 0 && sent <= END_OF_YEAR_9999 ? sent : 0;
 	return true;
 }

@@ -1,5 +1,6 @@
 /* mime_text.c - what SEARCH looks at: headers and text parts, decoded and folded. */
 #include "mime_private.h"
+#include "mime_raw.h"
 
 #define ENCODED_MESSAGES_MAX 3 /* within each other: each is a copy in memory */
 
@@ -143,7 +144,8 @@ static bool give_header(const struct text_walk *w, const struct mime_part *part,
 {
 	struct bytes header = bytes_sub(w->message, part->header_off, part->header_len);
 
-	return give_fields(bytes_sub(header, 0, w->limits->header), what, w->fn, w->arg) ||
+	header = bytes_sub(header, 0, w->limits->header);
+	return give_fields(mime_raw_by_parts(header, part, w->arena), what, w->fn, w->arg) ||
 	       give_file_name(w, &part->params, "name", what) ||
 	       give_file_name(w, &part->disposition_params, "filename", what);
 }

@@ -3,6 +3,7 @@
 
 #include "jmap_body.h"
 #include "mime_loose.h"
+#include "mime_raw.h"
 #include "mime_snippet.h"
 
 #define SNIPPET_MAX_EMAILS 500
@@ -103,12 +104,13 @@ static json_t *new_search_snippet(const struct call *c, const struct snippet_ter
 	const struct body_range range = { 0, snippet_read_bytes(t) };
 	json_t *subject = NULL, *preview = NULL;
 	struct buffer message = { 0 }, html = { 0 };
+	struct arena a = { 0 };
 	struct fault why;
 
 	if (source->has_body && t->subject_count + t->body_count > 0 &&
 	    body_read_blocking(&source->body, range, &message, &why) == BODY_OK) {
-		if (mime_subject_snippet(mime_header_of(buffer_bytes(&message)), t->in_subject, t->subject_count,
-		                         &html))
+		if (mime_subject_snippet(mime_raw_header(buffer_bytes(&message), &c->task.user.server->mime_limits, &a),
+		                         t->in_subject, t->subject_count, &html))
 			subject = jmap_string(buffer_bytes(&html));
 		buffer_clear(&html);
 		if (t->body_count > 0 && mime_body_snippet(buffer_bytes(&message), &c->task.user.server->mime_limits,
@@ -117,6 +119,7 @@ static json_t *new_search_snippet(const struct call *c, const struct snippet_ter
 	}
 	buffer_fini(&message);
 	buffer_fini(&html);
+	arena_fini(&a);
 	return json_pack("{s:O, s:o?, s:o?}", "emailId", source->id, "subject", subject, "preview", preview);
 }
 

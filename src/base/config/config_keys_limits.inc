@@ -67,7 +67,7 @@
 	{ "imap_progress_ms", "BF", CONFIG_NUMBER, "1000", 1, MS_MAX, NULL,
 	  "Milliseconds after which a client receives a progress report for its command" },
 	{ "mailbox_cache", "B", CONFIG_NUMBER, "64M", 0, 1ull << 40, "B",
-	  "Bytes of memory for recently used mailboxes: lists of UIDs, and what messages are sorted and threaded by; 0: none" },
+	  "Bytes of memory for recently used mailboxes: lists of UIDs, keys for sorting and threading, and the parts of large emails; 0: none" },
 	{ "dav_cache", "B", CONFIG_NUMBER, "128M", 0, 1ull << 40, "B",
 	  "Bytes of memory for the indexes of recently used calendars and address books; about 600 for each resource" },
 	{ "jmap_cache", "B", CONFIG_NUMBER, "256M", 0, 1ull << 40, "B",

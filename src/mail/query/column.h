@@ -31,6 +31,7 @@ enum column_kind {
 	COLUMN_IDS,  /* hashes (map_hash()) of its Message-ID, 0: it has none, then of what it refers to, oldest first;
 	                no ranks */
 	COLUMN_UIDS, /* no values: all messages that there are at a modseq (uid_list.h) */
+	COLUMN_OUTLINE, /* no rows: BYTES is the outline (email_outline.h) of the body MAILBOX, whose hash is EPOCH */
 	COLUMN_KINDS,
 };
 

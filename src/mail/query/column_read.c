@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "mime_raw.h"
 #include "threads.h"
 
 #define READ_TEXT_MAX 1024 /* bytes of one text: what is longer is compared by its beginning */
@@ -145,7 +146,7 @@ static void take_value(struct column_source *m, struct column_draft *d)
 		take_ids(m, d);
 		return;
 	case COLUMN_SUBJECT:
-		c->marks[c->count] = mime_base_subject(e->subject, &m->text);
+		c->marks[c->count] = mime_base_subject(mime_raw_by_structure(e->subject, m->blob, &m->arena), &m->text);
 		break;
 	case COLUMN_FROM:
 		mime_fold_words(e->from.mailbox, &m->text);
@@ -163,6 +164,7 @@ static void take_value(struct column_source *m, struct column_draft *d)
 		write_display(&e->to, &m->text);
 		break;
 	case COLUMN_UIDS:
+	case COLUMN_OUTLINE:
 	case COLUMN_KINDS:
 		break;
 	}

@@ -40,18 +40,27 @@ static void copy_binary_parts(struct crlf_copy *c, const struct mime_part *part)
 	c->at += part->body_len;
 }
 
+struct bytes mime_without_bom(struct bytes message)
+{
+	const struct bytes bom = BYTES_LIT("\xef\xbb\xbf");
+
+	while (message.n > bom.n && bytes_starts(message, bom))
+		message = bytes_from(message, bom.n);
+	return message;
+}
+
 struct bytes mime_with_crlf(struct bytes message, const struct mime_limits *limits, struct arena *a)
 {
 	const size_t count = mime_count_bare_lf(message);
-	struct crlf_copy c = { .message = message };
+	struct crlf_copy c = { .message = mime_without_bom(message) };
 	struct arena parts = { 0 };
 	uint8_t *start;
 
-	if (count == 0)
+	if (count == 0 && c.message.n == message.n)
 		return message;
 	c.to = start = arena_alloc(a, message.n + count);
-	copy_binary_parts(&c, mime_parse(message, limits, &parts));
-	copy_lines(&c, message.n);
+	copy_binary_parts(&c, mime_parse(c.message, limits, &parts));
+	copy_lines(&c, c.message.n);
 	arena_fini(&parts);
 	return bytes_make(start, (size_t)(c.to - start));
 }

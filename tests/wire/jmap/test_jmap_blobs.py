@@ -238,6 +238,17 @@ def test_a_damaged_message_is_repaired(pair):
     assert user.download(blob_of(user, email_id)) == text
 
 
+def test_attachments_are_read_for_the_first_list_only(pair):
+    user, master = pair.new_user(), pair.in_sync_master()
+    text = message(body="filler\r\n" * 5000 + "the listed words", Content_Type="application/pdf")
+    query = {"ids": [user.append(text)], "properties": ["blobId", "attachments"]}
+    first = user.call("Email/get", query)["list"]
+    pair.expect_event("driver.entry.damaged")
+    damage.spoil(master, b"the listed words")
+    assert user.call("Email/get", query)["list"] == first and not damage.find(master, b"the listed words")
+    assert user.download(first[0]["blobId"]) == text
+
+
 def test_damage_that_cannot_be_repaired(pair):
     """It is an error, and not a message that has gone."""
     user = pair.new_user("backendb")

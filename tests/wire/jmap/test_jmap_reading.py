@@ -94,10 +94,10 @@ def test_header_properties(reader):
 
 def test_invalid_arguments(reader):
     """Section 4.2: a forbidden form is invalidArguments. RFC 8620 section 1.3: the range of an UnsignedInt."""
-    names = ("header:From:asDate header:subject:asAddresses header:Received:asText header:Date:asURLs header:List-Post:asText header:To:asMessageIds "
+    names = ("header:From:asDate header:subject:asAddresses header:Received:asDate header:Date:asURLs header:List-Post:asDate header:To:asMessageIds "
              "header: header:a: header:a:all:asText header:a:astext header:a:all:all header:\xe4 partId nothing").split() + ["header:" + "x" * 300, 5]
     cases = [{"properties": [name]} for name in names] + [
-        {"bodyProperties": ["subject"]}, {"bodyProperties": ["header:Date:asText"]}, {"properties": "id"}, {"properties": ["id"] * 129},
+        {"bodyProperties": ["subject"]}, {"bodyProperties": ["header:Date:asURLs"]}, {"properties": "id"}, {"properties": ["id"] * 129},
         {"maxBodyValueBytes": -1}, {"maxBodyValueBytes": 2 ** 53}, {"maxBodyValueBytes": "1"}, {"fetchAllBodyValues": 1}, {"unknown": 1}]
     for method, ids in ("Email/get", "ids"), ("Email/parse", "blobIds"):
         responses = reader.responses(*((method, {ids: [], **case}) for case in cases))

@@ -1,6 +1,8 @@
 /* email_get.c - Email/get (RFC 8621 section 4.2), in three passes that each release what the next does not need: the
- * metadata from the ledger, then the summaries from a view, then the bodies, if any are necessary. */
+ * metadata from the ledger, then the summaries from a view, then the bodies, if any are necessary.
+ * The outlines of large messages are cached with the columns, so that their attachments are read and decoded once. */
 #include "json.h"
+#include "mime_raw.h"
 #include "reading_private.h"
 #include "words.h"
 
@@ -177,6 +179,7 @@ static bool use_email_summary(struct email_getter *g, struct store_view *v, stru
 		return true;
 	}
 	e->source.preview = arena_copy(&g->call->task.arena, e->source.preview);
+	e->source.structure = BYTES_NONE; /* it ends with the view */
 	result = jmap_body_of(g->call, v, &e->message, &e->body);
 	e->is_found = result == BLOB_FOUND;
 	return result != BLOB_FAILED;
@@ -218,15 +221,70 @@ static bool read_wanted_email(struct email_getter *g, struct wanted_email *e, st
 		e->source.header = buffer_bytes(data);
 	else
 		e->source.message = data->n > 0 ? buffer_bytes(data) : BYTES_LIT("");
-	e->source.blob_id = bytes_of(arena_printf(&g->call->task.arena, "%c%.*s", BLOB_OF_EMAIL, BYTES_FMT(e->id)));
 	return result != BLOB_FAILED;
+}
+
+/* The new column, held. NULL: the message has no outline. */
+static struct column *cache_email_outline(struct email_getter *g, const struct wanted_email *e)
+{
+	struct email_outline *outline = email_outline_new(e->source.message, g->writer.limits);
+	struct column *column;
+
+	if (outline == NULL)
+		return NULL;
+	column = column_new(COLUMN_OUTLINE, e->body.id, e->body.hash);
+	column->bytes = (uint8_t *)outline;
+	column->size = sizeof(*column) + outline->memory;
+	column_cache_put(&g->call->backend->mail.columns, column);
+	return column;
+}
+
+/* Returns whether the outline in COLUMN, which may be NULL, replaces the message. */
+static bool use_email_outline(struct email_getter *g, struct wanted_email *e, const struct column *column)
+{
+	const struct email_outline *outline = column != NULL ? (const void *)column->bytes : NULL;
+
+	e->source.outline = outline;
+	if (outline == NULL || (outline->incomplete_lists & g->writer.request->value_lists) != 0)
+		return false;
+	e->source.message = outline->message;
+	g->writer.work += outline->message.n;
+	return true;
+}
+
+/* The source of E borrows from DATA and from *COLUMN, which the caller releases. */
+static bool load_wanted_email(struct email_getter *g, struct wanted_email *e, struct buffer *data,
+                              struct column **column)
+{
+	e->source.blob_id = bytes_of(arena_printf(&g->call->task.arena, "%c%.*s", BLOB_OF_EMAIL, BYTES_FMT(e->id)));
+	if (e->need == EMAIL_NEEDS_HEADER) {
+		if (!read_wanted_email(g, e, data))
+			return false;
+		if (!mime_is_raw(e->source.header))
+			return true;
+		e->need = EMAIL_NEEDS_MESSAGE; /* for its charset */
+		buffer_clear(data);
+	}
+	if (e->body.size < EMAIL_MIN_OUTLINED)
+		return read_wanted_email(g, e, data);
+	*column = column_cache_get(&g->call->backend->mail.columns, COLUMN_OUTLINE, e->body.id, e->body.hash);
+	if (use_email_outline(g, e, *column))
+		return true;
+	if (!read_wanted_email(g, e, data))
+		return false;
+	if (e->is_found && *column == NULL && email_lists_sizes(g->writer.request)) {
+		*column = cache_email_outline(g, e);
+		(void)use_email_outline(g, e, *column);
+	}
+	return true;
 }
 
 static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
 {
 	const struct bytes text = buffer_bytes(&g->text);
 	struct buffer data = { 0 };
-	bool ok = e->need == EMAIL_NEEDS_NOTHING || read_wanted_email(g, e, &data);
+	struct column *outline = NULL;
+	bool ok = e->need == EMAIL_NEEDS_NOTHING || load_wanted_email(g, e, &data, &outline);
 
 	if (e->is_found) {
 		json_sep(&g->response);
@@ -236,6 +294,7 @@ static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
 			ok = reading_write_content(g->call, &g->writer, &e->source);
 		buffer_add_u8(&g->response, '}');
 	}
+	column_release(&outline);
 	buffer_fini(&data);
 	return ok && reading_may_continue(g->call, g->writer.work, g->response.n);
 }

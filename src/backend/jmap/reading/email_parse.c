@@ -1,5 +1,6 @@
 /* email_parse.c - Email/parse (RFC 8621 section 4.9). */
 #include "json.h"
+#include "mime_line_ends.h"
 #include "reading_private.h"
 
 /* The members or elements of the three results. */
@@ -10,6 +11,7 @@ struct parsed_emails {
 static bool write_parsed_email(struct call *c, struct email_writer *w, struct bytes id, struct bytes message)
 {
 	const struct email_properties *metadata = &w->request->metadata;
+	const struct bytes text = mime_without_bom(message);
 
 	reading_add_id(w->to, id);
 	buffer_add_str(w->to, ":{");
@@ -22,7 +24,8 @@ static bool write_parsed_email(struct call *c, struct email_writer *w, struct by
 		else
 			buffer_add_str(w->to, "null");
 	}
-	if (!reading_write_content(c, w, &(struct email_source){ .message = message, .blob_id = id }))
+	if (!reading_write_content(
+		    c, w, &(struct email_source){ .message = text, .offset = message.n - text.n, .blob_id = id }))
 		return false;
 	buffer_add_u8(w->to, '}');
 	return true;
@@ -36,7 +39,7 @@ static bool parse_email_blob(struct call *c, struct email_writer *w, struct byte
 
 	if (result != BLOB_FOUND)
 		reading_add_id(&p->not_found, id);
-	else if (id.n > EMAIL_MAX_PARSED_ID || !email_is_parsable(buffer_bytes(&data)))
+	else if (id.n > EMAIL_MAX_PARSED_ID || !email_is_parsable(mime_without_bom(buffer_bytes(&data))))
 		reading_add_id(&p->not_parsable, id);
 	else
 		ok = write_parsed_email(c, w, id, buffer_bytes(&data));

@@ -26,6 +26,7 @@ struct new_email {
 struct email_creation {
 	struct call *call;
 	email_source_fn *source;
+	email_check_fn *check;
 	struct email_outcome *outcome;
 	struct new_email *batch; /* the rest of an array for all objects */
 	size_t count, bytes;     /* of the batch */
@@ -281,8 +282,11 @@ static bool prepare_new_email(struct email_creation *x, struct new_email *n, jso
 
 	if (!json_is_object(given))
 		return jmap_refuse(c, "invalidProperties", "an email must be an object");
-	if (!email_goal_read(c, given, &n->goal))
+	if (!email_goal_read(c, given, &n->goal)) {
+		if (x->check != NULL && json_object_get(c->refusal, "properties") != NULL)
+			(void)x->check(c, given);
 		return false;
+	}
 	if (!was_undone && call_was_done(c, place))
 		return recover_email(x, n, given);
 	if (!email_check_work(c, x->outcome->work) || !make_message(x, n, given) ||
@@ -312,10 +316,11 @@ static bool add_to_batch(struct email_creation *x, struct new_email *n, json_t *
 	return !call_has_failed(c) && (x->bytes < CREATE_BATCH_BYTES || store_batch(x));
 }
 
-bool email_create_all(struct call *c, json_t *given, email_source_fn *source, struct email_outcome *o)
+bool email_create_all(struct call *c, json_t *given, email_source_fn *source, email_check_fn *check,
+                      struct email_outcome *o)
 {
 	struct new_email *all = arena_array(&c->task.arena, json_object_size(given), sizeof(*all));
-	struct email_creation x = { .call = c, .source = source, .outcome = o, .batch = all };
+	struct email_creation x = { .call = c, .source = source, .check = check, .outcome = o, .batch = all };
 	const char *creation_id;
 	unsigned count = 0;
 	json_t *value;

@@ -26,10 +26,13 @@ bool email_outcome_fail(struct call *c, const struct email_outcome *o);
  * *WORK. False: it is refused, or the call has failed. */
 typedef bool email_source_fn(struct call *c, unsigned object, json_t *given, struct buffer *to, int64_t *received,
                              uint64_t *work);
+/* Add the other invalid properties of GIVEN to the refusal of its mailboxIds or keywords. It may be NULL. */
+typedef bool email_check_fn(struct call *c, json_t *given);
 
 /* Create an email for each member of the object GIVEN, which may be NULL. They are the objects from 0 on. The ledger is
  * open, and is up to date afterwards. False: the call has failed. */
-bool email_create_all(struct call *c, json_t *given, email_source_fn *source, struct email_outcome *o);
+bool email_create_all(struct call *c, json_t *given, email_source_fn *source, email_check_fn *check,
+                      struct email_outcome *o);
 
 /* The limit of a new message, in bytes. */
 size_t email_max_size(const struct call *c);

@@ -4,7 +4,7 @@
 #include "jmap_blob.h"
 #include "mime_line_ends.h"
 
-static bool has_import_properties_only(struct call *c, json_t *given)
+static bool check_import_properties(struct call *c, json_t *given)
 {
 	const char *name;
 	json_t *value;
@@ -13,6 +13,8 @@ static bool has_import_properties_only(struct call *c, json_t *given)
 		if (!bytes_has_word(BYTES_LIT("blobId mailboxIds keywords receivedAt"), bytes_of(name)))
 			(void)jmap_refuse_property(c, name, "an EmailImport has no such property");
 	}
+	if (!json_is_string(json_object_get(given, "blobId")))
+		(void)jmap_refuse_property(c, "blobId", "blobId must be the id of a blob");
 	return c->refusal == NULL;
 }
 
@@ -20,7 +22,7 @@ static bool check_imported_message(struct call *c, struct bytes message)
 {
 	if (bytes_find(message, '\0') < message.n)
 		return jmap_refuse(c, "invalidEmail", "the message contains NUL bytes");
-	return email_is_parsable(message) ||
+	return email_is_parsable(mime_without_bom(message)) ||
 	       jmap_refuse(c, "invalidEmail", "the blob is not a message: it does not begin with a header field");
 }
 
@@ -56,10 +58,8 @@ static bool read_imported_blob(struct call *c, unsigned object, json_t *given, s
 	const struct bytes id = json_get_bytes(given, "blobId");
 	enum blob_result result;
 
-	if (!has_import_properties_only(c, given))
+	if (!check_import_properties(c, given))
 		return false;
-	if (id.p == NULL)
-		return jmap_refuse_property(c, "blobId", "blobId must be the id of a blob");
 	result = blob_read_counted(c, id, to, work);
 	if (result == BLOB_NOT_FOUND)
 		return jmap_refuse_property(c, "blobId", "there is no such blob");
@@ -78,7 +78,7 @@ static bool read_copied_message(struct call *c, unsigned object, json_t *given, 
 	return true;
 }
 
-static bool import_emails(struct call *c, email_source_fn *source)
+static bool import_emails(struct call *c, email_source_fn *source, email_check_fn *check)
 {
 	struct email_outcome outcome = email_outcome_new(c);
 	json_t *emails = NULL, *old_state;
@@ -90,16 +90,16 @@ static bool import_emails(struct call *c, email_source_fn *source)
 	if (json_object_size(emails) > JMAP_MAX_SET)
 		return call_fail(c, "requestTooLarge", "one call may import at most %d emails", JMAP_MAX_SET);
 	old_state = jmap_check_state(c, LEDGER_EMAIL, (unsigned)json_object_size(emails));
-	return old_state != NULL && email_create_all(c, emails, source, &outcome) &&
+	return old_state != NULL && email_create_all(c, emails, source, check, &outcome) &&
 	       email_outcome_respond(c, &outcome, NULL, old_state, "created notCreated");
 }
 
 bool jmap_email_import(struct call *c)
 {
-	return import_emails(c, read_imported_blob);
+	return import_emails(c, read_imported_blob, check_import_properties);
 }
 
 bool jmap_email_import_copy(struct call *c)
 {
-	return import_emails(c, read_copied_message);
+	return import_emails(c, read_copied_message, NULL);
 }

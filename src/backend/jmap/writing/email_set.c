@@ -248,7 +248,7 @@ bool jmap_email_set(struct call *c)
 		return false;
 	old_state = jmap_check_state(c, LEDGER_EMAIL, (unsigned)count);
 	x.next_object = (unsigned)json_object_size(create);
-	return old_state != NULL && email_create_all(c, create, compose_given_email, &x.outcome) &&
+	return old_state != NULL && email_create_all(c, create, compose_given_email, NULL, &x.outcome) &&
 	       edit_emails_and_respond(&x, update, destroy, old_state);
 }
 

@@ -118,6 +118,20 @@ static void open_address_group(struct address_walk *w, struct bytes name)
 	w->is_in_group = true;
 }
 
+/* An address cannot have control characters, and a draft with them would be refused. */
+static void write_printable_address(struct buffer *to, struct bytes email)
+{
+	struct buffer clean = { 0 };
+	size_t n = 0;
+
+	while (n < email.n && email.p[n] >= ' ' && email.p[n] != 127)
+		n++;
+	for (size_t i = 0; n < email.n && i < email.n; i++)
+		buffer_add_u8(&clean, email.p[i] < ' ' || email.p[i] == 127 ? ' ' : email.p[i]);
+	email_write_string(to, n < email.n ? buffer_bytes(&clean) : email);
+	buffer_fini(&clean);
+}
+
 static void write_email_address(struct buffer *walk, const struct mime_address *a)
 {
 	struct address_walk *w = (struct address_walk *)walk;
@@ -136,7 +150,7 @@ static void write_email_address(struct buffer *walk, const struct mime_address *
 	buffer_add_str(w->json, "{\"name\":");
 	email_write_optional(w->json, address.name);
 	buffer_add_str(w->json, ",\"email\":");
-	email_write_string(w->json, address.email);
+	write_printable_address(w->json, address.email);
 	buffer_add_u8(w->json, '}');
 }
 
@@ -196,7 +210,7 @@ static bool take_bracketed(struct cursor *c, bool is_id, struct buffer *item)
 			continue;
 		}
 		is_quoted ^= is_id && *c->p == '"';
-		if (*c->p > ' ' || (is_quoted && *c->p == ' '))
+		if ((*c->p > ' ' && *c->p != 127) || (is_quoted && *c->p == ' '))
 			buffer_add_u8(item, *c->p);
 		c->p++;
 	}
@@ -253,7 +267,8 @@ static void write_as_urls(struct buffer *to, struct bytes body)
 #define ADDRESS_FIELDS \
 	"from sender reply-to to cc bcc resent-from resent-sender resent-reply-to resent-to resent-cc resent-bcc"
 
-/* A field that RFC 5322 or RFC 2369 defines has only the raw form, and those that list it. */
+/* A field that RFC 5322 or RFC 2369 defines has the raw form, and those that list it. RFC 8621 restricts the Text
+ * form too, but that is clear for any field, and clients use it. */
 static const struct {
 	const char *name;
 	void (*write)(struct buffer *to, struct bytes body);
@@ -276,7 +291,7 @@ static bool is_form_allowed(const struct email_field *field)
 	uint8_t lower[32];
 	bool is_defined = false;
 
-	if (field->form == EMAIL_AS_RAW || field->name.n > sizeof(lower))
+	if (field->form == EMAIL_AS_RAW || field->form == EMAIL_AS_TEXT || field->name.n > sizeof(lower))
 		return true;
 	bytes_lower(lower, field->name);
 	const struct bytes name = bytes_make(lower, field->name.n);

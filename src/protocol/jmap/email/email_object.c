@@ -4,6 +4,7 @@
 #include "email_parts.h"
 #include "email_text.h"
 #include "json.h"
+#include "mime_raw.h"
 #include "mime_syntax.h"
 
 struct email_output {
@@ -12,7 +13,8 @@ struct email_output {
 	struct email_source source;
 	const struct mime_part *root;
 	struct email_leaves leaves;
-	size_t *sizes; /* of the decoded leaves, plus 1; 0: not known yet */
+	size_t *sizes;               /* of the decoded leaves, plus 1; 0: not known yet */
+	struct bytes raw, converted; /* the last header that was used, and the same in UTF-8 */
 	struct arena arena;
 	bool has_stopped;
 };
@@ -48,6 +50,12 @@ static bool is_requested(const struct email_properties *list, enum email_propert
 	return false;
 }
 
+bool email_lists_sizes(const struct email_request *r)
+{
+	return is_requested(&r->of_parts, EMAIL_PART_SIZE) &&
+	       (is_requested(&r->content, EMAIL_ATTACHMENTS) || is_requested(&r->content, EMAIL_BODY_STRUCTURE));
+}
+
 enum email_need email_source_of_summary(const struct email_request *r, struct bytes structure, struct email_source *s,
                                         uint64_t *header_size_r)
 {
@@ -58,6 +66,7 @@ enum email_need email_source_of_summary(const struct email_request *r, struct by
 	    !mime_blob_section(structure, NULL, 0, MIME_HEADER, &offset, header_size_r) ||
 	    (is_requested(&r->content, EMAIL_PREVIEW) && !mime_blob_preview(structure, &s->preview)))
 		return EMAIL_NEEDS_MESSAGE;
+	s->structure = structure;
 	s->has_attachment = is_requested(&r->content, EMAIL_HAS_ATTACHMENT) && email_has_attachment(structure);
 	if (r->need == EMAIL_NEEDS_HEADER ||
 	    (is_requested(&r->content, EMAIL_FIELD) && !mime_blob_header(structure, &s->header, &sent)))
@@ -81,12 +90,21 @@ static bool is_within_limits(struct email_output *o)
 	return has_room_for(o, 0, 0);
 }
 
+static struct bytes header_in_utf8(struct email_output *o, struct bytes header)
+{
+	if (header.p != o->raw.p)
+		o->converted = o->root != NULL ? mime_raw_by_parts(header, o->root, &o->arena)
+		                               : mime_raw_by_structure(header, o->source.structure, &o->arena);
+	o->raw = header;
+	return o->converted;
+}
+
 static void write_header_property(struct email_output *o, struct bytes header, const struct email_property *p)
 {
 	header = bytes_sub(header, 0, o->writer->limits->header);
 	o->writer->work += header.n;
 	if (p->kind == EMAIL_FIELD)
-		email_write_field(o->to, header, &p->field);
+		email_write_field(o->to, p->field.form == EMAIL_AS_RAW ? header : header_in_utf8(o, header), &p->field);
 	else
 		email_write_headers(o->to, header);
 }
@@ -115,7 +133,7 @@ static void write_part_name(struct email_output *o, const struct mime_part *part
 	struct buffer decoded = { 0 };
 
 	/* Encoded words are not allowed in parameters, so senders follow no rules in placing them. */
-	charset_decode_header(email_part_name(part, &o->arena), &decoded);
+	charset_decode_header(mime_raw_by_parts(email_part_name(part, &o->arena), o->root, &o->arena), &decoded);
 	email_write_optional(o->to, buffer_bytes(&decoded));
 	buffer_fini(&decoded);
 }
@@ -178,15 +196,19 @@ static void write_leaf_property(struct email_output *o, size_t leaf, enum email_
 {
 	const struct mime_part *part = o->leaves.at[leaf].part;
 	const struct bytes entity = email_entity(o->source.message, part);
+	const struct email_outline *outline = o->source.outline;
+	const struct email_place place = outline != NULL ? outline->leaves[leaf]
+	                                                 : (struct email_place){ o->source.offset + part->header_off,
+		                                                                 entity.n, 0 };
 
 	if (kind == EMAIL_PART_ID) {
 		buffer_addf(o->to, "\"%zu\"", leaf + 1);
 	} else if (kind == EMAIL_PART_BLOB_ID) {
-		buffer_addf(o->to, "\"%c%zu-%zu_%.*s\"", BLOB_OF_PART, part->header_off, entity.n,
+		buffer_addf(o->to, "\"%c%zu-%zu_%.*s\"", BLOB_OF_PART, place.offset, place.size,
 		            BYTES_FMT(o->source.blob_id));
 	} else {
 		if (o->sizes[leaf] == 0)
-			o->sizes[leaf] = email_decoded_size(entity) + 1;
+			o->sizes[leaf] = (outline != NULL ? place.decoded_size : email_decoded_size(entity)) + 1;
 		buffer_add_u64(o->to, o->sizes[leaf] - 1);
 	}
 }
@@ -312,10 +334,10 @@ static void parse_email_source(struct email_output *o)
 	o->leaves = email_leaves_of(o->root, &o->arena);
 	o->sizes = arena_array(&o->arena, o->leaves.count, sizeof(*o->sizes));
 	s->header = header_of_part(o, o->root);
-	s->has_attachment = email_leaves_have_attachment(&o->leaves);
-	if (is_requested(&o->writer->request->content, EMAIL_PREVIEW))
+	s->has_attachment = email_leaves_have_attachment(&o->leaves, &o->arena);
+	if (s->outline == NULL && is_requested(&o->writer->request->content, EMAIL_PREVIEW))
 		mime_preview_of(s->message, o->root, &preview);
-	s->preview = arena_adopt(&o->arena, &preview);
+	s->preview = s->outline != NULL ? s->outline->preview : arena_adopt(&o->arena, &preview);
 }
 
 static void write_content_property(struct email_output *o, const struct email_property *p)

@@ -2,6 +2,7 @@
 #ifndef ROOST_PROTOCOL_JMAP_EMAIL_OBJECT_H
 #define ROOST_PROTOCOL_JMAP_EMAIL_OBJECT_H
 
+#include "email_outline.h"
 #include "email_request.h"
 #include "mime.h"
 
@@ -24,7 +25,10 @@ bool email_is_parsable(struct bytes message);
 struct email_source {
 	struct bytes message; /* p NULL: it was not read */
 	struct bytes blob_id;
-	struct bytes header; /* complete, or at least the fields that are requested */
+	size_t offset;                       /* of the message in that blob */
+	const struct email_outline *outline; /* may be NULL; otherwise MESSAGE may be the outline's */
+	struct bytes structure;              /* the stored one, for its charset */
+	struct bytes header;                 /* complete, or at least the fields that are requested */
 	struct bytes preview;
 	bool has_attachment;
 };
@@ -33,6 +37,9 @@ struct email_source {
  * whose size is *HEADER_SIZE_R, or the message. */
 enum email_need email_source_of_summary(const struct email_request *r, struct bytes structure, struct email_source *s,
                                         uint64_t *header_size_r);
+
+/* Whether R asks for the sizes of attachments. */
+bool email_lists_sizes(const struct email_request *r);
 
 struct email_writer {
 	const struct email_request *request;

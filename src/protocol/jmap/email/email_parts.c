@@ -107,10 +107,23 @@ static bool is_offered_for_download(const struct mime_part *part)
 	return !bytes_equal_nocase_str(part->disposition, "inline") || (!is_media(part) && preferring_body(part) == 0);
 }
 
-bool email_leaves_have_attachment(const struct email_leaves *leaves)
+/* Phones send photos inline, with a file name. A logo has one too, but belongs to the HTML that refers to it. */
+static bool is_named_media(const struct mime_part *part, bool has_html, struct arena *a)
 {
+	return is_media(part) && !has_subtype(part->parent, "related") && !(has_html && part->id.n > 0) &&
+	       email_part_name(part, a).n > 0;
+}
+
+bool email_leaves_have_attachment(const struct email_leaves *leaves, struct arena *a)
+{
+	bool has_html = false;
+
 	for (size_t i = 0; i < leaves->count; i++) {
-		if ((leaves->at[i].lists & EMAIL_IN_ATTACHMENTS) != 0 && is_offered_for_download(leaves->at[i].part))
+		const struct email_leaf *leaf = &leaves->at[i];
+
+		has_html |= preferring_body(leaf->part) == EMAIL_IN_HTML;
+		if (((leaf->lists & EMAIL_IN_ATTACHMENTS) != 0 && is_offered_for_download(leaf->part)) ||
+		    is_named_media(leaf->part, has_html, a))
 			return true;
 	}
 	return false;
@@ -121,7 +134,7 @@ bool email_has_attachment(struct bytes structure)
 	struct arena a = { 0 };
 	const struct mime_part *root = bodystructure_read(mime_blob_bodystructure(structure), &a);
 	const struct email_leaves leaves = root != NULL ? email_leaves_of(root, &a) : (struct email_leaves){ 0 };
-	const bool has = email_leaves_have_attachment(&leaves);
+	const bool has = email_leaves_have_attachment(&leaves, &a);
 
 	arena_fini(&a);
 	return has;

@@ -27,7 +27,7 @@ struct email_leaves email_leaves_of(const struct mime_part *root, struct arena *
 /* The file name of PART, which may still contain encoded words. It is empty if there is none. */
 struct bytes email_part_name(const struct mime_part *part, struct arena *a);
 
-bool email_leaves_have_attachment(const struct email_leaves *leaves);
+bool email_leaves_have_attachment(const struct email_leaves *leaves, struct arena *a);
 /* The same from the stored STRUCTURE of a message (store_view_summary()). False if that cannot be read. */
 bool email_has_attachment(struct bytes structure);
 

@@ -23,7 +23,7 @@ layer_uses = {
   'protocol/csync': ['base'],
   'protocol/autoconfig': ['base'],
   'protocol/http': ['base'],
-  'protocol/jmap': ['base', 'mime', 'search'],
+  'protocol/jmap': ['base', 'mime', 'names', 'search'],
   'protocol/call': ['base', 'imap', 'jmap'],
   'protocol/dav': ['base', 'mime', 'names', 'search', 'http', 'jmap'],
   'io/net': ['base'],

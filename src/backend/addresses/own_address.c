@@ -3,6 +3,7 @@
 
 #include "blocking_call.h"
 #include "directory_find.h"
+#include "domain.h"
 #include "folder_senders.h"
 #include "lists.h"
 #include "mime_syntax.h"
@@ -19,6 +20,26 @@ enum alias_owner own_address_alias(const struct config *config, struct bytes use
 	return owner;
 }
 
+/* Email/set writes an international domain as A-labels, however the user's address is spelled. */
+static bool is_same_sender_domain(struct bytes a, struct bytes b)
+{
+	struct buffer ascii = { 0 };
+	const bool is_same = bytes_equal_nocase(a, b) ||
+	                     (bytes_is_ascii(a) != bytes_is_ascii(b) && domain_normalize(a, &ascii, NULL) &&
+	                      domain_is_same(b, buffer_bytes(&ascii)));
+
+	buffer_fini(&ascii);
+	return is_same;
+}
+
+static bool is_same_sender(struct bytes a, struct bytes b)
+{
+	const size_t x = bytes_rfind(a, '@') + 1, y = bytes_rfind(b, '@') + 1;
+
+	return bytes_equal_nocase(bytes_sub(a, 0, x), bytes_sub(b, 0, y)) &&
+	       is_same_sender_domain(bytes_from(a, x), bytes_from(b, y));
+}
+
 static bool is_in_senders_list(struct backend *b, struct bytes user, struct bytes address, struct arena *a,
                                struct fault *why)
 {
@@ -27,7 +48,7 @@ static bool is_in_senders_list(struct backend *b, struct bytes user, struct byte
 	if (!lists_members(b, user, BYTES_LIT(":senders"), a, &members, why))
 		return false;
 	while (members.n > 0) {
-		if (bytes_equal_nocase(mime_take_line(&members, NULL), address))
+		if (is_same_sender(mime_take_line(&members, NULL), address))
 			return true;
 	}
 	return false;
@@ -111,7 +132,7 @@ bool own_address_is_same(struct bytes a, struct bytes b)
 {
 	const struct address x = address_split(a), y = address_split(b);
 
-	return bytes_equal_nocase(x.local, y.local) && bytes_equal_nocase(x.domain, y.domain);
+	return bytes_equal_nocase(x.local, y.local) && is_same_sender_domain(x.domain, y.domain);
 }
 
 /* The main address can be another account's if it differs from that in its case, or has a borrowed domain. */
@@ -121,11 +142,11 @@ static bool is_address_of_account(struct backend *b, struct bytes user, const ch
 	struct registry_txn *t = registry_read();
 	const struct bytes own = own_address_main(b, t, user, a), domain = address_split(address).domain;
 	struct account account;
-	bool is_own = bytes_equal_nocase(address, own);
+	bool is_own = is_same_sender(address, own);
 
 	if (address_account(t, b->cfg, address, &account))
 		is_own = bytes_equal_str(bytes_of(account.id), id) &&
-		         (bytes_equal_nocase(domain, address_split(own).domain) ||
+		         (is_same_sender_domain(domain, address_split(own).domain) ||
 		          address_domain_is_ours(t, b->cfg, domain));
 	registry_end(&t);
 	return is_own;

@@ -2,8 +2,9 @@
  *
  *	mixed(alternative(text, related(html, inline attachments)), other attachments)
  *
- * A multipart with a single child is left out. */
+ * A multipart with a single child is left out. A body of several parts, as Email/get returns it, is a further mixed. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "compose_private.h"
 #include "mime.h"
@@ -30,12 +31,19 @@ void composer_reject(struct composer *x, const char *path, const char *name, con
 		json_array_append_new(properties, jmap_string(bytes_of(property)));
 }
 
-bool composer_claim_field(struct composer *x, struct header_draft *h, struct bytes name, const char *path,
-                          const char *property)
+static const char *field_key(struct composer *x, struct bytes name)
 {
 	char *lower = arena_str(&x->arena, name);
 
 	bytes_lower((uint8_t *)lower, name);
+	return lower;
+}
+
+bool composer_claim_field(struct composer *x, struct header_draft *h, struct bytes name, const char *path,
+                          const char *property)
+{
+	const char *lower = field_key(x, name);
+
 	if (json_object_get(h->names, lower) == NULL)
 		return json_object_set_new(h->names, lower, json_true()) == 0;
 	composer_reject(x, path, property, "stands for a header field that is given twice");
@@ -52,6 +60,53 @@ void composer_add_field(struct composer *x, struct header_draft *h, const struct
 		composer_reject(x, path, property, problem);
 	else if (x->to->n > start)
 		(void)composer_claim_field(x, h, field->name, path, property);
+}
+
+/* A null counts too: a client that clears "bcc" must not get the field back from "headers". */
+static void note_named_fields(struct composer *x, json_t *owner, json_t *names)
+{
+	struct email_field field;
+	const char *key;
+	json_t *value;
+
+	json_object_foreach (owner, key, value) {
+		const struct bytes property = bytes_of(key);
+
+		if (bytes_starts(property, BYTES_LIT("header:")) ? email_field_parse(property, &field) == NULL
+		                                                 : email_field_of_shorthand(property, &field))
+			json_object_set_new(names, field_key(x, field.name), json_true());
+	}
+}
+
+/* The fields that describe the content of an Email belong to its old body, and a transfer encoding is chosen again. */
+void composer_add_listed_fields(struct composer *x, struct header_draft *h, json_t *owner, const char *path)
+{
+	const json_t *list = json_get_value(owner, "headers");
+	const struct bytes skipped = bytes_of(owner == x->in->email ? "content-" : "content-transfer-encoding");
+	const char *problem = json_is_array(list) ? NULL : "must be a list";
+	json_t *named;
+
+	if (list == NULL)
+		return;
+	named = json_copy(h->names);
+	note_named_fields(x, owner, named);
+	if (h->start == 0)
+		note_named_fields(x, x->in->email, named);
+	for (size_t i = 0; problem == NULL && i < json_array_size(list); i++) {
+		const struct email_field field = { .name = json_get_bytes(json_array_get(list, i), "name") };
+		const json_t *value = json_object_get(json_array_get(list, i), "value");
+
+		if (!email_is_field_name(field.name) || !json_is_string(value)) {
+			problem = "must have the names and values of header fields";
+		} else if (!bytes_starts_nocase(field.name, skipped) &&
+		           json_object_get(named, field_key(x, field.name)) == NULL) {
+			problem = compose_field(x->to, &field, value);
+			json_object_set_new(h->names, field_key(x, field.name), json_true());
+		}
+	}
+	if (problem != NULL)
+		composer_reject(x, path, "headers", problem);
+	json_decref(named);
 }
 
 bool composer_has_room(struct composer *x, size_t more)
@@ -77,6 +132,7 @@ void composer_insert(struct composer *x, size_t at, struct bytes text)
 
 /* ---- the header ---- */
 
+/* The properties that the server sets are ignored. */
 static void add_email_property(struct composer *x, struct header_draft *h, const char *name, const json_t *value)
 {
 	const struct bytes property = bytes_of(name);
@@ -89,16 +145,14 @@ static void add_email_property(struct composer *x, struct header_draft *h, const
 
 		if (problem != NULL)
 			composer_reject(x, "", name, arena_printf(&x->arena, "is invalid: %s", problem));
-		else if (bytes_starts_nocase(field.name, BYTES_LIT("Content-")))
+		else if (!json_is_null(value) && (bytes_equal_nocase_str(field.name, "Content-Type") ||
+		                                  bytes_equal_nocase_str(field.name, "Content-Transfer-Encoding")))
 			composer_reject(x, "", name, "can be given only for a body part");
 		else
 			composer_add_field(x, h, &field, "", name, value);
-	} else if (strcmp(name, "headers") == 0) {
-		composer_reject(x, "", name, "cannot be set; give each header field as a property");
-	} else if (bytes_has_word(BYTES_LIT("id blobId threadId size hasAttachment preview"), property)) {
-		composer_reject(x, "", name, "is set by the server");
 	} else if (!bytes_has_word(BYTES_LIT("mailboxIds keywords receivedAt bodyStructure bodyValues textBody "
-	                                     "htmlBody attachments"),
+	                                     "htmlBody attachments headers id blobId threadId size "
+	                                     "hasAttachment preview"),
 	                           property)) {
 		composer_reject(x, "", name, "is not a property of an Email");
 	}
@@ -149,10 +203,12 @@ static void check_body_value(struct composer *x, const char *id, json_t *given)
 	if (!json_is_string(json_object_get(given, "value")))
 		composer_reject(x, path, "value", "must be a string");
 	json_object_foreach (given, name, value) {
-		if (bytes_has_word(BYTES_LIT("isEncodingProblem isTruncated"), bytes_of(name))) {
-			if (!json_is_false(value))
+		if (strcmp(name, "isTruncated") == 0) {
+			if (!json_is_false(value) && !json_is_null(value))
 				composer_reject(x, path, name, "must be false");
-		} else if (strcmp(name, "value") != 0) {
+		} else if (!bytes_has_word(BYTES_LIT("value isEncodingProblem"), bytes_of(name)) &&
+		           (!bytes_starts(bytes_of(name), BYTES_LIT("header:")) ||
+		            json_object_size(given) > MAX_VALUE_MEMBERS)) {
 			composer_reject(x, path, name, "is not a property of an EmailBodyValue");
 		}
 	}
@@ -183,19 +239,82 @@ static void adopt_multipart(struct part_source *parent, const struct part_source
 		                                                                     : multipart->children[0];
 }
 
-static void adopt_body(struct composer *x, struct part_source *parent, const char *property, const char *type)
+/* One more than the limit is enough to exceed it. */
+static size_t count_listed_parts(struct composer *x, const char *property)
 {
 	const json_t *list = json_get_value(x->in->email, property);
 
-	if (json_array_size(list) == 1)
-		parent->children[parent->child_count++] = (struct part_source){
-			.given = json_array_get(list, 0),
-			.path = arena_printf(&x->arena, "%s/0/", property),
-			.type = type,
-			.has_fixed_type = true,
+	if (list != NULL && !json_is_array(list))
+		composer_reject(x, "", property, "must be a list");
+	return json_array_size(list) <= COMPOSE_MAX_PARTS ? json_array_size(list) : COMPOSE_MAX_PARTS + 1;
+}
+
+/* Adopt the parts from FIRST up to END of textBody or htmlBody. */
+static void adopt_body(struct composer *x, struct part_source *parent, bool is_html, size_t first, size_t end)
+{
+	const char *property = is_html ? "htmlBody" : "textBody";
+	struct part_source sequence = new_multipart(x, "multipart/mixed", end - first);
+
+	for (size_t i = first; i < end; i++)
+		sequence.children[sequence.child_count++] = (struct part_source){
+			.given = json_array_get(json_get_value(x->in->email, property), i),
+			.path = arena_printf(&x->arena, "%s/%zu/", property, i),
+			.type = is_html ? "text/html" : "text/plain",
 		};
-	else if (list != NULL)
-		composer_reject(x, "", property, "must be a list of exactly one part");
+	adopt_multipart(parent, &sequence);
+}
+
+/* Email/get returns the parts before and after the alternatives in both bodies. */
+struct body_layout {
+	size_t text, html; /* the numbers of their parts */
+	size_t before, after;
+};
+
+static bool is_shared_part(const struct composer *x, size_t in_text, size_t in_html)
+{
+	const json_t *part = json_array_get(json_get_value(x->in->email, "textBody"), in_text);
+
+	return json_get_value(part, "type") != NULL &&
+	       json_equal(part, json_array_get(json_get_value(x->in->email, "htmlBody"), in_html));
+}
+
+static struct body_layout find_body_layout(struct composer *x)
+{
+	struct body_layout b = { .text = count_listed_parts(x, "textBody") };
+
+	b.html = count_listed_parts(x, "htmlBody");
+	while (b.before < MIN(b.text, b.html) && is_shared_part(x, b.before, b.before))
+		b.before++;
+	if (b.before == b.text && b.before == b.html) /* one body, which may have inline attachments */
+		return (struct body_layout){ .html = b.html };
+	while (b.before + b.after < MIN(b.text, b.html) &&
+	       is_shared_part(x, b.text - b.after - 1, b.html - b.after - 1))
+		b.after++;
+	return b;
+}
+
+static bool has_html_part(const json_t *list)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const struct bytes type = json_get_bytes(json_array_get(list, i), "type");
+
+		if (type.n == 0 || bytes_starts_nocase(type, BYTES_LIT("text/html")))
+			return true;
+	}
+	return false;
+}
+
+/* Email/get also lists the images of one alternative as attachments. */
+static bool is_in_body(const json_t *list, const json_t *part)
+{
+	const json_t *blob = json_get_value(part, "blobId");
+
+	for (size_t i = 0; blob != NULL && i < json_array_size(list) && i < COMPOSE_MAX_PARTS; i++) {
+		if (json_equal(json_object_get(json_array_get(list, i), "blobId"), blob) &&
+		    json_equal(json_array_get(list, i), part))
+			return true;
+	}
+	return false;
 }
 
 static bool is_inline_attachment(const json_t *given)
@@ -207,12 +326,14 @@ static bool is_inline_attachment(const json_t *given)
 /* Adopt the first COUNT attachments that belong to the HTML body, or those that do not. */
 static void adopt_attachments(struct composer *x, struct part_source *parent, size_t count, bool is_related)
 {
-	const bool has_html = json_get_value(x->in->email, "htmlBody") != NULL;
+	const json_t *text = json_get_value(x->in->email, "textBody"), *html = json_get_value(x->in->email, "htmlBody");
+	const bool has_html = has_html_part(html);
 
 	for (size_t i = 0; i < count; i++) {
 		json_t *given = json_array_get(json_get_value(x->in->email, "attachments"), i);
 
-		if ((has_html && is_inline_attachment(given)) == is_related)
+		if ((has_html && is_inline_attachment(given)) == is_related && !is_in_body(text, given) &&
+		    !is_in_body(html, given))
 			parent->children[parent->child_count++] = (struct part_source){
 				.given = given,
 				.path = arena_printf(&x->arena, "attachments/%zu/", i),
@@ -223,21 +344,19 @@ static void adopt_attachments(struct composer *x, struct part_source *parent, si
 
 static struct part_source arrange_parts(struct composer *x)
 {
-	const json_t *attachments = json_get_value(x->in->email, "attachments");
-	/* One more than the limit is enough to exceed it. */
-	const size_t count = json_array_size(attachments) <= COMPOSE_MAX_PARTS ? json_array_size(attachments)
-	                                                                       : COMPOSE_MAX_PARTS + 1;
+	const struct body_layout b = find_body_layout(x);
+	const size_t count = count_listed_parts(x, "attachments");
 	struct part_source related = new_multipart(x, "multipart/related", count + 1);
 	struct part_source alternative = new_multipart(x, "multipart/alternative", 2);
-	struct part_source mixed = new_multipart(x, "multipart/mixed", count + 1);
+	struct part_source mixed = new_multipart(x, "multipart/mixed", count + 3);
 
-	if (attachments != NULL && !json_is_array(attachments))
-		composer_reject(x, "", "attachments", "must be a list");
-	adopt_body(x, &alternative, "textBody", "text/plain");
-	adopt_body(x, &related, "htmlBody", "text/html");
-	adopt_attachments(x, &related, count, true);
+	adopt_body(x, &mixed, false, 0, b.before);
+	adopt_body(x, &alternative, false, b.before, b.text - b.after);
+	adopt_body(x, &related, true, b.before, b.html - b.after);
+	adopt_attachments(x, related.child_count > 0 ? &related : &mixed, count, true);
 	adopt_multipart(&alternative, &related);
 	adopt_multipart(&mixed, &alternative);
+	adopt_body(x, &mixed, false, b.text - b.after, b.text);
 	adopt_attachments(x, &mixed, count, false);
 	if (mixed.child_count == 0)
 		return (struct part_source){ .path = "" };
@@ -290,6 +409,7 @@ json_t *compose_email(const struct compose_input *in, struct buffer *to)
 		x.unique = arena_printf(&x.arena, "%s%02x", x.unique, in->unique.p[i]);
 	json_object_foreach (in->email, name, value)
 		add_email_property(&x, &header, name, value);
+	composer_add_listed_fields(&x, &header, in->email, "");
 	own_fields = to->n;
 	check_body_values(&x);
 	(void)compose_part(&x, &root, &header, 0);

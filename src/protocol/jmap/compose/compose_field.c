@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "email_request.h"
 #include "mime_encode.h"
 #include "mime_syntax.h"
+#include "names.h"
 #include "utc.h"
 #include "utf8.h"
 
@@ -22,6 +24,12 @@ bool compose_is_word(struct bytes text, const char *excluded)
 			return false;
 	}
 	return text.n > 0;
+}
+
+struct bytes compose_without_brackets(struct bytes text)
+{
+	text = bytes_trim(text);
+	return text.n > 1 && text.p[0] == '<' && text.p[text.n - 1] == '>' ? bytes_sub(text, 1, text.n - 2) : text;
 }
 
 void compose_date(struct buffer *to, int64_t seconds, int zone)
@@ -117,6 +125,18 @@ static bool is_address_domain(struct bytes text)
 	return text.n == 0 || compose_is_word(text, ADDRESS_SPECIALS);
 }
 
+/* Append DOMAIN, with the @ before it, as A-labels if it has them. IDNA maps some characters to specials. */
+static void write_ascii_domain(struct buffer *body, struct bytes domain)
+{
+	struct buffer ascii = { 0 };
+
+	buffer_add(&ascii, domain);
+	names_spell_domain(&(struct names){ .virt = true }, &ascii);
+	buffer_add(body, compose_is_word(bytes_from(buffer_bytes(&ascii), 1), ADDRESS_SPECIALS) ? buffer_bytes(&ascii)
+	                                                                                        : domain);
+	buffer_fini(&ascii);
+}
+
 static void write_addr_spec(struct buffer *body, struct bytes email)
 {
 	const size_t at = bytes_rfind(email, '@');
@@ -126,7 +146,10 @@ static void write_addr_spec(struct buffer *body, struct bytes email)
 		buffer_add(body, local);
 	else
 		buffer_add_quoted(body, local);
-	buffer_add(body, bytes_from(email, local.n));
+	if (bytes_is_ascii(local) && !bytes_is_ascii(email) && email.n <= MIME_LINE_LIMIT)
+		write_ascii_domain(body, bytes_from(email, local.n));
+	else
+		buffer_add(body, bytes_from(email, local.n));
 }
 
 /* Whether OBJECT has a name that is a string or null, and at most the member OTHER besides. */
@@ -202,9 +225,12 @@ static const char *write_groups_form(struct buffer *body, const json_t *value)
 
 static const char *write_bracketed(struct buffer *body, const json_t *value)
 {
-	if (!compose_is_word(jmap_bytes(value), "<>"))
-		return "must have strings without spaces, control characters and angle brackets";
-	buffer_addf(body, " <%s>", json_string_value(value));
+	const struct bytes item = compose_without_brackets(jmap_bytes(value));
+
+	if (!json_is_string(value) || !utf8_is_printable(item) || bytes_find(item, '>') < item.n)
+		return "must have strings without control characters and without a > inside";
+	if (item.n > 0)
+		buffer_addf(body, " <%.*s>", BYTES_FMT(item));
 	return NULL;
 }
 
@@ -231,45 +257,71 @@ static const char *write_date_form(struct buffer *body, const json_t *value)
 
 /* ---- fields ---- */
 
-static const char *end_composed_field(struct buffer *to, size_t start)
+static bool begins_with_wsp(struct bytes line)
 {
-	buffer_add_str(to, "\r\n");
-	return mime_has_long_line(bytes_from(buffer_bytes(to), start)) ? "needs a line of more than 998 bytes" : NULL;
+	return line.n > 0 && (line.p[0] == ' ' || line.p[0] == '\t');
 }
 
-static bool is_folded_correctly(struct bytes raw)
+/* The start of LINE that fits into a line of a message. It ends before white space if that is possible. */
+static struct bytes fitting_piece(struct bytes line)
 {
-	for (bool is_first = true;; is_first = false) {
-		struct bytes end;
-		const struct bytes line = mime_take_line(&raw, &end);
-
-		if (bytes_find(line, '\r') < line.n || bytes_find(line, '\0') < line.n ||
-		    (!is_first && (bytes_trim(line).n == 0 || (line.p[0] != ' ' && line.p[0] != '\t'))))
-			return false;
-		if (!bytes_equal_str(end, "\r\n"))
-			return end.n == 0;
+	if (line.n + !begins_with_wsp(line) <= MIME_LINE_LIMIT)
+		return line;
+	for (size_t n = MIME_LINE_LIMIT - 1; n > 0; n--) {
+		if (begins_with_wsp(bytes_from(line, n)))
+			return bytes_sub(line, 0, n);
 	}
+	return mime_cut(line, MIME_LINE_LIMIT - 1);
+}
+
+/* Append FIELD, which is released. Each line after its first begins with white space, and none is blank or too long.
+ * A word that is longer than a line is split, as a relay would split it. */
+static void add_field_lines(struct buffer *to, struct buffer *field)
+{
+	const size_t start = to->n;
+
+	for (struct bytes rest = buffer_bytes(field); rest.n > 0;) {
+		for (struct bytes line = mime_take_line(&rest, NULL), piece; line.n > 0;
+		     line = bytes_from(line, piece.n)) {
+			piece = to->n == start && line.n <= MIME_LINE_LIMIT ? line : fitting_piece(line);
+			if (bytes_trim(piece).n == 0)
+				continue;
+			if (to->n > start && !begins_with_wsp(piece))
+				buffer_add_u8(to, ' ');
+			for (size_t i = 0; i < piece.n; i++)
+				buffer_add_u8(to, piece.p[i] == '\r' ? ' ' : piece.p[i]);
+			buffer_add_str(to, "\r\n");
+		}
+	}
+	buffer_fini(field);
 }
 
 static const char *write_raw_field(struct buffer *to, struct bytes name, const json_t *value)
 {
-	const size_t start = to->n;
+	const struct bytes raw = jmap_bytes(value);
+	struct buffer field = { 0 };
 
 	if (!json_is_string(value))
 		return "must be a string";
-	if (!is_folded_correctly(jmap_bytes(value)))
-		return "has a NUL, or a line end that is not a fold";
-	buffer_addf(to, "%.*s:%s", BYTES_FMT(name), json_string_value(value));
-	return end_composed_field(to, start);
+	for (size_t i = 0; i < raw.n; i++) {
+		if (raw.p[i] == '\0' || (raw.p[i] == '\n' && !begins_with_wsp(bytes_from(raw, i + 1))))
+			return "has a NUL, or a line end that is not a fold";
+	}
+	buffer_addf(&field, "%.*s:%.*s", BYTES_FMT(name), BYTES_FMT(raw));
+	add_field_lines(to, &field);
+	return NULL;
 }
 
 const char *compose_folded_field(struct buffer *to, struct bytes name, struct bytes body)
 {
-	const size_t start = to->n;
+	struct buffer field = { 0 };
+	bool is_split;
 
-	buffer_addf(to, "%.*s: ", BYTES_FMT(name));
-	mime_encode_folded(to, bytes_trim(body), name.n + 2);
-	return end_composed_field(to, start);
+	buffer_addf(&field, "%.*s: ", BYTES_FMT(name));
+	mime_encode_folded(&field, bytes_trim(body), name.n + 2);
+	is_split = mime_has_long_line(buffer_bytes(&field));
+	add_field_lines(to, &field);
+	return is_split ? "needs a line of more than 998 bytes" : NULL;
 }
 
 static const char *write_one_field(struct buffer *to, const struct email_field *field, const json_t *value)
@@ -291,7 +343,7 @@ static const char *write_one_field(struct buffer *to, const struct email_field *
 		return write_raw_field(to, field->name, value);
 	problem = writers[field->form](&body, value);
 	if (problem == NULL && (body.n > 0 || field->form == EMAIL_AS_TEXT))
-		problem = compose_folded_field(to, field->name, buffer_bytes(&body));
+		(void)compose_folded_field(to, field->name, buffer_bytes(&body));
 	buffer_fini(&body);
 	return problem;
 }
@@ -300,8 +352,8 @@ const char *compose_field(struct buffer *to, const struct email_field *field, co
 {
 	const char *problem = NULL;
 
-	if (field->name.n > MIME_LINE_WANTED)
-		return "names a field of more than 76 characters";
+	if (field->name.n > EMAIL_MAX_PROPERTY_BYTES)
+		return "names a field whose name is too long";
 	if (!field->is_all || jmap_is_null(value))
 		return write_one_field(to, field, value);
 	if (!json_is_array(value))

@@ -6,6 +6,8 @@
 #include "compose_content.h"
 #include "compose_field.h"
 
+#define MAX_VALUE_MEMBERS 16 /* of an EmailBodyValue that has header properties */
+
 struct composer {
 	const struct compose_input *in;
 	struct buffer *to;
@@ -28,7 +30,6 @@ struct part_source {
 	json_t *given;
 	const char *path; /* of its properties in errors, with a slash at its end */
 	const char *type, *disposition;
-	bool has_fixed_type;
 	struct part_source *children; /* only of a multipart that the server adds; then GIVEN is NULL */
 	size_t child_count;
 };
@@ -40,6 +41,8 @@ bool composer_claim_field(struct composer *x, struct header_draft *h, struct byt
                           const char *property);
 void composer_add_field(struct composer *x, struct header_draft *h, const struct email_field *field, const char *path,
                         const char *property, const json_t *value);
+/* Add the fields in the "headers" of OWNER, an Email or a part, for which no other property stands. */
+void composer_add_listed_fields(struct composer *x, struct header_draft *h, json_t *owner, const char *path);
 /* Whether MORE bytes fit into the message. */
 bool composer_has_room(struct composer *x, size_t more);
 void composer_insert(struct composer *x, size_t at, struct bytes text);

@@ -43,6 +43,8 @@ enum api_place api_input_place(const struct api_route *route, const struct api_i
 	(void)snprintf(placeholder, sizeof(placeholder), "{%s}", input->name);
 	if (strstr(route->path, placeholder) != NULL)
 		return API_IN_PATH;
+	if (route->upload != NULL)
+		return API_IN_QUERY;
 	return strcmp(route->method, "GET") == 0 || strcmp(route->method, "DELETE") == 0 ? API_IN_QUERY : API_IN_BODY;
 }
 

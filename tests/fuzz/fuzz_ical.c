@@ -83,7 +83,7 @@ static void check_object(struct run *r, struct vcomponent *calendar)
 	ical_mask(calendar, &r->arena);
 }
 
-static bool check_resource(void *arg, struct bytes resource)
+static bool check_resource(void *arg, const struct vfile_item *item, struct bytes resource)
 {
 	struct arena a = { 0 };
 

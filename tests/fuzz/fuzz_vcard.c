@@ -62,6 +62,11 @@ static bool check_card(void *patch, struct bytes resource)
 	return true;
 }
 
+static bool check_item(void *patch, const struct vfile_item *item, struct bytes resource)
+{
+	return item->problem != NULL || check_card(patch, resource);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct bytes in = bytes_make(data, size);
@@ -71,7 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct fault why;
 	struct vcomponent *unrepaired = vobject_parse(in, &a, &why);
 
-	(void)vcard_split(in, check_card, patch, &why);
+	(void)vcard_split(in, check_item, patch, &why);
 	if (vcomponent_is(unrepaired, "VCARD"))
 		check_update(unrepaired, patch, &a);
 	json_decref(patch);

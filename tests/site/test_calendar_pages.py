@@ -45,12 +45,19 @@ def test_the_users_page(m, driver, tmp_path):
     submit(page, "Save", {"Name": "Work"})
 
     file = tmp_path / "upload.ics"
-    file.write_text(dav.calendar(dav.vevent(summary="Review"), dav.vevent(summary=MARKUP, dtstart="soon")))
+    file.write_text(dav.calendar(dav.vevent(uid="review", summary="Review", sequence="1"), dav.vevent(summary=MARKUP, dtstart="soon")))
     page.click("Import Work")
     page.control("File", "input").send_keys(str(file))
     page.click("Import")
     page.wait_text("dialog", MARKUP)
     page.look("calendars-imported")
+    submit(page, "Close")
+    file.write_text(dav.event(uid="review", summary="Review"))
+    page.click("Import Work")
+    page.control("File", "input").send_keys(str(file))
+    page.click("Also replace newer versions")
+    page.click("Import")
+    page.wait_text("dialog", "Replaced 1")
     submit(page, "Close")
 
     page.click("Share Work")

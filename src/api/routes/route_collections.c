@@ -84,7 +84,8 @@ static json_t *patch_user_collection(struct api_call *call)
 /* The command fails if it has refused an item, but its report is complete. */
 static json_t *import_into_collection(struct api_call *call)
 {
-	json_t *report = run_on_collection(call, NULL, "-");
+	json_t *options = route_is_true(call, "replace_newer") ? json_pack("[s]", "--replace-newer") : NULL;
+	json_t *report = run_on_collection(call, options, "-");
 
 	return report != NULL || json_get_number(api_failed_output(call), "refused") == 0
 	               ? report
@@ -102,7 +103,7 @@ static const char *user_of_collections(struct api_call *call, const char *text)
 	"{id:string name:string color:string|null items:integer bytes:integer url:string feed?:string|null " \
 	"shares:[{with:string access:'read'|'write'}]}"
 #define IMPORT_REPORT_TYPE \
-	"{added:integer replaced:integer unchanged:integer refused:integer " \
+	"{added:integer replaced:integer unchanged:integer outdated:integer refused:integer " \
 	"refusals:[{uid:string title:string reason:string}]}"
 
 #define IN_OWNER { "user", .help = "The user's name.", .resolve = user_of_collections },
@@ -139,9 +140,10 @@ static const char *user_of_collections(struct api_call *call, const char *text)
 	  .scope = "calendars", .role = caller, .inputs = API_INPUTS(in_user IN_ID, IN_IDENTIFIER), \
 	  .command = word " unshare", .handle = change_user_collection }, \
 	{ "POST", base "/{id}" API_UPLOAD_SUFFIX, "import" name, "Import a file into " a_noun, \
-	  .description = "An item replaces the one with the same UID, and nobody is notified. Refused items do not stop " \
-	                 "the import; the first 1,000 are listed.", \
-	  .scope = "calendars", .role = caller, .inputs = API_INPUTS(in_user IN_ID), .upload = media_type, \
+	  .description = "An item replaces the one with the same UID unless that is newer, and nobody is notified. " \
+	                 "Refused items do not stop the import; the first 1,000 are listed.", \
+	  .scope = "calendars", .role = caller, .upload = media_type, \
+	  .inputs = API_INPUTS(in_user IN_ID, { "replace_newer", "boolean", .help = "Also replace newer items." }), \
 	  .result = IMPORT_REPORT_TYPE, .command = word " import", .handle = import_into_collection }, \
 	{ "POST", base "/{id}/export", "export" name, "Export " a_noun " as a file", \
 	  .description = "It changes nothing, but is recorded in the audit log.", \

@@ -116,11 +116,13 @@ const struct cli_command roost_##word##_list = { \
 	.name = #word " import", \
 	.summary = "Import " items " from " extension " file", \
 	.operands = "USER ID FILE", \
-	.description = "An item replaces the one with the same UID, so a second import makes no duplicates. Nobody is " \
-	               "notified. Items that cannot be stored are listed with the reason, and make the exit status 1; " \
+	.description = "An item replaces the one with the same UID unless that is newer, so a second import makes " \
+	               "no duplicates. Nobody is notified. " \
+	               "Items that cannot be read or stored are listed with the reason, and make the exit status 1; " \
 	               "the others are imported. FILE may have 64 MiB, and `-` is standard input.", \
 	.example = "roost " #word " import fred Default - < FILE", \
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER), \
+	.options = OPTIONS({ .name = "--replace-newer", .help = "Also replace items that are newer than those in FILE." }, \
+	                   OPTION_JSON, OPTION_CLUSTER), \
 	.accepts_stdin = true, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_export = { \

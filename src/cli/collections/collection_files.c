@@ -15,6 +15,7 @@
 #include "dav_manage_wire.h"
 #include "file.h"
 #include "ical.h"
+#include "mime_syntax.h"
 #include "vcard.h"
 
 #define IMPORT_BATCH_BYTES (1u << 20)
@@ -30,7 +31,8 @@ struct file_item {
 struct file_import {
 	struct collection_remote *remote;
 	struct arena arena;
-	struct map uids;
+	bool replaces_newer;
+	uint64_t max_call_bytes;
 	struct file_item *items;
 	size_t count, capacity;
 	size_t total, bytes; /* of all items in the file */
@@ -38,7 +40,7 @@ struct file_import {
 	struct fault *why;
 	bool has_failed;
 	size_t done; /* the items before it have an outcome */
-	uint64_t added, replaced, unchanged, refused;
+	uint64_t added, replaced, unchanged, outdated, refused;
 };
 
 /* The event, task or card that gives a resource its UID. */
@@ -51,21 +53,34 @@ static const struct vcomponent *main_component_of(const struct vcomponent *root)
 	return c;
 }
 
-static void label_file_item(struct file_import *f, struct file_item *item, struct bytes resource)
+/* The first line of TEXT, shortened, and in UTF-8. */
+static struct bytes item_label(struct bytes text, struct arena *a)
+{
+	struct buffer label = { 0 };
+
+	(void)charset_to_utf8(BYTES_NONE, bytes_cut(&text, '\n'), &label);
+	if (label.n > MAX_ITEM_LABEL) {
+		for (label.n = MAX_ITEM_LABEL; label.n > 0 && (label.p[label.n] & 0xc0) == 0x80;)
+			label.n--;
+	}
+	return arena_adopt(a, &label);
+}
+
+/* RESOURCE has been decoded, so its labels are better than those of the file. */
+static void label_file_item(struct file_import *f, struct file_item *item, const struct vfile_item *source,
+                            struct bytes resource)
 {
 	struct arena scratch = { 0 };
-	struct fault why;
-	const struct vcomponent *c = main_component_of(vobject_parse(resource, &scratch, &why));
-	const struct bytes title = vobject_unescape(vobject_value(c, f->remote->is_calendar ? "SUMMARY" : "FN"),
-	                                            &scratch);
-	const struct bytes first_line = bytes_sub(title, 0, bytes_find(title, '\n'));
+	const struct vcomponent *c = main_component_of(vobject_parse(resource, &scratch, NULL));
+	const struct bytes title = c != NULL ? vobject_value(c, f->remote->is_calendar ? "SUMMARY" : "FN")
+	                                     : source->title;
 
-	item->uid = arena_copy(&f->arena, vobject_value(c, "UID"));
-	item->title = arena_copy(&f->arena, bytes_sub(first_line, 0, MAX_ITEM_LABEL));
+	item->uid = item_label(c != NULL ? vobject_value(c, "UID") : source->uid, &f->arena);
+	item->title = item_label(vobject_unescape(title, &scratch), &f->arena);
 	arena_fini(&scratch);
 }
 
-static bool measure_file_item(void *arg, struct bytes resource)
+static bool measure_file_item(void *arg, const struct vfile_item *source, struct bytes resource)
 {
 	struct file_import *f = arg;
 
@@ -76,12 +91,8 @@ static bool measure_file_item(void *arg, struct bytes resource)
 
 static bool check_import_file(struct file_import *f, struct bytes file, struct fault *why)
 {
-	const char *format = f->remote->is_calendar ? "an iCalendar" : "a vCard";
-
-	why->kind = FAULT_NONE;
-	if (!(f->remote->is_calendar ? ical_split : vcard_split)(file, measure_file_item, f, why) &&
-	    why->kind != FAULT_NONE)
-		return fault_context(why, "nothing was imported, because this is not %s file", format);
+	if (!(f->remote->is_calendar ? ical_split : vcard_split)(file, measure_file_item, f, why))
+		return fault_context(why, "nothing was imported");
 	if (f->total > DAV_MAX_IMPORT_ITEMS || f->bytes > MAX_SPLIT_BYTES)
 		return fault_set(
 			why, FAULT_CLIENT,
@@ -103,13 +114,16 @@ static void count_import_results(struct file_import *f, const json_t *results)
 		f->added += bytes_equal_str(outcome, "added");
 		f->replaced += bytes_equal_str(outcome, "replaced");
 		f->unchanged += bytes_equal_str(outcome, "unchanged");
+		f->outdated += bytes_equal_str(outcome, "outdated");
 		f->refused += item->refusal != NULL;
 	}
 }
 
 static bool send_import_batch(struct file_import *f, struct fault *why)
 {
-	json_t *response = collection_remote_call(f->remote, "import", NULL, buffer_bytes(&f->batch), why);
+	json_t *response = collection_remote_call(f->remote, "import",
+	                                          json_pack("{s:b}", "keepsNewer", !f->replaces_newer),
+	                                          buffer_bytes(&f->batch), why);
 
 	buffer_clear(&f->batch);
 	if (response == NULL)
@@ -118,6 +132,8 @@ static bool send_import_batch(struct file_import *f, struct fault *why)
 		                                    "without making duplicates",
 		                                    f->done, f->total);
 	count_import_results(f, json_object_get(response, "results"));
+	f->max_call_bytes = json_object_get(response, "maxBytes") != NULL ? json_get_number(response, "maxBytes")
+	                                                                  : UINT64_MAX;
 	json_decref(response);
 	return true;
 }
@@ -133,35 +149,47 @@ static void print_import_report(const struct file_import *f)
 	printer_list(out, "refusals", columns);
 	for (size_t i = 0; i < f->count && listed < MAX_LISTED_REFUSALS; i++) {
 		const struct file_item *item = &f->items[i];
-		const struct bytes uid = bytes_sub(item->uid, 0, MAX_ITEM_LABEL);
 
 		if (item->refusal == NULL)
 			continue;
 		listed++;
-		PRINTER_ROW(out, cell_text(uid), cell_text(item->title), cell_str(item->refusal));
-		printer_text(out, "refused: \"%.*s\" (UID %.*s): %s\n", BYTES_FMT(item->title), BYTES_FMT(uid),
-		             item->refusal);
+		PRINTER_ROW(out, cell_text(item->uid), cell_text(item->title), cell_str(item->refusal));
+		if (item->title.n + item->uid.n == 0)
+			printer_text(out, "refused: %s\n", item->refusal);
+		else
+			printer_text(out, "refused: \"%.*s\" (UID %.*s): %s\n", BYTES_FMT(item->title),
+			             BYTES_FMT(item->uid), item->refusal);
 	}
+	if (f->outdated > 0)
+		printer_text(out, "%" PRIu64 " skipped, because the file or the %s has a newer version\n", f->outdated,
+		             f->remote->noun);
 	printer_field(out, "added", cell_number(f->added));
 	printer_field(out, "replaced", cell_number(f->replaced));
 	printer_field(out, "unchanged", cell_number(f->unchanged));
+	printer_field(out, "outdated", cell_number(f->outdated));
 	printer_field(out, "refused", cell_number(f->refused));
 	printer_text(out, "%" PRIu64 " added, %" PRIu64 " replaced, %" PRIu64 " unchanged, %" PRIu64 " refused\n",
 	             f->added, f->replaced, f->unchanged, f->refused);
 }
 
-static bool add_file_item(void *arg, struct bytes resource)
+static bool add_file_item(void *arg, const struct vfile_item *source, struct bytes resource)
 {
 	struct file_import *f = arg;
+	const size_t size = sizeof(uint32_t) + resource.n;
 	struct file_item item = { 0 };
 
-	label_file_item(f, &item, resource);
-	if (resource.n > DAV_MAX_RESOURCE_BYTES)
+	label_file_item(f, &item, source, resource);
+	f->outdated += source->outdated;
+	if (source->problem != NULL)
+		item.refusal = arena_str(&f->arena, bytes_of(source->problem));
+	else if (resource.n > DAV_MAX_RESOURCE_BYTES)
 		item.refusal = arena_printf(&f->arena, "it is larger than %u MiB", DAV_MAX_RESOURCE_BYTES >> 20);
-	else if (item.uid.n > 0 && map_put(&f->uids, item.uid, f) != NULL)
-		item.refusal = "an earlier item of the file has the same UID";
+	else if (size > f->max_call_bytes)
+		item.refusal = arena_printf(&f->arena,
+		                            "it does not fit into the server's maxmessagesize of %" PRIu64 " bytes",
+		                            f->max_call_bytes);
 	if (f->count - f->done == DAV_MAX_IMPORT_BATCH ||
-	    (f->batch.n > 0 && f->batch.n + resource.n > IMPORT_BATCH_BYTES))
+	    (f->batch.n > 0 && (f->batch.n + size > IMPORT_BATCH_BYTES || f->batch.n + size > f->max_call_bytes)))
 		f->has_failed = !send_import_batch(f, f->why);
 	if (item.refusal == NULL)
 		buffer_add_bytes32(&f->batch, resource);
@@ -170,12 +198,13 @@ static bool add_file_item(void *arg, struct bytes resource)
 	return !f->has_failed;
 }
 
+/* The first batch is empty, and only asks for the server's limit. */
 static bool send_import_file(struct file_import *f, struct bytes file, struct fault *why)
 {
 	bool ok;
 
 	f->why = why;
-	ok = check_import_file(f, file, why) &&
+	ok = check_import_file(f, file, why) && send_import_batch(f, why) &&
 	     (f->remote->is_calendar ? ical_split : vcard_split)(file, add_file_item, f, why) && !f->has_failed &&
 	     send_import_batch(f, why);
 	buffer_fini(&f->batch);
@@ -193,14 +222,13 @@ bool collection_import_text(struct collection_remote *r, struct bytes file, stru
 	struct file_import f = { .remote = r };
 	const bool ok = send_import_file(&f, file, why) && check_none_refused(&f, why);
 
-	map_fini(&f.uids);
 	arena_fini(&f.arena);
 	return ok;
 }
 
 bool collection_action_import(struct collection_remote *r, struct fault *why)
 {
-	struct file_import f = { .remote = r };
+	struct file_import f = { .remote = r, .replaces_newer = args_has(r->args, "--replace-newer") };
 	const char *path = strcmp(r->args->operands[2], "-") == 0 ? "/dev/stdin" : r->args->operands[2];
 	struct buffer file = { 0 };
 	bool ok = file_read_all(path, DAV_MAX_IMPORT_BYTES, &file, NULL, why) &&
@@ -210,7 +238,6 @@ bool collection_action_import(struct collection_remote *r, struct fault *why)
 	if (ok)
 		print_import_report(&f);
 	ok = ok && check_none_refused(&f, why);
-	map_fini(&f.uids);
 	arena_fini(&f.arena);
 	return ok;
 }

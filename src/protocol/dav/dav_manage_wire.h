@@ -11,8 +11,9 @@
  *   delete   It has no further arguments.
  *   share    { with, access: "none", "read" or "write" }.
  *   feed     { change: "create", "renew" or "revoke" }. The response is { feed }, a path or null.
- *   import   The data are resources, each after its size in 32 bits. Each replaces the one with its UID.
- *            The response is { results }, each "added", "replaced", "unchanged" or { refused: REASON }.
+ *   import   { keepsNewer }. The data are resources, each after its size in 32 bits. Each replaces the one with its
+ *            UID. The response is { results, maxBytes }. A result is "added", "replaced", "unchanged", "outdated" (only
+ *            with keepsNewer) or { refused: REASON }. maxBytes limits the data of a call; earlier releases omit it.
  *   export   The response has the file as its data.
  *
  * Errors are "notFound", "alreadyExists", "invalidArguments", "overQuota", and those of JMAP. */

@@ -143,7 +143,7 @@ export const post = (route, body = {}, options) => request("POST", route, { body
 export const put = (route, body = {}, options) => request("PUT", route, { body, ...options });
 export const patch = (route, body, options) => request("PATCH", route, { body, ...options });
 export const remove = (route, query, options) => request("DELETE", route, { query, ...options });
-export const upload = (route, file, type) => request("POST", route, { file: file.slice(0, file.size, type), timeoutMs: FILE_TIMEOUT_MS });
+export const upload = (route, file, type, query) => request("POST", route, { query, file: file.slice(0, file.size, type), timeoutMs: FILE_TIMEOUT_MS });
 
 // Saves BLOB in the browser's downloads.
 export function saveFile(blob, name) {

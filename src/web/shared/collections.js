@@ -3,7 +3,7 @@
 import { download, getAll, patch, path, post, put, randomHex, remove, upload } from "./api.js";
 import { formDialog, showDialog } from "./dialog.js";
 import { h } from "./dom.js";
-import { field, form, select } from "./form.js";
+import { checkbox, field, form, select } from "./form.js";
 import { count, number, size } from "./format.js";
 import { loaded } from "./load.js";
 import { notify } from "./notice.js";
@@ -110,11 +110,12 @@ async function showFeed(c) {
 	await c.reload();
 }
 
-function importReport({ added, replaced, unchanged, refused, refusals }) {
+function importReport({ added, replaced, unchanged, outdated, refused, refusals }) {
 	const shown = refusals.slice(0, MAX_REFUSALS_SHOWN);
-	return [facts([["Added", number(added)], ["Replaced", number(replaced)], ["Unchanged", number(unchanged)], ["Refused", number(refused)]]),
+	return [facts([["Added", number(added)], ["Replaced", number(replaced)], ["Unchanged", number(unchanged)],
+		["Older versions skipped", number(outdated ?? 0)], ["Refused", number(refused)]]),
 		refused > 0 && [banner("warning", `${count(refused, "item")} could not be imported.`, refused > shown.length && ` The first ${shown.length} are listed.`),
-			table([{ title: "Item", cell: ({ title, uid }) => h("bdi", title || uid) }, { title: "Reason", kind: "long", cell: ({ reason }) => reason }], shown)]];
+			table([{ title: "Item", cell: ({ title, uid }) => h("bdi", title || uid || "Unknown") }, { title: "Reason", kind: "long", cell: ({ reason }) => reason }], shown)]];
 }
 
 async function importFile(c) {
@@ -122,13 +123,13 @@ async function importFile(c) {
 	const report = await formDialog({
 		title: `Import into “${c.name}”`,
 		text: `The ${c.kind.items} of the ${c.kind.extension} file are added, and replace their earlier versions.${c.kind.isCalendar ? " No invitations are sent." : ""}`,
-		fields: chooser,
+		fields: [chooser, checkbox("Also replace newer versions", "replace_newer")],
 		action: "Import",
-		submit() {
+		submit(values) {
 			const [file] = chooser.querySelector("input").files;
 			if (file.size > MAX_FILE_BYTES)
 				throw new Error(`The file is larger than ${size(MAX_FILE_BYTES)}.`);
-			return upload(c.route + "/import", file, c.kind.type);
+			return upload(c.route + "/import", file, c.kind.type, { replace_newer: values.replace_newer || undefined });
 		},
 	});
 

@@ -5,6 +5,7 @@ unit_tests = {
   'cyrus_files': ['csync'],
   'http': ['http'],
   'ical': ['dav'],
+  'ical_files': ['dav'],
   'ical_rules': ['dav'],
   'imap_command': ['imap'],
   'imap_names': ['imap'],

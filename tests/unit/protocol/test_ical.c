@@ -416,7 +416,7 @@ static void test_large_objects_cost_steps(void **state)
 
 static struct ical_joiner *joiner;
 
-static bool note_resource(void *arg, struct bytes resource)
+static bool note_resource(void *arg, const struct vfile_item *item, struct bytes resource)
 {
 	const struct vcomponent *c = parsed(arena_str(&arena, resource));
 	struct resource_facts facts;
@@ -433,12 +433,8 @@ static bool note_resource(void *arg, struct bytes resource)
 static void test_files(void **state)
 {
 #define NO_UID "BEGIN:VTODO\n" NOON "END:VTODO\n"
-	static const char *const malformed[] = { "",
-		                                 "text",
-		                                 CALENDAR(CALENDAR(MOVED)),
-		                                 "BEGIN:VCALENDAR\n" MOVED,
-		                                 CALENDAR(MOVED "BEGIN:VEVENT\n"),
-		                                 CALENDAR(MOVED) "text" };
+	static const char *const malformed[] = { "", "text", "BEGIN:VCARD\nEND:VCARD\n",
+		                                 CALENDAR("VERSION:1.0\n" MOVED) };
 	struct buffer found = { 0 }, joined = { 0 };
 	const struct vcomponent *c;
 	struct fault why;

@@ -193,9 +193,9 @@ static void address_data_selects_properties(void **state)
 	                    CARD("3.0", "b.TEL:2\nc.EMAIL:e\nNOTE;X=1:\n"));
 }
 
-static bool collect_card(void *to, struct bytes resource)
+static bool collect_card(void *to, const struct vfile_item *item, struct bytes resource)
 {
-	buffer_add(to, resource);
+	buffer_add(to, item->problem != NULL ? bytes_of(item->problem) : resource);
 	return true;
 }
 
@@ -222,7 +222,7 @@ static void files_of_phones_are_imported(void **state)
 		{ CARD("2.1", "UID:1\nFN:A\nN:A\nPHOTO;ENCODING=BASE64;JPEG:/9j/\n AA==\n\n"),
 		  CARD("3.0", "UID:1\nFN:A\nN:A\nPHOTO;TYPE=JPEG;ENCODING=b:/9j/AA==\n") },
 		{ V3("UID:1\nNOTE:caf\xe9\n"), V3("UID:1\nNOTE:caf\xc3\xa9\n") },
-		{ V3("UID:1\n") "BEGIN:VCARD\n", "malformed" },
+		{ V3("UID:1\n") "BEGIN:VCARD\n", V3("UID:1\n") "line 7: the text ends before the END of a component" },
 		{ "BEGIN:VCALENDAR\nEND:VCALENDAR\n", "malformed" },
 		{ "", "malformed" },
 	};

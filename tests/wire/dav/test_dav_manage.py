@@ -14,7 +14,7 @@ from mupdate import is_plain
 from roost import PASSWORD, ROOST, Raw, wait_for
 
 ICS = {"Content-Type": "text/calendar"}
-NOTHING = {"added": 0, "replaced": 0, "unchanged": 0, "refused": 0, "refusals": []}
+NOTHING = {"added": 0, "replaced": 0, "unchanged": 0, "outdated": 0, "refused": 0, "refusals": []}
 
 
 @pytest.fixture
@@ -142,7 +142,7 @@ def test_a_resent_call_gives_the_first_answer(dav_cluster, ann):
         twice("create")
         for outcome in "added", "replaced":
             data = dav.event(uid="one", summary=outcome).encode()
-            assert twice("import", len(data).to_bytes(4, "little") + data) == {"results": [outcome]}
+            assert twice("import", len(data).to_bytes(4, "little") + data)["results"] == [outcome]
         assert twice("feed", change="renew")["feed"]
         twice("delete")
         assert "[NOPERM]" in send({"method": "Mailbox/get", "arguments": {}, "attempt": 0, "lane": "0" * 32})[1]

@@ -139,9 +139,9 @@ def test_instances_have_their_own_attendees_and_answers(ann, bob, new_dav_user):
         vevent(*people(ann, cy), uid=uid, recurrence_id=";TZID=Europe/Berlin:20400103T090000", dtstart="20400103T120000Z", dtend=None)))
     copy = invitation_of(bob)
     assert "EXDATE;TZID=Europe/Berlin:20400103T090000" in read(bob, copy) and cy.mailto not in read(bob, copy)
-    assert not re.search(f"RRULE|{bob.mailto}", read(cy, invitation_of(cy)))
+    assert not re.search(f"(?s)BEGIN:VEVENT.*RRULE|{bob.mailto}", read(cy, invitation_of(cy)))
 
-    edit(bob, copy, "RRULE", "EXDATE:20400104T080000Z\r\nRRULE")
+    edit(bob, copy, "RRULE:FREQ=DAILY", "EXDATE:20400104T080000Z\r\nRRULE:FREQ=DAILY")
     wait_for_parameter(ann, path, bob, "PARTSTAT", "NEEDS-ACTION", "DECLINED")
     edit(ann, path, "RRULE", "DESCRIPTION:Bring food\r\nEXDATE;TZID=Europe/Berlin:20400105T090000\r\nRRULE")
     text = wait_for_text(bob, copy, "Bring food")

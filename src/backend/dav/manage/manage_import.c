@@ -2,18 +2,20 @@
  *
  * A repeated call needs no operation ids. It finds its own resources by their UIDs, and their `request` tells whether
  * the earlier attempt added or replaced them. */
-#include <inttypes.h>
 #include <xxhash.h>
 
 #include "account.h"
 #include "cursor.h"
 #include "dav_manage.h"
 #include "map.h"
+#include "schedule_import.h"
 
 #define IMPORT_HAS_REPLACED 1u /* a bit of `request` */
 
 struct import_batch {
 	struct manage_call *m;
+	struct scheduler *scheduler;
+	bool keeps_newer;
 	uint64_t request;
 	json_t *results;
 	struct map uids;
@@ -40,23 +42,33 @@ static struct bytes new_import_name(struct manage_call *m)
 	return bytes_of(arena_printf(&m->task->arena, "%s.%s", id, m->type == MAILBOX_CALENDAR ? "ics" : "vcf"));
 }
 
-/* A resource that cannot be read counts as different, so an import repairs it. */
-static bool resource_has_data(struct mail_task *t, const struct resource *r, struct bytes data)
+/* The result for DATA, whose tree is OBJECT, if OLD stays; otherwise NULL. An import repairs a damaged resource. */
+static const char *reason_to_keep(struct import_batch *b, const struct resource *old, struct bytes data,
+                                  const struct vcomponent *object, struct mail_error *e)
 {
-	struct buffer stored = { 0 };
-	struct mail_error e;
-	const bool is_same = r->size == data.n && collection_read(t, r, &stored, &e) &&
-	                     bytes_equal(buffer_bytes(&stored), data);
+	struct buffer text = { 0 };
+	struct arena a = { 0 };
+	const struct vcomponent *stored;
+	const char *reason = NULL;
 
-	buffer_fini(&stored);
-	return is_same;
+	if (collection_read(b->m->task, old, &text, e)) {
+		e->code = MAIL_OK;
+		if (bytes_equal(buffer_bytes(&text), data))
+			reason = "unchanged";
+		else if (b->keeps_newer && (stored = vobject_parse(buffer_bytes(&text), &a, NULL)) != NULL &&
+		         vversion_compare_objects(object, stored) < 0)
+			reason = "outdated";
+	}
+	arena_fini(&a);
+	buffer_fini(&text);
+	return reason;
 }
 
-static json_t *queue_import_put(struct import_batch *b, struct bytes data, const struct resource_facts *facts,
-                                const struct resource *old)
+static json_t *queue_import_put(struct import_batch *b, struct bytes data, const struct vcomponent *object,
+                                const struct resource_facts *facts, const struct resource *old)
 {
 	const uint64_t request = b->request | (old != NULL ? IMPORT_HAS_REPLACED : 0);
-	const bool is_scheduled = (facts->flags & RESOURCE_HAS_ORGANIZER) != 0;
+	const bool is_meeting = (facts->flags & RESOURCE_HAS_ORGANIZER) != 0;
 
 	b->positions[b->count] = json_array_size(b->results);
 	b->puts[b->count++] = (struct resource_put){
@@ -64,7 +76,7 @@ static json_t *queue_import_put(struct import_batch *b, struct bytes data, const
 		.name = old != NULL ? old->name : new_import_name(b->m),
 		.data = data,
 		.facts = *facts,
-		.schedule_tag = bytes_of(is_scheduled ? arena_printf(&b->m->task->arena, "%016" PRIx64, request) : ""),
+		.schedule_tag = is_meeting ? schedule_import_tag(b->scheduler, object, old) : BYTES_NONE,
 		.request = request,
 		.replaced = old,
 	};
@@ -79,8 +91,10 @@ static json_t *plan_imported_resource(struct import_batch *b, struct bytes data)
 	struct dav_refusal refusal;
 	struct resource *old;
 	struct mail_error e;
+	const struct vcomponent *object = dav_examine(m->task, &m->collection, data, &facts, &refusal);
+	const char *reason;
 
-	if (dav_examine(m->task, &m->collection, data, &facts, &refusal) == NULL)
+	if (object == NULL)
 		return import_refusal(refusal.why.what);
 	if (facts.uid.n == 0 || map_put(&b->uids, facts.uid, b) != NULL)
 		return import_refusal("it has no UID of its own");
@@ -90,9 +104,13 @@ static json_t *plan_imported_resource(struct import_batch *b, struct bytes data)
 	}
 	if (old != NULL && (old->request & ~(uint64_t)IMPORT_HAS_REPLACED) == b->request)
 		return import_outcome(old->request);
-	if (old != NULL && resource_has_data(m->task, old, data))
-		return json_string("unchanged");
-	return queue_import_put(b, data, &facts, old);
+	if (old != NULL && (reason = reason_to_keep(b, old, data, object, &e)) != NULL)
+		return json_string(reason);
+	if (old != NULL && b->keeps_newer && e.code != MAIL_OK && e.code != MAIL_DAMAGED) {
+		(void)manage_fail_with(m, &e);
+		return NULL;
+	}
+	return queue_import_put(b, data, object, &facts, old);
 }
 
 static bool plan_import_batch(struct import_batch *b)
@@ -133,10 +151,14 @@ bool manage_import(struct manage_call *m)
 	bool ok;
 
 	b->m = m;
+	b->scheduler = schedule_import_begin(m->call->backend, m->task, m->call->root);
+	b->keeps_newer = json_get_flag(head->arguments, "keepsNewer");
 	b->request = XXH3_64bits_withSeed(head->lane, sizeof(head->lane), head->number) &
 	             ~(uint64_t)IMPORT_HAS_REPLACED;
 	b->results = json_array();
 	(void)json_object_set_new(m->response, "results", b->results);
+	(void)json_object_set_new(m->response, "maxBytes",
+	                          json_integer((json_int_t)m->call->backend->limits->max_message));
 	ok = plan_import_batch(b) && store_import_batch(b);
 	collection_unlock(&lock);
 	map_fini(&b->uids);

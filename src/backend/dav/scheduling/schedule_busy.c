@@ -20,19 +20,20 @@ struct busy_search {
 	struct bytes skipped_uid;           /* may be empty */
 	struct bytes masked_uid, organizer; /* see DAV_FREE_BUSY_CALL */
 	struct ical_periods periods;
+	struct ical_hours hours;
 	size_t unanswered_periods; /* among PERIODS */
 };
 
-/* The values of the ATTENDEE lines that name the owner, each once. */
-static size_t own_attendee_values(struct scheduler *s, const struct vcomponent *calendar, struct arena *a,
-                                  struct bytes **values_r)
+size_t schedule_own_addresses(struct scheduler *s, const struct vcomponent *calendar, struct arena *a,
+                              struct bytes **values_r)
 {
 	size_t count = 0, cap = 0;
 
 	*values_r = NULL;
 	for (const struct vcomponent *c = calendar->children; c != NULL; c = c->next) {
-		for (const struct vproperty *p = vobject_property(c, "ATTENDEE"); p; p = vproperty_next_like(p)) {
-			bool is_wanted = bytes_equal_nocase_str(vproperty_parameter(p, "PARTSTAT"), "DECLINED");
+		for (const struct vproperty *p = c->properties; p != NULL; p = p->next) {
+			bool is_wanted = bytes_equal_nocase(p->name, BYTES_LIT("ATTENDEE")) ||
+			                 bytes_equal_nocase(p->name, BYTES_LIT("ORGANIZER"));
 
 			for (size_t i = 0; is_wanted && i < count; i++)
 				is_wanted = !bytes_equal_nocase((*values_r)[i], p->value);
@@ -62,6 +63,25 @@ static void limit_unanswered_periods(struct busy_search *q, size_t first)
 	q->unanswered_periods += q->periods.count - first;
 }
 
+static void add_working_hours(struct busy_search *q, struct ical_context *x, const struct vcomponent *calendar)
+{
+	ical_add_hours(x, calendar, (struct ical_range){ q->range.start, q->series_end }, &q->hours, q->s->arena);
+}
+
+/* Apple's clients use their own namespace for this property. */
+static void add_hours_of_inbox(struct busy_search *q, struct collection inbox)
+{
+	struct mail_task *t = q->s->task;
+	struct bytes text;
+
+	inbox.is_own = true; /* so that the owner's value is read, whoever asks */
+	text = bytes_trim(collection_property(t, &inbox, NS_CALDAV, "calendar-availability"));
+	if (text.n == 0)
+		text = bytes_trim(collection_property(t, &inbox, NS_SERVER, "calendar-availability"));
+	if (text.n > 0)
+		add_working_hours(q, ical_context_new(BYTES_NONE, q->s->arena), vobject_parse(text, q->s->arena, NULL));
+}
+
 static bool add_busy_event(struct busy_search *q, const struct collection *c, struct ical_context *x,
                            const struct resource *r, struct mail_error *e)
 {
@@ -77,10 +97,12 @@ static bool add_busy_event(struct busy_search *q, const struct collection *c, st
 		return true;
 	ok = scheduler_read(q->s, r, &scratch, &calendar, e) || e->code == MAIL_EXPUNGED;
 	if (calendar != NULL && !is_masked_event(q, c, calendar)) {
-		const size_t count = own_attendee_values(q->s, calendar, &scratch, &own);
+		const size_t count = schedule_own_addresses(q->s, calendar, &scratch, &own);
 		const size_t first = q->periods.count;
 		const bool is_complete = ical_add_busy(x, calendar, range, own, count, &q->periods, q->s->arena);
 
+		if (r->facts.kind == RESOURCE_OTHER)
+			add_working_hours(q, x, calendar);
 		if (schedule_is_unanswered(r))
 			limit_unanswered_periods(q, first);
 		else if (!is_complete || q->periods.count - q->unanswered_periods > BUSY_MAX_PERIODS)
@@ -114,6 +136,8 @@ static bool add_busy_calendars(struct busy_search *q, const struct collection *a
 	for (size_t i = 0; i < count; i++) {
 		const struct collection *c = &calendars[i];
 
+		if (c->role == COLLECTION_INBOX)
+			add_hours_of_inbox(q, *c);
 		if (c->role != COLLECTION_PLAIN)
 			continue;
 		if ((c->rights & (COLLECTION_FREE_BUSY | ACL_READ)) == 0) {
@@ -126,6 +150,7 @@ static bool add_busy_calendars(struct busy_search *q, const struct collection *a
 		    !add_busy_calendar(q, c, e))
 			return false;
 	}
+	ical_add_unavailable(&q->hours, &q->periods, q->s->arena);
 	return allowed > 0 || denied == 0 || mail_fail(e, MAIL_DENIED, "this user does not share their busy times");
 }
 
@@ -138,6 +163,7 @@ bool schedule_busy_times_in(struct backend *b, struct mail_task *t, const struct
 
 	scheduler_init(&s, b, t, names_top(c->mailbox.name));
 	ok = add_busy_calendar(&q, c, e);
+	ical_add_unavailable(&q.hours, &q.periods, s.arena);
 	*periods_r = q.periods;
 	return ok;
 }

@@ -2,6 +2,7 @@
 #include "scheduler.h"
 
 #include "dav_request.h"
+#include "schedule_import.h"
 
 static bool has_organizer(const struct resource *r)
 {
@@ -122,7 +123,7 @@ bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_ch
 		old = others.at[0].resource;
 	}
 	scheduler_follow(&s, old);
-	change.was_scheduled = old != NULL && old->schedule_tag.n > 0;
+	change.was_scheduled = old != NULL && old->schedule_tag.n > 0 && !schedule_has_import_tag(old);
 	change.is_past = lies_in_past(old, c->object == NULL ? NULL : &c->facts, c->now);
 	return apply_rules(&s, c, &change, uid, old == NULL && others.count > 0);
 }

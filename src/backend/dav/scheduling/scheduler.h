@@ -75,6 +75,9 @@ bool schedule_check_room_for_mail(struct scheduler *s, const struct resource_put
 
 /* ---- schedule_busy.c ---- */
 
+/* The values of the ORGANIZER and ATTENDEE lines in CALENDAR that name the owner, each once. Returns their number. */
+size_t schedule_own_addresses(struct scheduler *s, const struct vcomponent *calendar, struct arena *a,
+                              struct bytes **values_r);
 /* Whether nothing but the event itself occupies the room during the coming instances of BOOKING in CALENDAR. */
 bool schedule_room_is_free(struct scheduler *s, const struct collection *calendar, const struct vcomponent *booking,
                            bool *is_free_r, struct mail_error *e);

@@ -5,6 +5,7 @@
 #define ROOST_PROTOCOL_DAV_ICAL_H
 
 #include "resource_facts.h"
+#include "vobject_file.h"
 #include "xml_tree.h"
 
 #define ICAL_PRODUCT "-//Roost//Roost//EN"
@@ -68,11 +69,21 @@ struct ical_periods {
 	size_t count, cap;
 };
 /* Add the busy times of CALENDAR within RANGE, in A. An instance in which one of the COUNT calendar user addresses OWN
- * has declined is free. A rule that cannot be expanded adds only the instances that were found, and instances beyond
- * the limit are joined into one period. False: RANGE is longer than ICAL_BUSY_SURE_RANGE and a limit was reached, or
- * other objects have used up the budget or the room in PERIODS. */
+ * has declined is free, and one that they have not accepted is tentative. A rule that cannot be expanded adds only the
+ * instances that were found, and instances beyond the limit are joined into one period. False: RANGE is longer than
+ * ICAL_BUSY_SURE_RANGE and a limit was reached, or other objects have used up the budget or the room in PERIODS. */
 bool ical_add_busy(struct ical_context *x, const struct vcomponent *calendar, struct ical_range range,
                    const struct bytes *own, size_t count, struct ical_periods *periods, struct arena *a);
+/* Working hours (RFC 7953). They have priorities, so all of them are collected before they become busy times. */
+struct ical_hours {
+	struct ical_hours_edge *at;
+	size_t count, cap;
+};
+/* Add each VAVAILABILITY of CALENDAR, which may be NULL, within RANGE. One that is beyond the limits is ignored. */
+void ical_add_hours(struct ical_context *x, const struct vcomponent *calendar, struct ical_range range,
+                    struct ical_hours *hours, struct arena *a);
+/* Add the times outside HOURS to PERIODS. */
+void ical_add_unavailable(struct ical_hours *hours, struct ical_periods *periods, struct arena *a);
 /* A new VCALENDAR with a VFREEBUSY for PERIODS, which are sorted and merged. The caller may add properties. */
 struct vcomponent *ical_free_busy(struct ical_periods *periods, struct ical_range range, int64_t now, struct arena *a);
 
@@ -103,8 +114,8 @@ void ical_mask(struct vcomponent *calendar, struct arena *a);
 
 /* Call FN with one resource for each UID in the text of a file, with the zones that it uses and without METHOD. A
  * component without a UID gets one that depends on its content. FN returns false to stop. False with WHY: FILE is
- * malformed, and FN has not been called. */
-bool ical_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why);
+ * not iCalendar, and FN has not been called. */
+bool ical_split(struct bytes file, vfile_item_fn *fn, void *arg, struct fault *why);
 /* The reverse: append one VCALENDAR to TO, with NAME and COLOR unless they are empty, and with each zone once. */
 struct ical_joiner *ical_join_begin(struct buffer *to, struct bytes name, struct bytes color, struct arena *a);
 void ical_join_add(struct ical_joiner *j, const struct vcomponent *calendar);

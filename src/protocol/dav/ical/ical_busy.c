@@ -45,24 +45,52 @@ static bool add_busy_occurrence(void *arg, const struct ical_occurrence *o)
 	return true;
 }
 
-static bool has_declined_event(const struct vcomponent *c, const struct bytes *own, size_t count)
+static bool is_own_busy_address(struct bytes address, const struct bytes *own, size_t count)
 {
-	for (const struct vproperty *p = vobject_property(c, "ATTENDEE"); p != NULL; p = vproperty_next_like(p))
-		for (size_t i = 0; i < count; i++)
-			if (bytes_equal_nocase(p->value, own[i]))
-				return bytes_equal_nocase_str(vproperty_parameter(p, "PARTSTAT"), "DECLINED");
+	for (size_t i = 0; i < count; i++)
+		if (bytes_equal_nocase(address, own[i]))
+			return true;
 	return false;
+}
+
+/* A user can be invited under several addresses, and then the last of these answers counts. */
+enum busy_answer { BUSY_NOT_ASKED, BUSY_UNANSWERED, BUSY_DECLINED, BUSY_PERHAPS, BUSY_ACCEPTED };
+
+static enum busy_answer busy_answer_named(struct bytes status)
+{
+	if (status.n == 0 || bytes_equal_nocase_str(status, "NEEDS-ACTION"))
+		return BUSY_UNANSWERED;
+	if (bytes_equal_nocase_str(status, "DECLINED") || bytes_equal_nocase_str(status, "DELEGATED"))
+		return BUSY_DECLINED;
+	return bytes_equal_nocase_str(status, "TENTATIVE") ? BUSY_PERHAPS : BUSY_ACCEPTED;
+}
+
+/* Organizers do not answer their own invitations. */
+static enum busy_answer own_busy_answer(const struct vcomponent *c, const struct bytes *own, size_t count)
+{
+	const struct bytes organizer = vobject_value(c, "ORGANIZER");
+	enum busy_answer best = BUSY_NOT_ASKED;
+
+	for (const struct vproperty *p = vobject_property(c, "ATTENDEE"); p != NULL; p = vproperty_next_like(p))
+		if (is_own_busy_address(p->value, own, count))
+			best = (enum busy_answer)ical_max(best, busy_answer_named(vproperty_parameter(p, "PARTSTAT")));
+	return best == BUSY_UNANSWERED && (organizer.n == 0 || is_own_busy_address(organizer, own, count))
+	               ? BUSY_NOT_ASKED
+	               : best;
 }
 
 /* NULL: the event leaves its time free. */
 static const char *event_busy_type(const struct vcomponent *c, const struct bytes *own, size_t count)
 {
+	const enum busy_answer answer = count > 0 ? own_busy_answer(c, own, count) : BUSY_NOT_ASKED;
 	struct bytes status = vobject_value(c, "STATUS");
 
 	if (bytes_equal_nocase_str(vobject_value(c, "TRANSP"), "TRANSPARENT") ||
-	    bytes_equal_nocase_str(status, "CANCELLED") || has_declined_event(c, own, count))
+	    bytes_equal_nocase_str(status, "CANCELLED") || answer == BUSY_DECLINED)
 		return NULL;
-	return bytes_equal_nocase_str(status, "TENTATIVE") ? "BUSY-TENTATIVE" : "BUSY";
+	return bytes_equal_nocase_str(status, "TENTATIVE") || answer == BUSY_UNANSWERED || answer == BUSY_PERHAPS
+	               ? "BUSY-TENTATIVE"
+	               : "BUSY";
 }
 
 static const char *stored_busy_type(struct bytes type)

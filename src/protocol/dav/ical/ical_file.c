@@ -1,252 +1,124 @@
-/* ical_file.c - splits a file into resources, and joins resources into a file. A file is read one component at a time,
- * because it can have more lines than one object may. */
+/* ical_file.c - turns the items of an imported file into resources, each with the zones that it uses. */
 #include "ical_series.h"
 
 #include <inttypes.h>
 #include <xxhash.h>
 
-#include "map.h"
 #include "mime_syntax.h"
 
 #define ICAL_MAX_ZONE_BYTES (128u << 10)
 #define ICAL_FILE_HEAD "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:" ICAL_PRODUCT "\r\n"
-#define ICAL_FILE_END "END:VCALENDAR\r\n"
 
-/* A component of the file. */
-struct file_piece {
-	struct bytes text;
-	size_t calendar;                              /* the number of its VCALENDAR */
-	const char *new_uid;                          /* NULL: it has one */
-	struct file_piece *next_same;                 /* with the same UID */
-	struct file_piece *last_same, *next_resource; /* of the first piece of a resource */
-	const struct file_piece *last_user;           /* of a zone: the last resource that got it */
+struct item_writer {
+	struct vfile *file;
+	struct vfile_item *item;
+	struct map zones; /* the pieces that TEXT has, by their names in lower case */
+	struct buffer text;
+	int64_t steps;
 };
 
-struct file_splitter {
-	struct arena arena;
-	struct map by_uid, zones;
-	struct file_piece *first, **tail;
-	size_t calendar;
-};
-
-/* Append TEXT with CRLF as its line ends, and without empty lines. */
-static void add_crlf_lines(struct buffer *to, struct bytes text)
+/* Reserve NAME for ZONE and return NULL, or return the zone that already has it. */
+static const struct vfile_piece *claim_zone_name(struct item_writer *w, struct bytes name, struct vfile_piece *zone,
+                                                 struct arena *a)
 {
-	for (size_t end; text.n > 0; text = bytes_from(text, end + 1)) {
-		struct bytes line = bytes_sub(text, 0, end = bytes_find(text, '\n'));
+	uint8_t *key = arena_alloc(a, name.n + 1);
+	const struct vfile_piece *holder;
 
-		while (line.n > 0 && line.p[line.n - 1] == '\r')
-			line.n--;
-		buffer_add(to, line);
-		buffer_add_str(to, line.n > 0 ? "\r\n" : "");
-	}
+	bytes_lower(key, name);
+	holder = map_get(&w->zones, bytes_make(key, name.n));
+	return holder != NULL ? holder : map_put(&w->zones, bytes_make(key, name.n), zone);
 }
 
-static struct bytes file_zone_key(size_t calendar, struct bytes id, struct arena *a)
+/* The instances of a series can come from several VCALENDARs, whose zones differ. */
+static void add_item_zone(struct item_writer *w, struct vproperty *user, struct vfile_piece *zone, struct arena *a)
 {
-	char *key = arena_printf(a, "%zu %.*s", calendar, BYTES_FMT(bytes_trim(vobject_unescape(id, a))));
+	struct bytes name = bytes_trim(vproperty_parameter(user, "TZID"));
+	const struct vfile_piece *holder = claim_zone_name(w, name, zone, a);
+	struct vcomponent *renamed;
 
-	bytes_lower((uint8_t *)key, bytes_of(key));
-	return bytes_of(key);
-}
-
-static void add_file_piece(struct file_splitter *f, const struct vcomponent *c, struct bytes text,
-                           struct arena *scratch)
-{
-	struct file_piece *piece = arena_zalloc(&f->arena, sizeof(*piece)), *first;
-	struct bytes uid = vobject_value(c, "UID");
-
-	piece->text = text;
-	piece->calendar = f->calendar;
-	if (vcomponent_is(c, "VTIMEZONE") && text.n <= ICAL_MAX_ZONE_BYTES)
-		map_put(&f->zones, file_zone_key(f->calendar, vobject_value(c, "TZID"), scratch), piece);
-	if (ical_kind_named(c->name) == 0)
+	if (holder == NULL)
+		buffer_add(&w->text, zone->text);
+	if (holder == NULL || holder == zone || bytes_equal(holder->text, zone->text))
 		return;
-	if (uid.n == 0) {
-		XXH128_hash_t hash = XXH3_128bits(text.p, bytes_trim(text).n);
-
-		piece->new_uid = arena_printf(&f->arena, "%016" PRIx64 "%016" PRIx64, hash.high64, hash.low64);
-		uid = bytes_of(piece->new_uid);
-	}
-	first = map_get(&f->by_uid, uid);
-	if (first == NULL) {
-		map_put(&f->by_uid, uid, piece);
-		*f->tail = piece->last_same = piece;
-		f->tail = &piece->next_resource;
-	} else if (!bytes_equal(bytes_trim(first->text), bytes_trim(text))) {
-		first->last_same->next_same = piece;
-		first->last_same = piece;
-	}
+	name = bytes_of(arena_printf(a, "%.*s-%zu", BYTES_FMT(name), zone->line));
+	vproperty_set_parameter(user, "TZID", name, a);
+	if (claim_zone_name(w, name, zone, a) != NULL)
+		return;
+	renamed = vobject_parse(zone->text, a, NULL);
+	vobject_set(renamed, "TZID", vobject_escape(name, a), a);
+	vobject_write(&w->text, renamed);
 }
 
-static bool read_file_piece(struct file_splitter *f, struct bytes *rest, struct fault *why)
+/* A malformed zone does no harm if the system knows its name. */
+static void add_used_zones(struct item_writer *w, const struct vfile_piece *piece, const struct vcomponent *c,
+                           struct arena *a)
 {
-	struct arena scratch = { 0 };
-	struct bytes start = *rest;
-	const struct vcomponent *c = vobject_next(rest, &scratch, why);
-	bool is_valid = c != NULL && (!vcomponent_is(c, "VCALENDAR") ||
-	                              fault_set(why, FAULT_CLIENT, "a VCALENDAR is inside another"));
+	for (struct vproperty *p = c->properties; p != NULL && w->item->problem == NULL; p = p->next) {
+		const struct bytes id = vproperty_parameter(p, "TZID");
+		struct vfile_piece *zone = vfile_zone(w->file, piece, id, a);
 
-	if (is_valid)
-		add_file_piece(f, c, bytes_sub(start, 0, start.n - rest->n), &scratch);
-	else
-		*rest = start;
-	arena_fini(&scratch);
-	return is_valid;
-}
-
-static size_t file_line_number(struct bytes file, struct bytes rest)
-{
-	size_t line = 1;
-
-	for (size_t i = 0; i < file.n - rest.n; i++)
-		line += file.p[i] == '\n';
-	return line;
-}
-
-static bool read_file_pieces(struct file_splitter *f, struct bytes file, struct fault *why)
-{
-	struct bytes rest = file;
-	bool is_inside = false;
-
-	while (rest.n > 0) {
-		struct bytes line = bytes_sub(rest, 0, bytes_find(rest, '\n')), words = bytes_trim(line);
-
-		if (!is_inside && bytes_starts(words, BYTES_LIT("\xef\xbb\xbf")))
-			words = bytes_from(words, 3);
-		if (is_inside && bytes_starts_nocase(line, BYTES_LIT("BEGIN:"))) {
-			if (!read_file_piece(f, &rest, why))
-				return fault_context(why, "in the component at line %zu", file_line_number(file, rest));
+		if (zone == NULL || zone->text.n > ICAL_MAX_ZONE_BYTES)
 			continue;
-		}
-		if (is_inside && bytes_equal_nocase_str(words, "VERSION:1.0"))
-			return fault_set(why, FAULT_CLIENT,
-			                 "the file is vCalendar 1.0; only iCalendar 2.0 is supported");
-		if (bytes_equal_nocase_str(words, is_inside ? "END:VCALENDAR" : "BEGIN:VCALENDAR")) {
-			is_inside = !is_inside;
-			f->calendar += is_inside;
-		} else if (is_inside ? bytes_starts_nocase(line, BYTES_LIT("END:")) : words.n > 0) {
-			return fault_set(why, FAULT_CLIENT, "line %zu: %s", file_line_number(file, rest),
-			                 is_inside ? "END has no BEGIN" : "BEGIN:VCALENDAR is expected");
-		}
-		rest = bytes_from(rest, line.n + 1);
-	}
-	if (is_inside || f->calendar == 0)
-		return fault_set(why, FAULT_CLIENT,
-		                 is_inside ? "the file ends before END:VCALENDAR" : "the file is empty");
-	return true;
-}
-
-static void add_used_zones(struct file_splitter *f, const struct file_piece *resource, const struct vcomponent *c,
-                           size_t calendar, struct buffer *to, struct arena *scratch)
-{
-	for (const struct vproperty *p = c->properties; p != NULL; p = p->next) {
-		struct bytes id = vproperty_parameter(p, "TZID");
-		struct file_piece *zone = id.n == 0 ? NULL : map_get(&f->zones, file_zone_key(calendar, id, scratch));
-
-		if (zone != NULL && zone->last_user != resource) {
-			zone->last_user = resource;
-			add_crlf_lines(to, zone->text);
-		}
+		if (zone->problem == NULL)
+			add_item_zone(w, p, zone, a);
+		else if (ical_zone_named(id, &w->steps, a) == NULL)
+			w->item->problem = arena_printf(&w->file->arena, "%s, in its time zone", zone->problem);
+		buffer_add_u8(&w->text, '\n'); /* the last line of a file may lack its end */
 	}
 	for (const struct vcomponent *child = c->children; child != NULL; child = child->next)
-		add_used_zones(f, resource, child, calendar, to, scratch);
+		add_used_zones(w, piece, child, a);
 }
 
-static void write_file_resource(struct file_splitter *f, const struct file_piece *resource, struct buffer *to)
+static struct bytes uid_from_content(struct bytes text, struct arena *a)
 {
-	struct buffer components = { 0 };
+	const XXH128_hash_t hash = XXH3_128bits(text.p, bytes_trim(text).n);
 
-	buffer_add_str(to, ICAL_FILE_HEAD);
-	for (const struct file_piece *piece = resource; piece != NULL; piece = piece->next_same) {
-		struct arena scratch = { 0 };
-		struct vcomponent *c = vobject_parse(piece->text, &scratch, NULL);
+	return bytes_of(arena_printf(a, "%016" PRIx64 "%016" PRIx64, hash.high64, hash.low64));
+}
 
-		add_used_zones(f, resource, c, piece->calendar, to, &scratch);
-		if (piece->new_uid != NULL)
-			vobject_set(c, "UID", bytes_of(piece->new_uid), &scratch);
+static void write_file_resource(struct item_writer *w, struct buffer *to)
+{
+	struct buffer components = { 0 }, lines = { 0 };
+
+	for (const struct vfile_piece *piece = w->item->first; piece != NULL; piece = piece->next) {
+		struct arena a = { 0 };
+		struct vcomponent *c = vobject_parse(piece->text, &a, NULL);
+
+		add_used_zones(w, piece, c, &a);
+		if (w->item->uid.n == 0)
+			vobject_set(c, "UID", uid_from_content(piece->text, &a), &a);
 		vobject_write(&components, c);
-		arena_fini(&scratch);
+		buffer_add_u8(&components, '\n');
+		arena_fini(&a);
 	}
-	add_crlf_lines(to, buffer_bytes(&components));
-	buffer_add_str(to, ICAL_FILE_END);
+	buffer_add_str(&lines, ICAL_FILE_HEAD);
+	vobject_add_lines(&lines, buffer_bytes(&w->text), "\r\n");
+	vobject_add_lines(&lines, buffer_bytes(&components), "\r\n");
+	buffer_add_str(&lines, "END:VCALENDAR\r\n");
+	buffer_clear(&w->text);
+	vobject_repair_folds(&w->text, buffer_bytes(&lines));
+	(void)charset_to_utf8(BYTES_NONE, buffer_bytes(&w->text), to);
 	buffer_fini(&components);
+	buffer_fini(&lines);
+	buffer_fini(&w->text);
+	map_fini(&w->zones);
 }
 
-bool ical_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why)
+bool ical_split(struct bytes file, vfile_item_fn *fn, void *arg, struct fault *why)
 {
-	struct file_splitter f = { .tail = &f.first };
-	struct buffer decoded = { 0 }, text = { 0 }, repaired = { 0 };
-	bool is_valid = read_file_pieces(&f, vobject_decode_file(file, &decoded), why);
+	struct vfile f;
+	const bool is_valid = vfile_read(&f, file, false, why);
+	struct item_writer w = { .file = &f, .steps = ICAL_REQUEST_STEPS };
+	struct buffer resource = { 0 };
 
-	for (const struct file_piece *r = is_valid ? f.first : NULL; r != NULL; r = r->next_resource) {
-		buffer_clear(&text);
-		write_file_resource(&f, r, &text);
-		buffer_clear(&repaired);
-		vobject_repair_folds(&repaired, buffer_bytes(&text));
-		buffer_clear(&text);
-		(void)charset_to_utf8(BYTES_NONE, buffer_bytes(&repaired), &text);
-		if (!fn(arg, buffer_bytes(&text)))
+	for (w.item = is_valid ? f.items : NULL; w.item != NULL; w.item = w.item->next) {
+		buffer_clear(&resource);
+		if (w.item->problem == NULL)
+			write_file_resource(&w, &resource);
+		if (!fn(arg, w.item, w.item->problem == NULL ? buffer_bytes(&resource) : BYTES_NONE))
 			break;
 	}
-	buffer_fini(&decoded);
-	buffer_fini(&repaired);
-	buffer_fini(&text);
-	map_fini(&f.by_uid);
-	map_fini(&f.zones);
-	arena_fini(&f.arena);
+	buffer_fini(&resource);
+	vfile_close(&f);
 	return is_valid;
-}
-
-struct ical_joiner {
-	struct buffer *to;
-	struct buffer component;
-	struct map zones;
-};
-
-static void free_ical_joiner(void *arg)
-{
-	struct ical_joiner *j = arg;
-
-	buffer_fini(&j->component);
-	map_fini(&j->zones);
-}
-
-struct ical_joiner *ical_join_begin(struct buffer *to, struct bytes name, struct bytes color, struct arena *a)
-{
-	struct ical_joiner *j = arena_zalloc(a, sizeof(*j));
-	struct vcomponent *head = vcomponent_new("VCALENDAR", a);
-
-	j->to = to;
-	arena_on_free(a, free_ical_joiner, j);
-	vobject_add(head, "VERSION", BYTES_LIT("2.0"), a);
-	vobject_add(head, "PRODID", BYTES_LIT(ICAL_PRODUCT), a);
-	if (name.n > 0) {
-		vobject_add(head, "NAME", vobject_escape(name, a), a);
-		vobject_add(head, "X-WR-CALNAME", vobject_escape(name, a), a);
-	}
-	/* RFC 7986 allows only the names of colors. */
-	if (color.n > 0)
-		vobject_add(head, color.p[0] == '#' ? "X-APPLE-CALENDAR-COLOR" : "COLOR", vobject_escape(color, a), a);
-	vobject_write(to, head);
-	to->n -= sizeof(ICAL_FILE_END) - 1;
-	return j;
-}
-
-void ical_join_add(struct ical_joiner *j, const struct vcomponent *calendar)
-{
-	for (const struct vcomponent *c = calendar->children; c != NULL; c = c->next) {
-		struct bytes id = vobject_value(c, "TZID");
-
-		if (vcomponent_is(c, "VTIMEZONE") && (id.n == 0 || map_put(&j->zones, id, j) != NULL))
-			continue;
-		buffer_clear(&j->component);
-		vobject_write(&j->component, c);
-		add_crlf_lines(j->to, buffer_bytes(&j->component));
-	}
-}
-
-void ical_join_end(struct ical_joiner *j)
-{
-	buffer_add_str(j->to, ICAL_FILE_END);
 }

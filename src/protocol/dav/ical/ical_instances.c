@@ -176,6 +176,8 @@ bool ical_part_each(struct ical_series *s, const struct ical_part *part, struct 
 	struct instance_walk w = { .s = s, .part = part, .range = range, .fn = fn, .arg = arg };
 	bool owns_instances = part->owns_from < part->owns_until;
 
+	if (part->is_superseded)
+		return true;
 	if (part != s->master || !owns_instances) {
 		struct ical_occurrence o = ical_own_occurrence(s, part);
 

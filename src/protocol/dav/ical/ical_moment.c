@@ -7,15 +7,6 @@ struct ical_known_zone {
 	struct ical_known_zone *next;
 };
 
-/* The object's own definition comes first, so that its times do not depend on the server that reads them. */
-static const struct ical_zone *resolve_zone(const struct vcomponent *vtimezone, struct bytes id, int64_t *steps,
-                                            struct arena *a)
-{
-	const struct ical_zone *zone = vtimezone == NULL ? NULL : ical_zone_defined(vtimezone, steps, a);
-
-	return zone != NULL ? zone : ical_zone_named(id, steps, a);
-}
-
 struct ical_context *ical_context_new(struct bytes floating_zone, struct arena *a)
 {
 	struct ical_context *x = arena_zalloc(a, sizeof(*x));
@@ -24,7 +15,7 @@ struct ical_context *ical_context_new(struct bytes floating_zone, struct arena *
 
 	x->steps = ICAL_REQUEST_STEPS;
 	if (zone != NULL)
-		x->floating = resolve_zone(zone, vobject_value(zone, "TZID"), &x->steps, a);
+		x->floating = ical_zone_of(zone, vobject_value(zone, "TZID"), &x->steps, a);
 	arena_fini(&scratch);
 	return x;
 }
@@ -90,7 +81,7 @@ static const struct ical_zone *load_series_zone(struct ical_series *s, struct by
 {
 	const struct vcomponent *vtimezone = find_vtimezone(s, id);
 	int64_t granted = s->x->steps > 0 ? s->steps : 0, steps = granted;
-	const struct ical_zone *zone = resolve_zone(vtimezone, id, &steps, &s->arena);
+	const struct ical_zone *zone = ical_zone_of(vtimezone, id, &steps, &s->arena);
 
 	ical_spend(s, granted - steps);
 	s->is_incomplete |= zone == NULL && granted <= 0;

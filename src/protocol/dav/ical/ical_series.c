@@ -229,6 +229,37 @@ static void read_part_override(struct ical_series *s, struct ical_part *part)
 	}
 }
 
+/* Of several overrides of one instance, the latest version counts, or else the first. */
+static void supersede_repeated_overrides(struct ical_series *s)
+{
+	const size_t count = s->overridden.count;
+	struct override_choice {
+		struct ical_part *part;
+		struct vversion version;
+	} * choices;
+
+	sort_series_dates(&s->overridden);
+	if (s->overridden.count == count)
+		return;
+	choices = arena_array(&s->arena, count, sizeof(*choices));
+	for (struct ical_part *part = s->parts; part < s->parts + s->part_count; part++) {
+		struct override_choice *best = &choices[ical_dates_from(&s->overridden, part->recurrence_id)];
+		const struct vversion version = vversion_of(part->component);
+		struct ical_part *loser = part;
+
+		if (!part->is_override)
+			continue;
+		if (best->part == NULL || vversion_compare(version, best->version) > 0) {
+			loser = best->part;
+			*best = (struct override_choice){ part, version };
+		}
+		if (loser != NULL) {
+			loser->is_superseded = true;
+			loser->changes_future = false;
+		}
+	}
+}
+
 /* The master owns its instances up to the first override that changes the future, and so on. */
 static void divide_series(struct ical_series *s)
 {
@@ -279,7 +310,7 @@ static void load_series_parts(struct ical_series *s, const struct vcomponent *on
 	read_series_recurrence(s);
 	for (size_t i = 0; i < s->part_count; i++)
 		read_part_override(s, &s->parts[i]);
-	sort_series_dates(&s->overridden);
+	supersede_repeated_overrides(s);
 	divide_series(s);
 }
 

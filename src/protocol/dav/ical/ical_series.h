@@ -37,6 +37,7 @@ struct ical_part {
 	struct ical_moment start;
 	struct ical_length length; /* never negative */
 	bool is_override;
+	bool is_superseded;  /* by another override of its instance */
 	bool changes_future; /* RANGE=THISANDFUTURE */
 	int64_t recurrence_id;
 	/* The master's instances from OWNS_FROM to before OWNS_UNTIL, by their ids, have this component. */

@@ -23,18 +23,6 @@
 #define ZONE_DIRECTORY "/usr/share/zoneinfo"
 #define ZONE_MAX_FILE_BYTES (256u << 10)
 
-struct zone_transition {
-	int64_t utc;
-	int32_t before, after;
-};
-
-struct ical_zone {
-	atomic_size_t references;
-	int64_t min_offset, max_offset;
-	size_t count; /* 0: the zone is unusable */
-	struct zone_transition transitions[];
-};
-
 static struct {
 	pthread_mutex_t lock;
 	struct map by_key;
@@ -128,6 +116,7 @@ static struct zone_builder begin_zone(void)
 
 	atomic_init(&z->references, 1);
 	z->count = 0;
+	z->defined_until = INT64_MAX;
 	return (struct zone_builder){ .zone = z, .steps = ZONE_MAX_STEPS };
 }
 
@@ -285,6 +274,7 @@ static struct ical_zone *load_system_zone(struct bytes name, int64_t *steps)
 		bool is_usable = is_read && ical_read_tzif(buffer_bytes(&file), add_zone_offset, &b);
 
 		*steps -= ZONE_LOAD_STEPS;
+		b.zone->defined_until = INT64_MIN;
 		z = cache_zone(name, finish_zone(&b, is_usable, steps));
 	}
 	buffer_fini(&file);
@@ -300,7 +290,7 @@ static const struct ical_zone *iana_zone(struct bytes name, int64_t *steps, stru
 	return usable_zone(z, a);
 }
 
-const struct ical_zone *ical_zone_named(struct bytes name, int64_t *steps, struct arena *a)
+static const struct ical_zone *prefixed_iana_zone(struct bytes name, int64_t *steps, struct arena *a)
 {
 	const struct ical_zone *z = NULL;
 
@@ -309,7 +299,76 @@ const struct ical_zone *ical_zone_named(struct bytes name, int64_t *steps, struc
 	/* "/mozilla.org/20050126_1/Europe/Berlin" */
 	for (struct bytes rest = name; z == NULL && rest.n > 0; rest = bytes_from(rest, bytes_find(rest, '/') + 1))
 		z = iana_zone(rest, steps, a);
-	return z != NULL ? z : iana_zone(bytes_of(ical_windows_zone(name)), steps, a);
+	return z;
+}
+
+const struct ical_zone *ical_zone_named(struct bytes name, int64_t *steps, struct arena *a)
+{
+	const struct ical_zone *z = prefixed_iana_zone(name, steps, a);
+
+	return z != NULL || name.n > 4 * ZONE_MAX_NAME ? z : iana_zone(bytes_of(ical_windows_zone(name)), steps, a);
+}
+
+/* OWN, followed by the transitions of SYSTEM after END. It is unusable if there are none. */
+static struct ical_zone *build_continued_zone(const struct ical_zone *own, const struct ical_zone *system, int64_t end,
+                                              int64_t *steps)
+{
+	struct zone_builder b = begin_zone();
+	struct ical_zone *z = b.zone;
+
+	for (; z->count < own->count; z->count++)
+		z->transitions[z->count] = own->transitions[z->count];
+	for (size_t i = 0; i < system->count && z->count < ZONE_MAX_TRANSITIONS; i++) {
+		const struct zone_transition *t = &system->transitions[i];
+
+		if (t->utc > end && t->before != t->after) {
+			z->defined_until = ical_min(z->defined_until, t->utc);
+			z->transitions[z->count++] = *t;
+		}
+	}
+	return finish_zone(&b, z->count > own->count && z->count < ZONE_MAX_TRANSITIONS, steps);
+}
+
+/* Some programs define a zone only for the year of an event's start, and clients use their own data for its name. OWN
+ * is continued only if it has the system's offset after its last transition. NULL: it stays as it is. */
+static const struct ical_zone *continued_zone(const struct ical_zone *own, struct bytes name, int64_t *steps,
+                                              struct arena *a)
+{
+	const int64_t end = own->transitions[own->count - 1].utc + ICAL_DAY;
+	const struct ical_zone *system;
+	struct buffer key = { 0 };
+	struct ical_zone *z;
+
+	if (end >= civil_days(ICAL_ZONE_LAST_YEAR, 1, 1) * ICAL_DAY ||
+	    (system = prefixed_iana_zone(name, steps, a)) == NULL ||
+	    ical_zone_to_local(system, end) != ical_zone_to_local(own, end))
+		return NULL;
+	buffer_add_u8(&key, 0); /* no name or definition begins with this */
+	buffer_add_bytes32(&key, name);
+	buffer_add(&key, bytes_make(own->transitions, own->count * sizeof(own->transitions[0])));
+	if ((z = cached_zone(buffer_bytes(&key))) == NULL && *steps > 0)
+		z = cache_zone(buffer_bytes(&key), build_continued_zone(own, system, end, steps));
+	*steps -= (int64_t)key.n / 32;
+	buffer_fini(&key);
+	return usable_zone(z, a);
+}
+
+const struct ical_zone *ical_zone_of(const struct vcomponent *vtimezone, struct bytes name, int64_t *steps,
+                                     struct arena *a)
+{
+	const struct ical_zone *own = vtimezone == NULL ? NULL : ical_zone_defined(vtimezone, steps, a);
+	const struct ical_zone *z = own == NULL ? ical_zone_named(name, steps, a) : continued_zone(own, name, steps, a);
+
+	return z != NULL ? z : own;
+}
+
+const struct ical_zone *ical_zone_keep(const struct ical_zone *zone, struct arena *a)
+{
+	struct ical_zone *z = (struct ical_zone *)(uintptr_t)zone;
+
+	if (z != NULL)
+		atomic_fetch_add(&z->references, 1);
+	return usable_zone(z, a);
 }
 
 static int64_t time_within_zone_years(int64_t time)
@@ -354,6 +413,24 @@ int64_t ical_zone_to_utc(const struct ical_zone *zone, int64_t local)
 int64_t ical_zone_to_local(const struct ical_zone *zone, int64_t utc)
 {
 	return utc + zone_offset_at(zone, utc, false);
+}
+
+/* Whether OTHER has the same offset after each transition of ZONE between START and END. */
+static bool follows_zone(const struct ical_zone *zone, const struct ical_zone *other, int64_t start, int64_t end)
+{
+	for (size_t i = 0; i < zone->count && zone->transitions[i].utc < end; i++) {
+		const int64_t time = zone->transitions[i].utc;
+
+		if (time > start && zone_offset_at(zone, time, false) != zone_offset_at(other, time, false))
+			return false;
+	}
+	return true;
+}
+
+bool ical_zones_agree(const struct ical_zone *a, const struct ical_zone *b, int64_t start, int64_t end)
+{
+	return a == b || (zone_offset_at(a, start, false) == zone_offset_at(b, start, false) &&
+	                  follows_zone(a, b, start, end) && follows_zone(b, a, start, end));
 }
 
 int64_t ical_zone_min_offset(const struct ical_zone *zone)

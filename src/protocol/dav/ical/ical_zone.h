@@ -2,6 +2,8 @@
 #ifndef ROOST_PROTOCOL_DAV_ICAL_ZONE_H
 #define ROOST_PROTOCOL_DAV_ICAL_ZONE_H
 
+#include <stdatomic.h>
+
 #include "ical_time.h"
 #include "vobject.h"
 
@@ -9,14 +11,35 @@
 #define ICAL_ZONE_FIRST_YEAR 1900
 #define ICAL_ZONE_LAST_YEAR 2130
 
+struct zone_transition {
+	int64_t utc;
+	int32_t before, after;
+};
+
 /* It never changes. In the conversions, NULL is UTC. */
-struct ical_zone;
+struct ical_zone {
+	atomic_size_t references;
+	int64_t min_offset, max_offset;
+	int64_t defined_until; /* from this time on, its offsets come from the system's database */
+	size_t count;          /* 0: the zone is unusable */
+	struct zone_transition transitions[];
+};
 
 /* The zone that a VTIMEZONE defines, or that the system knows by an IANA name, also behind a prefix, or by a name of
  * Windows. It is valid until A is freed. The work reduces *STEPS. NULL: it is unknown, malformed or beyond the limits,
  * or no steps were left. */
 const struct ical_zone *ical_zone_defined(const struct vcomponent *vtimezone, int64_t *steps, struct arena *a);
 const struct ical_zone *ical_zone_named(struct bytes name, int64_t *steps, struct arena *a);
+/* The zone that an object means by NAME. Its own VTIMEZONE, which may be NULL, comes first, so that its times do not
+ * depend on the server. If that lacks later transitions of the IANA zone NAME, the system's data continues it. */
+const struct ical_zone *ical_zone_of(const struct vcomponent *vtimezone, struct bytes name, int64_t *steps,
+                                     struct arena *a);
+/* Keep ZONE, which may be NULL, valid until A is freed. Returns ZONE. */
+const struct ical_zone *ical_zone_keep(const struct ical_zone *zone, struct arena *a);
+/* Whether two zones have the same offsets from START to END. */
+bool ical_zones_agree(const struct ical_zone *a, const struct ical_zone *b, int64_t start, int64_t end);
+/* A new VTIMEZONE with NAME that has the offsets of ZONE from the time FROM on. */
+struct vcomponent *ical_zone_component(const struct ical_zone *zone, struct bytes name, int64_t from, struct arena *a);
 
 /* A time that is skipped or repeated has the offset from before the transition (RFC 5545 section 3.3.5). */
 int64_t ical_zone_to_utc(const struct ical_zone *zone, int64_t local);

@@ -1,10 +1,12 @@
 layer_sources += files(
+  'ical_availability.c',
   'ical_busy.c',
   'ical_cyrus.c',
   'ical_examine.c',
   'ical_file.c',
   'ical_filter.c',
   'ical_instances.c',
+  'ical_join.c',
   'ical_moment.c',
   'ical_rule_expand.c',
   'ical_rule_read.c',
@@ -14,5 +16,7 @@ layer_sources += files(
   'ical_tzif.c',
   'ical_windows_zones.c',
   'ical_zone.c',
+  'ical_zone_set.c',
+  'ical_zone_write.c',
 )
 layer_sources += dep_ical.found() ? files('ical_library.c') : files('ical_no_library.c')

@@ -3,6 +3,7 @@
 
 #include "itip_counter.h"
 #include "itip_delegate.h"
+#include "ical_zone_set.h"
 #include "map.h"
 #include "words.h"
 
@@ -188,6 +189,7 @@ const char *itip_receive(struct itip_context *x, struct itip_delivery *d)
 	const struct bytes method = vobject_value(d->message, "METHOD");
 	struct itip_event message, copy;
 
+	d->message = ical_separate_zones(x->ical, d->message, d->copy, x->arena);
 	if (!itip_read(x, d->copy, &copy) || !itip_read_message(x, d->message, &copy, &message))
 		return ITIP_TOO_LARGE;
 	if (message.count == 0)

@@ -2,6 +2,7 @@
 #include "itip_event.h"
 
 #include "arena_grow.h"
+#include "ical_zone_set.h"
 #include "mime_syntax.h"
 #include "words.h"
 
@@ -117,11 +118,12 @@ struct vcomponent *itip_draft_add_outline(struct itip_draft *m, const struct iti
 }
 
 /* Copied lines still have the ends that the client gave them. */
-static struct bytes draft_text(const struct itip_draft *m, struct arena *a)
+static struct bytes draft_text(struct itip_context *x, struct itip_draft *m)
 {
 	struct buffer written = { 0 }, text = { 0 };
 	struct bytes rest;
 
+	ical_define_zones(x->ical, m->calendar, &m->arena);
 	vobject_write(&written, m->calendar);
 	for (rest = buffer_bytes(&written); rest.n > 0;) {
 		const struct bytes line = mime_take_line(&rest, NULL);
@@ -130,12 +132,12 @@ static struct bytes draft_text(const struct itip_draft *m, struct arena *a)
 		buffer_add_str(&text, line.n > 0 ? "\r\n" : "");
 	}
 	buffer_fini(&written);
-	return arena_adopt(a, &text);
+	return arena_adopt(x->arena, &text);
 }
 
 bool itip_draft_send(struct itip_context *x, struct itip_draft *m, const struct bytes *recipients, size_t count)
 {
-	const struct bytes text = itip_draft_has_room(m) ? draft_text(m, x->arena) : BYTES_NONE;
+	const struct bytes text = itip_draft_has_room(m) ? draft_text(x, m) : BYTES_NONE;
 
 	arena_fini(&m->arena);
 	if (text.n == 0)

@@ -58,16 +58,14 @@ static void add_derived_uid(struct vcomponent *card, struct arena *a)
 	                  a);
 }
 
-/* A byte order mark and the empty lines around a card belong to its file. */
-static void trim_imported_card(struct buffer *text)
+/* A byte order mark and empty lines belong to the card's file. */
+static void trim_imported_card(struct buffer *text, struct arena *a)
 {
-	size_t start = 0;
+	struct bytes lines = bytes_trim(arena_adopt(a, text));
 
-	while (!ascii_is_alpha(text->p[start]))
-		start++;
-	buffer_drop_front(text, start);
-	text->n = bytes_trim(buffer_bytes(text)).n;
-	buffer_add_str(text, bytes_find(buffer_bytes(text), '\r') < text->n ? "\r\n" : "\n");
+	while (!ascii_is_alpha(lines.p[0]))
+		lines = bytes_from(lines, 1);
+	vobject_add_lines(text, lines, bytes_find(lines, '\r') < lines.n ? "\r\n" : "\n");
 }
 
 static void write_imported_card(struct vcomponent *card, struct arena *a, struct buffer *to)
@@ -91,46 +89,25 @@ static void write_imported_card(struct vcomponent *card, struct arena *a, struct
 		add_derived_uid(card, a);
 	buffer_clear(to);
 	vobject_write(to, card);
-	trim_imported_card(to);
+	trim_imported_card(to, a);
 }
 
-/* With FN NULL it only checks the text. */
-static bool each_card_of_file(struct bytes text, bool (*fn)(void *arg, struct bytes resource), void *arg,
-                              struct fault *why)
+bool vcard_split(struct bytes file, vfile_item_fn *fn, void *arg, struct fault *why)
 {
-	struct buffer resource = { 0 };
-	bool continues = true;
+	struct vfile f;
+	const bool is_valid = vfile_read(&f, file, true, why);
+	bool continues = is_valid;
 
-	why->kind = FAULT_NONE;
-	for (size_t count = 0; continues; count++) {
+	for (const struct vfile_item *item = f.items; item != NULL && continues; item = item->next) {
+		struct buffer resource = { 0 };
 		struct arena a = { 0 };
-		struct vcomponent *card = vobject_next(&text, &a, why);
 
-		if (card == NULL) {
-			continues = false;
-			if (why->kind != FAULT_NONE)
-				(void)fault_context(why, "card %zu", count + 1);
-			else if (count == 0)
-				(void)fault_set(why, FAULT_CLIENT, "the file has no cards");
-		} else if (!vcomponent_is(card, "VCARD")) {
-			continues = fault_set(why, FAULT_CLIENT, "item %zu of the file is not a vCard", count + 1);
-		} else if (fn != NULL) {
-			write_imported_card(card, &a, &resource);
-			continues = fn(arg, buffer_bytes(&resource));
-		}
+		if (item->problem == NULL)
+			write_imported_card(vobject_parse(item->first->text, &a, NULL), &a, &resource);
+		continues = fn(arg, item, buffer_bytes(&resource));
+		buffer_fini(&resource);
 		arena_fini(&a);
 	}
-	buffer_fini(&resource);
-	return why->kind == FAULT_NONE;
-}
-
-bool vcard_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why)
-{
-	struct buffer converted = { 0 };
-	bool ok;
-
-	file = vobject_decode_file(file, &converted);
-	ok = each_card_of_file(file, NULL, NULL, why) && each_card_of_file(file, fn, arg, why);
-	buffer_fini(&converted);
-	return ok;
+	vfile_close(&f);
+	return is_valid;
 }

@@ -3,6 +3,7 @@
 #define ROOST_PROTOCOL_DAV_VCARD_H
 
 #include "resource_facts.h"
+#include "vobject_file.h"
 #include "xml_tree.h"
 
 #define VCARD_TYPE "text/vcard; charset=utf-8"
@@ -25,6 +26,6 @@ void vcard_shape_write(const struct vcard_shape *shape, const struct vcomponent 
 
 /* As ical_split(). A card gets a UID and an FN if it has none, and version 2.1 and other charsets become 3.0 in UTF-8.
  */
-bool vcard_split(struct bytes file, bool (*fn)(void *arg, struct bytes resource), void *arg, struct fault *why);
+bool vcard_split(struct bytes file, vfile_item_fn *fn, void *arg, struct fault *why);
 
 #endif

@@ -3,5 +3,6 @@ layer_sources += files(
   'vobject.c',
   'vobject_file.c',
   'vobject_read.c',
+  'vobject_version.c',
   'vobject_write.c',
 )

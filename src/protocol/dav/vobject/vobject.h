@@ -49,9 +49,10 @@ struct vcomponent {
 struct vcomponent *vobject_next(struct bytes *text, struct arena *a, struct fault *why);
 /* The same for a text that must be exactly one component. NULL always has a WHY. */
 struct vcomponent *vobject_parse(struct bytes text, struct arena *a, struct fault *why);
-/* An imported FILE in a form that can be read: UTF-16 becomes UTF-8, and CR becomes LF if it is the only line end. The
- * result is FILE, or is in SCRATCH, which starts empty. */
-struct bytes vobject_decode_file(struct bytes file, struct buffer *scratch);
+/* The same for a part of a file, which begins at line FIRST_LINE. */
+struct vcomponent *vobject_parse_part(struct bytes text, size_t first_line, struct arena *a, struct fault *why);
+/* Append the lines of TEXT that are not empty, each with LINE_END. */
+void vobject_add_lines(struct buffer *to, struct bytes text, const char *line_end);
 /* Append C. New lines are folded, and end as the lines of its text do. */
 void vobject_write(struct buffer *to, const struct vcomponent *c);
 /* Append TEXT with each fold that is inside a character moved behind it, so that it is valid UTF-8 for XML and JSON. */

@@ -9,7 +9,7 @@ struct vreader {
 	struct bytes text;
 	size_t at;      /* the start of the next line */
 	size_t line_at; /* the start of the current line */
-	size_t items;
+	size_t first_line, items;
 	struct arena *a;
 	struct fault *why;
 };
@@ -19,7 +19,7 @@ enum vencoding { VENCODING_PLAIN, VENCODING_QUOTED, VENCODING_BASE64 };
 
 static bool vreader_fail(struct vreader *r, const char *problem)
 {
-	size_t line = 1;
+	size_t line = r->first_line;
 
 	for (size_t i = 0; i < r->line_at; i++)
 		line += r->text.p[i] == '\n';
@@ -254,9 +254,9 @@ static struct vcomponent *read_vcomponent(struct vreader *r, const struct vprope
 	return NULL;
 }
 
-struct vcomponent *vobject_next(struct bytes *text, struct arena *a, struct fault *why)
+static struct vcomponent *read_top_component(struct bytes *text, size_t first_line, struct arena *a, struct fault *why)
 {
-	struct vreader r = { .text = *text, .a = a, .why = why };
+	struct vreader r = { .text = *text, .first_line = first_line, .a = a, .why = why };
 	struct vproperty begin;
 	struct vcomponent *c;
 
@@ -281,7 +281,17 @@ struct vcomponent *vobject_next(struct bytes *text, struct arena *a, struct faul
 	return c;
 }
 
+struct vcomponent *vobject_next(struct bytes *text, struct arena *a, struct fault *why)
+{
+	return read_top_component(text, 1, a, why);
+}
+
 struct vcomponent *vobject_parse(struct bytes text, struct arena *a, struct fault *why)
+{
+	return vobject_parse_part(text, 1, a, why);
+}
+
+struct vcomponent *vobject_parse_part(struct bytes text, size_t first_line, struct arena *a, struct fault *why)
 {
 	struct bytes rest = text;
 	struct fault own;
@@ -289,12 +299,13 @@ struct vcomponent *vobject_parse(struct bytes text, struct arena *a, struct faul
 
 	if (why == NULL)
 		why = &own;
-	c = vobject_next(&rest, a, why);
+	c = read_top_component(&rest, first_line, a, why);
 	if (c == NULL && why->kind == FAULT_NONE)
 		fault_set(why, FAULT_CLIENT, "the text is empty");
 	if (c == NULL || rest.n == 0)
 		return c;
-	vreader_fail(&(struct vreader){ .text = text, .line_at = text.n - rest.n, .why = why },
-	             "the text continues after the end of the object");
+	vreader_fail(
+		&(struct vreader){ .text = text, .line_at = text.n - rest.n, .first_line = first_line, .why = why },
+		"the text continues after the end of the object");
 	return NULL;
 }

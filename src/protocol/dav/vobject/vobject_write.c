@@ -130,6 +130,18 @@ void vobject_write(struct buffer *to, const struct vcomponent *c)
 	buffer_fini(&w.line);
 }
 
+void vobject_add_lines(struct buffer *to, struct bytes text, const char *line_end)
+{
+	while (text.n > 0) {
+		struct bytes line = bytes_cut(&text, '\n');
+
+		while (line.n > 0 && line.p[line.n - 1] == '\r')
+			line.n--;
+		buffer_add(to, line);
+		buffer_add_str(to, line.n > 0 ? line_end : "");
+	}
+}
+
 /* The length of the fold at the start of TEXT, or 0. */
 static size_t vline_fold_length(struct bytes text)
 {

@@ -20,7 +20,7 @@ static const struct dav_method {
 	{ "HEAD", dav_get },
 	{ "MKCALENDAR", dav_mkcol },
 	{ "MKCOL", dav_mkcol },
-	{ "MOVE", dav_copy_or_move },
+	{ "MOVE", dav_move },
 	{ "PROPFIND", dav_propfind },
 	{ "PROPPATCH", dav_proppatch },
 	{ "PUT", dav_put },
@@ -61,7 +61,8 @@ static bool find_target(struct dav_request *r)
 	if (r->has_collection && t->is_in_guest_home &&
 	    (r->collection.is_own || collection_was_left(r->task, &r->collection)))
 		r->has_collection = false;
-	if (r->has_collection || is_method(r, "MKCOL MKCALENDAR"))
+	if (r->has_collection || is_method(r, "MKCOL MKCALENDAR") ||
+	    (is_method(r, "MOVE") && t->level == DAV_COLLECTION))
 		return true;
 	if (is_method(r, "DELETE") && call_has_begun(r->call, 1)) /* an earlier attempt has removed it */
 		return !dav_respond(r, 204, NULL);
@@ -95,6 +96,7 @@ bool dav_run(struct call *c, dav_handler *handler)
 	c->task.via = "dav";
 	if (!handler(&r))
 		dav_offer_stored_version(&r);
+	dav_add_representation(&r);
 	if (call_has_failed(c)) {
 		buffer_clear(r.out);
 		return false;

@@ -4,7 +4,9 @@
 
 #include "dav_request.h"
 
-dav_handler dav_get, dav_put, dav_delete, dav_copy_or_move;
+dav_handler dav_get, dav_put, dav_delete, dav_copy_or_move, dav_move;
+/* After a handler: add the resource that it has stored to the response, if the client prefers that. */
+void dav_add_representation(struct dav_request *r);
 /* properties/ and reports/. dav_mkcol() is also for MKCALENDAR. */
 dav_handler dav_propfind, dav_proppatch, dav_mkcol, dav_report;
 /* sharing/. A POST to a collection is a request to share it. */

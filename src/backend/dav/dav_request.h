@@ -16,8 +16,8 @@ struct dav_request {
 	struct arena *arena;
 	struct dav_head head;
 	struct bytes body;
-	/* The target's home or collection, in which the user has at least one right. Only MKCOL and MKCALENDAR run
-	 * without one. */
+	/* The target's home or collection, in which the user has at least one right. Only MKCOL, MKCALENDAR and the
+	 * MOVE of a collection run without one. */
 	struct collection collection;
 	bool has_collection;
 	struct guest_alarms *guest_alarms; /* NULL: they are not loaded, or the user is no guest */

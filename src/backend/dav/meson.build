@@ -3,8 +3,10 @@ layer_sources += files(
   'dav_delete.c',
   'dav_dispatch.c',
   'dav_get.c',
+  'dav_move.c',
   'dav_put.c',
   'dav_recovery.c',
+  'dav_representation.c',
   'dav_request.c',
 )
 layer_dirs = ['jobs', 'manage', 'properties', 'reports', 'scheduling', 'sharing']

@@ -23,6 +23,15 @@ static bool is_at_this_site(const struct fe_dav_request *r, struct bytes url)
 	       bytes_equal_nocase(host, host_of_dav_url(bytes_of(r->head.origin)));
 }
 
+bool fe_dav_check_new_name(struct fe_dav_request *r, const struct dav_target *t)
+{
+	return t->level != DAV_COLLECTION || !t->is_in_guest_home ||
+	       fe_dav_fail(r, 403,
+	                   t->type == MAILBOX_CALENDAR ? "<C:calendar-collection-location-ok/>"
+	                                               : "<A:addressbook-collection-location-ok/>",
+	                   "The name of a collection cannot contain a dot, because OWNER.NAME means a shared one.");
+}
+
 static bool read_dav_destination(struct fe_dav_request *r)
 {
 	const struct bytes url = http_field(r->x, "Destination");
@@ -34,6 +43,9 @@ static bool read_dav_destination(struct fe_dav_request *r)
 		return fe_dav_fail(r, 502, NULL, "The destination is at another site.");
 	if (!dav_path_parse(&r->names, url, &r->arena, &r->head.destination, &why))
 		return fe_dav_fail(r, 403, NULL, "Destination: %s", why.what);
+	if (r->head.target.level == DAV_COLLECTION && !r->head.target.is_in_guest_home &&
+	    !fe_dav_check_new_name(r, &r->head.destination))
+		return false;
 	if (!bytes_equal(names_top(r->head.destination.mailbox), names_top(r->head.target.mailbox)))
 		return fe_dav_fail(r, 502, NULL, "The destination has another owner. Use PUT and DELETE instead.");
 	return true;

@@ -209,11 +209,13 @@ static void write_home_listing(struct fe_dav_request *r)
 	dav_end_tag(&r->out, "D:multistatus");
 	r->status = 207;
 	r->type = DAV_XML_TYPE;
+	if (r->home_sync != NULL)
+		fe_dav_reduce_to_changes(r);
 }
 
 static void join_home_listings(struct fe_dav_request *r)
 {
-	if (r->call_count == 1 || fe_dav_status_of(&r->calls[0]) != 207)
+	if ((r->call_count == 1 && r->home_sync == NULL) || fe_dav_status_of(&r->calls[0]) != 207)
 		fe_dav_pass_on_first(r);
 	else
 		fe_dav_compute(r, write_home_listing, fe_dav_finish_own);

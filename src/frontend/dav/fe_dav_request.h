@@ -27,6 +27,8 @@ struct fe_dav_request {
 	struct dav_head head;    /* the target's mailbox is empty outside of homes */
 	void *context;           /* of the stages */
 
+	struct fe_dav_home_sync *home_sync; /* NULL unless it is a sync-collection on a home */
+
 	/* During the work of fe_dav_compute(). */
 	struct registry_txn *txn;
 	struct fe_dav_self *self; /* NULL until fe_dav_nodes.c needs it */
@@ -112,12 +114,20 @@ unsigned fe_dav_status_of(const struct fe_dav_call *c);
 /* Finish R with the response to its first call, which is of that kind. */
 void fe_dav_pass_on_first(struct fe_dav_request *r);
 
+/* ---- fe_dav_forward.c ---- */
+
+/* Fail R if T is a collection with a dot in its name. It is enough that dav_path_parse() has been tried for T. */
+bool fe_dav_check_new_name(struct fe_dav_request *r, const struct dav_target *t);
+
 /* ---- the stages that begin when the body has arrived ---- */
 
 /* Anything within a home. */
 fe_dav_stage fe_dav_forward;
 /* A PROPFIND for the members of the user's own home. */
 fe_dav_stage fe_dav_list_home;
+/* A REPORT on that home. A sync-collection lists it, and the second function then reduces that response, on the pool.
+ */
+fe_dav_stage fe_dav_report_on_home, fe_dav_reduce_to_changes;
 /* A POST to the user's own outbox. */
 fe_dav_stage fe_dav_look_up_free_busy;
 /* Anything outside of homes. */

@@ -70,8 +70,12 @@ static fe_dav_stage *choose_dav_stage(struct fe_dav_request *r)
 		return fe_dav_discover;
 	if (is_post_to_outbox(r) && is_in_own_tree(r))
 		return fe_dav_look_up_free_busy;
-	if (has_method(r, "PROPFIND") && r->head.target.level == DAV_HOME && is_in_own_tree(r) &&
-	    !bytes_equal_str(fe_dav_field(r, "depth"), "0"))
+	if (r->head.target.level != DAV_HOME || !is_in_own_tree(r))
+		return fe_dav_forward;
+	(void)json_object_set_new(r->head.fields, DAV_HOME_SYNC_FIELD, json_string("1"));
+	if (has_method(r, "REPORT"))
+		return fe_dav_report_on_home;
+	if (has_method(r, "PROPFIND") && !bytes_equal_str(fe_dav_field(r, "depth"), "0"))
 		return fe_dav_list_home;
 	return fe_dav_forward;
 }
@@ -150,6 +154,8 @@ static void find_dav_target(struct fe_dav_request *r)
 
 	if (on_demand_mark() != mark) {
 		fe_dav_retry(r, find_dav_target);
+	} else if (has_method(r, "MKCOL MKCALENDAR") && !fe_dav_check_new_name(r, &r->head.target)) {
+		fe_dav_finish(r);
 	} else if (!is_valid) {
 		fe_dav_refuse(r, has_method(r, "PUT MKCOL MKCALENDAR") ? 403 : 404, NULL, why.what);
 	} else if (may_be_forged(r)) {

@@ -5,6 +5,7 @@ layer_sources += files(
   'fe_dav_forward.c',
   'fe_dav_free_busy.c',
   'fe_dav_home.c',
+  'fe_dav_home_sync.c',
   'fe_dav_nodes.c',
   'fe_dav_properties.c',
   'fe_dav_request.c',

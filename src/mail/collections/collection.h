@@ -43,6 +43,9 @@ bool collection_create(struct mail_task *t, struct bytes name, struct attribute_
 /* It is kept for `roost undelete`, as a folder is. Its jobs move to the outbox. It takes the lock of its tree. */
 bool collection_delete(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
                        struct mail_error *e);
+/* Give the collection FROM the name TO in the same home. The caller holds the lock of its tree. Errors: EXISTS. */
+bool collection_rename(struct mail_task *t, struct bytes from, struct bytes to, const struct operation_id *operation,
+                       struct mail_error *e);
 /* Replace the entries of the ACL if they still are those of C, here and at the directory. Errors: IN_USE. */
 bool collection_set_acl(struct mail_task *t, const struct collection *c, struct bytes entries,
                         const struct operation_id *operation, struct mail_error *e);

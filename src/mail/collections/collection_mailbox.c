@@ -19,7 +19,7 @@ struct provision {
 /* A change of one collection. The call of the mail layer borrows it from the task. */
 struct collection_change {
 	struct new_collection to;
-	struct bytes old_acl;
+	struct bytes old_name, old_acl;
 	mailbox_step_fn *begin;
 };
 
@@ -234,6 +234,34 @@ bool collection_delete(struct mail_task *t, const struct collection *c, const st
 
 	collection_unlock(&lock);
 	return ok;
+}
+
+static bool begin_collection_renaming(struct mailbox_call *c)
+{
+	const struct collection_change *change = ((struct collection_call *)c)->change;
+	const struct rename_pair pair = { .from = change->old_name, .to = c->name };
+	struct mailbox_op *op;
+
+	if (c->user->client->is_repeated)
+		return mailbox_call_repeat(c, &pair, 1);
+	op = mailbox_call_op(c);
+	mailbox_op_rename(op, &pair, &change->to.acl, 1);
+	mailbox_op_start(op);
+	return true;
+}
+
+bool collection_rename(struct mail_task *t, struct bytes from, struct bytes to, const struct operation_id *operation,
+                       struct mail_error *e)
+{
+	struct collection_change change = { .to.name = to, .old_name = from, .begin = begin_collection_renaming };
+	struct collection c = { 0 };
+	bool is_done;
+
+	if (!collection_operation_is_done(t, operation, &is_done, e) ||
+	    (!is_done && !(collection_find(t, from, &c, e) && collection_move_jobs(t, &c, e))))
+		return false;
+	change.to.acl = c.mailbox.acl;
+	return change_collection(t, &change, operation, e);
 }
 
 static bool begin_collection_acl(struct mailbox_call *c)

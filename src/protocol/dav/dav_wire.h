@@ -16,11 +16,15 @@
 #define DAV_REQUEST_FIELDS \
 	"accept brief content-type depth if if-match if-modified-since if-none-match if-schedule-tag-match " \
 	"if-unmodified-since overwrite prefer schedule-reply user-agent"
+/* A further field, which a frontend adds if it answers sync-collection on the target, so that the master offers that.
+ */
+#define DAV_HOME_SYNC_FIELD "roost-home-sync"
 
 /* The value of the DAV field of responses, without and with CalDAV. */
 #define DAV_CLASSES "1, 3, access-control, extended-mkcol, addressbook"
 #define DAV_CALENDAR_CLASSES \
-	DAV_CLASSES ", calendar-access, calendar-auto-schedule, calendar-proxy, calendarserver-sharing"
+	DAV_CLASSES \
+	", calendar-access, calendar-auto-schedule, calendar-proxy, calendarserver-sharing, inbox-availability"
 
 /* Nothing is owned. */
 struct dav_head {

@@ -219,7 +219,7 @@ def test_bad_reports_are_refused(ann):
     for path, root, content, refusal in [
             (ann.calendar, "D:unknown", "", (403, "D:supported-report")),
             (ann.calendar, "A:addressbook-query", "", (403, "D:supported-report")),
-            (ann.calendars, "D:sync-collection", "", (403, "D:supported-report")),
+            (ann.calendars, "C:calendar-query", "", (403, "D:supported-report")),
             (ann.calendar, "D:sync-collection", "<D:sync-token>nonsense</D:sync-token>", (403, "D:valid-sync-token")),
             (ann.calendar, "D:sync-collection", "<D:sync-level>2</D:sync-level>", (400, None)),
             (ann.calendar, "D:sync-collection", "<D:limit><D:nresults>-1</D:nresults></D:limit>", (400, None)),

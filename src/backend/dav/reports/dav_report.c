@@ -41,9 +41,10 @@ unsigned dav_get_supported_reports(void *subject, const struct xml_node *asked, 
 {
 	const struct dav_subject *s = subject;
 	const enum report_place place = report_place_of(s->collection, s->resource != NULL);
+	const bool frontend_syncs = place == ON_HOME && dav_field(s->request, DAV_HOME_SYNC_FIELD).n > 0;
 
 	for (const struct report_kind *k = report_kinds; k->name != NULL; k++) {
-		if ((k->places & place) == 0)
+		if ((k->places & place) == 0 && !(frontend_syncs && k->run == report_sync))
 			continue;
 		buffer_add_str(to, "<D:supported-report><D:report>");
 		dav_add_named(to, k->ns, k->name, BYTES_NONE);

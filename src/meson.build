@@ -38,7 +38,7 @@ layer_uses = {
   'access/groups': ['base', 'names', 'registry', 'accounts'],
   'access/grants': ['base', 'names', 'kv'],
   'access/audit': ['base', 'net', 'auth', 'registry', 'accounts'],
-  'access/tokens': ['base', 'auth', 'registry', 'accounts', 'audit'],
+  'access/tokens': ['base', 'objects', 'auth', 'registry', 'accounts', 'audit'],
   'access/sending': ['base', 'names', 'auth', 'registry', 'accounts'],
   'access/sources': ['base', 'names', 'net', 'auth', 'groups', 'registry', 'accounts', 'audit'],
   'access/login': ['base', 'names', 'net', 'http', 'client', 'auth', 'groups', 'registry', 'accounts', 'audit', 'sources', 'tokens'],

@@ -41,6 +41,10 @@ def state_of(client, type, account=None):
     return client.call(f"{type}/get", accountId=account or client.account, ids=[])["state"]
 
 
+def request_ticket(client):
+    return json.loads(client.http("POST", "/jmap/ws/ticket").body)["value"]
+
+
 class Follower:
     """For a class with change(), which returns the member `changed` of the next StateChange."""
 
@@ -52,10 +56,11 @@ class Follower:
 
 
 class EventSource(Follower, contextlib.AbstractContextManager):
-    def __init__(self, client, types="*", closeafter="no", ping=0, last_id=None):
+    def __init__(self, client, types="*", closeafter="no", ping=0, last_id=None, ticket=None):
+        """A TICKET replaces the credentials."""
         self.connection = HTTPConnection("127.0.0.1", client.frontend.http, timeout=30)
-        self.connection.request("GET", f"/jmap/eventsource?types={types}&closeafter={closeafter}&ping={ping}",
-                                headers={"Authorization": client.authorization, **({"Last-Event-ID": last_id} if last_id else {})})
+        self.connection.request("GET", f"/jmap/eventsource?types={types}&closeafter={closeafter}&ping={ping}" + (f"&ticket={ticket}" if ticket else ""),
+                                headers={**({} if ticket else {"Authorization": client.authorization}), **({"Last-Event-ID": last_id} if last_id else {})})
         self.response = self.connection.getresponse()
 
     def __exit__(self, *_):
@@ -76,11 +81,11 @@ class EventSource(Follower, contextlib.AbstractContextManager):
 class WebSocket(Follower, Http1):
     """.handshake is the server's response. A field whose value is None is omitted."""
 
-    def __init__(self, client, **fields):
+    def __init__(self, client, query="", **fields):
         super().__init__(client.frontend.http)
         fields = {"Authorization": client.authorization, "Connection": "keep-alive, Upgrade", "Upgrade": "websocket", "Sec_WebSocket_Version": "13",
                   "Sec_WebSocket_Key": "dGhlIHNhbXBsZSBub25jZQ==", "Sec_WebSocket_Protocol": "chat, jmap", **fields}
-        self.handshake = self.get("/jmap/ws", *(f"{name.replace('_', '-')}: {value}" for name, value in fields.items() if value is not None))
+        self.handshake = self.get("/jmap/ws" + query, *(f"{name.replace('_', '-')}: {value}" for name, value in fields.items() if value is not None))
 
     def send_frame(self, opcode, data=b"", is_final=True, size=None):
         size = len(data) if size is None else size

@@ -19,7 +19,7 @@ from api import PREFIX, Api, basic, bearer, exchange
 from authenticator import Passkey, Person as Browser
 from certificates import certificate, unverified
 from jmap import USING, Client
-from jmap_push import TEXT, EventSource, PushService, WebSocket
+from jmap_push import TEXT, EventSource, PushService, WebSocket, request_ticket
 from policy import PolicyCluster, Submission
 from roost import PASSWORD, free_port, reload, scram_line, wait_for
 from sign_on import sign_on
@@ -278,12 +278,30 @@ def event_source(p, front, kind):
 
 
 @way("http", "session", FOR_MAIL)
-def websocket(p, front, kind):
-    stream = p.connections.enter_context(WebSocket(p.client(front, kind)))
+def websocket(p, front, kind, **options):
+    stream = p.connections.enter_context(WebSocket(p.client(front, kind), **options))
 
     def works():
         stream.put("Request", using=USING, methodCalls=[["Core/echo", {}, "0"]])
         return stream.frame()[0] == TEXT
+    return works
+
+
+@way("http", "session", FOR_MAIL)
+def websocket_by_ticket(p, front, kind):
+    return websocket(p, front, kind, query="?ticket=" + request_ticket(p.client(p.site.front, kind)), Authorization=None)
+
+
+@way("http", "ticket", FOR_MAIL)
+def resumed_event_source(p, front, kind):
+    """It reconnects each time, with the ticket that the first frontend has put into the id of an event."""
+    first, client = p.client(p.site.front, kind), p.client(front, kind)
+    with EventSource(first, ticket=request_ticket(first)) as source:
+        last_id = source.event().id
+
+    def works():
+        with EventSource(client, ticket="expired", last_id=last_id) as resumed:
+            return resumed.response.status == 200
     return works
 
 

@@ -104,25 +104,31 @@ void login_limits_begin(struct login *l)
 	start_deadline(l, true);
 }
 
+bool login_limits_count_user(struct login_service *s, struct conn *c, const char *protocol, const char *user)
+{
+	const uint64_t max = connection_share(s->config, "max_connections_per_user");
+
+	if (conn_tally_add(s->by_user, c, bytes_of(user), max)) {
+		s->user_logins++;
+		return true;
+	}
+	conn_limit_refused(CONN_LIMIT_USER);
+	log_event(LOG_WARNING, "login.user.full", LOG_STR("protocol", protocol), LOG_STR("user", user),
+	          LOG_STR("peer", conn_peer(c)), LOG_U64("max_connections_per_user", max));
+	return false;
+}
+
 bool login_limits_accept(struct login *l)
 {
 	struct login_service *s = l->service;
-	const uint64_t max = connection_share(s->config, "max_connections_per_user");
 
 	/* A backend's LMTP port accepts any account's password, but such a client must not keep the connection. */
 	if (l->class->is_for_delivery && !auth_may_deliver(s->config, bytes_of(l->identity->authcid)))
 		return true;
-	if (!l->class->has_mailboxes || auth_is_privileged(s->config, bytes_of(l->identity->authcid))) {
+	if (!l->class->has_mailboxes || auth_is_privileged(s->config, bytes_of(l->identity->authcid)))
 		conn_tally_remove(l->conn);
-	} else if (conn_tally_add(s->by_user, l->conn, bytes_of(l->identity->user), max)) {
-		s->user_logins++;
-	} else {
-		conn_limit_refused(CONN_LIMIT_USER);
-		log_event(LOG_WARNING, "login.user.full", LOG_STR("protocol", l->class->protocol),
-		          LOG_STR("user", l->identity->user), LOG_STR("peer", conn_peer(l->conn)),
-		          LOG_U64("max_connections_per_user", max));
+	else if (!login_limits_count_user(s, l->conn, l->class->protocol, l->identity->user))
 		return false;
-	}
 	timer_free(&l->deadline);
 	return true;
 }

@@ -12,6 +12,8 @@ typedef bool login_exempt_fn(const struct conn *c, void *arg);
 /* Count the new connection C against its address. False (logged): max_connections_per_address is reached, and the
  * address is neither trusted (login_throttle.h) nor IS_EXEMPT(ARG), which may be NULL. */
 bool login_limits_admit(struct login_service *s, struct conn *c, login_exempt_fn *is_exempt, void *arg);
+/* Count C against USER instead. False (logged): max_connections_per_user is reached, and nothing is changed. */
+bool login_limits_count_user(struct login_service *s, struct conn *c, const char *protocol, const char *user);
 
 /* A proxy has named the client of L's connection (conn_set_client()), between two attempts. From now on, failures count
  * against that address. */

@@ -5,6 +5,7 @@ layer_sources += files(
   'factor_enrol.c',
   'permit.c',
   'reset_link.c',
+  'stream_ticket.c',
   'web_session.c',
 )
-layer_deps = [dep_ssl]
+layer_deps = [dep_ssl, dep_xxhash]

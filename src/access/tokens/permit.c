@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "account_ending.h"
 #include "account_login.h"
@@ -13,7 +14,6 @@
 #include "clock.h"
 #include "domain.h"
 #include "factors.h"
-#include "map.h"
 #include "on_demand.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -72,9 +72,15 @@ static uint64_t mark_for_permit(const struct permit *p, const struct account *a)
 	return account_ending_mark(a, p->form == PERMIT_SUBSCRIPTION ? ENDS_SUBSCRIPTIONS : ENDS_SESSIONS);
 }
 
+/* It is the same in every process, because tickets carry permits between frontends. */
+static uint64_t secret_of_hash(struct bytes hash)
+{
+	return XXH3_64bits(hash.p, hash.n) | 1;
+}
+
 static uint64_t secret_of_key(const struct users_key *key)
 {
-	return map_hash(bytes_make(key->stored, sizeof(key->stored))) | 1;
+	return secret_of_hash(bytes_make(key->stored, sizeof(key->stored)));
 }
 
 uint64_t permit_file_secret(struct users *users, struct bytes login)
@@ -92,7 +98,7 @@ static uint64_t password_secret(const struct permit_context *c, const struct per
 
 	if (hash.n == 0)
 		return permit_file_secret(c->users, bytes_of(p->login));
-	return password_hash_scram_key(hash, &key) ? secret_of_key(&key) : map_hash(hash) | 1;
+	return password_hash_scram_key(hash, &key) ? secret_of_key(&key) : secret_of_hash(hash);
 }
 
 static uint64_t app_password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
@@ -101,7 +107,7 @@ static uint64_t app_password_secret(const struct permit_context *c, const struct
 
 	for (size_t i = 0; a != NULL && account_app_password(c->registry, a, i, &found); i++) {
 		if (strcmp(found.name, p->id) == 0)
-			return map_hash(bytes_of(found.hash)) | 1;
+			return secret_of_hash(bytes_of(found.hash));
 	}
 	return 0;
 }
@@ -259,12 +265,13 @@ static struct permit_verdict judge_factor(const struct permit_context *c, const 
 {
 	const struct bytes name = bytes_of(p->holder.name);
 	const bool is_cookie = p->form == PERMIT_COOKIE, has_factor = p->kind == CREDENTIAL_SECOND_FACTOR;
+	const uint64_t session_us = p->ticket_us != 0 ? p->ticket_us : UINT64_MAX;
 	struct factor_owner owner;
 
 	if (!is_cookie && !has_factor && !depends_on_account(c->config, name))
 		return still_valid;
 	owner = factor_owner_of(c->registry, c->config, name);
-	if (factors_allow_session(&owner, has_factor ? p->id : "", is_cookie ? p->holder.mark : UINT64_MAX))
+	if (factors_allow_session(&owner, has_factor ? p->id : "", is_cookie ? p->holder.mark : session_us))
 		return still_valid;
 	return revoked_because(has_factor ? "the second factor was removed" : "the account needs a second factor");
 }

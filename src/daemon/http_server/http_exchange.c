@@ -225,6 +225,8 @@ struct bytes http_field(struct http_exchange *x, const char *name)
 	struct bytes fields = buffer_bytes(&x->message.fields), other, value;
 	struct buffer joined = { 0 };
 
+	if (x->url_credentials.n > 0 && strcasecmp(name, "Authorization") == 0)
+		return x->url_credentials;
 	while (http_fields_next(&fields, &other, &value)) {
 		if (!bytes_equal_nocase_str(other, name))
 			continue;

@@ -68,7 +68,9 @@ void http_add_mail_challenges(struct http_exchange *x, bool has_bad_token)
 
 static void refuse_credentials(const struct http_attempt *a, const char *detail)
 {
-	if (a->is_for_mail)
+	if (a->exchange->url_credentials.n > 0)
+		add_bearer_challenge(a->exchange, true); /* a Basic challenge would open the browser's dialog */
+	else if (a->is_for_mail)
 		http_add_mail_challenges(a->exchange, a->is_token);
 	else if (a->wants_challenge)
 		http_add_field(a->exchange, "WWW-Authenticate", BYTES_LIT(BASIC_CHALLENGE));
@@ -304,6 +306,23 @@ void http_login_by_sign_on(struct http_exchange *x, struct bytes proof, http_log
 
 	queue_attempt((struct http_attempt){ .exchange = x, .sign_on_problem = problem, .fn = fn, .arg = arg },
 	              BYTES_NONE, proof);
+}
+
+bool http_use_url_credentials(struct http_exchange *x)
+{
+	const struct bytes token = http_query_value(x->request.query, "access_token");
+	const struct bytes encoded = token.n > 0 ? token : http_query_value(x->request.query, "basic");
+	struct buffer value = { 0 };
+
+	if (encoded.n == 0)
+		return false;
+	buffer_add_str(&value, token.n > 0 ? "Bearer " : "Basic ");
+	(void)http_percent_decode(encoded, false, &value);
+	x->joined.is_secret = true;
+	x->url_credentials = arena_copy(&x->joined, buffer_bytes(&value));
+	explicit_bzero(value.p, value.cap);
+	buffer_fini(&value);
+	return true;
 }
 
 /* An OAuth token cannot contain a colon. */

@@ -73,9 +73,10 @@ struct http_exchange {
 	struct conn_client client; /* the connection's real peer, until the head is complete */
 	bool is_forwarded;
 	bool hides_path;
-	struct arena joined;  /* the values of repeated fields */
-	struct buffer fields; /* of the response, for http_fields_next() */
-	struct buffer body;   /* of the response, if the version may move it out */
+	struct bytes url_credentials; /* in JOINED; they replace the field Authorization */
+	struct arena joined;          /* the values of repeated fields */
+	struct buffer fields;         /* of the response, for http_fields_next() */
+	struct buffer body;           /* of the response, if the version may move it out */
 	loop_fn *on_abort;
 	void *abort_arg;
 	http_body_fn *on_body; /* of http_read_body(), until it is called */

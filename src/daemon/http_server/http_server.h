@@ -82,6 +82,9 @@ enum http_mail_protocol { HTTP_JMAP, HTTP_DAV, HTTP_MAIL_PROTOCOLS };
 /* The same with the credentials in the field Authorization, which must be present. It accepts application passwords
  * for PROTOCOL, OAuth tokens, and "NAME:PASSWORD" as a bearer token. */
 void http_login_for_mail(struct http_exchange *x, enum http_mail_protocol protocol, http_login_fn *fn, void *arg);
+/* If the URL has the parameter `access_token` (RFC 6750 section 2.3) or `basic`, let it replace the field
+ * Authorization, and return true. */
+bool http_use_url_credentials(struct http_exchange *x);
 /* As http_login(), with a PROOF of login_sign_on.h. */
 void http_login_by_sign_on(struct http_exchange *x, struct bytes proof, http_login_fn *fn, void *arg);
 /* Add the challenges of a 401 for the credentials of http_login_for_mail(). */

@@ -59,6 +59,9 @@ typedef void fe_call_handler(struct http_exchange *x, const struct fe_caller *us
  * a failure X has its response instead. */
 void fe_call_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
                     fe_call_handler *handler);
+/* The same for JMAP with the permit P of an earlier login, which the caller has judged. P is copied. */
+void fe_call_resume_login(struct frontend *fe, struct http_exchange *x, const struct permit *p,
+                          fe_call_handler *handler);
 
 /* ---- limits ---- */
 

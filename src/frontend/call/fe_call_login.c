@@ -147,17 +147,14 @@ static void find_own_account(void *arg)
 	arena_fini(&arena);
 }
 
-static void on_caller_known(struct http_exchange *x, const struct identity *who, void *arg)
+static void accept_caller(struct caller_login *l, const struct permit *p)
 {
-	struct caller_login *l = arg;
-
-	(void)snprintf(l->user.name, sizeof(l->user.name), "%s", who->user);
-	l->user.permit = l->permit = permit_copy(who->permit);
-	(void)snprintf(l->user.peer, sizeof(l->user.peer), "%s", http_request_of(x)->peer);
-	if (who->app_password != NULL)
-		(void)snprintf(l->user.credential, sizeof(l->user.credential), CALL_APP_CREDENTIAL "%s",
-		               who->app_password);
-	else if (who->has_token)
+	(void)snprintf(l->user.name, sizeof(l->user.name), "%s", p->user.name != NULL ? p->user.name : p->holder.name);
+	l->user.permit = l->permit = permit_copy(p);
+	(void)snprintf(l->user.peer, sizeof(l->user.peer), "%s", http_request_of(l->x)->peer);
+	if (p->kind == CREDENTIAL_APP_PASSWORD)
+		(void)snprintf(l->user.credential, sizeof(l->user.credential), CALL_APP_CREDENTIAL "%s", p->id);
+	else if (p->kind == CREDENTIAL_OAUTH_TOKEN)
 		(void)snprintf(l->user.credential, sizeof(l->user.credential), "token");
 	fair_load_note_request(fair_domain_of(fair_key(bytes_of(l->user.name))));
 	if (fair_load_is_contested())
@@ -166,8 +163,13 @@ static void on_caller_known(struct http_exchange *x, const struct identity *who,
 		find_own_account(l);
 }
 
-static void start_caller_login(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
-                               fe_call_handler *handler)
+static void on_caller_known(struct http_exchange *x, const struct identity *who, void *arg)
+{
+	accept_caller(arg, who->permit);
+}
+
+static struct caller_login *new_caller_login(struct frontend *fe, struct http_exchange *x,
+                                             enum http_mail_protocol protocol, fe_call_handler *handler)
 {
 	struct caller_login *l = must_calloc(1, sizeof(*l));
 
@@ -177,7 +179,13 @@ static void start_caller_login(struct frontend *fe, struct http_exchange *x, enu
 	l->user.shard = fe_shard_of(fe, http_loop(x));
 	l->pause = (struct fe_pause){ .fe = fe, .fn = find_own_account, .arg = l };
 	http_on_abort(x, free_caller_login, l);
-	http_login_for_mail(x, protocol, on_caller_known, l);
+	return l;
+}
+
+void fe_call_resume_login(struct frontend *fe, struct http_exchange *x, const struct permit *p,
+                          fe_call_handler *handler)
+{
+	accept_caller(new_caller_login(fe, x, HTTP_JMAP, handler), p);
 }
 
 void fe_call_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail_protocol protocol,
@@ -190,6 +198,6 @@ void fe_call_log_in(struct frontend *fe, struct http_exchange *x, enum http_mail
 		http_add_mail_challenges(x, false);
 		http_respond_problem(x, 401, "Send a password or a token in the field Authorization.");
 	} else {
-		start_caller_login(fe, x, protocol, handler);
+		http_login_for_mail(x, protocol, on_caller_known, new_caller_login(fe, x, protocol, handler));
 	}
 }

@@ -13,6 +13,9 @@
 /* The start of every JMAP resource: check that JMAP is on, add the fields of CORS or answer a preflight, check that the
  * request has one of METHODS (as in "GET, HEAD"), and continue with fe_call_log_in(). */
 void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const char *methods, fe_call_handler *handler);
+/* Only the checks. IS_LOGIN_IN_URL: the login ignores credentials that a browser may have added. False: X has its
+ * response. */
+bool fe_jmap_check_request(struct frontend *fe, struct http_exchange *x, const char *methods, bool is_login_in_url);
 
 /* A new Account object. */
 json_t *fe_jmap_describe_account(const struct fe_caller *user, const struct fe_call_account *a);

@@ -17,7 +17,7 @@ bool fe_jmap_has_account(const struct frontend *fe, struct bytes user)
 
 /* Returns false for a page that may not use JMAP. Such requests are refused, because a browser adds the credentials
  * that it remembers even to those that need no preflight. */
-static bool admit_origin(const struct frontend *fe, struct http_exchange *x)
+static bool admit_origin(const struct frontend *fe, struct http_exchange *x, bool is_login_in_url)
 {
 	const struct config *config = fe->config;
 	const struct bytes origin = http_field(x, "Origin");
@@ -29,13 +29,15 @@ static bool admit_origin(const struct frontend *fe, struct http_exchange *x)
 	if (config_has_word(config, "jmap_cors_origins", origin)) {
 		http_add_field(x, "Access-Control-Allow-Origin", origin);
 		http_add_field(x, "Access-Control-Allow-Credentials", BYTES_LIT("true"));
-	} else if (config_has_word(config, "jmap_cors_origins", BYTES_LIT("*")) && http_field(x, "Upgrade").n == 0) {
+	} else if (config_has_word(config, "jmap_cors_origins", BYTES_LIT("*")) &&
+	           (is_login_in_url || http_field(x, "Upgrade").n == 0)) {
 		http_add_field(x, "Access-Control-Allow-Origin", BYTES_LIT("*"));
 	} else {
 		return false;
 	}
-	http_add_field(x, "Access-Control-Expose-Headers",
-	               BYTES_LIT("Content-Disposition, Retry-After, WWW-Authenticate"));
+	http_add_field(
+		x, "Access-Control-Expose-Headers",
+		BYTES_LIT("Accept-Ranges, Content-Disposition, Content-Range, ETag, Retry-After, WWW-Authenticate"));
 	return true;
 }
 
@@ -44,18 +46,19 @@ static void answer_preflight(struct http_exchange *x, const char *methods)
 	http_add_field(x, "Allow", bytes_of(methods));
 	http_add_field(x, "Access-Control-Allow-Methods", bytes_of(methods));
 	http_add_field(x, "Access-Control-Allow-Headers",
-	               BYTES_LIT("Authorization, Cache-Control, Content-Type, Last-Event-ID, X-Requested-With"));
+	               BYTES_LIT("Accept, Authorization, Cache-Control, Content-Type, If-None-Match, If-Range, "
+	                         "Last-Event-ID, Range, X-Requested-With"));
 	http_add_field(x, "Access-Control-Max-Age", BYTES_LIT("3600"));
 	http_respond(x, 204, NULL, BYTES_NONE);
 }
 
-void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const char *methods, fe_call_handler *handler)
+bool fe_jmap_check_request(struct frontend *fe, struct http_exchange *x, const char *methods, bool is_login_in_url)
 {
 	const struct bytes method = http_request_of(x)->method;
 
 	if (!config_switch(fe->config, "jmap")) {
 		http_respond_problem(x, 404, "JMAP is turned off (jmap: no).");
-	} else if (!admit_origin(fe, x)) {
+	} else if (!admit_origin(fe, x, is_login_in_url)) {
 		http_respond_problem(x, 403, "Pages of this origin may not use JMAP (jmap_cors_origins).");
 	} else if (bytes_equal_str(method, "OPTIONS")) {
 		answer_preflight(x, methods);
@@ -63,6 +66,13 @@ void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const ch
 		http_add_field(x, "Allow", bytes_of(methods));
 		http_respond_problem(x, 405, "Use %s here.", methods);
 	} else {
-		fe_call_log_in(fe, x, HTTP_JMAP, handler);
+		return true;
 	}
+	return false;
+}
+
+void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const char *methods, fe_call_handler *handler)
+{
+	if (fe_jmap_check_request(fe, x, methods, false))
+		fe_call_log_in(fe, x, HTTP_JMAP, handler);
 }

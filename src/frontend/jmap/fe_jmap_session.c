@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "capabilities.h"
 #include "clock.h"
-#include "fe_jmap.h"
+#include "fe_jmap_ticket.h"
 #include "fe_push.h"
 #include "fe_web.h"
 #include "jmap_method.h"
@@ -23,6 +23,7 @@ struct session_inquiry {
 	struct http_exchange *x;
 	struct fe_caller user;
 	struct fe_call_lookup *lookup;
+	struct buffer ticket; /* empty unless the client is a browser */
 };
 
 /* Without `public_name`, only a client on this host can be given an address that is certain to work. */
@@ -251,8 +252,17 @@ static json_t *describe_session(const struct fe_caller *user, const struct fe_ca
 	                    described, "primaryAccounts", primary, "username",
 	                    jmap_string(bytes_of(accounts->at[0].name)), "state", state);
 	add_session_urls(session, origin);
-	fe_push_add_capabilities(user->shard->fe, json_object_get(session, "capabilities"), origin);
+	fe_push_add_capabilities(user->shard->fe, session, user->id, origin);
 	return session;
+}
+
+/* The ticket is not part of the state, so it never makes a client fetch the Session again. */
+static void add_session_ticket(json_t *session, struct bytes ticket)
+{
+	if (ticket.n > 0)
+		(void)json_object_set_new(session, "eventSourceUrl",
+		                          json_sprintf("%s&ticket=%.*s", json_get_text(session, "eventSourceUrl"),
+		                                       BYTES_FMT(ticket)));
 }
 
 static void send_session(void *arg, struct fe_call_accounts *accounts)
@@ -267,6 +277,7 @@ static void send_session(void *arg, struct fe_call_accounts *accounts)
 
 		fe_web_add_origin(q->user.shard->fe, q->x, &origin);
 		session = describe_session(&q->user, accounts, buffer_bytes(&origin));
+		add_session_ticket(session, buffer_bytes(&q->ticket));
 		jmap_json_write(&body, session);
 		json_decref(session);
 		http_add_field(q->x, "Cache-Control", BYTES_LIT("no-cache, no-store, must-revalidate"));
@@ -274,6 +285,7 @@ static void send_session(void *arg, struct fe_call_accounts *accounts)
 	}
 	buffer_fini(&origin);
 	buffer_fini(&body);
+	buffer_fini(&q->ticket);
 	free(q);
 }
 
@@ -282,6 +294,7 @@ static void abort_session_inquiry(void *arg)
 	struct session_inquiry *q = arg;
 
 	fe_call_lookup_cancel(&q->lookup);
+	buffer_fini(&q->ticket);
 	free(q);
 }
 
@@ -294,7 +307,9 @@ static void begin_session_inquiry(struct http_exchange *x, const struct fe_calle
 		return;
 	}
 	q = must_alloc(sizeof(*q));
-	*q = (struct session_inquiry){ x, *user, fe_call_look_up(user, true, send_session, q) };
+	*q = (struct session_inquiry){ .x = x, .user = *user, .lookup = fe_call_look_up(user, true, send_session, q) };
+	if (http_field(x, "Origin").n > 0 || http_field(x, "Sec-Fetch-Site").n > 0)
+		fe_jmap_add_ticket(user->shard->fe, STREAM_TICKET_IN_SESSION, user->permit, &q->ticket);
 	http_on_abort(x, abort_session_inquiry, q);
 }
 

@@ -6,5 +6,6 @@ layer_sources += files(
   'fe_jmap_methods.c',
   'fe_jmap_request.c',
   'fe_jmap_session.c',
+  'fe_jmap_ticket.c',
   'fe_jmap_transfer.c',
 )

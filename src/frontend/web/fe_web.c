@@ -45,6 +45,7 @@ static const struct web_mount {
 	{ WEB_USERS, "/jmap/download/*", fe_jmap_serve_download },
 	{ WEB_USERS, "/jmap/eventsource", fe_push_serve_event_source },
 	{ WEB_USERS, FE_WEBSOCKET_PATH, fe_push_serve_websocket },
+	{ WEB_USERS, FE_JMAP_TICKET_PATH, fe_jmap_serve_ticket },
 	{ WEB_USERS, "/.well-known/caldav*", fe_web_redirect_to_dav },
 	{ WEB_USERS, "/.well-known/carddav*", fe_web_redirect_to_dav },
 	{ WEB_USERS | WEB_SECRET_PATH, DAV_FEEDS "*", fe_dav_serve_feed },

@@ -1,6 +1,9 @@
 /* fe_event_source.c - the EventSource resource (RFC 8620 section 7.3).
  *
- * The response begins only when the current states are known, so a client that has its head misses no change. */
+ * The response begins only when the current states are known, so a client that has its head misses no change.
+ *
+ * A browser reconnects with the same URL, whose ticket has expired by then, and with the id of the last event. If a
+ * ticket has opened the stream, each id therefore includes a new ticket, and an id is sent at least once an hour. */
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -9,11 +12,14 @@
 #include "push_state.h"
 
 #define MAX_PING_S 3600
+#define TICKET_RENEWAL_MS 3600000
 
 struct event_source {
 	struct push_client client;
 	struct push_listener listener;
-	struct timer *ping; /* NULL: the client wants none */
+	struct timer *ping;    /* NULL: the client wants none */
+	struct permit *permit; /* for new tickets; NULL: the client has sent credentials */
+	struct timer *renewal;
 	unsigned ping_s;
 	bool closes_after_state;
 	bool has_event_id; /* the client has one with which it can return */
@@ -31,8 +37,24 @@ static void end_event_with_id(struct event_source *e, struct buffer *event)
 {
 	buffer_add_str(event, "id: ");
 	push_state_write(buffer_bytes(&e->listener.known), event);
+	if (e->permit != NULL) {
+		buffer_add_u8(event, FE_JMAP_TICKET_SEPARATOR);
+		fe_jmap_add_ticket(e->client.session.shard->fe, STREAM_TICKET_IN_EVENT, e->permit, event);
+	}
 	buffer_add_str(event, "\n\n");
 	e->has_event_id = true;
+}
+
+static void renew_event_ticket(void *arg)
+{
+	struct event_source *e = arg;
+	struct buffer event = { 0 };
+
+	if (http_stream_is_full(e->client.stream))
+		return;
+	end_event_with_id(e, &event);
+	http_stream_write(e->client.stream, buffer_bytes(&event));
+	buffer_fini(&event);
 }
 
 static void send_ping_event(void *arg)
@@ -90,6 +112,8 @@ static void free_event_source(void *arg)
 	push_listener_stop(&e->listener);
 	push_client_fini(&e->client);
 	timer_free(&e->ping);
+	timer_free(&e->renewal);
+	free(e->permit);
 	free(e);
 }
 
@@ -104,6 +128,11 @@ static void begin_event_stream(struct push_listener *l)
 	http_add_field(c->exchange, "X-Accel-Buffering", BYTES_LIT("no"));
 	c->stream = http_respond_stream(c->exchange, "text/event-stream", &class, e);
 	c->exchange = NULL;
+	if (e->permit != NULL) {
+		e->renewal = timer_new(c->session.shard->loop, renew_event_ticket, e);
+		timer_start(e->renewal, TICKET_RENEWAL_MS, TICKET_RENEWAL_MS);
+		renew_event_ticket(e);
+	}
 	if (c->session.has_notice || http_stream_is_retiring(c->stream)) {
 		retire_event_source(e);
 		return;
@@ -138,10 +167,18 @@ static bool read_event_types(struct bytes encoded, char **types_r)
 	return ok;
 }
 
+/* Some clients do not expand the URL's template. A variable that is left in it counts as a missing value. */
+static struct bytes event_parameter(struct bytes query, const char *name)
+{
+	const struct bytes value = http_query_value(query, name);
+
+	return bytes_starts(value, BYTES_LIT("{")) || bytes_starts_nocase(value, BYTES_LIT("%7B")) ? BYTES_NONE : value;
+}
+
 /* Returns NULL, or what is wrong. */
 static const char *read_event_parameters(struct event_source *e, struct bytes query, char **types_r)
 {
-	const struct bytes close_after = http_query_value(query, "closeafter"), ping = http_query_value(query, "ping");
+	const struct bytes close_after = event_parameter(query, "closeafter"), ping = event_parameter(query, "ping");
 	uint64_t ping_s = 0;
 
 	e->closes_after_state = bytes_equal_str(close_after, "state");
@@ -150,7 +187,7 @@ static const char *read_event_parameters(struct event_source *e, struct bytes qu
 	if (ping.n > 0 && !bytes_to_u64(ping, JMAP_MAX_INT, &ping_s))
 		return "The parameter ping must be a number of seconds.";
 	e->ping_s = ping_s < MAX_PING_S ? (unsigned)ping_s : MAX_PING_S;
-	if (!read_event_types(http_query_value(query, "types"), types_r))
+	if (!read_event_types(event_parameter(query, "types"), types_r))
 		return "The parameter types must be \"*\", or at most 64 names that are separated by commas.";
 	return NULL;
 }
@@ -160,6 +197,7 @@ static void open_event_source(struct http_exchange *x, const struct fe_caller *u
 	static const struct push_listener_class class = { .ready = begin_event_stream,
 		                                          .changed = on_event_source_change };
 	struct event_source *e = must_calloc(1, sizeof(*e));
+	struct bytes last_id = http_field(x, "Last-Event-ID");
 	char *types = NULL;
 	const char *problem = read_event_parameters(e, http_request_of(x)->query, &types);
 
@@ -171,12 +209,13 @@ static void open_event_source(struct http_exchange *x, const struct fe_caller *u
 		free(e);
 		return;
 	}
-	push_listener_start(&e->listener, &class, &e->client, types, http_field(x, "Last-Event-ID"));
+	push_listener_start(&e->listener, &class, &e->client, types, bytes_cut(&last_id, FE_JMAP_TICKET_SEPARATOR));
+	e->permit = fe_jmap_events_use_ticket(x) ? permit_copy(user->permit) : NULL;
 	e->has_event_id = e->listener.is_resumed;
 	http_on_abort(x, free_event_source, e);
 }
 
 void fe_push_serve_event_source(struct frontend *fe, struct http_exchange *x)
 {
-	fe_jmap_authenticate(fe, x, "GET", open_event_source);
+	fe_jmap_authenticate_events(fe, x, open_event_source);
 }

@@ -123,15 +123,26 @@ void fe_push_add_vapid_key(struct buffer *to)
 	registry_end(&t);
 }
 
-void fe_push_add_capabilities(struct frontend *fe, json_t *capabilities, struct bytes origin)
+static json_t *describe_websocket(struct bytes origin)
 {
 	const struct bytes after_http = bytes_from(origin, strlen("http"));
+
+	return json_pack("{s:{s:o,s:b},s:{s:o}}", JMAP_URN "websocket", "url",
+	                 json_sprintf("ws%.*s" FE_WEBSOCKET_PATH, BYTES_FMT(after_http)), "supportsPush", true,
+	                 JMAP_TICKET_CAPABILITY, "generationEndpoint",
+	                 json_sprintf("%.*s" FE_JMAP_TICKET_PATH, BYTES_FMT(origin)));
+}
+
+/* Twake Mail looks for WebSocket among the capabilities of the account. */
+void fe_push_add_capabilities(struct frontend *fe, json_t *session, const char *account, struct bytes origin)
+{
+	json_t *capabilities = json_object_get(session, "capabilities"), *websocket = describe_websocket(origin);
+	const json_t *own = json_object_get(json_object_get(session, "accounts"), account);
 	struct buffer key = { 0 };
 
-	(void)json_object_set_new(capabilities, JMAP_URN "websocket",
-	                          json_pack("{s:o,s:b}", "url",
-	                                    json_sprintf("ws%.*s" FE_WEBSOCKET_PATH, BYTES_FMT(after_http)),
-	                                    "supportsPush", true));
+	(void)json_object_update(capabilities, websocket);
+	(void)json_object_update(json_object_get(own, "accountCapabilities"), websocket);
+	json_decref(websocket);
 	fe_push_add_vapid_key(&key);
 	if (key.n == 0)
 		ensure_vapid_key(fe, BYTES_NONE);

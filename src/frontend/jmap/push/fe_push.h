@@ -2,7 +2,7 @@
 #ifndef ROOST_FRONTEND_JMAP_PUSH_FE_PUSH_H
 #define ROOST_FRONTEND_JMAP_PUSH_FE_PUSH_H
 
-#include "fe_jmap.h"
+#include "fe_jmap_ticket.h"
 
 #define FE_WEBSOCKET_PATH "/jmap/ws"
 
@@ -16,8 +16,8 @@ void fe_push_free(struct fe_push **p);
 void fe_push_serve_event_source(struct frontend *fe, struct http_exchange *x);
 void fe_push_serve_websocket(struct frontend *fe, struct http_exchange *x);
 
-/* Add those of WebSocket and VAPID to the CAPABILITIES of a Session. ORIGIN is from fe_web_add_origin(). */
-void fe_push_add_capabilities(struct frontend *fe, json_t *capabilities, struct bytes origin);
+/* Add those of WebSocket, tickets and VAPID to the SESSION of ACCOUNT's owner. ORIGIN is from fe_web_add_origin(). */
+void fe_push_add_capabilities(struct frontend *fe, json_t *session, const char *account, struct bytes origin);
 /* Append the public VAPID key, if the cluster has one yet. */
 void fe_push_add_vapid_key(struct buffer *to);
 

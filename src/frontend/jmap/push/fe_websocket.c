@@ -366,5 +366,5 @@ static void open_socket(struct http_exchange *x, const struct fe_caller *user)
 
 void fe_push_serve_websocket(struct frontend *fe, struct http_exchange *x)
 {
-	fe_jmap_authenticate(fe, x, "GET", open_socket);
+	fe_jmap_authenticate_socket(fe, x, open_socket);
 }

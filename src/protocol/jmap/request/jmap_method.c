@@ -85,6 +85,8 @@ bool jmap_is_capability(struct bytes uri)
 {
 	const struct bytes prefix = BYTES_LIT(JMAP_URN), name = bytes_from(uri, prefix.n);
 
+	if (bytes_equal_str(uri, JMAP_TICKET_CAPABILITY))
+		return true;
 	return bytes_starts(uri, prefix) && bytes_find(name, ' ') == name.n &&
 	       bytes_has_word(BYTES_LIT(CAPABILITY_NAMES), name);
 }

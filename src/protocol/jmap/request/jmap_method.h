@@ -5,6 +5,7 @@
 #include "bytes.h"
 
 #define JMAP_URN "urn:ietf:params:jmap:"
+#define JMAP_TICKET_CAPABILITY "com:linagora:params:jmap:ws:ticket"
 
 struct jmap_method {
 	const char *name;

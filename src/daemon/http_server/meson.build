@@ -1,6 +1,7 @@
 layer_sources += files(
   'http1.c',
   'http2.c',
+  'http_compress.c',
   'http_connection.c',
   'http_exchange.c',
   'http_login.c',

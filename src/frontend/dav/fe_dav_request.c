@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "fe_web.h"
+#include "http_compress.h"
 #include "pool.h"
 #include "words.h"
 
@@ -107,6 +108,14 @@ bool fe_dav_fail(struct fe_dav_request *r, unsigned status, const char *conditio
 	return false;
 }
 
+/* The address of a feed is a secret. A single resource keeps its strong ETag, which clients compare with getetag. */
+static bool is_dav_response_compressible(const struct fe_dav_request *r)
+{
+	if (r->status == 207)
+		return bytes_search(buffer_bytes(&r->out), BYTES_LIT(DAV_FEEDS)) == r->out.n;
+	return (r->status == 200 || r->status == 304) && r->head.target.level != DAV_RESOURCE;
+}
+
 /* The request's turn ends first, so that the client's next one does not wait for it. */
 void fe_dav_finish(struct fe_dav_request *r)
 {
@@ -117,7 +126,11 @@ void fe_dav_finish(struct fe_dav_request *r)
 		r->status = 403;
 		dav_mark_refusal_final(&r->out);
 	}
-	http_respond_buffer(r->x, r->status, r->type, &r->out);
+	(void)fe_call_charge(&r->user, &r->share, 0);
+	if (is_dav_response_compressible(r))
+		http_respond_compressed(r->x, r->user.name, r->status, r->type, &r->out);
+	else
+		http_respond_buffer(r->x, r->status, r->type, &r->out);
 	free_dav_request(r);
 }
 

@@ -9,6 +9,8 @@
 #include "jmap_wire.h"
 
 #define FE_JMAP_MAX_BYTES_ON_LOOP (64 * 1024) /* more JSON is parsed on the pool */
+#define JMAP_DEFAULT_TYPE "application/octet-stream"
+#define JMAP_MAX_TYPE 255
 
 /* The start of every JMAP resource: check that JMAP is on, add the fields of CORS or answer a preflight, check that the
  * request has one of METHODS (as in "GET, HEAD"), and continue with fe_call_log_in(). */
@@ -16,6 +18,8 @@ void fe_jmap_authenticate(struct frontend *fe, struct http_exchange *x, const ch
 /* Only the checks. IS_LOGIN_IN_URL: the login ignores credentials that a browser may have added. False: X has its
  * response. */
 bool fe_jmap_check_request(struct frontend *fe, struct http_exchange *x, const char *methods, bool is_login_in_url);
+/* Percent-decode TEXT into A. Returns an empty string if it is malformed or has a NUL. */
+const char *fe_jmap_decode_url_part(struct arena *a, struct bytes text);
 
 /* A new Account object. */
 json_t *fe_jmap_describe_account(const struct fe_caller *user, const struct fe_call_account *a);
@@ -26,8 +30,8 @@ void fe_jmap_session_state(const struct fe_caller *user, const struct fe_call_ac
 /* ---- a complete request ---- */
 
 /* With STATUS 200, BODY is a Response object (RFC 8620 section 3.4), and otherwise a problem (section 3.6.1). It is
- * borrowed, and has no white space around it. */
-typedef void fe_jmap_done_fn(void *arg, unsigned status, struct bytes body);
+ * borrowed, may be moved out, and has no white space around it. */
+typedef void fe_jmap_done_fn(void *arg, unsigned status, struct buffer *body);
 /* Run the Request object in TEXT, within maxSizeRequest and maxConcurrentRequests. Unknown members, such as those of
  * WebSocket, are ignored. USER and TEXT are borrowed for this call only. */
 struct fe_jmap_request *fe_jmap_run(const struct fe_caller *user, struct bytes text, fe_jmap_done_fn *fn, void *arg);

@@ -3,6 +3,7 @@
 
 #include "alloc.h"
 #include "fe_jmap.h"
+#include "http_compress.h"
 #include "jmap_request.h"
 
 /* An HTTP/1.1 client that has left looks like one that has only ended its direction, so it gets so much time. */
@@ -35,11 +36,12 @@ static void watch_jmap_client(void *arg)
 	http_respond_problem(x, 400, "The request was cancelled, because the client has ended the connection.");
 }
 
-static void answer_jmap_post(void *arg, unsigned status, struct bytes body)
+static void answer_jmap_post(void *arg, unsigned status, struct buffer *body)
 {
 	struct jmap_post *p = arg;
 
-	http_respond(p->x, status, status == 200 ? "application/json" : "application/problem+json", body);
+	http_respond_compressed(p->x, p->user.name, status,
+	                        status == 200 ? "application/json" : "application/problem+json", body);
 	timer_free(&p->watch);
 	free(p);
 }
@@ -65,7 +67,7 @@ static void check_jmap_post(struct http_exchange *x, bool is_complete, void *arg
 	else if (!bytes_equal_nocase_str(bytes_trim(bytes_sub(type, 0, bytes_find(type, ';'))), "application/json"))
 		jmap_problem_write(&problem, 400, "notJSON", NULL, "The Content-Type must be application/json.");
 	if (problem.n > 0)
-		answer_jmap_post(p, 400, buffer_bytes(&problem));
+		answer_jmap_post(p, 400, &problem);
 	else if (http_request_of(x)->body.n > p->bytes_at_login)
 		http_login_for_mail(x, HTTP_JMAP, run_jmap_post, p);
 	else

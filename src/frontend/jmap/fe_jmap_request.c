@@ -75,7 +75,7 @@ static void complete_jmap_request(struct fe_jmap_request *r)
 
 	r->body = (struct buffer){ 0 };
 	fe_jmap_run_cancel(&r);
-	fn(arg, status, buffer_bytes(&body));
+	fn(arg, status, &body);
 	buffer_fini(&body);
 }
 

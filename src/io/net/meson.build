@@ -4,6 +4,7 @@ layer_sources += files(
   'balancers.c',
   'descriptors.c',
   'dns_query.c',
+  'gzip.c',
   'inflight.c',
   'inherited.c',
   'ip_address.c',

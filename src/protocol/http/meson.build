@@ -3,5 +3,6 @@ layer_sources += files(
   'http_head.c',
   'http_message.c',
   'http_parser.c',
+  'http_selection.c',
   'http_url.c',
 )

@@ -118,12 +118,12 @@ static void forget_request_id(struct jmap_socket *s)
 	s->request_id = NULL;
 }
 
-static void on_socket_response(void *arg, unsigned status, struct bytes body)
+static void on_socket_response(void *arg, unsigned status, struct buffer *body)
 {
 	struct jmap_socket *s = arg;
 
 	s->request = NULL;
-	answer_socket_message(s, status != 200, s->request_id, body);
+	answer_socket_message(s, status != 200, s->request_id, buffer_bytes(body));
 	forget_request_id(s);
 	if (s->is_retiring)
 		close_socket(s, WEBSOCKET_GOING_AWAY, "The server is stopping.");

@@ -44,8 +44,11 @@ static void http1_proceed(struct http_connection *h)
 		if (x != NULL && (x->stage == HTTP_STAGE_DECIDING || x->stage == HTTP_STAGE_HANDLED))
 			return;
 		if (!list_is_empty(&h->streams)) {
+			const bool is_endless =
+				LIST_OBJECT(h->streams.next, struct http_stream, in_connection)->length == 0;
+
 			http_streams_proceed(h);
-			if (conn_input_has_ended(h->conn))
+			if (is_endless && conn_input_has_ended(h->conn))
 				http_connection_close(h);
 			return;
 		}
@@ -127,12 +130,12 @@ static void http1_open_stream(struct http_exchange *x, unsigned status, struct h
 {
 	struct http_connection *h = x->connection;
 
-	s->is_chunked = !s->is_upgrade && !x->parser.is_version_1_0;
-	s->is_last = !s->is_chunked || x->parser.wants_close || h->is_retiring;
+	s->is_chunked = !s->is_upgrade && s->length == 0 && !x->parser.is_version_1_0;
+	s->is_last = s->is_upgrade || x->parser.is_version_1_0 || x->parser.wants_close || h->is_retiring;
 	if (s->is_chunked)
 		http_add_field(x, "Transfer-Encoding", BYTES_LIT("chunked"));
 	write_response_head(x, status, s->is_last && !s->is_upgrade);
-	if (conn_input_has_ended(h->conn))
+	if (s->length == 0 && conn_input_has_ended(h->conn))
 		http_connection_close(h);
 	else
 		conn_kick(h->conn);
@@ -162,7 +165,8 @@ static void http1_end_stream(struct http_connection *h, struct http_stream *s)
 {
 	if (s->is_chunked)
 		conn_write(h->conn, BYTES_LIT("0\r\n\r\n"));
-	finish_response(h, s->is_last || h->is_retiring);
+	finish_response(h, s->is_last || h->is_retiring || s->written < s->length ||
+	                           (conn_input_has_ended(h->conn) && conn_input(h->conn).n == 0));
 }
 
 static void http1_retire(struct http_connection *h)

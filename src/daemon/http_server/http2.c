@@ -18,6 +18,7 @@
 #define MAX_RESETS 200 /* in one period */
 #define RESET_PERIOD_MS 10000
 #define MAX_STREAMED_BYTES 16384 /* that wait in one open body */
+#define UPLOAD_WINDOW (16 << 20)
 #define INPUT_STEP 16384
 #define SLICE_NS 1000000
 
@@ -155,6 +156,8 @@ static nghttp2_nv make_field(struct bytes name, struct bytes value)
 		             NGHTTP2_NV_FLAG_NONE };
 }
 
+/* The windows grow only for a body that a handler has accepted from a known user. They reserve no memory: the bytes
+ * count against the user's budget as they arrive. */
 static void http2_invite(struct http_exchange *x)
 {
 	const nghttp2_nv status = make_field(BYTES_LIT(":status"), BYTES_LIT("100"));
@@ -162,8 +165,11 @@ static void http2_invite(struct http_exchange *x)
 
 	if (x->message.expects_continue)
 		(void)nghttp2_submit_headers(t->session, NGHTTP2_FLAG_NONE, x->stream->id, NULL, &status, 1, NULL);
-	if (x->on_body != NULL)
-		timer_start(t->later, 0, 0);
+	if (x->on_body == NULL || x->connection->is_closing)
+		return;
+	(void)nghttp2_session_set_local_window_size(t->session, NGHTTP2_FLAG_NONE, 0, UPLOAD_WINDOW);
+	(void)nghttp2_session_set_local_window_size(t->session, NGHTTP2_FLAG_NONE, x->stream->id, UPLOAD_WINDOW);
+	timer_start(t->later, 0, 0);
 }
 
 static int on_frame_received(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
@@ -336,9 +342,10 @@ static void http2_open_stream(struct http_exchange *x, unsigned status, struct h
 	timer_start(h->http2->later, 0, 0);
 }
 
+/* A body with a length comes in large pieces, of which only one waits here. */
 static bool http2_is_stream_full(struct http_stream *writer)
 {
-	return writer->http2->body.n >= MAX_STREAMED_BYTES;
+	return writer->http2->body.n >= (writer->length > 0 ? 1 : MAX_STREAMED_BYTES);
 }
 
 static void resume_body(struct http_connection *h, const struct http2_stream *s)
@@ -362,6 +369,9 @@ static void http2_write_stream(struct http_stream *writer, struct bytes data)
 static void http2_end_stream(struct http_connection *h, struct http_stream *writer)
 {
 	writer->http2->writer = NULL;
+	if (writer->written < writer->length && !h->is_closing)
+		(void)nghttp2_submit_rst_stream(h->http2->session, NGHTTP2_FLAG_NONE, writer->http2->id,
+		                                NGHTTP2_INTERNAL_ERROR);
 	resume_body(h, writer->http2);
 	if (!h->is_closing)
 		note_progress(h);

@@ -141,5 +141,12 @@ void http_connection_stop(struct http_connection *h)
 		http_streams_retire(h);
 	while (!list_is_empty(&h->exchanges))
 		http_exchange_fail(oldest_exchange(h), 503, "The server is stopping.");
+	LIST_EACH(m, &h->streams)
+	{
+		struct http_stream *s = LIST_OBJECT(m, struct http_stream, in_connection);
+
+		if (s->length > 0)
+			http_stream_end(s);
+	}
 	http_connection_close(h);
 }

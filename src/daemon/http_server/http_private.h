@@ -91,6 +91,7 @@ struct http_stream {
 	const struct http_stream_class *class;
 	void *arg;
 	struct http2_stream *http2;
+	uint64_t length, written; /* LENGTH is 0 if the response has no Content-Length */
 	bool is_upgrade;
 	bool is_chunked, is_last; /* HTTP/1.1; the connection ends with the last one */
 };

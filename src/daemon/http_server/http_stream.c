@@ -4,13 +4,15 @@
 #include "alloc.h"
 #include "http_private.h"
 
-static struct http_stream *replace_exchange(struct http_exchange *x, unsigned status,
+static struct http_stream *replace_exchange(struct http_exchange *x, unsigned status, uint64_t length,
                                             const struct http_stream_class *class, void *arg)
 {
 	struct http_connection *h = x->connection;
 	struct http_stream *s = must_alloc(sizeof(*s));
 
-	*s = (struct http_stream){ .connection = h, .class = class, .arg = arg, .is_upgrade = status == 101 };
+	*s = (struct http_stream){
+		.connection = h, .class = class, .arg = arg, .length = length, .is_upgrade = status == 101
+	};
 	list_push(&h->streams, &s->in_connection);
 	http_exchange_note_response(x, status);
 	h->version->open_stream(x, status, s);
@@ -22,7 +24,28 @@ struct http_stream *http_respond_stream(struct http_exchange *x, const char *typ
                                         const struct http_stream_class *class, void *arg)
 {
 	http_add_field(x, "Content-Type", bytes_of(type));
-	return replace_exchange(x, 200, class, arg);
+	return replace_exchange(x, 200, 0, class, arg);
+}
+
+static void describe_content(struct http_exchange *x, const char *type, uint64_t length)
+{
+	http_add_field(x, "Content-Type", bytes_of(type));
+	buffer_addf(&x->fields, "Content-Length:%llu\n", (unsigned long long)length);
+}
+
+struct http_stream *http_respond_sized_stream(struct http_exchange *x, unsigned status, const char *type,
+                                              uint64_t length, const struct http_stream_class *class, void *arg)
+{
+	describe_content(x, type, length);
+	return replace_exchange(x, status, length, class, arg);
+}
+
+void http_respond_head(struct http_exchange *x, const char *type, uint64_t length)
+{
+	describe_content(x, type, length);
+	http_exchange_note_response(x, 200);
+	x->connection->version->send(x, 200, BYTES_NONE);
+	http_exchange_free(x);
 }
 
 bool http_wants_upgrade(struct http_exchange *x, const char *protocol)
@@ -37,7 +60,7 @@ struct http_stream *http_upgrade(struct http_exchange *x, const char *protocol, 
 {
 	http_add_field(x, "Connection", BYTES_LIT("Upgrade"));
 	http_add_field(x, "Upgrade", bytes_of(protocol));
-	return replace_exchange(x, 101, class, arg);
+	return replace_exchange(x, 101, 0, class, arg);
 }
 
 struct conn *http_stream_conn(const struct http_stream *s)
@@ -57,6 +80,7 @@ bool http_stream_is_full(struct http_stream *s)
 
 void http_stream_write(struct http_stream *s, struct bytes data)
 {
+	s->written += data.n;
 	if (s->connection != NULL && !s->connection->is_closing && data.n > 0)
 		s->connection->version->write_stream(s, data);
 }
@@ -107,6 +131,7 @@ void http_streams_retire(struct http_connection *h)
 	{
 		struct http_stream *s = LIST_OBJECT(m, struct http_stream, in_connection);
 
-		s->class->retire(s->arg);
+		if (s->class->retire != NULL)
+			s->class->retire(s->arg);
 	}
 }

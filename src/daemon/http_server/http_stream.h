@@ -13,7 +13,8 @@ struct http_stream;
 struct http_stream_class {
 	/* The stream is no longer full or, after an upgrade, input has arrived. It may be called without a reason. */
 	void (*proceed)(void *arg);
-	/* The server wants to close the connection, so the owner should end the stream soon. Called at most once. */
+	/* The server wants to close the connection, so the owner should end the stream soon. Called at most once; may
+	 * be NULL. */
 	void (*retire)(void *arg);
 	/* The stream has ended, for any reason, and is freed when this returns. Called exactly once, unless NULL. */
 	void (*ended)(void *arg);
@@ -22,6 +23,12 @@ struct http_stream_class {
 /* Send the head of a 200 response, and end X. The request is not HEAD. CLASS is static. */
 struct http_stream *http_respond_stream(struct http_exchange *x, const char *type,
                                         const struct http_stream_class *class, void *arg);
+/* The same with STATUS, for a body of LENGTH bytes, which is not 0. If the stream ends before they are written, the
+ * client sees an error. */
+struct http_stream *http_respond_sized_stream(struct http_exchange *x, unsigned status, const char *type,
+                                              uint64_t length, const struct http_stream_class *class, void *arg);
+/* Answer a HEAD request for such a body, and end X. */
+void http_respond_head(struct http_exchange *x, const char *type, uint64_t length);
 /* Whether X asks to change its connection to PROTOCOL, which only HTTP/1.1 can do. */
 bool http_wants_upgrade(struct http_exchange *x, const char *protocol);
 /* Agree with a 101 response, and end X. The owner then consumes the input of http_stream_conn(). */

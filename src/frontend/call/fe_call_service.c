@@ -8,7 +8,7 @@
 #include "metric.h"
 
 #define CALL_SMALL_BYTES (64 * 1024)
-#define JMAP_MAX_CONCURRENT_DOWNLOADS 32 /* each occupies a link until the master has answered */
+#define JMAP_MAX_CONCURRENT_DOWNLOADS 32 /* each holds a piece of its blob, or a link */
 #define DAV_MAX_CONCURRENT_REQUESTS 16
 #define DAV_MAX_CONCURRENT_FEEDS 2
 

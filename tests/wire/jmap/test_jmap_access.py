@@ -188,7 +188,7 @@ def test_unread_responses_count_against_the_memory_budget(m, ann):
     with configured(m, maxmessagesize="8M", max_inflight="1M"):
         blob = ann.upload(b"x" * (8 << 20))
         with contextlib.ExitStack() as stack:
-            assert download() == 200 and any(download() == 503 for _ in range(3))
+            assert download() == 200 and any(download() == 503 for _ in range(20))
         wait_for(lambda: ann.try_download(blob).status == 200, "the closed connections no longer count")
 
 

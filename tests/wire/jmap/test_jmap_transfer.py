@@ -90,3 +90,11 @@ def test_http2(user):
         c.h2.end_stream(large)
         assert [user.download(json.loads(c.response(stream).body)["blobId"]) for stream in (large, small)] == [data, b"small"]
         assert limit_of(c.response(begin(("content-length", str(MAX_UPLOAD + 1))))) == (413, "maxSizeUpload")
+
+
+def test_only_a_user_gets_a_large_http2_window(user):
+    with Http2(user.frontend.http) as c:
+        anonymous = c.request("/autodiscover/autodiscover.xml", method="POST", end=False)
+        upload = c.request(f"/jmap/upload/{user.account}", ("authorization", user.authorization), method="POST", end=False)
+        c.until(lambda: c.h2.local_flow_control_window(upload) >= MAX_UPLOAD)
+        assert c.h2.local_flow_control_window(anonymous) == 65535

@@ -133,7 +133,9 @@ static bool respond_with_blobs(struct call *c, const struct blob_request *r, con
 	jmap_list_begin(c, &response, NULL);
 	for (size_t i = 0; ok && i < json_array_size(ids); i++) {
 		const struct bytes id = jmap_bytes(json_array_get(ids, i));
-		struct blob_slice slice = { { r->range.off, r->needs_content ? r->range.len : 0 }, &blob, &work, 0 };
+		struct blob_slice slice = { .range = { r->range.off, r->needs_content ? r->range.len : 0 },
+			                    .to = &blob,
+			                    .work = &work };
 		const enum blob_result result = blob_read_slice(c, id, &slice);
 
 		if (result == BLOB_NOT_FOUND)

@@ -32,15 +32,15 @@ static enum blob_result find_email_body(struct call *c, struct bytes id, struct 
 static enum blob_result read_email_blob(struct call *c, struct bytes id, struct blob_slice *s)
 {
 	const bool had_ledger = jmap_has_ledger(c);
-	struct body_handle h;
-	const enum blob_result result = find_email_body(c, id, &h);
+	struct body_handle own = { 0 }, *h = s->message != NULL ? s->message : &own;
+	const enum blob_result result = h->id != 0 ? BLOB_FOUND : find_email_body(c, id, h);
 
 	if (!had_ledger)
 		jmap_close_ledger(c);
 	if (result != BLOB_FOUND)
 		return result;
-	s->size = h.size;
-	return jmap_body_read(c, &h, s->range, s->to);
+	s->size = h->size;
+	return jmap_body_read(c, h, s->range, s->to);
 }
 
 static enum blob_result read_script_blob(struct call *c, struct bytes hex, struct blob_slice *s)
@@ -136,15 +136,6 @@ enum blob_result blob_read_counted(struct call *c, struct bytes id, struct buffe
 enum blob_result jmap_blob_read(struct call *c, struct bytes id, struct buffer *to)
 {
 	return blob_read_counted(c, id, to, &c->blob_bytes);
-}
-
-bool jmap_download(struct call *c)
-{
-	const enum blob_result result = jmap_blob_read(c, json_get_bytes(c->head.arguments, "blobId"), &c->data_out);
-
-	if (result == BLOB_NOT_FOUND)
-		return call_fail(c, "notFound", "there is no such blob");
-	return result == BLOB_FOUND && call_respond(c, NULL, json_pack("{s:I}", "size", (json_int_t)c->data_out.n));
 }
 
 bool reading_may_continue(struct call *c, uint64_t work, size_t size)

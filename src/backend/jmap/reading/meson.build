@@ -1,4 +1,5 @@
 layer_sources += files(
+  'blob_download.c',
   'blob_get.c',
   'blob_lookup.c',
   'blob_upload.c',

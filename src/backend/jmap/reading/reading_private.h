@@ -22,6 +22,8 @@ struct blob_slice {
 	struct buffer *to;
 	uint64_t *work; /* the bytes that are examined are added to it */
 	uint64_t size;  /* the result: of the whole blob */
+	/* For repeated reads of one email: the first fills this empty handle, and the others use it. May be NULL. */
+	struct body_handle *message;
 };
 /* Like jmap_blob_read(). It reads only the range, unless the blob is a part of a message. */
 enum blob_result blob_read_slice(struct call *c, struct bytes id, struct blob_slice *s);

@@ -9,6 +9,7 @@
 #include "json.h"
 #include "metric.h"
 #include "outbox.h"
+#include "push_service.h"
 #include "receiver.h"
 #include "role.h"
 #include "script_watch.h"
@@ -103,6 +104,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		outbox_problems_json(b->outbox, to);
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
+		push_service_status_json(b->push_service, to);
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
 		background_status_json(to);

@@ -216,6 +216,23 @@ static void judge_unlisted_daemon(struct health *h, struct health_daemon *d)
 			"Otherwise close the cluster's inner ports in your firewall.");
 }
 
+/* A single user can name a service that never works, which must not raise an alarm. */
+static void judge_push_services(struct health *h, struct health_daemon *d)
+{
+	const json_t *refused = json_object_get(d->page, "push_refused");
+	const unsigned status = (unsigned)health_number(refused, "status");
+
+	if (refused == NULL)
+		return;
+	health_blame(h, d, json_get_flag(refused, "several_users") ? HEALTH_WARNING : HEALTH_NOTICE, "push_refused",
+	             health_say(h, "Push messages from %s to %s keep failing %s", health_name(h, d),
+	                        json_get_text(refused, "origin"),
+	                        status != 0 ? health_say(h, "with the status %u", status) : "without a response"),
+	             status == 401 || status == 403
+	                     ? "Set jmap_push_contact there to an address in a public domain, and check the clock."
+	                     : "Read the events backend.push.failed there. Check the firewall and jmap_push_networks.");
+}
+
 static void judge_ports(struct health *h, struct health_daemon *d)
 {
 	json_t *full = json_object_get(d->page, "full"), *value;
@@ -239,6 +256,7 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_reloads(h, d);
 	judge_lookups(h, d);
 	judge_unlisted_daemon(h, d);
+	judge_push_services(h, d);
 	judge_registry(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)

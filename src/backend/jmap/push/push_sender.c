@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "account.h"
 #include "alloc.h"
 #include "arena.h"
 #include "clock.h"
@@ -13,8 +12,8 @@
 #include "list.h"
 #include "log.h"
 #include "map.h"
+#include "push_origins.h"
 #include "push_target.h"
-#include "registry.h"
 #include "thread.h"
 #include "web_push.h"
 
@@ -23,7 +22,6 @@
 #define PUSH_TIMEOUT_MS 10000
 #define PUSH_MAX_WAIT_S 30 /* in a queue; the subscription may have been destroyed since */
 #define PUSH_MAX_RESPONSE 4096
-#define VAPID_LIFETIME_S (12 * 3600)
 
 struct push_message {
 	struct list in_queue;
@@ -51,6 +49,7 @@ struct push_sender {
 	struct loop *loop;
 	void (*done)(void *arg, const struct push_outcome *outcome);
 	void *arg;
+	struct push_origins *known;
 
 	pthread_mutex_t lock; /* guards the next four */
 	struct list arrivals;
@@ -83,24 +82,6 @@ static bool may_connect_for_push(void *arg, const struct ip_address *address)
 	return may;
 }
 
-/* NULL: the cluster has no key. */
-static const char *make_vapid_field(struct push_message *m)
-{
-	struct registry_txn *t = registry_read();
-	struct buffer value = { 0 };
-	struct web_push_pair pair;
-	const char *field = NULL;
-
-	if (web_push_read_pair(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), &pair) &&
-	    web_push_authorization(&pair, m->origin, config_string(m->sender->config, "jmap_push_contact"),
-	                           clock_wall_s() + VAPID_LIFETIME_S, &value))
-		field = arena_printf(&m->arena, "Authorization: %.*s", BYTES_FMT(buffer_bytes(&value)));
-	explicit_bzero(&pair, sizeof(pair));
-	buffer_fini(&value);
-	registry_end(&t);
-	return field;
-}
-
 /* Returns NULL, or why the message cannot be sent. */
 static const char *prepare_push_request(struct push_message *m)
 {
@@ -114,7 +95,8 @@ static const char *prepare_push_request(struct push_message *m)
 	}
 	m->request = (struct http_request){
 		.url = m->request.url,
-		.headers = { "Content-Type: application/json", "TTL: 86400", make_vapid_field(m),
+		.headers = { "Content-Type: application/json", "TTL: 86400",
+		             push_origins_authorization(m->sender->known, m->origin, &m->arena),
 		             m->has_keys ? "Content-Encoding: aes128gcm" : NULL },
 		.tls.ca_file = config_string(m->sender->config, "jmap_push_ca_file"),
 		.is_post = true,
@@ -220,6 +202,7 @@ static void end_push_request(struct push_sender *s, struct push_message *m)
 	((struct push_origin *)map_get(&s->origins, bytes_of(m->origin)))->running--;
 	s->running--;
 	settle_push_origin(s, m->origin);
+	push_origins_note(s->known, m->origin, m->outcome.root, r->result == HTTP_ANSWERED ? r->status : 0);
 	if (r->result == HTTP_NOT_SENT && m->is_blocked)
 		finish_push_message(m, "its address is not public (jmap_push_networks)");
 	else
@@ -300,9 +283,15 @@ struct push_sender *push_sender_new(const struct config *config, struct loop *lo
 
 	*s = (struct push_sender){ .config = config, .loop = loop, .done = done, .arg = arg };
 	(void)pthread_mutex_init(&s->lock, NULL);
+	s->known = push_origins_new(config);
 	list_init(&s->arrivals);
 	list_init(&s->turns);
 	return s;
+}
+
+void push_sender_status_json(struct push_sender *s, struct buffer *to)
+{
+	push_origins_json(s->known, to);
 }
 
 void push_sender_stop(struct push_sender *s)
@@ -321,6 +310,7 @@ void push_sender_free(struct push_sender **s)
 {
 	if (*s == NULL)
 		return;
+	push_origins_free(&(*s)->known);
 	map_fini(&(*s)->origins);
 	(void)pthread_mutex_destroy(&(*s)->lock);
 	free(*s);

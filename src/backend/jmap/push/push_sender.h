@@ -29,5 +29,7 @@ void push_sender_free(struct push_sender **s);
  * All is copied. Any thread. */
 void push_sender_send(struct push_sender *s, const char *root, const json_t *subscription, const json_t *object,
                       const char *known);
+/* push_origins_json(). Any thread. */
+void push_sender_status_json(struct push_sender *s, struct buffer *to);
 
 #endif

@@ -373,6 +373,11 @@ struct push_service *push_service_new(struct backend *b)
 	return s;
 }
 
+void push_service_status_json(struct push_service *s, struct buffer *to)
+{
+	push_sender_status_json(s->sender, to);
+}
+
 void push_service_stop(struct push_service *s)
 {
 	if (s == NULL)

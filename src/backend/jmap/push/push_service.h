@@ -14,5 +14,6 @@ void push_service_free(struct push_service **s);
 
 /* Any thread. */
 void push_service_set_serving(struct push_service *s, bool may_serve);
+void push_service_status_json(struct push_service *s, struct buffer *to);
 
 #endif

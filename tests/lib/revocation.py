@@ -287,12 +287,12 @@ def websocket(p, front, kind, **options):
     return works
 
 
-@way("http", "session", FOR_MAIL)
+@way("http", "session", {"password", "saslauthd"})
 def websocket_by_ticket(p, front, kind):
     return websocket(p, front, kind, query="?ticket=" + request_ticket(p.client(p.site.front, kind)), Authorization=None)
 
 
-@way("http", "ticket", FOR_MAIL)
+@way("http", "ticket", FOR_MAIL - {"saslauthd"})  # a change of that password cannot be undone
 def resumed_event_source(p, front, kind):
     """It reconnects each time, with the ticket that the first frontend has put into the id of an event."""
     first, client = p.client(p.site.front, kind), p.client(front, kind)

@@ -129,7 +129,7 @@ def test_bad_patches(user):
     for patch, expected in [
             ([], "invalidPatch"), ({"keywords": {}, "keywords/a": True}, "invalidPatch"), ({"keywords/a/b": True}, "invalidPatch"),
             ({"keywords/a~2": True}, "invalidPatch"), ({"keywords/a": True, "keywords/A": None}, "invalidPatch"), ({"from/0": None}, "invalidPatch"),
-            ({"keywords/a": False}, "keywords"), *(({f"keywords/a{c}": True}, "keywords") for c in '(){]%*"\\\x7f\xe4'), ({"mailboxIds": {}}, "mailboxIds"),
+            ({"keywords/a": 0}, "keywords"), *(({f"keywords/a{c}": True}, "keywords") for c in '(){]%*"\\\x7f\xe4'), ({"mailboxIds": {}}, "mailboxIds"),
             ({"keywords/a": True, f"mailboxIds/{inbox}": None}, "mailboxIds"), ({"keywords/a": True, "mailboxIds/none": True}, "mailboxIds"),
             ({"keywords/a": True, "subject": "Other"}, "subject"), ({"size": 1}, "size"), ({"colour": None}, "colour"),
             ({f"keywords/k{i}": True for i in range(256)}, "tooManyKeywords")]:

@@ -1,4 +1,6 @@
-/* email_goal.c - reads keywords and mailboxIds, as whole values or as patches (RFC 8621 sections 4.1.1 and 4.6). */
+/* email_goal.c - reads keywords and mailboxIds, as whole values or as patches (RFC 8621 sections 4.1.1 and 4.6).
+ *
+ * The RFC allows no value but true in these sets. Clients also write false for a name that is not a member. */
 #include "email_goal.h"
 
 #include "jmap_blob.h"
@@ -73,9 +75,9 @@ static bool read_whole_set(struct call *c, const struct set_property *p, struct 
 	if (json_object_size(given) > p->max)
 		return jmap_refuse(c, p->too_many, "%s may have at most %zu members", p->name, p->max);
 	json_object_foreach (given, key, value) {
-		if (!json_is_true(value))
+		if (!json_is_boolean(value) && !json_is_null(value))
 			return jmap_refuse_property(c, p->name, "each value in %s must be true", p->name);
-		if (!name_member(c, p, s, bytes_of(key), true))
+		if (json_is_true(value) && !name_member(c, p, s, bytes_of(key), true))
 			return false;
 	}
 	return true;
@@ -111,7 +113,7 @@ static bool read_member_patch(struct call *c, const struct set_property *p, stru
 
 	if (jmap_patch_next(&path, &key))
 		ok = jmap_refuse(c, "invalidPatch", "a path leads into a member of %s", p->name);
-	else if (!json_is_true(value) && !json_is_null(value))
+	else if (!json_is_boolean(value) && !json_is_null(value))
 		ok = jmap_refuse_property(c, p->name, "a member of %s is added with true, and removed with null",
 		                          p->name);
 	else

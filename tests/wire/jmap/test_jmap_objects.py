@@ -375,7 +375,7 @@ def test_quotas(user, jmap_cluster):
         return [q["types"] for q in user.responses(("Quota/get", {}), using=[CORE, QUOTA, *using])[0][1]["list"]]
 
     before = state(user, "Quota")
-    assert (types(), types(SIEVE), types(MAIL)) == ([], [["SieveScript"]], [["Email"], ["Email"], ["Mailbox"], ["Email"]])
+    assert types(SIEVE) == [["SieveScript"]] and types() == types(MAIL) == [["Email"], ["Email"], ["Mailbox"], ["Email"]]
     assert state(user, "Quota") == before
 
 

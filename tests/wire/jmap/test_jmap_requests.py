@@ -121,7 +121,7 @@ def test_method_errors(user):
         return result["type"]
     for method in ("Fake/get", "core/echo", "Core/echo\0", "", "Roost/download", "Quota/get"):
         assert error(method, {"accountId": user.account}) == "unknownMethod"
-    assert error("Core/echo", {}, []) == "unknownMethod"
+    assert error("Core/echo", {}, []) == error("Identity/get", {"accountId": user.account}, [CORE]) == "unknownMethod"
     assert error("Mailbox/get", {}) == error("Mailbox/get", {"accountId": 1}) == "invalidArguments"
     for id in ("", "nobody", user.account + "\0", user.account.upper() + "x"):
         assert error("Mailbox/get", {"accountId": id}) == "accountNotFound"

@@ -94,11 +94,12 @@ static json_t *list_quotas(struct call *c)
 	return ok ? json_incref(quotas) : NULL;
 }
 
-/* A client sees only the types whose capabilities it uses, and no quota without a type. */
+/* A client sees only the types whose capabilities it uses, and no quota without a type. A client that uses none of
+ * them would see nothing, so it gets the quotas of mail. */
 static void adapt_quotas(struct call *c, json_t *all)
 {
-	const bool uses_mail = jmap_list_has(c->head.using, "urn:ietf:params:jmap:mail");
 	const bool uses_sieve = jmap_list_has(c->head.using, "urn:ietf:params:jmap:sieve");
+	const bool uses_mail = !uses_sieve || jmap_list_has(c->head.using, "urn:ietf:params:jmap:mail");
 
 	for (size_t i = json_array_size(all); i-- > 0;) {
 		json_t *types = json_object_get(json_array_get(all, i), "types");

@@ -176,6 +176,13 @@ static bool resolve_arguments(struct jmap_request *r, json_t *given)
 
 /* ---- calls ---- */
 
+/* Some clients send mail with only the capability "mail", and report success although the call has failed. */
+static bool uses_capability(const struct jmap_request *r, const char *uri)
+{
+	return jmap_list_has(r->using, uri) ||
+	       (strcmp(uri, JMAP_URN "submission") == 0 && jmap_list_has(r->using, JMAP_URN "mail"));
+}
+
 static bool prepare_call(struct jmap_request *r, const json_t *call)
 {
 	const json_t *name = json_array_get(call, 0);
@@ -183,7 +190,7 @@ static bool prepare_call(struct jmap_request *r, const json_t *call)
 	r->method = jmap_method_find(jmap_bytes(name));
 	if (r->method == NULL)
 		return reject_argument(r, "unknownMethod", json_string_value(name), "there is no such method");
-	if (!jmap_list_has(r->using, r->method->capability))
+	if (!uses_capability(r, r->method->capability))
 		return reject_argument(r, "unknownMethod", r->method->capability,
 		                       "the method needs this capability in using");
 	if (!resolve_arguments(r, json_array_get(call, 1)))

@@ -26,7 +26,8 @@ bool jmap_respond_changes(struct call *c, const char *type, json_t *minor_proper
 	                     "hasMoreChanges", changes.has_more, "created", lists[LEDGER_CREATED], "updated",
 	                     lists[LEDGER_UPDATED], "destroyed", lists[LEDGER_DESTROYED]);
 	if (minor_properties != NULL) {
-		const bool is_minor = changes.is_minor && json_array_size(lists[LEDGER_UPDATED]) > 0;
+		const bool is_minor = changes.is_minor && changes.count > 0 &&
+		                      json_array_size(lists[LEDGER_UPDATED]) == changes.count;
 
 		(void)json_object_set(response, "updatedProperties", is_minor ? minor_properties : json_null());
 	}

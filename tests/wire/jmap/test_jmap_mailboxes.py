@@ -129,6 +129,22 @@ def test_a_refused_update_changes_nothing(user):
     assert mailboxes(user) == before
 
 
+def test_roles_without_a_special_use(user):
+    def roles():
+        return {path: m["role"] for path, m in mailboxes(user).items() if m["role"] not in (None, "inbox")}
+    later, forms, sent = create(user, "Later", role="snoozed"), create(user, "Forms", role="templates"), create(user, "Sent", role="scheduled")
+    assert roles() == {"Later": "snoozed", "Forms": "templates", "Sent": "scheduled"} and listed(user, 'LIST (SPECIAL-USE) "" *') == set()
+    assert refusal(user, "notUpdated", update={forms: {"role": "snoozed"}}) == "invalidProperties role"
+    assert refusal(user, "notCreated", create={name: {"name": name, "role": "outbox"} for name in "AB"}) == "invalidProperties role"
+    assert [update(user, id, patch) for id, patch in [(later, {"role": None}), (forms, {"role": "snoozed"}), (sent, {"name": "Soon"})]] == [None] * 3
+    user.imap("RENAME Forms Asleep")
+    user.imap(r'SETMETADATA A (/private/specialuse "\\Junk")')
+    assert roles() == {"Asleep": "snoozed", "Soon": "scheduled", "A": "junk"}
+    for claimed in "inbox", "trash", "snoozed":
+        user.imap(f'SETMETADATA Later (/private/vendor/roost/role "{claimed}")')
+        assert mailboxes(user)["Later"]["role"] is None
+
+
 def test_roles(user):
     """2: one role for a mailbox, and one mailbox for a role, whatever IMAP has set."""
     for command in ["CREATE Sent", "CREATE Both (USE (\\Junk \\Trash))", "CREATE Plain"]:

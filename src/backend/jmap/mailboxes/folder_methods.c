@@ -102,6 +102,7 @@ static void hide_may_share(struct call *c, json_t *all)
 const struct jmap_type jmap_mailbox_type = {
 	.name = "Mailbox",
 	.properties = folder_properties,
+	.foreign_properties = "namespace rights", /* of Apache James */
 	.list = list_folder_objects,
 	.adapt = hide_may_share,
 	.set_arguments = "onDestroyRemoveEmails",

@@ -40,7 +40,8 @@ bool folder_plan_read(struct call *c, struct folder_tree *t, const struct folder
 	p->role = json_is_string(role) ? folder_role_named(jmap_bytes(role), &p->use) : NULL;
 	if (p->role == NULL && !jmap_is_null(role))
 		ok = jmap_refuse_property(c, "role",
-		                          "the roles are archive, drafts, important, inbox, junk, sent and trash");
+		                          "the roles are archive, drafts, important, inbox, junk, memos, outbox, "
+		                          "scheduled, sent, snoozed, templates and trash");
 	if (!jmap_is_null(order) && (!jmap_read_int(order, 0, &number) || number > INT32_MAX))
 		ok = jmap_refuse_property(c, "sortOrder", "sortOrder is an integer from 0 to %d", INT32_MAX);
 	if (!jmap_is_null(subscribed) && !json_is_boolean(subscribed))
@@ -123,12 +124,16 @@ static bool check_planned_name(struct call *c, const struct folder_tree *t, cons
 static bool check_planned_role(struct call *c, const struct folder_tree *t, const struct folder *old,
                                const struct folder_plan *p)
 {
+	const bool is_inbox = bytes_equal_str(bytes_of(p->role), "inbox");
+
 	if (!c->is_owner)
 		return jmap_refuse(c, "forbidden", "only the owner of an account can set roles");
 	if (old != NULL && old->name.n == t->root.n)
 		return jmap_refuse_property(c, "role", "the role of the inbox cannot be changed");
 	for (size_t i = 0; p->role != NULL && i < t->count; i++) {
-		if (t->at[i] != old && (p->use == 0 || (t->at[i]->uses & p->use) != 0))
+		const struct folder *f = t->at[i];
+
+		if (f != old && (is_inbox || f->role == p->role || (f->uses & p->use) != 0))
 			return jmap_refuse_property(c, "role", "another mailbox has that role");
 	}
 	return true;

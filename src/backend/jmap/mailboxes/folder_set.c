@@ -8,6 +8,8 @@
 #include "folder_sharing.h"
 #include "folder_steps.h"
 
+#define MAX_PLANNED_ENTRIES 4
+
 /* Read the mailbox ID again, if the tree has it. For a placeholder that is the nearest mailbox above. */
 static bool reread_named_folder(struct call *c, struct folder_tree *t, const json_t *id)
 {
@@ -40,13 +42,17 @@ static struct bytes special_use_text(struct folder_tree *t, unsigned use)
 
 /* The entries in which F differs from P. */
 static size_t planned_entries(const struct call *c, struct folder_tree *t, const struct folder *f,
-                              const struct folder_plan *p, struct mail_entry entries_r[3])
+                              const struct folder_plan *p, struct mail_entry entries_r[MAX_PLANNED_ENTRIES])
 {
 	size_t count = 0;
 
-	if (p->role != f->role)
+	if (p->role != f->role) {
 		entries_r[count++] = (struct mail_entry){ BYTES_LIT(METADATA_SPECIAL_USE),
 			                                  special_use_text(t, p->use) };
+		entries_r[count++] = (struct mail_entry){ BYTES_LIT(METADATA_ROLE), folder_role_is_entry(p->role)
+			                                                                    ? bytes_of(p->role)
+			                                                                    : BYTES_NONE };
+	}
 	if (p->sort_order != f->sort_order)
 		entries_r[count++] = (struct mail_entry){
 			BYTES_LIT(METADATA_SORT_ORDER),
@@ -63,7 +69,7 @@ static size_t planned_entries(const struct call *c, struct folder_tree *t, const
 static bool apply_folder_plan(struct call *c, unsigned object, struct folder_tree *t, const struct folder *f,
                               const struct folder_plan *p, const struct sharing_plan *sharing, bool *has_changed_r)
 {
-	struct mail_entry entries[3];
+	struct mail_entry entries[MAX_PLANNED_ENTRIES];
 	const size_t count = planned_entries(c, t, f, p, entries);
 
 	if (!bytes_equal(f->name, p->name)) {
@@ -121,7 +127,8 @@ static json_t *finish_new_folder(struct call *c, unsigned object, struct folder_
 
 	/* What the creation has set is left alone, because an earlier attempt may have updated it since. */
 	p.name = f->name;
-	if (!json_is_null(json_object_get(given, "role")) || names_special_use(&t->owner, f->name) == NULL)
+	if (!folder_role_is_entry(p.role) &&
+	    (!json_is_null(json_object_get(given, "role")) || names_special_use(&t->owner, f->name) == NULL))
 		p.role = f->role;
 	if (p.sort_order == 0)
 		p.sort_order = f->sort_order;

@@ -24,6 +24,11 @@ static const struct {
 	{ "sent", SPECIAL_USE_SENT },
 	{ "archive", SPECIAL_USE_ARCHIVE },
 	{ "important", SPECIAL_USE_IMPORTANT },
+	{ "memos", 0 },
+	{ "outbox", 0 },
+	{ "scheduled", 0 },
+	{ "snoozed", 0 },
+	{ "templates", 0 },
 };
 #define FOLDER_ROLE_COUNT (sizeof(folder_roles) / sizeof(folder_roles[0]))
 
@@ -33,7 +38,7 @@ struct tree_loader {
 	struct store_view *view;
 	struct bytes below_inbox; /* "user.NAME.INBOX"; empty for a shared tree */
 	struct special_uses uses;
-	unsigned taken_uses;
+	bool is_role_taken[FOLDER_ROLE_COUNT];
 	struct buffer scratch;
 };
 
@@ -46,6 +51,13 @@ const char *folder_role_named(struct bytes text, unsigned *use_r)
 		}
 	}
 	return NULL;
+}
+
+bool folder_role_is_entry(const char *role)
+{
+	unsigned use;
+
+	return role != folder_roles[0].name && folder_role_named(bytes_of(role), &use) != NULL && use == 0;
 }
 
 static struct folder *folder_at_level(struct tree_loader *l, struct bytes name);
@@ -133,8 +145,20 @@ static void read_folder_settings(struct tree_loader *l, struct folder *f)
 		p->is_subscribed = true;
 }
 
+static struct bytes role_entry_of(struct tree_loader *l, const struct folder *f)
+{
+	const struct attribute of = { .user = l->tree->owner.user, .name = BYTES_LIT(METADATA_ROLE) };
+	struct bytes value;
+
+	if (f->uses != 0 || map_get(&l->uses.of, f->name) == NULL)
+		return BYTES_NONE;
+	return store_view_attribute(l->view, f->mailbox, &of, &value, NULL) == STORE_OK ? value : BYTES_NONE;
+}
+
 static void assign_folder_role(struct tree_loader *l, struct folder *f)
 {
+	struct bytes entry;
+
 	if (l->tree->owner.user.n == 0)
 		return;
 	if (f->name.n == l->tree->root.n) {
@@ -142,10 +166,14 @@ static void assign_folder_role(struct tree_loader *l, struct folder *f)
 		return;
 	}
 	f->uses = special_use_of(&l->uses, &l->tree->owner, f->name);
-	for (size_t i = 0; f->role == NULL && i < FOLDER_ROLE_COUNT; i++) {
-		if ((f->uses & ~l->taken_uses & folder_roles[i].use) != 0) {
+	entry = role_entry_of(l, f);
+	for (size_t i = 1; f->role == NULL && i < FOLDER_ROLE_COUNT; i++) {
+		const bool is_claimed = folder_roles[i].use != 0 ? (f->uses & folder_roles[i].use) != 0
+		                                                 : bytes_equal_str(entry, folder_roles[i].name);
+
+		if (is_claimed && !l->is_role_taken[i]) {
 			f->role = folder_roles[i].name;
-			l->taken_uses |= folder_roles[i].use;
+			l->is_role_taken[i] = true;
 		}
 	}
 }
@@ -268,7 +296,7 @@ static bool remove_tree_leaf(struct folder_tree *t, struct folder *f)
 {
 	size_t i = 0;
 
-	if (f->child_count > 0 || f->uses != 0 || f->name.n == t->root.n)
+	if (f->child_count > 0 || f->uses != 0 || f->role != NULL || f->name.n == t->root.n)
 		return false;
 	while (t->at[i] != f)
 		i++;

@@ -12,6 +12,8 @@
 /* Metadata entries of a mailbox. The second is used only outside the user's own account. */
 #define METADATA_SORT_ORDER "/private/vendor/cmu/cyrus-imapd/sortorder"
 #define METADATA_SUBSCRIBED "/private/vendor/roost/subscribed"
+/* The owner's entry for a role that has no special use. It counts only while METADATA_SPECIAL_USE is set and empty. */
+#define METADATA_ROLE "/private/vendor/roost/role"
 
 #define PLACEHOLDER_PREFIX "L" /* of its id */
 
@@ -55,7 +57,9 @@ const struct folder *folder_by_mailbox(const struct folder_tree *t, mailbox_id_t
 /* The internal name of the child LEVEL of PARENT, which is NULL for the top of a user's tree. It is in t->scratch. */
 struct bytes folder_child_name(struct folder_tree *t, const struct folder *parent, struct bytes level);
 
-/* The role that is spelled TEXT, and in *USE_R its special use; NULL if there is none. "inbox" has no use. */
+/* The role that is spelled TEXT, and in *USE_R its special use or 0; NULL if there is none. */
 const char *folder_role_named(struct bytes text, unsigned *use_r);
+/* Whether ROLE, which may be NULL, is stored in METADATA_ROLE. */
+bool folder_role_is_entry(const char *role);
 
 #endif

@@ -107,7 +107,7 @@ static bool check_wanted_properties(struct call *c, const struct jmap_type *type
 
 		if (name.p == NULL)
 			return call_fail(c, "invalidArguments", "\"properties\" must be an array of strings");
-		if (type_property(c, type, name) == NULL)
+		if (type_property(c, type, name) == NULL && !bytes_has_word(bytes_of(type->foreign_properties), name))
 			return call_fail(c, "invalidArguments", "%s has no property \"%.*s\"", type->name,
 			                 TYPE_QUOTED(name));
 	}

@@ -30,6 +30,8 @@ struct jmap_type {
 	const char *name;
 	const struct jmap_property *properties; /* including "id"; the last has a NULL name */
 	bool hides_states;                      /* the responses of /get and /set have none */
+	/* Other servers' properties that clients ask every server for, separated by spaces. /get omits them. */
+	const char *foreign_properties;
 
 	/* A new array of all objects with all properties, in the order of a /query without a sort. */
 	json_t *(*list)(struct call *c);

@@ -9,6 +9,10 @@
 
 #define CALL_SMALL_BYTES (64 * 1024)
 #define JMAP_MAX_CONCURRENT_DOWNLOADS 32 /* each holds a piece of its blob, or a link */
+/* A user's tabs and devices cannot observe the Session's limits together, and webmail does not try to. So more is
+ * admitted. */
+#define JMAP_ADMITTED_REQUESTS (4 * JMAP_MAX_CONCURRENT_REQUESTS)
+#define JMAP_ADMITTED_UPLOADS (4 * JMAP_MAX_CONCURRENT_UPLOADS)
 #define DAV_MAX_CONCURRENT_REQUESTS 16
 #define DAV_MAX_CONCURRENT_FEEDS 2
 
@@ -20,8 +24,8 @@ static const struct {
 	const char *name, *noun;
 	unsigned max;
 } work_limits[FE_CALL_WORK_COUNT] = {
-	[FE_CALL_REQUEST] = { "maxConcurrentRequests", "requests", JMAP_MAX_CONCURRENT_REQUESTS },
-	[FE_CALL_UPLOAD] = { "maxConcurrentUpload", "uploads", JMAP_MAX_CONCURRENT_UPLOADS },
+	[FE_CALL_REQUEST] = { "maxConcurrentRequests", "requests", JMAP_ADMITTED_REQUESTS },
+	[FE_CALL_UPLOAD] = { "maxConcurrentUpload", "uploads", JMAP_ADMITTED_UPLOADS },
 	[FE_CALL_DOWNLOAD] = { "maxConcurrentDownload", "downloads", JMAP_MAX_CONCURRENT_DOWNLOADS },
 	[FE_CALL_DAV] = { .max = DAV_MAX_CONCURRENT_REQUESTS },
 	[FE_CALL_FEED] = { .max = DAV_MAX_CONCURRENT_FEEDS },

@@ -58,11 +58,11 @@ def result(c):
 def test_concurrency_limit(m, ann):
     """RFC 8620 sections 2 and 3.6.1."""
     with frozen_server(m):
-        running = [begin(ann, "Mailbox/get", {}) for _ in range(8)]
+        running = [begin(ann, "Mailbox/get", {}) for _ in range(32)]
         r = ann.post({"using": [], "methodCalls": []})
     problem = json.loads(r.body)
     assert (r.status, problem["type"], problem["limit"]) == (429, URN + "error:limit", "maxConcurrentRequests")
-    assert [result(c)[0] for c in running] == ["Mailbox/get"] * 8 and ann.call("Mailbox/get")
+    assert [result(c)[0] for c in running] == ["Mailbox/get"] * 32 and ann.call("Mailbox/get")
 
 
 def test_downloads_occupy_a_limited_number_of_links(m, ann):

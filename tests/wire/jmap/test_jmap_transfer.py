@@ -70,7 +70,7 @@ def test_size_limit(user):
 
 def test_concurrency_limit(user, new_user):
     with contextlib.ExitStack() as stack:
-        for _ in range(4):
+        for _ in range(16):
             assert stack.enter_context(start_upload(user, "Content-Length: 100000", "Expect: 100-continue")).response().status == 100
         assert limit_of(user.try_upload(b"x")) == (429, "maxConcurrentUpload")
         assert new_user().upload(b"x")

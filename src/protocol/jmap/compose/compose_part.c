@@ -33,6 +33,14 @@ static bool is_mime_token(struct bytes text)
 	return bytes_is_ascii(text) && compose_is_word(text, TOKEN_SPECIALS);
 }
 
+static bool is_openpgp_multipart(const struct part_draft *p)
+{
+	const json_t *first = json_array_get(json_get_value(p->source->given, "subParts"), 0);
+
+	return bytes_equal_nocase_str(p->type, "multipart/encrypted") &&
+	       bytes_equal_nocase_str(json_get_bytes(first, "type"), "application/pgp-encrypted");
+}
+
 /* ---- the header ---- */
 
 /* The server adds parameters to this field, so it is written later. */
@@ -255,6 +263,8 @@ static void add_content_type(struct part_draft *p)
 
 	mime_take_params(&c, a, &given);
 	buffer_add(&body, p->type);
+	if (is_openpgp_multipart(p) && mime_param(&given, "protocol", a).p == NULL)
+		buffer_add_str(&body, "; protocol=\"application/pgp-encrypted\"");
 	if (p->boundary != NULL)
 		buffer_addf(&body, "; boundary=\"%s\"", p->boundary);
 	if (p->source->children != NULL && bytes_equal_str(p->type, "multipart/related"))

@@ -13,6 +13,8 @@
 	  "Seconds from the start of one such pass to the next, if it does not take longer" },
 	{ "expunge_delay", "B", CONFIG_NUMBER, "604800", 0, 1ull << 32, "s",
 	  "Seconds for which expunged messages and deleted mailboxes are kept for `roost undelete`; 0: they are removed immediately" },
+	{ "dav_bin_size", "B", CONFIG_NUMBER, "64M", 0, 1ull << 40, "B",
+	  "Bytes of short-lived versions that the [bin](bin.md#limits) of a calendar or an address book keeps, beyond the size of the collection itself" },
 	{ "erase_within", "B", CONFIG_NUMBER, "1209600", 0, 1ull << 32, "s",
 	  "Seconds after `expunge_delay` within which removed mail is [erased](../users.md#erase-mail) from the disk, regardless of `journal_keep`; 0: there is no deadline" },
 	{ "purge_grace_s", "B", CONFIG_NUMBER, "30", 0, 86400, NULL,

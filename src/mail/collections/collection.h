@@ -40,7 +40,8 @@ bool collection_provide(struct mail_task *t, struct bytes root, enum mailbox_typ
  * those of mail_create(). */
 bool collection_create(struct mail_task *t, struct bytes name, struct attribute_changes attributes,
                        const struct operation_id *operation, struct mail_error *e);
-/* It is kept for `roost undelete`, as a folder is. Its jobs move to the outbox. It takes the lock of its tree. */
+/* It is kept for `roost undelete`, as a folder is. Its jobs move to the outbox. It takes the lock of its tree.
+ * Errors: CANNOT for a user's last address book. */
 bool collection_delete(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
                        struct mail_error *e);
 /* Give the collection FROM the name TO in the same home. The caller holds the lock of its tree. Errors: EXISTS. */
@@ -66,6 +67,11 @@ bool collection_set_attributes(struct mail_task *t, const struct collection *c, 
 /* Any attribute of the collection; empty if there is none. */
 bool collection_attribute(struct mail_task *t, const struct collection *c, struct bytes user, struct bytes name,
                           struct bytes *value_r, struct mail_error *e);
+/* Read and write an attribute of COLLECTION_USER that holds a number, and that clients do not see. 0: there is none. */
+bool collection_mark(struct mail_task *t, const struct collection *c, const char *name, uint64_t *value_r,
+                     struct mail_error *e);
+bool collection_set_mark(struct mail_task *t, const struct collection *c, const char *name, uint64_t value,
+                         struct mail_error *e);
 
 /* ---- resources ---- */
 

@@ -4,6 +4,7 @@
 #include "arena_grow.h"
 #include "calendar_job.h"
 #include "clock.h"
+#include "collection_bin.h"
 #include "collection_private.h"
 #include "imap_flags.h"
 #include "new_message.h"
@@ -88,7 +89,10 @@ bool collection_end_job(struct mail_task *t, const struct resource *job, struct 
 		.expunge = { .mailbox = job->message.mailbox, .uids = &uid, .uid_count = 1, .only_deleted = true },
 	};
 
-	return collection_submit(t, &in, NULL, e) || e->code == MAIL_NO_MAILBOX;
+	if (!collection_submit(t, &in, NULL, e))
+		return e->code == MAIL_NO_MAILBOX;
+	bin_note_removal(t, &job->message);
+	return true;
 }
 
 bool collection_job_replaces(struct mail_task *t, const struct collection *c, uint32_t uid, struct bytes job,

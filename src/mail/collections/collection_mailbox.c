@@ -223,6 +223,20 @@ static bool begin_collection_deletion(struct mailbox_call *c)
 	return true;
 }
 
+/* Phones cannot create an address book. */
+static bool check_address_book_remains(struct mail_task *t, const struct collection *c, struct mail_error *e)
+{
+	const struct bytes root = names_top(c->mailbox.name);
+	struct collection *all;
+	size_t count;
+
+	if (c->type != MAILBOX_ADDRESSBOOK || !names_is_user_root(root))
+		return true;
+	return collection_list(t, root, c->type, &all, &count, e) &&
+	       (count > 1 ||
+	        mail_fail(e, MAIL_CANNOT, "the last address book cannot be deleted; create another first"));
+}
+
 bool collection_delete(struct mail_task *t, const struct collection *c, const struct operation_id *operation,
                        struct mail_error *e)
 {
@@ -230,7 +244,8 @@ bool collection_delete(struct mail_task *t, const struct collection *c, const st
 	struct collection_lock *lock = collection_lock(t, names_top(c->mailbox.name));
 	bool is_done;
 	const bool ok = collection_operation_is_done(t, operation, &is_done, e) &&
-	                (is_done || collection_move_jobs(t, c, e)) && change_collection(t, &change, operation, e);
+	                (is_done || (check_address_book_remains(t, c, e) && collection_move_jobs(t, c, e))) &&
+	                change_collection(t, &change, operation, e);
 
 	collection_unlock(&lock);
 	return ok;

@@ -194,3 +194,27 @@ bool collection_set_attributes(struct mail_task *t, const struct collection *c, 
 	                                 (struct attribute_changes){ all, changes.count + 1, changes.most });
 	return collection_submit(t, &in, operation, e);
 }
+
+bool collection_mark(struct mail_task *t, const struct collection *c, const char *name, uint64_t *value_r,
+                     struct mail_error *e)
+{
+	struct bytes text;
+
+	if (!collection_attribute(t, c, BYTES_LIT(COLLECTION_USER), bytes_of(name), &text, e))
+		return false;
+	if (!bytes_to_u64(text, UINT64_MAX, value_r))
+		*value_r = 0;
+	return true;
+}
+
+bool collection_set_mark(struct mail_task *t, const struct collection *c, const char *name, uint64_t value,
+                         struct mail_error *e)
+{
+	const char *text = value != 0 ? arena_printf(&t->arena, "%llu", (unsigned long long)value) : "";
+	struct attribute_change change = collection_own_attribute(name, bytes_of(text));
+	const struct intent in = collection_attribute_intent(c->mailbox.id,
+	                                                     (struct attribute_changes){ .at = &change, .count = 1 });
+
+	change.is_set = value != 0;
+	return collection_submit(t, &in, NULL, e);
+}

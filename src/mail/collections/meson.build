@@ -1,6 +1,8 @@
 layer_sources += files(
   'address_books.c',
   'address_cache.c',
+  'bin_read.c',
+  'bin_trim.c',
   'collection_changes.c',
   'collection_find.c',
   'collection_jobs.c',

@@ -5,6 +5,7 @@
 #include "alloc.h"
 #include "arena_grow.h"
 #include "clock.h"
+#include "collection_bin.h"
 #include "collection_private.h"
 #include "dav_limits.h"
 #include "new_message.h"
@@ -104,6 +105,7 @@ bool collection_remove(struct mail_task *t, const struct collection *c, const st
 		return false;
 	if (!remove_hidden_versions(t, c, e) || !tombstones_prepare(t, c, r, 1, &s.first, e) || !run_removal(t, &s, e))
 		return false;
+	bin_note_removal(t, &r->message);
 	return s.step.answer.message_count > 0 ||
 	       mail_fail(e, MAIL_EXPUNGED, "the resource has been removed meanwhile");
 }
@@ -203,6 +205,8 @@ bool collection_put(struct mail_task *t, struct resource_put *puts, size_t count
 	for (size_t i = 0; i < count; i++) {
 		if (puts[i].error.code == MAIL_OK)
 			finish_put(t, &puts[i], &all[i]);
+		if (puts[i].error.code == MAIL_OK && puts[i].replaced != NULL)
+			bin_note_removal(t, &puts[i].replaced->message);
 		ok = ok && puts[i].error.code == MAIL_OK;
 	}
 	free(all);

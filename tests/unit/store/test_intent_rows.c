@@ -100,6 +100,7 @@ static const struct example {
 	  { .new_uids = &uids, .new_uid_count = 1 } },
 	{ { .op = INTENT_STORE, .store.mailbox = 7 }, ROUTE_BY_SUBJECTS, "id 7;", "", NO_ANSWER },
 	{ { .op = INTENT_EXPUNGE, .expunge.mailbox = 7 }, ROUTE_BY_SUBJECTS, "id 7;", "expunged #7;", NO_ANSWER },
+	{ { .op = INTENT_DROP_KEPT, .drop_kept.mailbox = 7 }, ROUTE_BY_SUBJECTS, "id 7;", "", NO_ANSWER },
 	{ { .op = INTENT_UNDELETE, .undelete.name = TEXT("a") },
 	  ROUTE_NAMED,
 	  "name a;",

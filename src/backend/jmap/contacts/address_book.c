@@ -266,7 +266,8 @@ static bool destroy_address_book(struct call *c, unsigned object, json_t *before
 	if (book->mailbox.exists > book->mailbox.deleted &&
 	    !json_get_flag(c->head.arguments, "onDestroyRemoveContents"))
 		return jmap_refuse(c, "addressBookHasContents", "it has cards, and onDestroyRemoveContents is not set");
-	return collection_delete(&c->task, book, &operation, &e) || jmap_refuse_with(c, &e);
+	return collection_delete(&c->task, book, &operation, &e) ||
+	       (e.code == MAIL_CANNOT ? jmap_refuse(c, "forbidden", "%s", e.why.what) : jmap_refuse_with(c, &e));
 }
 
 static void report_default_book(json_t *response, const struct collection *book, bool is_default)

@@ -30,6 +30,7 @@
 	INTENT(INTENT_STORE, intent_store) \
 	INTENT(INTENT_EXPUNGE, intent_expunge) \
 	INTENT(INTENT_RECLAIM, intent_reclaim) \
+	INTENT(INTENT_DROP_KEPT, intent_drop_kept) \
 	INTENT(INTENT_UNDELETE, intent_undelete) \
 	INTENT(INTENT_COPY, intent_copy) \
 	INTENT(INTENT_MOVE, intent_move) \
@@ -288,6 +289,13 @@ struct intent_reclaim {
 	size_t most;
 };
 
+/* Release these expunged messages before their time. Those that are not kept are skipped. OK. */
+struct intent_drop_kept {
+	mailbox_id_t mailbox;
+	uint32_t *uids; /* all different */
+	size_t count;
+};
+
 /* Complete CENSUS (keyword_census.h), which was begun in term EPOCH, and free the keywords that it has not found.
  * answer.is_partial: submit the same intent again for the rest. OK; NO_MAILBOX; CONFLICT: too much has changed since
  * the census, or nothing may be freed now; BAD: the format level is too low. */
@@ -521,6 +529,7 @@ struct intent {
 		struct intent_append append;
 		struct intent_store store;
 		struct intent_expunge expunge;
+		struct intent_drop_kept drop_kept;
 		struct intent_reclaim reclaim;
 		struct intent_undelete undelete;
 		struct intent_copy copy; /* INTENT_COPY, INTENT_MOVE */

@@ -106,6 +106,28 @@ static enum store_result run_reclaim(struct store_turn *turn, struct intent *int
 	return e.count == 0 ? STORE_OK : turn_entry(turn, &e);
 }
 
+static enum store_result run_drop_kept(struct store_turn *turn, struct intent *intent, struct arena *a,
+                                       struct intent_answer *out)
+{
+	const struct intent_drop_kept *in = &intent->drop_kept;
+	struct entry e = { .type = ENTRY_RECLAIM };
+	struct message m;
+	int64_t time;
+
+	e.reclaim.mailboxes = arena_array(a, in->count, sizeof(*e.reclaim.mailboxes));
+	e.reclaim.uids = arena_array(a, in->count, sizeof(*e.reclaim.uids));
+	for (size_t i = 0; i < in->count; i++) {
+		if (index_kept(turn->txn, in->mailbox, in->uids[i], &m, &time) != KV_OK)
+			continue;
+		e.reclaim.mailboxes[e.count] = in->mailbox;
+		e.reclaim.uids[e.count++] = in->uids[i];
+	}
+	if (kv_has_failed(turn->txn))
+		return STORE_FAILED;
+	out->message_count = e.count;
+	return e.count == 0 ? STORE_OK : turn_entry(turn, &e);
+}
+
 static bool is_wanted(const struct intent_undelete *in, uint32_t uid, int64_t time)
 {
 	bool is = in->uid_count == 0;
@@ -191,6 +213,16 @@ static uint64_t cost_of_reclaim(const struct intent *in)
 	return in->reclaim.most * 12;
 }
 
+static uint64_t cost_of_drop_kept(const struct intent *in)
+{
+	return in->drop_kept.count * 12;
+}
+
+static void subjects_of_drop_kept(struct intent *in, const struct subject_sink *to)
+{
+	subject_id(to, &in->drop_kept.mailbox);
+}
+
 static uint64_t cost_of_undelete(const struct intent *in)
 {
 	(void)in;
@@ -210,5 +242,8 @@ static void effects_of_undelete(const struct intent *in, const struct intent_ans
 }
 
 const struct intent_row intent_reclaim = { INTENT_FREES, cost_of_reclaim, run_reclaim, ROUTE_NAMED, NULL, NULL, NULL };
+const struct intent_row intent_drop_kept = {
+	INTENT_FREES, cost_of_drop_kept, run_drop_kept, ROUTE_BY_SUBJECTS, subjects_of_drop_kept, NULL, NULL
+};
 const struct intent_row intent_undelete = { INTENT_GROWS,         cost_of_undelete,    run_undelete, ROUTE_NAMED,
 	                                    subjects_of_undelete, effects_of_undelete, NULL };

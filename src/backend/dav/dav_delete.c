@@ -1,7 +1,7 @@
 /* dav_delete.c - DELETE of a resource or a collection. */
 #include "calendar_settings.h"
 #include "dav_handlers.h"
-#include "scheduling.h"
+#include "schedule_restore.h"
 #include "sharing.h"
 
 static const struct call_place deletion_place = { 0, 0 };
@@ -34,6 +34,14 @@ static bool check_calendar_remains(struct dav_request *r)
 	                             : dav_fail_with(r, &e);
 }
 
+static bool call_off_unless_silent(struct dav_request *r)
+{
+	struct mail_error e;
+
+	return bytes_equal_nocase_str(dav_field(r, "schedule-reply"), "F") ||
+	       schedule_call_off(r->call, &r->collection, false, &e) || dav_fail_with(r, &e);
+}
+
 static bool delete_collection(struct dav_request *r)
 {
 	const struct operation_id operation = call_operation(r->call, deletion_place);
@@ -46,7 +54,7 @@ static bool delete_collection(struct dav_request *r)
 		return dav_fail(r, 403, NULL, "this collection cannot be deleted");
 	return dav_require(r, c, ACL_DELETE_MAILBOX, "D:unbind") && check_calendar_remains(r) &&
 	       dav_check_state(r, &(struct dav_state){ .exists = true, .sync_token = c->sync_token }) &&
-	       dav_schedule_all(r) && (collection_delete(r->task, c, &operation, &e) || dav_fail_with(r, &e));
+	       call_off_unless_silent(r) && (collection_delete(r->task, c, &operation, &e) || dav_fail_with(r, &e));
 }
 
 static bool delete_target(struct dav_request *r)

@@ -145,37 +145,3 @@ bool dav_schedule(struct dav_request *r, struct schedule_change *c)
 		return true;
 	return c->refusal.condition != NULL ? dav_refuse(r, &c->refusal) : dav_fail_with(r, &e);
 }
-
-/* It has an arena of its own, because a calendar can have very many. The deletion itself has the place 0. */
-static bool call_off_meeting(struct dav_request *r, const struct resource *meeting)
-{
-	const struct operation_id operation = call_operation(r->call, (struct call_place){ meeting->message.uid, 0 });
-	struct schedule_change c = { .calendar = &r->collection, .old = meeting, .now = r->call->head.time };
-	const struct arena kept = r->task->arena;
-	struct mail_error e;
-	bool ok;
-
-	r->task->arena = (struct arena){ 0 };
-	ok = schedule_prepare(r->call->backend, r->task, &c, &e) &&
-	     (c.job.n == 0 || collection_add_job(r->task, c.calendar, c.job, &operation, &e));
-	arena_fini(&r->task->arena);
-	r->task->arena = kept;
-	return ok || (c.refusal.condition != NULL ? dav_refuse(r, &c.refusal) : dav_fail_with(r, &e));
-}
-
-bool dav_schedule_all(struct dav_request *r)
-{
-	const struct ical_range future = { r->call->head.time, INT64_MAX };
-	struct resource_list coming;
-	struct mail_error e;
-
-	if (!is_calendar_request(r) || bytes_equal_nocase_str(dav_field(r, "schedule-reply"), "F"))
-		return true;
-	if (!collection_resources(r->task, &r->collection, &future, &coming, &e))
-		return dav_fail_with(r, &e);
-	for (size_t i = 0; i < coming.count; i++) {
-		if (!call_off_meeting(r, &coming.at[i]))
-			return false;
-	}
-	return true;
-}

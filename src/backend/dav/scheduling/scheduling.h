@@ -34,9 +34,6 @@ struct schedule_change {
 bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_change *c, struct mail_error *e);
 /* The same for a request, which provides the calendar, the time and the fields. False: the response is set. */
 bool dav_schedule(struct dav_request *r, struct schedule_change *c);
-/* Before the request's collection is deleted: cancel or decline its coming meetings. They stay in it, so that an
- * undeletion brings them back. */
-bool dav_schedule_all(struct dav_request *r);
 
 /* An iTIP message for the user of ROOT. */
 struct schedule_delivery {

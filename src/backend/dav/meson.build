@@ -9,4 +9,4 @@ layer_sources += files(
   'dav_representation.c',
   'dav_request.c',
 )
-layer_dirs = ['jobs', 'manage', 'properties', 'reports', 'scheduling', 'sharing']
+layer_dirs = ['bin', 'jobs', 'manage', 'properties', 'reports', 'scheduling', 'sharing']

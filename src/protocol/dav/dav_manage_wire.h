@@ -16,11 +16,21 @@
  *            with keepsNewer) or { refused: REASON }. maxBytes limits the data of a call; earlier releases omit it.
  *   export   The response has the file as its data.
  *
+ * These use the bin. The first three need no kind and no id. Times are seconds since 1970.
+ *
+ *   bin      { since, search, after, limit }. The response is { items }, as `roost undelete --items` prints them.
+ *   titles   { mailboxes }, the names of deleted collections. The response is { titles }, by those names.
+ *   restore  { item }, an id from that list. The response is { scheduled }.
+ *   rewind   { time, dry }. The response is { restored, reverted, removed, scheduled, skipped, skips: [{ title,
+ *            reason }], complete, now, more }. With `more` the call must be repeated.
+ *   reinvite { first, last }, the UIDs of undeleted messages. The response is the same.
+ *
  * Errors are "notFound", "alreadyExists", "invalidArguments", "overQuota", and those of JMAP. */
 #ifndef ROOST_PROTOCOL_DAV_MANAGE_WIRE_H
 #define ROOST_PROTOCOL_DAV_MANAGE_WIRE_H
 
 #define DAV_MANAGE_CALL "Roost/manage"
+#define DAV_MAX_BIN_PAGE 2000 /* versions in one response */
 
 #define DAV_MAX_IMPORT_BYTES (64u << 20) /* of a file */
 #define DAV_MAX_IMPORT_ITEMS 200000

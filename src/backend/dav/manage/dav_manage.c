@@ -3,6 +3,8 @@
 #include "dav_manage.h"
 
 #include "calendar_settings.h"
+#include "dav_bin.h"
+#include "schedule_restore.h"
 #include "sharing.h"
 
 #define MAX_MANAGED_ID 100 /* bytes */
@@ -110,6 +112,7 @@ static bool manage_delete(struct manage_call *m)
 	struct collection_lock *lock = collection_lock(m->task, m->call->root);
 	struct mail_error e;
 	const bool ok = calendar_check_dispensable(m->task, m->call->root, &m->collection, &e) &&
+	                schedule_call_off(m->call, &m->collection, true, &e) &&
 	                collection_delete(m->task, &m->collection, &operation, &e);
 
 	collection_unlock(&lock);
@@ -166,10 +169,19 @@ static const struct manage_action {
 	bool needs_home, needs_collection;
 	bool is_skipped_if_done; /* by an earlier attempt */
 } manage_actions[] = {
-	{ "list", manage_list, false, false, false },   { "create", manage_create, true, false, false },
-	{ "set", manage_set, true, true, true },        { "delete", manage_delete, true, true, true },
-	{ "share", manage_share, true, true, false },   { "feed", manage_feed, true, true, false },
-	{ "import", manage_import, true, true, false }, { "export", manage_export, true, true, false },
+	{ "list", manage_list, false, false, false },
+	{ "create", manage_create, true, false, false },
+	{ "set", manage_set, true, true, true },
+	{ "delete", manage_delete, true, true, true },
+	{ "share", manage_share, true, true, false },
+	{ "feed", manage_feed, true, true, false },
+	{ "import", manage_import, true, true, false },
+	{ "export", manage_export, true, true, false },
+	{ "bin", manage_bin, false, false, false },
+	{ "titles", manage_titles, false, false, false },
+	{ "restore", manage_restore, false, false, true },
+	{ "rewind", manage_rewind, true, true, false },
+	{ "reinvite", manage_reinvite, true, true, false },
 };
 
 static bool find_managed_collection(struct manage_call *m)

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'bin_list.c',
+  'bin_restore.c',
+)

@@ -11,7 +11,7 @@ extern const struct api_route account_routes[];
 extern const struct api_route admins_routes[];
 extern const struct api_route archive_routes[];
 extern const struct api_route audit_routes[];
-extern const struct api_route collections_routes[];
+extern const struct api_route collections_routes[], bin_routes[];
 extern const struct api_route dns_routes[];
 extern const struct api_route factors_routes[];
 extern const struct api_route deleted_routes[], mailboxes_routes[], moves_routes[], servers_routes[], status_routes[],
@@ -56,6 +56,7 @@ static const struct {
 	{ "Replies and forwarding", rules_routes },
 	{ "Allowed and blocked senders", sender_routes },
 	{ "Calendars and contacts", collections_routes },
+	{ "Deleted events and contacts", bin_routes },
 	{ "Your own account", account_routes },
 };
 /* clang-format on */

@@ -48,6 +48,7 @@ web_files = files(
   'console/user.js',
   'console/users.js',
   'shared/api.js',
+  'shared/bin.js',
   'shared/collections.js',
   'shared/credentials.js',
   'shared/dialog.js',

@@ -18,8 +18,7 @@
 #define MAX_RESTORED_FOLDERS 100
 #define KEPT_PREFIX "DELETED."
 
-/* The internal name of the user's INBOX; NULL after api_fail(). */
-static const char *inbox_of(struct api_call *call)
+const char *deleted_mail_inbox(struct api_call *call)
 {
 	const char *user = route_user(call);
 	struct buffer name = { 0 };
@@ -119,7 +118,7 @@ static json_t *read_messages(struct api_call *call, const char *inbox, json_t *o
 
 json_t *deleted_messages_list(struct api_call *call)
 {
-	const char *inbox = inbox_of(call), *after = api_text(call, "after"), *next = NULL;
+	const char *inbox = deleted_mail_inbox(call), *after = api_text(call, "after"), *next = NULL;
 	const size_t limit = api_page_limit(call);
 	json_t *options, *items;
 
@@ -200,7 +199,7 @@ static json_t *restore_messages(struct api_call *call, const json_t *messages)
 
 json_t *deleted_messages_restore(struct api_call *call)
 {
-	const char *inbox = inbox_of(call);
+	const char *inbox = deleted_mail_inbox(call);
 	const json_t *ids = inbox != NULL ? chosen_ids(call, MAX_RESTORED_MESSAGES) : NULL;
 	json_t *options = ids != NULL ? uid_option_of_ids(call, ids) : NULL;
 	json_t *messages = options != NULL ? select_by_id(call, read_messages(call, inbox, options), ids) : NULL;
@@ -230,7 +229,7 @@ static json_t *read_folders(struct api_call *call, const char *inbox)
 
 json_t *deleted_folders_list(struct api_call *call)
 {
-	const char *inbox = inbox_of(call);
+	const char *inbox = deleted_mail_inbox(call);
 
 	return inbox != NULL ? newest_first_page(call, read_folders(call, inbox), "deleted", "id", "folder") : NULL;
 }
@@ -283,7 +282,7 @@ static json_t *restore_folders(struct api_call *call, const char *inbox, const j
 
 json_t *deleted_folders_restore(struct api_call *call)
 {
-	const char *inbox = inbox_of(call);
+	const char *inbox = deleted_mail_inbox(call);
 	const json_t *ids = inbox != NULL ? chosen_ids(call, MAX_RESTORED_FOLDERS) : NULL;
 	json_t *folders = ids != NULL ? select_by_id(call, read_folders(call, inbox), ids) : NULL;
 	json_t *result = folders != NULL && check_quota(call, folders) ? restore_folders(call, inbox, folders) : NULL;

@@ -8,6 +8,7 @@ layer_sources += files(
   'route_aliases.c',
   'route_archive.c',
   'route_audit.c',
+  'route_bin.c',
   'route_collections.c',
   'route_deleted.c',
   'route_dns.c',

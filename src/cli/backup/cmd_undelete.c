@@ -1,6 +1,7 @@
 /* cmd_undelete.c - `roost undelete MAILBOX` restores deleted mailboxes or expunged messages. */
 #include "command.h"
 #include "time_option.h"
+#include "undelete_items.h"
 #include "undelete_mailboxes.h"
 #include "undelete_messages.h"
 #include "undelete_names.h"
@@ -11,7 +12,7 @@ static bool wants_messages(const struct args *a)
 	return args_has(a, "--messages") || args_has(a, "--uid");
 }
 
-static bool print_overview(const struct args *a, const struct intent_undelete *in, const char *name, struct fault *why)
+static bool run_for_tree(const struct args *a, const struct intent_undelete *in, const char *name, struct fault *why)
 {
 	const struct overview_request r = { .config = a->config,
 		                            .out = a->out,
@@ -25,10 +26,16 @@ static bool print_overview(const struct args *a, const struct intent_undelete *i
 
 	if (args_has(a, "--users"))
 		return overview_print_users(&r, why);
+	if (args_has(a, "--item"))
+		return undelete_item(&r, args_text(a, "--item"), why);
+	if (args_has(a, "--items"))
+		return undelete_print_items(&r, false, why);
 	if (names_above(r.root).n > 0)
 		return fault_set(why, FAULT_CLIENT, "--all takes a user or a top-level shared folder");
 	return (wants_messages(a) || r.search != NULL || overview_print_folders(&r, why)) &&
-	       (args_has(a, "--folders") || overview_print_messages(&r, why));
+	       (args_has(a, "--folders") || overview_print_messages(&r, why)) &&
+	       (wants_messages(a) || args_has(a, "--folders") || r.after != NULL ||
+	        undelete_print_items(&r, true, why));
 }
 
 /* A member's configuration means messages. With an administrator's, deleted mailboxes come first. */
@@ -42,8 +49,8 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 
 	if (a->count > 0 && !args_has(a, "--internal"))
 		undelete_resolve_names(a->config, &folders.name, &folders.as, a->arena);
-	if (args_has(a, "--all") || args_has(a, "--users"))
-		return print_overview(a, in, folders.name, why);
+	if (args_has(a, "--item") || args_has(a, "--all") || args_has(a, "--users"))
+		return run_for_tree(a, in, folders.name, why);
 	messages.intent.name = bytes_of(folders.name);
 	if (config_family(a->config, "partition-", 0, &name, &dir))
 		return wants_folders
@@ -64,7 +71,8 @@ static bool undelete(const struct args *a, const struct intent_undelete *in, str
 
 static enum installed_need config_for_undelete(const struct args *a)
 {
-	if (args_has(a, "--as") || args_has(a, "--folders") || args_has(a, "--all") || args_has(a, "--users"))
+	if (args_has(a, "--item") || args_has(a, "--as") || args_has(a, "--folders") || args_has(a, "--all") ||
+	    args_has(a, "--users"))
 		return INSTALLED_ADMIN;
 	return wants_messages(a) ? INSTALLED_ANY : INSTALLED_EITHER;
 }
@@ -91,6 +99,10 @@ static bool check_undelete(const struct args *a, struct fault *why)
 		return fault_set(why, FAULT_CLIENT, a->count == 0 ? "MAILBOX is missing" : "--users takes no MAILBOX");
 	if (args_has(a, "--after") && !expunged_id_parse(bytes_of(args_text(a, "--after")), &(struct expunged_id){ 0 }))
 		return fault_set(why, FAULT_CLIENT, "--after takes the id of a listed message");
+	if ((args_has(a, "--item") || args_has(a, "--items")) &&
+	    (wants_messages(a) || args_has(a, "--folders") || args_has(a, "--as")))
+		return fault_set(why, FAULT_CLIENT,
+		                 "--item and --items cannot be combined with options for messages or folders");
 	return ok && (!wants_messages(a) || !(args_has(a, "--as") || args_has(a, "--folders")) ||
 	              fault_set(why, FAULT_CLIENT, "--messages and --uid cannot be combined with --folders or --as"));
 }
@@ -105,12 +117,13 @@ static bool run_undelete(const struct args *a, struct fault *why)
 /* clang-format off */
 const struct cli_command roost_undelete = {
 	.name = "undelete",
-	.summary = "Restore expunged messages and deleted folders",
+	.summary = "Restore deleted messages, folders, events and contacts",
 	.operands = "[MAILBOX]",
 	.usage = "MAILBOX [--list] [--since TIME] [--folders] [--as NAME] [--internal] [--json] [-C FILE | --murder DIR]\n"
 	         "MAILBOX [--list] [--since TIME] [--messages] [--uid SET] [--internal] [--json] [-C FILE | --murder DIR]\n"
-	         "USER --list --all [--since TIME] [--folders | --messages] [--search TEXT] [--limit N] "
+	         "USER --list --all [--since TIME] [--folders | --messages | --items] [--search TEXT] [--limit N] "
 	         "[--after ID] [--json] [-C FILE | --murder DIR]\n"
+	         "USER --item ID [--json] [-C FILE | --murder DIR]\n"
 	         "--list --users [--since TIME] [--json] [-C FILE | --murder DIR]",
 	.description = "Expunged messages and deleted folders are kept for `expunge_delay`. MAILBOX is an internal "
 	               "name such as `user.fred.Work`, a user such as `ann@example.com`, or an administrator's name such "
@@ -125,11 +138,16 @@ const struct cli_command roost_undelete = {
 	.options = OPTIONS(
 		{ .name = "--list", .help = "Only list what can be restored." },
 		{ .name = "--all", .needs = "--list",
-		  .help = "List the user's deleted folders, and the expunged messages of all their folders, newest first." },
+		  .help = "List the user's deleted folders, the expunged messages of all their folders, and the deleted and "
+		          "earlier versions of their events and contacts, newest first." },
+		{ .name = "--items", .needs = "--all", .help = "List only events and contacts." },
+		{ .name = "--item", .value = "ID", .flags = OPTION_ONCE, .excludes = "--list",
+		  .help = "Restore this version of an event or a contact. The version that it replaces is kept." },
 		{ .name = "--search", .value = "TEXT", .needs = "--all", .excludes = "--folders",
-		  .help = "List only the messages that have TEXT in their sender, subject or folder." },
+		  .help = "List only the messages that have TEXT in their sender, subject or folder, and the events and "
+		          "contacts that have it in their title or collection." },
 		{ .name = "--limit", .value = "N", .min = 1, .max = UINT32_MAX, .needs = "--all",
-		  .help = "List at most N messages." },
+		  .help = "List at most N messages, and N events and contacts." },
 		{ .name = "--after", .value = "ID", .needs = "--all",
 		  .help = "Continue the list after the message that has this `id` in the JSON output." },
 		{ .name = "--users", .needs = "--list", .excludes = "--all", .help = "List the deleted users." },

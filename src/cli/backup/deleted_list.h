@@ -9,6 +9,7 @@
 struct deleted_mailbox {
 	struct bytes internal, external; /* the name under which it is kept */
 	struct bytes name;               /* that it had; part of INTERNAL */
+	struct bytes title;              /* of a calendar or an address book; see undelete_items.h */
 	int64_t time;
 	uint64_t messages, size;
 	const char *server;

@@ -22,6 +22,7 @@ layer_sources += files(
   'restore_source.c',
   'restore_typed.c',
   'time_option.c',
+  'undelete_items.c',
   'undelete_mailboxes.c',
   'undelete_messages.c',
   'undelete_names.c',

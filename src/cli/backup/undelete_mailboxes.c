@@ -12,13 +12,8 @@
 void undelete_print_mailboxes(const struct deleted_list *l, struct printer *out)
 {
 	static const struct table_column columns[] = {
-		{ .key = "name" },
-		{ .key = "deleted" },
-		{ .key = "messages" },
-		{ .key = "bytes" },
-		{ .key = "server" },
-		{ .key = "kept_as" },
-		{ 0 },
+		{ .key = "name" },   { .key = "deleted" }, { .key = "messages" }, { .key = "bytes" },
+		{ .key = "server" }, { .key = "kept_as" }, { .key = "title" },    { 0 },
 	};
 
 	printer_list(out, "mailboxes", columns);
@@ -29,9 +24,10 @@ void undelete_print_mailboxes(const struct deleted_list *l, struct printer *out)
 			continue;
 		utc_text(k->time, UTC_READABLE, text);
 		PRINTER_ROW(out, cell_text(k->name), cell_str(text), cell_number(k->messages), cell_number(k->size),
-		            cell_str(k->server), cell_text(k->internal));
-		printer_text(out, "%.*s deleted %s messages %" PRIu64 " size %" PRIu64 " at %s as %.*s\n",
-		             BYTES_FMT(k->name), text, k->messages, k->size, k->server, BYTES_FMT(k->internal));
+		            cell_str(k->server), cell_text(k->internal), cell_optional(k->title));
+		printer_text(out, "%.*s deleted %s messages %" PRIu64 " size %" PRIu64 " at %s as %.*s%s%.*s\n",
+		             BYTES_FMT(k->name), text, k->messages, k->size, k->server, BYTES_FMT(k->internal),
+		             k->title.n > 0 ? " title " : "", BYTES_FMT(k->title));
 	}
 }
 

@@ -12,6 +12,7 @@
 #include "masters.h"
 #include "names.h"
 #include "thread.h"
+#include "undelete_items.h"
 #include "utc.h"
 
 #define WAIT_MS 30000
@@ -103,6 +104,10 @@ static bool report_answer(const struct expunged_wish *w, struct bytes answer, st
 	                                     !imap_take_number(&c, UINT32_MAX, &last, why)))
 		return fault_set(why, FAULT_OPERATOR, "the backend's answer is malformed: %.*s", BYTES_FMT(answer));
 	print_restored(w, first, last);
+	if (first != 0 && undelete_is_calendar(w->intent.name))
+		printer_text(
+			w->out,
+			"restored meetings stay cancelled for their attendees, because only an administrator's configuration can invite them again\n");
 	return true;
 }
 
@@ -244,5 +249,7 @@ bool undelete_messages_remotely(const struct expunged_wish *w, struct fault *why
 			                BYTES_FMT(r.server));
 	}
 	masters_close(&r.masters);
+	if (ok && r.first != 0 && undelete_is_calendar(w->intent.name))
+		return undelete_reinvite(w->config, w->intent.name, r.first, r.last, w->out, why);
 	return ok && (r.count > 0 || fault_set(why, FAULT_CLIENT, "no matching expunged message is available"));
 }

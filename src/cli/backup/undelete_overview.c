@@ -10,6 +10,7 @@
 #include "kept_mail.h"
 #include "location.h"
 #include "mime.h"
+#include "undelete_items.h"
 #include "undelete_mailboxes.h"
 #include "undelete_messages.h"
 #include "undelete_owner.h"
@@ -62,8 +63,10 @@ bool overview_print_folders(const struct overview_request *r, struct fault *why)
 		ok = undelete_owner_keep_current(&(struct undelete_owner){ .list = &l, .inbox = r->root }, why);
 	if (ok && l.count > 0)
 		qsort(l.at, l.count, sizeof(*l.at), compare_newest_folder_first);
-	if (ok)
+	if (ok) {
+		undelete_find_titles(&l, r->root);
 		undelete_print_mailboxes(&l, r->out);
+	}
 	masters_close(&l.masters);
 	return ok;
 }

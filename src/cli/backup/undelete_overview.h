@@ -15,7 +15,7 @@ struct overview_request {
 	struct bytes root; /* the internal name of an INBOX, or of a top-level shared folder */
 	int64_t since;
 
-	/* For messages. */
+	/* For messages, events and contacts. */
 	const char *search; /* text in the sender, subject or folder; NULL: all messages */
 	const char *after;  /* the id of the last message of the previous page, or NULL */
 	size_t limit;

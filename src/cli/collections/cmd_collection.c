@@ -4,6 +4,7 @@
 #include "collection_actions.h"
 #include "command.h"
 #include "commands.h"
+#include "time_option.h"
 #include "utf8.h"
 
 static const struct {
@@ -14,7 +15,7 @@ static const struct {
 	{ "set", collection_action_set },       { "delete", collection_action_delete },
 	{ "share", collection_action_share },   { "unshare", collection_action_unshare },
 	{ "feed", collection_action_feed },     { "import", collection_action_import },
-	{ "export", collection_action_export },
+	{ "export", collection_action_export }, { "rewind", collection_action_rewind },
 };
 
 static bool is_subcommand(const struct args *a, const char *word)
@@ -91,9 +92,26 @@ const struct cli_command roost_##word##_list = { \
 	.name = #word " delete", \
 	.summary = "Delete " a_noun " with all its " items, \
 	.operands = "USER ID", \
-	.description = "Nobody is notified. It is kept like a deleted folder, for `roost undelete`.", \
+	.description = "It is kept like a deleted folder, for `roost undelete`. A calendar's coming meetings are " \
+	               "cancelled or declined, unless they were only imported.", \
 	.example = "roost " #word " delete fred work", \
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER), \
+	COLLECTION_COMMAND, \
+}, roost_##word##_rewind = { \
+	.name = #word " rewind", \
+	.summary = "Put " a_noun " back as it was at an earlier time", \
+	.operands = "USER ID", \
+	.description = "Deleted " items " return, changed ones get their earlier version, and later ones are removed. " \
+	               "The command prints the time with which another rewind undoes this. It changes nothing if the " \
+	               "history of TIME is incomplete, for example after `expunge_delay`. Items that cannot be " \
+	               "changed are listed with the reason, and make the exit status 1.", \
+	.example = "roost " #word " rewind fred Default --to 2026-01-31T14:30:00Z --dry-run", \
+	.options = OPTIONS( \
+		{ .name = "--to", .value = "TIME", .flags = OPTION_REQUIRED, .parse = time_option_parse, \
+		  .expects = TIME_OPTION_EXPECTS, .help = "Take back the changes from TIME on, which is " TIME_OPTION_FORMS "." }, \
+		{ .name = "--dry-run", .help = "Only count the changes." }, \
+		{ .name = "--partial", .help = "If the history is incomplete, restore the remaining versions and remove nothing." }, \
+		OPTION_JSON, OPTION_CLUSTER), \
 	COLLECTION_COMMAND, \
 }, roost_##word##_share = { \
 	.name = #word " share", \

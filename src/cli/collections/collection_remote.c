@@ -47,10 +47,11 @@ json_t *collection_remote_call(struct collection_remote *r, const char *action, 
 	(void)json_object_update_new(all, arguments);
 	response = master_call_send(&r->call, DAV_MANAGE_CALL, all, data, why);
 	if (r->call.is_too_old)
-		(void)fault_set(
-			why, FAULT_LIMIT,
-			"the server of %s runs an earlier version of Roost, without calendars and address books",
-			r->user);
+		(void)fault_set(why, FAULT_LIMIT, "the server of %s runs an earlier version of Roost, without %s",
+		                r->user,
+		                bytes_has_word(BYTES_LIT("bin restore rewind"), bytes_of(action))
+		                        ? "a bin for events and contacts"
+		                        : "calendars and address books");
 	return response;
 }
 

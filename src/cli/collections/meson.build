@@ -3,4 +3,5 @@ layer_sources += files(
   'collection_change.c',
   'collection_files.c',
   'collection_remote.c',
+  'collection_rewind.c',
 )

@@ -97,13 +97,13 @@ extern const struct cli_command
 	roost_calendar_share, roost_calendar_unshare, roost_calendar_import, roost_calendar_export,
 	roost_calendar_feed, roost_addressbook, roost_addressbook_list, roost_addressbook_create,
 	roost_addressbook_set, roost_addressbook_delete, roost_addressbook_share, roost_addressbook_unshare,
-	roost_addressbook_import, roost_addressbook_export;
+	roost_addressbook_import, roost_addressbook_export, roost_calendar_rewind, roost_addressbook_rewind;
 static const struct cli_command *const collection_commands[] = {
 	&roost_calendar, &roost_calendar_list, &roost_calendar_create, &roost_calendar_set, &roost_calendar_delete,
 	&roost_calendar_share, &roost_calendar_unshare, &roost_calendar_import, &roost_calendar_export,
-	&roost_calendar_feed, &roost_addressbook, &roost_addressbook_list, &roost_addressbook_create,
+	&roost_calendar_rewind, &roost_calendar_feed, &roost_addressbook, &roost_addressbook_list, &roost_addressbook_create,
 	&roost_addressbook_set, &roost_addressbook_delete, &roost_addressbook_share, &roost_addressbook_unshare,
-	&roost_addressbook_import, &roost_addressbook_export, NULL
+	&roost_addressbook_import, &roost_addressbook_export, &roost_addressbook_rewind, NULL
 };
 
 extern const struct cli_command

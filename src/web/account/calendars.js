@@ -12,5 +12,6 @@ export function showCalendars({ caller }) {
 			h("p", "Add a CalDAV account for calendars, or a CardDAV account for contacts. Log in with your password or an ",
 				h("a", { href: "#/app-passwords" }, "app password"), "."),
 			facts([["Server address", copyable(urlOf("/dav/"), "the server address")], ["User name", caller.name]])),
-		collectionCards("/account", urlOf)];
+		collectionCards("/account", urlOf),
+		h("p", h("a", { href: "#/deleted" }, "Get back a deleted or changed event or contact"))];
 }

@@ -1,6 +1,7 @@
-// The view in which users get deleted messages and folders back.
+// The view in which users get deleted messages, folders, events and contacts back.
 
 import { getAll, post } from "../shared/api.js";
+import { binCard } from "../shared/bin.js";
 import { h } from "../shared/dom.js";
 import { ago, count } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
@@ -13,6 +14,8 @@ const PAGE_SIZE = 50;
 
 const folderName = folder => folder.replace(/^INBOX(?=\/|$)/, "Inbox")
 	.replace(/^#calendars\/(.+)/, "Calendar ($1)").replace(/^#addressbooks\/(.+)/, "Address book ($1)");
+const titleOf = ({ folder, title }) => folderName(title ? folder.replace(/\/.*/, () => "/" + title) : folder);
+const isCollection = ({ folder }) => /^#(calendars|addressbooks)\//.test(folder);
 const subjectOf = ({ subject }) => subject || "(no subject)";
 
 function messageCard() {
@@ -45,19 +48,19 @@ function messageCard() {
 }
 
 function folderCard(folders, reload) {
-	async function restore({ id }) {
+	async function restore({ id, title }) {
 		const [restored] = (await post(FOLDERS + "/restore", { ids: [id] })).folders;
-		notify(`The folder is back as ${folderName(restored.restored_as)}.`);
+		notify(title ? `“${title}” is back.` : `The folder is back as ${folderName(restored.restored_as)}.`);
 		await reload();
 	}
 	return folders.length > 0 && card("Folders", {}, table([
-		{ title: "Folder", cell: ({ folder, messages }) => h("div.entry", h("strong", folderName(folder)), quiet(count(messages, "message"))) },
+		{ title: "Folder", cell: folder => h("div.entry", h("strong", titleOf(folder)), quiet(count(folder.messages, isCollection(folder) ? "item" : "message"))) },
 		{ title: "Deleted", kind: "tight", cell: ({ deleted }) => ago(deleted) },
-		{ kind: "actions", cell: folder => button("Restore", () => restore(folder), { kind: "small", label: `Restore ${folderName(folder.folder)}` }) },
+		{ kind: "actions", cell: folder => button("Restore", () => restore(folder), { kind: "small", label: `Restore ${titleOf(folder)}` }) },
 	], folders));
 }
 
 export function showDeleted() {
 	return [heading("Deleted mail", { about: "Deleted mail, events and contacts are kept here for a while. Look in the trash of your mail app first." }),
-		loaded(() => getAll(FOLDERS), folderCard), messageCard()];
+		loaded(() => getAll(FOLDERS), folderCard), messageCard(), binCard("/account")];
 }

@@ -1,6 +1,7 @@
-// Restores a user's deleted messages and folders.
+// Restores a user's deleted messages, folders, events and contacts.
 
 import { path, post } from "../shared/api.js";
+import { binCard } from "../shared/bin.js";
 import { h } from "../shared/dom.js";
 import { ago, count, number, size, time } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
@@ -59,7 +60,7 @@ function folderCard(user) {
 		route,
 		none: "There are no deleted folders.",
 		columns: [
-			{ title: "Folder", cell: folder => h("strong", folder.folder) },
+			{ title: "Folder", cell: folder => [h("strong", h("bdi", folder.title ?? folder.folder)), folder.title && h("div", quiet(folder.folder))] },
 			{ title: "Deleted", kind: "tight", cell: folder => ago(folder.deleted) },
 			{ title: "Messages", kind: "number", cell: folder => number(folder.messages) },
 			{ title: "Size", kind: "number", cell: folder => size(folder.bytes) },
@@ -70,5 +71,5 @@ function folderCard(user) {
 }
 
 export function userDeletedPage({ names: [name] }) {
-	return [userTabs(name, "/deleted"), messageCard(name), folderCard(name)];
+	return [userTabs(name, "/deleted"), messageCard(name), folderCard(name), binCard(path`/users/${name}`)];
 }

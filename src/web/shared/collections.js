@@ -1,6 +1,7 @@
 // The calendars and address books of one user, for that user's page and for the console.
 
 import { download, getAll, patch, path, post, put, randomHex, remove, upload } from "./api.js";
+import { rewind } from "./bin.js";
 import { formDialog, showDialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { checkbox, field, form, select } from "./form.js";
@@ -64,7 +65,8 @@ function edit(c) {
 function destroy(c) {
 	return changeAndReload(c.reload, `The ${c.kind.noun} was deleted.`, {
 		title: `Delete “${c.name}”?`,
-		text: `It has ${count(c.items, c.kind.item, c.kind.items)}. It disappears from all devices, and for everyone it is shared with.`,
+		text: `It has ${count(c.items, c.kind.item, c.kind.items)}. It disappears from all devices, and for everyone it is shared with.`
+			+ (c.kind.isCalendar ? " Its coming meetings are cancelled or declined." : ""),
 		action: "Delete",
 		danger: true,
 		submit: () => remove(c.route),
@@ -150,7 +152,7 @@ function entry(c) {
 		h("div.actions", smallButton(c, "Edit", edit), smallButton(c, "Share", share), c.kind.isCalendar && smallButton(c, "Publish", showFeed),
 			smallButton(c, "Import", importFile), smallButton(c, "Export", exportFile),
 			button("Address", () => showAddress(c), { kind: "small", label: `Address of ${c.name}` }),
-			smallButton(c, "Delete", destroy, "danger")));
+			smallButton(c, "Rewind", rewind), smallButton(c, "Delete", destroy, "danger")));
 }
 
 function kindCard(kind, base, urlOf) {

@@ -132,7 +132,7 @@ def test_a_domains_administrator_has_no_power_over_them_in_imap(site, where):
 def test_a_domains_administrator_cannot_reach_their_data_in_the_api(site):
     name = appointed(site, "@one.example").name
     user = "/users/" + name
-    for request in [*(("GET", f"{user}/{part}") for part in ("deleted-messages", "deleted-folders", "calendars", "address-books")),
+    for request in [*(("GET", f"{user}/{part}") for part in ("deleted-messages", "deleted-folders", "deleted-items", "calendars", "address-books")),
                     ("PUT", user + "/forwarding", {"addresses": ["boss@one.example"]}), ("PUT", user + "/scripts/x", {"text": "keep;"}),
                     ("PATCH", user + "/quota", {"quota": "1M"}), ("POST", user + "/reset-link"), ("POST", user + "/lock"), ("POST", user + "/purge"),
                     ("DELETE", user + "/sessions"), ("DELETE", user + "/factors/any"), ("PUT", user + "/senders/boss@one.example", {"action": "allow"}),

@@ -322,6 +322,8 @@ def test_calendars_and_address_books(site):
     assert result(site, "calendar", "import", "cal", "work", file)["added"] == 1
     file.write_text(dav.card())
     assert result(site, "addressbook", "import", "cal", "work", file)["added"] == 1
+    assert result(site, "calendar", "rewind", "cal", "work", "--to", "2001-01-01", "--dry-run")["complete"] is False
+    assert result(site, "addressbook", "rewind", "cal", "work", "--to", "2001-01-01", "--dry-run")["complete"] is False
     assert result(site, "calendar", "delete", "cal", "work") == result(site, "addressbook", "delete", "cal", "work") == work
 
 

@@ -61,15 +61,14 @@ def test_refusals(command, ann):
     assert "give a setting" in command("addressbook", "set", ann.name, "Default", status=2)
 
 
-def test_only_the_last_calendar_for_events_must_stay(command, ann):
+def test_the_last_calendar_for_events_and_the_last_address_book_must_stay(command, ann):
     ann.make_calendar("Tasks", '<C:supported-calendar-component-set><C:comp name="VTODO"/></C:supported-calendar-component-set>')
     work = ann.make_calendar("work")
     command("calendar", "delete", ann.name, "Default")
     assert "last calendar for events" in command("calendar", "delete", ann.name, "work", status=1)
     command("calendar", "delete", ann.name, "Tasks")
     assert [c["url"] for c in command("calendar", "list", ann.name, "--json")["collections"]] == [work]
-    command("addressbook", "delete", ann.name, "Default")
-    assert command("addressbook", "list", ann.name, "--json")["collections"] == []
+    assert "last address book" in command("addressbook", "delete", ann.name, "Default", status=1)
 
 
 def test_an_import_updates_by_uid_and_invites_nobody(dav_cluster, command, ann, bob):

@@ -196,7 +196,7 @@ def test_moving_a_meeting_keeps_it_and_deleting_its_calendar_cancels_it(dav_clus
     assert "STATUS:CANCELLED" in read(bob, moved_copy)
 
     administer(dav_cluster, "undelete", f"user.{ann.name}.#calendars.Work")
-    wait_for(lambda: ann.get(moved).status == 200, "the meeting is back")
+    wait_for(lambda: "CANCELLED" not in read(bob, moved_copy), "the meeting is back")
     edit(ann, moved, "Meeting", "Lunch")
     assert "CANCELLED" not in wait_for_text(bob, moved_copy, "Lunch")
 

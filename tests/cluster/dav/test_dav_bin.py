@@ -1,0 +1,271 @@
+"""The bin of events and cards, and meetings that follow deleted and undeleted users, calendars and events."""
+import contextlib
+import json
+import re
+import time
+
+import pytest
+
+from api import Api, basic
+from dav import Client, administer, card, create_user, event
+from dav_sync import changes, internal
+from invitations import CAROL, attendees, invite, meeting, sent_mail, wait_for_attendees, with_calendars
+from jmap import USING, JmapCluster
+from roost import PASSWORD, wait_for
+
+ITEMS, REWIND = "/account/deleted-items", "/account/calendars/Default/rewind"
+
+
+@pytest.fixture(scope="module", name="m")
+def cluster():
+    m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, defaultdomain="example.org")
+    m.members["backendb1"].values.update(dav_bin_size="64K")
+    yield m.start()
+    m.stop()
+
+
+@pytest.fixture
+def person(m):
+    with contextlib.ExitStack() as clients:
+        def create(server="backenda", is_room=False):
+            user = with_calendars(clients.enter_context(contextlib.closing(create_user(m, server))))
+            user.api = Api(f"127.0.0.1:{m.front.http}", basic(user.name, PASSWORD))
+            if is_room:
+                administer(m, "user", "set", user.name, "--room")
+            return user
+        yield create
+
+
+def next_second():
+    """A time that separates the changes so far from the following ones."""
+    now = int(time.time())
+    wait_for(lambda: time.time() >= now + 1.05, "the next second has begun")
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now + 1))
+
+
+def restart(m, **values):
+    member = m.members["backendb1"]
+    member.stop()
+    member.values.update(values)
+    member.start()
+    m.wait_until_ready()
+
+
+def contacts(user, method, **arguments):
+    return user.mail.responses((method, arguments), using=[*USING, "urn:ietf:params:jmap:contacts"])[0][1]
+
+
+def contents(user):
+    return {path: user.get(path).text for path in user.members(user.calendar)}
+
+
+def listed(user, **query):
+    return [(item["title"], item["state"]) for item in user.api.items(ITEMS, **query)]
+
+
+def restore(user, title):
+    return user.api.post(ITEMS + "/restore", {"id": user.api.items(ITEMS, q=title)[0]["id"]})
+
+
+def copy_of(user, title, cancelled=False):
+    """The path of the meeting, once it is in that state."""
+    return wait_for(lambda: [path for path, text in contents(user).items() if f"SUMMARY:{title}" in text and ("CANCELLED" in text) == cancelled],
+                    f"{user.name} has {title}, cancelled: {cancelled}")[0]
+
+
+def accept(user, title):
+    path = copy_of(user, title)
+    text = user.get(path).text.replace("\r\n ", "")
+    assert user.put(path, re.sub(f"NEEDS-ACTION(?=.*{user.mailto})", "ACCEPTED", text)).status == 204
+    return path
+
+
+def test_versions_are_listed_and_restored_after_a_failover_and_a_move(m, person):
+    ann, other = person(), person()
+    first = card(fn="Kim Berg")
+    kim, dentist = ann.add(first), ann.add(event(summary="Dentist"))
+    (stored,) = contacts(ann, "ContactCard/get")["list"]
+    assert contacts(ann, "ContactCard/set", update={stored["id"]: {"name": {"full": "Unnamed"}}})["updated"]
+    ann.delete(dentist)
+    ann.put(dentist, event(summary="Usurper"))
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    master.kill()
+    assert sorted(listed(ann, limit=1)) == [("Dentist", "deleted"), ("Kim Berg", "changed")]
+    master.start()
+    wait_for(m.in_sync_master, "the pair is in sync again")
+    (item,) = ann.api.items(ITEMS, q="dent")
+    administer(m, "user", "move", ann.name, "backendb")
+
+    other.api.refused(404, "POST", ITEMS + "/restore", {"id": item["id"]})
+    other.api.refused(422, "POST", ITEMS + "/restore", {"id": "1:1:2.#calendars.Default"})
+    assert re.search(f"{item['id']} +Dentist", administer(m, "undelete", ann.name, "--list", "--all"))
+    for _ in range(2):
+        administer(m, "undelete", ann.name, "--item", item["id"])
+    assert copy_of(ann, "Dentist") != copy_of(ann, "Usurper") == dentist and len(contents(ann)) == 2
+    restore(ann, "Kim")
+    assert ann.get(kim).text == first and ("Unnamed", "changed") in listed(ann)
+
+
+def test_a_rewind_is_synchronized_and_can_be_undone(person):
+    ann = person()
+    _, edited, deleted = (ann.add(event(uid=uid)) for uid in "abc")
+    before, then = contents(ann), next_second()
+    for title in "One", "Two":
+        ann.put(edited, event(uid="b", summary=title))
+    ann.delete(deleted)
+    ann.delete(ann.add(event()))
+    added = ann.add(event())
+    after, token = contents(ann), ann.sync(ann.calendar).token
+    plan = ann.api.post(REWIND, {"to": then, "dry_run": True})
+    assert plan == {"restored": 1, "reverted": 1, "removed": 1, "skipped": 0, "skips": [], "complete": True, "undo": None} and contents(ann) == after
+    result = ann.api.post(REWIND, {"to": then})
+    changed, removed, _ = changes(ann, ann.calendar, token)
+    assert contents(ann) == before and (set(changed), removed) == ({edited, deleted}, [added])
+    again = ann.api.post(REWIND, {"to": result["undo"]})
+    assert contents(ann) == after
+    ann.api.post(REWIND, {"to": again["undo"]})
+    assert contents(ann) == before
+    ann.api.refused(422, "POST", REWIND, {"to": "2190-01-01T00:00:00Z"})
+    ann.api.refused(409, "POST", REWIND, {"to": "2001-01-01T00:00:00Z"})
+
+
+def test_endless_rewrites_do_not_push_out_the_good_version(person):
+    ann = person("backendb")
+    path = ann.add(event(uid="a", summary="Good"))
+    then = [next_second() for _ in range(3)][-1]
+    for number in range(60):
+        ann.put(path, event(uid="a", summary=f"Bad {number}"))
+    assert 10 < len(listed(ann)) < 20
+    assert ann.api.post(REWIND, {"to": then})["complete"] and "Good" in ann.get(path).text
+
+
+@pytest.mark.parametrize("loss", ["replaced", "deleted"])
+def test_expired_versions_make_the_history_incomplete(m, person, loss):
+    ann = person("backendb")
+    lost, kept = ann.add(event(uid="a")), ann.add(event())
+    then = next_second()
+    assert (ann.delete(lost) if loss == "deleted" else ann.put(lost, event(uid="a", summary="New"))).status == 204
+    restart(m, expunge_delay=1)
+    wait_for(lambda: not listed(ann), "the version has expired")
+    restart(m, expunge_delay=604800)
+    before, later = contents(ann), next_second()
+    ann.delete(kept)
+    assert ann.api.post(REWIND, {"to": later, "dry_run": True})["complete"]
+    ann.api.refused(409, "POST", REWIND, {"to": then})
+    assert not ann.api.post(REWIND, {"to": then, "partial": True})["complete"] and contents(ann) == before
+
+
+def test_the_last_address_book_stays(person):
+    ann = person()
+    friends = ann.make_addressbook("f1", "<D:displayname>Friends</D:displayname>")
+    assert [ann.delete(path).status for path in (friends, ann.addressbook)] == [204, 403]
+    (book,) = contacts(ann, "AddressBook/get")["list"]
+    assert contacts(ann, "AddressBook/set", destroy=[book["id"]])["notDestroyed"][book["id"]]["type"] == "forbidden"
+    assert [folder["title"] for folder in ann.api.items("/account/deleted-folders")] == ["Friends"]
+
+
+@pytest.mark.parametrize("way", ["version", "messages", "calendar", "rewind"])
+def test_a_restored_meeting_invites_again(m, person, way):
+    ann, bob, hall = person(), person("backendb"), person(is_room=True)
+    work, invited = ann.make_calendar("Work"), (bob.address, hall.address, CAROL)
+    answers = dict(zip(invited, ("NEEDS-ACTION", "ACCEPTED", "NEEDS-ACTION")))
+    path = ann.add(meeting(ann.address, *invited, uid=way, summary="Plan A"), work)
+    wait_for_attendees(ann, path, "PARTSTAT", answers)
+    then = next_second()
+    ann.put(path, meeting(ann.address, *invited, uid=way, summary="Plan B", sequence="7"))
+    wait_for(lambda: len(sent_mail(m, ann)) == 2, "the update is sent")
+    if way == "calendar":
+        administer(m, "calendar", "delete", ann.name, "Work")
+    else:
+        ann.delete(path)
+        assert listed(ann) == [("Plan B", "deleted"), ("Plan A", "deleted")]
+    for user in bob, hall:
+        copy_of(user, "Plan", cancelled=True)
+
+    if way == "version":
+        assert restore(ann, "Plan A")["scheduled"]
+    elif way == "rewind":
+        assert json.loads(administer(m, "calendar", "rewind", ann.name, "Work", "--to", then, "--json"))["restored"] == 1
+    else:
+        administer(m, "undelete", internal(ann, work))
+    for user in bob, hall:
+        copy_of(user, "Plan")
+    wait_for_attendees(ann, path, "PARTSTAT", answers)
+    wait_for(lambda: len(sent_mail(m, ann)) == 4, "the outsider is invited again")
+    texts = [part.get_content() for _, mail in sent_mail(m, ann) for part in mail.walk() if part.get_content_type() == "text/calendar"]
+    assert {("CANCEL", "8"), ("REQUEST", "9")} < {pair for text in texts for pair in re.findall(r"(?s)METHOD:(\w+).*SEQUENCE:(\d+)", text)}
+
+
+def test_an_attendee_takes_back_only_their_own_changes(person):
+    ann, bob = person(), person()
+    then = next_second()
+    path = invite(ann, bob.address, summary="Plan")
+    bob.delete(accept(bob, "Plan"))
+    wait_for_attendees(ann, path, "PARTSTAT", {bob.address: "DECLINED"})
+    restore(bob, "Plan")
+    wait_for_attendees(ann, path, "PARTSTAT", {bob.address: "ACCEPTED"})
+    assert [skip["title"] for skip in bob.api.post(REWIND, {"to": then})["skips"]] == ["Plan"]
+    assert ann.api.post(REWIND, {"to": then})["removed"] == 1
+    copy_of(bob, "Plan", cancelled=True)
+    bob.api.refused(422, "POST", ITEMS + "/restore", {"id": bob.api.items(ITEMS)[0]["id"]})
+
+
+def test_an_import_is_taken_back_without_messages(m, person, tmp_path):
+    ann, then = person(), next_second()
+    (tmp_path / "file").write_text(meeting(ann.address, CAROL) + meeting(CAROL, ann.address))
+    administer(m, "calendar", "create", ann.name, "Work")
+    for name in "Default", "Work":
+        administer(m, "calendar", "import", ann.name, name, str(tmp_path / "file"))
+        if name == "Default":
+            assert ann.api.post(REWIND, {"to": then})["removed"] == 2
+    administer(m, "calendar", "delete", ann.name, "Work")
+    wait_for_attendees(ann, invite(ann, CAROL), "SCHEDULE-STATUS", {CAROL: "1.1"})
+    assert len(sent_mail(m, ann)) == 1
+
+
+def test_meetings_follow_a_deleted_and_undeleted_user(m, person):
+    ann, bob, hall = person(), person("backendb"), person(is_room=True)
+    later = {"dtstart": "20900105T090000Z", "dtend": "20900105T100000Z"}
+    his = invite(bob, ann.address, hall.address, summary="His", rrule="FREQ=WEEKLY")
+    contested, hers = invite(bob, hall.address, summary="Contested", **later), invite(ann, bob.address, summary="Hers")
+    wait_for_attendees(bob, contested, "PARTSTAT", {hall.address: "ACCEPTED"})
+    accept(ann, "His")
+    accept(bob, "Hers")
+    accepted = {ann.address: "ACCEPTED", hall.address: "ACCEPTED"}
+    wait_for_attendees(bob, his, "PARTSTAT", accepted)
+    wait_for_attendees(ann, hers, "PARTSTAT", {bob.address: "ACCEPTED"})
+
+    administer(m, "user", "delete", bob.name, "--keep-file")
+    for user, title in (ann, "His"), (hall, "His"), (hall, "Contested"):
+        copy_of(user, title, cancelled=True)
+    wait_for_attendees(ann, hers, "PARTSTAT", {bob.address: "DECLINED"})
+    wait_for_attendees(ann, invite(ann, hall.address, **later), "PARTSTAT", {hall.address: "ACCEPTED"})
+
+    administer(m, "undelete", bob.name)
+    assert attendees(ann, copy_of(ann, "His"), "PARTSTAT") == attendees(hall, copy_of(hall, "His"), "PARTSTAT") == accepted
+    wait_for_attendees(ann, hers, "PARTSTAT", {bob.address: "ACCEPTED"})
+    with contextlib.closing(Client(m.front, bob.name)) as returned:
+        wait_for_attendees(returned, contested, "PARTSTAT", {hall.address: "DECLINED"})
+
+
+def test_a_server_that_was_down_frees_the_room_but_spares_a_new_user_of_the_name(m, person):
+    bob, heir, last, ann, hall = person(), person(), person(), person("backendb"), person("backendb", is_room=True)
+    wait_for_attendees(bob, invite(bob, hall.address, summary="Old"), "PARTSTAT", {hall.address: "ACCEPTED"})
+    old = invite(ann, bob.address, summary="Before")
+    bob.delete(bob.add(event(summary="Secret")))
+    m.members["backendb1"].stop()
+    administer(m, "user", "delete", bob.name, "--purge", "--keep-file")
+    m.members["backendb1"].start()
+    copy_of(hall, "Old", cancelled=True)
+    wait_for_attendees(ann, old, "PARTSTAT", {bob.address: "DECLINED"})
+
+    administer(m, "user", "rename", heir.name, bob.name, "--keep-file")
+    with contextlib.closing(Client(m.front, bob.name)) as new:
+        assert "Secret" not in administer(m, "undelete", new.name, "--list", "--all")
+        invite(new, ann.address, summary="New")
+        copy_of(ann, "New")
+        open_one, marker = invite(ann, new.address), invite(ann, last.address)
+    copy_of(last, "Meeting")
+    administer(m, "user", "delete", last.name, "--keep-file")
+    wait_for_attendees(ann, marker, "PARTSTAT", {last.address: "DECLINED"})
+    assert attendees(ann, open_one, "PARTSTAT") == {bob.address: "NEEDS-ACTION"} and copy_of(ann, "New")

@@ -1,16 +1,20 @@
 /* dav_move.c - MOVE of a calendar or an address book within its home. It renames the mailbox, so the resources,
  * properties, shares and feed stay, and nothing is sent to attendees. */
+#include "address_books.h"
 #include "calendar_settings.h"
 #include "dav_handlers.h"
 
-static const struct call_place renaming_place = { 0, 0 }, default_calendar_place = { 0, 1 };
+static const struct call_place renaming_place = { 0, 0 }, new_default_place = { 0, 1 };
 
-/* Overwriting a calendar would cancel its meetings, so that needs a DELETE. */
+/* Overwriting a calendar would cancel its meetings, so that needs a DELETE. A home from Cyrus can lack the
+ * scheduling inbox and outbox, which are created first so that no calendar takes their names. */
 static bool check_free_destination(struct dav_request *r)
 {
 	struct collection other;
 	struct mail_error e;
 
+	if (!collection_provide(r->task, r->call->root, r->collection.type, &e))
+		return dav_fail_with(r, &e);
 	if (!collection_find(r->task, r->head.destination.mailbox, &other, &e))
 		return e.code == MAIL_NO_MAILBOX || dav_fail_with(r, &e);
 	return dav_fail(r, bytes_equal_nocase_str(dav_field(r, "overwrite"), "F") ? 412 : 409,
@@ -35,15 +39,18 @@ static bool check_collection_move(struct dav_request *r)
 	       check_free_destination(r);
 }
 
-/* The home refers to the calendar for invitations by its name. */
-static bool follow_default_calendar(struct dav_request *r, struct mail_error *e)
+/* The home refers to its default collection by name. */
+static bool follow_default_collection(struct dav_request *r, struct mail_error *e)
 {
-	const struct operation_id operation = call_operation(r->call, default_calendar_place);
+	const struct operation_id operation = call_operation(r->call, new_default_place);
 	struct attribute_change change;
 	struct buffer xml = { 0 };
 	struct collection home;
 	struct bytes name;
 
+	if (r->head.target.type == MAILBOX_ADDRESSBOOK)
+		return address_book_follow_rename(r->task, r->head.target.mailbox, r->head.destination.mailbox,
+		                                  &operation, e);
 	if (!collection_find(r->task, names_above(r->head.target.mailbox), &home, e))
 		return false;
 	name = collection_property(r->task, &home, NS_CALDAV, CALENDAR_DEFAULT_PROPERTY);
@@ -64,7 +71,7 @@ static bool move_collection(struct dav_request *r)
 	if (!call_was_done(r->call, renaming_place) && (call_has_failed(r->call) || !check_collection_move(r)))
 		return false;
 	if (!collection_rename(r->task, r->head.target.mailbox, r->head.destination.mailbox, &operation, &e) ||
-	    (r->head.target.type == MAILBOX_CALENDAR && !follow_default_calendar(r, &e)))
+	    !follow_default_collection(r, &e))
 		return dav_fail_with(r, &e);
 	dav_set_field(r, "Location", r->head.destination.href);
 	return dav_respond(r, 201, NULL);

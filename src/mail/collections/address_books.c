@@ -24,6 +24,20 @@ bool address_book_set_default(struct mail_task *t, const struct collection *book
 	                                 e);
 }
 
+bool address_book_follow_rename(struct mail_task *t, struct bytes from, struct bytes to,
+                                const struct operation_id *operation, struct mail_error *e)
+{
+	struct collection home, book;
+	struct bytes chosen;
+
+	if (!collection_find(t, names_above(from), &home, e) ||
+	    !collection_attribute(t, &home, BYTES_LIT(COLLECTION_USER), BYTES_LIT(DEFAULT_BOOK_ATTRIBUTE), &chosen, e))
+		return false;
+	if (!bytes_equal(chosen.n > 0 ? chosen : BYTES_LIT(DAV_DEFAULT), last_level_of_book(from)))
+		return true;
+	return collection_find(t, to, &book, e) && address_book_set_default(t, &book, operation, e);
+}
+
 /* How well the book M fits; 0: not at all. */
 typedef unsigned book_rank_fn(struct store_view *v, const struct mailbox *m, struct bytes wanted, struct arena *a);
 

@@ -1,5 +1,5 @@
-/* address_books.h - a user's default address book, and the addresses in a book. Except for the first, these functions
- * need no task, so that Sieve scripts can use them. They check no rights. */
+/* address_books.h - a user's default address book, and the addresses in a book. Except for the first two, these
+ * functions need no task, so that Sieve scripts can use them. They check no rights. */
 #ifndef ROOST_MAIL_COLLECTIONS_ADDRESS_BOOKS_H
 #define ROOST_MAIL_COLLECTIONS_ADDRESS_BOOKS_H
 
@@ -7,6 +7,9 @@
 
 bool address_book_set_default(struct mail_task *t, const struct collection *book, const struct operation_id *operation,
                               struct mail_error *e);
+/* After the book FROM was renamed to TO: let it remain the default if it was. */
+bool address_book_follow_rename(struct mail_task *t, struct bytes from, struct bytes to,
+                                const struct operation_id *operation, struct mail_error *e);
 /* The book of the tree ROOT that was made the default; or else DAV_DEFAULT; or else the first. False: there is none, or
  * V has failed. */
 bool address_book_default(struct store_view *v, struct bytes root, struct mailbox *m_r);

@@ -58,6 +58,27 @@ def test_waiting_messages_survive_a_failover_and_a_move(m, new_user):
     assert [[mail["Subject"].split(":")[0] for _, mail in sent_mail(m, user)] for user in (stays, moves)] == [["Invitation", "Canceled"], ["Invitation"]]
 
 
+def test_a_moved_calendar_keeps_its_messages_guests_and_feed_in_a_failover(m, new_user):
+    ann, bob = new_user("backenda"), new_user("backendb")
+    moved = ann.calendars + "R%26D/"
+    administer(m, "calendar", "share", ann.name, "Default", bob.name)
+    feed = "/dav/" + administer(m, "calendar", "feed", ann.name, "Default").split("/dav/")[-1].strip()
+    m.mta.set_down(True)
+    path = invite(ann, CAROL).replace(ann.calendar, moved)
+    master = wait_for(m.in_sync_master, "the pair is in sync")
+    assert ann.request("MOVE", ann.calendar, destination=moved).status == 201
+    master.kill()
+    wait_for(lambda: any(d is not master and m.is_master(d.name) for d in map(m.members.get, m.servers["backenda"])), "the replica has taken over")
+    master.start()
+    wait_for(m.in_sync_master, "the pair is in sync again")
+    m.mta.set_down(False)
+    wait_for_attendees(ann, path, STATUS, {CAROL: "1.1"})
+    ann.make_calendar("Default")
+    wait_for_attendees(bob, invite(bob, ann.address), STATUS, {ann.address: "1.2"})
+    assert len(bob.members(bob.guest_path(moved))) == ann.get(feed).text.count("BEGIN:VEVENT") == 2
+    assert len(sent_mail(m, ann)) == 1
+
+
 def test_a_dead_server_delays_only_its_users_and_a_restored_one_sends_nothing(m, new_user):
     ann, neighbor, bob, backend = new_user("backenda"), new_user("backenda"), new_user("backendb"), m.members["backendb1"]
     withheld = invite(bob, DEFERRED)

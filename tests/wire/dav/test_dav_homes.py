@@ -1,5 +1,6 @@
 """sync-collection on a home, the names and the MOVE of collections, and Prefer: return=representation."""
 import dav
+import jmap
 from dav_sync import is_refused
 
 
@@ -41,17 +42,21 @@ def test_a_moved_calendar_keeps_its_events_guests_and_invitations(dav_cluster, a
             (ann, work, ann.calendar, "F", 412), (ann, work, ann.calendar, "T", 409), (ann, work, ann.addressbooks + "job/", "T", 403),
             (ann, work, ann.calendars + "a.b/", "T", 403), (ann, ann.inbox, moved, "T", 403), (bob, work, moved, "T", 403), (ann, moved, work, "T", 404)]:
         assert user.request("MOVE", source, destination=destination, overwrite=overwrite).status == status
-    assert [r.status for r in dav.send_twice(dav_cluster.members["backenda1"], ann, "MOVE", work, destination=moved)] == [201, 201]
+    condition = {"if": f"(<{ann.sync(work).token}>)"}
+    assert [r.status for r in dav.send_twice(dav_cluster.members["backenda1"], ann, "MOVE", work, destination=moved, **condition)] == [201, 201]
     assert bob.guest_path(moved) in bob.members(bob.calendars) and bob.get(moved + "a.ics").text == text and ann.get(work).status == 404
     assert ann.propfind(ann.inbox, "C:schedule-default-calendar-URL").only.hrefs("C:schedule-default-calendar-URL") == [moved]
 
 
-def test_a_moved_address_book_is_usable_immediately(ann):
+def test_a_moved_address_book_is_usable_and_remains_the_default(ann):
     moved = ann.addressbooks + "people/"
     ann.add(dav.card())
+    ann.make_addressbook("club")
     assert ann.request("MOVE", ann.addressbook, destination=moved).status == 201
     ann.add(dav.card(), moved)
     assert len(ann.members(moved)) == 2
+    books = ann.mail.responses(("AddressBook/get", {}), using=[*jmap.USING, jmap.URN + "contacts"])[0][1]["list"]
+    assert [book["name"] for book in books if book["isDefault"]] == ["Contacts"]
 
 
 def test_the_refusal_of_a_dot_names_it(ann):

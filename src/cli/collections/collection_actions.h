@@ -17,7 +17,7 @@ json_t *collection_call_until_done(struct collection_remote *r, const char *acti
                                    struct fault *why);
 /* collection_files.c. An import also fails, after its report, if anything was refused. */
 collection_action_fn collection_action_import, collection_action_export;
-/* Import the content of an .ics or .vcf file, and print nothing. */
+/* Import the content of an .ics or .vcf file, replacing even newer items, and print nothing. */
 bool collection_import_text(struct collection_remote *r, struct bytes file, struct fault *why);
 
 #endif

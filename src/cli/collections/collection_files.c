@@ -219,7 +219,7 @@ static bool check_none_refused(const struct file_import *f, struct fault *why)
 
 bool collection_import_text(struct collection_remote *r, struct bytes file, struct fault *why)
 {
-	struct file_import f = { .remote = r };
+	struct file_import f = { .remote = r, .replaces_newer = true };
 	const bool ok = send_import_file(&f, file, why) && check_none_refused(&f, why);
 
 	arena_fini(&f.arena);

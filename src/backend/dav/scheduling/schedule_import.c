@@ -22,10 +22,14 @@ struct bytes schedule_import_tag(struct scheduler *s, const struct vcomponent *c
 	return scheduler_tag(s);
 }
 
+/* That tag is the import's `request` in 16 hexadecimal digits. A MOVE or an undeletion keeps the tag but not the
+ * `request`, so the two are compared only if the tag could also be a decimal stamp. */
 bool schedule_has_import_tag(const struct resource *r)
 {
 	uint8_t request[8];
+	uint64_t stamp;
 
 	return bytes_read_hex(r->schedule_tag, request, sizeof(request)) &&
-	       bytes_read_be(bytes_make(request, sizeof(request))) == r->request;
+	       (!bytes_to_u64(r->schedule_tag, UINT64_MAX, &stamp) ||
+	        bytes_read_be(bytes_make(request, sizeof(request))) == r->request);
 }

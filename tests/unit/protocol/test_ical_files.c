@@ -122,12 +122,25 @@ static void test_a_file_keeps_the_times_and_most_names(void **state)
 	assert_int_equal(zones, 3);
 }
 
+static void test_a_shared_definition_begins_before_its_first_event(void **state)
+{
+	struct buffer file = { 0 };
+	struct ical_joiner *j = ical_join_begin(&file, BYTES_NONE, BYTES_NONE, &arena);
+
+	ical_join_add(j, parsed(CALENDAR(ZONE("Asia/Tokyo", "20400101", "+0900")
+	                                         EVENT("a", AT("Asia/Tokyo", "20400701")))));
+	ical_join_add(j, parsed(CALENDAR(EVENT("b", AT("Asia/Tokyo", "20200701")))));
+	ical_join_end(j);
+	assert_non_null(strstr(finish(&file), "TZID:Asia/Tokyo\r\nBEGIN:STANDARD\r\nDTSTART:2019"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_items_of_files),
 		cmocka_unit_test(test_written_zones_have_the_offsets_of_the_system),
 		cmocka_unit_test(test_a_file_keeps_the_times_and_most_names),
+		cmocka_unit_test(test_a_shared_definition_begins_before_its_first_event),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, free_arena);

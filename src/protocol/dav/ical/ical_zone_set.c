@@ -207,9 +207,11 @@ static void adopt_zone_use(struct zone_use *entry, const struct zone_use *u, str
 /* Let ENTRY of the set stand for U too. False: that would change a time. */
 static bool share_zone_entry(struct ical_zone_set *set, struct zone_use *entry, struct zone_use *u, struct arena *a)
 {
+	const bool suits = suits_zone_use(entry->zone, u);
 	const struct ical_zone *system;
 
-	if (suits_zone_use(entry->zone, u))
+	/* Readers disagree about times before a definition begins, so the system's zone is preferred for those. */
+	if (suits && (entry->zone == u->zone || entry->zone->transitions[0].utc <= u->span.start))
 		return true;
 	if (u->hash == 0)
 		u->hash = hash_zone_definition(u, a);
@@ -219,7 +221,7 @@ static bool share_zone_entry(struct ical_zone_set *set, struct zone_use *entry, 
 		return true;
 	system = ical_zone_named(u->name, &set->steps, a);
 	if (!suits_zone_use(system, u) || !suits_zone_use(system, entry))
-		return false;
+		return suits;
 	entry->zone = ical_zone_keep(system, set->uses.a);
 	entry->hash = 0;
 	return true;

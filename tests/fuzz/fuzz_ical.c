@@ -3,6 +3,7 @@
 #include "fuzz.h"
 #include "ical_cyrus.h"
 #include "ical_series.h"
+#include "ical_zone_set.h"
 
 #define RANGE " start='20260301T000000Z' end='20260401T000000Z'/>"
 #define FILTER(name, content) \
@@ -69,6 +70,7 @@ static void check_request(struct run *r, const struct xml_node *n)
 static void check_object(struct run *r, struct vcomponent *calendar)
 {
 	struct ical_periods periods = { 0 };
+	struct ical_hours hours = { 0 };
 	struct dav_refusal refusal;
 
 	r->calendar = calendar;
@@ -79,18 +81,38 @@ static void check_object(struct run *r, struct vcomponent *calendar)
 	     n = n->next)
 		check_request(r, n);
 	ical_add_busy(new_context(r), calendar, march, NULL, 0, &periods, &r->arena);
+	ical_add_hours(new_context(r), calendar, march, &hours, &r->arena);
+	ical_add_unavailable(&hours, &periods, &r->arena);
 	ical_free_busy(&periods, march, 0, &r->arena);
+	ical_define_zones(new_context(r), calendar, &r->arena);
 	ical_mask(calendar, &r->arena);
 }
 
-static bool check_resource(void *arg, const struct vfile_item *item, struct bytes resource)
+static bool check_resource(void *joiner, const struct vfile_item *item, struct bytes resource)
 {
 	struct arena a = { 0 };
+	const struct vcomponent *calendar = vobject_parse(resource, &a, NULL);
 
+	fuzz_touch(item->uid);
+	fuzz_touch(item->title);
 	fuzz_touch(resource);
-	vobject_parse(resource, &a, NULL);
+	FUZZ_CHECK(item->problem != NULL ? bytes_starts(bytes_of(item->problem), BYTES_LIT("line ")) : resource.n > 0);
+	if (calendar != NULL)
+		ical_join_add(joiner, calendar);
 	arena_fini(&a);
 	return true;
+}
+
+/* Import FILE, and export its items again. */
+static void check_file(struct bytes file, struct arena *a)
+{
+	struct buffer joined = { 0 };
+	struct ical_joiner *joiner = ical_join_begin(&joined, BYTES_NONE, BYTES_NONE, a);
+	struct fault why;
+
+	ical_split(file, check_resource, joiner, &why);
+	ical_join_end(joiner);
+	buffer_fini(&joined);
 }
 
 static bool accept_offset(void *arg, int64_t utc, int64_t offset)
@@ -110,7 +132,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ical_add_missing_zones(calendar, &r.arena);
 	}
 	ical_read_tzif(r.floating_zone, accept_offset, NULL);
-	ical_split(r.floating_zone, check_resource, NULL, &why);
+	check_file(r.floating_zone, &r.arena);
 	arena_fini(&r.arena);
 	return 0;
 }

@@ -53,7 +53,7 @@ static bool is_own_busy_address(struct bytes address, const struct bytes *own, s
 	return false;
 }
 
-/* A user can be invited under several addresses, and then the last of these answers counts. */
+/* If a user is invited under several addresses, the answer with the highest value counts. */
 enum busy_answer { BUSY_NOT_ASKED, BUSY_UNANSWERED, BUSY_DECLINED, BUSY_PERHAPS, BUSY_ACCEPTED };
 
 static enum busy_answer busy_answer_named(struct bytes status)

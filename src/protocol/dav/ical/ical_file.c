@@ -38,7 +38,7 @@ static void add_item_zone(struct item_writer *w, struct vproperty *user, struct 
 
 	if (holder == NULL)
 		buffer_add(&w->text, zone->text);
-	if (holder == NULL || holder == zone || bytes_equal(holder->text, zone->text))
+	if (holder == NULL || holder->hash == zone->hash)
 		return;
 	name = bytes_of(arena_printf(a, "%.*s-%zu", BYTES_FMT(name), zone->line));
 	vproperty_set_parameter(user, "TZID", name, a);
@@ -115,7 +115,8 @@ bool ical_split(struct bytes file, vfile_item_fn *fn, void *arg, struct fault *w
 		buffer_clear(&resource);
 		if (w.item->problem == NULL)
 			write_file_resource(&w, &resource);
-		if (!fn(arg, w.item, w.item->problem == NULL ? buffer_bytes(&resource) : BYTES_NONE))
+		/* FN limits the work by the sizes, so it also gets a text whose zone has proved malformed. */
+		if (!fn(arg, w.item, buffer_bytes(&resource)))
 			break;
 	}
 	buffer_fini(&resource);

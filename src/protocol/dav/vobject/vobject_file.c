@@ -5,6 +5,8 @@
  * spoils its item, because the rest of a series would have wrong instances. Text between the pieces is ignored. */
 #include "vobject_file.h"
 
+#include <xxhash.h>
+
 #include "mime_syntax.h"
 #include "words.h"
 
@@ -227,6 +229,7 @@ static void read_vfile_piece(struct vfile *f, struct bytes name)
 
 	*piece = (struct vfile_piece){ .line = f->line, .calendar = f->calendar };
 	piece->text = cut_vfile_piece(f, name);
+	piece->hash = XXH3_64bits(piece->text.p, piece->text.n);
 	c = vobject_parse_part(piece->text, piece->line, &a, &why);
 	piece->version = vversion_of(c);
 	piece->problem = c == NULL ? arena_str(&f->arena, bytes_of(why.what)) : NULL;

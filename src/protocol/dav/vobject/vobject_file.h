@@ -12,6 +12,7 @@ struct vfile_piece {
 	const char *problem; /* may be NULL */
 	size_t line;
 	size_t calendar; /* the number of its VCALENDAR */
+	uint64_t hash;   /* of TEXT */
 	struct vversion version;
 	struct vfile_piece *next;
 };
@@ -25,7 +26,7 @@ struct vfile_item {
 	struct vfile_item *next;
 };
 
-/* RESOURCE is the text to store, and is empty if ITEM has a problem. Return false to stop. */
+/* RESOURCE is the text to store, unless ITEM has a problem. Return false to stop. */
 typedef bool vfile_item_fn(void *arg, const struct vfile_item *item, struct bytes resource);
 
 struct vfile {

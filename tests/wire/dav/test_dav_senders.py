@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from dav import create_user, unfold
+from dav import administer, create_user, unfold
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, reply, sent_mail, wait_for_attendees, with_calendars
 from jmap import JmapCluster
 from roost import reload, wait_for
@@ -180,6 +180,17 @@ def test_an_outsider_delegates(dav_cluster, ann, send):
     assert not send(GIL, reply(ann, GIL, "one", "ACCEPTED"))
     assert sorted(attendees(ann, path, "PARTSTAT").values()) == ["ACCEPTED", "DELEGATED"] + 4 * ["NEEDS-ACTION"]
     assert mailed(dav_cluster, ann, "Invitation")[0] == [CAROL]
+
+
+def test_mail_delegates_to_no_local_address_and_nobody_to_a_room(dav_cluster, ann, bob, send, new_dav_user):
+    cy, room = with_calendars(new_dav_user()), new_dav_user()
+    administer(dav_cluster, "user", "set", room.name, "--room")
+    path = invite(ann, CAROL, with_calendars(bob).address, uid="one")
+    assert not send(CAROL, reply(ann, CAROL, "one", f'DELEGATED;DELEGATED-TO="{room.mailto}","{cy.mailto}"'))
+    assert set(attendees(ann, path, "PARTSTAT")) == {CAROL, bob.address} and cy.mailto in stored(ann)
+    edit(bob, f"NEEDS-ACTION:{bob.mailto}", f'DELEGATED;DELEGATED-TO="{room.mailto}":{bob.mailto}')
+    wait_for_attendees(ann, path, "PARTSTAT", {CAROL: "DELEGATED", bob.address: "DELEGATED", room.address: "DECLINED"})
+    assert not cy.members(cy.calendar)
 
 
 def test_an_outside_meeting_is_forwarded_to_delegates(dav_cluster, ann, bob, send):

@@ -105,7 +105,7 @@ static void add_reply_part(struct itip_context *x, struct itip_draft *m, const s
 	vproperty_set_parameter(line, "PARTSTAT", own_answer(x, &p->new), &m->arena);
 	vproperty_set_parameter(line, "RSVP", BYTES_NONE, &m->arena);
 	if (source == &p->new)
-		itip_add_delegates(x, c, own, ITIP_INVITE_NOBODY);
+		itip_add_delegates(x, c, own, ITIP_LIST_ALL);
 	if (x->sender.n == 0)
 		x->sender = own->address;
 }
@@ -193,6 +193,18 @@ bool itip_attendee_change(struct itip_context *x, struct itip_change *c, const s
 	return send_reply(x, old, new, is_forced) || itip_refuse_size(c);
 }
 
+/* Only the organizer can book a room, because an attendee may belong to another domain. */
+static bool is_invited_as_delegate(struct itip_context *x, const struct itip_event *e)
+{
+	for (size_t i = 0; i < e->count; i++) {
+		const struct itip_attendee *own = itip_attendee_for(&e->parts[i], &x->owner);
+
+		if (own != NULL && vproperty_parameter(own->line, "DELEGATED-FROM").n > 0)
+			return true;
+	}
+	return false;
+}
+
 bool itip_answer_as_room(struct itip_context *x, struct vcomponent *calendar, bool accepts)
 {
 	const struct itip_event none = { 0 };
@@ -200,6 +212,7 @@ bool itip_answer_as_room(struct itip_context *x, struct vcomponent *calendar, bo
 
 	if (!itip_read(x, calendar, &e) || e.count == 0)
 		return false;
+	accepts = accepts && !is_invited_as_delegate(x, &e);
 	for (const struct itip_part *p = e.parts; p < e.parts + e.count; p++) {
 		for (size_t i = 0; i < p->attendee_count; i++) {
 			if (itip_is_user(&x->owner, p->attendees[i].address))

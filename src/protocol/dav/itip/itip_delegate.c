@@ -103,13 +103,14 @@ bool itip_add_delegates(struct itip_context *x, struct vcomponent *c, const stru
 		const enum itip_relation relation = itip_relation(&x->owner, list.at[i]);
 		struct vproperty *line;
 
-		if (relation == ITIP_OWN || !may_add_delegate(c, list.at[i]))
+		if (relation == ITIP_OWN || (invitees == ITIP_LIST_OUTSIDERS && relation != ITIP_OUTSIDER) ||
+		    !may_add_delegate(c, list.at[i]))
 			continue;
 		line = vobject_add(c, "ATTENDEE", delegate_uri(x, list.at[i]), x->arena);
 		vproperty_set_parameter(line, "PARTSTAT", ITIP_NEEDS_ACTION, x->arena);
 		vproperty_set_parameter(line, "RSVP", BYTES_LIT("TRUE"), x->arena);
 		vproperty_set_parameter(line, "DELEGATED-FROM", delegate_uri(x, from->address), x->arena);
-		if (invitees == ITIP_INVITE_ALL || (invitees == ITIP_INVITE_LOCALS && relation != ITIP_OUTSIDER))
+		if (invitees == ITIP_INVITE_ALL)
 			vproperty_set_parameter(line, "SCHEDULE-FORCE-SEND", BYTES_LIT("REQUEST"), x->arena);
 		has_added = true;
 	}
@@ -129,7 +130,7 @@ static bool forward_to_delegate(struct itip_context *x, const struct itip_event 
 		if (itip_is_live(p) && itip_delegates_to(x, own, *delegate)) {
 			struct vcomponent *c = itip_draft_add(&m, p);
 
-			itip_add_delegates(x, c, own, ITIP_INVITE_NOBODY);
+			itip_add_delegates(x, c, own, ITIP_LIST_ALL);
 			master = p->id == ITIP_MASTER ? c : master;
 		} else if (master != NULL && p->component != NULL) {
 			itip_add_renamed(master, "EXDATE", p->id_line, &m.arena);

@@ -17,9 +17,9 @@ bool itip_has_new_delegate(struct itip_context *x, const struct itip_pair *p);
 /* Give the line TO the DELEGATED-TO of FROM, which may be NULL. */
 void itip_copy_delegates(struct itip_context *x, struct vproperty *to, const struct itip_attendee *from);
 
-enum itip_invitees { ITIP_INVITE_NOBODY, ITIP_INVITE_LOCALS, ITIP_INVITE_ALL };
-/* Add the missing delegates of FROM to the component C, and set SCHEDULE-FORCE-SEND for the INVITEES among them.
- * Returns whether any were added. */
+enum itip_invitees { ITIP_LIST_OUTSIDERS, ITIP_LIST_ALL, ITIP_INVITE_ALL };
+/* Add those missing delegates of FROM that INVITEES selects to the component C. ITIP_INVITE_ALL also sets their
+ * SCHEDULE-FORCE-SEND. Returns whether any were added. */
 bool itip_add_delegates(struct itip_context *x, struct vcomponent *c, const struct itip_attendee *from,
                         enum itip_invitees invitees);
 /* Send the invitation of an outside organizer to the owner's new delegates. False as for itip_draft_send(). */

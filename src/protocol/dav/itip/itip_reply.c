@@ -38,11 +38,12 @@ static struct itip_proposal proposal_in_reply(const struct reply_reading *r, con
 	return (struct itip_proposal){ .start = start == p->start ? ITIP_NO_TIME : start };
 }
 
-/* The program that mails a delegation also forwards the invitation, but such a mail cannot reach a local calendar. */
+/* The program that mails a delegation also forwards the invitation. A mail must not invite local users, groups or
+ * rooms with the organizer's authority. */
 static void enter_answer(struct reply_reading *r, const struct itip_part *p, const struct itip_attendee *to,
                          const struct itip_attendee *replier)
 {
-	const enum itip_invitees invitees = r->d->is_from_outside ? ITIP_INVITE_LOCALS : ITIP_INVITE_ALL;
+	const enum itip_invitees invitees = r->d->is_from_outside ? ITIP_LIST_OUTSIDERS : ITIP_INVITE_ALL;
 
 	if (r->is_counter && itip_has_answer(replier, ITIP_NEEDS_ACTION))
 		return;

@@ -81,6 +81,24 @@ static bool change_as_attendee(struct itip_context *x, struct itip_change *c, co
 	       itip_refuse_size(c);
 }
 
+/* Some clients name their user as the organizer of an override that they add. False: NEW is beyond the limits. */
+static bool restore_organizer(struct itip_context *x, const struct itip_event *old, struct itip_event *new)
+{
+	const struct bytes uri = bytes_of(arena_printf(x->arena, "mailto:%.*s", BYTES_FMT(old->organizer)));
+
+	for (struct vcomponent *c = new->calendar->children; c != NULL; c = c->next) {
+		for (struct vproperty *line = vobject_property(c, "ORGANIZER"); line;
+		     line = vproperty_next_like(line)) {
+			if (!bytes_equal_nocase(itip_address(line, x->arena), old->organizer))
+				vobject_remove_property(c, line);
+		}
+		if (itip_is_schedulable(c) && vobject_property(c, "ORGANIZER") == NULL)
+			itip_copy_parameter(x, vobject_add(c, "ORGANIZER", uri, x->arena), old->organizer_line,
+			                    "SCHEDULE-AGENT");
+	}
+	return itip_read(x, new->calendar, new);
+}
+
 bool itip_change(struct itip_context *x, struct itip_change *c)
 {
 	struct itip_event old, new, none = { 0 };
@@ -91,6 +109,8 @@ bool itip_change(struct itip_context *x, struct itip_change *c)
 		return itip_refuse(c, "<C:max-instances/>",
 		                   "an event with an organizer has too many exceptions, lines or parameters");
 	was = role_in(x, &old);
+	if (was == ITIP_ATTENDEE && new.has_two_organizers && !restore_organizer(x, &old, &new))
+		return itip_refuse_size(c);
 	if (was == ITIP_ATTENDEE && itip_oversteps(x, &old, &new) && !itip_keep_allowed(x, &old, &new))
 		return itip_refuse_size(c);
 	is = role_in(x, &new);

@@ -49,8 +49,6 @@ bool itip_oversteps(struct itip_context *x, const struct itip_event *old, const 
 	const struct itip_pair *pairs;
 	size_t count;
 
-	if (new->has_two_organizers)
-		return true;
 	if (new->calendar == NULL || !is_managed_copy(x, old))
 		return false;
 	pairs = itip_pairs(x, old, new, &count);

@@ -162,6 +162,14 @@ def test_accepting_an_old_mail_or_one_instance_loses_nothing(ann, send):
     assert "RRULE" in stored(ann) and re.findall("PARTSTAT=([A-Z-]+)", stored(ann)) == ["NEEDS-ACTION", "ACCEPTED"]
 
 
+def test_accepting_keeps_the_users_changes_on_both_sides(ann, send):
+    send(CAROL, version(ann, CAROL, rrule="FREQ=DAILY"))
+    edit(ann, "END:VEVENT", "CLASS:PRIVATE\r\nBEGIN:VALARM\r\nTRIGGER:-PT5M\r\nEND:VALARM\r\nEND:VEVENT")
+    for sequence in "0", "1":
+        ann.add(accepted(ann, CAROL, rrule="FREQ=DAILY", sequence=sequence, exdate="20900106T090000Z"))
+        assert {"CLASS:PRIVATE", "TRIGGER:-PT5M", "EXDATE:20900106T090000Z"} <= set(stored(ann).split())
+
+
 def test_a_local_attendee_delegates(dav_cluster, ann, bob, new_dav_user):
     cy, path = with_calendars(new_dav_user()), invite(ann, with_calendars(bob).address)
     edit(bob, f"NEEDS-ACTION:{bob.mailto}",

@@ -46,6 +46,7 @@ static bool is_adopted_line(const struct vproperty *line)
 	       words_have(BYTES_LIT("TRANSP COLOR CATEGORIES X-CALENDARSERVER-PRIVATE-COMMENT"), line->name);
 }
 
+/* Unlike itip_replace_alarms(), this keeps what FROM lacks, because a mail does not have the user's settings. */
 static void adopt_settings(struct itip_context *x, struct vcomponent *to, const struct vcomponent *from)
 {
 	const struct vcomponent *alarm = vobject_child(from, "VALARM");
@@ -107,17 +108,38 @@ static void adopt_part(struct itip_context *x, const struct itip_event *stored, 
 		adopt_answer(x, &p, given);
 }
 
+/* Give the later version NEW those of the user's settings in OLD that it lacks. OLD is changed too. */
+static void inherit_settings(struct itip_context *x, const struct itip_event *old, const struct itip_event *new)
+{
+	for (const struct itip_part *p = new->parts; p < new->parts + new->count; p++) {
+		const struct itip_part *was = itip_find(old, p->id);
+
+		if (was == NULL || was->component == NULL || p->component == NULL)
+			continue;
+		adopt_settings(x, was->component, p->component);
+		adopt_settings(x, p->component, was->component);
+	}
+}
+
 struct vcomponent *itip_adopt(struct itip_context *x, struct vcomponent *stored, struct vcomponent *given)
 {
 	struct itip_event old, new;
+	bool have_masters;
 
-	if (!itip_read(x, stored, &old) || !itip_read_message(x, given, &old, &new) ||
-	    (old.master != NULL && new.master != NULL &&new.master->sequence > old.master->sequence))
+	if (!itip_read(x, stored, &old) || !itip_read_message(x, given, &old, &new))
 		return given;
+	have_masters = old.master != NULL && new.master != NULL;
+	if (have_masters && old.master->sequence < new.master->sequence) {
+		inherit_settings(x, &old, &new);
+		return given;
+	}
 	itip_add_zones(stored, given, x->arena);
-	for (size_t i = 0; i < new.count; i++) {
-		if (itip_is_live(&new.parts[i]))
-			adopt_part(x, &old, &new.parts[i]);
+	for (const struct itip_part *p = new.parts; p < new.parts + new.count; p++) {
+		if (itip_is_live(p))
+			adopt_part(x, &old, p);
+		else if (p->component == NULL && have_masters &&
+		         old.master->sequence == new.master->sequence &&itip_find(&old, p->id) == NULL)
+			itip_exclude(x, &old, p->id, p->id_line);
 	}
 	/* The client may send the reply itself. */
 	for (struct vcomponent *c = stored->children; c != NULL; c = c->next)

@@ -93,7 +93,7 @@ bool dav_fits_quota_reserve(struct dav_request *r, const struct resource_put *pu
 	struct quota q;
 	bool fits;
 
-	if (put->replaced == NULL || put->replaced_in != NULL ||
+	if (put->replaced == NULL || !bytes_equal_str(bytes_of(r->head.method), "PUT") ||
 	    put->data.n > put->replaced->size + QUOTA_RESERVE_MAX_GROWTH || put->job.n > QUOTA_RESERVE_KIB * 1024)
 		return false;
 	v = backend_view(r->call->backend, NULL);

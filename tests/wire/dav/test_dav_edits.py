@@ -93,3 +93,5 @@ def test_a_full_account_answers_within_its_reserve(dav_cluster, ann, bob):
     assert bob.put(copy, meeting(ann.address, bob.address, uid="m", description="x" * 5000)).status == 507
     assert bob.put(copy, accepted).status == 204
     wait_for_attendees(ann, path, "PARTSTAT", {bob.address: "ACCEPTED"})
+    bob.add(accepted.replace("ACCEPTED", "TENTATIVE"))  # as from the mail
+    wait_for_attendees(ann, path, "PARTSTAT", {bob.address: "TENTATIVE"})

@@ -21,6 +21,8 @@ struct itip_series {
 	bool is_expanded, is_complete;
 	struct ical_range *instances; /* sorted by their starts */
 	size_t count, cap;
+	const struct itip_series *compared; /* the last version that it was compared with; may be NULL */
+	bool adds_to_compared;
 };
 
 struct itip_series *itip_series_new(const struct itip_context *x, const struct itip_event *e)
@@ -101,6 +103,15 @@ static bool series_adds_instance(const struct itip_series *old, const struct iti
 	return false;
 }
 
+/* One change can repeat the comparison for each attendee. */
+static bool series_adds_instance_cached(const struct itip_series *old, struct itip_series *new)
+{
+	if (new->compared != old)
+		new->adds_to_compared = series_adds_instance(old, new);
+	new->compared = old;
+	return new->adds_to_compared;
+}
+
 static bool rule_ends_later(struct bytes old, struct bytes new)
 {
 	if (old.n == 0 || new.n == 0 || ascii_upper(old.p[0]) != ascii_upper(new.p[0]))
@@ -126,7 +137,7 @@ bool itip_is_rescheduled(const struct itip_part *old, const struct itip_part *ne
 	    bytes_equal(zone_of_series(old), zone_of_series(new)))
 		return false;
 	if (expand_compared_series(old->series) && expand_compared_series(new->series))
-		return series_adds_instance(old->series, new->series);
+		return series_adds_instance_cached(old->series, new->series);
 	return differs || rule_ends_later(old->rule_end, new->rule_end);
 }
 

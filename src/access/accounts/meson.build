@@ -32,6 +32,7 @@ layer_sources += files(
   'naming.c',
   'new_accounts.c',
   'principal_list.c',
+  'room_index.c',
   'private_entries.c',
   'sender_lists.c',
   'site_table.c',

@@ -3,7 +3,9 @@
 
 #include "group.h"
 #include "names.h"
+#include "room_index.h"
 #include "user_name.h"
+#include "words.h"
 
 bool principals_are_listed(const struct config *config)
 {
@@ -97,8 +99,13 @@ void principals_each_room(struct registry_txn *t, const struct config *config, s
                           void *arg)
 {
 	struct principal_walk w = { .config = config, .viewer = viewer, .fn = fn, .arg = arg };
+	struct buffer ids = { 0 };
 
-	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_room_principal, &w);
+	if (!room_index_find(config, viewer, &ids))
+		registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_room_principal, &w);
+	for (struct bytes rest = buffer_bytes(&ids), id; words_next(&rest, &id);)
+		registry_list_raw(t, ACCOUNT_RECORDS, id, BYTES_NONE, report_room_principal, &w);
+	buffer_fini(&ids);
 	buffer_fini(&w.identifier);
 	buffer_fini(&w.name);
 }

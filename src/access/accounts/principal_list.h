@@ -32,7 +32,7 @@ typedef void principal_fn(void *arg, const struct principal *p);
  * accounts of the site. */
 void principals_each(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
                      void *arg);
-/* The same for the rooms alone, which every user of the domain may list. */
+/* The same for the rooms alone, which every user of the domain may list. It usually reads only their accounts. */
 void principals_each_room(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
                           void *arg);
 

@@ -6,6 +6,7 @@ import pytest
 from dav import Client, Multistatus, administer, document, prop
 from jmap import basic
 from registry import connect, wait_for_copies
+from roost import wait_for
 
 SEARCH, TOKENS = "D:principal-property-search", "CS:calendarserver-principal-search"
 
@@ -85,7 +86,8 @@ def test_names_addresses_and_rooms(dav_cluster, ann, bob):
     administer(dav_cluster, "user", "set", ann.name, "--room")
     wait_for_copies(dav_cluster)
     room = bob.propfind(ann.principal, *names).only
-    assert (room["D:displayname"], room["C:calendar-user-type"], find(bob, term("D:displayname", "Änn"))) == ("Änn <A>", "ROOM", [ann.principal])
+    assert (room["D:displayname"], room["C:calendar-user-type"]) == ("Änn <A>", "ROOM")
+    wait_for(lambda: find(bob, term("D:displayname", "Änn")) == [ann.principal], "the room is found")
 
 
 def test_an_unlisted_user_is_found_only_by_a_complete_name(ann, bob):

@@ -36,6 +36,9 @@ def test_rooms_are_found_only_in_their_domain(site):
     try:
         wait_for(lambda: search(site.stranger) == ["/dav/principals/user/hall@b.example/"], "the room is found")
         assert search(site.ann) == []
+        for flag, count in ("--no-room", 0), ("--room", 1):
+            administer(site, "user", "set", "hall@b.example", flag)
+            wait_for(lambda: len(search(site.stranger)) == count, "the search follows the change")
     finally:
         reload(site.front, jmap_list_users="yes")
 

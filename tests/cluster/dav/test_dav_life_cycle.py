@@ -8,7 +8,7 @@ import pytest
 
 from dav import Client, administer, card, create_user, document, event
 from dav_sync import changes, etags, is_refused
-from invitations import CAROL, invite
+from invitations import CAROL, calendar_mail, invite, meeting, settle, with_calendars
 from jmap import JmapCluster
 from roost import PASSWORD, ROOST, wait_for
 from tools import run_on
@@ -70,6 +70,25 @@ def test_tokens_and_empty_collections_outlive_a_failover_and_moves(m):
             device.check()
         assert user.members(user.addressbook) == cards and user.members(empty) == []
         assert not any("csync.type.left" in member.text() for member in m.members.values())
+
+
+def test_a_meeting_keeps_its_sender_through_a_failover_and_a_move(m):
+    def check(sequence):
+        for author in "gil@example.net", "eve@example.com":
+            user.mail.deliver(calendar_mail(meeting(CAROL, user.address, method="REQUEST", uid="one", sequence=sequence, summary=sequence + author), From=author))
+        settle(user)
+        (path,) = user.members(user.calendar)
+        assert f"SUMMARY:{sequence}gil" in user.get(path).text
+    with contextlib.closing(with_calendars(create_user(m))) as user:
+        check("0")
+        master = wait_for(m.in_sync_master, "the pair is in sync")
+        master.kill()
+        user.members(user.calendar)
+        master.start()
+        wait_for(m.in_sync_master, "the pair is in sync again")
+        check("1")
+        administer(m, "user", "move", user.name, "backendb")
+        check("2")
 
 
 def test_requests_follow_a_move(m):

@@ -79,6 +79,15 @@ def test_each_guest_has_their_own_alarms(dav_cluster, ann, bob, new_dav_user):
     assert bob.delete(path, if_match=bob.get(path).etag).status == 204
 
 
+def test_a_returned_representation_is_the_guests(ann, bob):
+    path = ann.add(event(alarm(60), uid="a"))
+    etag = bob.get(path).etag
+    for minutes, status in (5, 200), (6, 412):
+        r = bob.put(path, event(alarm(minutes), uid="a"), if_match=etag, prefer="return=representation")
+        seen = bob.get(path)
+        assert (r.status, r.etag, r.text) == (status, seen.etag, seen.text) and "PT5M" in r.text and r.etag != ann.get(path).etag
+
+
 def test_alarms_follow_instances_and_moves(dav_cluster, ann, bob):
     grant(dav_cluster, work := ann.make_calendar("Work"), bob.name, "lrwiten9")
     path = ann.add(event(alarm(60), uid="a", rrule="FREQ=DAILY"))

@@ -283,7 +283,7 @@ static bool append_with_flags(struct import_pass *p, const struct import_body *b
 	buffer_add_str(&l->command, ") ");
 	imap_datetime_write(&l->command, b->date);
 	buffer_add_u8(&l->command, ' ');
-	if (mime_count_bare_lf(b->text) > 0) /* a literal8 keeps them */
+	if (mime_count_bare_lf(b->text) > 0 || mime_without_bom(b->text).n < b->text.n) /* a literal8 keeps both */
 		buffer_add_u8(&l->command, '~');
 	imap_write_literal_head(&l->command, b->text.n, true);
 	buffer_add(&l->command, b->text);

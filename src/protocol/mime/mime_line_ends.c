@@ -1,4 +1,4 @@
-/* mime_line_ends.c - only a message that has a bare LF is parsed, to find its binary parts. */
+/* mime_line_ends.c - only a message that has a bare LF or a byte order mark is parsed, to find its binary parts. */
 #include "mime_line_ends.h"
 
 #include <string.h>

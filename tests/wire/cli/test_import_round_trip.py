@@ -15,6 +15,7 @@ PIECES = [b"From ", b">From ", b">>From x", b">", b"From MAILER-DAEMON Thu Feb  
           b"X-IMAP: 5 5", b"X-IMAP : 5 5", b"Subject: DON'T DELETE THIS MESSAGE", b"X-Original-", b"Content-Length: 0", b"X-Mozilla-Status: 0008",
           b"Content-Transfer-Encoding: binary", b" ", b"\t", b"\0", b"\r", b"\xff", b"\x1f\x8b", b"CRYPTED\3\7", b"text", b"", b"", b""]
 FLAGS = [r"\Seen", r"\Answered", r"\Flagged", r"\Draft", r"\Deleted", *(f"k{n}" for n in range(64))]
+MARKED = b"\xef\xbb\xbfSubject: byte order mark\r\n\r\n"
 LARGE = b"Subject: large\r\n\r\n" + (b"From " + b"x" * 1000 + b"\r\n") * 1100 + b"\n"  # the bare LF is in its second piece
 
 
@@ -38,7 +39,7 @@ def cluster():
     rng = random.Random(SEED)
     with contextlib.closing(Sender(m.first)) as s:
         push(s, rng, "user.ann", [random_text(rng) for _ in range(150)] + [LARGE, mail("twin"), mail("twin")])
-        push(s, rng, "user.ann.Odd", [b"Subject: bare\n\r\nLF\n", b"Subject: NUL\r\n\r\n\0\n"])
+        push(s, rng, "user.ann.Odd", [b"Subject: bare\n\r\nLF\n", b"Subject: NUL\r\n\r\n\0\n", MARKED])
         push(s, rng, "user.ann.Empty", [])
         s.push("user.ann.Agenda", EVENT, MBOXTYPE="c", ACL='"ann\tlrswipkxtecdan\t"')
         s.ok("RESTART")
@@ -52,7 +53,7 @@ def test_the_same_mail_comes_back(cluster, tmp_path, form):
     site.run("ann", form, files, command="export")
     for path in files.rglob("*"):
         os.utime(path)
-    assert "155 copied (1.1 MB), 0 with new UIDs" in site.run(site.user, form, files)
+    assert "156 copied (1.1 MB), 0 with new UIDs" in site.run(site.user, form, files)
     for name in "INBOX", "Odd":
         assert site.messages(name) == site.messages(name, "ann")
     assert b"UIDNEXT 6 UIDVALIDITY 77" in site.client().status("Empty", "(UIDNEXT UIDVALIDITY)")[1][0]
@@ -64,7 +65,7 @@ def test_an_append_keeps_line_ends_and_replaces_nul(cluster, tmp_path):
     site.run("ann", "--mbox", files, command="export")
     assert site.client("admin").create(f"user/{site.user}")[0] == site.client().append("INBOX", None, None, mail("own"))[0] == "OK"
     assert "NUL bytes become 0x80" in site.run(site.user, "--mbox", files / "Odd.mbox")
-    assert list(site.bodies().values()) == [mail("own"), b"Subject: bare\n\r\nLF\n", b"Subject: NUL\r\n\r\n\x80\n"]
+    assert list(site.bodies().values()) == [mail("own"), b"Subject: bare\n\r\nLF\n", b"Subject: NUL\r\n\r\n\x80\n", MARKED]
     shutil.rmtree(site.state)
     assert "0 copied" in site.run(site.user, "--mbox", files / "Odd.mbox")
     assert "not for mail" in site.run("ann", "--mbox", files / "Odd.mbox", "--folder", "Agenda", status=1)

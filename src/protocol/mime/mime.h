@@ -122,8 +122,8 @@ struct mime_decoder {
 	enum mime_encoding encoding;
 	uint32_t bits; /* of base64: the lowest HAVE of them belong to the next byte */
 	unsigned have;
-	enum { MIME_BEFORE_DATA, MIME_IN_LINE, MIME_AT_LINE, MIME_AFTER_GAP, MIME_IN_FOOTER } place; /* in base64 */
-	bool is_padded;
+	bool has_data, is_in_line, is_in_footer; /* of base64 */
+	bool is_after_gap;                       /* the line so far is empty or ends with padding */
 };
 /* Append IN without its encoding. Returns how many bytes of IN are used, at least one if it has any, and all if it
  * IS_LAST. The rest has to begin the next piece. */

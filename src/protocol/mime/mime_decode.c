@@ -3,7 +3,8 @@
 
 /* An encoded word has at most 75 bytes (RFC 2047 section 2). Some write longer ones, but not beyond a line. */
 #define ENCODED_WORD_MAX 1000
-#define FOOTER_LOOKAHEAD 40 /* the bytes of a line that show whether it begins a footer */
+#define FOOTER_LOOKAHEAD 60  /* the bytes of a line that show whether it belongs to a footer */
+#define MAX_DAMAGED_DIGITS 3 /* among those, in a line of data */
 
 void mime_decode_escapes(struct bytes in, uint8_t mark, bool is_word, struct buffer *to)
 {
@@ -42,23 +43,20 @@ static void decode_quoted_printable(struct bytes in, struct buffer *to)
 #define DIGITS_26(c, v) \
 	DIGITS_8(c, v), DIGITS_8((c) + 8, (v) + 8), DIGITS_8((c) + 16, (v) + 16), DIGITS_2((c) + 24, (v) + 24)
 
-/* Returns whether IN has a digit. */
-static bool decode_base64_digits(struct mime_decoder *d, struct bytes in, struct buffer *to)
+/* Each value plus 1. Comparisons would be mispredicted for most bytes. */
+static const uint8_t base64_digit_values[256] = { DIGITS_26('A', 1), DIGITS_26('a', 27), DIGITS_8('0', 53),
+	                                          DIGITS_2('8', 61), ['+'] = 63,         ['/'] = 64 };
+
+static void decode_base64_digits(struct mime_decoder *d, struct bytes in, struct buffer *to)
 {
-	/* Each value plus 1. Comparisons would be mispredicted for most bytes. */
-	static const uint8_t digits[256] = { DIGITS_26('A', 1), DIGITS_26('a', 27), DIGITS_8('0', 53),
-		                             DIGITS_2('8', 61), ['+'] = 63,         ['/'] = 64 };
 	uint8_t *out = buffer_reserve(to, in.n), *p = out;
 	uint32_t bits = d->bits;
 	unsigned have = d->have;
-	size_t others = 0;
 
 	for (size_t i = 0; i < in.n; i++) {
-		const uint32_t digit = digits[in.p[i]];
+		const uint32_t digit = base64_digit_values[in.p[i]];
 
 		if (digit == 0) {
-			others++;
-			d->is_padded |= in.p[i] == '=';
 			have = in.p[i] == '=' ? 0 : have; /* another piece may follow the padding */
 			continue;
 		}
@@ -72,41 +70,58 @@ static bool decode_base64_digits(struct mime_decoder *d, struct bytes in, struct
 	to->n += (size_t)(p - out);
 	d->bits = bits;
 	d->have = have;
-	return others < in.n;
+	d->has_data |= p > out;
 }
 
 /* Mailing lists append plain text to base64. It begins with a rule, or with words after padding or an empty line.
  * Other foreign characters are ignored, as RFC 2045 section 6.8 requires. */
 static bool begins_footer(struct bytes line, bool is_after_gap)
 {
-	if (line.n > 1 && line.p[0] == line.p[1] && (line.p[0] == '-' || line.p[0] == '_' || line.p[0] == '*'))
+	if (line.n > 1 && line.p[0] == line.p[1] && (line.p[0] == '-' || line.p[0] == '_' || line.p[0] == '*') &&
+	    (line.n == 2 || base64_digit_values[line.p[2]] == 0))
 		return true;
 	if (!is_after_gap)
 		return false;
-	line = bytes_trim(bytes_sub(line, 0, FOOTER_LOOKAHEAD));
+	line = bytes_trim(bytes_sub(line, 0, bytes_find(line, '=')));
 	return bytes_find(line, ' ') < line.n || bytes_find(line, ':') < line.n;
+}
+
+/* Such a line never begins a footer, and it ends one, so damage that resembles a footer does not cut off the rest. */
+static bool is_full_base64_line(struct bytes start)
+{
+	size_t digits = 0;
+
+	for (size_t i = 0; i < start.n; i++)
+		digits += base64_digit_values[start.p[i]] != 0;
+	return digits + MAX_DAMAGED_DIGITS >= FOOTER_LOOKAHEAD && bytes_search(start, BYTES_LIT("://")) == start.n;
+}
+
+static void begin_base64_line(struct mime_decoder *d, struct bytes line)
+{
+	const struct bytes start = bytes_sub(line, 0, FOOTER_LOOKAHEAD);
+
+	if (d->is_in_footer || (d->has_data && begins_footer(start, d->is_after_gap)))
+		d->is_in_footer = !is_full_base64_line(start);
+	d->is_after_gap = true;
 }
 
 /* As mime_decode_piece(). The start of a line is left for the next piece if it is too short to be judged. */
 static size_t continue_base64(struct mime_decoder *d, struct bytes in, bool is_last, struct buffer *to)
 {
 	(void)buffer_reserve(to, in.n);
-	for (size_t at = 0; at < in.n && d->place != MIME_IN_FOOTER;) {
+	for (size_t at = 0; at < in.n;) {
 		const struct bytes rest = bytes_from(in, at), line = bytes_sub(rest, 0, bytes_find(rest, '\n'));
-		const bool is_new_line = d->place == MIME_AT_LINE || d->place == MIME_AFTER_GAP;
+		const struct bytes text = bytes_trim(line);
 
-		if (is_new_line && !is_last && at > 0 && line.n == rest.n && line.n < FOOTER_LOOKAHEAD)
+		if (!is_last && at > 0 && line.n == rest.n && line.n < FOOTER_LOOKAHEAD)
 			return at;
-		if (is_new_line && begins_footer(line, d->place == MIME_AFTER_GAP)) {
-			d->place = MIME_IN_FOOTER;
-			break;
+		if (!d->is_in_line)
+			begin_base64_line(d, line);
+		if (!d->is_in_footer && text.n > 0) {
+			decode_base64_digits(d, text, to);
+			d->is_after_gap = text.p[text.n - 1] == '=';
 		}
-		if (decode_base64_digits(d, line, to))
-			d->place = MIME_IN_LINE;
-		if (line.n < rest.n && d->place != MIME_BEFORE_DATA) {
-			d->place = d->place == MIME_IN_LINE && !d->is_padded ? MIME_AT_LINE : MIME_AFTER_GAP;
-			d->is_padded = false;
-		}
+		d->is_in_line = line.n == rest.n;
 		at += line.n + 1;
 	}
 	return in.n;

@@ -60,6 +60,14 @@ def test_a_footer_after_base64(user):
         assert user.download(found["textBody"][0]["blobId"]) == text.encode()
 
 
+def test_damaged_base64_is_not_a_footer(user):
+    full = "YWJj" * 19
+    for damage, text in {"**YWJj": b"abc", "-----": b"", "\r\nYW Jj" + full: b"abc" * 20, "YQ==\r\nYg== Yw==": b"abc", "YQ==YWJj\r\nYW Jj": b"aabcabc"}.items():
+        part, = get_email(user, user.append(f"{BASE64}{full}\r\n{damage}\r\n{full}\r\nYQ==".encode()), "textBody")["textBody"]
+        data = b"abc" * 19 + text + b"abc" * 19 + b"a"
+        assert (user.download(part["blobId"]), part["size"]) == (data, len(data))
+
+
 def test_a_footer_across_two_pieces(user):
     """Sizes are measured in pieces of 256 KiB."""
     email = user.append((BASE64 + "YWJj" * 65534 + "\r\n\r\nUnsubscribe here").encode())

@@ -8,6 +8,7 @@
 #include "alloc.h"
 #include "indexer_private.h"
 #include "mime_loose.h"
+#include "mime_raw.h"
 
 #define TEXT_MAX (1u << 20)
 /* Few headers of real mail need less, so it costs little to give short ones fewer false hits. */
@@ -70,13 +71,13 @@ static bool add_text(void *arg, struct bytes text, unsigned what)
 	return false;
 }
 
-/* Whether HEADER finds nothing in MESSAGE's header that is not among its texts: the header is within the limit, and no
- * encoded word begins in the name of a field. */
+/* Whether HEADER finds nothing in MESSAGE's header that is not among its texts: the header is within the limits, and
+ * no encoded word begins in the name of a field. */
 static bool has_plain_header(struct bytes message, const struct mime_limits *limits)
 {
 	struct bytes header = mime_header_of(message), name, body;
 
-	if (header.n > limits->header)
+	if (header.n > limits->header || mime_raw_exceeds_limit(header))
 		return false;
 	while (mime_next_field(&header, &name, &body)) {
 		if (bytes_search(name, BYTES_LIT("=?")) < name.n)

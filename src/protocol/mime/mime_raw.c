@@ -20,6 +20,17 @@ bool mime_is_raw(struct bytes text)
 	return false;
 }
 
+bool mime_raw_exceeds_limit(struct bytes text)
+{
+	size_t count = 0;
+
+	if (!mime_is_raw(text))
+		return false;
+	while (text.n > 0)
+		count += mime_is_raw(mime_take_line(&text, NULL));
+	return count > MAX_RAW_LINES;
+}
+
 /* Of PART and its descendants, without attached messages. Empty: they name none but ASCII and UTF-8. */
 static struct bytes first_body_charset(const struct mime_part *part, struct arena *a)
 {

@@ -17,5 +17,7 @@ struct bytes mime_raw_header(struct bytes message, const struct mime_limits *lim
 
 /* Whether TEXT has such bytes. */
 bool mime_is_raw(struct bytes text);
+/* Whether TEXT has more such lines than are converted. A field may then read differently when it is taken alone. */
+bool mime_raw_exceeds_limit(struct bytes text);
 
 #endif

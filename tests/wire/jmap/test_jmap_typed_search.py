@@ -15,14 +15,18 @@ def plain(text):
     return message(body=text, Content_Type="text/plain; charset=utf-8")
 
 
-@pytest.mark.parametrize("others", [0, 200], ids=["read", "indexed"])
+@pytest.mark.parametrize("others", [0, 2000], ids=["read", "indexed"])  # with fewer, a search for a subject does not use the index
 def test_what_people_type(jmap_cluster, user, others):
     ids = [user.append(plain(text)) for text in TEXTS]
+    korean = "Subject: 안녕하세요\r\nContent-Type: text/plain; charset=euc-kr\r\n\r\nx"
+    raw = {user.append(("X-Raw: 가\r\n" * lines + korean).encode("euc-kr")) for lines in (0, 100)}
     if others:
         user.imap(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in (plain(f"Number {n}") for n in range(others))))
         master = jmap_cluster.members["backenda1"]
         wait_for(lambda: (now := status(master))["search_index"] == "current" and now["search_lag"] == 0, "all is indexed", 90)
     assert {typed: sorted(map(ids.index, user.call("Email/query", filter={"body": typed})["ids"])) for typed in FOUND} == FOUND
+    assert set(user.call("Email/query", filter={"subject": "안녕하세요"})["ids"]) == raw
+    assert "* SEARCH 10 11" in map(str.strip, user.imap("EXAMINE INBOX") + user.imap("SEARCH CHARSET UTF-8 SUBJECT {15+}\r\n안녕하세요".encode()))
     for word, number in ("Müller", 1), ("muller", 8), ("Søren’s", 2), ("مُحَمَّد", 4):
         lines = user.imap("EXAMINE INBOX") + user.imap(b"SEARCH CHARSET UTF-8 BODY {%d+}\r\n%s" % (len(word.encode()), word.encode()))
         assert f"* SEARCH {number}" in map(str.strip, lines)

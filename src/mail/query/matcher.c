@@ -114,11 +114,12 @@ static struct bytes header_of(struct matcher *m, bool is_kept)
 /* The same with raw text in UTF-8. It lasts until the next call. */
 static struct bytes readable_header_of(struct matcher *m, bool is_kept)
 {
-	const struct bytes header = header_of(m, is_kept);
+	struct bytes header = header_of(m, is_kept);
 
 	if (!mime_is_raw(header))
 		return header;
 	arena_fini(&m->converted);
+	header = arena_copy(&m->converted, header); /* the view lends it only until the next lookup */
 	return mime_raw_by_structure(header, structure_of(m), &m->converted);
 }
 

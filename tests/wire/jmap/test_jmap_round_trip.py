@@ -72,6 +72,14 @@ def test_edits_win_over_what_was_read(user):
     assert b"Some text." in create(user, {**TEXT, "attachments": get_email(user, email, "textBody")["textBody"]})[1]
 
 
+def test_a_forwarded_part_does_not_bring_its_old_recipients(user):
+    email = user.append(message(Cc="old@example.org", Bcc="old@example.net", Content_Description="kept"))
+    parts = get_email(user, email, "textBody", bodyProperties=PART)["textBody"]
+    for place in "textBody", "attachments":
+        _, raw = create(user, {"to": [{"email": "new@example.org"}], place: parts})
+        assert b"old@" not in raw and b"Content-Description: kept" in raw
+
+
 def test_types_of_attachments(user):
     blob, unknown = user.upload(b"x"), "application/octet-stream"
     types = {"": unknown, "pdf": unknown, "multipart/related": unknown, "text/csv;charset=koi8-r": "text/csv; charset=koi8-r",

@@ -10,6 +10,7 @@
 #include "mime.h"
 
 #define MAX_NAMED_PROBLEMS 50
+#define MAX_VALUE_FIELD_BYTES 1024 /* of JSON; each part that uses the body value reads it again */
 #define MAX_MESSAGE_ID_DOMAIN 200
 
 /* ---- for all parts ---- */
@@ -78,11 +79,17 @@ static void note_named_fields(struct composer *x, json_t *owner, json_t *names)
 	}
 }
 
-/* The fields that describe the content of an Email belong to its old body, and a transfer encoding is chosen again. */
+/* The fields that describe the content of an Email belong to its old body, and a transfer encoding is chosen again.
+ * An outermost part lists the whole header of its old email, whose recipients must not become those of the new one. */
+static bool is_listed_field_used(struct bytes name, bool is_of_part)
+{
+	return bytes_starts_nocase(name, BYTES_LIT("Content-")) == is_of_part &&
+	       !bytes_equal_nocase_str(name, "Content-Transfer-Encoding");
+}
+
 void composer_add_listed_fields(struct composer *x, struct header_draft *h, json_t *owner, const char *path)
 {
 	const json_t *list = json_get_value(owner, "headers");
-	const struct bytes skipped = bytes_of(owner == x->in->email ? "content-" : "content-transfer-encoding");
 	const char *problem = json_is_array(list) ? NULL : "must be a list";
 	json_t *named;
 
@@ -98,7 +105,7 @@ void composer_add_listed_fields(struct composer *x, struct header_draft *h, json
 
 		if (!email_is_field_name(field.name) || !json_is_string(value)) {
 			problem = "must have the names and values of header fields";
-		} else if (!bytes_starts_nocase(field.name, skipped) &&
+		} else if (is_listed_field_used(field.name, owner != x->in->email) &&
 		           json_object_get(named, field_key(x, field.name)) == NULL) {
 			problem = compose_field(x->to, &field, value);
 			json_object_set_new(h->names, field_key(x, field.name), json_true());
@@ -210,6 +217,9 @@ static void check_body_value(struct composer *x, const char *id, json_t *given)
 		           (!bytes_starts(bytes_of(name), BYTES_LIT("header:")) ||
 		            json_object_size(given) > MAX_VALUE_MEMBERS)) {
 			composer_reject(x, path, name, "is not a property of an EmailBodyValue");
+		} else if (strcmp(name, "value") != 0 &&
+		           json_dumpb(value, NULL, 0, JSON_COMPACT | JSON_ENCODE_ANY) > MAX_VALUE_FIELD_BYTES) {
+			composer_reject(x, path, name, "is too long for a body value, but can be given for a part");
 		}
 	}
 }
@@ -304,15 +314,15 @@ static bool has_html_part(const json_t *list)
 	return false;
 }
 
-/* Email/get also lists the images of one alternative as attachments. */
+/* Email/get also lists the images of one alternative as attachments. To limit the work, only one part is compared in
+ * full. */
 static bool is_in_body(const json_t *list, const json_t *part)
 {
 	const json_t *blob = json_get_value(part, "blobId");
 
-	for (size_t i = 0; blob != NULL && i < json_array_size(list) && i < COMPOSE_MAX_PARTS; i++) {
-		if (json_equal(json_object_get(json_array_get(list, i), "blobId"), blob) &&
-		    json_equal(json_array_get(list, i), part))
-			return true;
+	for (size_t i = 0; json_is_string(blob) && i < json_array_size(list) && i < COMPOSE_MAX_PARTS; i++) {
+		if (json_equal(json_object_get(json_array_get(list, i), "blobId"), blob))
+			return json_equal(part, json_array_get(list, i));
 	}
 	return false;
 }

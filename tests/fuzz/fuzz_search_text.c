@@ -1,9 +1,11 @@
 /* fuzz_search_text.c - charsets and encodings, as SEARCH sees them. Input: a charset LF, a text.
  *
  * Whatever comes in, UTF-8 comes out; a part of a text is found in it, in a header and in a body, plain and folded,
- * exactly and more or less. */
+ * exactly, loosely and more or less. The text index lets it pass. Base64 gives the same bytes in pieces as at once. */
 #include "fuzz.h"
+#include "mime_loose.h"
 #include "mime_private.h"
+#include "trigram_filter.h"
 
 static const struct mime_limits limits = { .parts = 20, .depth = 6, .header = 4096 };
 
@@ -36,9 +38,46 @@ static struct bytes middle_of(struct bytes text)
 	return from < to ? bytes_sub(text, from, to - from) : BYTES_NONE;
 }
 
+/* The filter of the text FOLDED passes KEY, if both are prepared as the indexer and a search prepare them. */
+static void check_indexed(struct bytes folded, struct bytes key)
+{
+	static struct filter_maker *maker;
+	struct buffer text = { 0 }, asked = { 0 }, filter = { 0 };
+	struct filter_probe probes[FILTER_PROBES_MAX];
+	uint8_t width;
+
+	if (maker == NULL)
+		maker = filter_maker_new();
+	mime_simplify(folded, &text);
+	mime_simplify(key, &asked);
+	filter_add_text(maker, buffer_bytes(&text));
+	width = filter_finish(maker, 0, 1, &filter);
+	for (size_t i = filter_probes(buffer_bytes(&asked), probes); i-- > 0;)
+		FUZZ_CHECK(filter_passes(filter.p + probes[i].slice * width, width, 0, probes[i]));
+	buffer_fini(&text);
+	buffer_fini(&asked);
+	buffer_fini(&filter);
+}
+
+static void check_base64_pieces(struct bytes text)
+{
+	struct mime_decoder decoder = { .encoding = MIME_BASE64 };
+	struct buffer whole = { 0 }, joined = { 0 };
+
+	FUZZ_CHECK(mime_decode_transfer(BYTES_LIT("base64"), text, &whole));
+	while (text.n > 0) {
+		const struct bytes piece = bytes_sub(text, 0, 64);
+
+		text = bytes_from(text, mime_decode_piece(&decoder, piece, piece.n == text.n, &joined));
+	}
+	FUZZ_CHECK(bytes_equal(buffer_bytes(&whole), buffer_bytes(&joined)));
+	buffer_fini(&whole);
+	buffer_fini(&joined);
+}
+
 static void check_found(struct bytes utf8)
 {
-	struct buffer message = { 0 }, key = { 0 };
+	struct buffer message = { 0 }, key = { 0 }, folded = { 0 };
 	struct arena a = { 0 };
 	struct bytes middle = middle_of(utf8);
 
@@ -49,7 +88,17 @@ static void check_found(struct bytes utf8)
 	FUZZ_CHECK(mime_text_contains(buffer_bytes(&message), &limits, buffer_bytes(&key), false));
 	/* What is there as it stands is there more or less. */
 	FUZZ_CHECK(mime_fuzzy_text(mime_fuzzy_new(&a, buffer_bytes(&key)), buffer_bytes(&message), &limits, false) > 0);
+	charset_fold(utf8, &folded);
+	check_indexed(buffer_bytes(&folded), buffer_bytes(&key));
+
+	buffer_clear(&key);
+	mime_loose_key(middle, &key);
+	check_utf8(buffer_bytes(&key));
+	if (mime_has_words(middle))
+		FUZZ_CHECK(mime_loose_text(buffer_bytes(&message), &limits, buffer_bytes(&key), false));
+	check_indexed(buffer_bytes(&folded), buffer_bytes(&key));
 	arena_fini(&a);
+	buffer_fini(&folded);
 	buffer_fini(&message);
 	buffer_fini(&key);
 }
@@ -75,6 +124,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	FUZZ_CHECK(mime_decode_transfer(BYTES_LIT("quoted-printable"), text, &decoded));
 	FUZZ_CHECK(mime_decode_transfer(BYTES_LIT("base64"), text, &decoded));
 	FUZZ_CHECK(decoded.n <= 3 * text.n);
+	check_base64_pieces(text);
 
 	/* Decoded or not, a header holds what is in it. */
 	buffer_add_str(&header, "Subject: ");

@@ -51,7 +51,7 @@ fuzz_targets = {
   'salvage': ['base', 'mime', 'imap', 'kv', 'store'],
   'sasl_server': ['base', 'auth'],
   'filter_block': ['base', 'fulltext'],
-  'search_text': ['base', 'mime'],
+  'search_text': ['base', 'mime', 'fulltext'],
   'sieve_parse': ['base', 'sieve'],
   'sieve_run': ['base', 'mime', 'sieve'],
   'token': ['base', 'auth'],

@@ -22,6 +22,7 @@
 #define SMTP_CLOSING 421
 #define SMTP_MAX_REPLY_LINE 4096
 #define SMTP_QUIT_MS 1000
+#define SMTP_RECIPIENTS_PER_TIMEOUT 100 /* each takes a round trip */
 #define SMTP_CHUNK 16384
 
 struct smtp_client {
@@ -255,6 +256,7 @@ static enum attempt attempt_of_smtp_refusal(unsigned code)
 /* Whether the message can be sent. */
 static bool send_smtp_recipients(struct smtp_client *s, const struct outgoing *mail, const char *const *to)
 {
+	const uint64_t timeout_ms = config_number(s->outbox->backend->cfg, "outbox_timeout_s") * 1000;
 	bool has_any = false;
 
 	for (size_t i = 0; i < mail->job->recipient_count; i++) {
@@ -269,6 +271,8 @@ static bool send_smtp_recipients(struct smtp_client *s, const struct outgoing *m
 				                                                  : attempt_of_smtp_refusal(s->code),
 				                                      arena_str(s->arena, bytes_of(s->reply)) };
 		has_any = has_any || is_accepted;
+		if ((i + 1) % SMTP_RECIPIENTS_PER_TIMEOUT == 0)
+			client_stream_set_deadline(s->stream, clock_mono_ms() + timeout_ms);
 	}
 	return has_any;
 }

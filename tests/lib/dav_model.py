@@ -1,5 +1,6 @@
 """A DAV client that follows only sync tokens, and a model of what an account's calendar and address book may contain."""
 import itertools
+import json
 import re
 
 import dav
@@ -75,7 +76,7 @@ class Device:
         name = rng.choice(NAMES)
         path = (client.calendar if name.endswith(".ics") else client.addressbook) + name
         version = None if rng.random() < 0.25 else next(self.versions)
-        data = dav.event(uid=name, description=str(version)) if name.endswith(".ics") else dav.card(uid=name, note=str(version))
+        data = dav.event(uid=name, summary=str(version), description=str(version)) if name.endswith(".ics") else dav.card(uid=name, fn=str(version), note=str(version))
         self.possible[name].add(version)
         self.history[name].add(version)
         if (client.delete(path) if version is None else client.put(path, data)).status in (201, 204):
@@ -101,3 +102,12 @@ class Device:
             assert found.get(name) in self.history[name], f"{client.name} has version {found[name]} of {name}, which is another account's"
             assert found.get(name) in self.possible[name], f"{client.name} has version {found.get(name)} of {name}, instead of {self.possible[name]}"
         self.may_forget = False
+
+    def check_bin(self, client):
+        """The title of an item is its version."""
+        response = client.request("GET", "/api/v1/account/deleted-items")
+        if response.status >= 500:
+            raise Unavailable(response)
+        assert response.status == 200, response
+        foreign = {int(item["title"]) for item in json.loads(response.text)["items"]}.difference(*self.history.values())
+        assert not foreign, f"the bin of {client.name} has the versions {foreign}, which are another account's"

@@ -588,6 +588,7 @@ class Year:
             self.check_jmap(account, subjects)
             with self.site.dav(account) as client:
                 self.devices[account].check(client)
+                self.devices[account].check_bin(client)
         lost = {subject: self.model.messages[subject].owners for subject in self.model.due() - set(found)}
         assert not lost, f"lost: {lost}"
         listed = self.site.user_names() & set(NAMES)

@@ -35,7 +35,6 @@ void identity_fini(struct identity *id)
 	login_stay_end(&id->stay);
 	free(id->user);
 	free(id->authcid);
-	free(id->app_password);
 	free(id->account);
 	free(id->permit);
 	*id = (struct identity){ 0 };

@@ -25,9 +25,7 @@
 struct identity {
 	char *user;              /* owned; the name it acts as; NULL: not authenticated */
 	char *authcid;           /* owned; the name whose password was given */
-	char *app_password;      /* owned; the name of the application password that was given; NULL: none was */
 	char *account;           /* owned; at a frontend, the id of USER's account at the login; NULL: none */
-	bool has_token;          /* an OAuth token was given */
 	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
 	bool suits_jmap;         /* the same credentials would open USER's JMAP session */
@@ -122,6 +120,7 @@ struct login {
 	struct on_demand_wait fetch;
 	struct login_proof proof;
 	uint64_t file_secret;       /* permit_file_secret() when the password was looked up */
+	int64_t token_ends_s;       /* of an OAuth token that is right, as from oauth_check() */
 	struct permit_watch *watch; /* owned; of the login in force */
 	void (*revoked)(void *arg, const char *reason);
 	void *revoked_arg;

@@ -223,10 +223,8 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	if (!admit_identity(l, authcid, authzid, &why))
 		return why.kind == FAULT_CLIENT ? login_refuse(l, REASON_AUTHORIZATION, &why)
 		                                : login_unavailable(l, &why);
-	id->app_password = l->proof.app_password[0] != '\0' ? must_strdup(l->proof.app_password) : NULL;
 	if (l->class->has_mailboxes && l->class->daemons == LOGIN_NO_DAEMONS)
 		id->account = login_cluster_account(l, authzid);
-	id->has_token = login_uses_token(l);
 	id->is_admin = auth_is_admin(cfg, authzid);
 	id->is_proxy = auth_is_proxy(cfg, authcid);
 	id->suits_jmap = (login_uses_token(l) || (l->proof.source != NULL && auth_takes_passwords(cfg, true))) &&

@@ -40,6 +40,7 @@ struct login_check {
 	struct buffer name, secret; /* of the question */
 	enum check_result result;
 	struct buffer user; /* whom the token names */
+	int64_t token_ends_s;
 	struct fault why;
 };
 
@@ -87,7 +88,8 @@ static enum check_result verify_sign_on(struct login_check *c, struct worker *on
 
 static enum check_result verify_token(struct login_check *c, struct worker *on)
 {
-	return check_of(oauth_ask(c->service->oauth, buffer_bytes(&c->secret), on, &c->user, &c->why));
+	return check_of(
+		oauth_ask(c->service->oauth, buffer_bytes(&c->secret), on, &c->user, &c->token_ends_s, &c->why));
 }
 
 static enum check_result verify_with_file(struct login_check *c, struct worker *on)
@@ -148,6 +150,7 @@ static void done(struct work_item *w, bool was_run)
 	}
 	if (l != NULL) {
 		l->check = NULL;
+		l->token_ends_s = c->token_ends_s;
 		login_checked(l, c->result, buffer_bytes(&c->user), &c->why);
 	}
 	free_check(c);
@@ -245,7 +248,7 @@ static enum check_result check_token(struct login *l, const struct sasl_question
 		refresh(s);
 	if (l->sign_on_problem != NULL)
 		return ask(l, s->workers, verify_sign_on, q, BYTES_NONE, why);
-	result = oauth_check(s->oauth, q->secret, name_r, why);
+	result = oauth_check(s->oauth, q->secret, name_r, &l->token_ends_s, why);
 	return result == OAUTH_ASK ? ask(l, s->workers, verify_token, q, BYTES_NONE, why) : check_of(result);
 }
 

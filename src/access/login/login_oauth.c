@@ -35,7 +35,7 @@
 struct remembered {
 	struct list by_age;
 	uint8_t hash[HASH_SIZE];
-	int64_t until_s;
+	int64_t until_s, token_ends_s;
 	char *name; /* owned */
 };
 
@@ -286,7 +286,12 @@ static void hash_of(struct bytes token, uint8_t to[HASH_SIZE])
 		abort();
 }
 
-static bool is_remembered(struct oauth *o, const uint8_t hash[HASH_SIZE], struct buffer *name_r)
+static int64_t end_with_leeway(const struct oauth *o, int64_t expires)
+{
+	return expires != INT64_MAX ? expires + o->rules.leeway_s : 0;
+}
+
+static bool is_remembered(struct oauth *o, const uint8_t hash[HASH_SIZE], struct buffer *name_r, int64_t *ends_r)
 {
 	struct remembered *r;
 	bool is = false;
@@ -297,6 +302,7 @@ static bool is_remembered(struct oauth *o, const uint8_t hash[HASH_SIZE], struct
 		forget(o, r);
 	} else if (r != NULL) {
 		buffer_add_str(name_r, r->name);
+		*ends_r = r->token_ends_s;
 		is = true;
 	}
 	(void)pthread_mutex_unlock(&o->lock);
@@ -319,6 +325,7 @@ static void remember(struct oauth *o, const uint8_t hash[HASH_SIZE], struct byte
 	r = must_calloc(1, sizeof(*r));
 	memcpy(r->hash, hash, HASH_SIZE);
 	r->until_s = until;
+	r->token_ends_s = end_with_leeway(o, expires);
 	r->name = bytes_to_str(name);
 	list_init(&r->by_age);
 	list_push(&o->by_age, &r->by_age);
@@ -341,7 +348,7 @@ enum keys { KEYS_NONE, KEYS_OTHERS, KEYS_ITS };
 
 /* By the keys that are here. */
 static enum oauth_result by_keys(struct oauth *o, struct bytes token, enum keys *keys_r, struct buffer *name_r,
-                                 struct fault *why)
+                                 int64_t *ends_r, struct fault *why)
 {
 	struct jwt_claims claims = { 0 };
 	enum jwt_result result = JWT_NO_KEY;
@@ -355,6 +362,7 @@ static enum oauth_result by_keys(struct oauth *o, struct bytes token, enum keys 
 	(void)pthread_rwlock_unlock(&o->keys_lock);
 	if (result == JWT_RIGHT)
 		buffer_add(name_r, buffer_bytes(&claims.name));
+	*ends_r = end_with_leeway(o, claims.expires);
 	jwt_claims_fini(&claims);
 	return result_of(result);
 }
@@ -440,7 +448,7 @@ void oauth_refresh(struct oauth *o, struct worker *on)
 /* ---- the issuer's word ---- */
 
 static enum oauth_result introspect(struct oauth *o, struct bytes token, struct worker *on, struct buffer *name_r,
-                                    struct fault *why)
+                                    int64_t *ends_r, struct fault *why)
 {
 	struct http_request r = { .url = o->ask_url,
 		                  .user = config_string(o->config, "oauth_client_id"),
@@ -472,6 +480,7 @@ static enum oauth_result introspect(struct oauth *o, struct bytes token, struct 
 	explicit_bzero(form.p, form.n);
 	buffer_fini(&form);
 	buffer_fini(&answer);
+	*ends_r = end_with_leeway(o, claims.expires);
 	jwt_claims_fini(&claims);
 	return result;
 }
@@ -481,7 +490,8 @@ static bool has_keys(const struct oauth *o)
 	return o->file != NULL || o->keys_url != NULL;
 }
 
-enum oauth_result oauth_check(struct oauth *o, struct bytes token, struct buffer *name_r, struct fault *why)
+enum oauth_result oauth_check(struct oauth *o, struct bytes token, struct buffer *name_r, int64_t *ends_r,
+                              struct fault *why)
 {
 	bool is_jwt = has_keys(o) && jwt_is_one(token);
 	uint8_t hash[HASH_SIZE];
@@ -497,7 +507,7 @@ enum oauth_result oauth_check(struct oauth *o, struct bytes token, struct buffer
 		look_again(o);
 		just_asked = was_just_asked(o);
 		is_away = atomic_load(&o->is_away);
-		result = by_keys(o, token, &keys, name_r, why);
+		result = by_keys(o, token, &keys, name_r, ends_r, why);
 		if (keys == KEYS_ITS || o->keys_url == NULL)
 			return result;
 		return keys == KEYS_OTHERS && just_asked ? without_its_key(is_away, why) : OAUTH_ASK;
@@ -508,22 +518,22 @@ enum oauth_result oauth_check(struct oauth *o, struct bytes token, struct buffer
 		return OAUTH_WRONG;
 	}
 	hash_of(token, hash);
-	return is_remembered(o, hash, name_r) ? OAUTH_RIGHT : OAUTH_ASK;
+	return is_remembered(o, hash, name_r, ends_r) ? OAUTH_RIGHT : OAUTH_ASK;
 }
 
 enum oauth_result oauth_ask(struct oauth *o, struct bytes token, struct worker *on, struct buffer *name_r,
-                            struct fault *why)
+                            int64_t *ends_r, struct fault *why)
 {
 	enum oauth_result result;
 	enum keys keys;
 	bool is_away;
 
 	if (!has_keys(o) || !jwt_is_one(token))
-		return introspect(o, token, on, name_r, why);
+		return introspect(o, token, on, name_r, ends_r, why);
 	if (!fetch(o, false, on, why))
 		return OAUTH_UNAVAILABLE;
 	is_away = atomic_load(&o->is_away);
-	result = by_keys(o, token, &keys, name_r, why);
+	result = by_keys(o, token, &keys, name_r, ends_r, why);
 	return keys == KEYS_ITS ? result : without_its_key(is_away, why);
 }
 

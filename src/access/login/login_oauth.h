@@ -23,11 +23,13 @@ void oauth_close(struct oauth **o);
 /* Read the file of keys again. */
 void oauth_reload(struct oauth *o);
 
-/* What can be said at once; NAME_R: appended with OAUTH_RIGHT. OAUTH_ASK: oauth_ask() has to be called. */
-enum oauth_result oauth_check(struct oauth *o, struct bytes token, struct buffer *name_r, struct fault *why);
+/* What can be said at once. With OAUTH_RIGHT, the user is appended to NAME_R, and *ENDS_R is the second from which the
+ * token is refused, or 0 if it does not expire. OAUTH_ASK: oauth_ask() has to be called. */
+enum oauth_result oauth_check(struct oauth *o, struct bytes token, struct buffer *name_r, int64_t *ends_r,
+                              struct fault *why);
 /* The same on a worker's thread: may ask the issuer about the token, or for its keys. */
 enum oauth_result oauth_ask(struct oauth *o, struct bytes token, struct worker *on, struct buffer *name_r,
-                            struct fault *why);
+                            int64_t *ends_r, struct fault *why);
 /* Whether the keys are old enough to be asked for again; says so once for each time. The caller has oauth_refresh()
  * called on a worker. */
 bool oauth_is_due(struct oauth *o);

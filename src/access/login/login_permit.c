@@ -60,6 +60,7 @@ struct permit *login_permit_issue(const struct login *l, const char *authcid, co
 	                                       .id = credential_id_of_login(l, &c, holder),
 	                                       .precedes_factor = l->class->asks_for_factor,
 	                                       .login = authcid,
+	                                       .token_ends_s = login_uses_token(l) ? (uint64_t)l->token_ends_s : 0,
 	                                       .holder.name = holder,
 	                                       .user.name = strcmp(user, holder) != 0 ? user : NULL });
 	if (l->registry == NULL)

@@ -39,7 +39,8 @@ struct permit {
 	const char *id;
 	const char *login;          /* only of a session: the holder's name in users_file */
 	uint64_t secret;            /* only of a session: identifies the stored password; 0 if Roost has none */
-	uint64_t ticket_us;         /* only of a session: when its ticket was issued; 0 if it has none */
+	uint64_t ticket_us;         /* only of a session: when its first ticket was issued; 0 if it has none */
+	uint64_t token_ends_s;      /* only for tickets: when the OAuth token expires; 0: never */
 	struct permit_party holder; /* who has logged in */
 	struct permit_party user;   /* for whom; the name is NULL if that is the holder */
 };

@@ -14,10 +14,10 @@ enum stream_ticket_kind {
 	STREAM_TICKET_IN_EVENT,   /* for resuming an EventSource; it is never part of a URL */
 };
 
-unsigned stream_ticket_lifetime_s(enum stream_ticket_kind kind);
-/* Append a ticket in base64url for P, which is the permit of a session. */
-void stream_ticket_write(const struct permit_context *c, enum stream_ticket_kind kind, const struct permit *p,
-                         struct buffer *to);
+/* Append a ticket in base64url for P, which is the permit of a session, and return the second from which it is
+ * refused. The lifetime counts from the login with a credential, so a ticket cannot renew itself. */
+uint64_t stream_ticket_write(const struct permit_context *c, enum stream_ticket_kind kind, const struct permit *p,
+                             struct buffer *to);
 /* Returns the permit, which the caller must judge and free. NULL: TICKET is forged, expired or of another kind. */
 struct permit *stream_ticket_read(const struct config *config, enum stream_ticket_kind kind, struct bytes ticket);
 

@@ -309,7 +309,7 @@ static void begin_session_inquiry(struct http_exchange *x, const struct fe_calle
 	q = must_alloc(sizeof(*q));
 	*q = (struct session_inquiry){ .x = x, .user = *user, .lookup = fe_call_look_up(user, true, send_session, q) };
 	if (http_field(x, "Origin").n > 0 || http_field(x, "Sec-Fetch-Site").n > 0)
-		fe_jmap_add_ticket(user->shard->fe, STREAM_TICKET_IN_SESSION, user->permit, &q->ticket);
+		(void)fe_jmap_add_ticket(user->shard->fe, STREAM_TICKET_IN_SESSION, user->permit, &q->ticket);
 	http_on_abort(x, abort_session_inquiry, q);
 }
 

@@ -26,24 +26,24 @@ struct ticket_login {
 
 /* ---- issuing ---- */
 
-void fe_jmap_add_ticket(const struct frontend *fe, enum stream_ticket_kind kind, const struct permit *p,
-                        struct buffer *to)
+uint64_t fe_jmap_add_ticket(const struct frontend *fe, enum stream_ticket_kind kind, const struct permit *p,
+                            struct buffer *to)
 {
 	struct permit_context c = { registry_read(), fe->config, fe->users };
+	const uint64_t end_s = stream_ticket_write(&c, kind, p, to);
 
-	stream_ticket_write(&c, kind, p, to);
 	registry_end(&c.registry);
+	return end_s;
 }
 
 static void send_requested_ticket(struct http_exchange *x, const struct fe_caller *user)
 {
 	const int64_t now = clock_wall_s();
 	struct buffer ticket = { 0 }, body = { 0 };
-	json_t *object;
+	const uint64_t end_s = fe_jmap_add_ticket(user->shard->fe, STREAM_TICKET_REQUESTED, user->permit, &ticket);
+	json_t *object = json_pack("{s:o,s:o,s:o}", "value", jmap_adopt_string(&ticket), "generatedOn",
+	                           jmap_date(now, 0), "validUntil", jmap_date((int64_t)end_s, 0));
 
-	fe_jmap_add_ticket(user->shard->fe, STREAM_TICKET_REQUESTED, user->permit, &ticket);
-	object = json_pack("{s:o,s:o,s:o}", "value", jmap_adopt_string(&ticket), "generatedOn", jmap_date(now, 0),
-	                   "validUntil", jmap_date(now + stream_ticket_lifetime_s(STREAM_TICKET_REQUESTED), 0));
 	jmap_json_write(&body, object);
 	http_respond(x, 200, "application/json", buffer_bytes(&body));
 	json_decref(object);

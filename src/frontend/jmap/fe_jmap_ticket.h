@@ -9,8 +9,9 @@
 /* In the id of an event, a ticket follows the states after this character. */
 #define FE_JMAP_TICKET_SEPARATOR '.'
 
-void fe_jmap_add_ticket(const struct frontend *fe, enum stream_ticket_kind kind, const struct permit *p,
-                        struct buffer *to);
+/* As stream_ticket_write(). */
+uint64_t fe_jmap_add_ticket(const struct frontend *fe, enum stream_ticket_kind kind, const struct permit *p,
+                            struct buffer *to);
 void fe_jmap_serve_ticket(struct frontend *fe, struct http_exchange *x);
 
 /* Whether the request for an EventSource logs in with a ticket. A client that can send credentials keeps the URL from

@@ -1,10 +1,13 @@
 """How browsers log in to streams. test_revocation.py covers the end of their access, and a second frontend."""
 import contextlib
 import json
+import time
 import urllib.parse
 
 import pytest
 
+import issuer
+import scratch
 from http_wire import Http1
 from jmap import URN, Client, JmapCluster, basic
 from jmap_push import EventSource, WebSocket, request_ticket
@@ -12,6 +15,7 @@ from roost import PASSWORD, reload, wait_for
 from wrong_clock import Clock, has_faketime
 
 TICKETS = "com:linagora:params:jmap:ws:ticket"
+KEY = issuer.Key("ES256", "one")
 
 
 def browser_session(user):
@@ -73,8 +77,18 @@ def test_a_ticket_opens_only_its_streams(user):
 
 
 @pytest.fixture(scope="module")
-def m():
-    cluster = JmapCluster({"backenda": ["backenda1"]}, log_level="debug").start()
+def provider():
+    server = issuer.Server(scratch.directory("roost-issuer."))
+    server.answers["/keys"] = (200, issuer.jwks(KEY))
+    yield server
+    server.stop()
+
+
+@pytest.fixture(scope="module")
+def m(provider):
+    cluster = JmapCluster({"backenda": ["backenda1"]}, log_level="debug", oauth_issuer=issuer.ISSUER, oauth_audience=issuer.AUDIENCE,
+                          oauth_jwks_url=provider.url + "/keys", oauth_introspection_url=provider.url + "/introspect", oauth_ca_file=provider.ca,
+                          trusted_proxies="127.0.0.1").start()
     yield cluster
     cluster.stop()
 
@@ -86,12 +100,22 @@ def test_other_origins_and_the_log(m):
         reload(m.front, jmap_cors_origins="*")
         assert socket_status(user, "?ticket=" + ticket, Origin=page) == 101
         assert [socket_status(user, query, user.authorization, Origin=page) for query in ("", "?ticket=", "?basic=%", "?basic=")] == [403, 401, 401, 403]
-        wait_for(lambda: "status=101" in m.front.text(), "the request is logged")
-        assert ticket[:20] not in m.front.text()
+        wrong = basic(user.name, "mistyped")[6:]
+        queries = "?basic=" + wrong, f"?access_token={user.name}:mistyped", "?basic=" + user.authorization[6:]
+        assert [socket_status(user, query) for query in queries] == [401, 401, 101]
+        wait_for(lambda: m.front.text().count("path=/jmap/ws status=101") >= 2, "the requests are logged")
+        assert not [secret for secret in (ticket[:20], wrong, "mistyped", user.authorization[6:]) if secret in m.front.text()]
+
+
+def test_a_ticket_obeys_privileged_networks(m):
+    with contextlib.closing(m.new_user()) as user:
+        query = "?ticket=" + request_ticket(user)
+        reload(m.front, privileged_networks="192.0.2.1", privileged_accounts=user.name)
+        assert [socket_status(user, query, X_Forwarded_For=peer, X_Forwarded_Proto="https") for peer in ("192.0.2.1", "192.0.2.2")] == [101, 401]
 
 
 @pytest.mark.skipif(not has_faketime(), reason="libfaketime is not installed")
-def test_tickets_expire_and_an_event_source_still_resumes(m):
+def test_tickets_expire_and_an_event_source_still_resumes(m, provider):
     late = m.add_frontend(m.values, web=True)
     late.stop()
     clock = Clock(late)
@@ -99,10 +123,18 @@ def test_tickets_expire_and_an_event_source_still_resumes(m):
     with contextlib.closing(m.new_user()) as user:
         there = Client(late, user.name)
         requested, in_session, last_id = request_ticket(user), session_ticket(user), first_id(user)
-        for seconds, expected in (0, [200, 200, 200]), (-300, [401, 200, 200]), (90, [401, 200, 200]), (90_000, [401, 401, 401]), (700, [401, 401, 200]):
+        claims = issuer.claims(user.name, exp=int(time.time()) + 3600)
+        provider.answers["/introspect"] = (200, json.dumps({"active": True, **claims}))
+        of_tokens = [first_id(Client(m.front, user.name, "Bearer " + token)) for token in 2 * [issuer.token(KEY, claims), "opaque"]]  # then from the caches
+        assert {events_status(there, "expired", id) for id in of_tokens} == {200}
+        for seconds, expected in (0, [200, 200, 200]), (-300, [401, 200, 200]), (90, [401, 200, 200]), (80_000, [401, 401, 200]):
             clock.set(seconds)
             wait_for(lambda: [events_status(there, *ticket) for ticket in ([requested], [in_session], [in_session, last_id])] == expected, f"{seconds} s later")
+        assert {events_status(there, "expired", id) for id in of_tokens} == {401}
         user.deliver()
         with EventSource(there, ticket=in_session, last_id=last_id) as source:
-            assert source.event().name is None
+            newest_id = source.event().id
             source.until_current(user)
+        assert events_status(there, in_session, newest_id) == 200
+        clock.set(90_000)
+        wait_for(lambda: events_status(there, in_session, newest_id) == 401, "a day has passed since the login")

@@ -3,7 +3,7 @@
  * The response begins only when the current states are known, so a client that has its head misses no change.
  *
  * A browser reconnects with the same URL, whose ticket has expired by then, and with the id of the last event. If a
- * ticket has opened the stream, each id therefore includes a new ticket, and an id is sent at least once an hour. */
+ * ticket has opened the stream, each id therefore includes one that lasts longer. */
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -12,14 +12,12 @@
 #include "push_state.h"
 
 #define MAX_PING_S 3600
-#define TICKET_RENEWAL_MS 3600000
 
 struct event_source {
 	struct push_client client;
 	struct push_listener listener;
-	struct timer *ping;    /* NULL: the client wants none */
-	struct permit *permit; /* for new tickets; NULL: the client has sent credentials */
-	struct timer *renewal;
+	struct timer *ping;   /* NULL: the client wants none */
+	struct buffer ticket; /* with its separator; empty if the client has sent credentials */
 	unsigned ping_s;
 	bool closes_after_state;
 	bool has_event_id; /* the client has one with which it can return */
@@ -37,24 +35,18 @@ static void end_event_with_id(struct event_source *e, struct buffer *event)
 {
 	buffer_add_str(event, "id: ");
 	push_state_write(buffer_bytes(&e->listener.known), event);
-	if (e->permit != NULL) {
-		buffer_add_u8(event, FE_JMAP_TICKET_SEPARATOR);
-		fe_jmap_add_ticket(e->client.session.shard->fe, STREAM_TICKET_IN_EVENT, e->permit, event);
-	}
+	buffer_add(event, buffer_bytes(&e->ticket));
 	buffer_add_str(event, "\n\n");
 	e->has_event_id = true;
 }
 
-static void renew_event_ticket(void *arg)
+/* An id without data dispatches no event, and lets the client continue at another frontend. */
+static void send_event_id(struct event_source *e)
 {
-	struct event_source *e = arg;
 	struct buffer event = { 0 };
 
-	if (http_stream_is_full(e->client.stream))
-		return;
 	end_event_with_id(e, &event);
-	http_stream_write(e->client.stream, buffer_bytes(&event));
-	buffer_fini(&event);
+	send_event(e, &event);
 }
 
 static void send_ping_event(void *arg)
@@ -86,16 +78,12 @@ static void send_state_event(void *arg)
 		http_stream_end(e->client.stream);
 }
 
-/* An id without data dispatches no event, and lets the client continue at another frontend. */
 static void retire_event_source(void *arg)
 {
 	struct event_source *e = arg;
-	struct buffer event = { 0 };
 
-	if (!e->has_event_id) {
-		end_event_with_id(e, &event);
-		send_event(e, &event);
-	}
+	if (!e->has_event_id)
+		send_event_id(e);
 	http_stream_end(e->client.stream);
 }
 
@@ -112,8 +100,7 @@ static void free_event_source(void *arg)
 	push_listener_stop(&e->listener);
 	push_client_fini(&e->client);
 	timer_free(&e->ping);
-	timer_free(&e->renewal);
-	free(e->permit);
+	buffer_fini(&e->ticket);
 	free(e);
 }
 
@@ -128,11 +115,8 @@ static void begin_event_stream(struct push_listener *l)
 	http_add_field(c->exchange, "X-Accel-Buffering", BYTES_LIT("no"));
 	c->stream = http_respond_stream(c->exchange, "text/event-stream", &class, e);
 	c->exchange = NULL;
-	if (e->permit != NULL) {
-		e->renewal = timer_new(c->session.shard->loop, renew_event_ticket, e);
-		timer_start(e->renewal, TICKET_RENEWAL_MS, TICKET_RENEWAL_MS);
-		renew_event_ticket(e);
-	}
+	if (e->ticket.n > 0)
+		send_event_id(e);
 	if (c->session.has_notice || http_stream_is_retiring(c->stream)) {
 		retire_event_source(e);
 		return;
@@ -210,7 +194,10 @@ static void open_event_source(struct http_exchange *x, const struct fe_caller *u
 		return;
 	}
 	push_listener_start(&e->listener, &class, &e->client, types, bytes_cut(&last_id, FE_JMAP_TICKET_SEPARATOR));
-	e->permit = fe_jmap_events_use_ticket(x) ? permit_copy(user->permit) : NULL;
+	if (fe_jmap_events_use_ticket(x)) {
+		buffer_add_u8(&e->ticket, FE_JMAP_TICKET_SEPARATOR);
+		(void)fe_jmap_add_ticket(user->shard->fe, STREAM_TICKET_IN_EVENT, user->permit, &e->ticket);
+	}
 	e->has_event_id = e->listener.is_resumed;
 	http_on_abort(x, free_event_source, e);
 }

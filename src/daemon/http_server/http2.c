@@ -13,7 +13,8 @@
 #include "http_private.h"
 
 #define MAX_STREAMS 100
-#define MAX_HANDLED 8 /* requests that handlers have at one time */
+#define MAX_HANDLED 8        /* requests that handlers have at one time */
+#define MAX_SIZED_STREAMS 16 /* further requests wait, so that they stay within a user's limit on downloads */
 #define MAX_QUEUED_BYTES CONN_OUTPUT_HIGH
 #define MAX_RESETS 200 /* in one period */
 #define RESET_PERIOD_MS 10000
@@ -437,7 +438,7 @@ static struct http_exchange *exchange_at_stage(struct http_connection *h, enum h
 static struct http_exchange *next_exchange(struct http_connection *h)
 {
 	struct http2 *t = h->http2;
-	size_t handled = 0;
+	size_t handled = 0, sized = 0;
 
 	t->is_short = t->is_short && t->queued_bytes > 0;
 	if (t->is_short || t->queued_bytes >= MAX_QUEUED_BYTES || conn_is_full(h->conn))
@@ -446,7 +447,11 @@ static struct http_exchange *next_exchange(struct http_connection *h)
 	{
 		handled += LIST_OBJECT(m, struct http_exchange, in_connection)->stage == HTTP_STAGE_HANDLED;
 	}
-	return handled < MAX_HANDLED ? exchange_at_stage(h, HTTP_STAGE_READY) : NULL;
+	LIST_EACH(m, &h->streams)
+	{
+		sized += LIST_OBJECT(m, struct http_stream, in_connection)->length > 0;
+	}
+	return handled < MAX_HANDLED && sized < MAX_SIZED_STREAMS ? exchange_at_stage(h, HTTP_STAGE_READY) : NULL;
 }
 
 /* Some clients cannot read responses after a GOAWAY, so it waits until no stream is open, unless the client keeps

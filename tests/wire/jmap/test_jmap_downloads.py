@@ -6,6 +6,7 @@ import random
 import socket
 
 import h2.errors
+import h2.settings
 import pytest
 
 from http_wire import Http1, Http2, head
@@ -96,3 +97,17 @@ def test_a_download_breaks_off_when_its_email_is_destroyed(user):
         c.until(lambda: stream in c.resets)
         assert c.resets[stream] == h2.errors.ErrorCodes.INTERNAL_ERROR and stream not in c.ended
         assert json.loads(c.response(c.request("/jmap/session", ("authorization", user.authorization))).body)
+
+
+def test_many_downloads_of_one_http2_connection_take_turns(user):
+    """A page of photos must not run into the limit of 32 downloads."""
+    path = path_of(user, user.upload(DATA))
+    with Http2(user.frontend.http, settings={h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 0}) as c:
+        streams = [c.request(path, ("authorization", user.authorization)) for _ in range(48)]
+        c.until(lambda: len(c.fields) >= 16)
+        for _ in range(8):
+            assert user.http("HEAD", path).status == 200
+        for stream in streams:
+            c.until(lambda: stream in c.fields)
+            assert c.fields[stream][":status"] == "200"
+            c.h2.reset_stream(stream)

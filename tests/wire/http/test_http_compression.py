@@ -67,3 +67,4 @@ def test_dav(ann):
         assert gzip.decompress(packed.body) == plain.body and packed.etag == "W/" + plain.etag
         cached = ann.get(path, accept_encoding="gzip", if_none_match=packed.etag)
         assert (cached.status, cached.etag, cached.fields["vary"]) == (304, packed.etag, "Accept-Encoding")
+        assert ann.get(path, if_match=packed.etag).status == 200

@@ -6,9 +6,10 @@
  *
  *   upload     arguments { type }, and data. The response is { blobId, type, size }
  *   download   arguments { blobId, offset, length }. The response is { size, offset }, and data from that offset; or
- *              the error "notFound". Without `length` the data is the complete blob. A master may send that in any
- * case, and earlier releases do, without `offset` import     as Email/import for at most one email, whose message is
- * the data instead of a blob states     arguments { types: [NAME] or null }. The response is { NAME: state } */
+ *              the error "notFound". Without `length` the data is the complete blob. A master may always send
+ *              that, and earlier releases do, without `offset`
+ *   import     as Email/import for at most one email, whose message is the data instead of a blob
+ *   states     arguments { types: [NAME] or null }. The response is { NAME: state } */
 #define JMAP_UPLOAD "Roost/upload"
 #define JMAP_DOWNLOAD "Roost/download"
 #define JMAP_IMPORT "Roost/import"

@@ -1,6 +1,7 @@
 /* bin_read.c - lists and describes the versions in a collection's bin, and finds out whether any are missing. */
 #include "collection_bin.h"
 #include "collection_private.h"
+#include "cursor.h"
 #include "imap_flags.h"
 #include "mime_headline.h"
 #include "time_trust.h"
@@ -97,7 +98,43 @@ struct bytes bin_collection_title(struct mail_task *t, struct bytes name)
  * Versions are lost when they expire, when the bin is trimmed, and when the disk is full. No record is needed for that,
  * because a mailbox remembers the UID and the modseq of every expunge. The remaining messages and the tombstones have
  * times, and so show which UIDs and modseqs are certainly not older than the time in question. A lost message matters
- * if it was expunged within those modseqs, and has a UID below those UIDs. */
+ * if it was expunged within those modseqs, and has a UID below those UIDs.
+ *
+ * collection_touch() overwrites a message's modseq, so a few attributes of the mailbox keep the original ones. */
+
+#define BIN_ARRIVAL_SLOTS 64
+
+static const char *arrival_slot(uint32_t uid, struct arena *a)
+{
+	return arena_printf(a, "arrival/%u", (unsigned)(uid % BIN_ARRIVAL_SLOTS));
+}
+
+/* False: the slot's VALUE is not about UID. */
+static bool read_arrival_slot(struct bytes value, uint32_t uid, modseq_t *modseq_r)
+{
+	struct cursor c = cursor_of(value);
+	uint32_t found;
+
+	return cursor_u32le(&c, &found) && found == uid && cursor_u64le(&c, modseq_r);
+}
+
+void bin_note_touch(struct mail_task *t, const struct collection *c, const struct message *m)
+{
+	struct attribute_change slot = collection_own_attribute(arrival_slot(m->uid, &t->arena), BYTES_NONE);
+	const struct intent in = collection_attribute_intent(c->mailbox.id,
+	                                                     (struct attribute_changes){ .at = &slot, .count = 1 });
+	struct buffer value = { 0 };
+	struct mail_error e;
+	modseq_t known;
+
+	if (!collection_attribute(t, c, slot.user, slot.name, &slot.value, &e) ||
+	    read_arrival_slot(slot.value, m->uid, &known))
+		return;
+	buffer_add_u32le(&value, m->uid);
+	buffer_add_u64le(&value, m->modseq);
+	slot.value = arena_adopt(&t->arena, &value);
+	(void)collection_submit(t, &in, NULL, &e);
+}
 
 struct history_cut {
 	int64_t time;
@@ -121,6 +158,8 @@ static enum store_result place_arrivals(struct history_cut *cut, struct store_vi
 	struct view_messages it;
 	struct kept_list kept;
 	struct message m;
+	struct bytes slot;
+	modseq_t original;
 
 	if (store_view_kept(v, id, a, &kept) != STORE_OK)
 		return STORE_FAILED;
@@ -132,6 +171,9 @@ static enum store_result place_arrivals(struct history_cut *cut, struct store_vi
 	while (view_messages_next(&it, &m))
 		place_arrival(cut, &m);
 	view_messages_end(&it);
+	slot = collection_value(v, id, 0, COLLECTION_USER, bytes_of(arrival_slot(cut->first_uid_after, a)));
+	if (read_arrival_slot(slot, cut->first_uid_after, &original) && original < cut->first_after)
+		cut->first_after = original;
 	return it.result;
 }
 

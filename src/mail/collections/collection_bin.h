@@ -28,6 +28,8 @@ struct bytes bin_collection_title(struct mail_task *t, struct bytes name);
 /* Whether C certainly still has each version that was current at TIME. */
 bool bin_is_complete(struct mail_task *t, const struct collection *c, int64_t time, bool *is_complete_r,
                      struct mail_error *e);
+/* Call this before the live message M of C gets a new modseq. A failure only weakens bin_is_complete(). */
+void bin_note_touch(struct mail_task *t, const struct collection *c, const struct message *m);
 /* Call this after M has been expunged. It keeps the bin of its mailbox near `dav_bin_size`. */
 void bin_note_removal(struct mail_task *t, const struct message *m);
 

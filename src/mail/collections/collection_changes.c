@@ -1,5 +1,6 @@
 /* collection_changes.c - walks the modseqs of a mailbox, and finds names in the index and in tombstones. */
 #include "arena_grow.h"
+#include "collection_bin.h"
 #include "collection_private.h"
 
 struct change_walk {
@@ -154,5 +155,6 @@ bool collection_touch(struct mail_task *t, const struct collection *c, const str
 		.attribute = { .mailbox = c->mailbox.id, .uids = &uid, .uid_count = 1, .changes = { &stamp, 1, 0 } },
 	};
 
+	bin_note_touch(t, c, &r->message);
 	return collection_submit(t, &in, NULL, e);
 }

@@ -96,15 +96,31 @@ static bool decide_booking_again(struct scheduler *s, const struct collection *c
 	return true;
 }
 
+/* Mail has a history for each sender (schedule_sender_history()), which the copy's binding names. */
+static bool find_cancellation(struct scheduler *s, const struct restored_version *r, struct bytes organizer,
+                              bool *is_cancelled_r, struct mail_error *e)
+{
+	struct bytes parties[2] = { organizer };
+	struct schedule_history h;
+
+	scheduler_follow(s, r->current != NULL ? r->current : r->latest != NULL ? r->latest : r->version);
+	parties[1] = s->binding;
+	*is_cancelled_r = false;
+	for (size_t i = 0; i < 2 && parties[i].n > 0; i++) {
+		if (!schedule_history_load(s, r->version->facts.uid, parties[i], &h, e))
+			return false;
+		*is_cancelled_r |= itip_history_find(&h.entries, ITIP_CANCELLED, ITIP_MASTER) != NULL;
+	}
+	return true;
+}
+
 static bool renew_as_attendee(struct scheduler *s, const struct restored_version *r, struct vcomponent *event,
                               const struct vcomponent *last, struct mail_error *e)
 {
-	struct schedule_history h;
 	bool is_cancelled;
 
-	if (!schedule_history_load(s, r->version->facts.uid, itip_organizer(event, s->arena), &h, e))
+	if (!find_cancellation(s, r, itip_organizer(event, s->arena), &is_cancelled, e))
 		return false;
-	is_cancelled = itip_history_find(&h.entries, ITIP_CANCELLED, ITIP_MASTER) != NULL;
 	if (highest_sequence_of(last) > highest_sequence_of(event) || (is_cancelled && r->current != NULL))
 		return mail_fail(e, MAIL_CANNOT, "the organizer has changed or cancelled the meeting since then");
 	for (struct vcomponent *c = event->children; is_cancelled && c != NULL; c = c->next) {

@@ -12,6 +12,7 @@
 #include "mailbox_tree.h"
 #include "mailbox_walk.h"
 #include "move_gate.h"
+#include "option_words.h"
 #include "own_address.h"
 #include "registry.h"
 #include "schedule_restore.h"
@@ -35,6 +36,7 @@ struct leaver_search {
 	struct backend *backend;
 	struct registry_txn *txn;
 	struct leavers *leavers;
+	struct map former_inboxes; /* of users who still exist, and whom meetings may name by the old address */
 };
 
 static void index_leavers_address(const struct leaver_search *q, struct leaver *l)
@@ -48,24 +50,31 @@ static void index_leavers_address(const struct leaver_search *q, struct leaver *
 
 static bool note_leaver(void *arg, const struct change *c)
 {
-	const struct leaver_search *q = arg;
+	struct leaver_search *q = arg;
 	struct leavers *all = q->leavers;
 	struct account account;
 	struct leaver *l;
 	uint64_t state[3];
 
-	if (c->kind != CHANGE_DELETE || !account_by_id(q->txn, bytes_of(c->account), &account))
+	if (c->kind == CHANGE_MOVE || !account_by_id(q->txn, bytes_of(c->account), &account))
+		return true;
+	if (account.state != ACCOUNT_DELETED)
+		(void)map_put(&q->former_inboxes, bytes_of(c->mailbox), q);
+	if (c->kind != CHANGE_DELETE)
 		return true;
 	if ((l = map_get(&all->by_id, bytes_of(account.id))) == NULL) {
 		l = arena_alloc(&all->arena, sizeof(*l));
 		*l = (struct leaver){ .id = arena_copy(&all->arena, bytes_of(account.id)),
 			              .name = arena_copy(&all->arena, bytes_of(account.name)),
-			              .first_deletion = (int64_t)c->number,
+			              .departure = (int64_t)c->number,
 			              .has_returned = account.state != ACCOUNT_DELETED };
 		(void)map_put(&all->by_id, l->id, l);
 	}
 	l->last_deletion = (int64_t)c->number;
-	if (!l->has_returned)
+	if (!bytes_equal_str(option_words_find(bytes_of(c->options), "purge"), "1"))
+		l->departure = l->last_deletion;
+	all->has_absent |= !l->has_returned;
+	if (map_get(&q->former_inboxes, bytes_of(c->mailbox)) == NULL)
 		index_leavers_address(q, l);
 	state[0] = all->digest;
 	state[1] = c->number;
@@ -77,13 +86,14 @@ static bool note_leaver(void *arg, const struct change *c)
 /* False: the copy of the registry may lack an undeletion, or the mailboxes do not match it yet. */
 static bool read_leavers(struct backend *b, struct leavers *all)
 {
-	struct leaver_search q = { b, registry_read(), all };
+	struct leaver_search q = { .backend = b, .txn = registry_read(), .leavers = all };
 	bool is_certain;
 
 	change_each(q.txn, 0, note_leaver, &q);
 	is_certain = all->digest == 0 ||
 	             (registry_is_certain(q.txn, REGISTRY_TO_DESTROY) && catch_up_has_applied_all(b->catch_up, q.txn));
 	registry_end(&q.txn);
+	map_fini(&q.former_inboxes);
 	atomic_store(&meetings_swept.has_leavers, all->digest != 0);
 	return is_certain;
 }
@@ -138,7 +148,7 @@ static bool drop_leavers_from_calendar(struct home_sweep *h, const struct collec
 
 	if (!collection_mark(&h->task, c, MARK_LEAVERS, &digest, &h->error))
 		return false;
-	if (digest == h->leavers->digest || h->leavers->by_address.n == 0)
+	if (digest == h->leavers->digest || !h->leavers->has_absent)
 		return true;
 	h->has_meetings = false;
 	if (!schedule_each_meeting(h->backend, &h->task, c, drop_leavers_from_meeting, h, &h->error))
@@ -261,7 +271,8 @@ static bool sweep_meetings(struct task *t)
 
 static void find_returned_calendar(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
-	const bool has_arrived = (what & STORE_CHANGE_NAME) != 0 && atomic_load(&meetings_swept.has_leavers);
+	const bool has_arrived = (what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) != 0 &&
+	                         atomic_load(&meetings_swept.has_leavers);
 	struct mailbox m, home;
 
 	if (store_view_mailbox_by_id(v, id, &m, NULL) != STORE_OK || mailbox_type_of(m.acl) != MAILBOX_CALENDAR)

@@ -3,8 +3,13 @@
  * A deleted user can send nothing, and a purge leaves no list of their meetings. So each remaining participant's master
  * writes the CANCEL or the REPLY that the user would have sent, and receives it as usual. The message is dated at the
  * deletion. Anything that the user sends after an undeletion outranks it, and so does a reply by a new holder of the
- * address. Outsiders get no message in either direction. */
-#include "account.h"
+ * address. Outsiders get no message in either direction.
+ *
+ * An address can pass to somebody without an account, such as a user of LDAP or of another provider. So a meeting that
+ * names the leaver only by an address is left alone, unless it certainly did so before the deletion. */
+#include "account_address.h"
+#include "backend_private.h"
+#include "clock.h"
 #include "itip_event.h"
 #include "registry.h"
 #include "schedule_restore.h"
@@ -16,7 +21,8 @@ struct farewell {
 	const struct leaver *leaver;
 	struct bytes address; /* as the meeting has it */
 	int64_t stamp;
-	bool cancels; /* otherwise it declines */
+	bool cancels;       /* otherwise it declines */
+	const char *status; /* of its delivery; NULL: the user has returned */
 };
 
 static const struct leaver *leaver_at(const struct meeting_visit *v, const struct leavers *all, struct bytes address)
@@ -27,25 +33,54 @@ static const struct leaver *leaver_at(const struct meeting_visit *v, const struc
 	return map_get(&all->by_address, bytes_make(key, address.n));
 }
 
+/* The leaver who was the only user behind the alias ADDRESS, if that reaches nobody else. */
+static const struct leaver *leaver_behind_alias(struct scheduler *s, const struct leavers *all, struct bytes address)
+{
+	const struct config *cfg = s->backend->cfg;
+	struct address_targets targets = { .arena = s->arena };
+	struct registry_txn *t = registry_read();
+	const struct leaver *l = NULL;
+
+	if (account_alias_targets(t, cfg, address, &targets) && targets.count == 0) {
+		const struct bytes key = address_key(cfg, address_follow_domain(t, cfg, address, s->arena), s->arena);
+		const json_t *alias = registry_peek(t, ALIAS_RECORDS, alias_find(t, key));
+		const char *id = alias_target_at(alias, TARGET_ACCOUNT, 0);
+
+		if (id != NULL && alias_target_at(alias, TARGET_ACCOUNT, 1) == NULL)
+			l = map_get(&all->by_id, bytes_of(id));
+	}
+	registry_end(&t);
+	return l;
+}
+
 static int64_t last_change_of(const struct meeting_visit *v)
 {
 	return v->stamp != SCHEDULE_NO_STAMP ? v->stamp : v->resource->message.internaldate * ITIP_SECOND;
 }
 
-static bool is_address_reused(const struct meeting_visit *v, struct bytes address)
+static bool is_address_in_use(const struct meeting_visit *v, struct bytes address)
 {
 	return itip_relation(&v->scheduler->itip.owner, address) != ITIP_OUTSIDER;
 }
 
-/* A sweep can take longer than an undeletion. */
-static bool is_still_deleted(const struct leaver *l)
+/* During a long sweep the user can be undeleted, and the directory can be lost. */
+static enum certainty is_still_deleted(const struct leaver *l)
 {
 	struct registry_txn *t = registry_read();
 	struct account account;
 	const bool is_deleted = account_by_id(t, l->id, &account) && account.state == ACCOUNT_DELETED;
+	const enum certainty answer = registry_certainty(t, REGISTRY_TO_DESTROY, is_deleted);
 
 	registry_end(&t);
-	return is_deleted;
+	return answer;
+}
+
+/* The clocks may differ. The message must outrank the leaver's LAST one, but none that follows an undeletion. */
+static int64_t farewell_stamp(int64_t deletion, int64_t last)
+{
+	const int64_t now = clock_wall_us(), stamp = deletion < now ? deletion : now;
+
+	return stamp > last ? stamp : last + 1;
 }
 
 /* *STAMP_R is that of the last message from PARTY about the complete meeting; 0 if it is not known. */
@@ -94,17 +129,20 @@ static struct bytes farewell_text(const struct vcomponent *event, const struct f
 	return arena_adopt(a, &text);
 }
 
-static bool receive_farewell(const struct meeting_visit *v, const struct farewell *f, struct mail_error *e)
+static bool receive_farewell(const struct meeting_visit *v, const struct vcomponent *event, struct farewell *f,
+                             struct mail_error *e)
 {
 	struct scheduler *s = v->scheduler;
 	const struct schedule_delivery d = { .id = f->leaver->id,
 		                             .sender = f->address,
-		                             .text = farewell_text(v->event, f, s->arena),
+		                             .text = farewell_text(event, f, s->arena),
 		                             .sender_name = f->leaver->name,
 		                             .sender_id = f->leaver->id };
-	const char *status;
+	const enum certainty is_deleted = is_still_deleted(f->leaver);
 
-	return !is_still_deleted(f->leaver) || schedule_receive(s->backend, s->task, s->root, &d, &status, e);
+	if (is_deleted == NOT_KNOWN_YET)
+		return mail_fail(e, MAIL_UNAVAILABLE, "this server's copy of the accounts may be out of date");
+	return is_deleted == CERTAIN_NO || schedule_receive(s->backend, s->task, s->root, &d, &f->status, e);
 }
 
 static bool takes_place(const struct vcomponent *event)
@@ -114,6 +152,58 @@ static bool takes_place(const struct vcomponent *event)
 			return true;
 	}
 	return false;
+}
+
+static bool find_next_regular_instance(void *arg, const struct ical_instance *instance)
+{
+	struct ical_instance *next = arg;
+
+	if (vobject_property(instance->component, "RECURRENCE-ID") == NULL)
+		*next = *instance;
+	return next->component == NULL;
+}
+
+/* The instances of a series that have not ended: the overrides, and a range in place of the master. NULL: the meeting
+ * has no past to keep, or it is beyond the limits. */
+static struct vcomponent *rest_of_series(const struct meeting_visit *v)
+{
+	struct itip_context *x = &v->scheduler->itip;
+	const int64_t now = clock_wall_s();
+	struct vcomponent *rest = vcomponent_copy(v->event, x->arena), *range;
+	struct ical_instance next = { 0 };
+	struct itip_event series;
+	bool is_searched;
+
+	if (v->resource->facts.kind == RESOURCE_TASK || !itip_read(x, rest, &series) ||
+	    (series.master != NULL && series.master->end > now))
+		return NULL;
+	for (const struct itip_part *p = series.parts; p < series.parts + series.count; p++) {
+		if (p->component != NULL && p->end <= now)
+			vobject_remove_child(rest, p->component);
+	}
+	is_searched = ical_each_instance(x->ical, v->event, (struct ical_range){ now, INT64_MAX },
+	                                 find_next_regular_instance, &next);
+	if (next.component == NULL)
+		return is_searched ? rest : NULL;
+	if ((range = ical_override(x->ical, v->event, next.component, next.recurrence_id, x->arena)) == NULL)
+		return NULL;
+	vproperty_set_parameter(vobject_property(range, "RECURRENCE-ID"), "RANGE", BYTES_LIT("THISANDFUTURE"),
+	                        x->arena);
+	vobject_add_child(rest, range);
+	return rest;
+}
+
+/* A series that cannot be ended, such as one with RDATE, is cancelled completely so that its room becomes free. */
+static bool cancel_coming_instances(const struct meeting_visit *v, struct farewell *f, struct mail_error *e)
+{
+	const struct vcomponent *rest = rest_of_series(v);
+
+	if (rest == NULL)
+		return receive_farewell(v, v->event, f, e);
+	if (!takes_place(rest))
+		return true;
+	return receive_farewell(v, rest, f, e) &&
+	       (!bytes_equal_str(bytes_of(f->status), ITIP_UNSUPPORTED) || receive_farewell(v, v->event, f, e));
 }
 
 /* A copy that was imported, or that came from Cyrus, names its organizer only by the address. */
@@ -128,35 +218,33 @@ static bool cancel_for_leaver(const struct meeting_visit *v, const struct leaver
 
 	if (f.leaver == NULL || f.leaver->has_returned)
 		return true;
-	f.stamp = f.leaver->last_deletion;
-	if (id.n == 0 && (is_address_reused(v, organizer) || last_change_of(v) > f.stamp))
+	if (id.n == 0 && (is_address_in_use(v, organizer) || last_change_of(v) > f.leaver->departure))
 		return true;
-	/* The clock of the organizer's server may have been ahead of the directory's. */
 	if (!find_last_stamp(v, organizer, &last, e))
 		return false;
-	if (last >= f.stamp)
-		f.stamp = last + 1;
-	return receive_farewell(v, &f, e);
+	/* The organizer carries on elsewhere, or a restored registry lacks their undeletion. */
+	if (last > f.leaver->last_deletion + LEAVER_CLOCK_MARGIN)
+		return true;
+	f.stamp = farewell_stamp(f.leaver->last_deletion, last);
+	return cancel_coming_instances(v, &f, e);
 }
 
-/* If the address has a new holder, the attendee is the leaver only if they were there before the deletion. */
 static bool decline_for_leaver(const struct meeting_visit *v, const struct leavers *all, struct bytes attendee,
                                struct mail_error *e)
 {
-	struct farewell f = { .leaver = leaver_at(v, all, attendee), .address = attendee };
+	struct farewell f = { .address = attendee };
 	int64_t last;
 
-	if (f.leaver == NULL || itip_is_user(&v->scheduler->itip.owner, attendee))
+	f.leaver = is_address_in_use(v, attendee) ? leaver_behind_alias(v->scheduler, all, attendee)
+	                                          : leaver_at(v, all, attendee);
+	if (f.leaver == NULL)
 		return true;
-	f.stamp = f.leaver->last_deletion;
-	if (is_address_reused(v, attendee)) {
-		f.stamp = f.leaver->first_deletion;
-		if (!find_last_stamp(v, attendee, &last, e))
-			return false;
-		if (last > f.stamp || (last == 0 && last_change_of(v) > f.stamp))
-			return true;
-	}
-	return receive_farewell(v, &f, e);
+	if (!find_last_stamp(v, attendee, &last, e))
+		return false;
+	if ((last != 0 ? last : last_change_of(v)) > f.leaver->departure)
+		return true;
+	f.stamp = farewell_stamp(f.leaver->departure, last);
+	return receive_farewell(v, v->event, &f, e);
 }
 
 bool schedule_drop_leavers(const struct meeting_visit *v, const struct leavers *all, struct mail_error *e)

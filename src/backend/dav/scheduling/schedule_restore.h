@@ -62,13 +62,15 @@ bool schedule_resume(struct backend *b, struct mail_task *t, const struct collec
 /* An account that has been deleted. The numbers of its deletions in the log of changes serve as stamps. */
 struct leaver {
 	struct bytes id, name;
-	int64_t first_deletion, last_deletion;
+	int64_t last_deletion;
+	int64_t departure; /* the same, but without a purge that may have followed the deletion much later */
 	bool has_returned;
 };
 struct leavers {
 	struct arena arena;
 	struct map by_id;
-	struct map by_address; /* in lower case; only those who have not returned */
+	struct map by_address; /* in lower case; only addresses that no remaining user has had before */
+	bool has_absent;       /* some have not returned */
 	uint64_t digest;       /* 0: there are none */
 };
 /* Cancel the meeting if its organizer has left; or decline it for those attendees who have. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "dav_path.h"
 #include "hidden_names.h"
 #include "restore_private.h"
 #include "restore_source.h"
@@ -145,6 +146,15 @@ static void note_left_out(struct restoring *r, enum user_data kind, bool (*is_in
 		restore_note(r, r->id.to, arena_printf(&r->id.arena, "left out: %s", user_data_row(kind).name));
 }
 
+static void note_cancelled_meetings(struct restoring *r)
+{
+	const struct bytes outbox = dav_collection_name(r->id.to, MAILBOX_CALENDAR, DAV_OUTBOX, &r->id.arena);
+
+	if (r->id.was_deleted && !bytes_equal(r->id.from, r->id.to) && map_get(&r->created, outbox) != NULL)
+		restore_note(r, r->id.to,
+		             "meetings under the old address stay cancelled or declined for the other participants");
+}
+
 static void note_missing_password(const struct restoring *r)
 {
 	if (r->id.lacks_password && !r->out->is_json)
@@ -179,6 +189,9 @@ static bool restore_kind(struct restoring *r, enum user_data kind, struct fault 
 		return !is_user || restore_identities(r, why);
 	case USER_FEEDS:
 		return r->id.to_owner.n == 0 || restore_feeds(r, why);
+	case USER_CALENDARS:
+		note_cancelled_meetings(r);
+		break;
 	case USER_PASSWORDS:
 		note_missing_password(r);
 		break;
@@ -209,7 +222,6 @@ static bool restore_kind(struct restoring *r, enum user_data kind, struct fault 
 	case USER_SHARING:
 	case USER_METADATA:
 	case USER_READERS:
-	case USER_CALENDARS:
 	case USER_ADDRESS_BOOKS:
 	case USER_WAITING_MAIL:
 		break;

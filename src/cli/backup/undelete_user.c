@@ -6,6 +6,7 @@
 
 #include "hidden_names.h"
 #include "jmap_json.h"
+#include "undelete_items.h"
 #include "user_data.h"
 #include "user_data_remote.h"
 
@@ -108,6 +109,15 @@ static bool has_waiting_mail(const struct deleted_list *l)
 	return false;
 }
 
+static bool has_undeleted_events(const struct deleted_list *l)
+{
+	for (size_t i = 0; i < l->count; i++) {
+		if (l->at[i].is_wanted && l->at[i].messages > 0 && undelete_is_calendar(l->at[i].name))
+			return true;
+	}
+	return false;
+}
+
 /* LOST collects the names of the kinds that the deletion has not kept. */
 static void undelete_kind(struct user_undelete *u, enum user_data kind, struct buffer *lost)
 {
@@ -129,6 +139,13 @@ static void undelete_kind(struct user_undelete *u, enum user_data kind, struct b
 				u,
 				"mail that waits to be sent is not sent, and the INBOX gets a notice that includes it");
 		break;
+	case USER_CALENDARS:
+		if (u->owner->as.n > 0 && !bytes_equal(u->owner->as, u->owner->inbox) &&
+		    has_undeleted_events(u->owner->list))
+			print_undelete_note(
+				u,
+				"meetings under the old address stay cancelled or declined for the other participants");
+		break;
 	case USER_SUBSCRIPTIONS:
 	case USER_RIGHTS:
 	case USER_FOLLOWERS:
@@ -141,7 +158,6 @@ static void undelete_kind(struct user_undelete *u, enum user_data kind, struct b
 	case USER_MAIL:
 	case USER_METADATA:
 	case USER_READERS:
-	case USER_CALENDARS:
 	case USER_ADDRESS_BOOKS:
 	case USER_SCRIPTS:
 	case USER_QUOTA:

@@ -7,12 +7,14 @@ import time
 import pytest
 
 from api import Api, basic
-from dav import Client, administer, card, create_user, event
+from dav import Client, administer, calendar, card, create_user, event, grant, vevent
 from dav_sync import changes, internal
-from invitations import CAROL, attendees, invite, meeting, sent_mail, wait_for_attendees, with_calendars
+from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, settle, wait_for_attendees, with_calendars
 from jmap import USING, JmapCluster
 from roost import PASSWORD, wait_for
+from tools import run_on
 
+ALARM = "BEGIN:VALARM\nTRIGGER:-PT5M\nEND:VALARM"
 ITEMS, REWIND = "/account/deleted-items", "/account/calendars/Default/rewind"
 
 
@@ -139,12 +141,14 @@ def test_endless_rewrites_do_not_push_out_the_good_version(person):
     assert ann.api.post(REWIND, {"to": then})["complete"] and "Good" in ann.get(path).text
 
 
-@pytest.mark.parametrize("loss", ["replaced", "deleted"])
+@pytest.mark.parametrize("loss", ["replaced", "touched", "deleted"])
 def test_expired_versions_make_the_history_incomplete(m, person, loss):
     ann = person("backendb")
     lost, kept = ann.add(event(uid="a")), ann.add(event())
     then = next_second()
     assert (ann.delete(lost) if loss == "deleted" else ann.put(lost, event(uid="a", summary="New"))).status == 204
+    if loss == "touched":
+        assert ann.put(lost, "no calendar").status == 403
     restart(m, expunge_delay=1)
     wait_for(lambda: not listed(ann), "the version has expired")
     restart(m, expunge_delay=604800)
@@ -210,6 +214,33 @@ def test_an_attendee_takes_back_only_their_own_changes(person):
     bob.api.refused(422, "POST", ITEMS + "/restore", {"id": bob.api.items(ITEMS)[0]["id"]})
 
 
+def test_a_restored_invitation_obeys_only_its_senders_cancellation(person):
+    ann = person()
+
+    def mail(method, title, sender):
+        ann.mail.deliver(calendar_mail(meeting(CAROL, ann.address, method=method, uid=title, summary=title), From=sender))
+    for title, canceller in ("Off", "gil@example.net"), ("Stays", "eve@example.com"):
+        mail("REQUEST", title, "gil@example.net")
+        ann.delete(copy_of(ann, title))
+        mail("CANCEL", title, canceller)
+        settle(ann)
+        restore(ann, title)
+        copy_of(ann, title, cancelled=title == "Off")
+
+
+def test_the_bin_moves_with_its_calendar_and_keeps_guests_apart(m, person):
+    ann, guest = person(), person()
+    work, moved = ann.make_calendar("Work"), ann.calendars + "Moved/"
+    grant(m, work, guest.name, "lrwiten9")
+    assert guest.put(work + "a", event(ALARM, uid="a")).status == ann.put(work + "b", event("CLASS:PRIVATE", summary="Secret")).status == 201
+    then = next_second()
+    assert ann.delete(work + "a").status == ann.delete(work + "b").status == 204
+    assert ann.request("MOVE", work, destination=moved).status == 201 and listed(guest) == []
+    assert ann.api.post("/account/calendars/Moved/rewind", {"to": then})["restored"] == 2
+    assert ["VALARM" in user.get(moved + "a").text for user in (ann, guest)] == [False, True]
+    assert ["Secret" in user.get(moved + "b").text for user in (ann, guest)] == [True, False]
+
+
 def test_an_import_is_taken_back_without_messages(m, person, tmp_path):
     ann, then = person(), next_second()
     (tmp_path / "file").write_text(meeting(ann.address, CAROL) + meeting(CAROL, ann.address))
@@ -269,3 +300,66 @@ def test_a_server_that_was_down_frees_the_room_but_spares_a_new_user_of_the_name
     administer(m, "user", "delete", last.name, "--keep-file")
     wait_for_attendees(ann, marker, "PARTSTAT", {last.address: "DECLINED"})
     assert attendees(ann, open_one, "PARTSTAT") == {bob.address: "NEEDS-ACTION"} and copy_of(ann, "New")
+
+
+def test_the_sweep_spares_other_holders_of_an_address(m, person, tmp_path):
+    ann, bob, namesake, gone, last = (person() for _ in range(5))
+    (tmp_path / "file").write_text(meeting(bob.address, ann.address, summary="Imported"))
+    administer(m, "calendar", "import", ann.name, "Default", str(tmp_path / "file"))
+    grant(m, bob.calendar, last.name, "lrwiten9")
+    last.add(meeting(last.address, ann.address, summary="By a guest"), bob.calendar)
+    copy_of(ann, "By a guest")
+    invite(ann, bob.address)
+    administer(m, "user", "rename", bob.name, bob.name + "x", "--keep-file")
+    administer(m, "user", "rename", namesake.name, bob.name, "--keep-file")
+    for name in bob.name, gone.name:
+        administer(m, "user", "delete", name, "--keep-file")
+    invite(ann, gone.address)
+    administer(m, "user", "delete", gone.name, "--purge", "--keep-file")
+
+    own, shared = "own." + last.address, "shared." + last.address
+    administer(m, "alias", "add", own, last.name)
+    administer(m, "alias", "add", shared, last.name, bob.name + "x")
+    marker = invite(ann, shared, own)
+    wait_for_attendees(ann, marker, "SCHEDULE-STATUS", {own: "1.2", shared: "1.2"})
+    administer(m, "user", "delete", last.name, "--keep-file")
+    wait_for_attendees(ann, marker, "PARTSTAT", {own: "DECLINED", shared: "NEEDS-ACTION"})
+    assert [path for path, text in contents(ann).items() if re.search("CANCELLED|DECLINED", text)] == [marker]
+    assert "stay cancelled" in administer(m, "undelete", last.name, "--as", last.name + "x", "--json")
+
+
+def test_a_calendar_that_returns_after_the_sweep_catches_up(m, person):
+    ann, bob = person(), person()
+    work, marker = ann.make_calendar("Work"), invite(ann, bob.address)
+    path = ann.add(meeting(ann.address, bob.address), work)
+    assert ann.delete(work, schedule_reply="F").status == 204
+    administer(m, "user", "delete", bob.name, "--keep-file")
+    wait_for_attendees(ann, marker, "PARTSTAT", {bob.address: "DECLINED"})
+    administer(m, "undelete", internal(ann, work))
+    wait_for_attendees(ann, path, "PARTSTAT", {bob.address: "DECLINED"})
+
+
+def test_a_leavers_series_keeps_its_past_and_returns_from_a_backup(m, person):
+    ann, bob = person(), person("backendb")
+    people = f"ORGANIZER:mailto:{bob.address}", f"ATTENDEE:mailto:{ann.address}"
+
+    def part(year, **properties):
+        return vevent(*people, dtstart=f"{year}0104T090000Z", dtend=f"{year}0104T100000Z", **{"uid": "series", "summary": "Series", **properties})
+
+    def years():
+        text = ann.get(series).text
+        assert "CANCELLED" not in text
+        return re.findall(r"DTSTART:(\d{4})", text), re.findall(r"UNTIL=(\d{4})", text)
+    bob.add(calendar(part(2000, rrule="FREQ=YEARLY"), part(2001, recurrence_id="20010104T090000Z"), part(2089, recurrence_id="20020104T090000Z")))
+    bob.add(calendar(part(2000, uid="dates", summary="Dates", rdate="20900104T090000Z")), bob.make_calendar("Work"))
+    series = copy_of(ann, "Series")
+    copy_of(ann, "Dates")
+    run_on(m.members["backendb1"], "backup", m.dir + "/backup")
+    administer(m, "user", "delete", bob.name, "--purge", "--keep-file")
+    starts, (end,) = wait_for(lambda: years()[1] and years(), "the series has ended")
+    assert starts == ["2000", "2001"] and int(end) - time.gmtime().tm_year in (0, 1)
+    copy_of(ann, "Dates", cancelled=True)
+
+    administer(m, "restore", "--user", bob.name, "--from", m.dir + "/backup")
+    wait_for(lambda: years() == (["2000", "2001", "2089"], []), "the series continues")
+    copy_of(ann, "Dates")

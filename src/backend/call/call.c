@@ -91,6 +91,13 @@ json_t *call_new_error(const char *type, const char *format, va_list args)
 	return jmap_error(type, description);
 }
 
+void call_forget_failure(struct call *c)
+{
+	json_decref(c->error);
+	c->error = NULL;
+	c->interruption = MAIL_OK;
+}
+
 bool call_has_failed(const struct call *c)
 {
 	return c->error != NULL;

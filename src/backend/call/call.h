@@ -86,6 +86,8 @@ bool call_fail_with(struct call *c, const struct mail_error *e);
 /* The same for a fault of the store. */
 bool call_fail_with_fault(struct call *c, const struct fault *why);
 bool call_has_failed(const struct call *c);
+/* Discard the failure of an optional step. */
+void call_forget_failure(struct call *c);
 /* A new error object. A long description is truncated. */
 json_t *call_new_error(const char *type, const char *format, va_list args) __attribute__((format(printf, 2, 0)));
 

@@ -29,6 +29,7 @@ static bool get_representation(struct dav_request *r, const struct dav_target *t
 	struct mail_error e;
 
 	if (!collection_find(r->task, t->mailbox, &get.collection, &e) || !dav_get(&get)) {
+		call_forget_failure(r->call);
 		buffer_fini(&data);
 		return false;
 	}

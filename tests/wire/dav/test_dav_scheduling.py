@@ -308,6 +308,25 @@ def test_a_room_accepts_while_it_is_free(ann, bob, room):
     assert verdict(bob, bob.add(meeting(bob, room)), room) == "ACCEPTED"
 
 
+@pytest.mark.parametrize("remedy", ["excluded date", "cancelled override", "removed override", "override without the room"])
+def test_a_room_accepts_a_series_once_its_conflict_is_gone(ann, room, remedy):
+    def series(*overrides, **properties):
+        return calendar(vevent(*people(ann, room), uid="s", dtstart=START, dtend=END, rrule="FREQ=DAILY;COUNT=3", **properties), *overrides)
+
+    def override(*attendees, **properties):
+        return vevent(*people(ann, *attendees), uid="s", recurrence_id=second, **taken, **properties)
+    second, day = "20400103T090000Z", "20400109" if remedy == "removed override" else "20400103"
+    taken = {"dtstart": day + "T090000Z", "dtend": day + "T100000Z"}
+    room.add(event(**taken))
+    path = ann.add(series() if remedy == "excluded date" else series(override(room)))
+    wait_for(lambda: parameters(ann, path, room, "PARTSTAT")[0] == "DECLINED", "the room declines")
+    text = {"excluded date": series(exdate=second), "cancelled override": series(override(room, status="CANCELLED")),
+            "removed override": series(), "override without the room": series(override())}[remedy]
+    assert ann.put(path, text).status == 204
+    wait_for(lambda: parameters(ann, path, room, "PARTSTAT")[0] == "ACCEPTED", "the room accepts")
+    assert verdict(ann, ann.add(meeting(ann, room)), room) == "DECLINED"
+
+
 def test_a_disabled_room_declines(dav_cluster, ann, room):
     administer(dav_cluster, "user", "disable", room.name)
     assert verdict(ann, ann.add(meeting(ann, room)), room) == "DECLINED"

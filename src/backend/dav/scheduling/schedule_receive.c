@@ -85,13 +85,20 @@ static bool place_new_event(struct receipt *r, struct collection *calendar_r, st
 	return calendar_default(r->s.task, r->s.root, r->facts.kind, calendar_r, r->error);
 }
 
+/* A cancelled instance may have been the only conflict. It is no reason to reconsider an accepted booking. */
+static bool needs_room_decision(struct receipt *r, struct vcomponent *booking)
+{
+	return r->s.is_room && r->is_news &&
+	       (has_method(r, "REQUEST") || (has_method(r, "CANCEL") && itip_is_declined(&r->s.itip, booking)));
+}
+
 static bool decide_booking(struct receipt *r, const struct collection *calendar, struct vcomponent *booking)
 {
 	bool is_free = false;
 
 	if (!r->s.is_closed && !schedule_room_is_free(&r->s, calendar, booking, &is_free, r->error))
 		return false;
-	if (!itip_answer_as_room(&r->s.itip, booking, is_free))
+	if (!itip_answer_as_room(&r->s.itip, booking, is_free) && has_method(r, "REQUEST"))
 		r->status = ITIP_BAD_USER;
 	return true;
 }
@@ -146,7 +153,7 @@ static bool apply_to_copy(struct receipt *r, const struct schedule_copy *copy, s
 	else if (!place_new_event(r, &calendar, &put))
 		return false;
 	is_invitation = has_method(r, "REQUEST") && d.is_news;
-	if (r->s.is_room && is_invitation && !decide_booking(r, put.collection, d.result))
+	if (needs_room_decision(r, d.result) && !decide_booking(r, put.collection, d.result))
 		return false;
 	if (!d.keeps_tag || put.schedule_tag.n == 0) {
 		put.schedule_tag = scheduler_tag(&r->s);

@@ -97,6 +97,8 @@ const char *itip_receive(struct itip_context *x, struct itip_delivery *d);
 
 /* Accept or decline all of the invitation CALENDAR as a room, and reply. False: the owner is not invited. */
 bool itip_answer_as_room(struct itip_context *x, struct vcomponent *calendar, bool accepts);
+/* Whether CALENDAR has instances that are not cancelled, and the owner has declined all of them. */
+bool itip_is_declined(struct itip_context *x, struct vcomponent *calendar);
 
 struct schedule_outcome {
 	struct bytes recipient;

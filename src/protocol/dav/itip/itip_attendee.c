@@ -224,3 +224,19 @@ bool itip_answer_as_room(struct itip_context *x, struct vcomponent *calendar, bo
 	}
 	return send_reply(x, &none, &e, true) && x->message_count > 0;
 }
+
+bool itip_is_declined(struct itip_context *x, struct vcomponent *calendar)
+{
+	bool is_live = false;
+	struct itip_event e;
+
+	(void)itip_read(x, calendar, &e);
+	for (size_t i = 0; i < e.count; i++) {
+		if (!itip_is_live(&e.parts[i]))
+			continue;
+		if (!itip_has_answer(itip_attendee_for(&e.parts[i], &x->owner), ITIP_DECLINED))
+			return false;
+		is_live = true;
+	}
+	return is_live;
+}

@@ -47,6 +47,31 @@ def test_the_latest_version_stays_unless_the_user_insists(dav_cluster, ann):
         assert load(dav_cluster, ann, old, "?replace_newer=true") == load(dav_cluster, ann, new) == {"replaced": 1}
 
 
+def test_instances_are_merged_into_their_series(dav_cluster, ann):
+    def move(day, hour, sequence, query="", organizer=CAROL):
+        event = dav.vevent(uid="s", recurrence_id=f"2090010{day}T170000Z", dtstart=f";TZID=Custom:2090010{day}T{hour}0000", dtend=None,
+                           sequence=sequence, organizer=f"mailto:{organizer}")
+        return load(dav_cluster, ann, dav.calendar(zone("+0100"), event, method="REQUEST"), query)
+    ann.add(dav.calendar(zone("-0500"), dav.vevent(uid="s", dtstart=";TZID=Custom:20900104T120000", dtend=None, rrule="FREQ=DAILY;COUNT=4",
+                                                   exdate="20900106T170000Z,20900107T170000Z", sequence="1", organizer=f"mailto:{CAROL}")))
+    assert move(5, 11, "0") == move(6, 11, "0") == {"outdated": 1}
+    assert move(5, 11, "2") == move(6, 12, "2") == {"replaced": 1}
+    assert move(5, 11, "2") == {"unchanged": 1} and move(5, 14, "1") == {"outdated": 1}
+    assert move(5, 14, "3", organizer="dan@example.net")["refused"] == 1
+    assert starts(ann) == ["0104T17", "0105T10", "0106T11"]
+    assert move(5, 14, "1", "?replace_newer=true") == {"replaced": 1}
+    assert starts(ann) == ["0104T17", "0105T13", "0106T11"]
+
+
+def test_messages_about_an_event_do_not_replace_it(dav_cluster, ann):
+    text, outline = dav.event(uid="a"), dav.vevent(uid="a", sequence="1", dtstart=None, dtend=None, summary=None)
+    path = ann.add(text)
+    for method in "REPLY", "COUNTER", "DECLINECOUNTER", "REFRESH", "ADD", "cancel":
+        report = load(dav_cluster, ann, dav.calendar(outline, method=method) + text + dav.calendar(outline, f"METHOD:{method}"))
+        assert [f"METHOD:{method} " in r["reason"] for r in report.pop("refusals")] == [True, True]
+        assert report == {"unchanged": 1, "refused": 2} and ann.get(path).text == text
+
+
 def test_imported_meetings_can_be_changed(dav_cluster, ann):
     guest = f"ATTENDEE;PARTSTAT=ACCEPTED;SCHEDULE-STATUS=1.1:mailto:{CAROL}"
     for organizer in "mailto:ann@former.example", ann.mailto:
@@ -80,6 +105,9 @@ def test_a_feed_defines_its_zones_and_keeps_them_apart(dav_cluster, ann, bob):
     feed = ann.get(urllib.parse.urlsplit(own_api(dav_cluster, ann).put("/account/calendars/Default/feed")["feed"]).path).text
     load(dav_cluster, bob, feed.replace("W. Europe", "Unknown"))
     assert starts(bob) == starts(ann) == ["0104T03", "0104T17", "0704T10"]
+    export = ann.get(ann.calendar).text
+    assert load(dav_cluster, ann, export) == {"unchanged": 3}
+    assert load(dav_cluster, ann, export.replace("+0900", "+0800")) == {"unchanged": 2, "replaced": 1}
 
 
 def test_an_invitation_defines_its_zone(dav_cluster, ann):

@@ -7,6 +7,8 @@
 #include "account.h"
 #include "cursor.h"
 #include "dav_manage.h"
+#include "ical_zone_set.h"
+#include "itip_import.h"
 #include "map.h"
 #include "schedule_import.h"
 
@@ -22,6 +24,7 @@ struct import_batch {
 	struct resource_put puts[DAV_MAX_IMPORT_BATCH];
 	size_t positions[DAV_MAX_IMPORT_BATCH]; /* of PUTS in RESULTS */
 	size_t count;
+	size_t merged_bytes; /* of PUTS; the size of the call does not limit them */
 };
 
 static json_t *import_refusal(const char *reason)
@@ -40,28 +43,6 @@ static struct bytes new_import_name(struct manage_call *m)
 
 	account_new_id(id);
 	return bytes_of(arena_printf(&m->task->arena, "%s.%s", id, m->type == MAILBOX_CALENDAR ? "ics" : "vcf"));
-}
-
-/* The result for DATA, whose tree is OBJECT, if OLD stays; otherwise NULL. An import repairs a damaged resource. */
-static const char *reason_to_keep(struct import_batch *b, const struct resource *old, struct bytes data,
-                                  const struct vcomponent *object, struct mail_error *e)
-{
-	struct buffer text = { 0 };
-	struct arena a = { 0 };
-	const struct vcomponent *stored;
-	const char *reason = NULL;
-
-	if (collection_read(b->m->task, old, &text, e)) {
-		e->code = MAIL_OK;
-		if (bytes_equal(buffer_bytes(&text), data))
-			reason = "unchanged";
-		else if (b->keeps_newer && (stored = vobject_parse(buffer_bytes(&text), &a, NULL)) != NULL &&
-		         vversion_compare_objects(object, stored) < 0)
-			reason = "outdated";
-	}
-	arena_fini(&a);
-	buffer_fini(&text);
-	return reason;
 }
 
 static json_t *queue_import_put(struct import_batch *b, struct bytes data, const struct vcomponent *object,
@@ -83,6 +64,60 @@ static json_t *queue_import_put(struct import_batch *b, struct bytes data, const
 	return import_outcome(request);
 }
 
+/* STORED is the tree of OLD, in A. */
+static json_t *plan_import_merge(struct import_batch *b, const struct vcomponent *instances, const struct resource *old,
+                                 struct vcomponent *stored, struct arena *a)
+{
+	const enum itip_merge merge = itip_merge_instances(stored, instances, b->keeps_newer, a);
+	struct buffer text = { 0 }, lines = { 0 };
+	const struct vcomponent *merged;
+	struct resource_facts facts;
+	struct dav_refusal refusal;
+	struct bytes data;
+
+	if (merge == ITIP_MERGE_REFUSED)
+		return import_refusal(
+			"its instances cannot be merged into the stored series, which has another organizer, is no event or task, or is beyond the limits");
+	if (merge != ITIP_MERGED)
+		return json_string(merge == ITIP_MERGE_OUTDATED ? "outdated" : "unchanged");
+	if (b->merged_bytes > DAV_MAX_RESOURCE_BYTES)
+		return import_refusal("too many large series would change together; repeat the import");
+	vobject_write(&text, stored);
+	vobject_add_lines(&lines, arena_adopt(a, &text), "\r\n");
+	data = arena_adopt(&b->m->task->arena, &lines);
+	b->merged_bytes += data.n;
+	merged = dav_examine(b->m->task, &b->m->collection, data, &facts, &refusal);
+	return merged != NULL ? queue_import_put(b, data, merged, &facts, old) : import_refusal(refusal.why.what);
+}
+
+/* As plan_imported_resource(), if OLD has the UID of DATA. An import repairs a damaged resource. */
+static json_t *plan_import_over(struct import_batch *b, struct bytes data, const struct vcomponent *object,
+                                const struct resource_facts *facts, const struct resource *old)
+{
+	struct buffer text = { 0 };
+	struct arena a = { 0 };
+	struct mail_error e;
+	const bool is_partial = itip_has_only_instances(object);
+	const bool is_read = collection_read(b->m->task, old, &text, &e);
+	const bool is_identical = is_read && bytes_equal(buffer_bytes(&text), data);
+	struct vcomponent *stored = is_read && !is_identical ? vobject_parse(buffer_bytes(&text), &a, NULL) : NULL;
+	json_t *result = NULL;
+
+	if (!is_read && e.code != MAIL_DAMAGED && (b->keeps_newer || is_partial))
+		(void)manage_fail_with(b->m, &e);
+	else if (is_identical || (vcomponent_is(stored, "VCALENDAR") && ical_is_same_after_export(object, stored, &a)))
+		result = json_string("unchanged");
+	else if (stored != NULL && is_partial)
+		result = plan_import_merge(b, object, old, stored, &a);
+	else if (stored != NULL && b->keeps_newer && vversion_compare_objects(object, stored) < 0)
+		result = json_string("outdated");
+	else
+		result = queue_import_put(b, data, object, facts, old);
+	arena_fini(&a);
+	buffer_fini(&text);
+	return result;
+}
+
 /* Returns the result for DATA, which a failure of its put will replace; or NULL if the call has failed. */
 static json_t *plan_imported_resource(struct import_batch *b, struct bytes data)
 {
@@ -92,7 +127,6 @@ static json_t *plan_imported_resource(struct import_batch *b, struct bytes data)
 	struct resource *old;
 	struct mail_error e;
 	const struct vcomponent *object = dav_examine(m->task, &m->collection, data, &facts, &refusal);
-	const char *reason;
 
 	if (object == NULL)
 		return import_refusal(refusal.why.what);
@@ -104,13 +138,8 @@ static json_t *plan_imported_resource(struct import_batch *b, struct bytes data)
 	}
 	if (old != NULL && (old->request & ~(uint64_t)IMPORT_HAS_REPLACED) == b->request)
 		return import_outcome(old->request);
-	if (old != NULL && (reason = reason_to_keep(b, old, data, object, &e)) != NULL)
-		return json_string(reason);
-	if (old != NULL && b->keeps_newer && e.code != MAIL_OK && e.code != MAIL_DAMAGED) {
-		(void)manage_fail_with(m, &e);
-		return NULL;
-	}
-	return queue_import_put(b, data, object, &facts, old);
+	return old != NULL ? plan_import_over(b, data, object, &facts, old)
+	                   : queue_import_put(b, data, object, &facts, NULL);
 }
 
 static bool plan_import_batch(struct import_batch *b)

@@ -262,6 +262,47 @@ void ical_zone_set_write(const struct ical_zone_set *set, struct buffer *to)
 	}
 }
 
+static bool is_exported_zone(const struct zone_use *u, const struct zone_use *original, struct arena *a)
+{
+	if (!bytes_starts_nocase(u->name, original->name) ||
+	    (u->name.n > original->name.n && u->name.p[original->name.n] != '-'))
+		return false;
+	if (u->zone != NULL || original->zone != NULL)
+		return suits_zone_use(u->zone, original);
+	return hash_zone_definition(u, a) == hash_zone_definition(original, a);
+}
+
+/* The components of CALENDAR other than its zones, with the new names of ALL. */
+static struct bytes text_without_zones(struct zone_uses *all, const struct vcomponent *calendar)
+{
+	struct buffer text = { 0 }, lines = { 0 };
+
+	calendar = vcomponent_copy(calendar, all->a);
+	apply_new_zone_names(all, calendar);
+	for (const struct vcomponent *c = calendar->children; c != NULL; c = c->next) {
+		if (!vcomponent_is(c, "VTIMEZONE"))
+			vobject_write(&text, c);
+	}
+	vobject_add_lines(&lines, buffer_bytes(&text), "\n");
+	buffer_fini(&text);
+	return arena_adopt(all->a, &lines);
+}
+
+/* Equal components use their zones in the same order. Both sides are renamed, so that these lines are folded alike. */
+bool ical_is_same_after_export(const struct vcomponent *imported, const struct vcomponent *stored, struct arena *a)
+{
+	int64_t steps = ICAL_REQUEST_STEPS;
+	struct zone_uses *all = find_zone_uses(imported, &steps, a), *originals = find_zone_uses(stored, &steps, a);
+	struct zone_use *u = all->first;
+
+	for (struct zone_use *o = originals->first; o != NULL && is_zone_used(o); o = o->next, u = u->next) {
+		if (u == NULL || !is_exported_zone(u, o, a))
+			return false;
+		u->new_name = o->new_name = o->name;
+	}
+	return bytes_equal(text_without_zones(all, imported), text_without_zones(originals, stored));
+}
+
 /* ---- messages ---- */
 
 /* Programs that read a message in one pass need its zones before its events. */

@@ -11,6 +11,9 @@ const struct vcomponent *ical_zone_set_add(struct ical_zone_set *set, const stru
                                            struct arena *a);
 /* Append a VTIMEZONE for each. */
 void ical_zone_set_write(const struct ical_zone_set *set, struct buffer *to);
+/* Whether IMPORTED has the components of STORED with the same times, although a set may have added, exchanged or
+ * renamed its zones. */
+bool ical_is_same_after_export(const struct vcomponent *imported, const struct vcomponent *stored, struct arena *a);
 
 /* Define the zones that CALENDAR only names or defines for too short a time, if the system knows them. */
 void ical_define_zones(struct ical_context *x, struct vcomponent *calendar, struct arena *a);

@@ -193,6 +193,9 @@ const char *itip_receive_cancel(struct itip_context *x, struct itip_delivery *d,
                                 const struct itip_event *copy);
 const char *itip_receive_reply(struct itip_context *x, struct itip_delivery *d, const struct itip_event *message,
                                const struct itip_event *copy);
+/* Put a copy of WITH into E. Returns whether the instance was excluded, so that the second function must follow. */
+bool itip_replace_instance(struct itip_context *x, const struct itip_event *e, const struct itip_part *with);
+void itip_rewrite_exclusions(struct itip_context *x, const struct itip_event *e);
 /* The entry for the part P of D's message. */
 struct itip_entry itip_entry_of(const struct itip_context *x, const struct itip_delivery *d, enum itip_entry_kind kind,
                                 const struct itip_part *p);

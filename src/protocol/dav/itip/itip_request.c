@@ -40,8 +40,7 @@ void itip_note_received(struct itip_context *x, struct itip_delivery *d, struct 
 
 /* ---- changing single instances. E is read again afterwards ---- */
 
-/* Returns whether the instance was excluded, so that rewrite_exclusions() must follow. */
-static bool replace_instance(struct itip_context *x, const struct itip_event *e, const struct itip_part *with)
+bool itip_replace_instance(struct itip_context *x, const struct itip_event *e, const struct itip_part *with)
 {
 	struct itip_part *p = itip_find(e, with->id);
 	struct vcomponent *c = vcomponent_copy(with->component, x->arena);
@@ -55,7 +54,7 @@ static bool replace_instance(struct itip_context *x, const struct itip_event *e,
 	return was_excluded;
 }
 
-static void rewrite_exclusions(struct itip_context *x, const struct itip_event *e)
+void itip_rewrite_exclusions(struct itip_context *x, const struct itip_event *e)
 {
 	vobject_remove(e->master->component, "EXDATE");
 	for (size_t i = 0; i < e->count; i++) {
@@ -123,7 +122,7 @@ static void keep_instances(struct itip_context *x, const struct itip_delivery *d
 			if (has_same_times && !copy->master->is_cancelled && instance_stays_deleted(x, d, &p))
 				itip_exclude(x, e, was->id, was->id_line);
 		} else if (itip_outdates(d, update, &offered) || (update != NULL && p.is_derived && has_same_times)) {
-			replace_instance(x, e, was);
+			itip_replace_instance(x, e, was);
 		} else if (p.is_derived && has_same_times && is_personalized(x, copy, was)) {
 			itip_add_override(x, e, was->id);
 		}
@@ -288,12 +287,12 @@ static const char *receive_instances(struct itip_context *x, struct itip_deliver
 		if (itip_is_outdated(d, copy, &version) ||
 		    (was && !itip_is_live(was) && instance_stays_deleted(x, d, p)))
 			continue;
-		has_reinstated |= replace_instance(x, &e, p);
+		has_reinstated |= itip_replace_instance(x, &e, p);
 		has_changed = true;
 		itip_note_received(x, d, version);
 	}
 	if (has_reinstated)
-		rewrite_exclusions(x, &e);
+		itip_rewrite_exclusions(x, &e);
 	return has_changed ? personalize(x, d, copy, result) : ITIP_DELIVERED;
 }
 

@@ -13,6 +13,7 @@ layer_sources += files(
   'itip_event.c',
   'itip_guest.c',
   'itip_history.c',
+  'itip_import.c',
   'itip_invite.c',
   'itip_message.c',
   'itip_organizer.c',

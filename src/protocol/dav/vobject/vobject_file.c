@@ -13,6 +13,8 @@
 #define VFILE_MAX_PIECES 1000000
 #define VFILE_CALENDAR_ITEMS "VEVENT VTODO VJOURNAL VFREEBUSY VAVAILABILITY VPOLL"
 #define VFILE_TOP_COMPONENTS VFILE_CALENDAR_ITEMS " VCARD VTIMEZONE VCALENDAR"
+/* These messages only refer to an event, so storing them in its place would destroy it. */
+#define VFILE_REFUSED_METHODS "REPLY COUNTER DECLINECOUNTER REFRESH CANCEL ADD POLLSTATUS"
 
 /* ---- encodings ---- */
 
@@ -219,6 +221,18 @@ static void add_item_piece(struct vfile *f, struct vfile_piece *piece, const str
 	buffer_fini(&instance);
 }
 
+/* It is a separate item, so that the event itself can be imported from the same file. */
+static void refuse_message_piece(struct vfile *f, const struct vfile_piece *piece, const struct vcomponent *c,
+                                 struct arena *a)
+{
+	const bool cancels = bytes_equal_nocase_str(f->refused_method, "CANCEL");
+
+	add_vfile_item(f, piece_value(piece, c, "UID", a), piece_value(piece, c, "SUMMARY", a),
+	               arena_printf(&f->arena, "line %zu: METHOD:%.*s is only a message about an event%s", piece->line,
+	                            BYTES_FMT(f->refused_method),
+	                            cancels ? "; delete what it cancels in a calendar program" : ""));
+}
+
 static void read_vfile_piece(struct vfile *f, struct bytes name)
 {
 	const bool is_wanted = words_have(f->has_cards ? BYTES_LIT("VCARD") : BYTES_LIT(VFILE_CALENDAR_ITEMS), name);
@@ -237,6 +251,8 @@ static void read_vfile_piece(struct vfile *f, struct bytes name)
 	f->count++;
 	if (bytes_equal_nocase_str(name, "VTIMEZONE"))
 		(void)map_put(&f->zones, vfile_zone_key(f->calendar, piece_value(piece, c, "TZID", &a), &a), piece);
+	else if (is_wanted && f->refused_method.n > 0)
+		refuse_message_piece(f, piece, c, &a);
 	else if (is_wanted || c == NULL)
 		add_item_piece(f, piece, c, &a);
 	else if (is_top_component(name))
@@ -253,6 +269,29 @@ static void note_vfile_gap(struct vfile *f, const char *problem)
 	f->count++;
 }
 
+/* Look ahead through the VCALENDAR that begins at the current line, because its METHOD can follow its components. */
+static struct bytes find_refused_method(const struct vfile *f)
+{
+	struct vfile ahead = { .rest = f->rest };
+
+	for (skip_vfile_line(&ahead); ahead.rest.n > 0;) {
+		struct bytes line = bytes_trim(peek_vfile_line(&ahead));
+		const struct bytes begun = text_after_prefix(line, BYTES_LIT("BEGIN:"));
+		struct bytes head = bytes_cut(&line, ':');
+		const struct bytes value = bytes_trim(line);
+
+		if (bytes_equal_nocase_str(value, "VCALENDAR"))
+			break;
+		if (bytes_equal_nocase_str(bytes_cut(&head, ';'), "METHOD"))
+			return words_have(BYTES_LIT(VFILE_REFUSED_METHODS), value) ? value : BYTES_NONE;
+		if (begun.n > 0)
+			(void)cut_vfile_piece(&ahead, begun);
+		else
+			skip_vfile_line(&ahead);
+	}
+	return BYTES_NONE;
+}
+
 /* Read the piece that begins at LINE, or else only that line. */
 static void read_vfile_line(struct vfile *f, struct bytes line)
 {
@@ -262,6 +301,7 @@ static void read_vfile_line(struct vfile *f, struct bytes line)
 	if (bytes_equal_nocase_str(begun, "VCALENDAR")) {
 		f->calendar++;
 		f->is_in_calendar = true;
+		f->refused_method = find_refused_method(f);
 		f->is_recognized |= !f->has_cards;
 	} else if (begun.n > 0) {
 		read_vfile_piece(f, begun);
@@ -269,6 +309,7 @@ static void read_vfile_line(struct vfile *f, struct bytes line)
 	} else if (bytes_starts_nocase(ended, BYTES_LIT("VCALENDAR"))) {
 		f->calendar++;
 		f->is_in_calendar = false;
+		f->refused_method = BYTES_NONE;
 	} else if (is_top_component(ended)) {
 		note_vfile_gap(f, "END has no BEGIN");
 	}

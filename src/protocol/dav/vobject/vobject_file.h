@@ -36,6 +36,7 @@ struct vfile {
 	/* Private. */
 	struct buffer decoded;
 	struct bytes rest;
+	struct bytes refused_method; /* of the current VCALENDAR; usually empty */
 	size_t line, calendar, count;
 	bool has_cards, is_recognized, is_in_calendar;
 	struct vfile_item **tail;

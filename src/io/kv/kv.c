@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "buffer.h"
@@ -16,6 +18,7 @@
 #include "log.h"
 
 #define CACHE_LINE 64
+#define LONG_VALUE_BYTES (12u << 10)
 /* A result beside LMDB's own. */
 #define BAD_RECORD (MDB_KEYEXIST - 1)
 
@@ -99,9 +102,19 @@ static int check_key(const struct kv *kv, size_t table, MDB_val k, MDB_val v)
 	return !kv->has_checksums || kv_key_is_intact(table, bytes_of_val(k), bytes_of_val(v)) ? 0 : BAD_RECORD;
 }
 
+/* The file is mapped without read-ahead, so a cold value would be read page by page. */
+static void request_long_value(MDB_val v)
+{
+	const uintptr_t offset = (uintptr_t)v.mv_data % (uintptr_t)sysconf(_SC_PAGESIZE);
+
+	(void)madvise((void *)((uintptr_t)v.mv_data - offset), v.mv_size + offset, MADV_WILLNEED);
+}
+
 /* The key has been checked. */
 static int check_stored_value(struct kv_txn *t, size_t table, MDB_val k, MDB_val v)
 {
+	if (v.mv_size > LONG_VALUE_BYTES && t->kv->defers_values[table])
+		request_long_value(v);
 	if (!t->kv->has_checksums || t->verified[table] == v.mv_data)
 		return 0;
 	if (!kv_value_is_intact(table, bytes_of_val(k), bytes_of_val(v)))

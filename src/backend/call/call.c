@@ -191,6 +191,7 @@ static bool check_user_has_arrived(struct call *c)
 void call_run(struct call *c)
 {
 	const struct call_handler *h = c->handler;
+	struct mail_error e;
 
 	c->root = bytes_of(c->head.root);
 	c->is_owner = names_is_inbox(&c->task.user.names, c->root, c->task.user.names.user);
@@ -202,6 +203,8 @@ void call_run(struct call *c)
 		(void)call_fail(c, "accountNotSupportedByMethod", "%s works only in your own account.", h->method);
 	else if (!check_user_has_arrived(c) || !h->run(c))
 		(void)call_fail(c, "serverFail", "%s has failed.", h->method); /* unless the handler has said why */
+	if (!ledger_is_intact(c->ledger, &e))
+		(void)call_fail_with(c, &e);
 	ledger_close(&c->ledger);
 	add_error_response(c);
 }

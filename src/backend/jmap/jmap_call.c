@@ -160,6 +160,10 @@ struct ledger *jmap_updated_ledger(struct call *c)
 
 void jmap_close_ledger(struct call *c)
 {
+	struct mail_error e;
+
+	if (!ledger_is_intact(c->ledger, &e))
+		(void)call_fail_with(c, &e);
 	ledger_close(&c->ledger);
 }
 

@@ -54,9 +54,10 @@ static void write_thread_object(struct buffer *to, const struct ledger *l, uint3
 	json_key_string(to, "id", bytes_of(id));
 	if (with_emails) {
 		buffer_add_str(to, ",\"emailIds\":[");
-		for (uint32_t email = l->threads[thread].emails; email != 0; email = l->emails[email].next_in_thread) {
+		for (uint32_t email = ledger_thread(l, thread)->emails; email != 0;
+		     email = ledger_email(l, email)->next_in_thread) {
 			json_sep(to);
-			json_add_text(to, bytes_of(l->emails[email].id));
+			json_add_text(to, bytes_of(ledger_email(l, email)->id));
 		}
 		buffer_add_u8(to, ']');
 	}
@@ -69,7 +70,7 @@ static bool write_all_threads(struct call *c, struct buffer *to, bool with_email
 	size_t count = 0;
 
 	for (uint32_t thread = 1; thread < l->thread_count; thread++) {
-		if (!l->threads[thread].stamp.is_live)
+		if (!ledger_thread(l, thread)->stamp.is_live)
 			continue;
 		if (++count > JMAP_MAX_GET)
 			return call_fail(c, "requestTooLarge", "The account has more than %d threads.", JMAP_MAX_GET);

@@ -71,7 +71,7 @@
 	{ "dav_cache", "B", CONFIG_NUMBER, "128M", 0, 1ull << 40, "B",
 	  "Bytes of memory for the indexes of recently used calendars and address books; about 600 for each resource" },
 	{ "jmap_cache", "B", CONFIG_NUMBER, "256M", 0, 1ull << 40, "B",
-	  "Bytes of memory for the emails and threads of accounts that have recently used JMAP; about 250 for each message" },
+	  "Bytes of memory for the emails and threads that JMAP has recently used; about 200K for an account, and 300 for each message that is searched or sorted" },
 	{ "jmap_index_wait_ms", "B", CONFIG_NUMBER, "3000", 0, 20000, "ms",
 	  "How long a JMAP call indexes new mail itself, before that continues in the background" },
 	{ "jmap_guest_indexes", "B", CONFIG_NUMBER, "1G", 0, 1ull << 40, "B",

@@ -8,11 +8,15 @@
  * is shown it, so threads and states survive failovers and moves (docs/internals/jmap.md).
  *
  * One task (mail_task.h) at a time has a ledger open. The structs below are read-only. They refer to each other by
- * index, where 0 is none. Pointers and indexes are valid until the ledger is closed or updated. */
+ * index, where 0 is none. Pointers and indexes are valid until the ledger is closed or updated.
+ *
+ * Emails, copies and threads are read from the store when they are used. If that fails, they appear empty, and only
+ * ledger_is_intact() tells. */
 #ifndef ROOST_MAIL_LEDGER_LEDGER_H
 #define ROOST_MAIL_LEDGER_LEDGER_H
 
 #include "email_id.h"
+#include "ledger_pages.h"
 #include "mail_task.h"
 
 #define LEDGER_STATE_MAX 24 /* with its NUL, as is the next */
@@ -29,7 +33,7 @@
 struct ledger_stamp {
 	uint32_t first, created; /* these differ if it was destroyed and has come back */
 	uint32_t changed;
-	bool is_live; /* false: only its history remains */
+	uint32_t is_live; /* 0: only its history remains. A bool would add padding, which would be stored */
 };
 
 struct ledger_email {
@@ -40,8 +44,8 @@ struct ledger_email {
 	uint32_t keywords; /* for ledger_keywords(): those of any copy, but $seen only if all have it */
 	uint32_t copies;   /* the first */
 	uint32_t thread;
-	uint32_t next_in_thread; /* among the live emails, by the time of arrival and then by id */
-	bool is_unsettled;       /* private */
+	uint32_t next_in_thread;      /* among the live emails, by the time of arrival and then by id */
+	bool is_unsettled, has_moved; /* private */
 };
 
 struct ledger_copy {
@@ -71,18 +75,32 @@ struct ledger_folder {
 	uint32_t uidvalidity;
 	bool shares_seen; /* the guest had the owner's \Seen then; switching that takes no modseq */
 	uint64_t visit, email_mark, thread_mark, unread_mark;
-	struct ledger_slot *slots;
-	size_t slot_count, slot_cap, unused_slots, last_sought;
+	uint32_t copies;
 };
 
-/* Element 0 of each array is unused, and is included in its count. */
+enum { LEDGER_EMAILS, LEDGER_COPIES, LEDGER_THREADS, LEDGER_NODES, LEDGER_OUTLINE, LEDGER_ITEMS /* + type */ };
+
 struct ledger {
-	struct ledger_email *emails;
-	struct ledger_copy *copies;
-	struct ledger_thread *threads;
+	struct ledger_pages pages; /* with those tables */
 	struct ledger_folder *folders;
-	uint32_t email_count, copy_count, thread_count, folder_count;
+	uint32_t email_count, copy_count, thread_count, folder_count; /* these include the unused index 0 */
+	uint32_t live_emails, live_threads;
 };
+
+static inline const struct ledger_email *ledger_email(const struct ledger *l, uint32_t email)
+{
+	return ledger_row(&l->pages, LEDGER_EMAILS, sizeof(struct ledger_email), email);
+}
+
+static inline const struct ledger_copy *ledger_copy(const struct ledger *l, uint32_t copy)
+{
+	return ledger_row(&l->pages, LEDGER_COPIES, sizeof(struct ledger_copy), copy);
+}
+
+static inline const struct ledger_thread *ledger_thread(const struct ledger *l, uint32_t thread)
+{
+	return ledger_row(&l->pages, LEDGER_THREADS, sizeof(struct ledger_thread), thread);
+}
 
 /* Lock the ledger that T's user has for the tree ROOT, and bring it up to date. USER_ID names a user who is not the
  * owner. NULL with E. Errors: NO_MAILBOX if the user can see nothing of the tree; CANNOT if it is on several
@@ -92,12 +110,17 @@ struct ledger *ledger_open(struct mail_task *t, struct bytes root, struct bytes 
 bool ledger_exists(const struct mail_user *u, struct store_view *v, struct bytes root, struct bytes user_id);
 /* Bring it up to date again, after the task's own changes. After a failure it can only be closed. */
 bool ledger_update(struct ledger *l, struct mail_error *e);
+/* Whether all that was read from L, which may be NULL, is right. If not, E is INDEXING, and the next use recovers. */
+bool ledger_is_intact(const struct ledger *l, struct mail_error *e);
 /* *L may be NULL. */
 void ledger_close(struct ledger **l);
 
 /* ---- looking up; the result is an index, and 0 if there is no such live object ---- */
 
+/* The email's copies and its thread have then been read, so it is safe to act on them. */
 uint32_t ledger_find_email(const struct ledger *l, struct bytes id);
+/* Also finds an email that is not live. */
+uint32_t ledger_find_past_email(const struct ledger *l, struct bytes id);
 uint32_t ledger_find_thread(const struct ledger *l, struct bytes id);
 uint32_t ledger_find_folder(const struct ledger *l, struct bytes id);
 uint32_t ledger_folder_of(const struct ledger *l, mailbox_id_t mailbox);
@@ -106,8 +129,35 @@ uint32_t ledger_email_at(const struct ledger *l, uint32_t folder, uint32_t uid);
 
 bool ledger_is_in_folder(const struct ledger *l, uint32_t email, uint32_t folder);
 void ledger_thread_id(const struct ledger *l, uint32_t thread, char id_r[LEDGER_THREAD_ID_MAX]);
-/* All live emails, by the time of arrival and then by id. This is cheap unless old mail was added. */
-const uint32_t *ledger_by_arrival(struct ledger *l, size_t *count_r);
+/* Note that EMAIL and its thread will soon be looked up, which then needs no further pages. */
+void ledger_expect_email(struct ledger *l, uint32_t email);
+
+#define LEDGER_TREE_DEPTH 8
+struct ledger_walk { /* private */
+	const struct ledger *ledger;
+	const struct ledger_node *leaf;
+	uint32_t group, depth, nodes[LEDGER_TREE_DEPTH], places[LEDGER_TREE_DEPTH];
+	bool is_ascending;
+};
+/* Go through the emails of FOLDER, or all live ones if that is 0, by the time of arrival and then by id. */
+void ledger_by_arrival(const struct ledger *l, uint32_t folder, bool is_ascending, struct ledger_walk *w_r);
+/* 0: the end. */
+uint32_t ledger_next_email(struct ledger_walk *w);
+
+/* A list that a reader has computed. It counts towards `jmap_cache`, and is forgotten when indexes change. */
+struct ledger_list {
+	char state[LEDGER_STATE_MAX]; /* for which it is right */
+	struct ledger_listed {
+		uint32_t email, thread;
+	} * at; /* owned */
+	size_t count;
+
+	/* Private. */
+	struct buffer name;
+	struct ledger_list *next;
+};
+/* The list NAME, which the caller may change. A new one is empty, and so is its state. */
+struct ledger_list *ledger_kept_list(struct ledger *l, struct bytes name);
 
 /* A set of keywords: in lower case, sorted, and separated by spaces. System flags are $seen, $flagged, $answered and
  * $draft. Equal sets have equal numbers, which are below ledger_keyword_sets(). */

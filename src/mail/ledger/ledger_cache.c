@@ -2,12 +2,15 @@
  */
 #include "ledger_cache.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "clock.h"
 #include "ledger_private.h"
 #include "log.h"
+
+#define MAX_FREED_LEDGER_BYTES (32u << 20)
 
 struct cached_ledger {
 	struct ledger_content content; /* first: cached_ledger_of() */
@@ -30,6 +33,7 @@ struct ledger_cache {
 	struct map ledgers;
 	struct list unused; /* the most recently used is last */
 	size_t size;
+	atomic_size_t freed; /* since memory was last returned */
 };
 
 struct background_indexing {
@@ -51,11 +55,18 @@ struct ledger_cache *ledger_cache_new(void)
 	return cache;
 }
 
+static void note_freed_memory(struct ledger_cache *cache, size_t bytes)
+{
+	if (bytes >= LARGE_LEDGER_BYTES)
+		atomic_fetch_add(&cache->freed, bytes);
+}
+
 static void evict_ledger(struct ledger_cache *cache, struct cached_ledger *x)
 {
 	list_remove(&x->in_unused);
 	(void)map_take(&cache->ledgers, bytes_of(x->key));
 	cache->size -= x->size;
+	note_freed_memory(cache, x->size);
 	ledger_content_fini(&x->content);
 	buffer_fini(&x->storage.head);
 	(void)pthread_mutex_destroy(&x->lock);
@@ -106,7 +117,8 @@ static struct cached_ledger *hold_ledger(struct ledger_cache *cache, struct byte
 	return x;
 }
 
-/* SIZE is 0 if it has not changed. The most recently used ledger stays, unless it would have to be loaded anyway. */
+/* SIZE is 0 if it has not changed. The most recently used ledger stays, unless it would have to be loaded anyway,
+ * or is larger than the cache and has an image. A lost page is remembered, so that the next use replaces the image. */
 static void release_ledger(struct cached_ledger *x, size_t size, const struct config *cfg)
 {
 	struct ledger_cache *cache = x->cache;
@@ -117,7 +129,9 @@ static void release_ledger(struct cached_ledger *x, size_t size, const struct co
 		cache->size += size - x->size;
 		x->size = size;
 	}
-	if (--x->users == 0 && x->storage.mailbox == 0) {
+	if (--x->users == 0 && !x->content.l.pages.is_lost &&
+	    (x->storage.mailbox == 0 ||
+	     (x->size > max && x->storage.imaged_bytes > 0 && x->storage.number == x->content.number))) {
 		evict_ledger(cache, x);
 	} else {
 		while (cache->size > max && !list_is_empty(&cache->unused))
@@ -126,6 +140,8 @@ static void release_ledger(struct cached_ledger *x, size_t size, const struct co
 			list_push(&cache->unused, &x->in_unused);
 	}
 	(void)pthread_mutex_unlock(&cache->lock);
+	if (atomic_load(&cache->freed) > MAX_FREED_LEDGER_BYTES && atomic_exchange(&cache->freed, 0) > 0)
+		(void)malloc_trim(0);
 }
 
 /* The mailbox that stores the ledgers of ROOT: that one, or else the first below it. */
@@ -234,9 +250,13 @@ static bool fail_as_indexing(struct mail_error *e)
 	return mail_fail(e, MAIL_INDEXING, "the account's mail is being indexed");
 }
 
-bool ledger_update(struct ledger *l, struct mail_error *e)
+bool ledger_is_intact(const struct ledger *l, struct mail_error *e)
 {
-	struct cached_ledger *x = cached_ledger_of(l);
+	return l == NULL || !l->pages.is_lost || fail_as_indexing(e);
+}
+
+static bool update_cached_ledger(struct cached_ledger *x, struct mail_error *e)
+{
 	const uint64_t until_ms = clock_mono_ms() + config_number(x->task->user.server->cfg, "jmap_index_wait_ms");
 	struct mail_step step = { .start = start_background_indexing, .arg = x }, *steps = &step;
 	enum ledger_progress progress;
@@ -250,6 +270,11 @@ bool ledger_update(struct ledger *l, struct mail_error *e)
 		return progress == LEDGER_FOLLOWED;
 	(void)mail_task_run(x->task, &steps, 1);
 	return fail_as_indexing(e);
+}
+
+bool ledger_update(struct ledger *l, struct mail_error *e)
+{
+	return ledger_is_intact(l, e) && update_cached_ledger(cached_ledger_of(l), e);
 }
 
 /* The name under which the ledger of U for the tree ROOT is stored, in A. */
@@ -283,7 +308,8 @@ struct ledger *ledger_open(struct mail_task *t, struct bytes root, struct bytes 
 	}
 	(void)pthread_mutex_lock(&x->lock);
 	x->task = t;
-	if (!ledger_update(l, e))
+	x->storage.stores = server->stores;
+	if (!update_cached_ledger(x, e))
 		ledger_close(&l);
 	return l;
 }
@@ -298,6 +324,13 @@ void ledger_close(struct ledger **l)
 		return;
 	cfg = x->task->user.server->cfg;
 	size = ledger_content_size(&x->content);
+	if (size > config_number(cfg, "jmap_cache")) {
+		const size_t before = size;
+
+		ledger_drop_pages(&x->content.l.pages);
+		size = ledger_content_size(&x->content);
+		note_freed_memory(x->cache, before - size);
+	}
 	x->task = NULL;
 	(void)pthread_mutex_unlock(&x->lock);
 	release_ledger(x, size, cfg);

@@ -9,22 +9,62 @@
 
 #include "ledger_private.h"
 
-#define MAX_PLACED_EMAILS 256 /* after more changes the order of arrival is sorted again */
+#define MAX_EXPECTED_IDS 2048
+#define ARRIVAL_LIMIT ((INT64_C(1) << 39) - 2) /* seconds before or after 1970; dates have four digits */
 
 /* ---- looking up ---- */
 
-uint32_t ledger_any_email(const struct ledger_content *c, struct bytes id)
+/* The salt keeps senders from making two ids with one hash. */
+uint64_t ledger_hash_email_id(const struct ledger_content *c, struct bytes id)
 {
-	const uint32_t email = hash_index_get(&c->email_ids, map_hash(id));
+	uint8_t text[sizeof(c->salt) + EMAIL_ID_MAX];
 
-	return bytes_equal_str(id, c->l.emails[email].id) ? email : 0;
+	id = bytes_sub(id, 0, EMAIL_ID_MAX);
+	memcpy(text, &c->salt, sizeof(c->salt));
+	if (id.n > 0)
+		memcpy(text + sizeof(c->salt), id.p, id.n);
+	return entry_hash(bytes_make(text, sizeof(c->salt) + id.n));
+}
+
+void ledger_expect_email(struct ledger *l, uint32_t email)
+{
+	struct ledger_content *c = ledger_content(l);
+	const struct ledger_email *e = ledger_email(l, email);
+
+	if (!c->has_filed_hashes)
+		return;
+	if (c->expected.count >= MAX_EXPECTED_IDS)
+		hash_index_fini(&c->expected);
+	hash_index_put(&c->expected, ledger_hash_email_id(c, bytes_of(e->id)), email);
+	hash_index_put(&c->expected, ledger_thread(l, e->thread)->id, email);
+}
+
+uint32_t ledger_find_past_email(const struct ledger *l, struct bytes id)
+{
+	const struct ledger_content *c = ledger_content(l);
+	const uint64_t hash = ledger_hash_email_id(c, id);
+	uint32_t email = hash_index_get(&c->expected, hash);
+
+	if (email == 0)
+		email = ledger_look_up(c, LEDGER_EMAIL_IDS, hash);
+	return email != 0 && bytes_equal_str(id, ledger_email(l, email)->id) ? email : 0;
+}
+
+bool ledger_load_email(const struct ledger *l, uint32_t email)
+{
+	const struct ledger_email *e = ledger_email(l, email);
+
+	for (uint32_t copy = e->copies; copy != 0;)
+		copy = ledger_copy(l, copy)->next;
+	(void)ledger_thread(l, e->thread);
+	return e->stamp.is_live && !l->pages.is_lost;
 }
 
 uint32_t ledger_find_email(const struct ledger *l, struct bytes id)
 {
-	const uint32_t email = ledger_any_email(ledger_content(l), id);
+	const uint32_t email = ledger_find_past_email(l, id);
 
-	return l->emails[email].stamp.is_live ? email : 0;
+	return email != 0 && ledger_load_email(l, email) ? email : 0;
 }
 
 void ledger_write_thread_id(uint64_t id, char *id_r)
@@ -34,20 +74,22 @@ void ledger_write_thread_id(uint64_t id, char *id_r)
 
 void ledger_thread_id(const struct ledger *l, uint32_t thread, char id_r[LEDGER_THREAD_ID_MAX])
 {
-	ledger_write_thread_id(l->threads[thread].id, id_r);
+	ledger_write_thread_id(ledger_thread(l, thread)->id, id_r);
 }
 
 uint32_t ledger_find_thread(const struct ledger *l, struct bytes id)
 {
+	const struct ledger_content *c = ledger_content(l);
 	char found[LEDGER_THREAD_ID_MAX];
 	uint64_t number = 0;
-	uint32_t thread;
+	uint32_t email, thread;
 
 	for (size_t i = 1; i < id.n; i++)
 		number = number << 4 | ((uint64_t)ascii_hex_value(id.p[i]) & 15);
-	thread = hash_index_get(&ledger_content(l)->thread_ids, number);
+	email = hash_index_get(&c->expected, number);
+	thread = email != 0 ? ledger_email(l, email)->thread : ledger_look_up(c, LEDGER_THREAD_IDS, number);
 	ledger_thread_id(l, thread, found);
-	return l->threads[thread].stamp.is_live && bytes_equal_str(id, found) ? thread : 0;
+	return ledger_thread(l, thread)->stamp.is_live && bytes_equal_str(id, found) ? thread : 0;
 }
 
 uint32_t ledger_find_folder(const struct ledger *l, struct bytes id)
@@ -66,99 +108,54 @@ uint32_t ledger_folder_of(const struct ledger *l, mailbox_id_t mailbox)
 	return 0;
 }
 
-/* The position of the first slot with at least UID. Most callers go through a folder in order. */
-static size_t seek_slot(struct ledger_folder *f, uint32_t uid)
-{
-	size_t low = 0, high = f->slot_count;
-
-	if (high > 0 && f->slots[high - 1].uid < uid)
-		return high;
-	if (f->last_sought + 1 < high && f->slots[f->last_sought + 1].uid == uid)
-		return ++f->last_sought;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (f->slots[middle].uid < uid)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	f->last_sought = low;
-	return low;
-}
-
 uint32_t ledger_copy_at(const struct ledger_content *c, uint32_t folder, uint32_t uid)
 {
-	struct ledger_folder *f = &c->l.folders[folder];
-	const size_t at = seek_slot(f, uid);
-
-	return at < f->slot_count && f->slots[at].uid == uid ? f->slots[at].copy : 0;
+	return c->l.folders[folder].copies == 0 ? 0 : ledger_tree_get(c, LEDGER_UIDS + folder, uid);
 }
 
 uint32_t ledger_email_at(const struct ledger *l, uint32_t folder, uint32_t uid)
 {
-	return l->copies[ledger_copy_at(ledger_content(l), folder, uid)].email;
+	return ledger_copy(l, ledger_copy_at(ledger_content(l), folder, uid))->email;
 }
 
 bool ledger_is_in_folder(const struct ledger *l, uint32_t email, uint32_t folder)
 {
-	uint32_t copy = l->emails[email].copies;
+	uint32_t copy = ledger_email(l, email)->copies;
 
-	while (copy != 0 && l->copies[copy].folder != folder)
-		copy = l->copies[copy].next;
+	while (copy != 0 && ledger_copy(l, copy)->folder != folder)
+		copy = ledger_copy(l, copy)->next;
 	return copy != 0;
 }
 
 /* ---- the order of arrival ---- */
 
-static int compare_arrival(const void *a, const void *b, void *ledger)
+static bool arrived_before(const struct ledger_email *x, const struct ledger_email *y)
 {
-	const struct ledger_email *emails = ((const struct ledger *)ledger)->emails;
-	const struct ledger_email *x = &emails[*(const uint32_t *)a], *y = &emails[*(const uint32_t *)b];
-
-	return x->received != y->received ? (x->received < y->received ? -1 : 1) : strcmp(x->id, y->id);
+	return x->received != y->received ? x->received < y->received : strcmp(x->id, y->id) < 0;
 }
 
-const uint32_t *ledger_by_arrival(struct ledger *l, size_t *count_r)
+/* The key ends with three bytes of the id, so that the tree rarely has to read emails to compare them. */
+static struct ledger_entry arrival_entry(const struct ledger *l, uint32_t folder, uint32_t email)
 {
-	struct ledger_content *c = ledger_content(l);
+	const struct ledger_email *e = ledger_email(l, email);
+	const int64_t at_least = e->received > -ARRIVAL_LIMIT ? e->received : -ARRIVAL_LIMIT;
+	uint64_t key = (uint64_t)((at_least < ARRIVAL_LIMIT ? at_least : ARRIVAL_LIMIT) + ARRIVAL_LIMIT + 1);
 
-	if (c->by_arrival == NULL) {
-		c->arrival_cap = c->live_emails + 16 * MAX_PLACED_EMAILS;
-		c->by_arrival = must_realloc(NULL, c->arrival_cap, sizeof(*c->by_arrival));
-		c->arrival_count = 0;
-		for (uint32_t i = 1; i < l->email_count; i++) {
-			if (l->emails[i].copies != 0)
-				c->by_arrival[c->arrival_count++] = i;
-		}
-		qsort_r(c->by_arrival, c->arrival_count, sizeof(*c->by_arrival), compare_arrival, l);
-	}
-	*count_r = c->arrival_count;
-	return c->by_arrival;
+	for (size_t i = 0; i < 3; i++)
+		key = key << 8 | (uint8_t)e->id[i];
+	return (struct ledger_entry){ key, LEDGER_ARRIVALS + folder, email };
 }
 
-static void place_by_arrival(struct ledger_content *c, uint32_t email, bool is_live)
+void ledger_by_arrival(const struct ledger *l, uint32_t folder, bool is_ascending, struct ledger_walk *w_r)
 {
-	size_t low = 0, high = c->arrival_count;
-	uint32_t *at;
+	ledger_tree_walk(ledger_content(l), LEDGER_ARRIVALS + folder, is_ascending ? 0 : UINT64_MAX, is_ascending, w_r);
+}
 
-	if (c->by_arrival == NULL)
-		return;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
+uint32_t ledger_next_email(struct ledger_walk *w)
+{
+	const struct ledger_entry *e = ledger_tree_next(w);
 
-		if (compare_arrival(&c->by_arrival[middle], &email, &c->l) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	at = c->by_arrival + low;
-	if (is_live) {
-		memmove(at + 1, at, (c->arrival_count++ - low) * sizeof(*at));
-		*at = email;
-	} else {
-		memmove(at, at + 1, (--c->arrival_count - low) * sizeof(*at));
-	}
+	return e != NULL ? e->value : 0;
 }
 
 /* ---- changes ---- */
@@ -169,12 +166,14 @@ static void count_thread(struct ledger_content *c, uint32_t thread, uint32_t by)
 	const struct ledger *l = &c->l;
 	const uint64_t thread_mark = ++c->mark;
 
-	for (uint32_t email = l->threads[thread].emails; email != 0; email = l->emails[email].next_in_thread) {
-		const bool is_unread = c->sets[l->emails[email].keywords].is_unread;
+	c->l.live_threads += ledger_thread(l, thread)->emails != 0 ? by : 0;
+	for (uint32_t email = ledger_thread(l, thread)->emails; email != 0;
+	     email = ledger_email(l, email)->next_in_thread) {
+		const bool is_unread = c->sets[ledger_email(l, email)->keywords].is_unread;
 		const uint64_t email_mark = ++c->mark;
 
-		for (uint32_t copy = l->emails[email].copies; copy != 0; copy = l->copies[copy].next) {
-			struct ledger_folder *f = &l->folders[l->copies[copy].folder];
+		for (uint32_t copy = ledger_email(l, email)->copies; copy != 0; copy = ledger_copy(l, copy)->next) {
+			struct ledger_folder *f = &l->folders[ledger_copy(l, copy)->folder];
 
 			if (f->email_mark == email_mark)
 				continue;
@@ -196,12 +195,12 @@ static uint64_t email_signature(struct ledger_content *c, uint32_t email)
 {
 	const struct ledger *l = &c->l;
 	const uint64_t mark = ++c->mark;
-	uint64_t signature = l->emails[email].keywords;
+	uint64_t signature = ledger_email(l, email)->keywords;
 
-	if (l->emails[email].copies == 0)
+	if (ledger_email(l, email)->copies == 0)
 		return 0;
-	for (uint32_t copy = l->emails[email].copies; copy != 0; copy = l->copies[copy].next) {
-		const uint32_t folder = l->copies[copy].folder;
+	for (uint32_t copy = ledger_email(l, email)->copies; copy != 0; copy = ledger_copy(l, copy)->next) {
+		const uint32_t folder = ledger_copy(l, copy)->folder;
 
 		if (l->folders[folder].email_mark != mark)
 			signature += map_hash(bytes_make(&folder, sizeof(folder)));
@@ -213,8 +212,8 @@ static uint64_t email_signature(struct ledger_content *c, uint32_t email)
 /* Before the copies of EMAIL change. */
 static void unsettle_email(struct ledger_content *c, uint32_t email)
 {
-	struct ledger_email *e = &c->l.emails[email];
-	struct ledger_thread *t = &c->l.threads[e->thread];
+	struct ledger_email *e = ledger_edit_email(c, email);
+	struct ledger_thread *t = ledger_edit_thread(c, e->thread);
 
 	if (e->is_unsettled)
 		return;
@@ -226,120 +225,107 @@ static void unsettle_email(struct ledger_content *c, uint32_t email)
 	t->is_unsettled = true;
 }
 
-static uint32_t link_copy(struct ledger_content *c, struct ledger_copy new)
+static void link_copy(struct ledger_content *c, struct ledger_copy new)
 {
-	struct ledger *l = &c->l;
-	struct ledger_email *e = &l->emails[new.email];
+	struct ledger_email *e = ledger_edit_email(c, new.email);
 	uint32_t copy = c->free_copies;
 
 	unsettle_email(c, new.email);
-	if (copy != 0) {
-		c->free_copies = l->copies[copy].next;
-	} else {
-		l->copies = ledger_grow(l->copies, l->copy_count, sizeof(*l->copies));
-		copy = l->copy_count++;
-	}
-	new.next = e->copies;
-	l->copies[copy] = new;
-	if (new.next != 0)
-		l->copies[new.next].previous = copy;
+	if (copy != 0)
+		c->free_copies = ledger_copy(&c->l, copy)->next;
 	else
-		l->threads[e->thread].size++;
+		copy = c->l.copy_count++;
+	new.next = e->copies;
+	*ledger_edit_copy(c, copy) = new;
+	if (new.next != 0)
+		ledger_edit_copy(c, new.next)->previous = copy;
+	else
+		ledger_edit_thread(c, e->thread)->size++;
 	e->copies = copy;
-	return copy;
+	e->has_moved = true;
+	c->l.folders[new.folder].copies++;
+	ledger_tree_put(c, (struct ledger_entry){ new.uid, LEDGER_UIDS + new.folder, copy });
 }
 
+/* If the folder has another copy, settle_email() returns the email to its order of arrival. */
 static void unlink_copy(struct ledger_content *c, uint32_t copy)
 {
-	struct ledger *l = &c->l;
-	const struct ledger_copy old = l->copies[copy];
-	struct ledger_email *e = &l->emails[old.email];
+	const struct ledger_copy old = *ledger_copy(&c->l, copy);
+	struct ledger_email *e = ledger_edit_email(c, old.email);
 
 	unsettle_email(c, old.email);
 	if (old.next != 0)
-		l->copies[old.next].previous = old.previous;
-	*(old.previous != 0 ? &l->copies[old.previous].next : &e->copies) = old.next;
-	l->threads[e->thread].size -= e->copies == 0;
-	l->copies[copy] = (struct ledger_copy){ .next = c->free_copies };
+		ledger_edit_copy(c, old.next)->previous = old.previous;
+	*(old.previous != 0 ? &ledger_edit_copy(c, old.previous)->next : &e->copies) = old.next;
+	ledger_edit_thread(c, e->thread)->size -= e->copies == 0;
+	*ledger_edit_copy(c, copy) = (struct ledger_copy){ .next = c->free_copies };
 	c->free_copies = copy;
-}
-
-static struct ledger_slot *make_slot(struct ledger_folder *f, uint32_t uid)
-{
-	const size_t at = seek_slot(f, uid);
-
-	if (at < f->slot_count && f->slots[at].uid == uid)
-		return &f->slots[at];
-	if (f->slot_count == f->slot_cap) {
-		f->slot_cap += f->slot_cap / 2 + 8;
-		f->slots = must_realloc(f->slots, f->slot_cap, sizeof(*f->slots));
-	}
-	memmove(f->slots + at + 1, f->slots + at, (f->slot_count++ - at) * sizeof(*f->slots));
-	f->slots[at] = (struct ledger_slot){ uid, 0 };
-	f->unused_slots++;
-	return &f->slots[at];
-}
-
-static void drop_unused_slots(struct ledger_folder *f)
-{
-	size_t kept = 0;
-
-	for (size_t i = 0; i < f->slot_count; i++) {
-		if (f->slots[i].copy != 0)
-			f->slots[kept++] = f->slots[i];
-	}
-	f->slot_count = kept;
-	f->unused_slots = 0;
+	e->has_moved = true;
+	c->l.folders[old.folder].copies--;
+	ledger_tree_remove(c, (struct ledger_entry){ old.uid, LEDGER_UIDS + old.folder, copy });
+	ledger_tree_remove(c, arrival_entry(&c->l, old.folder, old.email));
 }
 
 void ledger_put_copy(struct ledger_content *c, uint32_t folder, uint32_t uid, uint32_t email, uint32_t keywords)
 {
-	struct ledger_folder *f = &c->l.folders[folder];
-	struct ledger_slot *slot = make_slot(f, uid);
+	const uint32_t copy = ledger_copy_at(c, folder, uid);
 
-	if (slot->copy != 0) {
-		unlink_copy(c, slot->copy);
-		slot->copy = 0;
-		f->unused_slots++;
+	if (copy != 0 && ledger_copy(&c->l, copy)->email == email) {
+		unsettle_email(c, email);
+		ledger_edit_copy(c, copy)->keywords = keywords;
+		return;
 	}
-	if (email != 0) {
-		slot->copy = link_copy(c, (struct ledger_copy){
-						  .folder = folder, .uid = uid, .keywords = keywords, .email = email });
-		f->unused_slots--;
-	} else if (f->unused_slots > f->slot_count / 2) {
-		drop_unused_slots(f);
-	}
+	if (copy != 0)
+		unlink_copy(c, copy);
+	if (email != 0)
+		link_copy(c,
+		          (struct ledger_copy){ .folder = folder, .uid = uid, .keywords = keywords, .email = email });
 }
 
-static void place_in_thread(struct ledger *l, uint32_t email, bool is_live)
+static void place_in_thread(struct ledger_content *c, uint32_t email, bool is_live)
 {
-	struct ledger_email *e = &l->emails[email];
-	uint32_t *link = &l->threads[e->thread].emails;
+	struct ledger_email *e = ledger_edit_email(c, email);
+	struct ledger_thread *t = ledger_edit_thread(c, e->thread);
+	uint32_t previous = 0, next = t->emails;
 
-	while (*link != 0 && *link != email && (!is_live || compare_arrival(link, &email, l) < 0))
-		link = &l->emails[*link].next_in_thread;
-	if (is_live) {
-		e->next_in_thread = *link;
-		*link = email;
-	} else {
-		*link = e->next_in_thread;
-		e->next_in_thread = 0;
+	while (next != 0 && next != email && (!is_live || arrived_before(ledger_email(&c->l, next), e))) {
+		previous = next;
+		next = ledger_email(&c->l, next)->next_in_thread;
 	}
-	l->threads[e->thread].has_new_members = true;
+	*(previous != 0 ? &ledger_edit_email(c, previous)->next_in_thread : &t->emails) = is_live ? email
+	                                                                                          : e->next_in_thread;
+	e->next_in_thread = is_live ? next : 0;
+	t->has_new_members = true;
+}
+
+static void place_in_folders(struct ledger_content *c, uint32_t email)
+{
+	const struct ledger *l = &c->l;
+	const uint64_t mark = ++c->mark;
+
+	for (uint32_t copy = ledger_email(l, email)->copies; copy != 0; copy = ledger_copy(l, copy)->next) {
+		const uint32_t folder = ledger_copy(l, copy)->folder;
+
+		if (l->folders[folder].email_mark != mark)
+			ledger_tree_put(c, arrival_entry(l, folder, email));
+		l->folders[folder].email_mark = mark;
+	}
 }
 
 /* Returns whether the email is new. */
 static bool settle_email(struct ledger_content *c, const struct unsettled_email *before, bool stamps)
 {
-	struct ledger_email *e = &c->l.emails[before->email];
+	struct ledger_email *e = ledger_edit_email(c, before->email);
 	const bool was_live = before->signature != 0, is_live = e->copies != 0;
 
-	e->is_unsettled = false;
+	if (e->has_moved)
+		place_in_folders(c, before->email);
+	e->is_unsettled = e->has_moved = false;
 	e->keywords = ledger_unite_keywords(c, e->copies);
 	if (is_live != was_live) {
-		c->live_emails += is_live ? 1 : UINT32_MAX;
-		place_in_thread(&c->l, before->email, is_live);
-		place_by_arrival(c, before->email, is_live);
+		c->l.live_emails += is_live ? 1 : UINT32_MAX;
+		place_in_thread(c, before->email, is_live);
+		(is_live ? ledger_tree_put : ledger_tree_remove)(c, arrival_entry(&c->l, 0, before->email));
 	}
 	if (stamps && email_signature(c, before->email) != before->signature)
 		ledger_touch(c, LEDGER_TYPE_EMAIL, before->email, is_live);
@@ -348,7 +334,7 @@ static bool settle_email(struct ledger_content *c, const struct unsettled_email 
 
 static void settle_thread(struct ledger_content *c, uint32_t thread, bool stamps)
 {
-	struct ledger_thread *t = &c->l.threads[thread];
+	struct ledger_thread *t = ledger_edit_thread(c, thread);
 
 	if (!t->is_unsettled)
 		return;
@@ -362,14 +348,10 @@ void ledger_settle(struct ledger_content *c, bool stamps)
 {
 	bool has_new_mail = false;
 
-	if (c->unsettled_count > MAX_PLACED_EMAILS || c->arrival_count + c->unsettled_count > c->arrival_cap) {
-		free(c->by_arrival);
-		c->by_arrival = NULL;
-	}
-	for (size_t i = 0; i < c->unsettled_count; i++)
+	for (size_t i = 0; i < c->unsettled_count && !c->l.pages.is_lost; i++)
 		has_new_mail |= settle_email(c, &c->unsettled[i], stamps);
-	for (size_t i = 0; i < c->unsettled_count; i++)
-		settle_thread(c, c->l.emails[c->unsettled[i].email].thread, stamps);
+	for (size_t i = 0; i < c->unsettled_count && !c->l.pages.is_lost; i++)
+		settle_thread(c, ledger_email(&c->l, c->unsettled[i].email)->thread, stamps);
 	if (stamps && has_new_mail)
 		ledger_touch_type(c, LEDGER_TYPE_DELIVERY);
 	free(c->unsettled);

@@ -49,7 +49,7 @@ static void note_removal(struct follow_round *r, uint32_t uid)
 static void follow_message(struct follow_round *r, const struct message *m)
 {
 	struct ledger_content *c = r->c;
-	const struct ledger_copy known = c->l.copies[ledger_copy_at(c, r->folder, m->uid)];
+	const struct ledger_copy known = *ledger_copy(&c->l, ledger_copy_at(c, r->folder, m->uid));
 	const uint32_t email = known.email;
 
 	if ((m->flags & IMAP_FLAG_DELETED) != 0) {
@@ -60,7 +60,8 @@ static void follow_message(struct follow_round *r, const struct message *m)
 		r->last = *m;
 		r->last_keywords = ledger_log_keywords(c, r->view, &r->mailbox, m);
 	}
-	if (email == 0 || (r->topics_until != UINT32_MAX && c->l.emails[email].stamp.created > r->topics_until)) {
+	if (email == 0 ||
+	    (r->topics_until != UINT32_MAX && ledger_email(&c->l, email)->stamp.created > r->topics_until)) {
 		const struct ledger_copy copy = {
 			.folder = r->folder, .uid = m->uid, .keywords = r->last_keywords, .email = email
 		};
@@ -75,7 +76,7 @@ static void follow_message(struct follow_round *r, const struct message *m)
 
 static bool round_continues(const struct follow_round *r)
 {
-	return r->budget > 0 && r->c->set_bytes <= MAX_KEYWORD_TEXT;
+	return r->budget > 0 && r->c->set_bytes <= MAX_KEYWORD_TEXT && !r->c->l.pages.is_lost;
 }
 
 static enum store_result follow_changes(struct follow_round *r)
@@ -98,21 +99,23 @@ static enum store_result follow_changes(struct follow_round *r)
 
 static enum store_result follow_all_messages(struct follow_round *r)
 {
-	const struct ledger_folder *f = &r->c->l.folders[r->folder];
+	struct ledger_pairs known = { 0 };
 	struct view_messages it;
 	struct message m;
-	size_t slot = 0;
+	size_t i = 0;
 
+	ledger_tree_list(r->c, LEDGER_UIDS + r->folder, &known);
 	store_view_messages(r->view, r->mailbox.id, 1, &it);
 	while (round_continues(r) && view_messages_next(&it, &m)) {
-		for (; slot < f->slot_count && f->slots[slot].uid < m.uid; slot++)
-			note_removal(r, f->slots[slot].uid);
+		for (; i < known.count && known.at[i].key < m.uid; i++)
+			note_removal(r, known.at[i].key);
 		follow_message(r, &m);
-		slot += slot < f->slot_count && f->slots[slot].uid == m.uid;
+		i += i < known.count && known.at[i].key == m.uid;
 	}
 	view_messages_end(&it);
-	for (; slot < f->slot_count; slot++)
-		note_removal(r, f->slots[slot].uid);
+	for (; i < known.count; i++)
+		note_removal(r, known.at[i].key);
+	free(known.at);
 	return it.result;
 }
 
@@ -163,8 +166,7 @@ static bool follow_folder(struct follow_round *r)
 		result = follow_changes(r);
 	/* The count also reveals messages that have come or gone without a modseq. */
 	if (result == STORE_OK && round_continues(r) &&
-	    (!can_follow || f->slot_count - f->unused_slots + r->additions - (r->removals.count - removals) !=
-	                            m->exists - m->deleted)) {
+	    (!can_follow || f->copies + r->additions - (r->removals.count - removals) != m->exists - m->deleted)) {
 		r->removals.count = removals;
 		result = follow_all_messages(r);
 	}
@@ -229,6 +231,17 @@ static bool follow_tree(struct follow_round *r, struct bytes root)
 	       (is_visible || mail_store_succeeded(STORE_NO_MAILBOX, r->error));
 }
 
+static void remove_ledger_folder(struct ledger_content *c, uint32_t folder)
+{
+	struct ledger_pairs copies = { 0 };
+
+	ledger_tree_list(c, LEDGER_UIDS + folder, &copies);
+	while (copies.count > 0)
+		ledger_emit(c, (struct ledger_op){ LEDGER_OP_COPY, .n = { folder, copies.at[--copies.count].key } });
+	ledger_emit(c, (struct ledger_op){ LEDGER_OP_FOLDER, .n = { folder } });
+	free(copies.at);
+}
+
 static void finish_follow_round(struct follow_round *r)
 {
 	struct ledger_content *c = r->c;
@@ -246,16 +259,8 @@ static void finish_follow_round(struct follow_round *r)
 		                                   bytes_of(f->id) });
 	}
 	for (uint32_t i = 1; i < c->l.folder_count; i++) {
-		const struct ledger_folder *f = &c->l.folders[i];
-
-		if (f->id == NULL || f->visit == r->visit)
-			continue;
-		/* A removal may shorten the list of slots. */
-		for (size_t at = f->slot_count; at > 0; at = at - 1 < f->slot_count ? at - 1 : f->slot_count) {
-			if (f->slots[at - 1].copy != 0)
-				ledger_emit(c, (struct ledger_op){ LEDGER_OP_COPY, .n = { i, f->slots[at - 1].uid } });
-		}
-		ledger_emit(c, (struct ledger_op){ LEDGER_OP_FOLDER, .n = { i } });
+		if (c->l.folders[i].id != NULL && c->l.folders[i].visit != r->visit)
+			remove_ledger_folder(c, i);
 	}
 }
 
@@ -271,7 +276,7 @@ enum ledger_progress ledger_follow(struct ledger_content *c, const struct mail_u
 		                  .unreadable = unreadable_r,
 		                  .error = e };
 	const bool ok =
-		follow_tree(&r, root) &&
+		follow_tree(&r, root) && ledger_is_intact(&c->l, e) &&
 		(c->set_bytes <= MAX_KEYWORD_TEXT ||
 	         mail_fail_limit(e, &(struct limit_hit){ "the account's combinations of keywords have too many bytes",
 	                                                 NULL, MAX_KEYWORD_TEXT }));

@@ -14,15 +14,15 @@
 #define TAG_DIGITS 8
 #define PAGE_MARK "p" /* ends the state between two pages of changes */
 
-struct ledger_stamp *ledger_stamp_of(const struct ledger_content *c, uint64_t type, uint64_t object)
+const struct ledger_stamp *ledger_stamp_of(const struct ledger_content *c, uint64_t type, uint64_t object)
 {
 	if (type >= c->type_count || object == 0)
 		return NULL;
 	if (type == LEDGER_TYPE_EMAIL)
-		return object < c->l.email_count ? &c->l.emails[object].stamp : NULL;
+		return object < c->l.email_count ? &ledger_email(&c->l, (uint32_t)object)->stamp : NULL;
 	if (type == LEDGER_TYPE_THREAD)
-		return object < c->l.thread_count ? &c->l.threads[object].stamp : NULL;
-	return object < c->types[type].item_count ? &c->types[type].items[object].stamp : NULL;
+		return object < c->l.thread_count ? &ledger_thread(&c->l, (uint32_t)object)->stamp : NULL;
+	return object < ledger_items(c, (uint32_t)type)->item_count ? &c->types[type].items[object].stamp : NULL;
 }
 
 struct ledger_op ledger_stamp_op(uint32_t type, uint32_t object, const struct ledger_stamp *s)
@@ -126,6 +126,7 @@ void ledger_track_items(struct ledger_content *c, const char *name, const struct
 
 	if (type == c->type_count)
 		add_ledger_type(c, name);
+	(void)ledger_items(c, type);
 	c->mark++;
 	for (size_t i = 0; i < count; i++)
 		track_item(c, type, &items[i]);
@@ -140,10 +141,12 @@ bool ledger_has_tracked(const struct ledger *l, const char *name, const struct l
 	const struct ledger_content *c = ledger_content(l);
 	const uint32_t type = find_ledger_type(c, name);
 	const struct tracked_item *known;
+	const struct ledger_type *t;
 
 	if (type == c->type_count || item == NULL)
 		return type < c->type_count;
-	known = &c->types[type].items[find_tracked_item(&c->types[type], item->id)];
+	t = ledger_items(c, type);
+	known = &t->items[find_tracked_item(t, item->id)];
 	return known->stamp.is_live && known->hash == item->hash && known->minor_hash == item->minor_hash;
 }
 
@@ -156,35 +159,22 @@ bool ledger_was_destroyed(const struct ledger *l, const char *name, struct bytes
 	if (type == c->type_count)
 		return false;
 	s = ledger_stamp_of(c, type,
-	                    type == LEDGER_TYPE_EMAIL ? ledger_any_email(c, id)
-	                                              : find_tracked_item(&c->types[type], id));
+	                    type == LEDGER_TYPE_EMAIL ? ledger_find_past_email(l, id)
+	                                              : find_tracked_item(ledger_items(c, type), id));
 	return s != NULL && !s->is_live;
 }
 
 /* ---- states ---- */
 
-/* How many elements of P have a key of at most KEY. */
-static size_t count_pairs_up_to(const struct ledger_pairs *p, uint32_t key)
-{
-	size_t low = 0, high = p->count;
-
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-
-		if (p->at[middle].key <= key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
 static void write_ledger_state(const struct ledger_content *c, uint32_t number, char state_r[LEDGER_STATE_MAX])
 {
-	const size_t branches = count_pairs_up_to(&c->branches, number);
+	const struct ledger_entry *branch;
+	struct ledger_walk w;
 
+	ledger_tree_walk(c, LEDGER_BRANCHES, number, false, &w);
+	branch = ledger_tree_next(&w);
 	(void)snprintf(state_r, LEDGER_STATE_MAX, "%0*" PRIx32 "-%" PRIu32, TAG_DIGITS,
-	               branches > 0 ? c->branches.at[branches - 1].value : 0, number);
+	               branch != NULL ? branch->value : 0, number);
 }
 
 static bool read_ledger_state(const struct ledger_content *c, struct bytes state, uint32_t *number_r)
@@ -212,7 +202,7 @@ static const char *id_of_changed(const struct ledger_content *c, uint32_t type, 
 	char *thread_id;
 
 	if (type != LEDGER_TYPE_THREAD)
-		return arena_str(a, bytes_of(type == LEDGER_TYPE_EMAIL ? c->l.emails[object].id
+		return arena_str(a, bytes_of(type == LEDGER_TYPE_EMAIL ? ledger_email(&c->l, object)->id
 		                                                       : c->types[type].items[object].id));
 	thread_id = arena_alloc(a, LEDGER_THREAD_ID_MAX);
 	ledger_thread_id(&c->l, object, thread_id);
@@ -237,6 +227,7 @@ bool ledger_changes(const struct ledger *l, const char *name, struct bytes state
 	const bool is_next_page = bytes_ends(state, BYTES_LIT(PAGE_MARK));
 	/* An earlier page may have skipped a major change that a minor one has followed. */
 	struct ledger_changes out = { .is_minor = type >= LEDGER_FIXED_TYPES && !is_next_page };
+	struct ledger_walk w;
 	uint32_t since, reached;
 	size_t cap = 0;
 
@@ -244,11 +235,11 @@ bool ledger_changes(const struct ledger *l, const char *name, struct bytes state
 	if (type == c->type_count || !read_ledger_state(c, state, &since) || since < t->floor)
 		return false;
 	reached = since;
-	for (size_t i = count_pairs_up_to(&t->history, since); i < t->history.count; i++) {
-		const struct ledger_pair event = t->history.at[i];
-		const struct ledger_stamp *s = ledger_stamp_of(c, type, event.value);
+	ledger_tree_walk(c, LEDGER_HISTORY + type, since, true, &w);
+	for (const struct ledger_entry *event; (event = ledger_tree_next(&w)) != NULL;) {
+		const struct ledger_stamp *s = ledger_stamp_of(c, type, event->value);
 
-		if (!is_reported_at(s, event.key, since))
+		if (s == NULL || !is_reported_at(s, (uint32_t)event->key, since))
 			continue;
 		out.has_more = out.count == max;
 		if (out.has_more)
@@ -258,10 +249,10 @@ bool ledger_changes(const struct ledger *l, const char *name, struct bytes state
 			.kind = !s->is_live          ? LEDGER_DESTROYED
 			        : s->created > since ? LEDGER_CREATED
 			                             : LEDGER_UPDATED,
-			.id = id_of_changed(c, type, event.value, a),
-			.index = event.value,
+			.id = id_of_changed(c, type, event->value, a),
+			.index = event->value,
 		};
-		reached = event.key;
+		reached = (uint32_t)event->key;
 	}
 	for (size_t i = 0; i < out.count && out.is_minor; i++)
 		out.is_minor = out.at[i].kind != LEDGER_UPDATED || t->items[out.at[i].index].major <= since;

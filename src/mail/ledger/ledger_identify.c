@@ -167,12 +167,12 @@ void ledger_postpone_batch(struct ledger_content *c)
 
 static bool thread_has_room(const struct ledger_content *c, uint32_t thread)
 {
-	return thread != 0 && c->l.threads[thread].size < LEDGER_MAX_THREAD_SIZE;
+	return thread != 0 && ledger_thread(&c->l, thread)->size < LEDGER_MAX_THREAD_SIZE;
 }
 
 static uint32_t add_ledger_thread(struct ledger_content *c, uint64_t id)
 {
-	while (hash_index_get(&c->thread_ids, id) != 0)
+	while (ledger_look_up(c, LEDGER_THREAD_IDS, id) != 0)
 		id++;
 	ledger_emit(c, (struct ledger_op){ LEDGER_OP_THREAD, .n = { id } });
 	return c->l.thread_count - 1;
@@ -184,13 +184,13 @@ static uint32_t find_related_thread(struct ledger_content *c, const struct batch
 	uint32_t thread;
 
 	if (m->cyrus_thread != 0) {
-		thread = hash_index_get(&c->thread_ids, m->cyrus_thread);
+		thread = ledger_look_up(c, LEDGER_THREAD_IDS, m->cyrus_thread);
 		return thread != 0 ? thread : add_ledger_thread(c, m->cyrus_thread);
 	}
 	for (uint32_t i = m->key_count; i-- > 0;) {
-		thread = hash_index_get(&c->thread_keys, m->keys[i].topic);
+		thread = ledger_look_up(c, LEDGER_THREAD_KEYS, m->keys[i].topic);
 		if (thread == 0 && m->keys[i].subject != m->keys[i].topic)
-			thread = hash_index_get(&c->thread_keys, m->keys[i].subject);
+			thread = ledger_look_up(c, LEDGER_THREAD_KEYS, m->keys[i].subject);
 		if (thread_has_room(c, thread))
 			return thread;
 	}
@@ -200,7 +200,7 @@ static uint32_t find_related_thread(struct ledger_content *c, const struct batch
 /* An email's own key always leads to its thread, so that replies follow it. */
 static void log_thread_key(struct ledger_content *c, uint64_t key, uint32_t thread, bool is_own)
 {
-	const uint32_t known = hash_index_get(&c->thread_keys, key);
+	const uint32_t known = ledger_look_up(c, LEDGER_THREAD_KEYS, key);
 
 	if (key != 0 && known != thread && (is_own || !thread_has_room(c, known)))
 		ledger_emit(c, (struct ledger_op){ LEDGER_OP_KEY, .n = { key, thread } });
@@ -236,7 +236,7 @@ static void log_conversation(struct ledger_content *c, struct batched_message **
 		struct batched_message *m = members[i];
 		uint32_t related;
 
-		m->email = ledger_any_email(c, bytes_of(m->id));
+		m->email = ledger_find_past_email(&c->l, bytes_of(m->id));
 		if (m->email != 0)
 			continue;
 		related = find_related_thread(c, m);
@@ -247,7 +247,7 @@ static void log_conversation(struct ledger_content *c, struct batched_message **
 		m->email = c->l.email_count;
 		log_batched_email(c, m, thread);
 		m->is_counted = true;
-		c->l.threads[thread].size++;
+		ledger_edit_thread(c, thread)->size++;
 	}
 }
 
@@ -313,11 +313,11 @@ static void log_new_emails(struct ledger_content *c, struct ledger_batch *b)
 static void log_known_email(struct ledger_content *c, struct batched_message *m)
 {
 	if (m->email == 0)
-		m->email = ledger_any_email(c, bytes_of(m->id));
-	if (m->email != 0 && c->l.emails[m->email].copies == 0)
-		log_batched_email(c, m, c->l.emails[m->email].thread);
+		m->email = ledger_find_past_email(&c->l, bytes_of(m->id));
+	if (m->email != 0 && ledger_email(&c->l, m->email)->copies == 0)
+		log_batched_email(c, m, ledger_email(&c->l, m->email)->thread);
 	else if (m->email != 0)
-		log_thread_keys(c, m, c->l.emails[m->email].thread);
+		log_thread_keys(c, m, ledger_email(&c->l, m->email)->thread);
 }
 
 void ledger_log_batch(struct ledger_content *c)
@@ -336,7 +336,7 @@ void ledger_log_batch(struct ledger_content *c)
 		const struct batched_message *m = &b->at[i];
 
 		if (m->is_counted)
-			c->l.threads[c->l.emails[m->email].thread].size--;
+			ledger_edit_thread(c, ledger_email(&c->l, m->email)->thread)->size--;
 		if (m->is_present && ledger_copy_at(c, m->folder, m->uid) == 0)
 			ledger_emit(c, (struct ledger_op){ LEDGER_OP_COPY,
 			                                   .n = { m->folder, m->uid, m->email, m->keywords } });

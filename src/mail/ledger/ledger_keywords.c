@@ -125,23 +125,23 @@ uint32_t ledger_log_keywords(struct ledger_content *c, struct store_view *v, con
 
 uint32_t ledger_unite_keywords(struct ledger_content *c, uint32_t copy)
 {
-	const struct ledger_copy *copies = c->l.copies;
+	const struct ledger *l = &c->l;
 	bool are_equal = true, are_seen = true;
 	struct keyword_draft d = { 0 };
 	struct hash_index added = { 0 };
 
-	for (uint32_t i = copy; i != 0; i = copies[i].next) {
-		are_equal &= copies[i].keywords == copies[copy].keywords;
-		are_seen &= c->sets[copies[i].keywords].is_seen;
+	for (uint32_t i = copy; i != 0; i = ledger_copy(l, i)->next) {
+		are_equal &= ledger_copy(l, i)->keywords == ledger_copy(l, copy)->keywords;
+		are_seen &= c->sets[ledger_copy(l, i)->keywords].is_seen;
 	}
 	if (are_equal)
-		return copies[copy].keywords;
-	for (uint32_t i = copy; i != 0; i = copies[i].next) {
-		struct bytes rest = c->sets[copies[i].keywords].text, word;
+		return ledger_copy(l, copy)->keywords;
+	for (uint32_t i = copy; i != 0; i = ledger_copy(l, i)->next) {
+		struct bytes rest = c->sets[ledger_copy(l, i)->keywords].text, word;
 
-		if (hash_index_get(&added, copies[i].keywords) != 0)
+		if (hash_index_get(&added, ledger_copy(l, i)->keywords) != 0)
 			continue;
-		hash_index_put(&added, copies[i].keywords, i);
+		hash_index_put(&added, ledger_copy(l, i)->keywords, i);
 		while (words_next(&rest, &word)) {
 			if (are_seen || !bytes_equal_str(word, "$seen"))
 				add_to_draft(&d, word);

@@ -6,18 +6,18 @@
 
 #include "cursor.h"
 #include "ledger_private.h"
-#include "order.h"
-
-/* The first element of an array, which is unused. */
-#define UNUSED_ELEMENT(at, count) ((at) = must_calloc(1, sizeof(*(at))), (count) = 1)
 
 void ledger_content_init(struct ledger_content *c)
 {
-	*c = (struct ledger_content){ 0 };
-	UNUSED_ELEMENT(c->l.emails, c->l.email_count);
-	UNUSED_ELEMENT(c->l.copies, c->l.copy_count);
-	UNUSED_ELEMENT(c->l.threads, c->l.thread_count);
-	UNUSED_ELEMENT(c->l.folders, c->l.folder_count);
+	*c = (struct ledger_content){
+		.l = { .email_count = 1, .copy_count = 1, .thread_count = 1, .folder_count = 1 },
+		.salt = map_hash(BYTES_LIT("the salt of a ledger")),
+	};
+	c->l.folders = must_calloc(1, sizeof(*c->l.folders));
+	ledger_tree_init(c);
+	(void)ledger_edit_email(c, 0);
+	(void)ledger_edit_copy(c, 0);
+	(void)ledger_edit_thread(c, 0);
 	(void)ledger_intern_keywords(c, BYTES_LIT(""));
 }
 
@@ -25,10 +25,7 @@ static void free_ledger_folder(struct ledger_folder *f)
 {
 	free(f->id);
 	free(f->name);
-	free(f->slots);
 	f->id = f->name = NULL;
-	f->slots = NULL;
-	f->slot_count = f->slot_cap = f->unused_slots = 0;
 	f->handle = (struct mail_handle){ 0 };
 }
 
@@ -38,15 +35,12 @@ static void free_ledger_type(struct ledger_type *t)
 		free(t->items[i].id);
 	free(t->items);
 	free(t->name);
-	free(t->history.at);
 	hash_index_fini(&t->item_ids);
 }
 
 void ledger_content_fini(struct ledger_content *c)
 {
-	void *const arrays[] = { c->l.emails, c->l.copies,       c->l.threads, c->l.folders,   c->sets,      c->types,
-		                 c->days.at,  c->logged_sets.at, c->unsettled, c->branches.at, c->by_arrival };
-	struct hash_index *const indexes[] = { &c->email_ids, &c->thread_ids, &c->folder_ids, &c->thread_keys };
+	void *const arrays[] = { c->l.folders, c->sets, c->types, c->days.at, c->logged_sets.at, c->unsettled };
 
 	for (uint32_t i = 1; i < c->l.folder_count; i++)
 		free_ledger_folder(&c->l.folders[i]);
@@ -54,8 +48,12 @@ void ledger_content_fini(struct ledger_content *c)
 		free_ledger_type(&c->types[i]);
 	for (size_t i = 0; i < sizeof(arrays) / sizeof(arrays[0]); i++)
 		free(arrays[i]);
-	for (size_t i = 0; i < sizeof(indexes) / sizeof(indexes[0]); i++)
-		hash_index_fini(indexes[i]);
+	for (size_t i = 0; i < LEDGER_HASH_GROUPS; i++)
+		hash_index_fini(&c->new_hashes[i]);
+	hash_index_fini(&c->folder_ids);
+	hash_index_fini(&c->expected);
+	ledger_pages_fini(&c->l.pages);
+	ledger_free_lists(&c->lists);
 	ledger_drop_batch(c);
 	map_fini(&c->set_texts);
 	arena_fini(&c->set_memory);
@@ -66,16 +64,15 @@ void ledger_content_fini(struct ledger_content *c)
 size_t ledger_content_size(const struct ledger_content *c)
 {
 	const struct ledger *l = &c->l;
-	size_t size = sizeof(*c) + l->email_count * (sizeof(*l->emails) + sizeof(*c->by_arrival)) +
-	              l->copy_count * (sizeof(*l->copies) + sizeof(struct ledger_slot)) +
-	              l->thread_count * sizeof(*l->threads) + l->folder_count * 2 * sizeof(*l->folders) +
-	              (c->email_ids.slot_count + c->thread_ids.slot_count + c->thread_keys.slot_count) *
-	                      sizeof(struct hash_slot) +
-	              2 * c->set_bytes + c->pending.cap;
+	size_t size = sizeof(*c) + l->pages.bytes + l->folder_count * 2 * sizeof(*l->folders) +
+	              c->expected.slot_count * sizeof(struct hash_slot) + 2 * c->set_bytes + c->pending.cap;
 
+	for (size_t i = 0; i < LEDGER_HASH_GROUPS; i++)
+		size += c->new_hashes[i].slot_count * sizeof(struct hash_slot);
 	for (uint32_t i = 0; i < c->type_count; i++)
-		size += c->types[i].history.count * sizeof(struct ledger_pair) +
-		        c->types[i].item_count * 2 * sizeof(struct tracked_item);
+		size += c->types[i].item_count * 2 * sizeof(struct tracked_item);
+	for (const struct ledger_list *list = c->lists; list != NULL; list = list->next)
+		size += list->name.cap + list->count * sizeof(*list->at);
 	return size;
 }
 
@@ -87,7 +84,8 @@ static void note_number(struct ledger_content *c, uint64_t number)
 
 static bool apply_branch_op(struct ledger_content *c, const struct ledger_op *op)
 {
-	ledger_add_pair(&c->branches, (uint32_t)op->n[0], (uint32_t)op->n[1]);
+	c->last_tag = (uint32_t)op->n[1];
+	ledger_tree_put(c, (struct ledger_entry){ (uint32_t)op->n[0], LEDGER_BRANCHES, c->last_tag });
 	note_number(c, op->n[0]);
 	return true;
 }
@@ -105,7 +103,6 @@ static bool apply_type_op(struct ledger_content *c, const struct ledger_op *op)
 	if (op->n[0] == c->type_count) {
 		c->types = ledger_grow(c->types, c->type_count, sizeof(*c->types));
 		c->types[c->type_count++] = (struct ledger_type){ .name = bytes_to_str(op->text) };
-		UNUSED_ELEMENT(c->types[op->n[0]].items, c->types[op->n[0]].item_count);
 	}
 	c->types[op->n[0]].state = (uint32_t)op->n[1];
 	c->types[op->n[0]].floor = (uint32_t)op->n[2];
@@ -131,7 +128,7 @@ static bool apply_folder_op(struct ledger_content *c, const struct ledger_op *op
 	f->shares_seen = op->n[3] != 0;
 	if (op->text.n > 0)
 		return f->id != NULL;
-	if (f->slot_count > f->unused_slots)
+	if (f->copies > 0)
 		return false;
 	free_ledger_folder(f);
 	return true;
@@ -150,9 +147,8 @@ static bool apply_thread_op(struct ledger_content *c, const struct ledger_op *op
 {
 	struct ledger *l = &c->l;
 
-	l->threads = ledger_grow(l->threads, l->thread_count, sizeof(*l->threads));
-	l->threads[l->thread_count] = (struct ledger_thread){ .id = op->n[0] };
-	hash_index_put(&c->thread_ids, op->n[0], l->thread_count++);
+	ledger_edit_thread(c, l->thread_count)->id = op->n[0];
+	hash_index_put(&c->new_hashes[LEDGER_THREAD_IDS], op->n[0], l->thread_count++);
 	return true;
 }
 
@@ -160,7 +156,7 @@ static bool apply_key_op(struct ledger_content *c, const struct ledger_op *op)
 {
 	if (op->n[1] == 0 || op->n[1] >= c->l.thread_count)
 		return false;
-	hash_index_put(&c->thread_keys, op->n[0], (uint32_t)op->n[1]);
+	hash_index_put(&c->new_hashes[LEDGER_THREAD_KEYS], op->n[0], (uint32_t)op->n[1]);
 	return true;
 }
 
@@ -174,12 +170,15 @@ static bool apply_email_op(struct ledger_content *c, const struct ledger_op *op)
 	if (op->n[0] == l->email_count) {
 		if (op->text.n == 0 || op->text.n >= EMAIL_ID_MAX)
 			return false;
-		l->emails = ledger_grow(l->emails, l->email_count, sizeof(*l->emails));
-		l->emails[l->email_count] = (struct ledger_email){ .thread = (uint32_t)op->n[1] };
-		memcpy(l->emails[l->email_count].id, op->text.p, op->text.n);
-		hash_index_put(&c->email_ids, map_hash(op->text), l->email_count++);
+		e = ledger_edit_email(c, l->email_count);
+		e->thread = (uint32_t)op->n[1];
+		memcpy(e->id, op->text.p, op->text.n);
+		hash_index_put(&c->new_hashes[LEDGER_EMAIL_IDS], ledger_hash_email_id(c, op->text), l->email_count++);
 	}
-	e = &l->emails[op->n[0]];
+	e = ledger_edit_email(c, (uint32_t)op->n[0]);
+	/* A log that is replayed has destroyed the email. It must leave its places while it still has its old date. */
+	if (e->is_unsettled)
+		ledger_settle(c, false);
 	e->received = (int64_t)op->n[2];
 	e->size = (uint32_t)op->n[3];
 	return e->copies == 0 && e->thread == op->n[1];
@@ -190,7 +189,7 @@ static bool apply_copy_op(struct ledger_content *c, const struct ledger_op *op)
 	const uint64_t folder = op->n[0], email = op->n[2], set = op->n[3];
 
 	if (folder >= c->l.folder_count || c->l.folders[folder].id == NULL || email >= c->l.email_count ||
-	    set > c->logged_sets.count)
+	    set > c->logged_sets.count || c->l.pages.is_lost)
 		return false;
 	ledger_put_copy(c, (uint32_t)folder, (uint32_t)op->n[1], (uint32_t)email,
 	                set == 0 ? 0 : c->logged_sets.at[set - 1].value);
@@ -199,7 +198,9 @@ static bool apply_copy_op(struct ledger_content *c, const struct ledger_op *op)
 
 static bool apply_item_op(struct ledger_content *c, const struct ledger_op *op)
 {
-	struct ledger_type *t = op->n[0] >= LEDGER_FIXED_TYPES && op->n[0] < c->type_count ? &c->types[op->n[0]] : NULL;
+	struct ledger_type *t = op->n[0] >= LEDGER_FIXED_TYPES && op->n[0] < c->type_count
+	                                ? ledger_items(c, (uint32_t)op->n[0])
+	                                : NULL;
 	struct tracked_item *item;
 
 	if (t == NULL || op->n[1] == 0 || op->n[1] > t->item_count)
@@ -216,15 +217,17 @@ static bool apply_item_op(struct ledger_content *c, const struct ledger_op *op)
 	return true;
 }
 
-static void add_to_history(struct ledger_type *t, uint32_t number, uint32_t object)
+static struct ledger_stamp *edit_ledger_stamp(struct ledger_content *c, uint32_t type, uint32_t object)
 {
-	t->is_unsorted |= t->history.count > 0 && t->history.at[t->history.count - 1].key > number;
-	ledger_add_pair(&t->history, number, object);
+	if (type == LEDGER_TYPE_EMAIL)
+		return &ledger_edit_email(c, object)->stamp;
+	return type == LEDGER_TYPE_THREAD ? &ledger_edit_thread(c, object)->stamp : &c->types[type].items[object].stamp;
 }
 
 static bool apply_stamp_op(struct ledger_content *c, const struct ledger_op *op)
 {
-	struct ledger_stamp *s = ledger_stamp_of(c, op->n[0], op->n[1]);
+	const struct ledger_stamp *s = ledger_stamp_of(c, op->n[0], op->n[1]);
+	const uint32_t type = (uint32_t)op->n[0], object = (uint32_t)op->n[1];
 	const uint32_t changed = (uint32_t)op->n[2], created = changed - (uint32_t)op->n[3];
 	struct ledger_type *t;
 
@@ -232,9 +235,10 @@ static bool apply_stamp_op(struct ledger_content *c, const struct ledger_op *op)
 		return false;
 	t = &c->types[op->n[0]];
 	if (created != s->created && created != changed)
-		add_to_history(t, created, (uint32_t)op->n[1]);
-	add_to_history(t, changed, (uint32_t)op->n[1]);
-	*s = (struct ledger_stamp){ created - (uint32_t)op->n[4], created, changed, op->n[5] != 0 };
+		ledger_tree_put(c, (struct ledger_entry){ created, LEDGER_HISTORY + type, object });
+	ledger_tree_put(c, (struct ledger_entry){ changed, LEDGER_HISTORY + type, object });
+	*edit_ledger_stamp(c, type, object) = (struct ledger_stamp){ created - (uint32_t)op->n[4], created, changed,
+		                                                     op->n[5] != 0 };
 	if (changed > t->state)
 		t->state = changed;
 	note_number(c, changed);
@@ -289,11 +293,9 @@ void ledger_emit(struct ledger_content *c, struct ledger_op op)
 
 	ledger_op_write(&c->pending, &op);
 	fits = ledger_op_rows[op.kind].apply(c, &op);
-	assert(fits);
+	assert(fits || c->l.pages.is_lost);
 	(void)fits;
 }
-
-_Static_assert(offsetof(struct ledger_pair, key) == 0, "for order_u32()");
 
 bool ledger_replay(struct ledger_content *c, struct bytes log)
 {
@@ -305,10 +307,5 @@ bool ledger_replay(struct ledger_content *c, struct bytes log)
 			return false;
 	}
 	ledger_settle(c, false);
-	for (struct ledger_type *t = c->types; t != NULL && t < c->types + c->type_count; t++) {
-		if (t->is_unsorted)
-			qsort(t->history.at, t->history.count, sizeof(*t->history.at), order_u32);
-		t->is_unsorted = false;
-	}
-	return c->type_count >= LEDGER_FIXED_TYPES && c->branches.count > 0;
+	return c->type_count >= LEDGER_FIXED_TYPES && !c->l.pages.is_lost;
 }

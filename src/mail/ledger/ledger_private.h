@@ -2,7 +2,9 @@
  *
  * Its content is the result of a log of *operations*. Every change is an operation that is appended to PENDING and
  * applied, and loading applies the stored log in the same way. An operation states a result and decides nothing.
- * Counts, the keywords of emails and the members of threads are not logged: ledger_settle() derives them. */
+ * Counts, the keywords of emails and the members of threads are not logged: ledger_settle() derives them.
+ *
+ * A long log also has an image (ledger_image.c), so that only its *tail*, the part after the image, is applied. */
 #ifndef ROOST_MAIL_LEDGER_LEDGER_PRIVATE_H
 #define ROOST_MAIL_LEDGER_LEDGER_PRIVATE_H
 
@@ -12,6 +14,8 @@
 #include "ledger.h"
 
 #define LEDGER_DAY_S 86400
+/* Each thread allocates from a heap of its own, so what larger ledgers have freed is returned to the system. */
+#define LARGE_LEDGER_BYTES (4u << 20)
 
 /* The numbers are stored. See docs/internals/formats.md, "Ledgers". */
 enum ledger_op_kind {
@@ -36,9 +40,20 @@ struct ledger_op {
 
 enum { LEDGER_TYPE_EMAIL, LEDGER_TYPE_THREAD, LEDGER_TYPE_DELIVERY, LEDGER_FIXED_TYPES };
 
-struct ledger_slot {
-	uint32_t uid;
-	uint32_t copy; /* 0: it was removed */
+/* The groups of the tree, with their keys and values. */
+enum ledger_group {
+	LEDGER_EMAIL_IDS,   /* ledger_hash_email_id() -> email */
+	LEDGER_THREAD_IDS,  /* id -> thread */
+	LEDGER_THREAD_KEYS, /* hash of a topic or base subject and a Message-ID -> thread */
+	LEDGER_HASH_GROUPS,
+	LEDGER_BRANCHES = LEDGER_HASH_GROUPS, /* first number -> tag */
+	LEDGER_HISTORY,            /* + type: number -> object. A later change of the object outdates an entry */
+	LEDGER_UIDS = 1 << 16,     /* + folder: UID -> copy */
+	LEDGER_ARRIVALS = 1 << 30, /* + folder, or 0 for all: time of arrival and start of the id -> email */
+};
+struct ledger_entry {
+	uint64_t key;
+	uint32_t group, value;
 };
 
 struct ledger_pair {
@@ -51,10 +66,10 @@ struct ledger_pairs {
 
 struct ledger_type {
 	char *name;
-	uint32_t state;              /* the number of its last change */
-	uint32_t floor;              /* changes before this number are forgotten */
-	struct ledger_pairs history; /* number, object; ascending. A later change of the object outdates an element */
-	bool is_unsorted;
+	uint32_t state; /* the number of its last change */
+	uint32_t floor; /* changes before this number are forgotten */
+
+	/* These are valid after ledger_items(). */
 	struct tracked_item {
 		char *id;
 		struct ledger_stamp stamp;
@@ -79,11 +94,14 @@ struct unsettled_email {
 
 struct ledger_content {
 	struct ledger l; /* first: ledger_content() */
-	struct hash_index email_ids, thread_ids, folder_ids;
-	struct hash_index thread_keys; /* hash of a topic or base subject and a Message-ID -> thread */
-	struct ledger_batch *batch;    /* messages that were read and are not logged yet; may be NULL */
+	struct hash_index folder_ids;
+	struct hash_index new_hashes[LEDGER_HASH_GROUPS]; /* which are not in the tree yet */
+	struct hash_index expected;                       /* hash of an email's id, or a thread's id -> email */
+	bool has_filed_hashes;
+	uint64_t salt;
+	uint32_t next_node, next_place; /* for ledger_tree_get() */
+	struct ledger_batch *batch;     /* messages that were read and are not logged yet; may be NULL */
 	uint32_t free_copies;
-	uint32_t live_emails;
 
 	struct ledger_keyword_set *sets;
 	uint32_t set_count;
@@ -94,24 +112,37 @@ struct ledger_content {
 
 	struct ledger_type *types;
 	uint32_t type_count;
-	uint32_t number;              /* of the last change */
-	struct ledger_pairs branches; /* first number, tag */
-	struct ledger_pairs days;     /* day, last number before it */
+	uint32_t number;          /* of the last change */
+	uint32_t last_tag;        /* of the last branch */
+	struct ledger_pairs days; /* day, last number before it */
 	bool has_own_branch;
 
 	struct unsettled_email *unsettled;
 	size_t unsettled_count;
 	uint64_t mark; /* rises; for marking what a walk has visited */
 
-	uint32_t *by_arrival; /* NULL: it has to be made again */
-	size_t arrival_count, arrival_cap;
-
+	struct ledger_list *lists;
 	struct buffer pending; /* operations that are not stored yet */
 };
 
 static inline struct ledger_content *ledger_content(const struct ledger *l)
 {
 	return (struct ledger_content *)(uintptr_t)l;
+}
+
+static inline struct ledger_email *ledger_edit_email(struct ledger_content *c, uint32_t email)
+{
+	return ledger_edit_row(&c->l.pages, LEDGER_EMAILS, sizeof(struct ledger_email), email);
+}
+
+static inline struct ledger_copy *ledger_edit_copy(struct ledger_content *c, uint32_t copy)
+{
+	return ledger_edit_row(&c->l.pages, LEDGER_COPIES, sizeof(struct ledger_copy), copy);
+}
+
+static inline struct ledger_thread *ledger_edit_thread(struct ledger_content *c, uint32_t thread)
+{
+	return ledger_edit_row(&c->l.pages, LEDGER_THREADS, sizeof(struct ledger_thread), thread);
 }
 
 /* Make room for element COUNT of an array that only ever grows by one. Its capacity is the next power of two. */
@@ -135,14 +166,48 @@ size_t ledger_content_size(const struct ledger_content *c);
 void ledger_op_write(struct buffer *to, const struct ledger_op *op);
 /* Log and apply OP, which must fit. */
 void ledger_emit(struct ledger_content *c, struct ledger_op op);
-/* Apply LOG to the empty C. False: it is malformed, or of a later release. */
+/* Apply LOG to the empty C, or a tail to its image. False: it is malformed, or of a later release. */
 bool ledger_replay(struct ledger_content *c, struct bytes log);
+
+/* ---- ledger_tree.c ---- */
+
+void ledger_tree_init(struct ledger_content *c);
+/* 0: KEY is missing. */
+uint32_t ledger_tree_get(const struct ledger_content *c, uint32_t group, uint64_t key);
+void ledger_tree_put(struct ledger_content *c, struct ledger_entry e);
+void ledger_tree_remove(struct ledger_content *c, struct ledger_entry e);
+/* Go up through the keys of GROUP that are above KEY, or down through the others. The tree must not change. */
+void ledger_tree_walk(const struct ledger_content *c, uint32_t group, uint64_t key, bool is_ascending,
+                      struct ledger_walk *w_r);
+/* NULL: the end. */
+const struct ledger_entry *ledger_tree_next(struct ledger_walk *w);
+/* Append the entries of a group whose keys have 32 bits. */
+void ledger_tree_list(const struct ledger_content *c, uint32_t group, struct ledger_pairs *to);
+/* Find HASH among the new hashes or in the tree. */
+uint32_t ledger_look_up(const struct ledger_content *c, enum ledger_group group, uint64_t hash);
+/* Move the new hashes into the tree. */
+void ledger_file_hashes(struct ledger_content *c);
+
+/* ---- ledger_image.c ---- */
+
+/* Put all of the settled C into its pages, and append their root to ROOT. INBOX is the folder that clients open first.
+ */
+void ledger_make_image(struct ledger_content *c, uint32_t inbox, struct buffer *root);
+/* Make the empty C the image that ROOT describes. After a failure C can only be freed. */
+bool ledger_open_image(struct ledger_content *c, struct bytes root, ledger_read_fn *read, void *arg);
+/* TYPE with its items, which are read if necessary. */
+struct ledger_type *ledger_items(const struct ledger_content *c, uint32_t type);
+
+/* ---- ledger_lists.c ---- */
+
+void ledger_free_lists(struct ledger_list **first);
 
 /* ---- ledger_emails.c ---- */
 
 void ledger_write_thread_id(uint64_t id, char *id_r);
-/* Also finds an email that is not live. */
-uint32_t ledger_any_email(const struct ledger_content *c, struct bytes id);
+uint64_t ledger_hash_email_id(const struct ledger_content *c, struct bytes id);
+/* Read EMAIL, its copies and its thread. Returns whether it is live, and nothing is lost. */
+bool ledger_load_email(const struct ledger *l, uint32_t email);
 uint32_t ledger_copy_at(const struct ledger_content *c, uint32_t folder, uint32_t uid);
 /* For LEDGER_OP_COPY. */
 void ledger_put_copy(struct ledger_content *c, uint32_t folder, uint32_t uid, uint32_t email, uint32_t keywords);
@@ -161,7 +226,7 @@ uint32_t ledger_unite_keywords(struct ledger_content *c, uint32_t copy);
 /* ---- ledger_history.c ---- */
 
 /* NULL: there is no such object. */
-struct ledger_stamp *ledger_stamp_of(const struct ledger_content *c, uint64_t type, uint64_t object);
+const struct ledger_stamp *ledger_stamp_of(const struct ledger_content *c, uint64_t type, uint64_t object);
 struct ledger_op ledger_stamp_op(uint32_t type, uint32_t object, const struct ledger_stamp *s);
 /* Log that an object has changed, or that a type without objects has. */
 void ledger_touch(struct ledger_content *c, uint32_t type, uint32_t object, bool is_live);
@@ -203,6 +268,7 @@ void ledger_write_snapshot(const struct ledger_content *c, uint32_t horizon, str
 /* Where a ledger is stored, and what was last read or written there. */
 struct ledger_storage {
 	char *viewer;
+	struct store_set *stores;
 	mailbox_id_t mailbox; /* 0: the content has to be loaded */
 	epoch_t epoch;
 	struct buffer head;  /* empty: nothing is stored */
@@ -211,6 +277,11 @@ struct ledger_storage {
 	uint32_t number; /* of the last change that is stored */
 	bool is_new;     /* nothing of the content is stored */
 	bool is_refused; /* the last write was beyond jmap_guest_indexes */
+
+	uint64_t image;        /* a random number that the head shares with the root of a complete image */
+	uint64_t imaged_bytes; /* of the log; 0: there is no image */
+	bool is_just_loaded;
+	bool defers_image; /* it had no room, and is tried again when the log has grown */
 };
 
 bool ledger_is_stored(struct store_view *v, mailbox_id_t mailbox, const char *viewer);
@@ -218,7 +289,7 @@ bool ledger_is_stored(struct store_view *v, mailbox_id_t mailbox, const char *vi
 bool ledger_load(struct ledger_content *c, struct ledger_storage *s, struct store_view *v, mailbox_id_t mailbox,
                  struct mail_error *e);
 /* Journal the pending operations, if anything that a user can see has changed. On a full disk, or beyond
- * jmap_guest_indexes, they stay pending. MAY_COMPACT allows it to change the indexes of C. */
+ * jmap_guest_indexes, they stay pending. MAY_COMPACT allows it to change the indexes of C, and to write its image. */
 bool ledger_save(struct ledger_content *c, struct ledger_storage *s, bool may_compact, struct mail_task *t,
                  struct mail_error *e);
 

@@ -29,9 +29,9 @@ static bool snapshot_keeps(struct ledger_snapshot *s, uint32_t type, const struc
 	return false;
 }
 
-static void snapshot_times(struct ledger_snapshot *s, uint32_t horizon_day)
+static void snapshot_times(struct ledger_snapshot *s, const struct ledger_pairs *branches, uint32_t horizon_day)
 {
-	const struct ledger_pairs *days = &s->c->days, *branches = &s->c->branches;
+	const struct ledger_pairs *days = &s->c->days;
 	size_t old_branches = 0;
 
 	s->horizon = days->count > 0 ? days->at[0].value : 0;
@@ -68,7 +68,7 @@ static void snapshot_types(struct ledger_snapshot *s)
 
 static void snapshot_items(struct ledger_snapshot *s, uint32_t type)
 {
-	const struct ledger_type *t = &s->c->types[type];
+	const struct ledger_type *t = ledger_items(s->c, type);
 	uint32_t count = 0;
 
 	for (const struct tracked_item *item = t->items + 1; item < t->items + t->item_count; item++) {
@@ -83,7 +83,7 @@ static void snapshot_items(struct ledger_snapshot *s, uint32_t type)
 
 static uint32_t snapshot_thread(struct ledger_snapshot *s, uint32_t thread)
 {
-	const struct ledger_thread *t = &s->c->l.threads[thread];
+	const struct ledger_thread *t = ledger_thread(&s->c->l, thread);
 
 	if (s->threads[thread] == 0) {
 		s->threads[thread] = ++s->thread_count;
@@ -96,14 +96,13 @@ static uint32_t snapshot_thread(struct ledger_snapshot *s, uint32_t thread)
 static void snapshot_emails(struct ledger_snapshot *s)
 {
 	const struct ledger *l = &s->c->l;
-	const struct hash_index *keys = &s->c->thread_keys;
 
 	for (uint32_t i = 1; i < l->thread_count; i++) {
-		if (snapshot_keeps(s, LEDGER_TYPE_THREAD, &l->threads[i].stamp))
+		if (snapshot_keeps(s, LEDGER_TYPE_THREAD, &ledger_thread(l, i)->stamp))
 			(void)snapshot_thread(s, i);
 	}
 	for (uint32_t i = 1; i < l->email_count; i++) {
-		const struct ledger_email *e = &l->emails[i];
+		const struct ledger_email *e = ledger_email(l, i);
 		uint32_t thread;
 
 		if (!snapshot_keeps(s, LEDGER_TYPE_EMAIL, &e->stamp))
@@ -115,12 +114,26 @@ static void snapshot_emails(struct ledger_snapshot *s)
 		                                       bytes_of(e->id) });
 		add_to_snapshot(s, ledger_stamp_op(LEDGER_TYPE_EMAIL, s->email_count, &e->stamp));
 	}
-	for (size_t i = 0; i < keys->slot_count; i++) {
-		const uint32_t thread = s->threads[keys->slots[i].value];
+}
 
-		if (thread != 0)
-			add_to_snapshot(s, (struct ledger_op){ LEDGER_OP_KEY, .n = { keys->slots[i].key, thread } });
+static void snapshot_thread_key(struct ledger_snapshot *s, uint64_t key, uint32_t thread)
+{
+	if (s->threads[thread] != 0)
+		add_to_snapshot(s, (struct ledger_op){ LEDGER_OP_KEY, .n = { key, s->threads[thread] } });
+}
+
+static void snapshot_thread_keys(struct ledger_snapshot *s)
+{
+	const struct hash_index *new = &s->c->new_hashes[LEDGER_THREAD_KEYS];
+	struct ledger_walk w;
+
+	ledger_tree_walk(s->c, LEDGER_THREAD_KEYS, UINT64_MAX, false, &w);
+	for (const struct ledger_entry *e; (e = ledger_tree_next(&w)) != NULL;) {
+		if (hash_index_get(new, e->key) == 0)
+			snapshot_thread_key(s, e->key, e->value);
 	}
+	for (size_t i = 0; i < new->slot_count; i++)
+		snapshot_thread_key(s, new->slots[i].key, new->slots[i].value);
 }
 
 static uint32_t snapshot_keywords(struct ledger_snapshot *s, uint32_t set)
@@ -135,6 +148,7 @@ static uint32_t snapshot_keywords(struct ledger_snapshot *s, uint32_t set)
 static void snapshot_folders(struct ledger_snapshot *s)
 {
 	const struct ledger *l = &s->c->l;
+	struct ledger_walk w;
 	uint32_t count = 0;
 
 	for (const struct ledger_folder *f = l->folders + 1; f < l->folders + l->folder_count; f++) {
@@ -143,20 +157,20 @@ static void snapshot_folders(struct ledger_snapshot *s)
 		add_to_snapshot(s, (struct ledger_op){ LEDGER_OP_FOLDER,
 		                                       { ++count, f->uidvalidity, f->modseq, f->shares_seen },
 		                                       bytes_of(f->id) });
-		for (size_t i = 0; i < f->slot_count; i++) {
-			const struct ledger_copy *copy = &l->copies[f->slots[i].copy];
+		ledger_tree_walk(s->c, LEDGER_UIDS + (uint32_t)(f - l->folders), 0, true, &w);
+		for (const struct ledger_entry *e; (e = ledger_tree_next(&w)) != NULL;) {
+			const struct ledger_copy *copy = ledger_copy(l, e->value);
 			const uint32_t set = snapshot_keywords(s, copy->keywords);
 
-			if (copy->email != 0)
-				add_to_snapshot(s, (struct ledger_op){
-							   LEDGER_OP_COPY,
-							   .n = { count, copy->uid, s->emails[copy->email], set } });
+			add_to_snapshot(s, (struct ledger_op){ LEDGER_OP_COPY, .n = { count, copy->uid,
+			                                                              s->emails[copy->email], set } });
 		}
 	}
 }
 
 void ledger_write_snapshot(const struct ledger_content *c, uint32_t horizon, struct buffer *to)
 {
+	struct ledger_pairs branches = { 0 };
 	struct ledger_snapshot s = {
 		.c = c,
 		.to = to,
@@ -168,11 +182,14 @@ void ledger_write_snapshot(const struct ledger_content *c, uint32_t horizon, str
 
 	for (uint32_t i = 0; i < c->type_count; i++)
 		s.floors[i] = c->types[i].floor;
-	snapshot_times(&s, horizon);
+	ledger_tree_list(c, LEDGER_BRANCHES, &branches);
+	snapshot_times(&s, &branches, horizon);
+	free(branches.at);
 	snapshot_types(&s);
 	for (uint32_t i = LEDGER_FIXED_TYPES; i < c->type_count; i++)
 		snapshot_items(&s, i);
 	snapshot_emails(&s);
+	snapshot_thread_keys(&s);
 	snapshot_folders(&s);
 	snapshot_types(&s); /* again, with the raised floors */
 	free(s.floors);

@@ -5,9 +5,13 @@ layer_sources += files(
   'ledger_follow.c',
   'ledger_history.c',
   'ledger_identify.c',
+  'ledger_image.c',
   'ledger_keywords.c',
+  'ledger_lists.c',
   'ledger_log.c',
+  'ledger_pages.c',
   'ledger_snapshot.c',
   'ledger_store.c',
+  'ledger_tree.c',
   'thread_map.c',
 )

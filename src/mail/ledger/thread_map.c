@@ -65,8 +65,8 @@ static uint32_t thread_of_message(const struct ledger *l, uint32_t folder, struc
 	struct fault why;
 
 	if (email == 0 && email_id_of(v, m, id, &why) == STORE_OK)
-		email = ledger_any_email(ledger_content(l), bytes_of(id));
-	return l->emails[email].thread;
+		email = ledger_find_past_email(l, bytes_of(id));
+	return ledger_email(l, email)->thread;
 }
 
 static void copy_folder_threads(struct thread_map *map, const struct ledger *l, uint32_t folder, struct store_view *v)
@@ -84,8 +84,8 @@ static void copy_folder_threads(struct thread_map *map, const struct ledger *l, 
 	while (of->count < mailbox.exists && view_messages_next(&it, &m)) {
 		const uint32_t thread = thread_of_message(l, folder, v, &m);
 
-		if (thread != 0)
-			of->at[of->count++] = (struct message_thread){ m.uid, l->threads[thread].id };
+		of->at[of->count] = (struct message_thread){ m.uid, ledger_thread(l, thread)->id };
+		of->count += thread != 0 && !l->pages.is_lost;
 	}
 	view_messages_end(&it);
 	(void)map_put_u64(&map->mailboxes, mailbox.id, of);

@@ -21,7 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from jmap import message, reference  # noqa: E402
 from jmap_model import Replica, connect, results  # noqa: E402
 from local import LocalMurder, password_of  # noqa: E402
-from roost import wait_for  # noqa: E402
+from roost import SMALL_SEGMENTS, wait_for  # noqa: E402
 from year_site import PATIENCE, Session  # noqa: E402
 
 USER, GUEST = "fred", "mary"
@@ -254,8 +254,8 @@ class Run:
         assert self.listener.is_alive(), "the push connection has ended"
 
 
-def survive_faults(seed, faults, report=print):
-    with LocalMurder(users=(USER, GUEST), frontends=2, restart=False) as murder:
+def survive_faults(seed, faults, report=print, cache="256M"):
+    with LocalMurder(users=(USER, GUEST), frontends=2, restart=False, settings={**SMALL_SEGMENTS, "jmap_cache": cache}) as murder:
         run = Run(murder, seed)
         try:
             run.live(faults, report)
@@ -269,9 +269,10 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--faults", type=int, default=100)
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
+    parser.add_argument("--cache", default="256M", help="the members' jmap_cache")
     options = parser.parse_args()
     print("seed", options.seed, flush=True)
-    survive_faults(options.seed, options.faults, lambda text: print(text, flush=True))
+    survive_faults(options.seed, options.faults, lambda text: print(text, flush=True), options.cache)
     print("passed")
 
 

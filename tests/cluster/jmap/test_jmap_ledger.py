@@ -14,11 +14,14 @@ from roost import PASSWORD, ROOST, metric, status, wait_for
 from tools import roost
 
 RESENT = "roost_frontend_jmap_resent_total"
+# No ledger fits into the smaller one, so each call begins with the stored image.
+BOTH_CACHES = pytest.mark.parametrize("cluster", ["1K", "256M"], indirect=True)
 
 
 @pytest.fixture(scope="module")
-def cluster():
+def cluster(request):
     cluster = JmapCluster()
+    cluster.first.values["jmap_cache"] = getattr(request, "param", "256M")
     cluster.first.values.update({"jmap_index_wait_ms": 0, "jmap_guest_indexes": "12K", "partition-second": cluster.dir + "/second", "defaultpartition": "default"})
     cluster.start()
     yield cluster
@@ -36,6 +39,7 @@ def append_many(user, count):
     user.imap(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts))
 
 
+@BOTH_CACHES
 def test_states_outlive_compaction_and_restarts(cluster):
     """Each round adds about 10 KB to the log, so it is replaced by a snapshot several times."""
     with contextlib.closing(cluster.new_user()) as user:
@@ -153,10 +157,11 @@ def test_states_follow_a_renamed_user_and_not_the_name(cluster):
         assert other.error("Email/query", accountId=replica.account) == "accountNotFound"
 
 
+@BOTH_CACHES
 def test_states_outlive_a_change_of_partition_and_an_undeleted_user(cluster):
     config = "-C", cluster.config
     with create(cluster, "carl") as user:
-        user.deliver()
+        append_many(user, 20)
         replica = Replica(user, user.account)
         roost("user", "move", "carl", "--partition", "second", *config)
         user.deliver()
@@ -166,7 +171,7 @@ def test_states_outlive_a_change_of_partition_and_an_undeleted_user(cluster):
     with logged_in(cluster, "carl") as user:
         user.deliver()
         replica.check(user)
-        assert len(replica.objects["Email"]) == 3
+        assert len(replica.objects["Email"]) == 22
 
 
 def test_a_split_account_names_the_cure(cluster):

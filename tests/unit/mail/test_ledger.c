@@ -93,48 +93,77 @@ static char *describe_email(const struct ledger *l, uint32_t email, struct arena
 
 	for (uint32_t f = 1; f < l->folder_count; f++)
 		folders += ledger_is_in_folder(l, email, f) ? map_hash(bytes_of(l->folders[f].id)) : 0;
-	return arena_printf(a, "%.*s in %llx", BYTES_FMT(ledger_keywords(l, l->emails[email].keywords)),
+	return arena_printf(a, "%.*s in %llx", BYTES_FMT(ledger_keywords(l, ledger_email(l, email)->keywords)),
 	                    (unsigned long long)folders);
+}
+
+/* The emails of FOLDER by arrival, until the call after the next. The order is checked in both directions. */
+static const uint32_t *by_arrival(const struct ledger *l, uint32_t folder, size_t *count_r)
+{
+	static uint32_t lists[2][MAX_EMAILS + 1], turn;
+	uint32_t *list = lists[turn++ % 2];
+	struct ledger_walk w;
+
+	ledger_by_arrival(l, folder, true, &w);
+	for (*count_r = 0; (list[*count_r] = ledger_next_email(&w)) != 0; ++*count_r)
+		assert_true(*count_r < MAX_EMAILS && (folder == 0 || ledger_is_in_folder(l, list[*count_r], folder)));
+	ledger_by_arrival(l, folder, false, &w);
+	for (size_t i = *count_r; i-- > 0;) {
+		const struct ledger_email *e = ledger_email(l, list[i]),
+					  *before = ledger_email(l, i > 0 ? list[i - 1] : 0);
+
+		assert_int_equal(ledger_next_email(&w), list[i]);
+		assert_int_equal(ledger_find_email(l, bytes_of(e->id)), list[i]);
+		assert_true(before->received != e->received ? before->received < e->received
+		                                            : strcmp(before->id, e->id) < 0);
+	}
+	assert_int_equal(*count_r, folder != 0 ? l->folders[folder].emails : l->live_emails);
+	return list;
 }
 
 static void assert_counts(const struct ledger *l, uint32_t folder)
 {
-	uint32_t counts[4] = { 0 };
+	uint32_t counts[4] = { 0 }, live_threads = 0;
+	size_t count;
 
+	(void)by_arrival(l, folder, &count);
 	for (uint32_t thread = 1; thread < l->thread_count; thread++) {
 		uint32_t emails = 0, unread = 0;
 
 		for (uint32_t i = 1; i < l->email_count; i++) {
-			const struct bytes keywords = ledger_keywords(l, l->emails[i].keywords);
+			const struct bytes keywords = ledger_keywords(l, ledger_email(l, i)->keywords);
 
-			if (l->emails[i].thread != thread || !ledger_is_in_folder(l, i, folder))
+			if (ledger_email(l, i)->thread != thread || !ledger_is_in_folder(l, i, folder))
 				continue;
 			emails++;
 			unread += !words_have(keywords, BYTES_LIT("$seen")) &&
 			          !words_have(keywords, BYTES_LIT("$draft"));
 		}
+		live_threads += ledger_thread(l, thread)->stamp.is_live;
 		counts[0] += emails;
 		counts[1] += unread;
 		counts[2] += emails > 0;
 		counts[3] += unread > 0;
 	}
+	assert_int_equal(live_threads, l->live_threads);
 	assert_memory_equal(counts, &l->folders[folder].emails, sizeof(counts));
 }
 
 static void assert_same_emails(struct ledger_content *x, struct ledger_content *y, bool have_one_history)
 {
 	size_t count, other_count;
-	const uint32_t *order = ledger_by_arrival(&x->l, &count), *other = ledger_by_arrival(&y->l, &other_count);
+	const uint32_t *order = by_arrival(&x->l, 0, &count), *other = by_arrival(&y->l, 0, &other_count);
 	char state[LEDGER_STATE_MAX], other_state[LEDGER_STATE_MAX];
 	struct arena a = { 0 };
 
 	assert_int_equal(count, other_count);
 	for (size_t i = 0; i < count; i++) {
-		const struct ledger_email *e = &x->l.emails[order[i]], *same = &y->l.emails[other[i]];
+		const struct ledger_email *e = ledger_email(&x->l, order[i]), *same = ledger_email(&y->l, other[i]);
 
 		assert_string_equal(e->id, same->id);
 		assert_string_equal(describe_email(&x->l, order[i], &a), describe_email(&y->l, other[i], &a));
-		assert_true(!have_one_history || x->l.threads[e->thread].id == y->l.threads[same->thread].id);
+		assert_true(!have_one_history ||
+		            ledger_thread(&x->l, e->thread)->id == ledger_thread(&y->l, same->thread)->id);
 	}
 	for (uint32_t f = 1; f < y->l.folder_count; f++)
 		assert_counts(&y->l, f);
@@ -170,11 +199,11 @@ static bool read_page(struct follower *f, const struct ledger *l, size_t max)
 static void assert_follower(struct follower *f, struct ledger *l)
 {
 	size_t count;
-	const uint32_t *order = ledger_by_arrival(l, &count);
+	const uint32_t *order = by_arrival(l, 0, &count);
 
 	assert_int_equal(f->emails.n, count);
 	for (size_t i = 0; i < count; i++)
-		assert_string_equal(map_get(&f->emails, bytes_of(l->emails[order[i]].id)),
+		assert_string_equal(map_get(&f->emails, bytes_of(ledger_email(l, order[i])->id)),
 		                    describe_email(l, order[i], &f->arena));
 }
 
@@ -191,6 +220,63 @@ static void compact(struct ledger_content *c, uint32_t horizon)
 	next.pending = snapshot;
 	ledger_content_fini(c);
 	*c = next;
+}
+
+/* A stored image, and how much of its ledger's log that covers. */
+static struct test_image {
+	struct map pages;
+	struct arena arena;
+	struct buffer root;
+	size_t log_bytes;
+	unsigned reads, failing_read;
+} image;
+
+static bool read_test_page(void *arg, uint32_t table, uint32_t page, uint8_t *to)
+{
+	if (++image.reads == image.failing_read)
+		return false;
+	memcpy(to, map_get_u64(&image.pages, (uint64_t)table << 32 | page), LEDGER_PAGE_BYTES);
+	return true;
+}
+
+static void store_image(struct ledger_content *c)
+{
+	struct ledger_pages *p = &c->l.pages;
+
+	buffer_clear(&image.root);
+	ledger_make_image(c, 1, &image.root);
+	image.log_bytes = c->pending.n;
+	for (uint32_t table = 0; table < p->table_count; table++) {
+		for (uint32_t i = 0; i < p->tables[table].cap; i++) {
+			const struct ledger_page *page = p->tables[table].at[i];
+
+			if (page != NULL && page->is_dirty)
+				(void)map_put_u64(&image.pages, (uint64_t)table << 32 | i,
+				                  memcpy(arena_zalloc(&image.arena, LEDGER_PAGE_BYTES), page->data,
+				                         page->size));
+		}
+	}
+	p->read = read_test_page;
+	ledger_pages_stored(p);
+	ledger_drop_pages(p);
+}
+
+/* Make C_R from the image and the tail of LOG, and keep no page that can be read again. */
+static bool open_image(struct ledger_content *c_r, const struct buffer *log)
+{
+	ledger_content_init(c_r);
+	assert_true(ledger_open_image(c_r, buffer_bytes(&image.root), read_test_page, NULL));
+	ledger_drop_pages(&c_r->l.pages);
+	buffer_add(&c_r->pending, buffer_bytes(log));
+	return ledger_replay(c_r, bytes_from(buffer_bytes(log), image.log_bytes));
+}
+
+static void free_image(void)
+{
+	map_fini(&image.pages);
+	arena_fini(&image.arena);
+	buffer_fini(&image.root);
+	image = (struct test_image){ 0 };
 }
 
 static void a_ledger_equals_the_store_and_its_follower(void **state)
@@ -215,6 +301,15 @@ static void a_ledger_equals_the_store_and_its_follower(void **state)
 		ledger_content_fini(&other);
 		if (rand_r(&seed) % 10 == 0)
 			compact(&c, 0);
+		if (step >= STEPS / 4 && (!c.has_filed_hashes || step % 7 == 0))
+			store_image(&c);
+		if (step >= STEPS / 4 && step % 3 == 0) {
+			assert_true(open_image(&other, &c.pending));
+			assert_same_emails(&c, &other, true);
+			ledger_content_fini(&c);
+			c = other;
+			other = (struct ledger_content){ 0 };
+		}
 		if (rand_r(&seed) % 2 == 0 && !read_page(&f, &c.l, 1 + (size_t)rand_r(&seed) % 12))
 			assert_follower(&f, &c.l);
 	}
@@ -222,9 +317,83 @@ static void a_ledger_equals_the_store_and_its_follower(void **state)
 		continue;
 	assert_follower(&f, &c.l);
 	assert_true(f.emails.n > 5);
+	free_image();
 	map_fini(&f.emails);
 	arena_fini(&f.arena);
 	ledger_content_fini(&c);
+}
+
+#define TREE_KEYS 100000 /* enough for three levels */
+
+static void the_tree_equals_an_array(void **state)
+{
+	static uint32_t values[TREE_KEYS];
+	struct ledger_content c = { 0 };
+	unsigned seed = 1;
+
+	follow(&c);
+	for (uint32_t round = 1; round <= 5; round++) {
+		const bool is_ascending = round % 2;
+		struct ledger_walk w;
+
+		for (uint32_t i = 1; i < TREE_KEYS * 3 / 4; i++) {
+			const uint32_t key = round < 3    ? i
+			                     : round == 3 ? TREE_KEYS - i
+			                                  : 1 + (uint32_t)rand_r(&seed) % (TREE_KEYS - 1);
+
+			values[key] = round % 2 ? round + i : 0;
+			(round % 2 ? ledger_tree_put
+			           : ledger_tree_remove)(&c, (struct ledger_entry){ key, LEDGER_UIDS, values[key] });
+		}
+		store_image(&c);
+		ledger_tree_walk(&c, LEDGER_UIDS, is_ascending ? 0 : TREE_KEYS, is_ascending, &w);
+		for (uint32_t i = 1; i < TREE_KEYS; i++) {
+			const uint32_t key = is_ascending ? i : TREE_KEYS - i;
+
+			assert_int_equal(ledger_tree_get(&c, LEDGER_UIDS, key), values[key]);
+			assert_true(values[key] == 0 || ledger_tree_next(&w)->key == key);
+		}
+		assert_null(ledger_tree_next(&w));
+	}
+	ledger_content_fini(&c);
+	free_image();
+}
+
+static void any_lost_page_is_noticed_and_harmless(void **state)
+{
+	struct ledger_content c = { 0 }, read;
+	unsigned seed = 5;
+
+	for (unsigned i = 0; i < 400; i++)
+		add_letter(ROOT, "many", 100 + i, 100 + i % 150);
+	follow(&c);
+	store_image(&c);
+	for (int i = 0; i < 120; i++) {
+		change_something(&seed);
+		if (i < 8)
+			follow(&c);
+	}
+	do {
+		struct buffer text = { 0 };
+		struct fault why = { 0 };
+		struct store_view *v = mail_view(&fx.bob, &why);
+		struct mail_error e;
+
+		image.reads = 0;
+		image.failing_read++;
+		if (open_image(&read, &c.pending)) {
+			(void)ledger_follow(&read, &fx.bob, v, BYTES_LIT(ROOT), &why, &e);
+			ledger_write_snapshot(&read, 0, &text);
+			ledger_make_image(&read, 1, &text);
+		}
+		assert_int_equal(ledger_is_intact(&read.l, &e), image.reads < image.failing_read);
+		ledger_content_fini(&read);
+		store_view_close(&v);
+		buffer_fini(&text);
+	} while (image.reads >= image.failing_read);
+	assert_true(image.reads > 20);
+	ledger_content_fini(&c);
+	free_image();
 }
 
 static bool knows_state(const struct ledger_content *c, const char *state)
@@ -317,7 +486,7 @@ static void a_long_thread_is_divided(void **state)
 		add_letter(ROOT, "Re: long", i, 1);
 	follow(&c);
 	assert_int_equal(c.l.thread_count, 3);
-	assert_int_equal(c.l.threads[2].size, 3);
+	assert_int_equal(ledger_thread(&c.l, 2)->size, 3);
 	ledger_content_fini(&c);
 }
 
@@ -352,6 +521,7 @@ static void a_damaged_log_is_refused_or_harmless(void **state)
 struct visit {
 	struct mail_task task;
 	bool tracks, is_over;
+	size_t loaded; /* bytes of memory after opening */
 	enum mail_code code;
 	char state[LEDGER_STATE_MAX];
 };
@@ -377,6 +547,7 @@ static void run_visit(void *arg)
 	struct mail_error e;
 	struct ledger *l = ledger_open(&v->task, BYTES_LIT(ROOT), BYTES_LIT("guest"), &e);
 
+	v->loaded = l != NULL ? ledger_content_size(ledger_content(l)) : 0;
 	for (int i = 0; v->tracks && i < LARGE_ITEMS; i++)
 		items[i].id = bytes_of(arena_printf(&v->task.arena, "%0*d", LARGE_ID_BYTES, i));
 	if (l != NULL && (!v->tracks || ledger_track(l, "Large", items, LARGE_ITEMS, &e)))
@@ -410,7 +581,8 @@ static struct visit visit_ledger(const char *user, bool tracks, int entries)
 	return v;
 }
 
-static void assert_stored_state(const char *state, int entries)
+/* Returns the memory that loading has taken. */
+static size_t assert_stored_state(const char *state, int entries)
 {
 	ledger_cache_free(&fx.server.ledgers);
 	fx.server.ledgers = ledger_cache_new();
@@ -418,8 +590,10 @@ static void assert_stored_state(const char *state, int entries)
 	const struct visit v = visit_ledger("bob", false, entries);
 
 	assert_string_equal(v.state, state);
+	return v.loaded;
 }
 
+/* Without those of images. */
 static size_t count_ledger_attributes(void)
 {
 	const mailbox_id_t mailbox = fixture_open(&fx.bob, ROOT).id;
@@ -431,7 +605,7 @@ static size_t count_ledger_attributes(void)
 
 	store_view_attributes(v, mailbox, 0, BYTES_LIT(LEDGER_USER), &it);
 	while (view_attributes_next(&it, &of))
-		count++;
+		count += !bytes_starts(of.name, BYTES_LIT(LEDGER_IMAGE_MARK));
 	view_attributes_end(&it);
 	store_view_close(&v);
 	return count;
@@ -507,18 +681,46 @@ static void only_ledgers_that_nobody_opens_expire(void **state)
 	assert_int_equal(count_ledger_attributes(), 1 + 6 + 1);
 }
 
+static void an_incomplete_image_is_replaced(void **state)
+{
+	const struct attribute_change removal = { .user = BYTES_LIT(LEDGER_USER), .name = BYTES_LIT("~own/9.000010") };
+	const size_t little = 64 << 10;
+	struct visit large = visit_ledger("bob", true, -1), again;
+	struct arena a = { 0 };
+
+	(void)visit_ledger("bob", false, 3); /* a snapshot, and the first of the image's two entries */
+	assert_true(assert_stored_state(large.state, 0) > little);
+	assert_stored_state(large.state, -1);
+	assert_true(assert_stored_state(large.state, 0) < little);
+	(void)run(fx.stores.stores[0],
+	          (struct intent){
+			  .op = INTENT_ATTRIBUTE,
+			  .attribute = { .name = BYTES_LIT(ROOT), .changes = { .at = &removal, .count = 1 } } },
+	          &a);
+	assert_int_equal(visit_ledger("bob", true, -1).code, MAIL_INDEXING);
+	for (int i = 0; i < 2; i++) {
+		again = visit_ledger("bob", true, -1);
+		assert_string_equal(again.state, large.state);
+		assert_true(assert_stored_state(large.state, 0) < little);
+	}
+	arena_fini(&a);
+}
+
 #define LEDGER_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		LEDGER_TEST(a_ledger_equals_the_store_and_its_follower),
+		LEDGER_TEST(the_tree_equals_an_array),
+		LEDGER_TEST(any_lost_page_is_noticed_and_harmless),
 		LEDGER_TEST(a_state_of_lost_changes_is_not_taken_for_a_later_one),
 		LEDGER_TEST(only_states_from_before_a_forgotten_email_expire),
 		LEDGER_TEST(a_recent_state_outlives_any_number_of_loads),
 		LEDGER_TEST(a_long_thread_is_divided),
 		LEDGER_TEST(a_damaged_log_is_refused_or_harmless),
 		LEDGER_TEST(interrupted_writes_lose_nothing_and_do_not_add_up),
+		LEDGER_TEST(an_incomplete_image_is_replaced),
 		LEDGER_TEST(a_stranger_gets_no_ledger),
 		LEDGER_TEST(only_ledgers_that_nobody_opens_expire),
 	};

@@ -40,7 +40,7 @@ static uint32_t email_of_blob(const struct ledger *l, struct bytes id)
 	for (; email_part_id_read(id, &part); id = part.container)
 		end = part.offset + part.size;
 	email = id.p[0] == BLOB_OF_EMAIL ? ledger_find_email(l, bytes_from(id, 1)) : 0;
-	return email != 0 && end <= l->emails[email].size ? email : 0;
+	return email != 0 && end <= ledger_email(l, email)->size ? email : 0;
 }
 
 static void add_ids_with_email(struct buffer *to, const struct ledger *l, const struct ledger_email *email,
@@ -72,7 +72,7 @@ static void write_blob_info(struct buffer *to, const struct ledger *l, struct by
 		json_key(to, lookup_names[type]);
 		buffer_add_u8(to, '[');
 		if (email != 0)
-			add_ids_with_email(to, l, &l->emails[email], type);
+			add_ids_with_email(to, l, ledger_email(l, email), type);
 		buffer_add_u8(to, ']');
 	}
 	buffer_add_str(to, "}}");

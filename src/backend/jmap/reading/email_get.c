@@ -63,12 +63,12 @@ void reading_add_mailboxes(struct buffer *to, const struct ledger *l, const stru
                            const char *suffix)
 {
 	struct map seen = { 0 }; /* a folder can have several copies */
-	const bool has_several = l->copies[email->copies].next != 0;
+	const bool has_several = ledger_copy(l, email->copies)->next != 0;
 
-	for (uint32_t i = email->copies; i != 0; i = l->copies[i].next) {
-		if (has_several && map_put_u64(&seen, l->copies[i].folder, to) != NULL)
+	for (uint32_t i = email->copies; i != 0; i = ledger_copy(l, i)->next) {
+		if (has_several && map_put_u64(&seen, ledger_copy(l, i)->folder, to) != NULL)
 			continue;
-		reading_add_id(to, bytes_of(l->folders[l->copies[i].folder].id));
+		reading_add_id(to, bytes_of(l->folders[ledger_copy(l, i)->folder].id));
 		buffer_add_str(to, suffix);
 	}
 	map_fini(&seen);
@@ -125,17 +125,18 @@ static void write_email_metadata(struct buffer *to, const struct ledger *l, cons
 static bool list_wanted_emails(struct email_getter *g, struct ledger *l, const json_t *ids)
 {
 	struct arena *a = &g->call->task.arena;
-	const uint32_t *all = ids == NULL ? ledger_by_arrival(l, &g->count) : NULL;
+	struct ledger_walk all;
 
-	if (ids != NULL)
-		g->count = json_array_size(ids);
+	g->count = ids != NULL ? json_array_size(ids) : l->live_emails;
+	if (ids == NULL)
+		ledger_by_arrival(l, 0, true, &all);
 	if (g->count > JMAP_MAX_GET)
 		return call_fail(g->call, "requestTooLarge", "the account has more than %d emails: ask for their ids",
 		                 JMAP_MAX_GET);
 	g->emails = arena_array(a, g->count, sizeof(*g->emails));
 	for (size_t i = 0; i < g->count; i++)
 		g->emails[i].id = ids != NULL ? jmap_bytes(json_array_get(ids, i))
-		                              : arena_copy(a, bytes_of(l->emails[all[i]].id));
+		                              : arena_copy(a, bytes_of(ledger_email(l, ledger_next_email(&all))->id));
 	return true;
 }
 
@@ -154,7 +155,7 @@ static bool use_email_ledger(struct email_getter *g, struct email_finder *f, str
 	buffer_add_u8(&g->text, '{');
 	for (size_t i = 0; i < r->metadata.count; i++) {
 		email_write_key(&g->text, &r->metadata.at[i]);
-		write_email_metadata(&g->text, f->ledger, &f->ledger->emails[index], r->metadata.at[i].kind);
+		write_email_metadata(&g->text, f->ledger, ledger_email(f->ledger, index), r->metadata.at[i].kind);
 	}
 	e->metadata.size = g->text.n - e->metadata.at;
 	return reading_may_continue(g->call, 0, g->text.n);

@@ -40,9 +40,10 @@ enum blob_result email_finder_get(struct email_finder *f, uint32_t email, struct
 	const struct message *moved;
 	struct fault why;
 
-	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next) {
-		const mailbox_id_t mailbox = l->folders[l->copies[i].folder].handle.id;
-		const enum store_result result = store_view_message(f->view, mailbox, l->copies[i].uid, m_r, &why);
+	for (uint32_t i = ledger_email(l, email)->copies; i != 0; i = ledger_copy(l, i)->next) {
+		const mailbox_id_t mailbox = l->folders[ledger_copy(l, i)->folder].handle.id;
+		const enum store_result result = store_view_message(f->view, mailbox, ledger_copy(l, i)->uid, m_r,
+		                                                    &why);
 
 		if (result != STORE_NO_MAILBOX)
 			return result == STORE_OK ? BLOB_FOUND : jmap_body_fail(f->call, &why);
@@ -52,7 +53,7 @@ enum blob_result email_finder_get(struct email_finder *f, uint32_t email, struct
 			note_changed_messages(f, &l->folders[i]);
 	}
 	f->has_changed = true;
-	moved = map_get(&f->changed, bytes_of(l->emails[email].id));
+	moved = map_get(&f->changed, bytes_of(ledger_email(l, email)->id));
 	if (moved == NULL)
 		return BLOB_NOT_FOUND;
 	*m_r = *moved;

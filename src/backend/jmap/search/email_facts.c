@@ -23,7 +23,7 @@ static uint64_t email_fact_tag(const struct email_search *s, uint32_t email)
 {
 	uint64_t tag;
 
-	memcpy(&tag, s->ledger->emails[email].id + 1, sizeof(tag));
+	memcpy(&tag, ledger_email(s->ledger, email)->id + 1, sizeof(tag));
 	return tag;
 }
 
@@ -68,7 +68,7 @@ static void plan_lookups(struct email_search *s, unsigned fact, struct email_loo
 	size_t count = 0;
 
 	for (size_t i = 0; i < wanted->count; i++) {
-		const struct ledger_copy *copy = &s->ledger->copies[s->ledger->emails[wanted->at[i]].copies];
+		const struct ledger_copy *copy = ledger_copy(s->ledger, ledger_email(s->ledger, wanted->at[i])->copies);
 
 		items[i] = (struct radix_item){ (uint64_t)copy->folder << 32 | copy->uid, 0 };
 	}
@@ -77,7 +77,7 @@ static void plan_lookups(struct email_search *s, unsigned fact, struct email_loo
 		if (count == 0 || items[i].key != items[count - 1].key)
 			items[count++] = items[i];
 	}
-	for (size_t at = 0; at < count; at += (*list)->count) {
+	for (size_t at = 0; at < count && !s->ledger->pages.is_lost; at += (*list)->count) {
 		struct email_lookup *l = new_email_lookup(s, items + at, count - at);
 
 		l->fact = fact;
@@ -166,7 +166,7 @@ bool email_facts_fetch(struct email_search *s)
 		if (!email_lookup_run(s, l))
 			return false;
 	}
-	if (!stays_open || !copies_remain(s, lookups))
+	if (!stays_open || s->ledger->pages.is_lost || !copies_remain(s, lookups))
 		s->ledger = jmap_updated_ledger(s->call);
 	if (call_has_failed(s->call))
 		return false;

@@ -32,8 +32,8 @@ static void bind_condition(struct email_search *s, struct email_condition *c)
 
 static bool has_copy_in(const struct ledger *l, const struct email_condition *c, const struct ledger_email *e)
 {
-	for (uint32_t copy = e->copies; copy != 0; copy = l->copies[copy].next) {
-		if (c->of_folder[l->copies[copy].folder] == (c->test == FILTER_IN_MAILBOX))
+	for (uint32_t copy = e->copies; copy != 0; copy = ledger_copy(l, copy)->next) {
+		if (c->of_folder[ledger_copy(l, copy)->folder] == (c->test == FILTER_IN_MAILBOX))
 			return true;
 	}
 	return false;
@@ -51,10 +51,10 @@ static bool thread_has_keyword(const struct ledger *l, struct email_condition *c
 	const bool needs_all = c->test == FILTER_ALL_IN_THREAD;
 
 	if (c->of_thread[thread] == FILTER_UNDECIDED) {
-		uint32_t email = l->threads[thread].emails;
+		uint32_t email = ledger_thread(l, thread)->emails;
 
-		while (email != 0 && set_has_keyword(l, c, l->emails[email].keywords) == needs_all)
-			email = l->emails[email].next_in_thread;
+		while (email != 0 && set_has_keyword(l, c, ledger_email(l, email)->keywords) == needs_all)
+			email = ledger_email(l, email)->next_in_thread;
 		c->of_thread[thread] = (uint8_t)email_verdict_of((email == 0) == needs_all);
 	}
 	return c->of_thread[thread] == FILTER_PASSES;
@@ -62,7 +62,7 @@ static bool thread_has_keyword(const struct ledger *l, struct email_condition *c
 
 bool email_meets(struct email_search *s, struct email_condition *c, uint32_t email)
 {
-	const struct ledger_email *e = &s->ledger->emails[email];
+	const struct ledger_email *e = ledger_email(s->ledger, email);
 
 	if (c->test == FILTER_BEFORE || c->test == FILTER_SMALLER)
 		return (c->test == FILTER_BEFORE ? e->received : e->size) < c->number;

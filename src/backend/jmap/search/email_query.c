@@ -36,8 +36,13 @@ static bool respond_with_page(struct email_search *s, uint32_t anchor, size_t to
 	if (!jmap_query_window(&s->query, results->count, anchor_index, &window, &e))
 		return call_fail(s->call, e.type, "%s", e.text);
 	ids = json_array();
-	for (size_t i = 0; i < window.count; i++)
-		(void)json_array_append_new(ids, json_string(s->ledger->emails[results->at[window.position + i]].id));
+	for (size_t i = 0; i < window.count; i++) {
+		const uint32_t email = results->at[window.position + i];
+
+		(void)json_array_append_new(ids, json_string(ledger_email(s->ledger, email)->id));
+		if (i < JMAP_MAX_GET)
+			ledger_expect_email(s->ledger, email);
+	}
 	return call_respond(s->call, NULL,
 	                    jmap_query_response(&s->query, jmap_state(s->call, LEDGER_EMAIL), true, window.position,
 	                                        ids, total == SIZE_MAX ? results->count : total));

@@ -20,7 +20,7 @@ struct query_diff {
 
 static void affect_email(struct query_diff *d, uint32_t email, bool is_new)
 {
-	const struct ledger_email *e = &d->search->ledger->emails[email];
+	const struct ledger_email *e = ledger_email(d->search->ledger, email);
 
 	d->is_affected[email] = true;
 	if (e->stamp.is_live)
@@ -39,7 +39,8 @@ static void affect_thread(struct query_diff *d, uint32_t thread)
 	const bool knows_first = !s->uses_threads && email_search_is_by_arrival(s, &is_ascending);
 	uint32_t first = 0;
 
-	for (uint32_t email = l->threads[thread].emails; email != 0; email = l->emails[email].next_in_thread) {
+	for (uint32_t email = ledger_thread(l, thread)->emails; email != 0;
+	     email = ledger_email(l, email)->next_in_thread) {
 		if (d->is_affected[email] || (!s->uses_threads && email_match(s, email) != FILTER_PASSES))
 			continue;
 		if (!knows_first)
@@ -54,11 +55,11 @@ static void affect_thread(struct query_diff *d, uint32_t thread)
 static void affect_changed(struct query_diff *d, const struct ledger_changes *changes)
 {
 	const struct email_search *s = d->search;
-	const struct ledger_email *emails = s->ledger->emails;
+	const struct ledger *l = s->ledger;
 
 	for (size_t i = 0; i < changes->count; i++) {
 		const struct ledger_change *change = &changes->at[i];
-		const struct ledger_stamp *stamp = &emails[change->index].stamp;
+		const struct ledger_stamp *stamp = &ledger_email(l, change->index)->stamp;
 
 		/* An email that was destroyed and has come back is not new. */
 		if (s->is_mutable || change->kind != LEDGER_UPDATED)
@@ -66,7 +67,7 @@ static void affect_changed(struct query_diff *d, const struct ledger_changes *ch
 			             change->kind == LEDGER_CREATED && stamp->first == stamp->created);
 	}
 	for (size_t i = 0; (s->collapses_threads || s->uses_threads) && i < changes->count; i++) {
-		const uint32_t email = changes->at[i].index, thread = emails[email].thread;
+		const uint32_t email = changes->at[i].index, thread = ledger_email(l, email)->thread;
 
 		if (d->is_affected[email] && thread != 0 && !d->is_widened[thread]) {
 			d->is_widened[thread] = true;
@@ -80,7 +81,7 @@ static void count_expected(struct query_diff *d)
 	struct email_search *s = d->search;
 
 	for (size_t i = 0; i < d->affected.count; i++) {
-		const uint32_t email = d->affected.at[i], thread = s->ledger->emails[email].thread;
+		const uint32_t email = d->affected.at[i], thread = ledger_email(s->ledger, email)->thread;
 
 		if ((s->collapses_threads && d->is_expected[thread]) || email_match(s, email) != FILTER_PASSES)
 			continue;
@@ -108,8 +109,9 @@ static bool respond_with_diff(struct query_diff *d, size_t total)
 		const uint32_t email = s->results.at[i];
 
 		if (d->is_affected[email])
-			(void)json_array_append_new(added, json_pack("{s:s, s:I}", "id", s->ledger->emails[email].id,
-			                                             "index", (json_int_t)i));
+			(void)json_array_append_new(added,
+			                            json_pack("{s:s, s:I}", "id", ledger_email(s->ledger, email)->id,
+			                                      "index", (json_int_t)i));
 		if (email == d->up_to)
 			break;
 	}

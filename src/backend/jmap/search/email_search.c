@@ -66,8 +66,8 @@ size_t email_search_known_total(struct email_search *s)
 		const struct ledger_folder *folder = &s->ledger->folders[index];
 
 		total = index == 0 ? 0 : s->collapses_threads ? folder->threads : folder->emails;
-	} else if (f->test == FILTER_ALL_OF && f->operands == NULL && !f->is_negated && !s->collapses_threads) {
-		(void)ledger_by_arrival(s->ledger, &total);
+	} else if (f->test == FILTER_ALL_OF && f->operands == NULL && !f->is_negated) {
+		total = s->collapses_threads ? s->ledger->live_threads : s->ledger->live_emails;
 	}
 	return total;
 }
@@ -88,6 +88,20 @@ static size_t estimate_missing_facts(const struct email_search *s, size_t decide
 	return margin + (is_predictable ? decided * (s->page_end - found) / found : decided * MAX_PASS_GROWTH);
 }
 
+/* A folder that has all emails which meet C; or 0. */
+static uint32_t find_required_folder(const struct email_search *s, const struct email_condition *c)
+{
+	uint32_t folder = 0;
+
+	if (c->is_negated)
+		return 0;
+	if (c->test == FILTER_IN_MAILBOX)
+		return email_search_folder(s, c->mailboxes);
+	for (c = c->test == FILTER_ALL_OF ? c->operands : NULL; c != NULL && folder == 0; c = c->next)
+		folder = find_required_folder(s, c);
+	return folder;
+}
+
 /* With IS_LISTED, which is indexed by thread, only the first match of each thread is listed. */
 static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_listed, email_result_fn *needs_more,
                             void *arg)
@@ -95,16 +109,21 @@ static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_
 	const bool may_stop = needs_more != NULL && s->pass <= GROWING_PASSES;
 	size_t max_lacking = SIZE_MAX;
 	const size_t total = s->collapses_threads == (is_listed != NULL) ? email_search_known_total(s) : SIZE_MAX;
-	size_t count;
-	const uint32_t *emails = ledger_by_arrival(s->ledger, &count);
+	const uint32_t folder = find_required_folder(s, s->filter);
+	const bool do_all_match = folder != 0 && s->filter->test == FILTER_IN_MAILBOX;
+	struct ledger_walk walk;
 
-	for (size_t i = 0; i < count && s->results.count < total && s->lacking < max_lacking; i++) {
-		const uint32_t email = emails[is_ascending ? i : count - 1 - i];
-		const uint32_t thread = s->ledger->emails[email].thread;
+	ledger_by_arrival(s->ledger, folder, is_ascending, &walk);
+	for (size_t i = 0; s->results.count < total && s->lacking < max_lacking; i++) {
+		const uint32_t email = ledger_next_email(&walk);
+		const uint32_t thread = is_listed != NULL ? ledger_email(s->ledger, email)->thread : 0;
 
+		if (email == 0)
+			return;
 		if (may_stop && s->lacking > 0 && max_lacking == SIZE_MAX)
 			max_lacking = estimate_missing_facts(s, i);
-		if ((is_listed != NULL && is_listed[thread]) || email_match(s, email) != FILTER_PASSES)
+		if ((is_listed != NULL && is_listed[thread]) ||
+		    (!do_all_match && email_match(s, email) != FILTER_PASSES))
 			continue;
 		if (is_listed != NULL)
 			is_listed[thread] = true;
@@ -114,31 +133,45 @@ static void list_by_arrival(struct email_search *s, bool is_ascending, bool *is_
 	}
 }
 
-static void collapse_results(struct email_search *s, bool *is_listed)
+static void list_in_order(struct email_search *s, const struct ledger_list *list, email_result_fn *needs_more,
+                          void *arg)
 {
-	size_t kept = 0;
+	bool *is_listed = new_thread_marks(s);
 
-	for (size_t i = 0; i < s->results.count; i++) {
-		const uint32_t email = s->results.at[i], thread = s->ledger->emails[email].thread;
+	s->results.count = 0;
+	for (size_t i = 0; i < list->count; i++) {
+		const struct ledger_listed e = list->at[i];
 
-		if (!is_listed[thread])
-			s->results.at[kept++] = email;
-		is_listed[thread] = true;
+		if (is_listed != NULL && is_listed[e.thread])
+			continue;
+		if (is_listed != NULL)
+			is_listed[e.thread] = true;
+		number_list_add(&s->results, e.email);
+		if (needs_more != NULL && !needs_more(arg, e.email))
+			return;
 	}
-	s->results.count = kept;
 }
 
 void email_search_list(struct email_search *s, email_result_fn *needs_more, void *arg)
 {
+	struct ledger_list unkept = { 0 }, *list;
 	bool is_ascending;
 
 	if (email_search_is_by_arrival(s, &is_ascending)) {
 		list_by_arrival(s, is_ascending, new_thread_marks(s), needs_more, arg);
 		return;
 	}
-	list_by_arrival(s, false, NULL, NULL, NULL);
+	list = email_order_find(s);
+	if (list == NULL)
+		list = &unkept;
+	if (!email_order_update(s, list)) {
+		list_by_arrival(s, false, NULL, NULL, NULL);
+		if (s->lacking == 0)
+			email_sort(s);
+		if (s->lacking == 0)
+			email_order_keep(s, list);
+	}
 	if (s->lacking == 0)
-		email_sort(s);
-	if (s->lacking == 0 && s->collapses_threads)
-		collapse_results(s, new_thread_marks(s));
+		list_in_order(s, list, needs_more, arg);
+	free(unkept.at);
 }

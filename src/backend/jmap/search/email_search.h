@@ -147,6 +147,19 @@ uint32_t email_search_folder(const struct email_search *s, const json_t *id);
 bool email_sort_read(struct email_search *s);
 /* Sort s->results, of which equal ones keep their order; or note the facts that they lack. */
 void email_sort(struct email_search *s);
+/* Whether the facts by which EMAIL is sorted are known. If not, they are noted. */
+bool email_sort_has_facts(struct email_search *s, uint32_t email);
+/* The order of two emails that have those facts. Of equal ones, the newer is first. */
+int email_sort_compare(struct email_search *s, uint32_t a, uint32_t b);
+
+/* ---- email_order.c ---- */
+
+/* The list for the filter and the sort of S, without collapsed threads. NULL: such results are not kept. */
+struct ledger_list *email_order_find(struct email_search *s);
+/* Bring LIST up to date, or note the facts that this needs. False: it has to be made again; the call has not failed. */
+bool email_order_update(struct email_search *s, struct ledger_list *list);
+/* Replace LIST by the sorted s->results. */
+void email_order_keep(struct email_search *s, struct ledger_list *list);
 
 /* ---- email_facts.c ---- */
 

@@ -3,6 +3,7 @@
 #include "email_search.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "radix.h"
 
@@ -54,14 +55,15 @@ bool email_sort_read(struct email_search *s)
 	return true;
 }
 
-static void want_sort_facts(struct email_search *s)
+bool email_sort_has_facts(struct email_search *s, uint32_t email)
 {
 	uint32_t needed = 0;
 
 	for (size_t i = 0; i < s->query.sort_count; i++)
 		needed |= s->sort[i].by == ORDER_BY_FACT ? 1u << s->sort[i].fact : 0;
-	for (size_t i = 0; needed != 0 && i < s->results.count; i++)
-		email_facts_want(s, s->results.at[i], needed & ~email_facts_of(s, s->results.at[i])->known);
+	needed &= ~email_facts_of(s, email)->known;
+	email_facts_want(s, email, needed);
+	return needed == 0;
 }
 
 /* For qsort_r(). The items' values are emails, by which VALUES is indexed. */
@@ -105,19 +107,40 @@ static int64_t email_sent_at(const struct email_search *s, uint32_t email)
 {
 	const struct email_sort_value *v = &s->values[FACT_SENT][email];
 
-	return v->column->marks[v->row] != 0 ? s->ledger->emails[email].received : v->column->numbers[v->row];
+	return v->column->marks[v->row] != 0 ? ledger_email(s->ledger, email)->received : v->column->numbers[v->row];
 }
 
 /* BY does not compare texts. */
 static uint64_t email_sort_key(struct email_search *s, struct email_comparator *by, uint32_t email)
 {
-	const struct ledger_email *e = &s->ledger->emails[email];
+	const struct ledger_email *e = ledger_email(s->ledger, email);
 
 	if (by->by == ORDER_BY_CONDITION)
 		return email_meets(s, &by->condition, email);
 	if (by->by == ORDER_BY_SIZE)
 		return e->size;
 	return (uint64_t)(by->by == ORDER_BY_FACT ? email_sent_at(s, email) : e->received) ^ 1ull << 63;
+}
+
+static int compare_emails_by(struct email_search *s, struct email_comparator *by, uint32_t a, uint32_t b)
+{
+	struct radix_item x = { .value = by->is_ascending ? a : b }, y = { .value = by->is_ascending ? b : a };
+
+	if (compares_texts(by))
+		return compare_sort_values(&x, &y, s->values[by->fact]);
+	x.key = email_sort_key(s, by, x.value);
+	y.key = email_sort_key(s, by, y.value);
+	return (x.key > y.key) - (x.key < y.key);
+}
+
+int email_sort_compare(struct email_search *s, uint32_t a, uint32_t b)
+{
+	struct email_comparator newest_first = { .by = ORDER_BY_ARRIVAL };
+	int order = 0;
+
+	for (size_t i = 0; order == 0 && i <= s->query.sort_count; i++)
+		order = compare_emails_by(s, i < s->query.sort_count ? &s->sort[i] : &newest_first, a, b);
+	return order != 0 ? order : strcmp(ledger_email(s->ledger, b)->id, ledger_email(s->ledger, a)->id);
 }
 
 /* Whether an earlier comparator has the same fact, so that BY can decide nothing. */
@@ -137,7 +160,8 @@ void email_sort(struct email_search *s)
 
 	if (count < 2)
 		return;
-	want_sort_facts(s);
+	for (size_t i = 0; i < count; i++)
+		(void)email_sort_has_facts(s, s->results.at[i]);
 	if (s->lacking > 0)
 		return;
 	items = arena_array(&s->arena, 2 * count, sizeof(*items));

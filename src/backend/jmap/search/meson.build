@@ -3,6 +3,7 @@ layer_sources += files(
   'email_filter.c',
   'email_lookup.c',
   'email_match.c',
+  'email_order.c',
   'email_query.c',
   'email_query_changes.c',
   'email_search.c',

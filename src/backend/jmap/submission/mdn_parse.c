@@ -149,7 +149,7 @@ static json_t *parse_mdn(struct bytes message, const struct mime_limits *limits,
 /* Lent by V, or in A. It is empty if it is not known. */
 static struct bytes message_id_of_email(struct store_view *v, const struct ledger *l, uint32_t email, struct arena *a)
 {
-	const struct ledger_copy *copy = &l->copies[l->emails[email].copies];
+	const struct ledger_copy *copy = ledger_copy(l, ledger_email(l, email)->copies);
 	struct envelope envelope;
 	struct bytes structure;
 	struct message m;
@@ -167,22 +167,21 @@ static json_t *recent_message_ids(struct call *c)
 {
 	struct ledger *l = jmap_ledger(c);
 	struct store_view *v = l != NULL ? call_view(c) : NULL;
-	const uint32_t *emails;
-	size_t count;
+	struct ledger_walk newest;
 	json_t *ids;
 
 	if (v == NULL)
 		return NULL;
 	ids = call_keep(c, json_object());
-	emails = ledger_by_arrival(l, &count);
-	for (size_t i = count > MAX_MDN_SEARCHED_EMAILS ? count - MAX_MDN_SEARCHED_EMAILS : 0; i < count; i++) {
+	ledger_by_arrival(l, 0, false, &newest);
+	for (uint32_t i = 0, email; i < MAX_MDN_SEARCHED_EMAILS && (email = ledger_next_email(&newest)) != 0; i++) {
 		struct arena a = { 0 };
-		const struct bytes id = message_id_of_email(v, l, emails[i], &a);
+		const struct bytes id = message_id_of_email(v, l, email, &a);
 
 		if (id.n > 0 && utf8_is_printable(id))
 			jmap_set_member(ids, id,
 			                jmap_get_member(ids, id) != NULL ? json_null()
-			                                                 : json_string(l->emails[emails[i]].id));
+			                                                 : json_string(ledger_email(l, email)->id));
 		arena_fini(&a);
 	}
 	store_view_close(&v);

@@ -79,8 +79,8 @@ static bool check_mdn_is_due(const struct mdn_call *m, const struct ledger *l, u
 
 	if (email == 0)
 		return jmap_refuse(c, "notFound", "forEmailId names no Email");
-	if (bytes_has_word(ledger_keywords(l, l->emails[email].keywords), BYTES_LIT("$mdnsent")) ||
-	    json_object_get(m->update, l->emails[email].id) != NULL)
+	if (bytes_has_word(ledger_keywords(l, ledger_email(l, email)->keywords), BYTES_LIT("$mdnsent")) ||
+	    json_object_get(m->update, ledger_email(l, email)->id) != NULL)
 		return jmap_refuse(c, "mdnAlreadySent", "the Email has the keyword $mdnsent");
 	if (!identity_is_allowed(c, json_get_bytes(m->identity, "email")))
 		return jmap_refuse(c, "forbiddenFrom", "the address of the Identity is no longer one of the user's");
@@ -100,7 +100,7 @@ static json_t *send_mdn(const struct mdn_call *m, unsigned object, struct bytes 
 	json_t *defaults = NULL, *mdn;
 
 	if (l != NULL && mdn_check(c, given) && (was_sent || check_mdn_is_due(m, l, email, key, given)) &&
-	    (email == 0 || submission_read_email(c, &l->emails[email], &original))) {
+	    (email == 0 || submission_read_email(c, ledger_email(l, email), &original))) {
 		defaults = call_keep(c, mdn_defaults(given, m->identity, mime_header_of(buffer_bytes(&original))));
 		mdn = call_keep(c, json_copy(given));
 		(void)json_object_update(mdn, defaults);

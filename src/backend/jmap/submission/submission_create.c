@@ -26,7 +26,7 @@ static bool find_submitted_objects(struct submission_draft *d, const struct ledg
 	struct call *c = d->call;
 	bool ok = true;
 
-	d->email = &l->emails[email];
+	d->email = ledger_email(l, email);
 	d->identity = identity_find(c, json_get_bytes(given, "identityId"));
 	if (call_has_failed(c))
 		return false;

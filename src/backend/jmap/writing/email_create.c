@@ -67,18 +67,6 @@ bool email_outcome_fail(struct call *c, const struct email_outcome *o)
 	return false;
 }
 
-/* Another client may have destroyed the email already. */
-static uint32_t find_past_email(const struct ledger *l, const char *id)
-{
-	uint32_t email = ledger_find_email(l, bytes_of(id));
-
-	for (uint32_t i = 1; email == 0 && i < l->email_count; i++) {
-		if (strcmp(l->emails[i].id, id) == 0)
-			email = i;
-	}
-	return email;
-}
-
 static bool fail_lost_email(struct call *c, const struct new_email *n)
 {
 	return call_fail(c, "serverPartialFail", "the email \"%s\" was created, but is no longer where it was stored",
@@ -97,14 +85,14 @@ static bool report_new_email(struct email_creation *x, const struct new_email *n
 		email_outcome_add(x->outcome, "notCreated", bytes_of(n->creation_id), json_incref(refusal));
 		return true;
 	}
-	email = find_past_email(l, n->id);
-	if (email == 0 || l->emails[email].thread == 0)
+	email = ledger_find_past_email(l, bytes_of(n->id)); /* another client may have destroyed it already */
+	if (email == 0 || ledger_email(l, email)->thread == 0)
 		return fail_lost_email(c, n);
-	ledger_thread_id(l, l->emails[email].thread, thread_id);
+	ledger_thread_id(l, ledger_email(l, email)->thread, thread_id);
 	email_outcome_add(x->outcome, "created", bytes_of(n->creation_id),
 	                  json_pack("{s:s, s:o, s:s, s:I}", "id", n->id, "blobId",
 	                            json_sprintf("%c%s", BLOB_OF_EMAIL, n->id), "threadId", thread_id, "size",
-	                            (json_int_t)l->emails[email].size));
+	                            (json_int_t)ledger_email(l, email)->size));
 	json_object_set_new(x->outcome->own_ids, n->id, json_true());
 	json_object_set_new(c->head.created_ids, n->creation_id, json_string(n->id));
 	return true;
@@ -132,7 +120,7 @@ static bool take_stored_id(const struct ledger *l, const struct mail_step *s, st
 	const uint32_t email = folder != 0 ? ledger_email_at(l, folder, s->answer.new_uids[0].first) : 0;
 
 	if (email != 0)
-		memcpy(n->id, l->emails[email].id, sizeof(n->id));
+		memcpy(n->id, ledger_email(l, email)->id, sizeof(n->id));
 	return email != 0;
 }
 
@@ -141,7 +129,10 @@ static bool append_batch(struct email_creation *x)
 	struct call *c = x->call;
 	struct mail_step **steps = arena_array(&c->task.arena, x->count, sizeof(*steps));
 	size_t count = 0;
+	struct mail_error e;
 
+	if (!ledger_is_intact(c->ledger, &e)) /* a duplicate may have been overlooked */
+		return call_fail_with(c, &e);
 	for (size_t i = 0; i < x->count; i++) {
 		if (x->batch[i].step != NULL)
 			steps[count++] = x->batch[i].step;

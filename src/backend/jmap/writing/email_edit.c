@@ -64,15 +64,15 @@ static void reduce_keywords(struct email_edit *e, json_t *current)
 /* A keyword that only some copies have must not leave with them. */
 static void keep_partial_keywords(const struct ledger *l, uint32_t email, json_t *current, struct wanted_set *s)
 {
-	uint32_t checked = l->emails[email].keywords;
+	uint32_t checked = ledger_email(l, email)->keywords;
 
-	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next) {
+	for (uint32_t i = ledger_email(l, email)->copies; i != 0; i = ledger_copy(l, i)->next) {
 		json_t *members, *value;
 		const char *keyword;
 
-		if (l->copies[i].keywords == checked)
+		if (ledger_copy(l, i)->keywords == checked)
 			continue;
-		checked = l->copies[i].keywords;
+		checked = ledger_copy(l, i)->keywords;
 		members = email_keywords_in(l, checked);
 		json_object_foreach (current, keyword, value) {
 			if (json_object_get(members, keyword) == NULL && json_object_get(s->named, keyword) == NULL)

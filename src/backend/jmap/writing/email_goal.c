@@ -193,14 +193,14 @@ json_t *email_keywords_in(const struct ledger *l, uint32_t set)
 
 json_t *email_current_keywords(const struct ledger *l, uint32_t email)
 {
-	return email_keywords_in(l, l->emails[email].keywords);
+	return email_keywords_in(l, ledger_email(l, email)->keywords);
 }
 
 json_t *email_current_mailboxes(const struct ledger *l, uint32_t email)
 {
 	json_t *ids = json_object();
 
-	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next)
-		json_object_set_new(ids, l->folders[l->copies[i].folder].id, json_true());
+	for (uint32_t i = ledger_email(l, email)->copies; i != 0; i = ledger_copy(l, i)->next)
+		json_object_set_new(ids, l->folders[ledger_copy(l, i)->folder].id, json_true());
 	return ids;
 }

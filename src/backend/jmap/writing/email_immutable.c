@@ -7,7 +7,7 @@
 
 static json_t *immutable_metadata(const struct ledger *l, uint32_t email)
 {
-	const struct ledger_email *m = &l->emails[email];
+	const struct ledger_email *m = ledger_email(l, email);
 	char thread_id[LEDGER_THREAD_ID_MAX];
 
 	ledger_thread_id(l, m->thread, thread_id);

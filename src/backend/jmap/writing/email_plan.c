@@ -133,13 +133,13 @@ static void list_holdings(struct email_planner *p, uint32_t email)
 	struct ledger_copy *copies;
 	size_t count = 0;
 
-	for (uint32_t i = l->emails[email].copies; i != 0; i = l->copies[i].next)
+	for (uint32_t i = ledger_email(l, email)->copies; i != 0; i = ledger_copy(l, i)->next)
 		count++;
 	copies = arena_array(p->arena, count, sizeof(*copies));
 	p->held = arena_array(p->arena, count, sizeof(*p->held));
 	p->left = arena_array(p->arena, count, sizeof(*p->left));
-	for (uint32_t i = l->emails[email].copies, n = 0; i != 0; i = l->copies[i].next)
-		copies[n++] = l->copies[i];
+	for (uint32_t i = ledger_email(l, email)->copies, n = 0; i != 0; i = ledger_copy(l, i)->next)
+		copies[n++] = *ledger_copy(l, i);
 	qsort(copies, count, sizeof(*copies), compare_by_folder_and_uid);
 	for (size_t i = 0; i < count; i++) {
 		if (i == 0 || copies[i].folder != copies[i - 1].folder) {

@@ -13,6 +13,8 @@
 /* The names of a ledger's attributes begin with this and a slash for the tree's owner, and with a guest's account id.
  */
 #define LEDGER_OWNER "own"
+/* Those of its image have this in front, so they sort last. They are many, and can be derived from the others. */
+#define LEDGER_IMAGE_MARK "~"
 
 /* The name of a quarantined mailbox begins like this. names_is_moving() is true of it, so views leave it out. */
 #define QUARANTINE_PREFIX "MOVING.*"

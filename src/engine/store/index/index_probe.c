@@ -150,12 +150,18 @@ bool index_probe_mailboxes(const struct index_probe *p, mailbox_id_t first, mail
 	       has_seen;
 }
 
+/* The ledgers of FIRST, which is usually an INBOX, are left out, because they can have thousands of keys. */
 void index_probe_mailbox_attributes(const struct index_probe *p, mailbox_id_t first, mailbox_id_t last)
 {
-	uint8_t from[KEY_MAX], to[KEY_MAX];
+	uint8_t end[KEY_MAX], ledgers[KV_KEY_MAX];
+	const size_t n = key_attributes(ledgers, first, 0, BYTES_LIT(LEDGER_USER));
 
-	(void)probe_between(p, T_ATTRIBUTE, bytes_make(from, key_message(from, first, 0)),
-	                    bytes_make(to, key_message(to, last, 0)), first == last ? ATTRIBUTE_PAGES : 0);
+	ledgers[n] = 0;
+	(void)probe_between(p, T_ATTRIBUTE, bytes_make(end, key_message(end, first, 0)), bytes_make(ledgers, n + 1),
+	                    ATTRIBUTE_PAGES);
+	ledgers[n] = UINT8_MAX;
+	(void)probe_between(p, T_ATTRIBUTE, bytes_make(ledgers, n + 1), bytes_make(end, key_message(end, last, 0)),
+	                    first == last ? ATTRIBUTE_PAGES : 0);
 }
 
 void index_probe_server_attributes(const struct index_probe *p, struct bytes user)

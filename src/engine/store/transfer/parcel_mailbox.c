@@ -305,7 +305,12 @@ static bool is_owners_ledger(struct bytes name)
 	return bytes_starts(name, BYTES_LIT(LEDGER_OWNER "/"));
 }
 
-/* Which ledgers fit into one entry. The others stay behind, and the target derives new ones. */
+static bool is_ledger_image(struct bytes name)
+{
+	return bytes_starts(name, BYTES_LIT(LEDGER_IMAGE_MARK));
+}
+
+/* Which ledgers fit into one entry. The others and all images stay behind, and the target derives new ones. */
 static void choose_ledgers(struct filling *f, bool *takes_owners_r, bool *takes_guests_r)
 {
 	const struct attribute first = { .user = BYTES_LIT(LEDGER_USER) };
@@ -314,7 +319,7 @@ static void choose_ledgers(struct filling *f, bool *takes_owners_r, bool *takes_
 	uint64_t all = 0, owners = 0;
 
 	index_scan_user_attributes(f->t, f->m.id, &first, &scan);
-	while (index_next_attribute(&scan, &of)) {
+	while (index_next_attribute(&scan, &of) && !is_ledger_image(of.name)) {
 		const uint64_t bytes = index_usage_size(of.user, of.name, of.value);
 
 		all += bytes;
@@ -336,7 +341,8 @@ static void add_own_attributes(struct filling *f)
 	while (index_next_row(&scan, &row)) {
 		const struct bytes user = bytes_sub(row.key, 0, bytes_find(row.key, '\0'));
 		const enum record_in_move rule = record_rules_of(user)->in_move;
-		const bool fits = is_owners_ledger(bytes_from(row.key, user.n + 1)) ? takes_owners : takes_guests;
+		const struct bytes name = bytes_from(row.key, user.n + 1);
+		const bool fits = is_owners_ledger(name) ? takes_owners : takes_guests && !is_ledger_image(name);
 
 		if (rule == RECORD_MOVES || (rule == RECORD_MOVES_IF_SMALL && fits) ||
 		    (rule == RECORD_MOVES_IF_USABLE && !f->old_keywords.is_needed))

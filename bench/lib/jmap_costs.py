@@ -30,9 +30,9 @@ Pair = tuple[float, float]  # a figure, and the one that it is compared with
 
 
 @contextlib.contextmanager
-def cluster(users: list[str], members: int = 1) -> Iterator[tuple[Murder, Daemon]]:
-    """A server and a frontend."""
-    limits = {**SETTINGS, "index_map_size": "8G", "journal_segment_size": "64M"}
+def cluster(users: list[str], members: int = 1, keys: dict[str, str] | None = None) -> Iterator[tuple[Murder, Daemon]]:
+    """A server with further KEYS, and a frontend."""
+    limits = {**SETTINGS, "index_map_size": "8G", "journal_segment_size": "64M", **(keys or {})}
     m = Murder(["fred", *users], {"backenda": [f"backenda{i + 1}" for i in range(members)]}, limits)
     m.mupdate.values["log_level"] = "warning"
     try:

@@ -94,6 +94,17 @@ void index_scan_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid,
 	scan_begin(t, T_ATTRIBUTE, bytes_make(prefix, n), n, s_r);
 }
 
+void index_skip_user_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
+                                struct index_scan *s)
+{
+	uint8_t start[KV_KEY_MAX];
+	const size_t prefix = key_message(start, mailbox, uid), n = key_attributes(start, mailbox, uid, user);
+
+	start[n - 1]++;
+	index_scan_close(s);
+	scan_begin(t, T_ATTRIBUTE, bytes_make(start, n), prefix, s);
+}
+
 void index_scan_user_attributes(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *from,
                                 struct index_scan *s_r)
 {

@@ -18,6 +18,9 @@ void index_scan_all_attributes(struct kv_txn *t, struct index_scan *s_r);
 void index_scan_mailbox_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t from, struct index_scan *s_r);
 /* Those of one UID, of all users. */
 void index_scan_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct index_scan *s_r);
+/* Make such a scan continue after all attributes of USER, which it has reached. */
+void index_skip_user_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
+                                struct index_scan *s);
 /* Those of FROM's UID and user, from its name on. */
 void index_scan_user_attributes(struct kv_txn *t, mailbox_id_t mailbox, const struct attribute *from,
                                 struct index_scan *s_r);

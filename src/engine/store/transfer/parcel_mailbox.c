@@ -342,10 +342,12 @@ static void add_own_attributes(struct filling *f)
 		const struct bytes user = bytes_sub(row.key, 0, bytes_find(row.key, '\0'));
 		const enum record_in_move rule = record_rules_of(user)->in_move;
 		const struct bytes name = bytes_from(row.key, user.n + 1);
-		const bool fits = is_owners_ledger(name) ? takes_owners : takes_guests && !is_ledger_image(name);
+		const bool fits = is_owners_ledger(name) ? takes_owners : takes_guests;
 
-		if (rule == RECORD_MOVES || (rule == RECORD_MOVES_IF_SMALL && fits) ||
-		    (rule == RECORD_MOVES_IF_USABLE && !f->old_keywords.is_needed))
+		if (record_kind_of(user) == RECORD_LEDGER && is_ledger_image(name))
+			index_skip_user_attributes(f->t, f->m.id, 0, user, &scan);
+		else if (rule == RECORD_MOVES || (rule == RECORD_MOVES_IF_SMALL && fits) ||
+		         (rule == RECORD_MOVES_IF_USABLE && !f->old_keywords.is_needed))
 			parcel_list_add_row(&f->attributes, &row);
 	}
 	index_scan_close(&scan);

@@ -2,6 +2,7 @@
 #include "view_others.h"
 
 #include "index_attribute.h"
+#include "store_records.h"
 #include "store_view_private.h"
 
 void store_view_each_attribute(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, view_attribute_fn *fn,
@@ -12,8 +13,12 @@ void store_view_each_attribute(struct store_view *v, mailbox_id_t mailbox, uint3
 
 	v = view_part(v, &mailbox);
 	index_scan_attributes(v->txn, mailbox, uid, &scan);
-	while (index_next_attribute(&scan, &of))
-		fn(arg, &of);
+	while (index_next_attribute(&scan, &of)) {
+		if (record_kind_of(of.user) == RECORD_LEDGER)
+			index_skip_user_attributes(v->txn, mailbox, uid, of.user, &scan);
+		else
+			fn(arg, &of);
+	}
 	index_scan_close(&scan);
 }
 

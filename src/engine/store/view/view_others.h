@@ -5,7 +5,7 @@
 
 #include "store_view.h"
 
-/* Everybody's attributes of message UID, or (0) of MAILBOX. */
+/* Everybody's attributes of message UID, or (0) of MAILBOX, except for ledgers. */
 typedef void view_attribute_fn(void *arg, const struct attribute *of);
 void store_view_each_attribute(struct store_view *v, mailbox_id_t mailbox, uint32_t uid, view_attribute_fn *fn,
                                void *arg);

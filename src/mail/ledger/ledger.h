@@ -85,6 +85,7 @@ struct ledger {
 	struct ledger_folder *folders;
 	uint32_t email_count, copy_count, thread_count, folder_count; /* these include the unused index 0 */
 	uint32_t live_emails, live_threads;
+	uint64_t numbering; /* while this is the same, each email keeps its index, also when the ledger is closed */
 };
 
 static inline const struct ledger_email *ledger_email(const struct ledger *l, uint32_t email)

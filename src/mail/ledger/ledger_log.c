@@ -9,10 +9,13 @@
 
 void ledger_content_init(struct ledger_content *c)
 {
+	static atomic_uint_fast64_t numberings;
+
 	*c = (struct ledger_content){
 		.l = { .email_count = 1, .copy_count = 1, .thread_count = 1, .folder_count = 1 },
 		.salt = map_hash(BYTES_LIT("the salt of a ledger")),
 	};
+	c->l.numbering = atomic_fetch_add(&numberings, 1) + 1;
 	c->l.folders = must_calloc(1, sizeof(*c->l.folders));
 	ledger_tree_init(c);
 	(void)ledger_edit_email(c, 0);

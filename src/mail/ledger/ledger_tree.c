@@ -14,6 +14,7 @@
 
 #define LEAF_ENTRIES 252
 #define INNER_ENTRIES 200
+#define ENTRIES_PER_CACHE_LINE 4
 
 struct ledger_node {
 	uint32_t count;
@@ -111,7 +112,7 @@ void ledger_tree_walk(const struct ledger_content *c, uint32_t group, uint64_t k
 	w_r->is_ascending = is_ascending;
 }
 
-static bool enter_next_leaf(struct ledger_walk *w)
+__attribute__((noinline)) static bool enter_next_leaf(struct ledger_walk *w)
 {
 	uint32_t depth = w->depth;
 	const struct ledger_node *n;
@@ -127,6 +128,8 @@ static bool enter_next_leaf(struct ledger_walk *w)
 		n = read_tree_node(w->ledger, w->nodes[depth + 1]);
 		w->places[depth + 1] = w->is_ascending ? 0 : n->count - (n->level > 0);
 	}
+	for (uint32_t i = 0; i < n->count; i += ENTRIES_PER_CACHE_LINE)
+		__builtin_prefetch(&n->at[i]);
 	w->depth = depth;
 	w->leaf = n;
 	return true;

@@ -18,20 +18,13 @@
 #define FIRST_OPEN_PASS 10
 #define MAX_SEARCH_PASSES 32
 
-/* Indexes can change while the ledger is closed. Ids are hashes after their first letter. */
-static uint64_t email_fact_tag(const struct email_search *s, uint32_t email)
-{
-	uint64_t tag;
-
-	memcpy(&tag, ledger_email(s->ledger, email)->id + 1, sizeof(tag));
-	return tag;
-}
+#define PREFETCHED_EMAILS 32 /* the processor does not foresee the next page of a ledger */
 
 const struct email_facts *email_facts_of(const struct email_search *s, uint32_t email)
 {
 	static const struct email_facts none;
 
-	return email < s->fact_count && s->facts[email].tag == email_fact_tag(s, email) ? &s->facts[email] : &none;
+	return email < s->fact_count ? &s->facts[email] : &none;
 }
 
 void email_facts_want(struct email_search *s, uint32_t email, uint32_t facts)
@@ -46,18 +39,39 @@ void email_facts_want(struct email_search *s, uint32_t email, uint32_t facts)
 static struct email_lookup *new_email_lookup(struct email_search *s, const struct radix_item *items, size_t count)
 {
 	const struct ledger_folder *folder = &s->ledger->folders[items[0].key >> 32];
-	struct email_lookup *l = arena_zalloc(&s->arena, sizeof(*l));
+	struct arena *a = &s->call->task.arena;
+	struct email_lookup *l = arena_zalloc(a, sizeof(*l));
 	size_t end = 1;
 
 	while (end < count && items[end].key >> 32 == items[0].key >> 32)
 		end++;
 	l->mailbox = (struct query_mailbox){ folder->handle.id, folder->handle.rights };
-	l->folder_id = arena_copy(&s->arena, bytes_of(folder->id));
-	l->uids = arena_array(&s->arena, end, sizeof(*l->uids));
-	l->values = arena_array(&s->arena, end, sizeof(*l->values));
+	l->folder_id = arena_copy(a, bytes_of(folder->id));
+	l->uids = arena_array(a, end, sizeof(*l->uids));
+	l->values = arena_array(a, end, sizeof(*l->values));
 	for (; l->count < end; l->count++)
 		l->uids[l->count] = (uint32_t)items[l->count].key;
 	return l;
+}
+
+/* Fill ITEMS, which has room for twice as many, with the sorted folders and UIDs of WANTED. The newest emails are
+ * usually wanted first, and then reversing them is enough. */
+static void locate_wanted_emails(const struct ledger *l, const struct number_list *wanted, struct radix_item *items)
+{
+	const size_t count = wanted->count;
+	bool is_sorted = true;
+
+	for (size_t i = 0; i < count; i++) {
+		const size_t from = count - 1 - i;
+		const struct ledger_copy *copy = ledger_copy(l, ledger_email(l, wanted->at[from])->copies);
+
+		if (from >= PREFETCHED_EMAILS)
+			__builtin_prefetch(&ledger_email(l, wanted->at[from - PREFETCHED_EMAILS])->copies);
+		items[i] = (struct radix_item){ (uint64_t)copy->folder << 32 | copy->uid, 0 };
+		is_sorted &= i == 0 || items[i - 1].key <= items[i].key;
+	}
+	if (!is_sorted)
+		radix_sort(items, items + count, count);
 }
 
 /* Add a lookup of FACT to LIST for each folder. */
@@ -67,12 +81,7 @@ static void plan_lookups(struct email_search *s, unsigned fact, struct email_loo
 	struct radix_item *items = must_realloc(NULL, 2 * wanted->count, sizeof(*items));
 	size_t count = 0;
 
-	for (size_t i = 0; i < wanted->count; i++) {
-		const struct ledger_copy *copy = ledger_copy(s->ledger, ledger_email(s->ledger, wanted->at[i])->copies);
-
-		items[i] = (struct radix_item){ (uint64_t)copy->folder << 32 | copy->uid, 0 };
-	}
-	radix_sort(items, items + wanted->count, wanted->count);
+	locate_wanted_emails(s->ledger, wanted, items);
 	for (size_t i = 0; i < wanted->count; i++) {
 		if (count == 0 || items[i].key != items[count - 1].key)
 			items[count++] = items[i];
@@ -138,14 +147,32 @@ static void record_facts(struct email_search *s, const struct email_lookup *l)
 
 		if (email == 0)
 			continue;
-		if (facts->tag != email_fact_tag(s, email))
-			*facts = (struct email_facts){ .tag = email_fact_tag(s, email) };
 		facts->known |= bit;
 		if (l->fact < SORT_FACTS)
 			s->values[l->fact][email] = (struct email_sort_value){ l->column, l->values[i] };
 		else if (l->values[i] != 0)
 			facts->are_true |= bit;
 	}
+}
+
+/* If the emails have got other indexes, the earlier lookups are recorded again too. */
+static void keep_lookups(struct email_search *s, struct email_lookup *lookups)
+{
+	const struct email_lookup *recorded = s->lookups;
+	struct email_lookup **end = &lookups;
+
+	while (*end != NULL)
+		end = &(*end)->next;
+	*end = s->lookups;
+	s->lookups = lookups;
+	if (s->numbering != s->ledger->numbering) {
+		s->numbering = s->ledger->numbering;
+		s->fact_count = 0;
+		recorded = NULL;
+	}
+	make_room_for_facts(s);
+	for (const struct email_lookup *l = lookups; l != recorded; l = l->next)
+		record_facts(s, l);
 }
 
 bool email_facts_fetch(struct email_search *s)
@@ -170,8 +197,6 @@ bool email_facts_fetch(struct email_search *s)
 		s->ledger = jmap_updated_ledger(s->call);
 	if (call_has_failed(s->call))
 		return false;
-	make_room_for_facts(s);
-	for (const struct email_lookup *l = lookups; l != NULL; l = l->next)
-		record_facts(s, l);
+	keep_lookups(s, lookups);
 	return true;
 }

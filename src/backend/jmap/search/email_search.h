@@ -66,9 +66,7 @@ struct email_comparator {
 	struct email_condition condition;
 };
 
-/* The facts of the email that had this index when they were looked up. */
 struct email_facts {
-	uint64_t tag;             /* a part of its id */
 	uint32_t known, are_true; /* a bit for each fact */
 };
 
@@ -94,6 +92,8 @@ struct email_search {
 	struct email_facts *facts;
 	struct email_sort_value *values[SORT_FACTS];
 	size_t fact_count;
+	uint64_t numbering;           /* of the ledger, for those indexes */
+	struct email_lookup *lookups; /* which have supplied the facts; in the call's arena */
 
 	/* The current pass. */
 	unsigned pass; /* from 1 */

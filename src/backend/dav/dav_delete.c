@@ -37,9 +37,10 @@ static bool check_calendar_remains(struct dav_request *r)
 static bool call_off_unless_silent(struct dav_request *r)
 {
 	struct mail_error e;
+	size_t count;
 
 	return bytes_equal_nocase_str(dav_field(r, "schedule-reply"), "F") ||
-	       schedule_call_off(r->call, &r->collection, false, &e) || dav_fail_with(r, &e);
+	       schedule_call_off(r->call, &r->collection, CALL_OFF_ALL, &count, &e) || dav_fail_with(r, &e);
 }
 
 static bool delete_collection(struct dav_request *r)

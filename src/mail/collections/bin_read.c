@@ -100,9 +100,13 @@ struct bytes bin_collection_title(struct mail_task *t, struct bytes name)
  * times, and so show which UIDs and modseqs are certainly not older than the time in question. A lost message matters
  * if it was expunged within those modseqs, and has a UID below those UIDs.
  *
+ * A collection that was copied here after the time, as from a backup, has come without its bin. It is recognized by
+ * messages that are older than their arrival, while none has arrived before the time.
+ *
  * collection_touch() overwrites a message's modseq, so a few attributes of the mailbox keep the original ones. */
 
 #define BIN_ARRIVAL_SLOTS 64
+#define BIN_MAX_COMMIT_SECONDS 60 /* between the date of a new version and its arrival */
 
 static const char *arrival_slot(uint32_t uid, struct arena *a)
 {
@@ -140,6 +144,7 @@ struct history_cut {
 	int64_t time;
 	modseq_t first_after;
 	uint32_t first_uid_after;
+	bool has_earlier, has_copied;
 	struct map kept; /* by UID */
 };
 
@@ -147,6 +152,8 @@ static void place_arrival(struct history_cut *cut, const struct message *m)
 {
 	const bool is_after = bin_arrival(m) >= cut->time;
 
+	cut->has_earlier |= !is_after;
+	cut->has_copied |= m->internaldate < cut->time || m->internaldate < bin_arrival(m) - BIN_MAX_COMMIT_SECONDS;
 	if (is_after && m->uid < cut->first_uid_after)
 		cut->first_uid_after = m->uid;
 	if (is_after && m->modseq < cut->first_after)
@@ -220,7 +227,7 @@ bool bin_is_complete(struct mail_task *t, const struct collection *c, int64_t ti
 	if (v == NULL)
 		return false;
 	result = place_arrivals(&cut, v, m.id, &scratch);
-	*is_complete_r = time >= oldest && !has_lost_version(&cut, v, m.id);
+	*is_complete_r = time >= oldest && (cut.has_earlier || !cut.has_copied) && !has_lost_version(&cut, v, m.id);
 	map_fini(&cut.kept);
 	arena_fini(&scratch);
 	return collection_close_view(&v, e) && mail_store_succeeded(result, e);

@@ -8,7 +8,7 @@
  *            A share is { with, access }.
  *   create   { name, color }, which may be missing.
  *   set      The same; an empty one is removed.
- *   delete   It has no further arguments.
+ *   delete   { mails }. With that, or if anybody is notified, the first attempt responds with { scheduled }.
  *   share    { with, access: "none", "read" or "write" }.
  *   feed     { change: "create", "renew" or "revoke" }. The response is { feed }, a path or null.
  *   import   { keepsNewer }. The data are resources, each after its size in 32 bits. Each replaces the one with its
@@ -22,7 +22,8 @@
  *   titles   { mailboxes }, the names of deleted collections. The response is { titles }, by those names.
  *   restore  { item }, an id from that list. The response is { scheduled }.
  *   rewind   { time, dry }. The response is { restored, reverted, removed, scheduled, skipped, skips: [{ title,
- *            reason }], complete, now, more }. With `more` the call must be repeated.
+ *            reason }], complete, now, more, resent }. With `more` the call must be repeated. `resent` is 1 if an
+ *            earlier attempt may have made changes that are not counted.
  *   reinvite { first, last }, the UIDs of undeleted messages. The response is the same.
  *
  * Errors are "notFound", "alreadyExists", "invalidArguments", "overQuota", and those of JMAP. */

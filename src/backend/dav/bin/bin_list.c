@@ -1,7 +1,9 @@
 /* bin_list.c - lists the versions in all of a user's calendars and address books, with the latest removal first.
  *
  * The server stores a meeting again for each delivery status and each answer, but keeps its schedule tag. Of the
- * versions with one tag only the last is listed, so that the list shows the changes that people have made. */
+ * versions with one tag only the last is listed, so that the list shows the changes that people have made. An event is
+ * also stored again when a guest changes their own alarms, so a version that was replaced by the same content is
+ * omitted. */
 #include <inttypes.h>
 
 #include "arena_grow.h"
@@ -22,7 +24,8 @@ struct bin_listing {
 	struct listed_version *at;
 	size_t count, cap;
 	struct bytes search;
-	struct map tags; /* of the meetings so far */
+	struct map tags;       /* of the meetings so far */
+	struct map successors; /* the resource that was seen last, by collection and name */
 	json_t *items;
 	struct mail_error error;
 };
@@ -91,6 +94,56 @@ static bool repeats_later_version(struct bin_listing *l, const struct listed_ver
 	                                 map_put(&l->tags, bytes_of(key), l) != NULL);
 }
 
+/* A hash of the event R without what clients change whenever they save it; 0 if it cannot be read. */
+static uint64_t hash_of_event_content(struct mail_task *t, const struct resource *r)
+{
+	static const char *const ignored[] = { "DTSTAMP", "LAST-MODIFIED", "X-MOZ-GENERATION" };
+	struct buffer data = { 0 }, text = { 0 };
+	struct arena a = { 0 };
+	struct mail_error e;
+	struct vcomponent *event = collection_read(t, r, &data, &e) ? vobject_parse(buffer_bytes(&data), &a, NULL)
+	                                                            : NULL;
+	uint64_t hash;
+
+	for (struct vcomponent *c = event != NULL ? event->children : NULL; c != NULL; c = c->next) {
+		for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)
+			vobject_remove(c, ignored[i]);
+		vobject_write(&text, c);
+	}
+	hash = text.n > 0 ? entry_hash(buffer_bytes(&text)) : 0;
+	buffer_fini(&data);
+	buffer_fini(&text);
+	arena_fini(&a);
+	return hash;
+}
+
+/* Returns the version that has directly replaced the event R, or NULL. */
+static const struct resource *track_successor(struct bin_listing *l, const struct listed_version *v,
+                                              const struct resource *r, const struct resource *current)
+{
+	struct arena *a = &l->m->task->arena;
+	const char *key = arena_printf(a, "%.*s/%.*s", BYTES_FMT(v->id.suffix), BYTES_FMT(r->name));
+	struct resource *copy = arena_alloc(a, sizeof(*copy));
+	const struct resource *later = map_put(&l->successors, bytes_of(key), copy),
+			      *next = later != NULL ? later : current;
+
+	*copy = *r;
+	return next != NULL && bin_arrival(&next->message) == (int64_t)v->id.removed ? next : NULL;
+}
+
+static bool is_event_listed(struct bin_listing *l, const struct listed_version *v, const struct resource *r,
+                            const struct resource *current, bool is_on_page)
+{
+	const struct resource *known = bin_is_from_backup(current, r) ? NULL : current;
+	const struct resource *next = track_successor(l, v, r, known);
+	uint64_t hash;
+
+	if (repeats_later_version(l, v, r, known) || !is_on_page)
+		return false;
+	hash = next != NULL ? hash_of_event_content(l->m->task, next) : 0;
+	return hash == 0 || hash != hash_of_event_content(l->m->task, r);
+}
+
 static json_t *describe_version(const struct listed_version *v, const struct resource *r, struct bytes title,
                                 bool is_deleted, struct arena *a)
 {
@@ -124,7 +177,7 @@ static bool list_version(struct bin_listing *l, const struct listed_version *v, 
 		return l->error.code == MAIL_EXPUNGED || l->error.code == MAIL_DAMAGED;
 	if (!bin_current(t, v->collection, &r, &current, &l->error))
 		return false;
-	if (!repeats_later_version(l, v, &r, current) && is_on_page)
+	if (v->collection->type != MAILBOX_CALENDAR || is_event_listed(l, v, &r, current, is_on_page))
 		(void)json_array_append_new(l->items, describe_version(v, &r, title, current == NULL, &t->arena));
 	return true;
 }
@@ -147,6 +200,7 @@ bool manage_bin(struct manage_call *m)
 	for (size_t i = 0; ok && i < l.count && json_array_size(l.items) < limit && !m->task->is_abandoned; i++)
 		ok = list_version(&l, &l.at[i], compare_listed_versions(&l.at[i], &last) > 0);
 	map_fini(&l.tags);
+	map_fini(&l.successors);
 	return ok || manage_fail_with(m, &l.error);
 }
 

@@ -3,13 +3,14 @@
  * Both make ordinary changes. Clients therefore synchronize them, and whatever they replace goes into the bin, from
  * which another rewind can undo them. A rewind compares the collection with the versions that were current at its time.
  * It works for a few seconds, and the command repeats the call until no difference is left. That also covers a
- * failover. A restored meeting differs from its version, so it is recognized by the rewind's number in its `request`.
+ * failover. A restored meeting differs from its version, so it is recognized by a hash of that in its `request`.
  */
 #include <string.h>
 
 #include "account.h"
 #include "clock.h"
 #include "dav_bin.h"
+#include "itip_event.h"
 #include "log.h"
 #include "schedule_restore.h"
 #include "thread.h"
@@ -29,8 +30,11 @@ struct restoration {
 	const struct collection *collection;
 	struct map items; /* by key_of_item() */
 	int64_t time, last_change;
+	struct map departed; /* UIDs that have left a sibling since: items of that time, and active meetings */
+	struct collection *siblings;
+	size_t sibling_count;
 	bool is_complete, is_dry;
-	uint64_t request, until_ms;
+	uint64_t until_ms;
 	struct operation_id operation;
 
 	size_t restored, reverted, removed, skipped, scheduled;
@@ -89,14 +93,23 @@ static bool is_same_version(struct mail_task *t, const struct resource *x, const
 	return is_same;
 }
 
+bool bin_is_from_backup(const struct resource *current, const struct resource *version)
+{
+	if (!schedule_is_active(current))
+		return false;
+	return strcmp(current->etag, version->etag) == 0 ||
+	       (current->message.internaldate < version->message.internaldate &&
+	        current->message.internaldate < bin_arrival(&current->message));
+}
+
 /* A deleted item gets a new name if another one has taken its own. */
 static bool choose_restored_name(struct restoration *x, struct restored_version *r)
 {
 	char id[ACCOUNT_ID_LENGTH + 1];
 	struct resource *other = NULL;
 
-	r->put.name = r->current != NULL ? r->current->name : r->version->name;
-	if (r->current == NULL && !collection_resource(x->task, x->collection, r->put.name, &other, &x->error))
+	r->put.name = r->put.replaced != NULL ? r->put.replaced->name : r->version->name;
+	if (r->put.replaced == NULL && !collection_resource(x->task, x->collection, r->put.name, &other, &x->error))
 		return false;
 	if (other != NULL || r->put.name.n == 0) {
 		account_new_id(id);
@@ -109,26 +122,31 @@ static bool choose_restored_name(struct restoration *x, struct restored_version 
 static bool restore_version(struct restoration *x, const struct resource *version)
 {
 	const struct bin_item *item = map_get(&x->items, key_of_item(version, &x->task->arena));
+	const uint64_t request = x->time != 0 ? entry_hash(bytes_of(version->etag)) | 1 : 0;
 	struct restored_version r = {
 		.version = version,
 		.latest = item != NULL ? item->latest : NULL,
-		.put = { .collection = x->collection, .request = x->request, .operation = x->operation }
+		.put = { .collection = x->collection, .request = request, .operation = x->operation }
 	};
 	struct resource *current;
+	bool is_unannounced;
 
 	if (!bin_current(x->task, x->collection, version, &current, &x->error))
 		return false;
-	if (current != NULL &&
-	    (bin_arrival(&current->message) < x->time || (x->request != 0 && current->request == x->request) ||
-	     is_same_version(x->task, version, current)))
+	if (current != NULL && bin_arrival(&current->message) < x->time)
 		return true;
-	r.current = r.put.replaced = current;
+	is_unannounced = r.latest != NULL && bin_is_from_backup(current, r.latest);
+	if (current != NULL && !is_unannounced &&
+	    ((request != 0 && current->request == request) || is_same_version(x->task, version, current)))
+		return true;
+	r.put.replaced = current;
+	r.current = is_unannounced ? NULL : current;
 	if (!x->is_dry &&
 	    (!choose_restored_name(x, &r) || !schedule_restore(x->m->call->backend, x->task, &r, &x->error)))
 		return false;
 	x->restored += current == NULL;
 	x->reverted += current != NULL;
-	x->scheduled += r.put.job.n > 0;
+	x->scheduled += x->is_dry ? schedule_is_active(version) || schedule_is_active(current) : r.put.job.n > 0;
 	return true;
 }
 
@@ -227,7 +245,9 @@ static bool change_items(struct restoration *x, bool (*run)(struct restoration *
 	ok = run(x);
 	collection_unlock(&lock);
 	map_fini(&x->items);
+	map_fini(&x->departed);
 	log_restoration(x);
+	(void)json_object_set_new(x->m->response, "resent", json_integer(x->m->call->head.attempt > 0));
 	(void)json_object_update_new(x->m->response,
 	                             json_pack("{s:I s:I s:I s:I s:I s:O s:b s:b s:I}", "restored",
 	                                       (json_int_t)x->restored, "reverted", (json_int_t)x->reverted, "removed",
@@ -237,18 +257,77 @@ static bool change_items(struct restoration *x, bool (*run)(struct restoration *
 	return ok || manage_fail_with(x->m, &x->error);
 }
 
+static bool load_departures_from(struct restoration *x, const struct collection *c)
+{
+	struct kept_list kept;
+	struct resource r;
+
+	if (!bin_versions(x->task, c, x->time, &kept, &x->error))
+		return false;
+	for (size_t i = 0; i < kept.count; i++) {
+		struct message *m = &kept.at[i].message;
+
+		if (!bin_resource(x->task, c, m, &r, &x->error)) {
+			if (!concerns_only_item(x->error.code))
+				return false;
+		} else if (r.facts.uid.n > 0 && (bin_arrival(m) < x->time || schedule_is_active(&r))) {
+			(void)map_put(&x->departed, r.facts.uid, m);
+		}
+	}
+	return true;
+}
+
+static bool load_departures(struct restoration *x)
+{
+	size_t count;
+
+	if (!collection_list(x->task, x->m->call->root, x->collection->type, &x->siblings, &count, &x->error))
+		return false;
+	for (size_t i = 0; i < count; i++) {
+		const struct collection c = x->siblings[i];
+
+		if (c.role != COLLECTION_PLAIN || c.mailbox.id == x->collection->mailbox.id)
+			continue;
+		x->siblings[x->sibling_count++] = c;
+		if (!load_departures_from(x, &c))
+			return false;
+	}
+	return true;
+}
+
+/* An item that was moved here must not lose its only copy. The bin of its source shows the move. If that is gone, a
+ * meeting still shows it by a stamp from before the time. */
+static bool check_not_moved_here(struct restoration *x, const struct resource *r)
+{
+	const bool is_older = schedule_is_active(r) && r->message.internaldate >= x->time &&
+	                      schedule_stamp_of(r) / ITIP_SECOND < x->time;
+	struct resource *other = NULL;
+
+	if (!is_older && map_get(&x->departed, r->facts.uid) == NULL)
+		return true;
+	for (size_t i = 0; other == NULL && i < x->sibling_count; i++) {
+		if (!collection_resource_with_uid(x->task, &x->siblings[i], r->facts.uid, &other, &x->error))
+			return false;
+	}
+	return other != NULL ||
+	       mail_fail(&x->error, MAIL_CANNOT, "it was moved here, and no other %s has it", x->m->noun);
+}
+
 /* An item whose version of that time is lost looks like a later one, so an incomplete history removes nothing. */
 static bool remove_later_item(struct restoration *x, const struct resource *r)
 {
 	const struct bin_item *item = map_get(&x->items, key_of_item(r, &x->task->arena));
+	bool notifies;
 
 	if (bin_arrival(&r->message) > x->last_change)
 		x->last_change = bin_arrival(&r->message);
-	if (!x->is_complete || r->message.internaldate < x->time || (item != NULL && item->wanted != NULL))
+	if (!x->is_complete || bin_arrival(&r->message) < x->time || (item != NULL && item->wanted != NULL))
 		return true;
-	if (!schedule_withdraw(x->m->call->backend, x->task, x->collection, r, x->is_dry, &x->error))
+	if (!check_not_moved_here(x, r) ||
+	    !schedule_withdraw(x->m->call->backend, x->task, x->collection, r, x->is_dry, &notifies, &x->error))
 		return false;
 	x->removed++;
+	x->scheduled += notifies;
 	return true;
 }
 
@@ -259,7 +338,7 @@ static bool rewind_collection(struct restoration *x)
 	struct kept_list kept;
 	bool ok = bin_is_complete(x->task, x->collection, x->time, &x->is_complete, &x->error) &&
 	          bin_versions(x->task, x->collection, x->time, &kept, &x->error) && load_bin_items(x, &kept) &&
-	          collection_resources(x->task, x->collection, NULL, &live, &x->error);
+	          load_departures(x) && collection_resources(x->task, x->collection, NULL, &live, &x->error);
 
 	for (size_t i = 0; ok && i < live.count; i++)
 		ok = change_item(x, remove_later_item, &live.at[i]);
@@ -282,7 +361,6 @@ bool manage_rewind(struct manage_call *m)
 
 	x.time = (int64_t)json_get_number(head->arguments, "time");
 	x.is_dry = json_get_flag(head->arguments, "dry");
-	x.request = entry_hash(bytes_make(head->lane, sizeof(head->lane))) | 1;
 	if (x.time > clock_wall_s())
 		return call_fail(m->call, "invalidArguments", "that time is in the future");
 	if (config_number(cfg, "expunge_delay") == 0 || strcmp(config_string(cfg, "expunge_mode"), "delayed") != 0)

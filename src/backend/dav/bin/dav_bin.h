@@ -17,5 +17,7 @@ struct version_id {
 	struct bytes suffix; /* of the collection's name, after the root */
 };
 bool version_id_read(struct manage_call *m, struct bytes text, struct version_id *id_r);
+/* Whether CURRENT is an active meeting that a backup has brought back, unannounced, after VERSION was removed. */
+bool bin_is_from_backup(const struct resource *current, const struct resource *version);
 
 #endif

@@ -111,11 +111,16 @@ static bool manage_delete(struct manage_call *m)
 	const struct operation_id operation = call_operation(m->call, manage_place);
 	struct collection_lock *lock = collection_lock(m->task, m->call->root);
 	struct mail_error e;
+	const enum call_off_scope scope = json_get_flag(m->call->head.arguments, "mails") ? CALL_OFF_ACTIVE
+	                                                                                  : CALL_OFF_LOCALLY;
+	size_t count = 0;
 	const bool ok = calendar_check_dispensable(m->task, m->call->root, &m->collection, &e) &&
-	                schedule_call_off(m->call, &m->collection, true, &e) &&
+	                schedule_call_off(m->call, &m->collection, scope, &count, &e) &&
 	                collection_delete(m->task, &m->collection, &operation, &e);
 
 	collection_unlock(&lock);
+	if (count > 0 || scope == CALL_OFF_ACTIVE)
+		(void)json_object_set_new(m->response, "scheduled", json_integer((json_int_t)count));
 	return ok || manage_fail_with(m, &e);
 }
 

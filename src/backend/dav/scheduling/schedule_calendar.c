@@ -2,25 +2,27 @@
  *
  * The meetings stay in the deleted calendar, which gets a mark before the first message is sent. A calendar that is in
  * use and has the mark was undeleted, or its deletion has failed. Its meetings are then stored again as restored ones.
- * That raises their stamps above the mark, so a master can continue where another one has stopped. */
+ * That raises their stamps above the mark, so a master can continue where another one has stopped. If only local
+ * participants were told, the meetings stay as outsiders know them, and are only sent to the local ones again. */
 #include "call.h"
 #include "clock.h"
 #include "mailbox_walk.h"
+#include "schedule_import.h"
 #include "schedule_restore.h"
 #include "scheduler.h"
 
-#define CALLED_OFF_ONLY_SENT "called-off-only-sent"
+#define CALLED_OFF_SCOPE "called-off-scope"
 
 struct call_off {
 	struct call *call;
-	uint64_t stamp, only_sent;
+	uint64_t stamp, scope;
+	size_t count;
 };
 
-static int64_t schedule_stamp_of(const struct scheduler *s, const struct resource *r)
+int64_t schedule_stamp_of(const struct resource *r)
 {
-	struct scheduler probe = *s;
+	struct scheduler probe = { .itip.stamp = SCHEDULE_NO_STAMP };
 
-	probe.itip.stamp = SCHEDULE_NO_STAMP;
 	scheduler_follow(&probe, r);
 	return probe.itip.stamp;
 }
@@ -41,7 +43,7 @@ static bool visit_named_meeting(struct backend *b, struct mail_task *t, struct m
 	scheduler_follow(&s, r);
 	v.scheduler = &s;
 	v.resource = r;
-	v.stamp = schedule_stamp_of(&s, r);
+	v.stamp = schedule_stamp_of(r);
 	return v.event == NULL || fn(&v, e);
 }
 
@@ -69,22 +71,11 @@ bool schedule_each_meeting(struct backend *b, struct mail_task *t, const struct 
 	return ok;
 }
 
-bool schedule_has_status(const struct vcomponent *event)
-{
-	for (const struct vcomponent *c = event->children; c != NULL; c = c->next) {
-		for (const struct vproperty *p = c->properties; p != NULL; p = p->next) {
-			if (vproperty_parameter(p, "SCHEDULE-STATUS").n > 0)
-				return true;
-		}
-	}
-	return false;
-}
-
 static bool is_affected_by_call_off(const struct meeting_visit *v)
 {
 	const struct call_off *o = v->arg;
 
-	return !o->only_sent || schedule_has_status(v->event);
+	return o->scope == CALL_OFF_ALL || !schedule_is_dormant(v->resource);
 }
 
 static bool note_highest_stamp(const struct meeting_visit *v, struct mail_error *e)
@@ -98,34 +89,43 @@ static bool note_highest_stamp(const struct meeting_visit *v, struct mail_error 
 
 static bool cancel_or_decline(const struct meeting_visit *v, struct mail_error *e)
 {
-	struct call *call = ((struct call_off *)v->arg)->call;
+	struct call_off *o = v->arg;
+	struct call *call = o->call;
 	const struct operation_id operation = call_operation(call, (struct call_place){ v->resource->message.uid, 0 });
-	struct schedule_change c = { .calendar = v->calendar, .old = v->resource, .now = call->head.time };
+	struct schedule_change c = { .calendar = v->calendar,
+		                     .old = v->resource,
+		                     .now = call->head.time,
+		                     .is_local_only = o->scope == CALL_OFF_LOCALLY };
 
 	if (!is_affected_by_call_off(v))
 		return true;
 	if (!schedule_prepare(call->backend, &call->task, &c, e))
 		return c.refusal.condition != NULL && mail_fail(e, MAIL_CANNOT, "%s", c.refusal.why.what);
+	o->count += c.job.n > 0;
 	return c.job.n == 0 || collection_add_job(&call->task, v->calendar, c.job, &operation, e);
 }
 
-bool schedule_call_off(struct call *call, const struct collection *c, bool only_sent, struct mail_error *e)
+bool schedule_call_off(struct call *call, const struct collection *c, enum call_off_scope scope, size_t *count_r,
+                       struct mail_error *e)
 {
-	struct call_off o = { .call = call, .only_sent = only_sent };
+	struct call_off o = { .call = call, .scope = scope };
 	struct mail_task *t = &call->task;
-	bool is_marked;
+	bool is_marked, ok;
 
+	*count_r = 0;
 	if (c->type == MAILBOX_CALENDAR && !schedule_each_meeting(call->backend, t, c, note_highest_stamp, &o, e))
 		return false;
 	if (o.stamp == 0)
 		return true;
-	is_marked = collection_set_mark(t, c, CALLED_OFF_ONLY_SENT, only_sent, e) &&
+	is_marked = collection_set_mark(t, c, CALLED_OFF_SCOPE, scope, e) &&
 	            collection_set_mark(t, c, SCHEDULE_CALLED_OFF, o.stamp, e);
 	/* The sweep waits for the lock, and finds the calendar if the deletion fails. */
 	mailbox_walk_examine(c->mailbox.id, STORE_CHANGE_NAME);
 	/* A deletion must remain possible when there is no room for the mark. */
-	return (is_marked || e->code == MAIL_NO_SPACE || e->code == MAIL_LIMIT) &&
-	       schedule_each_meeting(call->backend, t, c, cancel_or_decline, &o, e);
+	ok = (is_marked || e->code == MAIL_NO_SPACE || e->code == MAIL_LIMIT) &&
+	     schedule_each_meeting(call->backend, t, c, cancel_or_decline, &o, e);
+	*count_r = o.count;
+	return ok;
 }
 
 static bool resume_meeting(const struct meeting_visit *v, struct mail_error *e)
@@ -133,8 +133,11 @@ static bool resume_meeting(const struct meeting_visit *v, struct mail_error *e)
 	const struct call_off *o = v->arg;
 	bool has_sent;
 
-	return (uint64_t)v->stamp > o->stamp || !is_affected_by_call_off(v) ||
-	       schedule_revive(v->scheduler->backend, v->scheduler->task, v->calendar, v->resource, &has_sent, e) ||
+	if ((uint64_t)v->stamp > o->stamp || !is_affected_by_call_off(v))
+		return true;
+	if (o->scope == CALL_OFF_LOCALLY)
+		return schedule_announce_locally(v, e);
+	return schedule_revive(v->scheduler->backend, v->scheduler->task, v->calendar, v->resource, &has_sent, e) ||
 	       e->code == MAIL_CANNOT;
 }
 
@@ -143,7 +146,7 @@ bool schedule_resume(struct backend *b, struct mail_task *t, const struct collec
 	struct call_off o = { 0 };
 
 	if (!collection_mark(t, c, SCHEDULE_CALLED_OFF, &o.stamp, e) ||
-	    !collection_mark(t, c, CALLED_OFF_ONLY_SENT, &o.only_sent, e))
+	    !collection_mark(t, c, CALLED_OFF_SCOPE, &o.scope, e))
 		return false;
 	return o.stamp == 0 || (schedule_each_meeting(b, t, c, resume_meeting, &o, e) &&
 	                        collection_set_mark(t, c, SCHEDULE_CALLED_OFF, 0, e));

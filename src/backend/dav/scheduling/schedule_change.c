@@ -74,7 +74,7 @@ static bool refuse_second_copy(struct schedule_change *c)
 }
 
 static bool apply_rules(struct scheduler *s, struct schedule_change *c, struct itip_change *change, struct bytes uid,
-                        bool has_rival)
+                        const struct resource *old, bool has_rival)
 {
 	const uint64_t before = hash_of_tree(c->object);
 
@@ -88,8 +88,13 @@ static bool apply_rules(struct scheduler *s, struct schedule_change *c, struct i
 		return refuse_second_copy(c);
 	remember_deletions(s, uid, change);
 	c->has_changed_object = hash_of_tree(c->object) != before;
-	c->schedule_tag = change->is_scheduling_object ? scheduler_tag(s) : BYTES_NONE;
+	for (size_t i = 0; i < s->itip.message_count; i++)
+		s->itip.messages[i].is_local_only |= c->is_local_only;
 	c->job = scheduler_take_job(s, uid);
+	if (change->is_scheduling_object)
+		c->schedule_tag = c->job.n > 0 ? scheduler_tag(s) : schedule_quiet_tag(s, old);
+	if (c->object == NULL && c->job.n > 0 && schedule_is_dormant(old))
+		schedule_note_announced_deletion(s, old);
 	return true;
 }
 
@@ -125,7 +130,7 @@ bool schedule_prepare(struct backend *b, struct mail_task *t, struct schedule_ch
 	scheduler_follow(&s, old);
 	change.was_scheduled = old != NULL && old->schedule_tag.n > 0 && !schedule_has_import_tag(old);
 	change.is_past = lies_in_past(old, c->object == NULL ? NULL : &c->facts, c->now);
-	return apply_rules(&s, c, &change, uid, old == NULL && others.count > 0);
+	return apply_rules(&s, c, &change, uid, old, old == NULL && others.count > 0);
 }
 
 static bool is_calendar_request(const struct dav_request *r)

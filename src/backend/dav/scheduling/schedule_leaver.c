@@ -273,15 +273,12 @@ bool schedule_drop_leavers(const struct meeting_visit *v, const struct leavers *
 }
 
 /* The event is not stored, and keeps its SEQUENCE and its answers. Local recipients order messages by their stamps. */
-bool schedule_announce_return(const struct meeting_visit *v, struct mail_error *e)
+bool schedule_announce_locally(const struct meeting_visit *v, struct mail_error *e)
 {
 	struct scheduler *s = v->scheduler;
 	struct itip_change change = { .new = v->event };
-	const uint64_t *deletion = v->arg;
 	struct bytes job;
 
-	if (last_change_of(v) > (int64_t)*deletion + LEAVER_CLOCK_MARGIN)
-		return true;
 	if (!itip_is_user(&s->itip.owner, itip_organizer(v->event, s->arena)))
 		schedule_force_reply(v->event, s->arena);
 	if (!itip_change(&s->itip, &change))
@@ -290,4 +287,11 @@ bool schedule_announce_return(const struct meeting_visit *v, struct mail_error *
 		s->itip.messages[i].is_local_only = true;
 	job = scheduler_take_job(s, v->resource->facts.uid);
 	return job.n == 0 || collection_add_job(s->task, v->calendar, job, NULL, e);
+}
+
+bool schedule_announce_return(const struct meeting_visit *v, struct mail_error *e)
+{
+	const uint64_t *deletion = v->arg;
+
+	return last_change_of(v) > (int64_t)*deletion + LEAVER_CLOCK_MARGIN || schedule_announce_locally(v, e);
 }

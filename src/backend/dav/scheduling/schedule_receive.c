@@ -9,6 +9,7 @@
 #include "calendar_settings.h"
 #include "clock.h"
 #include "own_address.h"
+#include "schedule_import.h"
 #include "schedule_sender.h"
 
 /* A full account still gets replies and cancellations, unless they add more than this to an event. */
@@ -155,7 +156,7 @@ static bool apply_to_copy(struct receipt *r, const struct schedule_copy *copy, s
 	is_invitation = has_method(r, "REQUEST") && d.is_news;
 	if (needs_room_decision(r, d.result) && !decide_booking(r, put.collection, d.result))
 		return false;
-	if (!d.keeps_tag || put.schedule_tag.n == 0) {
+	if (!d.keeps_tag || schedule_is_dormant(put.replaced)) {
 		put.schedule_tag = scheduler_tag(&r->s);
 		put.request = 0;
 	}

@@ -7,6 +7,7 @@
 
 #include "clock.h"
 #include "dav_request.h"
+#include "schedule_import.h"
 #include "scheduler.h"
 
 /* A cancellation has the SEQUENCE after that of the last stored version. */
@@ -15,6 +16,11 @@
 static bool is_coming_meeting(const struct resource *r)
 {
 	return r != NULL && (r->facts.flags & RESOURCE_HAS_ORGANIZER) != 0 && r->facts.last >= clock_wall_s();
+}
+
+bool schedule_is_active(const struct resource *r)
+{
+	return is_coming_meeting(r) && !schedule_is_dormant(r);
 }
 
 static bool is_organized_by_owner(struct scheduler *s, const struct vcomponent *event)
@@ -180,19 +186,43 @@ static bool schedule_restored_event(struct scheduler *s, struct restored_version
 	       mail_fail(e, MAIL_CANNOT, "%s", change.refusal.why.what);
 }
 
+/* *SOURCE_R is what can be stored as it is, because nobody has heard of its absence: a dormant version, or the same
+ * meeting in the calendar that it was moved to. Otherwise it is NULL. */
+static bool find_quiet_source(struct scheduler *s, const struct restored_version *r, const struct resource **source_r,
+                              struct mail_error *e)
+{
+	const struct resource *last = r->current != NULL ? r->current : r->latest != NULL ? r->latest : r->version;
+	struct schedule_copies others = { 0 };
+
+	*source_r = NULL;
+	if (r->current == NULL && !scheduler_find_copies(s, r->version->facts.uid, r->put.collection, &others, e))
+		return false;
+	if (schedule_is_dormant(r->version) && schedule_is_dormant(last) && !schedule_was_deletion_announced(s, last))
+		*source_r = r->version;
+	else if (others.count == 1 && bytes_equal(others.at[0].resource->schedule_tag, r->version->schedule_tag))
+		*source_r = others.at[0].resource;
+	return true;
+}
+
 bool schedule_restore(struct backend *b, struct mail_task *t, struct restored_version *r, struct mail_error *e)
 {
 	const unsigned flags = r->version->facts.flags | (r->current != NULL ? r->current->facts.flags : 0);
 	struct buffer data = { 0 };
-	bool ok = collection_read(t, r->version, &data, e);
+	const struct resource *quiet = r->version, *source;
 	struct scheduler s;
+	bool ok;
 
-	r->put.data = arena_adopt(&t->arena, &data);
-	r->put.facts = r->version->facts;
-	if (ok && (flags & RESOURCE_HAS_ORGANIZER) != 0) {
+	if ((flags & RESOURCE_HAS_ORGANIZER) != 0) {
 		scheduler_init(&s, b, t, names_top(r->put.collection->mailbox.name));
-		ok = schedule_restored_event(&s, r, e);
+		if (!find_quiet_source(&s, r, &quiet, e))
+			return false;
 	}
+	source = quiet != NULL ? quiet : r->version;
+	ok = collection_read(t, source, &data, e);
+	r->put.data = arena_adopt(&t->arena, &data);
+	r->put.facts = source->facts;
+	r->put.schedule_tag = source->schedule_tag;
+	ok = ok && (quiet != NULL || schedule_restored_event(&s, r, e));
 	if (!ok || collection_put(t, &r->put, 1))
 		return ok;
 	*e = r->put.error;
@@ -211,30 +241,26 @@ bool schedule_revive(struct backend *b, struct mail_task *t, const struct collec
 	return ok;
 }
 
-/* Whether the meeting has neither been sent nor received. */
-static bool was_only_imported(struct scheduler *s, const struct resource *r, const struct vcomponent *event)
-{
-	scheduler_follow(s, r);
-	return !schedule_has_status(event) && s->organizer_id.n == 0 &&
-	       !bytes_starts(r->name, BYTES_LIT(SCHEDULE_MAIL_PREFIX));
-}
-
 bool schedule_withdraw(struct backend *b, struct mail_task *t, const struct collection *c, const struct resource *r,
-                       bool only_checks, struct mail_error *e)
+                       bool only_checks, bool *notifies_r, struct mail_error *e)
 {
 	struct schedule_change change = { .calendar = c, .old = r };
+	struct schedule_copies others;
 	struct vcomponent *event;
 	struct scheduler s;
 
-	if (is_coming_meeting(r)) {
+	*notifies_r = false;
+	if (schedule_is_active(r)) {
 		scheduler_init(&s, b, t, names_top(c->mailbox.name));
-		if (!scheduler_read(&s, r, s.arena, &event, e))
+		if (!scheduler_read(&s, r, s.arena, &event, e) ||
+		    !scheduler_find_copies(&s, r->facts.uid, c, &others, e))
 			return false;
-		change.is_silent = event == NULL || was_only_imported(&s, r, event);
+		change.is_silent = event == NULL || others.count > 0;
 		if (!change.is_silent && is_owner_invited(&s, event))
 			return mail_fail(e, MAIL_CANNOT, "removing this invitation would decline it");
 		if (!only_checks && !prepare_owners_change(&s, &change, e))
 			return false;
+		*notifies_r = only_checks ? !change.is_silent : change.job.n > 0;
 	}
 	return only_checks || collection_remove(t, c, r, change.job, NULL, e);
 }

@@ -20,10 +20,11 @@ bool schedule_restore(struct backend *b, struct mail_task *t, struct restored_ve
 /* The same for R in C, which an undeletion has brought back. It does nothing unless R is a coming meeting. */
 bool schedule_revive(struct backend *b, struct mail_task *t, const struct collection *c, const struct resource *r,
                      bool *has_sent_r, struct mail_error *e);
-/* Remove R from C. A meeting is cancelled, unless it was only imported. Errors: CANNOT for a coming invitation,
- * which this would decline. */
+/* Whether R, which may be NULL, is a coming meeting that is not dormant (schedule_import.h). */
+bool schedule_is_active(const struct resource *r);
+/* Remove R from C, and cancel it if it is active. Errors: CANNOT for an active invitation, which this would decline. */
 bool schedule_withdraw(struct backend *b, struct mail_task *t, const struct collection *c, const struct resource *r,
-                       bool only_checks, struct mail_error *e);
+                       bool only_checks, bool *notifies_r, struct mail_error *e);
 /* Let the reply to the invitation EVENT be sent even if nothing has changed. */
 void schedule_force_reply(struct vcomponent *event, struct arena *a);
 
@@ -34,8 +35,8 @@ void schedule_force_reply(struct vcomponent *event, struct arena *a);
 
 #define SCHEDULE_NO_STAMP 1 /* of a meeting from Cyrus, for example */
 
-/* Whether a server has sent a message for EVENT. */
-bool schedule_has_status(const struct vcomponent *event);
+/* The stamp of the last change of R, which a MOVE keeps. */
+int64_t schedule_stamp_of(const struct resource *r);
 
 struct scheduler;
 struct meeting_visit {
@@ -51,9 +52,16 @@ typedef bool meeting_fn(const struct meeting_visit *v, struct mail_error *e);
  * when it returns. The lock is taken for each meeting, so the caller need not hold it. */
 bool schedule_each_meeting(struct backend *b, struct mail_task *t, const struct collection *c, meeting_fn *fn,
                            void *arg, struct mail_error *e);
-/* Before CALL deletes the collection C: cancel or decline its coming meetings. With ONLY_SENT it skips those for which
- * no server has sent anything, such as imported ones. It uses the call's places other than 0. */
-bool schedule_call_off(struct call *call, const struct collection *c, bool only_sent, struct mail_error *e);
+/* The numbers are stored. */
+enum call_off_scope {
+	CALL_OFF_ALL = 0,
+	CALL_OFF_ACTIVE = 1,  /* dormant meetings are skipped */
+	CALL_OFF_LOCALLY = 2, /* likewise, and no mail is sent */
+};
+/* Before CALL deletes the collection C: cancel or decline its coming meetings, and count those that cause messages. It
+ * uses the call's places other than 0. */
+bool schedule_call_off(struct call *call, const struct collection *c, enum call_off_scope scope, size_t *count_r,
+                       struct mail_error *e);
 /* Reverse that, if C is in use again. */
 bool schedule_resume(struct backend *b, struct mail_task *t, const struct collection *c, struct mail_error *e);
 
@@ -75,8 +83,9 @@ struct leavers {
 };
 /* Cancel the meeting if its organizer has left; or decline it for those attendees who have. */
 bool schedule_drop_leavers(const struct meeting_visit *v, const struct leavers *all, struct mail_error *e);
-/* Send the meeting, or the owner's answer, to its local participants again. ARG points to the number of the
- * owner's deletion. */
+/* Send the meeting, or the owner's answer, to its local participants again. */
+meeting_fn schedule_announce_locally;
+/* The same, unless it has changed since the owner's deletion, to whose number ARG points. */
 meeting_fn schedule_announce_return;
 
 #endif

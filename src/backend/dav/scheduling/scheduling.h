@@ -23,6 +23,7 @@ struct schedule_change {
 	int64_t now;
 	bool merges_replies; /* If-Schedule-Tag-Match has been given, and holds */
 	bool is_silent;      /* Schedule-Reply: F */
+	bool is_local_only;  /* no message is sent by mail */
 
 	/* The result, in the task's arena. */
 	bool has_changed_object;

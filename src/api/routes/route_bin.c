@@ -92,14 +92,15 @@ static json_t *rewind_user_collection(struct api_call *call)
 
 #define REWIND_ROUTE(base, caller, in_user, name, word, a_noun) \
 	{ "POST", base "/{id}/rewind", "rewind" name, "Put " a_noun " back as it was at an earlier time", \
-	  .description = "It is refused if the history of that time is incomplete. A rewind to `undo` reverses it.", \
+	  .description = "It is refused if the history of that time is incomplete. A rewind to `undo` reverses it. " \
+	                 "`scheduled` counts the meetings whose participants are notified.", \
 	  .scope = "calendars", .role = caller, \
 	  .inputs = API_INPUTS(in_user { "id", .help = "The last segment of its URL.", .flags = API_REQUIRED }, \
 		{ "to", "time", .help = "Changes from this second on are taken back.", .flags = API_REQUIRED }, \
 		{ "dry_run", "boolean", .help = "Only count the changes." }, \
 		{ "partial", "boolean", .help = "If the history is incomplete, restore the remaining versions and remove nothing." }), \
 	  .result = "{restored:integer reverted:integer removed:integer skipped:integer complete:boolean undo:time|null " \
-	            "skips:[{title:string reason:string}]}", \
+	            "scheduled:integer skips:[{title:string reason:string}]}", \
 	  .command = word " rewind", .handle = rewind_user_collection }
 
 const struct api_route bin_routes[] = {

@@ -68,6 +68,8 @@ static json_t *change_user_collection(struct api_call *call)
 		if (route_has(call, settings[i]))
 			route_add_option(options, route_format(call, "--%s", settings[i]), value != NULL ? value : "");
 	}
+	if (route_is_true(call, "send_mail"))
+		(void)json_array_append_new(options, json_string("--send-mail"));
 	if (route_is_true(call, "renew"))
 		(void)json_array_append_new(options, json_string("--renew"));
 	if (bytes_equal_str(bytes_of(api_text(call, "access")), "write"))
@@ -111,11 +113,12 @@ static const char *user_of_collections(struct api_call *call, const char *text)
 #define IN_ID { "id", .help = "The last segment of its URL.", .flags = API_REQUIRED }
 #define IN_NAME { "name", "string|null", .help = "The name that clients show." }
 #define IN_COLOR { "color", "string|null", .help = "The color, as in #3366cc." }
+#define IN_ID_AND_MAIL IN_ID, { "send_mail", "boolean", .help = "Also notify outside participants of meetings, by mail." }
 #define IN_IDENTIFIER { "identifier", .help = "A user, or group:NAME, of the owner's domain." }
 
 /* The routes below BASE for CALLER. IN_USER is one of the first two inputs above. NAME completes the operations' ids,
  * and WORD is the command. The last arguments are the inputs for settings. */
-#define COLLECTION_ROUTES(base, caller, in_user, name, word, a_noun, plural, media_type, ...) \
+#define COLLECTION_ROUTES(base, caller, in_user, name, word, a_noun, plural, media_type, in_delete, ...) \
 	{ "GET", base, "list" name "s", "List the " plural, \
 	  .description = "`url` and `feed` are paths unless the site has a `public_name`. A token that may only read " \
 	                 "does not get `feed`.", \
@@ -129,7 +132,7 @@ static const char *user_of_collections(struct api_call *call, const char *text)
 	  .scope = "calendars", .role = caller, .inputs = API_INPUTS(in_user IN_ID, __VA_ARGS__), \
 	  .command = word " set", .handle = patch_user_collection }, \
 	{ "DELETE", base "/{id}", "delete" name, "Delete " a_noun, \
-	  .scope = "calendars", .role = caller, .inputs = API_INPUTS(in_user IN_ID), \
+	  .scope = "calendars", .role = caller, .inputs = API_INPUTS(in_user in_delete), \
 	  .command = word " delete", .handle = change_user_collection }, \
 	{ "PUT", base "/{id}/shares/{identifier}", "share" name, "Share " a_noun, \
 	  .scope = "calendars", .role = caller, \
@@ -162,16 +165,16 @@ static const char *user_of_collections(struct api_call *call, const char *text)
 
 const struct api_route collections_routes[] = {
 	COLLECTION_ROUTES("/users/{user}/calendars", API_DOMAIN_ADMIN, IN_OWNER, "Calendar", "calendar", "a calendar",
-	                  "calendars", "text/calendar", IN_NAME, IN_COLOR),
+	                  "calendars", "text/calendar", IN_ID_AND_MAIL, IN_NAME, IN_COLOR),
 	FEED_ROUTES("/users/{user}/calendars", API_DOMAIN_ADMIN, IN_OWNER, "Calendar"),
 	COLLECTION_ROUTES("/users/{user}/address-books", API_DOMAIN_ADMIN, IN_OWNER, "AddressBook", "addressbook",
-	                  "an address book", "address books", "text/vcard", IN_NAME),
+	                  "an address book", "address books", "text/vcard", IN_ID, IN_NAME),
 
 	COLLECTION_ROUTES("/account/calendars", API_USER, IN_NO_OWNER, "OwnCalendar", "calendar", "a calendar",
-	                  "calendars", "text/calendar", IN_NAME, IN_COLOR),
+	                  "calendars", "text/calendar", IN_ID_AND_MAIL, IN_NAME, IN_COLOR),
 	FEED_ROUTES("/account/calendars", API_USER, IN_NO_OWNER, "OwnCalendar"),
 	COLLECTION_ROUTES("/account/address-books", API_USER, IN_NO_OWNER, "OwnAddressBook", "addressbook",
-	                  "an address book", "address books", "text/vcard", IN_NAME),
+	                  "an address book", "address books", "text/vcard", IN_ID, IN_NAME),
 	{ 0 },
 };
 /* clang-format on */

@@ -9,6 +9,7 @@
 #include "dav_path.h"
 #include "dav_records.h"
 #include "imap_flags.h"
+#include "mime.h"
 #include "restore_private.h"
 #include "view_keywords.h"
 #include "view_others.h"
@@ -24,6 +25,7 @@ struct typed_restore {
 	struct buffer command; /* that describes the mailbox */
 	struct csync_writer w;
 	bool is_present; /* the collection exists, so only missing resources are added */
+	bool has_added_meeting;
 	uint32_t offered, added;
 };
 
@@ -59,6 +61,17 @@ static void put_unless_repaired(void *arg, const struct attribute *of)
 	put_restored_annotation(t, of->uid == 0, of->user, of->name, of->value);
 }
 
+/* A rewind must be able to tell that the resource was not here before. */
+static void put_restored_arrival(struct typed_restore *t)
+{
+	struct buffer now = { 0 };
+
+	buffer_addf(&now, "%lld", (long long)clock_wall_s());
+	put_restored_annotation(t, false, BYTES_NONE, BYTES_LIT("/vendor/cmu/cyrus-imapd/savedate"),
+	                        buffer_bytes(&now));
+	buffer_fini(&now);
+}
+
 /* Of a message, or (UID 0) of the mailbox. */
 static void put_restored_annotations(struct typed_restore *t, uint32_t uid)
 {
@@ -66,6 +79,8 @@ static void put_restored_annotations(struct typed_restore *t, uint32_t uid)
 
 	csync_open_list(&t->w, "ANNOTATIONS");
 	store_view_each_attribute(t->v, t->box->id, uid, put_unless_repaired, t);
+	if (uid != 0 && dav_holds_resources(t->repair->acl))
+		put_restored_arrival(t);
 	for (size_t i = 0; uid == 0 && i < changes->count; i++) {
 		if (changes->at[i].is_set)
 			put_restored_annotation(t, true, changes->at[i].user, changes->at[i].name,
@@ -144,6 +159,7 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 {
 	struct buffer body = { 0 }, guid = { 0 }, command = { 0 };
 	struct csync_writer w = { .out = &command };
+	const uint32_t added_before = t->added;
 	uint8_t sha1[SHA_DIGEST_LENGTH];
 	struct body_handle h;
 	bool ok = body_of(t->v, m, &h, why) == BODY_OK && body_read_blocking(&h, BODY_ALL, &body, why) == BODY_OK;
@@ -164,6 +180,8 @@ static bool upload_restored(struct typed_restore *t, const struct message *m, st
 		put_restored_record(t, m, buffer_bytes(&guid));
 		t->added++;
 	}
+	if (t->added > added_before && !t->has_added_meeting)
+		t->has_added_meeting = mime_casemap_contains(buffer_bytes(&body), BYTES_LIT("schedule-tag"));
 	buffer_fini(&body);
 	buffer_fini(&guid);
 	buffer_fini(&command);
@@ -204,6 +222,16 @@ static bool push_restored(struct typed_restore *t, struct fault *why)
 	return ok && !t->has_failed && imap_client_run(t->to, buffer_bytes(&t->command), NULL, NULL, why);
 }
 
+/* The servers announce the meetings of a user who was deleted. */
+static void note_unannounced_meetings(struct restoring *r, const struct typed_restore *t)
+{
+	if (t->has_added_meeting && !r->id.was_deleted && bytes_equal(r->id.from, r->id.to))
+		restore_note(
+			r, t->box->name,
+			"nobody is notified, so meetings that were deleted stay cancelled or declined for rooms and "
+			"other participants; restore them with `roost undelete --item`, or change them in a client");
+}
+
 static bool restore_into_present(struct restoring *r, struct typed_restore *t, const char *type, struct fault *why)
 {
 	const struct mailbox *box = t->box;
@@ -223,6 +251,7 @@ static bool restore_into_present(struct restoring *r, struct typed_restore *t, c
 	else
 		printer_text(r->out, "%.*s (%s) exists and is left unchanged; delete it first to restore it\n",
 		             BYTES_FMT(box->name), type);
+	note_unannounced_meetings(r, t);
 	return true;
 }
 
@@ -250,5 +279,6 @@ bool restore_typed(struct restoring *r, struct imap_client *to, const struct mai
 	(void)map_put(&r->created, box->name, r);
 	printer_text(r->out, "%.*s (%s) was created: %u of %u messages added\n", BYTES_FMT(box->name), type, t.added,
 	             t.offered);
+	note_unannounced_meetings(r, &t);
 	return true;
 }

@@ -58,8 +58,10 @@ static bool print_bin_pages(struct bin_remote *b, const struct overview_request 
 		{ 0 },
 	};
 	const char *after = r->after != NULL ? r->after : "";
+	const size_t wanted = r->limit < SIZE_MAX ? r->limit + 1 : SIZE_MAX;
 
-	for (size_t left = r->limit, count = DAV_MAX_BIN_PAGE; left > 0 && count == DAV_MAX_BIN_PAGE; left -= count) {
+	/* One item beyond the limit shows that there are more. */
+	for (size_t left = wanted, count = DAV_MAX_BIN_PAGE; left > 0 && count == DAV_MAX_BIN_PAGE; left -= count) {
 		json_t *arguments = json_pack("{s:I s:I s:o s:o}", "since", (json_int_t)r->since, "limit",
 		                              (json_int_t)(left < count ? left : count), "search",
 		                              jmap_string(bytes_of(r->search != NULL ? r->search : "")), "after",
@@ -68,10 +70,13 @@ static bool print_bin_pages(struct bin_remote *b, const struct overview_request 
 
 		if (page == NULL)
 			return false;
-		if (left == r->limit)
+		if (left == wanted)
 			printer_list(r->out, "items", columns);
 		json_array_foreach (json_object_get(page, "items"), count, item) {
-			print_bin_item(r->out, item);
+			if (left - count == 1)
+				printer_text(r->out, "there are more; continue with --items --after '%s'\n", after);
+			else
+				print_bin_item(r->out, item);
 			after = arena_str(&b->arena, json_get_bytes(item, "id"));
 		}
 		json_decref(page);

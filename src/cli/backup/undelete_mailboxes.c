@@ -5,6 +5,7 @@
 
 #include "kept_mail.h"
 #include "location.h"
+#include "undelete_items.h"
 #include "undelete_owner.h"
 #include "undelete_user.h"
 #include "utc.h"
@@ -121,6 +122,8 @@ static bool undelete_one(struct undelete_owner *o, const struct deleted_mailbox 
 	PRINTER_ROW(out, cell_text(k->name), cell_text(to), cell_number(k->messages));
 	printer_text(out, "%.*s is back%s%.*s, with %" PRIu64 " messages\n", BYTES_FMT(k->name),
 	             is_renamed ? " as " : "", BYTES_FMT(is_renamed ? to : BYTES_NONE), k->messages);
+	if (k->messages > 0 && undelete_is_calendar(to) && names_same_owner(k->name, to))
+		printer_text(out, "any participants who were notified of its deletion are notified again\n");
 	return true;
 }
 

@@ -59,6 +59,9 @@ static bool run_collection_command(const struct args *a, struct fault *why)
 	{ .name = "--name", .value = "TEXT", .flags = OPTION_ONCE, .help = "The name that clients show." }
 #define OPTION_COLLECTION_COLOR \
 	{ .name = "--color", .value = "COLOR", .flags = OPTION_ONCE, .help = "The color, as in `#3366cc`." }
+#define DELETE_OPTIONS_addressbook OPTION_JSON
+#define DELETE_OPTIONS_calendar \
+	{ .name = "--send-mail", .help = "Also notify outside participants, by mail." }, OPTION_JSON
 
 /* WORD is the command's first word, A_NOUN has its article, and SETTINGS are the options of `create` and `set`. */
 #define COLLECTION_COMMANDS(word, a_noun, plural, items, extension, ...) \
@@ -93,9 +96,9 @@ const struct cli_command roost_##word##_list = { \
 	.summary = "Delete " a_noun " with all its " items, \
 	.operands = "USER ID", \
 	.description = "It is kept like a deleted folder, for `roost undelete`. A calendar's coming meetings are " \
-	               "cancelled or declined, unless they were only imported.", \
+	               "cancelled or declined for local users and rooms, unless they were only imported.", \
 	.example = "roost " #word " delete fred work", \
-	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER), \
+	.options = OPTIONS(DELETE_OPTIONS_##word, OPTION_CLUSTER), \
 	COLLECTION_COMMAND, \
 }, roost_##word##_rewind = { \
 	.name = #word " rewind", \

@@ -64,6 +64,13 @@ bool collection_action_list(struct collection_remote *r, struct fault *why)
 }
 
 /* ARGUMENTS is given. OUTCOME completes a sentence about the collection. */
+static void print_collection_outcome(const struct collection_remote *r, const char *outcome)
+{
+	printer_field(r->args->out, "user", cell_str(r->user));
+	printer_field(r->args->out, "id", cell_str(r->id));
+	printer_text(r->args->out, "the %s %s of %s %s\n", r->noun, r->id, r->user, outcome);
+}
+
 static bool change_collection(struct collection_remote *r, const char *action, json_t *arguments, const char *outcome,
                               struct fault *why)
 {
@@ -72,9 +79,7 @@ static bool change_collection(struct collection_remote *r, const char *action, j
 	if (response == NULL)
 		return false;
 	json_decref(response);
-	printer_field(r->args->out, "user", cell_str(r->user));
-	printer_field(r->args->out, "id", cell_str(r->id));
-	printer_text(r->args->out, "the %s %s of %s %s\n", r->noun, r->id, r->user, outcome);
+	print_collection_outcome(r, outcome);
 	return true;
 }
 
@@ -96,7 +101,23 @@ bool collection_action_set(struct collection_remote *r, struct fault *why)
 
 bool collection_action_delete(struct collection_remote *r, struct fault *why)
 {
-	return change_collection(r, "delete", NULL, "was deleted", why);
+	const bool mails = r->is_calendar && args_has(r->args, "--send-mail");
+	json_t *response = collection_remote_call(r, "delete", json_pack("{s:b}", "mails", mails), BYTES_NONE, why);
+	const unsigned long long scheduled = json_get_number(response, "scheduled");
+	struct printer *out = r->args->out;
+
+	if (response == NULL)
+		return false;
+	print_collection_outcome(r, "was deleted");
+	if (scheduled > 0) {
+		printer_field(out, "scheduled", cell_number(scheduled));
+		printer_text(out, "meetings whose %sparticipants are notified: %llu%s\n", mails ? "" : "local ",
+		             scheduled, mails ? "" : "; no mail is sent");
+	} else if (mails && json_object_get(response, "scheduled") == NULL) {
+		printer_text(out, "the server has not confirmed any mail; earlier versions of Roost send none\n");
+	}
+	json_decref(response);
+	return true;
 }
 
 static bool change_collection_share(struct collection_remote *r, const char *access, const char *state,

@@ -58,8 +58,8 @@ async function confirmRewind(c, plan) {
 		return;
 	c.reload();
 	const undo = await openDialog(`“${c.name}” was rewound`, close => [rewindReport(result),
-		h("p", `To undo this later, rewind to ${new Date(result.undo).toLocaleString()}.`),
-		h("div.actions", button("Close", () => close()), button("Undo", async () => close(await planRewind(c, result.undo))))]);
+		result.undo && h("p", `To undo this later, rewind to ${new Date(result.undo).toLocaleString()}.`),
+		h("div.actions", button("Close", () => close()), result.undo && button("Undo", async () => close(await planRewind(c, result.undo))))]);
 	if (undo)
 		await confirmRewind(c, undo);
 }

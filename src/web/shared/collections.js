@@ -66,10 +66,12 @@ function destroy(c) {
 	return changeAndReload(c.reload, `The ${c.kind.noun} was deleted.`, {
 		title: `Delete “${c.name}”?`,
 		text: `It has ${count(c.items, c.kind.item, c.kind.items)}. It disappears from all devices, and for everyone it is shared with.`
-			+ (c.kind.isCalendar ? " Its coming meetings are cancelled or declined." : ""),
+			+ (c.kind.isCalendar ? " Its coming meetings are cancelled or declined for people and rooms on this site." : ""),
+		fields: c.kind.isCalendar ? [checkbox("Also notify outside participants by mail", "send_mail")] : [],
 		action: "Delete",
 		danger: true,
-		submit: () => remove(c.route),
+		focusesCancel: true,
+		submit: ({ send_mail }) => remove(c.route, send_mail ? { send_mail } : {}),
 	});
 }
 

@@ -31,7 +31,7 @@ export function showDialog(title, content, options) {
 // A form in a dialog; without FIELDS it is a confirmation, and Cancel has the focus. It stays open until SUBMIT succeeds.
 // The promise gives the result of SUBMIT (true if it has none), or undefined if the user cancels.
 // A request that was sent cannot be cancelled, so its outcome is reported even if the dialog was closed before.
-export async function formDialog({ title, text, fields, action, submit, danger, kind }) {
+export async function formDialog({ title, text, fields, action, submit, danger, kind, focusesCancel }) {
 	const attempt = async values => await submit(values) ?? true;
 	let pending = null;
 
@@ -40,7 +40,7 @@ export async function formDialog({ title, text, fields, action, submit, danger, 
 		fields: [text && h("p", text), fields],
 		action,
 		kind: danger ? "primary danger" : "primary",
-		buttons: h("button", { type: "button", onclick: () => close() }, "Cancel"),
+		buttons: h("button", { type: "button", autofocus: focusesCancel, onclick: () => close() }, "Cancel"),
 		submit: values => (pending = attempt(values)).then(close).finally(() => pending = null),
 	}), { kind });
 	return result ?? pending?.catch(notifyError);

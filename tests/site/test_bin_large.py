@@ -30,6 +30,6 @@ def test_a_rewind_continues_after_a_failover(tmp_path):
         rewind = pool.submit(administer, m, "addressbook", "rewind", ann.name, "Default", "--to", str(then))
         wait_for(lambda: token() != before, "the rewind has begun")
         master.kill()
-        assert "0 removed, 0 skipped" in rewind.result() and ann.get(ann.addressbook).text.count("FN:Good") == COUNT
+        assert f"{COUNT} reverted, 0 removed, 0 skipped" in rewind.result() and ann.get(ann.addressbook).text.count("FN:Good") == COUNT
         listing = administer(m, "undelete", ann.name, "--list", "--all", "--items")
         assert listing.count(" Good") == listing.count(" Bad") == COUNT

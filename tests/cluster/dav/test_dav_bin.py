@@ -12,7 +12,7 @@ from dav_sync import changes, internal
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, sent_mail, settle, wait_for_attendees, with_calendars
 from jmap import USING, JmapCluster
 from roost import PASSWORD, wait_for
-from tools import run_on
+from tools import run, run_on
 
 ALARM = "BEGIN:VALARM\nTRIGGER:-PT5M\nEND:VALARM"
 ITEMS, REWIND = "/account/deleted-items", "/account/calendars/Default/rewind"
@@ -108,7 +108,7 @@ def test_versions_are_listed_and_restored_after_a_failover_and_a_move(m, person)
     assert ann.get(kim).text == first and ("Unnamed", "changed") in listed(ann)
 
 
-def test_a_rewind_is_synchronized_and_can_be_undone(person):
+def test_a_rewind_is_synchronized_and_can_be_undone(m, person):
     ann = person()
     _, edited, deleted = (ann.add(event(uid=uid)) for uid in "abc")
     before, then = contents(ann), next_second()
@@ -119,7 +119,8 @@ def test_a_rewind_is_synchronized_and_can_be_undone(person):
     added = ann.add(event())
     after, token = contents(ann), ann.sync(ann.calendar).token
     plan = ann.api.post(REWIND, {"to": then, "dry_run": True})
-    assert plan == {"restored": 1, "reverted": 1, "removed": 1, "skipped": 0, "skips": [], "complete": True, "undo": None} and contents(ann) == after
+    assert plan == {"restored": 1, "reverted": 1, "removed": 1, "skipped": 0, "skips": [], "complete": True, "undo": None, "scheduled": 0}
+    assert contents(ann) == after
     result = ann.api.post(REWIND, {"to": then})
     changed, removed, _ = changes(ann, ann.calendar, token)
     assert contents(ann) == before and (set(changed), removed) == ({edited, deleted}, [added])
@@ -129,6 +130,11 @@ def test_a_rewind_is_synchronized_and_can_be_undone(person):
     assert contents(ann) == before
     ann.api.refused(422, "POST", REWIND, {"to": "2190-01-01T00:00:00Z"})
     ann.api.refused(409, "POST", REWIND, {"to": "2001-01-01T00:00:00Z"})
+    assert "would be refused" in administer(m, "calendar", "rewind", ann.name, "Default", "--to", "2001-01-01", "--dry-run")
+    assert "YYYY-MM-DD" in run("calendar", "rewind", ann.name, "Default", "--to", "20261231", "-C", m.config, rc=1)
+    count = len(listed(ann))
+    for limit in count - 1, count:
+        assert ("there are more" in administer(m, "undelete", ann.name, "--list", "--all", "--items", "--limit", str(limit))) == (limit < count)
 
 
 def test_endless_rewrites_do_not_push_out_the_good_version(person):
@@ -179,7 +185,7 @@ def test_a_restored_meeting_invites_again(m, person, way):
     ann.put(path, meeting(ann.address, *invited, uid=way, summary="Plan B", sequence="7"))
     wait_for(lambda: len(sent_mail(m, ann)) == 2, "the update is sent")
     if way == "calendar":
-        administer(m, "calendar", "delete", ann.name, "Work")
+        ann.api.delete("/account/calendars/Work?send_mail=true")
     else:
         ann.delete(path)
         assert listed(ann) == [("Plan B", "deleted"), ("Plan A", "deleted")]
@@ -190,6 +196,7 @@ def test_a_restored_meeting_invites_again(m, person, way):
         assert restore(ann, "Plan A")["scheduled"]
     elif way == "rewind":
         assert json.loads(administer(m, "calendar", "rewind", ann.name, "Work", "--to", then, "--json"))["restored"] == 1
+        assert administer(m, "calendar", "rewind", ann.name, "Work", "--to", then) == "0 restored, 0 reverted, 0 removed, 0 skipped\n"
     else:
         administer(m, "undelete", internal(ann, work))
     for user in bob, hall:
@@ -241,17 +248,74 @@ def test_the_bin_moves_with_its_calendar_and_keeps_guests_apart(m, person):
     assert ["Secret" in user.get(moved + "b").text for user in (ann, guest)] == [True, False]
 
 
+def test_a_guests_alarm_is_no_version(m, person):
+    ann, guest = person(), person()
+    grant(m, ann.calendar, guest.name, "lrwiten9")
+    path = ann.add(event(uid="a", summary="Old"))
+    assert guest.put(path, event(ALARM, uid="a", summary="Old")).status == 204 and listed(ann) == []
+    assert guest.put(path, event(ALARM, uid="a", summary="New")).status == 204 and listed(ann) == [("Old", "changed")]
+
+
+def count_mail(m, user):
+    """The number of mails so far. A further invitation shows that none is still waiting."""
+    wait_for_attendees(user, invite(user, CAROL), "SCHEDULE-STATUS", {CAROL: "1.1"})
+    return len(sent_mail(m, user)) - 1
+
+
 def test_an_import_is_taken_back_without_messages(m, person, tmp_path):
     ann, then = person(), next_second()
-    (tmp_path / "file").write_text(meeting(ann.address, CAROL) + meeting(CAROL, ann.address))
-    administer(m, "calendar", "create", ann.name, "Work")
-    for name in "Default", "Work":
-        administer(m, "calendar", "import", ann.name, name, str(tmp_path / "file"))
-        if name == "Default":
-            assert ann.api.post(REWIND, {"to": then})["removed"] == 2
-    administer(m, "calendar", "delete", ann.name, "Work")
-    wait_for_attendees(ann, invite(ann, CAROL), "SCHEDULE-STATUS", {CAROL: "1.1"})
-    assert len(sent_mail(m, ann)) == 1
+    text = meeting(ann.address, CAROL, summary="Hers") + meeting(CAROL, ann.address)
+    (tmp_path / "file").write_text(re.sub("(?m)^(ATTENDEE|ORGANIZER)", r"\1;SCHEDULE-STATUS=1.1", text))
+    work = ann.make_calendar("Work")
+    administer(m, "calendar", "import", ann.name, "Work", str(tmp_path / "file"))
+    assert "notified" not in administer(m, "calendar", "delete", ann.name, "Work", "--send-mail")
+    administer(m, "undelete", internal(ann, work))
+    assert ann.api.post("/account/calendars/Work/rewind", {"to": then})["removed"] == 2
+    administer(m, "calendar", "import", ann.name, "Default", str(tmp_path / "file"))
+    assert ann.api.post(REWIND, {"to": ann.api.post(REWIND, {"to": then})["undo"]})["restored"] == 2
+    assert count_mail(m, ann) == 0
+    ann.delete(copy_of(ann, "Hers"))
+    assert restore(ann, "Hers")["scheduled"], "a client's deletion has cancelled it"
+
+
+def test_deleting_a_calendar_by_command_sends_no_mail(m, person):
+    ann, hall = person(), person(is_room=True)
+    work = ann.make_calendar("Work")
+    path = ann.add(meeting(ann.address, hall.address, CAROL), work)
+    wait_for_attendees(ann, path, "SCHEDULE-STATUS", {hall.address: "2.0", CAROL: "1.1"})
+    assert "local participants are notified: 1" in administer(m, "calendar", "delete", ann.name, "Work")
+    copy_of(hall, "Meeting", cancelled=True)
+    assert "notified again" in administer(m, "undelete", internal(ann, work))
+    copy_of(hall, "Meeting")
+    assert count_mail(m, ann) == 1
+
+
+def test_a_rewind_keeps_the_only_copy_of_a_moved_item(m, person):
+    ann, rewind_work = person(), "/account/calendars/Work/rewind"
+    work, paths = ann.make_calendar("Work"), [invite(ann, CAROL), ann.add(event())]
+    wait_for_attendees(ann, paths[0], "SCHEDULE-STATUS", {CAROL: "1.1"})
+    before, then = contents(ann), {"to": next_second()}
+    for name, path in zip("ab", paths):
+        assert ann.request("MOVE", path, destination=work + name).status == 201
+    assert ann.api.post(rewind_work, then)["skipped"] == len(ann.members(work)) == 2
+    assert ann.api.post(REWIND, then)["restored"] == ann.api.post(rewind_work, then)["removed"] == 2
+    assert contents(ann) == before and count_mail(m, ann) == 1
+
+
+def test_the_bin_after_a_restore_from_a_backup(m, person):
+    ann, hall = person("backendb"), person(is_room=True)
+    kim, work, path = ann.add(card()), ann.make_calendar("Work"), invite(ann, hall.address)
+    ann.add(event(), work)
+    wait_for_attendees(ann, path, "PARTSTAT", {hall.address: "ACCEPTED"})
+    run_on(m.members["backendb1"], "backup", m.dir + "/items")
+    assert [ann.delete(each).status for each in (kim, work, path)] == [204] * 3
+    copy_of(hall, "Meeting", cancelled=True)
+    then = {"to": next_second()}
+    assert administer(m, "restore", "--user", ann.name, "--from", m.dir + "/items").count("stay cancelled") == 1
+    assert ann.api.post("/account/address-books/Default/rewind", then)["removed"] == 1
+    ann.api.refused(409, "POST", "/account/calendars/Work/rewind", then)
+    assert restore(ann, "Meeting")["scheduled"] and ann.members(ann.calendar) == [path]
+    copy_of(hall, "Meeting")
 
 
 def test_meetings_follow_a_deleted_and_undeleted_user(m, person):

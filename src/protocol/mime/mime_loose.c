@@ -64,7 +64,7 @@ bool mime_separates_words(uint8_t c)
 		['?'] = true, ['['] = true, [']'] = true,  ['{'] = true, ['}'] = true,
 	};
 
-	return c <= ' ' || is_punctuation[c];
+	return is_punctuation[c] || mime_is_space(c) || c == '\v' || c == '\f';
 }
 
 static struct bytes trim_separators(struct bytes text)

@@ -202,21 +202,36 @@ bool jmap_read_date(const json_t *value, int64_t *seconds_r, int *zone_r)
 	return tm.tm_mday == day; /* timegm() moves a day that the month does not have */
 }
 
+/* Returns the end. A page of emails has a hundred dates, for which printf() is too slow. */
+static char *put_date_number(char *to, int value, int digits, char separator)
+{
+	for (int i = digits - 1; i >= 0; i--, value /= 10)
+		to[i] = (char)('0' + value % 10);
+	to[digits] = separator;
+	return to + digits + 1;
+}
+
 json_t *jmap_date(int64_t seconds, int zone)
 {
 	const int64_t shift = (int64_t)zone * 60;
 	const time_t local = seconds < FIRST_SECOND - shift  ? FIRST_SECOND
 	                     : seconds > LAST_SECOND - shift ? LAST_SECOND
 	                                                     : seconds + shift;
-	const unsigned offset = (unsigned)(zone < 0 ? -zone : zone);
-	char suffix[16] = "Z";
+	const int offset = zone < 0 ? -zone : zone;
+	char text[sizeof("2030-01-31T12:00:00+01:00")], *end;
 	struct tm tm;
 
 	(void)gmtime_r(&local, &tm);
+	end = put_date_number(text, tm.tm_year + 1900, 4, '-');
+	end = put_date_number(end, tm.tm_mon + 1, 2, '-');
+	end = put_date_number(end, tm.tm_mday, 2, 'T');
+	end = put_date_number(end, tm.tm_hour, 2, ':');
+	end = put_date_number(end, tm.tm_min, 2, ':');
+	end = put_date_number(end, tm.tm_sec, 2, zone == 0 ? 'Z' : zone < 0 ? '-' : '+');
+	*end = '\0';
 	if (zone != 0)
-		(void)snprintf(suffix, sizeof(suffix), "%c%02u:%02u", zone < 0 ? '-' : '+', offset / 60, offset % 60);
-	return json_sprintf("%04d-%02d-%02dT%02d:%02d:%02d%s", tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour,
-	                    tm.tm_min, tm.tm_sec, suffix);
+		(void)put_date_number(put_date_number(end, offset / 60, 2, ':'), offset % 60, 2, '\0');
+	return json_string_nocheck(text);
 }
 
 json_t *jmap_error(const char *type, const char *description)

@@ -60,7 +60,8 @@ static bool thread_has_keyword(const struct ledger *l, struct email_condition *c
 	return c->of_thread[thread] == FILTER_PASSES;
 }
 
-bool email_meets(struct email_search *s, struct email_condition *c, uint32_t email)
+/* Inlining this or judge_operands() would slow judge_email() down for plain text searches. */
+__attribute__((noinline)) bool email_meets(struct email_search *s, struct email_condition *c, uint32_t email)
 {
 	const struct ledger_email *e = ledger_email(s->ledger, email);
 
@@ -77,8 +78,9 @@ bool email_meets(struct email_search *s, struct email_condition *c, uint32_t ema
 static enum email_verdict judge_email(struct email_search *s, struct email_condition *c, uint32_t email,
                                       uint32_t *lacking);
 
-static enum email_verdict judge_operands(struct email_search *s, const struct email_condition *group, uint32_t email,
-                                         uint32_t *lacking)
+__attribute__((noinline)) static enum email_verdict judge_operands(struct email_search *s,
+                                                                   const struct email_condition *group, uint32_t email,
+                                                                   uint32_t *lacking)
 {
 	const enum email_verdict decisive = email_verdict_of(group->test == FILTER_ANY_OF);
 	uint32_t facts = 0;

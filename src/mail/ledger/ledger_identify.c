@@ -14,6 +14,7 @@
 #include "cyrus_ids.h"
 #include "ledger_private.h"
 #include "mime_envelope.h"
+#include "mime_raw.h"
 #include "mime_topic.h"
 #include "threads.h"
 
@@ -75,8 +76,23 @@ static uint64_t hash_with_message_id(struct buffer *text, struct bytes id)
 static struct thread_key make_thread_key(struct ledger_batch *b, struct bytes id)
 {
 	const uint64_t topic = hash_with_message_id(&b->topic, id);
+	const bool are_equal = bytes_equal(buffer_bytes(&b->topic), buffer_bytes(&b->subject));
 
-	return (struct thread_key){ topic, b->topic.n == b->subject.n ? topic : hash_with_message_id(&b->subject, id) };
+	return (struct thread_key){ topic, are_equal ? topic : hash_with_message_id(&b->subject, id) };
+}
+
+/* Only the topic is read in the body's charset, because the base subject must be the one that earlier releases find. */
+static void read_thread_subject(struct ledger_batch *b, struct bytes subject, struct bytes structure, struct arena *a)
+{
+	const struct bytes converted = mime_raw_by_structure(subject, structure, a);
+
+	b->subject.n = b->topic.n = 0;
+	(void)mime_base_subject(converted, &b->subject);
+	mime_topic(buffer_bytes(&b->subject), &b->topic);
+	if (converted.p != subject.p) {
+		b->subject.n = 0;
+		(void)mime_base_subject(subject, &b->subject);
+	}
 }
 
 static void read_thread_keys(struct ledger_batch *b, struct bytes structure, struct batched_message *m)
@@ -89,9 +105,7 @@ static void read_thread_keys(struct ledger_batch *b, struct bytes structure, str
 	int64_t sent;
 
 	(void)envelope_read(mime_blob_envelope(structure), ENVELOPE_IDS, &a, &e);
-	b->subject.n = b->topic.n = 0;
-	(void)mime_base_subject(e.subject, &b->subject);
-	mime_topic(buffer_bytes(&b->subject), &b->topic);
+	read_thread_subject(b, e.subject, structure, &a);
 	if (mime_blob_header(structure, &header, &sent))
 		references = mime_field(header, "References");
 	if (threads_next_id(&e.message_id, &id))

@@ -16,6 +16,18 @@ static size_t topic_tag_length(struct bytes text, struct bytes open, struct byte
 	return 0;
 }
 
+/* As in "12:30". */
+static bool is_between_digits(struct bytes text, size_t i)
+{
+	return i > 0 && i + 1 < text.n && ascii_is_digit(text.p[i - 1]) && ascii_is_digit(text.p[i + 1]);
+}
+
+/* For an empty subject, replies have "(no subject)" or its translation. */
+static bool is_placeholder_topic(struct bytes topic)
+{
+	return bytes_starts(topic, BYTES_LIT("(")) && bytes_find(topic, ')') == topic.n - 1;
+}
+
 /* A base subject is decomposed, so full-width colons, brackets and spaces have become those of ASCII. */
 void mime_topic(struct bytes base, struct buffer *to)
 {
@@ -31,10 +43,12 @@ void mime_topic(struct bytes base, struct buffer *to)
 
 		if (tag > 0)
 			i += tag - 1;
-		else if (c == ':')
+		else if (c == ':' && !is_between_digits(base, i))
 			n = 0;
 		else if (c != ' ' || (n > 0 && topic[n - 1] != ' '))
 			topic[n++] = c;
 	}
-	to->n += n - (n > 0 && topic[n - 1] == ' ');
+	n -= n > 0 && topic[n - 1] == ' ';
+	if (!is_placeholder_topic(bytes_make(topic, n)))
+		to->n += n;
 }

@@ -22,6 +22,21 @@ def test_a_reply_may_have_any_prefix(user, subject):
     assert [found == thread for found in threads_of(user, replies)] == [True] * len(SUBJECTS) + [False] * 2
 
 
+@pytest.mark.parametrize("first, second, joins", [("Lunch 12:30", "Dentist 9:30", False), ("12:30", "AW:12:30", True), ("", "Re: (no subject)", True),
+                                                  (None, "AW: (kein Betreff)", True), ("", "(a) or (b)", False)])
+def test_times_and_placeholders(user, first, second, joins):
+    a, b = threads_of(user, [user.append(message(first, Message_ID="<a@x>")), user.append(message(second, References="<a@x>"))])
+    assert (a == b) == joins
+
+
+def test_a_raw_subject_is_threaded_and_sorted_in_the_charset_of_its_body(user):
+    raw = user.append(message("Бюджет", Message_ID="<a@x>", Content_Type="text/plain; charset=koi8-r").decode().encode("koi8-r"))
+    reply, other = (user.append(message(subject, References="<a@x>")) for subject in ("Ответ: Бюджет", "Август"))
+    a, b, c = threads_of(user, [raw, reply, other])
+    assert a == b != c
+    assert user.call("Email/query", sort=[{"property": "subject"}])["ids"] == [other, raw, reply]
+
+
 def fill(user, folder):
     """Gives FOLDER more messages than one round of indexing reads."""
     user.append(mailbox=folder)

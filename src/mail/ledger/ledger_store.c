@@ -25,6 +25,7 @@
 #define LOG_BYTES_PER_EMAIL 100 /* in a snapshot, roughly */
 #define LOG_SLACK_BYTES (64u << 10)
 #define PAGES_PER_ENTRY 512
+#define MAX_REMOVED_PAGES 100000 /* in one entry, which has a limited size; others wait for the next snapshot */
 #define MAX_TAIL_BYTES (32u << 10)
 #define MAX_RELOADED_TAIL_BYTES (2u << 10) /* a ledger that has left the cache will probably do so again */
 #define IMAGE_BYTES_PER_LOG_BYTE 3
@@ -280,24 +281,27 @@ static struct bytes viewer_of_attribute(const struct attribute *of)
 	return bytes_from(bytes_sub(of->name, 0, bytes_find(of->name, '/')), is_of_image(of));
 }
 
-/* False: VIEWER is the owner, or has no head. */
-static bool read_guest_head(struct store_view *v, mailbox_id_t mailbox, struct bytes viewer, struct arena *a,
-                            struct ledger_head *h_r)
-{
-	const char *name = arena_printf(a, "%.*s/" LEDGER_HEAD, BYTES_FMT(viewer));
-	struct bytes head;
-
-	return !bytes_equal_str(viewer, LEDGER_OWNER) &&
-	       read_ledger_attribute(v, mailbox, bytes_of(name), &head) == STORE_OK && read_ledger_head(head, h_r);
-}
-
 static bool is_unused_ledger(const struct ledger_head *h)
 {
 	return h->day < ledger_cutoff_day(UNUSED_LEDGER_DAYS);
 }
 
+/* Whether OF belongs to the unused ledger of a guest, or to an image that an earlier release has left behind. */
+static bool is_abandoned_attribute(struct store_view *v, mailbox_id_t mailbox, const struct attribute *of,
+                                   struct arena *a)
+{
+	const char *viewer = arena_str(a, viewer_of_attribute(of));
+	struct ledger_head h;
+	struct bytes head;
+
+	if (read_ledger_attribute(v, mailbox, ledger_head_name(a, viewer), &head) != STORE_OK ||
+	    !read_ledger_head(head, &h))
+		return is_of_image(of);
+	return (is_of_image(of) && h.image == 0) || (strcmp(viewer, LEDGER_OWNER) != 0 && is_unused_ledger(&h));
+}
+
 /* Remove the pieces of this ledger that W's log will not overwrite, including those of an interrupted write, its
- * image, and the ledgers that nobody uses. */
+ * image, and what others have abandoned. Images are large, so a new ledger that removes nothing else skips them. */
 static void remove_old_pieces(struct ledger_write *w, struct store_view *v)
 {
 	const struct ledger_storage *s = &w->next;
@@ -305,15 +309,13 @@ static void remove_old_pieces(struct ledger_write *w, struct store_view *v)
 	const struct bytes first = piece_name(&w->arena, s, s->first), end = piece_name(&w->arena, s, s->first + count);
 	struct view_attributes it;
 	struct attribute of;
-	struct ledger_head h;
 
 	store_view_attributes(v, s->mailbox, 0, BYTES_LIT(LEDGER_USER), &it);
-	while (view_attributes_next(&it, &of) && (w->count > 0 || !is_of_image(&of))) {
-		const struct bytes viewer = viewer_of_attribute(&of);
-
-		if (bytes_equal_str(viewer, s->viewer)
+	while (view_attributes_next(&it, &of) &&
+	       (!is_of_image(&of) || (w->count > 0 && w->count < MAX_REMOVED_PAGES))) {
+		if (bytes_equal_str(viewer_of_attribute(&of), s->viewer)
 		            ? bytes_compare(of.name, first) < 0 || bytes_compare(of.name, end) >= 0
-		            : read_guest_head(v, s->mailbox, viewer, &w->arena, &h) && is_unused_ledger(&h))
+		            : is_abandoned_attribute(v, s->mailbox, &of, &w->arena))
 			add_ledger_change(w, arena_copy(&w->arena, of.name), BYTES_NONE, false);
 	}
 	view_attributes_end(&it);
@@ -548,6 +550,27 @@ static bool add_dirty_pages(struct ledger_write *w, const struct ledger_pages *p
 	return true;
 }
 
+/* An image that is made from the log may replace a larger one, if an earlier release has written a snapshot since. */
+static void remove_surplus_pages(struct ledger_write *w, const struct ledger_content *c)
+{
+	const struct ledger_pages *p = &c->l.pages;
+	struct fault why;
+	struct store_view *v = store_set_view(w->next.stores, &why);
+
+	for (uint32_t table = 0; v != NULL && table < LEDGER_ITEMS + c->type_count; table++) {
+		for (uint32_t page = table < p->table_count ? p->tables[table].count : 0;; page++) {
+			const struct bytes name = image_page_name(&w->arena, &w->next, table, page);
+			struct bytes data;
+
+			if (w->count == MAX_REMOVED_PAGES ||
+			    read_ledger_attribute(v, w->next.mailbox, name, &data) != STORE_OK)
+				break;
+			add_ledger_change(w, name, BYTES_NONE, false);
+		}
+	}
+	store_view_close(&v);
+}
+
 /* Each entry names a new image, and only the last has a root to match. So an interrupted image is never loaded. */
 static bool write_image_pages(const struct ledger_content *c, struct ledger_storage *s, struct bytes root,
                               struct mail_task *t, struct mail_error *e)
@@ -562,6 +585,8 @@ static bool write_image_pages(const struct ledger_content *c, struct ledger_stor
 		is_last = add_dirty_pages(&w, &c->l.pages, &table, &page);
 		w.next.image = map_hash(bytes_make(unique, sizeof(unique))) | 1;
 		w.next.imaged_bytes = is_last ? s->bytes : 0;
+		if (is_last && s->imaged_bytes == 0)
+			remove_surplus_pages(&w, c);
 		if (is_last) {
 			buffer_add_varint(&w.log, w.next.image);
 			buffer_add_varint(&w.log, w.next.imaged_bytes);

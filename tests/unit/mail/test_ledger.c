@@ -706,6 +706,47 @@ static void an_incomplete_image_is_replaced(void **state)
 	arena_fini(&a);
 }
 
+static void store_stray_page(const char *name)
+{
+	const struct attribute_change change = {
+		.user = BYTES_LIT(LEDGER_USER), .name = bytes_of(name), .value = BYTES_LIT("old"), .is_set = true
+	};
+	struct arena a = { 0 };
+
+	(void)run(fx.stores.stores[0],
+	          (struct intent){ .op = INTENT_ATTRIBUTE,
+	                           .attribute = { .name = BYTES_LIT(ROOT), .changes = { .at = &change, .count = 1 } } },
+	          &a);
+	arena_fini(&a);
+}
+
+static bool has_stored_page(const char *name)
+{
+	const mailbox_id_t mailbox = fixture_open(&fx.bob, ROOT).id;
+	struct fault why;
+	struct store_view *v = mail_view(&fx.bob, &why);
+	const bool has = store_view_value(v, mailbox, 0, BYTES_LIT(LEDGER_USER), bytes_of(name)).n > 0;
+
+	store_view_close(&v);
+	return has;
+}
+
+static void pages_that_an_earlier_release_has_left_are_removed(void **state)
+{
+	const struct visit large = visit_ledger("bob", true, -1);
+
+	store_older_head("plain/head", 0);
+	store_stray_page("~plain/0.000000");
+	store_stray_page("~gone/0.000000");
+	(void)visit_ledger("bob", false, 2); /* only the snapshot */
+	assert_false(has_stored_page("~plain/0.000000") || has_stored_page("~gone/0.000000"));
+	store_stray_page("~own/0.000001");
+	assert_true(has_stored_page("~own/0.000001"));
+	assert_stored_state(large.state, -1);
+	assert_true(has_stored_page("~own/0.000000") && has_stored_page("plain/head"));
+	assert_false(has_stored_page("~own/0.000001"));
+}
+
 #define LEDGER_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(void)
@@ -721,6 +762,7 @@ int main(void)
 		LEDGER_TEST(a_damaged_log_is_refused_or_harmless),
 		LEDGER_TEST(interrupted_writes_lose_nothing_and_do_not_add_up),
 		LEDGER_TEST(an_incomplete_image_is_replaced),
+		LEDGER_TEST(pages_that_an_earlier_release_has_left_are_removed),
 		LEDGER_TEST(a_stranger_gets_no_ledger),
 		LEDGER_TEST(only_ledgers_that_nobody_opens_expire),
 	};

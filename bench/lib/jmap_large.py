@@ -1,5 +1,6 @@
 """The parts of bench/jmap that show whether the size of an account matters. Each figure is the master's mean processor time."""
 import argparse
+import json
 import random
 import time
 from typing import Callable
@@ -44,17 +45,27 @@ class Reader:
                           ("Email/get", {"#ids": result_of(1, "Email/query", "/ids"), "properties": LISTED}),
                           ("Thread/get", {"#ids": result_of(2, "Email/get", "/list/*/threadId")}))
 
-    def receive(self) -> None:
-        """Notes the states, and delivers a reply to an old message."""
+    def listen(self) -> None:
+        """Notes the states, and opens an EventSource."""
         self.states = {kind: self.jmap.request((f"{kind}/get", {"ids": []}))[0]["state"] for kind in ("Mailbox", "Email", "Thread")}
+        self.listener = Jmap(self.front.http, self.name, PASSWORD)
+        self.events = self.listener.listen()
+
+    def receive(self) -> None:
+        """Delivers a reply to an old message."""
         parent, lmtp = self.rng.randrange(self.size), Lmtp(f"127.0.0.1:{self.front.lmtp}")
         text = f"Subject: Re: Topic {parent}\r\nMessage-ID: <{self.rng.random()}@example.org>\r\nReferences: <{parent}@example.org>\r\n\r\nYes.\r\n"
         assert lmtp.deliver("ann@example.org", [self.name], text.encode())[0][0] == 250
         lmtp.close()
 
     def follow(self) -> None:
+        """Delivers a message, waits for its push, and asks for the changes."""
+        self.receive()
+        changes = (json.loads(line[5:])["changed"][self.jmap.account] for line in self.events if line.startswith(b"data:"))
+        pushed = next(states["Email"] for states in changes if states.get("Email") not in (None, self.states["Email"]))
+        self.listener.connection.close()
         _, emails, _ = self.jmap.request(*((f"{kind}/changes", {"sinceState": state}) for kind, state in self.states.items()))
-        assert len(emails["created"]) == 1
+        assert len(emails["created"]) == 1 and emails["newState"] == pushed
 
     def choose_old(self) -> None:
         query = {"filter": {"inMailbox": self.inbox}, "position": self.rng.randrange(self.size // 2), "limit": 1}
@@ -67,7 +78,7 @@ class Reader:
 def crowded_cache(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]:
     """The cache holds one usual account. Ten others open their inboxes before each task, which displaces its account."""
     tasks: dict[str, tuple[Callable[[Reader], None], ...]] = {
-        "following a delivery": (Reader.receive, Reader.follow), "flagging and moving": (Reader.choose_old, Reader.file_old),
+        "a delivery and its push": (Reader.listen, Reader.follow), "flagging and moving": (Reader.choose_old, Reader.file_old),
         "the first page": (Reader.first_page, Reader.first_page)}
     sizes = {"large": a.large, "usual": USUAL, **dict.fromkeys(OTHERS, USUAL)}
     costs, rounds = {name: [0.0, 0.0] for name in tasks}, 5 * a.rounds

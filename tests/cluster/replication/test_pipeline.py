@@ -1,7 +1,9 @@
 """A master whose replica is far away begins a turn before the earlier ones are committed."""
+import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import registry
 from load import marks_of
 from network import FaultyRelay
 from roost import status, wait_for
@@ -32,6 +34,9 @@ def test_turns_are_sent_without_waiting_and_stay_hidden_until_they_are_acknowled
         s.begin()
         two.start()
         s.wait_in_sync(2)
+        # A new server's migration commits a barrier, behind which no turn may begin.
+        with contextlib.closing(registry.connect(s)) as r:
+            wait_for(lambda: all((r.get(key) or {}).get("migrated") for key in ("site/scripts", "site/metadata")), "the server has finished its start")
         wait_for(lambda: "driver.level.raised" in one.text() and status(one)["registry_journaled"], "the master has nothing left to write")
 
         def deliver_unacknowledged(mark):

@@ -11,7 +11,8 @@ import scratch
 from http_wire import Http1
 from jmap import URN, Client, JmapCluster, basic
 from jmap_push import EventSource, WebSocket, request_ticket
-from roost import PASSWORD, reload, wait_for
+from mupdate import is_plain
+from roost import PASSWORD, http, reload, wait_for
 from wrong_clock import Clock, has_faketime
 
 TICKETS = "com:linagora:params:jmap:ws:ticket"
@@ -114,12 +115,13 @@ def test_a_ticket_obeys_privileged_networks(m):
         assert [socket_status(user, query, X_Forwarded_For=peer, X_Forwarded_Proto="https") for peer in ("192.0.2.1", "192.0.2.2")] == [101, 401]
 
 
-@pytest.mark.skipif(not has_faketime(), reason="libfaketime is not installed")
+@pytest.mark.skipif(not has_faketime() or not is_plain(), reason="it needs libfaketime, which does not work with a sanitizer")
 def test_tickets_expire_and_an_event_source_still_resumes(m, provider):
     late = m.add_frontend(m.values, web=True)
     late.stop()
     clock = Clock(late)
     late.start()
+    wait_for(lambda: http(f"127.0.0.1:{late.admin}", "/readyz")[0] == 200, "the frontend serves")
     with contextlib.closing(m.new_user()) as user:
         there = Client(late, user.name)
         requested, in_session, last_id = request_ticket(user), session_ticket(user), first_id(user)

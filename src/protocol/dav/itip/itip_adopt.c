@@ -137,8 +137,8 @@ struct vcomponent *itip_adopt(struct itip_context *x, struct vcomponent *stored,
 	for (const struct itip_part *p = new.parts; p < new.parts + new.count; p++) {
 		if (itip_is_live(p))
 			adopt_part(x, &old, p);
-		else if (p->component == NULL && have_masters &&
-		         old.master->sequence == new.master->sequence &&itip_find(&old, p->id) == NULL)
+		else if (p->component == NULL && have_masters && itip_find(&old, p->id) == NULL &&
+		         old.master->sequence == new.master->sequence)
 			itip_exclude(x, &old, p->id, p->id_line);
 	}
 	/* The client may send the reply itself. */

@@ -39,9 +39,10 @@ bool itip_has_new_proposal(struct itip_context *x, const struct itip_pair *p)
 {
 	const struct itip_proposal now = itip_proposal_of(itip_attendee_for(&p->new, &x->owner));
 
-	return now.start != ITIP_NO_TIME && !now.is_declined && itip_is_live(&p->new) && !p->new.is_derived &&
-	       p->new.start != ITIP_NO_TIME &&now.start !=
-	               itip_proposal_of(itip_attendee_for(&p->old, &x->owner)).start;
+	if (now.start == ITIP_NO_TIME || now.is_declined || !itip_is_live(&p->new) || p->new.is_derived ||
+	    p->new.start == ITIP_NO_TIME)
+		return false;
+	return now.start != itip_proposal_of(itip_attendee_for(&p->old, &x->owner)).start;
 }
 
 static void set_proposed_time(struct vcomponent *c, const char *name, int64_t time, bool is_date, struct arena *a)

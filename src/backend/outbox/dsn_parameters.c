@@ -8,8 +8,8 @@
 
 static bool is_notify_value(struct bytes value)
 {
-	for (struct bytes rest = value; rest.n > 0; rest = bytes_from(rest, bytes_find(rest, ',') + 1)) {
-		if (!words_have(BYTES_LIT("SUCCESS FAILURE DELAY"), bytes_sub(rest, 0, bytes_find(rest, ','))))
+	for (struct bytes rest = value; rest.n > 0;) {
+		if (!words_have(BYTES_LIT("SUCCESS FAILURE DELAY"), bytes_cut(&rest, ',')))
 			return bytes_equal_nocase_str(value, "NEVER");
 	}
 	return !bytes_ends(value, BYTES_LIT(","));
@@ -24,7 +24,7 @@ static bool is_dsn_value(struct bytes name, struct bytes value)
 	if (bytes_equal_nocase_str(name, "NOTIFY"))
 		return is_notify_value(value);
 	if (bytes_equal_nocase_str(name, "ORCPT"))
-		return value.n > type.n && bytes_equal_nocase(bytes_sub(value, 0, type.n), type);
+		return value.n > type.n && bytes_starts_nocase(value, type);
 	return value.n <= MAX_ENVID_BYTES;
 }
 

@@ -36,7 +36,7 @@ struct leaver_search {
 	struct backend *backend;
 	struct registry_txn *txn;
 	struct leavers *leavers;
-	struct map former_inboxes; /* of users who still exist, and whom meetings may name by the old address */
+	struct map former_inboxes; /* of users who still exist, because meetings may have their old address */
 };
 
 static void index_leavers_address(const struct leaver_search *q, struct leaver *l)

@@ -20,7 +20,7 @@ struct receipt {
 	const struct schedule_delivery *delivery;
 	struct vcomponent *message;
 	struct resource_facts facts;
-	struct bytes party; /* the organizer or attendee for whom it is sent */
+	struct bytes party; /* the organizer or attendee that it represents */
 	struct itip_user sender;
 	struct schedule_history history;
 	bool is_news, is_from_stranger;

@@ -4,7 +4,7 @@
 
 #include "scheduler.h"
 
-/* The attendee for whom the mail D answers. */
+/* The attendee whose answer the mail D carries. */
 struct bytes schedule_replier(struct scheduler *s, const struct schedule_delivery *d, const struct vcomponent *message);
 /* Load the history of the mail that the sender of D has sent for ORGANIZER. */
 bool schedule_sender_history(struct scheduler *s, const struct schedule_delivery *d, struct bytes uid,

@@ -53,7 +53,7 @@ bool schedule_is_from_stranger(struct backend *b, struct bytes root, const struc
 bool schedule_is_unanswered(const struct resource *r);
 /* Apply it to the user's calendars, and put it into their inbox. A room also answers. A REPLY is accepted only if
  * SENDER is an invited attendee, and other methods only from the organizer. *STATUS_R is a static SCHEDULE-STATUS, such
- * as "1.2" or "3.8". False: try again later. It takes the lock of ROOT. For mail, imip_sender.h decides for whom
+ * as "1.2" or "3.8". False: try again later. It takes the lock of ROOT. For mail, imip_sender.h decides in whose name
  * SENDER acts. The text of E is empty, or is the reason why the message was not applied. */
 bool schedule_receive(struct backend *b, struct mail_task *t, struct bytes root, const struct schedule_delivery *d,
                       const char **status_r, struct mail_error *e);

@@ -1,4 +1,4 @@
-/* imip_sender.h - decides for whom the author of a scheduling mail may act. Pure.
+/* imip_sender.h - decides in whose name the author of a scheduling mail may act. Pure.
  *
  * Many services send invitations from another address than the ORGANIZER's. So anyone may introduce a meeting of an
  * outside organizer, and the attendee's copy gets a *binding* to that sender (docs/internals/formats.md). Later mail
@@ -18,7 +18,7 @@ struct imip_sender {
 
 /* Whether SENDER is the calendar service of a large provider, and sends for its customer with ADDRESS. */
 bool imip_is_provider_of(const struct imip_sender *sender, struct bytes address);
-/* The attendee for whom a service has sent MESSAGE, or else the address of SENDER. */
+/* The attendee in whose name a service has sent MESSAGE, or else the address of SENDER. */
 struct bytes imip_replier(const struct imip_sender *sender, const struct vcomponent *message, struct arena *a);
 /* The binding of a meeting of ORGANIZER to SENDER. It has only letters and digits. */
 struct bytes imip_binding(const struct imip_sender *sender, struct bytes organizer, struct arena *a);

@@ -210,6 +210,7 @@ const struct metric_row metric_rows[] = {
 	{ "roost_log_warnings_total", "counter", "log events of level warning" },
 	{ "roost_loop_disk_waits_total", "counter",
 	  "times that an event loop or a writer has waited for a disk (major page faults)" },
+	{ "roost_records_read_total", "counter", "records read from indexes, the registry and the directory" },
 	{ "process_cpu_seconds_total", "counter", "processor time of all threads" },
 	{ "process_resident_memory_bytes", "gauge", "resident memory, mapped files included" },
 	{ "process_virtual_memory_bytes", "gauge", "address space" },

@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "events.h"
 #include "file.h"
+#include "kv.h"
 #include "log.h"
 #include "metric.h"
 #include "version.h"
@@ -122,6 +123,7 @@ void monitoring_finish_metrics(struct buffer *page)
 	buffer_addf(page, "roost_build_info{version=\"%s\",role=\"%s\"} 1\n", roost_version, o->role);
 	metric_add(page, "roost_log_errors_total", log_count(LOG_ERROR));
 	metric_add(page, "roost_log_warnings_total", log_count(LOG_WARNING));
+	metric_add(page, "roost_records_read_total", kv_total_reads());
 	add_process_metrics(page);
 	events_metrics(page);
 	metric_page(page, labels, config_switch(monitored.config, "metrics_labels") ? 2 : 0);

@@ -26,6 +26,7 @@ struct kv_txn {
 	struct kv *kv;
 	MDB_txn *txn;
 	bool has_failed, is_full, is_writing, has_changes, expects_damage;
+	uint64_t reads;       /* added to total_reads at the end */
 	uint64_t sum_change;  /* kv_keep_sum() */
 	struct buffer stored; /* a value with its checksums, on its way to LMDB */
 	/* By table, the value that a read transaction has verified last. Neighbouring lookups often share a record. */
@@ -43,6 +44,13 @@ struct kv_cursor {
 	MDB_val key, value; /* the record at which it stands, in the stored form */
 	size_t passed;      /* the number of records up to that one, if it has visited them all; otherwise 0 */
 };
+
+static _Atomic uint64_t total_reads;
+
+uint64_t kv_total_reads(void)
+{
+	return total_reads;
+}
 
 static MDB_val val_of(struct bytes b)
 {
@@ -267,6 +275,7 @@ struct kv_txn *kv_write(struct kv *kv, struct fault *why)
 
 static void free_txn(struct kv_txn **t)
 {
+	total_reads += (*t)->reads;
 	if ((*t)->is_writing)
 		(void)pthread_mutex_unlock(&(*t)->kv->write_lock);
 	buffer_fini(&(*t)->stored);
@@ -407,6 +416,7 @@ enum kv_result kv_get(struct kv_txn *t, size_t table, struct bytes key, struct b
 
 	if (key.n == 0 || key.n > KV_KEY_MAX || t->kv->is_missing[table])
 		return KV_NOT_FOUND;
+	t->reads++;
 	if (!t->is_writing)
 		KV_CALL(t->kv, rc, mdb_get(t->txn, t->kv->dbi[table], &k, &v));
 	else if ((rc = writer_at(t, table, &c)) == 0)
@@ -550,6 +560,7 @@ static bool cursor_get(struct kv_cursor *c, struct bytes key, MDB_cursor_op op, 
 	MDB_val k = val_of(key), v;
 	int rc = op == MDB_NEXT ? step_forward(c, &k, &v) : cursor_step(kv, c->table, c->cursor, &k, &v, op);
 
+	c->txn->reads++;
 	if (op != MDB_NEXT)
 		c->passed = op == MDB_FIRST;
 	if (rc == 0 && op == MDB_SET_RANGE)

@@ -144,4 +144,7 @@ void kv_cursor_end(struct kv_cursor **c);
 /* The last key that is less than KEY. KV_OK, KV_NOT_FOUND or KV_FAILED. */
 enum kv_result kv_before(struct kv_txn *t, size_t table, struct bytes key, struct bytes *key_r, struct bytes *value_r);
 
+/* The lookups and cursor steps of all transactions that this process has ended. */
+uint64_t kv_total_reads(void);
+
 #endif

@@ -49,7 +49,7 @@ layer_uses = {
   'daemon/peer': ['base', 'names', 'imap', 'mupdate', 'net', 'client', 'auth', 'registry', 'accounts'],
   'daemon/session': ['base', 'names', 'search', 'imap', 'mime', 'lmtp', 'pop3', 'managesieve', 'sieve', 'net', 'auth', 'login', 'registry', 'accounts', 'audit', 'sources'],
   'daemon/http_server': ['base', 'http', 'net', 'auth', 'registry', 'login'],
-  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'http', 'client', 'objects', 'events', 'auth', 'groups', 'login', 'session', 'http_server', 'peer', 'admin', 'registry', 'accounts', 'audit', 'sending', 'sources', 'postfix', 'tokens'],
+  'daemon/role': ['base', 'trace', 'health', 'names', 'imap', 'mupdate', 'net', 'kv', 'http', 'client', 'objects', 'events', 'auth', 'groups', 'login', 'session', 'http_server', 'peer', 'admin', 'registry', 'accounts', 'audit', 'sending', 'sources', 'postfix', 'tokens'],
   'engine/replica': ['base'],
   'engine/store/common': ['base', 'names'],
   'engine/store/journal': ['base', 'common'],

@@ -37,6 +37,7 @@ void frontend_conditions(void *arg, struct readiness *r)
 	                  "it is waiting for the accounts from the mupdate server");
 	readiness_require(r, gates, "capabilities", capabilities_is_settled(fe->capabilities),
 	                  "it has not tried every server yet");
+	readiness_require(r, GATE_READY, "backends", !reach_is_cut_off(fe->reach), "it reaches no backend");
 	/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
 	readiness_require(r, GATE_TAKEOVER, "copies", !awaits_registry && locations_is_followed(fe->locations),
 	                  "its own copies are still loading");

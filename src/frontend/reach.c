@@ -11,12 +11,14 @@
 #include "capabilities.h"
 #include "clock.h"
 #include "json.h"
+#include "log.h"
 #include "metric.h"
 
 #define TRY_EVERY_MS 10000
 #define JUST_BEGUN_MS 250
 #define GREETING_MS 3000
-#define NEW_MASTER_MS 2000 /* a new master refuses clients until its term has begun */
+#define NEW_MASTER_MS 2000    /* a new master refuses clients until its term has begun */
+#define CUT_OFF_AFTER_MS 8000 /* less than TRY_EVERY_MS, so that the second round of attempts decides */
 
 struct reach_target {
 	struct reach *owner;
@@ -33,9 +35,12 @@ struct reach_target {
 
 struct reach {
 	struct frontend *fe;
-	pthread_mutex_t lock; /* guards what follows */
-	struct map targets;   /* struct reach_target by its name, in lower case */
+	atomic_bool is_cut_off;
+	atomic_bool is_in_doubt; /* the next question about readiness begins a round of attempts */
+	pthread_mutex_t lock;    /* guards what follows */
+	struct map targets;      /* struct reach_target by its name, in lower case */
 	uint64_t tried_ms;
+	uint64_t isolated_ms; /* since when no server has been reached, or 0 */
 	bool is_stopped;
 };
 
@@ -51,6 +56,72 @@ static struct reach_target *target_of(struct reach *r, struct bytes server)
 		(void)map_put(&r->targets, bytes_of(name), t);
 	}
 	return t;
+}
+
+static struct reach_target *next_known(struct reach *r, struct map_iter *it)
+{
+	struct bytes name;
+	void *value;
+
+	while (map_next(&r->targets, it, &name, &value)) {
+		if (((struct reach_target *)value)->is_known)
+			return value;
+	}
+	return NULL;
+}
+
+static bool delivers_mail(const struct frontend *fe)
+{
+	return config_is_set(fe->config, "lmtp_listen") || config_is_set(fe->config, "lmtpsocket");
+}
+
+static bool has_live_master(const struct frontend *fe, const char *server)
+{
+	char address[LOCATIONS_ADDRESS_MAX];
+	uint64_t epoch;
+
+	return locations_master(fe->locations, server, SERVICE_IMAP, address, &epoch) &&
+	       !locations_lost_master(fe->locations, server, address);
+}
+
+/* Whether every service of every server fails, although the directory has last reported a live master. Servers that
+ * are down, or a single blocked service, must not take all frontends out of the load balancer. */
+static bool is_isolated(struct reach *r)
+{
+	struct map_iter it = { 0 };
+	const struct reach_target *t;
+	bool misses_master = false;
+
+	while ((t = next_known(r, &it)) != NULL) {
+		if (t->imap_failure == NULL && !t->is_open)
+			return false;
+		if (!has_live_master(r->fe, t->name))
+			continue;
+		if (t->lmtp_failure == NULL && !t->is_open && delivers_mail(r->fe))
+			return false;
+		misses_master = true;
+	}
+	return misses_master;
+}
+
+static void update_cut_off(struct reach *r)
+{
+	const uint64_t now_ms = clock_mono_ms();
+	bool is_cut_off;
+
+	if (!is_isolated(r))
+		r->isolated_ms = 0;
+	else if (r->isolated_ms == 0)
+		r->isolated_ms = now_ms;
+	if (r->isolated_ms != 0)
+		r->is_in_doubt = true;
+	is_cut_off = r->isolated_ms != 0 && now_ms - r->isolated_ms >= CUT_OFF_AFTER_MS;
+	if (atomic_exchange(&r->is_cut_off, is_cut_off) == is_cut_off)
+		return;
+	if (is_cut_off)
+		log_event(LOG_WARNING, "frontend.reach.lost");
+	else
+		log_event(LOG_INFO, "frontend.reach.recovered");
 }
 
 void reach_note(struct reach *r, const char *server, enum service service, const char *address, const char *why)
@@ -73,6 +144,7 @@ void reach_note(struct reach *r, const char *server, enum service service, const
 	failure = service == SERVICE_IMAP ? &t->imap_failure : &t->lmtp_failure;
 	free(*failure);
 	*failure = why == NULL ? NULL : must_printf("%s: %s", service == SERVICE_IMAP ? "IMAP" : "LMTP", why);
+	update_cut_off(r);
 	(void)pthread_mutex_unlock(&r->lock);
 }
 
@@ -131,26 +203,14 @@ static void try_target(struct frontend *fe, struct reach_target *t)
 	static const struct conn_events of_greeting = { .on_ready = await_greeting,
 		                                        .on_input = read_greeting,
 		                                        .on_closed = greeting_over };
-	bool delivers = config_is_set(fe->config, "lmtp_listen") || config_is_set(fe->config, "lmtpsocket");
 	uint64_t epoch;
 
 	capabilities_look(fe->capabilities, bytes_of(t->name));
-	if (!delivers || t->conn != NULL || !locations_master(fe->locations, t->name, SERVICE_LMTP, t->address, &epoch))
+	if (!delivers_mail(fe) || t->conn != NULL ||
+	    !locations_master(fe->locations, t->name, SERVICE_LMTP, t->address, &epoch))
 		return;
 	t->has_greeted = false;
 	t->conn = conn_dial(fe->home, t->address, NULL, GREETING_MS, &of_greeting, t);
-}
-
-static struct reach_target *next_known(struct reach *r, struct map_iter *it)
-{
-	struct bytes name;
-	void *value;
-
-	while (map_next(&r->targets, it, &name, &value)) {
-		if (((struct reach_target *)value)->is_known)
-			return value;
-	}
-	return NULL;
 }
 
 static void try_targets(void *arg)
@@ -170,9 +230,22 @@ void reach_try(struct reach *r)
 	(void)pthread_mutex_lock(&r->lock);
 	if (!r->is_stopped && clock_mono_ms() - r->tried_ms >= TRY_EVERY_MS) {
 		r->tried_ms = clock_mono_ms();
+		r->is_in_doubt = r->isolated_ms != 0;
 		loop_post(r->fe->home, try_targets, r);
 	}
 	(void)pthread_mutex_unlock(&r->lock);
+}
+
+void reach_doubt(struct reach *r)
+{
+	r->is_in_doubt = true;
+}
+
+bool reach_is_cut_off(struct reach *r)
+{
+	if (r->is_in_doubt)
+		reach_try(r);
+	return r->is_cut_off;
 }
 
 static const char *failure_of(const struct reach_target *t)

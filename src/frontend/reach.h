@@ -1,4 +1,5 @@
-/* reach.h - whether this frontend gets through to each server's master, for operators. No routing depends on it. */
+/* reach.h - whether this frontend gets through to each server's master, for operators and /readyz. No routing depends
+ * on it. */
 #ifndef ROOST_FRONTEND_REACH_H
 #define ROOST_FRONTEND_REACH_H
 
@@ -17,6 +18,11 @@ void reach_forget(struct reach *r, struct bytes server);
 void reach_note(struct reach *r, const char *server, enum service service, const char *address, const char *why);
 /* Somebody wants to know: begin to try all masters, unless that was done a few seconds ago. */
 void reach_try(struct reach *r);
+/* A session could not connect to a backend. */
+void reach_doubt(struct reach *r);
+/* Whether repeated attempts have reached no server, although one should be up. While that is so or in doubt, each call
+ * also does reach_try(), so a frontend without clients notices its recovery. */
+bool reach_is_cut_off(struct reach *r);
 /* Append "reaches" to a JSON object; append the metric. */
 void reach_json(struct reach *r, struct buffer *to);
 void reach_metrics(struct reach *r, struct buffer *to);

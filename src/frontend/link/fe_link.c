@@ -9,6 +9,7 @@
 #include "base64.h"
 #include "peer_link.h"
 #include "policy.h"
+#include "reach.h"
 
 #define LINK_DIAL_MS 3000
 
@@ -41,6 +42,8 @@ void fe_link_fail(struct fe_link *l, const char *why)
 {
 	if (l->is_ended)
 		return;
+	if (l->state != LINK_READY)
+		reach_doubt(l->shard->fe->reach);
 	fe_link_abort(l);
 	l->protocol->lost(l, why);
 }

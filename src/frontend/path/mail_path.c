@@ -14,6 +14,7 @@
 #include "log.h"
 #include "path_certificate.h"
 #include "path_private.h"
+#include "reach.h"
 #include "role.h"
 #include "thread.h"
 
@@ -107,8 +108,10 @@ static const char *find_program_list(struct mail_path *p)
 static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 {
 	const char *list = find_program_list(p);
-	/* An invalid certificate does not prevent a round, which reports it. */
-	const bool is_ready = !role_is_draining(p->fe->role) && readiness_check(frontend_conditions, p->fe, GATE_READY);
+	/* Neither an invalid certificate nor a broken network prevents a round, which reports them. */
+	const bool is_ready = !role_is_draining(p->fe->role) &&
+	                      (readiness_check(frontend_conditions, p->fe, GATE_READY) ||
+	                       reach_is_cut_off(p->fe->reach));
 	struct path_round *r = list != NULL && is_ready ? path_round_run(p, list) : NULL, *old;
 
 	if (p->is_stopping) {

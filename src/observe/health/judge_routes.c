@@ -259,9 +259,11 @@ static void judge_unready_frontend(struct health *h, struct health_daemon *f)
 	/* Earlier releases name no condition. */
 	const char *problem = unmet != NULL ? json_string_value(json_object_iter_value(json_object_iter(unmet)))
 	                                    : "it needs the mailbox list from the mupdate server";
+	/* These conditions have problems of their own. */
+	const size_t explained = (size_t)(json_object_get(unmet, "certificate") != NULL) +
+	                         (json_object_get(unmet, "backends") != NULL);
 
-	/* A certificate has a problem of its own. */
-	if (problem == NULL || (json_object_size(unmet) == 1 && json_object_get(unmet, "certificate") != NULL))
+	if (problem == NULL || (explained > 0 && json_object_size(unmet) == explained))
 		return;
 	health_blame(h, f, HEALTH_WARNING, "frontend_not_ready", health_say(h, "%s does not serve yet", f->name),
 	             health_say(h, "It reports that %s. If this lasts, read its log.", problem));

@@ -105,6 +105,7 @@ bench: deps-test all
 	@bench/fairness
 	@bench/instructions
 	@bench/cold
+	@bench/day
 	@if command -v weed >/dev/null; then bench/archive; else echo "bench/archive is skipped: it needs weed (SeaweedFS) on PATH"; fi
 	@bench/accounts
 	@bench/passwords

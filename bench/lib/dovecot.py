@@ -35,15 +35,16 @@ def available():
 class Dovecot:
     """One that is durable as Debian's is by default, and uses its processes again, which is when it is fastest. HIBERNATE: seconds after
     which an idle client leaves its process. CERTIFICATE: (certificate, key) for IMAP over TLS. COMPRESSES: mail is stored by zstd.
-    SPOOL: a directory for the mail, outside DIRECTORY. SPARE: IMAP processes that wait for a client."""
+    SPOOL: a directory for the mail, outside DIRECTORY. SPARE, LMTP_SPARE: processes that wait for a client. PASSWORD: of all users, with its scheme."""
 
     def __init__(self, directory, users, imap_port, lmtp_port, imaps_port=None, certificate=None, hibernate=0, compresses=False,
-                 storage="sdbox", spool=None, spare=8):
+                 storage="sdbox", spool=None, spare=8, lmtp_spare=32, password="{PLAIN}pw"):
         self.dir, self.users = directory, users
         self.imap, self.lmtp = f"127.0.0.1:{imap_port}", f"127.0.0.1:{lmtp_port}"
         self.imaps = f"127.0.0.1:{imaps_port}" if imaps_port else None
         self.certificate, self.hibernate, self.compresses = certificate, hibernate, compresses
         self.storage, self.spool, self.spare = storage, spool or f"{directory}/mail", spare
+        self.lmtp_spare, self.password = lmtp_spare, password
         self.process = None
 
     def write(self):
@@ -53,7 +54,7 @@ class Dovecot:
         os.chmod(self.dir, 0o755)
         shutil.chown(self.spool, "mail", "mail")
         with open(f"{self.dir}/passwd", "w") as f:
-            f.write("".join(f"{u}:{{PLAIN}}pw\n" for u in self.users))
+            f.write("".join(f"{u}:{self.password}\n" for u in self.users))
         port = lambda address: address.split(":")[1]
         tls = ""
         if self.certificate:
@@ -125,7 +126,7 @@ service imap {{
 service lmtp {{
   service_count = 0
   client_limit = 1
-  process_min_avail = 32
+  process_min_avail = {self.lmtp_spare}
   process_limit = 200
   inet_listener lmtp {{
     address = 127.0.0.1

@@ -356,11 +356,19 @@ static bool on_loop_spins(void *arg)
 	return !b->role->is_stopping && d != NULL && member_has_successor(d);
 }
 
+static bool is_only_member(void *arg)
+{
+	const struct backend *b = arg;
+	struct bytes second;
+
+	return !config_word(b->cfg, "sync_peers", 1, &second);
+}
+
 static void started(void *arg)
 {
-	static const struct loop_watch_events watch_events = { .hangs = on_loop_hangs,
-		                                               .spins = on_loop_spins,
-		                                               .spin_ms = SPIN_MS };
+	static const struct loop_watch_events watch_events = {
+		.hangs = on_loop_hangs, .spins = on_loop_spins, .spin_ms = SPIN_MS, .may_be_late = is_only_member
+	};
 	struct backend *b = arg;
 	const char *key = config_string(b->cfg, "imap_listen") != NULL ? "imap_listen" : "imaps_listen";
 

@@ -1,7 +1,7 @@
 /* time_trust.c - the process's clock history (clock_history.h), and the peers that disagree with it.
  *
- * Every call observes the clock first, so a jump is noticed before the new time is used. A thread does the same each
- * second, logs changes of the verdict, and saves the history. */
+ * Every call observes the clock first, so a jump is noticed before the new time is used. A thread, which wakes after
+ * a change and once a minute, logs changes of the verdict and saves the history. */
 #include "time_trust.h"
 
 #include <errno.h>
@@ -19,7 +19,8 @@
 #include "thread.h"
 #include "words.h"
 
-#define TRUST_TICK_MS 1000
+#define TRUST_TICK_MS 1000 /* while something has yet to be saved or reported */
+#define TRUST_RESTING_MS 60000
 #define TRUST_SAVE_S 600
 #define TRUST_MAX_PEERS 16
 #define TRUST_MAX_FILE 4096
@@ -41,7 +42,7 @@ static struct time_trust {
 
 	pthread_mutex_t lock; /* guards the following fields */
 	pthread_cond_t wake;
-	bool is_stopping;
+	bool is_stopping, has_news;
 	struct clock_history history;
 	struct peer_clock peers[TRUST_MAX_PEERS];
 	size_t peer_count;
@@ -64,8 +65,17 @@ static bool peer_disagrees(const struct peer_clock *p)
 	return llabs(p->ahead - p->accepted) > CLOCK_TOLERANCE_S;
 }
 
+static void wake_clock_watch(void)
+{
+	trust.has_news = true;
+	if (trust.is_watching)
+		(void)pthread_cond_signal(&trust.wake);
+}
+
 static void count_disputes(void)
 {
+	const bool had_disputes = trust.history.disputes > 0;
+
 	if (!trust.is_watching)
 		return;
 	trust.history.disputes = 0;
@@ -74,6 +84,8 @@ static void count_disputes(void)
 			trust.peers[i].accepted = 0;
 		trust.history.disputes += peer_disagrees(&trust.peers[i]);
 	}
+	if (had_disputes != (trust.history.disputes > 0))
+		wake_clock_watch();
 }
 
 static void observe_clock(void)
@@ -85,6 +97,8 @@ static void observe_clock(void)
 	for (size_t i = 0; i < trust.peer_count; i++)
 		trust.peers[i].ahead -= step;
 	count_disputes();
+	if (step != 0)
+		wake_clock_watch();
 }
 
 /* False, without the lock: this process keeps no history. */
@@ -171,6 +185,8 @@ void time_trust_compare(const char *name, enum clock_peer kind, struct bytes rea
 	if (!clock_history_read(reading, &peer) || !lock_and_observe())
 		return;
 	ahead = peer.wall - own->wall;
+	if (has_doubt() || llabs(ahead) > CLOCK_TOLERANCE_S || peer.lag_count > 0)
+		wake_clock_watch();
 	if (own->jump != 0 && clock_history_is_confirmed_by(own, &peer))
 		own->jump = 0;
 	if (kind != CLOCK_WITNESS)
@@ -197,6 +213,7 @@ void time_trust_confirm(uint64_t number, int64_t time)
 			trust.peers[i].accepted = trust.peers[i].ahead;
 	}
 	h->confirmation = (int64_t)number;
+	wake_clock_watch();
 	(void)pthread_mutex_unlock(&trust.lock);
 }
 
@@ -271,13 +288,16 @@ static void *watch_clock(void *arg)
 	(void)arg;
 	(void)pthread_mutex_lock(&trust.lock);
 	for (;;) {
-		const struct timespec next = clock_deadline(TRUST_TICK_MS);
 		const bool is_last = trust.is_stopping;
+		struct timespec next;
 
 		observe_clock();
+		trust.has_news = false;
 		report_and_save(&w);
 		if (is_last)
 			break;
+		next = clock_deadline(trust.has_news || trust.was_unreadable || w.failures > 0 ? TRUST_TICK_MS
+		                                                                               : TRUST_RESTING_MS);
 		if (!trust.is_stopping)
 			(void)pthread_cond_timedwait(&trust.wake, &trust.lock, &next);
 		/* It is reported late, so that a start that fails reports only its own error. */

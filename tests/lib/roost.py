@@ -221,7 +221,7 @@ class Daemon:
         return 0 if rc == -signal.SIGTERM and not self.has_started() else rc
 
     def applied(self):
-        """The LSN of a member's index now; its status page is a tick old. None: the index cannot be read at the moment."""
+        """The LSN of a member's index now; its status page may be older. None: the index cannot be read at the moment."""
         r = subprocess.run([self.executable, "dump", "-C", self.config], capture_output=True, timeout=60)
         return int(re.search(rb"\nlsn (\d+)", r.stdout)[1]) if r.returncode == 0 else None
 

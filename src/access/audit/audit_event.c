@@ -37,6 +37,9 @@ static struct {
 	pthread_mutex_t lock;
 	const struct config *_Atomic config; /* NULL unless the daemon is running */
 	struct event_queue queues[EVENT_QUEUES];
+	void (*wake)(void *arg);
+	void *arg;
+	bool is_awake;
 } recorder = { .lock = PTHREAD_MUTEX_INITIALIZER,
 	       .queues = { [ACCESS_QUEUE] = { .ring = AUDIT_OF_ACCESS, .share_limit = 500 },
 	                   [FAILED_LOGIN_QUEUE] = {
@@ -202,6 +205,10 @@ void audit_event(const struct audit_event *event)
 		(void)count_event(q, overflow, true);
 		json_decref(overflow);
 	}
+	if (recorder.config != NULL && !recorder.is_awake) {
+		recorder.is_awake = true;
+		recorder.wake(recorder.arg);
+	}
 	json_decref(entry);
 	(void)pthread_mutex_unlock(&recorder.lock);
 }
@@ -251,13 +258,19 @@ static void write_batch(struct event_queue *q)
 		registry_update(append_batch, end_batch, q);
 }
 
-void audit_events_write(void)
+bool audit_events_write(void)
 {
+	bool has_more;
+
 	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++)
 		write_batch(q);
+	(void)pthread_mutex_lock(&recorder.lock);
+	has_more = recorder.is_awake = count_unwritten() > 0;
+	(void)pthread_mutex_unlock(&recorder.lock);
+	return has_more;
 }
 
-void audit_events_start(const struct config *config)
+void audit_events_start(const struct config *config, void (*wake)(void *arg), void *arg)
 {
 	(void)pthread_mutex_lock(&recorder.lock);
 	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++) {
@@ -265,6 +278,8 @@ void audit_events_start(const struct config *config)
 		q->counts = json_object();
 		q->batch = json_array();
 	}
+	recorder.wake = wake;
+	recorder.arg = arg;
 	recorder.config = config;
 	(void)pthread_mutex_unlock(&recorder.lock);
 }

@@ -29,9 +29,10 @@ struct audit_event {
 /* It copies EVENT, and does nothing outside a daemon. */
 void audit_event(const struct audit_event *event);
 
-/* For the role, which calls audit_events_write() every AUDIT_EVENT_INTERVAL_MS, and stops after the registry. */
-void audit_events_start(const struct config *config);
-void audit_events_write(void);
+/* For the role, which stops after the registry. After WAKE(ARG), which is called on any thread, it calls
+ * audit_events_write() every AUDIT_EVENT_INTERVAL_MS until that returns false. */
+void audit_events_start(const struct config *config, void (*wake)(void *arg), void *arg);
+bool audit_events_write(void);
 void audit_events_stop(void);
 /* Append "audit_events" to a JSON object. */
 void audit_events_json(struct buffer *to);

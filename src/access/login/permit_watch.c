@@ -12,8 +12,10 @@
 #include "conn_certificate.h"
 #include "domain.h"
 #include "factors.h"
+#include "file_watch.h"
 #include "list.h"
 #include "log.h"
+#include "loop_beat.h"
 #include "registry.h"
 
 /* Domains have buckets of their own, so that an account never shares one with all sessions of a large domain. */
@@ -22,6 +24,8 @@
 #define PERMIT_BUCKETS (ACCOUNT_BUCKETS + DOMAIN_BUCKETS)
 #define PERMIT_SLICE_NS 1000000
 #define PERMIT_TICK_MS 500
+#define PERMIT_ALERT_TICKS 4 /* after an event; users_version() checks its file only once a second */
+#define PERMIT_RESTING_MS 5000
 
 /* The records that permit_judge() reads, except for domains. Their names are account ids or user names. */
 static const char *const permit_records[] = { ACCOUNT_RECORDS, LOGIN_RECORDS, NAME_RECORDS };
@@ -53,7 +57,10 @@ static struct {
 	const struct config *config;
 	struct users *users;
 	struct tls_context *tls;
+	struct loop *home;
 	struct timer *tick;
+	unsigned alert_ticks;
+	struct file_watch *users_file;
 	uint64_t users_version;
 	pthread_mutex_t lock;
 	struct permit_table *tables;
@@ -117,6 +124,13 @@ static void queue_permit_watch(struct list *queue, struct permit_watch *w)
 
 /* ---- judging ---- */
 
+static void alert_permit_watches(void *arg)
+{
+	if (permit_watches.tick != NULL && permit_watches.alert_ticks == 0)
+		timer_start_on_beat(permit_watches.tick, permit_watches.home, PERMIT_TICK_MS);
+	permit_watches.alert_ticks = PERMIT_ALERT_TICKS;
+}
+
 static void revoke_watched_session(struct permit_watch *w, const char *reason)
 {
 	const struct permit *p = w->permit;
@@ -155,7 +169,8 @@ static void judge_watched_session(struct permit_watch *w)
 	link_permit_watch(w);
 	if (v.state == PERMIT_UNKNOWN) {
 		queue_permit_watch(&own_permits->undecided, w);
-		own_permits->has_undecided = true;
+		if (!atomic_exchange(&own_permits->has_undecided, true))
+			loop_post(permit_watches.home, alert_permit_watches, NULL);
 	}
 }
 
@@ -329,10 +344,24 @@ static void check_every_permit(void *arg, struct bytes name)
 	permit_watches_check_all();
 }
 
+/* A file that cannot be watched is polled. */
+static void plan_permit_tick(bool has_new_users)
+{
+	const char *path = config_string(permit_watches.config, "users_file");
+
+	if (has_new_users)
+		permit_watches.alert_ticks = PERMIT_ALERT_TICKS;
+	if (permit_watches.alert_ticks > 0 && file_watch_add(permit_watches.users_file, path, FILE_WATCH_CONTENT))
+		permit_watches.alert_ticks--;
+	timer_start_on_beat(permit_watches.tick, permit_watches.home,
+	                    permit_watches.alert_ticks > 0 ? PERMIT_TICK_MS : PERMIT_RESTING_MS);
+}
+
 static void tick_permit_watches(void *arg)
 {
 	const uint64_t version = users_version(permit_watches.users);
 
+	plan_permit_tick(version != permit_watches.users_version);
 	if (version != permit_watches.users_version)
 		permit_watches_check_all();
 	permit_watches.users_version = version;
@@ -354,7 +383,9 @@ void permit_watches_open(struct loop *home, const struct config *config, struct 
 	permit_watches.users = users;
 	permit_watches.tls = tls;
 	permit_watches.tick = timer_new(home, tick_permit_watches, NULL);
-	timer_start(permit_watches.tick, PERMIT_TICK_MS, PERMIT_TICK_MS);
+	permit_watches.home = home;
+	permit_watches.users_file = file_watch_new(home, alert_permit_watches, NULL);
+	plan_permit_tick(true);
 	for (size_t i = 0; i < sizeof(permit_records) / sizeof(permit_records[0]); i++)
 		registry_watch(permit_records[i], check_permits_of_account, NULL);
 	registry_watch(DOMAIN_RECORDS, check_permits_of_domain, NULL);
@@ -365,6 +396,7 @@ void permit_watches_open(struct loop *home, const struct config *config, struct 
 void permit_watches_stop(void)
 {
 	timer_free(&permit_watches.tick);
+	file_watch_free(&permit_watches.users_file);
 }
 
 void permit_watches_close(void)

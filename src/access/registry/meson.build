@@ -4,6 +4,7 @@ layer_sources += files(
   'registry.c',
   'registry_age.c',
   'registry_batch.c',
+  'registry_problem.c',
   'registry_store.c',
   'registry_txn.c',
 )

@@ -14,6 +14,7 @@
 #include "log.h"
 #include "map.h"
 #include "registry_position.h"
+#include "registry_problem.h"
 #include "registry_store.h"
 #include "thread.h"
 
@@ -59,7 +60,7 @@ static struct {
 	struct kv *kv;
 	bool is_temporary, is_shared;
 	pthread_t thread;
-	atomic_bool is_complete, was_current, is_stopping, has_problem;
+	atomic_bool is_complete, was_current, is_stopping;
 	_Atomic(enum registry_state) state;
 	atomic_uint_fast64_t outdated_since_ms; /* the last connection, or the end of REGISTRY_CURRENT */
 	_Atomic(const struct registry_link *) link;
@@ -126,7 +127,7 @@ bool registry_can_update(void)
 
 bool registry_is_stuck(void)
 {
-	return atomic_load(&registry.has_problem) && (atomic_load(&registry.is_complete) || !registry.is_temporary) &&
+	return registry_has_problem() && (atomic_load(&registry.is_complete) || !registry.is_temporary) &&
 	       !registry_is_current();
 }
 
@@ -452,11 +453,11 @@ static void conclude(struct job *j)
 /* WHY is NULL when a write has succeeded. */
 static void set_problem(const struct fault *why)
 {
-	const bool is_new = why != NULL && !atomic_load(&registry.has_problem);
+	const bool is_new = why != NULL && !registry_has_problem();
 
 	(void)pthread_mutex_lock(&registry.lock);
 	registry.problem = why != NULL ? *why : (struct fault){ .kind = FAULT_NONE };
-	atomic_store(&registry.has_problem, why != NULL);
+	registry_note_problem(why != NULL);
 	(void)pthread_mutex_unlock(&registry.lock);
 	if (is_new)
 		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(why));
@@ -521,7 +522,7 @@ static void erase_if_due(void)
 /* Other copies write again in their next comparison, but the mupdate server's may get no further change. */
 static bool needs_trial_write(void)
 {
-	return atomic_load(&registry.has_problem) && !registry.is_temporary && registry_is_current();
+	return registry_has_problem() && !registry.is_temporary && registry_is_current();
 }
 
 /* The lock is held. False: it is time for an erasure or a trial write. */
@@ -601,7 +602,7 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	/* It is logged later, because a daemon that cannot start for the same reason should report that only once. */
 	registry.problem = registry.is_temporary && directory != NULL ? failure : (struct fault){ .kind = FAULT_NONE };
 	registry.has_unlogged_problem = registry.problem.kind != FAULT_NONE;
-	atomic_store(&registry.has_problem, registry.has_unlogged_problem);
+	registry_note_problem(registry.has_unlogged_problem);
 	if (registry.is_temporary && (registry.kv = registry_store_open_temporary(map_size, why)) == NULL)
 		return fault_context(why, "the registry");
 	t = kv_read(registry.kv, NULL);
@@ -685,7 +686,7 @@ void registry_json(struct buffer *to)
 		             registry.is_temporary ? registry_store_wanted_erasure(t) : registry_store_last_erasure(t));
 	kv_end(&t);
 	/* A stalled thread may hold the lock. */
-	if (atomic_load(&registry.has_problem)) {
+	if (registry_has_problem()) {
 		(void)pthread_mutex_lock(&registry.lock);
 		if (registry.problem.kind != FAULT_NONE)
 			json_key_string(to, "problem", bytes_of(registry.problem.what));

@@ -15,6 +15,7 @@
 #include "registry.h"
 #include "registry_backup.h"
 #include "registry_journal.h"
+#include "registry_problem.h"
 #include "store.h"
 #include "user_jobs.h"
 
@@ -330,13 +331,22 @@ static void survey(struct catch_up *c)
 	loop_work(c->loop, run_survey, surveyed, c);
 }
 
-/* No event reports that the registry has become stuck. */
+/* No event reports that the registry has become stuck, but it has a problem first. */
 static void check_registry(void *arg)
 {
 	struct catch_up *c = arg;
 
 	if (c->term.serves && registry_is_stuck() && !is_pausing(c))
 		survey(c);
+	if (c->ticker != NULL && registry_has_problem())
+		timer_start(c->ticker, CHECK_MS, 0);
+}
+
+static void note_registry_problem(void *arg)
+{
+	struct catch_up *c = arg;
+
+	loop_post(c->loop, check_registry, c);
 }
 
 static void start_here(void *arg)
@@ -345,7 +355,8 @@ static void start_here(void *arg)
 
 	c->timer = timer_new(c->loop, survey_later, c);
 	c->ticker = timer_new(c->loop, check_registry, c);
-	timer_start(c->ticker, CHECK_MS, CHECK_MS);
+	timer_start(c->ticker, CHECK_MS, 0);
+	registry_watch_problem(note_registry_problem, c);
 }
 
 static void survey_posted(void *arg)
@@ -524,6 +535,7 @@ static void stop_here(void *arg)
 	c->is_stopping = true;
 	timer_free(&c->timer);
 	timer_free(&c->ticker);
+	registry_watch_problem(NULL, NULL);
 }
 
 void catch_up_stop(struct catch_up *c)

@@ -18,7 +18,11 @@
 _Static_assert(PARTITIONS_MAX <= STORE_QUOTAS_MAX_PARTITIONS, "quotas must cover all partitions");
 
 #define SMALL_CHANGE_MS 30000 /* the delay before a change that does not matter is published */
+#define DOMAIN_COUNT_MS 1000  /* after a change */
+#define DOMAIN_RESTING_MS 60000
 #define MIN_SHARES 16
+
+extern struct background_job domain_usage;
 
 struct domain_quota {
 	char *root;
@@ -146,11 +150,13 @@ static void load_quotas(struct domains *d, const char *kind, struct bytes name)
 static void on_domain_record(void *arg, struct bytes name)
 {
 	load_quotas(arg, DOMAIN_RECORDS, name);
+	background_wake(&domain_usage, DOMAIN_COUNT_MS);
 }
 
 static void on_usage_record(void *arg, struct bytes name)
 {
 	load_quotas(arg, USAGE_RECORDS, name);
+	background_wake(&domain_usage, DOMAIN_COUNT_MS);
 }
 
 /* The rights and mailbox names of a session are chosen at its login. */
@@ -244,6 +250,8 @@ static void collect_figures(struct domains *d, struct publication **list)
 		} else if (q->differs_since_ms == 0) {
 			q->differs_since_ms = now_ms;
 		}
+		if (q->differs_since_ms != 0)
+			background_wake(&domain_usage, q->differs_since_ms + SMALL_CHANGE_MS - now_ms);
 	}
 	(void)pthread_mutex_unlock(&d->lock);
 }
@@ -293,7 +301,14 @@ static bool count_domains(struct task *t)
 	if (user_names_have_domains(b->cfg))
 		domain_count_scan(b->domains->count, t);
 	t->tenure = backend_tenure(b);
-	return !backend_may_serve(b) || !registry_can_update() || publish_domains(t, b->domains);
+	if (!backend_may_serve(b) || !registry_can_update())
+		return background_term() == 0;
+	return publish_domains(t, b->domains);
+}
+
+static uint64_t domain_interval_ms(const struct backend *b)
+{
+	return DOMAIN_RESTING_MS;
 }
 
 /* A replica counts too, so that it can enforce the quotas as soon as it becomes the master. */
@@ -301,7 +316,9 @@ struct background_job domain_usage = {
 	.name = "domain-usage",
 	.run = count_domains,
 	.runs_on_replicas = true,
-	.interval_ms = background_every_second,
+	.on_new_term = true,
+	.on_records = SITE_RECORDS,
+	.interval_ms = domain_interval_ms,
 };
 
 /* ---- life ---- */
@@ -309,11 +326,14 @@ struct background_job domain_usage = {
 void domains_changed(struct domains *d, size_t partition, const struct store_changes *changes)
 {
 	domain_count_changed(d->count, partition, changes);
+	if (user_names_have_domains(d->backend->cfg))
+		background_wake(&domain_usage, DOMAIN_COUNT_MS);
 }
 
 void domains_replaced(struct domains *d)
 {
 	domain_count_reset(d->count);
+	background_wake(&domain_usage, DOMAIN_COUNT_MS);
 }
 
 struct domains *domains_new(struct backend *b)

@@ -232,11 +232,6 @@ uint64_t background_term(void)
 	return atomic_load(&runner.term);
 }
 
-uint64_t background_every_second(const struct backend *b)
-{
-	return 1000;
-}
-
 struct background_job *const *background_jobs(void)
 {
 	return runner.jobs;

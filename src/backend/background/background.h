@@ -55,8 +55,6 @@ void background_wake(struct background_job *job, uint64_t delay_ms);
 void background_wake_now(void *job);
 /* A number that is new each time that this member begins to serve. It is 0 on a replica. */
 uint64_t background_term(void);
-/* For INTERVAL_MS. */
-uint64_t background_every_second(const struct backend *b);
 /* All jobs, followed by NULL. */
 struct background_job *const *background_jobs(void);
 

@@ -302,7 +302,7 @@ static void dispatch_turns(void *queue)
 	struct job_queue *q = queue;
 	const uint64_t now_ms = clock_mono_ms();
 	uint64_t wait_ms;
-	bool may_serve;
+	bool may_serve, has_sources = false;
 
 	if (q->is_stopping) {
 		timer_free(&q->timer);
@@ -318,13 +318,15 @@ static void dispatch_turns(void *queue)
 			fill_lane(l, now_ms);
 		else if (l->sources.n > 0)
 			wait_ms = MIN(wait_ms, SERVING_CHECK_MS);
+		has_sources = has_sources || l->sources.n > 0;
 		if (l->next_retry_ms > now_ms)
 			wait_ms = MIN(wait_ms, l->next_retry_ms - now_ms);
 	}
 	(void)pthread_mutex_unlock(&q->lock);
 	if (q->timer == NULL)
 		q->timer = timer_new(loop_current(), dispatch_turns, q);
-	timer_start(q->timer, wait_ms, 0);
+	if (has_sources)
+		timer_start(q->timer, wait_ms, 0);
 }
 
 bool job_turn_confirm_owner(struct job_turn *t, struct bytes user)

@@ -18,6 +18,7 @@
 #define BATCH_BYTES (2u << 20) /* that are read; with the pause that is 20 MB a second at most */
 #define BATCH_PAUSE_MS 100
 #define FIRST_BATCH_DELAY_MS 1000 /* the clients of a failover come first */
+#define RENEWAL_RESTING_MS 60000
 #define REFUSED_PAUSE_MS 60000
 /* Progress alone is journaled after so much work: the next master does no more than that again. */
 #define UNNOTED_BODIES 10000
@@ -171,13 +172,23 @@ static uint64_t renew_partition(struct task *t, size_t partition, struct renewal
 	return r->is_at_end ? 0 : BATCH_PAUSE_MS * MAX(r->bytes / BATCH_BYTES, 1);
 }
 
+/* No event reports a new format level. */
+static uint64_t renewal_interval_ms(const struct backend *b)
+{
+	return store_set_level(b->stores) < STORE_LEVEL_RENEW ? FIRST_BATCH_DELAY_MS : RENEWAL_RESTING_MS;
+}
+
+extern struct background_job renewal;
+
 /* The partitions take turns and share the pauses, so that a large or unreadable one does not delay the others. */
 static bool renew_structures(struct task *t)
 {
 	static struct renewal partitions[PARTITIONS_MAX];
 	bool has_ended[PARTITIONS_MAX] = { false };
+	struct store_changes causes = background_take_mailboxes(&renewal);
 	uint64_t longest_ms;
 
+	store_changes_fini(&causes);
 	do {
 		longest_ms = 0;
 		for (size_t i = 0; i < t->backend->stores->count; i++) {
@@ -195,6 +206,7 @@ struct background_job renewal = {
 	.run = renew_structures,
 	.retry_ms = REFUSED_PAUSE_MS,
 	.on_new_term = true,
+	.on_changes = STORE_CHANGE_CREATED | STORE_CHANGE_NAME, /* as when a user arrives */
 	.delay_ms = FIRST_BATCH_DELAY_MS,
-	.interval_ms = background_every_second,
+	.interval_ms = renewal_interval_ms,
 };

@@ -282,6 +282,7 @@ void client_came_up(struct mupdate_client *c)
 	backoff_worked(&c->backoff, clock_mono_ms());
 	conn_set_timeout(c->conn, 0);
 	c->pulse = pulse_new(c->loop, conn_daemon_patience() * (c->level > 0 ? 1 : OTHERS_PATIENCE), ask, is_silent, c);
+	pulse_cover(c->pulse, c->conn);
 	log_event(LOG_INFO, "peer.mupdate.connected", LOG_STR("peer", conn_peer(c->conn)));
 	(void)config_word(c->o.config, "mupdate_server", c->next_address - 1, &server);
 	roster_connected(c->o.roster, server);

@@ -11,6 +11,7 @@
 #include "backup_test.h"
 #include "change.h"
 #include "clock.h"
+#include "loop_beat.h"
 #include "registry.h"
 #include "roster_query.h"
 #include "storage_adoption.h"
@@ -19,6 +20,9 @@
 
 #define AGENT_BUSY_MS 50
 #define AGENT_IDLE_MS 1000
+#define AGENT_RESTING_MS 5000 /* between rounds */
+#define AGENT_ROUND_MS 60000  /* from the start of a round until the agent may rest */
+#define AGENT_UNUSED_MS 60000 /* on a site without backups */
 #define AGENT_SETTLE_MS 10000 /* for the master to journal all changes of accounts */
 #define AGENT_ACCEPT_MS 5000  /* for a replica, which may be of an older release, to start its run */
 
@@ -326,10 +330,22 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 	return update == NULL && state.is_master ? step_as_master(t, &state, now) : update;
 }
 
+/* A change of the records or a reload ends the pause. */
+static uint64_t agent_pause_ms(struct registry_txn *t)
+{
+	if (agent.round == 0)
+		return server_has_backups() ? AGENT_IDLE_MS : AGENT_UNUSED_MS;
+	if (agent.test.job != NULL || backup_run_is_open(own_run(t)) ||
+	    clock_mono_ms() < agent.round_ms + AGENT_ROUND_MS)
+		return AGENT_IDLE_MS;
+	return AGENT_RESTING_MS;
+}
+
 static void step_agent(void *arg)
 {
 	struct registry_txn *t;
 	bool is_busy = atomic_load(&agent.is_updating);
+	uint64_t pause_ms = AGENT_IDLE_MS;
 
 	(void)arg;
 	if (agent.timer == NULL)
@@ -337,6 +353,7 @@ static void step_agent(void *arg)
 	if (!is_busy && !atomic_exchange(&agent.has_update_failed, false) && registry_can_update()) {
 		t = registry_read();
 		pending_agent_update = next_agent_update(t);
+		pause_ms = agent_pause_ms(t);
 		registry_end(&t);
 		is_busy = pending_agent_update != NULL || agent.mail.job != NULL || agent.files.job != NULL ||
 		          agent.unsettled_ms != 0;
@@ -344,7 +361,10 @@ static void step_agent(void *arg)
 		if (pending_agent_update != NULL)
 			registry_update(decide_agent_update, agent_updated, NULL);
 	}
-	timer_start(agent.timer, is_busy ? AGENT_BUSY_MS : AGENT_IDLE_MS, 0);
+	if (is_busy)
+		timer_start(agent.timer, AGENT_BUSY_MS, 0);
+	else
+		timer_start_on_beat(agent.timer, agent.role->home, pause_ms);
 }
 
 static void wake_agent(void *loop, struct bytes name)
@@ -363,6 +383,11 @@ void backup_agent_start(struct role *r)
 	buffer_addf(&agent.name, "%s:%.300s", host, config_path(r->config));
 	registry_watch(BACKUP_ROUND_RECORDS, wake_agent, r->home);
 	timer_start(agent.timer, AGENT_IDLE_MS, 0);
+}
+
+void backup_agent_reload(void)
+{
+	step_agent(NULL);
 }
 
 void backup_agent_stop(void)

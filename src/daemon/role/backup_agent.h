@@ -8,6 +8,7 @@
 bool backup_agent_check_config(const struct config *c, struct fault *why);
 /* On the main thread. The stop follows registry_stop(), and needs no start. */
 void backup_agent_start(struct role *r);
+void backup_agent_reload(void);
 void backup_agent_stop(void);
 /* Append the age and the problems of the server's backup, if R is a member. Any thread. */
 void backup_agent_json(const struct role *r, struct buffer *to);

@@ -267,6 +267,8 @@ static void on_reload_signal(void *arg)
 	login_service_reload(r->login_service);
 	network_list_prepare(r->config, PRIVILEGED_NETWORKS);
 	lesson_port_reload();
+	role_naming_reload();
+	backup_agent_reload();
 	login_service_refresh(r->login_service);
 	permit_watches_check_all();
 	r->class->reloaded(r->arg, has_tls ? NULL : &why);

@@ -8,14 +8,25 @@ static struct timer *audit_timer;
 static void write_audit_events(void *unused)
 {
 	(void)unused;
-	audit_events_write();
+	if (audit_events_write())
+		timer_start(audit_timer, AUDIT_EVENT_INTERVAL_MS, 0);
+}
+
+static void start_audit_timer(void *unused)
+{
+	if (audit_timer != NULL)
+		timer_start(audit_timer, AUDIT_EVENT_INTERVAL_MS, 0);
+}
+
+static void wake_audit_timer(void *home)
+{
+	loop_post(home, start_audit_timer, NULL);
 }
 
 void role_audit_start(struct role *r)
 {
-	audit_events_start(r->config);
+	audit_events_start(r->config, wake_audit_timer, r->home);
 	audit_timer = timer_new(r->home, write_audit_events, NULL);
-	timer_start(audit_timer, AUDIT_EVENT_INTERVAL_MS, AUDIT_EVENT_INTERVAL_MS);
 }
 
 void role_audit_stop(void)

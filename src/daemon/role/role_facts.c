@@ -14,6 +14,7 @@
 #include "damaged_files.h"
 #include "json.h"
 #include "login_counts.h"
+#include "loop_beat.h"
 #include "metric.h"
 #include "peer_link.h"
 #include "registry_link.h"
@@ -195,6 +196,7 @@ static void sample_traffic(void *arg)
 	struct role *r = arg;
 	uint64_t sessions = 0;
 
+	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
 	for (const struct role_service *s = r->class->services; s->key != NULL; s++) {
 		if (strncmp(s->key, "lmtp", 4) != 0 && strcmp(s->key, "csync_listen") != 0 &&
 		    strncmp(s->key, "socketmap", 9) != 0 && strncmp(s->key, "dovecot", 7) != 0 &&
@@ -259,5 +261,5 @@ void role_facts_begin(struct role *r)
 	if (r->class->kind == ROSTER_FRONTEND)
 		graphs_start();
 	r->sampler = timer_new(r->home, sample_traffic, r);
-	timer_start(r->sampler, TRAFFIC_STEP_S * 1000, TRAFFIC_STEP_S * 1000);
+	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
 }

@@ -11,6 +11,7 @@
 #include "user_name.h"
 
 #define NAMING_CHECK_MS 1000
+#define NAMING_SETTLED_MS 60000
 
 /* A process has one role and one registry. */
 static struct {
@@ -115,10 +116,17 @@ static void inherit_rules(const json_t *site)
 	naming.inherited = json_deep_copy(site);
 }
 
+/* Whether only a change of the site's record or of the configuration can require an update. */
+static bool agrees_with_site(const json_t *site)
+{
+	return site != NULL && !naming_differs(site, naming.role->config, NULL) &&
+	       json_get_flag(site, NAMING_STRICT) == strict_accounts(naming.role->config);
+}
+
 static void check_naming(void *arg)
 {
 	struct registry_txn *t;
-	bool needs_update = false;
+	bool needs_update = false, is_settled;
 
 	(void)arg;
 	if (naming.timer == NULL || naming.is_updating)
@@ -129,7 +137,11 @@ static void check_naming(void *arg)
 	else
 		needs_update = !naming.is_published || should_adopt(t) || !has_published_strictness(t) ||
 		               should_switch_strictness(t);
+	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
+	             (!needs_update && agrees_with_site(naming_of_site(t)));
 	registry_end(&t);
+	timer_start(naming.timer, is_settled && registry_can_update() ? NAMING_SETTLED_MS : NAMING_CHECK_MS,
+	            NAMING_CHECK_MS);
 	if (needs_update && registry_can_update() && !role_is_draining(naming.role)) {
 		naming.is_updating = true;
 		registry_update(publish_rules, rules_published, NULL);
@@ -156,6 +168,12 @@ void role_naming_start(struct role *r)
 	if (r->class->kind != ROSTER_MUPDATE)
 		naming_watch(r->config);
 	registry_watch(SITE_RECORDS, site_record_changed, r->home);
+	registry_watch(NAMING_RECORDS, site_record_changed, r->home);
+}
+
+void role_naming_reload(void)
+{
+	check_naming(NULL);
 }
 
 void role_naming_stop(void)

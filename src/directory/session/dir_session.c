@@ -370,8 +370,11 @@ static void is_silent(void *arg)
 
 void dir_session_watch(struct dir_session *s, struct bytes options)
 {
-	if (s->pulse == NULL && option_words_find(options, "instance").n > 0)
-		s->pulse = pulse_new(s->dir->loop, conn_daemon_patience(), ask_for_life, is_silent, s);
+	if (s->pulse != NULL || option_words_find(options, "instance").n == 0)
+		return;
+	s->pulse = pulse_new(s->dir->loop, conn_daemon_patience(), ask_for_life, is_silent, s);
+	pulse_cover(s->pulse, s->conn);
+	pulse_defer_to_peer(s->pulse);
 }
 
 static void on_input(struct conn *c, void *arg)

@@ -21,12 +21,18 @@
 
 /* Commits that come together are taken together. */
 #define GATHER_MS 200
-/* An operator's request is a file. */
-#define POLL_MS 1000
+/* An operator's request is a file. A request for the status also makes the indexer look for it. */
+#define POLL_MS 10000
 /* Mailboxes that are remembered; beyond it all are looked at. */
 #define DIRTY_MAX 100000
 /* Names read through one view. */
 #define NAMES_PIECE 200
+
+void indexer_wake(struct indexer *ix)
+{
+	ix->is_woken = true;
+	(void)pthread_cond_signal(&ix->wake);
+}
 
 /* Sleep for at most MS, or until there is something new; while it GATHERS, commits do not count. False: the end. */
 static bool sleep_until_changed(struct indexer *ix, uint64_t ms, bool gathers)
@@ -35,8 +41,10 @@ static bool sleep_until_changed(struct indexer *ix, uint64_t ms, bool gathers)
 
 	(void)pthread_mutex_lock(&ix->lock);
 	ix->is_gathering = gathers;
-	if (!ix->is_stopping)
+	ix->is_resting = !gathers;
+	if (!ix->is_stopping && (gathers || !ix->is_woken))
 		(void)pthread_cond_timedwait(&ix->wake, &ix->lock, &until);
+	ix->is_woken = ix->is_gathering = ix->is_resting = false;
 	(void)pthread_mutex_unlock(&ix->lock);
 	return !atomic_load(&ix->is_ending);
 }
@@ -286,7 +294,7 @@ void indexer_stop(struct indexer **ixp)
 		(void)pthread_mutex_lock(&ix->lock);
 		ix->is_stopping = true;
 		atomic_store(&ix->is_ending, true);
-		(void)pthread_cond_signal(&ix->wake);
+		indexer_wake(ix);
 		(void)pthread_mutex_unlock(&ix->lock);
 		(void)pthread_join(ix->thread, NULL);
 	}
@@ -315,7 +323,7 @@ void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 		ix->wants_scan = true;
 	}
 	if (is_first && ix->dirty.n > 0 && !ix->is_gathering)
-		(void)pthread_cond_signal(&ix->wake);
+		indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 }
 
@@ -333,7 +341,7 @@ void indexer_replaced(struct indexer *ix)
 		ix->wants_rebuild = REBUILD_DAMAGED;
 		ix->serving = 0;
 	}
-	(void)pthread_cond_signal(&ix->wake);
+	indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 	(void)pthread_mutex_unlock(&ix->history);
 }
@@ -358,6 +366,13 @@ static uint64_t lag(struct indexer *ix)
 {
 	uint64_t applied = store_applied_lsn(ix->store), through = atomic_load(&ix->through);
 
+	(void)pthread_mutex_lock(&ix->lock);
+	if (ix->is_resting) {
+		if (!ix->wants_scan && ix->dirty.n == 0 && atomic_load(&ix->state) == INDEXER_CURRENT)
+			atomic_store(&ix->through, through = applied);
+		indexer_wake(ix);
+	}
+	(void)pthread_mutex_unlock(&ix->lock);
 	return applied > through ? applied - through : 0;
 }
 

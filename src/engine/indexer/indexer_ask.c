@@ -71,7 +71,7 @@ static void ask_failed(struct indexer *ix, uint64_t number, bool is_useless, con
 	if (is_useless) {
 		files_set_serving(ix, 0);
 		ix->wants_rebuild = REBUILD_DAMAGED;
-		(void)pthread_cond_signal(&ix->wake);
+		indexer_wake(ix);
 	}
 	(void)pthread_mutex_unlock(&ix->lock);
 	if (is_useless)

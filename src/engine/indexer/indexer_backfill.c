@@ -36,7 +36,7 @@ void indexer_add_archived(struct indexer *ix, mailbox_id_t mailbox, uint32_t fir
 		ix->backfills[ix->backfill_count++] = (struct backfill_range){ mailbox, first, last };
 	}
 	if (!ix->is_gathering)
-		(void)pthread_cond_signal(&ix->wake);
+		indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 }
 
@@ -93,7 +93,7 @@ static void *backfill_main(void *arg)
 	text_reader_free(reader);
 	(void)pthread_mutex_lock(&ix->lock);
 	atomic_store(&b->has_ended, true);
-	(void)pthread_cond_signal(&ix->wake);
+	indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 	return NULL;
 }

@@ -49,6 +49,7 @@ struct indexer {
 	pthread_mutex_t lock; /* guards this group; held briefly, because the writer takes it */
 	pthread_cond_t wake;
 	bool is_stopping, wants_scan;
+	bool is_woken, is_resting;
 	bool is_gathering; /* it rests after a round, and a commit does not wake it */
 	enum rebuild wants_rebuild;
 	lsn_t erase_to, erasing, erased;            /* requested, under way, and done; all 0 when the history changes */
@@ -157,5 +158,8 @@ bool files_need_rebuild(struct indexer *ix);
 bool files_are_stalled(struct indexer *ix);
 /* RESULT is a failure: log it, count it, and see that it is repaired. */
 void files_failed(struct indexer *ix, enum fulltext_result result, const struct fault *why);
+
+/* indexer.c: let the thread look for work. Under the lock. */
+void indexer_wake(struct indexer *ix);
 
 #endif

@@ -101,7 +101,7 @@ void indexer_erase(struct indexer *ix, lsn_t lsn)
 	(void)pthread_mutex_lock(&ix->lock);
 	if (lsn > ix->erase_to) {
 		ix->erase_to = lsn;
-		(void)pthread_cond_signal(&ix->wake);
+		indexer_wake(ix);
 	}
 	(void)pthread_mutex_unlock(&ix->lock);
 }
@@ -120,7 +120,7 @@ void indexer_compact(struct indexer *ix)
 {
 	(void)pthread_mutex_lock(&ix->lock);
 	ix->compactions++;
-	(void)pthread_cond_signal(&ix->wake);
+	indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 }
 

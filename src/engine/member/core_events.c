@@ -24,6 +24,7 @@
 #include "store_copy.h"
 #include "store_gap.h"
 #include "store_term.h"
+#include "ticker.h"
 #include "turn.h"
 
 enum { EVENTS_MAX = 4096 };
@@ -168,15 +169,25 @@ void core_publish_role(struct writer *w)
 	if (serves == w->is_serving)
 		return;
 	w->is_serving = serves;
+	ticker_stay_awake(w);
 	log_event(LOG_INFO, serves ? "driver.serving.began" : "driver.serving.ended",
 	          LOG_U64("epoch", replica_epoch(w->core)), LOG_U64("lsn", store_applied_lsn(w->partition->store)));
 	writer_report(w, member_note_serving, &serves, sizeof(serves));
+}
+
+/* Whether commits and beacons cause such events. Messages are judged where they arrive. */
+static bool is_routine_event(enum replica_event_type type)
+{
+	return type == EVENT_TICK || type == EVENT_ARRIVING || type == EVENT_MESSAGE || type == EVENT_FOLLOWED ||
+	       type == EVENT_LOCAL_APPENDED || type == EVENT_LOCAL_DURABLE || type == EVENT_APPLIED;
 }
 
 static void step(struct writer *w, const struct replica_event *ev)
 {
 	struct replica_event now = *ev;
 
+	if (!is_routine_event(ev->type))
+		ticker_stay_awake(w);
 	now.now_ms = clock_mono_ms();
 	replica_step(w->core, &now, &w->events->actions);
 	for (size_t i = 0; i < w->events->actions.count; i++) {
@@ -207,6 +218,7 @@ void core_event(struct writer *w, const struct replica_event *ev)
 	}
 	e->queue_count = 0;
 	e->is_acting = false;
+	ticker_follow_core(w);
 	core_publish_role(w);
 	turn_run(w->partition);
 }

@@ -14,6 +14,7 @@
 #include "member_private.h"
 #include "member_roll_call.h"
 #include "member_term.h"
+#include "ticker.h"
 
 bool member_may_serve(const struct local_member *m)
 {
@@ -92,8 +93,10 @@ static void run_writer_call(void *arg)
 {
 	struct writer_call *c = arg;
 
-	if (!*c->is_closed)
+	if (!*c->is_closed) {
+		ticker_stay_awake(c->is_closed == &c->writer->is_closed ? c->writer : c->writer->member->writers[0]);
 		c->fn(c->writer, c->data);
+	}
 	free(c);
 }
 
@@ -102,6 +105,7 @@ static void post_writer_call(struct loop *to, const bool *is_closed, struct writ
 	struct writer_call *c;
 
 	if (w->number == 0) {
+		ticker_stay_awake(w);
 		fn(w, data.p);
 		return;
 	}
@@ -218,6 +222,8 @@ void member_tick(struct local_member *m)
 	member_roll_call_tick(m);
 	mailbox_list_tick(m);
 	clock_exchange_tick(m);
+	if (!member_has_joined(m) || !member_is_ready(m))
+		ticker_soon(m->writers[0]);
 	if (m->is_stopping && !m->is_closed)
 		stop_tick(m);
 }

@@ -22,6 +22,7 @@
 #include "mailbox_list_private.h"
 #include "names.h"
 #include "store_view.h"
+#include "ticker.h"
 
 #define FIRST_PAUSE_MS 500
 #define LAST_PAUSE_MS 60000
@@ -61,6 +62,7 @@ void mailbox_list_retry_soon(struct local_member *m)
 {
 	m->mailboxes->pause_ms = FIRST_PAUSE_MS;
 	m->mailboxes->again_ms = clock_mono_ms() + FIRST_PAUSE_MS;
+	ticker_soon(m->writers[0]);
 }
 
 static void compare_after_pause(struct mailbox_list *l)
@@ -373,6 +375,10 @@ void mailbox_list_tick(struct local_member *m)
 {
 	retry_unstored(m);
 	retry_contested(m);
+	if (m->mailboxes->compare_ms != 0)
+		ticker_due(m->writers[0], m->mailboxes->compare_ms);
+	if (m->mailboxes->contested.n > 0 && m->is_serving)
+		ticker_due(m->writers[0], m->mailboxes->again_ms);
 }
 
 size_t mailbox_list_contested(const struct local_member *m)

@@ -1,5 +1,5 @@
-/* member_status.c - each writer's figures, made once a tick on its own loop and read from any thread. The first
- * one's stand for the member. */
+/* member_status.c - each writer's figures, which its loop writes when another thread asks for them. If the loop
+ * does not answer in time, the reader gets the previous ones. The first writer's figures stand for the member. */
 #include "member_status.h"
 
 #include <pthread.h>
@@ -20,16 +20,23 @@
 #include "metric.h"
 #include "pack_repair.h"
 #include "progress.h"
+#include "replica_rest.h"
 #include "salvager.h"
 #include "scrub.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
+#include "thread.h"
+#include "ticker.h"
 #include "time_trust.h"
 #include "turn.h"
+
+#define STATUS_PATIENCE_MS 250
+#define STATUS_FALLBACK_MS 1000 /* between two refreshes that nobody has asked for, while the figures change */
 
 struct status {
 	struct store_stats stats; /* of the last look */
 	uint64_t epoch;           /* likewise */
+	uint64_t refreshed_ms;
 	/* For each member. */
 	struct lag {
 		struct progress progress; /* as entries */
@@ -39,12 +46,17 @@ struct status {
 	pthread_mutex_t lock;         /* guards what follows */
 	struct buffer json, problems; /* members of an object, of an array */
 	struct buffer metrics;
+	bool is_running;
+	uint64_t asked, answered; /* counts of requests, of which one is open at most */
+	struct timespec deadline; /* of that one */
+	pthread_cond_t has_answered;
 };
 
 void member_status_open(struct writer *w)
 {
 	w->status = must_calloc(1, sizeof(*w->status));
 	(void)pthread_mutex_init(&w->status->lock, NULL);
+	thread_cond_init(&w->status->has_answered);
 	/* Until the first refresh, or the page would pass for another program's. */
 	json_key_string(&w->status->json, "server", bytes_of(w->server));
 	json_key_string(&w->status->json, "member", bytes_of(w->name));
@@ -57,6 +69,7 @@ void member_status_free(struct writer *w)
 	buffer_fini(&s->json);
 	buffer_fini(&s->problems);
 	buffer_fini(&s->metrics);
+	(void)pthread_cond_destroy(&s->has_answered);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s);
 	w->status = NULL;
@@ -285,6 +298,7 @@ void member_status_refresh(struct writer *w)
 
 	if (!p->is_replacing)
 		store_get_stats(p->store, &s->stats);
+	s->refreshed_ms = clock_mono_ms();
 	s->epoch = replica_epoch(w->core);
 	write_status(w, &json);
 	write_problems(w, &problems);
@@ -305,6 +319,56 @@ void member_status_follow_term(struct writer *w, bool begins_to_serve)
 		member_status_refresh(w);
 }
 
+void member_status_tick(struct writer *w)
+{
+	const struct status *s = w->status;
+
+	if ((s->refreshed_ms == 0 || clock_mono_ms() >= s->refreshed_ms + STATUS_FALLBACK_MS) &&
+	    (ticker_is_awake(w) || replica_rests_until(w->core) == 0 || s->stats.applied != replica_committed(w->core)))
+		member_status_refresh(w);
+}
+
+void member_status_set_running(struct writer *w, bool is_running)
+{
+	(void)pthread_mutex_lock(&w->status->lock);
+	w->status->is_running = is_running;
+	(void)pthread_mutex_unlock(&w->status->lock);
+}
+
+static void answer_status_request(void *arg)
+{
+	struct writer *w = arg;
+	struct status *s = w->status;
+
+	ticker_catch_up(w);
+	if (!w->is_closed)
+		member_status_refresh(w);
+	(void)pthread_mutex_lock(&s->lock);
+	s->answered++;
+	(void)pthread_cond_broadcast(&s->has_answered);
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
+/* Readers share the open request and its deadline, so a writer that hangs delays the admin port only once. */
+static void await_new_figures(struct writer *w)
+{
+	struct status *s = w->status;
+	struct timespec deadline;
+	uint64_t request;
+
+	(void)pthread_mutex_lock(&s->lock);
+	if (s->is_running && s->answered == s->asked) {
+		s->asked++;
+		s->deadline = clock_deadline(STATUS_PATIENCE_MS);
+		loop_post(w->loop, answer_status_request, w);
+	}
+	request = s->asked;
+	deadline = s->deadline;
+	while (s->answered < request && pthread_cond_timedwait(&s->has_answered, &s->lock, &deadline) == 0)
+		continue;
+	(void)pthread_mutex_unlock(&s->lock);
+}
+
 /* Append TEXT, which is one of S's, behind a comma where JSON needs one. */
 static void add_figures(struct status *s, const struct buffer *text, struct buffer *to)
 {
@@ -319,6 +383,7 @@ void member_status_json(struct local_member *m, size_t partition, struct buffer 
 {
 	struct status *s = m->writers[partition]->status;
 
+	await_new_figures(m->writers[partition]);
 	add_figures(s, &s->json, to);
 }
 
@@ -332,6 +397,7 @@ void member_metrics(struct local_member *m, size_t partition, struct buffer *to)
 {
 	struct status *s = m->writers[partition]->status;
 
+	await_new_figures(m->writers[partition]);
 	(void)pthread_mutex_lock(&s->lock);
 	buffer_add(to, buffer_bytes(&s->metrics));
 	(void)pthread_mutex_unlock(&s->lock);

@@ -10,6 +10,7 @@
 #include "member_private.h"
 #include "member_status.h"
 #include "snapshot_receive.h"
+#include "ticker.h"
 
 _Static_assert(PARTITIONS_MAX <= BALLOT_CORES_MAX, "each partition has a vote");
 
@@ -97,6 +98,8 @@ static void continue_promotion(struct local_member *m)
 {
 	bool (*const prepare)(void *arg) = m->o.events->prepare_hand_over;
 
+	if (m->promotion_due_ms != 0)
+		ticker_soon(m->writers[0]);
 	if (m->promotion_due_ms == 0 ||
 	    (member_may_serve(m) && prepare != NULL && !prepare(m->o.arg) && clock_mono_ms() < m->promotion_due_ms))
 		return;

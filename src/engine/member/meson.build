@@ -16,6 +16,7 @@ layer_sources += files(
   'moving_trees.c',
   'own_partitions.c',
   'progress.c',
+  'ticker.c',
   'witness.c',
   'witness_process.c',
   'writer.c',

@@ -27,6 +27,7 @@
 #include "salvager.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
+#include "ticker.h"
 #include "turn.h"
 #include "writer_loads.h"
 
@@ -117,6 +118,11 @@ static void take_request(void *arg)
 	struct submitted *g = arg;
 	struct writer *w = g->writer;
 
+	/* The writer's own requests come in series, which its ticks continue. */
+	if (g->request->loop == w->loop)
+		ticker_stay_awake(w);
+	else
+		ticker_soon(w);
 	if (w->is_closed || replica_role(w->core) != REPLICA_MASTER ||
 	    member_has_left_tenure(w->member, g->request->tenure)) {
 		g->request->answer.result = STORE_NOT_MASTER;
@@ -158,21 +164,19 @@ void writer_close(struct writer *w)
 	archiver_close(p);
 	links_close(w);
 	salvager_close(p);
-	timer_free(&w->ticker);
+	ticker_stop(w);
+	member_status_set_running(w, false);
 }
 
-static void on_tick(void *arg)
+static void on_tick(struct writer *w)
 {
-	struct writer *w = arg;
 	struct member_partition *p = w->partition;
 
-	links_note_arriving(w);
-	core_event_lsn(w, EVENT_TICK, 0, 0);
 	flusher_tick(p);
 	entry_stream_pump_all(w); /* what copy_rate kept back */
 	snapshot_send_tick(p);
 	snapshot_receive_tick(p);
-	member_status_refresh(w);
+	member_status_tick(w);
 	if (!p->is_replacing)
 		partition_tick(p);
 	if (w->number == 0)
@@ -181,8 +185,6 @@ static void on_tick(void *arg)
 
 void writer_start(struct writer *w)
 {
-	uint64_t tick_ms = config_number(w->o->config, "lease_ms") / 20;
-
 	if (w->number > 0)
 		log_set_partition(w->partition->name);
 	loop_prefer(w->loop); /* a beacon that comes late costs the term */
@@ -190,8 +192,8 @@ void writer_start(struct writer *w)
 	pack_repair_restart(w->partition);
 	atomic_store(&w->has_started, true);
 	salvager_open(w->partition);
-	w->ticker = timer_new(w->loop, on_tick, w);
-	timer_start(w->ticker, 1, tick_ms < 2 ? 2 : tick_ms > 50 ? 50 : tick_ms);
+	ticker_start(w, on_tick);
+	member_status_set_running(w, true);
 }
 
 /* sync_peers: MEMBER=HOST:PORT of every member, this one among them. A server of one member needs no row. */

@@ -35,7 +35,7 @@ struct writer {
 	size_t number;
 	struct member_partition *partition;
 	struct loop *loop;
-	struct timer *ticker;
+	struct ticker *ticker;
 
 	/* The members of this server, and the connections with them. */
 	size_t self, count;

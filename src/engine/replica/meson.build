@@ -9,6 +9,7 @@ layer_sources += files(
   'on_tick.c',
   'partition_run.c',
   'replica.c',
+  'replica_rest.c',
   'resume.c',
   'roll_call.c',
 )

@@ -166,7 +166,7 @@ static void note_time(struct replica *r, uint64_t now_ms)
 
 	if (now_ms <= r->now_ms)
 		return;
-	if (now_ms - r->now_ms > most_ms) {
+	if (now_ms - r->now_ms > r->o.lease_ms / 4) { /* longer than any rest (replica_rest.c) */
 		r->heard_ms += now_ms - r->now_ms - most_ms;
 		r->woke_ms = now_ms >= r->woke_ms + r->o.lease_ms ? now_ms : r->woke_ms;
 	}

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "conn_private.h"
 
 #define PARTS 5
 #define ASK_AFTER 2
@@ -13,7 +14,8 @@
 struct pulse {
 	struct timer *timer;
 	uint64_t part_ms;
-	unsigned parts; /* without a word */
+	uint64_t deferral_ms; /* of the question */
+	unsigned parts;       /* without a word; the timer sleeps through those before the question */
 	loop_fn *ask, *silent;
 	void *arg;
 };
@@ -25,6 +27,8 @@ static void tick(void *arg)
 	p->parts++;
 	if (p->parts == PARTS)
 		timer_start(p->timer, LAST_LOOK_MS, p->part_ms);
+	else if (p->parts == ASK_AFTER)
+		timer_start(p->timer, p->part_ms - p->deferral_ms, p->part_ms);
 	if (p->parts == ASK_AFTER)
 		p->ask(p->arg);
 	else if (p->parts == PARTS + 1)
@@ -37,13 +41,24 @@ struct pulse *pulse_new(struct loop *l, uint64_t patience_ms, loop_fn *ask, loop
 
 	*p = (struct pulse){ .part_ms = patience_ms / PARTS, .ask = ask, .silent = silent, .arg = arg };
 	p->timer = timer_new(l, tick, p);
-	timer_start(p->timer, p->part_ms, p->part_ms);
+	pulse_heard(p);
 	return p;
+}
+
+void pulse_cover(const struct pulse *p, struct conn *c)
+{
+	c->has_pulse = PARTS * p->part_ms <= conn_daemon_patience();
+}
+
+void pulse_defer_to_peer(struct pulse *p)
+{
+	p->deferral_ms = p->part_ms / 4;
 }
 
 void pulse_heard(struct pulse *p)
 {
-	p->parts = 0;
+	p->parts = ASK_AFTER - 1;
+	timer_start(p->timer, ASK_AFTER * p->part_ms + p->deferral_ms, p->part_ms);
 }
 
 void pulse_free(struct pulse **p)

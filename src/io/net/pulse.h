@@ -5,11 +5,16 @@
 
 #include "loop.h"
 
+struct conn;
 struct pulse;
 
 /* Call ASK(ARG) when nothing was heard for two fifths of PATIENCE_MS, and SILENT(ARG) once after all of it. Both may
  * free the pulse. */
 struct pulse *pulse_new(struct loop *l, uint64_t patience_ms, loop_fn *ask, loop_fn *silent, void *arg);
+/* P watches C until that closes, so the loop need not check whether C's output is acknowledged. */
+void pulse_cover(const struct pulse *p, struct conn *c);
+/* The peer has a pulse too. Ask a little later than it does, so that one question serves both. */
+void pulse_defer_to_peer(struct pulse *p);
 /* Something came. */
 void pulse_heard(struct pulse *p);
 /* Sets *P to NULL; NULL is allowed. */

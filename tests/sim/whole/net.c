@@ -8,6 +8,7 @@
 
 #include "alloc.h"
 #include "conn.h"
+#include "file_watch.h"
 #include "listener.h"
 #include "whole.h"
 
@@ -167,6 +168,23 @@ void timer_free(struct timer **tp)
 	*at = t->next;
 	free(t);
 	*tp = NULL;
+}
+
+/* No command runs here, so no watched file changes. */
+
+struct file_watch *file_watch_new(struct loop *l, loop_fn *changed, void *arg)
+{
+	return NULL;
+}
+
+bool file_watch_add(struct file_watch *watch, const char *path, enum file_watch_kind kind)
+{
+	return true;
+}
+
+void file_watch_free(struct file_watch **watch)
+{
+	*watch = NULL;
 }
 
 /* Connections. */

@@ -14,6 +14,7 @@
 #include "registry.h"
 #include "storage_adoption.h"
 #include "store_copy.h"
+#include "ticker.h"
 
 #define SITE_CHECK_MS 200
 #define JOB_RETRY_FIRST_MS 250
@@ -168,6 +169,8 @@ void archiver_tick(struct member_partition *p)
 	if (a->archive != NULL && (a->site == 0 || clock_mono_ms() >= a->site_ms + SITE_CHECK_MS) &&
 	    registry_suits(REGISTRY_TO_READ))
 		read_site(a);
+	if (a->archive != NULL)
+		ticker_soon(a->writer);
 	if (!is_keeper_checking(a))
 		a->checked_ms = clock_mono_ms();
 	if (replica_role(a->writer->core) != REPLICA_MASTER)

@@ -19,6 +19,7 @@
 #include "store_copy.h"
 #include "store_erase.h"
 #include "store_gap.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define REQUEST_POLL_MS 200
@@ -249,6 +250,8 @@ void cleanup_tick(struct member_partition *p)
 	struct cleanup *c = p->cleanup;
 
 	describe_pass(c);
+	if (c->request >= 0)
+		ticker_soon(p->writer);
 	if (p->writer->is_stopping || clock_mono_ms() < c->poll_ms)
 		return;
 	c->poll_ms = clock_mono_ms() + REQUEST_POLL_MS;

@@ -16,6 +16,7 @@
 #include "parcel.h"
 #include "store_compact.h"
 #include "store_view.h"
+#include "ticker.h"
 #include "turn.h"
 #include "writer_loads.h"
 
@@ -265,11 +266,26 @@ static void review_kept_mail(struct member_partition *p)
 		warn_of_drop(p, FUTILE_PAUSE_MS);
 }
 
+static void measure_again(struct writer *w, const void *data)
+{
+	w->partition->space->measure_ms = 0;
+}
+
+/* Other partitions of the disk may be resting, and have to begin freeing space within SETTLE_MS. */
+static void alert_all_partitions(struct writer *w, const void *data)
+{
+	member_tell_all(w->member, measure_again, NULL, 0);
+}
+
 void disk_space_report(struct member_partition *p, bool is_freeing)
 {
 	struct disk_space *d = p->space;
 	const struct disk_state state = read_disk_state(p);
 
+	if (state.is_full && d->full_since_ms == 0)
+		writer_report(p->writer, alert_all_partitions, NULL, 0);
+	if (state.is_full || d->is_nearly_full)
+		ticker_stay_awake(p->writer);
 	track_since(&d->full_since_ms, state.is_full);
 	if (state.is_full && !is_freeing && clock_mono_ms() < d->full_since_ms + MOVE_WAIT_MS)
 		is_freeing = has_unfinished_move(p);

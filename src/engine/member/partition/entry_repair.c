@@ -22,6 +22,7 @@
 #include "pack_repair.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
+#include "ticker.h"
 
 #define ASK_MS 3000
 #define BUSY_MS 100      /* before a member that was busy is asked again */
@@ -263,6 +264,7 @@ static void begin_repair(void *arg)
 	list_push(&r->waiting, &wish->waiting);
 	list_push(&repairs->running, &r->running);
 	repairs->running_count++;
+	ticker_stay_awake(p->writer);
 	repairs->counts.damaged += !number_set_has(&repairs->unrepaired, r->lsn);
 	log_event(LOG_ERROR, "driver.entry.damaged", LOG_U64("lsn", r->lsn));
 	ask_next_member(r);
@@ -399,6 +401,7 @@ void entry_repair_tick(struct member_partition *p)
 	{
 		struct repair *r = LIST_OBJECT(l, struct repair, running);
 
+		ticker_stay_awake(w);
 		/* A large one comes on a slow line for longer. */
 		if (r->peer != NOBODY && w->peers[r->peer].link != NULL &&
 		    link_is_moving(w->peers[r->peer].link, &r->had))

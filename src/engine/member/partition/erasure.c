@@ -17,6 +17,7 @@
 #include "metric.h"
 #include "scrub.h"
 #include "store_erase.h"
+#include "ticker.h"
 #include "time_trust.h"
 #include "words.h"
 #include "writer.h"
@@ -261,6 +262,8 @@ void erasure_tick(struct member_partition *p)
 	}
 	if (applied != e->request_lsn && clock_mono_ms() >= e->request_ms)
 		read_request(p);
+	else if (applied != e->request_lsn)
+		ticker_due(p->writer, e->request_ms);
 	if (clock_mono_ms() >= e->unerased_ms)
 		list_unerased(p);
 	if (overdue_s(p) > 0 && !e->was_overdue)

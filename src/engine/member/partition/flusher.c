@@ -9,6 +9,7 @@
 #include "entry_stream.h"
 #include "log.h"
 #include "thread.h"
+#include "ticker.h"
 #include "turn.h"
 #include "writer.h"
 
@@ -127,6 +128,7 @@ static void report_journal_failure(struct member_partition *p, const struct faul
 void flusher_note_failure(struct member_partition *p)
 {
 	p->flusher->has_unreported_failure = true;
+	ticker_soon(p->writer);
 }
 
 /* A write or sync may never end, as where the line to the storage is cut, and this loop would go on telling the others

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "keyword_census.h"
 #include "store_view.h"
+#include "ticker.h"
 #include "view_others.h"
 #include "writer.h"
 
@@ -176,6 +177,8 @@ void keyword_sweep_tick(struct member_partition *p)
 	struct keyword_sweep *s = p->keywords;
 	const uint64_t now = clock_mono_ms();
 
+	if (writer_may_serve(w) && (s->is_busy || s->is_in_round || now < s->crowded_ms))
+		ticker_due(w, s->step_ms);
 	if (s->is_busy || now < s->step_ms || w->is_stopping || !writer_may_serve(w) ||
 	    store_format_level(p->store) < STORE_LEVEL_KEYWORD_SETS)
 		return;

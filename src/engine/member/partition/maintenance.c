@@ -18,6 +18,7 @@
 #include "store_erase.h"
 #include "store_tidy.h"
 #include "thread.h"
+#include "ticker.h"
 #include "turn.h"
 #include "writer.h"
 
@@ -127,6 +128,7 @@ bool maintenance_cannot_compact(const struct member_partition *p)
 void maintenance_want_checkpoint(struct member_partition *p)
 {
 	p->maintenance->wants_checkpoint = true;
+	ticker_soon(p->writer);
 }
 
 bool maintenance_start(struct member_partition *p, struct fault *why)

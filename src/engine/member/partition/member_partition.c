@@ -24,6 +24,9 @@
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
 #include "store_copy.h"
+#include "store_gap.h"
+#include "store_tidy.h"
+#include "ticker.h"
 #include "turn.h"
 #include "writer.h"
 #include "writer_loads.h"
@@ -90,6 +93,10 @@ void partition_tick(struct member_partition *p)
 	pack_repair_tick(p);
 	reported_damage_tick(p);
 	scrub_tick(p);
+	if (maintenance_is_busy(p) || cleanup_is_running(p) || flusher_is_busy(p) || partition_has_readers(p) ||
+	    store_has_gap(p->store) || store_wants_tidying(p->store, false) ||
+	    (conversion_state(p) != CONVERSION_DONE && conversion_state(p) != CONVERSION_TOO_EARLY))
+		ticker_soon(p->writer);
 }
 
 void partition_free(struct member_partition **pp)

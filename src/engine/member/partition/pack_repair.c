@@ -19,6 +19,7 @@
 #include "store_copy.h"
 #include "store_pack_repair.h"
 #include "store_pack_scan.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define SURVEY_MS 60000
@@ -411,6 +412,8 @@ void pack_repair_tick(struct member_partition *p)
 	struct pack_repair *r = p->pack_repair;
 	const uint64_t now = clock_mono_ms();
 
+	if (r->run != NULL || r->pack != 0 || r->waiting.count > 0)
+		ticker_soon(p->writer);
 	if (!may_start_job(p))
 		return;
 	if (r->run != NULL)
@@ -429,6 +432,7 @@ void pack_repair_request(struct member_partition *p, uint64_t pack)
 		return;
 	number_set_add(&r->waiting, pack);
 	r->round_ms = 0;
+	ticker_soon(p->writer);
 	if (pack != PACK_OF_LOST_BODIES)
 		return;
 	log_missing_pack(p, pack);

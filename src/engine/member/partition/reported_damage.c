@@ -14,6 +14,7 @@
 #include "store_damage.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define REPORT_POLL_MS 200
@@ -135,6 +136,8 @@ void reported_damage_tick(struct member_partition *p)
 {
 	struct reported_damage *r = p->reported;
 
+	if (r->is_working || r->has_file || r->next < r->report.entries.count)
+		ticker_soon(p->writer);
 	if (r->is_working || p->writer->is_stopping || store_first_complete_lsn(p->store) != 0 ||
 	    is_repairing_reported(p) || (r->next == r->report.entries.count && !take_next_report(p)))
 		return;

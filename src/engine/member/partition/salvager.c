@@ -16,6 +16,7 @@
 #include "log.h"
 #include "salvage_merge.h"
 #include "salvager_private.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define LOOK_MS 1000
@@ -407,6 +408,8 @@ void salvager_tick(struct member_partition *p)
 	uint64_t now = clock_mono_ms();
 	struct fault why;
 
+	if (s->count > 0)
+		ticker_due(w, s->look_ms);
 	if (now < s->look_ms || w->is_closed)
 		return;
 	s->look_ms = now + LOOK_MS;

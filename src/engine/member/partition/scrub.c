@@ -20,6 +20,7 @@
 #include "store_copy.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define PIECES_PER_S 10
@@ -227,6 +228,8 @@ void scrub_tick(struct member_partition *p)
 	struct scrub *s = p->scrub;
 	const uint64_t now = clock_mono_ms(), rate = config_number(w->o->config, "verify_rate");
 
+	if (s->has_begun || s->is_requested || rate != 0)
+		ticker_due(w, s->is_requested ? now : s->due_ms);
 	if (s->is_running || w->is_stopping || (s->index != NULL && s->phase != SCRUB_INDEX && !end_index_check(p)))
 		return;
 	if (s->has_begun ? now < s->due_ms : !s->is_requested && (rate == 0 || now < s->due_ms))
@@ -252,6 +255,7 @@ void scrub_tick(struct member_partition *p)
 void scrub_request(struct member_partition *p)
 {
 	p->scrub->is_requested = true;
+	ticker_soon(p->writer);
 }
 
 void scrub_recheck_damage(struct member_partition *p)

@@ -7,7 +7,7 @@
 #include "member_private.h"
 #include "time_trust.h"
 
-#define CLOCK_EXCHANGE_MS 5000
+#define CLOCK_EXCHANGE_MS 4500 /* so that it is due at each tick of a resting writer */
 /* An answer that took longer shows a time that has passed. */
 #define CLOCK_ANSWER_MS 10000
 

@@ -24,6 +24,7 @@
 #include "snapshot_send.h"
 #include "store_copy.h"
 #include "store_term.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define AUTH_FRAME_MAX 4096
@@ -127,13 +128,19 @@ static void note_kept(const struct writer *w, struct replica_event *ev)
 	ev->kept.prefers_copy = store_checkpoint_lsn(s) > store_last_lsn(s) / 2;
 }
 
+static bool is_routine_message(enum message_type type)
+{
+	return type == MESSAGE_ENTRIES || type == MESSAGE_ACK || type == MESSAGE_BEACON || type == MESSAGE_BEACON_ACK ||
+	       type == MESSAGE_CLOCK;
+}
+
 static void take_message(struct link *l, struct bytes frame)
 {
 	struct writer *w = l->writer;
 	struct member_partition *p = w->partition;
 	struct history *history = must_calloc(1, sizeof(*history));
 	struct replica_event ev = { .type = EVENT_MESSAGE, .peer = l->peer };
-	struct peer_message msg;
+	struct peer_message msg = { 0 };
 	struct fault why;
 
 	if (!message_read(frame, &msg, history, &why)) {
@@ -176,6 +183,8 @@ static void take_message(struct link *l, struct bytes frame)
 		if (msg.type == MESSAGE_WELCOME)
 			snapshot_receive_discard(p);
 	}
+	if (!is_routine_message(msg.type))
+		ticker_stay_awake(w);
 	free(history);
 }
 

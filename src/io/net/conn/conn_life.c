@@ -105,7 +105,7 @@ static void look(struct list *m)
 
 void conn_life_wrote(struct conn *c)
 {
-	if (list_is_empty(&c->unacked) && c->state != CONN_CLOSED)
+	if (list_is_empty(&c->unacked) && !c->has_pulse && c->state != CONN_CLOSED)
 		loop_look_at(c->loop, &c->unacked, look);
 }
 

@@ -9,10 +9,12 @@
 #include <time.h>
 
 #include "alloc.h"
+#include "loop_beat.h"
 #include "loop_private.h"
 
 #define LOOKS 10
-#define BUSY_PERCENT 1 /* of the time between two looks; low, as the machine may be overloaded */
+#define RELAXED_LOOKS (LOOKS / 2) /* that one look replaces */
+#define BUSY_PERCENT 1            /* of the time between two looks; low, as the machine may be overloaded */
 
 struct watched {
 	atomic_bool is_taken;
@@ -26,6 +28,7 @@ struct loop_watch {
 	struct watched *of;
 	struct timer *timer;
 	uint64_t look_ms;
+	bool is_relaxed;
 	const struct loop_watch_events *events;
 	void *arg;
 };
@@ -50,7 +53,7 @@ static uint64_t take_cpu_ns(struct watched *l, pthread_t thread)
 static void look(void *arg)
 {
 	struct loop_watch *w = arg;
-	bool hangs = false;
+	bool hangs = false, have_answered = true;
 
 	for (size_t i = 0; i < w->loops->count; i++) {
 		struct watched *l = &w->of[i];
@@ -61,9 +64,14 @@ static void look(void *arg)
 			l->looks = 0;
 			l->spent_ns = 0;
 			loop_post(w->loops->at[i], take, l);
-		} else if (used_ns * 100 >= w->look_ms * 1000000 * BUSY_PERCENT) {
+			continue;
+		}
+		have_answered = false;
+		if (used_ns * 100 >= w->look_ms * 1000000 * BUSY_PERCENT) {
 			l->looks = 0;
 			l->spent_ns += used_ns;
+		} else if (w->is_relaxed) {
+			l->looks = RELAXED_LOOKS;
 		} else if (++l->looks % LOOKS == 0) {
 			hangs = true;
 		}
@@ -73,6 +81,11 @@ static void look(void *arg)
 				(void)pthread_kill(thread, SIGABRT);
 		}
 	}
+	w->is_relaxed = have_answered && w->events->may_be_late != NULL && w->events->may_be_late(w->arg);
+	if (w->timer != NULL && w->is_relaxed)
+		timer_start_on_beat(w->timer, loop_current(), RELAXED_LOOKS * w->look_ms);
+	else if (w->timer != NULL)
+		timer_start(w->timer, w->look_ms, 0);
 	if (hangs)
 		w->events->hangs(w->arg);
 }
@@ -90,7 +103,7 @@ struct loop_watch *loop_watch_new(struct loop *home, const struct loops *loops, 
 	w->events = events;
 	w->arg = arg;
 	w->timer = timer_new(home, look, w);
-	timer_start(w->timer, w->look_ms, w->look_ms);
+	timer_start(w->timer, w->look_ms, 0);
 	return w;
 }
 

@@ -13,6 +13,8 @@ struct loop_watch_events {
 	/* A loop has used SPIN_MS of processor time without turning. True: abort the process on that loop's thread. */
 	bool (*spins)(void *arg);
 	uint64_t spin_ms;
+	/* Optional. True: a report would only be logged, so it may come half the patience later. */
+	bool (*may_be_late)(void *arg);
 };
 
 /* Watch LOOPS, and call EVENTS, which are borrowed, with ARG on HOME. The watch is stopped before the loops end, and

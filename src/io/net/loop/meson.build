@@ -1,6 +1,7 @@
 layer_sources += files(
   'fair_load.c',
   'fair_queue.c',
+  'file_watch.c',
   'loop.c',
   'loop_group.c',
   'loop_slice.c',

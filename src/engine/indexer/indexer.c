@@ -23,6 +23,8 @@
 #define GATHER_MS 200
 /* An operator's request is a file. A request for the status also makes the indexer look for it. */
 #define POLL_MS 10000
+/* Fewer changes wait for the next poll, search or status, because a transaction costs more than their filters. */
+#define CHANGES_PER_ROUND 200
 /* Mailboxes that are remembered; beyond it all are looked at. */
 #define DIRTY_MAX 100000
 /* Names read through one view. */
@@ -149,6 +151,7 @@ static bool take_changes(struct indexer *ix)
 	ix->wants_scan = false;
 	dirty = ix->dirty;
 	ix->dirty = (struct map){ 0 };
+	ix->changes = 0;
 	(void)pthread_mutex_unlock(&ix->lock);
 	if (wants_scan || dirty.n > 0)
 		atomic_store(&ix->state, INDEXER_BEHIND);
@@ -310,10 +313,8 @@ void indexer_stop(struct indexer **ixp)
 
 void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 {
-	bool is_first;
-
 	(void)pthread_mutex_lock(&ix->lock);
-	is_first = ix->dirty.n == 0;
+	ix->changes += (unsigned)changes->n;
 	for (size_t i = 0; !ix->wants_scan && i < changes->n; i++) {
 		if ((changes->of[i].what & (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED)) != 0)
 			(void)map_put_u64(&ix->dirty, changes->of[i].mailbox, ix);
@@ -322,7 +323,7 @@ void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 		map_fini(&ix->dirty);
 		ix->wants_scan = true;
 	}
-	if (is_first && ix->dirty.n > 0 && !ix->is_gathering)
+	if (ix->changes >= CHANGES_PER_ROUND && ix->dirty.n > 0 && !ix->is_gathering)
 		indexer_wake(ix);
 	(void)pthread_mutex_unlock(&ix->lock);
 }
@@ -348,11 +349,16 @@ void indexer_replaced(struct indexer *ix)
 
 static const char *state_name(struct indexer *ix)
 {
+	bool has_changes;
+
+	(void)pthread_mutex_lock(&ix->lock);
+	has_changes = ix->dirty.n > 0;
+	(void)pthread_mutex_unlock(&ix->lock);
 	switch ((enum indexer_state)atomic_load(&ix->state)) {
 	case INDEXER_BEHIND:
 		return "behind";
 	case INDEXER_CURRENT:
-		return "current";
+		return has_changes ? "behind" : "current";
 	case INDEXER_FULL:
 		return "full";
 	case INDEXER_FAILED:

@@ -12,6 +12,8 @@ static struct fulltext_reader *take_reader(struct indexer *ix, uint64_t *number_
 
 	(void)pthread_mutex_lock(&ix->lock);
 	*number_r = ix->serving;
+	if (ix->is_resting && ix->dirty.n > 0)
+		indexer_wake(ix);
 	for (size_t i = 0; ix->serving != 0 && r == NULL && i < READERS_KEPT; i++) {
 		r = ix->idle[i];
 		ix->idle[i] = NULL;

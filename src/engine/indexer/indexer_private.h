@@ -49,6 +49,7 @@ struct indexer {
 	pthread_mutex_t lock; /* guards this group; held briefly, because the writer takes it */
 	pthread_cond_t wake;
 	bool is_stopping, wants_scan;
+	unsigned changes; /* of mailboxes, since the last round */
 	bool is_woken, is_resting;
 	bool is_gathering; /* it rests after a round, and a commit does not wake it */
 	enum rebuild wants_rebuild;

@@ -89,6 +89,7 @@ static void on_replaced(void *arg, size_t partition)
 
 	catch_up_note_commit(b->catch_up, partition, NULL);
 	domains_replaced(b->domains);
+	outbox_recount(b->outbox);
 	if (b->mail.attachment_texts[partition] != NULL)
 		attachment_texts_replaced(b->mail.attachment_texts[partition]);
 	if (b->mail.indexers[partition] != NULL)

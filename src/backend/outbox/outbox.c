@@ -45,13 +45,18 @@ void outbox_record_outcome(struct outbox *o, const struct job_label *job, enum a
 	}
 }
 
+void outbox_recount(struct outbox *o)
+{
+	job_queue_add(o->backend->job_queue, &outbox_count_kind, 0, 0, TURN_NORMAL);
+}
+
 void outbox_changed(struct outbox *o, size_t partition, const struct store_changes *changes)
 {
 	const mailbox_id_t id = o->counts[partition].mailbox;
 
 	for (size_t i = 0; i < changes->n; i++) {
 		if (id == 0 ? (changes->of[i].what & STORE_CHANGE_CREATED) != 0 : changes->of[i].mailbox == id) {
-			job_queue_add(o->backend->job_queue, &outbox_count_kind, 0, 0, TURN_NORMAL);
+			outbox_recount(o);
 			if (id != 0)
 				outbox_scan_soon(o, partition); /* a long count must not delay new jobs */
 			return;
@@ -102,12 +107,26 @@ static void count_outbox(struct outbox *o, size_t partition)
 	c->next_ms = clock_mono_ms() + (tally.jobs + m.exists) / COUNTED_PER_MS;
 }
 
-/* This is repeated, because no commit announces a new term or a replaced store. */
+/* Whether the outbox is known to be empty, so that outbox_changed() reports its next job. */
+static bool is_outbox_empty(const struct outbox *o, size_t partition)
+{
+	struct store_view *v = store_view_open(o->backend->stores->stores[partition], NULL);
+	struct mailbox m = { 0 };
+	const enum store_result result = v == NULL ? STORE_FAILED
+	                                           : store_view_mailbox(v, BYTES_LIT(OUTBOX_NAME), &m, NULL);
+
+	store_view_close(&v);
+	return result != STORE_FAILED && m.id == o->counts[partition].mailbox && m.exists == 0;
+}
+
+/* This is repeated while there are jobs, because no commit announces that one is due. */
 static void count_outboxes(struct job_turn *t)
 {
-	for (size_t i = 0; i < t->backend->stores->count; i++)
+	for (size_t i = 0; i < t->backend->stores->count; i++) {
 		count_outbox(t->backend->outbox, i);
-	t->due_ms[TURN_NORMAL] = job_due_next_second();
+		if (!is_outbox_empty(t->backend->outbox, i))
+			t->due_ms[TURN_NORMAL] = job_due_next_second();
+	}
 }
 
 void outbox_start(struct backend *b, const struct job_kind *const *calendar_kinds)
@@ -123,7 +142,7 @@ void outbox_start(struct backend *b, const struct job_kind *const *calendar_kind
 	(void)pthread_mutex_init(&o->lock, NULL);
 	(void)pthread_mutex_init(&o->scan_lock, NULL);
 	b->outbox = o;
-	job_queue_add(b->job_queue, &outbox_count_kind, 0, 0, TURN_NORMAL);
+	outbox_recount(o);
 }
 
 void outbox_stop(struct outbox *o)

@@ -20,6 +20,8 @@ void outbox_free(struct outbox **o);
 
 /* The rest: any thread. A commit has made CHANGES. */
 void outbox_changed(struct outbox *o, size_t partition, const struct store_changes *changes);
+/* A store was replaced. Any thread. */
+void outbox_recount(struct outbox *o);
 /* MAILBOX, whose id is tagged, may have new or changed submissions (submission_store.h). */
 void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox);
 /* The calendars in HOME may have jobs (calendar_jobs.h). */

@@ -86,7 +86,7 @@ bool ticker_is_awake(const struct writer *w)
 	return w->ticker != NULL && clock_mono_ms() < w->ticker->awake_until_ms;
 }
 
-/* These periods are usually hours or days. A rest stays within a twentieth of each. */
+/* These periods are usually long. A rest stays within a tenth of each. */
 static uint64_t longest_rest_ms(const struct writer *w)
 {
 	static const char *const periods[] = { "erase_within", "expunge_delay", "digest_interval_s" };
@@ -96,7 +96,7 @@ static uint64_t longest_rest_ms(const struct writer *w)
 		const uint64_t seconds = config_number(w->o->config, periods[i]);
 
 		if (seconds != 0)
-			ms = MIN(ms, seconds * 1000 / 20);
+			ms = MIN(ms, seconds * 1000 / 10);
 	}
 	return ms;
 }

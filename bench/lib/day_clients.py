@@ -30,6 +30,7 @@ class Clients:
     def __init__(self, server: Server, certificate: str) -> None:
         self.server, self.tls = server, ssl.create_default_context(cafile=certificate)
         self.tls.check_hostname = False
+        self.tls.set_ecdh_curve("prime256v1")  # the host's default may be P-384, which costs more than the rest of a session
         self.idlers: dict[int, imaplib.IMAP4] = {}
         self.found: dict[int, list[bytes]] = {}  # by each user's search
 

@@ -17,8 +17,9 @@ TEST_SETTINGS = "log_level", "loops", "index_map_size", "login_delay_ms"  # whic
 
 
 def make_certificate(directory: str) -> tuple[str, str]:
+    """Its key is of the kind that `roost setup` makes."""
     certificate, key = f"{directory}/certificate.pem", f"{directory}/key.pem"
-    run("openssl", "genpkey", "-quiet", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048", "-out", key)
+    run("openssl", "genpkey", "-quiet", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", key)
     run("openssl", "req", "-x509", "-days", 2, "-subj", "/CN=localhost", "-key", key, "-out", certificate)
     return certificate, key
 

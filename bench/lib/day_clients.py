@@ -14,10 +14,10 @@ OVERVIEW = "(UID FLAGS INTERNALDATE RFC822.SIZE ENVELOPE BODYSTRUCTURE)"
 SEARCHED_WORD = "postgres"
 
 
-def ok(answer: tuple[str, list[Any]]) -> list[Any]:
+def ok(answer: Any) -> list[Any]:
     if answer[0] != "OK":
         raise SystemExit(f"day: a command failed: {answer}")
-    return answer[1]
+    return list(answer[1])
 
 
 def list_newest(c: imaplib.IMAP4) -> None:

@@ -13,7 +13,7 @@ import dovecot
 from cold_disk import Disk, run
 from roost import PASSWORD, Murder, free_port, scram_line, status, wait_for
 
-TEST_SETTINGS = "log_level", "loops", "index_map_size", "login_delay_ms"  # which Murder changes from their defaults
+TEST_SETTINGS = "log_level", "loops", "index_map_size", "login_delay_ms"  # which the tests change from their defaults
 
 
 def make_certificate(directory: str) -> tuple[str, str]:

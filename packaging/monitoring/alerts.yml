@@ -30,6 +30,15 @@ groups:
           summary: "Probes do not pass through the host of {{ $labels.instance }}"
           description: "`roost status` shows each part of the mail path."
 
+      # A slow member is a RoostProblem. This also catches one that recovers as soon as it is no longer the master.
+      - alert: RoostSlowHandOver
+        expr: increase(roost_slow_handovers_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} was too slow as a master"
+          description: "The event driver.handover.slow in its log has the cause."
+
       - alert: RoostNotMonitored
         expr: absent(up{job=~"roost.*"})
         for: 5m

@@ -9,6 +9,7 @@ layer_sources += files(
   'clock.c',
   'clock_history.c',
   'completion.c',
+  'cpu_time.c',
   'cursor.c',
   'cyrus_ids.c',
   'damaged_files.c',

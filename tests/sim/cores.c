@@ -71,6 +71,13 @@ static void step_and_check(void)
 	}
 }
 
+/* The cores must be safe under any advice about slow members. */
+static void advise(struct member *m, member_set_t slow, unsigned copies)
+{
+	member_tell_cores(m, ~0u,
+	                  (struct packet){ .event = { .type = EVENT_AVOID, .avoidance = { slow, slow, copies } } });
+}
+
 static void make_fault(void)
 {
 	struct member *m = &world.members[below(3) == 0 ? world.term.master : below(world.count)];
@@ -78,7 +85,7 @@ static void make_fault(void)
 	size_t peer = below(world.count);
 	uint64_t until = world.now + 1 + below(below(2) == 0 ? LEASE : 4 * LEASE);
 
-	switch (below(8)) {
+	switch (below(9)) {
 	case 0:
 		member_crash(m);
 		m->down_until = until;
@@ -101,6 +108,9 @@ static void make_fault(void)
 		break;
 	case 6:
 		core_disconnect(c, peer);
+		break;
+	case 7:
+		advise(m, 1u << peer, 1 + (unsigned)below(2));
 		break;
 	default:
 		member_tell_cores(m, ~0u, (struct packet){ .event = { .type = EVENT_PROMOTE, .peer = peer } });
@@ -163,6 +173,8 @@ static bool passes(uint64_t seed, struct weakness weakness)
 		world.is_quiet = seed % 2 == 0 && world.now > 25 * LEASE;
 		if (world.now < 30 * LEASE && below(pause) == 0)
 			make_fault();
+		for (size_t i = 0; world.now == 30 * LEASE && i < world.count; i++)
+			advise(&world.members[i], 0, 0);
 	}
 	expect_all_in_sync(all);
 	expect_progress(all, "the members are not in sync and at work after the faults");

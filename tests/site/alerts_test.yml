@@ -36,6 +36,20 @@ tests:
               summary: a does not answer
               description: "Check the host, and `systemctl status 'roost*'` on it."
 
+  - name: a slow master hands over
+    interval: 1m
+    input_series:
+      - {series: 'roost_slow_handovers_total{job="roost",instance="a"}', values: 0 0 1x90}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RoostSlowHandOver
+        exp_alerts:
+          - exp_labels: {job: roost, instance: a, severity: warning}
+            exp_annotations:
+              summary: a was too slow as a master
+              description: "The event driver.handover.slow in its log has the cause."
+      - {eval_time: 70m, alertname: RoostSlowHandOver}
+
   - name: an error is told for a while, and a job of another name is noticed
     interval: 1m
     input_series:

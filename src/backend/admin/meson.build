@@ -1,5 +1,6 @@
 layer_sources += files(
   'domain_data_call.c',
+  'readmit_call.c',
   'user_data_call.c',
   'user_jobs_news.c',
   'user_jobs_run.c',

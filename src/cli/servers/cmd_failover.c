@@ -7,12 +7,16 @@
 #include "cluster.h"
 #include "command.h"
 #include "http_get.h"
+#include "json_get.h"
+#include "master_call.h"
+#include "readmit_wire.h"
 #include "thread.h"
 
 /* A little longer than the mupdate server itself waits. */
 #define PROMOTE_MS 35000
 #define SERVING_MS 10000
 #define ASK_MS 1000
+#define READMIT_POLL_US 200000
 
 /* The directory's word is given before the new master has taken it up: wait until it says so itself. False: it
  * has not done so in time. */
@@ -59,6 +63,40 @@ static bool print_master(const struct args *a, const char *before, bool is_force
 	return true;
 }
 
+/* Whether MEMBER is in sync; if it is empty, whether any member besides the master is. */
+static bool is_successor_in_sync(const struct cluster_server *s, const char *member)
+{
+	return member[0] != '\0' ? bytes_has_word(bytes_of(s->in_sync), bytes_of(member))
+	                         : strchr(s->in_sync, ' ') != NULL;
+}
+
+/* The master may keep MEMBER out of the in-sync set because it is slow or flapping, and the operator overrides that.
+ * True: it is in the set now. */
+static bool readmit_successor(const struct args *a, const char *member)
+{
+	const uint64_t end = clock_mono_ms() + PROMOTE_MS;
+	struct master_call call;
+	struct cluster c;
+	struct fault ignored;
+	json_t *response;
+	bool is_coming, is_in_sync = false;
+
+	master_call_open_server(&call, a->config, a->operands[0]);
+	call.patience_ms = 0;
+	response = master_call_send(&call, READMIT_CALL, json_pack("{s:s}", "member", member), BYTES_NONE, &ignored);
+	is_coming = json_get_flag(response, "readmitted");
+	json_decref(response);
+	master_call_close(&call);
+	while (is_coming && !is_in_sync && clock_mono_ms() < end && cluster_read(a->config, &c, &ignored)) {
+		const struct cluster_server *s = cluster_server(&c, bytes_of(a->operands[0]));
+
+		is_in_sync = s != NULL && is_successor_in_sync(s, member);
+		cluster_fini(&c);
+		thread_sleep_us(READMIT_POLL_US);
+	}
+	return is_in_sync;
+}
+
 static bool hand_over_to(const struct args *a, const char *member, bool is_forced, struct fault *why)
 {
 	struct bytes args[] = { bytes_of(a->operands[0]), bytes_of(member) };
@@ -66,17 +104,21 @@ static bool hand_over_to(const struct args *a, const char *member, bool is_force
 	const struct cluster_server *s;
 	char *before;
 	uint64_t began;
+	bool may_be_kept_out, ok;
 
 	if (!cluster_read_for_server(a->config, args[0], &c, &s, why))
 		return false;
 	before = s != NULL ? arena_str(a->arena, bytes_of(s->master)) : NULL;
+	may_be_kept_out = s != NULL && !is_successor_in_sync(s, member) && cluster_master(&c, args[0]) != NULL;
 	cluster_fini(&c);
 	if (before == NULL)
 		return fault_set(why, FAULT_CLIENT, "there is no server %s; `roost status` lists the servers",
 		                 a->operands[0]);
 	began = clock_mono_ms();
-	return cluster_command(a->config, is_forced ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, why) &&
-	       print_master(a, before, is_forced, began, why);
+	ok = cluster_command(a->config, is_forced ? "XFORCE" : "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, why);
+	if (!ok && may_be_kept_out && readmit_successor(a, member))
+		ok = cluster_command(a->config, "XPROMOTE", args, 2, PROMOTE_MS, NULL, NULL, why);
+	return ok && print_master(a, before, is_forced, began, why);
 }
 
 static bool run_promote(const struct args *a, struct fault *why)

@@ -493,7 +493,7 @@ const struct cli_command roost_status = {
 	.description = "Prints the current problems, the members of each server with their role, state and lag, and "
 	               "the frontends. A member is in one of these states:\n\n"
 	               "- `in-sync`: It has all acknowledged mail, and can become the master.\n"
-	               "- `behind`: It is catching up.\n"
+	               "- `behind`: It is catching up, or is kept out because it is slow or flapping.\n"
 	               "- `down`: It is not connected.",
 	.example = "roost status",
 	.manual = "monitoring.md reference/status.md",

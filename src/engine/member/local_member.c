@@ -10,6 +10,7 @@
 #include "mailbox_list.h"
 #include "maintenance.h"
 #include "member_directory.h"
+#include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
 #include "member_roll_call.h"
@@ -213,11 +214,21 @@ static void stop_tick(struct local_member *m)
 		close_member(m);
 }
 
+member_set_t member_successors(const struct local_member *m)
+{
+	member_set_t set = UINT32_MAX;
+
+	for (size_t i = 0; i < m->count; i++)
+		set &= atomic_load(&m->writers[i]->successors);
+	return set;
+}
+
 void member_tick(struct local_member *m)
 {
 	if (member_owes_first_report(m) && (m->is_serving ? !member_has_joined(m) : member_follows_master(m)))
 		atomic_store(&m->is_established, true);
 	member_term_tick(m);
+	member_fitness_review(m);
 	member_join_tick(m);
 	member_roll_call_tick(m);
 	mailbox_list_tick(m);

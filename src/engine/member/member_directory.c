@@ -11,6 +11,7 @@
 #include "location.h"
 #include "log.h"
 #include "mailbox_list.h"
+#include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
 #include "member_roll_call.h"
@@ -97,8 +98,10 @@ static void on_promote(void *arg, struct bytes server, struct bytes member)
 	if (m->is_closed || !bytes_equal_nocase_str(server, m->server))
 		return;
 	for (size_t i = 0; i < m->writers[0]->count; i++) {
-		if (bytes_equal_str(member, m->writers[0]->peers[i].name))
-			member_term_promote(m, i);
+		if (!bytes_equal_str(member, m->writers[0]->peers[i].name))
+			continue;
+		member_fitness_note_order(m, i);
+		member_term_promote(m, i);
 	}
 }
 

@@ -38,14 +38,12 @@ static void note_candidates(struct local_member *m)
 static bool continue_hand_over(struct local_member *m, uint64_t now)
 {
 	struct departure *d = &m->departure;
-	member_set_t ready = UINT32_MAX;
+	const member_set_t ready = member_successors(m);
 
 	note_candidates(m);
 	/* Two members that stop together must not pass the term back and forth. */
 	if (d->has_handed_over || d->candidates == 0 || now >= d->began_ms + LEAVE_HAND_OVER_MS)
 		return false;
-	for (size_t i = 0; i < m->count; i++)
-		ready &= atomic_load(&m->writers[i]->successors);
 	if (ready == 0) {
 		if (!d->has_waited)
 			log_event(LOG_INFO, "driver.successor.awaited");

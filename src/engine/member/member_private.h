@@ -25,6 +25,7 @@ struct local_member {
 	struct last_failover last_failover;
 	struct ballot ballot;
 	struct clock_exchange clocks;
+	struct member_fitness *fitness;
 	bool is_answer_lost; /* to the ballot's question */
 	bool is_held;        /* the last answer was that the server waits for its members: repetitions are not logged */
 
@@ -61,6 +62,8 @@ void writer_report(struct writer *w, writer_fn *fn, const void *data, size_t siz
 
 /* writer_fn to be reported: W has begun or ceased to serve, as the bool at SERVES says. */
 void member_note_serving(struct writer *w, const void *serves);
+/* The members that every partition could hand over to now. */
+member_set_t member_successors(const struct local_member *m);
 /* With each tick of the first writer. */
 void member_tick(struct local_member *m);
 

@@ -15,6 +15,7 @@
 #include "format_level.h"
 #include "json.h"
 #include "mailbox_list.h"
+#include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
 #include "metric.h"
@@ -231,6 +232,7 @@ static void write_status(struct writer *w, struct buffer *to)
 
 		last_failover_json(&m->last_failover, to);
 		time_trust_json(to);
+		member_fitness_status(m, to);
 		if (writer_lacks_copies(w))
 			json_key_u64(to, "lacks_copies", config_number(w->o->config, "min_copies"));
 		member_names(w, w->remote, words, sizeof(words));
@@ -288,6 +290,8 @@ static void write_metrics(struct writer *w, struct buffer *to)
 	conversion_metrics(p, to);
 	archiver_metrics(p, to);
 	metrics_of_peers(w, st->last, to);
+	if (w->number == 0)
+		member_fitness_metrics(w->member, to);
 }
 
 void member_status_refresh(struct writer *w)

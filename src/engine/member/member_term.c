@@ -6,6 +6,7 @@
 #include "core_events.h"
 #include "location.h"
 #include "log.h"
+#include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
 #include "member_status.h"
@@ -177,6 +178,7 @@ void member_term_told(struct local_member *m, uint64_t epoch, struct bytes maste
 		m->is_answer_lost = false;
 		answer_cores(m, ballot_answered(&m->ballot), m->ballot.asked.epoch, false);
 	}
+	member_fitness_review(m);
 }
 
 void member_term_directory(struct local_member *m, bool is_up)

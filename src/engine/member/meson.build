@@ -8,6 +8,7 @@ layer_sources += files(
   'mailbox_list_moves.c',
   'mailbox_report.c',
   'member_directory.c',
+  'member_fitness.c',
   'member_join.c',
   'member_leave.c',
   'member_roll_call.c',
@@ -20,5 +21,6 @@ layer_sources += files(
   'witness.c',
   'witness_process.c',
   'writer.c',
+  'writer_timings.c',
 )
 layer_dirs = ['archive', 'partition', 'peers']

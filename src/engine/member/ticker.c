@@ -39,6 +39,8 @@ static void set_ticker_timer(struct writer *w)
 	const uint64_t now_ms = clock_mono_ms(), rest_ms = replica_rests_until(w->core);
 	uint64_t at_ms;
 
+	if (t->timer_ms != 0)
+		writer_timings_note_timer(w, t->timer_ms);
 	if (rest_ms == 0)
 		t->due_ms = MIN(t->due_ms, now_ms + t->interval_ms);
 	at_ms = rest_ms == 0 ? t->due_ms : MIN(t->due_ms, rest_ms);
@@ -132,9 +134,11 @@ static void on_ticker_timer(void *arg)
 	struct writer *w = arg;
 	const bool is_due = w->ticker->due_ms <= w->ticker->timer_ms;
 
+	writer_timings_note_timer(w, w->ticker->timer_ms);
 	w->ticker->timer_ms = 0;
 	links_note_arriving(w);
 	core_event_lsn(w, EVENT_TICK, 0, 0);
+	writer_timings_advance(w);
 	if (is_due && w->ticker != NULL)
 		run_writer_tick(w);
 }

@@ -20,6 +20,7 @@
 #include "links.h"
 #include "log.h"
 #include "maintenance.h"
+#include "member_fitness.h"
 #include "member_private.h"
 #include "member_status.h"
 #include "salvage_file.h"
@@ -279,6 +280,8 @@ void writer_free(struct writer **wp)
 	links_free(w);
 	format_level_free(w);
 	member_status_free(w);
+	if (w->number == 0)
+		member_fitness_free(w->member);
 	free(w);
 }
 
@@ -328,6 +331,8 @@ struct writer *writer_new(struct local_member *m, size_t number, struct fault *w
 	writer_note_claim(w);
 	if (read_peers(w, why) && read_remote(w, why) && (w->loop = loop_start("writer", why)) != NULL) {
 		w->core = new_core(w);
+		if (number == 0)
+			member_fitness_open(w);
 		if (links_open(w, why) && partition_start(w->partition, why))
 			return w;
 		loop_post(w->loop, end_unstarted, w);

@@ -12,6 +12,7 @@
 #include "local_member.h"
 #include "member_partition.h"
 #include "replica.h"
+#include "writer_timings.h"
 
 /* A member of this server; this one, too, which has no address and no link. */
 struct peer {
@@ -36,6 +37,7 @@ struct writer {
 	struct member_partition *partition;
 	struct loop *loop;
 	struct ticker *ticker;
+	struct writer_timings timings;
 
 	/* The members of this server, and the connections with them. */
 	size_t self, count;

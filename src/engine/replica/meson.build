@@ -1,6 +1,8 @@
 layer_sources += files(
   'ahead.c',
   'ballot.c',
+  'fitness.c',
+  'fitness_message.c',
   'history.c',
   'message.c',
   'on_directory.c',
@@ -12,4 +14,5 @@ layer_sources += files(
   'replica_rest.c',
   'resume.c',
   'roll_call.c',
+  'timing.c',
 )

@@ -10,7 +10,7 @@ static bool is_of_copy(unsigned type)
 
 static bool is_type(unsigned type)
 {
-	return type >= MESSAGE_HELLO && type <= MESSAGE_CLOCK;
+	return type >= MESSAGE_HELLO && type <= MESSAGE_TIMINGS;
 }
 
 /* Older members send 0 there, and look at none. */

@@ -43,12 +43,14 @@ enum message_type {
 	MESSAGE_WANTED_OBJECT, /* either: send the object RAW from the offset COMMITTED; LSN numbers the request */
 	MESSAGE_OBJECT,        /* the answer: RAW is a piece of it, or is empty */
 	MESSAGE_CLOCK,         /* master, then either: RAW is a reading of the sender's clock (time_trust.h) */
+	MESSAGE_TIMINGS,       /* master, then follower: RAW has the sender's timings and verdicts (fitness.h) */
 };
 
 /* Bits in COMMITTED of an ACK. Earlier releases send 0, and ignore the field. */
 #define MESSAGE_ACK_LEAVES 1 /* the sender is stopping */
 #define MESSAGE_ACK_READS_IDENTITY 2
 #define MESSAGE_ACK_READS_CLOCK 4
+#define MESSAGE_ACK_READS_TIMINGS 8
 
 /* A bit in NEEDS of a HELLO: the sender has no room for entries, and asks for a snapshot. Earlier releases ignore it.
  */

@@ -348,6 +348,7 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 	case MESSAGE_WANTED_OBJECT:
 	case MESSAGE_OBJECT:
 	case MESSAGE_CLOCK:
+	case MESSAGE_TIMINGS:
 		break; /* the drivers' */
 	}
 }

@@ -6,6 +6,8 @@
 #define STALL_LEASES 10
 /* For so many leases without a master, a member that lacks packs leaves the term to the others. */
 #define YIELD_LEASES 10
+/* Commits wait for a slow member that is needed in the set, while it is at most so many leases behind. */
+#define RECALL_LEASES 25
 
 void replica_beacon(struct replica *r)
 {
@@ -61,6 +63,39 @@ static int find_lost(const struct replica *r)
 	return -1;
 }
 
+static bool are_enough_copies(const struct replica *r, member_set_t set)
+{
+	return (unsigned)__builtin_popcount(set) >= r->avoidance.copies;
+}
+
+/* A slow member that the set can do without. -1: none. */
+static int find_dispensable(const struct replica *r)
+{
+	const member_set_t slow = r->in_sync & r->avoidance.members & ~MEMBER_BIT(r->o.self);
+
+	return slow != 0 && are_enough_copies(r, r->in_sync & replica_present(r) & ~slow) ? __builtin_ctz(slow) : -1;
+}
+
+static member_set_t barred_members(const struct replica *r)
+{
+	return r->o.remote | (are_enough_copies(r, r->in_sync) ? r->avoidance.members : 0);
+}
+
+/* Under load, a member with a slow disk never reaches the last beacon's position. */
+static bool is_slow_member_awaited(const struct replica *r)
+{
+	const member_set_t wanted = r->avoidance.slow & ~r->in_sync & ~barred_members(r);
+
+	for (size_t i = 0; wanted != 0 && i < r->o.count; i++) {
+		const struct replica_peer *p = &r->peers[i];
+
+		if ((wanted & replica_present(r) & MEMBER_BIT(i)) != 0 && !p->is_leaving && !is_stalled(r, p) &&
+		    p->acked < r->committed && r->now_ms < p->reached_ms + RECALL_LEASES * r->o.lease_ms)
+			return true;
+	}
+	return false;
+}
+
 /* A member that follows, has everything up to LSN, and is not in the set. It has heard a beacon lately and is getting
  * on: one that is dropped because it does not would else be taken in again at once, and dropped again, as fast as the
  * directory answers. */
@@ -70,7 +105,7 @@ static int find_ready(const struct replica *r, uint64_t lsn)
 		size_t i = (r->ready_from + n) % r->o.count;
 		const struct replica_peer *p = &r->peers[i];
 
-		if (i != r->o.self && ((r->in_sync | r->o.remote) & MEMBER_BIT(i)) == 0 && p->is_welcomed &&
+		if (i != r->o.self && ((r->in_sync | barred_members(r)) & MEMBER_BIT(i)) == 0 && p->is_welcomed &&
 		    !p->is_leaving && p->acked >= lsn && r->now_ms + r->o.lease_ms / 2 < p->lease_until &&
 		    !is_stalled(r, p))
 			return (int)i;
@@ -87,13 +122,25 @@ static void admit_member(struct replica *r)
 	if (ready >= 0)
 		replica_ask(r, r->o.self, r->in_sync | MEMBER_BIT(ready));
 	else
-		r->is_admitting = r->is_directory_up && !r->ask.is_open && find_ready(r, r->beacon_lsn) >= 0;
+		r->is_admitting = r->is_directory_up && !r->ask.is_open &&
+		                  (find_ready(r, r->beacon_lsn) >= 0 || is_slow_member_awaited(r));
+}
+
+/* Such a wait does not count towards a hand-over's time limit. The limits for a hanging disk end it. */
+static bool awaits_slow_disk(const struct replica *r, size_t successor)
+{
+	const struct replica_peer *p = &r->peers[successor];
+
+	return r->durable < r->last || ((r->avoidance.slow & replica_present(r) & MEMBER_BIT(successor)) != 0 &&
+	                                p->acked < r->last && !is_stalled(r, p));
 }
 
 static void hand_over(struct replica *r)
 {
 	size_t to = (size_t)r->hand_over_to;
 
+	if (awaits_slow_disk(r, to))
+		r->hand_over_ms = r->now_ms;
 	if (!r->peers[to].is_welcomed || ((r->in_sync | r->o.remote) & MEMBER_BIT(to)) == 0 ||
 	    r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms) {
 		if (r->ask.is_open && r->ask.master != r->o.self)
@@ -112,8 +159,15 @@ static void hand_over(struct replica *r)
 static void note_progress(struct replica *r)
 {
 	for (size_t i = 0; i < r->o.count; i++) {
-		if (r->peers[i].acked >= r->last)
-			r->peers[i].progress_ms = r->now_ms;
+		struct replica_peer *p = &r->peers[i];
+
+		if (p->acked >= r->last)
+			p->progress_ms = r->now_ms;
+		if (p->acked >= p->goal_lsn) {
+			p->reached_ms = p->goal_ms;
+			p->goal_ms = r->now_ms;
+			p->goal_lsn = r->committed;
+		}
 	}
 }
 
@@ -135,6 +189,8 @@ static void master_due(struct replica *r)
 		return;
 	}
 	lost = find_lost(r);
+	if (lost < 0)
+		lost = find_dispensable(r);
 	if (lost >= 0) {
 		replica_ask(r, r->o.self, r->in_sync & ~MEMBER_BIT(lost));
 		return;

@@ -251,6 +251,9 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case EVENT_LEAVE:
 		replica_on_leave(r);
 		break;
+	case EVENT_AVOID:
+		r->avoidance = ev->avoidance;
+		break;
 	case EVENT_PACKS_IN_DOUBT:
 	case EVENT_PACKS_COMPLETE:
 		r->may_lack_packs = ev->type == EVENT_PACKS_IN_DOUBT;
@@ -339,6 +342,15 @@ member_set_t replica_leaving(const struct replica *r)
 		if (p->is_leaving && (p->is_connected || r->now_ms < p->lost_ms + r->o.lease_ms))
 			set |= MEMBER_BIT(i);
 	}
+	return set;
+}
+
+member_set_t replica_present(const struct replica *r)
+{
+	member_set_t set = MEMBER_BIT(r->o.self);
+
+	for (size_t i = 0; i < r->o.count; i++)
+		set |= r->peers[i].is_welcomed && r->now_ms < r->peers[i].lease_until ? MEMBER_BIT(i) : 0;
 	return set;
 }
 

@@ -92,6 +92,14 @@ enum replica_event_type {
 	EVENT_LEAVE,          /* follower: ask the master for a set without this member. May be repeated */
 	EVENT_PACKS_IN_DOUBT, /* packs are missing, or may be: other in-sync members get time to take the term first */
 	EVENT_PACKS_COMPLETE,
+	EVENT_AVOID, /* AVOIDANCE replaces the previous one */
+};
+
+/* A master keeps the slow or flapping MEMBERS out of its in-sync set, but only while COPIES others are in it. It waits
+ * longer for those that are SLOW to catch up, when they may enter the set or are to take over. */
+struct replica_avoidance {
+	member_set_t members, slow;
+	unsigned copies;
 };
 
 struct replica_event {
@@ -121,6 +129,7 @@ struct replica_event {
 		struct bytes master;  /* empty: none */
 		struct bytes in_sync; /* names separated by blanks; names that are not in the list are ignored */
 	} term;
+	struct replica_avoidance avoidance;
 	const struct peer_message *message;
 	const struct history *history;
 };
@@ -200,6 +209,8 @@ uint64_t replica_act_until(const struct replica *r);
 /* A master: the members that it could hand over to now; and those that are leaving, or have left within a lease. */
 member_set_t replica_successors(const struct replica *r);
 member_set_t replica_leaving(const struct replica *r);
+/* A master: itself, and the members that follow it and answer its beacons in time. */
+member_set_t replica_present(const struct replica *r);
 /* A follower: whether it receives its master's entries, and knows that the master has committed in this term. */
 bool replica_follows_begun_term(const struct replica *r);
 /* Durable on PEER as far as known (self: here). */

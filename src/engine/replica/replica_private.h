@@ -13,6 +13,8 @@ struct replica_peer {
 	uint64_t lease_until; /* master: lease_ms after the send time of the last beacon it acknowledged; 0: none */
 	uint64_t progress_ms; /* master: when it last had all, or acknowledged more */
 	uint64_t lost_ms;     /* when its connection was lost, or the term began without it */
+	/* Master: it has all that was committed at REACHED_MS. Its next goal is GOAL_LSN, as committed at GOAL_MS. */
+	uint64_t reached_ms, goal_ms, goal_lsn;
 };
 
 /* What we asked of the directory and have no answer for. While it stands, both what is and what may be are obeyed. */
@@ -69,6 +71,7 @@ struct replica {
 	uint64_t beacon_ms;    /* when the last beacons were sent */
 	uint64_t beacon_lsn;   /* committed at that time */
 	bool is_admitting;     /* commits wait for a member that has nearly caught up */
+	struct replica_avoidance avoidance;
 
 	/* Follower. */
 	uint64_t heard_ms;         /* last sign of life of the master; later by the time for which we stood still */

@@ -28,6 +28,9 @@ bool judge_isolation(struct health *h);
 bool judge_start(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
+void judge_slow_member(struct health *h, const struct health_server *s, struct health_daemon *m);
+/* Whether M follows its master, which keeps it out of the in-sync set because it is slow or flapping. */
+bool health_is_kept_out(const struct health_server *s, const struct health_daemon *m);
 void judge_archive(struct health *h);
 void judge_buckets(struct health *h);
 void judge_missing_accounts(struct health *h);

@@ -228,7 +228,7 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	else if (!is_in_sync(s, m) && missing != NULL)
 		blame_replica(h, s, m, "member_not_following", health_say(h, "lacks the partition %s", missing),
 		              "Give it the master's `writers` and `partition-` lines, and restart it.");
-	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m))
+	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m) && !health_is_kept_out(s, m))
 		blame_replica(h, s, m, "member_behind", "is catching up",
 		              "Leave the master running until it is in sync. roost status shows how far it is.");
 	if (missing == NULL)
@@ -623,6 +623,7 @@ static void judge_server(struct health *h, struct health_server *s)
 		return;
 	HEALTH_EACH (m, s->members, s->count) {
 		judge_member(h, m);
+		judge_slow_member(h, s, m);
 		if (s->serving != NULL && m != s->serving)
 			judge_replica(h, s, m);
 	}

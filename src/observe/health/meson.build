@@ -14,5 +14,6 @@ layer_sources += files(
   'judge_routes.c',
   'judge_servers.c',
   'judge_site.c',
+  'judge_slow_members.c',
 )
 layer_deps = [dep_jansson]

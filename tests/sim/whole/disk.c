@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "thread.h"
 #include "whole.h"
 
 #define SECTOR 512u
@@ -416,6 +417,8 @@ static int sync_file(int fd, int (*real)(int fd))
 
 int __wrap_fdatasync(int fd)
 {
+	if (disk() != NULL && disk()->sync_takes > 0 && threads_is_thread())
+		thread_sleep_us(disk()->sync_takes);
 	return sync_file(fd, __real_fdatasync);
 }
 

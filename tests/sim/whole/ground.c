@@ -6,6 +6,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "cpu_time.h"
 #include "log.h"
 #include "sasl.h"
 #include "trace.h"
@@ -19,6 +20,12 @@ uint64_t member_ms(const struct whole_member *m)
 uint64_t clock_mono_ms(void)
 {
 	return w.current == NULL ? w.now / 1000 : member_ms(w.current);
+}
+
+/* Computing takes no simulated time. */
+uint64_t cpu_time_ms(void)
+{
+	return 0;
 }
 
 uint64_t clock_mono_ns(void)

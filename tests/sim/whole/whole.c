@@ -635,6 +635,10 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 		recover();
 	if (w.problem[0] == '\0' && seed % 4 == 2 && !w.archive.is_on)
 		restart_without_directory();
+	if (w.problem[0] == '\0' && seed % (w.count == 3 ? 5 : 50) == 0 && w.remote < 0 && !w.archive.is_on) {
+		sickness_run();
+		recover();
+	}
 	ok = w.problem[0] == '\0';
 	if (!ok && trace == NULL)
 		(void)printf("seed %llu: %s\n", (unsigned long long)seed, w.problem);

@@ -98,7 +98,8 @@ struct wdisk {
 	size_t rename_count;
 	unsigned boots, groups;
 	uint64_t slow_until, full_until, fail_until;
-	uint64_t crash_in; /* so many system calls from now; 0: not */
+	uint64_t sync_takes; /* for a thread; 0: no time */
+	uint64_t crash_in;   /* so many system calls from now; 0: not */
 	bool crash_is_power;
 	bool has_image; /* it has crashed: what is in IMAGE counts, and what runs on is a ghost */
 };
@@ -216,6 +217,9 @@ void packet_send(int from, int to, struct packet *p);
 /* numbers.c: asynchronous mode. M has committed the entry RAW: what it gives (a UID, a modseq, the id of a mailbox, a
  * UIDVALIDITY) no other one gives. */
 void check_numbers(const struct whole_member *m, struct bytes raw);
+
+/* sickness.c: the server is in sync, and has no remote member. */
+void sickness_run(void);
 
 /* check.c */
 void check_new(struct whole_member *m);

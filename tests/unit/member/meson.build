@@ -1,6 +1,7 @@
 unit_tests = {
   'ballot': ['replica'],
   'comparison': ['member'],
+  'fitness': ['replica'],
   'histories': ['store', 'directory'],
   'listed': ['member'],
   'moving_trees': ['member'],

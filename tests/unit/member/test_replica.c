@@ -158,6 +158,41 @@ static void commits_wait_briefly_for_a_member_that_has_nearly_caught_up(void **s
 	replica_free(&core);
 }
 
+static void avoid_partner(unsigned copies)
+{
+	step((struct replica_event){ .type = EVENT_AVOID, .avoidance = { 1, 1, copies } });
+}
+
+static void a_slow_member_is_avoided_only_while_enough_copies_remain(void **state)
+{
+	start();
+	config(8, "b", "b");
+	config(9, "b", "b");
+	now += 2 * LEASE;
+	open_term();
+	step((struct replica_event){ .type = EVENT_APPLIED, .lsn = 11 });
+	avoid_partner(1);
+	step((struct replica_event){ .type = EVENT_PEER_UP, .peer = 0 });
+	hear_follower(MESSAGE_HELLO, 10);
+	hear_follower(MESSAGE_BEACON_ACK, 11);
+	assert_null(find(ACTION_ASK));
+	write_locally(12);
+	assert_int_equal(replica_committed(core), 12);
+
+	/* Now it is needed, so commits wait although it has not reached the last beacon's position. */
+	now += LEASE / 5;
+	avoid_partner(2);
+	write_locally(13);
+	assert_int_equal(replica_committed(core), 12);
+	hear_follower(MESSAGE_ACK, 12);
+	assert_int_equal(find(ACTION_ASK)->in_sync, 3);
+	config(10, "b", "a b");
+	assert_null(find(ACTION_ASK));
+	avoid_partner(1);
+	assert_int_equal(find(ACTION_ASK)->in_sync, 2);
+	replica_free(&core);
+}
+
 static void a_member_that_lacks_packs_asks_last(void **state)
 {
 	(void)state;
@@ -603,6 +638,7 @@ int main(void)
 		cmocka_unit_test(a_grant_to_an_earlier_life_waits_for_the_lease_that_this_one_gave),
 		cmocka_unit_test(a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_have_promised),
 		cmocka_unit_test(commits_wait_briefly_for_a_member_that_has_nearly_caught_up),
+		cmocka_unit_test(a_slow_member_is_avoided_only_while_enough_copies_remain),
 		cmocka_unit_test(a_member_that_lacks_packs_asks_last),
 		cmocka_unit_test(a_handed_over_term_waits_for_nobody_that_it_names),
 		cmocka_unit_test(a_replica_that_stood_still_listens_before_it_takes_over),

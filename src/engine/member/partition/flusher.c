@@ -17,14 +17,17 @@
 #define HANG_LEASES 10
 /* But a large message takes its time on any disk: one that takes so many bytes each millisecond does not hang. */
 #define SLOWEST_DISK 4096
+/* The time that a flush would need at so many bytes each millisecond does not count as a delay. */
+#define ORDINARY_DISK 20000
 
 struct flusher {
 	bool has_unreported_failure;
 	pthread_t thread;
-	pthread_mutex_t lock; /* guards the next six */
+	pthread_mutex_t lock; /* guards the next seven */
 	pthread_cond_t wake, done;
 	bool is_asked, is_done, is_stopping;
-	bool is_telling; /* the loop, which has to be there until then */
+	bool is_telling;  /* the loop, which has to be there until then */
+	uint64_t took_ms; /* of the flush that is done */
 
 	/* The loop's. */
 	bool is_flushing;
@@ -38,6 +41,7 @@ static void *flusher_main(void *arg)
 	struct member_partition *p = arg;
 	struct writer *w = p->writer;
 	struct flusher *f = p->flusher;
+	uint64_t began_ms;
 
 	(void)pthread_mutex_lock(&f->lock);
 	for (;;) {
@@ -46,8 +50,10 @@ static void *flusher_main(void *arg)
 		if (!f->is_asked)
 			break;
 		(void)pthread_mutex_unlock(&f->lock);
+		began_ms = clock_mono_ms();
 		store_flush_run(p->store);
 		(void)pthread_mutex_lock(&f->lock);
+		f->took_ms = clock_mono_ms() - began_ms;
 		f->is_asked = false;
 		f->is_done = true;
 		f->is_telling = true;
@@ -101,6 +107,11 @@ void flusher_stop(struct member_partition *p)
 bool flusher_is_busy(const struct member_partition *p)
 {
 	return p->flusher->is_flushing;
+}
+
+uint64_t flusher_busy_ms(const struct member_partition *p)
+{
+	return p->flusher->is_flushing ? clock_mono_ms() - p->flusher->flush_ms : 0;
 }
 
 void flusher_begin(struct member_partition *p)
@@ -165,8 +176,10 @@ static void finish_flush(struct member_partition *p)
 {
 	struct flusher *f = p->flusher;
 	struct writer *w = p->writer;
+	const uint64_t transfer_ms = store_flushing_bytes(p->store) / ORDINARY_DISK;
 	struct fault why;
 
+	timing_add(&w->timings.syncs, f->took_ms > transfer_ms ? f->took_ms - transfer_ms : 0);
 	f->is_flushing = false;
 	if (!store_flush_done(p->store, &why)) {
 		report_journal_failure(p, &why);

@@ -17,6 +17,7 @@
 #include "link_login.h"
 #include "links.h"
 #include "log.h"
+#include "member_fitness.h"
 #include "member_roll_call.h"
 #include "process_end.h"
 #include "salvager.h"
@@ -88,7 +89,7 @@ static void write_head(struct link *l, struct buffer *to, const struct peer_mess
 		head.needs |= MESSAGE_HELLO_IS_FULL;
 	if (msg->type == MESSAGE_ACK) {
 		head.time_ms = ACK_READS_WITNESSED;
-		head.committed |= MESSAGE_ACK_READS_IDENTITY | MESSAGE_ACK_READS_CLOCK;
+		head.committed |= MESSAGE_ACK_READS_IDENTITY | MESSAGE_ACK_READS_CLOCK | MESSAGE_ACK_READS_TIMINGS;
 	}
 	message_write(to, &head);
 }
@@ -164,6 +165,8 @@ static void take_message(struct link *l, struct bytes frame)
 		member_roll_call_identify(l, &msg);
 	} else if (msg.type == MESSAGE_CLOCK) {
 		clock_exchange_message(l, &msg);
+	} else if (msg.type == MESSAGE_TIMINGS) {
+		member_fitness_message(l, &msg);
 	} else if (!entry_repair_message(p, l->peer, &msg) && !archiver_message(p, l->peer, &msg)) {
 		ev.message = &msg;
 		ev.history = history;
@@ -179,9 +182,13 @@ static void take_message(struct link *l, struct bytes frame)
 			member_roll_call_identify(l, &msg);
 			clock_exchange_message(l, &msg);
 		}
+		if (replica_role(w->core) == REPLICA_MASTER)
+			member_fitness_message(l, &msg);
 		core_event(w, &ev);
 		if (msg.type == MESSAGE_WELCOME)
 			snapshot_receive_discard(p);
+		if (msg.type == MESSAGE_BEACON)
+			writer_timings_advance(w);
 	}
 	if (!is_routine_message(msg.type))
 		ticker_stay_awake(w);

@@ -27,6 +27,7 @@ struct link {
 	size_t peer;           /* known once authenticated, or dialled */
 	bool is_witnessed;     /* it was told which process this is */
 	bool is_identified;    /* it was told which disk this member has */
+	bool reads_timings;    /* member_fitness.c: a follower that is sent TIMINGS */
 	bool is_roll_call;     /* it ends with the login, and carries nothing else */
 	struct buffer call;    /* of an incoming roll call */
 	size_t had;            /* links_note_arriving(): of a frame that is not complete */

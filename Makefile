@@ -99,6 +99,7 @@ bench: deps-test all
 	@bench/replication
 	@bench/failover
 	@bench/handover
+	@bench/slow
 	@bench/sites
 	@bench/imap
 	@bench/cost

@@ -34,7 +34,7 @@ enum arrival disk_arrive(struct thread *t)
 	if (!t->process->is_product)
 		return NO_SWITCH;
 	if (is_sync(t))
-		t->delayed_until_ns = now() + MIN_SYNC_NS + random_below(MAX_SYNC_NS - MIN_SYNC_NS);
+		t->delayed_until_ns = now() + faults_sync_ns(t) + MIN_SYNC_NS + random_below(MAX_SYNC_NS - MIN_SYNC_NS);
 	return SWITCH;
 }
 

@@ -22,7 +22,7 @@
 #define CHAOS_ONE_IN 7
 #define MAX_CHAOS_PERIOD_NS (4 * SECOND)
 
-enum kind { SLOW, CHAOS, STALL, HANG, CRASH, FAIL, DELAY, CUT, RESET, RARE };
+enum kind { SLOW, CHAOS, STALL, HANG, CRASH, FAIL, DELAY, CUT, RESET, RARE, DISK, FREEZE };
 
 /* The letters are the fields after the name: a Glob of threads or processes, a Peer's glob, Milliseconds, a Number, an
  * Errno, and optionally a glob of points (Where). */
@@ -39,6 +39,8 @@ static const struct {
 	[CUT] = { "cut", "GPMN", "the form is cut,PROCESSES,PROCESSES,MS,N" },
 	[RESET] = { "reset", "GPN", "the form is reset,PROCESSES,PROCESSES,N" },
 	[RARE] = { "rare", "N", "the form is rare,PERCENT" },
+	[DISK] = { "disk", "GM", "the form is disk,THREADS,MS" },
+	[FREEZE] = { "freeze", "GMN", "the form is freeze,THREADS,MS,RUNNING_MS" },
 };
 
 struct fault {
@@ -109,7 +111,7 @@ const char *faults_add(const char *text)
 	while (f.kind < COUNT_OF(kinds) && strcmp(kinds[f.kind].name, name) != 0)
 		f.kind++;
 	if (f.kind == COUNT_OF(kinds))
-		return "the kinds are slow, chaos, stall, hang, crash, fail, delay, cut, reset and rare";
+		return "the kinds are slow, chaos, stall, hang, crash, fail, delay, cut, reset, rare, disk and freeze";
 	for (type = kinds[f.kind].fields; *type != '\0' && rest != NULL; type++)
 		if (!parse_field(&f, *type, strsep(&rest, ",")))
 			return kinds[f.kind].usage;
@@ -244,13 +246,34 @@ void faults_begin_operation(void)
 			f->until_ns = happens(f, f->glob, "hangs") ? now() + f->duration_ns : 0;
 }
 
+/* A disk fault or a freeze acts in every window, and is announced when it first does. */
+static bool afflicts(struct fault *f, enum kind kind, const struct thread *t)
+{
+	if (f->kind != kind || !is_window_open || !selects(f, t))
+		return false;
+	if (f->opportunities++ == 0)
+		announce(f->text);
+	return true;
+}
+
+uint64_t faults_sync_ns(const struct thread *t)
+{
+	EACH_FAULT (f)
+		if (afflicts(f, DISK, t))
+			return f->duration_ns;
+	return 0;
+}
+
 uint64_t faults_hang_end_ns(const struct thread *t)
 {
 	uint64_t end = 0;
 
-	for (const struct fault *f = faults; t->faults != 0 && f < faults + fault_count; f++)
+	for (struct fault *f = faults; t->faults != 0 && f < faults + fault_count; f++) {
 		if (f->kind == HANG && selects(f, t))
 			end = later(end, f->until_ns);
+		if (afflicts(f, FREEZE, t))
+			end = later(end, now() - now() % (f->duration_ns + f->number * MS) + f->duration_ns);
+	}
 	return end;
 }
 

@@ -37,6 +37,9 @@ void faults_begin_operation(void);
 /* Until when T hangs. This includes a thread that has started after its hang began. */
 uint64_t faults_hang_end_ns(const struct thread *t);
 
+/* How much longer a sync of T takes. */
+uint64_t faults_sync_ns(const struct thread *t);
+
 /* T is about to change a file. Returns 0, FAULT_CRASH, or the errno with which the call fails. */
 int faults_at_disk(const struct thread *t, const char *point);
 

@@ -58,6 +58,8 @@ void log_fields(enum log_level level, const char *name, const struct log_field *
 
 	if (w.current != NULL && strcmp(name, "backend.identity.unwritten") == 0)
 		w.current->needs_directory = true;
+	if (strcmp(name, "driver.member.flapping") == 0)
+		sickness_note_flapping(fields[0].text, fields[2].u64);
 	if (w.trace == NULL || w.current == NULL || w.current->is_ghost || level == LOG_DEBUG)
 		return;
 	for (const struct log_field *f = fields; f->key != NULL; f++) {

@@ -510,7 +510,7 @@ static void recover(void)
 				return;
 			}
 		}
-		if (w.now > healed_at + CONVERGE_BEACONS * BEACON) {
+		if (w.now > healed_at + CONVERGE_BEACONS * BEACON + w.flapping_allowance) {
 			check_tell_state();
 			problem("%s within %d beacons after the faults have ended",
 			        check_at_rest() && !archiving_is_settled() ? "the archive does not settle"

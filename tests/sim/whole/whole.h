@@ -181,6 +181,8 @@ struct world {
 	bool is_directory_up;
 	uint64_t directory_up_at;
 	struct archive_world archive;
+	unsigned flapping;           /* the set of members that were found flapping */
+	uint64_t flapping_allowance; /* how much later they may return */
 	/* For the checks. */
 	uint64_t *agreed; /* hashes of committed entries */
 	uint64_t agreed_cap, agreed_last;
@@ -220,6 +222,8 @@ void check_numbers(const struct whole_member *m, struct bytes raw);
 
 /* sickness.c: the server is in sync, and has no remote member. */
 void sickness_run(void);
+/* A master has logged that it keeps the member NAME out for WAIT_MS. */
+void sickness_note_flapping(struct bytes name, uint64_t wait_ms);
 
 /* check.c */
 void check_new(struct whole_member *m);

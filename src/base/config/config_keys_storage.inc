@@ -3,8 +3,8 @@
 	/* Journal, index and disk */
 	{ "journal_checkpoint", "B", CONFIG_NUMBER, "256M", 1u << 16, 1ull << 44, "B",
 	  "Bytes of journal after which a checkpoint of the index is written; a start or a snapshot begins from it. If not set, at least the size of the newest checkpoint" },
-	{ "copy_rate", "B", CONFIG_NUMBER, "64M", 0, 1ull << 40, "B/s",
-	  "Bytes a second that a master reads for all members that are not in sync, for snapshots and missing entries, beyond what its journal grows by meanwhile; 0: no limit" },
+	{ "copy_rate", "B", CONFIG_NUMBER, "0", 0, 1ull << 40, "B/s",
+	  "The most bytes a second that a master reads for all members that are not in sync, beyond what its journal grows by meanwhile; 0: no ceiling. Copying also slows down when it delays commits" },
 	{ "digest_interval_s", "B", CONFIG_NUMBER, "60", 0, 1u << 20, NULL,
 	  "Seconds between the digests that a master journals, if there were changes, for the other members to compare; 0: never" },
 	{ "verify_rate", "B", CONFIG_NUMBER, "4M", 0, 1ull << 40, "B/s",

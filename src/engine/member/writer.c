@@ -163,6 +163,7 @@ void writer_close(struct writer *w)
 	entry_repair_close(p);
 	journal_gap_close(p);
 	archiver_close(p);
+	timer_free(&w->copy_timer);
 	links_close(w);
 	salvager_close(p);
 	ticker_stop(w);

@@ -38,6 +38,7 @@ struct writer {
 	struct loop *loop;
 	struct ticker *ticker;
 	struct writer_timings timings;
+	struct timer *copy_timer; /* of copy_rate.c; NULL until it is needed */
 
 	/* The members of this server, and the connections with them. */
 	size_t self, count;

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "archiver.h"
 #include "clock.h"
+#include "copy_rate.h"
 #include "core_events.h"
 #include "entry_stream.h"
 #include "flusher.h"
@@ -643,6 +644,7 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 	struct turn *t = p->turn;
 	struct writer *w = p->writer;
 	struct store_changes changes = { 0 };
+	const uint64_t began_ns = t->pipeline.turns[t->pipeline.first].began_ns;
 	const lsn_t last = pipeline_commit(&t->pipeline, lsn, clock_mono_ns(), &t->requests);
 	struct fault why;
 
@@ -656,6 +658,7 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 	w->o->events->on_changes(w->o->arg, w->number, &changes);
 	archiver_note_commit(p);
 	store_changes_fini(&changes);
+	copy_rate_note_commit(w, began_ns);
 	check_committed_copies(p);
 	answer_requests(p);
 	close_turn(p);

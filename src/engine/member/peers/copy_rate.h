@@ -8,7 +8,9 @@
 struct writer;
 
 /* Whether more may be read now; and that BYTES were. */
-bool copy_rate_allows(const struct writer *w);
+bool copy_rate_allows(struct writer *w);
 void copy_rate_note(struct writer *w, uint64_t bytes);
+/* The turn that began at BEGAN_NS is committed. */
+void copy_rate_note_commit(struct writer *w, uint64_t began_ns);
 
 #endif

@@ -1,5 +1,6 @@
 layer_sources += files(
   'clock_exchange.c',
+  'copy_pace.c',
   'copy_rate.c',
   'entry_stream.c',
   'format_level.c',

@@ -16,6 +16,8 @@
 #include "pack_file.h"
 #include "partition_files.h"
 
+#define WRITTEN_TOGETHER (1u << 20)
+
 struct staged_pack {
 	uint64_t number, id;
 };
@@ -155,6 +157,15 @@ static bool complete_pack(struct pack_target *t, struct fault *why)
 	return ok;
 }
 
+/* Keep the disk busy while more arrives. One large sync at the end would also hold up the journal's syncs. */
+static void write_behind(const struct pack_target *t, uint64_t offset)
+{
+	const uint64_t from = offset - offset % WRITTEN_TOGETHER, to = t->end - t->end % WRITTEN_TOGETHER;
+
+	if (to > from)
+		(void)sync_file_range(t->fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
+}
+
 static bool write_pack_piece(struct pack_target *t, const struct pack_piece *piece, struct bytes data,
                              struct fault *why)
 {
@@ -165,8 +176,10 @@ static bool write_pack_piece(struct pack_target *t, const struct pack_piece *pie
 	    piece->offset != t->end || (piece->size != 0 && piece->size != piece->offset + data.n))
 		return refuse_piece(t, piece, why);
 	t->end = piece->offset + data.n;
-	return file_pwritev(t->fd, &v, 1, (off_t)piece->offset, t->part, &written, why) &&
-	       (piece->size == 0 || complete_pack(t, why));
+	if (!file_pwritev(t->fd, &v, 1, (off_t)piece->offset, t->part, &written, why))
+		return false;
+	write_behind(t, piece->offset);
+	return piece->size == 0 || complete_pack(t, why);
 }
 
 bool pack_target_add(struct pack_target *t, const struct pack_piece *piece, struct bytes data, struct fault *why)

@@ -97,6 +97,7 @@ bench: deps-test all
 	@bench/run
 	@bench/directory
 	@bench/replication
+	@bench/fill
 	@bench/failover
 	@bench/handover
 	@bench/slow

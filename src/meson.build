@@ -64,7 +64,7 @@ layer_uses = {
   'engine/store/transfer': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'view', 'body'],
   'engine/store/salvage': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'body', 'transfer'],
   'engine/store/open': ['base', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage'],
-  'engine/store/tool': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'salvage', 'open'],
+  'engine/store/tool': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open'],
   'engine/store/backup': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open', 'tool'],
   'engine/store/repository': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'objects', 'archive', 'index', 'entries', 'core', 'changes', 'view', 'transfer', 'salvage', 'open', 'tool', 'backup'],
   # The journal, the packs, the index and the entries are not visible outside the store.

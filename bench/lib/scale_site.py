@@ -145,9 +145,10 @@ class Site(Murder):
     def snapshot(self) -> float:
         self.second.start()
         taken = logged(self.second, r"driver.copy.taken .*dur=([0-9.]+)", self.second.said)
+        filled = timed(lambda: until(self.second, self.in_sync_master, "it has its old mail"))
         until(self.second, lambda: self.in_sync_master() and http(f"127.0.0.1:{self.second.admin}", "/readyz")[0] == 200, "it is in sync")
         until(self.second, lambda: status(self.second)["registry"]["current"], "it has the accounts that it has missed")
-        return float(taken[1]) * 1000
+        return float(taken[1]) * 1000 + filled
 
     def failover(self) -> tuple[float, float]:
         """Until the first delivery; the longest one until the new master has compared its mailboxes with the directory's."""

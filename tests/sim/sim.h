@@ -38,6 +38,7 @@
 #define SIM_AHEAD_MOST 5
 #define LEASE_MS 200
 #define SIM_COPIES 6
+#define SIM_FILLING UINT64_MAX /* as first_complete_lsn: the old mail has not arrived */
 #define SIM_TOKENS 32
 #define RUN_TEXT 1024
 #define MS 1000ull

@@ -83,6 +83,22 @@ static void role_changed(struct member *m)
 	m->wants_epoch = m->wants_mark = false;
 }
 
+static void send_marked(struct member *m, size_t peer, struct peer_message message)
+{
+	if (m->first_complete_lsn == SIM_FILLING)
+		message_mark_filling(&message);
+	link_send(m, peer, &message);
+}
+
+static void receive_old_mail(struct member *m)
+{
+	if (m->first_complete_lsn != SIM_FILLING || !replica_follows_begun_term(m->core) || sim_random(m->sim, 20) != 0)
+		return;
+	sim_trace(m->sim, "%s: has received its old mail", name(m));
+	m->first_complete_lsn = 0;
+	member_tell(m, EVENT_FILLED, 0, 0);
+}
+
 static void do_action(struct member *m, const struct replica_action *a)
 {
 	switch (a->type) {
@@ -105,7 +121,7 @@ static void do_action(struct member *m, const struct replica_action *a)
 		link_disconnect(m, a->peer);
 		break;
 	case ACTION_SEND:
-		link_send(m, a->peer, &a->message);
+		send_marked(m, a->peer, a->message);
 		break;
 	case ACTION_STREAM:
 		link_stream(m, a->peer, a->lsn);
@@ -471,6 +487,7 @@ void member_run(struct member *m)
 			sim_close(m->sim, m->self, ARBITER, m->directory);
 			take_directory(m, &(struct packet){ .kind = PACKET_CLOSED, .conn = m->directory });
 		}
+		receive_old_mail(m);
 		roll_call_tick(m);
 		move_run_source(m);
 		if (m->is_stopping)

@@ -348,6 +348,7 @@ void turn_take(struct member *m)
 	const struct packet *p = m->packet;
 	struct replica_event ev = { .type = EVENT_COPIED };
 	struct sim_disk *d = &m->disk;
+	const bool fills = d->last == 0 || m->first_complete_lsn == SIM_FILLING;
 
 	wait_flush(m);
 	link_disconnect(m, (size_t)p->from);
@@ -369,7 +370,7 @@ void turn_take(struct member *m)
 	disk_make_safe(d);
 	check_commit(m->sim, m, 1, p->count);
 	m->applied = p->count;
-	m->first_complete_lsn = p->message.committed;
+	m->first_complete_lsn = fills ? SIM_FILLING : p->message.committed;
 	ev.start.last = ev.start.durable = ev.start.applied = p->count;
 	ev.start.first_complete_lsn = m->first_complete_lsn;
 	ev.start.history = &m->copied;

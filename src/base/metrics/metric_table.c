@@ -17,6 +17,7 @@ const struct metric_row metric_rows[] = {
 	{ "roost_slow_handovers_total", "counter", "hand-overs that this member has begun because it was slow" },
 	{ "roost_copy_octets_total", "counter", "bytes of snapshots sent to other members" },
 	{ "roost_copy_left_octets", "gauge", "bytes of a snapshot that this member has yet to receive" },
+	{ "roost_filling", "gauge", "1 while this member stores new mail but still lacks old mail" },
 	{ "roost_directory_conflicts_total", "counter",
 	  "mailboxes that were found here and, in the directory, at another server" },
 	{ "roost_salvage_kept", "gauge", "salvaged items that wait for an operator's decision" },

@@ -7,8 +7,11 @@
 #include "chosen_partitions.h"
 #include "cluster_backup.h"
 #include "command.h"
+#include "restore_fill.h"
 #include "restore_mail.h"
+#include "restore_source.h"
 #include "restored_mail.h"
+#include "store_fill.h"
 #include "time_option.h"
 
 static bool restore_partitions(const struct args *a, const struct config *settings, struct fault *why)
@@ -40,6 +43,32 @@ static bool restore_partitions(const struct args *a, const struct config *settin
 	ok = archive_open(settings, &archive, why) &&
 	     restored_mail_complete(p.all.at + p.first, p.end - p.first, archive, NULL, stdout, why);
 	archive_close(&archive);
+	return ok;
+}
+
+/* Without any backup, only the packs that have arrived are used. */
+static bool fill_partitions(struct restore_selection selection, struct fault *why)
+{
+	struct restore_source source = { 0 };
+	struct restore_fill r = { .backup = &source.stores,
+		                  .level = (int)config_number(selection.config, "compression_level"),
+		                  .is_forced = selection.is_forced,
+		                  .out = stdout };
+	struct chosen_partitions p;
+	bool ok = chosen_partitions_read(selection.config, selection.partition, &p, why);
+
+	selection.server = config_string(selection.config, "servername");
+	if (ok && (selection.from != NULL || config_string(selection.settings, "backup_url") != NULL))
+		ok = restore_source_open(&source, &selection, why);
+	for (size_t i = ok ? p.first : 0; ok && i < p.end; i++) {
+		if (store_check_filled(p.all.at[i].dir, NULL))
+			(void)printf("%s is not waiting for old mail, and was not changed\n", p.all.at[i].dir);
+		else
+			ok = restore_fill(&p.all.at[i], &r, why);
+	}
+	restore_source_close(&source);
+	if (ok && r.missing > 0)
+		restore_report_losses();
 	return ok;
 }
 
@@ -75,6 +104,9 @@ static bool check_restore(const struct args *a, struct fault *why)
 		return fault_set(
 			why, FAULT_CLIENT,
 			"--cluster and --archive cannot be combined with --user, --mailbox, --partition or --exact");
+	if (args_has(a, "--fill") && (is_partial_restore(a) || args_has(a, "--cluster") || args_has(a, "--archive")))
+		return fault_set(why, FAULT_CLIENT,
+		                 "--fill cannot be combined with --user, --mailbox, --cluster or --archive");
 	if (member_directory(a) == NULL && args_has(a, "--lsn"))
 		return fault_set(why, FAULT_CLIENT, "--lsn needs --from with a member's backup directory; use --until");
 	if (member_directory(a) != NULL && args_has(a, "--server"))
@@ -105,7 +137,7 @@ static int run_restore(const struct args *a)
 	struct fault why;
 	bool ok;
 
-	if (dir == NULL && config_string(settings, "backup_url") == NULL) {
+	if (dir == NULL && config_string(settings, "backup_url") == NULL && !args_has(a, "--fill")) {
 		(void)fault_set(&why, FAULT_CLIENT, "--from is required, because backup_url is not set");
 		return command_usage_error(a->command, &why);
 	}
@@ -115,6 +147,8 @@ static int run_restore(const struct args *a)
 		                       a->out->is_json ? stderr : stdout);
 	if (is_partial_restore(a))
 		ok = restore_mail(&selection, &why);
+	else if (args_has(a, "--fill"))
+		ok = fill_partitions(selection, &why);
 	else if (args_has(a, "--archive"))
 		ok = cluster_restore_archive(settings, &why);
 	else if (args_has(a, "--cluster"))
@@ -132,7 +166,8 @@ const struct cli_command roost_restore = {
 	         "[--from DIR] (--user NAME | --mailbox NAME) [--as NAME] [--lsn N | --until TIME] [--server NAME] "
 	         "[--partition NAME] [--json] [-C FILE | --murder DIR]\n"
 	         "--cluster [--from DIR] [--key-file FILE] [--until TIME] [--host NAME] [--drill URL] [--force] [-C FILE]\n"
-	         "--archive [--from DIR] [-C FILE]",
+	         "--archive [--from DIR] [-C FILE]\n"
+	         "--fill [--from DIR] [--until TIME] [--force] [--partition NAME] [-C FILE]",
 	.description = "The first form restores the backup onto the empty partitions of a stopped member. Use it "
 	               "only if all members of the server are lost.\n\n"
 	               "The second form adds the missing messages of one user or folder to a running cluster. It is "
@@ -152,6 +187,9 @@ const struct cli_command roost_restore = {
 		{ .name = "--archive", .excludes = "--until",
 		  .help = "Replace the missing and damaged archive objects of a member's server from the backup's copy. "
 		          "The member may be running." },
+		{ .name = "--fill", .excludes = "--exact",
+		  .help = "Add the old mail that a stopped new member had not received when its master was lost. It "
+		          "keeps its new mail. With `--force`, messages that the backup lacks are given up." },
 		{ .name = "--cluster", .excludes = "--archive", .help = "Restore this host's part of the cluster." },
 		{ .name = "--host", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY, .needs = "--cluster",
 		  .help = "Restore the host that had this name." },

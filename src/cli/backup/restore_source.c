@@ -224,6 +224,8 @@ static const struct backup_point *find_point(const struct restore_selection *a, 
 	if (!repository_choose(r, a->server, a->until, false, NULL, &chosen, why))
 		return NULL;
 	found = chosen.at;
+	if (a->user == NULL && a->mailbox == NULL)
+		return found;
 	/* Rating downloads the index a second time, which one server need not do for a user who was never deleted. */
 	if (chosen.count == 1 && a->user != NULL && restore_identity_deletions(a).count == 0)
 		return found;

@@ -9,6 +9,7 @@
 #include "chosen_partitions.h"
 #include "cluster.h"
 #include "command.h"
+#include "store_fill.h"
 #include "store_identity.h"
 #include "store_tool.h"
 
@@ -74,6 +75,12 @@ static bool run_replace(const struct args *a, struct fault *why)
 			r.dir = p.all.at[i].dir;
 	}
 	r.has_several = p.all.count > 1;
+	for (size_t i = p.first; i < p.end; i++) {
+		if (!store_check_filled(p.all.at[i].dir, why))
+			(void)printf(
+				"%s, so it cannot serve. If no other member has that mail, run `roost restore --fill`.\n",
+				why->what);
+	}
 	if (!cluster_read(a->config, &c, why))
 		return fault_context(why, "cannot check whether the member is running elsewhere");
 	ok = check_replacement(&r, &c, why);

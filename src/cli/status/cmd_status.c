@@ -265,7 +265,9 @@ static void print_progress(const json_t *s, const json_t *m, const char *partiti
 		copy = json_object_get(seen, "copy");
 	if (copy != NULL || lag != NULL)
 		(void)printf("%19s%s%s", "", partition != NULL ? partition : "", partition != NULL ? ": " : "");
-	if (copy != NULL) {
+	if (copy != NULL && json_object_get(copy, "total") == NULL) {
+		(void)printf("copy, %.10s\n", json_get_text(copy, "state"));
+	} else if (copy != NULL) {
 		size_text(json_get_number(copy, "total"), total, sizeof(total));
 		size_text(json_get_number(copy, "rate"), rate, sizeof(rate));
 		time_text(copy, left, sizeof(left));

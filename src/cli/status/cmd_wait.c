@@ -9,6 +9,7 @@
 #include "cluster.h"
 #include "command.h"
 #include "http_get.h"
+#include "json_get.h"
 #include "net_address.h"
 #include "words.h"
 
@@ -50,6 +51,23 @@ static bool member_is_spare(const struct awaited *w, const struct cluster *c, co
 	       fault_set(why, FAULT_TRANSIENT, "%s needs %s: no other member is up and in sync", s->name, w->member);
 }
 
+/* False with WHY: a partition of M still lacks old mail. This also concerns a remote member. */
+static bool member_is_filled(const struct cluster_node *m, struct fault *why)
+{
+	json_t *page = http_get_status_page(m->at.at[SERVICE_ADMIN], WAIT_ASK_MS), *one;
+	json_t *partitions = json_object_get(page, "partitions"), *filling = page;
+	const char *name;
+	bool is_filled;
+
+	json_object_foreach (partitions, name, one)
+		filling = json_get_flag(one, "filling") ? one : filling;
+	is_filled = !json_get_flag(filling, "filling") ||
+	            fault_set(why, FAULT_TRANSIENT, "%s is still receiving old mail (%lld%%)", m->name,
+	                      (long long)json_get_number(json_object_get(filling, "copy"), "percent"));
+	json_decref(page);
+	return is_filled;
+}
+
 /* A member that restarts quickly never leaves the in-sync set, so it is also asked itself. */
 static bool member_is_back(const struct awaited *w, const struct cluster *c, const struct cluster_server *s,
                            struct fault *why)
@@ -59,6 +77,8 @@ static bool member_is_back(const struct awaited *w, const struct cluster *c, con
 
 	if (m == NULL || !m->is_up)
 		return fault_set(why, FAULT_TRANSIENT, "%s is not connected to the mupdate server", w->member);
+	if (!member_is_filled(m, why))
+		return false;
 	if (!words_have(bytes_of(s->in_sync), bytes_of(m->name)) &&
 	    !config_has_word(w->config, "sync_remote", bytes_of(m->name)))
 		return fault_set(why, FAULT_TRANSIENT, "%s is still behind", m->name);
@@ -214,7 +234,7 @@ const struct cli_command roost_wait_in_sync = {
 	.summary = "Wait until this member is back in sync",
 	.operands = "[SECONDS]",
 	.description = "Waits until this member is ready and in the in-sync set. A remote member only has to be "
-	               "ready.\n\n"
+	               "ready, and to have its old mail.\n\n"
 	               "Run it on the member's host, with the member's configuration. After SECONDS it reports what "
 	               "is missing and exits with status 1. The default is 60, and 0 checks only once.",
 	.example = "roost wait in-sync 600",

@@ -17,6 +17,7 @@
 #include "json.h"
 #include "log.h"
 #include "metric.h"
+#include "store_fill.h"
 #include "thread.h"
 
 /* Commits that come together are taken together. */
@@ -230,11 +231,14 @@ static void *indexer_main(void *arg)
 
 	thread_set_priority(THREAD_IDLE);
 	while (!atomic_load(&ix->is_ending)) {
-		const bool works = has_work(ix, &ms) || access(request, F_OK) == 0;
+		/* A message that has not arrived yet would stay without a filter. */
+		const bool works = (has_work(ix, &ms) || access(request, F_OK) == 0) && !store_is_filling(ix->store);
 
 		if (works) {
 			run_round(ix);
 			ms = GATHER_MS;
+		} else if (store_is_filling(ix->store)) {
+			atomic_store(&ix->state, INDEXER_BEHIND);
 		} else if (atomic_load(&ix->state) == INDEXER_CURRENT) {
 			/* Whatever was applied had nothing for us. */
 			atomic_store(&ix->through, store_applied_lsn(ix->store));

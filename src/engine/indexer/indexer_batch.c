@@ -8,6 +8,7 @@
 #include "dav_records.h"
 #include "file.h"
 #include "indexer_private.h"
+#include "store_fill.h"
 
 /* A batch is committed when it has read so much mail, changed so much of the index, or made so many steps. */
 #define BATCH_MAIL_BYTES (16u << 20)
@@ -192,7 +193,7 @@ static bool read_messages(struct indexer *ix, bool *is_over)
 
 	buffer_clear(&b->bits);
 	for (size_t i = 0; i < b->count; i++) {
-		const struct message_filters *m = atomic_load(&ix->is_ending)
+		const struct message_filters *m = atomic_load(&ix->is_ending) || store_is_filling(ix->store)
 		                                          ? NULL
 		                                          : text_filters(ix, ix->reader, &b->bodies[i]);
 

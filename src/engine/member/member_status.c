@@ -28,6 +28,7 @@
 #include "snapshot_send.h"
 #include "thread.h"
 #include "ticker.h"
+#include "store_fill.h"
 #include "time_trust.h"
 #include "turn.h"
 
@@ -106,6 +107,8 @@ static void peer_json(struct writer *w, size_t i, uint64_t last, struct buffer *
 	json_key_bool(to, "connected", w->peers[i].link != NULL);
 	if ((replica_leaving(w->core) >> i & 1) != 0)
 		json_key_bool(to, "leaving", true);
+	if (replica_is_filling(w->core, i))
+		json_key_bool(to, "holds_new_mail", replica_holds_new_mail(w->core, i));
 	json_key_u64(to, "acked", replica_acked(w->core, i));
 	lag_json(w, i, last, to);
 	snapshot_send_status(w->partition, i, to);
@@ -249,6 +252,8 @@ static void write_status(struct writer *w, struct buffer *to)
 			peer_json(w, i, st->last, to);
 	}
 	buffer_add_u8(to, '}');
+	if (store_is_filling(p->store))
+		json_key_bool(to, "filling", true);
 	snapshot_receive_status(p, to);
 	full_replica_status(w, to);
 	disk_space_status(p, to);
@@ -286,6 +291,7 @@ static void write_metrics(struct writer *w, struct buffer *to)
 	metric_add(to, "roost_entries_not_mended_total", entries.not_repaired);
 	metric_add(to, "roost_copy_octets_total", snapshot_send_bytes(p));
 	metric_add(to, "roost_copy_left_octets", snapshot_receive_left(p));
+	metric_add(to, "roost_filling", store_is_filling(p->store));
 	erasure_metrics(p, to);
 	conversion_metrics(p, to);
 	archiver_metrics(p, to);

@@ -3,6 +3,7 @@ layer_sources += files(
   'ballot.c',
   'fitness.c',
   'fitness_message.c',
+  'filling.c',
   'history.c',
   'message.c',
   'on_directory.c',

@@ -72,6 +72,14 @@ void message_write(struct buffer *to, const struct peer_message *m)
 	buffer_add(to, m->raw);
 }
 
+void message_mark_filling(struct peer_message *m)
+{
+	if (m->type == MESSAGE_HELLO)
+		m->needs |= MESSAGE_HELLO_IS_FILLING;
+	else if (m->type == MESSAGE_ACK || m->type == MESSAGE_BEACON_ACK)
+		m->committed |= MESSAGE_ACK_IS_FILLING;
+}
+
 static bool read_copy(struct cursor *c, struct message_copy *copy_r)
 {
 	return cursor_u64le(c, &copy_r->lsn) && cursor_u64le(c, &copy_r->offset) && cursor_u64le(c, &copy_r->next) &&

@@ -51,10 +51,18 @@ enum message_type {
 #define MESSAGE_ACK_READS_IDENTITY 2
 #define MESSAGE_ACK_READS_CLOCK 4
 #define MESSAGE_ACK_READS_TIMINGS 8
+#define MESSAGE_ACK_IS_FILLING 256 /* also in a BEACON_ACK: the sender still lacks old mail */
 
 /* A bit in NEEDS of a HELLO: the sender has no room for entries, and asks for a snapshot. Earlier releases ignore it.
  */
 #define MESSAGE_HELLO_IS_FULL (1u << 31)
+
+/* A bit in NEEDS of a HELLO: the sender still lacks old mail. A master that understands it sets the second bit in READS
+ * of its WELCOME. */
+#define MESSAGE_HELLO_IS_FILLING (1u << 28)
+#define MESSAGE_WELCOME_FILLS (1u << 28)
+/* In LSN of a TAKE: the packs may be left out. In LSN of the last BODIES: they were. */
+#define MESSAGE_WITHOUT_PACKS 1
 
 /* LSNs in a WANTED_BATCH. */
 #define MESSAGE_BATCH_MAX 1024
@@ -86,6 +94,8 @@ struct peer_message {
 	const struct history *history; /* HELLO, when written */
 };
 
+/* Set the bit for a filling sender, if the type of M has one. */
+void message_mark_filling(struct peer_message *m);
 /* Append the message's bytes, the raw ones included. */
 void message_write(struct buffer *to, const struct peer_message *m);
 /* Read one message. HISTORY_R gets a HELLO's rows. False with WHY: not a message. */

@@ -112,7 +112,8 @@ void replica_on_promote(struct replica *r, size_t peer)
 {
 	if (r->role != REPLICA_MASTER || peer == r->o.self || r->hand_over_to >= 0)
 		return;
-	if (peer >= r->o.count || ((r->in_sync | r->o.remote) & MEMBER_BIT(peer)) == 0 || !r->peers[peer].is_welcomed) {
+	if (peer >= r->o.count || ((r->in_sync | r->o.remote) & MEMBER_BIT(peer)) == 0 || !r->peers[peer].is_welcomed ||
+	    r->peers[peer].is_filling) {
 		replica_act(r, ACTION_REPORT)->text = "asked to hand over to a member that is not in sync: not done";
 		return;
 	}

@@ -86,6 +86,7 @@ static void on_hello(struct replica *r, size_t peer, const struct replica_event 
 	answer.type = MESSAGE_WELCOME;
 	answer.lsn = history_common(&r->history, r->last, ev->history, m->lsn);
 	p->acked = answer.lsn;
+	p->is_filling = (m->needs & MESSAGE_HELLO_IS_FILLING) != 0;
 	/* In asynchronous mode a follower salvages every divergent tail anyway. */
 	if (answer.lsn < m->lsn && !r->o.is_async && m->reads >= MESSAGE_LEVEL_FORKED &&
 	    history_has_forked(&r->history, ev->history, answer.lsn, m->committed)) {
@@ -259,6 +260,7 @@ static void on_ack(struct replica *r, size_t peer, const struct peer_message *m)
 	}
 	if (m->type == MESSAGE_ACK && (m->committed & MESSAGE_ACK_LEAVES) != 0)
 		p->is_leaving = true;
+	p->is_filling = (m->committed & MESSAGE_ACK_IS_FILLING) != 0;
 	if (m->lsn > p->acked) {
 		p->acked = m->lsn;
 		p->progress_ms = r->now_ms;

@@ -48,7 +48,7 @@ static int find_lost(const struct replica *r)
 
 		if (i == r->o.self || (r->in_sync & MEMBER_BIT(i)) == 0)
 			continue;
-		if ((r->o.remote & MEMBER_BIT(i)) != 0 || p->is_leaving)
+		if ((r->o.remote & MEMBER_BIT(i)) != 0 || p->is_leaving || p->is_filling)
 			return (int)i;
 		if (!p->is_welcomed && r->now_ms >= p->lost_ms + r->o.lease_ms / 4 && p->lease_until != 0)
 			return (int)i;
@@ -107,7 +107,7 @@ static int find_ready(const struct replica *r, uint64_t lsn)
 
 		if (i != r->o.self && ((r->in_sync | barred_members(r)) & MEMBER_BIT(i)) == 0 && p->is_welcomed &&
 		    !p->is_leaving && p->acked >= lsn && r->now_ms + r->o.lease_ms / 2 < p->lease_until &&
-		    !is_stalled(r, p))
+		    !is_stalled(r, p) && !p->is_filling)
 			return (int)i;
 	}
 	return -1;
@@ -142,7 +142,7 @@ static void hand_over(struct replica *r)
 	if (awaits_slow_disk(r, to))
 		r->hand_over_ms = r->now_ms;
 	if (!r->peers[to].is_welcomed || ((r->in_sync | r->o.remote) & MEMBER_BIT(to)) == 0 ||
-	    r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms) {
+	    r->now_ms > r->hand_over_ms + 2 * r->o.lease_ms || r->peers[to].is_filling) {
 		if (r->ask.is_open && r->ask.master != r->o.self)
 			return; /* it may have been granted: nothing is accepted until we know */
 		r->hand_over_to = -1;
@@ -171,6 +171,22 @@ static void note_progress(struct replica *r)
 	}
 }
 
+/* The wait outlasts the filling until the member is in the set, so that no entry in between has only one copy. */
+static void await_filling(struct replica *r)
+{
+	const member_set_t exempt = r->in_sync | r->o.remote;
+
+	for (size_t i = 0; i < r->o.count && !r->o.is_async; i++) {
+		struct replica_peer *p = &r->peers[i];
+
+		if ((exempt & MEMBER_BIT(i)) != 0 || !p->is_welcomed || p->is_leaving || r->now_ms >= p->lease_until ||
+		    is_stalled(r, p))
+			p->is_awaited = false;
+		else if (p->is_filling && p->acked >= r->beacon_lsn)
+			p->is_awaited = true;
+	}
+}
+
 static void master_due(struct replica *r)
 {
 	int lost;
@@ -179,6 +195,7 @@ static void master_due(struct replica *r)
 	if (r->opened_lsn == 0 || r->is_failed)
 		return;
 	note_progress(r);
+	await_filling(r);
 	if (r->now_ms >= r->beacon_ms + r->o.lease_ms / 5)
 		replica_beacon(r);
 	replica_advance(r);

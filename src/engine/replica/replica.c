@@ -97,7 +97,7 @@ static bool is_promised(const struct replica *r)
 void replica_advance(struct replica *r)
 {
 	member_set_t required = replica_required(r);
-	uint64_t lsn = r->durable;
+	uint64_t lsn = replica_awaited_lsn(r);
 	struct replica_action *a;
 	bool is_new_epoch;
 
@@ -242,6 +242,9 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case EVENT_COPIED:
 		replica_on_copied(r, ev);
 		break;
+	case EVENT_FILLED:
+		r->first_complete_lsn = 0;
+		break;
 	case EVENT_PROMOTE:
 		replica_on_promote(r, ev->peer);
 		break;
@@ -328,7 +331,8 @@ member_set_t replica_successors(const struct replica *r)
 	member_set_t set = 0;
 
 	for (size_t i = 0; i < r->o.count; i++)
-		set |= r->peers[i].is_welcomed && !r->peers[i].is_leaving ? MEMBER_BIT(i) : 0;
+		set |= r->peers[i].is_welcomed && !r->peers[i].is_leaving && !r->peers[i].is_filling ? MEMBER_BIT(i)
+		                                                                                     : 0;
 	return set & r->in_sync & ~r->o.remote;
 }
 

@@ -87,6 +87,7 @@ enum replica_event_type {
 	EVENT_APPLIED,        /* applied up to LSN */
 	EVENT_SAVED,          /* SAVE is done: LSN is the last entry, durable and applied */
 	EVENT_COPIED, /* TAKE is done: what the journal holds now (START); there is no connection with the master now */
+	EVENT_FILLED, /* the old mail that the copy lacked has arrived, so it is complete */
 	EVENT_PROMOTE,        /* master: hand over to PEER */
 	EVENT_STOPPING,       /* the process is about to end, so it requests no term any more */
 	EVENT_LEAVE,          /* follower: ask the master for a set without this member. May be repeated */
@@ -213,6 +214,10 @@ member_set_t replica_leaving(const struct replica *r);
 member_set_t replica_present(const struct replica *r);
 /* A follower: whether it receives its master's entries, and knows that the master has committed in this term. */
 bool replica_follows_begun_term(const struct replica *r);
+/* A master: whether PEER follows but lacks old mail; and whether it has every committed entry, and commits wait for it,
+ * although it is not in the set. */
+bool replica_is_filling(const struct replica *r, size_t peer);
+bool replica_holds_new_mail(const struct replica *r, size_t peer);
 /* Durable on PEER as far as known (self: here). */
 uint64_t replica_acked(const struct replica *r, size_t peer);
 /* A follower: whether it has entries that may have been acknowledged and that its master lacks. It is not in sync until

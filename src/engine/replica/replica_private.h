@@ -9,6 +9,8 @@ struct replica_peer {
 	uint64_t incarnation; /* of the process that is connected; 0: nobody would tell of its end */
 	bool is_welcomed;     /* master: its journal is a prefix of ours, entries are streamed */
 	bool is_leaving;      /* master: it is stopping, and has asked for a set without it */
+	bool is_filling;      /* master: it lacks old mail, and must not be in the set */
+	bool is_awaited;      /* master: commits wait for it although it is not in the set */
 	uint64_t acked;       /* master: durable there */
 	uint64_t lease_until; /* master: lease_ms after the send time of the last beacon it acknowledged; 0: none */
 	uint64_t progress_ms; /* master: when it last had all, or acknowledged more */
@@ -115,6 +117,9 @@ void replica_set_gate(struct replica *r, bool is_open);
 void replica_beacon(struct replica *r);
 /* Follower: the master says LSN is committed; what of it is durable here may be applied. */
 void replica_note_committed(struct replica *r, uint64_t lsn);
+
+/* filling.c: the last entry that the master and all awaited members have. */
+uint64_t replica_awaited_lsn(const struct replica *r);
 
 /* on_directory.c, for resume.c. */
 void replica_append_epoch(struct replica *r);

@@ -10,6 +10,7 @@
 #include "file.h"
 #include "member_private.h"
 #include "store_copy.h"
+#include "store_fill.h"
 #include "store_tool.h"
 #include "store_view.h"
 #include "turn.h"
@@ -181,6 +182,26 @@ void check_answer(const struct whole_member *m, uint64_t op)
 		problem("%s answers operation %llu, and does not act", node_names[m->self], (unsigned long long)op);
 }
 
+static void check_filling_members(const struct whole_member *master, uint64_t lsn)
+{
+	const struct replica *core = master->local_member->writers[0]->core;
+
+	for (size_t i = 0; i < w.count; i++) {
+		const struct whole_member *m = &w.members[i];
+
+		if (!m->is_alive || member_is_unseen(m) || !store_is_filling(m->store))
+			continue;
+		if (directory_in_sync((int)i))
+			problem("%s is in the in-sync set, and lacks old mail", node_names[i]);
+		if (!replica_holds_new_mail(core, i))
+			continue;
+		w.held++;
+		if (store_durable_lsn(m->store) < lsn)
+			problem("%s should hold new mail, and lacks entry %llu", node_names[i],
+			        (unsigned long long)lsn);
+	}
+}
+
 void check_ack(struct whole_member *m, uint64_t op, uint64_t lsn)
 {
 	check_answer(m, op);
@@ -190,6 +211,7 @@ void check_ack(struct whole_member *m, uint64_t op, uint64_t lsn)
 	know_op(op);
 	w.is_acked[op] = true;
 	w.acked++;
+	check_filling_members(m, lsn);
 	w.pipelined += store_last_lsn(m->store) > store_applied_lsn(m->store) &&
 	               turn_first_lsn(m->local_member->writers[0]->partition) == 0;
 	if (lsn > w.acked_last)
@@ -203,7 +225,8 @@ bool check_at_rest(void)
 	for (size_t i = 0; i < w.count; i++) {
 		struct whole_member *m = &w.members[i];
 
-		if (!m->is_alive || m->is_ghost || store_last_lsn(m->store) != store_last_lsn(w.members[0].store) ||
+		if (!m->is_alive || m->is_ghost || store_is_filling(m->store) ||
+		    store_last_lsn(m->store) != store_last_lsn(w.members[0].store) ||
 		    store_applied_lsn(m->store) != store_last_lsn(m->store))
 			return false;
 		has_master = has_master || member_acts(m);

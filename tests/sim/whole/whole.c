@@ -555,6 +555,30 @@ static void restart_without_directory(void)
 	recover();
 }
 
+/* A replica gets an empty disk, and is filled under load and faults. */
+static void replace_disk(void)
+{
+	struct whole_member *m = &w.members[member_acts(&w.members[0]) ? 1 : 0];
+	uint64_t until = w.now + ACCEPT_BEACONS * BEACON;
+
+	w.writers_rest = false;
+	stop_member(m);
+	m->restart_at = NEVER;
+	while (w.problem[0] == '\0' && directory_in_sync(m->self) && w.now < until)
+		world_advance(until);
+	tell("%s: gets an empty disk", node_names[m->self]);
+	disk_fini(m);
+	m->disk = (struct wdisk){ 0 };
+	disk_init(m);
+	m->restart_at = w.now;
+	for (int faults = 0; faults < 4 && w.problem[0] == '\0'; faults++) {
+		for (until = w.now + chance(400 * MS); w.problem[0] == '\0' && w.now < until;)
+			world_advance(until);
+		fault();
+	}
+	recover();
+}
+
 static bool is_async, has_archive;
 
 static void init(uint64_t seed, enum lie lie, FILE *trace)
@@ -639,6 +663,8 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 		sickness_run();
 		recover();
 	}
+	if (w.problem[0] == '\0' && seed % 8 == 4)
+		replace_disk();
 	ok = w.problem[0] == '\0';
 	if (!ok && trace == NULL)
 		(void)printf("seed %llu: %s\n", (unsigned long long)seed, w.problem);
@@ -696,7 +722,7 @@ static bool take_flag(int *argc, char ***argv, const char *flag)
 int main(int argc, char **argv)
 {
 	unsigned long long first = 1, last = 100, count, seed;
-	uint64_t acked = 0, pipelined = 0, failed = 0, counts[ARCHIVE_COUNTS] = { 0 };
+	uint64_t acked = 0, pipelined = 0, held = 0, failed = 0, counts[ARCHIVE_COUNTS] = { 0 };
 	char *end;
 
 	begin_process();
@@ -730,12 +756,16 @@ int main(int argc, char **argv)
 		}
 		acked += w.acked;
 		pipelined += w.pipelined;
+		held += w.held;
 		for (size_t k = 0; k < ARCHIVE_COUNTS; k++)
 			counts[k] += w.archive.counts[k];
 		last += has_archive && i == last && last - first + 1 < COVERAGE_SEEDS && !archiving_has_all(counts);
 	}
 	(void)printf("seeds %llu..%llu: %llu operations acknowledged, %llu of them ahead of later turns, %llu failed\n",
 	             first, last, (unsigned long long)acked, (unsigned long long)pipelined, (unsigned long long)failed);
+	(void)printf("%llu operations were held by a filling member\n", (unsigned long long)held);
+	if (held == 0 && !is_async && last - first >= 100)
+		return 1;
 	if (has_archive && !archiving_report(counts))
 		return 1;
 	return failed == 0 ? 0 : 1;

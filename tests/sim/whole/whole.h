@@ -189,6 +189,7 @@ struct world {
 	uint64_t *lsn_of_op, op_cap;
 	bool *is_acked; /* by operation, as many; asynchronous mode */
 	uint64_t acked, acked_last;
+	uint64_t held;      /* operations that were acknowledged while a filling member held new mail */
 	uint64_t pipelined; /* operations that were acknowledged while a later turn awaited its commit */
 	/* Asynchronous mode: what was given to clients, by what kind of number and whose: a hash table of entries'
 	 * hashes. */

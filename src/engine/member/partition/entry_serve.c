@@ -9,6 +9,7 @@
 #include "links.h"
 #include "log.h"
 #include "pack_repair.h"
+#include "store_fill.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
 #include "writer.h"
@@ -38,7 +39,7 @@ static void read_for_other(void *arg)
 
 	s->is_there = result == STORE_OK;
 	partition_reader_end(p);
-	if (result == STORE_DAMAGED)
+	if (result == STORE_DAMAGED && !store_is_filling(p->store))
 		log_event(LOG_ERROR, "driver.entry.damaged", LOG_U64("lsn", s->lsn), LOG_FAULT(&why));
 }
 
@@ -126,7 +127,7 @@ static void batch_read(void *arg)
 	const bool is_sent = may_serve(p, s->peer);
 
 	p->servings--;
-	if (s->why.kind != FAULT_NONE)
+	if (s->why.kind != FAULT_NONE && !store_is_filling(p->store))
 		log_event(LOG_ERROR, "store.pack.damaged", LOG_FAULT(&s->why));
 	if (s->pack != 0 && !p->writer->is_closed)
 		pack_repair_request(p, s->pack);

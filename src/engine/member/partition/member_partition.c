@@ -11,6 +11,7 @@
 #include "entry_repair.h"
 #include "erasure.h"
 #include "expunged_mail.h"
+#include "fill.h"
 #include "flusher.h"
 #include "follower.h"
 #include "journal_gap.h"
@@ -62,6 +63,7 @@ struct member_partition *partition_new(struct writer *w)
 	reported_damage_open(p);
 	snapshot_send_open(p);
 	snapshot_receive_open(p);
+	fill_open(p);
 	salvage_merges_open(p);
 	return p;
 }
@@ -91,6 +93,7 @@ void partition_tick(struct member_partition *p)
 	entry_repair_tick(p);
 	journal_gap_tick(p);
 	pack_repair_tick(p);
+	fill_tick(p);
 	reported_damage_tick(p);
 	scrub_tick(p);
 	if (maintenance_is_busy(p) || cleanup_is_running(p) || flusher_is_busy(p) || partition_has_readers(p) ||
@@ -111,6 +114,7 @@ void partition_free(struct member_partition **pp)
 	archiver_free(p);
 	disk_space_free(p);
 	salvage_merges_free(p);
+	fill_free(p);
 	snapshot_receive_free(p);
 	snapshot_send_free(p);
 	reported_damage_free(p);

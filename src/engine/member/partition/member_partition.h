@@ -49,6 +49,7 @@ struct member_partition {
 	/* Snapshots to and from other members, and mail that only one member had. */
 	struct snapshot_sender *sender;
 	struct snapshot_receiver *receiver;
+	struct fill *fill;
 	bool is_replacing;         /* it is closed and opened again with a snapshot: nothing of it may be touched */
 	struct salvager *salvager; /* NULL before the start and after the end */
 	struct salvage_merges *merges;

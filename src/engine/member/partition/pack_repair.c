@@ -17,6 +17,7 @@
 #include "log.h"
 #include "snapshot_receive.h"
 #include "store_copy.h"
+#include "store_fill.h"
 #include "store_pack_repair.h"
 #include "store_pack_scan.h"
 #include "ticker.h"
@@ -39,6 +40,7 @@ struct pack_repair {
 	struct number_set waiting; /* packs to be repaired */
 	struct number_set missing; /* some of them */
 	bool is_surveyed;
+	bool is_verified; /* the last survey has reached its end without an error */
 	uint64_t survey_ms, held_since_ms;
 	uint64_t round_ms, rest_ms; /* when the next round may begin, and the pause before it */
 	uint64_t pack;              /* the last one of this round; 0: there is no round */
@@ -121,6 +123,12 @@ static char *name_of_pack(const struct member_partition *p, uint64_t pack)
 	return pack == PACK_OF_LOST_BODIES ? must_printf("%s/journal/packs", p->dir) : store_pack_path(p->store, pack);
 }
 
+/* A filling member may lack bodies because its master has changed. That is not damage. */
+static bool is_expected_loss(const struct member_partition *p, uint64_t pack)
+{
+	return pack == PACK_OF_LOST_BODIES && store_is_filling(p->store);
+}
+
 /* ---- surveys ---- */
 
 /* On the pool. */
@@ -152,7 +160,8 @@ static void log_missing_pack(const struct member_partition *p, uint64_t pack)
 {
 	char *path = name_of_pack(p, pack);
 
-	log_event(LOG_ERROR, "store.pack.missing", LOG_STR("file", path));
+	if (!is_expected_loss(p, pack))
+		log_event(LOG_ERROR, "store.pack.missing", LOG_STR("file", path));
 	free(path);
 }
 
@@ -202,6 +211,7 @@ static void survey_done(void *arg)
 	note_missing_packs(p, &r->survey.missing);
 	r->held_since_ms = !r->survey.is_held ? 0 : r->held_since_ms != 0 ? r->held_since_ms : now;
 	r->is_surveyed = true;
+	r->is_verified = r->is_ok;
 	r->survey_ms = now + SURVEY_MS;
 	report_to_core(p);
 }
@@ -211,7 +221,7 @@ static void start_survey(struct member_partition *p)
 {
 	struct pack_repair *r = p->pack_repair;
 
-	if (store_first_complete_lsn(p->store) != 0)
+	if (store_is_filling(p->store) ? store_awaits_packs(p->store) : store_first_complete_lsn(p->store) != 0)
 		return;
 	r->survey.has_lost_bodies = number_set_has(&r->missing, PACK_OF_LOST_BODIES);
 	start_pack_job(p, run_survey, survey_done);
@@ -273,7 +283,8 @@ static void finish_run(struct member_partition *p, const char *failure)
 	const struct pack_repair_progress *at = store_pack_repair_progress(r->run);
 	char *path = name_of_pack(p, r->pack);
 
-	count_messages(p, at);
+	if (!is_expected_loss(p, r->pack))
+		count_messages(p, at);
 	if (failure != NULL || !at->is_complete) {
 		log_event(LOG_ERROR, "driver.pack.not_repaired", LOG_STR("file", path),
 		          LOG_U64("messages", at->found - at->repaired),
@@ -281,7 +292,7 @@ static void finish_run(struct member_partition *p, const char *failure)
 		if (failure == NULL && !number_set_has(&r->asked[r->peer], r->pack))
 			number_set_add(&r->asked[r->peer], r->pack);
 	} else {
-		if (at->damage.kind != FAULT_NONE)
+		if (at->damage.kind != FAULT_NONE && !is_expected_loss(p, r->pack))
 			log_event(LOG_WARNING, "driver.pack.repaired", LOG_STR("file", path),
 			          LOG_U64("messages", at->repaired), LOG_STR("damage", at->damage.what));
 		forget_repaired_pack(p);
@@ -462,6 +473,15 @@ bool pack_repair_is_exhausted(const struct member_partition *p, struct number_se
 	return true;
 }
 
+bool pack_repair_has_found_all(const struct member_partition *p)
+{
+	struct number_set beyond_repair = { 0 };
+	const bool has = p->pack_repair->is_verified && pack_repair_is_exhausted(p, &beyond_repair);
+
+	number_set_fini(&beyond_repair);
+	return has;
+}
+
 bool pack_repair_lacks_packs(const struct member_partition *p)
 {
 	return p->pack_repair->missing.count > 0;
@@ -472,7 +492,7 @@ void pack_repair_status(const struct member_partition *p, struct buffer *to)
 	struct pack_repair *r = p->pack_repair;
 
 	number_set_sort(&r->waiting);
-	json_key_u64(to, "packs_missing", r->missing.count);
+	json_key_u64(to, "packs_missing", store_is_filling(p->store) ? 0 : r->missing.count);
 	json_key_u64(to, "packs_damaged", r->waiting.count - r->missing.count);
 	json_key_u64(to, "packs_held_s", r->held_since_ms == 0 ? 0 : (clock_mono_ms() - r->held_since_ms) / 1000);
 }

@@ -19,6 +19,8 @@ void pack_repair_restart(struct member_partition *p);
 void pack_repair_tick(struct member_partition *p);
 bool pack_repair_is_busy(const struct member_partition *p);
 bool pack_repair_lacks_packs(const struct member_partition *p);
+/* Whether a survey has found every message, apart from those that the connected members cannot supply either. */
+bool pack_repair_has_found_all(const struct member_partition *p);
 
 /* PACK is damaged. */
 void pack_repair_request(struct member_partition *p, uint64_t pack);

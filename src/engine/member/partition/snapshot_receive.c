@@ -26,6 +26,7 @@
 #include "clock.h"
 #include "core_events.h"
 #include "file.h"
+#include "fill.h"
 #include "flusher.h"
 #include "follower.h"
 #include "journal_gap.h"
@@ -41,6 +42,7 @@
 #include "snapshot_send.h"
 #include "store_compact.h"
 #include "store_copy.h"
+#include "store_fill.h"
 #include "turn.h"
 #include "writer.h"
 
@@ -64,7 +66,7 @@ struct piece {
 	enum message_type type;
 	uint64_t offset;
 	lsn_t next, committed;
-	uint64_t pack_id;
+	uint64_t lsn; /* of the message */
 	struct buffer raw;
 };
 
@@ -75,6 +77,7 @@ struct snapshot_receiver {
 	struct link *link; /* NULL in OPENING, GOING: it ended, and so does this when the job is done */
 	bool clears;       /* READY, PLACING: nothing takes the place of the partition */
 	bool has_asked;    /* on this link, for what may be away */
+	bool may_fill;     /* the sender was allowed to leave out the packs */
 	lsn_t lsn, first_complete_lsn;
 	struct store_incoming *in;
 	struct list pieces;
@@ -197,7 +200,7 @@ static void piece_job(void *arg)
 {
 	struct snapshot_receiver *r = arg;
 	const struct piece *piece = r->piece;
-	const struct pack_piece of_pack = { piece->next, piece->pack_id, piece->offset, piece->committed };
+	const struct pack_piece of_pack = { piece->next, piece->lsn, piece->offset, piece->committed };
 
 	if (piece->type == MESSAGE_PACK)
 		r->is_ok = pack_target_add(store_incoming_packs(r->in), &of_pack, buffer_bytes(&piece->raw), &r->why);
@@ -254,6 +257,10 @@ static void send_message(struct snapshot_receiver *r, enum message_type type)
 
 	if (type == MESSAGE_TAKE && r->origin != 0)
 		pack_target_list(store_incoming_packs(r->in), &staged);
+	if (type == MESSAGE_TAKE) {
+		r->may_fill = r->origin != 0 && staged.n == 0 && fill_is_possible(p, r->total);
+		msg.lsn = r->may_fill ? MESSAGE_WITHOUT_PACKS : 0;
+	}
 	msg.raw = buffer_bytes(&staged);
 	link_send(r->link, &msg);
 	buffer_fini(&staged);
@@ -304,7 +311,8 @@ static void piece_done(void *arg)
 	uint64_t n = r->piece->raw.n;
 	struct link *l;
 
-	r->first_complete_lsn = r->piece->committed;
+	r->first_complete_lsn = r->may_fill && r->piece->lsn == MESSAGE_WITHOUT_PACKS ? STORE_FILLING
+	                                                                              : r->piece->committed;
 	free_piece(&r->piece);
 	if (!job_succeeded(r))
 		return;
@@ -434,7 +442,7 @@ void snapshot_receive_message(struct link *l, const struct peer_message *msg)
 	piece->offset = msg->copy.offset;
 	piece->next = msg->copy.next;
 	piece->committed = msg->committed;
-	piece->pack_id = msg->lsn;
+	piece->lsn = msg->lsn;
 	buffer_add(&piece->raw, msg->raw);
 	r->queued += msg->raw.n + sizeof(*piece);
 	r->total = msg->copy.total;
@@ -481,7 +489,7 @@ uint64_t snapshot_receive_staged(const struct member_partition *p)
 {
 	const struct snapshot_receiver *r = p->receiver;
 
-	return r->room != 0 && r->total > r->progress.left ? r->total - r->progress.left : 0;
+	return fill_staged(p) + (r->room != 0 && r->total > r->progress.left ? r->total - r->progress.left : 0);
 }
 
 void snapshot_receive_end(struct link *l)
@@ -504,7 +512,7 @@ static bool partition_is_quiet(struct member_partition *p)
 
 	return replica_role(w->core) != REPLICA_MASTER && !turn_is_open(p) && !flusher_is_busy(p) &&
 	       !follower_is_applying(p) && !maintenance_is_busy(p) && !journal_gap_is_busy(p) &&
-	       !pack_repair_is_busy(p) && snapshot_send_is_idle(p) && !partition_has_readers(p);
+	       !pack_repair_is_busy(p) && !fill_is_busy(p) && snapshot_send_is_idle(p) && !partition_has_readers(p);
 }
 
 static bool may_still_clear(const struct snapshot_receiver *r)
@@ -566,8 +574,10 @@ void snapshot_receive_status(const struct member_partition *p, struct buffer *to
 	static const char *const states[] = { "", "preparing", "taking", "placing", "placing" };
 	const struct snapshot_receiver *r = p->receiver;
 
-	if (r->state == RECEIVE_IDLE)
+	if (r->state == RECEIVE_IDLE) {
+		fill_status(p, to);
 		return;
+	}
 	json_key(to, "copy");
 	buffer_add_u8(to, '{');
 	json_key_string(to, "state", bytes_of(states[r->state]));
@@ -578,7 +588,7 @@ void snapshot_receive_status(const struct member_partition *p, struct buffer *to
 
 uint64_t snapshot_receive_left(const struct member_partition *p)
 {
-	return p->receiver->state == RECEIVE_IDLE ? 0 : p->receiver->progress.left;
+	return p->receiver->state == RECEIVE_IDLE ? fill_left(p) : p->receiver->progress.left;
 }
 
 void snapshot_receive_open(struct member_partition *p)

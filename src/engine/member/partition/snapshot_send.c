@@ -9,6 +9,8 @@
  *    meanwhile is in a pack by then. The packs are held only during this step, and only while the connection lasts.
  * 4. HELLO: it has all and comes again.
  *
+ * A new member has the packs left out. It requests them with a second TAKE while it receives entries (fill.h).
+ *
  * If the connection breaks the checkpoint stays open for KEPT_MS: sending can go on from there, even where it was
  * removed meanwhile. What cannot be read is logged and ends the connection; the receiver comes again, and is made to
  * wait for RETRY_MS. A receiver that stores nothing for STALL_MS is given up.
@@ -35,21 +37,20 @@
 #include "pack_copy.h"
 #include "pack_repair.h"
 #include "progress.h"
+#include "send_window.h"
 #include "store_copy.h"
 #include "writer.h"
 
-/* Messages, and bytes but for the last message, that may be under way. */
-#define WINDOW_COUNT 16
-#define WINDOW_BYTES (4u << 20)
 #define KEPT_MS 600000
 #define RETRY_MS 3000
 #define STALL_MS 60000
+#define FILL_MAX_LAG 1024 /* entries */
 /* Jobs at once, of those who went away among them: a member that says HELLO again and again makes no more. */
 #define JOBS_MAX (2u * REPLICA_MEMBERS_MAX)
 /* Percent of the disk that must be free for anything to be held for others. */
 #define HOLD_FREE 10
 
-enum send_job { JOB_NONE, JOB_OPEN, JOB_BEGIN, JOB_PIECE, JOB_BODIES, JOB_PACK };
+enum send_job { JOB_NONE, JOB_OPEN, JOB_BEGIN, JOB_FILL, JOB_PIECE, JOB_BODIES, JOB_PACK };
 
 struct snapshot_sender {
 	/* For each member. */
@@ -72,14 +73,14 @@ struct snapshot_sending {
 	struct store_source *src; /* NULL: not opened yet; the job's while there is one */
 	lsn_t lsn;                /* its */
 	bool is_offered, is_accepted, is_all_sent;
-	uint64_t offset;              /* next to be sent */
-	lsn_t next;                   /* beyond the checkpoint: the packs are next */
-	struct buffer staged;         /* the packs that the receiver has */
-	struct number_set damaged;    /* the packs that are beyond repair */
-	lsn_t awaited;                /* a damaged entry that is being repaired; 0: none */
-	uint64_t sizes[WINDOW_COUNT]; /* of the messages under way, a ring */
-	size_t first, count;
-	uint64_t under_way;
+	bool may_omit_packs;
+	bool is_fill;              /* only the packs are sent, so there is no SRC */
+	uint64_t offset;           /* next to be sent */
+	lsn_t next;                /* beyond the checkpoint: the packs are next */
+	struct buffer staged;      /* the packs that the receiver has */
+	struct number_set damaged; /* the packs that are beyond repair */
+	lsn_t awaited;             /* a damaged entry that is being repaired; 0: none */
+	struct send_window window;
 	uint64_t said_ms, heard_ms, not_before_ms;
 	uint64_t arrived; /* that have arrived there, at the last look */
 	struct progress progress;
@@ -89,6 +90,7 @@ struct snapshot_sending {
 	lsn_t wanted;
 	struct buffer raw;
 	lsn_t raw_next;
+	bool omits_packs;
 	struct pack_source *packs; /* NULL: not opened yet, or all are sent */
 	struct pack_piece piece;
 	uint64_t total, left;
@@ -199,6 +201,7 @@ static bool change_source(struct snapshot_sending *s)
 
 static bool open_wanted(struct snapshot_sending *s)
 {
+	const uint64_t omitted = s->may_omit_packs ? store_packed_bytes(s->partition->store) : 0;
 	uint64_t size;
 
 	if (!change_source(s)) {
@@ -211,6 +214,8 @@ static bool open_wanted(struct snapshot_sending *s)
 	if (!store_source_weigh(s->src, 1, &s->total, &s->why) ||
 	    !store_source_weigh(s->src, s->next, &s->left, &s->why))
 		return false;
+	s->total -= omitted < s->total ? omitted : s->total;
+	s->left -= omitted < s->left ? omitted : s->left;
 	s->total += size;
 	s->left += size - s->offset;
 	return true;
@@ -236,8 +241,10 @@ static bool read_bodies(struct snapshot_sending *s)
 	store_source_omit_lost(s->src, number_set_has(&s->damaged, PACK_OF_LOST_BODIES));
 	if (!store_source_bodies(s->src, s->next, STREAM_PIECE, &s->raw, &s->raw_next, &s->why))
 		return false;
-	if (s->raw_next == 0 && store_may_have_packs(s->partition->store))
-		s->raw_next = store_source_lsn(s->src) + 1;
+	if (s->raw_next == 0 && store_may_have_packs(s->partition->store)) {
+		s->omits_packs = s->may_omit_packs;
+		s->raw_next = s->omits_packs ? 0 : store_source_lsn(s->src) + 1;
+	}
 	return true;
 }
 
@@ -252,6 +259,10 @@ static void run_job(void *arg)
 		break;
 	case JOB_BEGIN:
 		s->is_ok = open_wanted(s);
+		break;
+	case JOB_FILL:
+		s->total = s->left = store_packed_bytes(p->store);
+		s->is_ok = true;
 		break;
 	case JOB_PIECE:
 		s->is_ok = store_source_read(s->src, s->offset, STREAM_PIECE, &s->raw, &s->why);
@@ -305,10 +316,8 @@ static void note_sent(struct snapshot_sending *s, uint64_t bytes)
 	struct snapshot_sender *sender = p->sender;
 	struct writer *w = p->writer;
 
-	s->sizes[(s->first + s->count) % WINDOW_COUNT] = bytes;
-	s->count++;
-	s->under_way += bytes;
-	if (s->count == 1)
+	send_window_add(&s->window, bytes, clock_mono_ms());
+	if (s->window.count == 1)
 		s->heard_ms = clock_mono_ms();
 	copy_rate_note(w, bytes);
 	sender->bytes += bytes;
@@ -352,6 +361,7 @@ static void send_bodies(struct snapshot_sending *s)
 	 * that, too.
 	 */
 	struct peer_message msg = { .type = MESSAGE_BODIES,
+		                    .lsn = s->omits_packs ? MESSAGE_WITHOUT_PACKS : 0,
 		                    .committed = store_applied_lsn(p->store),
 		                    .copy.next = s->raw_next,
 		                    .raw = buffer_bytes(&s->raw) };
@@ -373,7 +383,7 @@ static void job_failed(struct snapshot_sending *s)
 
 	if (s->why.kind == FAULT_CLIENT) {
 		link_drop(s->link, s->why.what);
-	} else if (s->why.kind == FAULT_TRANSIENT && s->src == NULL) {
+	} else if (s->why.kind == FAULT_TRANSIENT && s->src == NULL && !s->is_fill) {
 		maintenance_want_checkpoint(p); /* and then again: snapshot_send_tick() */
 		s->not_before_ms = clock_mono_ms() + 200;
 	} else {
@@ -431,7 +441,7 @@ static void job_done(void *arg)
 		if (job == JOB_BEGIN)
 			s->total -= store_source_size(s->src);
 		send_offer(s);
-	} else if (job == JOB_BEGIN) {
+	} else if (job == JOB_BEGIN || job == JOB_FILL) {
 		s->is_accepted = true;
 		s->progress = (struct progress){ .left = s->left };
 	} else if (job == JOB_PIECE) {
@@ -458,9 +468,17 @@ static void start_job(struct snapshot_sending *s, enum send_job job)
 
 static enum send_job next_job(const struct snapshot_sending *s)
 {
+	if (s->is_fill)
+		return JOB_PACK;
 	if (s->offset < store_source_size(s->src))
 		return JOB_PIECE;
-	return s->next > s->lsn ? JOB_PACK : JOB_BODIES;
+	return s->next > s->lsn && !s->may_omit_packs ? JOB_PACK : JOB_BODIES;
+}
+
+/* The entries that a filling member lacks come before its packs. */
+static bool is_catching_up(const struct link *l)
+{
+	return l->is_streaming && l->next + FILL_MAX_LAG <= replica_committed(l->writer->core);
 }
 
 void snapshot_send_more(struct link *l)
@@ -473,14 +491,37 @@ void snapshot_send_more(struct link *l)
 	if (s->awaited != 0 && entry_repair_is_open(s->partition, s->awaited, (member_set_t)1 << s->peer))
 		return;
 	s->awaited = 0;
-	if (s->src == NULL) {
+	if (s->src == NULL && !s->is_accepted) {
 		number_set_fini(&s->damaged);
 		if (clock_mono_ms() >= s->not_before_ms && pack_repair_is_exhausted(s->partition, &s->damaged))
-			start_job(s, JOB_OPEN);
-	} else if (s->is_accepted && !s->is_all_sent && s->count < WINDOW_COUNT && s->under_way < WINDOW_BYTES &&
+			start_job(s, s->is_fill ? JOB_FILL : JOB_OPEN);
+	} else if (s->is_accepted && !s->is_all_sent && send_window_has_room(&s->window) && !is_catching_up(l) &&
 	           conn_pending(l->conn) < CONN_OUTPUT_HIGH && copy_rate_allows(w)) {
 		start_job(s, next_job(s));
 	}
+}
+
+static struct snapshot_sending *new_sending(struct link *l)
+{
+	struct snapshot_sending *s = must_calloc(1, sizeof(*s));
+
+	s->partition = l->writer->partition;
+	s->link = l;
+	s->peer = l->peer;
+	s->said_ms = s->heard_ms = clock_mono_ms();
+	s->not_before_ms = s->partition->sender->kept[l->peer].not_before_ms;
+	l->sending = s;
+	return s;
+}
+
+static void begin_fill(struct link *l, struct bytes staged)
+{
+	struct snapshot_sending *s = new_sending(l);
+
+	s->is_fill = true;
+	s->window.max_delay_ms = config_number(l->writer->o->config, "lease_ms") / 20 + 1;
+	buffer_add(&s->staged, staged);
+	snapshot_send_more(l);
 }
 
 void snapshot_send_offer(struct member_partition *p, size_t peer, lsn_t common)
@@ -493,17 +534,11 @@ void snapshot_send_offer(struct member_partition *p, size_t peer, lsn_t common)
 		return;
 	snapshot_send_end(l);
 	l->is_streaming = false;
-	s = must_calloc(1, sizeof(*s));
-	s->partition = p;
-	s->link = l;
-	s->peer = peer;
+	s = new_sending(l);
 	s->common = common;
 	s->unsendable = entry_stream_unsendable(w);
 	if (l->oldest_snapshot > s->unsendable)
 		s->unsendable = l->oldest_snapshot;
-	s->said_ms = s->heard_ms = clock_mono_ms();
-	s->not_before_ms = p->sender->kept[peer].not_before_ms;
-	l->sending = s;
 	snapshot_send_more(l);
 }
 
@@ -523,6 +558,7 @@ static void begin_sending(struct snapshot_sending *s, const struct peer_message 
 		kept->source = NULL;
 	}
 	s->wanted = msg->copy.lsn;
+	s->may_omit_packs = msg->lsn == MESSAGE_WITHOUT_PACKS;
 	s->offset = msg->copy.offset;
 	s->next = msg->copy.next;
 	buffer_clear(&s->staged);
@@ -536,17 +572,19 @@ void snapshot_send_message(struct link *l, const struct peer_message *msg)
 {
 	struct snapshot_sending *s = l->sending;
 
-	if (s == NULL) {
+	if (s == NULL && msg->type == MESSAGE_TAKE && replica_is_filling(l->writer->core, l->peer)) {
+		begin_fill(l, msg->raw);
+	} else if (s == NULL) {
 		link_drop(l, "it takes a copy that was not offered");
 	} else if (msg->type == MESSAGE_TAKE) {
 		begin_sending(s, msg);
-	} else if (s->count == 0) {
+	} else if (s->window.count == 0) {
 		link_drop(l, "it has stored what was not sent");
 	} else {
 		s->heard_ms = clock_mono_ms();
-		s->under_way -= s->sizes[s->first];
-		s->first = (s->first + 1) % WINDOW_COUNT;
-		s->count--;
+		send_window_remove(&s->window, s->heard_ms);
+		if (s->is_fill && s->is_all_sent && s->window.count == 0)
+			snapshot_send_end(l);
 		snapshot_send_more(l);
 	}
 }
@@ -562,7 +600,7 @@ static void sending_tick(struct snapshot_sending *s, uint64_t now)
 		s->arrived = conn_arrived(s->link->conn);
 		s->heard_ms = now;
 	}
-	if (s->count > 0 && now >= s->heard_ms + STALL_MS) {
+	if (s->window.count > 0 && now >= s->heard_ms + STALL_MS) {
 		link_drop(s->link, "it takes a copy and has stored nothing for a minute");
 		return;
 	}

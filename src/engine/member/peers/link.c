@@ -13,6 +13,7 @@
 #include "cursor.h"
 #include "entry_repair.h"
 #include "entry_stream.h"
+#include "fill.h"
 #include "format_level.h"
 #include "link_login.h"
 #include "links.h"
@@ -91,6 +92,7 @@ static void write_head(struct link *l, struct buffer *to, const struct peer_mess
 		head.time_ms = ACK_READS_WITNESSED;
 		head.committed |= MESSAGE_ACK_READS_IDENTITY | MESSAGE_ACK_READS_CLOCK | MESSAGE_ACK_READS_TIMINGS;
 	}
+	fill_mark_message(l, &head);
 	message_write(to, &head);
 }
 
@@ -155,7 +157,7 @@ static void take_message(struct link *l, struct bytes frame)
 	} else if (msg.type == MESSAGE_PIECE || msg.type == MESSAGE_BODIES || msg.type == MESSAGE_PACK) {
 		if (l->is_trial)
 			full_replica_piece(l, &msg);
-		else
+		else if (!fill_message(l, &msg))
 			snapshot_receive_message(l, &msg);
 	} else if (msg.type == MESSAGE_CONVERSION) {
 		conversion_message(p, l->peer, &msg);
@@ -185,10 +187,12 @@ static void take_message(struct link *l, struct bytes frame)
 		if (replica_role(w->core) == REPLICA_MASTER)
 			member_fitness_message(l, &msg);
 		core_event(w, &ev);
-		if (msg.type == MESSAGE_WELCOME)
+		if (msg.type == MESSAGE_WELCOME) {
+			fill_note_welcome(l, &msg);
 			snapshot_receive_discard(p);
 		if (msg.type == MESSAGE_BEACON)
 			writer_timings_advance(w);
+		}
 	}
 	if (!is_routine_message(msg.type))
 		ticker_stay_awake(w);

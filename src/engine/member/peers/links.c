@@ -14,6 +14,7 @@
 #include "core_events.h"
 #include "entry_repair.h"
 #include "entry_stream.h"
+#include "fill.h"
 #include "flusher.h"
 #include "format_level.h"
 #include "journal_gap.h"
@@ -73,6 +74,7 @@ static void end_snapshots(struct link *l)
 {
 	snapshot_send_end(l);
 	snapshot_receive_end(l);
+	fill_end(l);
 }
 
 void links_authenticated(struct link *l)

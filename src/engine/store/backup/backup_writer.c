@@ -15,6 +15,7 @@
 #include "store_checkpoint.h"
 #include "store_core.h"
 #include "store_damage.h"
+#include "store_fill.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
 #include "store_repair.h"
@@ -30,6 +31,8 @@ bool backup_writer_open(struct backup_writer *w, const struct store_options *o, 
 	free(journal);
 	/* The store has the better message for a partition that does not exist. */
 	if ((w->s = store_open_reader(o, &w->t, why)) == NULL)
+		return false;
+	if (!store_check_filled(o->dir, why))
 		return false;
 	if (w->hold < 0)
 		return fault_set(why, not_held.kind, "%s", not_held.what);

@@ -11,6 +11,7 @@ layer_sources += files(
   'backup_time.c',
   'backup_verify.c',
   'backup_writer.c',
+  'restore_fill.c',
   'restore_replay.c',
   'store_backup.c',
   'store_restore.c',

@@ -16,6 +16,7 @@
 #include "restore_marker.h"
 #include "store_copy.h"
 #include "store_core.h"
+#include "store_fill.h"
 #include "store_incoming.h"
 #include "store_index.h"
 #include "store_restored.h"
@@ -65,7 +66,8 @@ static bool open_parts(struct store *s, struct fault *why)
 	bool ok = store_take_incoming(s->dir, why) && store_read_first_complete_lsn(s, why) &&
 	          journal_open(&s->journal, journal, segment_size, false, entry_check, why) &&
 	          store_open_packs(s, journal, s->map_size, false, why) && store_recover_index(s, &o, why) &&
-	          store_find_term(s, why) && store_salvage_resume(s, why) && store_read_restored(s, why);
+	          store_find_term(s, why) && store_salvage_resume(s, why) && store_read_restored(s, why) &&
+	          store_fill_open(s, why);
 
 	free(journal);
 	if (!ok)
@@ -188,7 +190,7 @@ static bool remove_journal(const char *dir, lsn_t applied, struct fault *why)
 
 bool store_reopen_empty(struct store *s, struct fault *why)
 {
-	const lsn_t applied = store_applied_lsn(s), awaited = store_first_complete_lsn(s);
+	const lsn_t applied = store_applied_lsn(s), awaited = store_is_filling(s) ? 0 : store_first_complete_lsn(s);
 
 	close_parts(s);
 	if (remove_journal(s->dir, applied > awaited ? applied : awaited, why))

@@ -12,6 +12,8 @@ bool pack_job_begin(struct pack_job *j, struct packs *p, const struct pack_job_o
 	const uint64_t first = o->is_summary ? PACK_FIRST_SUMMARY : 1;
 
 	*j = (struct pack_job){ .packs = p, .o = *o };
+	if (p->are_awaited)
+		return fault_set(why, FAULT_TRANSIENT, "%s: the packs have not arrived yet", p->dir);
 	(void)pthread_mutex_lock(&p->job_lock);
 	if (!packs_prepare(p, why) || (j->t = kv_write(p->catalog, why)) == NULL) {
 		(void)pthread_mutex_unlock(&p->job_lock);

@@ -24,6 +24,7 @@ struct packs {
 	uint64_t instance;             /* different for each opening in the process */
 	_Atomic(struct kv *) catalog;  /* NULL: there are no packs yet */
 	atomic_uint_fast64_t erasures; /* incremented before bytes are erased, so that a reader knows to try again */
+	atomic_bool are_awaited;       /* another member's packs will be installed, so no job may begin */
 
 	pthread_mutex_t job_lock; /* held during a job */
 	bool is_listed;           /* the catalog was compared with the directory; guarded by JOB_LOCK */

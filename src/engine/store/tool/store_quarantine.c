@@ -9,13 +9,14 @@
 #include "clock.h"
 #include "file.h"
 #include "partition_files.h"
+#include "store_fill.h"
 #include "store_tool.h"
 #include "utc.h"
 
 /* Below the partition's directory itself, which may be where a disk is mounted. What waits to be merged stays, and what
  * has come of a copy. The journal goes first: without it, and with an index, nothing starts. */
-static const char *const parts[] = { "journal", "journal.old", "index.boot", "index",
-	                             "floor",   "restored",    "restoring",  "restoring.done" };
+static const char *const parts[] = { "journal",  "journal.old", "index.boot",     "index",       "floor",
+	                             "restored", "restoring",   "restoring.done", STORE_FILL_DIR };
 
 bool store_has_content(const char *dir)
 {

@@ -9,6 +9,7 @@
 #include "packs.h"
 #include "partition_files.h"
 #include "sieve_records.h"
+#include "store_fill.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
 #include "view_outbox.h"
@@ -110,6 +111,8 @@ bool store_rebuild(const struct store_options *options, FILE *out, struct fault 
 	(void)fprintf(out, "rebuilt: %llu entries in the journal, applied up to %llu\n",
 	              (unsigned long long)store_last_lsn(s), (unsigned long long)store_applied_lsn(s));
 	store_close(&s);
+	if (!store_check_filled(options->dir, NULL))
+		return true;
 	/* The index needs no body: what is wrong with one is found only by looking. */
 	if (!store_verify_mail(options, out, &problems, why))
 		return false;

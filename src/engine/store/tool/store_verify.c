@@ -9,6 +9,7 @@
 #include "index_verify.h"
 #include "store_core.h"
 #include "store_damage.h"
+#include "store_fill.h"
 #include "store_message.h"
 #include "store_pack.h"
 #include "store_pack_scan.h"
@@ -144,7 +145,7 @@ static bool verify_store(const struct store_options *options, bool checks_all, s
                          uint64_t *problems_r, struct fault *why)
 {
 	struct kv_txn *t = NULL;
-	struct store *s = store_open_reader(options, &t, why);
+	struct store *s = store_check_filled(options->dir, why) ? store_open_reader(options, &t, why) : NULL;
 	struct verify v = { .s = s, .t = t, .out = out };
 	struct index_findings found;
 	struct pace pace;

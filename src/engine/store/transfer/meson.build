@@ -14,6 +14,7 @@ layer_sources += files(
   'store_checkpoint.c',
   'store_compact.c',
   'store_erase.c',
+  'store_fill.c',
   'store_incoming.c',
   'store_transfer.c',
 )

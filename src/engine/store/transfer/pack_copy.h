@@ -54,6 +54,8 @@ void pack_target_list(const struct pack_target *t, struct buffer *to);
 bool pack_target_add(struct pack_target *t, const struct pack_piece *piece, struct bytes data, struct fault *why);
 /* Move the packs that were added since the opening to JOURNAL/packs, durably, and remove the staging directory. */
 bool pack_target_finish(struct pack_target *t, const char *journal, struct fault *why);
+/* Without a source: move all staged packs to the directory PACKS, and keep what is already there. */
+bool pack_target_collect(struct pack_target *t, const char *packs, struct fault *why);
 /* Complete packs stay staged. Sets *T to NULL, which it may be already. */
 void pack_target_close(struct pack_target **t);
 

@@ -226,3 +226,10 @@ bool pack_target_finish(struct pack_target *t, const char *journal, struct fault
 	free(packs);
 	return ok;
 }
+
+bool pack_target_collect(struct pack_target *t, const char *packs, struct fault *why)
+{
+	for (size_t i = 0; i < t->earlier_count; i++)
+		add_staged(&t->added, &t->added_count, t->earlier[i]);
+	return move_staged(t, packs, why);
+}

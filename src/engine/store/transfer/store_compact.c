@@ -10,6 +10,7 @@
 #include "file.h"
 #include "index.h"
 #include "pack_cache.h"
+#include "store_fill.h"
 #include "store_level.h"
 #include "store_room.h"
 
@@ -165,7 +166,7 @@ bool store_wants_compaction(struct store *s, const struct store_compact_options 
 	struct compaction *c = compaction_of(s);
 	enum compact_step step;
 
-	if (s->is_failed || c->is_running || replicated < c->asked)
+	if (s->is_failed || c->is_running || replicated < c->asked || store_is_filling(s))
 		return false;
 	forget_old_damage(s, c, o);
 	step = choose_step(s, c, o);

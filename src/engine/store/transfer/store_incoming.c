@@ -89,7 +89,12 @@ bool store_take_incoming(const char *dir, struct fault *why)
 
 bool store_read_first_complete_lsn(struct store *s, struct fault *why)
 {
-	return store_read_lsn(s->dir, "floor", &s->transfer->first_complete_lsn, why);
+	lsn_t lsn;
+
+	if (!store_read_lsn(s->dir, "floor", &lsn, why))
+		return false;
+	s->transfer->first_complete_lsn = lsn;
+	return true;
 }
 
 lsn_t store_first_complete_lsn(const struct store *s)

@@ -18,13 +18,13 @@ struct store_checkpoints {
 
 struct store_transfer {
 	struct store_checkpoints checkpoints;
-	struct compaction *compaction;   /* NULL: never was any, or of a journal that was cut since */
-	atomic_uint_fast64_t replicated; /* see store_note_replicated() */
-	lsn_t first_complete_lsn;        /* of the snapshot that was received; 0: none was, or it is passed */
-	char *reserve_path;              /* of the file that keeps space for compaction; owned */
-	bool is_held, has_damage;        /* as in struct store_pack_stats */
-	struct fault damage;             /* likewise */
-	atomic_bool is_stopping;         /* what runs in the background is to end */
+	struct compaction *compaction;    /* NULL: never was any, or of a journal that was cut since */
+	atomic_uint_fast64_t replicated;  /* see store_note_replicated() */
+	_Atomic lsn_t first_complete_lsn; /* of the snapshot that was received; 0: none was, or it is passed */
+	char *reserve_path;               /* of the file that keeps space for compaction; owned */
+	bool is_held, has_damage;         /* as in struct store_pack_stats */
+	struct fault damage;              /* likewise */
+	atomic_bool is_stopping;          /* what runs in the background is to end */
 };
 
 /* Free one that is being made. */

@@ -1,0 +1,160 @@
+"""A new member holds new mail while its old packs follow, and cannot take over before it is complete."""
+import re
+import shutil
+import signal
+from pathlib import Path
+
+import pytest
+
+from packed_mail import ATTACHMENT, message, packs
+from roost import http, wait_for
+from server import Server
+from tools import roost
+
+
+class Site(Server):
+    """The last member will be replaced. `mail` is Fred's INBOX."""
+
+    def __init__(self, count=2, **limits):
+        super().__init__(count, {"journal_segment_size": "128K", "copy_rate": "8K", **limits})
+        self.new, self.mail, self.count = list(self.members.values())[-1], [], 0
+
+    def begin(self):
+        super().begin(*self.members.values())
+        self.wait_in_sync(len(self.members))
+        if self.master() is not self.first:
+            self.hand_over(self.first)
+        for _ in range(3):
+            self.add(20)
+            self.add(1, ATTACHMENT + bytes([self.count]))
+            roost("compact", self.first)
+
+    def hand_over(self, member):
+        roost("promote", "backenda", member.name, member)
+        wait_for(lambda: self.master() is member, "the hand-over")
+
+    def add(self, count, attachment=None):
+        with self.imap("fred") as c:
+            for _ in range(count):
+                self.count += 1
+                self.mail.append(message(self.count, attachment))
+                assert c.append("INBOX", None, None, self.mail[-1])[0] == "OK"
+
+    def read(self, mailbox="INBOX", numbers="1:*"):
+        with self.imap("fred", mailbox=mailbox) as c:
+            return [part[1] for part in c.fetch(numbers, "(BODY.PEEK[])")[1] if isinstance(part, tuple)]
+
+    def replace(self):
+        self.new.stop()
+        self.wait_out(self.new)
+        shutil.rmtree(self.new.values["partition-default"])
+        self.new.start()
+        wait_for(self.staged, "a pack has arrived", 60)
+
+    def staged(self):
+        return list(Path(self.new.values["partition-default"]).glob("**/filling/staged/*-*"))
+
+    def holds_new_mail(self):
+        return (master := self.master()) and self.status(master)["peers"][self.new.name].get("holds_new_mail")
+
+    def finish(self):
+        """Let the filling end, and make the new member the only one."""
+        master = self.master()
+        master.values["copy_rate"] = 0
+        master.write()
+        master.process.send_signal(signal.SIGHUP)
+        self.wait_in_sync(len(self.alive()))
+        self.dumps_equal()
+        assert not self.staged()
+        for member in self.alive()[:-1]:
+            member.stop()
+        wait_for(lambda: self.master() is self.new, "the new member takes over")
+        self.verify(self.new)
+        assert self.read() == self.mail
+
+
+def test_a_filling_member_is_no_complete_copy_and_resumes():
+    with Site() as s:
+        s.begin()
+        s.replace()
+        wait_for(s.holds_new_mail, "commits wait for it")
+        assert s.in_sync() == {s.first.name}
+        shown = roost("status", s.first, status=None)
+        assert "has all new mail, but still lacks old mail" in shown and re.search(r"copy, filling: \d+%", shown), shown
+        assert "\nroost_filling 1\n" in http(f"127.0.0.1:{s.new.admin}", "/metrics")[1]
+        assert "still receiving old mail" in roost("wait", "in-sync", "0", s.new, status=1)
+        assert "has not received all old mail" in roost("backup", s.dir + "/backup", "--force", s.new, status=1)
+        roost("promote", "backenda", s.new.name, s.new, status=1)
+        s.new.kill()
+        s.add(1)
+        s.first.kill()
+        s.new.start()
+        wait_for(lambda: "incomplete" in roost("promote", "backenda", s.new.name, "--yes", s.new, status=1), "it is refused")
+        s.first.start()
+        wait_for(s.holds_new_mail, "commits wait for it again")
+        wait_for(lambda: re.search(r"driver.fill.begun .*staged=[1-9]", s.new.text()), "it keeps its packs")
+        s.finish()
+        wait_for(lambda: s.status(s.new)["search_index"] == "current", "it indexes the old mail")
+
+
+@pytest.mark.parametrize("limits", [{"sync_mode": "async"}, {"writers": 2}], ids=["async", "partitions"])
+def test_old_mail_changes_meanwhile(limits):
+    with Site(expunge_delay=0, journal_keep=0, journal_checkpoint="64K", **limits) as s:
+        s.begin()
+        s.replace()
+        with s.imap("fred", mailbox="INBOX") as c:
+            for answer in c.create("Kept"), c.copy("15:25", "Kept"), c.store("1:30", "+FLAGS", r"\Deleted"), c.expunge():
+                assert answer[0] == "OK"
+        kept = s.mail[14:25]
+        del s.mail[:30]
+        s.add(6, ATTACHMENT)
+        assert s.staged()
+        s.finish()
+        roost("compact", s.new)
+        assert (s.read(), s.read("Kept")) == (s.mail, kept)
+
+
+def test_the_next_master_has_not_packed_the_old_mail():
+    with Site(3) as s:
+        s.begin()
+        s.replace()
+        s.first.kill()
+        wait_for(s.master, "the other complete member takes over")
+        s.add(1)
+        s.finish()
+        assert packs(s.new) and s.status(s.new)["damaged"] == 0
+
+
+@pytest.mark.parametrize("backup", ["directory", "backup_url", None])
+def test_new_mail_survives_the_loss_of_the_master(backup, tmp_path):
+    key, place = tmp_path / "key", tmp_path / "backup"
+    key.write_text("5a" * 32 + "\n")
+    key.chmod(0o600)
+    with Site(**({"backup_url": place, "archive_key_file": key} if backup == "backup_url" else {})) as s:
+        s.begin()
+        if backup == "backup_url":
+            roost("backup", "--init", s.first)
+            roost("backup", s.first)
+        elif backup:
+            roost("backup", place, s.first)
+        s.add(2)
+        s.replace()
+        wait_for(s.holds_new_mail, "commits wait for it")
+        s.add(3)
+        s.first.kill()
+        wait_for(lambda: "--fill" in roost("status", s.new, status=None), "the status has advice")
+        s.new.kill()
+        if backup != "backup_url":
+            shown = roost("restore", "--fill", s.new, status=1)
+            assert "mailbox user.fred" in shown and "still missing" in shown
+        roost("restore", "--fill", *{"directory": ["--from", place], "backup_url": [], None: ["--force"]}[backup], s.new,
+              status=0 if backup else 1)
+        if not backup:
+            s.expect_event("store.pack.missing")
+            s.expect_event("store.pack.damaged")
+        s.new.start()
+        wait_for(lambda: s.status(s.new).get("epoch"), "it has joined")
+        roost("promote", "backenda", s.new.name, "--yes", s.new)
+        wait_for(lambda: s.master() is s.new, "it serves")
+        first = 0 if backup else len(s.mail) - 5
+        assert s.read(numbers=f"{first + 1}:*") == s.mail[first:]

@@ -125,6 +125,27 @@ def test_the_next_master_has_not_packed_the_old_mail():
         assert packs(s.new) and s.status(s.new)["damaged"] == 0
 
 
+def test_a_copy_of_old_mail_is_salvaged_when_that_mail_has_arrived():
+    with Site(3) as s:
+        s.begin()
+        other = s.members["backenda2"]
+        s.replace()
+        other.stop()
+        s.wait_out(other)
+        wait_for(s.holds_new_mail, "commits wait for it")
+        with s.imap("fred", mailbox="INBOX") as c:
+            assert c.copy("21", "INBOX")[0] == "OK"
+        s.mail.append(s.mail[20])
+        s.first.kill()
+        other.start()
+        wait_for(lambda: s.status(other).get("epoch"), "it has joined")
+        roost("promote", "backenda", other.name, "--yes", other)
+        wait_for(s.master, "it serves")
+        wait_for(lambda: s.read() == s.mail, "the copy is salvaged", 60, pause=1)
+        with s.imap("fred", mailbox="INBOX") as c:
+            assert b"PDF" in c.fetch(str(len(s.mail)), "BODYSTRUCTURE")[1][0].upper()
+
+
 @pytest.mark.parametrize("backup", ["directory", "backup_url", None])
 def test_new_mail_survives_the_loss_of_the_master(backup, tmp_path):
     key, place = tmp_path / "key", tmp_path / "backup"

@@ -54,18 +54,19 @@ def test_a_snapshot_sends_packs_resumes_and_keeps_damage_as_damage(world):
     wait_for(lambda: world.m.is_master(master.name), "the master serves again")
     replica.start()
     # The first attempt ends at the damage. On a busy machine, that may happen before the replica has stored a pack.
-    staging, inodes = Path(replica.values["partition-default"], "incoming", "packs"), set()
+    staging, inodes = Path(replica.values["partition-default"], "filling", "staged"), set()
 
     def is_taken():
         with contextlib.suppress(FileNotFoundError):
             inodes.update(path.stat().st_ino for path in staging.glob("*-*"))
-        return "driver.copy.taken" in replica.text()
+        return "driver.fill.finished" in replica.text()
     wait_for(is_taken, "the snapshot is complete", 60)
     world.roles()
     assert inodes <= {path.stat().st_ino for path in packs(replica)}
     assert re.search(rf"(?s)driver.copy.unreadable [^\n]*{damage[0].name}.*driver.pack.not_repaired.*driver.copy.given", master.text())
     assert status(master)["packs_damaged"] == 1
     received = int(re.search(r"driver.copy.taken .*octets=(\d+)", replica.text())[1])
+    received += int(re.search(r"driver.fill.finished .*bytes=(\d+)", replica.text())[1])
     assert received < sum(len(text) for folder in world.mail.values() for text in folder)
     lost = [re.findall("mailbox .*", roost("verify", "--rate", "0", member, status=1)) for member in (master, replica)]
     assert lost[0] and lost[0] == lost[1]

@@ -8,6 +8,7 @@
 #include "pool.h"
 #include "salvage_archived.h"
 #include "salvager_private.h"
+#include "store_fill.h"
 #include "writer.h"
 
 #define FAILED_READ_PAUSE_MS 1000
@@ -17,7 +18,7 @@ struct copy_reading {
 	struct member_partition *partition;
 	struct salvage_name name;
 	size_t item;
-	struct buffer reference, message;
+	struct buffer reference, message, structure;
 	bool is_ok;
 };
 
@@ -69,7 +70,9 @@ static void read_copy(void *arg)
 	struct copy_reading *r = arg;
 	struct fault ignored;
 
-	r->is_ok = salvage_archived_read(r->partition->store, buffer_bytes(&r->reference), &r->message, &ignored);
+	r->is_ok = salvage_archived_read(r->partition->store, buffer_bytes(&r->reference), &r->message, &ignored) &&
+	           (r->structure.n > 0 ||
+	            salvage_archived_structure(r->partition->store, buffer_bytes(&r->reference), &r->structure));
 }
 
 /* The item may have been discarded during the read. */
@@ -84,6 +87,7 @@ static void send_copy(struct member_partition *p, const struct copy_reading *r)
 
 		item.is_archived = false;
 		item.body = buffer_bytes(&r->message);
+		item.structure = buffer_bytes(&r->structure);
 		if (r->is_ok && salvager_may_send(p))
 			salvager_send_item(p, h, r->item, &item, state == SALVAGE_IS_FORCED);
 		else if (!r->is_ok && state == SALVAGE_IS_PENDING)
@@ -107,6 +111,7 @@ static void end_copy_reading(void *arg)
 	}
 	buffer_fini(&r->reference);
 	buffer_fini(&r->message);
+	buffer_fini(&r->structure);
 	free(r);
 }
 
@@ -123,6 +128,7 @@ static void read_next_copy_of(struct member_partition *p, struct held *h)
 				                    .name = salvage_file_name(h->file),
 				                    .item = h->next_copy };
 			buffer_add(&r->reference, item.body);
+			buffer_add(&r->structure, item.structure);
 			p->salvager->is_reading = true;
 			(void)pool_run(p->writer->loop, POOL_ARCHIVER, BYTES_LIT("salvage"), read_copy,
 			               end_copy_reading, r);
@@ -137,7 +143,7 @@ void salvager_read_next_copy(struct member_partition *p)
 	struct salvager *s = p->salvager;
 	const uint64_t now = clock_mono_ms();
 
-	if (s->open_copies.n == 0 || s->sent > 1 || now < s->read_ms)
+	if (s->open_copies.n == 0 || s->sent > 1 || now < s->read_ms || store_is_filling(p->store))
 		return;
 	for (size_t i = 0; i < s->count; i++)
 		read_next_copy_of(p, &s->held[i]);

@@ -4,6 +4,9 @@
 
 #include "archive_read.h"
 #include "body.h"
+#include "entry.h"
+#include "store_core.h"
+#include "store_repair.h"
 #include "store_view.h"
 
 struct bytes salvage_archived_reference(const struct body_location *l, struct arena *a)
@@ -42,4 +45,29 @@ bool salvage_archived_read(struct store *s, struct bytes reference, struct buffe
 		return body_read_blocking(&h, BODY_ALL, to, why) == BODY_OK;
 	r.size = r.body.size;
 	return r.body.place.n > 0 && store_read_archived(s, &r, true, to, why);
+}
+
+bool salvage_archived_structure(struct store *s, struct bytes reference, struct buffer *to)
+{
+	struct cursor c = cursor_of(reference);
+	struct buffer raw = { 0 };
+	struct arena a = { 0 };
+	struct entry_header h;
+	struct entry e;
+	struct journal_pin pin;
+	lsn_t body;
+	bool ok;
+
+	if (!store_enter_reader(s, &pin, NULL))
+		return false;
+	ok = cursor_u64le(&c, &body) && store_entry_read(s, body, &raw, NULL) == STORE_OK &&
+	     entry_header_read(buffer_bytes(&raw), &h) &&
+	     entry_read(bytes_sub(buffer_bytes(&raw), 0, h.head_size), BYTES_NONE, false, &a, &e, NULL) &&
+	     e.type == ENTRY_APPEND;
+	store_leave_reader(s, &pin);
+	if (ok)
+		buffer_add(to, e.append.structure);
+	arena_fini(&a);
+	buffer_fini(&raw);
+	return ok;
 }

@@ -9,5 +9,7 @@
 struct bytes salvage_archived_reference(const struct body_location *l, struct arena *a);
 /* Append the message to TO. It waits for the archive, so not on an event loop. False with WHY. */
 bool salvage_archived_read(struct store *s, struct bytes reference, struct buffer *to, struct fault *why);
+/* Append the MIME structure of that message, for an item that has none. False: S does not have it. */
+bool salvage_archived_structure(struct store *s, struct bytes reference, struct buffer *to);
 
 #endif

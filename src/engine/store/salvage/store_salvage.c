@@ -25,6 +25,7 @@
 #include "salvage_file.h"
 #include "store_archived.h"
 #include "store_core.h"
+#include "store_fill.h"
 #include "store_index.h"
 #include "store_message.h"
 #include "store_repair.h"
@@ -99,14 +100,31 @@ static bool complete_stub(struct before *b, const struct index_body *record, str
 	return true;
 }
 
+/* A filling member reads the message when it has arrived, as it would one that the archive cannot provide now. */
+static bool refer_to_old_mail(struct before *b, lsn_t body, const struct index_body *record, struct salvage_item *item)
+{
+	const struct body_location l = { .body = { body, record->hash, record->size, BYTES_NONE } };
+
+	if (store_check_filled(b->s->dir, &b->archive_fault))
+		return false;
+	item->body = salvage_archived_reference(&l, &b->arena);
+	item->structure = record->structure;
+	item->is_archived = true;
+	b->unavailable++;
+	return true;
+}
+
 static bool before_body(void *arg, lsn_t body, struct salvage_item *item)
 {
 	struct before *b = arg;
 	struct index_body record;
 	struct entry e;
 
-	if (index_body(b->t, body, &record) != KV_OK || !find_entry(b, body, &e) ||
-	    (e.append.stub.size > 0 && !complete_stub(b, &record, &e)))
+	if (index_body(b->t, body, &record) != KV_OK)
+		return false;
+	if (!find_entry(b, body, &e))
+		return refer_to_old_mail(b, body, &record, item);
+	if (e.append.stub.size > 0 && !complete_stub(b, &record, &e))
 		return false;
 	item->body = e.body;
 	item->structure = record.structure.n > 0 ? record.structure : e.append.structure;

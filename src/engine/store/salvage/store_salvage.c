@@ -78,6 +78,17 @@ static bool find_entry(struct before *b, lsn_t lsn, struct entry *e_r)
 	return entry_read(head, body, false, &b->arena, e_r, NULL) && e_r->type == ENTRY_APPEND;
 }
 
+/* This runs on the writer's loop, so it must not wait for another member's object, which that loop would fetch. */
+static bool read_own_archive(struct before *b, const struct body_location *l, struct buffer *to)
+{
+	const struct archive_read r = { l->record.object, l->body, .size = l->body.size };
+
+	if (b->s->archive == NULL)
+		return fault_set(&b->archive_fault, FAULT_TRANSIENT,
+		                 "the message is archived, and archive_url is not set");
+	return archive_read(b->s->archive, &r, true, to, &b->archive_fault);
+}
+
 /* Give the stub E its message. If the archive fails, E stays a stub and gets a reference as its body. The archive is
  * then not asked again, because the member must start without it. */
 static bool complete_stub(struct before *b, const struct index_body *record, struct entry *e)
@@ -90,9 +101,7 @@ static bool complete_stub(struct before *b, const struct index_body *record, str
 		(void)fault_set(&b->archive_fault, FAULT_OPERATOR, "only the failed master had archived the message");
 	} else if (l.copy != 0) {
 		return find_entry(b, l.copy, e);
-	} else if (b->unavailable == 0 &&
-	           store_read_archived(b->s, &(struct archive_read){ l.record.object, l.body, .size = l.body.size },
-	                               true, &message, &b->archive_fault)) {
+	} else if (b->unavailable == 0 && read_own_archive(b, &l, &message)) {
 		e->append.stub.size = 0;
 	}
 	arena_on_free(&b->arena, free, message.p);

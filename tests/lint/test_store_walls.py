@@ -15,11 +15,11 @@ PUBLIC_HEADERS = {
     "view": {"imap_event.h", "prefetch.h", "store_set.h", "store_view.h", "view_kept.h", "view_keywords.h", "view_others.h", "view_outbox.h",
              "view_scripts.h"},
     "body": {"body.h"},
-    "transfer": {"index_check.h", "pack_copy.h", "parcel.h", "store_compact.h", "store_copy.h", "store_erase.h"},
+    "transfer": {"index_check.h", "pack_copy.h", "parcel.h", "store_compact.h", "store_copy.h", "store_erase.h", "store_fill.h"},
     "salvage": {"salvage_archived.h", "salvage_file.h", "store_salvage.h"},
     "open": {"cyrus_spool.h", "partition_list.h", "store.h", "store_identity.h", "store_readers.h"},
     "tool": {"archive_findings.h", "compact_request.h", "store_salvage_from.h", "store_tool.h", "undelete.h", "verify_archive.h"},
-    "backup": {"backup_manifest.h", "backup_reader.h", "backup_retention.h", "backup_set.h"},
+    "backup": {"backup_manifest.h", "backup_reader.h", "backup_retention.h", "backup_set.h", "restore_fill.h"},
     "repository": {"repository.h", "restored_mail.h"},
 }
 

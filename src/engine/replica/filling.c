@@ -1,7 +1,7 @@
 /* filling.c - a master's commits wait for a member that has its journal but still lacks old mail.
  *
  * That member stays outside the in-sync set, so no directory grants it a term. Nothing is recorded about the wait, and
- * the master can therefore end it by itself. */
+ * the master can therefore end it without the directory. */
 #include "replica_private.h"
 
 uint64_t replica_awaited_lsn(const struct replica *r)

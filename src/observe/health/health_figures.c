@@ -125,3 +125,27 @@ const struct health_daemon *health_entrances(const struct health *h, size_t *cou
 	*count_r = h->frontend_count > 0 ? h->frontend_count : h->daemon_count;
 	return h->frontend_count > 0 ? h->frontends : h->daemons;
 }
+
+const json_t *health_filling_page(const json_t *page)
+{
+	const json_t *found = json_get_flag(page, "filling") ? page : NULL;
+	json_t *partitions = json_object_get(page, "partitions"), *one;
+	const char *name;
+
+	json_object_foreach (partitions, name, one) {
+		if (json_get_flag(one, "filling") && json_object_get(json_object_get(found, "copy"), "failure") == NULL)
+			found = one;
+	}
+	return found;
+}
+
+bool health_holds_new_mail(const json_t *master, const char *member)
+{
+	json_t *partitions = json_object_get(master, "partitions"), *one;
+	bool holds = json_get_flag(health_peer(master, member), "holds_new_mail");
+	const char *name;
+
+	json_object_foreach (partitions, name, one)
+		holds = holds && json_get_flag(health_peer(one, member), "holds_new_mail");
+	return holds;
+}

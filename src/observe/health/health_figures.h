@@ -9,6 +9,10 @@
 
 /* What a member's PAGE says of the partner NAME; NULL: nothing. */
 const json_t *health_peer(const json_t *page, const char *name);
+/* The part of PAGE for a partition that still lacks old mail, preferably one with a failure; NULL: there is none. */
+const json_t *health_filling_page(const json_t *page);
+/* Whether the page MASTER shows that the commits of all partitions wait for the filling MEMBER. */
+bool health_holds_new_mail(const json_t *master, const char *member);
 /* Entries that M lacks; below 0: not known, or it is the master. */
 int64_t health_lag(const struct health_server *s, const struct health_daemon *m);
 /* Of users: IMAP, POP3 and ManageSieve. */

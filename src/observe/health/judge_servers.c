@@ -19,20 +19,6 @@ static bool is_refused(const struct health *h, const struct health_daemon *m)
 	return json_get_flag(json_object_get(json_object_get(server, "members"), m->name), "refused");
 }
 
-/* The page of a partition of M that still lacks old mail, preferably one with a failure; NULL: there is none. */
-static const json_t *filling_page(const struct health_daemon *m)
-{
-	const json_t *found = json_get_flag(m->page, "filling") ? m->page : NULL;
-	json_t *partitions = json_object_get(m->page, "partitions"), *one;
-	const char *name;
-
-	json_object_foreach (partitions, name, one) {
-		if (json_get_flag(one, "filling") && json_object_get(json_object_get(found, "copy"), "failure") == NULL)
-			found = one;
-	}
-	return found;
-}
-
 static void judge_masterless(struct health *h, struct health_server *s)
 {
 	const char *down = "", *advice;
@@ -68,7 +54,7 @@ static void judge_masterless(struct health *h, struct health_server *s)
 	else
 		advice = "Start all its members.";
 	HEALTH_EACH (m, s->members, s->count) {
-		if (!has_candidate && filling_page(m) != NULL)
+		if (!has_candidate && health_filling_page(m->page) != NULL)
 			advice = health_say(
 				h,
 				"%s Keep the disk of %s, which has recent mail: if the others are lost, run roost restore --fill there.",
@@ -224,20 +210,9 @@ static void judge_layout(struct health *h, const struct health_server *s, struct
 	             "A member that lacks one of its master's partitions is no second copy.");
 }
 
-static bool holds_new_mail(const json_t *master, const char *member)
-{
-	json_t *partitions = json_object_get(master, "partitions"), *one;
-	bool holds = json_get_flag(health_peer(master, member), "holds_new_mail");
-	const char *name;
-
-	json_object_foreach (partitions, name, one)
-		holds = holds && json_get_flag(health_peer(one, member), "holds_new_mail");
-	return holds;
-}
-
 static void judge_filling(struct health *h, const struct health_server *s, struct health_daemon *m)
 {
-	const char *failure = json_get_text(json_object_get(filling_page(m), "copy"), "failure");
+	const char *failure = json_get_text(json_object_get(health_filling_page(m->page), "copy"), "failure");
 
 	if (failure[0] != '\0')
 		blame_replica(h, s, m, "member_behind", health_say(h, "cannot store old mail (%s)", failure),
@@ -245,8 +220,9 @@ static void judge_filling(struct health *h, const struct health_server *s, struc
 	else
 		blame_replica(
 			h, s, m, "member_behind",
-			holds_new_mail(s->serving->page, m->name) ? "has all new mail, but still lacks old mail"
-								  : "still lacks old mail, and may lack new mail",
+			health_holds_new_mail(s->serving->page, m->name)
+				? "has all new mail, but still lacks old mail"
+				: "still lacks old mail, and may lack new mail",
 			"Leave the master running: this member cannot take over yet. roost status shows how far it is.");
 }
 
@@ -268,7 +244,7 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 		                        m->name, needed > 0 ? needed : health_number(master, "format_level")),
 		             "Install the master's version there, and restart it.");
 	else if (m->is_starting && !is_in_sync(s, m) && !m->is_remote && missing == NULL &&
-	         !holds_new_mail(master, m->name))
+	         !health_holds_new_mail(master, m->name))
 		blame_replica(h, s, m, "member_behind", "is starting", "Leave the master running until it is in sync.");
 	else if (!is_in_sync(s, m) && json_is_false(json_object_get(health_peer(master, m->name), "connected")))
 		blame_replica(h, s, m, "member_not_following", "does not follow",
@@ -276,7 +252,7 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	else if (!is_in_sync(s, m) && missing != NULL)
 		blame_replica(h, s, m, "member_not_following", health_say(h, "lacks the partition %s", missing),
 		              "Give it the master's `writers` and `partition-` lines, and restart it.");
-	else if (filling_page(m) != NULL)
+	else if (health_filling_page(m->page) != NULL)
 		judge_filling(h, s, m);
 	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m) && !health_is_kept_out(s, m))
 		blame_replica(h, s, m, "member_behind", "is catching up",

@@ -1,4 +1,4 @@
-/* copy_pace.c - see copy_pace.h. */
+/* copy_pace.c - a token bucket whose rate is adjusted with each commit. */
 #include "copy_pace.h"
 
 #include <string.h>

@@ -90,7 +90,7 @@ static bool is_slow_member_awaited(const struct replica *r)
 		const struct replica_peer *p = &r->peers[i];
 
 		if ((wanted & replica_present(r) & MEMBER_BIT(i)) != 0 && !p->is_leaving && !is_stalled(r, p) &&
-		    p->acked < r->committed && r->now_ms < p->reached_ms + RECALL_LEASES * r->o.lease_ms)
+		    !p->is_filling && p->acked < r->committed && r->now_ms < p->reached_ms + RECALL_LEASES * r->o.lease_ms)
 			return true;
 	}
 	return false;
@@ -174,7 +174,7 @@ static void note_progress(struct replica *r)
 /* The wait outlasts the filling until the member is in the set, so that no entry in between has only one copy. */
 static void await_filling(struct replica *r)
 {
-	const member_set_t exempt = r->in_sync | r->o.remote;
+	const member_set_t exempt = r->in_sync | barred_members(r);
 
 	for (size_t i = 0; i < r->o.count && !r->o.is_async; i++) {
 		struct replica_peer *p = &r->peers[i];

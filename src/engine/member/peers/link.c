@@ -134,7 +134,7 @@ static void note_kept(const struct writer *w, struct replica_event *ev)
 static bool is_routine_message(enum message_type type)
 {
 	return type == MESSAGE_ENTRIES || type == MESSAGE_ACK || type == MESSAGE_BEACON || type == MESSAGE_BEACON_ACK ||
-	       type == MESSAGE_CLOCK;
+	       type == MESSAGE_CLOCK || type == MESSAGE_TIMINGS;
 }
 
 static void take_message(struct link *l, struct bytes frame)
@@ -190,9 +190,9 @@ static void take_message(struct link *l, struct bytes frame)
 		if (msg.type == MESSAGE_WELCOME) {
 			fill_note_welcome(l, &msg);
 			snapshot_receive_discard(p);
+		}
 		if (msg.type == MESSAGE_BEACON)
 			writer_timings_advance(w);
-		}
 	}
 	if (!is_routine_message(msg.type))
 		ticker_stay_awake(w);

@@ -31,6 +31,11 @@
  * units if it is small. */
 #define READ_UNIT (64u << 10)
 #define READ_GAP_MAX (256u << 10)
+/* One mailbox needs a few scattered pages, and none of their neighbours. So the first requests of each second have no
+ * units and smaller gaps. More requests indicate a scan or many users, which the neighbours will serve. */
+#define NARROW_REQUESTS 16
+#define NARROW_PERIODS 8
+#define NARROW_GAP_MAX (96u << 10)
 #define READ_MAX (1u << 20)
 #define MAX_PIECES (READ_MAX / 4096)
 
@@ -43,7 +48,8 @@ struct kv_cache {
 	size_t page_size;
 	/* The upper half identifies a window and a period; the lower half has a bit for each page in memory. */
 	_Atomic uint64_t windows[WINDOW_SLOTS];
-	_Atomic uint64_t ranges[RANGE_SLOTS]; /* kv_cache_range_id() */
+	_Atomic uint64_t ranges[RANGE_SLOTS];      /* kv_cache_range_id() */
+	_Atomic uint32_t requests, requests_since; /* about so many were made since that period */
 
 	uint64_t locked[LOCKED_MAX], locked_commit;
 	size_t locked_count;
@@ -226,19 +232,33 @@ static void request_runs(const struct kv_miss *pages, size_t count, uint64_t sta
 	}
 }
 
+/* Count a request, and return whether it is one of few. */
+static bool take_narrow_request(struct kv_cache *c)
+{
+	const uint32_t period = kv_cache_period();
+
+	if (period - c->requests_since >= NARROW_PERIODS) {
+		c->requests_since = period;
+		c->requests = 0;
+	}
+	return c->requests++ < NARROW_REQUESTS;
+}
+
 /* Start one request for the first of the COUNT sorted PAGES and its neighbours. Returns how many it covers. */
 static size_t request_pages(const struct kv_miss *pages, size_t count)
 {
-	const uint64_t start = pages[0].offset / READ_UNIT * READ_UNIT;
-	uint64_t end = start + READ_UNIT;
+	const bool is_narrow = take_narrow_request(pages[0].cache) && count <= NARROW_REQUESTS;
+	const uint64_t size = is_narrow ? pages[0].cache->page_size : READ_UNIT;
+	const uint64_t gap = is_narrow ? NARROW_GAP_MAX : READ_GAP_MAX, start = pages[0].offset / size * size;
+	uint64_t end = start + size;
 	size_t n = 1;
 
 	for (; n < count && pages[n].cache == pages[0].cache; n++) {
-		const uint64_t unit = pages[n].offset / READ_UNIT * READ_UNIT;
+		const uint64_t unit = pages[n].offset / size * size;
 
-		if (unit > end + READ_GAP_MAX || unit + READ_UNIT - start > READ_MAX)
+		if (unit > end + gap || unit + size - start > READ_MAX)
 			break;
-		end = unit + READ_UNIT;
+		end = unit + size;
 	}
 	request_runs(pages, n, start, end);
 	return n;

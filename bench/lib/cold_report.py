@@ -13,9 +13,10 @@ CROWD, NOOP = f"{DELAY_MS} ms disk: the crowd, s", f"{DELAY_MS} ms disk: longest
 SPACE, WRITTEN, STORE = "bytes on disk for a byte of mail", "bytes written for a byte of mail", "warm STORE 1:* +FLAGS, ms"
 KEPT = "kB that stay in memory"
 LIST_TASKS = "newest 50", "first sync", "SORT"
-TARGETS_BEFORE = {f"reads: {task}": 1.0 for task in LIST_TASKS}
+LIST_BYTES = {f"kB read: {task}": 1.5 for task in LIST_TASKS}
+TARGETS_BEFORE = {**{f"reads: {task}": 1.0 for task in (*LIST_TASKS, "SEARCH BODY", "download")}, **LIST_BYTES}
 TARGETS = {**{f"reads: {task}": 0.5 for task in (*LIST_TASKS, "download")}, "reads: SEARCH FROM": 1, "reads: SEARCH BODY": 1,
-           CROWD: 1, NOOP: 3, SPACE: 1, WRITTEN: 0.6, STORE: 1 / 1.5}
+           **LIST_BYTES, CROWD: 1, NOOP: 3, SPACE: 1, WRITTEN: 0.6, STORE: 1 / 1.5}
 MAX_RANGES, MAX_FILES = 20, 20
 Figures = dict[str, float]
 Columns = dict[str, Figures]

@@ -13,8 +13,8 @@ import dovecot
 from cold_disk import Disk
 from roost import PASSWORD, Murder, free_port, processor_time, status, wait_for
 
-# The sample is small, so the journal's fixed parts are scaled down. The scrubber's reads would count as a task's.
-SETTINGS = {"verify_rate": "0", "journal_segment_size": "4M", "journal_keep": "4M", "log_level": "info", "index_map_size": "8G"}
+# The scrubber's reads would count as a task's.
+SETTINGS = {"verify_rate": "0", "log_level": "info", "index_map_size": "8G"}
 
 
 class Server(abc.ABC):
@@ -69,8 +69,8 @@ class Server(abc.ABC):
 
 class Roost(Server):
     name, password = "Roost", PASSWORD
-    KINDS = {"*.pack": "messages", "*.sum": "summaries", "catalog/*": "catalog", "*.seg": "journal", "*.ckp": "checkpoints", "index/*": "index",
-             "search/*": "search index", "journal/reserve": "reserves", "journal/spare": "reserves"}
+    KINDS = {"*.pack": "messages", "*.sum": "summaries", "catalog/*": "catalog", "*.seg": "journal", "*.starts": "journal", "*.ckp": "checkpoints",
+             "index/*": "index", "search/*": "search index", "journal/reserve": "reserves", "journal/spare": "reserves"}
 
     def __init__(self, disk: Disk, users: list[str], executable: str, settings: dict[str, str]) -> None:
         super().__init__(disk)

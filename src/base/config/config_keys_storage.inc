@@ -27,6 +27,8 @@
 	  "The zstd level of new [packs](../internals/storage.md#packs); 0: they are not compressed" },
 	{ "pack_cache", "B", CONFIG_NUMBER, "128M", 1u << 20, 1ull << 40, "B",
 	  "Memory for decompressed summaries and messages from the packs of all partitions" },
+	{ "pack_recent", "B", CONFIG_NUMBER, "4M", 0, 1ull << 40, "B",
+	  "Bytes of new journal from which its mail is also [sorted into packs](partitions.md), within about an hour; 0: only mail beyond `journal_keep` is packed" },
 	{ "archive_url", "BT", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "The [archive](../archive.md) for old mail: `s3://BUCKET/PREFIX`, or the absolute path of a directory" },
 	{ "archive_after_s", "B", CONFIG_NUMBER, "7776000", 0, 1ull << 32, NULL,

@@ -23,6 +23,7 @@ unit_tests = {
   'partition_list': ['store'],
   'place': ['store'],
   'quota': ['store', 'index'],
+  'recent': ['store', 'index'],
   'salvage': ['store'],
   'seen': ['store'],
   'segment_guard': ['store'],

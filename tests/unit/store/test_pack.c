@@ -94,7 +94,10 @@ static void random_life_keeps_every_message(void **state)
 		o.erase_to = rand() % 3 == 0 ? store_applied_lsn(s) : 0;
 		o.is_thorough = o.erase_to != 0 && rand() % 3 == 0;
 		o.is_urgent = rand() % 8 == 0;
+		o.recent_min = 1;
 		before = dump(s);
+		must_compact(s, o);
+		o.now_ms += 50000;
 		must_compact(s, o);
 		if (rand() % 4 == 0) {
 			store_close(&s);

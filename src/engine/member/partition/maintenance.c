@@ -342,6 +342,7 @@ struct store_compact_options maintenance_options(const struct member_partition *
 		                               .hold = first_held_lsn(p),
 		                               .rate = config_number(config, "compact_rate"),
 		                               .is_urgent = is_urgent,
+		                               .recent_min = config_number(config, "pack_recent"),
 		                               .level = (int)config_number(config, "compression_level"),
 		                               .now_ms = clock_mono_ms(),
 		                               .may_convert = conversion_state(p) == CONVERSION_RUNNING };

@@ -18,6 +18,7 @@
 #include "store_fill.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
+#include "store_recent.h"
 #include "store_repair.h"
 
 bool backup_writer_open(struct backup_writer *w, const struct store_options *o, struct fault *why)
@@ -100,10 +101,36 @@ static void repair_journal_from(struct backup_writer *w, lsn_t from)
 	number_set_fini(&damaged);
 }
 
+/* A damaged pack costs the backup no recent mail, which it also has from the journal. The member is asked to repair the
+ * pack for the next backup. */
+static void discount_recent_mail(struct backup_writer *w)
+{
+	struct damage_report report = { 0 };
+	struct number_set lost = { 0 };
+	struct fault ignored;
+
+	for (size_t i = 0; i < w->damage.bodies.count; i++) {
+		const lsn_t body = w->damage.bodies.at[i];
+		const uint64_t pack = store_is_packed_early(w->s, body) ? store_pack_of(w->s, body) : 0;
+
+		if (pack != 0 && !is_entry_damaged(w, body))
+			number_set_add(&report.packs, pack);
+		else
+			number_set_add(&lost, body);
+	}
+	number_set_sort(&report.packs);
+	if (report.packs.count > 0)
+		(void)damage_report_send(w->s->dir, &report, &ignored);
+	number_set_fini(&report.packs);
+	number_set_fini(&w->damage.bodies);
+	w->damage.bodies = lost;
+}
+
 bool backup_writer_settle_damage(struct backup_writer *w, struct fault *why)
 {
 	struct number_set *bodies = &w->damage.bodies;
 
+	discount_recent_mail(w);
 	if (bodies->count > 0)
 		request_repairs(w, bodies);
 	for (size_t i = 0; i < bodies->count; i++) {
@@ -126,6 +153,8 @@ static bool replace_damaged_entry(struct backup_writer *w, lsn_t lsn, const stru
 		w->is_stale = true;
 		return false;
 	}
+	if (store_message_read(w->s, lsn, &w->raw, NULL) == STORE_OK)
+		return true;
 	result = store_copy_damaged(w->s, lsn, &w->raw);
 	w->is_stale = result == STORE_GONE;
 	if (result != STORE_DAMAGED)

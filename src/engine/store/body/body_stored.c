@@ -2,6 +2,7 @@
 #include "body_backend.h"
 #include "store_core.h"
 #include "store_message.h"
+#include "store_recent.h"
 #include "store_set.h"
 
 static enum pack_result read_from_pack(const struct body_handle *h, struct body_range range, bool may_wait,
@@ -18,16 +19,17 @@ static enum pack_result read_from_pack(const struct body_handle *h, struct body_
 static bool read_from_either(const struct body_handle *h, struct body_range range, bool may_wait, struct buffer *to,
                              struct fault *why)
 {
-	const enum pack_result packed = store_prefers_packs(h->store, untagged(h->id))
+	const bool is_old = store_prefers_packs(h->store, untagged(h->id));
+	const enum pack_result packed = is_old || store_prefers_early_pack(h->store, untagged(h->id), h->size)
 	                                        ? read_from_pack(h, range, may_wait, to, why)
 	                                        : PACK_ABSENT;
 
-	if (packed == PACK_STUB)
+	if (packed == PACK_STUB && is_old)
 		return fault_set(why, FAULT_OPERATOR, "%s: entry %llu is a stub", h->store->dir,
 		                 (unsigned long long)untagged(h->id));
 	if (packed == PACK_OK || packed == PACK_WOULD_WAIT)
 		return packed == PACK_OK;
-	return body_read_journal(h, range, may_wait, to, packed == PACK_ABSENT ? why : NULL) ||
+	return body_read_journal(h, range, may_wait, to, packed != PACK_DAMAGED ? why : NULL) ||
 	       (may_wait && packed == PACK_ABSENT && read_from_pack(h, range, may_wait, to, why) == PACK_OK);
 }
 

@@ -13,6 +13,7 @@ layer_sources += files(
   'store_pack.c',
   'store_pack_repair.c',
   'store_pack_scan.c',
+  'store_recent.c',
   'store_repair.c',
   'store_restored.c',
   'store_room.c',

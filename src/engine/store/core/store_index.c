@@ -16,6 +16,7 @@
 #include "pack_reclaim.h"
 #include "store_core.h"
 #include "store_level.h"
+#include "store_recent.h"
 #include "store_room.h"
 #include "store_term.h"
 
@@ -218,11 +219,12 @@ static void complete_grants(struct store *s)
 }
 
 /* UIDs and LSNs after LSN may be given to other messages. */
-static bool forget_summaries_after(struct store *s, lsn_t lsn, struct fault *why)
+static bool forget_packed_after(struct store *s, lsn_t lsn, struct fault *why)
 {
 	buffer_fini(&s->tidy.stripping.bodies);
 	s->tidy.stripping = (struct store_stripping){ 0 };
-	return packs_number(s->packs, PACKS_SUMMARIZED) <= lsn || packs_drop_summaries(s->packs, why);
+	return (packs_number(s->packs, PACKS_SUMMARIZED) <= lsn || packs_drop_summaries(s->packs, why)) &&
+	       store_unpack_after(s, lsn, why);
 }
 
 bool store_recover_index(struct store *s, const struct store_options *o, struct fault *why)
@@ -231,7 +233,7 @@ bool store_recover_index(struct store *s, const struct store_options *o, struct 
 
 	if (!open_index(s, o, why))
 		return false;
-	if (!journal_settle(&s->journal, store_applied_lsn(s), why) || !forget_summaries_after(s, s->journal.last, why))
+	if (!journal_settle(&s->journal, store_applied_lsn(s), why) || !forget_packed_after(s, s->journal.last, why))
 		return false;
 	complete_grants(s);
 	known = known_committed(s);
@@ -305,7 +307,7 @@ enum store_result store_rewind(struct store *s, lsn_t lsn, struct fault *why)
 	enum store_result result;
 
 	/* From here on whoever opens it makes the index again, with the journal whole or cut. */
-	if (!forget_summaries_after(s, lsn, why) ||
+	if (!forget_packed_after(s, lsn, why) ||
 	    (is_applied && (!store_distrust_index(s->dir, why) || !remove_checkpoints(s, lsn, why))))
 		result = STORE_FAILED;
 	else

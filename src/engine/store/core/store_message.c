@@ -4,6 +4,7 @@
 #include "cursor.h"
 #include "entry.h"
 #include "store_core.h"
+#include "store_recent.h"
 
 #define HEAD_EXPECTED 2048 /* bytes that are enough for most heads of entries */
 
@@ -170,7 +171,8 @@ static bool structure_from_journal(struct message_lookup *l, bool may_wait, stru
 
 static bool find_structure(struct message_lookup *l, bool may_wait, struct summary *s, struct fault *why)
 {
-	const enum pack_result packed = store_prefers_packs(l->store, s->body)
+	const enum pack_result packed = store_prefers_packs(l->store, s->body) ||
+	                                                store_prefers_early_pack(l->store, s->body, HEAD_EXPECTED)
 	                                        ? structure_from_pack(l, may_wait, s, why)
 	                                        : PACK_ABSENT;
 

@@ -37,7 +37,7 @@ uint32_t store_structure_hash(struct bytes structure)
 
 bool store_own_entry(void *arg, lsn_t body, struct buffer *raw, struct fault *why)
 {
-	return store_entry_read(arg, body, raw, why) == STORE_OK;
+	return store_message_read(arg, body, raw, why) == STORE_OK;
 }
 
 /* A structure in the index is newer than that of the entry. */
@@ -170,13 +170,18 @@ static int by_owner_and_key(const void *a, const void *b)
 	                            : (x->key > y->key) - (x->key < y->key);
 }
 
+void store_sort_by_owner(struct pack_key *keys, size_t count)
+{
+	qsort(keys, count, sizeof(*keys), by_owner_and_key);
+}
+
 /* Returns how many could not be added to their owner's extents. They are moved to the front, with the spare owner. */
 static size_t add_by_owner(struct packing_bodies *p, struct pack_key *keys, size_t count)
 {
 	struct pack_change *changes = must_calloc(count + 1, sizeof(*changes));
 	size_t left = 0;
 
-	qsort(keys, count, sizeof(*keys), by_owner_and_key);
+	store_sort_by_owner(keys, count);
 	for (size_t at = 0, n; at < count && !p->job->is_failed; at += n) {
 		size_t done;
 
@@ -225,7 +230,7 @@ lsn_t store_pack_bodies(struct store *s, struct pack_job *j, const lsn_t *bodies
 		(void)catalog_home(j->t, bodies[i], &home);
 		keys[i] = (struct pack_key){ PACK_MESSAGES, home.owner, bodies[i] };
 	}
-	qsort(keys, count, sizeof(*keys), by_owner_and_key);
+	store_sort_by_owner(keys, count);
 	store_attachments_first(&p, keys, count);
 	if (add_by_owner(&p, keys, add_by_owner(&p, keys, count)) > 0)
 		j->is_failed = true;

@@ -24,5 +24,7 @@ store_entry_source_fn store_own_entry;
 
 /* As in struct catalog_home. */
 uint32_t store_structure_hash(struct bytes structure);
+/* Sort KEYS into the order of their extents. */
+void store_sort_by_owner(struct pack_key *keys, size_t count);
 
 #endif

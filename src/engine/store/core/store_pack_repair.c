@@ -15,6 +15,8 @@
 #include "store_follow.h"
 #include "store_pack.h"
 #include "store_pack_scan.h"
+#include "store_recent.h"
+#include "store_repair.h"
 
 #define BATCH_BODIES 4096        /* beyond these, a batch takes no further extent */
 #define STEP_SCANNED (32u << 20) /* bytes */
@@ -121,6 +123,27 @@ static bool spool_entries(struct store_pack_repair *r, struct bytes entries, str
 			return false;
 	}
 	return true;
+}
+
+/* Recent mail is still in the journal. It is used if it has all of the batch; otherwise the other members are asked. */
+static bool spool_own_entries(struct store_pack_repair *r, struct fault *why)
+{
+	const struct number_set *batch = &r->scan.bodies;
+	struct buffer raw = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < batch->count; i++) {
+		buffer_clear(&raw);
+		if (store_is_packed_early(r->store, batch->at[i]) &&
+		    store_entry_read(r->store, batch->at[i], &raw, NULL) == STORE_OK)
+			ok = spool_entry(r, batch->at[i], buffer_bytes(&raw), why);
+	}
+	if (r->spooled.n == batch->count)
+		r->answered = batch->count;
+	else
+		clear_spool(r);
+	buffer_fini(&raw);
+	return ok;
 }
 
 /* store_entry_source_fn. */
@@ -353,7 +376,7 @@ static bool find_batch(struct store_pack_repair *r, struct fault *why)
 		return false;
 	number_set_sort(&r->scan.bodies);
 	r->progress.found += r->scan.bodies.count;
-	return true;
+	return spool_own_entries(r, why);
 }
 
 bool store_pack_repair_step(struct store_pack_repair *r, struct bytes entries, size_t answered, struct fault *why)

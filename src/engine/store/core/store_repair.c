@@ -8,6 +8,7 @@
 #include "store_entry.h"
 #include "store_message.h"
 #include "store_pack.h"
+#include "store_recent.h"
 
 /* Whether the entry is what the index says of its body. An entry whose body is not referred to is not in there. */
 static bool fits_index(struct store *s, const struct entry *e, struct fault *why)
@@ -133,7 +134,46 @@ static enum store_result read_pinned(struct store *s, lsn_t lsn, struct buffer *
 	               : result;
 }
 
+/* The original has another length, so it cannot take the place of a placeholder. */
+static bool has_placeholder(struct store *s, lsn_t lsn)
+{
+	struct buffer head = { 0 }, body = { 0 };
+	struct arena a = { 0 };
+	struct entry e;
+	const bool has = journal_read(&s->journal, lsn, JOURNAL_HEAD, 0, SIZE_MAX, &head, NULL) &&
+	                 journal_read(&s->journal, lsn, JOURNAL_BODY, 0, SIZE_MAX, &body, NULL) &&
+	                 entry_read(buffer_bytes(&head), buffer_bytes(&body), false, &a, &e, NULL) &&
+	                 entry_is_placeholder(&e);
+
+	buffer_fini(&head);
+	buffer_fini(&body);
+	arena_fini(&a);
+	return has;
+}
+
+/* An early copy in a pack must not hide damage to the journal. */
+static enum store_result read_original(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why)
+{
+	const enum store_result result = store_is_packed_early(s, lsn) ? read_from_journal(s, lsn, raw, why)
+	                                                               : STORE_GONE;
+
+	if (result == STORE_OK || (result == STORE_DAMAGED && !has_placeholder(s, lsn)))
+		return result;
+	return read_pinned(s, lsn, raw, why);
+}
+
 enum store_result store_entry_read(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why)
+{
+	struct journal_pin pin;
+	enum store_result result;
+
+	journal_pin(&s->journal, &pin);
+	result = read_original(s, lsn, raw, why);
+	journal_unpin(&s->journal, &pin);
+	return result;
+}
+
+enum store_result store_message_read(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why)
 {
 	struct journal_pin pin;
 	enum store_result result;
@@ -236,7 +276,7 @@ static bool belongs_in_pack(struct store *s, lsn_t lsn, struct bytes raw)
 	          entry_read(bytes_sub(raw, 0, h.head_size), BYTES_NONE, false, &a, &e, NULL) && e.count == 0 &&
 	          e.committed == 0;
 	arena_fini(&a);
-	return is_bare || store_is_packed(s, lsn);
+	return is_bare || (store_is_packed(s, lsn) && !store_is_packed_early(s, lsn));
 }
 
 /* If the journal's entry has lost only its body, it is completed with that of RAW, because replicas and backups need
@@ -259,23 +299,12 @@ static enum store_result put_body_in_journal(struct store *s, lsn_t lsn, struct 
 	return result == STORE_DAMAGED ? STORE_GONE : result;
 }
 
-/* The original has another length, so it cannot take the place of a placeholder. */
-static bool has_placeholder(struct store *s, lsn_t lsn)
-{
-	struct arena a = { 0 };
-	struct entry e;
-	const bool has = store_read_entry(s, lsn, false, &a, &e, NULL) && entry_is_placeholder(&e);
-
-	arena_fini(&a);
-	return has;
-}
-
 static enum store_result repair_pinned(struct store *s, lsn_t lsn, struct bytes raw, struct fault *why)
 {
 	struct buffer now = { 0 };
 	struct index_body b;
 	epoch_t epoch;
-	enum store_result result = read_pinned(s, lsn, &now, why);
+	enum store_result result = read_original(s, lsn, &now, why);
 
 	buffer_fini(&now);
 	if (result != STORE_DAMAGED)

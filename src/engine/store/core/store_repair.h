@@ -17,6 +17,9 @@ struct store;
  * unless OK. A packed body is returned as a *bare* APPEND: uncompressed, with its epoch, hash and structure and nothing
  * else. */
 enum store_result store_entry_read(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why);
+/* The same for a caller that needs only the message. A recent entry that is damaged in the journal is DAMAGED above,
+ * because replicas and backups need the original. Here its packed copy is returned as a bare entry. */
+enum store_result store_message_read(struct store *s, lsn_t lsn, struct buffer *raw, struct fault *why);
 /* The first applied entry from FROM on that has not left the journal; 0: there is none. */
 lsn_t store_next_entry(struct store *s, lsn_t from);
 /* RAW is said to be entry LSN: put it where it should be, or into a new pack, and sync. OK: it is there, and whole;

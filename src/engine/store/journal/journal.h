@@ -146,7 +146,8 @@ bool journal_read(struct journal *j, lsn_t lsn, enum journal_part part, uint64_t
                   struct fault *why);
 /* The same in two steps, for several reads of one entry. A reader is valid as long as the caller's pin. Unless
  * MAY_WAIT, both functions also fail where they would have to wait for the disk; WHY is not reliable then. EXPECTED
- * is an estimate of how many bytes from the start of the entry will be read, or 0: a few take a single system call. */
+ * is an estimate of how many bytes from the start of the entry will be read, or 0: a few take a single system call.
+ * With an estimate, the entry may be found by a hint, so the caller must check what it reads against the index. */
 #define JOURNAL_AHEAD_MAX 16384
 struct journal_reader {
 	struct journal *journal;
@@ -161,6 +162,12 @@ bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn,
                          struct fault *why);
 bool journal_reader_read(const struct journal_reader *r, enum journal_part part, uint64_t from, size_t n,
                          struct buffer *to, struct fault *why);
+/* Whether entry LSN is in memory, judging by its first SIZE bytes. It starts no read. With a pin. */
+bool journal_is_in_memory(struct journal *j, lsn_t lsn, uint64_t size);
+/* Start to read the entries from FIRST to LAST, for a caller that needs them in another order. Any thread. */
+void journal_request(struct journal *j, lsn_t first, lsn_t last);
+/* Bytes from entry LSN on. A segment that was not scanned yet counts in full. Writer's thread. */
+uint64_t journal_bytes_from(struct journal *j, lsn_t lsn);
 /* P is the caller's, until journal_unpin(). Any thread. */
 void journal_pin(struct journal *j, struct journal_pin *p);
 void journal_unpin(struct journal *j, struct journal_pin *p);

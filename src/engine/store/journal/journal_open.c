@@ -323,5 +323,7 @@ bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, boo
 		else
 			ok = recover_last(j, last, is_reader, why);
 	}
+	if (ok && !is_reader)
+		journal_remove_unused_hints(j);
 	return ok && (is_reader || journal_has_newest(j, why));
 }

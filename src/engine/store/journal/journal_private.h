@@ -9,7 +9,7 @@ void journal_add_segment(struct journal *j, struct segment *s);
 bool journal_new_segment(struct journal *j, uint64_t need, bool may_use_spare, struct fault *why);
 /* A new segment is the file "new" until it is named. The flusher names it before it writes the first batch, and the
  * writer then calls journal_segment_named(). False with WHY. */
-bool journal_name_segment(const struct journal *j, const struct segment *s, struct fault *why);
+bool journal_name_segment(struct journal *j, const struct segment *s, struct fault *why);
 void journal_segment_named(struct journal *j);
 /* Both steps on the writer's thread, if the last segment has no name. False with WHY: the journal has failed. */
 bool journal_name_segment_now(struct journal *j, struct fault *why);
@@ -17,6 +17,14 @@ void journal_remove_unnamed(const struct journal *j);
 /* Note where the entries of a segment that is not the last begin. The journal's lock is held. */
 void segment_scan(struct journal *j, struct segment *s);
 void journal_note_epoch(struct journal *j, epoch_t epoch, lsn_t lsn);
+
+/* segment_hints.c. Failures are ignored, because they only cost a scan. FIRST names a segment that was just closed. */
+void journal_write_hints(struct journal *j, lsn_t first);
+void journal_load_hints(struct journal *j, struct segment *s);
+/* While the journal is being opened. */
+void journal_remove_unused_hints(const struct journal *j);
+/* Where entry LSN probably begins. The journal's lock is held. */
+bool segment_find_hint(const struct segment *s, lsn_t lsn, uint64_t *off_r);
 
 /* Clear what lies behind the last entry in the last segment, after a crash. */
 bool journal_cut_tail(struct journal *j, struct fault *why);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "file.h"
 #include "journal_private.h"
 
 #define PROBED_PAGES 256    /* in one call of mincore() */
@@ -50,6 +51,7 @@ static void scan_unlocked(struct journal *j, struct segment *s, lsn_t end)
 	s->offset_cap = copy.offset_cap;
 	s->used = copy.used;
 	s->is_scanned = true;
+	buffer_fini(&s->hints);
 }
 
 /* Where entry LSN of a scanned segment begins. The lock is held. */
@@ -136,6 +138,39 @@ lsn_t journal_next(struct journal *j, lsn_t from)
 	}
 }
 
+uint64_t journal_bytes_from(struct journal *j, lsn_t lsn)
+{
+	uint64_t bytes = journal_used_after(j, lsn), off;
+	const struct segment *s;
+	lsn_t end;
+
+	(void)pthread_mutex_lock(&j->lock);
+	s = find_segment(j, lsn, &end);
+	if (s != NULL && (find_scanned(s, lsn, &off) || !s->is_scanned) && off < s->used)
+		bytes += s->used - off;
+	(void)pthread_mutex_unlock(&j->lock);
+	return bytes;
+}
+
+void journal_request(struct journal *j, lsn_t first, lsn_t last)
+{
+	struct journal_pin pin;
+
+	journal_pin(j, &pin);
+	for (lsn_t next; first != 0 && first <= last; first = next) {
+		const struct segment *s;
+		uint64_t start = 0;
+
+		(void)pthread_mutex_lock(&j->lock);
+		if ((s = find_segment(j, first, &next)) != NULL)
+			(void)find_scanned(s, first, &start);
+		(void)pthread_mutex_unlock(&j->lock);
+		if (s != NULL)
+			file_request(s->fd, start, s->used);
+	}
+	journal_unpin(j, &pin);
+}
+
 /* ---- without waiting for the disk ---- */
 
 static uint64_t page_start(uint64_t off)
@@ -191,11 +226,24 @@ static bool locate_cached(struct journal *j, lsn_t lsn, struct segment **s_r, ui
 
 	(void)pthread_mutex_lock(&j->lock);
 	*s_r = s = find_segment(j, lsn, &end);
-	found = s != NULL && !s->is_sparse && s->is_scanned && find_scanned(s, lsn, off_r);
+	found = s != NULL && !s->is_sparse &&
+	        (s->is_scanned ? find_scanned(s, lsn, off_r) : segment_find_hint(s, lsn, off_r));
 	(void)pthread_mutex_unlock(&j->lock);
 	if (s != NULL && s->is_sparse)
 		found = is_table_resident(s) && segment_find_sparse(s, lsn, off_r);
 	return found && *off_r != 0 && *off_r <= s->size;
+}
+
+/* A read with RWF_NOWAIT would request the missing pages. */
+bool journal_is_in_memory(struct journal *j, lsn_t lsn, uint64_t size)
+{
+	struct segment *s;
+	uint64_t off;
+
+	if (!locate_cached(j, lsn, &s, &off) || off >= s->used)
+		return false;
+	size = size < JOURNAL_AHEAD_MAX ? size : JOURNAL_AHEAD_MAX;
+	return is_resident(s, off, size < s->used - off ? size : s->used - off);
 }
 
 static bool read_cached(struct journal *j, const struct segment *s, uint64_t off, size_t n, uint8_t *to)
@@ -245,21 +293,18 @@ static bool read_exactly(const struct journal_reader *r, uint64_t off, size_t n,
 	return true;
 }
 
-bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, size_t expected, bool may_wait,
-                         struct fault *why)
+/* The expected bytes are requested together. If the header and the rest were read from the disk one after the other,
+ * the kernel would take that for a sequential read, and continue into other users' mail. */
+static bool read_entry_header(struct journal_reader *r, lsn_t lsn, size_t expected, struct fault *why)
 {
 	uint8_t header[ENTRY_HEADER];
 
-	r->journal = j;
-	r->may_wait = may_wait;
 	r->ahead_size = 0;
-	if (may_wait ? journal_locate(j, lsn, &r->segment, &r->off, why) != JOURNAL_FOUND
-	             : !locate_cached(j, lsn, &r->segment, &r->off))
-		return false;
-	if (may_wait && r->segment->is_sparse)
-		load_table(r->segment);
-	if (expected > 0 && expected <= sizeof(r->ahead) && read_cached(j, r->segment, r->off, expected, r->ahead))
+	if (expected > 0 && expected <= sizeof(r->ahead) &&
+	    read_cached(r->journal, r->segment, r->off, expected, r->ahead))
 		r->ahead_size = expected;
+	else if (r->may_wait)
+		file_request(r->segment->fd, r->off, r->off + expected);
 	if (!read_exactly(r, r->off, sizeof(header), header, why))
 		return false;
 	if (!entry_header_read(bytes_make(header, sizeof(header)), &r->header) || r->header.lsn != lsn ||
@@ -267,6 +312,39 @@ bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn,
 		return fault_set(why, FAULT_OPERATOR, "%s: the header of entry %llu at %llu is damaged",
 		                 r->segment->path, (unsigned long long)lsn, (unsigned long long)r->off);
 	return true;
+}
+
+/* False: the segment has no hint for LSN, or needs none. */
+static bool locate_by_hint(struct journal *j, lsn_t lsn, struct segment **s_r, uint64_t *off_r)
+{
+	bool needs_hints, lacks_hints;
+	struct segment *s;
+	lsn_t end;
+
+	(void)pthread_mutex_lock(&j->lock);
+	s = find_segment(j, lsn, &end);
+	needs_hints = s != NULL && !s->is_sparse && !s->is_scanned;
+	lacks_hints = needs_hints && s->hints.n == 0;
+	(void)pthread_mutex_unlock(&j->lock);
+	if (lacks_hints)
+		journal_load_hints(j, s);
+	return needs_hints && locate_cached(j, lsn, s_r, off_r);
+}
+
+bool journal_reader_open(struct journal_reader *r, struct journal *j, lsn_t lsn, size_t expected, bool may_wait,
+                         struct fault *why)
+{
+	r->journal = j;
+	r->may_wait = may_wait;
+	if (!may_wait)
+		return locate_cached(j, lsn, &r->segment, &r->off) && read_entry_header(r, lsn, expected, why);
+	if (expected > 0 && locate_by_hint(j, lsn, &r->segment, &r->off) && read_entry_header(r, lsn, expected, NULL))
+		return true;
+	if (journal_locate(j, lsn, &r->segment, &r->off, why) != JOURNAL_FOUND)
+		return false;
+	if (r->segment->is_sparse)
+		load_table(r->segment);
+	return read_entry_header(r, lsn, expected, why);
 }
 
 bool journal_reader_read(const struct journal_reader *r, enum journal_part part, uint64_t from, size_t n,

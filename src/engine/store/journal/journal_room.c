@@ -187,7 +187,7 @@ static char *unnamed_path(const struct journal *j)
 	return must_printf("%s/new", j->dir);
 }
 
-bool journal_name_segment(const struct journal *j, const struct segment *s, struct fault *why)
+bool journal_name_segment(struct journal *j, const struct segment *s, struct fault *why)
 {
 	char *fresh = unnamed_path(j);
 	/* The header is synced first, so that every file with a segment's name is a segment. */
@@ -196,8 +196,10 @@ bool journal_name_segment(const struct journal *j, const struct segment *s, stru
 	                 fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot make", s->path)) &&
 	                file_sync_dir(j->dir, why);
 
-	if (ok)
+	if (ok) {
 		note_newest(j, s->first);
+		journal_write_hints(j, s->previous);
+	}
 	free(fresh);
 	return ok;
 }

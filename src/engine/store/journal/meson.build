@@ -10,6 +10,7 @@ layer_sources += files(
   'journal_verify.c',
   'segment.c',
   'segment_guard.c',
+  'segment_hints.c',
   'segment_scan.c',
   'sparse.c',
 )

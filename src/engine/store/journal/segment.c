@@ -179,5 +179,6 @@ void segment_free(struct segment *s)
 	file_close(&s->fd);
 	free(s->path);
 	free(s->offsets);
+	buffer_fini(&s->hints);
 	free(s);
 }

@@ -39,6 +39,7 @@ struct segment {
 	uint64_t *offsets;
 	size_t offset_count, offset_cap;
 	bool is_scanned;
+	struct buffer hints; /* stand in for OFFSETS until then (segment_hints.c); guarded by the same lock */
 
 	/* A sparse segment: of the entries FIRST..LAST it holds those that its table names, which needs no memory. */
 	bool is_sparse;
@@ -62,6 +63,8 @@ static inline uint64_t journal_padded(uint64_t n)
 
 /* The file of the segment that begins with FIRST, in DIR; the caller frees. */
 char *segment_path(const char *dir, lsn_t first);
+/* Remove the file with the offsets of that segment's entries, if there is one. */
+void segment_remove_hints(const char *dir, lsn_t first);
 /* NULL with WHY. */
 struct segment *segment_open(const char *path, bool is_reader, struct fault *why);
 void segment_free(struct segment *s);

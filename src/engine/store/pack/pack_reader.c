@@ -13,7 +13,8 @@
 
 /* Summaries and attachments are mostly needed together with their neighbours, so this much is read in one request. */
 #define READ_TOGETHER (1u << 20)
-#define READ_ALIGNMENT 4096 /* otherwise the last page would be a request of its own */
+#define NEWEST_SUMMARIES (96u << 10) /* stored bytes at the end of an extent */
+#define READ_ALIGNMENT 4096          /* otherwise the last page would be a request of its own */
 
 void pack_reader_fini(struct pack_reader *r)
 {
@@ -167,11 +168,12 @@ enum pack_result pack_report_item(const struct pack_reader *r, struct fault *why
 
 /* ---- blocks ---- */
 
-static struct cached *open_pack(struct packs *p, uint64_t pack, const char *path, struct fault *why)
+static struct cached *open_pack(const struct pack_reader *r, uint64_t pack, const char *path, struct fault *why)
 {
+	struct packs *p = r->packs;
 	const struct cached_key key = { CACHED_FILE, p->instance, pack, 0 };
 	const uint64_t erasures = atomic_load(&p->erasures);
-	struct cached *file = pack_cache_get(key);
+	struct cached *file = r->bypasses_cache ? NULL : pack_cache_get(key);
 
 	if (file != NULL)
 		return file;
@@ -181,7 +183,8 @@ static struct cached *open_pack(struct packs *p, uint64_t pack, const char *path
 		return NULL;
 	}
 	(void)posix_fadvise(file->fd, 0, 0, POSIX_FADV_RANDOM);
-	pack_cache_add(file);
+	if (!r->bypasses_cache)
+		pack_cache_add(file);
 	/* A pack that was deleted meanwhile must not stay open. */
 	if (atomic_load(&p->erasures) != erasures)
 		pack_cache_forget(key);
@@ -193,7 +196,10 @@ static void request_window(struct cached *file, const struct extent *e, const st
 	const struct read_window needed = { e->offset + b->offset, e->offset + b->offset + b->stored };
 	struct read_window w = needed;
 
-	if (e->stream != PACK_MESSAGES && e->stored <= READ_TOGETHER)
+	/* Most lists show only the newest messages. */
+	if (e->stream == PACK_SUMMARIES && e->stored > NEWEST_SUMMARIES && e->stored - b->offset <= NEWEST_SUMMARIES)
+		w = (struct read_window){ e->offset + e->stored - NEWEST_SUMMARIES, e->offset + e->stored };
+	else if (e->stream != PACK_MESSAGES && e->stored <= READ_TOGETHER)
 		w = (struct read_window){ e->offset, e->offset + e->stored };
 	else if (e->stream != PACK_MESSAGES)
 		w.end = needed.start - needed.start % READ_ALIGNMENT + READ_TOGETHER;
@@ -206,7 +212,7 @@ static bool read_block(struct pack_reader *r, size_t number, struct buffer *to, 
 	const struct extent *e = &r->extent->extent;
 	const struct extent_block *b = &e->blocks[number];
 	char *path = pack_path(r->packs->dir, e->pack);
-	struct cached *file = open_pack(r->packs, e->pack, path, why);
+	struct cached *file = open_pack(r, e->pack, path, why);
 	uint8_t *stored = must_alloc(b->stored);
 	bool ok = file != NULL;
 
@@ -234,7 +240,7 @@ static enum pack_result load_block(struct pack_reader *r, size_t number, struct 
 
 	pack_cache_release(&r->block);
 	r->block_number = number;
-	if ((r->block = pack_cache_get(key)) != NULL)
+	if (!r->bypasses_cache && (r->block = pack_cache_get(key)) != NULL)
 		return PACK_OK;
 	if (!r->may_wait)
 		return PACK_WOULD_WAIT;
@@ -243,7 +249,8 @@ static enum pack_result load_block(struct pack_reader *r, size_t number, struct 
 		pack_cache_release(&r->block);
 		return PACK_DAMAGED;
 	}
-	pack_cache_add(r->block);
+	if (!r->bypasses_cache)
+		pack_cache_add(r->block);
 	return PACK_OK;
 }
 

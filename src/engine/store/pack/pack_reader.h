@@ -15,10 +15,11 @@ enum pack_result {
 	PACK_DAMAGED,    /* with WHY, which names the file */
 };
 
-/* Set the first two members, and zero the others. */
+/* Set the first three members, and zero the others. */
 struct pack_reader {
 	struct packs *packs;
 	bool may_wait;
+	bool bypasses_cache; /* blocks come from the files as they are now, and are not kept */
 
 	struct pack_key at;
 	struct cached *extent, *block;

@@ -140,7 +140,9 @@ enum pack_result packed_message_head(struct pack_reader *r, struct packed_messag
 static enum pack_result read_attachment(const struct pack_reader *message, const struct packed_run *run, size_t offset,
                                         size_t size, struct buffer *to, struct fault *why)
 {
-	struct pack_reader r = { .packs = message->packs, .may_wait = message->may_wait };
+	struct pack_reader r = { .packs = message->packs,
+		                 .may_wait = message->may_wait,
+		                 .bypasses_cache = message->bypasses_cache };
 	enum pack_result result = pack_seek(&r, (struct pack_key){ PACK_ATTACHMENTS, run->id.owner, run->id.key }, why);
 	size_t from, count;
 	struct bytes content;

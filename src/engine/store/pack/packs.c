@@ -259,6 +259,8 @@ struct packs *packs_open(const char *journal_dir, size_t map_size, bool is_reade
 		return p;
 	if (!(is_reader ? open_for_reading(p, why) : open_for_writing(p, why)))
 		packs_close(&p);
+	else
+		p->recent = packs_number(p, PACKS_RECENT);
 	return p;
 }
 

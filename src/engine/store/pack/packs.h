@@ -25,6 +25,7 @@ struct packs {
 	_Atomic(struct kv *) catalog;  /* NULL: there are no packs yet */
 	atomic_uint_fast64_t erasures; /* incremented before bytes are erased, so that a reader knows to try again */
 	atomic_bool are_awaited;       /* another member's packs will be installed, so no job may begin */
+	_Atomic lsn_t recent;          /* PACKS_RECENT, for readers */
 
 	pthread_mutex_t job_lock; /* held during a job */
 	bool is_listed;           /* the catalog was compared with the directory; guarded by JOB_LOCK */
@@ -44,6 +45,7 @@ struct kv_txn *packs_snapshot(struct packs *p, bool *is_failed_r, struct fault *
 uint64_t packs_number(struct packs *p, const char *name);
 #define PACKS_DROPPED "dropped"       /* the newest index by which bodies were found to be dead */
 #define PACKS_SUMMARIZED "summarized" /* the newest index from which summaries were made */
+#define PACKS_RECENT "recent"         /* the bodies up to here were packed without waiting for their segments */
 #define PACKS_REVISED "revised"       /* the INDEX_RENEWAL with which all summaries were last revised */
 
 /* Until the descriptor is closed, no process removes an item from the packs of JOURNAL_DIR, or changes or deletes a

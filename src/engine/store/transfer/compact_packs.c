@@ -1,7 +1,7 @@
 /* compact_packs.c - moving the bodies of old segments to a pack, and their structures out of the index.
  *
  * The pack and the catalog are synced before the segments are replaced. After a crash in between, the bodies are in
- * both places, and are packed again. */
+ * both places, as recent mail is. Such a copy is checked, and the body is packed again only if that fails. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <time.h>
@@ -13,8 +13,8 @@
 #include "pack_reclaim.h"
 #include "store_message.h"
 #include "store_pack.h"
+#include "store_recent.h"
 
-#define PACKED_SEGMENTS 4      /* in one step. More give larger extents, and need more spare space */
 #define REPLICATION_POLLS 3000 /* in all */
 #define STALLED_POLLS 150      /* without progress */
 #define REPLICATION_POLL_NS 20000000
@@ -80,7 +80,7 @@ bool compact_job_commit(struct store *s, struct compaction *c, struct pack_job *
 	return *is_committed_r;
 }
 
-static bool report_index(const struct store *s, struct compaction *c)
+bool compact_report_index(const struct store *s, struct compaction *c)
 {
 	return fault_set(&c->why, FAULT_OPERATOR, "%s/index: damaged; \"roost rebuild\" recreates it", s->dir);
 }
@@ -139,18 +139,6 @@ static struct run choose_run(const struct store *s, struct compaction *c)
 	return is_worthwhile ? r : (struct run){ 0 };
 }
 
-/* They are read in the order of their mailboxes, which would be random for the disk. */
-static void request_segment(const struct store *s, const struct old_segment *o)
-{
-	char *path = segment_path(s->journal.dir, o->first);
-	int fd = file_open(path, O_RDONLY, 0, NULL);
-
-	if (fd >= 0)
-		file_request(fd, 0, o->used);
-	file_close(&fd);
-	free(path);
-}
-
 static bool list_live_bodies(struct store *s, struct compaction *c, const struct run *r, struct buffer *bodies)
 {
 	struct journal_pin pin;
@@ -160,7 +148,6 @@ static bool list_live_bodies(struct store *s, struct compaction *c, const struct
 	journal_pin(&s->journal, &pin);
 	ok = (t = compact_snapshot(s, c)) != NULL;
 	for (const struct old_segment *o = c->old; ok && o < c->old + c->old_count && o->last <= r->last; o++) {
-		const size_t before = bodies->n;
 		struct index_scan scan;
 		lsn_t lsn;
 
@@ -171,12 +158,14 @@ static bool list_live_bodies(struct store *s, struct compaction *c, const struct
 			if (!o->is_sparse || store_is_in_journal(s, lsn))
 				buffer_add(bodies, bytes_make(&lsn, sizeof(lsn)));
 		}
-		ok = index_scan_end(&scan) || report_index(s, c);
-		if (bodies->n > before)
-			request_segment(s, o);
+		ok = index_scan_end(&scan) || compact_report_index(s, c);
 	}
 	kv_end(&t);
 	journal_unpin(&s->journal, &pin);
+	store_omit_packed(s, bodies, &s->transfer->is_stopping);
+	/* They are read in the order of their mailboxes, which would be random for the disk. */
+	if (bodies->n > 0)
+		journal_request(&s->journal, r->first, r->last);
 	return ok;
 }
 
@@ -188,15 +177,14 @@ static bool read_own_entry(void *arg, lsn_t body, struct buffer *raw, struct fau
 	return !atomic_load(&s->transfer->is_stopping) && store_own_entry(s, body, raw, why);
 }
 
-/* *FAILED_R is a body that could not be read, or 0. */
-static bool pack_list(struct store *s, struct compaction *c, const struct buffer *bodies, lsn_t *failed_r,
-                      bool *is_committed_r)
+bool compact_pack_list(struct store *s, struct compaction *c, const struct buffer *bodies, lsn_t recent,
+                       lsn_t *failed_r, bool *is_committed_r)
 {
 	struct pack_job j;
 	struct fault why;
 
 	*failed_r = 0;
-	if (bodies->n == 0) {
+	if (bodies->n == 0 && recent == 0) {
 		*is_committed_r = await_replication(s, c->asked);
 		return true;
 	}
@@ -208,6 +196,8 @@ static bool pack_list(struct store *s, struct compaction *c, const struct buffer
 		pack_job_cancel(&j);
 		return fault_set(&c->why, FAULT_TRANSIENT, "given up, as the member stops");
 	}
+	if (recent != 0)
+		catalog_put_number(j.t, PACKS_RECENT, recent);
 	c->what.after = pack_job_size(&j);
 	if (!compact_job_commit(s, c, &j, is_committed_r))
 		return false;
@@ -235,9 +225,9 @@ bool packing_step(struct store *s, struct compaction *c)
 	struct buffer bodies = { 0 };
 	bool is_committed = false;
 	lsn_t failed = 0;
-	const bool ok = r.first == 0 ||
-	                ((!c->lacks_space || hold_room_for_segment(s, c)) && segments_check_checkpoint(s, c) &&
-	                 list_live_bodies(s, c, &r, &bodies) && pack_list(s, c, &bodies, &failed, &is_committed));
+	const bool ok = r.first == 0 || ((!c->lacks_space || hold_room_for_segment(s, c)) &&
+	                                 segments_check_checkpoint(s, c) && list_live_bodies(s, c, &r, &bodies) &&
+	                                 compact_pack_list(s, c, &bodies, 0, &failed, &is_committed));
 
 	buffer_fini(&bodies);
 	/* The queue's runs would no longer fit the segments. */
@@ -279,7 +269,7 @@ static bool sort_structures(struct store *s, struct compaction *c, struct kv_txn
 		else
 			buffer_add(different, bytes_make(&lsn, sizeof(lsn)));
 	}
-	return index_scan_end(&scan) || report_index(s, c);
+	return index_scan_end(&scan) || compact_report_index(s, c);
 }
 
 static bool list_structures(struct store *s, struct compaction *c, struct buffer *different)
@@ -290,7 +280,7 @@ static bool list_structures(struct store *s, struct compaction *c, struct buffer
 	bool ok = t != NULL;
 
 	buffer_clear(&c->stripping.bodies);
-	ok = ok && (index_meta(t, INDEX_STRIPPED, &c->stripping.from) == KV_OK || report_index(s, c)) &&
+	ok = ok && (index_meta(t, INDEX_STRIPPED, &c->stripping.from) == KV_OK || compact_report_index(s, c)) &&
 	     sort_structures(s, c, t, catalog, different);
 	kv_end(&t);
 	kv_end(&catalog);
@@ -305,7 +295,7 @@ bool stripping_step(struct store *s, struct compaction *c)
 	lsn_t failed = 0;
 
 	if (ok && different.n > 0)
-		ok = pack_list(s, c, &different, &failed, &is_committed);
+		ok = compact_pack_list(s, c, &different, 0, &failed, &is_committed);
 	if (!ok || !is_committed || (different.n > 0 && failed == 0) || c->stripping.to <= c->stripping.from)
 		c->stripping.to = 0;
 	buffer_fini(&different);

@@ -13,6 +13,7 @@ enum compact_step {
 	STEP_SEGMENTS,  /* write old segments again, without dead entries */
 	STEP_SUMMARIES, /* summarize new messages */
 	STEP_PACK,      /* move the bodies of old segments to a pack */
+	STEP_RECENT,    /* copy the bodies of newer segments to a pack */
 	STEP_STRIP,     /* find the structures that can leave the index */
 	STEP_RECLAIM,   /* give back the space of superseded extents */
 	STEP_SWEEP,     /* remove dead items from packs */
@@ -35,6 +36,8 @@ struct run {
 struct summarizing {
 	struct map changed;   /* have to be looked at */
 	struct map deferred;  /* have too few new messages for an extent */
+	struct map gathered;  /* those of DEFERRED that have enough by now, and wait to share a job */
+	uint64_t gathered_ms; /* when the first of them was added */
 	mailbox_id_t scanned; /* each mailbox is examined after the opening: up to this one so far */
 	bool is_scanned;
 	bool may_defer;    /* not during that scan: after a start, the first read from a segment is expensive */
@@ -44,6 +47,12 @@ struct summarizing {
 	uint64_t taken_ms; /* the time of TAKEN_AT */
 	lsn_t seen;        /* what was applied at SEEN_MS, to notice a pause */
 	uint64_t seen_ms;
+};
+
+/* compact_recent.c */
+struct recent_packing {
+	lsn_t target;                       /* the last entry of the current round; 0: there is none */
+	uint64_t sampled_ms, sampled_bytes; /* what the journal had written at that time */
 };
 
 /* compact_sweep.c */
@@ -103,6 +112,7 @@ struct compaction {
 	lsn_t asked;   /* what the index had applied when it was last asked what is live */
 
 	struct summarizing summarizing;
+	struct recent_packing recent;
 	struct sweep sweep;
 	lsn_t renewal; /* INDEX_RENEWAL, which has not changed since RENEWAL_MS */
 	uint64_t renewal_ms;
@@ -121,6 +131,7 @@ struct compaction {
 };
 
 #define RECLAIM_AFTER_JOBS 8
+#define PACKED_SEGMENTS 4 /* in one step. More give larger extents, and need more spare space */
 
 bool compact_lacks_space(const struct store *s, const struct store_compact_options *o);
 
@@ -164,6 +175,18 @@ bool compact_job_begin(struct store *s, struct compaction *c, struct pack_job *j
 struct kv_txn *compact_snapshot(struct store *s, struct compaction *c);
 /* Commit J, once no entry up to C->asked can be taken back. *IS_COMMITTED_R is false if that takes too long. */
 bool compact_job_commit(struct store *s, struct compaction *c, struct pack_job *j, bool *is_committed_r);
+/* Pack BODIES, a list of lsn_t, in such a job. Unless RECENT is 0, it becomes PACKS_RECENT. *FAILED_R is a body that
+ * could not be read, or 0. */
+bool compact_pack_list(struct store *s, struct compaction *c, const struct buffer *bodies, lsn_t recent,
+                       lsn_t *failed_r, bool *is_committed_r);
+/* Report that the index is damaged. Returns false. */
+bool compact_report_index(const struct store *s, struct compaction *c);
+
+/* ---- compact_recent.c ---- */
+
+/* The entry up to which recent mail is to be packed now; 0: none is. Writer's thread. */
+lsn_t recent_next(struct store *s, const struct store_compact_options *o);
+bool recent_step(struct store *s, struct compaction *c);
 
 /* ---- compact_summaries.c ---- */
 

@@ -356,6 +356,8 @@ static bool put_in_place(struct store *s, struct compaction *c, const struct run
 
 		if (c->old[i].first > r->first && c->old[i].last <= r->last && unlink(other) != 0 && errno != ENOENT)
 			ok = fault_errno(&c->why, FAULT_OPERATOR, errno, "%s: cannot be removed", other);
+		if (c->old[i].first >= r->first && c->old[i].last <= r->last)
+			segment_remove_hints(s->journal.dir, c->old[i].first);
 		free(other);
 	}
 	c->made = ok ? segment_open(path, false, &c->why) : NULL;

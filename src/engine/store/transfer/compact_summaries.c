@@ -11,6 +11,10 @@
 #define DUE_PAUSE_MS 1000 /* without a new entry */
 #define DUE_AGE_MS 30000
 #define EXTENT_MESSAGES_MIN 8 /* fewer are left in the journal for now */
+/* A job costs three syncs and many pages of the catalog. So mailboxes that fill slowly wait for each other, for so long
+ * or until one has so many messages. */
+#define GATHER_MS 3600000
+#define GATHER_MESSAGES 32
 #define STEP_MESSAGES 20000
 #define STEP_MAILBOXES 20000
 #define PLACEHOLDER_SIZE 10 /* bytes of a summary without a body */
@@ -37,6 +41,12 @@ void summaries_fini(struct summarizing *m)
 {
 	map_fini(&m->changed);
 	map_fini(&m->deferred);
+	map_fini(&m->gathered);
+}
+
+static bool has_gathered_enough(const struct summarizing *m, uint64_t now_ms)
+{
+	return m->gathered.n > 0 && now_ms >= m->gathered_ms + GATHER_MS;
 }
 
 bool summaries_are_due(struct store *s, struct summarizing *m, uint64_t now_ms)
@@ -47,7 +57,8 @@ bool summaries_are_due(struct store *s, struct summarizing *m, uint64_t now_ms)
 		m->seen = applied;
 		m->seen_ms = now_ms;
 	}
-	if (!m->is_scanned || m->changed.n > 0 || packs_have_damaged_summary(s->packs))
+	if (!m->is_scanned || m->changed.n > 0 || has_gathered_enough(m, now_ms) ||
+	    packs_have_damaged_summary(s->packs))
 		return true;
 	return s->changed.n > 0 && (applied - m->taken_at >= DUE_ENTRIES || now_ms >= m->seen_ms + DUE_PAUSE_MS ||
 	                            now_ms >= m->taken_ms + DUE_AGE_MS);
@@ -193,7 +204,7 @@ struct summary_step {
 	struct compaction *c;
 	struct kv_txn *catalog; /* as it was before the step; NULL: there is none */
 	struct pack_job job;
-	bool has_job;
+	bool has_job, takes_gathered;
 	size_t messages;
 	struct map finished; /* mailboxes that have left CHANGED */
 };
@@ -211,6 +222,25 @@ static uint64_t last_summarized(const struct summary_step *st, mailbox_id_t mail
 	                                                 (struct pack_key){ PACK_SUMMARIES, mailbox, UINT64_MAX }, &end)
 	               ? end.key
 	               : 0;
+}
+
+/* Whether the COUNT new messages of MAILBOX are left for a later job. */
+static bool defer_mailbox(struct summary_step *st, mailbox_id_t mailbox, size_t count)
+{
+	struct summarizing *m = &st->c->summarizing;
+
+	if (!m->may_defer || m->is_flushing)
+		return false;
+	if (count < EXTENT_MESSAGES_MIN) {
+		add_to_set(&m->deferred, mailbox);
+		return true;
+	}
+	if (st->has_job || st->takes_gathered || count >= GATHER_MESSAGES || map_get_u64(&m->deferred, mailbox) == NULL)
+		return false;
+	if (m->gathered.n == 0)
+		m->gathered_ms = st->c->o.now_ms;
+	add_to_set(&m->gathered, mailbox);
+	return true;
 }
 
 /* *IS_COMPLETE_R is false if the step has no room for all its new messages. */
@@ -232,13 +262,12 @@ static bool summarize_mailbox(struct summary_step *st, mailbox_id_t mailbox, boo
 	while (index_next_message(&scan, &message) && (*is_complete_r = batch_count(&b) < STEP_MESSAGES))
 		batch_add(&b, message.uid, false);
 	index_scan_close(&scan);
-	if (batch_count(&b) >= (m->may_defer && !m->is_flushing ? EXTENT_MESSAGES_MIN : 1)) {
+	if (batch_count(&b) > 0 && !defer_mailbox(st, mailbox, batch_count(&b))) {
+		(void)map_take_u64(&m->gathered, mailbox);
 		(void)map_take_u64(&m->deferred, mailbox);
 		st->messages += batch_count(&b);
 		if ((ok = need_job(st)))
 			(void)batch_apply(&b, &st->job);
-	} else if (batch_count(&b) > 0) {
-		add_to_set(&m->deferred, mailbox);
 	}
 	batch_end(&b);
 	return ok;
@@ -302,12 +331,14 @@ static bool replace_damaged(struct summary_step *st, struct pack_key at)
 bool summaries_step(struct store *s, struct compaction *c)
 {
 	struct summarizing *m = &c->summarizing;
-	struct summary_step st = { .store = s, .c = c };
+	struct summary_step st = { .store = s, .c = c, .takes_gathered = has_gathered_enough(m, c->o.now_ms) };
 	bool is_failed, is_committed = true, ok;
 	struct pack_key damaged;
 
 	if (m->is_flushing)
 		move_set(&m->changed, &m->deferred);
+	if (st.takes_gathered)
+		move_set(&m->changed, &m->gathered);
 	st.catalog = packs_snapshot(s->packs, &is_failed, &c->why);
 	ok = !is_failed &&
 	     (packs_take_damaged_summary(s->packs, &damaged) ? replace_damaged(&st, damaged)

@@ -1,5 +1,6 @@
 layer_sources += files(
   'compact_packs.c',
+  'compact_recent.c',
   'compact_segments.c',
   'compact_summaries.c',
   'compact_sweep.c',

@@ -339,7 +339,7 @@ static bool add_source_body(struct store_source *src, lsn_t body, struct buffer 
 	if (!store_journal_has(s, body))
 		return src->omits_lost || !store_is_body_lost(s, body) ||
 		       store_entry_read(s, body, out, why) != STORE_DAMAGED;
-	if (store_entry_read(s, body, out, why) != STORE_DAMAGED)
+	if (store_message_read(s, body, out, why) != STORE_DAMAGED)
 		return true;
 	if (body == src->accepted)
 		return store_copy_damaged(s, body, out) != STORE_FAILED;

@@ -102,8 +102,8 @@ static bool needs_flush(struct store *s, const struct compaction *c, const struc
 {
 	const lsn_t flushed = c->summarizing.flushed_to;
 
-	return !compact_lacks_space(s, o) &&
-	       (flushed < packing_next(s, o) || (o->is_thorough && flushed < o->erase_to));
+	return !compact_lacks_space(s, o) && (flushed < packing_next(s, o) || flushed < recent_next(s, o) ||
+	                                      (o->is_thorough && flushed < o->erase_to));
 }
 
 static enum compact_step choose_packing(struct store *s, struct compaction *c, const struct store_compact_options *o)
@@ -116,7 +116,9 @@ static enum compact_step choose_packing(struct store *s, struct compaction *c, c
 	if (s->tidy.stripping.to == 0 && packed_to(&s->journal) > compact_meta(s, INDEX_STRIPPED) &&
 	    (c->step != STEP_STRIP || packing_next(s, o) == 0))
 		return STEP_STRIP;
-	return packing_next(s, o) != 0 ? STEP_PACK : STEP_NONE;
+	if (packing_next(s, o) != 0)
+		return STEP_PACK;
+	return recent_next(s, o) != 0 ? STEP_RECENT : STEP_NONE;
 }
 
 static enum compact_step choose_step(struct store *s, struct compaction *c, const struct store_compact_options *o)
@@ -222,6 +224,8 @@ static bool run_step(struct store *s, struct compaction *c)
 		return summaries_step(s, c);
 	case STEP_PACK:
 		return packing_step(s, c);
+	case STEP_RECENT:
+		return recent_step(s, c);
 	case STEP_STRIP:
 		return stripping_step(s, c);
 	case STEP_RECLAIM:

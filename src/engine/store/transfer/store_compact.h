@@ -25,8 +25,9 @@ struct store_compact_options {
 	bool is_urgent;
 	bool needs_one_checkpoint; /* that rule for checkpoints applies even if space is not low */
 
-	int level;       /* of zstd, for packs; 0: they are not compressed */
-	uint64_t now_ms; /* monotonic */
+	uint64_t recent_min; /* bytes of newer journal that are worth packing before they are old; 0: never */
+	int level;           /* of zstd, for packs; 0: they are not compressed */
+	uint64_t now_ms;     /* monotonic */
 	/* While a partition has mail from before STORE_LEVEL_PACKS, nothing is summarized or packed without this. */
 	bool may_convert;
 	/* Unless 0, an applied LSN. Runs are wanted until nothing that was dead then is left in old segments, packs,

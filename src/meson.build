@@ -34,7 +34,7 @@ layer_uses = {
   'io/objects': ['base', 'http', 'client'],
   'access/auth': ['base'],
   'access/registry': ['base', 'kv'],
-  'access/accounts': ['base', 'names', 'registry'],
+  'access/accounts': ['base', 'mime', 'names', 'registry'],
   'access/groups': ['base', 'names', 'registry', 'accounts'],
   'access/grants': ['base', 'names', 'kv'],
   'access/audit': ['base', 'net', 'auth', 'registry', 'accounts'],
@@ -97,7 +97,7 @@ layer_uses = {
   'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'call', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts', 'tokens', 'sources'],
   'cli': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'jmap', 'call', 'dav', 'postfix', 'mta'],
-  'api': ['base', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
+  'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
 }
 
 if meson.get_compiler('c').sizeof('size_t') < 8

@@ -155,4 +155,10 @@ json_t *api_run_route(struct api_call *call);
 /* The JSON that the last command printed although it failed, or NULL. It is borrowed. */
 const json_t *api_failed_output(const struct api_call *call);
 
+/* Returns the requested page of the route's `list`, which its command cuts (page_options.h). OPTIONS is given. The
+ * pages follow the command's order, and each is sorted by `page_key`. */
+json_t *api_run_page(struct api_call *call, json_t *options);
+/* False: the request needs the complete list, as a search does. */
+bool api_can_run_page(const struct api_call *call);
+
 #endif

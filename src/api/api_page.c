@@ -92,3 +92,59 @@ json_t *api_page_of(struct api_call *call, json_t *items)
 	free(folded);
 	return result;
 }
+
+/* ---- pages that a command cuts ---- */
+
+/* It distinguishes the command's cursor from an item's key, which earlier releases have returned. */
+#define COMMAND_CURSOR "*"
+
+bool api_can_run_page(const struct api_call *call)
+{
+	const struct bytes after = bytes_of(api_text(call, "after"));
+
+	return bytes_of(api_text(call, "q")).n == 0 && (after.n == 0 || bytes_starts(after, BYTES_LIT(COMMAND_CURSOR)));
+}
+
+static json_t *sorted_items(const struct api_call *call, struct arena *arena, const json_t *items)
+{
+	const size_t count = json_array_size(items);
+	struct keyed_item *keyed = arena_array(arena, count + 1, sizeof(*keyed));
+	json_t *sorted = json_array();
+
+	for (size_t i = 0; i < count; i++) {
+		keyed[i].item = json_array_get(items, i);
+		keyed[i].key = item_key(arena, keyed[i].item, call->route->page_key);
+	}
+	qsort(keyed, count, sizeof(*keyed), compare_item_keys);
+	for (size_t i = 0; i < count; i++)
+		(void)json_array_append(sorted, keyed[i].item);
+	return sorted;
+}
+
+json_t *api_run_page(struct api_call *call, json_t *options)
+{
+	struct arena arena = { 0 };
+	const char *from = arena_str(&arena, bytes_from(bytes_of(api_text(call, "after")), 1));
+	json_t *items = json_array(), *page = NULL;
+	bool ok;
+
+	do {
+		json_t *all = json_pack("[o o]", json_sprintf("--from=%s", from),
+		                        json_sprintf("--limit=%zu", api_page_limit(call) - json_array_size(items)));
+		json_t *result;
+
+		(void)json_array_extend(all, options);
+		result = api_run_with(call, call->route->command, all, NULL, NULL);
+		ok = result != NULL;
+		(void)json_array_extend(items, json_object_get(result, call->route->list));
+		from = arena_str(&arena, json_get_bytes(result, "next"));
+		json_decref(result);
+	} while (from[0] != '\0' && json_array_size(items) < api_page_limit(call));
+	if (ok)
+		page = json_pack("{s:o s:s?}", "items", sorted_items(call, &arena, items), "next",
+		                 from[0] != '\0' ? arena_printf(&arena, COMMAND_CURSOR "%s", from) : NULL);
+	json_decref(items);
+	json_decref(options);
+	arena_fini(&arena);
+	return page;
+}

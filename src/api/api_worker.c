@@ -4,14 +4,18 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "api_private.h"
 #include "directory_link.h"
 #include "file.h"
+#include "kv.h"
 #include "log.h"
 #include "master_wait.h"
 #include "policy.h"
+#include "record_labels.h"
+#include "registry.h"
 #include "words.h"
 
 #define READ_CHUNK 65536
@@ -142,6 +146,24 @@ static bool may_wait_for_master(void *request, struct bytes server)
 	return write(worker_slot, "w", 1) == 1 || errno == EPIPE;
 }
 
+/* A worker has no metrics, so tests and benchmarks read its costs from a file. It appends an empty line when it begins,
+ * and a line with its records and its processor microseconds when it ends. */
+static void serve_and_report_costs(struct api_request *r)
+{
+	const char *path = secure_getenv("ROOST_WORKER_COSTS");
+	const int fd = path != NULL ? open(path, O_WRONLY | O_APPEND | O_CLOEXEC) : -1;
+
+	if (fd >= 0)
+		(void)dprintf(fd, "\n");
+	api_request_serve(r);
+	directory_link_disconnect(directory_link_shared());
+	if (fd < 0)
+		return;
+	if (r->call.registry != NULL)
+		registry_release(r->call.registry);
+	(void)dprintf(fd, "%llu %ld\n", (unsigned long long)kv_total_reads(), (long)clock());
+}
+
 void api_worker_run(int socket, int slot)
 {
 	struct api_request r = { .socket = socket, .call.input = json_object() };
@@ -159,6 +181,6 @@ void api_worker_run(int socket, int slot)
 	log_set_level(LOG_ERROR);
 	log_set_identity(config_string(r.config, "member"));
 	master_wait_set_policy(may_wait_for_master, &r);
-	api_request_serve(&r);
-	directory_link_disconnect(directory_link_shared());
+	registry_set_labeller(&site_labeller);
+	serve_and_report_costs(&r);
 }

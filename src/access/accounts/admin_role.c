@@ -3,6 +3,7 @@
 
 #include "account_ending.h"
 #include "account_login.h"
+#include "record_labels.h"
 #include "registry.h"
 
 bool account_is_admin(const struct account *a)
@@ -55,6 +56,7 @@ json_t *admin_role_holders(struct registry_txn *t)
 {
 	json_t *names = json_array();
 
-	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, add_role_holder, names);
+	registry_find(t, &(struct registry_query){ .kind = ACCOUNT_RECORDS, .label = BYTES_LIT(LABEL_ADMINS) },
+	              add_role_holder, names);
 	return names;
 }

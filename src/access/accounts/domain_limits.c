@@ -1,10 +1,12 @@
 /* domain_limits.c - checks and maintains the counts of a domain's users and aliases. */
 #include "domain_limits.h"
 
+#include "record_labels.h"
+
 static const struct {
 	const char *records, *count_field, *max_field;
 } domain_items[DOMAIN_ITEMS] = {
-	[DOMAIN_USERS] = { NAME_RECORDS, "users", "max_users" },
+	[DOMAIN_USERS] = { ACCOUNT_RECORDS, "users", "max_users" },
 	[DOMAIN_ALIASES] = { ALIAS_RECORDS, "aliases", "max_aliases" },
 };
 
@@ -76,25 +78,31 @@ void domain_limit_set(struct registry_txn *t, struct bytes domain, enum domain_i
 
 struct domain_census {
 	struct bytes domain;
+	enum domain_item item;
 	uint64_t count;
 };
 
 static bool count_if_in_domain(void *arg, struct bytes name, struct bytes record)
 {
 	struct domain_census *census = arg;
+	struct buffer scratch = { 0 };
 
-	census->count += domain_has_name(census->domain, name);
+	if (census->item == DOMAIN_USERS)
+		name = REGISTRY_RAW_TEXT(record, "name", &scratch);
+	census->count += domain_has_name(census->domain, name) && !REGISTRY_RAW_HAS(record, "state", "\"deleted\"");
+	buffer_fini(&scratch);
 	return true;
 }
 
 void domain_limits_recount(struct registry_txn *t, struct bytes domain)
 {
 	for (enum domain_item item = 0; item < DOMAIN_ITEMS; item++) {
-		struct domain_census census = { domain, 0 };
+		struct domain_census census = { domain, item, 0 };
+		const struct registry_query owned = query_owned_by(t, domain_items[item].records, domain);
 
 		if (domain_limit_read(t, domain, item).max == DOMAIN_NO_LIMIT)
 			continue;
-		registry_list_raw(t, domain_items[item].records, BYTES_NONE, BYTES_NONE, count_if_in_domain, &census);
+		registry_find(t, &owned, count_if_in_domain, &census);
 		registry_set_number(registry_edit(t, DOMAIN_LIMIT_RECORDS, domain), domain_items[item].count_field,
 		                    census.count);
 	}

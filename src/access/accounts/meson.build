@@ -32,11 +32,11 @@ layer_sources += files(
   'naming.c',
   'new_accounts.c',
   'principal_list.c',
-  'room_index.c',
+  'record_labels.c',
   'private_entries.c',
   'sender_lists.c',
   'site_table.c',
   'strict_accounts.c',
   'user_data.c',
 )
-layer_deps = [dep_ssl]
+layer_deps = [dep_ssl, dep_utf8proc]

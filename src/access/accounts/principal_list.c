@@ -3,9 +3,8 @@
 
 #include "group.h"
 #include "names.h"
-#include "room_index.h"
+#include "record_labels.h"
 #include "user_name.h"
-#include "words.h"
 
 bool principals_are_listed(const struct config *config)
 {
@@ -42,22 +41,32 @@ struct principal_walk {
 	struct bytes viewer;
 	principal_fn *fn;
 	void *arg;
+	bool wants_rooms;
+	struct bytes domain; /* that is being read, as names spell it */
 	struct buffer id, identifier, name;
 };
+
+static bool is_in_walked_domain(const struct principal_walk *w, struct bytes name)
+{
+	return !user_names_have_domains(w->config) ||
+	       (bytes_equal_nocase(bytes_from(name, bytes_rfind(name, '@') + 1), w->domain) &&
+	        principal_is_in_domain_of(w->config, w->viewer, name));
+}
 
 static bool report_user_principal(void *arg, struct bytes id, struct bytes record)
 {
 	struct principal_walk *w = arg;
 	struct principal p = { .id = id, .identifier = REGISTRY_RAW_TEXT(record, "name", &w->identifier) };
 
-	if (!principal_is_in_domain_of(w->config, w->viewer, p.identifier) ||
+	if (!is_in_walked_domain(w, p.identifier) ||
 	    !(REGISTRY_RAW_HAS(record, "state", "\"active\"") || REGISTRY_RAW_HAS(record, "state", "\"new\"")))
 		return true;
 	p.is_room = REGISTRY_RAW_HAS(record, "room", "true");
 	p.name = REGISTRY_RAW_TEXT(record, "display_name", &w->name);
 	if (p.name.n == 0)
 		p.name = p.identifier;
-	w->fn(w->arg, &p);
+	if (p.is_room || !w->wants_rooms)
+		w->fn(w->arg, &p);
 	return true;
 }
 
@@ -69,7 +78,7 @@ static bool report_group_principal(void *arg, struct bytes name, struct bytes re
 	buffer_clear(&w->identifier);
 	buffer_add_str(&w->identifier, PRINCIPAL_GROUP_PREFIX);
 	buffer_add(&w->identifier, name);
-	if (w->identifier.n > PRINCIPAL_MAX_NAMED_IDENTIFIER || !principal_is_in_domain_of(w->config, w->viewer, name))
+	if (w->identifier.n > PRINCIPAL_MAX_NAMED_IDENTIFIER || !is_in_walked_domain(w, name))
 		return true;
 	buffer_clear(&w->id);
 	principal_add_named_id(&w->id, buffer_bytes(&w->identifier));
@@ -78,34 +87,47 @@ static bool report_group_principal(void *arg, struct bytes name, struct bytes re
 	return true;
 }
 
-void principals_each(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
-                     void *arg)
+static void find_principals(struct registry_txn *t, struct principal_walk *w, struct bytes text)
 {
-	struct principal_walk w = { .config = config, .viewer = viewer, .fn = fn, .arg = arg };
+	const bool has_domains = user_names_have_domains(w->config);
+	const char *list = w->wants_rooms ? LABEL_ROOMS : LABEL_USERS;
+	const struct bytes users = has_domains ? label_in_domain(t, list, w->domain) : bytes_of(list);
+	const struct bytes groups = has_domains ? label_in_domain(t, GROUP_RECORDS, w->domain)
+	                                        : BYTES_LIT(GROUP_RECORDS);
 
-	registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_user_principal, &w);
-	registry_list_raw(t, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, report_group_principal, &w);
+	registry_find(t, &(struct registry_query){ ACCOUNT_RECORDS, users, text }, report_user_principal, w);
+	if (!w->wants_rooms)
+		registry_find(t, &(struct registry_query){ GROUP_RECORDS, groups, text }, report_group_principal, w);
+}
+
+/* Names that are older than `defaultdomain` may include that domain. */
+static void walk_principals(struct registry_txn *t, struct principal_walk w, struct bytes text)
+{
+	const struct bytes default_domain = bytes_of(config_string(w.config, "defaultdomain"));
+
+	w.domain = bytes_from(user_name_domain(w.config, w.viewer), 1);
+	find_principals(t, &w, text);
+	if (w.domain.n == 0 && default_domain.n > 0 && user_names_have_domains(w.config)) {
+		w.domain = default_domain;
+		find_principals(t, &w, text);
+	}
 	buffer_fini(&w.id);
 	buffer_fini(&w.identifier);
 	buffer_fini(&w.name);
 }
 
-static bool report_room_principal(void *arg, struct bytes id, struct bytes record)
+void principals_each(struct registry_txn *t, const struct config *config, struct bytes viewer, struct bytes text,
+                     principal_fn *fn, void *arg)
 {
-	return !REGISTRY_RAW_HAS(record, "room", "true") || report_user_principal(arg, id, record);
+	walk_principals(t, (struct principal_walk){ .config = config, .viewer = viewer, .fn = fn, .arg = arg }, text);
 }
 
 void principals_each_room(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
                           void *arg)
 {
-	struct principal_walk w = { .config = config, .viewer = viewer, .fn = fn, .arg = arg };
-	struct buffer ids = { 0 };
+	const struct principal_walk w = {
+		.config = config, .viewer = viewer, .fn = fn, .arg = arg, .wants_rooms = true
+	};
 
-	if (!room_index_find(config, viewer, &ids))
-		registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, report_room_principal, &w);
-	for (struct bytes rest = buffer_bytes(&ids), id; words_next(&rest, &id);)
-		registry_list_raw(t, ACCOUNT_RECORDS, id, BYTES_NONE, report_room_principal, &w);
-	buffer_fini(&ids);
-	buffer_fini(&w.identifier);
-	buffer_fini(&w.name);
+	walk_principals(t, w, BYTES_NONE);
 }

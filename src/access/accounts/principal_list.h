@@ -28,11 +28,11 @@ bool principal_of_account(const struct config *config, struct bytes viewer, cons
 bool principals_are_listed(const struct config *config);
 /* P's bytes are lent for the call. */
 typedef void principal_fn(void *arg, const struct principal *p);
-/* Call FN for the users with an INBOX and the groups of VIEWER's domain, whether or not they are listed. It reads all
- * accounts of the site. */
-void principals_each(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
-                     void *arg);
-/* The same for the rooms alone, which every user of the domain may list. It usually reads only their accounts. */
+/* Call FN for the users with an INBOX and the groups of VIEWER's domain, whether or not they are listed. The order is
+ * arbitrary. It may skip those that lack TEXT, which is empty or comes from query_text(). */
+void principals_each(struct registry_txn *t, const struct config *config, struct bytes viewer, struct bytes text,
+                     principal_fn *fn, void *arg);
+/* The same for the rooms alone, which every user of the domain may list. */
 void principals_each_room(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
                           void *arg);
 

@@ -9,10 +9,11 @@
 #include "alloc.h"
 #include "clock.h"
 #include "json.h"
-#include "list.h"
 #include "kv_cache.h"
+#include "list.h"
 #include "log.h"
 #include "map.h"
+#include "registry_index.h"
 #include "registry_position.h"
 #include "registry_problem.h"
 #include "registry_store.h"
@@ -76,7 +77,7 @@ static struct {
 	struct list watchers; /* jobs of JOB_WATCH */
 	uint64_t last_id;
 	bool has_unlogged_problem;
-	bool is_erasure_due, has_erasure_failed;
+	bool is_erasure_due, has_erasure_failed, is_indexing;
 	uint64_t next_erasure_ms;
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -545,7 +546,7 @@ static bool take_jobs(struct list *jobs)
 	bool is_running;
 
 	(void)pthread_mutex_lock(&registry.lock);
-	while (registry.is_running && list_is_empty(&registry.queue) && await_job())
+	while (registry.is_running && list_is_empty(&registry.queue) && !registry.is_indexing && await_job())
 		continue;
 	is_running = registry.is_running;
 	for (size_t i = 0; is_running && i < MAX_JOBS_PER_COMMIT && !list_is_empty(&registry.queue); i++) {
@@ -578,6 +579,7 @@ static void *run(void *unused)
 			run_turn(&jobs);
 		else if (needs_trial_write() && registry_store_try_write(registry.kv))
 			set_problem(NULL);
+		registry.is_indexing = registry_index_build(registry.kv);
 		erase_if_due();
 		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
 	}
@@ -680,6 +682,7 @@ void registry_json(struct buffer *to)
 	json_key_bool(to, "temporary", registry.is_temporary);
 	if (lag_ms >= COPY_MAX_LAG_MS)
 		json_key_u64(to, "stalled_s", lag_ms / 1000);
+	json_key_bool(to, "indexed", t != NULL && registry_index_is_complete(t));
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
 	if (t != NULL)
 		json_key_u64(to, "erased",

@@ -3,10 +3,20 @@
 #define ROOST_REGISTRY_REGISTRY_SOURCE_H
 
 #include "registry_batch.h"
-#include "registry_txn.h"
+#include "registry_find.h"
 
 /* LINE is lent for the call. Return false to stop. */
 typedef bool registry_line_fn(void *arg, const struct registry_line *line);
+
+/* A question to the index of a source. */
+struct index_lookup {
+	const struct registry_query *query; /* one of these two is set */
+	struct registry_page *page;
+	uint64_t position; /* where a query begins; afterwards, where it would continue if FN has stopped it, or 0 */
+	registry_line_fn *fn;
+	void *arg;
+	bool is_answered; /* otherwise the source has no index, and has not called FN */
+};
 
 struct registry_source {
 	/* Set *LINE_R, which is lent until the next call; its version is 0 if there never was such a record. */
@@ -14,7 +24,8 @@ struct registry_source {
 	/* Give FN the records whose keys begin with PREFIX and are greater than AFTER, removed ones included. */
 	bool (*scan)(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
 	             struct fault *why);
-	void (*end)(void *arg); /* may be NULL */
+	bool (*look_up)(void *arg, struct index_lookup *l, struct fault *why); /* may be NULL */
+	void (*end)(void *arg);                                                /* may be NULL */
 	/* Whether the answers so far are recent enough for USE. NULL: they always are. */
 	bool (*suits)(void *arg, enum registry_use use);
 };
@@ -22,6 +33,8 @@ struct registry_source {
 struct registry_txn *registry_txn_new(const struct registry_source *source, void *arg);
 /* The ARG of registry_txn_new(). */
 void *registry_txn_source(const struct registry_txn *t);
+/* Returns whether L is answered. A failure marks T. */
+bool registry_txn_look_up(struct registry_txn *t, struct index_lookup *l);
 /* Run FN on T, and append the request that commits its changes; nothing if there are none. False with WHY. */
 bool registry_txn_decide(struct registry_txn *t, registry_update_fn *fn, void *arg, struct buffer *request,
                          struct fault *why);

@@ -14,9 +14,10 @@
 #include "kv_erase.h"
 #include "kv_verify.h"
 #include "on_demand.h"
+#include "registry_index.h"
 #include "registry_offline.h"
 
-enum table { T_RECORDS, T_BUCKETS, T_NUMBERS, T_COUNT };
+enum table { T_RECORDS = INDEXED_TABLE, T_BUCKETS = INDEX_TABLE, T_NUMBERS, T_COUNT };
 static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 
 #define BUCKET_DIGITS 4 /* of a bucket's name, which also begins the keys of T_BUCKETS */
@@ -37,17 +38,17 @@ struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *w
 {
 	const struct kv_sum sum = { T_NUMBERS, BYTES_LIT("sum"), UINT64_MAX };
 
-	return kv_open_shared(dir, map_size, tables, T_COUNT, &sum, why);
+	return registry_index_attach(kv_open_shared(dir, map_size, tables, T_COUNT, &sum, why));
 }
 
 struct kv *registry_store_open_reader(const char *dir, struct fault *why)
 {
-	return kv_open(dir, READER_MAP_SIZE, tables, T_COUNT, false, true, why);
+	return registry_index_attach(kv_open(dir, READER_MAP_SIZE, tables, T_COUNT, false, true, why));
 }
 
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why)
 {
-	return kv_open_temporary("registry", map_size, tables, T_COUNT, why);
+	return registry_index_attach(kv_open_temporary("registry", map_size, tables, T_COUNT, why));
 }
 
 static uint64_t get_number(struct kv_txn *t, struct bytes name)
@@ -138,6 +139,7 @@ static void put_line(struct kv_txn *t, const struct registry_line *line, uint64_
 	char name[BUCKET_DIGITS + 1];
 	const struct bytes bucket = bucket_name(XXH64(line->key.p, line->key.n, 0) % REGISTRY_BUCKETS, name);
 
+	registry_index_update(t, line->key, line->value);
 	put_number(t, bucket, get_number(t, bucket) ^ registry_line_digest(&old) ^ registry_line_digest(line));
 	buffer_clear(scratch);
 	buffer_add_u64le(scratch, line->version);
@@ -290,6 +292,19 @@ static bool view_scan(void *arg, struct bytes prefix, struct bytes after, regist
 	return check_view(v, why);
 }
 
+/* The index knows nothing of a stand-in's records. */
+static bool view_look_up(void *arg, struct index_lookup *l, struct fault *why)
+{
+	struct registry_view *v = arg;
+
+	if (v->kv == NULL || v->awaits_stand_in || (v->stand_in != NULL && (!v->is_complete || v->is_behind)))
+		return true;
+	if (!begin_view(v, why))
+		return false;
+	l->is_answered = registry_index_look_up(v->txn, l);
+	return check_view(v, why);
+}
+
 static bool fail_unfetched(struct fault *why)
 {
 	return fault_set(why, FAULT_TRANSIENT, "this daemon has not yet received the accounts from the mupdate server");
@@ -424,9 +439,9 @@ static void free_view(void *arg)
 	free(v);
 }
 
-const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan };
+const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan, .look_up = view_look_up };
 const struct registry_source registry_snapshot_source = {
-	.get = snapshot_get, .scan = snapshot_scan, .end = free_view, .suits = snapshot_suits
+	.get = snapshot_get, .scan = snapshot_scan, .look_up = view_look_up, .end = free_view, .suits = snapshot_suits
 };
 
 char *registry_directory(const char *configdirectory, const char *role)

@@ -235,6 +235,17 @@ void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix
 	scan(t, key_of(t, kind, prefix), after.n > 0 ? key_of(t, kind, after) : BYTES_NONE, list_line, &l);
 }
 
+bool registry_txn_look_up(struct registry_txn *t, struct index_lookup *l)
+{
+	struct fault why;
+
+	if (!t->has_failed && t->source->look_up != NULL && !t->source->look_up(t->arg, l, &why)) {
+		t->has_failed = true;
+		t->why = why;
+	}
+	return l->is_answered;
+}
+
 struct raw_listing {
 	size_t kind_length;
 	registry_raw_fn *fn;

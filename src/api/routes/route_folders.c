@@ -6,10 +6,22 @@
 #include "folder_names.h"
 #include "route_values.h"
 #include "user_checks.h"
+#include "user_name.h"
 
 static json_t *get_folders(struct api_call *call)
 {
-	return items_in_domain(call, api_run_route(call), "name", route_listed_domain(call));
+	const char *domain = route_listed_domain(call);
+	json_t *options, *page;
+
+	if (route_has(call, "user") || !api_can_run_page(call) ||
+	    (domain != NULL && !user_names_have_domains(call->config)))
+		return items_in_domain(call, api_run_route(call), "name", domain);
+	options = json_array();
+	route_add_option(options, "--domain", domain);
+	page = api_run_page(call, options);
+	(void)json_object_set_new(page, "items",
+	                          items_in_domain(call, json_incref(json_object_get(page, "items")), "name", domain));
+	return page;
 }
 
 static json_t *describe_folder(struct api_call *call, const char *name)

@@ -1,13 +1,13 @@
 /* route_mailboxes.c - the routes for the directory's mailboxes, and for users and copies that need a decision after a
  * restore or a migration. */
 #include "api_names.h"
-#include "cluster.h"
+#include "cluster_pages.h"
 #include "cluster_common.h"
 #include "json.h"
 #include "mime.h"
 #include "names.h"
 
-#define LIST_MS 600000
+#define SEARCHED_PER_STEP 10000
 
 /* The first mailboxes after the cursor, in order. The directory may have millions, so no others are kept. */
 struct mailbox_page {
@@ -52,10 +52,20 @@ static json_t *list_mailboxes(struct api_call *call)
 	const char *server = api_text(call, "server");
 	struct mailbox_page p = { bytes_of(api_text(call, "after")), bytes_of(api_text(call, "q")),
 		                  api_page_limit(call) + 1, json_array() };
+	struct arena arena = { 0 };
+	struct cluster_page page = { .choice = server != NULL ? MAILBOXES_OF_SERVER : MAILBOXES_ALL,
+		                     .subject = bytes_of(server),
+		                     .from = p.after,
+		                     .limit = p.max + 1,
+		                     .arena = &arena };
 	struct fault why;
+	bool ok;
 
-	if (server != NULL ? cluster_list_server(call->config, bytes_of(server), LIST_MS, add_to_mailbox_page, &p, &why)
-	                   : cluster_command(call->config, "LIST", NULL, 0, LIST_MS, add_to_mailbox_page, &p, &why))
+	while ((ok = cluster_list_page(call->config, &page, add_to_mailbox_page, &p, &why)) && page.from.n > 0 &&
+	       json_array_size(p.items) < p.max)
+		page.limit = SEARCHED_PER_STEP;
+	arena_fini(&arena);
+	if (ok)
 		return split_locations(p.items);
 	json_decref(p.items);
 	return api_fail_with(call, &why);
@@ -115,8 +125,7 @@ static const char *standby_copy(struct api_call *call, const char *text)
 
 const struct api_route mailboxes_routes[] = {
 	{ "GET", "/mailboxes", "listMailboxes", "List the directory's mailboxes by their internal names",
-	  .description = "`q` searches the names. For each page, the directory sends the complete list of the cluster, or of "
-	                 "the server.",
+	  .description = "`q` searches the names, and reads them until the page is full.",
 	  .scope = "cluster", .inputs = API_INPUTS(OPTIONAL_SERVER_INPUT("List only this server's mailboxes.", NULL)),
 	  .result = MAILBOX_TYPE, .page_key = "name", .command = "mailbox list", .handle = list_mailboxes },
 	{ "GET", "/mailboxes/{mailbox}", "getMailbox", "Show where a mailbox is stored",

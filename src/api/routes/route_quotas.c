@@ -1,5 +1,6 @@
 /* route_quotas.c - the quotas of users and folders. Those of domains are set in route_domains.c. */
 #include "api_names.h"
+#include "cluster_common.h"
 #include "folder_names.h"
 #include "route_values.h"
 #include "user_checks.h"
@@ -25,12 +26,12 @@ static json_t *get_quotas(struct api_call *call)
 	json_t *options = json_pack("[s*]", route_is_true(call, "all") ? "--all" : NULL), *result, *quotas;
 
 	route_add_option(options, "--domain", route_listed_domain(call));
-	result = api_run_with(call, "quota list", options, NULL, NULL);
-	quotas = json_incref(json_object_get(result, "quotas"));
+	result = api_can_run_page(call) ? api_run_page(call, options)
+	                                : take_member(api_run_with(call, "quota list", options, NULL, NULL), "quotas");
+	quotas = json_is_array(result) ? result : json_object_get(result, "items");
 	for (size_t i = 0; i < json_array_size(quotas); i++)
 		(void)with_sizes_in_bytes(json_array_get(quotas, i));
-	json_decref(result);
-	return quotas;
+	return result;
 }
 
 static json_t *get_quota(struct api_call *call)
@@ -74,11 +75,11 @@ static json_t *patch_quota(struct api_call *call)
 
 const struct api_route quotas_routes[] = {
 	{ "GET", "/quotas", "listQuotas", "List the domains, users and shared folders that have limits",
-	  .description = "Each page asks the servers about every user, so use `domain` at a large site.",
+	  .description = "`q` reads all quotas, so combine it with `domain` at a large site.",
 	  .scope = "quotas", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_DOMAIN_FILTER, { "all", "boolean", .help = "Include users' single folders." }),
 	  .result = QUOTA_TYPE, .page_key = "name kind",
-	  .command = "quota list", .handle = get_quotas },
+	  .command = "quota list", .list = "quotas", .handle = get_quotas },
 	{ "GET", "/users/{user}/quota", "getUserQuota", "Show a user's quota", .description = QUOTA_UNITS,
 	  .scope = "quotas", .role = API_DOMAIN_ADMIN,
 	  .inputs = API_INPUTS(INPUT_USER(user_with_inbox)),

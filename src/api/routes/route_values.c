@@ -3,7 +3,9 @@
 
 #include <stdarg.h>
 
+#include "domain.h"
 #include "quota_size.h"
+#include "record_labels.h"
 #include "text_pattern.h"
 #include "words.h"
 
@@ -170,6 +172,30 @@ static bool add_record_to_page(void *arg, struct bytes name, struct bytes record
 	return true;
 }
 
+static bool add_parsed_record_to_page(void *arg, struct bytes name, const json_t *record)
+{
+	return add_record_to_page(arg, name, BYTES_NONE);
+}
+
+/* Domains have no labels, and the names of the default domain are in two lists. */
+static void fill_record_page(struct record_page *p, const char *kind)
+{
+	struct registry_txn *t = p->call->registry;
+	const struct bytes after = bytes_of(api_text(p->call, "after"));
+	const bool has_list = p->domain != NULL && !route_is_in_domain(p->call, BYTES_NONE, p->domain);
+	const struct registry_query query = { kind,
+		                              has_list ? label_in_domain(t, kind, bytes_of(p->domain)) : bytes_of(kind),
+		                              query_text(t, bytes_of(api_text(p->call, "q")), BYTES_NONE) };
+	struct registry_page page = { .kind = kind, .list = query.label, .after = after };
+
+	if (bytes_equal_str(BYTES_LIT(DOMAIN_RECORDS), kind))
+		registry_list_raw(t, kind, BYTES_NONE, after, add_record_to_page, p);
+	else if (query.text.n >= REGISTRY_MIN_TEXT)
+		registry_find_sorted(t, &query, after, add_parsed_record_to_page, p);
+	else if (!registry_page(t, &page, add_record_to_page, p))
+		registry_list_raw(t, kind, BYTES_NONE, after, add_record_to_page, p);
+}
+
 json_t *route_page_of_records(struct api_call *call, const char *kind, route_item_fn *describe)
 {
 	struct arena arena = { 0 };
@@ -180,7 +206,7 @@ json_t *route_page_of_records(struct api_call *call, const char *kind, route_ite
 		                 .items = json_array() };
 	struct fault why;
 
-	registry_list_raw(call->registry, kind, BYTES_NONE, bytes_of(api_text(call, "after")), add_record_to_page, &p);
+	fill_record_page(&p, kind);
 	arena_fini(&arena);
 	if (!registry_has_failed(call->registry, &why))
 		return json_pack("{s:o s:s?}", "items", p.items, "next", p.has_more ? p.last : NULL);

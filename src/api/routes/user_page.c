@@ -1,5 +1,6 @@
 /* user_page.c - the registry finds the users, and the masters add their figures. A page in the order of names needs
- * the figures of its own users. Any other order needs those of all, and its cursor is "FIGURE NAME". */
+ * the figures of its own users. Any other order needs those of all, and its cursor is "FIGURE NAME". Reversed names
+ * have such a cursor too, with an empty figure. */
 #include "user_page.h"
 
 #include <stdlib.h>
@@ -76,7 +77,8 @@ static const char *fill_page_by_name(struct user_page *p, size_t limit, json_t *
 		read_page_usages(p, count, true);
 	for (size_t i = 0; i < count; i++)
 		add_page_item(p, &p->users[i], items);
-	return p->count > limit ? p->users[limit - 1].name : NULL;
+	return p->count > limit ? arena_printf(&p->arena, "%s%s", p->is_reversed ? " " : "", p->users[limit - 1].name)
+	                        : NULL;
 }
 
 static const char *fill_sorted_page(struct user_page *p, size_t limit, json_t *items)
@@ -88,8 +90,7 @@ static const char *fill_sorted_page(struct user_page *p, size_t limit, json_t *i
 	struct user_rank *ranks = arena_array(&p->arena, p->count + 1, sizeof(*ranks)), *last = NULL;
 	size_t count = 0;
 
-	if (p->order != USERS_BY_NAME || route_is_true(p->call, "usage"))
-		read_page_usages(p, p->count, p->count <= limit);
+	read_page_usages(p, p->count, p->count <= USER_USAGE_MAX_NAMED);
 	for (size_t i = 0; i < p->count; i++) {
 		const struct found_user *user = &p->users[i];
 		const struct user_usage *usage = map_get(&p->usages.by_name, bytes_of(user->name));
@@ -117,11 +118,13 @@ json_t *user_page(struct api_call *call)
 		                        : bytes_equal_str(sort, "last_login") ? USERS_BY_LAST_LOGIN
 		                                                              : USERS_BY_NAME,
 		               .is_reversed = route_is_true(call, "reverse") };
-	const bool is_by_name = p.order == USERS_BY_NAME && !p.is_reversed;
+	const bool is_by_name = p.order == USERS_BY_NAME;
+	const struct bytes after = bytes_of(is_by_name ? api_text(call, "after") : NULL);
 	const size_t limit = api_page_limit(call);
 	const struct user_query query = { .text = bytes_of(api_text(call, "q")),
 		                          .domain = bytes_of(route_listed_domain(call)),
-		                          .after = bytes_of(is_by_name ? api_text(call, "after") : NULL),
+		                          .after = p.is_reversed ? bytes_from(after, 1) : after,
+		                          .is_reversed = p.is_reversed,
 		                          .only_blocked = route_is_true(call, "blocked"),
 		                          .only_rooms = route_is_true(call, "rooms"),
 		                          .limit = is_by_name ? limit + 1 : 0 };

@@ -127,11 +127,11 @@ static void watch_principals(void)
 static void hash_principal(void *arg, const struct principal *p)
 {
 	const struct bytes parts[] = { p->id, p->identifier, p->name };
-	uint64_t *hash = arg;
+	uint64_t hash = p->is_room;
 
-	*hash += p->is_room;
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		*hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, *hash);
+		hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, hash);
+	*(uint64_t *)arg += hash; /* members list them in different orders */
 }
 
 static bool compute_principals_hash(const struct mail_user *u, uint64_t *hash_r)
@@ -140,7 +140,7 @@ static bool compute_principals_hash(const struct mail_user *u, uint64_t *hash_r)
 	bool ok;
 
 	*hash_r = 0;
-	principals_each(t, u->server->cfg, u->names.user, hash_principal, hash_r);
+	principals_each(t, u->server->cfg, u->names.user, BYTES_NONE, hash_principal, hash_r);
 	ok = !registry_has_failed(t, NULL);
 	registry_end(&t);
 	return ok;

@@ -8,6 +8,7 @@
 #include "mailbox_walk.h"
 #include "move_gate.h"
 #include "user_usage_wire.h"
+#include "view_quotas.h"
 
 /* Sets *BYTES_R to the size of the mailboxes below INBOX. */
 static bool measure_folders(struct store_view *v, struct bytes inbox, uint64_t *bytes_r)
@@ -101,7 +102,50 @@ static bool serve_user_usage(struct call *c)
 	          : call_fail(c, "serverUnavailable", "a partition cannot be read");
 }
 
+/* Counts the line in *COUNT. False: the store cannot be read. */
+static bool add_root_if_limited(struct call *c, struct store_view *v, struct bytes root, uint64_t *count)
+{
+	struct quota quota;
+	const enum store_result found = store_view_quota(v, root, &quota, NULL);
+
+	for (size_t i = 0; found == STORE_OK && i < QUOTA_RESOURCES; i++) {
+		if (quota.limits.is_limited[i]) {
+			buffer_addf(&c->data_out, "%.*s\n", BYTES_FMT(root));
+			++*count;
+			break;
+		}
+	}
+	return found == STORE_OK || found == STORE_NO_MAILBOX;
+}
+
+static bool serve_quota_roots(struct call *c)
+{
+	const json_t *arguments = c->head.arguments;
+	const struct bytes prefix = json_get_bytes(arguments, "prefix"), from = json_get_bytes(arguments, "from");
+	const uint64_t limit = json_get_number(arguments, "limit");
+	struct store_view *v = backend_view(c->backend, NULL);
+	struct buffer next = { 0 };
+	struct bytes root;
+	bool ok = v != NULL;
+
+	buffer_add(&next, bytes_compare(from, prefix) > 0 ? from : prefix);
+	for (uint64_t count = 0; ok && (limit == 0 || count < limit);) {
+		ok = !atomic_load(&c->task.is_abandoned) && store_view_next_quota_root(v, buffer_bytes(&next), &root);
+		if (!ok || root.n == 0 || !bytes_starts(root, prefix))
+			break;
+		ok = add_root_if_limited(c, v, root, &count);
+		buffer_clear(&next);
+		buffer_add(&next, root);
+		buffer_add_u8(&next, '\0');
+	}
+	buffer_fini(&next);
+	store_view_close(&v);
+	return ok ? call_respond(c, NULL, json_object())
+	          : call_fail(c, "serverUnavailable", "a partition cannot be read");
+}
+
 const struct call_handler user_usage_calls[] = {
 	{ USER_USAGE_CALL, serve_user_usage, NULL, CALL_FOR_ADMINS },
+	{ QUOTA_ROOTS_CALL, serve_quota_roots, NULL, CALL_FOR_ADMINS },
 	{ 0 },
 };

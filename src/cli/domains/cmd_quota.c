@@ -8,14 +8,18 @@
 #include "imap_client.h"
 #include "location.h"
 #include "names.h"
+#include "page_options.h"
 #include "quota_remote.h"
+#include "quota_roots.h"
 #include "quota_size.h"
 #include "registry_remote.h"
 #include "tree_home.h"
 #include "user_domain.h"
 
 #define FIND_MS 20000
-#define LIST_MS 600000
+/* The list has the domains first. Where a page begins is one of these, and then a name. */
+#define AFTER_DOMAIN "domain:"
+#define FROM_MAILBOX "mailbox:"
 
 struct placed_mailbox {
 	struct bytes name, server;
@@ -33,6 +37,9 @@ struct quota_command {
 	struct quota_figures figures;
 	struct placed_mailbox *mailboxes;
 	size_t count, room;
+
+	size_t rows_left; /* of a list */
+	struct bytes from, next;
 };
 
 /* ---- output ---- */
@@ -199,8 +206,10 @@ static bool print_listed_domain(void *arg, struct bytes domain, const json_t *re
 		quota_figures_clear(&c->figures);
 		domain_quota_figures(c->txn, domain, &c->figures.used[QUOTA_STORAGE], &c->figures.limit[QUOTA_STORAGE]);
 		print_domain(c, domain);
+		if (--c->rows_left == 0)
+			c->next = bytes_of(arena_printf(c->args->arena, AFTER_DOMAIN "%.*s", BYTES_FMT(domain)));
 	}
-	return true;
+	return c->rows_left > 0;
 }
 
 static bool print_domains(void *arg, struct registry_txn *t, struct fault *why)
@@ -208,18 +217,9 @@ static bool print_domains(void *arg, struct registry_txn *t, struct fault *why)
 	struct quota_command *c = arg;
 
 	c->txn = t;
-	registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, print_listed_domain, c);
+	registry_list(t, DOMAIN_RECORDS, c->domain, bytes_from(c->from, sizeof(AFTER_DOMAIN) - 1), print_listed_domain,
+	              c);
 	return true;
-}
-
-static bool is_in_listed_domain(const struct quota_command *c, struct bytes mailbox)
-{
-	struct buffer domain = { 0 };
-	const bool is_in = c->domain.n == 0 || (domain_of_mailbox(c->args->config, mailbox, &domain) &&
-	                                        bytes_equal(buffer_bytes(&domain), c->domain));
-
-	buffer_fini(&domain);
-	return is_in;
 }
 
 static void note_candidate(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
@@ -227,7 +227,7 @@ static void note_candidate(void *arg, struct bytes name, struct bytes location, 
 	struct quota_command *c = arg;
 	size_t offset;
 
-	if (is_active && mailbox_is_mail(acl) && is_in_listed_domain(c, name) &&
+	if (is_active && mailbox_is_mail(acl) && cluster_domain_has(c->args->config, c->domain, name) &&
 	    (args_has(c->args, "--all") || names_is_user_root(name) || names_owner_level(name, &offset).n == 0))
 		keep_mailbox(c, name, location);
 }
@@ -249,8 +249,10 @@ static bool list_root_quota(struct quota_command *c, const struct placed_mailbox
 	if (!user_check_owner_in_domain(c->args->config, m->name, &failure)) {
 		(void)fprintf(stderr, "warning: not listed: %s\n", failure.what);
 	} else if (quota_remote_get(&c->remote, m->server, m->name, &c->figures, &failure)) {
-		if (has_limit(&c->figures))
+		if (has_limit(&c->figures)) {
 			print_root(c, m->name);
+			c->rows_left--;
+		}
 	} else if (failure.code == IMAP_ERROR_CANNOT) {
 		(void)fprintf(stderr, "warning: not listed: %.*s: %s\n", BYTES_FMT(m->name), failure.what);
 	} else {
@@ -260,22 +262,48 @@ static bool list_root_quota(struct quota_command *c, const struct placed_mailbox
 }
 
 /* The list continues without a server that fails. */
-static bool list_quotas(struct quota_command *c, struct fault *why)
+static bool list_root_quotas(struct quota_command *c, struct bytes from, struct fault *why)
 {
-	const struct config *config = c->args->config;
-	const char *domain = args_text(c->args, "--domain");
+	const struct args *a = c->args;
+	struct cluster_page page = { .prefix = cluster_domain_prefix(a->config, c->domain, a->arena),
+		                     .from = from,
+		                     .limit = args_number(a, "--limit", 0),
+		                     .arena = a->arena };
+	size_t done = 0;
 	bool ok = true;
 
-	if ((domain != NULL && !domain_operand(domain, c->args->arena, &c->domain, why)) ||
-	    !quota_remote_open(&c->remote, config, why) ||
-	    !cluster_command(config, "LIST", NULL, 0, LIST_MS, note_candidate, c, why))
+	if (!quota_roots_list(a->config, &page, note_candidate, c, why))
 		return false;
-	printer_list(c->args->out, "quotas", quota_columns);
-	if (!registry_remote_if_kept(c->args->config, print_domains, c, NULL, why))
-		return false;
-	for (const struct placed_mailbox *m = c->mailboxes; m != NULL && m < c->mailboxes + c->count; m++)
-		ok = list_root_quota(c, m, why) && ok;
+	while (done < c->count && c->rows_left > 0)
+		ok = list_root_quota(c, &c->mailboxes[done++], why) && ok;
+	from = done < c->count ? c->mailboxes[done].name : page.from;
+	if (from.n > 0)
+		c->next = bytes_of(arena_printf(a->arena, FROM_MAILBOX "%.*s", BYTES_FMT(from)));
 	return ok;
+}
+
+static bool list_quotas(struct quota_command *c, struct fault *why)
+{
+	const struct args *a = c->args;
+	const char *domain = args_text(a, "--domain");
+	struct bytes first_root = BYTES_NONE;
+
+	c->from = bytes_of(args_text(a, "--from"));
+	c->rows_left = args_number(a, "--limit", SIZE_MAX);
+	if (bytes_starts(c->from, BYTES_LIT(FROM_MAILBOX)))
+		first_root = bytes_from(c->from, sizeof(FROM_MAILBOX) - 1);
+	else if (c->from.n > 0 && !bytes_starts(c->from, BYTES_LIT(AFTER_DOMAIN)))
+		return fault_set(why, FAULT_CLIENT,
+		                 "no page begins there; pass the value of `next` from the previous one");
+	if ((domain != NULL && !domain_operand(domain, a->arena, &c->domain, why)) ||
+	    !quota_remote_open(&c->remote, a->config, why))
+		return false;
+	printer_list(a->out, "quotas", quota_columns);
+	if ((first_root.n == 0 && !registry_remote_if_kept(a->config, print_domains, c, NULL, why)) ||
+	    (c->rows_left > 0 && !list_root_quotas(c, first_root, why)))
+		return false;
+	page_print_next(a, c->next);
+	return true;
 }
 
 /* ---- the commands ---- */
@@ -394,8 +422,8 @@ const struct cli_command roost_quota_list = {
 	.options = OPTIONS(
 		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "List only the quotas in this domain." },
-		{ .name = "--all", .help = "Also look for limits on users' single folders, which takes longer." },
-		OPTION_JSON, OPTION_CLUSTER),
+		{ .name = "--all", .help = "Also list the limits on users' single folders." },
+		OPTIONS_OF_PAGE, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.run = run_quota_read,
 };

@@ -14,6 +14,7 @@
 #include "names.h"
 #include "private_entries.h"
 #include "purge_records.h"
+#include "record_labels.h"
 #include "user_job.h"
 
 struct domain_records;
@@ -136,10 +137,16 @@ static bool collect_domain_record(void *arg, struct bytes name, const json_t *re
 static bool collect_domain_records(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct domain_records *l = arg;
+	struct registry_query query = query_owned_by(t, l->kind, l->content->domain);
 
 	l->txn = t;
 	l->count = 0;
-	registry_list(t, l->kind, BYTES_NONE, BYTES_NONE, collect_domain_record, l);
+	if (l->choose == choose_foreign_alias)
+		query.label = BYTES_LIT(LABEL_INDIRECT_ALIASES);
+	if (bytes_has_word(BYTES_LIT(ACCOUNT_RECORDS " " ALIAS_RECORDS " " GROUP_RECORDS), bytes_of(l->kind)))
+		registry_find_sorted(t, &query, BYTES_NONE, collect_domain_record, l);
+	else
+		registry_list(t, l->kind, BYTES_NONE, BYTES_NONE, collect_domain_record, l);
 	return domain_check_unchanged(l->content, t, why);
 }
 

@@ -14,5 +14,6 @@ layer_sources += files(
   'domain_mailboxes.c',
   'domain_records.c',
   'quota_remote.c',
+  'quota_roots.c',
   'quota_size.c',
 )

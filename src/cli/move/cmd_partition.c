@@ -7,6 +7,7 @@
 
 #include "arena_grow.h"
 #include "cluster.h"
+#include "cluster_pages.h"
 #include "command.h"
 #include "http_get.h"
 #include "kept_mail.h"
@@ -40,14 +41,17 @@ static struct location_row *row_of_location(struct location_rows *rows, struct b
 	return &rows->at[rows->count++];
 }
 
-static void count_at_location(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+static void add_at_location(void *arg, struct bytes location, size_t users, size_t mailboxes)
 {
 	struct location_row *row = row_of_location(arg, location);
 
-	(void)is_active;
-	(void)acl;
-	row->mailboxes++;
-	row->users += names_is_user_root(name);
+	row->mailboxes += mailboxes;
+	row->users += users;
+}
+
+static void count_at_location(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	add_at_location(arg, location, names_is_user_root(name), 1);
 }
 
 /* The directory's list does not show a partition without mailboxes. */
@@ -79,7 +83,8 @@ static bool run_partition_list(const struct args *a, struct fault *why)
 	struct location_rows rows = { .arena = a->arena };
 	struct cluster c;
 	bool ok = cluster_read(a->config, &c, why) &&
-	          cluster_command(a->config, "LIST", NULL, 0, LIST_MS, count_at_location, &rows, why);
+	          (cluster_count_locations(a->config, add_at_location, &rows) ||
+	           cluster_command(a->config, "LIST", NULL, 0, LIST_MS, count_at_location, &rows, why));
 
 	for (size_t i = 0; ok && i < c.member_count; i++)
 		add_empty_partitions(&rows, &c.members[i]);

@@ -1,6 +1,7 @@
 layer_sources += files(
   'admin_link.c',
   'cluster.c',
+  'cluster_pages.c',
   'confirmation.c',
   'daemon_features.c',
   'directory_link.c',

@@ -250,31 +250,55 @@ static bool remote_get(void *arg, struct bytes key, struct registry_line *line_r
 	return true;
 }
 
-/* An answer is the last key if more may follow, a line feed, and the records. */
-static bool remote_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
-                        struct fault *why)
+/* The last of ARGS is a position. An answer is the next position if more may follow, a line feed, and the records. */
+static bool read_pages(struct registry_remote *r, const char *command, struct bytes *args, size_t count,
+                       struct index_lookup *l, struct fault *why)
 {
-	struct registry_remote *r = arg;
 	struct buffer page = { 0 };
 	bool ok, continues = true;
 
-	do {
-		const struct bytes args[] = { prefix, after };
+	while ((ok = call(r, command, args, count, why))) {
 		struct registry_line line;
+		struct bytes rest;
 
-		ok = call(r, "XREGLIST", args, 2, why);
+		l->is_answered = true;
 		buffer_clear(&page);
-		buffer_add(&page, ok ? buffer_bytes(&r->text) : BYTES_NONE);
-		after = bytes_sub(buffer_bytes(&page), 0, bytes_find(buffer_bytes(&page), '\n'));
-		for (struct bytes rest = bytes_from(buffer_bytes(&page), after.n + 1);
-		     continues && registry_batch_next(&rest, &line);)
-			continues = fn(fn_arg, &line);
-	} while (continues && after.n > 0);
+		buffer_add(&page, buffer_bytes(&r->text));
+		rest = buffer_bytes(&page);
+		args[count - 1] = bytes_cut(&rest, '\n');
+		while (continues && registry_batch_next(&rest, &line))
+			continues = l->fn(l->arg, &line);
+		if (!continues || args[count - 1].n == 0)
+			break;
+	}
 	buffer_fini(&page);
 	return ok;
 }
 
-static const struct registry_source remote_source = { .get = remote_get, .scan = remote_scan };
+static bool remote_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
+                        struct fault *why)
+{
+	struct bytes args[] = { prefix, after };
+
+	return read_pages(arg, "XREGLIST", args, 2, &(struct index_lookup){ .fn = fn, .arg = fn_arg }, why);
+}
+
+/* A position is valid only at the mupdate server that has sent it. */
+static bool remote_look_up(void *arg, struct index_lookup *l, struct fault *why)
+{
+	struct registry_remote *r = arg;
+	const unsigned connection = directory_link_connection(r->link);
+
+	if (l->query == NULL || connection != r->connection)
+		return true;
+	if (read_pages(r, "XREGFIND", (struct bytes[]){ l->query->label, l->query->text, BYTES_NONE }, 3, l, why))
+		return r->connection == connection || fault_set(why, FAULT_TRANSIENT, CONNECTION_LOST);
+	return !l->is_answered && (r->outcome == DIRECTORY_UNKNOWN_COMMAND || r->outcome == DIRECTORY_REFUSED);
+}
+
+static const struct registry_source remote_source = { .get = remote_get,
+	                                              .scan = remote_scan,
+	                                              .look_up = remote_look_up };
 
 /* A source that knows only the cache, and notes the other keys. */
 struct rehearsal {

@@ -10,6 +10,8 @@
 #include "fault.h"
 #include "map.h"
 
+#define USER_USAGE_MAX_NAMED 2000 /* for more users, it is better to ask for all */
+
 struct user_usage {
 	uint64_t used;          /* bytes on the server of the INBOX */
 	uint64_t quota_kb;      /* UINT64_MAX: there is no limit */

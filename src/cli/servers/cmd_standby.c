@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster_pages.h"
 #include "command.h"
 #include "csync_write.h"
 #include "differences.h"
@@ -126,6 +127,21 @@ static void note_old_record(void *arg, struct bytes name, struct bytes location,
 	s->records = r;
 }
 
+/* Cyrus names deleted mailboxes outside their tree. */
+static bool read_old_records(struct standby_run *s)
+{
+	struct cluster_page tree = { .prefix = s->top, .arena = &s->list.arena };
+	struct bytes *outside = arena_array(tree.arena, s->by_name.n + 1, sizeof(*outside));
+	size_t count = 0;
+
+	MAP_EACH (copy, &s->by_name) {
+		if (!bytes_starts(copy.key, s->top))
+			outside[count++] = copy.key;
+	}
+	return cluster_find_each(s->config, outside, count, note_old_record, s, s->why) &&
+	       cluster_list_page(s->config, &tree, note_old_record, s, s->why);
+}
+
 static bool check_old_record(struct standby_run *s, const struct old_record *r)
 {
 	const struct cluster_node *master = standby_master(&s->cluster, location_of(r->location).server);
@@ -151,7 +167,7 @@ static bool confirm_adoption(struct standby_run *s)
 
 static bool adopt_standbys(struct standby_run *s)
 {
-	bool ok = cluster_command(s->config, "LIST", NULL, 0, STANDBY_DIRECTORY_MS, note_old_record, s, s->why);
+	bool ok = read_old_records(s);
 
 	for (size_t i = 0; ok && i < s->list.count; i++)
 		ok = s->list.at[i].is_complete ||

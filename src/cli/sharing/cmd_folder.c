@@ -1,6 +1,8 @@
 /* cmd_folder.c - `roost folder create|delete|rename|list`, for shared folders and those of users. */
 #include "cluster.h"
+#include "domain_edit.h"
 #include "folder_aliases.h"
+#include "page_options.h"
 
 static bool parse_folder(struct folder_admin *f, const char *typed, struct bytes *name_r, struct fault *why)
 {
@@ -114,10 +116,40 @@ static bool run_folder_rename(const struct args *a, struct fault *why)
 	return folder_aliases_follow(f, &aliases, from, to, why);
 }
 
+struct shared_filter {
+	const struct config *config;
+	struct bytes domain; /* empty: any */
+};
+
 static bool is_shared(void *arg, struct bytes name, struct bytes acl)
 {
-	(void)arg;
-	return mailbox_is_mail(acl) && inbox_above(name).n == 0;
+	const struct shared_filter *filter = arg;
+
+	return mailbox_is_mail(acl) && inbox_above(name).n == 0 &&
+	       cluster_domain_has(filter->config, filter->domain, name);
+}
+
+static bool find_shared_folders(struct folder_admin *f, struct cluster_page *page, struct folder_list *list_r,
+                                struct fault *why)
+{
+	const struct args *a = f->args;
+	struct shared_filter filter = { .config = a->config };
+
+	if (args_has(a, "--domain") && !domain_operand(args_text(a, "--domain"), a->arena, &filter.domain, why))
+		return false;
+	*page = (struct cluster_page){ .choice = MAILBOXES_SHARED,
+		                       .prefix = cluster_domain_prefix(a->config, filter.domain, a->arena),
+		                       .from = bytes_of(args_text(a, "--from")),
+		                       .limit = args_number(a, "--limit", 0) };
+	return folder_find(f, page, is_shared, &filter, list_r, why);
+}
+
+static bool check_folder_list(const struct args *a, struct fault *why)
+{
+	return (a->count == 0 && !args_has(a, "--user")) ||
+	       !(args_has(a, "--domain") || args_has(a, "--limit") || args_has(a, "--from")) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "--domain, --limit and --from apply only to the list of all shared folders");
 }
 
 static bool run_folder_list(const struct args *a, struct fault *why)
@@ -127,15 +159,17 @@ static bool run_folder_list(const struct args *a, struct fault *why)
 		                                       { 0 } };
 	struct folder_admin *f = folder_admin_new(a);
 	const char *typed = a->count > 0 ? a->operands[0] : args_has(a, "--user") ? "INBOX" : NULL;
+	struct cluster_page page = { 0 };
 	struct folder_list list;
 	struct bytes root;
 
-	if (typed == NULL ? !folder_find(f, is_shared, NULL, &list, why)
+	if (typed == NULL ? !find_shared_folders(f, &page, &list, why)
 	                  : !folder_parse(f, typed, &root, why) || !folder_find_tree(f, root, &list, why))
 		return false;
 	printer_list(a->out, "folders", columns);
 	for (size_t i = 0; i < list.count; i++)
 		PRINTER_ROW(a->out, cell_text(list.at[i].server), cell_str(folder_display(f, list.at[i].name)));
+	page_print_next(a, page.from);
 	return true;
 }
 
@@ -195,8 +229,12 @@ const struct cli_command roost_folder_list = {
 	.operands = "[FOLDER]",
 	.description = "Lists all shared folders, or FOLDER and those below it.",
 	.example = "roost folder list --user fred",
-	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
+	.options = OPTIONS(OPTION_FOLDER_OWNER,
+		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "List only the shared folders of this domain." },
+		OPTIONS_OF_PAGE, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.check = check_folder_list,
 	.run = run_folder_list,
 };
 /* clang-format on */

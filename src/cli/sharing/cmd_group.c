@@ -88,6 +88,13 @@ static bool names_group(void *arg, struct bytes name, struct bytes acl)
 	return false;
 }
 
+static bool find_group_folders(struct group_command *c, struct folder_list *list_r, struct fault *why)
+{
+	struct cluster_page page = { .choice = MAILBOXES_NAMING_GROUP, .subject = typed_name(c->f->args) };
+
+	return folder_find(c->f, &page, names_group, c, list_r, why);
+}
+
 static void print_folders(struct group_command *c, const struct folder_list *list, const char *heading)
 {
 	static const struct table_column columns[] = { { .key = "name" }, { 0 } };
@@ -271,7 +278,7 @@ static bool run_group_create(const struct args *a, struct fault *why)
 	struct folder_list folders;
 
 	if (!open_registry(&c, why) || !registry_remote_run(c.registry, check_absent, &c, why) ||
-	    !find_all_named_members(&c, why) || !folder_find(c.f, names_group, &c, &folders, why))
+	    !find_all_named_members(&c, why) || !find_group_folders(&c, &folders, why))
 		return false;
 	if (folders.count > 0 && !args_has(a, "--keep-rights"))
 		return fault_set(why, FAULT_LIMIT,
@@ -313,7 +320,7 @@ static bool run_group_delete(const struct args *a, struct fault *why)
 	struct group_command c = { .f = folder_admin_new(a) };
 	struct folder_list folders;
 
-	if (!open_registry(&c, why) || !folder_find(c.f, names_group, &c, &folders, why) ||
+	if (!open_registry(&c, why) || !find_group_folders(&c, &folders, why) ||
 	    !registry_remote_run(c.registry, remove_group, &c, why))
 		return false;
 	/* Records that a failure leaves behind have no effect. */
@@ -382,7 +389,7 @@ static bool run_group_show(const struct args *a, struct fault *why)
 	struct folder_list folders;
 
 	if (!open_registry(&c, why) || !registry_remote_run(c.registry, read_members, &c, why) ||
-	    !folder_find(c.f, names_group, &c, &folders, why))
+	    !find_group_folders(&c, &folders, why))
 		return false;
 	printer_field(out, "name", cell_str(c.name));
 	printer_list(out, "members", columns);

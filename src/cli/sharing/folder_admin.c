@@ -11,8 +11,6 @@
 #include "location.h"
 #include "order.h"
 
-#define FOLDER_LIST_MS 120000
-
 static void close_folder_admin(void *arg)
 {
 	struct folder_admin *f = arg;
@@ -96,23 +94,22 @@ static void note_folder(void *arg, struct bytes name, struct bytes location, boo
 		                             arena_copy(s->arena, acl) };
 }
 
-static bool find_with_prefix(struct folder_admin *f, struct bytes prefix, folder_filter_fn *filter, void *arg,
-                             struct folder_list *list_r, struct fault *why)
+bool folder_find(struct folder_admin *f, struct cluster_page *page, folder_filter_fn *filter, void *arg,
+                 struct folder_list *list_r, struct fault *why)
 {
 	struct folder_search s = { f->arena, filter, arg, list_r };
 
 	*list_r = (struct folder_list){ 0 };
-	if (!cluster_list(f->args->config, prefix, FOLDER_LIST_MS, note_folder, &s, why))
+	page->arena = f->arena;
+	if (!cluster_list_page(f->args->config, page, note_folder, &s, why))
 		return false;
 	if (list_r->count > 1)
 		qsort(list_r->at, list_r->count, sizeof(*list_r->at), order_bytes);
+	if (page->limit > 0 && list_r->count > page->limit) {
+		list_r->count = page->limit;
+		page->from = list_r->at[page->limit].name;
+	}
 	return true;
-}
-
-bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
-                 struct fault *why)
-{
-	return find_with_prefix(f, BYTES_NONE, filter, arg, list_r, why);
 }
 
 static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
@@ -122,7 +119,7 @@ static bool is_in_tree(void *root, struct bytes name, struct bytes acl)
 
 bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why)
 {
-	return find_with_prefix(f, root, is_in_tree, &root, list_r, why) &&
+	return folder_find(f, &(struct cluster_page){ .prefix = root }, is_in_tree, &root, list_r, why) &&
 	       (list_r->count > 0 || (cluster_confirm_absence(f->args->config, root, why) &&
 	                              fault_set(why, FAULT_CLIENT, "there is no folder %s", folder_display(f, root))));
 }

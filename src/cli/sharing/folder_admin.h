@@ -3,6 +3,7 @@
 #ifndef ROOST_CLI_FOLDER_ADMIN_H
 #define ROOST_CLI_FOLDER_ADMIN_H
 
+#include "cluster_pages.h"
 #include "command.h"
 #include "imap_client.h"
 #include "names.h"
@@ -41,8 +42,8 @@ const char *folder_display(struct folder_admin *f, struct bytes name);
 
 /* The mailboxes for which FILTER returns true. It also gets those that are not for mail. */
 typedef bool folder_filter_fn(void *arg, struct bytes name, struct bytes acl);
-bool folder_find(struct folder_admin *f, folder_filter_fn *filter, void *arg, struct folder_list *list_r,
-                 struct fault *why);
+bool folder_find(struct folder_admin *f, struct cluster_page *page, folder_filter_fn *filter, void *arg,
+                 struct folder_list *list_r, struct fault *why);
 /* ROOT and the folders below it. False with WHY also if there are none. */
 bool folder_find_tree(struct folder_admin *f, struct bytes root, struct folder_list *list_r, struct fault *why);
 

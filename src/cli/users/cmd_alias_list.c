@@ -1,6 +1,7 @@
 /* cmd_alias_list.c - `roost alias list` and `show`. */
 #include "alias_target.h"
 #include "command.h"
+#include "record_labels.h"
 #include "registry_remote.h"
 
 static const struct table_column alias_columns[] = {
@@ -64,12 +65,16 @@ static bool print_alias_named(void *arg, struct bytes name)
 static bool list_aliases(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct alias_listing *l = arg;
+	const struct registry_query in_domain = { .kind = ALIAS_RECORDS,
+		                                  .label = label_in_domain(t, ALIAS_RECORDS, bytes_from(l->name, 1)) };
 
 	(void)why;
 	l->t = t;
 	printer_list(l->args->out, "aliases", alias_columns);
 	if (l->account != NULL)
 		aliases_of_account(t, bytes_of(l->account), print_alias_named, l);
+	else if (args_has(l->args, "--domain"))
+		registry_find_sorted(t, &in_domain, BYTES_NONE, print_listed_alias, l);
 	else
 		registry_list(t, ALIAS_RECORDS, BYTES_NONE, BYTES_NONE, print_listed_alias, l);
 	return true;

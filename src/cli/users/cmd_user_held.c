@@ -5,6 +5,7 @@
 #include "account_login.h"
 #include "arena_grow.h"
 #include "command.h"
+#include "record_labels.h"
 #include "registry_remote.h"
 #include "user_logins.h"
 
@@ -53,7 +54,8 @@ static bool find_all_blocked(void *arg, struct registry_txn *t, struct fault *wh
 
 	(void)why;
 	b->count = 0;
-	registry_list(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, collect_blocked, b);
+	registry_find_sorted(t, &(struct registry_query){ .kind = ACCOUNT_RECORDS, .label = BYTES_LIT(LABEL_BLOCKED) },
+	                     BYTES_NONE, collect_blocked, b);
 	if (b->count > 0)
 		qsort(b->at, b->count, sizeof(b->at[0]), compare_blocked);
 	return true;

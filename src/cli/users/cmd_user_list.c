@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "arena.h"
 #include "cluster.h"
+#include "cluster_pages.h"
 #include "command.h"
 #include "hidden_names.h"
 #include "imap_admin.h"
@@ -18,13 +19,14 @@
 #include "mailbox_type.h"
 #include "map.h"
 #include "names.h"
+#include "order.h"
 #include "quota_size.h"
 #include "registry_remote.h"
+#include "user_domain.h"
+#include "user_name.h"
 #include "user_search.h"
 #include "user_usage.h"
 #include "words.h"
-#include "user_domain.h"
-#include "user_name.h"
 
 #define LIST_MS 600000
 #define ASK_MS 60000L
@@ -56,6 +58,7 @@ struct user_list {
 	bool shows_partitions;
 	struct user_usages usages;
 	struct map found; /* the names that --search has found */
+	json_t *few;      /* the same, if only their mailboxes are read */
 };
 
 static struct user *user_of(struct user_list *l, struct bytes name)
@@ -129,7 +132,7 @@ static bool read_usages(const struct cluster *c, struct user_list *l)
 	for (size_t i = 0; i < c->server_count; i++) {
 		const struct cluster_server *server = &c->servers[i];
 
-		if (server->master[0] != '\0' && user_usages_read(&l->usages, l->config, server->name, NULL, &why))
+		if (server->master[0] != '\0' && user_usages_read(&l->usages, l->config, server->name, l->few, &why))
 			continue;
 		if (server->master[0] != '\0' && !l->usages.is_too_old)
 			(void)fprintf(stderr, "warning: %s\n", why.what);
@@ -241,6 +244,45 @@ static bool parse_user_order(const char *text, uint64_t *order_r)
 	return *order_r != USERS_BY_NAME || strcmp(text, "name") == 0;
 }
 
+static void note_listed_partition(void *arg, struct bytes location, size_t users, size_t mailboxes)
+{
+	struct user_list *l = arg;
+
+	l->shows_partitions = l->shows_partitions || (users > 0 && is_partition_shown(location));
+}
+
+static bool count_found_mailboxes(struct user_list *l, struct fault *why)
+{
+	const struct names names = names_of(l->config, BYTES_NONE, true);
+	struct bytes *inboxes = arena_array(l->args->arena, l->found.n + 1, sizeof(*inboxes));
+	size_t count = 0;
+	bool ok = true;
+
+	l->few = json_array();
+	MAP_EACH (user, &l->found) {
+		struct buffer inbox = { 0 };
+
+		names_inbox(&names, user.key, &inbox);
+		inboxes[count++] = arena_adopt(l->args->arena, &inbox);
+		(void)json_array_append_new(l->few, json_stringn((const char *)user.key.p, user.key.n));
+	}
+	qsort(inboxes, count, sizeof(*inboxes), order_bytes);
+	for (size_t i = 0; ok && i < count; i++)
+		ok = cluster_list_tree(l->config, inboxes[i], LIST_MS, count_mailbox, l, why);
+	return ok;
+}
+
+static bool count_listed_mailboxes(struct user_list *l, struct fault *why)
+{
+	if (args_has(l->args, "--search")) {
+		if (!registry_remote_once(l->config, search_listed_users, l, why))
+			return false;
+		if (l->found.n <= USER_USAGE_MAX_NAMED && cluster_count_locations(l->config, note_listed_partition, l))
+			return count_found_mailboxes(l, why);
+	}
+	return cluster_command(l->config, "LIST", NULL, 0, LIST_MS, count_mailbox, l, why);
+}
+
 static bool list_users(const struct args *a, struct fault *why)
 {
 	const struct config *config = a->config;
@@ -248,9 +290,7 @@ static bool list_users(const struct args *a, struct fault *why)
 	struct cluster c;
 	/* Cyrus's mupdate server refuses this. */
 	const bool has_cluster = cluster_read(config, &c, why);
-	bool ok = (has_cluster || why->kind == FAULT_CLIENT) &&
-	          cluster_command(config, "LIST", NULL, 0, LIST_MS, count_mailbox, &l, why) &&
-	          (!args_has(a, "--search") || registry_remote_once(config, search_listed_users, &l, why));
+	bool ok = (has_cluster || why->kind == FAULT_CLIENT) && count_listed_mailboxes(&l, why);
 
 	if (ok && has_cluster)
 		cluster_warn_of_awaited(&c, "users");
@@ -262,6 +302,7 @@ static bool list_users(const struct args *a, struct fault *why)
 	free(l.at);
 	map_fini(&l.by_name);
 	map_fini(&l.found);
+	json_decref(l.few);
 	user_usages_fini(&l.usages);
 	return ok;
 }

@@ -27,13 +27,9 @@ static bool print_found_users(void *arg, struct registry_txn *t, struct fault *w
 	if (registry_has_failed(t, why))
 		return false;
 	printer_list(c->args->out, "users", columns);
-	for (size_t i = 0; i < count; i++) {
-		const json_t *record = registry_peek(t, ACCOUNT_RECORDS, bytes_of(users[i].id));
-
-		PRINTER_ROW(c->args->out, cell_str(users[i].name),
-		            cell_optional(bytes_of(json_get_text(record, "server"))),
-		            cell_optional(bytes_of(json_get_text(record, "display_name"))), cell_str(users[i].id));
-	}
+	for (size_t i = 0; i < count; i++)
+		PRINTER_ROW(c->args->out, cell_str(users[i].name), cell_optional(bytes_of(users[i].server)),
+		            cell_optional(bytes_of(users[i].display_name)), cell_str(users[i].id));
 	printer_field(c->args->out, "total", cell_number(total));
 	return true;
 }

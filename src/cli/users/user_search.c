@@ -1,5 +1,5 @@
-/* user_search.c - a plain list follows the claims of names, which are in order. A search reads the accounts, which are
- * stored by id, and collects the smallest names that match. */
+/* user_search.c - a plain page comes from a list of the registry's index, which is in order and has a count. A search
+ * tests the accounts that the index proposes, and collects the first names that match. */
 #include "user_search.h"
 
 #include <stdlib.h>
@@ -8,6 +8,7 @@
 #include "account_address.h"
 #include "arena_grow.h"
 #include "domain.h"
+#include "record_labels.h"
 #include "text_pattern.h"
 #include "utf8.h"
 
@@ -17,11 +18,12 @@ struct user_scan {
 	struct arena *arena;
 	struct text_pattern pattern;
 	bool wants_short_names;      /* the domain is the default one, which names omit */
-	struct bytes bound;          /* LIMIT smaller names have been found; empty until then */
+	struct bytes bound;          /* LIMIT earlier names have been found; empty until then */
 	struct bytes default_domain; /* to complete short names; empty unless the text has an '@' */
 	struct map addressees;       /* the ids of the users that the text reaches as an address */
 	size_t aliases;              /* that were followed */
-	size_t total;
+	struct bytes listed_domain;  /* of the names that are being read, if the query has a domain */
+	size_t total, room;          /* ROOM: for the users of the list that is being read */
 	struct buffer name, display_name, address;
 	struct found_user *users;
 	size_t count, capacity;
@@ -32,10 +34,16 @@ static int compare_found_users(const void *a, const void *b)
 	return strcmp(((const struct found_user *)a)->name, ((const struct found_user *)b)->name);
 }
 
+static int compare_found_users_reversed(const void *a, const void *b)
+{
+	return compare_found_users(b, a);
+}
+
 static void keep_first_users(struct user_scan *s)
 {
 	if (s->count > 1)
-		qsort(s->users, s->count, sizeof(*s->users), compare_found_users);
+		qsort(s->users, s->count, sizeof(*s->users),
+		      s->query->is_reversed ? compare_found_users_reversed : compare_found_users);
 	if (s->query->limit > 0 && s->count > s->query->limit) {
 		s->count = s->query->limit;
 		s->bound = bytes_of(s->users[s->count].name);
@@ -44,7 +52,10 @@ static void keep_first_users(struct user_scan *s)
 
 static bool may_be_on_page(const struct user_scan *s, struct bytes name)
 {
-	return (s->bound.n == 0 || bytes_compare(name, s->bound) < 0) && bytes_compare(name, s->query->after) > 0;
+	const struct bytes low = s->query->is_reversed ? s->bound : s->query->after;
+	const struct bytes high = s->query->is_reversed ? s->query->after : s->bound;
+
+	return (high.n == 0 || bytes_compare(name, high) < 0) && bytes_compare(name, low) > 0;
 }
 
 static bool is_in_wanted_domain(const struct user_scan *s, struct bytes name)
@@ -136,24 +147,15 @@ static bool is_wanted_account(struct user_scan *s, struct bytes id, struct bytes
 	       !REGISTRY_RAW_HAS(record, "state", "\"deleted\"");
 }
 
-static void add_found_user(struct user_scan *s, struct bytes name, struct bytes id, struct bytes server)
+static void add_found_user(struct user_scan *s, struct bytes name, struct bytes id, struct bytes record)
 {
 	s->users = arena_grow(s->arena, s->users, s->count, &s->capacity, sizeof(*s->users));
-	s->users[s->count++] = (struct found_user){ arena_str(s->arena, name), arena_str(s->arena, id),
-		                                    arena_str(s->arena, server) };
-}
-
-static bool consider_claim(void *arg, struct bytes name, struct bytes record)
-{
-	struct user_scan *s = arg;
-	struct account a;
-
-	if (!is_in_wanted_domain(s, name))
-		return true;
-	s->total++;
-	if (s->count < s->query->limit && may_be_on_page(s, name) && account_by_exact_name(s->t, name, &a))
-		add_found_user(s, name, bytes_of(a.id), bytes_of(a.server));
-	return true;
+	s->users[s->count++] = (struct found_user){
+		.name = arena_str(s->arena, name),
+		.id = arena_str(s->arena, id),
+		.server = arena_str(s->arena, REGISTRY_RAW_TEXT(record, "server", &s->address)),
+		.display_name = arena_str(s->arena, REGISTRY_RAW_TEXT(record, "display_name", &s->display_name)),
+	};
 }
 
 static bool consider_account(void *arg, struct bytes id, struct bytes record)
@@ -166,10 +168,48 @@ static bool consider_account(void *arg, struct bytes id, struct bytes record)
 	s->total++;
 	if (!may_be_on_page(s, name))
 		return true;
-	add_found_user(s, name, id, REGISTRY_RAW_TEXT(record, "server", &s->address));
+	add_found_user(s, name, id, record);
 	if (s->count == 2 * s->query->limit)
 		keep_first_users(s);
 	return true;
+}
+
+/* Addressees are read separately, and so is each spelling of the default domain. */
+static bool consider_proposed(void *arg, struct bytes id, struct bytes record)
+{
+	struct user_scan *s = arg;
+	const struct bytes name = REGISTRY_RAW_TEXT(record, "name", &s->name);
+
+	if (map_get(&s->addressees, id) != NULL ||
+	    (s->wants_short_names && (s->listed_domain.n > 0) != (bytes_find(name, '@') < name.n)))
+		return true;
+	return consider_account(s, id, record);
+}
+
+static bool consider_listed(void *arg, struct bytes id, struct bytes record)
+{
+	struct user_scan *s = arg;
+
+	(void)consider_account(s, id, record);
+	return --s->room > 0;
+}
+
+static void search_in_domain(struct user_scan *s, struct bytes domain, struct bytes text)
+{
+	const struct user_query *q = s->query;
+	const char *list = q->only_rooms ? LABEL_ROOMS : q->only_blocked ? LABEL_BLOCKED : LABEL_USERS;
+	const struct bytes label = q->domain.n > 0 ? label_in_domain(s->t, list, domain) : bytes_of(list);
+	const struct registry_query query = { ACCOUNT_RECORDS, label, query_text(s->t, text, s->default_domain) };
+	const bool is_plain_page = q->limit > 0 && text.n == 0 && !(q->only_rooms && q->only_blocked);
+	struct registry_page page = { ACCOUNT_RECORDS, label, q->after, q->is_reversed, 0 };
+	const size_t earlier_total = s->total;
+
+	s->listed_domain = domain;
+	s->room = q->limit;
+	if (is_plain_page && registry_page(s->t, &page, consider_listed, s))
+		s->total = earlier_total + page.total;
+	else
+		registry_find(s->t, &query, consider_proposed, s);
 }
 
 size_t user_search(struct registry_txn *t, const struct config *config, const struct user_query *query, struct arena *a,
@@ -184,10 +224,11 @@ size_t user_search(struct registry_txn *t, const struct config *config, const st
 	if (bytes_find(text, '@') < text.n)
 		s.default_domain = buffer_bytes(&domain);
 	find_addressees(&s, config, text);
-	if (query->limit > 0 && query->text.n == 0 && !query->only_blocked && !query->only_rooms)
-		registry_list_raw(t, NAME_RECORDS, BYTES_NONE, BYTES_NONE, consider_claim, &s);
-	else
-		registry_list_raw(t, ACCOUNT_RECORDS, BYTES_NONE, BYTES_NONE, consider_account, &s);
+	MAP_EACH (addressee, &s.addressees)
+		registry_list_raw(t, ACCOUNT_RECORDS, addressee.key, BYTES_NONE, consider_account, &s);
+	search_in_domain(&s, query->domain, text);
+	if (s.wants_short_names)
+		search_in_domain(&s, BYTES_NONE, text);
 	keep_first_users(&s);
 	buffer_fini(&domain);
 	buffer_fini(&s.name);

@@ -12,14 +12,15 @@
 struct user_query {
 	struct bytes text;   /* a part of the name, the address or the display name, in any case; or an alias */
 	struct bytes domain; /* normalized */
-	struct bytes after;  /* only greater names */
+	struct bytes after;  /* only later names */
 	bool only_blocked;   /* disabled or held */
 	bool only_rooms;
+	bool is_reversed;
 	size_t limit;
 };
 
 struct found_user {
-	const char *name, *id;
+	const char *name, *id, *display_name;
 	const char *server; /* empty without a home */
 };
 

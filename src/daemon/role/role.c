@@ -21,6 +21,7 @@
 #include "log.h"
 #include "login_limits.h"
 #include "permit_watch.h"
+#include "record_labels.h"
 #include "registry.h"
 #include "registry_offline.h"
 #include "reload.h"
@@ -289,9 +290,11 @@ static bool open_registry(const struct role *r, struct fault *why)
 	const char *parent = config_string(r->config, "configdirectory");
 	const uint64_t share = config_number(r->config, "index_map_size") / 4;
 	char *dir = parent != NULL ? registry_directory(parent, r->class->name) : NULL;
-	const bool ok = registry_open(dir, share > REGISTRY_MIN_MAP ? (size_t)share : REGISTRY_MIN_MAP,
-	                              r->class->has_successors, why);
+	bool ok;
 
+	registry_set_labeller(&site_labeller);
+	ok = registry_open(dir, share > REGISTRY_MIN_MAP ? (size_t)share : REGISTRY_MIN_MAP, r->class->has_successors,
+	                   why);
 	free(dir);
 	return ok;
 }

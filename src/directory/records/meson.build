@@ -9,6 +9,7 @@ layer_sources += files(
   'dir_writer.c',
   'frontend_list.c',
   'grant_index.c',
+  'list_index.c',
   'node_table.c',
   'partition_claim.c',
   'record.c',

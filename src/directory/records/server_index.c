@@ -13,12 +13,12 @@
 #include <xxhash.h>
 
 #include "grant_index.h"
+#include "list_index.h"
 #include "location.h"
 #include "record_codec.h"
 #include "record_tables.h"
 
-/* The key of the state, and the beginning of all other keys. */
-#define STATE_KEY BYTES_LIT("\002\000index")
+#define STATE_KEY SERVER_INDEX_KEY
 #define KEY_HEAD (STATE_KEY.n + 1 + sizeof(uint64_t))
 /* Longer names are cut in the key of a run, and never begin a range. */
 #define KEY_NAME_MAX 490
@@ -26,7 +26,8 @@
 #define RANGE_RECORDS 256
 
 enum entry_kind { ENTRY_RANGE = 'd', ENTRY_RUN = 'r' };
-enum phase { PHASE_OUTDATED, PHASE_BUILDING, PHASE_COMPLETE };
+/* Releases without list_index.h use 1 and 2, so each rebuilds the index of the other. */
+enum phase { PHASE_OUTDATED, PHASE_BUILDING = 3, PHASE_COMPLETE };
 
 struct key {
 	uint8_t p[KV_KEY_MAX];
@@ -101,7 +102,8 @@ static void get_state(struct kv_txn *t, struct state *state_r)
 	if (!kv_has_failed(t))
 		(void)kv_get(t, TABLE_DELETED, STATE_KEY, &value);
 	c = cursor_of(value);
-	if (!cursor_u64le(&c, &series) || !cursor_u8(&c, &phase) || phase > PHASE_COMPLETE || series != kv_series(t))
+	if (!cursor_u64le(&c, &series) || !cursor_u8(&c, &phase) || phase < PHASE_BUILDING || phase > PHASE_COMPLETE ||
+	    series != kv_series(t))
 		phase = PHASE_OUTDATED;
 	state_r->phase = (enum phase)phase;
 	key_set(&state_r->next, phase == PHASE_BUILDING ? cursor_rest(&c) : BYTES_NONE);
@@ -159,6 +161,14 @@ static struct indexed_record summarize_stored(struct bytes name, struct bytes va
 	struct record record;
 
 	return record_decode(value, &record) ? summarize(name, &record) : (struct indexed_record){ 0 };
+}
+
+static void change_lists(struct kv_txn *t, struct bytes name, struct bytes value, bool adds)
+{
+	struct record record;
+
+	if (record_decode(value, &record))
+		list_index_change(t, name, &record, adds);
 }
 
 static uint64_t server_of(struct bytes value)
@@ -389,10 +399,14 @@ struct index_update server_index_prepare(struct kv_txn *t, struct bytes name, co
 
 	get_state(t, &state);
 	update.is_needed = is_indexed(&state, name);
-	if (update.is_needed && kv_get(t, TABLE_MAILBOX, name, &value) == KV_OK)
+	if (!update.is_needed)
+		return update;
+	update.after = summarize(name, record);
+	if (kv_get(t, TABLE_MAILBOX, name, &value) == KV_OK) {
 		update.before = summarize_stored(name, value);
-	if (update.is_needed)
-		update.after = summarize(name, record);
+		change_lists(t, name, value, false);
+	}
+	list_index_change(t, name, record, true);
 	return update;
 }
 
@@ -443,6 +457,7 @@ static size_t append_records(struct record_cursor *c, uint64_t server, size_t ma
 		if (record.server != server)
 			break;
 		grant_index_add(c);
+		change_lists(c->txn, c->key, c->value, true);
 		range.count++;
 		list_digest_add(&range.digest, record.digest);
 	}

@@ -7,6 +7,9 @@
 #include "list_digest.h"
 #include "record_store.h"
 
+/* The key of the state, and the beginning of all other keys. */
+#define SERVER_INDEX_KEY BYTES_LIT("\002\000index")
+
 bool server_index_is_complete(struct kv_txn *t);
 /* Index up to MAX more records in the write transaction T. */
 enum kv_result server_index_build(struct kv_txn *t, size_t max);

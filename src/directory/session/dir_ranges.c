@@ -2,6 +2,8 @@
 #include "dir_ranges.h"
 
 #include "grant_index.h"
+#include "list_index.h"
+#include "location.h"
 #include "server_index.h"
 
 #define PAGE_MAX_RECORDS 1000
@@ -10,6 +12,8 @@
 struct page {
 	struct kv_txn *txn;
 	struct bytes tag, to;
+	struct bytes prefix, subject; /* of XPAGE */
+	bool is_damaged;
 	uint64_t room;               /* for records */
 	struct buffer lines, groups; /* the groups each follow a TAB */
 	struct buffer next;
@@ -20,6 +24,8 @@ typedef bool page_fn(struct page *p, struct bytes from);
 /* False: the page ends before KEY. */
 static bool page_admits(struct page *p, struct bytes key)
 {
+	if (!bytes_starts(key, p->prefix))
+		return false;
 	if (p->room > 0 && p->lines.n + p->groups.n < PAGE_MAX_BYTES &&
 	    (p->to.n == 0 || bytes_compare(key, p->to) < 0)) {
 		p->room--;
@@ -81,6 +87,54 @@ static bool read_groups(struct page *p, struct bytes from)
 	return true;
 }
 
+static bool read_of_server(struct page *p, struct bytes from)
+{
+	struct record_cursor c;
+	struct record record;
+	struct bytes name;
+
+	for (record_cursor_open(p->txn, from, false, &c); record_cursor_get(&c, &name, &record);
+	     server_index_next(&c, p->subject)) {
+		if (!location_same_server(location_of(record.location).server, p->subject))
+			continue;
+		if (!page_admits(p, name))
+			break;
+		page_add(p, name, &record);
+	}
+	return record_cursor_close(&c);
+}
+
+static bool page_add_named(void *arg, struct bytes name)
+{
+	struct page *p = arg;
+	struct record record;
+
+	if (!page_admits(p, name))
+		return false;
+	p->is_damaged = record_get(p->txn, name, &record) != KV_OK;
+	if (!p->is_damaged)
+		page_add(p, name, &record);
+	return !p->is_damaged;
+}
+
+static bool read_shared(struct page *p, struct bytes from)
+{
+	list_index_each_shared(p->txn, from, page_add_named, p);
+	return !p->is_damaged;
+}
+
+static bool read_naming_group(struct page *p, struct bytes from)
+{
+	list_index_each_naming(p->txn, p->subject, from, page_add_named, p);
+	return !p->is_damaged;
+}
+
+static bool read_locations(struct page *p, struct bytes from)
+{
+	list_index_write_locations(p->txn, &p->next);
+	return true;
+}
+
 static void send_page(struct dir_session *s, struct page *p)
 {
 	buffer_add(&p->next, buffer_bytes(&p->groups));
@@ -90,8 +144,12 @@ static void send_page(struct dir_session *s, struct page *p)
 
 static void answer_range(struct dir_session *s, const struct mupdate_line *line, page_fn *read)
 {
+	const bool has_choice = line->count > 4;
+	const struct bytes from = line->count > 0 ? bytes_sub(line->args[0], 0, KV_KEY_MAX) : BYTES_NONE;
 	struct page p = { .tag = line->tag,
-		          .to = line->count > 1 ? line->args[1] : BYTES_NONE,
+		          .to = line->count > 1 && !has_choice ? line->args[1] : BYTES_NONE,
+		          .prefix = has_choice ? line->args[1] : BYTES_NONE,
+		          .subject = has_choice ? line->args[4] : BYTES_NONE,
 		          .room = PAGE_MAX_RECORDS };
 
 	if (line->count > 2 && (!bytes_to_u64(line->args[2], PAGE_MAX_RECORDS, &p.room) || p.room == 0)) {
@@ -101,7 +159,7 @@ static void answer_range(struct dir_session *s, const struct mupdate_line *line,
 	p.txn = kv_read(s->dir->kv, NULL);
 	if (p.txn != NULL && read != read_names && !server_index_is_complete(p.txn))
 		dir_answer(s, line->tag, "NO", "the index is still being built");
-	else if (p.txn == NULL || !read(&p, line->args[0]) || kv_has_failed(p.txn))
+	else if (p.txn == NULL || !read(&p, from) || kv_has_failed(p.txn))
 		dir_answer(s, line->tag, "NO", "the directory cannot be read now");
 	else
 		send_page(s, &p);
@@ -124,4 +182,30 @@ void dir_range_of_grants(struct dir_session *s, const struct mupdate_line *line)
 void dir_range_of_groups(struct dir_session *s, const struct mupdate_line *line)
 {
 	answer_range(s, line, read_groups);
+}
+
+void dir_range_of_choice(struct dir_session *s, const struct mupdate_line *line)
+{
+	static const struct {
+		const char *name;
+		page_fn *read;
+	} choices[] = {
+		{ "all", read_names },
+		{ "server", read_of_server },
+		{ "shared", read_shared },
+		{ "group", read_naming_group },
+	};
+
+	for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++) {
+		if (bytes_equal_str(line->args[3], choices[i].name)) {
+			answer_range(s, line, choices[i].read);
+			return;
+		}
+	}
+	dir_answer(s, line->tag, "BAD", "the choice must be all, server, shared or group");
+}
+
+void dir_range_of_locations(struct dir_session *s, const struct mupdate_line *line)
+{
+	answer_range(s, line, read_locations);
 }

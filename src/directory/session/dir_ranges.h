@@ -11,4 +11,9 @@ void dir_range_of_grants(struct dir_session *s, const struct mupdate_line *line)
 /* XGROUPS from */
 void dir_range_of_groups(struct dir_session *s, const struct mupdate_line *line);
 
+/* These two are for commands. XPAGE from prefix max choice subject */
+void dir_range_of_choice(struct dir_session *s, const struct mupdate_line *line);
+/* XLOCATIONS */
+void dir_range_of_locations(struct dir_session *s, const struct mupdate_line *line);
+
 #endif

@@ -8,6 +8,7 @@
 #include "dir_confirm.h"
 #include "dir_etcd.h"
 #include "dir_etcd_registry.h"
+#include "registry_find.h"
 #include "registry_link.h"
 
 /* A command that the registry's thread works on. */
@@ -173,6 +174,22 @@ void dir_registry_list(struct dir_session *s, const struct mupdate_line *line)
 		buffer_clear(&last);
 	add_page(&out, &last, &batch);
 	answer_read(s, line->tag, t, true, &out);
+}
+
+/* XREGFIND label text position */
+void dir_registry_find(struct dir_session *s, const struct mupdate_line *line)
+{
+	const struct registry_query query = { .label = line->args[0], .text = line->args[1] };
+	struct registry_txn *t = registry_read();
+	struct buffer next = { 0 }, batch = { 0 }, out = { 0 };
+	uint64_t position = 0;
+	const bool ok = (line->args[2].n == 0 || bytes_to_u64(line->args[2], UINT32_MAX, &position)) &&
+	                registry_export_found(t, &query, &position, REGISTRY_PAGE_BYTES, &batch);
+
+	if (position > 0)
+		buffer_add_u64(&next, position);
+	add_page(&out, &next, &batch);
+	answer_read(s, line->tag, t, ok, &out);
 }
 
 /* XREGGET keys: one a line. The answer may end before the last one. */

@@ -29,6 +29,7 @@ void dir_registry_put(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_open(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_get(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_since(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_find(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_list(struct dir_session *s, const struct mupdate_line *line);
 
 #endif

@@ -7,6 +7,7 @@
 #include "fe_dav_nodes.h"
 #include "group.h"
 #include "jmap_query.h"
+#include "record_labels.h"
 
 #define MAX_SEARCH_TERMS 16
 
@@ -28,6 +29,7 @@ static const struct {
 struct search_term {
 	unsigned fields;
 	struct bytes text; /* a collation key */
+	struct bytes typed;
 	bool is_anchored, is_exact;
 	struct principal named[2]; /* the user and the group that it names completely; may be empty */
 };
@@ -76,6 +78,7 @@ static bool add_search_term(struct fe_dav_request *r, struct dav_search *s, unsi
 	t = &s->terms[s->count++];
 	*t = (struct search_term){ .fields = fields,
 		                   .text = arena_adopt(&r->arena, &folded),
+		                   .typed = text,
 		                   .is_anchored = bytes_equal_str(type, "starts-with"),
 		                   .is_exact = bytes_equal_str(type, "equals") };
 	if ((fields & (SEARCH_NAME | SEARCH_ADDRESS)) != 0)
@@ -140,6 +143,25 @@ static void consider_principal(void *arg, const struct principal *p)
 		fe_dav_list_principal(&s->listing, p);
 }
 
+/* The index is asked for the longest text if all terms must match, and otherwise for each. */
+static void consider_listed_principals(struct fe_dav_request *r, struct dav_search *s)
+{
+	struct bytes texts[MAX_SEARCH_TERMS] = { 0 };
+	size_t count = 0;
+
+	for (const struct search_term *t = s->terms; t < s->terms + s->count; t++) {
+		const struct bytes text = (t->fields & SEARCH_TYPE) == 0 ? query_text(r->txn, t->typed, s->domain)
+		                                                         : BYTES_NONE;
+
+		if (s->needs_all)
+			texts[0] = text.n > texts[0].n ? text : texts[0];
+		else if (count == 0 || !bytes_equal(text, texts[count - 1]))
+			texts[count++] = text;
+	}
+	for (size_t i = 0; i == 0 || (i < count && texts[i - 1].n >= REGISTRY_MIN_TEXT); i++)
+		principals_each(r->txn, r->fe->config, r->names.user, texts[i], consider_principal, s);
+}
+
 static size_t search_limit_of(const struct xml_node *root)
 {
 	const struct xml_node *ours = xml_child(xml_child(root, NS_DAV, "limit"), NS_DAV, "nresults");
@@ -171,7 +193,7 @@ static void run_dav_search(struct dav_search *s, const struct dav_node *node, co
 	}
 	consider_principal(s, &self);
 	if (principals_are_listed(r->fe->config))
-		principals_each(r->txn, r->fe->config, r->names.user, consider_principal, s);
+		consider_listed_principals(r, s);
 	else if (s->types.n == 0 || bytes_has_word(s->types, BYTES_LIT("ROOM")))
 		principals_each_room(r->txn, r->fe->config, r->names.user, consider_principal, s);
 	fe_dav_end_listing(&s->listing, node->href);

@@ -318,7 +318,8 @@ uint64_t kv_series(struct kv_txn *t)
 	if (!t->has_failed && kv_get(t, t->kv->stamp.table, t->kv->stamp.key, &stamp) == KV_OK &&
 	    stamp.n == 2 * sizeof(uint64_t) && u64_at(stamp.p + sizeof(uint64_t)) == last_commit)
 		return u64_at(stamp.p);
-	return t->kv->stamp.next_series;
+	/* Another process can break a series of a shared file more than once. */
+	return t->kv->stamp.next_series + last_commit;
 }
 
 void kv_put_in_series(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)

@@ -13,4 +13,8 @@
 
 #define USER_USAGE_CALL "Roost/usage"
 
+/* The arguments are { prefix, from, limit }. The data has a line with the internal name of each quota root that has
+ * limits and begins with PREFIX, in order, from the name FROM on. LIMIT is their greatest number, or 0. */
+#define QUOTA_ROOTS_CALL "Roost/quotaRoots"
+
 #endif

@@ -8,5 +8,6 @@ unit_tests = {
   'password_hash': ['login'],
   'sources': ['sources'],
   'registry': ['accounts', 'registry', 'kv'],
+  'registry_index': ['accounts', 'registry', 'kv'],
   'token': ['auth'],
 }

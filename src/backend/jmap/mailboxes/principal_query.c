@@ -8,6 +8,7 @@
 #include "mail_mailbox.h"
 #include "mime.h"
 #include "principal_methods.h"
+#include "record_labels.h"
 #include "registry.h"
 #include "type_private.h"
 
@@ -65,17 +66,40 @@ static bool report_named_candidates(void *arg, json_t *condition)
 	return true;
 }
 
+/* A text that every match of FILTER has in its name or address; it may be empty. */
+static struct bytes required_principal_text(json_t *filter)
+{
+	static const char *const keys[] = { "email", "name", "text" };
+	const enum jmap_operator kind = jmap_filter_operator(filter);
+	json_t *operands = json_object_get(filter, "conditions");
+	struct bytes text = BYTES_NONE;
+
+	for (size_t i = 0; kind == JMAP_CONDITION && text.n == 0 && i < sizeof(keys) / sizeof(keys[0]); i++)
+		text = json_get_bytes(filter, keys[i]);
+	for (size_t i = 0; (kind == JMAP_AND || kind == JMAP_OR) && i < json_array_size(operands); i++) {
+		const struct bytes own = required_principal_text(json_array_get(operands, i));
+
+		if (kind == JMAP_OR && i > 0 && !bytes_equal(own, text))
+			return BYTES_NONE;
+		text = own.n > text.n ? own : text;
+	}
+	return text;
+}
+
 void principal_candidates(struct call *c, json_t *filter, principal_fn *fn, void *arg)
 {
 	struct candidate_walk w = { .call = c, .txn = registry_read(), .fn = fn, .arg = arg };
 	json_t *owners = json_object_get(c->head.arguments, JMAP_OWNED_ACCOUNTS);
+	const struct bytes text = query_text(w.txn, required_principal_text(filter),
+	                                     bytes_of(config_string(c->task.user.server->cfg, "defaultdomain")));
 
 	report_candidate_named(&w, c->task.user.names.user);
 	report_candidate_named(&w, BYTES_LIT("anyone"));
 	for (void *it = json_object_iter(owners); it != NULL; it = json_object_iter_next(owners, it))
 		report_candidate(&w, jmap_iter_key(it));
 	if (principals_are_listed(c->task.user.server->cfg))
-		principals_each(w.txn, c->task.user.server->cfg, c->task.user.names.user, report_listed_candidate, &w);
+		principals_each(w.txn, c->task.user.server->cfg, c->task.user.names.user, text, report_listed_candidate,
+		                &w);
 	else
 		(void)jmap_filter_each(filter, report_named_candidates, &w);
 	registry_end(&w.txn);

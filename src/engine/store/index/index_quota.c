@@ -332,3 +332,10 @@ bool index_next_quota(struct index_scan *s, struct quota *q_r)
 	}
 	return false;
 }
+
+enum kv_result index_quota_root_from(struct kv_txn *t, struct bytes from, struct bytes *root_r)
+{
+	struct bytes value;
+
+	return kv_get_from(t, T_QUOTA, from.n > 0 ? bytes_sub(from, 0, KV_KEY_MAX) : BYTES_LIT("\0"), root_r, &value);
+}

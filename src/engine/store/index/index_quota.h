@@ -29,5 +29,7 @@ bool index_has_quotas(struct kv_txn *t);
 /* The roots whose names begin with PREFIX. */
 void index_scan_quotas(struct kv_txn *t, struct bytes prefix, struct index_scan *s_r);
 bool index_next_quota(struct index_scan *s, struct quota *q_r);
+/* The name of the first root from FROM on. */
+enum kv_result index_quota_root_from(struct kv_txn *t, struct bytes from, struct bytes *root_r);
 
 #endif

@@ -13,6 +13,7 @@
 #include "index_term.h"
 #include "names.h"
 #include "store_view_private.h"
+#include "view_quotas.h"
 
 struct store_view *store_view_open(struct store *s, struct fault *why)
 {
@@ -197,6 +198,20 @@ enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox
 	for (const struct store_view *part = v; part != NULL; part = part->next)
 		txns[set.count++] = part->txn;
 	return view_result(v, index_quota_in_use(&set, mailbox, q_r), why);
+}
+
+bool store_view_next_quota_root(struct store_view *v, struct bytes from, struct bytes *root_r)
+{
+	for (*root_r = BYTES_NONE; v != NULL; v = v->next) {
+		struct bytes root;
+		const enum kv_result r = index_quota_root_from(v->txn, from, &root);
+
+		if (r == KV_FAILED)
+			return false;
+		if (r == KV_OK && (root_r->n == 0 || bytes_compare(root, *root_r) < 0))
+			*root_r = root;
+	}
+	return true;
 }
 
 void store_view_messages(struct store_view *v, mailbox_id_t mailbox, uint32_t from, struct view_messages *it_r)

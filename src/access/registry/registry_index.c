@@ -1,0 +1,389 @@
+/* registry_index.c - each labelled record has a slot. Each label, and each three bytes of text, has the set of the
+ * slots with it, so a query is an intersection. Sets are named by hashes, which keeps display names out of the keys. */
+#include "registry_index.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#include "cursor.h"
+#include "slot_sets.h"
+
+#define INDEX_STAMP BYTES_LIT("h-stamp")
+/* The labeller's version, and then the key at which building continues. */
+#define INDEX_STATE BYTES_LIT("h-state")
+#define ALL_INDEXED BYTES_LIT("\xff")
+#define GRAM_BYTES REGISTRY_MIN_TEXT
+#define SLOT_BYTES 4
+#define ITEM_HEAD 10
+#define MAX_ORDER_BYTES (KV_KEY_MAX - ITEM_HEAD - 1 - SLOT_BYTES)
+#define MAX_QUERY_SETS 64
+#define RECORDS_PER_STEP 512
+#define REMOVALS_PER_STEP 8192
+/* The records themselves need the last free space more than the index does. */
+#define BUILDING_ROOM (16u << 20)
+
+static const struct record_labeller *labeller;
+
+void registry_set_labeller(const struct record_labeller *l)
+{
+	labeller = l;
+}
+
+struct kv *registry_index_attach(struct kv *kv)
+{
+	if (kv != NULL && labeller != NULL)
+		kv_stamp_commits(kv, INDEX_TABLE, INDEX_STAMP);
+	return kv;
+}
+
+/* ---- entries ---- */
+
+struct index_key {
+	uint8_t p[KV_KEY_MAX];
+	size_t n;
+};
+
+static struct bytes extend_key(struct index_key *k, struct bytes text, uint64_t number, size_t width)
+{
+	if (text.n > 0)
+		memcpy(k->p + k->n, text.p, text.n);
+	(void)bytes_write_be(k->p + k->n + text.n, number, width);
+	k->n += text.n + width;
+	return bytes_make(k->p, k->n);
+}
+
+static struct bytes entry_key(struct index_key *k, enum index_entry entry, uint64_t number, size_t width)
+{
+	k->p[0] = INDEX_MARK;
+	k->p[1] = (uint8_t)entry;
+	k->n = 2;
+	return extend_key(k, BYTES_NONE, number, width);
+}
+
+static struct bytes list_key(struct index_key *k, enum index_entry entry, struct bytes list)
+{
+	return entry_key(k, entry, XXH64(list.p, list.n, 0), sizeof(uint64_t));
+}
+
+static struct bytes item_key(struct index_key *k, struct bytes list, struct bytes order, uint32_t slot)
+{
+	(void)list_key(k, INDEX_ITEM, list);
+	return extend_key(k, bytes_sub(order, 0, MAX_ORDER_BYTES), slot, 1 + SLOT_BYTES);
+}
+
+static struct bytes get_stored(struct kv_txn *t, size_t table, struct bytes key)
+{
+	struct bytes value;
+
+	return !kv_has_failed(t) && kv_get(t, table, key, &value) == KV_OK ? value : BYTES_NONE;
+}
+
+/* The first key from FROM on, if it begins with the first HEAD bytes of FROM. */
+static struct bytes first_key(struct kv_txn *t, size_t table, struct bytes from, size_t head)
+{
+	struct bytes key, value;
+
+	if (kv_has_failed(t) || kv_get_from(t, table, from, &key, &value) != KV_OK)
+		return BYTES_NONE;
+	return bytes_starts(key, bytes_sub(from, 0, head)) ? key : BYTES_NONE;
+}
+
+static void set_entry(struct kv_txn *t, struct bytes key, struct bytes value, bool exists)
+{
+	if (!kv_has_failed(t))
+		(void)(exists ? kv_put(t, INDEX_TABLE, key, value) : kv_del(t, INDEX_TABLE, key));
+}
+
+static uint32_t get_entry_number(struct kv_txn *t, struct bytes key)
+{
+	return (uint32_t)bytes_read_be(get_stored(t, INDEX_TABLE, key));
+}
+
+static void set_entry_number(struct kv_txn *t, struct bytes key, uint32_t number)
+{
+	uint8_t value[sizeof(number)];
+
+	(void)bytes_write_be(value, number, sizeof(value));
+	set_entry(t, key, bytes_make(value, sizeof(value)), number != 0);
+}
+
+static struct registry_line indexed_line(struct kv_txn *t, struct bytes key)
+{
+	struct cursor c = cursor_of(get_stored(t, INDEXED_TABLE, key));
+	struct registry_line line = { .key = key };
+
+	if (cursor_u64le(&c, &line.version))
+		line.value = cursor_rest(&c);
+	return line;
+}
+
+/* The records before the result are indexed. Empty: the entries are outdated. */
+static struct bytes indexed_until(struct kv_txn *t)
+{
+	const struct bytes state = labeller != NULL && !kv_has_failed(t) ? kv_get_in_series(t, INDEX_TABLE, INDEX_STATE)
+	                                                                 : BYTES_NONE;
+
+	return state.n > 0 && state.p[0] == labeller->version ? bytes_from(state, 1) : BYTES_NONE;
+}
+
+bool registry_index_is_complete(struct kv_txn *t)
+{
+	return bytes_equal(indexed_until(t), ALL_INDEXED);
+}
+
+static uint32_t set_of_label(struct bytes label)
+{
+	return XXH32(label.p, label.n, 0);
+}
+
+/* Set *SET_R for the next three bytes of *TEXT that are on one line, and advance by one byte. */
+static bool next_gram(struct bytes *text, uint32_t *set_r)
+{
+	while (text->n >= GRAM_BYTES) {
+		const uint8_t *gram = text->p;
+
+		*text = bytes_from(*text, 1);
+		if (memchr(gram, '\n', GRAM_BYTES) == NULL) {
+			*set_r = XXH32(gram, GRAM_BYTES, 1);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* ---- changes ---- */
+
+static uint32_t take_slot(struct kv_txn *t)
+{
+	struct index_key k;
+	const struct bytes free_key = first_key(t, INDEX_TABLE, entry_key(&k, INDEX_FREE, 0, 0), 2);
+	uint32_t slot = (uint32_t)bytes_read_be(bytes_from(free_key, 2));
+
+	if (slot != 0) {
+		set_entry(t, entry_key(&k, INDEX_FREE, slot, SLOT_BYTES), BYTES_NONE, false);
+		return slot;
+	}
+	slot = get_entry_number(t, entry_key(&k, INDEX_LAST, 0, 0)) + 1;
+	set_entry_number(t, entry_key(&k, INDEX_LAST, 0, 0), slot);
+	return slot;
+}
+
+/* Returns the slot of the record KEY, which keeps it only if IS_KEPT. */
+static uint32_t assign_slot(struct kv_txn *t, struct bytes key, bool is_kept)
+{
+	struct index_key own, k;
+	struct bytes slot_key;
+	uint32_t slot;
+
+	(void)entry_key(&own, INDEX_SLOT, 0, 0);
+	slot_key = extend_key(&own, key, 0, 0);
+	slot = get_entry_number(t, slot_key);
+	if ((slot != 0) == is_kept)
+		return slot;
+	if (is_kept)
+		slot = take_slot(t);
+	else
+		set_entry(t, entry_key(&k, INDEX_FREE, slot, SLOT_BYTES), BYTES_NONE, true);
+	set_entry_number(t, slot_key, is_kept ? slot : 0);
+	set_entry(t, entry_key(&k, INDEX_RECORD, slot, SLOT_BYTES), key, is_kept);
+	return slot;
+}
+
+static void write_labels(struct kv_txn *t, uint32_t slot, const struct record_labels *l, bool adds)
+{
+	struct index_key k;
+	uint32_t set;
+
+	for (struct bytes rest = buffer_bytes(&l->text); next_gram(&rest, &set);)
+		slot_set_change(t, set, slot, adds);
+	for (struct bytes rest = buffer_bytes(&l->labels); rest.n > 0;)
+		slot_set_change(t, set_of_label(bytes_cut(&rest, '\n')), slot, adds);
+	for (struct bytes rest = buffer_bytes(&l->lists); rest.n > 0;) {
+		const struct bytes list = bytes_cut(&rest, '\n'), count_key = list_key(&k, INDEX_COUNT, list);
+		const uint32_t count = get_entry_number(t, count_key);
+
+		set_entry_number(t, count_key, adds ? count + 1 : count - 1);
+		set_entry(t, item_key(&k, list, buffer_bytes(&l->order), slot), BYTES_NONE, adds);
+		slot_set_change(t, set_of_label(list), slot, adds);
+	}
+}
+
+static bool are_labels_equal(const struct record_labels *a, const struct record_labels *b)
+{
+	return bytes_equal(buffer_bytes(&a->labels), buffer_bytes(&b->labels)) &&
+	       bytes_equal(buffer_bytes(&a->lists), buffer_bytes(&b->lists)) &&
+	       bytes_equal(buffer_bytes(&a->text), buffer_bytes(&b->text)) &&
+	       bytes_equal(buffer_bytes(&a->order), buffer_bytes(&b->order));
+}
+
+static void free_labels(struct record_labels *l)
+{
+	buffer_fini(&l->labels);
+	buffer_fini(&l->lists);
+	buffer_fini(&l->text);
+	buffer_fini(&l->order);
+}
+
+/* T may lend the values. */
+static void relabel(struct kv_txn *t, struct bytes key, struct bytes old_value, struct bytes new_value)
+{
+	struct record_labels before = { 0 }, after = { 0 };
+
+	if (old_value.n > 0)
+		labeller->label(key, old_value, &before);
+	if (new_value.n > 0)
+		labeller->label(key, new_value, &after);
+	if (!are_labels_equal(&before, &after)) {
+		const uint32_t slot = assign_slot(t, key, after.labels.n + after.lists.n > 0);
+
+		write_labels(t, slot, &before, false);
+		write_labels(t, slot, &after, true);
+	}
+	free_labels(&before);
+	free_labels(&after);
+}
+
+void registry_index_update(struct kv_txn *t, struct bytes key, struct bytes value)
+{
+	for (size_t i = 0; labeller != NULL && labeller->kinds[i] != NULL; i++) {
+		if (bytes_starts(key, bytes_of(labeller->kinds[i])) && bytes_compare(key, indexed_until(t)) < 0)
+			relabel(t, key, indexed_line(t, key).value, value);
+	}
+}
+
+/* ---- building ---- */
+
+static struct bytes copy_key(struct index_key *k, struct bytes key)
+{
+	k->n = 0;
+	return extend_key(k, key, 0, 0);
+}
+
+/* Returns whether none is left. */
+static bool remove_outdated_entries(struct kv_txn *t)
+{
+	const uint8_t mark = INDEX_MARK;
+	struct index_key k;
+
+	set_entry(t, INDEX_STATE, BYTES_NONE, false);
+	for (size_t i = 0; i < REMOVALS_PER_STEP; i++) {
+		const struct bytes key = copy_key(&k, first_key(t, INDEX_TABLE, bytes_make(&mark, 1), 1));
+
+		if (key.n == 0)
+			return true;
+		set_entry(t, key, BYTES_NONE, false);
+	}
+	return false;
+}
+
+/* The first record from FROM on that is of a labelled kind, or ALL_INDEXED. */
+static struct bytes next_to_index(struct kv_txn *t, struct bytes from)
+{
+	for (size_t i = 0; labeller->kinds[i] != NULL; i++) {
+		const struct bytes kind = bytes_of(labeller->kinds[i]);
+		const struct bytes key = first_key(t, INDEXED_TABLE, bytes_compare(from, kind) > 0 ? from : kind, 0);
+
+		if (bytes_starts(key, kind))
+			return key;
+	}
+	return ALL_INDEXED;
+}
+
+static void index_more_records(struct kv_txn *t)
+{
+	struct buffer state = { 0 };
+	struct index_key k;
+	struct bytes key = copy_key(&k, next_to_index(t, indexed_until(t)));
+
+	for (size_t i = 0; i < RECORDS_PER_STEP && !bytes_equal(key, ALL_INDEXED); i++) {
+		relabel(t, key, BYTES_NONE, indexed_line(t, key).value);
+		key = copy_key(&k, next_to_index(t, extend_key(&k, BYTES_NONE, 0, 1)));
+	}
+	buffer_add_u8(&state, labeller->version);
+	buffer_add(&state, key);
+	kv_put_in_series(t, INDEX_TABLE, INDEX_STATE, buffer_bytes(&state));
+	buffer_fini(&state);
+}
+
+bool registry_index_build(struct kv *kv)
+{
+	struct kv_txn *t = labeller != NULL ? kv_read(kv, NULL) : NULL;
+	const bool is_needed = t != NULL && !registry_index_is_complete(t);
+	uint64_t used, room;
+	struct fault why;
+
+	kv_end(&t);
+	if (!is_needed)
+		return false;
+	kv_estimate(kv, &used, &room);
+	if (room < BUILDING_ROOM || (t = kv_write(kv, &why)) == NULL)
+		return false;
+	if (indexed_until(t).n > 0 || remove_outdated_entries(t))
+		index_more_records(t);
+	return kv_commit(&t, &why);
+}
+
+/* ---- reading ---- */
+
+struct slot_reader {
+	struct kv_txn *t;
+	struct index_lookup *lookup;
+};
+
+static bool pass_slot(void *arg, uint32_t slot)
+{
+	const struct slot_reader *r = arg;
+	struct index_key k;
+	const struct bytes key = get_stored(r->t, INDEX_TABLE, entry_key(&k, INDEX_RECORD, slot, SLOT_BYTES));
+	const struct registry_line line = indexed_line(r->t, key);
+
+	if (line.value.n == 0 || r->lookup->fn(r->lookup->arg, &line))
+		return !kv_has_failed(r->t);
+	r->lookup->position = slot + 1;
+	return false;
+}
+
+static void read_matches(struct slot_reader *r, const struct registry_query *q)
+{
+	const uint32_t first = (uint32_t)r->lookup->position;
+	uint32_t sets[MAX_QUERY_SETS] = { set_of_label(q->label) };
+	size_t count = 1;
+
+	for (struct bytes rest = q->text; count < MAX_QUERY_SETS && next_gram(&rest, &sets[count]);)
+		count++;
+	r->lookup->position = 0;
+	slot_sets_intersect(r->t, sets, count, first, pass_slot, r);
+}
+
+static void read_list(struct slot_reader *r, struct registry_page *p)
+{
+	const struct bytes after = p->is_reversed && p->after.n == 0 ? ALL_INDEXED : p->after;
+	struct index_key k;
+	struct bytes from, key, value;
+
+	p->total = get_entry_number(r->t, list_key(&k, INDEX_COUNT, p->list));
+	from = item_key(&k, p->list, after, p->is_reversed ? 0 : UINT32_MAX);
+	while ((p->is_reversed ? kv_before : kv_get_from)(r->t, INDEX_TABLE, from, &key, &value) == KV_OK &&
+	       bytes_starts(key, bytes_sub(from, 0, ITEM_HEAD))) {
+		const uint32_t slot = (uint32_t)bytes_read_be(bytes_from(key, key.n - SLOT_BYTES));
+
+		k.n = 0;
+		from = extend_key(&k, bytes_sub(key, 0, key.n - SLOT_BYTES), p->is_reversed ? slot : slot + 1,
+		                  SLOT_BYTES);
+		if (!pass_slot(r, slot))
+			break;
+	}
+}
+
+bool registry_index_look_up(struct kv_txn *t, struct index_lookup *l)
+{
+	struct slot_reader r = { t, l };
+
+	if (!registry_index_is_complete(t))
+		return false;
+	if (l->page != NULL)
+		read_list(&r, l->page);
+	else
+		read_matches(&r, l->query);
+	return true;
+}

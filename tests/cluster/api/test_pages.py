@@ -1,0 +1,51 @@
+"""Pages that are cut at their source add up to the complete list, and the indexes behind them follow changes."""
+import pytest
+
+import api_site
+from roost import status, wait_for
+
+
+@pytest.fixture(scope="module")
+def site():
+    site = api_site.start()
+    for number, domain in enumerate(["", "@one.example", "@two.example"] * 2):
+        server = "backend" + "ab"[number % 2]
+        site.admin.post("/users", {"name": f"u{number}{domain}", "quota": "1M", "server": server})
+        site.admin.post("/folders", {"name": f"f{number}{domain}", "server": server})
+    site.admin.patch("/folders/f0/quota", {"max_messages": 5})
+    site.admin.patch("/folders/user%2Fu0%2FSent/quota", {"quota": "1M"})
+    yield site
+    site.m.stop()
+
+
+def names(api, path, **query):
+    return [item["name"] for item in api.items(path, **query)]
+
+
+@pytest.mark.parametrize("path, query, count", [
+    ("/quotas", {}, 9), ("/quotas", {"all": True}, 10), ("/quotas", {"domain": "one.example"}, 4), ("/folders", {}, 7), ("/folders", {"domain": "two.example"}, 2),
+    ("/mailboxes", {"server": "backendb", "q": "f1"}, 1), ("/users", {"reverse": True}, 12), ("/users", {"domain": "two.example"}, 4)])
+def test_pages_have_each_item_once(site, path, query, count):
+    complete = names(site.admin, path, **query)
+    assert len(complete) == count and complete == sorted(complete, reverse="reverse" in query)
+    for limit in 1, 4:
+        assert sorted(names(site.admin, path, limit=limit, **query)) == sorted(complete)
+
+
+def test_the_cursor_of_an_earlier_release(site):
+    assert names(site.admin, "/folders", after="f3") == ["f4@one.example", "f5@two.example"]
+
+
+def test_lists_follow_a_move_a_rename_and_a_purge(site):
+    def users_by_server():
+        return [partition["users"] for partition in site.admin.get("/partitions")["items"]]
+
+    site.admin.post("/users", {"name": "wilma", "quota": "1M", "server": "backenda"})
+    site.admin.post("/users/wilma/move", {"server": "backendb"})
+    site.admin.patch("/users/wilma", {"name": "betty", "disabled": True})
+    assert users_by_server() == [9, 4] and names(site.admin, "/quotas").count("betty") == 1
+    assert [names(site.admin, "/users", q=text, blocked=True) for text in ("ilm", "etty@example.o")] == [[], ["betty"]]
+    site.admin.post("/users/betty/purge")
+    wait_for(lambda: status(site.front)["registry"]["erased"], "the frontend has erased its copy")
+    assert status(site.front)["registry"]["indexed"]
+    assert users_by_server() == [9, 3] and site.admin.get("/users", blocked=True)["total"] == 0

@@ -1,0 +1,188 @@
+/* test_registry_index.c - the index finds what a scan finds, after any changes and while it is rebuilt. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "account.h"
+#include "record_labels.h"
+#include "registry_index.h"
+#include "registry_store.h"
+#include "slot_sets.h"
+
+#define ACCOUNTS 1300 /* more than two steps of building */
+
+static struct kv *copy;
+static struct registry_view view;
+
+static void build(void)
+{
+	while (registry_index_build(copy))
+		continue;
+}
+
+static int open_copy(void **state)
+{
+	struct fault why;
+
+	registry_set_labeller(&site_labeller);
+	view.kv = copy = registry_store_open_temporary(64u << 20, &why);
+	build();
+	return 0;
+}
+
+static int close_copy(void **state)
+{
+	kv_close(&copy);
+	return 0;
+}
+
+/* Write every STEPth account below END. Without a DISPLAY_NAME, remove them. */
+static void write_accounts(unsigned end, unsigned step, const char *display_name)
+{
+	static unsigned version;
+	struct buffer batch = { 0 }, changed = { 0 };
+	struct fault why;
+	struct kv_txn *t = kv_write(copy, &why);
+
+	for (unsigned i = 0; i < end; i += step) {
+		buffer_addf(&batch, "account/%u\t%u\t", i, ++version);
+		if (display_name != NULL)
+			buffer_addf(&batch, "{\"name\":\"u%04u%s\",\"display_name\":\"%s\"}", i,
+			            i % 2 ? "@Odd.example" : "", display_name);
+		buffer_add_u8(&batch, '\n');
+	}
+	registry_store_merge(t, buffer_bytes(&batch), true, &changed);
+	assert_true(kv_commit(&t, &why));
+	buffer_fini(&batch);
+	buffer_fini(&changed);
+}
+
+static bool count_record(void *count, struct bytes name, struct bytes record)
+{
+	++*(size_t *)count;
+	return true;
+}
+
+static size_t count_found(const char *text)
+{
+	struct registry_txn *t = registry_txn_new(&registry_store_source, &view);
+	const struct registry_query q = { ACCOUNT_RECORDS, BYTES_LIT(LABEL_USERS),
+		                          query_text(t, bytes_of(text), BYTES_LIT("home.test")) };
+	size_t count = 0;
+
+	registry_find(t, &q, count_record, &count);
+	registry_end(&t);
+	kv_end(&view.txn);
+	return count;
+}
+
+static bool note_id(void *ids, struct bytes name, struct bytes record)
+{
+	buffer_addf(ids, "%.*s ", BYTES_FMT(name));
+	return true;
+}
+
+static void expect_page(const char *list, const char *after, bool is_reversed, const char *wanted, uint64_t total)
+{
+	struct registry_txn *t = registry_txn_new(&registry_store_source, &view);
+	struct registry_page page = { ACCOUNT_RECORDS, bytes_of(list), bytes_of(after), is_reversed, 0 };
+	struct buffer ids = { 0 };
+
+	assert_true(registry_page(t, &page, note_id, &ids));
+	assert_string_equal(registry_adopt(t, &ids), wanted);
+	assert_int_equal(page.total, total);
+	registry_end(&t);
+	kv_end(&view.txn);
+}
+
+static void lists_are_ordered_and_counted(void **state)
+{
+	write_accounts(12, 1, "");
+	write_accounts(12, 3, NULL);
+	expect_page("users", "", false, "1 2 4 5 7 8 10 11 ", 8);
+	expect_page("users@", "u0004", false, "8 10 ", 4);
+	expect_page("users@", "u0008", true, "4 2 ", 4);
+	expect_page("users@odd.example", "", true, "11 7 5 1 ", 4);
+	expect_page("rooms", "", true, "", 0);
+}
+
+static void no_spelling_of_a_match_is_missed(void **state)
+{
+	static const char *const texts[] = { "MÜLLER", "mu\xcc\x88ller", "straße",       "ΟΔΌΣ",
+		                             "İnci",   "u0000@",         "u0000@HOME.te" };
+
+	write_accounts(10, 1, "Other");
+	write_accounts(1, 1, "inci Müller STRAẞE οδός");
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		assert_int_equal(count_found(texts[i]), 1);
+	assert_int_equal(count_found("other"), 9);
+	assert_int_equal(count_found("ome.tes"), 10);
+	assert_int_equal(count_found("nobody"), 0);
+}
+
+static void changes_by_another_release_and_during_the_rebuild_are_found(void **state)
+{
+	write_accounts(ACCOUNTS, 1, "First");
+	kv_stamp_commits(copy, 0, BYTES_NONE);
+	registry_set_labeller(NULL);
+	write_accounts(ACCOUNTS, 10, "Second");
+	registry_set_labeller(&site_labeller);
+	(void)registry_index_attach(copy);
+	assert_true(registry_index_build(copy));
+	assert_true(registry_index_build(copy));
+	write_accounts(ACCOUNTS, 20, "Third");
+	write_accounts(ACCOUNTS, 100, NULL);
+	assert_int_equal(count_found("second"), ACCOUNTS - 13);
+	build();
+	assert_int_equal(count_found("first"), ACCOUNTS - 130);
+	assert_int_equal(count_found("second"), 65);
+	assert_int_equal(count_found("third"), 65 - 13);
+	expect_page("users", "u1298", false, "1299 ", ACCOUNTS - 13);
+}
+
+static bool expect_multiple(void *next, uint32_t slot)
+{
+	assert_int_equal(slot, *(uint32_t *)next);
+	*(uint32_t *)next += 7 * 3001;
+	return true;
+}
+
+static void change_multiples(struct kv_txn *t, uint32_t factor, bool are_members)
+{
+	for (uint32_t slot = 0; slot < 8 * SEGMENT_SLOTS; slot += factor)
+		slot_set_change(t, factor, slot, are_members);
+}
+
+static void sets_intersect_across_segments_and_leave_nothing_behind(void **state)
+{
+	struct fault why;
+	struct kv_txn *t = kv_write(copy, &why);
+	const size_t entries = kv_count(t, INDEX_TABLE);
+	uint32_t next = 7 * 3001;
+
+	change_multiples(t, 7, true);
+	change_multiples(t, 3001, true);
+	slot_sets_intersect(t, (uint32_t[]){ 7, 3001 }, 2, 1, expect_multiple, &next);
+	assert_int_equal(next, 4 * 7 * 3001);
+	change_multiples(t, 7, false);
+	change_multiples(t, 3001, false);
+	assert_int_equal(kv_count(t, INDEX_TABLE), entries);
+	kv_end(&t);
+}
+
+#define INDEX_TEST(name) cmocka_unit_test_setup_teardown(name, open_copy, close_copy)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		INDEX_TEST(lists_are_ordered_and_counted),
+		INDEX_TEST(no_spelling_of_a_match_is_missed),
+		INDEX_TEST(changes_by_another_release_and_during_the_rebuild_are_found),
+		INDEX_TEST(sets_intersect_across_segments_and_leave_nothing_behind),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

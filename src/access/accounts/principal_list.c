@@ -1,6 +1,8 @@
 /* principal_list.c - reads principals from the records of accounts and groups. */
 #include "principal_list.h"
 
+#include <xxhash.h>
+
 #include "group.h"
 #include "names.h"
 #include "record_labels.h"
@@ -37,18 +39,19 @@ bool principal_of_account(const struct config *config, struct bytes viewer, cons
 }
 
 struct principal_walk {
-	const struct config *config;
+	const struct config *config; /* NULL: all domains are wanted */
 	struct bytes viewer;
 	principal_fn *fn;
 	void *arg;
 	bool wants_rooms;
+	uint64_t *digest;    /* if set, the sum of a list may be added to it instead of calling FN */
 	struct bytes domain; /* that is being read, as names spell it */
 	struct buffer id, identifier, name;
 };
 
 static bool is_in_walked_domain(const struct principal_walk *w, struct bytes name)
 {
-	return !user_names_have_domains(w->config) ||
+	return w->config == NULL || !user_names_have_domains(w->config) ||
 	       (bytes_equal_nocase(bytes_from(name, bytes_rfind(name, '@') + 1), w->domain) &&
 	        principal_is_in_domain_of(w->config, w->viewer, name));
 }
@@ -87,6 +90,29 @@ static bool report_group_principal(void *arg, struct bytes name, struct bytes re
 	return true;
 }
 
+static bool stop_at_first(void *arg, struct bytes name, struct bytes record)
+{
+	return false;
+}
+
+static void read_principals(struct registry_txn *t, const struct registry_query *q, registry_raw_fn *report,
+                            struct principal_walk *w)
+{
+	struct registry_page page = { .kind = q->kind, .list = q->label };
+
+	if (w->digest != NULL && registry_page(t, &page, stop_at_first, NULL))
+		*w->digest += page.digest;
+	else
+		registry_find(t, q, report, w);
+}
+
+static void end_principal_walk(struct principal_walk *w)
+{
+	buffer_fini(&w->id);
+	buffer_fini(&w->identifier);
+	buffer_fini(&w->name);
+}
+
 static void find_principals(struct registry_txn *t, struct principal_walk *w, struct bytes text)
 {
 	const bool has_domains = user_names_have_domains(w->config);
@@ -95,9 +121,9 @@ static void find_principals(struct registry_txn *t, struct principal_walk *w, st
 	const struct bytes groups = has_domains ? label_in_domain(t, GROUP_RECORDS, w->domain)
 	                                        : BYTES_LIT(GROUP_RECORDS);
 
-	registry_find(t, &(struct registry_query){ ACCOUNT_RECORDS, users, text }, report_user_principal, w);
+	read_principals(t, &(struct registry_query){ ACCOUNT_RECORDS, users, text }, report_user_principal, w);
 	if (!w->wants_rooms)
-		registry_find(t, &(struct registry_query){ GROUP_RECORDS, groups, text }, report_group_principal, w);
+		read_principals(t, &(struct registry_query){ GROUP_RECORDS, groups, text }, report_group_principal, w);
 }
 
 /* Names that are older than `defaultdomain` may include that domain. */
@@ -111,9 +137,7 @@ static void walk_principals(struct registry_txn *t, struct principal_walk w, str
 		w.domain = default_domain;
 		find_principals(t, &w, text);
 	}
-	buffer_fini(&w.id);
-	buffer_fini(&w.identifier);
-	buffer_fini(&w.name);
+	end_principal_walk(&w);
 }
 
 void principals_each(struct registry_txn *t, const struct config *config, struct bytes viewer, struct bytes text,
@@ -130,4 +154,45 @@ void principals_each_room(struct registry_txn *t, const struct config *config, s
 	};
 
 	walk_principals(t, w, BYTES_NONE);
+}
+
+static void add_principal_digest(void *sum, const struct principal *p)
+{
+	const struct bytes parts[] = { p->id, p->identifier, p->name };
+	uint64_t hash = p->is_room;
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		hash = XXH64(parts[i].p, parts[i].n, hash);
+	*(uint64_t *)sum += hash;
+}
+
+uint64_t principals_digest(struct registry_txn *t, const struct config *config, struct bytes viewer)
+{
+	uint64_t sum = 0;
+	const struct principal_walk w = {
+		.config = config, .viewer = viewer, .fn = add_principal_digest, .arg = &sum, .digest = &sum
+	};
+
+	walk_principals(t, w, BYTES_NONE);
+	return sum;
+}
+
+static uint64_t digest_of_record(registry_raw_fn *report, struct bytes name, struct bytes record)
+{
+	uint64_t sum = 0;
+	struct principal_walk w = { .fn = add_principal_digest, .arg = &sum };
+
+	(void)report(&w, name, record);
+	end_principal_walk(&w);
+	return sum;
+}
+
+uint64_t principal_digest_of_account(struct bytes id, struct bytes record)
+{
+	return digest_of_record(report_user_principal, id, record);
+}
+
+uint64_t principal_digest_of_group(struct bytes name)
+{
+	return digest_of_record(report_group_principal, name, BYTES_NONE);
 }

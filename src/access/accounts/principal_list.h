@@ -36,4 +36,10 @@ void principals_each(struct registry_txn *t, const struct config *config, struct
 void principals_each_room(struct registry_txn *t, const struct config *config, struct bytes viewer, principal_fn *fn,
                           void *arg);
 
+/* A number that changes with the results of principals_each(), and is the same on all daemons. */
+uint64_t principals_digest(struct registry_txn *t, const struct config *config, struct bytes viewer);
+/* The shares of single records in it, which the registry's index adds up. */
+uint64_t principal_digest_of_account(struct bytes id, struct bytes record);
+uint64_t principal_digest_of_group(struct bytes name);
+
 #endif

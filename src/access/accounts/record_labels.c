@@ -10,6 +10,7 @@
 #include "domain.h"
 #include "group.h"
 #include "mime.h"
+#include "principal_list.h"
 #include "user_name.h"
 #include "utf8.h"
 
@@ -77,10 +78,12 @@ static void label_record(struct bytes key, struct bytes record, struct record_la
 
 	if (bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS))) {
 		label_account(to, record);
+		to->digest = principal_digest_of_account(name, record);
 		return;
 	}
 	label_owner(to, kind, name);
 	label_name(to, kind, name);
+	to->digest = is_alias ? 0 : principal_digest_of_group(name);
 	if (is_alias && (REGISTRY_RAW_HAS(record, "folders", "") || REGISTRY_RAW_HAS(record, "aliases", "") ||
 	                 REGISTRY_RAW_HAS(record, "domains", "")))
 		buffer_add_str(&to->labels, LABEL_INDIRECT_ALIASES "\n");

@@ -12,6 +12,7 @@ struct record_labels {
 	struct buffer lists; /* labels whose records are also counted, and kept in the order of ORDER */
 	struct buffer text;
 	struct buffer order;
+	uint64_t digest; /* each list has the sum of these */
 };
 
 struct record_labeller {
@@ -43,7 +44,7 @@ struct registry_page {
 	struct bytes list;
 	struct bytes after; /* a value of ORDER; empty: from the beginning */
 	bool is_reversed;
-	uint64_t total; /* is set to the length of the list */
+	uint64_t total, digest; /* are set for the complete list */
 };
 /* Call FN for the records of a list, in its order. False: T has no index of its own, and FN was not called. */
 bool registry_page(struct registry_txn *t, struct registry_page *page, registry_raw_fn *fn, void *arg);

@@ -94,12 +94,12 @@ static void set_entry(struct kv_txn *t, struct bytes key, struct bytes value, bo
 		(void)(exists ? kv_put(t, INDEX_TABLE, key, value) : kv_del(t, INDEX_TABLE, key));
 }
 
-static uint32_t get_entry_number(struct kv_txn *t, struct bytes key)
+static uint64_t get_entry_number(struct kv_txn *t, struct bytes key)
 {
-	return (uint32_t)bytes_read_be(get_stored(t, INDEX_TABLE, key));
+	return bytes_read_be(get_stored(t, INDEX_TABLE, key));
 }
 
-static void set_entry_number(struct kv_txn *t, struct bytes key, uint32_t number)
+static void set_entry_number(struct kv_txn *t, struct bytes key, uint64_t number)
 {
 	uint8_t value[sizeof(number)];
 
@@ -163,7 +163,7 @@ static uint32_t take_slot(struct kv_txn *t)
 		set_entry(t, entry_key(&k, INDEX_FREE, slot, SLOT_BYTES), BYTES_NONE, false);
 		return slot;
 	}
-	slot = get_entry_number(t, entry_key(&k, INDEX_LAST, 0, 0)) + 1;
+	slot = (uint32_t)get_entry_number(t, entry_key(&k, INDEX_LAST, 0, 0)) + 1;
 	set_entry_number(t, entry_key(&k, INDEX_LAST, 0, 0), slot);
 	return slot;
 }
@@ -177,7 +177,7 @@ static uint32_t assign_slot(struct kv_txn *t, struct bytes key, bool is_kept)
 
 	(void)entry_key(&own, INDEX_SLOT, 0, 0);
 	slot_key = extend_key(&own, key, 0, 0);
-	slot = get_entry_number(t, slot_key);
+	slot = (uint32_t)get_entry_number(t, slot_key);
 	if ((slot != 0) == is_kept)
 		return slot;
 	if (is_kept)
@@ -187,6 +187,13 @@ static uint32_t assign_slot(struct kv_txn *t, struct bytes key, bool is_kept)
 	set_entry_number(t, slot_key, is_kept ? slot : 0);
 	set_entry(t, entry_key(&k, INDEX_RECORD, slot, SLOT_BYTES), key, is_kept);
 	return slot;
+}
+
+static void change_sum(struct kv_txn *t, struct bytes key, uint64_t number, bool adds)
+{
+	const uint64_t sum = get_entry_number(t, key);
+
+	set_entry_number(t, key, adds ? sum + number : sum - number);
 }
 
 static void write_labels(struct kv_txn *t, uint32_t slot, const struct record_labels *l, bool adds)
@@ -199,10 +206,10 @@ static void write_labels(struct kv_txn *t, uint32_t slot, const struct record_la
 	for (struct bytes rest = buffer_bytes(&l->labels); rest.n > 0;)
 		slot_set_change(t, set_of_label(bytes_cut(&rest, '\n')), slot, adds);
 	for (struct bytes rest = buffer_bytes(&l->lists); rest.n > 0;) {
-		const struct bytes list = bytes_cut(&rest, '\n'), count_key = list_key(&k, INDEX_COUNT, list);
-		const uint32_t count = get_entry_number(t, count_key);
+		const struct bytes list = bytes_cut(&rest, '\n');
 
-		set_entry_number(t, count_key, adds ? count + 1 : count - 1);
+		change_sum(t, list_key(&k, INDEX_COUNT, list), 1, adds);
+		change_sum(t, list_key(&k, INDEX_DIGEST, list), l->digest, adds);
 		set_entry(t, item_key(&k, list, buffer_bytes(&l->order), slot), BYTES_NONE, adds);
 		slot_set_change(t, set_of_label(list), slot, adds);
 	}
@@ -210,7 +217,7 @@ static void write_labels(struct kv_txn *t, uint32_t slot, const struct record_la
 
 static bool are_labels_equal(const struct record_labels *a, const struct record_labels *b)
 {
-	return bytes_equal(buffer_bytes(&a->labels), buffer_bytes(&b->labels)) &&
+	return a->digest == b->digest && bytes_equal(buffer_bytes(&a->labels), buffer_bytes(&b->labels)) &&
 	       bytes_equal(buffer_bytes(&a->lists), buffer_bytes(&b->lists)) &&
 	       bytes_equal(buffer_bytes(&a->text), buffer_bytes(&b->text)) &&
 	       bytes_equal(buffer_bytes(&a->order), buffer_bytes(&b->order));
@@ -362,6 +369,7 @@ static void read_list(struct slot_reader *r, struct registry_page *p)
 	struct bytes from, key, value;
 
 	p->total = get_entry_number(r->t, list_key(&k, INDEX_COUNT, p->list));
+	p->digest = get_entry_number(r->t, list_key(&k, INDEX_DIGEST, p->list));
 	from = item_key(&k, p->list, after, p->is_reversed ? 0 : UINT32_MAX);
 	while ((p->is_reversed ? kv_before : kv_get_from)(r->t, INDEX_TABLE, from, &key, &value) == KV_OK &&
 	       bytes_starts(key, bytes_sub(from, 0, ITEM_HEAD))) {

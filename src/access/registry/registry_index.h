@@ -15,6 +15,7 @@
 /* The second byte of a key. Numbers are big-endian. */
 enum index_entry {
 	INDEX_COUNT = 'c',  /* list: its length */
+	INDEX_DIGEST = 'd', /* list: the sum of its digests */
 	INDEX_FREE = 'f',   /* slot: it can be used again */
 	INDEX_RECORD = 'k', /* slot: the key of its record */
 	INDEX_ITEM = 'l',   /* list, order, NUL and slot */

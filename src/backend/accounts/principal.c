@@ -1,10 +1,7 @@
 /* principal.c - finds principals in the registry. */
 #include "principal.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "group.h"
 #include "jmap_json.h"
@@ -12,8 +9,6 @@
 #include "map.h"
 #include "registry.h"
 #include "user_name.h"
-
-#define CACHED_DOMAIN_HASHES 256
 
 struct bytes principal_id_of(struct registry_txn *t, const struct config *config, struct bytes identifier)
 {
@@ -104,69 +99,13 @@ bool principal_email(const struct config *config, const struct principal *p, str
 	return true;
 }
 
-/* ---- the hash of a domain's principals; like the registry, its cache belongs to the process ---- */
-
-static pthread_once_t principal_watch_once = PTHREAD_ONCE_INIT;
-static _Atomic uint64_t principal_generation = 1;
-static pthread_mutex_t domain_hashes_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct domain_hash {
-	uint64_t domain, generation, hash;
-} domain_hashes[CACHED_DOMAIN_HASHES];
-
-static void on_principal_changed(void *arg, struct bytes name)
-{
-	principal_generation++;
-}
-
-static void watch_principals(void)
-{
-	registry_watch(ACCOUNT_RECORDS, on_principal_changed, NULL);
-	registry_watch(GROUP_RECORDS, on_principal_changed, NULL);
-}
-
-static void hash_principal(void *arg, const struct principal *p)
-{
-	const struct bytes parts[] = { p->id, p->identifier, p->name };
-	uint64_t hash = p->is_room;
-
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		hash = XXH3_64bits_withSeed(parts[i].p, parts[i].n, hash);
-	*(uint64_t *)arg += hash; /* members list them in different orders */
-}
-
-static bool compute_principals_hash(const struct mail_user *u, uint64_t *hash_r)
+bool principals_hash(const struct mail_user *u, uint64_t *hash_r)
 {
 	struct registry_txn *t = registry_read();
 	bool ok;
 
-	*hash_r = 0;
-	principals_each(t, u->server->cfg, u->names.user, BYTES_NONE, hash_principal, hash_r);
-	ok = !registry_has_failed(t, NULL);
+	*hash_r = principals_digest(t, u->server->cfg, u->names.user);
+	ok = registry_is_certain(t, REGISTRY_TO_READ);
 	registry_end(&t);
 	return ok;
-}
-
-bool principals_hash(const struct mail_user *u, uint64_t *hash_r)
-{
-	const uint64_t domain = map_hash(user_name_domain(u->server->cfg, u->names.user));
-	struct domain_hash *cached = &domain_hashes[domain % CACHED_DOMAIN_HASHES];
-	uint64_t generation;
-	bool is_cached;
-
-	if (!registry_suits(REGISTRY_TO_READ))
-		return false;
-	pthread_once(&principal_watch_once, watch_principals);
-	generation = principal_generation; /* before the records are read */
-	pthread_mutex_lock(&domain_hashes_lock);
-	is_cached = cached->domain == domain && cached->generation == generation;
-	*hash_r = cached->hash;
-	pthread_mutex_unlock(&domain_hashes_lock);
-	if (is_cached)
-		return true;
-	if (!compute_principals_hash(u, hash_r))
-		return false;
-	pthread_mutex_lock(&domain_hashes_lock);
-	*cached = (struct domain_hash){ domain, generation, *hash_r };
-	pthread_mutex_unlock(&domain_hashes_lock);
-	return true;
 }

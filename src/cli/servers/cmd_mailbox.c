@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "chosen_partitions.h"
 #include "cluster.h"
+#include "cluster_pages.h"
 #include "command.h"
 #include "differences.h"
 #include "location.h"
@@ -30,11 +31,36 @@ static void print_record(void *arg, struct bytes name, struct bytes location, bo
 	printer_text(out, "%.*s\t%.*s\t%s\t%.*s\n", BYTES_FMT(name), BYTES_FMT(location), state, BYTES_FMT(acl));
 }
 
+struct server_prefix {
+	struct bytes name;
+	bool begins_another;
+};
+
+static void compare_server_prefix(void *arg, struct bytes location, size_t users, size_t mailboxes)
+{
+	struct server_prefix *p = arg;
+	const struct bytes server = location_of(location).server;
+
+	p->begins_another = p->begins_another || (server.n > p->name.n && bytes_starts_nocase(server, p->name));
+}
+
+/* LIST takes NAME for a prefix of locations, and so reads all records. */
+static bool names_one_server(const struct config *config, struct bytes name)
+{
+	struct server_prefix p = { name, false };
+
+	return name.n > 0 && bytes_find(name, '!') == name.n &&
+	       cluster_count_locations(config, compare_server_prefix, &p) && !p.begins_another;
+}
+
 static bool list_mailboxes(const struct args *a, struct fault *why)
 {
 	struct bytes args[1] = { a->count > 0 ? bytes_of(a->operands[0]) : BYTES_NONE };
+	struct cluster_page page = { .choice = MAILBOXES_OF_SERVER, .subject = args[0], .arena = a->arena };
 
 	printer_list(a->out, "mailboxes", record_columns);
+	if (names_one_server(a->config, args[0]))
+		return cluster_list_page(a->config, &page, print_record, a->out, why);
 	return cluster_command(a->config, "LIST", args, a->count, LIST_MS, print_record, a->out, why);
 }
 

@@ -201,7 +201,7 @@ static void search_in_domain(struct user_scan *s, struct bytes domain, struct by
 	const struct bytes label = q->domain.n > 0 ? label_in_domain(s->t, list, domain) : bytes_of(list);
 	const struct registry_query query = { ACCOUNT_RECORDS, label, query_text(s->t, text, s->default_domain) };
 	const bool is_plain_page = q->limit > 0 && text.n == 0 && !(q->only_rooms && q->only_blocked);
-	struct registry_page page = { ACCOUNT_RECORDS, label, q->after, q->is_reversed, 0 };
+	struct registry_page page = { ACCOUNT_RECORDS, label, q->after, q->is_reversed, 0, 0 };
 	const size_t earlier_total = s->total;
 
 	s->listed_domain = domain;

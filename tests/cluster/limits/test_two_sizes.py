@@ -1,4 +1,5 @@
 """Runs every command and route at two sizes, and compares the records that all processes read, and the bytes that they receive."""
+import contextlib
 import json
 import re
 import subprocess
@@ -12,7 +13,7 @@ from growth_table import NOT_RUN, ROWS
 from roost import ROOST, Murder
 
 SMALL, LARGE = (20, 10), (1500, 400)  # users and groups
-# A daemon's timer may run during any row. One pass over the users or the groups costs more.
+# One pass over the users or the groups costs more.
 SLACK = {"records": 300, "bytes": 20_000}
 
 
@@ -22,32 +23,46 @@ def counts(site):
     return {"records": site.records_read(), "bytes": sum(int(Path(f"/proc/{pid}/io").read_text().split()[1]) for pid in pids)}
 
 
-def measure(users, groups):
-    site, costs = Site(page=5), []
-    site.start()
+@contextlib.contextmanager
+def filled_site(users, groups):
+    site = Site(page=5)
     try:
+        site.start()
         site.add_small_domain()
         site.add_users(users)
         site.add_groups(groups)
-        site.settle()
-        before = counts(site)
-        for row in ROWS:
-            site.run(row)
-            if "&" in row.marks:
-                site.settle()
-            after = counts(site)
-            # Settling reads the directory's log.
-            costs.append({unit: after[unit] - before[unit] for unit in (["records"] if "&" in row.marks else SLACK)})
-            before = after
-        return costs
+        yield site
     finally:
         site.stop()
 
 
+def measure(site):
+    site.values["n"] += 1
+    site.settle()
+    before = counts(site)
+    for row in ROWS:
+        site.run(row)
+        if "&" in row.marks:
+            site.settle()
+        after = counts(site)
+        # Settling reads the directory's log.
+        yield {unit: after[unit] - before[unit] for unit in (["records"] if "&" in row.marks else SLACK)}
+        before = after
+
+
+def excesses(small_costs, site):
+    return {number: f"{row.text}: {small[unit]} {unit}, and then {large[unit]}"
+            for number, (row, small, large) in enumerate(zip(ROWS, small_costs, measure(site))) if "-" not in row.marks
+            for unit in small if large[unit] > small[unit] * (1.5 * LARGE[0] / SMALL[0] if row.reason else 1.5) + SLACK[unit]}
+
+
 def test_no_cost_grows_with_the_site():
-    growing = [f"{row.text}: {small[unit]} {unit}, and then {large[unit]}"
-               for row, small, large in zip(ROWS, measure(*SMALL), measure(*LARGE)) if "-" not in row.marks
-               for unit in small if large[unit] > small[unit] * (1.5 * LARGE[0] / SMALL[0] if row.reason else 1.5) + SLACK[unit]]
+    with filled_site(*SMALL) as site:
+        small_costs = list(measure(site))
+    with filled_site(*LARGE) as site:
+        first = excesses(small_costs, site)
+        # A daemon's periodic work counts for the row during which it runs, but not for the same row twice.
+        growing = first and [text for number, text in excesses(small_costs, site).items() if number in first]
     if growing:
         pytest.fail("\n".join(growing), pytrace=False)
 

@@ -88,7 +88,7 @@ static bool note_id(void *ids, struct bytes name, struct bytes record)
 static void expect_page(const char *list, const char *after, bool is_reversed, const char *wanted, uint64_t total)
 {
 	struct registry_txn *t = registry_txn_new(&registry_store_source, &view);
-	struct registry_page page = { ACCOUNT_RECORDS, bytes_of(list), bytes_of(after), is_reversed, 0 };
+	struct registry_page page = { ACCOUNT_RECORDS, bytes_of(list), bytes_of(after), is_reversed, 0, 0 };
 	struct buffer ids = { 0 };
 
 	assert_true(registry_page(t, &page, note_id, &ids));

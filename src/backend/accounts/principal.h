@@ -18,8 +18,7 @@ const char *principal_type(const struct principal *p);
 /* Append P's address. False, and nothing is appended: it has none. */
 bool principal_email(const struct config *config, const struct principal *p, struct buffer *to);
 
-/* A hash of what principals_each() finds for U. It is kept until an account or a group changes. False: they cannot be
- * read. */
+/* A hash of what principals_each() finds for U. False: they cannot be read. */
 bool principals_hash(const struct mail_user *u, uint64_t *hash_r);
 
 #endif

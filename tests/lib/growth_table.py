@@ -113,15 +113,15 @@ SETTINGS = """
 """
 
 COLLECTION_ROUTES = """
-    POST BASE {"id": "work"}
+    POST BASE {"id": "office"}
     GET BASE
-    PATCH BASE/work {"name": "Work"}
-    PUT BASE/work/shares/boss@one.example {"access": "read"}
-    DELETE BASE/work/shares/boss@one.example
-    POST BASE/work/import $KIND
-    POST BASE/work/export
-    POST BASE/work/rewind {"to": "2001-01-01T00:00:00Z", "dry_run": true}
-    DELETE BASE/work
+    PATCH BASE/office {"name": "Work"}
+    PUT BASE/office/shares/boss@one.example {"access": "read"}
+    DELETE BASE/office/shares/boss@one.example
+    POST BASE/office/import $KIND
+    POST BASE/office/export
+    POST BASE/office/rewind {"to": "2001-01-01T00:00:00Z", "dry_run": true}
+    DELETE BASE/office
 """
 
 COLLECTION_COMMANDS = """

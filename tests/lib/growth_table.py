@@ -1,6 +1,6 @@
 """Every command and route, for test_two_sizes.py and bench/growth. The rows run in order, and can be repeated on the same site.
 
-A row is `roost WORDS`, `[CALLER] METHOD PATH [BODY]`, `imap COMMAND`, `jmap METHOD ARGUMENTS`, `dav TEXT`, or `site FUNCTION` of growth.Site.
+A row is `roost WORDS`, `[CALLER] METHOD PATH [BODY]`, `imap COMMAND`, `jmap METHOD ARGUMENTS`, `dav TEXT`, or `site FUNCTION` of growth_site.Site.
 `<a|b>` makes a row for each alternative, and `-> name=member` keeps a member of the result as $name. $n differs in each round. A row may begin with marks:
 
     -   it only prepares others
@@ -240,7 +240,8 @@ ROWS = [
 ]
 
 NOT_RUN = {
-    "It is a daemon, or starts some": "backend, frontend, mupdate, mupdate etcd, demo, murder, queue serve",
+    "It is a daemon, or starts some": "backend, frontend, mupdate, mupdate etcd, demo, queue serve",
+    "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, user add, user del, archive new-key",
     "It works on a bucket": "archive init, archive drop-holds, adopt-storage",

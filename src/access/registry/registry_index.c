@@ -8,7 +8,7 @@
 #include "cursor.h"
 #include "slot_sets.h"
 
-#define INDEX_STAMP BYTES_LIT("h-stamp")
+#define STAMP_TABLE 2 /* the numbers */
 /* The labeller's version, and then the key at which building continues. */
 #define INDEX_STATE BYTES_LIT("h-state")
 #define ALL_INDEXED BYTES_LIT("\xff")
@@ -32,7 +32,7 @@ void registry_set_labeller(const struct record_labeller *l)
 struct kv *registry_index_attach(struct kv *kv)
 {
 	if (kv != NULL && labeller != NULL)
-		kv_stamp_commits(kv, INDEX_TABLE, INDEX_STAMP);
+		kv_stamp_commits(kv, STAMP_TABLE, BYTES_LIT("stamp"));
 	return kv;
 }
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from api import Api, operations
-from growth import REQUEST, Site
+from growth_site import REQUEST, Site
 from growth_table import NOT_RUN, ROWS
 from roost import ROOST, Murder
 

@@ -9,6 +9,7 @@
 #include "map.h"
 #include "master_call.h"
 #include "order.h"
+#include "user_name.h"
 #include "user_usage_wire.h"
 
 struct proposed_roots {
@@ -19,6 +20,30 @@ struct proposed_roots {
 	size_t count, capacity;
 	bool has_failed;
 };
+
+static void propose_root(struct proposed_roots *r, struct bytes name)
+{
+	if (map_put(&r->seen, name, r) != NULL)
+		return;
+	r->names = arena_grow(r->page->arena, r->names, r->count, &r->capacity, sizeof(*r->names));
+	r->names[r->count++] = arena_copy(r->page->arena, name);
+}
+
+static void propose_listed(void *arg, struct bytes name, struct bytes location, bool is_active, struct bytes acl)
+{
+	propose_root(arg, name);
+}
+
+/* The list warns of users outside their domains, even if they have no limits. */
+static bool propose_misplaced(struct proposed_roots *r)
+{
+	struct cluster_page page = *r->page;
+	struct fault why;
+
+	page.choice = MAILBOXES_MISPLACED;
+	page.limit += page.limit > 0;
+	return !user_names_have_domains(r->config) || cluster_list_page(r->config, &page, propose_listed, r, &why);
+}
 
 static void ask_for_roots(void *arg, struct bytes location, size_t users, size_t mailboxes)
 {
@@ -39,11 +64,8 @@ static void ask_for_roots(void *arg, struct bytes location, size_t users, size_t
 	                                      (json_int_t)(p->limit > 0 ? p->limit + 1 : 0)),
 	                            BYTES_NONE, &why);
 	r->has_failed = response == NULL;
-	for (struct bytes rest = arena_copy(p->arena, buffer_bytes(&call.reply)); rest.n > 0;) {
-		r->names = arena_grow(p->arena, r->names, r->count, &r->capacity, sizeof(*r->names));
-		r->names[r->count] = bytes_cut(&rest, '\n');
-		r->count += map_put(&r->seen, r->names[r->count], r) == NULL;
-	}
+	for (struct bytes rest = buffer_bytes(&call.reply); rest.n > 0;)
+		propose_root(r, bytes_cut(&rest, '\n'));
 	json_decref(response);
 	master_call_close(&call);
 }
@@ -52,7 +74,8 @@ bool quota_roots_list(const struct config *config, struct cluster_page *page, mu
                       struct fault *why)
 {
 	struct proposed_roots r = { .config = config, .page = page };
-	const bool are_known = cluster_count_locations(config, ask_for_roots, &r) && !r.has_failed;
+	const bool are_known = cluster_count_locations(config, ask_for_roots, &r) && !r.has_failed &&
+	                       propose_misplaced(&r);
 	const size_t count = page->limit > 0 && page->limit < r.count ? page->limit : r.count;
 
 	map_fini(&r.servers);

@@ -35,7 +35,7 @@ static void pass_if_on_page(void *arg, struct bytes name, struct bytes location,
 
 static enum directory_outcome ask_for_page(struct page_reader *r)
 {
-	static const char *const choices[] = { "all", "server", "shared", "group" };
+	static const char *const choices[] = { "all", "server", "shared", "group", "misplaced" };
 	struct cluster_page *p = r->page;
 	const size_t left = p->limit > 0 ? p->limit - r->count : MAX_RECORDS_ASKED;
 	const struct bytes args[] = {

@@ -5,7 +5,13 @@
 
 #include "cluster.h"
 
-enum mailbox_choice { MAILBOXES_ALL, MAILBOXES_OF_SERVER, MAILBOXES_SHARED, MAILBOXES_NAMING_GROUP };
+enum mailbox_choice {
+	MAILBOXES_ALL,
+	MAILBOXES_OF_SERVER,
+	MAILBOXES_SHARED,
+	MAILBOXES_NAMING_GROUP,
+	MAILBOXES_MISPLACED
+};
 
 struct cluster_page {
 	enum mailbox_choice choice;
@@ -16,7 +22,7 @@ struct cluster_page {
 	struct arena *arena;  /* for FROM */
 };
 
-/* Give RECORD the mailboxes of one page. With a complete list, LIMIT has no effect. RECORD must test for the last two
+/* Give RECORD the mailboxes of one page. With a complete list, LIMIT has no effect. RECORD must test for the last three
  * choices itself, since it may get other mailboxes too. */
 bool cluster_list_page(const struct config *config, struct cluster_page *page, mupdate_record_fn *record, void *arg,
                        struct fault *why);

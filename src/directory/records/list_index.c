@@ -16,7 +16,7 @@
 #define LIST_KEY_HEAD (SERVER_INDEX_KEY.n + 1 + sizeof(uint64_t))
 #define LIST_NAME_MAX (KV_KEY_MAX - LIST_KEY_HEAD - sizeof(uint64_t))
 
-enum list_entry { LIST_OF_GROUP = 'G', LIST_OF_LOCATIONS = 'L', LIST_OF_SHARED = 'S' };
+enum list_entry { LIST_OF_GROUP = 'G', LIST_OF_LOCATIONS = 'L', LIST_OF_MISPLACED = 'M', LIST_OF_SHARED = 'S' };
 
 static struct bytes list_entry_key(struct arena *a, enum list_entry list, struct bytes group, struct bytes name)
 {
@@ -71,6 +71,16 @@ static void count_location(struct kv_txn *t, struct arena *a, struct bytes name,
 	set_list_entry(t, key, arena_adopt(a, &value), adds || count.mailboxes > 1);
 }
 
+static bool is_misplaced(struct bytes name)
+{
+	const size_t mark = bytes_find(name, '!');
+	size_t offset;
+	const struct bytes owner = names_owner_level(name, &offset);
+
+	return names_is_user_root(name) &&
+	       (bytes_find(owner, '@') < owner.n || (mark < name.n && !bytes_is_ascii(bytes_sub(name, 0, mark))));
+}
+
 void list_index_change(struct kv_txn *t, struct bytes name, const struct record *record, bool adds)
 {
 	struct arena a = { 0 };
@@ -85,6 +95,8 @@ void list_index_change(struct kv_txn *t, struct bytes name, const struct record 
 	count_location(t, &a, name, record->location, adds);
 	if (record->state == RECORD_ACTIVE && names_owner_level(name, &offset).n == 0)
 		set_list_entry(t, list_entry_key(&a, LIST_OF_SHARED, BYTES_NONE, name), name, adds);
+	if (record->state == RECORD_ACTIVE && is_misplaced(name))
+		set_list_entry(t, list_entry_key(&a, LIST_OF_MISPLACED, BYTES_NONE, name), name, adds);
 	while (acl_next(&acl, &who, &rights)) {
 		const struct bytes group = bytes_from(who, bytes_find(who, ':') + 1);
 
@@ -111,6 +123,11 @@ static void each_list_value(struct kv_txn *t, enum list_entry list, struct bytes
 void list_index_each_shared(struct kv_txn *t, struct bytes from, list_index_fn *fn, void *arg)
 {
 	each_list_value(t, LIST_OF_SHARED, BYTES_NONE, from, fn, arg);
+}
+
+void list_index_each_misplaced(struct kv_txn *t, struct bytes from, list_index_fn *fn, void *arg)
+{
+	each_list_value(t, LIST_OF_MISPLACED, BYTES_NONE, from, fn, arg);
 }
 
 void list_index_each_naming(struct kv_txn *t, struct bytes group, struct bytes from, list_index_fn *fn, void *arg)

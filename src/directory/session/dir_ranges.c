@@ -123,6 +123,12 @@ static bool read_shared(struct page *p, struct bytes from)
 	return !p->is_damaged;
 }
 
+static bool read_misplaced(struct page *p, struct bytes from)
+{
+	list_index_each_misplaced(p->txn, from, page_add_named, p);
+	return !p->is_damaged;
+}
+
 static bool read_naming_group(struct page *p, struct bytes from)
 {
 	list_index_each_naming(p->txn, p->subject, from, page_add_named, p);
@@ -190,10 +196,8 @@ void dir_range_of_choice(struct dir_session *s, const struct mupdate_line *line)
 		const char *name;
 		page_fn *read;
 	} choices[] = {
-		{ "all", read_names },
-		{ "server", read_of_server },
-		{ "shared", read_shared },
-		{ "group", read_naming_group },
+		{ "all", read_names },          { "server", read_of_server },    { "shared", read_shared },
+		{ "group", read_naming_group }, { "misplaced", read_misplaced },
 	};
 
 	for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++) {
@@ -202,7 +206,7 @@ void dir_range_of_choice(struct dir_session *s, const struct mupdate_line *line)
 			return;
 		}
 	}
-	dir_answer(s, line->tag, "BAD", "the choice must be all, server, shared or group");
+	dir_answer(s, line->tag, "BAD", "the choice must be all, server, shared, group or misplaced");
 }
 
 void dir_range_of_locations(struct dir_session *s, const struct mupdate_line *line)

@@ -7,6 +7,9 @@ import json
 from mupdate import Mupdate
 from roost import PASSWORD, status, wait_for
 
+# Settings with which the registry forgets within seconds.
+FORGETFUL = {"registry_keep_s": 3, "expunge_delay": 1, "erase_within": 0, "backup_keep_s": 0}
+
 
 class Registry(Mupdate):
     """M has a `mupdate_port`."""

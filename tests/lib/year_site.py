@@ -15,7 +15,7 @@ from local import ADMIN, LocalMurder, has_ended
 from managesieve import ManageSieve
 from promise_clients import TEMPORARY_IMAP
 from promise_cluster import is_disturbed
-from roost import ROOST, Raw, agreed_master, wait_for
+from roost import ROOST, Raw, agreed_master, http, wait_for
 from year_hosts import PATIENCE, Hosts
 
 SERVERS = ("backenda", "backendb")
@@ -83,8 +83,8 @@ class Session(Raw):
 
 
 class Site(LocalMurder):
-    def __init__(self, rng, archive_class):
-        super().__init__(frontends=2, restart=False, settings={"journal_segment_size": "512K"})
+    def __init__(self, rng, archive_class, settings=None):
+        super().__init__(frontends=2, restart=False, settings={"journal_segment_size": "512K", **(settings or {})})
         self.rng, self.down = rng, []
         self.old_directory = None
         self.archive = archive_class and archive_class(self.dir)
@@ -92,6 +92,12 @@ class Site(LocalMurder):
             self.settings = {**self.settings, **self.archive.settings}
         self.expect_event("driver.mailbox.conflict")  # an old directory lists a user at a server that may be slow to reconnect
         self.hosts = Hosts(self, [f"{server}{number}" for server in SERVERS for number in (1, 2)])
+
+    def configure(self, argv, env):
+        super().configure(argv, env)
+        if "registry_keep_s" in self.settings:
+            with open(self.dir + "/mupdate.conf", "a") as f:
+                f.write(f"registry_keep_s: {self.settings['registry_keep_s']}\n")
 
     def __exit__(self, *error):
         with self.archive.server if self.archive else contextlib.nullcontext(), self.hosts:
@@ -244,6 +250,9 @@ class Site(LocalMurder):
         self.wipe("mupdate")
         if is_replaced and self.old_directory:
             shutil.copytree(self.old_directory, self.folder_of("mupdate")[0])
+
+    def horizon(self):
+        return json.loads(http(self.daemon("mupdate")["admin"], "/status.json")[1])["registry"]["horizon"]
 
     def back_up(self, server):
         path = f"{self.dir}/backup-{server}"

@@ -67,7 +67,8 @@ static bool note_former_name(void *arg, const struct change *c)
 void history_former_names(struct registry_txn *t, const struct config *config, const struct account *a,
                           struct buffer *own, struct buffer *reused)
 {
-	change_each(t, 0, note_former_name, &(struct rename_search){ t, config, a, own, reused });
+	change_each_of_account(t, bytes_of(a->id), 0, note_former_name,
+	                       &(struct rename_search){ t, config, a, own, reused });
 }
 
 struct release_search {
@@ -84,15 +85,60 @@ static bool find_release(void *arg, const struct change *c)
 	return s->account == NULL;
 }
 
-bool history_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
-                   struct account *account_r)
+static bool find_logged_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
+                              struct account *account_r)
 {
 	struct release_search s = { .inbox = inbox };
 
-	change_each(t, after, find_release, &s);
+	change_each_of_mailbox(t, inbox, after, find_release, &s);
 	if (s.account == NULL)
 		return history_holder(t, config, inbox, account_r);
 	return s.account[0] != '\0' && account_by_id(t, bytes_of(s.account), account_r);
+}
+
+struct name_proof {
+	struct bytes inbox;
+	uint64_t time;
+	bool had_name;
+};
+
+/* The log does not show when a deleted account was revived. */
+static bool check_name_at_time(void *arg, const struct change *c)
+{
+	struct name_proof *p = arg;
+
+	if (c->kind == CHANGE_MOVE)
+		return true;
+	if (c->number <= p->time)
+		p->had_name = c->kind == CHANGE_RENAME;
+	else
+		p->had_name = p->had_name && bytes_equal_str(p->inbox, c->mailbox);
+	return c->number <= p->time;
+}
+
+bool history_reaches(const struct account *a, uint64_t after)
+{
+	return json_get_number(a->record, HISTORY_BEGINS) <= after;
+}
+
+bool history_is_forgotten(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after)
+{
+	struct name_proof proof = { inbox, after, true };
+	struct account owner;
+
+	if (change_last_forgotten_of(t, inbox) <= after)
+		return false;
+	if (!find_logged_owner(t, config, inbox, after, &owner) || owner.created_us > after ||
+	    !history_reaches(&owner, after))
+		return true;
+	change_each_of_account(t, bytes_of(owner.id), 0, check_name_at_time, &proof);
+	return !proof.had_name;
+}
+
+bool history_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
+                   struct account *account_r)
+{
+	return !history_is_forgotten(t, config, inbox, after) && find_logged_owner(t, config, inbox, after, account_r);
 }
 
 static bool note_deleted_owner(void *arg, const struct change *c)
@@ -108,7 +154,7 @@ bool history_last_deleted(struct registry_txn *t, struct bytes inbox, uint64_t a
 {
 	struct release_search s = { .inbox = inbox, .account = "" };
 
-	change_each(t, after, note_deleted_owner, &s);
+	change_each_of_mailbox(t, inbox, after, note_deleted_owner, &s);
 	return s.account[0] != '\0' && account_by_id(t, bytes_of(s.account), account_r);
 }
 

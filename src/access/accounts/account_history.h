@@ -13,9 +13,15 @@
 /* The account that has INBOX now. */
 bool history_holder(struct registry_txn *t, const struct config *config, struct bytes inbox, struct account *account_r);
 /* The account that had INBOX at AFTER: the first to give up that name since then, else the one that has it now. It may
- * have been deleted, or created later than AFTER. */
+ * have been deleted, or created later than AFTER. False also if the owner is forgotten. */
 bool history_owner(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after,
                    struct account *account_r);
+/* A field of an account that a restore has created again, possibly after it was forgotten: the last change then. */
+#define HISTORY_BEGINS "history_begins"
+/* Whether the log has all changes of A since AFTER. */
+bool history_reaches(const struct account *a, uint64_t after);
+/* Whether INBOX may have belonged at AFTER to an account that has been forgotten. Nobody may inherit its data. */
+bool history_is_forgotten(struct registry_txn *t, const struct config *config, struct bytes inbox, uint64_t after);
 /* The account whose own address was ADDRESS until a rename, unless a user or an alias has that now. */
 bool history_former_holder(struct registry_txn *t, const struct config *config, struct bytes address, struct arena *a,
                            struct account *account_r);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 
 #include "account.h"
 #include "arena.h"
@@ -12,6 +13,8 @@
 #include "words.h"
 
 #define NUMBER_DIGITS 20
+#define RELEASED_RECORDS "released/" /* by a hash of the INBOX's name: { "last": number } */
+#define RELEASED_HASHES 4096
 
 static const char *const kind_names[] = {
 	[CHANGE_RENAME] = "rename", [CHANGE_DELETE] = "delete", [CHANGE_MOVE] = "move"
@@ -110,6 +113,8 @@ struct walk {
 	struct registry_txn *t;
 	change_fn *fn;
 	void *arg;
+	const char *field; /* if it is set, only changes in which it has VALUE are visited */
+	struct bytes value;
 };
 
 static bool visit_change(void *arg, struct bytes name, const json_t *record)
@@ -118,14 +123,74 @@ static bool visit_change(void *arg, struct bytes name, const json_t *record)
 	struct change c;
 	struct search s = { .t = w->t, .change = &c };
 
+	if (w->field != NULL && !bytes_equal_str(w->value, json_get_text(record, w->field)))
+		return true;
 	return read_change(&s, name, record) || w->fn(w->arg, &c);
+}
+
+static void walk_changes(struct walk w, uint64_t number)
+{
+	char name[NUMBER_DIGITS + 1];
+
+	registry_list_tagged(w.t, CHANGE_RECORDS, w.value, name_of(number, name), visit_change, &w);
 }
 
 void change_each(struct registry_txn *t, uint64_t number, change_fn *fn, void *arg)
 {
+	walk_changes((struct walk){ t, fn, arg, NULL, BYTES_NONE }, number);
+}
+
+void change_each_of_account(struct registry_txn *t, struct bytes id, uint64_t number, change_fn *fn, void *arg)
+{
+	walk_changes((struct walk){ t, fn, arg, "account", id }, number);
+}
+
+void change_each_of_mailbox(struct registry_txn *t, struct bytes mailbox, uint64_t number, change_fn *fn, void *arg)
+{
+	walk_changes((struct walk){ t, fn, arg, "mailbox", mailbox }, number);
+}
+
+void change_each_of_kind(struct registry_txn *t, enum change_kind kind, uint64_t number, change_fn *fn, void *arg)
+{
+	walk_changes((struct walk){ t, fn, arg, "kind", bytes_of(kind_names[kind]) }, number);
+}
+
+static struct bytes released_name(struct registry_txn *t, struct bytes inbox, char name[NUMBER_DIGITS + 1])
+{
+	const struct bytes lower = registry_lower(t, inbox);
+
+	(void)snprintf(name, NUMBER_DIGITS + 1, "%03x", (unsigned)(XXH64(lower.p, lower.n, 0) % RELEASED_HASHES));
+	return bytes_of(name);
+}
+
+static void raise_last(json_t *record, uint64_t number)
+{
+	if (json_get_number(record, "last") < number)
+		registry_set_number(record, "last", number);
+}
+
+/* A move does not count, because a partition need not journal that it has passed one. */
+void change_forget(struct registry_txn *t, const struct change *c)
+{
 	char name[NUMBER_DIGITS + 1];
 
-	registry_list(t, CHANGE_RECORDS, BYTES_NONE, name_of(number, name), visit_change, &(struct walk){ t, fn, arg });
+	registry_remove(t, CHANGE_RECORDS, name_of(c->number, name));
+	if (c->kind == CHANGE_MOVE)
+		return;
+	raise_last(registry_edit(t, RELEASED_RECORDS, released_name(t, bytes_of(c->mailbox), name)), c->number);
+	raise_last(registry_edit(t, RELEASED_RECORDS, BYTES_LIT("any")), c->number);
+}
+
+uint64_t change_last_forgotten(struct registry_txn *t)
+{
+	return json_get_number(registry_peek(t, RELEASED_RECORDS, BYTES_LIT("any")), "last");
+}
+
+uint64_t change_last_forgotten_of(struct registry_txn *t, struct bytes inbox)
+{
+	char name[NUMBER_DIGITS + 1];
+
+	return json_get_number(registry_peek(t, RELEASED_RECORDS, released_name(t, inbox, name)), "last");
 }
 
 bool change_job_waits_for(struct registry_txn *t, const struct change *c, const char *server)

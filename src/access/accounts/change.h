@@ -32,6 +32,18 @@ bool change_after(struct registry_txn *t, uint64_t number, struct change *change
 /* Call FN for each change whose number is greater than NUMBER, in order, until it returns false. */
 typedef bool change_fn(void *arg, const struct change *c);
 void change_each(struct registry_txn *t, uint64_t number, change_fn *fn, void *arg);
+/* The same, at the cost of their own number, for the changes of an account, with a MAILBOX, or of a kind. */
+void change_each_of_account(struct registry_txn *t, struct bytes id, uint64_t number, change_fn *fn, void *arg);
+void change_each_of_mailbox(struct registry_txn *t, struct bytes mailbox, uint64_t number, change_fn *fn, void *arg);
+void change_each_of_kind(struct registry_txn *t, enum change_kind kind, uint64_t number, change_fn *fn, void *arg);
+
+/* Remove C from the log. Only in an update. */
+void change_forget(struct registry_txn *t, const struct change *c);
+/* The number of the last rename or deletion that has been forgotten; 0 if there is none. */
+uint64_t change_last_forgotten(struct registry_txn *t);
+/* The same for those of INBOX, whatever its case. It can be too high. */
+uint64_t change_last_forgotten_of(struct registry_txn *t, struct bytes inbox);
+
 /* The number of the last change; 0 if there is none. */
 uint64_t change_last(struct registry_txn *t);
 /* Whether the job of C is open, and still waits for the part of SERVER. */

@@ -23,6 +23,7 @@ layer_sources += files(
   'event_history.c',
   'factors.c',
   'folder_senders.c',
+  'forgetting.c',
   'group.c',
   'guess_counts.c',
   'job_outcome.c',

@@ -1,7 +1,7 @@
 /* audit_log.h - the log of changes, in the registry. An entry is also the job that makes the change, and the answer to
  * a repeated request.
  *
- * The registry never forgets a key, so entries are stored in rings of fixed keys. Changes that users make to their own
+ * The registry keeps removed keys, so entries are stored in rings of fixed keys. Changes that users make to their own
  * accounts have a separate ring, and cannot displace those of administrators. So do the daemons' events
  * (audit_event.h). Within a ring, each entry belongs to a share, which is the operator's or a domain's. Each share has
  * a reserve of entries (audit_reserve.h), and a part of the jobs.

@@ -16,7 +16,7 @@
 #include "registry_index.h"
 #include "registry_position.h"
 #include "registry_problem.h"
-#include "registry_store.h"
+#include "registry_upkeep.h"
 #include "thread.h"
 
 #define MAX_QUEUED_BYTES (64u << 20)
@@ -24,22 +24,20 @@
 /* Event loops read the copy at every login and delivery, so it is kept in memory. */
 #define MAX_LOCKED_BYTES (256u << 20)
 #define MAX_JOBS_PER_COMMIT 256
-#define WRITE_RETRY_MS 5000
-/* Updates wait during an erasure, so a series of purges gets only a part of the thread's time. */
-#define ERASURE_PAUSE_FACTOR 4
 /* How long a position is awaited, once in each outage: for a new connection, and for the comparison after it. */
 #define RECONNECTION_MS 1000
 #define COMPARISON_MS 4000
 /* Allows for a change that another mupdate server has committed to reach this daemon's. */
 #define ETCD_WATCH_MS 1000
 
-enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH };
+enum job_kind { JOB_UPDATE, JOB_COMMIT, JOB_MERGE, JOB_OFFER, JOB_ANSWER, JOB_STATE, JOB_WATCH, JOB_HORIZON };
 
 struct job {
 	struct list in_list;
 	enum job_kind kind;
 	uint64_t number;    /* the id of an answer, or a state */
 	struct buffer text; /* a request, or a batch */
+	struct registry_horizon horizon;
 	size_t queued_bytes;
 	registry_update_fn *decide;
 	registry_watch_fn *watch;
@@ -77,8 +75,8 @@ static struct {
 	struct list watchers; /* jobs of JOB_WATCH */
 	uint64_t last_id;
 	bool has_unlogged_problem;
-	bool is_erasure_due, has_erasure_failed, is_indexing;
-	uint64_t next_erasure_ms;
+	bool is_indexing;
+	struct registry_upkeep upkeep;
 
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t wake;
@@ -277,6 +275,14 @@ void registry_offer(struct bytes batch, registry_done_fn *done, void *arg)
 	submit(new_job(JOB_OFFER, batch, done, arg));
 }
 
+void registry_raise_horizon(struct registry_horizon h, registry_done_fn *done, void *arg)
+{
+	struct job *j = new_job(JOB_HORIZON, BYTES_NONE, done, arg);
+
+	j->horizon = h;
+	submit(j);
+}
+
 void registry_answer(uint64_t id, const struct fault *why)
 {
 	struct job *j = new_job(JOB_ANSWER, BYTES_NONE, NULL, NULL);
@@ -354,6 +360,19 @@ static void run_offer(struct turn *turn, struct job *j)
 	j->text = adopted;
 }
 
+/* A merge that has refuted a record becomes an offer, because the sender needs the tombstone. */
+static void run_merge(struct turn *turn, struct job *j)
+{
+	const size_t start = turn->changed.n;
+
+	/* During a takeover, the other process may have stored a record that is news to this one's watchers. */
+	if (!registry_store_merge(turn->view.txn, buffer_bytes(&j->text), !registry.is_shared, &turn->changed))
+		return;
+	j->kind = JOB_OFFER;
+	buffer_clear(&j->text);
+	buffer_add(&j->text, bytes_from(buffer_bytes(&turn->changed), start));
+}
+
 static void run_job(struct turn *turn, struct job *j)
 {
 	if (j->has_failed)
@@ -363,8 +382,9 @@ static void run_job(struct turn *turn, struct job *j)
 	} else if (j->kind == JOB_OFFER) {
 		run_offer(turn, j);
 	} else if (j->kind == JOB_MERGE) {
-		/* During a takeover, the other process may have stored a record that is news to this one's watchers. */
-		registry_store_merge(turn->view.txn, buffer_bytes(&j->text), !registry.is_shared, &turn->changed);
+		run_merge(turn, j);
+	} else if (j->kind == JOB_HORIZON) {
+		registry_store_raise_horizon(turn->view.txn, j->horizon);
 	} else if (j->kind == JOB_STATE && j->number == REGISTRY_CURRENT && !atomic_load(&registry.is_complete)) {
 		registry_store_set_complete(turn->view.txn);
 	}
@@ -498,42 +518,20 @@ static void run_turn(struct list *jobs)
 	advance_position();
 }
 
-/* While the copies are compared, the records of a purge may arrive in any order. */
-static void erase_if_due(void)
-{
-	const uint64_t began_ms = clock_mono_ms();
-	struct kv_txn *t = registry.is_temporary || atomic_load(&registry.state) != REGISTRY_CURRENT
-	                           ? NULL
-	                           : kv_read(registry.kv, NULL);
-	const uint64_t wanted = t != NULL ? registry_store_wanted_erasure(t) : 0;
-	struct fault why;
-
-	registry.is_erasure_due = wanted != 0 && wanted != registry_store_last_erasure(t);
-	kv_end(&t);
-	if (!registry.is_erasure_due || began_ms < registry.next_erasure_ms)
-		return;
-	registry.is_erasure_due = !registry_store_erase(registry.kv, wanted, &registry.is_stopping, &why);
-	registry.next_erasure_ms = clock_mono_ms() + ERASURE_PAUSE_FACTOR * (clock_mono_ms() - began_ms) +
-	                           (registry.is_erasure_due ? WRITE_RETRY_MS : 0);
-	if (registry.is_erasure_due && !registry.has_erasure_failed && !atomic_load(&registry.is_stopping))
-		log_event(LOG_WARNING, "registry.erasure.delayed", LOG_FAULT(&why));
-	registry.has_erasure_failed = registry.is_erasure_due;
-}
-
 /* Other copies write again in their next comparison, but the mupdate server's may get no further change. */
 static bool needs_trial_write(void)
 {
 	return registry_has_problem() && !registry.is_temporary && registry_is_current();
 }
 
-/* The lock is held. False: it is time for an erasure or a trial write. */
+/* The lock is held. False: it is time for upkeep or a trial write. */
 static bool await_job(void)
 {
 	const uint64_t now_ms = clock_mono_ms();
-	const uint64_t due_ms = registry.is_erasure_due ? registry.next_erasure_ms : now_ms + WRITE_RETRY_MS;
+	const uint64_t due_ms = registry.upkeep.due_ms != 0 ? registry.upkeep.due_ms : now_ms + REGISTRY_WRITE_RETRY_MS;
 	struct timespec deadline;
 
-	if (!registry.is_erasure_due && !needs_trial_write())
+	if (registry.upkeep.due_ms == 0 && !needs_trial_write())
 		return pthread_cond_wait(&registry.wake, &registry.lock) == 0;
 	deadline = clock_deadline(due_ms > now_ms ? due_ms - now_ms : 0);
 	return pthread_cond_clockwait(&registry.wake, &registry.lock, CLOCK_MONOTONIC, &deadline) == 0;
@@ -580,7 +578,8 @@ static void *run(void *unused)
 		else if (needs_trial_write() && registry_store_try_write(registry.kv))
 			set_problem(NULL);
 		registry.is_indexing = registry_index_build(registry.kv);
-		erase_if_due();
+		/* While the copies are compared, the records of a purge may arrive in any order. */
+		registry_upkeep_run(&registry.upkeep, registry.link, !registry.is_temporary && registry_is_current());
 		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
 	}
 	while ((m = list_shift(&registry.queue)) != NULL || (m = list_shift(&registry.watchers)) != NULL)
@@ -616,6 +615,7 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	atomic_store(&registry.outdated_since_ms, clock_mono_ms());
 	list_init(&registry.queue);
 	list_init(&registry.watchers);
+	registry.upkeep = (struct registry_upkeep){ .kv = registry.kv, .is_stopping = &registry.is_stopping };
 	registry.queued_bytes = 0;
 	registry.is_running = true;
 	atomic_store(&registry.is_stopping, false);
@@ -636,13 +636,6 @@ bool registry_open_reader(const char *directory, struct fault *why)
 	atomic_store(&registry.state, REGISTRY_CURRENT);
 	kv_end(&t);
 	return registry_is_complete() || fault_set(why, FAULT_TRANSIENT, "the accounts have not been loaded yet");
-}
-
-void registry_release(struct registry_txn *t)
-{
-	struct registry_view *v = registry_txn_source(t);
-
-	kv_end(&v->txn);
 }
 
 void registry_stop(void)
@@ -684,6 +677,7 @@ void registry_json(struct buffer *to)
 		json_key_u64(to, "stalled_s", lag_ms / 1000);
 	json_key_bool(to, "indexed", t != NULL && registry_index_is_complete(t));
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
+	json_key_u64(to, "horizon", t != NULL ? registry_store_horizon(t).version : 0);
 	if (t != NULL)
 		json_key_u64(to, "erased",
 		             registry.is_temporary ? registry_store_wanted_erasure(t) : registry_store_last_erasure(t));

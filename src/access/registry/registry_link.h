@@ -6,6 +6,7 @@
 #include "copy_age.h"
 #include "registry.h"
 #include "registry_batch.h"
+#include "registry_horizon.h"
 #include "registry_source.h"
 
 /* The MUPDATE extension's level that has the registry's commands. */
@@ -51,6 +52,8 @@ struct registry_link {
 	void (*offer)(struct bytes batch);
 	/* The copy has stored these records. May be NULL. */
 	void (*changed)(struct bytes batch);
+	/* The copy has dropped these tombstones. May be NULL. */
+	void (*forgotten)(struct bytes batch);
 };
 /* LINK lives for ever. */
 void registry_set_link(const struct registry_link *link);
@@ -68,6 +71,8 @@ bool registry_stamp(struct registry_txn *t, struct bytes request, struct buffer 
 /* Comparing copies. Each key belongs to a bucket, whose digest covers the keys and versions in it. */
 
 #define REGISTRY_BUCKETS 1024
+/* Where the horizon begins in the answer to XREGFOLLOW, after the digests and a blank. */
+#define REGISTRY_HORIZON_OFFSET (REGISTRY_BUCKETS * 16 + 1)
 
 /* The digest of a bucket is the exclusive or of these. */
 uint64_t registry_line_digest(const struct registry_line *line);

@@ -13,18 +13,20 @@
 #include "cursor.h"
 #include "kv_erase.h"
 #include "kv_verify.h"
-#include "on_demand.h"
-#include "registry_index.h"
 #include "registry_offline.h"
+#include "registry_shortcuts.h"
+#include "registry_tables.h"
 
-enum table { T_RECORDS = INDEXED_TABLE, T_BUCKETS = INDEX_TABLE, T_NUMBERS, T_COUNT };
 static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 
 #define BUCKET_DIGITS 4 /* of a bucket's name, which also begins the keys of T_BUCKETS */
 #define HIGHEST BYTES_LIT("highest")
 #define COMPLETE BYTES_LIT("complete")
 #define LAST_ERASURE BYTES_LIT("erased")
-#define RECENT BYTES_LIT("v") /* begins the keys of that index: then the version, big-endian, and the record's key */
+#define HORIZON BYTES_LIT("horizon")
+#define ORIGIN BYTES_LIT("origin")
+#define SWEEP BYTES_LIT("sweep") /* the key at which the sweep continues */
+#define RECENT BYTES_LIT("v")    /* begins the keys of that index: then the version, big-endian, and the record's key */
 /* Mupdate servers that share an etcd do not commit in the order of their versions. */
 #define RECENT_MARGIN_US 2000000
 /* A trial write fits into the file's free pages, so it would also succeed on a full disk or in a full map. */
@@ -72,7 +74,7 @@ static void put_number(struct kv_txn *t, struct bytes name, uint64_t number)
 		(void)kv_put(t, T_NUMBERS, name, bytes_make(value, sizeof(value)));
 }
 
-static struct registry_line line_of(struct bytes key, struct bytes stored)
+struct registry_line registry_table_decode(struct bytes key, struct bytes stored)
 {
 	struct registry_line line = { .key = key };
 	struct cursor c = cursor_of(stored);
@@ -82,17 +84,24 @@ static struct registry_line line_of(struct bytes key, struct bytes stored)
 	return line;
 }
 
-static struct registry_line get_line(struct kv_txn *t, struct bytes key)
+struct registry_line registry_table_line(struct kv_txn *t, struct bytes key)
 {
 	struct bytes stored;
 
-	return line_of(key, !kv_has_failed(t) && kv_get(t, T_RECORDS, key, &stored) == KV_OK ? stored : BYTES_NONE);
+	return registry_table_decode(key, !kv_has_failed(t) && kv_get(t, T_RECORDS, key, &stored) == KV_OK
+	                                          ? stored
+	                                          : BYTES_NONE);
 }
 
 static struct bytes bucket_name(size_t bucket, char name[BUCKET_DIGITS + 1])
 {
 	(void)snprintf(name, BUCKET_DIGITS + 1, "%04zu", bucket % REGISTRY_BUCKETS);
 	return bytes_of(name);
+}
+
+static struct bytes bucket_of_key(struct bytes key, char name[BUCKET_DIGITS + 1])
+{
+	return bucket_name(XXH64(key.p, key.n, 0) % REGISTRY_BUCKETS, name);
 }
 
 uint64_t registry_line_digest(const struct registry_line *line)
@@ -137,7 +146,7 @@ static void put_line(struct kv_txn *t, const struct registry_line *line, uint64_
 {
 	const struct registry_line old = { .key = line->key, .version = old_version };
 	char name[BUCKET_DIGITS + 1];
-	const struct bytes bucket = bucket_name(XXH64(line->key.p, line->key.n, 0) % REGISTRY_BUCKETS, name);
+	const struct bytes bucket = bucket_of_key(line->key, name);
 
 	registry_index_update(t, line->key, line->value);
 	put_number(t, bucket, get_number(t, bucket) ^ registry_line_digest(&old) ^ registry_line_digest(line));
@@ -152,16 +161,26 @@ static void put_line(struct kv_txn *t, const struct registry_line *line, uint64_
 	(void)kv_put(t, T_BUCKETS, buffer_bytes(scratch), BYTES_NONE);
 }
 
-void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, struct buffer *current)
+bool registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, struct buffer *current)
 {
+	const uint64_t horizon = kv_has_failed(t) ? 0 : get_number(t, HORIZON);
+	bool has_refuted = false;
 	struct buffer scratch = { 0 };
 	struct registry_line line;
 	uint64_t highest = 0;
 
 	while (!kv_has_failed(t) && registry_batch_next(&batch, &line) && registry_key_is_valid(line.key)) {
-		const uint64_t version = get_line(t, line.key).version;
+		const struct registry_line old = registry_table_line(t, line.key);
+		const uint64_t version = old.version;
 
+		if (version == 0 && registry_horizon_covers(horizon, &line)) {
+			if (line.value.n == 0)
+				continue;
+			line = (struct registry_line){ .key = line.key, .version = horizon + 1 };
+			has_refuted = true;
+		}
 		if (line.version > version) {
+			registry_shortcuts_update(t, &old, &line);
 			put_line(t, &line, version, &scratch);
 			index_line(t, &line, version, &scratch);
 			highest = line.version > highest ? line.version : highest;
@@ -172,6 +191,17 @@ void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, s
 	if (highest > 0 && !kv_has_failed(t) && highest > get_number(t, HIGHEST))
 		put_number(t, HIGHEST, highest);
 	buffer_fini(&scratch);
+	return has_refuted;
+}
+
+/* Copies drop a tombstone at different times, and those of earlier releases never do. */
+static bool is_as_expected(struct kv_txn *t, const struct registry_line *expected)
+{
+	const struct registry_line own = registry_table_line(t, expected->key);
+
+	return own.version == expected->version ||
+	       (own.value.n == 0 && registry_horizon_covers(get_number(t, HORIZON), &own) &&
+	        registry_horizon_covers(get_number(t, HORIZON), expected));
 }
 
 bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer *batch)
@@ -181,7 +211,7 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 	struct registry_line line;
 
 	while (registry_batch_next(&request, &line)) {
-		if (get_line(t, line.key).version != line.version) {
+		if (!is_as_expected(t, &line)) {
 			batch->n = start;
 			return false;
 		}
@@ -190,6 +220,81 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 			registry_batch_add(batch, &line);
 	}
 	return true;
+}
+
+struct registry_horizon registry_store_horizon(struct kv_txn *t)
+{
+	const uint64_t version = get_number(t, HORIZON);
+
+	return (struct registry_horizon){ version, version != 0
+		                                           ? get_number(t, ORIGIN)
+		                                           : registry_table_line(t, BYTES_LIT("site/id")).version };
+}
+
+void registry_store_raise_horizon(struct kv_txn *t, struct registry_horizon h)
+{
+	if (kv_has_failed(t) || h.version <= get_number(t, HORIZON))
+		return;
+	/* New records must be newer than refutations, whatever the clock shows. */
+	if (get_number(t, HIGHEST) <= h.version)
+		put_number(t, HIGHEST, h.version + 1);
+	put_number(t, HORIZON, h.version);
+	put_number(t, ORIGIN, h.origin);
+	if (!kv_has_failed(t))
+		(void)kv_put(t, T_NUMBERS, SWEEP, BYTES_NONE);
+}
+
+static void delete_key(struct kv_txn *t, enum registry_table table, struct bytes key)
+{
+	if (!kv_has_failed(t))
+		(void)kv_del(t, table, key);
+}
+
+static void drop_tombstone(struct kv_txn *t, const struct registry_line *line, struct buffer *scratch)
+{
+	char name[BUCKET_DIGITS + 1];
+	const struct bytes bucket = bucket_of_key(line->key, name);
+
+	put_number(t, bucket, get_number(t, bucket) ^ registry_line_digest(line));
+	delete_key(t, T_RECORDS, line->key);
+	delete_key(t, T_NUMBERS, recent_key(scratch, line->version, line->key));
+	buffer_clear(scratch);
+	buffer_add(scratch, bucket);
+	buffer_add(scratch, line->key);
+	delete_key(t, T_BUCKETS, buffer_bytes(scratch));
+}
+
+bool registry_store_needs_sweep(struct kv_txn *t)
+{
+	struct bytes unused;
+
+	return kv_get(t, T_NUMBERS, SWEEP, &unused) == KV_OK;
+}
+
+void registry_store_sweep(struct kv_txn *t, size_t count, struct buffer *dropped)
+{
+	const uint64_t horizon = get_number(t, HORIZON);
+	struct buffer scratch = { 0 };
+	struct registry_line line;
+	struct bytes key, stored;
+	struct kv_cursor *c = kv_get(t, T_NUMBERS, SWEEP, &key) == KV_OK ? kv_seek(t, T_RECORDS, key, &key, &stored)
+	                                                                 : NULL;
+	bool has_more = c != NULL;
+
+	for (; has_more && count > 0; count--, has_more = kv_next(c, &key, &stored)) {
+		line = registry_table_decode(key, stored);
+		if (line.value.n == 0 && registry_horizon_covers(horizon, &line))
+			registry_batch_add(dropped, &line);
+	}
+	buffer_add(&scratch, has_more ? key : BYTES_NONE);
+	kv_cursor_end(&c);
+	if (has_more)
+		(void)kv_put(t, T_NUMBERS, SWEEP, buffer_bytes(&scratch));
+	else
+		delete_key(t, T_NUMBERS, SWEEP);
+	for (struct bytes rest = buffer_bytes(dropped); !kv_has_failed(t) && registry_batch_next(&rest, &line);)
+		drop_tombstone(t, &line, &scratch);
+	buffer_fini(&scratch);
 }
 
 uint64_t registry_store_highest(struct kv_txn *t)
@@ -222,7 +327,7 @@ bool registry_store_try_write(struct kv *kv)
 
 uint64_t registry_store_wanted_erasure(struct kv_txn *t)
 {
-	return get_line(t, BYTES_LIT(REGISTRY_ERASURE_KEY)).version;
+	return registry_table_line(t, BYTES_LIT(REGISTRY_ERASURE_KEY)).version;
 }
 
 uint64_t registry_store_last_erasure(struct kv_txn *t)
@@ -245,205 +350,6 @@ size_t registry_store_count(struct kv_txn *t)
 	return kv_count(t, T_RECORDS);
 }
 
-/* The source of transactions. */
-
-static bool begin_view(struct registry_view *v, struct fault *why)
-{
-	return v->txn != NULL || (v->txn = kv_read(v->kv, why)) != NULL;
-}
-
-static bool check_view(const struct registry_view *v, struct fault *why)
-{
-	return !kv_has_failed(v->txn) || fault_set(why, FAULT_TRANSIENT, "this daemon's registry cannot be read");
-}
-
-static bool view_get(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why)
-{
-	struct registry_view *v = arg;
-
-	*line_r = (struct registry_line){ .key = key };
-	if (v->kv == NULL)
-		return true;
-	if (!begin_view(v, why))
-		return false;
-	*line_r = get_line(v->txn, key);
-	return check_view(v, why);
-}
-
-static bool view_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
-                      struct fault *why)
-{
-	struct registry_view *v = arg;
-	struct bytes key, stored;
-	struct kv_cursor *c;
-
-	if (v->kv == NULL)
-		return true;
-	if (!begin_view(v, why) || !check_view(v, why))
-		return false;
-	c = kv_seek(v->txn, T_RECORDS, bytes_compare(after, prefix) > 0 ? after : prefix, &key, &stored);
-	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &stored)) {
-		const struct registry_line line = line_of(key, stored);
-
-		if (!bytes_equal(key, after) && !fn(fn_arg, &line))
-			break;
-	}
-	kv_cursor_end(&c);
-	return check_view(v, why);
-}
-
-/* The index knows nothing of a stand-in's records. */
-static bool view_look_up(void *arg, struct index_lookup *l, struct fault *why)
-{
-	struct registry_view *v = arg;
-
-	if (v->kv == NULL || v->awaits_stand_in || (v->stand_in != NULL && (!v->is_complete || v->is_behind)))
-		return true;
-	if (!begin_view(v, why))
-		return false;
-	l->is_answered = registry_index_look_up(v->txn, l);
-	return check_view(v, why);
-}
-
-static bool fail_unfetched(struct fault *why)
-{
-	return fault_set(why, FAULT_TRANSIENT, "this daemon has not yet received the accounts from the mupdate server");
-}
-
-/* The highest version wins, since a directory that was lost has older records than the copy. */
-static bool snapshot_get(void *arg, struct bytes key, struct registry_line *line_r, struct fault *why)
-{
-	struct registry_view *v = arg;
-	struct registry_line fetched;
-	struct bytes text;
-
-	if (!view_get(v, key, line_r, why))
-		return false;
-	if (v->awaits_stand_in)
-		on_demand_count_miss();
-	if (v->stand_in == NULL)
-		return true;
-	buffer_clear(&v->line);
-	if (!v->stand_in->get(v->stand_in->arg, key, &v->line)) {
-		v->has_missed = true;
-		return v->is_complete || fail_unfetched(why);
-	}
-	text = buffer_bytes(&v->line);
-	if (registry_batch_next(&text, &fetched) && fetched.version > line_r->version)
-		*line_r = fetched;
-	return true;
-}
-
-/* A scan of the stand-in, into which the copy's own records are merged. */
-struct merged_scan {
-	struct registry_view *view;
-	struct bytes prefix;
-	struct buffer after;                 /* the last key that FN has received */
-	const struct registry_line *fetched; /* the stand-in's next record; NULL once FN has received that key */
-	registry_line_fn *fn;
-	void *fn_arg;
-	struct fault *why;
-	bool wants_more, ok;
-};
-
-static bool pass_merged_line(struct merged_scan *m, const struct registry_line *line)
-{
-	buffer_clear(&m->after);
-	buffer_add(&m->after, line->key);
-	m->wants_more = m->fn(m->fn_arg, line);
-	return m->wants_more;
-}
-
-static bool merge_own_line(void *arg, const struct registry_line *own)
-{
-	struct merged_scan *m = arg;
-	const int order = bytes_compare(own->key, m->fetched->key);
-
-	if (order < 0)
-		return pass_merged_line(m, own);
-	if (order == 0 && own->version > m->fetched->version) {
-		m->fetched = NULL;
-		(void)pass_merged_line(m, own);
-	}
-	return false;
-}
-
-static bool merge_fetched_line(void *arg, const struct registry_line *fetched)
-{
-	struct merged_scan *m = arg;
-	struct buffer after = { 0 };
-
-	m->fetched = fetched;
-	buffer_add(&after, buffer_bytes(&m->after));
-	m->ok = view_scan(m->view, m->prefix, buffer_bytes(&after), merge_own_line, m, m->why);
-	buffer_fini(&after);
-	return m->ok && m->wants_more && (m->fetched == NULL || pass_merged_line(m, fetched));
-}
-
-/* After a miss, the copy supplies the rest alone. */
-static bool scan_both(struct registry_view *v, struct bytes prefix, struct bytes after, registry_line_fn *fn,
-                      void *fn_arg, struct fault *why)
-{
-	struct merged_scan m = {
-		.view = v, .prefix = prefix, .fn = fn, .fn_arg = fn_arg, .why = why, .wants_more = true, .ok = true
-	};
-
-	buffer_add(&m.after, after);
-	if (!v->stand_in->scan(v->stand_in->arg, prefix, after, merge_fetched_line, &m))
-		v->has_missed = true;
-	if (m.ok && m.wants_more)
-		m.ok = view_scan(v, prefix, buffer_bytes(&m.after), fn, fn_arg, why);
-	buffer_fini(&m.after);
-	return m.ok;
-}
-
-static bool snapshot_scan(void *arg, struct bytes prefix, struct bytes after, registry_line_fn *fn, void *fn_arg,
-                          struct fault *why)
-{
-	struct registry_view *v = arg;
-
-	if (v->awaits_stand_in)
-		on_demand_count_miss();
-	if (v->stand_in == NULL || (v->is_complete && !v->is_behind))
-		return view_scan(v, prefix, after, fn, fn_arg, why);
-	if (v->is_complete)
-		return scan_both(v, prefix, after, fn, fn_arg, why);
-	return v->stand_in->scan(v->stand_in->arg, prefix, after, fn, fn_arg) || fail_unfetched(why);
-}
-
-static bool snapshot_suits(void *arg, enum registry_use use)
-{
-	const struct registry_view *v = arg;
-	const bool is_complete = v->is_complete || v->stand_in != NULL;
-	const bool is_recent = !v->is_behind || (v->stand_in != NULL && !v->has_missed);
-
-	switch (use) {
-	case REGISTRY_TO_READ:
-		return is_complete;
-	case REGISTRY_TO_ADMIT:
-		return is_recent;
-	case REGISTRY_TO_REFUSE:
-		return is_complete && is_recent;
-	case REGISTRY_TO_DESTROY:
-		break;
-	}
-	return is_complete && is_recent && (v->is_current || v->stand_in != NULL);
-}
-
-static void free_view(void *arg)
-{
-	struct registry_view *v = arg;
-
-	buffer_fini(&v->line);
-	kv_end(&v->txn);
-	free(v);
-}
-
-const struct registry_source registry_store_source = { .get = view_get, .scan = view_scan, .look_up = view_look_up };
-const struct registry_source registry_snapshot_source = {
-	.get = snapshot_get, .scan = snapshot_scan, .look_up = view_look_up, .end = free_view, .suits = snapshot_suits
-};
-
 char *registry_directory(const char *configdirectory, const char *role)
 {
 	return must_printf("%s/registry-%s", configdirectory, role);
@@ -461,24 +367,23 @@ bool registry_read_offline(const char *directory, registry_update_fn *fn, void *
 	return ok;
 }
 
-/* NULL: there is no copy, or it cannot be read. */
-static struct kv_txn *tables_of(struct registry_txn *snapshot)
+struct registry_horizon registry_horizon_in(struct registry_txn *t)
 {
-	struct registry_view *v = registry_txn_source(snapshot);
+	struct kv_txn *txn = registry_view_tables(t);
 
-	return v->kv != NULL && begin_view(v, NULL) ? v->txn : NULL;
+	return txn != NULL ? registry_store_horizon(txn) : (struct registry_horizon){ 0 };
 }
 
 bool registry_stamp(struct registry_txn *t, struct bytes request, struct buffer *batch)
 {
-	struct kv_txn *txn = tables_of(t);
+	struct kv_txn *txn = registry_view_tables(t);
 
 	return txn != NULL && registry_store_stamp(txn, request, batch) && !kv_has_failed(txn);
 }
 
 bool registry_digests(struct registry_txn *t, uint64_t digests_r[REGISTRY_BUCKETS])
 {
-	struct kv_txn *txn = tables_of(t);
+	struct kv_txn *txn = registry_view_tables(t);
 	struct bytes name, value;
 	struct kv_cursor *c = txn != NULL ? kv_seek(txn, T_NUMBERS, BYTES_NONE, &name, &value) : NULL;
 	uint64_t bucket;
@@ -486,14 +391,14 @@ bool registry_digests(struct registry_txn *t, uint64_t digests_r[REGISTRY_BUCKET
 	memset(digests_r, 0, REGISTRY_BUCKETS * sizeof(digests_r[0]));
 	for (bool has = c != NULL; has && bytes_to_u64(name, REGISTRY_BUCKETS - 1, &bucket);
 	     has = kv_next(c, &name, &value))
-		digests_r[bucket] = line_of(name, value).version;
+		digests_r[bucket] = registry_table_decode(name, value).version;
 	kv_cursor_end(&c);
 	return txn != NULL && !kv_has_failed(txn);
 }
 
 void registry_recent_position(struct registry_txn *t, struct buffer *position)
 {
-	struct kv_txn *txn = tables_of(t);
+	struct kv_txn *txn = registry_view_tables(t);
 	const uint64_t highest = txn != NULL ? get_number(txn, HIGHEST) : 0;
 
 	buffer_clear(position);
@@ -506,7 +411,7 @@ bool registry_export_recent(struct registry_txn *t, struct buffer *position, str
 {
 	const struct bytes from = buffer_bytes(position);
 	const size_t space = bytes_find(from, ' ');
-	struct kv_txn *txn = tables_of(t);
+	struct kv_txn *txn = registry_view_tables(t);
 	struct buffer scratch = { 0 };
 	struct bytes key, unused;
 	struct kv_cursor *c;
@@ -519,7 +424,7 @@ bool registry_export_recent(struct registry_txn *t, struct buffer *position, str
 	c = kv_seek(txn, T_NUMBERS, recent_key(&scratch, version, bytes_from(from, space + 1)), &key, &unused);
 	buffer_clear(position);
 	for (bool has = c != NULL; has && position->n == 0; has = kv_next(c, &key, &unused)) {
-		const struct registry_line line = get_line(txn, bytes_from(key, RECENT.n + sizeof(version)));
+		const struct registry_line line = registry_table_line(txn, bytes_from(key, RECENT.n + sizeof(version)));
 
 		if (!bytes_equal(key, recent_key(&scratch, line.version, line.key)))
 			continue; /* a released version has changed the record */
@@ -555,7 +460,7 @@ static bool skip_to_wanted(struct kv_cursor *c, struct bytes wanted, struct byte
 
 bool registry_export_buckets(struct registry_txn *t, struct bytes wanted, struct buffer *position, struct buffer *batch)
 {
-	struct kv_txn *txn = tables_of(t);
+	struct kv_txn *txn = registry_view_tables(t);
 	struct bytes key, unused;
 	struct kv_cursor *c = NULL;
 
@@ -564,7 +469,7 @@ bool registry_export_buckets(struct registry_txn *t, struct bytes wanted, struct
 	c = kv_seek(txn, T_BUCKETS, bytes_sub(buffer_bytes(position), 0, KV_KEY_MAX), &key, &unused);
 	buffer_clear(position);
 	for (bool has = c != NULL; has && skip_to_wanted(c, wanted, &key); has = kv_next(c, &key, &unused)) {
-		const struct registry_line line = get_line(txn, bytes_from(key, BUCKET_DIGITS));
+		const struct registry_line line = registry_table_line(txn, bytes_from(key, BUCKET_DIGITS));
 
 		if (batch->n >= REGISTRY_PAGE_BYTES) {
 			buffer_add(position, key);

@@ -24,6 +24,9 @@ extern const struct registry_source registry_store_source;
 /* The same for a view that the transaction owns. */
 extern const struct registry_source registry_snapshot_source;
 
+/* The tables of a transaction with one of these sources. NULL: there is no copy, or it cannot be read. */
+struct kv_txn *registry_view_tables(struct registry_txn *snapshot);
+
 /* registry_age.c. The stand-in, if this thread can use it now; else NULL. */
 const struct registry_stand_in *registry_available_stand_in(void);
 /* Fill in how recent V is, before it reads. */
@@ -36,10 +39,18 @@ struct kv *registry_store_open_reader(const char *dir, struct fault *why);
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why);
 
 /* Store the lines of BATCH that are newer. Append to CURRENT those that the copy has afterwards, or with ONLY_NEW those
- * that it did not have before. */
-void registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, struct buffer *current);
+ * that it did not have before. CURRENT also gets the tombstones that refute lines; returns whether there are any. */
+bool registry_store_merge(struct kv_txn *t, struct bytes batch, bool only_new, struct buffer *current);
 /* Whether the versions in REQUEST are the copy's. If so, append its changes to BATCH with a new version. */
 bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer *batch);
+
+struct registry_horizon registry_store_horizon(struct kv_txn *t);
+/* See registry_raise_horizon(). */
+void registry_store_raise_horizon(struct kv_txn *t, struct registry_horizon h);
+/* Whether the sweep that follows a new horizon has yet to end. */
+bool registry_store_needs_sweep(struct kv_txn *t);
+/* Continue it with COUNT records, and append the tombstones that it drops to DROPPED, which is empty. */
+void registry_store_sweep(struct kv_txn *t, size_t count, struct buffer *dropped);
 
 /* The highest version of a record. */
 uint64_t registry_store_highest(struct kv_txn *t);

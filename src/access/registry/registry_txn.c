@@ -227,12 +227,49 @@ static void scan(struct registry_txn *t, struct bytes prefix, struct bytes after
 	}
 }
 
+static void run_selection(struct registry_txn *t, struct registry_selection q, registry_line_fn *fn, void *arg)
+{
+	struct fault why;
+
+	q.after = bytes_sub(q.after, 0, REGISTRY_MAX_KEY);
+	if (t->source->select == NULL) {
+		scan(t, q.prefix, q.after, fn, arg);
+	} else if (!t->has_failed && q.prefix.n <= REGISTRY_MAX_KEY && !t->source->select(t->arg, &q, fn, arg, &why)) {
+		t->has_failed = true;
+		t->why = why;
+	}
+}
+
+static struct registry_selection selection_of(struct registry_txn *t, const char *kind, struct bytes prefix,
+                                              struct bytes after)
+{
+	return (struct registry_selection){ .prefix = key_of(t, kind, prefix),
+		                            .after = after.n > 0 ? key_of(t, kind, after) : BYTES_NONE };
+}
+
 void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
                    registry_list_fn *fn, void *arg)
 {
 	struct listing l = { .t = t, .kind_length = bytes_of(kind).n, .fn = fn, .arg = arg };
 
-	scan(t, key_of(t, kind, prefix), after.n > 0 ? key_of(t, kind, after) : BYTES_NONE, list_line, &l);
+	run_selection(t, selection_of(t, kind, prefix, after), list_line, &l);
+}
+
+void registry_list_all(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
+                       registry_list_fn *fn, void *arg)
+{
+	const struct registry_selection q = selection_of(t, kind, prefix, after);
+
+	scan(t, q.prefix, q.after, list_line, &(struct listing){ t, bytes_of(kind).n, fn, arg });
+}
+
+void registry_list_tagged(struct registry_txn *t, const char *kind, struct bytes tag, struct bytes after,
+                          registry_list_fn *fn, void *arg)
+{
+	struct registry_selection q = selection_of(t, kind, BYTES_NONE, after);
+
+	q.tag = tag;
+	run_selection(t, q, list_line, &(struct listing){ t, bytes_of(kind).n, fn, arg });
 }
 
 bool registry_txn_look_up(struct registry_txn *t, struct index_lookup *l)
@@ -276,7 +313,7 @@ void registry_list_raw(struct registry_txn *t, const char *kind, struct bytes pr
 {
 	struct raw_listing l = { .kind_length = bytes_of(kind).n, .fn = fn, .arg = arg };
 
-	scan(t, key_of(t, kind, prefix), after.n > 0 ? key_of(t, kind, after) : BYTES_NONE, list_raw_line, &l);
+	run_selection(t, selection_of(t, kind, prefix, after), list_raw_line, &l);
 }
 
 /* OPENING cannot occur inside a string, where its quotes would be escaped. For so short a text, a search for the
@@ -336,6 +373,17 @@ bool registry_export(struct registry_txn *t, struct bytes prefix, struct bytes a
 	/* AFTER may be the content of LAST. */
 	buffer_add(&e.last, after);
 	scan(t, prefix, after, export_line, &e);
+	buffer_fini(last);
+	*last = e.last;
+	return e.has_more;
+}
+
+bool registry_export_selected(struct registry_txn *t, const struct registry_selection *q, size_t max,
+                              struct buffer *batch, struct buffer *last)
+{
+	struct export e = { .max = max, .batch = batch };
+
+	run_selection(t, *q, export_line, &e);
 	buffer_fini(last);
 	*last = e.last;
 	return e.has_more;

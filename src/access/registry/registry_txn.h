@@ -23,7 +23,7 @@ struct registry_txn;
 const json_t *registry_get(struct registry_txn *t, const char *kind, struct bytes name);
 /* The same, but an update does not depend on the record, and it does not count towards REGISTRY_MAX_KEYS. */
 const json_t *registry_peek(struct registry_txn *t, const char *kind, struct bytes name);
-/* The version of the stored record, also of a removed one; 0 if there never was one. */
+/* The version of the stored record, also of a removed one; 0 if there never was one, or it is forgotten. */
 uint64_t registry_version(struct registry_txn *t, const char *kind, struct bytes name);
 
 /* Returns the record, or a new empty one, which the commit stores as the caller leaves it. Keep fields that you do not
@@ -36,10 +36,17 @@ void registry_remove(struct registry_txn *t, const char *kind, struct bytes name
 /* NAME is the key without the kind. RECORD is lent for the call. Return false to stop. */
 typedef bool registry_list_fn(void *arg, struct bytes name, const json_t *record);
 /* Call FN for each stored record of KIND whose name begins with PREFIX and is greater than AFTER, in order. Both may be
- * empty. FN may use T. The list ignores T's own changes, and an update does not depend on it. */
+ * empty. FN may use T. The list ignores T's own changes, and an update does not depend on it. It may omit
+ * deleted accounts. */
 void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
                    registry_list_fn *fn, void *arg);
-/* The same, but faster, because FN gets the record as compact JSON. */
+/* The same with deleted accounts. Its cost includes the tombstones. */
+void registry_list_all(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
+                       registry_list_fn *fn, void *arg);
+/* Like registry_list(), but it may omit the records that lack TAG. Only changes have tags (change.h). */
+void registry_list_tagged(struct registry_txn *t, const char *kind, struct bytes tag, struct bytes after,
+                          registry_list_fn *fn, void *arg);
+/* Like registry_list(), but faster, because FN gets the record as compact JSON. */
 typedef bool registry_raw_fn(void *arg, struct bytes name, struct bytes record);
 void registry_list_raw(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
                        registry_raw_fn *fn, void *arg);

@@ -168,6 +168,17 @@ static void change_ended(void *arg, enum change_step_result result)
 	}
 }
 
+static void gap_closed(void *arg, enum change_step_result result)
+{
+	struct catch_up *c = arg;
+
+	c->wants_compare = true;
+	if (result == CHANGE_STEP_DONE)
+		c->term.position.cleared = c->survey.forgotten;
+	atomic_store(&c->wants_holds, true);
+	step_ended(c, result == CHANGE_STEP_DONE);
+}
+
 static void audit_ended(void *arg, enum change_step_result result)
 {
 	struct catch_up *c = arg;
@@ -211,6 +222,8 @@ static void take_step(struct catch_up *c)
 		record_marks(c);
 	else if (!c->term.has_offered && !(c->term.is_offer_deferred && s->follows_jobs))
 		registry_backup_offer(c->backend, s->is_recovering, registry_offered, c);
+	else if (s->has_gap)
+		change_step_close_gap(&c->step, s->forgotten, gap_closed, c);
 	else if (s->has_next)
 		change_step_apply(&c->step, &s->next, change_ended, c);
 	else if (!c->term.has_offered || s->lacks_registry)
@@ -252,10 +265,11 @@ static void publish_survey(struct catch_up *c, struct change_survey *s)
 		holds_release(holds, s->cursor);
 	if (had_holds && c->term.serves && (s->finds_holds || s->cursor > atomic_load(&c->cursor)))
 		c->wants_compare = true;
-	holds_set_everything(holds, must_wait_for_registry(c, s));
+	/* New data before the gap is passed would look old to the next master. */
+	holds_set_everything(holds, must_wait_for_registry(c, s) || s->cursor < s->forgotten);
 	atomic_store(&c->is_recovered, c->term.serves && !s->is_recovering && !holds_everything(holds));
-	atomic_store(&c->may_report, c->term.has_offered && s->is_current);
-	atomic_store(&c->is_idle, atomic_load(&c->is_idle) && !s->has_next && !s->is_recovering);
+	atomic_store(&c->may_report, c->term.has_offered && s->is_current && s->cursor >= s->forgotten);
+	atomic_store(&c->is_idle, atomic_load(&c->is_idle) && !s->has_next && !s->has_gap && !s->is_recovering);
 	if (c->term.serves && atomic_exchange(&c->cursor, s->cursor) != s->cursor)
 		user_jobs_serve(c->backend->user_jobs);
 }

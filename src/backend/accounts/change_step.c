@@ -3,6 +3,7 @@
 #include "change_step.h"
 
 #include "clock.h"
+#include "forgotten_users.h"
 #include "log.h"
 #include "move_source.h"
 #include "option_words.h"
@@ -159,6 +160,29 @@ void change_step_apply(struct change_step *s, const struct change *change, chang
 		                              .has_job = state == JOB_OPEN,
 		                              .is_arriving = user_jobs_is_arriving(jobs, bytes_of(change->mailbox)) };
 	task_start(s->backend, "change-step", s->tenure, apply_change, end_change_step, s);
+}
+
+/* ---- forgotten changes ---- */
+
+static void remove_forgotten_users(struct task *t, void *arg)
+{
+	struct change_step *s = arg;
+
+	s->result = CHANGE_STEP_DONE;
+	for (size_t i = 0; i < s->backend->stores->count; i++) {
+		const uint64_t applied = s->position->marks[i].applied;
+
+		if (applied < s->forgotten && !forgotten_users_remove(t, i, applied))
+			s->result = CHANGE_STEP_FAILED;
+	}
+}
+
+void change_step_close_gap(struct change_step *s, uint64_t forgotten, change_step_fn *done, void *arg)
+{
+	s->forgotten = forgotten;
+	s->done = done;
+	s->arg = arg;
+	task_start(s->backend, "change-step", s->tenure, remove_forgotten_users, end_change_step, s);
 }
 
 /* ---- the audit ---- */

@@ -29,6 +29,7 @@ struct change_step {
 	struct inbox_audit audit;
 	enum change_step_result result;
 	size_t omissions;
+	uint64_t forgotten;
 	uint64_t jobless_number, jobless_since_ms; /* the change whose job is awaited */
 	change_step_fn *done;
 	void *arg;
@@ -36,6 +37,8 @@ struct change_step {
 
 /* CHANGE is borrowed until DONE. */
 void change_step_apply(struct change_step *s, const struct change *change, change_step_fn *done, void *arg);
+/* Apply forgotten_users.h to the partitions that lack the change FORGOTTEN. */
+void change_step_close_gap(struct change_step *s, uint64_t forgotten, change_step_fn *done, void *arg);
 void change_step_audit(struct change_step *s, change_step_fn *done, void *arg);
 
 #endif

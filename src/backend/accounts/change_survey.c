@@ -150,6 +150,10 @@ static void find_next(struct change_survey *s, struct registry_txn *t)
 			s->position.unrecorded++;
 		}
 	}
+	if (s->is_current && s->cursor < s->forgotten && (!s->has_next || s->next.number > s->forgotten)) {
+		s->cursor = s->forgotten;
+		s->position.unrecorded = MAX_UNRECORDED_CHANGES;
+	}
 	for (size_t i = 0; i < s->backend->stores->count; i++) {
 		if (s->position.marks[i].applied < s->cursor)
 			s->position.marks[i].applied = s->cursor;
@@ -184,7 +188,9 @@ void change_survey_run(struct change_survey *s)
 	s->follows_jobs = !s->is_current && !s->is_recovering && registry_is_stuck();
 	s->lacks_registry = s->follows_jobs && !registry_is_complete();
 	s->is_current = s->is_current || s->follows_jobs;
-	if (s->is_ok)
+	s->forgotten = change_last_forgotten(t);
+	s->has_gap = s->cursor < s->forgotten && s->position.cleared < s->forgotten;
+	if (s->is_ok && !s->has_gap)
 		find_next(s, t);
 	if (s->is_ok && s->finds_holds)
 		find_holds(s, t);

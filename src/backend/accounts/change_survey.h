@@ -21,6 +21,7 @@ struct partition_mark {
 struct change_position {
 	struct partition_mark marks[PARTITIONS_MAX];
 	size_t unrecorded; /* changes that were passed since the marks were journaled */
+	uint64_t cleared;  /* forgotten_users.h has replaced the forgotten changes up to this one */
 };
 
 struct change_survey {
@@ -40,8 +41,10 @@ struct change_survey {
 	bool lacks_registry; /* and the copy has never been complete */
 	bool are_kept;       /* the registry or the journal shows that the cluster keeps accounts */
 	bool is_recovering;
-	uint64_t last;   /* of the log */
-	uint64_t cursor; /* all partitions have applied the changes up to here */
+	uint64_t last;      /* of the log */
+	uint64_t cursor;    /* all partitions have applied the changes up to here */
+	uint64_t forgotten; /* change_last_forgotten() */
+	bool has_gap;       /* a partition lacks forgotten changes, and nothing has replaced them yet */
 	bool has_next;
 	struct change next; /* in ARENA */
 	struct held_trees holds;

@@ -6,6 +6,7 @@ layer_sources += files(
   'change_verdict.c',
   'domain_count.c',
   'domains.c',
+  'forgotten_users.c',
   'inbox_audit.c',
   'last_login.c',
   'position_gate.c',

@@ -45,7 +45,9 @@ static bool may_be_former_home(const struct backend *b, const struct user_change
 	if (search.is_found)
 		return true;
 	t = registry_read();
-	change_each(t, 0, look_for_departure, &search);
+	change_each_of_account(t, c->account, 0, look_for_departure, &search);
+	if (!search.is_found)
+		change_each_of_kind(t, CHANGE_MOVE, 0, look_for_departure, &search);
 	search.is_found = search.is_found || registry_has_failed(t, NULL);
 	registry_end(&t);
 	return search.is_found;
@@ -58,7 +60,7 @@ bool purge_erasure_concerns(const struct backend *b, struct registry_txn *t, str
 
 	if (account_by_id(t, id, &account) && is_this_server(b, account.server))
 		return true;
-	change_each(t, 0, look_for_departure, &search);
+	change_each_of_account(t, id, 0, look_for_departure, &search);
 	return search.is_found;
 }
 

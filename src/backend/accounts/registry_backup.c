@@ -12,7 +12,7 @@
 #include "api_token.h"
 #include "clock.h"
 #include "log.h"
-#include "registry.h"
+#include "registry_horizon.h"
 #include "storage_adoption.h"
 #include "task.h"
 #include "view_others.h"
@@ -21,6 +21,7 @@
 #define BUCKET_USER_SIZE (sizeof(REGISTRY_USER) + 4)
 #define MAX_PLAIN_KEY 300 /* bytes; a longer key ends in its hash */
 #define RECORDS_PER_STEP 5000
+#define RECORDS_PER_PRUNING 500
 
 static struct bytes name_in(struct bytes key)
 {
@@ -75,6 +76,53 @@ struct attribute_change registry_backup_change(const struct registry_line *line,
 	return change;
 }
 
+/* ---- pruning ---- */
+
+/* Add the next removals to BATCH, and advance *BUCKET past the buckets that need no more. */
+static bool plan_pruning(const struct backend *b, uint64_t horizon, unsigned *bucket, struct intent_batch *batch)
+{
+	struct attribute_change *changes = arena_alloc(&batch->arena, RECORDS_PER_PRUNING * sizeof(*changes));
+	struct store_view *v = store_view_open(b->stores->stores[0], NULL);
+	char user[BUCKET_USER_SIZE];
+	struct view_attributes it;
+	struct registry_line line;
+	struct attribute of;
+	size_t count = 0;
+	bool ok;
+
+	for (size_t reads = 0;
+	     v != NULL && *bucket < BUCKETS && count < RECORDS_PER_PRUNING && reads < RECORDS_PER_STEP;) {
+		store_view_attributes(v, 0, 0, bucket_user(*bucket, user), &it);
+		for (; count < RECORDS_PER_PRUNING && view_attributes_next(&it, &of); reads++) {
+			if (registry_batch_next(&of.value, &line) && line.value.n == 0 &&
+			    registry_horizon_covers(horizon, &line))
+				changes[count++] = registry_backup_change(&line, false, &batch->arena);
+		}
+		view_attributes_end(&it);
+		*bucket += count < RECORDS_PER_PRUNING;
+	}
+	if (count > 0)
+		intent_batch_add(batch, 0, INTENT_ATTRIBUTE)->attribute.changes =
+			(struct attribute_changes){ .at = changes, .count = count };
+	ok = v != NULL && !store_view_has_failed(v);
+	store_view_close(&v);
+	return ok;
+}
+
+bool registry_backup_prune(struct task *t)
+{
+	const uint64_t horizon = registry_own_horizon().version;
+	bool ok = true;
+
+	for (unsigned bucket = 0; ok && horizon != 0 && bucket < BUCKETS;) {
+		struct intent_batch batch = { 0 };
+
+		ok = plan_pruning(t->backend, horizon, &bucket, &batch) && task_submit(t, &batch) == STORE_OK;
+		intent_batch_fini(&batch);
+	}
+	return ok;
+}
+
 /* ---- offering ---- */
 
 struct offering {
@@ -96,7 +144,8 @@ static bool is_newer(struct registry_txn *t, const struct registry_line *line)
 	struct buffer text = { 0 };
 	struct bytes lines;
 
-	(void)registry_export_record(t, line->key, &text);
+	if (!registry_export_record(t, line->key, &text) && line->value.n == 0)
+		return !registry_horizon_covers(registry_horizon_in(t).version, line);
 	lines = buffer_bytes(&text);
 	(void)registry_batch_next(&lines, &known);
 	buffer_fini(&text);

@@ -20,4 +20,8 @@ typedef void registry_backup_fn(void *arg, bool is_ok);
  * whose login is among them becomes held. On a loop, where DONE follows. */
 void registry_backup_offer(struct backend *b, bool is_restored, registry_backup_fn *done, void *arg);
 
+struct task;
+/* Remove the stored tombstones that the registry has forgotten. Only the job that writes the records may call it. */
+bool registry_backup_prune(struct task *t);
+
 #endif

@@ -16,6 +16,7 @@
 #include "catch_up.h"
 #include "change_survey.h"
 #include "event_history.h"
+#include "forgetting.h"
 #include "format_levels.h"
 #include "guess_counts.h"
 #include "factors.h"
@@ -68,6 +69,8 @@ static struct {
 	struct map held;    /* the names of held accounts, by id */
 } journaled = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
+static atomic_bool wants_pruning;
+
 /* Lock the state, and reset it if it is of another term. Returns whether this member serves. */
 static bool lock_journaled(void)
 {
@@ -105,6 +108,7 @@ static bool is_volatile(struct bytes key)
 {
 	static const char *const kinds[] = { "usage/",
 		                             "daemon/",
+		                             FORGETTING_RECORDS,
 		                             HISTORY_RECORDS,
 		                             BACKUP_RECORDS,
 		                             SHARE_RECORDS,
@@ -380,7 +384,18 @@ static bool journal_registry(struct task *t)
 		ok = write_journal_round(t, &r);
 		end_journal_round(&r, ok);
 	}
+	/* After a failure, the next round of forgetting repeats it. */
+	if (ok && catch_up_is_idle(t->backend->catch_up) && atomic_exchange(&wants_pruning, false))
+		(void)registry_backup_prune(t);
 	return ok;
+}
+
+static void note_forgetting(void *arg, struct bytes name)
+{
+	if (!bytes_equal_str(name, "round") || background_term() == 0)
+		return;
+	atomic_store(&wants_pruning, true);
+	registry_journal_resume();
 }
 
 void registry_journal_resume(void)
@@ -397,6 +412,7 @@ static void note_changed_key(void *arg, struct bytes key)
 static void watch_all_records(struct backend *b)
 {
 	registry_watch("", note_changed_key, NULL);
+	registry_watch(FORGETTING_RECORDS, note_forgetting, NULL);
 }
 
 struct background_job registry_journal = {

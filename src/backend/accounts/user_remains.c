@@ -127,25 +127,18 @@ void remains_list_add(struct remains_list *l, struct store_view *v, struct bytes
 
 static bool mark_purged_remains(void *arg, const struct change *c)
 {
-	struct remains_list *l = arg;
+	struct remains *r = arg;
 
-	if (c->kind != CHANGE_DELETE || !bytes_equal_str(option_words_find(bytes_of(c->options), "purge"), "1"))
-		return true;
-	for (size_t i = 0; i < l->count; i++) {
-		if (l->at[i].deletion < c->number && strcmp(l->at[i].account, c->account) == 0)
-			l->at[i].is_purged = true;
-	}
-	return true;
+	if (c->kind == CHANGE_DELETE && bytes_equal_str(option_words_find(bytes_of(c->options), "purge"), "1"))
+		r->is_purged = true;
+	return !r->is_purged;
 }
 
 void remains_list_mark_purged(struct remains_list *l, struct registry_txn *t)
 {
-	uint64_t first = UINT64_MAX;
-
 	for (size_t i = 0; i < l->count; i++)
-		first = l->at[i].deletion < first ? l->at[i].deletion : first;
-	if (l->count > 0)
-		change_each(t, first, mark_purged_remains, l);
+		change_each_of_account(t, bytes_of(l->at[i].account), l->at[i].deletion, mark_purged_remains,
+		                       &l->at[i]);
 }
 
 /* ---- keeping ---- */

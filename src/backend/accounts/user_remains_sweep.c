@@ -4,7 +4,6 @@
 
 #include "catch_up.h"
 #include "change.h"
-#include "option_words.h"
 #include "registry.h"
 #include "user_part.h"
 
@@ -26,24 +25,13 @@ struct sweep_pass {
 	struct buffer heir; /* of the next remains; empty: they are discarded */
 };
 
-static bool find_plain_deletion(void *arg, const struct change *c)
-{
-	bool *is_found = arg;
-
-	*is_found = c->kind == CHANGE_DELETE && !bytes_equal_str(option_words_find(bytes_of(c->options), "purge"), "1");
-	return !*is_found;
-}
-
 /* A partition that cannot be read is reported by its member. */
 static void search_for_remains(const struct store_set *stores)
 {
-	struct registry_txn *t = registry_read();
-	bool has_deletions = false;
+	struct registry_txn *t;
 
-	change_each(t, 0, find_plain_deletion, &has_deletions);
-	registry_end(&t);
 	sweeping.list.count = 0;
-	for (size_t i = 0; has_deletions && i < stores->count; i++) {
+	for (size_t i = 0; i < stores->count; i++) {
 		struct store_view *v = store_view_open(stores->stores[i], NULL);
 
 		if (v != NULL)

@@ -59,19 +59,20 @@ static enum owner_result find_owner(struct route_search *s, struct account *owne
 	const struct config *config = s->backend->cfg;
 
 	if (item->modseq != 0) {
-		registry_list(s->t, ACCOUNT_RECORDS, bytes_of(arena_printf(s->arena, "%016" PRIx64, item->modseq)),
-		              BYTES_NONE, note_account, s);
+		registry_list_all(s->t, ACCOUNT_RECORDS, bytes_of(arena_printf(s->arena, "%016" PRIx64, item->modseq)),
+		                  BYTES_NONE, note_account, s);
 		if (s->found != NULL && account_by_id(s->t, bytes_of(s->found), owner_r))
 			return OWNER_FOUND;
 	}
 	/* The date of a delivery is the time of its arrival. */
-	if (item->kind == SALVAGE_MESSAGE && item->op_id.n > 0 && item->internaldate > 0)
+	if (item->kind == SALVAGE_MESSAGE && item->op_id.n > 0 && item->internaldate > 0 &&
+	    !history_is_forgotten(s->t, config, s->root, (uint64_t)item->internaldate * US_PER_S))
 		return history_owner(s->t, config, s->root, (uint64_t)item->internaldate * US_PER_S, owner_r)
 		               ? OWNER_FOUND
 		               : OWNER_NONE;
 	s->found = NULL;
-	change_each(s->t, 0, note_release, s);
-	if (s->found != NULL)
+	change_each_of_mailbox(s->t, s->root, 0, note_release, s);
+	if (s->found != NULL || change_last_forgotten_of(s->t, s->root) != 0)
 		return OWNER_UNCERTAIN;
 	return history_holder(s->t, config, s->root, owner_r) ? OWNER_FOUND : OWNER_NONE;
 }
@@ -91,7 +92,7 @@ static bool is_tree_here(const struct route_search *s, const char *home)
 static struct salvage_route route_shared(struct route_search *s)
 {
 	if (!is_tree_on_partition(s)) /* the log can be long */
-		change_each(s->t, 0, note_move, s);
+		change_each_of_kind(s->t, CHANGE_MOVE, 0, note_move, s);
 	if (s->found != NULL && s->found[0] == '\0') /* it was erased with its domain */
 		return (struct salvage_route){ .kind = SALVAGE_ROUTE_NOWHERE };
 	if (s->found == NULL || is_tree_here(s, s->found))

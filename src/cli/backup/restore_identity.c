@@ -107,10 +107,10 @@ static void find_inbox(struct identity_search *s)
 	if (history_holder(s->t, s->id->config, s->asked_inbox, &holder))
 		s->account = holder.id;
 	else
-		change_each(s->t, 0, note_last_deletion, s);
+		change_each_of_mailbox(s->t, s->asked_inbox, 0, note_last_deletion, s);
 	if (s->account != NULL && (s->as.n == 0 || account_in_backup(s, s->asked_inbox) == NULL) &&
 	    !try_inbox(s, s->asked_inbox))
-		change_each(s->t, 0, try_former_name, s);
+		change_each_of_account(s->t, bytes_of(s->account), 0, try_former_name, s);
 	s->is_same_account = s->inbox.n > 0;
 	if (s->inbox.n == 0) {
 		s->inbox = s->asked_inbox;
@@ -143,6 +143,7 @@ static void import_account(struct identity_search *s, struct account *a_r)
 	record = registry_edit(s->t, ACCOUNT_RECORDS, bytes_of(s->account));
 	registry_set_text(record, "state", bytes_of(account_state_name(ACCOUNT_DELETED)));
 	registry_set_number(record, "generation", 1);
+	registry_set_number(record, HISTORY_BEGINS, change_last(s->t));
 	account_from_record(s->account, record, a_r);
 }
 
@@ -222,7 +223,7 @@ static bool decide_identity(void *arg, struct registry_txn *t, struct fault *why
 	s->id->account = arena_copy(&s->id->arena, bytes_of(s->account));
 	s->id->was_deleted = s->id->is_revived = s->id->is_same_account = s->id->lacks_password = false;
 	s->id->deletion = s->id->last_deletion = 0;
-	change_each(t, s->id->since, find_own_deletion, s->id);
+	change_each_of_account(t, s->id->account, s->id->since, find_own_deletion, s->id);
 	return choose_destination(s, why);
 }
 
@@ -297,9 +298,11 @@ static bool note_deletion_time(void *arg, const struct change *c)
 
 static bool find_deletion_times(void *arg, struct registry_txn *t, struct fault *why)
 {
+	struct deletion_search *s = arg;
+
 	(void)why;
-	((struct deletion_search *)arg)->found.count = 0;
-	change_each(t, 0, note_deletion_time, arg);
+	s->found.count = 0;
+	change_each_of_mailbox(t, s->inbox, 0, note_deletion_time, s);
 	return true;
 }
 
@@ -379,6 +382,8 @@ static bool look_up_user(void *arg, struct registry_txn *t, struct fault *why)
 	(void)why;
 	if (history_owner(t, l->id->config, inbox_of_user(l->id, l->user), l->id->since, &a))
 		now = a.state == ACCOUNT_DELETED ? BYTES_NONE : bytes_of(a.name);
+	else if (history_is_forgotten(t, l->id->config, inbox_of_user(l->id, l->user), l->id->since))
+		now = BYTES_NONE;
 	if (user_name_same(l->id->config, now, user_name_short(l->id->config, l->user)))
 		now = l->user;
 	(void)map_put(&l->id->users, l->user, arena_str(&l->id->arena, now));

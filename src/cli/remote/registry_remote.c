@@ -25,7 +25,8 @@ struct registry_remote {
 	struct directory_link *link;
 	unsigned connection; /* of LINK, when this handle last connected */
 	bool needs_accounts, has_written;
-	struct map cache; /* lines by key, in ARENA; emptied after each commit */
+	bool lacks_select; /* the mupdate server is of a release without XREGSELECT */
+	struct map cache;  /* lines by key, in ARENA; emptied after each commit */
 	struct arena arena;
 
 	/* The result of the last command. */
@@ -283,6 +284,20 @@ static bool remote_scan(void *arg, struct bytes prefix, struct bytes after, regi
 	return read_pages(arg, "XREGLIST", args, 2, &(struct index_lookup){ .fn = fn, .arg = fn_arg }, why);
 }
 
+static bool remote_select(void *arg, const struct registry_selection *q, registry_line_fn *fn, void *fn_arg,
+                          struct fault *why)
+{
+	struct registry_remote *r = arg;
+	struct index_lookup l = { .fn = fn, .arg = fn_arg };
+
+	if (!r->lacks_select) {
+		if (read_pages(r, "XREGSELECT", (struct bytes[]){ q->prefix, q->tag, q->after }, 3, &l, why))
+			return true;
+		r->lacks_select = !l.is_answered && r->outcome == DIRECTORY_UNKNOWN_COMMAND;
+	}
+	return r->lacks_select && remote_scan(r, q->prefix, q->after, fn, fn_arg, why);
+}
+
 /* A position is valid only at the mupdate server that has sent it. */
 static bool remote_look_up(void *arg, struct index_lookup *l, struct fault *why)
 {
@@ -296,9 +311,9 @@ static bool remote_look_up(void *arg, struct index_lookup *l, struct fault *why)
 	return !l->is_answered && (r->outcome == DIRECTORY_UNKNOWN_COMMAND || r->outcome == DIRECTORY_REFUSED);
 }
 
-static const struct registry_source remote_source = { .get = remote_get,
-	                                              .scan = remote_scan,
-	                                              .look_up = remote_look_up };
+static const struct registry_source remote_source = {
+	.get = remote_get, .scan = remote_scan, .select = remote_select, .look_up = remote_look_up
+};
 
 /* A source that knows only the cache, and notes the other keys. */
 struct rehearsal {

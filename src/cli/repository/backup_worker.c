@@ -40,7 +40,7 @@ static bool review_run(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct run_review *review = arg;
 
-	change_each(t, 0, note_arrival, review->arrivals);
+	change_each_of_kind(t, CHANGE_MOVE, 0, note_arrival, review->arrivals);
 	return backup_run_is_current(t, review->job) ||
 	       fault_set(why, FAULT_OPERATOR, "another member has taken over this backup");
 }

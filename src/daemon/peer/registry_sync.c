@@ -62,6 +62,9 @@ static struct {
 	uint64_t pushed_ms;  /* when the last change arrived */
 	struct list markers; /* in the order of the registry's queue */
 	bool is_connected, has_pulled, has_failed_before;
+	uint64_t synced_round;                /* the last one that has ended */
+	struct registry_horizon ours, theirs; /* at the last comparison */
+	bool knows_horizons;                  /* the directory does */
 	char wanted[REGISTRY_BUCKETS];
 	struct buffer position;
 	struct buffer since;       /* where the recent records begin; empty once they were asked for */
@@ -319,6 +322,13 @@ static void on_push_merged(void *arg, const struct fault *why)
 		free_step(s);
 }
 
+/* The copy has stored all that the directory had sent before its horizon. */
+static void adopt_pushed_horizon(struct step *s)
+{
+	if (sync_state.synced_round == sync_state.round)
+		registry_raise_horizon(registry_horizon_parse(buffer_bytes(&s->text)), NULL, NULL);
+}
+
 void registry_sync_pushed(const struct mupdate_line *line)
 {
 	if (bytes_equal_str(line->word, "XREG") && line->count == 1) {
@@ -331,6 +341,8 @@ void registry_sync_pushed(const struct mupdate_line *line)
 		registry_merge(line->args[0], on_push_merged, s);
 	} else if (bytes_equal_str(line->word, "XREGASK") && line->count == 1) {
 		confirm_changes(line->args[0]);
+	} else if (bytes_equal_str(line->word, "XREGHORIZON") && line->count == 1) {
+		merge(BYTES_NONE, adopt_pushed_horizon, line->args[0]);
 	}
 }
 
@@ -338,9 +350,20 @@ void registry_sync_pushed(const struct mupdate_line *line)
 
 static void ask_for_digests(void);
 
+static void note_compared(void)
+{
+	copy_age_connected(registry_age());
+	copy_age_compared(registry_age());
+	settle_markers();
+}
+
 static void become_current(struct step *s)
 {
-	(void)s;
+	if (sync_state.theirs.version > sync_state.ours.version) {
+		note_compared();
+		registry_raise_horizon(sync_state.theirs, NULL, NULL);
+	}
+	sync_state.synced_round = s->round;
 	sync_state.has_failed_before = false;
 	registry_set_state(REGISTRY_CURRENT);
 }
@@ -354,8 +377,12 @@ static void on_synced(struct step *s)
 
 static void end_round(struct step *s)
 {
+	struct buffer ours = { 0 };
+
 	(void)s;
-	send_command("XREGSYNCED", NULL, 0, on_synced);
+	registry_horizon_write(&ours, sync_state.ours);
+	send_command("XREGSYNCED", (struct bytes[]){ buffer_bytes(&ours) }, sync_state.knows_horizons, on_synced);
+	buffer_fini(&ours);
 }
 
 static void upload_page(struct step *s)
@@ -413,6 +440,9 @@ static bool find_differences(struct bytes theirs)
 	uint64_t digests[REGISTRY_BUCKETS];
 	const bool ok = registry_digests(t, digests);
 
+	sync_state.ours = registry_horizon_in(t);
+	sync_state.theirs = registry_horizon_parse(bytes_from(theirs, REGISTRY_HORIZON_OFFSET));
+	sync_state.knows_horizons = theirs.n > REGISTRY_HORIZON_OFFSET;
 	registry_end(&t);
 	for (size_t i = 0; i < REGISTRY_BUCKETS; i++) {
 		const struct bytes digits = bytes_sub(theirs, i * DIGEST_DIGITS, DIGEST_DIGITS);
@@ -434,14 +464,18 @@ static void compare(struct step *s)
 		fail_round(BYTES_LIT("this daemon's registry cannot be read"));
 		return;
 	}
+	if (registry_horizons_conflict(sync_state.ours, sync_state.theirs)) {
+		fail_round(BYTES_LIT("this daemon's registry belongs to another site than the mupdate server's"));
+		return;
+	}
 	differs = memchr(sync_state.wanted, '1', REGISTRY_BUCKETS) != NULL;
 	if (differs && !sync_state.has_pulled) {
 		pull_page(NULL);
 		return;
 	}
-	copy_age_connected(registry_age());
-	copy_age_compared(registry_age());
-	settle_markers();
+	/* Otherwise the copy may have removed records until the directory has refuted them. */
+	if (sync_state.theirs.version <= sync_state.ours.version)
+		note_compared();
 	if (differs)
 		upload_page(NULL);
 	else

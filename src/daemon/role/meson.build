@@ -13,6 +13,7 @@ layer_sources += files(
   'role_audit.c',
   'role_config.c',
   'role_facts.c',
+  'role_forgetting.c',
   'role_host.c',
   'role_naming.c',
   'stop.c',

@@ -3,6 +3,7 @@
  * The main thread's loop accepts connections and takes signals. It runs once everything is open, so no function of the
  * role meets one that is half open, but for the admin port's: it answers once BEGIN has returned. */
 #include "network_list.h"
+#include "role_forgetting.h"
 #include "role_private.h"
 
 #include <assert.h>
@@ -209,6 +210,7 @@ void role_begin_serving(struct role *r)
 	}
 	r->class->started(r->arg);
 	role_naming_start(r);
+	role_forgetting_start(r);
 	role_audit_start(r);
 	backup_agent_start(r);
 	if (r->class->kind == ROSTER_FRONTEND)
@@ -239,6 +241,7 @@ void role_stop_serving(struct role *r)
 	registry_stop();
 	permit_watches_stop();
 	role_naming_stop();
+	role_forgetting_stop();
 	role_audit_stop();
 	backup_agent_stop();
 	r->class->stop(r->arg);

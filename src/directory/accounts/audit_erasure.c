@@ -185,7 +185,7 @@ size_t audit_erase_details(struct registry_txn *t, const struct config *config, 
 		.t = t, .config = config, .account = a, .since_s = a->created_us / US_PER_S, .max = max, .after = after
 	};
 
-	change_each(t, 0, note_former_name, &e);
+	change_each_of_account(t, bytes_of(a->id), 0, note_former_name, &e);
 	registry_list_raw(t, AUDIT_RECORDS, BYTES_NONE, *after, erase_in_entry, &e);
 	arena_fini(&e.arena);
 	return e.edited;

@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "dir_accounts_private.h"
+#include "forgetting.h"
 #include "log.h"
 #include "purge_records.h"
 
@@ -101,6 +102,8 @@ static void note_key(struct dir_accounts *a, struct bytes key)
 		note_account(a, name);
 	else if (bytes_starts(key, BYTES_LIT(PURGE_RECORDS)))
 		a->purges.is_due = true;
+	else if (bytes_starts(key, BYTES_LIT(FORGETTING_RECORDS)))
+		a->forgetting.has_news = true;
 }
 
 static bool concerns_site(struct bytes key)
@@ -174,7 +177,7 @@ static void on_registry_changed(void *arg, struct bytes key)
 		registry_list(t, JOB_RECORDS, BYTES_NONE, BYTES_NONE, add_job_key, &keys);
 		registry_end(&t);
 	} else if (is_user || concerns_site(key) || bytes_starts(key, BYTES_LIT(JOB_RECORDS)) ||
-	           bytes_starts(key, BYTES_LIT(PURGE_RECORDS))) {
+	           bytes_starts(key, BYTES_LIT(PURGE_RECORDS)) || bytes_starts(key, BYTES_LIT(FORGETTING_RECORDS))) {
 		buffer_addf(&keys, "%.*s\n", BYTES_FMT(key));
 	} else {
 		return;
@@ -238,6 +241,7 @@ static void work(void *arg)
 		(void)jobs_sync(a, false);
 		lost_moves_work(a);
 		purges_work(a);
+		forgetting_work(a);
 		inboxes_work(a);
 		events_work(a);
 	}

@@ -2,6 +2,7 @@
 #ifndef ROOST_DIRECTORY_DIR_ACCOUNTS_PRIVATE_H
 #define ROOST_DIRECTORY_DIR_ACCOUNTS_PRIVATE_H
 
+#include "account_expiry.h"
 #include "dir_accounts.h"
 #include "inbox_plan.h"
 #include "job_log.h"
@@ -68,6 +69,14 @@ struct dir_accounts {
 		bool is_due;       /* the registry may list one */
 		uint64_t retry_ms; /* UINT64_MAX during an update */
 	} purges;
+
+	struct {
+		bool has_asked; /* this process has begun a round */
+		bool has_news, is_updating;
+		uint64_t round_ms, resume_ms;
+		uint64_t agreed;                    /* the horizon of the last complete round */
+		struct account_expiry expiry, next; /* the registry's thread uses them during an update */
+	} forgetting;
 
 	struct {
 		struct buffer user; /* the registry's thread reads it during the update */
@@ -143,6 +152,11 @@ void lost_moves_work(struct dir_accounts *a);
 
 /* dir_purges.c */
 void purges_work(struct dir_accounts *a);
+
+/* dir_forgetting.c */
+void forgetting_work(struct dir_accounts *a);
+/* Append "horizon_held_by" to a JSON object. */
+void forgetting_json(struct dir_accounts *a, struct buffer *to);
 
 /* dir_job_sync.c */
 /* The registry has, or had, the job ID. */

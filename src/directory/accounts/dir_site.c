@@ -153,6 +153,7 @@ void dir_accounts_daemons_json(struct directory *d, struct buffer *to)
 	buffer_add(to, buffer_bytes(are_kept ? &v.released : &v.awaited));
 	buffer_add_u8(to, ']');
 	survey_end(&v);
+	forgetting_json(d->accounts, to);
 }
 
 static bool write_note(void *arg, struct registry_txn *t, struct fault *why)

@@ -8,6 +8,7 @@
 
 #include "change.h"
 #include "clock.h"
+#include "forgetting.h"
 #include "job_log.h"
 #include "location.h"
 #include "missing.h"
@@ -38,6 +39,12 @@ static bool has_had_job(struct registry_txn *t, struct bytes user)
 	return registry_version(t, BUSY_RECORDS, user) != 0;
 }
 
+/* The tombstone that shows a job may have been forgotten. */
+static bool is_untouched_by_jobs(struct registry_txn *t, const struct account *a, struct bytes user)
+{
+	return a->generation == 1 && !has_had_job(t, user) && a->created_us >= forgetting_proposal(t);
+}
+
 /* A Roost server also deletes the record when it repeats an old job after a restore, and when an XFER is undone.
  * Neither ends the account. */
 static enum inbox_action without_inbox(struct registry_txn *t, const struct inbox_facts *f, const struct account *a,
@@ -46,7 +53,7 @@ static enum inbox_action without_inbox(struct registry_txn *t, const struct inbo
 	struct account other;
 
 	if (f->events.is_deleted && !is_missing &&
-	    (f->events.is_announced || f->home.is_foreign || (a->generation == 1 && !has_had_job(t, f->user))))
+	    (f->events.is_announced || f->home.is_foreign || is_untouched_by_jobs(t, a, f->user)))
 		return f->new_user.n > 0 && !account_by_exact_name(t, f->new_user, &other) ? INBOX_RENAME
 		                                                                           : INBOX_DELETE;
 	return f->home.is_complete && !is_missing ? INBOX_MARK_MISSING : INBOX_KEEP;

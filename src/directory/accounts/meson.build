@@ -1,9 +1,11 @@
 layer_sources += files(
+  'account_expiry.c',
   'audit_erasure.c',
   'dir_accounts.c',
   'dir_admission.c',
   'dir_contests.c',
   'dir_events.c',
+  'dir_forgetting.c',
   'dir_inbox_scan.c',
   'dir_inboxes.c',
   'dir_job_sync.c',

@@ -130,10 +130,8 @@ static void strip_account(struct registry_txn *t, struct account *a)
 	account_from_record(a->id, record, a);
 }
 
-void purge_begin(struct registry_txn *t, struct account *a)
+static void remove_own_records(struct registry_txn *t, struct account *a)
 {
-	json_t *position = registry_edit(t, PURGE_RECORDS, bytes_of(a->id));
-
 	for (enum user_data kind = 0; kind < USER_DATA_KINDS; kind++) {
 		const char *records = user_data_row(kind).records;
 
@@ -145,8 +143,29 @@ void purge_begin(struct registry_txn *t, struct account *a)
 	factors_forget_use(t, bytes_of(a->id));
 	if (source_account_is_bound(a))
 		source_account_unbind(t, a);
+}
+
+void purge_begin(struct registry_txn *t, struct account *a)
+{
+	json_t *position = registry_edit(t, PURGE_RECORDS, bytes_of(a->id));
+
+	remove_own_records(t, a);
 	strip_account(t, a);
 	(void)json_object_clear(position);
+}
+
+bool purge_remove_account(struct registry_txn *t, struct account *a)
+{
+	struct purge_step s = { .t = t, .account = a, .room = 1 };
+
+	purge_aliases(&s);
+	if (s.room > 0)
+		purge_private_extras(&s);
+	if (s.room == 0)
+		return false;
+	remove_own_records(t, a);
+	registry_remove(t, ACCOUNT_RECORDS, bytes_of(a->id));
+	return true;
 }
 
 static void finish_purge(struct registry_txn *t, struct bytes id)

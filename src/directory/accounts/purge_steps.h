@@ -8,5 +8,8 @@
 void purge_begin(struct registry_txn *t, struct account *a);
 /* Clean some of those other records for the account ID. Repeat this until its record in PURGE_RECORDS is gone. */
 void purge_continue(struct registry_txn *t, const struct config *config, struct bytes id);
+/* Remove the deleted account A with its aliases and its own records, without any erasure. False: this update has
+ * removed only a part, and has no room for more. */
+bool purge_remove_account(struct registry_txn *t, struct account *a);
 
 #endif

@@ -10,6 +10,7 @@
 #include "clock.h"
 #include "completion.h"
 #include "dir_etcd.h"
+#include "forgetting.h"
 #include "list.h"
 #include "map.h"
 #include "registry_link.h"
@@ -21,7 +22,8 @@
 
 struct task {
 	struct list in_queue;
-	uint64_t id; /* 0: an offer */
+	uint64_t id;  /* 0: an offer */
+	bool forgets; /* TEXT has tombstones to delete instead */
 	struct buffer text;
 };
 
@@ -33,6 +35,7 @@ static struct {
 	/* The watcher's own. */
 	struct buffer noted;
 	uint64_t listed_digest;
+	bool is_listing; /* otherwise a deletion would not end, because an earlier release undoes it */
 
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t wake;
@@ -160,12 +163,22 @@ static void build(const struct attempt *a, bool is_offer, struct etcd_txn *txn)
 	buffer_fini(&value);
 }
 
+/* Whether etcd has a tombstone for KEY that the copy would ignore. */
+static bool has_found_forgotten(const struct attempt *a, struct bytes key)
+{
+	const struct bytes value = buffer_bytes(map_get(&a->found, key));
+	const struct registry_line line = { .key = key, .version = found_version(a, key) };
+
+	return bytes_find(value, '\t') + 1 == value.n && registry_horizon_covers(registry_own_horizon().version, &line);
+}
+
 static void collect_newer(struct attempt *a)
 {
 	struct registry_line line;
 
 	for (struct bytes rest = a->expected; registry_batch_next(&rest, &line);) {
-		if (found_version(a, line.key) > line.version)
+		if (found_version(a, line.key) > line.version &&
+		    !(line.version == 0 && has_found_forgotten(a, line.key)))
 			add_stored(&a->newer, line.key, buffer_bytes(map_get(&a->found, line.key)));
 	}
 }
@@ -201,6 +214,16 @@ static bool write_through(struct bytes expected, struct bytes changes, bool is_o
 	return ok;
 }
 
+static bool is_ahead_of_etcd(void)
+{
+	bool is_ahead;
+
+	(void)pthread_mutex_lock(&shared.lock);
+	is_ahead = shared.needs_upload || shared.is_uploading;
+	(void)pthread_mutex_unlock(&shared.lock);
+	return is_ahead;
+}
+
 static void run_commit(const struct task *task)
 {
 	struct registry_txn *t = registry_read();
@@ -211,6 +234,9 @@ static void run_commit(const struct task *task)
 	          fault_set(&why, FAULT_TAKEN, "a record has changed meanwhile");
 
 	for (struct bytes rest = buffer_bytes(&task->text); ok && registry_batch_next(&rest, &line);) {
+		/* Other mupdate servers conclude from a daemon's answer that they have its records. */
+		if (bytes_starts(line.key, BYTES_LIT(FORGETTING_ANSWER_RECORDS)) && is_ahead_of_etcd())
+			ok = fault_set(&why, FAULT_TRANSIENT, "etcd does not have all records yet");
 		if (!registry_export_record(t, line.key, &expected))
 			registry_batch_add(&expected, &(struct registry_line){ .key = line.key });
 	}
@@ -255,6 +281,47 @@ static bool upload_page(struct buffer *last)
 	return ok;
 }
 
+/* Delete the first tombstones of *BATCH, unless they have changed. The next list of all keys finds any that remain. */
+static bool delete_tombstones(struct bytes *batch)
+{
+	struct buffer key = { 0 }, value = { 0 };
+	const struct bytes all = *batch;
+	enum etcd_result result = ETCD_DIFFERS;
+	struct attempt a = { 0 };
+
+	for (int i = 0; i < MAX_ATTEMPTS && result == ETCD_DIFFERS; i++) {
+		struct etcd_txn txn = { 0 };
+		struct registry_line line;
+		struct fault why;
+		int64_t revision;
+
+		*batch = all;
+		for (size_t k = 0; k < REGISTRY_MAX_KEYS && registry_batch_next(batch, &line); k++) {
+			if (i > 0 && found_version(&a, line.key) != line.version)
+				continue;
+			encode(&line, &key, &value);
+			etcd_txn_if_equal(&txn, buffer_bytes(&key), buffer_bytes(&value));
+			etcd_txn_delete(&txn, buffer_bytes(&key));
+		}
+		forget_found(&a);
+		result = txn.write_count > 0 ? etcd_txn_do(shared.etcd, &txn, &revision, on_found, &a, &why) : ETCD_OK;
+		etcd_txn_fini(&txn);
+	}
+	forget_found(&a);
+	buffer_fini(&key);
+	buffer_fini(&value);
+	return result == ETCD_OK;
+}
+
+/* The rest is queued again, so that updates do not wait for all of it. */
+static void run_deletion(const struct task *task)
+{
+	struct bytes rest = buffer_bytes(&task->text);
+
+	if (delete_tombstones(&rest))
+		dir_etcd_registry_forget(rest);
+}
+
 static void free_task(struct task *task)
 {
 	buffer_fini(&task->text);
@@ -287,6 +354,8 @@ static void *run(void *unused)
 		(void)pthread_mutex_unlock(&shared.lock);
 		if (task == NULL)
 			ok = upload_page(&last);
+		else if (task->forgets)
+			run_deletion(task);
 		else if (task->id == 0)
 			ok = upload(buffer_bytes(&task->text));
 		else
@@ -305,16 +374,28 @@ static void *run(void *unused)
 	return NULL;
 }
 
-void dir_etcd_registry_commit(uint64_t id, struct bytes request)
+static void queue_task(uint64_t id, bool forgets, struct bytes text)
 {
 	struct task *task = must_calloc(1, sizeof(*task));
 
 	task->id = id;
-	buffer_add(&task->text, request);
+	task->forgets = forgets;
+	buffer_add(&task->text, text);
 	(void)pthread_mutex_lock(&shared.lock);
 	list_push(&shared.queue, &task->in_queue);
 	(void)pthread_cond_signal(&shared.wake);
 	(void)pthread_mutex_unlock(&shared.lock);
+}
+
+void dir_etcd_registry_commit(uint64_t id, struct bytes request)
+{
+	queue_task(id, false, request);
+}
+
+void dir_etcd_registry_forget(struct bytes batch)
+{
+	if (batch.n > 0)
+		queue_task(0, true, batch);
 }
 
 void dir_etcd_registry_offer(struct bytes batch)
@@ -324,12 +405,25 @@ void dir_etcd_registry_offer(struct bytes batch)
 
 /* Watching. */
 
+/* Another mupdate server may reach a horizon before this one. */
+static bool may_be_forgotten(struct bytes key)
+{
+	struct registry_txn *t = registry_read();
+	const struct registry_line line = { .key = key, .version = registry_version(t, "", key) };
+	const bool may = registry_peek(t, "", key) == NULL && registry_horizon_covers(forgetting_proposal(t), &line);
+
+	registry_end(&t);
+	return may;
+}
+
 void dir_etcd_registry_note(struct bytes key, const struct bytes *value)
 {
 	if (value != NULL) {
 		add_stored(&shared.noted, key, *value);
 		return;
 	}
+	if (may_be_forgotten(key))
+		return;
 	(void)pthread_mutex_lock(&shared.lock);
 	shared.needs_upload = true;
 	(void)pthread_mutex_unlock(&shared.lock);
@@ -338,10 +432,19 @@ void dir_etcd_registry_note(struct bytes key, const struct bytes *value)
 bool dir_etcd_registry_flush(struct fault *why)
 {
 	const bool ok = shared.noted.n == 0 || merge_now(buffer_bytes(&shared.noted), why);
+	const uint64_t horizon = shared.noted.n > 0 ? registry_own_horizon().version : 0;
+	struct buffer forgotten = { 0 };
 	struct registry_line line;
 
-	for (struct bytes rest = buffer_bytes(&shared.noted); registry_batch_next(&rest, &line);)
-		shared.listed_digest ^= registry_line_digest(&line);
+	for (struct bytes rest = buffer_bytes(&shared.noted); registry_batch_next(&rest, &line);) {
+		if (line.value.n == 0 && registry_horizon_covers(horizon, &line))
+			registry_batch_add(&forgotten, &line);
+		else
+			shared.listed_digest ^= registry_line_digest(&line);
+	}
+	if (shared.is_listing && ok)
+		dir_etcd_registry_forget(buffer_bytes(&forgotten));
+	buffer_fini(&forgotten);
 	buffer_fini(&shared.noted);
 	return ok;
 }
@@ -350,6 +453,7 @@ void dir_etcd_registry_begin_list(void)
 {
 	buffer_fini(&shared.noted);
 	shared.listed_digest = 0;
+	shared.is_listing = true;
 }
 
 static uint64_t copy_digest(void)
@@ -366,18 +470,14 @@ static uint64_t copy_digest(void)
 
 uint64_t dir_etcd_registry_digest(void)
 {
-	bool is_ahead;
-
-	(void)pthread_mutex_lock(&shared.lock);
-	is_ahead = shared.needs_upload || shared.is_uploading;
-	(void)pthread_mutex_unlock(&shared.lock);
-	return is_ahead ? 0 : copy_digest();
+	return is_ahead_of_etcd() ? 0 : copy_digest();
 }
 
 void dir_etcd_registry_end_list(void)
 {
 	const bool differs = copy_digest() != shared.listed_digest;
 
+	shared.is_listing = false;
 	(void)pthread_mutex_lock(&shared.lock);
 	shared.needs_upload = shared.needs_upload || differs;
 	(void)pthread_cond_signal(&shared.wake);

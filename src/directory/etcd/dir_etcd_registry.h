@@ -19,8 +19,9 @@ void dir_etcd_registry_stop(void);
 /* For struct registry_link. */
 void dir_etcd_registry_commit(uint64_t id, struct bytes request);
 void dir_etcd_registry_offer(struct bytes batch);
+void dir_etcd_registry_forget(struct bytes batch);
 
-/* For the watcher: etcd has this record. VALUE NULL: it has lost it, and gets it again. */
+/* For the watcher: etcd has this record. VALUE NULL: it has lost it, and gets it again unless it is forgotten. */
 void dir_etcd_registry_note(struct bytes key, const struct bytes *value);
 /* Wait until the copy has the records that were noted. False with WHY. */
 bool dir_etcd_registry_flush(struct fault *why);

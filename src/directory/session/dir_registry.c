@@ -5,6 +5,7 @@
 
 #include "account.h"
 #include "alloc.h"
+#include "change.h"
 #include "dir_confirm.h"
 #include "dir_etcd.h"
 #include "dir_etcd_registry.h"
@@ -27,7 +28,8 @@ struct pending {
 static struct {
 	struct directory *dir;
 	uint64_t pushed_position;
-	bool has_compared; /* a daemon's copy, in this run */
+	uint64_t pushed_horizon; /* unlike the copy's, it is never ahead of the pushed records */
+	bool has_compared;       /* a daemon's copy, in this run */
 } server;
 
 /* Ends T and frees DATA. */
@@ -111,6 +113,35 @@ static void on_changed(struct bytes batch)
 	loop_post(server.dir->loop, push_changes, copy);
 }
 
+static void push_horizon(void *arg)
+{
+	struct registry_horizon *h = arg;
+	struct buffer text = { 0 };
+
+	server.pushed_horizon = h->version;
+	registry_horizon_write(&text, *h);
+	dir_registry_push("XREGHORIZON", buffer_bytes(&text));
+	buffer_fini(&text);
+	free(h);
+}
+
+static void on_horizon_raised(void *unused, const struct fault *why)
+{
+	struct registry_horizon *h;
+
+	if (why != NULL)
+		return;
+	h = must_alloc(sizeof(*h));
+	*h = registry_own_horizon();
+	loop_post(server.dir->loop, push_horizon, h);
+}
+
+void dir_registry_raise_horizon(struct registry_horizon h)
+{
+	if (h.version > server.pushed_horizon)
+		registry_raise_horizon(h, on_horizon_raised, NULL);
+}
+
 /* Reading. */
 
 void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line)
@@ -125,6 +156,8 @@ void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line)
 		for (int shift = 60; shift >= 0; shift -= 4)
 			buffer_add_u8(&out, (uint8_t) "0123456789abcdef"[digests[i] >> shift & 15]);
 	}
+	buffer_add_u8(&out, ' ');
+	registry_horizon_write(&out, (struct registry_horizon){ server.pushed_horizon, registry_horizon_in(t).origin });
 	answer_read(s, line->tag, t, ok, &out);
 }
 
@@ -190,6 +223,19 @@ void dir_registry_find(struct dir_session *s, const struct mupdate_line *line)
 		buffer_add_u64(&next, position);
 	add_page(&out, &next, &batch);
 	answer_read(s, line->tag, t, ok, &out);
+}
+
+/* XREGSELECT prefix tag after */
+void dir_registry_select(struct dir_session *s, const struct mupdate_line *line)
+{
+	const struct registry_selection q = { .prefix = line->args[0], .tag = line->args[1], .after = line->args[2] };
+	struct registry_txn *t = registry_read();
+	struct buffer last = { 0 }, batch = { 0 }, out = { 0 };
+
+	if (!registry_export_selected(t, &q, REGISTRY_PAGE_BYTES, &batch, &last))
+		buffer_clear(&last);
+	add_page(&out, &last, &batch);
+	answer_read(s, line->tag, t, true, &out);
 }
 
 /* XREGGET keys: one a line. The answer may end before the last one. */
@@ -319,12 +365,29 @@ void dir_registry_compared(struct directory *d)
 	dir_registry_reach_changed(d);
 }
 
+static bool has_forgotten_changes(void)
+{
+	struct registry_txn *t = registry_read();
+	const bool has = change_last_forgotten(t) != 0;
+
+	registry_end(&t);
+	return has;
+}
+
 void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 {
 	if (!s->follows_registry) {
 		dir_answer(s, line->tag, "BAD", "XREGFOLLOW comes first");
 		return;
 	}
+	/* It would take the remaining log for complete, and might give old mail and rights to a name's new owner. */
+	if (line->count == 0 && s->has_joined && has_forgotten_changes()) {
+		dir_answer(s, line->tag, "NO",
+		           "the cluster has forgotten deleted users, so this member must be upgraded");
+		return;
+	}
+	if (line->count > 0)
+		dir_registry_raise_horizon(registry_horizon_parse(line->args[0]));
 	s->has_synced_registry = true;
 	dir_registry_compared(s->dir);
 	if (s->dir->etcd != NULL)
@@ -347,9 +410,11 @@ void dir_registry_start(struct directory *d)
 	static const struct registry_link in_lmdb = { .changed = on_changed };
 	static const struct registry_link in_etcd = { .commit = dir_etcd_registry_commit,
 		                                      .offer = dir_etcd_registry_offer,
+		                                      .forgotten = dir_etcd_registry_forget,
 		                                      .changed = on_changed };
 
 	server.dir = d;
+	server.pushed_horizon = registry_own_horizon().version;
 	dir_confirm_start();
 	registry_index_recent();
 	registry_set_link(d->is_on_etcd ? &in_etcd : &in_lmdb);

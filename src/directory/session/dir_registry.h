@@ -3,6 +3,7 @@
 #define ROOST_DIRECTORY_DIR_REGISTRY_H
 
 #include "dir_session.h"
+#include "registry_horizon.h"
 
 void dir_registry_start(struct directory *d);
 /* The shared store has been reached or lost. */
@@ -30,6 +31,10 @@ void dir_registry_open(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_get(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_since(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_find(struct dir_session *s, const struct mupdate_line *line);
+void dir_registry_select(struct dir_session *s, const struct mupdate_line *line);
 void dir_registry_list(struct dir_session *s, const struct mupdate_line *line);
+
+/* As registry_raise_horizon(). The daemons then receive the horizon. */
+void dir_registry_raise_horizon(struct registry_horizon h);
 
 #endif

@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "log.h"
 #include "on_demand.h"
+#include "registry_link.h"
 
 /* A copy that outgrows it is emptied. */
 #define MAP_SIZE (1u << 30)
@@ -135,7 +136,7 @@ static void registry_followed(void *arg, enum mupdate_outcome outcome, struct by
 {
 	struct interim *i = arg;
 
-	(void)text;
+	registry_set_stand_in_horizon(registry_horizon_parse(bytes_from(text, REGISTRY_HORIZON_OFFSET)).version);
 	i->is_subscribed = outcome == MUPDATE_OUTCOME_OK;
 	if (i->is_subscribed)
 		empty_tables(i);

@@ -161,3 +161,22 @@ def test_a_failed_write_is_no_longer_reported_when_the_disk_works_again(site, mo
     disk.heal()
     wait_for(lambda: "problem" not in copy_of(site.mupdate), "it has written again")
     assert r.get("test/a") is None
+
+
+def test_etcd_forgets_tombstones_and_cannot_bring_a_record_back(directories_on_etcd, single_etcd):
+    def stored():
+        return str(single_etcd.ctl("get", "--prefix", "--keys-only", prefix)).count(prefix + "n")
+    one, two = in_etcd(directories_on_etcd, 0), in_etcd(directories_on_etcd, 1)
+    prefix = directories_on_etcd.daemons[0].values["etcd_prefix"] + "registry/alias/"
+    one.ask("XREGOFFER", "".join(request(f"alias/n{i}", 10, None if i else {}) for i in range(300)))
+    one.put("forgetting/round", {"proposal": 20})
+    wait_for(lambda: stored() == 300 and two.get("forgetting/round"), "etcd and the second server have the records")
+    one.ask("XREGFOLLOW")
+    one.ask("XREGSYNCED", "20 1")
+    wait_for(lambda: stored() == 1, "only the live record is left")
+
+    # The second server still has the tombstones.
+    two.put("alias/n1", {})
+    single_etcd.ctl("put", prefix + "n2", "5\t{}")
+    wait_for(lambda: two.versioned("alias/n2") == (21, None), "the old record is refuted")
+    assert one.all("alias/") == two.all("alias/") == {"alias/n0": {}, "alias/n1": {}}

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""year.py [--seconds N | --steps N] [--seed S] [--archive KIND] [--favour STEP...]: a site's year, checked against a model (tests/lib/year_model.py).
+"""year.py [--seconds N | --steps N] [--seed S] [--archive KIND] [--favour STEP...] [--forget]: a site's year, checked against a model (tests/lib/year_model.py).
 
 An operator creates, renames, moves, deletes and restores the users of a few names, with rights, a group, an alias, scripts and quotas, while
 clients deliver, append and read. Daemons are killed, commands are interrupted, and servers and the directory are replaced by old copies.
@@ -31,6 +31,7 @@ from jmap import MethodError  # noqa: E402
 from jmap_model import Replica  # noqa: E402
 from local import Lmtp  # noqa: E402
 from promise_cluster import is_disturbed  # noqa: E402
+from registry import FORGETFUL  # noqa: E402
 from roost import wait_for  # noqa: E402
 from wrong_clock import DAY, YEAR  # noqa: E402
 from year_archive import ARCHIVES  # noqa: E402
@@ -39,6 +40,7 @@ from year_model import ALIAS, GROUP, NAMES, Message, Model  # noqa: E402
 from year_site import PATIENCE, SERVERS, Denied, Refused, Site, text_of  # noqa: E402
 
 ACCIDENT_RATE = 0.4
+FORGETTING_RATE = 0.3
 OUTAGE_S = 2  # for which the scheduler's faults continue after an accident
 COVERAGE_STEPS = 200  # a run of this length must have deleted objects, and have found mail unavailable
 MAX_LARGE_MESSAGES = 8  # that a full disk gets. They fill more than two segments
@@ -65,9 +67,9 @@ def final_answer(attempt, what):
 
 
 class Year:
-    def __init__(self, seed, report, archive):
-        self.rng, self.report = random.Random(seed), report
-        self.model, self.site = Model(), Site(random.Random(seed), ARCHIVES[archive])
+    def __init__(self, seed, report, archive, forgets=False):
+        self.rng, self.report, self.forgets = random.Random(seed), report, forgets
+        self.model, self.site = Model(), Site(random.Random(seed), ARCHIVES[archive], FORGETFUL if forgets else None)
         self.archive = self.site.archive
         self.clients, self.steps = None, collections.Counter()
         self.replicas, self.may_forget = {}, set()  # by account: its JMAP client's copy; the accounts whose states may be invalid
@@ -288,7 +290,7 @@ class Year:
     @step(3)
     def undelete(self):
         account = next((a for a in self.model.accounts if a.is_deleted and a.can_return), None)
-        if not account:
+        if not account or self.forgets:
             return False
 
         def is_back():
@@ -378,13 +380,15 @@ class Year:
         self.pause_clients()
         server = self.rng.choice(SERVERS)
         self.report(f"  of {server}")
-        self.model.back_up(server, self.site.back_up(server))
+        self.model.back_up(server, path := self.site.back_up(server))
+        if self.forgets:
+            self.site.run("backup", "--retire", path, "--server", server)
 
     @contextlib.contextmanager
     def expunged_inbox(self, account):
         """The user empties the INBOX, and gets its messages back afterwards."""
         self.pause_clients()
-        if subjects := final_answer(lambda: self.read_inbox(account), "the INBOX is read"):
+        if subjects := not self.forgets and final_answer(lambda: self.read_inbox(account), "the INBOX is read"):
             self.as_user(account, "SELECT INBOX", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "CLOSE")
         yield
         if subjects:
@@ -502,6 +506,12 @@ class Year:
             self.deliver_and_read(account, session)
         assert self.site.terms() == terms or is_disturbed()
 
+    def forget(self):
+        """The saved directory and the backups become older than the horizon."""
+        for _ in "accounts and changes", "their tombstones":
+            now = time.time() * 1e6
+            wait_for(lambda: self.site.horizon() > now, "the registry forgets", PATIENCE)
+
     @step(1)
     def save_directory(self):
         self.site.save_directory()
@@ -611,6 +621,8 @@ class Year:
                 break
         self.pause_clients()
         final_answer(self.check_site, "the site is as the model")
+        if self.forgets and self.rng.random() < FORGETTING_RATE:
+            self.forget()
         self.steps[method.__name__] += 1
         self.report(f"step {number}: {method.__name__}; {len(self.model.due())} messages of {self.model.live}")
 
@@ -623,9 +635,9 @@ class Year:
             assert self.steps.total() < COVERAGE_STEPS or (counts["objects deleted"] and counts.get("reads unavailable")), "the archive was hardly used"
 
 
-def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3", favoured=()):
+def live_a_year(seed, steps=None, seconds=None, report=print, archive="s3", favoured=(), forgets=False):
     """Returns the number of steps."""
-    year, began, number = Year(seed, report, archive), time.monotonic(), 0
+    year, began, number = Year(seed, report, archive, forgets), time.monotonic(), 0
     with year.site:
         year.site.run("group", "create", GROUP)
         while number != steps and (seconds is None or time.monotonic() < began + seconds):
@@ -642,10 +654,11 @@ def main():
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
     parser.add_argument("--archive", choices=ARCHIVES, default="s3", help="the S3 server; seaweed needs `weed` on PATH")
     parser.add_argument("--favour", nargs="+", default=(), choices=[method.__name__ for method, _ in STEPS], help="take these steps 50 times as often")
+    parser.add_argument("--forget", action="store_true", help="the registry forgets within seconds, and nothing is undeleted")
     options = parser.parse_args()
     print("seed", options.seed, flush=True)
     steps = live_a_year(options.seed, options.steps, options.seconds or (None if options.steps else 120),
-                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True), options.archive, options.favour)
+                        lambda text: print(time.strftime("%H:%M:%S", time.gmtime()), text, flush=True), options.archive, options.favour, options.forget)
     print(steps, "steps passed")
 
 

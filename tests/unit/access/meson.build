@@ -8,6 +8,7 @@ unit_tests = {
   'password_hash': ['login'],
   'sources': ['sources'],
   'registry': ['accounts', 'registry', 'kv'],
+  'registry_horizon': ['registry', 'kv'],
   'registry_index': ['accounts', 'registry', 'kv'],
   'token': ['auth'],
 }

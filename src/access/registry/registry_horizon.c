@@ -1,0 +1,60 @@
+/* registry_horizon.c - the rules of horizons. registry_store.c applies them. */
+#include "registry_horizon.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+
+static atomic_uint_fast64_t stand_in_horizon;
+
+/* The kinds whose keys come and go with users. A kind can be listed only if its tombstones have no meaning of their
+ * own, and its versions come from the clock. Each is followed by a slash in a key. */
+static const char forgotten_kinds[] = "account alias alias-of busy change external factor-use former-name group job "
+				      "known login logout lost-move member missing name purge recheck rules sent "
+				      "shares token";
+
+bool registry_horizon_covers(uint64_t version, const struct registry_line *line)
+{
+	return version != 0 && line->version <= version &&
+	       bytes_has_word(bytes_of(forgotten_kinds), bytes_sub(line->key, 0, bytes_find(line->key, '/')));
+}
+
+/* A lost directory and new daemons may have begun a site whose records are all newer than the horizon. */
+bool registry_horizons_conflict(struct registry_horizon a, struct registry_horizon b)
+{
+	return a.origin != b.origin && a.origin != 0 && b.origin != 0 &&
+	       (a.origin <= b.version || b.origin <= a.version);
+}
+
+void registry_horizon_write(struct buffer *to, struct registry_horizon h)
+{
+	buffer_addf(to, "%" PRIu64 " %" PRIu64, h.version, h.origin);
+}
+
+struct registry_horizon registry_horizon_parse(struct bytes text)
+{
+	struct registry_horizon h;
+
+	if (!bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX / 2, &h.version) ||
+	    !bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX, &h.origin))
+		return (struct registry_horizon){ 0 };
+	return h;
+}
+
+struct registry_horizon registry_own_horizon(void)
+{
+	struct registry_txn *t = registry_read();
+	const struct registry_horizon h = registry_horizon_in(t);
+
+	registry_end(&t);
+	return h;
+}
+
+void registry_set_stand_in_horizon(uint64_t version)
+{
+	atomic_store(&stand_in_horizon, version);
+}
+
+uint64_t registry_stand_in_horizon(void)
+{
+	return atomic_load(&stand_in_horizon);
+}

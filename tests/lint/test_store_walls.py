@@ -12,7 +12,7 @@ PUBLIC_HEADERS = {
     "core": {"keyword_census.h", "store_follow.h", "store_gap.h", "store_pack_repair.h", "store_pack_scan.h", "store_repair.h", "store_state.h", "store_term.h",
              "damage_report.h", "store_archived.h", "store_damage.h", "store_stubs.h", "store_tidy.h"},
     "changes": {"import.h", "intent.h", "intent_effect.h", "intent_subject.h", "store_quotas.h", "store_turn.h"},
-    "view": {"imap_event.h", "prefetch.h", "store_set.h", "store_view.h", "view_kept.h", "view_keywords.h", "view_others.h", "view_outbox.h",
+    "view": {"imap_event.h", "prefetch.h", "store_set.h", "store_view.h", "view_find.h", "view_kept.h", "view_keywords.h", "view_others.h", "view_outbox.h",
              "view_quotas.h", "view_scripts.h"},
     "body": {"body.h"},
     "transfer": {"index_check.h", "pack_copy.h", "parcel.h", "store_compact.h", "store_copy.h", "store_erase.h", "store_fill.h"},

@@ -1,4 +1,4 @@
-/* user_plan.c - one look at the names, the lists of rights, the subscriptions and the attributes of a server. */
+/* user_plan.c - looks up a user's mailboxes, rights, subscriptions and attributes in one partition. */
 #include "user_plan.h"
 
 #include <stdlib.h>
@@ -7,12 +7,14 @@
 #include "acl.h"
 #include "arena_grow.h"
 #include "backend_private.h"
-#include "import.h"
+#include "import_records.h"
 #include "map.h"
 #include "names.h"
 #include "store_types.h"
 #include "user_data.h"
 #include "user_name.h"
+#include "view_find.h"
+#include "view_others.h"
 
 /* So many mailboxes are one entry, which takes the writer some 10 ms. */
 #define RENAMES_MAX 1000
@@ -151,7 +153,12 @@ struct his {
 	size_t count;
 };
 
-/* Those below PREFIX: his; or, of those that are deleted or standby copies, what was his. */
+static struct bytes prefixed_root(const struct user_change *c, struct user_plan *p, const char *prefix)
+{
+	return bytes_of(arena_printf(&p->arena, "%s%.*s", prefix, BYTES_FMT(c->from_root)));
+}
+
+/* Add the user's mailboxes whose names have PREFIX, which marks deleted ones and standby copies. */
 static void find_his(struct store_view *v, const struct user_change *c, struct user_plan *p, const char *prefix,
                      struct his *h)
 {
@@ -160,8 +167,8 @@ static void find_his(struct store_view *v, const struct user_change *c, struct u
 	mailbox_id_t id;
 	size_t names_cap = h->count, acls_cap = h->count, ids_cap = h->count;
 
-	store_view_names(v, prefix == NULL ? c->from_root : bytes_of(prefix), &it);
-	it.with_moving = prefix != NULL && names_is_standby(bytes_of(prefix));
+	store_view_tree(v, prefixed_root(c, p, prefix), &it);
+	it.with_moving = names_is_standby(bytes_of(prefix));
 	while (view_names_next(&it, &name, &id)) {
 		const struct bytes plain = bytes_from(name, names_is_standby(name));
 		struct mailbox m;
@@ -186,11 +193,13 @@ static void plan_mailboxes(struct store_view *v, const struct user_change *c, st
 	struct map taken = { 0 };
 	size_t n;
 
-	find_his(v, c, p, NULL, &h);
+	find_his(v, c, p, "", &h);
 	if (c->to_root.n > 0 || c->purges)
 		find_his(v, c, p, "DELETED.", &h);
-	if (c->to_root.n == 0 && c->purges)
+	if (c->to_root.n == 0 && c->purges) {
+		find_his(v, c, p, NAMES_STANDBY "DELETED.", &h);
 		find_his(v, c, p, NAMES_STANDBY, &h);
+	}
 	n = h.count < RENAMES_MAX ? h.count : RENAMES_MAX;
 	p->mailboxes = arena_array(&p->arena, n, sizeof(*p->mailboxes));
 	for (p->mailbox_count = 0; p->mailbox_count < n; p->mailbox_count++) {
@@ -216,7 +225,7 @@ static void plan_owner_marks(struct store_view *v, const struct user_change *c, 
 
 	if (c->to_root.n > 0 || c->purges || c->account.n == 0)
 		return;
-	store_view_names(v, BYTES_LIT("DELETED."), &it);
+	store_view_tree(v, prefixed_root(c, p, "DELETED."), &it);
 	while (p->unmarked_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id)) {
 		if (!is_his_deleted(c, name) || names_is_stale(name, NULL) || former_owner_of(v, id, name).n > 0)
 			continue;
@@ -277,24 +286,20 @@ void user_plan_add_acl(struct user_plan *p, const struct mailbox *m, struct byte
 
 static void plan_acls(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	const struct found_mailboxes found = store_view_find_rights(v, c->config, c->from, &p->arena);
 
-	store_view_names(v, BYTES_NONE, &it);
-	while (p->acl_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id)) {
+	for (size_t i = 0; p->acl_count < USER_PLAN_MAX_ITEMS && i < found.count; i++) {
 		struct buffer acl = { 0 };
 		struct mailbox m;
 
-		if (may_name_user(c, name) && !is_his(c, name) && !is_his_deleted(c, name) &&
-		    !names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
+		if (store_view_mailbox_by_id(v, found.ids[i], &m, NULL) == STORE_OK && may_name_user(c, m.name) &&
+		    !is_his(c, m.name) && !is_his_deleted(c, m.name) && !names_is_stale(m.name, NULL) &&
 		    user_plan_new_acl(c, m.acl, &acl)) {
-			shrink_acl(c, p, name, &acl);
+			shrink_acl(c, p, m.name, &acl);
 			user_plan_add_acl(p, &m, buffer_bytes(&acl));
 		}
 		buffer_fini(&acl);
 	}
-	view_names_end(&it);
 }
 
 void user_plan_add_subscription(struct user_plan *p, struct bytes user, struct bytes name, bool is_on)
@@ -308,10 +313,11 @@ void user_plan_add_subscription(struct user_plan *p, struct bytes user, struct b
 /* His own, whatever they name, and those of others to what is his. */
 static void plan_subscriptions(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
-	struct view_everyone it = { .view = v };
+	struct view_found it;
 	struct bytes user, name;
 
-	while (p->subscription_count < USER_PLAN_MAX_ITEMS && view_everyone_subscription(&it, &user, &name)) {
+	store_view_find_subscriptions(v, c->from, c->from_root, &p->arena, &it);
+	while (p->subscription_count < USER_PLAN_MAX_ITEMS && view_found_subscription(&it, &user, &name)) {
 		struct buffer to = { 0 };
 		bool is_from_him = bytes_equal(user, c->from), is_to_him = !c->is_only_copy && is_his(c, name);
 		const struct bytes subscriber = is_from_him ? c->to : user;
@@ -330,7 +336,7 @@ static void plan_subscriptions(struct store_view *v, const struct user_change *c
 		}
 		buffer_fini(&to);
 	}
-	view_everyone_end(&it);
+	view_found_end(&it);
 }
 
 /* Whether the private data in MAILBOX stays as it is: the mailbox is deleted with the user, or is an earlier user's. */
@@ -414,19 +420,22 @@ void user_plan_pass_private_state(struct store_view *v, struct bytes from, struc
 
 static void plan_places(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
-	struct view_everyone it = { .view = v };
+	struct view_found it;
 	struct attribute of;
 	mailbox_id_t mailbox;
 
-	while (p->place_count < USER_PLAN_MAX_ITEMS && view_everyone_attribute(&it, &mailbox, &of)) {
-		if (mailbox == 0 && p->note_count < IMPORT_NOTES_MAX)
-			plan_import_note(c, p, &of);
-		if (bytes_equal(of.user, c->from) && c->to.n + of.name.n > ATTRIBUTE_USER_AND_NAME_MAX)
+	store_view_find_import_notes(v, c->from, c->from_root, &p->arena, &it);
+	while (p->note_count < IMPORT_NOTES_MAX && view_found_attribute(&it, &mailbox, &of))
+		plan_import_note(c, p, &of);
+	view_found_end(&it);
+	store_view_find_attributes(v, c->from, &p->arena, &it);
+	while (p->place_count < USER_PLAN_MAX_ITEMS && view_found_attribute(&it, &mailbox, &of)) {
+		if (c->to.n + of.name.n > ATTRIBUTE_USER_AND_NAME_MAX)
 			note_lost_attribute(v, p, mailbox, of.name);
-		if (bytes_equal(of.user, c->from) && !goes_along(v, c, mailbox))
+		if (!goes_along(v, c, mailbox))
 			user_plan_add_place(p, mailbox, of.uid);
 	}
-	view_everyone_end(&it);
+	view_found_end(&it);
 }
 
 bool user_plan_joins_names(const struct user_change *c)
@@ -521,6 +530,7 @@ bool user_plan_make(const struct backend *b, size_t partition, const struct user
                     struct fault *why)
 {
 	struct store_view *v = store_view_open(b->stores->stores[partition], why);
+	bool has_failed;
 
 	*p = (struct user_plan){ .mailbox_count = 0 };
 	if (v == NULL)
@@ -529,8 +539,9 @@ bool user_plan_make(const struct backend *b, size_t partition, const struct user
 		remains_plan_end(v, b, &change->remains, change->heir, p);
 	else
 		plan_user_change(v, b, change, p);
+	has_failed = store_view_has_failed(v);
 	store_view_close(&v);
-	return true;
+	return !has_failed || fault_set(why, FAULT_OPERATOR, "the index cannot be read");
 }
 
 bool user_plan_made(struct store *store, const struct user_change *change, struct user_plan *p, struct fault *why)
@@ -546,7 +557,7 @@ bool user_plan_made(struct store *store, const struct user_change *change, struc
 	v = store_view_open(store, why);
 	if (v == NULL)
 		return false;
-	find_his(v, &back, p, NULL, &h);
+	find_his(v, &back, p, "", &h);
 	store_view_close(&v);
 	p->mailboxes = arena_array(&p->arena, h.count, sizeof(*p->mailboxes));
 	for (p->mailbox_count = 0; p->mailbox_count < h.count; p->mailbox_count++) {

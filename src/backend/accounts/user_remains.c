@@ -19,7 +19,7 @@
 #include "time_trust.h"
 #include "user_name.h"
 #include "user_plan.h"
-#include "view_others.h"
+#include "view_find.h"
 
 #define US_PER_S 1000000
 #define DELETION_MARK "deletion" /* REMAINS_USER's attribute of a mailbox */
@@ -71,15 +71,13 @@ struct remains_search {
 	struct map known; /* a set of "ID:NUMBER" */
 };
 
-static void note_remains_user(void *arg, struct bytes user, modseq_t unused)
+static void note_remains_user(struct remains_search *s, struct bytes user)
 {
 	const struct bytes prefix = BYTES_LIT(REMAINS_USER ":");
-	struct remains_search *s = arg;
 	struct remains_list *l = s->list;
 	struct remains r = { .deletion = 0 };
 	struct bytes key;
 
-	(void)unused;
 	if (!bytes_starts(user, prefix))
 		return;
 	key = bytes_from(user, prefix.n);
@@ -106,21 +104,19 @@ static bool is_left_by_move(struct store_view *v, mailbox_id_t mailbox)
 void remains_list_add(struct remains_list *l, struct store_view *v, struct bytes account)
 {
 	struct remains_search s = { .list = l, .account = account };
-	struct view_everyone it = { .view = v };
 	struct buffer key = { 0 };
-	struct attribute of;
-	mailbox_id_t mailbox;
+	struct arena a = { 0 };
+	size_t count;
+	const struct bytes *users = store_view_find_remains(v, account, &a, &count);
 
 	for (size_t i = 0; i < l->count; i++) {
 		buffer_clear(&key);
 		buffer_addf(&key, "%s:%" PRIu64, l->at[i].account, l->at[i].deletion);
 		(void)map_put(&s.known, buffer_bytes(&key), &s);
 	}
-	while (view_everyone_attribute(&it, &mailbox, &of))
-		note_remains_user(&s, of.user, 0);
-	view_everyone_end(&it);
-	for (mailbox = store_view_next_mailbox(v, 0); mailbox != 0; mailbox = store_view_next_mailbox(v, mailbox))
-		store_view_each_reader(v, mailbox, note_remains_user, &s);
+	for (size_t i = 0; i < count; i++)
+		note_remains_user(&s, users[i]);
+	arena_fini(&a);
 	map_fini(&s.known);
 	buffer_fini(&key);
 }
@@ -180,47 +176,49 @@ static void note_rights(struct store_view *v, struct user_plan *p, mailbox_id_t 
 }
 
 /* The user's live mailboxes are marked, so that an undelete can leave out those that the user had deleted before. */
-static void note_mailboxes(struct store_view *v, const struct user_change *c, struct bytes notes, struct user_plan *p)
+static void note_mailboxes(struct store_view *v, const struct user_change *c, struct user_plan *p)
 {
 	const struct attribute mark = { 0, BYTES_LIT(REMAINS_USER), BYTES_LIT(DELETION_MARK),
 		                        bytes_of(arena_printf(&p->arena, "%" PRIu64, c->remains.deletion)) };
-	const struct bytes denied = bytes_of(arena_printf(&p->arena, "-%.*s", BYTES_FMT(c->from)));
 	struct view_names it;
 	struct bytes name;
 	mailbox_id_t id;
 
-	store_view_names(v, BYTES_NONE, &it);
-	while (p->remains_note_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id)) {
-		struct bytes was = name;
-		const bool is_deleted = names_is_deleted(name, &was, NULL);
+	store_view_tree(v, c->from_root, &it);
+	while (p->remains_note_count < USER_PLAN_MAX_ITEMS && view_names_next(&it, &name, &id))
+		plan_missing_note(v, p, id, mark);
+	view_names_end(&it);
+}
+
+static void note_rights_elsewhere(struct store_view *v, const struct user_change *c, struct bytes notes, struct user_plan *p)
+{
+	const struct bytes denied = bytes_of(arena_printf(&p->arena, "-%.*s", BYTES_FMT(c->from)));
+	const struct found_mailboxes found = store_view_find_rights(v, c->config, c->from, &p->arena);
+
+	for (size_t i = 0; p->remains_note_count < USER_PLAN_MAX_ITEMS && i < found.count; i++) {
+		struct bytes was;
 		struct mailbox m;
 
-		if (names_is_in_tree(was, c->from_root)) {
-			if (!is_deleted)
-				plan_missing_note(v, p, id, mark);
-		} else if (!user_name_is_acl_keyword(c->from) && !names_is_stale(name, NULL) &&
-		           store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK) {
-			const acl_rights_t granted = acl_get_for(m.acl, c->config, c->from);
-			const acl_rights_t taken = acl_get_for(m.acl, c->config, denied);
-
-			note_rights(v, p, id, (struct attribute){ .user = notes, .name = BYTES_LIT(GRANTED_NOTE) },
-			            granted);
-			note_rights(v, p, id, (struct attribute){ .user = notes, .name = BYTES_LIT(DENIED_NOTE) },
-			            taken);
-		}
+		if (store_view_mailbox_by_id(v, found.ids[i], &m, NULL) != STORE_OK || names_is_stale(m.name, NULL) ||
+		    names_is_in_tree(names_is_deleted(m.name, &was, NULL) ? was : m.name, c->from_root))
+			continue;
+		note_rights(v, p, m.id, (struct attribute){ .user = notes, .name = BYTES_LIT(GRANTED_NOTE) },
+		            acl_get_for(m.acl, c->config, c->from));
+		note_rights(v, p, m.id, (struct attribute){ .user = notes, .name = BYTES_LIT(DENIED_NOTE) },
+		            acl_get_for(m.acl, c->config, denied));
 	}
-	view_names_end(&it);
 }
 
 /* Other subscribers are recorded by their ids, because their names may change hands as well. */
 static void note_subscriptions(struct store_view *v, const struct user_change *c, struct bytes notes,
                                struct user_plan *p)
 {
-	struct view_everyone it = { .view = v };
+	struct view_found it;
 	struct buffer value = { 0 }, name = { 0 };
 	struct bytes user, mailbox;
 
-	while (p->remains_note_count < USER_PLAN_MAX_ITEMS && view_everyone_subscription(&it, &user, &mailbox)) {
+	store_view_find_subscriptions(v, c->from, c->from_root, &p->arena, &it);
+	while (p->remains_note_count < USER_PLAN_MAX_ITEMS && view_found_subscription(&it, &user, &mailbox)) {
 		const bool is_in_tree = names_is_in_tree(mailbox, c->from_root);
 
 		buffer_clear(&value);
@@ -242,7 +240,7 @@ static void note_subscriptions(struct store_view *v, const struct user_change *c
 		buffer_addf(&name, SUBSCRIPTION_NOTE "%016" PRIx64, entry_hash(buffer_bytes(&value)));
 		plan_missing_note(v, p, 0, (struct attribute){ 0, notes, buffer_bytes(&name), buffer_bytes(&value) });
 	}
-	view_everyone_end(&it);
+	view_found_end(&it);
 	buffer_fini(&value);
 	buffer_fini(&name);
 }
@@ -251,7 +249,9 @@ void remains_plan_notes(struct store_view *v, const struct user_change *c, struc
 {
 	const struct bytes notes = user_of_notes(&c->remains, &p->arena);
 
-	note_mailboxes(v, c, notes, p);
+	note_mailboxes(v, c, p);
+	if (!user_name_is_acl_keyword(c->from))
+		note_rights_elsewhere(v, c, notes, p);
 	note_subscriptions(v, c, notes, p);
 }
 
@@ -365,23 +365,24 @@ void remains_plan_end(struct store_view *v, const struct backend *b, const struc
 	const struct names names = names_of(b->cfg, BYTES_NONE, true);
 	const struct bytes user = remains_user(r, &p->arena), notes = user_of_notes(r, &p->arena);
 	struct remains_return back = { .view = v, .backend = b, .heir = heir, .plan = p };
-	struct view_everyone it = { .view = v };
+	struct view_found it;
 	struct attribute of;
 	mailbox_id_t mailbox;
 
 	if (heir.n > 0)
 		back.inbox = names_inbox_in(&p->arena, &names, heir);
-	while (p->remains_note_count + p->acl_count + p->subscription_count + p->place_count < USER_PLAN_MAX_ITEMS &&
-	       view_everyone_attribute(&it, &mailbox, &of)) {
-		const bool is_note = bytes_equal(of.user, notes);
-
-		if ((!is_note && !bytes_equal(of.user, user)) || is_left_by_move(v, mailbox))
-			continue;
-		if (!is_note)
-			user_plan_add_place(p, mailbox, of.uid);
-		else if (is_note_obsolete(&back, mailbox, &of))
+	store_view_find_attributes(v, notes, &p->arena, &it);
+	while (p->remains_note_count + p->acl_count + p->subscription_count < USER_PLAN_MAX_ITEMS &&
+	       view_found_attribute(&it, &mailbox, &of)) {
+		if (!is_left_by_move(v, mailbox) && is_note_obsolete(&back, mailbox, &of))
 			plan_note(p, mailbox, &(struct attribute){ .user = notes, .name = of.name });
 	}
-	view_everyone_end(&it);
+	view_found_end(&it);
+	store_view_find_attributes(v, user, &p->arena, &it);
+	while (p->place_count < USER_PLAN_MAX_ITEMS && view_found_attribute(&it, &mailbox, &of)) {
+		if (!is_left_by_move(v, mailbox))
+			user_plan_add_place(p, mailbox, of.uid);
+	}
+	view_found_end(&it);
 	user_plan_pass_private_state(v, user, heir, p);
 }

@@ -11,6 +11,7 @@
 #include "user_data_wire.h"
 #include "user_plan.h"
 #include "user_remains_sweep.h"
+#include "view_find.h"
 
 static struct bytes text_argument(const struct call *c, const char *name)
 {
@@ -36,6 +37,7 @@ static bool submit_for_call(struct call *c, struct intent *in)
 static bool list_deletions(struct call *c, json_t *response)
 {
 	const struct bytes tree = text_argument(c, "tree");
+	const struct bytes deleted = bytes_of(arena_printf(&c->task.arena, "DELETED.%.*s", BYTES_FMT(tree)));
 	json_t *mailboxes = json_object();
 
 	(void)json_object_set_new(response, "mailboxes", mailboxes);
@@ -48,7 +50,7 @@ static bool list_deletions(struct call *c, json_t *response)
 
 		if (v == NULL)
 			return false;
-		for (store_view_names(v, BYTES_LIT("DELETED."), &it); view_names_next(&it, &name, &id);) {
+		for (store_view_tree(v, deleted, &it); view_names_next(&it, &name, &id);) {
 			if (names_is_deleted(name, &was, NULL) && names_is_in_tree(was, tree))
 				registry_set_number(mailboxes, arena_str(&c->task.arena, name),
 				                    remains_deletion_of(v, id));

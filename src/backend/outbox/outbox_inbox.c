@@ -1,8 +1,10 @@
-/* outbox_inbox.c - there is no index of MAILBOXIDs, so the likely places are tried before all names are read. */
+/* outbox_inbox.c - the likely places are tried before all servers are asked. */
 #include "outbox_inbox.h"
 
 #include "move_gate.h"
 #include "server_addresses.h"
+#include "view_find.h"
+#include "view_others.h"
 
 static struct bytes mailboxid_in(const struct backend *b, size_t partition, const struct mailbox *m, struct arena *a)
 {
@@ -27,29 +29,20 @@ static bool are_equal_but_for_renewal(struct bytes x, struct bytes y)
 }
 
 static enum store_result search_for_mailboxid(struct backend *b, struct store_view *v, const struct bytes *words,
-                                              struct mailbox *m_r, struct fault *why)
+                                              struct arena *a, struct mailbox *m_r, struct fault *why)
 {
 	const bool is_user = names_is_user_root(words[INBOX_WORD_NAME]);
-	enum store_result result = STORE_NO_MAILBOX;
-	struct buffer text = { 0 };
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	const struct found_mailboxes found = store_view_find_mailboxid(v, words[INBOX_WORD_ID], a);
 	size_t offset;
 
-	for (store_view_names(v, BYTES_NONE, &it); result == STORE_NO_MAILBOX && view_names_next(&it, &name, &id);) {
-		if ((is_user ? !names_is_user_root(name) : names_owner_level(name, &offset).n > 0) ||
-		    names_is_deleted(name, NULL, NULL) ||
-		    (result = store_view_mailbox_by_id(v, id, m_r, why)) != STORE_OK)
-			continue;
-		buffer_clear(&text);
-		mail_mailbox_id(&b->mail, m_r, &text);
-		if (!bytes_equal(buffer_bytes(&text), words[INBOX_WORD_ID]))
-			result = STORE_NO_MAILBOX;
+	for (size_t i = 0; i < found.count; i++) {
+		if (store_view_mailbox_by_id(v, found.ids[i], m_r, why) != STORE_OK)
+			return STORE_FAILED;
+		if ((is_user ? names_is_user_root(m_r->name) : names_owner_level(m_r->name, &offset).n == 0) &&
+		    !names_is_deleted(m_r->name, NULL, NULL) && mail_mailbox_has_id(&b->mail, m_r, words[INBOX_WORD_ID]))
+			return STORE_OK;
 	}
-	view_names_end(&it);
-	buffer_fini(&text);
-	return it.result == STORE_OK ? result : it.result;
+	return store_view_has_failed(v) ? STORE_FAILED : STORE_NO_MAILBOX;
 }
 
 enum attempt outbox_inbox_find_here(struct backend *b, const struct bytes *words, struct arena *a, struct bytes *name_r,
@@ -71,7 +64,7 @@ enum attempt outbox_inbox_find_here(struct backend *b, const struct bytes *words
 	if (result == STORE_NO_MAILBOX ||
 	    (result == STORE_OK && m.uidvalidity != uidvalidity &&
 	     !are_equal_but_for_renewal(mailboxid_in(b, partition_of(m.id), &m, a), words[INBOX_WORD_ID])))
-		result = search_for_mailboxid(b, v, words, &m, why);
+		result = search_for_mailboxid(b, v, words, a, &m, why);
 	if (result == STORE_OK)
 		*name_r = arena_copy(a, m.name);
 	store_view_close(&v);

@@ -152,7 +152,7 @@ static void what_an_earlier_version_has_left_is_rebuilt(void **state)
 	store_close(&s);
 	kv = kv_open(dir, 64u << 20, store_tables, T_COUNT, false, false, &why);
 	t = kv_write(kv, &why);
-	assert_int_equal(index_put_meta(t, "+\x02", 2), KV_OK);
+	assert_int_equal(index_put_meta(t, "+\x01", 2), KV_OK);
 	assert_int_equal(kv_del(t, T_META, BYTES_LIT("+group:staff\tteam")), KV_OK);
 	assert_int_equal(kv_put(t, T_META, BYTES_LIT("+fred\tsecret"), BYTES_LIT("")), KV_OK);
 	assert_true(kv_commit(&t, &why));

@@ -1,6 +1,7 @@
 /* receive_seen.c - what readers have seen in the mailboxes of others. Cyrus sends that with the reader and names the
  * mailbox by its unique id, perhaps long before the mailbox comes. So it is kept in attributes of the server
  * (docs/internals/formats.md). */
+#include "import_records.h"
 #include "receiver_private.h"
 #include "seqset.h"
 

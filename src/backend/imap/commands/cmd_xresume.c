@@ -15,6 +15,7 @@
 #include "selected_private.h"
 #include "seqset.h"
 #include "uid_block.h"
+#include "view_find.h"
 
 struct ticket {
 	struct bytes id, name; /* the mailbox's; empty: it is known by its number */
@@ -185,17 +186,15 @@ static enum store_result search_mailbox(const struct session *s, struct store_vi
                                         struct mailbox *m_r, struct fault *why)
 {
 	enum store_result result = STORE_NO_MAILBOX;
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
+	struct arena a = { 0 };
+	const struct found_mailboxes found = store_view_find_mailboxid(v, t->id, &a);
 
-	store_view_names(v, BYTES_NONE, &it);
-	while (result == STORE_NO_MAILBOX && view_names_next(&it, &name, &id)) {
-		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, id, m_r, why) == STORE_OK &&
+	for (size_t i = 0; result == STORE_NO_MAILBOX && i < found.count; i++) {
+		if (store_view_mailbox_by_id(v, found.ids[i], m_r, why) == STORE_OK && !names_is_stale(m_r->name, NULL) &&
 		    mail_mailbox_has_id(s->user.server, m_r, t->id))
 			result = STORE_OK;
 	}
-	view_names_end(&it);
+	arena_fini(&a);
 	return result;
 }
 

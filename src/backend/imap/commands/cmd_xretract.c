@@ -4,28 +4,27 @@
 
 #include "answer.h"
 #include "dispatch.h"
+#include "view_find.h"
 
 /* The mailbox NAME, or the one with ID if it has been renamed; an empty ID is not known. 0: there is none. */
 static mailbox_id_t find_copies(const struct session *s, struct store_view *v, struct bytes name, uint64_t uidvalidity,
-                                struct bytes id)
+                                struct bytes id, struct arena *a)
 {
-	struct view_names it;
+	struct found_mailboxes found;
 	struct mailbox m;
-	mailbox_id_t found = 0, next;
 
 	if (store_view_mailbox(v, name, &m, NULL) == STORE_OK && m.uidvalidity == uidvalidity &&
 	    (id.n == 0 || mail_mailbox_has_id(s->user.server, &m, id)))
 		return m.id;
 	if (id.n == 0)
 		return 0;
-	store_view_names(v, BYTES_NONE, &it);
-	while (found == 0 && view_names_next(&it, &name, &next)) {
-		if (!names_is_stale(name, NULL) && store_view_mailbox_by_id(v, next, &m, NULL) == STORE_OK &&
+	found = store_view_find_mailboxid(v, id, a);
+	for (size_t i = 0; i < found.count; i++) {
+		if (store_view_mailbox_by_id(v, found.ids[i], &m, NULL) == STORE_OK && !names_is_stale(m.name, NULL) &&
 		    m.uidvalidity == uidvalidity && mail_mailbox_has_id(s->user.server, &m, id))
-			found = next;
+			return m.id;
 	}
-	view_names_end(&it);
-	return found;
+	return 0;
 }
 
 static void retracted(struct client *c, struct submission *sub)
@@ -53,7 +52,7 @@ enum cmd_step cmd_xretract(struct session *s, struct command *cmd)
 		return answer_bad(cmd, "expected UIDs, a UIDVALIDITY and a MAILBOXID");
 	if (!session_name(s, cmd, cmd->c.mailbox, &name) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
-	mailbox = find_copies(s, v, name, uidvalidity, cmd->c.words[1]);
+	mailbox = find_copies(s, v, name, uidvalidity, cmd->c.words[1], &cmd->arena);
 	store_view_close(&v);
 	if (mailbox == 0)
 		return answer_store_result(s, cmd, STORE_NO_MAILBOX);

@@ -22,10 +22,6 @@
 #define IMPORT_UIDL "uidl"       /* a value of `uidl_format` */
 #define IMPORT_ADOPTED "adopted" /* it was taken over from another server of the murder: "yes", or */
 #define IMPORT_UNTOLD "untold"   /* while the directory may not know that */
-/* Users of attributes of the server (docs/internals/formats.md); a unique id or a reader follows. */
-#define IMPORT_NAME_OF IMPORT_USER "-id:"
-#define IMPORT_READERS_OF IMPORT_USER "-readers:"
-#define IMPORT_SEEN_BY IMPORT_USER "-seen:"
 /* Shared annotations of a message. */
 #define IMPORT_OWN_UIDL "/vendor/roost/uidl"
 #define IMPORT_KEYWORDS "/vendor/roost/keywords" /* those that the mailbox cannot have */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cursor.h"
+#include "index_mentions.h"
 #include "index_tables.h"
 
 /* A record whose value is one u64. */
@@ -143,6 +144,18 @@ bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes
 	return cursor_bytes32(&c, MAILBOX_NAME_MAX, name_r) && cursor_bytes32(&c, MAILBOX_ACL_MAX, acl_r);
 }
 
+struct bytes index_decode_object_id(struct bytes record)
+{
+	struct cursor c = cursor_of(record);
+	struct mailbox m;
+	uint64_t skipped;
+
+	if (!read_record(&c, &m) || !cursor_u64le(&c, &skipped) || !cursor_u64le(&c, &m.resync_modseq) ||
+	    !cursor_bytes32(&c, OBJECT_ID_MAX, &m.object_id))
+		return BYTES_NONE;
+	return m.object_id;
+}
+
 static void write_record(struct buffer *to, const struct mailbox *m)
 {
 	buffer_add_u32le(to, m->uidvalidity);
@@ -189,26 +202,30 @@ enum kv_result index_mailbox(struct kv_txn *t, mailbox_id_t id, struct mailbox *
 	return read_record(&c, m) ? take_skipped(t, &c, m) : KV_FAILED;
 }
 
-/* "digest" in meta is the sum over all records of mailboxes, subscriptions and quota roots. */
-static enum kv_result count_out(struct kv_txn *t, size_t table, struct bytes key, uint64_t *sum_r)
+/* "digest" in meta is the sum over all records of mailboxes, subscriptions and quota roots. The record KEY is about to
+ * get the value AFTER, or to be removed if that is NULL. */
+static enum kv_result count_out(struct kv_txn *t, size_t table, struct bytes key, const struct bytes *after, uint64_t *sum_r)
 {
 	struct bytes old;
 	enum kv_result r = index_meta(t, "digest", sum_r);
 
 	if (r == KV_OK)
 		r = kv_get(t, table, key, &old);
+	if (r == KV_NOT_FOUND && after != NULL)
+		return index_mentions_change(t, table, key, NULL, after);
 	if (r != KV_OK)
 		return r;
 	*sum_r -= digest_of(key, old);
-	return index_usage_count_record(t, table, key, old.n, false);
+	r = index_mentions_change(t, table, key, &old, after);
+	return r == KV_OK ? index_usage_count_record(t, table, key, old.n, false) : r;
 }
 
 enum kv_result index_put_counted(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
 {
 	uint64_t sum;
-	enum kv_result r = count_out(t, table, key, &sum);
+	enum kv_result r = count_out(t, table, key, &value, &sum);
 
-	if (r == KV_NOT_FOUND || r == KV_OK)
+	if (r == KV_OK)
 		r = kv_put(t, table, key, value);
 	if (r == KV_OK)
 		r = index_usage_count_record(t, table, key, value.n, true);
@@ -218,7 +235,7 @@ enum kv_result index_put_counted(struct kv_txn *t, size_t table, struct bytes ke
 enum kv_result index_del_counted(struct kv_txn *t, size_t table, struct bytes key)
 {
 	uint64_t sum;
-	enum kv_result r = count_out(t, table, key, &sum);
+	enum kv_result r = count_out(t, table, key, NULL, &sum);
 
 	if (r == KV_OK)
 		r = kv_del(t, table, key);

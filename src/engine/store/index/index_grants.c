@@ -3,14 +3,16 @@
 
 #include "cursor.h"
 #include "grants.h"
+#include "index_mentions.h"
 #include "index_tables.h"
 
-/* Versions that keep no usage counters have another mark, so each version rebuilds the keys that the other has kept. */
-#define MARK_KEY GRANTS_MARK "\x02"
+/* Versions that keep fewer keys have other marks, so each version rebuilds the keys that another has kept. This mark
+ * precedes all keys, so a rebuild removes it first. */
+#define MARK_KEY GRANTS_MARK "\x01"
 #define BATCH_RECORDS 10000
 
 /* Does one step with the record KEY, VALUE. KV_NOT_FOUND: it is behind the last that counts. */
-typedef enum kv_result step_fn(struct kv_txn *t, struct bytes key, struct bytes value);
+typedef enum kv_result step_fn(struct kv_txn *t, size_t table, struct bytes key, struct bytes value);
 
 bool index_grants_own(size_t table, struct bytes key)
 {
@@ -37,7 +39,7 @@ static enum kv_result write_keys(struct kv_txn *t, mailbox_id_t id, struct bytes
 	return r;
 }
 
-static bool have_same_keys(struct bytes a, struct bytes b)
+bool index_have_same_rights(struct bytes a, struct bytes b)
 {
 	struct bytes a_name, a_acl, b_name, b_acl;
 
@@ -50,7 +52,7 @@ enum kv_result index_grants_change(struct kv_txn *t, struct bytes key, struct by
 	struct bytes before;
 	enum kv_result r = kv_get(t, T_MAILBOX, key, &before);
 
-	if (r == KV_OK && have_same_keys(before, record))
+	if (r == KV_OK && index_have_same_rights(before, record))
 		return KV_OK;
 	if (r == KV_OK)
 		r = write_keys(t, key_read_u64(key, 0), before, false);
@@ -73,25 +75,22 @@ bool index_grants_are_complete(struct kv_txn *t)
 	       kept == applied;
 }
 
-static enum kv_result remove_key(struct kv_txn *t, struct bytes key, struct bytes value)
+static enum kv_result remove_key(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
 {
 	(void)value;
-	return index_grants_own(T_META, key) ? kv_del(t, T_META, key) : KV_NOT_FOUND;
+	return index_grants_own(table, key) ? kv_del(t, table, key) : KV_NOT_FOUND;
 }
 
-static enum kv_result add_keys(struct kv_txn *t, struct bytes key, struct bytes value)
+static enum kv_result add_keys(struct kv_txn *t, size_t table, struct bytes key, struct bytes value)
 {
-	return write_keys(t, key_read_u64(key, 0), value, true);
-}
+	enum kv_result r = index_mentions_change(t, table, key, NULL, &value);
 
-static enum kv_result add_attribute_usage(struct kv_txn *t, struct bytes key, struct bytes value)
-{
-	return index_usage_count_record(t, T_ATTRIBUTE, key, value.n, true);
-}
-
-static enum kv_result add_subscription_usage(struct kv_txn *t, struct bytes key, struct bytes value)
-{
-	return index_usage_count_record(t, T_SUBSCRIPTION, key, value.n, true);
+	if (r != KV_OK)
+		return r;
+	if (table != T_MAILBOX)
+		return index_usage_count_record(t, table, key, value.n, true);
+	r = kv_get(t, table, key, &value); /* a change may move what T has lent */
+	return r == KV_OK ? write_keys(t, key_read_u64(key, 0), value, true) : r;
 }
 
 /* Makes KEY the smallest key behind itself. False: there is none. */
@@ -120,7 +119,7 @@ static enum kv_result run_batch(struct kv_txn *t, size_t table, struct buffer *a
 		buffer_clear(at);
 		buffer_add(at, key);
 		kv_cursor_end(&c);
-		r = step(t, buffer_bytes(at), value);
+		r = step(t, table, buffer_bytes(at), value);
 		if (r == KV_OK && !advance_key(at))
 			return KV_NOT_FOUND;
 	}
@@ -169,8 +168,8 @@ bool index_grants_complete(struct kv *kv, struct fault *why)
 	return are_complete ||
 	       (run_batches(kv, T_META, BYTES_LIT(GRANTS_MARK), remove_key, why) &&
 	        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) &&
-	        run_batches(kv, T_ATTRIBUTE, BYTES_NONE, add_attribute_usage, why) &&
-	        run_batches(kv, T_SUBSCRIPTION, BYTES_NONE, add_subscription_usage, why) && write_mark(kv, why));
+	        run_batches(kv, T_ATTRIBUTE, BYTES_NONE, add_keys, why) && run_batches(kv, T_SEEN, BYTES_NONE, add_keys, why) &&
+	        run_batches(kv, T_SUBSCRIPTION, BYTES_NONE, add_keys, why) && write_mark(kv, why));
 }
 
 void index_grants_add_groups(struct kv_txn *t, struct grants_scope *scope)
@@ -185,11 +184,29 @@ void index_names_end(struct index_names *w)
 	grants_walk_close(&w->walk);
 }
 
+/* From a name that merely begins like the tree's root, move to the next name in the tree. False: there is none. */
+static bool skip_into_tree(struct index_names *w, struct bytes *value_r)
+{
+	struct buffer below = { 0 };
+	bool has;
+
+	buffer_add(&below, w->prefix);
+	buffer_add_u8(&below, '.');
+	has = bytes_compare(w->name, buffer_bytes(&below)) >= 0 || kv_reseek(w->cursor, buffer_bytes(&below), &w->name, value_r);
+	/* A domain may begin like that too, as in "user.al.org!news". */
+	while (has && !names_is_below(w->name, w->prefix))
+		has = bytes_starts(w->name, buffer_bytes(&below)) && kv_next(w->cursor, &w->name, value_r);
+	buffer_fini(&below);
+	return has;
+}
+
 static void accept_name(struct index_names *w, bool is_found, struct bytes value)
 {
-	struct cursor c = cursor_of(value);
+	struct cursor c;
 
-	w->has_name = is_found && bytes_starts(w->name, w->prefix);
+	w->has_name = is_found && bytes_starts(w->name, w->prefix) &&
+	              (!w->is_tree || names_is_in_tree(w->name, w->prefix) || skip_into_tree(w, &value));
+	c = cursor_of(value);
 	if (!w->has_name)
 		index_names_end(w);
 	else if (!cursor_u64le(&c, &w->id))
@@ -203,6 +220,15 @@ void index_names_advance(struct index_names *w)
 	                                      : kv_next(w->cursor, &w->name, &value);
 
 	accept_name(w, is_found, value);
+}
+
+void index_names_begin_tree(struct kv_txn *t, struct bytes root, struct index_names *w_r)
+{
+	struct bytes value = BYTES_NONE;
+
+	*w_r = (struct index_names){ .prefix = root, .is_tree = true };
+	w_r->cursor = kv_seek(t, T_NAME, root, &w_r->name, &value);
+	accept_name(w_r, w_r->cursor != NULL, value);
 }
 
 void index_names_begin(struct kv_txn *t, struct bytes prefix, struct bytes from, const struct grants_scope *scope,

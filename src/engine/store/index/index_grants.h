@@ -2,7 +2,7 @@
  *
  * It is in no checkpoint and no digest. An earlier version changes mailboxes without it, so a mark says up to which
  * entry it was kept; it counts while that is the entry that was applied last. The counters of index_usage.h
- * share the prefix and the mark. */
+ * and index_mentions.h share the prefix and the mark. */
 #ifndef ROOST_STORE_INDEX_INDEX_GRANTS_H
 #define ROOST_STORE_INDEX_INDEX_GRANTS_H
 
@@ -27,6 +27,7 @@ struct index_names {
 	mailbox_id_t id; /* 0: the record is damaged */
 
 	struct bytes prefix;
+	bool is_tree;
 	struct kv_cursor *cursor; /* over all names, or */
 	struct grants_walk *walk; /* over those in a scope */
 };
@@ -34,6 +35,8 @@ struct index_names {
  * (NULL: all are within) may be left out. The arguments are borrowed until the walk ends. */
 void index_names_begin(struct kv_txn *t, struct bytes prefix, struct bytes from, const struct grants_scope *scope,
                        struct index_names *w_r);
+/* The same for ROOT and the names below it. */
+void index_names_begin_tree(struct kv_txn *t, struct bytes root, struct index_names *w_r);
 void index_names_advance(struct index_names *w);
 /* Needed only if HAS_NAME is still set. */
 void index_names_end(struct index_names *w);

@@ -11,6 +11,7 @@
 #include "cursor.h"
 #include "imap_flags.h"
 #include "index_attribute.h"
+#include "index_mentions.h"
 #include "index_tables.h"
 
 #define SHARED_SEEN "/shared/vendor/cmu/cyrus-imapd/sharedseen"
@@ -512,33 +513,46 @@ enum kv_result index_drop_seen(struct kv_txn *t, mailbox_id_t mailbox)
 
 bool index_is_reader(struct kv_txn *t, struct bytes user)
 {
+	struct arena a = { 0 };
+	struct mention_places places = { .arena = &a };
 	uint32_t seen;
 	modseq_t modseq;
 	bool is = false;
 
-	for (mailbox_id_t m = scan_first_number(t, T_SEEN, 1); !is && m != 0; m = scan_first_number(t, T_SEEN, m + 1))
-		is = get_reader(t, m, user, &seen, &modseq) == KV_OK;
+	index_find_mentions(t, MENTION_READER, user, &places);
+	for (size_t i = 0; !is && i < places.count; i++)
+		is = get_reader(t, index_place_mailbox(places.at[i]), user, &seen, &modseq) == KV_OK;
+	arena_fini(&a);
 	return is;
+}
+
+static enum kv_result rename_reader_in(struct kv_txn *t, mailbox_id_t m, struct bytes from, struct bytes to)
+{
+	uint8_t old[KV_KEY_MAX], new[KV_KEY_MAX];
+	const struct bytes prefix = bytes_make(old, key_reader(old, m, from));
+	const struct bytes other = to.n == 0 ? BYTES_NONE : bytes_make(new, key_reader(new, m, to));
+	enum kv_result r = KV_OK;
+
+	if (prefix.n == 0 || (to.n > 0 && other.n == 0))
+		return KV_FAILED;
+	if (other.n > 0)
+		r = move_records(t, other, BYTES_NONE);
+	return r == KV_OK ? move_records(t, prefix, other) : r;
 }
 
 enum kv_result index_rename_reader(struct kv_txn *t, struct bytes from, struct bytes to)
 {
+	struct arena a = { 0 };
+	struct mention_places places = { .arena = &a };
 	enum kv_result r = KV_OK;
 
 	if (from.n == 0 || bytes_equal(from, to))
 		return KV_OK;
-	for (mailbox_id_t m = scan_first_number(t, T_SEEN, 1); r == KV_OK && m != 0;
-	     m = scan_first_number(t, T_SEEN, m + 1)) {
-		uint8_t old[KV_KEY_MAX], new[KV_KEY_MAX];
-		struct bytes prefix = bytes_make(old, key_reader(old, m, from));
-		struct bytes other = to.n == 0 ? BYTES_NONE : bytes_make(new, key_reader(new, m, to));
-
-		if (prefix.n == 0 || (to.n > 0 && other.n == 0))
-			return KV_FAILED;
-		if (other.n > 0)
-			r = move_records(t, other, BYTES_NONE);
-		if (r == KV_OK)
-			r = move_records(t, prefix, other);
-	}
+	index_find_mentions(t, MENTION_READER, from, &places);
+	if (to.n > 0)
+		index_find_mentions(t, MENTION_READER, to, &places);
+	for (size_t i = 0; r == KV_OK && i < places.count; i++)
+		r = rename_reader_in(t, index_place_mailbox(places.at[i]), from, to);
+	arena_fini(&a);
 	return kv_has_failed(t) ? KV_FAILED : r;
 }

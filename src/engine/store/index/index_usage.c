@@ -39,7 +39,7 @@ static enum kv_result read_counter(struct kv_txn *t, struct bytes key, uint64_t 
 	return r == KV_NOT_FOUND ? KV_OK : r;
 }
 
-static enum kv_result change_counter(struct kv_txn *t, struct bytes key, uint64_t amount, bool is_added)
+enum kv_result index_change_counter(struct kv_txn *t, struct bytes key, uint64_t amount, bool is_added)
 {
 	uint8_t value[sizeof(uint64_t)];
 	uint64_t count;
@@ -59,7 +59,7 @@ static enum kv_result charge_account(struct kv_txn *t, enum usage_kind kind, acc
 {
 	uint8_t key[KEY_MAX];
 
-	return account == 0 ? KV_OK : change_counter(t, usage_key(key, (uint8_t)kind, account), amount, is_added);
+	return account == 0 ? KV_OK : index_change_counter(t, usage_key(key, (uint8_t)kind, account), amount, is_added);
 }
 
 account_t index_usage_user(struct bytes user)
@@ -117,7 +117,7 @@ static enum kv_result count_attribute(struct kv_txn *t, struct bytes key, uint64
 		return charge_account(t, USAGE_METADATA, user, size, is_added);
 	if (kv_get(t, T_MAILBOX, bytes_sub(key, 0, 8), &record) == KV_OK && index_decode_rights(record, &mailbox, &acl))
 		owner = index_usage_owner(mailbox);
-	r = change_counter(t, usage_key_in_mailbox(counter, id, user), size, is_added);
+	r = index_change_counter(t, usage_key_in_mailbox(counter, id, user), size, is_added);
 	return r == KV_OK && owner != 0 ? charge_account(t, USAGE_METADATA, user != 0 ? user : owner, size, is_added)
 	                                : r;
 }

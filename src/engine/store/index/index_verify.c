@@ -6,13 +6,14 @@
 #include "arena.h"
 #include "dump_text.h"
 #include "imap_flags.h"
+#include "index_archive.h"
 #include "index_keywords.h"
+#include "index_mentions.h"
 #include "index_modseq.h"
 #include "index_quota.h"
 #include "index_seen.h"
 #include "index_tables.h"
 #include "map.h"
-#include "index_archive.h"
 
 /* Counters of a mailbox against its messages, and references of bodies. */
 struct verify {
@@ -348,5 +349,9 @@ struct index_findings index_verify(struct kv_txn *t, FILE *out)
 	verify_digest(&v);
 	verify_kept(&v);
 	verify_archive_records(&v);
+	if (v.problems == 0 && !index_mentions_are_right(t)) {
+		v.problems++;
+		(void)fprintf(out, "the keys that find users' rights and private data differ from the records\n");
+	}
 	return (struct index_findings){ v.problems, v.mailboxes, v.messages };
 }

@@ -13,6 +13,7 @@ layer_sources += files(
   'index_grants.c',
   'index_kept.c',
   'index_keywords.c',
+  'index_mentions.c',
   'index_message.c',
   'index_modseq.c',
   'index_operation.c',

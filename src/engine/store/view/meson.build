@@ -6,6 +6,7 @@ layer_sources += files(
   'store_set.c',
   'store_view.c',
   'view_changes.c',
+  'view_find.c',
   'view_kept.c',
   'view_keywords.c',
   'view_names.c',

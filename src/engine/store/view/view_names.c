@@ -7,6 +7,7 @@
 #include "names.h"
 #include "sieve_records.h"
 #include "store_view_private.h"
+#include "view_find.h"
 
 void store_view_names(struct store_view *v, struct bytes prefix, struct view_names *it_r)
 {
@@ -29,12 +30,22 @@ const struct grants_scope *store_view_scope(struct store_view *v, const struct n
 	return scope;
 }
 
-static void start_names(struct view_names *it)
+static void start_names(struct view_names *it, bool is_tree)
 {
 	it->count = it->view->next == NULL ? 1 : it->view->set->count;
 	it->heads = must_calloc(it->count, sizeof(*it->heads));
-	for (struct store_view *v = it->view; v != NULL; v = v->next)
-		index_names_begin(v->txn, it->prefix, it->from, it->scope, &it->heads[v->number]);
+	for (struct store_view *v = it->view; v != NULL; v = v->next) {
+		if (is_tree)
+			index_names_begin_tree(v->txn, it->prefix, &it->heads[v->number]);
+		else
+			index_names_begin(v->txn, it->prefix, it->from, it->scope, &it->heads[v->number]);
+	}
+}
+
+void store_view_tree(struct store_view *v, struct bytes root, struct view_names *it_r)
+{
+	store_view_names(v, root, it_r);
+	start_names(it_r, true);
 }
 
 /* A mailbox that is moving between partitions is on two for a moment, and is told once. */
@@ -64,7 +75,7 @@ static bool take_least_name(struct view_names *it, struct bytes *name_r, mailbox
 bool view_names_next(struct view_names *it, struct bytes *name_r, mailbox_id_t *id_r)
 {
 	if (it->heads == NULL)
-		start_names(it);
+		start_names(it, false);
 	while (take_least_name(it, name_r, id_r)) {
 		if (it->with_moving || (!names_is_moving(*name_r) && !bytes_equal_str(*name_r, OUTBOX_NAME)))
 			return true;

@@ -47,6 +47,10 @@ size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid
 
 /* Name and ACL of a RECORD in the table of mailboxes; they are parts of it. */
 bool index_decode_rights(struct bytes record, struct bytes *name_r, struct bytes *acl_r);
+/* Whether two such records have the same name and ACL. */
+bool index_have_same_rights(struct bytes a, struct bytes b);
+/* The MAILBOXID in such a record; empty unless it came from elsewhere. */
+struct bytes index_decode_object_id(struct bytes record);
 bool index_decode_body(struct bytes value, struct index_body *b_r);
 bool index_decode_attribute(struct bytes key, struct bytes value, struct attribute *of_r);
 bool index_decode_seen(struct bytes key, struct bytes value, struct seen_record *r_r);
@@ -80,12 +84,14 @@ void index_probe_expiring_deliveries(const struct index_probe *p);
 
 /* Mailbox ID is about to have record M (NULL: none any more): its roots are charged with the difference. */
 enum kv_result index_recount(struct kv_txn *t, mailbox_id_t id, const struct mailbox *m);
-/* Whether KEY of TABLE is a grant, a usage counter, or their mark. */
+/* Whether KEY of TABLE is a grant, a usage counter, a mention, or their mark. */
 bool index_grants_own(size_t table, struct bytes key);
 /* The record with KEY in the table of mailboxes is about to become RECORD, which T does not lend; empty: it goes. */
 enum kv_result index_grants_change(struct kv_txn *t, struct bytes key, struct bytes record);
 /* The record KEY of TABLE, whose value has SIZE bytes, was added or removed. T must not have lent KEY. */
 enum kv_result index_usage_count_record(struct kv_txn *t, size_t table, struct bytes key, size_t size, bool is_added);
+/* Raise or lower the counter KEY in "meta". It is removed when it reaches 0. */
+enum kv_result index_change_counter(struct kv_txn *t, struct bytes key, uint64_t amount, bool is_added);
 /* Mailbox ID gets or loses NAME. */
 enum kv_result index_usage_count_mailbox(struct kv_txn *t, mailbox_id_t id, struct bytes name, bool is_added);
 

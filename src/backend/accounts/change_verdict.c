@@ -7,6 +7,7 @@
 #include "account_stamp.h"
 #include "parcel.h"
 #include "registry.h"
+#include "view_find.h"
 #include "view_others.h"
 
 struct judge {
@@ -179,9 +180,8 @@ static enum change_action judge_move(const struct judge *j, size_t partition)
 		return ACTION_SETTLE;
 	if (!is_this_server(j->backend, j->change->source))
 		return ACTION_NONE;
-	store_view_names(j->views[partition], root, &it);
-	while (!is_here && view_names_next(&it, &name, &id))
-		is_here = names_is_in_tree(name, root);
+	store_view_tree(j->views[partition], root, &it);
+	is_here = view_names_next(&it, &name, &id);
 	view_names_end(&it);
 	return is_here && is_superseded(j, partition, name) ? ACTION_QUARANTINE_COPY : ACTION_NONE;
 }

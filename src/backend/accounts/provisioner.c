@@ -18,6 +18,7 @@
 #include "new_accounts.h"
 #include "placement.h"
 #include "registry.h"
+#include "view_find.h"
 
 #define MAX_RUNNING 512
 #define MAX_BATCH 100
@@ -103,10 +104,8 @@ static size_t list_unused(struct store_view *v, struct bytes inbox, struct arena
 	size_t count = 0;
 	bool is_unused = true;
 
-	store_view_names(v, inbox, &it);
+	store_view_tree(v, inbox, &it);
 	while (is_unused && view_names_next(&it, &name, &id)) {
-		if (!names_is_in_tree(name, inbox))
-			continue;
 		is_unused = count < MAX_CREATED && store_view_mailbox(v, name, &m, NULL) == STORE_OK && m.exists == 0;
 		if (is_unused)
 			names_r[count++] = arena_copy(a, name);

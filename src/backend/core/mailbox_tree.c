@@ -2,6 +2,7 @@
 #include "mailbox_tree.h"
 
 #include "names.h"
+#include "view_find.h"
 
 /* The owner of an internal name does not depend on the configuration. */
 static const struct names owner_names = { .virt = true };
@@ -31,9 +32,8 @@ enum store_result mailbox_tree_find(struct store_view *v, struct bytes root)
 
 	if (v == NULL)
 		return STORE_FAILED;
-	store_view_names(v, root, &it);
-	while (!is_found && view_names_next(&it, &name, &id))
-		is_found = names_is_in_tree(name, root);
+	store_view_tree(v, root, &it);
+	is_found = view_names_next(&it, &name, &id);
 	view_names_end(&it);
 	if (is_found)
 		return STORE_OK;

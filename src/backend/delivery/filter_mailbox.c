@@ -5,6 +5,7 @@
 #include "mailbox_op.h"
 #include "outbox_file.h"
 #include "special_use.h"
+#include "view_find.h"
 
 #define ABSENT_MOST 100 /* for more the directory is not asked */
 #define SEARCHED_ON_A_LOOP 2000
@@ -172,7 +173,7 @@ static bool find_among_own(struct filter *f, const struct sieve_mailbox *wanted,
 		return false;
 	if (uses != 0)
 		mail_special_uses(&f->as.names, f->view, &all);
-	store_view_names(f->view, f->decision.inbox, &it);
+	store_view_tree(f->view, f->decision.inbox, &it);
 	while (!is_found && filter_may_search(f) && view_names_next(&it, &name, &id)) {
 		f->searched++;
 		is_found = (id == f->inbox || names_is_below(name, f->decision.inbox)) &&

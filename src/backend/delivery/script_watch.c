@@ -10,6 +10,7 @@
 #include "scripts.h"
 #include "sieve_check.h"
 #include "site_table.h"
+#include "view_find.h"
 #include "view_scripts.h"
 
 static struct {
@@ -213,7 +214,7 @@ static void examine_folders_later(struct store_view *v, struct bytes inbox)
 	struct bytes name;
 	mailbox_id_t id;
 
-	for (store_view_names(v, inbox, &it); view_names_next(&it, &name, &id);) {
+	for (store_view_tree(v, inbox, &it); view_names_next(&it, &name, &id);) {
 		if (names_is_below(name, inbox))
 			mailbox_walk_examine(id, STORE_CHANGE_SCRIPTS);
 	}

@@ -13,6 +13,7 @@
 #include "move_partition.h"
 #include "option_words.h"
 #include "store.h"
+#include "view_find.h"
 
 struct move_source *move_source_new(struct backend *b)
 {
@@ -166,10 +167,8 @@ static void end_sessions(const struct leaving *l)
 
 	if (v == NULL)
 		return;
-	store_view_names(v, root, &it);
+	store_view_tree(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (!names_is_in_tree(name, root))
-			continue;
 		ids = must_grow(ids, count, &cap, sizeof(*ids));
 		ids[count++] = id;
 	}

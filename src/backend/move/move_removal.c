@@ -18,6 +18,7 @@
 #include "option_words.h"
 #include "registry.h"
 #include "store.h"
+#include "view_find.h"
 
 #define MAILBOXES_AT_ONCE 1000
 #define MAX_REMOVED_MESSAGES 1000
@@ -81,9 +82,9 @@ static size_t plan_set_aside(const struct move_removal *r, struct store_view *v,
 	struct view_names it;
 	size_t count = 0;
 
-	store_view_names(v, root, &it);
+	store_view_tree(v, root, &it);
 	while (count < MAILBOXES_AT_ONCE && view_names_next(&it, &name, &ids_r[count])) {
-		if (names_is_in_tree(name, root) && has_arrived(r, name))
+		if (has_arrived(r, name))
 			names[count++] = arena_copy(&batch->arena, name);
 	}
 	view_names_end(&it);

@@ -3,6 +3,7 @@
 #include "mailbox_list_private.h"
 #include "names.h"
 #include "store_view.h"
+#include "view_find.h"
 
 /* Tell of all that is at and below ROOT: one that was being created when it moved is not active yet. */
 static void announce_tree(struct local_member *m, struct bytes root)
@@ -15,9 +16,9 @@ static void announce_tree(struct local_member *m, struct bytes root)
 
 	if (v == NULL)
 		return;
-	store_view_names(v, root, &it);
+	store_view_tree(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (names_is_in_tree(name, root) && !mailbox_list_is_withheld(m, name) &&
+		if (!mailbox_list_is_withheld(m, name) &&
 		    store_view_mailbox_by_id(v, id, &mailbox, NULL) == STORE_OK)
 			mailbox_list_add(m, &mailbox);
 	}

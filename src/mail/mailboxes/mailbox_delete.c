@@ -1,6 +1,7 @@
 /* mailbox_delete.c - deletes one mailbox, or all mailboxes that a user has on this server. */
 #include "arena_grow.h"
 #include "mailbox_call.h"
+#include "view_find.h"
 
 #define DELETE_MAX 100000
 
@@ -25,10 +26,8 @@ static struct bytes *list_tree(struct mailbox_call *c, struct store_view *v, siz
 	struct view_names it;
 	mailbox_id_t id;
 
-	store_view_names(v, c->name, &it);
+	store_view_tree(v, c->name, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (!names_is_in_tree(name, c->name))
-			continue;
 		names = arena_grow(&c->call.arena, names, count, &cap, sizeof(*names));
 		names[count++] = arena_copy(&c->call.arena, name);
 	}

@@ -3,6 +3,7 @@
 #include "hidden_names.h"
 #include "mailbox_call.h"
 #include "placement.h"
+#include "view_find.h"
 
 #define RENAME_MAX 10000
 
@@ -58,9 +59,9 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 	struct mailbox m;
 	size_t cap = 0;
 
-	store_view_names(v, from, &it);
+	store_view_tree(v, from, &it);
 	while (view_names_next(&it, &name, &id))
-		cap += names_is_in_tree(name, from);
+		cap++;
 	view_names_end(&it);
 	if (cap > RENAME_MAX) {
 		t->limit = (struct limit_hit){ "too many mailboxes for one command", NULL, RENAME_MAX };
@@ -68,11 +69,11 @@ static void collect_tree(struct mailbox_call *c, struct store_view *v, struct by
 	}
 	t->pairs = arena_array(a, cap, sizeof(*t->pairs));
 	t->acls = arena_array(a, cap, sizeof(*t->acls));
-	store_view_names(v, from, &it);
+	store_view_tree(v, from, &it);
 	while (t->count < cap && view_names_next(&it, &name, &id)) {
 		struct rename_pair *p = &t->pairs[t->count];
 
-		if (!names_is_in_tree(name, from) || stays_behind(v, from, name, id))
+		if (stays_behind(v, from, name, id))
 			continue;
 		if (!names_administers(&c->user->names, name) && !mail_is_mail_name(v, name))
 			continue;

@@ -7,6 +7,7 @@
 #include "cyrus_fit.h"
 #include "log.h"
 #include "mail_metadata.h"
+#include "view_find.h"
 #include "view_others.h"
 
 /* ---- commands and answers ---- */
@@ -144,7 +145,7 @@ static bool list_own_mailboxes(struct cyrus_copy *c)
 
 	drop_outdated(c);
 	c->total = c->at = 0;
-	for (store_view_names(c->view, c->root, &it); view_names_next(&it, &name, &id);) {
+	for (store_view_tree(c->view, c->root, &it); view_names_next(&it, &name, &id);) {
 		if (!cyrus_in_tree(c, name) || store_view_mailbox_by_id(c->view, id, &m, &c->why) != STORE_OK)
 			continue;
 		c->order = must_realloc(c->order, c->count + 1, sizeof(struct copied_mailbox *));

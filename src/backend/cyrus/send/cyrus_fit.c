@@ -9,6 +9,7 @@
 #include "sieve.h"
 #include "sieve_records.h"
 #include "submission_store.h"
+#include "view_find.h"
 #include "view_keywords.h"
 #include "view_others.h"
 #include "view_scripts.h"
@@ -167,8 +168,8 @@ static void fit_tree(struct fitting *f, struct bytes root)
 	mailbox_id_t id;
 	uint64_t deleted = 0;
 
-	for (store_view_names(f->view, root, &it); view_names_next(&it, &name, &id);) {
-		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(f->view, id, &m, NULL) == STORE_OK)
+	for (store_view_tree(f->view, root, &it); view_names_next(&it, &name, &id);) {
+		if (store_view_mailbox_by_id(f->view, id, &m, NULL) == STORE_OK)
 			fit_mailbox(f, &m);
 	}
 	view_names_end(&it);

@@ -21,6 +21,7 @@
 #include "parcel_stream.h"
 #include "scripts.h"
 #include "sieve_records.h"
+#include "view_find.h"
 
 #define POSITION_MAX (64u << 20)
 
@@ -133,9 +134,9 @@ static uint64_t total_of(struct store *store, struct bytes root)
 
 	if (v == NULL)
 		return 0;
-	store_view_names(v, root, &it);
+	store_view_tree(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (names_is_in_tree(name, root) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK)
+		if (store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK)
 			total += m.bytes;
 	}
 	view_names_end(&it);

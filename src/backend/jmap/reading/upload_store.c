@@ -10,6 +10,7 @@
 #include "hidden_mailbox.h"
 #include "new_message.h"
 #include "reading_private.h"
+#include "view_find.h"
 
 #define UPLOAD_MIN_WEIGHT (64u << 10) /* so that the quota also limits their number */
 #define UPLOAD_DOMAIN "@uploads.invalid"
@@ -187,9 +188,9 @@ static bool may_upload(struct call *c)
 
 	if (v == NULL)
 		return false;
-	store_view_names(v, c->root, &it);
+	store_view_tree(v, c->root, &it);
 	while (!may && view_names_next(&it, &name, &id))
-		may = names_is_in_tree(name, c->root) && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
+		may = store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK &&
 		      (c->is_owner || mail_may(&c->task.user, MAY_INSERT, name, m.acl) ||
 		       (mailbox_type_of(m.acl) == MAILBOX_ADDRESSBOOK &&
 		        (collection_rights(&c->task.user.names, name, m.acl) & ACL_INSERT) != 0));

@@ -6,6 +6,7 @@
 #include "names.h"
 #include "parcel.h"
 #include "store_view.h"
+#include "view_find.h"
 
 bool old_keywords_of(struct kv_txn *t, const struct mailbox *m, struct old_keywords *o_r, struct fault *why)
 {
@@ -85,9 +86,9 @@ bool parcel_fits_target(struct store_view *v, const struct parcel_tree *tree, st
 
 	if (tree->target_level >= STORE_LEVEL_KEYWORD_SETS)
 		return true;
-	store_view_names(v, tree->root, &it);
+	store_view_tree(v, tree->root, &it);
 	while (fits && view_names_next(&it, &name, &id)) {
-		if (names_is_in_tree(name, tree->root) && index_mailbox(store_view_txn(v), id, &m) == KV_OK)
+		if (index_mailbox(store_view_txn(v), id, &m) == KV_OK)
 			fits = old_keywords_of(store_view_txn(v), &m, &old, why);
 	}
 	view_names_end(&it);

@@ -7,13 +7,23 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "cursor.h"
 #include "registry_tables.h"
 
 #define SHORTCUTS BYTES_LIT("=")
 #define LANDINGS BYTES_LIT("=l")
 #define TAGS BYTES_LIT("=t")
 #define VALID BYTES_LIT("shortcuts")
-#define TAGS_PER_CHANGE 3
+
+/* A change of this table needs another name for VALID. */
+static const struct tag_rule {
+	const char *kind;
+	const char *opening; /* precedes each string that is a tag; NULL: the tag is the last level of the name */
+} tag_rules[] = {
+	{ "change/", "\"account\":" }, { "change/", "\"kind\":" },   { "change/", "\"mailbox\":" },
+	{ "group/", "\"id\":" },       { "member/", NULL },          { "shares/", "\"account\":" },
+	{ "shares/", "\"by\":" },      { "token/", "\"account\":" },
+};
 
 struct shortcut {
 	uint8_t text[KV_KEY_MAX];
@@ -68,22 +78,41 @@ static void set_shortcut(struct kv_txn *t, struct bytes key, bool is_set)
 		(void)(is_set ? kv_put(t, T_BUCKETS, key, BYTES_NONE) : kv_del(t, T_BUCKETS, key));
 }
 
+/* Append the hashes of the tags that RULE finds in LINE. */
+static void hash_tags(const struct tag_rule *rule, const struct registry_line *line, struct buffer *hashes)
+{
+	const struct bytes opening = bytes_of(rule->opening);
+	struct bytes rest = line->value;
+	struct buffer scratch = { 0 };
+
+	if (opening.n == 0)
+		buffer_add_u64le(hashes, hash_tag(bytes_from(line->key, bytes_rfind(line->key, '/') + 1)));
+	while (opening.n > 0 && (rest = bytes_from(rest, registry_raw_find(rest, opening))).n > 0) {
+		/* Spaces may precede the quote. */
+		const struct bytes quoted = bytes_sub(rest, 0,
+		                                      opening.n + bytes_find(bytes_from(rest, opening.n), '"') + 1);
+
+		buffer_add_u64le(hashes, hash_tag(registry_raw_text(rest, quoted, &scratch)));
+		rest = bytes_from(rest, opening.n);
+	}
+	buffer_fini(&scratch);
+}
+
 static void set_tags(struct kv_txn *t, const struct registry_line *line, bool is_set)
 {
-	uint64_t hashes[TAGS_PER_CHANGE];
-	struct buffer scratch = { 0 };
+	struct buffer hashes = { 0 };
 	struct shortcut s;
+	uint64_t hash;
 
-	if (line->value.n == 0 || !bytes_starts(line->key, BYTES_LIT("change/")))
-		return;
-	hashes[0] = hash_tag(REGISTRY_RAW_TEXT(line->value, "account", &scratch));
-	hashes[1] = hash_tag(REGISTRY_RAW_TEXT(line->value, "mailbox", &scratch));
-	hashes[2] = hash_tag(REGISTRY_RAW_TEXT(line->value, "kind", &scratch));
-	buffer_fini(&scratch);
-	for (size_t i = 0; i < TAGS_PER_CHANGE; i++) {
-		if (hashes[i] != 0)
-			set_shortcut(t, tag_shortcut(&s, hashes[i], line->key), is_set);
+	for (size_t i = 0; line->value.n > 0 && i < sizeof(tag_rules) / sizeof(tag_rules[0]); i++) {
+		if (bytes_starts(line->key, bytes_of(tag_rules[i].kind)))
+			hash_tags(&tag_rules[i], line, &hashes);
 	}
+	for (struct cursor c = cursor_of(buffer_bytes(&hashes)); cursor_u64le(&c, &hash);) {
+		if (hash != 0)
+			set_shortcut(t, tag_shortcut(&s, hash, line->key), is_set);
+	}
+	buffer_fini(&hashes);
 }
 
 void registry_shortcuts_update(struct kv_txn *t, const struct registry_line *old, const struct registry_line *line)

@@ -33,7 +33,8 @@ struct registry_source {
 	/* Like SCAN, but it may omit the records that Q does not ask for. May be NULL. */
 	bool (*select)(void *arg, const struct registry_selection *q, registry_line_fn *fn, void *fn_arg,
 	               struct fault *why);
-	void (*end)(void *arg); /* may be NULL */
+	bool (*has_tags)(void *arg); /* may be NULL */
+	void (*end)(void *arg);      /* may be NULL */
 	/* Whether the answers so far are recent enough for USE. NULL: they always are. */
 	bool (*suits)(void *arg, enum registry_use use);
 };

@@ -7,6 +7,7 @@
 #include "chars.h"
 #include "registry.h"
 #include "registry_source.h"
+#include "registry_tags.h"
 
 /* Reading very many records must not take quadratic time. An update with more than these cannot commit anyway. */
 #define MAX_GUARDED_SEARCHED (2 * REGISTRY_MAX_KEYS)
@@ -261,6 +262,11 @@ void registry_list_all(struct registry_txn *t, const char *kind, struct bytes pr
 	const struct registry_selection q = selection_of(t, kind, prefix, after);
 
 	scan(t, q.prefix, q.after, list_line, &(struct listing){ t, bytes_of(kind).n, fn, arg });
+}
+
+bool registry_has_tags(struct registry_txn *t)
+{
+	return t->source->has_tags != NULL && t->source->has_tags(t->arg);
 }
 
 void registry_list_tagged(struct registry_txn *t, const char *kind, struct bytes tag, struct bytes after,

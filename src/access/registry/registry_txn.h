@@ -43,7 +43,7 @@ void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix
 /* The same with deleted accounts. Its cost includes the tombstones. */
 void registry_list_all(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
                        registry_list_fn *fn, void *arg);
-/* Like registry_list(), but it may omit the records that lack TAG. Only changes have tags (change.h). */
+/* Like registry_list(), but it may omit the records that lack TAG. registry_shortcuts.c lists the tags. */
 void registry_list_tagged(struct registry_txn *t, const char *kind, struct bytes tag, struct bytes after,
                           registry_list_fn *fn, void *arg);
 /* Like registry_list(), but faster, because FN gets the record as compact JSON. */

@@ -207,12 +207,24 @@ static bool snapshot_scan(void *arg, struct bytes prefix, struct bytes after, re
 	return v->stand_in->scan(v->stand_in->arg, prefix, after, fn, fn_arg) || fail_unfetched(why);
 }
 
+static bool needs_stand_in(const struct registry_view *v)
+{
+	return v->awaits_stand_in || (v->stand_in != NULL && (!v->is_complete || v->is_behind));
+}
+
+static bool snapshot_has_tags(void *arg)
+{
+	struct registry_view *v = arg;
+
+	return v->kv != NULL && !needs_stand_in(v) && begin_view(v, NULL) && registry_shortcuts_are_valid(v->txn);
+}
+
 static bool snapshot_select(void *arg, const struct registry_selection *q, registry_line_fn *fn, void *fn_arg,
                             struct fault *why)
 {
 	struct registry_view *v = arg;
 
-	if (v->awaits_stand_in || (v->stand_in != NULL && (!v->is_complete || v->is_behind)))
+	if (needs_stand_in(v))
 		return snapshot_scan(v, q->prefix, q->after, fn, fn_arg, why);
 	return view_select(v, q, fn, fn_arg, why);
 }
@@ -252,6 +264,7 @@ const struct registry_source registry_snapshot_source = { .get = snapshot_get,
 	                                                  .scan = snapshot_scan,
 	                                                  .select = snapshot_select,
 	                                                  .look_up = view_look_up,
+	                                                  .has_tags = snapshot_has_tags,
 	                                                  .end = free_view,
 	                                                  .suits = snapshot_suits };
 

@@ -174,4 +174,7 @@ size_t locations_count(struct locations *p);
 /* Append members of a JSON object. Any thread. */
 void locations_status_json(struct locations *p, struct buffer *to);
 
+/* A list_domains_fn (list_ranges.h), whose argument is the list. */
+bool locations_find_domains(void *locations, struct buffer *to);
+
 #endif

@@ -8,8 +8,48 @@
 #include "on_demand.h"
 
 /* It ends with the series of commits, since an earlier version may change the records without the keys. */
-#define COMPLETE_KEY BYTES_LIT("grants")
+#define COMPLETE_KEY BYTES_LIT("grants+domains")
+/* A version that continues the series but notes no domains writes this key when it finds none. */
+#define EARLIER_COMPLETE_KEY BYTES_LIT("grants")
 #define REBUILD_BATCH 100000 /* records in one transaction */
+
+/* One key for each domain that has had a mailbox. */
+#define DOMAIN_KEYS GRANTS_MARK "\x01"
+
+static void note_domain_of(struct kv_txn *t, struct bytes name)
+{
+	const size_t end = bytes_find(name, '!');
+	struct buffer key = { 0 };
+	struct bytes unused;
+
+	if (end == name.n || end >= GRANTS_NAME_MAX)
+		return;
+	buffer_add_str(&key, DOMAIN_KEYS);
+	buffer_add(&key, bytes_sub(name, 0, end + 1));
+	if (kv_get(t, T_META, buffer_bytes(&key), &unused) == KV_NOT_FOUND)
+		(void)kv_put(t, T_META, buffer_bytes(&key), BYTES_LIT(""));
+	buffer_fini(&key);
+}
+
+bool locations_find_domains(void *locations, struct buffer *to)
+{
+	const struct bytes prefix = BYTES_LIT(DOMAIN_KEYS);
+	struct locations *p = locations;
+	struct kv_txn *t = p->has_grants && locations_has_copy(p) ? kv_read(p->kv, NULL) : NULL;
+	struct bytes key, unused;
+	struct kv_cursor *c;
+	bool ok;
+
+	if (t == NULL)
+		return false;
+	c = kv_seek(t, T_META, prefix, &key, &unused);
+	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &unused))
+		buffer_add(to, bytes_from(key, prefix.n));
+	kv_cursor_end(&c);
+	ok = !kv_has_failed(t);
+	kv_end(&t);
+	return ok;
+}
 
 void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl)
 {
@@ -17,6 +57,7 @@ void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl)
 	uint64_t generation;
 	bool is_active;
 
+	note_domain_of(t, name);
 	if (kv_get(t, T_MAILBOX, name, &value) == KV_OK &&
 	    locations_decode(value, &generation, &is_active, &location, &before)) {
 		struct buffer copy = { 0 }; /* a change may move what kv_get() has lent */
@@ -40,6 +81,7 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 	bool is_active;
 
 	for (bool has = c != NULL; has && t != NULL; has = kv_next(c, &name, &value)) {
+		note_domain_of(t, name);
 		if (locations_decode(value, &generation, &is_active, &location, &acl))
 			(void)grants_add(t, T_META, name, acl);
 		if (++count % REBUILD_BATCH == 0 && kv_commit(&t, why))
@@ -48,6 +90,7 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 	kv_cursor_end(&c);
 	if (t == NULL)
 		return false;
+	kv_put_in_series(t, T_META, EARLIER_COMPLETE_KEY, BYTES_NONE);
 	kv_put_in_series(t, T_META, COMPLETE_KEY, BYTES_LIT("1"));
 	if (count > 0)
 		log_event(LOG_INFO, "frontend.list.indexed", LOG_U64("mailboxes", count));
@@ -57,7 +100,9 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 static bool complete_grants(struct kv *kv, struct fault *why)
 {
 	struct kv_txn *t = kv_read(kv, why);
-	const bool ok = t != NULL && (kv_get_in_series(t, T_META, COMPLETE_KEY).n > 0 || add_all_grants(kv, t, why));
+	const bool ok = t != NULL && ((kv_get_in_series(t, T_META, COMPLETE_KEY).n > 0 &&
+	                               kv_get_in_series(t, T_META, EARLIER_COMPLETE_KEY).n == 0) ||
+	                              add_all_grants(kv, t, why));
 
 	kv_end(&t);
 	return ok;

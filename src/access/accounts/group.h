@@ -21,10 +21,14 @@ const json_t *group_find(struct registry_txn *t, const struct config *config, st
  * include those of deleted accounts. */
 typedef bool group_member_fn(void *arg, const char *account);
 void group_each_member(struct registry_txn *t, const json_t *group, group_member_fn *fn, void *arg);
+/* Call FN with the name and the record of each group that has the member ACCOUNT, in no particular order. */
+void group_each_of_account(struct registry_txn *t, const char *account, registry_list_fn *fn, void *arg);
 
 /* These read a daemon's copy of the registry. */
 bool group_exists(const struct config *config, struct bytes group);
 /* Returns IF_UNKNOWN while the copy is incomplete or cannot be read. */
 bool group_has_member(const struct config *config, struct bytes group, struct bytes user, bool if_unknown);
+/* Append the names of USER's groups, each with a TAB behind it. False: that would read all groups. */
+bool group_list_of_user(const struct config *config, struct bytes user, struct buffer *to);
 
 #endif

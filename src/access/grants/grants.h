@@ -6,9 +6,7 @@
  * The keys only propose: callers check the ACL. So negative rights need no keys, and a key too many is harmless. The
  * keys depend on no configuration. They may share a table with others that do not begin with GRANTS_MARK.
  *
- * Any thread, with a transaction of its own.
- *
- * BUGS: to find a user's groups, each group that some ACL names is asked for. */
+ * Any thread, with a transaction of its own. */
 #ifndef ROOST_GRANTS_H
 #define ROOST_GRANTS_H
 
@@ -57,7 +55,7 @@ bool grants_walk_next(struct grants_walk *w, struct bytes *name_r, struct bytes 
 void grants_walk_close(struct grants_walk **w);
 
 /* kv_probe() for what grants_scope_add_groups() reads; and for the first MAX_NAMES names of each range of a walk. */
-bool grants_probe_groups(struct kv_txn *t, size_t grants_table, struct kv_misses *misses);
+bool grants_probe_groups(struct kv_txn *t, size_t grants_table, const struct names *n, struct kv_misses *misses);
 bool grants_probe_walk(struct kv_txn *t, size_t names_table, size_t grants_table, const struct grants_scope *scope,
                        size_t max_names, struct kv_misses *misses);
 

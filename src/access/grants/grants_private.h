@@ -21,6 +21,8 @@ struct grants_scope {
 	size_t count;
 };
 
+void grants_scope_add_granted(struct grants_scope *scope, struct bytes grantee);
+
 /* Append one form for all spellings that acl_rights_of() may take for the same USER. */
 void grants_add_grantee(struct buffer *to, struct bytes user);
 

@@ -6,8 +6,6 @@
 #include "kv_cache.h"
 #include "user_name.h"
 
-#define GROUP_KEYS GRANTS_MARK "group:"
-
 /* Add the keys from the first LOW_BYTES of STEM on, up to the last that begins with STEM. STEM is changed. */
 static void add_range(struct grants_scope *scope, struct buffer *stem, size_t low_bytes, size_t skip)
 {
@@ -50,7 +48,7 @@ static void add_domain_prefix(const struct names *n, struct buffer *to)
 }
 
 /* Users see no mailboxes of other domains. */
-static void add_granted(struct grants_scope *scope, struct bytes grantee)
+void grants_scope_add_granted(struct grants_scope *scope, struct bytes grantee)
 {
 	struct buffer stem = { 0 };
 	size_t skip;
@@ -72,7 +70,7 @@ static void add_user(struct grants_scope *scope, struct bytes user)
 	/* Entries that were taken for an owner's may be for this user, too. */
 	for (size_t i = 0; i < GRANTS_NAMINGS; i++)
 		add_tree(scope, &grants_namings[i], buffer_bytes(&grantee));
-	add_granted(scope, buffer_bytes(&grantee));
+	grants_scope_add_granted(scope, buffer_bytes(&grantee));
 	buffer_fini(&grantee);
 }
 
@@ -100,7 +98,7 @@ struct grants_scope *grants_scope_new(const struct names *n, struct arena *a)
 		add_user(scope, buffer_bytes(&other));
 	if (n->is_domain_admin)
 		add_own_domain(scope, n);
-	add_granted(scope, GRANTEE_ANYONE);
+	grants_scope_add_granted(scope, GRANTEE_ANYONE);
 	buffer_fini(&other);
 	return scope;
 }
@@ -112,69 +110,6 @@ bool grants_scope_each_range(const struct grants_scope *scope, grants_range_fn *
 	for (const struct scope_range *r = scope->ranges; r != NULL; r = r->next)
 		are_all_true = fn(arg, r->skip > 0, r->low, r->high) && are_all_true;
 	return are_all_true;
-}
-
-static struct bytes group_stem(struct buffer *to, struct bytes group)
-{
-	buffer_clear(to);
-	buffer_add_str(to, GROUP_KEYS);
-	buffer_add(to, group);
-	return buffer_bytes(to);
-}
-
-/* One seek for each group, however many mailboxes name it. */
-void grants_each_group(struct kv_txn *t, size_t table, struct bytes from, grants_group_fn *fn, void *arg)
-{
-	const struct bytes start = BYTES_LIT(GROUP_KEYS);
-	struct buffer next = { 0 };
-	struct bytes key, value;
-	struct kv_cursor *c = kv_seek(t, table, group_stem(&next, from), &key, &value);
-
-	for (bool has = c != NULL; has && bytes_starts(key, start);) {
-		const struct bytes group = bytes_from(bytes_sub(key, 0, bytes_find(key, '\t')), start.n);
-
-		(void)group_stem(&next, group);
-		buffer_add_u8(&next, '\t' + 1);
-		has = fn(arg, group) && kv_reseek(c, buffer_bytes(&next), &key, &value);
-	}
-	kv_cursor_end(&c);
-	buffer_fini(&next);
-}
-
-/* A key without a TAB is in no range of a scope. */
-enum kv_result grants_note_group(struct kv_txn *t, size_t table, struct bytes group)
-{
-	struct buffer key = { 0 };
-	const enum kv_result result = kv_put(t, table, bytes_sub(group_stem(&key, group), 0, KV_KEY_MAX),
-	                                     BYTES_LIT(""));
-
-	buffer_fini(&key);
-	return result;
-}
-
-static bool add_group_of_user(void *arg, struct bytes group)
-{
-	struct grants_scope *scope = arg;
-	const struct acl_groups *groups = scope->names->source->groups;
-	struct buffer scratch = { 0 };
-
-	if (groups->has(groups->arg, group, names_decode_user(scope->names->user, &scratch)))
-		add_granted(scope, bytes_from(group_stem(&scratch, group), 1));
-	buffer_fini(&scratch);
-	return true;
-}
-
-void grants_scope_add_groups(struct grants_scope *scope, struct kv_txn *t, size_t table)
-{
-	if (scope->names->source != NULL && scope->names->source->groups != NULL)
-		grants_each_group(t, table, BYTES_NONE, add_group_of_user, scope);
-}
-
-bool grants_probe_groups(struct kv_txn *t, size_t grants_table, struct kv_misses *misses)
-{
-	const struct bytes prefix = BYTES_LIT(GROUP_KEYS);
-
-	return kv_probe(t, &(struct kv_range){ .table = grants_table, .from = prefix, .to = prefix }, misses);
 }
 
 static bool probe_granted(struct kv_txn *t, size_t names_table, size_t grants_table, const struct scope_range *range,

@@ -108,6 +108,22 @@ static bool may_exist(void *arg, struct bytes group)
 	return g->file != NULL || g->cache != NULL || group_exists(g->config, group);
 }
 
+static void copy_group_names(void *to, struct bytes names)
+{
+	buffer_add(to, bytes_sub(names, 0, names.n - bytes_ends(names, BYTES_LIT(GROUPS_PARTIAL))));
+}
+
+static bool list_users_groups(void *arg, struct bytes user, struct buffer *to)
+{
+	struct groups *g = arg;
+
+	if (g->cache != NULL)
+		(void)get_cached_groups(g, user, copy_group_names, to);
+	else if (g->file != NULL)
+		groups_file_list(g->file, user, to);
+	return group_list_of_user(g->config, user, to);
+}
+
 bool groups_have_canonical_names(const struct groups *g)
 {
 	return g != NULL && g->names != NULL;
@@ -193,9 +209,12 @@ struct groups *groups_open(const struct config *c, struct fault *why)
 	struct groups *g = must_calloc(1, sizeof(*g));
 
 	g->config = c;
-	g->for_rights = (struct acl_groups){
-		.has = has, .may_have = may_have, .are_known = are_cached, .may_exist = may_exist, .arg = g
-	};
+	g->for_rights = (struct acl_groups){ .has = has,
+		                             .may_have = may_have,
+		                             .are_known = are_cached,
+		                             .may_exist = may_exist,
+		                             .list = list_users_groups,
+		                             .arg = g };
 	if (path != NULL ? (g->file = groups_file_open(c, path, why)) == NULL
 	                 : source != NULL && !open_caches(g, source, why))
 		groups_close(&g);

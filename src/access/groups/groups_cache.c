@@ -4,7 +4,7 @@
  * probe succeeds. Any other failure belongs to one user, who is retried with a growing delay.
  *
  * Groups are renewed when they expire, whether they are in use or not. Callers cannot wait, so the first request after
- * a long silence would otherwise get rights that have ended. */
+ * a long silence would otherwise get rights that have ended. After a week without use they are forgotten. */
 #include "groups_cache.h"
 
 #include <pthread.h>
@@ -28,6 +28,7 @@
  * those are dropped however recent they are, beginning with names that were not found and that no client waits for. */
 #define MAX_ENTRIES 20000
 #define IDLE_MS 3600000
+#define FORGET_MS (7 * 24 * IDLE_MS)
 
 struct cache_entry {
 	struct list in_queue, by_use, in_failed, in_renewals;
@@ -322,7 +323,10 @@ static void queue_renewals(struct groups_cache *c)
 		if (now < e->renewal_ms)
 			return;
 		list_remove(link);
-		enqueue(c, e, false);
+		if (now - e->used_ms >= FORGET_MS)
+			drop_entry(c, e);
+		else
+			enqueue(c, e, false);
 	}
 }
 

@@ -1,4 +1,4 @@
-/* groups_file.c - the file in memory: a set of "GROUP TAB USER", as both are canonical. */
+/* groups_file.c - the file in memory: the groups of each user, with all names in their canonical form. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -20,16 +20,41 @@ struct groups_file {
 	const struct config *config;
 	char *path;
 	pthread_mutex_t lock; /* guards all below */
-	struct map members;
+	struct map members;   /* user -> struct buffer: a TAB, and each group with a TAB behind it */
 	struct stat seen;
 	uint64_t looked_ms;
 };
 
-static void write_key(const struct config *c, struct bytes group, struct bytes user, struct buffer *to)
+static struct bytes canonical_member(const struct config *c, struct bytes user, struct buffer *scratch)
 {
-	user_name_canonical(c, user_name_short(c, group), to);
-	buffer_add_u8(to, '\t');
-	user_name_canonical(c, user_name_short(c, user), to);
+	buffer_clear(scratch);
+	user_name_canonical(c, user_name_short(c, user), scratch);
+	return buffer_bytes(scratch);
+}
+
+static void add_to_group_list(const struct config *c, struct bytes group, struct buffer *list)
+{
+	if (list->n == 0)
+		buffer_add_u8(list, '\t');
+	user_name_canonical(c, user_name_short(c, group), list);
+	buffer_add_u8(list, '\t');
+}
+
+static void free_group_list(void *list)
+{
+	buffer_fini(list);
+	free(list);
+}
+
+static size_t count_memberships(const struct map *members)
+{
+	size_t count = 0;
+
+	MAP_EACH (e, members) {
+		for (struct bytes list = bytes_from(buffer_bytes(e.value), 1); list.n > 0; count++)
+			(void)bytes_cut(&list, '\t');
+	}
+	return count;
 }
 
 static bool add_members(const struct groups_file *f, struct bytes group, struct bytes list, struct map *to,
@@ -46,9 +71,13 @@ static bool add_members(const struct groups_file *f, struct bytes group, struct 
 	ok = typed_list(list, TYPED_NAMES, &members, &has_remark, why);
 	rest = buffer_bytes(&members);
 	while (ok && words_next(&rest, &user)) {
-		buffer_clear(&key);
-		write_key(f->config, group, user, &key);
-		(void)map_put(to, buffer_bytes(&key), to);
+		struct buffer *groups = map_get(to, canonical_member(f->config, user, &key));
+
+		if (groups == NULL) {
+			groups = must_calloc(1, sizeof(*groups));
+			(void)map_put(to, buffer_bytes(&key), groups);
+		}
+		add_to_group_list(f->config, group, groups);
 	}
 	buffer_fini(&key);
 	buffer_fini(&members);
@@ -125,7 +154,7 @@ static bool load(const struct groups_file *f, struct map *to, struct fault *why)
 
 	buffer_fini(&text);
 	if (!ok)
-		map_fini(to);
+		map_fini_with(to, free_group_list);
 	return ok;
 }
 
@@ -160,9 +189,10 @@ static void look_again(struct groups_file *f, bool is_retry)
 		return;
 	}
 	reload_state_set(RELOAD_GROUPS, NULL);
-	map_fini(&f->members);
+	map_fini_with(&f->members, free_group_list);
 	f->members = fresh;
-	log_event(LOG_INFO, "groups.file.reloaded", LOG_STR("file", f->path), LOG_U64("members", fresh.n));
+	log_event(LOG_INFO, "groups.file.reloaded", LOG_STR("file", f->path),
+	          LOG_U64("members", count_memberships(&fresh)));
 }
 
 struct groups_file *groups_file_open(const struct config *config, const char *path, struct fault *why)
@@ -186,7 +216,7 @@ void groups_file_close(struct groups_file **fp)
 	if (f == NULL)
 		return;
 	*fp = NULL;
-	map_fini(&f->members);
+	map_fini_with(&f->members, free_group_list);
 	(void)pthread_mutex_destroy(&f->lock);
 	free(f->path);
 	free(f);
@@ -199,16 +229,36 @@ void groups_file_refresh(struct groups_file *f)
 	(void)pthread_mutex_unlock(&f->lock);
 }
 
-bool groups_file_has(struct groups_file *f, struct bytes group, struct bytes user)
+/* The result is lent while the lock is held. */
+static struct bytes group_list_of(struct groups_file *f, struct bytes user)
 {
 	struct buffer key = { 0 };
+	const struct buffer *list;
+
+	look_again(f, false);
+	list = map_get(&f->members, canonical_member(f->config, user, &key));
+	buffer_fini(&key);
+	return list != NULL ? buffer_bytes(list) : BYTES_NONE;
+}
+
+bool groups_file_has(struct groups_file *f, struct bytes group, struct bytes user)
+{
+	struct buffer wanted = { 0 };
+	struct bytes list;
 	bool has;
 
-	write_key(f->config, group, user, &key);
+	add_to_group_list(f->config, group, &wanted);
 	(void)pthread_mutex_lock(&f->lock);
-	look_again(f, false);
-	has = map_get(&f->members, buffer_bytes(&key)) != NULL;
+	list = group_list_of(f, user);
+	has = bytes_find(group, '\t') == group.n && bytes_search(list, buffer_bytes(&wanted)) < list.n;
 	(void)pthread_mutex_unlock(&f->lock);
-	buffer_fini(&key);
+	buffer_fini(&wanted);
 	return has;
+}
+
+void groups_file_list(struct groups_file *f, struct bytes user, struct buffer *to)
+{
+	(void)pthread_mutex_lock(&f->lock);
+	buffer_add(to, bytes_from(group_list_of(f, user), 1));
+	(void)pthread_mutex_unlock(&f->lock);
 }

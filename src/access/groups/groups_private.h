@@ -36,5 +36,7 @@ struct groups_file *groups_file_open(const struct config *config, const char *pa
 void groups_file_close(struct groups_file **f);
 void groups_file_refresh(struct groups_file *f);
 bool groups_file_has(struct groups_file *f, struct bytes group, struct bytes user);
+/* Append USER's groups, each with a TAB behind it. */
+void groups_file_list(struct groups_file *f, struct bytes user, struct buffer *to);
 
 #endif

@@ -70,8 +70,8 @@ struct user_plan {
 	size_t unreturned_count, unreturned_cap;
 };
 
-/* Make the plan; it may wait for the disk, so not on a loop. False with WHY: the store cannot be read. The caller ends with
- * user_plan_fini() in any case. */
+/* Make the plan; it may wait for the disk, so not on a loop. False with WHY: the store cannot be read. The caller ends
+ * with user_plan_fini() in any case. */
 bool user_plan_make(const struct backend *b, size_t partition, const struct user_change *change,
                     struct user_plan *plan_r, struct fault *why);
 /* The same for what is done: the mailboxes that have the new name now. The plan was empty, or is new. */

@@ -190,7 +190,8 @@ static void note_mailboxes(struct store_view *v, const struct user_change *c, st
 	view_names_end(&it);
 }
 
-static void note_rights_elsewhere(struct store_view *v, const struct user_change *c, struct bytes notes, struct user_plan *p)
+static void note_rights_elsewhere(struct store_view *v, const struct user_change *c, struct bytes notes,
+                                  struct user_plan *p)
 {
 	const struct bytes denied = bytes_of(arena_printf(&p->arena, "-%.*s", BYTES_FMT(c->from)));
 	const struct found_mailboxes found = store_view_find_rights(v, c->config, c->from, &p->arena);

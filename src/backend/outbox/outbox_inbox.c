@@ -39,7 +39,8 @@ static enum store_result search_for_mailboxid(struct backend *b, struct store_vi
 		if (store_view_mailbox_by_id(v, found.ids[i], m_r, why) != STORE_OK)
 			return STORE_FAILED;
 		if ((is_user ? names_is_user_root(m_r->name) : names_owner_level(m_r->name, &offset).n == 0) &&
-		    !names_is_deleted(m_r->name, NULL, NULL) && mail_mailbox_has_id(&b->mail, m_r, words[INBOX_WORD_ID]))
+		    !names_is_deleted(m_r->name, NULL, NULL) &&
+		    mail_mailbox_has_id(&b->mail, m_r, words[INBOX_WORD_ID]))
 			return STORE_OK;
 	}
 	return store_view_has_failed(v) ? STORE_FAILED : STORE_NO_MAILBOX;

@@ -7,11 +7,12 @@
 #include "alias_edit.h"
 #include "api_token.h"
 #include "audit_erasure.h"
+#include "factors.h"
 #include "known_addresses.h"
 #include "private_entries.h"
-#include "factors.h"
 #include "purge_records.h"
 #include "registry.h"
+#include "registry_tags.h"
 #include "share_records.h"
 #include "source_account.h"
 #include "user_data.h"
@@ -75,24 +76,29 @@ static bool remove_own_token(void *arg, struct bytes name, const json_t *record)
 
 static void purge_tokens(struct purge_step *s)
 {
-	registry_list(s->t, TOKEN_RECORDS, BYTES_NONE, s->after, remove_own_token, s);
+	registry_list_tagged(s->t, TOKEN_RECORDS, bytes_of(s->account->id), s->after, remove_own_token, s);
+}
+
+static bool is_notice_from(const json_t *notice, const char *id)
+{
+	return strcmp(json_get_text(notice, "by"), id) == 0 || strstr(json_get_text(notice, "account"), id) != NULL;
 }
 
 /* Other users' notifications have the sharer's name and the names of the folders. */
-static bool remove_share_notices(void *arg, struct bytes name, struct bytes record)
+static bool remove_share_notices(void *arg, struct bytes name, const json_t *record)
 {
 	struct purge_step *s = arg;
 	const char *id = s->account->id;
-	json_t *list;
+	json_t *list = json_object_get(record, "list");
+	bool has_notice = false;
 
-	if (bytes_search(record, bytes_of(id)) >= record.n)
+	for (size_t i = 0; !has_notice && i < json_array_size(list); i++)
+		has_notice = is_notice_from(json_array_get(list, i), id);
+	if (!has_notice)
 		return true;
 	list = json_object_get(registry_edit(s->t, SHARE_RECORDS, name), "list");
 	for (size_t i = json_array_size(list); i-- > 0;) {
-		const json_t *notice = json_array_get(list, i);
-
-		if (strcmp(json_get_text(notice, "by"), id) == 0 ||
-		    strstr(json_get_text(notice, "account"), id) != NULL)
+		if (is_notice_from(json_array_get(list, i), id))
 			(void)json_array_remove(list, i);
 	}
 	if (json_array_size(list) == 0)
@@ -102,7 +108,7 @@ static bool remove_share_notices(void *arg, struct bytes name, struct bytes reco
 
 static void purge_share_notices(struct purge_step *s)
 {
-	registry_list_raw(s->t, SHARE_RECORDS, BYTES_NONE, s->after, remove_share_notices, s);
+	registry_list_tagged(s->t, SHARE_RECORDS, bytes_of(s->account->id), s->after, remove_share_notices, s);
 }
 
 static void purge_audit_log(struct purge_step *s)

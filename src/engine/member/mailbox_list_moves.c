@@ -18,8 +18,7 @@ static void announce_tree(struct local_member *m, struct bytes root)
 		return;
 	store_view_tree(v, root, &it);
 	while (view_names_next(&it, &name, &id)) {
-		if (!mailbox_list_is_withheld(m, name) &&
-		    store_view_mailbox_by_id(v, id, &mailbox, NULL) == STORE_OK)
+		if (!mailbox_list_is_withheld(m, name) && store_view_mailbox_by_id(v, id, &mailbox, NULL) == STORE_OK)
 			mailbox_list_add(m, &mailbox);
 	}
 	view_names_end(&it);

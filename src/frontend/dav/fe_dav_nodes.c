@@ -117,8 +117,7 @@ static bool note_own_group(void *arg, struct bytes name, const json_t *group)
 	struct fe_dav_request *r = arg;
 	struct fe_dav_self *s = r->self;
 
-	if (principal_is_in_domain_of(r->fe->config, r->names.user, name) &&
-	    registry_peek(r->txn, MEMBER_RECORDS, group_member_name(r->txn, group, r->user.id)) != NULL) {
+	if (principal_is_in_domain_of(r->fe->config, r->names.user, name)) {
 		s->groups = arena_grow(&r->arena, s->groups, s->group_count, &s->group_cap, sizeof(*s->groups));
 		s->groups[s->group_count++] = group_principal_named(r, name);
 	}
@@ -130,7 +129,7 @@ void fe_dav_each_own_group(struct fe_dav_request *r, principal_fn *fn, void *arg
 	struct fe_dav_self *s = dav_self_of(r);
 
 	if (!s->has_groups)
-		registry_list(r->txn, GROUP_RECORDS, BYTES_NONE, BYTES_NONE, note_own_group, r);
+		group_each_of_account(r->txn, r->user.id, note_own_group, r);
 	s->has_groups = true;
 	for (size_t i = 0; i < s->group_count; i++)
 		fn(arg, &s->groups[i]);

@@ -21,6 +21,7 @@
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
 #include "imap_writer.h"
+#include "list_ranges.h"
 #include "lister.h"
 #include "location.h"
 #include "loop_step.h"
@@ -49,6 +50,7 @@ struct listing {
 	struct fe_operation operation;
 	struct list_source source;
 	struct lister lister;
+	struct list_ranges ranges;        /* that are still to be read */
 	const struct grants_scope *scope; /* in the command's arena */
 	struct special_uses uses;
 	struct buffer out;
@@ -56,7 +58,7 @@ struct listing {
 	struct buffer from; /* TELL_ROWS: where the next turn goes on; empty: at the beginning, or all are told */
 	uint64_t until_ns;  /* of this turn */
 	struct loop_step step;
-	bool has_all_names, has_all_rows;
+	bool has_all_rows;
 	bool waits_for_client;
 	struct use_server *servers; /* still to be asked; in the command's arena */
 	bool is_use_unknown;        /* one could not be asked */
@@ -203,6 +205,8 @@ static bool tell_name(void *arg, struct bytes name, struct bytes location, struc
 	struct listing *j = listing_of(s);
 
 	(void)location;
+	if (list_ranges_is_beyond(&j->ranges, name))
+		return false;
 	if (names_is_visible(&s->names, name) &&
 	    access_allows(IMAP_LIST, ACCESS_FOUND, fe_imap_rights(s, name, acl), NULL))
 		lister_name(&j->lister, name);
@@ -250,22 +254,30 @@ static void await_turn(struct fe_imap *s)
 	loop_step_queue(s->base.shard->loop, &j->step, s->user, next_turn, s);
 }
 
-/* Some milliseconds of it, and as the client takes it: each turn goes on behind the name that was the last one's last.
- */
-static void tell_rows(struct fe_imap *s)
+/* Continue in the first range, and drop that at its end. */
+static void list_first_range(struct fe_imap *s)
 {
 	struct listing *j = listing_of(s);
 	struct buffer from = j->from;
 
 	j->from = (struct buffer){ 0 };
-	j->until_ns = clock_mono_ns() + loop_slice_ns();
-	if (lister_wants_names(&j->lister) && !j->has_all_names)
-		locations_each_within(fe_imap_locations(s), j->scope,
-		                      looks_elsewhere(s) ? BYTES_NONE : fe_imap_inbox(s), buffer_bytes(&from),
-		                      tell_name, s);
+	locations_each_within(fe_imap_locations(s), j->scope, looks_elsewhere(s) ? BYTES_NONE : fe_imap_inbox(s),
+	                      list_ranges_start(&j->ranges, buffer_bytes(&from)), tell_name, s);
 	buffer_fini(&from);
-	j->has_all_names = j->from.n == 0;
-	while (j->has_all_names && !(j->has_all_rows = lister_finish_step(&j->lister)) && may_continue(s))
+	if (j->from.n == 0)
+		list_ranges_drop_first(&j->ranges);
+}
+
+/* Some milliseconds of it, and as the client takes it: each turn goes on behind the name that was the last one's last.
+ */
+static void tell_rows(struct fe_imap *s)
+{
+	struct listing *j = listing_of(s);
+
+	j->until_ns = clock_mono_ns() + loop_slice_ns();
+	for (bool may = true; may && j->ranges.count > 0; may = may_continue(s))
+		list_first_range(s);
+	while (j->ranges.count == 0 && !(j->has_all_rows = lister_finish_step(&j->lister)) && may_continue(s))
 		continue;
 	conn_write(s->conn, buffer_bytes(&j->out));
 	buffer_clear(&j->out);
@@ -291,8 +303,12 @@ static void listing_drained(struct fe_imap *s)
 
 static void answer_rows(struct fe_imap *s)
 {
+	struct listing *j = listing_of(s);
+
+	if (lister_wants_names(&j->lister))
+		j->ranges = list_ranges_of(&j->lister, locations_find_domains, fe_imap_locations(s), &s->cmd.arena);
 	s->cmd.link = NULL; /* nothing is asked of a backend meanwhile */
-	listing_of(s)->phase = TELL_ROWS;
+	j->phase = TELL_ROWS;
 	tell_rows(s);
 }
 

@@ -21,6 +21,7 @@ layer_sources += files(
   'imap_url.c',
   'imap_value.c',
   'imap_writer.c',
+  'list_ranges.c',
   'lister.c',
   'mailbox_filter.c',
   'metadata_pattern.c',

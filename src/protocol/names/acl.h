@@ -45,6 +45,9 @@ struct acl_groups {
 	bool (*are_known)(void *arg, struct bytes user);
 	/* False if this daemon's sources certainly have no such group. NULL: every group may exist. */
 	bool (*may_exist)(void *arg, struct bytes group);
+	/* Append the groups for which HAS is true, each in one of its spellings and with a TAB behind it. False or
+	 * NULL: they cannot be listed, so HAS must be called for each group. */
+	bool (*list)(void *arg, struct bytes user, struct buffer *to);
 	void *arg;
 };
 

@@ -5,17 +5,20 @@
  * is undeleted. Marks on each calendar record what has been done there. So a server that was down or was restored
  * catches up, and a failover reads no meeting twice. */
 #include "account_history.h"
+#include "background.h"
 #include "catch_up.h"
 #include "change.h"
 #include "clock.h"
 #include "job_pass.h"
 #include "mailbox_tree.h"
-#include "mailbox_walk.h"
 #include "move_gate.h"
 #include "option_words.h"
 #include "own_address.h"
 #include "registry.h"
+#include "registry_tags.h"
 #include "schedule_restore.h"
+#include "view_find.h"
+#include "view_others.h"
 
 #define MARK_LEAVERS "leavers"   /* the digest of the leavers that were taken out of its meetings */
 #define MARK_RETURNED "returned" /* the owner's last deletion, once their return has been announced */
@@ -220,16 +223,23 @@ static bool sweep_home(struct task *t, struct leavers *leavers, mailbox_id_t id)
 
 static bool queue_all_homes(struct task *t, uint64_t digest)
 {
-	struct name_walk w = { .stores = t->backend->stores };
 	const uint64_t term = background_term();
+	struct found_mailboxes homes;
+	struct arena a = { 0 };
+	struct store_view *v;
+	bool has_failed;
 
 	if (digest == 0 || (meetings_swept.term == term && meetings_swept.digest == digest))
 		return true;
-	while (name_walk_next(&w) && (!w.is_new_view || task_may_continue(t))) {
-		if (is_users_calendar_home(w.name))
-			background_add_mailbox(&meeting_sweep, w.id, STORE_CHANGE_NAME);
-	}
-	if (!name_walk_end(&w) || !task_may_continue(t))
+	if ((v = backend_view(t->backend, &t->why)) == NULL)
+		return false;
+	homes = store_view_find_homes(v, BYTES_LIT("#calendars"), &a);
+	has_failed = store_view_has_failed(v);
+	store_view_close(&v);
+	for (size_t i = 0; i < homes.count; i++)
+		background_add_mailbox(&meeting_sweep, homes.ids[i], STORE_CHANGE_NAME);
+	arena_fini(&a);
+	if (has_failed || !task_may_continue(t))
 		return false;
 	meetings_swept.term = term;
 	meetings_swept.digest = digest;
@@ -269,6 +279,30 @@ static bool sweep_meetings(struct task *t)
 	return is_done;
 }
 
+static bool note_logged_change(void *is_found, struct bytes name, const json_t *record)
+{
+	*(bool *)is_found = true;
+	return false;
+}
+
+/* Only an account that is in the log of changes can be a leaver. */
+static void wake_for_leaver(void *unused, struct bytes id)
+{
+	struct registry_txn *t = registry_read();
+	bool may_be_leaver = id.n == 0;
+
+	if (!may_be_leaver)
+		registry_list_tagged(t, CHANGE_RECORDS, id, BYTES_NONE, note_logged_change, &may_be_leaver);
+	if (may_be_leaver || registry_has_failed(t, NULL))
+		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS);
+	registry_end(&t);
+}
+
+static void watch_leavers(struct backend *b)
+{
+	registry_watch(ACCOUNT_RECORDS, wake_for_leaver, NULL);
+}
+
 static void find_returned_calendar(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
 	const bool has_arrived = (what & (STORE_CHANGE_CREATED | STORE_CHANGE_NAME)) != 0 &&
@@ -289,10 +323,11 @@ static void find_returned_calendar(struct backend *b, struct store_view *v, mail
 
 struct background_job meeting_sweep = {
 	.name = "meeting-sweep",
+	.init = watch_leavers,
 	.run = sweep_meetings,
 	.retry_ms = 2000,
 	.on_new_term = true,
-	.on_records = ACCOUNT_RECORDS,
+	.on_records = CHANGE_RECORDS,
 	.delay_ms = MEETING_SWEEP_DELAY_MS,
 	.visit = find_returned_calendar,
 };

@@ -9,9 +9,11 @@
 #include "clock.h"
 #include "dispatch.h"
 #include "imap_writer.h"
+#include "list_ranges.h"
 #include "lister.h"
 #include "metadata.h"
 #include "status.h"
+#include "view_find.h"
 
 /* Mailboxes whose METADATA is to be told; in the command's arena. */
 struct metadata_want {
@@ -36,6 +38,7 @@ struct listing {
 	struct store_view *v; /* of this turn */
 	const struct grants_scope *scope;
 	struct lister lister;
+	struct list_ranges ranges; /* that are still to be read */
 	struct list_source source;
 	struct special_uses uses;
 	struct buffer out;
@@ -169,7 +172,7 @@ static bool must_pause(const struct listing *l, uint64_t until)
 	return clock_mono_ns() > until || session_is_full(l->s);
 }
 
-/* Go on with the pass. False: there is more to come. */
+/* Continue the pass in the first range. False: there is more to come. */
 static bool list_some(struct listing *l, uint64_t until)
 {
 	struct view_names it;
@@ -177,10 +180,12 @@ static bool list_some(struct listing *l, uint64_t until)
 	mailbox_id_t id;
 	bool has;
 
-	store_view_names_from(l->v, l->pass == PASS_OWN ? buffer_bytes(&l->inbox) : BYTES_NONE, buffer_bytes(&l->from),
-	                      &it);
+	if (l->pass == PASS_OWN)
+		store_view_names_from(l->v, buffer_bytes(&l->inbox), buffer_bytes(&l->from), &it);
+	else
+		store_view_names_from(l->v, BYTES_NONE, list_ranges_start(&l->ranges, buffer_bytes(&l->from)), &it);
 	it.scope = l->scope;
-	while ((has = view_names_next(&it, &name, &id))) {
+	while ((has = view_names_next(&it, &name, &id) && !list_ranges_is_beyond(&l->ranges, name))) {
 		if (is_of_pass(l, name) && names_is_visible(&l->s->user.names, name) &&
 		    (l->wants_deleted || !names_is_deleted(name, NULL, NULL)) && may_look_up(l, name, id))
 			lister_name(&l->lister, name);
@@ -232,6 +237,13 @@ static bool run_pass(struct listing *l, uint64_t until)
 {
 	if (l->pass == PASS_SUBSCRIPTIONS)
 		return !lister_wants_subscriptions(&l->lister) || take_subscriptions(l, until);
+	while (l->pass == PASS_ALL && l->ranges.count > 1) {
+		if (!list_some(l, until))
+			return false;
+		list_ranges_drop_first(&l->ranges);
+		if (must_pause(l, until))
+			return false;
+	}
 	if (l->pass != PASS_REST)
 		return list_some(l, until);
 	while (!lister_finish_step(&l->lister)) {
@@ -329,6 +341,7 @@ enum cmd_step cmd_list(struct session *s, struct command *cmd)
 	mail_special_uses(&s->user.names, l->v, &l->uses);
 	l->source = (struct list_source){ l, exists, has_children, is_selectable, row, &l->uses };
 	lister_init(&l->lister, &s->user.names, &cmd->c, &l->source);
+	l->ranges = list_ranges_of(&l->lister, store_view_find_domains, l->v, &cmd->arena);
 	for (size_t i = 0; i < cmd->c.pattern_count; i++)
 		l->wants_deleted = l->wants_deleted || bytes_starts(lister_prefix(&l->lister, i), BYTES_LIT("DELETED"));
 	arena_on_free(&cmd->arena, free_listing, l);

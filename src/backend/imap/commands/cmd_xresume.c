@@ -190,8 +190,8 @@ static enum store_result search_mailbox(const struct session *s, struct store_vi
 	const struct found_mailboxes found = store_view_find_mailboxid(v, t->id, &a);
 
 	for (size_t i = 0; result == STORE_NO_MAILBOX && i < found.count; i++) {
-		if (store_view_mailbox_by_id(v, found.ids[i], m_r, why) == STORE_OK && !names_is_stale(m_r->name, NULL) &&
-		    mail_mailbox_has_id(s->user.server, m_r, t->id))
+		if (store_view_mailbox_by_id(v, found.ids[i], m_r, why) == STORE_OK &&
+		    !names_is_stale(m_r->name, NULL) && mail_mailbox_has_id(s->user.server, m_r, t->id))
 			result = STORE_OK;
 	}
 	arena_fini(&a);

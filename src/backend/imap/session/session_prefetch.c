@@ -8,9 +8,27 @@
 #include "alloc.h"
 #include "context.h"
 #include "fetch_answer.h"
+#include "list_ranges.h"
 #include "selected.h"
 #include "status.h"
 #include "uid_list.h"
+#include "view_find.h"
+
+static void prefetch_list_ranges(struct prefetch *p, const struct names *names, const struct imap_command *c)
+{
+	struct arena a = { 0 };
+	struct list_ranges ranges;
+	struct lister lister;
+
+	if (lister_wants_separator(c))
+		return;
+	lister_init(&lister, names, c, NULL);
+	ranges = list_ranges_of(&lister, store_view_find_domains, p->view, &a);
+	for (size_t i = 0; i < ranges.count && i < PREFETCH_MAX_NAMES; i++)
+		prefetch_tree(p, ranges.at[i].low, 1 + PREFETCH_MAX_NAMES / ranges.count);
+	lister_fini(&lister);
+	arena_fini(&a);
+}
 
 static mailbox_id_t prefetch_external(struct prefetch *p, struct session *s, struct bytes name, struct mailbox *m_r)
 {
@@ -142,7 +160,9 @@ static void prefetch_for_verb(struct prefetch *p, struct session *s, const struc
 	case IMAP_LSUB:
 	case IMAP_NOTIFY:
 	case IMAP_ESEARCH:
-		if (c->verb != IMAP_LSUB)
+		if (c->verb == IMAP_LIST && s->user.names.is_admin)
+			prefetch_list_ranges(p, &s->user.names, c);
+		else if (c->verb != IMAP_LSUB)
 			prefetch_listable(p, &s->user.names);
 		if (c->verb != IMAP_LIST || (c->list_options & (LIST_SELECT_SUBSCRIBED | LIST_RETURN_SUBSCRIBED)) != 0)
 			prefetch_subscriptions(p, s->user.names.user);

@@ -30,15 +30,13 @@ static bool add_shared_candidate(void *arg, struct bytes name)
 	return true;
 }
 
-static bool consider_group_alias(void *arg, struct bytes key, const json_t *record)
+static bool consider_aliases_of_group(void *arg, struct bytes name, const json_t *group)
 {
 	const struct shared_search *s = arg;
-	const json_t *group = target_group(s->txn, json_get_bytes(record, "target"));
+	const char *target = arena_printf(&s->call->task.arena, "%s/%.*s", json_get_text(group, "id"), BYTES_FMT(name));
 
-	if (group == NULL ||
-	    registry_peek(s->txn, MEMBER_RECORDS, group_member_name(s->txn, group, s->call->head.user_id)) == NULL)
-		return true;
-	return add_shared_candidate(arg, alias_of_index_key(key));
+	aliases_of_target(s->txn, TARGET_GROUP, bytes_of(target), add_shared_candidate, arg);
+	return true;
 }
 
 static bool consider_folder_alias(void *arg, struct bytes key, const json_t *record)
@@ -64,8 +62,7 @@ static json_t *find_shared_candidates(struct call *c)
 	struct fault why;
 
 	aliases_of_account(s.txn, bytes_of(c->head.user_id), consider_aliases_of_alias, &s);
-	registry_list(s.txn, ALIAS_INDEX_RECORDS, bytes_of(target_field(TARGET_GROUP)), BYTES_NONE,
-	              consider_group_alias, &s);
+	group_each_of_account(s.txn, c->head.user_id, consider_aliases_of_group, &s);
 	registry_list(s.txn, ALIAS_INDEX_RECORDS, bytes_of(target_field(TARGET_FOLDER)), BYTES_NONE,
 	              consider_folder_alias, &s);
 	for (void *it = json_object_iter(s.aliases); it != NULL; it = json_object_iter_next(s.aliases, it)) {

@@ -204,7 +204,8 @@ enum kv_result index_mailbox(struct kv_txn *t, mailbox_id_t id, struct mailbox *
 
 /* "digest" in meta is the sum over all records of mailboxes, subscriptions and quota roots. The record KEY is about to
  * get the value AFTER, or to be removed if that is NULL. */
-static enum kv_result count_out(struct kv_txn *t, size_t table, struct bytes key, const struct bytes *after, uint64_t *sum_r)
+static enum kv_result count_out(struct kv_txn *t, size_t table, struct bytes key, const struct bytes *after,
+                                uint64_t *sum_r)
 {
 	struct bytes old;
 	enum kv_result r = index_meta(t, "digest", sum_r);

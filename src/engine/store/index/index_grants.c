@@ -165,11 +165,11 @@ bool index_grants_complete(struct kv *kv, struct fault *why)
 		return false;
 	are_complete = index_grants_are_complete(t);
 	kv_end(&t);
-	return are_complete ||
-	       (run_batches(kv, T_META, BYTES_LIT(GRANTS_MARK), remove_key, why) &&
-	        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) &&
-	        run_batches(kv, T_ATTRIBUTE, BYTES_NONE, add_keys, why) && run_batches(kv, T_SEEN, BYTES_NONE, add_keys, why) &&
-	        run_batches(kv, T_SUBSCRIPTION, BYTES_NONE, add_keys, why) && write_mark(kv, why));
+	return are_complete || (run_batches(kv, T_META, BYTES_LIT(GRANTS_MARK), remove_key, why) &&
+	                        run_batches(kv, T_MAILBOX, BYTES_NONE, add_keys, why) &&
+	                        run_batches(kv, T_ATTRIBUTE, BYTES_NONE, add_keys, why) &&
+	                        run_batches(kv, T_SEEN, BYTES_NONE, add_keys, why) &&
+	                        run_batches(kv, T_SUBSCRIPTION, BYTES_NONE, add_keys, why) && write_mark(kv, why));
 }
 
 void index_grants_add_groups(struct kv_txn *t, struct grants_scope *scope)
@@ -192,7 +192,8 @@ static bool skip_into_tree(struct index_names *w, struct bytes *value_r)
 
 	buffer_add(&below, w->prefix);
 	buffer_add_u8(&below, '.');
-	has = bytes_compare(w->name, buffer_bytes(&below)) >= 0 || kv_reseek(w->cursor, buffer_bytes(&below), &w->name, value_r);
+	has = bytes_compare(w->name, buffer_bytes(&below)) >= 0 ||
+	      kv_reseek(w->cursor, buffer_bytes(&below), &w->name, value_r);
 	/* A domain may begin like that too, as in "user.al.org!news". */
 	while (has && !names_is_below(w->name, w->prefix))
 		has = bytes_starts(w->name, buffer_bytes(&below)) && kv_next(w->cursor, &w->name, value_r);

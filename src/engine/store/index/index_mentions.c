@@ -52,6 +52,17 @@ static struct bytes plain_identifier(struct bytes identifier, struct buffer *scr
 /* The keys depend on no configuration. */
 static const struct names mention_naming = { .virt = true };
 
+static void derive_from_name(struct bytes key, struct bytes name, struct buffer *keys)
+{
+	const struct bytes level = bytes_from(name, bytes_rfind(name, '.') + 1);
+	const size_t domain_end = bytes_find(name, '!');
+
+	if (domain_end < name.n)
+		add_mention(keys, MENTION_DOMAIN, BYTES_NONE, bytes_sub(name, 0, domain_end + 1));
+	if (bytes_starts(level, BYTES_LIT("#")) && names_is_user_root(names_above(name)))
+		add_mention(keys, MENTION_HOME, level, key);
+}
+
 static void derive_from_mailbox(struct bytes key, struct bytes record, struct buffer *keys)
 {
 	const struct bytes object_id = index_decode_object_id(record);
@@ -61,6 +72,7 @@ static void derive_from_mailbox(struct bytes key, struct bytes record, struct bu
 
 	if (!index_decode_rights(record, &name, &acl))
 		return;
+	derive_from_name(key, name, keys);
 	if (object_id.n > 0)
 		add_mention(keys, MENTION_MAILBOXID, object_id, key);
 	for (size_t i = 0; i <= MENTION_MAX_ACL_ENTRIES && acl_next(&acl, &who, &rights); i++) {
@@ -94,7 +106,8 @@ static void derive_from_attribute(struct bytes key, struct bytes value, struct b
 	is_private = derive_from_remains(of.user, keys) || record_kind_of(of.user) == RECORD_OF_CLIENT;
 	if (key_read_u64(key, 0) != 0) {
 		if (is_private)
-			add_mention(keys, MENTION_PRIVATE, of.user, bytes_sub(key, 0, sizeof(mailbox_id_t) + sizeof(of.uid)));
+			add_mention(keys, MENTION_PRIVATE, of.user,
+			            bytes_sub(key, 0, sizeof(mailbox_id_t) + sizeof(of.uid)));
 	} else if (bytes_starts(of.user, BYTES_LIT(IMPORT_READERS_OF))) {
 		add_mention(keys, MENTION_IMPORT, of.name, key);
 	} else if (bytes_starts(of.user, BYTES_LIT(IMPORT_NAME_OF))) {
@@ -105,7 +118,8 @@ static void derive_from_attribute(struct bytes key, struct bytes value, struct b
 
 static void derive_from_seen(struct bytes key, struct buffer *keys)
 {
-	const struct bytes rest = bytes_from(key, sizeof(mailbox_id_t)), user = bytes_sub(rest, 0, bytes_find(rest, '\0'));
+	const struct bytes rest = bytes_from(key, sizeof(mailbox_id_t)),
+			   user = bytes_sub(rest, 0, bytes_find(rest, '\0'));
 
 	add_mention(keys, MENTION_READER, user, bytes_sub(key, 0, sizeof(mailbox_id_t)));
 	(void)derive_from_remains(user, keys);
@@ -113,7 +127,8 @@ static void derive_from_seen(struct bytes key, struct buffer *keys)
 
 static void derive_from_subscription(struct bytes key, struct buffer *keys)
 {
-	const struct bytes user = bytes_sub(key, 0, bytes_find(key, '\0')), top = names_top(bytes_from(key, user.n + 1));
+	const struct bytes user = bytes_sub(key, 0, bytes_find(key, '\0')),
+			   top = names_top(bytes_from(key, user.n + 1));
 	struct buffer owner = { 0 };
 
 	if (!names_owner(&mention_naming, top, &owner) || !bytes_equal(buffer_bytes(&owner), user))
@@ -191,11 +206,13 @@ static void each_stored_mention(struct kv_txn *t, struct bytes prefix, mention_f
 
 static void each_derived_mention(struct kv_txn *t, struct bytes prefix, mention_fn *fn, void *arg)
 {
+	const bool is_of_mailboxes = prefix.n >= MENTION_KIND_END && prefix.p[MENTION_KIND_END - 1] < MENTION_PRIVATE;
+	const size_t tables = is_of_mailboxes ? 1 : sizeof(mentioning_tables) / sizeof(mentioning_tables[0]);
 	struct buffer keys = { 0 };
 	struct index_scan s;
 	struct bytes key;
 
-	for (size_t i = 0; i < sizeof(mentioning_tables) / sizeof(mentioning_tables[0]); i++) {
+	for (size_t i = 0; i < tables; i++) {
 		for (scan_begin(t, mentioning_tables[i], BYTES_NONE, 0, &s); scan_next(&s); buffer_clear(&keys)) {
 			derive_mentions(s.table, s.key, s.value, &keys);
 			for (struct cursor c = cursor_of(buffer_bytes(&keys)); cursor_bytes32(&c, KV_KEY_MAX, &key);) {
@@ -298,7 +315,10 @@ void index_scan_attributes_at(struct kv_txn *t, struct bytes place, struct bytes
 	if (user.n == 0)
 		scan_begin(t, T_ATTRIBUTE, place, place.n, s_r);
 	else
-		index_scan_user_attributes(t, index_place_mailbox(place), &(struct attribute){ .uid = key_read_u32(place, sizeof(mailbox_id_t)), .user = user }, s_r);
+		index_scan_user_attributes(t, index_place_mailbox(place),
+		                           &(struct attribute){ .uid = key_read_u32(place, sizeof(mailbox_id_t)),
+		                                                .user = user },
+		                           s_r);
 }
 
 void index_scan_subscriptions_at(struct kv_txn *t, struct bytes place, struct index_scan *s_r)

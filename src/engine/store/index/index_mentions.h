@@ -1,4 +1,5 @@
-/* index_mentions.h - finds the records that mention a user or a MAILBOXID, although their keys begin with something else.
+/* index_mentions.h - finds the records that mention a user or a MAILBOXID, although their keys begin with something
+ * else.
  *
  * The keys are derived and local, and share the prefix and the mark of index_grants.h. Each has a kind, the hash of a
  * name and a *place*, and counts the records there. A place is only a candidate, so callers check its records. While
@@ -9,13 +10,16 @@
 #include "arena.h"
 #include "index.h"
 
-#define MENTION_MAX_PLACE 400        /* bytes; a longer one is truncated */
+#define MENTION_MAX_PLACE 500        /* bytes; a longer one is truncated */
 #define MENTION_MAX_ACL_ENTRIES 1000 /* a longer ACL is filed under the empty name */
 
-/* Each comment has the name and the place. Numbers are written as in keys. */
+/* Each comment has the name and the place. Numbers are written as in keys. The kinds before MENTION_PRIVATE are
+ * derived from the mailboxes' own records. */
 enum mention_kind {
 	MENTION_RIGHTS,    /* an identifier in lower case without its sign, except for the owner's; the mailbox */
 	MENTION_MAILBOXID, /* one that came from elsewhere; the mailbox */
+	MENTION_DOMAIN,    /* none; the beginning of a mailbox's name up to its '!', inclusive */
+	MENTION_HOME,      /* a level directly below an INBOX that begins with '#'; the mailbox */
 	MENTION_PRIVATE,   /* the user of attributes, who is a client or remains; the mailbox, never 0, and the UID */
 	MENTION_IMPORT,    /* a reader, or the top of a tree, in an import's note; the note's key */
 	MENTION_READER,    /* a user with separate \Seen flags; the mailbox */

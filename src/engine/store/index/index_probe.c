@@ -110,9 +110,9 @@ bool index_probe_first_name(const struct index_probe *p, struct bytes from)
 	                p->misses);
 }
 
-bool index_probe_groups(const struct index_probe *p)
+bool index_probe_groups(const struct index_probe *p, const struct names *names)
 {
-	return grants_probe_groups(p->txn, T_META, p->misses);
+	return grants_probe_groups(p->txn, T_META, names, p->misses);
 }
 
 bool index_probe_scope(const struct index_probe *p, const struct grants_scope *scope, size_t max_names)

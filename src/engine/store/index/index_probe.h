@@ -10,6 +10,7 @@
 #include "kv_cache.h"
 
 struct grants_scope;
+struct names;
 
 struct index_probe {
 	struct kv_txn *txn;
@@ -26,7 +27,7 @@ bool index_probe_names(const struct index_probe *p, struct bytes prefix);
 bool index_probe_names_from(const struct index_probe *p, struct bytes from, size_t count);
 bool index_probe_first_name(const struct index_probe *p, struct bytes from);
 /* What is needed to make a scope; and the first MAX_NAMES names of each part of SCOPE. */
-bool index_probe_groups(const struct index_probe *p);
+bool index_probe_groups(const struct index_probe *p, const struct names *names);
 bool index_probe_scope(const struct index_probe *p, const struct grants_scope *scope, size_t max_names);
 /* The quota roots that the mailbox NAME may have. */
 void index_probe_quotas(const struct index_probe *p, struct bytes name);

@@ -85,14 +85,15 @@ bool prefetch_first_name(struct prefetch *p, struct bytes from)
 }
 
 /* Without a SCOPE, what is needed to make one. */
-static bool probe_scope(struct prefetch *p, const struct grants_scope *scope)
+static bool probe_scope(struct prefetch *p, const struct names *names, const struct grants_scope *scope)
 {
 	bool is_present = true;
 
 	for (const struct store_view *part = p->view; part != NULL; part = part->next) {
 		const struct index_probe probe = prefetch_probe(p, part);
 
-		if (scope == NULL ? !index_probe_groups(&probe) : !index_probe_scope(&probe, scope, PREFETCH_MAX_NAMES))
+		if (scope == NULL ? !index_probe_groups(&probe, names)
+		                  : !index_probe_scope(&probe, scope, PREFETCH_MAX_NAMES))
 			is_present = false;
 	}
 	return is_present;
@@ -103,12 +104,12 @@ void prefetch_listable(struct prefetch *p, const struct names *names)
 	const struct grants_scope *scope;
 	struct arena a = { 0 };
 
-	if (!probe_scope(p, NULL))
+	if (!probe_scope(p, names, NULL))
 		return;
 	scope = store_view_scope(p->view, names, &a);
 	if (scope == NULL)
 		prefetch_tree(p, BYTES_NONE, PREFETCH_MAX_NAMES);
-	else if (probe_scope(p, scope))
+	else if (probe_scope(p, names, scope))
 		probe_named(p, BYTES_NONE, BYTES_NONE, scope, PREFETCH_MAX_NAMES);
 	arena_fini(&a);
 }

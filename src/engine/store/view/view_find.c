@@ -4,11 +4,26 @@
 #include "arena_grow.h"
 #include "import_records.h"
 #include "index_attribute.h"
+#include "index_grants.h"
 #include "index_mentions.h"
 #include "names.h"
 #include "sieve_records.h"
 #include "store_view_private.h"
 #include "user_name.h"
+
+bool store_view_find_domains(void *view, struct buffer *to)
+{
+	const struct store_view *v = view;
+	struct arena a = { 0 };
+	struct mention_places places = { .arena = &a };
+
+	for (; v != NULL && index_grants_are_complete(v->txn); v = v->next)
+		index_find_all_mentions(v->txn, MENTION_DOMAIN, &places);
+	for (size_t i = 0; i < places.count; i++)
+		buffer_add(to, places.at[i]);
+	arena_fini(&a);
+	return v == NULL;
+}
 
 struct mailbox_finder {
 	struct arena *arena;
@@ -44,6 +59,25 @@ struct found_mailboxes store_view_find_rights(struct store_view *v, const struct
 	return f.found;
 }
 
+static void propose_mentioning(struct mailbox_finder *f, const struct store_view *part, enum mention_kind kind,
+                               struct bytes name)
+{
+	struct mention_places places = { .arena = f->arena };
+
+	index_find_mentions(part->txn, kind, name, &places);
+	for (size_t i = 0; i < places.count; i++)
+		propose_mailbox(f, part, index_place_mailbox(places.at[i]));
+}
+
+struct found_mailboxes store_view_find_homes(struct store_view *v, struct bytes level, struct arena *a)
+{
+	struct mailbox_finder f = { .arena = a };
+
+	for (; v != NULL; v = v->next)
+		propose_mentioning(&f, v, MENTION_HOME, level);
+	return f.found;
+}
+
 /* A MAILBOXID that was made here needs no key, because it has the mailbox's number (mailbox_object_id()). */
 struct found_mailboxes store_view_find_mailboxid(struct store_view *v, struct bytes mailboxid, struct arena *a)
 {
@@ -52,13 +86,9 @@ struct found_mailboxes store_view_find_mailboxid(struct store_view *v, struct by
 	uint64_t number;
 
 	for (; v != NULL; v = v->next) {
-		struct mention_places places = { .arena = a };
-
 		if (bytes_to_u64(digits, UINT64_MAX, &number))
 			propose_mailbox(&f, v, number);
-		index_find_mentions(v->txn, MENTION_MAILBOXID, mailboxid, &places);
-		for (size_t i = 0; i < places.count; i++)
-			propose_mailbox(&f, v, index_place_mailbox(places.at[i]));
+		propose_mentioning(&f, v, MENTION_MAILBOXID, mailboxid);
 	}
 	return f.found;
 }
@@ -69,7 +99,9 @@ void store_view_find_subscriptions(struct store_view *v, struct bytes user, stru
 	struct mention_places places = { .arena = a };
 
 	index_find_subscribers(v->txn, user, root, &places);
-	*it_r = (struct view_found){ .view = v, .places = places.at, .count = places.count, .user = user, .root = root };
+	*it_r = (struct view_found){
+		.view = v, .places = places.at, .count = places.count, .user = user, .root = root
+	};
 	index_scan_subscriptions_at(v->txn, places.at[it_r->next++], &it_r->scan);
 }
 

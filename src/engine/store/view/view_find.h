@@ -13,6 +13,9 @@ struct config;
  * Any view. */
 void store_view_tree(struct store_view *v, struct bytes root, struct view_names *it_r);
 
+/* A list_domains_fn (list_ranges.h), whose argument is any view. */
+bool store_view_find_domains(void *view, struct buffer *to);
+
 /* Candidates, which the caller checks. They include deleted mailboxes, but not those that view_names_next() hides. */
 struct found_mailboxes {
 	mailbox_id_t *ids;
@@ -23,6 +26,8 @@ struct found_mailboxes store_view_find_rights(struct store_view *v, const struct
                                               struct arena *a);
 /* Those that may have this MAILBOXID. Any view. */
 struct found_mailboxes store_view_find_mailboxid(struct store_view *v, struct bytes mailboxid, struct arena *a);
+/* Those directly below an INBOX whose last level is LEVEL, which begins with '#'. Any view. */
+struct found_mailboxes store_view_find_homes(struct store_view *v, struct bytes level, struct arena *a);
 
 /* A walk over records. Callers read none of its fields, and end it with view_found_end(). */
 struct view_found {

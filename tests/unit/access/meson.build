@@ -1,10 +1,11 @@
 unit_tests = {
   'auth': ['auth'],
   'copy_age': ['registry'],
-  'grants': ['store', 'index'],
+  'grants': ['store', 'index', 'grants'],
   'groups_cache': ['imap', 'groups'],
   'guess_table': ['login'],
   'login': ['login'],
+  'own_groups': ['accounts', 'registry', 'kv'],
   'password_hash': ['login'],
   'sources': ['sources'],
   'registry': ['accounts', 'registry', 'kv'],

@@ -2,6 +2,7 @@
 #include "store_lib.h"
 
 #include "checkpoint_file.h"
+#include "grants.h"
 #include "index.h"
 #include "index_tables.h"
 #include "names.h"
@@ -185,6 +186,66 @@ static void an_acl_whose_keys_would_be_huge_is_proposed_to_anyone(void **state)
 	free(want);
 }
 
+static void add_random_group(struct buffer *to, unsigned *seed)
+{
+	for (int i = rand_r(seed) % 4; i >= 0; i--)
+		buffer_add_u8(to, (uint8_t) "aAbB_1"[rand_r(seed) % 6]);
+}
+
+static bool is_own_group(void *own, struct bytes group, struct bytes user)
+{
+	return bytes_equal_nocase(group, buffer_bytes(own));
+}
+
+static bool list_own_group(void *own, struct bytes user, struct buffer *to)
+{
+	buffer_addf(to, "%.*s\t", BYTES_FMT(buffer_bytes(own)));
+	return true;
+}
+
+static bool describe_range(void *to, bool are_grants, struct bytes low, struct bytes high)
+{
+	buffer_add(to, low);
+	return true;
+}
+
+static const char *describe_scope(struct kv_txn *t, const struct acl_groups *groups, struct arena *a)
+{
+	const struct names names = { .user = BYTES_LIT("fred"), .source = &(struct names_source){ .groups = groups } };
+	struct grants_scope *scope = grants_scope_new(&names, a);
+	struct buffer text = { 0 };
+
+	grants_scope_add_groups(scope, t, T_META);
+	(void)grants_scope_each_range(scope, describe_range, &text);
+	return arena_adopt_str(a, &text);
+}
+
+static void listed_groups_are_found_in_every_spelling(void **state)
+{
+	struct fault why;
+	struct kv *kv = kv_open_temporary("test", 16u << 20, store_tables, T_COUNT, &why);
+	struct kv_txn *t = kv_write(kv, &why);
+	unsigned seed = 1;
+
+	for (int i = 0; i < 1000; i++) {
+		struct buffer acl = { 0 }, own = { 0 };
+		const struct acl_groups asked = { .has = is_own_group, .arg = &own };
+		const struct acl_groups listed = { .has = is_own_group, .list = list_own_group, .arg = &own };
+		struct arena a = { 0 };
+
+		buffer_add_str(&acl, "group:");
+		add_random_group(&acl, &seed);
+		buffer_add_str(&acl, "\tl\t");
+		assert_int_equal(grants_add(t, T_META, BYTES_LIT("news"), arena_adopt(&a, &acl)), KV_OK);
+		add_random_group(&own, &seed);
+		assert_string_equal(describe_scope(t, &listed, &a), describe_scope(t, &asked, &a));
+		buffer_fini(&own);
+		arena_fini(&a);
+	}
+	kv_end(&t);
+	kv_close(&kv);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +254,7 @@ int main(void)
 		cmocka_unit_test(a_checkpoint_has_no_grants_and_they_are_rebuilt),
 		cmocka_unit_test(what_an_earlier_version_has_left_is_rebuilt),
 		cmocka_unit_test(an_acl_whose_keys_would_be_huge_is_proposed_to_anyone),
+		cmocka_unit_test(listed_groups_are_found_in_every_spelling),
 	};
 
 	return cmocka_run_group_tests(tests, make_base, drop_base);

@@ -16,6 +16,7 @@ unit_tests = {
   'itip_series': ['base', 'dav'],
   'jmap_objects': ['jmap'],
   'jmap_push': ['jmap', 'net'],
+  'list_ranges': ['imap'],
   'lmtp': ['lmtp'],
   'managesieve': ['managesieve'],
   'mime': ['mime'],

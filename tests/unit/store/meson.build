@@ -15,6 +15,7 @@ unit_tests = {
   'keywords': ['store'],
   'level': ['store'],
   'message_rows': ['store', 'index'],
+  'mentions': ['store', 'index'],
   'modseq': ['store', 'index'],
   'operation': ['store', 'index'],
   'pack': ['store', 'index'],

@@ -2,6 +2,7 @@
 #include "comparison.h"
 
 #include "names.h"
+#include "view_digests.h"
 #include "view_others.h"
 
 /* ROW is NULL: the directory does not have it. */
@@ -44,6 +45,18 @@ static struct buffer begin_walk(struct comparison *c, struct store_view *v, stru
 	c->from = (struct buffer){ 0 };
 	store_view_names_from(v, BYTES_NONE, buffer_bytes(&from), it_r);
 	return from;
+}
+
+bool comparison_take_kept_sum(struct comparison *c, struct store_view *v)
+{
+	struct list_digest sum;
+	size_t count;
+
+	if (!store_view_list_digest(v, &sum, &count))
+		return false;
+	c->sum = sum;
+	c->summed = count;
+	return true;
 }
 
 enum comparison_state comparison_sum(struct comparison *c, struct store_view *v, const struct store_set *set)

@@ -37,6 +37,8 @@ enum comparison_state {
 
 /* Begin again, with the names from FROM to END. Neither borrows from C. */
 void comparison_restart(struct comparison *c, struct bytes from, struct bytes end);
+/* Set C->sum to that of all mailboxes without reading them. False: the index does not have it, and C is unchanged. */
+bool comparison_take_kept_sum(struct comparison *c, struct store_view *v);
 /* Add the next mailboxes to C->sum, as the directory should have them. V is a view of SET. */
 enum comparison_state comparison_sum(struct comparison *c, struct store_view *v, const struct store_set *set);
 /* Compare the next names with C->listed, which listed_finish() has completed. Each is judged by V alone, so mailboxes

@@ -322,7 +322,9 @@ static enum comparison_state compare_some(struct local_member *m)
 
 	r->tally.steps++;
 	r->tally.has_met_holds = r->tally.has_met_holds || has_holds;
-	if (v != NULL)
+	if (v != NULL && r->stage == REPORT_SUMMING && r->is_total && comparison_take_kept_sum(&r->comparison, v))
+		state = COMPARISON_DONE;
+	else if (v != NULL)
 		state = r->stage == REPORT_SUMMING ? comparison_sum(&r->comparison, v, &m->o.partitions->set)
 		                                   : comparison_step(&r->comparison, v, &events, m);
 	if (state == COMPARISON_FAILED) {

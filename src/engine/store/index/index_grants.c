@@ -4,6 +4,7 @@
 #include "cursor.h"
 #include "grants.h"
 #include "index_mentions.h"
+#include "index_listed.h"
 #include "index_tables.h"
 
 /* Versions that keep fewer keys have other marks, so each version rebuilds the keys that another has kept. This mark
@@ -32,7 +33,9 @@ static enum kv_result write_keys(struct kv_txn *t, mailbox_id_t id, struct bytes
 	buffer_add(&copy, acl);
 	name = bytes_sub(buffer_bytes(&copy), 0, name.n);
 	acl = bytes_from(buffer_bytes(&copy), name.n);
-	r = is_added ? grants_add(t, T_META, name, acl) : grants_remove(t, T_META, name, acl);
+	r = index_listed_count(t, id, record, is_added);
+	if (r == KV_OK)
+		r = is_added ? grants_add(t, T_META, name, acl) : grants_remove(t, T_META, name, acl);
 	if (r == KV_OK)
 		r = index_usage_count_mailbox(t, id, name, is_added);
 	buffer_fini(&copy);

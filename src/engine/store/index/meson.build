@@ -14,6 +14,7 @@ layer_sources += files(
   'index_kept.c',
   'index_keywords.c',
   'index_mentions.c',
+  'index_listed.c',
   'index_message.c',
   'index_modseq.c',
   'index_operation.c',

@@ -7,6 +7,7 @@ layer_sources += files(
   'store_view.c',
   'view_changes.c',
   'view_find.c',
+  'view_digests.c',
   'view_kept.c',
   'view_keywords.c',
   'view_names.c',

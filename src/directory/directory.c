@@ -29,6 +29,7 @@
 #include "dir_session.h"
 #include "file.h"
 #include "json.h"
+#include "kv_verify.h"
 #include "log.h"
 #include "metric.h"
 #include "peer_link.h"
@@ -219,6 +220,8 @@ static struct kv *open_records(struct directory *d, struct fault *why)
 		if (kv != NULL && !conversion_claim_store(c, &d->owner_lock, why))
 			kv_close(&kv);
 	}
+	if (kv != NULL && !d->is_on_etcd)
+		(void)kv_stored_sum(kv, &d->opened_sum);
 	if (kv == NULL)
 		(void)fault_context(why, "the directory's records");
 	else if (!d->is_on_etcd)
@@ -340,6 +343,7 @@ static bool close_store(void *arg, struct fault *why)
 	struct directory *d = arg;
 
 	(void)why;
+	dir_accounts_leave_note(d);
 	free(d->url);
 	kv_close(&d->kv);
 	file_close(&d->owner_lock);

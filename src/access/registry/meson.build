@@ -14,5 +14,6 @@ layer_sources += files(
   'registry_upkeep.c',
   'registry_view.c',
   'slot_sets.c',
+  'stop_note.c',
 )
 layer_deps = [dep_jansson, dep_xxhash]

@@ -135,7 +135,8 @@ void accounts_read_news(struct dir_accounts *a)
 	if (!a->has_been_current)
 		a->current_since_ms = loop_now_ms(a->dir->loop);
 	a->has_been_current = a->has_been_current || n->has_become_current;
-	a->scan.is_wanted = a->scan.is_wanted || n->has_become_current || n->has_overflowed;
+	a->scan.is_wanted = a->scan.is_wanted || (n->has_become_current && !a->scan.is_resumed) || n->has_overflowed;
+	a->scan.is_resumed = a->scan.is_resumed && !n->has_become_current;
 	a->purges.is_due = a->purges.is_due || n->has_become_current;
 	n->is_posted = n->has_become_current = n->has_overflowed = false;
 	(void)pthread_mutex_unlock(&n->lock);
@@ -296,6 +297,7 @@ void dir_accounts_start(struct directory *d)
 	(void)pthread_mutex_init(&a->news.lock, NULL);
 	d->accounts = a;
 	note_site(a);
+	scan_resume(a);
 	registry_watch("", on_registry_changed, a);
 }
 

@@ -9,6 +9,8 @@ void dir_accounts_start(struct directory *d);
 void dir_accounts_stop(struct directory *d);
 /* After the registry's thread and the loop have ended. */
 void dir_accounts_free(struct directory *d);
+/* Before that, while the store is still open: spare the next start its scan of all accounts. */
+void dir_accounts_leave_note(struct directory *d);
 
 /* C has been decided, here or at another mupdate server. */
 void dir_accounts_noted(struct directory *d, struct dir_change *c);

@@ -60,6 +60,8 @@ struct dir_accounts {
 		enum scan_phase phase;
 		struct buffer at;
 		bool is_wanted;
+		bool is_resumed;       /* a note replaces the scan of this start */
+		bool has_lost_check;   /* one has failed for good, and only a scan repeats it */
 		struct map deferred;   /* users who are checked again after a report of their server */
 		struct map overflowed; /* servers of the users who did not fit; a report of theirs causes a scan */
 		uintptr_t reported;    /* bits of the servers whose deferred users are due */
@@ -145,6 +147,10 @@ bool scan_has_work(const struct dir_accounts *a);
 /* Queue some checks. */
 void scan_work(struct dir_accounts *a);
 void scan_fini(struct dir_accounts *a);
+
+/* dir_scan_note.c */
+/* Queue the checks that the last process has left in place of a scan, if its note is valid. */
+void scan_resume(struct dir_accounts *a);
 
 /* dir_lost_moves.c */
 /* Remove the record of a lost move whose servers have reported. */

@@ -360,10 +360,12 @@ static void plan_applied(void *arg, const struct fault *why)
 {
 	struct inbox_check *k = arg;
 	struct dir_accounts *a = k->accounts;
+	const bool is_retried = why != NULL && (why->kind == FAULT_TRANSIENT || why->kind == FAULT_OPERATOR);
 
 	a->inbox_updates--;
 	(void)map_take(&a->ending, k->user);
-	if (why != NULL && (why->kind == FAULT_TRANSIENT || why->kind == FAULT_OPERATOR))
+	a->scan.has_lost_check = a->scan.has_lost_check || (why != NULL && !is_retried);
+	if (is_retried)
 		retry(a, k);
 	else if (why != NULL)
 		log_event(LOG_WARNING, "directory.account.refused", LOG_BYTES("user", k->user), LOG_FAULT(why));

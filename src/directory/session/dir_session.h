@@ -56,6 +56,7 @@ struct directory {
 	struct tls_context *tls, *tls_client;
 
 	struct kv *kv;
+	uint64_t opened_sum; /* the checksum of KV before this process wrote it; 0: unknown */
 	struct dir_writer *writer;
 	struct dir_indexer *indexer;
 	bool is_on_etcd;                /* decided once, because a conversion can change the answer */

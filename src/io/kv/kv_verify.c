@@ -88,6 +88,15 @@ static bool verify_in(struct kv_txn *t, uint64_t *sum_r, struct fault *why)
 	       kv_is_damaged(kv, why, "is damaged: its records do not match their checksum");
 }
 
+bool kv_stored_sum(struct kv *kv, uint64_t *sum_r)
+{
+	struct kv_txn *t = kv_read(kv, NULL);
+	const bool has = t != NULL && read_sum(t, sum_r);
+
+	kv_end(&t);
+	return has;
+}
+
 bool kv_verify(struct kv *kv, struct fault *why)
 {
 	struct kv_txn *t = kv_read(kv, NULL);

@@ -34,6 +34,8 @@ struct kv_sum {
  * written the file last, its content is accepted and summed again. False with WHY: it is damaged. */
 bool kv_keep_sum(struct kv *kv, const struct kv_sum *place, struct fault *why);
 
+/* The sum as it is stored, which identifies the content. False: there is no valid one. */
+bool kv_stored_sum(struct kv *kv, uint64_t *sum_r);
 /* Read all records in one snapshot. False with WHY: the file is damaged. */
 bool kv_verify(struct kv *kv, struct fault *why);
 /* The same for a copy that is in use. Damage ends the process, and the next start recreates the file. */

@@ -25,6 +25,7 @@
 #include "lists.h"
 #include "lmtp_session.h"
 #include "log.h"
+#include "mailbox_survey.h"
 #include "mailbox_walk.h"
 #include "managesieve_session.h"
 #include "move_gate.h"
@@ -36,6 +37,7 @@
 #include "pop3_session.h"
 #include "push_service.h"
 #include "receiver.h"
+#include "registry_survey.h"
 #include "role.h"
 #include "salvage_forward.h"
 #include "scripts.h"
@@ -76,6 +78,8 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	for (size_t i = 0; i < b->loops.count; i++)
 		shard_changed(&b->shards[i], partition, changes);
 	catch_up_note_commit(b->catch_up, partition, changes);
+	mailbox_survey_note_commit(partition, changes);
+	registry_survey_note_commit(changes);
 	background_note_commit(partition, changes);
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
@@ -88,6 +92,8 @@ static void on_replaced(void *arg, size_t partition)
 	struct backend *b = arg;
 
 	catch_up_note_commit(b->catch_up, partition, NULL);
+	mailbox_survey_note_commit(partition, NULL);
+	registry_survey_note_commit(NULL);
 	domains_replaced(b->domains);
 	outbox_recount(b->outbox);
 	if (b->mail.attachment_texts[partition] != NULL)
@@ -445,6 +451,7 @@ static bool close_disk(void *arg, struct fault *why)
 	struct backend *b = arg;
 	bool is_well = true;
 
+	background_end();
 	loop_watch_free(&b->watch);
 	user_jobs_free(&b->user_jobs);
 	catch_up_free(&b->catch_up);

@@ -1,8 +1,10 @@
 /* background_rows.c - the table of all recurring work of a backend (background.h). */
+#include "mailbox_survey.h"
 #include "mailbox_walk.h"
 #include "move_purge.h"
 #include "quota_warnings.h"
 #include "registry_journal.h"
+#include "registry_survey.h"
 #include "user_remains_sweep.h"
 
 /* Jobs that no other code refers to have no header. */
@@ -20,6 +22,8 @@ extern struct background_job site_migration;
 extern struct background_job provisioner;
 
 struct background_job *const background_rows[] = {
+	&mailbox_survey,   /* lists the mailboxes that a new master has to visit */
+	&registry_survey,  /* lists the records that it has to compare */
 	&mailbox_walk,     /* calls the visitors of the other jobs */
 	&move_purge,       /* removes the copies that moves leave behind */
 	&renewal,          /* parses old mail again */

@@ -5,6 +5,7 @@
 #include "imap_event.h"
 #include "mailbox_type.h"
 #include "outbox.h"
+#include "survey.h"
 
 static void find_stored_jobs(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
@@ -23,4 +24,13 @@ static void find_stored_jobs(struct backend *b, struct store_view *v, mailbox_id
 		event_queue_add(b->job_queue, id, m.name);
 }
 
-struct background_job job_search = { .name = "job-search", .visit = find_stored_jobs };
+static bool has_stored_jobs(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	const enum mailbox_type type = mailbox_type_of(m->acl);
+
+	return !names_is_moving(m->name) && !names_is_deleted(m->name, NULL, NULL) &&
+	       ((type == MAILBOX_JMAP_SUBMISSIONS && m->exists > 0) || (type == MAILBOX_CALENDAR && m->deleted > 0) ||
+	        store_view_has_events(r->view, m->id));
+}
+
+struct background_job job_search = { .name = "job-search", .visit = find_stored_jobs, .has_work = has_stored_jobs };

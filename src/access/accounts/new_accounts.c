@@ -15,6 +15,7 @@
 struct new_accounts {
 	const char *server;
 	bool is_for_quotas;
+	bool knows_all; /* on the registry's thread: it has read all accounts, and has seen each change since */
 	void (*wake)(void *arg);
 	void *arg;
 	pthread_mutex_t lock; /* guards the rest */
@@ -87,8 +88,12 @@ static void examine_lines(struct new_accounts *n, struct registry_txn *t, struct
 static void on_account(void *arg, struct bytes id)
 {
 	struct buffer key = { 0 }, batch = { 0 };
-	bool has_more = id.n == 0;
+	struct new_accounts *n = arg;
+	bool has_more = id.n == 0 && !n->knows_all;
 
+	/* Another process may write a frontend's copy while this one is disconnected. */
+	if (has_more)
+		n->knows_all = n->server[0] != '\0';
 	if (id.n > 0) {
 		struct registry_txn *t = registry_read();
 
@@ -96,6 +101,7 @@ static void on_account(void *arg, struct bytes id)
 		buffer_add(&key, id);
 		(void)registry_export_record(t, buffer_bytes(&key), &batch);
 		examine_lines(arg, t, buffer_bytes(&batch));
+		n->knows_all = n->knows_all && !registry_has_failed(t, NULL);
 		registry_end(&t);
 	}
 	while (has_more) {
@@ -104,6 +110,7 @@ static void on_account(void *arg, struct bytes id)
 		buffer_clear(&batch);
 		has_more = registry_export(t, BYTES_LIT(ACCOUNT_RECORDS), buffer_bytes(&key), PAGE_BYTES, &batch, &key);
 		examine_lines(arg, t, buffer_bytes(&batch));
+		n->knows_all = n->knows_all && !registry_has_failed(t, NULL);
 		registry_end(&t);
 	}
 	buffer_fini(&key);

@@ -1,4 +1,4 @@
-/* inbox_audit.c - one pass over the names of all partitions. */
+/* inbox_audit.c - examines the INBOXes that the surveys list, or else the names of all partitions. */
 #include "inbox_audit.h"
 
 #include <string.h>
@@ -7,8 +7,10 @@
 #include "account_stamp.h"
 #include "change_survey.h"
 #include "drained.h"
+#include "mailbox_survey.h"
 #include "missing.h"
 #include "registry.h"
+#include "registry_survey.h"
 #include "view_others.h"
 
 #define INBOXES_PER_TXN 1000 /* a transaction keeps every record that it has returned */
@@ -127,7 +129,65 @@ static void audit_inbox(struct inbox_audit *a, struct registry_txn *t, struct st
 	audit_copies(a, t, &c);
 }
 
-void inbox_audit_run(struct inbox_audit *a)
+bool inbox_audit_doubts(const struct backend *b, struct store_view *v, struct bytes root, const struct account *owner)
+{
+	struct account_stamp stamp;
+	struct mailbox m;
+
+	if (owner->state == ACCOUNT_DELETED || root.n > NAMES_MAX || store_view_mailbox(v, root, &m, NULL) != STORE_OK)
+		return false;
+	return !is_this_server(b, owner->server) ||
+	       store_view_partition_after(v, partition_of(m.id), root) != PARTITION_NONE ||
+	       !account_stamp_read(v, m.id, &stamp) || strcmp(stamp.id, owner->id) != 0 ||
+	       stamp.generation < owner->generation;
+}
+
+static void add_inboxes_of_records(struct inbox_audit *a, const struct map *keys, struct map *names)
+{
+	MAP_EACH (entry, keys) {
+		struct registry_txn *t = registry_read();
+		struct buffer root = { 0 };
+		struct account owner;
+
+		if (bytes_starts(entry.key, BYTES_LIT(ACCOUNT_RECORDS)) &&
+		    account_by_id(t, bytes_from(entry.key, strlen(ACCOUNT_RECORDS)), &owner))
+			history_inbox(a->backend->cfg, &owner, &root);
+		if (root.n > 0 && root.n <= NAMES_MAX)
+			(void)map_put(names, buffer_bytes(&root), a);
+		a->is_ok = a->is_ok && !registry_has_failed(t, NULL);
+		buffer_fini(&root);
+		registry_end(&t);
+	}
+}
+
+static void audit_listed_inboxes(struct inbox_audit *a, const struct map *keys, const struct store_changes *mailboxes)
+{
+	struct store_view *v = backend_view(a->backend, NULL);
+	struct map names = { 0 };
+	struct mailbox m;
+
+	a->is_ok = v != NULL;
+	if (v == NULL)
+		return;
+	add_inboxes_of_records(a, keys, &names);
+	for (size_t i = 0; i < mailboxes->n; i++) {
+		if (store_view_mailbox_by_id(v, mailboxes->of[i].mailbox, &m, NULL) == STORE_OK &&
+		    names_is_user_root(m.name) && !names_is_deleted(m.name, NULL, NULL) && !names_is_moving(m.name))
+			(void)map_put(&names, m.name, a);
+	}
+	MAP_EACH (root, &names) {
+		struct registry_txn *t = registry_read();
+
+		audit_inbox(a, t, v, root.key, store_view_partition(v, root.key));
+		a->is_ok = a->is_ok && !registry_has_failed(t, NULL);
+		registry_end(&t);
+	}
+	a->is_ok = a->is_ok && !store_view_has_failed(v);
+	map_fini(&names);
+	store_view_close(&v);
+}
+
+static void audit_all_inboxes(struct inbox_audit *a)
 {
 	struct store_view *v = backend_view(a->backend, NULL);
 	struct registry_txn *t = NULL;
@@ -153,6 +213,19 @@ void inbox_audit_run(struct inbox_audit *a)
 	registry_end(&t);
 	a->is_ok = a->is_ok && it.result == STORE_OK && !store_view_has_failed(v);
 	store_view_close(&v);
+}
+
+void inbox_audit_run(struct inbox_audit *a)
+{
+	struct store_changes mailboxes = { 0 };
+	struct map keys = { 0 };
+
+	if (a->restored == 0 && registry_survey_list(&keys) && mailbox_survey_list(&mailboxes))
+		audit_listed_inboxes(a, &keys, &mailboxes);
+	else
+		audit_all_inboxes(a);
+	store_changes_fini(&mailboxes);
+	map_fini(&keys);
 }
 
 bool inbox_audit_confirm(const struct inbox_audit *a, const struct old_copy *copy)

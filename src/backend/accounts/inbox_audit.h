@@ -1,5 +1,5 @@
 /* inbox_audit.h - finds the old copies of INBOXes that no change explains: a second copy on another partition, and a
- * copy of an earlier generation than its account. It reads all names, so use a pool thread. */
+ * copy of an earlier generation than its account. It may read all names, so use a pool thread. */
 #ifndef ROOST_BACKEND_ACCOUNTS_INBOX_AUDIT_H
 #define ROOST_BACKEND_ACCOUNTS_INBOX_AUDIT_H
 
@@ -23,6 +23,9 @@ struct inbox_audit {
 	struct arena arena;
 };
 
+/* Whether V has the INBOX ROOT, other than as the only copy, at OWNER's home and with a current stamp. Except after a
+ * restore, an audit can find no other INBOX. */
+bool inbox_audit_doubts(const struct backend *b, struct store_view *v, struct bytes root, const struct account *owner);
 /* All changes have been applied. */
 void inbox_audit_run(struct inbox_audit *a);
 /* Whether COPY, which A has found, would be found again now. It is quick enough for a loop. */

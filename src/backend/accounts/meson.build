@@ -18,6 +18,7 @@ layer_sources += files(
   'quota_setter.c',
   'registry_backup.c',
   'registry_journal.c',
+  'registry_survey.c',
   'session_account.c',
   'site_migration.c',
   'user_jobs.c',

@@ -13,6 +13,7 @@
 #include "clock.h"
 #include "log.h"
 #include "registry_horizon.h"
+#include "registry_survey.h"
 #include "storage_adoption.h"
 #include "task.h"
 #include "view_others.h"
@@ -152,6 +153,31 @@ static bool is_newer(struct registry_txn *t, const struct registry_line *line)
 	return line->version > known.version;
 }
 
+bool registry_backup_is_newer(struct store_view *v, struct registry_txn *t, struct bytes key)
+{
+	struct registry_line line;
+
+	return registry_backup_find(v, key, &line) && is_newer(t, &line);
+}
+
+bool registry_backup_list_newer(struct store_view *v, struct registry_txn *t, unsigned *bucket, struct buffer *keys)
+{
+	char user[BUCKET_USER_SIZE];
+	struct view_attributes it;
+	struct registry_line line;
+	struct attribute of;
+
+	for (size_t count = 0; *bucket < BUCKETS && count < RECORDS_PER_STEP; ++*bucket) {
+		store_view_attributes(v, 0, 0, bucket_user(*bucket, user), &it);
+		for (; view_attributes_next(&it, &of); count++) {
+			if (registry_batch_next(&of.value, &line) && is_newer(t, &line))
+				buffer_addf(keys, "%.*s\n", BYTES_FMT(line.key));
+		}
+		view_attributes_end(&it);
+	}
+	return *bucket < BUCKETS;
+}
+
 /* Offers LINE with RECORD as its value, and releases RECORD. */
 static void add_edited_record(struct offering *o, struct registry_line line, json_t *record)
 {
@@ -275,10 +301,29 @@ static void read_buckets(struct offering *o)
 	registry_end(&t);
 }
 
+/* Whether the survey proves that no stored record is newer than the registry's. */
+static bool has_nothing_to_offer(struct task *t)
+{
+	struct map keys = { 0 };
+	struct survey_reader r;
+	bool has_nothing = registry_survey_list(&keys) && survey_reader_open(t, &r);
+
+	if (has_nothing) {
+		MAP_EACH (entry, &keys)
+			has_nothing = has_nothing && !registry_backup_is_newer(r.view, r.registry, entry.key);
+		has_nothing = survey_reader_close(&r) && has_nothing;
+	}
+	map_fini(&keys);
+	return has_nothing;
+}
+
 static void offer_buckets(struct task *t, void *arg)
 {
 	struct offering *o = arg;
 
+	o->is_ok = !o->is_restored && has_nothing_to_offer(t);
+	if (o->is_ok)
+		return;
 	do {
 		read_buckets(o);
 		for (size_t sent = 0; o->is_ok && sent < o->lines.n;) {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account_history.h"
 #include "account_rules.h"
 #include "account_stamp.h"
 #include "alloc.h"
@@ -20,6 +21,7 @@
 #include "format_levels.h"
 #include "guess_counts.h"
 #include "factors.h"
+#include "inbox_audit.h"
 #include "job_outcome.h"
 #include "known_addresses.h"
 #include "json.h"
@@ -29,6 +31,7 @@
 #include "purge_records.h"
 #include "registry.h"
 #include "registry_backup.h"
+#include "registry_survey.h"
 #include "sent_counts.h"
 #include "share_records.h"
 #include "store.h"
@@ -45,8 +48,9 @@ struct journal_round {
 	struct map keys;    /* empty: it is a part of the scan */
 	struct buffer last; /* of the scan */
 	bool has_more;
-	bool ends_purges; /* its keys are those of finished purges */
-	uint64_t erasure; /* the number of the erasure that it requests; 0: none */
+	bool is_trial, differs; /* a trial only finds out whether a record differs */
+	bool ends_purges;       /* its keys are those of finished purges */
+	uint64_t erasure;       /* the number of the erasure that it requests; 0: none */
 
 	struct registry_txn *t;
 	struct store_view *view;
@@ -62,7 +66,7 @@ static struct {
 
 	pthread_mutex_t lock; /* guards the rest */
 	uint64_t term;
-	bool wants_scan, has_round;
+	bool wants_survey, wants_scan, has_round;
 	struct map changed; /* a set of keys */
 	struct map purges;  /* a set of keys that wait until nothing else is left */
 	uint64_t erasure;   /* the last one that was requested in this term */
@@ -83,7 +87,8 @@ static bool lock_journaled(void)
 		map_fini(&journaled.changed);
 		map_fini(&journaled.purges);
 		journaled.erasure = 0;
-		journaled.wants_scan = true;
+		journaled.wants_survey = true;
+		journaled.wants_scan = false;
 		journaled.term = term;
 	}
 	return term != 0;
@@ -177,6 +182,9 @@ static void compare_line(struct journal_round *r, const struct registry_line *li
 
 	if (is_stored ? stored.version > line->version || (stored.version == line->version && wanted) : !wanted)
 		return;
+	r->differs = true;
+	if (r->is_trial)
+		return;
 	if (!bytes_starts(line->key, BYTES_LIT(PURGE_RECORDS)) || line->value.n > 0 || end_purge(r, line->key))
 		add_round_change(r, registry_backup_change(line, wanted, &r->batch.arena));
 }
@@ -205,9 +213,14 @@ static void stamp_inbox(struct journal_round *r, const struct account *a)
 		                           account_stamp_change(a, &r->batch.arena));
 }
 
+static bool is_held_here(const struct backend *b, const struct account *a)
+{
+	return json_get_flag(a->record, "held") && a->state != ACCOUNT_DELETED && is_ours(b, a);
+}
+
 static void note_held(const struct journal_round *r, const struct account *a)
 {
-	const bool is_held = json_get_flag(a->record, "held") && a->state != ACCOUNT_DELETED && is_ours(r->backend, a);
+	const bool is_held = is_held_here(r->backend, a);
 
 	(void)lock_journaled();
 	free(is_held ? map_put(&journaled.held, bytes_of(a->id), must_strdup(a->name))
@@ -228,6 +241,15 @@ static void compare_record(struct journal_round *r, const char *kind, const char
 	buffer_fini(&text);
 }
 
+/* These follow the account to another home. */
+static void compare_dependent_records(struct journal_round *r, const struct account *a)
+{
+	compare_record(r, LOGIN_RECORDS, a->id);
+	compare_record(r, PRIVATE_RECORDS, a->id);
+	compare_record(r, RULES_RECORDS, a->id);
+	compare_record(r, NAME_RECORDS, a->name);
+}
+
 static void compare_account(struct journal_round *r, struct bytes id)
 {
 	struct account a;
@@ -237,13 +259,29 @@ static void compare_account(struct journal_round *r, struct bytes id)
 	note_held(r, &a);
 	if (a.state == ACCOUNT_ACTIVE && is_this_server(r->backend, a.server))
 		stamp_inbox(r, &a);
-	/* These follow the account to another home. A scan reaches them anyway. */
-	if (r->keys.n > 0) {
-		compare_record(r, LOGIN_RECORDS, a.id);
-		compare_record(r, PRIVATE_RECORDS, a.id);
-		compare_record(r, RULES_RECORDS, a.id);
-		compare_record(r, NAME_RECORDS, a.name);
+	if (r->keys.n > 0) /* a scan reaches them anyway */
+		compare_dependent_records(r, &a);
+}
+
+bool registry_journal_has_work(const struct survey_reader *reader, struct bytes key)
+{
+	struct journal_round r = {
+		.backend = reader->backend, .t = reader->registry, .view = reader->view, .is_trial = true
+	};
+	struct buffer inbox = { 0 };
+	struct account a;
+
+	compare_record(&r, "", arena_str(&r.batch.arena, key));
+	if (bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) &&
+	    account_by_id(r.t, bytes_from(key, strlen(ACCOUNT_RECORDS)), &a)) {
+		compare_dependent_records(&r, &a);
+		history_inbox(r.backend->cfg, &a, &inbox);
+		r.differs = r.differs || is_held_here(r.backend, &a) ||
+		            inbox_audit_doubts(r.backend, r.view, buffer_bytes(&inbox), &a);
 	}
+	buffer_fini(&inbox);
+	intent_batch_fini(&r.batch);
+	return r.differs;
 }
 
 /* Keys that do not fit into this round are left for a later one. */
@@ -311,6 +349,11 @@ static bool begin_journal_round(struct journal_round *r)
 	const bool serves = lock_journaled();
 	bool has_work;
 
+	if (journaled.wants_survey) {
+		journaled.wants_survey = false;
+		journaled.is_scanning = false;
+		journaled.wants_scan |= serves && !registry_survey_list(&journaled.changed);
+	}
 	if (journaled.wants_scan) {
 		journaled.wants_scan = false;
 		journaled.is_scanning = true;
@@ -405,8 +448,36 @@ void registry_journal_resume(void)
 
 static void note_changed_key(void *arg, struct bytes key)
 {
-	if (key.n > 0 && !is_volatile(key) && add_changed_key(key))
+	if (key.n == 0 || is_volatile(key))
+		return;
+	registry_survey_note(key);
+	if (add_changed_key(key))
 		registry_journal_resume();
+}
+
+static bool is_doubtful_inbox(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	struct account owner;
+
+	return what != STORE_CHANGE_MESSAGES && names_is_user_root(m->name) && !names_is_deleted(m->name, NULL, NULL) &&
+	       history_holder(r->registry, r->backend->cfg, m->name, &owner) &&
+	       inbox_audit_doubts(r->backend, r->view, m->name, &owner);
+}
+
+/* It may have arrived after its account was compared. */
+static void find_unstamped_inbox(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	struct survey_reader r = { b, v, registry_read() };
+	struct buffer key = { 0 };
+	struct account owner;
+	struct mailbox m;
+
+	if (what == 0 && store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK && is_doubtful_inbox(&r, &m, what) &&
+	    history_holder(r.registry, b->cfg, m.name, &owner))
+		buffer_addf(&key, ACCOUNT_RECORDS "%s", owner.id);
+	registry_end(&r.registry);
+	note_changed_key(NULL, buffer_bytes(&key));
+	buffer_fini(&key);
 }
 
 static void watch_all_records(struct backend *b)
@@ -422,11 +493,15 @@ struct background_job registry_journal = {
 	.retry_ms = RETRY_MS,
 	.on_new_term = true,
 	.delay_ms = GATHER_MS,
+	.visit = find_unstamped_inbox,
+	.has_work = is_doubtful_inbox,
+	.visits_all = true,
 };
 
 bool registry_journal_is_complete(void)
 {
-	const bool is = lock_journaled() && !journaled.has_round && !journaled.wants_scan && journaled.changed.n == 0;
+	const bool is = lock_journaled() && !journaled.has_round && !journaled.wants_survey && !journaled.wants_scan &&
+	                journaled.changed.n == 0;
 
 	(void)pthread_mutex_unlock(&journaled.lock);
 	return is;

@@ -6,9 +6,11 @@
 
 #include "background.h"
 
-/* A new master compares all records once. */
+/* A new master compares the records of registry_survey.h, or all of them if that is not complete. */
 extern struct background_job registry_journal;
 
+/* Whether a new master would have to write, report or audit something because of the record KEY. Any thread. */
+bool registry_journal_has_work(const struct survey_reader *reader, struct bytes key);
 /* All changes are applied. Any thread. */
 void registry_journal_resume(void);
 /* Append the members of a JSON object that report this server's held accounts, and whether all records are in the

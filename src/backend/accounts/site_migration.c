@@ -9,6 +9,7 @@
 #include "catch_up.h"
 #include "change.h"
 #include "log.h"
+#include "mailbox_survey.h"
 #include "private_entries.h"
 #include "registry.h"
 #include "role.h"
@@ -290,6 +291,7 @@ static void report_change(struct backend *b, uint32_t what)
 
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_changed(&b->shards[i], 0, &changes);
+	mailbox_survey_note(0, what);
 	background_note_commit(0, &changes);
 }
 

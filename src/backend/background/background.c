@@ -299,3 +299,11 @@ void background_stop(void)
 	post_for_each_job(free_job_timer);
 	set_runner_loop(NULL);
 }
+
+void background_end(void)
+{
+	for (size_t i = 0; runner.jobs != NULL && runner.jobs[i] != NULL; i++) {
+		if (runner.jobs[i]->fini != NULL)
+			runner.jobs[i]->fini(runner.backend);
+	}
+}

@@ -17,10 +17,13 @@
 
 #include "task.h"
 
+struct survey_reader;
+
 /* Every field except NAME is optional. */
 struct background_job {
 	const char *name;
 	void (*init)(struct backend *b); /* on the main thread, before any job runs and before the member starts */
+	void (*fini)(struct backend *b); /* the same, after all have ended and before the partitions are closed */
 	bool (*run)(struct task *t);     /* returns whether nothing is left to do */
 	uint64_t retry_ms;               /* the pause after an unfinished run; 0: a second */
 	bool runs_on_replicas;           /* it runs from the start of the process on, and its task has no tenure */
@@ -35,7 +38,11 @@ struct background_job {
 
 	/* The job's visitor in the walk over the mailboxes (mailbox_walk.h). */
 	void (*visit)(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what);
-	bool visits_all;
+	/* Whether a new master has to visit M (mailbox_survey.h). It also runs on replicas, and starts no work. */
+	bool (*has_work)(const struct survey_reader *r, const struct mailbox *m, uint32_t what);
+	/* A hash of what HAS_WORK depends on besides the mailbox. */
+	uint64_t (*work_basis)(const struct survey_reader *r);
+	bool visits_all; /* also a mailbox without attributes can have work */
 
 	/* The runner's. */
 	struct timer *timer;
@@ -73,6 +80,8 @@ void background_start(struct backend *b, struct background_job *const *jobs);
 void background_reload(void);
 /* No further run begins, and the loop ends after the current ones. It is allowed without a start. */
 void background_stop(void);
+/* The loops have ended. It is allowed without a start. */
+void background_end(void);
 /* Append "delayed_jobs" to a JSON object. Any thread, after the start. */
 void background_status_json(struct buffer *to);
 /* The member's events, on a writer's thread. */

@@ -1,34 +1,17 @@
 /* mailbox_walk.c - the job that calls the visitors, and the iterator over all names. */
 #include "mailbox_walk.h"
 
-#include "clock.h"
-#include "view_others.h"
-#include "view_scripts.h"
+#include "mailbox_survey.h"
 
-#define WALK_STEP_MS 10 /* in one view */
-#define WALK_PAUSE_MS 20
 #define WALK_RETRY_MS 200
+#define WALK_POLL_MS 10
 #define NAMES_PER_VIEW 1000
-
-/* Jobs with `visits_all` have a pass of their own. */
-struct walk_pass {
-	mailbox_id_t next; /* to be visited */
-	atomic_bool is_complete;
-};
 
 static struct {
 	atomic_uint_fast64_t term;
-	atomic_bool wants_restart;
-	struct walk_pass with_attributes, all;
+	atomic_uint_fast64_t requested, answered; /* of mailbox_walk_await() */
+	atomic_bool wants_restart, is_complete;
 } term_walk;
-
-static void visit_in_pass(struct backend *b, struct store_view *v, const struct walk_pass *pass)
-{
-	for (struct background_job *const *job = background_jobs(); *job != NULL; job++) {
-		if ((*job)->visit != NULL && (*job)->visits_all == (pass == &term_walk.all))
-			(*job)->visit(b, v, pass->next, 0);
-	}
-}
 
 static bool visit_changed_mailbox(struct task *t, struct store_change change)
 {
@@ -37,8 +20,10 @@ static bool visit_changed_mailbox(struct task *t, struct store_change change)
 	if (v == NULL)
 		return false;
 	for (struct background_job *const *job = background_jobs(); *job != NULL; job++) {
-		if ((*job)->visit != NULL)
-			(*job)->visit(t->backend, v, change.mailbox, change.what);
+		if ((*job)->visit != NULL && (change.what & MAILBOX_UNSEEN) != 0)
+			(*job)->visit(t->backend, v, change.mailbox, 0);
+		if ((*job)->visit != NULL && change.what != MAILBOX_UNSEEN)
+			(*job)->visit(t->backend, v, change.mailbox, change.what & ~MAILBOX_UNSEEN);
 	}
 	store_view_close(&v);
 	return true;
@@ -58,68 +43,34 @@ static bool visit_changed_mailboxes(struct task *t)
 	return ok;
 }
 
-static mailbox_id_t next_of_all_mailboxes(const struct backend *b, struct store_view *v, mailbox_id_t after)
+/* A change of scripts that the survey has not reviewed yet may concern other mailboxes too. */
+static void add_surveyed_mailboxes(void)
 {
-	for (size_t i = partition_of(after); i < b->stores->count; i++, after = 0) {
-		const mailbox_id_t id = store_view_next_mailbox(view_numbered(v, i), untagged(after));
+	struct store_changes list;
 
-		if (id != 0)
-			return tagged(i, id);
-	}
-	return 0;
-}
-
-static bool advance_walk_pass(struct task *t, struct walk_pass *pass)
-{
-	const uint64_t until_ms = clock_mono_ms() + WALK_STEP_MS;
-	struct store_view *v = backend_view(t->backend, &t->why);
-
-	if (v == NULL)
-		return false;
-	do {
-		visit_in_pass(t->backend, v, pass);
-		pass->next = pass == &term_walk.all ? next_of_all_mailboxes(t->backend, v, pass->next)
-		                                    : store_view_next_with_attributes(v, pass->next);
-	} while (pass->next != 0 && clock_mono_ms() < until_ms);
-	pass->is_complete = pass->next == 0;
-	store_view_close(&v);
-	return true;
-}
-
-static void reset_walk_pass(struct walk_pass *pass)
-{
-	pass->next = 0;
-	pass->is_complete = false;
-}
-
-/* NULL: both are complete. A pass is reset before its cause is cleared, so it never seems complete in between. */
-static struct walk_pass *unfinished_walk_pass(void)
-{
-	const uint64_t term = background_term();
-
-	if (term_walk.term != term)
-		reset_walk_pass(&term_walk.all);
-	if (term_walk.term != term || term_walk.wants_restart) {
-		reset_walk_pass(&term_walk.with_attributes);
-		term_walk.wants_restart = false;
-		term_walk.term = term;
-	}
-	if (!term_walk.with_attributes.is_complete)
-		return &term_walk.with_attributes;
-	return term_walk.all.is_complete ? NULL : &term_walk.all;
+	(void)mailbox_survey_list(&list); /* otherwise its pass adds the rest */
+	background_add_mailbox(&mailbox_walk, 0, MAILBOX_UNSEEN);
+	for (size_t i = 0; i < list.n; i++)
+		background_add_mailbox(&mailbox_walk, list.of[i].mailbox,
+		                       MAILBOX_UNSEEN | (list.of[i].what & STORE_CHANGE_SCRIPTS));
+	store_changes_fini(&list);
 }
 
 static bool walk_mailboxes(struct task *t)
 {
-	while (visit_changed_mailboxes(t)) {
-		struct walk_pass *pass = unfinished_walk_pass();
+	const uint64_t term = background_term(), requested = term_walk.requested;
 
-		if (pass == NULL)
-			return true;
-		if (!advance_walk_pass(t, pass) || !task_sleep(t, pass->is_complete ? 0 : WALK_PAUSE_MS))
-			break;
+	if (term_walk.term != term || term_walk.wants_restart) {
+		term_walk.is_complete = false; /* first, so that it never seems complete in between */
+		term_walk.wants_restart = false;
+		term_walk.term = term;
+		add_surveyed_mailboxes();
 	}
-	return false;
+	if (!visit_changed_mailboxes(t))
+		return false;
+	term_walk.is_complete = true;
+	term_walk.answered = requested;
+	return true;
 }
 
 /* Rights count, because they contain the type of a mailbox, and one with waiting jobs can get its type back. */
@@ -134,6 +85,7 @@ struct background_job mailbox_walk = {
 
 void mailbox_walk_examine(mailbox_id_t id, uint32_t what)
 {
+	mailbox_survey_note(id, what);
 	background_add_mailbox(&mailbox_walk, id, what);
 	background_wake(&mailbox_walk, 0);
 }
@@ -148,7 +100,24 @@ bool mailbox_walk_is_complete(void)
 {
 	const uint64_t term = background_term();
 
-	return term != 0 && term_walk.term == term && !term_walk.wants_restart && term_walk.with_attributes.is_complete;
+	return term != 0 && mailbox_survey_is_complete() && term_walk.term == term && !term_walk.wants_restart &&
+	       term_walk.is_complete;
+}
+
+bool mailbox_walk_await(struct task *t)
+{
+	uint64_t request;
+
+	/* A view shows a commit a moment before the writer reports it. */
+	for (size_t i = 0; i < t->backend->stores->count; i++) {
+		if (task_commit(t, i, (struct intent){ .op = INTENT_BARRIER }).result != STORE_OK)
+			return false;
+	}
+	request = ++term_walk.requested;
+	background_wake(&mailbox_walk, 0);
+	while (term_walk.answered < request && task_sleep(t, WALK_POLL_MS))
+		continue;
+	return task_may_continue(t);
 }
 
 /* ---- all names ---- */

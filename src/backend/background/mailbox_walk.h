@@ -1,14 +1,13 @@
-/* mailbox_walk.h - visits all mailboxes of this server, without holding a view for long.
+/* mailbox_walk.h - visits the mailboxes of this server, without holding a view for long.
  *
  * Much of a master's work is recorded only in the mailboxes that it concerns: a waiting submission, a script that does
  * not compile, a push subscription. One walk finds it all, and passes each mailbox to the `visit` function of every
  * background job. A visitor reads the view and notes its findings, but never waits, because that would delay all
  * others.
  *
- * When a term begins, the walk visits the server itself (id 0) and every mailbox that has attributes, with WHAT 0. A
- * job with `visits_all` gets all mailboxes instead, after that, since most have no attributes and hold no urgent work.
- * The walk uses a third of a core. During and after it, a mailbox is visited promptly when a commit creates, deletes or
- * renames it, or changes its rights, scripts or IMAP events. WHAT then has these bits of enum store_change_bit.
+ * When a term begins, the walk visits the server itself (id 0) and the mailboxes that may have work
+ * (mailbox_survey.h), with WHAT 0. After that, a mailbox is visited promptly when a commit creates, deletes or renames
+ * it, or changes its rights, scripts or IMAP events. WHAT then has these bits of enum store_change_bit.
  *
  * Work that depends on time instead of changes iterates over the names on its own schedule, with a struct name_walk. */
 #ifndef ROOST_BACKEND_BACKGROUND_MAILBOX_WALK_H
@@ -20,10 +19,13 @@ extern struct background_job mailbox_walk;
 
 /* These three are for any thread. Visit a mailbox as if a commit had changed WHAT. */
 void mailbox_walk_examine(mailbox_id_t id, uint32_t what);
-/* Visit the server and the mailboxes with attributes again. */
+/* Visit the server and the mailboxes that may have work again. */
 void mailbox_walk_restart(void);
 /* Whether those have all been visited in this term, and since the last restart. */
 bool mailbox_walk_is_complete(void);
+
+/* Wait until the mailboxes of all commits so far have been visited. False: T cannot continue. */
+bool mailbox_walk_await(struct task *t);
 
 /* An iterator over the names of all partitions, in their order. It changes to a new view now and then, so it can miss
  * or repeat a mailbox that is renamed meanwhile. Set STORES, and zero the rest. Not on a loop. */

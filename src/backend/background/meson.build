@@ -2,6 +2,8 @@ layer_sources += files(
   'background.c',
   'blocking_call.c',
   'intent_batch.c',
+  'mailbox_survey.c',
   'mailbox_walk.c',
+  'survey.c',
   'task.c',
 )

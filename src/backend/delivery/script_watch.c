@@ -5,6 +5,7 @@
 
 #include "event_script.h"
 #include "filter.h"
+#include "mailbox_survey.h"
 #include "mailbox_walk.h"
 #include "registry.h"
 #include "scripts.h"
@@ -14,10 +15,6 @@
 #include "view_scripts.h"
 
 static struct {
-	/* The walk's own. If one of these changes, all scripts are read again. */
-	uint64_t global_scripts;
-	sieve_extensions_t extensions;
-
 	pthread_mutex_t lock; /* guards the rest */
 	uint64_t term;
 	struct map failing;     /* a set of mailboxes; 0 is the server */
@@ -174,31 +171,24 @@ size_t script_watch_list(mailbox_id_t *to, size_t max)
 
 /* ---- the visitor ---- */
 
-static uint64_t hash_of_global_scripts(struct store_view *v)
+/* Any script may depend on the global scripts and on the extensions. */
+static uint64_t basis_of_scripts(const struct survey_reader *r)
 {
-	struct registry_txn *t = registry_read();
-	uint64_t hash = registry_version(t, SITE_RECORDS, bytes_of(site_scripts.head)); /* each change writes it */
+	/* Each change writes the head. */
+	uint64_t hash = registry_version(r->registry, SITE_RECORDS, bytes_of(site_scripts.head));
 	struct view_scripts it;
 
-	registry_end(&t);
-	for (store_view_scripts(v, 0, &it); view_scripts_next(&it);)
-		hash = (hash * 31 + map_hash(it.name)) * 31 + map_hash(it.text);
+	for (store_view_scripts(r->view, 0, &it); view_scripts_next(&it);)
+		hash = (hash * 31 + entry_hash(it.name)) * 31 + entry_hash(it.text);
 	(void)view_scripts_end(&it);
-	return hash;
+	return hash * 31 + scripts_config(r->backend)->extensions;
 }
 
-static void examine_server_scripts(struct backend *b, struct store_view *v, bool begins_walk)
+static void examine_server_scripts(struct backend *b, struct store_view *v)
 {
-	const sieve_extensions_t extensions = scripts_config(b)->extensions;
-	const uint64_t global_scripts = hash_of_global_scripts(v);
 	unsigned failing_files = 0;
 	struct fault why;
 
-	if (!begins_walk &&
-	    (global_scripts != watched_scripts.global_scripts || extensions != watched_scripts.extensions))
-		mailbox_walk_restart();
-	watched_scripts.global_scripts = global_scripts;
-	watched_scripts.extensions = extensions;
 	set_failing(0, !script_watch_check_entries(b, v, NULL, &why));
 	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++)
 		failing_files += !script_watch_check_file(b, v, (enum delivery_script)i, &why);
@@ -221,26 +211,73 @@ static void examine_folders_later(struct store_view *v, struct bytes inbox)
 	view_names_end(&it);
 }
 
+static bool is_served_mailbox(const struct mailbox *m)
+{
+	return !names_is_moving(m->name) && !names_is_deleted(m->name, NULL, NULL);
+}
+
+static bool has_failing_script(struct backend *b, struct store_view *v, const struct mailbox *m)
+{
+	struct fault why;
+
+	return (names_is_user_root(m->name) && !script_watch_check(b, v, m->id, &why)) ||
+	       !script_watch_check_entries(b, v, m, &why);
+}
+
 static void examine_mailbox_scripts(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
 	struct mailbox m;
-	struct fault why;
-	const bool is_served = store_view_mailbox_by_id(v, id, &m, &why) == STORE_OK && !names_is_moving(m.name) &&
-	                       !names_is_deleted(m.name, NULL, NULL);
-	const bool is_inbox = is_served && names_is_user_root(m.name);
+	const bool is_served = store_view_mailbox_by_id(v, id, &m, NULL) == STORE_OK && is_served_mailbox(&m);
 
-	set_failing(id, (is_inbox && !script_watch_check(b, v, id, &why)) ||
-	                        (is_served && !script_watch_check_entries(b, v, &m, &why)));
-	if (is_inbox && (what & STORE_CHANGE_SCRIPTS) != 0)
+	set_failing(id, is_served && has_failing_script(b, v, &m));
+	if (is_served && names_is_user_root(m.name) && (what & STORE_CHANGE_SCRIPTS) != 0)
 		examine_folders_later(v, m.name);
+}
+
+static bool has_failing_folder(const struct survey_reader *r, struct bytes inbox)
+{
+	struct buffer prefix = { 0 };
+	struct view_names it;
+	struct bytes name;
+	struct mailbox m;
+	mailbox_id_t id;
+	bool has = false;
+
+	buffer_addf(&prefix, "%.*s.", BYTES_FMT(inbox));
+	for (store_view_names(r->view, buffer_bytes(&prefix), &it); !has && view_names_next(&it, &name, &id);)
+		has = store_view_mailbox_by_id(r->view, id, &m, NULL) == STORE_OK &&
+		      has_failing_script(r->backend, r->view, &m);
+	view_names_end(&it);
+	buffer_fini(&prefix);
+	return has;
+}
+
+/* A mailbox that is reported as failing needs a visit even if it no longer fails. */
+static bool may_have_failing_script(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	const uint32_t causes = MAILBOX_UNSEEN | STORE_CHANGE_CREATED | STORE_CHANGE_NAME | STORE_CHANGE_SCRIPTS;
+	bool is_reported;
+
+	lock_watched_scripts();
+	is_reported = map_get(&watched_scripts.failing, bytes_make(&m->id, sizeof(m->id))) != NULL;
+	(void)pthread_mutex_unlock(&watched_scripts.lock);
+	if (is_reported || (what & causes) == 0 || !is_served_mailbox(m))
+		return is_reported;
+	return has_failing_script(r->backend, r->view, m) ||
+	       ((what & STORE_CHANGE_SCRIPTS) != 0 && names_is_user_root(m->name) && has_failing_folder(r, m->name));
 }
 
 static void find_failing_scripts(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {
 	if (id == 0)
-		examine_server_scripts(b, v, what == 0);
+		examine_server_scripts(b, v);
 	else if (what == 0 || (what & ~(uint32_t)(STORE_CHANGE_EVENTS | STORE_CHANGE_ACL)) != 0)
 		examine_mailbox_scripts(b, v, id, what);
 }
 
-struct background_job script_watch = { .name = "script-watch", .visit = find_failing_scripts };
+struct background_job script_watch = {
+	.name = "script-watch",
+	.visit = find_failing_scripts,
+	.has_work = may_have_failing_script,
+	.work_basis = basis_of_scripts,
+};

@@ -17,6 +17,7 @@
 #include "own_address.h"
 #include "quota.h"
 #include "registry.h"
+#include "survey.h"
 #include "words.h"
 
 #define QUOTA_WARNING_DELAY_MS 500
@@ -251,15 +252,28 @@ static bool has_recent_arrival(struct store_view *v, const struct mailbox *box)
 
 /* The last master may have ended before it examined a change. Only recent mail counts, so that an upgrade does not
  * warn all users of full mailboxes before the operator can turn the warnings off. */
-static void find_unexamined_quota(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+static bool is_warning_overdue(struct backend *b, struct store_view *v, const struct mailbox *box)
 {
 	struct quota_state s = { 0 };
-	struct mailbox box;
+	struct mailbox inbox;
 	struct quota q;
 
-	if (what == 0 && store_view_mailbox_by_id(v, id, &box, NULL) == STORE_OK && box.exists > 0 &&
-	    store_view_quota_of(v, box.name, &q, NULL) == STORE_OK && find_fuller_resource(&q, &s) &&
-	    quota_threshold(b->cfg, s.percent) > 0 && has_recent_arrival(v, &box)) {
+	return box->exists > 0 && store_view_quota_of(v, box->name, &q, NULL) == STORE_OK &&
+	       find_fuller_resource(&q, &s) && quota_threshold(b->cfg, s.percent) > 0 && has_recent_arrival(v, box) &&
+	       store_view_mailbox(v, q.root, &inbox, NULL) == STORE_OK && read_warning_record(v, &inbox, &s) &&
+	       quota_threshold(b->cfg, s.percent) != s.warned_percent;
+}
+
+static bool has_unexamined_quota(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	return is_warning_overdue(r->backend, r->view, m);
+}
+
+static void find_unexamined_quota(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
+{
+	struct mailbox box;
+
+	if (what == 0 && store_view_mailbox_by_id(v, id, &box, NULL) == STORE_OK && is_warning_overdue(b, v, &box)) {
 		background_add_mailbox(&quota_warnings, id, STORE_CHANGE_MESSAGES);
 		background_wake(&quota_warnings, QUOTA_WARNING_DELAY_MS);
 	}
@@ -272,5 +286,6 @@ struct background_job quota_warnings = {
 	.on_changes = STORE_CHANGE_MESSAGES,
 	.delay_ms = QUOTA_WARNING_DELAY_MS,
 	.visit = find_unexamined_quota,
+	.has_work = has_unexamined_quota,
 	.visits_all = true,
 };

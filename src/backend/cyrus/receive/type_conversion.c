@@ -8,6 +8,7 @@
 #include "background.h"
 #include "imported_type.h"
 #include "log.h"
+#include "survey.h"
 
 #define MAX_CONVERSIONS 100 /* in one batch */
 #define CONVERSION_PAUSE_MS 10
@@ -51,6 +52,16 @@ static bool plan_conversion(struct store_view *v, mailbox_id_t id, bool is_retri
 		                         .repair = imported_type_repair(v, &m, a) };
 	may_be_unannounced = is_retried && (!mailbox_is_mail(m.acl) || k->repair.has_own_mail);
 	return may_be_unannounced || k->repair.attributes.count > 0 || !bytes_equal(k->repair.acl, m.acl);
+}
+
+static bool is_unconverted(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	struct converted_mailbox k;
+	struct arena a = { 0 };
+	const bool is = plan_conversion(r->view, m->id, false, &a, &k);
+
+	arena_fini(&a);
+	return is;
 }
 
 static void find_unconverted_mailbox(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
@@ -157,5 +168,6 @@ struct background_job type_conversion = {
 	.name = "type-conversion",
 	.run = convert_types,
 	.visit = find_unconverted_mailbox,
+	.has_work = is_unconverted,
 	.visits_all = true,
 };

@@ -1,9 +1,9 @@
 /* meeting_sweep.c - the background job that lets meetings follow deleted and undeleted users and calendars.
  *
- * The job reads the deleted accounts from the log of changes. When they differ from those of its last run, or a term
- * has begun, it examines the calendars of all users of this server. It also examines a user whose calendar arrives or
- * is undeleted. Marks on each calendar record what has been done there. So a server that was down or was restored
- * catches up, and a failover reads no meeting twice. */
+ * The job reads the deleted accounts from the log of changes. When they differ from those of the last complete sweep
+ * (sweep_marks.h), it examines the calendars of all users of this server. It also examines a user whose calendar
+ * arrives or is undeleted. Marks on each calendar record what has been done there. So a server that was down or was
+ * restored catches up, and a failover reads no meeting twice. */
 #include "account_history.h"
 #include "background.h"
 #include "catch_up.h"
@@ -19,6 +19,8 @@
 #include "schedule_restore.h"
 #include "view_find.h"
 #include "view_others.h"
+#include "survey.h"
+#include "sweep_marks.h"
 
 #define MARK_LEAVERS "leavers"   /* the digest of the leavers that were taken out of its meetings */
 #define MARK_RETURNED "returned" /* the owner's last deletion, once their return has been announced */
@@ -266,12 +268,29 @@ static bool sweep_queued_homes(struct task *t, struct leavers *leavers)
 	return is_done;
 }
 
+static bool sweep_unless_marked(struct task *t, struct leavers *leavers)
+{
+	const uint64_t term = background_term();
+	struct sweep_marks marks;
+	bool is_done;
+
+	sweep_marks_read(t, leavers->digest, &marks);
+	if (marks.are_current) {
+		meetings_swept.term = term;
+		meetings_swept.digest = leavers->digest;
+	}
+	is_done = queue_all_homes(t, leavers->digest) && sweep_queued_homes(t, leavers);
+	if (is_done && !marks.are_current)
+		(void)task_submit(t, &marks.updates); /* otherwise the next master repeats the sweep */
+	intent_batch_fini(&marks.updates);
+	return is_done;
+}
+
 static bool sweep_meetings(struct task *t)
 {
 	struct leavers leavers = { 0 };
 	const bool is_done = !job_serves_calendars(t->backend) ||
-	                     (read_leavers(t->backend, &leavers) && queue_all_homes(t, leavers.digest) &&
-	                      sweep_queued_homes(t, &leavers));
+	                     (read_leavers(t->backend, &leavers) && sweep_unless_marked(t, &leavers));
 
 	map_fini(&leavers.by_id);
 	map_fini(&leavers.by_address);
@@ -311,6 +330,8 @@ static void find_returned_calendar(struct backend *b, struct store_view *v, mail
 
 	if (store_view_mailbox_by_id(v, id, &m, NULL) != STORE_OK || mailbox_type_of(m.acl) != MAILBOX_CALENDAR)
 		return;
+	if ((has_arrived || (what & STORE_CHANGE_DELETED) != 0) && atomic_load(&meetings_swept.has_leavers))
+		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS); /* for the marks */
 	if (!has_arrived &&
 	    store_view_value(v, id, 0, BYTES_LIT(COLLECTION_USER), BYTES_LIT(SCHEDULE_CALLED_OFF)).n == 0)
 		return;
@@ -319,6 +340,12 @@ static void find_returned_calendar(struct backend *b, struct store_view *v, mail
 		background_add_mailbox(&meeting_sweep, home.id, STORE_CHANGE_NAME);
 		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS);
 	}
+}
+
+static bool has_called_off_meetings(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	return mailbox_type_of(m->acl) == MAILBOX_CALENDAR && !names_is_deleted(m->name, NULL, NULL) &&
+	       store_view_value(r->view, m->id, 0, BYTES_LIT(COLLECTION_USER), BYTES_LIT(SCHEDULE_CALLED_OFF)).n > 0;
 }
 
 struct background_job meeting_sweep = {
@@ -330,4 +357,5 @@ struct background_job meeting_sweep = {
 	.on_records = CHANGE_RECORDS,
 	.delay_ms = MEETING_SWEEP_DELAY_MS,
 	.visit = find_returned_calendar,
+	.has_work = has_called_off_meetings,
 };

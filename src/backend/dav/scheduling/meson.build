@@ -11,4 +11,5 @@ layer_sources += files(
   'schedule_sender.c',
   'schedule_restore.c',
   'scheduler.c',
+  'sweep_marks.c',
 )

@@ -4,6 +4,7 @@
 #include "alloc.h"
 #include "background.h"
 #include "push_private.h"
+#include "survey.h"
 
 struct found_account {
 	struct push_service *service;
@@ -47,4 +48,18 @@ static void find_subscriptions(struct backend *b, struct store_view *v, mailbox_
 	view_attributes_end(&it);
 }
 
-struct background_job push_search = { .name = "push-search", .visit = find_subscriptions };
+static bool has_subscriptions(const struct survey_reader *r, const struct mailbox *m, uint32_t what)
+{
+	struct view_attributes it;
+	struct attribute of;
+	bool has;
+
+	store_view_attributes(r->view, m->id, 0, BYTES_LIT(JMAP_RECORDS_USER PUSH_SUBSCRIPTIONS), &it);
+	has = view_attributes_next(&it, &of);
+	view_attributes_end(&it);
+	return has;
+}
+
+struct background_job push_search = { .name = "push-search",
+	                              .visit = find_subscriptions,
+	                              .has_work = has_subscriptions };

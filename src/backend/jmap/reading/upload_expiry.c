@@ -6,6 +6,7 @@
 #include "hidden_mailbox.h"
 #include "mailbox_walk.h"
 #include "move_gate.h"
+#include "outbox.h"
 #include "reading_private.h"
 #include "time_trust.h"
 
@@ -89,6 +90,9 @@ static bool expire_uploads(struct task *t)
 	struct mailbox box;
 
 	while (task_may_continue(t) && name_walk_next(&w)) {
+		/* The records of finished submissions expire too, and a new master does not look for them. */
+		if (bytes_ends(w.name, hidden_suffix(HIDDEN_SUBMISSIONS)))
+			outbox_examine_submissions(t->backend->outbox, w.id);
 		if (bytes_ends(w.name, hidden_suffix(HIDDEN_UPLOADS)) &&
 		    store_view_mailbox_by_id(w.view, w.id, &box, NULL) == STORE_OK &&
 		    hidden_is_mailbox(w.name, box.acl) && !names_is_deleted(w.name, NULL, NULL))

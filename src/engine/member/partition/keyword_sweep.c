@@ -179,6 +179,9 @@ void keyword_sweep_tick(struct member_partition *p)
 
 	if (writer_may_serve(w) && (s->is_busy || s->is_in_round || now < s->crowded_ms))
 		ticker_due(w, s->step_ms);
+	/* A replica skips the rounds that fall due, so that none begins just because it takes over. */
+	if (now >= s->round_ms && replica_role(w->core) == REPLICA_FOLLOWER)
+		s->round_ms = now + ROUND_INTERVAL_MS;
 	if (s->is_busy || now < s->step_ms || w->is_stopping || !writer_may_serve(w) ||
 	    store_format_level(p->store) < STORE_LEVEL_KEYWORD_SETS)
 		return;

@@ -24,6 +24,7 @@ mailbox_id_t store_change_of_user(struct bytes user)
 void store_changes_fini(struct store_changes *c)
 {
 	free(c->of);
+	buffer_fini(&c->records);
 	*c = (struct store_changes){ 0 };
 }
 

@@ -2,6 +2,7 @@
 #ifndef ROOST_STORE_TYPES_H
 #define ROOST_STORE_TYPES_H
 
+#include "buffer.h"
 #include "bytes.h"
 #include "fault.h"
 #include "format_levels.h"
@@ -142,6 +143,8 @@ struct store_changes {
 	size_t n;
 	size_t cap;
 	uint64_t freed; /* bytes of bodies that nothing refers to any more */
+	/* The keys of the journaled registry records that were written or removed, each with a line feed. */
+	struct buffer records;
 };
 /* Free and leave empty. Zero-initialise to start. */
 void store_changes_fini(struct store_changes *c);

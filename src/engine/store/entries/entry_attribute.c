@@ -78,6 +78,15 @@ static uint32_t change_of_attribute(const struct attribute *of)
 	return STORE_CHANGE_ATTRIBUTES;
 }
 
+/* The attribute's name may be shortened, but its value begins with the complete key. */
+static void note_registry_record(struct store_changes *changes, const struct attribute *of)
+{
+	struct bytes line = of->value.n > 0 ? of->value : of->name;
+
+	buffer_add(&changes->records, bytes_cut(&line, '\t'));
+	buffer_add_u8(&changes->records, '\n');
+}
+
 static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, struct arena *a,
                                       struct store_changes *changes)
 {
@@ -93,6 +102,8 @@ static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, s
 			r = touch_message(t, e, &m, of->uid);
 		is_touched = is_touched || of->uid > 0;
 		changes_note(changes, e->mailbox == 0 ? STORE_CHANGE_OF_SERVER : e->mailbox, change_of_attribute(of));
+		if (changes != NULL && e->mailbox == 0 && record_kind_of(of->user) == RECORD_REGISTRY)
+			note_registry_record(changes, of);
 	}
 	if (r != KV_OK || !is_touched)
 		return r;

@@ -5,7 +5,7 @@
 #include "imap_event.h"
 #include "mailbox_type.h"
 #include "outbox.h"
-#include "survey.h"
+#include "work_survey.h"
 
 static void find_stored_jobs(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
 {

@@ -537,13 +537,6 @@ static bool await_job(void)
 	return pthread_cond_clockwait(&registry.wake, &registry.lock, CLOCK_MONOTONIC, &deadline) == 0;
 }
 
-/* The lock is held. */
-static bool is_watch_next(void)
-{
-	return !list_is_empty(&registry.queue) &&
-	       LIST_OBJECT(registry.queue.next, struct job, in_list)->kind == JOB_WATCH;
-}
-
 /* Move the next jobs, if there are any, to JOBS. A change of the state ends them, because later updates depend on it.
  * So do new watchers, which must see all later changes. False: stop. */
 static bool take_jobs(struct list *jobs)
@@ -559,7 +552,8 @@ static bool take_jobs(struct list *jobs)
 
 		registry.queued_bytes -= j->queued_bytes;
 		list_push(jobs, &j->in_list);
-		if (j->kind == JOB_STATE || (j->kind == JOB_WATCH && !is_watch_next()))
+		if (j->kind == JOB_STATE || (j->kind == JOB_WATCH && !list_is_empty(&registry.queue) &&
+		                             LIST_OBJECT(registry.queue.next, struct job, in_list)->kind != JOB_WATCH))
 			break;
 	}
 	(void)pthread_mutex_unlock(&registry.lock);

@@ -14,6 +14,20 @@
 
 #define MAX_NOTE_BYTES (64u << 20)
 
+/* A running daemon adopts settings of the site, which the next process does not have yet when it takes the note. */
+static uint64_t hash_of_first_config(const struct config *config)
+{
+	static uint64_t hash;
+	struct buffer packed = { 0 };
+
+	if (hash == 0) {
+		config_pack(config, &packed);
+		hash = XXH64(packed.p, packed.n, 0);
+	}
+	buffer_fini(&packed);
+	return hash;
+}
+
 static bool hash_note(const struct config *config, struct bytes state, struct bytes content, uint64_t *hash_r)
 {
 	struct registry_txn *t = registry_read();
@@ -25,7 +39,7 @@ static bool hash_note(const struct config *config, struct bytes state, struct by
 	buffer_add(&basis, bytes_make(digests, sizeof(digests)));
 	buffer_add_str(&basis, roost_version);
 	buffer_add_bytes32(&basis, state);
-	config_pack(config, &basis);
+	buffer_add_u64le(&basis, hash_of_first_config(config));
 	*hash_r = XXH64(content.p, content.n, XXH64(basis.p, basis.n, 0));
 	buffer_fini(&basis);
 	return ok;
@@ -65,6 +79,7 @@ bool stop_note_take(const struct config *config, const char *name, struct bytes 
 	const bool is_valid = is_read && cursor_u64le(&c, &stored) &&
 	                      hash_note(config, state, cursor_rest(&c), &expected) && stored == expected;
 
+	(void)hash_of_first_config(config); /* also without a note */
 	/* It may name users who are purged later. */
 	if (path != NULL)
 		(void)unlink(path);

@@ -1,9 +1,9 @@
-/* registry_survey.h - the survey (survey.h) of the records in which the registry and the journal may differ. It also
- * lists held accounts, and those whose INBOX is in doubt (inbox_audit.h). Any thread. */
+/* registry_survey.h - the survey (work_survey.h) of the records in which the registry and the journal may differ. It
+ * also lists held accounts, and those whose INBOX is in doubt (inbox_audit.h). Any thread. */
 #ifndef ROOST_BACKEND_ACCOUNTS_REGISTRY_SURVEY_H
 #define ROOST_BACKEND_ACCOUNTS_REGISTRY_SURVEY_H
 
-#include "survey.h"
+#include "work_survey.h"
 
 extern struct background_job registry_survey;
 

@@ -1,4 +1,4 @@
-/* mailbox_survey.h - the survey (survey.h) of the mailboxes for which the `has_work` of a background job is true.
+/* mailbox_survey.h - the survey (work_survey.h) of the mailboxes for which the `has_work` of a background job is true.
  *
  * Its WHAT has the bits of enum store_change_bit of all changes since the mailbox was last found without work, and
  * MAILBOX_UNSEEN if it never was. The pass over all mailboxes uses a third of a core. It begins with those that have
@@ -6,7 +6,7 @@
 #ifndef ROOST_BACKEND_BACKGROUND_MAILBOX_SURVEY_H
 #define ROOST_BACKEND_BACKGROUND_MAILBOX_SURVEY_H
 
-#include "survey.h"
+#include "work_survey.h"
 
 #define MAILBOX_UNSEEN (1u << 31)
 

@@ -4,6 +4,6 @@ layer_sources += files(
   'intent_batch.c',
   'mailbox_survey.c',
   'mailbox_walk.c',
-  'survey.c',
   'task.c',
+  'work_survey.c',
 )

@@ -17,7 +17,7 @@
 #include "own_address.h"
 #include "quota.h"
 #include "registry.h"
-#include "survey.h"
+#include "work_survey.h"
 #include "words.h"
 
 #define QUOTA_WARNING_DELAY_MS 500

@@ -8,7 +8,7 @@
 #include "background.h"
 #include "imported_type.h"
 #include "log.h"
-#include "survey.h"
+#include "work_survey.h"
 
 #define MAX_CONVERSIONS 100 /* in one batch */
 #define CONVERSION_PAUSE_MS 10

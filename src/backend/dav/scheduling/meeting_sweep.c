@@ -19,7 +19,7 @@
 #include "schedule_restore.h"
 #include "view_find.h"
 #include "view_others.h"
-#include "survey.h"
+#include "work_survey.h"
 #include "sweep_marks.h"
 
 #define MARK_LEAVERS "leavers"   /* the digest of the leavers that were taken out of its meetings */

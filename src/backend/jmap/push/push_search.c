@@ -4,7 +4,7 @@
 #include "alloc.h"
 #include "background.h"
 #include "push_private.h"
-#include "survey.h"
+#include "work_survey.h"
 
 struct found_account {
 	struct push_service *service;

@@ -1,10 +1,11 @@
-/* survey.h - the few items, out of very many, that a new master would have to examine (docs/internals/background.md).
+/* work_survey.h - the few items, out of very many, that a new master would have to examine
+ * (docs/internals/background.md).
  *
  * Every member keeps its surveys, whatever its role. Once a survey is *complete*, it lists every item that has work:
  * one pass has examined them all, and each change since then has been noted. The survey's job reviews the list now and
  * then, and drops the items that have none. Items are keys with some bits. Any thread. */
-#ifndef ROOST_BACKEND_BACKGROUND_SURVEY_H
-#define ROOST_BACKEND_BACKGROUND_SURVEY_H
+#ifndef ROOST_BACKEND_BACKGROUND_WORK_SURVEY_H
+#define ROOST_BACKEND_BACKGROUND_WORK_SURVEY_H
 
 #include <pthread.h>
 

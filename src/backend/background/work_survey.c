@@ -1,6 +1,6 @@
-/* survey.c - a review drops only from `kept`, and reads after it has emptied `noted`. An item that changes during a
- * review therefore stays listed. */
-#include "survey.h"
+/* work_survey.c - a review drops only from `kept`, and reads after it has emptied `noted`. An item that changes during
+ * a review therefore stays listed. */
+#include "work_survey.h"
 
 #include "clock.h"
 #include "cursor.h"

@@ -90,7 +90,8 @@ static bool is_slow_member_awaited(const struct replica *r)
 		const struct replica_peer *p = &r->peers[i];
 
 		if ((wanted & replica_present(r) & MEMBER_BIT(i)) != 0 && !p->is_leaving && !is_stalled(r, p) &&
-		    !p->is_filling && p->acked < r->committed && r->now_ms < p->reached_ms + RECALL_LEASES * r->o.lease_ms)
+		    !p->is_filling && p->acked < r->committed &&
+		    r->now_ms < p->reached_ms + RECALL_LEASES * r->o.lease_ms)
 			return true;
 	}
 	return false;

@@ -1,5 +1,5 @@
-/* segment_hints.c - the file LSN.starts beside a closed segment, which lists where its entries begin, so that reading one
- * message does not scan the segment (docs/internals/formats.md, "Journal").
+/* segment_hints.c - the file LSN.starts beside a closed segment, which lists where its entries begin, so that reading
+ * one message does not scan the segment (docs/internals/formats.md, "Journal").
  *
  * The file is not synced, and earlier releases neither update nor remove it. So its offsets are only hints: a reader
  * checks the entry that it finds, and scans the segment if that is the wrong one. Nothing is written by a hint. */

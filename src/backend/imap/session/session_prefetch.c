@@ -20,7 +20,7 @@ static void prefetch_list_ranges(struct prefetch *p, const struct names *names, 
 	struct list_ranges ranges;
 	struct lister lister;
 
-	if (lister_wants_separator(c))
+	if (lister_wants_separator(c) || !prefetch_domains(p))
 		return;
 	lister_init(&lister, names, c, NULL);
 	ranges = list_ranges_of(&lister, store_view_find_domains, p->view, &a);

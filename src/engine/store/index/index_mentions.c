@@ -11,12 +11,14 @@
 #include "import_records.h"
 #include "index_attribute.h"
 #include "index_grants.h"
+#include "index_probe.h"
 #include "index_tables.h"
 #include "user_name.h"
 
 #define MENTION_PREFIX GRANTS_MARK "\x07"
 #define MENTION_KIND_END 3 /* offsets in a key */
 #define MENTION_NAME_END 11
+#define MENTION_PROBED_PAGES 16
 
 static const size_t mentioning_tables[] = { T_MAILBOX, T_ATTRIBUTE, T_SEEN, T_SUBSCRIPTION };
 
@@ -340,4 +342,50 @@ bool index_mentions_are_right(struct kv_txn *t)
 	each_stored_mention(t, BYTES_LIT(MENTION_PREFIX), sum_mention, &stored);
 	each_derived_mention(t, BYTES_LIT(MENTION_PREFIX), sum_mention, &derived);
 	return stored == derived;
+}
+
+/* ---- probes ---- */
+
+bool index_probe_mentions(const struct index_probe *p, enum mention_kind kind, struct bytes name)
+{
+	uint8_t key[KV_KEY_MAX];
+
+	return index_probe_prefix(p, T_META, mention_key(key, kind, name, BYTES_NONE), MENTION_PROBED_PAGES);
+}
+
+static void probe_mention_keys(const struct index_probe *p, struct bytes keys)
+{
+	struct bytes key;
+
+	for (struct cursor c = cursor_of(keys); cursor_bytes32(&c, KV_KEY_MAX, &key);)
+		(void)index_probe_prefix(p, T_META, key, 0);
+}
+
+void index_probe_name_mentions(const struct index_probe *p, struct bytes name)
+{
+	const struct bytes last = BYTES_LIT("\xff"); /* a new mailbox has the highest number */
+	struct buffer keys = { 0 }, owner = { 0 };
+
+	derive_from_name(last, name, &keys);
+	(void)names_is_deleted(name, &name, NULL);
+	if (names_owner(&mention_naming, name, &owner)) {
+		(void)index_probe_mentions(p, MENTION_PRIVATE, buffer_bytes(&owner));
+		(void)index_probe_mentions(p, MENTION_RIGHTS, buffer_bytes(&owner)); /* for deleted mailboxes */
+	}
+	probe_mention_keys(p, buffer_bytes(&keys));
+	buffer_fini(&keys);
+	buffer_fini(&owner);
+}
+
+void index_probe_mailbox_mentions(const struct index_probe *p, mailbox_id_t id)
+{
+	uint8_t number[KEY_MAX];
+	const struct bytes key = bytes_make(number, key_u64(number, id));
+	struct buffer keys = { 0 };
+	struct bytes record;
+
+	if (kv_get(p->txn, T_MAILBOX, key, &record) == KV_OK)
+		derive_from_mailbox(key, record, &keys);
+	probe_mention_keys(p, buffer_bytes(&keys));
+	buffer_fini(&keys);
 }

@@ -48,6 +48,12 @@ mailbox_id_t index_place_mailbox(struct bytes place);
 void index_scan_attributes_at(struct kv_txn *t, struct bytes place, struct bytes user, struct index_scan *s_r);
 void index_scan_subscriptions_at(struct kv_txn *t, struct bytes place, struct index_scan *s_r);
 
+/* Probe the first keys of NAME; those that a mailbox gets with NAME; and those of mailbox ID, which is in memory. */
+struct index_probe;
+bool index_probe_mentions(const struct index_probe *p, enum mention_kind kind, struct bytes name);
+void index_probe_name_mentions(const struct index_probe *p, struct bytes name);
+void index_probe_mailbox_mentions(const struct index_probe *p, mailbox_id_t id);
+
 /* The value of the record KEY of TABLE changes from BEFORE to AFTER, each NULL if there is no record. T may have lent
  * all three. */
 enum kv_result index_mentions_change(struct kv_txn *t, size_t table, struct bytes key, const struct bytes *before,

@@ -75,12 +75,13 @@ static bool probe_uids(const struct index_probe *p, size_t table, mailbox_id_t m
 	                        bytes_make(to, key_message(to, mailbox, uids.last)), max_pages);
 }
 
-/* The named records of "meta" follow the grants and the counters. The other ranges are polled. */
+/* The named records of "meta" follow the derived keys, and their mark is the first key. The other ranges are polled. */
 void index_lock_pages(struct kv *kv)
 {
 	uint8_t server[KV_KEY_MAX];
 	const struct bytes account = bytes_make(server, key_attributes(server, 0, 0, BYTES_LIT(ACCOUNT_USER)));
 	const struct kv_range ranges[] = { { .table = T_ATTRIBUTE, .from = account, .to = account, .max_pages = 2 },
+		                           { .table = T_META, .max_pages = 1 },
 		                           { .table = T_META, .from = BYTES_LIT("a"), .max_pages = 12 },
 		                           { .table = T_EXPUNGED_ORDER, .max_pages = 1 },
 		                           { .table = T_BODY, .from = BYTES_LIT("\xff"), .max_pages = 1 } };

@@ -2,6 +2,7 @@
 #include "prefetch_private.h"
 
 #include "index_archive.h"
+#include "index_mentions.h"
 #include "index_usage.h"
 #include "names.h"
 #include "store_entry.h"
@@ -44,6 +45,7 @@ void prefetch_changed_name(struct prefetch *p, struct bytes name)
 	(void)index_probe_name(&probe, name);
 	index_probe_quotas(&probe, name);
 	index_usage_probe(&probe, index_usage_owner(name), 0);
+	index_probe_name_mentions(&probe, name);
 	index_probe_growth(&probe, GROWS_MAILBOXES);
 }
 
@@ -52,8 +54,12 @@ void prefetch_usage(struct prefetch *p, struct bytes user, const struct mailbox 
 	const struct index_probe probe = own_probe(p);
 
 	index_usage_probe(&probe, index_usage_user(user), 0);
-	if (m != NULL)
-		index_usage_probe(&probe, index_usage_owner(m->name), m->id);
+	if (index_usage_user(user) != 0)
+		(void)index_probe_mentions(&probe, MENTION_PRIVATE, user);
+	if (m == NULL)
+		return;
+	index_usage_probe(&probe, index_usage_owner(m->name), m->id);
+	index_probe_mailbox_mentions(&probe, m->id);
 }
 
 void prefetch_subscription(struct prefetch *p, struct bytes user)

@@ -7,6 +7,7 @@
 #include "index_grants.h"
 #include "index_mentions.h"
 #include "names.h"
+#include "prefetch_private.h"
 #include "sieve_records.h"
 #include "store_view_private.h"
 #include "user_name.h"
@@ -23,6 +24,18 @@ bool store_view_find_domains(void *view, struct buffer *to)
 		buffer_add(to, places.at[i]);
 	arena_fini(&a);
 	return v == NULL;
+}
+
+bool prefetch_domains(struct prefetch *p)
+{
+	bool are_present = true;
+
+	for (const struct store_view *part = p->view; part != NULL; part = part->next) {
+		const struct index_probe probe = prefetch_probe(p, part);
+
+		are_present = index_probe_mentions(&probe, MENTION_DOMAIN, BYTES_NONE) && are_present;
+	}
+	return are_present;
 }
 
 struct mailbox_finder {

@@ -8,6 +8,7 @@
 #include "store_view.h"
 
 struct config;
+struct prefetch;
 
 /* As store_view_names() for ROOT and the names below it, so user.al does not include user.alice. The scope is ignored.
  * Any view. */
@@ -15,6 +16,8 @@ void store_view_tree(struct store_view *v, struct bytes root, struct view_names 
 
 /* A list_domains_fn (list_ranges.h), whose argument is any view. */
 bool store_view_find_domains(void *view, struct buffer *to);
+/* Returns whether they are in memory. */
+bool prefetch_domains(struct prefetch *p);
 
 /* Candidates, which the caller checks. They include deleted mailboxes, but not those that view_names_next() hides. */
 struct found_mailboxes {

@@ -34,7 +34,9 @@ static struct bytes random_name(void)
 {
 	const struct bytes root = PICK(roots), folder = PICK(folders);
 
-	return bytes_of(arena_printf(&arena, below(4) == 0 ? "DELETED.%s%s.60000000" : "%s%s", root.p, folder.p));
+	if (below(4) == 0)
+		return bytes_of(arena_printf(&arena, "DELETED.%s%s.%08X", root.p, folder.p, below(4) * STALE_BEFORE));
+	return bytes_of(arena_printf(&arena, "%s%s", root.p, folder.p));
 }
 
 static struct bytes random_acl(void)
@@ -138,6 +140,25 @@ static void compare_mailboxes(struct store_view *v, struct bytes user, struct by
 	view_names_end(&tree);
 }
 
+static void compare_deleted(struct store_view *v, int64_t before)
+{
+	mailbox_id_t ids[MAILBOXES], id;
+	int64_t time, found_oldest, oldest = INT64_MAX;
+	const struct found_mailboxes found = { ids, store_view_find_deleted(v, before, ids, MAILBOXES, &found_oldest) };
+	struct view_names all;
+	struct bytes name;
+
+	for (store_view_names(v, BYTES_NONE, &all); view_names_next(&all, &name, &id);) {
+		if (!names_is_deleted(name, NULL, &time))
+			time = INT64_MAX;
+		assert_int_equal(has_mailbox(found, id), time < before);
+		oldest = time < oldest ? time : oldest;
+	}
+	view_names_end(&all);
+	assert_int_equal(found_oldest, oldest);
+	assert_int_equal(store_view_stale_copies(v, &id, 1), oldest == 0);
+}
+
 static void compare_subscriptions(struct store_view *v, struct bytes user, struct bytes root)
 {
 	struct view_everyone all = { .view = v };
@@ -209,6 +230,7 @@ static void compare_searches(struct kv_txn *t)
 	size_t count;
 
 	compare_mailboxes(&v, user, root);
+	compare_deleted(&v, (int64_t)below(5) * STALE_BEFORE);
 	compare_subscriptions(&v, user, root);
 	assert_true(index_mentions_are_right(t));
 	if (user.p[0] == '-') {

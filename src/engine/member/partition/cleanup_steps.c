@@ -87,7 +87,7 @@ static bool step_moved_mail(struct member_partition *p, struct cleanup_pass *pas
 	struct fault why;
 	uint64_t messages;
 
-	if (!writer_loads_tree(p, BYTES_LIT("DELETED.")))
+	if (!writer_loads_deleted(p))
 		return false;
 	v = store_view_open(p->store, &why);
 	note_attempt(p, v == NULL ? &why : NULL);

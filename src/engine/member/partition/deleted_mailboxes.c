@@ -1,5 +1,5 @@
-/* deleted_mailboxes.c - their names tell when they were deleted, so nothing else has to be kept of them. All of them
- * are looked through when the first is due, as far as is known: one that is deleted meanwhile is due later. */
+/* deleted_mailboxes.c - their names have the time of the deletion, and the index orders them by it. It is searched
+ * when the oldest is due: a mailbox that is deleted meanwhile is due later. */
 #include "deleted_mailboxes.h"
 
 #include <stdlib.h>
@@ -8,15 +8,14 @@
 #include "clock.h"
 #include "disk_space.h"
 #include "log.h"
-#include "names.h"
 #include "store_view.h"
 #include "time_trust.h"
+#include "view_find.h"
 #include "writer.h"
 #include "writer_loads.h"
 
 #define LOOK_MS 500
-#define PURGE_REST_MS 100  /* between two, while there are more */
-#define STALE_BEFORE 86400 /* such copies (names_is_stale()) are due whatever the time is */
+#define PURGE_REST_MS 100 /* between two, while there are more */
 #define PURGE_MAILBOXES 100
 #define PURGE_MESSAGES 200 /* at once, as of those that were expunged (expunged_mail.c) */
 
@@ -51,24 +50,11 @@ static void purged(void *arg)
 /* Those that were deleted before BEFORE, or where IS_EARLY the oldest; and when the next is due. */
 static void find_due(struct deleted_mailboxes *d, struct store_view *v, int64_t before, bool is_early)
 {
-	int64_t time, oldest = INT64_MAX;
-	struct view_names it;
-	struct bytes name;
-	mailbox_id_t id;
-
-	d->count = 0;
-	store_view_names(v, BYTES_LIT("DELETED."), &it);
-	while ((is_early || d->count < PURGE_MAILBOXES) && view_names_next(&it, &name, &id)) {
-		if (!names_is_deleted(name, NULL, &time))
-			continue;
-		if (is_early && time < oldest)
-			d->count = 0;
-		if (d->count < PURGE_MAILBOXES && (is_early ? time <= oldest : time < before))
-			d->ids[d->count++] = id;
-		oldest = time < oldest ? time : oldest;
+	if (is_early) {
+		(void)store_view_find_deleted(v, INT64_MAX, d->ids, PURGE_MAILBOXES, &d->oldest);
+		before = d->oldest < INT64_MAX ? d->oldest + 1 : 0;
 	}
-	view_names_end(&it);
-	d->oldest = oldest;
+	d->count = store_view_find_deleted(v, before, d->ids, PURGE_MAILBOXES, &d->oldest);
 }
 
 void deleted_mailboxes_tick(struct deleted_mailboxes *d)
@@ -82,7 +68,7 @@ void deleted_mailboxes_tick(struct deleted_mailboxes *d)
 
 	if (d->is_purging || clock_mono_ms() < d->look_ms || (!is_early && before <= d->oldest))
 		return;
-	if (!writer_loads_tree(d->partition, BYTES_LIT("DELETED.")))
+	if (!writer_loads_deleted(d->partition))
 		return;
 	d->look_ms = clock_mono_ms() + LOOK_MS;
 	v = store_view_open(d->partition->store, &why);

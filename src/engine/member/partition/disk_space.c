@@ -254,7 +254,7 @@ static void review_kept_mail(struct member_partition *p)
 			d->drop_ms = 0;
 		return;
 	}
-	if (!is_settled(d) || now < d->weigh_ms || !writer_loads_tree(p, BYTES_LIT("DELETED.")))
+	if (!is_settled(d) || now < d->weigh_ms || !writer_loads_deleted(p))
 		return;
 	plan_early_drop(p);
 	if (!has_plan(d))

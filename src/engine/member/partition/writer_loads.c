@@ -7,6 +7,7 @@
 #include "intent_prefetch.h"
 #include "pool.h"
 #include "turn.h"
+#include "view_find.h"
 #include "writer.h"
 
 #define BUSY_TICKS_PER_LOCK 200
@@ -20,7 +21,7 @@ struct held_request {
 
 struct writer_loads {
 	struct list queue; /* struct held_request */
-	struct writer_load digest, entries, tree;
+	struct writer_load digest, entries, deleted;
 	lsn_t tick_lsn; /* applied at the last tick */
 	unsigned ticks;
 };
@@ -191,16 +192,16 @@ bool writer_loads_digest(struct member_partition *p)
 	return !writer_load_start(load, &prefetch);
 }
 
-bool writer_loads_tree(struct member_partition *p, struct bytes prefix)
+bool writer_loads_deleted(struct member_partition *p)
 {
-	struct writer_load *load = &p->loads->tree;
+	struct writer_load *load = &p->loads->deleted;
 	struct prefetch prefetch;
 
 	if (load->misses != NULL)
 		return false;
 	if (!begin_probing(p, &prefetch))
 		return true;
-	prefetch_tree(&prefetch, prefix, 0);
+	prefetch_deleted(&prefetch);
 	return !writer_load_start(load, &prefetch);
 }
 

@@ -30,8 +30,8 @@ void writer_loads_withdraw(struct member_partition *p, struct list *to);
 
 /* Whether the pages of the next digest are in memory. If not, they are being loaded: ask again later. */
 bool writer_loads_digest(struct member_partition *p);
-/* The same for the names that begin with PREFIX. */
-bool writer_loads_tree(struct member_partition *p, struct bytes prefix);
+/* The same for the deleted mailboxes. */
+bool writer_loads_deleted(struct member_partition *p);
 /* Whether the pages for applying the entries up to LSN are in memory. If not, LOADED(P) is called later, and asks
  * again. */
 bool writer_loads_entries(struct member_partition *p, lsn_t lsn, loop_fn *loaded);

@@ -58,7 +58,15 @@ static void derive_from_name(struct bytes key, struct bytes name, struct buffer 
 {
 	const struct bytes level = bytes_from(name, bytes_rfind(name, '.') + 1);
 	const size_t domain_end = bytes_find(name, '!');
+	uint8_t place[KEY_MAX];
+	int64_t time;
 
+	if (names_is_deleted(name, NULL, &time)) {
+		const size_t n = key_u64(place, (uint64_t)time);
+
+		add_mention(keys, MENTION_DELETED, BYTES_NONE,
+		            bytes_make(place, n + key_u64(place + n, key_read_u64(key, 0))));
+	}
 	if (domain_end < name.n)
 		add_mention(keys, MENTION_DOMAIN, BYTES_NONE, bytes_sub(name, 0, domain_end + 1));
 	if (bytes_starts(level, BYTES_LIT("#")) && names_is_user_root(names_above(name)))
@@ -307,6 +315,24 @@ void index_find_subscribers(struct kv_txn *t, struct bytes user, struct bytes ro
 	buffer_fini(&owner);
 }
 
+void index_find_deleted(struct kv_txn *t, int64_t before, size_t max, struct mention_places *places)
+{
+	uint8_t key[KV_KEY_MAX];
+	const struct bytes prefix = mention_key(key, MENTION_DELETED, BYTES_NONE, BYTES_NONE);
+	struct index_scan s;
+
+	if (!index_grants_are_complete(t)) {
+		find_mention_places(t, prefix, places);
+		return;
+	}
+	for (scan_begin(t, T_META, prefix, prefix.n, &s); scan_next(&s);) {
+		collect_mention(places, s.key, 1);
+		if (places->count > max || (int64_t)key_read_u64(s.key, prefix.n) >= before)
+			break;
+	}
+	index_scan_close(&s);
+}
+
 mailbox_id_t index_place_mailbox(struct bytes place)
 {
 	return key_read_u64(place, 0);
@@ -363,10 +389,11 @@ static void probe_mention_keys(const struct index_probe *p, struct bytes keys)
 
 void index_probe_name_mentions(const struct index_probe *p, struct bytes name)
 {
-	const struct bytes last = BYTES_LIT("\xff"); /* a new mailbox has the highest number */
+	const struct bytes last = BYTES_LIT("\xff"); /* new mailboxes and new deletions have the last places */
 	struct buffer keys = { 0 }, owner = { 0 };
 
 	derive_from_name(last, name, &keys);
+	add_mention(&keys, MENTION_DELETED, BYTES_NONE, last);
 	(void)names_is_deleted(name, &name, NULL);
 	if (names_owner(&mention_naming, name, &owner)) {
 		(void)index_probe_mentions(p, MENTION_PRIVATE, buffer_bytes(&owner));

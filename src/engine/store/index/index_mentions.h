@@ -20,6 +20,7 @@ enum mention_kind {
 	MENTION_MAILBOXID, /* one that came from elsewhere; the mailbox */
 	MENTION_DOMAIN,    /* none; the beginning of a mailbox's name up to its '!', inclusive */
 	MENTION_HOME,      /* a level directly below an INBOX that begins with '#'; the mailbox */
+	MENTION_DELETED,   /* none; the time in the name of a deleted mailbox, and the mailbox */
 	MENTION_PRIVATE,   /* the user of attributes, who is a client or remains; the mailbox, never 0, and the UID */
 	MENTION_IMPORT,    /* a reader, or the top of a tree, in an import's note; the note's key */
 	MENTION_READER,    /* a user with separate \Seen flags; the mailbox */
@@ -41,6 +42,8 @@ void index_find_all_mentions(struct kv_txn *t, enum mention_kind kind, struct me
 void index_find_rights(struct kv_txn *t, struct bytes user, struct mention_places *places);
 /* Add USER, and those who may have subscribed to a name in the tree ROOT, which may be empty. */
 void index_find_subscribers(struct kv_txn *t, struct bytes user, struct bytes root, struct mention_places *places);
+/* Add the places of at least the first MAX mailboxes that were deleted before BEFORE, and of the next one. */
+void index_find_deleted(struct kv_txn *t, int64_t before, size_t max, struct mention_places *places);
 
 /* The mailbox with which PLACE begins. */
 mailbox_id_t index_place_mailbox(struct bytes place);

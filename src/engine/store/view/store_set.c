@@ -5,6 +5,7 @@
 #include "index_quota.h"
 #include "names.h"
 #include "store_view_private.h"
+#include "view_find.h"
 
 static struct store_view *open_views(const struct store_set *set, struct fault *why)
 {
@@ -153,15 +154,9 @@ bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox)
 
 size_t store_view_stale_copies(struct store_view *v, mailbox_id_t *ids_r, size_t max)
 {
-	struct view_names it;
-	struct bytes name;
-	size_t count = 0;
+	int64_t oldest;
 
-	store_view_names(v, BYTES_LIT("DELETED."), &it);
-	while (count < max && view_names_next(&it, &name, &ids_r[count]))
-		count += names_is_stale(name, NULL);
-	view_names_end(&it);
-	return count;
+	return store_view_find_deleted(v, STALE_BEFORE, ids_r, max, &oldest);
 }
 
 uint32_t store_view_last_uidvalidity(struct store_view *v)

@@ -70,7 +70,7 @@ size_t store_view_partition_of_operation(struct store_view *v, const struct oper
 unsigned store_view_moves(const struct store_view *v);
 /* Whether MAILBOX is the copy that a move has left behind. */
 bool store_view_is_stale(struct store_view *v, mailbox_id_t mailbox);
-/* List the first MAX such mailboxes, and return their number. It reads the names of all deleted mailboxes. */
+/* List the first MAX such mailboxes, and return their number. */
 size_t store_view_stale_copies(struct store_view *v, mailbox_id_t *ids_r, size_t max);
 /* The highest UIDVALIDITY that any partition has given. */
 uint32_t store_view_last_uidvalidity(struct store_view *v);

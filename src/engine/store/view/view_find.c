@@ -12,6 +12,8 @@
 #include "store_view_private.h"
 #include "user_name.h"
 
+#define PREFETCHED_DELETED 100
+
 bool store_view_find_domains(void *view, struct buffer *to)
 {
 	const struct store_view *v = view;
@@ -104,6 +106,51 @@ struct found_mailboxes store_view_find_mailboxid(struct store_view *v, struct by
 		propose_mentioning(&f, v, MENTION_MAILBOXID, mailboxid);
 	}
 	return f.found;
+}
+
+static mailbox_id_t deleted_mailbox_at(struct bytes place)
+{
+	return index_place_mailbox(bytes_from(place, sizeof(int64_t)));
+}
+
+/* The callers destroy mail, so the time is taken from the mailbox's own record. */
+size_t store_view_find_deleted(struct store_view *v, int64_t before, mailbox_id_t *ids_r, size_t max, int64_t *oldest_r)
+{
+	struct arena a = { 0 };
+	struct mention_places places = { .arena = &a };
+	size_t count = 0;
+
+	*oldest_r = INT64_MAX;
+	index_find_deleted(v->txn, before, max, &places);
+	for (size_t i = 0; i < places.count; i++) {
+		struct mailbox m;
+		int64_t time;
+
+		if (index_mailbox(v->txn, deleted_mailbox_at(places.at[i]), &m) != KV_OK ||
+		    !names_is_deleted(m.name, NULL, &time))
+			continue;
+		*oldest_r = time < *oldest_r ? time : *oldest_r;
+		if (count == max || time >= before)
+			break;
+		ids_r[count++] = m.id;
+	}
+	arena_fini(&a);
+	return count;
+}
+
+void prefetch_deleted(struct prefetch *p)
+{
+	const struct index_probe probe = prefetch_probe(p, p->view);
+	struct arena a = { 0 };
+	struct mention_places places = { .arena = &a };
+	struct mailbox m;
+
+	(void)index_probe_names(&probe, BYTES_LIT("DELETED."));
+	if (index_probe_mentions(&probe, MENTION_DELETED, BYTES_NONE) && index_grants_are_complete(probe.txn))
+		index_find_deleted(probe.txn, INT64_MAX, PREFETCHED_DELETED, &places);
+	for (size_t i = 0; i < places.count; i++)
+		(void)prefetch_record(p, deleted_mailbox_at(places.at[i]), &m);
+	arena_fini(&a);
 }
 
 void store_view_find_subscriptions(struct store_view *v, struct bytes user, struct bytes root, struct arena *a,

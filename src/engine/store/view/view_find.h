@@ -32,6 +32,15 @@ struct found_mailboxes store_view_find_mailboxid(struct store_view *v, struct by
 /* Those directly below an INBOX whose last level is LEVEL, which begins with '#'. Any view. */
 struct found_mailboxes store_view_find_homes(struct store_view *v, struct bytes level, struct arena *a);
 
+/* List up to MAX mailboxes that were deleted before BEFORE, the oldest first, and return their number. *OLDEST_R is the
+ * time of the oldest of all deleted mailboxes, or INT64_MAX. */
+size_t store_view_find_deleted(struct store_view *v, int64_t before, mailbox_id_t *ids_r, size_t max,
+                               int64_t *oldest_r);
+/* Copies that moves have left (names_is_stale()) count as deleted before this time. */
+#define STALE_BEFORE 86400
+/* The first deleted mailboxes, by time and by name. */
+void prefetch_deleted(struct prefetch *p);
+
 /* A walk over records. Callers read none of its fields, and end it with view_found_end(). */
 struct view_found {
 	struct store_view *view;

@@ -13,22 +13,39 @@
 #define EARLIER_COMPLETE_KEY BYTES_LIT("grants")
 #define REBUILD_BATCH 100000 /* records in one transaction */
 
-/* One key for each domain that has had a mailbox. */
+/* One key for each domain that has a mailbox. */
 #define DOMAIN_KEYS GRANTS_MARK "\x01"
 
-static void note_domain_of(struct kv_txn *t, struct bytes name)
+static bool has_name_with(struct kv_txn *t, struct bytes prefix)
+{
+	struct bytes name, unused;
+
+	return kv_get_from(t, T_MAILBOX, prefix, &name, &unused) == KV_OK && bytes_starts(name, prefix);
+}
+
+static void note_domain_of(struct kv_txn *t, struct bytes name, bool is_removed)
 {
 	const size_t end = bytes_find(name, '!');
+	const struct bytes domain = bytes_sub(name, 0, end + 1);
 	struct buffer key = { 0 };
 	struct bytes unused;
 
-	if (end == name.n || end >= GRANTS_NAME_MAX)
+	if (end == name.n || end >= GRANTS_NAME_MAX || (is_removed && has_name_with(t, domain)))
 		return;
 	buffer_add_str(&key, DOMAIN_KEYS);
-	buffer_add(&key, bytes_sub(name, 0, end + 1));
-	if (kv_get(t, T_META, buffer_bytes(&key), &unused) == KV_NOT_FOUND)
+	buffer_add(&key, domain);
+	if (is_removed)
+		(void)kv_del(t, T_META, buffer_bytes(&key));
+	else if (kv_get(t, T_META, buffer_bytes(&key), &unused) == KV_NOT_FOUND)
 		(void)kv_put(t, T_META, buffer_bytes(&key), BYTES_LIT(""));
 	buffer_fini(&key);
+}
+
+void locations_remove(struct kv_txn *t, struct bytes name)
+{
+	locations_set_grants(t, name, BYTES_NONE);
+	(void)kv_del(t, T_MAILBOX, name);
+	note_domain_of(t, name, true);
 }
 
 bool locations_find_domains(void *locations, struct buffer *to)
@@ -57,7 +74,7 @@ void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl)
 	uint64_t generation;
 	bool is_active;
 
-	note_domain_of(t, name);
+	note_domain_of(t, name, false);
 	if (kv_get(t, T_MAILBOX, name, &value) == KV_OK &&
 	    locations_decode(value, &generation, &is_active, &location, &before)) {
 		struct buffer copy = { 0 }; /* a change may move what kv_get() has lent */
@@ -81,7 +98,7 @@ static bool add_all_grants(struct kv *kv, struct kv_txn *snapshot, struct fault 
 	bool is_active;
 
 	for (bool has = c != NULL; has && t != NULL; has = kv_next(c, &name, &value)) {
-		note_domain_of(t, name);
+		note_domain_of(t, name, false);
 		if (locations_decode(value, &generation, &is_active, &location, &acl))
 			(void)grants_add(t, T_META, name, acl);
 		if (++count % REBUILD_BATCH == 0 && kv_commit(&t, why))

@@ -133,6 +133,8 @@ void locations_free_server(void *value);
 /* locations_grants.c. The mailbox NAME has ACL from now on; empty: it is deleted. Call it before the record changes in
  * T. Neither argument may be lent by T. */
 void locations_set_grants(struct kv_txn *t, struct bytes name, struct bytes acl);
+/* Remove the record NAME, which T must not have lent, with its keys. */
+void locations_remove(struct kv_txn *t, struct bytes name);
 /* Rebuild the index of grants if an earlier version has written the copy. */
 void locations_open_grants(struct locations *p);
 

@@ -136,8 +136,7 @@ static void on_deleted(void *arg, struct bytes name)
 	if (locations_writing(p) == NULL)
 		return;
 	locations_count_mailbox(p, name, BYTES_NONE);
-	locations_set_grants(p->txn, name, BYTES_NONE);
-	(void)kv_del(p->txn, T_MAILBOX, name);
+	locations_remove(p->txn, name);
 }
 
 bool locations_awaits_server(struct locations *p, struct bytes location)
@@ -195,10 +194,9 @@ static size_t drop_gone(struct locations *p)
 			p->doubtful++;
 			continue;
 		}
-		locations_set_grants(p->txn, buffer_bytes(&at), BYTES_NONE);
 		if (!p->is_listing)
 			locations_count_mailbox(p, buffer_bytes(&at), BYTES_NONE);
-		(void)kv_del(p->txn, T_MAILBOX, buffer_bytes(&at));
+		locations_remove(p->txn, buffer_bytes(&at));
 		dropped++;
 	}
 	buffer_fini(&at);

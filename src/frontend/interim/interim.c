@@ -98,10 +98,8 @@ static void delete_mailbox(void *arg, struct bytes name)
 {
 	struct kv_txn *t = interim_writing(arg);
 
-	if (t == NULL)
-		return;
-	locations_set_grants(t, name, BYTES_NONE);
-	(void)kv_del(t, T_MAILBOX, name);
+	if (t != NULL)
+		locations_remove(t, name);
 }
 
 static void take_registry_line(void *arg, struct bytes word, struct bytes text)

@@ -15,7 +15,6 @@
 #include "option_words.h"
 #include "own_address.h"
 #include "registry.h"
-#include "registry_tags.h"
 #include "schedule_restore.h"
 #include "view_find.h"
 #include "view_others.h"
@@ -298,21 +297,34 @@ static bool sweep_meetings(struct task *t)
 	return is_done;
 }
 
-static bool note_logged_change(void *is_found, struct bytes name, const json_t *record)
+static bool find_logged_deletion(void *is_found, const struct change *c)
 {
-	*(bool *)is_found = true;
-	return false;
+	*(bool *)is_found = c->kind == CHANGE_DELETE;
+	return c->kind != CHANGE_DELETE;
 }
 
-/* Only an account that is in the log of changes can be a leaver. */
+/* Only an account with a deletion in the log of changes can be a leaver. */
 static void wake_for_leaver(void *unused, struct bytes id)
 {
 	struct registry_txn *t = registry_read();
 	bool may_be_leaver = id.n == 0;
 
 	if (!may_be_leaver)
-		registry_list_tagged(t, CHANGE_RECORDS, id, BYTES_NONE, note_logged_change, &may_be_leaver);
+		change_each_of_account(t, id, 0, find_logged_deletion, &may_be_leaver);
 	if (may_be_leaver || registry_has_failed(t, NULL))
+		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS);
+	registry_end(&t);
+}
+
+/* A change that has been removed may have been a deletion. */
+static void wake_for_deletion(void *unused, struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	struct change c;
+	uint64_t number;
+
+	if (!bytes_to_u64(name, UINT64_MAX, &number) || !change_after(t, number - 1, &c) || c.number != number ||
+	    c.kind == CHANGE_DELETE)
 		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS);
 	registry_end(&t);
 }
@@ -320,6 +332,7 @@ static void wake_for_leaver(void *unused, struct bytes id)
 static void watch_leavers(struct backend *b)
 {
 	registry_watch(ACCOUNT_RECORDS, wake_for_leaver, NULL);
+	registry_watch(CHANGE_RECORDS, wake_for_deletion, NULL);
 }
 
 static void find_returned_calendar(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
@@ -354,7 +367,6 @@ struct background_job meeting_sweep = {
 	.run = sweep_meetings,
 	.retry_ms = 2000,
 	.on_new_term = true,
-	.on_records = CHANGE_RECORDS,
 	.delay_ms = MEETING_SWEEP_DELAY_MS,
 	.visit = find_returned_calendar,
 	.has_work = has_called_off_meetings,

@@ -85,6 +85,7 @@ def test_a_server_that_was_down_gives_the_rights_back_later(m: JmapCluster) -> N
         other.start()
     notes = json.JSONDecoder().raw_decode(printed)[0]["notes"]
     assert [note for note in notes if "on backendb are not back yet" in note["text"]]
+    m.wait_until_ready()
     wait_for(lambda: f" {reader} lrswn" in imap(m, owner, "GETACL Team"), "the rights are back")
 
 

@@ -351,6 +351,7 @@ def test_a_server_that_was_down_frees_the_room_but_spares_a_new_user_of_the_name
     m.members["backendb1"].stop()
     administer(m, "user", "delete", bob.name, "--purge", "--keep-file")
     m.members["backendb1"].start()
+    m.wait_until_ready()
     copy_of(hall, "Old", cancelled=True)
     wait_for_attendees(ann, old, "PARTSTAT", {bob.address: "DECLINED"})
 

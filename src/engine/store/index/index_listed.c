@@ -9,8 +9,6 @@
 #include "mailbox_type.h"
 #include "sieve_records.h"
 
-#define LISTED_KEY BYTES_LIT(GRANTS_MARK "\x1f") /* no grantee has a control character */
-
 static enum kv_result read_listed_sum(struct kv_txn *t, struct listed_sum *sum_r)
 {
 	struct bytes value;

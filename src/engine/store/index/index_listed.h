@@ -3,8 +3,11 @@
 #ifndef ROOST_STORE_INDEX_INDEX_LISTED_H
 #define ROOST_STORE_INDEX_INDEX_LISTED_H
 
+#include "grants.h"
 #include "index.h"
 #include "list_digest.h"
+
+#define LISTED_KEY BYTES_LIT(GRANTS_MARK "\x1f") /* no grantee has a control character */
 
 struct listed_sum {
 	struct list_digest digest; /* with the partitions that the mailboxes' records name */

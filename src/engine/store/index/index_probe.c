@@ -4,6 +4,7 @@
 #include "account_records.h"
 #include "grants.h"
 #include "index_archive.h"
+#include "index_listed.h"
 #include "index_quota.h"
 #include "index_tables.h"
 #include "quota.h"
@@ -82,6 +83,7 @@ void index_lock_pages(struct kv *kv)
 	const struct bytes account = bytes_make(server, key_attributes(server, 0, 0, BYTES_LIT(ACCOUNT_USER)));
 	const struct kv_range ranges[] = { { .table = T_ATTRIBUTE, .from = account, .to = account, .max_pages = 2 },
 		                           { .table = T_META, .max_pages = 1 },
+		                           { .table = T_META, .from = LISTED_KEY, .is_one_key = true },
 		                           { .table = T_META, .from = BYTES_LIT("a"), .max_pages = 12 },
 		                           { .table = T_EXPUNGED_ORDER, .max_pages = 1 },
 		                           { .table = T_BODY, .from = BYTES_LIT("\xff"), .max_pages = 1 } };

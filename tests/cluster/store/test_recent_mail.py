@@ -50,12 +50,13 @@ def test_backups_stay_incremental_and_a_snapshot_has_all_mail(world):
         roost("verify", member)
 
 
-def test_a_damaged_pack_costs_a_backup_no_recent_mail(world):
+def test_neither_a_rebuild_nor_a_damaged_pack_keeps_recent_mail_from_a_backup(world):
     damage = find_text(add_recent_mail(world))
     master, _ = world.roles()
     backup = Path(world.m.dir, "backup")
     for member in world.pair:
         member.stop()
+    roost("rebuild", master)
     flip(*damage)
     assert "wrong checksum" in roost("backup", backup, master, status=None)
     assert restored_dump(world, backup) == dump(master)

@@ -17,6 +17,12 @@ static void deliver_from(struct store *s, unsigned first)
 		deliver_number(s, n % BOXES, 1, n % 40 == 0 ? WITH_ATTACHMENT + n : n);
 }
 
+/* No entry records the commit of the newest one. */
+static lsn_t last_packable(struct store *s)
+{
+	return store_applied_lsn(s) - 1;
+}
+
 static void pass_minutes(struct store *s, unsigned minutes)
 {
 	while (minutes-- > 0)
@@ -30,7 +36,7 @@ static struct store *open_packed(const char *name)
 
 	deliver_from(s, 1);
 	pass_minutes(s, 2);
-	assert_int_not_equal(store_pack_of(s, store_applied_lsn(s)), 0);
+	assert_int_not_equal(store_pack_of(s, last_packable(s)), 0);
 	assert_int_equal(store_first_lsn(s), 1);
 	return s;
 }
@@ -88,7 +94,7 @@ static void only_wrong_or_missing_hints_cause_a_scan(void **state)
 static void packing_waits_for_enough_mail_and_for_replicas(void **state)
 {
 	struct store *s = open_packed("waits");
-	const lsn_t packed = store_applied_lsn(s);
+	const lsn_t packed = last_packable(s);
 
 	deliver_number(s, 0, 1, 100);
 	pass_minutes(s, 100);
@@ -101,7 +107,7 @@ static void packing_waits_for_enough_mail_and_for_replicas(void **state)
 	assert_int_equal(s->packs->recent, packed);
 	store_note_replicated(s, UINT64_MAX);
 	pass_minutes(s, 1);
-	assert_int_equal(s->packs->recent, store_applied_lsn(s));
+	assert_int_equal(s->packs->recent, last_packable(s));
 	store_close(&s);
 }
 
@@ -128,14 +134,15 @@ static void mail_is_not_packed_twice(void **state)
 	struct store *s = open_packed("once");
 	const uint64_t next = packs_number(s->packs, packs_counter(false));
 
+	expunge_uids(s, MESSAGES % BOXES, MESSAGES / BOXES, MESSAGES / BOXES); /* the only one that is not packed */
 	store_close(&s);
 	remove_catalog("once");
 	s = must_open("once");
 	pass_minutes(s, 2);
-	assert_int_equal(s->packs->recent, store_applied_lsn(s));
+	assert_int_equal(s->packs->recent, last_packable(s));
 	drop_segments(s);
 	assert_int_equal(packs_number(s->packs, packs_counter(false)), next);
-	must_reopen_intact(s, "once", MESSAGES);
+	must_reopen_intact(s, "once", MESSAGES - 1);
 }
 
 /* The blocks and the open files are still cached when the packs disappear. */
@@ -156,7 +163,7 @@ static void segments_are_not_dropped_for_a_lost_copy(void **state)
 static void a_damaged_pack_is_repaired_from_the_journal(void **state)
 {
 	struct store *s = reopen(open_packed("pack"), "pack");
-	const uint64_t pack = store_pack_of(s, store_applied_lsn(s));
+	const uint64_t pack = store_pack_of(s, last_packable(s));
 	struct store_pack_repair *r = store_pack_repair_begin(s, pack, 1);
 	const struct pack_repair_progress *at = store_pack_repair_progress(r);
 	char *path = store_pack_path(s, pack);
@@ -213,6 +220,20 @@ static void mail_that_is_taken_back_or_expunged_leaves_the_packs(void **state)
 	must_reopen_intact(s, "back", MESSAGES / 2 + MESSAGES - 1);
 }
 
+static void a_rebuilt_catalog_also_loses_what_is_taken_back(void **state)
+{
+	struct store *s = open_packed("rebuilt");
+	const lsn_t kept = store_applied_lsn(s) - MESSAGES / 2;
+	struct fault why;
+
+	store_close(&s);
+	remove_catalog("rebuilt");
+	s = must_open("rebuilt");
+	assert_int_equal(store_rewind(s, kept, &why), STORE_OK);
+	assert_int_equal(store_pack_of(s, kept + 1), 0);
+	must_reopen_intact(s, "rebuilt", MESSAGES / 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -224,6 +245,7 @@ int main(void)
 		cmocka_unit_test(a_damaged_pack_is_repaired_from_the_journal),
 		cmocka_unit_test(a_pack_saves_a_message_and_does_not_hide_the_damage),
 		cmocka_unit_test(mail_that_is_taken_back_or_expunged_leaves_the_packs),
+		cmocka_unit_test(a_rebuilt_catalog_also_loses_what_is_taken_back),
 	};
 
 	return cmocka_run_group_tests(tests, make_base, drop_base);

@@ -37,16 +37,18 @@ static bool has_intact_copy(struct store *s, struct pack_reader *r, lsn_t body)
 	struct buffer message = { 0 };
 	struct packed_request request;
 	struct catalog_home home;
+	enum pack_result result;
 	struct index_body b;
-	bool has = t != NULL && index_body(t, body, &b) == KV_OK;
+	const bool has = t != NULL && index_body(t, body, &b) == KV_OK;
 
 	kv_end(&t);
 	if (!has || !find_packed_home(s, body, &home))
 		return false;
 	request = (struct packed_request){ home.owner, body, b.hash, 0, b.size, &message };
-	has = store_read_packed(r, &request, NULL, NULL) == (home.is_released ? PACK_STUB : PACK_OK);
+	result = store_read_packed(r, &request, NULL, NULL);
 	buffer_fini(&message);
-	return has;
+	/* A rebuilt catalog does not know which bodies were released, so the index decides whether a stub suffices. */
+	return result == PACK_STUB ? b.object != 0 || b.copy != 0 : result == PACK_OK && !home.is_released;
 }
 
 void store_omit_packed(struct store *s, struct buffer *bodies, const _Atomic bool *is_stopping)
@@ -94,11 +96,26 @@ static void remove_garbage_after(struct pack_job *j, uint64_t owner, lsn_t lsn)
 	buffer_fini(&list);
 }
 
+/* PACKS_RECENT does not cover packs that came from another member, and is lost with the catalog. */
+static bool has_packed_after(struct store *s, lsn_t lsn)
+{
+	struct catalog_home home = { 0 };
+	bool is_failed;
+	struct kv_txn *t = packs_snapshot(s->packs, &is_failed, NULL);
+
+	while (t != NULL && !home.is_packed && (lsn = catalog_next_home(t, lsn + 1)) != 0)
+		(void)catalog_home(t, lsn, &home);
+	kv_end(&t);
+	return home.is_packed;
+}
+
 bool store_unpack_after(struct store *s, lsn_t lsn, struct fault *why)
 {
+	const lsn_t recent = atomic_load(&s->packs->recent), kept = recent < lsn ? recent : lsn;
 	struct pack_job j;
 
-	if (atomic_load(&s->packs->recent) <= lsn)
+	/* After a snapshot, packs are rightly ahead of the journal's end. */
+	if (recent <= lsn && (lsn >= s->journal.last || !has_packed_after(s, lsn)))
 		return true;
 	if (!pack_job_begin(&j, s->packs, &(struct pack_job_options){ .level = 1 }, why))
 		return false;
@@ -106,9 +123,9 @@ bool store_unpack_after(struct store *s, lsn_t lsn, struct fault *why)
 		catalog_discard(j.t, body);
 	for (struct pack_key at = { 0 }; catalog_next_garbage(j.t, &at); at.key = UINT64_MAX)
 		remove_garbage_after(&j, at.owner, lsn);
-	catalog_put_number(j.t, PACKS_RECENT, lsn);
+	catalog_put_number(j.t, PACKS_RECENT, kept);
 	if (!pack_job_commit(&j, why))
 		return false;
-	atomic_store(&s->packs->recent, lsn);
+	atomic_store(&s->packs->recent, kept);
 	return true;
 }

@@ -52,6 +52,7 @@ struct summarizing {
 /* compact_recent.c */
 struct recent_packing {
 	lsn_t target;                       /* the last entry of the current round; 0: there is none */
+	lsn_t finished;                     /* the target of the last complete round */
 	uint64_t sampled_ms, sampled_bytes; /* what the journal had written at that time */
 };
 

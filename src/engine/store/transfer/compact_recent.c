@@ -21,6 +21,14 @@ static lsn_t recent_done(struct store *s)
 	return packed > old ? packed : old;
 }
 
+/* What a round has left out does not count towards the next one. */
+static lsn_t recent_seen(struct store *s, const struct recent_packing *r)
+{
+	const lsn_t done = recent_done(s);
+
+	return r->finished > done ? r->finished : done;
+}
+
 static bool has_room_for_copies(const struct store *s, uint64_t bytes)
 {
 	const struct file_space space = file_space(s->dir);
@@ -31,7 +39,7 @@ static bool has_room_for_copies(const struct store *s, uint64_t bytes)
 
 static bool is_round_worthwhile(struct store *s, const struct recent_packing *r, const struct store_compact_options *o)
 {
-	const uint64_t waiting = journal_bytes_from(&s->journal, recent_done(s) + 1);
+	const uint64_t waiting = journal_bytes_from(&s->journal, recent_seen(s, r) + 1);
 	const uint64_t grown = s->journal.flushed_bytes - r->sampled_bytes;
 
 	return waiting >= o->recent_min && grown * DOUBLING_MS / (o->now_ms - r->sampled_ms) <= waiting &&
@@ -57,7 +65,8 @@ lsn_t recent_next(struct store *s, const struct store_compact_options *o)
 		r->target = 0;
 	if (r->sampled_ms != 0 && o->now_ms < r->sampled_ms + SAMPLE_MS)
 		return r->target;
-	if (r->sampled_ms != 0 && r->target == 0 && last_settled(s, o) > recent_done(s) && is_round_worthwhile(s, r, o))
+	if (r->sampled_ms != 0 && r->target == 0 && last_settled(s, o) > recent_seen(s, r) &&
+	    is_round_worthwhile(s, r, o))
 		r->target = last_settled(s, o);
 	r->sampled_ms = o->now_ms;
 	r->sampled_bytes = s->journal.flushed_bytes;
@@ -88,11 +97,25 @@ static bool list_recent_bodies(struct store *s, struct compaction *c, lsn_t firs
 	return ok;
 }
 
+/* The commit that entry LSN records; 0: it cannot be read. A rebuilt index reaches only recorded commits, and a backup
+ * refuses packs that are ahead of the index. So a round leaves out the last turn. */
+static lsn_t recorded_commit(struct store *s, lsn_t lsn)
+{
+	struct journal_reader entry;
+	struct journal_pin pin;
+	bool is_read;
+
+	journal_pin(&s->journal, &pin);
+	is_read = journal_reader_open(&entry, &s->journal, lsn, 0, true, NULL);
+	journal_unpin(&s->journal, &pin);
+	return is_read && entry.header.committed <= lsn ? entry.header.committed : 0;
+}
+
 /* A body that cannot be read is left to the repair of the journal, and is packed when its segment is old. */
-bool recent_step(struct store *s, struct compaction *c)
+static bool pack_recent_to(struct store *s, struct compaction *c, lsn_t last)
 {
 	const lsn_t first = recent_done(s) + 1;
-	lsn_t last = c->recent.target, failed = 0;
+	lsn_t failed = 0;
 	struct buffer bodies = { 0 };
 	bool is_committed = false, ok = list_recent_bodies(s, c, first, &last, &bodies);
 
@@ -108,4 +131,17 @@ bool recent_step(struct store *s, struct compaction *c)
 	else
 		c->recent.target = 0;
 	return ok;
+}
+
+bool recent_step(struct store *s, struct compaction *c)
+{
+	const lsn_t last = recorded_commit(s, c->recent.target);
+
+	/* Other partitions may have used the room since the round began. */
+	if (last <= recent_done(s))
+		c->recent.finished = c->recent.target;
+	else if (has_room_for_copies(s, 0))
+		return pack_recent_to(s, c, last);
+	c->recent.target = 0;
+	return true;
 }

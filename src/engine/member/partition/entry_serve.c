@@ -100,7 +100,7 @@ static void read_batch(void *arg)
 	struct fault why;
 
 	for (lsn_t lsn; s->raw.n < BATCH_BYTES && cursor_u64le(&c, &lsn); s->answered++) {
-		if (store_entry_read(s->partition->store, lsn, &s->raw, &why) == STORE_DAMAGED &&
+		if (store_message_read(s->partition->store, lsn, &s->raw, &why) == STORE_DAMAGED &&
 		    s->why.kind == FAULT_NONE) {
 			s->why = why;
 			s->pack = store_pack_of(s->partition->store, lsn);

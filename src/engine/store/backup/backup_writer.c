@@ -18,7 +18,6 @@
 #include "store_fill.h"
 #include "store_pack_scan.h"
 #include "store_reader.h"
-#include "store_recent.h"
 #include "store_repair.h"
 
 bool backup_writer_open(struct backup_writer *w, const struct store_options *o, struct fault *why)
@@ -45,6 +44,7 @@ void backup_writer_close(struct backup_writer *w)
 {
 	kv_end(&w->t);
 	number_set_fini(&w->damage.bodies);
+	number_set_fini(&w->placeholders);
 	store_close_reader(w->s);
 	file_close(&w->hold);
 	buffer_fini(&w->raw);
@@ -111,9 +111,9 @@ static void discount_recent_mail(struct backup_writer *w)
 
 	for (size_t i = 0; i < w->damage.bodies.count; i++) {
 		const lsn_t body = w->damage.bodies.at[i];
-		const uint64_t pack = store_is_packed_early(w->s, body) ? store_pack_of(w->s, body) : 0;
+		const uint64_t pack = store_journal_has(w->s, body) ? store_pack_of(w->s, body) : 0;
 
-		if (pack != 0 && !is_entry_damaged(w, body))
+		if (pack != 0 && !number_set_has(&w->placeholders, body))
 			number_set_add(&report.packs, pack);
 		else
 			number_set_add(&lost, body);
@@ -160,6 +160,7 @@ static bool replace_damaged_entry(struct backup_writer *w, lsn_t lsn, const stru
 	if (result != STORE_DAMAGED)
 		return result == STORE_OK;
 	number_set_add(&w->damage.bodies, lsn);
+	number_set_add(&w->placeholders, lsn);
 	if (w->damage.first.kind == FAULT_NONE)
 		w->damage.first = *why;
 	return true;

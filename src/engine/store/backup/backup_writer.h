@@ -29,7 +29,8 @@ struct backup_writer {
 	uint64_t segment_size;
 	struct sparse_writer segment;
 	struct buffer raw;
-	int hold; /* on the packs, since before the snapshot; -1: it was released */
+	struct number_set placeholders; /* the entries that were written as such */
+	int hold;                       /* on the packs, since before the snapshot; -1: it was released */
 	bool is_adding, has_requested_repairs, is_unanswered;
 };
 

@@ -15,7 +15,6 @@
 #include "store_follow.h"
 #include "store_pack.h"
 #include "store_pack_scan.h"
-#include "store_recent.h"
 #include "store_repair.h"
 
 #define BATCH_BODIES 4096        /* beyond these, a batch takes no further extent */
@@ -134,7 +133,7 @@ static bool spool_own_entries(struct store_pack_repair *r, struct fault *why)
 
 	for (size_t i = 0; ok && i < batch->count; i++) {
 		buffer_clear(&raw);
-		if (store_is_packed_early(r->store, batch->at[i]) &&
+		if (store_next_entry(r->store, batch->at[i]) == batch->at[i] &&
 		    store_entry_read(r->store, batch->at[i], &raw, NULL) == STORE_OK)
 			ok = spool_entry(r, batch->at[i], buffer_bytes(&raw), why);
 	}

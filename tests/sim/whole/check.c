@@ -11,6 +11,7 @@
 #include "member_private.h"
 #include "store_copy.h"
 #include "store_fill.h"
+#include "store_recent.h"
 #include "store_tool.h"
 #include "store_view.h"
 #include "turn.h"
@@ -283,6 +284,27 @@ static void read_bodies(struct whole_member *m, bool *is_found)
 	buffer_fini(&text);
 }
 
+/* A read would fall back to the journal, and so hide a wrong copy. */
+static void check_recent_copies(struct whole_member *m)
+{
+	const atomic_bool never = false;
+	struct buffer bodies = { 0 };
+	struct fault why;
+	struct store_view *v = store_view_open(m->store, &why);
+
+	for (lsn_t body = 0; v != NULL && (body = store_view_next_body(v, body)) != 0;) {
+		if (store_is_packed_early(m->store, body))
+			buffer_add(&bodies, bytes_make(&body, sizeof(body)));
+	}
+	store_view_close(&v);
+	w.twice_stored += bodies.n / sizeof(lsn_t);
+	store_omit_packed(m->store, &bodies, &never);
+	if (bodies.n > 0)
+		problem("%s lacks the packed copies of %zu recent messages", node_names[m->self],
+		        bodies.n / sizeof(lsn_t));
+	buffer_fini(&bodies);
+}
+
 /* Master and replica are the same, byte by byte. */
 void check_dumps(void)
 {
@@ -297,6 +319,7 @@ void check_dumps(void)
 		w.current = &w.members[i];
 		if (!store_dump_open(w.members[i].store, f, &why))
 			problem("%s cannot be dumped: %s", node_names[i], why.what);
+		check_recent_copies(&w.members[i]);
 		read_bodies(&w.members[i], NULL);
 		(void)fclose(f);
 		if (first != NULL && strcmp(first, text) != 0)

@@ -12,6 +12,7 @@
 
 #include "alloc.h"
 #include "archive.h"
+#include "compact_private.h"
 #include "instance.h"
 #include "map.h"
 #include "whole.h"
@@ -589,6 +590,7 @@ static void init(uint64_t seed, enum lie lie, FILE *trace)
 		            .trace = trace,
 		            .is_directory_up = true,
 		            .packs_early = seed % 2 == 0,
+		            .packs_recent = seed % 4 == 1 || seed % 8 == 4,
 		            .is_far = seed % 3 == 0,
 		            .archive = { .is_on = has_archive, .is_shared = seed / 2 % 2 == 0 },
 		            .is_async = is_async };
@@ -634,6 +636,21 @@ static void fini(void)
 	free(w.is_acked);
 }
 
+/* A run is over before a member would begin a round by itself. */
+static void begin_recent_rounds(void)
+{
+	for (struct whole_member *m = w.members; m < w.members + w.count; m++) {
+		struct store_transfer *t = m->is_alive && !member_is_unseen(m) ? m->store->transfer : NULL;
+
+		if (t != NULL && t->compaction != NULL && !t->compaction->is_running &&
+		    t->compaction->recent.target == 0) {
+			const lsn_t applied = store_applied_lsn(m->store), replicated = t->replicated;
+
+			t->compaction->recent.target = applied < replicated ? applied : replicated;
+		}
+	}
+}
+
 /* True: no promise was broken. */
 static bool run(uint64_t seed, enum lie lie, FILE *trace)
 {
@@ -648,6 +665,8 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 		world_advance(next_fault);
 		archiving_strike();
 		if (w.now >= next_fault) {
+			if (w.packs_recent)
+				begin_recent_rounds();
 			if (w.archive.is_on && chance(3) != 0)
 				archiving_fault();
 			else
@@ -722,7 +741,7 @@ static bool take_flag(int *argc, char ***argv, const char *flag)
 int main(int argc, char **argv)
 {
 	unsigned long long first = 1, last = 100, count, seed;
-	uint64_t acked = 0, pipelined = 0, held = 0, failed = 0, counts[ARCHIVE_COUNTS] = { 0 };
+	uint64_t acked = 0, pipelined = 0, held = 0, twice_stored = 0, failed = 0, counts[ARCHIVE_COUNTS] = { 0 };
 	char *end;
 
 	begin_process();
@@ -756,6 +775,7 @@ int main(int argc, char **argv)
 		}
 		acked += w.acked;
 		pipelined += w.pipelined;
+		twice_stored += w.twice_stored;
 		held += w.held;
 		for (size_t k = 0; k < ARCHIVE_COUNTS; k++)
 			counts[k] += w.archive.counts[k];
@@ -765,6 +785,9 @@ int main(int argc, char **argv)
 	             first, last, (unsigned long long)acked, (unsigned long long)pipelined, (unsigned long long)failed);
 	(void)printf("%llu operations were held by a filling member\n", (unsigned long long)held);
 	if (held == 0 && !is_async && last - first >= 100)
+		return 1;
+	(void)printf("%llu packed copies of recent mail were checked\n", (unsigned long long)twice_stored);
+	if (twice_stored == 0 && last - first >= COVERAGE_SEEDS)
 		return 1;
 	if (has_archive && !archiving_report(counts))
 		return 1;

@@ -167,9 +167,10 @@ enum lie {
 struct world {
 	uint64_t seed, random, now, conns, ops;
 	enum lie lie;
-	bool packs_early; /* each second, mail is packed and removed mail is erased */
-	bool is_far;      /* the members are at different sites, so turns are pipelined */
-	int remote;       /* the member in sync_remote; -1: none */
+	bool packs_early;  /* each second, mail is packed and removed mail is erased */
+	bool packs_recent; /* mail is packed while its segments stay */
+	bool is_far;       /* the members are at different sites, so turns are pipelined */
+	int remote;        /* the member in sync_remote; -1: none */
 	bool is_async;
 	size_t count;
 	struct whole_member members[MEMBERS_MAX];
@@ -189,8 +190,9 @@ struct world {
 	uint64_t *lsn_of_op, op_cap;
 	bool *is_acked; /* by operation, as many; asynchronous mode */
 	uint64_t acked, acked_last;
-	uint64_t held;      /* operations that were acknowledged while a filling member held new mail */
-	uint64_t pipelined; /* operations that were acknowledged while a later turn awaited its commit */
+	uint64_t held;         /* operations that were acknowledged while a filling member held new mail */
+	uint64_t twice_stored; /* messages that were found both in a pack and in the journal */
+	uint64_t pipelined;    /* operations that were acknowledged while a later turn awaited its commit */
 	/* Asynchronous mode: what was given to clients, by what kind of number and whose: a hash table of entries'
 	 * hashes. */
 	struct given {

@@ -52,10 +52,10 @@ def test_backups_stay_incremental_and_a_snapshot_has_all_mail(world):
 
 def test_neither_a_rebuild_nor_a_damaged_pack_keeps_recent_mail_from_a_backup(world):
     damage = find_text(add_recent_mail(world))
-    master, _ = world.roles()
+    master, replica = world.roles()
     backup = Path(world.m.dir, "backup")
-    for member in world.pair:
-        member.stop()
+    for member in master, replica:
+        member.kill()  # so that a message is the last entry
     roost("rebuild", master)
     flip(*damage)
     assert "wrong checksum" in roost("backup", backup, master, status=None)

@@ -68,7 +68,7 @@
 	  "Warn in the status until `roost backup --confirm-key` has seen a copy of the newest key of `archive_key_file`" },
 	{ "backup_keep_s", "MBFT", CONFIG_NUMBER, "2592000", 0, 1ull << 32, NULL,
 	  "Seconds for which the backups at `backup_url`, and those of `roost backup --prune`, are kept; the last two always are" },
-	{ "registry_keep_s", "M", CONFIG_NUMBER, "15552000", 0, 1ull << 32, NULL,
+	{ "registry_keep_s", "M", CONFIG_NUMBER, "0", 0, 1ull << 32, NULL,
 	  "Seconds for which the cluster at least remembers deleted users and removed records; older backups restore such users without their aliases, groups and passwords; 0: for ever" },
 	{ "backup_verify_budget", "B", CONFIG_NUMBER, "4G", 0, 1ull << 44, "B",
 	  "Bytes that each server reads back from `backup_url` in a day, to find and replace damage; 0: only after a failed test" },

@@ -236,6 +236,8 @@ static void add_mupdate_conf(struct host_files *h)
 	for (size_t i = 0; i < h->s->servers.count; i++)
 		buffer_addf(&h->text, " %s", h->s->servers.at[i]);
 	buffer_add_u8(&h->text, '\n');
+	if (h->s->forgets_deleted_users)
+		buffer_add_str(&h->text, "registry_keep_s: 15552000\n"); /* 180 days */
 	if (setup_runs_etcd(h->s, h->host))
 		add_etcd_keys(h);
 	site_backups_add_keys(h->s, NULL, &h->text);

@@ -159,12 +159,18 @@ static bool plan_spf_include(struct setup *s, const char *value, struct fault *w
 	return plan_list_add(&s->spf_includes, plan_lower(s, bytes_of(value)), why);
 }
 
+static bool plan_rule(bool *is_on, const char *kind, const char *value, const char *expected, struct fault *why)
+{
+	*is_on = strcmp(value, expected) == 0;
+	return *is_on || fault_set(why, FAULT_CLIENT, "write \"%s %s\", or remove the line", kind, expected);
+}
+
 bool setup_plan_takes(const char *kind)
 {
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations privileged-networks"),
+			"revocations deleted-users privileged-networks"),
 		bytes_of(kind));
 }
 
@@ -191,21 +197,14 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return setup_privileged_set(s, value, why);
 	if (strcmp(kind, "web") == 0)
 		return setup_site_set_web(s, value, why);
-	if (strcmp(kind, "accounts") == 0) {
-		s->has_strict_accounts = strcmp(value, "strict") == 0;
-		return s->has_strict_accounts ||
-		       fault_set(why, FAULT_CLIENT, "write \"accounts strict\", or remove the line");
-	}
-	if (strcmp(kind, "revocations") == 0) {
-		s->has_strict_revocations = strcmp(value, "strict") == 0;
-		return s->has_strict_revocations ||
-		       fault_set(why, FAULT_CLIENT, "write \"revocations strict\", or remove the line");
-	}
-	if (strcmp(kind, "size-limit") == 0) {
-		s->has_shared_size_limit = strcmp(value, "shared") == 0;
-		return s->has_shared_size_limit ||
-		       fault_set(why, FAULT_CLIENT, "write \"size-limit shared\", or remove the line");
-	}
+	if (strcmp(kind, "accounts") == 0)
+		return plan_rule(&s->has_strict_accounts, kind, value, "strict", why);
+	if (strcmp(kind, "revocations") == 0)
+		return plan_rule(&s->has_strict_revocations, kind, value, "strict", why);
+	if (strcmp(kind, "size-limit") == 0)
+		return plan_rule(&s->has_shared_size_limit, kind, value, "shared", why);
+	if (strcmp(kind, "deleted-users") == 0)
+		return plan_rule(&s->forgets_deleted_users, kind, value, "forgotten", why);
 	for (char *comma = text; (comma = strchr(comma, ',')) != NULL;)
 		*comma = ' ';
 	if (strcmp(kind, "server") == 0) {
@@ -296,6 +295,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_add_str(&text, "accounts strict\n");
 	if (s->has_strict_revocations)
 		buffer_add_str(&text, "revocations strict\n");
+	if (s->forgets_deleted_users)
+		buffer_add_str(&text, "deleted-users forgotten\n");
 	if (s->has_shared_size_limit)
 		buffer_add_str(&text, "size-limit shared\n");
 	if (s->has_encrypted_backups)

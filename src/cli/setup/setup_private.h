@@ -70,6 +70,7 @@ struct setup {
 	enum setup_web web;
 	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
 	bool has_strict_revocations;
+	bool forgets_deleted_users;
 	bool has_encrypted_backups;
 	bool has_shared_size_limit;  /* maxmessagesize is lowered to the limit that Postfix gets */
 	const char *backup_storage;  /* the lines of configuration that describe it; NULL: a directory of one host */

@@ -187,6 +187,15 @@ def test_only_a_new_site_gets_strict_revocations(tmp_path):
     assert are_strict() == {False}
 
 
+def test_only_a_new_site_forgets_deleted_users(tmp_path):
+    def forgets():
+        roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")
+        return "registry_keep_s" in (tmp_path / "hosts/a.test/mupdate.conf").read_text()
+    assert forgets() and forgets()
+    edit(tmp_path / "plan", "deleted-users forgotten\n", "")
+    assert not forgets()
+
+
 def test_only_a_new_site_gets_a_lower_size_limit(tmp_path):
     def are_limited():
         roost("setup", "--dir", tmp_path, "--domain", "example.org", "--host", "a.test", "--files-only")

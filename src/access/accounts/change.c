@@ -13,8 +13,11 @@
 #include "words.h"
 
 #define NUMBER_DIGITS 20
-#define RELEASED_RECORDS "released/" /* by a hash of the INBOX's name: { "last": number } */
-#define RELEASED_HASHES 4096
+/* By the first digits of the hash of an INBOX's name: { its other digits: number }. "last" applies to all names. */
+#define RELEASED_RECORDS "released/"
+#define RELEASED_KEY_DIGITS 3
+#define RELEASED_DIGITS 9
+#define MAX_RELEASED_FIELDS 256
 
 static const char *const kind_names[] = {
 	[CHANGE_RENAME] = "rename", [CHANGE_DELETE] = "delete", [CHANGE_MOVE] = "move"
@@ -155,18 +158,22 @@ void change_each_of_kind(struct registry_txn *t, enum change_kind kind, uint64_t
 	walk_changes((struct walk){ t, fn, arg, "kind", bytes_of(kind_names[kind]) }, number);
 }
 
+/* Returns the record's name. In NAME, the field's name follows it. */
 static struct bytes released_name(struct registry_txn *t, struct bytes inbox, char name[NUMBER_DIGITS + 1])
 {
 	const struct bytes lower = registry_lower(t, inbox);
 
-	(void)snprintf(name, NUMBER_DIGITS + 1, "%03x", (unsigned)(XXH64(lower.p, lower.n, 0) % RELEASED_HASHES));
-	return bytes_of(name);
+	(void)snprintf(name, NUMBER_DIGITS + 1, "%016" PRIx64, (uint64_t)XXH64(lower.p, lower.n, 0));
+	name[RELEASED_DIGITS] = '\0';
+	return bytes_make(name, RELEASED_KEY_DIGITS);
 }
 
-static void raise_last(json_t *record, uint64_t number)
+static void note_released(json_t *record, const char *field, uint64_t number)
 {
-	if (json_get_number(record, "last") < number)
-		registry_set_number(record, "last", number);
+	if (json_object_size(record) >= MAX_RELEASED_FIELDS)
+		field = "last";
+	if (json_get_number(record, field) < number)
+		registry_set_number(record, field, number);
 }
 
 /* A move does not count, because a partition need not journal that it has passed one. */
@@ -177,8 +184,9 @@ void change_forget(struct registry_txn *t, const struct change *c)
 	registry_remove(t, CHANGE_RECORDS, name_of(c->number, name));
 	if (c->kind == CHANGE_MOVE)
 		return;
-	raise_last(registry_edit(t, RELEASED_RECORDS, released_name(t, bytes_of(c->mailbox), name)), c->number);
-	raise_last(registry_edit(t, RELEASED_RECORDS, BYTES_LIT("any")), c->number);
+	note_released(registry_edit(t, RELEASED_RECORDS, released_name(t, bytes_of(c->mailbox), name)),
+	              name + RELEASED_KEY_DIGITS, c->number);
+	note_released(registry_edit(t, RELEASED_RECORDS, BYTES_LIT("any")), "last", c->number);
 }
 
 uint64_t change_last_forgotten(struct registry_txn *t)
@@ -189,8 +197,10 @@ uint64_t change_last_forgotten(struct registry_txn *t)
 uint64_t change_last_forgotten_of(struct registry_txn *t, struct bytes inbox)
 {
 	char name[NUMBER_DIGITS + 1];
+	const json_t *record = registry_peek(t, RELEASED_RECORDS, released_name(t, inbox, name));
+	const uint64_t own = json_get_number(record, name + RELEASED_KEY_DIGITS), any = json_get_number(record, "last");
 
-	return json_get_number(registry_peek(t, RELEASED_RECORDS, released_name(t, inbox, name)), "last");
+	return own > any ? own : any;
 }
 
 bool change_job_waits_for(struct registry_txn *t, const struct change *c, const char *server)

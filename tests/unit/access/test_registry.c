@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -409,6 +410,34 @@ static void a_prefix_is_no_part_of_a_mailboxs_domain(void **state)
 	assert_false(domain_has_mailbox(BYTES_LIT("deleted.x.org"), BYTES_LIT("DELETED.x.org!user.ann.67A1B2C3")));
 }
 
+static bool forget_deletions(void *arg, struct registry_txn *t, struct fault *why)
+{
+	char inbox[32];
+
+	for (unsigned i = 1; i <= 50; i++) {
+		(void)snprintf(inbox, sizeof(inbox), "user.U%u", i);
+		change_forget(t, &(struct change){ .kind = CHANGE_DELETE, .number = i, .mailbox = inbox });
+	}
+	return true;
+}
+
+static bool check_released_names(void *arg, struct registry_txn *t, struct fault *why)
+{
+	char inbox[32];
+
+	for (unsigned i = 1; i <= 2000; i++) {
+		(void)snprintf(inbox, sizeof(inbox), "user.u%u", i);
+		assert_int_equal(change_last_forgotten_of(t, bytes_of(inbox)), i <= 50 ? i : 0);
+	}
+	return true;
+}
+
+static void a_forgotten_name_puts_no_other_in_doubt(void **state)
+{
+	update(forget_deletions, NULL);
+	update(check_released_names, NULL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -424,6 +453,7 @@ int main(void)
 		WITH_COPY(a_list_of_an_old_copy_has_the_highest_versions),
 		WITH_COPY(only_one_creation_gets_a_name),
 		WITH_COPY(a_name_follows_its_account),
+		WITH_COPY(a_forgotten_name_puts_no_other_in_doubt),
 		WITH_COPY(changes_stay_in_order_when_the_clock_goes_back),
 	};
 

@@ -167,14 +167,20 @@ static void end_forgetting_update(struct dir_accounts *a, const struct fault *wh
 	a->forgetting.resume_ms = loop_now_ms(a->dir->loop) + (why != NULL ? ACCOUNTS_RETRY_MS : EXPIRY_PAUSE_MS);
 }
 
+/* Masters do not journal "since". A site that is rebuilt from journals may still lack a server's records, which a
+ * horizon would refute, so it too forgets nothing during its first registry_keep_s. */
 static bool decide_round(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const struct dir_accounts *a = arg;
 	const uint64_t proposal = proposed_horizon(a->dir);
+	const uint64_t since = registry_version(t, FORGETTING_RECORDS, BYTES_LIT("since"));
 
+	if (since == 0 && proposal != 0) {
+		(void)registry_edit(t, FORGETTING_RECORDS, BYTES_LIT("since"));
+		return true;
+	}
 	forgetting_begin_round(t, proposal);
-	return proposal > registry_version(t, SITE_RECORDS, BYTES_LIT("id")) ||
-	       fault_set(why, FAULT_TRANSIENT, "no record is old enough");
+	return proposal > since || fault_set(why, FAULT_TRANSIENT, "no record is old enough");
 }
 
 static void round_begun(void *arg, const struct fault *why)

@@ -1,6 +1,8 @@
 """The registry forgets departed users, and a daemon, directory or backup from before that brings nothing back."""
 import contextlib
+import glob
 import shutil
+import time
 import types
 
 import pytest
@@ -43,6 +45,11 @@ def wait_until_held_by(site, text):
 def wait_until_forgotten(site, *texts):
     kinds = "account/", "name/", "former-name/", "login/", "alias", "member/", "change/", "job/", "busy/"
     wait_for(lambda: not [row for row in rows(site, *kinds) if row.endswith("\t") or any(t in row for t in texts)], f"{texts} are forgotten", PATIENCE)
+
+
+def wait_for_rounds(site, count):
+    rounds = set()
+    wait_for(lambda: rounds.add(site.record("forgetting/round")["id"]) or len(rounds) > count, "more rounds have begun", PATIENCE)
 
 
 def wait_until_current(*daemons):
@@ -109,8 +116,7 @@ def test_a_daemon_that_is_down_holds_the_horizon(site, aged):
     site.front.stop()
     site.registry().put("alias/brief", None)
     wait_until_held_by(site, "has not answered")
-    rounds = set()
-    wait_for(lambda: rounds.add(site.record("forgetting/round")["id"]) or len(rounds) > 4, "more rounds have begun", PATIENCE)
+    wait_for_rounds(site, 4)
     assert rows(site, "alias/brief")
     site.front.start()
     wait_until_forgotten(site)
@@ -154,6 +160,23 @@ def test_a_restored_user_gives_new_owners_nothing(site, aged):
     must(site.at("bob"), "DELETE Team")
     site.roost("restore", "--from", aged.backup, "--user", "bob")
     assert rights(site.at("bob"), "Team").keys() == {"bob", "anna"}
+
+
+def test_journals_are_pruned_and_a_site_that_is_rebuilt_from_them_waits(site, aged):
+    site.registry().put("alias/pruned", None)
+    wait_until_forgotten(site)
+    wait_for_rounds(site, 2)
+    daemons = site.m.mupdate, site.a, site.b, site.front
+    for daemon in daemons:
+        daemon.stop()
+        shutil.rmtree(*glob.glob(daemon.values["configdirectory"] + "/registry-*"))
+    site.m.mupdate.values["registry_keep_s"] = 8
+    rebuilt = time.time()
+    for daemon in daemons:
+        daemon.start()
+    wait_for(lambda: live(site) == aged.live, "the journals have been offered", PATIENCE)
+    assert not rows(site, "alias/pruned")
+    assert wait_for(lambda: status(site.m.mupdate)["registry"]["horizon"], "there is a horizon", PATIENCE) > rebuilt * 1e6
 
 
 def test_lists_read_no_tombstones(site):

@@ -9,7 +9,7 @@ static atomic_uint_fast64_t stand_in_horizon;
 /* The kinds whose keys come and go with users. A kind can be listed only if its tombstones have no meaning of their
  * own, and its versions come from the clock. Each is followed by a slash in a key. */
 static const char forgotten_kinds[] = "account alias alias-of busy change external factor-use former-name group job "
-				      "known login logout lost-move member missing name purge recheck rules sent "
+				      "known login logout member missing name purge recheck rules sent "
 				      "shares token";
 
 bool registry_horizon_covers(uint64_t version, const struct registry_line *line)

@@ -7,6 +7,7 @@
 #include "account_history.h"
 #include "change.h"
 #include "domain_limits.h"
+#include "forgetting.h"
 #include "inbox_plan.h"
 #include "job_outcome.h"
 #include "location.h"
@@ -307,6 +308,32 @@ static bool is_move_settled(struct registry_txn *t, struct bytes id)
 	       (registry_get(t, LOST_MOVE_RECORDS, id) == NULL && registry_version(t, LOST_MOVE_RECORDS, id) != 0);
 }
 
+struct commit_search {
+	struct bytes job;
+	bool is_found;
+};
+
+static bool find_logged_commit(void *arg, const struct change *c)
+{
+	struct commit_search *s = arg;
+
+	s->is_found = bytes_equal_str(s->job, c->job);
+	return !s->is_found;
+}
+
+/* The tombstone of an old job is gone, or is a refutation, whose version does not show when the job ended. Its commit
+ * is then still in the log, unless its user is forgotten too. */
+static bool is_move_forgotten(struct registry_txn *t, struct bytes id, struct bytes root)
+{
+	const uint64_t proposal = forgetting_proposal(t);
+	struct commit_search search = { .job = id };
+
+	if (registry_version(t, JOB_RECORDS, id) > proposal + 1)
+		return false;
+	change_each_of_mailbox(t, root, 0, find_logged_commit, &search);
+	return search.is_found || change_last_forgotten_of(t, names_top(root)) != 0;
+}
+
 enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, struct bytes root, struct bytes source)
 {
 	struct later_change later = { .root = root };
@@ -319,7 +346,7 @@ enum move_report job_log_judge_report(struct registry_txn *t, struct bytes id, s
 	/* The only copy of the registry that has the job may not have been offered yet. */
 	if (state != JOB_UNLOGGED)
 		change_each(t, registry_version(t, JOB_RECORDS, id), find_later_change, &later);
-	if (later.is_found || is_move_settled(t, id))
+	if (later.is_found || is_move_settled(t, id) || (state != JOB_OPEN && is_move_forgotten(t, id, root)))
 		return MOVE_REPORT_OUTDATED;
 	return job_is_inbox(root) && account_by_exact_name(t, owner_of(t, root), &account) &&
 	                       bytes_equal_str(source, account.server)

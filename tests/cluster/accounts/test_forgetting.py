@@ -56,6 +56,12 @@ def wait_until_current(*daemons):
     wait_for(lambda: all(status(d)["registry"]["current"] for d in daemons), "the copies are current", PATIENCE)
 
 
+def old_member(site):
+    c = Mupdate(site.m, "backendb", "old")
+    c.ok("XSERVE", "backendb", "old", f"imap=127.0.0.1:{free_port()} sync=127.0.0.1:{free_port()}", "0", "", "", "level=3")
+    return c
+
+
 def save(daemon):
     daemon.stop()
     shutil.copytree(daemon.values["configdirectory"], daemon.values["configdirectory"] + ".old")
@@ -190,9 +196,19 @@ def test_lists_read_no_tombstones(site):
     assert found == "test/1500" and reads < 500
 
 
+def test_an_old_disk_cannot_repeat_a_forgotten_move(site, aged):
+    for server in "backendb", "backenda":
+        site.retry("user", "move", "anna", server)
+    job = next(c["job"] for c in site.registry().all("change/").values() if c["kind"] == "move")
+    wait_until_forgotten(site, f"job/{job}")
+    site.registry().put(f"outcome/{job[:3]}", None)  # as later jobs displace it
+    with contextlib.closing(old_member(site)) as c:
+        for inbox in "user.anna", "user.dan":
+            assert "XOVER" in c.do("XUSER", inbox, inbox, f"move=backendb source=backenda job={job} moved=1 location=backendb!default")[1]
+
+
 def test_a_member_of_an_earlier_release_does_not_become_current(site, aged):
-    with contextlib.closing(Mupdate(site.m, "backendb", "old")) as c:
-        c.ok("XSERVE", "backendb", "old", f"imap=127.0.0.1:{free_port()} sync=127.0.0.1:{free_port()}", "0", "", "", "level=3")
+    with contextlib.closing(old_member(site)) as c:
         c.ok("XREGFOLLOW")
         assert "must be upgraded" in c.do("XREGSYNCED")[1]
         wait_until_held_by(site, "old has not answered")

@@ -18,16 +18,17 @@ bool registry_horizon_covers(uint64_t version, const struct registry_line *line)
 	       bytes_has_word(bytes_of(forgotten_kinds), bytes_sub(line->key, 0, bytes_find(line->key, '/')));
 }
 
-/* A lost directory and new daemons may have begun a site whose records are all newer than the horizon. */
+/* A lost directory and new daemons may have begun a site whose records are all newer than the horizon. Its id
+ * then replaces the first one, and is the origin of each copy that has no horizon yet. */
 bool registry_horizons_conflict(struct registry_horizon a, struct registry_horizon b)
 {
-	return a.origin != b.origin && a.origin != 0 && b.origin != 0 &&
+	return a.origin != b.origin && a.origin != 0 && b.origin != 0 && a.site != b.site &&
 	       (a.origin <= b.version || b.origin <= a.version);
 }
 
 void registry_horizon_write(struct buffer *to, struct registry_horizon h)
 {
-	buffer_addf(to, "%" PRIu64 " %" PRIu64, h.version, h.origin);
+	buffer_addf(to, "%" PRIu64 " %" PRIu64 " %" PRIu64, h.version, h.origin, h.site);
 }
 
 struct registry_horizon registry_horizon_parse(struct bytes text)
@@ -35,7 +36,8 @@ struct registry_horizon registry_horizon_parse(struct bytes text)
 	struct registry_horizon h;
 
 	if (!bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX / 2, &h.version) ||
-	    !bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX, &h.origin))
+	    !bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX, &h.origin) ||
+	    !bytes_to_u64(bytes_cut(&text, ' '), INT64_MAX, &h.site))
 		return (struct registry_horizon){ 0 };
 	return h;
 }

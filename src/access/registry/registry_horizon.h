@@ -9,6 +9,7 @@
 struct registry_horizon {
 	uint64_t version; /* 0: nothing is forgotten */
 	uint64_t origin;  /* identifies the site: the version of "site/id" before the first horizon; 0: unknown */
+	uint64_t site;    /* the present version of that record, which identifies the site too */
 };
 
 /* Whether LINE is of a kind that is forgotten, and not newer than the horizon VERSION. */

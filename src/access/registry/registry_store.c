@@ -225,10 +225,9 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 struct registry_horizon registry_store_horizon(struct kv_txn *t)
 {
 	const uint64_t version = get_number(t, HORIZON);
+	const uint64_t site = registry_table_line(t, BYTES_LIT("site/id")).version;
 
-	return (struct registry_horizon){ version, version != 0
-		                                           ? get_number(t, ORIGIN)
-		                                           : registry_table_line(t, BYTES_LIT("site/id")).version };
+	return (struct registry_horizon){ version, version != 0 ? get_number(t, ORIGIN) : site, site };
 }
 
 void registry_store_raise_horizon(struct kv_txn *t, struct registry_horizon h)

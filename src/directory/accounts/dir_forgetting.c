@@ -148,7 +148,8 @@ static void conclude_round(struct dir_accounts *a)
 	struct registry_horizon h;
 
 	tally_begin(a, &r);
-	h = (struct registry_horizon){ r.limit.version, registry_horizon_in(r.t).origin };
+	h = registry_horizon_in(r.t);
+	h.version = r.limit.version;
 	tally_end(&r);
 	a->forgetting.has_news = false;
 	if (h.version > a->forgetting.agreed && h.version > h.origin) {

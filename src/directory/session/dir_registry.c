@@ -147,6 +147,7 @@ void dir_registry_raise_horizon(struct registry_horizon h)
 void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct registry_txn *t = registry_read();
+	struct registry_horizon horizon = registry_horizon_in(t);
 	uint64_t digests[REGISTRY_BUCKETS];
 	struct buffer out = { 0 };
 	const bool ok = registry_digests(t, digests);
@@ -157,7 +158,8 @@ void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line)
 			buffer_add_u8(&out, (uint8_t) "0123456789abcdef"[digests[i] >> shift & 15]);
 	}
 	buffer_add_u8(&out, ' ');
-	registry_horizon_write(&out, (struct registry_horizon){ server.pushed_horizon, registry_horizon_in(t).origin });
+	horizon.version = server.pushed_horizon;
+	registry_horizon_write(&out, horizon);
 	answer_read(s, line->tag, t, ok, &out);
 }
 

@@ -172,7 +172,7 @@ def test_etcd_forgets_tombstones_and_cannot_bring_a_record_back(directories_on_e
     one.put("forgetting/round", {"proposal": 20})
     wait_for(lambda: stored() == 300 and two.get("forgetting/round"), "etcd and the second server have the records")
     one.ask("XREGFOLLOW")
-    one.ask("XREGSYNCED", "20 1")
+    one.ask("XREGSYNCED", "20 1 1")
     wait_for(lambda: stored() == 1, "only the live record is left")
 
     # The second server still has the tombstones.

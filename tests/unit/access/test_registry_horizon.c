@@ -127,7 +127,7 @@ static void update(struct world *w)
 /* Unlike a real round, it does not wait for any other copy. */
 static void forget(struct world *w, uint64_t horizon)
 {
-	registry_store_raise_horizon(w->copies[w->leader], (struct registry_horizon){ horizon, 1 });
+	registry_store_raise_horizon(w->copies[w->leader], (struct registry_horizon){ horizon, 1, 1 });
 }
 
 static void take_step(struct world *w)
@@ -240,13 +240,15 @@ static void nothing_returns_and_nothing_is_lost(void **state)
 
 static void only_old_sites_conflict(void **state)
 {
-	const struct registry_horizon own = { 500, 100 };
+	const struct registry_horizon own = { 500, 100, 100 };
 
-	assert_false(registry_horizons_conflict(own, (struct registry_horizon){ 0, 0 }));
-	assert_false(registry_horizons_conflict(own, (struct registry_horizon){ 900, 100 }));
-	assert_false(registry_horizons_conflict(own, (struct registry_horizon){ 0, 600 }));
-	assert_true(registry_horizons_conflict(own, (struct registry_horizon){ 0, 200 }));
-	assert_true(registry_horizons_conflict(own, (struct registry_horizon){ 700, 600 }));
+	assert_false(registry_horizons_conflict(own, (struct registry_horizon){ 0, 0, 0 }));
+	assert_false(registry_horizons_conflict(own, (struct registry_horizon){ 900, 100, 100 }));
+	assert_false(registry_horizons_conflict(own, (struct registry_horizon){ 0, 600, 600 }));
+	assert_true(registry_horizons_conflict(own, (struct registry_horizon){ 0, 200, 200 }));
+	assert_true(registry_horizons_conflict(own, (struct registry_horizon){ 700, 600, 600 }));
+	assert_false(registry_horizons_conflict((struct registry_horizon){ 700, 100, 600 },
+	                                        (struct registry_horizon){ 0, 600, 600 }));
 }
 
 int main(void)

@@ -389,6 +389,16 @@ static void post_survey(struct catch_up *c)
 
 /* ---- events ---- */
 
+/* Watchers also see the removal of a forgotten change. */
+static bool is_logged_change(struct bytes name)
+{
+	struct registry_txn *t = registry_read();
+	const bool is_logged = registry_peek(t, CHANGE_RECORDS, name) != NULL;
+
+	registry_end(&t);
+	return is_logged;
+}
+
 /* On the registry's thread. Changes that reach a serving master as they are made need no holds: until their jobs are
  * done, the directory lets nobody else have the names. */
 static void change_arrived(void *arg, struct bytes name)
@@ -401,7 +411,7 @@ static void change_arrived(void *arg, struct bytes name)
 		atomic_store(&c->wants_holds, true);
 	/* A master that is still recovering gets back the changes that it has applied. */
 	if (atomic_load(&c->is_recovered) && bytes_to_u64(name, UINT64_MAX, &number) && number <= catch_up_cursor(c) &&
-	    number + LATE_US < (uint64_t)clock_wall_us())
+	    number + LATE_US < (uint64_t)clock_wall_us() && is_logged_change(name))
 		log_event(LOG_WARNING, "backend.change.skipped", LOG_U64("change", number),
 		          LOG_STR("why", "it arrived after later changes had been applied"));
 	atomic_store(&c->news_ms, clock_mono_ms());

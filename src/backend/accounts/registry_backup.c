@@ -216,7 +216,7 @@ static void add_expired_token(struct offering *o, struct registry_line line)
 	add_edited_record(o, line, record);
 }
 
-/* Whether LINE is an account whose login only the backup has. */
+/* Whether LINE is an account whose login only the backup has. One below the horizon does not come back. */
 static bool has_restored_login(struct store_view *v, struct registry_txn *t, const struct registry_line *line)
 {
 	char key[sizeof(LOGIN_RECORDS) + ACCOUNT_ID_LENGTH];
@@ -225,7 +225,8 @@ static bool has_restored_login(struct store_view *v, struct registry_txn *t, con
 	if (!bytes_starts(line->key, BYTES_LIT(ACCOUNT_RECORDS)) || line->value.n == 0)
 		return false;
 	(void)snprintf(key, sizeof(key), LOGIN_RECORDS "%.*s", BYTES_FMT(name_in(line->key)));
-	return registry_backup_find(v, bytes_of(key), &login) && login.value.n > 0 && is_newer(t, &login);
+	return registry_backup_find(v, bytes_of(key), &login) && login.value.n > 0 && is_newer(t, &login) &&
+	       !registry_horizon_covers(registry_horizon_in(t).version, &login);
 }
 
 /* Whether LINE is the site's id, and the registry does not know it. No daemon of the cluster that wrote the partition

@@ -96,6 +96,7 @@ def aged(site):
     for words in "user rename ann anna", "user rename dan daniel", "user delete daniel --purge", "user delete cleo", "user delete eve", "alias delete revoked":
         site.retry(*words.split())
     wait_until_held_by(site, "a has backups in a directory")
+    wait_for_rounds(site, 5)
     assert site.record(f"account/{ids['cleo']}")["state"] == "deleted"
     site.roost("backup", "--retire", backup, "--server", "backenda")
     wait_until_forgotten(site, ids["cleo"], ids["dan"], ids["eve"])
@@ -110,7 +111,8 @@ def test_the_others_keep_their_aliases_and_groups(site, aged):
     assert site.record("former-name/ann") == {"account": aged.ids["ann"]}
 
 
-def test_all_copies_and_journals_forget(site, aged):
+def test_all_copies_forget(site, aged):
+    assert "backend.change.skipped" not in site.b.text()
     wait_for(lambda: {status(d)["registry"]["records"] for d in (site.a, site.b, site.front)} == {len(rows(site, ""))}, "the copies are equal")
     site.b.stop()
     site.b.start()

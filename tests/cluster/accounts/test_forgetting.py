@@ -12,6 +12,7 @@ from mupdate import Mupdate
 from recovering import Site
 from registry import FORGETFUL, request, wait_for_copies
 from roost import free_port, metric, status, wait_for
+from wrong_clock import YEAR, Clock
 
 PATIENCE = 120
 
@@ -127,6 +128,30 @@ def test_a_daemon_that_is_down_holds_the_horizon(site, aged):
     wait_for_rounds(site, 4)
     assert rows(site, "alias/brief")
     site.front.start()
+    wait_until_forgotten(site)
+
+
+def test_a_clock_in_doubt_holds_the_horizon(site, aged):
+    program, clock = site.b.executable, Clock(site.b)
+    site.b.stop()
+    site.b.start()
+    site.b.executable = program
+    clock.set(YEAR)
+    wait_until_held_by(site, "b does not trust its clock")
+    clock.set(0)
+
+
+def test_the_last_backup_at_backup_url_holds_the_horizon(site, aged, tmp_path):
+    (tmp_path / "key").write_text("0123" * 16)
+    site.b.stop()
+    site.b.values.update(backup_url=tmp_path / "backups", archive_key_file=tmp_path / "key", backup_interval_s=0, backup_test_interval_s=0)
+    site.b.start()
+    site.registry().put("backup//run/backendb", {"success": int(time.time())})
+    site.registry().put("alias/brief", None)
+    wait_until_held_by(site, "b has backups at backup_url")
+    wait_for_rounds(site, 3)
+    assert rows(site, "alias/brief")
+    site.registry().put("backup//run/backendb", None)
     wait_until_forgotten(site)
 
 

@@ -383,7 +383,7 @@ void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 		return;
 	}
 	/* It would take the remaining log for complete, and might give old mail and rights to a name's new owner. */
-	if (line->count == 0 && s->has_joined && has_forgotten_changes()) {
+	if (line->count == 0 && s->server != NULL && has_forgotten_changes()) {
 		dir_answer(s, line->tag, "NO",
 		           "the cluster has forgotten deleted users, so this member must be upgraded");
 		return;

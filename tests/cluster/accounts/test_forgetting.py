@@ -202,7 +202,7 @@ def test_journals_are_pruned_and_a_site_that_is_rebuilt_from_them_waits(site, ag
     daemons = site.m.mupdate, site.a, site.b, site.front
     for daemon in daemons:
         daemon.stop()
-        shutil.rmtree(*glob.glob(daemon.values["configdirectory"] + "/registry-*"))
+        shutil.rmtree(*glob.glob(daemon.values["configdirectory"] + "/registry-*/"))
     site.m.mupdate.values["registry_keep_s"] = 8
     rebuilt = time.time()
     for daemon in daemons:
@@ -235,7 +235,8 @@ def test_an_old_disk_cannot_repeat_a_forgotten_move(site, aged):
 
 
 def test_a_member_of_an_earlier_release_does_not_become_current(site, aged):
-    with contextlib.closing(old_member(site)) as c:
+    with contextlib.closing(Mupdate(site.m, "backendb", "old")) as c:
         c.ok("XREGFOLLOW")
         assert "must be upgraded" in c.do("XREGSYNCED")[1]
+    with contextlib.closing(old_member(site)):
         wait_until_held_by(site, "old has not answered")

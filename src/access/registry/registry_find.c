@@ -69,7 +69,7 @@ void registry_find_sorted(struct registry_txn *t, const struct registry_query *q
 	bool continues = true;
 
 	if (!find_in_index(t, q, keep_for_sorting, &s))
-		registry_list(t, q->kind, BYTES_NONE, after, fn, arg);
+		registry_list_all(t, q->kind, BYTES_NONE, after, fn, arg);
 	if (s.count > 1)
 		qsort(s.at, s.count, sizeof(*s.at), order_bytes);
 	for (size_t i = 0; continues && i < s.count; i++) {

@@ -143,9 +143,7 @@ static bool collect_domain_records(void *arg, struct registry_txn *t, struct fau
 	l->count = 0;
 	if (l->choose == choose_foreign_alias)
 		query.label = BYTES_LIT(LABEL_INDIRECT_ALIASES);
-	if (l->choose == choose_unpurged_user)
-		registry_list_all(t, l->kind, BYTES_NONE, BYTES_NONE, collect_domain_record, l);
-	else if (bytes_has_word(BYTES_LIT(ACCOUNT_RECORDS " " ALIAS_RECORDS " " GROUP_RECORDS), bytes_of(l->kind)))
+	if (bytes_has_word(BYTES_LIT(ACCOUNT_RECORDS " " ALIAS_RECORDS " " GROUP_RECORDS), bytes_of(l->kind)))
 		registry_find_sorted(t, &query, BYTES_NONE, collect_domain_record, l);
 	else
 		registry_list(t, l->kind, BYTES_NONE, BYTES_NONE, collect_domain_record, l);

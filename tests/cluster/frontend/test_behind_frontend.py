@@ -31,7 +31,7 @@ class ChoosyRelay(Relay):
 @pytest.fixture(scope="module")
 def cluster():
     m = AliasSite(users=["fred"], backends={"backenda": ["backenda1"]}, limits=SETTINGS, sieve=True).open({"fred": "backenda"}, **SETTINGS)
-    m.roost("domain", "create", "example.org")
+    wait_for(lambda: m.registry.get("domain/example.org"), "the master has recorded the domain of fred")
     yield m
     m.stop()
 

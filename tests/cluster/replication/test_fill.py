@@ -79,6 +79,7 @@ def test_a_filling_member_is_no_complete_copy_and_resumes():
         s.replace()
         wait_for(s.holds_new_mail, "commits wait for it")
         assert s.in_sync() == {s.first.name}
+        assert Path(s.new.values["partition-default"], "floor").read_text() == "filling\n", "earlier releases accept any number"
         shown = roost("status", s.first, status=None)
         assert "has all new mail, but still lacks old mail" in shown and re.search(r"copy, filling: \d+%", shown), shown
         assert "\nroost_filling 1\n" in http(f"127.0.0.1:{s.new.admin}", "/metrics")[1]

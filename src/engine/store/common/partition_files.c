@@ -38,6 +38,10 @@ bool store_write_file(const char *dir, const char *name, struct buffer *content,
 	return ok;
 }
 
+/* The text for UINT64_MAX, which marks a partition without its old mail (store_fill.h). Earlier releases refuse to open
+ * it. With a number, they would enter the in-sync set as a complete copy. */
+#define FILLING_LSN_TEXT "filling\n"
+
 bool store_read_lsn(const char *dir, const char *name, lsn_t *lsn_r, struct fault *why)
 {
 	char *path = must_printf("%s/%s", dir, name);
@@ -49,7 +53,9 @@ bool store_read_lsn(const char *dir, const char *name, lsn_t *lsn_r, struct faul
 	*lsn_r = 0;
 	if (file_read_all(path, 64, &is, &no, why)) {
 		text = buffer_bytes(&is);
-		ok = (text.n > 0 && text.p[text.n - 1] == '\n' &&
+		*lsn_r = bytes_equal_str(text, FILLING_LSN_TEXT) ? UINT64_MAX : 0;
+		ok = *lsn_r != 0 ||
+		     (text.n > 0 && text.p[text.n - 1] == '\n' &&
 		      bytes_to_u64(bytes_sub(text, 0, text.n - 1), UINT64_MAX, lsn_r)) ||
 		     fault_set(why, FAULT_OPERATOR,
 		               "%s: damaged; remove this partition's directory, so that it is copied again", path);
@@ -65,7 +71,10 @@ bool store_write_lsn(const char *dir, const char *name, lsn_t lsn, struct fault 
 {
 	struct buffer text = { 0 };
 
-	buffer_addf(&text, "%llu\n", (unsigned long long)lsn);
+	if (lsn == UINT64_MAX)
+		buffer_add(&text, BYTES_LIT(FILLING_LSN_TEXT));
+	else
+		buffer_addf(&text, "%llu\n", (unsigned long long)lsn);
 	return store_write_file(dir, name, &text, why);
 }
 

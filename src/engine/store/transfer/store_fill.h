@@ -10,8 +10,7 @@
 struct pack_target;
 struct store;
 
-/* The store_first_complete_lsn() of such a partition. No journal reaches it, so earlier releases take no term either.
- */
+/* The store_first_complete_lsn() of such a partition. No journal reaches it, so the member accepts no term. */
 #define STORE_FILLING UINT64_MAX
 #define STORE_FILL_DIR "filling"
 

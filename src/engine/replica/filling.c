@@ -20,6 +20,11 @@ bool replica_is_filling(const struct replica *r, size_t peer)
 	return r->peers[peer].is_welcomed && r->peers[peer].is_filling;
 }
 
+bool replica_waits_for(const struct replica *r, size_t peer)
+{
+	return (r->in_sync & MEMBER_BIT(peer)) != 0 || r->peers[peer].is_awaited;
+}
+
 bool replica_holds_new_mail(const struct replica *r, size_t peer)
 {
 	return r->peers[peer].is_awaited && r->peers[peer].acked >= r->committed;

@@ -172,10 +172,12 @@ static void note_progress(struct replica *r)
 	}
 }
 
-/* The wait outlasts the filling until the member is in the set, so that no entry in between has only one copy. */
+/* The wait outlasts the filling until the member is in the set, so that no entry in between has only one copy. A set of
+ * two needs no such wait, and a slow new member would delay it for hours. */
 static void await_filling(struct replica *r)
 {
-	const member_set_t exempt = r->in_sync | barred_members(r);
+	const member_set_t exempt = __builtin_popcount(r->in_sync) > 1 ? ~(member_set_t)0
+	                                                               : r->in_sync | barred_members(r);
 
 	for (size_t i = 0; i < r->o.count && !r->o.is_async; i++) {
 		struct replica_peer *p = &r->peers[i];

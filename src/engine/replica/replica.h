@@ -218,6 +218,8 @@ bool replica_follows_begun_term(const struct replica *r);
  * although it is not in the set. */
 bool replica_is_filling(const struct replica *r, size_t peer);
 bool replica_holds_new_mail(const struct replica *r, size_t peer);
+/* A master: whether commits wait for PEER, in the set or outside it. */
+bool replica_waits_for(const struct replica *r, size_t peer);
 /* Durable on PEER as far as known (self: here). */
 uint64_t replica_acked(const struct replica *r, size_t peer);
 /* A follower: whether it has entries that may have been acknowledged and that its master lacks. It is not in sync until

@@ -131,6 +131,8 @@ def test_a_copy_of_old_mail_is_salvaged_when_that_mail_has_arrived():
         s.begin()
         other = s.members["backenda2"]
         s.replace()
+        s.dumps_equal()
+        assert s.holds_new_mail() is False, "two copies are enough"
         other.stop()
         s.wait_out(other)
         wait_for(s.holds_new_mail, "commits wait for it")

@@ -167,7 +167,7 @@ void entry_stream_pump(struct link *l)
 	struct writer *w = l->writer;
 	struct member_partition *p = w->partition;
 	const lsn_t first = turn_first_lsn(p);
-	bool is_waited_for = (replica_in_sync(w->core) >> l->peer & 1) != 0 || replica_holds_new_mail(w->core, l->peer);
+	bool is_waited_for = replica_waits_for(w->core, l->peer);
 
 	if (w->is_closed || !l->is_streaming || l->is_dead || l->reading != NULL ||
 	    conn_pending(l->conn) >= CONN_OUTPUT_HIGH || entry_repair_is_asking(p, p->unsendable.requested[l->peer]))

@@ -291,7 +291,10 @@ static void send_message(struct snapshot_sending *s, struct peer_message *msg)
 	msg->copy.left = s->progress.left;
 	msg->copy.total = s->total;
 	s->said_ms = clock_mono_ms();
-	link_send(s->link, msg);
+	if (msg->type == MESSAGE_PACK && msg->raw.n > 0)
+		link_send_held(s->link, msg, &s->raw);
+	else
+		link_send(s->link, msg);
 }
 
 static void send_offer(struct snapshot_sending *s)

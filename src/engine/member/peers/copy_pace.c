@@ -6,7 +6,7 @@
 #include "order.h"
 
 #define PACE_MS 1000000ull
-#define PACE_BURST_NS (100 * PACE_MS)  /* how far copying may be ahead of its rate */
+#define PACE_BURST_NS (20 * PACE_MS)   /* how far copying may be ahead of its rate */
 #define PACE_PERIOD_NS (100 * PACE_MS) /* for measuring the speed, and between two reductions */
 #define PACE_SETTLE_NS (30 * PACE_MS)  /* for which a copied piece may still delay commits */
 #define PACE_PAUSE_NS (200 * PACE_MS)

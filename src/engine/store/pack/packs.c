@@ -94,7 +94,9 @@ static bool adopt_pack(const struct packs *p, struct kv_txn *t, uint64_t pack, s
 	if (ok && (fd < 0 || !pack_read_contents(fd, path, &contents, why)))
 		log_unreadable_pack(path, why);
 	for (struct bytes rest = buffer_bytes(&contents); pack_next_extent(&rest, &e); extent_fini(&e)) {
-		if (e.pack == pack && e.stream != PACK_SUMMARIES && !extent_is_erased(fd, p->dir, &e))
+		/* Nothing is erased in a pack that has just arrived, and the test costs a read for each extent. */
+		if (e.pack == pack && e.stream != PACK_SUMMARIES &&
+		    (p->are_awaited || !extent_is_erased(fd, p->dir, &e)))
 			adopt_extent(t, &e);
 	}
 	catalog_put_number(t, packs_counter(false), pack + 1);

@@ -16,7 +16,8 @@
 #include "pack_file.h"
 #include "partition_files.h"
 
-#define WRITTEN_TOGETHER (1u << 20)
+#define WRITTEN_TOGETHER (256u << 10)
+#define MAX_UNWRITTEN (2u << 20)
 
 struct staged_pack {
 	uint64_t number, id;
@@ -146,7 +147,7 @@ static bool check_arrived(const struct pack_target *t, struct fault *why)
 static bool complete_pack(struct pack_target *t, struct fault *why)
 {
 	char *path = staged_path(t, t->arriving);
-	bool ok = file_datasync(t->fd, t->part, why) && check_arrived(t, why) &&
+	bool ok = check_arrived(t, why) && file_datasync(t->fd, t->part, why) &&
 	          (rename(t->part, path) == 0 ||
 	           fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot be created", path));
 
@@ -157,13 +158,18 @@ static bool complete_pack(struct pack_target *t, struct fault *why)
 	return ok;
 }
 
-/* Keep the disk busy while more arrives. One large sync at the end would also hold up the journal's syncs. */
-static void write_behind(const struct pack_target *t, uint64_t offset)
+/* Keep the disk busy, and its queue short, because the journal's syncs wait in it too. An error that the wait returns
+ * is not reported again by the final sync. */
+static bool write_behind(const struct pack_target *t, uint64_t offset, struct fault *why)
 {
 	const uint64_t from = offset - offset % WRITTEN_TOGETHER, to = t->end - t->end % WRITTEN_TOGETHER;
 
-	if (to > from)
-		(void)sync_file_range(t->fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
+	if (to == from)
+		return true;
+	(void)sync_file_range(t->fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
+	return from <= MAX_UNWRITTEN ||
+	       sync_file_range(t->fd, 0, (off_t)(from - MAX_UNWRITTEN), SYNC_FILE_RANGE_WAIT_BEFORE) == 0 ||
+	       errno == ENOSYS || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot write", t->part);
 }
 
 static bool write_pack_piece(struct pack_target *t, const struct pack_piece *piece, struct bytes data,
@@ -176,10 +182,8 @@ static bool write_pack_piece(struct pack_target *t, const struct pack_piece *pie
 	    piece->offset != t->end || (piece->size != 0 && piece->size != piece->offset + data.n))
 		return refuse_piece(t, piece, why);
 	t->end = piece->offset + data.n;
-	if (!file_pwritev(t->fd, &v, 1, (off_t)piece->offset, t->part, &written, why))
-		return false;
-	write_behind(t, piece->offset);
-	return piece->size == 0 || complete_pack(t, why);
+	return file_pwritev(t->fd, &v, 1, (off_t)piece->offset, t->part, &written, why) &&
+	       write_behind(t, piece->offset, why) && (piece->size == 0 || complete_pack(t, why));
 }
 
 bool pack_target_add(struct pack_target *t, const struct pack_piece *piece, struct bytes data, struct fault *why)

@@ -1,15 +1,15 @@
 """A new member holds new mail while its old packs follow, and cannot take over before it is complete."""
 import re
 import shutil
-import signal
 from pathlib import Path
 
 import pytest
 
 from packed_mail import ATTACHMENT, message, packs
-from roost import http, wait_for
+from roost import http, reload, wait_for
 from server import Server
-from tools import roost
+from tools import roost, tool
+from traces import Secret, traces
 
 
 class Site(Server):
@@ -19,11 +19,14 @@ class Site(Server):
         super().__init__(count, {"journal_segment_size": "128K", "copy_rate": "8K", **limits})
         self.new, self.mail, self.count = list(self.members.values())[-1], [], 0
 
-    def begin(self):
+    def begin(self, bobs_mail=None):
         super().begin(*self.members.values())
         self.wait_in_sync(len(self.members))
         if self.master() is not self.first:
             self.hand_over(self.first)
+        if bobs_mail:
+            with self.imap("bob") as c:
+                assert c.append("INBOX", None, None, bobs_mail)[0] == "OK"
         for _ in range(3):
             self.add(20)
             self.add(1, ATTACHMENT + bytes([self.count]))
@@ -59,10 +62,7 @@ class Site(Server):
 
     def finish(self):
         """Let the filling end, and make the new member the only one."""
-        master = self.master()
-        master.values["copy_rate"] = 0
-        master.write()
-        master.process.send_signal(signal.SIGHUP)
+        reload(self.master(), copy_rate=0)
         self.wait_in_sync(len(self.alive()))
         self.dumps_equal()
         assert not self.staged()
@@ -113,6 +113,40 @@ def test_old_mail_changes_meanwhile(limits):
         s.finish()
         roost("compact", s.new)
         assert (s.read(), s.read("Kept")) == (s.mail, kept)
+
+
+def test_a_purge_reaches_the_packs_that_have_arrived():
+    secret = Secret("staged")
+    with Site() as s:
+        s.begin(secret.message)
+        s.replace()
+        wait_for(lambda: traces(s.new, secret.needles), "the message has arrived", 60, pause=1)
+        assert tool(s, "delete", "bob", "--purge")[0] == 0
+        purge = wait_for(lambda: s.status(s.first).get("purge_requested"), "the purge is journaled")
+        s.dumps_equal()
+        assert s.staged() and s.status(s.new)["purge_erased"] != purge
+        reload(s.first, copy_rate=0)
+        for member in s.alive():
+            wait_for(lambda m=member: s.status(m)["purge_erased"] >= purge, "it has erased", 60, pause=1)
+            assert not traces(member, secret.needles)
+        s.finish()
+
+
+def test_the_disk_fills_during_the_transfer(small_disk):
+    disk = small_disk("64m")
+    with Site() as s:
+        s.new.values["partition-default"] = f"{disk}/mail"
+        s.begin()
+        s.replace()
+        wait_for(s.holds_new_mail, "commits wait for it")
+        for event in "driver.fill.failed", "driver.follow.refused":
+            s.expect_event(event)
+        disk.fill()
+        wait_for(lambda: "cannot store old mail" in roost("status", s.first, status=None), "the status names it", 60, pause=1)
+        s.add(6, ATTACHMENT)
+        assert s.in_sync() == {s.first.name} and not s.holds_new_mail()
+        disk.resize("128m")
+        s.finish()
 
 
 def test_the_next_master_has_not_packed_the_old_mail():

@@ -9,6 +9,7 @@
 #include "file.h"
 #include "pack_copy.h"
 #include "partition_files.h"
+#include "store_room.h"
 #include "transfer_private.h"
 
 bool store_is_filling(const struct store *s)
@@ -41,6 +42,9 @@ static bool remove_fill_dir(const struct store *s, struct fault *why)
 bool store_fill_open(struct store *s, struct fault *why)
 {
 	s->packs->are_awaited = store_is_filling(s) && !file_exists_in(s->journal.dir, PACKS_DIR);
+	/* The packs may fill the disk before the first new message has reserved this room. */
+	if (store_is_filling(s))
+		(void)store_hold_index_room(s, NULL);
 	return store_is_filling(s) || remove_fill_dir(s, why);
 }
 

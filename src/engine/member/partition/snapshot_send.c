@@ -45,6 +45,7 @@
 #define RETRY_MS 3000
 #define STALL_MS 60000
 #define FILL_MAX_LAG 1024 /* entries */
+#define LARGE_PACK_PIECE (1u << 20)
 /* Jobs at once, of those who went away among them: a member that says HELLO again and again makes no more. */
 #define JOBS_MAX (2u * REPLICA_MEMBERS_MAX)
 /* Percent of the disk that must be free for anything to be held for others. */
@@ -81,6 +82,7 @@ struct snapshot_sending {
 	struct number_set damaged; /* the packs that are beyond repair */
 	lsn_t awaited;             /* a damaged entry that is being repaired; 0: none */
 	struct send_window window;
+	bool was_paced; /* the rate has delayed the next piece */
 	uint64_t said_ms, heard_ms, not_before_ms;
 	uint64_t arrived; /* that have arrived there, at the last look */
 	struct progress progress;
@@ -93,6 +95,7 @@ struct snapshot_sending {
 	bool omits_packs;
 	struct pack_source *packs; /* NULL: not opened yet, or all are sent */
 	struct pack_piece piece;
+	size_t piece_max;
 	uint64_t total, left;
 	bool is_ok;
 	struct fault why;
@@ -228,7 +231,7 @@ static bool read_pack(struct snapshot_sending *s)
 	if (s->packs == NULL)
 		return false;
 	pack_source_accept_damage(s->packs, &s->damaged, NULL);
-	if (!pack_source_next(s->packs, STREAM_PIECE, &s->piece, &s->raw, &s->why))
+	if (!pack_source_next(s->packs, s->piece_max, &s->piece, &s->raw, &s->why))
 		return false;
 	s->raw_next = 0;
 	if (s->piece.number == 0)
@@ -478,6 +481,19 @@ static enum send_job next_job(const struct snapshot_sending *s)
 	return s->next > s->lsn && !s->may_omit_packs ? JOB_PACK : JOB_BODIES;
 }
 
+/* Each piece changes threads twice at each end, which limits a fast copy. Small pieces delay commits less, so they are
+ * used when the rate or the line is the limit. */
+static void read_next_piece(struct snapshot_sending *s)
+{
+	const bool is_fast = s->is_fill && !s->was_paced && s->window.extra == SEND_WINDOW_COUNT;
+
+	s->was_paced = !copy_rate_allows(s->partition->writer);
+	if (s->was_paced)
+		return;
+	s->piece_max = is_fast ? LARGE_PACK_PIECE : STREAM_PIECE;
+	start_job(s, next_job(s));
+}
+
 /* The entries that a filling member lacks come before its packs. */
 static bool is_catching_up(const struct link *l)
 {
@@ -499,8 +515,8 @@ void snapshot_send_more(struct link *l)
 		if (clock_mono_ms() >= s->not_before_ms && pack_repair_is_exhausted(s->partition, &s->damaged))
 			start_job(s, s->is_fill ? JOB_FILL : JOB_OPEN);
 	} else if (s->is_accepted && !s->is_all_sent && send_window_has_room(&s->window) && !is_catching_up(l) &&
-	           conn_pending(l->conn) < CONN_OUTPUT_HIGH && copy_rate_allows(w)) {
-		start_job(s, next_job(s));
+	           conn_pending(l->conn) < CONN_OUTPUT_HIGH) {
+		read_next_piece(s);
 	}
 }
 

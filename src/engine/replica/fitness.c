@@ -101,7 +101,8 @@ static uint32_t blamed_network_delay(const struct fitness *f, const struct fitne
 	}
 	if (suspect == f->self)
 		return replicas > 1 ? least_ms : 0;
-	return replicas == 1 || punctual > 0 ? network_delay(f, x, suspect) : 0;
+	/* A member outside the set may be catching up, which saturates its connection. */
+	return set_has(x->in_sync, suspect) && (replicas == 1 || punctual > 0) ? network_delay(f, x, suspect) : 0;
 }
 
 static bool has_sound_timings(const struct fitness *f, const struct fitness_facts *x, size_t i)
@@ -142,15 +143,17 @@ static enum slow_cause find_cause(const struct fitness *f, const struct fitness_
 	return has_pauses ? SLOW_PAUSES : *ms_r > 0 ? SLOW_NETWORK : SLOW_NONE;
 }
 
-/* A member outside the set may be catching up, which keeps its disk and its network busy. It gets no new verdict. */
+/* A follower outside the set is judged too. Commits may wait for it while it fills, and if its disk is slow, it cannot
+ * enter a busy set without help. */
 static void update_verdict(struct fitness *f, const struct fitness_facts *x, size_t i)
 {
 	struct fitness_member *m = &f->members[i];
+	const bool is_judged = set_has(x->in_sync | x->present, i) && has_fresh_report(f, x, i);
+	const uint64_t evidence_ms = m->reported_ms != 0 ? m->reported_ms : f->followed_ms;
 	uint32_t ms = 0;
-	const enum slow_cause cause = is_comparable(f, x, i) ? find_cause(f, x, i, &ms) : SLOW_NONE;
+	const enum slow_cause cause = is_judged ? find_cause(f, x, i, &ms) : SLOW_NONE;
 
-	if (cause != SLOW_NONE || has_sound_timings(f, x, i) ||
-	    (m->reported_ms != 0 && x->now_ms >= m->reported_ms + VERDICT_UNSUPPORTED_MS)) {
+	if (cause != SLOW_NONE || has_sound_timings(f, x, i) || x->now_ms >= evidence_ms + VERDICT_UNSUPPORTED_MS) {
 		m->record.cause = cause;
 		m->record.delay_ms = ms;
 	}
@@ -313,8 +316,10 @@ struct fitness_advice fitness_judge(struct fitness *f, const struct fitness_fact
 		}
 	}
 	f->in_sync = facts->in_sync;
-	if (!facts->is_master)
+	if (!facts->is_master) {
+		f->followed_ms = facts->now_ms;
 		return (struct fitness_advice){ .successor = -1 };
+	}
 	f->wants_probes = lacks_disk_timings(f, facts);
 	return (struct fitness_advice){ members_to_avoid(f, facts), slow_members(f), choose_successor(f, facts) };
 }

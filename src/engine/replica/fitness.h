@@ -49,6 +49,7 @@ struct fitness {
 
 	struct fitness_member members[REPLICA_MEMBERS_MAX];
 	uint64_t now_ms;
+	uint64_t followed_ms; /* when this member was last a follower */
 	member_set_t in_sync;
 	bool wants_probes;         /* the master needs fresh timings of all disks */
 	uint32_t hand_overs;       /* recent ones because of slowness, by any master */

@@ -34,6 +34,8 @@ static const char *slow_member_effect(const struct health_server *s, const struc
 		return "it is still the master";
 	if (bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name)))
 		return "it is still in the in-sync set";
+	if (s->serving != NULL && health_holds_new_mail(s->serving->page, m->name))
+		return "changes still wait for it";
 	return strchr(s->in_sync, ' ') != NULL ? "changes do not wait for it"
 	                                       : "changes do not wait for it, and have no second copy";
 }

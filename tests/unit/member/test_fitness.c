@@ -176,6 +176,33 @@ static void distance_and_single_stalls_are_not_slowness(void **state)
 	assert_int_equal(hand_overs, 0);
 }
 
+static void a_follower_outside_the_set_is_judged_but_not_for_its_network(void **state)
+{
+	start(3, 2);
+	run(1);
+	hosts[1].is.answer_ms = hosts[2].is.sync_ms = 500;
+	for (unsigned second = 0; second < 20; second++) {
+		facts.in_sync = A;
+		run(1);
+	}
+	assert_int_equal(record_of(1)->cause, SLOW_NONE);
+	assert_int_equal(record_of(2)->cause, SLOW_DISK);
+	assert_int_equal(facts.in_sync, A | B);
+}
+
+static void an_inherited_verdict_expires_without_timings(void **state)
+{
+	start(3, 2);
+	hosts[2].is.sync_ms = 500;
+	run(100);
+	hosts[2].is = (struct condition){ .is_old = true };
+	master = 1;
+	run(50);
+	assert_int_equal(facts.in_sync, A | B);
+	run(20);
+	assert_int_equal(facts.in_sync, A | B | C);
+}
+
 static void slowness_that_follows_the_master_moves_it_ever_more_rarely(void **state)
 {
 	start(2, 2);
@@ -262,6 +289,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_condition_has_its_consequence_and_ends),
 		cmocka_unit_test(distance_and_single_stalls_are_not_slowness),
+		cmocka_unit_test(a_follower_outside_the_set_is_judged_but_not_for_its_network),
+		cmocka_unit_test(an_inherited_verdict_expires_without_timings),
 		cmocka_unit_test(slowness_that_follows_the_master_moves_it_ever_more_rarely),
 		cmocka_unit_test(a_flapping_member_waits_longer_each_time_until_it_is_forgiven),
 		cmocka_unit_test(restarts_are_not_flapping),

@@ -226,7 +226,9 @@ void member_fitness_review(struct local_member *m)
 	if (is_master != f->facts.is_master || replica_in_sync(core) != f->facts.in_sync ||
 	    replica_present(core) != f->facts.present || (is_departing && atomic_load(&f->kept_out) != 0))
 		judge_fitness(m);
-	if (f->relief_until_ms != 0 && (gather_fitness_facts(m).successors >> f->successor & 1) != 0)
+	/* A core that is handing over does not drop a lost member. */
+	if (f->relief_until_ms != 0 && (f->facts.in_sync & ~f->facts.present) == 0 &&
+	    (gather_fitness_facts(m).successors >> f->successor & 1) != 0)
 		member_term_hand_over(m, f->successor);
 }
 

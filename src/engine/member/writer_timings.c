@@ -63,8 +63,10 @@ static struct timing_summary summarize_syncs(const struct writer *w, uint64_t no
 void writer_timings_note_timer(struct writer *w, uint64_t due_ms)
 {
 	const uint64_t now_ms = clock_mono_ms();
+	/* A timer may still be overdue when a round ends, and one pause must not count in two rounds. */
+	const uint64_t since_ms = due_ms > w->timings.round_ms ? due_ms : w->timings.round_ms;
 
-	timing_add(&w->timings.loop, now_ms > due_ms ? now_ms - due_ms : 0);
+	timing_add(&w->timings.loop, now_ms > since_ms ? now_ms - since_ms : 0);
 }
 
 void writer_timings_advance(struct writer *w)

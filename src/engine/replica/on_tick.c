@@ -85,13 +85,14 @@ static member_set_t barred_members(const struct replica *r)
 static bool is_slow_member_awaited(const struct replica *r)
 {
 	const member_set_t wanted = r->avoidance.slow & ~r->in_sync & ~barred_members(r);
+	/* Otherwise an asynchronous master would wait again for the member that is_waited_for() has just dropped. */
+	const uint64_t limit_ms = (r->o.is_async ? STALL_LEASES : RECALL_LEASES) * r->o.lease_ms;
 
 	for (size_t i = 0; wanted != 0 && i < r->o.count; i++) {
 		const struct replica_peer *p = &r->peers[i];
 
 		if ((wanted & replica_present(r) & MEMBER_BIT(i)) != 0 && !p->is_leaving && !is_stalled(r, p) &&
-		    !p->is_filling && p->acked < r->committed &&
-		    r->now_ms < p->reached_ms + RECALL_LEASES * r->o.lease_ms)
+		    !p->is_filling && p->acked < r->committed && r->now_ms < p->reached_ms + limit_ms)
 			return true;
 	}
 	return false;

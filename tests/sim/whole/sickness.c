@@ -26,7 +26,6 @@ static void advance_for(uint64_t duration)
 		world_advance(until);
 }
 
-/* Even a pair loses such a replica at times: at the end of each segment, its loop waits for longer than a lease. */
 static void slow_down_disk(struct whole_member *m, bool can_leave)
 {
 	const uint64_t deadline = w.now + REACTION;
@@ -35,7 +34,7 @@ static void slow_down_disk(struct whole_member *m, bool can_leave)
 	m->disk.sync_takes = SICK_SYNC;
 	for (int seconds = 0; seconds < 3 && is_avoidable(m);) {
 		advance_for(SECOND);
-		seconds = directory_master() != m->self && !(can_leave && directory_in_sync(m->self)) ? seconds + 1 : 0;
+		seconds = directory_master() != m->self && directory_in_sync(m->self) != can_leave ? seconds + 1 : 0;
 		if (w.now > deadline)
 			problem("the server does not avoid the slow disk of %s", node_names[m->self]);
 	}

@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "core_events.h"
 #include "entry_stream.h"
+#include "follower.h"
 #include "log.h"
 #include "thread.h"
 #include "ticker.h"
@@ -206,6 +207,7 @@ static void flushed(void *arg)
 	if (w->is_closed)
 		return;
 	flusher_begin(p); /* what was appended meanwhile, on a follower */
+	follower_resume(p);
 	entry_stream_pump_all(w);
 	turn_run(p);
 }

@@ -9,6 +9,7 @@
 #include "cleanup.h"
 #include "core_events.h"
 #include "flusher.h"
+#include "link.h"
 #include "links.h"
 #include "log.h"
 #include "maintenance.h"
@@ -17,6 +18,9 @@
 #include "store_term.h"
 #include "writer.h"
 #include "writer_loads.h"
+
+/* With so many bytes deferred, the loop waits for the disk, and thereby stops reading. */
+#define DEFERRED_ENTRIES_MAX (8u << 20)
 
 struct follower {
 	lsn_t apply_to;   /* committed by the master */
@@ -47,9 +51,9 @@ static void report_followed(struct member_partition *p, lsn_t lsn)
 	core_event(p->writer, &ev);
 }
 
-/* Append one entry; false: the connection was dropped. */
-static bool append_one(struct member_partition *p, size_t peer, struct bytes raw, lsn_t lsn, epoch_t epoch,
-                       lsn_t *untold)
+/* Append one entry. BUSY: it has to follow a flush, and MAY_DEFER. FAILED: the connection was dropped. */
+static enum store_follow append_one(struct member_partition *p, size_t peer, struct bytes raw, lsn_t lsn, epoch_t epoch,
+                                    bool may_defer, lsn_t *untold)
 {
 	struct writer *w = p->writer;
 	struct fault why;
@@ -58,6 +62,8 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 
 	/* BUSY at most twice: what is being flushed, and what was appended since. */
 	while ((result = store_follow_append(p->store, raw, &why)) == STORE_FOLLOW_BUSY) {
+		if (may_defer)
+			return result;
 		if (*untold != 0)
 			report_followed(p, *untold);
 		*untold = 0;
@@ -65,9 +71,9 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 		flusher_wait(p);
 	}
 	if (result == STORE_FOLLOW_DUPLICATE)
-		return true;
+		return STORE_FOLLOW_OK;
 	if (result == STORE_FOLLOW_FAILED && w->has_given_up)
-		return false; /* that was told, and the connection is gone */
+		return STORE_FOLLOW_FAILED; /* that was told, and the connection is gone */
 	if (result != STORE_FOLLOW_OK) {
 		if (links_tell(w, peer, why.what, &times))
 			log_event(result == STORE_FOLLOW_GAP ? LOG_WARNING : LOG_ERROR, "driver.follow.refused",
@@ -76,7 +82,7 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 		if (result == STORE_FOLLOW_NO_SPACE)
 			full_replica_note_refusal(w);
 		links_disconnect(w, peer);
-		return false;
+		return STORE_FOLLOW_FAILED;
 	}
 	full_replica_note_progress(w);
 	/* The core must hear of the first entry of each epoch, and of the last of all. */
@@ -88,35 +94,82 @@ static bool append_one(struct member_partition *p, size_t peer, struct bytes raw
 	} else {
 		*untold = lsn;
 	}
-	return true;
+	return STORE_FOLLOW_OK;
 }
 
-void follower_append(struct member_partition *p, size_t peer, const struct peer_message *message)
+static void append_received(struct link *l, struct bytes raw, bool may_defer)
 {
-	struct writer *w = p->writer;
-	struct bytes raw = message->raw;
+	struct writer *w = l->writer;
+	struct member_partition *p = w->partition;
+	const size_t peer = l->peer;
 	lsn_t untold = 0;
 
 	while (raw.n > 0) {
 		lsn_t lsn;
 		epoch_t epoch;
 		uint64_t n;
+		enum store_follow result;
 
 		/* A master has entries of its own and earlier terms only. And an event is queued for each epoch: a real
 		 * stretch of a journal has few. */
-		if (!store_entry_peek(raw, &lsn, &epoch, &n) || n > raw.n || epoch > message->epoch ||
+		if (!store_entry_peek(raw, &lsn, &epoch, &n) || n > raw.n || epoch > l->entries_epoch ||
 		    core_is_crowded(w)) {
 			log_event(LOG_ERROR, "driver.follow.broken", LOG_STR("peer", w->peers[peer].name));
 			links_disconnect(w, peer);
 			break;
 		}
-		if (!append_one(p, peer, bytes_sub(raw, 0, (size_t)n), lsn, epoch, &untold))
+		result = append_one(p, peer, bytes_sub(raw, 0, (size_t)n), lsn, epoch, may_defer, &untold);
+		if (result == STORE_FOLLOW_BUSY)
+			buffer_add(&l->deferred, raw);
+		if (result != STORE_FOLLOW_OK)
 			break;
 		raw = bytes_from(raw, (size_t)n);
 	}
 	if (untold != 0)
 		report_followed(p, untold);
 	flusher_begin(p);
+}
+
+/* The end of a segment needs up to two flushes. A loop that waited for slow ones would miss its beacons. */
+static bool are_flushes_slow(const struct member_partition *p)
+{
+	const uint64_t limit_ms = config_number(p->writer->o->config, "lease_ms") / 10;
+
+	return flusher_busy_ms(p) >= limit_ms || timing_summarize(&p->writer->timings.syncs).last >= limit_ms;
+}
+
+void follower_append(struct member_partition *p, size_t peer, const struct peer_message *message)
+{
+	struct link *l = p->writer->peers[peer].link;
+	const bool has_room = l->deferred.n < DEFERRED_ENTRIES_MAX;
+	struct buffer entries;
+
+	l->entries_epoch = message->epoch;
+	if (l->deferred.n == 0) {
+		append_received(l, message->raw, are_flushes_slow(p));
+		return;
+	}
+	buffer_add(&l->deferred, message->raw);
+	if (has_room && flusher_is_busy(p))
+		return;
+	entries = l->deferred;
+	l->deferred = (struct buffer){ 0 };
+	append_received(l, buffer_bytes(&entries), has_room);
+	buffer_fini(&entries);
+}
+
+/* An empty message lets the core decide whether this member still accepts its master's entries. */
+void follower_resume(struct member_partition *p)
+{
+	struct writer *w = p->writer;
+	const int master = replica_master(w->core);
+	const struct link *l = master < 0 ? NULL : w->peers[master].link;
+	struct peer_message empty = { .type = MESSAGE_ENTRIES };
+
+	if (l == NULL || l->is_over || l->deferred.n == 0 || flusher_is_busy(p))
+		return;
+	empty.epoch = l->entries_epoch;
+	core_event(w, &(struct replica_event){ .type = EVENT_MESSAGE, .peer = l->peer, .message = &empty });
 }
 
 static void apply_more(void *arg)

@@ -12,6 +12,8 @@ void follower_free(struct member_partition *p);
 
 /* Append the entries that PEER sent in MESSAGE. */
 void follower_append(struct member_partition *p, size_t peer, const struct peer_message *message);
+/* A flush has ended: append the entries that had to wait for it. Outside the core. */
+void follower_resume(struct member_partition *p);
 /* Apply what is committed, up to LSN: a piece now, the rest in later turns of the loop. */
 void follower_apply(struct member_partition *p, lsn_t lsn);
 bool follower_is_applying(const struct member_partition *p);

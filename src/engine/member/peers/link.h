@@ -39,6 +39,10 @@ struct link {
 	lsn_t next;              /* to be sent */
 	struct reading *reading; /* on a pool thread; NULL: none */
 
+	/* follower.c */
+	struct buffer deferred; /* received entries that wait for a flush */
+	uint64_t entries_epoch; /* of the last ENTRIES */
+
 	struct snapshot_sending *sending; /* snapshot_send.c; NULL: none */
 	lsn_t oldest_snapshot;            /* full_replica.c: the peer wants none that is older */
 	bool is_trial;                    /* full_replica.c: a snapshot was asked for, and is not stored */

@@ -179,6 +179,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	end_snapshots(l);
 	index_forecast_free(&l->forecast);
 	buffer_fini(&l->call);
+	buffer_fini(&l->deferred);
 	free(l);
 	if (!is_roll_call && !w->is_closed && links->connect_to >= 0 && links->dialled == NULL &&
 	    w->peers[links->connect_to].link == NULL)

@@ -21,9 +21,9 @@ def attempt_select(front):
 
 @pytest.fixture(scope="module", autouse=True)
 def fred(m):
-    m.create_user("fred")
-    for server in m.servers:
-        m.pair(server)
+    m.pair("backendb")
+    with m.imap("admin", member=m.pair("backenda")[0]) as admin:
+        assert admin.create("user/fred")[0] == "OK"
 
 
 needs_scheduler = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler can cut these connections")

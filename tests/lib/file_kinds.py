@@ -16,8 +16,8 @@ class FileKind:
 
 
 def scratch_files(place):
-    """Locks, reserved space, the notes of a stop, and the trace, which is a log."""
-    return FileKind(f"{place}-scratch", place, r".*/(lock\.mdb|reserve|spare|\d+\.db-shm|\d+\.db-wal)|trace-\w+/\d|[\w-]+\.note", holds_data=False)
+    """Locks, reserved space, hints of offsets, the notes of a stop, and the trace, which is a log."""
+    return FileKind(f"{place}-scratch", place, r".*/(lock\.mdb|reserve|spare|\d+\.db-shm|\d+\.db-wal)|.*\.starts|.*/sync-probe|trace-\w+/\d|[\w-]+\.note", holds_data=False)
 
 
 KINDS = (

@@ -29,7 +29,7 @@ static bool mailbox_has_work(const struct survey_reader *r, mailbox_id_t id, uin
 		if ((*job)->has_work != NULL && (asked & ((*job)->visits_all ? ASK_OTHERS : ASK_URGENT)) != 0)
 			has = (*job)->has_work(r, &m, what);
 	}
-	return has;
+	return has || survey_reader_has_failed(r);
 }
 
 static mailbox_id_t surveyed_id(struct bytes key)
@@ -56,6 +56,7 @@ static mailbox_id_t next_of_all_mailboxes(const struct backend *b, struct store_
 	return 0;
 }
 
+/* A mailbox that cannot be judged is listed, so that it does not hide the work of those after it. */
 static bool pass_over_mailboxes(struct task *t, uint64_t pass, enum asked_jobs asked)
 {
 	struct survey_reader r;
@@ -71,9 +72,9 @@ static bool pass_over_mailboxes(struct task *t, uint64_t pass, enum asked_jobs a
 			                         : next_of_all_mailboxes(t->backend, r.view, id);
 			if (id != 0 && mailbox_has_work(&r, id, MAILBOX_UNSEEN, asked))
 				mailbox_walk_examine(id, MAILBOX_UNSEEN);
-		} while (id != 0 && clock_mono_ms() < until_ms);
-		if (!survey_reader_close(&r))
-			return fault_set(&t->why, FAULT_OPERATOR, "a mailbox or its account cannot be read");
+		} while (id != 0 && clock_mono_ms() < until_ms && !survey_reader_has_failed(&r));
+		if (!survey_reader_close(&r) && id == 0)
+			return fault_set(&t->why, FAULT_OPERATOR, "the mailboxes cannot be listed");
 	} while (id != 0 && task_sleep(t, PASS_PAUSE_MS));
 	return id == 0;
 }
@@ -90,7 +91,7 @@ static bool read_work_basis(struct task *t)
 			basis = basis * 31 + (*job)->work_basis(&r);
 	}
 	survey_set_basis(&surveyed_mailboxes, basis);
-	return survey_reader_close(&r);
+	return survey_reader_close(&r) || fault_set(&t->why, FAULT_OPERATOR, "the global scripts cannot be read");
 }
 
 static bool survey_mailboxes(struct task *t)

@@ -136,14 +136,14 @@ bool survey_reader_open(struct task *t, struct survey_reader *r)
 	return r->view != NULL;
 }
 
-static bool has_reader_failed(const struct survey_reader *r)
+bool survey_reader_has_failed(const struct survey_reader *r)
 {
 	return store_view_has_failed(r->view) || registry_has_failed(r->registry, NULL);
 }
 
 bool survey_reader_close(struct survey_reader *r)
 {
-	const bool ok = !has_reader_failed(r);
+	const bool ok = !survey_reader_has_failed(r);
 
 	store_view_close(&r->view);
 	registry_end(&r->registry);
@@ -175,7 +175,7 @@ bool survey_review(struct survey *s, struct task *t, survey_test_fn *has_work)
 	(void)pthread_mutex_unlock(&s->lock);
 	for (left = items.n; left > 0 && survey_reader_open(t, &r);) {
 		for (size_t i = 0; i < REVIEW_STEP_ITEMS && map_next(&items, &it, &key, &bits); i++, left--) {
-			if (!has_work(&r, key, (uint32_t)(uintptr_t)bits) && !has_reader_failed(&r))
+			if (!has_work(&r, key, (uint32_t)(uintptr_t)bits) && !survey_reader_has_failed(&r))
 				drop_item(s, key);
 		}
 		(void)survey_reader_close(&r); /* what could not be read stays listed */

@@ -48,6 +48,7 @@ struct survey_reader {
 };
 /* False: the index cannot be read now, or the daemon stops. */
 bool survey_reader_open(struct task *t, struct survey_reader *r);
+bool survey_reader_has_failed(const struct survey_reader *r);
 /* False: a read has failed. */
 bool survey_reader_close(struct survey_reader *r);
 

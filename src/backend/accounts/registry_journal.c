@@ -31,6 +31,7 @@
 #include "purge_records.h"
 #include "registry.h"
 #include "registry_backup.h"
+#include "registry_horizon.h"
 #include "registry_survey.h"
 #include "sent_counts.h"
 #include "share_records.h"
@@ -181,6 +182,9 @@ static void compare_line(struct journal_round *r, const struct registry_line *li
 	const bool is_stored = registry_backup_find(r->view, line->key, &stored), wanted = is_wanted(r, line->key);
 
 	if (is_stored ? stored.version > line->version || (stored.version == line->version && wanted) : !wanted)
+		return;
+	/* The journal may be pruned before this copy drops the tombstone, which no watcher learns. */
+	if (!is_stored && line->value.n == 0 && registry_horizon_covers(registry_horizon_in(r->t).version, line))
 		return;
 	r->differs = true;
 	if (r->is_trial)

@@ -58,7 +58,7 @@ static bool is_unconverted(const struct survey_reader *r, const struct mailbox *
 {
 	struct converted_mailbox k;
 	struct arena a = { 0 };
-	const bool is = plan_conversion(r->view, m->id, false, &a, &k);
+	const bool is = what != STORE_CHANGE_MESSAGES && plan_conversion(r->view, m->id, false, &a, &k);
 
 	arena_fini(&a);
 	return is;

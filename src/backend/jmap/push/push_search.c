@@ -54,6 +54,8 @@ static bool has_subscriptions(const struct survey_reader *r, const struct mailbo
 	struct attribute of;
 	bool has;
 
+	if (what == STORE_CHANGE_MESSAGES || !names_is_user_root(m->name) || names_is_deleted(m->name, NULL, NULL))
+		return false;
 	store_view_attributes(r->view, m->id, 0, BYTES_LIT(JMAP_RECORDS_USER PUSH_SUBSCRIPTIONS), &it);
 	has = view_attributes_next(&it, &of);
 	view_attributes_end(&it);

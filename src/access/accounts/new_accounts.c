@@ -8,14 +8,10 @@
 #include "alloc.h"
 #include "map.h"
 #include "registry.h"
-#include "registry_batch.h"
-
-#define PAGE_BYTES (64u << 10)
 
 struct new_accounts {
 	const char *server;
 	bool is_for_quotas;
-	bool knows_all; /* on the registry's thread: it has read all accounts, and has seen each change since */
 	void (*wake)(void *arg);
 	void *arg;
 	pthread_mutex_t lock; /* guards the rest */
@@ -26,12 +22,16 @@ struct new_accounts {
 	size_t taken; /* bytes of QUEUE */
 };
 
+static bool is_waiting_account(const struct new_accounts *n, const struct account *a)
+{
+	return (n->is_for_quotas ? a->state == ACCOUNT_ACTIVE && json_get_flag(a->record, "quota_due")
+	                         : a->state == ACCOUNT_NEW) &&
+	       bytes_equal_nocase_str(bytes_of(a->server), n->server);
+}
+
 bool new_accounts_find(const struct new_accounts *n, struct registry_txn *t, struct bytes id, struct account *account_r)
 {
-	return account_by_id(t, id, account_r) &&
-	       (n->is_for_quotas ? account_r->state == ACCOUNT_ACTIVE && json_get_flag(account_r->record, "quota_due")
-	                         : account_r->state == ACCOUNT_NEW) &&
-	       bytes_equal_nocase_str(bytes_of(account_r->server), n->server);
+	return account_by_id(t, id, account_r) && is_waiting_account(n, account_r);
 }
 
 /* Under the lock. Returns whether ID was in the set. */
@@ -64,57 +64,49 @@ void new_accounts_put_back(struct new_accounts *n, struct bytes id)
 	(void)add_id(n, id);
 }
 
-static void examine_lines(struct new_accounts *n, struct registry_txn *t, struct bytes batch)
+static void examine_changed_account(struct new_accounts *n, struct registry_txn *t, struct bytes id)
 {
 	const struct bytes mark = n->is_for_quotas ? BYTES_LIT("\"quota_due\"") : BYTES_LIT("\"new\"");
-	struct registry_line line;
+	struct buffer key = { 0 }, line = { 0 };
 	struct account account;
 
-	while (registry_batch_next(&batch, &line)) {
-		const struct bytes id = bytes_from(line.key, sizeof(ACCOUNT_RECORDS) - 1);
-
-		if (id.n == ACCOUNT_ID_LENGTH && bytes_search(line.value, mark) < line.value.n &&
-		    new_accounts_find(n, t, id, &account)) {
-			if (add_id(n, id))
-				n->wake(n->arg);
-			continue;
-		}
+	buffer_add_str(&key, ACCOUNT_RECORDS);
+	buffer_add(&key, id);
+	(void)registry_export_record(t, buffer_bytes(&key), &line);
+	if (bytes_search(buffer_bytes(&line), mark) < line.n && new_accounts_find(n, t, id, &account)) {
+		if (add_id(n, id))
+			n->wake(n->arg);
+	} else {
 		(void)pthread_mutex_lock(&n->lock);
 		(void)remove_id(n, id);
 		(void)pthread_mutex_unlock(&n->lock);
 	}
+	buffer_fini(&key);
+	buffer_fini(&line);
+}
+
+static bool examine_tagged_account(void *arg, struct bytes id, const json_t *record)
+{
+	struct new_accounts *n = arg;
+	struct account account;
+
+	account_from_record("", record, &account);
+	if (id.n == ACCOUNT_ID_LENGTH && is_waiting_account(n, &account) && add_id(n, id))
+		n->wake(n->arg);
+	return true;
 }
 
 static void on_account(void *arg, struct bytes id)
 {
-	struct buffer key = { 0 }, batch = { 0 };
 	struct new_accounts *n = arg;
-	bool has_more = id.n == 0 && !n->knows_all;
+	struct registry_txn *t = registry_read();
 
-	/* Another process may write a frontend's copy while this one is disconnected. */
-	if (has_more)
-		n->knows_all = n->server[0] != '\0';
-	if (id.n > 0) {
-		struct registry_txn *t = registry_read();
-
-		buffer_add_str(&key, ACCOUNT_RECORDS);
-		buffer_add(&key, id);
-		(void)registry_export_record(t, buffer_bytes(&key), &batch);
-		examine_lines(arg, t, buffer_bytes(&batch));
-		n->knows_all = n->knows_all && !registry_has_failed(t, NULL);
-		registry_end(&t);
-	}
-	while (has_more) {
-		struct registry_txn *t = registry_read();
-
-		buffer_clear(&batch);
-		has_more = registry_export(t, BYTES_LIT(ACCOUNT_RECORDS), buffer_bytes(&key), PAGE_BYTES, &batch, &key);
-		examine_lines(arg, t, buffer_bytes(&batch));
-		n->knows_all = n->knows_all && !registry_has_failed(t, NULL);
-		registry_end(&t);
-	}
-	buffer_fini(&key);
-	buffer_fini(&batch);
+	if (id.n == 0)
+		registry_list_tagged(t, ACCOUNT_RECORDS, bytes_of(n->is_for_quotas ? "quota_due" : "new"), BYTES_NONE,
+		                     examine_tagged_account, n);
+	else if (id.n == ACCOUNT_ID_LENGTH)
+		examine_changed_account(n, t, id);
+	registry_end(&t);
 }
 
 static struct new_accounts *watch_accounts(const char *server, bool is_for_quotas, void (*wake)(void *arg), void *arg)

@@ -25,6 +25,9 @@ static const struct tag_rule {
 	{ "shares/", "\"by\":" },      { "token/", "\"account\":" },
 };
 
+/* The same holds for these. An account has such a tag if it contains the string, as a value or as a member's name. */
+static const char *const account_tags[] = { "\"new\"", "\"quota_due\"" };
+
 struct shortcut {
 	uint8_t text[KV_KEY_MAX];
 	size_t length;
@@ -98,6 +101,16 @@ static void hash_tags(const struct tag_rule *rule, const struct registry_line *l
 	buffer_fini(&scratch);
 }
 
+static void hash_account_tags(struct bytes record, struct buffer *hashes)
+{
+	for (size_t i = 0; i < sizeof(account_tags) / sizeof(account_tags[0]); i++) {
+		const struct bytes quoted = bytes_of(account_tags[i]);
+
+		if (registry_raw_find(record, quoted) < record.n)
+			buffer_add_u64le(hashes, hash_tag(bytes_sub(quoted, 1, quoted.n - 2)));
+	}
+}
+
 static void set_tags(struct kv_txn *t, const struct registry_line *line, bool is_set)
 {
 	struct buffer hashes = { 0 };
@@ -108,6 +121,8 @@ static void set_tags(struct kv_txn *t, const struct registry_line *line, bool is
 		if (bytes_starts(line->key, bytes_of(tag_rules[i].kind)))
 			hash_tags(&tag_rules[i], line, &hashes);
 	}
+	if (bytes_starts(line->key, BYTES_LIT("account/")) && is_listed_line(line))
+		hash_account_tags(line->value, &hashes);
 	for (struct cursor c = cursor_of(buffer_bytes(&hashes)); cursor_u64le(&c, &hash);) {
 		if (hash != 0)
 			set_shortcut(t, tag_shortcut(&s, hash, line->key), is_set);

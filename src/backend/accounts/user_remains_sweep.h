@@ -7,8 +7,10 @@
 
 extern struct background_job remains_sweep;
 
-/* Search the partitions again after DELAY_MS, because a change was applied or an account was revived. Any thread. */
+/* Update the list of remains after DELAY_MS, because a change was applied or an account was revived. Any thread. */
 void remains_sweep_request(uint64_t delay_ms);
+/* Include the account ID in the next search. Any thread. */
+void remains_sweep_note_account(struct bytes id);
 /* Whether remains are being given back. No user may be renamed or deleted meanwhile, or the data could end up under a
  * free name. On the first shard's loop. */
 bool remains_sweep_is_returning(void);

@@ -108,8 +108,10 @@ static bool return_remains(struct call *c, json_t *response)
 		store_view_close(&v);
 		free(l.at);
 	}
-	if (is_pending)
+	if (is_pending) {
+		remains_sweep_note_account(bytes_of(c->head.user_id));
 		remains_sweep_request(0);
+	}
 	registry_set_flag(response, "pending", is_pending);
 	return true;
 }

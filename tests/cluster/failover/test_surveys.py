@@ -112,6 +112,20 @@ def test_hand_overs_and_starts_at_two_sizes(pair):
     assert not {name: reads for name, reads in per_user.items() if reads >= limits.get(name, 5)}
 
 
+def test_a_rename_does_not_read_the_remains_of_other_users(pair):
+    def cost_of_rename(old, new):
+        before = metric(pair.master, "roost_records_read_total")
+        roost("user", "rename", old, new, "-C", pair.config)
+        pair.settle()
+        return metric(pair.master, "roost_records_read_total") - before
+    pair.add_users("user", 41)
+    without = cost_of_rename("user40", "first")
+    for i in range(40):
+        roost("user", "delete", f"user{i}", "-C", pair.config)
+    pair.settle()
+    assert cost_of_rename("first", "second") < without + 6 * 40  # the polls vary by about 100
+
+
 def break_note(member):
     for note in Path(member.values["configdirectory"]).glob("*.note"):
         data = note.read_bytes()

@@ -1,4 +1,5 @@
-/* The watch distinguishes a loop that waits, as for a disk, from one that computes. */
+/* The watch distinguishes a loop that waits, as for a disk, from one that computes. A file is watched only
+ * if all its changes are reported. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +8,12 @@
 #include <cmocka.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "file_watch.h"
 #include "loop_watch.h"
 
 #define PATIENCE_MS 1000
@@ -100,11 +106,35 @@ static void a_loop_that_computes_for_longer_than_the_patience_does_not_hang(void
 	assert_int_equal(s.spins, 1);
 }
 
+static void end_file_watch(void *watch)
+{
+	file_watch_free(watch);
+	loop_stop(loop_current());
+}
+
+static void a_file_is_not_replaced_unnoticed(void **state)
+{
+	char top[] = "/dev/shm/roost-watch.XXXXXX";
+	struct loop *l = loop_new(NULL);
+	struct file_watch *w = file_watch_new(l, end_file_watch, &w);
+
+	assert_true(mkdtemp(top) != NULL && chdir(top) == 0);
+	assert_true(mkdir("dir", 0700) == 0 && mknod("dir/file", S_IFREG | 0600, 0) == 0 &&
+	            symlink("dir", "link") == 0);
+	assert_false(file_watch_add(w, "link/file", FILE_WATCH_CONTENT));
+	assert_true(file_watch_add(w, "dir/file", FILE_WATCH_CONTENT));
+	assert_int_equal(rename("dir", "old"), 0);
+	loop_run(l); /* until the change is reported */
+	loop_join(&l);
+	assert_true(unlink("link") == 0 && unlink("old/file") == 0 && rmdir("old") == 0 && rmdir(top) == 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_loop_that_waits_hangs),
 		cmocka_unit_test(a_loop_that_computes_for_longer_than_the_patience_does_not_hang),
+		cmocka_unit_test(a_file_is_not_replaced_unnoticed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 struct file_watch;
 
 enum file_watch_kind {
-	FILE_WATCH_CONTENT, /* a file is written, replaced or removed */
+	FILE_WATCH_CONTENT, /* a file is written, replaced or removed; refused if that might go unnoticed */
 	FILE_WATCH_ENTRIES, /* a directory gets a new entry */
 };
 

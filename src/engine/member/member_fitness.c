@@ -17,6 +17,7 @@
 #include "member_private.h"
 #include "member_term.h"
 #include "metric.h"
+#include "ticker.h"
 
 /* A process that gets this much processor time in each second is busy, not starved. */
 #define BUSY_MS_PER_S 250
@@ -226,6 +227,8 @@ void member_fitness_review(struct local_member *m)
 	if (is_master != f->facts.is_master || replica_in_sync(core) != f->facts.in_sync ||
 	    replica_present(core) != f->facts.present || (is_departing && atomic_load(&f->kept_out) != 0))
 		judge_fitness(m);
+	if (f->relief_until_ms != 0)
+		ticker_soon(m->writers[0]);
 	/* A core that is handing over does not drop a lost member. */
 	if (f->relief_until_ms != 0 && (f->facts.in_sync & ~f->facts.present) == 0 &&
 	    (gather_fitness_facts(m).successors >> f->successor & 1) != 0)

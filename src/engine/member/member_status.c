@@ -34,6 +34,7 @@
 
 #define STATUS_PATIENCE_MS 250
 #define STATUS_FALLBACK_MS 1000 /* between two refreshes that nobody has asked for, while the figures change */
+#define STATUS_ROUTINE_MS 4500  /* the same, while only commits change them */
 
 struct status {
 	struct store_stats stats; /* of the last look */
@@ -332,9 +333,12 @@ void member_status_follow_term(struct writer *w, bool begins_to_serve)
 void member_status_tick(struct writer *w)
 {
 	const struct status *s = w->status;
+	const bool is_routine = !ticker_is_awake(w) && replica_rests_until(w->core) != 0;
 
-	if ((s->refreshed_ms == 0 || clock_mono_ms() >= s->refreshed_ms + STATUS_FALLBACK_MS) &&
-	    (ticker_is_awake(w) || replica_rests_until(w->core) == 0 || s->stats.applied != replica_committed(w->core)))
+	if (is_routine && s->stats.applied == replica_committed(w->core))
+		return;
+	if (s->refreshed_ms == 0 ||
+	    clock_mono_ms() >= s->refreshed_ms + (is_routine ? STATUS_ROUTINE_MS : STATUS_FALLBACK_MS))
 		member_status_refresh(w);
 }
 

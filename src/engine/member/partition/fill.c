@@ -25,6 +25,7 @@
 #include "store_copy.h"
 #include "store_fill.h"
 #include "store_gap.h"
+#include "ticker.h"
 #include "writer.h"
 
 #define FILL_RETRY_MS 10000
@@ -291,6 +292,8 @@ void fill_tick(struct member_partition *p)
 	struct writer *w = p->writer;
 	struct fill *f = p->fill;
 
+	if (store_is_filling(p->store))
+		ticker_soon(w);
 	if (!store_is_filling(p->store) || f->is_working || w->is_stopping || clock_mono_ms() < f->retry_ms ||
 	    !replica_follows_begun_term(w->core))
 		return;

@@ -1,6 +1,7 @@
 /* Recent mail: it is found without a scan, packed while its segments stay, and each copy stands in for the other. */
 #include "pack_lib.h"
 
+#include "pack_reader.h"
 #include "store_index.h"
 #include "store_pack_repair.h"
 #include "store_pack_scan.h"
@@ -39,6 +40,40 @@ static struct store *open_packed(const char *name)
 	assert_int_not_equal(store_pack_of(s, last_packable(s)), 0);
 	assert_int_equal(store_first_lsn(s), 1);
 	return s;
+}
+
+static enum pack_result read_last_packed(struct store *s, bool may_wait)
+{
+	struct pack_reader r = { .packs = s->packs, .may_wait = true };
+	struct pack_key at = { PACK_MESSAGES, 0, store_applied_lsn(s) };
+	enum pack_result result;
+	struct bytes first;
+
+	assert_int_equal(pack_find_home(&r, at.key, &at.owner, NULL), PACK_OK);
+	assert_int_equal(pack_seek(&r, at, NULL), PACK_OK);
+	r.may_wait = may_wait;
+	result = pack_borrow(&r, 0, 1, &first, NULL);
+	pack_reader_fini(&r);
+	return result;
+}
+
+static void only_blocks_in_use_stay_cached(void **state)
+{
+	struct store *s = open_packed("cached");
+	struct pack_scan scan = { .store = s };
+
+	assert_int_equal(read_last_packed(s, true), PACK_OK);
+	for (int i = 0; i < 2; i++) {
+		store_shrink_pack_cache(UINT64_MAX);
+		assert_int_equal(read_last_packed(s, false), PACK_OK);
+	}
+	store_shrink_pack_cache(UINT64_MAX);
+	store_shrink_pack_cache(UINT64_MAX);
+	for (pack_scan_begin(&scan, store_pack_of(s, store_applied_lsn(s))); pack_scan_step(&scan);)
+		assert_false(scan.is_damaged);
+	pack_scan_fini(&scan);
+	assert_int_equal(read_last_packed(s, false), PACK_WOULD_WAIT);
+	store_close(&s);
 }
 
 static void drop_segments(struct store *s)
@@ -237,6 +272,7 @@ static void a_rebuilt_catalog_also_loses_what_is_taken_back(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_blocks_in_use_stay_cached),
 		cmocka_unit_test(only_wrong_or_missing_hints_cause_a_scan),
 		cmocka_unit_test(packing_waits_for_enough_mail_and_for_replicas),
 		cmocka_unit_test(a_steady_flow_is_packed_and_summarized_in_few_jobs),

@@ -27,6 +27,9 @@
 /* On a full disk somebody waits for it. */
 #define RETRY_FULL_MS 2000
 #define TRIM_MS 600000
+/* Unused blocks leave the cache so slowly that decompressing all of them again takes about 0.1% of a core. */
+#define CACHE_SHRINK_MS 4500
+#define CACHE_SHRINK_BYTES (4u << 20)
 /* A member that has left the in-sync set has this long to return before a lack of space costs it the entries it needs.
  */
 #define RETURN_MS 60000
@@ -58,6 +61,7 @@ struct maintenance {
 	bool wants_checkpoint;        /* as soon as may be */
 	uint64_t began_ns;
 	uint64_t trim_ms;          /* when the index's free pages are next counted */
+	uint64_t shrink_ms;        /* when the pack cache is next shrunk */
 	uint64_t not_before_ms[4]; /* of each job, after it failed; 0: its last run did not fail */
 	bool is_urgent;            /* space was low, and not all that can be freed has been freed yet */
 	lsn_t urgent_lsn;          /* the end of the closed segments when space was last low */
@@ -397,11 +401,22 @@ static void shorten_pauses(struct maintenance *t)
 	}
 }
 
+/* An operator who sets the cache's size wants it to stay full. */
+static void shrink_shared_cache(struct member_partition *p)
+{
+	if (p->writer->number != 0 || clock_mono_ms() < p->maintenance->shrink_ms)
+		return;
+	p->maintenance->shrink_ms = clock_mono_ms() + CACHE_SHRINK_MS;
+	if (!config_is_set(p->writer->o->config, "pack_cache"))
+		store_shrink_pack_cache(CACHE_SHRINK_BYTES);
+}
+
 void maintenance_tick(struct member_partition *p)
 {
 	struct maintenance *t = p->maintenance;
 	bool is_low = disk_space_is_low(p);
 
+	shrink_shared_cache(p);
 	note_positions(p);
 	store_note_replicated(p->store, replica_replicated(p->writer->core));
 	store_tidy_index(p->store, conversion_state(p) == CONVERSION_RUNNING);

@@ -196,7 +196,7 @@ static bool read_scanned_message(struct pack_scan *scan, struct pack_reader *r, 
 
 static void scan_messages(struct pack_scan *scan, const struct extent *e, const bool *is_intact)
 {
-	struct pack_reader r = { .packs = scan->store->packs, .may_wait = true };
+	struct pack_reader r = { .packs = scan->store->packs, .may_wait = true, .bypasses_cache = true };
 	struct fault why;
 
 	for (const struct extent_item *item = e->items; item < e->items + e->item_count; item++) {

@@ -17,6 +17,7 @@ static struct {
 	struct list order[CACHED_KINDS]; /* the least recently used first */
 	uint64_t bytes[CACHED_KINDS];    /* of files: their number */
 	uint64_t limit;
+	uint64_t round; /* counts the calls of pack_cache_shrink() */
 } pack_cache = { .lock = PTHREAD_MUTEX_INITIALIZER, .limit = PACK_CACHE_DEFAULT };
 
 static struct bytes map_key_of(const struct cached_key *key)
@@ -87,6 +88,28 @@ void pack_cache_set_limit(uint64_t bytes)
 	unlock_cache(&unused);
 }
 
+void pack_cache_shrink(uint64_t bytes)
+{
+	uint64_t dropped = 0;
+	struct list unused;
+
+	list_init(&unused);
+	lock_cache();
+	for (size_t kind = CACHED_MESSAGE_BLOCK; kind >= CACHED_SUMMARY_BLOCK; kind--) {
+		LIST_EACH(m, &pack_cache.order[kind])
+		{
+			struct cached *c = LIST_OBJECT(m, struct cached, order);
+
+			if (dropped >= bytes || c->round == pack_cache.round)
+				break;
+			dropped += c->bytes;
+			drop_cached(c, &unused);
+		}
+	}
+	pack_cache.round++;
+	unlock_cache(&unused);
+}
+
 struct cached *pack_cache_get(struct cached_key key)
 {
 	struct cached *c;
@@ -95,6 +118,7 @@ struct cached *pack_cache_get(struct cached_key key)
 	c = map_get(&pack_cache.entries, map_key_of(&key));
 	if (c != NULL) {
 		c->references++;
+		c->round = pack_cache.round;
 		list_remove(&c->order);
 		list_push(&pack_cache.order[key.kind], &c->order);
 	}
@@ -131,6 +155,7 @@ void pack_cache_add(struct cached *c)
 	if ((old = map_get(&pack_cache.entries, map_key_of(&c->key))) != NULL)
 		drop_cached(old, &unused);
 	c->references++;
+	c->round = pack_cache.round;
 	(void)map_put(&pack_cache.entries, map_key_of(&c->key), c);
 	list_push(&pack_cache.order[c->key.kind], &c->order);
 	pack_cache.bytes[c->key.kind] += c->bytes;

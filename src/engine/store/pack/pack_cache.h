@@ -39,11 +39,14 @@ struct cached {
 	/* The cache's. */
 	struct list order;
 	size_t references, bytes;
+	uint64_t round; /* of its last use */
 	struct read_window windows[PACK_READ_WINDOWS];
 	size_t next_window;
 };
 
 void pack_cache_set_limit(uint64_t bytes);
+/* Drop about BYTES of the blocks that have not been used since the previous call. */
+void pack_cache_shrink(uint64_t bytes);
 /* A reference to the entry, or NULL. */
 struct cached *pack_cache_get(struct cached_key key);
 /* An empty entry to be filled and added, or released. */

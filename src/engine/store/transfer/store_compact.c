@@ -58,6 +58,11 @@ void store_set_pack_cache(uint64_t bytes)
 	pack_cache_set_limit(bytes);
 }
 
+void store_shrink_pack_cache(uint64_t bytes)
+{
+	pack_cache_shrink(bytes);
+}
+
 uint64_t compact_meta(struct store *s, const char *key)
 {
 	struct kv_txn *t = s->kv != NULL ? kv_read(s->kv, NULL) : NULL;

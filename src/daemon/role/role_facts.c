@@ -1,4 +1,5 @@
 /* role_facts.c - what every daemon tells of itself whatever its role: version, clock, certificate, disks, traffic. */
+#include <malloc.h>
 #include <string.h>
 
 #include "account.h"
@@ -6,6 +7,7 @@
 #include "backup_agent.h"
 #include "clock.h"
 #include "conn_limits.h"
+#include "cpu_time.h"
 #include "deferrals.h"
 #include "descriptors.h"
 #include "file.h"
@@ -25,6 +27,10 @@
 #include "tls_public.h"
 #include "unlisted_daemons.h"
 #include "version.h"
+
+#define HEAP_WORK_MS 20                     /* of processor time, after which there may be memory to return */
+#define HEAP_BUSY_MS (TRAFFIC_STEP_S * 100) /* in one step; such a daemon will use the memory again */
+#define HEAP_PAUSE_FACTOR 1000
 
 /* A daemon serves from its stored copies if the mupdate server has neither answered nor refused it for this long. */
 #define FIRST_CONTACT_MS 5000
@@ -191,6 +197,21 @@ void role_facts_metrics(const struct role *r, struct buffer *to)
 	sending_metrics(to);
 }
 
+/* The C library keeps the memory of a peak. Returning it takes longer in a large heap, so it is then done rarely. */
+static void return_free_memory(void)
+{
+	static uint64_t sampled_ms, trimmed_ms, not_before_ms;
+	const uint64_t used_ms = cpu_time_ms();
+
+	if (used_ms < sampled_ms + HEAP_BUSY_MS && used_ms >= trimmed_ms + HEAP_WORK_MS &&
+	    clock_mono_ms() >= not_before_ms) {
+		(void)malloc_trim(0);
+		trimmed_ms = cpu_time_ms();
+		not_before_ms = clock_mono_ms() + (trimmed_ms - used_ms) * HEAP_PAUSE_FACTOR;
+	}
+	sampled_ms = used_ms;
+}
+
 static void sample_traffic(void *arg)
 {
 	struct role *r = arg;
@@ -207,6 +228,7 @@ static void sample_traffic(void *arg)
 		graphs_sample(r->traffic.delivered, sessions, login_service_refusals(r->login_service));
 	traffic_sample(&r->traffic, sessions);
 	login_service_share_guesses(r->login_service);
+	return_free_memory();
 }
 
 static void tell_roster(void *arg, struct buffer *to)

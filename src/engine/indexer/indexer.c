@@ -242,6 +242,7 @@ static void *indexer_main(void *arg)
 		} else if (atomic_load(&ix->state) == INDEXER_CURRENT) {
 			/* Whatever was applied had nothing for us. */
 			atomic_store(&ix->through, store_applied_lsn(ix->store));
+			fulltext_release_memory(ix->text);
 		}
 		(void)sleep_until_changed(ix, ms, works);
 	}

@@ -135,6 +135,12 @@ void fulltext_close(struct fulltext **f)
 	*f = NULL;
 }
 
+void fulltext_release_memory(struct fulltext *f)
+{
+	if (f != NULL)
+		(void)sqlite3_db_release_memory(f->db);
+}
+
 uint64_t fulltext_texts(const struct fulltext *f)
 {
 	return f->facts[FULLTEXT_TEXTS];

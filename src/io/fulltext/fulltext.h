@@ -50,6 +50,8 @@ struct fulltext;
 enum fulltext_result fulltext_open(const char *path, struct fulltext **f_r, struct fault *why);
 /* No transaction is open. NULL is allowed. */
 void fulltext_close(struct fulltext **f);
+/* Free the cached pages. F may be NULL. */
+void fulltext_release_memory(struct fulltext *f);
 
 /* The sum of all mailboxes' counts. */
 uint64_t fulltext_texts(const struct fulltext *f);

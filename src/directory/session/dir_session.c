@@ -39,6 +39,7 @@ void dir_answer(struct dir_session *s, struct bytes tag, const char *status, con
 {
 	struct buffer out = { 0 };
 
+	s->unanswered_ms = 0;
 	buffer_add(&out, tag.n > 0 ? tag : BYTES_LIT("*"));
 	buffer_addf(&out, " %s", status);
 	mupdate_add_text(&out, bytes_of(text));
@@ -50,6 +51,7 @@ void dir_answer_data(struct dir_session *s, struct bytes tag, struct bytes data)
 {
 	struct buffer out = { 0 };
 
+	s->unanswered_ms = 0;
 	buffer_add(&out, tag);
 	buffer_add_str(&out, " OK");
 	mupdate_add_string(&out, data);
@@ -377,13 +379,29 @@ void dir_session_watch(struct dir_session *s, struct bytes options)
 	pulse_defer_to_peer(s->pulse);
 }
 
+/* Input postpones the pulse's question. While the answers wait for the disk, that question is all that shows the
+ * daemon that this server is alive, so it is then sent here. */
+static void note_sign_of_life(struct dir_session *s)
+{
+	const uint64_t now_ms = loop_now_ms(s->dir->loop);
+	const bool owes_answer = s->is_awaiting_registry || s->writes > 0 || s->noop_tag != NULL;
+
+	pulse_heard(s->pulse);
+	if (s->unanswered_ms == 0 || !owes_answer) {
+		s->unanswered_ms = now_ms;
+	} else if (now_ms >= s->unanswered_ms + conn_daemon_patience() / 10) {
+		s->unanswered_ms = now_ms;
+		ask_for_life(s);
+	}
+}
+
 static void on_input(struct conn *c, void *arg)
 {
 	struct dir_session *s = arg;
 
 	if (conn_input(c).n > s->left) {
 		if (s->pulse != NULL)
-			pulse_heard(s->pulse);
+			note_sign_of_life(s);
 		dir_rival_heard(s);
 	}
 	while (may_take(s) && conn_input(s->conn).n > 0) {

@@ -157,6 +157,7 @@ struct dir_session {
 	bool was_told_to_wait;    /* for the partition that it wants to join with */
 	bool is_claiming;         /* XJOIN or XFRONTEND waits for an answer: nothing else is taken */
 	struct pulse *pulse;      /* of a daemon that can be asked whether it lives; NULL: it cannot */
+	uint64_t unanswered_ms;   /* when the first input since the last answer arrived; 0: none has */
 	size_t left;              /* bytes of input that were left when it was looked at last */
 
 	bool uses_registry;                      /* it may send the registry's long strings */

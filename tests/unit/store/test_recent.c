@@ -45,7 +45,7 @@ static struct store *open_packed(const char *name)
 static enum pack_result read_last_packed(struct store *s, bool may_wait)
 {
 	struct pack_reader r = { .packs = s->packs, .may_wait = true };
-	struct pack_key at = { PACK_MESSAGES, 0, store_applied_lsn(s) };
+	struct pack_key at = { PACK_MESSAGES, 0, last_packable(s) };
 	enum pack_result result;
 	struct bytes first;
 
@@ -69,7 +69,7 @@ static void only_blocks_in_use_stay_cached(void **state)
 	}
 	store_shrink_pack_cache(UINT64_MAX);
 	store_shrink_pack_cache(UINT64_MAX);
-	for (pack_scan_begin(&scan, store_pack_of(s, store_applied_lsn(s))); pack_scan_step(&scan);)
+	for (pack_scan_begin(&scan, store_pack_of(s, last_packable(s))); pack_scan_step(&scan);)
 		assert_false(scan.is_damaged);
 	pack_scan_fini(&scan);
 	assert_int_equal(read_last_packed(s, false), PACK_WOULD_WAIT);

@@ -75,7 +75,6 @@ static struct {
 	struct list watchers; /* jobs of JOB_WATCH */
 	uint64_t last_id;
 	bool has_unlogged_problem;
-	bool is_indexing;
 	struct registry_upkeep upkeep;
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -544,7 +543,7 @@ static bool take_jobs(struct list *jobs)
 	bool is_running;
 
 	(void)pthread_mutex_lock(&registry.lock);
-	while (registry.is_running && list_is_empty(&registry.queue) && !registry.is_indexing && await_job())
+	while (registry.is_running && list_is_empty(&registry.queue) && await_job())
 		continue;
 	is_running = registry.is_running;
 	for (size_t i = 0; is_running && i < MAX_JOBS_PER_COMMIT && !list_is_empty(&registry.queue); i++) {
@@ -578,7 +577,6 @@ static void *run(void *unused)
 			run_turn(&jobs);
 		else if (needs_trial_write() && registry_store_try_write(registry.kv))
 			set_problem(NULL);
-		registry.is_indexing = registry_index_build(registry.kv);
 		/* While the copies are compared, the records of a purge may arrive in any order. */
 		registry_upkeep_run(&registry.upkeep, registry.link, !registry.is_temporary && registry_is_current());
 		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);

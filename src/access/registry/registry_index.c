@@ -5,10 +5,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "cursor.h"
+#include "registry_tables.h"
 #include "slot_sets.h"
 
-#define STAMP_TABLE 2 /* the numbers */
 /* The labeller's version, and then the key at which building continues. */
 #define INDEX_STATE BYTES_LIT("h-state")
 #define ALL_INDEXED BYTES_LIT("\xff")
@@ -27,13 +26,6 @@ static const struct record_labeller *labeller;
 void registry_set_labeller(const struct record_labeller *l)
 {
 	labeller = l;
-}
-
-struct kv *registry_index_attach(struct kv *kv)
-{
-	if (kv != NULL && labeller != NULL)
-		kv_stamp_commits(kv, STAMP_TABLE, BYTES_LIT("stamp"));
-	return kv;
 }
 
 /* ---- entries ---- */
@@ -105,16 +97,6 @@ static void set_entry_number(struct kv_txn *t, struct bytes key, uint64_t number
 
 	(void)bytes_write_be(value, number, sizeof(value));
 	set_entry(t, key, bytes_make(value, sizeof(value)), number != 0);
-}
-
-static struct registry_line indexed_line(struct kv_txn *t, struct bytes key)
-{
-	struct cursor c = cursor_of(get_stored(t, INDEXED_TABLE, key));
-	struct registry_line line = { .key = key };
-
-	if (cursor_u64le(&c, &line.version))
-		line.value = cursor_rest(&c);
-	return line;
 }
 
 /* The records before the result are indexed. Empty: the entries are outdated. */
@@ -252,9 +234,11 @@ static void relabel(struct kv_txn *t, struct bytes key, struct bytes old_value, 
 
 void registry_index_update(struct kv_txn *t, struct bytes key, struct bytes value)
 {
+	if (labeller == NULL)
+		set_entry(t, INDEX_STATE, BYTES_NONE, false);
 	for (size_t i = 0; labeller != NULL && labeller->kinds[i] != NULL; i++) {
 		if (bytes_starts(key, bytes_of(labeller->kinds[i])) && bytes_compare(key, indexed_until(t)) < 0)
-			relabel(t, key, indexed_line(t, key).value, value);
+			relabel(t, key, registry_table_line(t, key).value, value);
 	}
 }
 
@@ -303,7 +287,7 @@ static void index_more_records(struct kv_txn *t)
 	struct bytes key = copy_key(&k, next_to_index(t, indexed_until(t)));
 
 	for (size_t i = 0; i < RECORDS_PER_STEP && !bytes_equal(key, ALL_INDEXED); i++) {
-		relabel(t, key, BYTES_NONE, indexed_line(t, key).value);
+		relabel(t, key, BYTES_NONE, registry_table_line(t, key).value);
 		key = copy_key(&k, next_to_index(t, extend_key(&k, BYTES_NONE, 0, 1)));
 	}
 	buffer_add_u8(&state, labeller->version);
@@ -312,22 +296,19 @@ static void index_more_records(struct kv_txn *t)
 	buffer_fini(&state);
 }
 
-bool registry_index_build(struct kv *kv)
+bool registry_index_needs_step(struct kv *kv, struct kv_txn *t)
 {
-	struct kv_txn *t = labeller != NULL ? kv_read(kv, NULL) : NULL;
-	const bool is_needed = t != NULL && !registry_index_is_complete(t);
-	uint64_t used, room;
-	struct fault why;
+	uint64_t used, room = 0;
 
-	kv_end(&t);
-	if (!is_needed)
-		return false;
-	kv_estimate(kv, &used, &room);
-	if (room < BUILDING_ROOM || (t = kv_write(kv, &why)) == NULL)
-		return false;
+	if (labeller != NULL && !registry_index_is_complete(t))
+		kv_estimate(kv, &used, &room);
+	return room >= BUILDING_ROOM;
+}
+
+void registry_index_step(struct kv_txn *t)
+{
 	if (indexed_until(t).n > 0 || remove_outdated_entries(t))
 		index_more_records(t);
-	return kv_commit(&t, &why);
 }
 
 /* ---- reading ---- */
@@ -342,7 +323,7 @@ static bool pass_slot(void *arg, uint32_t slot)
 	const struct slot_reader *r = arg;
 	struct index_key k;
 	const struct bytes key = get_stored(r->t, INDEX_TABLE, entry_key(&k, INDEX_RECORD, slot, SLOT_BYTES));
-	const struct registry_line line = indexed_line(r->t, key);
+	const struct registry_line line = registry_table_line(r->t, key);
 
 	if (line.value.n == 0 || r->lookup->fn(r->lookup->arg, &line))
 		return !kv_has_failed(r->t);

@@ -24,15 +24,13 @@ enum index_entry {
 	INDEX_SET = 't',    /* slot_sets.h */
 };
 
-/* Call it before the first transaction. Returns KV, which may be NULL. */
-struct kv *registry_index_attach(struct kv *kv);
 /* The record KEY is about to get VALUE, which is empty for a removal. T must lend neither. */
 void registry_index_update(struct kv_txn *t, struct bytes key, struct bytes value);
 
 bool registry_index_is_complete(struct kv_txn *t);
-/* Commit one step of building the index, if it is incomplete and there is room. Returns whether it has done so. No
- * transaction of this thread is open. */
-bool registry_index_build(struct kv *kv);
+/* Whether the index is incomplete, and there is room to build it. */
+bool registry_index_needs_step(struct kv *kv, struct kv_txn *t);
+void registry_index_step(struct kv_txn *t);
 
 /* False: the index is not complete. */
 bool registry_index_look_up(struct kv_txn *t, struct index_lookup *l);

@@ -36,21 +36,29 @@ static const char *const tables[T_COUNT] = { "records", "buckets", "numbers" };
 
 static atomic_bool indexes_recent;
 
+/* The stamps outdate the index and the shortcuts when an earlier release writes the file. KV may be NULL. */
+static struct kv *with_stamps(struct kv *kv)
+{
+	if (kv != NULL)
+		kv_stamp_commits(kv, T_NUMBERS, BYTES_LIT("stamp"));
+	return kv;
+}
+
 struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *why)
 {
 	const struct kv_sum sum = { T_NUMBERS, BYTES_LIT("sum"), UINT64_MAX };
 
-	return registry_index_attach(kv_open_shared(dir, map_size, tables, T_COUNT, &sum, why));
+	return with_stamps(kv_open_shared(dir, map_size, tables, T_COUNT, &sum, why));
 }
 
 struct kv *registry_store_open_reader(const char *dir, struct fault *why)
 {
-	return registry_index_attach(kv_open(dir, READER_MAP_SIZE, tables, T_COUNT, false, true, why));
+	return with_stamps(kv_open(dir, READER_MAP_SIZE, tables, T_COUNT, false, true, why));
 }
 
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why)
 {
-	return registry_index_attach(kv_open_temporary("registry", map_size, tables, T_COUNT, why));
+	return with_stamps(kv_open_temporary("registry", map_size, tables, T_COUNT, why));
 }
 
 static uint64_t get_number(struct kv_txn *t, struct bytes name)

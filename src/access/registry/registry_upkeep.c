@@ -3,6 +3,7 @@
 
 #include "clock.h"
 #include "log.h"
+#include "registry_index.h"
 #include "registry_shortcuts.h"
 
 /* Updates wait during a step, so a series of steps gets only a part of the thread's time. */
@@ -41,6 +42,8 @@ static void tidy_tables(struct registry_upkeep *u, const struct registry_link *l
 		registry_shortcuts_rebuild(t);
 	else if (ok)
 		registry_store_sweep(t, RECORDS_PER_SWEEP, &dropped);
+	if (ok && registry_index_needs_step(u->kv, t))
+		registry_index_step(t);
 	ok = ok && kv_commit(&t, &why);
 	if (ok && dropped.n > 0 && link != NULL && link->forgotten != NULL)
 		link->forgotten(buffer_bytes(&dropped));
@@ -53,7 +56,8 @@ void registry_upkeep_run(struct registry_upkeep *u, const struct registry_link *
 	struct kv_txn *t = kv_read(u->kv, NULL);
 	const uint64_t erasure = t != NULL && may_erase ? registry_store_wanted_erasure(t) : 0;
 	const bool needs_erasure = erasure != 0 && erasure != registry_store_last_erasure(t);
-	const bool needs_step = t != NULL && (!registry_shortcuts_are_valid(t) || registry_store_needs_sweep(t));
+	const bool needs_step = t != NULL && (!registry_shortcuts_are_valid(t) || registry_store_needs_sweep(t) ||
+	                                      registry_index_needs_step(u->kv, t));
 
 	kv_end(&t);
 	if (needs_erasure && clock_mono_ms() >= u->next_erasure_ms)

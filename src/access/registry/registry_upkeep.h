@@ -1,5 +1,5 @@
-/* registry_upkeep.h - what the registry's thread does between its jobs: it rebuilds the shortcuts, drops forgotten
- * tombstones, and erases old values from the file. Private to the registry. */
+/* registry_upkeep.h - what the registry's thread does between its jobs: it rebuilds the shortcuts and the index,
+ * drops forgotten tombstones, and erases old values from the file. Private to the registry. */
 #ifndef ROOST_REGISTRY_REGISTRY_UPKEEP_H
 #define ROOST_REGISTRY_REGISTRY_UPKEEP_H
 

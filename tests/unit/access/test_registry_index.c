@@ -8,8 +8,7 @@
 
 #include "account.h"
 #include "record_labels.h"
-#include "registry_index.h"
-#include "registry_store.h"
+#include "registry_tables.h"
 #include "slot_sets.h"
 
 #define ACCOUNTS 1300 /* more than two steps of building */
@@ -17,9 +16,21 @@
 static struct kv *copy;
 static struct registry_view view;
 
+static bool build_step(void)
+{
+	struct fault why;
+	struct kv_txn *t = kv_write(copy, &why);
+	const bool is_needed = registry_index_needs_step(copy, t);
+
+	if (is_needed)
+		registry_index_step(t);
+	assert_true(kv_commit(&t, &why));
+	return is_needed;
+}
+
 static void build(void)
 {
-	while (registry_index_build(copy))
+	while (build_step())
 		continue;
 }
 
@@ -127,12 +138,12 @@ static void changes_by_another_release_and_during_the_rebuild_are_found(void **s
 {
 	write_accounts(ACCOUNTS, 1, "First");
 	kv_stamp_commits(copy, 0, BYTES_NONE);
-	registry_set_labeller(NULL);
+	registry_set_labeller(&(struct record_labeller){ .kinds = (const char *[]){ NULL } });
 	write_accounts(ACCOUNTS, 10, "Second");
 	registry_set_labeller(&site_labeller);
-	(void)registry_index_attach(copy);
-	assert_true(registry_index_build(copy));
-	assert_true(registry_index_build(copy));
+	kv_stamp_commits(copy, T_NUMBERS, BYTES_LIT("stamp"));
+	assert_true(build_step());
+	assert_true(build_step());
 	write_accounts(ACCOUNTS, 20, "Third");
 	write_accounts(ACCOUNTS, 100, NULL);
 	assert_int_equal(count_found("second"), ACCOUNTS - 13);
@@ -141,6 +152,34 @@ static void changes_by_another_release_and_during_the_rebuild_are_found(void **s
 	assert_int_equal(count_found("second"), 65);
 	assert_int_equal(count_found("third"), 65 - 13);
 	expect_page("users", "u1298", false, "1299 ", ACCOUNTS - 13);
+}
+
+static void a_write_without_a_labeller_outdates_the_index(void **state)
+{
+	registry_set_labeller(NULL);
+	write_accounts(3, 1, "First");
+	registry_set_labeller(&site_labeller);
+	build();
+	assert_int_equal(count_found("first"), 3);
+}
+
+static void removed_accounts_leave_only_their_free_slots(void **state)
+{
+	struct bytes key, value;
+	struct kv_txn *t;
+	struct kv_cursor *c;
+
+	write_accounts(12, 1, "First");
+	write_accounts(12, 2, "Second");
+	write_accounts(12, 1, NULL);
+	t = kv_read(copy, NULL);
+	c = kv_seek(t, INDEX_TABLE, bytes_make(&(char){ INDEX_MARK }, 1), &key, &value);
+	assert_non_null(c);
+	do
+		assert_true(key.p[1] == INDEX_FREE || key.p[1] == INDEX_LAST);
+	while (kv_next(c, &key, &value));
+	kv_cursor_end(&c);
+	kv_end(&t);
 }
 
 static bool expect_multiple(void *next, uint32_t slot)
@@ -181,6 +220,8 @@ int main(void)
 		INDEX_TEST(lists_are_ordered_and_counted),
 		INDEX_TEST(no_spelling_of_a_match_is_missed),
 		INDEX_TEST(changes_by_another_release_and_during_the_rebuild_are_found),
+		INDEX_TEST(a_write_without_a_labeller_outdates_the_index),
+		INDEX_TEST(removed_accounts_leave_only_their_free_slots),
 		INDEX_TEST(sets_intersect_across_segments_and_leave_nothing_behind),
 	};
 

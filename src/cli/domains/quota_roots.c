@@ -9,7 +9,6 @@
 #include "map.h"
 #include "master_call.h"
 #include "order.h"
-#include "user_name.h"
 #include "user_usage_wire.h"
 
 struct proposed_roots {
@@ -34,7 +33,7 @@ static void propose_listed(void *arg, struct bytes name, struct bytes location, 
 	propose_root(arg, name);
 }
 
-/* The list warns of users outside their domains, even if they have no limits. */
+/* The list warns of users that it cannot ask about, even if they have no limits. */
 static bool propose_misplaced(struct proposed_roots *r)
 {
 	struct cluster_page page = *r->page;
@@ -42,7 +41,7 @@ static bool propose_misplaced(struct proposed_roots *r)
 
 	page.choice = MAILBOXES_MISPLACED;
 	page.limit += page.limit > 0;
-	return !user_names_have_domains(r->config) || cluster_list_page(r->config, &page, propose_listed, r, &why);
+	return cluster_list_page(r->config, &page, propose_listed, r, &why);
 }
 
 static void ask_for_roots(void *arg, struct bytes location, size_t users, size_t mailboxes)

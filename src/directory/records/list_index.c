@@ -77,8 +77,13 @@ static bool is_misplaced(struct bytes name)
 	size_t offset;
 	const struct bytes owner = names_owner_level(name, &offset);
 
-	return names_is_user_root(name) &&
-	       (bytes_find(owner, '@') < owner.n || (mark < name.n && !bytes_is_ascii(bytes_sub(name, 0, mark))));
+	if (!names_is_user_root(name))
+		return false;
+	for (const char *c = "@\"\\%*/"; *c != '\0'; c++) {
+		if (bytes_find(owner, (uint8_t)*c) < owner.n)
+			return true;
+	}
+	return mark < name.n && !bytes_is_ascii(bytes_sub(name, 0, mark));
 }
 
 void list_index_change(struct kv_txn *t, struct bytes name, const struct record *record, bool adds)

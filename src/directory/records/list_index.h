@@ -14,7 +14,8 @@ void list_index_change(struct kv_txn *t, struct bytes name, const struct record 
 typedef bool list_index_fn(void *arg, struct bytes name);
 /* These call FN for active mailboxes, in order, from the name FROM on. */
 void list_index_each_shared(struct kv_txn *t, struct bytes from, list_index_fn *fn, void *arg);
-/* The INBOXes that `virtdomains` would name differently: with '@' in the user, or a domain that is not ASCII. */
+/* The INBOXes that an administrator's IMAP commands may not reach: the user has '@' or a character that mailbox names
+ * escape, or the domain is not ASCII. */
 void list_index_each_misplaced(struct kv_txn *t, struct bytes from, list_index_fn *fn, void *arg);
 /* An ACL may omit the default domain, so this includes the groups of the same name in other domains. */
 void list_index_each_naming(struct kv_txn *t, struct bytes group, struct bytes from, list_index_fn *fn, void *arg);

@@ -39,7 +39,8 @@ class Site:
     def __init__(self, page, patience=120, map_size="1G"):
         common = {"log_level": "info", "index_map_size": map_size}
         self.settings = {**common, "virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "jmap_list_users": "yes"}
-        self.m = Murder((), {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, {**self.settings, "new_user_folders": "INBOX"}, sieve=True)
+        self.m = Murder((), {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
+                        {**self.settings, "new_user_folders": "INBOX", "defaultacl": "admin lrswipkxtea"}, sieve=True)
         self.m.mupdate.admin = free_port()
         self.m.mupdate.values.update(common, admin_listen=f"127.0.0.1:{self.m.mupdate.admin}")
         self.dir, self.patience, self.queue = Path(self.m.dir), patience, None
@@ -89,7 +90,7 @@ class Site:
             self.must("roost user create --csv $dir/users.csv")
 
     def add_groups(self, count):
-        """Each has a member, a folder and an alias. The records are written directly, because no command adds many."""
+        """Each has a member, an alias, and a folder that others cannot see. The records are written directly, because no command adds many."""
         with contextlib.closing(connect(self.m)) as registry:
             for first in range(0, count, GROUPS_PER_UPDATE):
                 records = {}

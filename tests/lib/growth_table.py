@@ -1,4 +1,4 @@
-"""Every command and route, for test_two_sizes.py and bench/growth. The rows run in order, and can be repeated on the same site.
+"""Every command and route, for test_two_sizes.py and bench/growth. The rows run in order. Each section can then be repeated alone on the same site.
 
 A row is `roost WORDS`, `[CALLER] METHOD PATH [BODY]`, `imap COMMAND`, `jmap METHOD ARGUMENTS`, `dav TEXT`, or `site FUNCTION` of growth_site.Site.
 `<a|b>` makes a row for each alternative, and `-> name=member` keeps a member of the result as $name. $n differs in each round. A row may begin with marks:
@@ -36,14 +36,13 @@ LISTS = """
     GET /quotas?limit=$page&all=true
     GET /mailboxes?limit=$page<|&server=backendb|&after=one>
     GET /<status|servers|servers/backenda|frontends|certificates|graphs|events|backups|admins|partitions|moves|archive|queue|openapi.json>
-    GET /<missing-users|quarantine|standby|script-failures|mailboxes/one.example!user.ann|trace?user=$ann>
+    GET /<missing-users|quarantine|standby|script-failures|mailboxes/one.example!user.ann>
     roost <status|graphs|history|audit|top|queue|archive status|sieve failing>
     roost <admin|domain|token|session|partition|quarantine|standby|queue> list
     roost <alias|quota|folder> list --domain one.example
     roost user <blocked|missing|jobs|search flintstone|search --rooms|search --domain one.example|list --search flintstone>
     roost mailbox <find one.example!user.ann|list backendb>
     roost undelete --users --list
-    roost trace --user $ann
     roost wait <ready|in-sync|spare> -C $member
     roost salvage list -C $member
     imap LIST "" <*|%>
@@ -51,7 +50,7 @@ LISTS = """
     dav user0000007
 """
 
-USERS = """
+USER_COMMANDS = """
     & roost user create c$n@big.example backenda --password-stdin --hash
     roost user <show|disable|enable|confirm|limit|vacation|forward|senders|reset-link|gather|lock> c$n@big.example
     roost user <unlock|passwd> c$n@big.example --hash
@@ -68,6 +67,9 @@ USERS = """
     & roost user rename c$n@big.example d$n@big.example
     & roost user delete d$n@big.example
     roost user <confirm --all|import-logins $dir/logins>
+"""
+
+USER_ROUTES = """
     & POST /users {"name": "e$n@big.example", "password_hash": "$hash", "server": "backenda"}
     GET /users/e$n@big.example<|/usage|/quota|/send-limit|/factors|/move-check?server=backendb>
     PATCH /users/e$n@big.example<|/quota> {"quota": "1G"}
@@ -193,6 +195,9 @@ SERVERS = """
     POST /servers/backendb/undrain
     roost <clock confirm --yes|archive resume|archive recall>
     POST /archive/<recall|resume>
+"""
+
+HAND_OVERS = """
     & roost failover backenda
     & POST /servers/backenda/failover
 """
@@ -212,32 +217,37 @@ REFUSED = """
 OWNERS = "/users/$ann", "/account"
 KINDS = {"calendar": "calendars", "addressbook": "address-books"}
 
-ROWS = [
-    *rows(LISTS + USERS),
-    *(row for owner in OWNERS for row in rows(SETTINGS, BASE=owner)),
-    *(row for owner in OWNERS for kind, path in KINDS.items() for row in rows(COLLECTION_ROUTES, BASE=f"{owner}/{path}", KIND=kind)),
-    *(row for kind in KINDS for row in rows(COLLECTION_COMMANDS, KIND=kind)),
-    *rows(SHARING + DOMAINS + ACCESS + REFUSED + SERVERS),
-    *rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|mupdate export -C $mupdate>", "it prints the complete site"),
-    *rows("GET /users?limit=$page&q=user", "`total` counts all matches"),
-    *rows("GET /users?limit=$page&sort=<used|last_login>", "no index has these figures, because deliveries and logins would have to update it"),
-    *rows("GET /<mailboxes|folders|quotas>?q=nobody", "no index has the parts of mailboxes' names"),
-    *rows("""roost user <gather|rebind> --all
-             POST /gather
-             POST /source-rebinds {"all": true}
-             roost mailbox check -C $member
-             roost server drain backendb
-             POST /servers/backendb/drain
-             roost rebalance
-             POST /rebalance
-             - roost server undrain backendb""", "it examines every user"),
-    *rows("""roost domain delete a$n.example
-             DELETE /domains/b$n.example""", "it checks every ACL for the domain's names"),
-    *rows("""& roost <backup $dir/backup$n|compact> -C $member
-             & POST /users/f$n@big.example/purge
-             - roost domain create c$n.example
-             & POST /domains/c$n.example/purge {"confirm": "c$n.example"}""", "it copies or erases a server's files"),
+SECTIONS = [
+    *map(rows, (LISTS, USER_COMMANDS, USER_ROUTES)),
+    *(rows(SETTINGS, BASE=owner) for owner in OWNERS),
+    *(rows(COLLECTION_ROUTES, BASE=f"{owner}/{path}", KIND=kind) for owner in OWNERS for kind, path in KINDS.items()),
+    *(rows(COLLECTION_COMMANDS, KIND=kind) for kind in KINDS),
+    *map(rows, (SHARING, DOMAINS, ACCESS, REFUSED, SERVERS, HAND_OVERS)),
+    # docs/reference/limits.md lists the rest.
+    rows("<GET /trace?user=|roost trace --user >$ann", "it reads the trace record, which grows up to `trace_size`"),
+    rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|mupdate export -C $mupdate>", "it prints the complete site"),
+    rows("GET /users?limit=$page&q=user", "`total` counts all matches"),
+    rows("GET /users?limit=$page&sort=<used|last_login>", "no index has these figures, because deliveries and logins would have to update it"),
+    rows("GET /<mailboxes|folders|quotas>?q=nobody", "no index has the parts of mailboxes' names"),
+    rows("""roost user <gather|rebind> --all
+            POST /gather
+            POST /source-rebinds {"all": true}
+            roost mailbox check -C $member
+            roost server drain backendb
+            POST /servers/backendb/drain
+            roost rebalance
+            POST /rebalance
+            - roost server undrain backendb""", "it examines every user"),
+    rows("""- roost domain create <d|e>$n.example
+            roost domain delete d$n.example
+            DELETE /domains/e$n.example""", "it checks every ACL for the domain's names"),
+    rows("""& roost <backup $dir/backup$n|compact> -C $member
+            - roost user create h$n@big.example backenda
+            & POST /users/h$n@big.example/purge
+            - roost domain create c$n.example
+            & POST /domains/c$n.example/purge {"confirm": "c$n.example"}""", "it copies or erases a server's files"),
 ]
+ROWS = [row for section in SECTIONS for row in section]
 
 NOT_RUN = {
     "It is a daemon, or starts some": "backend, frontend, mupdate, mupdate etcd, demo, queue serve",

@@ -32,6 +32,14 @@ def test_pages_have_each_item_once(site, path, query, count):
         assert sorted(names(site.admin, path, limit=limit, **query)) == sorted(complete)
 
 
+@pytest.mark.parametrize("path, cursor", [("/folders", "*"), ("/quotas", "*mailbox:"), ("/quotas", "*domain:"), ("/users", ""), ("/groups", "")])
+def test_no_cursor_leads_out_of_an_administrators_domain(site, path, cursor):
+    assert sorted(names(site.one, path, limit=1)) == names(site.admin, path, domain="one.example")
+    for name in "a", "one.example!user.u4", "one.example!f4", "two.example!", "user":
+        page = site.one.get(path, limit=1, after=cursor + name)
+        assert all("one.example" in text for text in (page["next"], *(item["name"] for item in page["items"])) if text)
+
+
 def test_the_cursor_of_an_earlier_release(site):
     assert names(site.admin, "/folders", after="f3") == ["f4@one.example", "f5@two.example"]
 

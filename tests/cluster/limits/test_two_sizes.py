@@ -1,5 +1,6 @@
 """Runs every command and route at two sizes, and compares the records that all processes read, and the bytes that they receive."""
 import contextlib
+import itertools
 import json
 import re
 import subprocess
@@ -9,12 +10,14 @@ import pytest
 
 from api import Api, operations
 from growth_site import REQUEST, Site
-from growth_table import NOT_RUN, ROWS
+from growth_table import NOT_RUN, ROWS, SECTIONS
 from roost import ROOST, Murder
 
-SMALL, LARGE = (20, 10), (1500, 400)  # users and groups
+SMALL, LARGE = (20, 10), (600, 400)  # users and groups
 # One pass over the users or the groups costs more.
-SLACK = {"records": 300, "bytes": 20_000}
+SLACK = {"records": 250, "bytes": 15_000}
+ROWS_PER_COUNT = 4  # Counting costs more than most rows. With 1, a failure names the single row.
+ATTEMPTS = 4
 
 
 def counts(site):
@@ -36,33 +39,55 @@ def filled_site(users, groups):
         site.stop()
 
 
-def measure(site):
+def batches(section):
+    for marks, alike in itertools.groupby(section, lambda row: row.marks):
+        size = 1 if "&" in marks else ROWS_PER_COUNT
+        while batch := list(itertools.islice(alike, size)):
+            yield batch
+
+
+def measure(site, section, suspects=None):
+    """The costs of the section's batches by their numbers. With SUSPECTS, only those are counted, each at an idle site."""
     site.values["n"] += 1
-    site.settle()
-    before = counts(site)
-    for row in ROWS:
-        site.run(row)
-        if "&" in row.marks:
+    costs, before = {}, None
+    for number, batch in enumerate(batches(section)):
+        is_counted = "-" not in batch[0].marks and (suspects is None or number in suspects)
+        if is_counted and (suspects or not before):
             site.settle()
-        after = counts(site)
-        # Settling reads the directory's log.
-        yield {unit: after[unit] - before[unit] for unit in (["records"] if "&" in row.marks else SLACK)}
+            before = counts(site)
+        for row in batch:
+            site.run(row)
+        if settles := "&" in batch[0].marks:
+            site.settle()
+        after = counts(site) if is_counted else None
+        if is_counted:
+            # Settling reads the directory's log.
+            costs[number] = {unit: after[unit] - before[unit] for unit in (["records"] if settles else SLACK)}
         before = after
+    return costs
 
 
-def excesses(small_costs, site):
-    return {number: f"{row.text}: {small[unit]} {unit}, and then {large[unit]}"
-            for number, (row, small, large) in enumerate(zip(ROWS, small_costs, measure(site))) if "-" not in row.marks
-            for unit in small if large[unit] > small[unit] * (1.5 * LARGE[0] / SMALL[0] if row.reason else 1.5) + SLACK[unit]}
+def growing_rows(site, section, small):
+    """The daemons' periodic work counts for the rows during which it runs, so a cost must be too high in every attempt."""
+    rows, suspects = list(batches(section)), None
+    for _ in range(ATTEMPTS):
+        large = measure(site, section, suspects)
+        suspects = [n for n in large if any(cost > small[n][unit] * allowed_factor(rows[n][0]) + SLACK[unit] for unit, cost in large[n].items())]
+        print(*(f"suspect: {rows[n][0].text}: {small[n]}, and then {large[n]}\n" for n in suspects), sep="", end="")
+        if not suspects:
+            break
+    return [f"{'; '.join(row.text for row in rows[n])}: {small[n]}, and then {large[n]}" for n in suspects]
+
+
+def allowed_factor(row):
+    return 1.5 * LARGE[0] / SMALL[0] if row.reason else 1.5 if "&" in row.marks else 1.2
 
 
 def test_no_cost_grows_with_the_site():
     with filled_site(*SMALL) as site:
-        small_costs = list(measure(site))
+        small_costs = [measure(site, section) for section in SECTIONS]
     with filled_site(*LARGE) as site:
-        first = excesses(small_costs, site)
-        # A daemon's periodic work counts for the row during which it runs, but not for the same row twice.
-        growing = first and [text for number, text in excesses(small_costs, site).items() if number in first]
+        growing = [text for section, small in zip(SECTIONS, small_costs) for text in growing_rows(site, section, small)]
     if growing:
         pytest.fail("\n".join(growing), pytrace=False)
 

@@ -106,9 +106,9 @@ def test_hand_overs_and_starts_at_two_sizes(pair):
     pair.add_users("late", 300)
     large = costs()
     per_user = {name: (large[name] - small[name]) / 300 for name in small}
-    # A start verifies the checksums of small files, which reads each of their records once. A connection reads the registry's digests, which
-    # are few at the first size, and nearly all 1,024 at the second.
-    limits = {"replica": 150, "mupdate": 55, "frontend": 25, "beside replica": 8, "beside frontend": 8, "beside mupdate": 15}
+    # A start verifies the checksums of the registry, with its index, and of small files, which reads each of their records once.
+    # A connection reads the registry's digests, which are few at the first size, and nearly all 1,024 at the second.
+    limits = {"replica": 150, "mupdate": 55, "frontend": 31, "beside replica": 8, "beside frontend": 8, "beside mupdate": 15}
     assert not {name: reads for name, reads in per_user.items() if reads >= limits.get(name, 5)}
 
 

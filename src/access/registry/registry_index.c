@@ -347,7 +347,7 @@ static void read_list(struct slot_reader *r, struct registry_page *p)
 {
 	const struct bytes after = p->is_reversed && p->after.n == 0 ? ALL_INDEXED : p->after;
 	struct index_key k;
-	struct bytes from, key, value;
+	struct bytes from, key = BYTES_NONE, value = BYTES_NONE;
 
 	p->total = get_entry_number(r->t, list_key(&k, INDEX_COUNT, p->list));
 	p->digest = get_entry_number(r->t, list_key(&k, INDEX_DIGEST, p->list));

@@ -12,6 +12,7 @@
 #include "change.h"
 #include "change_survey.h"
 #include "registry.h"
+#include "store_view.h"
 #include "user_part.h"
 
 #define SWEEP_INTERVAL_S 60

@@ -82,6 +82,7 @@ static void end_background_job(void *arg)
 
 	job->is_running = false;
 	atomic_store(&job->progress_ms, 0);
+	job->paused_until_ms = !job->is_finished && job->keeps_retry_pause ? clock_mono_ms() + job->retry_ms : 0;
 	if (job->is_finished) {
 		plan_next_run(job);
 	} else {
@@ -94,7 +95,9 @@ static void begin_background_job(void *arg)
 {
 	struct background_job *job = arg;
 	struct backend *b = runner.backend;
+	const uint64_t term = background_term();
 	const uint64_t tenure = job->runs_on_replicas ? 0 : backend_tenure(b);
+	const uint64_t now_ms = clock_mono_ms();
 
 	(void)pthread_mutex_lock(&runner.lock);
 	job->due_ms = 0;
@@ -104,7 +107,10 @@ static void begin_background_job(void *arg)
 		plan_next_run(job);
 	} else if (!job->runs_on_replicas && (tenure == MEMBER_NO_TENURE || !backend_may_serve(b))) {
 		background_wake(job, SERVING_POLL_MS);
+	} else if (job->run_term == term && now_ms < job->paused_until_ms) {
+		background_wake(job, job->paused_until_ms - now_ms);
 	} else {
+		job->run_term = term;
 		job->is_running = true;
 		atomic_store(&job->progress_ms, clock_mono_ms());
 		task_start(b, job->name, tenure, run_background_job, end_background_job, job);

@@ -26,6 +26,7 @@ struct background_job {
 	void (*fini)(struct backend *b); /* the same, after all have ended and before the partitions are closed */
 	bool (*run)(struct task *t);     /* returns whether nothing is left to do */
 	uint64_t retry_ms;               /* the pause after an unfinished run; 0: a second */
+	bool keeps_retry_pause;          /* only a new term shortens `retry_ms` */
 	bool runs_on_replicas;           /* it runs from the start of the process on, and its task has no tenure */
 
 	/* These events cause a run, after DELAY_MS. */
@@ -50,7 +51,8 @@ struct background_job {
 	struct map mailboxes;
 	struct fault lasting_failure;
 	uint64_t failing_since_ms;
-	atomic_uint_fast64_t progress_ms; /* 0 between runs */
+	uint64_t run_term, paused_until_ms; /* of the last run */
+	atomic_uint_fast64_t progress_ms;   /* 0 between runs */
 	bool is_running, is_finished;
 };
 

@@ -205,6 +205,7 @@ struct background_job renewal = {
 	.name = "renewal",
 	.run = renew_structures,
 	.retry_ms = REFUSED_PAUSE_MS,
+	.keeps_retry_pause = true,
 	.on_new_term = true,
 	.on_changes = STORE_CHANGE_CREATED | STORE_CHANGE_NAME, /* as when a user arrives */
 	.delay_ms = FIRST_BATCH_DELAY_MS,

@@ -12,8 +12,8 @@
 #include "change.h"
 #include "change_survey.h"
 #include "registry.h"
-#include "store_view.h"
 #include "user_part.h"
+#include "view_others.h"
 
 #define SWEEP_INTERVAL_S 60
 #define SWEEP_DELAY_MS 1000 /* after the start of a term, or the change of an account */

@@ -27,7 +27,8 @@ static unsigned hand_overs;
 
 static void start_host(size_t i)
 {
-	hosts[i] = (struct host){ .fitness = { count, i, { "a", "b", "c" } }, .process = hosts[i].process + 1 };
+	hosts[i] = (struct host){ .fitness = { .count = count, .self = i, .names = { "a", "b", "c" } },
+		                  .process = hosts[i].process + 1 };
 }
 
 static void pass_message(size_t from, size_t to)

@@ -362,8 +362,8 @@ static void look_into(const struct whole_member *m, const char *name, bool *is_f
 }
 
 /* Asynchronous mode: whether every acknowledged operation is in the journal, or in a member's salvage. Those in the
- * journal are there once. */
-bool check_all_there(void)
+ * journal are there once. The salvage of IGNORED, which may be NULL, does not count. */
+bool check_all_there(const struct whole_member *ignored)
 {
 	bool *is_found = must_calloc(w.op_cap + 1, sizeof(bool));
 	bool all = true;
@@ -379,7 +379,8 @@ bool check_all_there(void)
 
 		m->checked = first - 1;
 		check_new(m);
-		look_into(m, "salvage", is_found);
+		if (m != ignored)
+			look_into(m, "salvage", is_found);
 		look_into(m, "journal", is_found); /* a copy has the bodies, without their entries */
 		read_bodies(m, is_found);
 	}

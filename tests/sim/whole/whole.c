@@ -506,7 +506,7 @@ static void recover(void)
 		w.writers_rest = true;
 		if (w.now >= look_at && check_at_rest()) {
 			look_at = w.now + 100 * MS;
-			if (archiving_is_settled() && (!w.is_async || check_all_there())) {
+			if (archiving_is_settled() && (!w.is_async || check_all_there(NULL))) {
 				check_dumps();
 				return;
 			}
@@ -562,6 +562,13 @@ static void replace_disk(void)
 	struct whole_member *m = &w.members[member_acts(&w.members[0]) ? 1 : 0];
 	uint64_t until = w.now + ACCEPT_BEACONS * BEACON;
 
+	/* In asynchronous mode, this disk has the only copy of the mail that it has yet to salvage. */
+	while (w.is_async && w.problem[0] == '\0' && !(check_at_rest() && check_all_there(m))) {
+		world_advance(until);
+		if (w.now >= until)
+			problem("%s does not hand in its salvaged mail", node_names[m->self]);
+	}
+	until = w.now + ACCEPT_BEACONS * BEACON;
 	w.writers_rest = false;
 	stop_member(m);
 	m->restart_at = NEVER;

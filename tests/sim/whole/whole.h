@@ -235,7 +235,7 @@ void check_all(void);
 void check_answer(const struct whole_member *m, uint64_t op);
 void check_ack(struct whole_member *m, uint64_t op, uint64_t lsn);
 bool check_at_rest(void);
-bool check_all_there(void);
+bool check_all_there(const struct whole_member *ignored);
 void check_tell_state(void);
 void check_dumps(void);
 

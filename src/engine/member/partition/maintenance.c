@@ -320,6 +320,17 @@ static void note_positions(struct member_partition *p)
 	}
 }
 
+void maintenance_note_applied(struct member_partition *p)
+{
+	const struct writer *w = p->writer;
+	const member_set_t in_sync = replica_in_sync(w->core);
+
+	for (size_t i = 0; (in_sync >> w->self & 1) != 0 && i < w->count; i++) {
+		if (i != w->self && (in_sync >> i & 1) != 0)
+			p->maintenance->positions[i].acked = store_applied_lsn(p->store);
+	}
+}
+
 /* Urgent compaction ignores journal_keep. A member that has just left probably has a disk that is as full as this one,
  * so it could not store the snapshot that it would then need. */
 static lsn_t first_held_lsn(const struct member_partition *p)

@@ -58,7 +58,7 @@ static void test_the_rate_follows_the_commits(void **state)
 	assert_in_range(h.late, 1, 60);
 	h.harmless = 0;
 	(void)copy_for(&h, 10);
-	assert_in_range(copy_for(&h, 10), 14, 17);
+	assert_in_range(copy_for(&h, 10), 56, 68);
 	h.commit_ms = 0;
 	(void)copy_for(&h, 6);
 	assert_int_equal(copy_for(&h, 1), 1000);

@@ -10,7 +10,7 @@
 
 #define COPY_PACE_SAMPLES 256
 /* Bytes a second. A busy server must still get its second copy. */
-#define COPY_PACE_MIN_RATE (16u << 20)
+#define COPY_PACE_MIN_RATE (64u << 20)
 
 /* Zero-initialize. */
 struct copy_pace {

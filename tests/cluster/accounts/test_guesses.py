@@ -9,7 +9,7 @@ import pytest
 import registry
 from api import Api, basic
 from login import Client, plain
-from roost import PASSWORD, ROOST, Murder, Raw, http, metric, reload, wait_for
+from roost import PASSWORD, ROOST, SCRAM_ITERATIONS, Murder, Raw, http, metric, reload, wait_for
 from tools import write_admin_config
 
 LIMIT = 4
@@ -25,7 +25,7 @@ guessers = (f"127.0.1.{n}" for n in range(1, 255))  # in one network
 
 def start_cluster():
     m = Murder(users=[], sieve=True).start()
-    m.one, m.two = (m.add_frontend({**KEYS, "password_iterations": 5000}, web=True) for _ in range(2))
+    m.one, m.two = (m.add_frontend({**KEYS, "password_iterations": 5000, **keys}, web=True) for keys in ({}, {"servers": "backenda"}))
     m.api = Api(f"127.0.0.1:{m.one.api}", basic("admin", PASSWORD))
     wait_for(lambda: m.api.request("POST", "/users", {"name": "ann", "password": PASSWORD}).status == 201, "the cluster keeps accounts")
     return m
@@ -74,13 +74,19 @@ def shared_guesses(m):
     return sum(count for record in records(m, "guesses/").values() for part in record.values() for _, count, _ in part)
 
 
+def scram_iterations(m, at, name):
+    with connect(m, at, None) as c:
+        c.begin("SCRAM-SHA-256")
+        c.line()
+        c.send(f"n,,n={name},r=abcdef".encode())
+        return int(c.challenge(c.line()).rpartition(b",i=")[2])
+
+
 def test_scram_shows_unknown_names_the_iterations_of_real_users(m):
-    for name in "ann", "nobody", "nobody-else":
-        with connect(m, m.two, None) as c:
-            c.begin("SCRAM-SHA-256")
-            c.line()
-            c.send(f"n,,n={name},r=abcdef".encode())
-            assert c.challenge(c.line()).endswith(b",i=5000")
+    """Only the second frontend knows that the file's last account is a server's. The first imitates it as an ordinary user."""
+    assert scram_iterations(m, m.two, "ann") == 5000
+    assert {scram_iterations(m, m.two, f"nobody{n}") for n in range(80)} == {5000}
+    assert {scram_iterations(m, m.one, f"nobody{n}") for n in range(80)} == {5000, SCRAM_ITERATIONS}
 
 
 def test_no_way_to_set_a_password_weakens_its_hash(m):

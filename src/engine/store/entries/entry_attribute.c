@@ -102,7 +102,7 @@ static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, s
 			r = touch_message(t, e, &m, of->uid);
 		is_touched = is_touched || of->uid > 0;
 		changes_note(changes, e->mailbox == 0 ? STORE_CHANGE_OF_SERVER : e->mailbox, change_of_attribute(of));
-		if (changes != NULL && e->mailbox == 0 && record_kind_of(of->user) == RECORD_REGISTRY)
+		if (e->mailbox == 0 && record_kind_of(of->user) == RECORD_REGISTRY)
 			note_registry_record(changes, of);
 	}
 	if (r != KV_OK || !is_touched)

@@ -33,6 +33,7 @@
 #include "move_reports.h"
 #include "move_source.h"
 #include "outbox.h"
+#include "partition_search.h"
 #include "peer_link.h"
 #include "pop3_session.h"
 #include "push_service.h"
@@ -100,36 +101,6 @@ static void on_replaced(void *arg, size_t partition)
 		attachment_texts_replaced(b->mail.attachment_texts[partition]);
 	if (b->mail.indexers[partition] != NULL)
 		indexer_replaced(b->mail.indexers[partition]);
-}
-
-/* False: there is no converter, so none of the cache needs to be kept. */
-static bool clean_attachment_texts(struct attachment_texts *t, struct search_cleanup *request)
-{
-	if (attachment_texts_signature(t) == 0)
-		return false;
-	attachment_texts_erase(t, request->lsn);
-	request->is_done = attachment_texts_erased(t) >= request->lsn;
-	return true;
-}
-
-static bool clean_search_index(void *arg, size_t partition, struct search_cleanup *request)
-{
-	const struct mail_server *mail = &((struct backend *)arg)->mail;
-	struct indexer *ix = mail->indexers[partition];
-	struct indexer_progress progress;
-
-	if (ix == NULL)
-		return clean_attachment_texts(mail->attachment_texts[partition], request);
-	indexer_erase(ix, request->lsn);
-	if (request->compacts && request->is_new)
-		indexer_compact(ix);
-	progress = indexer_compact_progress(ix);
-	request->is_done = indexer_erased(ix) >= request->lsn &&
-	                   (!request->compacts || progress.is_done || progress.is_stalled);
-	request->is_stalled = progress.is_stalled;
-	request->done = progress.done;
-	request->total = progress.total;
-	return true;
 }
 
 static void on_user_job(void *arg, const struct user_job_line *job)
@@ -214,7 +185,7 @@ static const struct member_events member_events = {
 	.prepare_serving = prepare_serving,
 	.on_changes = on_changes,
 	.on_replaced = on_replaced,
-	.clean_search_index = clean_search_index,
+	.clean_search_index = partition_search_clean,
 	.on_user_job = on_user_job,
 	.on_user_jobs = on_user_jobs,
 	.expect_user_jobs = expect_user_jobs,
@@ -244,13 +215,7 @@ static bool open_partitions(struct backend *b, struct fault *why)
 	if (!own_partitions_open(&b->own, b->cfg, &options, why) || !trace_start(b->cfg, b->own.at[0].dir, why))
 		return false;
 	for (size_t i = 0; i < b->stores->count; i++) {
-		b->mail.attachment_texts[i] = attachment_texts_open(b->cfg, &b->mail.mime_limits, b->stores->stores[i],
-		                                                    b->own.at[i].dir);
-		if (!config_switch(b->cfg, "search_index"))
-			indexer_remove_files(b->own.at[i].dir);
-		else if ((b->mail.indexers[i] = indexer_start(b->stores->stores[i], b->own.at[i].dir,
-		                                              &b->mail.mime_limits, b->mail.attachment_texts[i],
-		                                              why)) == NULL)
+		if (!partition_search_open(b, i, why))
 			return false;
 	}
 	return true;
@@ -479,8 +444,7 @@ static bool close_disk(void *arg, struct fault *why)
 			if (why != NULL)
 				store_failure(s, why);
 		}
-		indexer_stop(&b->mail.indexers[i]);
-		attachment_texts_close(&b->mail.attachment_texts[i]);
+		partition_search_close(b, i);
 	}
 	own_partitions_close(&b->own);
 	return is_well;

@@ -6,5 +6,6 @@ layer_sources += files(
   'background_rows.c',
   'call_tables.c',
   'job_search.c',
+  'partition_search.c',
   'wind_down.c',
 )

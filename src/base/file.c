@@ -178,6 +178,15 @@ void file_request(int fd, uint64_t start, uint64_t end)
 		(void)posix_fadvise(fd, (off_t)at, (off_t)(end - at < step ? end - at : step), POSIX_FADV_WILLNEED);
 }
 
+uint64_t file_version(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) != 0)
+		return 0;
+	return (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec + st.st_ino;
+}
+
 bool file_datasync(int fd, const char *path, struct fault *why)
 {
 	if (fdatasync(fd) != 0)

@@ -39,6 +39,8 @@ struct file_space {
 	uint64_t inodes;    /* that are available */
 };
 struct file_space file_space(const char *path);
+/* A number that changes when the file is written or replaced; 0: it does not exist. */
+uint64_t file_version(const char *path);
 bool file_datasync(int fd, const char *path, struct fault *why);
 /* Sync a directory, after creating, renaming or removing an entry in it. */
 bool file_sync_dir(const char *dir, struct fault *why);

@@ -1,6 +1,6 @@
 /* indexer.c - the indexer's thread and its rounds.
  *
- * A round takes the mailboxes that commits have named since the last one, or, at the start, after a failure, and for a
+ * A round takes the mailboxes that commits have named since the last one, or, after a crash or a failure, and for a
  * new file, all that there are, and brings each up to its newest message. Nothing is read from the journal in its
  * order, and no type of entry is known here: whatever put a message into a mailbox, its UID was not there before, and
  * names the same bytes for ever (promise 4). */
@@ -13,6 +13,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "cursor.h"
 #include "indexer_private.h"
 #include "json.h"
 #include "log.h"
@@ -157,6 +158,8 @@ static bool take_changes(struct indexer *ix)
 	if (wants_scan || dirty.n > 0)
 		atomic_store(&ix->state, INDEXER_BEHIND);
 	ok = (!wants_scan || take_all(ix)) && take_dirty(ix, &dirty);
+	if (ok && wants_scan)
+		log_event(LOG_INFO, "search.index.scanned", LOG_STR("dir", ix->dir));
 	map_fini(&dirty);
 	return ok;
 }
@@ -263,10 +266,48 @@ static bool has_other_converter(const struct indexer *ix)
 	       fulltext_fact(ix->text, FULLTEXT_CONVERTER) != attachment_texts_signature(ix->attachments);
 }
 
+static void free_indexer(struct indexer *ix)
+{
+	batch_free(ix);
+	map_fini(&ix->dirty);
+	(void)pthread_cond_destroy(&ix->wake);
+	(void)pthread_mutex_destroy(&ix->lock);
+	(void)pthread_mutex_destroy(&ix->history);
+	free(ix->dir);
+	free(ix);
+}
+
+/* A backlog has the version of the closed file, and then the ids of the mailboxes. */
+static void write_backlog(const struct indexer *ix, struct buffer *to)
+{
+	if (ix->wants_scan || ix->wants_rebuild != REBUILD_NOT || atomic_load(&ix->state) != INDEXER_CURRENT)
+		return;
+	buffer_add_u64le(to, files_version(ix));
+	MAP_EACH (entry, &ix->dirty)
+		buffer_add(to, entry.key);
+}
+
+/* VERSION is that of the file before it was opened. */
+static void adopt_backlog(struct indexer *ix, struct bytes backlog, uint64_t version)
+{
+	struct cursor c = cursor_of(backlog);
+	uint64_t left_version;
+	struct bytes id;
+
+	if (!cursor_u64le(&c, &left_version) || left_version != version || ix->text == NULL ||
+	    fulltext_fact(ix->text, FULLTEXT_CURRENT) == 0)
+		return;
+	while (cursor_bytes(&c, sizeof(mailbox_id_t), &id))
+		(void)map_put(&ix->dirty, id, ix);
+	ix->wants_scan = false;
+	atomic_store(&ix->state, INDEXER_CURRENT);
+}
+
 struct indexer *indexer_start(struct store *store, const char *partition_dir, const struct mime_limits *limits,
-                              struct attachment_texts *attachments, struct fault *why)
+                              struct attachment_texts *attachments, struct bytes backlog, struct fault *why)
 {
 	struct indexer *ix = must_calloc(1, sizeof(*ix));
+	uint64_t version;
 
 	ix->store = store;
 	ix->limits = limits;
@@ -277,43 +318,37 @@ struct indexer *indexer_start(struct store *store, const char *partition_dir, co
 	(void)pthread_mutex_init(&ix->lock, NULL);
 	thread_cond_init(&ix->wake);
 	batch_open(ix);
+	version = files_version(ix);
 	files_open(ix);
 	if (ix->text != NULL && has_other_converter(ix)) {
 		files_rebuild(ix, false);
 		attachment_texts_erase(attachments, 1);
 	} else if (ix->text != NULL && !is_of_this_history(ix)) {
 		files_rebuild(ix, false);
+	} else {
+		adopt_backlog(ix, backlog, version);
 	}
 	if (thread_start(&ix->thread, "indexer", indexer_main, ix, why))
 		return ix;
-	ix->is_stopping = true;
-	indexer_stop(&ix);
+	files_close(ix);
+	free_indexer(ix);
 	return NULL;
 }
 
-void indexer_stop(struct indexer **ixp)
+void indexer_stop(struct indexer **ixp, struct buffer *backlog_r)
 {
 	struct indexer *ix = *ixp;
 
-	if (ix == NULL)
-		return;
 	*ixp = NULL;
-	if (!ix->is_stopping) {
-		(void)pthread_mutex_lock(&ix->lock);
-		ix->is_stopping = true;
-		atomic_store(&ix->is_ending, true);
-		indexer_wake(ix);
-		(void)pthread_mutex_unlock(&ix->lock);
-		(void)pthread_join(ix->thread, NULL);
-	}
+	(void)pthread_mutex_lock(&ix->lock);
+	ix->is_stopping = true;
+	atomic_store(&ix->is_ending, true);
+	indexer_wake(ix);
+	(void)pthread_mutex_unlock(&ix->lock);
+	(void)pthread_join(ix->thread, NULL);
 	files_close(ix);
-	batch_free(ix);
-	map_fini(&ix->dirty);
-	(void)pthread_cond_destroy(&ix->wake);
-	(void)pthread_mutex_destroy(&ix->lock);
-	(void)pthread_mutex_destroy(&ix->history);
-	free(ix->dir);
-	free(ix);
+	write_backlog(ix, backlog_r);
+	free_indexer(ix);
 }
 
 void indexer_changed(struct indexer *ix, const struct store_changes *changes)

@@ -14,12 +14,14 @@
 struct attachment_texts;
 struct indexer;
 
-/* STORE is open and has no writer yet. It, LIMITS and ATTACHMENTS are borrowed until indexer_stop(). NULL with WHY only
- * if the thread cannot be started; problems with the files are logged and repaired. */
+/* STORE is open and has no writer yet. It, LIMITS and ATTACHMENTS are borrowed until indexer_stop(). BACKLOG is what
+ * that function returned when STORE was in exactly this state. If it is empty, every mailbox is examined. NULL with WHY
+ * only if the thread cannot be started; problems with the files are logged and repaired. */
 struct indexer *indexer_start(struct store *store, const char *partition_dir, const struct mime_limits *limits,
-                              struct attachment_texts *attachments, struct fault *why);
-/* The member and all sessions have ended. NULL is allowed. */
-void indexer_stop(struct indexer **ix);
+                              struct attachment_texts *attachments, struct bytes backlog, struct fault *why);
+/* The member and all sessions have ended. Append to BACKLOG_R which mailboxes have mail that is
+ * not indexed yet, or nothing if that is not known. */
+void indexer_stop(struct indexer **ix, struct buffer *backlog_r);
 
 /* Remove the index of a partition that has no indexer, because nothing would erase mail from it. */
 void indexer_remove_files(const char *partition_dir);

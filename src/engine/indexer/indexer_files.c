@@ -59,6 +59,15 @@ static uint64_t remove_others(const struct indexer *ix, uint64_t number, bool on
 	return highest;
 }
 
+uint64_t files_version(const struct indexer *ix)
+{
+	char *path = files_path(ix, remove_others(ix, 0, true));
+	const uint64_t version = file_version(path);
+
+	free(path);
+	return version;
+}
+
 uint64_t files_bytes(const struct indexer *ix)
 {
 	uint64_t bytes = 0;

@@ -147,6 +147,8 @@ void files_close(struct indexer *ix);
 char *files_path(const struct indexer *ix, uint64_t number);
 /* File NUMBER is asked from now on; 0: none is. With the lock. */
 void files_set_serving(struct indexer *ix, uint64_t number);
+/* file_version() of the newest file. */
+uint64_t files_version(const struct indexer *ix);
 /* Bytes of the file and its log. */
 uint64_t files_bytes(const struct indexer *ix);
 /* Whether an operator asks for it to be rebuilt; once. The cached text of attachments is removed then. */

@@ -1,7 +1,9 @@
 """The search index when members die, disks are full, spoilt or lose power, and copies are taken: results are right throughout, and the
 index comes back by itself."""
+import contextlib
 import errno
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -144,6 +146,32 @@ def test_killed_while_it_indexes(one):
     wait_current(m.first, count)
     check(m.first.imap, count, m.first)
     assert "search.index.anew" not in m.first.text() and "search.index.damaged" not in m.first.text()
+
+
+def test_only_a_clean_stop_spares_the_scan_of_all_mailboxes(one):
+    """The few messages that arrive just before each end are still waiting for the indexer."""
+    m, count = one(), 0
+    note = pathlib.Path(m.first.values["configdirectory"], "search-0.note")
+
+    def restart(end, scans, meanwhile=lambda: None, added=3):
+        nonlocal count
+        with contextlib.closing(log_in(m.first.imap)) as c:
+            fill(c, count + 1, added)
+        count += added
+        end()
+        meanwhile()
+        m.first.start()
+        serves(m)
+        wait_current(m.first, count)
+        wait_for(lambda: ("search.index.scanned" in m.first.text()[m.first.said:]) == scans, "only an expected scan is logged")
+
+    restart(m.first.kill, True, added=COUNT)
+    restart(m.first.stop, False)
+    restart(m.first.stop, False, added=0)
+    restart(m.first.stop, True, lambda: os.utime(f"{directory(m.first)}/1.db", (1, 1)))
+    restart(m.first.stop, True, lambda: note.rename(m.dir + "/old.note"))
+    restart(m.first.stop, True, lambda: shutil.copy(m.dir + "/old.note", note))
+    check(m.first.imap, count, m.first)
 
 
 def test_damaged_or_cut_anywhere(one):

@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -37,11 +36,10 @@ bool archive_findings_write(const char *dir, const struct archive_findings *f, s
 uint64_t archive_findings_version(const char *dir)
 {
 	char *path = findings_path(dir);
-	struct stat st;
-	const bool exists = stat(path, &st) == 0;
+	const uint64_t version = file_version(path);
 
 	free(path);
-	return exists ? (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec + st.st_ino : 0;
+	return version;
 }
 
 static void read_finding_line(struct bytes line, struct bytes prefix, struct number_set *to)

@@ -201,7 +201,7 @@ void follower_apply(struct member_partition *p, lsn_t lsn)
 	result = store_apply_committed(p->store, lsn, &changes, &why);
 	w->o->events->on_changes(w->o->arg, w->number, &changes);
 	archiver_note_commit(p);
-	maintenance_note_applied(p);
+	maintenance_note_positions(p);
 	store_changes_fini(&changes);
 	if (result != STORE_OK) {
 		log_event(LOG_ERROR, "driver.apply.failed", LOG_FAULT(&why));

@@ -305,7 +305,7 @@ static lsn_t first_needed_lsn(const struct member_partition *p)
 
 /* At the start of a term the master does not know the positions yet, and its predecessor may never report one. So a
  * replica that is in sync notes what it has applied, which the others have as well. */
-static void note_positions(struct member_partition *p)
+void maintenance_note_positions(struct member_partition *p)
 {
 	const struct writer *w = p->writer;
 	const bool is_master = replica_role(w->core) == REPLICA_MASTER;
@@ -317,17 +317,6 @@ static void note_positions(struct member_partition *p)
 
 		if (i != w->self && (replica_in_sync(w->core) >> i & 1) != 0 && acked != 0)
 			p->maintenance->positions[i] = (struct sync_position){ acked, clock_mono_ms() + RETURN_MS };
-	}
-}
-
-void maintenance_note_applied(struct member_partition *p)
-{
-	const struct writer *w = p->writer;
-	const member_set_t in_sync = replica_in_sync(w->core);
-
-	for (size_t i = 0; (in_sync >> w->self & 1) != 0 && i < w->count; i++) {
-		if (i != w->self && (in_sync >> i & 1) != 0)
-			p->maintenance->positions[i].acked = store_applied_lsn(p->store);
 	}
 }
 
@@ -428,7 +417,7 @@ void maintenance_tick(struct member_partition *p)
 	bool is_low = disk_space_is_low(p);
 
 	shrink_shared_cache(p);
-	note_positions(p);
+	maintenance_note_positions(p);
 	store_note_replicated(p->store, replica_replicated(p->writer->core));
 	store_tidy_index(p->store, conversion_state(p) == CONVERSION_RUNNING);
 	if (is_low) {

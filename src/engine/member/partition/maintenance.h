@@ -17,8 +17,9 @@ void maintenance_free(struct member_partition *p);
 void maintenance_tick(struct member_partition *p);
 /* Do the work that needs the writer. No turn is open, and no flush is running. */
 void maintenance_between_turns(struct member_partition *p);
-/* A follower has applied entries. It may take over before its next tick. */
-void maintenance_note_applied(struct member_partition *p);
+/* Note which entries the other members have. A follower calls it after applying, because it may take over before its
+ * next tick. */
+void maintenance_note_positions(struct member_partition *p);
 /* A job is under way. */
 bool maintenance_is_busy(const struct member_partition *p);
 /* Whether the last compaction has failed. */

@@ -284,6 +284,7 @@ static void unfit_member_json(const struct member_fitness *f, size_t i, struct b
 	json_key_bool(to, "flapping", fitness_is_flapping(r));
 	json_key_u64(to, "drops", r->drops);
 	json_key_u64(to, "wait_ms", r->wait_ms);
+	json_key_u64(to, "protected_ms", r->pardon_ms);
 	json_key_bool(to, "kept_out", (atomic_load(&f->kept_out) >> i & 1) != 0);
 	buffer_add_u8(to, '}');
 }

@@ -5,6 +5,7 @@
 #include "replica_private.h"
 
 #define SLOW_FACTOR 4
+#define LATE_SYNCS_PER_LEASE 10 /* two such syncs take as long as the interval between beacons */
 #define REPORT_FRESH_MS 3000
 #define VERDICT_UNSUPPORTED_MS 60000
 #define FLAPPING_DROPS 3
@@ -254,12 +255,20 @@ static member_set_t members_to_avoid(const struct fitness *f, const struct fitne
 	return set;
 }
 
-static member_set_t slow_members(const struct fitness *f)
+/* Such a member cannot enter a busy set unless commits wait for it. That does not depend on a verdict, which is missing
+ * if verdicts are off, their limit is high, or the master is slow too. */
+static bool is_needed_but_late(const struct fitness *f, const struct fitness_facts *x, size_t i)
+{
+	return (unsigned)__builtin_popcount(x->in_sync) < x->copies && !set_has(x->in_sync, i) &&
+	       has_fresh_report(f, x, i) && f->members[i].report.sync.low >= x->lease_ms / LATE_SYNCS_PER_LEASE;
+}
+
+static member_set_t slow_members(const struct fitness *f, const struct fitness_facts *x)
 {
 	member_set_t set = 0;
 
 	for (size_t i = 0; i < f->count; i++)
-		set |= f->members[i].record.cause != SLOW_NONE ? MEMBER_BIT(i) : 0;
+		set |= f->members[i].record.cause != SLOW_NONE || is_needed_but_late(f, x, i) ? MEMBER_BIT(i) : 0;
 	return set;
 }
 
@@ -321,7 +330,8 @@ struct fitness_advice fitness_judge(struct fitness *f, const struct fitness_fact
 		return (struct fitness_advice){ .successor = -1 };
 	}
 	f->wants_probes = lacks_disk_timings(f, facts);
-	return (struct fitness_advice){ members_to_avoid(f, facts), slow_members(f), choose_successor(f, facts) };
+	return (struct fitness_advice){ members_to_avoid(f, facts), slow_members(f, facts),
+		                        choose_successor(f, facts) };
 }
 
 void fitness_pardon(struct fitness *f, size_t member)

@@ -28,8 +28,12 @@ bool health_is_kept_out(const struct health_server *s, const struct health_daemo
 	return json_get_flag(slow_member_record(s, m->name), "kept_out");
 }
 
-static const char *slow_member_effect(const struct health_server *s, const struct health_daemon *m)
+static const char *slow_member_effect(struct health *h, const struct health_server *s, const struct health_daemon *m)
 {
+	const long long protected_s = health_number(slow_member_record(s, m->name), "protected_ms") / 1000;
+
+	if (protected_s > 0 && bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name)))
+		return health_say(h, "it stays for another %lld s, because an operator has promoted it", protected_s);
 	if (strcmp(s->master, m->name) == 0)
 		return "it is still the master";
 	if (bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name)))
@@ -51,13 +55,13 @@ void judge_slow_member(struct health *h, const struct health_server *s, struct h
 			health_blame(h, m, HEALTH_WARNING, "member_slow",
 			             health_say(h, "%s: %s is slow: %s %lld ms; %s", s->name, m->name,
 			                        slow_causes[i].symptom, (long long)health_number(record, "delay_ms"),
-			                        slow_member_effect(s, m)),
+			                        slow_member_effect(h, s, m)),
 			             slow_causes[i].advice);
 	}
 	if (json_get_flag(record, "flapping"))
 		health_blame(
 			h, m, HEALTH_WARNING, "member_flapping",
 			health_say(h, "%s: %s has dropped out at least %lld times recently; %s", s->name, m->name,
-		                   (long long)health_number(record, "drops"), slow_member_effect(s, m)),
+		                   (long long)health_number(record, "drops"), slow_member_effect(h, s, m)),
 			"Check its host for freezes, its network and its disks. Each drop delays the server's changes.");
 }

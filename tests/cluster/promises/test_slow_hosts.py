@@ -32,19 +32,20 @@ class SickServer:
     def expect(self, is_true, what):
         assert is_true or any(line not in self.own_faults for line in schedule.fired()), f"{what}: {self.cluster.alarms()}"
 
-    def deliver(self):
+    def deliver(self, pause_s=1):
         with contextlib.suppress(Temporary):
             assert self.story.model.deliver(self.cluster.frontends[0], "ann", self.story.model)
-        time.sleep(1)
+        time.sleep(pause_s)
 
-    def deliver_until(self, condition, what):
+    def deliver_until(self, condition, what, pause_s=1):
         deadline = time.monotonic() + REACTION_S
         while not (is_met := condition()) and time.monotonic() < deadline:
-            self.deliver()
+            self.deliver(pause_s)
         self.expect(is_met, what)
 
-    def await_set(self, *members):
-        self.deliver_until(lambda: set(members[0].page().get("in_sync", "").split()) == {member.name for member in members}, "the in-sync set changes")
+    def await_set(self, *members, pause_s=1):
+        names = {member.name for member in members}
+        self.deliver_until(lambda: set(members[0].page().get("in_sync", "").split()) == names, "the in-sync set changes", pause_s)
 
     def await_alarm(self, kind, text):
         self.deliver_until(lambda: text in self.cluster.alarms().get(kind, ""), f"the status has {text!r}")
@@ -89,6 +90,15 @@ def test_an_operator_can_promote_a_member_that_is_kept_out():
         for _ in range(5):
             s.deliver()
         s.expect(s.cluster.master("backenda") is s.replicas[0], "the order stands")
+        s.await_alarm("member_slow", "because an operator has promoted it")
+
+
+def test_a_needed_member_returns_to_a_busy_pair_without_verdicts():
+    with sick_server(2, slow_member_ms=0) as s, s.faults(f"disk,backend:{s.replicas[0].name}/*,600"):
+        s.replicas[0].process.send_signal(signal.SIGSTOP)
+        s.await_set(s.master)
+        s.replicas[0].process.send_signal(signal.SIGCONT)
+        s.await_set(s.master, s.replicas[0], pause_s=0.1)
 
 
 def test_a_starved_master_of_a_pair_hands_over_and_stays_in_sync():

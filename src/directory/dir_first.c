@@ -113,9 +113,11 @@ static const char *force_refusal(const struct dir_session *s, struct server *ser
 		return "that member is not connected";
 	if ((m->claim_epoch == 0 || bytes_equal_str(journal_epoch(m), "0")) &&
 	    option_words_find(bytes_of(m->node.options), "replaces").n == 0)
-		return "that member is empty: restore a backup on it, or run \"roost replace --yes\" there";
+		return "that member is empty or still lacks old mail. If it has received new mail, keep its disk and run "
+		       "\"roost restore --fill\" there. Otherwise restore a backup on it, or run \"roost replace --yes\" there";
 	if (option_words_find(bytes_of(m->node.options), "incomplete").n > 0)
-		return "that member is incomplete: it has an unfinished snapshot, an empty partition or a missing journal file";
+		return "that member is incomplete: it has an unfinished snapshot, an empty partition or a missing journal file. "
+		       "If it only lacks old mail, run \"roost restore --fill\" there";
 	return NULL;
 }
 

@@ -67,9 +67,9 @@ static bool fill_partitions(struct restore_selection selection, struct fault *wh
 			ok = restore_fill(&p.all.at[i], &r, why);
 	}
 	restore_source_close(&source);
-	if (ok && r.missing > 0)
-		restore_report_losses();
-	return ok;
+	return ok && (r.missing == 0 || fault_set(why, FAULT_OPERATOR,
+	                                          "the messages above are lost, unless a member that has them returns. "
+	                                          "This member can now be started and promoted"));
 }
 
 /* The directory of `roost backup DIR`; NULL: the backup is one of the cluster. */

@@ -201,7 +201,10 @@ def test_new_mail_survives_the_loss_of_the_master(backup, tmp_path):
         s.add(3)
         s.first.kill()
         wait_for(lambda: "--fill" in roost("status", s.new, status=None), "the status has advice")
+        wait_for(lambda: "restore --fill" in roost("promote", "backenda", s.new.name, "--yes", s.new, status=1), "the refusal has advice")
         s.new.kill()
+        if backup == "directory":
+            assert "keep it, and add the old mail with --fill" in roost("restore", "--from", place, s.new, status=1)
         if backup != "backup_url":
             shown = roost("restore", "--fill", s.new, status=1)
             assert "mailbox user.fred" in shown and "still missing" in shown

@@ -19,6 +19,7 @@
 #include "store_copy.h"
 #include "store_core.h"
 #include "store_damage.h"
+#include "store_fill.h"
 #include "store_incoming.h"
 #include "store_pack_scan.h"
 #include "store_repair.h"
@@ -34,6 +35,12 @@ bool store_restore_check_empty(const struct store_options *o, struct fault *why)
 	free(index);
 	if (!ok || restore_marker_is_pending(o->dir))
 		return ok;
+	if (!store_check_filled(o->dir, NULL))
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s is being filled, and may have the only copy of recent mail: keep it, and add the old "
+			"mail with --fill",
+			o->dir);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		char *path = must_printf("%s/%s", o->dir, names[i]);
 

@@ -15,6 +15,7 @@
 #include "link.h"
 #include "links.h"
 #include "log.h"
+#include "scrub.h"
 #include "snapshot_receive.h"
 #include "store_copy.h"
 #include "store_fill.h"
@@ -272,6 +273,7 @@ static void forget_repaired_pack(struct member_partition *p)
 		entry_repair_count(p, (struct entry_repair_counts){ .gone = r->unrepaired });
 		r->unrepaired = 0;
 		forget_asked(r);
+		scrub_recheck_damage(p); /* readers may have counted the same messages */
 	}
 	report_to_core(p);
 }

@@ -13,7 +13,7 @@ void scrub_free(struct member_partition *p);
 void scrub_restart(struct member_partition *p);
 /* Begin a pass now, or after the running one, even if verify_rate is 0. */
 void scrub_request(struct member_partition *p);
-/* Mail was erased. If some entries are not repaired, a pass finds out whether they are gone. */
+/* Mail was erased or repaired. If some entries are not repaired, a pass finds out whether they are gone. */
 void scrub_recheck_damage(struct member_partition *p);
 void scrub_tick(struct member_partition *p);
 

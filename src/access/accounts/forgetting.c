@@ -59,7 +59,8 @@ static void respect_member(struct forgetting_limit *l, struct registry_txn *t, c
 	const uint64_t mail_s = config_number(config, "expunge_delay") + config_number(config, "erase_within");
 
 	forgetting_lower_limit(l, forgetting_cutoff(mail_s),
-	                       time_is_trusted() ? "keeps deleted mail" : "does not trust its clock");
+	                       time_is_trusted() ? "keeps deleted mail for expunge_delay and erase_within"
+	                                         : "does not trust its clock");
 	if (config_string(config, "backup_url") != NULL)
 		respect_backup(l, config, json_get_number(registry_peek(t, BACKUP_RUN_RECORDS, server), "success"),
 		               "has backups at backup_url");

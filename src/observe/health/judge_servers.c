@@ -226,6 +226,12 @@ static void judge_filling(struct health *h, const struct health_server *s, struc
 			"Leave the master running: this member cannot take over yet. roost status shows how far it is.");
 }
 
+/* A member disconnects while it replaces its partition with a snapshot. */
+static bool is_placing_copy(const struct health_daemon *m)
+{
+	return strcmp(json_get_text(json_object_get(m->page, "copy"), "state"), "placing") == 0;
+}
+
 static void judge_replica(struct health *h, const struct health_server *s, struct health_daemon *m)
 {
 	const json_t *master = s->serving->page;
@@ -246,7 +252,8 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	else if (m->is_starting && !is_in_sync(s, m) && !m->is_remote && missing == NULL &&
 	         !health_holds_new_mail(master, m->name))
 		blame_replica(h, s, m, "member_behind", "is starting", "Leave the master running until it is in sync.");
-	else if (!is_in_sync(s, m) && json_is_false(json_object_get(health_peer(master, m->name), "connected")))
+	else if (!is_in_sync(s, m) && json_is_false(json_object_get(health_peer(master, m->name), "connected")) &&
+	         !is_placing_copy(m))
 		blame_replica(h, s, m, "member_not_following", "does not follow",
 		              "Its log says why. Check sync_peers, the firewall between the members, and its disk.");
 	else if (!is_in_sync(s, m) && missing != NULL)

@@ -156,6 +156,7 @@ static const struct row {
 	  "w member_behind a2;",
 	  "cannot store old mail (x)" },
 	{ "not following", { ALONE, NO_A2 }, "w member_not_following a2;", "" },
+	{ "placing a snapshot", { ALONE, NO_A2, SAYS("a2", "'copy':{'state':'placing'}") }, "w member_behind a2;", "" },
 	{ "hand-over", { NO_MASTER, SAYS("a2", HANDED_OVER(1)) }, "n handing_over a;", "over to a2" },
 	{ "only the old master knows of it",
 	  { NO_MASTER, SAYS("a1", "'in_sync':'a1 a2','last_failover':{'from':'a1','to':'a2','why':'','ago_s':0}") },

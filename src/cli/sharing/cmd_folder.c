@@ -227,7 +227,7 @@ const struct cli_command roost_folder_list = {
 	.name = "folder list",
 	.summary = "List shared folders, or those of a user",
 	.operands = "[FOLDER]",
-	.description = "Lists all shared folders, or FOLDER and those below it.",
+	.description = "Lists all shared folders, or FOLDER and those below it. Only the former can be filtered by domain, or paged.",
 	.example = "roost folder list --user fred",
 	.options = OPTIONS(OPTION_FOLDER_OWNER,
 		{ .name = "--domain", .value = "DOMAIN", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,

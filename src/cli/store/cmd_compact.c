@@ -228,7 +228,7 @@ const struct cli_command roost_compact = {
 	.description = "The member does immediately, and without `compact_rate`, what it would do later in the "
 	               "background. It packs all mail regardless of `journal_keep`, finishes a conversion, erases removed "
 	               "mail, and returns free space to the file system. It continues to serve meanwhile. Another member "
-	               "that is disconnected needs a snapshot afterwards.\n\n"
+	               "that is disconnected needs a snapshot afterwards. A new member first waits until it has all old mail.\n\n"
 	               "With an archive, the master first archives the mail that is due, and rewrites the objects that "
 	               "contain removed mail or use an older key. The row `archive` is not part of the total.\n\n"
 	               "The command shows each step, and prints the sizes before and after. If you interrupt it, the "

@@ -40,13 +40,19 @@ static bool decompresses_to(struct bytes frame, struct bytes content)
 	return is_same;
 }
 
+/* Merges copy large blocks of summaries and every listing reads them, so they are worth the next level. */
+static int level_of_block(const struct extent_builder *b, size_t size)
+{
+	return b->job->o.level + (b->extent.stream == PACK_SUMMARIES && size >= block_size_of(PACK_SUMMARIES) / 2);
+}
+
 /* The other copy is deleted afterwards, so each frame is tried before it is trusted. */
 static void add_block(struct extent_builder *b, struct bytes content)
 {
 	const size_t start = b->stored.n;
 	struct bytes stored = BYTES_NONE;
 
-	if (b->job->o.level > 0 && body_add_frame(&b->stored, content, b->job->o.level))
+	if (b->job->o.level > 0 && body_add_frame(&b->stored, content, level_of_block(b, content.n)))
 		stored = bytes_from(buffer_bytes(&b->stored), start);
 	if (stored.n == 0 || stored.n >= content.n - content.n / 64 || !decompresses_to(stored, content)) {
 		b->stored.n = start;

@@ -57,7 +57,7 @@ layer_uses = {
   'engine/store/archive': ['base', 'objects', 'common'],
   'engine/store/index': ['base', 'names', 'mupdate', 'kv', 'grants', 'common'],
   'engine/store/entries': ['base', 'names', 'kv', 'common', 'journal', 'index'],
-  'engine/store/core': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries'],
+  'engine/store/core': ['base', 'mime', 'names', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries'],
   'engine/store/changes': ['base', 'names', 'kv', 'common', 'journal', 'pack', 'index', 'entries', 'core'],
   'engine/store/view': ['base', 'names', 'mupdate', 'kv', 'grants', 'common', 'journal', 'pack', 'index', 'entries', 'core'],
   'engine/store/body': ['base', 'kv', 'common', 'journal', 'pack', 'archive', 'index', 'entries', 'core', 'view'],

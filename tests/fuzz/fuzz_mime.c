@@ -6,6 +6,7 @@
 #include "fuzz.h"
 #include "fuzz_imap_string.h"
 #include "mime_private.h"
+#include "mime_sort_keys.h"
 
 static const struct mime_limits limits = { .parts = 20, .depth = 6, .header = 1000 };
 
@@ -96,12 +97,27 @@ static void check_part(struct tree *t, const struct mime_part *part)
 	}
 }
 
+/* Even a malformed structure has readable sort keys. */
+static void check_sort_keys(struct bytes blob)
+{
+	struct buffer keys = { 0 };
+	struct envelope e;
+	int64_t sent;
+
+	if (mime_sort_keys_read(blob, &sent, &e))
+		fuzz_touch(e.subject);
+	mime_sort_keys_write(&keys, blob);
+	FUZZ_CHECK(keys.n >= 16 && mime_sort_keys_read(buffer_bytes(&keys), &sent, &e));
+	buffer_fini(&keys);
+}
+
 static void try_as_blob(struct bytes blob)
 {
 	static const uint32_t paths[] = { 1, 2, 1, 1 };
 	uint64_t off, len;
 	struct bytes text;
 
+	check_sort_keys(blob);
 	if (mime_blob_preview(blob, &text))
 		fuzz_touch(text);
 	fuzz_touch(mime_blob_envelope(blob));

@@ -133,6 +133,7 @@ static bool read_one(struct column_fill *f, struct message_reader *reader, struc
 
 	m->envelope = (struct envelope){ 0 };
 	m->blob = m->kept = BYTES_NONE;
+	m->sent = INT64_MIN;
 	m->has_kept = m->is_partial = false;
 	m->result = BODY_OK;
 	buffer_clear(&m->header);
@@ -224,7 +225,8 @@ static bool make_columns(struct column_fill *f, uint64_t until)
 
 enum query_state column_fill_step(struct column_fill *f, uint64_t until_ns, struct fault *why)
 {
-	struct column_source m = { .view = mail_view(f->user, why) };
+	const unsigned parts = column_prefetch_parts(f->kinds);
+	struct column_source m = { .view = mail_view(f->user, why), .uses_summaries = parts == PREFETCH_SUMMARIES };
 	struct message_reader reader = { .view = m.view, .mailbox = f->mailbox };
 
 	if (m.view == NULL)
@@ -238,9 +240,7 @@ enum query_state column_fill_step(struct column_fill *f, uint64_t until_ns, stru
 			                         .uids = f->scope->uids,
 			                         .positions = f->positions,
 			                         .count = f->count,
-			                         .parts = (f->kinds & ~(1u << COLUMN_ARRIVAL | 1u << COLUMN_SIZE)) != 0
-			                                          ? PREFETCH_SUMMARIES
-			                                          : 0 };
+			                         .parts = parts };
 	}
 	for (size_t done = 0; f->at < f->count && f->repair == NULL; f->at++) {
 		uint32_t uid = f->scope->uids[f->positions[f->at]];

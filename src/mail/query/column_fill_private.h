@@ -25,10 +25,11 @@ struct column_draft {
 /* One message, as its parts are asked for. */
 struct column_source {
 	struct store_view *view;
+	bool uses_summaries; /* and not sort keys, which lack the fields for COLUMN_IDS */
 	struct message msg;
-	struct bytes blob, kept;
+	struct bytes blob, kept; /* empty if ENVELOPE and SENT are from sort keys */
 	struct envelope envelope;
-	int64_t sent;
+	int64_t sent; /* INT64_MIN: it has no valid date */
 	bool has_kept, is_partial;
 	enum body_result result; /* of the lookup of the structure */
 	struct fault why;        /* with DAMAGED or FAILED */
@@ -37,7 +38,9 @@ struct column_source {
 	struct buffer header; /* for COLUMN_IDS without HAS_KEPT: the caller of column_read_row() has read it */
 };
 
-/* Read what is kept of m->msg, as far as the columns in KINDS need it; M is empty but for its view and its message. */
+/* The bits of enum prefetch_part that the columns in KINDS need. */
+unsigned column_prefetch_parts(unsigned kinds);
+/* Read what is kept of m->msg, as far as the columns in KINDS need it. Only the first three members of M are set. */
 void column_read_source(struct column_source *m, unsigned kinds);
 /* Add the row of UID to D, with what it is compared by in M. */
 void column_read_row(struct column_source *m, struct column_draft *d, uint32_t uid);

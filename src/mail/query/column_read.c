@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "mime_raw.h"
+#include "mime_sort_keys.h"
 #include "threads.h"
 
 #define READ_TEXT_MAX 1024 /* bytes of one text: what is longer is compared by its beginning */
@@ -119,10 +120,9 @@ static void take_ids(struct column_source *m, struct column_draft *d)
 
 static void take_date(const struct column_source *m, struct column *c)
 {
-	int64_t sent = m->sent, day;
-	const bool is_valid = m->has_kept ? sent != INT64_MIN : mime_date(m->envelope.date, &sent, &day);
+	const bool is_valid = m->sent != INT64_MIN;
 
-	c->numbers[c->count] = is_valid ? sent : m->msg.internaldate;
+	c->numbers[c->count] = is_valid ? m->sent : m->msg.internaldate;
 	c->marks[c->count] = !is_valid;
 }
 
@@ -184,17 +184,33 @@ static bool needs_envelope(unsigned kinds, enum envelope_field *up_to_r)
 	return (kinds & (rest | from | 1u << COLUMN_SUBJECT | 1u << COLUMN_DATE)) != 0;
 }
 
-void column_read_source(struct column_source *m, unsigned kinds)
+unsigned column_prefetch_parts(unsigned kinds)
 {
 	enum envelope_field up_to;
 
 	if (!needs_envelope(kinds, &up_to))
+		return 0;
+	return (kinds & 1u << COLUMN_IDS) != 0 ? PREFETCH_SUMMARIES : PREFETCH_SORT_KEYS;
+}
+
+void column_read_source(struct column_source *m, unsigned kinds)
+{
+	enum envelope_field up_to;
+	struct bytes keys;
+	int64_t day;
+
+	if (!needs_envelope(kinds, &up_to))
+		return;
+	if (!m->uses_summaries && store_view_sort_keys(m->view, &m->msg, &keys) &&
+	    mime_sort_keys_read(keys, &m->sent, &m->envelope))
 		return;
 	m->result = body_result_of(store_view_summary(m->view, &m->msg, &m->blob, &m->why));
 	m->is_partial = m->result != BODY_OK;
 	m->has_kept = mime_blob_header(m->blob, &m->kept, &m->sent);
 	if (up_to > ENVELOPE_DATE || !m->has_kept)
 		(void)envelope_read(mime_blob_envelope(m->blob), up_to, &m->arena, &m->envelope);
+	if (!m->has_kept && !mime_date(m->envelope.date, &m->sent, &day))
+		m->sent = INT64_MIN;
 }
 
 void column_read_row(struct column_source *m, struct column_draft *d, uint32_t uid)

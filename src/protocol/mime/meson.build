@@ -21,6 +21,7 @@ layer_sources += files(
   'mime_raw.c',
   'mime_readable.c',
   'mime_snippet.c',
+  'mime_sort_keys.c',
   'mime_subject.c',
   'mime_text.c',
   'mime_topic.c',

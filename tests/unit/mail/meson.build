@@ -4,5 +4,6 @@ unit_tests = {
   'mail_changes': ['mail'],
   'mail_query': ['mail'],
   'mail_rights': ['mail'],
+  'sort_keys': ['mail', 'store', 'index'],
   'uid_list': ['mail'],
 }

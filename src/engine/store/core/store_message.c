@@ -3,6 +3,7 @@
 
 #include "cursor.h"
 #include "entry.h"
+#include "mime_sort_keys.h"
 #include "store_core.h"
 #include "store_recent.h"
 
@@ -27,48 +28,80 @@ bool summary_read(struct bytes item, mailbox_id_t mailbox, struct summary *s_r)
 	return true;
 }
 
+void summary_write_sort_keys(struct buffer *to, const struct summary *s)
+{
+	buffer_add_varint(to, s->body);
+	if (s->body != 0)
+		mime_sort_keys_write(to, s->structure);
+}
+
 void message_lookup_init(struct message_lookup *l, struct store *s, struct kv_txn *t)
 {
-	*l = (struct message_lookup){
-		.store = s, .t = t, .summaries = { .packs = s->packs }, .messages = { .packs = s->packs }
-	};
+	*l = (struct message_lookup){ .store = s,
+		                      .t = t,
+		                      .summaries = { .packs = s->packs },
+		                      .sort_keys = { .packs = s->packs },
+		                      .messages = { .packs = s->packs } };
 }
 
 void message_lookup_fini(struct message_lookup *l)
 {
 	pack_reader_fini(&l->summaries);
+	pack_reader_fini(&l->sort_keys);
 	pack_reader_fini(&l->messages);
 	index_body_finder_end(&l->bodies);
 	buffer_fini(&l->head);
 }
 
 /* A RENEW entry outdates all summaries that were made before it. */
-static bool is_outdated(struct message_lookup *l)
+static bool is_outdated(struct message_lookup *l, const struct pack_reader *r)
 {
 	if (l->renewal == 0) {
 		(void)index_meta(l->t, INDEX_RENEWAL, &l->renewal);
 		l->renewal++;
 	}
-	return pack_item_tag(&l->summaries) < l->renewal - 1;
+	return pack_item_tag(r) < l->renewal - 1;
+}
+
+static enum pack_result borrow_summary_item(struct message_lookup *l, struct pack_reader *r, struct pack_key at,
+                                            bool may_wait, struct bytes *item_r)
+{
+	enum pack_result result;
+
+	r->may_wait = may_wait;
+	result = (at.owner & ~SORT_KEYS_OWNER) != 0 ? pack_seek(r, at, NULL) : PACK_ABSENT;
+	if (result == PACK_OK)
+		result = is_outdated(l, r) ? PACK_ABSENT : pack_borrow(r, 0, pack_item_size(r), item_r, NULL);
+	if (result == PACK_DAMAGED)
+		pack_report_summary(r);
+	return result == PACK_DAMAGED ? PACK_ABSENT : result;
 }
 
 enum pack_result lookup_stored_summary(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
                                        bool may_wait, struct summary *s_r)
 {
 	const struct pack_key at = { PACK_SUMMARIES, mailbox, m->uid };
-	struct pack_reader *r = &l->summaries;
-	enum pack_result result;
-	struct bytes item;
+	struct bytes item = BYTES_NONE;
+	const enum pack_result result = borrow_summary_item(l, &l->summaries, at, may_wait, &item);
 
-	r->may_wait = may_wait;
-	result = mailbox != 0 ? pack_seek(r, at, NULL) : PACK_ABSENT;
-	if (result == PACK_OK)
-		result = is_outdated(l) ? PACK_ABSENT : pack_borrow(r, 0, pack_item_size(r), &item, NULL);
-	if (result == PACK_OK && (!summary_read(item, mailbox, s_r) || s_r->body != m->body))
-		result = PACK_ABSENT;
-	if (result == PACK_DAMAGED)
-		pack_report_summary(r);
-	return result == PACK_DAMAGED ? PACK_ABSENT : result;
+	return result == PACK_OK && (!summary_read(item, mailbox, s_r) || s_r->body != m->body) ? PACK_ABSENT : result;
+}
+
+enum pack_result lookup_sort_keys(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
+                                  bool may_wait, struct bytes *keys_r)
+{
+	const struct pack_key at = { PACK_SUMMARIES, mailbox | SORT_KEYS_OWNER, m->uid };
+	struct bytes item = BYTES_NONE;
+	const enum pack_result result = borrow_summary_item(l, &l->sort_keys, at, may_wait, &item);
+	struct cursor c = cursor_of(item);
+	lsn_t body;
+
+	if (result != PACK_OK)
+		return result;
+	if (!cursor_varint(&c, &body) || body != m->body)
+		return PACK_ABSENT;
+	*keys_r = cursor_rest(&c);
+	return PACK_OK;
 }
 
 /* ---- packs ---- */

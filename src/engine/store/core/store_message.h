@@ -18,12 +18,14 @@ struct summary {
 /* A summary as an item of MAILBOX. False: it is damaged. */
 void summary_write(struct buffer *to, mailbox_id_t mailbox, const struct summary *s);
 bool summary_read(struct bytes item, mailbox_id_t mailbox, struct summary *s_r);
+/* The item with the sort keys of S. */
+void summary_write_sort_keys(struct buffer *to, const struct summary *s);
 
 /* Looks up messages of one snapshot of the index. A result is valid until the next call. */
 struct message_lookup {
 	struct store *store;
 	struct kv_txn *t;
-	struct pack_reader summaries, messages;
+	struct pack_reader summaries, sort_keys, messages;
 	struct index_body_finder bodies;
 	struct buffer head;
 	uint64_t renewal; /* INDEX_RENEWAL plus 1; 0: not read yet */
@@ -35,6 +37,9 @@ void message_lookup_fini(struct message_lookup *l);
 /* The stored summary of M in MAILBOX. ABSENT also if it is damaged or out of date. */
 enum pack_result lookup_stored_summary(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
                                        bool may_wait, struct summary *s_r);
+/* The same for its sort keys, which are for mime_sort_keys_read(). */
+enum pack_result lookup_sort_keys(struct message_lookup *l, mailbox_id_t mailbox, const struct message *m,
+                                  bool may_wait, struct bytes *keys_r);
 /* The summary of BODY from the index and the journal or a pack. HINT is a mailbox that has it, or 0. OK; NO_MAILBOX:
  * there is no such body; DAMAGED or FAILED with WHY. */
 enum store_result lookup_summary(struct message_lookup *l, mailbox_id_t hint, lsn_t body, struct summary *s_r,

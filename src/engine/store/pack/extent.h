@@ -17,6 +17,9 @@ enum pack_stream {
 	PACK_SUMMARIES = 3,   /* the owner is a mailbox, and the key a UID */
 };
 
+/* A mailbox's sort keys are among the summaries, under its id with this bit. */
+#define SORT_KEYS_OWNER (1ull << 61)
+
 /* The address of an item. */
 struct pack_key {
 	enum pack_stream stream;

@@ -16,6 +16,7 @@
 
 #define TIER_EXTENTS 4
 #define FIRST_TIER_SIZE (32u << 10)
+#define FIRST_SORT_KEYS_TIER_SIZE (8u << 10) /* their items are much smaller */
 #define SOURCES_MAX 32
 
 /* One run of neighbouring extents, and the changes within its range. */
@@ -207,10 +208,11 @@ static size_t count_absorbed(const struct extent *before, size_t count, uint64_t
 /* The same for summaries: an extent stays if it is a tier above all newer ones together. */
 static size_t count_absorbed_summaries(const struct extent *before, size_t count, uint64_t size)
 {
+	const uint64_t first_tier = (before->owner & SORT_KEYS_OWNER) != 0 ? FIRST_SORT_KEYS_TIER_SIZE
+	                                                                   : FIRST_TIER_SIZE;
 	size_t absorbed = 0;
 
-	while (absorbed < count &&
-	       (before[absorbed].size < FIRST_TIER_SIZE || before[absorbed].size < TIER_EXTENTS * size))
+	while (absorbed < count && (before[absorbed].size < first_tier || before[absorbed].size < TIER_EXTENTS * size))
 		size += before[absorbed++].size;
 	return absorbed;
 }

@@ -1,9 +1,11 @@
-/* compact_summaries.c - writing the summaries of new messages, mailbox by mailbox, and revising older ones.
+/* compact_summaries.c - writing the summaries and sort keys of new messages, mailbox by mailbox, and revising
+ * older ones.
  *
  * A mailbox's extents end with the highest UID that was summarized, so nothing else has to be remembered. */
 #include <string.h>
 
 #include "compact_private.h"
+#include "cursor.h"
 #include "index.h"
 #include "store_message.h"
 
@@ -17,7 +19,8 @@
 #define GATHER_MESSAGES 32
 #define STEP_MESSAGES 20000
 #define STEP_MAILBOXES 20000
-#define PLACEHOLDER_SIZE 10 /* bytes of a summary without a body */
+#define PLACEHOLDER_SIZE 10   /* bytes of an item without a body, at most */
+#define SORT_KEYS_MIN_UID 128 /* the summaries of a smaller mailbox are read as quickly */
 
 static void add_to_set(struct map *set, mailbox_id_t mailbox)
 {
@@ -77,27 +80,34 @@ void summaries_begin(struct store *s, struct summarizing *m, bool flushes, uint6
 
 /* ---- making summaries ---- */
 
-/* Changes to the summaries of one mailbox, from one snapshot of the index. */
+/* Changes to the summaries or the sort keys of one mailbox, from one snapshot of the index. */
 struct summary_batch {
 	struct pack_job *job;
 	mailbox_id_t mailbox;
+	uint64_t owner; /* of the extents that are changed */
 	struct journal_pin pin;
 	struct message_lookup lookup;
 	uint64_t renewal;
 	struct buffer changes; /* struct pack_change each */
+
+	/* New summaries cannot be read before their job is committed, so their sort keys are made along with them. */
+	bool prepares_keys;
+	struct buffer prepared; /* u32 UID and bytes32 item each, in ascending order */
+	size_t prepared_at;     /* bytes that were used */
 };
 
-static bool batch_begin(struct store *s, struct compaction *c, mailbox_id_t mailbox, struct summary_batch *b)
+static bool batch_begin(struct store *s, struct compaction *c, uint64_t owner, struct summary_batch *b)
 {
 	struct kv_txn *t;
 
-	*b = (struct summary_batch){ .mailbox = mailbox };
+	*b = (struct summary_batch){ .mailbox = owner & ~SORT_KEYS_OWNER, .owner = owner };
 	journal_pin(&s->journal, &b->pin);
 	if ((t = compact_snapshot(s, c)) == NULL) {
 		journal_unpin(&s->journal, &b->pin);
 		return false;
 	}
 	message_lookup_init(&b->lookup, s, t);
+	b->lookup.summaries.bypasses_cache = true;
 	(void)index_meta(t, INDEX_RENEWAL, &b->renewal);
 	return true;
 }
@@ -108,6 +118,7 @@ static void batch_end(struct summary_batch *b)
 	kv_end(&b->lookup.t);
 	journal_unpin(&b->lookup.store->journal, &b->pin);
 	buffer_fini(&b->changes);
+	buffer_fini(&b->prepared);
 }
 
 static void batch_add(struct summary_batch *b, uint64_t uid, bool is_removal)
@@ -120,6 +131,17 @@ static void batch_add(struct summary_batch *b, uint64_t uid, bool is_removal)
 static size_t batch_count(const struct summary_batch *b)
 {
 	return b->changes.n / sizeof(struct pack_change);
+}
+
+static void prepare_sort_keys(struct summary_batch *b, uint32_t uid, const struct summary *summary)
+{
+	size_t start;
+
+	buffer_add_u32le(&b->prepared, uid);
+	buffer_add_u32le(&b->prepared, 0);
+	start = b->prepared.n;
+	summary_write_sort_keys(&b->prepared, summary);
+	buffer_set_u32le(&b->prepared, start - sizeof(uint32_t), (uint32_t)(b->prepared.n - start));
 }
 
 /* pack_load_fn. A message that cannot be read gets a summary without a body, which readers ignore and a
@@ -137,14 +159,40 @@ static bool load_summary(void *arg, uint64_t uid, struct pack_item *item)
 	if (exists && (!catalog_home(b->job->t, m.body, &home) || (!home.is_packed && home.owner != b->mailbox)))
 		catalog_put_home(b->job->t, m.body, &(struct catalog_home){ .owner = b->mailbox });
 	summary_write(&item->bytes, b->mailbox, &summary);
+	if (b->prepares_keys)
+		prepare_sort_keys(b, (uint32_t)uid, &summary);
+	return true;
+}
+
+/* pack_load_fn. It treats unreadable messages as load_summary() does. */
+static bool load_sort_keys(void *arg, uint64_t uid, struct pack_item *item)
+{
+	struct summary_batch *b = arg;
+	struct cursor c = cursor_of(bytes_from(buffer_bytes(&b->prepared), b->prepared_at));
+	struct summary summary;
+	struct bytes prepared;
+	struct message m;
+	uint32_t next;
+
+	if (cursor_u32le(&c, &next) && next == uid && cursor_bytes32(&c, UINT32_MAX, &prepared)) {
+		buffer_add(&item->bytes, prepared);
+		b->prepared_at = b->prepared.n - cursor_left(&c);
+		return true;
+	}
+	if (index_message(b->lookup.t, b->mailbox, (uint32_t)uid, &m) != KV_OK ||
+	    (lookup_stored_summary(&b->lookup, b->mailbox, &m, true, &summary) != PACK_OK &&
+	     lookup_summary(&b->lookup, b->mailbox, m.body, &summary, NULL) != STORE_OK))
+		summary = (struct summary){ 0 };
+	summary_write_sort_keys(&item->bytes, &summary);
 	return true;
 }
 
 /* False: the extent is damaged. */
 static bool batch_apply(struct summary_batch *b, struct pack_job *j)
 {
-	const struct pack_changes changes = { PACK_SUMMARIES, b->mailbox,   (const void *)b->changes.p,
-		                              batch_count(b), load_summary, b };
+	pack_load_fn *const load = b->owner == b->mailbox ? load_summary : load_sort_keys;
+	const struct pack_changes changes = { PACK_SUMMARIES, b->owner, (const void *)b->changes.p,
+		                              batch_count(b), load,     b };
 	struct fault why;
 
 	b->job = j;
@@ -214,12 +262,12 @@ static bool need_job(struct summary_step *st)
 	return st->has_job || (st->has_job = compact_job_begin(st->store, st->c, &st->job, true));
 }
 
-static uint64_t last_summarized(const struct summary_step *st, mailbox_id_t mailbox)
+static uint64_t last_summarized(const struct summary_step *st, uint64_t owner)
 {
 	struct pack_key end;
 
 	return st->catalog != NULL && catalog_end_before(st->catalog,
-	                                                 (struct pack_key){ PACK_SUMMARIES, mailbox, UINT64_MAX }, &end)
+	                                                 (struct pack_key){ PACK_SUMMARIES, owner, UINT64_MAX }, &end)
 	               ? end.key
 	               : 0;
 }
@@ -243,32 +291,62 @@ static bool defer_mailbox(struct summary_step *st, mailbox_id_t mailbox, size_t 
 	return true;
 }
 
+/* List the messages above the UID AFTER, up to LAST. False: a step has no room for all. */
+static bool batch_add_new(struct summary_batch *b, uint64_t after, uint64_t last)
+{
+	struct index_scan scan;
+	struct message m;
+	bool fits = true;
+
+	buffer_clear(&b->changes);
+	if (after >= last)
+		return true;
+	index_scan_messages(b->lookup.t, b->mailbox, (uint32_t)after + 1, &scan);
+	while (index_next_message(&scan, &m) && m.uid <= last && (fits = batch_count(b) < STEP_MESSAGES))
+		batch_add(b, m.uid, false);
+	index_scan_close(&scan);
+	return fits;
+}
+
+/* Sort keys follow the summaries, which end at the UID LAST. WRITTEN of those are new, and are counted already. */
+static bool add_sort_keys(struct summary_step *st, struct summary_batch *b, uint64_t last, size_t written,
+                          bool *is_complete_r)
+{
+	b->owner = b->mailbox | SORT_KEYS_OWNER;
+	if (!batch_add_new(b, last_summarized(st, b->owner), last))
+		*is_complete_r = false;
+	if (batch_count(b) == 0)
+		return true;
+	if (!need_job(st))
+		return false;
+	st->messages += batch_count(b) > written ? batch_count(b) - written : 0;
+	(void)batch_apply(b, &st->job);
+	return true;
+}
+
 /* *IS_COMPLETE_R is false if the step has no room for all its new messages. */
 static bool summarize_mailbox(struct summary_step *st, mailbox_id_t mailbox, bool *is_complete_r)
 {
 	struct summarizing *m = &st->c->summarizing;
-	const uint64_t last = last_summarized(st, mailbox);
+	uint64_t last = last_summarized(st, mailbox);
 	struct summary_batch b;
-	struct index_scan scan;
-	struct message message;
+	size_t written = 0;
 	bool ok = true;
 
-	*is_complete_r = true;
-	if (last >= UINT32_MAX)
-		return true;
 	if (!batch_begin(st->store, st->c, mailbox, &b))
 		return false;
-	index_scan_messages(b.lookup.t, mailbox, (uint32_t)last + 1, &scan);
-	while (index_next_message(&scan, &message) && (*is_complete_r = batch_count(&b) < STEP_MESSAGES))
-		batch_add(&b, message.uid, false);
-	index_scan_close(&scan);
+	*is_complete_r = batch_add_new(&b, last, UINT32_MAX);
 	if (batch_count(&b) > 0 && !defer_mailbox(st, mailbox, batch_count(&b))) {
 		(void)map_take_u64(&m->gathered, mailbox);
 		(void)map_take_u64(&m->deferred, mailbox);
-		st->messages += batch_count(&b);
+		written = batch_count(&b);
+		st->messages += written;
+		last = ((const struct pack_change *)(const void *)b.changes.p)[written - 1].key;
+		b.prepares_keys = last >= SORT_KEYS_MIN_UID;
 		if ((ok = need_job(st)))
 			(void)batch_apply(&b, &st->job);
 	}
+	ok = ok && (last < SORT_KEYS_MIN_UID || add_sort_keys(st, &b, last, written, is_complete_r));
 	batch_end(&b);
 	return ok;
 }

@@ -23,6 +23,7 @@
 struct missing_summary {
 	struct store *store;
 	struct message message; /* without tags */
+	bool is_for_sorting;    /* its sort keys suffice */
 };
 
 struct prefetch_misses {
@@ -60,7 +61,7 @@ void prefetch_load(struct prefetch_misses *m)
 {
 	const struct missing_summary *summaries = (const void *)m->summaries.p;
 	struct store_view *v = NULL;
-	struct bytes structure;
+	struct bytes loaded;
 	struct fault why;
 
 	kv_misses_load(&m->pages);
@@ -70,7 +71,8 @@ void prefetch_load(struct prefetch_misses *m)
 			if ((v = store_view_open(summaries[i].store, &why)) == NULL)
 				return;
 		}
-		(void)store_view_summary(v, &summaries[i].message, &structure, &why);
+		if (!summaries[i].is_for_sorting || !store_view_sort_keys(v, &summaries[i].message, &loaded))
+			(void)store_view_summary(v, &summaries[i].message, &loaded, &why);
 	}
 	store_view_close(&v);
 }
@@ -167,13 +169,17 @@ void prefetch_operation(struct prefetch *p, const struct operation_id *id)
 /* ---- messages ---- */
 
 /* M is a message of PART, without tags. Summaries are loaded when no page of the index is missing any more. */
-static void probe_summary(struct prefetch *p, struct store_view *part, const struct message *m)
+static void probe_summary(struct prefetch *p, struct store_view *part, const struct message *m, bool is_for_sorting)
 {
 	struct prefetch_misses *misses = p->misses;
+	const enum pack_result keys = is_for_sorting ? lookup_sort_keys(&part->lookup, m->mailbox, m, false,
+	                                                                &(struct bytes){ 0 })
+	                                             : PACK_ABSENT;
+	const bool is_loaded = keys == PACK_ABSENT ? store_view_has_summary(part, m, &misses->pages) : keys == PACK_OK;
 
-	if (!store_view_has_summary(part, m, &misses->pages) && misses->pages.count == 0 &&
+	if (!is_loaded && misses->pages.count == 0 &&
 	    misses->summaries.n < MAX_MISSING_SUMMARIES * sizeof(struct missing_summary)) {
-		const struct missing_summary missing = { part->store, *m };
+		const struct missing_summary missing = { part->store, *m, is_for_sorting };
 
 		buffer_add(&misses->summaries, bytes_make(&missing, sizeof(missing)));
 	}
@@ -192,9 +198,21 @@ void prefetch_expunged(struct prefetch *p, mailbox_id_t mailbox, struct uid_rang
 	index_scan_kept(part->txn, mailbox, uids.first, &scan);
 	for (; p->lookups < MAX_LOOKUPS && index_next_kept(&scan, &m, &time) && m.uid <= uids.last; p->lookups++) {
 		m.mailbox = mailbox;
-		probe_summary(p, part, &m);
+		probe_summary(p, part, &m, false);
 	}
 	index_scan_close(&scan);
+}
+
+/* The last UID that the probe of M has covered. A block of summaries is in memory completely or not at all. */
+static uint64_t last_probed_with(const struct store_view *part, const struct message *m, unsigned parts)
+{
+	if (parts == PREFETCH_SUMMARIES)
+		return pack_last_in_block(&part->lookup.summaries,
+		                          (struct pack_key){ PACK_SUMMARIES, m->mailbox, m->uid });
+	if (parts == PREFETCH_SORT_KEYS)
+		return pack_last_in_block(&part->lookup.sort_keys,
+		                          (struct pack_key){ PACK_SUMMARIES, m->mailbox | SORT_KEYS_OWNER, m->uid });
+	return m->uid;
 }
 
 /* What is found through the records of the messages, which are in memory. */
@@ -205,22 +223,21 @@ static void probe_each_message(struct prefetch *p, struct store_view *part, mail
 	struct index_scan scan;
 	struct message m;
 	modseq_t modseq = 0;
-	uint64_t done; /* a block of summaries is in memory completely or not at all */
+	uint64_t done;
 
 	index_scan_messages(part->txn, mailbox, uids.first, &scan);
 	for (; p->lookups < MAX_LOOKUPS && index_next_message(&scan, &m) && m.uid <= uids.last; p->lookups++) {
 		m.mailbox = mailbox;
 		if ((parts & PREFETCH_SUMMARIES) != 0)
-			probe_summary(p, part, &m);
+			probe_summary(p, part, &m, false);
+		if ((parts & PREFETCH_SORT_KEYS) != 0)
+			probe_summary(p, part, &m, true);
 		if ((parts & PREFETCH_TO_SHARE) != 0)
 			(void)index_probe_body(&probe, m.body);
 		if ((parts & PREFETCH_TO_CHANGE) != 0 && m.modseq != modseq)
 			(void)index_probe_changes(&probe, mailbox, m.modseq, m.modseq, 0);
 		modseq = m.modseq;
-		done = parts != PREFETCH_SUMMARIES
-		               ? m.uid
-		               : pack_last_in_block(&part->lookup.summaries,
-		                                    (struct pack_key){ PACK_SUMMARIES, mailbox, m.uid });
+		done = last_probed_with(part, &m, parts);
 		if (done >= uids.last)
 			break;
 		if (done > m.uid) {

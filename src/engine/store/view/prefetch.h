@@ -73,6 +73,7 @@ enum prefetch_part {
 	PREFETCH_TO_CHANGE = 4,  /* what a writer replaces when it changes their flags */
 	PREFETCH_TO_SHARE = 8,   /* the counts of references to their bodies */
 	PREFETCH_TO_REMOVE = 16, /* their places among the expunged messages */
+	PREFETCH_SORT_KEYS = 32, /* store_view_sort_keys(), and the summaries of messages that have none */
 };
 /* The messages with these UIDs. PARTS are bits of enum prefetch_part. Returns whether their records are in memory. */
 bool prefetch_messages(struct prefetch *p, mailbox_id_t mailbox, struct uid_range uids, unsigned parts);

@@ -135,6 +135,9 @@ enum store_result store_view_structure(struct store_view *v, lsn_t body, struct 
  * MISSES, which may be NULL. Calling store_view_summary() on another thread loads all that is missing. */
 struct kv_misses;
 bool store_view_has_summary(struct store_view *v, const struct message *m, struct kv_misses *misses);
+/* The stored sort keys of M, for mime_sort_keys_read(). They are lent until the next call, and may have to be read from
+ * the disk. False: there are none, and the caller uses the structure. */
+bool store_view_sort_keys(struct store_view *v, const struct message *m, struct bytes *keys_r);
 /* The first body behind AFTER; 0: there is none, or it cannot be read. */
 lsn_t store_view_next_body(struct store_view *v, lsn_t after);
 /* The progress of the newest INTENT_RENEW; 0: there was none. */

@@ -1,4 +1,4 @@
-/* view_summaries.c - the hashes and structures of a view's messages. */
+/* view_summaries.c - the hashes, structures and sort keys of a view's messages. */
 #include "index_probe.h"
 #include "store_view_private.h"
 #include "view_bodies.h"
@@ -36,6 +36,14 @@ enum store_result store_view_summary(struct store_view *v, const struct message 
 enum store_result store_view_structure(struct store_view *v, lsn_t body, struct bytes *structure_r, struct fault *why)
 {
 	return store_view_summary(v, &(struct message){ .body = body }, structure_r, why);
+}
+
+bool store_view_sort_keys(struct store_view *v, const struct message *m, struct bytes *keys_r)
+{
+	struct message own;
+
+	v = part_of_message(v, m, &own);
+	return lookup_sort_keys(&v->lookup, own.mailbox, &own, true, keys_r) == PACK_OK;
 }
 
 enum store_result view_body(struct store_view *v, const struct message *m, struct view_body *b_r, struct fault *why)

@@ -52,6 +52,9 @@ struct pack_target *pack_target_open(const char *dir, struct fault *why);
 void pack_target_list(const struct pack_target *t, struct buffer *to);
 /* False with WHY: the piece is out of order, the pack that it completes is damaged, or the disk is full. */
 bool pack_target_add(struct pack_target *t, const struct pack_piece *piece, struct bytes data, struct fault *why);
+/* Sync the written part of the arriving pack, so that another file's sync does not wait for it. After a failure, the
+ * target must be closed. */
+bool pack_target_sync(struct pack_target *t, struct fault *why);
 /* Move the packs that were added since the opening to JOURNAL/packs, durably, and remove the staging directory. */
 bool pack_target_finish(struct pack_target *t, const char *journal, struct fault *why);
 /* Without a source: move all staged packs to the directory PACKS, and keep what is already there. */

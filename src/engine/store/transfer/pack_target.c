@@ -32,6 +32,7 @@ struct pack_target {
 	struct staged_pack arriving;
 	int fd; /* of PART; -1: no pack is arriving */
 	uint64_t end;
+	struct buffer held; /* the bytes before END that are not written yet */
 };
 
 static char *staged_path(const struct pack_target *t, struct staged_pack pack)
@@ -96,6 +97,7 @@ void pack_target_close(struct pack_target **tp)
 	*tp = NULL;
 	file_close(&t->fd);
 	(void)unlink(t->part);
+	buffer_fini(&t->held);
 	free(t->earlier);
 	free(t->added);
 	free(t->part);
@@ -160,30 +162,48 @@ static bool complete_pack(struct pack_target *t, struct fault *why)
 
 /* Keep the disk busy, and its queue short, because the journal's syncs wait in it too. An error that the wait returns
  * is not reported again by the final sync. */
-static bool write_behind(const struct pack_target *t, uint64_t offset, struct fault *why)
+static bool write_behind(const struct pack_target *t, uint64_t from, uint64_t to, struct fault *why)
 {
-	const uint64_t from = offset - offset % WRITTEN_TOGETHER, to = t->end - t->end % WRITTEN_TOGETHER;
-
-	if (to == from)
-		return true;
 	(void)sync_file_range(t->fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
 	return from <= MAX_UNWRITTEN ||
 	       sync_file_range(t->fd, 0, (off_t)(from - MAX_UNWRITTEN), SYNC_FILE_RANGE_WAIT_BEFORE) == 0 ||
 	       errno == ENOSYS || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot write", t->part);
 }
 
+/* Write the held bytes, and DATA after them. */
+static bool write_with_held(struct pack_target *t, struct bytes data, struct fault *why)
+{
+	const uint64_t from = t->end - t->held.n;
+	struct iovec v[] = { { t->held.p, t->held.n }, { (void *)(uintptr_t)data.p, data.n } };
+	const int skipped = t->held.n == 0;
+	size_t written;
+
+	buffer_clear(&t->held);
+	return file_pwritev(t->fd, v + skipped, 2 - skipped, (off_t)from, t->part, &written, why) &&
+	       write_behind(t, from, t->end + data.n, why);
+}
+
+/* Aligned writes get large pages of the cache, which the processor and the disk handle faster. */
 static bool write_pack_piece(struct pack_target *t, const struct pack_piece *piece, struct bytes data,
                              struct fault *why)
 {
-	struct iovec v = { (void *)(uintptr_t)data.p, data.n };
-	size_t written;
+	const uint64_t end = piece->offset + data.n;
+	const uint64_t aligned_end = piece->size != 0 ? end : end - end % WRITTEN_TOGETHER;
+	const size_t written = aligned_end > t->end ? (size_t)(aligned_end - t->end) : 0;
 
 	if (piece->number != t->arriving.number || piece->id != t->arriving.id || data.n == 0 ||
-	    piece->offset != t->end || (piece->size != 0 && piece->size != piece->offset + data.n))
+	    piece->offset != t->end || (piece->size != 0 && piece->size != end))
 		return refuse_piece(t, piece, why);
-	t->end = piece->offset + data.n;
-	return file_pwritev(t->fd, &v, 1, (off_t)piece->offset, t->part, &written, why) &&
-	       write_behind(t, piece->offset, why) && (piece->size == 0 || complete_pack(t, why));
+	if (written > 0 && !write_with_held(t, bytes_sub(data, 0, written), why))
+		return false;
+	buffer_add(&t->held, bytes_from(data, written));
+	t->end = end;
+	return piece->size == 0 || complete_pack(t, why);
+}
+
+bool pack_target_sync(struct pack_target *t, struct fault *why)
+{
+	return t->fd < 0 || file_datasync(t->fd, t->part, why);
 }
 
 bool pack_target_add(struct pack_target *t, const struct pack_piece *piece, struct bytes data, struct fault *why)

@@ -18,6 +18,7 @@ struct host {
 	uint64_t now_ms, ceiling;
 	uint64_t commit_ms; /* 0: there are no commits */
 	uint64_t harmless;  /* MiB a second, above which commits take three times as long */
+	uint64_t stall_ms;  /* a commit takes 50 ms this often, whatever is copied; 0: never */
 	unsigned late;
 };
 
@@ -37,8 +38,10 @@ static uint64_t copy_for(struct host *h, uint64_t seconds)
 		}
 		if (h->now_ms % 10 == 9 && h->commit_ms != 0) {
 			const bool is_late = recent * 100 > h->harmless * MIB;
+			const bool is_stalled = h->stall_ms != 0 && h->now_ms % h->stall_ms == 9;
 
-			copy_pace_note_commit(&h->pace, now - h->commit_ms * MS * (is_late ? 3 : 1), now);
+			copy_pace_note_commit(&h->pace, now - (is_stalled ? 50 : h->commit_ms * (is_late ? 3 : 1)) * MS,
+			                      now);
 			h->late += is_late;
 			recent = 0;
 		}
@@ -48,7 +51,7 @@ static uint64_t copy_for(struct host *h, uint64_t seconds)
 
 static void test_the_rate_follows_the_commits(void **state)
 {
-	struct host h = { .commit_ms = 2, .harmless = 1000 };
+	struct host h = { .commit_ms = 4, .harmless = 1000 };
 
 	(void)state;
 	assert_in_range(copy_for(&h, 10), 950, 1000);
@@ -72,6 +75,17 @@ static void test_another_cause_of_delay_does_not_slow_the_copy(void **state)
 	(void)copy_for(&h, 10);
 	h.commit_ms = 9;
 	assert_in_range(copy_for(&h, 10), 850, 1000);
+}
+
+static void test_rare_or_short_delays_do_not_slow_the_copy(void **state)
+{
+	struct host h = { .commit_ms = 2, .harmless = 1000 };
+
+	(void)state;
+	(void)copy_for(&h, 10);
+	h.harmless = 0;
+	h.stall_ms = 3000;
+	assert_int_equal(copy_for(&h, 30), 1000);
 }
 
 static void test_the_ceiling_holds(void **state)
@@ -102,6 +116,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_rate_follows_the_commits),
 		cmocka_unit_test(test_another_cause_of_delay_does_not_slow_the_copy),
+		cmocka_unit_test(test_rare_or_short_delays_do_not_slow_the_copy),
 		cmocka_unit_test(test_the_ceiling_holds),
 		cmocka_unit_test(test_a_slow_line_gets_a_short_queue),
 	};

@@ -10,13 +10,15 @@
 #define PACE_PERIOD_NS (100 * PACE_MS) /* for measuring the speed, and between two reductions */
 #define PACE_SETTLE_NS (30 * PACE_MS)  /* for which a copied piece may still delay commits */
 #define PACE_PAUSE_NS (200 * PACE_MS)
-#define PACE_CYCLE_NS (4000 * PACE_MS) /* between two pauses */
-#define PACE_IDLE_NS (5000 * PACE_MS)  /* without a commit, after which the rate has no limit */
-#define PACE_MIN_LIMIT_NS (2 * PACE_MS)
+#define PACE_CYCLE_NS (4000 * PACE_MS)  /* between two pauses */
+#define PACE_IDLE_NS (5000 * PACE_MS)   /* without a commit, after which the rate has no limit */
+#define PACE_MIN_LIMIT_NS (8 * PACE_MS) /* at any rate, a commit may find a piece at each disk */
 #define PACE_MIN_SAMPLES 8
 #define PACE_TOLERANCE 1.8
 #define PACE_FALL 0.85
-#define PACE_RISE_PER_COMMIT 0.0015
+#define PACE_LATE_COST 200 /* one of so many commits may be late without lowering the rate */
+#define PACE_MAX_DEBT (2 * PACE_LATE_COST)
+#define PACE_RISE_PER_COMMIT 0.0007
 #define PACE_RISE_PER_SECOND 0.02
 
 static uint64_t delay_limit(struct copy_pace *p)
@@ -52,18 +54,28 @@ static void lower_rate(struct copy_pace *p, uint64_t now_ns)
 	p->lowered_ns = now_ns;
 }
 
+/* Single late commits also happen without a copy. */
+static void note_late_commit(struct copy_pace *p, uint64_t now_ns)
+{
+	if (p->debt + PACE_LATE_COST <= PACE_MAX_DEBT)
+		p->debt += PACE_LATE_COST;
+	else
+		lower_rate(p, now_ns);
+}
+
 void copy_pace_note_commit(struct copy_pace *p, uint64_t began_ns, uint64_t now_ns)
 {
 	const double seconds = (double)(now_ns - p->committed_ns) / 1e9;
 
 	p->committed_ns = now_ns;
+	p->debt -= p->debt > 0;
 	if (began_ns >= p->copied_ns + PACE_SETTLE_NS) {
 		p->quiet_ns[p->quiet_count++ % COPY_PACE_SAMPLES] = now_ns - began_ns;
 		p->limit_ns = 0;
 	} else if (p->quiet_count < PACE_MIN_SAMPLES) {
 		pause_if_due(p, now_ns);
 	} else if (now_ns - began_ns > delay_limit(p)) {
-		lower_rate(p, now_ns);
+		note_late_commit(p, now_ns);
 	} else if (p->rate < 2 * p->speed) {
 		p->rate *= 1 + PACE_RISE_PER_COMMIT + PACE_RISE_PER_SECOND * seconds;
 	}

@@ -1,6 +1,6 @@
 /* copy_pace.h - derives the speed of copying from the delay of commits. It has no clock and no lock.
  *
- * Commits that no copy has disturbed set the standard. The rate falls with each commit that takes much longer, and
+ * Commits that no copy has disturbed set the standard. The rate falls when commits repeatedly take much longer, and
  * rises with the others, so that about one in a hundred is late. Copying pauses briefly to renew the standard, because
  * commits also become slower for other reasons. */
 #ifndef ROOST_MEMBER_COPY_PACE_H
@@ -17,6 +17,7 @@ struct copy_pace {
 	uint64_t quiet_ns[COPY_PACE_SAMPLES]; /* the delays of undisturbed commits, in a ring */
 	uint64_t quiet_count;
 	uint64_t limit_ns; /* a commit that takes longer is late; 0: it must be computed again */
+	uint64_t debt;     /* rises with each late commit that is tolerated, and falls with every commit */
 
 	double rate; /* bytes a second; 0: no limit */
 	uint64_t committed_ns, lowered_ns, copied_ns;

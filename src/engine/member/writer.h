@@ -39,6 +39,7 @@ struct writer {
 	struct ticker *ticker;
 	struct writer_timings timings;
 	struct timer *copy_timer; /* of copy_rate.c; NULL until it is needed */
+	bool is_copy_yielding;    /* copy_rate.c: a piece waits for a commit */
 
 	/* The members of this server, and the connections with them. */
 	size_t self, count;

@@ -12,6 +12,8 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "copy_pace.h"
+#include "copy_rate.h"
 #include "core_events.h"
 #include "file.h"
 #include "json.h"
@@ -29,6 +31,8 @@
 #include "writer.h"
 
 #define FILL_RETRY_MS 10000
+#define FILL_QUIET_MS 5000 /* without a new entry, after which packs are synced only when they are complete */
+#define FILL_SYNC_BYTES (768u << 10)
 
 struct fill_piece {
 	struct list waiting;
@@ -45,11 +49,16 @@ struct fill {
 	uint64_t total, stored, retry_ms;
 	struct fault failure; /* the last one, until an attempt gets further */
 	uint64_t failed_left;
+	uint64_t piece_ns, piece_bytes; /* the start and the size of the last piece's job */
+	lsn_t last_lsn;
+	uint64_t appended_ms; /* when LAST_LSN was noticed */
 
 	/* The job's while IS_WORKING. */
 	bool is_working, is_ok;
 	struct pack_target *target;
 	struct fill_piece *piece;
+	bool has_commits;
+	uint64_t unsynced, sync_ms; /* bytes since the last sync, and its duration */
 	struct fault why;
 };
 
@@ -139,6 +148,25 @@ void fill_note_welcome(struct link *l, const struct peer_message *welcome)
 
 /* ---- jobs ---- */
 
+/* A sync empties the disk's whole cache, so the journal's would wait for all pieces since the previous one. Slow syncs
+ * are made less often, because they would limit the rate. */
+static bool store_fill_piece(struct fill *f)
+{
+	uint64_t began_ms;
+
+	if (!pack_target_add(f->target, &f->piece->at, buffer_bytes(&f->piece->raw), &f->why))
+		return false;
+	f->unsynced += f->piece->raw.n;
+	if (!f->has_commits || f->unsynced < FILL_SYNC_BYTES || f->unsynced < f->sync_ms * (COPY_PACE_MIN_RATE / 500))
+		return true;
+	began_ms = clock_mono_ms();
+	if (!pack_target_sync(f->target, &f->why))
+		return false;
+	f->unsynced = 0;
+	f->sync_ms = clock_mono_ms() - began_ms;
+	return true;
+}
+
 static void run_fill_job(void *arg)
 {
 	struct member_partition *p = arg;
@@ -147,7 +175,7 @@ static void run_fill_job(void *arg)
 	if (f->target == NULL)
 		f->is_ok = (f->target = store_fill_target(p->store, &f->why)) != NULL;
 	else if (f->piece != NULL)
-		f->is_ok = pack_target_add(f->target, &f->piece->at, buffer_bytes(&f->piece->raw), &f->why);
+		f->is_ok = store_fill_piece(f);
 	else
 		f->is_ok = store_fill_install(p->store, f->target, &f->why);
 }
@@ -205,8 +233,10 @@ static void packs_installed(void *arg)
 {
 	struct member_partition *p = arg;
 
-	if (end_fill_job(p))
-		end_transfer(p->fill);
+	if (!end_fill_job(p))
+		return;
+	end_transfer(p->fill);
+	pack_repair_tick(p);
 }
 
 static void continue_transfer(struct member_partition *p);
@@ -227,19 +257,38 @@ static void fill_piece_stored(void *arg)
 	continue_transfer(p);
 }
 
+static void start_fill_piece(struct member_partition *p)
+{
+	struct fill *f = p->fill;
+
+	if (f->last_lsn != store_last_lsn(p->store))
+		f->appended_ms = clock_mono_ms();
+	f->last_lsn = store_last_lsn(p->store);
+	f->has_commits = clock_mono_ms() < f->appended_ms + FILL_QUIET_MS;
+	f->piece = LIST_OBJECT(list_shift(&f->pieces), struct fill_piece, waiting);
+	f->piece_ns = clock_mono_ns();
+	f->piece_bytes = f->piece->raw.n;
+	start_fill_job(p, fill_piece_stored);
+}
+
 static void continue_transfer(struct member_partition *p)
 {
 	struct fill *f = p->fill;
-	struct list *at;
 
 	if (f->is_working)
 		return;
-	if ((at = list_shift(&f->pieces)) != NULL) {
-		f->piece = LIST_OBJECT(at, struct fill_piece, waiting);
-		start_fill_job(p, fill_piece_stored);
+	if (!list_is_empty(&f->pieces)) {
+		if (!copy_rate_yields(p->writer, f->piece_bytes, f->piece_ns))
+			start_fill_piece(p);
 	} else if (f->end_lsn != 0 && store_applied_lsn(p->store) >= f->end_lsn) {
 		start_fill_job(p, packs_installed);
 	}
+}
+
+void fill_resume(struct member_partition *p)
+{
+	if (p->fill->link != NULL && !p->writer->is_stopping)
+		continue_transfer(p);
 }
 
 static void queue_fill_piece(struct fill *f, const struct peer_message *msg)

@@ -12,6 +12,8 @@ struct peer_message;
 void fill_open(struct member_partition *p);
 void fill_free(struct member_partition *p);
 void fill_tick(struct member_partition *p);
+/* Continue after a wait for a commit (copy_rate.h). */
+void fill_resume(struct member_partition *p);
 bool fill_is_busy(const struct member_partition *p);
 
 /* Whether the packs of a snapshot of TOTAL bytes may come after the snapshot is in place. */

@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "copy_rate.h"
 #include "core_events.h"
 #include "entry_stream.h"
 #include "follower.h"
@@ -206,6 +207,7 @@ static void flushed(void *arg)
 	finish_flush(p);
 	if (w->is_closed)
 		return;
+	copy_rate_resume(w);
 	flusher_begin(p); /* what was appended meanwhile, on a follower */
 	follower_resume(p);
 	entry_stream_pump_all(w);

@@ -82,7 +82,8 @@ struct snapshot_sending {
 	struct number_set damaged; /* the packs that are beyond repair */
 	lsn_t awaited;             /* a damaged entry that is being repaired; 0: none */
 	struct send_window window;
-	bool was_paced; /* the rate has delayed the next piece */
+	bool was_paced;    /* the rate has delayed the next piece */
+	uint64_t piece_ns; /* when the last piece began to be read */
 	uint64_t said_ms, heard_ms, not_before_ms;
 	uint64_t arrived; /* that have arrived there, at the last look */
 	struct progress progress;
@@ -487,10 +488,13 @@ static void read_next_piece(struct snapshot_sending *s)
 {
 	const bool is_fast = s->is_fill && !s->was_paced && s->window.extra == SEND_WINDOW_COUNT;
 
+	if (s->is_fill && copy_rate_yields(s->partition->writer, s->piece_max, s->piece_ns))
+		return;
 	s->was_paced = !copy_rate_allows(s->partition->writer);
 	if (s->was_paced)
 		return;
 	s->piece_max = is_fast ? LARGE_PACK_PIECE : STREAM_PIECE;
+	s->piece_ns = clock_mono_ns();
 	start_job(s, next_job(s));
 }
 

@@ -662,6 +662,7 @@ void turn_commit(struct member_partition *p, lsn_t lsn)
 	check_committed_copies(p);
 	answer_requests(p);
 	close_turn(p);
+	copy_rate_resume(w);
 	core_event_lsn(w, EVENT_APPLIED, store_applied_lsn(p->store), 0);
 }
 

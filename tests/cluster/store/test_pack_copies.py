@@ -130,9 +130,10 @@ def test_damage_in_and_before_a_backup_is_named(world):
     flip(*damage)
     flip(*places[master])
     assert "is damaged: making a new full backup" in roost("backup", backup, replica)
-    for aside in backup.glob("*.damaged"):
-        shutil.rmtree(aside)
-    copy = next(backup.glob(f"*/packs/{damage[0].name}"))
+    newest = max(backup.glob("[0-9a-f]" * 16))
+    for earlier in {path for path in backup.iterdir() if path.is_dir()} - {newest}:  # it was set aside only if it has the same LSN
+        shutil.rmtree(earlier)
+    copy = newest / "packs" / damage[0].name
     flip(copy, copy.read_bytes().index(ATTACHMENT[1000:1100]))
     assert f"{copy}: the block at" in roost("backup", "--verify", backup, status=1)
     assert f"{copy}: the block at" in restore_elsewhere(world, backup, code=1)[0]

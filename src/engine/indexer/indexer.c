@@ -246,6 +246,7 @@ static void *indexer_main(void *arg)
 			/* Whatever was applied had nothing for us. */
 			atomic_store(&ix->through, store_applied_lsn(ix->store));
 			fulltext_release_memory(ix->text);
+			text_reader_forget(ix->reader);
 		}
 		(void)sleep_until_changed(ix, ms, works);
 	}

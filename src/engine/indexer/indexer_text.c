@@ -14,7 +14,7 @@
 /* Few headers of real mail need less, so it costs little to give short ones fewer false hits. */
 #define HEADER_WIDTH_MIN 5
 #define KEEP_BUFFER (1u << 20)
-/* The filters of recent bodies are kept for their other recipients and their copies. */
+/* The filters of recent bodies are kept for their other recipients and their copies, until the indexer is idle. */
 #define RECENT_FILTERS 1024
 
 struct text_reader {
@@ -132,7 +132,7 @@ const struct message_filters *text_filters(struct indexer *ix, struct text_reade
 	m->body = r->is_complete ? h->id : 0;
 	m->hash = h->hash;
 	m->seed = (uint8_t)h->id;
-	buffer_clear(&m->bits);
+	buffer_fini(&m->bits); /* or each slot would grow to the size of the largest filter */
 	for (size_t i = 0; i < FILTER_PARTS; i++) {
 		const uint8_t width = filter_finish(r->makers[i], m->seed, i == FILTER_HEADER ? HEADER_WIDTH_MIN : 1,
 		                                    &m->bits);

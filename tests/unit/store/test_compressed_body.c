@@ -2,6 +2,8 @@
  * damaged. */
 #include "pack_lib.h"
 
+#include <malloc.h>
+
 #include "backup_lib.h"
 #include "body.h"
 #include "compressed_body.h"
@@ -12,6 +14,7 @@
 #include "store_core.h"
 #include "store_entry.h"
 #include "store_repair.h"
+#include "thread.h"
 
 #define FRED "user.fred"
 #define LONG_SIZE (3 * ENTRY_BLOCK + 1234)
@@ -313,9 +316,51 @@ static void salvaged_messages_are_decompressed(void **state)
 	store_close(&s);
 }
 
+static size_t allocated_bytes(void)
+{
+	const struct mallinfo2 heap = mallinfo2();
+
+	return heap.uordblks + heap.hblkhd;
+}
+
+/* BARRIER lets the main thread measure while this one is still alive. */
+static void *compress_and_wait(void *barrier)
+{
+	static const uint8_t block[ENTRY_BLOCK];
+	struct buffer frame = { 0 }, content = { 0 };
+
+	if (!body_add_frame(&frame, bytes_make(block, sizeof(block)), 3) ||
+	    !body_decompress(buffer_bytes(&frame), sizeof(block), &content))
+		abort();
+	buffer_fini(&frame);
+	buffer_fini(&content);
+	(void)pthread_barrier_wait(barrier);
+	(void)pthread_barrier_wait(barrier);
+	return NULL;
+}
+
+static void idle_threads_keep_no_contexts(void **state)
+{
+	const size_t before = allocated_bytes(), less_than_a_context = 64 << 10;
+	pthread_barrier_t barrier;
+	pthread_t thread;
+	size_t after;
+
+	assert_int_equal(pthread_barrier_init(&barrier, NULL, 2), 0);
+	assert_true(thread_start(&thread, "compressor", compress_and_wait, &barrier, NULL));
+	(void)pthread_barrier_wait(&barrier);
+	body_free_spare_contexts();
+	after = allocated_bytes();
+	(void)pthread_barrier_wait(&barrier);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	(void)pthread_barrier_destroy(&barrier);
+	assert_true(after < before + less_than_a_context);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(idle_threads_keep_no_contexts),
 		cmocka_unit_test(every_part_is_read_on_master_and_replica),
 		cmocka_unit_test(they_are_packed_like_others),
 		cmocka_unit_test(no_damaged_byte_is_handed_out),

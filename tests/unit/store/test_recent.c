@@ -1,6 +1,7 @@
 /* Recent mail: it is found without a scan, packed while its segments stay, and each copy stands in for the other. */
 #include "pack_lib.h"
 
+#include "pack_cache.h"
 #include "pack_reader.h"
 #include "store_index.h"
 #include "store_pack_repair.h"
@@ -73,6 +74,32 @@ static void only_blocks_in_use_stay_cached(void **state)
 		assert_false(scan.is_damaged);
 	pack_scan_fini(&scan);
 	assert_int_equal(read_last_packed(s, false), PACK_WOULD_WAIT);
+	store_close(&s);
+}
+
+static bool is_pack_open(const struct store *s, uint64_t pack)
+{
+	struct cached *file = pack_cache_get((struct cached_key){ CACHED_FILE, s->packs->instance, pack, 0 });
+	const bool is_open = file != NULL;
+
+	pack_cache_release(&file);
+	return is_open;
+}
+
+static void only_packs_in_use_stay_open(void **state)
+{
+	struct store *s = open_packed("open");
+	const uint64_t pack = store_pack_of(s, last_packable(s));
+
+	assert_int_equal(read_last_packed(s, true), PACK_OK);
+	for (int i = 0; i < 2 * PACK_CACHE_FILE_ROUNDS; i++) {
+		store_shrink_pack_cache(0);
+		assert_true(is_pack_open(s, pack));
+	}
+	for (int i = 0; i <= PACK_CACHE_FILE_ROUNDS; i++)
+		store_shrink_pack_cache(0);
+	assert_false(is_pack_open(s, pack));
+	assert_int_equal(read_last_packed(s, false), PACK_OK);
 	store_close(&s);
 }
 
@@ -273,6 +300,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_blocks_in_use_stay_cached),
+		cmocka_unit_test(only_packs_in_use_stay_open),
 		cmocka_unit_test(only_wrong_or_missing_hints_cause_a_scan),
 		cmocka_unit_test(packing_waits_for_enough_mail_and_for_replicas),
 		cmocka_unit_test(a_steady_flow_is_packed_and_summarized_in_few_jobs),

@@ -407,8 +407,7 @@ static void shrink_shared_cache(struct member_partition *p)
 	if (p->writer->number != 0 || clock_mono_ms() < p->maintenance->shrink_ms)
 		return;
 	p->maintenance->shrink_ms = clock_mono_ms() + CACHE_SHRINK_MS;
-	if (!config_is_set(p->writer->o->config, "pack_cache"))
-		store_shrink_pack_cache(CACHE_SHRINK_BYTES);
+	store_shrink_pack_cache(config_is_set(p->writer->o->config, "pack_cache") ? 0 : CACHE_SHRINK_BYTES);
 }
 
 void maintenance_tick(struct member_partition *p)

@@ -1,61 +1,63 @@
-/* compressed_body.c - the only user of zstd.h. Each thread keeps its contexts: making one costs more than a small
- * message. */
+/* compressed_body.c - the only user of zstd.h. Contexts are kept, because making one costs more than a small message.
+ * All threads share them, so there are only as many as have been in use at the same time. */
 #include "compressed_body.h"
 
-#include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include <zstd.h>
 
-#include "alloc.h"
 #include "cursor.h"
 #include "liveness.h"
 #include "store_types.h"
 
-struct zstd_contexts {
-	ZSTD_CCtx *compress;
-	ZSTD_DCtx *decompress;
-};
+#define SPARE_CONTEXTS 64
 
-static pthread_key_t contexts_key;
+static _Atomic(void *) spare_compressors[SPARE_CONTEXTS], spare_decompressors[SPARE_CONTEXTS];
 
-static void free_contexts(void *arg)
+/* NULL: all contexts are in use. */
+static void *take_spare_context(_Atomic(void *) *spares)
 {
-	struct zstd_contexts *c = arg;
+	void *context = NULL;
 
-	(void)ZSTD_freeCCtx(c->compress);
-	(void)ZSTD_freeDCtx(c->decompress);
-	free(c);
+	for (size_t i = 0; context == NULL && i < SPARE_CONTEXTS; i++) {
+		if (atomic_load(&spares[i]) != NULL)
+			context = atomic_exchange(&spares[i], NULL);
+	}
+	return context;
 }
 
-static void make_contexts_key(void)
+/* False: there is no room for it. */
+static bool keep_spare_context(_Atomic(void *) *spares, void *context)
 {
-	if (pthread_key_create(&contexts_key, free_contexts) != 0)
-		abort();
+	for (size_t i = 0; i < SPARE_CONTEXTS; i++) {
+		void *none = NULL;
+
+		if (atomic_compare_exchange_strong(&spares[i], &none, context))
+			return true;
+	}
+	return false;
 }
 
-static struct zstd_contexts *contexts_of_thread(void)
+void body_free_spare_contexts(void)
 {
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
-	struct zstd_contexts *c;
-
-	(void)pthread_once(&once, make_contexts_key);
-	c = pthread_getspecific(contexts_key);
-	if (c != NULL)
-		return c;
-	c = must_alloc(sizeof(*c));
-	*c = (struct zstd_contexts){ ZSTD_createCCtx(), ZSTD_createDCtx() };
-	if (c->compress == NULL || c->decompress == NULL || pthread_setspecific(contexts_key, c) != 0)
-		abort(); /* a small allocation has failed */
-	return c;
+	for (size_t i = 0; i < SPARE_CONTEXTS; i++) {
+		(void)ZSTD_freeCCtx(atomic_exchange(&spare_compressors[i], NULL));
+		(void)ZSTD_freeDCtx(atomic_exchange(&spare_decompressors[i], NULL));
+	}
 }
 
 bool body_add_frame(struct buffer *to, struct bytes block, int level)
 {
 	const size_t most = ZSTD_compressBound(block.n);
-	const size_t n = ZSTD_compressCCtx(contexts_of_thread()->compress, buffer_reserve(to, most), most, block.p,
-	                                   block.n, level);
+	ZSTD_CCtx *context = take_spare_context(spare_compressors);
+	size_t n;
 
+	if (context == NULL && (context = ZSTD_createCCtx()) == NULL)
+		abort(); /* a small allocation has failed */
+	n = ZSTD_compressCCtx(context, buffer_reserve(to, most), most, block.p, block.n, level);
+	if (!keep_spare_context(spare_compressors, context))
+		(void)ZSTD_freeCCtx(context);
 	liveness_note();
 	if (ZSTD_isError(n))
 		return false;
@@ -63,20 +65,35 @@ bool body_add_frame(struct buffer *to, struct bytes block, int level)
 	return true;
 }
 
+static ZSTD_DCtx *take_decompressor(void)
+{
+	ZSTD_DCtx *context = take_spare_context(spare_decompressors);
+
+	if (context == NULL && (context = ZSTD_createDCtx()) == NULL)
+		abort();
+	return context;
+}
+
+static void release_decompressor(ZSTD_DCtx *context)
+{
+	if (!keep_spare_context(spare_decompressors, context))
+		(void)ZSTD_freeDCtx(context);
+}
+
 bool body_decompress(struct bytes frames, size_t size, struct buffer *to)
 {
-	const size_t n = ZSTD_decompressDCtx(contexts_of_thread()->decompress, buffer_reserve(to, size), size, frames.p,
-	                                     frames.n);
+	ZSTD_DCtx *context = take_decompressor();
+	const size_t n = ZSTD_decompressDCtx(context, buffer_reserve(to, size), size, frames.p, frames.n);
 
+	release_decompressor(context);
 	if (ZSTD_isError(n) || n != size)
 		return false;
 	to->n += n;
 	return true;
 }
 
-bool body_decompress_stream(struct bytes file, size_t limit, struct buffer *to)
+static bool decompress_stream_with(ZSTD_DCtx *context, struct bytes file, size_t limit, struct buffer *to)
 {
-	ZSTD_DCtx *context = contexts_of_thread()->decompress;
 	ZSTD_inBuffer in = { file.p, file.n, 0 };
 	const size_t piece = ZSTD_DStreamOutSize();
 
@@ -90,6 +107,15 @@ bool body_decompress_stream(struct bytes file, size_t limit, struct buffer *to)
 			return pending == 0;
 	}
 	return true;
+}
+
+bool body_decompress_stream(struct bytes file, size_t limit, struct buffer *to)
+{
+	ZSTD_DCtx *context = take_decompressor();
+	const bool ok = decompress_stream_with(context, file, limit, to);
+
+	release_decompressor(context);
+	return ok;
 }
 
 uint32_t body_frame_start(struct bytes ends, size_t block)

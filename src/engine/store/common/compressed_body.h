@@ -14,6 +14,8 @@ bool body_decompress(struct bytes frames, size_t size, struct buffer *to);
 /* Append the content of another program's zstd file to TO, and stop once TO is longer than LIMIT. False: it is damaged.
  */
 bool body_decompress_stream(struct bytes file, size_t limit, struct buffer *to);
+/* Free the contexts of zstd that are not in use. One for compressing takes about a megabyte. */
+void body_free_spare_contexts(void);
 
 /* Where the frame of block number BLOCK begins; for the number behind the last, where that one ends. */
 uint32_t body_frame_start(struct bytes ends, size_t block);

@@ -106,6 +106,13 @@ void pack_cache_shrink(uint64_t bytes)
 			drop_cached(c, &unused);
 		}
 	}
+	LIST_EACH(m, &pack_cache.order[CACHED_FILE])
+	{
+		struct cached *c = LIST_OBJECT(m, struct cached, order);
+
+		if (pack_cache.round - c->round >= PACK_CACHE_FILE_ROUNDS)
+			drop_cached(c, &unused);
+	}
 	pack_cache.round++;
 	unlock_cache(&unused);
 }

@@ -8,6 +8,7 @@
 
 #define PACK_CACHE_DEFAULT (128u << 20) /* bytes */
 #define PACK_CACHE_FILES 128            /* open at the same time, beside those in use */
+#define PACK_CACHE_FILE_ROUNDS 6
 #define PACK_READ_WINDOWS 8
 
 enum cached_kind {
@@ -45,7 +46,8 @@ struct cached {
 };
 
 void pack_cache_set_limit(uint64_t bytes);
-/* Drop about BYTES of the blocks that have not been used since the previous call. */
+/* Drop about BYTES of the blocks that have not been used since the previous call, and close the files that have not
+ * been used during the last PACK_CACHE_FILE_ROUNDS calls. */
 void pack_cache_shrink(uint64_t bytes);
 /* A reference to the entry, or NULL. */
 struct cached *pack_cache_get(struct cached_key key);

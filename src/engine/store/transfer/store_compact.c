@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "compact_private.h"
+#include "compressed_body.h"
 #include "file.h"
 #include "index.h"
 #include "pack_cache.h"
@@ -61,6 +62,7 @@ void store_set_pack_cache(uint64_t bytes)
 void store_shrink_pack_cache(uint64_t bytes)
 {
 	pack_cache_shrink(bytes);
+	body_free_spare_contexts();
 }
 
 uint64_t compact_meta(struct store *s, const char *key)

@@ -82,7 +82,8 @@ uint64_t store_mail_bytes(struct store *s);
 bool store_compaction_is_complete(struct store *s, const struct store_compact_options *o);
 /* The memory for decompressed blocks of all stores in the process. */
 void store_set_pack_cache(uint64_t bytes);
-/* Free about BYTES of it that have not been used since the previous call. */
+/* Free about BYTES of it that have not been used since the previous call, close the packs that have not been read
+ * during the last few, and free the spare contexts of zstd. */
 void store_shrink_pack_cache(uint64_t bytes);
 
 #endif

@@ -1,5 +1,6 @@
 """The site and the load of bench/soak. Users delete as much as they add, so only the site's history grows."""
 import contextlib
+import random
 import socket
 import ssl
 
@@ -14,15 +15,18 @@ from watched import WatchedMurder, get
 
 USERS = [f"user{number}" for number in range(21)]
 KEPT_MESSAGES = 20
-# Caches and delays are small, so that they reach their steady state in the first half.
-SETTINGS = {"log_level": "info", "lease_ms": 5000, "expunge_delay": 60, "journal_keep": "4M", "pack_cache": "1M", "mailbox_cache": "1M",
-            "jmap_cache": "1M", "dav_cache": "256K", "sieve_cache": "64K"}
+# Caches, delays and the journal are small, so that the first half fills the caches and has many rounds of packing.
+SETTINGS = {"log_level": "info", "lease_ms": 5000, "expunge_delay": 60,
+            "journal_segment_size": "1M", "journal_checkpoint": "256K", "journal_keep": "256K",
+            "pack_cache": "1M", "mailbox_cache": "1M", "jmap_cache": "256K", "dav_cache": "256K", "sieve_cache": "64K"}
 
 
 class SoakSite(WatchedMurder):
     def __init__(self, mail: list[bytes]) -> None:
         super().__init__(["backenda", "backendb"], 0, users=(), limits=SETTINGS, notes_logins=True, sieve=True)
-        self.mail, self.rounds = mail, 0
+        # A corpus may be sorted by kind. Buffers of a fixed size become resident as far as the largest message fills them.
+        self.mail = [max(mail, key=len)] * len(USERS) + random.Random(0).sample(mail, len(mail))
+        self.rounds = 0
         self.idlers: dict[str, Raw] = {}
 
     def open(self) -> None:

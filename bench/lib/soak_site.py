@@ -24,8 +24,10 @@ SETTINGS = {"log_level": "info", "lease_ms": 5000, "expunge_delay": 60,
 class SoakSite(WatchedMurder):
     def __init__(self, mail: list[bytes]) -> None:
         super().__init__(["backenda", "backendb"], 0, users=(), limits=SETTINGS, notes_logins=True, sieve=True)
-        # A corpus may be sorted by kind. Buffers of a fixed size become resident as far as the largest message fills them.
-        self.mail = [max(mail, key=len)] * len(USERS) + random.Random(0).sample(mail, len(mail))
+        # A corpus may be sorted by kind. The heaviest moment comes early: each full inbox receives the largest message.
+        self.mail = random.Random(0).sample(mail, len(mail))
+        full = KEPT_MESSAGES * len(USERS)
+        self.mail[full:full] = [max(mail, key=len)] * len(USERS)
         self.rounds = 0
         self.idlers: dict[str, Raw] = {}
 

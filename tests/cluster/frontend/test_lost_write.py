@@ -5,6 +5,8 @@ import schedule
 from promise_clients import imap
 from promise_story import story
 
+MAX_SWEEPS = 20
+
 
 def test_list_shows_the_change_that_could_not_be_written():
     with story({"backenda": 1}, frontends=1) as s:
@@ -23,14 +25,17 @@ def test_list_shows_the_change_that_could_not_be_written():
 
 def test_a_new_folder_is_never_denied():
     """Each write fails in turn, including the one between the folder's reservation and its activation.
-    A failure at LMDB's meta page ends the frontend."""
+    A failure at LMDB's meta page ends the frontend. Commits differ in their number of writes, so one sweep can miss that page."""
     with story({"backenda": 1}, frontends=1) as s:
         s.create("ann", "backenda")
         frontend = s.cluster.frontends[0]
-        for point in itertools.count(1):
-            with s.faults(f"fail,frontend:*/main,{point},EIO") as window:
-                s.create_folder("ann", f"Work{point}")
-            if not window.fired:
+        for sweep in range(MAX_SWEEPS):
+            for point in itertools.count(1):
+                with s.faults(f"fail,frontend:*/main,{point},EIO") as window:
+                    s.create_folder("ann", f"Work{sweep}-{point}")
+                if not window.fired:
+                    break
+            if frontend.exits or not schedule.IS_ACTIVE:
                 break
         if schedule.IS_ACTIVE:
             assert "frontend.list.unwritable" in frontend.text()

@@ -325,7 +325,10 @@ static void keys_are_erased_with_their_messages_and_mailboxes(void **state)
 	summarize(near());
 	must_have_keys(INBOX, MESSAGES + 11);
 	must_have_keys(WORK, MESSAGES + 1);
-	(void)run(near(), (struct intent){ .op = INTENT_EXPUNGE, .expunge = { id_of(INBOX), &secret, 1 } }, &a);
+	(void)run(near(),
+	          (struct intent){ .op = INTENT_EXPUNGE,
+	                           .expunge = { .mailbox = id_of(INBOX), .uids = &secret, .uid_count = 1 } },
+	          &a);
 	erase();
 	assert_false(packs_contain("near", BYTES_LIT("first secret")));
 	assert_true(packs_contain("near", BYTES_LIT("second secret")));

@@ -13,7 +13,7 @@ import pytest
 from lmtp_commands import stuffed
 from local import LocalMurder
 from model_faults import Faults
-from roost import SEED, SMALL_SEGMENTS
+from roost import SEED, SMALL_SEGMENTS, wait_for
 
 USERS = [f"u{i}" for i in range(6)]
 LARGE = 16 << 20
@@ -45,7 +45,8 @@ def check(m, names):
 
 @pytest.mark.parametrize("how", Faults.HOWS)
 def test_an_mta_goes_on(murder, how):
-    """Several connections, each with one message after the other for users on both servers."""
+    """Several connections, each with one message after the other for users on both servers.
+    A delivery that loses two masters is deferred on purpose, so those of one fault end before the next."""
     faults, is_over, names, wrong = Faults(murder, SEED, [how]), threading.Event(), [], []
 
     def deliver(number):
@@ -68,6 +69,8 @@ def test_an_mta_goes_on(murder, how):
     try:
         for _ in range(4):
             print(faults.one())
+            before = len(names)
+            wait_for(lambda: wrong or len({name.split("-")[1] for name in names[before:]}) == len(threads), "each connection has delivered", 90)
     finally:
         is_over.set()
         for t in threads:

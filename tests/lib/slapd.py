@@ -1,6 +1,5 @@
 """An LDAP server on loopback, with three people and two groups."""
 import os
-import signal
 import socket
 import subprocess
 
@@ -55,8 +54,8 @@ index uid,member eq
             return False
 
     def stop(self):
-        self.process.send_signal(signal.SIGCONT)
-        self.process.terminate()
+        """After SIGTERM, slapd may send a Notice of Disconnection, whose memory libldap leaks."""
+        self.process.kill()
         self.process.wait(20)
 
 

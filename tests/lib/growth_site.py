@@ -58,6 +58,7 @@ class Site:
         shutil.rmtree(self.dir / "queue", ignore_errors=True)
         self.queue = PostfixQueue(self.dir / "queue")
         (self.dir / "workers").write_text("")
+        self.worker_log = b""
         for daemon in self.m.mupdate, *self.m.members.values():
             daemon.start()
         wait_for(self.m.in_sync_master, "the pair is in sync", self.patience)
@@ -175,8 +176,12 @@ class Site:
     # Costs.
 
     def workers(self):
-        """The records and the processor microseconds of all API workers so far. None while one runs."""
-        lines = (self.dir / "workers").read_text().splitlines()
+        """The records and the processor microseconds of all API workers so far. None while one runs.
+        Only the new part of the file is read, because this process's reads count as the rows' cost."""
+        with open(self.dir / "workers", "rb") as f:
+            f.seek(len(self.worker_log))
+            self.worker_log += f.read()
+        lines = self.worker_log.splitlines()
         ended = [line.split() for line in lines if line]
         return [sum(int(costs[i]) for costs in ended) for i in (0, 1)] if 2 * len(ended) == len(lines) else None
 

@@ -142,7 +142,7 @@ def test_a_replica_knows_the_waiting_work_however_it_was_restarted(pair):
 
     pair.replica.stop()
     early_notes = {path: path.read_bytes() for path in Path(pair.replica.values["configdirectory"]).glob("*.note")}
-    assert {path.stem for path in early_notes} >= SURVEYS
+    assert {path.stem for path in early_notes} - {"search-0", "search-1"} == SURVEYS
     pair.replica.start()
     pair.settle()
     install(pair.front.sieve, "fred", 'require "include"; include "missing";')

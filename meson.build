@@ -55,6 +55,18 @@ dep_resolv = meson.get_compiler('c').find_library('resolv') # a part of the C li
 dep_dl = dependency('dl')
 dep_cmocka = dependency('cmocka', required: get_option('tests'))
 
+# These large libraries are loaded when they are needed (library.h), so the build uses only their headers and file names.
+loaded_dep_of = {}
+library_files = configuration_data()
+foreach name, dep : { 'curl': dep_curl, 'ldap': dep_ldap, 'ical': dep_ical }
+  if dep.found()
+    headers = run_command('objdump', '-p', dep.get_variable('libdir') / 'lib' + name + '.so', check: true).stdout()
+    dep = dep.partial_dependency(compile_args: true, includes: true)
+    library_files.set_quoted('LIB' + name.to_upper() + '_FILE', headers.split('SONAME')[1].split()[0])
+  endif
+  loaded_dep_of += { name: dep }
+endforeach
+
 subdir('src')
 subdir('bench')
 if get_option('tests')

@@ -20,6 +20,7 @@
 #include "api_private.h"
 #include "clock.h"
 #include "fair_load.h"
+#include "http_client.h"
 #include "local_socket.h"
 #include "thread.h"
 
@@ -220,6 +221,7 @@ int api_spawner_main(void)
 	(void)signal(SIGCHLD, SIG_IGN);
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGPIPE, SIG_IGN);
+	http_client_preload();
 	for (size_t i = 0; i < WORKER_QUEUES; i++) {
 		fair_queue_init(&s.queues[i], worker_limits[i].running_per_caller);
 		s.queues[i].limits = worker_limits[i].running;

@@ -17,6 +17,7 @@ layer_sources += files(
   'fault.c',
   'file.c',
   'imap_flags.c',
+  'library.c',
   'liveness.c',
   'mailbox_type.c',
   'map.c',
@@ -34,5 +35,6 @@ layer_sources += files(
 )
 layer_sources += configure_file(
   input: 'version.c.in', output: 'version.c', configuration: { 'VERSION': meson.project_version() })
-layer_deps = [dep_jansson]
+configure_file(output: 'library_files.h', configuration: library_files)
+layer_deps = [dep_jansson, dep_dl]
 layer_dirs = ['config', 'log', 'metrics', 'text']

@@ -47,9 +47,14 @@ def own_release():
     return re.search(r"^VERSION_CODENAME=(\w+)|\Z", Path("/etc/os-release").read_text(), re.M)[1]
 
 
+def loaded_libraries(program):
+    """The files that PROGRAM loads at their first use, except for the optional clients of databases."""
+    return sorted({name.decode() for name in re.findall(rb"lib(?:curl|ldap|ical)[-.\d]*\.so\.\d+", Path(program).read_bytes())})
+
+
 def library_packages():
     """Those of this machine that the executable needs."""
-    names = re.findall(r"NEEDED +(\S+)", run("objdump", "-p", ROOST))
+    names = re.findall(r"NEEDED +(\S+)", run("objdump", "-p", ROOST)) + loaded_libraries(ROOST)
     return sorted(set(re.findall(r"^([^:\s]+):\w+: ", run("dpkg-query", "-S", *(f"*-linux-gnu/{name}" for name in names)), re.M)))
 
 
@@ -150,9 +155,9 @@ class Internet:
             return
         sources = ROOT if program == ROOST else program.parents[2]  # a release has units of its own
         run(Path(sources, "packaging/install-files"), "install", program, env={**os.environ, "DESTDIR": str(host.root), "PREFIX": "/usr"})
-        while lacking := re.findall(r"(\S+) => not found", host.sh("ldconfig; ldd /usr/bin/roost")):  # in another release
-            for name in lacking:
-                shutil.copy(re.search(rf"{re.escape(name)} => (\S+)", run("ldd", program))[1], host.root / "usr/local/lib")
+        lacking = [name for name in loaded_libraries(program) if name not in host.sh("ldconfig -p")]  # in another release
+        while lacking := lacking or re.findall(r"(\S+) => not found", host.sh("ldconfig; ldd /usr/bin/roost $(find /usr/local/lib -name 'lib*.so.*')")):
+            shutil.copy(re.search(rf"=> (\S+/{re.escape(lacking.pop())})\n", run("ldconfig", "-p"))[1], host.root / "usr/local/lib")
         host.sh("systemd-sysusers; systemd-tmpfiles --create roost.conf; systemctl daemon-reload")
 
     def publish_host(self, name, *addresses):

@@ -94,7 +94,7 @@ static void add_first_value(struct buffer *names, struct bytes text)
 	char *copy = bytes_to_str(text);
 	LDAPDN dn = NULL;
 
-	if (ldap_str2dn(copy, &dn, LDAP_DN_FORMAT_LDAPV3) == LDAP_SUCCESS && dn != NULL && dn[0] != NULL &&
+	if (libldap.ldap_str2dn(copy, &dn, LDAP_DN_FORMAT_LDAPV3) == LDAP_SUCCESS && dn != NULL && dn[0] != NULL &&
 	    dn[0][0] != NULL) {
 		const struct bytes name = bytes_make(dn[0][0]->la_value.bv_val, dn[0][0]->la_value.bv_len);
 
@@ -103,7 +103,7 @@ static void add_first_value(struct buffer *names, struct bytes text)
 			buffer_add_u8(names, '\t');
 		}
 	}
-	ldap_dnfree(dn);
+	libldap.ldap_dnfree(dn);
 	free(copy);
 }
 
@@ -201,7 +201,8 @@ static struct bytes only_value(const struct user_lookup *u, size_t i)
 {
 	struct berval **values = u->found.attributes[i];
 
-	return ldap_count_values_len(values) == 1 ? bytes_make(values[0]->bv_val, values[0]->bv_len) : BYTES_NONE;
+	return libldap.ldap_count_values_len(values) == 1 ? bytes_make(values[0]->bv_val, values[0]->bv_len)
+	                                                  : BYTES_NONE;
 }
 
 /* The registry has a binary key in hexadecimal digits. Returns KEY itself if it has other characters. */
@@ -368,9 +369,10 @@ bool groups_ldap_find_entry(struct ldap_client *client, const char *filter, stru
 static bool check_base(struct arena *a, const char *pattern, bool has_dn, struct fault *why)
 {
 	LDAPDN dn = NULL;
-	const int rc = ldap_str2dn(ldap_pattern_base(a, pattern, SAMPLE_USER, SAMPLE_DN), &dn, LDAP_DN_FORMAT_LDAP);
+	const int rc = libldap.ldap_str2dn(ldap_pattern_base(a, pattern, SAMPLE_USER, SAMPLE_DN), &dn,
+	                                   LDAP_DN_FORMAT_LDAP);
 
-	ldap_dnfree(dn);
+	libldap.ldap_dnfree(dn);
 	return ldap_pattern_check(pattern, has_dn, why) &&
 	       (rc == LDAP_SUCCESS || fault_set(why, FAULT_OPERATOR, "expected a DN such as ou=people,dc=example"));
 }
@@ -381,12 +383,12 @@ static bool check_filter(struct arena *a, const char *pattern, bool has_dn, stru
 	char *filter = arena_str(a, bytes_of(ldap_pattern_filter(a, pattern, SAMPLE_USER, SAMPLE_DN)));
 	struct berval encoded = { 0 };
 	LDAP *ld = NULL;
-	int rc = ldap_initialize(&ld, NULL);
+	int rc = libldap.ldap_initialize(&ld, NULL);
 
 	if (rc == LDAP_SUCCESS) {
-		rc = ldap_create_assertion_control_value(ld, filter, &encoded);
-		ber_memfree(encoded.bv_val);
-		(void)ldap_unbind_ext(ld, NULL, NULL);
+		rc = libldap.ldap_create_assertion_control_value(ld, filter, &encoded);
+		libldap.ber_memfree(encoded.bv_val);
+		(void)libldap.ldap_unbind_ext(ld, NULL, NULL);
 	}
 	return ldap_pattern_check(pattern, has_dn, why) &&
 	       (rc == LDAP_SUCCESS || fault_set(why, FAULT_OPERATOR, "expected a filter such as (uid=%%u)"));
@@ -403,7 +405,7 @@ bool groups_ldap_check_filter(const struct config *c, const char *key, struct fa
 {
 	struct arena a = { 0 };
 	struct fault cause;
-	const bool ok = check_filter(&a, config_string(c, key), false, &cause);
+	const bool ok = ldap_library_load(&cause) && check_filter(&a, config_string(c, key), false, &cause);
 
 	arena_fini(&a);
 	return ok || config_fault(c, key, why, "%s", cause.what);
@@ -453,7 +455,7 @@ bool groups_search_check(const struct config *c, const char *key, const struct g
 {
 	struct arena a = { 0 };
 	struct fault cause;
-	const bool ok = check_base(&a, what->base, false, &cause) &&
+	const bool ok = ldap_library_load(&cause) && check_base(&a, what->base, false, &cause) &&
 	                check_attribute(&a, what->attribute, false, &cause) &&
 	                check_filter(&a, what->filter, false, &cause);
 

@@ -58,17 +58,17 @@ static bool fail_request(struct ldap_search *s)
 
 	if (rc == LDAP_SIZELIMIT_EXCEEDED || rc == LDAP_ADMINLIMIT_EXCEEDED)
 		return fault_set(s->why, FAULT_OPERATOR, "%s: raise the server's limit for paged searches",
-		                 ldap_err2string(rc));
+		                 libldap.ldap_err2string(rc));
 	if (rc == LDAP_NO_SUCH_OBJECT || rc == LDAP_INVALID_DN_SYNTAX)
 		return fault_set(s->why, FAULT_OPERATOR, "the base does not exist, or ldap_bind_dn may not see it (%s)",
-		                 ldap_err2string(rc));
+		                 libldap.ldap_err2string(rc));
 	if (rc == LDAP_TIMELIMIT_EXCEEDED)
-		return fault_set(s->why, FAULT_LIMIT, "%s", ldap_err2string(rc));
+		return fault_set(s->why, FAULT_LIMIT, "%s", libldap.ldap_err2string(rc));
 	/* Another server may do better. But one that refuses only its root DSE must pass the probe. */
 	if ((rc < 0 && rc != LDAP_FILTER_ERROR) || rc == LDAP_BUSY || rc == LDAP_UNAVAILABLE ||
 	    (!s->is_probe && (rc == LDAP_OTHER || rc == LDAP_OPERATIONS_ERROR || rc == LDAP_UNWILLING_TO_PERFORM)))
-		return fault_set(s->why, FAULT_TRANSIENT, "%s", ldap_err2string(rc));
-	return fault_set(s->why, FAULT_OPERATOR, "%s", ldap_err2string(rc));
+		return fault_set(s->why, FAULT_TRANSIENT, "%s", libldap.ldap_err2string(rc));
+	return fault_set(s->why, FAULT_OPERATOR, "%s", libldap.ldap_err2string(rc));
 }
 
 static bool may_request(struct ldap_search *s)
@@ -83,7 +83,7 @@ static bool may_request(struct ldap_search *s)
 
 static bool collect_values(struct ldap_search *s, struct ldap_link *l, LDAPMessage *entry, const char *attribute)
 {
-	struct berval **values = ldap_get_values_len(l->ld, entry, attribute);
+	struct berval **values = libldap.ldap_get_values_len(l->ld, entry, attribute);
 	struct buffer *to = &s->found->values;
 
 	for (size_t i = 0; values != NULL && values[i] != NULL; i++) {
@@ -94,7 +94,7 @@ static bool collect_values(struct ldap_search *s, struct ldap_link *l, LDAPMessa
 			buffer_add_u8(to, '\t');
 		}
 	}
-	ldap_value_free_len(values);
+	libldap.ldap_value_free_len(values);
 	return to->n <= GROUPS_MAX_RESULT_BYTES ||
 	       fault_set(s->why, FAULT_OPERATOR, "the result is larger than %u bytes", GROUPS_MAX_RESULT_BYTES);
 }
@@ -105,14 +105,14 @@ static const char *ranged_name(struct ldap_search *s, struct ldap_link *l, LDAPM
 	const char *found = NULL;
 	BerElement *position = NULL;
 
-	for (char *name = ldap_first_attribute(l->ld, entry, &position); name != NULL;
-	     name = ldap_next_attribute(l->ld, entry, position)) {
+	for (char *name = libldap.ldap_first_attribute(l->ld, entry, &position); name != NULL;
+	     name = libldap.ldap_next_attribute(l->ld, entry, position)) {
 		if (bytes_starts_nocase(bytes_of(name), bytes_of(attribute)) &&
 		    bytes_starts_nocase(bytes_from(bytes_of(name), strlen(attribute)), BYTES_LIT(";range=")))
 			found = arena_str(&s->arena, bytes_of(name));
-		ldap_memfree(name);
+		libldap.ldap_memfree(name);
 	}
-	ber_free(position, 0);
+	libldap.ber_free(position, 0);
 	return found;
 }
 
@@ -147,9 +147,10 @@ static bool collect_ranges(struct ldap_search *s, struct ldap_link *l, LDAPMessa
 
 		s->rc = ldap_link_search(l, dn, LDAP_SCOPE_BASE, ANY_ENTRY, (const char *[]){ rest, NULL }, NULL,
 		                         &answer);
-		ok = s->rc == LDAP_SUCCESS ? collect_range(s, l, ldap_first_entry(l->ld, answer), attribute, &next)
-		                           : fail_request(s);
-		(void)ldap_msgfree(answer);
+		ok = s->rc == LDAP_SUCCESS
+		             ? collect_range(s, l, libldap.ldap_first_entry(l->ld, answer), attribute, &next)
+		             : fail_request(s);
+		(void)libldap.ldap_msgfree(answer);
 	}
 	return ok;
 }
@@ -157,14 +158,14 @@ static bool collect_ranges(struct ldap_search *s, struct ldap_link *l, LDAPMessa
 static bool collect_entry(struct ldap_search *s, struct ldap_link *l, LDAPMessage *entry, const struct ldap_query *q)
 {
 	const char *attribute = q->attribute;
-	char *dn = ldap_get_dn(l->ld, entry);
+	char *dn = libldap.ldap_get_dn(l->ld, entry);
 	bool ok;
 
 	if (dn == NULL)
 		return fault_set(s->why, FAULT_OPERATOR, "the server sent a malformed entry");
 	for (size_t i = 0; s->found->dn == NULL && q->attributes != NULL && i < LDAP_MAX_ATTRIBUTES; i++) {
 		if (q->attributes[i] != NULL)
-			s->found->attributes[i] = ldap_get_values_len(l->ld, entry, q->attributes[i]);
+			s->found->attributes[i] = libldap.ldap_get_values_len(l->ld, entry, q->attributes[i]);
 	}
 	if (s->found->dn == NULL)
 		s->found->dn = must_strdup(dn);
@@ -172,7 +173,7 @@ static bool collect_entry(struct ldap_search *s, struct ldap_link *l, LDAPMessag
 		s->found->has_several = true;
 	ok = ranged_name(s, l, entry, attribute) != NULL ? collect_ranges(s, l, entry, dn, attribute)
 	                                                 : collect_values(s, l, entry, attribute);
-	ldap_memfree(dn);
+	libldap.ldap_memfree(dn);
 	return ok;
 }
 
@@ -192,12 +193,12 @@ static const char *trusted_url(struct ldap_search *s, const LDAPURLDesc *target)
 	for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++) {
 		for (size_t i = 0; (text = configured_url(&s->arena, s->config, keys[k], i)) != NULL; i++) {
 			LDAPURLDesc *url = NULL;
-			const bool is_same = ldap_url_parse(text, &url) == LDAP_URL_SUCCESS &&
+			const bool is_same = libldap.ldap_url_parse(text, &url) == LDAP_URL_SUCCESS &&
 			                     bytes_equal_nocase(bytes_of(url->lud_host), bytes_of(target->lud_host)) &&
 			                     (url->lud_port == target->lud_port ||
 			                      (has_standard_port(url) && has_standard_port(target)));
 
-			ldap_free_urldesc(url);
+			libldap.ldap_free_urldesc(url);
 			if (is_same)
 				return text;
 		}
@@ -240,10 +241,11 @@ static bool follow_referral(struct ldap_search *s, char **urls, const struct lda
 	(void)fault_set(s->why, FAULT_OPERATOR, "the server refers to one that is not in ldap_referral_uri: %s", first);
 	for (size_t i = 0; !ok && urls != NULL && urls[i] != NULL; i++) {
 		LDAPURLDesc *target = NULL;
-		const char *url = ldap_url_parse(urls[i], &target) == LDAP_URL_SUCCESS ? trusted_url(s, target) : NULL;
+		const char *url = libldap.ldap_url_parse(urls[i], &target) == LDAP_URL_SUCCESS ? trusted_url(s, target)
+		                                                                               : NULL;
 
 		ok = url != NULL && search_referred(s, url, target, *q);
-		ldap_free_urldesc(target);
+		libldap.ldap_free_urldesc(target);
 	}
 	return ok;
 }
@@ -262,7 +264,8 @@ static bool follow_reference(struct ldap_search *s, struct ldap_link *l, LDAPMes
 	char **urls = NULL;
 	bool ok = true;
 
-	if (ldap_parse_reference(l->ld, reference, &urls, NULL, 0) != LDAP_SUCCESS || urls == NULL || urls[0] == NULL)
+	if (libldap.ldap_parse_reference(l->ld, reference, &urls, NULL, 0) != LDAP_SUCCESS || urls == NULL ||
+	    urls[0] == NULL)
 		ok = fault_set(s->why, FAULT_OPERATOR, "the server sent a malformed referral");
 	if (q.scope == LDAP_SCOPE_ONELEVEL)
 		q.scope = LDAP_SCOPE_BASE;
@@ -273,7 +276,7 @@ static bool follow_reference(struct ldap_search *s, struct ldap_link *l, LDAPMes
 		else if (!atomic_exchange(&has_warned, true))
 			log_event(LOG_WARNING, "groups.referral.ignored", LOG_STR("url", urls[0]));
 	}
-	ber_memvfree((void **)urls);
+	libldap.ber_memvfree((void **)urls);
 	return ok;
 }
 
@@ -289,21 +292,22 @@ static bool collect_page(struct ldap_search *s, struct ldap_link *l, const struc
 	int result = LDAP_SUCCESS;
 	bool ok;
 
-	s->rc = ldap_parse_result(l->ld, answer, &result, NULL, NULL, &urls, &controls, 0);
-	paging = ldap_control_find(LDAP_CONTROL_PAGEDRESULTS, controls, NULL);
+	s->rc = libldap.ldap_parse_result(l->ld, answer, &result, NULL, NULL, &urls, &controls, 0);
+	paging = libldap.ldap_control_find(LDAP_CONTROL_PAGEDRESULTS, controls, NULL);
 	if (s->rc == LDAP_SUCCESS && paging != NULL)
-		s->rc = ldap_parse_pageresponse_control(l->ld, paging, &estimate, cookie);
+		s->rc = libldap.ldap_parse_pageresponse_control(l->ld, paging, &estimate, cookie);
 	ok = s->rc == LDAP_SUCCESS || fail_request(s);
-	for (LDAPMessage *m = ldap_first_message(l->ld, answer); ok && m != NULL; m = ldap_next_message(l->ld, m)) {
-		if (ldap_msgtype(m) == LDAP_RES_SEARCH_ENTRY)
+	for (LDAPMessage *m = libldap.ldap_first_message(l->ld, answer); ok && m != NULL;
+	     m = libldap.ldap_next_message(l->ld, m)) {
+		if (libldap.ldap_msgtype(m) == LDAP_RES_SEARCH_ENTRY)
 			ok = collect_entry(s, l, m, q);
-		else if (ldap_msgtype(m) == LDAP_RES_SEARCH_REFERENCE)
+		else if (libldap.ldap_msgtype(m) == LDAP_RES_SEARCH_REFERENCE)
 			ok = follow_reference(s, l, m, *q);
 	}
 	if (ok && result == LDAP_REFERRAL)
 		ok = follow_referral(s, urls, q);
-	ber_memvfree((void **)urls);
-	ldap_controls_free(controls);
+	libldap.ber_memvfree((void **)urls);
+	libldap.ldap_controls_free(controls);
 	return ok;
 }
 
@@ -319,22 +323,22 @@ static bool search_page(struct ldap_search *s, struct ldap_link *l, const struct
 		if (q->attributes[i] != NULL)
 			names[n++] = q->attributes[i];
 	}
-	s->rc = ldap_create_page_control(l->ld, PAGE_ENTRIES, is_first ? NULL : cookie, 0, &paging);
-	ber_memfree(cookie->bv_val);
+	s->rc = libldap.ldap_create_page_control(l->ld, PAGE_ENTRIES, is_first ? NULL : cookie, 0, &paging);
+	libldap.ber_memfree(cookie->bv_val);
 	*cookie = (struct berval){ 0 };
 	if (s->rc == LDAP_SUCCESS)
 		s->rc = ldap_link_search(l, q->base, q->scope, q->filter, names, paging, &answer);
 	/* That is how slapd answers if its limits forbid paging, or pages of this size. */
 	if (s->rc == LDAP_ADMINLIMIT_EXCEEDED && is_first) {
-		(void)ldap_msgfree(answer);
+		(void)libldap.ldap_msgfree(answer);
 		s->rc = ldap_link_search(l, q->base, q->scope, q->filter, names, NULL, &answer);
 	}
 	s->found->lacks_base = is_first && s->hops == 0 &&
 	                       (s->rc == LDAP_NO_SUCH_OBJECT || s->rc == LDAP_INVALID_DN_SYNTAX);
 	ok = s->rc == LDAP_SUCCESS || s->rc == LDAP_REFERRAL ? collect_page(s, l, q, answer, cookie) : fail_request(s);
-	(void)ldap_msgfree(answer);
+	(void)libldap.ldap_msgfree(answer);
 	if (paging != NULL)
-		ldap_control_free(paging);
+		libldap.ldap_control_free(paging);
 	return ok;
 }
 
@@ -346,7 +350,7 @@ static bool search_pages(struct ldap_search *s, struct ldap_link *l, const struc
 	do
 		ok = may_request(s) && search_page(s, l, q, &cookie);
 	while (ok && cookie.bv_len > 0);
-	ber_memfree(cookie.bv_val);
+	libldap.ber_memfree(cookie.bv_val);
 	return ok;
 }
 
@@ -374,6 +378,8 @@ bool ldap_client_search(struct ldap_client *c, const struct ldap_query *q, struc
 	size_t count = 0, next = last_good_server;
 	bool ok = false;
 
+	if (!ldap_library_load(why))
+		return false;
 	while (configured_url(&s.arena, c->config, "ldap_uri", count) != NULL)
 		count++;
 	(void)fault_set(why, FAULT_TRANSIENT, "ldap_uri is empty");
@@ -450,8 +456,10 @@ void ldap_client_close(struct ldap_client *c)
 
 void ldap_found_fini(struct ldap_found *found)
 {
-	for (size_t i = 0; i < LDAP_MAX_ATTRIBUTES; i++)
-		ldap_value_free_len(found->attributes[i]);
+	for (size_t i = 0; i < LDAP_MAX_ATTRIBUTES; i++) {
+		if (found->attributes[i] != NULL)
+			libldap.ldap_value_free_len(found->attributes[i]);
+	}
 	free(found->dn);
 	buffer_fini(&found->values);
 	*found = (struct ldap_found){ 0 };
@@ -466,11 +474,11 @@ static bool check_urls(const struct config *c, const char *key, bool *uses_tls, 
 	for (size_t i = 0; ok && (text = configured_url(&a, c, key, i)) != NULL; i++) {
 		LDAPURLDesc *url = NULL;
 
-		if (ldap_url_parse(text, &url) != LDAP_URL_SUCCESS)
+		if (libldap.ldap_url_parse(text, &url) != LDAP_URL_SUCCESS)
 			ok = config_fault(c, key, why, "entry %zu is not a URL such as ldaps://ldap.example.org/",
 			                  i + 1);
-		*uses_tls = *uses_tls || ldap_is_ldaps_url(text);
-		ldap_free_urldesc(url);
+		*uses_tls = *uses_tls || libldap.ldap_is_ldaps_url(text);
+		libldap.ldap_free_urldesc(url);
 	}
 	arena_fini(&a);
 	return ok;
@@ -480,8 +488,8 @@ bool ldap_client_check(const struct config *c, struct fault *why)
 {
 	bool uses_tls = config_switch(c, "ldap_start_tls");
 
-	return check_urls(c, "ldap_uri", &uses_tls, why) && check_urls(c, "ldap_referral_uri", &uses_tls, why) &&
-	       (!uses_tls || ldap_link_check(c, why));
+	return ldap_library_load(why) && check_urls(c, "ldap_uri", &uses_tls, why) &&
+	       check_urls(c, "ldap_referral_uri", &uses_tls, why) && (!uses_tls || ldap_link_check(c, why));
 }
 
 void *ldap_client_new(const struct config *config)

@@ -33,7 +33,7 @@ static bool await_socket(Sockbuf_IO_Desc *layer, short events)
 	const struct ldap_link *l = layer->sbiod_pvt;
 	struct pollfd p = { .fd = -1, .events = events };
 
-	(void)ber_sockbuf_ctrl(layer->sbiod_sb, LBER_SB_OPT_GET_FD, &p.fd);
+	(void)libldap.ber_sockbuf_ctrl(layer->sbiod_sb, LBER_SB_OPT_GET_FD, &p.fd);
 	for (uint64_t now = clock_mono_ms(); now < l->deadline_ms; now = clock_mono_ms()) {
 		const int ready = poll(&p, 1, (int)(l->deadline_ms - now));
 
@@ -82,8 +82,8 @@ static int add_layer(LDAP *ld, Sockbuf *sb, LDAPURLDesc *server, struct sockaddr
 	ber_len_t max_message = MAX_ANSWER_BYTES;
 
 	(void)ld, (void)server, (void)address;
-	(void)ber_sockbuf_ctrl(sb, LBER_SB_OPT_SET_MAX_INCOMING, &max_message);
-	return ber_sockbuf_add_io(sb, &layer, LBER_SBIOD_LEVEL_PROVIDER + 1, callback->lc_arg);
+	(void)libldap.ber_sockbuf_ctrl(sb, LBER_SB_OPT_SET_MAX_INCOMING, &max_message);
+	return libldap.ber_sockbuf_add_io(sb, &layer, LBER_SBIOD_LEVEL_PROVIDER + 1, callback->lc_arg);
 }
 
 /* libldap requires this callback. The layer is freed with the socket. */
@@ -150,12 +150,12 @@ static bool make_tls_context(LDAP *ld, const struct config *c)
 		char *inherited = NULL;
 
 		if (value == NULL && !(is_ca && has_ca) &&
-		    ldap_get_option(NULL, option, &inherited) == LDAP_OPT_SUCCESS)
+		    libldap.ldap_get_option(NULL, option, &inherited) == LDAP_OPT_SUCCESS)
 			value = inherited;
-		ok = value == NULL || ldap_set_option(ld, option, value) == LDAP_OPT_SUCCESS;
-		ldap_memfree(inherited);
+		ok = value == NULL || libldap.ldap_set_option(ld, option, value) == LDAP_OPT_SUCCESS;
+		libldap.ldap_memfree(inherited);
 	}
-	return ok && ldap_set_option(ld, LDAP_OPT_X_TLS_NEWCTX, &is_server) == LDAP_OPT_SUCCESS;
+	return ok && libldap.ldap_set_option(ld, LDAP_OPT_X_TLS_NEWCTX, &is_server) == LDAP_OPT_SUCCESS;
 }
 
 /* Append a text that changes when one of the configured files does. Nothing: there are none. */
@@ -189,11 +189,12 @@ static bool set_tls_options(LDAP *ld, const struct config *c)
 		return true;
 	(void)pthread_mutex_lock(&lock);
 	if (bytes_equal(buffer_bytes(&version), buffer_bytes(&loaded))) {
-		ok = ldap_set_option(ld, LDAP_OPT_X_TLS_CTX, context) == LDAP_OPT_SUCCESS;
+		ok = libldap.ldap_set_option(ld, LDAP_OPT_X_TLS_CTX, context) == LDAP_OPT_SUCCESS;
 	} else {
 		buffer_add(&retired, bytes_make(&context, context == NULL ? 0 : sizeof(context)));
 		context = NULL;
-		ok = make_tls_context(ld, c) && ldap_get_option(ld, LDAP_OPT_X_TLS_CTX, &context) == LDAP_OPT_SUCCESS;
+		ok = make_tls_context(ld, c) &&
+		     libldap.ldap_get_option(ld, LDAP_OPT_X_TLS_CTX, &context) == LDAP_OPT_SUCCESS;
 		buffer_clear(&loaded);
 		buffer_add(&loaded, ok ? buffer_bytes(&version) : BYTES_NONE);
 	}
@@ -208,18 +209,19 @@ static bool set_link_options(struct ldap_link *l)
 	const int version = LDAP_VERSION3;
 
 	l->on_connect = (ldap_conncb){ .lc_add = add_layer, .lc_del = keep_layer, .lc_arg = l };
-	return ldap_set_option(l->ld, LDAP_OPT_PROTOCOL_VERSION, &version) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(l->ld, LDAP_OPT_NETWORK_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(l->ld, LDAP_OPT_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(l->ld, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(l->ld, LDAP_OPT_RESTART, LDAP_OPT_ON) == LDAP_OPT_SUCCESS &&
-	       ldap_set_option(l->ld, LDAP_OPT_CONNECT_CB, &l->on_connect) == LDAP_OPT_SUCCESS;
+	return libldap.ldap_set_option(l->ld, LDAP_OPT_PROTOCOL_VERSION, &version) == LDAP_OPT_SUCCESS &&
+	       libldap.ldap_set_option(l->ld, LDAP_OPT_NETWORK_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
+	       libldap.ldap_set_option(l->ld, LDAP_OPT_TIMEOUT, &timeout) == LDAP_OPT_SUCCESS &&
+	       libldap.ldap_set_option(l->ld, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == LDAP_OPT_SUCCESS &&
+	       libldap.ldap_set_option(l->ld, LDAP_OPT_RESTART, libldap.ber_pvt_opt_on /* LDAP_OPT_ON */) ==
+	               LDAP_OPT_SUCCESS &&
+	       libldap.ldap_set_option(l->ld, LDAP_OPT_CONNECT_CB, &l->on_connect) == LDAP_OPT_SUCCESS;
 }
 
 static int bind_link(struct ldap_link *l, const char *dn, struct bytes password)
 {
 	struct berval secret = { .bv_val = bytes_to_str(password), .bv_len = password.n };
-	const int rc = ldap_sasl_bind_s(l->ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
+	const int rc = libldap.ldap_sasl_bind_s(l->ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 
 	explicit_bzero(secret.bv_val, secret.bv_len);
 	free(secret.bv_val);
@@ -232,32 +234,33 @@ static int abandon_link(struct ldap_link *l, int rc, const char *step, struct fa
 
 	rc = end_operation(l, rc);
 	if (l->ld != NULL && rc != LDAP_TIMEOUT)
-		(void)ldap_get_option(l->ld, LDAP_OPT_DIAGNOSTIC_MESSAGE, &detail);
+		(void)libldap.ldap_get_option(l->ld, LDAP_OPT_DIAGNOSTIC_MESSAGE, &detail);
 	if (detail != NULL && detail[0] != '\0')
-		(void)fault_set(why, FAULT_TRANSIENT, "%s: %s (%s)", step, ldap_err2string(rc), detail);
+		(void)fault_set(why, FAULT_TRANSIENT, "%s: %s (%s)", step, libldap.ldap_err2string(rc), detail);
 	else
-		(void)fault_set(why, FAULT_TRANSIENT, "%s: %s", step, ldap_err2string(rc));
-	ldap_memfree(detail);
+		(void)fault_set(why, FAULT_TRANSIENT, "%s: %s", step, libldap.ldap_err2string(rc));
+	libldap.ldap_memfree(detail);
 	ldap_link_close(l);
 	return rc;
 }
 
 int ldap_link_open(struct ldap_link *l, const struct config *c, const char *url, struct fault *why)
 {
-	const bool is_ldaps = ldap_is_ldaps_url(url), starts_tls = !is_ldaps && config_switch(c, "ldap_start_tls");
+	const bool is_ldaps = libldap.ldap_is_ldaps_url(url),
+		   starts_tls = !is_ldaps && config_switch(c, "ldap_start_tls");
 	const char *dn = config_string(c, "ldap_bind_dn");
 	int rc;
 
 	*l = (struct ldap_link){ .timeout_ms = config_number(c, "ldap_timeout") * 1000, .deadline_ms = UINT64_MAX };
-	if ((rc = ldap_initialize(&l->ld, url)) != LDAP_SUCCESS)
+	if ((rc = libldap.ldap_initialize(&l->ld, url)) != LDAP_SUCCESS)
 		return abandon_link(l, rc, "bad URL", why);
 	if ((is_ldaps || starts_tls) && !set_tls_options(l->ld, c))
 		return abandon_link(l, LDAP_LOCAL_ERROR, "cannot load the certificates for TLS", why);
 	if (!set_link_options(l))
 		return abandon_link(l, LDAP_LOCAL_ERROR, "cannot set options", why);
-	if ((rc = ldap_connect(l->ld)) != LDAP_SUCCESS)
+	if ((rc = libldap.ldap_connect(l->ld)) != LDAP_SUCCESS)
 		return abandon_link(l, LDAP_SERVER_DOWN, l->received > 0 ? "TLS handshake" : "connect", why);
-	if (starts_tls && (rc = ldap_start_tls_s(l->ld, NULL, NULL)) != LDAP_SUCCESS)
+	if (starts_tls && (rc = libldap.ldap_start_tls_s(l->ld, NULL, NULL)) != LDAP_SUCCESS)
 		return abandon_link(l, rc, "STARTTLS", why);
 	if (dn != NULL && (rc = bind_link(l, dn, bytes_of(config_string(c, "ldap_password")))) != LDAP_SUCCESS)
 		return abandon_link(l, rc, "bind", why);
@@ -271,7 +274,7 @@ int ldap_link_bind(struct ldap_link *l, const char *dn, struct bytes password, s
 	(void)begin_operation(l);
 	rc = end_operation(l, bind_link(l, dn, password));
 	if (rc != LDAP_SUCCESS)
-		(void)fault_set(why, FAULT_TRANSIENT, "bind as the user: %s", ldap_err2string(rc));
+		(void)fault_set(why, FAULT_TRANSIENT, "bind as the user: %s", libldap.ldap_err2string(rc));
 	return rc;
 }
 
@@ -279,7 +282,7 @@ void ldap_link_close(struct ldap_link *l)
 {
 	l->deadline_ms = clock_mono_ms() + 10; /* enough to send the unbind request, if the socket has room */
 	if (l->ld != NULL)
-		(void)ldap_unbind_ext(l->ld, NULL, NULL);
+		(void)libldap.ldap_unbind_ext(l->ld, NULL, NULL);
 	l->ld = NULL;
 }
 
@@ -290,9 +293,9 @@ int ldap_link_search(struct ldap_link *l, const char *base, int scope, const cha
 	LDAPControl *controls[] = { control, NULL };
 
 	*answer_r = NULL;
-	return end_operation(l, ldap_search_ext_s(l->ld, base, scope, filter, (char **)(uintptr_t)attributes, 0,
-	                                          control == NULL ? NULL : controls, NULL, &timeout, LDAP_NO_LIMIT,
-	                                          answer_r));
+	return end_operation(l, libldap.ldap_search_ext_s(l->ld, base, scope, filter, (char **)(uintptr_t)attributes, 0,
+	                                                  control == NULL ? NULL : controls, NULL, &timeout,
+	                                                  LDAP_NO_LIMIT, answer_r));
 }
 
 bool ldap_link_check(const struct config *c, struct fault *why)
@@ -318,9 +321,9 @@ bool ldap_link_check(const struct config *c, struct fault *why)
 	}
 	if (!has_cert)
 		return true;
-	ok = ldap_initialize(&ld, NULL) == LDAP_SUCCESS && set_tls_options(ld, c);
+	ok = libldap.ldap_initialize(&ld, NULL) == LDAP_SUCCESS && set_tls_options(ld, c);
 	if (ld != NULL)
-		(void)ldap_unbind_ext(ld, NULL, NULL);
+		(void)libldap.ldap_unbind_ext(ld, NULL, NULL);
 	return ok || config_fault(c, "ldap_client_cert", why,
 	                          "cannot be used with ldap_client_key: both must be PEM and belong together, and the "
 	                          "key must not be encrypted");

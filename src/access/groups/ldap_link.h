@@ -3,9 +3,8 @@
 #ifndef ROOST_GROUPS_LDAP_LINK_H
 #define ROOST_GROUPS_LDAP_LINK_H
 
-#include <ldap.h>
-
 #include "config.h"
+#include "ldap_library.h"
 
 /* Starts as { 0 }, and must not move while it is open. */
 struct ldap_link {

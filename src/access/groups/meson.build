@@ -7,6 +7,6 @@ layer_sources += files(
 )
 layer_deps = []
 if dep_ldap.found()
-  layer_sources += files('groups_ldap.c', 'ldap_client.c', 'ldap_link.c', 'ldap_pattern.c')
-  layer_deps += declare_dependency(dependencies: dep_ldap, compile_args: '-DHAVE_LDAP')
+  layer_sources += files('groups_ldap.c', 'ldap_client.c', 'ldap_library.c', 'ldap_link.c', 'ldap_pattern.c')
+  layer_deps += declare_dependency(dependencies: loaded_dep_of['ldap'], compile_args: '-DHAVE_LDAP')
 endif

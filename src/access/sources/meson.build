@@ -12,7 +12,7 @@ layer_sources += files(
   'sql_client.c',
   'sql_template.c',
 )
-layer_deps = [dep_ssl, dep_jansson, dep_dl]
+layer_deps = [dep_ssl, dep_jansson]
 if dep_ldap.found()
   layer_sources += files('source_ldap.c')
 endif

@@ -29,7 +29,8 @@ static struct bytes attribute_value(const struct ldap_found *found, size_t at, i
 {
 	struct berval **values = found->attributes[at];
 
-	return i < ldap_count_values_len(values) ? bytes_make(values[i]->bv_val, values[i]->bv_len) : BYTES_NONE;
+	return i < libldap.ldap_count_values_len(values) ? bytes_make(values[i]->bv_val, values[i]->bv_len)
+	                                                 : BYTES_NONE;
 }
 
 static bool copy_addresses(const struct ldap_found *found, enum user_attribute at, struct source_list *to,
@@ -45,7 +46,7 @@ static bool copy_addresses(const struct ldap_found *found, enum user_attribute a
 static bool has_one_value(const struct config *c, const struct ldap_found *found, enum user_attribute at,
                           struct fault *why)
 {
-	const int count = ldap_count_values_len(found->attributes[at]);
+	const int count = libldap.ldap_count_values_len(found->attributes[at]);
 
 	return count == 1 || fault_set(why, FAULT_CLIENT, "%d values of %s (%s) are readable, instead of one", count,
 	                               attribute_name(c, at), attribute_keys[at]);

@@ -1,9 +1,6 @@
 /* sql_client.c - what the clients of the databases share. */
 #include "sql_client.h"
 
-#include <dlfcn.h>
-#include <string.h>
-
 bool sql_result_add_column(struct sql_result *r, const char *name, struct fault *why)
 {
 	if (r->column_count == SQL_MAX_COLUMNS)
@@ -41,20 +38,4 @@ bool sql_parameters_are_ascii(const struct sql_statement *s)
 			return false;
 	}
 	return true;
-}
-
-bool sql_load_library(const char *file, const char *package, const struct sql_symbol *symbols, struct fault *why)
-{
-	void *library = dlopen(file, RTLD_NOW | RTLD_LOCAL);
-
-	for (; library != NULL && symbols->name != NULL; symbols++) {
-		void *function = dlsym(library, symbols->name);
-
-		if (function == NULL)
-			break;
-		/* A reload checks the configuration again, while other threads call the functions. */
-		if (memcmp(symbols->pointer, &function, sizeof(function)) != 0)
-			memcpy(symbols->pointer, &function, sizeof(function));
-	}
-	return symbols->name == NULL || fault_set(why, FAULT_OPERATOR, "%s; install %s", dlerror(), package);
 }

@@ -42,11 +42,4 @@ uint8_t *sql_result_add_value(struct sql_result *r, size_t column, size_t n, str
 /* Whether all parameters are ASCII, which every character set of a database has. */
 bool sql_parameters_are_ascii(const struct sql_statement *statement);
 
-struct sql_symbol {
-	const char *name;
-	void *pointer; /* the address of a function pointer */
-};
-/* Set the pointers of SYMBOLS, which end with { 0 }, from the library FILE. PACKAGE is for WHY. */
-bool sql_load_library(const char *file, const char *package, const struct sql_symbol *symbols, struct fault *why);
-
 #endif

@@ -4,6 +4,7 @@
 #include <mysqld_error.h>
 #include <string.h>
 
+#include "library.h"
 #include "sql_client.h"
 
 #define SHORT_VALUE 512 /* bytes; a longer value is fetched separately */
@@ -15,11 +16,10 @@
 	F(mysql_stmt_execute) F(mysql_stmt_fetch) F(mysql_stmt_fetch_column) F(mysql_stmt_field_count) \
 	F(mysql_stmt_init) F(mysql_stmt_param_count) F(mysql_stmt_prepare) F(mariadb_stmt_fetch_fields)
 /* clang-format on */
-#define MARIADB_POINTER(name) __typeof__(name) *name;
 #define MARIADB_SYMBOL(name) { #name, &maria.name },
 
 static struct {
-	MARIADB_FUNCTIONS(MARIADB_POINTER)
+	MARIADB_FUNCTIONS(LIBRARY_POINTER)
 } maria;
 
 struct row_buffers {
@@ -30,11 +30,11 @@ struct row_buffers {
 
 static bool load_connector(struct fault *why)
 {
-	static const struct sql_symbol symbols[] = { MARIADB_FUNCTIONS(MARIADB_SYMBOL){ 0 } };
+	static const struct library_symbol symbols[] = { MARIADB_FUNCTIONS(MARIADB_SYMBOL){ 0 } };
+	static struct library library = { .file = "libmariadb.so.3", .package = "libmariadb3", .symbols = symbols };
 
-	return sql_load_library("libmariadb.so.3", "libmariadb3", symbols, why) &&
-	       (maria.mysql_server_init(0, NULL, NULL) == 0 ||
-	        fault_set(why, FAULT_OPERATOR, "cannot initialize libmariadb"));
+	return library_load(&library, why) && (maria.mysql_server_init(0, NULL, NULL) == 0 ||
+	                                       fault_set(why, FAULT_OPERATOR, "cannot initialize libmariadb"));
 }
 
 static bool set_mariadb_options(MYSQL *db, const struct config *c)

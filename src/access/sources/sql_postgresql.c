@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "library.h"
 #include "sql_client.h"
 
 #define TEXT_OID 25
@@ -15,18 +16,18 @@
 	F(PQgetResult) F(PQgetlength) F(PQgetvalue) F(PQisBusy) F(PQnfields) F(PQresultErrorField) F(PQresultStatus) \
 	F(PQsendQueryParams) F(PQsetNoticeProcessor) F(PQsetSingleRowMode) F(PQsetnonblocking) F(PQsocket) F(PQstatus)
 /* clang-format on */
-#define PQ_POINTER(name) __typeof__(name) *name;
 #define PQ_SYMBOL(name) { #name, &pq.name },
 
 static struct {
-	PQ_FUNCTIONS(PQ_POINTER)
+	PQ_FUNCTIONS(LIBRARY_POINTER)
 } pq;
 
 static bool load_libpq(struct fault *why)
 {
-	static const struct sql_symbol symbols[] = { PQ_FUNCTIONS(PQ_SYMBOL){ 0 } };
+	static const struct library_symbol symbols[] = { PQ_FUNCTIONS(PQ_SYMBOL){ 0 } };
+	static struct library library = { .file = "libpq.so.5", .package = "libpq5", .symbols = symbols };
 
-	return sql_load_library("libpq.so.5", "libpq5", symbols, why);
+	return library_load(&library, why);
 }
 
 static bool fail_connection(PGconn *db, struct fault *why)

@@ -15,6 +15,7 @@
 #include "health.h"
 #include "damaged_files.h"
 #include "json.h"
+#include "library.h"
 #include "login_counts.h"
 #include "loop_beat.h"
 #include "metric.h"
@@ -171,6 +172,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	registry_json(to);
 	audit_events_json(to);
 	damaged_files_json(to);
+	library_problem_json(to);
 	unlisted_daemon_json(r->config, to);
 	accounts_json(to);
 	backup_agent_json(r, to);

@@ -7,21 +7,32 @@
 #include <sys/stat.h>
 
 #include "clock.h"
+#include "library_files.h"
 #include "map.h"
 #include "tls.h"
 
 #define CA_CACHE_MAX_S 86400
+#define LIBCURL_SYMBOL(name) { #name, &libcurl.name },
+
+struct client_libcurl libcurl;
+static const struct library_symbol libcurl_symbols[] = { LIBCURL_FUNCTIONS(LIBCURL_SYMBOL){ 0 } };
+static struct library libcurl_library = { .file = LIBCURL_FILE, .package = "libcurl", .symbols = libcurl_symbols };
 
 static void init_libcurl(void)
 {
-	(void)curl_global_init(CURL_GLOBAL_DEFAULT); /* after a failure, creating a handle fails */
+	(void)libcurl.curl_global_init(CURL_GLOBAL_DEFAULT); /* after a failure, creating a handle fails */
 }
 
-static void init_libcurl_once(void)
+bool client_curl_load(void)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 
-	(void)pthread_once(&once, init_libcurl);
+	return library_load(&libcurl_library, NULL) && pthread_once(&once, init_libcurl) == 0;
+}
+
+const char *client_curl_error(CURLcode code)
+{
+	return client_curl_load() ? libcurl.curl_easy_strerror(code) : libcurl_library.problem;
 }
 
 /* By default libcurl writes to the standard output. */
@@ -43,25 +54,25 @@ static CURLcode offer_cluster_protocol(CURL *curl, void *ctx, void *arg)
 
 static bool libcurl_uses_openssl(void)
 {
-	return bytes_starts(bytes_of(curl_version_info(CURLVERSION_NOW)->ssl_version), BYTES_LIT("OpenSSL/"));
+	return bytes_starts(bytes_of(libcurl.curl_version_info(CURLVERSION_NOW)->ssl_version), BYTES_LIT("OpenSSL/"));
 }
 
 static void set_tls_options(CURL *curl, const struct client_tls *tls)
 {
-	(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, tls->is_unverified ? 0L : 1L);
-	(void)curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, tls->is_unverified ? 0L : 2L);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, tls->is_unverified ? 0L : 1L);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, tls->is_unverified ? 0L : 2L);
 	if (!tls->allows_old_versions)
-		(void)curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	if (tls->ca_file != NULL)
-		(void)curl_easy_setopt(curl, CURLOPT_CAINFO, tls->ca_file);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_CAINFO, tls->ca_file);
 	if (tls->ca_file != NULL && tls->ignores_ca_directory)
-		(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 	if (tls->wants_cluster_certificate && libcurl_uses_openssl())
-		(void)curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, offer_cluster_protocol);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, offer_cluster_protocol);
 	if (tls->cert_file != NULL)
-		(void)curl_easy_setopt(curl, CURLOPT_SSLCERT, tls->cert_file);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSLCERT, tls->cert_file);
 	if (tls->key_file != NULL)
-		(void)curl_easy_setopt(curl, CURLOPT_SSLKEY, tls->key_file);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSLKEY, tls->key_file);
 }
 
 bool client_curl_omits_ca_directory(const struct client_tls *tls, const struct client_ca_cache *cache)
@@ -94,7 +105,7 @@ static long ca_cache_seconds(CURL *curl, const struct client_curl_options *o)
 	if (cache == NULL || !bytes_starts_nocase(bytes_of(o->url), BYTES_LIT("https:")))
 		return 0;
 	if (path == NULL)
-		(void)curl_easy_getinfo(curl, CURLINFO_CAINFO, &path);
+		(void)libcurl.curl_easy_getinfo(curl, CURLINFO_CAINFO, &path);
 	stamp = stamp_ca_file(path);
 	if (cache->file_stamp != 0 && cache->file_stamp != stamp)
 		cache->changed_ms = clock_mono_ms();
@@ -107,36 +118,33 @@ static long ca_cache_seconds(CURL *curl, const struct client_curl_options *o)
 CURL *client_curl_new(const struct client_curl_options *o)
 {
 	const long timeout_ms = o->timeout_ms != 0 ? (long)o->timeout_ms : CLIENT_DEFAULT_TIMEOUT_MS;
-	CURL *curl;
+	CURL *curl = client_curl_load() ? libcurl.curl_easy_init() : NULL;
 
-	init_libcurl_once();
-	curl = curl_easy_init();
 	if (curl == NULL)
 		return NULL;
-	(void)curl_easy_setopt(curl, CURLOPT_URL, o->url);
-	(void)curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, o->protocols);
-	(void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
-	(void)curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
-	(void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-	(void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, timeout_ms);
-	(void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
-	                       o->connect_timeout_ms != 0 ? (long)o->connect_timeout_ms : timeout_ms);
-	(void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, o->error);
-	(void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_data);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_URL, o->url);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, o->protocols);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_PROXY, "");
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, timeout_ms);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
+	                               o->connect_timeout_ms != 0 ? (long)o->connect_timeout_ms : timeout_ms);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, o->error);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_data);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
-	(void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* a silent name server cannot delay a timeout */
-	(void)curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, ca_cache_seconds(curl, o));
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* a silent name server cannot delay a timeout */
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, ca_cache_seconds(curl, o));
 #endif
 	set_tls_options(curl, &o->tls);
 	if (client_curl_omits_ca_directory(&o->tls, o->ca_cache))
-		(void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-	(void)curl_easy_setopt(curl, CURLOPT_USERNAME, o->user);
-	(void)curl_easy_setopt(curl, CURLOPT_PASSWORD, o->password);
+		(void)libcurl.curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_USERNAME, o->user);
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_PASSWORD, o->password);
 	return curl;
 }
 
 CURLM *client_curl_new_multi(void)
 {
-	init_libcurl_once();
-	return curl_multi_init();
+	return client_curl_load() ? libcurl.curl_multi_init() : NULL;
 }

@@ -6,8 +6,28 @@
 #include <stdint.h>
 
 #include "client_tls.h"
+#include "library.h"
 
 #define CLIENT_DEFAULT_TIMEOUT_MS 120000
+
+/* libcurl defines these two as macros, which cannot name members. */
+#undef curl_easy_getinfo
+#undef curl_easy_setopt
+
+/* clang-format off */
+#define LIBCURL_FUNCTIONS(F) \
+	F(curl_easy_cleanup) F(curl_easy_getinfo) F(curl_easy_init) F(curl_easy_perform) F(curl_easy_recv) \
+	F(curl_easy_send) F(curl_easy_setopt) F(curl_easy_strerror) F(curl_free) F(curl_global_init) \
+	F(curl_multi_add_handle) F(curl_multi_cleanup) F(curl_multi_info_read) F(curl_multi_init) \
+	F(curl_multi_perform) F(curl_multi_poll) F(curl_multi_remove_handle) F(curl_multi_wakeup) \
+	F(curl_slist_append) F(curl_slist_free_all) F(curl_url) F(curl_url_cleanup) F(curl_url_get) F(curl_url_set) \
+	F(curl_version_info)
+/* clang-format on */
+
+/* Filled by client_curl_load(). A handle exists only after that has succeeded. */
+extern struct client_libcurl {
+	LIBCURL_FUNCTIONS(LIBRARY_POINTER)
+} libcurl;
 
 /* Tracks the file from which a multi handle has cached its CAs. Zero-initialize. */
 struct client_ca_cache {
@@ -27,6 +47,10 @@ struct client_curl_options {
 	char *error; /* CURL_ERROR_SIZE bytes for the details of a failure, lent for the handle's life */
 };
 
+/* Load and initialize libcurl, unless that has been done. Any thread. */
+bool client_curl_load(void);
+/* A static text for CODE, or the reason why libcurl could not be loaded. */
+const char *client_curl_error(CURLcode code);
 /* A handle that uses no proxy (whatever the environment sets), follows no redirect, raises no signal, and discards what
  * it receives. The strings are copied. Returns NULL if libcurl cannot be used. Any thread. */
 CURL *client_curl_new(const struct client_curl_options *options);

@@ -69,7 +69,8 @@ static curl_socket_t stream_socket(const struct client_stream *s)
 {
 	curl_socket_t fd = CURL_SOCKET_BAD;
 
-	(void)curl_easy_getinfo(s->curl, CURLINFO_ACTIVESOCKET, &fd);
+	if (s->curl != NULL)
+		(void)libcurl.curl_easy_getinfo(s->curl, CURLINFO_ACTIVESOCKET, &fd);
 	return fd;
 }
 
@@ -111,11 +112,11 @@ static void prepare_examination(struct client_stream *s)
 {
 	char *route = must_printf("::%s", s->address);
 
-	s->route = curl_slist_append(NULL, route);
+	s->route = libcurl.curl_slist_append(NULL, route);
 	free(route);
-	if (s->route == NULL || curl_easy_setopt(s->curl, CURLOPT_CONNECT_TO, s->route) != CURLE_OK ||
-	    curl_easy_setopt(s->curl, CURLOPT_CERTINFO, 1L) != CURLE_OK) {
-		curl_easy_cleanup(s->curl);
+	if (s->route == NULL || libcurl.curl_easy_setopt(s->curl, CURLOPT_CONNECT_TO, s->route) != CURLE_OK ||
+	    libcurl.curl_easy_setopt(s->curl, CURLOPT_CERTINFO, 1L) != CURLE_OK) {
+		libcurl.curl_easy_cleanup(s->curl);
 		s->curl = NULL;
 	}
 }
@@ -136,20 +137,22 @@ struct client_stream *client_stream_new(const struct client_stream_options *o)
 		prepare_examination(s);
 	if (s->curl == NULL)
 		return s;
-	(void)curl_easy_setopt(s->curl, CURLOPT_CONNECT_ONLY, 1L);
-	(void)curl_easy_setopt(s->curl, CURLOPT_USE_SSL, (long)(o->is_plain ? CURLUSESSL_NONE : CURLUSESSL_ALL));
-	(void)curl_easy_setopt(s->curl, CURLOPT_SERVER_RESPONSE_TIMEOUT, (long)((o->open_timeout_ms + 999) / 1000));
-	(void)curl_easy_setopt(s->curl, CURLOPT_HEADERFUNCTION, receive_opening_line);
-	(void)curl_easy_setopt(s->curl, CURLOPT_HEADERDATA, s);
-	(void)curl_easy_setopt(s->curl, CURLOPT_NOPROGRESS, 0L);
-	(void)curl_easy_setopt(s->curl, CURLOPT_XFERINFOFUNCTION, check_opening);
-	(void)curl_easy_setopt(s->curl, CURLOPT_XFERINFODATA, s);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_CONNECT_ONLY, 1L);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_USE_SSL,
+	                               (long)(o->is_plain ? CURLUSESSL_NONE : CURLUSESSL_ALL));
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_SERVER_RESPONSE_TIMEOUT,
+	                               (long)((o->open_timeout_ms + 999) / 1000));
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_HEADERFUNCTION, receive_opening_line);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_HEADERDATA, s);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_NOPROGRESS, 0L);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_XFERINFOFUNCTION, check_opening);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_XFERINFODATA, s);
 	if (o->authzid != NULL)
 		client_stream_act_as(s, o->authzid);
 	if (o->upgrade_of != NULL) {
-		(void)curl_easy_setopt(s->curl, CURLOPT_OPENSOCKETFUNCTION, copy_stream_socket);
-		(void)curl_easy_setopt(s->curl, CURLOPT_OPENSOCKETDATA, o->upgrade_of);
-		(void)curl_easy_setopt(s->curl, CURLOPT_SOCKOPTFUNCTION, skip_connecting);
+		(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_OPENSOCKETFUNCTION, copy_stream_socket);
+		(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_OPENSOCKETDATA, o->upgrade_of);
+		(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_SOCKOPTFUNCTION, skip_connecting);
 	}
 	return s;
 }
@@ -158,8 +161,10 @@ void client_stream_free(struct client_stream **s)
 {
 	if (*s == NULL)
 		return;
-	curl_easy_cleanup((*s)->curl);
-	curl_slist_free_all((*s)->route);
+	if ((*s)->curl != NULL)
+		libcurl.curl_easy_cleanup((*s)->curl);
+	if ((*s)->route != NULL)
+		libcurl.curl_slist_free_all((*s)->route);
 	free((*s)->address);
 	free(*s);
 	*s = NULL;
@@ -167,8 +172,10 @@ void client_stream_free(struct client_stream **s)
 
 void client_stream_act_as(struct client_stream *s, const char *user)
 {
-	(void)curl_easy_setopt(s->curl, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");
-	(void)curl_easy_setopt(s->curl, CURLOPT_SASL_AUTHZID, user);
+	if (s->curl == NULL)
+		return;
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_LOGIN_OPTIONS, "AUTH=PLAIN");
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_SASL_AUTHZID, user);
 }
 
 void client_stream_set_deadline(struct client_stream *s, uint64_t deadline_ms)
@@ -198,12 +205,12 @@ bool client_stream_open(struct client_stream *s, struct fault *why)
 	if (s->is_open)
 		return true;
 	s->rejection[0] = '\0';
-	code = s->curl != NULL ? curl_easy_perform(s->curl) : CURLE_FAILED_INIT;
+	code = s->curl != NULL ? libcurl.curl_easy_perform(s->curl) : CURLE_FAILED_INIT;
 	s->is_open = code == CURLE_OK;
 	s->has_failed_tls = code == CURLE_USE_SSL_FAILED || code == CURLE_SSL_CONNECT_ERROR;
 	if (s->is_open)
 		return true;
-	s->error = curl_easy_strerror(code);
+	s->error = client_curl_error(code);
 	if (s->rejection[0] != '\0')
 		return fault_set(why, FAULT_CLIENT, "%s says: %s", s->address, s->rejection);
 	return fault_set(why, FAULT_TRANSIENT, "%s: %s", s->address, s->detail[0] != '\0' ? s->detail : s->error);
@@ -216,7 +223,7 @@ bool client_stream_examine(struct client_stream *s, struct buffer *chain)
 
 	if (!client_stream_open(s, NULL))
 		return s->has_failed_tls;
-	if (curl_easy_getinfo(s->curl, CURLINFO_CERTINFO, &info) != CURLE_OK || info == NULL)
+	if (libcurl.curl_easy_getinfo(s->curl, CURLINFO_CERTINFO, &info) != CURLE_OK || info == NULL)
 		return false;
 	for (int i = 0; i < info->num_of_certs; i++) {
 		for (const struct curl_slist *field = info->certinfo[i]; field != NULL; field = field->next) {
@@ -257,12 +264,12 @@ bool client_stream_write(struct client_stream *s, struct bytes data, struct faul
 		return false;
 	while (data.n > 0 && has_time_left(s, why)) {
 		size_t n = 0;
-		const CURLcode code = curl_easy_send(s->curl, data.p, data.n, &n);
+		const CURLcode code = libcurl.curl_easy_send(s->curl, data.p, data.n, &n);
 
 		if (code == CURLE_OK) {
 			data = bytes_from(data, n);
 		} else if (code != CURLE_AGAIN) {
-			s->error = curl_easy_strerror(code);
+			s->error = client_curl_error(code);
 			return fault_set(why, FAULT_TRANSIENT, "%s: %s", s->address, s->error);
 		} else if (!wait_for_stream(s, POLLOUT, why)) {
 			return false;
@@ -277,12 +284,12 @@ bool client_stream_peek(struct client_stream *s, struct bytes *input_r, struct f
 		return false;
 	while (s->unread.n == 0 && has_time_left(s, why)) {
 		size_t n = 0;
-		const CURLcode code = curl_easy_recv(s->curl, s->input, sizeof(s->input), &n);
+		const CURLcode code = libcurl.curl_easy_recv(s->curl, s->input, sizeof(s->input), &n);
 
 		if (code == CURLE_OK && n > 0) {
 			s->unread = bytes_make(s->input, n);
 		} else if (code != CURLE_AGAIN) {
-			s->error = code == CURLE_OK ? "it has closed the connection" : curl_easy_strerror(code);
+			s->error = code == CURLE_OK ? "it has closed the connection" : client_curl_error(code);
 			return fault_set(why, FAULT_TRANSIENT, "%s has ended the connection", s->address);
 		} else if (!wait_for_stream(s, POLLIN, why)) {
 			return false;

@@ -23,7 +23,7 @@
 _Static_assert(HTTP_DETAIL_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors into http_response.detail");
 
 struct http_client {
-	CURLM *multi; /* NULL: libcurl cannot be used */
+	CURLM *_Atomic multi; /* NULL: libcurl could not be used so far */
 	atomic_bool is_cancelled;
 	struct client_ca_cache ca_cache;
 	struct list started; /* by http_client_start() */
@@ -39,6 +39,11 @@ struct http_transfer {
 	bool omits_ca_directory;
 };
 
+void http_client_preload(void)
+{
+	(void)client_curl_load(); /* each request reports a failure */
+}
+
 struct http_client *http_client_new(void)
 {
 	struct http_client *c = must_calloc(1, sizeof(*c));
@@ -51,7 +56,7 @@ struct http_client *http_client_new(void)
 void http_client_free(struct http_client **c)
 {
 	if (*c != NULL && (*c)->multi != NULL)
-		(void)curl_multi_cleanup((*c)->multi);
+		(void)libcurl.curl_multi_cleanup((*c)->multi);
 	free(*c);
 	*c = NULL;
 }
@@ -59,7 +64,7 @@ void http_client_free(struct http_client **c)
 void http_client_cancel(struct http_client *c)
 {
 	if (!atomic_exchange(&c->is_cancelled, true) && c->multi != NULL)
-		(void)curl_multi_wakeup(c->multi);
+		(void)libcurl.curl_multi_wakeup(c->multi);
 }
 
 void http_response_fini(struct http_response *r)
@@ -110,20 +115,21 @@ static void set_post_options(struct http_transfer *t)
 {
 	const struct http_request *r = t->request;
 
-	(void)curl_easy_setopt(t->curl, CURLOPT_POST, 1L);
-	(void)curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.n);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_POST, 1L);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.n);
 	if (r->is_never_repeated) {
 		/* libcurl silently repeats a request whose body it can rewind. It cannot rewind a callback. */
 		t->unsent = r->body;
-		(void)curl_easy_setopt(t->curl, CURLOPT_READFUNCTION, supply_http_body);
-		(void)curl_easy_setopt(t->curl, CURLOPT_READDATA, &t->unsent);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_READFUNCTION, supply_http_body);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_READDATA, &t->unsent);
 	} else {
-		(void)curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS, r->body.n > 0 ? (const char *)r->body.p : "");
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_POSTFIELDS,
+		                               r->body.n > 0 ? (const char *)r->body.p : "");
 	}
 	/* Without the empty field, libcurl would decide by the size of the body. */
-	t->headers = curl_slist_append(t->headers, r->waits_for_continue ? "Expect: 100-continue" : "Expect:");
-	(void)curl_easy_setopt(t->curl, CURLOPT_EXPECT_100_TIMEOUT_MS,
-	                       r->timeout_ms != 0 ? (long)r->timeout_ms : (long)CLIENT_DEFAULT_TIMEOUT_MS);
+	t->headers = libcurl.curl_slist_append(t->headers, r->waits_for_continue ? "Expect: 100-continue" : "Expect:");
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_EXPECT_100_TIMEOUT_MS,
+	                               r->timeout_ms != 0 ? (long)r->timeout_ms : (long)CLIENT_DEFAULT_TIMEOUT_MS);
 }
 
 /* The server acts as its own proxy. The certificate is still checked against the URL's host. */
@@ -134,11 +140,11 @@ static void set_tunnel_options(struct http_transfer *t)
 	char *server = must_printf("http://%.*s", BYTES_FMT(bytes_sub(rest, 0, bytes_find(rest, '/'))));
 	char *target = must_printf("::%s", t->request->tunnel);
 
-	t->connect_to = curl_slist_append(NULL, target);
-	(void)curl_easy_setopt(t->curl, CURLOPT_PROXY, server);
-	(void)curl_easy_setopt(t->curl, CURLOPT_NOPROXY, "");
-	(void)curl_easy_setopt(t->curl, CURLOPT_HTTPPROXYTUNNEL, 1L);
-	(void)curl_easy_setopt(t->curl, CURLOPT_CONNECT_TO, t->connect_to);
+	t->connect_to = libcurl.curl_slist_append(NULL, target);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_PROXY, server);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_NOPROXY, "");
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_HTTPPROXYTUNNEL, 1L);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_CONNECT_TO, t->connect_to);
 	free(server);
 	free(target);
 }
@@ -165,33 +171,33 @@ static void set_request_options(struct http_transfer *t)
 
 	for (size_t i = 0; i < HTTP_MAX_HEADERS; i++) {
 		if (r->headers[i] != NULL)
-			t->headers = curl_slist_append(t->headers, r->headers[i]);
+			t->headers = libcurl.curl_slist_append(t->headers, r->headers[i]);
 	}
 	if (r->is_post)
 		set_post_options(t);
 	if (r->method != NULL && strcmp(r->method, "HEAD") == 0)
-		(void)curl_easy_setopt(t->curl, CURLOPT_NOBODY, 1L);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_NOBODY, 1L);
 	else if (r->method != NULL)
-		(void)curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, r->method);
 	if (r->avoids_http2)
-		(void)curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	if (r->unix_socket != NULL)
-		(void)curl_easy_setopt(t->curl, CURLOPT_UNIX_SOCKET_PATH, r->unix_socket);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_UNIX_SOCKET_PATH, r->unix_socket);
 	if (r->tunnel != NULL)
 		set_tunnel_options(t);
 	if (r->may_connect != NULL) {
-		(void)curl_easy_setopt(t->curl, CURLOPT_OPENSOCKETFUNCTION, open_permitted_socket);
-		(void)curl_easy_setopt(t->curl, CURLOPT_OPENSOCKETDATA, t);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_OPENSOCKETFUNCTION, open_permitted_socket);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_OPENSOCKETDATA, t);
 	}
 	if (r->on_body != NULL || r->is_overdue != NULL)
-		(void)curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, 0L);
-	(void)curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
-	(void)curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, r->closes_connection ? 1L : 0L);
-	(void)curl_easy_setopt(t->curl, CURLOPT_HEADERFUNCTION, receive_http_head);
-	(void)curl_easy_setopt(t->curl, CURLOPT_HEADERDATA, &t->response->head);
-	(void)curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, receive_http_body);
-	(void)curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
-	(void)curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
+		(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_TIMEOUT_MS, 0L);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, r->closes_connection ? 1L : 0L);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_HEADERFUNCTION, receive_http_head);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_HEADERDATA, &t->response->head);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, receive_http_body);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
+	(void)libcurl.curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
 }
 
 static enum http_result classify_curl_code(const struct http_request *r, CURLcode code)
@@ -227,19 +233,19 @@ static void end_http_transfer(struct http_client *c, struct http_transfer *t, CU
 	bool is_ours;
 
 	if (t->curl != NULL) {
-		(void)curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &r->status);
-		(void)curl_easy_getinfo(t->curl, CURLINFO_HTTP_CONNECTCODE, &r->tunnel_status);
-		(void)curl_easy_getinfo(t->curl, CURLINFO_RETRY_AFTER, &retry_after_s);
-		(void)curl_multi_remove_handle(c->multi, t->curl);
-		curl_easy_cleanup(t->curl);
+		(void)libcurl.curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &r->status);
+		(void)libcurl.curl_easy_getinfo(t->curl, CURLINFO_HTTP_CONNECTCODE, &r->tunnel_status);
+		(void)libcurl.curl_easy_getinfo(t->curl, CURLINFO_RETRY_AFTER, &retry_after_s);
+		(void)libcurl.curl_multi_remove_handle(c->multi, t->curl);
+		libcurl.curl_easy_cleanup(t->curl);
 		t->curl = NULL;
+		libcurl.curl_slist_free_all(t->headers);
+		libcurl.curl_slist_free_all(t->connect_to);
 	}
-	curl_slist_free_all(t->headers);
-	curl_slist_free_all(t->connect_to);
 	r->retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	r->result = classify_curl_code(t->request, code);
 	is_ours = r->result == HTTP_TOO_LARGE || r->result == HTTP_CANCELLED;
-	r->error = !is_ours                      ? curl_easy_strerror(code)
+	r->error = !is_ours                      ? client_curl_error(code)
 	           : r->result == HTTP_TOO_LARGE ? "the answer is too long"
 	                                         : "the request was cancelled";
 	if (is_ours || r->detail[0] == '\0')
@@ -263,9 +269,11 @@ static bool begin_http_transfer(struct http_client *c, struct http_transfer *t)
 	*t->response = (struct http_response){ 0 };
 	t->headers = t->connect_to = NULL;
 	t->omits_ca_directory = client_curl_omits_ca_directory(&r->tls, &c->ca_cache);
+	if (c->multi == NULL)
+		c->multi = client_curl_new_multi();
 	if (!c->is_cancelled && c->multi != NULL && (t->curl = client_curl_new(&options)) != NULL) {
 		set_request_options(t);
-		if (curl_multi_add_handle(c->multi, t->curl) == CURLM_OK)
+		if (libcurl.curl_multi_add_handle(c->multi, t->curl) == CURLM_OK)
 			return true;
 	}
 	end_http_transfer(c, t, c->is_cancelled ? CURLE_ABORTED_BY_CALLBACK : CURLE_FAILED_INIT);
@@ -276,8 +284,8 @@ static uint64_t transferred_http_bytes(const struct http_transfer *t)
 {
 	curl_off_t sent = 0, received = 0;
 
-	(void)curl_easy_getinfo(t->curl, CURLINFO_SIZE_UPLOAD_T, &sent);
-	(void)curl_easy_getinfo(t->curl, CURLINFO_SIZE_DOWNLOAD_T, &received);
+	(void)libcurl.curl_easy_getinfo(t->curl, CURLINFO_SIZE_UPLOAD_T, &sent);
+	(void)libcurl.curl_easy_getinfo(t->curl, CURLINFO_SIZE_DOWNLOAD_T, &received);
 	return (uint64_t)(sent + received);
 }
 
@@ -301,12 +309,12 @@ static void conclude_http_transfer(struct http_client *c, struct http_transfer *
 static bool perform_http_transfers(struct http_client *c)
 {
 	int unused;
-	const bool ok = curl_multi_perform(c->multi, &unused) == CURLM_OK;
+	const bool ok = libcurl.curl_multi_perform(c->multi, &unused) == CURLM_OK;
 
-	for (const CURLMsg *done; (done = curl_multi_info_read(c->multi, &unused)) != NULL;) {
+	for (const CURLMsg *done; (done = libcurl.curl_multi_info_read(c->multi, &unused)) != NULL;) {
 		char *transfer = NULL;
 
-		(void)curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &transfer);
+		(void)libcurl.curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &transfer);
 		conclude_http_transfer(c, (void *)transfer, done->data.result);
 	}
 	return ok;
@@ -349,7 +357,7 @@ void http_client_send_all(struct http_client *c, const struct http_request *requ
 
 	while (begun < count || running > 0) {
 		if (begun == count || running == MAX_CONCURRENT_REQUESTS)
-			(void)curl_multi_poll(c->multi, NULL, 0, wait_ms, NULL);
+			(void)libcurl.curl_multi_poll(c->multi, NULL, 0, wait_ms, NULL);
 		for (; begun < count && running < MAX_CONCURRENT_REQUESTS; begun++) {
 			all[begun].request = &requests[begun];
 			all[begun].response = &responses_r[begun];
@@ -408,58 +416,65 @@ struct http_response *http_client_wait(struct http_client *c)
 		thread_sleep_us(DEFAULT_CHECK_MS * 1000);
 		return NULL;
 	}
-	(void)curl_multi_poll(c->multi, NULL, 0, DEFAULT_CHECK_MS, NULL);
+	(void)libcurl.curl_multi_poll(c->multi, NULL, 0, DEFAULT_CHECK_MS, NULL);
 	return take_ended_transfer(c, !perform_http_transfers(c));
 }
 
 void http_client_wake(struct http_client *c)
 {
 	if (c->multi != NULL)
-		(void)curl_multi_wakeup(c->multi);
+		(void)libcurl.curl_multi_wakeup(c->multi);
 }
 
 static bool has_url_part(CURLU *url, CURLUPart part)
 {
 	char *text = NULL;
-	const bool has = curl_url_get(url, part, &text, 0) == CURLUE_OK;
+	const bool has = libcurl.curl_url_get(url, part, &text, 0) == CURLUE_OK;
 
-	curl_free(text);
+	libcurl.curl_free(text);
 	return has;
 }
 
 bool http_url_parse(const char *url, struct http_url *url_r)
 {
-	CURLU *parsed = curl_url();
+	CURLU *parsed = client_curl_load() ? libcurl.curl_url() : NULL;
 	char *scheme = NULL, *host = NULL;
-	const bool ok = curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
-	                curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
-	                curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-	                (strcmp(scheme, "https") == 0 || strcmp(scheme, "http") == 0);
+	bool ok;
+
+	*url_r = (struct http_url){ 0 };
+	if (parsed == NULL)
+		return false;
+	ok = libcurl.curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	     libcurl.curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
+	     libcurl.curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+	     (strcmp(scheme, "https") == 0 || strcmp(scheme, "http") == 0);
 
 	url_r->is_private = ok && (strcmp(scheme, "https") == 0 || net_address_is_loopback(bytes_of(host)));
 	url_r->has_credentials = ok &&
 	                         (has_url_part(parsed, CURLUPART_USER) || has_url_part(parsed, CURLUPART_PASSWORD));
-	curl_free(scheme);
-	curl_free(host);
-	curl_url_cleanup(parsed);
+	libcurl.curl_free(scheme);
+	libcurl.curl_free(host);
+	libcurl.curl_url_cleanup(parsed);
 	return ok;
 }
 
 char *http_url_origin(const char *url)
 {
-	CURLU *parsed = curl_url();
+	CURLU *parsed = client_curl_load() ? libcurl.curl_url() : NULL;
 	char *scheme = NULL, *host = NULL, *port = NULL, *origin = NULL;
 
-	if (curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
-	    curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
-	    curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
-		(void)curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_NO_DEFAULT_PORT);
+	if (parsed == NULL)
+		return NULL;
+	if (libcurl.curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	    libcurl.curl_url_get(parsed, CURLUPART_SCHEME, &scheme, 0) == CURLUE_OK &&
+	    libcurl.curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
+		(void)libcurl.curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_NO_DEFAULT_PORT);
 		origin = must_printf("%s://%s%s%s", scheme, host, port != NULL ? ":" : "", port != NULL ? port : "");
 		bytes_lower((uint8_t *)origin, bytes_of(origin));
 	}
-	curl_free(scheme);
-	curl_free(host);
-	curl_free(port);
-	curl_url_cleanup(parsed);
+	libcurl.curl_free(scheme);
+	libcurl.curl_free(host);
+	libcurl.curl_free(port);
+	libcurl.curl_url_cleanup(parsed);
 	return origin;
 }

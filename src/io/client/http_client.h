@@ -104,4 +104,7 @@ bool http_url_parse(const char *url, struct http_url *url_r);
 /* A new string with the scheme, the host, and any port but the default, in lower case. NULL: URL is malformed. */
 char *http_url_origin(const char *url);
 
+/* Load libcurl now, so that the children of this process need not. */
+void http_client_preload(void);
+
 #endif

@@ -5,4 +5,4 @@ layer_sources += files(
   'imap_client.c',
   'rspamd_client.c',
 )
-layer_deps = [dep_curl]
+layer_deps = [loaded_dep_of['curl']]

@@ -216,6 +216,16 @@ static void judge_unlisted_daemon(struct health *h, struct health_daemon *d)
 			"Otherwise close the cluster's inner ports in your firewall.");
 }
 
+static void judge_libraries(struct health *h, struct health_daemon *d)
+{
+	const char *problem = json_get_text(d->page, "missing_library");
+
+	if (problem[0] != '\0')
+		health_blame(h, d, HEALTH_WARNING, "library_missing",
+		             health_say(h, "%s cannot load a library that it needs: %s", health_name(h, d), problem),
+		             "Install the library. If it has just been upgraded, restart the daemon.");
+}
+
 /* A single user can name a service that never works, which must not raise an alarm. */
 static void judge_push_services(struct health *h, struct health_daemon *d)
 {
@@ -256,6 +266,7 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_reloads(h, d);
 	judge_lookups(h, d);
 	judge_unlisted_daemon(h, d);
+	judge_libraries(h, d);
 	judge_push_services(h, d);
 	judge_registry(h, d);
 	judge_disks(h, d);

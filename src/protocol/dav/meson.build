@@ -8,4 +8,4 @@ layer_sources += files(
   'xml_tree.c',
 )
 layer_dirs = ['ical', 'itip', 'vcard', 'vobject']
-layer_deps = [dep_expat, dep_ical, dep_jansson, dep_utf8proc, dep_xxhash]
+layer_deps = [dep_expat, loaded_dep_of['ical'], dep_jansson, dep_utf8proc, dep_xxhash]

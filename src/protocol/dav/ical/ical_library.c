@@ -11,15 +11,38 @@
 #include "civil_date.h"
 #include "ical.h"
 #include "ical_zone.h"
+#include "library.h"
+#include "library_files.h"
 
 #define SCALE_FIRST_YEAR 1600
 #define SCALE_LAST_YEAR 2400
 #define SCALE_JUMP_MARGIN (100 * ICAL_DAY)
 
+/* clang-format off */
+#define LIBICAL_FUNCTIONS(F) \
+	F(icalcomponent_as_ical_string_r) F(icalerror_clear_errno) F(icalerror_set_errors_are_fatal) \
+	F(icalmemory_free_buffer) F(icalrecur_iterator_free) F(icalrecur_iterator_new) F(icalrecur_iterator_next) \
+	F(icalrecur_iterator_set_start) F(icalrecurrencetype_from_string) F(icaltime_is_null_time) \
+	F(icaltimezone_get_builtin_timezone) F(icaltimezone_get_component) F(icaltimezone_get_utc_timezone)
+/* clang-format on */
+#define LIBICAL_SYMBOL(name) { #name, &libical.name },
+
+static struct {
+	LIBICAL_FUNCTIONS(LIBRARY_POINTER)
+} libical;
+
 struct scale_walk {
 	icalrecur_iterator *iterator;
 	int64_t day; /* the latest instance. INT64_MAX: there is none */
 };
+
+static bool load_libical(void)
+{
+	static const struct library_symbol symbols[] = { LIBICAL_FUNCTIONS(LIBICAL_SYMBOL){ 0 } };
+	static struct library library = { .file = LIBICAL_FILE, .package = "libical", .symbols = symbols };
+
+	return library_load(&library, NULL);
+}
 
 bool ical_is_built(void)
 {
@@ -33,19 +56,21 @@ void ical_system_zone(const char *name, struct buffer *to)
 	icaltimezone *zone;
 	icalcomponent *definition;
 
+	if (!load_libical())
+		return;
 	pthread_mutex_lock(&lock);
-	icalerror_set_errors_are_fatal(0);
-	icalerror_clear_errno();
-	zone = icaltimezone_get_builtin_timezone(name);
-	definition = zone == NULL ? NULL : icaltimezone_get_component(zone);
-	if (zone == icaltimezone_get_utc_timezone()) {
+	libical.icalerror_set_errors_are_fatal(0);
+	libical.icalerror_clear_errno();
+	zone = libical.icaltimezone_get_builtin_timezone(name);
+	definition = zone == NULL ? NULL : libical.icaltimezone_get_component(zone);
+	if (zone == libical.icaltimezone_get_utc_timezone()) {
 		buffer_add_str(to, "BEGIN:VTIMEZONE\nBEGIN:STANDARD\nDTSTART:19700101T000000\nTZOFFSETTO:+0000\n"
 		                   "END:STANDARD\nEND:VTIMEZONE\n");
 	} else if (definition != NULL) {
-		char *text = icalcomponent_as_ical_string_r(definition);
+		char *text = libical.icalcomponent_as_ical_string_r(definition);
 
 		buffer_add(to, bytes_of(text));
-		icalmemory_free_buffer(text);
+		libical.icalmemory_free_buffer(text);
 	}
 	pthread_mutex_unlock(&lock);
 }
@@ -71,22 +96,22 @@ static struct scale_walk begin_scale_walk(const struct ical_rule *rule, const ch
 		snprintf(day, sizeof(day), ";BYMONTHDAY=%d", scaled->day);
 	snprintf(text, sizeof(text), "RSCALE=%s;FREQ=%s;SKIP=%s%s%s", scaled->scale->name,
 	         rule->frequency == ICAL_YEARLY ? "YEARLY" : "MONTHLY", skip, month, day);
-	icalerror_clear_errno();
-	recurrence = icalrecurrencetype_from_string(text);
-	iterator = icalrecur_iterator_new(recurrence, library_date(ical_floor(rule->start, ICAL_DAY)));
-	icalmemory_free_buffer(recurrence.rscale);
+	libical.icalerror_clear_errno();
+	recurrence = libical.icalrecurrencetype_from_string(text);
+	iterator = libical.icalrecur_iterator_new(recurrence, library_date(ical_floor(rule->start, ICAL_DAY)));
+	libical.icalmemory_free_buffer(recurrence.rscale);
 	/* An instance can move forward by more than a month, so the jump ends well before FROM. */
 	if (iterator != NULL && rule->count == 0 && from - SCALE_JUMP_MARGIN > rule->start)
-		(void)icalrecur_iterator_set_start(iterator,
-		                                   library_date(ical_floor(from - SCALE_JUMP_MARGIN, ICAL_DAY)));
+		(void)libical.icalrecur_iterator_set_start(iterator, library_date(ical_floor(from - SCALE_JUMP_MARGIN,
+		                                                                             ICAL_DAY)));
 	return (struct scale_walk){ iterator, iterator == NULL ? INT64_MAX : INT64_MIN };
 }
 
 static void advance_scale_walk(struct scale_walk *w)
 {
-	struct icaltimetype date = icalrecur_iterator_next(w->iterator);
+	struct icaltimetype date = libical.icalrecur_iterator_next(w->iterator);
 
-	w->day = icaltime_is_null_time(date) || date.year > SCALE_LAST_YEAR
+	w->day = libical.icaltime_is_null_time(date) || date.year > SCALE_LAST_YEAR
 	                 ? INT64_MAX
 	                 : civil_days(date.year, date.month, date.day);
 }
@@ -127,7 +152,8 @@ bool ical_scaled_rule_expand(const struct ical_rule *rule, int64_t from, int64_t
 	bool is_complete;
 
 	if (rule->start < civil_days(SCALE_FIRST_YEAR, 1, 1) * ICAL_DAY ||
-	    from > civil_days(SCALE_LAST_YEAR, 1, 1) * ICAL_DAY || (*steps -= 4 * rule->scaled.scale->steps) <= 0)
+	    from > civil_days(SCALE_LAST_YEAR, 1, 1) * ICAL_DAY || (*steps -= 4 * rule->scaled.scale->steps) <= 0 ||
+	    !load_libical())
 		return false;
 	first = begin_scale_walk(rule, skip == ICAL_FORWARD ? "FORWARD" : "BACKWARD", from);
 	if (skip == ICAL_OMIT)
@@ -135,8 +161,8 @@ bool ical_scaled_rule_expand(const struct ical_rule *rule, int64_t from, int64_t
 	is_complete = run_scale_walks(rule, (struct scale_walk *[]){ &first, skip == ICAL_OMIT ? &second : &first },
 	                              from, to, steps, fn, arg);
 	if (first.iterator != NULL)
-		icalrecur_iterator_free(first.iterator);
+		libical.icalrecur_iterator_free(first.iterator);
 	if (second.iterator != NULL)
-		icalrecur_iterator_free(second.iterator);
+		libical.icalrecur_iterator_free(second.iterator);
 	return is_complete;
 }

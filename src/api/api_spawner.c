@@ -221,7 +221,7 @@ int api_spawner_main(void)
 	(void)signal(SIGCHLD, SIG_IGN);
 	(void)signal(SIGHUP, SIG_IGN);
 	(void)signal(SIGPIPE, SIG_IGN);
-	http_client_preload();
+	(void)http_client_load(NULL); /* for all workers, which report a failure */
 	for (size_t i = 0; i < WORKER_QUEUES; i++) {
 		fair_queue_init(&s.queues[i], worker_limits[i].running_per_caller);
 		s.queues[i].limits = worker_limits[i].running;

@@ -28,7 +28,7 @@ from certificates import PublicCa
 from debian_hosts import run
 from packaged import PASSWORD, copy_package
 from provider import Provider
-from roost import ROOST, ROOT, wait_for
+from roost import ROOST, ROOT, loaded_libraries, wait_for
 from signed_dns import SignedDns
 
 OUTSIDE = "192.0.2.99"   # the DNS server, and the provider example.net
@@ -45,11 +45,6 @@ UNBOUND = 'server:\n root-hints: "/etc/unbound/root.hints"\n local-zone: "2.0.19
 
 def own_release():
     return re.search(r"^VERSION_CODENAME=(\w+)|\Z", Path("/etc/os-release").read_text(), re.M)[1]
-
-
-def loaded_libraries(program):
-    """The files that PROGRAM loads at their first use, except for the optional clients of databases."""
-    return sorted({name.decode() for name in re.findall(rb"lib(?:curl|ldap|ical)[-.\d]*\.so\.\d+", Path(program).read_bytes())})
 
 
 def library_packages():

@@ -116,6 +116,12 @@ SMALL_SEGMENTS = {"journal_segment_size": "2M"} if IS_TEST else {}
 SCRAM_ITERATIONS = 16 if IS_TEST else 4096
 
 
+def loaded_libraries(program):
+    """The files that PROGRAM loads at their first use, except for the optional clients of databases."""
+    with open(program, "rb") as f:
+        return sorted({name.decode() for name in re.findall(rb"lib(?:curl|ldap|ical)[-.\d]*\.so\.\d+", f.read())})
+
+
 def scram_line(name, password, iterations=SCRAM_ITERATIONS):
     salt = os.urandom(12)
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, iterations)

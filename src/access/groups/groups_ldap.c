@@ -201,8 +201,9 @@ static struct bytes only_value(const struct user_lookup *u, size_t i)
 {
 	struct berval **values = u->found.attributes[i];
 
-	return libldap.ldap_count_values_len(values) == 1 ? bytes_make(values[0]->bv_val, values[0]->bv_len)
-	                                                  : BYTES_NONE;
+	return values != NULL && libldap.ldap_count_values_len(values) == 1
+	               ? bytes_make(values[0]->bv_val, values[0]->bv_len)
+	               : BYTES_NONE;
 }
 
 /* The registry has a binary key in hexadecimal digits. Returns KEY itself if it has other characters. */

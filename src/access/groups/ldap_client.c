@@ -378,8 +378,10 @@ bool ldap_client_search(struct ldap_client *c, const struct ldap_query *q, struc
 	size_t count = 0, next = last_good_server;
 	bool ok = false;
 
-	if (!ldap_library_load(why))
+	if (!ldap_library_load(why)) {
+		why->kind = FAULT_TRANSIENT;
 		return false;
+	}
 	while (configured_url(&s.arena, c->config, "ldap_uri", count) != NULL)
 		count++;
 	(void)fault_set(why, FAULT_TRANSIENT, "ldap_uri is empty");

@@ -29,8 +29,9 @@ static struct bytes attribute_value(const struct ldap_found *found, size_t at, i
 {
 	struct berval **values = found->attributes[at];
 
-	return i < libldap.ldap_count_values_len(values) ? bytes_make(values[i]->bv_val, values[i]->bv_len)
-	                                                 : BYTES_NONE;
+	return values != NULL && i < libldap.ldap_count_values_len(values)
+	               ? bytes_make(values[i]->bv_val, values[i]->bv_len)
+	               : BYTES_NONE;
 }
 
 static bool copy_addresses(const struct ldap_found *found, enum user_attribute at, struct source_list *to,

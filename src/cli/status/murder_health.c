@@ -10,6 +10,7 @@
 #include "cluster.h"
 #include "directory_link.h"
 #include "gather.h"
+#include "http_client.h"
 #include "net_address.h"
 #include "words.h"
 
@@ -156,7 +157,7 @@ static enum murder_health_result gather_health(const struct config *config, cons
 	json_t *facts = before != NULL ? roster_of_daemons(g, sources_of(before)) : NULL;
 	enum murder_health_result result = MURDER_SEEN;
 
-	if (facts == NULL && asks_mupdate)
+	if (facts == NULL && asks_mupdate && http_client_load(why))
 		facts = roster_of_mupdate(config, why);
 	if (facts == NULL) {
 		facts = roster_of_daemons(g, configured_sources(config));

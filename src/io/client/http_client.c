@@ -39,9 +39,9 @@ struct http_transfer {
 	bool omits_ca_directory;
 };
 
-void http_client_preload(void)
+bool http_client_load(struct fault *why)
 {
-	(void)client_curl_load(); /* each request reports a failure */
+	return client_curl_load() || fault_set(why, FAULT_OPERATOR, "%s", client_curl_error(CURLE_FAILED_INIT));
 }
 
 struct http_client *http_client_new(void)

@@ -8,6 +8,7 @@
 
 #include "buffer.h"
 #include "client_tls.h"
+#include "fault.h"
 
 struct ip_address;
 
@@ -104,7 +105,7 @@ bool http_url_parse(const char *url, struct http_url *url_r);
 /* A new string with the scheme, the host, and any port but the default, in lower case. NULL: URL is malformed. */
 char *http_url_origin(const char *url);
 
-/* Load libcurl now, so that the children of this process need not. */
-void http_client_preload(void);
+/* Load libcurl now instead of at the first request. WHY may be NULL. */
+bool http_client_load(struct fault *why);
 
 #endif

@@ -44,7 +44,8 @@ void mail_server_init(struct mail_server *s, const struct config *cfg, struct st
 		.depth = (size_t)config_number(cfg, "mime_max_depth"),
 		.header = (size_t)config_number(cfg, "mime_max_header"),
 	};
-	store_set_pack_cache(config_number(cfg, "pack_cache"));
+	/* An operator who sets the cache's size wants it to stay full. */
+	store_set_pack_cache(config_number(cfg, "pack_cache"), !config_is_set(cfg, "pack_cache"));
 	column_cache_init(&s->columns, (size_t)config_number(cfg, "mailbox_cache"));
 	s->ledgers = ledger_cache_new();
 }

@@ -1,6 +1,7 @@
 /* Recent mail: it is found without a scan, packed while its segments stay, and each copy stands in for the other. */
 #include "pack_lib.h"
 
+#include "clock.h"
 #include "pack_cache.h"
 #include "pack_reader.h"
 #include "store_index.h"
@@ -60,21 +61,48 @@ static enum pack_result read_last_packed(struct store *s, bool may_wait)
 
 static void only_blocks_in_use_stay_cached(void **state)
 {
+	const uint64_t began_ms = clock_mono_ms();
 	struct store *s = open_packed("cached");
 	struct pack_scan scan = { .store = s };
 
 	assert_int_equal(read_last_packed(s, true), PACK_OK);
-	for (int i = 0; i < 2; i++) {
-		store_shrink_pack_cache(UINT64_MAX);
-		assert_int_equal(read_last_packed(s, false), PACK_OK);
-	}
+	store_set_pack_cache(PACK_CACHE_DEFAULT, true);
+	store_shrink_pack_cache(began_ms + PACK_CACHE_REUSE_MS - 1);
+	store_set_pack_cache(PACK_CACHE_DEFAULT, false);
 	store_shrink_pack_cache(UINT64_MAX);
+	assert_int_equal(read_last_packed(s, false), PACK_OK);
+	store_set_pack_cache(PACK_CACHE_DEFAULT, true);
 	store_shrink_pack_cache(UINT64_MAX);
+	store_set_pack_cache(PACK_CACHE_DEFAULT, false);
 	for (pack_scan_begin(&scan, store_pack_of(s, last_packable(s))); pack_scan_step(&scan);)
 		assert_false(scan.is_damaged);
 	pack_scan_fini(&scan);
 	assert_int_equal(read_last_packed(s, false), PACK_WOULD_WAIT);
 	store_close(&s);
+}
+
+static void a_large_cache_drains_gradually(void **state)
+{
+	struct cached_key key = { .kind = CACHED_SUMMARY_BLOCK, .packs = UINT64_MAX };
+
+	for (key.position = 0; key.position < 20; key.position++) {
+		struct cached *c = pack_cache_new(key);
+
+		c->block = (struct buffer){ .p = malloc(1u << 20), .cap = 1u << 20 };
+		pack_cache_add(c);
+		c->used_ms = 0;
+		pack_cache_release(&c);
+	}
+	pack_cache_set_draining(true);
+	pack_cache_shrink(PACK_CACHE_REUSE_MS + 5000);
+	pack_cache_set_draining(false);
+	for (key.position = 0; key.position < 20; key.position++) {
+		struct cached *c = pack_cache_get(key);
+
+		assert_int_equal(c != NULL, key.position >= 5);
+		pack_cache_release(&c);
+	}
+	pack_cache_forget_all(key.packs);
 }
 
 static bool is_pack_open(const struct store *s, uint64_t pack)
@@ -88,16 +116,14 @@ static bool is_pack_open(const struct store *s, uint64_t pack)
 
 static void only_packs_in_use_stay_open(void **state)
 {
+	const uint64_t began_ms = clock_mono_ms();
 	struct store *s = open_packed("open");
 	const uint64_t pack = store_pack_of(s, last_packable(s));
 
 	assert_int_equal(read_last_packed(s, true), PACK_OK);
-	for (int i = 0; i < 2 * PACK_CACHE_FILE_ROUNDS; i++) {
-		store_shrink_pack_cache(0);
-		assert_true(is_pack_open(s, pack));
-	}
-	for (int i = 0; i <= PACK_CACHE_FILE_ROUNDS; i++)
-		store_shrink_pack_cache(0);
+	store_shrink_pack_cache(began_ms + PACK_CACHE_FILE_MS - 1);
+	assert_true(is_pack_open(s, pack));
+	store_shrink_pack_cache(clock_mono_ms() + PACK_CACHE_FILE_MS);
 	assert_false(is_pack_open(s, pack));
 	assert_int_equal(read_last_packed(s, false), PACK_OK);
 	store_close(&s);
@@ -300,6 +326,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_blocks_in_use_stay_cached),
+		cmocka_unit_test(a_large_cache_drains_gradually),
 		cmocka_unit_test(only_packs_in_use_stay_open),
 		cmocka_unit_test(only_wrong_or_missing_hints_cause_a_scan),
 		cmocka_unit_test(packing_waits_for_enough_mail_and_for_replicas),

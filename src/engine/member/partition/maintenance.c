@@ -28,8 +28,7 @@
 #define RETRY_FULL_MS 2000
 #define TRIM_MS 600000
 /* Unused blocks leave the cache so slowly that decompressing all of them again takes about 0.1% of a core. */
-#define CACHE_SHRINK_MS 4500
-#define CACHE_SHRINK_BYTES (4u << 20)
+#define CACHE_SHRINK_MS 1000
 /* A member that has left the in-sync set has this long to return before a lack of space costs it the entries it needs.
  */
 #define RETURN_MS 60000
@@ -401,13 +400,12 @@ static void shorten_pauses(struct maintenance *t)
 	}
 }
 
-/* An operator who sets the cache's size wants it to stay full. */
 static void shrink_shared_cache(struct member_partition *p)
 {
 	if (p->writer->number != 0 || clock_mono_ms() < p->maintenance->shrink_ms)
 		return;
 	p->maintenance->shrink_ms = clock_mono_ms() + CACHE_SHRINK_MS;
-	store_shrink_pack_cache(config_is_set(p->writer->o->config, "pack_cache") ? 0 : CACHE_SHRINK_BYTES);
+	store_shrink_pack_cache(clock_mono_ms());
 }
 
 void maintenance_tick(struct member_partition *p)

@@ -3,11 +3,14 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "file.h"
 #include "map.h"
 
+#define DRAINED_BYTES_PER_MS 1024
 #define READ_AHEAD (2u << 20)
 #define SEQUENTIAL_GAP (256u << 10) /* a read that begins so close behind a window continues it */
 
@@ -17,7 +20,8 @@ static struct {
 	struct list order[CACHED_KINDS]; /* the least recently used first */
 	uint64_t bytes[CACHED_KINDS];    /* of files: their number */
 	uint64_t limit;
-	uint64_t round; /* counts the calls of pack_cache_shrink() */
+	bool drains;
+	uint64_t drained_ms; /* the time up to which the rate of draining has been used */
 } pack_cache = { .lock = PTHREAD_MUTEX_INITIALIZER, .limit = PACK_CACHE_DEFAULT };
 
 static struct bytes map_key_of(const struct cached_key *key)
@@ -88,32 +92,58 @@ void pack_cache_set_limit(uint64_t bytes)
 	unlock_cache(&unused);
 }
 
-void pack_cache_shrink(uint64_t bytes)
+void pack_cache_set_draining(bool drains)
 {
-	uint64_t dropped = 0;
+	lock_cache();
+	pack_cache.drains = drains;
+	pack_cache.drained_ms = 0;
+	unlock_cache(NULL);
+}
+
+/* The least recently used entry, other than a file, or NULL. */
+static struct cached *oldest_cached(void)
+{
+	struct cached *oldest = NULL;
+
+	for (size_t kind = CACHED_EXTENT; kind < CACHED_KINDS; kind++) {
+		struct cached *c;
+
+		if (list_is_empty(&pack_cache.order[kind]))
+			continue;
+		c = LIST_OBJECT(pack_cache.order[kind].next, struct cached, order);
+		if (oldest == NULL || c->used_ms < oldest->used_ms)
+			oldest = c;
+	}
+	return oldest;
+}
+
+/* The cache grows only while it is filled faster than it drains, which is when it saves noticeable work. */
+static void drain_cache(uint64_t now_ms, struct list *unused)
+{
+	for (struct cached *c; pack_cache.drains && (c = oldest_cached()) != NULL;) {
+		const uint64_t due_ms = MAX(pack_cache.drained_ms, c->used_ms + PACK_CACHE_REUSE_MS);
+
+		if (due_ms > now_ms)
+			break;
+		pack_cache.drained_ms = due_ms + c->bytes / DRAINED_BYTES_PER_MS;
+		drop_cached(c, unused);
+	}
+}
+
+void pack_cache_shrink(uint64_t now_ms)
+{
 	struct list unused;
 
 	list_init(&unused);
 	lock_cache();
-	for (size_t kind = CACHED_MESSAGE_BLOCK; kind >= CACHED_SUMMARY_BLOCK; kind--) {
-		LIST_EACH(m, &pack_cache.order[kind])
-		{
-			struct cached *c = LIST_OBJECT(m, struct cached, order);
-
-			if (dropped >= bytes || c->round == pack_cache.round)
-				break;
-			dropped += c->bytes;
-			drop_cached(c, &unused);
-		}
-	}
+	drain_cache(now_ms, &unused);
 	LIST_EACH(m, &pack_cache.order[CACHED_FILE])
 	{
 		struct cached *c = LIST_OBJECT(m, struct cached, order);
 
-		if (pack_cache.round - c->round >= PACK_CACHE_FILE_ROUNDS)
+		if (now_ms >= c->used_ms + PACK_CACHE_FILE_MS)
 			drop_cached(c, &unused);
 	}
-	pack_cache.round++;
 	unlock_cache(&unused);
 }
 
@@ -125,7 +155,7 @@ struct cached *pack_cache_get(struct cached_key key)
 	c = map_get(&pack_cache.entries, map_key_of(&key));
 	if (c != NULL) {
 		c->references++;
-		c->round = pack_cache.round;
+		c->used_ms = clock_mono_ms();
 		list_remove(&c->order);
 		list_push(&pack_cache.order[key.kind], &c->order);
 	}
@@ -162,10 +192,11 @@ void pack_cache_add(struct cached *c)
 	if ((old = map_get(&pack_cache.entries, map_key_of(&c->key))) != NULL)
 		drop_cached(old, &unused);
 	c->references++;
-	c->round = pack_cache.round;
+	c->used_ms = clock_mono_ms();
 	(void)map_put(&pack_cache.entries, map_key_of(&c->key), c);
 	list_push(&pack_cache.order[c->key.kind], &c->order);
 	pack_cache.bytes[c->key.kind] += c->bytes;
+	drain_cache(c->used_ms, &unused);
 	trim_cache(&unused);
 	unlock_cache(&unused);
 }

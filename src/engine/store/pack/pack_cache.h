@@ -8,7 +8,8 @@
 
 #define PACK_CACHE_DEFAULT (128u << 20) /* bytes */
 #define PACK_CACHE_FILES 128            /* open at the same time, beside those in use */
-#define PACK_CACHE_FILE_ROUNDS 6
+#define PACK_CACHE_FILE_MS 30000
+#define PACK_CACHE_REUSE_MS 500
 #define PACK_READ_WINDOWS 8
 
 enum cached_kind {
@@ -40,15 +41,16 @@ struct cached {
 	/* The cache's. */
 	struct list order;
 	size_t references, bytes;
-	uint64_t round; /* of its last use */
+	uint64_t used_ms;
 	struct read_window windows[PACK_READ_WINDOWS];
 	size_t next_window;
 };
 
 void pack_cache_set_limit(uint64_t bytes);
-/* Drop about BYTES of the blocks that have not been used since the previous call, and close the files that have not
- * been used during the last PACK_CACHE_FILE_ROUNDS calls. */
-void pack_cache_shrink(uint64_t bytes);
+/* With DRAINS, blocks and extents that have been unused for PACK_CACHE_REUSE_MS leave at about 1 MB a second. */
+void pack_cache_set_draining(bool drains);
+/* Drain the cache as an addition does, and close the files that have been unused for PACK_CACHE_FILE_MS. */
+void pack_cache_shrink(uint64_t now_ms);
 /* A reference to the entry, or NULL. */
 struct cached *pack_cache_get(struct cached_key key);
 /* An empty entry to be filled and added, or released. */

@@ -54,14 +54,15 @@ void store_note_replicated(struct store *s, lsn_t lsn)
 	atomic_store(&s->transfer->replicated, lsn);
 }
 
-void store_set_pack_cache(uint64_t bytes)
+void store_set_pack_cache(uint64_t bytes, bool drains)
 {
+	pack_cache_set_draining(drains);
 	pack_cache_set_limit(bytes);
 }
 
-void store_shrink_pack_cache(uint64_t bytes)
+void store_shrink_pack_cache(uint64_t now_ms)
 {
-	pack_cache_shrink(bytes);
+	pack_cache_shrink(now_ms);
 	body_free_spare_contexts();
 }
 

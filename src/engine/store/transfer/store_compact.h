@@ -81,9 +81,8 @@ uint64_t store_mail_bytes(struct store *s);
  * run has to wait. Writer's thread. */
 bool store_compaction_is_complete(struct store *s, const struct store_compact_options *o);
 /* The memory for decompressed blocks of all stores in the process. */
-void store_set_pack_cache(uint64_t bytes);
-/* Free about BYTES of it that have not been used since the previous call, close the packs that have not been read
- * during the last few, and free the spare contexts of zstd. */
-void store_shrink_pack_cache(uint64_t bytes);
+void store_set_pack_cache(uint64_t bytes, bool drains);
+/* Free what has not been used recently: blocks if the cache DRAINS, open packs, and the contexts of zstd. */
+void store_shrink_pack_cache(uint64_t now_ms);
 
 #endif

@@ -24,9 +24,9 @@
 /* Commits that come together are taken together. */
 #define GATHER_MS 200
 /* An operator's request is a file. A request for the status also makes the indexer look for it. */
-#define POLL_MS 10000
+#define POLL_MS 60000
 /* Fewer changes wait for the next poll, search or status, because a transaction costs more than their filters. */
-#define CHANGES_PER_ROUND 200
+#define CHANGES_PER_ROUND 1000
 /* Mailboxes that are remembered; beyond it all are looked at. */
 #define DIRTY_MAX 100000
 /* Names read through one view. */

@@ -6,14 +6,15 @@
 #include "indexer_private.h"
 #include "log.h"
 
+/* A search reads so many recent messages more cheaply than the indexer could commit their filters. */
+#define MAX_UNINDEXED 16
+
 static struct fulltext_reader *take_reader(struct indexer *ix, uint64_t *number_r)
 {
 	struct fulltext_reader *r = NULL;
 
 	(void)pthread_mutex_lock(&ix->lock);
 	*number_r = ix->serving;
-	if (ix->is_resting && ix->dirty.n > 0)
-		indexer_wake(ix);
 	for (size_t i = 0; ix->serving != 0 && r == NULL && i < READERS_KEPT; i++) {
 		r = ix->idle[i];
 		ix->idle[i] = NULL;
@@ -33,6 +34,14 @@ static void give_back_reader(struct indexer *ix, struct fulltext_reader *r, uint
 	}
 	(void)pthread_mutex_unlock(&ix->lock);
 	fulltext_reader_close(&r);
+}
+
+static void hasten_indexer(struct indexer *ix)
+{
+	(void)pthread_mutex_lock(&ix->lock);
+	if (ix->is_resting && ix->dirty.n > 0)
+		indexer_wake(ix);
+	(void)pthread_mutex_unlock(&ix->lock);
 }
 
 static enum fulltext_result ask_reader(struct fulltext_reader *r, const struct fulltext_range *range,
@@ -103,6 +112,8 @@ void indexer_ask(struct indexer *ix, const struct fulltext_range *range, struct 
 	if (result == FULLTEXT_OK) {
 		(void)atomic_fetch_add(&ix->answered, *next_r > 0);
 		give_back_reader(ix, r, number);
+		if (range->last >= (uint64_t)*next_r + MAX_UNINDEXED)
+			hasten_indexer(ix);
 		return;
 	}
 	fulltext_reader_close(&r);

@@ -18,36 +18,41 @@
 #define RECENT_FILTERS 1024
 
 struct text_reader {
-	struct filter_maker *makers[FILTER_PARTS]; /* owned */
+	struct filter_maker *makers[FILTER_PARTS]; /* owned; NULL while the indexer is idle */
 	struct buffer message;
-	size_t room;      /* for more text of the message */
-	bool is_complete; /* all of its text has been added so far */
-	struct message_filters recent[RECENT_FILTERS];
+	size_t room;                    /* for more text of the message */
+	bool is_complete;               /* all of its text has been added so far */
+	struct message_filters *recent; /* RECENT_FILTERS of them; owned, and NULL with the makers */
 };
 
 struct text_reader *text_reader_new(void)
 {
-	struct text_reader *r = must_calloc(1, sizeof(*r));
-
-	for (size_t i = 0; i < FILTER_PARTS; i++)
-		r->makers[i] = filter_maker_new();
-	return r;
+	return must_calloc(1, sizeof(struct text_reader));
 }
 
 void text_reader_forget(struct text_reader *r)
 {
-	for (size_t i = 0; i < RECENT_FILTERS; i++) {
+	for (size_t i = 0; r->recent != NULL && i < RECENT_FILTERS; i++)
 		buffer_fini(&r->recent[i].bits);
-		r->recent[i].body = 0;
-	}
+	for (size_t i = 0; i < FILTER_PARTS; i++)
+		free(r->makers[i]);
+	free(r->recent);
 	buffer_fini(&r->message);
+	*r = (struct text_reader){ 0 };
+}
+
+static void prepare_text_reader(struct text_reader *r)
+{
+	if (r->recent != NULL)
+		return;
+	r->recent = must_calloc(RECENT_FILTERS, sizeof(*r->recent));
+	for (size_t i = 0; i < FILTER_PARTS; i++)
+		r->makers[i] = filter_maker_new();
 }
 
 void text_reader_free(struct text_reader *r)
 {
 	text_reader_forget(r);
-	for (size_t i = 0; i < FILTER_PARTS; i++)
-		free(r->makers[i]);
 	free(r);
 }
 
@@ -123,9 +128,11 @@ static enum body_result collect_text(struct indexer *ix, struct text_reader *r, 
 
 const struct message_filters *text_filters(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
-	struct message_filters *m = &r->recent[h->id % RECENT_FILTERS];
+	struct message_filters *m;
 	enum body_result result;
 
+	prepare_text_reader(r);
+	m = &r->recent[h->id % RECENT_FILTERS];
 	if (h->id != 0 && m->body == h->id && m->hash == h->hash)
 		return m;
 	result = collect_text(ix, r, h);

@@ -112,7 +112,7 @@ static void run_writer_tick(struct writer *w)
 	t->committed = replica_committed(w->core);
 	if (has_commits)
 		t->committed_ms = now_ms;
-	if (has_commits || ticker_is_awake(w) || w->is_stopping || w->partition->is_replacing)
+	if (ticker_is_awake(w) || w->is_stopping || w->partition->is_replacing)
 		t->due_ms = now_ms + t->interval_ms;
 	else
 		t->due_ms = now_ms + longest_rest_ms(w);

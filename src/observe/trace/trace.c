@@ -1,5 +1,5 @@
-/* trace.c - lines wait as text in one bounded buffer. The thread takes all of it, and then rests a moment: a busy
- * daemon wakes it, and writes to the disk, once for many lines.
+/* trace.c - lines wait as text in one bounded buffer. The thread takes all of it, with a pause between two writes: a
+ * busy daemon wakes it, and writes to the disk, once for many lines.
  *
  * Lines that find no room in the buffer or on the disk are counted, and the next write notes the gap. A crash loses
  * what waits. */
@@ -108,15 +108,22 @@ static void write_waiting(struct buffer *lines)
 
 static void *run_tracer(void *arg)
 {
+	uint64_t written_ns = 0;
+
 	(void)arg;
 	log_set_bulk();
 	for (bool is_last = false; !is_last;) {
 		struct buffer lines;
-		uint64_t sent;
+		uint64_t sent, rested_ns;
 
 		(void)pthread_mutex_lock(&tracer.lock);
 		while (tracer.waiting.n == 0 && !tracer.is_stopping)
 			(void)pthread_cond_wait(&tracer.came, &tracer.lock);
+		if (!tracer.is_stopping && (rested_ns = clock_mono_ns() - written_ns) < TRACE_REST_NS) {
+			(void)pthread_mutex_unlock(&tracer.lock);
+			thread_sleep_us((TRACE_REST_NS - rested_ns) / 1000);
+			(void)pthread_mutex_lock(&tracer.lock);
+		}
 		lines = tracer.waiting;
 		tracer.waiting = (struct buffer){ 0 };
 		sent = tracer.sent;
@@ -127,8 +134,7 @@ static void *run_tracer(void *arg)
 		tracer.written = sent;
 		(void)pthread_cond_broadcast(&tracer.went);
 		(void)pthread_mutex_unlock(&tracer.lock);
-		if (!is_last)
-			(void)nanosleep(&(struct timespec){ .tv_nsec = TRACE_REST_NS }, NULL);
+		written_ns = clock_mono_ns();
 	}
 	return NULL;
 }

@@ -248,14 +248,35 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *foun
 	try_next(d);
 }
 
+static void try_first(void *arg)
+{
+	try_next(arg);
+}
+
+/* A numeric address needs no thread. The attempt begins from a timer, so that it never fails inside conn_dial(). */
+static int resolve_host(struct dial *d, unsigned port)
+{
+	struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | AI_NUMERICHOST };
+	char service[8];
+
+	(void)snprintf(service, sizeof(service), "%u", port);
+	if (getaddrinfo(d->host, service, &hints, &d->found) == 0) {
+		d->next = d->found;
+		d->left = 1;
+		d->patience = timer_new(d->conn->loop, try_first, d);
+		timer_expire(d->patience);
+		return 0;
+	}
+	hints.ai_flags = AI_NUMERICSERV;
+	return uv_getaddrinfo(loop_uv(d->conn->loop), &d->resolve, on_resolved, d->host, service, &hints);
+}
+
 struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
                        const struct conn_events *events, void *arg)
 {
 	struct conn *c = conn_new(l);
 	struct dial *d = must_calloc(1, sizeof(*d));
-	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
 	struct fault why;
-	char port_text[8];
 	unsigned port;
 	int rc;
 
@@ -273,8 +294,7 @@ struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *
 		rc = UV_EINVAL;
 	} else {
 		c->host = must_strdup(d->host);
-		(void)snprintf(port_text, sizeof(port_text), "%u", port);
-		rc = uv_getaddrinfo(loop_uv(l), &d->resolve, on_resolved, d->host, port_text, &hints);
+		rc = resolve_host(d, port);
 		if (rc != 0)
 			(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s", address, uv_strerror(rc));
 	}

@@ -136,12 +136,19 @@ static void decrypt(struct conn *c)
 		conn_mark_dirty(c);
 }
 
+/* SSL_get_error() needs an empty queue, and clearing one costs several times as much as checking it. */
+static void clear_old_tls_errors(void)
+{
+	if (ERR_peek_error() != 0)
+		ERR_clear_error();
+}
+
 /* OpenSSL takes all of RAW (SSL_MODE_AUTO_RETRY), and keeps an incomplete record itself. */
 static void take_encrypted(struct conn *c, struct bytes raw)
 {
 	struct buffer copy = { 0 };
 
-	ERR_clear_error();
+	clear_old_tls_errors();
 	c->encrypted = raw;
 	if (c->is_handshaking) {
 		/* RAW may be in the loop's scratch memory, and on_ready may use that. */
@@ -169,7 +176,7 @@ void conn_tls_input(struct conn *c, struct bytes raw)
 
 void conn_tls_output(struct conn *c)
 {
-	ERR_clear_error();
+	clear_old_tls_errors();
 	if (c->is_handshaking)
 		return;
 	while (c->plain.n > 0 && c->wire.n < CONN_OUTPUT_HIGH) {

@@ -8,8 +8,10 @@ import re
 import tempfile
 import time
 from typing import Iterator
+from unittest import mock
 
 import dovecot
+import installed
 from cold_disk import Disk, run
 from roost import PASSWORD, Murder, free_port, scram_line, status, wait_for
 
@@ -121,7 +123,8 @@ class Roost(Server):
     def resume(self) -> None:
         for daemon in self.all:
             daemon.values = {key: value for key, value in daemon.values.items() if key not in TEST_SETTINGS}
-            daemon.start()
+            with mock.patch.dict(os.environ, {**installed.environment(), **os.environ}):
+                daemon.start()
         wait_for(lambda: all(status(daemon)["ready"] for daemon in self.all[1:]), "Roost serves", 120)
 
     def halt(self) -> None:

@@ -15,6 +15,7 @@ RUN groupadd --system --gid 905 roost && useradd --system --uid 905 --gid roost 
     && rm -rf /tmp/roost_*.deb /var/lib/apt/lists/*
 USER 905:905
 ENV HOME=/var/lib/roost
+ENV GLIBC_TUNABLES=glibc.malloc.tcache_count=0
 VOLUME /var/lib/roost /var/spool/roost
 ENTRYPOINT ["roost"]
 CMD ["murder", "--dir", "/var/lib/roost/roost-murder"]

@@ -47,7 +47,7 @@ class Image:
             elif instruction == "USER":
                 self.user = argument
             elif instruction == "ENV":
-                self.variables.update(word.split("=") for word in words)
+                self.variables.update(word.split("=", 1) for word in words)
             elif instruction != "VOLUME":
                 assert instruction in ("ENTRYPOINT", "CMD"), instruction
                 self.commands[instruction] = json.loads(argument)

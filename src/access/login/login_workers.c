@@ -19,12 +19,12 @@ struct worker {
 
 struct workers {
 	struct worker *threads;
-	size_t count;
+	size_t max_count;
 	atomic_bool is_stopping;
 	pthread_mutex_t lock; /* guards the rest */
 	pthread_cond_t come;
 	struct fair_queue queue;
-	size_t waiting;
+	size_t waiting, count;
 };
 
 static void give_back(void *arg)
@@ -76,6 +76,17 @@ static void *work(void *arg)
 	return NULL;
 }
 
+static bool add_login_thread(struct workers *ws, struct fault *why)
+{
+	struct worker *added = &ws->threads[ws->count];
+
+	added->of = ws;
+	if (!thread_start(&added->thread, "login", work, added, why))
+		return false;
+	ws->count++;
+	return true;
+}
+
 struct workers *workers_start(size_t shared, size_t reserve, struct fault *why)
 {
 	const size_t count = shared + reserve;
@@ -86,14 +97,9 @@ struct workers *workers_start(size_t shared, size_t reserve, struct fault *why)
 	ws->queue.limits = (struct fair_limits){ .shared = shared, .reserve = reserve };
 	(void)pthread_mutex_init(&ws->lock, NULL);
 	(void)pthread_cond_init(&ws->come, NULL);
-	for (size_t i = 0; i < count; i++) {
-		ws->threads[i].of = ws;
-		if (!thread_start(&ws->threads[i].thread, "login", work, &ws->threads[i], why)) {
-			workers_free(&ws);
-			return NULL;
-		}
-		ws->count++;
-	}
+	ws->max_count = count;
+	if (!add_login_thread(ws, why))
+		workers_free(&ws);
 	return ws;
 }
 
@@ -107,6 +113,8 @@ bool workers_add(struct workers *ws, struct work_item *w)
 	if (may) {
 		fair_queue_push(&ws->queue, w->share, &w->in_queue);
 		ws->waiting++;
+		if (ws->count < ws->queue.active + ws->waiting && ws->count < ws->max_count)
+			(void)add_login_thread(ws, NULL); /* otherwise the existing ones do the work */
 		(void)pthread_cond_signal(&ws->come);
 	}
 	(void)pthread_mutex_unlock(&ws->lock);

@@ -1,7 +1,7 @@
 /* charset_iconv.c - the charsets that iconv knows; the only home of iconv.h.
  *
  * Opening a conversion loads modules and reads their configuration, which costs many times what a usual text does. So
- * each thread keeps the last few that it used, closed when it ends, and remembers the last names that nobody knows:
+ * all threads share the last few that were used, and the last names that iconv does not know:
  * mail is full of the same ones. What one text left half done does not reach the next, as each begins in the initial
  * state.
  *
@@ -16,73 +16,28 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "list.h"
 #include "utf8.h"
 
 #define NAME_MAX_BYTES 64
-#define OPEN_MAX 8
+#define OPEN_MAX 32
+#define CALM_OPEN_MAX 2
 #define UNKNOWN_MAX 32
 
 struct conversion {
-	char name[NAME_MAX_BYTES + 1]; /* in capitals; "": nothing is kept here */
-	uint64_t used;                 /* higher: later */
+	struct list in_spares;
+	char name[NAME_MAX_BYTES + 1]; /* in capitals */
 	iconv_t cd;
 };
 
-struct unknown {
-	char name[NAME_MAX_BYTES + 1];
-};
-
-/* One thread's. */
-struct kept {
-	struct conversion open[OPEN_MAX];
-	struct unknown unknown[UNKNOWN_MAX];
-	size_t unknown_next; /* where the next goes */
-	uint64_t uses;
-};
-
-static pthread_key_t key;
-static pthread_once_t key_once = PTHREAD_ONCE_INIT;
-/* Held while a conversion is opened or closed: modules are loaded and let go for all threads. */
-static pthread_mutex_t modules = PTHREAD_MUTEX_INITIALIZER;
-
-static void close_one(struct conversion *c)
-{
-	if (c->name[0] == '\0')
-		return;
-	(void)pthread_mutex_lock(&modules);
-	(void)iconv_close(c->cd); /* it fails for what is none only */
-	(void)pthread_mutex_unlock(&modules);
-	c->name[0] = '\0';
-}
-
-static void free_kept(void *arg)
-{
-	struct kept *k = arg;
-
-	for (size_t i = 0; i < OPEN_MAX; i++)
-		close_one(&k->open[i]);
-	free(k);
-}
-
-static void make_key(void)
-{
-	if (pthread_key_create(&key, free_kept) != 0)
-		abort();
-}
-
-static struct kept *mine(void)
-{
-	struct kept *k;
-
-	(void)pthread_once(&key_once, make_key);
-	k = pthread_getspecific(key);
-	if (k == NULL) {
-		k = must_calloc(1, sizeof(*k));
-		if (pthread_setspecific(key, k) != 0)
-			abort();
-	}
-	return k;
-}
+/* The lock is also held while a conversion is opened or closed, which loads and unloads modules for all threads. */
+static struct {
+	pthread_mutex_t lock;
+	struct list spares; /* those that no thread is using, the oldest first */
+	size_t spare_count;
+	char unknown[UNKNOWN_MAX][NAME_MAX_BYTES + 1];
+	size_t unknown_next;
+} conversions = { .lock = PTHREAD_MUTEX_INITIALIZER, .spares = { &conversions.spares, &conversions.spares } };
 
 /* CHARSET as it is looked for; false: it cannot be a charset's name. */
 static bool take_name(struct bytes charset, char name[NAME_MAX_BYTES + 1])
@@ -100,79 +55,111 @@ static bool take_name(struct bytes charset, char name[NAME_MAX_BYTES + 1])
 	return true;
 }
 
-static bool is_unknown(const struct kept *k, const char *name)
+/* With the lock, as the next two. */
+static struct conversion *take_spare_conversion(const char *name)
 {
-	for (size_t i = 0; i < UNKNOWN_MAX; i++) {
-		if (strcmp(k->unknown[i].name, name) == 0)
-			return true;
+	for (struct list *m = conversions.spares.prev; m != &conversions.spares; m = m->prev) {
+		struct conversion *c = LIST_OBJECT(m, struct conversion, in_spares);
+
+		if (strcmp(c->name, name) == 0) {
+			list_remove(m);
+			conversions.spare_count--;
+			return c;
+		}
 	}
-	return false;
+	return NULL;
 }
 
-/* The place of NAME, or the one that was not used for longest. */
-static struct conversion *place_of(struct kept *k, const char *name)
+static struct conversion *open_conversion(const char name[NAME_MAX_BYTES + 1])
 {
-	struct conversion *oldest = &k->open[0];
-
-	for (size_t i = 0; i < OPEN_MAX; i++) {
-		if (strcmp(k->open[i].name, name) == 0)
-			return &k->open[i];
-		if (k->open[i].used < oldest->used)
-			oldest = &k->open[i];
-	}
-	return oldest;
-}
-
-/* Ready for a text from its beginning; (iconv_t)-1: there is no such charset. */
-static iconv_t conversion_from(struct bytes charset)
-{
-	struct kept *k = mine();
 	struct conversion *c;
-	char name[NAME_MAX_BYTES + 1];
 	iconv_t cd;
 
-	if (!take_name(charset, name) || is_unknown(k, name))
-		return (iconv_t)-1;
-	c = place_of(k, name);
-	if (strcmp(c->name, name) != 0) {
-		(void)pthread_mutex_lock(&modules);
-		cd = iconv_open("UTF-8", name);
-		(void)pthread_mutex_unlock(&modules);
-		if (cd == (iconv_t)-1) {
-			/* Anything else, as no descriptors being left, is over some time. */
-			if (errno == EINVAL)
-				memcpy(k->unknown[k->unknown_next++ % UNKNOWN_MAX].name, name, sizeof(name));
-			return cd;
-		}
-		close_one(c);
-		memcpy(c->name, name, sizeof(name));
-		c->cd = cd;
+	for (size_t i = 0; i < UNKNOWN_MAX; i++) {
+		if (strcmp(conversions.unknown[i], name) == 0)
+			return NULL;
 	}
-	c->used = ++k->uses;
-	(void)iconv(c->cd, NULL, NULL, NULL, NULL);
-	return c->cd;
+	if ((cd = iconv_open("UTF-8", name)) == (iconv_t)-1) {
+		/* Other errors, such as a lack of descriptors, are temporary. */
+		if (errno == EINVAL)
+			memcpy(conversions.unknown[conversions.unknown_next++ % UNKNOWN_MAX], name, NAME_MAX_BYTES + 1);
+		return NULL;
+	}
+	c = must_calloc(1, sizeof(*c));
+	c->cd = cd;
+	memcpy(c->name, name, sizeof(c->name));
+	return c;
+}
+
+static void close_spare_conversions(size_t kept)
+{
+	for (; conversions.spare_count > kept; conversions.spare_count--) {
+		struct conversion *c = LIST_OBJECT(list_shift(&conversions.spares), struct conversion, in_spares);
+
+		(void)iconv_close(c->cd);
+		free(c);
+	}
+}
+
+/* In its initial state. NULL: there is no such charset. */
+static struct conversion *take_conversion(struct bytes charset)
+{
+	char name[NAME_MAX_BYTES + 1];
+	struct conversion *c;
+
+	if (!take_name(charset, name))
+		return NULL;
+	(void)pthread_mutex_lock(&conversions.lock);
+	if ((c = take_spare_conversion(name)) == NULL)
+		c = open_conversion(name);
+	(void)pthread_mutex_unlock(&conversions.lock);
+	if (c != NULL)
+		(void)iconv(c->cd, NULL, NULL, NULL, NULL);
+	return c;
+}
+
+static void release_conversion(struct conversion *c)
+{
+	(void)pthread_mutex_lock(&conversions.lock);
+	list_push(&conversions.spares, &c->in_spares);
+	conversions.spare_count++;
+	close_spare_conversions(OPEN_MAX);
+	(void)pthread_mutex_unlock(&conversions.lock);
+}
+
+void charset_iconv_release_memory(void)
+{
+	if (pthread_mutex_trylock(&conversions.lock) != 0)
+		return;
+	close_spare_conversions(CALM_OPEN_MAX);
+	(void)pthread_mutex_unlock(&conversions.lock);
 }
 
 bool charset_iconv_knows(struct bytes charset)
 {
-	return conversion_from(charset) != (iconv_t)-1;
+	struct conversion *c = take_conversion(charset);
+
+	if (c == NULL)
+		return false;
+	release_conversion(c);
+	return true;
 }
 
 bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to, bool *is_malformed)
 {
-	iconv_t cd = conversion_from(charset);
+	struct conversion *c = take_conversion(charset);
 	char *from = (char *)(uintptr_t)in.p;
 	size_t left = in.n, room, before;
 	char *out;
 
-	if (cd == (iconv_t)-1)
+	if (c == NULL)
 		return false;
 	while (left > 0) {
 		size_t rc;
 
 		before = room = left * 2 + 16;
 		out = (char *)buffer_reserve(to, room);
-		rc = iconv(cd, &from, &left, &out, &room);
+		rc = iconv(c->cd, &from, &left, &out, &room);
 		to->n += before - room;
 		if (rc != (size_t)-1 || left == 0)
 			break;
@@ -187,7 +174,8 @@ bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to, boo
 	/* Some charsets hold the last character back, as another one might join it. */
 	before = room = 16;
 	out = (char *)buffer_reserve(to, room);
-	(void)iconv(cd, NULL, NULL, &out, &room);
+	(void)iconv(c->cd, NULL, NULL, &out, &room);
 	to->n += before - room;
+	release_conversion(c);
 	return true;
 }

@@ -11,5 +11,7 @@
  * *IS_MALFORMED is set to true if something was broken. */
 bool charset_iconv(struct bytes charset, struct bytes in, struct buffer *to, bool *is_malformed);
 bool charset_iconv_knows(struct bytes charset);
+/* Close most of the conversions that are kept for reuse. It never waits. */
+void charset_iconv_release_memory(void);
 
 #endif

@@ -5,6 +5,7 @@ layer_sources += files(
   'backup_status.c',
   'deferrals.c',
   'drain.c',
+  'free_memory.c',
   'init.c',
   'lesson_port.c',
   'monitoring.c',

@@ -1,5 +1,4 @@
 /* role_facts.c - what every daemon tells of itself whatever its role: version, clock, certificate, disks, traffic. */
-#include <malloc.h>
 #include <string.h>
 
 #include "account.h"
@@ -7,7 +6,6 @@
 #include "backup_agent.h"
 #include "clock.h"
 #include "conn_limits.h"
-#include "cpu_time.h"
 #include "deferrals.h"
 #include "descriptors.h"
 #include "file.h"
@@ -28,11 +26,6 @@
 #include "tls_public.h"
 #include "unlisted_daemons.h"
 #include "version.h"
-
-#define HEAP_WORK_MS 20                     /* of processor time, after which there may be memory to return */
-#define HEAP_BUSY_MS (TRAFFIC_STEP_S * 100) /* in one step; such a daemon will use the memory again */
-#define HEAP_PAUSE_FACTOR 1000
-#define HEAP_CALM_STEPS (60 / TRAFFIC_STEP_S)
 
 /* A daemon serves from its stored copies if the mupdate server has neither answered nor refused it for this long. */
 #define FIRST_CONTACT_MS 5000
@@ -200,46 +193,10 @@ void role_facts_metrics(const struct role *r, struct buffer *to)
 	sending_metrics(to);
 }
 
-/* The C library has up to eight heaps for each core, and malloc_trim() does not shorten them. Only free() does that,
- * above a threshold that the library raises with each large block and never lowers, so each heap would keep its peak.
- * Low thresholds cost page faults, which only a calm daemon can afford. */
-static void adapt_heap_thresholds(bool is_calm)
+static void sample_traffic(struct role *r)
 {
-	static unsigned calm_steps;
-	const bool were_low = calm_steps == HEAP_CALM_STEPS;
-	bool are_low;
-
-	calm_steps = !is_calm ? 0 : were_low ? calm_steps : calm_steps + 1;
-	are_low = calm_steps == HEAP_CALM_STEPS;
-	if (are_low == were_low)
-		return;
-	(void)mallopt(M_MMAP_THRESHOLD, are_low ? 128 << 10 : 4 << 20);
-	(void)mallopt(M_TRIM_THRESHOLD, are_low ? 64 << 10 : 8 << 20);
-	(void)mallopt(M_TOP_PAD, are_low ? 0 : 128 << 10);
-}
-
-/* The C library keeps the memory of a peak. Returning it takes longer in a large heap, so it is then done rarely. */
-static void return_free_memory(void)
-{
-	static uint64_t sampled_ms, trimmed_ms, not_before_ms;
-	const uint64_t used_ms = cpu_time_ms();
-	const bool is_calm = used_ms < sampled_ms + HEAP_BUSY_MS;
-
-	adapt_heap_thresholds(is_calm);
-	if (is_calm && used_ms >= trimmed_ms + HEAP_WORK_MS && clock_mono_ms() >= not_before_ms) {
-		(void)malloc_trim(0);
-		trimmed_ms = cpu_time_ms();
-		not_before_ms = clock_mono_ms() + (trimmed_ms - used_ms) * HEAP_PAUSE_FACTOR;
-	}
-	sampled_ms = used_ms;
-}
-
-static void sample_traffic(void *arg)
-{
-	struct role *r = arg;
 	uint64_t sessions = 0;
 
-	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
 	for (const struct role_service *s = r->class->services; s->key != NULL; s++) {
 		if (strncmp(s->key, "lmtp", 4) != 0 && strcmp(s->key, "csync_listen") != 0 &&
 		    strncmp(s->key, "socketmap", 9) != 0 && strncmp(s->key, "dovecot", 7) != 0 &&
@@ -250,7 +207,16 @@ static void sample_traffic(void *arg)
 		graphs_sample(r->traffic.delivered, sessions, login_service_refusals(r->login_service));
 	traffic_sample(&r->traffic, sessions);
 	login_service_share_guesses(r->login_service);
-	return_free_memory();
+}
+
+static void run_sampler(void *arg)
+{
+	struct role *r = arg;
+
+	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
+	if (r->admin != NULL && r->class->serves_people)
+		sample_traffic(r);
+	role_return_free_memory();
 }
 
 static void tell_roster(void *arg, struct buffer *to)
@@ -300,10 +266,8 @@ void role_facts_begin(struct role *r)
 	r->source.daemon = (struct admin_daemon){ tell_roster, list_conditions, r };
 	r->began_ms = clock_mono_ms();
 	r->needs_certificate = needs_certificate(r);
-	if (r->admin == NULL || !r->class->serves_people)
-		return;
-	if (r->class->kind == ROSTER_FRONTEND)
+	if (r->admin != NULL && r->class->kind == ROSTER_FRONTEND)
 		graphs_start();
-	r->sampler = timer_new(r->home, sample_traffic, r);
+	r->sampler = timer_new(r->home, run_sampler, r);
 	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
 }

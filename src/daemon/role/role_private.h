@@ -72,4 +72,7 @@ void watchdog_stop(struct role *r);
 /* await_network.c: block until this host has the addresses to listen at, at most for listen_wait_s. */
 void role_await_network(const struct role *r);
 
+/* free_memory.c. Call it every TRAFFIC_STEP_S seconds. */
+void role_return_free_memory(void);
+
 #endif

@@ -64,12 +64,19 @@ struct kv_miss {
 
 void kv_cache_open(struct kv *kv)
 {
+	void *memory;
 	int fd;
 
 	if (kv->base == NULL || kv->page_size != (size_t)sysconf(_SC_PAGESIZE) || mdb_env_get_fd(kv->env, &fd) != 0 ||
 	    (fd = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
 		return;
-	kv->cache = must_calloc(1, sizeof(*kv->cache));
+	/* A small file uses few of the windows, and calloc() would touch them all. */
+	memory = mmap(NULL, sizeof(*kv->cache), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	if (memory == MAP_FAILED) {
+		(void)close(fd);
+		return;
+	}
+	kv->cache = memory;
 	kv->cache->references = 1;
 	kv->cache->fd = fd;
 	kv->cache->page_size = kv->page_size;
@@ -79,7 +86,7 @@ static void release_cache(struct kv_cache *c)
 {
 	if (atomic_fetch_sub(&c->references, 1) == 1) {
 		(void)close(c->fd);
-		free(c);
+		(void)munmap(c, sizeof(*c));
 	}
 }
 

@@ -14,12 +14,14 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "deflater.h"
 #include "liveness.h"
+#include "loop_memory.h"
 #include "loop_private.h"
 #include "loop_step.h"
 #include "thread.h"
@@ -64,6 +66,7 @@ struct loop {
 	void (*kick)(struct list *m);
 	struct signal_watch *signals;
 	uint8_t *scratch;
+	unsigned scratch_releases;
 	struct deflater *deflater; /* NULL until a connection is compressed */
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -85,6 +88,7 @@ struct work {
 };
 
 static _Thread_local struct loop *current;
+static atomic_uint wanted_scratch_releases;
 
 uv_loop_t *loop_uv(struct loop *l)
 {
@@ -246,6 +250,20 @@ static bool has_queued_events(struct loop *l)
 	       !list_is_empty(&l->polled) || fair_queue_is_ready(&l->steps);
 }
 
+void loop_release_memory(void)
+{
+	wanted_scratch_releases++;
+}
+
+/* The first and the last page may be shared with other blocks. */
+static void release_scratch(struct loop *l)
+{
+	const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+
+	l->scratch_releases = wanted_scratch_releases;
+	(void)madvise(l->scratch + page - (uintptr_t)l->scratch % page, LOOP_SCRATCH_SIZE - page, MADV_DONTNEED);
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
 	struct loop *l = prepare->data;
@@ -272,6 +290,8 @@ static void on_prepare(uv_prepare_t *prepare)
 		list_push(&l->polled, m);
 	if (!has_queued_events(l))
 		(void)uv_idle_stop(&l->idle);
+	if (l->scratch_releases != wanted_scratch_releases)
+		release_scratch(l);
 }
 
 struct loop *loop_new(struct fault *why)

@@ -226,10 +226,21 @@ static void judge_filling(struct health *h, const struct health_server *s, struc
 			"Leave the master running: this member cannot take over yet. roost status shows how far it is.");
 }
 
-/* A member disconnects while it replaces its partition with a snapshot. */
+static bool is_page_placing(const json_t *page)
+{
+	return strcmp(json_get_text(json_object_get(page, "copy"), "state"), "placing") == 0;
+}
+
+/* A member disconnects while it replaces a partition with a snapshot. */
 static bool is_placing_copy(const struct health_daemon *m)
 {
-	return strcmp(json_get_text(json_object_get(m->page, "copy"), "state"), "placing") == 0;
+	json_t *partitions = json_object_get(m->page, "partitions"), *one;
+	bool is_placing = is_page_placing(m->page);
+	const char *name;
+
+	json_object_foreach (partitions, name, one)
+		is_placing = is_placing || is_page_placing(one);
+	return is_placing;
 }
 
 static void judge_replica(struct health *h, const struct health_server *s, struct health_daemon *m)

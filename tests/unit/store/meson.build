@@ -19,6 +19,7 @@ unit_tests = {
   'modseq': ['store', 'index'],
   'operation': ['store', 'index'],
   'pack': ['store', 'index'],
+  'pack_copy': ['store'],
   'pack_crash': ['store'],
   'parcel': ['store', 'index'],
   'partition_list': ['store'],

@@ -231,6 +231,8 @@ static bool read_pack(struct snapshot_sending *s)
 		s->packs = pack_source_open(s->partition->store, buffer_bytes(&s->staged), &s->why);
 	if (s->packs == NULL)
 		return false;
+	if (s->is_fill)
+		pack_source_stream(s->packs);
 	pack_source_accept_damage(s->packs, &s->damaged, NULL);
 	if (!pack_source_next(s->packs, s->piece_max, &s->piece, &s->raw, &s->why))
 		return false;
@@ -354,7 +356,8 @@ static void send_pack(struct snapshot_sending *s)
 		                    .copy = { .offset = s->piece.offset, .next = s->piece.number },
 		                    .raw = buffer_bytes(&s->raw) };
 
-	note_progress(s, s->raw.n > 0 ? s->raw.n : s->piece.size);
+	if (s->piece.offset != PACK_PIECE_CONTENTS)
+		note_progress(s, s->raw.n > 0 ? s->raw.n : s->piece.size);
 	send_message(s, &msg);
 	note_sent(s, msg.raw.n);
 }

@@ -1,5 +1,6 @@
 layer_sources += files(
   'base64_run.c',
+  'bulk_io.c',
   'catalog.c',
   'extent.c',
   'extent_builder.c',

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "bulk_io.h"
 #include "file.h"
 #include "kv_verify.h"
 #include "pack_file.h"
@@ -54,6 +55,12 @@ void opened_pack_close(struct opened_pack *p)
 	*p = (struct opened_pack){ 0 };
 }
 
+static bool report_bad_block(const char *path, uint64_t offset, struct fault *why)
+{
+	return fault_set(why, FAULT_OPERATOR, "%s: the block at %llu has a wrong checksum", path,
+	                 (unsigned long long)offset);
+}
+
 bool opened_pack_read(const struct opened_pack *p, const struct extent *e, size_t *block, size_t max, struct buffer *to,
                       struct fault *why)
 {
@@ -64,14 +71,14 @@ bool opened_pack_read(const struct opened_pack *p, const struct extent *e, size_
 	while (end < e->block_count && size + e->blocks[end].stored <= max)
 		size += e->blocks[end++].stored;
 	stored = buffer_reserve(to, size);
-	if (!file_pread(p->fd, stored, size, (off_t)(e->offset + first->offset), p->path, why))
+	if (p->bulk != NULL ? !bulk_read(p->bulk, p->fd, stored, size, e->offset + first->offset, p->path, why)
+	                    : !file_pread(p->fd, stored, size, (off_t)(e->offset + first->offset), p->path, why))
 		return false;
 	for (; *block < end; ++*block) {
 		const struct extent_block *b = &e->blocks[*block];
 
 		if (entry_hash(bytes_make(stored + (b->offset - first->offset), b->stored)) != b->hash)
-			return fault_set(why, FAULT_OPERATOR, "%s: the block at %llu has a wrong checksum", p->path,
-			                 (unsigned long long)(e->offset + b->offset));
+			return report_bad_block(p->path, e->offset + b->offset, why);
 	}
 	to->n += size;
 	return true;
@@ -106,6 +113,51 @@ bool opened_pack_check(const struct opened_pack *p, bool accepts_lost, struct fa
 	}
 	buffer_fini(&stored);
 	return ok;
+}
+
+/* NULL: its description is malformed. */
+static const struct extent_block *next_arriving_block(struct arriving_pack *p)
+{
+	struct bytes rest = bytes_from(buffer_bytes(&p->contents), p->decoded);
+
+	if (p->block == p->extent.block_count) {
+		extent_fini(&p->extent);
+		p->block = 0;
+		if (!pack_next_extent(&rest, &p->extent))
+			return NULL;
+		p->decoded = p->contents.n - rest.n;
+	}
+	return &p->extent.blocks[p->block];
+}
+
+bool arriving_pack_check(struct arriving_pack *p, uint64_t offset, struct bytes data, const char *path,
+                         struct fault *why)
+{
+	for (; data.n > 0 && !arriving_pack_is_checked(p); p->block++) {
+		const struct extent_block *b = next_arriving_block(p);
+		struct bytes stored;
+
+		if (b == NULL || p->extent.offset + b->offset != offset || b->stored > data.n)
+			return fault_set(why, FAULT_OPERATOR, "%s: does not match its table of contents", path);
+		stored = bytes_sub(data, 0, b->stored);
+		if (entry_hash(stored) != b->hash && !consists_of(stored, PACK_LOST_BYTE))
+			return report_bad_block(path, offset, why);
+		offset += stored.n;
+		data = bytes_from(data, stored.n);
+	}
+	return true;
+}
+
+bool arriving_pack_is_checked(const struct arriving_pack *p)
+{
+	return p->decoded == p->contents.n && p->block == p->extent.block_count;
+}
+
+void arriving_pack_fini(struct arriving_pack *p)
+{
+	buffer_fini(&p->contents);
+	extent_fini(&p->extent);
+	*p = (struct arriving_pack){ 0 };
 }
 
 bool extent_block_is_intact(const struct extent *e, size_t block, struct bytes stored)

@@ -6,6 +6,8 @@
 #include "number_set.h"
 #include "packs.h"
 
+struct bulk_buffer;
+
 /* A pack, and all extents in its table of contents. */
 struct opened_pack {
 	char *path; /* NULL: it is closed */
@@ -13,6 +15,7 @@ struct opened_pack {
 	uint64_t contents_hash;
 	struct extent *extents;
 	size_t count;
+	struct bulk_buffer *bulk; /* borrowed, for opened_pack_read(); may be NULL */
 };
 
 /* Open PATH, which must be the pack NUMBER. False with WHY; it must be closed in either case. */
@@ -27,6 +30,21 @@ bool opened_pack_read(const struct opened_pack *p, const struct extent *e, size_
 /* Check the blocks of all extents. That suits a copy, which has no superseded ones. With ACCEPTS_LOST, a block may
  * consist of PACK_LOST_BYTE. */
 bool opened_pack_check(const struct opened_pack *p, bool accepts_lost, struct fault *why);
+
+/* The same check for a copy that is still arriving, and whose table of contents is known. Zero-initialize. */
+struct arriving_pack {
+	struct buffer contents;
+	size_t decoded;       /* bytes of CONTENTS */
+	struct extent extent; /* the last of those */
+	size_t block;         /* the next one of EXTENT */
+};
+/* Check DATA, the next bytes of PATH, which begin at OFFSET and divide no block. The table of contents at the end of
+ * the file is not checked. False with WHY. */
+bool arriving_pack_check(struct arriving_pack *p, uint64_t offset, struct bytes data, const char *path,
+                         struct fault *why);
+/* Whether all blocks have been checked. */
+bool arriving_pack_is_checked(const struct arriving_pack *p);
+void arriving_pack_fini(struct arriving_pack *p);
 
 /* Whether block number BLOCK is intact in STORED, the bytes of E, which are empty if they could not be read. */
 bool extent_block_is_intact(const struct extent *e, size_t block, struct bytes stored);

@@ -21,11 +21,17 @@ struct pack_piece {
 };
 /* A last piece without bytes stands for a pack that the target already has. */
 
+/* The offset of a piece that precedes a pack, and holds its table of contents. */
+#define PACK_PIECE_CONTENTS UINT64_MAX
+
 struct pack_source;
 
 /* The packs that S has now. Nothing is removed from them until the source is closed. STAGED is the result of
  * pack_target_list(), and is copied. NULL with WHY. */
 struct pack_source *pack_source_open(struct store *s, struct bytes staged, struct fault *why);
+/* Bypass the page cache, and begin each pack with PACK_PIECE_CONTENTS. The target then checks the blocks as they
+ * arrive, and bypasses its cache too. Releases that cannot fill a member refuse such a piece. */
+void pack_source_stream(struct pack_source *src);
 /* Call FN with each message that is copied. */
 typedef void pack_body_fn(void *arg, lsn_t body);
 void pack_source_watch(struct pack_source *src, pack_body_fn *fn, void *arg);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "bulk_io.h"
 #include "cursor.h"
 #include "file.h"
 #include "number_set.h"
@@ -31,11 +32,14 @@ struct pack_source {
 	bool accepts_damage;
 	struct number_set *accepted; /* NULL: in all packs */
 	struct pack_damage *damage;
+	bool is_streaming;
+	struct bulk_buffer bulk;
 
 	/* The pack that is being read. Only its current extents are left in it. */
 	struct opened_pack pack;
 	struct pack_piece piece;
 	struct buffer tail;   /* of the copy: the table of contents and the trailer */
+	size_t unannounced;   /* the size of that table, until it has been returned ahead of the blocks */
 	size_t extent, block; /* that are read next */
 };
 
@@ -69,12 +73,18 @@ void pack_source_close(struct pack_source **srcp)
 		return;
 	*srcp = NULL;
 	end_source_pack(src);
+	bulk_fini(&src->bulk);
 	file_close(&src->hold);
 	number_set_fini(&src->packs);
 	number_set_fini(&src->extents);
 	number_set_fini(&src->staged);
 	free(src->dir);
 	free(src);
+}
+
+void pack_source_stream(struct pack_source *src)
+{
+	src->is_streaming = true;
 }
 
 void pack_source_watch(struct pack_source *src, pack_body_fn *fn, void *arg)
@@ -180,6 +190,8 @@ static bool begin_source_pack(struct pack_source *src, uint64_t number, struct f
 	struct buffer contents = { 0 };
 	bool ok = opened_pack_open(&src->pack, path, number, why);
 
+	if (ok && src->is_streaming && bulk_begin(&src->bulk, src->pack.fd, true, NULL))
+		src->pack.bulk = &src->bulk;
 	if (!ok && (ok = is_damage_accepted(src, number)))
 		take_extents_from_catalog(src, number);
 	src->piece = (struct pack_piece){ .number = number, .size = plan_copy(src, &contents) };
@@ -188,6 +200,7 @@ static bool begin_source_pack(struct pack_source *src, uint64_t number, struct f
 	src->piece.id = entry_hash(buffer_bytes(&contents));
 	pack_add_tail(&src->tail, buffer_bytes(&contents));
 	src->piece.size += src->tail.n;
+	src->unannounced = src->is_streaming && !number_set_has(&src->staged, src->piece.id) ? contents.n : 0;
 	buffer_fini(&contents);
 	free(path);
 	return ok && (src->pack.count > 0 || packs_report_catalog(src->dir, why));
@@ -263,6 +276,12 @@ bool pack_source_next(struct pack_source *src, size_t max, struct pack_piece *pi
 	*piece_r = src->piece;
 	if (!ok)
 		return false;
+	if (src->unannounced > 0) {
+		buffer_add(out, bytes_make(src->tail.p, src->unannounced));
+		src->unannounced = 0;
+		*piece_r = (struct pack_piece){ src->piece.number, src->piece.id, PACK_PIECE_CONTENTS, 0 };
+		return true;
+	}
 	if (number_set_has(&src->staged, src->piece.id))
 		src->extent = src->pack.count;
 	else if (!read_source_pack(src, max, out, why))

@@ -9,15 +9,13 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "bulk_io.h"
 #include "file.h"
 #include "order.h"
 #include "pack_check.h"
 #include "pack_copy.h"
 #include "pack_file.h"
 #include "partition_files.h"
-
-#define WRITTEN_TOGETHER (256u << 10)
-#define MAX_UNWRITTEN (2u << 20)
 
 struct staged_pack {
 	uint64_t number, id;
@@ -32,7 +30,8 @@ struct pack_target {
 	struct staged_pack arriving;
 	int fd; /* of PART; -1: no pack is arriving */
 	uint64_t end;
-	struct buffer held; /* the bytes before END that are not written yet */
+	struct bulk_buffer bulk;
+	struct arriving_pack announced; /* empty: the pack is read again when it is complete */
 };
 
 static char *staged_path(const struct pack_target *t, struct staged_pack pack)
@@ -97,7 +96,8 @@ void pack_target_close(struct pack_target **tp)
 	*tp = NULL;
 	file_close(&t->fd);
 	(void)unlink(t->part);
-	buffer_fini(&t->held);
+	bulk_fini(&t->bulk);
+	arriving_pack_fini(&t->announced);
 	free(t->earlier);
 	free(t->added);
 	free(t->part);
@@ -137,8 +137,10 @@ static bool refuse_piece(const struct pack_target *t, const struct pack_piece *p
 
 static bool check_arrived(const struct pack_target *t, struct fault *why)
 {
+	const bool is_checked = t->announced.contents.n > 0 && arriving_pack_is_checked(&t->announced);
 	struct opened_pack p;
-	const bool ok = opened_pack_open(&p, t->part, t->arriving.number, why) && opened_pack_check(&p, true, why) &&
+	const bool ok = opened_pack_open(&p, t->part, t->arriving.number, why) &&
+	                (is_checked || opened_pack_check(&p, true, why)) &&
 	                (p.contents_hash == t->arriving.id ||
 	                 fault_set(why, FAULT_OPERATOR, "%s: is not the pack that was announced", t->part));
 
@@ -160,45 +162,36 @@ static bool complete_pack(struct pack_target *t, struct fault *why)
 	return ok;
 }
 
-/* Keep the disk busy, and its queue short, because the journal's syncs wait in it too. An error that the wait returns
- * is not reported again by the final sync. */
-static bool write_behind(const struct pack_target *t, uint64_t from, uint64_t to, struct fault *why)
-{
-	(void)sync_file_range(t->fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
-	return from <= MAX_UNWRITTEN ||
-	       sync_file_range(t->fd, 0, (off_t)(from - MAX_UNWRITTEN), SYNC_FILE_RANGE_WAIT_BEFORE) == 0 ||
-	       errno == ENOSYS || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot write", t->part);
-}
-
-/* Write the held bytes, and DATA after them. */
-static bool write_with_held(struct pack_target *t, struct bytes data, struct fault *why)
-{
-	const uint64_t from = t->end - t->held.n;
-	struct iovec v[] = { { t->held.p, t->held.n }, { (void *)(uintptr_t)data.p, data.n } };
-	const int skipped = t->held.n == 0;
-	size_t written;
-
-	buffer_clear(&t->held);
-	return file_pwritev(t->fd, v + skipped, 2 - skipped, (off_t)from, t->part, &written, why) &&
-	       write_behind(t, from, t->end + data.n, why);
-}
-
-/* Aligned writes get large pages of the cache, which the processor and the disk handle faster. */
 static bool write_pack_piece(struct pack_target *t, const struct pack_piece *piece, struct bytes data,
                              struct fault *why)
 {
 	const uint64_t end = piece->offset + data.n;
-	const uint64_t aligned_end = piece->size != 0 ? end : end - end % WRITTEN_TOGETHER;
-	const size_t written = aligned_end > t->end ? (size_t)(aligned_end - t->end) : 0;
 
 	if (piece->number != t->arriving.number || piece->id != t->arriving.id || data.n == 0 ||
 	    piece->offset != t->end || (piece->size != 0 && piece->size != end))
 		return refuse_piece(t, piece, why);
-	if (written > 0 && !write_with_held(t, bytes_sub(data, 0, written), why))
+	if (!arriving_pack_check(&t->announced, piece->offset, data, t->part, why) ||
+	    !bulk_append(&t->bulk, t->fd, data, piece->size != 0, t->part, why))
 		return false;
-	buffer_add(&t->held, bytes_from(data, written));
 	t->end = end;
 	return piece->size == 0 || complete_pack(t, why);
+}
+
+static bool begin_arriving_pack(struct pack_target *t, const struct pack_piece *piece, struct bytes data,
+                                struct fault *why)
+{
+	const bool is_announced = piece->offset == PACK_PIECE_CONTENTS;
+
+	t->end = 0;
+	arriving_pack_fini(&t->announced);
+	if (is_announced && entry_hash(data) != piece->id)
+		return fault_set(why, FAULT_OPERATOR, "%s: the table of contents is damaged", t->part);
+	if (is_announced)
+		buffer_add(&t->announced.contents, data);
+	if (file_make_dirs(t->dir, 0700, why))
+		t->fd = file_open(t->part, O_WRONLY | O_CREAT | O_TRUNC, 0600, why);
+	return t->fd >= 0 && bulk_begin(&t->bulk, t->fd, is_announced, why) &&
+	       (is_announced || write_pack_piece(t, piece, data, why));
 }
 
 bool pack_target_sync(struct pack_target *t, struct fault *why)
@@ -219,10 +212,7 @@ bool pack_target_add(struct pack_target *t, const struct pack_piece *piece, stru
 		add_staged(&t->added, &t->added_count, pack);
 		return true;
 	}
-	t->end = 0;
-	if (file_make_dirs(t->dir, 0700, why))
-		t->fd = file_open(t->part, O_WRONLY | O_CREAT | O_TRUNC, 0600, why);
-	return t->fd >= 0 && write_pack_piece(t, piece, data, why);
+	return begin_arriving_pack(t, piece, data, why);
 }
 
 static bool move_staged(const struct pack_target *t, const char *packs, struct fault *why)

@@ -33,6 +33,8 @@ struct reading {
 #define HELD_MIN (64u * 1024)
 /* A follower stores only complete frames, so a distant one gets small frames. */
 #define PIPELINED_PIECE (4u << 10)
+/* A new member writes all entries that have arrived with one sync, during which its disk serves nobody else. */
+#define FILL_MAX_BURST (1u << 20)
 
 /* Sends what is in RAW, which is empty then. */
 static void send_entries(struct link *l, struct buffer *raw)
@@ -132,7 +134,10 @@ static void piece_read(void *arg)
 		if (r->result != STORE_OK) {
 			note_unreadable_entry(l, r);
 		} else if (r->last >= r->from) {
-			copy_rate_note(w, beyond_growth(l, r->raw.n));
+			const uint64_t old = beyond_growth(l, r->raw.n);
+
+			copy_rate_note(w, old);
+			l->burst += replica_is_filling(w->core, l->peer) ? old : 0;
 			send_entries(l, &r->raw);
 			l->next = r->last + 1;
 		}
@@ -174,8 +179,17 @@ void entry_stream_pump(struct link *l)
 		return;
 	if (first != 0 && l->next >= first && l->next <= turn_last_lsn(p))
 		send_turn(l, first);
-	else if (l->next <= store_durable_lsn(p->store) && (is_waited_for || copy_rate_allows(w)))
+	else if (l->next <= store_durable_lsn(p->store) &&
+	         (is_waited_for || (l->burst < FILL_MAX_BURST && copy_rate_allows(w))))
 		begin_reading(l);
+}
+
+void entry_stream_note_ack(struct link *l, lsn_t lsn)
+{
+	if (l->burst == 0 || lsn + 1 < l->next)
+		return;
+	l->burst = 0;
+	entry_stream_pump(l);
 }
 
 void entry_stream_begin(struct writer *w, size_t peer, lsn_t from)
@@ -188,6 +202,7 @@ void entry_stream_begin(struct writer *w, size_t peer, lsn_t from)
 	snapshot_send_forget_kept(w->partition, peer);
 	l->is_streaming = true;
 	l->next = from;
+	l->burst = 0;
 	w->partition->unsendable.requested[peer] = 0;
 	l->kept_pace = store_flushed_bytes(w->partition->store);
 	entry_stream_pump(l);

@@ -17,5 +17,7 @@ void entry_stream_pump_all(struct writer *w);
 lsn_t entry_stream_unsendable(const struct writer *w);
 /* L ends. */
 void entry_stream_end(struct link *l);
+/* The follower has the entries up to LSN on its disk. */
+void entry_stream_note_ack(struct link *l, lsn_t lsn);
 
 #endif

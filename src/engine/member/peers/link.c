@@ -187,6 +187,8 @@ static void take_message(struct link *l, struct bytes frame)
 		if (replica_role(w->core) == REPLICA_MASTER)
 			member_fitness_message(l, &msg);
 		core_event(w, &ev);
+		if (msg.type == MESSAGE_ACK)
+			entry_stream_note_ack(l, msg.lsn);
 		if (msg.type == MESSAGE_WELCOME) {
 			fill_note_welcome(l, &msg);
 			snapshot_receive_discard(p);

@@ -38,6 +38,7 @@ struct link {
 	/* entry_stream.c */
 	lsn_t next;              /* to be sent */
 	struct reading *reading; /* on a pool thread; NULL: none */
+	uint64_t burst;          /* bytes of old entries since the follower last had all that was sent */
 
 	/* follower.c */
 	struct buffer deferred; /* received entries that wait for a flush */

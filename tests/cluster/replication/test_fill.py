@@ -1,12 +1,15 @@
 """A new member holds new mail while its old packs follow, and cannot take over before it is complete."""
+import random
 import re
 import shutil
 from pathlib import Path
 
 import pytest
 
+import move_workload
+from imap_commands import must
 from packed_mail import ATTACHMENT, message, packs
-from roost import http, reload, wait_for
+from roost import http, reload, status, wait_for
 from server import Server
 from tools import roost, tool
 from traces import Secret, traces
@@ -47,11 +50,14 @@ class Site(Server):
         with self.imap("fred", mailbox=mailbox) as c:
             return [part[1] for part in c.fetch(numbers, "(BODY.PEEK[])")[1] if isinstance(part, tuple)]
 
-    def replace(self):
+    def start_empty(self):
         self.new.stop()
         self.wait_out(self.new)
         shutil.rmtree(self.new.values["partition-default"])
         self.new.start()
+
+    def replace(self):
+        self.start_empty()
         wait_for(self.staged, "a pack has arrived", 60)
 
     def staged(self):
@@ -113,6 +119,49 @@ def test_old_mail_changes_meanwhile(limits):
         s.finish()
         roost("compact", s.new)
         assert (s.read(), s.read("Kept")) == (s.mail, kept)
+
+
+def test_large_packs_and_a_long_journal():
+    """The packs need direct I/O in several requests, and the entries several bursts."""
+    with Site(journal_segment_size="8M", copy_rate=0) as s:
+        s.begin()
+        for seed in range(12):
+            s.add(1, random.Random(seed).randbytes(600_000))
+            if seed == 5:
+                roost("compact", s.first)
+        s.start_empty()
+        s.finish()
+        assert "driver.fill.finished" in s.new.text()
+
+
+def test_users_move_in_and_out_meanwhile():
+    m = move_workload.start({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
+                            limits={"journal_segment_size": "128K", "copy_rate": "8K"})
+    try:
+        new = m.members["backenda2"]
+        for user, server in ("fred", "backenda"), ("ann", "backendb"), ("carl", "backenda"):
+            admin = move_workload.person(m, user, server)[0]
+        with m.imap("fred") as c:
+            for number in range(12):
+                assert c.append("INBOX", None, None, message(number, ATTACHMENT + bytes([number])))[0] == "OK"
+        before = {user: move_workload.picture(m, user) for user in ("fred", "ann", "carl")}
+        roost("compact", m.first)
+        new.stop()
+        shutil.rmtree(new.values["partition-default"])
+        new.start()
+        wait_for(lambda: status(m.first)["peers"][new.name].get("holds_new_mail"), "commits wait for it", 60)
+        for user, server in ("fred", "backendb"), ("ann", "backenda"), ("carl", "backendb"), ("carl", "backenda"):
+            must(admin, f"XFER user/{user} {server}")
+        assert status(new)["filling"]
+        reload(m.first, copy_rate=0)
+        wait_for(lambda: new.name in status(new)["in_sync"], "it is complete", 60)
+        m.first.stop()
+        wait_for(lambda: m.is_master(new.name), "the new member takes over")
+        roost("verify", new)
+        for user, picture in before.items():
+            move_workload.same(picture, move_workload.picture(m, user))
+    finally:
+        m.stop()
 
 
 def test_a_purge_reaches_the_packs_that_have_arrived():

@@ -163,6 +163,7 @@ uint64_t kv_cache_range_id(const struct kv_range *r, uint32_t period)
 		                     r->max_pages,
 		                     r->keys_after,
 		                     r->is_one_key,
+		                     r->is_seek,
 		                     XXH3_64bits(r->from.p, r->from.n),
 		                     XXH3_64bits(r->to.p, r->to.n) };
 

@@ -22,6 +22,7 @@ struct kv_range {
 	size_t max_pages;  /* only about so many pages at its start count; 0: KV_RANGE_PAGES */
 	size_t keys_after; /* so many more keys are read after the first one that is beyond TO, or after the one key */
 	bool is_one_key;   /* only FROM itself is read; TO is ignored */
+	bool is_seek;      /* FROM is found by kv_seek(), which usually needs the key before it only for checksums */
 	bool (*skips_value)(struct bytes key); /* whether the long value of KEY is not read; NULL: all are */
 };
 #define KV_RANGE_PAGES 256

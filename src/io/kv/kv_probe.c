@@ -136,6 +136,8 @@ static size_t probe_start(struct probe_walk *w, const struct probe_page *page)
 
 	if (i > 0 && bytes_equal(probe_key(page, i - 1), w->range->from))
 		return i - 1;
+	if (w->range->is_seek && !w->kv->has_checksums && i < page->count)
+		return i;
 	if (i > 0)
 		(void)probe_value(w, page, i - 1, NEIGHBOUR_PAGES);
 	w->needs_before = i == 0;

@@ -129,7 +129,7 @@ static void read_range(struct kv_txn *t, const struct kv_range *r)
 	struct kv_cursor *c;
 	size_t beyond = 0;
 
-	if (kv_get(t, r->table, r->from, &value) == KV_OK)
+	if (!r->is_seek && kv_get(t, r->table, r->from, &value) == KV_OK)
 		touch(value);
 	if (r->is_one_key)
 		return;
@@ -158,7 +158,8 @@ static void loaded_ranges_are_read_without_a_fault(void **state)
 				                    .from = key_of(at, from),
 				                    .to = key_of(at + (unsigned)rand_r(&seed) % 60, to),
 				                    .keys_after = (size_t)rand_r(&seed) % 2,
-				                    .is_one_key = trial % 3 == 0 };
+				                    .is_one_key = trial % 3 == 0,
+				                    .is_seek = trial % 6 >= 4 };
 			long faults = major_faults();
 
 			kv_load(t, &r, 1);
@@ -186,6 +187,21 @@ static void a_level_is_requested_together_and_within_the_limit(void **state)
 	kv_end(&t);
 }
 
+static void a_seek_does_not_load_the_value_before_it(void **state)
+{
+	char key[KEY_SIZE + 1];
+	struct kv_range r = { .table = 1, .from = key_of(1415, key), .is_one_key = true, .is_seek = true };
+	struct kv_txn *t = kv_read(kv, NULL);
+
+	(void)state;
+	evict(t);
+	kv_load(t, &r, 1);
+	assert_true(kv_probe(t, &r, NULL));
+	r.is_seek = false;
+	assert_false(kv_probe(t, &r, NULL));
+	kv_end(&t);
+}
+
 static void misses_outlive_their_store(void **state)
 {
 	const struct kv_range all = { .table = 0, .max_pages = 1 };
@@ -209,6 +225,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(loaded_ranges_are_read_without_a_fault),
 		cmocka_unit_test(a_level_is_requested_together_and_within_the_limit),
+		cmocka_unit_test(a_seek_does_not_load_the_value_before_it),
 		cmocka_unit_test(misses_outlive_their_store),
 	};
 

@@ -71,9 +71,12 @@ static bool probe_uids(const struct index_probe *p, size_t table, mailbox_id_t m
                        size_t max_pages)
 {
 	uint8_t from[KEY_MAX], to[KEY_MAX];
+	const struct bytes first = bytes_make(from, key_message(from, mailbox, uids.first));
+	const struct bytes last = bytes_make(to, key_message(to, mailbox, uids.last));
 
-	return index_probe_rows(p, table, bytes_make(from, key_message(from, mailbox, uids.first)),
-	                        bytes_make(to, key_message(to, mailbox, uids.last)), max_pages);
+	/* The key of a mailbox's last row begins with the highest UID, so that row is within the range. */
+	return uids.last == UINT32_MAX ? probe_between(p, table, first, last, max_pages)
+	                               : index_probe_rows(p, table, first, last, max_pages);
 }
 
 /* The named records of "meta" follow the derived keys, and their mark is the first key. The other ranges are polled. */

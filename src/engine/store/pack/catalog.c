@@ -202,7 +202,7 @@ bool catalog_recount_summaries(struct kv_txn *t)
 
 static bool load_row(struct kv_txn *t, enum catalog_table table, struct bytes key, bool may_wait)
 {
-	const struct kv_range range = { .table = table, .from = key, .to = key };
+	const struct kv_range range = { .table = table, .from = key, .to = key, .is_seek = table == CATALOG_EXTENT };
 
 	if (may_wait)
 		kv_load(t, &range, 1);

@@ -132,6 +132,19 @@ static inline void expunge_uids(struct store *s, unsigned box, uint32_t first, u
 	arena_fini(&a);
 }
 
+static inline size_t count_extents(struct store *s, enum pack_stream stream, mailbox_id_t owner)
+{
+	struct kv_txn *t = kv_read(s->packs->catalog, NULL);
+	struct pack_key at = { stream, owner, 0 }, end;
+	struct bytes description;
+	size_t count = 0;
+
+	for (; catalog_seek(t, at, &end, &description) && (owner == 0 || end.owner == owner); count++)
+		(void)catalog_step_over(&at, end);
+	kv_end(&t);
+	return count;
+}
+
 /* Run until nothing is left to do. False with WHY. */
 static inline bool compact_until_done(struct store *s, const struct store_compact_options *o, struct fault *why)
 {

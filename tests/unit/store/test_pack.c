@@ -19,19 +19,6 @@ static struct store_pack_stats stats_of(struct store *s)
 	return st;
 }
 
-static size_t count_extents(struct store *s, enum pack_stream stream, mailbox_id_t owner)
-{
-	struct kv_txn *t = kv_read(s->packs->catalog, NULL);
-	struct pack_key at = { stream, owner, 0 }, end;
-	struct bytes description;
-	size_t count = 0;
-
-	for (; catalog_seek(t, at, &end, &description) && (owner == 0 || end.owner == owner); count++)
-		(void)catalog_step_over(&at, end);
-	kv_end(&t);
-	return count;
-}
-
 static size_t count_structures(struct store *s)
 {
 	struct kv_txn *t = kv_read(s->kv, NULL);

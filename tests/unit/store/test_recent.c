@@ -322,6 +322,33 @@ static void a_rebuilt_catalog_also_loses_what_is_taken_back(void **state)
 	must_reopen_intact(s, "rebuilt", MESSAGES / 2);
 }
 
+static void deliver_and_summarize(struct store *s, unsigned count)
+{
+	for (unsigned n = 1; n <= count; n++)
+		deliver_number(s, 0, 1, n);
+	must_compact(s, (struct store_compact_options){ .keep = UINT64_MAX, .now_ms = now_ms += MINUTE_MS });
+}
+
+static void a_round_merges_summaries_in_proportion_to_its_mail(void **state)
+{
+	struct store *s = open_with_boxes("merged", STORE_LEVEL_PACKS);
+	const mailbox_id_t box = box_id(s, 0);
+
+	s->journal.segment_size = 1u << 20; /* so that a round has large steps */
+	deliver_and_summarize(s, 1100);
+	deliver_and_summarize(s, MESSAGES);
+	assert_int_equal(count_extents(s, PACK_SUMMARIES, box), 2);
+	pass_minutes(s, 3);
+	assert_int_equal(count_extents(s, PACK_SUMMARIES, box), 1);
+	assert_int_equal(count_extents(s, PACK_SUMMARIES, box | SORT_KEYS_OWNER), 1);
+	deliver_and_summarize(s, MESSAGES);
+	pass_minutes(s, 3);
+	assert_int_not_equal(store_pack_of(s, last_packable(s)), 0);
+	assert_int_equal(count_extents(s, PACK_SUMMARIES, box), 2);
+	(void)must_be_intact(s);
+	store_close(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -331,6 +358,7 @@ int main(void)
 		cmocka_unit_test(only_wrong_or_missing_hints_cause_a_scan),
 		cmocka_unit_test(packing_waits_for_enough_mail_and_for_replicas),
 		cmocka_unit_test(a_steady_flow_is_packed_and_summarized_in_few_jobs),
+		cmocka_unit_test(a_round_merges_summaries_in_proportion_to_its_mail),
 		cmocka_unit_test(mail_is_not_packed_twice),
 		cmocka_unit_test(segments_are_not_dropped_for_a_lost_copy),
 		cmocka_unit_test(a_damaged_pack_is_repaired_from_the_journal),

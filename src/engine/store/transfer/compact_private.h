@@ -196,6 +196,8 @@ bool summaries_are_due(struct store *s, struct summarizing *m, uint64_t now_ms);
 /* FLUSHES: also summarize the mailboxes that have few new messages. */
 void summaries_begin(struct store *s, struct summarizing *m, bool flushes, uint64_t now_ms);
 bool summaries_step(struct store *s, struct compaction *c);
+/* Merge the summaries of the mailboxes that have received many of BODIES, which were just packed. */
+bool summaries_merge(struct store *s, struct compaction *c, const lsn_t *bodies, size_t count);
 void summaries_fini(struct summarizing *m);
 /* Bring the extent E in line with its mailbox. IS_DAMAGED: all its items are made again. Returns the work, in items. */
 size_t summaries_revise(struct store *s, struct compaction *c, struct pack_job *j, const struct extent *e,

@@ -123,13 +123,14 @@ static bool pack_recent_to(struct store *s, struct compaction *c, lsn_t last)
 	if (bodies.n > 0)
 		journal_request(&s->journal, first, last);
 	ok = ok && compact_pack_list(s, c, &bodies, last, &failed, &is_committed);
-	buffer_fini(&bodies);
 	if (failed != 0)
 		store_note_suspect(s, failed);
 	if (ok && is_committed)
 		atomic_store(&s->packs->recent, last);
 	else
 		c->recent.target = 0;
+	ok = ok && (!is_committed || summaries_merge(s, c, (const void *)bodies.p, bodies.n / sizeof(lsn_t)));
+	buffer_fini(&bodies);
 	return ok;
 }
 

@@ -2,11 +2,15 @@
  * older ones.
  *
  * A mailbox's extents end with the highest UID that was summarized, so nothing else has to be remembered. */
+#include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "compact_private.h"
 #include "cursor.h"
+#include "extent_builder.h"
 #include "index.h"
+#include "order.h"
 #include "store_message.h"
 
 #define DUE_ENTRIES 1024
@@ -17,6 +21,7 @@
  * or until one has so many messages. */
 #define GATHER_MS 3600000
 #define GATHER_MESSAGES 32
+#define MERGED_PER_BODY 4 /* so many summaries take about as much space as a packed message */
 #define STEP_MESSAGES 20000
 #define STEP_MAILBOXES 20000
 #define PLACEHOLDER_SIZE 10   /* bytes of an item without a body, at most */
@@ -436,4 +441,52 @@ bool summaries_step(struct store *s, struct compaction *c)
 		m->is_flushing = false;
 	}
 	return ok;
+}
+
+/* ---- merging ---- */
+
+/* Merge as many of OWNER's newest extents as have MAX_ITEMS together, and fit into one. */
+static bool merge_newest(struct summary_step *st, uint64_t owner, size_t max_items)
+{
+	struct pack_key at = { PACK_SUMMARIES, owner, UINT64_MAX };
+	uint64_t extents = 0, items = 0, size = 0;
+	struct extent e;
+
+	while (catalog_extent_before(st->catalog, at, &e) == KV_OK && (items += e.item_count) <= max_items &&
+	       (size += e.size) <= extent_full_size(PACK_SUMMARIES)) {
+		at.key = e.first;
+		extents++;
+		extent_fini(&e);
+	}
+	extent_fini(&e);
+	if (extents < 2)
+		return true;
+	if (!need_job(st))
+		return false;
+	(void)pack_job_merge_next(&st->job, &at);
+	return true;
+}
+
+bool summaries_merge(struct store *s, struct compaction *c, const lsn_t *bodies, size_t count)
+{
+	bool is_failed, is_committed, ok = true;
+	struct summary_step st = { .store = s, .c = c, .catalog = packs_snapshot(s->packs, &is_failed, &c->why) };
+	struct catalog_home home;
+	uint64_t *owners;
+
+	if (st.catalog == NULL)
+		return !is_failed;
+	owners = must_calloc(count + 1, sizeof(*owners));
+	for (size_t i = 0; i < count; i++)
+		owners[i] = catalog_home(st.catalog, bodies[i], &home) ? home.owner : 0;
+	order_sort(owners, count, sizeof(*owners), order_u64);
+	for (size_t at = 0, n; ok && at < count && !atomic_load(&s->transfer->is_stopping); at += n) {
+		for (n = 1; at + n < count && owners[at + n] == owners[at];)
+			n++;
+		ok = merge_newest(&st, owners[at], MERGED_PER_BODY * n) &&
+		     merge_newest(&st, owners[at] | SORT_KEYS_OWNER, MERGED_PER_BODY * n);
+	}
+	free(owners);
+	kv_end(&st.catalog);
+	return st.has_job ? compact_job_commit(s, c, &st.job, &is_committed) : ok;
 }

@@ -118,17 +118,23 @@ static uint32_t set_of_label(struct bytes label)
 	return XXH32(label.p, label.n, 0);
 }
 
-/* Set *SET_R for the next three bytes of *TEXT that are on one line, and advance by one byte. */
-static bool next_gram(struct bytes *text, uint32_t *set_r)
-{
-	while (text->n >= GRAM_BYTES) {
-		const uint8_t *gram = text->p;
+struct gram_reader {
+	struct bytes rest;
+	uint32_t repeats; /* how many grams directly before the next one are equal to it */
+};
 
-		*text = bytes_from(*text, 1);
-		if (memchr(gram, '\n', GRAM_BYTES) == NULL) {
-			*set_r = XXH32(gram, GRAM_BYTES, 1);
+/* Set *SET_R for the next three bytes that are on one line, and advance by one byte. Each repetition in a run of one
+ * byte has its own set. Otherwise a number with leading zeros would match most names that have fewer of them. */
+static bool next_gram(struct gram_reader *g, uint32_t *set_r)
+{
+	while (g->rest.n >= GRAM_BYTES) {
+		const struct bytes gram = bytes_sub(g->rest, 0, GRAM_BYTES);
+
+		*set_r = XXH32(gram.p, gram.n, 1 + g->repeats);
+		g->rest = bytes_from(g->rest, 1);
+		g->repeats = bytes_starts(g->rest, gram) ? g->repeats + 1 : 0;
+		if (bytes_find(gram, '\n') == gram.n)
 			return true;
-		}
 	}
 	return false;
 }
@@ -183,7 +189,7 @@ static void write_labels(struct kv_txn *t, uint32_t slot, const struct record_la
 	struct index_key k;
 	uint32_t set;
 
-	for (struct bytes rest = buffer_bytes(&l->text); next_gram(&rest, &set);)
+	for (struct gram_reader g = { .rest = buffer_bytes(&l->text) }; next_gram(&g, &set);)
 		slot_set_change(t, set, slot, adds);
 	for (struct bytes rest = buffer_bytes(&l->labels); rest.n > 0;)
 		slot_set_change(t, set_of_label(bytes_cut(&rest, '\n')), slot, adds);
@@ -337,7 +343,7 @@ static void read_matches(struct slot_reader *r, const struct registry_query *q)
 	uint32_t sets[MAX_QUERY_SETS] = { set_of_label(q->label) };
 	size_t count = 1;
 
-	for (struct bytes rest = q->text; count < MAX_QUERY_SETS && next_gram(&rest, &sets[count]);)
+	for (struct gram_reader g = { .rest = q->text }; count < MAX_QUERY_SETS && next_gram(&g, &sets[count]);)
 		count++;
 	r->lookup->position = 0;
 	slot_sets_intersect(r->t, sets, count, first, pass_slot, r);

@@ -134,6 +134,16 @@ static void no_spelling_of_a_match_is_missed(void **state)
 	assert_int_equal(count_found("nobody"), 0);
 }
 
+static void shorter_runs_of_a_letter_are_not_proposed(void **state)
+{
+	write_accounts(10, 1, "n0007000");
+	write_accounts(3, 1, "n0000070");
+	write_accounts(1, 1, "n0000007");
+	assert_int_equal(count_found("n0000007"), 1);
+	assert_int_equal(count_found("000007"), 3);
+	assert_int_equal(count_found("0007"), 10);
+}
+
 static void changes_by_another_release_and_during_the_rebuild_are_found(void **state)
 {
 	write_accounts(ACCOUNTS, 1, "First");
@@ -219,6 +229,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		INDEX_TEST(lists_are_ordered_and_counted),
 		INDEX_TEST(no_spelling_of_a_match_is_missed),
+		INDEX_TEST(shorter_runs_of_a_letter_are_not_proposed),
 		INDEX_TEST(changes_by_another_release_and_during_the_rebuild_are_found),
 		INDEX_TEST(a_write_without_a_labeller_outdates_the_index),
 		INDEX_TEST(removed_accounts_leave_only_their_free_slots),

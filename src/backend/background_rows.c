@@ -14,6 +14,7 @@ extern struct background_job folder_expiry;
 extern struct background_job type_conversion;
 extern struct background_job push_search;
 extern struct background_job job_search;
+extern struct background_job leaver_count;
 extern struct background_job meeting_sweep;
 extern struct background_job script_watch;
 extern struct background_job domain_usage;
@@ -33,6 +34,7 @@ struct background_job *const background_rows[] = {
 	&type_conversion,  /* repairs the types of mailboxes from Cyrus */
 	&push_search,      /* finds push subscriptions */
 	&job_search,       /* finds stored jobs */
+	&leaver_count,     /* summarizes the deleted users for the next job */
 	&meeting_sweep,    /* lets meetings follow deleted users and calendars */
 	&script_watch,     /* finds scripts that cannot run */
 	&domain_usage,     /* counts and publishes the usage of domains */

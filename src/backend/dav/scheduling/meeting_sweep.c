@@ -1,7 +1,7 @@
 /* meeting_sweep.c - the background job that lets meetings follow deleted and undeleted users and calendars.
  *
- * The job reads the deleted accounts from the log of changes. When they differ from those of the last complete sweep
- * (sweep_marks.h), it examines the calendars of all users of this server. It also examines a user whose calendar
+ * When the deleted accounts (leaver_count.h) differ from those of the last complete sweep (sweep_marks.h), the job
+ * examines the calendars of all users of this server. It also examines a user whose calendar
  * arrives or is undeleted. Marks on each calendar record what has been done there. So a server that was down or was
  * restored catches up, and a failover reads no meeting twice. */
 #include "account_history.h"
@@ -10,6 +10,7 @@
 #include "change.h"
 #include "clock.h"
 #include "job_pass.h"
+#include "leaver_count.h"
 #include "mailbox_tree.h"
 #include "move_gate.h"
 #include "option_words.h"
@@ -36,6 +37,13 @@ static struct {
 
 /* ---- the leavers ---- */
 
+/* Only a meeting needs the list, so a run that examines none does not read the log. */
+struct swept_leavers {
+	struct leaver_summary summary;
+	struct leavers list;
+	bool is_listed;
+};
+
 struct leaver_search {
 	struct backend *backend;
 	struct registry_txn *txn;
@@ -58,7 +66,6 @@ static bool note_leaver(void *arg, const struct change *c)
 	struct leavers *all = q->leavers;
 	struct account account;
 	struct leaver *l;
-	uint64_t state[3];
 
 	if (c->kind == CHANGE_MOVE || !account_by_id(q->txn, bytes_of(c->account), &account))
 		return true;
@@ -77,36 +84,57 @@ static bool note_leaver(void *arg, const struct change *c)
 	l->last_deletion = (int64_t)c->number;
 	if (!bytes_equal_str(option_words_find(bytes_of(c->options), "purge"), "1"))
 		l->departure = l->last_deletion;
-	all->has_absent |= !l->has_returned;
 	if (map_get(&q->former_inboxes, bytes_of(c->mailbox)) == NULL)
 		index_leavers_address(q, l);
-	state[0] = all->digest;
-	state[1] = c->number;
-	state[2] = l->has_returned;
-	all->digest = entry_hash(bytes_make(state, sizeof(state))) | 1;
 	return true;
 }
 
 /* False: the copy of the registry may lack an undeletion, or the mailboxes do not match it yet. */
-static bool read_leavers(struct backend *b, struct leavers *all)
+static bool are_leavers_certain(const struct backend *b, struct registry_txn *t)
 {
-	struct leaver_search q = { .backend = b, .txn = registry_read(), .leavers = all };
+	return registry_is_certain(t, REGISTRY_TO_DESTROY) && catch_up_has_applied_all(b->catch_up, t);
+}
+
+static bool summarize_leavers(const struct backend *b, struct leaver_summary *summary_r)
+{
+	struct registry_txn *t;
 	bool is_certain;
 
-	change_each(q.txn, 0, note_leaver, &q);
-	is_certain = all->digest == 0 ||
-	             (registry_is_certain(q.txn, REGISTRY_TO_DESTROY) && catch_up_has_applied_all(b->catch_up, q.txn));
+	if (!leaver_count_read(summary_r))
+		return false;
+	atomic_store(&meetings_swept.has_leavers, summary_r->digest != 0);
+	t = registry_read();
+	is_certain = summary_r->digest == 0 || are_leavers_certain(b, t);
+	registry_end(&t);
+	return is_certain;
+}
+
+static void free_leavers(struct leavers *all)
+{
+	map_fini(&all->by_id);
+	map_fini(&all->by_address);
+	arena_fini(&all->arena);
+}
+
+static bool list_leavers(struct backend *b, struct swept_leavers *l)
+{
+	struct leaver_search q = { .backend = b, .txn = registry_read(), .leavers = &l->list };
+
+	if (are_leavers_certain(b, q.txn)) {
+		free_leavers(&l->list);
+		change_each(q.txn, 0, note_leaver, &q);
+		l->is_listed = are_leavers_certain(b, q.txn);
+	}
 	registry_end(&q.txn);
 	map_fini(&q.former_inboxes);
-	atomic_store(&meetings_swept.has_leavers, all->digest != 0);
-	return is_certain;
+	return l->is_listed;
 }
 
 /* ---- one user ---- */
 
 struct home_sweep {
 	struct backend *backend;
-	struct leavers *leavers;
+	struct swept_leavers *leavers;
 	struct mail_task task;
 	struct bytes root;
 	bool has_meetings;
@@ -117,13 +145,13 @@ struct home_sweep {
 static uint64_t owners_last_deletion(const struct home_sweep *h)
 {
 	struct registry_txn *t = registry_read();
-	const struct leaver *l = NULL;
+	uint64_t deletion = 0;
 	struct account account;
 
 	if (history_holder(t, h->backend->cfg, h->root, &account))
-		l = map_get(&h->leavers->by_id, bytes_of(account.id));
+		deletion = leaver_last_deletion(t, bytes_of(account.id));
 	registry_end(&t);
-	return l != NULL ? (uint64_t)l->last_deletion : 0;
+	return deletion;
 }
 
 static bool announce_owners_return(struct home_sweep *h, const struct collection *c)
@@ -143,7 +171,9 @@ static bool drop_leavers_from_meeting(const struct meeting_visit *v, struct mail
 	struct home_sweep *h = v->arg;
 
 	h->has_meetings = true;
-	return schedule_drop_leavers(v, h->leavers, e);
+	if (!h->leavers->is_listed && !list_leavers(h->backend, h->leavers))
+		return mail_fail(e, MAIL_UNAVAILABLE, "this server's copy of the accounts may be out of date");
+	return schedule_drop_leavers(v, &h->leavers->list, e);
 }
 
 static bool drop_leavers_from_calendar(struct home_sweep *h, const struct collection *c)
@@ -152,13 +182,13 @@ static bool drop_leavers_from_calendar(struct home_sweep *h, const struct collec
 
 	if (!collection_mark(&h->task, c, MARK_LEAVERS, &digest, &h->error))
 		return false;
-	if (digest == h->leavers->digest || !h->leavers->has_absent)
+	if (digest == h->leavers->summary.digest || h->leavers->summary.absent == 0)
 		return true;
 	h->has_meetings = false;
 	if (!schedule_each_meeting(h->backend, &h->task, c, drop_leavers_from_meeting, h, &h->error))
 		return false;
 	return (!h->has_meetings && c->mailbox.exists <= UNMARKED_MAX_ITEMS) ||
-	       collection_set_mark(&h->task, c, MARK_LEAVERS, h->leavers->digest, &h->error);
+	       collection_set_mark(&h->task, c, MARK_LEAVERS, h->leavers->summary.digest, &h->error);
 }
 
 /* Another attempt would not help a calendar that is gone, is damaged, or has no room for a mark. */
@@ -198,7 +228,7 @@ static bool is_users_calendar_home(struct bytes name)
 }
 
 /* False: it has to be tried again. */
-static bool sweep_home(struct task *t, struct leavers *leavers, mailbox_id_t id)
+static bool sweep_home(struct task *t, struct swept_leavers *leavers, mailbox_id_t id)
 {
 	struct home_sweep h = { .backend = t->backend, .leavers = leavers };
 	struct store_view *v = backend_view(t->backend, &t->why);
@@ -247,7 +277,7 @@ static bool queue_all_homes(struct task *t, uint64_t digest)
 	return true;
 }
 
-static bool sweep_queued_homes(struct task *t, struct leavers *leavers)
+static bool sweep_queued_homes(struct task *t, struct swept_leavers *leavers)
 {
 	struct store_changes homes = background_take_mailboxes(&meeting_sweep);
 	uint64_t began_ms = clock_mono_ms();
@@ -267,18 +297,18 @@ static bool sweep_queued_homes(struct task *t, struct leavers *leavers)
 	return is_done;
 }
 
-static bool sweep_unless_marked(struct task *t, struct leavers *leavers)
+static bool sweep_unless_marked(struct task *t, struct swept_leavers *leavers)
 {
 	const uint64_t term = background_term();
 	struct sweep_marks marks;
 	bool is_done;
 
-	sweep_marks_read(t, leavers->digest, &marks);
+	sweep_marks_read(t, leavers->summary.digest, &marks);
 	if (marks.are_current) {
 		meetings_swept.term = term;
-		meetings_swept.digest = leavers->digest;
+		meetings_swept.digest = leavers->summary.digest;
 	}
-	is_done = queue_all_homes(t, leavers->digest) && sweep_queued_homes(t, leavers);
+	is_done = queue_all_homes(t, leavers->summary.digest) && sweep_queued_homes(t, leavers);
 	if (is_done && !marks.are_current)
 		(void)task_submit(t, &marks.updates); /* otherwise the next master repeats the sweep */
 	intent_batch_fini(&marks.updates);
@@ -287,52 +317,12 @@ static bool sweep_unless_marked(struct task *t, struct leavers *leavers)
 
 static bool sweep_meetings(struct task *t)
 {
-	struct leavers leavers = { 0 };
+	struct swept_leavers leavers = { 0 };
 	const bool is_done = !job_serves_calendars(t->backend) ||
-	                     (read_leavers(t->backend, &leavers) && sweep_unless_marked(t, &leavers));
+	                     (summarize_leavers(t->backend, &leavers.summary) && sweep_unless_marked(t, &leavers));
 
-	map_fini(&leavers.by_id);
-	map_fini(&leavers.by_address);
-	arena_fini(&leavers.arena);
+	free_leavers(&leavers.list);
 	return is_done;
-}
-
-static bool find_logged_deletion(void *is_found, const struct change *c)
-{
-	*(bool *)is_found = c->kind == CHANGE_DELETE;
-	return c->kind != CHANGE_DELETE;
-}
-
-/* Only an account with a deletion in the log of changes can be a leaver. */
-static void wake_for_leaver(void *unused, struct bytes id)
-{
-	struct registry_txn *t = registry_read();
-	bool may_be_leaver = id.n == 0;
-
-	if (!may_be_leaver)
-		change_each_of_account(t, id, 0, find_logged_deletion, &may_be_leaver);
-	if (may_be_leaver || registry_has_failed(t, NULL))
-		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS);
-	registry_end(&t);
-}
-
-/* A change that has been removed may have been a deletion. */
-static void wake_for_deletion(void *unused, struct bytes name)
-{
-	struct registry_txn *t = registry_read();
-	struct change c;
-	uint64_t number;
-
-	if (!bytes_to_u64(name, UINT64_MAX, &number) || !change_after(t, number - 1, &c) || c.number != number ||
-	    c.kind == CHANGE_DELETE)
-		background_wake(&meeting_sweep, MEETING_SWEEP_DELAY_MS);
-	registry_end(&t);
-}
-
-static void watch_leavers(struct backend *b)
-{
-	registry_watch(ACCOUNT_RECORDS, wake_for_leaver, NULL);
-	registry_watch(CHANGE_RECORDS, wake_for_deletion, NULL);
 }
 
 static void find_returned_calendar(struct backend *b, struct store_view *v, mailbox_id_t id, uint32_t what)
@@ -363,7 +353,6 @@ static bool has_called_off_meetings(const struct survey_reader *r, const struct 
 
 struct background_job meeting_sweep = {
 	.name = "meeting-sweep",
-	.init = watch_leavers,
 	.run = sweep_meetings,
 	.retry_ms = 2000,
 	.on_new_term = true,

@@ -1,5 +1,6 @@
 layer_sources += files(
   'schedule_adopt.c',
+  'leaver_count.c',
   'meeting_sweep.c',
   'schedule_busy.c',
   'schedule_calendar.c',

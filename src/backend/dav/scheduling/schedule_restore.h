@@ -78,8 +78,6 @@ struct leavers {
 	struct arena arena;
 	struct map by_id;
 	struct map by_address; /* in lower case; only addresses that no remaining user has had before */
-	bool has_absent;       /* some have not returned */
-	uint64_t digest;       /* 0: there are none */
 };
 /* Cancel the meeting if its organizer has left; or decline it for those attendees who have. */
 bool schedule_drop_leavers(const struct meeting_visit *v, const struct leavers *all, struct mail_error *e);

@@ -47,6 +47,7 @@
 #include "store_erase.h"
 #include "trace.h"
 #include "user_jobs_run.h"
+#include "user_remains_sweep.h"
 #include "wind_down.h"
 
 /* member_events: on the writer thread. */
@@ -81,6 +82,7 @@ static void on_changes(void *arg, size_t partition, const struct store_changes *
 	catch_up_note_commit(b->catch_up, partition, changes);
 	mailbox_survey_note_commit(partition, changes);
 	registry_survey_note_commit(changes);
+	remains_sweep_note_commit(changes);
 	background_note_commit(partition, changes);
 	domains_changed(b->domains, partition, changes);
 	outbox_changed(b->outbox, partition, changes);
@@ -95,6 +97,7 @@ static void on_replaced(void *arg, size_t partition)
 	catch_up_note_commit(b->catch_up, partition, NULL);
 	mailbox_survey_note_commit(partition, NULL);
 	registry_survey_note_commit(NULL);
+	remains_sweep_note_commit(NULL);
 	domains_replaced(b->domains);
 	outbox_recount(b->outbox);
 	if (b->mail.attachment_texts[partition] != NULL)

@@ -4,6 +4,7 @@
 #include "registry.h"
 #include "registry_backup.h"
 #include "registry_journal.h"
+#include "store_records.h"
 
 #define MAX_SURVEYED_KEYS 200000
 #define SURVEY_STEP_BYTES (128u << 10)
@@ -20,8 +21,12 @@ void registry_survey_note(struct bytes key)
 
 static void note_surveyed_keys(struct bytes lines)
 {
-	while (lines.n > 0)
-		registry_survey_note(bytes_cut(&lines, '\n'));
+	while (lines.n > 0) {
+		const struct bytes key = bytes_cut(&lines, '\n');
+
+		if (!bytes_starts(key, BYTES_LIT(REMAINS_USER)))
+			registry_survey_note(key);
+	}
 }
 
 void registry_survey_note_commit(const struct store_changes *changes)

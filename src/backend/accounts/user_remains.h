@@ -20,7 +20,6 @@ struct remains {
 	uint64_t deletion; /* its number in the log of changes; 0: there are no remains */
 	bool is_purged;    /* the account has been purged since; only remains_list_mark_purged() sets it */
 	bool is_returned;  /* for the sweep */
-	bool is_dormant;   /* the same: the account was still deleted when it last changed */
 };
 
 /* It starts zeroed. The caller frees AT. */

@@ -1,17 +1,16 @@
-/* user_remains_sweep.c - the partitions are searched for all remains in a new term and after a move to this server,
- * and otherwise for those of changed accounts. The periodic pass compares the list with the clock, and ends when the
- * list is empty. */
+/* user_remains_sweep.c - every member follows the remains, so a new master knows them. It searches for all of them
+ * after a start, a snapshot or a comparison of the registry, and otherwise for those of the accounts that a commit or
+ * the registry has changed. Remains are dormant while they only wait for their expiry. */
 #include "user_remains_sweep.h"
 
 #include <pthread.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "alloc.h"
 #include "catch_up.h"
 #include "change.h"
-#include "change_survey.h"
 #include "registry.h"
+#include "store_records.h"
 #include "user_part.h"
 #include "view_others.h"
 
@@ -19,10 +18,11 @@
 #define SWEEP_DELAY_MS 1000 /* after the start of a term, or the change of an account */
 
 static struct {
-	struct remains_list list;
-	uint64_t term;    /* in which LIST was found */
-	uint64_t cursor;  /* the last change that LIST reflects */
-	bool is_complete; /* no search for LIST has failed */
+	struct remains_list list; /* those that are not dormant */
+	struct map dormant;       /* by account id: the number of the first such deletion */
+	uint64_t first_dormant;   /* none has a lower number */
+	uint64_t term, cursor;    /* at the last update */
+	atomic_bool is_complete;  /* otherwise all have to be found again */
 	atomic_bool is_stale, has_remains;
 	bool is_returning; /* on the loop */
 
@@ -39,25 +39,35 @@ struct sweep_pass {
 	struct buffer heir; /* of the next remains; empty: they are discarded */
 };
 
-static void list_found_remains(struct remains r, bool may_be_listed)
+static void note_dormant_remains(struct bytes account, uint64_t deletion)
+{
+	const uint64_t other = (uintptr_t)map_get(&sweeping.dormant, account);
+
+	if (sweeping.dormant.n == 0 || deletion < sweeping.first_dormant)
+		sweeping.first_dormant = deletion;
+	if (other == 0 || deletion < other)
+		(void)map_put(&sweeping.dormant, account, (void *)(uintptr_t)deletion);
+}
+
+static void list_found_remains(struct remains r, uint64_t kept_since)
 {
 	struct remains_list *l = &sweeping.list;
 	struct registry_txn *t = registry_read();
-	size_t i = may_be_listed ? 0 : l->count;
 	struct account a;
 
 	remains_list_mark_purged(&(struct remains_list){ .at = &r, .count = 1 }, t);
-	r.is_dormant = account_by_id(t, bytes_of(r.account), &a) && a.state == ACCOUNT_DELETED;
+	if (!r.is_purged && r.deletion > kept_since && account_by_id(t, bytes_of(r.account), &a) &&
+	    a.state == ACCOUNT_DELETED) {
+		note_dormant_remains(bytes_of(r.account), r.deletion);
+	} else {
+		l->at = must_grow(l->at, l->count, &l->cap, sizeof(*l->at));
+		l->at[l->count++] = r;
+	}
 	registry_end(&t);
-	while (i < l->count && (l->at[i].deletion != r.deletion || strcmp(l->at[i].account, r.account) != 0))
-		i++;
-	if (i == l->count)
-		l->at = must_grow(l->at, l->count++, &l->cap, sizeof(*l->at));
-	l->at[i] = r;
 }
 
 /* ACCOUNT is empty for all. A partition that cannot be read is reported by its member. */
-static bool search_for_remains(const struct store_set *stores, struct bytes account)
+static bool search_for_remains(const struct store_set *stores, struct bytes account, uint64_t kept_since)
 {
 	struct remains_list found = { 0 };
 	bool ok = true;
@@ -71,50 +81,68 @@ static bool search_for_remains(const struct store_set *stores, struct bytes acco
 		store_view_close(&v);
 	}
 	for (size_t i = 0; i < found.count; i++)
-		list_found_remains(found.at[i], account.n > 0);
+		list_found_remains(found.at[i], kept_since);
 	free(found.at);
 	return ok;
 }
 
-/* Add those of the deletions since the last search to ACCOUNTS. False: the remains of any account may have arrived. */
-static bool add_deleted_accounts(const struct backend *b, uint64_t cursor, struct map *accounts)
+static void add_expired_accounts(uint64_t kept_since, struct map *accounts)
 {
-	struct registry_txn *t = registry_read();
-	struct change c = { .number = sweeping.cursor };
-	bool ok = true;
+	if (sweeping.first_dormant >= kept_since)
+		return;
+	sweeping.first_dormant = UINT64_MAX;
+	MAP_EACH (entry, &sweeping.dormant) {
+		const uint64_t deletion = (uintptr_t)entry.value;
 
-	while (ok && c.number < cursor && change_after(t, c.number, &c)) {
-		if (c.kind == CHANGE_DELETE && c.account[0] != '\0')
-			(void)map_put(accounts, bytes_of(c.account), &sweeping);
-		ok = c.kind != CHANGE_MOVE || !is_this_server(b, c.server);
+		if (deletion < kept_since)
+			(void)map_put(accounts, entry.key, &sweeping);
+		else if (deletion < sweeping.first_dormant)
+			sweeping.first_dormant = deletion;
 	}
-	ok = ok && !registry_has_failed(t, NULL);
-	registry_end(&t);
-	return ok;
+}
+
+static void unlist_remains(const struct map *accounts)
+{
+	struct remains_list *l = &sweeping.list;
+	size_t kept = 0;
+
+	MAP_EACH (id, accounts)
+		(void)map_take(&sweeping.dormant, id.key);
+	for (size_t i = 0; i < l->count; i++) {
+		if (map_get(accounts, bytes_of(l->at[i].account)) == NULL)
+			l->at[kept++] = l->at[i];
+	}
+	l->count = kept;
 }
 
 static void update_remains_list(const struct backend *b)
 {
 	const uint64_t term = background_term(), cursor = catch_up_cursor(b->catch_up);
+	const uint64_t kept_since = remains_kept_since(b->cfg);
+	bool ok = atomic_exchange(&sweeping.is_complete, true);
 	struct map accounts;
-	bool ok;
 
 	atomic_store(&sweeping.has_remains, true); /* before an account is read, so that its next change is noted */
 	(void)pthread_mutex_lock(&sweeping.lock);
 	accounts = sweeping.accounts;
 	sweeping.accounts = (struct map){ 0 };
 	(void)pthread_mutex_unlock(&sweeping.lock);
-	ok = sweeping.term == term && sweeping.is_complete && add_deleted_accounts(b, cursor, &accounts);
+	add_expired_accounts(kept_since, &accounts);
+	unlist_remains(&accounts);
 	MAP_EACH (id, &accounts)
-		ok = ok && search_for_remains(b->stores, id.key);
+		ok = ok && search_for_remains(b->stores, id.key, kept_since);
 	if (!ok) {
 		sweeping.list.count = 0;
-		ok = search_for_remains(b->stores, BYTES_NONE);
+		map_fini(&sweeping.dormant);
+		if (!search_for_remains(b->stores, BYTES_NONE, kept_since))
+			atomic_store(&sweeping.is_complete, false);
 	}
+	/* A move may have brought a folder or a subscriber for what could not be given back. */
+	for (size_t i = 0; i < sweeping.list.count; i++)
+		sweeping.list.at[i].is_returned &= sweeping.term == term && sweeping.cursor == cursor;
 	sweeping.term = term;
-	sweeping.is_complete = ok;
 	sweeping.cursor = cursor;
-	atomic_store(&sweeping.has_remains, sweeping.list.count > 0);
+	atomic_store(&sweeping.has_remains, sweeping.list.count + sweeping.dormant.n > 0);
 	map_fini(&accounts);
 }
 
@@ -128,8 +156,6 @@ static bool are_remains_due(struct sweep_pass *p, struct registry_txn *t, const 
 {
 	struct account a;
 
-	if (r->is_dormant && !r->is_purged && r->deletion >= p->kept_since)
-		return false;
 	if (!r->is_purged && !r->is_returned && account_by_id(t, bytes_of(r->account), &a) && a.state == ACCOUNT_ACTIVE)
 		buffer_add_str(&p->heir, a.name);
 	return p->heir.n > 0 || r->is_purged || (r->deletion < p->kept_since && !registry_has_failed(t, NULL));
@@ -178,7 +204,7 @@ static void end_due_remains(struct task *t, struct sweep_pass *p)
 	buffer_fini(&p->heir);
 }
 
-static bool sweep_remains(struct task *t)
+static bool sweep_remains_as_master(struct task *t)
 {
 	struct registry_txn *txn = registry_read();
 	struct sweep_pass p = { .backend = t->backend, .may_judge = may_judge_remains(t->backend, txn) };
@@ -199,11 +225,24 @@ static bool sweep_remains(struct task *t)
 	return false;
 }
 
+static bool sweep_remains(struct task *t)
+{
+	if (background_term() != 0) {
+		t->tenure = backend_tenure(t->backend);
+		return backend_may_serve(t->backend) && sweep_remains_as_master(t);
+	}
+	if (registry_is_current())
+		update_remains_list(t->backend);
+	return true;
+}
+
 static uint64_t sweep_interval_ms(const struct backend *b)
 {
 	const uint64_t delay_s = config_number(b->cfg, "expunge_delay");
 
-	return sweeping.list.count == 0 ? 0 : 1000 * (delay_s < SWEEP_INTERVAL_S ? delay_s + 1 : SWEEP_INTERVAL_S);
+	if (!atomic_load(&sweeping.has_remains))
+		return 0;
+	return 1000 * (delay_s < SWEEP_INTERVAL_S ? delay_s + 1 : SWEEP_INTERVAL_S);
 }
 
 void remains_sweep_note_account(struct bytes id)
@@ -214,13 +253,34 @@ void remains_sweep_note_account(struct bytes id)
 	(void)pthread_mutex_unlock(&sweeping.lock);
 }
 
-/* It may have been undeleted. */
-static void note_owner_of_remains(void *arg, struct bytes id)
+/* An empty ID stands for all accounts. */
+static void request_remains_search(struct bytes id)
 {
-	if (background_term() == 0 || !atomic_load(&sweeping.has_remains))
-		return;
+	if (id.n == 0)
+		atomic_store(&sweeping.is_complete, false);
 	remains_sweep_note_account(id);
 	background_wake(&remains_sweep, SWEEP_DELAY_MS);
+}
+
+void remains_sweep_note_commit(const struct store_changes *changes)
+{
+	if (changes == NULL) {
+		request_remains_search(BYTES_NONE);
+		return;
+	}
+	for (struct bytes lines = buffer_bytes(&changes->records); lines.n > 0;) {
+		struct bytes line = bytes_cut(&lines, '\n');
+
+		if (bytes_equal_str(bytes_cut(&line, ':'), REMAINS_USER) && line.n == ACCOUNT_ID_LENGTH)
+			request_remains_search(line);
+	}
+}
+
+/* It may have been undeleted or purged. */
+static void note_owner_of_remains(void *arg, struct bytes id)
+{
+	if (id.n == 0 || atomic_load(&sweeping.has_remains))
+		request_remains_search(id);
 }
 
 static void watch_owners_of_remains(struct backend *b)
@@ -232,6 +292,7 @@ struct background_job remains_sweep = {
 	.name = "remains-sweep",
 	.init = watch_owners_of_remains,
 	.run = sweep_remains,
+	.runs_on_replicas = true,
 	.on_new_term = true,
 	.delay_ms = SWEEP_DELAY_MS,
 	.interval_ms = sweep_interval_ms,

@@ -126,6 +126,26 @@ def test_a_rename_does_not_read_the_remains_of_other_users(pair):
     assert cost_of_rename("first", "second") < without + 6 * 40  # the polls vary by about 100
 
 
+def test_only_a_start_reads_all_earlier_deletions(pair):
+    def cost_of(*words):
+        before = pair.reads()
+        roost(*words, "-C", pair.config)
+        pair.settle()
+        return pair.reads() - before
+
+    def costs_after_deleting(numbers):
+        with contextlib.closing(pair.m.raw(pair.front.imap).login("admin")) as admin:
+            for n in numbers:
+                assert admin.cmd(f"DELETE user/user{n}")[1].startswith("OK")
+        pair.settle()
+        return {"hand-over": pair.cost_of_hand_over(), "deletion": cost_of("user", "delete", "user0"), "undeletion": cost_of("undelete", "user.user0")}
+    pair.add_users("user", 530)
+    new, old = costs_after_deleting(range(1, 30)), costs_after_deleting(range(30, 530))
+    # The log costs two reads for each deletion, and the remains five. A new master also reads up to 64 items that its surveys have left.
+    limits = {"hand-over": 3, "deletion": 1.5, "undeletion": 1.5}
+    assert all((old[name] - new[name]) / 500 < limit for name, limit in limits.items()), (new, old)
+
+
 def break_note(member):
     for note in Path(member.values["configdirectory"]).glob("*.note"):
         data = note.read_bytes()

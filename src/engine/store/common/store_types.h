@@ -143,7 +143,8 @@ struct store_changes {
 	size_t n;
 	size_t cap;
 	uint64_t freed; /* bytes of bodies that nothing refers to any more */
-	/* The keys of the journaled registry records that were written or removed, each with a line feed. */
+	/* The keys of the journaled registry records that were written or removed, each with a line feed.
+	 * A line with REMAINS_USER, a colon and an id names an account whose remains may have changed. */
 	struct buffer records;
 };
 /* Free and leave empty. Zero-initialise to start. */

@@ -15,6 +15,8 @@ enum kv_result apply_add_message(struct kv_txn *t, struct mailbox *m, const stru
  * back; NULL: they cannot. The caller writes M. */
 enum kv_result apply_remove_messages(struct kv_txn *t, struct mailbox *m, const uint32_t *uids, size_t count,
                                      const modseq_t *modseq, const int64_t *kept, struct store_changes *changes);
+/* Note each owner of remains whom TEXT may name. It is a user, or has users among other data. */
+void changes_note_remains(struct store_changes *c, struct bytes text);
 /* Set the attributes that come with what E makes. A message's modseq is that with which it comes. */
 enum kv_result apply_given(struct kv_txn *t, const struct entry *e, struct store_changes *changes);
 

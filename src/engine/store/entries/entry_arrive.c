@@ -235,6 +235,7 @@ static enum kv_result apply_mailbox(struct kv_txn *t, const struct entry *e, con
 	struct arriving row;
 	enum kv_result r = apply_read_mailbox(t, e->mailbox, a, &here);
 
+	changes_note_remains(changes, e->arrive.parcel);
 	w.gone = arena_array(a, h->message_count + h->gone_count, sizeof(*w.gone));
 	if (r == KV_OK)
 		r = put_messages(&w);

@@ -87,6 +87,21 @@ static void note_registry_record(struct store_changes *changes, const struct att
 	buffer_add_u8(&changes->records, '\n');
 }
 
+void changes_note_remains(struct store_changes *c, struct bytes text)
+{
+	const struct bytes prefix = BYTES_LIT(REMAINS_USER ":");
+
+	while ((text = bytes_from(text, bytes_search(text, prefix) + prefix.n)).n > 0) {
+		const struct bytes id = bytes_sub(text, 0, bytes_find(text, ':'));
+
+		if (bytes_find(id, '\n') < id.n)
+			continue;
+		buffer_add(&c->records, prefix);
+		buffer_add(&c->records, id);
+		buffer_add_u8(&c->records, '\n');
+	}
+}
+
 static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, struct arena *a,
                                       struct store_changes *changes)
 {
@@ -104,6 +119,7 @@ static enum kv_result apply_attribute(struct kv_txn *t, const struct entry *e, s
 		changes_note(changes, e->mailbox == 0 ? STORE_CHANGE_OF_SERVER : e->mailbox, change_of_attribute(of));
 		if (e->mailbox == 0 && record_kind_of(of->user) == RECORD_REGISTRY)
 			note_registry_record(changes, of);
+		changes_note_remains(changes, of->user);
 	}
 	if (r != KV_OK || !is_touched)
 		return r;

@@ -83,6 +83,7 @@ static enum kv_result apply_seen(struct kv_txn *t, const struct entry *e, struct
 	if (r == KV_OK)
 		r = index_set_seen(t, m.id, e->flags.reader, e->flags.seen.ranges, e->flags.seen.count,
 		                   e->flags.is_seen, e->modseq);
+	changes_note_remains(changes, e->flags.reader);
 	if (r != KV_OK || e->modseq == 0)
 		return r;
 	r = flag_list_apply(t, e, &m);

@@ -82,6 +82,8 @@ static enum kv_result apply_user(struct kv_txn *t, const struct entry *e, struct
 		changes_note(changes, e->user.mailboxes[i] == 0 ? STORE_CHANGE_OF_SERVER : e->user.mailboxes[i],
 		             STORE_CHANGE_ATTRIBUTES);
 	}
+	changes_note_remains(changes, e->user.from);
+	changes_note_remains(changes, e->user.to);
 	return r == KV_OK ? index_rename_reader(t, e->user.from, e->user.to) : r;
 }
 

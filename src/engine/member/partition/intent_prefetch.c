@@ -5,6 +5,7 @@
 #include "intent_subject.h"
 #include "trace.h"
 #include "turn_trace.h"
+#include "view_find.h"
 
 struct intent_probe {
 	struct prefetch *prefetch;
@@ -116,7 +117,7 @@ static void probe_attribute_changes(struct prefetch *p, const struct intent_attr
 
 		prefetch_usage(p, c->user, NULL);
 		if (a->name.n == 0 && a->mailbox == 0)
-			prefetch_server_attributes(p, c->user);
+			prefetch_changed_attribute(p, c->user, c->name);
 		if (c->words_unique_below.n > 0)
 			prefetch_tree(p, c->words_unique_below, PREFETCH_MAX_NAMES);
 	}

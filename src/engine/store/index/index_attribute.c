@@ -24,7 +24,7 @@ size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid
 	return n;
 }
 
-static size_t key_attribute(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, const struct attribute *of)
+size_t key_attribute(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, const struct attribute *of)
 {
 	size_t n = key_attributes(to, mailbox, of->uid, of->user);
 

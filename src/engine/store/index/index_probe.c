@@ -179,6 +179,15 @@ void index_probe_server_attributes(const struct index_probe *p, struct bytes use
 		(void)index_probe_prefix(p, T_ATTRIBUTE, bytes_make(key, n), ATTRIBUTE_PAGES);
 }
 
+void index_probe_server_attribute(const struct index_probe *p, struct bytes user, struct bytes name)
+{
+	uint8_t key[KV_KEY_MAX];
+	const size_t n = key_attribute(key, 0, &(struct attribute){ .user = user, .name = name });
+
+	if (n > 0)
+		(void)probe_one(p, T_ATTRIBUTE, bytes_make(key, n));
+}
+
 bool index_probe_messages(const struct index_probe *p, mailbox_id_t mailbox, struct uid_range uids, size_t max_bytes)
 {
 	return probe_uids(p, T_MESSAGE, mailbox, uids, max_bytes / PROBE_PAGE);

@@ -37,8 +37,9 @@ bool index_probe_subscriptions(const struct index_probe *p, struct bytes user);
 bool index_probe_mailboxes(const struct index_probe *p, mailbox_id_t first, mailbox_id_t last);
 /* The attributes of these mailboxes themselves. */
 void index_probe_mailbox_attributes(const struct index_probe *p, mailbox_id_t first, mailbox_id_t last);
-/* USER's attributes of the server. */
+/* USER's attributes of the server; and one of them. */
 void index_probe_server_attributes(const struct index_probe *p, struct bytes user);
+void index_probe_server_attribute(const struct index_probe *p, struct bytes user, struct bytes name);
 
 /* The records of the messages with these UIDs, up to MAX_BYTES of them. */
 bool index_probe_messages(const struct index_probe *p, mailbox_id_t mailbox, struct uid_range uids, size_t max_bytes);

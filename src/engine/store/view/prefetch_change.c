@@ -7,6 +7,7 @@
 #include "names.h"
 #include "store_entry.h"
 #include "store_follow.h"
+#include "view_find.h"
 
 #define MAX_KEPT 10000
 #define TAIL_BYTES (64u << 10)
@@ -194,7 +195,7 @@ static void probe_attributes(struct prefetch *p, const struct entry *e, const st
 		if (i == 0 || !bytes_equal(of->user, e->attributes[i - 1].of.user))
 			prefetch_usage(p, of->user, m);
 		if (e->mailbox == 0)
-			prefetch_server_attributes(p, of->user);
+			prefetch_changed_attribute(p, of->user, of->name);
 		else if (of->uid != 0)
 			prefetch_uids_add(&annotated, of->uid);
 	}

@@ -215,6 +215,17 @@ void view_found_end(struct view_found *it)
 	index_scan_close(&it->scan);
 }
 
+/* One user has a bucket of the journaled registry, which grows with the site. No limit makes a change read it. */
+void prefetch_changed_attribute(struct prefetch *p, struct bytes user, struct bytes name)
+{
+	const struct index_probe probe = prefetch_probe(p, p->view);
+
+	if (record_kind_of(user) == RECORD_REGISTRY)
+		index_probe_server_attribute(&probe, user, name);
+	else
+		index_probe_server_attributes(&probe, user);
+}
+
 const struct bytes *store_view_find_remains(struct store_view *v, struct bytes account, struct arena *a,
                                             size_t *count_r)
 {

@@ -61,6 +61,8 @@ void store_view_find_import_notes(struct store_view *v, struct bytes user, struc
                                   struct view_found *it_r);
 bool view_found_attribute(struct view_found *it, mailbox_id_t *mailbox_r, struct attribute *of_r);
 void view_found_end(struct view_found *it);
+/* What is needed to change one of USER's attributes of the server. */
+void prefetch_changed_attribute(struct prefetch *p, struct bytes user, struct bytes name);
 
 /* The users under which the remains of ACCOUNT (empty: of all) may have attributes or \Seen flags. */
 const struct bytes *store_view_find_remains(struct store_view *v, struct bytes account, struct arena *a,

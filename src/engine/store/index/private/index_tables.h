@@ -42,6 +42,7 @@ extern const char *const store_tables[T_COUNT];
 /* What the keys of all attributes of one user (empty: the shared ones) begin with. Returns the length; 0: that cannot
  * be a key. */
 size_t key_attributes(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, uint32_t uid, struct bytes user);
+size_t key_attribute(uint8_t to[KV_KEY_MAX], mailbox_id_t mailbox, const struct attribute *of);
 
 /* ---- records ---- */
 

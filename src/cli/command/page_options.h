@@ -19,4 +19,9 @@ static inline void page_print_next(const struct args *a, struct bytes next)
 		printer_text(a->out, "next: %.*s\n", BYTES_FMT(next));
 }
 
+static inline bool page_fail_unknown(struct fault *why)
+{
+	return fault_set(why, FAULT_CLIENT, "no page begins there; pass the value of `next` from the previous one");
+}
+
 #endif

@@ -293,8 +293,7 @@ static bool list_quotas(struct quota_command *c, struct fault *why)
 	if (bytes_starts(c->from, BYTES_LIT(FROM_MAILBOX)))
 		first_root = bytes_from(c->from, sizeof(FROM_MAILBOX) - 1);
 	else if (c->from.n > 0 && !bytes_starts(c->from, BYTES_LIT(AFTER_DOMAIN)))
-		return fault_set(why, FAULT_CLIENT,
-		                 "no page begins there; pass the value of `next` from the previous one");
+		return page_fail_unknown(why);
 	if ((domain != NULL && !domain_operand(domain, a->arena, &c->domain, why)) ||
 	    !quota_remote_open(&c->remote, a->config, why))
 		return false;

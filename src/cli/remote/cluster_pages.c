@@ -99,9 +99,13 @@ struct bytes cluster_domain_prefix(const struct config *config, struct bytes dom
 bool cluster_domain_has(const struct config *config, struct bytes domain, struct bytes mailbox)
 {
 	struct buffer own = { 0 };
-	const bool has = domain.n == 0 ||
-	                 (domain_of_mailbox(config, mailbox, &own) && bytes_equal(buffer_bytes(&own), domain));
+	bool has = domain.n == 0;
 
+	/* Without `virtdomains` a name has no domain. The list of users counts it for the default one too. */
+	if (!has && domain_of_mailbox(config, mailbox, &own))
+		has = bytes_equal(buffer_bytes(&own), domain);
+	else if (!has && !user_names_have_domains(config))
+		has = domain_is_same(bytes_of(config_string(config, "defaultdomain")), domain);
 	buffer_fini(&own);
 	return has;
 }

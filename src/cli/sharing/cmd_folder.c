@@ -116,6 +116,8 @@ static bool run_folder_rename(const struct args *a, struct fault *why)
 	return folder_aliases_follow(f, &aliases, from, to, why);
 }
 
+#define FOLDER_CURSOR "folder:" /* followed by the first internal name of the page */
+
 struct shared_filter {
 	const struct config *config;
 	struct bytes domain; /* empty: any */
@@ -134,12 +136,15 @@ static bool find_shared_folders(struct folder_admin *f, struct cluster_page *pag
 {
 	const struct args *a = f->args;
 	struct shared_filter filter = { .config = a->config };
+	const struct bytes from = bytes_of(args_text(a, "--from"));
 
+	if (from.n > 0 && !bytes_starts(from, BYTES_LIT(FOLDER_CURSOR)))
+		return page_fail_unknown(why);
 	if (args_has(a, "--domain") && !domain_operand(args_text(a, "--domain"), a->arena, &filter.domain, why))
 		return false;
 	*page = (struct cluster_page){ .choice = MAILBOXES_SHARED,
 		                       .prefix = cluster_domain_prefix(a->config, filter.domain, a->arena),
-		                       .from = bytes_of(args_text(a, "--from")),
+		                       .from = bytes_from(from, sizeof(FOLDER_CURSOR) - 1),
 		                       .limit = args_number(a, "--limit", 0) };
 	return folder_find(f, page, is_shared, &filter, list_r, why);
 }
@@ -169,6 +174,8 @@ static bool run_folder_list(const struct args *a, struct fault *why)
 	printer_list(a->out, "folders", columns);
 	for (size_t i = 0; i < list.count; i++)
 		PRINTER_ROW(a->out, cell_text(list.at[i].server), cell_str(folder_display(f, list.at[i].name)));
+	if (page.from.n > 0)
+		page.from = bytes_of(arena_printf(a->arena, FOLDER_CURSOR "%.*s", BYTES_FMT(page.from)));
 	page_print_next(a, page.from);
 	return true;
 }

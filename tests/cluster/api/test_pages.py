@@ -1,8 +1,11 @@
 """Pages that are cut at their source add up to the complete list, and the indexes behind them follow changes."""
+import json
+
 import pytest
 
 import api_site
-from roost import status, wait_for
+from roost import Murder, status, wait_for, wait_for_level
+from tools import roost, write_admin_config
 
 
 @pytest.fixture(scope="module")
@@ -32,12 +35,33 @@ def test_pages_have_each_item_once(site, path, query, count):
         assert sorted(names(site.admin, path, limit=limit, **query)) == sorted(complete)
 
 
-@pytest.mark.parametrize("path, cursor", [("/folders", "*"), ("/quotas", "*mailbox:"), ("/quotas", "*domain:"), ("/users", ""), ("/groups", "")])
+@pytest.mark.parametrize("path, cursor", [("/folders", "*folder:"), ("/quotas", "*mailbox:"), ("/quotas", "*domain:"), ("/users", ""), ("/groups", "")])
 def test_no_cursor_leads_out_of_an_administrators_domain(site, path, cursor):
     assert sorted(names(site.one, path, limit=1)) == names(site.admin, path, domain="one.example")
     for name in "a", "one.example!user.u4", "one.example!f4", "two.example!", "user":
         page = site.one.get(path, limit=1, after=cursor + name)
         assert all("one.example" in text for text in (page["next"], *(item["name"] for item in page["items"])) if text)
+
+
+@pytest.mark.parametrize("path", ["/folders", "/quotas"])
+def test_an_invented_cursor_is_refused(site, path):
+    assert "no page begins there" in site.admin.refused(422, "GET", path + "?after=*garbage")
+
+
+def test_the_default_domain_has_all_names_without_virtdomains():
+    def listed(domain):
+        return [json.loads(roost(kind, action, "--domain", domain, "--json", "-C", config))[kind + "s"]
+                for kind, action in (("user", "search"), ("folder", "list"), ("quota", "list"))]
+    m = Murder(limits={"defaultdomain": "example.org"}).start()
+    write_admin_config(config := m.dir + "/admin.conf", m.mupdate_port)
+    with open(config, "a") as f:
+        f.write("defaultdomain: example.org\n")
+    wait_for_level(m)
+    m.add_frontend({"defaultdomain": "example.org"})
+    roost("user", "create", "ann", "--quota", "1M", "-C", config)
+    roost("folder", "create", "Sales", "-C", config)
+    assert all(listed("example.org")) and not any(listed("other.example"))
+    m.stop()
 
 
 def test_the_cursor_of_an_earlier_release(site):

@@ -1,5 +1,6 @@
 /* call_tables.c - the handlers of all calls (call.h) that a backend serves. */
 #include "dav_handlers.h"
+#include "deleted_users_call.h"
 #include "domain_data_call.h"
 #include "jmap_handlers.h"
 #include "readmit_call.h"
@@ -20,6 +21,7 @@ const struct call_handler *const backend_call_tables[] = {
 	domain_data_calls,
 	user_data_calls,
 	user_usage_calls,
+	deleted_users_calls,
 	readmit_calls,
 	NULL,
 };

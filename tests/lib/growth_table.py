@@ -42,7 +42,7 @@ LISTS = """
     roost <alias|quota|folder> list --domain one.example
     roost user <blocked|missing|jobs|search flintstone|search --rooms|search --domain one.example|list --search flintstone>
     roost mailbox <find one.example!user.ann|list backendb>
-    roost undelete --users --list
+    roost undelete --users --list --limit $page
     roost wait <ready|in-sync|spare> -C $member
     roost salvage list -C $member
     imap LIST "" <*|%>
@@ -225,7 +225,7 @@ SECTIONS = [
     *map(rows, (SHARING, DOMAINS, ACCESS, REFUSED, SERVERS, HAND_OVERS)),
     # docs/reference/limits.md lists the rest.
     rows("<GET /trace?user=|roost trace --user >$ann", "it reads the trace record, which grows up to `trace_size`"),
-    rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|mupdate export -C $mupdate>", "it prints the complete site"),
+    rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|undelete --users --list|mupdate export -C $mupdate>", "it prints the complete site"),
     rows("GET /users?limit=$page&q=user", "`total` counts all matches"),
     rows("GET /users?limit=$page&sort=<used|last_login>", "no index has these figures, because deliveries and logins would have to update it"),
     rows("GET /<mailboxes|folders|quotas>?q=nobody", "no index has the parts of mailboxes' names"),

@@ -5,11 +5,13 @@
 #include "change.h"
 #include "cluster.h"
 #include "cluster_common.h"
+#include "cluster_pages.h"
 #include "deleted_mail.h"
 #include "domain.h"
 #include "names.h"
 #include "new_users.h"
 #include "route_values.h"
+#include "undelete_overview.h"
 #include "user_checks.h"
 #include "utc.h"
 
@@ -54,9 +56,10 @@ static bool may_see_deleted_user(struct api_call *call, const json_t *user, cons
 	       strcmp(json_get_text(user, "deleted"), created) >= 0;
 }
 
-static json_t *read_deleted_users(struct api_call *call)
+/* OPTIONS are given. */
+static json_t *read_deleted_users(struct api_call *call, json_t *options)
 {
-	json_t *all = take_member(api_run(call, "undelete --list --users", NULL), "users");
+	json_t *all = take_member(api_run_with(call, "undelete --list --users", options, NULL, NULL), "users");
 	json_t *visible = all != NULL ? json_array() : NULL;
 	json_t *recent = deletions_since_recreation(call);
 
@@ -73,15 +76,47 @@ static json_t *read_deleted_users(struct api_call *call)
 	return visible;
 }
 
-static json_t *list_deleted_users(struct api_call *call)
+static json_t *option_for_callers_domain(const struct api_call *call)
 {
-	return newest_first_page(call, read_deleted_users(call), "deleted", "user", "user");
+	struct arena a = { 0 };
+	const struct bytes prefix = cluster_domain_prefix(call->config, bytes_of(call->caller.domain), &a);
+	json_t *options = json_pack("[o]", json_sprintf("--prefix=%s", arena_str(&a, prefix)));
+
+	arena_fini(&a);
+	return options;
 }
 
-/* The internal name of the deleted USER's INBOX; NULL after api_fail(). */
-static const char *find_deleted_inbox(struct api_call *call, const char *user)
+static json_t *option_with_inbox(struct api_call *call, const char *option, const char *user, const char *suffix)
 {
-	json_t *users = read_deleted_users(call);
+	const struct names names = names_of(call->config, BYTES_NONE, true);
+	struct buffer name = { 0 }, inbox = { 0 };
+	json_t *options;
+
+	domain_spell_user(call->config, bytes_of(user), &name);
+	names_inbox(&names, buffer_bytes(&name), &inbox);
+	options = json_pack("[o]", json_sprintf("%s=%.*s%s", option, BYTES_FMT(buffer_bytes(&inbox)), suffix));
+	buffer_fini(&name);
+	buffer_fini(&inbox);
+	return options;
+}
+
+/* The command can cut the page only if all its rows are shown. */
+static json_t *list_deleted_users(struct api_call *call)
+{
+	const char *after = api_text(call, "after");
+	json_t *options = option_for_callers_domain(call);
+
+	if (call->caller.domain == NULL && bytes_of(api_text(call, "q")).n == 0 &&
+	    (after == NULL || deleted_user_id_parse(after, &(uint64_t){ 0 }))) {
+		(void)json_array_append_new(options, json_sprintf("--limit=%zu", api_page_limit(call) + 1));
+		route_add_option(options, "--after", after);
+	}
+	return newest_first_page(call, read_deleted_users(call, options), "deleted", "user", "user");
+}
+
+static const char *search_deleted_inbox(struct api_call *call, const char *user, json_t *options)
+{
+	json_t *users = read_deleted_users(call, options);
 	const char *inbox = NULL;
 
 	for (size_t i = 0; i < json_array_size(users); i++) {
@@ -91,6 +126,16 @@ static const char *find_deleted_inbox(struct api_call *call, const char *user)
 			inbox = registry_copy(call->registry, bytes_of(json_get_text(one, "mailbox")));
 	}
 	json_decref(users);
+	return inbox;
+}
+
+/* The internal name of the deleted USER's INBOX; NULL after api_fail(). It may have another spelling of the name. */
+static const char *find_deleted_inbox(struct api_call *call, const char *user)
+{
+	const char *inbox = search_deleted_inbox(call, user, option_with_inbox(call, "--prefix", user, "."));
+
+	if (inbox == NULL && call->error_status == 0)
+		inbox = search_deleted_inbox(call, user, option_for_callers_domain(call));
 	return inbox != NULL || call->error_status != 0 ? inbox
 	                                                : api_fail(call, 404, "no deleted user %s is kept", user);
 }
@@ -155,20 +200,6 @@ static const char *free_user_name(struct api_call *call, const char *text)
 	return user_check_not_in_file(call, user) ? user : NULL;
 }
 
-static json_t *option_for_new_name(struct api_call *call, const char *user)
-{
-	const struct names names = names_of(call->config, BYTES_NONE, true);
-	struct buffer name = { 0 }, inbox = { 0 };
-	json_t *options;
-
-	domain_spell_user(call->config, bytes_of(user), &name);
-	names_inbox(&names, buffer_bytes(&name), &inbox);
-	options = json_pack("[o]", json_sprintf("--as=%.*s", BYTES_FMT(buffer_bytes(&inbox))));
-	buffer_fini(&name);
-	buffer_fini(&inbox);
-	return options;
-}
-
 static json_t *restore_user(struct api_call *call)
 {
 	const char *user = api_text(call, "user"), *as = api_text(call, "as"), *inbox = find_deleted_inbox(call, user);
@@ -178,8 +209,8 @@ static json_t *restore_user(struct api_call *call)
 	if (inbox == NULL)
 		return NULL;
 	rows = take_member(api_run_with(call, "undelete --internal --folders",
-	                                as != NULL ? option_for_new_name(call, as) : NULL, json_pack("[s]", inbox),
-	                                NULL),
+	                                as != NULL ? option_with_inbox(call, "--as", as, "") : NULL,
+	                                json_pack("[s]", inbox), NULL),
 	                   "mailboxes");
 	if (rows == NULL)
 		return refusal_as(call, 409, NULL);

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'deleted_users_call.c',
   'domain_data_call.c',
   'readmit_call.c',
   'user_data_call.c',

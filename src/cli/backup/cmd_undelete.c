@@ -20,6 +20,7 @@ static bool run_for_tree(const struct args *a, const struct intent_undelete *in,
 		                            .since = in->since,
 		                            .uids = in->uids,
 		                            .uid_count = in->uid_count,
+		                            .prefix = bytes_of(args_text(a, "--prefix")),
 		                            .search = args_text(a, "--search"),
 		                            .after = args_text(a, "--after"),
 		                            .limit = args_number(a, "--limit", SIZE_MAX) };
@@ -88,6 +89,19 @@ static bool read_undelete_intent(const struct args *a, struct arena *arena, stru
 	       fault_set(why, FAULT_CLIENT, "--uid takes a set of UIDs, such as 3,7:9");
 }
 
+static bool check_undelete_page(const struct args *a, struct fault *why)
+{
+	const char *after = args_text(a, "--after");
+
+	if (args_has(a, "--users"))
+		return after == NULL || deleted_user_id_parse(after, &(uint64_t){ 0 }) ||
+		       fault_set(why, FAULT_CLIENT, "--after takes the id of a listed user");
+	if (!args_has(a, "--all") && (after != NULL || args_has(a, "--limit")))
+		return fault_set(why, FAULT_CLIENT, "%s needs --all or --users", after != NULL ? "--after" : "--limit");
+	return after == NULL || expunged_id_parse(bytes_of(after), &(struct expunged_id){ 0 }) ||
+	       fault_set(why, FAULT_CLIENT, "--after takes the id of a listed message");
+}
+
 static bool check_undelete(const struct args *a, struct fault *why)
 {
 	struct arena arena = { 0 };
@@ -97,8 +111,8 @@ static bool check_undelete(const struct args *a, struct fault *why)
 	arena_fini(&arena);
 	if ((a->count == 1) == args_has(a, "--users"))
 		return fault_set(why, FAULT_CLIENT, a->count == 0 ? "MAILBOX is missing" : "--users takes no MAILBOX");
-	if (args_has(a, "--after") && !expunged_id_parse(bytes_of(args_text(a, "--after")), &(struct expunged_id){ 0 }))
-		return fault_set(why, FAULT_CLIENT, "--after takes the id of a listed message");
+	if (!check_undelete_page(a, why))
+		return false;
 	if ((args_has(a, "--item") || args_has(a, "--items")) &&
 	    (wants_messages(a) || args_has(a, "--folders") || args_has(a, "--as")))
 		return fault_set(why, FAULT_CLIENT,
@@ -124,7 +138,7 @@ const struct cli_command roost_undelete = {
 	         "USER --list --all [--since TIME] [--folders | --messages | --items] [--search TEXT] [--limit N] "
 	         "[--after ID] [--json] [-C FILE | --murder DIR]\n"
 	         "USER --item ID [--json] [-C FILE | --murder DIR]\n"
-	         "--list --users [--since TIME] [--json] [-C FILE | --murder DIR]",
+	         "--list --users [--since TIME] [--prefix TEXT] [--limit N] [--after ID] [--json] [-C FILE | --murder DIR]",
 	.description = "Expunged messages and deleted folders are kept for `expunge_delay`. MAILBOX is an internal "
 	               "name such as `user.fred.Work`, a user such as `ann@example.com`, or an administrator's name such "
 	               "as `user/ann/Work@example.com`. If a word can be several of these, the first that exists is used.\n\n"
@@ -146,11 +160,13 @@ const struct cli_command roost_undelete = {
 		{ .name = "--search", .value = "TEXT", .needs = "--all", .excludes = "--folders",
 		  .help = "List only the messages that have TEXT in their sender, subject or folder, and the events and "
 		          "contacts that have it in their title or collection." },
-		{ .name = "--limit", .value = "N", .min = 1, .max = UINT32_MAX, .needs = "--all",
-		  .help = "List at most N messages, and N events and contacts." },
-		{ .name = "--after", .value = "ID", .needs = "--all",
-		  .help = "Continue the list after the message that has this `id` in the JSON output." },
+		{ .name = "--limit", .value = "N", .min = 1, .max = UINT32_MAX,
+		  .help = "List at most N users, N messages, and N events and contacts." },
+		{ .name = "--after", .value = "ID",
+		  .help = "Continue the list after the message or user that has this `id` in the JSON output." },
 		{ .name = "--users", .needs = "--list", .excludes = "--all", .help = "List the deleted users." },
+		{ .name = "--prefix", .value = "TEXT", .flags = OPTION_ONCE, .needs = "--users",
+		  .help = "List only the users whose INBOX's internal name begins with TEXT, such as `example.com!`." },
 		{ .name = "--internal", .help = "Read MAILBOX and NAME only as internal names." },
 		{ .name = "--since", .value = "TIME", .parse = time_option_parse, .expects = TIME_OPTION_EXPECTS,
 		  .help = "Skip what was removed before TIME, which is " TIME_OPTION_FORMS "." },

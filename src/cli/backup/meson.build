@@ -4,6 +4,7 @@ layer_sources += files(
   'cmd_restore.c',
   'cmd_undelete.c',
   'deleted_list.c',
+  'deleted_window.c',
   'directory_backup.c',
   'directory_report.c',
   'expunged_list.c',

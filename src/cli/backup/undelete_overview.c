@@ -2,20 +2,25 @@
 #include "undelete_overview.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "arena_grow.h"
+#include "deleted_window.h"
 #include "expunged_list.h"
 #include "kept_mail.h"
 #include "location.h"
 #include "mime.h"
+#include "time_option.h"
 #include "undelete_items.h"
 #include "undelete_mailboxes.h"
 #include "undelete_messages.h"
 #include "undelete_owner.h"
+#include "utc.h"
 
 #define LIST_MS 60000
+#define END_OF_DELETIONS (INT64_C(1) << 32) /* a name has 32 bits for the time */
 
 const char *overview_folder_name(struct bytes root, struct bytes internal, struct arena *a)
 {
@@ -205,20 +210,40 @@ bool overview_print_messages(const struct overview_request *r, struct fault *why
 /* ---- users ---- */
 
 struct deleted_user {
-	struct bytes inbox;
+	struct bytes inbox, name;
+	const char *id;
 	const struct kept_row *row; /* of the INBOX */
 	int64_t time;
 	uint64_t folders, messages;
 };
 
+struct user_overview {
+	const struct overview_request *request;
+	struct masters masters;
+	struct kept_rows rows;
+	struct deleted_user *users;
+	size_t count;
+};
+
+bool deleted_user_id_parse(const char *text, uint64_t *time_r)
+{
+	const size_t length = strcspn(text, "_");
+	char time[UTC_TEXT];
+
+	(void)snprintf(time, sizeof(time), "%.*s", (int)length, text);
+	return text[length] == '_' && length == strlen("2026-01-31T14:30:00Z") && text[length - 1] == 'Z' &&
+	       time_option_parse(time, time_r);
+}
+
 /* Cyrus's members have no addresses, and a server of an earlier release does not know XKEPT. */
-static bool read_kept_rows(struct masters *m, const char *server, struct kept_rows *rows, struct fault *why)
+static bool read_kept_rows(struct masters *m, const char *server, struct bytes prefix, struct kept_rows *rows,
+                           struct fault *why)
 {
 	for (size_t i = 0; i < m->cluster.member_count; i++) {
 		if (strcmp(m->cluster.members[i].server, server) == 0 && services_empty(&m->cluster.members[i].at))
 			return true;
 	}
-	return kept_mail_list(m, bytes_of(server), rows, why) || imap_client_is_too_old(why);
+	return kept_mail_list(m, bytes_of(server), prefix, rows, why) || imap_client_is_too_old(why);
 }
 
 /* BY_INBOX gets the last deleted user of each name. */
@@ -260,7 +285,77 @@ static int compare_newest_user_first(const void *a, const void *b)
 	return x->time != y->time ? (x->time < y->time ? 1 : -1) : bytes_compare(x->inbox, y->inbox);
 }
 
-static void print_deleted_users(const struct overview_request *r, const struct map *by_inbox, struct arena *a)
+/* The order of the API's pages. */
+static int compare_user_ids_descending(const void *a, const void *b)
+{
+	const struct deleted_user *x = a, *y = b;
+
+	return strcmp(y->id, x->id);
+}
+
+/* Find the requested users in the rows, which are complete from the time SINCE on. */
+static void select_deleted_users(struct user_overview *o, int64_t since)
+{
+	const struct overview_request *r = o->request;
+	const struct names names = names_of(r->config, BYTES_NONE, true);
+	struct arena *a = &o->masters.arena;
+	struct buffer name = { 0 };
+	struct map by_inbox = { 0 };
+	char time[UTC_TEXT];
+
+	find_deleted_users(&o->rows, &by_inbox, a);
+	count_deleted_folders(&o->rows, &by_inbox);
+	o->users = arena_array(a, by_inbox.n + 1, sizeof(*o->users));
+	o->count = 0;
+	MAP_EACH (entry, &by_inbox) {
+		struct deleted_user *u = entry.value;
+
+		buffer_clear(&name);
+		(void)names_owner(&names, u->inbox, &name);
+		utc_text(u->time, UTC_READABLE, time);
+		u->name = arena_copy(a, buffer_bytes(&name));
+		u->id = arena_printf(a, "%s_%.*s", time, BYTES_FMT(u->name));
+		if (u->time >= since && u->time >= r->since && (r->after == NULL || strcmp(u->id, r->after) < 0))
+			o->users[o->count++] = *u;
+	}
+	qsort(o->users, o->count, sizeof(*o->users),
+	      r->after != NULL || r->limit != SIZE_MAX ? compare_user_ids_descending : compare_newest_user_first);
+	map_fini(&by_inbox);
+	buffer_fini(&name);
+}
+
+/* False: the complete list has to be read instead. */
+static bool read_page_of_users(struct user_overview *o)
+{
+	const struct overview_request *r = o->request;
+	struct deleted_window w = { .masters = &o->masters, .since = END_OF_DELETIONS };
+	bool ok = r->limit != SIZE_MAX && r->prefix.n == 0;
+	uint64_t time;
+
+	if (r->after != NULL && deleted_user_id_parse(r->after, &time))
+		w.since = (int64_t)time + 1;
+	while (ok && o->count < r->limit && w.since > r->since) {
+		ok = deleted_window_extend(&w, r->limit, &o->rows);
+		select_deleted_users(o, w.since);
+	}
+	map_fini(&w.inboxes);
+	return ok;
+}
+
+static bool read_all_deleted_users(struct user_overview *o, struct fault *why)
+{
+	struct masters *m = &o->masters;
+
+	o->rows.count = 0;
+	for (size_t i = 0; i < m->cluster.server_count; i++) {
+		if (!read_kept_rows(m, m->cluster.servers[i].name, o->request->prefix, &o->rows, why))
+			return false;
+	}
+	select_deleted_users(o, 0);
+	return true;
+}
+
+static void print_deleted_users(const struct user_overview *o)
 {
 	static const struct table_column columns[] = {
 		{ .key = "user", .heading = "USER", .width = -32 },
@@ -270,42 +365,29 @@ static void print_deleted_users(const struct overview_request *r, const struct m
 		{ .key = "messages", .heading = "MESSAGES", .width = 8 },
 		{ .key = "mailbox" },
 		{ .key = "account" },
+		{ .key = "id" },
 		{ 0 },
 	};
-	const struct names names = names_of(r->config, BYTES_NONE, true);
-	struct deleted_user *users = arena_array(a, by_inbox->n + 1, sizeof(*users));
-	struct buffer name = { 0 };
-	size_t count = 0;
+	const struct overview_request *r = o->request;
 
-	MAP_EACH (entry, by_inbox)
-		users[count++] = *(struct deleted_user *)entry.value;
-	qsort(users, count, sizeof(*users), compare_newest_user_first);
 	printer_list(r->out, "users", columns);
-	for (const struct deleted_user *u = users; u < users + count && u->time >= r->since; u++) {
-		buffer_clear(&name);
-		(void)names_owner(&names, u->inbox, &name);
-		PRINTER_ROW(r->out, cell_text(buffer_bytes(&name)), cell_time(u->time), cell_text(u->row->server),
+	for (size_t i = 0; i < o->count && i < r->limit; i++) {
+		const struct deleted_user *u = &o->users[i];
+
+		PRINTER_ROW(r->out, cell_text(u->name), cell_time(u->time), cell_text(u->row->server),
 		            cell_number(u->folders), cell_number(u->messages), cell_text(u->inbox),
-		            cell_text(u->row->account));
+		            cell_text(u->row->account), cell_str(u->id));
 	}
-	buffer_fini(&name);
 }
 
 bool overview_print_users(const struct overview_request *r, struct fault *why)
 {
-	struct kept_rows rows = { 0 };
-	struct map by_inbox = { 0 };
-	struct masters m;
-	bool ok = masters_open(&m, r->config, why);
+	struct user_overview o = { .request = r };
+	const bool ok = masters_open(&o.masters, r->config, why) &&
+	                (read_page_of_users(&o) || read_all_deleted_users(&o, why));
 
-	for (size_t i = 0; ok && i < m.cluster.server_count; i++)
-		ok = read_kept_rows(&m, m.cluster.servers[i].name, &rows, why);
-	if (ok) {
-		find_deleted_users(&rows, &by_inbox, &m.arena);
-		count_deleted_folders(&rows, &by_inbox);
-		print_deleted_users(r, &by_inbox, &m.arena);
-	}
-	map_fini(&by_inbox);
-	masters_close(&m);
+	if (ok)
+		print_deleted_users(&o);
+	masters_close(&o.masters);
 	return ok;
 }

@@ -14,8 +14,9 @@ struct overview_request {
 	struct printer *out;
 	struct bytes root; /* the internal name of an INBOX, or of a top-level shared folder */
 	int64_t since;
+	struct bytes prefix; /* of the INBOXes of deleted users */
 
-	/* For messages, events and contacts. */
+	/* For messages, events and contacts. AFTER and LIMIT also apply to users. */
 	const char *search; /* text in the sender, subject or folder; NULL: all messages */
 	const char *after;  /* the id of the last message of the previous page, or NULL */
 	size_t limit;
@@ -28,6 +29,8 @@ bool overview_print_folders(const struct overview_request *r, struct fault *why)
 bool overview_print_messages(const struct overview_request *r, struct fault *why);
 /* Of several deleted users with one name, only the last is listed. ROOT is not used. */
 bool overview_print_users(const struct overview_request *r, struct fault *why);
+/* Read the time from the id of a deleted user, which is "DELETED_USER". */
+bool deleted_user_id_parse(const char *text, uint64_t *time_r);
 
 /* The parts of a message's id, which is "EXPUNGED:UID:SUFFIX". */
 struct expunged_id {

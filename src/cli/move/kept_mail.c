@@ -57,9 +57,11 @@ static bool list_kept_rows(struct masters *m, struct bytes server, struct bytes 
 	return append_kept_rows(m, server, prefix, rows_r, why);
 }
 
-bool kept_mail_list(struct masters *m, struct bytes server, struct kept_rows *rows, struct fault *why)
+bool kept_mail_list(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows,
+                    struct fault *why)
 {
-	return append_kept_rows(m, server, BYTES_LIT("DELETED."), rows, why);
+	return append_kept_rows(m, server, bytes_of(arena_printf(&m->arena, "DELETED.%.*s", BYTES_FMT(prefix))), rows,
+	                        why);
 }
 
 static bool is_at(const struct kept_row *row, struct location where)

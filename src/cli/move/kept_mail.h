@@ -18,8 +18,10 @@ struct kept_rows {
 	size_t count, cap;
 };
 
-/* Append all deleted mailboxes of SERVER to ROWS, which begin as { 0 } and belong to M. */
-bool kept_mail_list(struct masters *m, struct bytes server, struct kept_rows *rows, struct fault *why);
+/* Append the deleted mailboxes of SERVER whose names began with PREFIX to ROWS, which begin as { 0 } and belong to M.
+ */
+bool kept_mail_list(struct masters *m, struct bytes server, struct bytes prefix, struct kept_rows *rows,
+                    struct fault *why);
 
 /* Move the deleted mailbox NAME from SERVER to the location TO, unless it is there. If one of the two servers is of an
  * earlier release, the mailbox stays and *HAS_MOVED_R is false. */

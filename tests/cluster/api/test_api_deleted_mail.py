@@ -1,13 +1,14 @@
 """Finding and restoring deleted mail and users through the API, and tracing a message."""
 import json
 import re
+import time
 
 from api import Api, basic
 from api_cluster import ApiCluster, expunge
 from imap_commands import must
 from local import Lmtp
 from restoring import count_of, fill
-from roost import PASSWORD, wait_for
+from roost import PASSWORD, metric, wait_for
 from tools import roost
 
 
@@ -171,3 +172,38 @@ def test_trace(m):
     assert m.api.get("/trace", id="unknown")["events"] == []
     for query in {}, {"id": "x", "user": "tina"}, {"id": "<>"}, {"user": ""}:
         m.api.refused(422, "GET", "/trace", **query)
+
+
+def test_pages_of_deleted_users_read_only_their_own_rows(m):
+    def come_and_go(*numbers, folders=0):
+        for n in numbers:
+            c = m.add_user(f"gone{n}", "backend" + "ab"[n % 2])
+            for i in range(folders):
+                must(c, f"CREATE f{i}")
+        for n in numbers:
+            delete_user(m, f"gone{n}")
+        second = int(time.time())
+        wait_for(lambda: time.time() >= second + 1, "later deletions get another time")
+
+    def cost(action):
+        def reads():
+            return sum(metric(member, "roost_records_read_total") for member in m.members.values())
+
+        def once():
+            before = reads()
+            action()
+            return reads() - before
+        return min(once() for _ in range(5))
+
+    come_and_go(0, folders=200)
+    for numbers in (1, 2, 3), (4, 5), (6,), (2, 7):
+        come_and_go(*numbers)
+    complete = m.api.items("/deleted-users", q="gone")
+    assert len(complete) == 8
+    for limit in 1, 3, 100:
+        assert [item for item in m.api.items("/deleted-users", limit=limit) if "gone" in item["user"]] == complete
+    m.add_user("gone7")
+    of_all = cost(lambda: m.api.get("/deleted-users", q="gone"))
+    assert cost(lambda: m.api.get("/deleted-users", limit=1)) < of_all / 2
+    assert cost(lambda: m.api.refused(409, "POST", "/deleted-users/gone7/restore", {})) < of_all / 2
+    assert "id of a listed user" in m.tool("undelete", "--list", "--users", "--after", "garbage", status=2)

@@ -333,6 +333,25 @@ void index_find_deleted(struct kv_txn *t, int64_t before, size_t max, struct men
 	index_scan_close(&s);
 }
 
+bool index_previous_deleted(struct kv_txn *t, int64_t *time, mailbox_id_t *id)
+{
+	uint8_t key[KV_KEY_MAX], place[KEY_MAX];
+	const size_t n = key_u64(place, (uint64_t)*time);
+	const struct bytes from = mention_key(key, MENTION_DELETED, BYTES_NONE,
+	                                      bytes_make(place, n + key_u64(place + n, *id)));
+	struct bytes found, value;
+
+	*time = 0;
+	if (!index_grants_are_complete(t))
+		return false;
+	if (kv_before(t, T_META, from, &found, &value) == KV_OK &&
+	    bytes_starts(found, bytes_sub(from, 0, MENTION_NAME_END))) {
+		*time = (int64_t)key_read_u64(found, MENTION_NAME_END);
+		*id = key_read_u64(found, MENTION_NAME_END + n);
+	}
+	return true;
+}
+
 mailbox_id_t index_place_mailbox(struct bytes place)
 {
 	return key_read_u64(place, 0);

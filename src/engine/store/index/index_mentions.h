@@ -44,6 +44,8 @@ void index_find_rights(struct kv_txn *t, struct bytes user, struct mention_place
 void index_find_subscribers(struct kv_txn *t, struct bytes user, struct bytes root, struct mention_places *places);
 /* Add the places of at least the first MAX mailboxes that were deleted before BEFORE, and of the next one. */
 void index_find_deleted(struct kv_txn *t, int64_t before, size_t max, struct mention_places *places);
+/* See store_view_previous_deleted(). */
+bool index_previous_deleted(struct kv_txn *t, int64_t *time, mailbox_id_t *id);
 
 /* The mailbox with which PLACE begins. */
 mailbox_id_t index_place_mailbox(struct bytes place);

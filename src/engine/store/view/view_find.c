@@ -138,6 +138,11 @@ size_t store_view_find_deleted(struct store_view *v, int64_t before, mailbox_id_
 	return count;
 }
 
+bool store_view_previous_deleted(struct store_view *v, int64_t *time, mailbox_id_t *id)
+{
+	return index_previous_deleted(v->txn, time, id);
+}
+
 void prefetch_deleted(struct prefetch *p)
 {
 	const struct index_probe probe = prefetch_probe(p, p->view);

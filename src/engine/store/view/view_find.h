@@ -36,6 +36,9 @@ struct found_mailboxes store_view_find_homes(struct store_view *v, struct bytes 
  * time of the oldest of all deleted mailboxes, or INT64_MAX. */
 size_t store_view_find_deleted(struct store_view *v, int64_t before, mailbox_id_t *ids_r, size_t max,
                                int64_t *oldest_r);
+/* Step to the deleted mailbox that precedes *TIME and *ID in that order. *TIME becomes 0 if there is none. False: the
+ * index of deletions is not built yet. */
+bool store_view_previous_deleted(struct store_view *v, int64_t *time, mailbox_id_t *id);
 /* Copies that moves have left (names_is_stale()) count as deleted before this time. */
 #define STALE_BEFORE 86400
 /* The first deleted mailboxes, by time and by name. */

@@ -7,6 +7,7 @@
 #include "base64_run.h"
 #include "index.h"
 #include "pack_reclaim.h"
+#include "store_erase.h"
 #include "store_message.h"
 #include "store_pack.h"
 #include "store_repair.h"
@@ -649,6 +650,28 @@ static void base64_of_any_shape_comes_back(void **state)
 	assert_true(runs > 2000);
 }
 
+static void a_catalog_that_was_rewritten_releases_its_old_pages(void **state)
+{
+	struct store *s = open_with_boxes("released", STORE_LEVEL_PACKS);
+	char *path = must_printf("%s/catalog/data.mdb", s->packs->dir);
+	uint64_t used, room;
+	struct pack_job j;
+	struct stat file;
+
+	for (uint64_t owner = 1; owner <= 2; owner++) {
+		assert_true(pack_job_begin(&j, s->packs, &(struct pack_job_options){ 0 }, NULL));
+		for (lsn_t body = 1; body <= 20000; body++)
+			catalog_put_home(j.t, body, &(struct catalog_home){ .owner = owner });
+		assert_true(pack_job_commit(&j, &j.why));
+	}
+	assert_true(store_erase_index(s, true, NULL));
+	kv_measure(s->packs->catalog, &used, &room);
+	assert_int_equal(stat(path, &file), 0);
+	assert_true((uint64_t)file.st_blocks * 512 < used + used / 4);
+	free(path);
+	store_close(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -671,6 +694,7 @@ int main(void)
 		cmocka_unit_test(a_job_waits_for_a_replica_that_advances),
 		cmocka_unit_test(summaries_with_a_damaged_description_are_erased),
 		cmocka_unit_test(a_thorough_sweep_returns_messages_to_their_mailboxes),
+		cmocka_unit_test(a_catalog_that_was_rewritten_releases_its_old_pages),
 		cmocka_unit_test(random_life_keeps_every_message),
 	};
 

@@ -102,7 +102,7 @@ static bool erase_in(struct kv *kv, const char *dir, const char *name, bool rele
 
 	kv_measure(kv, &used, &room);
 	releases = releases && stat(path, &file) == 0 &&
-	           ((uint64_t)file.st_size >= used + MIN_RELEASED_BYTES || (uint64_t)file.st_size / 4 >= used);
+	           ((uint64_t)file.st_size >= used + MIN_RELEASED_BYTES || (uint64_t)file.st_size >= used + used / 4);
 	free(path);
 	return kv_erase(kv, releases, is_stopping, why);
 }

@@ -175,11 +175,12 @@ void core_publish_role(struct writer *w)
 	writer_report(w, member_note_serving, &serves, sizeof(serves));
 }
 
-/* Whether commits and beacons cause such events. Messages are judged where they arrive. */
+/* Whether commits, beacons and periodic checks cause such events. Messages are judged where they arrive. */
 static bool is_routine_event(enum replica_event_type type)
 {
 	return type == EVENT_TICK || type == EVENT_ARRIVING || type == EVENT_MESSAGE || type == EVENT_FOLLOWED ||
-	       type == EVENT_LOCAL_APPENDED || type == EVENT_LOCAL_DURABLE || type == EVENT_APPLIED;
+	       type == EVENT_LOCAL_APPENDED || type == EVENT_LOCAL_DURABLE || type == EVENT_APPLIED ||
+	       type == EVENT_PACKS_COMPLETE;
 }
 
 static void step(struct writer *w, const struct replica_event *ev)

@@ -54,7 +54,8 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
 	const char *const one[] = { host, NULL };
 	const char *const *at = host == NULL ? every : strcmp(host, "several.test") == 0 ? several : one;
 
-	(void)hints;
+	if (at == several && (hints->ai_flags & AI_NUMERICHOST) != 0)
+		return EAI_NONAME;
 	for (; *at != NULL; at++) {
 		*found_r = entry(*at, port);
 		found_r = &(*found_r)->ai_next;

@@ -24,7 +24,7 @@ static bool is_decoded_as(struct bytes charset, struct bytes in, const char *wan
 	return is_same;
 }
 
-/* Some of them, more than a thread keeps open. */
+/* Some of them, more than a calm daemon keeps open. */
 static const struct {
 	const char *charset;
 	struct bytes in;
@@ -144,7 +144,9 @@ static void names_that_are_none_are_not_known(void **state)
 static void *in_thread(void *arg)
 {
 	(void)arg;
-	check_rows(10);
+	check_rows(5);
+	charset_iconv_release_memory();
+	check_rows(5);
 	return NULL;
 }
 

@@ -59,10 +59,11 @@ dep_cmocka = dependency('cmocka', required: get_option('tests'))
 loaded_dep_of = {}
 library_files = configuration_data()
 foreach name, dep : { 'curl': dep_curl, 'ldap': dep_ldap, 'ical': dep_ical }
+  library_files.set(name, '')
   if dep.found()
     headers = run_command('objdump', '-p', dep.get_variable('libdir') / 'lib' + name + '.so', check: true).stdout()
     dep = dep.partial_dependency(compile_args: true, includes: true)
-    library_files.set_quoted('LIB' + name.to_upper() + '_FILE', headers.split('SONAME')[1].split()[0])
+    library_files.set(name, headers.split('SONAME')[1].split()[0])
   endif
   loaded_dep_of += { name: dep }
 endforeach

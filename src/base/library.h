@@ -12,6 +12,9 @@
 /* Declares a member that points to the function NAME. */
 #define LIBRARY_POINTER(name) __typeof__(name) *name;
 
+/* The files that match the headers of the build; empty if it had none. */
+extern const char libcurl_file[], libldap_file[], libical_file[];
+
 struct library_symbol {
 	const char *name;
 	void *pointer; /* the address of a function pointer */

@@ -35,6 +35,6 @@ layer_sources += files(
 )
 layer_sources += configure_file(
   input: 'version.c.in', output: 'version.c', configuration: { 'VERSION': meson.project_version() })
-configure_file(output: 'library_files.h', configuration: library_files)
+layer_sources += configure_file(input: 'library_files.c.in', output: 'library_files.c', configuration: library_files)
 layer_deps = [dep_jansson, dep_dl]
 layer_dirs = ['config', 'log', 'metrics', 'text']

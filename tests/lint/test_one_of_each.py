@@ -11,7 +11,7 @@ RULES = {
     "priorities": (r"\b(setpriority|SYS_ioprio_set)\b", ["src/base/thread.c"], "thread_set_priority()"),
     "programs": (r"\bposix_spawnp?\b", ["src/base/process.c"], "process_start()"),
     "imap-logins": (r"\bimap_login_line\b", ["src/daemon/peer/imap_login.", "src/frontend/imap/fe_imap_link.c"], "own_link.h or imap_peer.h"),
-    "curl-handles": (r"\bcurl_(easy_init|easy_duphandle|easy_reset|multi_init|global_init)\b", ["src/io/client/client_curl.c"], "client_curl_new()"),
+    "curl-handles": (r"\bcurl_(easy_init|easy_duphandle|easy_reset|multi_init|global_init)(?=\s*\()", ["src/io/client/client_curl.c"], "client_curl_new()"),
     "curl": (r"\bcurl_\w+(?=\s*\()|<curl/", ["src/io/client/"], "http_client.h or client_stream.h"),
     # The frontend's two operations look for the literal inside a response that is already complete.
     "imap-framing": (r"\bimap_response_segment\b",

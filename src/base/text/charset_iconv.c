@@ -26,7 +26,7 @@
 
 struct conversion {
 	struct list in_spares;
-	char name[NAME_MAX_BYTES + 1]; /* in capitals */
+	char name[NAME_MAX_BYTES + 1]; /* in upper case */
 	iconv_t cd;
 };
 

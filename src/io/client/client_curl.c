@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 
 #include "clock.h"
-#include "library_files.h"
 #include "map.h"
 #include "tls.h"
 
@@ -16,7 +15,7 @@
 
 struct client_libcurl libcurl;
 static const struct library_symbol libcurl_symbols[] = { LIBCURL_FUNCTIONS(LIBCURL_SYMBOL){ 0 } };
-static struct library libcurl_library = { .file = LIBCURL_FILE, .package = "libcurl", .symbols = libcurl_symbols };
+static struct library libcurl_library = { .file = libcurl_file, .package = "libcurl", .symbols = libcurl_symbols };
 
 static void init_libcurl(void)
 {

@@ -187,7 +187,7 @@ static void watch_leavers(struct backend *b)
 /* The watcher wakes the job when the copy has become current. */
 static bool count_leavers(struct task *t)
 {
-	return !registry_is_current() || leaver_count_read(&(struct leaver_summary){ 0 });
+	return !registry_can_update() || leaver_count_read(&(struct leaver_summary){ 0 });
 }
 
 struct background_job leaver_count = {

@@ -12,7 +12,6 @@
 #include "ical.h"
 #include "ical_zone.h"
 #include "library.h"
-#include "library_files.h"
 
 #define SCALE_FIRST_YEAR 1600
 #define SCALE_LAST_YEAR 2400
@@ -39,7 +38,7 @@ struct scale_walk {
 static bool load_libical(void)
 {
 	static const struct library_symbol symbols[] = { LIBICAL_FUNCTIONS(LIBICAL_SYMBOL){ 0 } };
-	static struct library library = { .file = LIBICAL_FILE, .package = "libical", .symbols = symbols };
+	static struct library library = { .file = libical_file, .package = "libical", .symbols = symbols };
 
 	return library_load(&library, NULL);
 }

@@ -24,9 +24,10 @@
 /* Commits that come together are taken together. */
 #define GATHER_MS 200
 /* An operator's request is a file. A request for the status also makes the indexer look for it. */
-#define POLL_MS 60000
-/* Fewer changes wait for the next poll, search or status, because a transaction costs more than their filters. */
+#define POLL_MS 10000
+/* Fewer changes wait for some polls, a search or the status, because a transaction costs more than their filters. */
 #define CHANGES_PER_ROUND 1000
+#define POLLS_PER_ROUND 6
 /* Mailboxes that are remembered; beyond it all are looked at. */
 #define DIRTY_MAX 100000
 /* Names read through one view. */
@@ -38,19 +39,22 @@ void indexer_wake(struct indexer *ix)
 	(void)pthread_cond_signal(&ix->wake);
 }
 
-/* Sleep for at most MS, or until there is something new; while it GATHERS, commits do not count. False: the end. */
+/* Sleep for at most MS, or until there is something new; while it GATHERS, commits do not count. False: it timed out.
+ */
 static bool sleep_until_changed(struct indexer *ix, uint64_t ms, bool gathers)
 {
 	const struct timespec until = clock_deadline(ms);
+	bool is_woken;
 
 	(void)pthread_mutex_lock(&ix->lock);
 	ix->is_gathering = gathers;
 	ix->is_resting = !gathers;
 	if (!ix->is_stopping && (gathers || !ix->is_woken))
 		(void)pthread_cond_timedwait(&ix->wake, &ix->lock, &until);
+	is_woken = ix->is_woken;
 	ix->is_woken = ix->is_gathering = ix->is_resting = false;
 	(void)pthread_mutex_unlock(&ix->lock);
-	return !atomic_load(&ix->is_ending);
+	return is_woken;
 }
 
 /* All mailboxes, some names at a time. */
@@ -236,6 +240,7 @@ static void *indexer_main(void *arg)
 	while (!atomic_load(&ix->is_ending)) {
 		/* A message that has not arrived yet would stay without a filter. */
 		const bool works = (has_work(ix, &ms) || access(request, F_OK) == 0) && !store_is_filling(ix->store);
+		unsigned polls = 1;
 
 		if (works) {
 			run_round(ix);
@@ -247,8 +252,10 @@ static void *indexer_main(void *arg)
 			atomic_store(&ix->through, store_applied_lsn(ix->store));
 			fulltext_release_memory(ix->text);
 			text_reader_forget(ix->reader);
+			polls = ms == POLL_MS ? POLLS_PER_ROUND : 1;
 		}
-		(void)sleep_until_changed(ix, ms, works);
+		while (!sleep_until_changed(ix, ms, works) && polls > 1 && access(request, F_OK) != 0)
+			polls--;
 	}
 	backfill_end(ix);
 	free(request);

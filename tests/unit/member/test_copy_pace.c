@@ -51,7 +51,7 @@ static uint64_t copy_for(struct host *h, uint64_t seconds)
 
 static void test_the_rate_follows_the_commits(void **state)
 {
-	struct host h = { .commit_ms = 4, .harmless = 1000 };
+	struct host h = { .commit_ms = 2, .harmless = 1000 };
 
 	(void)state;
 	assert_in_range(copy_for(&h, 10), 950, 1000);
@@ -79,7 +79,7 @@ static void test_another_cause_of_delay_does_not_slow_the_copy(void **state)
 
 static void test_rare_or_short_delays_do_not_slow_the_copy(void **state)
 {
-	struct host h = { .commit_ms = 2, .harmless = 1000 };
+	struct host h = { .commit_ms = 1, .harmless = 1000 };
 
 	(void)state;
 	(void)copy_for(&h, 10);

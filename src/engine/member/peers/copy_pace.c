@@ -12,7 +12,7 @@
 #define PACE_PAUSE_NS (200 * PACE_MS)
 #define PACE_CYCLE_NS (4000 * PACE_MS)  /* between two pauses */
 #define PACE_IDLE_NS (5000 * PACE_MS)   /* without a commit, after which the rate has no limit */
-#define PACE_MIN_LIMIT_NS (8 * PACE_MS) /* at any rate, a commit may find a piece at each disk */
+#define PACE_MIN_LIMIT_NS (4 * PACE_MS) /* at any rate, a commit may find a piece at each disk */
 #define PACE_MIN_SAMPLES 8
 #define PACE_TOLERANCE 1.8
 #define PACE_FALL 0.85

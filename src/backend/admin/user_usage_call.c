@@ -118,6 +118,18 @@ static bool add_root_if_limited(struct call *c, struct store_view *v, struct byt
 	return found == STORE_OK || found == STORE_NO_MAILBOX;
 }
 
+/* Deleted users keep their quotas. Those of one domain are passed in one step: the slash follows the dot. */
+static void step_past_root(struct bytes root, struct buffer *next)
+{
+	struct bytes was;
+	size_t owner;
+	const bool is_of_deleted_user = names_is_deleted(root, &was, NULL) && names_owner_level(was, &owner).n > 0;
+
+	buffer_clear(next);
+	buffer_add(next, is_of_deleted_user ? bytes_sub(root, 0, (size_t)(was.p - root.p) + owner - 1) : root);
+	buffer_add_u8(next, is_of_deleted_user ? '/' : '\0');
+}
+
 static bool serve_quota_roots(struct call *c)
 {
 	const json_t *arguments = c->head.arguments;
@@ -133,10 +145,8 @@ static bool serve_quota_roots(struct call *c)
 		ok = !atomic_load(&c->task.is_abandoned) && store_view_next_quota_root(v, buffer_bytes(&next), &root);
 		if (!ok || root.n == 0 || !bytes_starts(root, prefix))
 			break;
-		ok = add_root_if_limited(c, v, root, &count);
-		buffer_clear(&next);
-		buffer_add(&next, root);
-		buffer_add_u8(&next, '\0');
+		ok = names_is_deleted(root, NULL, NULL) || add_root_if_limited(c, v, root, &count);
+		step_past_root(root, &next);
 	}
 	buffer_fini(&next);
 	store_view_close(&v);

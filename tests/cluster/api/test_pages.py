@@ -68,6 +68,16 @@ def test_the_cursor_of_an_earlier_release(site):
     assert names(site.admin, "/folders", after="f3") == ["f4@one.example", "f5@two.example"]
 
 
+def test_deleted_users_take_no_place_on_a_page_of_quotas(site):
+    def first_page():
+        return roost("quota", "list", "--limit", 3, "--from", "mailbox:A", "-C", config)
+    write_admin_config(config := site.m.dir + "/pages.conf", site.m.mupdate_port)
+    before = first_page()
+    site.admin.post("/users", {"name": "leaver", "quota": "1M"})
+    roost("user", "delete", "leaver", "-C", config)
+    assert first_page() == before
+
+
 def test_lists_follow_a_move_a_rename_and_a_purge(site):
     def users_by_server():
         return [partition["users"] for partition in site.admin.get("/partitions")["items"]]

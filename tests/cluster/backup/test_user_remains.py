@@ -2,7 +2,6 @@
 import contextlib
 import json
 import re
-import signal
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -149,19 +148,20 @@ def test_remains_expire(m: JmapCluster) -> None:
 def test_a_new_master_discards_the_remains_that_it_got_as_a_replica() -> None:
     """The first reader's remains arrive with a move, and the second one's with the deletion."""
     m = JmapCluster({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}).start()
+    master, replica = m.members["backenda1"], m.members["backenda2"]
+    replica.stop()
+    replica.values["expunge_delay"] = 4
+    replica.start()
+    wait_for(lambda: m.in_sync_master() is master, "the pair is in sync")
     reader, owner = reader_and_owner(m)
     run(m, "user", "move", reader, "backendb")
     run(m, "user", "delete", reader, "--keep-file")
     second = new_user(m)
-    imap(m, owner, f"SETACL Team {second} lr")
+    imap(m, owner, f"SETACL Team {second} lrs")
+    imap(m, second, f'SELECT "Other Users/{owner}/Team"', "STORE 1 +FLAGS (\\Seen)")
     run(m, "user", "move", owner, "backenda")
     run(m, "user", "delete", second, "--keep-file")
-    master = wait_for(m.in_sync_master, "the pair is in sync")
-    replica, = (m.members[name] for name in m.servers["backenda"] if name != master.name)
     assert len(set(re.findall(r"-account-remains:(\w+)", dump(master)))) == 2
-    replica.values["expunge_delay"] = 1
-    replica.write()
-    replica.process.send_signal(signal.SIGHUP)
     run(m, "failover", "backenda")
     wait_for(lambda: "-account-remains:" not in dump(replica), "the remains are discarded")
     m.stop()

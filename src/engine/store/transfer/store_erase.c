@@ -20,6 +20,7 @@
 
 #define MIN_TRIMMED_BYTES (64u << 20)
 #define MIN_RELEASED_BYTES (8u << 20)
+#define MIN_RELEASED_QUARTER (256u << 10)
 
 uint64_t store_erasure_request(struct store *s)
 {
@@ -92,6 +93,13 @@ static void remove_damaged_segments(const char *dir)
 	(void)closedir(d);
 }
 
+/* On a nearly full disk, holes slow down each commit and use up the reserve. */
+static bool are_holes_worthwhile(uint64_t size, uint64_t used)
+{
+	return size >= used + MIN_RELEASED_BYTES || size / 4 >= used ||
+	       (size >= used + used / 4 && size >= used + MIN_RELEASED_QUARTER);
+}
+
 /* Each hole splits the requests that read across it, so a few free pages are not worth releasing. */
 static bool erase_in(struct kv *kv, const char *dir, const char *name, bool releases, const atomic_bool *is_stopping,
                      struct fault *why)
@@ -101,8 +109,7 @@ static bool erase_in(struct kv *kv, const char *dir, const char *name, bool rele
 	struct stat file;
 
 	kv_measure(kv, &used, &room);
-	releases = releases && stat(path, &file) == 0 &&
-	           ((uint64_t)file.st_size >= used + MIN_RELEASED_BYTES || (uint64_t)file.st_size >= used + used / 4);
+	releases = releases && stat(path, &file) == 0 && are_holes_worthwhile((uint64_t)file.st_size, used);
 	free(path);
 	return kv_erase(kv, releases, is_stopping, why);
 }

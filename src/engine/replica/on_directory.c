@@ -146,6 +146,10 @@ void replica_take_up(struct replica *r, uint64_t epoch, int master, member_set_t
 		r->skips = false;
 		r->is_unconfirmed = r->is_unconfirmed && may_be_inherited;
 		replica_append_epoch(r);
+		/* The answers repeat what was ignored. Otherwise a commit would wait for the next regular beacon. */
+		if (r->has_ignored_ack && !r->is_failed)
+			replica_beacon(r);
+		r->has_ignored_ack = false;
 		return;
 	}
 	if (may_be_inherited && (r->last > 0 ? epoch >= history_epoch(&r->history, r->last) : epoch > 1)) {

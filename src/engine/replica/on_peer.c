@@ -317,6 +317,8 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 	case MESSAGE_BEACON_ACK:
 		if (r->role == REPLICA_MASTER && m->epoch <= r->epoch)
 			on_ack(r, ev->peer, m);
+		else if (r->role == REPLICA_MASTER)
+			r->has_ignored_ack = true;
 		break;
 	case MESSAGE_WELCOME:
 	case MESSAGE_OFFER:

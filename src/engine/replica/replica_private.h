@@ -72,6 +72,7 @@ struct replica {
 	uint64_t hand_over_ms; /* since when */
 	uint64_t beacon_ms;    /* when the last beacons were sent */
 	uint64_t beacon_lsn;   /* committed at that time */
+	bool has_ignored_ack;  /* of a follower that learned of a new epoch first */
 	bool is_admitting;     /* commits wait for a member that has nearly caught up */
 	struct replica_avoidance avoidance;
 

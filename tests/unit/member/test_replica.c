@@ -158,6 +158,31 @@ static void commits_wait_briefly_for_a_member_that_has_nearly_caught_up(void **s
 	replica_free(&core);
 }
 
+static void an_acknowledgement_that_overtakes_its_epoch_is_requested_again(void **state)
+{
+	const struct peer_message early = { .type = MESSAGE_ACK, .epoch = 10, .lsn = 12 };
+
+	(void)state;
+	start();
+	config(8, "b", "a b");
+	config(9, "b", "a b");
+	now += 2 * LEASE;
+	open_term();
+	step((struct replica_event){ .type = EVENT_PEER_UP, .peer = 0 });
+	hear_follower(MESSAGE_HELLO, 10);
+	hear_follower(MESSAGE_BEACON_ACK, 11);
+	step((struct replica_event){ .type = EVENT_APPLIED, .lsn = 11 });
+	write_locally(12);
+	step((struct replica_event){ .type = EVENT_MESSAGE, .peer = 0, .message = &early });
+	assert_int_equal(replica_committed(core), 11);
+	config(10, "b", "a b");
+	assert_non_null(find(ACTION_SEND));
+	assert_int_equal(find(ACTION_SEND)->message.type, MESSAGE_BEACON);
+	hear_follower(MESSAGE_BEACON_ACK, 12);
+	assert_int_equal(replica_committed(core), 12);
+	replica_free(&core);
+}
+
 static void avoid_partner(unsigned copies)
 {
 	step((struct replica_event){ .type = EVENT_AVOID, .avoidance = { 1, 1, copies } });
@@ -638,6 +663,7 @@ int main(void)
 		cmocka_unit_test(a_grant_to_an_earlier_life_waits_for_the_lease_that_this_one_gave),
 		cmocka_unit_test(a_member_that_starts_as_master_waits_for_what_an_earlier_life_may_have_promised),
 		cmocka_unit_test(commits_wait_briefly_for_a_member_that_has_nearly_caught_up),
+		cmocka_unit_test(an_acknowledgement_that_overtakes_its_epoch_is_requested_again),
 		cmocka_unit_test(a_slow_member_is_avoided_only_while_enough_copies_remain),
 		cmocka_unit_test(a_member_that_lacks_packs_asks_last),
 		cmocka_unit_test(a_handed_over_term_waits_for_nobody_that_it_names),

@@ -14,7 +14,7 @@ static struct library *_Atomic failed_libraries; /* only grows, so readers need 
 
 static bool resolve_symbols(const struct library *l)
 {
-	void *handle = dlopen(l->file, RTLD_LAZY | RTLD_LOCAL);
+	void *handle = dlopen(l->file, RTLD_NOW | RTLD_LOCAL);
 
 	for (const struct library_symbol *s = l->symbols; s->name != NULL; s++) {
 		void *function = handle != NULL ? dlsym(handle, s->name) : NULL;

@@ -33,11 +33,17 @@ static const struct cli_daemon daemons[] = {
 	  .examine_host = backend_examine_host,
 	  .keys = "users_file mupdate_server member servername",
 	  .has_partitions = true },
+	{ .name = "login",
+	  .run = frontend_run,
+	  .examine = login_process_examine,
+	  .examine_host = login_process_examine_host,
+	  .keys = "frontend_config" },
 	{ .name = "frontend",
 	  .run = frontend_run,
 	  .examine = frontend_examine,
 	  .examine_host = frontend_examine_host,
-	  .keys = "users_file mupdate_server member" },
+	  .keys = "users_file mupdate_server member",
+	  .other_key = "login_socket" },
 	{ 0 },
 };
 

@@ -8,6 +8,7 @@
 #include "policy.h"
 #include "registry.h"
 #include "registry_offline.h"
+#include "separation.h"
 #include "user_checks.h"
 #include "user_name.h"
 
@@ -29,7 +30,8 @@ void api_renew_registry(struct api_call *call)
 
 static bool open_frontend_registry(struct api_request *r)
 {
-	char *dir = registry_directory(config_string(r->config, "configdirectory"), "frontend");
+	char *dir = registry_directory(config_string(r->config, "configdirectory"),
+	                               is_login_process(r->config) ? "login" : "frontend");
 	struct fault why;
 	const bool ok = registry_open_reader(dir, &why);
 

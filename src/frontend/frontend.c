@@ -25,6 +25,9 @@
 #include "frontend_private.h"
 #include "line_session.h"
 #include "log.h"
+#include "login_channel.h"
+#include "login_monitor.h"
+#include "login_port.h"
 #include "mail_path.h"
 #include "names.h"
 #include "policy.h"
@@ -34,10 +37,12 @@
 #include "registry.h"
 #include "registry_link.h"
 #include "role.h"
+#include "separation.h"
 #include "sieve_config.h"
 #include "smtp_sessions.h"
 #include "source_driver.h"
 #include "sources_host.h"
+#include "ticket_store.h"
 #include "trace.h"
 
 /* Between two looks. In the first time a failover may be under way. */
@@ -246,6 +251,7 @@ static void end_shard(void *arg)
 	fe_web_end_sessions(sh);
 	fe_calls_end_shard(sh);
 	fe_push_end_shard(sh);
+	login_channel_keep(false);
 }
 
 struct dismissal {
@@ -278,6 +284,8 @@ static bool open_role(void *arg, struct role *r, struct fault *why)
 	fe->login_service = r->login_service;
 	fe->tls = r->tls_server;
 	fe->tls_client = r->tls_client;
+	if (is_login_process(fe->config))
+		return users_publish_masked(fe->users, why);
 	frontend_load_certificates(fe);
 	return trace_start(r->config, NULL, why);
 }
@@ -314,6 +322,7 @@ static bool begin(void *arg, struct fault *why)
 
 	open_shards(fe);
 	fe_web_begin(fe);
+	login_monitor_start(fe);
 	fe_domain_status_begin();
 	fe->push = fe_push_new(fe);
 	fe->smtp_sessions = smtp_sessions_new(fe->config, fe->users);
@@ -323,7 +332,8 @@ static bool begin(void *arg, struct fault *why)
 		return false;
 	capabilities_recall(fe->capabilities);
 	frontend_names_init(fe);
-	fe->placer = account_placer_new(fe);
+	if (!has_login_process(fe->config))
+		fe->placer = account_placer_new(fe);
 	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);
 	return frontend_open_sources(fe, why);
 }
@@ -361,6 +371,7 @@ static void started(void *arg)
 	struct frontend *fe = arg;
 
 	config_advise(fe->config, ADVICE_FRONTEND);
+	login_monitor_discard_hashes();
 	mail_path_start(fe->mail_path);
 	fe_queue_start(fe->config);
 	fe_recheck_start(fe);
@@ -378,6 +389,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	take_limits(fe);
 	mail_path_start(fe->mail_path);
 	frontend_reload_certificates(fe);
+	login_monitor_reload();
 }
 
 static enum role_wind wind_down(void *arg)
@@ -392,11 +404,13 @@ static void stop(void *arg)
 	struct frontend *fe = arg;
 
 	fe->is_stopping = true;
-	if (fe->role != NULL && fe->role->has_started)
+	if (fe->role != NULL && fe->role->has_started && !is_login_process(fe->config))
 		log_event(LOG_INFO, "frontend.role.stopping");
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post_behind_input(fe->loops.at[i], end_shard, &fe->shards[i]);
 	mail_path_stop(fe->mail_path);
+	login_monitor_stop();
+	listener_close(&fe->for_workers);
 	probes_stop(fe);
 	fe_recheck_stop();
 	fe_queue_stop();
@@ -416,6 +430,7 @@ static bool close_all(void *arg, struct fault *why)
 	(void)why;
 	mail_path_join(fe->mail_path);
 	sources_close();
+	ticket_store_close();
 	fe_push_free(&fe->push);
 	smtp_sessions_free(&fe->smtp_sessions);
 	capabilities_free(&fe->capabilities);
@@ -448,13 +463,10 @@ static const struct role_service services[] = {
 	{ .key = NULL },
 };
 
-static config_check_fn *const frontend_checks[] = { sieve_config_check,
-	                                            fe_mta_check_config,
-	                                            source_check_config,
-	                                            frontend_check_certificate_keys,
-	                                            public_site_check_config,
-	                                            fe_api_check_config,
-	                                            NULL };
+static config_check_fn *const frontend_checks[] = { sieve_config_check,         fe_mta_check_config,
+	                                            source_check_config,        frontend_check_certificate_keys,
+	                                            public_site_check_config,   fe_api_check_config,
+	                                            login_monitor_check_config, NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,
@@ -483,6 +495,70 @@ static const struct role_class frontend_class = {
 	.close = close_all,
 };
 
+/* ---- the login process, which follows the directory as a frontend does ---- */
+
+static bool begin_login_process(void *arg, struct fault *why)
+{
+	struct frontend *fe = arg;
+
+	return begin(fe, why) && (fe->for_workers = login_port_open_for_workers(fe, why)) != NULL;
+}
+
+static void login_process_started(void *arg)
+{
+	const struct frontend *fe = arg;
+
+	config_advise_on_rights(fe->config);
+	log_event(LOG_INFO, "login.role.started", LOG_STR("socket", config_string(fe->config, "login_socket")));
+}
+
+static void login_process_reloaded(void *arg, const struct fault *tls_why)
+{
+	if (tls_why != NULL)
+		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
+	take_limits(arg);
+}
+
+static bool check_no_network_port(const struct config *c, struct fault *why)
+{
+	return !config_is_set(c, "admin_listen") ||
+	       config_fault(c, "admin_listen", why,
+	                    "a login process has no network port; its frontend reports its status");
+}
+
+static const struct role_class login_process_class = {
+	.kind = ROSTER_FRONTEND,
+	.name = "login",
+	.noun = "a login process",
+	.needed_keys =
+		"frontend_config configdirectory member login_socket ticket_key users_file mupdate_server mupdate_authname proxy_authname proxy_password",
+	.services =
+		(const struct role_service[]){
+			{ .key = "login_socket", .is_local = true, .accept = login_port_accept },
+			{ .key = "dkim_socket", .is_local = true, .accept = fe_socketmap_accept },
+			{ .key = NULL } },
+	.has_loops = true,
+	.serves_people = true,
+	.conditions = frontend_copy_conditions,
+	.checks = (config_check_fn *const[]){ source_check_config, fe_api_check_config, check_no_network_port, NULL },
+	.open = open_role,
+	.begin = begin_login_process,
+	.started = login_process_started,
+	.reloaded = login_process_reloaded,
+	.stop = stop,
+	.close = close_all,
+};
+
+void login_process_examine(const struct config *config, struct fault_list *to)
+{
+	role_examine(&login_process_class, config, to);
+}
+
+void login_process_examine_host(const struct config *config, struct fault_list *to)
+{
+	role_examine_host(&login_process_class, config, to);
+}
+
 void frontend_examine(const struct config *config, struct fault_list *to)
 {
 	role_examine(&frontend_class, config, to);
@@ -506,7 +582,9 @@ bool frontend_run(const struct config *config, struct fault *why)
 	fe->mail_path = mail_path_new(fe);
 	fe->calls = fe_calls_new();
 	take_limits(fe);
-	ok = role_run(&frontend_class, fe, config, why);
+	if (has_login_process(config))
+		login_channel_use(config_string(config, "login_socket"));
+	ok = role_run(is_login_process(config) ? &login_process_class : &frontend_class, fe, config, why);
 	reach_free(&fe->reach);
 	mail_path_free(&fe->mail_path);
 	fe_calls_free(&fe->calls);

@@ -13,4 +13,8 @@ void frontend_examine(const struct config *config, struct fault_list *to);
 /* The same for the files, directories and addresses of this host, once that has found nothing. */
 void frontend_examine_host(const struct config *config, struct fault_list *to);
 
+/* frontend_run() runs a login process if CONFIG has passed these checks. */
+void login_process_examine(const struct config *config, struct fault_list *to);
+void login_process_examine_host(const struct config *config, struct fault_list *to);
+
 #endif

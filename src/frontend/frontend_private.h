@@ -59,6 +59,7 @@ struct frontend {
 	struct fe_shard *shards;
 	struct locations *locations;
 	struct account_placer *placer;
+	struct listener *for_workers;      /* only in a login process */
 	struct names_source mailbox_names; /* the list's */
 	struct name_check *name_check;     /* frontend_names.c */
 	struct capabilities *capabilities;
@@ -125,6 +126,7 @@ void fe_sessions_forget_disabled(struct fe_shard *shard);
 /* frontend_status.c: for struct admin_source. */
 const char *frontend_role(const struct readiness *r);
 readiness_fn frontend_conditions;
+readiness_fn frontend_copy_conditions; /* those that a login process has too */
 void frontend_probe(void *arg);
 void frontend_status_json(void *arg, struct buffer *to);
 void frontend_metrics(void *arg, struct buffer *to);

@@ -9,6 +9,7 @@
 #include "frontend_private.h"
 #include "json.h"
 #include "local_account.h"
+#include "login_monitor.h"
 #include "mail_path.h"
 #include "metric.h"
 #include "on_demand.h"
@@ -17,13 +18,15 @@
 #include "registry_link.h"
 #include "role.h"
 
+#define INSTALLED_FRONTEND "/etc/roost/frontend.conf" /* which `roost setup` can convert */
+
 const char *frontend_role(const struct readiness *r)
 {
 	(void)r;
 	return "frontend";
 }
 
-void frontend_conditions(void *arg, struct readiness *r)
+void frontend_copy_conditions(void *arg, struct readiness *r)
 {
 	const unsigned gates = GATE_READY | GATE_TAKEOVER;
 	struct frontend *fe = arg;
@@ -37,6 +40,17 @@ void frontend_conditions(void *arg, struct readiness *r)
 	                  "it is waiting for the accounts from the mupdate server");
 	readiness_require(r, gates, "capabilities", capabilities_is_settled(fe->capabilities),
 	                  "it has not tried every server yet");
+}
+
+void frontend_conditions(void *arg, struct readiness *r)
+{
+	struct frontend *fe = arg;
+	const bool awaits_registry = role_awaits_registry(fe->role);
+
+	frontend_copy_conditions(fe, r);
+	if (role_is_separated(fe->role))
+		readiness_require(r, GATE_READY | GATE_TAKEOVER, "login", login_monitor_state() == LOGIN_PROCESS_READY,
+		                  "it is waiting for its login process");
 	readiness_require(r, GATE_READY, "backends", !reach_is_cut_off(fe->reach), "it reaches no backend");
 	/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
 	readiness_require(r, GATE_TAKEOVER, "copies", !awaits_registry && locations_is_followed(fe->locations),
@@ -76,6 +90,9 @@ void frontend_status_json(void *arg, struct buffer *to)
 	mail_path_json(fe->mail_path, to);
 	fe_queue_json(to);
 	fe_mx_json(to);
+	login_monitor_json(to);
+	if (!role_is_separated(fe->role) && bytes_equal_str(bytes_of(config_path(fe->config)), INSTALLED_FRONTEND))
+		json_key_bool(to, "can_separate", true);
 	fe_domain_status_json(site.has_signer, to);
 	public_site_json(&site, to);
 	role_facts_json(fe->role, to);
@@ -104,7 +121,10 @@ void frontend_metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_frontend_inflight_octets", atomic_load(&fe->inflight.now));
 	metric_add(to, "roost_frontend_buffered_bytes", atomic_load(&fe->inflight.buffered));
 	metric_add(to, "roost_frontend_mailboxes", locations_count(fe->locations));
-	login_service_metrics(fe->login_service, to);
+	if (role_is_separated(fe->role))
+		login_monitor_metrics(to);
+	else
+		login_service_metrics(fe->login_service, to);
 	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	reach_metrics(fe->reach, to);
 	mail_path_metrics(fe->mail_path, to);

@@ -12,6 +12,7 @@
 #include "location.h"
 #include "log.h"
 #include "option_words.h"
+#include "separation.h"
 #include "words.h"
 
 #define POSITION_KEY BYTES_LIT("position")
@@ -450,7 +451,7 @@ static void on_up(void *arg, bool is_roost)
 	atomic_store(&p->is_connected, true);
 	if (!is_roost)
 		locations_drop_recalled(p);
-	else if (p->part == LOCATIONS_ONLY)
+	else if (p->part == LOCATIONS_ONLY && !is_login_process(p->o.config))
 		locations_introduce(p);
 }
 

@@ -22,4 +22,4 @@ layer_sources += files(
   'probe.c',
   'reach.c',
 )
-layer_dirs = ['call', 'dav', 'imap', 'imap/operations', 'interim', 'jmap', 'jmap/push', 'link', 'lmtp', 'managesieve', 'mta', 'policy', 'path', 'pop3', 'queue', 'web']
+layer_dirs = ['call', 'dav', 'imap', 'imap/operations', 'interim', 'jmap', 'jmap/push', 'link', 'lmtp', 'login', 'managesieve', 'mta', 'policy', 'path', 'pop3', 'queue', 'web']

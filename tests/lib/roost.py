@@ -104,6 +104,9 @@ ports = Ports()
 free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
+SEPARATED = bool(os.environ.get("ROOST_SEPARATED"))  # any test, with a login process beside each frontend
+TICKET_KEY = "a-ticket-key-that-only-the-tests-use"
+RESTRICTED, RESTRICTED_PASSWORD = "restricted", "only-for-deliveries"  # the account of such frontends
 FORMAT_LEVEL = 7  # that the daemons reach without an archive
 NO_WAIT_FOR_MASTER_S = 25  # a deadline that a command misses if the frontend waits its 30 seconds for a master
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
@@ -185,9 +188,15 @@ class Daemon:
         self.said = 0  # octets of the log before it was started last
         self.executable = ROOST
 
+    def own_config(self):
+        return self.config
+
+    def settings(self):
+        return self.values
+
     def write(self):
-        with open(self.config, "w") as f:
-            for key, value in self.values.items():
+        with open(self.own_config(), "w") as f:
+            for key, value in self.settings().items():
                 f.write(f"{key}: {value}\n")
             if self.role == "mupdate" and self.executable == ROOST and not IS_RELEASED and "new_servers_wait" not in self.values:
                 f.write("new_servers_wait: no\n")  # tests choose the first master by starting it alone
@@ -196,7 +205,7 @@ class Daemon:
         self.write()
         with open(self.log, "ab") as log:
             self.said = log.tell()
-            self.process = scratch.popen([self.executable, self.role, "-C", self.config], stdout=subprocess.DEVNULL, stderr=log, cwd=self.directory)
+            self.process = scratch.popen([self.executable, self.role, "-C", self.own_config()], stdout=subprocess.DEVNULL, stderr=log, cwd=self.directory)
         return self
 
     def kill(self, signo=signal.SIGKILL):
@@ -207,7 +216,7 @@ class Daemon:
     def has_started(self):
         with open(self.log, "rb") as f:
             f.seek(self.said)
-            return b".role.started " in f.read()
+            return {"frontend": b"frontend", "login": b"login"}.get(self.role, b"") + b".role.started " in f.read()
 
     def stop(self, timeout=30):
         """Its exit code. SIGTERM ends at once what has not started yet: in order, too."""
@@ -239,6 +248,47 @@ class Daemon:
         return "\n".join(self.text().splitlines()[-lines:])
 
 
+class SeparatedFrontend(Daemon):
+    """A frontend with its login process, .login. Tests set .values as for any frontend. The two share a log, and start and end together."""
+    ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
+    SECRETS = (*ACCOUNT, "users_file", "ticket_key", "ldap_password", "sql_passwd", "oauth_client_secret", "oauth_sso_client_secret", "archive_key_file",
+               "backup_url", "backup_s3_secret_key")
+
+    def __init__(self, directory, role, name, config):
+        super().__init__(directory, role, name, {"ticket_key": TICKET_KEY, **config})
+        self.login_socket = f"{directory}/{name}-run/socket"
+        os.makedirs(os.path.dirname(self.login_socket), exist_ok=True)
+        self.login = Daemon(directory, "login", name + "-login", {})
+        self.login.log = self.log
+        self.config = self.login.config  # for commands
+
+    def own_config(self):
+        return f"{self.directory}/{self.name}.conf"
+
+    def settings(self):
+        return {**{k: v for k, v in self.values.items() if k not in self.SECRETS}, **self.ACCOUNT, "login_socket": self.login_socket}
+
+    def write(self):
+        super().write()
+        self.login.values = {"frontend_config": self.own_config(), "configdirectory": f"{self.directory}/{self.login.name}",
+                             **{k: v for k, v in self.values.items() if k in self.SECRETS}}
+        self.login.write()
+
+    def start(self):
+        super().start()
+        if self.login.process is None:
+            self.login.start()
+        return self
+
+    def kill(self, signo=signal.SIGKILL):
+        super().kill(signo)
+        if self.login.process:
+            self.login.kill()
+
+    def stop(self, timeout=30):
+        return super().stop(timeout) | self.login.stop(timeout)
+
+
 def processor_time(daemon):
     """The seconds for which DAEMON has computed. Unlike elapsed time, they do not grow on a busy machine."""
     schedule.require_real_time("this test measures processor time")
@@ -266,9 +316,12 @@ def kill_together(*daemons):
 class Murder:
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
-    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False):
+    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=SEPARATED):
         """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
-        PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve."""
+        PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve.
+        SEPARATED: each frontend has a login process."""
+        self.separated = separated
+        tickets = {"frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY} if separated else {}
         self.services = ("imap", "lmtp", "pop3", "admin") + (("sieve",) if sieve else ())
         self.dir = scratch.directory("roost-test.")
         self.expected = set()
@@ -279,11 +332,12 @@ class Murder:
             os.fchmod(f.fileno(), 0o600)
             for a in accounts:
                 f.write(scram_line(a, PASSWORD))
+            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD) if separated else "")
         self.mupdate_port = free_port()
         self.mupdate = Daemon(self.dir, "mupdate", "mupdate", {
             "configdirectory": self.dir + "/mupdate", "mupdate_listen": f"127.0.0.1:{self.mupdate_port}",
             "users_file": self.users, "admins": "admin", "proxyservers": "frontend", "log_level": "debug",
-            "servers": " ".join(backends), "index_map_size": "64M", "login_delay_ms": "10"})
+            "servers": " ".join(backends), "index_map_size": "64M", "login_delay_ms": "10", **tickets})
         os.mkdir(self.dir + "/mupdate")
         self.members, self.servers = {}, backends
         for server, names in backends.items():
@@ -294,7 +348,7 @@ class Murder:
                           "partition-default": f"{self.dir}/{n}/mail", "users_file": self.users, "admins": "admin",
                           "proxyservers": "frontend", "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port,
                           "mupdate_authname": server, "mupdate_password": PASSWORD, "sync_peers": peers,
-                          "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10", **SMALL_SEGMENTS}
+                          "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10", **SMALL_SEGMENTS, **tickets}
                 config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in p.items()})
                 config.update({f"partition-{name}": f"{self.dir}/{n}/{name}" for name in (*partitions, *SPREAD_OVER)})
                 config.update({"defaultpartition": " ".join(SPREAD_OVER)} if SPREAD_OVER else {})
@@ -318,7 +372,7 @@ class Murder:
                   "mupdate_password": PASSWORD, "log_level": "debug", "index_map_size": "64M", "login_delay_ms": "10"}
         config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in ports.items()})
         config.update(limits or {})
-        d = Daemon(self.dir, "frontend", name, config)
+        d = (SeparatedFrontend if self.separated and executable == ROOST else Daemon)(self.dir, "frontend", name, config)
         d.imap, d.lmtp, d.pop3, d.admin = ports["imap"], ports["lmtp"], ports["pop3"], ports["admin"]
         d.sieve, d.http, d.https, d.api = (ports.get(k) for k in ("sieve", "http", "https", "api"))
         d.executable = executable

@@ -7,10 +7,12 @@
 
 #include "account_login.h"
 #include "admin_role.h"
+#include "alloc.h"
 #include "audit_log.h"
 #include "clock.h"
 #include "json.h"
 #include "log.h"
+#include "login_channel.h"
 #include "net_address.h"
 #include "policy.h"
 #include "registry.h"
@@ -29,6 +31,7 @@ struct event_queue {
 	json_t *batch;   /* an array of entries; it stays until it is stored */
 	uint64_t batch_ms;
 	bool is_writing;
+	struct login_call call; /* with a login process, which writes the batch */
 };
 
 enum { ACCESS_QUEUE, FAILED_LOGIN_QUEUE, EVENT_QUEUES };
@@ -147,7 +150,7 @@ static bool share_has_room(const struct event_queue *q, const json_t *entry)
 }
 
 /* False: no equal entry is waiting, and MAY_ADD is false. */
-static bool count_event(struct event_queue *q, json_t *entry, bool may_add)
+static bool count_event(struct event_queue *q, json_t *entry, uint64_t count, bool may_add)
 {
 	char *text = json_dumps(entry, JSON_COMPACT);
 	json_t *waiting = json_object_get(q->waiting, text);
@@ -162,7 +165,7 @@ static bool count_event(struct event_queue *q, json_t *entry, bool may_add)
 		return false;
 	registry_set_number(waiting, "finished", (uint64_t)clock_wall_s());
 	registry_set_number(json_object_get(waiting, "input"), "count",
-	                    json_get_number(json_object_get(waiting, "input"), "count") + 1);
+	                    json_get_number(json_object_get(waiting, "input"), "count") + count);
 	return true;
 }
 
@@ -189,7 +192,7 @@ static size_t count_unwritten(void)
 	return count;
 }
 
-void audit_event(const struct audit_event *event)
+static void record_event(const struct audit_event *event, uint64_t count)
 {
 	struct event_queue *q = &recorder.queues[event->is_failed_login ? FAILED_LOGIN_QUEUE : ACCESS_QUEUE];
 	const struct config *config = recorder.config;
@@ -199,10 +202,10 @@ void audit_event(const struct audit_event *event)
 		return;
 	entry = entry_of_event(config, event);
 	(void)pthread_mutex_lock(&recorder.lock);
-	if (recorder.config != NULL && !count_event(q, entry, share_has_room(q, entry))) {
+	if (recorder.config != NULL && !count_event(q, entry, count, share_has_room(q, entry))) {
 		json_t *overflow = overflow_entry(entry);
 
-		(void)count_event(q, overflow, true);
+		(void)count_event(q, overflow, count, true);
 		json_decref(overflow);
 	}
 	if (recorder.config != NULL && !recorder.is_awake) {
@@ -211,6 +214,58 @@ void audit_event(const struct audit_event *event)
 	}
 	json_decref(entry);
 	(void)pthread_mutex_unlock(&recorder.lock);
+}
+
+void audit_event(const struct audit_event *event)
+{
+	record_event(event, 1);
+}
+
+/* A frontend that has a login process cannot write the log. It sends each entry as a line with its count and its texts,
+ * separated by tabs. */
+
+static void write_relayed_entry(const json_t *entry, struct buffer *to)
+{
+	const json_t *input = json_object_get(entry, "input");
+
+	buffer_add_u64(to, json_get_number(input, "count"));
+	buffer_addf(to, "\t%s\t%s\t%s\t%s\t%s", json_get_text(entry, "operation"), json_get_text(entry, "summary"),
+	            json_get_text(entry, "caller"), json_get_text(entry, "address"), json_get_text(entry, "error"));
+	buffer_addf(to, "\t%s\t%s\t%s\t%s\n", json_get_text(input, "user"), json_get_text(input, "other_user"),
+	            json_get_text(input, "protocol"), json_get_text(input, "detail"));
+}
+
+static void record_relayed_entry(struct bytes line, bool is_failed_login)
+{
+	const struct bytes number = bytes_cut(&line, '\t');
+	struct audit_event e = { .is_failed_login = is_failed_login };
+	json_t *labels = json_object();
+	char *peer;
+	uint64_t count;
+
+	set_event_text(labels, "operation", bytes_cut(&line, '\t'));
+	set_event_text(labels, "summary", bytes_cut(&line, '\t'));
+	e.operation = json_get_text(labels, "operation");
+	e.summary = json_get_text(labels, "summary");
+	e.caller = bytes_cut(&line, '\t');
+	e.address = bytes_cut(&line, '\t');
+	peer = must_printf("[%.*s]:0", BYTES_FMT(e.address));
+	e.address = bytes_of(peer);
+	e.error = bytes_cut(&line, '\t');
+	e.user = bytes_cut(&line, '\t');
+	e.other_user = bytes_cut(&line, '\t');
+	e.protocol = bytes_cut(&line, '\t');
+	e.detail = line;
+	if (bytes_to_u64(number, UINT32_MAX, &count))
+		record_event(&e, count);
+	json_decref(labels);
+	free(peer);
+}
+
+void audit_events_receive(const struct login_message *m)
+{
+	for (struct bytes rest = m->data; rest.n > 0;)
+		record_relayed_entry(bytes_cut(&rest, '\n'), m->code != 0);
 }
 
 /* Writing. */
@@ -244,6 +299,24 @@ static void end_batch(void *arg, const struct fault *why)
 		write_batch(q);
 }
 
+static void end_relayed_batch(void *queue, const struct login_message *answer)
+{
+	end_batch(queue, answer != NULL ? NULL : &(struct fault){ .kind = FAULT_TRANSIENT });
+}
+
+static void relay_batch(struct event_queue *q)
+{
+	struct buffer lines = { 0 };
+
+	for (size_t i = 0; i < json_array_size(q->batch); i++)
+		write_relayed_entry(json_array_get(q->batch, i), &lines);
+	q->call = (struct login_call){ .answered = end_relayed_batch, .arg = q };
+	login_call_send(&q->call, (struct login_message){ .kind = WIRE_AUDIT,
+	                                                  .code = q->ring == AUDIT_OF_FAILED_LOGINS,
+	                                                  .data = buffer_bytes(&lines) });
+	buffer_fini(&lines);
+}
+
 static void write_batch(struct event_queue *q)
 {
 	bool starts = false;
@@ -254,7 +327,9 @@ static void write_batch(struct event_queue *q)
 		q->is_writing = starts = json_array_size(q->batch) > 0;
 	}
 	(void)pthread_mutex_unlock(&recorder.lock);
-	if (starts)
+	if (starts && login_channel_is_used())
+		relay_batch(q);
+	else if (starts)
 		registry_update(append_batch, end_batch, q);
 }
 
@@ -290,6 +365,7 @@ void audit_events_stop(void)
 	if (count_unwritten() > 0)
 		log_event(LOG_INFO, "audit.events.unrecorded", LOG_U64("entries", count_unwritten()));
 	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++) {
+		login_call_cancel(&q->call);
 		json_decref(q->waiting);
 		json_decref(q->counts);
 		json_decref(q->batch);

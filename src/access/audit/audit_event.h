@@ -28,6 +28,9 @@ struct audit_event {
 
 /* It copies EVENT, and does nothing outside a daemon. */
 void audit_event(const struct audit_event *event);
+/* In a login process: record the events of its frontend. */
+struct login_message;
+void audit_events_receive(const struct login_message *m);
 
 /* For the role, which stops after the registry. After WAKE(ARG), which is called on any thread, it calls
  * audit_events_write() every AUDIT_EVENT_INTERVAL_MS until that returns false. */

@@ -86,9 +86,14 @@ bool auth_is_proxy(const struct config *c, struct bytes name)
 	return user_name_is_listed(c, "proxyservers", name);
 }
 
+bool auth_needs_tickets(const struct config *c, struct bytes name)
+{
+	return user_name_is_listed(c, "frontend_accounts", name);
+}
+
 bool auth_is_daemon(const struct config *c, struct bytes name)
 {
-	return auth_is_proxy(c, name) || user_name_is_listed(c, "servers", name);
+	return auth_is_proxy(c, name) || user_name_is_listed(c, "servers", name) || auth_needs_tickets(c, name);
 }
 
 bool auth_is_privileged(const struct config *c, struct bytes name)
@@ -103,7 +108,8 @@ bool auth_only_administers_domain(const struct config *c, struct bytes name)
 }
 
 /* The lists that give an account special rights. */
-static const char *const account_lists[] = { "admins", "lmtp_admins", "proxyservers", "servers", "submitservers" };
+static const char *const account_lists[] = { "admins",  "lmtp_admins",   "proxyservers",
+	                                     "servers", "submitservers", "frontend_accounts" };
 #define ACCOUNT_LISTS (sizeof(account_lists) / sizeof(account_lists[0]))
 
 static bool has_special_rights(const struct config *c, struct bytes name)
@@ -138,7 +144,8 @@ bool auth_is_listed_in_other_form(const struct config *c, struct bytes name)
 
 bool auth_may_deliver(const struct config *c, struct bytes name)
 {
-	return user_name_is_listed(c, "lmtp_admins", name) || auth_is_admin(c, name) || auth_is_proxy(c, name);
+	return user_name_is_listed(c, "lmtp_admins", name) || auth_is_admin(c, name) || auth_is_proxy(c, name) ||
+	       auth_needs_tickets(c, name);
 }
 
 bool auth_only_delivers(const struct config *c, struct bytes name)

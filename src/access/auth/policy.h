@@ -53,4 +53,7 @@ bool auth_is_plain_user_of_domain(const struct config *c, struct bytes admin, st
  * that domain. */
 bool auth_may_act_as(const struct config *c, struct bytes authcid, struct bytes authzid);
 
+/* Whether NAME is one of `frontend_accounts`. */
+bool auth_needs_tickets(const struct config *c, struct bytes name);
+
 #endif

@@ -6,6 +6,9 @@
 #include "buffer.h"
 #include "users.h"
 
+/* It has the message of PLAIN, with a ticket as the password. Backends accept it from frontends, and never offer it. */
+#define SASL_TICKET "X-ROOST-TICKET"
+
 enum sasl_result {
 	SASL_MORE, /* send the output, give the peer's answer to the next step */
 	SASL_OK, /* it is over and right; output may still have to be sent (a server's last words, client's last answer)

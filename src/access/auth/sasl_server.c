@@ -58,7 +58,7 @@ enum sasl_result sasl_ask(struct sasl_server *s, enum sasl_question_kind kind, s
 /* s->authcid has sent PASSWORD. */
 static enum sasl_result take_password(struct sasl_server *s, struct bytes password, struct fault *why)
 {
-	if (password.n > SASL_PASSWORD_MAX) {
+	if (password.n > SASL_PASSWORD_MAX && strcmp(s->mechanism->name, SASL_TICKET) != 0) {
 		(void)fault_set(why, FAULT_CLIENT, "the password is too long");
 		return SASL_FAIL;
 	}
@@ -131,6 +131,7 @@ static const struct sasl_mechanism mechanisms[] = {
 	{ "SCRAM-SHA-256", sasl_scram_step, false },
 	{ "SCRAM-SHA-256-PLUS", sasl_scram_step, true },
 	{ "XOAUTH2", sasl_xoauth2_step, false },
+	{ SASL_TICKET, plain_step, false },
 };
 
 struct sasl_server *sasl_server_new(const struct sasl_options *o, struct bytes mechanism)

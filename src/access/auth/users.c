@@ -1,6 +1,7 @@
 /* users.c - the file in memory: a map that is rebuilt whenever the file has changed. */
 #include "users.h"
 
+#include <errno.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 #include <pthread.h>
@@ -18,6 +19,7 @@
 #include "policy.h"
 #include "typed_text.h"
 #include "secret_digest.h"
+#include "ticket_key.h"
 #include "user_name.h"
 #include "users_private.h"
 
@@ -39,6 +41,7 @@ struct users {
 	struct map by_name;             /* struct user */
 	struct map by_lower;            /* the same by names in lower case, but for those that several have */
 	bool ignores_case;
+	bool is_published, is_masked;
 	uint32_t fake_iterations; /* of users that are not there, and what their salts are made with */
 	size_t fake_salt_size;
 	uint32_t *iterations; /* of each user without special rights, in ascending order */
@@ -148,6 +151,30 @@ static struct user *find(const struct users *u, struct bytes name)
 	return user;
 }
 
+static char *masked_users_path(const struct config *c)
+{
+	return must_printf("%s.users", config_string(c, "login_socket"));
+}
+
+/* The rights of the directory protect the file. */
+static bool write_masked_users(const struct config *c, const struct map *by_name, struct fault *why)
+{
+	char *path = masked_users_path(c);
+	struct buffer text = { 0 };
+	bool ok;
+
+	MAP_EACH (entry, by_name) {
+		const struct users_key masked = password_mask_key(c, &((const struct user *)entry.value)->key);
+
+		users_line_write(&text, entry.key, &masked);
+	}
+	ok = file_replace(path, buffer_bytes(&text), 0644, why) &&
+	     (chmod(path, 0644) == 0 || fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot set the mode", path));
+	buffer_fini(&text);
+	free(path);
+	return ok;
+}
+
 static bool load(struct users *u, struct map *to, struct fault *why)
 {
 	struct buffer text = { 0 };
@@ -205,7 +232,7 @@ static void look_again(struct users *u, bool is_retry)
 		st = (struct stat){ 0 };
 	is_changed = st.st_mtim.tv_sec != u->mtime.tv_sec || st.st_mtim.tv_nsec != u->mtime.tv_nsec ||
 	             st.st_ino != u->inode || st.st_size != u->size;
-	if (!is_changed && !is_retry)
+	if ((!is_changed && !is_retry) || (u->is_masked && st.st_ino == 0))
 		return;
 	note_file(u, &st);
 	if (!load(u, &fresh, &why)) {
@@ -214,7 +241,8 @@ static void look_again(struct users *u, bool is_retry)
 		reload_state_set(RELOAD_USERS, u->path);
 		return;
 	}
-	reload_state_set(RELOAD_USERS, NULL);
+	reload_state_set(RELOAD_USERS,
+	                 !u->is_published || write_masked_users(u->config, &fresh, &why) ? NULL : why.what);
 	map_fini_with(&u->by_name, free);
 	u->by_name = fresh;
 	u->version++;
@@ -223,7 +251,7 @@ static void look_again(struct users *u, bool is_retry)
 	log_event(LOG_INFO, "auth.users.reloaded", LOG_STR("file", u->path), LOG_U64("users", u->by_name.n));
 }
 
-struct users *users_open(const char *path, struct fault *why)
+static struct users *open_users_at(const char *path, bool is_masked, struct fault *why)
 {
 	struct users *u = must_calloc(1, sizeof(*u));
 	struct stat st;
@@ -241,9 +269,43 @@ struct users *users_open(const char *path, struct fault *why)
 	u->fake_iterations = USERS_ITERATIONS;
 	u->fake_salt_size = 16;
 	memcpy(u->fake_secret, u->secret, sizeof(u->fake_secret)); /* of a file without users */
-	if (!load(u, &u->by_name, why))
+	u->is_masked = is_masked;
+	if ((!is_masked || u->inode != 0) && !load(u, &u->by_name, why))
 		users_close(&u);
 	return u;
+}
+
+struct users *users_open(const char *path, struct fault *why)
+{
+	return open_users_at(path, false, why);
+}
+
+struct users *users_open_masked(const struct config *config, struct fault *why)
+{
+	char *path = masked_users_path(config);
+	struct users *u = open_users_at(path, true, why);
+
+	free(path);
+	return u;
+}
+
+bool users_publish_masked(struct users *u, struct fault *why)
+{
+	u->is_published = true;
+	return write_masked_users(u->config, &u->by_name, why);
+}
+
+void users_check_now(struct users *u)
+{
+	(void)pthread_mutex_lock(&u->lock);
+	u->looked_ms = 0;
+	look_again(u, reload_state_is_refused(RELOAD_USERS));
+	(void)pthread_mutex_unlock(&u->lock);
+}
+
+const char *users_path(const struct users *u)
+{
+	return u->path;
 }
 
 void users_close(struct users **up)

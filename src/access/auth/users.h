@@ -39,6 +39,14 @@ uint64_t users_version(struct users *u);
 void users_use_default_domain(struct users *u, const struct config *config);
 /* Whether NAME has two accounts, one with the default domain and one without. Any thread. */
 bool users_has_both_forms(struct users *u, struct bytes name);
+/* For a login process, after users_use_default_domain(): keep a copy of the file beside `login_socket`, with masks in
+ * the place of the keys (ticket_key.h). False with WHY. */
+bool users_publish_masked(struct users *u, struct fault *why);
+/* For its frontend: open that copy, which need not exist yet. */
+struct users *users_open_masked(const struct config *config, struct fault *why);
+/* Check now whether the file has changed, and not only once a second. Any thread. */
+void users_check_now(struct users *u);
+const char *users_path(const struct users *u);
 /* Sets *U to NULL; NULL is allowed. */
 void users_close(struct users **u);
 

@@ -1,6 +1,7 @@
 /* groups.c - chooses where groups come from, and answers from the file or the cache, and from the registry. */
 #include "groups.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "account.h"
@@ -8,7 +9,9 @@
 #include "group.h"
 #include "groups_cache.h"
 #include "log.h"
+#include "login_wire.h"
 #include "registry.h"
+#include "separation.h"
 #include "user_name.h"
 
 struct groups {
@@ -17,6 +20,12 @@ struct groups {
 	struct groups_file *file;   /* NULL without `groups_file` */
 	struct groups_cache *cache; /* group names, each followed by a TAB; NULL without such a source */
 	struct groups_cache *names; /* NULL without `ldap_user_attribute` */
+	/* The connections for groups_answer_frontend(): of groups, and of names. */
+	pthread_mutex_t relay_lock;
+	struct relayed_link {
+		const struct groups_source *source;
+		void *own;
+	} relayed[2];
 };
 
 struct membership {
@@ -158,7 +167,7 @@ static const struct groups_source *source_of(const struct config *c)
 		return &groups_system;
 #ifdef HAVE_LDAP
 	if (bytes_equal_str(mech, "pts") && bytes_equal_str(bytes_of(config_string(c, "pts_module")), "ldap"))
-		return &groups_ldap;
+		return has_login_process(c) ? &groups_relayed : &groups_ldap;
 #endif
 	return NULL;
 }
@@ -209,6 +218,7 @@ struct groups *groups_open(const struct config *c, struct fault *why)
 	struct groups *g = must_calloc(1, sizeof(*g));
 
 	g->config = c;
+	(void)pthread_mutex_init(&g->relay_lock, NULL);
 	g->for_rights = (struct acl_groups){ .has = has,
 		                             .may_have = may_have,
 		                             .are_known = are_cached,
@@ -219,6 +229,35 @@ struct groups *groups_open(const struct config *c, struct fault *why)
 	                 : source != NULL && !open_caches(g, source, why))
 		groups_close(&g);
 	return g;
+}
+
+static bool ask_relayed_link(const struct relayed_link *l, const struct login_message *m, struct buffer *to,
+                             struct fault *why)
+{
+	if (m->code == ASK_IS_UP)
+		return l->source->is_up(l->own) || fault_set(why, FAULT_TRANSIENT, "LDAP does not answer");
+	if (m->account.n > 0 && l->source->find_bound != NULL)
+		return l->source->find_bound(l->own, m->name, m->account, to, why);
+	return l->source->find(l->own, m->name, to, why);
+}
+
+bool groups_answer_frontend(struct groups *g, const struct login_message *m, struct buffer *to, struct fault *why)
+{
+	const bool is_for_name = m->code == ASK_CANONICAL_NAME;
+	const struct groups_source *source = source_of(g->config);
+	struct relayed_link *l = &g->relayed[is_for_name];
+	bool ok;
+
+	if (source == NULL || source->is_up == NULL || (is_for_name && g->names == NULL))
+		return fault_set(why, FAULT_OPERATOR, "the login process has other keys for LDAP; restart it");
+	(void)pthread_mutex_lock(&g->relay_lock);
+	if (l->source == NULL) {
+		l->source = is_for_name ? source->names : source;
+		l->own = l->source->open(g->config);
+	}
+	ok = ask_relayed_link(l, m, to, why);
+	(void)pthread_mutex_unlock(&g->relay_lock);
+	return ok;
 }
 
 void groups_refresh(struct groups *g)
@@ -237,6 +276,11 @@ void groups_close(struct groups **gp)
 	groups_cache_close(&g->cache);
 	groups_cache_close(&g->names);
 	groups_file_close(&g->file);
+	for (size_t i = 0; i < sizeof(g->relayed) / sizeof(g->relayed[0]); i++) {
+		if (g->relayed[i].source != NULL)
+			g->relayed[i].source->close(g->relayed[i].own);
+	}
+	(void)pthread_mutex_destroy(&g->relay_lock);
 	free(g);
 }
 

@@ -64,4 +64,8 @@ bool groups_search_check(const struct config *config, const char *key, const str
 bool groups_search(const struct config *config, const struct groups_search *what, struct bytes user,
                    struct buffer *values, struct fault *why);
 
+struct login_message;
+/* In a login process: look up the WIRE_GROUPS request M. It blocks, and uses no cache, because the frontend has one. */
+bool groups_answer_frontend(struct groups *g, const struct login_message *m, struct buffer *to, struct fault *why);
+
 #endif

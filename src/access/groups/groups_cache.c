@@ -382,7 +382,7 @@ static void queue_retries(struct groups_cache *c)
 static void *run_cache(void *arg)
 {
 	struct groups_cache *c = arg;
-	void *own = c->source->open(c->config);
+	void *own = c->source->open != NULL ? c->source->open(c->config) : NULL;
 
 	(void)pthread_mutex_lock(&c->lock);
 	while (!c->is_stopping) {
@@ -400,7 +400,8 @@ static void *run_cache(void *arg)
 			(void)pthread_cond_timedwait(&c->changed, &c->lock, &until);
 	}
 	(void)pthread_mutex_unlock(&c->lock);
-	c->source->close(own);
+	if (c->source->open != NULL)
+		c->source->close(own);
 	(void)pthread_mutex_lock(&c->lock);
 	c->has_ended = true;
 	(void)pthread_cond_broadcast(&c->changed);

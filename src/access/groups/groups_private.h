@@ -7,8 +7,8 @@
 
 /* Somebody who is asked about one user at a time, always on the same thread; he may take long. */
 struct groups_source {
-	const char *name; /* for the log */
-	void *(*open)(const struct config *config);
+	const char *name;                           /* for the log */
+	void *(*open)(const struct config *config); /* may be NULL, together with CLOSE */
 	/* Append the names of USER's groups to NAMES, each with a TAB behind it; somebody unknown has none. False with
 	 * WHY: there is no answer; FAULT_OPERATOR if that will last until something is changed. If some
 	 * groups were found nevertheless, NAMES has them and ends in GROUPS_PARTIAL; otherwise it stays empty. */
@@ -23,6 +23,10 @@ struct groups_source {
 };
 #define GROUPS_PARTIAL "\n"
 #define GROUPS_AMBIGUOUS "\t"
+
+/* groups_relay.c: LDAP, through the login process. */
+extern const struct groups_source groups_relayed;
+enum groups_question { ASK_GROUPS, ASK_CANONICAL_NAME, ASK_IS_UP };
 
 extern const struct groups_source groups_system;
 #ifdef HAVE_LDAP

@@ -3,6 +3,7 @@ layer_sources += files(
   'groups_cache.c',
   'groups_file.c',
   'groups_problems.c',
+  'groups_relay.c',
   'groups_system.c',
 )
 layer_deps = []

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "alloc.h"
 #include "base64.h"
 #include "clock.h"
 #include "login_canonical.h"
@@ -26,6 +27,7 @@
 #include "policy.h"
 #include "registry.h"
 #include "secret_digest.h"
+#include "ticket_store.h"
 #include "words.h"
 
 static enum login_result handle(struct login *l, enum sasl_result result, struct buffer *out, struct fault *why);
@@ -68,13 +70,14 @@ void login_end_attempt(struct login *l)
 	sasl_server_free(&l->sasl);
 	login_wipe(&l->response);
 	buffer_fini(&l->challenge);
-	buffer_fini(&l->exporter);
-	buffer_fini(&l->end_point);
-	buffer_fini(&l->unique);
-	buffer_fini(&l->certificate);
+	for (size_t i = 0; l->tls_facts != NULL && i < TLS_FACTS; i++)
+		buffer_fini(&l->tls_facts[i]);
+	free(l->tls_facts);
+	l->tls_facts = NULL;
+	login_forward_end(l, false);
 	if (l->is_inside)
 		throttle_leave(l->service->throttle, &l->address);
-	l->is_inside = l->has_spoken_last = l->waits_for_owner = l->is_guess = false;
+	l->is_inside = l->has_spoken_last = l->waits_for_owner = l->is_guess = l->has_passed_ceiling = false;
 	l->proof = (struct login_proof){ 0 };
 	l->fetch = (struct on_demand_wait){ 0 };
 	l->sign_on_problem = NULL;
@@ -84,6 +87,8 @@ void login_end_attempt(struct login *l)
 void login_fini(struct login *l)
 {
 	login_end_attempt(l);
+	login_forward_end(l, true);
+	ticket_store_hold(&l->ticket, 0);
 	timer_free(&l->deadline);
 	permit_watch_stop(&l->watch);
 	buffer_fini(&l->success);
@@ -111,6 +116,8 @@ struct bytes login_challenge(const struct login *l)
 
 static bool may_send_plain(const struct login *l)
 {
+	if (l->relayed != NULL)
+		return auth_may_send_plain(l->service->config, l->relayed->at.is_tls, l->relayed->at.is_loopback);
 	return auth_may_send_plain(l->service->config, conn_is_tls(l->conn), conn_is_loopback(l->conn));
 }
 
@@ -121,17 +128,22 @@ bool login_takes_passwords(const struct login *l)
 
 static bool certified_name(const struct login *l, struct buffer *to)
 {
-	return l->service->wants_certificates &&
-	       conn_peer_name(l->conn, l->service->name_is_email ? CONN_NAME_EMAIL : CONN_NAME_CN, to);
+	if (!l->service->wants_certificates)
+		return false;
+	if (l->relayed == NULL)
+		return conn_peer_name(l->conn, l->service->name_is_email ? CONN_NAME_EMAIL : CONN_NAME_CN, to);
+	buffer_add(to, l->relayed->tls_facts[TLS_FACT_CERTIFIED_NAME]);
+	return to->n > 0;
 }
 
 void login_mechanisms(const struct login *l, struct buffer *to)
 {
 	struct buffer name = { 0 };
 	const struct auth_means means = { .may_send_plain = may_send_plain(l),
-		                          .has_binding = conn_ends_tls(l->conn),
+		                          .has_binding = l->relayed != NULL ? l->relayed->ends_tls
+		                                                            : conn_ends_tls(l->conn),
 		                          .has_certificate = certified_name(l, &name),
-		                          .has_oauth = l->service->oauth != NULL && l->class->takes_tokens };
+		                          .has_oauth = l->service->offers_tokens && l->class->takes_tokens };
 
 	auth_mechanisms(l->service->config, &means, to);
 	buffer_fini(&name);
@@ -142,6 +154,8 @@ static bool is_offered(const struct login *l, struct bytes mechanism)
 	struct buffer words = { 0 };
 	bool is;
 
+	if (bytes_equal_str(mechanism, SASL_TICKET))
+		return l->class->daemons == LOGIN_DAEMONS_ARE_PROXIES;
 	login_mechanisms(l, &words);
 	is = words_have(buffer_bytes(&words), mechanism);
 	buffer_fini(&words);
@@ -168,6 +182,8 @@ const char *login_mechanism_name(const struct login *l)
 {
 	if (l->sign_on_problem != NULL)
 		return "single-sign-on";
+	if (l->sasl == NULL)
+		return "forwarded";
 	return l->is_bare ? "password" : sasl_server_mechanism(l->sasl);
 }
 
@@ -241,6 +257,8 @@ static enum login_result ask(struct login *l)
 	enum login_result answer;
 
 	sasl_server_question(l->sasl, &q);
+	if (login_has_ticket(l, &q))
+		return verdict(l, login_check_ticket(l, &q, &why), BYTES_NONE, &why);
 	l->what = print_of(l, &q);
 	if (q.kind == SASL_PASSWORD && !login_guess_admit(l, q.secret, &wait_ms))
 		return login_turn_away(l, "account");
@@ -438,19 +456,35 @@ static void let_spell(struct login *l, struct sasl_options *o)
 	o->arg = l;
 }
 
+static void gather_tls_facts(struct login *l)
+{
+	static const enum conn_binding bindings[] = { [TLS_FACT_EXPORTER] = CONN_BIND_EXPORTER,
+		                                      [TLS_FACT_END_POINT] = CONN_BIND_END_POINT,
+		                                      [TLS_FACT_UNIQUE] = CONN_BIND_UNIQUE };
+
+	l->tls_facts = must_calloc(TLS_FACTS, sizeof(*l->tls_facts));
+	for (size_t i = 0; i < sizeof(bindings) / sizeof(bindings[0]); i++) {
+		if (l->relayed != NULL)
+			buffer_add(&l->tls_facts[i], l->relayed->tls_facts[i]);
+		else
+			(void)conn_binding(l->conn, bindings[i], &l->tls_facts[i]);
+	}
+	(void)certified_name(l, &l->tls_facts[TLS_FACT_CERTIFIED_NAME]);
+}
+
 static struct sasl_options options_of(struct login *l)
 {
-	bool has_binding = conn_binding(l->conn, CONN_BIND_EXPORTER, &l->exporter);
+	const struct buffer *facts = l->tls_facts;
+	const struct sasl_bindings b = { buffer_bytes(&facts[TLS_FACT_EXPORTER]),
+		                         buffer_bytes(&facts[TLS_FACT_END_POINT]),
+		                         buffer_bytes(&facts[TLS_FACT_UNIQUE]) };
 
-	has_binding = conn_binding(l->conn, CONN_BIND_END_POINT, &l->end_point) || has_binding;
-	has_binding = conn_binding(l->conn, CONN_BIND_UNIQUE, &l->unique) || has_binding;
-	(void)certified_name(l, &l->certificate);
 	return (struct sasl_options){ .users = l->service->users,
 		                      .asks_passwords = true,
-		                      .bindings = { buffer_bytes(&l->exporter), buffer_bytes(&l->end_point),
-		                                    buffer_bytes(&l->unique) },
-		                      .offers_plus = has_binding && is_offered(l, BYTES_LIT("SCRAM-SHA-256-PLUS")),
-		                      .certificate = buffer_bytes(&l->certificate),
+		                      .bindings = b,
+		                      .offers_plus = b.exporter.n + b.end_point.n + b.unique.n > 0 &&
+		                                     is_offered(l, BYTES_LIT("SCRAM-SHA-256-PLUS")),
+		                      .certificate = buffer_bytes(&facts[TLS_FACT_CERTIFIED_NAME]),
 		                      .oauth_error = l->service->oauth_error };
 }
 
@@ -464,6 +498,12 @@ enum login_result login_start(struct login *l, struct bytes mechanism, bool has_
 	buffer_fini(&l->success);
 	if (!is_offered(l, mechanism))
 		return auth_sends_secret(mechanism) && !may_send_plain(l) ? LOGIN_NEEDS_TLS : LOGIN_UNKNOWN;
+	gather_tls_facts(l);
+	if (login_channel_is_used())
+		return login_forward(l, (struct login_message){ .kind = WIRE_MECHANISM,
+		                                                .flags = has_initial ? WIRE_HAS_DATA : 0,
+		                                                .name = mechanism,
+		                                                .data = initial });
 	o = options_of(l);
 	let_spell(l, &o);
 	l->is_bare = false;
@@ -489,6 +529,9 @@ enum login_result login_password(struct login *l, struct bytes name, struct byte
 	login_end_attempt(l);
 	if (!login_takes_passwords(l))
 		return may_send_plain(l) ? LOGIN_UNKNOWN : LOGIN_NEEDS_TLS;
+	if (login_channel_is_used())
+		return login_forward(l,
+		                     (struct login_message){ .kind = WIRE_PASSWORD, .name = name, .data = password });
 	let_spell(l, &o);
 	l->is_bare = true;
 	l->sasl = sasl_server_new(&o, BYTES_LIT("PLAIN"));
@@ -504,7 +547,7 @@ enum login_result login_password(struct login *l, struct bytes name, struct byte
 static void note_request_credentials(struct login *l, struct bytes name, struct bytes secret)
 {
 	l->given = print_of(l, &(struct sasl_question){ .name = name, .secret = secret });
-	l->given_name = conn_is_proxied(l->conn) ? print_of(l, &(struct sasl_question){ .name = name }) : 0;
+	l->given_name = login_is_proxied(l) ? print_of(l, &(struct sasl_question){ .name = name }) : 0;
 }
 
 enum login_result login_password_of_request(struct login *l, struct bytes name, struct bytes password)
@@ -569,6 +612,8 @@ enum login_result login_line(struct login *l, struct bytes line)
 	struct buffer plain = { 0 };
 	enum login_result result;
 
+	if (login_channel_is_used())
+		return login_forward(l, (struct login_message){ .kind = WIRE_RESPONSE, .data = line });
 	if (l->is_counted)
 		return login_hold_back(l); /* of a refused token, which is all that goes on after it was counted */
 	if (bytes_equal_str(line, "*")) {

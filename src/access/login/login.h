@@ -28,6 +28,7 @@ struct identity {
 	char *account;           /* owned; at a frontend, the id of USER's account at the login; NULL: none */
 	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
+	bool is_restricted;      /* it is one of `frontend_accounts`, and has no ticket for this service */
 	bool suits_jmap;         /* the same credentials would open USER's JMAP session */
 	struct permit *permit;   /* owned; NULL between daemons, and after login_on_revoked() */
 	struct login_stay *stay; /* owned; may be NULL */
@@ -90,7 +91,9 @@ struct login_proof {
 	char app_password[LOGIN_APP_NAME_MAX + 1]; /* the name of the application password that was sent */
 	bool excludes_jmap;                        /* that application password is not valid for JMAP */
 	char factor[LOGIN_FACTOR_ID_SIZE];         /* the second factor that webmail's ticket proves, or empty */
-	bool is_undecided;                         /* SCRAM: it is not known whether the user exists */
+	bool is_ticket;
+	bool only_creates_inbox; /* the ticket is for calls, and the session is for XAUTOCREATE */
+	bool is_undecided;       /* SCRAM: it is not known whether the user exists */
 };
 
 /* Embedded in a session. Its fields are login.c's. */
@@ -102,12 +105,15 @@ struct login {
 	struct identity *identity; /* the session's, set with LOGIN_OK */
 	enum login_phase phase;
 	struct sasl_server *sasl;
-	bool is_bare;            /* a name with a password, no mechanism */
-	bool has_spoken_last;    /* the server's last words are out, the client has to answer with an empty line */
-	struct buffer challenge; /* base64 */
-	struct buffer success;   /* base64; it outlives the attempt */
-	struct buffer exporter, end_point, unique, certificate; /* what the mechanism may look at */
-	struct buffer response;                                 /* while HELD; wiped */
+	bool is_bare;             /* a name with a password, no mechanism */
+	bool has_spoken_last;     /* the server's last words are out, the client has to answer with an empty line */
+	struct buffer challenge;  /* base64 */
+	struct buffer success;    /* base64; it outlives the attempt */
+	struct buffer *tls_facts; /* owned; by enum login_tls_fact, during an exchange */
+	struct login_forward *forward; /* owned; NULL unless a login process is asked */
+	struct login_client *relayed;  /* borrowed; in a login process, the frontend's client */
+	uint64_t ticket;        /* holds the ticket of the login in force (ticket_store.h); sessions may read it */
+	struct buffer response; /* while HELD; wiped */
 	bool has_response;
 	bool waits_for_owner; /* HELD by must_wait() */
 	bool is_from_webmail; /* the session sets it when one of `trusted_proxies` names its client */
@@ -132,6 +138,7 @@ struct login {
 	unsigned failures; /* on this connection */
 	bool is_spent;
 	bool is_guess, is_counted_guess;
+	bool has_passed_ceiling, counts_for_ceiling; /* login_guess.c */
 	uint64_t given, accepted; /* login_password_of_request(): keyed hashes of credentials; 0: none */
 	uint64_t given_name;      /* the same of the name alone, behind a proxy; otherwise 0 */
 	struct timer *deadline;   /* login_limits.c; NULL: none is running */

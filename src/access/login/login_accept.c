@@ -38,7 +38,7 @@ static enum login_result refuse_in_clear(struct login *l)
 {
 	log_event(
 		LOG_ERROR, "login.daemon.in_clear", LOG_STR("protocol", l->class->protocol),
-		LOG_STR("peer", conn_peer(l->conn)), LOG_STR("account", l->identity->authcid),
+		LOG_STR("peer", login_peer(l)), LOG_STR("account", l->identity->authcid),
 		LOG_STR("why",
 	                "it does not use TLS: set tls_server_cert and tls_server_key here and tls_client_ca_file there, or "
 	                "allowplaintext_daemons on a network that is trusted"));
@@ -53,9 +53,11 @@ static bool may_be(const struct login *l, struct bytes authcid, struct bytes aut
 	const struct config *cfg = l->service->config;
 	const struct names names = names_of(cfg, authzid, false);
 
+	if (auth_needs_tickets(cfg, authcid) && !login_admit_frontend(l, authcid, authzid, why))
+		return false;
 	if (l->class->takes_any_authzid)
 		return true;
-	if (!login_may_act_as(cfg, authcid, authzid))
+	if (!l->proof.is_ticket && !login_may_act_as(cfg, authcid, authzid))
 		return fault_set(why, FAULT_CLIENT, "may not act as %.*s", BYTES_FMT(authzid));
 	/* A backend has to believe its frontends, which have looked at the administrator's own password. Who speaks for
 	 * users elsewhere, such as webmail, is no administrator. The frontends' own account runs the API's commands. */
@@ -162,10 +164,9 @@ static void log_login(const struct login *l)
 		return;
 	log_set_deferred(true);
 	log_event(LOG_INFO, "login.attempt.accepted", LOG_STR("protocol", l->class->protocol),
-	          LOG_U64("conn", conn_id(l->conn)),
-	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_STR("user", id->user),
-	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_STR("source", source_name(l)),
-	          LOG_STR("app_password", l->proof.app_password),
+	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("address", net_address_host(bytes_of(login_peer(l)))),
+	          LOG_STR("user", id->user), LOG_STR("mechanism", login_mechanism_name(l)),
+	          LOG_STR("source", source_name(l)), LOG_STR("app_password", l->proof.app_password),
 	          LOG_STR("admin", user_name_same(l->service->config, bytes_of(id->user), bytes_of(id->authcid))
 	                                   ? ""
 	                                   : id->authcid));
@@ -188,6 +189,57 @@ static bool admit_identity(struct login *l, struct bytes authcid, struct bytes a
 		return true;
 	identity_fini(id);
 	return false;
+}
+
+static void note_accepted_login(struct login *l)
+{
+	if (l->identity->is_proxy) {
+		conn_mark_daemon(l->conn);
+		if (!l->is_from_webmail) /* otherwise the address is a user's */
+			throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
+	}
+	l->accepted = l->given;
+	if (l->forward != NULL)
+		return;
+	if (l->given_name != 0)
+		throttle_prove(l->service->throttle, &l->address, l->given_name, l->given);
+	atomic_fetch_add(&l->service->accepted, 1);
+	log_login(l);
+}
+
+/* The session is the frontend's, which applies its limits. */
+static enum login_result accept_relayed(struct login *l)
+{
+	if (!login_is_repeated(l))
+		note_accepted_login(l);
+	login_end_attempt(l);
+	return LOGIN_OK;
+}
+
+enum login_result login_begin_session(struct login *l)
+{
+	struct identity *id = l->identity;
+	struct fault why = { 0 };
+
+	if (l->class->may != NULL && !l->class->may(l->arg, &why)) {
+		identity_fini(id);
+		return login_refuse(l, REASON_AUTHORIZATION, &why);
+	}
+	if (l->forward == NULL)
+		login_guess_accept(l);
+	if (l->relayed != NULL)
+		return accept_relayed(l);
+	if (login_is_repeated(l))
+		return let_in(l);
+	if (!login_limits_accept(l)) {
+		identity_fini(id);
+		login_end_attempt(l);
+		return LOGIN_TOO_MANY;
+	}
+	note_accepted_login(l);
+	id->stay = login_stay_begin(l);
+	login_permit_watch(l);
+	return let_in_at_fair_pace(l);
 }
 
 /* AUTHCID has proved itself: may it be AUTHZID? */
@@ -226,37 +278,12 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	if (l->class->has_mailboxes && l->class->daemons == LOGIN_NO_DAEMONS)
 		id->account = login_cluster_account(l, authzid);
 	id->is_admin = auth_is_admin(cfg, authzid);
-	id->is_proxy = auth_is_proxy(cfg, authcid);
+	id->is_proxy = auth_is_proxy(cfg, authcid) || auth_needs_tickets(cfg, authcid);
+	id->is_restricted = l->proof.only_creates_inbox || auth_needs_tickets(cfg, bytes_of(id->user));
 	id->suits_jmap = (login_uses_token(l) || (l->proof.source != NULL && auth_takes_passwords(cfg, true))) &&
 	                 !l->proof.excludes_jmap && !auth_is_privileged(cfg, authcid) &&
 	                 user_name_same(cfg, authcid, authzid);
-	if (is_daemon_in_clear(l))
-		return refuse_in_clear(l);
-	if (l->class->may != NULL && !l->class->may(l->arg, &why)) {
-		identity_fini(id);
-		return login_refuse(l, REASON_AUTHORIZATION, &why);
-	}
-	if (login_is_repeated(l))
-		return let_in(l);
-	login_guess_accept(l);
-	if (!login_limits_accept(l)) {
-		identity_fini(id);
-		login_end_attempt(l);
-		return LOGIN_TOO_MANY;
-	}
-	if (id->is_proxy) {
-		conn_mark_daemon(l->conn);
-		if (!l->is_from_webmail) /* otherwise the address is a user's */
-			throttle_trust(l->service->throttle, &l->address, clock_mono_ms());
-	}
-	if (l->given_name != 0)
-		throttle_prove(l->service->throttle, &l->address, l->given_name, l->given);
-	l->accepted = l->given;
-	atomic_fetch_add(&l->service->accepted, 1);
-	log_login(l);
-	id->stay = login_stay_begin(l);
-	login_permit_watch(l);
-	return let_in_at_fair_pace(l);
+	return is_daemon_in_clear(l) ? refuse_in_clear(l) : login_begin_session(l);
 }
 
 static void accept_again(void *arg);

@@ -194,7 +194,7 @@ static enum check_result ask(struct login *l, struct workers *whom, check_job_fn
 	c->service = s;
 	c->login = l;
 	c->protocol = l->class->protocol;
-	(void)snprintf(c->client, sizeof(c->client), "%.*s", BYTES_FMT(net_address_host(bytes_of(conn_peer(l->conn)))));
+	(void)snprintf(c->client, sizeof(c->client), "%.*s", BYTES_FMT(net_address_host(bytes_of(login_peer(l)))));
 	c->job = job;
 	buffer_add(&c->hash, hash);
 	buffer_add(&c->name, q->name);

@@ -23,6 +23,7 @@
 #include "secret_digest.h"
 #include "user_name.h"
 
+#define GUESS_CEILING_FACTOR 20
 #define VISIT_PERIOD_MS (30ull * 24 * 3600 * 1000) /* an address stays known in this period and the next */
 
 static struct bytes client_address(const struct login *l)
@@ -145,7 +146,7 @@ static bool is_valid_app_password(struct login *l, struct bytes password)
 
 static void report_pacing(const struct login *l, const struct guess *g)
 {
-	const struct bytes name = sasl_server_authcid(l->sasl), peer = bytes_of(conn_peer(l->conn));
+	const struct bytes name = sasl_server_authcid(l->sasl), peer = bytes_of(login_peer(l));
 
 	log_event(LOG_WARNING, "login.account.slowed", LOG_STR("protocol", l->class->protocol),
 	          LOG_BYTES("address", net_address_host(peer)), LOG_BYTES("user", name),
@@ -159,7 +160,7 @@ static void report_pacing(const struct login *l, const struct guess *g)
 	                                   .is_failed_login = true });
 }
 
-bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
+static bool admit_by_origin(struct login *l, struct bytes password, uint64_t *wait_ms_r)
 {
 	struct guess_table *table = l->service->guesses;
 	struct guess_turn turn;
@@ -180,6 +181,40 @@ bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms
 	return !turn.is_refused;
 }
 
+/* A broken frontend can claim any address. A login process therefore also counts all wrong passwords for a name against
+ * a higher limit. Attempts from exempt addresses have a count of their own, so strangers cannot slow the owner. */
+static struct guess guess_for_ceiling(const struct login *l)
+{
+	const struct config *c = l->service->config;
+
+	return (struct guess){ .name = guess_name_digest(c, sasl_server_authcid(l->sasl)) + l->is_guess,
+		               .what = l->what,
+		               .limit = GUESS_CEILING_FACTOR * config_number(c, "login_account_failures"),
+		               .now_ms = clock_mono_ms() };
+}
+
+static bool admit_below_ceiling(struct login *l, struct bytes password, uint64_t *wait_ms)
+{
+	const struct guess g = guess_for_ceiling(l);
+	struct guess_turn turn;
+
+	if (g.limit == 0 || is_valid_app_password(l, password) || is_generated_operator_password(l, password))
+		return true;
+	turn = guess_table_add(l->service->all_guesses, &g);
+	if (turn.begins_pacing)
+		report_pacing(l, &g);
+	l->has_passed_ceiling = true;
+	l->counts_for_ceiling = turn.is_counted;
+	*wait_ms = turn.wait_ms > *wait_ms ? turn.wait_ms : *wait_ms;
+	return !turn.is_refused;
+}
+
+bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
+{
+	return admit_by_origin(l, password, wait_ms_r) && (l->service->all_guesses == NULL || l->has_passed_ceiling ||
+	                                                   admit_below_ceiling(l, password, wait_ms_r));
+}
+
 static void make_address_known(const struct login *l, struct bytes name, const struct guess *g)
 {
 	remember_visit(l, g);
@@ -191,6 +226,10 @@ void login_guess_accept(struct login *l)
 {
 	struct guess g;
 
+	if (l->has_passed_ceiling) {
+		g = guess_for_ceiling(l);
+		guess_table_take_back(l->service->all_guesses, &g, l->counts_for_ceiling);
+	}
 	if (!describe_guess(l, sasl_server_authcid(l->sasl), &g))
 		return;
 	if (l->is_guess) {

@@ -10,6 +10,7 @@
 #include "net_address.h"
 #include "permit_watch.h"
 #include "policy.h"
+#include "ticket_store.h"
 
 #define IPV6_PREFIX_BYTES 8
 #define SMALL_SHARE 32
@@ -95,7 +96,8 @@ static void start_deadline(struct login *l, bool is_first)
 
 void login_follow_client(struct login *l)
 {
-	l->address = throttle_address_of_conn(l->service, l->conn);
+	l->address = (login_is_proxied(l) ? throttle_address_told : throttle_address_of)(l->service->throttle,
+	                                                                                 login_peer(l));
 }
 
 void login_limits_begin(struct login *l)
@@ -136,6 +138,7 @@ bool login_limits_accept(struct login *l)
 void login_logged_out(struct login *l)
 {
 	permit_watch_stop(&l->watch);
+	ticket_store_hold(&l->ticket, 0);
 	if (l->class->has_mailboxes)
 		(void)count_for_address(l->service, l->conn, 0);
 	if (l->deadline == NULL)

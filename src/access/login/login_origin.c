@@ -43,7 +43,7 @@ bool login_origin_allows(const struct login_service *s, struct bytes name, const
 /* Append the name that RESPONSE is meant to prove. SCRAM and LOGIN have sent it in an earlier step. */
 static void find_claimed_name(const struct login *l, struct bytes response, struct buffer *name)
 {
-	if (bytes_has_word(BYTES_LIT("PLAIN EXTERNAL"), bytes_of(sasl_server_mechanism(l->sasl))))
+	if (bytes_has_word(BYTES_LIT("PLAIN EXTERNAL " SASL_TICKET), bytes_of(sasl_server_mechanism(l->sasl))))
 		sasl_server_peek_authcid(l->sasl, response, name);
 	else
 		buffer_add(name, sasl_server_authcid(l->sasl));
@@ -97,14 +97,14 @@ static bool admits_from_network(struct login *l, struct bytes name, struct bytes
 
 	if (!needs_listed_network(s, name, is_console) || is_webmail_for_user(l, name, response))
 		return true;
-	if (network_list_is_pending(s->config, PRIVILEGED_NETWORKS, conn_peer(l->conn), conn_is_proxied(l->conn))) {
+	if (network_list_is_pending(s->config, PRIVILEGED_NETWORKS, login_peer(l), login_is_proxied(l))) {
 		l->has_response = true;
 		buffer_add(&l->response, response);
 		login_wait(l, LOGIN_HELD, retry, NETWORK_LIST_POLL_MS);
 		*result_r = LOGIN_WAITS;
 		return false;
 	}
-	if (login_origin_allows(s, name, conn_peer(l->conn), conn_is_proxied(l->conn), is_console, &why))
+	if (login_origin_allows(s, name, login_peer(l), login_is_proxied(l), is_console, &why))
 		return true;
 	if (looks_like_daemon(l, name))
 		unlisted_daemon_note(l->conn, name);
@@ -164,7 +164,7 @@ bool login_origin_admits(struct login *l, struct bytes response, loop_fn *retry,
 
 bool login_origin_confirm(const struct login *l, struct bytes authcid, struct fault *why)
 {
-	return login_origin_allows(l->service, authcid, conn_peer(l->conn), conn_is_proxied(l->conn),
+	return login_origin_allows(l->service, authcid, login_peer(l), login_is_proxied(l),
 	                           l->class->audience == LOGIN_FOR_CONSOLE, why) ||
 	       is_webmail_for_user(l, authcid, BYTES_NONE);
 }

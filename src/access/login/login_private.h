@@ -4,8 +4,10 @@
 
 #include <stdatomic.h>
 
+#include "conn_relay.h"
 #include "groups.h"
 #include "login.h"
+#include "login_channel.h"
 #include "login_oauth.h"
 #include "login_workers.h"
 #include "sasl.h"
@@ -36,7 +38,9 @@ struct login_service {
 	void *servers_arg;
 	struct groups *groups; /* NULL: there are none */
 	struct throttle *throttle;
-	struct guess_table *guesses; /* NULL unless it is for people */
+	struct guess_table *guesses;     /* NULL unless it is for people */
+	struct guess_table *all_guesses; /* NULL outside a login process */
+	bool offers_tokens;
 	struct conn_tally *by_address, *by_user;
 	atomic_uint_fast64_t user_logins; /* by users themselves, not by daemons or administrators */
 	struct oauth *oauth;              /* NULL: no tokens */
@@ -102,5 +106,45 @@ enum login_result login_refuse(struct login *l, enum login_reason reason, const 
 /* End the attempt and the connection without a check. LIMIT is "address" or "account". */
 enum login_result login_turn_away(struct login *l, const char *limit);
 enum login_result login_unavailable(struct login *l, const struct fault *why);
+
+/* In a login process, `conn` is the frontend's connection, and this describes the client. */
+struct login_client {
+	struct conn_client at;
+	uint64_t conn_id;
+	bool ends_tls;
+	const struct bytes *tls_facts; /* only during login_start() */
+	bool has_used_ticket;
+};
+
+static inline const char *login_peer(const struct login *l)
+{
+	return l->relayed != NULL ? l->relayed->at.peer : conn_peer(l->conn);
+}
+
+static inline bool login_is_proxied(const struct login *l)
+{
+	return l->relayed != NULL ? l->relayed->at.is_proxied : conn_is_proxied(l->conn);
+}
+
+static inline uint64_t login_conn_id(const struct login *l)
+{
+	return l->relayed != NULL ? l->relayed->conn_id : conn_id(l->conn);
+}
+
+/* login_accept.c: the identity is proven and set. Apply the rules and limits of the session. */
+enum login_result login_begin_session(struct login *l);
+
+/* login_forward.c: pass a step of the attempt to the login process. */
+enum login_result login_forward(struct login *l, struct login_message step);
+/* The name that the login process has accepted, or nothing. */
+struct bytes login_forward_name(const struct login *l);
+/* The attempt is over. With IS_FINAL, no other will follow. */
+void login_forward_end(struct login *l, bool is_final);
+
+/* login_by_ticket.c */
+bool login_has_ticket(const struct login *l, const struct sasl_question *q);
+enum check_result login_check_ticket(struct login *l, const struct sasl_question *q, struct fault *why);
+/* Whether AUTHCID, which is one of `frontend_accounts`, may log in here as AUTHZID. False with WHY. */
+bool login_admit_frontend(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why);
 
 #endif

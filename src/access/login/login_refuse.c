@@ -39,7 +39,11 @@ static void penalty_over(void *arg)
 /* Who the client is, or says it is. */
 static struct bytes said_name(const struct login *l)
 {
-	struct bytes name = sasl_server_authcid(l->sasl);
+	struct bytes name;
+
+	if (l->sasl == NULL)
+		return login_forward_name(l);
+	name = sasl_server_authcid(l->sasl);
 
 	if (name.n == 0)
 		name = login_canonical_given(l);
@@ -74,14 +78,14 @@ void login_note_failure(struct login *l, enum login_reason reason, const struct 
 	l->is_spent = l->failures >= s->max_failures;
 	atomic_fetch_add(&s->refused[reason], 1);
 	log_event(LOG_INFO, "login.attempt.refused", LOG_STR("protocol", l->class->protocol),
-	          LOG_U64("conn", conn_id(l->conn)),
-	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_BYTES("user", said_name(l)),
-	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_STR("reason", login_reasons[reason]),
-	          LOG_U64("failures", l->failures), LOG_U64("of_address", there), LOG_FAULT(why));
+	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("address", net_address_host(bytes_of(login_peer(l)))),
+	          LOG_BYTES("user", said_name(l)), LOG_STR("mechanism", login_mechanism_name(l)),
+	          LOG_STR("reason", login_reasons[reason]), LOG_U64("failures", l->failures),
+	          LOG_U64("of_address", there), LOG_FAULT(why));
 	audit_event(&(struct audit_event){ .operation = "logIn",
 	                                   .summary = "Log in",
 	                                   .caller = said_name(l),
-	                                   .address = bytes_of(conn_peer(l->conn)),
+	                                   .address = bytes_of(login_peer(l)),
 	                                   .protocol = bytes_of(l->class->protocol),
 	                                   .error = bytes_of(reason_texts[reason]),
 	                                   .is_failed_login = true });
@@ -111,9 +115,8 @@ enum login_result login_turn_away(struct login *l, const char *limit)
 {
 	atomic_fetch_add(&l->service->turned_away, 1);
 	log_event(LOG_INFO, "login.attempt.turned_away", LOG_STR("protocol", l->class->protocol),
-	          LOG_U64("conn", conn_id(l->conn)),
-	          LOG_BYTES("address", net_address_host(bytes_of(conn_peer(l->conn)))), LOG_STR("limit", limit),
-	          LOG_BYTES("user", said_name(l)));
+	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("address", net_address_host(bytes_of(login_peer(l)))),
+	          LOG_STR("limit", limit), LOG_BYTES("user", said_name(l)));
 	l->is_spent = true;
 	login_end_attempt(l);
 	return LOGIN_UNAVAILABLE;
@@ -123,7 +126,7 @@ enum login_result login_unavailable(struct login *l, const struct fault *why)
 {
 	atomic_fetch_add(&l->service->unavailable, 1);
 	log_event(LOG_WARNING, "login.check.unavailable", LOG_STR("protocol", l->class->protocol),
-	          LOG_U64("conn", conn_id(l->conn)), LOG_BYTES("user", said_name(l)),
+	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("user", said_name(l)),
 	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_FAULT(why));
 	login_end_attempt(l);
 	return LOGIN_UNAVAILABLE;

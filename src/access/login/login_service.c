@@ -17,6 +17,8 @@
 #include "metric.h"
 #include "password_hash.h"
 #include "policy.h"
+#include "separation.h"
+#include "ticket_key.h"
 #include "user_name.h"
 #include "writers.h"
 
@@ -57,6 +59,12 @@ static bool open_checks(struct login_service *s, struct fault *why)
 {
 	const struct config *c = s->config;
 
+	s->offers_tokens = oauth_is_wanted(c);
+	s->groups = groups_open(c, why);
+	if (s->groups == NULL || has_login_process(c))
+		return s->groups != NULL;
+	if (is_login_process(c))
+		s->all_guesses = guess_table_new(s->throttle);
 	if (password_iterations(c) < config_number(c, "password_iterations"))
 		log_event(LOG_INFO, "login.hashes.cheap",
 		          LOG_STR("why", "ROOST_CHEAP_HASHES is set, which is only for tests"));
@@ -66,10 +74,7 @@ static bool open_checks(struct login_service *s, struct fault *why)
 	s->user_hashers = start_user_hashers(why);
 	if (s->user_hashers == NULL)
 		return false;
-	s->groups = groups_open(c, why);
-	if (s->groups == NULL)
-		return false;
-	if (oauth_is_wanted(c) && (s->oauth = oauth_open(c, why)) == NULL)
+	if (s->offers_tokens && (s->oauth = oauth_open(c, why)) == NULL)
 		return false;
 	if (bytes_equal_str(bytes_of(config_string(c, "sasl_pwcheck_method")), "saslauthd"))
 		s->saslauthd = config_string(c, "sasl_saslauthd_path");
@@ -96,7 +101,7 @@ bool login_service_check(const struct config *c, struct fault *why)
 
 	if (config_string(c, "tls_login_ca_file") != NULL && config_string(c, "tls_server_cert") == NULL)
 		return config_fault(c, "tls_login_ca_file", why, "needs tls_server_cert and tls_server_key");
-	if (!groups_check(c, why))
+	if (!groups_check(c, why) || !ticket_key_check_config(c, why))
 		return false;
 	g = throttle_new(&go, why);
 	ok = g != NULL;
@@ -141,6 +146,11 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 const struct acl_groups *login_service_groups(const struct login_service *s)
 {
 	return groups_for_rights(s->groups);
+}
+
+struct groups *login_service_group_source(const struct login_service *s)
+{
+	return s->groups;
 }
 
 void login_service_know_mailboxes(struct login_service *s, const struct names_source *source)
@@ -191,6 +201,7 @@ void login_service_close(struct login_service **sp)
 	login_cache_free(&s->cache);
 	oauth_close(&s->oauth);
 	guess_table_free(&s->guesses);
+	guess_table_free(&s->all_guesses);
 	throttle_free(&s->throttle);
 	conn_tally_free(&s->by_address);
 	conn_tally_free(&s->by_user);

@@ -28,6 +28,7 @@ void login_service_know_mailboxes(struct login_service *s, const struct names_so
 void login_service_know_servers(struct login_service *s, bool (*is_server)(void *arg, const char *name), void *arg);
 /* Who is in which group. Lent for the life of S. */
 const struct acl_groups *login_service_groups(const struct login_service *s);
+struct groups *login_service_group_source(const struct login_service *s);
 /* Ask nobody any more; logins that wait are told. Before the loops are stopped. NULL is allowed. */
 void login_service_stop(struct login_service *s);
 /* When there are no logins any more. */

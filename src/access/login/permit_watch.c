@@ -17,6 +17,7 @@
 #include "log.h"
 #include "loop_beat.h"
 #include "registry.h"
+#include "ticket_store.h"
 
 /* Domains have buckets of their own, so that an account never shares one with all sessions of a large domain. */
 #define ACCOUNT_BUCKETS 2048
@@ -161,6 +162,8 @@ static void judge_watched_session(struct permit_watch *w)
 	if (w->permit->kind == CREDENTIAL_CERTIFICATE &&
 	    conn_certificate_is_revoked(w->session.conn, permit_watches.tls))
 		v = (struct permit_verdict){ PERMIT_REVOKED, "the certificate was revoked" };
+	if (!permit_is_refused(v) && ticket_store_is_void(w->permit->stored_ticket))
+		v = (struct permit_verdict){ PERMIT_REVOKED, "the login process has not renewed the ticket" };
 	if (permit_is_refused(v)) {
 		revoke_watched_session(w, v.reason);
 		return;
@@ -347,7 +350,7 @@ static void check_every_permit(void *arg, struct bytes name)
 /* A file that cannot be watched is polled. */
 static void plan_permit_tick(bool has_new_users)
 {
-	const char *path = config_string(permit_watches.config, "users_file");
+	const char *path = users_path(permit_watches.users);
 
 	if (has_new_users)
 		permit_watches.alert_ticks = PERMIT_ALERT_TICKS;

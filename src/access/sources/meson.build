@@ -6,6 +6,7 @@ layer_sources += files(
   'source_driver.c',
   'source_entry.c',
   'source_presence.c',
+  'source_relay.c',
   'source_sql.c',
   'source_update.c',
   'sources.c',

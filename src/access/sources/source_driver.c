@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "separation.h"
 #include "user_name.h"
 
 const struct source_driver *source_driver_of(const struct config *c)
@@ -22,7 +23,7 @@ bool source_check_config(const struct config *c, struct fault *why)
 	const struct source_driver *driver = source_driver_of(c);
 
 	if (driver != NULL)
-		return driver->check(c, why);
+		return has_login_process(c) || driver->check(c, why);
 	return strcmp(config_string(c, "account_source"), "none") == 0 ||
 	       config_fault(c, "account_source", why, "this program was built without LDAP (libldap)");
 }

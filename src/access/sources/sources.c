@@ -24,6 +24,7 @@
 #include "source_account.h"
 #include "source_cache.h"
 #include "source_presence.h"
+#include "source_relay.h"
 #include "source_update.h"
 #include "sources_host.h"
 #include "user_name.h"
@@ -36,11 +37,12 @@
 static struct {
 	struct sources_host host;
 	const struct source_driver *driver;
-	struct source_cache *cache; /* NULL: no source is used */
+	struct source_cache *cache; /* NULL: no source is used, or the login process asks it */
 } the_source;
 
 struct source_state {
 	struct map progress; /* by source_cache_key() */
+	struct map relayed;  /* source_relay.h */
 	struct arena arena;
 	struct timer *timer;
 	uint64_t began_ns;
@@ -336,6 +338,25 @@ static struct source_state *state_of_asker(struct source_asker *asker)
 	return asker->state;
 }
 
+/* The mail of users whom the source has never had must not depend on the login process. */
+static enum source_result ask_through_relay(struct source_asker *asker, enum source_question question,
+                                            struct bytes name, struct source_answer *answer_r, struct fault *why)
+{
+	const struct bytes user = question == SOURCE_DOMAIN ? BYTES_NONE : source_user_of(the_source.host.config, name);
+	struct registry_txn *t = registry_read();
+	struct account a;
+	const bool has_account = user.n > 0 && account_by_name(t, the_source.host.config, user, &a);
+	enum source_result result = SOURCE_NOT_FOUND;
+
+	if (user.n == 0 || !(has_special_rights(user) || has_own_login(t, user, has_account ? &a : NULL)))
+		result = source_relay_ask(&state_of_asker(asker)->relayed, asker, question, name, answer_r, why);
+	if (result == SOURCE_UNAVAILABLE && why->kind == FAULT_TRANSIENT && has_account &&
+	    !source_account_is_bound(&a) && a.state != ACCOUNT_EMPTY)
+		result = SOURCE_NOT_FOUND;
+	registry_end(&t);
+	return result;
+}
+
 static enum source_result ask_the_source(struct source_asker *asker, enum source_question question, struct bytes name,
                                          const struct bytes *password, struct source_answer *answer_r,
                                          struct fault *why)
@@ -348,6 +369,11 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 	if (!sources_are_used() || name.n > SOURCE_MAX_NAME || (question == SOURCE_DOMAIN && !has_domains()))
 		return SOURCE_NOT_FOUND;
 	user_name_canonical(the_source.host.config, name, &canonical);
+	if (login_channel_is_used()) {
+		result = ask_through_relay(asker, question, buffer_bytes(&canonical), answer_r, why);
+		buffer_fini(&canonical);
+		return result;
+	}
 	k.state = state_of_asker(asker);
 	k.query = (struct source_query){ question == SOURCE_LOGIN    ? SOURCE_ABOUT_USER
 		                         : question == SOURCE_DOMAIN ? SOURCE_ABOUT_DOMAIN
@@ -429,8 +455,11 @@ enum source_standing sources_recheck(struct source_asker *asker, struct bytes us
 	if (account_by_name(k.t, the_source.host.config, user, &a) &&
 	    bytes_equal_str(json_get_bytes(a.record, "source"), the_source.driver->name) &&
 	    !has_own_login(k.t, user, &a) && mark == on_demand_mark() && registry_is_certain(k.t, REGISTRY_TO_REFUSE))
-		standing = recheck_bound_account(&k, &a, is_fresh);
+		standing = login_channel_is_used() ? source_relay_recheck(&k.state->relayed, asker, user, is_fresh)
+		                                   : recheck_bound_account(&k, &a, is_fresh);
 	registry_end(&k.t);
+	if (login_channel_is_used())
+		return standing;
 	return standing == STANDING_WAITS && wait_or_give_up(asker) != SOURCE_WAITS ? STANDING_GOOD : standing;
 }
 
@@ -448,6 +477,7 @@ void sources_end(struct source_asker *asker)
 		source_update_release(&p->update);
 	}
 	map_fini(&s->progress);
+	source_relay_end(&s->relayed);
 	timer_free(&s->timer);
 	arena_fini(&s->arena);
 	free(s);
@@ -455,7 +485,7 @@ void sources_end(struct source_asker *asker)
 
 bool sources_are_used(void)
 {
-	return the_source.cache != NULL;
+	return the_source.cache != NULL || (the_source.driver != NULL && login_channel_is_used());
 }
 
 /* A rename or a deletion releases the name. */
@@ -483,7 +513,7 @@ bool sources_open(const struct sources_host *host, struct fault *why)
 	the_source.driver = source_driver_of(host->config);
 	if (!source_check_config(host->config, why))
 		return false;
-	if (the_source.driver == NULL)
+	if (the_source.driver == NULL || login_channel_is_used())
 		return true;
 	registry_watch(NAME_RECORDS, on_name_changed, NULL);
 	registry_watch(ACCOUNT_RECORDS, on_account_changed, NULL);

@@ -3,9 +3,13 @@ layer_sources += files(
   'dkim_keys.c',
   'factor_check.c',
   'factor_enrol.c',
+  'frontend_records.c',
+  'login_ticket.c',
   'permit.c',
+  'permit_wire.c',
   'reset_link.c',
   'stream_ticket.c',
+  'ticket_store.c',
   'web_session.c',
 )
 layer_deps = [dep_ssl, dep_xxhash]

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "account_ending.h"
 #include "account_login.h"
@@ -15,9 +14,9 @@
 #include "domain.h"
 #include "factors.h"
 #include "on_demand.h"
-#include "password_hash.h"
 #include "policy.h"
 #include "registry.h"
+#include "ticket_key.h"
 #include "user_name.h"
 
 #define RECHECK_SLACK_S 86400 /* so that an account's record is written at most once a day */
@@ -72,33 +71,20 @@ static uint64_t mark_for_permit(const struct permit *p, const struct account *a)
 	return account_ending_mark(a, p->form == PERMIT_SUBSCRIPTION ? ENDS_SUBSCRIPTIONS : ENDS_SESSIONS);
 }
 
-/* It is the same in every process, because tickets carry permits between frontends. */
-static uint64_t secret_of_hash(struct bytes hash)
-{
-	return XXH3_64bits(hash.p, hash.n) | 1;
-}
-
-static uint64_t secret_of_key(const struct users_key *key)
-{
-	return secret_of_hash(bytes_make(key->stored, sizeof(key->stored)));
-}
-
 uint64_t permit_file_secret(struct users *users, struct bytes login)
 {
 	struct users_key key;
 
-	return users != NULL && users_lookup(users, login, &key) ? secret_of_key(&key) : 0;
+	return users != NULL && users_lookup(users, login, &key) ? password_print_of_key(&key) : 0;
 }
 
-/* A line of users_file keeps its value when it is imported into the cluster. */
 static uint64_t password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
 {
 	const struct bytes hash = bytes_of(a != NULL ? account_login_hash(c->registry, a) : "");
-	struct users_key key;
 
-	if (hash.n == 0)
-		return permit_file_secret(c->users, bytes_of(p->login));
-	return password_hash_scram_key(hash, &key) ? secret_of_key(&key) : secret_of_hash(hash);
+	if (hash.n > 0)
+		return password_print_of_hash(hash);
+	return p->is_foreign ? p->secret : permit_file_secret(c->users, bytes_of(p->login));
 }
 
 static uint64_t app_password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
@@ -107,7 +93,7 @@ static uint64_t app_password_secret(const struct permit_context *c, const struct
 
 	for (size_t i = 0; a != NULL && account_app_password(c->registry, a, i, &found); i++) {
 		if (strcmp(found.name, p->id) == 0)
-			return secret_of_hash(bytes_of(found.hash));
+			return password_print_of_hash(bytes_of(found.hash));
 	}
 	return 0;
 }
@@ -240,7 +226,8 @@ static struct permit_verdict judge_party(const struct permit_context *c, const s
 		bind_party(p, party, a);
 	if (a != NULL)
 		v = judge_history(c, p, party, a);
-	if (v.state == PERMIT_VALID && p->form == PERMIT_SESSION && roles_of_party(c, party) != party->roles)
+	if (v.state == PERMIT_VALID && p->form == PERMIT_SESSION && !p->is_foreign &&
+	    roles_of_party(c, party) != party->roles)
 		return revoked_because("an administrator's role has changed");
 	if (v.state == PERMIT_VALID && party == permit_person(c->config, p))
 		v = judge_domain(c, p, party, a);
@@ -276,6 +263,11 @@ static struct permit_verdict judge_factor(const struct permit_context *c, const 
 	return revoked_because(has_factor ? "the second factor was removed" : "the account needs a second factor");
 }
 
+static bool has_other_secret(const struct permit *p, uint64_t secret)
+{
+	return p->is_masked ? password_masks_differ(p->secret, secret) : p->secret != secret;
+}
+
 /* A is the holder's account, or NULL. A cookie's signature and a subscription's digest cover their password. */
 static struct permit_verdict judge_credential(const struct permit_context *c, const struct permit *p,
                                               const struct account *a)
@@ -286,11 +278,11 @@ static struct permit_verdict judge_credential(const struct permit_context *c, co
 	case CREDENTIAL_SOURCE_PASSWORD:
 	case CREDENTIAL_SASLAUTHD_PASSWORD:
 	case CREDENTIAL_SECOND_FACTOR:
-		if (p->form == PERMIT_SESSION && password_secret(c, p, a) != p->secret)
+		if (p->form == PERMIT_SESSION && has_other_secret(p, password_secret(c, p, a)))
 			return revoked_because("the password was changed or removed");
 		return p->precedes_factor ? still_valid : judge_factor(c, p);
 	case CREDENTIAL_APP_PASSWORD:
-		if (p->form == PERMIT_SESSION && app_password_secret(c, p, a) != p->secret)
+		if (p->form == PERMIT_SESSION && has_other_secret(p, app_password_secret(c, p, a)))
 			return revoked_because("the application password was revoked");
 		break;
 	case CREDENTIAL_API_TOKEN:

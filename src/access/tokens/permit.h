@@ -35,12 +35,15 @@ struct permit {
 	enum permit_form form;
 	enum credential_kind kind;
 	bool precedes_factor; /* it is that of a login form, which has yet to ask for the second factor */
+	bool is_masked;       /* SECRET is a mask (ticket_key.h) */
+	bool is_foreign;      /* another daemon has issued it, with another users_file and other lists of roles */
 	/* The id of the token or factor, or the name of the application password. Never NULL. */
 	const char *id;
 	const char *login;          /* only of a session: the holder's name in users_file */
 	uint64_t secret;            /* only of a session: identifies the stored password; 0 if Roost has none */
 	uint64_t ticket_us;         /* only of a session: when its first ticket was issued; 0 if it has none */
 	uint64_t token_ends_s;      /* only for tickets: when the OAuth token expires; 0: never */
+	uint64_t stored_ticket;     /* its id in ticket_store.h, or 0 */
 	struct permit_party holder; /* who has logged in */
 	struct permit_party user;   /* for whom; the name is NULL if that is the holder */
 };
@@ -67,6 +70,9 @@ struct permit_verdict {
 struct permit *permit_issue(const struct permit_context *c, const struct permit *login);
 /* The caller frees the result. */
 struct permit *permit_copy(const struct permit *p);
+/* The form of a session's permit within a ticket. The caller frees the result, which is NULL if TEXT is malformed. */
+void permit_write(const struct permit *p, struct buffer *to);
+struct permit *permit_read(struct bytes text);
 /* The `secret` of a login with the line of users_file for LOGIN. */
 uint64_t permit_file_secret(struct users *users, struct bytes login);
 /* Bind a party of a stored permit to the account ID, which may be empty. */

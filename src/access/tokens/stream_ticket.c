@@ -5,8 +5,9 @@
 
 #include "base64.h"
 #include "clock.h"
-#include "cursor.h"
 #include "keyring.h"
+#include "separation.h"
+#include "ticket_store.h"
 #include "url_token.h"
 
 static unsigned stream_ticket_lifetime_s(enum stream_ticket_kind kind)
@@ -51,64 +52,30 @@ static bool derive_ticket_key(const struct config *config, enum stream_ticket_ki
 	return true;
 }
 
-static void add_ticket_text(struct buffer *to, const char *text)
+/* With a login process, the frontend that receives a stream's ticket also needs the login's ticket for the backends. */
+static void add_ticket_content(const struct config *config, const struct permit *p, struct buffer *to)
 {
-	buffer_add(to, bytes_of(text));
-	buffer_add_u8(to, 0);
+	if (has_login_process(config)) {
+		ticket_store_get(p->stored_ticket, to);
+		buffer_add_u8(to, ' ');
+	}
+	permit_write(p, to);
 }
 
-static bool read_ticket_text(struct cursor *c, const char **text_r)
+static struct permit *read_ticket_content(const struct config *config, struct bytes content,
+                                          enum stream_ticket_kind kind)
 {
-	struct bytes text;
+	const struct bytes for_backends = has_login_process(config) ? bytes_cut(&content, ' ') : BYTES_NONE;
+	struct permit *p = permit_read(content);
 
-	*text_r = (const char *)c->p;
-	return cursor_bytes(c, bytes_find(cursor_rest(c), 0) + 1, &text);
-}
-
-static void add_ticket_party(struct buffer *to, const struct permit_party *party)
-{
-	add_ticket_text(to, party->name);
-	add_ticket_text(to, party->account);
-	buffer_add_varint(to, party->mark);
-	buffer_add_u8(to, party->roles);
-	buffer_add_u32le(to, party->suspensions);
-}
-
-static bool read_ticket_party(struct cursor *c, struct permit_party *party)
-{
-	const char *account;
-
-	if (!read_ticket_text(c, &party->name) || !read_ticket_text(c, &account))
-		return false;
-	permit_set_account(party, bytes_of(account));
-	return cursor_varint(c, &party->mark) && cursor_u8(c, &party->roles) && cursor_u32le(c, &party->suspensions);
-}
-
-static void add_ticket_content(struct buffer *to, const struct permit *p)
-{
-	buffer_add_varint(to, p->ticket_us);
-	buffer_add_varint(to, p->token_ends_s);
-	add_ticket_text(to, credential_name(p->kind));
-	add_ticket_text(to, p->id);
-	add_ticket_text(to, p->login);
-	buffer_add_u64le(to, p->secret);
-	add_ticket_party(to, &p->holder);
-	if (p->user.name != NULL)
-		add_ticket_party(to, &p->user);
-}
-
-static struct permit *read_ticket_content(struct bytes content, enum stream_ticket_kind kind)
-{
-	struct cursor c = cursor_of(content);
-	struct permit p = { .form = PERMIT_SESSION };
-	const char *credential;
-
-	if (!cursor_varint(&c, &p.ticket_us) || !cursor_varint(&c, &p.token_ends_s) ||
-	    !is_stream_ticket_current(kind, &p) || !read_ticket_text(&c, &credential) ||
-	    !credential_by_name(bytes_of(credential), &p.kind) || !read_ticket_text(&c, &p.id) ||
-	    !read_ticket_text(&c, &p.login) || !cursor_u64le(&c, &p.secret) || !read_ticket_party(&c, &p.holder))
+	if (p == NULL || !is_stream_ticket_current(kind, p)) {
+		free(p);
 		return NULL;
-	return cursor_at_end(&c) || read_ticket_party(&c, &p.user) ? permit_copy(&p) : NULL;
+	}
+	p->is_masked = has_login_process(config);
+	if (for_backends.n > 0)
+		p->stored_ticket = ticket_store_add(p, "jmap", for_backends, false);
+	return p;
 }
 
 uint64_t stream_ticket_write(const struct permit_context *c, enum stream_ticket_kind kind, const struct permit *p,
@@ -127,7 +94,7 @@ uint64_t stream_ticket_write(const struct permit_context *c, enum stream_ticket_
 		bound.ticket_us = (uint64_t)clock_wall_us();
 	if (account_by_id(c->registry, bytes_of(bound.holder.account), &a))
 		permit_request_rechecks(c->registry, &a, stream_ticket_end_s(kind, &bound));
-	add_ticket_content(&content, &bound);
+	add_ticket_content(c->config, &bound, &content);
 	buffer_add(&sealed, bytes_make(random, SEAL_SALT_SIZE));
 	if (derive_ticket_key(c->config, kind, buffer_bytes(&sealed), &key))
 		seal_block(&key, 0, buffer_bytes(&content), &sealed);
@@ -146,7 +113,7 @@ struct permit *stream_ticket_read(const struct config *config, enum stream_ticke
 	if (base64url_decode(&sealed, ticket) && sealed.n > SEAL_SALT_SIZE &&
 	    derive_ticket_key(config, kind, bytes_make(sealed.p, SEAL_SALT_SIZE), &key) &&
 	    unseal_block(&key, 0, bytes_from(buffer_bytes(&sealed), SEAL_SALT_SIZE), &content))
-		p = read_ticket_content(buffer_bytes(&content), kind);
+		p = read_ticket_content(config, buffer_bytes(&content), kind);
 	buffer_fini(&content);
 	buffer_fini(&sealed);
 	return p;

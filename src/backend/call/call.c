@@ -201,7 +201,7 @@ void call_run(struct call *c)
 		(void)call_fail(c, "unknownMethod", "The account's server does not know %s.", c->head.method);
 	else if ((h->flags & CALL_PERSONAL) != 0 && !c->is_owner)
 		(void)call_fail(c, "accountNotSupportedByMethod", "%s works only in your own account.", h->method);
-	else if (!check_user_has_arrived(c) || !h->run(c))
+	else if (!check_user_has_arrived(c) || (c->needs_ticket && !call_check_ticket(c)) || !h->run(c))
 		(void)call_fail(c, "serverFail", "%s has failed.", h->method); /* unless the handler has said why */
 	if (!ledger_is_intact(c->ledger, &e))
 		(void)call_fail_with(c, &e);

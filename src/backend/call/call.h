@@ -25,6 +25,7 @@ struct call {
 	struct backend *backend;
 	const struct call_handler *handler; /* NULL: the method is unknown */
 	struct call_head head;              /* created_ids is not NULL; a /set adds to it */
+	bool needs_ticket;                  /* the sender is not trusted to name the user */
 	struct bytes root;                  /* head.root */
 	struct bytes data;                  /* of the request */
 	bool is_owner;                      /* the account is the user's own */
@@ -128,5 +129,8 @@ bool call_was_done(struct call *c, struct call_place place);
 bool call_has_begun(struct call *c, unsigned objects);
 /* Bytes that no other place of any call has, and that are the same in each attempt: for ids of new objects. */
 void call_place_key(const struct call *c, struct call_place place, uint8_t key_r[SESSION_ID_SIZE]);
+
+/* Whether the head's ticket proves its user. If so, the credential in the head is replaced with the ticket's. */
+bool call_check_ticket(struct call *c);
 
 #endif

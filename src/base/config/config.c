@@ -127,6 +127,43 @@ static bool is_environment(const char *path)
 	return strcmp(path, CONFIG_ENVIRONMENT) == 0;
 }
 
+/* The keys of a frontend's file that must not apply to its login process. */
+#define FRONTEND_ONLY_KEYS \
+	"configdirectory admin_listen mupdate_authname mupdate_password proxy_authname proxy_password"
+
+static void add_line(struct settings *to, const struct config_line *l)
+{
+	add(to, &(struct setting){ .key = config_key_of(bytes_of(l->name)),
+	                           .name = l->name,
+	                           .value = l->value,
+	                           .path = l->path,
+	                           .line = l->number });
+}
+
+/* Add the settings of the file that the line `frontend_config` names, unless ALL has their keys. */
+static void add_frontend_settings(struct config *c, struct config_line *naming, struct settings *all)
+{
+	struct config_lines lines = { 0 };
+	struct buffer text = { 0 };
+	struct fault why;
+	bool ok = file_read_all(naming->value, CONFIG_MAX_SIZE, &text, NULL, &why);
+
+	config_lines_split(&lines, buffer_bytes(&text), naming->value, true);
+	config_lines_judge(&lines);
+	for (const struct config_line *l = lines.first; ok && l != NULL; l = l->next) {
+		ok = l->verdict != CONFIG_REFUSED;
+		if (!ok)
+			config_line_fault(l, &why);
+		else if (config_line_is_setting(l) && find_in(all, l->name) == NULL &&
+		         !bytes_has_word(BYTES_LIT(FRONTEND_ONLY_KEYS), bytes_of(l->name)))
+			add_line(all, l);
+	}
+	if (!ok)
+		config_line_judge(naming, CONFIG_REFUSED, arena_str(&c->lines.arena, bytes_of(why.what)));
+	arena_fini(&lines.arena);
+	buffer_fini(&text);
+}
+
 static struct config *examine_text(struct bytes text, const char *path, bool is_file)
 {
 	struct settings *all = settings_new();
@@ -139,11 +176,11 @@ static struct config *examine_text(struct bytes text, const char *path, bool is_
 	config_lines_judge(&c->lines);
 	for (const struct config_line *l = c->lines.first; l != NULL; l = l->next) {
 		if (config_line_is_setting(l))
-			add(all, &(struct setting){ .key = config_key_of(bytes_of(l->name)),
-			                            .name = l->name,
-			                            .value = l->value,
-			                            .path = l->path,
-			                            .line = l->number });
+			add_line(all, l);
+	}
+	for (struct config_line *l = c->lines.first; is_file && l != NULL; l = l->next) {
+		if (config_line_is_setting(l) && strcmp(l->name, "frontend_config") == 0)
+			add_frontend_settings(c, l, all);
 	}
 	add_writers(c, all);
 	return c;

@@ -29,7 +29,7 @@ const char config_keys_of_start[] =
 	"mime_max_header sasl_pwcheck_method sieve_cache sasl_saslauthd_path login_max_addresses login_check_threads oauth_issuer oauth_audience oauth_scope "
 	"oauth_username_claim oauth_username_domain oauth_leeway_s oauth_jwks_file oauth_jwks_url oauth_jwks_refresh_s oauth_introspection_url "
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url oauth_sso_client_id "
-	"http_listen https_listen api_listen archive_url archive_key_file "
+	"login_socket frontend_config dkim_socket http_listen https_listen api_listen archive_url archive_key_file "
 	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket queue_socket policy_listen expunge_mode "
 	"spam_filter_socket log_target log_facility log_socket "
 	"account_source account_source_threads account_sql_host account_sql_port account_sql_database account_sql_user "

@@ -14,7 +14,8 @@ struct cli_daemon {
 	/* Append the problems of the configuration, and those of the files and addresses that it names. */
 	void (*examine)(const struct config *c, struct fault_list *to);
 	void (*examine_host)(const struct config *c, struct fault_list *to);
-	const char *keys; /* a configuration that sets all of these is meant for this daemon */
+	const char *keys;      /* a configuration that sets all of these is meant for this daemon */
+	const char *other_key; /* this one alone identifies it too; may be NULL */
 	bool has_partitions;
 	/* Only for the mupdate server. */
 	bool (*export_records)(const struct config *c, FILE *to, struct fault *why);

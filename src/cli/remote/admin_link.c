@@ -14,7 +14,7 @@
 void admin_link_post(const struct admin_link *link, const char *path, struct bytes body, uint64_t timeout_ms,
                      struct http_response *response_r)
 {
-	const struct client_stream_options admin = imap_admin_options(link->config, link->address);
+	const struct client_stream_options admin = imap_admin_options(link->config, link->at, SERVICE_ADMIN);
 	char *url = must_printf("%s://%s%s", link->is_tls ? "https" : "http", link->address, path);
 	char *act_as = admin.authzid != NULL ? must_printf("Roost-Act-As: %s", admin.authzid) : NULL;
 	struct http_request request = { .url = url,
@@ -64,12 +64,12 @@ enum admin_link_state admin_link_open(struct admin_link *link_r, const struct co
 	enum admin_link_state state = ADMIN_LINK_READY;
 	struct http_response r;
 
-	*link_r = (struct admin_link){ .config = config, .address = node->at.at[SERVICE_ADMIN] };
+	*link_r = (struct admin_link){ .config = config, .at = &node->at, .address = node->at.at[SERVICE_ADMIN] };
 	if (link_r->address[0] == '\0') {
 		(void)fault_set(why, FAULT_OPERATOR, "%s", node->is_up ? "it has no admin_listen" : "it is down");
 		return ADMIN_LINK_FAILED;
 	}
-	link_r->is_tls = !imap_admin_options(config, link_r->address).is_plain;
+	link_r->is_tls = !imap_admin_options(config, &node->at, SERVICE_ADMIN).is_plain;
 	admin_link_post(link_r, "/trace", BYTES_NONE, ADMIN_LINK_CONNECT_MS, &r);
 	if (!link_r->is_tls && r.status == 403) {
 		http_response_fini(&r);

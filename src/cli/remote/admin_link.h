@@ -12,6 +12,7 @@
 /* The pointers are borrowed. It holds no connection. */
 struct admin_link {
 	const struct config *config;
+	const struct services *at;
 	const char *address;
 	bool is_tls;
 };

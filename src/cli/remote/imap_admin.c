@@ -1,8 +1,11 @@
 /* imap_admin.c - the administrator's account and the rules for TLS, from a tool's configuration. */
 #include "imap_admin.h"
 
+#include "alloc.h"
 #include "imap_writer.h"
+#include "login_ticket.h"
 #include "net_address.h"
+#include "separation.h"
 
 #define ADMIN_CONNECT_MS 5000
 #define ADMIN_IDLE_MS 60000
@@ -14,8 +17,23 @@ void imap_admin_set_patience(uint64_t ms)
 	patience_ms = ms;
 }
 
-struct client_stream_options imap_admin_options(const struct config *config, const char *address)
+/* A frontend must never see the password of a login process. The result lasts until this thread's next call. */
+static const char *ticket_for_frontend(const struct config *config)
 {
+	static _Thread_local char password[1024];
+	const char *account = config_string(config, "proxy_authname");
+	struct buffer ticket = { 0 };
+
+	ticket_issue(config, TICKET_FOR_FRONTENDS, &(struct permit){ .id = "", .holder.name = account }, &ticket);
+	(void)snprintf(password, sizeof(password), TICKET_PASSWORD_PREFIX "%.*s", BYTES_FMT(buffer_bytes(&ticket)));
+	buffer_fini(&ticket);
+	return password;
+}
+
+struct client_stream_options imap_admin_options(const struct config *config, const struct services *at,
+                                                enum service service)
+{
+	const char *address = at->at[service];
 	const bool is_local = net_address_is_loopback(bytes_of(address));
 	const char *authzid = config_string(config, "mupdate_authzid");
 	const bool is_proxy = authzid != NULL && config_is_set(config, "proxy_authname");
@@ -26,7 +44,9 @@ struct client_stream_options imap_admin_options(const struct config *config, con
 		/* No certificate is issued for 127.0.0.1. */
 		.tls = { .ca_file = config_string(config, "tls_client_ca_file"), .is_unverified = is_local },
 		.user = config_string(config, is_proxy ? "proxy_authname" : "mupdate_authname"),
-		.password = config_string(config, is_proxy ? "proxy_password" : "mupdate_password"),
+		.password = at->is_frontend && is_login_process(config)
+		                    ? ticket_for_frontend(config)
+		                    : config_string(config, is_proxy ? "proxy_password" : "mupdate_password"),
 		.authzid = authzid,
 		.connect_timeout_ms = ADMIN_CONNECT_MS,
 		.idle_timeout_ms = ADMIN_IDLE_MS,
@@ -43,7 +63,7 @@ static struct imap_client *new_admin_client(const struct config *config, const s
 		(void)fault_set(why, FAULT_OPERATOR, "it serves no IMAP");
 		return NULL;
 	}
-	options = imap_admin_options(config, at->at[service]);
+	options = imap_admin_options(config, at, service);
 	if (options.password == NULL) {
 		(void)config_fault(config, "mupdate_password", why, "is missing; an administrator asks");
 		return NULL;
@@ -54,8 +74,26 @@ static struct imap_client *new_admin_client(const struct config *config, const s
 	return imap_client_new(client_stream_new(&options));
 }
 
+/* The login process does a frontend's routing for its own workers. */
+static struct imap_client *new_client_of_login_process(const struct config *config)
+{
+	static const struct services here = { .at[SERVICE_IMAP] = "127.0.0.1:143" };
+	struct client_stream_options options = imap_admin_options(config, &here, SERVICE_IMAP);
+	char *path = must_printf("%s/" WORKERS_SOCKET, config_string(config, "configdirectory"));
+	struct imap_client *c;
+
+	options.scheme = "imap";
+	options.socket_path = path;
+	options.idle_timeout_ms = patience_ms;
+	c = imap_client_new(client_stream_new(&options));
+	free(path);
+	return c;
+}
+
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why)
 {
+	if (at->is_frontend && is_login_process(config))
+		return new_client_of_login_process(config);
 	return new_admin_client(config, at, patience_ms, why);
 }
 

@@ -8,10 +8,12 @@
 #include "names.h"
 #include "services.h"
 
-/* How a tool reaches the daemon at ADDRESS: it logs in with mupdate_authname and mupdate_password. From another host it
- * requires TLS, verified with tls_client_ca_file, unless `allowplaintext` is set. It waits 5 s for the connection, and
- * then at most a minute at a time. The caller sets the scheme. The result borrows from CONFIG and ADDRESS. */
-struct client_stream_options imap_admin_options(const struct config *config, const char *address);
+/* How a tool reaches the SERVICE of the daemon AT: it logs in with mupdate_authname and mupdate_password. From another
+ * host it requires TLS, verified with tls_client_ca_file, unless `allowplaintext` is set. It waits 5 s for the
+ * connection, and then at most a minute at a time. The caller sets the scheme. The result borrows from CONFIG and
+ * ADDRESS. */
+struct client_stream_options imap_admin_options(const struct config *config, const struct services *at,
+                                                enum service service);
 
 /* A client for the IMAP or IMAPS service of AT. It connects and logs in with its first command. Returns NULL with WHY
  * if there is no such service or no password. */

@@ -57,6 +57,7 @@ static bool find_home(struct tree_home *h, const struct config *config, struct h
 		return cluster_confirm_absence(config, s->root, why) &&
 		       fault_set(why, FAULT_CLIENT, "there is no mailbox %.*s", BYTES_FMT(s->root));
 	h->at = home_address(&h->cluster, s);
+	h->top = cluster_connected_master(&h->cluster, buffer_bytes(&s->server));
 	if (h->at == NULL && s->is_spread)
 		return fault_set(why, FAULT_TRANSIENT, "%.*s is on several servers, and no frontend is connected",
 		                 BYTES_FMT(s->root));

@@ -9,7 +9,8 @@
 /* Zero-initialise. */
 struct tree_home {
 	struct cluster cluster;
-	const struct services *at; /* in CLUSTER */
+	const struct services *at;  /* in CLUSTER */
+	const struct services *top; /* the master that has the tree's first mailbox; may be NULL */
 	struct imap_client *asker;
 	char separator;
 	struct buffer name;        /* of the root, as administrators write it there */

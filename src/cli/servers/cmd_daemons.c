@@ -107,6 +107,21 @@ const struct cli_command roost_frontend = {
 	.action = ACTION_SERVE,
 };
 
+const struct cli_command roost_login = {
+	.name = "login",
+	.summary = "Run the login process of a frontend",
+	.description = "Runs the daemon that checks passwords for the frontend on this host, issues its tickets, and "
+	               "serves its requests to the API. It has no network port. It runs in the foreground, and its "
+	               "systemd unit is `roost-login`. SIGHUP reloads its configuration, and so does a reload of the "
+	               "frontend. SIGTERM stops it; open sessions and deliveries continue.",
+	.example = "systemctl enable --now roost-login\n"
+	           "roost login -C /etc/roost/login.conf",
+	.manual = "reference/login-process.md",
+	.options = OPTIONS(OPTION_CONFIG),
+	.run_with_status = run_daemon,
+	.action = ACTION_SERVE,
+};
+
 const struct cli_command roost_mupdate = {
 	.name = "mupdate",
 	.summary = "Run the mupdate server, which keeps the mailbox directory",

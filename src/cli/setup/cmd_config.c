@@ -111,7 +111,7 @@ static const struct cli_daemon *role_of_config(const struct cli_daemon *roles, c
 			has_all = config_is_set(c, key);
 			free(key);
 		}
-		if (has_all)
+		if (has_all || (roles->other_key != NULL && config_is_set(c, roles->other_key)))
 			return roles;
 	}
 	return NULL;

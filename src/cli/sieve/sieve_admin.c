@@ -4,10 +4,11 @@
 #include "names.h"
 #include "tree_home.h"
 
-static struct sieve_remote *open_at(const struct config *config, const char *address, struct bytes user,
+static struct sieve_remote *open_at(const struct config *config, const struct services *at, struct bytes user,
                                     struct arena *a, struct fault *why)
 {
-	const struct client_stream_options options = imap_admin_options(config, address);
+	const struct client_stream_options options = imap_admin_options(config, at, SERVICE_SIEVE);
+	const char *address = options.address;
 	struct sieve_server *server = arena_alloc(a, sizeof(*server));
 	struct sieve_remote *r;
 
@@ -39,7 +40,7 @@ struct sieve_remote *sieve_admin_open(const struct config *config, const char *u
 	if (tree_home_root(config, user, false, &inbox, why) &&
 	    tree_home_open(&home, config, buffer_bytes(&inbox), why)) {
 		(void)names_owner(&names, buffer_bytes(&inbox), &owner);
-		r = open_at(config, home.at->at[SERVICE_SIEVE], buffer_bytes(&owner), a, why);
+		r = open_at(config, home.top != NULL ? home.top : home.at, buffer_bytes(&owner), a, why);
 	}
 	tree_home_close(&home);
 	buffer_fini(&inbox);

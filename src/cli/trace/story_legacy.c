@@ -37,7 +37,7 @@ static bool open_legacy_trace(struct story_host *h)
 		                                     .is_plain = true,
 		                                     .open_timeout_ms = ADMIN_LINK_CONNECT_MS,
 		                                     .idle_timeout_ms = ADMIN_LINK_CONNECT_MS };
-	struct client_stream_options login = imap_admin_options(h->story->config, plain.address);
+	struct client_stream_options login = imap_admin_options(h->story->config, &h->node->at, SERVICE_ADMIN);
 	struct client_stream *http = client_stream_new(&plain);
 	bool ok = upgrade_to_trace(h, http);
 

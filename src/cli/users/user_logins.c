@@ -144,7 +144,7 @@ static bool has_cluster_login(void *arg, struct registry_txn *t, struct fault *w
 
 bool login_is_in_local_copy(const struct config *config, const char *name)
 {
-	static const char *const roles[] = { "frontend", "backend", "mupdate" };
+	static const char *const roles[] = { "frontend", "login", "backend", "mupdate" };
 	const char *parent = config_string(config, "configdirectory");
 	struct login_query q = { config, name };
 	struct fault why;

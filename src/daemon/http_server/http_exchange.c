@@ -7,6 +7,7 @@
 #include "http_private.h"
 #include "json.h"
 #include "log.h"
+#include "login_channel.h"
 #include "policy.h"
 #include "utc.h"
 
@@ -109,9 +110,17 @@ void http_exchange_await_body(struct http_exchange *x)
 	timer_stop(x->deadline);
 }
 
-void http_read_body(struct http_exchange *x, const char *user, uint64_t max, http_body_fn *fn, void *arg)
+void http_set_user(struct http_exchange *x, const char *user)
 {
 	conn_set_user(x->connection->conn, user);
+	if (x->connection->version == &http_relayed_version)
+		login_message_send(x->connection->conn,
+		                   &(struct login_message){ .kind = WIRE_HTTP_USER, .user = bytes_of(user) });
+}
+
+void http_read_body(struct http_exchange *x, const char *user, uint64_t max, http_body_fn *fn, void *arg)
+{
+	http_set_user(x, user);
 	if (x->stage == HTTP_STAGE_HANDLED) {
 		fn(x, x->message.body.n <= max, arg);
 		return;

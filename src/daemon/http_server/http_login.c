@@ -10,6 +10,7 @@
 #include "http_private.h"
 #include "http_url.h"
 #include "login_sign_on.h"
+#include "login_wire.h"
 
 #define BASIC_CHALLENGE "Basic realm=\"Roost\", charset=\"UTF-8\""
 
@@ -268,6 +269,31 @@ static struct http_logins *logins_of(struct http_connection *h)
 		begin_logins(h->logins);
 	}
 	return h->logins;
+}
+
+void http_logins_export(const struct http_connection *h, struct login_message *m)
+{
+	if (h->logins == NULL)
+		return;
+	m->count = h->logins->login.failures;
+	m->given = h->logins->login.accepted;
+	m->flags |= h->logins->login.is_spent ? WIRE_IS_SPENT : 0u;
+}
+
+void http_logins_import(struct http_connection *h, const struct login_message *m)
+{
+	struct login *l;
+
+	if (m->count == 0 && m->given == 0)
+		return;
+	l = &logins_of(h)->login;
+	if (h->version == &http_relayed_version)
+		login_set_class(l, api_login_class(h, false));
+	l->failures = m->count > l->failures ? (uint16_t)m->count : l->failures;
+	l->accepted = m->given;
+	l->is_spent |= (m->flags & WIRE_IS_SPENT) != 0;
+	if (l->is_spent)
+		http_connection_retire(h);
 }
 
 static void queue_attempt(struct http_attempt attempt, struct bytes name, struct bytes password)

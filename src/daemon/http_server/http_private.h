@@ -33,7 +33,7 @@ struct http_version {
 	void (*fini)(struct http_connection *h);
 };
 
-extern const struct http_version http1_version, http2_version;
+extern const struct http_version http1_version, http2_version, http_relayed_version;
 
 /* An idle HTTP/1.1 connection has nothing but this, and the state of its logins if it had any. */
 struct http_connection {
@@ -145,6 +145,10 @@ bool http_serve_client(struct http_exchange *x);
 bool http_is_logging_in(const struct http_connection *h);
 /* Forget the failures and the proven credentials of the previous client. No check is under way. */
 void http_logins_reset(struct http_connection *h);
+/* A relayed request has a new connection, so the frontend keeps the state of the logins of its client's connection. */
+struct login_message;
+void http_logins_export(const struct http_connection *h, struct login_message *m);
+void http_logins_import(struct http_connection *h, const struct login_message *m);
 void http_login_cancel(struct http_exchange *x);
 void http_logins_free(struct http_connection *h);
 

@@ -31,6 +31,8 @@ struct bytes http_field(struct http_exchange *x, const char *name);
 struct loop *http_loop(const struct http_exchange *x);
 struct conn *http_conn(const struct http_exchange *x);
 
+/* Count the connection's buffers against the share of USER. */
+void http_set_user(struct http_exchange *x, const char *user);
 /* Leave the path out of the log, because it contains a secret. */
 void http_hide_path(struct http_exchange *x);
 

@@ -6,6 +6,7 @@ layer_sources += files(
   'http_exchange.c',
   'http_login.c',
   'http_proxy.c',
+  'http_relay.c',
   'http_stream.c',
 )
 layer_deps = [dep_nghttp2]

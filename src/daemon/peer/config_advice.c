@@ -101,12 +101,12 @@ static void advise_frontend(const struct config *c)
 }
 
 /* Who reads the passwords of daemons can read everybody's mail. */
-static void advise_on_rights(const struct config *c)
+void config_advise_on_rights(const struct config *c)
 {
 	static const char *const secrets[] = {
-		"proxy_password",        "mupdate_password",        "etcd_password",          "oauth_client_secret",
-		"webhook_authorization", "otlp_authorization",      "s3_secret_key",          "s3_session_token",
-		"backup_s3_secret_key",  "backup_s3_session_token", "oauth_sso_client_secret"
+		"proxy_password",        "mupdate_password",        "etcd_password",           "oauth_client_secret",
+		"webhook_authorization", "otlp_authorization",      "s3_secret_key",           "s3_session_token",
+		"backup_s3_secret_key",  "backup_s3_session_token", "oauth_sso_client_secret", "ticket_key"
 	};
 	struct stat status;
 
@@ -178,7 +178,7 @@ static void advise_on_disks(const struct config *c, enum advice_role role)
 
 void config_advise(const struct config *c, enum advice_role role)
 {
-	advise_on_rights(c);
+	config_advise_on_rights(c);
 	advise_on_disks(c, role);
 	advise_on_mechanisms(c);
 	switch (role) {

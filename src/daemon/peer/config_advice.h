@@ -11,4 +11,7 @@ void config_advise(const struct config *c, enum advice_role role);
 /* Only the part about the archive's key file and directory. */
 void config_advise_on_archive(const struct config *c);
 
+/* Only the warning about files with passwords that everybody can read. */
+void config_advise_on_rights(const struct config *c);
+
 #endif

@@ -9,6 +9,7 @@
 #include "imap_response.h"
 #include "peer_link.h"
 #include "policy.h"
+#include "ticket_store.h"
 
 /* More is not looked at. */
 #define CAPABILITIES_MAX 8192
@@ -46,11 +47,13 @@ static enum imap_login_result authenticate(struct imap_login *g, struct conn *c,
 
 	if (!peer_link_may_login(cfg, c, g->address, why_r))
 		return IMAP_LOGIN_FAILED;
-	g->sasl = sasl_client_new(mechanism, bytes_of(g->account), bytes_of(g->user), bytes_of(g->password));
+	g->sasl = g->ticket != 0
+	                  ? ticket_store_begin_login(g->ticket, g->user)
+	                  : sasl_client_new(mechanism, bytes_of(g->account), bytes_of(g->user), bytes_of(g->password));
 	if (g->sasl == NULL || sasl_client_step(g->sasl, BYTES_NONE, &first, &why) == SASL_FAIL) {
 		result = fail(why_r, "cannot authenticate");
 	} else {
-		(void)snprintf(prefix, sizeof(prefix), "FA AUTHENTICATE %s ", mechanism);
+		(void)snprintf(prefix, sizeof(prefix), "FA AUTHENTICATE %s ", g->ticket != 0 ? SASL_TICKET : mechanism);
 		g->state = IMAP_LOGIN_AUTH;
 		if (g->position != NULL)
 			position_line_send(g->position, c);

@@ -25,7 +25,8 @@ struct imap_login {
 	struct tls_context *tls;        /* for STARTTLS */
 	const char *account, *password; /* the daemon's own */
 	const char *address, *user;     /* user "": for the daemon itself */
-	/* The backend refuses the account, with ANSWER: an operator has to know. */
+	uint64_t ticket;                /* replaces the password unless it is 0 (ticket_store.h) */
+					/* The backend refuses the account, with ANSWER: an operator has to know. */
 	void (*on_refused)(const struct imap_login *login, struct bytes answer);
 	/* Learns whether the backend accepts positions, and sends the first one before the login. May be NULL. */
 	struct position_sender *position;

@@ -6,11 +6,12 @@
 #include "conn.h"
 #include "log.h"
 #include "reload_state.h"
+#include "separation.h"
 
 bool reload_open_tls(const struct config *c, struct tls_context **server_r, struct tls_context **client_r,
                      struct fault *why)
 {
-	const char *cert = config_string(c, "tls_server_cert");
+	const char *cert = is_login_process(c) ? NULL : config_string(c, "tls_server_cert");
 
 	if (cert != NULL && (*server_r = tls_server_new(cert, config_string(c, "tls_server_key"),
 	                                                config_string(c, "tls_login_ca_file"), why)) == NULL)

@@ -28,11 +28,13 @@
 #include "reload.h"
 #include "role_audit.h"
 #include "role_naming.h"
+#include "separation.h"
 #include "thread.h"
 #include "time_trust.h"
 #include "trace.h"
 #include "trusted_proxies.h"
 
+#define REDACTED_REGISTRY "frontend-redacted1"
 #define REGISTRY_MIN_MAP (32u << 20)
 
 static bool check_config(const void *arg, const struct config *c, struct fault *why)
@@ -88,6 +90,11 @@ uint64_t role_connections(struct role *r, const char *key)
 	count = l != NULL ? listener_count(l) : 0;
 	(void)pthread_mutex_unlock(&r->lock);
 	return count;
+}
+
+bool role_is_separated(const struct role *r)
+{
+	return r->class->kind == ROSTER_FRONTEND && has_login_process(r->config);
 }
 
 bool role_is_successor(const struct role *r)
@@ -210,10 +217,12 @@ void role_begin_serving(struct role *r)
 	}
 	r->class->started(r->arg);
 	role_naming_start(r);
-	role_forgetting_start(r);
+	if (!is_login_process(r->config))
+		role_forgetting_start(r);
 	role_audit_start(r);
-	backup_agent_start(r);
-	if (r->class->kind == ROSTER_FRONTEND)
+	if (!role_is_separated(r))
+		backup_agent_start(r);
+	if (r->class->kind == ROSTER_FRONTEND && !is_login_process(r->config))
 		lesson_port_start(r->config);
 	confirmed_time_watch();
 	if (r->class->has_successors)
@@ -292,7 +301,8 @@ static bool open_registry(const struct role *r, struct fault *why)
 {
 	const char *parent = config_string(r->config, "configdirectory");
 	const uint64_t share = config_number(r->config, "index_map_size") / 4;
-	char *dir = parent != NULL ? registry_directory(parent, r->class->name) : NULL;
+	const char *name = role_is_separated(r) ? REDACTED_REGISTRY : r->class->name;
+	char *dir = parent != NULL ? registry_directory(parent, name) : NULL;
 	bool ok;
 
 	registry_set_labeller(&site_labeller);
@@ -314,7 +324,7 @@ static bool open_all(struct role *r, struct fault *why)
 {
 	const struct config *c = r->config;
 
-	r->users = users_open(config_string(c, "users_file"), why);
+	r->users = role_is_separated(r) ? users_open_masked(c, why) : users_open(config_string(c, "users_file"), why);
 	if (r->users == NULL || !reload_open_tls(c, &r->tls_server, &r->tls_client, why))
 		return false;
 	users_use_default_domain(r->users, c);

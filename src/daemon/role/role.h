@@ -183,6 +183,8 @@ void role_facts_metrics(const struct role *r, struct buffer *to);
 struct readiness role_readiness(struct role *r);
 /* For CONDITIONS: whether the process is still making its first attempt to bring the registry up to date. */
 bool role_awaits_registry(const struct role *r);
+/* Whether it is a frontend that has a login process. */
+bool role_is_separated(const struct role *r);
 /* Another process still serves with this configuration. From OPEN until SUCCEED. */
 bool role_is_successor(const struct role *r);
 /* For WIND_DOWN: with drain_at_stop, give balancers time to notice /readyz, then drain. */

@@ -1,5 +1,6 @@
 /* role_config.c - what a role wants of its configuration. A check that fails does not stop the others. */
 #include <stdio.h>
+#include <string.h>
 #include <stdlib.h>
 
 #include "backup_agent.h"
@@ -9,6 +10,7 @@
 #include "login_oauth.h"
 #include "network_list.h"
 #include "role.h"
+#include "separation.h"
 #include "trusted_proxies.h"
 #include "words.h"
 
@@ -20,7 +22,8 @@ static void examine_needed(const struct role_class *class, const struct config *
 
 	while (words_next(&rest, &word)) {
 		(void)snprintf(key, sizeof(key), "%.*s", BYTES_FMT(word));
-		if (config_is_set(c, key))
+		if (config_is_set(c, key) ||
+		    (class->kind == ROSTER_FRONTEND && has_login_process(c) && strcmp(key, "users_file") == 0))
 			continue;
 		(void)config_fault(c, key, &why, "is missing; %s needs it", class->noun);
 		fault_list_add(to, &why);
@@ -56,6 +59,11 @@ static bool check_certificate(const struct config *c, struct fault *why)
 {
 	return config_is_set(c, "tls_server_cert") == config_is_set(c, "tls_server_key") ||
 	       config_fault(c, "tls_server_cert", why, "goes with tls_server_key: set both or none");
+}
+
+static bool check_own_oauth(const struct config *c, struct fault *why)
+{
+	return has_login_process(c) || oauth_check_config(c, why);
 }
 
 static bool check_service(const struct role_service *s, const struct config *c, struct fault *why)
@@ -98,8 +106,7 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 		                                   network_lists_check,
 		                                   backup_agent_check_config,
 		                                   NULL };
-	static config_check_fn *const for_people[] = { oauth_check_config, balancers_check, trusted_proxies_check,
-		                                       NULL };
+	static config_check_fn *const for_people[] = { check_own_oauth, balancers_check, trusted_proxies_check, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },
 		                                     { .key = "log_socket", .is_local = true },

@@ -23,6 +23,8 @@
 #include "role_naming.h"
 #include "role_private.h"
 #include "sending.h"
+#include "separation.h"
+#include "ticket_key.h"
 #include "tls_public.h"
 #include "unlisted_daemons.h"
 #include "version.h"
@@ -166,6 +168,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	audit_events_json(to);
 	damaged_files_json(to);
 	library_problem_json(to);
+	ticket_key_json(r->config, to);
 	unlisted_daemon_json(r->config, to);
 	accounts_json(to);
 	backup_agent_json(r, to);
@@ -216,6 +219,8 @@ static void run_sampler(void *arg)
 	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
 	if (r->admin != NULL && r->class->serves_people)
 		sample_traffic(r);
+	else if (is_login_process(r->config))
+		login_service_share_guesses(r->login_service);
 	role_return_free_memory();
 }
 

@@ -13,6 +13,7 @@
 #include "net_address.h"
 #include "reload.h"
 #include "role.h"
+#include "separation.h"
 
 static bool can_read_configuration(const struct config *c, struct fault *why)
 {
@@ -27,7 +28,8 @@ static bool can_read_configuration(const struct config *c, struct fault *why)
 
 static bool can_read_accounts(const struct config *c, struct fault *why)
 {
-	struct users *users = users_open(config_string(c, "users_file"), why);
+	struct users *users = has_login_process(c) ? users_open_masked(c, why)
+	                                           : users_open(config_string(c, "users_file"), why);
 	const bool ok = users != NULL;
 
 	users_close(&users);
@@ -62,7 +64,7 @@ static bool can_read_token_keys(const struct config *c, struct fault *why)
 	struct oauth *oauth;
 	bool ok;
 
-	if (!oauth_is_wanted(c))
+	if (!oauth_is_wanted(c) || has_login_process(c))
 		return true;
 	oauth = oauth_open(c, why);
 	ok = oauth != NULL;

@@ -134,7 +134,7 @@ static void check_naming(void *arg)
 	t = registry_read();
 	if (naming.role->class->kind == ROSTER_MUPDATE)
 		inherit_rules(naming_of_site(t));
-	else
+	else if (!role_is_separated(naming.role)) /* otherwise its login process publishes the rules */
 		needs_update = !naming.is_published || should_adopt(t) || !has_published_strictness(t) ||
 		               should_switch_strictness(t);
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||

@@ -23,6 +23,7 @@ enum trait {
 	T_STREAMING = 1, /* legal while updates are streamed */
 	T_WRITES = 2,    /* goes to the writer; others wait for the writes before them */
 	T_MASTER = 4,    /* not at a follower */
+	T_FRONTEND = 8,  /* also for `frontend_accounts` */
 };
 
 typedef bool command_fn(struct dir_session *s, const struct mupdate_line *line);
@@ -330,55 +331,55 @@ static bool cmd_clock(struct dir_session *s, const struct mupdate_line *line)
 
 static const struct command_row rows[] = {
 	{ "ACTIVATE", 3, 3, T_WRITES | T_MASTER, cmd_activate, NULL },
-	{ "AUTHENTICATE", 0, MUPDATE_ARGS_MAX, 0, cmd_again, NULL },
-	{ "COMPRESS", 1, 1, 0, cmd_compress, NULL },
+	{ "AUTHENTICATE", 0, MUPDATE_ARGS_MAX, T_FRONTEND, cmd_again, NULL },
+	{ "COMPRESS", 1, 1, T_FRONTEND, cmd_compress, NULL },
 	{ "DEACTIVATE", 2, 2, T_WRITES | T_MASTER, cmd_deactivate, NULL },
 	{ "DELETE", 1, 1, T_WRITES | T_MASTER, cmd_delete, NULL },
-	{ "FIND", 1, 1, 0, cmd_find, NULL },
-	{ "LIST", 0, 1, 0, cmd_list, NULL },
-	{ "LOGOUT", 0, 0, T_STREAMING, cmd_logout, NULL },
-	{ "NOOP", 0, 0, T_STREAMING, cmd_noop, NULL },
+	{ "FIND", 1, 1, T_FRONTEND, cmd_find, NULL },
+	{ "LIST", 0, 1, T_FRONTEND, cmd_list, NULL },
+	{ "LOGOUT", 0, 0, T_STREAMING | T_FRONTEND, cmd_logout, NULL },
+	{ "NOOP", 0, 0, T_STREAMING | T_FRONTEND, cmd_noop, NULL },
 	{ "RESERVE", 2, 2, T_WRITES | T_MASTER, cmd_reserve, NULL },
-	{ "UPDATE", 0, DIR_FILTERS_MAX, 0, cmd_update, NULL },
+	{ "UPDATE", 0, DIR_FILTERS_MAX, T_FRONTEND, cmd_update, NULL },
 	{ "XBELOW", 2, 2, 0, cmd_below, NULL },
-	{ "XCHANGES", 0, 0, 0, cmd_changes, NULL },
+	{ "XCHANGES", 0, 0, T_FRONTEND, cmd_changes, NULL },
 	{ "XCLOCK", 1, 1, T_STREAMING, cmd_clock, NULL },
 	{ "XDIGEST", 1, 2, 0, NULL, dir_digests_send },
 	{ "XFORCE", 2, 2, T_MASTER, NULL, dir_force },
 	{ "XFORGET", 1, 1, T_MASTER, NULL, dir_frontends_forget },
-	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER, NULL, dir_front },
-	{ "XGRANTS", 3, 3, T_STREAMING, NULL, dir_range_of_grants },
-	{ "XGROUPS", 1, 1, T_STREAMING, NULL, dir_range_of_groups },
+	{ "XFRONTEND", 4, 5, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_front },
+	{ "XGRANTS", 3, 3, T_STREAMING | T_FRONTEND, NULL, dir_range_of_grants },
+	{ "XGROUPS", 1, 1, T_STREAMING | T_FRONTEND, NULL, dir_range_of_groups },
 	{ "XJOIN", 9, 10, T_MASTER, NULL, dir_join },
-	{ "XLOCATIONS", 0, 0, 0, NULL, dir_range_of_locations },
-	{ "XPAGE", 5, 5, 0, NULL, dir_range_of_choice },
-	{ "XPREFIX", 1, 1, 0, cmd_prefix, NULL },
+	{ "XLOCATIONS", 0, 0, T_FRONTEND, NULL, dir_range_of_locations },
+	{ "XPAGE", 5, 5, T_FRONTEND, NULL, dir_range_of_choice },
+	{ "XPREFIX", 1, 1, T_FRONTEND, cmd_prefix, NULL },
 	{ "XPROMOTE", 2, 2, T_STREAMING | T_MASTER, NULL, dir_promote },
-	{ "XRANGE", 3, 3, T_STREAMING, NULL, dir_range_of_names },
-	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER, NULL, dir_confirm_ack },
-	{ "XREGFIND", 3, 3, T_STREAMING | T_MASTER, NULL, dir_registry_find },
-	{ "XREGFOLLOW", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_follow },
-	{ "XREGGET", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_get },
-	{ "XREGLIST", 2, 2, T_STREAMING | T_MASTER, NULL, dir_registry_list },
-	{ "XREGOFFER", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_offer },
-	{ "XREGOPEN", 0, 0, T_STREAMING | T_MASTER, NULL, dir_registry_open },
-	{ "XREGPULL", 2, 2, T_STREAMING | T_MASTER, NULL, dir_registry_pull },
-	{ "XREGPUT", 1, MUPDATE_ARGS_MAX, T_STREAMING | T_MASTER, NULL, dir_registry_put },
-	{ "XREGSELECT", 3, 3, T_STREAMING | T_MASTER, NULL, dir_registry_select },
-	{ "XREGSINCE", 1, 1, T_STREAMING | T_MASTER, NULL, dir_registry_since },
-	{ "XREGSYNCED", 0, 1, T_STREAMING | T_MASTER, NULL, dir_registry_synced },
+	{ "XRANGE", 3, 3, T_STREAMING | T_FRONTEND, NULL, dir_range_of_names },
+	{ "XREGACK", 1, 1, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_confirm_ack },
+	{ "XREGFIND", 3, 3, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_find },
+	{ "XREGFOLLOW", 0, 0, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_follow },
+	{ "XREGGET", 1, 1, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_get },
+	{ "XREGLIST", 2, 2, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_list },
+	{ "XREGOFFER", 1, 1, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_offer },
+	{ "XREGOPEN", 0, 0, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_open },
+	{ "XREGPULL", 2, 2, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_pull },
+	{ "XREGPUT", 1, MUPDATE_ARGS_MAX, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_put },
+	{ "XREGSELECT", 3, 3, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_select },
+	{ "XREGSINCE", 1, 1, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_since },
+	{ "XREGSYNCED", 0, 1, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_registry_synced },
 	{ "XREGWAIT", 0, 1, T_STREAMING | T_MASTER, NULL, dir_confirm_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },
 	{ "XROWS", 3, 3, 0, NULL, dir_digests_send_rows },
-	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER, NULL, dir_serve },
+	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_serve },
 	{ "XTOLD", 1, 2, T_MASTER, NULL, dir_told },
-	{ "XUPDATE", 1, 1, 0, NULL, dir_resume_begin },
+	{ "XUPDATE", 1, 1, T_FRONTEND, NULL, dir_resume_begin },
 	{ "XUSER", 3, 3, T_STREAMING | T_MASTER, NULL, dir_job_begin },
 	{ "XUSERDONE", 3, 4, T_STREAMING | T_MASTER, NULL, dir_job_done },
 	{ "XUSERMOVED", 5, 5, T_STREAMING | T_MASTER, NULL, dir_move_commit },
 	{ "XUSERSTATE", 5, 6, T_STREAMING | T_MASTER, NULL, dir_move_state },
 	{ "XUSERTHAW", 3, 3, T_STREAMING | T_MASTER, NULL, dir_move_thaw },
-	{ "XWATCH", 0, 1, T_STREAMING | T_MASTER, NULL, dir_watch },
+	{ "XWATCH", 0, 1, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_watch },
 };
 
 static const struct command_row *row_of(struct bytes word)
@@ -415,6 +416,8 @@ bool dir_command(struct dir_session *s, const struct mupdate_line *line)
 		return false;
 	if (row == NULL)
 		complaint = "Unrecognized command";
+	else if (s->is_restricted && (row->traits & T_FRONTEND) == 0)
+		complaint = "not allowed for one of frontend_accounts";
 	else if (s->is_streaming && (row->traits & T_STREAMING) == 0)
 		complaint = "not legal when streaming";
 	else if (line->count < row->min || line->has_atom)

@@ -2,6 +2,7 @@
 #include "dir_registry.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "account.h"
 #include "alloc.h"
@@ -9,6 +10,7 @@
 #include "dir_confirm.h"
 #include "dir_etcd.h"
 #include "dir_etcd_registry.h"
+#include "frontend_records.h"
 #include "registry_find.h"
 #include "registry_link.h"
 
@@ -63,24 +65,48 @@ struct dir_session *dir_registry_next_follower(struct map_iter *it)
 	return NULL;
 }
 
+static void add_records_for(const struct dir_session *s, struct bytes batch, struct buffer *to)
+{
+	if (s->is_restricted)
+		frontend_records_redact(s->dir->config, batch, to);
+	else
+		buffer_add(to, batch);
+}
+
+static void write_push_for(const struct dir_session *s, const char *word, struct bytes data, struct buffer *to)
+{
+	struct buffer records = { 0 };
+
+	if (strcmp(word, "XREG") == 0) {
+		add_records_for(s, data, &records);
+		data = buffer_bytes(&records);
+	}
+	buffer_addf(to, "* %s", word);
+	mupdate_add_string(to, data);
+	buffer_add_str(to, "\r\n");
+	buffer_fini(&records);
+}
+
 void dir_registry_push(const char *word, struct bytes data)
 {
-	struct buffer out = { 0 };
+	struct buffer complete = { 0 }, redacted = { 0 };
 	struct map_iter it = { 0 };
 	struct dir_session *s;
 
-	buffer_addf(&out, "* %s", word);
-	mupdate_add_string(&out, data);
-	buffer_add_str(&out, "\r\n");
 	while ((s = dir_registry_next_follower(&it)) != NULL) {
+		struct buffer *out = s->is_restricted ? &redacted : &complete;
+
+		if (out->n == 0)
+			write_push_for(s, word, data, out);
 		if (conn_pending(s->conn) > config_number(s->dir->config, "mupdate_max_pending")) {
 			s->follows_registry = false;
 			conn_abort(s->conn);
 		} else {
-			conn_write(s->conn, buffer_bytes(&out));
+			conn_write(s->conn, buffer_bytes(out));
 		}
 	}
-	buffer_fini(&out);
+	buffer_fini(&complete);
+	buffer_fini(&redacted);
 }
 
 uint64_t dir_registry_pushed_position(void)
@@ -164,11 +190,11 @@ void dir_registry_follow(struct dir_session *s, const struct mupdate_line *line)
 }
 
 /* Append the answer that carries a page: where the next one begins, a line feed, and BATCH. Frees both. */
-static void add_page(struct buffer *out, struct buffer *position, struct buffer *batch)
+static void add_page(const struct dir_session *s, struct buffer *out, struct buffer *position, struct buffer *batch)
 {
 	buffer_add(out, buffer_bytes(position));
 	buffer_add_u8(out, '\n');
-	buffer_add(out, buffer_bytes(batch));
+	add_records_for(s, buffer_bytes(batch), out);
 	buffer_fini(position);
 	buffer_fini(batch);
 }
@@ -182,7 +208,7 @@ void dir_registry_pull(struct dir_session *s, const struct mupdate_line *line)
 
 	buffer_add(&position, line->args[1]);
 	ok = registry_export_buckets(t, line->args[0], &position, &batch);
-	add_page(&out, &position, &batch);
+	add_page(s, &out, &position, &batch);
 	answer_read(s, line->tag, t, ok, &out);
 }
 
@@ -195,7 +221,7 @@ void dir_registry_since(struct dir_session *s, const struct mupdate_line *line)
 
 	buffer_add(&position, line->args[0]);
 	ok = registry_export_recent(t, &position, &batch);
-	add_page(&out, &position, &batch);
+	add_page(s, &out, &position, &batch);
 	answer_read(s, line->tag, t, ok, &out);
 }
 
@@ -207,7 +233,7 @@ void dir_registry_list(struct dir_session *s, const struct mupdate_line *line)
 
 	if (!registry_export(t, line->args[0], line->args[1], REGISTRY_PAGE_BYTES, &batch, &last))
 		buffer_clear(&last);
-	add_page(&out, &last, &batch);
+	add_page(s, &out, &last, &batch);
 	answer_read(s, line->tag, t, true, &out);
 }
 
@@ -223,7 +249,7 @@ void dir_registry_find(struct dir_session *s, const struct mupdate_line *line)
 
 	if (position > 0)
 		buffer_add_u64(&next, position);
-	add_page(&out, &next, &batch);
+	add_page(s, &out, &next, &batch);
 	answer_read(s, line->tag, t, ok, &out);
 }
 
@@ -236,7 +262,7 @@ void dir_registry_select(struct dir_session *s, const struct mupdate_line *line)
 
 	if (!registry_export_selected(t, &q, REGISTRY_PAGE_BYTES, &batch, &last))
 		buffer_clear(&last);
-	add_page(&out, &last, &batch);
+	add_page(s, &out, &last, &batch);
 	answer_read(s, line->tag, t, true, &out);
 }
 
@@ -244,14 +270,16 @@ void dir_registry_select(struct dir_session *s, const struct mupdate_line *line)
 void dir_registry_get(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct registry_txn *t = registry_read();
-	struct buffer out = { 0 };
+	struct buffer batch = { 0 }, out = { 0 };
 
-	for (struct bytes keys = line->args[0]; keys.n > 0 && out.n < REGISTRY_PAGE_BYTES;) {
+	for (struct bytes keys = line->args[0]; keys.n > 0 && batch.n < REGISTRY_PAGE_BYTES;) {
 		const struct registry_line absent = { .key = bytes_cut(&keys, '\n') };
 
-		if (!registry_export_record(t, absent.key, &out) && registry_key_is_valid(absent.key))
-			registry_batch_add(&out, &absent);
+		if (!registry_export_record(t, absent.key, &batch) && registry_key_is_valid(absent.key))
+			registry_batch_add(&batch, &absent);
 	}
+	add_records_for(s, buffer_bytes(&batch), &out);
+	buffer_fini(&batch);
 	answer_read(s, line->tag, t, true, &out);
 }
 
@@ -330,13 +358,32 @@ static struct pending *begin_pending(struct dir_session *s, const struct mupdate
 	return p;
 }
 
+/* A restricted frontend cannot teach the directory anything, but its forgotten records must still be refuted. */
+static void select_refutable(struct bytes batch, struct buffer *to)
+{
+	struct registry_txn *t = registry_read();
+	const uint64_t horizon = registry_horizon_in(t).version;
+	struct registry_line line;
+
+	while (registry_batch_next(&batch, &line)) {
+		if (registry_horizon_covers(horizon, &line) && registry_version(t, "", line.key) == 0 &&
+		    !registry_has_failed(t, NULL))
+			registry_batch_add(to, &line);
+	}
+	registry_end(&t);
+}
+
 /* XREGOFFER batch */
 void dir_registry_offer(struct dir_session *s, const struct mupdate_line *line)
 {
 	struct pending *p = begin_pending(s, line);
+	struct buffer refutable = { 0 };
 
 	p->is_offer = true;
-	registry_offer(line->args[0], on_result, &p->parts[0]);
+	if (s->is_restricted)
+		select_refutable(line->args[0], &refutable);
+	registry_offer(s->is_restricted ? buffer_bytes(&refutable) : line->args[0], on_result, &p->parts[0]);
+	buffer_fini(&refutable);
 }
 
 /* XREGPUT request...: each is committed or refused separately. */
@@ -346,7 +393,8 @@ void dir_registry_put(struct dir_session *s, const struct mupdate_line *line)
 	struct fault why;
 
 	for (size_t i = 0; i < line->count; i++) {
-		if (!registry_batch_check(line->args[i], true, &why)) {
+		if (!registry_batch_check(line->args[i], true, &why) ||
+		    (s->is_restricted && !frontend_records_allow(line->args[i], s->front, &why))) {
 			dir_answer(s, line->tag, "NO", why.what);
 			return;
 		}
@@ -388,9 +436,13 @@ void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 		           "the cluster has forgotten deleted users, so this member must be upgraded");
 		return;
 	}
+	s->has_synced_registry = true;
+	if (s->is_restricted) {
+		dir_answer(s, line->tag, "OK", "done");
+		return;
+	}
 	if (line->count > 0)
 		dir_registry_raise_horizon(registry_horizon_parse(line->args[0]));
-	s->has_synced_registry = true;
 	dir_registry_compared(s->dir);
 	if (s->dir->etcd != NULL)
 		dir_etcd_set_compared(s->dir->etcd);

@@ -126,6 +126,7 @@ static bool may_enter(void *arg, struct fault *why)
 
 	s->is_admin = auth_is_admin(cfg, who);
 	s->is_proxy = s->identity.is_proxy;
+	s->is_restricted = auth_needs_tickets(cfg, authcid);
 	if (!s->is_admin && dir_members_find(cfg, authcid, conn_peer(s->conn), &server, &member)) {
 		s->server = must_strdup(server);
 		s->member = bytes_to_str(member);

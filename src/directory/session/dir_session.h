@@ -136,6 +136,7 @@ struct dir_session {
 
 	char *account, *authzid; /* once authenticated */
 	bool is_admin, is_proxy;
+	bool is_restricted;       /* one of `frontend_accounts` (frontend_records.h) */
 	struct identity identity; /* of the login at hand */
 	struct login login;
 	bool is_authenticating, is_login_waiting; /* a line is its answer; nothing is read */

@@ -48,6 +48,7 @@ struct fe_caller {
 	enum http_mail_protocol protocol;
 	char name[NAMES_MAX + 1];    /* as the owner of an INBOX is spelled */
 	const struct permit *permit; /* only while the fe_call_handler runs */
+	uint64_t ticket;             /* ticket_store.h */
 	char id[FE_CALL_ID_SIZE];    /* of the user's own account */
 	char peer[FE_CALL_PEER_SIZE];
 	char credential[sizeof(CALL_APP_CREDENTIAL) + LOGIN_APP_NAME_MAX]; /* as in struct call_head */

@@ -87,6 +87,8 @@ static void autocreate_or_refuse(struct caller_login *l, struct bytes inbox)
 	else if (!locations_any_server(fe->locations, inbox, server) ||
 	         (l->link = own_link_start(l->user.shard, server, l->user.name, &events, l)) == NULL)
 		retry_caller_login(l, "No server can create the INBOX now.");
+	else
+		l->link->login.ticket = l->user.ticket;
 }
 
 /* ---- the user's own account ---- */
@@ -151,6 +153,7 @@ static void accept_caller(struct caller_login *l, const struct permit *p)
 {
 	(void)snprintf(l->user.name, sizeof(l->user.name), "%s", p->user.name != NULL ? p->user.name : p->holder.name);
 	l->user.permit = l->permit = permit_copy(p);
+	l->user.ticket = p->stored_ticket;
 	(void)snprintf(l->user.peer, sizeof(l->user.peer), "%s", http_request_of(l->x)->peer);
 	if (p->kind == CREDENTIAL_APP_PASSWORD)
 		(void)snprintf(l->user.credential, sizeof(l->user.credential), CALL_APP_CREDENTIAL "%s", p->id);

@@ -9,6 +9,7 @@
 #include "fe_call_turn.h"
 #include "log.h"
 #include "own_link.h"
+#include "ticket_store.h"
 
 /* A server remembers the last call of each lane for ten minutes, so lanes are reused. */
 struct call_lane {
@@ -163,8 +164,10 @@ static void write_call(void *arg, struct conn *c)
 		                  .created_ids = s->call.created_ids,
 		                  .time = s->time,
 		                  .attempt = s->attempts++ };
-	struct buffer text = { 0 };
+	struct buffer text = { 0 }, ticket = { 0 };
 
+	ticket_store_get(s->user.ticket, &ticket);
+	head.ticket = buffer_bytes(&ticket);
 	if (s->lane != NULL) {
 		memcpy(head.lane, s->lane->id, sizeof(head.lane));
 		head.number = s->lane->number;
@@ -174,6 +177,7 @@ static void write_call(void *arg, struct conn *c)
 	s->is_sent = true;
 	buffer_add_str(&text, OWN_LINK_TAG " ");
 	call_write_command(&text, &head, s->call.data.n);
+	buffer_fini(&ticket);
 	conn_write_buffer(c, &text);
 	conn_write(c, s->call.data);
 	conn_write(c, BYTES_LIT("\r\n"));

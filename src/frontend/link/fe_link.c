@@ -10,6 +10,7 @@
 #include "peer_link.h"
 #include "policy.h"
 #include "reach.h"
+#include "ticket_store.h"
 
 #define LINK_DIAL_MS 3000
 
@@ -137,7 +138,8 @@ bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 		fe_link_fail(l, refusal);
 		return true;
 	}
-	mechanism = sasl_client_choose(mechanisms, auth_may_send_plain(cfg, is_tls, is_loopback));
+	mechanism = l->ticket != 0 ? SASL_TICKET
+	                           : sasl_client_choose(mechanisms, auth_may_send_plain(cfg, is_tls, is_loopback));
 	if (mechanism == NULL)
 		return false;
 	l->state = LINK_AUTH;
@@ -145,8 +147,9 @@ bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 		fe_link_send_position(l); /* some of a user's rights are decided at the login */
 	forget_initial(l);
 	sasl_client_free(&l->sasl);
-	l->sasl = sasl_client_new(mechanism, bytes_of(config_string(cfg, "proxy_authname")), bytes_of(l->user),
-	                          bytes_of(config_string(cfg, "proxy_password")));
+	l->sasl = l->ticket != 0 ? ticket_store_begin_login(l->ticket, l->user)
+	                         : sasl_client_new(mechanism, bytes_of(config_string(cfg, "proxy_authname")),
+	                                           bytes_of(l->user), bytes_of(config_string(cfg, "proxy_password")));
 	if (l->sasl == NULL || !step_sasl(l, mechanism, BYTES_NONE))
 		fe_link_fail(l, "cannot authenticate");
 	return true;
@@ -286,4 +289,10 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
 	if (user[0] != '\0')
 		conn_join_budget(l->conn, &shard->fe->inflight, user);
 	return l;
+}
+
+void fe_link_use_ticket(struct fe_link *l, uint64_t ticket)
+{
+	if (ticket != 0 && locations_is_roost_server(l->shard->fe->locations, bytes_of(l->server)))
+		l->ticket = ticket;
 }

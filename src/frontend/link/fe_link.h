@@ -41,6 +41,7 @@ struct fe_link {
 	struct list in_shard; /* in the shard's links, or in a protocol's pool of idle ones */
 	struct conn *conn;
 	const char *server, *address, *user;
+	uint64_t ticket;                 /* for USER (ticket_store.h); 0: the link logs in with proxy_password */
 	struct sasl_client *sasl;        /* during the login */
 	char *initial;                   /* owned; a deferred initial response, as it is sent */
 	struct position_sender position; /* the protocol notes whether the backend offers it */
@@ -129,5 +130,8 @@ void fe_link_fail(struct fe_link *l, const char *why);
 /* End it without a callback: immediately, or after sending the queued output and GOODBYE. */
 void fe_link_abort(struct fe_link *l);
 void fe_link_close(struct fe_link *l, struct bytes goodbye);
+
+/* Call it right after fe_link_dial(). A Cyrus server knows no tickets. */
+void fe_link_use_ticket(struct fe_link *l, uint64_t ticket);
 
 #endif

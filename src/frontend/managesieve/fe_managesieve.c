@@ -212,7 +212,8 @@ static void task_send(struct fe_sieve *s)
 		return;
 	}
 	if (s->link == NULL)
-		s->link = sieve_link_dial(s->base.shard, s->server, address, s->front.line.identity.user, &owner, s);
+		s->link = sieve_link_dial(s->base.shard, s->server, address, s->front.line.identity.user,
+		                          s->front.line.login.ticket, &owner, s);
 	sieve_link_ask(s->link, &s->request);
 }
 

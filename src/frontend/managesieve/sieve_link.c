@@ -198,10 +198,11 @@ static const struct fe_link_protocol sieve_protocol = {
 };
 
 struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *server, const char *address, const char *user,
-                                   const struct sieve_link_events *owner, void *arg)
+                                   uint64_t ticket, const struct sieve_link_events *owner, void *arg)
 {
 	struct sieve_link *l = fe_link_dial(&sieve_protocol, shard, server, address, user);
 
+	fe_link_use_ticket(&l->base, ticket);
 	l->events = owner;
 	l->arg = arg;
 	return l;

@@ -26,7 +26,7 @@ struct sieve_link_events {
 
 /* The strings are copied; OWNER lives for ever. */
 struct sieve_link *sieve_link_dial(struct fe_shard *shard, const char *server, const char *address, const char *user,
-                                   const struct sieve_link_events *owner, void *arg);
+                                   uint64_t ticket, const struct sieve_link_events *owner, void *arg);
 const char *sieve_link_address(const struct sieve_link *l);
 /* R is borrowed until an event, or until the link is dropped. */
 void sieve_link_ask(struct sieve_link *l, struct sieve_request *r);

@@ -9,6 +9,7 @@
 #include "local_account.h"
 #include "naming.h"
 #include "pool.h"
+#include "separation.h"
 #include "socketmap.h"
 
 struct fe_socketmap {
@@ -153,7 +154,11 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 		refuse_unknown_map(s);
 		return true;
 	}
-	if (map->is_for_signer &&
+	if (map->is_for_signer && has_login_process(s->mta.lookup.fe->config)) {
+		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("the login process has this map, at dkim_socket"));
+		return true;
+	}
+	if ((map->is_for_signer || is_login_process(s->mta.lookup.fe->config)) &&
 	    !local_account_is_peer(config_string(s->mta.lookup.fe->config, "dkim_signer"), s->mta.conn)) {
 		send_map_reply(s, SOCKETMAP_PERM, BYTES_LIT("this map is only for dkim_signer, at socketmap_socket"));
 		return true;

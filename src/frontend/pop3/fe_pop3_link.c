@@ -224,6 +224,7 @@ struct pop3_link *pop3_link_dial(struct fe_pop3 *s, const char *address)
 {
 	struct pop3_link *l = fe_link_dial(&pop3_protocol, s->base.shard, s->server, address, s->user);
 
+	fe_link_use_ticket(&l->base, s->auth.line.login.ticket);
 	l->session = s;
 	return l;
 }

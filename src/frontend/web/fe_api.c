@@ -20,6 +20,7 @@
 #include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
+#include "separation.h"
 #include "web_session.h"
 #include "words.h"
 
@@ -415,8 +416,13 @@ static void try_held_request(void *arg)
 
 static void serve_api(struct frontend *fe, const struct api_port *port, struct http_exchange *x)
 {
-	struct held_request *h = must_calloc(1, sizeof(*h));
+	struct held_request *h;
 
+	if (has_login_process(fe->config)) {
+		fe_api_relay(fe, x, port == &admin_port);
+		return;
+	}
+	h = must_alloc(sizeof(*h));
 	*h = (struct held_request){ .arrival = { .fe = fe, .port = port }, .x = x };
 	h->arrival.had_awaited_servers = locations_has_awaited(fe->locations);
 	h->pause = (struct fe_pause){ .fe = fe, .fn = try_held_request, .arg = h };
@@ -460,7 +466,7 @@ bool fe_api_check_config(const struct config *c, struct fault *why)
 	                                                     : "http_listen";
 	const char *proxy = config_string(c, "proxy_authname");
 
-	if (!config_is_set(c, key) || proxy == NULL)
+	if (!config_is_set(c, key) || proxy == NULL || has_login_process(c))
 		return true;
 	if (!config_is_set(c, "proxy_password") || !auth_is_proxy(c, bytes_of(proxy)))
 		return config_fault(c, key, why,

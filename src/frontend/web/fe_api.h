@@ -31,4 +31,13 @@ void fe_api_recheck_and_forward(struct frontend *fe, struct http_exchange *x, co
 /* Answer 401, and record a failed login with the token ID. */
 void fe_api_refuse_token(struct http_exchange *x, struct bytes id, const struct fault *why);
 
+struct inflight;
+struct inflight_share;
+/* Charge SHARE for a response of SIZE bytes that is arriving on FROM. False: X has been refused instead. */
+bool fe_api_admit_response(struct http_exchange *x, struct conn *from, struct inflight *budget,
+                           struct inflight_share *share, size_t size);
+void fe_api_refuse_large_body(struct http_exchange *x);
+/* Let the login process authenticate and serve X. */
+void fe_api_relay(struct frontend *fe, struct http_exchange *x, bool is_console);
+
 #endif

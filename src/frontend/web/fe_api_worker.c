@@ -153,15 +153,25 @@ static void end_worker_link(void *arg)
 
 /* False: a large response does not fit into max_inflight. The response to a change is never refused, because the client
  * could not ask for it again. Any user may receive one response, however large it is. */
-static bool admit_worker_response(struct worker_link *l, size_t size)
+static bool has_room_for_response(const struct http_request *r, struct conn *from, struct inflight *budget,
+                                  struct inflight_share *share, size_t size)
 {
-	const struct http_request *r = http_request_of(l->x);
-	const uint64_t max = atomic_load(&l->budget->message_max);
+	const uint64_t max = atomic_load(&budget->message_max);
 
-	if (size <= API_SMALL_RESPONSE || l->share.bytes > 0 ||
+	if (size <= API_SMALL_RESPONSE || share->bytes > 0 ||
 	    !(bytes_equal_str(r->method, "GET") || bytes_ends(r->path, BYTES_LIT("/export"))))
 		return true;
-	return !conn_is_short_of_memory(l->conn) && conn_charge(l->conn, &l->share, size < max ? size : max);
+	return !conn_is_short_of_memory(from) && conn_charge(from, share, size < max ? size : max);
+}
+
+bool fe_api_admit_response(struct http_exchange *x, struct conn *from, struct inflight *budget,
+                           struct inflight_share *share, size_t size)
+{
+	if (has_room_for_response(http_request_of(x), from, budget, share, size))
+		return true;
+	http_respond_problem(
+		x, 503, "too much data is in transit, try later (limit: max_inflight or max_inflight_user_percent)");
+	return false;
 }
 
 static void on_worker_input(struct conn *c, void *arg)
@@ -171,10 +181,7 @@ static void on_worker_input(struct conn *c, void *arg)
 
 	if (l->x == NULL)
 		return;
-	if (!admit_worker_response(l, api_message_size(conn_input(c)))) {
-		http_respond_problem(
-			l->x, 503,
-			"too much data is in transit, try later (limit: max_inflight or max_inflight_user_percent)");
+	if (!fe_api_admit_response(l->x, c, l->budget, &l->share, api_message_size(conn_input(c)))) {
 		end_worker_link(l);
 		return;
 	}
@@ -250,7 +257,7 @@ static void charge_caller(struct frontend *fe, struct http_exchange *x, struct c
 	char *user = bytes_to_str(caller);
 
 	if (caller.n > 0)
-		conn_set_user(http_conn(x), user);
+		http_set_user(x, user);
 	conn_join_budget(worker, &fe->inflight, user);
 	free(user);
 }
@@ -293,6 +300,11 @@ static void start_api_worker(struct frontend *fe, struct http_exchange *x, const
 	http_on_abort(x, end_worker_link, l);
 }
 
+void fe_api_refuse_large_body(struct http_exchange *x)
+{
+	http_respond_problem(x, 413, "the body is too large (limit: %u MiB for a file)", API_MAX_UPLOAD >> 20);
+}
+
 struct api_upload {
 	struct frontend *fe;
 	struct buffer who; /* an api_message */
@@ -315,7 +327,7 @@ static void forward_api_upload(struct http_exchange *x, bool is_complete, void *
 	if (is_complete && api_message_read(buffer_bytes(&u->who), &who))
 		start_api_worker(u->fe, x, &who, BYTES_NONE);
 	else
-		http_respond_problem(x, 413, "the body is too large (limit: %u MiB for a file)", API_MAX_UPLOAD >> 20);
+		fe_api_refuse_large_body(x);
 	free_api_upload(u);
 }
 

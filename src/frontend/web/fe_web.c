@@ -10,7 +10,9 @@
 #include "fe_jmap_service.h"
 #include "fe_mx.h"
 #include "fe_push.h"
+#include "http_relay.h"
 #include "role.h"
+#include "separation.h"
 
 enum web_ports {
 	WEB_USERS = 1,
@@ -153,7 +155,7 @@ static void free_web_session(void *arg)
 	free(s);
 }
 
-static void accept_web_session(struct frontend *fe, struct conn *c, enum web_ports port)
+static struct fe_web *accept_web_session(struct frontend *fe, struct conn *c, enum web_ports port)
 {
 	struct fe_web *s = must_calloc(1, sizeof(*s));
 
@@ -162,16 +164,36 @@ static void accept_web_session(struct frontend *fe, struct conn *c, enum web_por
 	s->http = http_connection_new(&fe->http, c, s);
 	if (s->base.shard->is_ending)
 		http_connection_stop(s->http);
+	return s;
+}
+
+void fe_web_accept_relayed(struct frontend *fe, struct conn *c, bool is_console)
+{
+	const struct fe_web *s = accept_web_session(fe, c, is_console ? WEB_ADMINS : WEB_USERS);
+
+	if (!s->base.shard->is_ending)
+		http_relay_begin(s->http);
+}
+
+/* A login process serves nothing but the API. */
+static void route_relayed_request(void *arg, struct http_exchange *x)
+{
+	const struct fe_web *s = arg;
+
+	if (bytes_starts(http_request_of(x)->path, BYTES_LIT(API_PREFIX "/")))
+		(s->port == WEB_ADMINS ? fe_api_serve_admin : fe_api_serve_user)(s->base.shard->fe, x);
+	else
+		http_respond_problem(x, 404, "There is nothing at this path.");
 }
 
 void fe_web_accept_user(struct conn *c, void *frontend)
 {
-	accept_web_session(frontend, c, WEB_USERS);
+	(void)accept_web_session(frontend, c, WEB_USERS);
 }
 
 void fe_web_accept_admin(struct conn *c, void *frontend)
 {
-	accept_web_session(frontend, c, WEB_ADMINS);
+	(void)accept_web_session(frontend, c, WEB_ADMINS);
 }
 
 uint64_t fe_web_connections(struct frontend *fe)
@@ -183,7 +205,8 @@ uint64_t fe_web_connections(struct frontend *fe)
 /* Returns 0 if the frontend does not listen there. */
 static unsigned listening_port(const struct frontend *fe, const char *key)
 {
-	const struct bytes address = bytes_of(role_address(fe->role, key));
+	const struct bytes address = bytes_of(is_login_process(fe->config) ? config_string(fe->config, key)
+	                                                                   : role_address(fe->role, key));
 	uint64_t port;
 
 	return bytes_to_u64(bytes_from(address, bytes_rfind(address, ':') + 1), UINT16_MAX, &port) ? (unsigned)port : 0;
@@ -195,13 +218,14 @@ void fe_web_begin(struct frontend *fe)
 	fe->http.login_service = fe->login_service;
 	fe->http.inflight = &fe->inflight;
 	fe->http.add_metadata_url = add_web_metadata_url;
-	fe->http.handle = route_web_request;
+	fe->http.handle = is_login_process(fe->config) ? route_relayed_request : route_web_request;
 	fe->http.reads_body = handler_reads_body;
 	fe->http.is_console = is_console_session;
 	fe->http.closed = free_web_session;
 	fe->http_port = listening_port(fe, "http_listen");
 	fe->https_port = listening_port(fe, "https_listen");
-	fe_mx_begin(fe);
+	if (!is_login_process(fe->config))
+		fe_mx_begin(fe);
 }
 
 bool fe_web_require_get(struct http_exchange *x, const char *detail)

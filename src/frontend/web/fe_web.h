@@ -52,4 +52,7 @@ void fe_web_serve_autodiscover_json(struct frontend *fe, struct http_exchange *x
 /* Returns whether the method is GET or HEAD. Otherwise it responds with status 405 and DETAIL. */
 bool fe_web_require_get(struct http_exchange *x, const char *detail);
 
+/* In a login process: the input of C begins with a complete WIRE_HTTP. */
+void fe_web_accept_relayed(struct frontend *fe, struct conn *c, bool is_console);
+
 #endif

@@ -3,6 +3,7 @@ layer_sources += files(
   'fe_api.c',
   'fe_api_recheck.c',
   'fe_api_networks.c',
+  'fe_api_relay.c',
   'fe_api_worker.c',
   'fe_autoconfig.c',
   'fe_factor.c',

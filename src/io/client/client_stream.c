@@ -138,6 +138,7 @@ struct client_stream *client_stream_new(const struct client_stream_options *o)
 	if (s->curl == NULL)
 		return s;
 	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_CONNECT_ONLY, 1L);
+	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_UNIX_SOCKET_PATH, o->socket_path);
 	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_USE_SSL,
 	                               (long)(o->is_plain ? CURLUSESSL_NONE : CURLUSESSL_ALL));
 	(void)libcurl.curl_easy_setopt(s->curl, CURLOPT_SERVER_RESPONSE_TIMEOUT,

@@ -13,6 +13,7 @@ struct client_stream;
 
 /* The strings are copied. */
 struct client_stream_options {
+	const char *socket_path; /* connect to this UNIX socket instead of ADDRESS; may be NULL */
 	const char *scheme;    /* imap, imaps, pop3, pop3s or smtp; http gives a connection on which nothing was sent */
 	const char *address;   /* host:port */
 	const char *helo_name; /* for SMTP */

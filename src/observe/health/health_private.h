@@ -44,6 +44,9 @@ void judge_queues(struct health *h);
 void judge_mail_paths(struct health *h);
 void judge_site(struct health *h);
 void judge_hosts(struct health *h);
+/* The part of that which also applies to a login process. */
+void judge_process(struct health *h, struct health_daemon *d);
+void judge_logins(struct health *h);
 void judge_files(struct health *h);
 
 #endif

@@ -258,10 +258,8 @@ static void judge_ports(struct health *h, struct health_daemon *d)
 		             health_say(h, "Raise %s there. roost session list shows who is connected.", limit));
 }
 
-static void judge_host(struct health *h, struct health_daemon *d)
+void judge_process(struct health *h, struct health_daemon *d)
 {
-	const char *name = health_name(h, d);
-
 	judge_ports(h, d);
 	judge_reloads(h, d);
 	judge_lookups(h, d);
@@ -269,6 +267,13 @@ static void judge_host(struct health *h, struct health_daemon *d)
 	judge_libraries(h, d);
 	judge_push_services(h, d);
 	judge_registry(h, d);
+}
+
+static void judge_host(struct health *h, struct health_daemon *d)
+{
+	const char *name = health_name(h, d);
+
+	judge_process(h, d);
 	judge_disks(h, d);
 	if (llabs(d->ahead_s) > CLOCK_OFF_S)
 		health_blame(
@@ -338,6 +343,7 @@ void judge_hosts(struct health *h)
 {
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		judge_host(h, d);
+	judge_logins(h);
 	judge_saved_files(h);
 	judge_naming(h);
 	judge_awaited_accounts(h);

@@ -9,6 +9,7 @@ layer_sources += files(
   'judge_buckets.c',
   'judge_files.c',
   'judge_hosts.c',
+  'judge_logins.c',
   'judge_queue.c',
   'judge_mail_path.c',
   'judge_routes.c',

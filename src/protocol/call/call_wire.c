@@ -27,6 +27,8 @@ void call_head_write(struct buffer *to, const struct call_head *h)
 	json_key_string(to, "accountId", bytes_of(h->account_id));
 	json_key_string(to, "root", bytes_of(h->root));
 	json_key_string(to, "method", bytes_of(h->method));
+	if (h->ticket.n > 0)
+		json_key_string(to, "ticket", h->ticket);
 	add_member(to, "arguments", h->arguments);
 	add_member(to, "using", h->using);
 	add_member(to, "createdIds", h->created_ids);
@@ -56,6 +58,7 @@ json_t *call_head_read(struct bytes text, struct call_head *h_r)
 		return NULL;
 	}
 	h_r->credential = json_string_value(json_object_get(head, "credential"));
+	h_r->ticket = bytes_of(json_string_value(json_object_get(head, "ticket")));
 	h_r->time = time;
 	h_r->attempt = (unsigned)attempt;
 	h_r->number = (uint32_t)number;

@@ -34,6 +34,7 @@ struct call_head {
 	const char *account_id; /* of the call */
 	const char *root;       /* the internal name of that account's INBOX, or of the top of its shared tree */
 	const char *method;
+	struct bytes ticket; /* of USER, from a frontend that needs one */
 	json_t *arguments;   /* an object in which result references are resolved */
 	json_t *using;       /* an array of capabilities; NULL: none */
 	json_t *created_ids; /* an object from creation ids to ids; NULL: none */

@@ -11,6 +11,7 @@
 #include "policy.h"
 #include "pool.h"
 #include "server_addresses.h"
+#include "session_private.h"
 
 #define MAX_HEAD_ON_LOOP (16u << 10) /* a longer head takes too long to parse there */
 #define XJMAP_WATCH_MS 250
@@ -114,12 +115,6 @@ static void parse_xjmap_head(void *arg)
 	buffer_fini(&x->head_text);
 }
 
-/* Not a session that a frontend has opened for a user. */
-static bool is_frontend_session(const struct session *s)
-{
-	return s->identity.is_proxy && auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user));
-}
-
 static bool is_server_session(const struct session *s)
 {
 	const struct backend *b = s->backend;
@@ -135,7 +130,9 @@ static bool session_may_call(const struct session *s, const struct call_handler 
 {
 	const unsigned flags = h != NULL ? h->flags : 0;
 
-	return is_frontend_session(s) || ((flags & CALL_FOR_ADMINS) != 0 && s->identity.is_admin) ||
+	if (s->identity.is_restricted)
+		return (flags & (CALL_FOR_ADMINS | CALL_FOR_SERVERS)) == 0;
+	return session_is_of_frontend(s) || ((flags & CALL_FOR_ADMINS) != 0 && s->identity.is_admin) ||
 	       ((flags & CALL_FOR_SERVERS) != 0 && is_server_session(s));
 }
 
@@ -195,7 +192,7 @@ enum cmd_step cmd_xjmap(struct session *s, struct command *cmd)
 	struct mail_error e;
 	struct xjmap *x;
 
-	if (!is_frontend_session(s) && !s->identity.is_admin && !is_server_session(s))
+	if (!session_is_of_frontend(s) && !s->identity.is_admin && !is_server_session(s))
 		return answer_no(cmd, "NOPERM", "only frontends run JMAP methods");
 	if (data.n > s->backend->limits->max_message)
 		return answer_no(cmd, "TOOBIG", "the data is larger than maxmessagesize");
@@ -210,6 +207,7 @@ enum cmd_step cmd_xjmap(struct session *s, struct command *cmd)
 	buffer_add(&x->head_text, head);
 	buffer_add(&x->data, data);
 	x->call.backend = s->backend;
+	x->call.needs_ticket = s->identity.is_restricted;
 	x->call.data = buffer_bytes(&x->data);
 	if (head.n > MAX_HEAD_ON_LOOP) {
 		client_work(&s->client, parse_xjmap_head, start_parsed_xjmap, x);

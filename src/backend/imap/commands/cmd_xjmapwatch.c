@@ -6,7 +6,7 @@
 #include "alloc.h"
 #include "answer.h"
 #include "dispatch.h"
-#include "policy.h"
+#include "session_private.h"
 
 #define MAX_JMAP_WATCHES (1u << 22)    /* of one connection */
 #define MAX_UNREAD_REPORTS (32u << 20) /* bytes */
@@ -55,7 +55,7 @@ enum cmd_step cmd_xjmapwatch(struct session *s, struct command *cmd)
 	struct jmap_watch *w;
 	uint64_t number;
 
-	if (!s->identity.is_proxy || !auth_is_proxy(s->backend->cfg, bytes_of(s->identity.user)))
+	if (!session_is_of_frontend(s))
 		return answer_no(cmd, "NOPERM", "only frontends watch JMAP accounts");
 	if ((!adds && cmd->c.word_count != 1) || !bytes_to_u64(words[0], UINT64_MAX, &number) ||
 	    (adds && (words[2].n == 0 || words[2].n > NAMES_MAX || bytes_find(words[2], '\0') < words[2].n)))

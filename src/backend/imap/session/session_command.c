@@ -17,6 +17,7 @@
 #include "log.h"
 #include "notify.h"
 #include "operation.h"
+#include "policy.h"
 
 struct command *session_command_new(const struct session *s)
 {
@@ -282,6 +283,23 @@ static void begin_command_audit(struct session *s, struct command *cmd)
 	store_view_close(&v);
 }
 
+/* Each call brings a ticket of its own. */
+static bool is_allowed_without_ticket(const struct session *s, enum imap_verb verb)
+{
+	if (verb == IMAP_XAUTOCREATE)
+		return !session_is_of_frontend(s);
+	return verb == IMAP_CAPABILITY || verb == IMAP_NOOP || verb == IMAP_LOGOUT || verb == IMAP_XJMAP ||
+	       verb == IMAP_XJMAPWATCH;
+}
+
+bool session_is_of_frontend(const struct session *s)
+{
+	const struct config *c = s->backend->cfg;
+	const struct bytes user = bytes_of(s->identity.user);
+
+	return s->identity.is_restricted ? auth_needs_tickets(c, user) : s->identity.is_proxy && auth_is_proxy(c, user);
+}
+
 enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 {
 	cmd_fn *handler;
@@ -290,6 +308,8 @@ enum cmd_step session_dispatch(struct session *s, struct command *cmd)
 		return answer_bad(cmd, s->state == SESSION_NOT_AUTHED                   ? "log in first"
 		                       : (cmd->c.row->states & IMAP_ST_NOT_AUTHED) != 0 ? "logged in already"
 		                                                                        : "select a mailbox first");
+	if (s->identity.is_restricted && !is_allowed_without_ticket(s, cmd->c.verb))
+		return answer_no(cmd, "NOPERM", "this needs a ticket for IMAP");
 	if (cmd->c.verb != IMAP_LOGOUT && !backend_may_serve(s->backend)) {
 		s->client.is_leaving = true;
 		s->client.notice = NOTICE_NOT_MASTER;

@@ -65,4 +65,7 @@ bool session_may_replicate(const struct session *s);
 /* Whether the receiver has taken the next command. */
 bool session_receive(struct session *s);
 
+/* Whether it is a frontend's own session, and not one that it has opened for a user. */
+bool session_is_of_frontend(const struct session *s);
+
 #endif

@@ -14,7 +14,7 @@ bool session_may_replicate(const struct session *s)
 {
 	const struct identity *id = &s->identity;
 
-	return id->is_proxy ? strcmp(id->user, id->authcid) == 0 : id->is_admin;
+	return id->is_proxy ? !id->is_restricted && strcmp(id->user, id->authcid) == 0 : id->is_admin;
 }
 
 static void session_received(struct client *c, bool is_over)

@@ -9,6 +9,8 @@
 #include "jmap_method.h"
 #include "permit_watch.h"
 #include "registry.h"
+#include "separation.h"
+#include "ticket_store.h"
 #include "web_push.h"
 
 struct push_shard *push_shard_of(const struct fe_shard *shard)
@@ -76,6 +78,7 @@ bool push_client_init(struct push_client *c, struct http_exchange *x, const stru
 	c->watch = permit_watch_start(permit_copy(user->permit),
 	                              &(struct permit_session){ "jmap", NULL, fe_session_revoke, &c->session });
 	permit_watch_check(c->watch);
+	ticket_store_hold(&c->ticket, user->ticket);
 	return true;
 }
 
@@ -85,6 +88,7 @@ void push_client_fini(struct push_client *c)
 	list_remove(&c->session.in_shard);
 	free(c->name);
 	permit_watch_stop(&c->watch);
+	ticket_store_hold(&c->ticket, 0);
 }
 
 /* ---- the VAPID key ---- */
@@ -107,7 +111,8 @@ static void ensure_vapid_key(void *arg, struct bytes name)
 {
 	const struct frontend *fe = arg;
 	struct registry_txn *t = registry_read();
-	const bool is_due = config_switch(fe->config, "jmap") && accounts_are_kept(t) &&
+	const bool is_due = !has_login_process(fe->config) && config_switch(fe->config, "jmap") &&
+	                    accounts_are_kept(t) &&
 	                    registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)) == NULL;
 
 	registry_end(&t);

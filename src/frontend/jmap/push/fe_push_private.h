@@ -43,6 +43,7 @@ struct push_client {
 	struct fe_session session;
 	char *name;
 	struct permit_watch *watch;
+	uint64_t ticket; /* held */
 	char id[FE_CALL_ID_SIZE];
 	struct http_exchange *exchange; /* until the stream begins; else NULL */
 	struct http_stream *stream;
@@ -70,6 +71,7 @@ struct push_listener {
 	struct list in_user;
 	struct push_user *user; /* NULL: it is stopped */
 	const struct push_listener_class *class;
+	uint64_t ticket;     /* its client's */
 	char *types;         /* as in push_state.h */
 	struct buffer known; /* likewise */
 	uint64_t version;    /* of the user's states that KNOWN describes */

@@ -27,6 +27,8 @@ void push_user_identify(const struct push_user *u, struct fe_caller *user_r)
 	*user_r = (struct fe_caller){ .shard = u->shard->shard };
 	(void)snprintf(user_r->name, sizeof(user_r->name), "%s", u->name);
 	memcpy(user_r->id, u->id, sizeof(user_r->id));
+	if (!list_is_empty(&u->listeners))
+		user_r->ticket = LIST_OBJECT(u->listeners.prev, struct push_listener, in_user)->ticket;
 }
 
 /* ---- the list of accounts ---- */
@@ -206,7 +208,9 @@ void push_listener_start(struct push_listener *l, const struct push_listener_cla
 {
 	struct push_user *u = find_push_user(c);
 
-	*l = (struct push_listener){ .user = u, .class = class, .types = types, .is_resumed = last_state.n > 0 };
+	*l = (struct push_listener){
+		.user = u, .class = class, .ticket = c->ticket, .types = types, .is_resumed = last_state.n > 0
+	};
 	push_state_read(last_state, &l->known);
 	list_push(&u->listeners, &l->in_user);
 	push_user_refresh(u);

@@ -1,0 +1,4 @@
+layer_sources += files(
+  'login_channel.c',
+  'login_wire.c',
+)

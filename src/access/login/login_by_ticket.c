@@ -1,0 +1,57 @@
+/* login_by_ticket.c - logins with a ticket: of a frontend at a backend, and of the API's workers at a frontend.
+ *
+ * A ticket cannot be guessed, so a refusal is temporary and slows no address. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "login_private.h"
+#include "policy.h"
+#include "login_ticket.h"
+#include "user_name.h"
+
+bool login_has_ticket(const struct login *l, const struct sasl_question *q)
+{
+	const struct config *c = l->service->config;
+
+	if (l->relayed == NULL)
+		return strcmp(sasl_server_mechanism(l->sasl), SASL_TICKET) == 0;
+	return bytes_starts(q->secret, BYTES_LIT(TICKET_PASSWORD_PREFIX)) && q->kind == SASL_PASSWORD &&
+	       strcmp(l->class->protocol, "imap") == 0 &&
+	       user_name_same(c, q->name, bytes_of(config_string(c, "proxy_authname")));
+}
+
+enum check_result login_check_ticket(struct login *l, const struct sasl_question *q, struct fault *why)
+{
+	const struct config *c = l->service->config;
+	bool only_creates_inbox = false;
+	struct permit *p = NULL;
+
+	if (l->relayed != NULL) {
+		l->relayed->has_used_ticket = true;
+		p = ticket_verify(c, bytes_from(q->secret, strlen(TICKET_PASSWORD_PREFIX)), TICKET_FOR_FRONTENDS,
+		                  q->name, why);
+	} else if (auth_needs_tickets(c, q->name)) {
+		p = ticket_verify(c, q->secret, l->class->protocol, sasl_server_authzid(l->sasl), why);
+		if (p == NULL && strcmp(l->class->protocol, "imap") == 0) {
+			p = ticket_verify(c, q->secret, "jmap dav", sasl_server_authzid(l->sasl), NULL);
+			only_creates_inbox = true;
+		}
+	} else {
+		(void)fault_set(why, FAULT_OPERATOR, "only one of frontend_accounts can log in with a ticket");
+	}
+	l->proof = (struct login_proof){ .source = "ticket",
+		                         .is_ticket = p != NULL,
+		                         .only_creates_inbox = only_creates_inbox };
+	free(p);
+	return l->proof.is_ticket ? CHECK_RIGHT : CHECK_UNAVAILABLE;
+}
+
+bool login_admit_frontend(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)
+{
+	if (!user_name_same(l->service->config, authcid, authzid))
+		return l->proof.is_ticket ||
+		       fault_set(why, FAULT_CLIENT, "it needs a ticket to act as %.*s", BYTES_FMT(authzid));
+	return (l->class->daemons != LOGIN_NO_DAEMONS &&
+	        bytes_has_word(BYTES_LIT("imap lmtp mupdate"), bytes_of(l->class->protocol))) ||
+	       fault_set(why, FAULT_CLIENT, "one of frontend_accounts cannot use this service");
+}

@@ -1,0 +1,33 @@
+/* ticket_store.h - the tickets that a frontend holds. Any thread.
+ *
+ * Sessions and requests refer to a ticket by its id, so they always use the latest renewal. Logins with the same
+ * credentials and service share one. A ticket is dropped when its renewal is due, unless it is held or has been used
+ * since the last one. The id 0 stands for no ticket, and is allowed everywhere. */
+#ifndef TICKET_STORE_H
+#define TICKET_STORE_H
+
+#include "permit.h"
+
+/* WAKE(ARG) is called on any thread when a renewal is due earlier than usual. */
+void ticket_store_open(const struct config *config, void (*wake)(void *arg), void *arg);
+void ticket_store_close(void);
+
+/* Returns the id. A ticket without IS_FRESH replaces no other, and is renewed immediately. */
+uint64_t ticket_store_add(const struct permit *p, const char *service, struct bytes ticket, bool is_fresh);
+/* Make *HELD a reference to ID, and release the one that it was. */
+void ticket_store_hold(uint64_t *held, uint64_t id);
+/* Append the ticket, if it is still there. */
+void ticket_store_get(uint64_t id, struct buffer *to);
+/* The client's side of SASL_TICKET, or NULL. */
+struct sasl_client *ticket_store_begin_login(uint64_t id, const char *user);
+/* Whether its renewal was refused. */
+bool ticket_store_is_void(uint64_t id);
+
+/* Append a ticket whose renewal is due, and return its id; 0 if there is none. One of the next two functions follows.
+ */
+uint64_t ticket_store_next_due(struct buffer *to);
+/* An empty TICKET makes it void. Returns whether a session holds it. */
+bool ticket_store_renewed(uint64_t id, struct bytes ticket);
+void ticket_store_retry(uint64_t id);
+
+#endif

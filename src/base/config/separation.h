@@ -1,0 +1,22 @@
+/* separation.h - distinguishes the configurations of a login process and of its frontend, which share most keys
+ * (docs/internals/login-process.md). */
+#ifndef SEPARATION_H
+#define SEPARATION_H
+
+#include "config.h"
+
+/* Below the `configdirectory` of a login process: the socket at which the API's workers use IMAP. */
+#define WORKERS_SOCKET "workers/imap"
+
+static inline bool is_login_process(const struct config *c)
+{
+	return config_string(c, "frontend_config") != NULL;
+}
+
+/* Whether C is of a frontend that leaves all secrets to a login process. */
+static inline bool has_login_process(const struct config *c)
+{
+	return config_string(c, "login_socket") != NULL && !is_login_process(c);
+}
+
+#endif

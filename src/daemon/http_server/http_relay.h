@@ -1,0 +1,16 @@
+/* http_relay.h - HTTP requests that a frontend has parsed, and that its login process serves (login_wire.h). */
+#ifndef HTTP_RELAY_H
+#define HTTP_RELAY_H
+
+#include "http_connection.h"
+#include "login_channel.h"
+
+/* In the frontend. The message borrows from X. */
+struct login_message http_relay_request(const struct http_exchange *x);
+/* Send the login process's response, and end X. */
+void http_relay_respond(struct http_exchange *x, const struct login_message *response);
+
+/* In the login process: the input of the new connection H begins with a WIRE_HTTP. Handlers cannot open streams. */
+void http_relay_begin(struct http_connection *h);
+
+#endif

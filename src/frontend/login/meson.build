@@ -1,0 +1,4 @@
+layer_sources += files(
+  'login_monitor.c',
+  'login_port.c',
+)

@@ -1,0 +1,90 @@
+/* judge_logins.c - judges the frontends' login processes, and whether the backends can read their tickets. */
+#include "health_private.h"
+
+#define LOGIN_CUT_OFF_S 10
+
+static bool accepts_ticket_key(const struct health_daemon *member, const json_t *key)
+{
+	const json_t *keys = json_object_get(member->page, "ticket_keys");
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		if (json_equal(json_array_get(keys, i), key))
+			return true;
+	}
+	return false;
+}
+
+static void judge_ticket_keys(struct health *h, struct health_daemon *login)
+{
+	const json_t *key = json_array_get(json_object_get(login->page, "ticket_keys"), 0);
+	const char *members = "";
+
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->role == HEALTH_MEMBER && d->page != NULL && !accepts_ticket_key(d, key))
+			members = health_join(h, members, health_name(h, d));
+	}
+	if (members[0] != '\0')
+		health_blame(
+			h, login, HEALTH_CRITICAL, "ticket_key_differs",
+			health_say(h, "The tickets of %s are not valid at %s", login->name, members),
+			"Users cannot open their mail there. Give these daemons the same ticket_key, and reload them.");
+}
+
+static void judge_silent_login_process(struct health *h, struct health_daemon *frontend, const json_t *page)
+{
+	const char *silence = json_get_text(page, "silence");
+
+	if (json_get_flag(page, "down"))
+		health_blame(
+			h, frontend, HEALTH_CRITICAL, "login_process_down",
+			health_say(h, "Nobody can log in at %s: %s", frontend->name, silence),
+			"Open sessions and deliveries continue. Run `systemctl restart roost-login` on that host, and read its log.");
+	else
+		health_blame(h, frontend, HEALTH_NOTICE, "login_process_slow",
+		             health_say(h,
+		                        "The login process of %s has not sent its status in time, and was not checked",
+		                        frontend->name),
+		             "Ask again in a few seconds.");
+}
+
+static void judge_login_process(struct health *h, struct health_daemon *frontend, json_t *page)
+{
+	struct health_daemon login = *frontend;
+
+	login.name = health_say(h, "%s/login", frontend->name);
+	login.page = page;
+	judge_process(h, &login);
+	judge_ticket_keys(h, &login);
+	if (health_has_directory(frontend) && !json_get_flag(page, "directory") &&
+	    health_number(json_object_get(page, "registry"), "outdated_s") >= LOGIN_CUT_OFF_S)
+		health_blame(
+			h, &login, HEALTH_WARNING, "login_process_cut_off",
+			health_say(h, "%s is not connected to the mupdate server", login.name),
+			"New users and passwords do not work there, and its API may accept old ones. Check its log and its mupdate_password.");
+	frontend->severity = login.severity;
+}
+
+void judge_logins(struct health *h)
+{
+	const char *unseparated = "";
+
+	HEALTH_EACH (d, h->frontends, h->frontend_count) {
+		json_t *page = json_object_get(d->page, "login_process");
+
+		if (json_get_flag(d->page, "can_separate"))
+			unseparated = health_join(h, unseparated, d->name);
+		else if (json_object_get(page, "silence") != NULL)
+			judge_silent_login_process(h, d, page);
+		else if (page != NULL)
+			judge_login_process(h, d, page);
+	}
+	if (unseparated[0] != '\0')
+		health_add(
+			h,
+			(struct health_problem){
+				HEALTH_NOTICE, "not_separated", "murder",
+				health_say(h,
+		                           "These frontends hold the password hashes, and can open every mailbox: %s",
+		                           unseparated),
+				"When all hosts are upgraded, `roost setup separate` moves them to a login process while the site serves." });
+}

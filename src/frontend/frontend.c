@@ -517,6 +517,7 @@ static void login_process_reloaded(void *arg, const struct fault *tls_why)
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
 	take_limits(arg);
+	log_event(LOG_INFO, "login.role.reloaded");
 }
 
 static bool check_no_network_port(const struct config *c, struct fault *why)

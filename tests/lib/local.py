@@ -15,7 +15,7 @@ import subprocess
 
 import scratch
 from lmtp_commands import stuffed
-from roost import ROOST, SMALL_SEGMENTS, Raw, agreed_master, http, ports, send_signal, wait_for
+from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Raw, SeparatedFrontend, agreed_master, http, ports, scram_line, send_signal, wait_for
 
 ADMIN = "adminsecret"
 
@@ -153,6 +153,23 @@ class LocalMurder:
         if name == "mupdate":  # until it listens, verbs fail
             host, port = self.daemon(name)["address"].rsplit(":", 1)
             wait_for(lambda: socket.create_connection((host, int(port)), 5), "the mupdate server listens").close()
+
+    def separate(self, name, executable=ROOST):
+        """Give the frontend NAME a login process, under --no-restart. Returns the ids of both processes."""
+        with open(self.dir + "/users", "a") as f:
+            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
+        for other in "mupdate", *(member for server in self.info["servers"] for member in self.member_names(server)):
+            with open(self.daemon(other)["config"], "a") as f:
+                f.write(f"frontend_accounts: {RESTRICTED}\nticket_key: {TICKET_KEY}\n")
+            self.kill(other, signal.SIGHUP)
+        self.kill(name)
+        with open(self.daemon(name)["config"]) as f:
+            front = SeparatedFrontend(self.dir, "frontend", name, dict(re.findall(r"(?m)^(\w+): (.*)", f.read())))
+        front.executable = front.login.executable = executable
+        self.own.update({name: front.start().process, front.login.name: front.login.process})
+        self.hashes = self.config_hashes()
+        wait_for(lambda: self.own_status(name)["ready"], "the frontend is ready")
+        return front.process.pid, front.login.process.pid
 
     def roost(self, *args, check=True, timeout=60, text=None):
         r = subprocess.run([ROOST, *args], capture_output=True, text=True, timeout=timeout, input=text)

@@ -251,8 +251,8 @@ class Daemon:
 class SeparatedFrontend(Daemon):
     """A frontend with its login process, .login. Tests set .values as for any frontend. The two share a log, and start and end together."""
     ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
-    SECRETS = (*ACCOUNT, "users_file", "ticket_key", "ldap_password", "sql_passwd", "oauth_client_secret", "oauth_sso_client_secret", "archive_key_file",
-               "backup_url", "backup_s3_secret_key")
+    SECRETS = (*ACCOUNT, "users_file", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
+               "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key")
 
     def __init__(self, directory, role, name, config):
         super().__init__(directory, role, name, {"ticket_key": TICKET_KEY, **config})
@@ -543,7 +543,7 @@ def reload(daemon, **values):
     daemon.write()
     before = len(daemon.text())
     daemon.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: ".role.reloaded" in daemon.text()[before:], "it is read again")
+    wait_for(lambda: daemon.text()[before:].count(".role.reloaded") > isinstance(daemon, SeparatedFrontend), "it is read again")
     return daemon.text()[before:]
 
 

@@ -205,6 +205,8 @@ static void record_event(const struct audit_event *event, uint64_t count)
 	if (recorder.config != NULL && !count_event(q, entry, count, share_has_room(q, entry))) {
 		json_t *overflow = overflow_entry(entry);
 
+		if (login_channel_is_used()) /* the login process finds the domain by the caller */
+			set_event_text(overflow, "caller", json_get_bytes(entry, "caller"));
 		(void)count_event(q, overflow, count, true);
 		json_decref(overflow);
 	}

@@ -9,6 +9,7 @@
 #include "login_private.h"
 #include "login_ticket.h"
 #include "ticket_key.h"
+#include "user_name.h"
 
 struct relayed_attempt {
 	struct login_relay *relay;
@@ -20,6 +21,16 @@ struct relayed_attempt {
 
 static void answer_relayed(void *attempt, enum login_result result);
 
+static bool may_use_admin_port(void *attempt, struct fault *why)
+{
+	const struct relayed_attempt *a = attempt;
+	const struct config *c = a->relay->service->config;
+
+	return a->identity.is_admin ||
+	       user_name_same(c, bytes_of(a->identity.authcid), bytes_of(config_string(c, "proxy_authname"))) ||
+	       fault_set(why, FAULT_CLIENT, "not one of admins");
+}
+
 #define FOR_MAIL_CLIENTS .done = answer_relayed, .takes_tokens = true, .has_mailboxes = true
 
 static const struct login_class relayed_classes[] = {
@@ -30,7 +41,7 @@ static const struct login_class relayed_classes[] = {
 	{ .protocol = "jmap", FOR_MAIL_CLIENTS, .audience = LOGIN_FOR_INBOX_OWNERS },
 	{ .protocol = "dav", FOR_MAIL_CLIENTS, .audience = LOGIN_FOR_INBOX_OWNERS },
 	{ .protocol = "lmtp", .done = answer_relayed, .is_for_delivery = true },
-	{ .protocol = "imap", .done = answer_relayed }, /* at admin_listen */
+	{ .protocol = "imap", .done = answer_relayed, .may = may_use_admin_port },
 };
 
 const char *login_relay_service(const struct login_class *class)

@@ -227,7 +227,7 @@ COVERED = {
     "user list": "listUsers", "user blocked": "listUsers", "sieve deactivate": "activateScript",
 }
 LOCAL = {
-    "It is a daemon, or starts some": "backend, frontend, mupdate, mupdate etcd, demo, queue serve",
+    "It is a daemon, or starts some": "backend, frontend, login, mupdate, mupdate etcd, demo, queue serve",
     "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, user add, user del, archive new-key",

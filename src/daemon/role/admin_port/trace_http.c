@@ -13,6 +13,7 @@
 #include "lesson_port.h"
 #include "policy.h"
 #include "queue_link.h"
+#include "separation.h"
 #include "user_name.h"
 
 struct trace_request {
@@ -238,13 +239,14 @@ static void on_trace_login_timeout(void *arg)
 		reject_trace_request(q, 408, reason);
 }
 
-/* A frontend's other `proxyservers`, such as webmail, may not act as an administrator. */
+/* A frontend's other `proxyservers`, such as webmail, may not act as an administrator. A login process has refused them
+ * already. */
 static bool may_act_as_admin(const struct trace_request *q)
 {
 	const struct bytes own = bytes_of(config_string(q->config, "proxy_authname"));
 
-	return q->identity.is_proxy &&
-	       (!q->is_at_frontend || user_name_same(q->config, bytes_of(q->identity.authcid), own));
+	return q->identity.is_proxy && (!q->is_at_frontend || has_login_process(q->config) ||
+	                                user_name_same(q->config, bytes_of(q->identity.authcid), own));
 }
 
 static bool is_trace_admin(void *arg, struct fault *why)

@@ -1,0 +1,187 @@
+"""What somebody gains who controls a frontend that has a login process. The test takes the frontend's place in its own cluster."""
+import base64
+import contextlib
+import json
+import os
+import pathlib
+import random
+import re
+import struct
+import subprocess
+
+import pytest
+
+import separated
+from api import PREFIX, Api, basic
+from authenticator import App, Person
+from mupdate import Mupdate
+from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, scram_line, status, wait_for
+from separated import Channel, Site, plain
+
+MASTER_PASSWORD = "opens-every-mailbox-" + os.urandom(8).hex()
+MAX_MAPPING = 200 << 20  # larger ones are a sanitizer's shadow, or reserved address space
+
+
+@pytest.fixture(scope="module")
+def site():
+    s = Site(proxy_password=MASTER_PASSWORD, mupdate_password=MASTER_PASSWORD, login_account_failures=1, login_delay_max_ms=60000)
+    users = pathlib.Path(s.users)
+    users.write_text(re.sub("(?m)^frontend:.*\n", scram_line("frontend", MASTER_PASSWORD), users.read_text()))
+    with s:
+        yield s
+
+
+def memory_of(daemon):
+    with open(f"/proc/{daemon.process.pid}/mem", "rb", 0) as memory:
+        for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{daemon.process.pid}/maps").read_text()):
+            size = int(end, 16) - int(start, 16)
+            with contextlib.suppress(OSError):  # it was unmapped meanwhile
+                yield os.pread(memory.fileno(), size, int(start, 16)).strip(b"\0") if size <= MAX_MAPPING else b""
+
+
+def files_of(front):
+    paths = [*pathlib.Path(front.values["configdirectory"]).rglob("*"), *pathlib.Path(front.login_socket).parent.iterdir(), pathlib.Path(front.own_config())]
+    return [p.read_bytes() for p in paths if p.is_file()]
+
+
+def directory(site, name=RESTRICTED, password=RESTRICTED_PASSWORD):
+    c = Mupdate(site)
+    assert c.auth(name, password=password)[1].startswith("OK")
+    return contextlib.closing(c)
+
+
+def read_records(c, *command):
+    done = c.do(*command)[1]
+    assert done.startswith("OK"), done
+    return done
+
+
+def secrets_in(value, is_secret=False):
+    if isinstance(value, dict):
+        return [s for k, v in value.items() for s in secrets_in(v, k in ("hash", "hashes", "secret", "digest", "private"))]
+    if isinstance(value, list):
+        return [s for v in value for s in secrets_in(v, is_secret)]
+    return [value] if is_secret else []
+
+
+def store_every_kind_of_secret(site, name, password):
+    """Returns the secrets, each in the forms that a process might hold, and the keys of all records."""
+    api = Api(f"127.0.0.1:{site.front.api}", basic("admin", PASSWORD))
+    api.post(f"/users/{name}/app-passwords", {"name": "phone"})
+    Person(f"127.0.0.1:{site.front.http}", name, password).enrol(App())
+    api.post(f"/users/{name}/reset-link")
+    site.roost("token", "create", "script", "users:read")
+    site.roost("domain", "create", "example.org")
+    site.roost("dkim", "create", "example.org")
+    with directory(site, "admin", PASSWORD) as c:
+        records = dict(re.findall(r"(?m)^(\S+)\t\d+\t(\{.*\})$", read_records(c, "XREGLIST", "", "")))
+    found = {key: secrets_in(json.loads(value)) for key, value in records.items()}
+    assert {key.split("/")[0] for key, secrets in found.items() if secrets} >= {"login", "token", "dkim", "site"}
+    texts = [s for secrets in found.values() for s in secrets] + pathlib.Path(site.users).read_text().splitlines()
+    scram = [key for text in texts if "SCRAM" in text for key in text.rpartition("$")[2].split(":")]
+    return [text.encode() for text in [*texts, *scram, MASTER_PASSWORD, TICKET_KEY]] + [base64.b64decode(key) for key in scram], list(records)
+
+
+def test_nothing_that_the_frontend_can_read_opens_another_mailbox(site):
+    (victim, of_victim), (visitor, password) = site.new_user(), site.new_user()
+    secrets, keys = store_every_kind_of_secret(site, victim, of_victim)
+    assert site.front.stop() == 0  # the administrator and the victim have logged in at this process
+    site.front.start()
+    wait_for(lambda: status(site.front)["ready"], "the frontend is ready")
+    with contextlib.closing(Raw(site.front.imap).login(visitor, password)) as c, directory(site) as d:
+        assert c.cmd("SELECT INBOX")[1].startswith("OK")
+        account = Api(f"127.0.0.1:{site.front.http}", basic(visitor, password))
+        assert account.get("/account") and account.get("/account/sessions")["items"]  # their workers act as an administrator
+        answers = [read_records(d, *command) for command in (("XREGLIST", "", ""), ("XREGPULL", "1" * 1024, ""), ("XREGSINCE", ""),
+                                                             ("XREGGET", "\n".join(keys)), ("XREGSELECT", "login/", "", ""))]
+        assert all("login/" in answer for answer in answers)
+        loot = b"\n".join([*memory_of(site.front), *files_of(site.front), "".join(answers).encode()])
+    assert [s for s in secrets if s in loot] == []
+    assert base64.b64encode(f"admin\0frontend\0{MASTER_PASSWORD}".encode()) not in loot
+    assert any(TICKET_KEY.encode() in part for part in memory_of(site.front.login)), "this search finds secrets where there are some"
+
+    tickets = {t.decode() for t in re.findall(rb"(?<![\w-])[\w-]{80,250}(?![\w-])", loot) if len(set(t)) > 30}
+    assert any(site.opens_inbox(visitor, t) for t in tickets)
+    for user in victim, "fred", "admin", "frontend", "backenda":
+        assert not any(site.opens_inbox(user, t) for t in tickets)
+        assert not site.opens_inbox(user, RESTRICTED_PASSWORD, "PLAIN") and not site.opens_inbox(user, RESTRICTED_PASSWORD, "PLAIN", account=user)
+
+
+def test_its_account_can_do_nothing_at_a_backend_but_deliver(site):
+    site.roost("folder", "create", "public")
+    with site.own_link() as link:
+        for command in 'LIST "" *', "SELECT public", "CREATE user/x", "XAUTOCREATE", 'GETMETADATA "" /shared/comment', "SYNCGET USER fred":
+            assert not link.cmd(command)[1].startswith("OK"), command
+    for user in "", "fred", "admin":
+        with contextlib.closing(Raw(site.master().pop3)) as c:
+            c.line()
+            c.send(f"AUTH PLAIN {plain(user, RESTRICTED, RESTRICTED_PASSWORD)}\r\n")
+            assert c.line().startswith("-ERR")
+    with contextlib.closing(Raw(site.master().admin)) as c:
+        secret = base64.b64encode(f"{RESTRICTED}:{RESTRICTED_PASSWORD}".encode()).decode()
+        c.send(f"POST /trace HTTP/1.1\r\nHost: h\r\nAuthorization: Basic {secret}\r\nRoost-Act-As: admin\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n")
+        assert " 401 " in c.line()
+
+
+def test_its_account_changes_nothing_at_the_directory(site):
+    with contextlib.closing(Mupdate(site)) as c:
+        assert c.auth(RESTRICTED, "admin", RESTRICTED_PASSWORD)[1].startswith("NO")
+    keys = "login/x", "account/x", "token/x", "alias/x", "rules/x", "audit/x", "backup//x", "site/x", "forgetting/by/backenda/x"
+    with directory(site) as c:
+        for key in keys:
+            c.no("XREGPUT", f"{key}\t0\t{{}}\n")
+            c.ok("XREGOFFER", f"{key}\t{2 ** 60}\t{{}}\n")
+            assert f"{key}\t0\t\n" in read_records(c, "XREGGET", key)
+        for command in ("ACTIVATE", "a", "b", "c"), ("DELETE", "a"), ("XUSER", "a", "b", "c"), ("XPROMOTE", "a", "b"), ("XFORCE", "a", "b"), ("XCLOCK", "1"):
+            assert "frontend_accounts" in c.do(*command)[1]
+
+
+def test_the_login_process_believes_no_names(site):
+    with Channel(site.front) as c:
+        assert c.ask(separated.MECHANISM, service="imap", name="EXTERNAL", certified="admin", flags=separated.HAS_DATA).code != separated.OK
+        assert c.log_in("admin", PASSWORD, "http").code == separated.UNAVAILABLE
+        assert c.log_in("frontend", "roost-ticket~" + site.log_in("fred", PASSWORD).ticket).code == separated.UNAVAILABLE
+        assert c.ask(separated.PASSWORD, service="jmap", name="fred", data="wrong", given=1, flags=separated.IS_REPEATED | separated.IS_TLS).code == separated.REFUSED
+    for path, code in (PREFIX + "/users", 401), ("/jmap/session", 404):
+        with Channel(site.front) as c:
+            assert c.ask(separated.HTTP, service="GET", name=path, user="admin", flags=separated.IS_CONSOLE | separated.IS_TLS | separated.HAS_DATA).code == code
+
+
+def test_guesses_are_limited_whatever_address_it_claims(site):
+    name, _ = site.new_user()
+    with Channel(site.front) as c:
+        for i in range(200):
+            c.send(separated.PASSWORD, id=i, service="imap", name=name, data=f"guess {i}", peer="127.0.0.1:1", flags=separated.IS_LOOPBACK)
+        assert [c.receive().code for _ in range(180)].count(separated.UNAVAILABLE) > 140
+
+
+def test_bad_messages_end_only_their_connection(site):
+    site.expect_event("login.message.malformed")
+    for data in b"\xff" * 4, struct.pack("<I", 0), struct.pack("<I", 8) + b"\xff" * 4:
+        with Channel(site.front) as c:
+            c.write(data)
+            assert c.receive() is None
+    r = random.Random(1)
+    texts = [b"", b"imap", b"jmap", b"admin", b"PLAIN", b"LOGIN", b"SCRAM-SHA-256", b"=", b"\0", b"\t\n:" * 9, b"\xff" * 300, b"POST", b"/api/v1/login"]
+    kinds = [kind for kind in range(16) if kind != separated.RELOAD]
+    for _ in range(200):
+        with contextlib.suppress(ConnectionError), Channel(site.front) as c:
+            for _ in range(5):
+                c.send(r.choice(kinds), **{name: r.choice([0, 1, 2, 35, 2 ** 64 - 1] if default == 0 else texts)
+                                           for name, default in list(separated.Message()._asdict().items())[1:]})
+    assert site.log_in("fred", PASSWORD).ticket
+
+
+def test_the_login_process_has_no_network_port(site):
+    def listening(daemon):
+        own = {os.path.basename(os.path.realpath(fd)) for fd in pathlib.Path(f"/proc/{daemon.process.pid}/fd").iterdir()}
+        rows = [line.split() for table in pathlib.Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()]
+        return [row for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in own]
+    assert listening(site.front) and not listening(site.front.login)
+
+
+@pytest.mark.parametrize("line", [f"ticket_key: {TICKET_KEY}", "users_file: /users", "ldap_password: x", "account_sql_password: x", "oauth_client_secret: x"])
+def test_a_frontend_refuses_a_secret_in_its_file(site, tmp_path, line):
+    (tmp_path / "conf").write_text(pathlib.Path(site.front.own_config()).read_text() + line + "\n")
+    r = subprocess.run([ROOST, "frontend", "-C", tmp_path / "conf"], capture_output=True, text=True, timeout=30)
+    assert r.returncode == 1 and line.split()[0] + " belongs in the file of the login process" in r.stdout + r.stderr

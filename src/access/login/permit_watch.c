@@ -17,6 +17,7 @@
 #include "log.h"
 #include "loop_beat.h"
 #include "registry.h"
+#include "separation.h"
 #include "ticket_store.h"
 
 /* Domains have buckets of their own, so that an account never shares one with all sessions of a large domain. */
@@ -347,6 +348,12 @@ static void check_every_permit(void *arg, struct bytes name)
 	permit_watches_check_all();
 }
 
+static void check_permits_of_site(void *arg, struct bytes name)
+{
+	if (bytes_equal_str(name, SITE_FACTOR_RECORD))
+		permit_watches_check_all();
+}
+
 /* A file that cannot be watched is polled. */
 static void plan_permit_tick(bool has_new_users)
 {
@@ -378,6 +385,14 @@ static void tick_permit_watches(void *arg)
 	(void)pthread_mutex_unlock(&permit_watches.lock);
 }
 
+/* The login process has already waited for the change to be complete. */
+static void read_masked_users(void *arg)
+{
+	users_check_now(permit_watches.users);
+	alert_permit_watches(NULL);
+	timer_start(permit_watches.tick, 0, 0);
+}
+
 /* ---- life ---- */
 
 void permit_watches_open(struct loop *home, const struct config *config, struct users *users, struct tls_context *tls)
@@ -387,12 +402,13 @@ void permit_watches_open(struct loop *home, const struct config *config, struct 
 	permit_watches.tls = tls;
 	permit_watches.tick = timer_new(home, tick_permit_watches, NULL);
 	permit_watches.home = home;
-	permit_watches.users_file = file_watch_new(home, alert_permit_watches, NULL);
+	permit_watches.users_file =
+		file_watch_new(home, has_login_process(config) ? read_masked_users : alert_permit_watches, NULL);
 	plan_permit_tick(true);
 	for (size_t i = 0; i < sizeof(permit_records) / sizeof(permit_records[0]); i++)
 		registry_watch(permit_records[i], check_permits_of_account, NULL);
 	registry_watch(DOMAIN_RECORDS, check_permits_of_domain, NULL);
-	registry_watch(SITE_RECORDS SITE_FACTOR_RECORD, check_every_permit, NULL);
+	registry_watch(SITE_RECORDS, check_permits_of_site, NULL);
 	registry_watch(ADMIN_FACTOR_RECORDS, check_every_permit, NULL);
 }
 

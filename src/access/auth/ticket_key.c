@@ -23,7 +23,7 @@ bool ticket_key_check_config(const struct config *c, struct fault *why)
 
 	for (; config_word(c, "ticket_key", keys, &word); keys++) {
 		if (word.n < TICKET_KEY_MIN_LENGTH)
-			return config_fault(c, "ticket_key", why, "needs at least %d random characters, without blanks",
+			return config_fault(c, "ticket_key", why, "needs at least %d random characters, without spaces",
 			                    TICKET_KEY_MIN_LENGTH);
 	}
 	if (keys == 0 && config_is_set(c, "ticket_key"))

@@ -2,8 +2,8 @@
  *
  * A frontend ends a session when its password changes, so it needs a value that changes with the hash. A plain digest
  * of the hash would let it test guesses, because SCRAM reveals the salt. A *mask* is a keyed digest. */
-#ifndef TICKET_KEY_H
-#define TICKET_KEY_H
+#ifndef ROOST_ACCESS_AUTH_TICKET_KEY_H
+#define ROOST_ACCESS_AUTH_TICKET_KEY_H
 
 #include "buffer.h"
 #include "config.h"

@@ -2,8 +2,8 @@
  *
  * Each loop has one connection for all its calls. A call waits while the process restarts, and for as long as the
  * process answers pings. It fails after LOGIN_CHANNEL_PATIENCE_MS without any answer. */
-#ifndef LOGIN_CHANNEL_H
-#define LOGIN_CHANNEL_H
+#ifndef ROOST_ACCESS_CHANNEL_LOGIN_CHANNEL_H
+#define ROOST_ACCESS_CHANNEL_LOGIN_CHANNEL_H
 
 #include "fault.h"
 #include "list.h"

@@ -3,8 +3,8 @@
  * A message is its size in four bytes, the numbers below as varints, and the texts with a varint for each length. All
  * kinds have all members. The two processes are upgraded separately, so new members and kinds go at the end, and a
  * reader ignores what follows the members that it knows. */
-#ifndef LOGIN_WIRE_H
-#define LOGIN_WIRE_H
+#ifndef ROOST_ACCESS_CHANNEL_LOGIN_WIRE_H
+#define ROOST_ACCESS_CHANNEL_LOGIN_WIRE_H
 
 #include "buffer.h"
 

@@ -615,7 +615,7 @@ enum login_result login_line(struct login *l, struct bytes line)
 	if (login_channel_is_used())
 		return login_forward(l, (struct login_message){ .kind = WIRE_RESPONSE, .data = line });
 	if (l->is_counted)
-		return login_hold_back(l); /* of a refused token, which is all that goes on after it was counted */
+		return login_hold_back(l); /* only the exchange of a refused token continues after it was counted */
 	if (bytes_equal_str(line, "*")) {
 		login_end_attempt(l);
 		return LOGIN_ABORTED;

@@ -1,7 +1,7 @@
 /* login_relay.h - the attempts that a login process decides for one connection of its frontend. On that connection's
  * loop. */
-#ifndef LOGIN_RELAY_H
-#define LOGIN_RELAY_H
+#ifndef ROOST_ACCESS_LOGIN_LOGIN_RELAY_H
+#define ROOST_ACCESS_LOGIN_LOGIN_RELAY_H
 
 #include "login.h"
 #include "map.h"

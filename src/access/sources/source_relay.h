@@ -1,6 +1,6 @@
 /* source_relay.h - a frontend's questions about LDAP or SQL, which its login process answers. On a loop's thread. */
-#ifndef SOURCE_RELAY_H
-#define SOURCE_RELAY_H
+#ifndef ROOST_ACCESS_SOURCES_SOURCE_RELAY_H
+#define ROOST_ACCESS_SOURCES_SOURCE_RELAY_H
 
 #include "login_channel.h"
 #include "map.h"

@@ -1,8 +1,8 @@
 /* frontend_records.h - the part of the registry that one of `frontend_accounts` may read and write. Any thread.
  *
  * Such a frontend receives the key and the version of every record, so its digests are those of any other copy. */
-#ifndef FRONTEND_RECORDS_H
-#define FRONTEND_RECORDS_H
+#ifndef ROOST_ACCESS_TOKENS_FRONTEND_RECORDS_H
+#define ROOST_ACCESS_TOKENS_FRONTEND_RECORDS_H
 
 #include "buffer.h"
 #include "config.h"

@@ -2,8 +2,8 @@
  *
  * A ticket is the permit of the login with a service and a period of validity, encrypted and authenticated with
  * `ticket_key`. Its text is base64url. */
-#ifndef LOGIN_TICKET_H
-#define LOGIN_TICKET_H
+#ifndef ROOST_ACCESS_TOKENS_LOGIN_TICKET_H
+#define ROOST_ACCESS_TOKENS_LOGIN_TICKET_H
 
 #include "permit.h"
 

@@ -3,8 +3,8 @@
  * Sessions and requests refer to a ticket by its id, so they always use the latest renewal. Logins with the same
  * credentials and service share one. A ticket is dropped when its renewal is due, unless it is held or has been used
  * since the last one. The id 0 stands for no ticket, and is allowed everywhere. */
-#ifndef TICKET_STORE_H
-#define TICKET_STORE_H
+#ifndef ROOST_ACCESS_TOKENS_TICKET_STORE_H
+#define ROOST_ACCESS_TOKENS_TICKET_STORE_H
 
 #include "permit.h"
 

@@ -1,7 +1,7 @@
 /* separation.h - distinguishes the configurations of a login process and of its frontend, which share most keys
  * (docs/internals/login-process.md). */
-#ifndef SEPARATION_H
-#define SEPARATION_H
+#ifndef ROOST_BASE_CONFIG_SEPARATION_H
+#define ROOST_BASE_CONFIG_SEPARATION_H
 
 #include "config.h"
 

@@ -1,6 +1,6 @@
 /* http_relay.h - HTTP requests that a frontend has parsed, and that its login process serves (login_wire.h). */
-#ifndef HTTP_RELAY_H
-#define HTTP_RELAY_H
+#ifndef ROOST_DAEMON_HTTP_SERVER_HTTP_RELAY_H
+#define ROOST_DAEMON_HTTP_SERVER_HTTP_RELAY_H
 
 #include "http_connection.h"
 #include "login_channel.h"

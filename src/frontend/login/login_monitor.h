@@ -1,7 +1,7 @@
 /* login_monitor.h - a frontend watches its login process, and has its tickets renewed. On the home loop, unless noted.
  * They can also be called without a login process. */
-#ifndef LOGIN_MONITOR_H
-#define LOGIN_MONITOR_H
+#ifndef ROOST_FRONTEND_LOGIN_LOGIN_MONITOR_H
+#define ROOST_FRONTEND_LOGIN_LOGIN_MONITOR_H
 
 #include "buffer.h"
 #include "config.h"

@@ -1,6 +1,6 @@
 /* login_port.h - the sockets of a login process. */
-#ifndef LOGIN_PORT_H
-#define LOGIN_PORT_H
+#ifndef ROOST_FRONTEND_LOGIN_LOGIN_PORT_H
+#define ROOST_FRONTEND_LOGIN_LOGIN_PORT_H
 
 #include "fault.h"
 

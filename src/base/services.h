@@ -34,7 +34,7 @@ enum service { SERVICE_ROWS(SERVICE_CONSTANT) SERVICE_COUNT };
 /* Owns nothing, and may be copied. Zeros: nothing is served. */
 struct services {
 	char at[SERVICE_COUNT][SERVICE_ADDRESS_MAX + 1]; /* host:port; "": not served */
-	bool is_frontend;                                /* only commands set it */
+	const char *frontend; /* in a command's list of the cluster: the name of a frontend; otherwise NULL */
 };
 
 /* "imap", and "imap_listen", the key of the configuration. They live for ever. */

@@ -101,7 +101,8 @@ static bool has(void *arg, struct bytes group, struct bytes user)
 /* Nothing waits for the groups of special accounts, or of "anyone", whose rights a shared folder's script has. */
 static bool may_have(void *arg, struct bytes group, struct bytes user)
 {
-	static const char *const special[] = { "admins", "lmtp_admins", "proxyservers", "servers" };
+	static const char *const special[] = { "admins", "lmtp_admins", "proxyservers", "servers",
+		                               "frontend_accounts" };
 	struct groups *g = arg;
 	bool is_person = !bytes_equal_str(user, "anyone");
 

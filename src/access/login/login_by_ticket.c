@@ -20,6 +20,18 @@ bool login_has_ticket(const struct login *l, const struct sasl_question *q)
 	       user_name_same(c, q->name, bytes_of(config_string(c, "proxy_authname")));
 }
 
+static struct permit *verify_ticket_of_worker(const struct config *c, const struct sasl_question *q, struct fault *why)
+{
+	struct permit *p = ticket_verify(c, bytes_from(q->secret, strlen(TICKET_PASSWORD_PREFIX)), TICKET_FOR_FRONTENDS,
+	                                 q->name, why);
+
+	if (p == NULL || strcasecmp(p->id, config_string(c, "member")) == 0)
+		return p;
+	(void)fault_set(why, FAULT_CLIENT, "the ticket is for another frontend");
+	free(p);
+	return NULL;
+}
+
 enum check_result login_check_ticket(struct login *l, const struct sasl_question *q, struct fault *why)
 {
 	const struct config *c = l->service->config;
@@ -28,8 +40,7 @@ enum check_result login_check_ticket(struct login *l, const struct sasl_question
 
 	if (l->relayed != NULL) {
 		l->relayed->has_used_ticket = true;
-		p = ticket_verify(c, bytes_from(q->secret, strlen(TICKET_PASSWORD_PREFIX)), TICKET_FOR_FRONTENDS,
-		                  q->name, why);
+		p = verify_ticket_of_worker(c, q, why);
 	} else if (auth_needs_tickets(c, q->name)) {
 		p = ticket_verify(c, q->secret, l->class->protocol, sasl_server_authzid(l->sasl), why);
 		if (p == NULL && strcmp(l->class->protocol, "imap") == 0) {

@@ -21,6 +21,7 @@
 #include "policy.h"
 #include "registry.h"
 #include "secret_digest.h"
+#include "separation.h"
 #include "user_name.h"
 
 #define GUESS_CEILING_FACTOR 20
@@ -193,6 +194,16 @@ static struct guess guess_for_ceiling(const struct login *l)
 		               .now_ms = clock_mono_ms() };
 }
 
+/* Such a frontend can also connect to the other daemons, from an address that they trust. */
+static bool has_guess_ceiling(const struct login *l)
+{
+	const struct config *c = l->service->config;
+	const struct bytes name = sasl_server_authcid(l->sasl);
+
+	return is_login_process(c) || (config_words(c, "frontend_accounts").n > 0 &&
+	                               (auth_is_any_admin(c, name) || !login_is_privileged(l->service, name)));
+}
+
 static bool admit_below_ceiling(struct login *l, struct bytes password, uint64_t *wait_ms)
 {
 	const struct guess g = guess_for_ceiling(l);
@@ -211,8 +222,8 @@ static bool admit_below_ceiling(struct login *l, struct bytes password, uint64_t
 
 bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
 {
-	return admit_by_origin(l, password, wait_ms_r) && (l->service->all_guesses == NULL || l->has_passed_ceiling ||
-	                                                   admit_below_ceiling(l, password, wait_ms_r));
+	return admit_by_origin(l, password, wait_ms_r) &&
+	       (l->has_passed_ceiling || !has_guess_ceiling(l) || admit_below_ceiling(l, password, wait_ms_r));
 }
 
 static void make_address_known(const struct login *l, struct bytes name, const struct guess *g)

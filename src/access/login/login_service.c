@@ -63,8 +63,6 @@ static bool open_checks(struct login_service *s, struct fault *why)
 	s->groups = groups_open(c, why);
 	if (s->groups == NULL || has_login_process(c))
 		return s->groups != NULL;
-	if (is_login_process(c))
-		s->all_guesses = guess_table_new(s->throttle);
 	if (password_iterations(c) < config_number(c, "password_iterations"))
 		log_event(LOG_INFO, "login.hashes.cheap",
 		          LOG_STR("why", "ROOST_CHEAP_HASHES is set, which is only for tests"));
@@ -136,6 +134,7 @@ struct login_service *login_service_open(const struct config *c, struct users *u
 	if (getrandom(s->secret, sizeof(s->secret), 0) != sizeof(s->secret))
 		abort();
 	s->throttle = login_service_check(c, why) ? throttle_new(&go, why) : NULL;
+	s->all_guesses = guess_table_new(s->throttle);
 	if (s->throttle != NULL)
 		s->hashers = workers_start(1, 1, why);
 	if (s->hashers == NULL || (for_people && !open_checks(s, why)))

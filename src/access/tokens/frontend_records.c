@@ -119,7 +119,7 @@ static bool is_writable_by_frontend(const struct registry_line *line, const char
 	const struct bytes key = line->key;
 
 	return bytes_starts(key, BYTES_LIT("sent/")) || bytes_starts(key, BYTES_LIT("recheck/")) ||
-	       bytes_starts(key, BYTES_LIT("mx/")) || bytes_equal_str(key, "site/spam-filters") ||
+	       is_record_of(key, "mx/", name) || bytes_equal_str(key, "site/spam-filters") ||
 	       (bytes_equal_str(key, "site/srs") && line->version == 0) || is_record_of(key, "forgetting/by//", name);
 }
 

@@ -144,14 +144,16 @@ static bool check_ticket_renewable(const struct config *c, struct users *users, 
 }
 
 bool ticket_renew(const struct config *c, struct users *users, struct bytes ticket, struct buffer *to,
-                  struct fault *why)
+                  struct buffer *person_r, struct fault *why)
 {
 	struct opened_ticket t;
 	const bool ok = open_ticket(c, ticket, &t, why) && check_ticket_age(&t, TICKET_RENEWABLE_S, why) &&
 	                check_ticket_renewable(c, users, &t, why);
 
-	if (ok)
+	if (ok) {
 		ticket_issue(c, t.service, t.permit, to);
+		buffer_add_str(person_r, permit_person(c, t.permit)->name);
+	}
 	free(t.permit);
 	return ok;
 }

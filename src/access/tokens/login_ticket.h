@@ -7,7 +7,8 @@
 
 #include "permit.h"
 
-/* The service of the tickets with which the API's workers log in at frontends. It opens no mailbox. */
+/* The service of the tickets with which the API's workers log in at frontends. It opens no mailbox, and the id in its
+ * permit names the one frontend that accepts it. */
 #define TICKET_FOR_FRONTENDS "frontend"
 /* They send this prefix and the ticket as the password of `proxy_authname`. */
 #define TICKET_PASSWORD_PREFIX "roost-ticket~"
@@ -18,8 +19,9 @@ void ticket_issue(const struct config *c, const char *service, const struct perm
  * caller frees it. */
 struct permit *ticket_verify(const struct config *c, struct bytes ticket, const char *services, struct bytes user,
                              struct fault *why);
-/* Append a new ticket if the login still holds. False with WHY, which is a FAULT_CLIENT if that is final. */
+/* Append a new ticket if the login still holds by the registry, and the name to recheck in LDAP or SQL to PERSON_R.
+ * False with WHY, which is a FAULT_CLIENT if that is final. */
 bool ticket_renew(const struct config *c, struct users *users, struct bytes ticket, struct buffer *to,
-                  struct fault *why);
+                  struct buffer *person_r, struct fault *why);
 
 #endif

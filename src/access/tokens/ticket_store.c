@@ -28,8 +28,10 @@ static struct {
 	uint8_t id_key[URL_KEY_SIZE];
 	pthread_mutex_t lock; /* guards the rest */
 	struct map by_id;
-	struct list by_due;
-} tickets = { .lock = PTHREAD_MUTEX_INITIALIZER, .by_due = { &tickets.by_due, &tickets.by_due } };
+	struct list by_due, postponed;
+} tickets = { .lock = PTHREAD_MUTEX_INITIALIZER,
+	      .by_due = { &tickets.by_due, &tickets.by_due },
+	      .postponed = { &tickets.postponed, &tickets.postponed } };
 
 _Static_assert(URL_KEY_SIZE >= SECRET_DIGEST_SIZE, "the key is long enough for a digest");
 
@@ -208,13 +210,21 @@ bool ticket_store_renewed(uint64_t id, struct bytes ticket)
 	return is_held;
 }
 
-void ticket_store_retry(uint64_t id)
+void ticket_store_postpone(uint64_t id)
 {
 	struct stored_ticket *t = lock_ticket(id);
 
 	if (t != NULL) {
-		t->was_used = true;
-		plan_ticket_renewal(t, true);
+		list_remove(&t->by_due);
+		list_push(&tickets.postponed, &t->by_due);
 	}
+	unlock_tickets();
+}
+
+void ticket_store_retry(void)
+{
+	(void)pthread_mutex_lock(&tickets.lock);
+	while (!list_is_empty(&tickets.postponed))
+		plan_ticket_renewal(LIST_OBJECT(tickets.postponed.next, struct stored_ticket, by_due), true);
 	unlock_tickets();
 }

@@ -28,6 +28,8 @@ bool ticket_store_is_void(uint64_t id);
 uint64_t ticket_store_next_due(struct buffer *to);
 /* An empty TICKET makes it void. Returns whether a session holds it. */
 bool ticket_store_renewed(uint64_t id, struct bytes ticket);
-void ticket_store_retry(uint64_t id);
+void ticket_store_postpone(uint64_t id);
+/* Make the postponed renewals due again. */
+void ticket_store_retry(void);
 
 #endif

@@ -133,7 +133,7 @@ bool cluster_read(const struct config *config, struct cluster *c, struct fault *
 	if (c->front_count > 0)
 		qsort(c->fronts, c->front_count, sizeof(*c->fronts), node_order);
 	for (size_t i = 0; i < c->front_count; i++)
-		c->fronts[i].at.is_frontend = true;
+		c->fronts[i].at.frontend = c->fronts[i].name;
 	return true;
 }
 

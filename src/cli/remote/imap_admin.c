@@ -18,13 +18,13 @@ void imap_admin_set_patience(uint64_t ms)
 }
 
 /* A frontend must never see the password of a login process. The result lasts until this thread's next call. */
-static const char *ticket_for_frontend(const struct config *config)
+static const char *ticket_for_frontend(const struct config *config, const char *frontend)
 {
 	static _Thread_local char password[1024];
 	const char *account = config_string(config, "proxy_authname");
 	struct buffer ticket = { 0 };
 
-	ticket_issue(config, TICKET_FOR_FRONTENDS, &(struct permit){ .id = "", .holder.name = account }, &ticket);
+	ticket_issue(config, TICKET_FOR_FRONTENDS, &(struct permit){ .id = frontend, .holder.name = account }, &ticket);
 	(void)snprintf(password, sizeof(password), TICKET_PASSWORD_PREFIX "%.*s", BYTES_FMT(buffer_bytes(&ticket)));
 	buffer_fini(&ticket);
 	return password;
@@ -44,8 +44,8 @@ struct client_stream_options imap_admin_options(const struct config *config, con
 		/* No certificate is issued for 127.0.0.1. */
 		.tls = { .ca_file = config_string(config, "tls_client_ca_file"), .is_unverified = is_local },
 		.user = config_string(config, is_proxy ? "proxy_authname" : "mupdate_authname"),
-		.password = at->is_frontend && is_login_process(config)
-		                    ? ticket_for_frontend(config)
+		.password = at->frontend != NULL && is_login_process(config)
+		                    ? ticket_for_frontend(config, at->frontend)
 		                    : config_string(config, is_proxy ? "proxy_password" : "mupdate_password"),
 		.authzid = authzid,
 		.connect_timeout_ms = ADMIN_CONNECT_MS,
@@ -92,7 +92,7 @@ static struct imap_client *new_client_of_login_process(const struct config *conf
 
 struct imap_client *imap_admin_new(const struct config *config, const struct services *at, struct fault *why)
 {
-	if (at->is_frontend && is_login_process(config))
+	if (at->frontend != NULL && is_login_process(config))
 		return new_client_of_login_process(config);
 	return new_admin_client(config, at, patience_ms, why);
 }

@@ -176,7 +176,7 @@ static int fit(const struct member_word *word, struct bytes account, const struc
 /* Whether ACCOUNT is somebody whatever its address: that of a machine that is a SERVER's member does not change it. */
 static bool is_others(const struct config *c, struct bytes account, const char *server)
 {
-	return auth_is_proxy(c, account) ||
+	return auth_is_proxy(c, account) || auth_needs_tickets(c, account) ||
 	       (user_name_is_listed(c, "servers", account) && !bytes_equal_nocase_str(account, server));
 }
 

@@ -66,14 +66,13 @@ static void on_ticket_renewed(void *arg, const struct login_message *m)
 {
 	struct renewal *r = arg;
 
-	if (m == NULL || m->code == FAULT_TRANSIENT) {
-		ticket_store_retry(r->ticket);
-		r->ticket = 0;
-		return;
-	}
-	if (ticket_store_renewed(r->ticket, m->ticket) && m->ticket.n == 0)
+	if (m == NULL || m->code == FAULT_TRANSIENT)
+		ticket_store_postpone(r->ticket);
+	else if (ticket_store_renewed(r->ticket, m->ticket) && m->ticket.n == 0)
 		permit_watches_check_all();
-	renew_next_ticket(r);
+	r->ticket = 0;
+	if (m != NULL)
+		renew_next_ticket(r);
 }
 
 static void renew_next_ticket(struct renewal *r)
@@ -112,6 +111,7 @@ static void on_login_process_pong(void *arg, const struct login_message *m)
 	set_login_process_state(LOGIN_PROCESS_READY);
 	timer_start_on_beat(monitor.timer, monitor.fe->home,
 	                    renewal_ms < MONITOR_RESTING_MS ? renewal_ms : MONITOR_RESTING_MS);
+	ticket_store_retry();
 	for (struct renewal *r = monitor.renewals; r < monitor.renewals + CONCURRENT_RENEWALS; r++) {
 		if (r->ticket == 0)
 			renew_next_ticket(r);

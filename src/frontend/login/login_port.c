@@ -47,11 +47,31 @@ static void free_channel_lookup(struct channel_lookup *l)
 	free(l);
 }
 
+/* False: it waits for the source. */
+static bool answer_renewal(struct channel_lookup *l)
+{
+	struct login_message answer = { .id = l->request.id, .code = FAULT_CLIENT };
+	struct buffer ticket = { 0 }, person = { 0 };
+	enum source_standing standing = STANDING_LOST;
+
+	if (ticket_renew(l->fe->config, l->fe->users, l->request.ticket, &ticket, &person, &l->why))
+		standing = sources_recheck(&l->asker, buffer_bytes(&person), false);
+	else
+		answer.code = l->why.kind;
+	if (standing != STANDING_LOST)
+		answer = (struct login_message){ .id = answer.id, .ticket = buffer_bytes(&ticket) };
+	if (standing != STANDING_WAITS)
+		login_message_send(l->conn, &answer);
+	buffer_fini(&ticket);
+	buffer_fini(&person);
+	return standing != STANDING_WAITS;
+}
+
 static void try_source_lookup(void *arg)
 {
 	struct channel_lookup *l = arg;
 
-	if (source_relay_answer(&l->asker, &l->request, l->conn))
+	if (l->request.kind == WIRE_RENEW ? answer_renewal(l) : source_relay_answer(&l->asker, &l->request, l->conn))
 		free_channel_lookup(l);
 }
 
@@ -115,18 +135,6 @@ static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id
 	buffer_fini(&metrics);
 }
 
-static void answer_renewal(const struct frontend *fe, struct conn *c, const struct login_message *m)
-{
-	struct buffer ticket = { 0 };
-	struct fault why;
-	const bool ok = ticket_renew(fe->config, fe->users, m->ticket, &ticket, &why);
-
-	login_message_send(c, &(struct login_message){ .id = m->id,
-	                                               .code = ok ? FAULT_NONE : why.kind,
-	                                               .ticket = buffer_bytes(&ticket) });
-	buffer_fini(&ticket);
-}
-
 static void handle_channel_message(struct frontend_channel *ch, const struct login_message *m)
 {
 	const struct frontend *fe = ch->base.shard->fe;
@@ -150,8 +158,6 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 		login_relay_handle(&ch->logins, m);
 		break;
 	case WIRE_RENEW:
-		answer_renewal(fe, c, m);
-		break;
 	case WIRE_SOURCE:
 	case WIRE_RECHECK:
 	case WIRE_GROUPS:

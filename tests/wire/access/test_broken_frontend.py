@@ -1,11 +1,14 @@
 """What somebody gains who controls a frontend that has a login process. The test takes the frontend's place in its own cluster."""
 import base64
+import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import pathlib
 import random
 import re
+import socket
 import struct
 import subprocess
 
@@ -14,8 +17,9 @@ import pytest
 import separated
 from api import PREFIX, Api, basic
 from authenticator import App, Person
+from jmap import Client, message
 from mupdate import Mupdate
-from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, scram_line, status, wait_for
+from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, reload, scram_line, status, wait_for
 from separated import Channel, Site, plain
 
 MASTER_PASSWORD = "opens-every-mailbox-" + os.urandom(8).hex()
@@ -185,3 +189,57 @@ def test_a_frontend_refuses_a_secret_in_its_file(site, tmp_path, line):
     (tmp_path / "conf").write_text(pathlib.Path(site.front.own_config()).read_text() + line + "\n")
     r = subprocess.run([ROOST, "frontend", "-C", tmp_path / "conf"], capture_output=True, text=True, timeout=30)
     assert r.returncode == 1 and line.split()[0] + " belongs in the file of the login process" in r.stdout + r.stderr
+
+
+def test_a_session_retracts_no_mail_of_others(site):
+    (victim, of_victim), (visitor, password) = site.new_user(), site.new_user()
+    with contextlib.closing(Raw(site.front.imap).login(victim, of_victim)) as owner, contextlib.closing(Raw(site.master().imap)) as c:
+        validity = re.search(r"APPENDUID (\d+)", owner.cmd("APPEND INBOX {8+}\r\nA: b\r\n\r\n")[1])[1]
+        assert c.cmd(f"AUTHENTICATE X-ROOST-TICKET {plain(visitor, RESTRICTED, site.log_in(visitor, password).ticket)}")[1].startswith("OK")
+        for rights, left in ("", 1), ("lrs", 1), ("li", 0):  # the last undoes a failed COPY
+            assert owner.cmd(f'SETACL INBOX {visitor} "{rights}"')[1].startswith("OK")
+            c.cmd(f'XRETRACT "Other Users/{victim}" 1:99 "{validity}" ""')
+            assert owner.cmd("STATUS INBOX (MESSAGES)")[0][0].endswith(f"(MESSAGES {left})")
+
+
+def test_a_call_that_names_another_account_gets_nothing_of_it(site):
+    (victim, of_victim), (visitor, password) = site.new_user(), site.new_user()
+    with contextlib.closing(Client(site.front, victim, basic(victim, of_victim))) as owner:
+        owner.deliver(message("confidential", "confidential"))
+        (email,) = owner.call("Email/get")["list"]
+        ids, blob, upload = [email["id"]], email["blobId"], owner.upload(b"confidential")
+        reads = [("Email/get", {"ids": ids}), ("Email/parse", {"blobIds": [blob]}), ("Roost/download", {"blobId": blob}), ("Roost/download", {"blobId": upload}),
+                 ("Blob/get", {"ids": [blob, upload]}), ("SearchSnippet/get", {"emailIds": ids, "filter": {"text": "confidential"}})]
+        for name, secret in (victim, of_victim), (visitor, password):
+            login = site.log_in(name, secret, "jmap")
+            call = functools.partial(site.call, name, login.account, login.ticket, root=f"user.{victim}", accountId=owner.account)
+            for method, arguments in reads:
+                assert ("confidential" in call(method, arguments=arguments)) == (name == victim), method
+        call("Email/set", arguments={"destroy": ids})
+        assert owner.call("Email/get")["list"] == [email]
+
+
+def test_guesses_at_a_backend_are_limited_too(site):
+    name, _ = site.new_user()
+    reload(site.master(), login_account_failures=1)
+    for i in range(21):
+        assert not site.opens_inbox(name, f"guess {i}", "PLAIN", account=name)
+    wait_for(lambda: re.search(f"login.account.slowed .*user={name}", site.master().text()), "the backend slows them")
+
+
+def test_a_workers_ticket_works_only_at_the_frontend_that_got_it(site):
+    name, password = site.new_user()
+    with socket.create_server(("127.0.0.1", 0)) as fake, directory(site) as d, concurrent.futures.ThreadPoolExecutor() as pool:
+        fake.settimeout(30)
+        d.ok("XFRONTEND", "a-fake", f"127.0.0.1:{fake.getsockname()[1]}", "", "")
+        pool.submit(Api(f"127.0.0.1:{site.front.http}", basic(name, password)).get, "/account/sessions")
+        with fake.accept()[0] as s, s.makefile("rb") as lines:
+            s.sendall(b"* OK\r\n")
+            s.sendall(b"* CAPABILITY IMAP4rev1 SASL-IR AUTH=PLAIN\r\n%s OK\r\n" % lines.readline().split()[0])
+            user, account, secret = base64.b64decode(lines.readline().split()[-1]).decode().split("\0")
+    site.roost("frontend", "forget", "a-fake")
+    assert (user, account) == ("admin", "frontend") and secret.startswith("roost-ticket~")
+    ticket = secret.partition("~")[2]
+    assert not site.opens_inbox("frontend", ticket) and not site.opens_inbox("admin", secret, "PLAIN", account=account)
+    with Channel(site.front) as c:
+        assert c.log_in(account, secret).code == separated.UNAVAILABLE and not c.ask(separated.RENEW, ticket=ticket).ticket

@@ -1,10 +1,15 @@
 /* XRETRACT mailbox set "uidvalidity" "mailboxid": a frontend removes the messages that a failed COPY, MOVE or REPLACE
- * has added. The user's rights do not matter, since the messages should never have been there. */
+ * has added. The user needs no right to expunge, since the messages should never have been there. */
 #include <string.h>
 
 #include "answer.h"
+#include "clock.h"
 #include "dispatch.h"
+#include "policy.h"
 #include "view_find.h"
+#include "view_others.h"
+
+#define RETRACTABLE_S 600
 
 /* The mailbox NAME, or the one with ID if it has been renamed; an empty ID is not known. 0: there is none. */
 static mailbox_id_t find_copies(const struct session *s, struct store_view *v, struct bytes name, uint64_t uidvalidity,
@@ -25,6 +30,27 @@ static mailbox_id_t find_copies(const struct session *s, struct store_view *v, s
 			return m.id;
 	}
 	return 0;
+}
+
+/* One of `frontend_accounts` is not trusted. The messages from FIRST_UID on must be such as its user could have just
+ * added, or could remove anyway. */
+static bool may_retract(const struct session *s, struct store_view *v, mailbox_id_t mailbox, uint32_t first_uid)
+{
+	struct view_messages messages;
+	struct message oldest;
+	struct mailbox m;
+	bool is_recent;
+
+	if (!auth_needs_tickets(s->backend->cfg, bytes_of(s->identity.authcid)))
+		return true;
+	if (store_view_mailbox_by_id(v, mailbox, &m, NULL) != STORE_OK)
+		return false;
+	store_view_messages(v, mailbox, first_uid, &messages);
+	is_recent = view_messages_next(&messages, &oldest) ? oldest.savedate >= clock_wall_s() - RETRACTABLE_S
+	                                                   : !store_view_has_failed(v);
+	view_messages_end(&messages);
+	return mail_may(&s->user, MAY_TAKE, m.name, m.acl) ||
+	       (is_recent && mail_may(&s->user, MAY_INSERT, m.name, m.acl));
 }
 
 static void retracted(struct client *c, struct submission *sub)
@@ -53,10 +79,12 @@ enum cmd_step cmd_xretract(struct session *s, struct command *cmd)
 	if (!session_name(s, cmd, cmd->c.mailbox, &name) || (v = session_view(s, cmd)) == NULL)
 		return CMD_DONE;
 	mailbox = find_copies(s, v, name, uidvalidity, cmd->c.words[1], &cmd->arena);
+	seqset_resolve(set, UINT32_MAX);
+	if (mailbox != 0 && !may_retract(s, v, mailbox, set->ranges[0].first))
+		mailbox = 0;
 	store_view_close(&v);
 	if (mailbox == 0)
 		return answer_store_result(s, cmd, STORE_NO_MAILBOX);
-	seqset_resolve(set, UINT32_MAX);
 	sub = submission_new(&s->client);
 	uids = arena_array(&sub->arena, set->count, sizeof(*uids));
 	for (size_t i = 0; i < set->count; i++) {

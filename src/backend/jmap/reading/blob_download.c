@@ -139,7 +139,8 @@ static enum blob_result build_part_map(struct part_source *p, struct part_map *m
 static enum blob_result get_part_map(struct part_source *p, struct bytes id, struct part_map *map_r)
 {
 	struct call *c = p->call;
-	const struct bytes name = bytes_of(arena_printf(&c->task.arena, "%s %.*s", c->head.account_id, BYTES_FMT(id)));
+	const struct bytes name = bytes_of(
+		arena_printf(&c->task.arena, "%s\t%s %.*s", c->head.root, c->head.account_id, BYTES_FMT(id)));
 	uint8_t key[SHA256_DIGEST_LENGTH];
 	enum blob_result result;
 

@@ -204,7 +204,7 @@ def test_a_session_retracts_no_mail_of_others(site):
 
 def test_a_call_that_names_another_account_gets_nothing_of_it(site):
     (victim, of_victim), (visitor, password) = site.new_user(), site.new_user()
-    with contextlib.closing(Client(site.front, victim, basic(victim, of_victim))) as owner:
+    with contextlib.closing(Client(site.front, victim, basic(victim, of_victim)["Authorization"])) as owner:
         owner.deliver(message("confidential", "confidential"))
         (email,) = owner.call("Email/get")["list"]
         ids, blob, upload = [email["id"]], email["blobId"], owner.upload(b"confidential")

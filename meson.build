@@ -2,7 +2,7 @@ project('roost', 'c',
   version: '0.4.0',
   license: 'BSD-2-Clause',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false'])
+  default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
 if get_option('b_ndebug') != 'false'
   # An assertion that fails ends the process before it acknowledges or keeps what is wrong.
@@ -12,6 +12,18 @@ endif
 add_project_arguments(
   '-D_GNU_SOURCE', '-Wshadow', '-Wconversion', '-Wstrict-prototypes', '-Wmissing-prototypes',
   '-Wno-unused-parameter', '-Wvla', '-fno-strict-aliasing', '-fno-omit-frame-pointer', language: 'c')
+
+# Debian's hardening flags (dpkg-buildflags with hardening=+all).
+branch_protection = { 'x86_64': '-fcf-protection', 'aarch64': '-mbranch-protection=standard' }.get(host_machine.cpu_family(), [])
+add_project_arguments('-fstack-protector-strong', '-Werror=format-security',
+  meson.get_compiler('c').get_supported_arguments('-fstack-clash-protection', branch_protection), language: 'c')
+add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
+# Fortified functions need optimization, and would bypass the sanitizers. A level that the compiler or a packager has chosen stays.
+if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'
+  if meson.get_compiler('c').get_define('_FORTIFY_SOURCE', args: '-O2') == ''
+    add_project_arguments('-D_FORTIFY_SOURCE=2', language: 'c')
+  endif
+endif
 
 if get_option('grouped')
   # A variable may have a name that another file of its group defines.

@@ -168,6 +168,7 @@ foreach path, direct_uses : layer_uses
     include_directories: dirs + used_dirs,
     implicit_include_directories: false,
     override_options: options,
+    c_args: 'optimization=0' in options ? '-U_FORTIFY_SOURCE' : [],
     dependencies: layer_deps + used_deps + [dep_threads])
   layer_visible_dirs_of += { name: dirs + used_dirs }
   # What a user of this layer links with; include directories are not passed on.

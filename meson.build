@@ -59,6 +59,7 @@ dep_jansson = dependency('jansson')
 dep_curl = dependency('libcurl', version: '>=7.85') # CURLOPT_PROTOCOLS_STR; and safe to begin on any thread
 dep_sqlite = dependency('sqlite3')
 dep_pcre2 = dependency('libpcre2-32')
+dep_seccomp = dependency('libseccomp', version: '>=2.5')
 dep_ldap = dependency('ldap', required: false) # for groups; without it the configuration may not ask for them
 dep_pq = dependency('libpq', required: false, include_type: 'system') # these two for accounts in SQL, likewise
 dep_mariadb = dependency('libmariadb', required: false, include_type: 'system')

@@ -26,7 +26,8 @@ IN_SRC_ONLY = {"sscanf", "scanf", "fscanf", "usleep", "rand", "srand"}
 # Put together, so that this file does not hold them itself.
 BANNED_WORDS = ["/" + "work/", "session" + " of", "Co-Authored" + "-By"]
 
-VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "common"}
+VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltext", "pcre2.h": "sieve", "zstd.h": "common",
+           "seccomp.h": "sandbox"}
 # By which layers a pure one is known: no socket, no clock, no file.
 PURE = ["mime", "names", "search", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
@@ -249,10 +250,16 @@ def test_configuration_keys_are_used():
     """A key that nothing asks for is a promise that nobody keeps."""
     asked = "\n".join(read(n) for n in c_files("src") if not n.startswith("src/base/config"))
     asked += read("src/io/objects/s3_settings.c").replace('"s3_', '"backup_s3_')  # it adds the prefix at run time
-    quoted = set(re.findall(r'"([^"\s]+)(?=")', asked))
+    quoted = set(re.findall(r'"([^"\s]+)(?=")', asked)) | set(re.findall(r"\+(sandbox_\w+)", asked))
     one_choice = {"directory_store"}
     fail_on([f"src/base/config/config_keys.c: nothing asks for {k}" for k in config_keys()
              if k not in quoted and k not in one_choice])
+
+
+def test_keys_that_name_files_are_known_to_the_sandbox():
+    table = "src/io/sandbox/sandbox_roles.c"
+    known = set(re.findall(r"\w+", read(table)))
+    fail_on([f"{table}: no role may use {k}" for k in config_keys() if k.endswith(("_file", "_dir", "directory", "_cert")) and k not in known])
 
 
 def test_no_banned_calls():

@@ -12,8 +12,8 @@
 
 #include "clock.h"
 #include "file.h"
+#include "launcher.h"
 #include "outbox_private.h"
-#include "process.h"
 
 #define PROGRAM_SAID_MAX 200
 #define OUTPUT_KEPT_MAX (sizeof((struct program_end){ 0 }.output) - 1)
@@ -34,20 +34,6 @@ static int file_in_memory(struct bytes content)
 			file_close(&fd);
 	}
 	return fd;
-}
-
-/* In a process group of its own, so that a timeout ends its children, too. 0, or an errno. */
-static int spawn_program(const char *const *argv, int input, int output, pid_t *pid_r)
-{
-	const struct process_options o = { .program = argv[0],
-		                           .argv = argv,
-		                           .fds = (const int[]){ input, output, output },
-		                           .fd_count = 3,
-		                           .closes_other_fds = true,
-		                           .resets_signals = true,
-		                           .has_own_group = true };
-
-	return process_start(&o, pid_r);
 }
 
 /* Wait at most MS for output, and keep its start. *OUTPUT is closed at its end. */
@@ -114,7 +100,7 @@ enum attempt outbox_run(struct outbox *o, const char *const *argv, struct bytes 
 	enum attempt result = ATTEMPT_LATER;
 	pid_t pid = 0;
 	const int error = file < 0 || pipe2(output, O_CLOEXEC) != 0 ? errno
-	                                                            : spawn_program(argv, file, output[1], &pid);
+	                                                            : launcher_run_mailer(argv, file, output[1], &pid);
 
 	*end_r = (struct program_end){ .status = -1 };
 	file_close(&file);

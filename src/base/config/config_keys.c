@@ -31,6 +31,7 @@ const char config_keys_of_start[] =
 	"oauth_client_id oauth_client_secret oauth_cache_s oauth_ca_file oauth_discovery_url oauth_sso_client_id "
 	"login_socket frontend_config dkim_socket http_listen https_listen api_listen archive_url archive_key_file "
 	"lmtpsocket socketmap_listen socketmap_socket dovecot_auth_listen dovecot_auth_socket queue_socket policy_listen expunge_mode "
+	"sandbox sandbox_read_paths sandbox_write_paths sandbox_converter_paths "
 	"spam_filter_socket log_target log_facility log_socket "
 	"account_source account_source_threads account_sql_host account_sql_port account_sql_database account_sql_user "
 	"account_sql_password account_sql_ca_file ldap_key_attribute "

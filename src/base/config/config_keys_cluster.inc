@@ -126,6 +126,16 @@
 	  "List of the programs on this host's mail path, which `roost setup` writes. If it is set, the frontend [checks them and sends probes](mail-path.md)" },
 	{ "mail_probe_interval_s", "F", CONFIG_NUMBER, "60", 1, 3600, NULL, "Seconds between these checks" },
 
+	/* The sandbox */
+	{ "sandbox", "MBF", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "Restrict the daemon to [the system calls and files that it needs](sandbox.md)" },
+	{ "sandbox_read_paths", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Absolute paths of further directories that the daemon may read" },
+	{ "sandbox_write_paths", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Absolute paths of further directories that it may read and change" },
+	{ "sandbox_converter_paths", "B", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Absolute paths of further directories that search_converter may read" },
+
 	/* Log and threads */
 	{ "log_level", "MBF", CONFIG_CHOICE, "info", 0, 0, "error warning info debug", "Lowest level that is logged" },
 	{ "log_logins", "BF", CONFIG_SWITCH, "yes", 0, 0, NULL, "Log the successful logins of users" },

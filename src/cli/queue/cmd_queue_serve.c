@@ -12,6 +12,7 @@
 #include "json.h"
 #include "local_socket.h"
 #include "queue_service.h"
+#include "sandbox.h"
 #include "trace_line.h"
 
 #define MAX_QUEUE_PROCESSES 16
@@ -124,6 +125,19 @@ static bool accept_queue_connection(int listener, const char *unit, size_t proce
 	return pid > 0;
 }
 
+/* A mistake in Postfix's configuration must not stop the service, which reports it to the frontend. */
+static bool confine_queue_service(struct fault *why)
+{
+	struct postfix_queue queue;
+	bool ok;
+
+	(void)postfix_queue_find(&queue, why);
+	ok = sandbox_enter_with_directory("queue", queue.directory[0] == '/' ? queue.directory : "/var/spool/postfix",
+	                                  why);
+	free(queue.directory);
+	return ok;
+}
+
 static bool run_queue_service(const struct args *a, struct fault *why)
 {
 	const char *unit = args_text(a, "--unit");
@@ -131,7 +145,7 @@ static bool run_queue_service(const struct args *a, struct fault *why)
 	const int listener = (unit != NULL ? local_listen_for_all(a->operands[0], why)
 	                                   : local_listen(a->operands[0], SOCK_STREAM, why));
 
-	if (listener < 0)
+	if (listener < 0 || (args_has(a, "--sandbox") && !confine_queue_service(why)))
 		return false;
 	(void)signal(SIGPIPE, SIG_IGN);
 	while (poll(&(struct pollfd){ .fd = listener, .events = POLLIN }, 1, QUEUE_REAP_MS) >= 0 || errno == EINTR) {
@@ -153,7 +167,8 @@ const struct cli_command roost_queue_serve = {
 	.options = OPTIONS(
 		{ .name = "--unit", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
 		  .help = "Admit only the processes of this systemd unit. By default, only root and the service's own "
-		          "account are admitted." }),
+		          "account are admitted." },
+		{ .name = "--sandbox", .help = "Restrict the service and its programs to the system calls and files that they need." }),
 	.config = INSTALLED_NONE,
 	.run = run_queue_service,
 };

@@ -1,6 +1,7 @@
 /* host_files_save.c - collects /etc/roost, the configurations beside this one, and the files that they name. */
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <grp.h>
 #include <inttypes.h>
 #include <libgen.h>
@@ -74,6 +75,17 @@ static json_t *describe_host_file(const struct stat *st)
 	                 "is_directory", S_ISDIR(st->st_mode));
 }
 
+/* access() does not consider the sandbox. False with errno. */
+static bool can_open_host_file(const char *path, const struct stat *st)
+{
+	int fd;
+
+	if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
+		return access(path, R_OK) == 0;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd >= 0 && close(fd) == 0;
+}
+
 /* Links are followed, because certificates are often links into an ACME client's directory. */
 static void bundle_path(struct bundling *b, const char *path, unsigned depth)
 {
@@ -84,7 +96,7 @@ static void bundle_path(struct bundling *b, const char *path, unsigned depth)
 
 	if (b->why.kind != FAULT_NONE || json_object_get(b->files, path) != NULL)
 		return;
-	if (access(path, R_OK) != 0 || stat(path, &st) != 0) {
+	if (stat(path, &st) != 0 || !can_open_host_file(path, &st)) {
 		if (errno != ENOENT)
 			(void)json_object_set_new(b->forbidden, path, json_true());
 		return;

@@ -9,6 +9,7 @@
 #include "ending.h"
 #include "log.h"
 #include "reload.h"
+#include "sandbox.h"
 #include "thread.h"
 
 /* Another process has the daemon's identity, so a restart cannot help. */
@@ -24,9 +25,10 @@ static int run_with_log(const struct cli_daemon *d, const struct config *config,
 	reload_process(config);
 	log_set_target(config_string(config, "log_target"), config_string(config, "log_facility"),
 	               config_string(config, "log_socket"));
+	ok = action != ACTION_SERVE || sandbox_enter(d->name, config, &why); /* before the first thread */
 	log_detach();
 	if (action == ACTION_SERVE)
-		ok = d->run(config, &why);
+		ok = ok && d->run(config, &why);
 	else if (action == ACTION_EXPORT)
 		ok = d->export_records(config, stdout, &why);
 	else if (action == ACTION_CONVERT)

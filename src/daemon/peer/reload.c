@@ -4,8 +4,10 @@
 #include "reload.h"
 
 #include "conn.h"
+#include "launcher.h"
 #include "log.h"
 #include "reload_state.h"
+#include "sandbox.h"
 #include "separation.h"
 
 bool reload_open_tls(const struct config *c, struct tls_context **server_r, struct tls_context **client_r,
@@ -48,8 +50,9 @@ static bool take(const struct reload *r, const struct config *read)
 	buffer_add_str(&fixed, fixed_tls(r, read));
 	buffer_add_u8(&fixed, '\0');
 	merged = config_merged(r->config, read, (const char *)fixed.p, &taken, &left);
-	ok = r->check(r->arg, merged, &why);
+	ok = r->check(r->arg, merged, &why) && sandbox_check_config(merged, &why);
 	if (ok) {
+		launcher_reload();
 		config_replace(r->config, &merged);
 		reload_process(r->config);
 		if (taken.n > 0)
@@ -73,10 +76,13 @@ void reload_config(const struct reload *r)
 	struct config *read = config_read(config_path(r->config), &why);
 	bool ok = false;
 
-	if (read != NULL && r->check(r->arg, read, &why))
+	if (read != NULL && r->check(r->arg, read, &why)) {
 		ok = take(r, read);
-	else
+	} else {
 		log_event(LOG_ERROR, "config.file.refused", LOG_FAULT(&why));
+		if (read != NULL)
+			(void)sandbox_check_config(read, &why); /* it may explain a "Permission denied" */
+	}
 	reload_state_set(RELOAD_CONFIGURATION, ok ? NULL : config_path(r->config));
 	config_free(&read);
 }

@@ -6,12 +6,12 @@
 #include "backup_agent.h"
 #include "clock.h"
 #include "conn_limits.h"
+#include "damaged_files.h"
 #include "deferrals.h"
 #include "descriptors.h"
 #include "file.h"
 #include "graphs.h"
 #include "health.h"
-#include "damaged_files.h"
 #include "json.h"
 #include "library.h"
 #include "login_counts.h"
@@ -22,6 +22,7 @@
 #include "reload_state.h"
 #include "role_naming.h"
 #include "role_private.h"
+#include "sandbox.h"
 #include "sending.h"
 #include "separation.h"
 #include "ticket_key.h"
@@ -169,6 +170,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	damaged_files_json(to);
 	library_problem_json(to);
 	ticket_key_json(r->config, to);
+	sandbox_json(to);
 	unlisted_daemon_json(r->config, to);
 	accounts_json(to);
 	backup_agent_json(r, to);

@@ -4,6 +4,7 @@
  * SIGUSR2 has it start that process itself. So the new one is in the same control group, where systemd wants it.
  * systemd does not hear of its end while this process is its parent. If the new one fails after it has taken over, this
  * one ends, too: then systemd starts the service again. */
+#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,12 +14,11 @@
 
 #include "alloc.h"
 #include "ending.h"
-#include "file.h"
 #include "inherited.h"
 #include "instance.h"
+#include "launcher.h"
 #include "local_socket.h"
 #include "log.h"
-#include "process.h"
 #include "role_private.h"
 
 struct successor {
@@ -109,28 +109,11 @@ char *role_successor_path(const struct role *r)
 	return must_printf("%s/successor.sock", config_string(r->config, "configdirectory"));
 }
 
-/* How this process was started: each argument is ended by a NUL. */
-#define ARGUMENTS "/proc/self/cmdline"
-#define ARGUMENTS_MAX 8
-
 static bool start_again(pid_t *pid_r, struct fault *why)
 {
-	struct buffer line = { 0 };
-	const char *args[ARGUMENTS_MAX + 1] = { NULL };
-	int rc;
+	const int error = launcher_run_successor(pid_r);
 
-	if (!file_read_all(ARGUMENTS, 64 << 10, &line, NULL, why))
-		return false;
-	buffer_add_u8(&line, '\0');
-	for (size_t i = 0, at = 0; i < ARGUMENTS_MAX && at + 1 < line.n; i++) {
-		args[i] = (char *)line.p + at;
-		at += strlen(args[i]) + 1;
-	}
-	rc = process_start(&(struct process_options){ .argv = args }, pid_r);
-	if (rc != 0)
-		(void)fault_errno(why, FAULT_OPERATOR, rc, "%s", args[0]);
-	buffer_fini(&line);
-	return rc == 0;
+	return error == 0 || fault_errno(why, FAULT_OPERATOR, error, "%s", program_invocation_name);
 }
 
 static void on_start_signal(void *arg)

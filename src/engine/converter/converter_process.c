@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -20,6 +19,8 @@
 #include "arena.h"
 #include "clock.h"
 #include "file.h"
+#include "launcher.h"
+#include "sandbox.h"
 #include "thread.h"
 
 #define CANCEL_CHECK_MS 50
@@ -34,6 +35,7 @@ struct converter_launch {
 	const char *argv[CONVERTER_MAX_WORDS + 2];
 	int stdio[3];
 	struct converter_limits limits;
+	struct sandbox sandbox;
 	pid_t parent;
 	volatile int error; /* the child sets it if it cannot execute the program */
 };
@@ -69,8 +71,8 @@ static bool set_up_descriptors(const int stdio[3])
 static bool restrict_process(const struct converter_launch *l)
 {
 	thread_set_priority(THREAD_IDLE);
-	return setsid() >= 0 && chdir("/") == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 &&
-	       prctl(PR_SET_PDEATHSIG, (long)SIGKILL) == 0 && getppid() == l->parent && lower_limit(RLIMIT_CORE, 0) &&
+	return setsid() >= 0 && chdir("/") == 0 && prctl(PR_SET_PDEATHSIG, (long)SIGKILL) == 0 &&
+	       getppid() == l->parent && lower_limit(RLIMIT_CORE, 0) &&
 	       lower_limit(RLIMIT_CPU, l->limits.timeout_s + 1) && lower_limit(RLIMIT_NOFILE, MAX_OPEN_FILES) &&
 	       lower_limit(RLIMIT_FSIZE, l->limits.memory) && lower_limit(RLIMIT_AS, l->limits.memory);
 }
@@ -85,7 +87,8 @@ __attribute__((noinline, noreturn)) static void become_converter(struct converte
 	for (int i = 1; i < NSIG; i++)
 		(void)sigaction(i, &standard, NULL);
 	(void)sigemptyset(&none);
-	if (set_up_descriptors(l->stdio) && restrict_process(l) && sigprocmask(SIG_SETMASK, &none, NULL) == 0)
+	if (sandbox_apply(&l->sandbox) && set_up_descriptors(l->stdio) && restrict_process(l) &&
+	    sigprocmask(SIG_SETMASK, &none, NULL) == 0)
 		(void)execve(l->argv[0], (char *const *)(uintptr_t)l->argv, (char *const *)(uintptr_t)environment);
 	l->error = errno;
 	_exit(EXIT_NOT_FOUND);
@@ -106,19 +109,6 @@ __attribute__((noinline)) static pid_t launch_converter(struct converter_launch 
 		l->error = errno;
 	(void)pthread_sigmask(SIG_SETMASK, &previous, NULL);
 	return pid;
-}
-
-/* When memory runs out, the kernel is to kill the converter and not the daemon. */
-static void offer_to_oom_killer(pid_t pid)
-{
-	char path[64];
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/oom_score_adj", (int)pid);
-	fd = open(path, O_WRONLY | O_CLOEXEC);
-	if (fd >= 0)
-		(void)dprintf(fd, "1000");
-	file_close(&fd);
 }
 
 static int input_file(struct bytes content, struct fault *why)
@@ -156,8 +146,8 @@ static bool start_child(const struct config *c, const struct conversion_input *i
 	struct arena a = { 0 };
 	struct bytes word;
 	size_t n = 0;
-	bool ok = l.stdio[0] >= 0 && open_pipe(&child->output, &l.stdio[1], why) &&
-	          open_pipe(&child->errors, &l.stdio[2], why);
+	bool ok = sandbox_prepare(&l.sandbox, "converter", c, why) && l.stdio[0] >= 0 &&
+	          open_pipe(&child->output, &l.stdio[1], why) && open_pipe(&child->errors, &l.stdio[2], why);
 
 	for (; n < CONVERTER_MAX_WORDS && config_word(c, "search_converter", n, &word); n++)
 		l.argv[n] = arena_str(&a, word);
@@ -168,10 +158,11 @@ static bool start_child(const struct config *c, const struct conversion_input *i
 	}
 	if (ok) {
 		child->pidfd = (int)syscall(SYS_pidfd_open, child->pid, 0);
-		offer_to_oom_killer(child->pid);
+		launcher_offer_to_oom_killer(child->pid);
 	}
 	for (size_t i = 0; i < 3; i++)
 		file_close(&l.stdio[i]);
+	sandbox_fini(&l.sandbox);
 	arena_fini(&a);
 	return ok;
 }

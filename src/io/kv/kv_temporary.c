@@ -15,10 +15,11 @@
 static const char *temporary_parent(void)
 {
 	const char *given = getenv("TMPDIR"), *parent = given != NULL && given[0] != '\0' ? given : "/tmp";
+	const char *in_sandbox = getenv("MEMORY_TMPDIR"), *memory = in_sandbox != NULL ? in_sandbox : MEMORY_DIRECTORY;
 	const struct file_space space = file_space(parent);
 	const bool is_full = space.available < MIN_TEMPORARY_ROOM || space.inodes < TEMPORARY_INODES;
 
-	return is_full && access(MEMORY_DIRECTORY, W_OK) == 0 ? MEMORY_DIRECTORY : parent;
+	return is_full && access(memory, W_OK) == 0 ? memory : parent;
 }
 
 struct kv *kv_open_temporary(const char *purpose, size_t map_size, const char *const *tables, size_t table_count,

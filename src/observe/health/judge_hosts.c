@@ -226,6 +226,24 @@ static void judge_libraries(struct health *h, struct health_daemon *d)
 		             "Install the library. If it has just been upgraded, restart the daemon.");
 }
 
+static void judge_sandbox(struct health *h, struct health_daemon *d)
+{
+	const json_t *sandbox = json_object_get(d->page, "sandbox");
+	const char *missing = json_get_text(sandbox, "missing");
+
+	if (missing[0] != '\0')
+		health_blame(
+			h, d, HEALTH_WARNING, "sandbox_incomplete",
+			health_say(h, "The sandbox of %s is incomplete: %s", health_name(h, d), missing),
+			"Use Linux 5.19 or later with seccomp and Landlock, and let the container or unit use them. "
+			"Or set `sandbox: no` there.");
+	if (json_get_flag(sandbox, "launcher_lost"))
+		health_blame(h, d, HEALTH_WARNING, "launcher_lost",
+		             health_say(h, "%s cannot start other programs, because its launcher has ended",
+		                        health_name(h, d)),
+		             "Restart the daemon.");
+}
+
 /* A single user can name a service that never works, which must not raise an alarm. */
 static void judge_push_services(struct health *h, struct health_daemon *d)
 {
@@ -265,6 +283,7 @@ void judge_process(struct health *h, struct health_daemon *d)
 	judge_lookups(h, d);
 	judge_unlisted_daemon(h, d);
 	judge_libraries(h, d);
+	judge_sandbox(h, d);
 	judge_push_services(h, d);
 	judge_registry(h, d);
 }

@@ -27,6 +27,8 @@ os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
 os.environ["ROOST_CORES"] = "2"
 # New passwords get 4,096 iterations, unless a test sets password_iterations.
 os.environ["ROOST_CHEAP_HASHES"] = "1"
+# The children of sandboxed daemons also run under the scheduler, and count for the coverage.
+os.environ.update(scratch.open_to_sandboxes("/dev/shm/scheduler", os.environ.get("TEST_COVERAGE_DIR", "")))
 # By default, Python searches for reference cycles after every 700 new objects, which is a sixth of the time for collecting the tests.
 gc.set_threshold(50_000)
 
@@ -89,6 +91,12 @@ def pytest_collection_finish():
     schedule.begin(SEED)
 
 
+@pytest.fixture(scope="session", autouse=True)
+def tmp_path_in_sandboxes(tmp_path_factory):
+    """A test may name files in its tmp_path to a daemon that already runs. Those of scratch.directory() get no such exception."""
+    os.environ.update(scratch.open_to_sandboxes(tmp_path_factory.getbasetemp()))
+
+
 @pytest.fixture(scope="module", autouse=True)
 def own_imaplib_commands():
     """xatom() allows a command only in the state of its first use. That must not depend on which files ran before."""
@@ -99,8 +107,9 @@ def own_imaplib_commands():
 class SmallDisk:
     """A file system of its own, of SIZE as mount understands it."""
 
-    def __init__(self, size):
-        self.path = tempfile.mkdtemp(prefix="roost-small.")
+    def __init__(self, size, parent=None):
+        """PARENT: tmp_path, for a disk that the sandbox of a running daemon has to admit."""
+        self.path = tempfile.mkdtemp(prefix="roost-small.", dir=parent)
         self.is_mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none", self.path], capture_output=True).returncode == 0
 
     def __str__(self):
@@ -116,7 +125,7 @@ class SmallDisk:
         subprocess.run(["mount", "-o", f"remount,size={size}", self.path], check=True)
 
     def remove(self):
-        """Whoever still uses it. It is not below pytest's own directories, which are cleaned while somebody might."""
+        """Whoever still uses it. By default it is not below pytest's own directories, which are cleaned while somebody might."""
         if self.is_mounted:
             subprocess.run(["umount", "-l", self.path], check=True)
         shutil.rmtree(self.path, ignore_errors=True)  # A daemon that still runs may write into the bare mount point.
@@ -127,10 +136,10 @@ def small_disk():
     """A function that makes a SmallDisk; they are gone when the test is over, however it ends."""
     made = []
 
-    def make(size):
+    def make(size, parent=None):
         if os.geteuid() != 0:
             pytest.skip("a small file system needs root")
-        made.append(SmallDisk(size))
+        made.append(SmallDisk(size, parent))
         if not made[-1].is_mounted:
             pytest.skip("no file system can be mounted here")
         return made[-1]

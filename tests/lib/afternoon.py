@@ -84,7 +84,8 @@ class Site:
         return self.daemons[name]
 
     def start(self, daemon):
-        with mock.patch.dict(os.environ, LD_PRELOAD=f"{self.cyrus.base}/names.so", CYRUS_TEST_NAMES=self.cyrus.f.dir + "/names"):
+        with mock.patch.dict(os.environ, LD_PRELOAD=f"{self.cyrus.base}/names.so", CYRUS_TEST_NAMES=self.cyrus.f.dir + "/names",
+                             **scratch.open_to_sandboxes(self.cyrus.f.dir)):
             daemon.start()
         wait_for(lambda: http(daemon.values["admin_listen"], "/readyz")[0] == 200, f"{daemon.name} is ready")
 

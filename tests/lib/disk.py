@@ -56,7 +56,8 @@ class Disk:
             self.control = mmap.mmap(f.fileno(), CONTROL_SIZE)
 
     def environment(self):
-        return {"LD_PRELOAD": preload(shim()), "ROOST_DISK_ROOT": self.root, "ROOST_DISK_STATE": self.state}
+        return {"LD_PRELOAD": preload(shim()), "ROOST_DISK_ROOT": self.root, "ROOST_DISK_STATE": self.state,
+                **scratch.open_to_sandboxes(self.state)}
 
     def new_boot(self):
         with open(self.state + "/boot_id", "w") as f:

@@ -43,7 +43,7 @@ class PostfixQueue:
     def start(self):
         self.socket.unlink(missing_ok=True)
         environment = {**os.environ, "PATH": f"{self.dir}/bin:{os.environ['PATH']}", "QUEUE": str(self.dir)}
-        self.process = subprocess.Popen([ROOST, "queue", "serve", self.socket], env=environment, start_new_session=True)
+        self.process = subprocess.Popen([ROOST, "queue", "serve", "--sandbox", self.socket], env=environment, start_new_session=True)
         wait_for(self.socket.exists, "the queue service listens")
 
     def close(self):

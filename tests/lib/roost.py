@@ -178,6 +178,12 @@ def agreed_master(pages, count):
     return master["member"] if is_connected and all(p.get("ready") and p.get("epoch") == master["epoch"] for p in pages) else None
 
 
+def runs_current_program(executable):
+    """Whether EXECUTABLE is the program under test, or a script that runs it."""
+    with open(executable, "rb") as f:
+        return executable == ROOST or (f.read(2) == b"#!" and ROOST.encode() in f.read())
+
+
 class Daemon:
     def __init__(self, directory, role, name, config):
         self.name, self.role, self.directory = name, role, directory
@@ -200,6 +206,8 @@ class Daemon:
                 f.write(f"{key}: {value}\n")
             if self.role == "mupdate" and self.executable == ROOST and not IS_RELEASED and "new_servers_wait" not in self.values:
                 f.write("new_servers_wait: no\n")  # tests choose the first master by starting it alone
+            if "sandbox" not in self.values and not IS_RELEASED and runs_current_program(self.executable):
+                f.write("sandbox: yes\n")
 
     def start(self):
         self.write()

@@ -6,6 +6,7 @@ fixture of more than one test has made is judged by all tests that used it.
 """
 import atexit
 import ctypes
+import os
 import shutil
 import subprocess
 import tempfile
@@ -22,6 +23,11 @@ def directory(prefix):
     if owner is not None:
         made.setdefault(owner, []).append(path)
     return path
+
+
+def open_to_sandboxes(*paths):
+    """The variable that lets sandboxed processes also use PATHS, where the instruments of a test keep their files."""
+    return {"TEST_SANDBOX_PATHS": ":".join([os.environ.get("TEST_SANDBOX_PATHS", ""), *map(str, paths)])}
 
 
 def remove(path):

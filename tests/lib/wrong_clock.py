@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+import scratch
 from roost import status, wait_for
 from schedule import preload
 
@@ -24,7 +25,8 @@ class Clock:
             pytest.skip("libfaketime is not installed")
         self.path = os.path.join(daemons[0].directory, daemons[0].name + ".clock")
         self.environment = {"LD_PRELOAD": preload(libraries[0]), "FAKETIME_TIMESTAMP_FILE": self.path, "FAKETIME_CACHE_DURATION": "1",
-                            "FAKETIME_DONT_FAKE_MONOTONIC": "0" if uptime else "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
+                            "FAKETIME_DONT_FAKE_MONOTONIC": "0" if uptime else "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1",
+                            **scratch.open_to_sandboxes("/dev/shm", daemons[0].directory)}  # the library shares memory with child processes
         self.set(0)
         for d in daemons:
             d.executable = self.wrap(d.executable, f"{self.path}.{d.name}")

@@ -143,6 +143,7 @@ static void add_common(const struct murder *m, struct buffer *to, const char *na
 	            name);
 	buffer_addf(to, "configdirectory: %s/%s\nusers_file: %s/users\nadmins: admin\nproxyservers: proxy\n", m->dir,
 	            name, m->dir);
+	buffer_add_str(to, "sandbox: yes\n");
 }
 
 const char *murder_port_of(const char *address)

@@ -183,7 +183,8 @@ def children_of(pid):
 
 
 def spawner_of(m):
-    return next(child for child in children_of(m.daemon("frontend1")["pid"]) if not has_ended(child))
+    return next(child for child in children_of(m.daemon("frontend1")["pid"])
+                if not has_ended(child) and pathlib.Path(f"/proc/{child}/comm").read_text() != "roost-launcher\n")
 
 
 def test_a_lost_spawner_is_replaced(m, api):

@@ -130,8 +130,8 @@ def test_a_test_that_cannot_run_is_a_problem(site, tmp_path):
         wait_for(lambda: not backup_problems(site), "the next test passes", 60)
 
 
-def test_a_running_test_is_stopped_when_its_disk_gets_full(site, small_disk):
-    disk = small_disk("64m")
+def test_a_running_test_is_stopped_when_its_disk_gets_full(site, small_disk, tmp_path):
+    disk = small_disk("64m", tmp_path)
     held = site.s3.hold("GET", "data/")
     with site.setting("backup_test_directory", disk), site.setting("backup_test_interval_s", 1):
         held.wait()

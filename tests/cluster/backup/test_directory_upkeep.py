@@ -149,7 +149,7 @@ def test_the_check_replaces_known_damage_at_once(site, tmp_path):
 
 
 def test_a_restore_test_leaves_room_on_its_disk(site, tmp_path, small_disk):
-    disk = small_disk("128k")
+    disk = small_disk("128k", tmp_path)
     with site.setting("backup_test_directory", disk):
         assert "too little space" in site.back_up(tmp_path, "--check")
     assert not os.listdir(str(disk))

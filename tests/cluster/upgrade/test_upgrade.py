@@ -101,8 +101,10 @@ class Upgraded:
         held = {s: self.m.imap(u, member=self.frontends[1], mailbox="INBOX") for u, s in USERS.items()}
         for s in USERS.values():
             before, replica = self.master(s), self.replica(s)
+            with open(before.config + ".command", "w") as config:  # without the fixture's keys, which the release refuses
+                config.writelines(f"{key}: {value}\n" for key, value in before.values.items())
             # Not while it has yet to join a mupdate server that was restarted.
-            command = [replica.executable, "failover", s, "-C", before.config]
+            command = [replica.executable, "failover", s, "-C", config.name]
             wait_for(lambda command=command: subprocess.run(command, capture_output=True).returncode == 0, "it is handed over")
             assert self.master(s) is replica
             try:

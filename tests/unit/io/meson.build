@@ -10,6 +10,7 @@ unit_tests = {
   'kv_cache': ['kv'],
   'kv_erase': ['kv'],
   'kv_verify': ['kv'],
+  'launcher': ['sandbox'],
   'listener': ['net'],
   'loop_watch': ['net'],
   'net': ['net'],

@@ -3,9 +3,11 @@ import glob
 import os
 import re
 import subprocess
+from unittest import mock
 
 import pytest
 
+import scratch
 from documents import OFFICE_XML, OPEN_DOCUMENT, archive, docx, pdf, with_attachments
 from imap_commands import must, ok
 from roost import Murder, is_running, metric, reload, status, wait_for
@@ -87,8 +89,9 @@ def cached(daemon):
 def site():
     s = Site()
     try:
-        s.start_pair()
-        yield s
+        with mock.patch.dict(os.environ, scratch.open_to_sandboxes(s.dir, "/proc", SHIPPED)):  # FAKE uses these
+            s.start_pair()
+            yield s
     finally:
         s.stop()
 

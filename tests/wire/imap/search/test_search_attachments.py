@@ -248,6 +248,7 @@ def test_reindex_converts_again(site):
 def test_the_other_member_finds_the_same(site, mail):
     message = with_attachments(b"stall\n")
     must(site.select("INBOX"), f"APPEND INBOX {{{len(message)}+}}\r\n{message.decode()}")
+    wait_for(lambda: status(site.one) and os.path.exists(site.dir + "/stalled"), "reading the status has woken the indexer")
     child = int(site.note("stalled"))
     assert site.one.stop() == 0
     wait_for(lambda: not is_running(child), "a stop kills the converter")

@@ -54,7 +54,7 @@ def outside():
 
 @pytest.fixture
 def site():
-    m = Murder(loops=1)
+    m = Murder(loops=1, separated=False)
     yield m
     m.stop()
 
@@ -95,6 +95,18 @@ def test_all_threads_of_the_daemons_and_the_api_are_confined(probed):
         assert filters(f"/proc/{d.process.pid}") == filters("/proc/self") + 1
     assert status(front)["sandbox"] == status(probed.first)["sandbox"] == {"seccomp": True, "landlock": LANDLOCK}
     assert not [code for code, _ in problems(front) if code in ("sandbox_incomplete", "launcher_lost")]
+
+
+@needs_landlock
+def test_the_login_process_is_confined(probed):
+    m = Murder(loops=1, separated=True).start()
+    try:
+        front = m.add_frontend(web=True)
+        Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD)).get("/users")
+        assert "roost-api" in probes(front.text()) and results(front) == {REFUSED}  # the two share a log
+        assert filters(f"/proc/{front.login.process.pid}") == filters("/proc/self") + 1
+    finally:
+        m.stop()
 
 
 def test_without_the_key_nothing_is_refused(probed):

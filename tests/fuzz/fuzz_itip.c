@@ -1,6 +1,7 @@
 /* fuzz_itip.c - the input is a job; or two calendars, which are an old and a new version, and a copy and a message. */
 #include "fuzz.h"
 #include "itip_guest.h"
+#include "itip_import.h"
 
 static enum itip_relation relation_by_letter(void *own, struct bytes address)
 {
@@ -75,6 +76,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		check_rules(calendars, mode & 1 ? 'a' : 'b', mode & 2, mode & 4);
 	if (calendars[1] != NULL)
 		(void)itip_set_alarms(calendars[1], itip_alarms_of(calendars[0], &a), &a);
+	if (calendars[0] != NULL && calendars[1] != NULL && itip_has_only_instances(calendars[1]))
+		(void)itip_merge_instances(calendars[0], calendars[1], size % 2 == 0, &a);
 	arena_fini(&a);
 	return 0;
 }

@@ -1,6 +1,8 @@
 /* fuzz_pack_copy.c - a pack that arrives for a snapshot, and the list of a backup's packs. The input is a byte for the
  * size of the pieces, a line with the stored blocks, and the description of an extent, which gets correct checksums.
- * With the first byte 0, the rest is the file itself. A pack that was accepted must be readable for a restore. */
+ * With the first byte 0, the rest is the file itself. A pack that was accepted must be readable for a restore.
+ *
+ * From 128 on, the table of contents arrives first, as in a member's fill. With 255, the rest is that table. */
 #include <unistd.h>
 
 #include "alloc.h"
@@ -11,26 +13,20 @@
 #include "pack_file.h"
 #include "partition_files.h"
 
-/* Returns its id. */
-static uint64_t make_pack(struct bytes in, struct buffer *file)
+static void make_pack(struct bytes in, struct buffer *file, struct buffer *contents)
 {
-	struct buffer contents = { 0 };
-	uint64_t id;
-
 	buffer_add(file, fuzz_take_line(&in));
-	buffer_add_u32le(&contents, (uint32_t)in.n + 8);
-	buffer_add(&contents, in);
-	buffer_add_u64le(&contents, entry_hash(in));
-	pack_add_tail(file, buffer_bytes(&contents));
-	id = entry_hash(buffer_bytes(&contents));
-	buffer_fini(&contents);
-	return id;
+	buffer_add_u32le(contents, (uint32_t)in.n + 8);
+	buffer_add(contents, in);
+	buffer_add_u64le(contents, entry_hash(in));
+	pack_add_tail(file, buffer_bytes(contents));
 }
 
-static bool receive(struct pack_target *t, struct bytes file, uint64_t id, size_t step)
+static bool receive(struct pack_target *t, struct bytes file, struct bytes contents, bool is_fill, size_t step)
 {
-	struct pack_piece piece = { .number = 1, .id = id };
-	bool ok = file.n > 0;
+	struct pack_piece piece = { .number = 1, .id = entry_hash(contents) };
+	const struct pack_piece first = { .number = 1, .id = piece.id, .offset = PACK_PIECE_CONTENTS };
+	bool ok = file.n > 0 && (!is_fill || pack_target_add(t, &first, contents, NULL));
 
 	while (ok && piece.offset < file.n) {
 		const struct bytes data = bytes_sub(file, piece.offset, step);
@@ -77,14 +73,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char *dir = must_printf("%s/roost-fuzz.XXXXXX", getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp"), *staging;
 	struct bytes in = bytes_make(data, size);
 	const uint8_t first = fuzz_take_byte(&in);
-	struct buffer file = { 0 };
-	const uint64_t id = make_pack(in, &file);
+	struct buffer file = { 0 }, contents = { 0 };
 	struct pack_target *t;
 
+	make_pack(in, &file, &contents);
 	FUZZ_CHECK(mkdtemp(dir) != NULL);
 	staging = must_printf("%s/staging", dir);
 	t = pack_target_open(staging, NULL);
-	if (receive(t, first == 0 ? in : buffer_bytes(&file), id, fuzz_chunk(first))) {
+	if (receive(t, first == 0 ? in : buffer_bytes(&file), first == 255 ? in : buffer_bytes(&contents), first >= 128,
+	            fuzz_chunk(first))) {
 		FUZZ_CHECK(pack_target_finish(t, dir, NULL));
 		restore(dir, bytes_find(in, PACK_LOST_BYTE) < in.n);
 	}
@@ -92,6 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_list(dir, in);
 	FUZZ_CHECK(store_remove_tree(dir, 2, NULL));
 	buffer_fini(&file);
+	buffer_fini(&contents);
 	free(staging);
 	free(dir);
 	return 0;

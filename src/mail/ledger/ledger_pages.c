@@ -144,6 +144,6 @@ void ledger_put_string(struct ledger_pages *p, uint32_t table, struct bytes text
 
 void ledger_get_string(struct ledger_pages *p, uint32_t table, struct buffer *to)
 {
-	for (uint32_t i = 0; i < ledger_table(p, table)->count; i++)
+	for (uint32_t i = 0; i < ledger_table(p, table)->count && !p->is_lost; i++)
 		buffer_add(to, bytes_make(ledger_read_page(p, table, i)->data, LEDGER_PAGE_BYTES));
 }

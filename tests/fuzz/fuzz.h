@@ -11,6 +11,8 @@
 
 /* Each target has this one function; libFuzzer or replay_main.c calls it with every input. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+/* A target may also have this one, which is called once before them. */
+int LLVMFuzzerInitialize(int *argc, char ***argv) __attribute__((weak));
 
 /* A property that must hold for every input. */
 #define FUZZ_CHECK(cond) \

@@ -97,3 +97,15 @@ foreach name, layers : fuzz_targets
     dependencies: deps + [dep_threads])
 endforeach
 alias_target('fuzzers', fuzzers)
+
+# These run complete daemons. The order of their threads varies, so tests/fuzz/briefly omits them.
+fuzz_site = static_library('fuzz_site', 'site/site.c', 'site/script.c', include_directories: role_dirs + layer_visible_dirs_of['backend'],
+  dependencies: role_deps)
+foreach name : ['imap_session', 'jmap_session', 'lmtp_session'] + (dep_ical.found() ? ['dav_session'] : [])
+  program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_whole: [fuzz_main, fuzz_site], link_args: test_link_args + fuzz_flags,
+    include_directories: layer_visible_dirs_of['base'], dependencies: role_deps)
+  is_short = ('tests/fuzz/fuzz_' + name) in short_list
+  short_tests += is_short ? program : []
+  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: is_short ? ['fuzz', 'short'] : 'fuzz',
+    timeout: 300)
+endforeach

@@ -59,6 +59,8 @@ int main(int argc, char **argv)
 {
 	int failed = 0;
 
+	if (LLVMFuzzerInitialize != NULL)
+		(void)LLVMFuzzerInitialize(&argc, &argv);
 	for (int i = 1; i < argc; i++) {
 		struct stat st;
 

@@ -10,6 +10,7 @@
 # make threads  daemons with the thread sanitizer
 # make simulate the simulators, with more schedules than make test-all has time for
 # make explore  search for races under the deterministic scheduler for SECONDS (1800), with SEED (a new one)
+# make fuzz     run all fuzz targets for SECONDS (1800) in total on JOBS cores (all), and print their coverage
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model
@@ -20,7 +21,7 @@ MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test test-all check test-site threads simulate explore lint format torture unnoticed year bench clean
+.PHONY: all deps deps-build deps-test run install uninstall deb test test-all check test-site threads simulate explore fuzz lint format torture unnoticed year bench clean
 
 # A newer compiler's warnings must not stop a user's build. In the builds of the tests they are errors.
 all: deps-build
@@ -82,6 +83,9 @@ format: deps-test
 SECONDS ?= 1800
 explore: deps-test
 	@tests/run-all explore --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(TESTS)
+
+fuzz: deps-test
+	@tests/fuzz/run --seconds $(SECONDS) $(if $(JOBS),--jobs $(JOBS)) $(TARGETS)
 
 torture: deps-test all
 	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))

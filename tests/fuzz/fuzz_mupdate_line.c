@@ -30,7 +30,7 @@ static void check_line(const struct mupdate_line *line)
 		mupdate_add_string(&text, line->args[i]);
 	}
 	buffer_add_str(&text, "\r\n");
-	FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), 8192, &a, &again, &used, &why) == MUPDATE_OK);
+	FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), text.n, &a, &again, &used, &why) == MUPDATE_OK);
 	FUZZ_CHECK(used == text.n && again.count == line->count && bytes_equal(again.tag, line->tag) &&
 	           bytes_equal(again.word, line->word));
 	for (size_t i = 0; i < line->count; i++) {
@@ -40,9 +40,9 @@ static void check_line(const struct mupdate_line *line)
 		buffer_add_str(&text, "* OK");
 		mupdate_add_text(&text, line->args[i]);
 		buffer_add_str(&text, "\r\n");
-		FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), 8192, &a, &again, &used, &why) == MUPDATE_OK);
+		FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), text.n, &a, &again, &used, &why) == MUPDATE_OK);
 		FUZZ_CHECK(used == text.n && again.count == 1 && again.args[0].n == line->args[i].n && !again.has_atom);
-		FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), 8192, &a, &again, &used, &why) == MUPDATE_OK);
+		FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), text.n, &a, &again, &used, &why) == MUPDATE_OK);
 		/* Back to the line itself. */
 		again = *line;
 	}
@@ -63,10 +63,10 @@ static void check_node(const struct mupdate_line *line)
 	if (!node_line_read(line, &n))
 		return;
 	node_line_write(&old, &n, 1);
-	FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&old), 8192, &a, &told, &used, &why) == MUPDATE_OK);
+	FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&old), old.n, &a, &told, &used, &why) == MUPDATE_OK);
 	FUZZ_CHECK(node_line_read(&told, &n));
 	node_line_write(&text, &n, 2);
-	FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), 8192, &a, &told, &used, &why) == MUPDATE_OK);
+	FUZZ_CHECK(mupdate_line_parse(buffer_bytes(&text), text.n, &a, &told, &used, &why) == MUPDATE_OK);
 	FUZZ_CHECK(used == text.n && node_line_read(&told, &n));
 	node_line_write(&again, &n, 2);
 	FUZZ_CHECK(bytes_equal(buffer_bytes(&text), buffer_bytes(&again)));

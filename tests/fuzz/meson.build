@@ -72,7 +72,7 @@ fuzz_targets = {
   'vcard': ['base', 'dav', 'jmap'],
   'websocket': ['base', 'jmap'],
 }
-fuzz_main = get_option('fuzz') ? [] : static_library('replay_main', 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
+fuzz_main = static_library('fuzz_main', get_option('fuzz') ? 'stretch.c' : 'replay_main.c', include_directories: layer_visible_dirs_of['base'])
 fuzz_flags = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 fuzz_before = get_option('fuzz') ? ['-runs=0'] : []
 fixed_random = static_library('fixed_random', 'fixed_random.c', build_by_default: false)
@@ -84,7 +84,7 @@ foreach name, layers : fuzz_targets
     dirs += layer_visible_dirs_of[f]
     deps += layer_dep_of[f]
   endforeach
-  program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_with: fuzz_main, include_directories: dirs,
+  program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_whole: fuzz_main, include_directories: dirs,
     link_args: test_link_args + fuzz_flags, override_options: get_option('fuzz') ? [] : test_options, dependencies: deps + [dep_threads])
   is_short = ('tests/fuzz/fuzz_' + name) in short_list
   short_tests += is_short ? program : []

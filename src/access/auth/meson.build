@@ -22,4 +22,4 @@ layer_sources += files(
   'users.c',
   'users_file.c',
 )
-layer_deps = [dep_gsasl, dep_ssl, dep_jansson, dep_crypt, dep_argon2, dep_fido2, dep_oath]
+layer_deps = [dep_gsasl, dep_ssl, dep_jansson, dep_crypt, dep_argon2, dep_fido2, dep_oath, dep_xxhash]

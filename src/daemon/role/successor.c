@@ -1,5 +1,5 @@
-/* successor.c - the old process's side: it hands its sockets to whoever asks as this user or root, one at a time, and
- * goes on serving until that process says that it does.
+/* successor.c - the old process's side: it hands its sockets to whoever asks as this user, as root or as the owner of
+ * its configdirectory, one at a time, and goes on serving until that process says that it does.
  *
  * SIGUSR2 has it start that process itself. So the new one is in the same control group, where systemd wants it.
  * systemd does not hear of its end while this process is its parent. If the new one fails after it has taken over, this
@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -85,6 +86,17 @@ static void on_message(void *arg)
 	}
 }
 
+/* Root moves a daemon to another account by giving it the directory. */
+static bool owns_state(const struct role *r, int fd)
+{
+	struct ucred peer;
+	socklen_t size = sizeof(peer);
+	struct stat dir;
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
+	       stat(config_string(r->config, "configdirectory"), &dir) == 0 && dir.st_uid == peer.uid;
+}
+
 static void on_call(void *arg)
 {
 	struct role *r = arg;
@@ -94,7 +106,7 @@ static void on_call(void *arg)
 
 	if (fd < 0)
 		return;
-	if (local_is_ours(fd, &pid) && s->peer == NULL) {
+	if ((local_is_ours(fd, &pid) || owns_state(r, fd)) && s->peer == NULL) {
 		s->pid = pid;
 		s->peer = readable_new(r->home, fd, on_message, r);
 		hand_over(r);

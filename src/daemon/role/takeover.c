@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -55,12 +56,15 @@ bool takeover_begin(struct role *r, struct fault *why)
 {
 	char *path = role_successor_path(r);
 	struct takeover t = { .fd = local_connect(path, SOCK_SEQPACKET, ROLE_ANSWER_MS) };
+	struct stat file;
+	/* Only root can give us the socket of another account's process. */
+	const bool is_given = lstat(path, &file) == 0 && file.st_uid == geteuid();
 	bool has_ended = true, ok;
 
 	free(path);
 	if (t.fd < 0)
 		return true;
-	ok = local_is_ours(t.fd, &t.pid) && receive_sockets(&t, &has_ended, why);
+	ok = (local_is_ours(t.fd, &t.pid) || is_given) && receive_sockets(&t, &has_ended, why);
 	if (!ok) {
 		(void)close(t.fd);
 		return has_ended;

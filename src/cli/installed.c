@@ -31,7 +31,7 @@ static int is_conf_entry(const struct dirent *entry)
 
 bool installed_list(struct arena *a, const char *dir, struct installed_file **first_r, struct fault *why)
 {
-	static const char *const roles[] = { "mupdate", "backend", "frontend", "admin" };
+	static const char *const roles[] = { "mupdate", "backend", "login", "frontend", "admin" };
 	struct dirent **entries;
 	int count = scandir(dir, &entries, is_conf_entry, alphasort);
 
@@ -106,6 +106,8 @@ static char *find_only_daemon(struct fault *why)
 	const bool ok = installed_list(&a, installed_dir(), &f, why);
 	char *path = NULL;
 
+	if (f != NULL && strcmp(f->role, "login") == 0 && f->next != NULL)
+		f = f->next; /* it counts as a part of its frontend */
 	/* admin.conf is the last in the list. */
 	if (f != NULL && strcmp(f->role, "admin") != 0 && (f->next == NULL || strcmp(f->next->role, "admin") == 0))
 		path = must_strdup(f->path);
@@ -131,6 +133,15 @@ static char *find_admin_or_member(struct fault *why)
 	return NULL;
 }
 
+/* A login process has the accounts and the rights that its frontend lacks. */
+static char *find_login_or_frontend(struct fault *why)
+{
+	char *path = find_installed("login", false, "", NULL);
+
+	return path != NULL ? path
+	                    : find_installed("frontend", false, "users log in at frontends: run this on one", why);
+}
+
 static char *find_for_need(enum installed_need need, struct fault *why)
 {
 	char *path;
@@ -145,12 +156,12 @@ static char *find_for_need(enum installed_need need, struct fault *why)
 	if (need == INSTALLED_EITHER)
 		return find_admin_or_member(why);
 	if (need == INSTALLED_ACCOUNTS)
-		return find_installed("frontend", false, "users log in at frontends: run this on one", why);
+		return find_login_or_frontend(why);
 	path = find_installed(
 		"admin", false,
 		"`roost setup` writes it for the mupdate server's host and the first frontend: run this there", why);
 	if (path == NULL && need == INSTALLED_VIEW)
-		path = find_installed("frontend", true, "", NULL);
+		path = find_login_or_frontend(NULL);
 	if (path == NULL && need == INSTALLED_VIEW)
 		path = find_installed("backend", true, "", NULL);
 	return path;

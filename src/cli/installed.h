@@ -6,6 +6,8 @@
 #include "fault.h"
 
 #define INSTALLED_DIR "/etc/roost"
+/* The file that gives the unit roost-NAME an account of its own. */
+#define INSTALLED_DROP_IN(name) "/etc/systemd/system/roost-" name ".service.d/account.conf"
 
 /* $ROOST_CONFIG_DIR, else INSTALLED_DIR. */
 const char *installed_dir(void);
@@ -13,7 +15,7 @@ const char *installed_dir(void);
 struct installed_file {
 	const char *path;
 	const char *name; /* without folder and ".conf" */
-	const char *role; /* mupdate, backend, frontend or admin */
+	const char *role; /* mupdate, backend, login, frontend or admin */
 	struct installed_file *next;
 };
 

@@ -49,7 +49,7 @@ static bool is_in_unit(pid_t pid, const char *unit)
 	return is_found;
 }
 
-/* All of Roost's daemons have the same account, so the frontend is recognized by its control group. */
+/* Other daemons may have the same account or group, so the frontend is recognized by its control group. */
 static bool is_peer_admitted(int fd, const char *unit)
 {
 	pid_t pid = 0;

@@ -132,7 +132,7 @@ static void bundle_config(void *arg, const struct config *c)
 	struct bundling *b = arg;
 	const char *daemon = config_is_set(c, "mupdate_listen") ? "mupdate" : config_string(c, "member");
 
-	if (daemon != NULL)
+	if (daemon != NULL && !config_is_set(c, "frontend_config"))
 		(void)json_object_set_new(b->daemons, config_path(c), json_string(daemon));
 	for (const struct config_line *l = config_first_line(c); l != NULL; l = l->next) {
 		bundle_path(b, l->path, 0);
@@ -146,6 +146,8 @@ static void bundle_config(void *arg, const struct config *c)
 /* Returns the directory of the configuration PATH. NULL with WHY. */
 static const char *collect_host_files(struct bundling *b, const char *path, struct fault *why)
 {
+	static const char *const drop_ins[] = { INSTALLED_DROP_IN("frontend"), INSTALLED_DROP_IN("queue"),
+		                                INSTALLED_DROP_IN("mupdate"), INSTALLED_DROP_IN("etcd") };
 	char real[PATH_MAX], installed[PATH_MAX];
 	struct config *own;
 
@@ -159,6 +161,8 @@ static const char *collect_host_files(struct bundling *b, const char *path, stru
 	bundle_path(b, real,
 	            realpath(installed_dir(), installed) != NULL && strcmp(real, installed) == 0 ? MAX_BUNDLE_DEPTH
 	                                                                                         : 0);
+	for (size_t i = 0; strcmp(real, INSTALLED_DIR) == 0 && i < sizeof(drop_ins) / sizeof(drop_ins[0]); i++)
+		bundle_path(b, drop_ins[i], 0);
 	backup_settings_each_sibling(path, bundle_config, b);
 	bundle_config(b, own);
 	config_free(&own);
@@ -183,6 +187,28 @@ static const char *carry_forbidden_files(struct bundling *b, const json_t *previ
 			unsaved = forbidden;
 	}
 	return unsaved;
+}
+
+/* A daemon cannot read the configurations of other accounts. Their daemons are taken from the PREVIOUS bundle, and so
+ * are all files that may still exist, because those configurations may name them. */
+static void carry_other_daemons(struct bundling *b, const json_t *previous)
+{
+	bool has_others = false;
+	const char *path;
+	json_t *value;
+
+	json_object_foreach (json_object_get(previous, "daemons"), path, value) {
+		if (json_object_get(b->forbidden, path) != NULL) {
+			(void)json_object_set(b->daemons, path, value);
+			has_others = true;
+		}
+	}
+	json_object_foreach (has_others ? json_object_get(previous, "files") : NULL, path, value) {
+		if (json_object_get(b->files, path) == NULL && (access(path, F_OK) == 0 || errno != ENOENT))
+			(void)json_object_set(b->files, path, value);
+		else if (json_get_flag(value, "is_config"))
+			(void)json_object_set_new(json_object_get(b->files, path), "is_config", json_true());
+	}
 }
 
 /* A round may save its files after its mail. They get the time at which it began, so that --until finds both. */
@@ -240,6 +266,7 @@ bool host_files_save(struct repository *r, uint64_t round, json_t *outcome, stru
 	    why->kind == FAULT_TRANSIENT)
 		return false;
 	registry_set_text(outcome, "unsaved", bytes_of(carry_forbidden_files(&b, previous)));
+	carry_other_daemons(&b, previous);
 	(void)json_object_set(outcome, "daemons", b.daemons);
 	return json_equal(bundle, previous) ||
 	       store_bundle(r, folder, &earlier, bundle, json_object_size(b.forbidden) == 0, time, why);

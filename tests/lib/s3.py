@@ -42,13 +42,13 @@ MIN_PART_SIZE = 5 << 20
 OFFLINE_CLASSES = "GLACIER", "DEEP_ARCHIVE"
 
 
-def signature(secret_key, region, method, target, headers):
+def signature(secret_key, region, method, target, headers, service="s3"):
     """Signature Version 4. HEADERS are the signed ones, with names in lower case."""
     path, _, query = target.partition("?")
     pairs = sorted((quote(k, safe=""), quote(v, safe="")) for k, v in parse_qsl(query, keep_blank_values=True))
     canonical = [method, quote(unquote(path)), "&".join(map("=".join, pairs)), *(f"{k}:{headers[k]}" for k in sorted(headers)), "",
                  ";".join(sorted(headers)), headers["x-amz-content-sha256"]]
-    scope = [headers["x-amz-date"][:8], region, "s3", "aws4_request"]
+    scope = [headers["x-amz-date"][:8], region, service, "aws4_request"]
     text = ["AWS4-HMAC-SHA256", headers["x-amz-date"], "/".join(scope), hashlib.sha256("\n".join(canonical).encode()).hexdigest()]
     key = f"AWS4{secret_key}".encode()
     for step in (*scope, "\n".join(text)):

@@ -149,6 +149,7 @@ class Internet:
             host.sh("dpkg-divert --local --no-rename --add /usr/share/dns/root.key")
             return
         sources = ROOT if program == ROOST else program.parents[2]  # a release has units of its own
+        sources = next(Path(sources).glob("source"), sources)
         run(Path(sources, "packaging/install-files"), "install", program, env={**os.environ, "DESTDIR": str(host.root), "PREFIX": "/usr"})
         lacking = [name for name in loaded_libraries(program) if name not in host.sh("ldconfig -p")]  # in another release
         while lacking := lacking or re.findall(r"(\S+) => not found", host.sh("ldconfig; ldd /usr/bin/roost $(find /usr/local/lib -name 'lib*.so.*')")):

@@ -1,10 +1,12 @@
 """A site that 0.3.0 has set up, with settings of its operator in Postfix, follows docs/upgrade.md. The tests build on each other."""
 import contextlib
+import re
 import smtplib
 
 import pytest
 
 import internet
+import roles
 from packaged import PASSWORD, program_of
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
@@ -81,3 +83,28 @@ def test_a_host_that_has_only_a_member_becomes_a_frontend(site):
     site.sh(f"roost setup --server backenda=second.example.org; {invite}; roost setup --add-host second.example.org; {invite}")
     assert site.stored("fred", site.early, "second.example.org")[0] == "INBOX"
     second.until("roost status --check", 180)
+
+
+def test_three_hosts_get_their_accounts_in_two_rounds(site):
+    def follow(command):
+        printed = site.sh(command)
+        for invitation in re.findall(r"^    (roost setup invite .*)", printed, re.M):
+            site.sh(invitation)
+        return printed
+
+    site.add_host("third", "192.0.2.3")
+    follow("roost setup --add-host third.example.org")
+    follow("roost setup")
+    site.host.until("roost status --check", 180)
+    with roles.load(site):
+        assert "first of two rounds" in site.sh("roost setup separate")
+        assert "first of two rounds" in follow("roost setup separate")
+        assert "first of two rounds" not in follow("roost setup separate")
+    for number, host in enumerate(site.hosts, 1):
+        roles.assert_is_separate(host, f"backenda{number}", "own")
+        assert roles.account_of(host, "roost-etcd") == "roost-mupdate"
+        assert site.stored("fred", site.early, f"{host.name}.example.org")[0] == "INBOX"
+    site.host.cut_power()
+    site.host.boot()
+    site.host.until("roost status --check", 180)
+    assert_signs_with_the_published_key(site)

@@ -225,7 +225,7 @@ const struct cli_command roost_config_check = {
 	               "on standard error, and the exit status is 1 if there are any.",
 	.example = "roost config check /etc/imapd.conf --role backend",
 	.options = OPTIONS(
-		{ .name = "--role", .value = "backend|frontend|mupdate",
+		{ .name = "--role", .value = "backend|frontend|login|mupdate",
 		  .help = "Check the file for this daemon. By default the role is guessed from the keys, if "
 		          "possible." }),
 	.run_with_status = run_config_check,

@@ -10,6 +10,7 @@
 #include "net_address.h"
 #include "setup_dkim.h"
 #include "site_programs.h"
+#include "site_roles.h"
 #include "site_setup.h"
 
 #define SETUP_DAYS 730
@@ -153,19 +154,19 @@ static void print_invitation(struct setup *s, const char *host)
 
 static void print_install_steps(struct setup *s, const struct setup_folder *folders)
 {
+	const bool invites = s->domain != NULL || s->roles != SETUP_ROLES_SHARED;
 	size_t told = 0;
 
 	for (size_t i = 0; i < s->hosts.count; i++) {
 		const char *host = s->hosts.at[i];
 
-		if (!folder_has_news(&folders[i]))
+		if (!folder_has_news(&folders[i]) && !setup_list_has(&s->unprepared, host))
 			continue;
 		if (told++ == 0)
 			(void)puts(
-				s->domain != NULL
-					? "\nNothing was installed or started. To do that on each host:"
+				invites ? "\nNothing was installed or started. To do that on each host:"
 					: "\nNext, install each folder on its host. That prints the commands for its daemons:");
-		if (s->domain != NULL)
+		if (invites)
 			print_invitation(s, host);
 		else if (is_this_host(host))
 			(void)printf("    roost setup install %s\n", shell_path(s, folders[i].path));
@@ -236,7 +237,7 @@ static size_t print_invitations(struct setup *s, const struct setup_folder *fold
 		const char *host = s->hosts.at[i];
 
 		if (i == own ||
-		    (!folder_has_news(&folders[i]) &&
+		    (!folder_has_news(&folders[i]) && !setup_list_has(&s->unprepared, host) &&
 		     setup_answers(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, host), SETUP_STATUS_PORT),
 		                   NULL)))
 			continue;
@@ -399,6 +400,50 @@ static bool run_setup(const struct args *a, struct fault *why)
 	return set_up(a, is_dry_run, why);
 }
 
+static bool check_can_separate(struct setup *s, struct fault *why)
+{
+	if (s->hosts.count == 0)
+		return fault_set(why, FAULT_CLIENT, "%s has no plan; name the directory of `roost setup` with --dir",
+		                 s->dir);
+	if (s->domain == NULL)
+		return !s->is_dry_run ||
+		       fault_set(why, FAULT_CLIENT, "--dry-run is only for a site that was set up with --domain");
+	return setup_can_start(s, why);
+}
+
+/* The upgrade changes Postfix, so it has a command and a confirmation of its own. */
+static bool check_is_upgraded(struct setup *s, struct fault *why)
+{
+	return s->domain == NULL || !site_needs_upgrade(s) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "an earlier release has set up this site; run `roost setup` first (see upgrade.md)");
+}
+
+static bool run_setup_separate(const struct args *a, struct fault *why)
+{
+	struct setup s = { .arena.is_secret = true,
+		           .conflict = chosen_conflict(a),
+		           .days = SETUP_DAYS,
+		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
+		           .is_dry_run = args_has(a, "--dry-run") };
+	int lock = -1;
+	bool ok;
+
+	s.dir = choose_setup_dir(&s, a, false);
+	s.starts_hosts = strcmp(s.dir, site_dir(&s)) == 0;
+	ok = (!setup_exists(s.dir) || setup_lock_dir(s.dir, &lock, why)) && setup_plan_read(&s, why) &&
+	     check_can_separate(&s, why) && (!s.is_dry_run || site_copy_enter(&s, why)) && setup_plan_check(&s, why) &&
+	     setup_mupdates_check(&s, why) && setup_writers_choose(&s, why) && roles_advance(&s, why) &&
+	     check_is_upgraded(&s, why) && write_setup(&s, false, why);
+	if (ok && s.roles == SETUP_ROLES_PREPARED)
+		(void)printf(
+			"\nThis is the first of two rounds. When all hosts have their files, run `roost setup separate` again.\n");
+	(void)fflush(stdout);
+	file_close(&lock);
+	arena_fini(&s.arena);
+	return ok;
+}
+
 static bool run_setup_install(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true, .conflict = chosen_conflict(a) };
@@ -544,6 +589,18 @@ const struct cli_command roost_setup_join = {
 	           "roost setup join --wait 3600 < invitation",
 	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
 	.run = run_setup_join,
+};
+
+const struct cli_command roost_setup_separate = {
+	.name = "setup separate",
+	.summary = "Give each role of a running site its own account",
+	.description = "Gives each frontend a login process, and moves frontends and mupdate servers to accounts of their "
+	               "own, while the site serves. All daemons must run this release. With several hosts it takes two "
+	               "rounds, and prints the commands for the other hosts. It is safe to repeat.",
+	.example = "roost setup separate",
+	.manual = "reference/host-accounts.md",
+	.options = OPTIONS(OPTION_SETUP_DIR, OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
+	.run = run_setup_separate,
 };
 
 const struct cli_command roost_setup_renew_due = {

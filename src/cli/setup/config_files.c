@@ -3,8 +3,10 @@
 
 #include <grp.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "command.h"
@@ -25,12 +27,36 @@ bool config_files_are_elsewhere(const struct config *c)
 	       strcmp(config_path(c), CONFIG_ENVIRONMENT) != 0 && access(accounts, F_OK) != 0;
 }
 
+/* A daemon has its own account if its configuration belongs to that account's group. Until its first start under it,
+ * its configdirectory is still the account roost's, or only that one can create it. */
+static bool take_daemon_rights(const struct config *c, const struct cli_daemon *role)
+{
+	const char *state = config_string(c, "configdirectory");
+	const struct passwd *user = getpwnam("roost");
+	char name[32];
+	struct stat st;
+	uid_t uid;
+	gid_t gid;
+
+	if (user == NULL)
+		return false;
+	uid = user->pw_uid;
+	gid = user->pw_gid;
+	(void)snprintf(name, sizeof(name), "roost-%s", role->name);
+	if ((user = getpwnam(name)) != NULL && stat(config_path(c), &st) == 0 && st.st_gid == user->pw_gid) {
+		gid = user->pw_gid;
+		if (state != NULL && stat(state, &st) == 0 && st.st_uid != uid)
+			uid = user->pw_uid;
+	} else {
+		name[strlen("roost")] = '\0';
+	}
+	return initgroups(name, gid) == 0 && setegid(gid) == 0 && seteuid(uid) == 0;
+}
+
 size_t config_files_tell_problems(const struct config *c, const struct cli_daemon *role, bool checks_dates)
 {
-	const struct passwd *user = geteuid() == 0 && is_installed_path(config_path(c)) ? getpwnam("roost") : NULL;
 	const char *cert = config_string(c, "tls_server_cert");
-	bool is_daemon = user != NULL && initgroups("roost", user->pw_gid) == 0 && setegid(user->pw_gid) == 0 &&
-	                 seteuid(user->pw_uid) == 0;
+	bool is_daemon = geteuid() == 0 && is_installed_path(config_path(c)) && take_daemon_rights(c, role);
 	struct fault_list all = { 0 };
 	struct fault why;
 	size_t count;

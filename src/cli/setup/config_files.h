@@ -9,7 +9,7 @@
 bool config_files_are_elsewhere(const struct config *c);
 /* C has no problem as a configuration of ROLE. Print a line on standard error for each problem with what it needs of
  * this host, and return their number. With CHECKS_DATES a certificate must also be valid today. For a process with one
- * thread: root takes the rights of the user roost meanwhile, if C is in /etc/roost. */
+ * thread: root takes the rights of the daemon's account meanwhile, if C is in /etc/roost. */
 size_t config_files_tell_problems(const struct config *c, const struct cli_daemon *role, bool checks_dates);
 
 #endif

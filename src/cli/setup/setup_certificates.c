@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "file.h"
-#include "setup_private.h"
+#include "site_roles.h"
 
 #define AUTHORITY_DAYS 7300
 #define BACKDATED_DAYS 1 /* for hosts whose clock is behind, or in the wrong zone */
@@ -181,12 +181,12 @@ static const char *alternative_name(struct setup *s, const char *host)
 	return arena_printf(&s->arena, "%s:%s", setup_is_address(host) ? "IP" : "DNS", host);
 }
 
-static X509 *draft_for_host(struct setup *s, const char *host, EVP_PKEY *key, X509 *issuer)
+static X509 *draft_for_host(struct setup *s, const char *host, bool is_frontends, EVP_PKEY *key, X509 *issuer)
 {
 	X509 *cert = draft_certificate(s, host, key, (int)s->days);
 	const char *names = alternative_name(s, host);
-	/* etcd admits every client certificate of the CA, so only its own hosts get one. */
-	const char *usage = setup_runs_etcd(s, host) ? "serverAuth,clientAuth" : "serverAuth";
+	/* etcd admits every client certificate of the CA, so only its own hosts get one, and never their frontends. */
+	const char *usage = setup_runs_etcd(s, host) && !is_frontends ? "serverAuth,clientAuth" : "serverAuth";
 	bool ok;
 
 	for (size_t i = 0; setup_list_has(&s->frontends, host) && i < s->public_names.count; i++)
@@ -217,15 +217,18 @@ static bool is_as_good_as(X509 *old, const X509 *draft, const X509 *issuer)
 	       has_extension_of(old, draft, NID_subject_alt_name) && has_extension_of(old, draft, NID_ext_key_usage);
 }
 
-static bool provide_certificate(struct setup *s, const char *host, struct signer *ca, struct fault *why)
+static bool provide_certificate(struct setup *s, const char *host, bool is_frontends, struct signer *ca,
+                                struct fault *why)
 {
-	const char *path = arena_printf(&s->arena, "%s/private/%s.pem", s->dir, host);
+	const char *stem = arena_printf(&s->arena, "%s/private/%s%s", s->dir, host,
+	                                is_frontends ? ROLES_FRONTEND_STEM : "");
+	const char *path = arena_printf(&s->arena, "%s.pem", stem);
 	EVP_PKEY *key = NULL;
 	X509 *old = NULL, *draft;
 
-	if (!provide_key(s, arena_printf(&s->arena, "%s/private/%s.key", s->dir, host), &key, why))
+	if (!provide_key(s, arena_printf(&s->arena, "%s.key", stem), &key, why))
 		return false;
-	draft = draft_for_host(s, host, key, ca->cert);
+	draft = draft_for_host(s, host, is_frontends, key, ca->cert);
 	if (draft == NULL)
 		return openssl_failed(path, "cannot create the certificate", why);
 	if (!s->renews && load_certificate(s, path, &old, NULL) && is_as_good_as(old, draft, ca->cert))
@@ -239,7 +242,9 @@ bool setup_make_certificates(struct setup *s, struct fault *why)
 	bool ok = provide_authority(s, &ca, why);
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
-		ok = provide_certificate(s, s->hosts.at[i], &ca, why);
+		ok = provide_certificate(s, s->hosts.at[i], false, &ca, why);
+	for (size_t i = 0; ok && s->roles == SETUP_ROLES_SEPARATE && i < s->frontends.count; i++)
+		ok = provide_certificate(s, s->frontends.at[i], true, &ca, why);
 	if (ok && !is_valid_for_days(ca.cert, (int)s->days))
 		(void)printf(
 			"warning: %s/ca.pem expires within %d days, and all certificates with it; replace the CA\n",

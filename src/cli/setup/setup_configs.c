@@ -6,6 +6,7 @@
 
 #include "installed.h"
 #include "setup_mx.h"
+#include "site_roles.h"
 #include "site_setup.h"
 
 #define SETUP_SYNC_PORT 2005
@@ -14,6 +15,7 @@
 #define SETUP_SLOT_STEP 1000
 
 #define DKIM_SIGNER_SETTING "dkim_signer: _rspamd\n"
+#define DKIM_SOCKET_COMMENT "# Only Rspamd gets the DKIM keys, at this socket.\n"
 
 struct host_files {
 	struct setup *s;
@@ -71,15 +73,44 @@ static void add_revocation_key(struct host_files *h)
 		buffer_add_str(&h->text, "strict_revocations: yes\n");
 }
 
+static bool has_separate_roles(const struct host_files *h)
+{
+	return h->s->roles == SETUP_ROLES_SEPARATE;
+}
+
+static bool add_ticket_key(struct host_files *h, struct fault *why)
+{
+	const char *key = setup_password(h->s, ROLES_TICKET_KEY, why);
+
+	if (key != NULL)
+		buffer_addf(&h->text, "ticket_key: %s\n", key);
+	return key != NULL;
+}
+
+static bool add_frontend_account(struct host_files *h, struct fault *why)
+{
+	if (h->s->roles == SETUP_ROLES_SHARED)
+		return true;
+	buffer_add_str(&h->text, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
+	return add_ticket_key(h, why);
+}
+
+/* ACCOUNTS is NULL for a frontend with a login process. */
 static void add_daemon_keys(struct host_files *h, const char *accounts)
 {
 	buffer_addf(&h->text, "admin_listen: %s:%u\n", h->inner, SETUP_STATUS_PORT + h->slot++);
 	if (h->s->domain != NULL)
 		add_admin_networks(h);
 	buffer_add_str(&h->text, "metrics_labels: yes\n\n");
-	buffer_add_str(&h->text, "tls_server_cert: " INSTALLED_DIR "/cert.pem\n");
-	buffer_add_str(&h->text, "tls_server_key: " INSTALLED_DIR "/key.pem\n\n");
-	buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\nadmins: admin\n", accounts);
+	buffer_addf(&h->text, "tls_server_cert: " INSTALLED_DIR "/%s\n",
+	            accounts != NULL ? "cert.pem" : ROLES_FRONTEND_CERT);
+	buffer_addf(&h->text, "tls_server_key: " INSTALLED_DIR "/%s\n\n",
+	            accounts != NULL ? "key.pem" : ROLES_FRONTEND_KEY);
+	if (accounts != NULL)
+		buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\n", accounts);
+	else
+		buffer_add_str(&h->text, "login_socket: /run/roost-login/socket\n");
+	buffer_add_str(&h->text, "admins: admin\n");
 	setup_privileged_add_key(h->s, &h->text);
 	if (h->s->has_strict_accounts)
 		buffer_add_str(&h->text, "strict_accounts: yes\n");
@@ -114,17 +145,35 @@ static void add_site_services(struct host_files *h)
 	                         "\npolicy_listen: 127.0.0.1:2529\nqueue_socket: /run/roost-queue/socket\n\n");
 	buffer_add_str(&h->text, "# The programs that setup has started on this host, which the frontend checks.\n"
 	                         "mail_programs_file: " SETUP_PROGRAM_LIST "\n\n");
-	buffer_addf(&h->text,
-	            "# Only Rspamd gets the DKIM keys, at this socket.\n"
-	            "socketmap_socket: /run/roost/maps\n" DKIM_SIGNER_SETTING "\n%s\n",
-	            setup_mx_setting(h->s));
+	if (!has_separate_roles(h))
+		buffer_add_str(&h->text, DKIM_SOCKET_COMMENT "socketmap_socket: /run/roost/maps\n");
+	buffer_addf(&h->text, DKIM_SIGNER_SETTING "\n%s\n", setup_mx_setting(h->s));
 	buffer_add_str(
 		&h->text,
 		"# The users' Junk folders train Rspamd here.\nspam_filter_socket: /run/roost-filter/controller\n\n");
 }
 
+static bool add_login_conf(struct host_files *h, struct fault *why)
+{
+	begin_conf(h, "The login process");
+	buffer_add_str(&h->text,
+	               "# The frontend's keys are the defaults. Secrets for LDAP, SQL and OAuth belong here.\n"
+	               "frontend_config: " INSTALLED_DIR "/frontend.conf\n\n"
+	               "configdirectory: /var/lib/roost-login\nusers_file: " INSTALLED_DIR "/users\n");
+	if (!add_login_keys(h, "mupdate", "proxy", why) || !add_login_keys(h, "proxy", "proxy", why) ||
+	    !add_ticket_key(h, why))
+		return false;
+	if (h->s->domain != NULL)
+		buffer_add_str(&h->text, "\n" DKIM_SOCKET_COMMENT "dkim_socket: /run/roost-keys/maps\n");
+	site_backups_add_keys(h->s, NULL, &h->text);
+	end_conf(h, "login.conf");
+	return true;
+}
+
 static bool add_frontend_conf(struct host_files *h, size_t number, struct fault *why)
 {
+	const char *account = has_separate_roles(h) ? ROLES_FRONTEND_LOGIN : "proxy";
+
 	begin_conf(h, "The frontend");
 	buffer_addf(&h->text, "member: front%zu\nconfigdirectory: /var/lib/roost/frontend\n", number);
 	add_node_keys(h);
@@ -135,17 +184,18 @@ static bool add_frontend_conf(struct host_files *h, size_t number, struct fault 
 	for (size_t i = 0; i < h->s->spf_includes.count; i++)
 		buffer_addf(&h->text, "%s %s%s", i == 0 ? "spf_include:" : "", h->s->spf_includes.at[i],
 		            i + 1 == h->s->spf_includes.count ? "\n" : "");
-	add_daemon_keys(h, "users");
+	add_daemon_keys(h, has_separate_roles(h) ? NULL : "users");
 	if (h->s->domain != NULL && h->s->privileged_networks != NULL)
 		buffer_add_str(&h->text, "privileged_accounts: " SETUP_RELAY_ACCOUNT "\n");
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, "proxyservers: proxy\n"); /* for the API's workers */
 	buffer_add_str(&h->text, "lmtp_admins: mta\n\n");
-	if (!add_client_keys(h, "proxy", why) || !add_login_keys(h, "proxy", "proxy", why))
+	if (!add_client_keys(h, account, why) || !add_login_keys(h, "proxy", account, why))
 		return false;
-	site_backups_add_keys(h->s, NULL, &h->text);
+	if (!has_separate_roles(h))
+		site_backups_add_keys(h->s, NULL, &h->text);
 	end_conf(h, "frontend.conf");
-	return true;
+	return !has_separate_roles(h) || add_login_conf(h, why);
 }
 
 /* It does not go by the slot, so that a frontend that is added changes nothing on other hosts. */
@@ -203,7 +253,7 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
 	if (s->domain != NULL)
 		buffer_add_str(&h->text, "spam_to_junk: yes\nspam_trust_verified_from: yes\n\n");
-	if (!add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
+	if (!add_frontend_account(h, why) || !add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
 		return false;
 	site_backups_add_keys(s, m, &h->text);
 	end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name));
@@ -227,7 +277,7 @@ static void add_etcd_keys(struct host_files *h)
 		            strcmp(s->converted_from, h->host) == 0 ? "source" : "target");
 }
 
-static void add_mupdate_conf(struct host_files *h)
+static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 {
 	begin_conf(h, "The mupdate server");
 	buffer_addf(&h->text, "configdirectory: /var/lib/roost/mupdate\n\nmupdate_listen: %s:3905\n", h->inner);
@@ -236,12 +286,15 @@ static void add_mupdate_conf(struct host_files *h)
 	for (size_t i = 0; i < h->s->servers.count; i++)
 		buffer_addf(&h->text, " %s", h->s->servers.at[i]);
 	buffer_add_u8(&h->text, '\n');
+	if (!add_frontend_account(h, why))
+		return false;
 	if (h->s->forgets_deleted_users)
 		buffer_add_str(&h->text, "registry_keep_s: 15552000\n"); /* 180 days */
 	if (setup_runs_etcd(h->s, h->host))
 		add_etcd_keys(h);
 	site_backups_add_keys(h->s, NULL, &h->text);
 	end_conf(h, "mupdate.conf");
+	return true;
 }
 
 static bool add_admin_conf(struct host_files *h, struct fault *why)
@@ -273,8 +326,8 @@ static bool add_all_confs(struct host_files *h, struct fault *why)
 		if (strcmp(s->members[i].host, h->host) == 0 && !add_backend_conf(h, &s->members[i], why))
 			return false;
 	}
-	if (has_mupdate)
-		add_mupdate_conf(h);
+	if (has_mupdate && !add_mupdate_conf(h, why))
+		return false;
 	return (!has_mupdate && strcmp(h->host, s->frontends.at[0]) != 0) || add_admin_conf(h, why);
 }
 
@@ -283,6 +336,12 @@ static bool add_private_file(struct host_files *h, const char *name, const char 
 {
 	return setup_folder_copy(h->s, h->folder, name,
 	                         arena_printf(&h->s->arena, "%s/private/%s%s", h->s->dir, stem, ending), why);
+}
+
+static bool add_frontend_certificate(struct host_files *h, struct fault *why)
+{
+	return add_private_file(h, ROLES_FRONTEND_KEY, h->host, ROLES_FRONTEND_STEM ".key", why) &&
+	       add_private_file(h, ROLES_FRONTEND_CERT, h->host, ROLES_FRONTEND_STEM ".pem", why);
 }
 
 bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why)
@@ -299,7 +358,8 @@ bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f
 	     add_private_file(&h, "key.pem", host, ".key", why) &&
 	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
 	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why) &&
-	     site_backups_add_key_file(s, f, host, why) &&
+	     (frontends == 0 || !has_separate_roles(&h) || add_frontend_certificate(&h, why)) &&
+	     roles_add_drop_ins(s, f, host, why) && site_backups_add_key_file(s, f, host, why) &&
 	     (frontends == 0 || s->domain == NULL || setup_add_mail_files(s, f, host, why));
 	buffer_fini(&h.text);
 	return ok;

@@ -11,8 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "config_proposed.h"
 #include "file.h"
 #include "site_merge.h"
+#include "site_roles.h"
 #include "site_setup.h"
 
 #define SETUP_FILE_MAX (256u << 20) /* as large as a users_file may be */
@@ -140,6 +142,37 @@ bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const str
 	return setup_file_changes(s, file) || setup_read(s, setup_file_path(s, f, file), content_r, why);
 }
 
+static void release_setup_config(void *config)
+{
+	struct config *c = config;
+
+	config_free(&c);
+}
+
+/* The file that login.conf names may not be installed yet, so its line becomes a comment. */
+static struct bytes without_frontend_config(struct setup *s, struct bytes text)
+{
+	const size_t at = bytes_search(text, BYTES_LIT("\nfrontend_config:"));
+
+	return at == text.n ? text
+	                    : bytes_of(arena_printf(&s->arena, "%.*s\n#%.*s", BYTES_FMT(bytes_sub(text, 0, at)),
+	                                            BYTES_FMT(bytes_from(text, at + 1))));
+}
+
+const struct config *setup_file_config(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                                       struct fault *why)
+{
+	struct config *config;
+	struct bytes content;
+
+	if (!setup_file_outcome(s, f, file, &content, why) ||
+	    (config = config_read_proposed(without_frontend_config(s, content), setup_file_path(s, f, file), why)) ==
+	            NULL)
+		return NULL;
+	arena_on_free(&s->arena, release_setup_config, config);
+	return config;
+}
+
 static bool give_program_rights(const struct setup_file *file, const char *path, struct fault *why)
 {
 	const struct group *group = file->group != NULL ? getgrnam(file->group) : NULL;
@@ -156,11 +189,11 @@ static bool give_program_rights(const struct setup_file *file, const char *path,
 static bool give_setup_rights(const struct setup_folder *f, const struct setup_file *file, const char *path,
                               struct fault *why)
 {
-	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem"), bytes_of(file->name));
+	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem " ROLES_FRONTEND_CERT), bytes_of(file->name));
 	bool is_shared = f->has_group &&
 	                 !bytes_has_word(BYTES_LIT("admin.conf " SITE_SMARTHOST_FILE), bytes_of(file->name));
 
-	if (file->path != NULL)
+	if (file->path != NULL || file->group != NULL)
 		return give_program_rights(file, path, why);
 	if ((is_shared && chown(path, (uid_t)-1, f->group) != 0) || chmod(path, is_public   ? 0644
 	                                                                        : is_shared ? 0640
@@ -192,8 +225,8 @@ static bool keep_previous_version(struct setup *s, const struct setup_folder *f,
 {
 	struct bytes present;
 
-	if (s->domain == NULL || file->action != SETUP_UPDATE || strcmp(f->path, installed_dir()) == 0 ||
-	    !bytes_ends(bytes_of(file->name), BYTES_LIT(".conf")))
+	if ((s->domain == NULL && s->roles == SETUP_ROLES_SHARED) || file->action != SETUP_UPDATE ||
+	    strcmp(f->path, installed_dir()) == 0 || !bytes_ends(bytes_of(file->name), BYTES_LIT(".conf")))
 		return true;
 	return setup_read(s, path, &present, why) &&
 	       file_replace(arena_printf(&s->arena, "%s" SITE_PREVIOUS_ENDING, path), present, 0600, why);
@@ -214,7 +247,9 @@ static bool write_setup_file(struct setup *s, const struct setup_folder *f, cons
 		return false;
 	if (changes && !file_replace(path, setup_file_next(file), 0600, why))
 		return false;
-	if ((changes || file->action == SETUP_SAME) && !give_setup_rights(f, file, path, why))
+	/* A role's account must also read a file that the operator has edited. */
+	if ((changes || file->action == SETUP_SAME || (file->path == NULL && file->group != NULL)) &&
+	    !give_setup_rights(f, file, path, why))
 		return false;
 	return file_replace(digest_path(s, f, file), content_digest(s, file->content), 0600, why);
 }

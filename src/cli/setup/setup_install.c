@@ -12,6 +12,7 @@
 #include "installed.h"
 #include "site_merge.h"
 #include "site_programs.h"
+#include "site_roles.h"
 #include "site_setup.h"
 
 /* A folder that $ROOST_CONFIG_DIR names may be for daemons that run as the caller. */
@@ -95,7 +96,10 @@ bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f
 	       (!has_daemons || take_host_file(s, f, from, "daemons", why)) &&
 	       take_host_file(s, f, from, "key.pem", why) && take_host_file(s, f, from, "cert.pem", why) &&
 	       take_host_file(s, f, from, "ca.pem", why) && take_optional_file(s, f, from, SITE_KEY_FILE, why) &&
-	       take_optional_file(s, f, from, SITE_SMARTHOST_FILE, why) && take_mail_files(s, f, from, why);
+	       take_optional_file(s, f, from, SITE_SMARTHOST_FILE, why) &&
+	       take_optional_file(s, f, from, ROLES_FRONTEND_KEY, why) &&
+	       take_optional_file(s, f, from, ROLES_FRONTEND_CERT, why) && roles_load_drop_ins(s, f, from, why) &&
+	       take_mail_files(s, f, from, why);
 }
 
 /* A host keeps its key, so another key is the sign of a mix-up. All that is replaced then is saved. */
@@ -136,10 +140,12 @@ static bool takes_restart(const char *path, const struct setup_file *file)
 	return is_needed;
 }
 
-bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const struct setup_file *file, const char *role)
 {
-	return file->action != SETUP_EDITED &&
-	       takes_restart(arena_printf(&s->arena, "%s/%s", f->path, file->name), file);
+	const struct setup_file *defaults = strcmp(role, "login") == 0 ? setup_folder_find(f, "frontend.conf") : NULL;
+
+	return (setup_file_changes(s, file) && takes_restart(setup_file_path(s, f, file), file)) ||
+	       setup_gets_account(s, f, role) || (defaults != NULL && setup_needs_restart(s, f, defaults, "frontend"));
 }
 
 static bool has_etcd_member(struct bytes text)
@@ -150,6 +156,13 @@ static bool has_etcd_member(struct bytes text)
 
 	config_free(&c);
 	return has;
+}
+
+bool setup_gets_account(struct setup *s, const struct setup_folder *f, const char *name)
+{
+	const struct setup_file *file = setup_folder_find(f, arena_printf(&s->arena, "%s.unit", name));
+
+	return file != NULL && file->action == SETUP_NEW;
 }
 
 bool setup_is_updated(const struct setup *s, const struct setup_folder *f, const char *name)
@@ -179,6 +192,8 @@ static const char *etcd_command(struct setup *s, const struct setup_folder *f, c
 	(void)setup_read(s, arena_printf(&s->arena, "%s/%s", f->path, file->name), &present, NULL);
 	if (!has_etcd_member(present))
 		return "    systemctl enable --now roost-etcd\n";
+	if (setup_gets_account(s, f, "etcd"))
+		return "    systemctl stop roost-mupdate\n    systemctl restart roost-etcd\n";
 	return setup_is_updated(s, f, "ca.pem") ? "    systemctl restart roost-etcd\n" : "";
 }
 
@@ -196,7 +211,8 @@ static const char *unit_commands(struct setup *s, const struct setup_folder *f, 
 			lines = arena_printf(&s->arena, "%s%s", lines, etcd_command(s, f, file));
 		if (file->action == SETUP_NEW)
 			action = "enable --now";
-		else if (setup_needs_restart(s, f, file))
+		else if (setup_needs_restart(s, f, file, c->role) ||
+		         (file->action == SETUP_BOTH_CHANGED && takes_restart(setup_file_path(s, f, file), file)))
 			action = "restart";
 		lines = arena_printf(&s->arena, "%s    systemctl %s %s\n", lines, action, setup_unit_of(s, c));
 	}
@@ -211,13 +227,14 @@ bool setup_install_prepare(struct setup *s, const char *from, struct setup_folde
 		return false;
 	if (missing_r != NULL)
 		programs_place_files(s, f, missing_r);
-	return setup_folder_compare(s, f, why) && check_same_host(s, f, from, why);
+	roles_place_files(f);
+	return setup_folder_compare(s, f, why) && check_same_host(s, f, from, why) && roles_examine(s, f, why);
 }
 
 bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	(void)umask(022); /* a stricter one would keep the daemons out of a new folder */
-	return file_make_dirs(f->path, 0755, why) && setup_folder_write(s, f, why);
+	return file_make_dirs(f->path, 0755, why) && setup_folder_write(s, f, why) && roles_install(s, f, why);
 }
 
 bool setup_install(struct setup *s, const char *from, struct fault *why)

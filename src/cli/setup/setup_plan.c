@@ -5,6 +5,7 @@
 
 #include "file.h"
 #include "net_address.h"
+#include "site_roles.h"
 #include "site_setup.h"
 #include "typed_text.h"
 #include "words.h"
@@ -170,7 +171,7 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations deleted-users privileged-networks"),
+			"revocations deleted-users privileged-networks roles"),
 		bytes_of(kind));
 }
 
@@ -195,6 +196,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return plan_spf_include(s, value, why);
 	if (strcmp(kind, "privileged-networks") == 0)
 		return setup_privileged_set(s, value, why);
+	if (strcmp(kind, "roles") == 0)
+		return roles_set(s, value, why);
 	if (strcmp(kind, "web") == 0)
 		return setup_site_set_web(s, value, why);
 	if (strcmp(kind, "accounts") == 0)
@@ -291,6 +294,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "domain %s\nuser %s\n", s->domain, s->first_user);
 	if (s->web != SETUP_WEB_DIRECT)
 		buffer_addf(&text, "web %s\n", s->web == SETUP_WEBMAIL ? "webmail" : "proxy");
+	if (s->roles != SETUP_ROLES_SHARED)
+		buffer_addf(&text, "roles %s\n", s->roles == SETUP_ROLES_SEPARATE ? "separate" : "prepared");
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
 	if (s->has_strict_revocations)

@@ -51,6 +51,9 @@ enum setup_conflict { SETUP_REFUSE, SETUP_KEEP, SETUP_REPLACE };
 /* Who has ports 80 and 443 on the frontends' hosts: the frontend, the operator's web server, or nginx with webmail. */
 enum setup_web { SETUP_WEB_DIRECT, SETUP_BEHIND_PROXY, SETUP_WEBMAIL };
 
+/* Whether each role has its own account. PREPARED: not yet, but backends and mupdate servers accept tickets. */
+enum setup_roles { SETUP_ROLES_SHARED, SETUP_ROLES_PREPARED, SETUP_ROLES_SEPARATE };
+
 struct setup {
 	struct arena arena;
 	const char *dir;
@@ -79,6 +82,10 @@ struct setup {
 	struct setup_list spf_includes;
 	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
+
+	/* roles_plan.c's. */
+	enum setup_roles roles, old_roles;
+	struct setup_list unprepared; /* the hosts that keep this run from separating the roles */
 
 	/* setup_mupdates.c's. */
 	const char *converted_from; /* the host of the single mupdate server that the three replace; NULL: none */
@@ -169,7 +176,7 @@ struct setup_file {
 	struct bytes
 		merged;    /* CONTENT with the operator's changes, from setup_folder_compare(); empty: there are none */
 	const char *path;  /* of another program's file outside the folder; NULL: it is in the folder */
-	const char *group; /* that alone may read the file at PATH; NULL: everybody may */
+	const char *group; /* that alone may read it; NULL: the folder's, or everybody for a file at PATH */
 };
 
 /* What a folder is to hold. */
@@ -177,7 +184,7 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 56];
+	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 64];
 	size_t count;
 };
 
@@ -204,6 +211,9 @@ const struct setup_file *setup_folder_find(const struct setup_folder *f, const c
 /* The content that FILE has after setup_folder_write(), which may be the operator's version. */
 bool setup_file_outcome(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                         struct bytes *content_r, struct fault *why);
+/* The same for a configuration, which lives in the arena. That of a login process lacks its frontend's keys. */
+const struct config *setup_file_config(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                                       struct fault *why);
 
 /* setup_configs.c: fill F with all that HOST needs. */
 bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why);
@@ -223,8 +233,11 @@ bool setup_install_prepare(struct setup *s, const char *from, struct setup_folde
 bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why);
 /* The systemd unit that runs with the configuration C. */
 const char *setup_unit_of(struct setup *s, const struct installed_file *c);
-/* Whether a daemon that runs with the installed version of FILE cannot take the new one by a reload. */
-bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const struct setup_file *file);
+/* Whether a daemon of ROLE that runs with the installed version of FILE cannot take the changes of F by a reload. */
+bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
+                         const char *role);
+/* Whether F gives the unit roost-NAME an account that it has not had. */
+bool setup_gets_account(struct setup *s, const struct setup_folder *f, const char *name);
 /* Whether F replaces the content of an existing file NAME. */
 bool setup_is_updated(const struct setup *s, const struct setup_folder *f, const char *name);
 /* Put the host's folder FROM in place on this host, and print the next commands. */

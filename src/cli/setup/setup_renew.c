@@ -3,11 +3,16 @@
 #include <stdio.h>
 
 #include "installed.h"
-#include "setup_private.h"
+#include "site_roles.h"
 
-/* Let F, whose path is set, have HOST's current certificate. A file that the operator has replaced is kept. */
+/* Let F, whose path is set, have HOST's current certificates. A file that the operator has replaced is kept. */
 static bool update_certificate(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
 {
+	const char *frontends = arena_printf(&s->arena, "%s/private/%s" ROLES_FRONTEND_STEM ".pem", s->dir, host);
+
+	if (setup_exists(frontends) && setup_exists(arena_printf(&s->arena, "%s/" ROLES_FRONTEND_KEY, f->path)) &&
+	    !setup_folder_copy(s, f, ROLES_FRONTEND_CERT, frontends, why))
+		return false;
 	return setup_folder_copy(s, f, "cert.pem", arena_printf(&s->arena, "%s/private/%s.pem", s->dir, host), why) &&
 	       setup_folder_compare(s, f, why) && setup_folder_write(s, f, why);
 }

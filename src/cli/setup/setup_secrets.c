@@ -6,7 +6,7 @@
 #include "file.h"
 #include "murder_private.h"
 #include "password_hash.h"
-#include "setup_private.h"
+#include "site_roles.h"
 #include "users.h"
 
 #define CHOSEN_PASSWORD_ITERATIONS 65536 /* the default of password_iterations */
@@ -32,10 +32,11 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 	return NULL;
 }
 
+/* The key for tickets is twice as long. */
 bool setup_provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why)
 {
 	const char *path = password_path(s, account);
-	char *password = arena_alloc(&s->arena, PASSWORD_SIZE + 1);
+	char *password = arena_alloc(&s->arena, 2 * PASSWORD_SIZE + 1);
 
 	if (setup_exists(path))
 		return true;
@@ -43,6 +44,7 @@ bool setup_provide_password(struct setup *s, const char *account, bool is_in_use
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back, as the hosts use that password",
 		                 path);
 	return murder_make_password(password, why) &&
+	       (strcmp(account, ROLES_TICKET_KEY) != 0 || murder_make_password(password + PASSWORD_SIZE, why)) &&
 	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
 }
 
@@ -69,6 +71,18 @@ static bool provide_account(struct setup *s, const char *file, const char *accou
 	                                      setup_key_iterations(account, password), why);
 }
 
+static bool provide_ticket_secrets(struct setup *s, struct fault *why)
+{
+	const bool is_in_use = s->old_roles != SETUP_ROLES_SHARED;
+
+	if (setup_list_has(&s->servers, ROLES_FRONTEND_LOGIN) ||
+	    (s->old_hosts == 0 && bytes_equal_str(bytes_of(s->first_user), ROLES_FRONTEND_LOGIN)))
+		return fault_set(why, FAULT_CLIENT,
+		                 "the name " ROLES_FRONTEND_LOGIN " is reserved for the frontends' account");
+	return provide_account(s, "daemons", ROLES_FRONTEND_LOGIN, is_in_use, why) &&
+	       setup_provide_password(s, ROLES_TICKET_KEY, is_in_use, why);
+}
+
 bool setup_make_accounts(struct setup *s, struct fault *why)
 {
 	bool is_old = s->old_hosts > 0;
@@ -83,5 +97,5 @@ bool setup_make_accounts(struct setup *s, struct fault *why)
 		ok = provide_account(s, "users", SETUP_RELAY_ACCOUNT, is_old, why);
 	for (size_t i = 0; ok && i < s->servers.count; i++)
 		ok = provide_account(s, "daemons", s->servers.at[i], i < s->old_servers, why);
-	return ok;
+	return ok && (s->roles == SETUP_ROLES_SHARED || provide_ticket_secrets(s, why));
 }

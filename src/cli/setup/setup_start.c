@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "config_proposed.h"
 #include "site_programs.h"
+#include "site_roles.h"
 #include "site_setup.h"
 #include "words.h"
 
@@ -19,7 +19,7 @@
 
 struct host_start {
 	struct setup_folder folder;
-	struct setup_daemon daemons[SETUP_HOST_MEMBERS_MAX + 2]; /* in the order in which they start */
+	struct setup_daemon daemons[SETUP_HOST_MEMBERS_MAX + 3]; /* in the order in which they start */
 	size_t count;
 	bool has_etcd;
 	bool replaces_opendkim;
@@ -46,34 +46,22 @@ bool setup_has_postfix(struct setup *s, struct fault *why)
 	                 "Postfix is not installed; run `apt-get install postfix`, and choose \"Internet Site\"");
 }
 
-static void release_setup_config(void *config)
-{
-	struct config *c = config;
-
-	config_free(&c);
-}
-
 static bool add_host_daemon(struct setup *s, struct host_start *h, const struct installed_file *c,
                             const struct setup_file *file, struct fault *why)
 {
 	struct setup_daemon *d = &h->daemons[h->count];
-	struct config *config;
-	struct bytes content;
 
 	if (h->count == sizeof(h->daemons) / sizeof(*d))
 		return fault_set(why, FAULT_LIMIT, "a host has at most %d members", SETUP_HOST_MEMBERS_MAX);
 	d->unit = setup_unit_of(s, c);
 	d->role = c->role;
 	d->path = arena_printf(&s->arena, "%s/%s", h->folder.path, file->name);
-	if (!setup_file_outcome(s, &h->folder, file, &content, why) ||
-	    (config = config_read_proposed(content, d->path, why)) == NULL)
+	if ((d->config = setup_file_config(s, &h->folder, file, why)) == NULL)
 		return false;
-	arena_on_free(&s->arena, release_setup_config, config);
-	d->config = config;
-	d->needs_restart = setup_file_changes(s, file) && setup_needs_restart(s, &h->folder, file);
+	d->needs_restart = setup_needs_restart(s, &h->folder, file, c->role);
 	for (const struct setup_daemon *other = h->daemons; other < d; other++)
 		d->inherits_ports |= other->needs_restart;
-	h->has_etcd |= config_is_set(config, "etcd_member");
+	h->has_etcd |= config_is_set(d->config, "etcd_member");
 	h->count++;
 	return setup_daemon_examine(s, d, why);
 }
@@ -125,8 +113,10 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 		if (h->daemons[i].needs_restart && !setup_unit_mark(s, h->daemons[i].unit, why))
 			return false;
 	}
-	return programs_mark(s, &h->folder, why) && setup_install_write(s, &h->folder, why) &&
-	       programs_list(s, &h->folder, why) &&
+	if (setup_gets_account(s, &h->folder, "queue") && !setup_unit_mark(s, "roost-queue", why))
+		return false;
+	return programs_mark(s, &h->folder, why) && roles_lend_users(s, &h->folder, why) &&
+	       setup_install_write(s, &h->folder, why) && programs_list(s, &h->folder, why) &&
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 
@@ -177,15 +167,23 @@ static void compare_size_limits(struct setup *s, const struct config *frontend)
 /* etcd reads its CA only when it starts. */
 static bool start_host_units(struct setup *s, const struct host_start *h, struct fault *why)
 {
+	/* The two share a directory, which changes its owner when the first one starts. */
+	if (h->has_etcd && roles_unit_changes_account(s, "roost-etcd") &&
+	    setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-mupdate", "roost-etcd"), NULL, why) == NULL)
+		return false;
 	if (h->has_etcd &&
 	    !setup_unit_start(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start", "roost-etcd", why))
 		return false;
-	if (h->postfix != NULL && !setup_unit_start(s, "start", "roost-queue", why))
+	if (h->postfix != NULL &&
+	    !(setup_unit_start(s, setup_unit_is_marked(s, "roost-queue") ? "restart" : "start", "roost-queue", why) &&
+	      setup_unit_unmark(s, "roost-queue", why)))
 		return false;
 	for (size_t i = 0; i < h->count; i++) {
 		if (!setup_daemon_start(s, daemon_to_start(h, i), why))
 			return false;
 	}
+	if (!roles_reclaim_users(s, &h->folder, why))
+		return false;
 	(void)fputs(h->missing, stdout);
 	if (h->postfix == NULL)
 		return true;

@@ -8,7 +8,7 @@
 #include "file.h"
 #include "http_get.h"
 #include "net_address.h"
-#include "setup_private.h"
+#include "site_roles.h"
 
 #define SETUP_ASK_MS 3000
 
@@ -112,16 +112,22 @@ static bool replace_frontend(struct setup *s, const char *unit, struct fault *wh
 	const char *const *show = SETUP_ARGS("systemctl", "show", "-P", "MainPID", unit);
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
 	const char *old = setup_run(s, show, NULL, why), *now;
+	const bool changes_account = roles_unit_changes_account(s, unit);
 
-	if (old == NULL || setup_run(s, SETUP_ARGS("systemctl", "kill", "--kill-whom=main", "--signal=SIGUSR2", unit),
-	                             NULL, why) == NULL)
+	if (old == NULL)
+		return false;
+	if (changes_account
+	            ? !roles_start_successor(s, old, why)
+	            : setup_run(s, SETUP_ARGS("systemctl", "kill", "--kill-whom=main", "--signal=SIGUSR2", unit), NULL,
+	                        why) == NULL)
 		return false;
 	while ((now = setup_run(s, show, NULL, why)) != NULL && strcmp(now, old) == 0) {
 		if (!setup_pause_until(end))
 			return fault_set(why, FAULT_OPERATOR, "%s keeps its old configuration; see `journalctl -u %s`",
 			                 unit, unit);
 	}
-	return now != NULL;
+	/* The old process may have written more files. */
+	return now != NULL && (!changes_account || roles_give_frontend_state(s, why));
 }
 
 /* The timer comes first, so that a run that is interrupted in between is completed by the next. */
@@ -139,11 +145,23 @@ static bool schedule_backups(struct setup *s, const struct setup_daemon *d, stru
 	return true;
 }
 
+/* With local backups, no daemon that can read the other roles' files takes part in them. */
+static bool schedule_file_backups(struct setup *s, const struct setup_daemon *d, struct fault *why)
+{
+	const char *member = strchr(d->unit, '@');
+
+	return member == NULL || !config_is_set(d->config, "backup_url") ||
+	       !config_is_set(d->config, "backup_member") ||
+	       !(setup_exists(INSTALLED_DROP_IN("frontend")) || setup_exists(INSTALLED_DROP_IN("mupdate"))) ||
+	       setup_unit_start(s, "start", arena_printf(&s->arena, "roost-backup-files%s.timer", member), why);
+}
+
 bool setup_daemon_start(struct setup *s, const struct setup_daemon *d, struct fault *why)
 {
 	const char *action = d->needs_restart ? "restart" : d->was_active ? "reload" : "start";
 
-	if ((d->inherits_ports && !d->was_active && !check_daemon_ports(s, d, why)) || !schedule_backups(s, d, why))
+	if ((d->inherits_ports && !d->was_active && !check_daemon_ports(s, d, why)) || !schedule_backups(s, d, why) ||
+	    !schedule_file_backups(s, d, why))
 		return false;
 	if (d->needs_restart && has_role(d, "frontend") ? !replace_frontend(s, d->unit, why)
 	                                                : !setup_unit_start(s, action, d->unit, why))

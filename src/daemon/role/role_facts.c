@@ -154,6 +154,8 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_string(to, "version", bytes_of(roost_version));
 	json_key_u64(to, "time", (uint64_t)clock_wall_s());
 	json_key_u64(to, "uptime_s", (clock_mono_ms() - r->began_ms) / 1000);
+	json_key_bool(to, "accepts_tickets",
+	              config_is_set(r->config, "frontend_accounts") && config_is_set(r->config, "ticket_key"));
 	if (roster_is_joining(r->roster))
 		json_key_bool(to, "joining", true);
 	if (r->is_stopping)

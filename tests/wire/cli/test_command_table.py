@@ -138,7 +138,7 @@ def test_the_man_pages_are_current():
     ("status -C a --murder b", "--murder cannot be combined with -C"),
     ("dump --partition=", "--partition needs a value"),
     ("rebalance --at-once 101", "--at-once takes a number from 1 to 100"),
-    ("config check --role back", "--role takes one of backend|frontend|mupdate"),
+    ("config check --role back", "--role takes one of backend|frontend|login|mupdate"),
     ("murder", "--dir is required"),
     ("restore --user fred", "--from is required, because backup_url is not set"),
     ("backup", "DIR is missing, and neither this host nor a reachable member has backup_url"),

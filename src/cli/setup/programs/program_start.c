@@ -41,6 +41,7 @@ void programs_place_files(struct setup *s, struct setup_folder *f, const char **
 	}
 }
 
+/* The rules for systemd-tmpfiles are applied while their program runs. */
 bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
@@ -48,6 +49,7 @@ bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *
 			const struct setup_file *file = setup_folder_find(f, wanted->name);
 
 			if (file != NULL && setup_file_changes(s, file) &&
+			    strstr(wanted->path, "/tmpfiles.d/") == NULL &&
 			    !setup_unit_mark(s, program_local_name(s, p->unit), why))
 				return false;
 		}

@@ -14,6 +14,7 @@ static const char *template_variable(const struct setup *s, struct bytes name, c
 		const char *name, *value;
 	} variables[] = {
 		{ "DOMAIN", s->domain },
+		{ "FRONTEND_GROUP", s->roles == SETUP_ROLES_SEPARATE ? "roost-frontend" : "roost" },
 		{ "HOST", host },
 		{ "HTTP_BEHIND_PROXY", SETUP_HTTP_BEHIND_PROXY },
 		{ "MAX_ATTACHMENTS", SETUP_MAX_ATTACHMENTS },

@@ -1,4 +1,7 @@
 layer_sources += files(
+  'roles_files.c',
+  'roles_plan.c',
+  'roles_units.c',
   'site_backups.c',
   'site_copy.c',
   'site_growth.c',

@@ -34,7 +34,7 @@ static void append_merged_line(struct merge *m, struct bytes line)
 	m->has_added = true;
 }
 
-/* False: both have changed KEY. If both have added it, the operator's value stays. */
+/* False: both have changed KEY. If both have added it, the operator's value stays, as does their certificate. */
 static bool merge_key(struct merge *m, struct bytes key)
 {
 	const struct bytes base = line_of_key(m->base, key), next = line_of_key(m->next, key);
@@ -47,7 +47,7 @@ static bool merge_key(struct merge *m, struct bytes key)
 	if (base.n == 0)
 		return true;
 	if (!bytes_equal(bytes_trim(own), base))
-		return false;
+		return bytes_has_word(BYTES_LIT("tls_server_cert tls_server_key"), key);
 	m->result = bytes_of(arena_printf(&m->s->arena, "%.*s%.*s%.*s",
 	                                  BYTES_FMT(bytes_sub(m->result, 0, (size_t)(own.p - m->result.p))),
 	                                  BYTES_FMT(next),

@@ -8,7 +8,7 @@
 static bool has_secret_value(struct bytes key)
 {
 	return bytes_search(key, BYTES_LIT("password")) < key.n || bytes_search(key, BYTES_LIT("secret")) < key.n ||
-	       bytes_search(key, BYTES_LIT("token")) < key.n;
+	       bytes_search(key, BYTES_LIT("token")) < key.n || bytes_equal_str(key, "ticket_key");
 }
 
 /* Print the settings of the configuration TEXT that OTHER lacks. */

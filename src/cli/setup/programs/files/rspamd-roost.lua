@@ -57,12 +57,22 @@ function roost.rule(symbol, stage, callback, after)
 end
 
 -- Looks KEY up in a map of this host's frontend, and calls CALLBACK with the value, or with nil if there is none.
--- After any failure the message is deferred instead. SOCKET is the path of a UNIX socket to ask, and may be left out.
-function roost.lookup(task, map, key, callback, socket)
+-- After any failure the message is deferred instead. OPTIONS may have the path of a UNIX `socket` to ask, a `timeout`
+-- in seconds, and a function `on_failure` that is called in place of the deferral.
+function roost.lookup(task, map, key, callback, options)
+  options = options or {}
   local request, received = map .. ' ' .. key, ''
+  local has_failed = false
 
   local function fail(problem)
+    if has_failed then
+      return
+    end
+    has_failed = true
     rspamd_logger.errx(task, 'the lookup in the map %s has failed: %s', map, problem)
+    if options.on_failure then
+      return call_or_defer(task, options.on_failure)
+    end
     roost.defer(task, 'The mail system cannot look up its settings now; try again later')
   end
 
@@ -84,13 +94,27 @@ function roost.lookup(task, map, key, callback, socket)
 
   if not rspamd_tcp.request {
     task = task,
-    host = socket or MAP_HOST,
-    port = not socket and tonumber(MAP_PORT) or nil,
+    host = options.socket or MAP_HOST,
+    port = not options.socket and tonumber(MAP_PORT) or nil,
     data = #request .. ':' .. request .. ',',
-    timeout = MAP_TIMEOUT_S,
+    timeout = options.timeout or MAP_TIMEOUT_S,
     callback = on_input,
   } then
     fail('cannot connect')
+  end
+end
+
+-- Calls CALLBACK after at most SECONDS. Rspamd 3.4 has no timers for a task, so this waits on an idle connection.
+function roost.pause(task, seconds, callback)
+  local is_over = false
+  local function on_end()
+    if not is_over then
+      is_over = true
+      call_or_defer(task, callback)
+    end
+  end
+  if not rspamd_tcp.request { task = task, host = MAP_HOST, port = tonumber(MAP_PORT), timeout = seconds, callback = on_end } then
+    on_end()
   end
 end
 

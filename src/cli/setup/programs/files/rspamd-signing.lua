@@ -9,6 +9,10 @@ local BACKENDS_ACCOUNT = 'sieve_relay'
 local MAX_FIELD_BYTES = 4096
 local MAX_AUTHORS = 10
 local MAX_SHOWN_BYTES = 100
+local FRONTEND_SOCKET, LOGIN_SOCKET = '/run/roost/maps', '/run/roost-keys/maps'
+local OPTIONAL_KEY_TIMEOUT_S = 2
+-- A restart of the login process must not make a submission fail.
+local KEY_RETRY_S, KEY_PAUSE_S = 5, 0.25
 
 local function domain_of(address)
   return address:match('@([^@]+)$') or ''
@@ -34,12 +38,34 @@ local function with_authors(task, name, callback)
   end)
 end
 
--- Calls CALLBACK with the parameters for signing, or with nil if DOMAIN has no key.
-local function with_key(task, domain, callback)
-  roost.lookup(task, 'dkim', domain, function(value)
+-- Calls CALLBACK with the parameters for signing, or with nil if DOMAIN has no key. With IS_OPTIONAL, a login process
+-- that does not answer counts as no key. A frontend has the keys until `roost setup separate`, which needs no restart here.
+local function with_key(task, domain, callback, is_optional)
+  local function on_value(value)
     local selector, key = (value or ''):match('^(%S+) (.+)$')
     callback(value and { domain = domain:lower(), selector = assert(selector), rawkey = key })
-  end, '/run/roost/maps')
+  end
+  local retries, deadline = KEY_RETRY_S / KEY_PAUSE_S, rspamd_util.get_time() + KEY_RETRY_S
+  local function ask_login_process()
+    local options = { socket = LOGIN_SOCKET }
+    if is_optional then
+      options.timeout, options.on_failure = OPTIONAL_KEY_TIMEOUT_S, callback
+    elseif retries > 0 then
+      retries = retries - 1
+      options.on_failure = function()
+        if rspamd_util.get_time() > deadline then
+          return roost.defer(task, 'The mail system cannot look up its keys now; try again later')
+        end
+        roost.pause(task, KEY_PAUSE_S, ask_login_process)
+      end
+    end
+    roost.lookup(task, 'dkim', domain, on_value, options)
+  end
+  if rspamd_util.file_exists(FRONTEND_SOCKET) then
+    roost.lookup(task, 'dkim', domain, on_value, { socket = FRONTEND_SOCKET, on_failure = ask_login_process })
+  else
+    ask_login_process()
+  end
 end
 
 -- The host's own name has no key. With MAY_USE_PARENT, that of the nearest domain above it signs.
@@ -120,7 +146,7 @@ end
 local function prepare_seal(task)
   roost.lookup(task, 'srs-domain', '', function(domain)
     if domain then
-      with_key(task, domain, function(key) task:cache_set('roost_arc_key', key or false) end)
+      with_key(task, domain, function(key) task:cache_set('roost_arc_key', key or false) end, true)
     end
   end)
 end

@@ -1,0 +1,86 @@
+"""A site of 0.3.0 is upgraded, and `roost setup separate` converts it while it serves. The tests build on each other."""
+import contextlib
+from pathlib import Path
+
+import pytest
+
+import internet
+import released
+import roles
+import scratch
+from packaged import PASSWORD
+
+RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
+MAIN_PID = "systemctl show -P MainPID roost-frontend"
+STATE = f"find /etc/roost /etc/systemd/system -type f ! -path '*/setup/*' -printf '%p %u %g %m ' -exec sha256sum {{}} ';' | sort; {MAIN_PID}"
+
+
+@pytest.fixture(scope="module")
+def old_site():
+    if reason := internet.obstacle():
+        pytest.skip(reason)
+    program = Path(released.executable(RELEASE))
+    with contextlib.closing(internet.Site(Path(scratch.directory("roost-separate.")))) as site:
+        site.add_first_host(program)
+        site.sh(f"roost setup --domain example.org --user fred; echo '{PASSWORD}' | roost user passwd fred")
+        site.publish_domain("example.org")
+        site.install(site.host)
+        yield site
+
+
+def test_the_upgrade_comes_first_and_changes_no_account(old_site):
+    assert "runs an earlier release" in old_site.host.fails("roost setup separate")
+    with roles.load(old_site):
+        old_site.sh("/usr/share/roost/restart")
+    assert "run `roost setup` first" in old_site.host.fails("roost setup separate")
+    with roles.load(old_site, with_smtp=False):  # Postfix is restarted for its new resolver
+        old_site.sh("roost setup --backups local")
+    old_site.confirm_key()
+    assert {roles.account_of(old_site.host, unit) for unit in ("roost-frontend", "roost-mupdate")} == {"roost"}
+    old_site.host.fails("grep -r 'ticket_key\\|login_socket\\|sandbox' /etc/roost/*.conf")
+
+
+def test_obstacles_are_named_before_the_host_changes(old_site):
+    old_site.add_user("frontend")
+    assert "rename the user" in old_site.host.fails("roost setup separate")
+    old_site.sh("roost user rename frontend fiona")
+    old_site.sh("cd /etc/roost; echo 'ldap_password: ours' >own; echo '@include: own' >>frontend.conf")
+    before = old_site.sh(STATE)
+    assert "ldap_password: belongs in login.conf" in old_site.host.fails("roost setup separate")
+    assert old_site.sh(STATE) == before
+    old_site.sh("cd /etc/roost; sed -i '/^@include/d' frontend.conf; cat own >>frontend.conf; rm own; echo 'jmap: no' >>frontend.conf")
+    before = old_site.sh(STATE)
+    assert "+ ticket_key: (not shown)" in old_site.sh("roost setup separate --dry-run")
+    assert old_site.sh(STATE) == before
+
+
+def test_nobody_is_refused(old_site):
+    old_site.sh("echo secret | roost user add filed")
+    with roles.load(old_site):
+        print(old_site.sh("roost setup separate"))
+    roles.assert_is_separate(old_site.host)
+    assert old_site.sh("cd /etc/roost; grep -x 'ldap_password: ours\\|jmap: no' *.conf").split("\n") == ["frontend.conf:jmap: no", "login.conf:ldap_password: ours"]
+    old_site.sh("roost queue list; runuser -u roost-frontend -- curl -s --unix-socket /run/roost-filter/controller http://localhost/ping")
+    old_site.host.until("roost status --check")
+    reported = "systemctl show -P WatchdogTimestampMonotonic roost-frontend"
+    old_site.host.until(f"test $({reported}) != {old_site.sh(reported)}")
+    assert old_site.sh("systemctl show -P NRestarts roost-frontend") == "0"
+
+
+def test_later_runs_and_restarts_keep_it_so(old_site):
+    before = old_site.sh(STATE)
+    old_site.sh("roost setup separate; roost setup")
+    assert old_site.sh(STATE) == before
+    with roles.load(old_site):
+        assert "Restarting roost-login" in old_site.sh("/usr/share/roost/restart")
+    roles.assert_is_separate(old_site.host)
+
+
+def test_a_shared_storage_is_for_all_but_the_frontend(old_site):
+    old_site.sh("install -d -o roost -m 700 /srv/backups/site; echo 'backup_url: /srv/backups/site' >storage.conf")
+    assert "chgrp -R roost-backup" in old_site.host.fails("roost setup --backups storage.conf")
+    old_site.sh("chgrp roost-backup /srv/backups/site; chmod g+rwxs /srv/backups/site; roost setup --backups storage.conf")
+    assert "warning" not in old_site.sh("roost backup; roost backup --test")
+    old_site.sh("touch /etc/roost/later; runuser -u roost-login -- roost backup --files -C /etc/roost/login.conf")
+    old_site.host.fails("grep backup_ /etc/roost/frontend.conf || runuser -u roost-frontend -- test -r /etc/roost/archive.key -o -x /srv/backups/site")
+    old_site.host.until("roost status --check")

@@ -37,6 +37,7 @@ def assert_is_separate(host, member="backenda1", more_public=""):
     others = "/etc/roost/setup", "/etc/roost/admin.conf", "/etc/roost/login.conf", "/etc/roost/users", "/etc/roost/frontend-key", "/var/lib/roost-login", "/var/lib/roost/mupdate"
     assert not (extra := {path for path in files_for(host, "roost", "-r") if path.startswith(others)}), extra
     assert not (extra := {path for path in files_for(host, "roost", "-w") if path.startswith("/etc")}), extra
+    host.sh(f"for name in frontend login mupdate backend-{member}; do grep -x 'sandbox: yes' /etc/roost/$name.conf; done")
     assert "Client" not in host.sh("openssl x509 -in /etc/roost/frontend-cert.pem -noout -ext extendedKeyUsage")
     host.fails("cd /etc/roost; cmp key.pem frontend-key.pem || cat setup/passwords/{proxy,admin,ticket_key} | grep -rFf - frontend.conf /var/lib/roost/frontend")
 

@@ -95,6 +95,12 @@ static bool add_frontend_account(struct host_files *h, struct fault *why)
 	return add_ticket_key(h, why);
 }
 
+static void add_sandbox_key(struct host_files *h)
+{
+	if (has_separate_roles(h))
+		buffer_add_str(&h->text, "sandbox: yes\n");
+}
+
 /* ACCOUNTS is NULL for a frontend with a login process. */
 static void add_daemon_keys(struct host_files *h, const char *accounts)
 {
@@ -114,6 +120,7 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 	setup_privileged_add_key(h->s, &h->text);
 	if (h->s->has_strict_accounts)
 		buffer_add_str(&h->text, "strict_accounts: yes\n");
+	add_sandbox_key(h);
 	add_revocation_key(h);
 }
 
@@ -163,6 +170,7 @@ static bool add_login_conf(struct host_files *h, struct fault *why)
 	if (!add_login_keys(h, "mupdate", "proxy", why) || !add_login_keys(h, "proxy", "proxy", why) ||
 	    !add_ticket_key(h, why))
 		return false;
+	add_sandbox_key(h);
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, "\n" DKIM_SOCKET_COMMENT "dkim_socket: /run/roost-keys/maps\n");
 	site_backups_add_keys(h->s, NULL, &h->text);

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "config.h"
+#include "config_lines.h"
 #include "config_proposed.h"
 #include "file.h"
 #include "installed.h"
@@ -120,6 +120,16 @@ static bool check_same_host(const struct setup *s, struct setup_folder *f, const
 	                 from);
 }
 
+/* A reload cannot widen the sandbox. CHANGED has the names of keys. */
+static bool changes_confined_path(const struct config *next, struct bytes changed)
+{
+	for (const struct config_line *l = config_first_line(next); l != NULL; l = l->next) {
+		if (l->verdict == CONFIG_TAKEN && l->value[0] == '/' && bytes_has_word(changed, bytes_of(l->name)))
+			return config_switch(next, "sandbox");
+	}
+	return false;
+}
+
 /* Whether a daemon that runs with the file at PATH cannot take FILE by a reload. */
 static bool takes_restart(const char *path, const struct setup_file *file)
 {
@@ -131,7 +141,7 @@ static bool takes_restart(const char *path, const struct setup_file *file)
 
 	if (running != NULL && next != NULL)
 		merged = config_merged(running, next, "", &taken, &left);
-	is_needed = merged == NULL || left.n > 0;
+	is_needed = merged == NULL || left.n > 0 || changes_confined_path(next, buffer_bytes(&taken));
 	buffer_fini(&taken);
 	buffer_fini(&left);
 	config_free(&merged);

@@ -57,15 +57,16 @@ def test_only_rspamd_gets_the_keys(site):
     def ask(account, address):
         return site.sh(f"runuser -u {account} -- /usr/sbin/{ASK_FOR_KEY.format(address)} 2>&1 || true")
 
-    assert "BEGIN PRIVATE KEY" in ask("_rspamd", "unix:/run/roost/maps")
-    for account, address in ("www-data", "unix:/run/roost/maps"), ("postfix", "unix:/run/roost/maps"), ("_rspamd", "inet:127.0.0.1:2526"):
+    assert "BEGIN PRIVATE KEY" in ask("_rspamd", "unix:/run/roost-keys/maps")
+    for account, address in ("www-data", "unix:/run/roost-keys/maps"), ("roost-frontend", "unix:/run/roost-keys/maps"), ("postfix", "unix:/run/roost-keys/maps"):
         assert "only for dkim_signer" in ask(account, address)
+    assert "the login process has this map" in ask("_rspamd", "inet:127.0.0.1:2526")
 
     main = "systemctl show --value -p MainPID roost-frontend"
     old = site.sh(main).strip()
     site.sh(f"kill -USR2 {old}")
     site.host.until(f"test $({main}) != {old}")
-    assert "BEGIN PRIVATE KEY" in ask("_rspamd", "unix:/run/roost/maps")
+    assert "BEGIN PRIVATE KEY" in ask("_rspamd", "unix:/run/roost-keys/maps")
 
 
 def test_a_public_certificate_makes_the_policy_enforced(site):

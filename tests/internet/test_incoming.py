@@ -146,7 +146,7 @@ def test_mail_waits_while_the_filter_is_down(site, user):
 def test_other_local_accounts_reach_neither_redis_nor_the_controller(site):
     controller = "curl -s --unix-socket /run/roost-filter/controller http://localhost/ping"
     redis = "redis-cli -s /run/redis-roost/redis.sock ping"
-    assert (site.sh(f"runuser -u roost -- {controller}").strip(), site.sh(redis).strip()) == ("pong", "PONG")
+    assert (site.sh(f"runuser -u roost-frontend -- {controller}").strip(), site.sh(redis).strip()) == ("pong", "PONG")
     for command in controller, redis, "curl -s http://127.0.0.1:11334/ping", "curl -s http://127.0.0.1:11333/ping":
         assert site.sh(f"runuser -u www-data -- {command} >/dev/null 2>&1 || echo refused").strip() == "refused"
 

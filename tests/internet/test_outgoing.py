@@ -260,8 +260,8 @@ def test_this_host_relays_only_with_the_operators_mynetworks(site):
 
 
 def test_mail_waits_while_the_key_cannot_be_looked_up(site):
-    site.sh("mv /run/roost/maps /run/roost/maps.away")
+    site.sh("mv /run/roost-keys/maps /run/roost-keys/maps.away")
     try:
         assert refusal(site.submit, "olga", "a@example.net")[0] == 451
     finally:
-        site.sh("mv /run/roost/maps.away /run/roost/maps")
+        site.sh("mv /run/roost-keys/maps.away /run/roost-keys/maps")

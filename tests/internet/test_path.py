@@ -103,9 +103,9 @@ def test_a_filter_that_postfix_bypasses_is_named(site):
         site.sh(f"postconf 'smtpd_milters={milters}'; postfix reload")
 
 
-def test_a_signer_without_its_keys_stops_both_ways(site):
-    site.sh("mv /run/roost/maps /run/roost/maps.away")
+def test_a_signer_without_its_keys_stops_outgoing_mail(site):
+    site.sh("mv /run/roost-keys/maps /run/roost-keys/maps.away")
     try:
-        assert "451" in named(site, "incoming", "outgoing")["text"]
+        assert "451" in named(site, "outgoing")["text"]
     finally:
-        site.sh("mv /run/roost/maps.away /run/roost/maps")
+        site.sh("mv /run/roost-keys/maps.away /run/roost-keys/maps")

@@ -150,7 +150,7 @@ def test_a_stopped_service_is_reported_and_no_event_is_lost(site, user):
 
 def test_only_the_frontend_is_served(site):
     client = "$s = IO::Socket::UNIX->new(q(/run/roost-queue/socket)) or print(q(unreachable)), exit; print scalar <$s>"
-    answers = [site.sh(f"setpriv --reuid {name} --regid {name} --clear-groups perl -MIO::Socket::UNIX -e '{client}'") for name in ("roost", "www-data")]
+    answers = [site.sh(f"setpriv --reuid {name} --regid {name} --clear-groups perl -MIO::Socket::UNIX -e '{client}'") for name in ("roost-frontend", "www-data")]
     assert answers == ['{"error":"only the frontend may use the queue service"}', "unreachable"]
 
 

@@ -70,7 +70,7 @@ def test_privileged_networks_apply_to_the_browsers_address(site):
     browser = logged_in(site, "fred")
     browser.source = "192.0.2.124"
     assert '"task":"settings"' in browser.request("_task=settings").text
-    site.host.until("journalctl -u roost-frontend | grep 'login.attempt.accepted.*address=192.0.2.124 user=fred'")
+    site.host.until("journalctl -u roost-login | grep 'login.attempt.accepted.*address=192.0.2.124 user=fred'")
 
 
 def test_one_address_cannot_occupy_all_processes(site):

@@ -4,6 +4,7 @@ import ctypes
 import fcntl
 import os
 import pathlib
+import re
 import socket
 import struct
 import subprocess
@@ -72,7 +73,7 @@ class Host:
         copy = self.root / "copy"
         copy.mkdir(exist_ok=True)
         for file in self.folder.glob("[a-z]*"):
-            (copy / file.name).write_text(file.read_text().replace(": /var/", f": {var or self.root}/").replace(": /run/roost/", f": {self.root}/"))
+            (copy / file.name).write_text(re.sub(": /run/roost(-login|-keys)?/", f": {self.root}/", file.read_text().replace(": /var/", f": {var or self.root}/")))
         return self.roost("setup", "install", copy, *options, **more)
 
     def start(self, name, before=(), **more):

@@ -55,7 +55,7 @@ class Roundcube:
 
 def refused_logins(site, user):
     """(protocol, address, failures of that address) for each in the frontend's log."""
-    lines = site.sh("journalctl -u roost-frontend -o cat")
+    lines = site.sh("journalctl -u roost-login -o cat")
     return re.findall(rf"login\.attempt\.refused .*protocol=(\w+) .*address=(\S+) user={user}\b.* of_address=(\d+)", lines)
 
 

@@ -27,7 +27,7 @@ def one_host(tmp_path_factory):
         pam, mta = saslauthd.Fake(str(host.root / "mux")), Smtp(2525)
         with open(host.etc / "frontend.conf", "a") as f:
             f.write(f"sasl_pwcheck_method: saslauthd\nsasl_saslauthd_path: {pam.path}\n")
-        for name in "mupdate", "backend-backenda1", "frontend":
+        for name in "mupdate", "backend-backenda1", "login", "frontend":
             host.start(name)
         for name in "fred", "jörg@example.com":
             host.create_user(name)

@@ -112,6 +112,8 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 	if (s->old_hosts == 0)
 		s->has_strict_accounts = s->has_strict_revocations = s->has_encrypted_backups =
 			s->has_shared_size_limit = s->forgets_deleted_users = true;
+	if (s->old_hosts == 0)
+		s->roles = SETUP_ROLES_SEPARATE;
 	if (host == NULL && s->old_hosts == 0)
 		host = setup_machine_name(s);
 	if (s->old_hosts == 0 && !give_missing_roles(s, host, must_resolve, &reason))

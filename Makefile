@@ -10,7 +10,7 @@
 # make threads  daemons with the thread sanitizer
 # make simulate the simulators, with more schedules than make test-all has time for
 # make explore  search for races under the deterministic scheduler for SECONDS (1800), with SEED (a new one)
-# make fuzz     run all fuzz targets for SECONDS (1800) in total on JOBS cores (all), and print their coverage
+# make fuzz     run the fuzz TARGETS (all) for SECONDS (1800) in total on JOBS cores (all), and print their coverage
 # make torture  hurt a murder under load for SECONDS (1800), with SEED (a new one), then check everything
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model

@@ -35,6 +35,7 @@ fuzz_targets = {
   'list_pattern': ['base', 'imap'],
   'lmtp_command': ['base', 'lmtp'],
   'lmtp_data': ['base', 'lmtp'],
+  'login_wire': ['base', 'channel', 'tokens'],
   'mbox': ['base', 'cli'],
   'mime': ['base', 'mime'],
   'mime_header': ['base', 'mime'],

@@ -12,6 +12,11 @@ def test_each_account_reaches_only_its_own_files(site):
     site.sh("runuser -u roost-frontend -- test -w /run/roost-login/socket -a ! -w /run/roost-login -a ! -w /run/roost-keys")
 
 
+def test_no_user_gets_the_name_of_the_frontends_account(site):
+    for command in "create frontend", "rename fred frontend", "create frontend -C /etc/roost/login.conf":
+        assert "privileged account" in site.host.fails(f"roost user {command}")
+
+
 def test_mail_arrives_without_the_login_process(site):
     with site.stopped("roost-login"):
         subject = site.deliver("fred@example.org")

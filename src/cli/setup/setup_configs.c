@@ -168,7 +168,7 @@ static bool add_login_conf(struct host_files *h, struct fault *why)
 	               "frontend_config: " INSTALLED_DIR "/frontend.conf\n\n"
 	               "configdirectory: /var/lib/roost-login\nusers_file: " INSTALLED_DIR "/users\n");
 	if (!add_login_keys(h, "mupdate", "proxy", why) || !add_login_keys(h, "proxy", "proxy", why) ||
-	    !add_ticket_key(h, why))
+	    !add_frontend_account(h, why))
 		return false;
 	add_sandbox_key(h);
 	if (h->s->domain != NULL)
@@ -316,6 +316,8 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, DKIM_SIGNER_SETTING);
+	if (h->s->roles != SETUP_ROLES_SHARED)
+		buffer_add_str(&h->text, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
 	add_revocation_key(h);
 	end_conf(h, "admin.conf");
 	return true;

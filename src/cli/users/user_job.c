@@ -15,6 +15,7 @@
 #include "user_name.h"
 #include "words.h"
 #include "domain.h"
+#include "policy.h"
 #include "user_domain.h"
 
 #define UNAVAILABLE "[UNAVAILABLE] " /* such a refusal may leave the outcome open */
@@ -184,6 +185,9 @@ bool user_job_inbox(const struct config *config, const char *user, bool is_new, 
 		return check_old_name(config, bytes_of(user), why) && user_find_inbox(config, bytes_of(user), to, why);
 	if (!names_check_new_user(&names, bytes_of(user), why))
 		return false;
+	if (auth_needs_tickets(config, bytes_of(user)))
+		return fault_set(why, FAULT_CLIENT, "%s is a privileged account; choose another name, and add an alias",
+		                 user);
 	domain_spell_user(config, bytes_of(user), &name);
 	names_inbox(&names, buffer_bytes(&name), to);
 	buffer_fini(&name);

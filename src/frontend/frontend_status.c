@@ -62,6 +62,7 @@ void frontend_probe(void *arg)
 	struct frontend *fe = arg;
 
 	reach_try(fe->reach);
+	login_monitor_probe();
 }
 
 void frontend_status_json(void *arg, struct buffer *to)

@@ -32,6 +32,7 @@ static struct {
 	struct login_call ping, reload;
 	struct renewal renewals[CONCURRENT_RENEWALS];
 	_Atomic(enum login_process_state) state;
+	atomic_bool wants_probe;
 } monitor;
 
 bool login_monitor_check_config(const struct config *c, struct fault *why)
@@ -183,10 +184,17 @@ enum login_process_state login_monitor_state(void)
 	return monitor.state;
 }
 
+void login_monitor_probe(void)
+{
+	monitor.wants_probe = true;
+}
+
 /* A slow answer proves nothing, so only the pings decide that a process hangs. */
 static bool fetch_login_pages(struct buffer *in, struct login_message *pages_r, struct fault *why)
 {
-	if (login_channel_ask(&(struct login_message){ .kind = WIRE_STATUS }, MONITOR_PAGE_MS, in, pages_r, why))
+	struct login_message request = { .kind = WIRE_STATUS, .code = atomic_exchange(&monitor.wants_probe, false) };
+
+	if (login_channel_ask(&request, MONITOR_PAGE_MS, in, pages_r, why))
 		return true;
 	if (why->kind == FAULT_OPERATOR)
 		set_login_process_state(LOGIN_PROCESS_SILENT);

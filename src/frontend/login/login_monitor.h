@@ -22,6 +22,8 @@ void login_monitor_stop(void);
 
 /* Any thread. The last two wait for half a second at most. */
 enum login_process_state login_monitor_state(void);
+/* With the next request for its status, the login process tries its own account at the backends. */
+void login_monitor_probe(void);
 void login_monitor_json(struct buffer *to);
 void login_monitor_metrics(struct buffer *to);
 

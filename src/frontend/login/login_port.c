@@ -16,6 +16,7 @@
 #include "local_socket.h"
 #include "login_relay.h"
 #include "login_ticket.h"
+#include "reach.h"
 #include "role.h"
 #include "separation.h"
 #include "source_relay.h"
@@ -126,6 +127,7 @@ static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id
 	buffer_add_u8(&page, '{');
 	readiness_json(&now, &page);
 	json_key_bool(&page, "directory", locations_is_followed(fe->locations));
+	reach_json(fe->reach, &page);
 	role_facts_json(fe->role, &page);
 	buffer_add_u8(&page, '}');
 	login_service_metrics(fe->login_service, &metrics);
@@ -149,6 +151,8 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 		answer_ping(fe, c, m->id);
 		break;
 	case WIRE_STATUS:
+		if (m->code != 0)
+			reach_try(fe->reach);
 		answer_status(fe, c, m->id);
 		break;
 	case WIRE_PASSWORD:

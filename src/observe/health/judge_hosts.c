@@ -173,10 +173,11 @@ static void judge_reloads(struct health *h, struct health_daemon *d)
 			list = health_join(h, list, health_say(h, "%s (%s)", subject, json_string_value(file)));
 	}
 	if (list[0] != '\0')
-		health_blame(h, d, HEALTH_WARNING, "reload_refused",
-		             health_say(h, "%s could not reload its %s", health_name(h, d), list),
-		             "It uses the previous version, and may not start again. Its log and roost config check "
-		             "show the error. Correct it, then reload the daemon (SIGHUP).");
+		health_blame(
+			h, d, HEALTH_WARNING, "reload_refused",
+			health_say(h, "%s could not reload its %s", health_name(h, d), list),
+			"It uses the previous version, and may not start again. Its log and roost config check "
+			"show the error. Correct it, then reload the daemon (SIGHUP). A path outside its sandbox needs a restart.");
 }
 
 static void judge_lookups(struct health *h, struct health_daemon *d)

@@ -9,7 +9,7 @@ static bool accepts_ticket_key(const struct health_daemon *member, const json_t 
 
 	for (size_t i = 0; i < json_array_size(keys); i++) {
 		if (json_equal(json_array_get(keys, i), key))
-			return true;
+			return json_get_flag(member->page, "accepts_tickets");
 	}
 	return false;
 }
@@ -27,7 +27,25 @@ static void judge_ticket_keys(struct health *h, struct health_daemon *login)
 		health_blame(
 			h, login, HEALTH_CRITICAL, "ticket_key_differs",
 			health_say(h, "The tickets of %s are not valid at %s", login->name, members),
-			"Users cannot open their mail there. Give these daemons the same ticket_key, and reload them.");
+			"Users cannot open their mail there. Give these daemons the same ticket_key, set frontend_accounts on the backends, and reload them.");
+}
+
+/* Only the account differs from the frontend's, so a server that neither reaches has another problem. */
+static void judge_login_account(struct health *h, const struct health_daemon *frontend, struct health_daemon *login)
+{
+	const char *servers = "", *reason = "", *why;
+
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (health_reach(frontend, s, &why) != HEALTH_UP || health_reach(login, s, &why) != HEALTH_DOWN)
+			continue;
+		servers = health_join(h, servers, s->name);
+		reason = why;
+	}
+	if (servers[0] != '\0')
+		health_blame(h, login, HEALTH_WARNING, "login_process_refused",
+		             health_say(h, "%s cannot log in at %s", login->name, servers),
+		             health_say(h, "The API cannot manage the users there. Check its proxy_password. %s",
+		                        reason));
 }
 
 static void judge_silent_login_process(struct health *h, struct health_daemon *frontend, const json_t *page)
@@ -55,6 +73,7 @@ static void judge_login_process(struct health *h, struct health_daemon *frontend
 	login.page = page;
 	judge_process(h, &login);
 	judge_ticket_keys(h, &login);
+	judge_login_account(h, frontend, &login);
 	if (health_has_directory(frontend) && !json_get_flag(page, "directory") &&
 	    health_number(json_object_get(page, "registry"), "outdated_s") >= LOGIN_CUT_OFF_S)
 		health_blame(

@@ -261,7 +261,9 @@ static void judge_unready_frontend(struct health *h, struct health_daemon *f)
 	                                    : "it needs the mailbox list from the mupdate server";
 	/* These conditions have problems of their own. */
 	const size_t explained = (size_t)(json_object_get(unmet, "certificate") != NULL) +
-	                         (json_object_get(unmet, "backends") != NULL);
+	                         (json_object_get(unmet, "backends") != NULL) +
+	                         (json_object_get(unmet, "login") != NULL &&
+	                          json_get_flag(json_object_get(f->page, "login_process"), "down"));
 
 	if (problem == NULL || (explained > 0 && json_object_size(unmet) == explained))
 		return;

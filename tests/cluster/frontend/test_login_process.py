@@ -152,3 +152,14 @@ def test_the_status_names_the_problems_of_the_login_process(site):
     site.front.login.values.update(ticket_key=TICKET_KEY, mupdate_password="wrong")
     site.front.login.start()
     wait_for(lambda: "login_process_cut_off" in site.problems(), "the status names it", pause=1)
+
+
+def test_the_status_names_accounts_that_backends_do_not_accept(site):
+    assert not {"ticket_key_differs", "login_process_refused"} & site.problems()
+    site.expect_event("frontend.imap.auth_refused")
+    site.front.login.stop()
+    site.front.login.values.update(proxy_password="wrong")
+    site.front.login.start()
+    wait_for(lambda: "login_process_refused" in site.problems(), "the status names it", pause=1)
+    reload(site.members["backendb1"], frontend_accounts=None)
+    assert "ticket_key_differs" in site.problems()

@@ -9,10 +9,17 @@
 #include <stdlib.h>
 
 #include "base64.h"
+#include "cursor.h"
 
 #define PASSKEY_MAX_ID 1023 /* bytes, as in WebAuthn */
 #define PASSKEY_MAX_HOST 253
 #define PASSKEY_USER_PRESENT 0x01
+#define PASSKEY_HEAD_SIZE 37 /* the host's digest, the flags and the counter */
+#define PASSKEY_AAGUID_SIZE 16
+#define PASSKEY_MAX_CBOR 4096 /* bytes of the key and the extensions */
+#define PASSKEY_MAX_ITEMS 64  /* in one array or map */
+
+enum { CBOR_MAJOR_BYTES = 2, CBOR_MAJOR_TEXT, CBOR_MAJOR_ARRAY, CBOR_MAJOR_MAP };
 
 struct passkey_response {
 	struct buffer client_data, authenticator_data, signature;
@@ -55,6 +62,37 @@ static bool read_passkey_response(const json_t *response, const char *type, stru
 	return ok;
 }
 
+/* libcbor allocates an array or a map at its declared size, so five bytes could demand gigabytes. RFC 8949, section 3,
+ * has the format. */
+static bool has_only_small_cbor(struct bytes data)
+{
+	struct cursor c = cursor_of(data);
+	struct bytes part;
+	uint8_t head;
+
+	while (cursor_u8(&c, &head)) {
+		const int major = head >> 5, info = head & 31;
+		uint64_t argument = info < 24 ? (uint64_t)info : 0;
+
+		if (info > 27 || !cursor_bytes(&c, info < 24 ? 0 : 1u << (info - 24), &part))
+			return false;
+		for (size_t i = 0; i < part.n; i++)
+			argument = argument << 8 | part.p[i];
+		if ((major == CBOR_MAJOR_BYTES || major == CBOR_MAJOR_TEXT) && !cursor_bytes(&c, argument, &part))
+			return false;
+		if ((major == CBOR_MAJOR_ARRAY || major == CBOR_MAJOR_MAP) && argument > PASSKEY_MAX_ITEMS)
+			return false;
+	}
+	return data.n <= PASSKEY_MAX_CBOR;
+}
+
+static struct bytes after_credential_id(struct bytes authenticator_data)
+{
+	const struct bytes id = bytes_from(authenticator_data, PASSKEY_HEAD_SIZE + PASSKEY_AAGUID_SIZE);
+
+	return id.n < 2 ? BYTES_NONE : bytes_from(id, 2 + ((size_t)id.p[0] << 8 | id.p[1]));
+}
+
 static json_t *base64url_json(const uint8_t *data, size_t size)
 {
 	struct buffer text = { 0 };
@@ -85,6 +123,7 @@ json_t *passkey_register(const json_t *response, struct buffer *challenge_r)
 
 	if (c != NULL && (algorithm == COSE_ES256 || algorithm == COSE_EDDSA || algorithm == COSE_RS256) &&
 	    read_passkey_response(response, "webauthn.create", &r, challenge_r) && is_made_for_host(&r) &&
+	    has_only_small_cbor(after_credential_id(buffer_bytes(&r.authenticator_data))) &&
 	    fido_cred_set_type(c, (int)algorithm) == FIDO_OK &&
 	    fido_cred_set_authdata_raw(c, r.authenticator_data.p, r.authenticator_data.n) == FIDO_OK &&
 	    (fido_cred_flags(c) & PASSKEY_USER_PRESENT) != 0 && fido_cred_id_len(c) > 0 &&
@@ -121,7 +160,8 @@ static bool is_assertion_signed(const fido_assert_t *a, int algorithm, struct by
 
 static bool fill_assertion(fido_assert_t *a, const struct passkey_response *r)
 {
-	return fido_assert_set_count(a, 1) == FIDO_OK && fido_assert_set_rp(a, r->host) == FIDO_OK &&
+	return has_only_small_cbor(bytes_from(buffer_bytes(&r->authenticator_data), PASSKEY_HEAD_SIZE)) &&
+	       fido_assert_set_count(a, 1) == FIDO_OK && fido_assert_set_rp(a, r->host) == FIDO_OK &&
 	       fido_assert_set_up(a, FIDO_OPT_TRUE) == FIDO_OK &&
 	       fido_assert_set_clientdata(a, r->client_data.p, r->client_data.n) == FIDO_OK &&
 	       fido_assert_set_authdata_raw(a, 0, r->authenticator_data.p, r->authenticator_data.n) == FIDO_OK &&

@@ -11,8 +11,8 @@ local MAX_AUTHORS = 10
 local MAX_SHOWN_BYTES = 100
 local FRONTEND_SOCKET, LOGIN_SOCKET = '/run/roost/maps', '/run/roost-keys/maps'
 local OPTIONAL_KEY_TIMEOUT_S = 2
--- A restart of the login process must not make a submission fail.
-local KEY_RETRY_S, KEY_PAUSE_S = 5, 0.25
+-- A restart of the login process must not make a submission fail. The probe of the status needs its answer within 5 seconds.
+local KEY_RETRY_S, KEY_PAUSE_S = 3, 0.25
 
 local function domain_of(address)
   return address:match('@([^@]+)$') or ''

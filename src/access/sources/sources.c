@@ -338,7 +338,7 @@ static struct source_state *state_of_asker(struct source_asker *asker)
 	return asker->state;
 }
 
-/* The mail of users whom the source has never had must not depend on the login process. */
+/* The mail of users who were never in the source must not depend on the login process. */
 static enum source_result ask_through_relay(struct source_asker *asker, enum source_question question,
                                             struct bytes name, struct source_answer *answer_r, struct fault *why)
 {

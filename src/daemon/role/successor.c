@@ -1,5 +1,5 @@
 /* successor.c - the old process's side: it hands its sockets to whoever asks as this user, as root or as the owner of
- * its configdirectory, one at a time, and goes on serving until that process says that it does.
+ * its configdirectory, one at a time, and keeps serving until that process says that it does.
  *
  * SIGUSR2 has it start that process itself. So the new one is in the same control group, where systemd wants it.
  * systemd does not hear of its end while this process is its parent. If the new one fails after it has taken over, this

@@ -7,6 +7,10 @@
 
 #include "utf8.h"
 
+#if XML_MAJOR_VERSION * 100 + XML_MINOR_VERSION >= 209
+#define XML_GetCurrentLineNumber XML_GetCurrentLineNumber64 /* the former is deprecated */
+#endif
+
 #define XML_NAME_SEPARATOR '\x01' /* XML does not allow it in a namespace */
 #define XML_OWN_NAMESPACE "http://www.w3.org/XML/1998/namespace"
 /* Each name is expanded with its namespace, so short tags can take much more memory than their text. */

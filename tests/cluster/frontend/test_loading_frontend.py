@@ -1,4 +1,5 @@
 """A frontend whose mailbox list and registry have not arrived gives the answers of one that has both."""
+import contextlib
 import re
 
 import pytest
@@ -22,9 +23,23 @@ COMMANDS = ['LIST "" * RETURN (MYRIGHTS CHILDREN STATUS (UIDNEXT))', 'LIST (SUBS
 
 
 class HeldList(Relay):
-    """Holds a frontend's request for the list, and all that follows on that connection. Other connections pass unless REFUSES is set.
+    """Holds a frontend's request for the list, and all that follows on that connection but confirmations. Other connections pass unless REFUSES is set.
     With DELAYS_REGISTRY, requests for the registry's records fail until the next NOOP."""
     is_held, refuses, delays_registry = True, False, False
+
+    def __init__(self, port):
+        self.held = {}  # by the connection to the directory
+        super().__init__(port)
+
+    def forward(self, data, to):
+        """A confirmation passes under another tag, because the frontend expects its answers in order."""
+        with self.moved:
+            if to in self.held:
+                self.held[to] += data
+                data = b"".join(b"early" + command for command in re.findall(rb" XREGACK .*\n", data))
+            elif self.is_held and (request := re.search(rb"U1 X?UPDATE", data)):
+                data, self.held[to] = data[:request.start()], data[request.start():]
+        to.sendall(re.sub(rb"early OK.*\n", b"", data))
 
     def pump(self, source, to, heard):
         try:
@@ -34,12 +49,7 @@ class HeldList(Relay):
                 if self.delays_registry:
                     data = re.sub(rb"XREG(SINCE|PULL)", b"XREGFAIL", data)
                     self.delays_registry = b"NOOP" not in data
-                if request := re.search(rb"U1 X?UPDATE", data):
-                    to.sendall(data[:request.start()])
-                    data = data[request.start():]
-                    with self.moved:
-                        self.moved.wait_for(lambda: not self.is_held or self.is_closed)
-                to.sendall(data)
+                self.forward(data, to)
         except OSError:
             pass
         self.shut(source, to)
@@ -47,7 +57,10 @@ class HeldList(Relay):
     def release(self):
         with self.moved:
             self.is_held = False
-            self.moved.notify_all()
+            for to, data in self.held.items():
+                with contextlib.suppress(OSError):  # the connection has ended
+                    to.sendall(data)
+            self.held.clear()
 
 
 @pytest.fixture(scope="module")

@@ -6,6 +6,7 @@
 #include "fault.h"
 
 #define INSTALLED_DIR "/etc/roost"
+#define INSTALLED_RECOVERY_KEY INSTALLED_DIR "/setup/private/recovery.key"
 /* The file that gives the unit roost-NAME an account of its own. */
 #define INSTALLED_DROP_IN(name) "/etc/systemd/system/roost-" name ".service.d/account.conf"
 

@@ -10,6 +10,7 @@
 #include "capabilities.h"
 #include "clock.h"
 #include "config_advice.h"
+#include "dkim_secret.h"
 #include "fe_api.h"
 #include "fe_call.h"
 #include "fe_imap.h"
@@ -389,6 +390,7 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	take_limits(fe);
 	mail_path_start(fe->mail_path);
 	frontend_reload_certificates(fe);
+	fe_domain_status_reload();
 	login_monitor_reload();
 }
 
@@ -463,10 +465,15 @@ static const struct role_service services[] = {
 	{ .key = NULL },
 };
 
-static config_check_fn *const frontend_checks[] = { sieve_config_check,         fe_mta_check_config,
-	                                            source_check_config,        frontend_check_certificate_keys,
-	                                            public_site_check_config,   fe_api_check_config,
-	                                            login_monitor_check_config, NULL };
+static config_check_fn *const frontend_checks[] = { sieve_config_check,
+	                                            fe_mta_check_config,
+	                                            source_check_config,
+	                                            frontend_check_certificate_keys,
+	                                            public_site_check_config,
+	                                            fe_api_check_config,
+	                                            dkim_secret_check_config,
+	                                            login_monitor_check_config,
+	                                            NULL };
 
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,
@@ -517,6 +524,7 @@ static void login_process_reloaded(void *arg, const struct fault *tls_why)
 	if (tls_why != NULL)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
 	take_limits(arg);
+	fe_domain_status_reload();
 	log_event(LOG_INFO, "login.role.reloaded");
 }
 
@@ -541,7 +549,8 @@ static const struct role_class login_process_class = {
 	.has_loops = true,
 	.serves_people = true,
 	.conditions = frontend_copy_conditions,
-	.checks = (config_check_fn *const[]){ source_check_config, fe_api_check_config, check_no_network_port, NULL },
+	.checks = (config_check_fn *const[]){ source_check_config, fe_api_check_config, dkim_secret_check_config,
+	                                      check_no_network_port, NULL },
 	.open = open_role,
 	.begin = begin_login_process,
 	.started = login_process_started,

@@ -94,7 +94,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	login_monitor_json(to);
 	if (!role_is_separated(fe->role) && bytes_equal_str(bytes_of(config_path(fe->config)), INSTALLED_FRONTEND))
 		json_key_bool(to, "can_separate", true);
-	fe_domain_status_json(site.has_signer, to);
+	fe_domain_status_json(fe->config, site.has_signer, to);
 	public_site_json(&site, to);
 	role_facts_json(fe->role, to);
 	buffer_add_u8(to, '}');

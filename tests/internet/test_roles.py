@@ -2,6 +2,7 @@
 import concurrent.futures
 
 import roles
+from backed_up import saved_contents
 
 
 def test_each_account_reaches_only_its_own_files(site):
@@ -57,9 +58,19 @@ def test_a_backends_backup_keeps_the_files_of_the_other_accounts(site):
     site.sh("""echo a long secret | roost user add filed; systemctl is-active roost-backup-files@backenda1.timer; systemctl start roost-backup-files@backenda1
         touch /etc/roost/later; runuser -u roost -- roost backup --files -C /etc/roost/backend-backenda1.conf; rm /etc/roost/later""")
     listing = "find /etc/roost/*.conf /etc/roost/*.pem /etc/roost/users /etc/systemd/system/roost-*/account.conf -printf '%u %g %m ' -exec sha256sum {} ';'"
-    restored = site.sh(f"""cp /etc/roost/archive.key key; unshare --mount sh -e <<'END'
+    restored = site.sh(f"""cp /etc/roost/archive.key key; cp /etc/roost/setup/private/recovery.key .; unshare --mount sh -e <<'END'
         for empty in /etc/roost /etc/systemd/system /var/spool/roost /var/lib/roost; do mount -t tmpfs none $empty; done
         roost restore --cluster --from /var/backups/roost/site --key-file key; {listing}\nEND""")
     assert restored.endswith(site.sh(listing))
     assert all(text in restored for text in ("/etc/roost/later", "mupdate can be started", "front1 can be started"))
-    site.sh("roost user del filed; rm key")
+    site.sh("roost user del filed; rm key recovery.key")
+
+
+def test_no_daemon_has_the_keys_of_the_ca_or_for_dkim_in_its_files(site):
+    stored = "/var/lib/roost* /var/spool/roost"
+    assert "/mupdate/" in site.sh(f"grep -rl '\"private\":\"sealed:' {stored}")
+    site.host.fails(f"grep -rq 'BEGIN PRIVATE KEY' {stored}")
+    assert site.sh("cd /etc/roost; grep -lFf setup/passwords/dkim_secret *.conf").split() == ["admin.conf", "login.conf"]
+    contents = saved_contents(site.host.root / "var/backups/roost/site", site.host.root / "etc/roost/archive.key")
+    assert "/etc/roost/setup/ca.key" in dict(contents) and all(content.startswith("sealed:") for _, content in contents)
+    assert "itself" in site.host.fails("roost backup --confirm-key /etc/roost/setup/private/recovery.key")

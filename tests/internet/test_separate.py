@@ -57,7 +57,9 @@ def test_obstacles_are_named_before_the_host_changes(old_site):
 def test_nobody_is_refused(old_site):
     old_site.sh("echo secret | roost user add filed")
     with roles.load(old_site):
-        print(old_site.sh("roost setup separate"))
+        assert "recovery.key" in old_site.sh("roost setup separate")
+    assert "recovery key" in old_site.host.fails("roost status --check")
+    old_site.confirm_key()
     roles.assert_is_separate(old_site.host)
     assert old_site.sh("cd /etc/roost; grep -x 'ldap_password: ours\\|jmap: no' *.conf").split("\n") == ["frontend.conf:jmap: no", "login.conf:ldap_password: ours"]
     old_site.sh("roost queue list; runuser -u roost-frontend -- curl -s --unix-socket /run/roost-filter/controller http://localhost/ping")

@@ -1,5 +1,6 @@
 """A local cluster with a backup_url, and with a directory as its archive."""
 import contextlib
+import hmac
 import json
 import os
 import re
@@ -9,9 +10,12 @@ import subprocess
 import time
 from pathlib import Path
 
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
 import scratch
 from local import LocalMurder, partition_of
 from roost import ROOST, SMALL_SEGMENTS, wait_for
+from traces import frames
 
 LONG_AGO = '"01-Jan-2020 00:00:00 +0000"'
 
@@ -31,6 +35,17 @@ def backup_problems(site):
     """The text of each problem with backups, by its kind."""
     problems = json.loads(site.run("status", "--json"))["health"]["problems"]
     return {p["kind"]: p["text"] for p in problems if p["kind"].startswith("backup_")}
+
+
+def saved_contents(backups, key_file):
+    """The path and content of each version of the hosts' files, as a daemon with the key of the backups sees them."""
+    key, found = bytes.fromhex(re.search(r"(?m)^\w{64}", key_file.read_text())[0]), []
+    for bundle in sorted(backups.glob("hosts/*/*/*")):
+        sealed = bundle.read_bytes()
+        cipher = AESGCM(hmac.digest(key, sealed[16:32] + f"name:{bundle.relative_to(backups)}".encode(), "sha256"))
+        files = json.loads(b"".join(frames(cipher.decrypt(bytes(12), sealed[32:], None))))["files"]
+        found += [(path, file["content"]) for path, file in files.items() if "content" in file]
+    return found
 
 
 class Site(LocalMurder):

@@ -26,7 +26,7 @@ import dns.zonefile
 import debian_hosts
 from certificates import PublicCa
 from debian_hosts import run
-from packaged import PASSWORD, copy_package
+from packaged import CONFIRM_KEYS, PASSWORD, copy_package
 from provider import Provider
 from roost import ROOST, ROOT, loaded_libraries, wait_for
 from signed_dns import SignedDns
@@ -247,7 +247,7 @@ class Site(Internet):
         self.keep_compiled_patterns(self.host)
 
     def confirm_key(self):
-        self.sh("cat /etc/roost/archive.key | roost backup --confirm-key -")
+        self.sh(CONFIRM_KEYS)
 
     def publish_domain(self, domain):
         self.publish(self.sh(f"roost dns {domain} 2>/dev/null"))

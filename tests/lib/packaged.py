@@ -18,6 +18,7 @@ from debian_hosts import CACHE, run
 from roost import ROOT, wait_for
 
 PASSWORD = "choose a password"
+CONFIRM_KEYS = "for key in /etc/roost/{archive,setup/private/recovery}.key; do test ! -e $key || cat $key | roost backup --confirm-key -; done"
 UNITS = {"dir": "roost-mupdate", "backenda1": "roost-backend@backenda1", "backenda2": "roost-backend@backenda2", "front1": "roost-frontend"}
 WITHOUT_DOMAIN = "reference/setup.md"
 MUPDATE_HOSTS = ["dir", "backenda1", "backenda2"]

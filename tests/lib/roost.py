@@ -260,7 +260,7 @@ class SeparatedFrontend(Daemon):
     """A frontend with its login process, .login. Tests set .values as for any frontend. The two share a log, and start and end together."""
     ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
     SECRETS = (*ACCOUNT, "users_file", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
-               "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key")
+               "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key", "dkim_secret")
 
     def __init__(self, directory, role, name, config):
         super().__init__(directory, role, name, {"ticket_key": TICKET_KEY, **config})

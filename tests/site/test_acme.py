@@ -11,7 +11,7 @@ import pytest
 
 import debian_hosts
 from certificates import presented
-from packaged import copy_package, manual, package
+from packaged import CONFIRM_KEYS, copy_package, manual, package
 from roost import wait_for
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make hosts")
@@ -109,5 +109,5 @@ def test_the_timer_renews_the_clusters_certificate(host):
     host.sh("systemctl is-enabled roost-renew.timer; systemctl is-active roost-renew.timer; systemctl start roost-renew")
     wait_for(lambda: min(expiry()) > max(before) + 700 * 86400, "all daemons have the new certificate")
     assert host.sh("pgrep -f '^/usr/bin/roost (frontend|backend|mupdate) '") == pids
-    host.sh("cat /etc/roost/archive.key | roost backup --confirm-key -")
+    host.sh(CONFIRM_KEYS)
     host.until("roost status --check")

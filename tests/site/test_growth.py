@@ -100,8 +100,8 @@ def test_a_replica_on_the_first_host_makes_the_backups(site):
 
 
 def test_another_host_can_replace_the_first(site):
-    site.sh("roost backup; cp -a /var/backups/roost/site /etc/roost/archive.key .; sync")
-    internet.run("cp", "-a", site.host.root / "root/site", site.host.root / "root/archive.key", site.folder)
+    site.sh("roost backup; cp -a /var/backups/roost/site /etc/roost/{archive,setup/private/recovery}.key .; sync")
+    internet.run("cp", "-a", site.host.root / "root/site", *site.host.root.glob("root/*.key"), site.folder)
     site.hosts["first"].erase()
     site.hosts["first"].boot()
     site.install(site.hosts["first"])
@@ -121,7 +121,7 @@ def test_the_backups_restore_the_site_after_all_hosts_are_lost(site):
         site.install(host)
     site.host = site.hosts["first"]
     internet.run("cp", "-a", site.folder / "site", site.host.root / "var/backups/roost")
-    internet.run("cp", site.folder / "archive.key", site.host.root / "root")
+    internet.run("cp", *(site.folder / f"{name}.key" for name in ("archive", "recovery")), site.host.root / "root")
     *restore, confirm, adopt = blocks("disaster.md", "Restore a site with local backups")[0].splitlines()
     printed = site.sh("\n".join(restore))
     print(printed)

@@ -100,6 +100,7 @@ def test_three_hosts_get_their_accounts_in_two_rounds(site):
         assert "first of two rounds" in site.sh("roost setup separate")
         assert "first of two rounds" in follow("roost setup separate")
         assert "first of two rounds" not in follow("roost setup separate")
+    site.confirm_key()
     for number, host in enumerate(site.hosts, 1):
         roles.assert_is_separate(host, f"backenda{number}", "own")
         assert roles.account_of(host, "roost-etcd") == "roost-mupdate"

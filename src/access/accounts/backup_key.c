@@ -1,4 +1,5 @@
-/* backup_key.c - the record is { "id": HEX }. It is one of the site's, so it is restored with the backups. */
+/* backup_key.c - the record is { "id": HEX, "recovery": HEX }. It is one of the site's, so it is restored with the
+ * backups. */
 #include "backup_key.h"
 
 #include <stdio.h>
@@ -7,6 +8,8 @@
 #include "account.h"
 
 #define KEY_RECORD BYTES_LIT("backup_key")
+
+static const char *const key_members[] = { [BACKUP_KEY_MAIN] = "id", [BACKUP_KEY_RECOVERY] = "recovery" };
 
 struct key_id_text {
 	char text[17];
@@ -20,16 +23,16 @@ static struct key_id_text key_id_text(uint64_t id)
 	return result;
 }
 
-void backup_key_confirm(struct registry_txn *t, uint64_t id)
+void backup_key_confirm(struct registry_txn *t, enum backup_key_kind kind, uint64_t id)
 {
 	const struct key_id_text wanted = key_id_text(id);
 
-	registry_set_text(registry_edit(t, SITE_RECORDS, KEY_RECORD), "id", bytes_of(wanted.text));
+	registry_set_text(registry_edit(t, SITE_RECORDS, KEY_RECORD), key_members[kind], bytes_of(wanted.text));
 }
 
-bool backup_key_is_confirmed(struct registry_txn *t, uint64_t id)
+bool backup_key_is_confirmed(struct registry_txn *t, enum backup_key_kind kind, uint64_t id)
 {
 	const struct key_id_text wanted = key_id_text(id);
 
-	return strcmp(json_get_text(registry_peek(t, SITE_RECORDS, KEY_RECORD), "id"), wanted.text) == 0;
+	return strcmp(json_get_text(registry_peek(t, SITE_RECORDS, KEY_RECORD), key_members[kind]), wanted.text) == 0;
 }

@@ -82,8 +82,10 @@ bool dkim_keys_add(struct registry_txn *t, struct bytes domain, const struct dki
 			                 "another key of %.*s has the selector %s, and its record is still needed; "
 			                 "choose another selector",
 			                 BYTES_FMT(domain), k->selector);
-		if (k->state == DKIM_ACTIVE)
+		if (k->state == DKIM_ACTIVE) { /* dkim_secret may have changed */
+			registry_set_text(json_object_get(record, "active"), "private", bytes_of(key->private_key));
 			return true;
+		}
 	}
 	(void)json_object_set_new(record, dkim_keys_find(&keys, DKIM_ACTIVE) == NULL ? "active" : "waiting",
 	                          json_pack("{s:s s:s s:s s:I}", "selector", key->selector, "public", key->public_key,

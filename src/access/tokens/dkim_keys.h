@@ -19,7 +19,7 @@ struct dkim_key {
 	enum dkim_state state;
 	const char *selector;
 	const char *public_key;  /* in base64, as in the tag p= */
-	const char *private_key; /* RSA, in PEM; "" for a retired key */
+	const char *private_key; /* RSA, in PEM, or encrypted (dkim_secret.h); "" for a retired key */
 	int64_t since_s;         /* when it got its state */
 };
 

@@ -1,6 +1,7 @@
 layer_sources += files(
   'api_token.c',
   'dkim_keys.c',
+  'dkim_secret.c',
   'factor_check.c',
   'factor_enrol.c',
   'frontend_records.c',

@@ -37,6 +37,8 @@
 	  "Secret of at least 32 characters that login processes, backends and mupdate servers share, and frontends must not have. Further words are also accepted" },
 	{ "ticket_lifetime_s", "F", CONFIG_NUMBER, "900", 3, 86400, NULL,
 	  "Time for which backends accept a ticket. A session's ticket is renewed after a third of it" },
+	{ "dkim_secret", "FT", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Secret of at least 32 characters that encrypts new DKIM keys, for the login processes and admin.conf only. Further words also decrypt" },
 	{ "dkim_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL,
 	  "UNIX socket at which the login process gives the DKIM keys to dkim_signer" },
 	{ "allowplaintext", "MBF", CONFIG_SWITCH, "no", 0, 0, NULL,

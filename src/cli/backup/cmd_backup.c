@@ -8,6 +8,7 @@
 #include "directory_backup.h"
 #include "directory_report.h"
 #include "murder_health.h"
+#include "public_seal.h"
 #include "time_option.h"
 
 /* A backup can be verified on any host, so a configuration is optional, and serves only to record the outcome. */
@@ -36,7 +37,7 @@ static bool is_inspection(const struct args *a)
 
 static enum installed_need config_for_backup(const struct args *a)
 {
-	if (args_has(a, "--verify"))
+	if (args_has(a, "--verify") || args_has(a, "--public-key"))
 		return INSTALLED_NONE;
 	if (is_inspection(a) && a->count > 0)
 		return backup_settings_need(a);
@@ -52,11 +53,13 @@ static bool check_backup(const struct args *a, struct fault *why)
 
 	if (is_for_directory + args_has(a, "--list") + args_has(a, "--test") + args_has(a, "--full") +
 	            args_has(a, "--init") + args_has(a, "--files") + args_has(a, "--retire") +
-	            args_has(a, "--confirm-key") >
+	            args_has(a, "--confirm-key") + args_has(a, "--public-key") >
 	    1)
 		return fault_set(why, FAULT_CLIENT, "these options belong to different forms of the command");
 	if ((is_for_directory || args_has(a, "--retire")) && a->count == 0)
 		return fault_set(why, FAULT_CLIENT, "DIR is missing");
+	if (args_has(a, "--public-key") && a->count > 0)
+		return fault_set(why, FAULT_CLIENT, "--public-key takes no DIR");
 	if (args_has(a, "--retire"))
 		return true;
 	if (a->count > 0 &&
@@ -116,11 +119,25 @@ static int run_with_settings(const struct args *a)
 	return ok ? 0 : command_failed(&why);
 }
 
+static int print_public_key(const char *path)
+{
+	struct buffer text = { 0 };
+	struct fault why;
+
+	if (!public_key_of_file(path, &text, &why))
+		return command_failed(&why);
+	(void)printf("%.*s\n", BYTES_FMT(buffer_bytes(&text)));
+	buffer_fini(&text);
+	return 0;
+}
+
 static int run_backup(const struct args *a)
 {
 	struct fault why;
 	bool ok;
 
+	if (args_has(a, "--public-key"))
+		return print_public_key(args_text(a, "--public-key"));
 	if (a->count == 0 || is_inspection(a))
 		return run_with_settings(a);
 	if (args_has(a, "--retire"))
@@ -142,6 +159,7 @@ const struct cli_command roost_backup = {
 	         "--test [DIR] [--server NAME] [--until TIME] [--key-file FILE] [-C FILE | --murder DIR]\n"
 	         "DIR [--prune] [--keep N] [--check] [--force] [-C FILE]\n"
 	         "--verify DIR\n"
+	         "--public-key FILE\n"
 	         "--retire DIR --server NAME [-C FILE | --murder DIR]",
 	.description = "Without DIR, the daemons back up the mail of all servers and the files of all hosts to `backup_url`. "
 	               "The command waits for them, and its exit status is 1 if any has failed.\n\n"
@@ -161,8 +179,10 @@ const struct cli_command roost_backup = {
 		{ .name = "--files",
 		  .help = "Back up only the files of this host, including those that the daemons cannot read." },
 		{ .name = "--confirm-key", .value = "FILE", .flags = OPTION_ONCE,
-		  .help = "Check the copy of the key that you keep outside the cluster, which ends the status's reminder. "
-		          "With `-`, it is read from standard input." },
+		  .help = "Check the copy of the key or of the recovery key that you keep outside the cluster, which ends the "
+		          "status's reminder. With `-`, it is read from standard input." },
+		{ .name = "--public-key", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY,
+		  .help = "Print the value of `backup_public_key` that makes the key file FILE the recovery key." },
 		{ .name = "--list", .help = "Show the times that can be restored. DIR can also be a `backup_url`." },
 		{ .name = "--test",
 		  .help = "Restore each server into `$TMPDIR` or `/var/tmp`, compare its index and all its messages, and "

@@ -165,7 +165,8 @@ const struct cli_command roost_restore = {
 	.usage = "[--from DIR] [--lsn N | --until TIME] [--exact] [--force] [--partition NAME] [-C FILE]\n"
 	         "[--from DIR] (--user NAME | --mailbox NAME) [--as NAME] [--lsn N | --until TIME] [--server NAME] "
 	         "[--partition NAME] [--json] [-C FILE | --murder DIR]\n"
-	         "--cluster [--from DIR] [--key-file FILE] [--until TIME] [--host NAME] [--drill URL] [--force] [-C FILE]\n"
+	         "--cluster [--from DIR] [--key-file FILE] [--recovery-key FILE] [--until TIME] [--host NAME] "
+	         "[--drill URL] [--force] [-C FILE]\n"
 	         "--archive [--from DIR] [-C FILE]\n"
 	         "--fill [--from DIR] [--until TIME] [--force] [--partition NAME] [-C FILE]",
 	.description = "The first form restores the backup onto the empty partitions of a stopped member. Use it "
@@ -193,6 +194,9 @@ const struct cli_command roost_restore = {
 		{ .name = "--cluster", .excludes = "--archive", .help = "Restore this host's part of the cluster." },
 		{ .name = "--host", .value = "NAME", .flags = OPTION_ONCE | OPTION_NOT_EMPTY, .needs = "--cluster",
 		  .help = "Restore the host that had this name." },
+		{ .name = "--recovery-key", .value = "FILE", .flags = OPTION_ONCE | OPTION_NOT_EMPTY, .needs = "--cluster",
+		  .help = "The key for files that were saved with `backup_public_key`. The default is `recovery.key` "
+		          "beside the key of the backups." },
 		{ .name = "--drill", .value = "URL", .flags = OPTION_ONCE | OPTION_NOT_EMPTY, .needs = "--cluster",
 		  .help = "Make a cluster for practice: it has no `backup_url`, and its archive is a copy at URL." },
 		{ .name = "--server", .value = "NAME", .flags = OPTION_ONCE,

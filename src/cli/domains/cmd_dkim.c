@@ -55,7 +55,8 @@ static bool store_new_key(void *arg, struct registry_txn *t, struct fault *why)
 	const struct dkim_keys keys = dkim_keys_read(t, c->domain);
 
 	return domain_check_exists(t, c->domain, why) &&
-	       ((c->needs_no_key && keys.count > 0) || dkim_keys_add(t, c->domain, &c->new_key, why));
+	       ((c->needs_no_key && keys.count > 0) ||
+	        dkim_material_store(t, c->args->config, c->domain, &c->new_key, why));
 }
 
 static bool add_new_key(struct dkim_command *c, struct fault *why)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base64.h"
+#include "dkim_secret.h"
 #include "public_site.h"
 
 #define DKIM_NEW_BITS 2048
@@ -91,12 +92,30 @@ bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector,
 	return ok;
 }
 
+bool dkim_material_store(struct registry_txn *t, const struct config *config, struct bytes domain,
+                         const struct dkim_key *key, struct fault *why)
+{
+	struct dkim_key stored = *key;
+	struct buffer text = { 0 };
+	bool ok;
+
+	if (!dkim_secret_check_config(config, why))
+		return false;
+	dkim_secret_seal(config, key, &text);
+	buffer_add_u8(&text, 0);
+	stored.private_key = (const char *)text.p;
+	ok = dkim_keys_add(t, domain, &stored, why);
+	explicit_bzero(text.p, text.n);
+	buffer_fini(&text);
+	return ok;
+}
+
 bool dkim_material_provide(struct registry_txn *t, const struct config *config, struct bytes domain, struct fault *why)
 {
 	struct arena a = { .is_secret = true };
 	struct dkim_key key = { 0 };
 	const bool ok = !config_is_set(config, "dkim_signer") || dkim_keys_read(t, domain).count > 0 ||
-	                (dkim_material_create(&a, &key, why) && dkim_keys_add(t, domain, &key, why));
+	                (dkim_material_create(&a, &key, why) && dkim_material_store(t, config, domain, &key, why));
 
 	arena_fini(&a);
 	return ok;

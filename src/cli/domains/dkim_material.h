@@ -15,6 +15,9 @@ bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector,
                         struct fault *why);
 /* In an update: give DOMAIN its first key, if it has none and CONFIG has `dkim_signer`. False with WHY. */
 bool dkim_material_provide(struct registry_txn *t, const struct config *config, struct bytes domain, struct fault *why);
+/* dkim_keys_add(), with the encryption of dkim_secret. */
+bool dkim_material_store(struct registry_txn *t, const struct config *config, struct bytes domain,
+                         const struct dkim_key *key, struct fault *why);
 /* dkim_keys_read(), without the private keys. */
 struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain);
 

@@ -10,7 +10,7 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 /* Save only this host's files. */
 bool cluster_backup_files(const struct config *c, struct fault *why);
 
-/* backup_key_copy.c: record that the file COPY, or standard input for "-", has the newest key. */
+/* backup_key_copy.c: record that the file COPY, or standard input for "-", has the newest key or the recovery key. */
 bool cluster_backup_confirm_key(const struct config *c, const char *copy, struct fault *why);
 
 /* backup_inspect.c. DIR is a member's backup directory; NULL: backup_url. */

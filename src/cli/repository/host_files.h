@@ -6,6 +6,8 @@
 #include "repository.h"
 
 #define HOSTS_FOLDER "hosts/"
+/* It precedes content that needs the recovery key. It is not base64, so earlier releases refuse the file. */
+#define HOST_FILE_SEALED "sealed:"
 
 /* The name of this host, or NAME unless it is NULL, as it is written in a repository. */
 const char *host_files_name(const char *name, struct arena *a);
@@ -18,10 +20,11 @@ bool host_files_is_latest(const struct repository_listing *l, size_t i);
 bool host_files_save(struct repository *r, uint64_t round, json_t *outcome, struct fault *why);
 
 struct host_restore {
-	const char *host;  /* NULL: this one */
-	uint64_t until;    /* 0: the latest files */
-	const char *drill; /* replaces archive_url, and removes backup_url; may be NULL */
-	json_t *daemons;   /* the result: the names of the daemons, by the paths of their configurations */
+	const char *host;         /* NULL: this one */
+	uint64_t until;           /* 0: the latest files */
+	const char *drill;        /* replaces archive_url, and removes backup_url; may be NULL */
+	const char *recovery_key; /* its file; NULL: recovery.key beside archive_key_file */
+	json_t *daemons;          /* the result: the names of the daemons, by the paths of their configurations */
 };
 /* Create the files that do not exist, and print their names. False with WHY. */
 bool host_files_restore(struct repository *r, struct host_restore *h, struct fault *why);

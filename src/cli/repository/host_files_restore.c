@@ -12,6 +12,7 @@
 #include "config_places.h"
 #include "file.h"
 #include "host_files.h"
+#include "public_seal.h"
 #include "registry_txn.h"
 #include "utc.h"
 
@@ -57,14 +58,34 @@ static void forget_conversion(const char *path, const json_t *file, struct buffe
 	}
 }
 
-static bool read_bundled_content(const struct repository *r, const struct host_restore *h, const json_t *file,
+static bool open_sealed_content(struct repository *r, const struct host_restore *h, struct buffer *content,
+                                struct fault *why)
+{
+	const char *dir = dirname(arena_str(&r->arena, bytes_of(config_string(r->config, "archive_key_file"))));
+	const char *path = h->recovery_key != NULL ? h->recovery_key : arena_printf(&r->arena, "%s/recovery.key", dir);
+	struct keyring *keys = keyring_open(path, false, why);
+	struct buffer plain = { 0 };
+	const bool ok = keys != NULL && public_unseal(keys, buffer_bytes(content), &plain, why);
+
+	keyring_close(&keys);
+	buffer_fini(content);
+	*content = plain;
+	return ok || fault_context(why, "the host's files need the recovery key (--recovery-key)");
+}
+
+static bool read_bundled_content(struct repository *r, const struct host_restore *h, const json_t *file,
                                  struct buffer *to, struct fault *why)
 {
+	const struct bytes text = json_get_bytes(file, "content");
+	const bool is_sealed = bytes_starts(text, BYTES_LIT(HOST_FILE_SEALED));
+
 	if (json_get_flag(file, "is_key"))
 		return file_read_all(config_string(r->config, "archive_key_file"), MAX_RESTORED_KEY_FILE, to, NULL,
 		                     why);
-	if (!base64_decode(to, bytes_of(json_get_text(file, "content"))))
+	if (!base64_decode(to, is_sealed ? bytes_from(text, strlen(HOST_FILE_SEALED)) : text))
 		return fault_set(why, FAULT_OPERATOR, "%s: a host's files are malformed", r->url);
+	if (is_sealed && !open_sealed_content(r, h, to, why))
+		return false;
 	if (h->drill != NULL && json_get_flag(file, "is_config") && !rewrite_for_drill(to, h->drill))
 		return fault_set(why, FAULT_CLIENT, "--drill needs a place that the live cluster does not use");
 	return true;

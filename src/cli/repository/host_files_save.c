@@ -20,6 +20,7 @@
 #include "file.h"
 #include "host_files.h"
 #include "installed.h"
+#include "public_seal.h"
 #include "registry_txn.h"
 
 #define MAX_BUNDLE_BYTES (256u << 20)
@@ -33,6 +34,7 @@ struct bundling {
 	json_t *daemons;   /* names, by path */
 	json_t *forbidden; /* a set of paths */
 	struct stat key_file;
+	const char *public_key; /* may be NULL */
 	size_t bytes;
 	struct fault why; /* FAULT_NONE unless it has failed */
 };
@@ -52,13 +54,32 @@ uint64_t host_files_time(const char *name)
 	return hyphen != NULL ? strtoull(hyphen + 1, NULL, 10) : 0;
 }
 
-static void bundle_content(struct bundling *b, const char *path, json_t *file)
+/* The time of the last change is not saved, so it makes short files in private directories harder to guess. */
+static void encode_sealed_content(struct bundling *b, const struct stat *st, struct bytes content, struct buffer *to)
+{
+	struct buffer sealed = { 0 };
+	struct public_key key;
+
+	if (!public_key_parse(bytes_of(b->public_key), &key)) {
+		(void)fault_set(&b->why, FAULT_OPERATOR,
+		                "backup_public_key is not the output of `roost backup --public-key`");
+	} else if (public_seal(&key, bytes_make(&st->st_mtim, sizeof(st->st_mtim)), content, &sealed, &b->why)) {
+		buffer_add_str(to, HOST_FILE_SEALED);
+		base64_encode(to, buffer_bytes(&sealed));
+	}
+	buffer_fini(&sealed);
+}
+
+static void bundle_content(struct bundling *b, const char *path, const struct stat *st, json_t *file)
 {
 	struct buffer content = { 0 }, text = { 0 };
 
 	if (file_read_all(path, MAX_BUNDLE_BYTES - b->bytes, &content, NULL, &b->why)) {
 		b->bytes += content.n;
-		base64_encode(&text, buffer_bytes(&content));
+		if (b->public_key != NULL)
+			encode_sealed_content(b, st, buffer_bytes(&content), &text);
+		else
+			base64_encode(&text, buffer_bytes(&content));
 		registry_set_text(file, "content", buffer_bytes(&text));
 	}
 	buffer_fini(&content);
@@ -108,7 +129,7 @@ static void bundle_path(struct bundling *b, const char *path, unsigned depth)
 	else if (st.st_dev == b->key_file.st_dev && st.st_ino == b->key_file.st_ino)
 		registry_set_flag(file, "is_key", true);
 	else if (S_ISREG(st.st_mode))
-		bundle_content(b, path, file);
+		bundle_content(b, path, &st, file);
 	else if (depth > 0 && (count = scandir(path, &entries, NULL, alphasort)) < 0)
 		(void)fault_errno(&b->why, FAULT_OPERATOR, errno, "%s", path);
 	for (int i = 0; i < count; i++) {
@@ -247,6 +268,7 @@ bool host_files_save(struct repository *r, uint64_t round, json_t *outcome, stru
 	struct bundling b = { .arena = &r->arena,
 		              .files = json_object_get(bundle, "files"),
 		              .daemons = json_object_get(bundle, "daemons"),
+		              .public_key = config_string(r->config, "backup_public_key"),
 		              .forbidden = repository_keep(r, json_object()) };
 	const char *host = host_files_name(NULL, &r->arena), *dir, *folder;
 	const uint64_t time = date_bundle(round);

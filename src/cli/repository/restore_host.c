@@ -170,7 +170,8 @@ bool cluster_restore_host(const struct args *a, const struct config *c, struct f
 {
 	struct host_restore h = { .host = args_text(a, "--host"),
 		                  .until = args_number(a, "--until", 0),
-		                  .drill = args_text(a, "--drill") };
+		                  .drill = args_text(a, "--drill"),
+		                  .recovery_key = args_text(a, "--recovery-key") };
 	struct backup_points chosen;
 	struct repository r;
 	size_t failures = 0;

@@ -14,6 +14,7 @@
 #define SETUP_ETCD_PORT 3906
 #define SETUP_SLOT_STEP 1000
 
+#define FRONTEND_ACCOUNT_SETTING "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n"
 #define DKIM_SIGNER_SETTING "dkim_signer: _rspamd\n"
 #define DKIM_SOCKET_COMMENT "# Only Rspamd gets the DKIM keys, at this socket.\n"
 
@@ -78,21 +79,27 @@ static bool has_separate_roles(const struct host_files *h)
 	return h->s->roles == SETUP_ROLES_SEPARATE;
 }
 
-static bool add_ticket_key(struct host_files *h, struct fault *why)
+/* The setting NAME gets the password of that name. */
+static bool add_secret_key(struct host_files *h, const char *name, struct fault *why)
 {
-	const char *key = setup_password(h->s, ROLES_TICKET_KEY, why);
+	const char *secret = setup_password(h->s, name, why);
 
-	if (key != NULL)
-		buffer_addf(&h->text, "ticket_key: %s\n", key);
-	return key != NULL;
+	if (secret != NULL)
+		buffer_addf(&h->text, "%s: %s\n", name, secret);
+	return secret != NULL;
 }
 
 static bool add_frontend_account(struct host_files *h, struct fault *why)
 {
 	if (h->s->roles == SETUP_ROLES_SHARED)
 		return true;
-	buffer_add_str(&h->text, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
-	return add_ticket_key(h, why);
+	buffer_add_str(&h->text, FRONTEND_ACCOUNT_SETTING);
+	return add_secret_key(h, ROLES_TICKET_KEY, why);
+}
+
+static bool add_dkim_secret(struct host_files *h, struct fault *why)
+{
+	return h->s->domain == NULL || !has_separate_roles(h) || add_secret_key(h, ROLES_DKIM_SECRET, why);
 }
 
 static void add_sandbox_key(struct host_files *h)
@@ -168,7 +175,7 @@ static bool add_login_conf(struct host_files *h, struct fault *why)
 	               "frontend_config: " INSTALLED_DIR "/frontend.conf\n\n"
 	               "configdirectory: /var/lib/roost-login\nusers_file: " INSTALLED_DIR "/users\n");
 	if (!add_login_keys(h, "mupdate", "proxy", why) || !add_login_keys(h, "proxy", "proxy", why) ||
-	    !add_frontend_account(h, why))
+	    !add_frontend_account(h, why) || !add_dkim_secret(h, why))
 		return false;
 	add_sandbox_key(h);
 	if (h->s->domain != NULL)
@@ -317,7 +324,9 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	if (h->s->domain != NULL)
 		buffer_add_str(&h->text, DKIM_SIGNER_SETTING);
 	if (h->s->roles != SETUP_ROLES_SHARED)
-		buffer_add_str(&h->text, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
+		buffer_add_str(&h->text, FRONTEND_ACCOUNT_SETTING);
+	if (!add_dkim_secret(h, why))
+		return false;
 	add_revocation_key(h);
 	end_conf(h, "admin.conf");
 	return true;

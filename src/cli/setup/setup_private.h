@@ -75,10 +75,11 @@ struct setup {
 	bool has_strict_revocations;
 	bool forgets_deleted_users;
 	bool has_encrypted_backups;
-	bool has_shared_size_limit;  /* maxmessagesize is lowered to the limit that Postfix gets */
-	const char *backup_storage;  /* the lines of configuration that describe it; NULL: a directory of one host */
-	const char *smarthost;       /* as Postfix writes it; NULL: there is none */
-	const char *smarthost_login; /* the file that this run was given; NULL: none */
+	bool has_shared_size_limit;    /* maxmessagesize is lowered to the limit that Postfix gets */
+	const char *backup_storage;    /* the lines of configuration that describe it; NULL: a directory of one host */
+	const char *backup_public_key; /* NULL: the site has no recovery key */
+	const char *smarthost;         /* as Postfix writes it; NULL: there is none */
+	const char *smarthost_login;   /* the file that this run was given; NULL: none */
 	struct setup_list spf_includes;
 	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */

@@ -32,7 +32,7 @@ const char *setup_password(struct setup *s, const char *account, struct fault *w
 	return NULL;
 }
 
-/* The key for tickets is twice as long. */
+/* The keys among the passwords are twice as long. */
 bool setup_provide_password(struct setup *s, const char *account, bool is_in_use, struct fault *why)
 {
 	const char *path = password_path(s, account);
@@ -44,7 +44,8 @@ bool setup_provide_password(struct setup *s, const char *account, bool is_in_use
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back, as the hosts use that password",
 		                 path);
 	return murder_make_password(password, why) &&
-	       (strcmp(account, ROLES_TICKET_KEY) != 0 || murder_make_password(password + PASSWORD_SIZE, why)) &&
+	       (!bytes_has_word(BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET), bytes_of(account)) ||
+	        murder_make_password(password + PASSWORD_SIZE, why)) &&
 	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
 }
 
@@ -71,7 +72,7 @@ static bool provide_account(struct setup *s, const char *file, const char *accou
 	                                      setup_key_iterations(account, password), why);
 }
 
-static bool provide_ticket_secrets(struct setup *s, struct fault *why)
+static bool provide_role_secrets(struct setup *s, struct fault *why)
 {
 	const bool is_in_use = s->old_roles != SETUP_ROLES_SHARED;
 
@@ -80,7 +81,9 @@ static bool provide_ticket_secrets(struct setup *s, struct fault *why)
 		return fault_set(why, FAULT_CLIENT,
 		                 "the name " ROLES_FRONTEND_LOGIN " is reserved for the frontends' account");
 	return provide_account(s, "daemons", ROLES_FRONTEND_LOGIN, is_in_use, why) &&
-	       setup_provide_password(s, ROLES_TICKET_KEY, is_in_use, why);
+	       setup_provide_password(s, ROLES_TICKET_KEY, is_in_use, why) &&
+	       (s->domain == NULL || s->roles != SETUP_ROLES_SEPARATE ||
+	        setup_provide_password(s, ROLES_DKIM_SECRET, s->old_roles == SETUP_ROLES_SEPARATE, why));
 }
 
 bool setup_make_accounts(struct setup *s, struct fault *why)
@@ -97,5 +100,5 @@ bool setup_make_accounts(struct setup *s, struct fault *why)
 		ok = provide_account(s, "users", SETUP_RELAY_ACCOUNT, is_old, why);
 	for (size_t i = 0; ok && i < s->servers.count; i++)
 		ok = provide_account(s, "daemons", s->servers.at[i], i < s->old_servers, why);
-	return ok && (s->roles == SETUP_ROLES_SHARED || provide_ticket_secrets(s, why));
+	return ok && (s->roles == SETUP_ROLES_SHARED || provide_role_secrets(s, why));
 }

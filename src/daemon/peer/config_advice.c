@@ -103,11 +103,19 @@ static void advise_frontend(const struct config *c)
 /* Who reads the passwords of daemons can read everybody's mail. */
 void config_advise_on_rights(const struct config *c)
 {
-	static const char *const secrets[] = {
-		"proxy_password",        "mupdate_password",        "etcd_password",           "oauth_client_secret",
-		"webhook_authorization", "otlp_authorization",      "s3_secret_key",           "s3_session_token",
-		"backup_s3_secret_key",  "backup_s3_session_token", "oauth_sso_client_secret", "ticket_key"
-	};
+	static const char *const secrets[] = { "proxy_password",
+		                               "mupdate_password",
+		                               "etcd_password",
+		                               "oauth_client_secret",
+		                               "webhook_authorization",
+		                               "otlp_authorization",
+		                               "s3_secret_key",
+		                               "s3_session_token",
+		                               "backup_s3_secret_key",
+		                               "backup_s3_session_token",
+		                               "oauth_sso_client_secret",
+		                               "ticket_key",
+		                               "dkim_secret" };
 	struct stat status;
 
 	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++) {

@@ -12,6 +12,7 @@
 #include "keyring.h"
 #include "metric.h"
 #include "object_store.h"
+#include "public_seal.h"
 #include "registry.h"
 #include "storage_adoption.h"
 #include "user_name.h"
@@ -21,8 +22,12 @@
 bool backup_agent_check_config(const struct config *c, struct fault *why)
 {
 	struct object_store *objects;
+	struct public_key key;
 	struct fault cause;
 
+	if (config_string(c, "backup_public_key") != NULL &&
+	    !public_key_parse(bytes_of(config_string(c, "backup_public_key")), &key))
+		return config_fault(c, "backup_public_key", why, "is not the output of `roost backup --public-key`");
 	if (config_string(c, "backup_url") == NULL)
 		return true;
 	if (config_string(c, "archive_key_file") == NULL)
@@ -102,10 +107,19 @@ static bool is_key_unconfirmed(const struct config *c, struct registry_txn *t)
 	struct keyring *keys = config_switch(c, "backup_key_reminder")
 	                               ? keyring_open(config_string(c, "archive_key_file"), false, &(struct fault){ 0 })
 	                               : NULL;
-	const bool is_unconfirmed = keys != NULL && !backup_key_is_confirmed(t, keyring_newest(keys));
+	const bool is_unconfirmed = keys != NULL && !backup_key_is_confirmed(t, BACKUP_KEY_MAIN, keyring_newest(keys));
 
 	keyring_close(&keys);
 	return is_unconfirmed;
+}
+
+static bool is_recovery_key_unconfirmed(const struct config *c, struct registry_txn *t)
+{
+	struct public_key key;
+
+	return config_switch(c, "backup_key_reminder") &&
+	       public_key_parse(bytes_of(config_string(c, "backup_public_key")), &key) &&
+	       !backup_key_is_confirmed(t, BACKUP_KEY_RECOVERY, key.id);
 }
 
 void backup_agent_json(const struct role *r, struct buffer *to)
@@ -123,6 +137,8 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		json_key_bool(to, "storage_not_adopted", true);
 	if (is_key_unconfirmed(r->config, t))
 		json_key_bool(to, "backup_key_unconfirmed", true);
+	if (is_recovery_key_unconfirmed(r->config, t))
+		json_key_bool(to, "recovery_key_unconfirmed", true);
 	if (f.has_succeeded)
 		json_key_u64(to, "backup_age_s", f.age_s);
 	if (f.is_overdue)

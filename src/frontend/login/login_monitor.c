@@ -37,11 +37,17 @@ static struct {
 
 bool login_monitor_check_config(const struct config *c, struct fault *why)
 {
-	static const char *const secrets[] = {
-		"users_file",           "ticket_key",          "ldap_password",           "ldap_client_key",
-		"account_sql_password", "oauth_client_secret", "oauth_sso_client_secret", "archive_key_file",
-		"s3_secret_key",        "backup_s3_secret_key"
-	};
+	static const char *const secrets[] = { "users_file",
+		                               "ticket_key",
+		                               "ldap_password",
+		                               "ldap_client_key",
+		                               "account_sql_password",
+		                               "oauth_client_secret",
+		                               "oauth_sso_client_secret",
+		                               "archive_key_file",
+		                               "s3_secret_key",
+		                               "backup_s3_secret_key",
+		                               "dkim_secret" };
 
 	if (is_login_process(c))
 		return config_fault(c, "frontend_config", why, "makes this the file of `roost login`");

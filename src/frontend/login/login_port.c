@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "audit_event.h"
+#include "fe_domain_status.h"
 #include "fe_imap.h"
 #include "fe_web.h"
 #include "file.h"
@@ -128,6 +129,7 @@ static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id
 	readiness_json(&now, &page);
 	json_key_bool(&page, "directory", locations_is_followed(fe->locations));
 	reach_json(fe->reach, &page);
+	fe_domain_status_json(fe->config, config_is_set(fe->config, "dkim_signer"), &page);
 	role_facts_json(fe->role, &page);
 	buffer_add_u8(&page, '}');
 	login_service_metrics(fe->login_service, &metrics);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "dkim_keys.h"
+#include "dkim_secret.h"
 #include "domain.h"
 #include "json.h"
 #include "registry.h"
@@ -16,10 +17,11 @@ struct domain_tally {
 };
 
 struct domain_problems {
-	struct domain_tally keyless, deleting;
+	struct domain_tally keyless, locked, deleting;
 };
 
 struct domain_problem_search {
+	const struct config *config;
 	struct registry_txn *txn;
 	struct domain_problems found;
 };
@@ -37,6 +39,17 @@ static void tally_domain(struct domain_tally *tally, struct bytes domain)
 		(void)snprintf(tally->first, sizeof(tally->first), "%.*s", BYTES_FMT(domain));
 }
 
+static bool can_open_dkim_keys(const struct config *c, const struct dkim_keys *keys)
+{
+	struct buffer pem = { 0 };
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < keys->count; i++)
+		ok = dkim_secret_open(c, &keys->at[i], &pem);
+	buffer_fini(&pem);
+	return ok;
+}
+
 static bool note_domain_problem(void *arg, struct bytes domain, const json_t *record)
 {
 	struct domain_problem_search *s = arg;
@@ -46,12 +59,14 @@ static bool note_domain_problem(void *arg, struct bytes domain, const json_t *re
 		tally_domain(&s->found.deleting, domain);
 	else if (dkim_keys_find(&keys, DKIM_ACTIVE) == NULL)
 		tally_domain(&s->found.keyless, domain);
+	else if (!can_open_dkim_keys(s->config, &keys))
+		tally_domain(&s->found.locked, domain);
 	return true;
 }
 
-static void find_domain_problems(void)
+static void find_domain_problems(const struct config *c)
 {
-	struct domain_problem_search s = { .txn = registry_read() };
+	struct domain_problem_search s = { .config = c, .txn = registry_read() };
 
 	registry_list(s.txn, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, note_domain_problem, &s);
 	if (registry_has_failed(s.txn, NULL))
@@ -72,18 +87,20 @@ static void write_domain_tally(const char *key, const struct domain_tally *tally
 	buffer_add_u8(to, '}');
 }
 
-void fe_domain_status_json(bool has_signer, struct buffer *to)
+void fe_domain_status_json(const struct config *c, bool has_signer, struct buffer *to)
 {
 	struct domain_problems domains;
 
 	(void)pthread_mutex_lock(&domain_status.lock);
 	if (registry_can_update() && atomic_exchange(&domain_status.is_outdated, false))
-		find_domain_problems();
+		find_domain_problems(c);
 	domains = domain_status.domains;
 	(void)pthread_mutex_unlock(&domain_status.lock);
 	write_domain_tally("deleting_domains", &domains.deleting, to);
-	if (has_signer)
+	if (has_signer) {
 		write_domain_tally("unsigned_domains", &domains.keyless, to);
+		write_domain_tally("unreadable_dkim_keys", &domains.locked, to);
+	}
 }
 
 static void outdate_domain_status(void *arg, struct bytes name)
@@ -95,4 +112,9 @@ void fe_domain_status_begin(void)
 {
 	registry_watch(DOMAIN_RECORDS, outdate_domain_status, NULL);
 	registry_watch(DKIM_RECORDS, outdate_domain_status, NULL);
+}
+
+void fe_domain_status_reload(void)
+{
+	domain_status.is_outdated = true;
 }

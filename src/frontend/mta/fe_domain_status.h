@@ -3,10 +3,13 @@
 #define ROOST_FRONTEND_MTA_FE_DOMAIN_STATUS_H
 
 #include "buffer.h"
+#include "config.h"
 
 /* Once the registry is open. */
 void fe_domain_status_begin(void);
+/* The configuration has changed. */
+void fe_domain_status_reload(void);
 /* Append "deleting_domains", and with HAS_SIGNER "unsigned_domains", to a JSON object, if there are any. Any thread. */
-void fe_domain_status_json(bool has_signer, struct buffer *to);
+void fe_domain_status_json(const struct config *c, bool has_signer, struct buffer *to);
 
 #endif

@@ -3,6 +3,7 @@ layer_sources += files(
   'object_batch.c',
   'object_directory.c',
   'object_store.c',
+  'public_seal.c',
   's3_bucket.c',
   's3_call.c',
   's3_delete.c',

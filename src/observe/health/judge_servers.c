@@ -538,6 +538,14 @@ static void judge_backups(struct health *h, struct health_server *s, const json_
 			health_say(h, "no copy of the key for the backups of %s has been confirmed", s->name),
 			"Without the key, nobody can read them. Copy archive_key_file to a safe place outside the cluster, and "
 			"give that copy to: roost backup --confirm-key -");
+	if (json_get_flag(page, "recovery_key_unconfirmed"))
+		health_add(
+			h,
+			(struct health_problem){
+				HEALTH_WARNING, "recovery_key_unconfirmed", "murder",
+				"No copy of the recovery key has been confirmed",
+				"Without it, the hosts' files cannot be restored. Setup keeps it in /etc/roost/setup/private/recovery.key. Copy it to a safe "
+				"place outside the cluster, and give that copy to: roost backup --confirm-key -" });
 	for (size_t i = 0; i < json_array_size(directories); i++)
 		judge_backup_directory(h, s, json_array_get(directories, i));
 }

@@ -50,11 +50,27 @@ static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 	             "there again. It keeps a certificate that you have given to Postfix, so renew or remove that.");
 }
 
+static void judge_unreadable_keys(struct health *h, struct health_daemon *frontend)
+{
+	const json_t *login = json_object_get(frontend->page, "login_process");
+	const json_t *domains = json_object_get(login != NULL ? login : frontend->page, "unreadable_dkim_keys");
+
+	if (domains != NULL)
+		health_blame(
+			h, frontend, HEALTH_CRITICAL, "dkim_key_unreadable",
+			health_say(h, "%s cannot decrypt a DKIM key of %s%s", frontend->name,
+		                   json_get_text(domains, "first"),
+		                   health_number(domains, "count") > 1 ? " and of other domains" : ""),
+			"Mail that needs this key is deferred. Give all login processes and admin.conf the same dkim_secret, and "
+			"reload the frontends. If the secret is lost, replace the key with `roost dkim rotate`.");
+}
+
 void judge_site(struct health *h)
 {
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		judge_unsigned_domains(h, json_object_get(f->page, "unsigned_domains"));
 		judge_deleting_domains(h, json_object_get(f->page, "deleting_domains"));
+		judge_unreadable_keys(h, f);
 		judge_mx_certificate(h, f);
 	}
 }

@@ -1,5 +1,6 @@
 """The DKIM keys in the registry: `roost dkim`, and the map that gives them to the signer."""
 import base64
+import contextlib
 import json
 import subprocess
 
@@ -181,3 +182,31 @@ def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
     audit = json.dumps(m.registry.all("audit"))
     assert "importDkimKey" in audit and pem.splitlines()[1] not in audit + json.dumps(replies) + m.front.text()
     assert "PRIVATE" not in audit + json.dumps(replies)
+
+
+@pytest.mark.parametrize("separated", [False, True])
+def test_only_the_secret_decrypts_new_keys(separated):
+    def set_secret(secret, is_right):
+        reload(m.front, dkim_secret=secret)
+        wait_for(lambda: ("dkim_key_unreadable" not in json.dumps(m.roost("status", "--json"))) == is_right, "the status")
+
+    old, new = "o" * 32, "n" * 32
+    m = DnsSite(limits=NAMING, separated=separated)
+    sockets = {"socketmap_socket": m.dir + "/other", "dkim_socket": m.dir + "/map"} if separated else {}
+    with contextlib.closing(m.open(**NAMING, **sockets, dkim_secret=old)):
+        m.roost("domain", "create", "plain.example")
+        with open(m.cli, "a") as f:
+            f.write(f"dkim_secret: {old}\n")
+        m.roost("domain", "create", "command.example")
+        m.api.post("/domains", {"name": "api.example"})
+        for domain in "plain.example", "command.example", "api.example":
+            assert ("PRIVATE KEY" in json.dumps(m.registry.get(f"dkim/{domain}"))) == (domain == "plain.example")
+            assert_signs(m, domain, keys(m, domain)["active"])
+        m.roost("dkim", "rotate", "plain.example")
+        m.roost("dkim", "activate", "plain.example", "--force")
+        assert "PRIVATE KEY" not in json.dumps(m.registry.get("dkim/plain.example"))
+
+        set_secret(new, False)
+        assert m.ask_locally("dkim", "api.example") == "TEMP dkim_secret does not open the key of this domain"
+        set_secret(f"{new} {old}", True)
+        assert_signs(m, "plain.example", keys(m, "plain.example")["active"])

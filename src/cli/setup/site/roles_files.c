@@ -85,9 +85,11 @@ static struct setup_file *changeable_file(struct setup_folder *f, const char *na
 static bool is_for_login_only(struct bytes key)
 {
 	return bytes_starts(key, BYTES_LIT("backup_")) || bytes_starts(key, BYTES_LIT("s3_")) ||
-	       bytes_has_word(BYTES_LIT("users_file ticket_key archive_key_file ldap_password account_sql_password "
-	                                "ldap_client_cert ldap_client_key oauth_client_secret oauth_sso_client_secret"),
-	                      key);
+	       bytes_has_word(
+		       BYTES_LIT(
+			       "users_file ticket_key archive_key_file ldap_password account_sql_password "
+			       "ldap_client_cert ldap_client_key oauth_client_secret oauth_sso_client_secret dkim_secret"),
+		       key);
 }
 
 /* Setup's own version of frontend.conf has no such lines, so only a merged one can. login.conf is written first, and

@@ -5,6 +5,7 @@
 
 #include "file.h"
 #include "keyring.h"
+#include "public_seal.h"
 #include "site_setup.h"
 
 #define LOCAL_BACKUP_URL SETUP_BACKUP_DIR "/site"
@@ -32,7 +33,8 @@ bool site_backups_set(struct setup *s, const char *value, struct fault *why)
 
 static bool is_storage_key(struct bytes name)
 {
-	return !bytes_has_word(BYTES_LIT("archive_key_file backup_member backup_key_reminder"), name) &&
+	return !bytes_has_word(BYTES_LIT("archive_key_file backup_member backup_key_reminder backup_public_key"),
+	                       name) &&
 	       (bytes_starts(name, BYTES_LIT("backup_")) || bytes_starts(name, BYTES_LIT("archive_")) ||
 	        bytes_starts(name, BYTES_LIT("s3_")));
 }
@@ -86,10 +88,33 @@ static bool provide_backup_key(struct setup *s, struct fault *why)
 	return setup_read(s, INSTALLED_KEY, &text, why) && file_replace(path, text, 0600, why);
 }
 
+/* It would protect nothing while all daemons share an account, and earlier releases do not know the setting. */
+static bool provide_recovery_key(struct setup *s, struct fault *why)
+{
+	const char *path = backup_secret_path(s, "recovery.key");
+	struct buffer text = { 0 };
+
+	if (s->roles == SETUP_ROLES_SHARED)
+		return true;
+	if (!setup_exists(path)) {
+		if (setup_run(s, SETUP_ARGS("roost", "archive", "new-key", path), NULL, why) == NULL)
+			return false;
+		if (s->old_hosts > 0)
+			(void)printf("The backups get a second key, " INSTALLED_RECOVERY_KEY ", without which\n"
+			             "the hosts' files cannot be restored. Keep a copy with that of " SITE_KEY_FILE
+			             ".\n");
+	}
+	if (!public_key_of_file(path, &text, why))
+		return false;
+	s->backup_public_key = arena_str(&s->arena, buffer_bytes(&text));
+	buffer_fini(&text);
+	return true;
+}
+
 bool site_backups_write(struct setup *s, struct fault *why)
 {
 	return !s->has_encrypted_backups ||
-	       (provide_backup_key(s, why) &&
+	       (provide_backup_key(s, why) && provide_recovery_key(s, why) &&
 	        (s->backup_storage == NULL ||
 	         file_replace(backup_secret_path(s, "storage.conf"), bytes_of(s->backup_storage), 0600, why)));
 }
@@ -121,6 +146,8 @@ void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct
 	else
 		buffer_addf(to, "%sbackup_member: %s\n", m == local ? "backup_url: " LOCAL_BACKUP_URL "\n" : "",
 		            local->name);
+	if (s->backup_public_key != NULL)
+		buffer_addf(to, "backup_public_key: %s\n", s->backup_public_key);
 	buffer_add_str(to, "archive_key_file: " INSTALLED_KEY "\n");
 	if (m != NULL)
 		buffer_add_str(to, "backup_key_reminder: yes\n");
@@ -200,4 +227,6 @@ void site_backups_print_advice(struct setup *s)
 		(void)printf("  - Keep a copy of " INSTALLED_KEY
 		             " in a safe place. Without it, nobody can read the backups.\n"
 		             "    The status warns until you give that copy to `roost backup --confirm-key`.\n");
+	if (s->backup_public_key != NULL)
+		(void)printf("  - Do the same with " INSTALLED_RECOVERY_KEY ", which opens the hosts' files.\n");
 }

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "alloc.h"
+#include "words.h"
 
 struct names_apart {
 	struct map lower;
@@ -153,9 +154,9 @@ bool user_name_same(const struct config *c, struct bytes a, struct bytes b)
 
 bool user_name_is_listed(const struct config *c, const char *key, struct bytes name)
 {
-	struct bytes word;
+	struct bytes rest = config_words(c, key), word;
 
-	for (size_t i = 0; config_word(c, key, i, &word); i++) {
+	while (words_next(&rest, &word)) {
 		if (user_name_same(c, word, name))
 			return true;
 	}

@@ -17,9 +17,11 @@
 #include "writers.h"
 
 #define KEYS_REMEMBERED 251
+#define SETTING_BUCKETS 251
 
 struct setting {
-	struct setting *next; /* in the file's order */
+	struct setting *next;           /* in the file's order */
+	struct setting *next_in_bucket; /* the same */
 	const struct config_key *key;
 	const char *name; /* as written, lower-cased but for a family's own part */
 	const char *value;
@@ -34,6 +36,7 @@ struct settings {
 	struct setting *first;
 	struct setting **last;
 	struct settings *older;
+	struct setting *buckets[SETTING_BUCKETS]; /* by key, because each login reads many settings */
 };
 
 /* Apart from struct config, which readers have as const. */
@@ -55,9 +58,14 @@ static struct settings *settings_new(void)
 	return s;
 }
 
+static size_t bucket_of_key(const struct config_key *key)
+{
+	return (uintptr_t)key / sizeof(*key) % SETTING_BUCKETS;
+}
+
 static struct setting *find_of_key(const struct settings *all, const struct config_key *key, const char *name)
 {
-	for (struct setting *s = all->first; s != NULL; s = s->next) {
+	for (struct setting *s = all->buckets[bucket_of_key(key)]; s != NULL; s = s->next_in_bucket) {
 		if (s->key == key && bytes_equal_nocase_str(bytes_of(s->name), name))
 			return s;
 	}
@@ -78,6 +86,7 @@ static struct setting *find(const struct config *c, const char *name)
 static void add(struct settings *to, const struct setting *from)
 {
 	struct setting *s = arena_zalloc(&to->arena, sizeof(*s));
+	struct setting **end = &to->buckets[bucket_of_key(from->key)];
 
 	s->key = from->key;
 	s->name = arena_str(&to->arena, bytes_of(from->name));
@@ -87,6 +96,9 @@ static void add(struct settings *to, const struct setting *from)
 	s->is_inherited = from->is_inherited;
 	*to->last = s;
 	to->last = &s->next;
+	while (*end != NULL)
+		end = &(*end)->next_in_bucket;
+	*end = s;
 }
 
 /* Make a setting of each partition that `writers` stands for, so that no reader of partitions can overlook one. A line

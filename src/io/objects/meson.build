@@ -16,4 +16,4 @@ layer_sources += files(
   'seal.c',
   'transfer_queue.c',
 )
-layer_deps = [dep_ssl, dep_expat]
+layer_deps = [dep_ssl, dep_expat, dep_xxhash]

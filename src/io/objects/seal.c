@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
+#include <pthread.h>
 #include <string.h>
 #include <sys/random.h>
 
@@ -19,6 +20,22 @@ struct sealed_parts {
 	struct bytes salt, block;
 };
 
+static EVP_CIPHER *fetched_gcm;
+
+static void fetch_gcm(void)
+{
+	fetched_gcm = EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
+}
+
+/* EVP_aes_256_gcm() would make OpenSSL search its providers for each block. */
+static const EVP_CIPHER *gcm_cipher(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	(void)pthread_once(&once, fetch_gcm);
+	return fetched_gcm;
+}
+
 /* Transform IN to OUT, which has the same size. Encryption writes TAG, and decryption checks it. */
 static bool run_gcm(const struct seal_key *key, uint64_t nonce, bool encrypts, struct bytes in, uint8_t *out,
                     uint8_t tag[SEAL_TAG_SIZE])
@@ -30,7 +47,7 @@ static bool run_gcm(const struct seal_key *key, uint64_t nonce, bool encrypts, s
 
 	for (size_t i = 0; i < sizeof(nonce); i++)
 		iv[i] = (uint8_t)(nonce >> (8 * i));
-	ok = ctx != NULL && EVP_CipherInit_ex(ctx, EVP_aes_256_gcm(), NULL, key->secret, iv, encrypts) == 1;
+	ok = ctx != NULL && EVP_CipherInit_ex(ctx, gcm_cipher(), NULL, key->secret, iv, encrypts) == 1;
 	for (size_t at = 0; ok && at < in.n; at += GCM_STEP_SIZE)
 		ok = EVP_CipherUpdate(ctx, out + at, &written, in.p + at, (int)bytes_sub(in, at, GCM_STEP_SIZE).n) == 1;
 	ok = ok && (encrypts || EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_AEAD_SET_TAG, SEAL_TAG_SIZE, tag) == 1);

@@ -46,7 +46,7 @@ static uint64_t count_lines(struct bytes lines)
 
 static void log_trace_line(const struct trace_line *l, bool to_listeners)
 {
-	struct log_field fields[TRACE_TEXTS + TRACE_NUMBERS + 1], *f = fields;
+	struct log_field fields[(int)TRACE_TEXTS + TRACE_NUMBERS + 1], *f = fields;
 
 	for (size_t i = 0; i < TRACE_TEXTS; i++) {
 		if (l->text[i].n > 0)

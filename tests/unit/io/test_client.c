@@ -26,7 +26,7 @@ static void expect_output(struct imap_client *c, const char *wanted)
 	for (struct bytes data; imap_client_output(c, &data);)
 		buffer_add(&all, data);
 	buffer_add_u8(&all, '\0');
-	assert_string_equal(all.p, wanted);
+	assert_string_equal((const char *)all.p, wanted);
 	buffer_fini(&all);
 }
 

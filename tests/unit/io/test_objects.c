@@ -139,7 +139,7 @@ static void expect(struct object_store *s, enum object_result result, const char
 	r.on_object = add_listed;
 	assert_int_equal(object_store_send(s, &r), result);
 	buffer_add_u8(&got, 0);
-	assert_string_equal(got.p, output);
+	assert_string_equal((const char *)got.p, output);
 	buffer_fini(&got);
 }
 #define EXPECT(s, result, output, kind, ...) \

@@ -57,7 +57,7 @@ static void responses_do_not_depend_on_how_input_arrives(void **state)
 			struct buffer out = { 0 };
 
 			collect_all(limits, rows[i].in, step, &out);
-			assert_string_equal(out.p, rows[i].out);
+			assert_string_equal((const char *)out.p, rows[i].out);
 			buffer_fini(&out);
 		}
 	}

@@ -178,7 +178,7 @@ static unsigned milestone_of(const struct email_edit *e, const struct email_plan
 	if (p->count == 1)
 		return MILESTONE_COMPLETE;
 	if (p->count_in[p->first.phase] == 1)
-		return MILESTONE_PHASE + p->first.phase;
+		return MILESTONE_PHASE + (unsigned)p->first.phase;
 	return e->used_places == 0 ? MILESTONE_BEGUN : EMAIL_MILESTONES;
 }
 

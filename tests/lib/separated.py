@@ -11,7 +11,7 @@ import subprocess
 import time
 
 from jmap import USING
-from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, Murder, Raw, status, wait_for, wait_for_level
+from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, Murder, Raw, free_port, status, wait_for, wait_for_level
 from tools import write_admin_config
 
 # See login_wire.h and login.h.
@@ -24,6 +24,12 @@ CONTINUE, OK, REFUSED, UNAVAILABLE = range(4)
 
 def varint(n):
     return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + varint(n >> 7)
+
+
+def encode(kind, **members):
+    m = Message(kind, **{k: v.encode() if isinstance(v, str) else v for k, v in members.items()})
+    body = b"".join(varint(v) if isinstance(v, int) else varint(len(v)) + v for v in m)
+    return struct.pack("<I", len(body) + 4) + body
 
 
 class Channel(contextlib.closing):
@@ -44,9 +50,7 @@ class Channel(contextlib.closing):
         self.file.flush()
 
     def send(self, kind, **members):
-        m = Message(kind, **{k: v.encode() if isinstance(v, str) else v for k, v in members.items()})
-        body = b"".join(varint(v) if isinstance(v, int) else varint(len(v)) + v for v in m)
-        self.write(struct.pack("<I", len(body) + 4) + body)
+        self.write(encode(kind, **members))
 
     def number(self):
         (byte,) = self.file.read(1)
@@ -76,6 +80,7 @@ class Site(Murder):
     def __init__(self, **values):
         super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, separated=True)
         self.values, self.numbers, self.config = values, itertools.count(), self.dir + "/admin.conf"
+        self.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
         write_admin_config(self.config, self.mupdate_port)
 
     def __enter__(self):

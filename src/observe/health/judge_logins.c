@@ -14,9 +14,14 @@ static bool accepts_ticket_key(const struct health_daemon *member, const json_t 
 	return false;
 }
 
+static const json_t *first_ticket_key(const struct health_daemon *d)
+{
+	return json_array_get(json_object_get(d->page, "ticket_keys"), 0);
+}
+
 static void judge_ticket_keys(struct health *h, struct health_daemon *login)
 {
-	const json_t *key = json_array_get(json_object_get(login->page, "ticket_keys"), 0);
+	const json_t *key = first_ticket_key(login);
 	const char *members = "";
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count) {
@@ -28,6 +33,20 @@ static void judge_ticket_keys(struct health *h, struct health_daemon *login)
 			h, login, HEALTH_CRITICAL, "ticket_key_differs",
 			health_say(h, "The tickets of %s are not valid at %s", login->name, members),
 			"Users cannot open their mail there. Give these daemons the same ticket_key, set frontend_accounts on the backends, and reload them.");
+}
+
+/* A frontend compares the masks of passwords from these two, which their first keys make (ticket_key.h). */
+static void judge_mask_keys(struct health *h, const struct health_daemon *login)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->role == HEALTH_MUPDATE && d->page != NULL &&
+		    !json_equal(first_ticket_key(d), first_ticket_key(login)))
+			health_blame(
+				h, d, HEALTH_WARNING, "ticket_key_differs",
+				health_say(h, "The ticket_key of %s does not begin with that of %s", health_name(h, d),
+			                   login->name),
+				"After a change of a password, old sessions may last until their tickets are renewed. Give both the same ticket_key, and reload them.");
+	}
 }
 
 /* Only the account differs from the frontend's, so a server that neither reaches has another problem. */
@@ -73,6 +92,7 @@ static void judge_login_process(struct health *h, struct health_daemon *frontend
 	login.page = page;
 	judge_process(h, &login);
 	judge_ticket_keys(h, &login);
+	judge_mask_keys(h, &login);
 	judge_login_account(h, frontend, &login);
 	if (health_has_directory(frontend) && !json_get_flag(page, "directory") &&
 	    health_number(json_object_get(page, "registry"), "outdated_s") >= LOGIN_CUT_OFF_S)

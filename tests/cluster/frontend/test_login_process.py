@@ -4,9 +4,10 @@ import signal
 
 import pytest
 
+import registry
 from api import PREFIX
 from jmap import Client, basic
-from roost import PASSWORD, TICKET_KEY, Raw, http, reload, send_signal, wait_for
+from roost import PASSWORD, TICKET_KEY, Raw, http, reload, send_signal, status, wait_for
 from separated import RENEW, Channel, Site
 
 LIFETIME_S = 6
@@ -143,8 +144,11 @@ def test_the_key_is_replaced_while_the_site_serves(site):
 
 def test_the_status_names_the_problems_of_the_login_process(site):
     assert not {"ticket_key_differs", "reload_refused", "login_process_cut_off"} & site.problems()
-    reload(site.members["backendb1"], ticket_key=NEW_KEY)
-    assert "ticket_key_differs" in site.problems()
+    for daemon in site.mupdate, site.members["backendb1"]:
+        reload(daemon, ticket_key=NEW_KEY)
+        assert "ticket_key_differs" in site.problems()
+        reload(daemon, ticket_key=TICKET_KEY)
+        assert "ticket_key_differs" not in site.problems()
     site.expect_event("config.file.refused")
     reload(site.front, ticket_key="short")
     assert "reload_refused" in site.problems()
@@ -163,3 +167,20 @@ def test_the_status_names_accounts_that_backends_do_not_accept(site):
     wait_for(lambda: "login_process_refused" in site.problems(), "the status names it", pause=1)
     reload(site.members["backendb1"], frontend_accounts=None)
     assert "ticket_key_differs" in site.problems()
+
+
+def test_a_new_password_counts_although_the_disk_of_the_login_process_is_full(site, small_disk):
+    disk, (name, old) = small_disk("20M"), site.new_user()
+    site.expect_event("registry.copy.failed")
+    site.front.login.stop()
+    site.front.login.values.update(configdirectory=disk.path)
+    site.front.login.start()
+    wait_for(lambda: status(site.front)["login_process"].get("registry", {}).get("current"), "it has its own copy")
+    with session(site, name, old) as c, contextlib.closing(registry.connect(site)) as records:
+        disk.fill()
+        records.put("test/large", {"text": "x" * 150_000})  # more than the free pages of its file
+        site.roost("user", "passwd", name, text="a new password\n")
+        assert "AUTHENTICATIONFAILED" in try_login(site, name, old) and try_login(site, name, '"a new password"').startswith("OK")
+        assert "BYE" in c.line()
+    wait_for(lambda: "frontend1/login" in site.roost("status"), "the status names it", pause=1)
+    assert site.front.stop() == 0

@@ -243,3 +243,22 @@ def test_a_workers_ticket_works_only_at_the_frontend_that_got_it(site):
     assert not site.opens_inbox("frontend", ticket) and not site.opens_inbox("admin", secret, "PLAIN", account=account)
     with Channel(site.front) as c:
         assert c.log_in(account, secret).code == separated.UNAVAILABLE and not c.ask(separated.RENEW, ticket=ticket).ticket
+
+
+@pytest.mark.parametrize("kind", [separated.STATUS, separated.RENEW, separated.GROUPS])
+def test_a_frontend_that_never_reads_is_no_longer_read(site, kind):
+    """Other connections have their turn between the attempts to send, and each is served."""
+    requests, unsent, total, refusals = separated.encode(kind) * 4000, b"", 0, 0
+    with socket.socket(socket.AF_UNIX) as greedy:
+        greedy.connect(site.front.login_socket)
+        greedy.setblocking(False)
+        while refusals < 200:
+            unsent = unsent or requests
+            try:
+                sent = greedy.send(unsent)
+                unsent, total, refusals = unsent[sent:], total + sent, 0
+            except BlockingIOError:
+                refusals += 1
+            assert total < 8 << 20
+            with Channel(site.front) as other:
+                assert other.ask(separated.PING).code == 1

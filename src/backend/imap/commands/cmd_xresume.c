@@ -102,7 +102,8 @@ static bool read_ticket(struct bytes text, struct arena *a, struct ticket *t)
 static bool find_gone(struct store_view *v, const struct ticket *t, struct number_list *gone)
 {
 	for (size_t i = 0; i < t->gone.count; i++) {
-		if (t->gone.ranges[i].last - t->gone.ranges[i].first >= t->count - gone->count)
+		if (t->gone.ranges[i].last > t->last_uid ||
+		    t->gone.ranges[i].last - t->gone.ranges[i].first >= t->count - gone->count)
 			return false;
 		for (uint64_t uid = t->gone.ranges[i].first; uid <= t->gone.ranges[i].last; uid++)
 			number_list_add(gone, (uint32_t)uid);

@@ -58,7 +58,7 @@ void point_note_chunks(const json_t *record, struct map *names)
 
 uint64_t chunk_serial(const char *name)
 {
-	const struct bytes digits = bytes_sub(bytes_of(strrchr(name, '/') + 1), 0, POINT_SERIAL_DIGITS);
+	const struct bytes digits = bytes_sub(bytes_of(strrchr(name, '/')), 1, POINT_SERIAL_DIGITS);
 	uint64_t serial;
 
 	return bytes_starts(bytes_of(name), BYTES_LIT(REPOSITORY_CHUNKS)) && bytes_to_u64(digits, INT64_MAX, &serial)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "alloc.h"
+#include "backup_scan.h"
 #include "entry.h"
 #include "file.h"
 #include "fuzz.h"
@@ -174,6 +175,16 @@ static lsn_t look(void)
 	return last;
 }
 
+/* As the restore of a damaged backup does. */
+static void scan_segments(void)
+{
+	struct backup_scan scan;
+
+	FUZZ_CHECK(backup_scan_open(&scan, dir, NULL));
+	backup_scan_seek(&scan, UINT64_MAX);
+	backup_scan_close(&scan);
+}
+
 static void write_on(lsn_t seen)
 {
 	struct journal j;
@@ -214,6 +225,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		put(i, buffer_bytes(&now[i]));
 		buffer_fini(&now[i]);
 	}
+	scan_segments();
 	write_on(look());
 	return 0;
 }

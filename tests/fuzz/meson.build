@@ -1,6 +1,8 @@
 # One target per row: name of tests/fuzz/fuzz_NAME.c, and the layers it is linked with. With -Dfuzz=true (clang) each is
 # a libFuzzer program (tests/fuzz/run uses them); otherwise it replays tests/fuzz/corpus/NAME. Both are tests.
 fuzz_targets = {
+  'api_request': ['base', 'api'],
+  'bucket': ['base', 'objects', 'store'],
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
   'attachment_text': ['base', 'mime', 'converter'],
   'collection': ['base', 'dav', 'mail'],
@@ -20,6 +22,7 @@ fuzz_targets = {
   'imap_search': ['base', 'imap'],
   'imap_threads': ['base', 'imap'],
   'imap_url': ['base', 'imap'],
+  'import_tree': ['base', 'cli'],
   'inflate': ['base', 'net'],
   'itip': ['base', 'dav'],
   'jmap_compose': ['base', 'mime', 'jmap'],
@@ -65,6 +68,7 @@ fuzz_targets = {
   'sieve_parse': ['base', 'sieve'],
   'sieve_run': ['base', 'mime', 'sieve'],
   'sign_on_cookie': ['base', 'login'],
+  'source_values': ['base', 'sources'],
   'stream_ticket': ['base', 'objects', 'tokens'],
   'token': ['base', 'auth'],
   'user_table': ['base', 'auth'],
@@ -80,7 +84,7 @@ fixed_random = static_library('fixed_random', 'fixed_random.c', build_by_default
 fuzzers = []
 foreach name, layers : fuzz_targets
   dirs = []
-  deps = []
+  deps = name == 'api_request' ? [declare_dependency(link_args: '-Wl,--wrap=command_run_embedded')] : []
   foreach f : layers
     dirs += layer_visible_dirs_of[f]
     deps += layer_dep_of[f]
@@ -100,9 +104,9 @@ endforeach
 alias_target('fuzzers', fuzzers)
 
 # These run complete daemons. The order of their threads varies, so tests/fuzz/briefly omits them.
-fuzz_site = static_library('fuzz_site', 'site/site.c', 'site/script.c', include_directories: role_dirs + layer_visible_dirs_of['backend'],
-  dependencies: role_deps)
-foreach name : ['imap_session', 'jmap_session', 'lmtp_session'] + (dep_ical.found() ? ['dav_session'] : [])
+fuzz_site = static_library('fuzz_site', 'site/site.c', 'site/script.c', 'site/login_text.c',
+  include_directories: role_dirs + layer_visible_dirs_of['backend'] + layer_dirs_of['channel'], dependencies: role_deps)
+foreach name : ['imap_session', 'jmap_session', 'lmtp_session', 'login_session'] + (dep_ical.found() ? ['dav_session'] : [])
   program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_whole: [fuzz_main, fuzz_site], link_args: test_link_args + fuzz_flags,
     include_directories: layer_visible_dirs_of['base'], dependencies: role_deps)
   is_short = ('tests/fuzz/fuzz_' + name) in short_list

@@ -8,6 +8,7 @@
 #include "arena.h"
 #include "base64.h"
 #include "file.h"
+#include "login_text.h"
 #include "site.h"
 #include "thread.h"
 
@@ -25,6 +26,7 @@ struct script {
 	unsigned number; /* in the names of its users */
 	struct arena arena;
 	struct buffer responses;
+	int lasting; /* the connection of the steps with "+", or -1 */
 };
 
 static struct bytes cut_at(struct bytes *rest, const char *separator)
@@ -73,14 +75,16 @@ static struct bytes expand(struct script *s, struct bytes text, bool is_in_liter
 }
 
 /* Those of HTTP's Basic or of SASL's PLAIN. */
-static const char *encode_credentials(struct script *s, struct bytes login, bool is_http)
+static const char *encode_credentials(struct script *s, struct bytes login, enum site_port port)
 {
 	struct buffer plain = { 0 }, encoded = { 0 };
 
-	if (!is_http)
+	if (port == SITE_BACKEND)
+		buffer_add(&plain, login);
+	if (port != SITE_HTTP)
 		buffer_add_u8(&plain, 0);
-	buffer_add(&plain, login);
-	buffer_add_u8(&plain, is_http ? ':' : 0);
+	buffer_add(&plain, port == SITE_BACKEND ? BYTES_LIT("proxy") : login);
+	buffer_add_u8(&plain, port == SITE_HTTP ? ':' : 0);
 	buffer_add_str(&plain, SITE_PASSWORD);
 	base64_encode(&encoded, arena_adopt(&s->arena, &plain));
 	return arena_adopt_str(&s->arena, &encoded);
@@ -96,6 +100,8 @@ static const struct script_service {
 	{ "pop3", SITE_POP3, "AUTH PLAIN ", "\r\n" },
 	{ "sieve", SITE_SIEVE, "AUTHENTICATE \"PLAIN\" \"", "\"\r\n" },
 	{ "http", SITE_HTTP, "Authorization: Basic ", "\r\n" },
+	{ "backend", SITE_BACKEND, "login AUTHENTICATE PLAIN ", "\r\n" },
+	{ "login", SITE_LOGIN, "", "" },
 	{ 0 },
 };
 
@@ -110,7 +116,7 @@ static struct bytes make_request(struct script *s, const struct script_service *
 		buffer_add_str(&to, " HTTP/1.1\r\nHost: mail.example.org\r\n");
 	}
 	if (!bytes_equal_str(login, "-"))
-		buffer_addf(&to, "%s%s%s", service->before_credentials, encode_credentials(s, login, is_http),
+		buffer_addf(&to, "%s%s%s", service->before_credentials, encode_credentials(s, login, service->port),
 		            service->after_credentials);
 	if (is_http) {
 		for (struct bytes field; (field = cut_at(&text, "\r\n")).n > 0; buffer_add_str(&to, "\r\n"))
@@ -119,6 +125,8 @@ static struct bytes make_request(struct script *s, const struct script_service *
 			buffer_addf(&to, "Content-Length: %zu\r\n", text.n);
 		buffer_add_str(&to, "\r\n");
 	}
+	while (service->port == SITE_LOGIN && text.n > 0)
+		login_text_encode(cut_at(&text, "\r\n"), &to);
 	buffer_add(&to, text);
 	return arena_adopt(&s->arena, &to);
 }
@@ -131,10 +139,12 @@ static bool contains(struct bytes text, struct bytes wanted)
 /* Returns the responses, which last until the next call. The client's side stays open until they contain AWAITED, or
  * pause for PATIENCE_MS. */
 static struct bytes exchange(struct script *s, enum site_port port, struct bytes request, struct bytes awaited,
-                             int patience_ms)
+                             int patience_ms, bool is_lasting)
 {
-	struct pollfd p = { .fd = site_connect(port), .events = POLLIN | POLLOUT };
+	struct pollfd p = { .fd = is_lasting && s->lasting >= 0 ? s->lasting : site_connect(port),
+		            .events = POLLIN | POLLOUT };
 	const size_t start = s->responses.n;
+	struct buffer messages = { 0 };
 	uint8_t piece[16384];
 	bool is_open;
 	ssize_t n;
@@ -150,21 +160,32 @@ static struct bytes exchange(struct script *s, enum site_port port, struct bytes
 		n = recv(p.fd, piece, sizeof(piece), MSG_DONTWAIT);
 		is_open = n > 0 || (n < 0 && errno == EAGAIN);
 		if (n > 0 && s->responses.n < MAX_RESPONSES)
-			buffer_add(&s->responses, bytes_make(piece, (size_t)n));
-		if (request.n == 0 && (has_paused || contains(bytes_from(buffer_bytes(&s->responses), start), awaited)))
+			buffer_add(port == SITE_LOGIN ? &messages : &s->responses, bytes_make(piece, (size_t)n));
+		login_text_decode(&messages, &s->responses);
+		if (request.n == 0 &&
+		    (has_paused || contains(bytes_from(buffer_bytes(&s->responses), start), awaited))) {
+			if (is_lasting)
+				break;
 			(void)shutdown(p.fd, SHUT_WR);
+		}
 	} while (is_open);
-	file_close(&p.fd);
+	if (is_lasting)
+		s->lasting = p.fd;
+	else
+		file_close(&p.fd);
+	buffer_fini(&messages);
 	return bytes_from(buffer_bytes(&s->responses), start);
 }
 
 static void run_step(struct script *s, struct bytes step, bool is_strict)
 {
 	struct bytes text = expand(s, step, false), wanted = cut_at(&text, "\r\n"), request, got;
-	const struct bytes head = wanted, name = bytes_cut(&wanted, ' '), login = bytes_cut(&wanted, ' ');
+	const bool is_lasting = bytes_starts(wanted, BYTES_LIT("+"));
+	const struct bytes head = wanted, name = bytes_from(bytes_cut(&wanted, ' '), is_lasting),
+			   login = bytes_cut(&wanted, ' ');
 	const struct script_service *service = script_services;
 	const int patience_ms = is_strict ? STRICT_PATIENCE_MS : FUZZING_PATIENCE_MS;
-	const bool may_be_stream = bytes_starts(text, BYTES_LIT("GET /jmap/")) &&
+	const bool may_be_stream = (bytes_starts(text, BYTES_LIT("GET /jmap/")) || bytes_equal_str(name, "login")) &&
 	                           !bytes_starts(wanted, BYTES_LIT("..."));
 	int tries = 1;
 	bool is_expected;
@@ -172,14 +193,15 @@ static void run_step(struct script *s, struct bytes step, bool is_strict)
 	while (service->name != NULL && !bytes_equal_str(name, service->name))
 		service++;
 	FUZZ_CHECK(service->name != NULL || !is_strict);
-	if (service->name == NULL)
+	if (service->name == NULL || (service->port == SITE_LOGIN && !site_has_login_process))
 		return;
 	if (bytes_starts(wanted, BYTES_LIT("..."))) {
 		wanted = bytes_from(wanted, 3);
 		tries = patience_ms / RETRY_MS;
 	}
 	for (request = make_request(s, service, login, text);; thread_sleep_us(RETRY_MS * 1000)) {
-		got = exchange(s, service->port, request, may_be_stream ? wanted : BYTES_NONE, patience_ms);
+		got = exchange(s, service->port, request, may_be_stream || is_lasting ? wanted : BYTES_NONE,
+		               patience_ms, is_lasting);
 		is_expected = contains(got, wanted);
 		if (is_expected || --tries == 0)
 			break;
@@ -200,7 +222,7 @@ static void run_steps(struct script *s, struct bytes steps, bool is_strict)
 void script_run(const char *before, struct bytes input, const char *after)
 {
 	static unsigned count = SITE_FIRST_USERS;
-	struct script s = { .number = count++ };
+	struct script s = { .number = count++, .lasting = -1 };
 
 	site_admit_users(s.number);
 	run_steps(&s,
@@ -209,6 +231,7 @@ void script_run(const char *before, struct bytes input, const char *after)
 	          true);
 	run_steps(&s, bytes_of(before), true);
 	run_steps(&s, input, LLVMFuzzerMutate == NULL);
+	file_close(&s.lasting);
 	run_steps(&s, bytes_of(after), LLVMFuzzerMutate == NULL);
 	/* If a daemon has crashed, this input is to blame and not the next. */
 	buffer_clear(&s.responses);

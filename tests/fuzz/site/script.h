@@ -2,7 +2,8 @@
  *
  * A script is a series of steps. Each is one connection, and begins with the line "@@ SERVICE LOGIN [TEXT]". The
  * service is imap, lmtp, pop3, sieve or http, and the login is "-" for none. The following lines are sent with CRLF.
- * For http, they are a method and a path, header fields, an empty line and the body. These are replaced:
+ * For http, they are a method and a path, header fields, an empty line and the body. The service "backend" is IMAP
+ * as a frontend uses it for LOGIN, and "login" has the lines of login_text.h. These are replaced:
  *
  *	$A, $B      the names of the two users
  *	${PREFIX}   the word after the last PREFIX in the responses so far, such as an id or an ETag
@@ -10,6 +11,7 @@
  *
  * TEXT must occur in the step's responses, so that a seed cannot lose its effect unnoticed. This does not apply under
  * libFuzzer. If TEXT begins with "...", the step is repeated until the rest occurs, to wait for background work.
+ * The steps with a "+" before their service share a connection, which stays open during the others.
  * With FUZZ_VERBOSE in the environment, the responses are printed. */
 #ifndef ROOST_TESTS_SCRIPT_H
 #define ROOST_TESTS_SCRIPT_H

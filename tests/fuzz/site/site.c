@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "local_socket.h"
 #include "partition_files.h"
 #include "password_hash.h"
 #include "thread.h"
@@ -26,15 +27,21 @@ int roost_main(int argc, char **argv);
 
 #define EXIT_SKIPPED 77
 #define IN_SITE "FUZZ_IN_SITE" /* in the environment of the programs that the daemons start */
+#define COMMON_KEYS \
+	"proxyservers: proxy\nvirtdomains: userid\ndefaultdomain: example.org\nlogin_delay_ms: 0\n" \
+	"log_level: error\nlog_target: stderr\n"
+#define PROXY_KEYS "mupdate_authname: proxy\nproxy_authname: proxy\nproxy_password: " SITE_PASSWORD "\n"
 
 /* The linker defines these in a build for libFuzzer. */
 extern uint8_t __start___sancov_cntrs[] __attribute__((weak)), __stop___sancov_cntrs[] __attribute__((weak));
 
+bool site_has_login_process __attribute__((weak));
+
 static struct {
 	struct arena arena;
-	const char *dir, *users_file;
+	const char *dir, *users_file, *login_socket;
 	struct buffer hash;
-	pid_t directory, frontend;
+	pid_t directory, frontend, login;
 	pthread_t backend;
 	atomic_bool is_stopping;
 } site;
@@ -97,11 +104,9 @@ static char *write_config(const char *role, const char *own_keys)
 {
 	char *path = arena_printf(&site.arena, "%s/%s.conf", site.dir, role);
 
-	write_file(path, arena_printf(&site.arena,
-	                              "configdirectory: %s/%s\nusers_file: %s\nadmins: admin\nproxyservers: proxy\n"
-	                              "virtdomains: userid\ndefaultdomain: example.org\nlogin_delay_ms: 0\n"
-	                              "log_level: error\nlog_target: stderr\n%s",
-	                              site.dir, role, site.users_file, own_keys));
+	write_file(path,
+	           arena_printf(&site.arena, "configdirectory: %s/%s\nusers_file: %s\nadmins: admin\n" COMMON_KEYS "%s",
+	                        site.dir, role, site.users_file, own_keys));
 	return path;
 }
 
@@ -154,26 +159,45 @@ int site_connect(enum site_port port)
 		                        .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 
 	for (;; thread_sleep_us(10000)) {
-		int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+		int fd = port == SITE_LOGIN ? local_connect(site.login_socket, SOCK_STREAM, 0)
+		                            : socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 		FUZZ_CHECK(waitpid(site.directory, NULL, WNOHANG) == 0);
 		FUZZ_CHECK(site.frontend == 0 || waitpid(site.frontend, NULL, WNOHANG) == 0);
-		if (connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0)
+		FUZZ_CHECK(site.login == 0 || waitpid(site.login, NULL, WNOHANG) == 0);
+		if (port == SITE_LOGIN ? fd >= 0 : connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0)
 			return fd;
 		file_close(&fd);
 	}
+}
+
+/* Its administrator has no password, so that no input can run an administrator's command. */
+static void start_login_process(void)
+{
+	char *shared = arena_printf(&site.arena, "%s/separated.conf", site.dir);
+	char *own = arena_printf(&site.arena, "%s/login.conf", site.dir);
+
+	site.login_socket = arena_printf(&site.arena, "%s/login/socket", site.dir);
+	write_file(shared, arena_printf(&site.arena,
+	                                "member: separated\nlogin_socket: %s\nloops: 1\nadmins: nobody\n"
+	                                "mupdate_server: 127.0.0.1\nmupdate_port: %d\n" COMMON_KEYS,
+	                                site.login_socket, SITE_DIRECTORY));
+	write_file(own, arena_printf(&site.arena,
+	                             "frontend_config: %s\nconfigdirectory: %s/login\nusers_file: %s\n"
+	                             "ticket_key: 0123456789abcdef0123456789abcdef\n"
+	                             "mupdate_password: " SITE_PASSWORD "\n" PROXY_KEYS,
+	                             shared, site.dir, site.users_file));
+	site.login = start_child("login", own);
 }
 
 static void start_daemons(void)
 {
 	const char *directory = arena_printf(&site.arena, "servers: server\nmupdate_listen: 127.0.0.1:%d\n",
 	                                     SITE_DIRECTORY);
-	const char *frontend =
-		arena_printf(&site.arena,
-	                     "mupdate_authname: proxy\nproxy_authname: proxy\nproxy_password: " SITE_PASSWORD "\n"
-	                     "http_listen: 127.0.0.1:%d\npublic_name: mail.example.org\n"
-	                     "public_ports: imaps=993 submission=587 https=443\n",
-	                     SITE_HTTP);
+	const char *frontend = arena_printf(&site.arena,
+	                                    PROXY_KEYS "http_listen: 127.0.0.1:%d\npublic_name: mail.example.org\n"
+	                                               "public_ports: imaps=993 submission=587 https=443\n",
+	                                    SITE_HTTP);
 	const char *backend =
 		arena_printf(&site.arena,
 	                     "servername: server\nmupdate_authname: server\npartition-default: %s/mail\n"
@@ -184,6 +208,8 @@ static void start_daemons(void)
 	site.directory = start_child("mupdate", write_config("mupdate", directory));
 	(void)close(site_connect(SITE_DIRECTORY));
 	site.frontend = start_child("frontend", write_mail_config("frontend", SITE_IMAP, frontend));
+	if (site_has_login_process)
+		start_login_process();
 	FUZZ_CHECK(pthread_create(&site.backend, NULL, run_backend,
 	                          write_mail_config("backend", SITE_BACKEND, backend)) == 0);
 	(void)close(site_connect(SITE_BACKEND));
@@ -194,6 +220,8 @@ static void stop_daemons(void)
 {
 	site.is_stopping = true;
 	stop_child(site.frontend);
+	if (site_has_login_process)
+		stop_child(site.login);
 	FUZZ_CHECK(raise(SIGTERM) == 0 && pthread_join(site.backend, NULL) == 0);
 	stop_child(site.directory);
 	FUZZ_CHECK(store_remove_tree(site.dir, 10, NULL));

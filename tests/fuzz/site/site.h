@@ -12,7 +12,19 @@
 #define SITE_FIRST_USERS 1000000 /* large, so that a name with a further digit is not that of a later user */
 
 /* The frontend's services, and then the other daemons' ports. */
-enum site_port { SITE_IMAP = 2000, SITE_LMTP, SITE_POP3, SITE_SIEVE, SITE_HTTP, SITE_DIRECTORY, SITE_BACKEND };
+enum site_port {
+	SITE_IMAP = 2000,
+	SITE_LMTP,
+	SITE_POP3,
+	SITE_SIEVE,
+	SITE_HTTP,
+	SITE_DIRECTORY,
+	SITE_LOGIN,
+	SITE_BACKEND
+};
+
+/* If a target defines this as true, SITE_LOGIN is the socket of a login process, which the frontend does not use. */
+extern bool site_has_login_process;
 
 /* Let the users annNUMBER and bobNUMBER log in. NUMBER rises by one with each call. */
 void site_admit_users(unsigned number);

@@ -159,15 +159,19 @@ static void free_login(struct imap_link *l)
 static void finish_login(struct imap_link *l)
 {
 	const struct bytes offered = buffer_bytes(&l->login->capabilities);
+	bool takes_peer = false;
 
 	capabilities_learn(l->base.shard->fe->capabilities, l->base.server, l->base.address, offered);
-	l->has_literal_plus = words_have(offered, BYTES_LIT("LITERAL+"));
-	l->does_once = words_have(offered, BYTES_LIT("XOPERATION"));
-	l->takes_cyrus_ids = words_have(offered, BYTES_LIT("XCYRUSIDS"));
-	l->takes_cause = words_have(offered, BYTES_LIT("XCAUSE"));
-	l->can_retract = words_have(offered, BYTES_LIT("XRETRACT"));
-	l->can_resume = words_have(offered, BYTES_LIT("XRESUME"));
-	if (words_have(offered, BYTES_LIT("XPEER")))
+	for (struct bytes rest = offered, word; words_next(&rest, &word);) {
+		l->has_literal_plus |= bytes_equal_nocase(word, BYTES_LIT("LITERAL+"));
+		l->does_once |= bytes_equal_nocase(word, BYTES_LIT("XOPERATION"));
+		l->takes_cyrus_ids |= bytes_equal_nocase(word, BYTES_LIT("XCYRUSIDS"));
+		l->takes_cause |= bytes_equal_nocase(word, BYTES_LIT("XCAUSE"));
+		l->can_retract |= bytes_equal_nocase(word, BYTES_LIT("XRETRACT"));
+		l->can_resume |= bytes_equal_nocase(word, BYTES_LIT("XRESUME"));
+		takes_peer |= bytes_equal_nocase(word, BYTES_LIT("XPEER"));
+	}
+	if (takes_peer)
 		tell_peer(l);
 	free_login(l);
 	logged_in_or_not(l);

@@ -5,6 +5,7 @@
 #include "archive.h"
 #include "archive_format.h"
 #include "fuzz_files.h"
+#include "public_seal.h"
 #include "repository_private.h"
 
 #define KEY BYTES_LIT("0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef\n")
@@ -39,6 +40,17 @@ static void read_as_archived(const char *name, struct bytes block)
 	FUZZ_CHECK(archive_block_decode(&key, 1, buffer_bytes(&sealed), &mail) ? mail.n <= ARCHIVE_BLOCK : mail.n == 0);
 	buffer_fini(&sealed);
 	buffer_fini(&mail);
+}
+
+static void read_as_host_file(struct keyring *keys, struct bytes content)
+{
+	struct buffer sealed = { 0 }, plain = { 0 };
+
+	buffer_add_u64le(&sealed, keyring_newest(keys));
+	buffer_add(&sealed, content);
+	FUZZ_CHECK(!public_unseal(keys, buffer_bytes(&sealed), &plain, NULL) && plain.n == 0);
+	buffer_fini(&sealed);
+	buffer_fini(&plain);
 }
 
 static void read_backups(const struct config *config, const char *download)
@@ -79,6 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 		store_object(&r, head.p[0], name, content);
 		read_as_archived(name, content);
+		read_as_host_file(r.keys, content);
 	}
 	(void)archive_read_label(&archive, &(struct archive_label){ 0 }, &why);
 	archive.standing.adoption = 1;

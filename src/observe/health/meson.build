@@ -6,6 +6,7 @@ layer_sources += files(
   'health_report.c',
   'health_words.c',
   'judge_accounts.c',
+  'judge_backups.c',
   'judge_buckets.c',
   'judge_files.c',
   'judge_hosts.c',

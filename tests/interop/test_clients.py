@@ -4,6 +4,7 @@ import pty
 import random
 import select
 import subprocess
+import termios
 import time
 
 from local import password_of
@@ -85,6 +86,7 @@ def play(argv, env, seconds=40):
     """Run a full-screen program on a terminal of its own until it ends; what it showed."""
     pid, fd = pty.fork()
     if pid == 0:
+        termios.tcsetwinsize(0, (40, 120))
         os.execvpe(argv[0], argv, env)
     shown, end = b"", time.monotonic() + seconds
     while time.monotonic() < end:
@@ -117,7 +119,7 @@ set imap_idle=no confirmcreate=no confirmappend=no delete=yes quit=yes move=no w
 unset header_cache message_cachedir
 push "<first-entry><pipe-message>cat >{tmp_path}/read<enter><save-message>=Filed<enter><sync-mailbox><change-folder>=Filed<enter><flag-message><sync-mailbox><quit>"
 """)
-    env = dict(os.environ, TERM="xterm", HOME=str(tmp_path), LINES="40", COLUMNS="120")
+    env = dict(os.environ, TERM="xterm", HOME=str(tmp_path))
     status, shown = play(["mutt", "-n", "-F", str(rc)], env)
     text = shown.decode("utf-8", "replace")
     assert status == 0, text[-2000:]

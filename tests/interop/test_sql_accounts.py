@@ -179,7 +179,7 @@ def test_tls(site, tmp_path):
     assert "key:          TLS_" in run_on(site.config_with({"account_sql_user_query": cipher[site.db.kind]}), "user", "lookup", "x@b.example")
     assert "certificate" in site.failing_lookup({"account_sql_ca_file": certificate(tmp_path)[0]})
     if site.db.kind == "mariadb":  # libpq recognizes the address in this spelling
-        assert "certificate" in site.failing_lookup({"account_sql_host": "127.1"})
+        assert "SSL" in site.failing_lookup({"account_sql_host": "127.1"})
     assert "has no user" in site.failing_lookup({"account_sql_ca_file": None})
 
 

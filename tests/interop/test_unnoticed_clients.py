@@ -5,6 +5,7 @@ import random
 import re
 import select
 import subprocess
+import termios
 import threading
 import time
 
@@ -91,6 +92,7 @@ class Screen:
     def __init__(self, argv, env):
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
+            termios.tcsetwinsize(0, (40, 120))
             os.execvpe(argv[0], argv, env)
         self.shown = ""
 
@@ -130,7 +132,7 @@ set imap_idle=yes timeout=1 mail_check=1 delete=yes quit=yes move=no wait_key=no
 unset header_cache message_cachedir
 macro index X "<first-entry><flag-message><sync-mailbox>"
 """)
-    screen = Screen(["mutt", "-n", "-F", str(rc)], dict(os.environ, TERM="xterm", HOME=str(tmp_path), LINES="40", COLUMNS="120"))
+    screen = Screen(["mutt", "-n", "-F", str(rc)], dict(os.environ, TERM="xterm", HOME=str(tmp_path)))
     screen.wait_for("letter 2")
     for i in (3, 4):
         kill_master_of(murder, "cleo")

@@ -708,6 +708,12 @@ int open(const char *path, int flags, ...)
 	return open_file(path, flags, mode);
 }
 
+/* Fortified code calls this if its flags are not constant. */
+int __open64_2(const char *path, int flags)
+{
+	return open_file(path, flags, 0);
+}
+
 int close(int fd)
 {
 	if (fd >= 0 && fd < FDS_MAX) {

@@ -15,7 +15,7 @@ unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
 unit_on_disk = ['digest', 'modseq', 'store']
 unit_arguments = {
   # Journals of the released version.
-  'entry': custom_target('stored', input: '../released/stored.tar.xz', output: 'stored.segments', capture: true,
+  'entry': custom_target('stored', input: '../released/stored.tar.xz', output: 'stored.segments', capture: true, build_by_default: true,
     command: ['tar', '-xJOf', '@INPUT@', '--wildcards', '*.seg']),
 }
 foreach folder : unit_folders

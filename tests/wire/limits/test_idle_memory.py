@@ -8,6 +8,7 @@ from roost import PASSWORD, Murder, Raw
 
 MESSAGE = b"Subject: large\r\n\r\n" + (b"x" * 78 + b"\r\n") * 500
 CLIENTS = 50
+MAX_KB = 21 if ssl.OPENSSL_VERSION_INFO < (3, 2) else 29  # a connection of OpenSSL 3.5 is 8 kB larger, whatever its keys
 
 
 def test_an_idle_tls_client_keeps_no_buffers_and_no_exchange_keys(tmp_path):
@@ -38,7 +39,7 @@ def test_an_idle_tls_client_keeps_no_buffers_and_no_exchange_keys(tmp_path):
             return next(int(line.split()[1]) for line in f if line.startswith("RssAnon:"))
     before = private_kb_with(10)
     each = (private_kb_with(CLIENTS) - before) / CLIENTS
-    assert each < 21 or not is_plain()
+    assert each < MAX_KB or not is_plain()
     for c in clients:
         c.close()
     m.stop()

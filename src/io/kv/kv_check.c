@@ -86,8 +86,12 @@ static bool check_value(struct check *c, uint16_t flags, struct bytes value, uin
 
 		if (page == NULL)
 			return false;
-		if (u32_at(page + 12) != count)
+		if (u32_at(page + 12) < count)
 			return bad_page(c, "is damaged: a long value has another length than its pages");
+		/* A value that has shrunk within one transaction keeps all of its pages. */
+		count = u32_at(page + 12);
+		if (pages(c, u64_at(value.p), count, PAGE_OVERFLOW) == NULL)
+			return false;
 		c->overflows += count;
 		value = bytes_make(page + PAGE_HEAD, length);
 	}

@@ -294,9 +294,27 @@ static void a_shared_file_that_was_cut_short_at_its_creation_is_no_damage(void *
 	assert_int_not_equal(access(aside, F_OK), 0);
 }
 
+static void a_long_value_that_has_shrunk_is_no_damage(void **state)
+{
+	static const uint8_t value[20000];
+
+	for (size_t size = 1000; size < sizeof(value); size += 2000) {
+		struct kv *kv = kv_open(dir, MAP_SIZE, tables, 2, true, false, &why);
+		struct kv_txn *t;
+
+		assert_non_null(kv);
+		t = kv_write(kv, &why);
+		assert_int_equal(kv_put(t, 0, BYTES_LIT("key"), bytes_make(value, sizeof(value))), KV_OK);
+		assert_int_equal(kv_put(t, 0, BYTES_LIT("key"), bytes_make(value, size)), KV_OK);
+		assert_true(kv_commit(&t, &why));
+		kv_close(&kv);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(a_long_value_that_has_shrunk_is_no_damage, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(no_lookup_is_wrong_after_a_flip, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_file_of_an_earlier_release_is_converted, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_sum_follows_all_changes, make_dir, remove_dir),

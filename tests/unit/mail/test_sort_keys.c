@@ -347,8 +347,9 @@ static void damaged_and_lost_keys_are_made_again(void **state)
 	expected = all_results();
 	pack_everything(near());
 	damage_first_block(id_of(INBOX) | SORT_KEYS_OWNER);
-	reopen_near(false);
+	store_close(&fx.stores.stores[0]); /* LMDB does not allow a process to open a file twice */
 	assert_int_not_equal(verify("near"), 0);
+	fx.stores.stores[0] = must_open("near");
 	must_have_results(&expected);
 	assert_int_equal(count_keys(INBOX), 0);
 	summarize(near());

@@ -27,7 +27,7 @@ static void list_dkim_key(struct dkim_keys *keys, enum dkim_state state, const j
 		return;
 	keys->at[keys->count++] = (struct dkim_key){ state, json_get_text(stored, "selector"),
 		                                     json_get_text(stored, "public"), json_get_text(stored, "private"),
-		                                     since_s };
+		                                     .since_s = since_s };
 }
 
 static struct dkim_keys dkim_keys_of(const json_t *record)

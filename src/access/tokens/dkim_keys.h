@@ -14,13 +14,17 @@
 
 enum dkim_state { DKIM_ACTIVE, DKIM_WAITING, DKIM_RETIRED };
 
+/* By dkim_secret of this process: not at all, by its first word, by another one, or by none of them. */
+enum dkim_encryption { DKIM_UNENCRYPTED, DKIM_CURRENT_SECRET, DKIM_OLDER_SECRET, DKIM_UNKNOWN_SECRET };
+
 /* The texts are borrowed; those that are read belong to the transaction. */
 struct dkim_key {
 	enum dkim_state state;
 	const char *selector;
-	const char *public_key;  /* in base64, as in the tag p= */
-	const char *private_key; /* RSA, in PEM, or encrypted (dkim_secret.h); "" for a retired key */
-	int64_t since_s;         /* when it got its state */
+	const char *public_key;          /* in base64, as in the tag p= */
+	const char *private_key;         /* RSA, in PEM, or encrypted (dkim_secret.h); "" for a retired key */
+	int64_t since_s;                 /* when it got its state */
+	enum dkim_encryption encryption; /* only from dkim_material_public() */
 };
 
 /* In the order of enum dkim_state. */

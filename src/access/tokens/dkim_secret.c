@@ -18,7 +18,7 @@ bool dkim_secret_check_config(const struct config *c, struct fault *why)
 	for (size_t i = 0; config_word(c, "dkim_secret", i, &word); i++) {
 		if (word.n < DKIM_SECRET_MIN_LENGTH)
 			return config_fault(c, "dkim_secret", why,
-			                    "needs at least %d random characters, without spaces",
+			                    "each word needs at least %d random characters; use `openssl rand -hex 24`",
 			                    DKIM_SECRET_MIN_LENGTH);
 	}
 	return true;
@@ -52,21 +52,34 @@ void dkim_secret_seal(const struct config *c, const struct dkim_key *key, struct
 	buffer_fini(&sealed);
 }
 
-bool dkim_secret_open(const struct config *c, const struct dkim_key *key, struct buffer *to)
+enum dkim_encryption dkim_secret_open(const struct config *c, const struct dkim_key *key, struct buffer *to)
 {
 	const struct bytes stored = bytes_of(key->private_key);
+	enum dkim_encryption found = DKIM_UNKNOWN_SECRET;
 	struct buffer sealed = { 0 };
 	struct seal_key seal;
-	bool is_open = false;
 
 	if (!bytes_starts(stored, BYTES_LIT(DKIM_SEALED))) {
 		buffer_add(to, stored);
-		return true;
+		return DKIM_UNENCRYPTED;
 	}
 	if (base64_decode(&sealed, bytes_from(stored, strlen(DKIM_SEALED)))) {
-		for (size_t i = 0; !is_open && derive_dkim_seal_key(c, i, key, &seal); i++)
-			is_open = unseal_block(&seal, 0, buffer_bytes(&sealed), to);
+		for (size_t i = 0; found == DKIM_UNKNOWN_SECRET && derive_dkim_seal_key(c, i, key, &seal); i++) {
+			if (unseal_block(&seal, 0, buffer_bytes(&sealed), to))
+				found = i == 0 ? DKIM_CURRENT_SECRET : DKIM_OLDER_SECRET;
+		}
 	}
 	buffer_fini(&sealed);
-	return is_open;
+	return found;
+}
+
+enum dkim_encryption dkim_secret_examine(const struct config *c, const struct dkim_key *key)
+{
+	struct buffer pem = { 0 };
+	const enum dkim_encryption found = dkim_secret_open(c, key, &pem);
+
+	if (pem.n > 0)
+		explicit_bzero(pem.p, pem.n);
+	buffer_fini(&pem);
+	return found;
 }

@@ -39,7 +39,8 @@ static json_t *run_dkim_command(struct api_call *call)
 /* clang-format off */
 #define INPUT_DNS_DOMAIN { "domain", .help = "The domain's name.", .resolve = api_domain, .as = API_OPERAND }
 #define RECORD_MEMBERS "name:string type:string value:string purpose:string"
-#define DKIM_KEYS_TYPE "{items:[{selector:string state:'active'|'waiting'|'retired' since:time name:string value:string}]}"
+#define DKIM_KEYS_TYPE "{items:[{selector:string state:'active'|'waiting'|'retired' since:time name:string value:string " \
+	"encryption:'none'|'current'|'older'|'unknown'}]}"
 
 const struct api_route dns_routes[] = {
 	{ "GET", "/domains/{domain}/dns", "listDnsRecords", "List the DNS records that a domain needs",

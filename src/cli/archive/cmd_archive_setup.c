@@ -53,10 +53,15 @@ static bool run_archive_new_key(const struct args *a, struct fault *why)
 	buffer_fini(&text);
 	if (!ok)
 		return false;
-	printer_text(
-		a->out,
-		"%s %s\ncopy it to every host that has archive_url or backup_url, and to a safe place outside the cluster\n",
-		exists ? "added a new key to" : "created", path);
+	printer_text(a->out, "%s %s\n", exists ? "added a new key to" : "created", path);
+	if (bytes_ends(bytes_of(path), BYTES_LIT("recovery.key")))
+		printer_text(
+			a->out,
+			"copy it to a safe place outside the cluster, and give it to no daemon\nrun `roost setup`, or set backup_public_key yourself\n");
+	else
+		printer_text(
+			a->out,
+			"copy it to every host that has archive_url or backup_url, and to a safe place outside the cluster\n");
 	return true;
 }
 

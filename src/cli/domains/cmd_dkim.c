@@ -40,7 +40,7 @@ static bool read_domain_keys(void *arg, struct registry_txn *t, struct fault *wh
 {
 	struct dkim_command *c = arg;
 
-	c->keys = dkim_material_public(&c->arena, t, c->domain);
+	c->keys = dkim_material_public(&c->arena, t, c->args->config, c->domain);
 	return domain_check_exists(t, c->domain, why);
 }
 
@@ -79,10 +79,18 @@ static bool import_key(struct dkim_command *c, struct fault *why)
 	return add_new_key(c, why);
 }
 
+/* A command without the secret cannot know. */
+static bool is_unreadable(const struct dkim_command *c, const struct dkim_key *key)
+{
+	return key->encryption == DKIM_UNKNOWN_SECRET && config_is_set(c->args->config, "dkim_secret");
+}
+
 /* A key that waits is kept, because its record may be on its way into the DNS. */
 static bool begin_rotation(struct dkim_command *c, struct fault *why)
 {
-	return dkim_keys_find(&c->keys, DKIM_WAITING) != NULL ||
+	const struct dkim_key *waiting = dkim_keys_find(&c->keys, DKIM_WAITING);
+
+	return (waiting != NULL && !is_unreadable(c, waiting)) ||
 	       (dkim_material_create(&c->arena, &c->new_key, why) && add_new_key(c, why));
 }
 
@@ -123,9 +131,23 @@ static bool finish_rotation(struct dkim_command *c, struct fault *why)
 	if (waiting == NULL)
 		return fault_set(why, FAULT_CLIENT, "no key of %.*s is waiting; create one with `roost dkim rotate`",
 		                 BYTES_FMT(c->domain));
+	if (is_unreadable(c, waiting))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"dkim_secret does not decrypt the waiting key of %.*s; `roost dkim rotate` replaces it",
+			BYTES_FMT(c->domain));
 	return (args_has(c->args, "--force") || check_key_is_published(c, waiting, why)) &&
 	       registry_remote_run(c->registry, store_activation, c, why) && reread_keys(c, why);
 }
+
+static const struct {
+	const char *name, *remark;
+} dkim_encryptions[] = {
+	[DKIM_UNENCRYPTED] = { "none", "; It is stored unencrypted.\n" },
+	[DKIM_CURRENT_SECRET] = { "current", "" },
+	[DKIM_OLDER_SECRET] = { "older", "; It needs a word of dkim_secret other than the first.\n" },
+	[DKIM_UNKNOWN_SECRET] = { "unknown", "; dkim_secret does not decrypt it.\n" },
+};
 
 static void print_dkim_key(struct dkim_command *c, const struct dkim_key *key)
 {
@@ -136,9 +158,12 @@ static void print_dkim_key(struct dkim_command *c, const struct dkim_key *key)
 
 	utc_text(key->since_s, UTC_READABLE, since);
 	PRINTER_ROW(out, cell_text(c->domain), cell_str(key->selector), cell_str(dkim_state_name(key->state)),
-	            cell_str(since), cell_str(record.name), cell_str(record.value));
+	            cell_str(since), cell_str(record.name), cell_str(record.value),
+	            cell_str(dkim_encryptions[key->encryption].name));
 	printer_text(out, "; %.*s: the key %s is %s since %s.\n", BYTES_FMT(c->domain), key->selector,
 	             dkim_state_name(key->state), since);
+	if (key->state != DKIM_RETIRED && config_is_set(c->args->config, "dkim_secret"))
+		printer_text(out, "%s", dkim_encryptions[key->encryption].remark);
 	if (key->state == DKIM_WAITING)
 		printer_text(out, "; Publish its record, and then run `roost dkim activate %.*s`.\n",
 		             BYTES_FMT(c->domain));
@@ -184,13 +209,10 @@ static bool read_key_file(struct dkim_command *c, struct fault *why)
 static bool run_dkim_step(const struct args *a, dkim_step_fn *step, struct fault *why)
 {
 	static const struct table_column columns[] = {
-		{ "domain", NULL, 0, false },
-		{ "selector", NULL, 0, false },
-		{ "state", NULL, 0, false },
-		{ "since", NULL, 0, false },
-		{ "name", NULL, 0, false },
-		{ "value", NULL, 0, false },
-		{ 0 },
+		{ "domain", NULL, 0, false },     { "selector", NULL, 0, false },
+		{ "state", NULL, 0, false },      { "since", NULL, 0, false },
+		{ "name", NULL, 0, false },       { "value", NULL, 0, false },
+		{ "encryption", NULL, 0, false }, { 0 },
 	};
 	struct dkim_command c = { .args = a, .arena.is_secret = true, .domains = command_keep_json(a, json_array()) };
 	bool ok = (step != import_key || read_key_file(&c, why)) &&

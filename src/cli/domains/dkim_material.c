@@ -95,12 +95,19 @@ bool dkim_material_read(struct arena *a, struct bytes pem, const char *selector,
 bool dkim_material_store(struct registry_txn *t, const struct config *config, struct bytes domain,
                          const struct dkim_key *key, struct fault *why)
 {
+	const struct dkim_keys present = dkim_keys_read(t, domain);
 	struct dkim_key stored = *key;
 	struct buffer text = { 0 };
 	bool ok;
 
 	if (!dkim_secret_check_config(config, why))
 		return false;
+	if (!config_is_set(config, "dkim_secret") && present.count > 0 &&
+	    dkim_secret_examine(config, present.at) != DKIM_UNENCRYPTED)
+		return fault_set(
+			why, FAULT_CLIENT,
+			"the keys of %.*s are encrypted; use a configuration with dkim_secret, such as admin.conf",
+			BYTES_FMT(domain));
 	dkim_secret_seal(config, key, &text);
 	buffer_add_u8(&text, 0);
 	stored.private_key = (const char *)text.p;
@@ -121,13 +128,15 @@ bool dkim_material_provide(struct registry_txn *t, const struct config *config, 
 	return ok;
 }
 
-struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain)
+struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, const struct config *config,
+                                      struct bytes domain)
 {
 	struct dkim_keys keys = dkim_keys_read(t, domain);
 
 	for (struct dkim_key *k = keys.at; k < keys.at + keys.count; k++) {
 		k->selector = arena_str(a, bytes_of(k->selector));
 		k->public_key = arena_str(a, bytes_of(k->public_key));
+		k->encryption = dkim_secret_examine(config, k);
 		k->private_key = "";
 	}
 	return keys;

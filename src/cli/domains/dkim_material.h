@@ -19,6 +19,7 @@ bool dkim_material_provide(struct registry_txn *t, const struct config *config, 
 bool dkim_material_store(struct registry_txn *t, const struct config *config, struct bytes domain,
                          const struct dkim_key *key, struct fault *why);
 /* dkim_keys_read(), without the private keys. */
-struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, struct bytes domain);
+struct dkim_keys dkim_material_public(struct arena *a, struct registry_txn *t, const struct config *config,
+                                      struct bytes domain);
 
 #endif

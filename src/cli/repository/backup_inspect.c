@@ -146,6 +146,9 @@ static bool test_host_files(struct repository *r, struct fault *why)
 	struct repository_listing l;
 	bool ok = repository_list(r, HOSTS_FOLDER, &l, why);
 
+	if (ok && l.count == 0)
+		(void)printf(
+			"warning: the backups have the files of no host; run `roost backup --files` as root on each\n");
 	for (size_t i = 0; ok && i < l.count; i++) {
 		if (host_files_is_latest(&l, i) &&
 		    (ok = repository_keep(r, repository_read_json(r, l.at[i].name, why)) != NULL))

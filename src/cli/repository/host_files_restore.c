@@ -70,7 +70,8 @@ static bool open_sealed_content(struct repository *r, const struct host_restore 
 	keyring_close(&keys);
 	buffer_fini(content);
 	*content = plain;
-	return ok || fault_context(why, "the host's files need the recovery key (--recovery-key)");
+	return ok ||
+	       fault_context(why, "the host's files need the recovery key (--recovery-key; see reference/backups.md)");
 }
 
 static bool read_bundled_content(struct repository *r, const struct host_restore *h, const json_t *file,

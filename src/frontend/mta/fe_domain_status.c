@@ -17,7 +17,7 @@ struct domain_tally {
 };
 
 struct domain_problems {
-	struct domain_tally keyless, locked, deleting;
+	struct domain_tally keyless, unreadable, unencrypted, deleting;
 };
 
 struct domain_problem_search {
@@ -39,15 +39,13 @@ static void tally_domain(struct domain_tally *tally, struct bytes domain)
 		(void)snprintf(tally->first, sizeof(tally->first), "%.*s", BYTES_FMT(domain));
 }
 
-static bool can_open_dkim_keys(const struct config *c, const struct dkim_keys *keys)
+static bool has_key_with(const struct config *c, const struct dkim_keys *keys, enum dkim_encryption encryption)
 {
-	struct buffer pem = { 0 };
-	bool ok = true;
-
-	for (size_t i = 0; ok && i < keys->count; i++)
-		ok = dkim_secret_open(c, &keys->at[i], &pem);
-	buffer_fini(&pem);
-	return ok;
+	for (const struct dkim_key *k = keys->at; k < keys->at + keys->count; k++) {
+		if (k->state != DKIM_RETIRED && dkim_secret_examine(c, k) == encryption)
+			return true;
+	}
+	return false;
 }
 
 static bool note_domain_problem(void *arg, struct bytes domain, const json_t *record)
@@ -59,8 +57,10 @@ static bool note_domain_problem(void *arg, struct bytes domain, const json_t *re
 		tally_domain(&s->found.deleting, domain);
 	else if (dkim_keys_find(&keys, DKIM_ACTIVE) == NULL)
 		tally_domain(&s->found.keyless, domain);
-	else if (!can_open_dkim_keys(s->config, &keys))
-		tally_domain(&s->found.locked, domain);
+	else if (has_key_with(s->config, &keys, DKIM_UNKNOWN_SECRET))
+		tally_domain(&s->found.unreadable, domain);
+	else if (config_is_set(s->config, "dkim_secret") && has_key_with(s->config, &keys, DKIM_UNENCRYPTED))
+		tally_domain(&s->found.unencrypted, domain);
 	return true;
 }
 
@@ -99,7 +99,8 @@ void fe_domain_status_json(const struct config *c, bool has_signer, struct buffe
 	write_domain_tally("deleting_domains", &domains.deleting, to);
 	if (has_signer) {
 		write_domain_tally("unsigned_domains", &domains.keyless, to);
-		write_domain_tally("unreadable_dkim_keys", &domains.locked, to);
+		write_domain_tally("unreadable_dkim_keys", &domains.unreadable, to);
+		write_domain_tally("unencrypted_dkim_keys", &domains.unencrypted, to);
 	}
 }
 

@@ -19,7 +19,7 @@ enum fe_address_result fe_map_dkim(struct fe_lookup *l, struct bytes key, struct
 	active = dkim_keys_find(&keys, DKIM_ACTIVE);
 	if (active != NULL) {
 		buffer_addf(value, "%s ", active->selector);
-		if (!dkim_secret_open(l->fe->config, active, value))
+		if (dkim_secret_open(l->fe->config, active, value) == DKIM_UNKNOWN_SECRET)
 			result = fe_address_defer(l, "dkim_secret does not open the key of this domain");
 	} else if (!registry_is_certain(t, REGISTRY_TO_REFUSE)) {
 		result = fe_address_defer(l, "the keys are not known here yet, try again later");

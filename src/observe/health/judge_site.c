@@ -1,6 +1,9 @@
 /* judge_site.c - the domains' signatures and unfinished deletions, and the public certificate of each MX. */
 #include "health_private.h"
 
+#define DKIM_REPLACEMENT \
+	"`roost dkim show` marks such keys. Run `roost dkim rotate`, publish the record, and run `roost dkim activate`."
+
 static void judge_unsigned_domains(struct health *h, const json_t *domains)
 {
 	const long long count = health_number(domains, "count");
@@ -50,19 +53,31 @@ static void judge_mx_certificate(struct health *h, struct health_daemon *f)
 	             "there again. It keeps a certificate that you have given to Postfix, so renew or remove that.");
 }
 
-static void judge_unreadable_keys(struct health *h, struct health_daemon *frontend)
+static const char *name_tallied_domains(struct health *h, const json_t *domains)
 {
-	const json_t *login = json_object_get(frontend->page, "login_process");
-	const json_t *domains = json_object_get(login != NULL ? login : frontend->page, "unreadable_dkim_keys");
+	return health_say(h, "%s%s", json_get_text(domains, "first"),
+	                  health_number(domains, "count") > 1 ? " and of other domains" : "");
+}
 
-	if (domains != NULL)
+static void judge_dkim_encryption(struct health *h, struct health_daemon *frontend)
+{
+	const json_t *login = json_object_get(frontend->page, "login_process"),
+		     *page = login != NULL ? login : frontend->page;
+	const json_t *unreadable = json_object_get(page, "unreadable_dkim_keys");
+	const json_t *unencrypted = json_object_get(page, "unencrypted_dkim_keys");
+
+	if (unreadable != NULL)
 		health_blame(
 			h, frontend, HEALTH_CRITICAL, "dkim_key_unreadable",
-			health_say(h, "%s cannot decrypt a DKIM key of %s%s", frontend->name,
-		                   json_get_text(domains, "first"),
-		                   health_number(domains, "count") > 1 ? " and of other domains" : ""),
-			"Mail that needs this key is deferred. Give all login processes and admin.conf the same dkim_secret, and "
-			"reload the frontends. If the secret is lost, replace the key with `roost dkim rotate`.");
+			health_say(h, "%s cannot decrypt a DKIM key of %s", frontend->name,
+		                   name_tallied_domains(h, unreadable)),
+			"Mail that needs it is deferred. Give all login processes and admin.conf the same dkim_secret, and "
+			"reload the frontends. If the secret is lost, replace the key. " DKIM_REPLACEMENT);
+	if (unencrypted != NULL)
+		health_add(h, (struct health_problem){ HEALTH_NOTICE, "dkim_key_unencrypted", "dkim",
+		                                       health_say(h, "The backends can read a DKIM key of %s",
+		                                                  name_tallied_domains(h, unencrypted)),
+		                                       "It was stored without dkim_secret. " DKIM_REPLACEMENT });
 }
 
 void judge_site(struct health *h)
@@ -70,7 +85,7 @@ void judge_site(struct health *h)
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		judge_unsigned_domains(h, json_object_get(f->page, "unsigned_domains"));
 		judge_deleting_domains(h, json_object_get(f->page, "deleting_domains"));
-		judge_unreadable_keys(h, f);
+		judge_dkim_encryption(h, f);
 		judge_mx_certificate(h, f);
 	}
 }

@@ -45,6 +45,8 @@ def test_only_the_recovery_key_restores_the_files(site, tmp_path):
     add_key(elsewhere)
     site.wipe_and_restore("--recovery-key", elsewhere)
     assert message in site.mail("fred") and empty.read_bytes() == b""
+    shutil.rmtree(tmp_path / "backups/hosts")
+    assert "the files of no host" in site.run("backup", "--test", on=site.safe)
 
 
 def test_each_recovery_key_has_to_be_confirmed(site, tmp_path):

@@ -3,6 +3,7 @@ import base64
 import contextlib
 import json
 import subprocess
+from pathlib import Path
 
 import pytest
 from cryptography.hazmat.primitives import serialization
@@ -187,6 +188,7 @@ def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
 @pytest.mark.parametrize("separated", [False, True])
 def test_only_the_secret_decrypts_new_keys(separated):
     def set_secret(secret, is_right):
+        Path(m.cli).write_text(f"{commands}dkim_secret: {secret}\n")
         reload(m.front, dkim_secret=secret)
         wait_for(lambda: ("dkim_key_unreadable" not in json.dumps(m.roost("status", "--json"))) == is_right, "the status")
 
@@ -195,8 +197,9 @@ def test_only_the_secret_decrypts_new_keys(separated):
     sockets = {"socketmap_socket": m.dir + "/other", "dkim_socket": m.dir + "/map"} if separated else {}
     with contextlib.closing(m.open(**NAMING, **sockets, dkim_secret=old)):
         m.roost("domain", "create", "plain.example")
-        with open(m.cli, "a") as f:
-            f.write(f"dkim_secret: {old}\n")
+        wait_for(lambda: "dkim_key_unencrypted" in json.dumps(m.roost("status", "--json")), "the notice")
+        commands = Path(m.cli).read_text()
+        set_secret(old, True)
         m.roost("domain", "create", "command.example")
         m.api.post("/domains", {"name": "api.example"})
         for domain in "plain.example", "command.example", "api.example":
@@ -206,7 +209,14 @@ def test_only_the_secret_decrypts_new_keys(separated):
         m.roost("dkim", "activate", "plain.example", "--force")
         assert "PRIVATE KEY" not in json.dumps(m.registry.get("dkim/plain.example"))
 
+        m.roost("dkim", "rotate", "api.example")
         set_secret(new, False)
+        assert "does not decrypt" in m.roost("dkim", "activate", "api.example", "--force", status=1)
+        m.roost("dkim", "rotate", "api.example")
         assert m.ask_locally("dkim", "api.example") == "TEMP dkim_secret does not open the key of this domain"
         set_secret(f"{new} {old}", True)
         assert_signs(m, "plain.example", keys(m, "plain.example")["active"])
+        assert {state: key["encryption"] for state, key in keys(m, "api.example").items()} == {"active": "older", "waiting": "current"}
+        assert "dkim_key_" not in json.dumps(m.roost("status", "--json"))
+        Path(m.cli).write_text(commands)
+        assert "are encrypted" in m.roost("dkim", "rotate", "plain.example", status=1)

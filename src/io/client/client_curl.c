@@ -60,6 +60,8 @@ static void set_tls_options(CURL *curl, const struct client_tls *tls)
 {
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, tls->is_unverified ? 0L : 1L);
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, tls->is_unverified ? 0L : 2L);
+	/* A resumed session is not verified, so a server would stay trusted after its CA is removed from the file. */
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
 	if (!tls->allows_old_versions)
 		(void)libcurl.curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	if (tls->ca_file != NULL)

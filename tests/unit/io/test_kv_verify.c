@@ -260,7 +260,7 @@ static int make_dir(void **state)
 
 static int remove_dir(void **state)
 {
-	static const char *const names[] = { "data.mdb", "data.mdb.damaged", "lock.mdb" };
+	static const char *const names[] = { "data.mdb", "data.mdb.damaged", "lock.mdb", "reserve" };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

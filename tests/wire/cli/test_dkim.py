@@ -95,11 +95,12 @@ def test_import(m, tmp_path):
     m.roost("domain", "create", "moved.example")
     own, key = keys(m, "moved.example")["active"], rsa.generate_private_key(65537, 1024)
     good = write_key(tmp_path / "good", key)
+    subprocess.run(["openssl", "genrsa", "-out", tmp_path / "short", "768"], check=True, capture_output=True)
     (tmp_path / "empty").touch()
     (tmp_path / "huge").write_text("x" * 20000)
     for path, selector, problem in ((write_key(tmp_path / "locked", key, b"secret"), "a", "without a passphrase"), (tmp_path / "empty", "a", "not a private key"),
                                     (write_key(tmp_path / "curve", ec.generate_private_key(ec.SECP256R1())), "a", "must be an RSA key"),
-                                    (write_key(tmp_path / "short", rsa.generate_private_key(65537, 768)), "a", "1024 to 4096"), (tmp_path / "huge", "a", "huge"),
+                                    (tmp_path / "short", "a", "1024 to 4096"), (tmp_path / "huge", "a", "huge"),
                                     (good, "a b", "a selector is"), (good, "a;h=x", "a selector is"), (good, own["selector"].upper(), "choose another selector")):
         assert problem in m.roost("dkim", "import", "moved.example", "--key", str(path), "--selector", selector, status=1)
     assert "no domain" in m.roost("dkim", "import", "absent.example", "--key", good, "--selector", "mail", status=1)

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from issuer import Authority
 from login import Client
 from roost import ROOST, Daemon, Murder, free_port, http, reload, wait_for
 
@@ -15,10 +16,7 @@ PORT = {"mupdate": "mupdate", "follower": "mupdate", "backend": "backend-imap", 
 
 def certificate(path, days, name="roost"):
     """PATH.pem and PATH.key, valid for DAYS from now; with DAYS below 0 it has expired."""
-    subprocess.run(["openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=" + name,
-                    "-keyout", path + ".key", "-out", path + ".csr"], check=True, capture_output=True)
-    subprocess.run(["openssl", "x509", "-req", "-in", path + ".csr", "-signkey", path + ".key", "-days", str(days), "-out", path + ".pem"],
-                   check=True, capture_output=True)
+    Authority().issue(*os.path.split(path), [name], days=days, client=False)
 
 
 def start_cluster():

@@ -8,7 +8,9 @@ from managesieve import ManageSieve, literal
 from roost import Murder
 from slow_commands import ticks
 
-SLOW = 'require "regex"; if header :regex "subject" "' + r"[!-\\x{10ffff}]" * 14 + '" { discard; }'
+# Large ranges are slow before PCRE2 10.45, and references to many groups in all versions.
+PATTERNS = [r"[!-\\x{10ffff}]" * 14] + ["x" + "()" * 2000 + "".join(f"(?{2000 - i})" for i in range(550))] * 4
+SLOW = 'require "regex"; if header :regex "subject" ["' + '", "'.join(PATTERNS) + '"] { discard; }'
 
 
 @pytest.fixture(name="m", scope="module")

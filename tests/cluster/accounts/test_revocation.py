@@ -1,6 +1,7 @@
 """Crosses every way in with every way to lose access, on two frontends, and some across a failover. The ways in are in lib/revocation.py."""
 import collections
 import contextlib
+import ctypes
 import itertools
 import re
 import shutil
@@ -105,6 +106,7 @@ def works(probe):
     try:
         return probe()
     except (OSError, EOFError):
+        ctypes.CDLL("libcrypto.so.3").ERR_clear_error()  # Python 3.13 would report a broken pipe again for the next TLS connection
         return False
 
 

@@ -18,9 +18,9 @@ branch_protection = { 'x86_64': '-fcf-protection', 'aarch64': '-mbranch-protecti
 add_project_arguments('-fstack-protector-strong', '-Werror=format-security',
   meson.get_compiler('c').get_supported_arguments('-fstack-clash-protection', branch_protection), language: 'c')
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
-# All symbols are bound at the start, and none of Roost's own is replaced later. Calls can therefore be direct, or inlined.
+# All symbols are bound at the start, so calls into libraries need no stubs.
 if meson.get_compiler('c').get_id() == 'gcc'
-  add_project_arguments('-fno-plt', '-fno-semantic-interposition', language: 'c')
+  add_project_arguments('-fno-plt', language: 'c')
 endif
 # Fortified functions need optimization, and would bypass the sanitizers. A level that the compiler or a packager has chosen stays.
 if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'

@@ -41,6 +41,8 @@ bool dir_accounts_is_home(struct directory *d, struct bytes inbox, struct bytes 
 /* The home of the active account that INBOX belongs to, unless that is SERVER or an open job may have changed it.
  * Otherwise NULL. */
 const struct server *dir_accounts_other_home(struct directory *d, struct bytes inbox, struct bytes server);
+/* The CHANGE_RECORD C is about to go to the writer. */
+void dir_accounts_submitting(struct directory *d, const struct dir_change *c);
 /* A job was refused, so the server will rename the INBOX FROM to TO itself, or delete it if TO is empty. */
 void dir_accounts_expect(struct directory *d, struct bytes from, struct bytes to);
 

@@ -51,11 +51,12 @@ struct dir_accounts {
 	struct list queue;  /* those that are due */
 	struct list urgent; /* the same for deleted INBOXes. They come first, before a new name could be adopted */
 	struct list delayed;
-	struct list deleting; /* those that may turn out to be renames */
-	struct map ending;    /* users whose deletion or rename is being committed */
-	struct map expected;  /* struct expectation by the old INBOX */
-	struct map contests;  /* by user: see dir_contests.c */
-	size_t inbox_updates; /* in progress */
+	struct list deleting;           /* those that may turn out to be renames */
+	struct map ending;              /* users whose deletion or rename is being committed */
+	struct map submitted_deletions; /* users whose INBOX the writer may have deleted without reporting it yet */
+	struct map expected;            /* struct expectation by the old INBOX */
+	struct map contests;            /* by user: see dir_contests.c */
+	size_t inbox_updates;           /* in progress */
 	struct {
 		enum scan_phase phase;
 		struct buffer at;

@@ -251,8 +251,30 @@ static void defer_owner(struct dir_accounts *a, const struct dir_change *c)
 	buffer_fini(&user);
 }
 
+/* A check can see a committed deletion before the loop receives it. It must not take that INBOX for a missing one,
+ * because the account would then follow neither a rename nor the deletion. */
+static void track_deletion(struct dir_accounts *a, const struct dir_change *c, bool is_pending)
+{
+	struct buffer user = { 0 };
+
+	if (c->command == RECORD_DELETE && job_is_inbox(c->name) && inbox_owner(c->name, &user)) {
+		if (is_pending)
+			(void)map_put(&a->submitted_deletions, buffer_bytes(&user), a);
+		else
+			(void)map_take(&a->submitted_deletions, buffer_bytes(&user));
+	}
+	buffer_fini(&user);
+}
+
+void dir_accounts_submitting(struct directory *d, const struct dir_change *c)
+{
+	if (d->accounts != NULL)
+		track_deletion(d->accounts, c, true);
+}
+
 void inboxes_noted(struct dir_accounts *a, const struct dir_change *c)
 {
+	track_deletion(a, c, false);
 	if (!a->are_kept || c->is_ignored)
 		return;
 	/* The mupdate server that has received a write looks after the account. If it fails, its clients report here.
@@ -321,7 +343,9 @@ static void make_plan(struct dir_accounts *a, struct kv_txn *kv, struct inbox_ch
 	if (account_by_exact_name(t, k->user, &account)) {
 		home = bytes_of(account.server);
 		f.home = scan_server_facts(a, home);
-		if (contests_await_home(a, k->user, home, &f.record) && f.record.state == RECORD_NONE) {
+		if ((contests_await_home(a, k->user, home, &f.record) ||
+		     map_get(&a->submitted_deletions, k->user) != NULL) &&
+		    f.record.state == RECORD_NONE) {
 			f.home.is_complete = false;
 			inboxes_check(a, k->user, ACCOUNTS_RETRY_MS);
 		}
@@ -460,4 +484,5 @@ void inboxes_fini(struct dir_accounts *a)
 	map_fini(&a->checks);
 	map_fini(&a->expected);
 	map_fini(&a->ending);
+	map_fini(&a->submitted_deletions);
 }

@@ -158,6 +158,7 @@ static bool submit_record(struct dir_session *s, const struct mupdate_line *line
 		c->member = arena_copy(&c->arena, bytes_of(s->member));
 	c->has_joined = s->has_joined;
 	c->is_report = s->is_telling;
+	dir_accounts_submitting(s->dir, c);
 	s->writes++;
 	dir_writer_submit(s->dir->writer, c);
 	return true;

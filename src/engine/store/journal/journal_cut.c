@@ -10,18 +10,20 @@
 #include "journal_private.h"
 
 /* Where S ends if it is to hold nothing after entry LSN. *partial_r: the batch before that place, which then is shorter
- * than its header says; 0: none. */
+ * than its header says; 0: none. The entries are counted, because the header of a torn one can have any number. */
 static uint64_t find_cut(const struct segment *s, lsn_t lsn, uint64_t *partial_r, lsn_t *partial_first_r)
 {
 	uint64_t off = SEGMENT_HEADER, bytes;
-	lsn_t first;
+	lsn_t first, next = s->first;
 
 	*partial_r = 0;
-	while (segment_batch(s, off, &bytes, &first) && first <= lsn) {
+	while (next <= lsn && segment_batch(s, off, &bytes, &first) && first <= lsn) {
 		uint64_t at = off + BATCH_HEADER, end = at + bytes;
 		struct entry_header h;
 
-		while (at < end && entry_header_read(bytes_make(s->map + at, (size_t)(end - at)), &h) && h.lsn <= lsn)
+		for (next = first;
+		     next <= lsn && at < end && entry_header_read(bytes_make(s->map + at, (size_t)(end - at)), &h);
+		     next++)
 			at += journal_padded((uint64_t)h.head_size + h.body_size);
 		if (at < end) {
 			*partial_r = off;

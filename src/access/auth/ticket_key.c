@@ -7,6 +7,7 @@
 #include "json.h"
 #include "password_hash.h"
 #include "policy.h"
+#include "separation.h"
 #include "user_name.h"
 
 #define MASKED_HASH "*masked:"
@@ -19,17 +20,14 @@ static const uint8_t for_tickets[SECRET_DIGEST_SIZE] = "ticket", for_masks[SECRE
 bool ticket_key_check_config(const struct config *c, struct fault *why)
 {
 	struct bytes word;
-	size_t keys = 0;
+	const bool has_key = config_word(c, "ticket_key", 0, &word);
 
-	for (; config_word(c, "ticket_key", keys, &word); keys++) {
-		if (word.n < TICKET_KEY_MIN_LENGTH)
-			return config_fault(c, "ticket_key", why, "needs at least %d random characters, without spaces",
-			                    TICKET_KEY_MIN_LENGTH);
-	}
-	if (keys == 0 && config_is_set(c, "ticket_key"))
+	if (!check_secret_words(config_words(c, "ticket_key"), why))
+		return config_fault(c, "ticket_key", why, "%s", why->what);
+	if (!has_key && config_is_set(c, "ticket_key"))
 		return config_fault(c, "ticket_key", why, "is empty");
 	for (size_t i = 0; config_word(c, "frontend_accounts", i, &word); i++) {
-		if (keys == 0)
+		if (!has_key)
 			return config_fault(c, "frontend_accounts", why, "needs ticket_key");
 		if (auth_is_proxy(c, word) || auth_is_any_admin(c, word) || user_name_is_listed(c, "servers", word))
 			return config_fault(c, "frontend_accounts", why,

@@ -10,8 +10,6 @@
 #include "secret_digest.h"
 #include "users.h"
 
-#define TICKET_KEY_MIN_LENGTH 32
-
 /* Checks `ticket_key` and `frontend_accounts`. */
 bool ticket_key_check_config(const struct config *c, struct fault *why);
 /* Derive the key of one ticket from the word of `ticket_key` at INDEX. False: there is no such word. */

@@ -7,21 +7,14 @@
 
 #include "base64.h"
 #include "keyring.h"
+#include "separation.h"
 
 #define DKIM_SEALED "sealed:"
-#define DKIM_SECRET_MIN_LENGTH 32
 
 bool dkim_secret_check_config(const struct config *c, struct fault *why)
 {
-	struct bytes word;
-
-	for (size_t i = 0; config_word(c, "dkim_secret", i, &word); i++) {
-		if (word.n < DKIM_SECRET_MIN_LENGTH)
-			return config_fault(c, "dkim_secret", why,
-			                    "each word needs at least %d random characters; use `openssl rand -hex 24`",
-			                    DKIM_SECRET_MIN_LENGTH);
-	}
-	return true;
+	return check_secret_words(config_words(c, "dkim_secret"), why) ||
+	       config_fault(c, "dkim_secret", why, "%s", why->what);
 }
 
 static bool derive_dkim_seal_key(const struct config *c, size_t index, const struct dkim_key *key,

@@ -11,4 +11,5 @@ layer_sources += files(
   'config_typed.c',
   'config_value.c',
   'reload_state.c',
+  'separation.c',
 )

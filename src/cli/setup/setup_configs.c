@@ -5,11 +5,10 @@
 #include <string.h>
 
 #include "installed.h"
+#include "separation.h"
 #include "setup_mx.h"
 #include "site_roles.h"
 #include "site_setup.h"
-#include "ticket_key.h"
-#include "words.h"
 
 #define SETUP_SYNC_PORT 2005
 /* Not etcd's usual port, at which Debian's package starts an etcd of its own. */
@@ -88,12 +87,8 @@ static bool add_secret_key(struct host_files *h, const char *name, struct fault 
 
 	if (secret == NULL)
 		return false;
-	for (struct bytes rest = bytes_of(secret), word; words_next(&rest, &word);) {
-		if (word.n < TICKET_KEY_MIN_LENGTH)
-			return fault_set(why, FAULT_CLIENT,
-			                 "%s/passwords/%s: each word needs at least %d random characters", h->s->dir,
-			                 name, TICKET_KEY_MIN_LENGTH);
-	}
+	if (!check_secret_words(bytes_of(secret), why))
+		return fault_context(why, "%s/passwords/%s", h->s->dir, name);
 	buffer_addf(&h->text, "%s: %s\n", name, secret);
 	return true;
 }

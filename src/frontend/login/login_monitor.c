@@ -37,26 +37,14 @@ static struct {
 
 bool login_monitor_check_config(const struct config *c, struct fault *why)
 {
-	static const char *const secrets[] = { "users_file",
-		                               "ticket_key",
-		                               "ldap_password",
-		                               "ldap_client_key",
-		                               "account_sql_password",
-		                               "oauth_client_secret",
-		                               "oauth_sso_client_secret",
-		                               "archive_key_file",
-		                               "s3_secret_key",
-		                               "backup_s3_secret_key",
-		                               "dkim_secret" };
-
 	if (is_login_process(c))
 		return config_fault(c, "frontend_config", why, "makes this the file of `roost login`");
 	if (!has_login_process(c))
 		return true;
-	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++) {
-		if (config_is_set(c, secrets[i]))
+	for (const char *const *key = login_secret_keys; *key != NULL; key++) {
+		if (config_is_set(c, *key))
 			return config_fault(
-				c, secrets[i], why,
+				c, *key, why,
 				"belongs in the file of the login process, because this frontend has login_socket");
 	}
 	if (auth_is_proxy(c, bytes_of(config_string(c, "proxy_authname"))))

@@ -3,8 +3,8 @@
 
 #include <assert.h>
 #include <openssl/evp.h>
-#include <stdlib.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 

@@ -221,3 +221,33 @@ def test_only_the_secret_decrypts_new_keys(separated):
         assert "dkim_key_" not in json.dumps(m.roost("status", "--json"))
         Path(m.cli).write_text(commands)
         assert "are encrypted" in m.roost("dkim", "rotate", "plain.example", status=1)
+
+
+def test_encrypted_keys_after_a_second_import_and_with_a_reused_domain(tmp_path):
+    secret, key = "s" * 32, rsa.generate_private_key(65537, 1024)
+    import_key = "dkim", "import", "old.example", "--key", write_key(tmp_path / "key", key), "--selector", "mail"
+    with contextlib.closing(DnsSite(limits=NAMING).open(**NAMING, dkim_secret=secret)) as m:
+        m.roost("domain", "create", "old.example")
+        m.roost(*import_key)
+        m.roost("dkim", "activate", "old.example", "--force")
+        assert keys(m, "old.example")["active"]["encryption"] == "none"
+        with open(m.cli, "a") as commands:
+            commands.write(f"dkim_secret: {secret}\n")
+        m.roost(*import_key)
+        assert "PRIVATE KEY" not in json.dumps(m.registry.get("dkim/old.example"))
+        assert_signs(m, "old.example", {"selector": "mail", "value": record_of(key)})
+
+        m.roost("domain", "delete", "old.example")
+        wait_for(lambda: m.ask_locally("dkim", "old.example") == "NOTFOUND", "the deletion at the frontend")
+        m.roost("domain", "create", "old.example")
+        (new,) = keys(m, "old.example").values()
+        assert new["encryption"] == "current" and new["value"] != record_of(key)
+        assert_signs(m, "old.example", new)
+
+
+@pytest.mark.parametrize("key", ["dkim_secret", "ticket_key"])
+def test_each_word_of_a_secret_must_be_long(m, key, tmp_path):
+    path = tmp_path / "frontend.conf"
+    path.write_text(f"{Path(m.front.config).read_text()}{key}: {'a' * 32} {'b' * 31}\n")
+    done = subprocess.run([ROOST, "config", "check", path], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+    assert done.returncode != 0 and f"{key}: each word needs at least 32" in done.stdout and "b" * 31 not in done.stdout

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "separation.h"
 #include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -84,12 +85,13 @@ static struct setup_file *changeable_file(struct setup_folder *f, const char *na
 
 static bool is_for_login_only(struct bytes key)
 {
+	for (const char *const *secret = login_secret_keys; *secret != NULL; secret++) {
+		if (bytes_equal_str(key, *secret))
+			return true;
+	}
+	/* These are useless without their secrets. */
 	return bytes_starts(key, BYTES_LIT("backup_")) || bytes_starts(key, BYTES_LIT("s3_")) ||
-	       bytes_has_word(
-		       BYTES_LIT(
-			       "users_file ticket_key archive_key_file ldap_password account_sql_password "
-			       "ldap_client_cert ldap_client_key oauth_client_secret oauth_sso_client_secret dkim_secret"),
-		       key);
+	       bytes_equal_str(key, "ldap_client_cert");
 }
 
 /* Setup's own version of frontend.conf has no such lines, so only a merged one can. login.conf is written first, and

@@ -39,13 +39,18 @@ static void tally_domain(struct domain_tally *tally, struct bytes domain)
 		(void)snprintf(tally->first, sizeof(tally->first), "%.*s", BYTES_FMT(domain));
 }
 
-static bool has_key_with(const struct config *c, const struct dkim_keys *keys, enum dkim_encryption encryption)
+static void note_encryption_problem(struct domain_problem_search *s, struct bytes domain, const struct dkim_keys *keys)
 {
+	bool has[DKIM_UNKNOWN_SECRET + 1] = { false };
+
 	for (const struct dkim_key *k = keys->at; k < keys->at + keys->count; k++) {
-		if (k->state != DKIM_RETIRED && dkim_secret_examine(c, k) == encryption)
-			return true;
+		if (k->state != DKIM_RETIRED)
+			has[dkim_secret_examine(s->config, k)] = true;
 	}
-	return false;
+	if (has[DKIM_UNKNOWN_SECRET])
+		tally_domain(&s->found.unreadable, domain);
+	else if (has[DKIM_UNENCRYPTED] && config_is_set(s->config, "dkim_secret"))
+		tally_domain(&s->found.unencrypted, domain);
 }
 
 static bool note_domain_problem(void *arg, struct bytes domain, const json_t *record)
@@ -57,10 +62,8 @@ static bool note_domain_problem(void *arg, struct bytes domain, const json_t *re
 		tally_domain(&s->found.deleting, domain);
 	else if (dkim_keys_find(&keys, DKIM_ACTIVE) == NULL)
 		tally_domain(&s->found.keyless, domain);
-	else if (has_key_with(s->config, &keys, DKIM_UNKNOWN_SECRET))
-		tally_domain(&s->found.unreadable, domain);
-	else if (config_is_set(s->config, "dkim_secret") && has_key_with(s->config, &keys, DKIM_UNENCRYPTED))
-		tally_domain(&s->found.unencrypted, domain);
+	else
+		note_encryption_problem(s, domain, &keys);
 	return true;
 }
 

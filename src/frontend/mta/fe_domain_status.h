@@ -1,4 +1,5 @@
-/* fe_domain_status.h - finds the domains that have no DKIM key, and those whose deletion is unfinished. */
+/* fe_domain_status.h - finds the domains that have a problem with their DKIM keys, and those whose deletion is
+ * unfinished. */
 #ifndef ROOST_FRONTEND_MTA_FE_DOMAIN_STATUS_H
 #define ROOST_FRONTEND_MTA_FE_DOMAIN_STATUS_H
 
@@ -9,7 +10,8 @@
 void fe_domain_status_begin(void);
 /* The configuration has changed. */
 void fe_domain_status_reload(void);
-/* Append "deleting_domains", and with HAS_SIGNER "unsigned_domains", to a JSON object, if there are any. Any thread. */
+/* Append a member to a JSON object for each problem that some domain has. Problems with keys count only with
+ * HAS_SIGNER. Any thread. */
 void fe_domain_status_json(const struct config *c, bool has_signer, struct buffer *to);
 
 #endif

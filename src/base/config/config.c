@@ -2,11 +2,13 @@
 #include "config.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "alloc.h"
 #include "config_inherit.h"
@@ -226,6 +228,12 @@ struct config *config_read_proposed(struct bytes text, const char *path, struct 
 	return unless_refused(examine_text(text, path, true), why);
 }
 
+/* The usual advice, which is to give the account access, would make a daemon an administrator. */
+static bool is_forbidden_admin_file(const char *path)
+{
+	return bytes_ends(bytes_of(path), BYTES_LIT("admin.conf")) && access(path, R_OK) != 0 && errno == EACCES;
+}
+
 struct config *config_examine(const char *path, struct fault *why)
 {
 	struct buffer text = { 0 };
@@ -233,6 +241,11 @@ struct config *config_examine(const char *path, struct fault *why)
 
 	if (is_environment(path) || file_read_all(path, CONFIG_MAX_SIZE, &text, NULL, why))
 		c = examine_text(buffer_bytes(&text), path, true);
+	else if (is_forbidden_admin_file(path))
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"%s: cannot open: Permission denied; it has an administrator's password, so run this command as root",
+			path);
 	buffer_fini(&text);
 	return c;
 }

@@ -100,6 +100,15 @@ def test_unreadable_files(host_at, role):
         path.chmod(0o700)
 
 
+def test_nobody_is_advised_to_share_the_administrators_file(host_at):
+    host = host_at("localhost")
+    program = shutil.copy(host.program, host.root)
+    subprocess.run(["chown", "-R", str(NOBODY), host.root], check=True)
+    (host.etc / "admin.conf").chmod(0)
+    done = subprocess.run([program, "status", "-C", host.etc / "admin.conf"], user=NOBODY, capture_output=True, text=True, timeout=60)
+    assert done.returncode != 0 and "run this command as root" in done.stderr and "give the user" not in done.stderr
+
+
 @each_role
 def test_no_ipv6(host_at, role):
     with contextlib.suppress(FileNotFoundError):

@@ -17,6 +17,9 @@
 #include "uid_block.h"
 #include "view_find.h"
 
+/* A short range can name billions of UIDs, and each takes memory. */
+#define MAX_UNREPORTED_EXPUNGES 5000000
+
 struct ticket {
 	struct bytes id, name; /* the mailbox's; empty: it is known by its number */
 	uint64_t mailbox, uidvalidity, how, last_uid, modseq, modseq_uid, count, sum, keywords;
@@ -98,12 +101,14 @@ static bool read_ticket(struct bytes text, struct arena *a, struct ticket *t)
 }
 
 /* The UIDs of T that are not there any more: those that were not told then, and those that were expunged since. False:
- * they cannot be read, or are more than T has. */
+ * they cannot be read, or are too many. */
 static bool find_gone(struct store_view *v, const struct ticket *t, struct number_list *gone)
 {
+	const uint64_t max = t->count < MAX_UNREPORTED_EXPUNGES ? t->count : MAX_UNREPORTED_EXPUNGES;
+
 	for (size_t i = 0; i < t->gone.count; i++) {
 		if (t->gone.ranges[i].last > t->last_uid ||
-		    t->gone.ranges[i].last - t->gone.ranges[i].first >= t->count - gone->count)
+		    t->gone.ranges[i].last - t->gone.ranges[i].first >= max - gone->count)
 			return false;
 		for (uint64_t uid = t->gone.ranges[i].first; uid <= t->gone.ranges[i].last; uid++)
 			number_list_add(gone, (uint32_t)uid);

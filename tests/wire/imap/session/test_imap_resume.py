@@ -1,10 +1,12 @@
 """XRESUME: what a backend makes of tickets, its own and others. ROOST_SEED replays the random ones."""
+import contextlib
 import random
 import re
 
 import pytest
 
 from operation import Proxy
+from receiving import Receiving, Sender, mailbox
 from roost import SEED, Murder
 
 
@@ -94,3 +96,26 @@ def test_tickets_that_nobody_gave(murder, ticket):
             assert set(numbers) <= {"1", "2", "3"}, (words, numbers)
         c.close()
     assert refused > 100
+
+
+def with_expunges(text, count):
+    """Change the ticket of an empty mailbox, as if the client still knew the first COUNT UIDs."""
+    products = ((uid + 1) * 0x9e3779b97f4a7c15 % 2**64 for uid in range(1, count + 1))
+    head, _, _, keywords, _, recent = text.rsplit(" ", 5)
+    return f"{head} {count} {sum(x ^ x >> 29 for x in products) % 2**64} {keywords} 1:{count} {recent}"
+
+
+def test_the_number_of_unreported_expunges_is_limited():
+    with contextlib.ExitStack() as stack:
+        m = Receiving(["fred"]).start()
+        stack.callback(m.stop)
+        sender = stack.enter_context(contextlib.closing(Sender(m.wait_receiving().first)))
+        sender.ok(mailbox("user.fred", 4_000_000_000, []))
+        sender.ok("RESTART")
+        c = stack.enter_context(contextlib.closing(Proxy(m.first.imap)))
+        c.must("ENABLE XRESUME")
+        text, _ = told(c, "EXAMINE INBOX")
+        for count, result in (1000, "OK"), (5_000_001, "NO [UNAVAILABLE]"):
+            resumed, done = resume(m, with_expunges(text, count))
+            resumed.close()
+            assert done.startswith(result)

@@ -1,10 +1,18 @@
 /* fuzz_source_values.c - the values in a result of LDAP or SQL. The input is a user's name on one line, and a value
- * that is read as each of the other attributes. */
+ * that is read as each of the other attributes, and as the names of consecutive ranges. */
 #include "fuzz.h"
+#include "ldap_client.h"
 #include "ldap_locks.h"
 #include "ldap_pattern.h"
 #include "password_hash.h"
 #include "source_entry.h"
+
+/* A server cannot make the client ask for the same range again. */
+static void follow_ranges(struct bytes names)
+{
+	for (uint64_t first = 0, next = 0; ldap_range_advance(fuzz_take_line(&names), &next) && next != 0; first = next)
+		FUZZ_CHECK(next > first);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -25,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	(void)password_hash_check(value, &why);
 	for (size_t i = 0; i < LDAP_LOCKS; i++)
 		(void)ldap_locks[i].disables(value, 1800000000);
+	follow_ranges(value);
 	/* The name and the DN become part of the next search. */
 	FUZZ_CHECK(strpbrk(ldap_pattern_filter(&a, "%u%U%d%R%2%D", name, arena_str(&a, value)), "()*") == NULL);
 	(void)ldap_pattern_base(&a, "uid=%U,dc=%1", name, NULL);

@@ -1,6 +1,7 @@
 # One target per row: name of tests/fuzz/fuzz_NAME.c, and the layers it is linked with. With -Dfuzz=true (clang) each is
 # a libFuzzer program (tests/fuzz/run uses them); otherwise it replays tests/fuzz/corpus/NAME. Both are tests.
 fuzz_targets = {
+  'account_rules': ['base', 'accounts'],
   'api_request': ['base', 'api'],
   'bucket': ['base', 'objects', 'store'],
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
@@ -12,6 +13,7 @@ fuzz_targets = {
   'entry': ['base', 'mime', 'imap', 'kv', 'store'],
   'etcd_answer': ['base', 'mupdate', 'net', 'auth', 'kv', 'admin', 'etcd', 'peer', 'directory'],
   'imip': ['base', 'mime', 'dav'],
+  'host_files': ['base', 'cli'],
   'http_head': ['base', 'http'],
   'http_request': ['base', 'http'],
   'ical': ['base', 'dav'],

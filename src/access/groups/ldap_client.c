@@ -116,21 +116,28 @@ static const char *ranged_name(struct ldap_search *s, struct ldap_link *l, LDAPM
 	return found;
 }
 
-/* Collect the range that begins at *NEXT, and advance that. It becomes 0 after the last range. */
-static bool collect_range(struct ldap_search *s, struct ldap_link *l, LDAPMessage *entry, const char *attribute,
-                          uint64_t *next)
+bool ldap_range_advance(struct bytes name, uint64_t *next)
 {
-	const char *name = entry == NULL ? NULL : ranged_name(s, l, entry, attribute);
-	const struct bytes range = bytes_from(bytes_of(name), bytes_find(bytes_of(name), '=') + 1);
+	const struct bytes range = bytes_from(name, bytes_find(name, '=') + 1);
 	const struct bytes end = bytes_from(range, bytes_find(range, '-') + 1);
 	const bool is_last = bytes_equal_str(end, "*");
 	uint64_t first, last = 0;
 
 	if (!bytes_to_u64(bytes_sub(range, 0, bytes_find(range, '-')), UINT32_MAX, &first) || first != *next ||
 	    (!is_last && (!bytes_to_u64(end, UINT32_MAX, &last) || last < first)))
+		return false;
+	*next = is_last ? 0 : last + 1;
+	return true;
+}
+
+static bool collect_range(struct ldap_search *s, struct ldap_link *l, LDAPMessage *entry, const char *attribute,
+                          uint64_t *next)
+{
+	const char *name = entry == NULL ? NULL : ranged_name(s, l, entry, attribute);
+
+	if (!ldap_range_advance(bytes_of(name), next))
 		return fault_set(s->why, FAULT_OPERATOR, "the server did not send the values of %s from number %llu on",
 		                 attribute, (unsigned long long)*next);
-	*next = is_last ? 0 : last + 1;
 	return collect_values(s, l, entry, name);
 }
 

@@ -51,6 +51,10 @@ void *ldap_client_new(const struct config *config);
 void ldap_client_free(void *client);
 void ldap_found_fini(struct ldap_found *found);
 
+/* Advance *NEXT past the range in NAME, such as "member;range=0-1499", or set it to 0 if that is the last range. False:
+ * NAME is malformed, or its range does not begin at *NEXT. */
+bool ldap_range_advance(struct bytes name, uint64_t *next);
+
 /* Whether the URLs and the files for TLS can be used. Makes no connection. */
 bool ldap_client_check(const struct config *config, struct fault *why);
 

@@ -1,4 +1,5 @@
 """A site of 0.3.0 is upgraded, and `roost setup separate` converts it while it serves. The tests build on each other."""
+import concurrent.futures
 import contextlib
 from pathlib import Path
 
@@ -9,6 +10,7 @@ import released
 import roles
 import scratch
 from packaged import PASSWORD
+from roost import wait_for
 
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 MAIN_PID = "systemctl show -P MainPID roost-frontend"
@@ -33,8 +35,14 @@ def test_the_upgrade_comes_first_and_changes_no_account(old_site):
     with roles.load(old_site):
         old_site.sh("/usr/share/roost/restart")
     assert "run `roost setup` first" in old_site.host.fails("roost setup separate")
-    with roles.load(old_site, with_smtp=False):  # Postfix is restarted for its new resolver
-        old_site.sh("roost setup --backups local")
+    with roles.load(old_site), concurrent.futures.ThreadPoolExecutor(1) as pool, old_site.submission("fred") as slow_client:
+        setup = pool.submit(old_site.sh, "roost setup --backups local >setup.out")
+        wait_for(lambda: setup.done() or "last clients" in old_site.sh("cat setup.out || true"), "the change of the signer", 240, pause=1)
+        slow_client.sendmail("fred@example.org", "pat@example.net", internet.message("fred@example.org", "pat@example.net", "slow"))
+        slow_client.quit()
+        setup.result()
+    assert old_site.provider.received("pat@example.net", "slow").signers == ["example.org"]
+    assert "systemctl restart postfix" in old_site.sh("cat setup.out")
     old_site.confirm_key()
     assert {roles.account_of(old_site.host, unit) for unit in ("roost-frontend", "roost-mupdate")} == {"roost"}
     old_site.host.fails("grep -r 'ticket_key\\|login_socket\\|sandbox' /etc/roost/*.conf")
@@ -67,6 +75,13 @@ def test_nobody_is_refused(old_site):
     reported = "systemctl show -P WatchdogTimestampMonotonic roost-frontend"
     old_site.host.until(f"test $({reported}) != {old_site.sh(reported)}")
     assert old_site.sh("systemctl show -P NRestarts roost-frontend") == "0"
+
+
+def test_postfix_uses_unbound_before_and_after_its_restart(old_site):
+    for command in "true", "systemctl restart postfix":
+        old_site.sh(command)
+        old_site.host.until("read -r master </var/spool/postfix/pid/master.pid; cmp /etc/roost/postfix-resolv.conf /proc/$master/root/var/spool/postfix/etc/resolv.conf")
+        assert old_site.provider.received("pat@example.net", old_site.submit("fred", "pat@example.net")).signers == ["example.org"]
 
 
 def test_later_runs_and_restarts_keep_it_so(old_site):

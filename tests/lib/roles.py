@@ -43,7 +43,7 @@ def assert_is_separate(host, member="backenda1", more_public=""):
 
 
 @contextlib.contextmanager
-def load(site, user="fred", with_smtp=True):
+def load(site, user="fred"):
     """Logins, a session that stays open, the API, and mail in both directions. Nothing may be refused even once, or be lost, doubled or unsigned."""
     stop, incoming, outgoing, statuses = threading.Event(), [], [], []
     admin = base64.b64encode(f"admin:{site.sh('cat /etc/roost/setup/passwords/admin')}".encode()).decode()
@@ -71,7 +71,7 @@ def load(site, user="fred", with_smtp=True):
         wait_for(lambda: all(rounds[action] > count + 1 for action, count in before.items()) or any(worker.done() for worker in workers), "more load", 90)
 
     mail = [lambda: incoming.append(site.deliver(f"{user}@example.org")), lambda: outgoing.append(site.submit(user, "pat@example.net"))]
-    rounds = dict.fromkeys([log_in, read, ask_api, *mail * with_smtp], 0)
+    rounds = dict.fromkeys([log_in, read, ask_api, *mail], 0)
     with site.imap(user) as session, concurrent.futures.ThreadPoolExecutor(len(rounds)) as pool:
         session.select()
         workers = [pool.submit(repeat, action) for action in rounds]

@@ -29,7 +29,13 @@ struct postfix_plan {
 	size_t count;
 	const char *dir; /* of main.cf */
 	bool is_running;
+	bool has_clients; /* it already serves this site */
 };
+
+/* Each new process of Postfix reads main.cf, but master.cf takes effect only with a reload. A parameter that a replaced
+ * service uses therefore keeps its value until then. Otherwise the old service could, for example, send unsigned mail.
+ */
+enum postfix_step { POSTFIX_PARAMETERS, POSTFIX_SERVICES, POSTFIX_AFTER_RELOAD };
 
 static bool is_postfix_service(const struct postfix_setting *x)
 {
@@ -219,6 +225,7 @@ static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct
 	/* postconf omits a parameter of our own to which no setting refers, so the file's lines follow its list. */
 	own = arena_printf(&s->arena, "%s\n%.*s", own, BYTES_FMT(main_cf));
 	(void)setup_read(s, POSTFIX_RECORD, &record, NULL);
+	p->has_clients = p->is_running && record.n > 0;
 	if (!add_retired_settings(s, p, record, why))
 		return false;
 	for (struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
@@ -380,15 +387,32 @@ static const char *new_postfix_value(const struct postfix_setting *x)
 	return x->merged != NULL ? x->merged : x->wanted;
 }
 
-/* Change master.cf or main.cf, with one call of postconf that sets and one that removes. */
-static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, bool is_master, struct fault *why)
+static enum postfix_step postfix_step_of(struct setup *s, const struct postfix_plan *p, const struct postfix_setting *x)
 {
+	const char *reference = arena_printf(&s->arena, "$%s", x->name);
+
+	if (is_postfix_service(x))
+		return POSTFIX_SERVICES;
+	if (!p->has_clients || x->present == NULL)
+		return POSTFIX_PARAMETERS;
+	for (const struct postfix_setting *service = p->at; service < p->at + p->count; service++) {
+		if (is_postfix_service(service) && postfix_setting_changes(s, service) && service->present != NULL &&
+		    strstr(service->present, reference) != NULL)
+			return POSTFIX_AFTER_RELOAD;
+	}
+	return POSTFIX_PARAMETERS;
+}
+
+/* Change master.cf or main.cf, with one call of postconf that sets and one that removes. */
+static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, enum postfix_step step, struct fault *why)
+{
+	const bool is_master = step == POSTFIX_SERVICES;
 	const char *setting[POSTFIX_SETTINGS_MAX + 3] = { "postconf", is_master ? "-Me" : "-e" };
 	const char *removing[POSTFIX_SETTINGS_MAX + 3] = { "postconf", is_master ? "-MX" : "-X" }, *report = "";
 	size_t set = 2, removed = 2;
 
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
-		if (is_postfix_service(x) != is_master || !postfix_setting_changes(s, x))
+		if (postfix_step_of(s, p, x) != step || !postfix_setting_changes(s, x))
 			continue;
 		if (new_postfix_value(x) == NULL) {
 			removing[removed++] = x->name;
@@ -463,14 +487,30 @@ static bool await_postfix(struct setup *s, struct fault *why)
 			                 "Postfix does not answer at " SETUP_SIEVE_SMTP
 			                 "; see `postfix check` and `journalctl -u 'postfix*'`");
 	}
-	(void)printf("postfix: running\n");
+	return true;
+}
+
+static bool reload_postfix(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	return setup_unit_start(s, postfix_unit_action(s, p), "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
+	       await_postfix(s, why);
+}
+
+static bool edit_postfix_after_reload(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
+		if (postfix_setting_changes(s, x) && postfix_step_of(s, p, x) == POSTFIX_AFTER_RELOAD)
+			return reload_postfix(s, p, why) && edit_postfix_file(s, p, POSTFIX_AFTER_RELOAD, why);
+	}
 	return true;
 }
 
 bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why)
 {
-	return edit_postfix_file(s, p, false, why) && edit_postfix_file(s, p, true, why) &&
-	       record_postfix_settings(s, p, why) && site_resolver_apply(s, why) &&
-	       setup_unit_start(s, postfix_unit_action(s, p), "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
-	       await_postfix(s, why);
+	if (!edit_postfix_file(s, p, POSTFIX_PARAMETERS, why) || !edit_postfix_file(s, p, POSTFIX_SERVICES, why) ||
+	    !site_resolver_apply(s, p->has_clients, why) || !edit_postfix_after_reload(s, p, why) ||
+	    !record_postfix_settings(s, p, why) || !reload_postfix(s, p, why))
+		return false;
+	(void)printf("postfix: running\n");
+	return true;
 }

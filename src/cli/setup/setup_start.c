@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clock.h"
 #include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -120,6 +121,19 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 
+/* Clients that connected before the reload still need OpenDKIM. The pattern is an established connection at port 2528.
+ */
+static void await_opendkim_clients(struct setup *s)
+{
+	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
+
+	(void)printf(OPENDKIM_UNIT ": waiting for its last clients\n");
+	while (setup_run(s, SETUP_ARGS("grep", "-q", ":09E0 [0-9A-F:]* 01 ", "/proc/net/tcp"), NULL, NULL) != NULL) {
+		if (!setup_pause_until(end))
+			break;
+	}
+}
+
 /* The operator's own settings may still name its port, and all outgoing mail would then be deferred. */
 static bool retire_opendkim(struct setup *s, struct fault *why)
 {
@@ -132,6 +146,7 @@ static bool retire_opendkim(struct setup *s, struct fault *why)
 		             "Remove inet:127.0.0.1:2528 from them, and repeat this command.\n");
 		return true;
 	}
+	await_opendkim_clients(s);
 	if (setup_run(s, SETUP_ARGS("systemctl", "disable", "--now", OPENDKIM_UNIT), NULL, why) == NULL)
 		return false;
 	(void)printf(OPENDKIM_UNIT ": stopped and disabled, because Rspamd signs now\n");

@@ -13,6 +13,7 @@
 #include "site_setup.h"
 
 #define POSTFIX_RESOLVER INSTALLED_DIR "/postfix-resolv.conf"
+#define CHROOT_RESOLVER "/var/spool/postfix/etc/resolv.conf"
 
 static const char resolver_text[] =
 	"# From `roost setup`: Postfix asks this host's Unbound.\nnameserver 127.0.0.1\noptions edns0 trust-ad\n";
@@ -20,14 +21,28 @@ static const char resolver_text[] =
  * copy if it differs from /etc/resolv.conf, so that file is covered too. */
 static const char resolver_drop_in[] =
 	"# From `roost setup`.\n[Unit]\nAfter=unbound.service\n\n[Service]\nBindPaths=" POSTFIX_RESOLVER
-	":/var/spool/postfix/etc/resolv.conf " POSTFIX_RESOLVER ":/etc/resolv.conf\n";
+	":" CHROOT_RESOLVER " " POSTFIX_RESOLVER ":/etc/resolv.conf\n";
 static const char log_drop_in[] =
 	"# From `roost setup`: by default, the journal drops lines that `roost trace` needs.\n"
 	"[Service]\nLogRateLimitIntervalSec=30s\nLogRateLimitBurst=10000000\n";
 
+struct drop_in_change {
+	bool avoids_restart;
+	bool has_changed;
+};
+
+/* A drop-in takes effect at the next start, and a restart refuses clients. Until then, a copy of the resolver's file
+ * can stand in for the mount, but nothing can undo a mount. */
+static bool prepare_drop_in(struct setup *s, const char *text, const struct drop_in_change *change, struct fault *why)
+{
+	if (!change->avoids_restart || text == NULL)
+		return setup_unit_mark(s, "postfix", why);
+	return text != resolver_drop_in || file_replace(CHROOT_RESOLVER, bytes_of(resolver_text), 0644, why);
+}
+
 /* Writes the drop-in NAME, or removes it if TEXT is NULL. Postfix runs in postfix@-.service on Debian 12, and in
  * postfix.service on Debian 13. */
-static bool set_postfix_drop_in(struct setup *s, const char *name, const char *text, bool *has_changed_r,
+static bool set_postfix_drop_in(struct setup *s, const char *name, const char *text, struct drop_in_change *change,
                                 struct fault *why)
 {
 	static const char *const units[] = { "postfix.service", "postfix@-.service" };
@@ -38,8 +53,8 @@ static bool set_postfix_drop_in(struct setup *s, const char *name, const char *t
 
 		if (setup_exists(path) == (text != NULL))
 			continue;
-		*has_changed_r = true;
-		if (!setup_unit_mark(s, "postfix", why))
+		change->has_changed = true;
+		if (!prepare_drop_in(s, text, change, why))
 			return false;
 		(void)printf("%s %s\n", text != NULL ? "wrote" : "removed", path);
 		if (text == NULL && unlink(path) != 0)
@@ -50,16 +65,27 @@ static bool set_postfix_drop_in(struct setup *s, const char *name, const char *t
 	return true;
 }
 
-bool site_resolver_apply(struct setup *s, struct fault *why)
+static bool postfix_sends_from_chroot(struct setup *s)
+{
+	const char *answer = setup_run(s, SETUP_ARGS("postconf", "-Fh", "smtp/unix/chroot"), NULL, NULL);
+
+	return bytes_equal_str(bytes_of(answer), "y") && setup_exists(CHROOT_RESOLVER);
+}
+
+bool site_resolver_apply(struct setup *s, bool has_clients, struct fault *why)
 {
 	const char *relay = setup_run(s, SETUP_ARGS("postconf", "-xh", "relayhost"), NULL, why);
 	const bool is_wanted = relay != NULL && relay[0] == '\0' && setup_find_program(s, "unbound") != NULL;
-	bool has_changed = false;
+	struct drop_in_change change = { .avoids_restart = has_clients && postfix_sends_from_chroot(s) };
 
-	return relay != NULL &&
-	       (!is_wanted || setup_exists(POSTFIX_RESOLVER) ||
-	        file_replace(POSTFIX_RESOLVER, bytes_of(resolver_text), 0644, why)) &&
-	       set_postfix_drop_in(s, "roost-resolver.conf", is_wanted ? resolver_drop_in : NULL, &has_changed, why) &&
-	       set_postfix_drop_in(s, "roost-log.conf", log_drop_in, &has_changed, why) &&
-	       (!has_changed || setup_run(s, SETUP_ARGS("systemctl", "daemon-reload"), NULL, why) != NULL);
+	if (relay == NULL ||
+	    (is_wanted && !setup_exists(POSTFIX_RESOLVER) &&
+	     !file_replace(POSTFIX_RESOLVER, bytes_of(resolver_text), 0644, why)) ||
+	    !set_postfix_drop_in(s, "roost-resolver.conf", is_wanted ? resolver_drop_in : NULL, &change, why) ||
+	    !set_postfix_drop_in(s, "roost-log.conf", log_drop_in, &change, why))
+		return false;
+	if (change.has_changed && !setup_unit_is_marked(s, "postfix"))
+		(void)printf(
+			"Postfix keeps running. Run `systemctl restart postfix` at a quiet time, so that these drop-ins take full effect (see reference/setup.md).\n");
+	return !change.has_changed || setup_run(s, SETUP_ARGS("systemctl", "daemon-reload"), NULL, why) != NULL;
 }

@@ -63,7 +63,7 @@ bool site_smarthost_check(const struct setup_folder *f, struct fault *why);
 /* site_resolver.c */
 
 /* Let Postfix use this host's Unbound, or stop that, and raise its rate limit in the journal. After a change, the unit
- * postfix is marked for a restart. */
-bool site_resolver_apply(struct setup *s, struct fault *why);
+ * postfix is marked for a restart, unless it HAS_CLIENTS and can work without one. */
+bool site_resolver_apply(struct setup *s, bool has_clients, struct fault *why);
 
 #endif

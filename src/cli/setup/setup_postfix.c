@@ -33,8 +33,7 @@ struct postfix_plan {
 };
 
 /* Each new process of Postfix reads main.cf, but master.cf takes effect only with a reload. A parameter that a replaced
- * service uses therefore keeps its value until then. Otherwise the old service could, for example, send unsigned mail.
- */
+ * service uses therefore keeps its value until then. Otherwise the old service could send unsigned mail. */
 enum postfix_step { POSTFIX_PARAMETERS, POSTFIX_SERVICES, POSTFIX_AFTER_RELOAD };
 
 static bool is_postfix_service(const struct postfix_setting *x)

@@ -121,8 +121,7 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 
-/* Clients that connected before the reload still need OpenDKIM. The pattern is an established connection at port 2528.
- */
+/* Clients that connected before the reload still need OpenDKIM. The pattern is an open connection at port 2528. */
 static void await_opendkim_clients(struct setup *s)
 {
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;

@@ -38,16 +38,20 @@ static const char *test_directory_of(const struct config *c, struct arena *a)
 	                    repository_name(config_string(c, "member"), a));
 }
 
-/* Returns a descriptor, or -1 with WHY. */
-static int lock_test_directory(const char *dir, int mode, struct fault *why)
+/* Returns 0 or an errno. ENOENT also means that DIR was removed while this process waited for the lock. */
+static int lock_test_directory(const char *dir, int mode, int *fd_r)
 {
-	int fd = file_open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0, why);
+	struct stat st;
+	int error = 0;
 
-	if (fd >= 0 && flock(fd, mode) != 0) {
-		(void)fault_errno(why, FAULT_OPERATOR, errno, "%s cannot be locked", dir);
-		file_close(&fd);
-	}
-	return fd;
+	*fd_r = open(dir, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (*fd_r < 0 || flock(*fd_r, mode) != 0 || fstat(*fd_r, &st) != 0)
+		error = errno;
+	else if (st.st_nlink == 0)
+		error = ENOENT;
+	if (error != 0)
+		file_close(fd_r);
+	return error;
 }
 
 uint64_t disk_lacking_bytes(const char *dir, uint64_t size)
@@ -123,21 +127,17 @@ static bool fork_test(const struct config *c, struct restore_test *t, scheduled_
 	return ok;
 }
 
-/* Another test or a cleanup may remove the directory while this process waits for its lock. */
-static int claim_test_directory(const char *dir, struct fault *why)
+/* Another test or a cleanup may remove the directory at any time before this process has its lock. */
+static bool claim_test_directory(const char *dir, int *lock_r, struct fault *why)
 {
-	for (;;) {
-		struct stat st;
-		int lock;
+	int error;
 
-		if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
-			(void)fault_errno(why, FAULT_OPERATOR, errno, "%s cannot be created", dir);
-			return -1;
-		}
-		if ((lock = lock_test_directory(dir, LOCK_EX, why)) < 0 || fstat(lock, &st) != 0 || st.st_nlink > 0)
-			return lock;
-		file_close(&lock);
-	}
+	do {
+		if (mkdir(dir, 0700) != 0 && errno != EEXIST)
+			return fault_errno(why, FAULT_OPERATOR, errno, "%s cannot be created", dir);
+		error = lock_test_directory(dir, LOCK_EX, lock_r);
+	} while (error == ENOENT);
+	return error == 0 || fault_errno(why, FAULT_OPERATOR, error, "%s cannot be locked", dir);
 }
 
 bool scheduled_test_run(const struct config *c, bool reads_archive, scheduled_test_fn *fn, const void *arg,
@@ -152,7 +152,7 @@ bool scheduled_test_run(const struct config *c, bool reads_archive, scheduled_te
 	if (dir == NULL)
 		return fault_set(why, FAULT_TRANSIENT, "only a member of a server can test its backup");
 	t.scratch = arena_printf(&arena, "%s/mail", dir);
-	ok = (lock = claim_test_directory(dir, why)) >= 0 && store_remove_tree(t.scratch, TEST_TREE_DEPTH, why) &&
+	ok = claim_test_directory(dir, &lock, why) && store_remove_tree(t.scratch, TEST_TREE_DEPTH, why) &&
 	     file_make_dirs(t.scratch, 0700, why);
 	if (!ok)
 		why->kind = FAULT_TRANSIENT;
@@ -168,11 +168,10 @@ void scheduled_test_clean(const struct config *c)
 {
 	struct arena arena = { 0 };
 	const char *dir = test_directory_of(c, &arena);
-	struct fault ignored;
-	int lock = dir != NULL ? lock_test_directory(dir, LOCK_EX | LOCK_NB, &ignored) : -1;
+	int lock = -1;
 
-	if (lock >= 0)
-		(void)store_remove_tree(dir, TEST_TREE_DEPTH + 1, &ignored);
+	if (dir != NULL && lock_test_directory(dir, LOCK_EX | LOCK_NB, &lock) == 0)
+		(void)store_remove_tree(dir, TEST_TREE_DEPTH + 1, NULL);
 	file_close(&lock);
 	arena_fini(&arena);
 }

@@ -3,6 +3,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 import time
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from backed_up import Site, backup_problems, flip_bit
 from full_disk import Server, incompressible, leave
 from local import LocalMurder
 from roost import SMALL_SEGMENTS, wait_for
+from schedule import preload
 from tools import roost
 
 DAY = 86400
@@ -155,6 +157,15 @@ def test_a_restore_test_leaves_room_on_its_disk(site, tmp_path, small_disk):
     assert not os.listdir(str(disk))
     wait_for(lambda: "backup_test_failed" in backup_problems(site), "the warning")
     site.retire(tmp_path)
+
+
+def test_a_concurrent_cleanup_does_not_fail_a_restore_test(site, tmp_path, monkeypatch):
+    library, place = tmp_path / "early_cleanup.so", tmp_path / "backup"
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("early_cleanup.c")], check=True)
+    monkeypatch.setenv("LD_PRELOAD", preload(library))
+    printed = site.back_up(place, "--check")
+    assert "the directory was removed" in printed and "has passed a restore test" in printed
+    site.retire(place)
 
 
 def test_a_full_disk_is_pruned(site, small_disk):

@@ -254,10 +254,10 @@ def test_cut_off_from_etcd(etcd, pair):
 
 def test_what_is_compacted_meanwhile_is_read_anew(etcd, pair):
     a, follower = session(pair, 0), session(pair, 1)
+    follower.follow()  # a later list could overtake a change, which is then sent twice
     for i in range(20):
         a.ok("RESERVE", f"user.c{i}", "backenda!default")
-    wait_for(lambda: len(session(pair, 1).do("LIST")[0]) == 20, "the other has them")
-    follower.follow()
+        assert f'"user.c{i}"' in follower.record()
     send_signal(pair.daemons[1].process.pid, signal.SIGSTOP)
     try:
         for i in range(0, 20, 2):

@@ -1,9 +1,11 @@
 """A COPY or MOVE between servers that fails removes exactly the copies that it has made."""
 import base64
 import itertools
+import os
 import re
 import socket
 import struct
+from pathlib import Path
 
 import pytest
 
@@ -106,12 +108,20 @@ def test_copies_that_a_released_server_cannot_remove_are_reported(m):
     assert contents(m, f.source) == f.subjects
 
 
+def reset(frontend, client):
+    """Returns when FRONTEND has closed its end. A command that reaches its last message before that is completed."""
+    row = rf":{frontend.imap:04X} \w+:{client.s.getsockname()[1]:04X} 01(?: +\S+){{5}} +(\d+)"
+    inode = wait_for(lambda: re.search(row, Path("/proc/net/tcp").read_text()), "the kernel lists the connection")[1]
+    client.s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not just the end of its input
+    client.close()
+    wait_for(lambda: f"socket:[{inode}]" not in map(os.readlink, Path(f"/proc/{frontend.process.pid}/fd").iterdir()), "the frontend notices")
+
+
 @pytest.mark.parametrize("verb", ["COPY", "MOVE"])
 def test_the_client_leaves(m, verb):
     f = Filing(m, rights="li")
     f.begin(verb)
-    f.c.s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # a reset, not just the end of its input
-    f.c.close()
+    reset(m.frontends[0], f.c)
     f.relay.hold(None)
     wait_for(lambda: contents(m, f.target) == ["before"], "the copies are removed")
     assert contents(m, f.source) == f.subjects

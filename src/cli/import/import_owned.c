@@ -142,6 +142,24 @@ static void note_unsupported_rule(struct import_user *u, const char *rule, struc
 		import_note(u, NULL, "%s is imported, but is not in force: %s", rule, support.problem.what);
 }
 
+/* forwarding_from_record() trusts its input, and would drop what it cannot hold. ADDRESSES may be NULL. */
+static bool check_imported_forwarding(const json_t *addresses, struct fault *why)
+{
+	const size_t count = json_array_size(addresses);
+
+	if (addresses != NULL && !json_is_null(addresses) && !json_is_array(addresses))
+		return fault_set(why, FAULT_CLIENT, "the forwarding addresses are not a list");
+	if (count > MAX_FORWARD_ADDRESSES)
+		return fault_set(why, FAULT_CLIENT, "there are %zu forwarding addresses, but the limit is %d", count,
+		                 MAX_FORWARD_ADDRESSES);
+	for (size_t i = 0; i < count; i++) {
+		if (!sieve_is_address(bytes_of(json_string_value(json_array_get(addresses, i)))))
+			return fault_set(why, FAULT_CLIENT,
+			                 "forwarding address %zu is not of the form name@example.org", i + 1);
+	}
+	return true;
+}
+
 static bool import_rules(struct account_import *x, json_t *record, struct bytes unused)
 {
 	struct import_user *u = x->user;
@@ -154,12 +172,8 @@ static bool import_rules(struct account_import *x, json_t *record, struct bytes 
 		                  false };
 
 	(void)unused;
-	for (size_t i = 0; i < r.forwarding.count; i++) {
-		if (!sieve_is_address(bytes_of(r.forwarding.addresses[i])))
-			return fault_set(&u->why, FAULT_CLIENT,
-			                 "forwarding address %zu is not of the form name@example.org", i + 1);
-	}
-	if (!vacation_check(&r.vacation, 0, &u->why) || !registry_remote_once(config, find_present_rules, &r, &u->why))
+	if (!check_imported_forwarding(json_object_get(record, "forward"), &u->why) ||
+	    !vacation_check(&r.vacation, 0, &u->why) || !registry_remote_once(config, find_present_rules, &r, &u->why))
 		return false;
 	if (r.has_rules) {
 		import_note(u, NULL,

@@ -199,5 +199,10 @@ def test_an_account_file_is_checked_like_a_request(m: JmapCluster, tmp_path: Pat
     for text in "has other recipients", f"the alias {other}", "forwarding address 1", "not one of the user's addresses", "one line", "not the name of a file":
         assert text in printed
     assert "example.org" not in run(m, "alias", "list", "--user", name)
+    addresses = [f"pat{i}@example.net" for i in range(11)]
+    for forward, text in (addresses, "the limit is 10"), ([addresses[0], 7, addresses[1]], "forwarding address 2"), (addresses[0], "not a list"):
+        account.write_text(json.dumps({"rules": {"forward": forward}}))
+        assert text in run(m, *command, status=1)
+    assert "example.net" not in run(m, "user", "forward", name)
     account.write_text("{")
     assert "is not a JSON object" in run(m, *command, status=1)

@@ -30,11 +30,23 @@ def old_site():
         yield site
 
 
+def interrupt_setup_before_postfix_reloads(site, options):
+    site.sh("""mkdir -p failing; printf '%s\\n' '#!/bin/sh' 'case "$*" in *"restart postfix") exit 1; esac' 'exec /bin/systemctl "$@"' >failing/systemctl
+               chmod +x failing/systemctl""")
+    printed = site.host.fails(f"PATH=$PWD/failing:$PATH roost setup {options}")
+    assert "restart postfix` failed" in printed
+    return printed
+
+
 def test_the_upgrade_comes_first_and_changes_no_account(old_site):
     assert "runs an earlier release" in old_site.host.fails("roost setup separate")
     with roles.load(old_site):
         old_site.sh("/usr/share/roost/restart")
     assert "run `roost setup` first" in old_site.host.fails("roost setup separate")
+    with roles.load(old_site):
+        assert "systemctl restart postfix" in interrupt_setup_before_postfix_reloads(old_site, "--backups local")
+        interrupt_setup_before_postfix_reloads(old_site, "--backups local")
+    assert "127.0.0.1:2528" in old_site.sh("postconf -n"), "the services that Postfix still runs need OpenDKIM"
     with roles.load(old_site), concurrent.futures.ThreadPoolExecutor(1) as pool, old_site.submission("fred") as slow_client:
         setup = pool.submit(old_site.sh, "roost setup --backups local >setup.out")
         wait_for(lambda: setup.done() or "last clients" in old_site.sh("cat setup.out || true"), "the change of the signer", 240, pause=1)
@@ -42,7 +54,6 @@ def test_the_upgrade_comes_first_and_changes_no_account(old_site):
         slow_client.quit()
         setup.result()
     assert old_site.provider.received("pat@example.net", "slow").signers == ["example.org"]
-    assert "systemctl restart postfix" in old_site.sh("cat setup.out")
     old_site.confirm_key()
     assert {roles.account_of(old_site.host, unit) for unit in ("roost-frontend", "roost-mupdate")} == {"roost"}
     old_site.host.fails("grep -r 'ticket_key\\|login_socket\\|sandbox' /etc/roost/*.conf")
@@ -101,3 +112,10 @@ def test_a_shared_storage_is_for_all_but_the_frontend(old_site):
     old_site.sh("touch /etc/roost/later; runuser -u roost-login -- roost backup --files -C /etc/roost/login.conf")
     old_site.host.fails("grep backup_ /etc/roost/frontend.conf || runuser -u roost-frontend -- test -r /etc/roost/archive.key -o -x /srv/backups/site")
     old_site.host.until("roost status --check")
+
+
+def test_new_interfaces_take_effect_after_an_interruption(old_site):
+    old_site.sh("postconf -e inet_interfaces=loopback-only; systemctl restart postfix; sed -i /^inet_interfaces/d /etc/roost/.setup/postfix")
+    interrupt_setup_before_postfix_reloads(old_site, "--replace")
+    old_site.sh("roost setup")
+    assert old_site.provider.received("pat@example.net", old_site.submit("fred", "pat@example.net")).signers == ["example.org"]

@@ -21,7 +21,8 @@ struct postfix_setting {
 		*present; /* WANTED is NULL for a setting that an earlier run has made and this one removes */
 	char mode;        /* the character before the =, if that is ?, ^ or + */
 	enum setup_action action;
-	const char *merged; /* WANTED, if any, with the operator's own words; NULL: there are none */
+	const char *merged;   /* WANTED, if any, with the operator's own words; NULL: there are none */
+	const char *recorded; /* what the last complete run wanted, or NULL */
 };
 
 struct postfix_plan {
@@ -236,7 +237,8 @@ static bool compare_with_postfix(struct setup *s, struct postfix_plan *p, struct
 			return false;
 		else if (x->present[0] == '\0')
 			x->present = NULL;
-		x->action = choose_postfix_action(s, x, preset, listed_value(s, arena_str(&s->arena, record), x->name));
+		x->recorded = listed_value(s, arena_str(&s->arena, record), x->name);
+		x->action = choose_postfix_action(s, x, preset, x->recorded);
 	}
 	return true;
 }
@@ -386,6 +388,17 @@ static const char *new_postfix_value(const struct postfix_setting *x)
 	return x->merged != NULL ? x->merged : x->wanted;
 }
 
+/* The earlier definition of the service X that Postfix may still use, or NULL. An interrupted run may have changed
+ * master.cf without a reload. */
+static const char *replaced_postfix_service(struct setup *s, const struct postfix_setting *x)
+{
+	if (!is_postfix_service(x))
+		return NULL;
+	if (postfix_setting_changes(s, x))
+		return x->present;
+	return is_same_value(s, x->recorded, x->wanted) ? NULL : x->recorded;
+}
+
 static enum postfix_step postfix_step_of(struct setup *s, const struct postfix_plan *p, const struct postfix_setting *x)
 {
 	const char *reference = arena_printf(&s->arena, "$%s", x->name);
@@ -395,8 +408,9 @@ static enum postfix_step postfix_step_of(struct setup *s, const struct postfix_p
 	if (!p->has_clients || x->present == NULL)
 		return POSTFIX_PARAMETERS;
 	for (const struct postfix_setting *service = p->at; service < p->at + p->count; service++) {
-		if (is_postfix_service(service) && postfix_setting_changes(s, service) && service->present != NULL &&
-		    strstr(service->present, reference) != NULL)
+		const char *replaced = replaced_postfix_service(s, service);
+
+		if (replaced != NULL && strstr(replaced, reference) != NULL)
 			return POSTFIX_AFTER_RELOAD;
 	}
 	return POSTFIX_PARAMETERS;
@@ -465,14 +479,14 @@ static bool record_postfix_settings(struct setup *s, const struct postfix_plan *
 	return file_replace(POSTFIX_RECORD, bytes_of(record), 0600, why);
 }
 
-/* A reload keeps the present connections, but cannot change the interfaces or the resolver. */
-static const char *postfix_unit_action(struct setup *s, const struct postfix_plan *p)
+/* A reload keeps the present connections, but cannot change the interfaces. The mark outlasts an interruption. */
+static bool mark_changed_interfaces(struct setup *s, const struct postfix_plan *p, struct fault *why)
 {
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		if (bytes_starts(bytes_of(x->name), BYTES_LIT("inet_")) && postfix_setting_changes(s, x))
-			return "restart";
+			return setup_unit_mark(s, "postfix", why);
 	}
-	return p->is_running && !setup_unit_is_marked(s, "postfix") ? "reload-or-restart" : "restart";
+	return true;
 }
 
 /* On Debian 12, systemctl succeeds even if Postfix fails. */
@@ -491,7 +505,9 @@ static bool await_postfix(struct setup *s, struct fault *why)
 
 static bool reload_postfix(struct setup *s, const struct postfix_plan *p, struct fault *why)
 {
-	return setup_unit_start(s, postfix_unit_action(s, p), "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
+	const char *action = p->is_running && !setup_unit_is_marked(s, "postfix") ? "reload-or-restart" : "restart";
+
+	return setup_unit_start(s, action, "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
 	       await_postfix(s, why);
 }
 
@@ -506,9 +522,9 @@ static bool edit_postfix_after_reload(struct setup *s, const struct postfix_plan
 
 bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why)
 {
-	if (!edit_postfix_file(s, p, POSTFIX_PARAMETERS, why) || !edit_postfix_file(s, p, POSTFIX_SERVICES, why) ||
-	    !site_resolver_apply(s, p->has_clients, why) || !edit_postfix_after_reload(s, p, why) ||
-	    !record_postfix_settings(s, p, why) || !reload_postfix(s, p, why))
+	if (!mark_changed_interfaces(s, p, why) || !edit_postfix_file(s, p, POSTFIX_PARAMETERS, why) ||
+	    !edit_postfix_file(s, p, POSTFIX_SERVICES, why) || !site_resolver_apply(s, p->has_clients, why) ||
+	    !edit_postfix_after_reload(s, p, why) || !record_postfix_settings(s, p, why) || !reload_postfix(s, p, why))
 		return false;
 	(void)printf("postfix: running\n");
 	return true;

@@ -194,6 +194,10 @@ class Daemon:
         self.said = 0  # octets of the log before it was started last
         self.executable = ROOST
 
+    def daemons(self):
+        """This daemon, and then its login process if it has one."""
+        return [self]
+
     def own_config(self):
         return self.config
 
@@ -252,12 +256,16 @@ class Daemon:
         with open(self.log, errors="replace") as f:
             return f.read()
 
+    def all_logs(self):
+        return "".join(d.text() for d in self.daemons())
+
     def tail(self, lines=30):
         return "\n".join(self.text().splitlines()[-lines:])
 
 
 class SeparatedFrontend(Daemon):
-    """A frontend with its login process, .login. Tests set .values as for any frontend. The two share a log, and start and end together."""
+    """A frontend with its login process, .login. Tests set .values as for any frontend. The two start and end together.
+    Each has its own log, because both follow the directory and report that in the same words."""
     ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
     SECRETS = (*ACCOUNT, "users_file", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
                "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key", "dkim_secret")
@@ -267,8 +275,10 @@ class SeparatedFrontend(Daemon):
         self.login_socket = f"{directory}/{name}-run/socket"
         os.makedirs(os.path.dirname(self.login_socket), exist_ok=True)
         self.login = Daemon(directory, "login", name + "-login", {})
-        self.login.log = self.log
         self.config = self.login.config  # for commands
+
+    def daemons(self):
+        return [self, self.login]
 
     def own_config(self):
         return f"{self.directory}/{self.name}.conf"
@@ -469,7 +479,7 @@ class Murder:
                 continue
             if rc != 0:
                 problems.append(f"{d.name} ended with {rc}\n{d.tail()}")
-        for d in [*self.frontends, *self.members.values(), self.mupdate]:
+        for d in [*(d for front in self.frontends for d in front.daemons()), *self.members.values(), self.mupdate]:
             for line in d.text().splitlines() if os.path.exists(d.log) else []:
                 m = re.match(r"\S+ error (\S+)", line)
                 if (m and m.group(1) not in self.expected and not FULL_DISK_IN_BACKGROUND.search(line)) or "ERROR: AddressSanitizer" in line or "runtime error" in line:
@@ -549,10 +559,10 @@ def reload(daemon, **values):
     for key in [key for key, value in daemon.values.items() if value is None]:
         del daemon.values[key]
     daemon.write()
-    before = len(daemon.text())
+    before = {d: len(d.text()) for d in daemon.daemons()}
     daemon.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: daemon.text()[before:].count(".role.reloaded") > isinstance(daemon, SeparatedFrontend), "it is read again")
-    return daemon.text()[before:]
+    wait_for(lambda: all(".role.reloaded" in d.text()[start:] for d, start in before.items()), "it is read again")
+    return "".join(d.text()[start:] for d, start in before.items())
 
 
 def wait_for_level(m):

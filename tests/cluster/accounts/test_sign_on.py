@@ -60,8 +60,8 @@ def test_another_frontend_completes_a_login_once(site):
     session = flow.complete(answer, site.other).session
     assert Api(site.page, session.headers).get("/login")["name"] == "fred"
     assert_refused(flow.complete(answer), 401, "already used")
-    wait_for(lambda: re.search(r'login.attempt.refused.*mechanism="?single-sign-on', site.front.text()), "the refusal is logged")
-    assert answer["code"][-20:] not in site.front.text() and not issuer_problem(site)
+    wait_for(lambda: re.search(r'login.attempt.refused.*mechanism="?single-sign-on', site.front.all_logs()), "the refusal is logged")
+    assert answer["code"][-20:] not in site.front.all_logs() and not issuer_problem(site)
 
 
 def test_a_code_needs_its_own_browser(site):

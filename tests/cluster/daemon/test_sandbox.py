@@ -103,7 +103,7 @@ def test_the_login_process_is_confined(probed):
     try:
         front = m.add_frontend(web=True)
         Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD)).get("/users")
-        assert "roost-api" in probes(front.text()) and results(front) == {REFUSED}  # the two share a log
+        assert "roost-api" in probes(front.login.text()) and results(front) == results(front.login) == {REFUSED}
         assert filters(f"/proc/{front.login.process.pid}") == filters("/proc/self") + 1
     finally:
         m.stop()

@@ -60,7 +60,7 @@ class Place:
         return Client(self.m, where, context=self.context(certificate, version), **more)
 
     def log(self, where):
-        return (self.m.mupdate if where == "mupdate" else self.m.first if where.startswith("backend") else self.m.frontends[0]).text()
+        return (self.m.mupdate if where == "mupdate" else self.m.first if where.startswith("backend") else self.m.frontends[0]).all_logs()
 
     def stop(self):
         self.m.stop()

@@ -112,7 +112,7 @@ def test_import(m, tmp_path):
     audit = m.roost("audit", "--json")
     assert "roost dkim import" in json.dumps(audit)
     secret = m.ask_locally("dkim", "moved.example").splitlines()[6]
-    assert secret not in printed + json.dumps(audit) + "".join(d.text() for d in (m.front, m.mupdate, m.first))
+    assert secret not in printed + json.dumps(audit) + "".join(d.all_logs() for d in (m.front, m.mupdate, m.first))
 
 
 def test_domains_without_a_key_can_share_an_imported_one(m, tmp_path):
@@ -182,7 +182,7 @@ def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
     assert {r["name"] for r in check["items"] if r["state"] == "right"} == {key["name"] for key in replies[2]["items"]} and check["missing"] > 0
 
     audit = json.dumps(m.registry.all("audit"))
-    assert "importDkimKey" in audit and pem.splitlines()[1] not in audit + json.dumps(replies) + m.front.text()
+    assert "importDkimKey" in audit and pem.splitlines()[1] not in audit + json.dumps(replies) + m.front.all_logs()
     assert "PRIVATE" not in audit + json.dumps(replies)
 
 

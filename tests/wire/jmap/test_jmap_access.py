@@ -75,7 +75,7 @@ def test_every_resource_needs_a_login(m, ann):
         assert r.status == 401 and r.fields["www-authenticate"].startswith('Basic realm="Roost", charset="UTF-8", Bearer realm="Roost", resource_metadata=')
     for wrong in basic(ann.name, "wrong"), "Basic !", "Digest x":
         assert get(ann, wrong).status == 401
-    wait_for(lambda: "login.attempt.refused name=frontend1 protocol=jmap" in m.front.text(), "the log line")
+    wait_for(lambda: "login.attempt.refused name=frontend1 protocol=jmap" in m.front.all_logs(), "the log line")
     assert get(ann, basic("admin")).status == 401
     with Http1(m.front.http, source=BALANCER) as remote:
         remote.send("PROXY TCP4 192.0.2.7 192.0.2.1 4711 80\r\n")

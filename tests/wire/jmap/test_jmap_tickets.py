@@ -105,7 +105,7 @@ def test_other_origins_and_the_log(m):
         queries = "?basic=" + wrong, f"?access_token={user.name}:mistyped", "?basic=" + user.authorization[6:]
         assert [socket_status(user, query) for query in queries] == [401, 401, 101]
         wait_for(lambda: m.front.text().count("path=/jmap/ws status=101") >= 2, "the requests are logged")
-        assert not [secret for secret in (ticket[:20], wrong, "mistyped", user.authorization[6:]) if secret in m.front.text()]
+        assert not [secret for secret in (ticket[:20], wrong, "mistyped", user.authorization[6:]) if secret in m.front.all_logs()]
 
 
 def test_a_ticket_obeys_privileged_networks(m):

@@ -191,7 +191,7 @@ def test_a_new_quota_is_applied(site):
     site.replace("quinn", "employeeType", "3G")
     wait_for(lambda: site.quota("quinn") == 3 << 20, "the mailbox has the quota")
     site.replace("quinn", "employeeType", "plenty")
-    assert site.quota("quinn") == 3 << 20 and "source.quota.ignored" in site.front.text()
+    assert site.quota("quinn") == 3 << 20 and "source.quota.ignored" in site.front.all_logs()
     site.replace("quinn", "employeeType")
     wait_for(lambda: site.quota("quinn") is None, "it has none")
     assert "MESSAGE 1 99" in site.imap("quinn", "GETQUOTAROOT INBOX")
@@ -258,7 +258,7 @@ def test_a_renamed_entry_keeps_its_account(site):
     site.rename("miller", "baker")
     assert site.deliver("baker@example.org") == 250 and site.messages("baker") == 2
     assert site.login("miller") == REFUSED and site.account("baker") is None
-    wait_for(lambda: re.search(r"source\.entry\.renamed .*user=miller entry=baker", site.front.text()), "the log has it")
+    wait_for(lambda: re.search(r"source\.entry\.renamed .*user=miller entry=baker", site.front.all_logs()), "the log has it")
     site.change(user("miller"))
     assert site.login("miller") == REFUSED
     wait_for(lambda: "`roost user rename miller baker`" in site.problem(), "the status names the command")

@@ -338,6 +338,16 @@ static struct source_state *state_of_asker(struct source_asker *asker)
 	return asker->state;
 }
 
+/* SOURCE_RECIPIENT promises an INBOX, except for a user who has a local password. */
+static bool lacks_promised_inbox(struct registry_txn *t, struct bytes user)
+{
+	const struct sources_host *h = &the_source.host;
+	struct account a;
+
+	return user.n > 0 && accounts_are_kept(t) && h->find_inbox(h->arg, user) != SOURCE_INBOX_EXISTS &&
+	       !has_own_login(t, user, account_by_name(t, h->config, user, &a) ? &a : NULL);
+}
+
 /* The mail of users who were never in the source must not depend on the login process. */
 static enum source_result ask_through_relay(struct source_asker *asker, enum source_question question,
                                             struct bytes name, struct source_answer *answer_r, struct fault *why)
@@ -350,6 +360,8 @@ static enum source_result ask_through_relay(struct source_asker *asker, enum sou
 
 	if (user.n == 0 || !(has_special_rights(user) || has_own_login(t, user, has_account ? &a : NULL)))
 		result = source_relay_ask(&state_of_asker(asker)->relayed, asker, question, name, answer_r, why);
+	if (result == SOURCE_FOUND && question == SOURCE_RECIPIENT)
+		answer_r->lacks_inbox = lacks_promised_inbox(t, bytes_of(answer_r->user));
 	if (result == SOURCE_UNAVAILABLE && why->kind == FAULT_TRANSIENT && has_account &&
 	    !source_account_is_bound(&a) && a.state != ACCOUNT_EMPTY)
 		result = SOURCE_NOT_FOUND;
@@ -391,7 +403,7 @@ static enum source_result ask_the_source(struct source_asker *asker, enum source
 	buffer_fini(&canonical);
 	if (result == SOURCE_FOUND)
 		*answer_r = (struct source_answer){ k.user, (const char *const *)k.entry->targets.at,
-			                            k.entry->targets.count };
+			                            k.entry->targets.count, false };
 	return result == SOURCE_WAITS ? wait_or_give_up(asker) : result;
 }
 

@@ -34,6 +34,7 @@ struct source_answer {
 	const char *user;           /* the account's name, as in its INBOX; empty if the address only forwards */
 	const char *const *targets; /* other addresses that get the mail; they may be aliases themselves */
 	size_t target_count;
+	bool lacks_inbox; /* the login process has found or created an INBOX that this process does not know */
 };
 
 /* The questions of one command, such as a RCPT or a login. Starts as { .wake = FN, .arg = ARG }, and must not move. It

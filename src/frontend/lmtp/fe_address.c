@@ -122,6 +122,7 @@ static enum fe_address_result ask_source(struct fe_lookup *l, struct registry_tx
 	*is_refused_r = found == SOURCE_REFUSED;
 	if (result == FE_ADDRESS_FOUND && answer.user[0] != '\0') {
 		l->has_owner = l->has_owner || depth == 1;
+		l->lacks_inbox = l->lacks_inbox || answer.lacks_inbox;
 		add_user(l, answer.user);
 	}
 	for (size_t i = 0; result == FE_ADDRESS_FOUND && i < answer.target_count; i++)
@@ -271,7 +272,7 @@ static void forget_results(struct fe_lookup *l)
 	arena_fini(&l->arena);
 	l->targets = (struct address_targets){ .arena = &l->arena };
 	l->is_catch_all = l->is_local_only = l->is_direct = l->has_owner = l->has_alias = false;
-	l->is_passed_to_postmaster = false;
+	l->is_passed_to_postmaster = l->lacks_inbox = false;
 }
 
 /* ADDRESS without ADDRESS_LOCAL_ONLY. */
@@ -287,6 +288,15 @@ static struct bytes unmarked_address(struct fe_lookup *l, struct bytes address)
 	                             BYTES_FMT(bytes_from(address, local.n))));
 }
 
+static enum fe_address_result await_lookup_barrier(struct fe_lookup *l)
+{
+	if (!l->sync.is_pending) {
+		l->sync = (struct fe_pause){ .fe = l->fe, .fn = l->asker.wake, .arg = l->asker.arg };
+		fe_pause_to_sync(&l->sync);
+	}
+	return FE_ADDRESS_WAITS;
+}
+
 enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l)
 {
 	if (!locations_is_complete(l->fe->locations))
@@ -294,13 +304,15 @@ enum fe_address_result fe_lookup_confirm_unknown(struct fe_lookup *l)
 	/* The directory may serve its list but not its registry. */
 	if (!registry_suits(REGISTRY_TO_DESTROY))
 		on_demand_count_miss();
-	if (l->sync.has_passed_barrier)
-		return FE_ADDRESS_UNKNOWN;
-	if (!l->sync.is_pending) {
-		l->sync = (struct fe_pause){ .fe = l->fe, .fn = l->asker.wake, .arg = l->asker.arg };
-		fe_pause_to_sync(&l->sync);
-	}
-	return FE_ADDRESS_WAITS;
+	return l->sync.has_passed_barrier ? FE_ADDRESS_UNKNOWN : await_lookup_barrier(l);
+}
+
+/* The login process answers from its own copies. It is ahead if it has just created the INBOX, and may be behind after
+ * a rename. In neither case may the recipient be refused, or left out of an alias. */
+static enum fe_address_result await_promised_inboxes(struct fe_lookup *l)
+{
+	return l->sync.has_passed_barrier ? fe_address_defer(l, "the mailbox is not ready, try again later")
+	                                  : await_lookup_barrier(l);
 }
 
 enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes address)
@@ -317,6 +329,8 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	if (result != FE_ADDRESS_WAITS && registry_has_failed(t, NULL))
 		result = unknown_if_certain(l, t);
 	registry_end(&t);
+	if (result == FE_ADDRESS_FOUND && l->lacks_inbox)
+		return await_promised_inboxes(l);
 	return result == FE_ADDRESS_UNKNOWN ? fe_lookup_confirm_unknown(l) : result;
 }
 

@@ -36,6 +36,7 @@ struct fe_lookup {
 	/* Private. */
 	struct arena arena;
 	struct map visited;
+	bool lacks_inbox;     /* the login process has named a recipient who is not in this copy of the list */
 	struct fe_pause sync; /* waits for the directory */
 	struct on_demand_wait fetch;
 	struct timer *retry;

@@ -121,15 +121,6 @@ static const char *scp_login(struct setup *s, const char *host)
 	return arena_printf(&s->arena, strchr(host, ':') != NULL ? "'root@[%s]'" : "root@%s", host);
 }
 
-static bool folder_has_news(const struct setup_folder *f)
-{
-	for (size_t i = 0; i < f->count; i++) {
-		if (f->files[i].action != SETUP_SAME && f->files[i].action != SETUP_EDITED)
-			return true;
-	}
-	return false;
-}
-
 static bool is_this_host(const char *host)
 {
 	char own[NET_HOST_MAX] = "";
@@ -152,6 +143,14 @@ static void print_invitation(struct setup *s, const char *host)
 	(void)printf("    roost setup invite %s%s | ssh root@%s roost setup join\n", host, dir, host);
 }
 
+static void forget_reported_news(struct setup *s, const struct setup_folder *folders)
+{
+	if (fflush(stdout) != 0 || ferror(stdout))
+		return;
+	for (size_t i = 0; i < s->hosts.count; i++)
+		setup_folder_forget_news(s, &folders[i]);
+}
+
 static void print_install_steps(struct setup *s, const struct setup_folder *folders)
 {
 	const bool invites = s->domain != NULL || s->roles != SETUP_ROLES_SHARED;
@@ -160,7 +159,7 @@ static void print_install_steps(struct setup *s, const struct setup_folder *fold
 	for (size_t i = 0; i < s->hosts.count; i++) {
 		const char *host = s->hosts.at[i];
 
-		if (!folder_has_news(&folders[i]) && !setup_list_has(&s->unprepared, host))
+		if (!setup_folder_has_news(s, &folders[i]) && !setup_list_has(&s->unprepared, host))
 			continue;
 		if (told++ == 0)
 			(void)puts(
@@ -176,6 +175,7 @@ static void print_install_steps(struct setup *s, const struct setup_folder *fold
 	}
 	if (told == 0)
 		(void)printf("%s: nothing has changed\n", s->dir);
+	forget_reported_news(s, folders);
 }
 
 static void print_later_steps(struct setup *s)
@@ -213,7 +213,7 @@ static bool write_folders(struct setup *s, struct setup_folder *folders, struct 
 		     setup_folder_compare(s, &folders[i], why);
 	ok = ok && setup_mupdates_write(s, why) && setup_plan_write(s, why);
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
-		ok = setup_folder_write(s, &folders[i], why);
+		ok = setup_folder_remember_news(s, &folders[i], why) && setup_folder_write(s, &folders[i], why);
 	return ok;
 }
 
@@ -237,7 +237,7 @@ static size_t print_invitations(struct setup *s, const struct setup_folder *fold
 		const char *host = s->hosts.at[i];
 
 		if (i == own ||
-		    (!folder_has_news(&folders[i]) && !setup_list_has(&s->unprepared, host) &&
+		    (!setup_folder_has_news(s, &folders[i]) && !setup_list_has(&s->unprepared, host) &&
 		     setup_answers(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, host), SETUP_STATUS_PORT),
 		                   NULL)))
 			continue;
@@ -250,6 +250,7 @@ static size_t print_invitations(struct setup *s, const struct setup_folder *fold
 	if (needs_webmail)
 		(void)printf("Before that, each frontend's host needs the packages of webmail:\n    " WEBMAIL_INSTALL
 		             "\n");
+	forget_reported_news(s, folders);
 	return count;
 }
 
@@ -267,7 +268,7 @@ static bool preview_site(struct setup *s, const struct setup_folder *folders, si
 	if (own < s->hosts.count && !setup_start(s, folders[own].path, why))
 		return false;
 	for (size_t i = 0; i < s->hosts.count; i++) {
-		if (i != own && folder_has_news(&folders[i]))
+		if (i != own && setup_folder_has_news(s, &folders[i]))
 			(void)printf(
 				"%s gets new files with its invitation. `roost setup join --dry-run` shows them first.\n",
 				s->hosts.at[i]);

@@ -283,3 +283,29 @@ bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fa
 	print_files_with(s, f, SETUP_EDITED, "kept your");
 	return true;
 }
+
+static const char *news_marker(struct setup *s, const struct setup_folder *f)
+{
+	return arena_printf(&s->arena, "%s/.setup/unreported", f->path);
+}
+
+bool setup_folder_has_news(struct setup *s, const struct setup_folder *f)
+{
+	for (size_t i = 0; i < f->count; i++) {
+		if (f->files[i].action != SETUP_SAME && f->files[i].action != SETUP_EDITED)
+			return true;
+	}
+	return setup_exists(news_marker(s, f));
+}
+
+bool setup_folder_remember_news(struct setup *s, const struct setup_folder *f, struct fault *why)
+{
+	return !setup_folder_has_news(s, f) ||
+	       (file_make_dirs(arena_printf(&s->arena, "%s/.setup", f->path), 0700, why) &&
+	        file_replace(news_marker(s, f), BYTES_NONE, 0600, why));
+}
+
+void setup_folder_forget_news(struct setup *s, const struct setup_folder *f)
+{
+	(void)unlink(news_marker(s, f));
+}

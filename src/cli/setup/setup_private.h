@@ -201,6 +201,11 @@ bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name
 bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault *why);
 /* Do what was decided, and print it. */
 bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fault *why);
+/* Whether F's host needs new files. That is remembered until the operator has been told, because a run that is
+ * repeated after an interruption finds no change. */
+bool setup_folder_has_news(struct setup *s, const struct setup_folder *f);
+bool setup_folder_remember_news(struct setup *s, const struct setup_folder *f, struct fault *why);
+void setup_folder_forget_news(struct setup *s, const struct setup_folder *f);
 /* The content that setup_folder_write() gives FILE if it changes it. */
 struct bytes setup_file_next(const struct setup_file *file);
 /* Whether setup_folder_write() gives FILE new content. */

@@ -258,3 +258,11 @@ def test_status_pages_admit_only_admin_networks(tmp_path):
         edit(host.etc / "mupdate.conf", "/24", "/33")
         assert "198.51.100.0/33 is not" in host.roost("config", "check", status=1)
         daemon.terminate()
+
+
+def test_invitations_that_nobody_saw_are_printed_again(setup, tmp_path):
+    with open("/dev/full", "w") as lost:
+        subprocess.run([ROOST, "setup", "--dir", tmp_path, "--files-only", "--add-host", "b.test"], stdout=lost, timeout=60)
+    assert (tmp_path / "hosts/b.test/frontend.conf").exists()
+    assert "roost setup invite b.test" in setup()
+    assert "nothing has changed" in setup()

@@ -1,6 +1,7 @@
 """A site of 0.3.0 is upgraded, and `roost setup separate` converts it while it serves. The tests build on each other."""
 import concurrent.futures
 import contextlib
+import re
 from pathlib import Path
 
 import pytest
@@ -38,11 +39,20 @@ def interrupt_setup_before_postfix_reloads(site, options):
     return printed
 
 
+def follow_advice_on_own_service(site):
+    site.sh('postconf -M "1587/inet=$(postconf -M submission/inet | sed s/^submission/1587/)"; postfix reload')
+    before = site.sh("postconf -n")
+    advice = re.findall(r"(?m)^    (post(?:conf|fix) .*)", site.host.fails("roost setup"))
+    assert len(set(advice)) == 2 and site.sh("postconf -n") == before
+    site.sh("\n".join(advice))
+
+
 def test_the_upgrade_comes_first_and_changes_no_account(old_site):
     assert "runs an earlier release" in old_site.host.fails("roost setup separate")
     with roles.load(old_site):
         old_site.sh("/usr/share/roost/restart")
     assert "run `roost setup` first" in old_site.host.fails("roost setup separate")
+    follow_advice_on_own_service(old_site)
     with roles.load(old_site):
         assert "systemctl restart postfix" in interrupt_setup_before_postfix_reloads(old_site, "--backups local")
         interrupt_setup_before_postfix_reloads(old_site, "--backups local")
@@ -54,6 +64,8 @@ def test_the_upgrade_comes_first_and_changes_no_account(old_site):
         slow_client.quit()
         setup.result()
     assert old_site.provider.received("pat@example.net", "slow").signers == ["example.org"]
+    assert old_site.provider.received("pat@example.net", old_site.submit("fred", "pat@example.net", port=1587)).signers == ["example.org"]
+    assert "systemctl restart postfix" in old_site.sh("cat setup.out")
     old_site.confirm_key()
     assert {roles.account_of(old_site.host, unit) for unit in ("roost-frontend", "roost-mupdate")} == {"roost"}
     old_site.host.fails("grep -r 'ticket_key\\|login_socket\\|sandbox' /etc/roost/*.conf")
@@ -97,7 +109,7 @@ def test_postfix_uses_unbound_before_and_after_its_restart(old_site):
 
 def test_later_runs_and_restarts_keep_it_so(old_site):
     before = old_site.sh(STATE)
-    old_site.sh("roost setup separate; roost setup")
+    assert "restart postfix" not in old_site.sh("roost setup separate; roost setup")
     assert old_site.sh(STATE) == before
     with roles.load(old_site):
         assert "Restarting roost-login" in old_site.sh("/usr/share/roost/restart")

@@ -100,6 +100,7 @@ static void print_site_summary(struct setup *s, bool is_new)
 		(void)printf(
 			"  - Get a public certificate for %s (see certificates.md). Until then, clients warn about it.\n",
 			name);
+	site_resolver_print_advice(s);
 	site_backups_print_advice(s);
 }
 

@@ -189,13 +189,13 @@ static enum setup_action choose_postfix_action(struct setup *s, struct postfix_s
 	return SETUP_UPDATE;
 }
 
-static bool has_postfix_setting(const struct postfix_plan *p, const char *name)
+static const struct postfix_setting *find_postfix_setting(const struct postfix_plan *p, const char *name)
 {
 	for (size_t i = 0; i < p->count; i++) {
 		if (strcmp(p->at[i].name, name) == 0)
-			return true;
+			return &p->at[i];
 	}
-	return false;
+	return NULL;
 }
 
 /* The host's names and aliases stay, because only the run that corrects them has them in its plan. */
@@ -206,7 +206,7 @@ static bool add_retired_settings(struct setup *s, struct postfix_plan *p, struct
 	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
 		const char *name = arena_str(&s->arena, bytes_make(line, strcspn(line, " ")));
 
-		if (name[0] != '\0' && !has_postfix_setting(p, name) &&
+		if (name[0] != '\0' && find_postfix_setting(p, name) == NULL &&
 		    !words_have(BYTES_LIT("myhostname mydestination alias_maps"), bytes_of(name)) &&
 		    !add_postfix_setting(p, (struct postfix_setting){ .name = name }, why))
 			return false;
@@ -321,6 +321,57 @@ static bool check_postfix_conflicts(const struct setup *s, const struct postfix_
 	                               count, count == 1 ? "" : "s");
 }
 
+static bool postfix_setting_changes(const struct setup *s, const struct postfix_setting *x)
+{
+	return setup_file_changes(s, &(struct setup_file){ .action = x->action });
+}
+
+/* Whether a LINE of master.cf asks for a signature, but does not tell the filter that its mail is outgoing. */
+static bool lacks_daemon_name(const char *line)
+{
+	return strstr(line, "outgoing_milters") != NULL && strstr(line, "milter_macro_daemon_name") == NULL;
+}
+
+/* OpenDKIM needed no daemon name, so a service that the operator has edited or copied may have none. */
+static bool check_own_sending_services(struct setup *s, const struct postfix_plan *p, struct fault *why)
+{
+	const struct postfix_setting *filter = find_postfix_setting(p, "milter_macro_daemon_name");
+	const char *services, *commands = "";
+	char *rest;
+
+	if (filter == NULL || filter->wanted == NULL)
+		return true;
+	if ((services = setup_run(s, SETUP_ARGS("postconf", "-M", "*/inet"), NULL, why)) == NULL)
+		return false;
+	rest = arena_str(&s->arena, bytes_of(services));
+	for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
+		const char *name = arena_printf(&s->arena, "%.*s/inet", (int)strcspn(line, " "), line);
+		const struct postfix_setting *planned = find_postfix_setting(p, name);
+
+		if (!lacks_daemon_name(line) || (planned != NULL && postfix_setting_changes(s, planned)))
+			continue;
+		/* The service for Sieve needs more than the name. */
+		if (planned != NULL && planned->wanted != NULL && strstr(planned->wanted, "=roost-site") != NULL)
+			commands =
+				arena_printf(&s->arena,
+			                     "%s    # add --replace, or give %s its definition from postfix.settings\n",
+			                     commands, name);
+		else
+			commands = arena_printf(&s->arena,
+			                        "%s    postconf -P '%s/milter_macro_daemon_name=roost-submission'\n",
+			                        commands, name);
+	}
+	if (commands[0] == '\0')
+		return true;
+	(void)printf("Rspamd would treat mail from your own services of Postfix as incoming, and not sign it. "
+	             "If their clients log in, run:\n%s    postfix reload\n",
+	             commands);
+	return s->is_dry_run ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "your services of Postfix would send unsigned mail, so nothing was installed; "
+	                 "change them, and repeat this command (see reference/setup.md)");
+}
+
 /* The address of a service of master.cf, or NULL if it does not listen at a known TCP port. */
 static const char *postfix_service_address(struct setup *s, const struct postfix_setting *x)
 {
@@ -359,14 +410,9 @@ struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, 
 	p->is_running = setup_run(s, SETUP_ARGS("postfix", "status"), NULL, NULL) != NULL;
 	if (!compare_with_postfix(s, p, why) || !add_postfix_names(s, p, domain, public_name, why) ||
 	    !add_postfix_aliases(s, p, domain, why) || !check_postfix_conflicts(s, p, why) ||
-	    !check_postfix_ports(s, p, why))
+	    !check_own_sending_services(s, p, why) || !check_postfix_ports(s, p, why))
 		return NULL;
 	return p;
-}
-
-static bool postfix_setting_changes(const struct setup *s, const struct postfix_setting *x)
-{
-	return setup_file_changes(s, &(struct setup_file){ .action = x->action });
 }
 
 static bool save_postfix_file(struct setup *s, const struct postfix_plan *p, const char *name, struct fault *why)
@@ -447,17 +493,16 @@ static bool edit_postfix_file(struct setup *s, const struct postfix_plan *p, enu
 	return true;
 }
 
-void setup_postfix_preview(const struct postfix_plan *p)
+void setup_postfix_preview(const struct setup *s, const struct postfix_plan *p)
 {
 	for (const struct postfix_setting *x = p->at; x < p->at + p->count; x++) {
 		if (x->action == SETUP_SAME)
 			continue;
 		(void)printf("Postfix, %s: %s\n", x->name,
-		             x->action == SETUP_EDITED ? "your value stays"
-		             : x->action == SETUP_BOTH_CHANGED
-		                     ? "changed by you and by setup; choose --keep or --replace"
-		             : new_postfix_value(x) == NULL ? "removed"
-		                                            : "changed");
+		             x->action == SETUP_EDITED         ? "your value stays"
+		             : x->action == SETUP_BOTH_CHANGED ? site_preview_conflict(s)
+		             : new_postfix_value(x) == NULL    ? "removed"
+		                                               : "changed");
 		if (x->action != SETUP_EDITED && x->present != NULL && x->present[0] != '\0')
 			(void)printf("    - %s\n", x->present);
 		if (x->action != SETUP_EDITED && new_postfix_value(x) != NULL)

@@ -300,7 +300,7 @@ struct postfix_plan;
 struct postfix_plan *setup_postfix_plan(struct setup *s, struct bytes settings, const char *domain,
                                         const char *public_name, struct fault *why);
 /* Only print the changes. */
-void setup_postfix_preview(const struct postfix_plan *p);
+void setup_postfix_preview(const struct setup *s, const struct postfix_plan *p);
 /* Make and print the changes, and start or reload Postfix. */
 bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct fault *why);
 

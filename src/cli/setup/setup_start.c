@@ -126,10 +126,13 @@ static void await_opendkim_clients(struct setup *s)
 {
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
 
-	(void)printf(OPENDKIM_UNIT ": waiting for its last clients\n");
+	(void)printf(OPENDKIM_UNIT ": waiting up to %" PRIu64 " seconds for its last clients\n", s->wait_s);
 	while (setup_run(s, SETUP_ARGS("grep", "-q", ":09E0 [0-9A-F:]* 01 ", "/proc/net/tcp"), NULL, NULL) != NULL) {
-		if (!setup_pause_until(end))
-			break;
+		if (!setup_pause_until(end)) {
+			(void)printf(
+				"warning: some SMTP clients still use OpenDKIM. They get temporary errors until they reconnect.\n");
+			return;
+		}
 	}
 }
 
@@ -274,7 +277,9 @@ static void preview_host(struct setup *s, const struct host_start *h)
 	(void)printf("Setup would make these changes on this host:\n\n");
 	site_preview_folder(s, &h->folder);
 	if (h->postfix != NULL)
-		setup_postfix_preview(h->postfix);
+		setup_postfix_preview(s, h->postfix);
+	if (h->replaces_opendkim)
+		(void)printf(OPENDKIM_UNIT ": stop\n");
 	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++)
 		(void)printf("%s: %s\n", d->unit, d->needs_restart ? "restart" : d->was_active ? "reload" : "start");
 	(void)fputs(h->missing, stdout);

@@ -63,8 +63,10 @@ static bool await_program(struct setup *s, const struct site_program *p, struct 
 
 	while (p->address != NULL && !setup_answers(p->address, NULL)) {
 		if (!setup_pause_until(end))
-			return fault_set(why, FAULT_OPERATOR, "%s does not answer at %s; see `journalctl -u %s`",
-			                 p->name, p->address, p->unit);
+			return fault_set(
+				why, FAULT_OPERATOR,
+				"%s does not answer at %s; see `journalctl -u %s`, and repeat this command if it is still starting",
+				p->name, p->address, p->unit);
 	}
 	return true;
 }

@@ -29,6 +29,15 @@ static void print_other_lines(struct setup *s, char sign, struct bytes text, str
 	}
 }
 
+const char *site_preview_conflict(const struct setup *s)
+{
+	if (s->conflict == SETUP_KEEP)
+		return "changed by you and by setup; yours stays";
+	if (s->conflict == SETUP_REPLACE)
+		return "changed by you and by setup; yours is replaced";
+	return "changed by you and by setup; choose --keep or --replace";
+}
+
 void site_preview_folder(struct setup *s, const struct setup_folder *f)
 {
 	for (const struct setup_file *file = f->files; file < f->files + f->count; file++) {
@@ -38,10 +47,9 @@ void site_preview_folder(struct setup *s, const struct setup_folder *f)
 		if (file->action == SETUP_SAME || file->action == SETUP_EDITED)
 			continue;
 		(void)printf("%s: %s\n", path,
-		             file->action == SETUP_NEW ? "new"
-		             : file->action == SETUP_UPDATE
-		                     ? "changed"
-		                     : "changed by you and by setup; choose --keep or --replace");
+		             file->action == SETUP_NEW      ? "new"
+		             : file->action == SETUP_UPDATE ? "changed"
+		                                            : site_preview_conflict(s));
 		if (file->path != NULL || !bytes_ends(bytes_of(file->name), BYTES_LIT(".conf")) ||
 		    !setup_read(s, path, &present, NULL))
 			continue;

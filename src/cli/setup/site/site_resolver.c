@@ -89,3 +89,24 @@ bool site_resolver_apply(struct setup *s, bool has_clients, struct fault *why)
 			"Postfix keeps running. Run `systemctl restart postfix` at a quiet time, so that these drop-ins take full effect (see reference/setup.md).\n");
 	return !change.has_changed || setup_run(s, SETUP_ARGS("systemctl", "daemon-reload"), NULL, why) != NULL;
 }
+
+static bool postfix_lacks_resolver_mount(struct setup *s)
+{
+	struct bytes text;
+	const char *mounts;
+	uint64_t pid;
+
+	if (!setup_exists("/etc/systemd/system/postfix.service.d/roost-resolver.conf") ||
+	    !setup_read(s, "/var/spool/postfix/pid/master.pid", &text, NULL) ||
+	    !bytes_to_u64(bytes_trim(text), INT32_MAX, &pid))
+		return false;
+	mounts = arena_printf(&s->arena, "/proc/%d/mountinfo", (int)pid);
+	return setup_run(s, SETUP_ARGS("grep", "-qF", "/postfix-resolv.conf", mounts), NULL, NULL) == NULL;
+}
+
+void site_resolver_print_advice(struct setup *s)
+{
+	if (postfix_lacks_resolver_mount(s))
+		(void)printf(
+			"  - Run `systemctl restart postfix` at a quiet time. Until then, a change of the network can turn off DANE.\n");
+}

@@ -42,6 +42,8 @@ bool site_convert_directory(struct setup *s, struct fault *why);
 
 /* site_preview.c */
 
+/* What happens to a file or setting that is SETUP_BOTH_CHANGED. */
+const char *site_preview_conflict(const struct setup *s);
 /* Print how setup_folder_write() would change F. */
 void site_preview_folder(struct setup *s, const struct setup_folder *f);
 /* Whether the site was last set up by a release that configured only Postfix and OpenDKIM. */
@@ -65,5 +67,7 @@ bool site_smarthost_check(const struct setup_folder *f, struct fault *why);
 /* Let Postfix use this host's Unbound, or stop that, and raise its rate limit in the journal. After a change, the unit
  * postfix is marked for a restart, unless it HAS_CLIENTS and can work without one. */
 bool site_resolver_apply(struct setup *s, bool has_clients, struct fault *why);
+/* Add a line to the closing advice while Postfix still needs that restart. */
+void site_resolver_print_advice(struct setup *s);
 
 #endif

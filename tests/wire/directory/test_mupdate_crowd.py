@@ -318,10 +318,11 @@ def test_thousands_of_connections(server):
 def many_follow(server, c, followers, deaf):
     """A thousand read what they follow, fifty never do: changes reach the first at once; the others take a bounded share of
     memory together, beyond what the system holds for them, and are dropped then."""
+    # With the "!", the index answers. Otherwise each would pass over all records that earlier clients have left.
     for s in followers:
-        s.sendall(b'u UPDATE "somebody"\r\n')
+        s.sendall(b'u UPDATE "somebody!"\r\n')
     for s in deaf:
-        s.sendall(b'u UPDATE "nobody"\r\n')
+        s.sendall(b'u UPDATE "nobody!"\r\n')
     for s in followers:
         text = b""
         while not text.endswith(b"\n"):

@@ -1,4 +1,5 @@
 """Accounts follow their INBOXes and jobs, also when the directory or a server returns with old data."""
+import itertools
 import json
 import shutil
 import signal
@@ -16,6 +17,7 @@ from roost import ROOST, Murder, Raw, free_port, send_signal, status, wait_for, 
 from tools import roost, write_admin_config
 
 SERVERS = {"backenda": ["backenda1"], "backendb": ["backendb1"]}
+numbers = itertools.count()
 
 
 class Site(Murder):
@@ -43,6 +45,13 @@ class Site(Murder):
             found = connect(self).account(name)
             return found if found and found.items() >= {"state": "active", **expected}.items() else None
         return wait_for(matching, f"{name} has an account with {expected}")
+
+    def wait_until_audited(self):
+        """Members write their audit events a second later, in order. While a test blocks the registry, their other commands would wait behind those."""
+        markers = {member: f"marker{next(numbers):04}" for member in self.members.values()}
+        for member, name in markers.items():
+            self.create(name, member)
+        wait_for(lambda: all(name in json.dumps(connect(self).all("audit/e/")) for name in markers.values()), "the members have written their events")
 
     def changes(self, account):
         return [c for c in connect(self).all("change/").values() if c.get("account") == account["id"]]
@@ -251,6 +260,7 @@ def test_a_move_whose_commit_never_reached_the_registry_is_completed(site, name,
         send_signal(site.a.process.pid, signal.SIGCONT)
 
     account = site.create(name, site.b)
+    site.wait_until_audited()
     site.frontends[0].stop()
     site.save_directory()
     site.run("user", "move", name, "backenda")

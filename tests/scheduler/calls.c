@@ -6,6 +6,7 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define MAX_CALL_NUMBER 512
@@ -57,6 +58,7 @@ void calls_install_filter(void)
 	emit_conditional_rule(&f, SYS_openat, 2, BPF_JSET, O_CREAT | O_TRUNC);
 	emit_conditional_rule(&f, SYS_fcntl, 1, BPF_JEQ, F_SETLKW);
 	emit_conditional_rule(&f, SYS_prctl, 0, BPF_JEQ, PR_SET_NAME);
+	emit_conditional_rule(&f, SYS_setsockopt, 2, BPF_JEQ, SO_KEEPALIVE);
 	for (size_t i = 0; i < COUNT_OF(tables); i++)
 		for (const struct call *c = tables[i]; c->name != NULL; c++)
 			emit_rule(&f, c->number, SECCOMP_RET_TRACE);

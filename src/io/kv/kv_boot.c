@@ -49,16 +49,19 @@ bool kv_boot_mark_checksums(const char *path, bool is_clean, struct fault *why)
 	return write_boot_mark(path, CHECKSUMS_PREFIX, is_clean, why);
 }
 
-bool kv_boot_is_sound(const char *path)
+enum kv_boot_state kv_boot_read(const char *path)
 {
 	struct buffer was = { 0 }, is = { 0 };
-	bool ok = file_read_all(path, 256, &was, NULL, NULL);
+	const bool exists = file_read_all(path, 256, &was, NULL, NULL);
+	enum kv_boot_state state = KV_BOOT_LOST;
 
 	if (bytes_starts(buffer_bytes(&was), BYTES_LIT(CHECKSUMS_PREFIX)))
 		buffer_drop_front(&was, sizeof(CHECKSUMS_PREFIX) - 1);
-	ok = ok && (bytes_equal_str(buffer_bytes(&was), "clean") ||
-	            (boot_id(&is) && bytes_equal(buffer_bytes(&was), buffer_bytes(&is))));
+	if (exists && bytes_equal_str(buffer_bytes(&was), "clean"))
+		state = KV_BOOT_CLEAN;
+	else if (exists && boot_id(&is) && bytes_equal(buffer_bytes(&was), buffer_bytes(&is)))
+		state = KV_BOOT_UNCLOSED;
 	buffer_fini(&was);
 	buffer_fini(&is);
-	return ok;
+	return state;
 }

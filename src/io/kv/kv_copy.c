@@ -29,14 +29,19 @@ bool kv_copy_mark(const char *dir, bool is_clean, struct fault *why)
 	return ok;
 }
 
-bool kv_copy_is_whole(const char *dir)
+static enum kv_boot_state copy_state(const char *dir)
 {
 	char *path = must_printf("%s/complete", dir), *data = must_printf("%s/data.mdb", dir);
-	bool ok = access(data, F_OK) == 0 && kv_boot_is_sound(path);
+	const enum kv_boot_state state = access(data, F_OK) == 0 ? kv_boot_read(path) : KV_BOOT_LOST;
 
 	free(path);
 	free(data);
-	return ok;
+	return state;
+}
+
+bool kv_copy_is_whole(const char *dir)
+{
+	return copy_state(dir) != KV_BOOT_LOST;
 }
 
 static bool remove_copy(const char *dir, struct fault *why)
@@ -62,17 +67,20 @@ static struct kv *verified_copy(struct kv *kv, const struct kv_sum *sum, struct 
 struct kv *kv_copy_open(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
                         const struct kv_sum *sum, struct bytes stamp_key, bool *is_whole_r, struct fault *why)
 {
+	struct kv_sum check = *sum;
 	struct kv *kv = NULL;
 
 	*is_whole_r = false;
 	if (kv_is_in_use(dir, why)) /* its files must not be removed */
 		return NULL;
+	if (copy_state(dir) == KV_BOOT_UNCLOSED) /* only the sum of all records reveals an outdated page */
+		check.max_bytes = UINT64_MAX;
 	*is_whole_r = kv_copy_is_whole(dir) && kv_copy_mark(dir, false, why);
 	if (*is_whole_r) {
 		kv = kv_open(dir, map_size, tables, table_count, false, false, why);
 		if (kv == NULL)
 			log_event(LOG_WARNING, "kv.copy.discarded", LOG_FAULT(why));
-		kv = verified_copy(kv, sum, stamp_key, why);
+		kv = verified_copy(kv, &check, stamp_key, why);
 		*is_whole_r = kv != NULL;
 	}
 	if (kv == NULL && remove_copy(dir, why))

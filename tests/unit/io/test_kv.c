@@ -261,10 +261,10 @@ static void boot_id_that_cannot_be_read_is_another_each_time(void **state)
 		is_without_proc = (hidden & 1) != 0;
 		assert_true(kv_boot_mark(path, false, &why));
 		is_without_proc = (hidden & 2) != 0;
-		assert_int_equal(kv_boot_is_sound(path), hidden == 0);
+		assert_int_equal(kv_boot_read(path), hidden == 0 ? KV_BOOT_UNCLOSED : KV_BOOT_LOST);
 	}
 	assert_true(kv_boot_mark(path, true, &why));
-	assert_true(kv_boot_is_sound(path));
+	assert_int_equal(kv_boot_read(path), KV_BOOT_CLEAN);
 	is_without_proc = false;
 	(void)unlink(path);
 }

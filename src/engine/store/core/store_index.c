@@ -20,14 +20,13 @@
 #include "store_room.h"
 #include "store_term.h"
 
-/* "index.boot" beside the index is its mark (kv_boot.h): another boot's index is thrown away. */
-static bool index_may_be_used(const char *dir)
+static enum kv_boot_state read_index_mark(const char *dir)
 {
 	char *path = must_printf("%s/index.boot", dir);
-	bool ok = kv_boot_is_sound(path);
+	const enum kv_boot_state state = kv_boot_read(path);
 
 	free(path);
-	return ok;
+	return state;
 }
 
 bool store_mark_index(const char *dir, bool is_clean, struct fault *why)
@@ -196,17 +195,29 @@ static lsn_t known_committed(struct store *s)
 	return known;
 }
 
+/* An index with outdated pages still shows how far the journal once reached. Without that, a damaged last entry would
+ * pass for one that was never acknowledged. */
+static bool check_journal_end(struct store *s, const struct store_options *o, struct fault *why)
+{
+	uint64_t format;
+	struct fault ignored;
+
+	return !store_open_kv(s, o, false, &ignored) || !read_meta(s, &format, &ignored) ||
+	       journal_reaches(&s->journal, store_applied_lsn(s), why);
+}
+
+/* Only an index that was closed in order is used. The checksums of its records cannot reveal an outdated page. */
 static bool open_index(struct store *s, const struct store_options *o, struct fault *why)
 {
+	const enum kv_boot_state state = read_index_mark(o->dir);
 	uint64_t format = 0;
 
-	if (!index_may_be_used(o->dir))
-		return make_index(s, o, UINT64_MAX, why) && store_mark_index(o->dir, false, why);
-	if (!store_mark_index(o->dir, false, why) || !store_open_kv(s, o, false, why) || !read_meta(s, &format, why))
+	if (state == KV_BOOT_UNCLOSED && !check_journal_end(s, o, why))
 		return false;
-	if (format == INDEX_FORMAT)
-		return true;
-	return make_index(s, o, UINT64_MAX, why) && store_mark_index(o->dir, false, why);
+	if (state == KV_BOOT_CLEAN &&
+	    (!store_mark_index(o->dir, false, why) || !store_open_kv(s, o, false, why) || !read_meta(s, &format, why)))
+		return false;
+	return format == INDEX_FORMAT || (make_index(s, o, UINT64_MAX, why) && store_mark_index(o->dir, false, why));
 }
 
 /* Without them LIST is slower and users' limits are not checked, but the partition can be used. */

@@ -86,6 +86,8 @@ bool journal_open(struct journal *j, const char *dir, uint64_t segment_size, boo
 /* Entries up to KNOWN were whole once. If they still are, cut what the last flush left torn (and log it). False with
  * WHY: they are not, nothing was cut; or it could not be. */
 bool journal_settle(struct journal *j, lsn_t known, struct fault *why);
+/* False with WHY: the journal ends before KNOWN, an entry that was applied. */
+bool journal_reaches(const struct journal *j, lsn_t known, struct fault *why);
 void journal_close(struct journal *j);
 /* Make sure that a batch of BYTES fits the last segment, by beginning a new one if need be; on a full disk of the room
  * that is kept back, if MAY_USE_SPARE. STORE_OK, NO_SPACE, FAILED. */

@@ -131,7 +131,7 @@ static bool make_durable(struct journal *j, const struct segment *s, struct faul
 	return file_datasync(s->fd, s->path, why) && file_sync_dir(j->dir, why);
 }
 
-bool journal_settle(struct journal *j, lsn_t known, struct fault *why)
+bool journal_reaches(const struct journal *j, lsn_t known, struct fault *why)
 {
 	const struct segment *s = j->count > 0 ? j->segments[j->count - 1] : NULL;
 
@@ -142,6 +142,15 @@ bool journal_settle(struct journal *j, lsn_t known, struct fault *why)
 			"this member from the other",
 			s == NULL ? j->dir : s->path, s == NULL ? 0ull : (unsigned long long)s->used,
 			(unsigned long long)j->last, (unsigned long long)known);
+	return true;
+}
+
+bool journal_settle(struct journal *j, lsn_t known, struct fault *why)
+{
+	const struct segment *s = j->count > 0 ? j->segments[j->count - 1] : NULL;
+
+	if (!journal_reaches(j, known, why))
+		return false;
 	if (s != NULL && !j->is_reader && !make_durable(j, s, why))
 		return false;
 	if (!j->has_tail)

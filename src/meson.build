@@ -107,6 +107,7 @@ if meson.get_compiler('c').sizeof('size_t') < 8
 endif
 
 embed_files = find_program('embed-files')
+group_sources = find_program('group-sources')
 subdir('web')
 
 layer_dirs_of = {}
@@ -152,24 +153,21 @@ foreach path, direct_uses : layer_uses
   foreach d : layer_private_dirs
     dirs += include_directories(path / d)
   endforeach
-  options = []
+  # Tests of an unoptimized build would spend most of their time in these layers.
+  is_hot = name in ['base', 'mime', 'mupdate', 'trace'] + (get_option('b_sanitize').contains('address') ? ['kv', 'fulltext', 'common', 'index'] : [])
+  options = get_option('grouped') and get_option('optimization') == '0' and is_hot ? ['optimization=1'] : []
   if get_option('grouped')
-    # A grouped build is for tests. Every byte passes through four small layers, so they are always optimized; the command line never is.
-    if name in ['cli', 'api']
-      options = ['optimization=0']
-    elif get_option('optimization') == '0' and name in ['base', 'mime', 'mupdate', 'trace']
-      options = ['optimization=1']
-    elif get_option('optimization') == '0' and get_option('b_sanitize').contains('address') and name in ['kv', 'fulltext', 'common', 'index']
-      # With ASan, the tests of large mailboxes would spend most of their time in these.
-      options = ['optimization=1']
-    endif
-    layer_sources = run_command(find_program('group-sources'), meson.current_build_dir() / 'grouped' / name, layer_sources, check: true).stdout().strip().split('\n')
+    # The groups are formed during the build, so that an edit needs no new configuration. The spare ones are for conflicting names.
+    groups = []
+    foreach number : range(layer_sources.length() / 12 + 5)
+      groups += number < layer_sources.length() ? ['@0@-@1@.c'.format(name.underscorify(), number)] : []
+    endforeach
+    layer_sources = custom_target(input: layer_sources, output: groups, command: [group_sources, '@OUTPUT@', '--', '@INPUT@'])
   endif
   lib = static_library('roost_' + name.underscorify(), layer_sources,
     include_directories: dirs + used_dirs,
     implicit_include_directories: false,
     override_options: options,
-    c_args: 'optimization=0' in options ? '-U_FORTIFY_SOURCE' : [],
     dependencies: layer_deps + used_deps + [dep_threads])
   layer_visible_dirs_of += { name: dirs + used_dirs }
   # What a user of this layer links with; include directories are not passed on.

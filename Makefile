@@ -1,9 +1,9 @@
 # make          build build/roost
-# make run      install what is missing, build, start a whole murder on this machine
+# make run      install what is missing, build, start a cluster on this machine
 # make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
 # make deb      build the Debian package in build/deb
 # make test     install what is missing, build, test every feature within 5 minutes; make check does the same
-# make test-all: all tests, with the sanitizers and the simulators
+# make test-all: all tests, or the PARTS that `tests/run --help` lists
 # make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
@@ -15,21 +15,34 @@
 # make unnoticed: 200 mail clients live through 120 lost masters, with SEED, and must not notice
 # make year     renames, moves, deletions, restores and kills for SECONDS (1800), with SEED, checked against a model
 # make bench    the measurements of bench/
-# make deps     only install what is missing
+# make deps     only install what all tests need
 
 MESON_FLAGS ?=
 RUN_DIR ?= $(HOME)/roost-murder
+PARTS ?= all
 PYTEST = /usr/bin/python3 -m pytest
 
-.PHONY: all deps deps-build deps-test run install uninstall deb test test-all check test-site threads simulate explore fuzz lint format torture unnoticed year bench clean
+.NOTPARALLEL:
+.PHONY: all deps deps-build deps-test configure-tests run install uninstall deb test test-all check test-site threads simulate explore fuzz lint format torture unnoticed year bench clean
 
-# A newer compiler's warnings must not stop a user's build. In the builds of the tests they are errors.
-all: deps-build
-	@test -f build/build.ninja || meson setup build -Dwerror=false $(MESON_FLAGS) -Dtests=false >/dev/null
-	@ninja -C build --quiet
-	@ln -sf src/roost build/roost
+# One build serves users and tests. A newer compiler's warnings must not stop it; CI makes them errors. -g1 is enough for stack traces.
+SETUP = CFLAGS="-g1 $$CFLAGS" meson setup build -Dwerror=false $(MESON_FLAGS)
+# Meson reports its errors on standard output.
+QUIETLY = >build/setup.log || { tail -n 20 build/setup.log; exit 1; }
 
-deps: deps-build deps-test
+all: deps-build build/roost
+	@test -f build/build.ninja || $(SETUP) -Dtests=false $(QUIETLY)
+	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C build --quiet programs
+
+configure-tests: deps-test build/roost
+	@if test -f build/build.ninja; then meson setup --reconfigure build -Dtests=true; else $(SETUP); fi $(QUIETLY)
+
+build/roost:
+	@mkdir -p build
+	@ln -sf src/roost $@
+
+deps:
+	@packaging/install-deps build test lint deb gate all
 
 deps-build:
 	@packaging/install-deps build
@@ -38,7 +51,7 @@ deps-test:
 	@packaging/install-deps build test
 
 run: all
-	@build/roost murder --dir $(RUN_DIR)
+	@build/roost murder --separate --dir $(RUN_DIR)
 
 ifdef prefix
 export PREFIX ?= $(prefix)
@@ -54,49 +67,50 @@ deb:
 	@packaging/install-deps build deb
 	@packaging/build-deb build/deb
 
-test: deps-test
-	@tests/run-all short
+test: configure-tests
+	@tests/run smoke
 
 check: test
 
-test-all: deps-test
-	@tests/run-all
+test-all: deps configure-tests
+	@tests/run $(PARTS)
 
-test-site: deps-test all
-	@packaging/install-deps deb site
-	@ROOST=$(CURDIR)/build/src/roost $(PYTEST) -q -p no:cacheprovider tests/site
+test-site: deps configure-tests
+	@packaging/install-deps site
+	@$(PYTEST) -q -p no:cacheprovider tests/site
 
-threads: deps-test
-	@tests/run-all threads
+threads: deps
+	@tests/run threaded-programs threads
 
-simulate: deps-test all
-	@meson configure build -Dtests=true
-	@meson test -C build --suite sim --suite long --print-errorlogs
+simulate: configure-tests
+	@meson test -C build --suite smoke --suite sim --suite long --print-errorlogs
 
-lint: deps-test
+lint:
+	@packaging/install-deps build test lint
 	@tests/lint/run
 	@$(PYTEST) -q -p no:cacheprovider tests/lint
 
-format: deps-test
+format:
+	@packaging/install-deps lint
 	@git ls-files -z '*.[ch]' | xargs -0 clang-format -i
 
 SECONDS ?= 1800
-explore: deps-test
-	@tests/run-all explore --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(TESTS)
+explore: configure-tests
+	@tests/explore --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(TESTS)
 
-fuzz: deps-test
+fuzz: deps
 	@tests/fuzz/run --seconds $(SECONDS) $(if $(JOBS),--jobs $(JOBS)) $(TARGETS)
 
-torture: deps-test all
-	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
+torture: deps all
+	@/usr/bin/python3 tests/cluster/faults/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
 
-unnoticed: deps-test all
-	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
+unnoticed: deps all
+	@/usr/bin/python3 tests/cluster/faults/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
 
-year: deps-test all
-	@ROOST=$(CURDIR)/build/src/roost /usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(if $(ARCHIVE),--archive $(ARCHIVE))
+year: deps all
+	@/usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(if $(ARCHIVE),--archive $(ARCHIVE))
 
-bench: deps-test all
+bench: deps all
 	@packaging/install-deps bench
 	@bench/run
 	@bench/directory

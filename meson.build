@@ -1,5 +1,5 @@
 project('roost', 'c',
-  version: '0.4.0',
+  version: '0.5.0',
   license: 'BSD-2-Clause',
   meson_version: '>=1.0.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
@@ -86,7 +86,10 @@ foreach name, dep : { 'curl': dep_curl, 'ldap': dep_ldap, 'ical': dep_ical }
 endforeach
 
 subdir('src')
+# What `make` builds. With the tests, it includes the tools that the Python tests run.
+programs = [roost]
 subdir('bench')
 if get_option('tests')
   subdir('tests')
 endif
+alias_target('programs', programs)

@@ -2,6 +2,7 @@
 import contextlib
 import gc
 import imaplib
+import json
 import os
 import shutil
 import subprocess
@@ -14,12 +15,15 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
 
+import builds  # noqa: E402
 import schedule  # noqa: E402
 import scratch  # noqa: E402
 from dav import ann, bob, dav_cluster, new_dav_user  # noqa: E402, F401
 from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
 from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
 from roost import SEED  # noqa: E402
+
+MARKS_WITH_CASES = ("smoke", "slow", "real_time", "sanitized", "threads")
 
 # No test finds the configurations of a Roost that is installed on this machine.
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
@@ -87,7 +91,34 @@ def pytest_configure(config):
         config.pluginmanager.register(ScratchHooks(), "scratch-hooks")
 
 
-def pytest_collection_finish():
+def pytest_addoption(parser):
+    parser.addoption("--list-marks", metavar="FILE", help="write the file and the marks of each selected test to FILE, as JSON")
+
+
+def pytest_sessionstart(session):
+    """Under the scheduler, tests/schedule has done this."""
+    if not schedule.IS_ACTIVE and (warning := builds.update_executable()):
+        session.config.issue_config_time_warning(pytest.PytestWarning(warning), stacklevel=2)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    """A mark that names cases is removed from the function's other cases."""
+    collected = {item.nodeid for item in items}
+    has_all_cases = not config.getoption("lf", False) and not any("[" in argument for argument in config.args)
+    for item in items:
+        for mark in [mark for mark in item.own_markers if mark.name in MARKS_WITH_CASES and mark.args]:
+            named = {f"{item.parent.nodeid}::{item.originalname}[{case}]" for case in mark.args}
+            if has_all_cases and not named <= collected:
+                raise pytest.UsageError(f"the mark {mark.name} names {min(named - collected)}, which does not exist")
+            if item.nodeid not in named:
+                item.own_markers.remove(mark)
+
+
+def pytest_collection_finish(session):
+    if path := session.config.getoption("--list-marks"):
+        with open(path, "w") as f:
+            json.dump([(item.nodeid.partition("::")[0], [mark.name for mark in item.iter_markers()]) for item in session.items], f)
     schedule.begin(SEED)
 
 

@@ -3,13 +3,12 @@ add_test_setup('short', exclude_suites: ['long'], is_default: true)
 # There are more than a hundred test programs. Their own code is not worth optimizing, and lld links them several times faster than ld.
 test_options = ['optimization=0']
 test_link_args = meson.get_compiler('c').get_supported_link_arguments('-fuse-ld=lld')
-# `make test` builds and runs the programs that tests/short lists.
-short_list = import('fs').read('short').split('\n')
-short_tests = []
+# `make test` builds these programs, and runs the suite "smoke".
+smoke_programs = []
 subdir('unit')
 subdir('sim')
 subdir('fuzz')
 subdir('scheduler')
-executable('object-client', 'lib/object_client.c', include_directories: layer_visible_dirs_of['objects'], dependencies: layer_dep_of['objects'],
+programs += executable('object-client', 'lib/object_client.c', include_directories: layer_visible_dirs_of['objects'], dependencies: layer_dep_of['objects'],
   link_args: test_link_args, override_options: test_options)
-alias_target('short-tests', short_tests)
+alias_target('smoke-programs', smoke_programs)

@@ -93,10 +93,7 @@ foreach name, layers : fuzz_targets
   endforeach
   program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_whole: fuzz_main, include_directories: dirs,
     link_args: test_link_args + fuzz_flags, override_options: get_option('fuzz') ? [] : test_options, dependencies: deps + [dep_threads])
-  is_short = ('tests/fuzz/fuzz_' + name) in short_list
-  short_tests += is_short ? program : []
-  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: is_short ? ['fuzz', 'short'] : 'fuzz',
-    timeout: 120)
+  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz', timeout: 120)
   # For tests/fuzz/briefly, in a build that measures coverage. libFuzzer's choices depend on the offsets of code within a page.
   # The code begins on its own page, so the length of the source paths that precede it does not change the search.
   fuzzers += executable('libfuzzer_' + name, objects: program.extract_all_objects(recursive: false), build_by_default: false,
@@ -111,8 +108,5 @@ fuzz_site = static_library('fuzz_site', 'site/site.c', 'site/script.c', 'site/lo
 foreach name : ['imap_session', 'jmap_session', 'lmtp_session', 'login_session'] + (dep_ical.found() ? ['dav_session'] : [])
   program = executable('fuzz_' + name, 'fuzz_' + name + '.c', link_whole: [fuzz_main, fuzz_site], link_args: test_link_args + fuzz_flags,
     include_directories: layer_visible_dirs_of['base'], dependencies: role_deps)
-  is_short = ('tests/fuzz/fuzz_' + name) in short_list
-  short_tests += is_short ? program : []
-  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: is_short ? ['fuzz', 'short'] : 'fuzz',
-    timeout: 300)
+  test(name, program, args: fuzz_before + [meson.current_source_dir() / 'corpus' / name], suite: 'fuzz', timeout: 300)
 endforeach

@@ -161,7 +161,7 @@ class Directory(Murder):
 
 def is_plain():
     """Whether the executable has no sanitizer in it, so that what it takes of memory and time is what it takes.
-    A wire test that asks belongs in the section [measured] of tests/plan."""
+    A wire test that asks needs the marks optimized and real_time."""
     return not re.search("asan|tsan", os.environ.get("ROOST", ""))
 
 

@@ -26,8 +26,7 @@ import scratch
 from stacks import stacks
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BUILD = "build" if os.path.exists(f"{ROOT}/build/src/roost") else "build-optimized"  # of `make`, or else of `make test`
-ROOST = os.environ.get("ROOST", f"{ROOT}/{BUILD}/src/roost")
+ROOST = os.environ.get("ROOST", f"{ROOT}/build/src/roost")
 IS_RELEASED = "ROOST_IS_RELEASED" in os.environ  # ROOST is an earlier release, which refuses later keys
 PASSWORD = "secret"
 SEED = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))  # of the random choices of a test

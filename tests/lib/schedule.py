@@ -26,7 +26,7 @@ def request(text):
 
 def require_real_time(reason):
     """A test that would otherwise be skipped, or check nothing, fails under the scheduler."""
-    assert not IS_ACTIVE, f"{reason}, so it cannot run under the scheduler; see [real-time] in tests/plan"
+    assert not IS_ACTIVE, f"{reason}, so it cannot run under the scheduler; give it the mark real_time"
 
 
 def preload(library):

@@ -21,14 +21,14 @@ FIXED = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 
 def find_scheduler():
     """The one in the build of $ROOST. A build with a sanitizer or without tests has none, and uses that of the optimized build."""
-    candidates = (build / "tests/scheduler/scheduler" for build in (ROOST.parents[1], ROOT / "build-optimized"))
+    candidates = (build / "tests/scheduler/scheduler" for build in (ROOST.parents[1], ROOT / "build"))
     return next((str(path) for path in candidates if path.exists()), None)
 
 
 def why_unavailable():
     """None if the scheduler works here."""
     if (scheduler := find_scheduler()) is None:
-        return "the scheduler is not built; it needs x86-64"
+        return "the scheduler is not built; `make test` builds it on x86-64"
     probe = subprocess.run([scheduler, "--", "cat", "/dev/null"], capture_output=True, text=True)
     assert probe.returncode in (0, NOT_PERMITTED), probe.stderr
     return probe.stderr.strip() if probe.returncode else None
@@ -62,7 +62,7 @@ class Run:
 
     def replay_command(self):
         executable = os.path.relpath(ROOST, ROOT) if ROOST.is_relative_to(ROOT) else str(ROOST)
-        return shlex.join([f"ROOST={executable}", *self.variables, "tests/schedule", *self.options(), "--", *self.tests])
+        return shlex.join([*([] if executable == "build/src/roost" else [f"ROOST={executable}"]), *self.variables, "tests/schedule", *self.options(), "--", *self.tests])
 
     def environment(self):
         inherited = {name: value for name, value in os.environ.items() if INHERITED.fullmatch(name)}

@@ -1,11 +1,9 @@
 # The scheduler knows the registers of x86-64 only. A build with a sanitizer uses the scheduler of the optimized build.
-scheduler_targets = []
 if host_machine.cpu_family() == 'x86_64' and get_option('b_sanitize') == 'none'
-  scheduler_targets += executable('scheduler',
+  programs += executable('scheduler',
     'calls.c', 'clock_calls.c', 'control.c', 'disk.c', 'faults.c', 'io_calls.c', 'main.c', 'network.c', 'process_calls.c',
     'processes.c', 'sandbox.c', 'schedule.c', 'tracee.c', 'wait_calls.c', 'world.c',
     override_options: ['optimization=2'])
-  scheduler_targets += shared_module('scheduler-preload', 'preload.c', name_prefix: '', dependencies: dep_dl,
+  programs += shared_module('scheduler-preload', 'preload.c', name_prefix: '', dependencies: dep_dl,
     override_options: ['optimization=2'])
 endif
-alias_target('scheduled-tests', scheduler_targets + [roost])

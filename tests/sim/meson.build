@@ -5,8 +5,8 @@ sim = executable('sim', 'sim.c', 'sim_arbiter.c', 'sim_bugs.c', 'sim_check.c', '
 # Not among what runs by default (tests/meson.build); make simulate names it.
 test('sim', find_program('run'), args: ['--seeds', '1001..6000'], env: ['SIM=' + sim.full_path()], depends: sim,
   suite: 'long', timeout: 900)
-test('sim_short', sim, args: ['--seeds', '1..30', '--quiet'], suite: 'short', timeout: 300)
-short_tests += sim
+test('sim_short', sim, args: ['--seeds', '1..30', '--quiet'], suite: 'smoke', timeout: 300)
+smoke_programs += sim
 if get_option('b_sanitize') == 'none'
   test('sim_async', sim, args: ['--async', '--seeds', '1..3000', '--quiet'], suite: 'sim', timeout: 300)
   test('sim_fixed', sim, args: ['--seeds', '1..1000', '--quiet'], suite: 'sim', timeout: 300)
@@ -47,7 +47,9 @@ endforeach
 whole = executable('whole', 'whole/archiving.c', 'whole/bucket.c', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c',
   'whole/numbers.c', 'whole/sickness.c', 'whole/threads.c', 'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],
   dependencies: [layer_dep_of['backend'], layer_dep_of['member'], layer_dep_of['directory'], dep_xxhash, dep_threads], link_args: whole_wraps)
-test('sim_whole', whole, args: ['--seeds', '1..200'], suite: 'sim', priority: 1, timeout: 300)
+smoke_programs += whole
+test('sim_whole_short', whole, args: ['--seeds', '1..30'], suite: 'smoke', priority: 1, timeout: 300)
+test('sim_whole', whole, args: ['--seeds', '31..200'], suite: 'sim', priority: 1, timeout: 300)
 test('sim_whole_async', whole, args: ['--async', '--seeds', '1..100'], suite: 'sim', timeout: 300)
 test('sim_whole_archive', whole, args: ['--archive', '--seeds', '1..7'], suite: 'sim', timeout: 300)
 test('sim_whole_async_archive', whole, args: ['--async', '--archive', '--seeds', '1..6'], suite: 'sim', timeout: 300)

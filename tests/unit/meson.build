@@ -33,9 +33,8 @@ foreach folder : unit_folders
     endforeach
     program = executable('test_' + name, folder / 'test_' + name + '.c', include_directories: dirs, link_args: test_link_args + wraps,
       override_options: test_options, dependencies: deps + [dep_cmocka, dep_threads])
-    is_short = ('tests/unit/test_' + name) in short_list
-    short_tests += is_short ? [program, unit_arguments.get(name, [])] : []
-    test(name, program, args: unit_arguments.get(name, []), suite: is_short ? ['unit', 'short'] : 'unit',
+    smoke_programs += [program, unit_arguments.get(name, [])]
+    test(name, program, args: unit_arguments.get(name, []), suite: ['unit', 'smoke'],
       priority: name in unit_slow ? 1 : 0, env: name in unit_on_disk ? ['TMPDIR=/tmp'] : [], timeout: 300)
   endforeach
 endforeach

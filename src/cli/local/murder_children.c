@@ -51,6 +51,8 @@ bool murder_check_ports(const struct murder *m, struct fault *why)
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < m->count; i++) {
+		if (m->daemons[i].kind == DAEMON_LOGIN)
+			continue; /* its configuration includes the frontend's addresses */
 		ok = check_address(&m->daemons[i], "mupdate_listen", why);
 		for (size_t k = 0; ok && k < SERVICE_COUNT; k++)
 			ok = check_address(&m->daemons[i], service_key((enum service)k), why);
@@ -60,7 +62,12 @@ bool murder_check_ports(const struct murder *m, struct fault *why)
 
 static const char *verb_of(const struct daemon *d)
 {
-	return d->kind == DAEMON_MUPDATE ? "mupdate" : d->kind == DAEMON_BACKEND ? "backend" : "frontend";
+	static const char *const commands[] = { [DAEMON_MUPDATE] = "mupdate",
+		                                [DAEMON_BACKEND] = "backend",
+		                                [DAEMON_LOGIN] = "login",
+		                                [DAEMON_FRONTEND] = "frontend" };
+
+	return commands[d->kind];
 }
 
 /* In the child: what stays of it is the daemon, which goes when its supervisor goes. */
@@ -237,7 +244,7 @@ static bool wait_gone(struct murder *m, enum daemon_kind kind, uint64_t ms)
 
 void murder_stop(struct murder *m)
 {
-	static const enum daemon_kind order[] = { DAEMON_FRONTEND, DAEMON_BACKEND, DAEMON_MUPDATE };
+	static const enum daemon_kind order[] = { DAEMON_FRONTEND, DAEMON_LOGIN, DAEMON_BACKEND, DAEMON_MUPDATE };
 
 	for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
 		signal_all(m, order[i], SIGTERM);

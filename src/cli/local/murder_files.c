@@ -1,5 +1,6 @@
 /* murder_files.c - the configurations of a local murder, one a daemon. What is there is kept. */
 #include <arpa/inet.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +10,14 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "local_socket.h"
 #include "murder_private.h"
+#include "separation.h"
+#include "site_roles.h"
 #include "users.h"
 #include "writers.h"
+
+#define FIRST_LOGIN "frontend1-login"
 
 /* A listening address of a new configuration, held open until all are chosen so that none is chosen twice. */
 struct ports {
@@ -114,6 +120,29 @@ static size_t count_found(const struct murder *m, bool are_fronts)
 	return n;
 }
 
+static struct daemon *frontend_at(const struct murder *m, size_t i)
+{
+	return &m->daemons[m->count - m->fronts + i];
+}
+
+/* The directory of the first login process is created before any configuration, so an interrupted start keeps its
+ * layout. A restore brings back only the file. */
+static bool choose_separation(struct murder *m, struct fault *why)
+{
+	const char *longest_socket = murder_path(m, FIRST_LOGIN "/" WORKERS_SOCKET);
+	const bool is_new = !m->is_old && !file_exists_in(m->dir, "mupdate.conf");
+
+	m->is_separated = (m->wants_separation && is_new) || file_exists_in(m->dir, FIRST_LOGIN) ||
+	                  file_exists_in(m->dir, FIRST_LOGIN ".conf");
+	if (!m->is_separated)
+		return true;
+	if (!local_check_path(longest_socket, why))
+		return fault_set(why, FAULT_CLIENT,
+		                 "choose a shorter --dir: the path of the login process's socket is too long: %s",
+		                 longest_socket);
+	return file_make_dirs(murder_path(m, FIRST_LOGIN), 0700, why);
+}
+
 static bool lay_out(struct murder *m, struct fault *why)
 {
 	size_t pairs = count_found(m, false), fronts = count_found(m, true);
@@ -124,26 +153,71 @@ static bool lay_out(struct murder *m, struct fault *why)
 	m->is_old = pairs > 0;
 	m->pairs = pairs > 0 ? pairs : m->pairs > 0 ? m->pairs : 2;
 	m->fronts = m->fronts > fronts ? m->fronts : fronts > 0 ? fronts : 1;
+	if (!choose_separation(m, why))
+		return false;
 	(void)add_daemon(m, DAEMON_MUPDATE, arena_str(m->arena, bytes_of("mupdate")), NULL);
 	for (size_t i = 0; i < m->pairs; i++) {
 		for (int k = 1; k <= MURDER_MEMBERS; k++)
 			(void)add_daemon(m, DAEMON_BACKEND, arena_printf(m->arena, "backend%c%d", (int)('a' + i), k),
 			                 arena_printf(m->arena, "backend%c", (int)('a' + i)));
 	}
+	for (size_t i = 1; m->is_separated && i <= m->fronts; i++)
+		(void)add_daemon(m, DAEMON_LOGIN, arena_printf(m->arena, "frontend%zu-login", i), NULL);
 	for (size_t i = 1; i <= m->fronts; i++)
 		(void)add_daemon(m, DAEMON_FRONTEND, arena_printf(m->arena, "frontend%zu", i), NULL);
+	for (size_t i = 0; m->is_separated && i < m->fronts; i++)
+		frontend_at(m, i)->login = frontend_at(m, i) - m->fronts;
 	m->mupdate = &m->daemons[0];
 	return true;
 }
 
-/* What the configurations have in common. */
-static void add_common(const struct murder *m, struct buffer *to, const char *name)
+/* What the configurations have in common. A login process inherits the lists of accounts from its frontend. */
+static void add_common(const struct murder *m, struct buffer *to, const struct daemon *d)
 {
 	buffer_addf(to, "# %s of a local cluster. `roost murder` writes this file once, and keeps your changes.\n",
-	            name);
-	buffer_addf(to, "configdirectory: %s/%s\nusers_file: %s/users\nadmins: admin\nproxyservers: proxy\n", m->dir,
-	            name, m->dir);
+	            d->name);
+	buffer_addf(to, "configdirectory: %s/%s\n", m->dir, d->name);
+	if (d->login != NULL)
+		buffer_addf(to, "login_socket: %s/%s-run/socket\n", m->dir, d->name);
+	else
+		buffer_addf(to, "users_file: %s/users\n", m->dir);
+	if (d->kind != DAEMON_LOGIN)
+		buffer_add_str(to, "admins: admin\nproxyservers: proxy\n");
 	buffer_add_str(to, "sandbox: yes\n");
+}
+
+/* Copy the secret KEY from the file of OWNER, or generate it if that file is the one being written. */
+static bool add_shared_secret(struct buffer *to, const char *key, const struct daemon *owner, struct fault *why)
+{
+	char halves[2][PASSWORD_SIZE + 1];
+
+	if (owner->config != NULL) {
+		if (config_is_set(owner->config, key))
+			buffer_addf(to, "%s: %.*s\n", key, BYTES_FMT(config_words(owner->config, key)));
+		return true;
+	}
+	if (!murder_make_password(halves[0], why) || !murder_make_password(halves[1], why))
+		return false;
+	buffer_addf(to, "%s: %s%s\n", key, halves[0], halves[1]);
+	explicit_bzero(halves, sizeof(halves));
+	return true;
+}
+
+void murder_add_login_keys(const struct murder *m, struct buffer *to)
+{
+	if (!m->is_separated)
+		return;
+	buffer_add_str(to, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
+	(void)add_shared_secret(to, "dkim_secret", frontend_at(m, 0)->login, NULL);
+}
+
+static bool add_separation_keys(const struct murder *m, struct buffer *to, const struct daemon *d, struct fault *why)
+{
+	if (!m->is_separated || d->kind == DAEMON_FRONTEND)
+		return true;
+	buffer_add_str(to, "frontend_accounts: " ROLES_FRONTEND_LOGIN "\n");
+	return add_shared_secret(to, "ticket_key", m->mupdate, why) &&
+	       (d->kind != DAEMON_LOGIN || add_shared_secret(to, "dkim_secret", frontend_at(m, 0)->login, why));
 }
 
 const char *murder_port_of(const char *address)
@@ -153,10 +227,10 @@ const char *murder_port_of(const char *address)
 	return colon == NULL ? "" : colon + 1;
 }
 
-/* Write the file, and read it back. */
-static bool settle(struct daemon *d, struct buffer *text, struct fault *why)
+/* Complete TEXT, write the file, and read it back. */
+static bool settle(const struct murder *m, struct daemon *d, struct buffer *text, struct fault *why)
 {
-	bool ok = file_replace(d->path, buffer_bytes(text), 0600, why);
+	bool ok = add_separation_keys(m, text, d, why) && file_replace(d->path, buffer_bytes(text), 0600, why);
 
 	buffer_fini(text);
 	if (ok)
@@ -172,13 +246,13 @@ static bool write_mupdate(struct murder *m, struct ports *p, struct fault *why)
 
 	if (!choose_address(p, 0, directory, why) || !choose_address(p, 1, at.at[SERVICE_ADMIN], why))
 		return false;
-	add_common(m, &text, "mupdate");
+	add_common(m, &text, m->mupdate);
 	buffer_add_str(&text, "servers:");
 	for (size_t i = 0; i < m->pairs; i++)
 		buffer_addf(&text, " backend%c", (int)('a' + i));
 	buffer_addf(&text, "\nmupdate_listen: %s\n", directory);
 	add_services(&text, &at);
-	return settle(m->mupdate, &text, why);
+	return settle(m, m->mupdate, &text, why);
 }
 
 /* All servers share this machine. */
@@ -223,7 +297,7 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 	for (size_t k = 0; ok && k < MURDER_MEMBERS; k++) {
 		struct buffer text = { 0 };
 
-		add_common(m, &text, pair[k].name);
+		add_common(m, &text, &pair[k]);
 		buffer_addf(&text, "servername: %s\nmember: %s\nsync_peers:%.*s\n", pair[k].server, pair[k].name,
 		            BYTES_FMT(buffer_bytes(&peers)));
 		add_partitions(m, &text, pair[k].name);
@@ -231,46 +305,82 @@ static bool write_pair(struct murder *m, size_t i, struct ports *p, struct fault
 		            "mupdate_server: 127.0.0.1\nmupdate_port: %s\nmupdate_authname: %s\nmupdate_password: %s\n",
 		            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")), pair[k].server, password);
 		add_services(&text, &at[k]);
-		ok = settle(&pair[k], &text, why);
+		ok = settle(m, &pair[k], &text, why);
 	}
 	buffer_fini(&peers);
 	explicit_bzero(password, sizeof(password));
 	return ok;
 }
 
-/* All frontends share one account, whose password the first that is there knows. */
-static bool proxy_password(const struct murder *m, char to[PASSWORD_SIZE + 1], struct fault *why)
+/* All daemons of KIND share ACCOUNT. Its password is taken from an existing file, or else generated. NULL with WHY. */
+static const char *shared_password(const struct murder *m, enum daemon_kind kind, const char *account,
+                                   struct fault *why)
 {
+	char *password;
+
 	for (size_t i = 0; i < m->count; i++) {
 		const struct daemon *d = &m->daemons[i];
 
-		if (d->kind == DAEMON_FRONTEND && d->config != NULL &&
-		    config_string(d->config, "proxy_password") != NULL) {
-			(void)snprintf(to, PASSWORD_SIZE + 1, "%s", config_string(d->config, "proxy_password"));
-			return true;
-		}
+		if (d->kind == kind && d->config != NULL && config_string(d->config, "proxy_password") != NULL)
+			return config_string(d->config, "proxy_password");
 	}
-	return murder_make_password(to, why) &&
-	       users_set_password(murder_path(m, "users"), BYTES_LIT("proxy"), bytes_of(to), USERS_ITERATIONS, why);
+	password = arena_alloc(m->arena, PASSWORD_SIZE + 1);
+	if (!murder_make_password(password, why) ||
+	    !users_set_password(murder_path(m, "users"), bytes_of(account), bytes_of(password), USERS_ITERATIONS, why))
+		return NULL;
+	return password;
 }
 
 static bool write_front(struct murder *m, size_t i, struct ports *p, struct fault *why)
 {
-	struct daemon *d = &m->daemons[1 + m->pairs * MURDER_MEMBERS + i];
+	struct daemon *d = frontend_at(m, i);
+	const char *account = m->is_separated ? ROLES_FRONTEND_LOGIN : "proxy", *password;
 	struct buffer text = { 0 };
-	char password[PASSWORD_SIZE + 1];
 	struct services at;
 
-	if (!choose_services(p, false, 10 + 10 * i, &at, why) || !proxy_password(m, password, why))
+	if (!choose_services(p, false, 10 + 10 * i, &at, why) ||
+	    (password = shared_password(m, DAEMON_FRONTEND, account, why)) == NULL)
 		return false;
-	add_common(m, &text, d->name);
-	buffer_addf(&text, "member: %s\nproxy_authname: proxy\nproxy_password: %s\n", d->name, password);
-	buffer_addf(&text,
-	            "mupdate_server: 127.0.0.1\nmupdate_port: %s\nmupdate_authname: proxy\nmupdate_password: %s\n",
-	            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")), password);
+	add_common(m, &text, d);
+	buffer_addf(&text, "member: %s\nproxy_authname: %s\nproxy_password: %s\n", d->name, account, password);
+	buffer_addf(&text, "mupdate_server: 127.0.0.1\nmupdate_port: %s\nmupdate_authname: %s\nmupdate_password: %s\n",
+	            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")), account, password);
 	add_services(&text, &at);
-	explicit_bzero(password, sizeof(password));
-	return settle(d, &text, why);
+	return settle(m, d, &text, why);
+}
+
+static bool write_login_file(struct murder *m, const struct daemon *front, struct fault *why)
+{
+	const char *password = shared_password(m, DAEMON_LOGIN, "proxy", why);
+	struct buffer text = { 0 };
+
+	if (password == NULL)
+		return false;
+	add_common(m, &text, front->login);
+	buffer_addf(&text,
+	            "# The frontend's keys are the defaults. Secrets for LDAP, SQL and OAuth belong here.\n"
+	            "frontend_config: %s\n",
+	            front->path);
+	buffer_addf(&text, "proxy_authname: proxy\nproxy_password: %s\n", password);
+	buffer_addf(&text, "mupdate_authname: proxy\nmupdate_password: %s\n", password);
+	return settle(m, front->login, &text, why);
+}
+
+/* Read or write the file of FRONT's login process, which includes FRONT's own, and create the socket's directory. */
+static bool prepare_login_process(struct murder *m, const struct daemon *front, struct fault *why)
+{
+	struct daemon *d = front->login;
+	char *socket_path = arena_str(m->arena, bytes_of(daemon_address(front, "login_socket")));
+
+	if (!file_make_dirs(dirname(socket_path), 0700, why))
+		return false;
+	if (access(d->path, F_OK) == 0)
+		return (d->config = config_read(d->path, why)) != NULL;
+	/* New secrets would differ from the copies in other files. */
+	if (front == frontend_at(m, 0) && file_exists_in(m->dir, "cli.conf"))
+		return fault_set(why, FAULT_CLIENT, "%s is missing; put it back, or start again in another --dir",
+		                 d->path);
+	return write_login_file(m, front, why);
 }
 
 const char *daemon_address(const struct daemon *d, const char *key)
@@ -293,7 +403,7 @@ static bool read_found(struct murder *m, struct fault *why)
 	for (size_t i = 0; i < m->count; i++) {
 		struct daemon *d = &m->daemons[i];
 
-		if (access(d->path, F_OK) != 0)
+		if (d->kind == DAEMON_LOGIN || access(d->path, F_OK) != 0)
 			continue;
 		d->config = config_read(d->path, why);
 		if (d->config == NULL)
@@ -326,8 +436,9 @@ static bool write_missing(struct murder *m, struct ports *p, struct fault *why)
 			ok = write_pair(m, i, p, why);
 	}
 	for (size_t i = 0; ok && i < m->fronts; i++) {
-		if (m->daemons[1 + m->pairs * MURDER_MEMBERS + i].config == NULL)
+		if (frontend_at(m, i)->config == NULL)
 			ok = write_front(m, i, p, why);
+		ok = ok && (!m->is_separated || prepare_login_process(m, frontend_at(m, i), why));
 	}
 	return ok;
 }

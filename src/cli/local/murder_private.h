@@ -14,16 +14,17 @@
 #define MURDER_MEMBERS 2 /* of each server */
 #define PASSWORD_SIZE 24
 
-enum daemon_kind { DAEMON_MUPDATE, DAEMON_BACKEND, DAEMON_FRONTEND };
+enum daemon_kind { DAEMON_MUPDATE, DAEMON_BACKEND, DAEMON_LOGIN, DAEMON_FRONTEND };
 
 /* One process of the murder. */
 struct daemon {
 	enum daemon_kind kind;
-	char *name;   /* mupdate, backenda1, frontend1 */
+	char *name;   /* mupdate, backenda1, frontend1, frontend1-login */
 	char *server; /* backenda; NULL for others */
 	char *path;   /* of its configuration */
 	struct config *config;
-	pid_t pid; /* 0: not running */
+	struct daemon *login; /* of a frontend; may be NULL */
+	pid_t pid;            /* 0: not running */
 	uint64_t started_ms, again_ms, pause_ms;
 };
 
@@ -34,11 +35,12 @@ struct murder_user {
 struct murder {
 	struct arena *arena; /* the command's; it holds names and paths */
 	/* as asked for */
-	char *dir;            /* absolute */
-	size_t pairs, fronts; /* 0: as found, else the default */
-	uint64_t partitions;  /* of members whose configuration is written; 0: one */
-	uint64_t writers;     /* of the same; 0: by the cores, unless PARTITIONS is given */
-	uint64_t port_base;   /* 0: free ones */
+	char *dir;             /* absolute */
+	size_t pairs, fronts;  /* 0: as found, else the default */
+	uint64_t partitions;   /* of members whose configuration is written; 0: one */
+	uint64_t writers;      /* of the same; 0: by the cores, unless PARTITIONS is given */
+	uint64_t port_base;    /* 0: free ones */
+	bool wants_separation; /* applies only to a new DIR */
 	bool is_restarting;
 	uint64_t restart_ms; /* the least time until what died is started again */
 	bool is_quiet;       /* says nothing of what dies */
@@ -47,7 +49,8 @@ struct murder {
 	size_t user_count;
 
 	/* as it is */
-	struct daemon *daemons; /* mupdate, then members by server, then frontends */
+	bool is_separated;      /* each frontend has a login process */
+	struct daemon *daemons; /* mupdate, then members by server, then login processes, then frontends */
 	size_t count;
 	char *program; /* this executable */
 	char *admin_password;
@@ -67,6 +70,8 @@ bool murder_run(struct murder *m, murder_serve_fn *serve, void *arg, struct faul
 
 /* murder_files.c: write what is missing in DIR, read everything back. False with WHY. */
 bool murder_prepare(struct murder *m, struct fault *why);
+/* Add the keys that cli.conf shares with the login processes, if there are any. */
+void murder_add_login_keys(const struct murder *m, struct buffer *to);
 /* The value of KEY, "" where it is not set. Lent. */
 const char *daemon_address(const struct daemon *d, const char *key);
 /* Where its configuration has it serve. */

@@ -33,9 +33,10 @@ bool murder_nap(unsigned ms)
 	return signo > 0 && signo != SIGCHLD;
 }
 
+/* A login process has no port. Its frontend is not ready without it. */
 static bool daemon_is_ready(const struct daemon *d)
 {
-	return http_get(daemon_address(d, "admin_listen"), "/readyz", ASK_MS) == 200;
+	return d->kind == DAEMON_LOGIN || http_get(daemon_address(d, "admin_listen"), "/readyz", ASK_MS) == 200;
 }
 
 /* After a restore, the directory lacks the mailboxes of a server until that server has reported them. */

@@ -34,6 +34,10 @@ static json_t *report_daemon(const struct daemon *d)
 	}
 	if (d->kind == DAEMON_FRONTEND)
 		set_string(j, "name", d->name);
+	if (d->login != NULL)
+		(void)json_object_set_new(j, "login",
+		                          json_pack("{s:s, s:i, s:s}", "name", d->login->name, "pid",
+		                                    (int)d->login->pid, "config", d->login->path));
 	return j;
 }
 
@@ -53,7 +57,7 @@ bool murder_write_json(const struct murder *m, struct fault *why)
 			if (json_array_size(fronts) == 0 && config_is_set(d->config, "api_listen"))
 				set_string(all, "api", daemon_address(d, "api_listen"));
 			(void)json_array_append_new(fronts, report_daemon(d));
-		} else {
+		} else if (d->kind == DAEMON_BACKEND) {
 			server = json_object_get(servers, d->server);
 			if (server == NULL) {
 				server = json_pack("{s:{}}", "members");
@@ -149,12 +153,14 @@ void murder_print(const struct murder *m)
 		if (d->kind == DAEMON_MUPDATE) {
 			(void)printf("  %-11s mupdate %-87sstatus http://%s/\n", d->name,
 			             daemon_address(d, "mupdate_listen"), daemon_address(d, "admin_listen"));
-		} else {
+		} else if (d->kind != DAEMON_LOGIN) {
 			(void)printf("  %-11s imap    %-16s lmtp %-16s  pop3 %-16s  sieve %-16s  status http://%s/\n",
 			             d->name, daemon_address(d, "imap_listen"), daemon_address(d, "lmtp_listen"),
 			             daemon_address(d, "pop3_listen"), daemon_address(d, "sieve_listen"),
 			             daemon_address(d, "admin_listen"));
 		}
+		if (d->login != NULL)
+			(void)printf("  %-11s with the login process %s\n", "", d->login->name);
 		if (d->kind == DAEMON_FRONTEND && front == NULL)
 			front = d;
 	}

@@ -4,6 +4,7 @@
 
 #include "file.h"
 #include "murder_private.h"
+#include "site_roles.h"
 #include "users.h"
 
 #define MADE_UP_LENGTH 12 /* it will be typed */
@@ -33,6 +34,7 @@ static bool prepare_client(struct murder *m, struct fault *why)
 			            murder_port_of(daemon_address(m->mupdate, "mupdate_listen")));
 			buffer_addf(&text, "mupdate_authname: admin\nmupdate_password: %s\nusers_file: %s\n", given,
 			            users);
+			murder_add_login_keys(m, &text);
 			ok = file_replace(path, buffer_bytes(&text), 0600, why);
 		}
 		explicit_bzero(password, sizeof(password));
@@ -133,6 +135,7 @@ bool murder_prepare_users(struct murder *m, struct fault *why)
 			continue;
 		for (size_t k = 0; ok && k < m->count; k++) {
 			if (strcmp(u->name, "proxy") == 0 ||
+			    (m->is_separated && strcmp(u->name, ROLES_FRONTEND_LOGIN) == 0) ||
 			    (m->daemons[k].server != NULL && strcmp(u->name, m->daemons[k].server) == 0))
 				ok = fault_set(why, FAULT_CLIENT, "--user %s: that name is reserved for a daemon",
 				               u->name);

@@ -42,7 +42,8 @@ CLIENTS: dict[str, tuple[str, Callable[[Http1], object]]] = {
 
 
 def private_kb(daemon: Daemon) -> int:
-    return int(re.findall(r"Pss_Anon: +(\d+)", pathlib.Path(f"/proc/{daemon.process.pid}/smaps_rollup").read_text())[0])
+    """A frontend's figure includes its login process."""
+    return sum(int(re.findall(r"Pss_Anon: +(\d+)", pathlib.Path(f"/proc/{d.process.pid}/smaps_rollup").read_text())[0]) for d in daemon.daemons())
 
 
 def kb_per_connection(front: Daemon, client: str, tls: ssl.SSLContext, count: int) -> float:

@@ -10,6 +10,7 @@ from typing import Iterator
 import cold_cache
 import cyrus
 import dovecot
+import layout
 from cold_disk import Disk
 from roost import PASSWORD, Murder, free_port, processor_time, status, wait_for
 
@@ -75,7 +76,8 @@ class Roost(Server):
     def __init__(self, disk: Disk, users: list[str], executable: str, settings: dict[str, str]) -> None:
         super().__init__(disk)
         self.users = users
-        self.murder = Murder(users=users, notes_logins=True, limits={**SETTINGS, "partition-default": f"{disk.path}/roost", **settings})
+        self.murder = Murder(users=users, notes_logins=True, limits={**SETTINGS, "partition-default": f"{disk.path}/roost", **settings},
+                             separated=layout.has_login_command(executable))
         self.member = self.murder.first
         self.member.executable = self.murder.mupdate.executable = executable
         self.imap, self.lmtp = self.member.imap, self.member.lmtp

@@ -12,6 +12,7 @@ from unittest import mock
 
 import dovecot
 import installed
+import layout
 from cold_disk import Disk, run
 from roost import PASSWORD, Murder, free_port, scram_line, status, wait_for
 
@@ -99,14 +100,14 @@ class Server(abc.ABC):
 
 
 class Roost(Server):
-    """A mupdate server, one member and a frontend, with the default settings."""
+    """A mupdate server, one member and a frontend with its login process, with the default settings."""
     name = "Roost"
 
     def __init__(self, disk: Disk, users: list[str], certificate: tuple[str, str], executable: str) -> None:
         super().__init__(disk)
         self.users, self.certificate, self.executable = users, certificate, executable
         tempfile.tempdir = str(disk.path)
-        self.murder = Murder(users=users, notes_logins=True)
+        self.murder = Murder(users=users, notes_logins=True, separated=layout.has_login_command(executable))
         self.member = self.murder.first
         self.all = [self.murder.mupdate, self.member]
         for daemon in self.all:
@@ -118,7 +119,7 @@ class Roost(Server):
             self.murder.create_user(user)
         settings = {"tls_server_cert": self.certificate[0], "tls_server_key": self.certificate[1],
                     "imaps_listen": f"127.0.0.1:{self.imaps}", "lmtp_listen": f"127.0.0.1:{self.lmtp}"}
-        self.all.append(self.murder.add_frontend(settings, self.executable))
+        self.all.append(layout.add_frontend(self.murder, settings, self.executable))
 
     def resume(self) -> None:
         for daemon in self.all:
@@ -132,7 +133,7 @@ class Roost(Server):
             raise SystemExit(f"day: Roost's daemons ended with {codes}:\n{self.member.tail()}")
 
     def daemons(self) -> dict[str, int]:
-        return {daemon.role: daemon.process.pid for daemon in self.all}
+        return {d.role: d.process.pid for daemon in self.all for d in daemon.daemons()}
 
     def tidy(self) -> None:
         wait_for(lambda: status(self.member)["search_lag"] == 0, "Roost has indexed all mail", 3600, pause=1)

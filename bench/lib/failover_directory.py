@@ -124,7 +124,7 @@ class Cluster(Murder):
         until(self.mupdate, self.is_idle, "the mupdate server and the frontend are idle")
 
     def is_idle(self) -> bool:
-        before = {d: processor_time(d) for d in (self.mupdate, *self.frontends)}
+        before = {d: processor_time(d) for d in (self.mupdate, *(d for front in self.frontends for d in front.daemons()))}
         time.sleep(1)
         return all(processor_time(d) - used < 0.01 for d, used in before.items())
 

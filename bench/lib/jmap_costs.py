@@ -64,7 +64,7 @@ def deliveries(corpus: list[bytes], a: argparse.Namespace) -> dict[str, Pair]:
     texts = [text for _, text in messages(corpus, a.rounds * DELIVERIES_PER_ROUND)]
     costs: dict[str, list[float]] = {user: [] for user in users}
     with cluster(users, members=2) as (m, front):
-        daemons, lmtp = [front, *m.members.values()], Lmtp(f"127.0.0.1:{front.lmtp}")
+        daemons, lmtp = [*front.daemons(), *m.members.values()], Lmtp(f"127.0.0.1:{front.lmtp}")
         clients = {user: Jmap(front.http, user, PASSWORD) for user in users[1:]}
         states = {user: client.state() for user, client in clients.items()}
         events: list[bytes] = []

@@ -79,11 +79,17 @@ def delivers(front: Daemon) -> bool:
 def seconds_until(front: Daemon, condition: Callable[[], Any], what: str) -> float:
     """From the start of FRONT with empty copies."""
     front.kill()
-    shutil.rmtree(front.values["configdirectory"])
+    for daemon in front.daemons():
+        shutil.rmtree(daemon.values["configdirectory"])
     begun = time.monotonic()
     front.start()
     wait_for(condition, what, PATIENCE_S, pause=0.01)
     return time.monotonic() - begun
+
+
+def has_complete_copies(front: Daemon) -> bool:
+    page = status(front)
+    return all(p.get("registry", {}).get("current") and not p.get("loading") for p in (page, page["login_process"]))
 
 
 def list_cost(front: Daemon) -> tuple[float, float]:
@@ -104,7 +110,7 @@ def report(m: Murder, name: str, say: Callable[..., None]) -> None:
     seconds = seconds_until(front, lambda: reads_mail(front), "a login")
     begun, longest = time.monotonic() - seconds, 0.0
     say(f"  {name}: first login, LIST and SELECT, s", f"{seconds:.2f}", "aim: seconds")
-    while not status(front)["registry"]["current"] or status(front)["loading"]:
+    while not has_complete_copies(front):
         asked = time.monotonic()
         assert reads_mail(front) and delivers(front)
         longest = max(longest, time.monotonic() - asked)

@@ -57,18 +57,19 @@ def one_restart(d: Directory, front: Daemon, position: str) -> dict[str, Any]:
     activate(c, (f"user.missed{i}" for i in range(MISSED)), position, "filler0!default")
     c.close()
     d.mupdate.kill()
-    offset = os.path.getsize(front.log)
+    offsets = {daemon: os.path.getsize(daemon.log) for daemon in front.daemons()}
     load = start_load(d, "resume", "--connections", str(LOAD_CLIENTS), "--id", position)
     time.sleep(OUTAGE_S)
     begun = time.monotonic()
     d.mupdate.start()
     logged(d.mupdate, "directory.role.started", d.mupdate.said)
     started = time.monotonic()
-    logged(front, r"frontend\.list\.(resumed|complete)", offset)
+    for daemon, offset in offsets.items():
+        logged(daemon, r"frontend\.list\.(resumed|complete)", offset)
     current = time.monotonic()
     r = result(load)
     return {"position": r["position"], "start": started - begun, "current": max(current, r["current_at"]) - begun,
-            "bytes": max(r["bytes"], received_bytes(front, d.mupdate_port)), "cpu": processor_time(d.mupdate)}
+            "bytes": max(r["bytes"], sum(received_bytes(daemon, d.mupdate_port) for daemon in front.daemons())), "cpu": processor_time(d.mupdate)}
 
 
 def report(d: Directory, name: str, say: Callable[..., None]) -> None:
@@ -76,7 +77,8 @@ def report(d: Directory, name: str, say: Callable[..., None]) -> None:
     admin(d).close()
     first = result(start_load(d, "position"))
     front = d.add_frontend({"index_map_size": filled.MAP_SIZE, "log_level": "info"})
-    logged(front, "frontend.list.complete", 0)
+    for daemon in front.daemons():
+        logged(daemon, "frontend.list.complete", 0)
     rounds = [first]
     for _ in range(ROUNDS):
         rounds.append(one_restart(d, front, rounds[-1]["position"]))

@@ -173,5 +173,6 @@ class Site(Murder):
 
     def read_list(self) -> float:
         self.front.kill()
-        shutil.rmtree(self.front.values["configdirectory"] + "/mailboxes")
-        return timed(lambda: logged(self.front.start(), "frontend.list.complete", self.front.said))
+        for daemon in self.front.daemons():
+            shutil.rmtree(daemon.values["configdirectory"] + "/mailboxes")
+        return timed(lambda: [logged(d, "frontend.list.complete", d.said) for d in self.front.start().daemons()])

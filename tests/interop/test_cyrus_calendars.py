@@ -35,7 +35,7 @@ def account_of(m, user):
 
 def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811
     m = mixed
-    m.cyrus.service["imap"].move(m.master().imap)
+    m.cyrus.service["imap"].move(m.wait_master().imap)
     m.say("cyrus", "CREATE user/native", *(f"CREATE user/native/{name.replace('.', '/')} (TYPE {kind})" for name, kind in TYPES.items()),
           "SETACL user/native/#calendars/Default anyone r9", "SETACL user/native/#calendars/Default cyrus lri",
           f"APPEND user/native/#calendars/Default {{{len(EVENT)}+}}\r\n{EVENT}",
@@ -44,7 +44,7 @@ def test_calendars_go_to_roost_and_back(mixed):  # noqa: F811
     assert "MBOXTYPE c" in before and "<DAV:>displayname" in str(before)
     m.say("cyrus", "XFER user/native backenda", at_cyrus=True)
     assert types_of(directory(m), "native") == TYPES
-    assert listed(m.master().imap, "native") == ["INBOX"]
+    assert listed(m.wait_master().imap, "native") == ["INBOX"]
     m.move("native", "backendb")
     wait_for(lambda: m.servers_of("native") == {"backendb"}, "Cyrus has the user")
     assert described_by_cyrus(m) == before
@@ -67,7 +67,7 @@ def test_a_user_with_jmap_uploads_moves_to_cyrus(mixed):  # noqa: F811
 def test_a_user_moves_to_cyrus_once_no_submission_waits(mixed):  # noqa: F811
     m, mta, numbers = mixed, Smtp(), iter(range(1, 100))
     m.make("thread")
-    reload(m.master(), smtp_backend="host", smtp_host=mta.address, smtp_helo_name="mail.example.org")
+    reload(m.wait_master(), smtp_backend="host", smtp_host=mta.address, smtp_helo_name="mail.example.org")
     account = account_of(m, "thread")
 
     def call(method, **arguments):

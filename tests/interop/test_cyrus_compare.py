@@ -58,7 +58,7 @@ def furnish(cyrus, user, annotates=True):
 
 def compare(murder, cyrus, name, *more):
     return murder.roost("user", "compare", name, f"imap://127.0.0.1:{cyrus.ports['imap']}", "--sieve", f"127.0.0.1:{cyrus.ports['sieve']}", "--no-tls",
-                        "--master", "murder", "--password-file", murder.dir + "/secret", *more)
+                        "--master", "murder", "--password-file", murder.dir + "/secret", *more, status=None)
 
 
 def check_equal(done, name, folders=4, messages=6):
@@ -94,7 +94,7 @@ def test_xfer(murder, cyrus):
     saved = murder.dir + "/cleo"
     assert compare(murder, cyrus, "cleo", "--save", saved).stderr == ""
     ok(cyrus.imap().xatom("XFER", "user/cleo", "roost"))
-    check_equal(murder.roost("user", "compare", "cleo", saved), "user.cleo")
+    check_equal(murder.roost("user", "compare", "cleo", saved, status=None), "user.cleo")
     assert compare(murder, cyrus, "cleo").returncode == 1
 
 

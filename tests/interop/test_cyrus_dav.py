@@ -38,7 +38,7 @@ password = "{password}"
 @pytest.fixture(name="m", scope="module")
 def cluster():
     m = Mixed(web=True)
-    m.cyrus.service["imap"].move(m.master().imap)
+    m.cyrus.service["imap"].move(m.wait_master().imap)
     yield m
     try:
         m.stop()

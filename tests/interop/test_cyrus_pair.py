@@ -113,7 +113,7 @@ def test_a_follower_sees_each_mailbox_once(directory, cyrus_pair):
 
 def test_roles(directory):
     assert role(directory, "backenda1")[0] == 200 and role(directory, "backenda2") == (503, "replica\n")
-    shown = directory.roost("status").stdout
+    shown = directory.roost("status", status=None).stdout
     assert re.search(r"backenda1\s+master", shown) and re.search(r"backenda2\s+replica", shown), shown
 
 

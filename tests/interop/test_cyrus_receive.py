@@ -84,7 +84,7 @@ def check_arrived(murder, user):
     assert b"a.b" in ok(c.lsub())[0]
     assert re.search(r"MESSAGE \d+ 500", str(c.getquotaroot("INBOX")))
     assert "Gone" in str(murder.imap("admin").list('""', f"DELETED/user/{user}/*"))
-    assert re.search(r"yes +%d +my rules" % len(SCRIPT), wait_for(lambda: murder.roost("sieve", "list", user).stdout, "the frontend knows"))
+    assert re.search(r"yes +%d +my rules" % len(SCRIPT), wait_for(lambda: murder.roost("sieve", "list", user, status=None).stdout, "the frontend knows"))
     assert ManageSieve(murder.first.sieve, user).get("my rules") in (SCRIPT, SCRIPT.encode())
 
 
@@ -122,7 +122,7 @@ def test_rolling_renames_and_forgotten_expunges(murder, cyrus):
     c = furnish(cyrus, "cleo")
     sync_client(cyrus, "-u", "cleo")
     ok(c.rename("INBOX/a.b", "INBOX/New"))
-    assert "user.cleo.New has not been sent" in murder.roost("user", "adopt", "cleo").stderr
+    assert "user.cleo.New has not been sent" in murder.roost("user", "adopt", "cleo", status=None).stderr
     assert b"APPLY RENAME" in roll(cyrus)
     ok(c.uid("STORE", "1", "+FLAGS", r"(\Deleted)"))
     ok(c.expunge())

@@ -68,7 +68,7 @@ def test_a_shared_tree_with_a_substitute_in_its_name_moves(m):
 
 
 def test_a_user_goes_back_and_forth(m):
-    m.cyrus.service["imap"].move(m.master().imap)
+    m.cyrus.service["imap"].move(m.wait_master().imap)
     m.say("cyrus", "CREATE user/native", at_cyrus=True)
     m.say("native", "CREATE INBOX/Work", "CREATE INBOX/Old0", "SUBSCRIBE INBOX/Work", append("INBOX", "first"), at_cyrus=True)
     for n in range(2):
@@ -109,7 +109,7 @@ def test_he_works_and_gets_mail_meanwhile(m):
     after = m.picture("busy", True)
     assert [int(re.search(rb"live(\d+)", x[3])[1]) for x in after["INBOX"][4:]] == list(range(len(answers)))
     assert m.say("busy", 'LSUB "" *', at_cyrus=True) == ""
-    assert "delayed mbox=user.busy" not in m.master().text()
+    assert "delayed mbox=user.busy" not in m.wait_master().text()
     m.assert_moved("busy", {**before, "INBOX": after["INBOX"]})
 
 
@@ -190,7 +190,7 @@ def test_a_folder_that_cyrus_loses_at_the_commit_is_kept(m):
     m.say("cyrus", "SYNCAPPLY LOCAL_UNMAILBOX user.torn.Work", at_cyrus=True)
     m.to_directory.hold(None)
     ended(move)
-    assert wait_for(lambda: re.findall(r"move.kept .*mbox=(\S+)", m.master().text()), "it is logged") == ["user.torn.Work"]
+    assert wait_for(lambda: re.findall(r"move.kept .*mbox=(\S+)", m.wait_master().text()), "it is logged") == ["user.torn.Work"]
     wait_for(lambda: "torn" not in ended(m.begin("jobs")), "the job is over")
     subprocess.run([ROOST, "undelete", "user.torn.Work", "--as", "saved", "--murder", m.dir], check=True)
     assert "MESSAGES 3" in m.say("torn", "STATUS saved (MESSAGES)")
@@ -213,7 +213,7 @@ def test_cyrus_and_the_directory_die_during_the_copy(m):
 @pytest.mark.parametrize("user, way, word, end", [("frozen", "to_cyrus", b"UNIQUEIDS ()", "stop"), ("orphan", "to_directory", b"XUSERDONE", "kill")])
 def test_the_master_ends_before_or_after_the_commit(m, user, way, word, end):
     m.make(user)
-    before, master, relay = m.picture(user), m.master(), getattr(m, way)
+    before, master, relay = m.picture(user), m.wait_master(), getattr(m, way)
     move = m.held_move(user, relay, word)
     assert not getattr(master, end)()
     relay.cut()

@@ -1,13 +1,11 @@
 """A cluster with aliases, and clients for the services that an MTA asks."""
 import base64
-import json
 import socket
-import subprocess
 import uuid
 
 import registry
 from lmtp_commands import deliver, say
-from roost import PASSWORD, ROOST, Murder, Raw, free_port, wait_for
+from roost import PASSWORD, Murder, Raw, free_port, wait_for
 
 
 class AliasSite(Murder):
@@ -18,9 +16,7 @@ class AliasSite(Murder):
         self.front = self.add_frontend({"socketmap_listen": f"127.0.0.1:{self.socketmap}", "socketmap_socket": self.dir + "/map",
                                         "dovecot_auth_listen": f"127.0.0.1:{self.auth}", "dovecot_auth_socket": self.dir + "/auth", **frontend})
         self.registry = registry.connect(self)
-        self.cli = self.dir + "/admin.conf"
-        with open(self.cli, "w") as f:
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.mupdate_port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        with open(self.config, "a") as f:
             f.writelines(f"{key}: {frontend[key]}\n" for key in ("virtdomains", "defaultdomain") if key in frontend)
         for name, server in users.items():
             self.add_user(name, server)
@@ -30,11 +26,6 @@ class AliasSite(Murder):
         with self.imap("admin", member=self.front) as admin:
             assert admin.xatom("CREATE", f"user/{name}", server)[0] == "OK"
         return wait_for(lambda: (account := self.registry.account(name)) and account["state"] == "active" and account, "the account")
-
-    def roost(self, *words, status=0):
-        r = subprocess.run([ROOST, *words, "-C", self.cli], capture_output=True, text=True, timeout=90)
-        assert r.returncode == status, (words, r.stdout, r.stderr)
-        return json.loads(r.stdout) if "--json" in words else r.stdout + r.stderr
 
     def alias(self, *words, status=0):
         """After a change, the frontend has it."""

@@ -1,10 +1,7 @@
 """A cluster with a pair, a single server, two partitions, domains and two frontends, for tests of the API's cluster routes."""
-import os
-
 from api import Api, basic
 from imap_commands import must
 from roost import PASSWORD, Murder, wait_for, wait_for_level
-from tools import roost, write_admin_config
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
@@ -12,8 +9,6 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 class ApiCluster(Murder):
     def __init__(self):
         super().__init__(users=("newcomer",), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=DOMAINS, partitions=("fast",))
-        self.config = os.path.join(self.dir, "admin.conf")
-        write_admin_config(self.config, self.mupdate_port)
         self.start()
         wait_for_level(self)
         for _ in range(2):
@@ -24,8 +19,7 @@ class ApiCluster(Murder):
     def api_of(self, user, front=None):
         return Api(f"127.0.0.1:{(front or self.frontends[0]).api}", basic(user, PASSWORD))
 
-    def tool(self, *words, status=0):
-        return roost(*words, "-C", self.config, status=status)
+    tool = Murder.roost
 
     def add_user(self, name, server="backenda"):
         """Returns the user's IMAP connection."""

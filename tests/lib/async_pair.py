@@ -1,23 +1,22 @@
 """An asynchronous pair whose replication link can be interrupted."""
 import json
 import os
-import subprocess
 
 from local import Lmtp
 from relay import Gate
-from roost import ROOST, Murder, agreed_master, http, wait_for
+from roost import Administered, Murder, agreed_master, http, wait_for
 
 LEASE_MS = 4000
 
 
-class Pair:
+class Pair(Administered):
     """Two members; each calls the other through a gate."""
 
     def __init__(self, mode="async", users=("fred", "mary")):
         gates = [Gate(), Gate()]  # their ports are taken before others are chosen
         self.m = Murder(users=users, backends={"backenda": ["backenda1", "backenda2"]},
                         limits={"lease_ms": LEASE_MS, "sync_mode": mode, "log_level": "info", "journal_segment_size": "1M"})
-        self.members = dict(self.m.members)
+        self.members, self.config = dict(self.m.members), self.m.config
         self.gates = dict(zip(self.members, gates))
         for n, d in self.members.items():
             self.gates[n].target = int(d.values["sync_listen"].rsplit(":", 1)[1])
@@ -101,21 +100,16 @@ class Pair:
     def imap(self, d, user, mailbox="INBOX"):
         return self.m.imap(user, member=d, mailbox=mailbox)
 
-    def roost(self, d, *args, rc=0):
-        r = subprocess.run([ROOST, *args, "-C", d.config], capture_output=True, text=True, timeout=60)
-        assert r.returncode == rc, f"{args}: {r.returncode} {r.stdout} {r.stderr}"
-        return r.stdout
-
     def settle(self):
         """Everything is the same, sound, and known to the directory."""
         self.wait_in_sync(self.one, self.two)
 
         def same():
-            dumps = [self.roost(d, "dump") for d in (self.one, self.two)]
+            dumps = [self.roost(d, "dump").stdout for d in (self.one, self.two)]
             return dumps[0] if dumps[0] == dumps[1] else None
         dump = wait_for(same, "the dumps are equal", 20)
         for d in (self.one, self.two):
-            assert self.roost(d, "verify").splitlines()[-1].startswith("ok"), d.name
+            assert self.roost(d, "verify").stdout.splitlines()[-1].startswith("ok"), d.name
         master = next(d for d in (self.one, self.two) if self.status(d)["role"] == "master")
         self.roost(master, "mailbox", "check")
         return dump

@@ -63,9 +63,7 @@ class Site(LocalMurder):
                                                   **dict(settings)}, **more)
 
     def run(self, *args, status=0, on="cli"):
-        done = self.roost(*map(str, args), "-C", on if isinstance(on, Path) else f"{self.dir}/{on}.conf", check=False, timeout=120)
-        assert status in (None, done.returncode), done.stdout + done.stderr
-        return done.stdout + done.stderr
+        return self.roost(*args, "-C", on if isinstance(on, Path) else f"{self.dir}/{on}.conf", status=status)
 
     def begin_backup(self, *options):
         return scratch.popen([ROOST, "backup", *options, "--murder", self.dir], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 import scratch
-from roost import ROOST, wait_for
+from roost import ROOST, roost, wait_for
 
 NAMESPACE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--pid", "--fork", "--kill-child", "--mount-proc"]
 
@@ -19,10 +19,6 @@ def environment(settings):
     """SETTINGS, on a host that has no configuration file."""
     inherited = {name: value for name, value in os.environ.items() if name in ("PATH", "ROOST_CONFIG_DIR") or name.endswith("SAN_OPTIONS")}
     return {**inherited, **settings}
-
-
-def roost(settings, *words, prefix=(), stdin=""):
-    return subprocess.run([*prefix, ROOST, *words], env=environment(settings), input=stdin, capture_output=True, text=True, timeout=90)
 
 
 def children(pid):
@@ -49,7 +45,7 @@ class Container:
         return ["nsenter", f"--target={self.init}", *user, "--pid", "--mount", "--root", "--wd", *command]
 
     def run(self, *words, stdin="", **settings):
-        return roost({**self.settings, **settings}, *words, prefix=self.enter(), stdin=stdin)
+        return roost(*words, base_env=environment({**self.settings, **settings}), program=self.enter(ROOST), text=stdin, status=None)
 
     def stop(self, signo=signal.SIGTERM):
         os.kill(self.init, signo)

@@ -22,7 +22,7 @@ import scratch
 from local import Lmtp
 from mupdate import Mupdate
 from relay import Relay
-from roost import PASSWORD, ROOST, Daemon, free_port, scram_line, wait_for
+from roost import PASSWORD, Administered, Daemon, free_port, scram_line, wait_for, write_admin_config
 
 PREFIX = os.environ.get("ROOST_TEST_CYRUS")
 
@@ -423,7 +423,7 @@ class Follower:
         self.session.s.shutdown(socket.SHUT_RDWR)
 
 
-class Directory:
+class Directory(Administered):
     """`roost mupdate` as it replaces Cyrus's: accounts of backends, of the frontend, of an administrator."""
 
     def __init__(self, **values):
@@ -433,6 +433,8 @@ class Directory:
             for account in ("admin", "frontend", "backenda", "backenda1", "backenda2", "backendb"):
                 f.write(scram_line(account, PASSWORD))
         self.mupdate_port, self.admin_port = free_port(), free_port()
+        self.config = self.dir + "/admin.conf"
+        write_admin_config(self.config, self.mupdate_port)
         self.daemon = Daemon(self.dir, "mupdate", "mupdate", {
             "configdirectory": self.dir, "users_file": self.dir + "/users", "admins": "admin", "proxyservers": "frontend",
             "members-backenda": "backenda1=backenda1 backenda2=backenda2", "members-backendb": "backendb=backendb",
@@ -443,18 +445,6 @@ class Directory:
         self.daemon.start()
         wait_for(lambda: Mupdate(self, "admin").close() or True, "the mupdate server serves")
         return self
-
-    def client(self):
-        """A configuration for the verbs, as an administrator."""
-        path = self.dir + "/client.conf"
-        with open(path, "w") as f:
-            os.fchmod(f.fileno(), 0o600)
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.mupdate_port}\nmupdate_authname: admin\n"
-                    f"mupdate_password: {PASSWORD}\n")
-        return path
-
-    def roost(self, *args):
-        return subprocess.run([ROOST, *args, "-C", self.client()], capture_output=True, text=True, timeout=30)
 
     def stop(self):
         assert self.daemon.stop() == 0

@@ -18,7 +18,7 @@ class DnsSite(AliasSite):
         self.api_address = f"127.0.0.1:{free_port()}"
         super().open({}, **{**shared, "api_listen": self.api_address, **frontend})
         self.api = Api(self.api_address, basic("admin", PASSWORD))
-        with open(self.cli, "a") as f:
+        with open(self.config, "a") as f:
             f.writelines(f"{key}: {value}\n" for key, value in shared.items())
         return self
 

@@ -2,30 +2,19 @@
 import contextlib
 import ctypes
 import fcntl
-import os
 import pathlib
 import re
 import socket
 import struct
-import subprocess
 
 import pytest
 
 import scratch
 from network import CLONE_NEWNET
-from roost import ROOST, wait_for
+from roost import ROOST, Administered, wait_for
+from roost import roost  # noqa: F401
 
 SIOCSIFFLAGS, SIOCSIFADDR, IFF_UP = 0x8914, 0x8916, 1
-
-
-def roost(*args, status=0, etc=None, **more):
-    """All that the command prints."""
-    if "input" not in more:
-        more.setdefault("stdin", subprocess.DEVNULL)
-    env = {**os.environ, "HOME": "/nonexistent", **({"ROOST_CONFIG_DIR": str(etc)} if etc else {}), **more.pop("env", {})}
-    r = subprocess.run([ROOST, *map(str, args)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, env=env, **more)
-    assert status is None or r.returncode == status, (args, r.stdout)
-    return r.stdout
 
 
 def edit(path, old, new):
@@ -58,15 +47,11 @@ def add_address(address):
         fcntl.ioctl(s, SIOCSIFADDR, request)
 
 
-class Host:
+class Host(Administered):
     def __init__(self, site, name, inside=contextlib.nullcontext):
         self.name, self.inside, self.folder = name, inside, site / "hosts" / name
         self.root = pathlib.Path(scratch.directory("roost-host."))
         self.etc, self.processes, self.program = self.root / "etc", {}, ROOST
-
-    def roost(self, *args, **more):
-        with self.inside():
-            return roost(*args, etc=self.etc, **more)
 
     def install(self, *options, var=None, **more):
         """From a copy of its folder, in which the data is below VAR."""

@@ -15,7 +15,6 @@ import pytest
 from local import Lmtp
 from mta import Smtp
 from roost import PASSWORD, Murder, Raw, wait_for_level
-from tools import write_admin_config
 
 URN = "urn:ietf:params:jmap:"
 CORE, MAIL = URN + "core", URN + "mail"
@@ -189,8 +188,6 @@ class JmapCluster(Murder):
         self.values = {"smtp_backend": "host", "smtp_host": self.mta.address, "smtp_helo_name": "mail.example.org", "maxmessagesize": "4M", **values}
         super().__init__([f"u{i}" for i in range(MAX_USERS)], backends or {"backenda": ["backenda1"], "backendb": ["backendb1"]}, self.values, sieve=True)
         self.numbers = itertools.count()
-        self.config = self.dir + "/admin.conf"
-        write_admin_config(self.config, self.mupdate_port)
 
     def start(self):
         super().start()

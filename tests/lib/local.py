@@ -15,7 +15,7 @@ import subprocess
 
 import scratch
 from lmtp_commands import stuffed
-from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Raw, SeparatedFrontend, agreed_master, http, ports, scram_line, send_signal, wait_for
+from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Administered, Raw, SeparatedFrontend, agreed_master, http, ports, scram_line, send_signal, wait_for
 
 ADMIN = "adminsecret"
 
@@ -33,10 +33,11 @@ def has_ended(pid):
         return True
 
 
-class LocalMurder:
-    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS):
-        """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members."""
-        self.cores, self.settings = cores, settings
+class LocalMurder(Administered):
+    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS, frontend_settings=None):
+        """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members.
+        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS."""
+        self.cores, self.settings, self.frontend_settings = cores, settings, frontend_settings or {}
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
         self.expected = set()
@@ -84,10 +85,17 @@ class LocalMurder:
         for path in glob.glob(self.dir + "/backend*.conf"):
             with open(path, "a") as f:
                 f.writelines(f"{key}: {value}\n" for key, value in self.settings.items())
+        for path in glob.glob(self.dir + "/frontend[0-9].conf"):
+            with open(path, "a") as f:
+                f.writelines(f"{key}: {value}\n" for key, value in self.frontend_settings.items())
 
     def supervisor_text(self):
         with open(os.path.join(self.dir, "supervisor.out"), errors="replace") as f:
             return f.read()
+
+    @property
+    def config(self):
+        return f"{self.dir}/cli.conf"
 
     @property
     def info(self):
@@ -170,12 +178,6 @@ class LocalMurder:
         self.hashes = self.config_hashes()
         wait_for(lambda: self.own_status(name)["ready"], "the frontend is ready")
         return front.process.pid, front.login.process.pid
-
-    def roost(self, *args, check=True, timeout=60, text=None):
-        r = subprocess.run([ROOST, *args], capture_output=True, text=True, timeout=timeout, input=text)
-        if check:
-            assert r.returncode == 0, f"roost {args}: {r.returncode} {r.stdout} {r.stderr}"
-        return r
 
     def imap(self, user, frontend=0, mailbox=None):
         host, port = self.info["frontends"][frontend]["imap"].rsplit(":", 1)

@@ -51,11 +51,8 @@ class Mixed(Murder):
         self.b.start()
         wait_for(lambda: self.b.imap().logout(), "Cyrus serves", 30)
 
-    def master(self):
-        return wait_for(self.in_sync_master, "the pair is in sync")
-
     def say(self, user, *commands, at_cyrus=False):
-        c = Raw(self.b.ports["imap"] if at_cyrus else self.master().imap).login(user)
+        c = Raw(self.b.ports["imap"] if at_cyrus else self.wait_master().imap).login(user)
         lines = []
         for command in commands:
             for _ in range(TRIES if at_cyrus else 1):  # see cyrus_murder.Session
@@ -97,7 +94,7 @@ class Mixed(Murder):
 
     def picture(self, user, at_cyrus=False, pattern="INBOX*"):
         """What a client can tell of the mailboxes."""
-        c, found = self.b.imap(user) if at_cyrus else self.imap(user, member=self.master()), {}
+        c, found = self.b.imap(user) if at_cyrus else self.imap(user, member=self.wait_master()), {}
         for name in (x.split(b'"/" ')[1].decode() for x in ok(c.list('""', pattern))):
             status = ok(c.status(name, "(MESSAGES UIDNEXT UIDVALIDITY HIGHESTMODSEQ)"))[0].split(b" (", 1)[1]
             ok(c.select(name, readonly=True))

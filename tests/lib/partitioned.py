@@ -72,7 +72,7 @@ class Server(Murder):
         self.deliver()
 
     def master(self):
-        return wait_for(lambda: next((d for n, d in self.members.items() if d.process and self.is_master(n)), None), "a master")
+        return wait_for(super().master, "a master")
 
     def all_in_sync(self):
         """Start the members that are down. All of them, the master first."""

@@ -1,12 +1,10 @@
 """Plays Postfix at a frontend's policy service and its service for logins."""
 import itertools
-import json
 import socket
-import subprocess
 
 from addresses import AuthClient
 from jmap import JmapCluster
-from roost import PASSWORD, ROOST, free_port, status, wait_for
+from roost import PASSWORD, free_port, status, wait_for
 
 ports = itertools.count(1024)
 
@@ -52,15 +50,10 @@ class PolicyCluster(JmapCluster):
     def add_frontend(self, limits=None, **options):
         return super().add_frontend({**limits, "policy_listen": f"127.0.0.1:{free_port()}", "dovecot_auth_listen": f"127.0.0.1:{free_port()}"}, **options)
 
-    def roost(self, *words, text="", status=0):
-        r = subprocess.run([ROOST, *map(str, words), "-C", self.config], input=text, capture_output=True, text=True, timeout=90)
-        assert r.returncode == status, (words, r.stdout, r.stderr)
-        return json.loads(r.stdout) if "--json" in words else r.stdout + r.stderr
-
     def restart_frontend(self, front):
         front.kill()
         front.start()
         wait_for(lambda: status(front)["ready"], "the frontend is ready")
 
     def wait_for_count(self, name, count, scope="user"):
-        wait_for(lambda: self.roost(scope, "limit", name, "--json")["sent"] == count, f"{count} recipients of {name} are counted")
+        wait_for(lambda: self.roost(scope, "limit", name, "--json").json()["sent"] == count, f"{count} recipients of {name} are counted")

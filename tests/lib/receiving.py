@@ -5,7 +5,7 @@ import hashlib
 import os
 import subprocess
 
-from cyrus_murder import CyrusMurder, Directory
+from cyrus_murder import CyrusMurder
 from relay import Relay
 from roost import PASSWORD, Murder, Raw, free_port, scram_line, wait_for
 
@@ -57,7 +57,6 @@ class Sender(Raw):
 
 class Receiving(Murder):
     """The server "roost", whose directory also takes Cyrus's "backendb"."""
-    client, roost = Directory.client, Directory.roost
 
     def __init__(self, users, members=1, partitions=(), **limits):
         super().__init__(users, {"roost": [f"roost{i + 1}" for i in range(members)]}, partitions=partitions, sieve=True,
@@ -79,9 +78,7 @@ class Receiving(Murder):
         return self
 
     def verb(self, *args):
-        done = self.roost(*args)
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        return self.roost(*args).stdout
 
 
 class WithoutReplication(Relay):

@@ -10,8 +10,8 @@ import signal
 import registry
 from imap_commands import append, must
 from retrying import retried
-from roost import PASSWORD, Murder, http, send_signal, status, wait_for, wait_for_level
-from tools import roost, write_admin_config
+from roost import PASSWORD, Administered, Murder, http, send_signal, status, wait_for, wait_for_level
+from tools import roost
 from traces import contents
 
 
@@ -24,14 +24,13 @@ def paused(daemon):
         send_signal(daemon.process.pid, signal.SIGCONT)
 
 
-class Site:
+class Site(Administered):
     """Two servers of one member, "a" and "b", with the partitions "default" and "slow"; and a frontend. SERVERS adds or replaces servers."""
 
     def __init__(self, users, sieve=False, **servers):
         self.m = Murder(users=users, backends={"backenda": ["a"], "backendb": ["b"], **servers}, partitions=("slow",), loops=1, sieve=sieve)
         self.a, self.b = self.m.members["a"], self.m.members["b"]
-        self.config = self.m.dir + "/admin.conf"
-        write_admin_config(self.config, self.m.mupdate_port)
+        self.config = self.m.config
 
     def start(self):
         self.m.start()
@@ -39,9 +38,6 @@ class Site:
         self.front = self.m.add_frontend()
         wait_for(lambda: self.record("site/id"), "the cluster keeps accounts")
         return self
-
-    def roost(self, *words, status=0):
-        return roost(*words, "-C", self.config, status=status)
 
     def retry(self, *words):
         """Run a command that may fail temporarily, because a daemon has just started or stopped."""

@@ -1,7 +1,7 @@
 """A pair for tests that damage and repair journals."""
 import subprocess
 
-from roost import ROOST, Murder, agreed_master, http, status, wait_for
+from roost import ROOST, Murder, agreed_master, status, wait_for
 
 
 class Pair(Murder):
@@ -24,12 +24,8 @@ class Pair(Murder):
         return self.members[wait_for(lambda: agreed_master([status(m) for m in self.members.values()], 2), "both are in sync", 60)]
 
     @property
-    def master(self):
-        return next((m for m in self.members.values() if http(f"127.0.0.1:{m.admin}", "/role")[0] == 200), None)
-
-    @property
     def replica(self):
-        master = wait_for(lambda: self.master, "one is master")
+        master = wait_for(self.master, "one is master")
         return next(m for m in self.members.values() if m is not master)
 
     def committed(self, member):

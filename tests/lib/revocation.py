@@ -94,13 +94,10 @@ class Site(PolicyCluster):
             rest.callback(self.provider.stop)
             super().stop()
 
-    def master(self):
-        return wait_for(self.in_sync_master, "the pair is in sync")
-
     def fail_over(self):
-        former = self.master()
+        former = self.wait_master()
         self.roost("failover", "backenda")
-        assert self.master() is not former
+        assert self.wait_master() is not former
 
     def change_ldap(self, ldif):
         subprocess.run(["ldapmodify", "-xa", "-e", "relax", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
@@ -135,7 +132,7 @@ class Person:
             self.connections.callback(self.run, "admin dismiss")  # or the domain could not be suspended
         if is_admin:
             site.roost("domain", "set", DOMAIN, "--add-admin", self.name)
-            self.token = site.roost("token", "create", "script", "users:read", "--owner", self.name, "--json")
+            self.token = site.roost("token", "create", "script", "users:read", "--owner", self.name, "--json").json()
         self.app_password = self.add_app_password()
         *self.key_files, self.certificate = site.authority.issue(site.files, self.uid, [self.name])
         self.oauth = issuer.token(site.provider.key, issuer.claims(self.login, exp=2 ** 32))
@@ -173,7 +170,7 @@ class Person:
         new.rename(self.site.users)
 
     def add_app_password(self):
-        return self.site.roost("user", "app-password", "add", self.name, "phone", "--json")["password"]
+        return self.site.roost("user", "app-password", "add", self.name, "phone", "--json").json()["password"]
 
     def run(self, command, *words, text=""):
         return self.site.roost(*command.split(), self.name, *words, text=text)
@@ -351,6 +348,6 @@ def api_token(p, front, _):
 @way("http", "feed", {"feed"})
 def feed(p, front, _):
     p.client(front, p.mail_kind).http("PROPFIND", f"/dav/calendars/user/{p.name}/", fields={"Depth": "1"})
-    path = p.run("calendar feed", "Default", "--json")["feed"]
+    path = p.run("calendar feed", "Default", "--json").json()["feed"]
     client = p.keep(Client(front, p.name))
     return lambda: client.http("GET", path, fields={"Authorization": None}).status == 200

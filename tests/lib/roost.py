@@ -4,6 +4,7 @@ What a daemon logs goes to DIR/NAME.log. A test that ends with an error-level ev
 (`expect_event`), a core, or a daemon that does not stop cleanly, fails.
 """
 import base64
+import contextlib
 import fcntl
 import hashlib
 import hmac
@@ -330,7 +331,56 @@ def kill_together(*daemons):
         d.kill()
 
 
-class Murder:
+def write_admin_config(path, port):
+    """The configuration of an administrator's tools for the mupdate server at PORT."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
+        f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+
+
+class Output(str):
+    """All that a command printed: .stdout followed by .stderr. Its exit status is .returncode."""
+
+    def json(self):
+        return json.loads(self.stdout)
+
+
+def roost(*words, status=0, text=None, etc=None, env=None, base_env=None, program=(ROOST,), timeout=120, **more):
+    """Run a command, check its exit STATUS unless that is None, and return its Output. A Daemon among WORDS stands for -C and its file.
+    TEXT is the input, ETC replaces /etc/roost, and ENV is added to BASE_ENV. MORE goes to subprocess.run()."""
+    if words and isinstance(words[0], Daemon):
+        words = *words[1:], words[0]
+    words = [x for word in words for x in (("-C", word.config) if isinstance(word, Daemon) else (str(word),))]
+    if more.setdefault("input", text) is None:
+        more.setdefault("stdin", subprocess.DEVNULL)
+    # Without a configuration, a command would find the developer's own ~/roost-murder.
+    base_env = {**os.environ, "HOME": "/nonexistent"} if base_env is None else base_env
+    env = {**base_env, **({"ROOST_CONFIG_DIR": str(etc)} if etc else {}), **(env or {})}
+    done = subprocess.run([*program, *words], capture_output=True, text=True, timeout=timeout, env=env, **more)
+    output = Output(done.stdout + done.stderr)
+    output.stdout, output.stderr, output.returncode = done.stdout, done.stderr, done.returncode
+    assert status in (None, done.returncode), f"roost {words} exited with {done.returncode}:\n{output}"
+    return output
+
+
+class Administered:
+    """A cluster or host on which tests run commands."""
+    config = None  # the administrator's configuration
+    etc, inside = None, contextlib.nullcontext  # a host's /etc/roost and network
+
+    def roost(self, *words, status=0, check=True, **more):
+        """Like the function roost(), but as the administrator unless WORDS name a configuration. Without CHECK, any status is accepted."""
+        takes_config = words[:2] not in (("config", "check"), ("archive", "new-key"))
+        if self.config and takes_config and not any(isinstance(word, Daemon) or word in ("-C", "--murder") for word in words):
+            words = *words, "-C", self.config
+        with self.inside():
+            return roost(*words, status=status if check else None, etc=self.etc, **more)
+
+    def create_account(self, name, *words, password=PASSWORD):
+        """Create a user with a login and an INBOX. WORDS are a server or options."""
+        self.roost("user", "create", name, *words, "--password-stdin", text=password + "\n")
+
+
+class Murder(Administered):
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
     def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=SEPARATED):
@@ -351,6 +401,8 @@ class Murder:
                 f.write(scram_line(a, PASSWORD))
             f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD) if separated else "")
         self.mupdate_port = free_port()
+        self.config = self.dir + "/admin.conf"
+        write_admin_config(self.config, self.mupdate_port)
         self.mupdate = Daemon(self.dir, "mupdate", "mupdate", {
             "configdirectory": self.dir + "/mupdate", "mupdate_listen": f"127.0.0.1:{self.mupdate_port}",
             "users_file": self.users, "admins": "admin", "proxyservers": "frontend", "log_level": "debug",
@@ -431,6 +483,14 @@ class Murder:
     def is_master(self, name):
         return http(f"127.0.0.1:{self.members[name].admin}", "/role")[0] == 200
 
+    def master(self, server=None):
+        """The member that says it is master, or None. SERVER is needed only if there are several."""
+        return next((self.members[n] for n in (self.servers[server] if server else self.members) if self.members[n].process and self.is_master(n)), None)
+
+    def wait_master(self, server="backenda"):
+        """The master, once all members are in sync."""
+        return wait_for(lambda: self.in_sync_master(server), f"{server} is in sync")
+
     def kill_replica(self, master, replica):
         """Returns when MASTER serves alone. On a busy machine its lease can lapse before that, which ends direct sessions."""
         replica.kill()
@@ -484,6 +544,12 @@ class Murder:
                 if (m and m.group(1) not in self.expected and not FULL_DISK_IN_BACKGROUND.search(line)) or "ERROR: AddressSanitizer" in line or "runtime error" in line:
                     problems.append(f"{d.name}: {line}")
         assert not problems, "\n".join(problems)
+
+    def __enter__(self):
+        return self.start()
+
+    def __exit__(self, *_):
+        self.stop()
 
 
 class Raw:

@@ -7,12 +7,10 @@ import json
 import os
 import socket
 import struct
-import subprocess
 import time
 
 from jmap import USING
-from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, Murder, Raw, free_port, status, wait_for, wait_for_level
-from tools import write_admin_config
+from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, free_port, status, wait_for, wait_for_level
 
 # See login_wire.h and login.h.
 Message = collections.namedtuple("Message", "kind id code flags count connection given given_name service peer name user account ticket detail data "
@@ -79,9 +77,8 @@ class Site(Murder):
 
     def __init__(self, **values):
         super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, separated=True)
-        self.values, self.numbers, self.config = values, itertools.count(), self.dir + "/admin.conf"
+        self.values, self.numbers = values, itertools.count()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
-        write_admin_config(self.config, self.mupdate_port)
 
     def __enter__(self):
         self.start()
@@ -90,16 +87,12 @@ class Site(Murder):
         wait_for(lambda: status(self.front)["keeps_accounts"], "the cluster keeps accounts")
         return self
 
-    def __exit__(self, *_):
-        self.stop()
+    master = Murder.wait_master
 
-    def master(self):
-        return wait_for(self.in_sync_master, "the pair is in sync")
-
-    def roost(self, *words, text=""):
-        r = subprocess.run([ROOST, *words, "-C", self.config], input=text, capture_output=True, text=True, timeout=90)
-        assert r.returncode == 0 or words[0] == "status", (words, r.stdout, r.stderr)
-        return json.loads(r.stdout) if "--json" in words else r.stdout
+    def roost(self, *words, **more):
+        """The standard output, parsed if it is JSON. `roost status` may fail."""
+        done = super().roost(*words, check=words[0] != "status", **more)
+        return done.json() if "--json" in words else done.stdout
 
     def problems(self):
         return {p["kind"] for p in self.roost("status", "--json")["health"]["problems"]}

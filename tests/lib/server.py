@@ -1,11 +1,10 @@
 """One server of any number of members with a frontend, started as a test wants: its status, its dumps, what goes between members."""
 import json
 import os
-import subprocess
 
 from load import USERS
 from local import Lmtp
-from roost import PASSWORD, ROOST, Daemon, Murder, agreed_master, free_port, http, wait_for
+from roost import PASSWORD, Daemon, Murder, agreed_master, free_port, http, wait_for
 
 
 class Server(Murder):
@@ -51,10 +50,6 @@ class Server(Murder):
     def alive(self):
         return [m for m in self.members.values() if m.process]
 
-    def master(self):
-        """The member that serves; None: nobody does."""
-        return next((m for m in self.alive() if http(f"127.0.0.1:{m.admin}", "/role")[0] == 200), None)
-
     def in_sync(self):
         m = self.master()
         return set(self.status(m).get("in_sync", "").split()) if m else set()
@@ -80,14 +75,8 @@ class Server(Murder):
         member.values["sync_peers"] = member.values["sync_peers"].replace(f"{to.name}=127.0.0.1:{port}",
                                                                           f"{to.name}=127.0.0.1:{relay.port}")
 
-    def roost(self, verb, *args, member=None):
-        """Run a verb with MEMBER's (default: the first's) configuration; what it prints."""
-        r = subprocess.run([ROOST, verb, *args, "-C", (member or self.first).config], capture_output=True, text=True, timeout=120)
-        assert r.returncode == 0, r.stdout + r.stderr
-        return r.stdout
-
     def dump(self, member):
-        return self.roost("dump", member=member)
+        return self.roost("dump", member).stdout
 
     def dumps_equal(self, *members, timeout=60):
         """All MEMBERS (default: all that run) come to the same LSN with the same content."""
@@ -97,7 +86,7 @@ class Server(Murder):
         wait_for(lambda: len({self.dump(m) for m in members}) == 1, "the dumps are equal", 20)
 
     def verify(self, member):
-        self.roost("verify", member=member)
+        self.roost("verify", member)
 
     def stop(self):
         others = [self.front]

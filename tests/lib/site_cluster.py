@@ -4,14 +4,11 @@ import json
 import registry
 from imap_commands import must
 from roost import Murder, wait_for
-from tools import roost, write_admin_config
 
 
 class Site(Murder):
     def __init__(self, users, limits=None):
         super().__init__(users, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits, loops=1, sieve=True)
-        self.admin_conf = self.dir + "/admin.conf"
-        write_admin_config(self.admin_conf, self.mupdate_port)
 
     def login(self, user):
         return self.raw(self.frontends[0].imap).login(user)
@@ -19,8 +16,7 @@ class Site(Murder):
     def place(self, user, server):
         must(self.login("admin"), f"CREATE user/{user} {server}")
 
-    def run(self, *words, status=0):
-        return roost(*words, "-C", self.admin_conf, status=status)
+    run = Murder.roost
 
     def json(self, *words):
         return json.loads(self.run(*words, "--json"))

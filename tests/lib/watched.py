@@ -2,13 +2,12 @@
 import datetime
 import json
 import signal
-import subprocess
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from roost import ROOST, Murder, agreed_master, free_port, http, wait_for
+from roost import Murder, agreed_master, free_port, http, wait_for
 
 VALID_S = 80 * 86400
 
@@ -63,6 +62,3 @@ class WatchedMurder(Murder):
             return agreed_master(pages, 2) and self.in_sync_master(server)
         master = wait_for(agreed, "both are in sync")
         return master, next(self.members[n] for n in self.servers[server] if n != master.name)
-
-    def roost(self, *args):
-        return subprocess.run([ROOST, *args, "-C", self.first.config], capture_output=True, text=True, timeout=60)

@@ -8,7 +8,6 @@ import imaplib
 import json
 import os
 import shutil
-import subprocess
 import sys
 import tarfile
 
@@ -16,19 +15,13 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import released  # noqa: E402
 from local import Lmtp  # noqa: E402
-from roost import PASSWORD, Murder, http, wait_for  # noqa: E402
+from roost import PASSWORD, Murder, http, roost, wait_for  # noqa: E402
 
 imaplib.Commands["SETMETADATA"] = ("AUTH", "SELECTED")
 IS_LATER = len(sys.argv) > 2
 OLD = sys.argv[2] if IS_LATER else released.executable()
 LIMITS = {"journal_segment_size": "128K", "journal_checkpoint": "128K", "journal_keep": "256K", "expunge_delay": "0",
           "search_index": "yes" if IS_LATER else "no"}
-
-
-def roost(*args, **kw):
-    r = subprocess.run([OLD, *args], capture_output=True, text=True, **kw)
-    assert r.returncode == 0, r.stderr
-    return r.stdout
 
 
 def ok(answer):
@@ -82,7 +75,7 @@ def main():
     m = Murder(users=["bob"], notes_logins=True, limits=LIMITS)
     m.mupdate.executable = m.first.executable = OLD
     m.mupdate.write()
-    roost("user", "add", "fred", "-C", m.mupdate.config, input=PASSWORD + "\n")
+    roost("user", "add", "fred", "-C", m.mupdate.config, input=PASSWORD + "\n", program=[OLD])
     try:
         store(m)
     finally:
@@ -98,13 +91,13 @@ def store(m):
     m.create_user("bob")
     frontend = m.add_frontend(executable=OLD)
     fill(m)
-    roost("backup", f"{m.dir}/backup", "-C", m.first.config)
-    roost("dump", "-C", m.first.config)
+    roost("backup", f"{m.dir}/backup", "-C", m.first.config, program=[OLD])
+    roost("dump", "-C", m.first.config, program=[OLD])
     c = m.imap("fred", mailbox="INBOX")
     ids = "\n".join(line.decode() for line in ok(c.fetch("1:*", "(UID EMAILID)")))
     c.logout()
     m.stop()
-    files = {"dump": roost("dump", "-C", m.first.config), "export": roost("mupdate", "export", "-C", m.mupdate.config), "emailids": ids}
+    files = {"dump": roost("dump", "-C", m.first.config, program=[OLD]).stdout, "export": roost("mupdate", "export", "-C", m.mupdate.config, program=[OLD]).stdout, "emailids": ids}
     for name, text in files.items():
         with open(f"{m.dir}/{name}", "w") as f:
             f.write(text)

@@ -8,7 +8,6 @@ tests/cluster/upgrade/test_released_cluster.py to compare."""
 import json
 import os
 import shutil
-import subprocess
 import sys
 import tarfile
 
@@ -19,11 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "lib"))
 import released_cluster  # noqa: E402
 from local import Lmtp  # noqa: E402
 from managesieve import ManageSieve  # noqa: E402
-from roost import ROOST, Raw  # noqa: E402
-
-
-def roost(daemon, *args):
-    return subprocess.run([ROOST, *args, "-C", daemon.config], check=True, stdout=subprocess.PIPE, text=True).stdout
+from roost import Raw, roost  # noqa: E402
 
 
 def run(frontend, user, *commands):
@@ -70,8 +65,8 @@ def record(m):
     shown = {"users": released_cluster.seen_by_users(frontend)}
     roost(m.first, "backup", f"{m.dir}/backup")
     m.stop()
-    shown["dumps"] = {name: roost(member, "dump") for name, member in m.members.items()}
-    shown["export"] = roost(m.mupdate, "mupdate", "export")
+    shown["dumps"] = {name: roost(member, "dump").stdout for name, member in m.members.items()}
+    shown["export"] = roost(m.mupdate, "mupdate", "export").stdout
     with open(f"{m.dir}/shown.json", "w") as f:
         json.dump(shown, f, indent=1)
     with tarfile.open(f"{HERE}/level-{sys.argv[2]}.tar.xz", "w:xz", preset=9) as tar:

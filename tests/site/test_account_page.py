@@ -43,10 +43,6 @@ def users_page(m, driver):
     page.assert_clean()
 
 
-def roost(m, *words):
-    return m.roost(*words, "--murder", m.dir).stdout
-
-
 def visit(page, user, view):
     page.log_in(user, password_of(user), LOGIN_LABEL)
     page.open(view)
@@ -75,9 +71,9 @@ def set_day(page, label, day):
 
 
 def test_the_overview_and_the_settings_for_clients(m, page):
-    roost(m, "user", "set", "fred", "--display-name", "Fred <b>Flintstone</b>")
-    roost(m, "alias", "add", "fred.flintstone@example.org", "fred")
-    roost(m, "quota", "set", "fred", "100K")
+    m.roost("user", "set", "fred", "--display-name", "Fred <b>Flintstone</b>")
+    m.roost("alias", "add", "fred.flintstone@example.org", "fred")
+    m.roost("quota", "set", "fred", "100K")
     with m.imap("fred") as c:
         c.append("INBOX", None, None, b"Subject: large\r\n\r\n" + b"0123456789\r\n" * 8000)
     page.open()
@@ -171,7 +167,7 @@ def test_forwarding(m, page):
     page.click("Save")
     page.wait_text("main", "Mail is forwarded to bob@elsewhere.example, robert@elsewhere.example")
     page.look("account-forwarding")
-    assert not json.loads(roost(m, "user", "forward", "bob", "--json"))["keep_copy"]
+    assert not json.loads(m.roost("user", "forward", "bob", "--json").stdout)["keep_copy"]
     both = {"bob@elsewhere.example", "robert@elsewhere.example"}
     wait_for(lambda: both <= {mail.recipients[0] for mail in sent_after_delivery(m, "bob")}, "the mail is forwarded", pause=0.2)
     page.click("Forward my mail")
@@ -188,7 +184,7 @@ def test_senders(m, page):
     page.click("Add")
     page.wait_text("dl", "Blocked")
     page.look("account-senders")
-    assert roost(m, "user", "senders", "bob") == "block example.com\n"
+    assert m.roost("user", "senders", "bob").stdout == "block example.com\n"
     page.click("Remove example.com")
     page.wait_text("main", "No sender is allowed or blocked")
 

@@ -1,6 +1,5 @@
 """The administrators' console in headless Chromium. With ROOST_PICTURES=DIR, each page is also saved there."""
 import contextlib
-import glob
 import imaplib
 import signal
 
@@ -19,13 +18,7 @@ class Site(LocalMurder):
     """A cluster with virtual domains."""
 
     def __init__(self):
-        super().__init__(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING})
-
-    def configure(self, argv, env):
-        super().configure(argv, env)
-        for path in glob.glob(self.dir + "/frontend*.conf"):
-            with open(path, "a") as f:
-                f.writelines(f"{key}: {value}\n" for key, value in NAMING.items())
+        super().__init__(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING)
 
     def run(self, *args, text=None):
         return self.roost(*args, "--murder", self.dir, text=text).stdout

@@ -15,12 +15,7 @@ class ProbingSite(LocalMurder):
     def __init__(self):
         super().__init__(users=(), pairs=1, settings={**SMALL_SEGMENTS, **NAMING})
         self.socketmap, self.list = f"127.0.0.1:{free_port()}", Path(self.dir, "mail-programs")
-
-    def configure(self, argv, env):
-        super().configure(argv, env)
-        keys = {**NAMING, "socketmap_listen": self.socketmap, "mail_programs_file": self.list, "mail_probe_interval_s": 1}
-        with open(self.dir + "/frontend1.conf", "a") as f:
-            f.writelines(f"{key}: {value}\n" for key, value in keys.items())
+        self.frontend_settings = {**NAMING, "socketmap_listen": self.socketmap, "mail_programs_file": self.list, "mail_probe_interval_s": 1}
 
 
 def test_the_overview_shows_each_part():

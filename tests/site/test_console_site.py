@@ -41,7 +41,7 @@ def test_rotate_a_key_and_check_the_dns(m, page):
     page.click("Rotate the key")
     page.click("Create key")
     page.wait_text(".dkim", "Waits for its record")
-    selector = m.roost("dkim", "show", "example.org", "--json")["keys"][1]["selector"]
+    selector = m.roost("dkim", "show", "example.org", "--json").json()["keys"][1]["selector"]
     page.wait_text(".dns", f"{selector}._domainkey")
     page.look("domain-keys")
     page.click(f"Activate {selector}")

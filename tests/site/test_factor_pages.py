@@ -13,16 +13,9 @@ NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 USER_LABEL = "Address or user name"
 
 
-class Site(LocalMurder):
-    def configure(self, argv, env):
-        super().configure(argv, env)
-        with open(self.dir + "/frontend1.conf", "a") as f:
-            f.writelines(f"{key}: {value}\n" for key, value in NAMING.items())
-
-
 @pytest.fixture(scope="module", name="m")
 def cluster():
-    m = Site(users=("fred",), pairs=1, restart=False, settings={**SMALL_SEGMENTS, **NAMING}).start()
+    m = LocalMurder(users=("fred",), pairs=1, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING).start()
     yield m
     m.stop()
 

@@ -17,7 +17,7 @@ from mta import Smtp
 from recovering import paused
 from retrying import retried
 from roost import PASSWORD, Murder, reload, status, wait_for, wait_for_level
-from tools import roost, write_admin_config
+from tools import roost
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "autocreate": "yes"}
 
@@ -27,8 +27,6 @@ class Provider(Murder):
         self.mta = Smtp()
         super().__init__(users=("filed@seats.example", "filed@unpaid.example"), backends={"backenda": ["a", "a2"], "backendb": ["b"]},
                          limits={**KEYS, "smtp_backend": "host", "smtp_host": self.mta.address})
-        self.config = self.dir + "/admin.conf"
-        write_admin_config(self.config, self.mupdate_port)
         self.start()
         wait_for_level(self)
         self.front = self.add_frontend(KEYS, web=True)
@@ -46,7 +44,7 @@ class Provider(Murder):
         return str(json.loads(self.tool("status --json", None))["health"]["problems"])
 
     def tool(self, line, status=0):
-        return roost(*line.split(), "-C", self.config, status=status)
+        return self.roost(*line.split(), status=status)
 
     def add_customer(self, domain, *users, **settings):
         """USERS alternate between the servers. Returns the API client of boss, who administers the domain."""

@@ -19,8 +19,7 @@ class DomainCluster(LocalMurder):
             with open(path, "a") as f:
                 f.write("virtdomains: userid\ndefaultdomain: example.org\n")
 
-    def run(self, *words, **more):
-        return self.roost(*words, "--murder", self.dir, **more)
+    run = LocalMurder.roost
 
     def json(self, *words):
         return json.loads(self.run(*words, "--json").stdout)
@@ -31,7 +30,7 @@ class DomainCluster(LocalMurder):
         return done.stderr
 
     def add(self, user, server="backenda"):
-        self.run("user", "create", user, server, "--password-stdin", text=f"pw-{user}\n")
+        self.create_account(user, server, password=f"pw-{user}")
         return connect(self, user)
 
     def deliver(self, user, size=0):

@@ -40,14 +40,6 @@ class Site(JmapCluster):
         with open(self.config, "a") as f:
             f.writelines(f"{key}: {value}\n" for key, value in {**storage, "defaultdomain": "example.org"}.items())
 
-    def roost(self, *words: object, text: str = "", status: int | None = 0) -> str:
-        done = subprocess.run([ROOST, *map(str, words), "-C", self.config], input=text, capture_output=True, text=True, timeout=120, check=False)
-        assert status in (None, done.returncode), done.stdout + done.stderr
-        return done.stdout + done.stderr
-
-    def create(self, name: str, server: str = "backenda") -> None:
-        self.roost("user", "create", name, server, "--password-stdin", text=PASSWORD + "\n")
-
 
 class Person:
     """A user on backenda, and a colleague on backendb. Each method with the name of a kind returns what clients see of it."""
@@ -55,8 +47,8 @@ class Person:
     def __init__(self, site: Site, name: str) -> None:
         self.site, self.name, self.colleague = site, name, name + "-colleague"
         self.feed, self.url, self.app_password = "/dav/feeds/none", "imap://none", "none"
-        site.create(self.name)
-        site.create(self.colleague, "backendb")
+        site.create_account(self.name, "backenda")
+        site.create_account(self.colleague, "backendb")
         with self.logged_in():
             for folder in "Team", "Staff", "Secret":
                 self.other.imap(f"CREATE {folder}")
@@ -304,7 +296,7 @@ def test_a_move_and_an_undelete_keep_everything(site: Site, furnished: Any, noth
 def test_a_namesake_inherits_nothing(site: Site, furnished: Any, nothing: dict[str, Any]) -> None:
     bea, before = furnished("bea")
     site.roost("user", "delete", "bea")
-    site.create("bea")
+    site.create_account("bea", "backenda")
     assert differences(nothing, bea.view()) == set()
     site.roost("user", "rename", "bea", "bea-new")
     with contextlib.closing(Raw(site.front.imap).login(bea.colleague)) as c:
@@ -337,7 +329,7 @@ def test_a_purge_leaves_nothing_and_an_older_backup_restores_the_user(site: Site
     lost = "KEPT_MAIL GROUPS PASSWORDS PUSH WAITING_MAIL SHARE_NOTICES SIEVE_MEMORY URL_KEYS FOLLOWERS PRIVATE_STATE"
     check_losses(before, dana.view(), lost, printed, RESTORE_WORDS)
     site.roost("user", "delete", "dana", "--purge", "--wait")
-    site.create("dana")
+    site.create_account("dana", "backenda")
     assert differences(nothing, dana.view()) == set()
 
 
@@ -352,7 +344,7 @@ def test_an_export_is_imported(site: Site, furnished: Any, form: str, tmp_path: 
     printed = site.roost("export", name, f"--{form}", tmp_path / "out")
     site.roost("user", "delete", name, "--purge", "--wait")
     site.roost("alias", "delete", f"{name}-sales@example.org", status=None)
-    site.create(name, "backendb")
+    site.create_account(name, "backendb")
     command = "import", f"--{form}", tmp_path / "out", name, "--state", tmp_path / "state"
     assert "left out" not in site.roost(*command)
     exported = set("MAIL CALENDARS ADDRESS_BOOKS SCRIPTS SUBSCRIPTIONS RULES ALIASES IDENTITIES".split())

@@ -10,7 +10,6 @@ import registry
 from api import Api, basic
 from login import Client, plain
 from roost import PASSWORD, ROOST, SCRAM_ITERATIONS, Murder, Raw, http, metric, reload, wait_for
-from tools import write_admin_config
 
 LIMIT = 4
 WAIT_S = 5  # of an attempt that gets no turn
@@ -134,7 +133,6 @@ def test_guesses_count_at_all_frontends(m, exists):
     wait_for(lambda: any("slowLogins" in e and name in e for e in map(json.dumps, m.api.items("/audit", events="failed_logins"))), "it is audited")
     if exists:
         assert m.api.get("/users/" + name)["wrong_passwords"] == LIMIT
-        write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
         assert f"wrong passwords: {LIMIT} " in user(m, "show", name, config=m.dir + "/admin.conf")
 
 

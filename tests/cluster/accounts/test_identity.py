@@ -25,10 +25,8 @@ class Site(Murder):
         super().__init__(users=["fred", "nina", "cyrus"], backends=SERVERS, **options)
         self.a, self.b = self.members.values()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
-        write_admin_config(self.dir + "/admin.conf", self.mupdate_port)
 
-    def run(self, *words, status=0):
-        return roost(*words, "-C", self.dir + "/admin.conf", status=status)
+    run = Murder.roost
 
     def say(self, member, command):
         c = Raw(member.imap).login("admin")

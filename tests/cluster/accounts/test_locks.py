@@ -63,7 +63,7 @@ def test_a_connection_to_another_address_of_the_host_does_not_revive_a_session(m
 
 def test_a_revoked_application_password_and_a_restart_end_smtp_sessions(m, s):
     name = s.user.name
-    session = Submission(m.front, name, m.roost("user", "app-password", "add", name, "phone", "--json")["password"])
+    session = Submission(m.front, name, m.roost("user", "app-password", "add", name, "phone", "--json").json()["password"])
     assert session.send() == "sent"
     m.roost("user", "app-password", "revoke", name, "phone")
     assert session.send() == ENDED
@@ -76,14 +76,14 @@ def test_a_revoked_application_password_and_a_restart_end_smtp_sessions(m, s):
 def test_a_lock_revokes_and_suspends_what_an_intruder_has_left(m, s):
     name, script = s.user.name, f'redirect "{s.to}";\r\nstop;\r\n'
     m.roost("user", "passwd", name, text=PASSWORD + "\n")
-    device = m.roost("user", "app-password", "add", name, "phone", "--json")["password"]
+    device = m.roost("user", "app-password", "add", name, "phone", "--json").json()["password"]
     m.roost("user", "forward", name, "thief@example.net")
     install(m.front.sieve, name, script)
     browser = Api(f"127.0.0.1:{m.front.http}").log_in(name, PASSWORD)
     assert "forwarding: thief@example.net" in m.roost("user", "show", name)
 
     with contextlib.closing(Raw(m.front.imap).login(name)) as imap:
-        result = m.roost("user", "lock", name, "--json")
+        result = m.roost("user", "lock", name, "--json").json()
         assert imap.line().startswith("* BYE")
     assert (result["password_revoked"], result["app_passwords_revoked"], result["forwarding"]) == (True, 1, [{"address": "thief@example.net"}])
     assert result["scripts"] == [{"name": "main", "active": True, "text": script}]
@@ -145,7 +145,7 @@ def test_a_login_in_users_file_is_replaced_and_a_disabled_user_stays_disabled(m,
     m.roost("user", "forward", name, "private@example.net")
     assert "Forwarding is suspended" in m.roost("user", "disable", name)
     assert "password: kept outside the cluster" in m.roost("user", "lock", name)
-    assert m.roost("user", "unlock", name, "--keep-rules", "--json", text=NEW + "\n")["disabled"] and not can_log_in(m, name, NEW)
+    assert m.roost("user", "unlock", name, "--keep-rules", "--json", text=NEW + "\n").json()["disabled"] and not can_log_in(m, name, NEW)
     m.roost("user", "enable", name)
     assert [can_log_in(m, name, password) for password in (PASSWORD, NEW)] == [False, True]
 

@@ -11,7 +11,7 @@ from api_site import can_log_in
 from authenticator import Passkey, Person
 from registry import Registry
 from roost import PASSWORD, Murder, Raw, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0}
 NEW = "a new password"
@@ -24,7 +24,6 @@ def site():
     fronts = [m.add_frontend({**DOMAINS, "public_name": "mail.example.org", "public_ports": "https=443"}, web=True) for _ in range(2)]
     admin = Api(f"127.0.0.1:{fronts[0].api}", basic("admin", PASSWORD))
     wait_for(lambda: admin.request("POST", "/domains", {"name": "one.example"}).status == 201, "the cluster keeps accounts")
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     yield types.SimpleNamespace(m=m, admin=admin, front=fronts[0], pages=[Api(f"127.0.0.1:{front.http}") for front in fronts],
                                 tool=lambda *words, **more: roost(*words, "-C", m.dir + "/admin.conf", **more))
     m.stop()

@@ -150,7 +150,7 @@ def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin)
                      for front in site.frontends]
         if name in THOROUGH and len(kinds) > 1:
             site.fail_over()
-        accesses += enter(p, kinds, [site.master()], is_direct=True)
+        accesses += enter(p, kinds, [site.wait_master()], is_direct=True)
         expect(p, accesses, lambda a: True)
         loss.cause(p)
         time.sleep(PROMISED_S)

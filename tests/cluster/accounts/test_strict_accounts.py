@@ -7,7 +7,6 @@ import registry
 from api import Api, basic
 from lmtp_commands import deliver, say
 from roost import PASSWORD, ROOST, Murder, Raw, reload, wait_for
-from tools import write_admin_config
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "strict_accounts": "yes", "autocreate": "yes", "autocreate_post": "yes"}
 GOOD = "ten  chars"
@@ -15,20 +14,12 @@ NOT_PLAIN, NOT_OURS, TOO_SHORT = "must be a plain address", "is not one of the s
 BAD_NAMES = [("ann lee", NOT_PLAIN), ("ann,bob", NOT_PLAIN), ("ann..lee", NOT_PLAIN), ("ann@other.example", NOT_OURS)]
 
 
-class StrictSite(Murder):
-    def roost(self, *words, text="", status=0):
-        """The configuration of the commands lacks the key."""
-        done = subprocess.run([ROOST, *words, "-C", self.dir + "/admin.conf"], input=text, capture_output=True, text=True, timeout=90)
-        assert done.returncode == status, (words, done.stdout, done.stderr)
-        return done.stdout + done.stderr
-
-
 @pytest.fixture(scope="module")
 def site():
-    m = StrictSite(users=("filed", "a..b", "guest@other.example"), backends={"backenda": ["backenda1"]}, limits=KEYS).start()
+    """The configuration of the commands lacks strict_accounts."""
+    m = Murder(users=("filed", "a..b", "guest@other.example"), backends={"backenda": ["backenda1"]}, limits=KEYS).start()
     m.front = m.add_frontend(KEYS, web=True)
     m.registry = registry.connect(m)
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     wait_for(lambda: m.registry.get("site/id") and (m.registry.get("site/naming") or {}).get("strict"), "the site is strict")
     m.roost("domain", "create", "example.com")
     m.roost("user", "create", "fred", "--password-stdin", text=GOOD)

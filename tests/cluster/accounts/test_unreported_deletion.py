@@ -6,7 +6,7 @@ import pytest
 import schedule
 from registry import connect
 from roost import Murder, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 
 
 @pytest.fixture
@@ -14,7 +14,6 @@ def m():
     """With a Cyrus server in the cluster, renames and deletions are not jobs."""
     m = Murder()
     m.mupdate.values["members-cyrus"] = "cyrus1=127.0.0.1:1"
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     m.start()
     roost("mailbox", "give-up", "cyrus", "-C", m.dir + "/admin.conf")
     yield m

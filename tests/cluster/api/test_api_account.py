@@ -15,10 +15,6 @@ def start_cluster():
     return LocalMurder(users=("fred", "mary", "ann", "bob", "cy"), pairs=1, frontends=2, restart=False, settings={**SMALL_SEGMENTS, "sendmail": "/bin/true"}).start()
 
 
-def roost(m, *words):
-    return m.roost(*words, "--murder", m.dir).stdout
-
-
 def logs_in(m, user, password, frontend=0):
     host, port = m.info["frontends"][frontend]["imap"].rsplit(":", 1)
     with imaplib.IMAP4(host, int(port), timeout=60) as c:
@@ -38,9 +34,9 @@ def test_the_account_has_its_addresses_and_storage(m):
         c.append("INBOX", None, None, b"Subject: x\r\n\r\n" + b"x" * 4080 + b"\r\n")
     account = api.get("/account")
     assert (account["name"], account["used"], account["quota"], account["password"]["can_change"]) == ("fred", 4096, None, True)
-    roost(m, "quota", "set", "fred", "1M")
-    roost(m, "alias", "add", "sales@example.org", "fred")
-    roost(m, "alias", "add", "@example.org", "fred")
+    m.roost("quota", "set", "fred", "1M")
+    m.roost("alias", "add", "sales@example.org", "fred")
+    m.roost("alias", "add", "@example.org", "fred")
     wait_for(lambda: api.get("/account")["addresses"] == ["sales@example.org"], "the alias is shown, but no catch-all")
     account = api.get("/account")
     assert (account["used"], account["quota"]) == (4096, 1 << 20)

@@ -231,20 +231,17 @@ def test_each_change_of_a_user_holds_immediately_at_the_other_frontend(m, api, n
 def test_a_session_ends_with_its_password_or_account(m):
     def session(password):
         return user_api(m, "ann", password).log_in("ann", password)
-
-    def roost(*args, text=None):
-        m.roost("user", *args, "--murder", m.dir, text=text)
-    roost("create", "ann", text="first\n")
-    for password, end in ("first", lambda: roost("passwd", "ann", text="second\n")), ("second", lambda: roost("disable", "ann")):
+    m.roost("user", "create", "ann", text="first\n")
+    for password, end in ("first", lambda: m.roost("user", "passwd", "ann", text="second\n")), ("second", lambda: m.roost("user", "disable", "ann")):
         api = session(password)
         assert api.get("/login")["name"] == "ann"
         end()
         api.refused(401, "GET", "/login")
-    roost("enable", "ann")
+    m.roost("user", "enable", "ann")
     api.refused(401, "GET", "/login")
     api = session("second")
-    roost("delete", "ann")
-    roost("create", "ann", text="second\n")
+    m.roost("user", "delete", "ann")
+    m.roost("user", "create", "ann", text="second\n")
     api.refused(401, "GET", "/login")
     name, value = session("second").headers["Cookie"].split("=", 1)
     began, _, signature = value.split(".")

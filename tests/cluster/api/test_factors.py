@@ -1,6 +1,5 @@
 """Second factors on two frontends, and the changes for which a cookie is not enough (docs/reference/factors.md)."""
 import contextlib
-import os
 import shutil
 
 import pytest
@@ -13,7 +12,6 @@ from authenticator import EDDSA, ES256, HAS_KEY, RS256, App, Passkey, Person, se
 from login import Client
 from roost import PASSWORD, Murder, free_port, metric, status, wait_for
 from slapd import Slapd, person as ldap_person
-from tools import roost, write_admin_config
 from wrong_clock import Clock
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1}
@@ -25,8 +23,7 @@ TOKEN = {"name": "script", "scopes": ["users:read"]}
 class Site(Murder):
     def __init__(self):
         super().__init__(users=("filed", "listed"), backends={"backenda": ["backenda1"]}, limits=KEYS, sieve=True)
-        self.config, self.smtp_auth = os.path.join(self.dir, "admin.conf"), free_port()
-        write_admin_config(self.config, self.mupdate_port)
+        self.smtp_auth = free_port()
         self.start()
         first = self.add_frontend({**KEYS, "trusted_proxies": WEBMAIL, "dovecot_auth_listen": f"127.0.0.1:{self.smtp_auth}"}, web=True)
         self.page, self.console, self.other_page = (f"127.0.0.1:{port}" for port in (first.http, first.api, self.add_frontend(KEYS, web=True).http))
@@ -38,8 +35,7 @@ class Site(Murder):
             api = Api(f"127.0.0.1:{front.api}", self.api.headers)
             wait_for(lambda: api.request("POST", "/domains", {"name": "one.example"}).status in (201, 409), "the API accepts changes")
 
-    def tool(self, *words, status=0):
-        return roost(*words, "-C", self.config, status=status)
+    tool = Murder.roost
 
     def person(self, name, factor=None):
         self.api.post("/users", {"name": name, "password": PASSWORD})

@@ -1,13 +1,11 @@
 """The list of users has a total, each user's storage and last login, several orders, and a search by address."""
 import json
 import signal
-import types
 
 import pytest
 
 import api_site
 from roost import PASSWORD, send_signal, wait_for
-from tools import run_on, write_admin_config
 
 ALL = ["ann@one.example", "boss@one.example", "boss@two.example", "deputy@one.example", "fred", "tom@two.example", "zoe"]
 SIZES = {"zoe": 9000, "ann@one.example": 5000, "fred": 2000}
@@ -17,8 +15,7 @@ SIZES = {"zoe": 9000, "ann@one.example": 5000, "fred": 2000}
 def site():
     s = api_site.start(notes_logins=True)
     s.admin.post("/users", {"name": "zoe", "password": PASSWORD, "server": "backendb"})
-    write_admin_config(config := s.m.dir + "/admin.conf", s.m.mupdate_port)
-    s.roost = lambda *words: run_on(types.SimpleNamespace(config=config), *words)
+    s.roost = s.m.roost
     with s.m.imap("admin", member=s.front) as admin:
         for name, size in SIZES.items():
             local, at, domain = name.partition("@")

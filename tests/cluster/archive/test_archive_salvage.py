@@ -18,7 +18,7 @@ def texts(p, folder):
 
 
 def items(p, reason):
-    return [line.split()[0] for line in p.roost(p.one, "salvage", "list").splitlines() if reason in line]
+    return [line.split()[0] for line in p.roost(p.one, "salvage", "list").stdout.splitlines() if reason in line]
 
 
 @pytest.mark.parametrize("fault", [None, "down"])

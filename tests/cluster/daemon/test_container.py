@@ -9,8 +9,8 @@ import pytest
 
 import scratch
 from api import Api, basic
-from container import NAMESPACE, Container, children, roost, variables
-from roost import PASSWORD, Murder, Raw, free_port, is_running, ports, wait_for
+from container import NAMESPACE, Container, children, environment, variables
+from roost import PASSWORD, ROOST, Murder, Raw, free_port, is_running, ports, roost, wait_for
 
 
 class Containers:
@@ -18,6 +18,7 @@ class Containers:
 
     def __init__(self):
         self.plan = plan = Murder(backends={"backenda": ["a1", "a2"]}, limits={"lease_ms": 60000})
+        Path(plan.config).unlink()
         self.secret, self.imap, self.api = Path(plan.dir, "password"), free_port(), f"127.0.0.1:{free_port()}"
         self.secret.write_text(PASSWORD + "\n")
         front = {key: plan.first.values[key] for key in ("users_file", "admins", "proxyservers", "mupdate_server", "mupdate_port", "mupdate_password")}
@@ -106,7 +107,7 @@ def test_the_container_continues_with_a_successor(m):
     front.wait_for_event("role.successor.serves", 2)
     assert session.cmd("NOOP")[1].startswith("OK")
     assert front.stop(signal.SIGINT) == 0  # which ends the draining process, too
-    assert "no daemon answers" in roost(front.settings, "wait", "ready", "0").stderr
+    assert "no daemon answers" in roost("wait", "ready", "0", base_env=environment(front.settings), status=None).stderr
     m.start("front")
 
 
@@ -157,7 +158,7 @@ def test_sigterm_ends_a_daemon_that_has_no_handler_yet(tmp_path):
 
 @pytest.mark.parametrize("words, status", [(["--version"], 0), (["frontend"], 1), (["xyzzy"], 2), (["status", "--check"], 3)])
 def test_the_exit_status_is_that_of_the_command(words, status):
-    assert roost({"ROOST_MEMBER": "front"}, *words, prefix=NAMESPACE).returncode == status
+    assert roost(*words, program=[*NAMESPACE, ROOST], base_env=environment({"ROOST_MEMBER": "front"}), status=None).returncode == status
 
 
 def test_a_local_cluster_is_one_container():

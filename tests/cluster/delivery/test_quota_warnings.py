@@ -26,7 +26,7 @@ class Site:
 
     def new_user(self, *limits):
         name = f"user{next(self.numbers)}"
-        self.m.roost("user", "create", name, "--password-stdin", "--murder", self.m.dir, text=f"pw-{name}\n")
+        self.m.create_account(name, password=f"pw-{name}")
         self.admin("quota", "set", name, *limits)
         return name
 

@@ -165,7 +165,7 @@ def test_bad_entries_change_nothing(m):
     assert "at most 500" in m.roost("user", "senders", "cy", "--block", *(f"n{n}.example" for n in range(501)), status=1)
     assert "neither" in m.roost("user", "senders", "cy", "--remove", "fine.example", status=1)
     m.roost("user", "senders", "cy", "fine.example", status=2)
-    assert m.roost("user", "senders", "cy", "--json") == {"senders": []}
+    assert m.roost("user", "senders", "cy", "--json").json() == {"senders": []}
 
 
 def carry(m, verb, subject, source, target):

@@ -42,7 +42,7 @@ def serving(m):
 
 def change(m, *words):
     """Run `roost user WORDS`. Records arrive in order, so one more shows that all members have the change."""
-    result = m.roost("user", *words, "--json")
+    result = m.roost("user", *words, "--json").json()
     m.registry.put(f"probe/{uuid.uuid4().hex}", {})
     count = m.registry.count()
     wait_for(lambda: all(status(d)["registry"]["records"] >= count for d in serving(m)), "the members have the change")

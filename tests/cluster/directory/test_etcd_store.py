@@ -1,6 +1,5 @@
 """A directory in etcd: behind TLS and a password, and moved there from LMDB and back."""
 import re
-import subprocess
 
 import pytest
 
@@ -8,7 +7,7 @@ from certificates import certificate
 from etcd import At, Directories, Etcd, session
 from fixtures import single_etcd as plain  # noqa: F401
 from mupdate import Directory, Mupdate, state
-from roost import ROOST, wait_for
+from roost import roost, wait_for
 
 
 def test_tls_and_a_password(tmp_path):
@@ -71,10 +70,6 @@ def test_configuration_that_cannot_be_right(plain):
     assert "etcd_endpoints" in d.daemons[0].tail(3)
 
 
-def roost(*argv, text=None):
-    return subprocess.run([ROOST, *argv], input=text, capture_output=True, text=True, timeout=60)
-
-
 NAMES = ["user.fred", "user.fred.Sent", "example.com!user.mary^smith", "user.odd name", "user.per%cent", "user.ta\tb", "user.\xff\x01"]
 
 
@@ -94,11 +89,11 @@ def test_moving_a_directory(plain, tmp_path):
         text = roost("mupdate", "export", "-C", first.mupdate.config)
         assert text.returncode == 0, text.stderr
         assert text.stdout.count("\n") == 3000 + len(NAMES) + 2 and text.stdout.endswith(f"end\t{3000 + len(NAMES)}\n")
-        r = roost("mupdate", "import", "-C", first.mupdate.config, text=text.stdout)
+        r = roost("mupdate", "import", "-C", first.mupdate.config, text=text.stdout, status=None)
         assert r.returncode == 1 and "in use by another process" in r.stderr, r.stderr
     finally:
         first.stop()
-    r = roost("mupdate", "import", "-C", first.mupdate.config, text=text.stdout)
+    r = roost("mupdate", "import", "-C", first.mupdate.config, text=text.stdout, status=None)
     assert r.returncode == 1 and "has records" in r.stderr, r.stderr
 
     second = Directories(plain, 1, extra={"etcd_prefix": "/moved/"})
@@ -110,7 +105,7 @@ def test_moving_a_directory(plain, tmp_path):
     r = roost("mupdate", "import", "-C", conf, text=text.stdout)
     assert r.returncode == 0, r.stderr
     other = text.stdout.replace("active\tuser.fred\tbackenda!default", "active\tuser.fred\tbackendb!default")
-    r = roost("mupdate", "import", "-C", conf, text=other)
+    r = roost("mupdate", "import", "-C", conf, text=other, status=None)
     assert r.returncode == 1 and "the store is not empty" in r.stderr, r.stderr
     second.start()
     try:
@@ -126,7 +121,7 @@ def test_moving_a_directory(plain, tmp_path):
     third.mupdate.write()
     r = roost("mupdate", "import", "-C", third.mupdate.config, text=back.stdout)
     assert r.returncode == 0, r.stderr
-    assert roost("mupdate", "export", "-C", third.mupdate.config).stdout == text.stdout
+    assert roost("mupdate", "export", "-C", third.mupdate.config, status=None).stdout == text.stdout
 
 
 def test_names_and_locations_of_every_octet(plain):
@@ -192,9 +187,9 @@ GOOD = "roost-directory\t1\nreserved\tuser.a\tbackenda!default\nserver\tbackenda
 def test_an_import_that_cannot_be_right_changes_nothing(text, line):
     d = Directory()
     d.mupdate.write()
-    r = roost("mupdate", "import", "-C", d.mupdate.config, text=text)
+    r = roost("mupdate", "import", "-C", d.mupdate.config, text=text, status=None)
     assert r.returncode == 1 and re.search(line, r.stderr) and r.stderr.count("\n") == 1, r.stderr
     r = roost("mupdate", "import", "-C", d.mupdate.config, text=GOOD)
     assert r.returncode == 0, r.stderr
-    assert roost("mupdate", "export", "-C", d.mupdate.config).stdout == \
+    assert roost("mupdate", "export", "-C", d.mupdate.config, status=None).stdout == \
         "roost-directory\t1\nserver\tbackenda\t3\tm1\tm1%20m2\nreserved\tuser.a\tbackenda!default\nend\t2\n"

@@ -3,14 +3,12 @@ import json
 import os
 import re
 import shutil
-import subprocess
 
 import pytest
 
 from etcd import Etcd
 from partitioned import Server, put_disk, said, status
-from roost import ROOST, free_port, http, kill_together, wait_for
-from tools import write_admin_config
+from roost import free_port, http, kill_together, wait_for
 
 
 class Site(Server):
@@ -19,23 +17,14 @@ class Site(Server):
         self.mupdate.admin = free_port()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
         self.store = self.dir + "/mupdate/directory"
-        write_admin_config(self.dir + "/admin.conf", self.mupdate_port)
 
     def __enter__(self):
         self.begin()
         wait_for(lambda: all(p["format_level"] >= 6 for d in self.members.values() for p in partitions(d)), "terms get ids")
         return self
 
-    def __exit__(self, *exception):
-        self.stop()
-
-    def roost(self, *words, config=None, text=None, code=0):
-        r = subprocess.run([ROOST, *words, "-C", config or self.dir + "/admin.conf"], input=text, capture_output=True, text=True, timeout=60)
-        assert code is None or r.returncode == code, r.stdout + r.stderr
-        return r.stdout + r.stderr
-
     def export(self):
-        return self.roost("mupdate", "export", config=self.mupdate.config)
+        return self.roost("mupdate", "export", self.mupdate)
 
     def replace_by_export(self, text):
         self.mupdate.kill()
@@ -44,7 +33,7 @@ class Site(Server):
             self.mupdate.write()
         else:
             shutil.rmtree(self.store)
-        self.roost("mupdate", "import", config=self.mupdate.config, text=text)
+        self.roost("mupdate", "import", self.mupdate, text=text)
         self.mupdate.start()
 
     def copy_directory(self):
@@ -79,7 +68,7 @@ class Site(Server):
         members = self.all_in_sync()
         wait_for(lambda: not any(p["salvage_pending"] or p["diverged"] for d in members for p in partitions(d)), "nothing is left to salvage")
         self.check()
-        wait_for(lambda: len({self.roost("dump", config=d.config) for d in members}) == 1, "the members are the same")
+        wait_for(lambda: len({self.roost("dump", d) for d in members}) == 1, "the members are the same")
 
 
 def partitions(d):
@@ -103,10 +92,10 @@ def test_three_members_wait_for_the_newest_after_an_import():
         third.start()
         site.wait_until_refused(second)
         site.wait_until_refused(third)
-        report = site.roost("status", code=None)
+        report = site.roost("status", status=None)
         assert f"backenda waits for {master.name} " in report and "roost promote backenda MEMBER --yes" in report, report
-        assert "waits for all its members" in site.roost("promote", "backenda", second.name, code=1)
-        assert "not connected" in site.roost("promote", "backenda", master.name, "--yes", code=1)
+        assert "waits for all its members" in site.roost("promote", "backenda", second.name, status=1)
+        assert "not connected" in site.roost("promote", "backenda", master.name, "--yes", status=1)
         # The wait is on record.
         site.mupdate.kill()
         site.mupdate.start()
@@ -114,7 +103,7 @@ def test_three_members_wait_for_the_newest_after_an_import():
         assert site.all_in_sync()[0] is master
         site.check_every_member()
         assert not any("store.suffix.saved" in d.text() for d in site.members.values())
-        assert "nothing to override" in site.roost("promote", "backenda", second.name, "--yes", code=1)
+        assert "nothing to override" in site.roost("promote", "backenda", second.name, "--yes", status=1)
 
 
 def test_an_import_into_etcd_is_overridden_and_the_other_history_is_salvaged():
@@ -189,7 +178,7 @@ def test_terms_with_one_number_are_distinguished(has_more_terms):
             first.start()
         site.deliver(lines=1000)
         first.kill()
-        site.roost("rebuild", config=first.config)
+        site.roost("rebuild", first)
         site.replace_by_copy()
         second.start()
         wait_for(lambda: site.is_master(second.name) and status(second)["epoch"] == epoch, "the epoch is granted again")
@@ -210,7 +199,7 @@ def test_a_disk_of_the_other_history_is_salvaged():
         second.start()
         site.deliver()
         site.deliver()
-        assert "wrote 1 salvage file " in site.roost("salvage", "take", first.values["partition-default"], config=second.config)
+        assert "wrote 1 salvage file " in site.roost("salvage", "take", first.values["partition-default"], second)
         wait_for(lambda: "driver.salvage.done" in said(second), "the items are merged")
         site.check()
 
@@ -247,11 +236,11 @@ def test_ids_survive_compaction_a_snapshot_and_a_restore():
         winner.start()
         wait_for(lambda: site.is_master(winner.name) and status(winner)["epoch"] == epoch, "the epoch is granted again")
         compact()
-        site.roost("backup", site.dir + "/backup", config=winner.config)
+        site.roost("backup", site.dir + "/backup", winner)
         winner.kill()
         put_disk(winner, "default", None)
-        site.roost("restore", "--from", site.dir + "/backup", "--exact", config=winner.config)
-        site.roost("replace", "--yes", config=winner.config)
+        site.roost("restore", "--from", site.dir + "/backup", "--exact", winner)
+        site.roost("replace", "--yes", winner)
         winner.start()
         assert site.master() is winner and (loser, winner) == (master, other)
         site.check_every_member()
@@ -270,7 +259,7 @@ def test_an_incomplete_member_is_not_forced():
         with open(floor, "w") as f:
             f.write("1000\n")
         other.start()
-        wait_for(lambda: "that member is incomplete" in site.roost("promote", "backenda", other.name, "--yes", code=1), "it is refused")
+        wait_for(lambda: "that member is incomplete" in site.roost("promote", "backenda", other.name, "--yes", status=1), "it is refused")
         assert site.record()["awaits_members"]
         other.kill()
         os.unlink(floor)

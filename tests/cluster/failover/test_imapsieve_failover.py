@@ -3,13 +3,11 @@ import collections
 import json
 import re
 import signal
-import subprocess
 
 import pytest
 
 from managesieve import ManageSieve, install
-from roost import PASSWORD, ROOST, Murder, http, wait_for
-from tools import write_admin_config
+from roost import PASSWORD, Murder, http, roost, wait_for
 
 COPIES = 512
 
@@ -19,8 +17,6 @@ def start():
     m = Murder(users=("fred", "bob", "ann", "carl"), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True,
                limits={"proxy_authname": "frontend", "proxy_password": PASSWORD, "log_level": "info"}).start()
     m.front = m.add_frontend({"log_level": "info"})
-    m.cli = m.dir + "/cli.conf"
-    write_admin_config(m.cli, m.mupdate_port)
     admin = m.raw(m.front.imap).login("admin")
     for user in "fred", "bob", "ann", "carl":
         ok(admin, f"CREATE user/{user} backenda")
@@ -32,11 +28,6 @@ def ok(c, command):
     lines, end = c.cmd(command)
     assert end.startswith("OK"), (command, end)
     return " ".join(lines)
-
-
-def roost(*words):
-    done = subprocess.run([ROOST, *map(str, words)], capture_output=True, text=True, timeout=120, check=False)
-    return done.returncode, done.stdout + done.stderr
 
 
 def kill_master(m):
@@ -64,7 +55,7 @@ def test_each_message_is_filtered_once(m):
     wait_for(lambda: count(c, "Filed") > 0, "the script runs")
     kill_master(m)
     ok(c, "COPY 1:* Box")
-    assert roost("user", "move", "carl", "backendb", "-C", m.cli)[0] == 0
+    m.roost("user", "move", "carl", "backendb")
     ok(c, "EXAMINE Box")
     wait_for(lambda: re.search(r"COUNT 0\b", ok(c, "SEARCH RETURN (COUNT) UNKEYWORD done")), "all are handled", 120)
     ok(c, "EXAMINE Filed")
@@ -78,7 +69,7 @@ def test_scripts_that_cannot_run_are_counted_and_listed(m, tmp_path):
         return [sum(pages[name].get("sieve_failing_scripts", 0) for name in names) for names in m.servers.values()]
 
     def failing():
-        return wait_for(lambda: (answer := roost("sieve", "failing", "-C", m.cli)) and "incomplete" not in answer[1] and answer, "the list is complete")
+        return wait_for(lambda: "incomplete" not in (answer := m.roost("sieve", "failing", status=None)) and (answer.returncode, answer), "the list is complete")
 
     install(m.front.sieve, "admin", "keep;", "site")
     install(m.front.sieve, "fred", 'require "body";\nkeep;', "part")
@@ -92,11 +83,11 @@ def test_scripts_that_cannot_run_are_counted_and_listed(m, tmp_path):
     (tmp_path / "users").write_text("\ufefffred\r\n# nobody\r\nbob\r\n")
     audit = "sieve", "audit", f"127.0.0.1:{m.front.sieve}", "ann", "--users", tmp_path / "users", "--master", "admin", "--password-file", tmp_path / "password"
     reason = r'script "main": line 3: script "part": line 1: .*"body".*\n'
-    assert roost(*audit, "--no-tls")[0] == 0
-    status, text = roost(*audit, "--no-tls", "-C", tmp_path / "new.conf")
-    assert status == 1 and re.fullmatch(f"fred: {reason}users: 1 with a script that will run, 1 with one that will not, 1 without, 0 not checked\n", text)
-    status, text = roost(*audit)
-    assert status == 1 and "STARTTLS" in text and "3 not checked" in text
+    roost(*audit, "--no-tls")
+    text = roost(*audit, "--no-tls", "-C", tmp_path / "new.conf", status=1)
+    assert re.fullmatch(f"fred: {reason}users: 1 with a script that will run, 1 with one that will not, 1 without, 0 not checked\n", text)
+    text = roost(*audit, status=1)
+    assert "STARTTLS" in text and "3 not checked" in text
 
     for d in m.members.values():
         d.values["sieve_extensions"] = "include fileinto"
@@ -104,10 +95,10 @@ def test_scripts_that_cannot_run_are_counted_and_listed(m, tmp_path):
         d.process.send_signal(signal.SIGHUP)
     wait_for(lambda: counts() == [1, 0], "the reload is noticed")
     assert re.fullmatch(f"fred: {reason}", failing()[1]) and failing()[0] == 1
-    failure, = json.loads(roost("sieve", "failing", "--json", "-C", m.cli)[1])["failures"]
+    failure, = json.loads(m.roost("sieve", "failing", "--json", status=None))["failures"]
     assert failure["user"] == "fred" and re.fullmatch(reason, failure["problem"] + "\n")
-    assert re.search(rf"\nfails +\d+  main\n.*\nThe active script cannot run: {reason}", roost("sieve", "list", "fred", "-C", m.cli)[1])
-    assert "backenda has 1 active Sieve script that cannot run: roost sieve failing" in roost("status", "-C", m.cli)[1]
+    assert re.search(rf"\nfails +\d+  main\n.*\nThe active script cannot run: {reason}", m.roost("sieve", "list", "fred", status=None))
+    assert "backenda has 1 active Sieve script that cannot run: roost sieve failing" in m.roost("status", status=None)
 
     admin = ManageSieve(m.front.sieve, "admin")
     admin.ok('SETACTIVE ""')
@@ -115,7 +106,7 @@ def test_scripts_that_cannot_run_are_counted_and_listed(m, tmp_path):
     wait_for(lambda: counts() == [2, 0], "the missing global script is noticed")
     kill_master(m)
     wait_for(lambda: counts() == [2, 0], "the next master counts")
-    assert roost("user", "move", "fred", "backendb", "-C", m.cli)[0] == 0
+    m.roost("user", "move", "fred", "backendb")
     wait_for(lambda: counts() == [1, 1], "the count moves with the user")
     assert re.search(r"(?m)^roost_sieve_failing_scripts\S* 1$", http(f"127.0.0.1:{m.members['backendb1'].admin}", "/metrics")[1])
     ManageSieve(m.front.sieve, "fred").put("part", "keep;")

@@ -364,7 +364,7 @@ def test_a_member_that_takes_all_anew():
         s.wait_in_sync(2)
         wait_current(other, COUNT)
         assert "search.index.anew" in other.text(), "that was of a journal which is not there"
-        s.roost("promote", "backenda", other.name)
+        s.roost("promote", "backenda", other.name, s.first)
         wait_for(lambda: s.master() is other, "it is master", 30)
         check(other.imap, COUNT, other)
 

@@ -17,7 +17,7 @@ from imap_commands import must
 from local import Lmtp
 from managesieve import ManageSieve
 from roost import PASSWORD, Murder, agreed_master, free_port, http, status, wait_for
-from tools import roost, write_admin_config
+from tools import roost
 from traces import ZSTD_MAGIC
 
 USERS = ("fred", "bob")
@@ -76,16 +76,13 @@ class Site(Murder):
                                   "backup_test_interval_s": 0, "verify_rate": "100M", "log_level": "info"})
         self.mupdate.admin = free_port()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
-        self.config = f"{self.dir}/admin.conf"
-        write_admin_config(self.config, self.mupdate_port)
         with open(self.config, "a") as f:
             f.writelines(f"{key}: {value}\n" for key, value in storage.items())
         self.expected.update(DAMAGE_EVENTS)
         self.places = {"member": [self.root / name for name in self.members], "mupdate": [self.root / "mupdate"],
                        "frontend": [self.root / "frontend1"], "archive": [self.root / "archive"], "backup": [self.root / "backups"]}
 
-    def run(self, *words, status=0):
-        return roost(*words, "-C", self.config, status=status)
+    run = Murder.roost
 
     def add_mail(self, age):
         date = b'"01-Feb-2020 12:00:00 +0000" ' if age == "archived" else b""

@@ -50,7 +50,7 @@ def site(cluster):
 
 
 def user(m, *words, text="", check=True):
-    return subprocess.run([ROOST, "user", *words, "-C", m.cli], input=text + "\n", capture_output=True, text=True, timeout=90, check=check)
+    return subprocess.run([ROOST, "user", *words, "-C", m.config], input=text + "\n", capture_output=True, text=True, timeout=90, check=check)
 
 
 def new_user(m):

@@ -8,7 +8,6 @@ import registry
 import threads
 from login import Client
 from roost import ROOST, Murder, status, wait_for
-from tools import write_admin_config
 
 
 @pytest.fixture
@@ -20,7 +19,6 @@ def m():
 
 
 def set_password(m, password):
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     subprocess.run([ROOST, "user", "passwd", "fred", "-C", m.dir + "/admin.conf"], input=password + "\n", text=True, timeout=90, check=True)
 
 

@@ -30,8 +30,6 @@ class Cluster(Murder):
         self.relays = {port: Relay(getattr(self.first, port), records=True) for port in ("imap", "lmtp", "pop3", "sieve")}
         self.directory = DirectoryRelay(self.mupdate_port, self.relays.values())
         self.front = self.add_frontend({"mupdate_port": self.directory.port, "loops": 1}, web=True)
-        self.config = self.dir + "/admin.conf"
-        write_admin_config(self.config, self.mupdate_port)
         wait_for(lambda: status(self.first)["keeps_accounts"], "the cluster keeps accounts")
         for user in "ann", "bob":
             roost("user", "create", user, "--no-password", "-C", self.config)

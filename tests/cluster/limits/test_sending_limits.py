@@ -32,7 +32,7 @@ def senders(m):
 
 
 def warnings(m):
-    return {p["subject"] for p in m.roost("status", "--json")["health"]["problems"] if p["kind"] == "sending_limited"}
+    return {p["subject"] for p in m.roost("status", "--json").json()["health"]["problems"] if p["kind"] == "sending_limited"}
 
 
 def test_a_session_outlasts_the_arrival_of_its_account(m):
@@ -79,7 +79,7 @@ def test_a_message_is_counted_completely_or_not_at_all(m, new_sender):
     assert session.send(2) == "sent" and session.ask("MAIL") == LIMITED
     m.roost("user", "limit", name, "none")
     assert session.send(100) == "sent"
-    assert m.roost("user", "limit", name, "default", "--json") == {"limit": None, "sent": 6} and session.send() == LIMITED
+    assert m.roost("user", "limit", name, "default", "--json").json() == {"limit": None, "sent": 6} and session.send() == LIMITED
 
 
 def test_invitations_count_and_wait(m):

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from imap_commands import append, must
-from receiving import Receiving, Sender, guid, mail, mailbox, record
+from receiving import Sender, guid, mail, mailbox, record
 from roost import FORMAT_LEVEL, ROOST, Murder, free_port, http, wait_for
 
 A, B = mail("in a thread"), mail("alone")
@@ -15,13 +15,9 @@ THREAD = "00ab54a98ceb1f0a"
 IDS = [("M" + guid(A)[:24], f"(T{THREAD})"), ("M" + guid(B)[:24], "NIL")]
 
 
-class TwoServers(Murder):
-    client, roost, verb = Receiving.client, Receiving.roost, Receiving.verb
-
-
 @pytest.fixture(name="m", scope="module")
 def cluster():
-    m = TwoServers(["ann", "bob", "cleo", "dave", "eve"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"])
+    m = Murder(["ann", "bob", "cleo", "dave", "eve"], {"backenda": ["a1", "a2"], "backendb": ["b1"]}, partitions=["fast"])
     for member in m.members.values():
         member.csync = free_port()
         member.values["csync_listen"] = f"127.0.0.1:{member.csync}"
@@ -75,7 +71,7 @@ def test_the_checksum_tells_cyrus_from_an_import(m, tag, fields, letter):
 def test_failover_and_moves(m):
     c = arrive(m, "bob")
     for command in ["failover", "backenda"], ["user", "move", "bob", "backenda!fast"], ["user", "move", "bob", "backendb"]:
-        m.verb(*command)
+        m.roost(*command)
         wait_for(m.in_sync_master, "both members are in sync")
         assert ids(c) == IDS
 
@@ -98,7 +94,7 @@ def test_restore_adds_only_what_is_missing_with_its_ids(m):
     subprocess.run([ROOST, "backup", backup, "-C", m.in_sync_master().config], check=True, capture_output=True)
     must(c, r"STORE 1 +FLAGS (\Deleted)")
     must(c, "EXPUNGE")
-    assert "1 of 2 messages added" in m.verb("restore", "--from", backup, "--user", "eve")
+    assert "1 of 2 messages added" in m.roost("restore", "--from", backup, "--user", "eve").stdout
     assert ids(c) == IDS[::-1]
 
 

@@ -29,11 +29,8 @@ class Site(Murder):
         for name in self.servers[server]:
             self.members[name].values["mupdate_port"] = line.port
 
-    def master(self, server):
-        return wait_for(lambda: self.in_sync_master(server), f"{server} is in sync")
-
     def at(self, server, user):
-        return self.raw(self.master(server).imap).login(user)
+        return self.raw(self.wait_master(server).imap).login(user)
 
     def move_until_commit(self, target, where=None):
         """Returns the relay that holds the commit back."""
@@ -45,7 +42,7 @@ class Site(Murder):
 
     def restart_cut_off(self, server):
         members = [self.members[name] for name in self.servers[server]]
-        epoch = status(self.master(server))["epoch"]
+        epoch = status(self.wait_master(server))["epoch"]
         kill_together(*members)
         self.connect(server, None)
         for d in members:
@@ -66,7 +63,7 @@ class Site(Murder):
         self.mupdate.start()
         for d in self.members.values():
             self.start_on_disk(d)
-        wait_for(lambda: all(self.master(server) for server in self.servers), "both servers serve")
+        wait_for(lambda: all(self.wait_master(server) for server in self.servers), "both servers serve")
         admin = self.raw(self.add_frontend().imap).login("admin")
         wait_for(lambda: all(status(d)["format_level"] == status(d)["format_level_max"] for d in self.members.values()), "users can move")
         for user, server in ("fred", "backenda"), ("nina", "backenda"), ("bob", "backendb"):
@@ -110,7 +107,7 @@ def test_the_target_commits_while_the_restarted_source_serves(site):
     source = site.restart_cut_off("backenda")
     waiting = begin_append(site, source)
     held.hold(None)
-    wait_for(lambda: "backend.move.arrived" in said(site.master("backendb")), "the move is committed")
+    wait_for(lambda: "backend.move.arrived" in said(site.wait_master("backendb")), "the move is committed")
     append(site.at("backendb", "fred"), "INBOX", "after")
     assert waiting.is_unanswered()
     site.lines["backenda"].move(site.mupdate_port)
@@ -145,13 +142,13 @@ def test_a_restarted_target_does_not_deny_the_mailboxes(site):
 
 def test_a_source_that_cannot_record_the_freeze(site):
     """It gives up resuming its term instead. If it cannot even do that, the target is not told of the freeze."""
-    source = site.master("backenda")
+    source = site.wait_master("backenda")
     record = source.values["partition-default"] + "/moves"
     os.mkdir(f"{record}.new.{source.process.pid}")
     os.remove(record)
     os.mkdir(record)
     threading.Thread(target=command, args=(site, "XFER user/fred backendb", []), daemon=True).start()
-    wait_for(lambda: "cannot record the freeze" in said(site.master("backendb")), "the freeze is refused")
+    wait_for(lambda: "cannot record the freeze" in said(site.wait_master("backendb")), "the freeze is refused")
     assert deliver(source, "fred") == 250
     with open(record + ".old", "w"):
         os.rmdir(record)

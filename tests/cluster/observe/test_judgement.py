@@ -35,9 +35,9 @@ def test_all_is_well(m):
         assert "roost_delivery_seconds_count 1\n" in get(d, "/metrics")[1]
         assert f"http://127.0.0.1:{m.mupdate.admin}/" in get(d, "/")[1]
     wait_text(front, "/metrics", 'roost_frontend_reaches{target="backenda"} 1')
-    wait_for(lambda: (r := m.roost("status", "--check")).returncode == int("disk free" in r.stdout), "the check passes")
-    assert m.roost("failover", "backenda").returncode == 0
-    wait_for(lambda: f"{master.name} handed over in order" in m.roost("top").stdout, "the reason is told")
+    wait_for(lambda: (r := m.roost("status", "--check", m.first, status=None)).returncode == int("disk free" in r.stdout), "the check passes")
+    assert m.roost("failover", "backenda", m.first).returncode == 0
+    wait_for(lambda: f"{master.name} handed over in order" in m.roost("top", m.first, status=None).stdout, "the reason is told")
 
 
 def test_top_gives_the_terminal_back(m):
@@ -64,7 +64,7 @@ def test_a_dead_master_is_one_problem_everywhere(m):
         wait_text(d, "/metrics", f'roost_problem{{kind="member_down",severity="warning",subject="{dead.name}"}} 1')
         wait_for(lambda: get(d, "/readyz") == (200, "ready\n"), "it is ready")
     for args, code in (["status"], 0), (["status", "--check"], 1), (["status", "--json"], 0), (["top"], 0):
-        wait_for(lambda: (r := m.roost(*args)).returncode == code and words in r.stdout, f"{args} tells it")
+        wait_for(lambda: (r := m.roost(*args, m.first, status=None)).returncode == code and words in r.stdout, f"{args} tells it")
     assert json.loads(get(heir, "/status.json")[1])["last_failover"]["why"] in ("ended", "silent")
     dead.start()
 
@@ -90,7 +90,7 @@ def test_only_plain_and_bounded_answers_count(m):
     page = {"server": "backenda", "member": replica.name}
 
     def shown():
-        members = json.loads(m.roost("status", "--json").stdout)["servers"][0]["members"]
+        members = json.loads(m.roost("status", "--json", m.first, status=None).stdout)["servers"][0]["members"]
         return next(x["status"] for x in members if x["name"] == replica.name)
 
     class Mock(http.server.BaseHTTPRequestHandler):
@@ -119,7 +119,7 @@ def test_a_frontend_that_is_refused_or_locks_users_out(m):
     found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"))
     assert "Users are locked out: the certificate of frontend1 expired 3 h ago" in found.values()
     assert get(front, "/readyz") == (503, "not ready\ncertificate: its certificate is expired or not valid yet\n")
-    wait_for(lambda: m.roost("status", "--check").returncode == 2, "the check is critical")
+    wait_for(lambda: m.roost("status", "--check", m.first, status=None).returncode == 2, "the check is critical")
     front.values["proxy_password"] = password
     front.write()
     m.certify(VALID_S)
@@ -144,7 +144,7 @@ def test_without_the_mupdate_server(m, tmp_path):
     tool = Daemon(tmp_path, "tool", "tool", {**values, "status_from": f"127.0.0.1:{m.mupdate.admin} 127.0.0.1:{m.first.admin}"})
     tool.write()
     apart = scratch.popen([ROOST, "status", "--check", "-C", tool.config], stdout=subprocess.PIPE, text=True)
-    r = m.roost("status")
+    r = m.roost("status", m.first, status=None)
     assert r.returncode == 1 and "cannot query the mupdate server" in r.stderr
     assert r.stdout.count("in-sync") == 2 and "frontend1" in r.stdout and "The mupdate server is down" in r.stdout
     report = apart.communicate(timeout=60)[0]

@@ -60,9 +60,9 @@ def present(m, folder, ca, name):
 
 def state(m):
     """Whether the policy is enforced, the TLSA records, and whether the status warns."""
-    printed = m.roost("dns", "example.org", "--json")
+    printed = m.roost("dns", "example.org", "--json").json()
     return (any("mode enforce" in note["text"] for note in printed["notes"]), [record["value"] for record in printed["optional"]],
-            any(problem["kind"] == "mx_certificate_untrusted" for problem in m.roost("status", "--json")["health"]["problems"]))
+            any(problem["kind"] == "mx_certificate_untrusted" for problem in m.roost("status", "--json").json()["health"]["problems"]))
 
 
 def test_only_what_the_mta_presents_counts(m, tmp_path):

@@ -20,7 +20,7 @@ def m():
 def alarms(m):
     """The kinds of all problems above a notice that `roost status` or a daemon's metrics show during the block."""
     def read_status():
-        found = json.loads(m.roost("status", "--json").stdout)["health"]["problems"]
+        found = json.loads(m.roost("status", "--json", m.first, status=None).stdout)["health"]["problems"]
         return {p["kind"] for p in found if p["severity"] != "notice"}
 
     def read_metrics():
@@ -48,7 +48,7 @@ def test_a_failover_raises_no_alarm(m):
     with alarms(m) as kinds:
         for _ in range(10):
             m.pair()
-            assert m.roost("failover", "backenda").returncode == 0
+            assert m.roost("failover", "backenda", m.first).returncode == 0
     assert kinds == set()
 
 

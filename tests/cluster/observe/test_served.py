@@ -81,7 +81,7 @@ def test_mail_is_deferred_until_its_recipient_gets_some(m):
     directory.ok("RESERVE", "user.fred", "backenda!default")
     wait_for(lambda: deliver("fred")[0] == 451, "fred's mail is deferred")
     assert "1 recipient is being deferred by frontend1: 451" in wait_problems(m.first, ("mail_deferred", "murder"))["mail_deferred", "murder"]
-    assert m.roost("status", "--check").returncode == 1
+    assert m.roost("status", "--check", m.first, status=None).returncode == 1
     directory.ok("DELETE", "user.fred")
     assert admin.create("user/fred")[0] == "OK"
     wait_for(lambda: deliver("fred")[0] == 250, "fred gets mail")
@@ -96,21 +96,21 @@ def restart_mupdate(m):
 def test_frontends_are_remembered_until_they_are_forgotten(m):
     first, second = m.frontends[0], m.add_frontend()
     for name, reason in (second.name, "is connected"), ("frontend9", "no frontend of that name"):
-        result = m.roost("frontend", "forget", name)
+        result = m.roost("frontend", "forget", name, m.first, status=None)
         assert result.returncode == 1 and reason in result.stderr
     assert second.stop() == 0
     restart_mupdate(m)
     wait_problems(m.mupdate, ("frontend_down", second.name))
-    assert f"roost frontend forget {second.name}" in m.roost("status", "--check").stdout
-    assert m.roost("frontend", "forget", second.name).returncode == 0
+    assert f"roost frontend forget {second.name}" in m.roost("status", "--check", m.first, status=None).stdout
+    assert m.roost("frontend", "forget", second.name, m.first).returncode == 0
     for d in m.mupdate, m.first, first:
         wait_problems(d)
     assert first.stop() == 0
     restart_mupdate(m)
     wait_problems(m.mupdate, ("frontend_down", first.name))
-    assert m.roost("frontend", "forget", first.name).returncode == 0
+    assert m.roost("frontend", "forget", first.name, m.first).returncode == 0
     wait_problems(m.mupdate, ("no_frontend", "murder"))
-    assert m.roost("status", "--check").returncode == 2
+    assert m.roost("status", "--check", m.first, status=None).returncode == 2
     m.imap("fred", member=m.pair()[0]).logout()
     wait_problems(m.mupdate)
 

@@ -7,7 +7,6 @@ import pathlib
 import re
 import shutil
 import signal
-import subprocess
 
 import pytest
 
@@ -15,7 +14,7 @@ import mta
 import released
 from local import Lmtp
 from pop3 import Pop3
-from roost import PASSWORD, ROOST, Daemon, Murder, Raw, http, wait_for
+from roost import PASSWORD, Daemon, Murder, Raw, http, roost, wait_for
 
 SCRIPT = """require ["variables", "fileinto", "ereject"];
 if header :matches "X-File" "*" { fileinto "${1}"; }
@@ -77,15 +76,9 @@ def send(d, msgid, to="fred", header=""):
         return c.deliver("ann@example.org", to.split(), f"Message-ID:\r\n <{msgid}>\r\n{header}\r\n\r\ntext\r\n".encode())[0][1].split()[-1]
 
 
-def roost(d, *args, status=0):
-    done = subprocess.run([ROOST, *args, "-C", d.config], capture_output=True, text=True, timeout=90)
-    assert done.returncode == status, done.stdout + done.stderr
-    return done.stdout
-
-
 class Story:
     def __init__(self, m, *args, status=0):
-        told = json.loads(roost(m.cli, "trace", "--json", *args, status=status))
+        told = json.loads(roost(m.cli, "trace", "--json", *args, status=status).stdout)
         self.events = told["events"]
         self.kinds = [e["event"].split(".")[2] for e in self.events]
         self.of = dict(zip(self.kinds, self.events))
@@ -115,7 +108,7 @@ def test_a_delivery_is_found_by_each_of_its_names(m):
     assert sorted(name for name, _ in s.seen) == ["user.bob", "user.fred"]
     for name in word, word[3:], "4ZxK":
         assert Story(m, name).events == s.events
-    assert "Nothing was found" in roost(m.cli, "trace", "OLD", status=1)
+    assert "Nothing was found" in roost(m.cli, "trace", "OLD", status=1).stdout
     line = rf"info mail.message.delivered name=b1 {word} msgid=one@x from=ann@example.org to=bob user=bob mbox=user.bob queue=4ZxK .* uid=.* size=.* dur="
     wait_for(lambda: re.search(line, m.b.text()), "it is logged")
     assert Story(m, send(master(m), "one@x")).kinds == s.kinds + ["duplicate"]
@@ -125,7 +118,7 @@ def test_a_message_is_followed_to_its_end_and_back(m):
     send(m.front, "life@x")
     with session(m.front, "fred") as c:
         ok(c, "CREATE A", "RENAME A B", "RENAME B A", "SELECT INBOX", "MOVE * A", "RENAME A B", "CREATE A", "DELETE A")
-        text = roost(m.cli, "trace", "life@x")
+        text = roost(m.cli, "trace", "life@x").stdout
         assert "copied from user.fred to user.fred.A as UID 1 by fred at 127.0.0.7:" in text and "Last seen in user.fred.B as UID 1\n\n" in text
         ok(c, "SELECT B", r"STORE 1 +FLAGS \Deleted", "CLOSE")
         roost(master(m), "undelete", "user.fred.B")
@@ -201,7 +194,7 @@ def test_odd_text_stays_text(m):
     msgid = 'a b%41"\x1b[2J{mbox}\u009bé .@x'
     send(m.front, msgid)
     assert Story(m, msgid).of["delivered"]["msgid"] == msgid
-    assert r'<a b%41"\x1b[2J{mbox}\xc2\x9bé .@x>' in roost(m.cli, "trace", msgid)
+    assert r'<a b%41"\x1b[2J{mbox}\xc2\x9bé .@x>' in roost(m.cli, "trace", msgid).stdout
     for args in [], ["<>"], ["--mailbox", ""], ["a", "--mailbox", "b"]:
         roost(m.cli, "trace", *args, status=2)
 
@@ -275,7 +268,7 @@ def test_a_former_master_has_its_lines(m):
     word = send(m.front, "during@x")
     s = Story(m, "during@x", status=3)
     assert "id=" + s.of["delivered"]["id"] == word and s.hosts[old.name]["state"] == "failed"
-    assert re.search(f"(?s)may be incomplete.*{old.name} +NO ANSWER", roost(m.cli, "trace", word, status=3))
+    assert re.search(f"(?s)may be incomplete.*{old.name} +NO ANSWER", roost(m.cli, "trace", word, status=3).stdout)
     old.start()
     wait_for(m.in_sync_master, "in sync")
     assert master(m) is not old and Story(m, "before@x").of["delivered"]["host"] == old.name

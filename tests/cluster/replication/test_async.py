@@ -73,29 +73,29 @@ def test_what_the_old_master_had_alone_comes_back():
         assert set(work) == {"appended", "both-3"}
         assert "\\Seen" in work["appended"][0] and "note" in work["appended"][0] and " 1-Feb-2020 10:11:12 +0000" in work["appended"][0]
         assert any(b"Work" in x for x in c.lsub()[1])
-        assert "user.fred.Work" in p.roost(p.two, "mailbox", "find", "user.fred.Work")
+        assert "user.fred.Work" in p.roost(p.two, "mailbox", "find", "user.fred.Work").stdout
 
         # The rest is told, and an operator decides.
-        listed = p.roost(p.one, "salvage", "list")
+        listed = p.roost(p.one, "salvage", "list").stdout
         print(listed)
-        status = p.roost(p.one, "status")
+        status = p.roost(p.one, "status").stdout
         assert "backenda is asynchronous" in status and "backenda1 has 0 salvaged items for the master, and 2 to be decided" in status, status
         assert "UID 2 in user.fred was flagged: +\\Answered: it was changed otherwise since" in listed
         assert "UID 3 in user.fred was expunged: it would remove mail" in listed
         flags = re.search(r"(\S+) kept UID 2", listed).group(1)
         gone = re.search(r"(\S+) kept UID 3", listed).group(1)
-        items = {item["item"]: item for item in json.loads(p.roost(p.one, "salvage", "list", "--json"))["items"]}
+        items = {item["item"]: item for item in json.loads(p.roost(p.one, "salvage", "list", "--json").stdout)["items"]}
         assert items.keys() == {flags, gone} and (items[gone]["partition"], items[gone]["state"]) == ("default", "kept")
         assert items[gone]["description"] == "UID 3 in user.fred was expunged" and items[gone]["reason"].startswith("it would remove mail")
-        assert "1 items are to be discarded" in p.roost(p.one, "salvage", "discard", gone)
-        assert "1 items are to be applied\n" in p.roost(p.one, "salvage", "apply")
+        assert "1 items are to be discarded" in p.roost(p.one, "salvage", "discard", gone).stdout
+        assert "1 items are to be applied\n" in p.roost(p.one, "salvage", "apply").stdout
         p.wait_salvaged(p.one, 0)
         wait_for(lambda: held_files(p.one) == [], "the files are gone")
         c.select("INBOX")
         found = marks(c)
         assert "\\Answered" in found["both-1"][0] and "\\Draft" in found["both-1"][0] and "both-2" in found
-        assert p.roost(p.one, "salvage", "list") == ""
-        p.roost(p.one, "salvage", "show", flags, rc=1)
+        assert p.roost(p.one, "salvage", "list").stdout == ""
+        p.roost(p.one, "salvage", "show", flags, status=1)
         p.settle()
         # In order nothing is lost, nor salvaged.
         c = p.lmtp(p.two)
@@ -266,7 +266,7 @@ def test_a_deposed_member_follows_where_an_operator_wants_it():
         wait_for(lambda: "lacks entries that are committed here" in p.one.text(), "it says so", 30)
         wait_for(lambda: p.status(p.two)["role"] == "master", "the second serves", 20)
         assert held_files(p.one) == []
-        assert "when backenda1 is started next" in p.roost(p.one, "salvage", "take")
+        assert "when backenda1 is started next" in p.roost(p.one, "salvage", "take").stdout
         p.one.stop()
         p.one.start()
         p.wait_in_sync(p.one, p.two)
@@ -305,12 +305,12 @@ def test_a_disk_without_its_member_is_salvaged():
         for i in range(10):
             assert c.deliver("s@example.org", ["fred"], message(f"alone-{i}"))[0][0] == 250
         p.take_over(p.two, p.one)
-        out = p.roost(p.two, "salvage", "take", p.one.values["partition-default"])
+        out = p.roost(p.two, "salvage", "take", p.one.values["partition-default"]).stdout
         assert "wrote 1 salvage file " in out, out
         wait_for(lambda: held_files(p.two) == [], "all is merged", 20)
         found = marks(p.imap(p.two, "fred"))
         assert all(len(found[f"alone-{i}"]) == 1 for i in range(10)) and len(found) == 11
-        out = p.roost(p.two, "salvage", "take", p.one.values["partition-default"])
+        out = p.roost(p.two, "salvage", "take", p.one.values["partition-default"]).stdout
         assert "and 0 more followed it" in out and "wrote 0 salvage files" in out, out
         p.one.start()
         p.settle()

@@ -82,7 +82,7 @@ def test_a_copy_that_is_broken_off_goes_on(what):
             wait_for(lambda: s.status(two).get("copy", {}).get("percent", 0) > rng.randrange(25 * i + 5, 25 * i + 25), "it goes on", 30, pause=0.02)
             assert "driver.copy.taken" not in two.text()
             if i == 0:
-                out = s.roost("status")
+                out = s.roost("status", s.first).stdout
                 assert re.search(r"\n +copy, taking: \d+% of 2\d\.\dM, \d+\.\d./s, .* left|unknown", out), out
                 assert max(map(len, out.splitlines())) <= 100, out
             if what == "connection":

@@ -18,10 +18,10 @@ def test_a_pair_compares_and_finds_nothing():
         c.copy("1:*", "INBOX")
         c.store("3:5", "+FLAGS", r"(\Deleted)")
         c.expunge()
-        last = p.committed(p.master)  # the last change, or its digest already
+        last = p.committed(p.master())  # the last change, or its digest already
         wait_for(lambda: status(p.replica)["digest"] >= last, "the replica compares")
         # Without changes there is nothing new to compare.
-        wait_for(lambda: status(p.master)["lsn"] == status(p.master)["digest"], "the digest is the last entry")
+        wait_for(lambda: status(p.master())["lsn"] == status(p.master())["digest"], "the digest is the last entry")
         r = subprocess.run([ROOST, "verify", "-C", p.replica.config], capture_output=True, text=True)
         assert r.returncode == 0, r
         for m in p.members.values():

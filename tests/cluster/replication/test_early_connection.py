@@ -47,13 +47,13 @@ def test_a_member_is_connected_before_its_threads_run(monkeypatch):
     p = Pair(lease_ms=5000)
     try:
         p.start()
-        master = p.master
+        master = p.master()
         master.kill()
         with monkeypatch.context() as m:
             m.setenv("LD_PRELOAD", preload(shim))
             master.start()
         wait_for(lambda: http(f"127.0.0.1:{master.admin}", "/role")[0] in (200, 503), "it has started", 30)
-        wait_for(lambda: p.master and len(status(p.master)["in_sync"].split()) == 2, "both are in sync", 60)
+        wait_for(lambda: p.master() and len(status(p.master())["in_sync"].split()) == 2, "both are in sync", 60)
         assert master.process.poll() is None
     finally:
         p.stop()

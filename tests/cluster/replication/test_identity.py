@@ -347,7 +347,7 @@ def test_a_copied_frontend_ends_and_the_first_stays_up(server):
     line = run_to_end(other)
     assert "frontend front1 runs already" in line, line
     server.mail.deliver()
-    assert any(line.split()[:2] == ["front1", "up"] for line in server.roost("status").splitlines())
+    assert any(line.split()[:2] == ["front1", "up"] for line in server.roost("status", server.first).stdout.splitlines())
 
 
 def test_in_the_end_all_have_all(server):

@@ -22,7 +22,7 @@ def test_a_damaged_member_is_restored_by_one_command_and_a_needed_one_refused():
     try:
         p.start()
         c = p.fill(bodies(30))
-        replica, master = p.replica, p.master
+        replica, master = p.replica, p.master()
         mail = replica.values["partition-default"]
         before = sorted(os.listdir(mail))
         for m in (replica, master):  # who runs is not touched
@@ -67,6 +67,6 @@ def test_a_damaged_member_is_restored_by_one_command_and_a_needed_one_refused():
         assert r.returncode == 1 and "cannot check whether this member is needed" in r.stderr, r
         p.mupdate.start()
         master.start()
-        wait_for(lambda: p.master is master, "the master is back", 30)
+        wait_for(lambda: p.master() is master, "the master is back", 30)
     finally:
         p.stop()

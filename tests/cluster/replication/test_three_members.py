@@ -55,20 +55,20 @@ def test_hand_overs_among_three():
         load = Load(s, SEED + 1)
         for to in (members[2], members[1], members[0]):
             load.wait_for_more(30, "deliveries")
-            s.roost("promote", "backenda", to.name)
+            s.roost("promote", "backenda", to.name, s.first)
             wait_for(lambda: s.master() is to, f"{to.name} is master")
             load.slow_down()
             s.wait_in_sync(3)
         load.wait_for_more(30, "deliveries")
         before = s.master()
-        s.roost("failover", "backenda")
+        s.roost("failover", "backenda", s.first)
         assert wait_for(s.master, "somebody is master") is not before
         load.stop()
         s.wait_in_sync(3)
         assert not [a for x in load.senders for a in x.answers if a[2] != 250]
         s.dumps_equal()
         check(s, [load], SEED + 1)
-        out = s.roost("status")
+        out = s.roost("status", s.first).stdout
         assert all(len(line) <= 100 for line in out.splitlines()), out
         assert all(m.name in out for m in members) and out.count("in-sync") == 3, out
 
@@ -146,7 +146,7 @@ def test_a_remote_member_costs_nobody_anything():
         two.values["partition-default"] = s.dir + "/restored"
         shutil.copytree(three.values["partition-default"], s.dir + "/restored")
         two.write()
-        s.roost("replace", "--yes", member=two)
+        s.roost("replace", "--yes", two)
         two.start()
         wait_for(lambda: s.master() is two, "it serves again", 20)
         three.start()

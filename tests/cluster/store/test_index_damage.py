@@ -48,7 +48,7 @@ def test_a_master_that_meets_damage_leaves_the_answer_to_its_replica(pair):
     with pytest.raises((EOFError, OSError)):
         read_note(pair, master)
     assert master.process.wait(30) == 1
-    wait_for(lambda: pair.master is replica, "the replica serves")
+    wait_for(lambda: pair.master() is replica, "the replica serves")
     assert NOTE in read_note(pair, replica)
     master.start()
     pair.wait_in_sync()

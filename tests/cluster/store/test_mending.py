@@ -29,16 +29,16 @@ def test_a_reader_meets_damage_and_is_answered_all_the_same(pair):
     sent = bodies(9)
     c = p.fill(sent)
     for i in (3, 4, 7):
-        damage.spoil(p.master, b"begin%d" % i, 2)
+        damage.spoil(p.master(), b"begin%d" % i, 2)
     typ, data = c.fetch("1:*", "(BODY.PEEK[])")
     assert typ == "OK" and [d[1] for d in data if isinstance(d, tuple)] == sent
-    damage.spoil(p.master, b"begin5", 1)
+    damage.spoil(p.master(), b"begin5", 1)
     assert c.search(None, "TEXT", "begin5") == ("OK", [b"5"])
-    s = status(p.master)
-    wait_for(lambda: status(p.master)["mended"] == 4, "it is counted")
-    assert s["not_mended"] == 0 and p.is_whole(p.master)
+    s = status(p.master())
+    wait_for(lambda: status(p.master())["mended"] == 4, "it is counted")
+    assert s["not_mended"] == 0 and p.is_whole(p.master())
     # It is on the disk: a later life has it, too.
-    old = p.master
+    old = p.master()
     old.stop()
     assert p.is_whole(old)
     old.start()
@@ -52,14 +52,14 @@ def test_a_pop3_session_meets_damage_and_is_answered_all_the_same(pair):
     sent = [*bodies(3), long]
     p.fill(sent).logout()
     for text in (b"begin2", b"line 006000", b"the last line"):
-        damage.spoil(p.master, text, 2)
-    c = Pop3(p.master.pop3, "fred")
+        damage.spoil(p.master(), text, 2)
+    c = Pop3(p.master().pop3, "fred")
     c.send("RETR 2\r\nTOP 4 1\r\nRETR 4\r\nRETR 1\r\n")
     for want in (sent[1], b"".join(long.splitlines(True)[:3]), long, sent[0]):
         assert c.line().startswith("+OK") and c.rest() == want
     c.ok("QUIT")
-    wait_for(lambda: status(p.master)["mended"] >= 2, "it is counted")
-    assert p.is_whole(p.master)
+    wait_for(lambda: status(p.master())["mended"] >= 2, "it is counted")
+    assert p.is_whole(p.master())
 
 
 def test_damaged_heads_come_back_too_and_a_replica_asks_its_master(pair):
@@ -98,12 +98,12 @@ def test_what_nobody_has_whole_is_refused_and_the_rest_served(pair):
     assert typ == "NO" and b"SERVERBUG" in data[0]
     assert [g[1] for g in c.untagged_responses.pop("FETCH") if isinstance(g, tuple)] == [b for i, b in enumerate(sent) if i != 1]
     assert c.search(None, "TEXT", "begin4")[0] == "NO"
-    wait_for(lambda: status(p.master)["not_mended"] == 1, "it is counted, and not asked for again at once")
+    wait_for(lambda: status(p.master())["not_mended"] == 1, "it is counted, and not asked for again at once")
     # With the other member away there is nobody to ask; the client does not wait for it.
     master = p.wait_in_sync()
     p.replica.kill()
-    wait_for(lambda: status(master)["in_sync"] == master.name and p.master is master, "it is alone", 30)
-    damage.spoil(p.master, b"begin4", 2)
+    wait_for(lambda: status(master)["in_sync"] == master.name and p.master() is master, "it is alone", 30)
+    damage.spoil(p.master(), b"begin4", 2)
     assert c.fetch("4", "(BODY.PEEK[])")[0] == "NO"
     assert c.fetch("5", "(BODY.PEEK[])")[0] == "OK"
 

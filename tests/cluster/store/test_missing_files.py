@@ -64,7 +64,7 @@ def test_a_file_is_made_again(pair, harm, which):
     master = p.wait_in_sync()
     # It has all, and may be master.
     master.stop()
-    wait_for(lambda: p.master is member, "it takes over")
+    wait_for(lambda: p.master() is member, "it takes over")
     assert read_all(p, member) == p.mails
     next(m for m in p.members.values() if m is not member).start()
     p.wait_in_sync()
@@ -137,13 +137,13 @@ def test_a_busy_master_and_a_bad_line_delay_it_only(pair):
 
 
 def test_a_member_with_gaps_is_no_master(pair):
-    p, master, replica = pair, pair.master, pair.replica
+    p, master, replica = pair, pair.master(), pair.replica
     kill_together(replica, master)
     os.unlink(segments(master)[1])
     master.start()
     wait_for(lambda: status(master).get("role") == "replica", "it has joined")
     replica.start()
-    wait_for(lambda: p.master is replica, "the other is master", 30)
+    wait_for(lambda: p.master() is replica, "the other is master", 30)
     wait_for(lambda: len(status(replica).get("in_sync", "").split()) == 2, "both are in sync", 30)
     wait_for(lambda: p.is_whole(master) and p.is_whole(replica), "both are complete")
     assert read_all(p, replica) == p.mails

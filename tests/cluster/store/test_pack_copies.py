@@ -205,7 +205,7 @@ def test_salvage_of_copies_of_packed_messages():
         c.noop()
         assert c.copy("1:2", "Copies")[0] == "OK"
         p.take_over(p.two, p.one)
-        assert "wrote 1 salvage file " in p.roost(p.two, "salvage", "take", p.one.values["partition-default"])
+        assert "wrote 1 salvage file " in p.roost(p.two, "salvage", "take", p.one.values["partition-default"]).stdout
         wait_for(lambda: held_files(p.two) == [], "all is merged")
         _, data = p.imap(p.two, "fred", "Copies").fetch("1:*", "(BODY.PEEK[])")
         assert [part[1] for part in data if isinstance(part, tuple)] == texts

@@ -1,13 +1,12 @@
 """A full disk is freed by whichever partition has garbage, on both members, and kept mail is the last to go."""
 import os
 import re
-import subprocess
 
 import pytest
 
 from full_disk import LARGE, leave
 from imap_commands import must
-from roost import ROOST, Murder, reload, status, wait_for
+from roost import Murder, reload, roost, status, wait_for
 
 
 @pytest.fixture(name="cluster")
@@ -46,10 +45,6 @@ def expunge_all(c):
         must(c, command)
 
 
-def roost(member, *words):
-    return subprocess.run([ROOST, *words, "-C", member.config], stdout=subprocess.PIPE, text=True, timeout=120, check=True).stdout
-
-
 def checkpoints(log, partition):
     return [int(lsn) for lsn in re.findall(rf"checkpoint.made .*partition={partition} lsn=(\d+) ", log)]
 
@@ -79,7 +74,7 @@ def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(clust
     wait_for(lambda: min(map(free_megabytes, m.disks)) >= before - 4, "both members have their space back")
     wait_for(lambda: append(bob), "mail is accepted")
     master = wait_for(lambda: m.in_sync_master("small"), "the pair is in sync")
-    assert len(re.findall(r"(?m)^expunged ", roost(master, "dump"))) == 1
+    assert len(re.findall(r"(?m)^expunged ", roost(master, "dump").stdout)) == 1
     assert "driver.expunged.early" not in master.text()
 
 
@@ -117,7 +112,7 @@ def test_one_partition_makes_room_for_another(cluster, delay):
         wait_for(lambda d=d: delay == 0 or has_checkpoint_of_removal(d, m.master, "other"), "a checkpoint follows the early removal")
     for d in m.members["small1"], m.members["small2"]:
         assert d.stop() == 0
-        assert roost(d, "rebuild").count("rebuilt: ") >= 2
+        assert roost(d, "rebuild").stdout.count("rebuilt: ") >= 2
 
 
 @pytest.mark.parametrize("was_master", [False, True])

@@ -2,20 +2,13 @@
 import json
 import os
 import shutil
-import subprocess
 import tarfile
 
 import pytest
 
 import released_cluster
 from local import Lmtp
-from roost import ROOST, ROOT, Raw
-
-
-def roost(daemon, *args):
-    r = subprocess.run([ROOST, *args, *(["-C", daemon.config] if daemon else [])], capture_output=True, text=True)
-    assert r.returncode == 0, r.stdout + r.stderr
-    return r.stdout
+from roost import ROOT, Raw, roost
 
 
 def assert_unchanged(frontend, shown):
@@ -39,9 +32,9 @@ def stored(request):
 
 def test_users_find_everything_and_can_be_moved_back(stored):
     m, shown = stored
-    assert roost(m.mupdate, "mupdate", "export") == shown["export"]
+    assert roost(m.mupdate, "mupdate", "export").stdout == shown["export"]
     for name, member in m.members.items():
-        assert roost(member, "dump") == shown["dumps"][name]
+        assert roost(member, "dump").stdout == shown["dumps"][name]
         roost(member, "verify")
     m.start()
     frontend = m.add_frontend()
@@ -58,7 +51,7 @@ def test_users_find_everything_and_can_be_moved_back(stored):
     for user in released_cluster.USERS:
         assert Raw(frontend.imap).login(user).cmd("STATUS Lists (MESSAGES)")[0] == ["* STATUS Lists (MESSAGES 5)"]
     roost(m.first, "backup", f"{m.dir}/backup")
-    roost(None, "backup", "--verify", f"{m.dir}/backup")
+    roost("backup", "--verify", f"{m.dir}/backup")
 
 
 def test_indexes_are_rebuilt(stored):
@@ -71,7 +64,7 @@ def test_indexes_are_rebuilt(stored):
 
 def test_backup_is_restored(stored):
     m, shown = stored
-    roost(None, "backup", "--verify", f"{m.dir}/backup")
+    roost("backup", "--verify", f"{m.dir}/backup")
     shutil.rmtree(f"{m.dir}/backenda1")
     roost(m.first, "restore", "--from", f"{m.dir}/backup", "--exact")
-    assert roost(m.first, "dump") == shown["dumps"]["backenda1"]
+    assert roost(m.first, "dump").stdout == shown["dumps"]["backenda1"]

@@ -24,7 +24,7 @@ def m():
 
 
 def keys(m, domain):
-    return {key["state"]: key for key in m.roost("dkim", "show", domain, "--json")["keys"]}
+    return {key["state"]: key for key in m.roost("dkim", "show", domain, "--json").json()["keys"]}
 
 
 def record_of(key):
@@ -87,7 +87,7 @@ def test_a_new_key_signs_only_when_its_record_is_published(m):
 
 
 def test_a_domain_that_comes_with_its_first_user_gets_a_key(m):
-    subprocess.run([ROOST, "user", "create", "ann@added.example", "-C", m.cli], input=PASSWORD + "\n", text=True, check=True, timeout=90)
+    subprocess.run([ROOST, "user", "create", "ann@added.example", "-C", m.config], input=PASSWORD + "\n", text=True, check=True, timeout=90)
     assert_signs(m, "added.example", keys(m, "added.example")["active"])
 
 
@@ -109,7 +109,7 @@ def test_import(m, tmp_path):
     printed += m.roost("dkim", "activate", "moved.example", "--force")
     assert_signs(m, "moved.example", {"selector": "mail", "value": record_of(key)})
 
-    audit = m.roost("audit", "--json")
+    audit = m.roost("audit", "--json").json()
     assert "roost dkim import" in json.dumps(audit)
     secret = m.ask_locally("dkim", "moved.example").splitlines()[6]
     assert secret not in printed + json.dumps(audit) + "".join(d.all_logs() for d in (m.front, m.mupdate, m.first))
@@ -131,7 +131,7 @@ def test_domains_without_a_key_can_share_an_imported_one(m, tmp_path):
 
 def test_the_status_warns_while_a_domain_has_no_key(m):
     def warnings():
-        return [problem["text"] for problem in m.roost("status", "--json")["health"]["problems"] if problem["kind"] == "dkim_key_missing"]
+        return [problem["text"] for problem in m.roost("status", "--json").json()["health"]["problems"] if problem["kind"] == "dkim_key_missing"]
 
     m.roost("dkim", "create")
     wait_for(lambda: warnings() == [], "no warning")
@@ -189,17 +189,17 @@ def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
 @pytest.mark.parametrize("separated", [False, True])
 def test_only_the_secret_decrypts_new_keys(separated):
     def set_secret(secret, is_right):
-        Path(m.cli).write_text(f"{commands}dkim_secret: {secret}\n")
+        Path(m.config).write_text(f"{commands}dkim_secret: {secret}\n")
         reload(m.front, dkim_secret=secret)
-        wait_for(lambda: ("dkim_key_unreadable" not in json.dumps(m.roost("status", "--json"))) == is_right, "the status")
+        wait_for(lambda: ("dkim_key_unreadable" not in json.dumps(m.roost("status", "--json").json())) == is_right, "the status")
 
     old, new = "o" * 32, "n" * 32
     m = DnsSite(limits=NAMING, separated=separated)
     sockets = {"socketmap_socket": m.dir + "/other", "dkim_socket": m.dir + "/map"} if separated else {}
     with contextlib.closing(m.open(**NAMING, **sockets, dkim_secret=old)):
         m.roost("domain", "create", "plain.example")
-        wait_for(lambda: "dkim_key_unencrypted" in json.dumps(m.roost("status", "--json")), "the notice")
-        commands = Path(m.cli).read_text()
+        wait_for(lambda: "dkim_key_unencrypted" in json.dumps(m.roost("status", "--json").json()), "the notice")
+        commands = Path(m.config).read_text()
         set_secret(old, True)
         m.roost("domain", "create", "command.example")
         m.api.post("/domains", {"name": "api.example"})
@@ -218,8 +218,8 @@ def test_only_the_secret_decrypts_new_keys(separated):
         set_secret(f"{new} {old}", True)
         assert_signs(m, "plain.example", keys(m, "plain.example")["active"])
         assert {state: key["encryption"] for state, key in keys(m, "api.example").items()} == {"active": "older", "waiting": "current"}
-        assert "dkim_key_" not in json.dumps(m.roost("status", "--json"))
-        Path(m.cli).write_text(commands)
+        assert "dkim_key_" not in json.dumps(m.roost("status", "--json").json())
+        Path(m.config).write_text(commands)
         assert "are encrypted" in m.roost("dkim", "rotate", "plain.example", status=1)
 
 
@@ -231,7 +231,7 @@ def test_encrypted_keys_after_a_second_import_and_with_a_reused_domain(tmp_path)
         m.roost(*import_key)
         m.roost("dkim", "activate", "old.example", "--force")
         assert keys(m, "old.example")["active"]["encryption"] == "none"
-        with open(m.cli, "a") as commands:
+        with open(m.config, "a") as commands:
             commands.write(f"dkim_secret: {secret}\n")
         m.roost(*import_key)
         assert "PRIVATE KEY" not in json.dumps(m.registry.get("dkim/old.example"))

@@ -48,11 +48,11 @@ def published(m):
 
 
 def values(m, name, kind, among="records"):
-    return [r["value"] for r in m.roost("dns", "--json")[among] if (r["name"], r["type"]) == (name, kind)]
+    return [r["value"] for r in m.roost("dns", "--json").json()[among] if (r["name"], r["type"]) == (name, kind)]
 
 
 def problems(m, status):
-    return {(r["name"], r["type"], r["state"]) for r in m.roost("dns", "--check", "--json", status=status)["records"]
+    return {(r["name"], r["type"], r["state"]) for r in m.roost("dns", "--check", "--json", status=status).json()["records"]
             if r["state"] != "right" and not (r["optional"] and r["state"] == "missing")}
 
 
@@ -70,7 +70,7 @@ def test_the_records_cover_every_host(m):
     assert values(m, "example.org.", "TXT") == ["v=spf1 mx include:relay.example.net ~all"]
     assert values(m, "two.example.org.", "TXT") == ["v=spf1 a include:relay.example.net ~all"]
     assert values(m, "_dmarc.example.org.", "TXT")[0].startswith("v=DMARC1; p=quarantine;")
-    [key] = m.roost("dkim", "show", "example.org", "--json")["keys"]
+    [key] = m.roost("dkim", "show", "example.org", "--json").json()["keys"]
     assert values(m, key["name"], "TXT") == [key["value"]]
     printed = m.roost("dns")
     assert "two.example.org also needs an A or AAAA record, and a PTR record" in printed
@@ -190,7 +190,7 @@ def test_addresses_and_reverse_dns(m, published):
 @pytest.mark.parametrize("how", ["servfail", "hang"])
 def test_a_failing_resolver_leaves_everything_unknown(m, published, how):
     with m.dns.failing("org", how):
-        result = m.roost("dns", "--check", "--json", status=3)
+        result = m.roost("dns", "--check", "--json", status=3).json()
     assert {r["state"] for r in result["records"]} == {"unknown"} and result["unknown"] == len(result["records"])
 
 

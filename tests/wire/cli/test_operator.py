@@ -174,10 +174,6 @@ def segments(m):
     return sorted(glob.glob(m.first.values["partition-default"] + "/journal/*"))
 
 
-def roost(m, verb):
-    return subprocess.run([ROOST, verb, "-C", m.first.config], capture_output=True, text=True)
-
-
 def test_restart_after_kill_keeps_everything(own):
     m = own()
     fill(m, 40)
@@ -185,7 +181,7 @@ def test_restart_after_kill_keeps_everything(own):
     m.first.start()
     serves(m)
     assert exists(m) == 40
-    r = roost(m, "verify")
+    r = m.roost("verify", m.first)
     assert r.returncode == 0 and r.stdout.startswith("ok"), r
 
 
@@ -216,15 +212,15 @@ def test_a_corrupt_segment_is_refused_with_file_and_offset(own):
         old = f.read(1)
         f.seek(100000)
         f.write(bytes([old[0] ^ 0x40]))
-    r = roost(m, "verify")
+    r = m.roost("verify", m.first, status=None)
     assert r.returncode == 1 and os.path.basename(victim) in r.stdout + r.stderr, r
-    r = roost(m, "rebuild")
+    r = m.roost("rebuild", m.first, status=None)
     # In a body it is found by looking through the journal behind that; in a head the index cannot be made.
     assert r.returncode == 1 and os.path.basename(victim) in r.stdout + r.stderr and "roost rebuild: " in r.stderr, r
     with open(victim, "r+b") as f:
         f.seek(100000)
         f.write(old)
-    assert roost(m, "verify").returncode == 0
+    assert m.roost("verify", m.first).returncode == 0
     m.first.start()
     serves(m)
     assert exists(m) == 40
@@ -233,21 +229,21 @@ def test_a_corrupt_segment_is_refused_with_file_and_offset(own):
 def test_a_corrupt_index_is_told_and_rebuilt(own):
     m = own()
     fill(m, 20)
-    before = roost(m, "dump").stdout
+    before = m.roost("dump", m.first, status=None).stdout
     assert before
     m.first.stop()
     index = [p for p in glob.glob(m.first.values["partition-default"] + "/index/*") if p.endswith("data.mdb")]
     assert index
     with open(index[0], "r+b") as f:
         f.write(b"\xff" * 8192)
-    r = roost(m, "verify")
+    r = m.roost("verify", m.first, status=None)
     assert r.returncode == 1 and "rebuild" in r.stderr, r.stderr
     m.expect_event("kv.store.damaged")
     m.first.start()
     serves(m)
     assert exists(m) == 20 and os.path.exists(index[0] + ".damaged")
     changing = "lsn .*"
-    assert re.sub(changing, "", roost(m, "dump").stdout) == re.sub(changing, "", before)
+    assert re.sub(changing, "", m.roost("dump", m.first, status=None).stdout) == re.sub(changing, "", before)
 
 
 def test_a_missing_index_is_made_anew(own):

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from roost import ROOST, Murder, wait_for
+from roost import ROOST, Murder, roost, wait_for
 
 DAEMON = 65534
 
@@ -29,11 +29,6 @@ def member():
                 os.chown(name, DAEMON, DAEMON)
     yield m
     m.stop()
-
-
-def roost(*args, **kwargs):
-    r = subprocess.run([ROOST, *args], capture_output=True, text=True, timeout=60, check=False, **kwargs)
-    assert r.returncode == 0, r
 
 
 def owners(path):

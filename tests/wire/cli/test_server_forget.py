@@ -1,11 +1,9 @@
 """A server is lost for good, and its users shall have mailboxes elsewhere: `roost server forget`."""
 import imaplib
-import subprocess
 
 from fixtures import own_murder as m  # noqa: F401
 from registry import wait_until_journaled
-from roost import PASSWORD, ROOST, Murder, wait_for
-from tools import write_admin_config
+from roost import PASSWORD, Murder, wait_for
 
 FOLDERS = 450  # more than are asked for at once
 
@@ -14,13 +12,7 @@ def start_cluster():
     m = Murder(users=("olga", "piet"), backends={"backenda": ["backenda1"], "backendab": ["backendab1"]})
     m.start()
     m.add_frontend()
-    m.conf = m.dir + "/admin.conf"
-    write_admin_config(m.conf, m.mupdate_port)
     return m
-
-
-def roost(m, *args):
-    return subprocess.run([ROOST, *args, "-C", m.conf], capture_output=True, text=True, timeout=60)
 
 
 def imap(m, user):
@@ -38,23 +30,23 @@ def test_users_of_a_lost_server_begin_again_on_another(m):
     olga = imap(m, "olga")
     for i in range(FOLDERS):
         assert olga.create(f"Box{i}")[0] == "OK"
-    r = roost(m, "server", "forget", "backenda", "--yes")
+    r = m.roost("server", "forget", "backenda", "--yes", status=None)
     assert r.returncode == 1 and "backenda1 of backenda is connected" in r.stderr, r
-    assert roost(m, "server", "forget", "backendx").returncode == 1
+    assert m.roost("server", "forget", "backendx", status=None).returncode == 1
     lost.kill()
-    wait_for(lambda: roost(m, "server", "forget", "BackendA").stdout == f"{FOLDERS + 1} mailboxes of BackendA would be forgotten; add --yes to do so\n",
+    wait_for(lambda: m.roost("server", "forget", "BackendA", status=None).stdout == f"{FOLDERS + 1} mailboxes of BackendA would be forgotten; add --yes to do so\n",
              "it is known to be down")
-    assert "user.olga" in roost(m, "mailbox", "list", "backenda!").stdout
-    r = roost(m, "server", "forget", "backenda", "--yes")
+    assert "user.olga" in m.roost("mailbox", "list", "backenda!", status=None).stdout
+    r = m.roost("server", "forget", "backenda", "--yes")
     assert r.returncode == 0 and r.stdout == f"{FOLDERS + 1} mailboxes of backenda are forgotten\n", r
-    assert roost(m, "mailbox", "list").stdout.split("\t")[:2] == ["user.piet", "backendab!default"]
+    assert m.roost("mailbox", "list", status=None).stdout.split("\t")[:2] == ["user.piet", "backendab!default"]
     admin = imap(m, "admin")
     assert admin.create("user/olga")[0] == "OK"
-    assert "backendab!" in roost(m, "mailbox", "find", "user.olga").stdout
+    assert "backendab!" in m.roost("mailbox", "find", "user.olga", status=None).stdout
     assert imap(m, "olga").select("INBOX")[1] == [b"0"]
     # The machine was not lost after all. Its copy of the account is the older one.
-    wait_for(lambda: "olga" not in roost(m, "user", "missing").stdout, "the account has its new home")
+    wait_for(lambda: "olga" not in m.roost("user", "missing", status=None).stdout, "the account has its new home")
     lost.start()
-    wait_for(lambda: "user.olga" in roost(m, "quarantine", "list").stdout, "the old copy is quarantined")
-    wait_for(lambda: roost(m, "mailbox", "list", "backenda!").stdout == "", "none of its mailboxes is listed")
-    assert "backendab!" in roost(m, "mailbox", "find", "user.olga").stdout
+    wait_for(lambda: "user.olga" in m.roost("quarantine", "list", status=None).stdout, "the old copy is quarantined")
+    wait_for(lambda: m.roost("mailbox", "list", "backenda!", status=None).stdout == "", "none of its mailboxes is listed")
+    assert "backendab!" in m.roost("mailbox", "find", "user.olga", status=None).stdout

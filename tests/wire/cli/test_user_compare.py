@@ -27,7 +27,7 @@ def append(name, text="a"):
 
 def from_server(murder, user, *more, password="secret"):
     return murder.roost("user", "compare", user, f"imap://127.0.0.1:{murder.first.imap}", "--sieve", f"127.0.0.1:{murder.first.sieve}", "--no-tls",
-                        "--master", "admin", "--password-file", f"{murder.dir}/{password}", *more)
+                        "--master", "admin", "--password-file", f"{murder.dir}/{password}", *more, status=None)
 
 
 def saved(murder, user):
@@ -40,7 +40,7 @@ def saved(murder, user):
 
 
 def differences(murder, user, *args):
-    done = murder.roost("user", "compare", user, *args)
+    done = murder.roost("user", "compare", user, *args, status=None)
     *lines, summary = done.stdout.splitlines()
     assert done.returncode == bool(lines) and f", {len(lines)} difference" in summary, done
     return lines
@@ -124,10 +124,10 @@ def test_shared_folder_that_the_reader_does_not_see(murder):
 
 def test_bad_input(murder):
     file = pathlib.Path(saved(murder, "eve"))
-    assert "it describes user.eve as seen by eve" in murder.roost("user", "compare", "ann", file).stderr
+    assert "it describes user.eve as seen by eve" in murder.roost("user", "compare", "ann", file, status=None).stderr
     file.write_bytes(file.read_bytes()[:-20])
-    assert "is incomplete" in murder.roost("user", "compare", "eve", file).stderr
+    assert "is incomplete" in murder.roost("user", "compare", "eve", file, status=None).stderr
     pathlib.Path(murder.dir, "wrong").write_text("hunter2\n")
     done = from_server(murder, "eve", password="wrong")
     assert done.returncode == 1 and "does not let admin log in for eve" in done.stderr and "hunter2" not in done.stderr
-    assert murder.roost("user", "compare", "eve", f"imap://127.0.0.1:{murder.first.imap}").returncode == 2
+    assert murder.roost("user", "compare", "eve", f"imap://127.0.0.1:{murder.first.imap}", status=None).returncode == 2

@@ -227,7 +227,7 @@ def test_xfer_that_breaks_off_keeps_the_only_copy(receiver, s):
     s.ok("RESTART")
     assert "only copy" in s.ask("APPLY UNUSER half")
     s.ok("RESTART")
-    assert "only copy" in receiver.roost("standby", "drop", "user.half").stderr
+    assert "only copy" in receiver.roost("standby", "drop", "user.half", status=None).stderr
     receiver.verb("user", "adopt", "half")
     s.ok("APPLY UNUSER half")
     assert uids(receiver, "user/half") == [1]
@@ -308,7 +308,7 @@ def test_push_goes_on_at_the_next_master(receiver, s, signo):
     wait_for(lambda: any(receiver.is_master(name) for name in receiver.members), "the other takes over")
     old.start()
     again = Sender(receiver.wait_receiving().first)
-    assert "is incomplete" in receiver.roost("user", "adopt", user).stderr
+    assert "is incomplete" in receiver.roost("user", "adopt", user, status=None).stderr
     assert again.ok(f"GET USER {user}").count("* MAILBOX") == 1
     again.upload(A)
     again.ok(mailbox(f"user.{user}.big", 1500, many[1:]))

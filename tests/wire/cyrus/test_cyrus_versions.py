@@ -137,7 +137,7 @@ def test_an_xfer_that_breaks_off_is_in_the_status_and_its_mail_is_kept(murder, s
         assert unfinished(murder) == 0
         at_cyrus(murder, "ACTIVATE", "user.cut.Sent")
     wait_for(lambda: unfinished(murder) == 1, "the connection has ended")
-    assert "invisible mailboxes from 1 unfinished XFER, such as those of user.cut" in murder.roost("status").stdout
+    assert "invisible mailboxes from 1 unfinished XFER, such as those of user.cut" in murder.roost("status", status=None).stdout
     assert "may be its only copy" in s.ask("APPLY UNMAILBOX user.cut.Sent")
     murder.verb("standby", "adopt", "user.cut")
     assert uids(murder, "user/cut/Sent") == b"1" and unfinished(murder) == 0

@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from container import roost, variables
+from container import environment, variables
 from project import config_table
-from roost import ROOT, free_port
+from roost import ROOT, free_port, roost
 
 
 def check(**settings):
-    done = roost({"ROOST_LOG_LEVEL": "info", **settings}, "config", "check")
+    done = roost("config", "check", base_env=environment({"ROOST_LOG_LEVEL": "info", **settings}), status=None)
     return done.returncode, done.stdout + done.stderr
 
 
@@ -38,7 +38,7 @@ def test_an_error_names_the_variable(name, value, message):
 
 
 def test_a_daemon_names_the_variables_that_are_missing_or_wrong():
-    done = roost({"ROOST_IMAP_LISTEN": "nowhere"}, "frontend")
+    done = roost("frontend", base_env=environment({"ROOST_IMAP_LISTEN": "nowhere"}), status=None)
     assert done.returncode == 1 and "ROOST_USERS_FILE: is missing" in done.stderr and "roost frontend: ROOST_IMAP_LISTEN: " in done.stderr
 
 
@@ -71,7 +71,7 @@ def test_partitions_have_a_fixed_order_and_lower_case_names(tmp_path):
     assert re.findall(r"ROOST_PARTITION_(\w+)", output) == ["DEFAULT", "A_B", "FAST__SSD", "ZOO"]
     settings = {f"ROOST_PARTITION_{name}": f"{tmp_path}/{name}" for name in names}
     for name, partition in names.items():
-        assert f"{tmp_path}/{name}" in roost(settings, "dump", "--partition", partition).stderr
+        assert f"{tmp_path}/{name}" in roost("dump", "--partition", partition, base_env=environment(settings), status=None).stderr
 
 
 def test_variables_are_ignored_where_a_file_is_used(tmp_path):
@@ -79,6 +79,6 @@ def test_variables_are_ignored_where_a_file_is_used(tmp_path):
     installed, stray = {"ROOST_CONFIG_DIR": str(tmp_path)}, {"ROOST_LOOPS": "many", "ROOST_MUPDATE_SERVER": "127.0.0.1", "ROOST_IMAP_LISTN": ""}
     for settings, words in ((installed, ["config", "check"]), (installed, ["user", "list"]), (installed, ["backend"]),
                             ({}, ["user", "list", "-C", f"{tmp_path}/admin.conf"]), ({}, ["sieve", "check", "-"])):
-        plain, other = roost(settings, *words), roost({**settings, **stray}, *words)
+        plain, other = roost(*words, base_env=environment(settings), status=None), roost(*words, base_env=environment({**settings, **stray}), status=None)
         assert (plain.returncode, plain.stdout, plain.stderr) == (other.returncode, other.stdout, other.stderr)
-    assert "/nonexistent/roost has no backend" in roost({"ROOST_SEED": "1"}, "backend").stderr
+    assert "/nonexistent/roost has no backend" in roost("backend", base_env=environment({"ROOST_SEED": "1"}), status=None).stderr

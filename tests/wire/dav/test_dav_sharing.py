@@ -1,10 +1,9 @@
 """Collections that are shared with users and groups on another server, and feeds."""
-import subprocess
 import urllib.parse
 
 import dav
 from dav import card, document, event
-from roost import ROOST, wait_for
+from roost import wait_for
 
 
 def post_shares(owner, path, content):
@@ -123,14 +122,12 @@ def test_a_feed_needs_only_its_address(ann, bob):
 
 
 def test_a_new_group_inherits_no_shares(ann, bob, dav_cluster):
-    def roost(*words):
-        return subprocess.run([ROOST, *words, "-C", dav_cluster.config], capture_output=True, text=True, check=False)
     group, folder = f"club-{ann.name}", f"user/{ann.name}/#calendars/Default"
     dav.administer(dav_cluster, "group", "create", group)
     share(ann, ann.calendar, f"/dav/principals/group/{group}/")
     assert folder in dav.administer(dav_cluster, "group", "delete", group)
-    refused = roost("group", "create", group, bob.name)
+    refused = dav_cluster.roost("group", "create", group, bob.name, status=None)
     assert refused.returncode == 1 and folder in refused.stderr
-    assert roost("acl", "remove", folder, f"group:{group}").returncode == 0
+    assert dav_cluster.roost("acl", "remove", folder, f"group:{group}").returncode == 0
     dav.administer(dav_cluster, "group", "create", group, bob.name)
     assert bob.get(ann.calendar).status == 404

@@ -40,7 +40,7 @@ def test_each_target_gets_one_copy(m):
     assert [code for code, _ in replies] == [250, 550, 250] and inboxes(m, message) == [1, 1, 1]
     assert m.codes("all@other.test", "all@other.test", "sales@example.org") == [250, 452, 250], "each target counts as a recipient"
     assert m.ask("senders", "all+x@other.test") == "OK anna@other.test,fred,bob"
-    rows = m.alias("list", "--user", "bob", "--json")["aliases"]
+    rows = m.alias("list", "--user", "bob", "--json").json()["aliases"]
     assert [(r["alias"], r["kind"], r["target"]) for r in rows] == [("sales@example.org", "user", "fred"), ("sales@example.org", "user", "bob")]
 
     m.alias("remove", "sales@example.org", "bob")
@@ -114,7 +114,7 @@ def test_alias_stays_with_its_folder(m):
     m.alias("add", "in@other.test", "fred", "--folder", "Desk/In")
     assert "in@other.test" in m.roost("folder", "delete", "--recursive", "Desk", status=1)
     assert "in@other.test" in m.roost("folder", "rename", "Desk", "user/bob/Desk", status=1)
-    assert m.roost("folder", "rename", "Desk", "Office", "--json")["aliases"] == [{"alias": "in@other.test"}]
+    assert m.roost("folder", "rename", "Desk", "Office", "--json").json()["aliases"] == [{"alias": "in@other.test"}]
     m.roost("folder", "create", "Desk/In")
     m.wait_for_frontend()
     message, _ = m.send("in@other.test")
@@ -205,7 +205,7 @@ def test_bad_aliases_are_refused(m):
         assert reason in m.alias("add", *words, status=1), words
     assert "not a target" in m.alias("remove", "a@loop.test", "fred", "bob", status=1)
     assert "no alias" in m.alias("delete", "c@loop.test", status=1)
-    assert len(m.alias("list", "--domain", "LOOP.test", "--json")["aliases"]) == 2
+    assert len(m.alias("list", "--domain", "LOOP.test", "--json").json()["aliases"]) == 2
 
 
 def test_an_addition_cannot_break_the_aliases_above(m):

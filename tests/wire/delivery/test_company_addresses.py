@@ -109,7 +109,7 @@ def test_a_group_is_resolved_at_each_delivery(m):
     assert m.receivers("all@example.org") == ["fred"] and not may_send(m, "bob", "all@example.org")
     m.change("group", "add", "staff", "bob")
     assert m.receivers("all@example.org") == ["fred", "bob"] and may_send(m, "bob", "all@example.org")
-    assert [(row["kind"], row["target"]) for row in m.alias("show", "all@example.org", "--json")["aliases"]] == [("user", "fred"), ("group", "group:staff")]
+    assert [(row["kind"], row["target"]) for row in m.alias("show", "all@example.org", "--json").json()["aliases"]] == [("user", "fred"), ("group", "group:staff")]
 
     m.roost("group", "delete", "staff")
     m.change("group", "create", "staff", "bob")
@@ -179,7 +179,7 @@ def test_the_addresses_follow_the_account_and_not_its_name(m):
     """Through a rename, a deletion and a restore, while strangers take the free names."""
     def change(*words):
         m.roost(*words)
-        wait_for(lambda: not m.roost("user", "jobs", "--json")["jobs"], "the job has ended")
+        wait_for(lambda: not m.roost("user", "jobs", "--json").json()["jobs"], "the job has ended")
         m.wait_for_frontend()
 
     def check(member, strangers):

@@ -1,6 +1,5 @@
 """A pair that is not Roost's: the members of a server told apart by login or address, and the one master of them."""
 import json
-import os
 import re
 import subprocess
 
@@ -8,7 +7,7 @@ import pytest
 
 from etcd import Directories, Etcd
 from mupdate import Directory, Mupdate, state
-from roost import PASSWORD, ROOST, free_port, http, wait_for
+from roost import ROOST, Administered, free_port, http, wait_for
 
 ONE, TWO, THREE = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 ACCOUNTS = ["fred", "cyrus1", "cyrus2", "stray"]
@@ -21,18 +20,14 @@ FORMS = {
 }
 
 
-class Pair:
+class Pair(Administered):
     """A mupdate server with such a row, and the verbs that an operator has there."""
 
     def __init__(self, form="login", **values):
         row, self.one, self.two, self.other = FORMS[form]
         self.admin = f"127.0.0.1:{free_port()}"
         self.dir = Directory(users=ACCOUNTS, **{"members-backenda": row, "admin_listen": self.admin, **values})
-        self.client = self.dir.dir + "/client.conf"
-        with open(self.client, "w") as f:
-            os.fchmod(f.fileno(), 0o600)
-            f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {self.dir.mupdate_port}\n"
-                    f"mupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        self.config = self.dir.config
 
     def start(self):
         self.dir.start()
@@ -46,9 +41,6 @@ class Pair:
     def role(self, member, server="backenda"):
         status, text = http(self.admin, f"/role/{server}/{member}")
         return None if status == 404 else (status, text.strip())
-
-    def roost(self, *args):
-        return subprocess.run([ROOST, *args, "-C", self.client], capture_output=True, text=True, timeout=30)
 
 
 def metric(text, name):
@@ -148,7 +140,7 @@ def test_an_order_changes_the_master_and_the_old_ones_late_words_do_nothing(pair
     assert pair.roost("promote", "backenda", "two").returncode == 0
     assert pair.roost("failover", "backenda").returncode == 0
     assert pair.role("one") == (200, "master")
-    bad = pair.roost("promote", "backenda", "three")
+    bad = pair.roost("promote", "backenda", "three", status=None)
     assert bad.returncode != 0 and "no such member" in bad.stderr, bad
     new.ok("DELETE", "user.b")
     assert state(reader, "user.b") == ("MAILBOX", "backenda!default")
@@ -167,9 +159,9 @@ def test_status_and_metrics_tell_it(by_login):
         'roost_directory_master{server="backenda",member="two"} 0']
     server = json.loads(http(p.admin, "/status.json")[1])["servers"]["backenda"]
     assert server["joins"] is False and server["master"] == "one" and server["members"]["two"]["role"] == "replica"
-    shown = p.roost("status").stdout
+    shown = p.roost("status", status=None).stdout
     assert re.search(r"(?m)^\S*backenda\s.*\bone\b.*\bmaster\b", shown) and re.search(r"\btwo\b.*\breplica\b", shown), shown
-    members = json.loads(p.roost("status", "--json").stdout)["servers"][0]["members"]
+    members = json.loads(p.roost("status", "--json", status=None).stdout)["servers"][0]["members"]
     assert {m["name"]: (m["role"], m["joins"]) for m in members} == {"one": ("master", False), "two": ("replica", False)}
     assert p.role("nobody") is None and p.role("one", "backendb") is None
     for path in ("/role/", "/role/backenda", "/role/backenda/", "/role//one", "/role/backenda/one/", "/role/" + "x" * 5000):

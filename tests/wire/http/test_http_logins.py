@@ -7,7 +7,6 @@ import pytest
 from api import Api, basic
 from http_wire import FILE, Http1, Http2, head, start_web_cluster
 from roost import PASSWORD, ROOST, metric, reload, wait_for
-from tools import write_admin_config
 
 PATH = "/api/v1/login"
 BALANCER = "127.0.0.41"
@@ -15,7 +14,6 @@ BALANCER = "127.0.0.41"
 
 def start_cluster():
     m = start_web_cluster(proxy_protocol_networks=BALANCER, proxy_protocol_services="http https", login_max_failures=3)
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     return m
 
 

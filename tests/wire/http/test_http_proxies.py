@@ -10,7 +10,6 @@ import pytest
 from api import Api, basic
 from http_wire import Http1, Http2, head, start_web_cluster
 from roost import PASSWORD, ROOST, Raw, reload, wait_for
-from tools import write_admin_config
 
 PROXY, UNLISTED, LOGIN = "127.0.0.41", "127.0.0.42", "/api/v1/login"
 ORIGIN = "https://mail.example.org:8443"
@@ -18,12 +17,7 @@ ORIGIN = "https://mail.example.org:8443"
 
 def start_cluster():
     m = start_web_cluster(trusted_proxies=f"{PROXY} 10.0.0.0/8", public_name="mail.example.org", public_ports="https=8443", login_max_failures=3)
-    write_admin_config(m.dir + "/admin.conf", m.mupdate_port)
     return m
-
-
-def roost(m, *words, text=""):
-    return subprocess.run([ROOST, *words, "-C", m.dir + "/admin.conf"], input=text + "\n", capture_output=True, text=True, check=True).stdout
 
 
 def forwarded(client, scheme="https"):
@@ -111,10 +105,10 @@ def test_a_proved_password_is_not_delayed_on_new_connections(m):
 
 def test_a_proved_password_is_delayed_once_it_has_failed(m):
     ask = functools.partial(ask_anew, m, "192.0.2.13", "ann")
-    roost(m, "user", "create", "ann", text=PASSWORD)
+    m.roost("user", "create", "ann", text=PASSWORD + "\n")
     wait_for(lambda: m.imap("ann", member=m.front), "the frontend knows her").logout()
     assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
-    roost(m, "user", "passwd", "ann", text="second")
+    m.roost("user", "passwd", "ann", text="second\n")
     wait_for(lambda: ask(PASSWORD) == 401, "the frontend has the new password")
     with turned_away(m, "192.0.2.13"):
         assert ask(PASSWORD) == 429
@@ -154,7 +148,7 @@ def test_connections_are_limited_by_the_clients_address(m):
 def test_sessions_and_the_audit_log_have_the_clients_address(m):
     with Http1(m.front.http, source=PROXY) as c:
         assert c.get("/jmap/eventsource?types=*&closeafter=no&ping=0", authorization(), *forwarded("192.0.2.50")).status == 200
-        assert "192.0.2.50" in roost(m, "session", "list")
+        assert "192.0.2.50" in m.roost("session", "list").stdout
     body = json.dumps({"name": "forwarded", "scopes": ["users:read"]})
     with Http1(m.front.api, source=PROXY) as c:
         c.send(head("/api/v1/tokens", authorization("admin", PASSWORD), *forwarded("192.0.2.51"), "Content-Type: application/json",
@@ -179,7 +173,7 @@ def test_webmail_names_the_browser_before_the_login(m):
     with connect(PROXY, "192.0.2.62") as before, connect(PROXY) as after:
         assert all(c.cmd(f"LOGIN fred {PASSWORD}")[1].startswith("OK") for c in (before, after))
         after.cmd('ID ("x-originating-ip" "192.0.2.63")')
-        sessions = roost(m, "session", "list")
+        sessions = m.roost("session", "list").stdout
         assert "192.0.2.62" in sessions and "192.0.2.63" not in sessions
 
 

@@ -1,13 +1,12 @@
 """The operator's scripts, the cache of compiled scripts, and what scripts leave in the store."""
 import re
 import signal
-import subprocess
 
 import pytest
 
 from local import Lmtp
 from managesieve import install
-from roost import ROOST, Murder, http, wait_for
+from roost import Murder, http, wait_for
 
 REQUIRE = 'require ["fileinto", "copy", "mailbox", "imap4flags", "reject", "duplicate"];'
 SITE = {"before": 'addflag "before"; if exists "X-Copy" { fileinto :copy :create "Copies"; }', "default": 'addflag "default";', "after": 'addflag "after";'}
@@ -41,10 +40,6 @@ def keywords(m, user, mailbox="INBOX"):
         return [set(re.findall(r"\b[a-z]\w+|\$\w+", line.decode())) for line in c.uid("FETCH", "1:*", "FLAGS")[1] if line]
 
 
-def roost(m, verb):
-    return subprocess.run([ROOST, verb, "-C", m.first.config], capture_output=True, text=True, timeout=60, check=True).stdout
-
-
 def test_the_operators_scripts_surround_the_users(m):
     assert [deliver(m, "ann", script) for script in (None, 'addflag "own"; stop;', "discard;")] == [250] * 3
     assert [deliver(m, "ann", 'reject "no";', "X-Copy: 1\r\nMessage-ID: <1@x>\r\n") for _ in range(2)] == [550] * 2
@@ -68,10 +63,10 @@ def test_memories_expire_and_are_removed(m):
         return "".join(f'if duplicate :seconds {seconds} :uniqueid "{i}" {{ reject "again"; stop; }}' for i in ids) + "discard;"
 
     deliver(m, "cy", script(range(10), 1))
-    count = roost(m, "dump").count("-sieve-memory")
+    count = m.roost("dump", m.first).stdout.count("-sieve-memory")
     wait_for(lambda: deliver(m, "cy", script([0], 600)) == 250, "the id is forgotten")
     assert deliver(m, "cy") == 550
-    assert 0 < roost(m, "dump").count("-sieve-memory") < count
+    assert 0 < m.roost("dump", m.first).stdout.count("-sieve-memory") < count
 
 
 def test_discards_survive_a_rebuild(m):
@@ -79,10 +74,10 @@ def test_discards_survive_a_rebuild(m):
     assert deliver(m, "dan", 'if not duplicate :header "subject" { discard; }', header) == 250
     deliver(m, "bob")  # a rebuild leaves the last entry to the next start
     assert m.first.stop() == 0
-    records = re.findall(".*-sieve.*", roost(m, "dump"))
-    roost(m, "verify")
-    roost(m, "rebuild")
-    assert records and re.findall(".*-sieve.*", roost(m, "dump")) == records
+    records = re.findall(".*-sieve.*", m.roost("dump", m.first).stdout)
+    m.roost("verify", m.first)
+    m.roost("rebuild", m.first)
+    assert records and re.findall(".*-sieve.*", m.roost("dump", m.first).stdout) == records
     m.first.start()
     wait_for(lambda: m.imap("admin"), "it serves").logout()
     assert deliver(m, "dan", header=header) == 250

@@ -1,21 +1,31 @@
-"""The cluster of tests/released/0.3.0.tar.xz, shared by the script that wrote it and the tests that open it."""
+"""The cluster of tests/released/0.3.0.tar.xz and 0.4.0.tar.xz, shared by the script that wrote them and the tests that open them."""
 import contextlib
+import getpass
 import json
+import re
+from pathlib import Path
 
 import dav
 import released_cluster
-from roost import Murder
+from authenticator import Person
+from roost import PASSWORD, Murder
 from tools import roost, write_admin_config
 
 USERS = ["ann", "bob"]  # on backenda and backendb. Their logins are in the registry
+# The rest describes only 0.4.0.
+FACTOR_USER, LEDGER_USER = "cleo", "dan"  # on backenda, which was stopped in order, and on backendb, which was killed
+ORIGINAL_HOST, ORIGINAL_DIR = "mail.example.org", Path("/dev/shm/roost-released-site")  # as the backups name them
 
 
 class ReleasedSite(Murder):
-    """Two servers with an archive and a backup_url, not started."""
+    """Two servers with an archive and a backup_url, not started. Since 0.4.0, the frontend has a login process."""
 
-    def __init__(self):
-        super().__init__(users=[], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True)
+    def __init__(self, release):
+        super().__init__(users=[], backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}, sieve=True, separated=release != "0.3.0")
+        self.path, self.second = Path(self.dir), self.members["backendb1"]
         self.naming = {"defaultdomain": "example.org"}
+        self.signing = {"dkim_secret": "a-dkim-secret-that-only-the-tests-use", "dkim_signer": getpass.getuser(),
+                        "dkim_socket": f"{self.dir}/dkim"} if self.separated else {}
         storage = {"backup_url": f"{self.dir}/backups", "archive_url": f"{self.dir}/archive", "archive_key_file": f"{self.dir}/key"}
         for member in self.members.values():
             member.values.update(self.naming, **storage, journal_segment_size="128K", journal_checkpoint="128K", expunge_delay=1 << 32,
@@ -25,11 +35,11 @@ class ReleasedSite(Murder):
         self.config, self.front = f"{self.dir}/admin.conf", None
         write_admin_config(self.config, self.mupdate_port)
         with open(self.config, "a") as f:
-            f.writelines(f"{key}: {value}\n" for key, value in {**self.naming, **storage}.items())
+            f.writelines(f"{key}: {value}\n" for key, value in {**self.naming, **self.signing, **storage}.items())
 
     def start(self):
         super().start()
-        self.front = self.add_frontend(self.naming, web=True)
+        self.front = self.add_frontend({**self.naming, **self.signing}, web=True)
         return self
 
     def tool(self, *words, **options):
@@ -37,6 +47,26 @@ class ReleasedSite(Murder):
 
     def client(self, user):
         return contextlib.closing(dav.Client(self.front, user))
+
+    def person(self):
+        return Person(f"127.0.0.1:{self.front.http}", FACTOR_USER, PASSWORD)
+
+    def setup(self, *options):
+        return roost("setup", "--dir", self.path / "setup", "--files-only", *options)
+
+    def bin(self):
+        return json.loads(self.tool("undelete", "ann", "--list", "--all", "--items", "--json"))["items"]
+
+    def ledger_images(self):
+        """The start of each image's root in backendb's journal. It contains the image's random number."""
+        segments = self.path.glob("backendb1/mail/journal/*.seg")
+        return {root for segment in segments for root in re.findall(rb"(?s)~own/(?![0-9a-f]+\.[0-9a-f]{6}).{12}", segment.read_bytes())}
+
+    def seen_in_ledger(self):
+        with self.client(LEDGER_USER) as c:
+            ids = c.mail.call("Email/query", sort=[{"property": "receivedAt"}])["ids"]
+            emails = c.mail.call("Email/get", ids=ids, properties=["threadId", "mailboxIds", "keywords"])
+            return {"state": emails["state"], "emails": emails["list"]}
 
     def seen_by(self, user):
         """Everything that the user's clients read, except for states and tokens."""

@@ -1,34 +1,58 @@
 #!/usr/bin/python3
-"""make_site.py EXECUTABLE: write 0.3.0.tar.xz with the executable of commit ed2704ed, at format level 8.
+"""make_site.py EXECUTABLE RELEASE: write RELEASE.tar.xz, at format level 8. 0.3.0 is commit ed2704ed, and 0.4.0 is ed245a5d.
 
 The archive has the files of a stopped cluster with two servers: packs with an attachment, archived mail, later mail in the journal, the registry
 with logins, an alias and a group, JMAP's ledgers, calendars and address books, the key, and two backups at backup_url. It also records what that
-version showed, with its states and sync tokens, for tests/cluster/upgrade/test_released_site.py to compare."""
+version showed, with its states and sync tokens, for tests/cluster/upgrade/test_released_site.py to compare.
+
+0.4.0 adds a login process, indexes with checksums, a killed member, second factors, an encrypted DKIM key, the bin, a ledger's image, a recovery
+key, and setup's directory. Two things are edited, so that the tests depend on neither the date nor the machine: the expiry of setup's CA, and
+the boot id.
+
+Run it as root, with a clock that is earlier than the scheduler's (tests/scheduler/shared.h). Otherwise the CA and the codes of the
+authenticator app are not yet valid in scheduled tests."""
+import contextlib
+import ctypes
+import hashlib
 import json
 import os
 import random
 import shutil
+import socket
 import subprocess
 import sys
 import tarfile
+import uuid
+from pathlib import Path
+from unittest import mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-os.environ.update(ROOST=os.path.abspath(sys.argv[1]), ROOST_IS_RELEASED="yes")
+os.environ.update(ROOST=os.path.abspath(sys.argv[1]), ROOST_IS_RELEASED="yes", ROOST_CONFIG_DIR="/nonexistent/roost", ROOST_CHEAP_HASHES="1")
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "lib"))
 
 import dav  # noqa: E402
 import jmap  # noqa: E402
 import packed_mail  # noqa: E402
-from registry import wait_for_copies  # noqa: E402
-from released_site import USERS, ReleasedSite  # noqa: E402
-from roost import PASSWORD, ROOST, status, wait_for  # noqa: E402
+from authenticator import App, Passkey  # noqa: E402
+from backed_up import saved_contents  # noqa: E402
+from registry import connect, wait_for_copies  # noqa: E402
+from released_site import FACTOR_USER, LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite  # noqa: E402
+from roost import PASSWORD, ROOST, ROOT, status, wait_for  # noqa: E402
 from tools import roost  # noqa: E402
+from traces import contents  # noqa: E402
+
+CLONE_NEWUTS = 0x04000000
+BOOT_ID = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+
+
+def add_user(m, user, server):
+    subprocess.run([ROOST, "user", "create", user, server, "--password-stdin", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
 
 
 def add_accounts(m):
     wait_for(lambda: all(status(d)["keeps_accounts"] and status(d)["format_level"] == 8 for d in m.members.values()), "the cluster is ready")
     for user, server in zip(USERS, m.servers):
-        subprocess.run([ROOST, "user", "create", user, server, "--password-stdin", "-C", m.config], input=PASSWORD + "\n", text=True, check=True)
+        add_user(m, user, server)
     for words in ("alias add info ann", "group create staff", "group add staff bob", "user vacation ann --text Away", "user forward bob bob@example.net"):
         m.tool(*words.split())
     wait_for_copies(m)
@@ -47,9 +71,84 @@ def add_mail(c):
     c.add(dav.card())
 
 
-def record(m):
-    m.start()
-    add_accounts(m)
+def add_setup(m):
+    """Nothing runs from setup's directory, but the backups use its recovery key."""
+    folder = m.path / "setup"
+    m.setup("--domain", "example.org", "--host", "a.test", "--user", "ann", "--writers", "2", "--privileged-networks", "192.0.2.0/24")
+    subprocess.run("openssl x509 -in ca.pem -signkey ca.key -days 365000 -out ca.pem".split(), cwd=folder, check=True)
+    m.setup()
+    assert "\nroles separate\n" in (folder / "plan").read_text()
+    public = roost("backup", "--public-key", folder / "private/recovery.key").strip()
+    for member in m.members.values():
+        member.values.update(backup_public_key=public, backup_copies_archive="yes")
+    with open(m.config, "a") as f:
+        f.write(f"backup_public_key: {public}\n")
+
+
+def add_factors(m):
+    """Returns the user's secrets. The first recovery code has been used."""
+    add_user(m, FACTOR_USER, "backenda")
+    person, passkey, app = m.person(), Passkey(), App()
+    person.enrol(passkey)
+    assert {factor["kind"] for factor in person.enrol(app).get("/login/factors")["items"]} == {"passkey", "totp", "recovery"}
+    assert person.send({"code": person.codes[0]}).status == 200
+    return {"totp": app.secret, "passkey_id": passkey.id.hex(), "passkey": passkey.key.private_numbers().private_value, "codes": person.codes}
+
+
+def add_dkim_key(m):
+    m.tool("domain", "create", "signed.example")
+    [key] = json.loads(m.tool("dkim", "show", "signed.example", "--json"))["keys"]
+    with contextlib.closing(connect(m)) as registry:
+        stored = json.dumps(registry.get("dkim/signed.example"))
+    assert key["encryption"] == "current" and "sealed:" in stored and "PRIVATE KEY" not in stored
+    return key
+
+
+def fill_bin(m):
+    """With an earlier version of an event, and a deleted contact."""
+    with m.client("ann") as c:
+        event, card = c.add(dav.event(summary="Draft")), c.add(dav.card())
+        texts = {path: c.get(path).text for path in (event, card)}
+        c.put(event, texts[event].replace("Draft", "Final"))
+        c.delete(card)
+    items = m.bin()
+    assert sorted(item["state"] for item in items) == ["changed", "deleted"], items
+    return {"items": items, "texts": texts}
+
+
+def add_ledger_image(m):
+    """Only a long log gets an image. The mail is outside the INBOX, whose pages the image's root would include."""
+    add_user(m, LEDGER_USER, "backendb")
+    with m.client(LEDGER_USER) as c:
+        c.mail.imap("CREATE List")
+        first_state = c.mail.call("Email/get", ids=[])["state"]
+        assert not m.ledger_images()
+        messages = (jmap.message(f"Topic {number}", Message_ID=f"<{number}@example.org>") for number in range(400))
+        c.mail.imap(b"APPEND List" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in messages))
+        c.mail.call("Email/query")
+        c.mail.append(jmap.message("After the image"))
+    seen = m.seen_in_ledger()
+    assert len(seen["emails"]) == 401 and len(m.ledger_images()) == 1
+    return {"first_state": first_state, "seen": seen}
+
+
+def hash_sealed_files(m):
+    saved = saved_contents(m.path / "backups", m.path / "key")
+    assert m.front.login.config in dict(saved)
+    assert all(os.path.dirname(path) == m.dir and content.startswith("sealed:") for path, content in saved)
+    return {os.path.basename(path): hashlib.sha256((m.path / path).read_bytes()).hexdigest() for path, _ in saved}
+
+
+def check_indexes(m):
+    assert [(m.path / name / "mail/index.boot").read_text().split() for name in m.members] == [["checksums", "clean"], ["checksums", BOOT_ID]]
+
+
+def replace_boot_id(m):
+    for path in [*m.path.glob("*/mail/index.boot"), *m.path.glob("*/clock-*")]:
+        path.write_text(path.read_text().replace(BOOT_ID, str(uuid.UUID(int=1))))
+
+
+def add_common_data(m):
     with m.client("ann") as ann, m.client("bob") as bob:
         for c in ann, bob:
             add_mail(c)
@@ -64,21 +163,54 @@ def record(m):
         shown = {"users": m.seen_by_users(), "operator": m.seen_by_operator(), "states": {c.name: c.mail.call("Email/get", ids=[])["state"] for c in (ann, bob)},
                  "tokens": {path: c.sync(path).token for c in (ann, bob) for path in (c.calendar, c.addressbook)}}
     m.tool("backup")
+    return shown
+
+
+def record_0_3_0(m):
+    add_accounts(m.start())
+    shown = add_common_data(m)
     m.stop()
-    shown["dumps"] = {name: roost("dump", member) for name, member in m.members.items()}
-    with open(f"{m.dir}/shown.json", "w") as f:
-        json.dump(shown, f, indent=1)
-    with tarfile.open(f"{HERE}/0.3.0.tar.xz", "w:xz", preset=9) as tar:
-        for name in ("users", "key", "mupdate", *m.members, m.front.name, "archive", "backups", "shown.json"):
-            tar.add(f"{m.dir}/{name}", name)
+    return {**shown, "dumps": {name: roost("dump", member) for name, member in m.members.items()}}
 
 
-def main():
-    m = ReleasedSite()
+def record_0_4_0(m):
+    add_setup(m)
+    add_accounts(m.start())
+    shown = {"factors": add_factors(m), "dkim": add_dkim_key(m), "bin": fill_bin(m)}
+    shown.update(add_common_data(m), files=hash_sealed_files(m))
+    shown["ledger"] = add_ledger_image(m)  # after the backups, which xz cannot compress
+    m.second.kill()
+    m.stop()
+    check_indexes(m)
+    replace_boot_id(m)
+    assert m.ledger_images()
+    return {**shown, "dumps": {m.first.name: roost("dump", m.first)}}
+
+
+def pack(m, release):
+    def check(entry):
+        for data in contents((m.path / entry.name).read_bytes()) if entry.isfile() else ():
+            assert not any(text.encode() in data for text in (ROOT, ROOST, BOOT_ID)), f"{entry.name} depends on this machine"
+        return entry
+    names = ["users", "key", "mupdate", *m.members, *(d.name for d in m.front.daemons()), "archive", "backups", "shown.json"]
+    with tarfile.open(f"{HERE}/{release}.tar.xz", "w:xz", preset=9) as tar:
+        for name in names + (["setup"] if m.separated else []):
+            tar.add(m.path / name, name, filter=check)
+
+
+def main(release):
+    record = {"0.3.0": record_0_3_0, "0.4.0": record_0_4_0}[release]
+    if ctypes.CDLL(None).unshare(CLONE_NEWUTS) != 0:
+        sys.exit("a private host name needs root")
+    socket.sethostname(ORIGINAL_HOST)
+    ORIGINAL_DIR.mkdir(0o700)
+    with mock.patch("scratch.directory", return_value=str(ORIGINAL_DIR)):
+        m = ReleasedSite(release)
     with open(os.open(f"{m.dir}/key", os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
         f.write(random.Random(3).randbytes(32).hex() + "\n")
     try:
-        record(m)
+        (m.path / "shown.json").write_text(json.dumps(record(m), indent=1))
+        pack(m, release)
     finally:
         for daemon in [*m.frontends, *m.members.values(), m.mupdate]:
             if daemon.process is not None:
@@ -86,4 +218,4 @@ def main():
         shutil.rmtree(m.dir)
 
 
-main()
+main(sys.argv[2])

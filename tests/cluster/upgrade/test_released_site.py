@@ -1,25 +1,36 @@
-"""This version opens the packs, archive, registry, ledgers, calendars and backups of release 0.3.0 (tests/released/make_site.py)."""
+"""This version opens and uses the sites that releases 0.3.0 and 0.4.0 stored. tests/released/make_site.py lists their content."""
+import base64
+import contextlib
+import fcntl
+import hashlib
 import json
 import os
 import shutil
+import socket
 import tarfile
 
 import pytest
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, padding
 
 import dav
 import jmap
-from released_site import USERS, ReleasedSite
-from roost import ROOT
-from tools import dump, roost
+from addresses import exchange, netstring
+from authenticator import App, Passkey
+from released_site import LEDGER_USER, ORIGINAL_DIR, ORIGINAL_HOST, USERS, ReleasedSite
+from roost import ROOT, wait_for
+from tools import dump, roost, write_admin_config
+
+SINCE_0_4_0 = pytest.mark.parametrize("stored", ["0.4.0"], indirect=True)
 
 
-@pytest.fixture
-def stored():
+@pytest.fixture(params=["0.3.0", "0.4.0"])
+def stored(request):
     """The cluster, not started, and what the release showed of it."""
     dav.require_calendars()
-    m = ReleasedSite()
+    m = ReleasedSite(request.param)
     os.rmdir(f"{m.dir}/mupdate")
-    with tarfile.open(f"{ROOT}/tests/released/0.3.0.tar.xz") as tar:
+    with tarfile.open(f"{ROOT}/tests/released/{request.param}.tar.xz") as tar:
         tar.extractall(m.dir)
     with open(f"{m.dir}/shown.json") as f:
         yield m, json.load(f)
@@ -28,9 +39,9 @@ def stored():
 
 def test_clients_find_everything_and_keep_their_states(stored):
     m, shown = stored
-    for name, member in m.members.items():
-        assert dump(member) == shown["dumps"][name]
-        roost("verify", "--archive", "read", member)
+    for name, expected in shown["dumps"].items():
+        assert dump(m.members[name]) == expected
+        roost("verify", "--archive", "read", m.members[name])
     m.start()
     assert m.seen_by_users() == shown["users"] and m.seen_by_operator() == shown["operator"]
     m.tool("user", "move", "ann", "backendb")
@@ -69,3 +80,118 @@ def test_a_server_is_restored(stored):
     assert [line for line in dump(m.first).splitlines() if line.startswith(("mailbox ", "message "))] == \
         [line for line in shown["dumps"]["backenda1"].splitlines() if line.startswith(("mailbox ", "message "))]
     roost("verify", "--archive", "read", m.first)
+
+
+@SINCE_0_4_0
+def test_only_the_killed_member_rebuilds_its_index(stored):
+    m, shown = stored
+    m.start().stop()
+    for member in m.members.values():
+        assert ("store.index.rebuilding" in member.text()) == (member is m.second)
+        assert "kv.checksums." not in member.text()
+        roost("verify", "--archive", "read", member)
+
+
+@SINCE_0_4_0
+def test_each_second_factor_logs_in(stored):
+    m, shown = stored
+    person, secrets, passkey = m.start().person(), shown["factors"], Passkey()
+    passkey.id, passkey.key = bytes.fromhex(secrets["passkey_id"]), ec.derive_private_key(secrets["passkey"], ec.SECP256R1())
+    for person.factor in passkey, App(secrets["totp"]):
+        assert len(person.log_in().get("/login/factors")["items"]) == 3
+    used, unused = secrets["codes"][:2]
+    assert [person.send({"code": code}).status for code in (used, unused, unused)] == [401, 200, 401]
+
+
+@SINCE_0_4_0
+def test_the_signer_gets_the_key_of_the_published_record(stored):
+    m, shown = stored
+    m.start()
+    with socket.socket(socket.AF_UNIX) as s:
+        s.settimeout(30)
+        s.connect(m.signing["dkim_socket"])
+        result, selector, pem = exchange(s, netstring("dkim signed.example"))[0].split(" ", 2)
+    assert (result, selector) == ("OK", shown["dkim"]["selector"])
+    private = serialization.load_pem_private_key(pem.encode(), None)
+    published = serialization.load_der_public_key(base64.b64decode(shown["dkim"]["value"].partition("p=")[2]))
+    signed = b"from:ann@signed.example", padding.PKCS1v15(), hashes.SHA256()
+    published.verify(private.sign(*signed), *signed)
+
+
+@SINCE_0_4_0
+def test_items_are_restored_from_the_bin(stored):
+    m, shown = stored
+    assert m.start().bin() == shown["bin"]["items"]
+    for item in shown["bin"]["items"]:
+        m.tool("undelete", "ann", "--item", item["id"])
+    with m.client("ann") as ann:
+        assert {path: ann.get(path).text for path in shown["bin"]["texts"]} == shown["bin"]["texts"]
+
+
+@SINCE_0_4_0
+def test_a_ledger_is_read_from_its_image(stored):
+    """A master that cannot use an image gives the same answers from the log, but then writes a new image."""
+    m, shown = stored
+    images, seen = m.ledger_images(), shown["ledger"]["seen"]
+    assert m.start().seen_in_ledger() == seen
+    with m.client(LEDGER_USER) as c:
+        created = c.mail.call("Email/changes", sinceState=shown["ledger"]["first_state"])["created"]
+        assert sorted(created) == sorted(email["id"] for email in seen["emails"])
+        reply = c.mail.append(jmap.message("Re: Topic 7", In_Reply_To="<7@example.org>"))
+        assert c.mail.call("Email/changes", sinceState=seen["state"])["created"] == [reply]
+        assert c.mail.call("Email/get", ids=[reply])["list"][0]["threadId"] in {email["threadId"] for email in seen["emails"]}
+    assert images and m.ledger_images() <= images
+
+
+def without_mailbox_ids(seen):
+    """A restore gives each mailbox a new UIDVALIDITY, and with it a new id."""
+    return {**seen, "imap": [line for line in seen["imap"] if not line.startswith("* STATUS ")],
+            "emails": [{**email, "mailboxIds": None} for email in seen["emails"]]}
+
+
+@contextlib.contextmanager
+def at_original_path(m):
+    """A host's files are restored to their absolute paths, so a link leads from there to M. Concurrent tests take turns."""
+    with contextlib.ExitStack() as stack:
+        lock = os.open(ORIGINAL_DIR.parent, os.O_RDONLY)
+        stack.callback(os.close, lock)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        ORIGINAL_DIR.unlink(missing_ok=True)
+        ORIGINAL_DIR.symlink_to(m.dir)
+        stack.callback(ORIGINAL_DIR.unlink)
+        yield
+
+
+@SINCE_0_4_0
+def test_a_lost_host_is_restored_with_the_recovery_key(stored, tmp_path):
+    m, shown = stored
+    for name, kept in ("backups", "backups"), ("key", "key"), ("setup/private/recovery.key", "second-key"):
+        shutil.move(m.path / name, tmp_path / kept)
+    shutil.rmtree(m.dir)
+    os.mkdir(m.dir, 0o700)
+    restore = "restore", "--cluster", "--host", ORIGINAL_HOST, "--from", tmp_path / "backups", "--key-file", tmp_path / "key"
+    with at_original_path(m):
+        assert "need the recovery key" in roost(*restore, status=1)
+        roost(*restore, "--recovery-key", tmp_path / "second-key")
+    assert {name: hashlib.sha256((m.path / name).read_bytes()).hexdigest() for name in shown["files"]} == shown["files"]
+    write_admin_config(m.config, m.mupdate_port)  # the restored file has the original port
+    m.start()
+    wait_for(lambda: set(USERS) <= set(m.tool("user", "blocked").split()), "the masters have restored the logins")
+    m.tool("user", "confirm", "--all")
+    for user in USERS:
+        assert without_mailbox_ids(m.seen_by(user)) == without_mailbox_ids(shown["users"][user])
+
+
+@SINCE_0_4_0
+def test_setup_continues_from_its_plan(stored):
+    m, shown = stored
+    folder = m.path / "setup"
+    secrets = {path: path.read_bytes() for pattern in ("ca.*", "private/*.key", "passwords/*") for path in folder.glob(pattern)}
+    plan = {line for line in (folder / "plan").read_text().splitlines() if not line.startswith(("#", "server "))}
+    m.setup("--add-host", "b.test")
+    assert plan | {"server backenda=b.test", "frontend b.test"} <= set((folder / "plan").read_text().splitlines())
+    assert {path: path.read_bytes() for path in secrets} == secrets
+    for host in "a.test", "b.test":
+        for key in "ticket_key", "dkim_secret":
+            assert f"\n{key}: {(folder / 'passwords' / key).read_text()}" in (folder / "hosts" / host / "login.conf").read_text()
+    assert "nothing has changed" in m.setup()

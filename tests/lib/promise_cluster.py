@@ -10,7 +10,8 @@ import time
 
 import schedule
 import scratch
-from roost import PASSWORD, ROOST, SMALL_SEGMENTS, Daemon, agreed_master, free_port, http, scram_line
+from roost import (PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Daemon, SeparatedFrontend, agreed_master, free_port,
+                   http, scram_line)
 
 PATIENCE = 1800 if schedule.IS_ACTIVE else 120  # seconds after which silence is a hang
 HEALING = 300 if schedule.IS_ACTIVE else 120  # seconds after the last fault
@@ -19,7 +20,9 @@ DOMAIN = "example.org"
 PAIR_AND_SINGLE = {"backenda": 2, "backendb": 1}
 SERVICES = {"mupdate": ("mupdate", "admin"),
             "backend": ("imap", "lmtp", "pop3", "sieve", "sync", "admin"),
-            "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin")}
+            "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin"),
+            "login": ()}
+LOGIN_KEYS = (*SeparatedFrontend.SECRETS, "frontend_accounts")
 RESTART_ADVICE = "because it opens that copy only at its start"
 # These warnings outlast their cause, or wait for an operator. A test machine may be short of space, and a test's certificate is short-lived.
 LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "backup_files_failed",
@@ -29,7 +32,7 @@ HARMLESS_MS = {"slow": 60, "chaos": 60, "delay": 20, "stall": 150, "hang": 150, 
 # A member ends if its disk hangs, or has no room to cut its journal (docs/reference/limits.md).
 FATAL_DISK = r"\.hangs |driver\.truncate\.failed .*No space left"
 # These faults can keep the directory's news from a frontend.
-FRONTEND_CUT_OFF = r"mupdate|frontend[^/ ]*/(main|\*)|^(cut|delay|reset).*frontend|^(crash|fail),frontend|^chaos"
+FRONTEND_CUT_OFF = r"mupdate|frontend:[^/ ]*/(main|\*)|^(cut|delay|reset).*frontend|^(crash|fail),frontend|^chaos"
 
 
 def pauses():
@@ -112,7 +115,43 @@ class Service(Daemon):
         return json.loads(body) if code == 200 else {}
 
     def wait_until_ready(self):
-        until_empty(lambda: (answer := self.get("/readyz"))[0] != 200 and answer, f"{self.name} is ready")
+        def refusal():
+            for daemon in self.daemons():
+                assert not daemon.exits or is_disturbed(), f"{daemon.name} has ended:\n{daemon.tail(5)}"
+            return (answer := self.get("/readyz"))[0] != 200 and answer
+        until_empty(refusal, f"{self.name} is ready")
+
+
+class Frontend(Service):
+    """A frontend with its login process, .login, which gets the secrets among its values. The test starts and ends both, but each crashes alone."""
+
+    def __init__(self, directory, name, values):
+        os.mkdir(f"{directory}/{name}-run")
+        super().__init__(directory, "frontend", name, {**values, "login_socket": f"{directory}/{name}-run/socket"})
+        self.login = Service(directory, "login", f"{name}-login", {"frontend_config": self.config})
+        self.written = None
+
+    def daemons(self):
+        return [self, self.login]
+
+    def settings(self):
+        return {key: value for key, value in self.values.items() if key not in LOGIN_KEYS} | SeparatedFrontend.ACCOUNT
+
+    def write(self):
+        """A restart leaves the file alone, because the login process may be reading it."""
+        if self.written != self.values:
+            super().write()
+            self.written = dict(self.values)
+
+    def start(self):
+        super().start()
+        self.login.values.update({key: value for key, value in self.values.items() if key in LOGIN_KEYS})
+        self.login.start()
+        return self
+
+    def end(self, signo=signal.SIGTERM):
+        super().end(signo)
+        self.login.end(signo)
 
 
 class PromiseCluster:
@@ -126,14 +165,15 @@ class PromiseCluster:
         users = f"{self.dir}/users"
         with open(os.open(users, os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
             f.writelines(scram_line(name, PASSWORD) for name in ("admin", "frontend", *servers))
+            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
         common = {"users_file": users, "admins": "admin", "proxyservers": "frontend", "virtdomains": "userid", "defaultdomain": DOMAIN,
-                  "index_map_size": "64M", "login_delay_ms": 0, "strict_revocations": "yes"}
+                  "index_map_size": "64M", "login_delay_ms": 0, "strict_revocations": "yes", "frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY}
         self.mupdate = Service(self.dir, "mupdate", "mupdate", {**common, "servers": " ".join(servers)})
         common.update({"mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate.mupdate, "mupdate_password": PASSWORD, "loops": 1, **values})
         self.servers = {server: self.new_members(server, count, common) for server, count in servers.items()}
         self.members = list(itertools.chain(*self.servers.values()))
-        self.frontends = [Service(self.dir, "frontend", f"frontend{n}", {**common, "member": f"frontend{n}", "mupdate_authname": "frontend",
-                                                                         "proxy_authname": "frontend", "proxy_password": PASSWORD})
+        self.frontends = [Frontend(self.dir, f"frontend{n}", {**common, "member": f"frontend{n}", "mupdate_authname": "frontend",
+                                                              "proxy_authname": "frontend", "proxy_password": PASSWORD})
                           for n in range(1, frontends + 1)]
         self.daemons = [self.mupdate, *self.members, *self.frontends]
         self.tools = Daemon(self.dir, "tools", "tools", {**common, "mupdate_authname": "admin"})
@@ -170,11 +210,15 @@ class PromiseCluster:
                     daemon.end()
         finally:
             self.kill()
-        problems = [problem for daemon in self.daemons for problem in self.problems_of(daemon)]
+        problems = [problem for daemon in self.processes() for problem in self.problems_of(daemon)]
         if kind is None:
             assert not problems, "\n".join(problems)
         else:
             print("faults:", *schedule.fired(), "problems:", *problems, sep="\n")
+
+    def processes(self):
+        """The daemons and the login processes, which have no port of their own."""
+        return [process for daemon in self.daemons for process in daemon.daemons()]
 
     def kill(self):
         for daemon in self.daemons:
@@ -233,7 +277,7 @@ class PromiseCluster:
         """Restarts the daemons that the status says to restart, and returns the status's problems."""
         problems = self.health()["problems"]
         for daemon in self.daemons:
-            if any(p["text"].startswith(f"{daemon.name} ") and RESTART_ADVICE in p["advice"] for p in problems):
+            if any(p["text"].startswith((f"{daemon.name} ", f"{daemon.name}/login ")) and RESTART_ADVICE in p["advice"] for p in problems):
                 daemon.end()
                 daemon.start().wait_until_ready()
         return problems
@@ -250,7 +294,7 @@ class PromiseCluster:
 
     def heal(self):
         """After the last fault, the cluster must recover without an operator, except for a restart that the status asks for."""
-        for daemon in self.daemons:
+        for daemon in self.processes():
             if daemon.is_ended.is_set():
                 daemon.start()
         until_empty(lambda: [daemon.name for daemon in self.daemons if daemon.get("/readyz")[0] != 200], "all daemons are ready", HEALING)

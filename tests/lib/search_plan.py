@@ -40,6 +40,11 @@ def process_kind(name):
     return re.sub(r":.*", ":*", name)
 
 
+def host_of(name):
+    """The glob for this process and those that share its host, as a frontend and its login process do."""
+    return re.sub(r"^(?:frontend|login):(.*?)(?:-login)?$", r"*:\1*", name)
+
+
 def pool_of(label):
     """The glob for all threads of one process that differ only by a number."""
     return re.sub(r"-?\d+$", "*", label)
@@ -115,7 +120,7 @@ class Plan:
         for link, n in self.targets(test, "sends", lambda link: " ".join(map(process_kind, link.split()))):
             first, second = self.rng.sample(link.split(), 2)
             if first != "test" and self.rng.random() < 0.3:
-                second = "*"  # one host is cut off from all others
+                first, second = host_of(first), "*"  # one host is cut off from all others
             yield [self.rng.choice([f"cut,{first},{second},{self.stall_ms()},{n}", f"reset,{first},{second},{n}",
                                     f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])]
 

@@ -90,8 +90,8 @@ static void name_product(struct process *p, const char *arguments, size_t size)
 	for (const char *a = verb; a < arguments + size; a += strlen(a) + 1)
 		if (strcmp(a, "-C") == 0)
 			config = basename(a + sizeof "-C");
-	if (config != NULL &&
-	    (strcmp(verb, "backend") == 0 || strcmp(verb, "frontend") == 0 || strcmp(verb, "mupdate") == 0))
+	if (config != NULL && (strcmp(verb, "backend") == 0 || strcmp(verb, "frontend") == 0 ||
+	                       strcmp(verb, "login") == 0 || strcmp(verb, "mupdate") == 0))
 		snprintf(p->name, sizeof p->name, "%.10s:%.*s", verb, (int)earlier(strcspn(config, "."), 40), config);
 	else if (strcmp(verb, "murder") == 0)
 		snprintf(p->name, sizeof p->name, "supervisor");

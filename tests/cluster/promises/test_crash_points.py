@@ -20,7 +20,7 @@ from roost import SEED
 POINTS = os.environ.get("ROOST_POINTS", f"{1 + SEED % 40}:100")
 IS_COMPLETE = POINTS == "all"
 FIRST, STEP = (1, 1) if IS_COMPLETE else map(int, POINTS.split(":"))
-FAULTS = [*itertools.product(("master", "replica", "single member", "mupdate"), ("crash", "EIO", "ENOSPC")), ("command", "crash")]
+FAULTS = [*itertools.product(("master", "replica", "single member", "mupdate", "login"), ("crash", "EIO", "ENOSPC")), ("command", "crash")]
 
 
 def with_mail(s, name, server):
@@ -74,7 +74,8 @@ def fault_at(cluster, victim, kind, point):
         return f"stall,command:*/main,600000,{point}"
     master = cluster.master("backenda")
     replica, = (member for member in cluster.servers["backenda"] if member is not master)
-    daemon = {"master": master, "replica": replica, "single member": cluster.servers["backendb"][0], "mupdate": cluster.mupdate}[victim]
+    daemon = {"master": master, "replica": replica, "single member": cluster.servers["backendb"][0], "mupdate": cluster.mupdate,
+              "login": cluster.frontends[0].login}[victim]
     threads = f"{daemon.role}:{daemon.name}/*"
     return f"crash,{threads},{point}" if kind == "crash" else f"fail,{threads},{point},{kind}"
 

@@ -92,15 +92,20 @@ def imap(daemon, name, password):
         yield session
 
 
-def pop3_login(daemon, name, password):
+@contextlib.contextmanager
+def pop3(daemon, name, password):
+    """A function that sends a command whose answer is one line."""
+    def ask(command):
+        if command:
+            connection.send(command + "\r\n")
+        if (line := connection.line()).startswith(("-ERR [AUTH]", "-ERR [SYS/PERM]")):
+            raise Denied(line)
+        if not line.startswith("+OK"):
+            raise Temporary(line)
     with connected(daemon.pop3) as connection:
         for command in None, f"USER {name}", f"PASS {password}", "STAT":
-            if command:
-                connection.send(command + "\r\n")
-            if (line := connection.line()).startswith(("-ERR [AUTH]", "-ERR [SYS/PERM]")):
-                raise Denied(line)
-            if not line.startswith("+OK"):
-                raise Temporary(line)
+            ask(command)
+        yield ask
 
 
 @contextlib.contextmanager
@@ -177,7 +182,7 @@ class Web(jmap.Client):
         """The arguments of the responses to these JMAP calls."""
         responses = self.responses(*calls)
         for name, arguments, _ in responses:
-            errors = [arguments] if name == "error" else (arguments.get("notCreated") or {}).values()
+            errors = [arguments] if name == "error" else [error for key in ("notCreated", "notUpdated") for error in (arguments.get(key) or {}).values()]
             if any(error["type"] in TEMPORARY_JMAP for error in errors):
                 raise Temporary(arguments)
             if name == "error":

@@ -6,7 +6,7 @@ import json
 import re
 
 from dav import has_libical
-from promise_clients import Denied, Temporary, Unexpected, Web, deliver, imap, look_up, managesieve, pop3_login, text_of
+from promise_clients import Denied, Temporary, Unexpected, Web, deliver, imap, look_up, managesieve, pop3, text_of
 from promise_cluster import DOMAIN
 from roost import PASSWORD
 from sending import envelope
@@ -64,6 +64,7 @@ class Model:
     aliases: dict = dataclasses.field(default_factory=dict)  # the number of the account that each reaches
     groups: dict = dataclasses.field(default_factory=dict)  # the numbers of the members of each
     domains: list = dataclasses.field(default_factory=list)
+    tokens: dict = dataclasses.field(default_factory=dict)  # the secrets of the API's tokens, by their ids
     names_in_file: tuple = ()  # these users can log in before they have an account
 
     def recipient(self, name):
@@ -74,10 +75,16 @@ class Model:
         account = self.accounts.get(name)
         return account if account and not account.is_disabled else None
 
-    def questions(self):
-        for name, account in self.accounts.items():
+    def credentials(self):
+        """Another thread may be changing the model."""
+        yield from map(Token, self.tokens.copy().values())
+        for name, account in self.accounts.copy().items():
             for protocol in PROTOCOLS:
                 yield from (Login(protocol, name, password) for password in (account.password, account.app_password) if password)
+
+    def questions(self):
+        yield from self.credentials()
+        for name, account in self.accounts.items():
             yield from (kind(name) for kind in (Mail, Home, Quota, Script, Note))
             yield from (SendAs(name, sender) for sender in (name, *self.aliases))
             for folder, reader in itertools.product(account.folders, self.accounts):
@@ -121,7 +128,8 @@ class Login:
             pass
 
     def pop3(self, frontend):
-        pop3_login(frontend, self.name, self.password)
+        with pop3(frontend, self.name, self.password):
+            pass
 
     def sieve(self, frontend):
         with managesieve(frontend, self.name, self.password):
@@ -137,6 +145,23 @@ class Login:
             response = client.http("PROPFIND", f"/dav/calendars/user/{self.name}/", fields={"Depth": "1"})
             if response.status != 207:
                 raise Unexpected(f"PROPFIND: {response.status}")
+
+
+@question
+class Token:
+    secret: str
+
+    def expected(self, model):
+        return self.secret in model.tokens.values()
+
+    def ask(self, _, frontend):
+        with Web(frontend.api, "", "") as client:
+            try:
+                response = client.http("GET", "/api/v1/login", fields={"Authorization": f"Bearer {self.secret}"})
+            except Denied:
+                return False
+        assert response.status == 200, response.body
+        return True
 
 
 @question

@@ -44,6 +44,7 @@ class Story:
         """A brief story uses no API, and asks its questions only after the window."""
         self.cluster, self.rng, self.is_brief, self.numbers = cluster, random.Random(seed), is_brief, itertools.count(1)
         self.model = Model()
+        self.versions = [self.model]  # one more for each change that has begun
         self.unacknowledged = None  # the model with a change whose outcome is unknown
         self.questions = {}  # all that any model has had, as an ordered set
         self.last_questions = []  # about the last acknowledged change
@@ -59,6 +60,10 @@ class Story:
     def may_fail(self):
         """Whether a temporary error has a cause."""
         return self.has_outage or is_disturbed()
+
+    def acknowledged_version(self):
+        current = self.model
+        return next(number for number, model in enumerate(self.versions) if model is current)
 
     # Questions.
 
@@ -159,6 +164,7 @@ class Story:
         before, after = self.model, copy.deepcopy(self.model)
         self.report(title)
         self.unacknowledged = after
+        self.versions.append(after)
         schedule.begin_operation()
         with contextlib.ExitStack() as self.background:
             yield after
@@ -361,6 +367,29 @@ class Story:
         with self.change(f"{name} is disabled: {is_disabled}") as model:
             model.accounts[name].is_disabled = is_disabled
             self.administer(["user", "disable" if is_disabled else "enable", name], ("PATCH", f"/users/{name}", {"disabled": is_disabled}))
+
+    def lock(self, name):
+        with self.change(f"lock {name}") as model:
+            model.accounts[name].is_disabled, model.accounts[name].app_password = True, ""
+            self.command("user", "lock", name)
+
+    def unlock(self, name):
+        with self.change(f"unlock {name}") as model:
+            model.accounts[name].password, hashed = self.new_password()
+            model.accounts[name].is_disabled = False
+            self.command("user", "unlock", name, "--hash", text=hashed + "\n")
+
+    def create_token(self):
+        """Returns its id."""
+        with self.change("create a token") as model:
+            token = json.loads(self.command("token", "create", "script", "users:read", "--json"))
+            model.tokens[token["id"]] = token["secret"]
+        return token["id"]
+
+    def revoke_token(self, token):
+        with self.change(f"revoke the token {token}") as model:
+            del model.tokens[token]
+            self.administer(["token", "revoke", token], ("DELETE", f"/tokens/{token}"))
 
     def add_app_password(self, name):
         with self.change(f"application password for {name}") as model:

@@ -20,6 +20,7 @@ RARE_PERCENT = (5, 50, 90)  # at 100, megabytes of mail would be read in pieces 
 # Few threads matter to any one race, so a run disturbs several. With more, they would hide each other.
 STALLS_AT_ONCE = (1, 2, 4, 8, 16)
 LONG_STALLS_AT_ONCE, LONG_STALL_MS = 2, 7000  # further stalls of a run are shorter than this
+RESETS_AT_ONCE = (2, 4)
 SLOW_AT_ONCE = (2, 4, 6, 8)
 # The turns of a kind of thread. Those that write files wait longest on a real host. Those that only record, or are nearly idle, matter least.
 WRITING_TURNS, ORDINARY_TURNS, MINOR_TURNS = 12, 5, 1
@@ -124,6 +125,13 @@ class Plan:
             yield [self.rng.choice([f"cut,{first},{second},{self.stall_ms()},{n}", f"reset,{first},{second},{n}",
                                     f"delay,{first},{second},{self.rng.choice(NETWORK_DELAYS_MS)}"])]
 
+    def resets(self, test):
+        """Daemons lose connections to each other. Commands and clients keep theirs, so the story continues while the daemons reconnect."""
+        links = [(link.split(), count) for link, count in sorted(self.surveys[test].section("sends").items()) if not re.search(r"command:|\btest\b", link)]
+        turns = self.in_turn(links)
+        while chosen := list(itertools.islice(turns, self.rng.choice(RESETS_AT_ONCE))):
+            yield [f"reset,{first},{second},{self.rng.randint(1, count)}" for (first, second), count in chosen]
+
     def ordinary_delays(self):
         for kind in self.in_turn(self.kinds):
             delay = self.rng.choice(ORDINARY_SLOW_MS)
@@ -169,7 +177,8 @@ class Plan:
         if HARMLESS_FAULTS_FILE in test:
             yield from (Run((test,), self.new_seed(), tuple(faults)) for faults in self.harmless_faults(test))
         delays = self.delays(test)
-        shares = [(iter(()), 3), (self.hangs(test), 8), (self.stalls(test), 5), (self.network_faults(test), 2), (self.disk_faults(test), 2)]
+        shares = [(iter(()), 3), (self.hangs(test), 8), (self.stalls(test), 5), (self.network_faults(test), 2), (self.disk_faults(test), 2),
+                  (self.resets(test), 3)]
         for strategy in self.in_turn([strategy for strategy, share in shares for _ in range(share)]):
             chosen = next(strategy, [])
             if not chosen or self.rng.random() < 0.5:

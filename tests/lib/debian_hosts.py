@@ -2,6 +2,7 @@
 import contextlib
 import ctypes
 import fcntl
+import functools
 import itertools
 import os
 import shutil
@@ -22,7 +23,7 @@ libc = ctypes.CDLL(None)
 INSTALL = """mount -t proc proc /proc
     printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
     printf '%s\\n' 'postfix postfix/main_mailer_type select Internet Site' 'postfix postfix/mailname string example.org' | debconf-set-selections
-    apt-get update; apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"
+    apt-get update; apt-get install -y --no-install-recommends "$@"
     apt-get clean; rm /usr/sbin/policy-rc.d"""
 
 
@@ -44,20 +45,27 @@ def minimal_system(release):
 
 
 def bootstrap(root, release):
-    """Installs a system with systemd, and with ssh between its copies."""
+    """Installs a system with systemd, and with ssh between its copies. Its dpkg does not sync."""
     root.mkdir(parents=True)
-    run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server", release, root, timeout=1800)
+    run("unshare", "--mount", "mmdebstrap", "--mode=root", "--variant=minbase", "--include=systemd-sysv,dbus,openssh-server",
+        "--dpkgopt=force-unsafe-io", '--aptopt=Acquire::Languages "none"', "--skip=cleanup/apt/lists", release, root, timeout=1800)
     run("chroot", root, "sh", "-ec", """mkdir -p ~root/.ssh; cd ~root/.ssh; : >/etc/machine-id; : >/etc/hostname
         ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cp id_ed25519.pub authorized_keys; echo 'StrictHostKeyChecking accept-new' >config""")
 
 
-def image(wanted, release="bookworm"):
+@functools.cache
+def update_package_lists(root):
+    run("chroot", root, "apt-get", "update", env=ENVIRONMENT)
+
+
+def image(wanted, release="bookworm", recommends=True):
     """A system with ssh between its copies. WANTED, a Depends line, is only downloaded, so that hosts can install it without a mirror."""
     root = CACHE / ("debian" if release == "bookworm" else f"{release}-hosts")
     if not (root / "root/.ssh/config").exists():
         shutil.rmtree(root, ignore_errors=True)
         bootstrap(root, release)
-    run("chroot", root, "sh", "-ec", 'apt-get update; apt-get satisfy -y --download-only "$0"', wanted, env=ENVIRONMENT)
+    update_package_lists(root)
+    run("chroot", root, "apt-get", "satisfy", "-y", "--download-only", "-o", f"APT::Install-Recommends={recommends}", wanted, env=ENVIRONMENT)
     return root
 
 

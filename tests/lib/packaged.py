@@ -1,4 +1,5 @@
 """The Debian package, the murder of docs/install.md on hosts that have it, and mail for that murder."""
+import atexit
 import concurrent.futures
 import contextlib
 import functools
@@ -8,6 +9,8 @@ import re
 import shutil
 import smtplib
 import ssl
+import sys
+import tempfile
 import textwrap
 import threading
 import uuid
@@ -15,7 +18,7 @@ from pathlib import Path
 
 import debian_hosts
 from debian_hosts import CACHE, run
-from roost import ROOT, wait_for
+from roost import ROOST, ROOT, wait_for
 
 PASSWORD = "choose a password"
 CONFIRM_KEYS = "for key in /etc/roost/{archive,setup/private/recovery}.key; do test ! -e $key || cat $key | roost backup --confirm-key -; done"
@@ -26,10 +29,13 @@ MUPDATE_HOSTS = ["dir", "backenda1", "backenda2"]
 
 @functools.cache
 def package():
+    """The file $ROOST_DEB, or else a new package of the executable under test."""
     if "ROOST_DEB" in os.environ:
         return Path(os.environ["ROOST_DEB"])
-    run("make", "-C", ROOT, "deb", timeout=3600)
-    return next(Path(ROOT).glob("build/deb/roost_*.deb"))
+    folder = tempfile.mkdtemp(prefix="roost-package.")
+    atexit.register(shutil.rmtree, folder)
+    run(Path(ROOT, "packaging/build-deb"), folder, ROOST)
+    return next(Path(folder).glob("roost_*.deb"))
 
 
 def program_of(commit):
@@ -102,6 +108,24 @@ def fresh_site(folder, release="bookworm", deb=None):
         for host in site:
             copy_package(host, deb)
         yield site
+
+
+@contextlib.contextmanager
+def fresh_host(folder, release, *downloads):
+    """One host with the package's file. It can install that and each list of packages in DOWNLOADS, without recommendations."""
+    depends = run("dpkg-deb", "--field", package(), "Depends").strip()
+    for names in downloads:
+        wanted = ", ".join([depends, *names]).replace("python3*", f"python3.{sys.version_info.minor}")
+        system = debian_hosts.image(wanted, release, recommends=False)
+    with contextlib.closing(debian_hosts.Site(folder, system, {"host": "192.0.2.1"})) as site:
+        copy_package(site["host"], package())
+        yield site["host"]
+
+
+def listed_packages(*sections):
+    """The names that install-deps installs for those sections, or for all."""
+    found = dict(re.findall(r"^\[(\w+)\]\n((?:.+\n)+)", Path(ROOT, "packaging/debian-packages.txt").read_text(), re.M))
+    return [name for section in sections or found for name in re.findall(r"^\w\S*", found[section], re.M)]
 
 
 def main_pid(host):

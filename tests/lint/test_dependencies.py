@@ -1,9 +1,11 @@
-"""What `make` reports on a system without apt, and that the lists of libraries agree."""
+"""What `make` reports on a system without apt or root, and that the lists of libraries agree."""
+import os
 import re
 import shutil
 import subprocess
 from pathlib import Path
 
+from packaged import listed_packages
 from roost import ROOT
 
 REQUIRED = set(re.findall(r"dependency\('([^']+)'(?!.*required:)", Path(ROOT, "meson.build").read_text())) - {"threads", "dl"}
@@ -27,6 +29,32 @@ def test_nothing_is_reported_if_nothing_is_missing(tmp_path):
     assert (done.returncode, done.stderr) == (0, "")
 
 
+def install_deps_as_user(folder, installed, *sections):
+    """Runs it with imitations of the system's commands, for a user whom sudo refuses."""
+    commands = {"id": "echo 1000", "sudo": "exit 1", "apt-get": "exit 100", "dpkg-query": f"printf 'installed %s\\n' {' '.join(installed)}"}
+    for name, script in commands.items():
+        (folder / name).write_text(f"#!/bin/sh\n{script}\n")
+        (folder / name).chmod(0o755)
+    return subprocess.run([Path(ROOT, "packaging/install-deps"), *sections], env={**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"},
+                          capture_output=True, text=True)
+
+
+def test_installed_alternatives_are_accepted(tmp_path):
+    others = {"libcurl4-openssl-dev": "libcurl4-gnutls-dev", "postgresql": "postgresql-99", "libpython3*-testsuite": "libpython3.99-testsuite"}
+    done = install_deps_as_user(tmp_path, [others.get(name, name) for name in listed_packages("build", "test", "all")], "build", "test", "all")
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+
+
+def test_a_user_without_root_continues_if_the_build_has_what_it_needs(tmp_path):
+    done = install_deps_as_user(tmp_path, set(listed_packages("build")) - {"meson"}, "build")
+    assert done.returncode == 0 and "missing: meson\n" in done.stdout and "run as root" in done.stderr
+
+
+def test_an_unknown_section_is_refused(tmp_path):
+    done = install_deps_as_user(tmp_path, [], "tests")
+    assert done.returncode != 0 and "no section [tests]" in done.stderr
+
+
 def test_only_the_top_meson_build_looks_for_libraries():
     assert [path for path in Path(ROOT, "src").rglob("meson.build") if re.search(r"\b(dependency|find_library)\(", path.read_text())] == []
 
@@ -34,5 +62,5 @@ def test_only_the_top_meson_build_looks_for_libraries():
 def test_the_package_declares_the_libraries_that_make_installs():
     def libraries(text):
         return set(re.findall(r"[\w.+-]+-dev\b", text)) - {"libc6-dev"}
-    installed = Path(ROOT, "packaging/debian-packages.txt").read_text().split("[bench]")[0]
+    installed = " ".join(listed_packages("build", "deb"))
     assert libraries(Path(ROOT, "debian/control").read_text()) == libraries(installed)

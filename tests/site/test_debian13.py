@@ -2,6 +2,7 @@
 import contextlib
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -15,7 +16,7 @@ import internet
 import scratch
 from container import children
 from debian_hosts import CACHE, run
-from packaged import UNITS, WITHOUT_DOMAIN, assert_has_once, deliver, follow, fresh_site, load, main_pid, master_and_replica, steps
+from packaged import UNITS, WITHOUT_DOMAIN, assert_has_once, deliver, follow, fresh_site, listed_packages, load, main_pid, master_and_replica, steps
 from quickstart import follow_quickstart
 from roost import ROOT, wait_for
 
@@ -45,8 +46,7 @@ def test_the_compiler_has_no_warning(builder):
 
 
 def test_all_packages_of_the_list_exist(builder):
-    lines = [line for line in Path(ROOT, "packaging/debian-packages.txt").read_text().splitlines() if line[:1].isalnum()]
-    builder.sh(f"apt-get update; apt-get satisfy --simulate --no-install-recommends '{', '.join(lines)}'")
+    builder.sh(f"apt-get update; apt-get install --simulate --no-install-recommends {shlex.join(listed_packages())}")
 
 
 def test_lintian_has_no_warning(builder):
@@ -55,8 +55,7 @@ def test_lintian_has_no_warning(builder):
 
 def test_a_selection_of_the_tests_passes(builder):
     files = [str(next(Path(ROOT).glob(f"tests/*/**/{name}.py")).relative_to(ROOT)) for name in SELECTION]
-    print(builder.sh(f"""apt-get install -y --no-install-recommends python3-pytest python3-cryptography python3-openssl python3-jsonschema python3-h2 \\
-            git curl openssl procps libpython3.13-testsuite
+    print(builder.sh(f"""/src/packaging/install-deps test; apt-get install -y --no-install-recommends git
         dpkg-deb --extract /src/build/deb/roost_*.deb /src/build/package; cd /src
         ROOST=/src/build/package/usr/bin/roost python3 -m pytest -q -rs --tb=short {' '.join(files)}""").splitlines()[-1])
 

@@ -282,6 +282,7 @@ static void on_reload_signal(void *arg)
 	lesson_port_reload();
 	role_naming_reload();
 	backup_agent_reload();
+	users_check_now(r->users);
 	login_service_refresh(r->login_service);
 	permit_watches_check_all();
 	r->class->reloaded(r->arg, has_tls ? NULL : &why);

@@ -75,9 +75,9 @@ check: test
 test-all: deps configure-tests
 	@tests/run $(PARTS)
 
-test-site: deps configure-tests
+test-site: deps configure-tests deb
 	@packaging/install-deps site
-	@$(PYTEST) -q -p no:cacheprovider tests/site
+	@ROOST_DEB=$$(echo $(CURDIR)/build/deb/roost_*.deb) $(PYTEST) -q -p no:cacheprovider tests/site
 
 threads: deps
 	@tests/run threaded-programs threads

@@ -21,9 +21,9 @@ import scratch  # noqa: E402
 from dav import ann, bob, dav_cluster, new_dav_user  # noqa: E402, F401
 from fixtures import backend, c, fronted, m, murder, port, session, team  # noqa: E402, F401
 from jmap import jmap_cluster, new_user, user  # noqa: E402, F401
-from roost import SEED  # noqa: E402
+from roost import IS_RELEASED, LAYOUT, SEED  # noqa: E402
 
-MARKS_WITH_CASES = ("smoke", "slow", "real_time", "sanitized", "threads")
+MARKS_WITH_CASES = ("smoke", "slow", "real_time", "sanitized", "threads", "older_layout")
 
 # No test finds the configurations of a Roost that is installed on this machine.
 os.environ["ROOST_CONFIG_DIR"] = "/nonexistent/roost"
@@ -86,9 +86,28 @@ class ScratchHooks:
             terminalreporter.write_line(f"kept: {path}")
 
 
+class LayoutHooks:
+    """Applies the mark older_layout. A shared fixture follows its file or session, and not the test that happens to use it first."""
+
+    @staticmethod
+    def layout_of(node):
+        return mock.patch.object(LAYOUT, "separated", not IS_RELEASED and node.get_closest_marker("older_layout") is None)
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_protocol(self, item):
+        with self.layout_of(item):
+            yield
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_fixture_setup(self, request):
+        with self.layout_of(request.node):
+            yield
+
+
 def pytest_configure(config):
     if not config.pluginmanager.has_plugin("scratch-hooks"):
         config.pluginmanager.register(ScratchHooks(), "scratch-hooks")
+        config.pluginmanager.register(LayoutHooks())
 
 
 def pytest_addoption(parser):

@@ -119,7 +119,7 @@ class Roost(Server):
             self.murder.create_user(user)
         settings = {"tls_server_cert": self.certificate[0], "tls_server_key": self.certificate[1],
                     "imaps_listen": f"127.0.0.1:{self.imaps}", "lmtp_listen": f"127.0.0.1:{self.lmtp}"}
-        self.all.append(layout.add_frontend(self.murder, settings, self.executable))
+        self.all.append(self.murder.add_frontend(settings, self.executable))
 
     def resume(self) -> None:
         for daemon in self.all:

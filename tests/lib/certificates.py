@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 import released
 from network import own_address
-from roost import PASSWORD, Daemon, Murder, free_port
+from roost import PASSWORD, Murder, free_port
 
 
 def certificate(directory, address="127.0.0.1", names=None):
@@ -81,7 +81,7 @@ def place(request, tmp_path):
     for d in [m.mupdate, *m.members.values()]:
         d.values.update({k: str(v).replace("127.0.0.1", address) for k, v in d.values.items() if k.endswith("_listen") or k in ("sync_peers", "mupdate_server")})
         d.values.update(tls)
-    front = Daemon(m.dir, "frontend", "front", {
+    front = m.new_frontend("front", {
         "member": "front", "configdirectory": m.dir + "/front", "users_file": m.users, "admins": "admin", "proxyservers": "frontend", "proxy_authname": "frontend",
         "proxy_password": PASSWORD, "mupdate_server": address, "mupdate_port": m.mupdate_port, "mupdate_authname": "frontend",
         "mupdate_password": PASSWORD, "imap_listen": f"{address}:{free_port()}", "imaps_listen": f"{address}:{free_port()}",

@@ -13,7 +13,7 @@ import scratch
 from disk import Disk
 from local import Lmtp
 from network import network
-from roost import NO_LOGINS_NOTED, PASSWORD, ROOST, Daemon, Raw, http, scram_line, send_signal, wait_for
+from roost import NO_LOGINS_NOTED, PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Daemon, Raw, SeparatedFrontend, http, scram_line, send_signal, wait_for
 
 SERVER = "backenda"
 
@@ -29,7 +29,7 @@ class Machine(Daemon):
     def start(self):
         assert self.process is None
         self.write()
-        with self.cluster.net.inside(self.name), open(self.log, "ab") as log:
+        with self.cluster.net.inside(self.name.removesuffix("-login")), open(self.log, "ab") as log:
             self.said = log.tell()
             self.process = scratch.popen([ROOST, self.role, "-C", self.config], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                          stderr=log, cwd=self.directory, env={**os.environ, **self.disk.environment()})
@@ -87,6 +87,7 @@ class Cluster:
             os.fchmod(f.fileno(), 0o600)
             for a in ["admin", "frontend", SERVER, *self.users]:
                 f.write(scram_line(a, PASSWORD))
+            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
         self.machines = {}
         self.make_mupdate()
         for name in self.member_names:
@@ -95,10 +96,11 @@ class Cluster:
             self.make_frontend(name)
         self.members = [self.machines[n] for n in self.member_names]
         self.frontends = [self.machines[n] for n in self.frontend_names]
+        self.logins = [self.machines[f"{n}-login"] for n in self.frontend_names]
 
     def common(self, name, **ports):
         values = {"configdirectory": f"{self.dir}/{name}/conf", "users_file": f"{self.dir}/users", "admins": "admin",
-                  "allowplaintext": "yes", "log_level": "info", "index_map_size": "512M"}
+                  "allowplaintext": "yes", "log_level": "info", "index_map_size": "512M", "frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY}
         values.update({f"{k}_listen": f"{self.net.address(name)}:{self.net.port(name, p)}" for k, p in ports.items()})
         return values
 
@@ -133,7 +135,10 @@ class Cluster:
         values.update({"member": name, "proxyservers": "mta", "proxy_authname": "frontend", "proxy_password": PASSWORD, "loops": 2})
         # Clients are on the frontend's own machine.
         values.update({f"{k}_listen": f"127.0.0.1:{self.net.port(name, p)}" for k, p in (("imap", 143), ("lmtp", 24), ("pop3", 110))})
-        self.add("frontend", name, values)
+        secrets = {key: values.pop(key) for key in SeparatedFrontend.SECRETS if key in values}
+        os.mkdir(f"{self.dir}/{name}-run")
+        self.add("frontend", name, {**values, **SeparatedFrontend.ACCOUNT, "login_socket": f"{self.dir}/{name}-run/socket"})
+        self.add("login", f"{name}-login", {"frontend_config": self.machines[name].config, "configdirectory": f"{self.dir}/{name}-login/conf", **secrets})
 
     def start(self):
         for m in self.machines.values():
@@ -238,7 +243,7 @@ class Cluster:
     def stop(self):
         """In order; what went wrong, as lines."""
         problems = []
-        for m in [*self.frontends, *self.members, self.machines["mupdate"]]:
+        for m in [*self.frontends, *self.logins, *self.members, self.machines["mupdate"]]:
             try:
                 if m.is_up():
                     rc = m.stop(30)

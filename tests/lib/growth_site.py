@@ -78,7 +78,7 @@ class Site:
         self.m.stop()
 
     def daemons(self):
-        return [self.m.mupdate, *self.m.members.values(), self.front]
+        return [self.m.mupdate, *self.m.members.values(), *self.front.daemons()]
 
     # Filling.
 

@@ -15,7 +15,7 @@ import subprocess
 
 import scratch
 from lmtp_commands import stuffed
-from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOST, SMALL_SEGMENTS, TICKET_KEY, Administered, Raw, SeparatedFrontend, agreed_master, http, ports, scram_line, send_signal, wait_for
+from roost import LAYOUT, ROOST, SMALL_SEGMENTS, Administered, Raw, agreed_master, http, ports, send_signal, wait_for
 
 ADMIN = "adminsecret"
 
@@ -34,9 +34,11 @@ def has_ended(pid):
 
 
 class LocalMurder(Administered):
-    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS, frontend_settings=None):
+    def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS, frontend_settings=None,
+                 separated=None):
         """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members.
-        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS."""
+        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED: as for Murder."""
+        self.separated = LAYOUT.separated if separated is None else separated
         self.cores, self.settings, self.frontend_settings = cores, settings, frontend_settings or {}
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
@@ -50,7 +52,7 @@ class LocalMurder(Administered):
         if self.port_base is None:  # not any free ports: while a daemon is away, an outgoing connection may get its port then
             self.port_base = ports.block()
         argv = [ROOST, "murder", "--dir", self.dir, "--pairs", str(self.pairs), "--frontends", str(self.frontends),
-                "--port-base", str(self.port_base), "--user", "admin:" + ADMIN]
+                "--port-base", str(self.port_base), "--user", "admin:" + ADMIN, *(["--separate"] if self.separated else [])]
         env = {**os.environ, "ROOST_CORES": str(self.cores)}
         if self.settings and not os.path.exists(self.dir + "/mupdate.conf"):
             self.configure(argv, env)
@@ -106,7 +108,7 @@ class LocalMurder(Administered):
         info = self.info
         if name == "mupdate":
             return info["mupdate"]
-        for f in info["frontends"]:
+        for f in [*info["frontends"], *(f["login"] for f in info["frontends"] if "login" in f)]:
             if f["name"] == name:
                 return f
         return next(s["members"][name] for s in info["servers"].values() if name in s["members"])
@@ -154,30 +156,13 @@ class LocalMurder(Administered):
 
     def revive(self, name, executable=ROOST):
         """Start a daemon that was killed under --no-restart."""
-        role = "mupdate" if name == "mupdate" else re.match("backend|frontend", name).group()
+        role = "login" if name.endswith("-login") else re.match("mupdate|backend|frontend", name).group()
         log = open(f"{self.dir}/log/{name}.log", "ab")
         self.own[name] = scratch.popen([executable, role, "-C", self.daemon(name)["config"]], stdin=subprocess.DEVNULL,
                                        stdout=log, stderr=log, cwd=self.dir)
         if name == "mupdate":  # until it listens, verbs fail
             host, port = self.daemon(name)["address"].rsplit(":", 1)
             wait_for(lambda: socket.create_connection((host, int(port)), 5), "the mupdate server listens").close()
-
-    def separate(self, name, executable=ROOST):
-        """Give the frontend NAME a login process, under --no-restart. Returns the ids of both processes."""
-        with open(self.dir + "/users", "a") as f:
-            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
-        for other in "mupdate", *(member for server in self.info["servers"] for member in self.member_names(server)):
-            with open(self.daemon(other)["config"], "a") as f:
-                f.write(f"frontend_accounts: {RESTRICTED}\nticket_key: {TICKET_KEY}\n")
-            self.kill(other, signal.SIGHUP)
-        self.kill(name)
-        with open(self.daemon(name)["config"]) as f:
-            front = SeparatedFrontend(self.dir, "frontend", name, dict(re.findall(r"(?m)^(\w+): (.*)", f.read())))
-        front.executable = front.login.executable = executable
-        self.own.update({name: front.start().process, front.login.name: front.login.process})
-        self.hashes = self.config_hashes()
-        wait_for(lambda: self.own_status(name)["ready"], "the frontend is ready")
-        return front.process.pid, front.login.process.pid
 
     def imap(self, user, frontend=0, mailbox=None):
         host, port = self.info["frontends"][frontend]["imap"].rsplit(":", 1)

@@ -5,6 +5,7 @@ What a daemon logs goes to DIR/NAME.log. A test that ends with an error-level ev
 """
 import base64
 import contextlib
+import copy
 import fcntl
 import hashlib
 import hmac
@@ -20,6 +21,7 @@ import socket
 import subprocess
 import sys
 import time
+import types
 from http.client import HTTPException
 
 import schedule
@@ -104,9 +106,9 @@ ports = Ports()
 free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
-SEPARATED = bool(os.environ.get("ROOST_SEPARATED"))  # any test, with a login process beside each frontend
+LAYOUT = types.SimpleNamespace(separated=not IS_RELEASED)  # the default of new clusters, which the mark older_layout changes
 TICKET_KEY = "a-ticket-key-that-only-the-tests-use"
-RESTRICTED, RESTRICTED_PASSWORD = "restricted", "only-for-deliveries"  # the account of such frontends
+RESTRICTED, RESTRICTED_PASSWORD = "restricted", "only-for-deliveries"  # the account of frontends that have a login process
 FORMAT_LEVEL = 7  # that the daemons reach without an archive
 NO_WAIT_FOR_MASTER_S = 25  # a deadline that a command misses if the frontend waits its 30 seconds for a master
 # A login that is noted is a journal entry for which nobody waits. It would race with tests that count entries or make the next write fail.
@@ -214,11 +216,19 @@ class Daemon:
                 f.write("sandbox: yes\n")
 
     def start(self):
+        is_older_layout = self.role == "frontend" and "login_socket" not in self.settings()
+        assert not (is_older_layout and scratch.owner and LAYOUT.separated), "a frontend without a login process needs the mark older_layout"
         self.write()
         with open(self.log, "ab") as log:
             self.said = log.tell()
             self.process = scratch.popen([self.executable, self.role, "-C", self.own_config()], stdout=subprocess.DEVNULL, stderr=log, cwd=self.directory)
         return self
+
+    def successor(self, **values):
+        """A new process of this frontend, with further VALUES. It takes over when it is started."""
+        new = copy.copy(self)
+        new.values, new.process = {**self.values, **values}, None
+        return new
 
     def kill(self, signo=signal.SIGKILL):
         self.process.send_signal(signo)
@@ -383,11 +393,11 @@ class Administered:
 class Murder(Administered):
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
-    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=SEPARATED):
+    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=None):
         """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
         PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve.
-        SEPARATED: each frontend has a login process."""
-        self.separated = separated
+        SEPARATED: whether each frontend has a login process; by default as in LAYOUT."""
+        self.separated = separated = LAYOUT.separated if separated is None else separated
         tickets = {"frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY} if separated else {}
         self.services = ("imap", "lmtp", "pop3", "admin") + (("sieve",) if sieve else ())
         self.dir = scratch.directory("roost-test.")
@@ -430,6 +440,13 @@ class Murder(Administered):
         self.first = next(iter(self.members.values()))
         self.frontends = []
 
+    def new_frontend(self, name, config, executable=ROOST):
+        """A frontend in the cluster's layout, which the caller starts and stops."""
+        front = (SeparatedFrontend if self.separated else Daemon)(self.dir, "frontend", name, config)
+        for daemon in front.daemons():
+            daemon.executable = executable
+        return front
+
     def add_frontend(self, limits=None, executable=ROOST, web=False):
         """A frontend beside it, serving when this returns. WEB: it serves HTTP at the ports .http and .api, and at .https if it has a certificate."""
         name = f"frontend{len(self.frontends) + 1}"
@@ -441,10 +458,9 @@ class Murder(Administered):
                   "mupdate_password": PASSWORD, "log_level": "debug", "index_map_size": "64M", "login_delay_ms": "10"}
         config.update({k + "_listen": f"127.0.0.1:{v}" for k, v in ports.items()})
         config.update(limits or {})
-        d = (SeparatedFrontend if self.separated and executable == ROOST else Daemon)(self.dir, "frontend", name, config)
+        d = self.new_frontend(name, config, executable)
         d.imap, d.lmtp, d.pop3, d.admin = ports["imap"], ports["lmtp"], ports["pop3"], ports["admin"]
         d.sieve, d.http, d.https, d.api = (ports.get(k) for k in ("sieve", "http", "https", "api"))
-        d.executable = executable
         self.frontends.append(d)
         d.start()
         wait_for(lambda: http(f"127.0.0.1:{d.admin}", "/readyz")[0] == 200, "the frontend serves")

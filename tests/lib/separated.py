@@ -76,7 +76,7 @@ class Site(Murder):
     """The pair backenda, the server backendb, and the frontend .front with VALUES."""
 
     def __init__(self, **values):
-        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, separated=True)
+        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True)
         self.values, self.numbers = values, itertools.count()
         self.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
 

@@ -4,7 +4,7 @@ import os
 
 from load import USERS
 from local import Lmtp
-from roost import PASSWORD, Daemon, Murder, agreed_master, free_port, http, wait_for
+from roost import PASSWORD, Murder, agreed_master, free_port, http, wait_for
 
 
 class Server(Murder):
@@ -13,7 +13,7 @@ class Server(Murder):
     def __init__(self, count, limits=None, **more):
         names = [f"backenda{i + 1}" for i in range(count)]
         super().__init__(users=USERS, backends={"backenda": names}, limits={"log_level": "info", **(limits or {})}, **more)
-        self.front = Daemon(self.dir, "frontend", "front1", {
+        self.front = self.new_frontend("front1", {
             "member": "front1", "configdirectory": self.dir + "/front1", "users_file": self.users, "admins": "admin",
             "proxyservers": "frontend", "proxy_authname": "frontend", "proxy_password": PASSWORD,
             "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port, "mupdate_authname": "frontend",

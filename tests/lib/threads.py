@@ -5,6 +5,8 @@ import functools
 import os
 import pathlib
 
+import pytest
+
 import schedule
 from roost import wait_for
 
@@ -41,7 +43,10 @@ def hold(thread):
     if schedule.IS_ACTIVE:
         schedule.request(f"hold {thread}")
         return
-    ptrace(SEIZE, thread)
+    try:
+        ptrace(SEIZE, thread)
+    except PermissionError:
+        pytest.skip("tracing is not permitted")
     ptrace(INTERRUPT, thread)
     os.waitpid(thread, ALL)
 

@@ -196,7 +196,8 @@ class Site(LocalMurder):
 
     def note_deaths(self):
         """The scheduler may have killed a daemon, or made it give up."""
-        daemons = ["mupdate", *(f["name"] for f in self.info["frontends"]), *(name for server in SERVERS for name in self.member_names(server))]
+        daemons = ["mupdate", *(d["name"] for f in self.info["frontends"] for d in (f, f["login"])),
+                   *(name for server in SERVERS for name in self.member_names(server))]
         for name in daemons if is_disturbed() else ():
             if name not in self.down and (self.own[name].poll() is not None if name in self.own else has_ended(self.daemon(name)["pid"])):
                 assert name not in self.own or self.own.pop(name).returncode in (-signal.SIGKILL, 1), f"{name} has crashed"

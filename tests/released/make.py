@@ -72,7 +72,7 @@ def fill(m):
 
 
 def main():
-    m = Murder(users=["bob"], notes_logins=True, limits=LIMITS)
+    m = Murder(users=["bob"], notes_logins=True, limits=LIMITS, separated=False)
     m.mupdate.executable = m.first.executable = OLD
     m.mupdate.write()
     roost("user", "add", "fred", "-C", m.mupdate.config, input=PASSWORD + "\n", program=[OLD])

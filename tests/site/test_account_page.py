@@ -91,6 +91,7 @@ def test_the_overview_and_the_settings_for_clients(m, page):
     page.look("account-setup")
 
 
+@pytest.mark.installed
 def test_changing_the_password(m, page):
     new = "correct horse battery"
     visit(page, "mary", "/password")

@@ -84,6 +84,7 @@ def submit(page, action, values=None):
     page.wait_closed()
 
 
+@pytest.mark.installed
 def test_fail_a_server_over(m, page):
     old = m.wait_master("backenda")
     heir = m.replica("backenda")
@@ -115,6 +116,7 @@ def test_drain_a_server(m, page):
     page.control("Drain backendb")
 
 
+@pytest.mark.installed
 def test_create_a_domain_and_a_user(m, page):
     page.click("Domains")
     page.click("New domain")
@@ -426,6 +428,7 @@ def test_an_administrator_is_appointed_and_dismissed(m, page):
     assert m.run("admin", "list").split() == ["NAME", "SOURCE", "admin", "configuration"]
 
 
+@pytest.mark.installed
 def test_markup_and_long_names_stay_text(m, page):
     name = "o'hara&co#1?" + "w" * 50
     m.add_user(name, "--display-name", MARKUP + "W" * 200)

@@ -4,7 +4,7 @@ import pytest
 import internet
 from packaged import fresh_host
 
-pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
+pytestmark = [pytest.mark.installed, pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))]
 # Cyrus starts only if each service of Debian's configuration is installed.
 SERVERS = {"cyrus-imapd": "cyrus-imapd cyrus-pop3d cyrus-nntpd cyrus-caldav cyrus-murder cyrus-replication", "dovecot": "dovecot-imapd dovecot-pop3d"}
 GREETING = "head -n 1 </dev/tcp/127.0.0.1/143 | grep '^. OK'"

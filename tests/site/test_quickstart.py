@@ -24,6 +24,7 @@ def site(tmp_path_factory):
         yield site
 
 
+@pytest.mark.installed
 def test_port_25_accepts_only_the_users_mail(site):
     with site.smtp() as smtp:
         assert not smtp.has_extn("auth")
@@ -34,6 +35,7 @@ def test_port_25_accepts_only_the_users_mail(site):
         site.stored("fred", site.deliver(recipient))
 
 
+@pytest.mark.installed
 @pytest.mark.parametrize("port", [465, 587])
 def test_submission_needs_a_login(site, port):
     with site.smtp(port=port) as smtp:
@@ -43,6 +45,7 @@ def test_submission_needs_a_login(site, port):
         site.submission("fred", port, "wrong")
 
 
+@pytest.mark.installed
 def test_the_console_and_the_users_page_answer(site):
     login = base64.b64encode(b"admin:" + site.sh("cat /etc/roost/setup/passwords/admin").encode()).decode()
     assert site.get("https://mail.example.org:8443/").status == site.get("https://mail.example.org/account/").status == 200
@@ -52,6 +55,7 @@ def test_the_console_and_the_users_page_answer(site):
     assert site.get("https://mail.example.org:8443/api/v1/users", headers={"Authorization": "Basic " + login}, source=internet.STRANGER).status == 401
 
 
+@pytest.mark.installed
 def test_no_inner_port_serves_strangers(site):
     assert {site.get(f"http://mail.example.org:{port}/status.json").status for port in (8080, 8081, 8082)} == {403}
     for port in 24, 1024:
@@ -63,6 +67,7 @@ def test_no_inner_port_serves_strangers(site):
             site.connect(site.host.address, port)
 
 
+@pytest.mark.installed
 def test_the_backup_restores_mail(site):
     assert "1 of 1 messages added" in site.sh("roost backup; roost backup --test; roost restore --user ann --as ann-old")
     site.host.fails("grep -r 'It works' /var/backups/roost")

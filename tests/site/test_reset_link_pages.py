@@ -1,12 +1,15 @@
 """An administrator makes a reset link in the console, and the user follows it, in Chromium."""
 import re
 
+import pytest
+
 from browser import Page, chromium
 from local import ADMIN, LocalMurder
 
 NEW = "four unrelated words here"
 
 
+@pytest.mark.installed
 def test_a_forgotten_password(request):
     m = LocalMurder(users=("fred",), pairs=1, restart=False).start()
     request.addfinalizer(m.stop)

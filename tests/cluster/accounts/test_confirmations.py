@@ -23,6 +23,8 @@ from relay import Relay
 from roost import PASSWORD, ROOST, Murder, free_port, http, scram_line, send_signal, status, wait_for
 from tools import write_admin_config
 
+pytestmark = pytest.mark.sanitized
+
 
 def start_cluster():
     m = Murder(users=()).start()

@@ -76,6 +76,7 @@ def may_act_as(m, admin, user):
     return is_accepted
 
 
+@pytest.mark.sanitized
 def test_create_set_and_delete(m):
     assert m.run("domain", "create", "Bücher.Example", "--quota", "1.5G", "--user-quota", "200M").stdout == "xn--bcher-kva.example: created\n"
     assert "already exists" in m.refusal("domain", "create", "XN--BCHER-KVA.example")

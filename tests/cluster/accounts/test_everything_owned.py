@@ -276,6 +276,7 @@ def view_of_a_new_user(site: Site) -> dict[str, Any]:
     return Person(site, "newcomer").view()
 
 
+@pytest.mark.sanitized
 def test_a_move_and_an_undelete_keep_everything(site: Site, furnished: Any, nothing: dict[str, Any]) -> None:
     ann, before = furnished("ann")
     assert len(NAMES) == len(re.findall(r"^\tUSER_(?!DATA)\w+,", LIST.with_suffix(".h").read_text(), re.M))

@@ -12,6 +12,8 @@ from policy import PolicyCluster, Submission, ask_policy
 from roost import PASSWORD, Raw, wait_for
 from sending import Sender
 
+pytestmark = pytest.mark.sanitized
+
 ENDED = "421 4.7.0 this session has been ended; connect and log in again"
 NEW = "a new long password"
 

@@ -13,7 +13,7 @@ import pytest
 import registry
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
-from roost import PASSWORD, ROOST, Daemon, Murder, free_port, processor_time, status as status_page, wait_for
+from roost import PASSWORD, ROOST, Murder, free_port, processor_time, status as status_page, wait_for
 from saslauthd import Fake
 from tools import write_admin_config
 from watched import problems
@@ -97,6 +97,7 @@ def test_a_password_in_the_file_changes_at_one_frontend_only(m):
     assert log_in(m, two, "fred") == "ok"
 
 
+@pytest.mark.sanitized
 def test_a_password_in_the_cluster_holds_everywhere(m):
     counts = import_lines(m, file_lines(m, "gina", "admin", "frontend", "backenda"))
     assert counts == {"problems": [], "imported": 1, "kept": 0, "privileged": 3, "external": 0, "failed": 0}
@@ -276,7 +277,7 @@ def test_a_frontend_with_a_full_disk_is_reported_and_catches_up(m, small_disk):
 def test_both_processes_of_a_takeover_get_a_new_password(m):
     import_lines(m, [f"tina:{BCRYPT}"])
     old = m.add_frontend(SITE)
-    new = Daemon(m.dir, "frontend", old.name, old.values)
+    new = old.successor()
     new.log += ".new"
     try:
         wait_for(lambda: log_in(m, old, "tina", "U*U") == "ok", "the frontend has the login")
@@ -320,7 +321,7 @@ def test_while_the_directory_is_down(m):
     m.mupdate.stop()
     one.stop()
     one.start()
-    new = Daemon(m.dir, "frontend", "newcomer", {key: value for key, value in one.values.items() if not key.endswith("_listen")})
+    new = m.new_frontend("newcomer", {key: value for key, value in one.values.items() if not key.endswith("_listen")})
     new.imap = free_port()
     new.values.update(member="newcomer", configdirectory=m.dir + "/newcomer", imap_listen=f"127.0.0.1:{new.imap}")
     m.frontends.append(new.start())

@@ -134,6 +134,7 @@ def test_every_service_and_credential_has_a_way_in():
     assert KINDS == set(credentials.values()) | {"another's"}
 
 
+@pytest.mark.threads("entry-deleted-source")
 @pytest.mark.parametrize("name, origin", [(name, origin) for name, loss in LOSSES.items() for origin in loss.origins])
 def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin):
     def survives(a):

@@ -74,6 +74,7 @@ def test_bad_input(site, words, status, text):
     assert text in site.run(*words.split(), status=status)
 
 
+@pytest.mark.sanitized
 def test_groups(site):
     team = "Shared Folders/team"
     site.run("folder", "create", "team", "backendb")

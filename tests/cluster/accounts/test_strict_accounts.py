@@ -8,6 +8,8 @@ from api import Api, basic
 from lmtp_commands import deliver, say
 from roost import PASSWORD, ROOST, Murder, Raw, reload, wait_for
 
+pytestmark = pytest.mark.sanitized
+
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "strict_accounts": "yes", "autocreate": "yes", "autocreate_post": "yes"}
 GOOD = "ten  chars"
 NOT_PLAIN, NOT_OURS, TOO_SHORT = "must be a plain address", "is not one of the site's domains", "at least 10 characters"

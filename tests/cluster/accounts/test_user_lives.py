@@ -17,6 +17,8 @@ from retrying import command, retried
 from roost import ROOST, wait_for
 from tools import dump, tool
 
+pytestmark = pytest.mark.sanitized
+
 FOLDERS = {"": "backenda", "/Work": "backenda", "/Far": "backendb"}
 
 

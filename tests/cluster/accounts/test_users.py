@@ -99,6 +99,7 @@ def test_folders_on_both_servers_are_renamed_and_deleted(murder):
     assert "no such" in refused(admin, "DELETE user/dana")
 
 
+@pytest.mark.sanitized
 def test_verbs_rename_and_delete(murder):
     m = murder
     admin, _ = person(m, "eve", "Far")

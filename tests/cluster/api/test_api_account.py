@@ -8,6 +8,8 @@ from api import Api, admin_api, segment, user_api
 from local import SMALL_SEGMENTS, LocalMurder, password_of
 from roost import wait_for
 
+pytestmark = pytest.mark.sanitized
+
 NEW = "correct hörse battery"
 
 

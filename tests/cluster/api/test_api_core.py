@@ -34,6 +34,7 @@ def records(m):
     c.close()
 
 
+@pytest.mark.sanitized
 def test_each_kind_of_caller_gets_in_only_at_its_port(m, api):
     assert api.get("/login") == {"name": "admin", "role": "admin", "domain": None}
     assert user_api(m, "fred").get("/login") == {"name": "fred", "role": "user", "domain": None}

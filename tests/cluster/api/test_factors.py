@@ -130,6 +130,7 @@ def test_any_frontend_accepts_an_assertion_once(m, algorithm):
     assert [user.send(proof, at=at).status for at in (m.page, m.other_page)] == [401, 401]
 
 
+@pytest.mark.sanitized
 def test_bad_passkeys(m):
     user, other = m.person("picky", Passkey()), m.person("other", Passkey())
     key, request, forged = user.factor, user.request(), Passkey()

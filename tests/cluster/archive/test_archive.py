@@ -32,6 +32,7 @@ def claims_to(world, key):
     return [claim for claim in world.objects("claims") if key.rpartition("/")[2] in claim]
 
 
+@pytest.mark.sanitized
 def test_old_mail_leaves_both_members_and_is_stored_once(world):
     world.add("fred", 10, attachment=200_000)
     world.add("fred", 200, folder="Lists")

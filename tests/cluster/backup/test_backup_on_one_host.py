@@ -9,6 +9,8 @@ import pytest
 from backed_up import Site, backup_problems
 from roost import ROOST, wait_for
 
+pytestmark = pytest.mark.sanitized
+
 
 class OneDirectory(Site):
     def configure(self, argv, env):

@@ -8,6 +8,8 @@ from imap_commands import must
 from restoring import World, count_of, fill
 from tools import run
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.fixture(scope="module")
 def world():

@@ -32,7 +32,7 @@ def erase_mail(site):
 def restored_copy(folder, *options, **settings):
     copy = Site(folder, settings={**SETTINGS, **settings}, pairs=1)
     copy.port_base = ports.block()
-    copy.configure([ROOST, "murder", "--dir", copy.dir, "--pairs", "1", "--port-base", str(copy.port_base)], os.environ)
+    copy.configure([ROOST, "murder", "--separate", "--dir", copy.dir, "--pairs", "1", "--port-base", str(copy.port_base)], os.environ)
     for member in "backenda1", "backenda2":
         copy.run("restore", *options, on=member)
     with copy:

@@ -2,8 +2,12 @@
 import shutil
 from pathlib import Path
 
+import pytest
+
 from backed_up import Site
 from hosts import roost
+
+pytestmark = pytest.mark.sanitized
 
 
 def test_the_conversion_of_the_directory_is_forgotten(tmp_path):

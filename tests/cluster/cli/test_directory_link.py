@@ -10,6 +10,8 @@ from relay import Relay
 from roost import PASSWORD, ROOST, Murder, status, wait_for
 from tools import run_on, write_admin_config
 
+pytestmark = pytest.mark.threads
+
 
 def start_cluster():
     m = Murder(users=()).start()

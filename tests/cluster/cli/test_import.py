@@ -81,6 +81,7 @@ def names(answer):
     return {line.decode().split('"/" ')[1].removeprefix('"').removesuffix('"') for line in answer[1]}
 
 
+@pytest.mark.sanitized
 def test_uids_are_kept_and_later_runs_bring_only_changes(site):
     site.inbox.bodies = {3: mail("a"), 7: mail("b"), 8: mail("b")}
     site.inbox.flags, site.inbox.next_uid = {3: r"\Seen \Recent $Work \Odd"}, 12

@@ -40,6 +40,7 @@ def names_in(path):
     return [str(n.value) for n in extensions.get_extension_for_class(x509.SubjectAlternativeName).value]
 
 
+@pytest.mark.sanitized
 def test_a_host_gets_only_its_own_secrets(site):
     secrets = {f.name: f.read_bytes().strip() for f in (*site.glob("passwords/*"), *site.rglob("*.key"))}
     assert len(set(secrets.values())) == 10

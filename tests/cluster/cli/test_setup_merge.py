@@ -3,6 +3,8 @@ import pytest
 
 from hosts import roost
 
+pytestmark = pytest.mark.sanitized
+
 
 class EditedSite:
     def __init__(self, folder):

@@ -6,6 +6,8 @@ import pytest
 from cluster import SERVER, Cluster
 from network import has_namespaces
 
+pytestmark = pytest.mark.real_time
+
 
 @pytest.mark.skipif(not has_namespaces(), reason="no network namespaces")
 def test_backends_that_listen_everywhere_are_found_from_other_machines():

@@ -380,6 +380,8 @@ def registry_journal(site):
     return lambda: status(site.master)["registry_journaled"]
 
 
+@pytest.mark.threads
+@pytest.mark.sanitized("daily_use-stop")
 @pytest.mark.parametrize("fault", [end_of_term, full_disk, stop])
 @pytest.mark.parametrize("kind", WORK)
 def test_every_job_completes_its_work_after_a_fault(kind, fault, small_disk):

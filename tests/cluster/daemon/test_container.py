@@ -12,6 +12,8 @@ from api import Api, basic
 from container import NAMESPACE, Container, children, environment, variables
 from roost import PASSWORD, ROOST, Murder, Raw, free_port, is_running, ports, roost, wait_for
 
+pytestmark = pytest.mark.real_time
+
 
 class Containers:
     """A mupdate server, a pair and a frontend. The leases are so long that only the witness can cause a failover."""

@@ -8,6 +8,8 @@ import pytest
 import schedule
 from roost import Murder, status, wait_for
 
+pytestmark = pytest.mark.real_time
+
 WINDOW_S = 5  # the period of the remaining timers
 
 

@@ -11,6 +11,8 @@ from network import own_address
 from pop3 import Pop3
 from roost import PASSWORD, Murder, http, wait_for
 
+pytestmark = pytest.mark.real_time
+
 
 def start_cluster():
     """The backend is at an address that is not loopback, and may speak in the clear; the mupdate server and frontends are at loopback."""

@@ -7,6 +7,8 @@ from partitioned import Server, said
 from relay import Relay
 from roost import PASSWORD, Raw, status, terminate, wait_for
 
+pytestmark = [pytest.mark.threads, pytest.mark.sanitized]
+
 LONG = {"drain_at_stop": "yes", "drain_commands_ms": 600000}
 
 

@@ -55,6 +55,7 @@ def shown(site, protocol, name, context=None):
     return cert
 
 
+@pytest.mark.sanitized
 @pytest.mark.parametrize("protocol", ["imap", "imaps", "pop3", "pop3s", "sieve"])
 def test_the_name_selects_the_certificate(site, protocol):
     trusting = ssl.create_default_context(cafile=site.ca.file)

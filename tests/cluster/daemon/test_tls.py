@@ -45,6 +45,7 @@ def test_versions_speak_tls_with_each_other(place):
     p.quit()
 
 
+@pytest.mark.sanitized
 def test_everything_under_tls(place):
     m, front, address, context = place
     serve(front, address, context)

@@ -14,6 +14,8 @@ from jmap import USING, JmapCluster
 from roost import PASSWORD, wait_for
 from tools import run, run_on
 
+pytestmark = pytest.mark.sanitized
+
 ALARM = "BEGIN:VALARM\nTRIGGER:-PT5M\nEND:VALARM"
 ITEMS, REWIND = "/account/deleted-items", "/account/calendars/Default/rewind"
 

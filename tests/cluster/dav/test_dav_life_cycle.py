@@ -14,6 +14,8 @@ from roost import PASSWORD, ROOST, wait_for
 from tools import run_on
 from traces import traces
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.fixture(scope="module", name="m")
 def cluster():

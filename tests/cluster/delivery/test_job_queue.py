@@ -163,6 +163,7 @@ def test_one_user_cannot_occupy_all_workers_with_several_kinds(m):
     assert len(m.mta.hanging) == WORKERS - 1
 
 
+@pytest.mark.threads
 def test_all_mail_obeys_one_brake(m):
     count, retries = FAILURES_TO_BRAKE, 12
     m.mta.set_down(True)
@@ -176,6 +177,7 @@ def test_all_mail_obeys_one_brake(m):
     wait_for(lambda: all(done() == dict.fromkeys(range(count), 1) for done in effects), "each message is sent once", 120)
 
 
+@pytest.mark.threads
 def test_jobs_that_wait_for_a_worker_are_counted(m):
     master = wait_for(m.in_sync_master, "the pair is in sync")
     for user in m.user(), m.user():

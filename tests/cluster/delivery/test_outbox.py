@@ -76,6 +76,7 @@ def wait_jobs(d, count):
     wait_for(lambda: status(d).get("outbox_jobs") == count, f"{count} jobs wait")
 
 
+@pytest.mark.sanitized
 @pytest.mark.parametrize("user", ["fred", "bob"])
 def test_a_redirect_and_a_reply_reach_the_mta(m, user):
     mark = send(m, user, "asks@example.org", lines=10000, Redirect="-o$HOME@example.net", Reply=1, Edit=1)

@@ -110,6 +110,7 @@ def test_the_number_of_messages_counts_and_tiny_limits_get_no_warning(site):
     assert site.warnings(tiny) == []
 
 
+@pytest.mark.sanitized
 def test_jmap_fills_a_mailbox_with_other_thresholds():
     cluster = JmapCluster(quota_warnings="50").start()
     try:

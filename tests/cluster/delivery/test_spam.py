@@ -18,6 +18,8 @@ from mta import Program
 from roost import http as get
 from roost import reload, status, wait_for
 
+pytestmark = pytest.mark.sanitized
+
 USERS = ["ann", "bob", "cy", "dan", "eve", "fay", "gus"]
 FLAG = "X-Spam-Flag: YES\r\n"
 

@@ -31,6 +31,7 @@ def pair(etcd, request):
         d.stop()
 
 
+@pytest.mark.sanitized
 def test_two_servers_are_one_directory(pair):
     a, b = session(pair, 0), session(pair, 1)
     follower = session(pair, 1)

@@ -49,6 +49,7 @@ def master_of(m, server):
     return wait_for(lambda: m.in_sync_master(server), f"{server} is in sync")
 
 
+@pytest.mark.sanitized
 @pytest.mark.parametrize("lost", ["master", "replica"])
 def test_a_reinstalled_host_waits_for_the_member_with_the_mail(lost):
     with site(PAIR) as m:

@@ -13,6 +13,8 @@ from registry import Registry, connect, request
 from relay import Relay
 from roost import Murder, free_port, http, wait_for
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.fixture
 def site():

@@ -16,6 +16,8 @@ from roost import ROOST, Murder, Raw, wait_for
 from slow_commands import SLOW_SEARCH, fill_mailboxes, wait_until_busy
 from threads import stopped, threads
 
+pytestmark = pytest.mark.real_time
+
 PROTOCOLS = ("imap", "lmtp", "pop3")
 NUMBERS = itertools.count()
 

@@ -1,11 +1,15 @@
 """A master stops and hands over while sessions wait for a slow disk."""
 import re
 
+import pytest
+
 from imap_commands import literal, must
 from imap_urls import generate, rump
 from pop3 import Pop3
 from roost import Murder, reload, status, wait_for
 from slow_reads import SlowReads
+
+pytestmark = pytest.mark.sanitized
 
 MESSAGE = b"Subject: cold\r\n\r\ntext\r\n"
 ANSWER = ["* 1 FETCH (BODY[TEXT] {6}", "text", ")"]

@@ -6,9 +6,13 @@ import random
 import re
 import subprocess
 
+import pytest
+
 import scratch
 from local import LocalMurder
 from roost import ROOST, SEED, wait_for
+
+pytestmark = [pytest.mark.threads, pytest.mark.real_time]
 
 LOAD = os.path.join(os.path.dirname(os.path.dirname(os.path.realpath(ROOST))), "bench", "load")
 COUNT = 5000  # messages of a load

@@ -11,6 +11,8 @@ from load import USERS, Load, check
 from local import LocalMurder
 from roost import SEED, wait_for
 
+pytestmark = pytest.mark.real_time
+
 ROUNDS = int(os.environ.get("ROOST_ROUNDS", "1"))
 
 
@@ -19,6 +21,8 @@ def settle(murder, servers=("backenda", "backendb")):
         murder.dumps_equal(s)
 
 
+@pytest.mark.threads("master-0")
+@pytest.mark.sanitized("replica-0")
 @pytest.mark.parametrize("round", range(ROUNDS))
 @pytest.mark.parametrize("victim", ["master", "replica", "frontend", "mupdate"])
 def test_kill_with_restart(victim, round):
@@ -43,6 +47,7 @@ def test_kill_with_restart(victim, round):
         check(m, [load], seed)
 
 
+@pytest.mark.sanitized
 @pytest.mark.parametrize("round", range(ROUNDS))
 def test_master_dies_and_its_partner_takes_over(round):
     """Nobody starts the dead master: the replica serves, alone; then the old master comes back and follows."""
@@ -66,6 +71,7 @@ def test_master_dies_and_its_partner_takes_over(round):
         check(m, [load], seed)
 
 
+@pytest.mark.threads
 @pytest.mark.parametrize("round", range(ROUNDS))
 def test_promote_under_load(round):
     """Orderly hand-overs refuse nothing and lose nothing."""

@@ -12,6 +12,8 @@ from network import Namespaces, Relays, has_namespaces
 from roost import SEED, wait_for
 from torture import torture
 
+pytestmark = [pytest.mark.disk, pytest.mark.real_time]
+
 SECONDS = int(os.environ.get("ROOST_TORTURE_S", "60"))
 
 

@@ -6,9 +6,13 @@ less than all.
 """
 import os
 
+import pytest
+
 from model_kinds import KINDS
 from roost import SEED
 from unnoticed import unnoticed
+
+pytestmark = pytest.mark.real_time
 
 IS_LONG = os.environ.get("ROOST_UNNOTICED") == "long"
 CLIENTS, FAULTS = (200, 120) if IS_LONG else (45, 4)

@@ -11,7 +11,7 @@ from roost import Raw, wait_for
 from threads import stopped
 from waiting import KINDS, large_message
 
-pytestmark = pytest.mark.skipif(not has_namespaces(), reason="needs network namespaces")
+pytestmark = [pytest.mark.real_time, pytest.mark.skipif(not has_namespaces(), reason="needs network namespaces")]
 
 
 def deliver(cluster, message):

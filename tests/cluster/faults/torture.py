@@ -153,7 +153,7 @@ class Nemesis(threading.Thread):
             self.tell(f"{m.name} loses power with all others: {m.disk.lose_power(self.rng)}")
 
     def fault_kill_frontend(self):
-        m = self.rng.choice(self.cluster.frontends)
+        m = self.rng.choice([*self.cluster.frontends, *self.cluster.logins])
         self.tell(f"kill {m.name}")
         m.kill()
 

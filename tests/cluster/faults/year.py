@@ -88,6 +88,7 @@ class Year:
             f"the master of {server} dies": lambda: site.crash(site.master(server) or site.member_names(server)[0]),
             f"all of {server} dies": lambda: site.crash(*site.member_names(server)),
             "a frontend dies": lambda: site.crash(site.info["frontends"][SERVERS.index(server)]["name"]),
+            "a login process dies": lambda: site.crash(site.info["frontends"][SERVERS.index(server)]["login"]["name"]),
             "the directory dies": lambda: site.crash("mupdate"),
             "the directory is lost": lambda: site.lose_directory(False),
             "the directory is replaced by an old copy": lambda: site.lose_directory(True),
@@ -464,7 +465,7 @@ class Year:
         server = self.rng.choice(SERVERS)
         members = self.rng.sample(self.site.member_names(server), 2)
         frontend = self.site.info["frontends"][SERVERS.index(server)]["name"]
-        lost = [members[0], *self.rng.choice([(), ("mupdate", frontend)])]
+        lost = [members[0], *self.rng.choice([(), ("mupdate", frontend, f"{frontend}-login")])]
         if is_disturbed() and not self.site.survives_crash(server, *members):
             self.report(f"  {members[0]} has the only complete copy, so it keeps its disks")
             return self.site.heal()

@@ -6,6 +6,8 @@ import pytest
 from local import LocalMurder, password_of
 from roost import Raw
 
+pytestmark = pytest.mark.sanitized
+
 
 def start_cluster():
     return LocalMurder(users=("fred",), pairs=1, frontends=1).start()

@@ -117,6 +117,7 @@ def reset(frontend, client):
     wait_for(lambda: f"socket:[{inode}]" not in map(os.readlink, Path(f"/proc/{frontend.process.pid}/fd").iterdir()), "the frontend notices")
 
 
+@pytest.mark.sanitized
 @pytest.mark.parametrize("verb", ["COPY", "MOVE"])
 def test_the_client_leaves(m, verb):
     f = Filing(m, rights="li")

@@ -17,7 +17,7 @@ import pytest
 import released
 from certificates import certificate
 from registry import writes_blocked
-from roost import PASSWORD, Daemon, Murder, Raw, free_port, http as get, send_signal, wait_for
+from roost import PASSWORD, Murder, Raw, free_port, http as get, send_signal, wait_for
 
 # What a client sends at each port, one line after the other, and how each answer begins.
 TALKS = {
@@ -37,7 +37,7 @@ def start_cluster():
 
 def successor(m, old, executable=None, **values):
     """Another process of the same configuration but for VALUES. It takes OLD's place among those that the murder has."""
-    new = Daemon(m.dir, "frontend", old.name, {**old.values, **values})
+    new = old.successor(**values)
     new.log = os.path.join(m.dir, f"{old.name}.{free_port()}.log")
     new.imap, new.lmtp, new.pop3, new.admin = (int(new.values[f"{k}_listen"].rsplit(":", 1)[1]) for k in ("imap", "lmtp", "pop3", "admin"))
     new.executable = executable or old.executable
@@ -119,6 +119,7 @@ class Callers:
         assert not self.problems, self.problems[:10]
 
 
+@pytest.mark.sanitized
 def test_nobody_is_refused_and_sessions_go_on(murder, tmp_path):
     cert, key = certificate(tmp_path)
     old = murder.add_frontend({"imaps_listen": f"127.0.0.1:{free_port()}", "tls_server_cert": cert, "tls_server_key": key})

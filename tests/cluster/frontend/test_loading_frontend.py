@@ -10,6 +10,8 @@ from pop3 import Pop3
 from relay import Relay
 from roost import PASSWORD, Raw, free_port, http, scram_line, status, wait_for
 
+pytestmark = pytest.mark.sanitized
+
 SETTINGS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 USERS = {"fred": "backenda", "bob": "backendb", "eve@other.test": "backenda"}
 SHARED = [("news", "backendb", "anyone lrp"), ("team", "backendb", "group:staff lrswi"), ("board", "backenda", "group:chiefs lr"),

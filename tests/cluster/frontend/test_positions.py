@@ -16,6 +16,8 @@ from relay import DirectoryRelay, Relay
 from roost import PASSWORD, Murder, Raw, status, wait_for
 from tools import roost, write_admin_config
 
+pytestmark = pytest.mark.sanitized
+
 LINE = re.compile(rb"\* XPOSITION (\d+)\r\n")
 SOME_VALUE = {"value": 1}
 MESSAGE = b"Subject: hello\r\n\r\ntext\r\n"

@@ -142,6 +142,7 @@ def create(cluster, name):
     return logged_in(cluster, name)
 
 
+@pytest.mark.sanitized
 def test_states_follow_a_renamed_user_and_not_the_name(cluster):
     with create(cluster, "ann") as user:
         user.deliver()

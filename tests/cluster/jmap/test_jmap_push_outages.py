@@ -10,6 +10,8 @@ from jmap_push import EventSource, PushService, WebSocket, state_of
 from roost import PASSWORD, reload, scram_line, wait_for
 from tools import roost
 
+pytestmark = pytest.mark.sanitized
+
 
 @pytest.fixture
 def service(tmp_path):

@@ -12,6 +12,8 @@ from jmap_push import PushService, from_base64url
 from roost import metric, reload, wait_for
 from watched import get
 
+pytestmark = pytest.mark.sanitized
+
 PIECE = 1 << 20
 
 

@@ -15,6 +15,8 @@ from local import Lmtp
 from mupdate import Mupdate
 from roost import PASSWORD, ROOST, ROOT, Daemon, Murder, Raw, free_port, send_signal, wait_for
 
+pytestmark = pytest.mark.real_time
+
 MB = 1 << 20
 BUDGET = 128 * MB  # of each daemon; the answers together are three times as large
 TABLES = {

@@ -13,6 +13,8 @@ import threads
 from customers import DOMAINS, Request, read_response
 from roost import PASSWORD, Murder, wait_for
 
+pytestmark = pytest.mark.threads
+
 GREEDY, BOB = [f"user{n}@a.example" for n in range(10)], "bob@b.example"
 CALENDARS = "/api/v1/account/calendars"
 

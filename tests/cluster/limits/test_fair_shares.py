@@ -10,6 +10,8 @@ from imap_commands import ok
 from roost import Murder, wait_for
 from slow_commands import SLOW_SEARCH, fill_mailboxes, ticks, wait_until_busy
 
+pytestmark = pytest.mark.real_time
+
 SESSIONS = 2 * os.cpu_count() + 8  # more than the pool has threads
 
 

@@ -46,6 +46,7 @@ def test_a_session_outlasts_the_arrival_of_its_account(m):
     assert session.send().startswith("421 ")
 
 
+@pytest.mark.sanitized
 def test_smtp_jmap_and_sieve_share_one_limit(m, new_sender):
     s = new_sender()
     name = s.user.name

@@ -5,6 +5,8 @@ import random
 import re
 import signal
 
+import pytest
+
 from imap_commands import append, must
 from move_workload import Mta, Worker, deliver, idle, login, move_and_kill, person, picture, same, start, store
 from retrying import retried
@@ -23,6 +25,7 @@ def server_of(m, box):
     return next(n for n, d in m.members.items() if any(box in line for line in must(m.raw(d.imap).login("admin"), f'LIST "" {box}')))
 
 
+@pytest.mark.sanitized
 def test_quiet_user_is_the_same_at_the_other_server(m):
     admin, c, _ = person(m, "fred")
     before = picture(m, "fred")

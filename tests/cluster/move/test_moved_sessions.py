@@ -1,10 +1,14 @@
 """Who waits for news through a frontend hears of them for as long as he likes, however often his mailbox moves to another server."""
 import subprocess
 
+import pytest
+
 from fixtures import own_murder as murder  # noqa: F401
 from local import Lmtp
 from roost import ROOST, Murder
 from tools import write_admin_config
+
+pytestmark = pytest.mark.sanitized
 
 
 def start_cluster():

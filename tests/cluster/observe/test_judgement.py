@@ -10,11 +10,15 @@ import subprocess
 import termios
 import threading
 
+import pytest
+
 import released
 import scratch
 from local import Lmtp
 from roost import ROOST, Daemon, Murder, free_port, wait_for
 from watched import VALID_S, WatchedMurder, get, problems, wait_problems
+
+pytestmark = pytest.mark.threads
 
 
 def start_cluster():

@@ -97,6 +97,7 @@ def repaired_host(proved):
     proved.list.write_text(proved.programs)
 
 
+@pytest.mark.sanitized
 def test_probes_reach_each_server_and_leave_nothing(host):
     host.wait_for_rounds(2)
     assert host.parts().keys() == {(name, None) for name in ("smtp", "site-smtp", "rspamd", "incoming", "filter", "outgoing", "signing")} | {

@@ -94,6 +94,7 @@ def test_damaged_files_are_listed(m):
     assert listed(m) == ["CYCLE1", "SHORT2"]
 
 
+@pytest.mark.sanitized
 def test_changes_reach_all_hosts_and_are_audited(m):
     for n, queue in enumerate(m.queues):
         queue.add(f"ANNS0{n}", "", sasl_username="ann")
@@ -187,6 +188,7 @@ def test_a_message_is_followed_through_the_log_and_a_restart(m):
         assert (found[2]["reason"], found[2]["message_id"]) == ("250 caf\xe9", "one@example.org")
 
 
+@pytest.mark.sanitized
 def test_text_of_strangers_is_not_taken_for_fields(m):
     recipient = '"x>, relay=none, status=bounced (\\""@example.net'
     m.queues[0].log("submission/smtpd TEXT01: client=a[192.0.2.7], sasl_method=PLAIN, sasl_username=dora, sasl_sender=x, orig_queue_id=roost::erik",

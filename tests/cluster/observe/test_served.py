@@ -17,6 +17,7 @@ def start_cluster():
     return WatchedMurder(["backenda"], 1)
 
 
+@pytest.mark.sanitized
 def test_a_refused_reload_lasts_until_one_succeeds(m):
     front, replica = m.frontends[0], m.pair()[1]
     m.expected |= {"config.file.refused", "frontend.tls.unreadable"}

@@ -100,6 +100,8 @@ def configured(d, **values):
     reload(before)
 
 
+@pytest.mark.threads
+@pytest.mark.sanitized
 def test_a_delivery_is_found_by_each_of_its_names(m):
     word = send(m.front, "one@x", "fred bob nobody", "Received: from id (a (b) id no) by mx (Postfix)\r\n\twith ESMTP id 4ZxK; date\r\nReceived: by x id OLD;")
     s = Story(m, "<one@x>")
@@ -114,6 +116,7 @@ def test_a_delivery_is_found_by_each_of_its_names(m):
     assert Story(m, send(master(m), "one@x")).kinds == s.kinds + ["duplicate"]
 
 
+@pytest.mark.threads
 def test_a_message_is_followed_to_its_end_and_back(m):
     send(m.front, "life@x")
     with session(m.front, "fred") as c:
@@ -132,6 +135,7 @@ def test_a_message_is_followed_to_its_end_and_back(m):
     assert Story(m, "life@x").seen == [("user.fred.B", 2)]
 
 
+@pytest.mark.threads
 def test_replace_pop3_and_a_renamed_inbox(m):
     with session(m.front, "fred") as c:
         ok(c, "APPEND INBOX " + literal("old@x"), "RENAME INBOX Old", "SELECT Old", "REPLACE * INBOX " + literal("new@x"))
@@ -160,6 +164,7 @@ def test_what_is_not_kept_in_the_inbox(m, header, kinds, seen):
     assert (sorted(s.kinds), [name for name, _ in s.seen]) == (kinds, seen)
 
 
+@pytest.mark.threads
 def test_a_deferral_is_told_by_both_daemons(m):
     with session(m.b, "admin") as c:
         ok(c, "CREATE user/full", *["APPEND user/full " + literal("filler@x")] * 2, "SETQUOTA user/full (MESSAGE 1)")
@@ -171,6 +176,7 @@ def test_a_deferral_is_told_by_both_daemons(m):
     assert [(e["host"], e["to"], e["why"][:9]) for e in s.events] == [(d.name, "full", "452 4.2.2") for d in (m.b, m.front)]
 
 
+@pytest.mark.threads
 def test_a_user_cannot_name_another_client(m):
     for d in m.b, m.front:
         with session(d, "bob") as c:
@@ -181,6 +187,7 @@ def test_a_user_cannot_name_another_client(m):
     assert [e["client"].split(":")[0] for e in Story(m, "peer@x").events] == ["127.0.0.7"] * 2
 
 
+@pytest.mark.threads
 def test_many_messages_are_one_line_and_each_is_followed(m):
     with session(m.front, "bob") as c:
         ok(c, "CREATE Many", "CREATE Odd", "APPEND Many " + literal("hay@x"), "SELECT Many", *["COPY 1:* Many"] * 12)
@@ -190,6 +197,7 @@ def test_many_messages_are_one_line_and_each_is_followed(m):
     assert len(wait_for(lambda: re.findall("mail.message.expunged .*user.bob.Many", m.b.text()), "it is logged")) == 1
 
 
+@pytest.mark.threads
 def test_odd_text_stays_text(m):
     msgid = 'a b%41"\x1b[2J{mbox}\u009bé .@x'
     send(m.front, msgid)
@@ -209,6 +217,7 @@ def test_addresses_can_be_left_out(m):
     assert "secret" not in m.b.text() + m.front.text()
 
 
+@pytest.mark.threads
 def test_only_administrators_read_the_record(m):
     assert http(f"127.0.0.1:{m.b.admin}", "/trace")[0] == 403
     for user, password, want in ("bob", PASSWORD, "-"), ("admin", "wrong", "-"), ("admin", PASSWORD, "+"):
@@ -220,6 +229,7 @@ def test_only_administrators_read_the_record(m):
             assert [c.line()[:1] for _ in range(3)] == [want, want, "-"]
 
 
+@pytest.mark.threads
 def test_webmail_cannot_read_the_record_as_an_administrator(m):
     with configured(m.front, proxyservers="frontend bob"):
         for user, want in ("frontend", "100"), ("bob", "401"):
@@ -230,6 +240,7 @@ def test_webmail_cannot_read_the_record_as_an_administrator(m):
                 assert c.line().split()[1] == want
 
 
+@pytest.mark.threads
 def test_the_record_is_bounded_and_mail_does_not_need_it(m):
     record = pathlib.Path(m.dir, "b1/mail/trace-b1")
     with configured(m.b, trace_size="16K"), session(m.b, "bob") as c:
@@ -250,6 +261,7 @@ def test_the_record_is_bounded_and_mail_does_not_need_it(m):
     assert s.kinds == ["delivered"] and s.hosts["b1"]["lost"] == 1
 
 
+@pytest.mark.threads
 def test_damaged_lines_hide_no_others(m):
     good = b"5 mail.message.delivered msgid=hurt@x mbox=user.%zz% uid=3 unknown=1 = ."
     damaged = [good[:-2], good[2:], b"9" * 30 + good, good.replace(b"uid=3", b"uid=x"), good.replace(b"delivered", b"\0\xff"), b" .", b"",
@@ -259,6 +271,7 @@ def test_damaged_lines_hide_no_others(m):
     assert s.kinds == ["delivered"] and s.seen == [("user.%zz%", 3)]
 
 
+@pytest.mark.threads
 def test_a_former_master_has_its_lines(m):
     wait_for(m.in_sync_master, "in sync")
     old = master(m)
@@ -274,6 +287,7 @@ def test_a_former_master_has_its_lines(m):
     assert master(m) is not old and Story(m, "before@x").of["delivered"]["host"] == old.name
 
 
+@pytest.mark.threads
 def test_a_message_is_followed_to_another_server(m):
     word = send(m.front, "", "fred")
     roost(m.cli, "user", "move", "fred", "backendb")
@@ -283,6 +297,7 @@ def test_a_message_is_followed_to_another_server(m):
     assert Story(m, word).seen == [("user.fred.There", 1)]
 
 
+@pytest.mark.threads
 def test_a_released_frontend_passes_the_id_on(m):
     old = m.add_frontend(executable=released.executable())
     s = Story(m, send(old, "released@x"), status=3)

@@ -11,6 +11,8 @@ from operation import Proxy, literal, session_id
 from partitions import BATCH, SMALL_BATCHES, fill, hear, locations, mail, numbers, said, status
 from roost import wait_for
 
+pytestmark = pytest.mark.sanitized
+
 COUNT = 24  # batches: enough for a test to act between the first and the last
 ALL = list(range(COUNT))
 SERIAL = itertools.count()

@@ -19,6 +19,7 @@ def pair():
     s.stop()
 
 
+@pytest.mark.threads
 @pytest.mark.parametrize("how", ["kill", "stop"])
 def test_the_master_goes_under_load(pair, how):
     with pair.load():
@@ -40,6 +41,7 @@ def test_digests_of_all_partitions_are_compared(pair):
         assert metric(replica, "roost_digest_differences_total", name) == 0
 
 
+@pytest.mark.sanitized
 @pytest.mark.parametrize("lost", ["default", "two"])
 def test_a_replica_loses_one_disk(pair, lost):
     replica = pair.all_in_sync()[1]
@@ -110,6 +112,7 @@ def test_the_directory_is_lost(pair):
     pair.check()
 
 
+@pytest.mark.threads
 def test_three_members_with_tls_and_a_snapshot(tmp_path):
     cert, key = certificate(tmp_path, "127.0.0.1")
     s = Server(3, tls_server_cert=cert, tls_server_key=key, tls_client_ca_file=cert, journal_checkpoint="64K").begin()

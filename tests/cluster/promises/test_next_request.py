@@ -24,6 +24,7 @@ def s():
         yield s
 
 
+@pytest.mark.sanitized
 def test_logins(small):
     with small.faults():
         small.create("ann", "backenda")
@@ -34,6 +35,7 @@ def test_logins(small):
         small.set_disabled("ann", False)
 
 
+@pytest.mark.sanitized
 def test_addresses(small):
     small.create("ann", "backenda")
     with small.faults():
@@ -84,6 +86,7 @@ def test_settings_follow_their_user(s):
         s.set_quota("ann")
 
 
+@pytest.mark.sanitized
 def test_a_renamed_user_and_a_reused_name(s):
     s.create("ann", "backenda")
     s.add_alias("info", "ann")

@@ -8,9 +8,13 @@ import signal
 import subprocess
 import threading
 
+import pytest
+
 from async_pair import Pair, held_files, message
 from local import Lmtp
-from roost import PASSWORD, ROOST, SEED, Daemon, free_port, kill_together, send_signal, wait_for
+from roost import PASSWORD, ROOST, SEED, free_port, kill_together, send_signal, wait_for
+
+pytestmark = [pytest.mark.disk, pytest.mark.real_time]
 
 
 def marks(c):
@@ -172,7 +176,7 @@ def test_deliveries_through_a_frontend_are_there_once():
     """The frontend sends again, to the new master, what the old one had not answered; the old one may have it on its disk."""
     with Pair() as p:
         p.m.create_user("fred")
-        front = Daemon(p.m.dir, "frontend", "front", {
+        front = p.m.new_frontend("front", {
             "member": "front", "configdirectory": p.m.dir + "/front", "users_file": p.m.users, "admins": "admin",
             "proxyservers": "frontend", "proxy_authname": "frontend", "proxy_password": PASSWORD, "mupdate_server": "127.0.0.1",
             "mupdate_port": p.m.mupdate_port, "mupdate_authname": "frontend", "mupdate_password": PASSWORD,

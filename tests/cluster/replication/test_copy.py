@@ -17,6 +17,8 @@ from roost import SEED, kill_together, wait_for
 from server import Server
 from snapshots import LIMITS, MESSAGE, fill
 
+pytestmark = [pytest.mark.disk, pytest.mark.real_time]
+
 
 def begun(member):
     """Where each try began: (LSN of the checkpoint, octets of it, next entry)."""

@@ -5,8 +5,12 @@ import json
 import threading
 import time
 
+import pytest
+
 from local import LocalMurder
 from roost import wait_for
+
+pytestmark = [pytest.mark.threads, pytest.mark.sanitized]
 
 INTERVAL = 0.01
 

@@ -2,9 +2,13 @@
 import os
 import subprocess
 
+import pytest
+
 import damage
 from repair import Pair, bodies
 from roost import ROOST, status, wait_for
+
+pytestmark = pytest.mark.sanitized
 
 
 def resync(daemon, *more):

@@ -41,7 +41,7 @@ class Sites(Server):
         self.relay(self.far, self.one, self.lines[0])
         self.relay(self.far, self.two, self.lines[1])
         self.front1 = self.front
-        self.front2 = Daemon(self.dir, "frontend", "front2", {**self.front.values, "member": "front2", "configdirectory": self.dir + "/front2"})
+        self.front2 = self.new_frontend("front2", {**self.front.values, "member": "front2", "configdirectory": self.dir + "/front2"})
         for service in ("imap", "lmtp", "admin"):
             setattr(self.front2, service, free_port())
             self.front2.values[service + "_listen"] = f"127.0.0.1:{getattr(self.front2, service)}"
@@ -148,6 +148,7 @@ def stored(s):
     return {(mark, user) for user in USERS for mark in marks_of(s, user)[1]}
 
 
+@pytest.mark.sanitized
 def test_planned_switch_and_back():
     with Sites(is_remote=True) as s:
         s.set_up()

@@ -15,6 +15,8 @@ from managesieve import ManageSieve, install
 from pop3 import Pop3
 from roost import ROOST, Murder, metric, status, wait_for
 
+pytestmark = [pytest.mark.optimized, pytest.mark.disk, pytest.mark.real_time]
+
 USERS = [f"user{i:02}" for i in range(12)]
 ROUNDS, BATCH = 4, 100
 MESSAGES = ROUNDS * BATCH

@@ -13,6 +13,8 @@ import damage
 from cluster import Cluster
 from roost import ROOT, wait_for
 
+pytestmark = [pytest.mark.disk, pytest.mark.real_time]
+
 MESSAGE = "Subject: x\r\n\r\nbody\r\n"
 
 

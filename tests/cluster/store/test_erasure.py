@@ -3,6 +3,8 @@ import os
 import shutil
 import time
 
+import pytest
+
 from imap_commands import append, must
 from local import Lmtp
 from move_workload import login, start
@@ -56,6 +58,7 @@ def expunge_last(m, user):
         must(c, line)
 
 
+@pytest.mark.sanitized
 def test_purge_erases_packed_and_new_mail(m):
     members = pair(m)
     create(m, "fred")

@@ -8,6 +8,8 @@ from packed_mail import packs
 from roost import ROOST, wait_for
 from tools import roost
 
+pytestmark = [pytest.mark.disk, pytest.mark.real_time]
+
 SMALL = b"Subject: small\r\n\r\nx\r\n"
 
 

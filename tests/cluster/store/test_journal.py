@@ -4,11 +4,15 @@ import re
 import shutil
 import subprocess
 
+import pytest
+
 from full_disk import incompressible
 from local import Lmtp
 from registry import wait_until_journaled
 from roost import ROOST, Murder, kill_together, status, wait_for
 from tools import run
+
+pytestmark = [pytest.mark.disk, pytest.mark.real_time]
 
 
 def deliver(member, count, size=20000, user="fred"):

@@ -2,6 +2,8 @@
 import os
 import re
 
+import pytest
+
 from full_disk import LARGE, Server, leave, use_up
 from imap_commands import must
 from roost import reload, status, wait_for
@@ -32,6 +34,7 @@ def stay_full(s, seconds):
     wait_for(has_lasted, "the disk stays full", 60, pause=0.2)
 
 
+@pytest.mark.sanitized
 def test_kept_mail_that_would_make_no_room_stays(small_disk):
     disk = small_disk("24m")
     with Server(1, [disk], full_disk_grace_s=0) as s:

@@ -27,6 +27,7 @@ def has_text(member, text):
     return any(text in path.read_bytes() for path in Path(member.values["partition-default"]).rglob("*") if path.is_file())
 
 
+@pytest.mark.sanitized
 def test_verify_starts_the_repair(world):
     _, replica = world.roles()
     world.spoil(3, replica)

@@ -10,6 +10,8 @@ from roost import Murder, reload, send_signal, status, wait_for
 from tools import roost
 from watched import problems
 
+pytestmark = pytest.mark.sanitized
+
 MESSAGE = b"Subject: twice\r\n\r\nx\r\n"
 
 

@@ -4,6 +4,8 @@ import contextlib
 import poplib
 import random
 
+import pytest
+
 from local import Lmtp
 from move_workload import start
 from packed_mail import packs
@@ -56,6 +58,7 @@ def start_cluster():
     return m
 
 
+@pytest.mark.sanitized
 def test_delivered_mail_is_compressed_and_read_in_all_ways(m):
     before = pack(m)
     with contextlib.closing(Lmtp(f"127.0.0.1:{m.frontends[0].lmtp}")) as c:

@@ -37,6 +37,7 @@ def stored(request):
     m.stop()
 
 
+@pytest.mark.sanitized
 def test_clients_find_everything_and_keep_their_states(stored):
     m, shown = stored
     for name, expected in shown["dumps"].items():

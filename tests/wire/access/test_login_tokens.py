@@ -14,6 +14,8 @@ from issuer import AUDIENCE, ISSUER, Authority, Key, Server, claims, hmac_with, 
 from login import Client, port_of
 from roost import Daemon, Murder, http, metric, wait_for
 
+pytestmark = pytest.mark.threads
+
 WHERE = ["backend-imap", "backend-pop3", "frontend-imap", "frontend-pop3"]
 FAST = {"login_delay_ms": "5", "login_delay_max_ms": "20", "login_max_failures": "1000"}
 

@@ -10,6 +10,8 @@ import pytest
 from project import config_table
 from roost import ROOST, ROOT
 
+pytestmark = [pytest.mark.not_sanitized, pytest.mark.optimized]
+
 TOP = Path(ROOT)
 
 

@@ -3,14 +3,14 @@ import re
 
 import pytest
 
-from roost import Daemon, Murder, free_port, wait_for
+from roost import Murder, free_port, wait_for
 
 
 @pytest.fixture
 def quiet():
     """Daemons that are not started, and that nobody else needs."""
     m = Murder()
-    m.front = Daemon(m.dir, "frontend", "front", {
+    m.front = m.new_frontend("front", {
         "member": "front", "configdirectory": m.dir + "/front", "users_file": m.users, "proxy_authname": "frontend",
         "mupdate_server": "127.0.0.1", "mupdate_port": m.mupdate_port, "imap_listen": f"127.0.0.1:{free_port()}"})
     yield m

@@ -12,6 +12,8 @@ from local import Lmtp
 from pop3 import Pop3
 from roost import Murder, free_port, http, reload, wait_for
 
+pytestmark = pytest.mark.threads
+
 
 def start_cluster():
     m = Murder(limits={"log_level": "info"})

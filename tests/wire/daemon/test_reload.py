@@ -10,6 +10,8 @@ from issuer import Authority
 from login import Client
 from roost import ROOST, Daemon, Murder, free_port, http, reload, wait_for
 
+pytestmark = pytest.mark.threads
+
 ROLES = ["mupdate", "follower", "backend", "frontend"]
 PORT = {"mupdate": "mupdate", "follower": "mupdate", "backend": "backend-imap", "frontend": "frontend-imap"}
 

@@ -109,6 +109,8 @@ def test_an_import_in_batches_with_a_repeated_uid(command, ann):
     assert command("addressbook", "export", ann.name, "Default") == "".join(cards)
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_an_import_does_not_hold_a_zone_for_each_event(dav_cluster, ann):
     zone = "BEGIN:VTIMEZONE\r\nTZID:Large\r\nCOMMENT:" + "x" * 120_000 + "\r\nEND:VTIMEZONE\r\n"
     events = "".join(f"BEGIN:VEVENT\r\nUID:{n}\r\nDTSTART;TZID=Large:20270104T090000\r\nEND:VEVENT\r\n" for n in range(2300))

@@ -10,6 +10,8 @@ from jmap import URN, JmapCluster
 from registry import connect
 from roost import PASSWORD, metric, reload, scram_line, send_signal, wait_for
 
+pytestmark = pytest.mark.threads
+
 NAMES = {"ann@a.example": "backenda", "bob.b@a.example": "backendb", "bob@b.example": "backenda"}
 
 

@@ -9,6 +9,8 @@ import pytest
 from imap_commands import literal
 from mupdate import Directory, Mupdate, is_plain, state
 
+pytestmark = [pytest.mark.optimized, pytest.mark.real_time]
+
 MAX_STRING = 4096
 LOCATION = "backenda!default"
 BAD = r't BAD "([^"\\]|\\.)+"$'

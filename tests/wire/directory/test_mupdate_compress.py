@@ -299,6 +299,8 @@ def peak_of(server, f):
         t.join()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_bombs(server):
     """Sixty-four MB in 64 kB: a string, a literal, empty lines. Each meets the limit that it meets in clear."""
     other = Mupdate(server, "admin")
@@ -328,6 +330,8 @@ def test_bombs(server):
     other.close()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_a_bomb_of_commands(server):
     """A million commands in a few kB, whose sender reads nothing for a while: they wait packed, the others are served; then
     all are answered."""
@@ -352,6 +356,8 @@ def test_a_bomb_of_commands(server):
         x.close()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_a_follower_that_never_reads(server):
     """It is dropped when mupdate_max_pending octets wait for it, as they are in memory; others see each change in time."""
     deaf = [Mupdate(server, "frontend").compress() for _ in range(3)]
@@ -385,6 +391,8 @@ def test_a_follower_that_never_reads(server):
         x.close()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_thousands(server):
     """Sessions that are compressed and quiet hold some kB each; each is answered."""
     packed = sync(zlib.compressobj(wbits=-15), b"n NOOP\r\n")

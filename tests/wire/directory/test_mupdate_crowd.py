@@ -14,6 +14,8 @@ import pytest
 from mupdate import Directory, Mupdate, is_plain, state
 from roost import PASSWORD, Raw, processor_time, wait_for
 
+pytestmark = pytest.mark.threads
+
 LOCATION = "backenda!default"
 CONNECTIONS = 5000
 LOGIN_S = 2
@@ -98,6 +100,8 @@ def is_dropped(s):
     return True
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_a_follower_that_never_reads_is_dropped(server):
     """... when mupdate_max_pending waits for it; the others see every change in time meanwhile."""
     pace = Pace(server, "user.pace")
@@ -133,6 +137,8 @@ def test_a_follower_that_never_reads_is_dropped(server):
         x.close()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_a_follower_that_never_reads_its_list(server):
     """The list waits for it in the directory, not in memory; what changes meanwhile is held up to mupdate_max_pending."""
     c = Mupdate(server, "admin")
@@ -214,6 +220,8 @@ def test_who_is_timed_out_is_told(server):
     d.close()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_a_long_string_octet_by_octet(server):
     """Reading it costs as much as it is long, not as its square."""
     c = Mupdate(server, "admin")
@@ -268,6 +276,8 @@ def test_connections_torn_at_every_moment(server):
     wait_for(lambda: len(os.listdir(f"/proc/{server.mupdate.process.pid}/fd")) < 100, "all are closed")
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_thousands_of_connections(server):
     """As many as max_connections are served, idle and as followers that read or do not; one more is told; memory is a few KB
     each."""

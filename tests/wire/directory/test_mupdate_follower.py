@@ -8,6 +8,8 @@ import pytest
 from mupdate import Directory, Mupdate, is_plain, state
 from roost import PASSWORD, ROOST, Raw, free_port, http, processor_time, wait_for
 
+pytestmark = pytest.mark.threads
+
 
 def follower_of(master, **values):
     values = {"mupdate_server": "127.0.0.1", "mupdate_port": master.mupdate_port, "mupdate_authname": "frontend",
@@ -231,6 +233,8 @@ def test_a_follower_of_a_follower(pair):
     third.stop()
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_many_records(pair):
     """A list in many transactions; sweeping, too, when the master has lost most."""
     master, follower = pair

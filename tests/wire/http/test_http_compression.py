@@ -11,6 +11,8 @@ from http_wire import Http2
 from jmap import CORE
 from roost import reload
 
+pytestmark = pytest.mark.threads
+
 
 def echo_request(size):
     return json.dumps({"using": [CORE], "methodCalls": [["Core/echo", {"text": random.Random(1).randbytes(size // 2).hex()}, "0"]]})

@@ -13,7 +13,7 @@ from h2.events import ConnectionTerminated
 from h2.settings import SettingCodes
 
 from http_wire import FILE, Http1, Http2, head, start_web_cluster
-from roost import ROOT, Daemon, metric, reload, status, wait_for
+from roost import ROOT, metric, reload, status, wait_for
 
 WEB = pathlib.Path(ROOT, "src/web")
 CONTENT = (WEB / FILE[1:]).read_bytes()
@@ -261,7 +261,7 @@ def test_a_successor_takes_the_ports_over(m):
     with Http1(old.http) as c, Http2(old.api) as c2, Http1(old.api) as unfinished:
         assert c.get().status == c2.response(c2.request()).status == 200
         assert unfinished.get(FILE, "Content-Length: 1", "Expect: 100-continue").status == 100
-        m.front = m.frontends[0] = Daemon(m.dir, "frontend", old.name, old.values)
+        m.front = m.frontends[0] = old.successor()
         vars(m.front).update(vars(old), log=os.path.join(m.dir, "successor.log"))
         m.front.start()
         wait_for(lambda: "role.drain.begun" in old.text(), "the takeover")

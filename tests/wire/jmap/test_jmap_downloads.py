@@ -12,6 +12,8 @@ import pytest
 from http_wire import Http1, Http2, head
 from jmap import message
 
+pytestmark = pytest.mark.threads
+
 PIECE = 1 << 20
 DATA = random.Random(1).randbytes(2 * PIECE + 12345)
 TEXT = b"".join(b"%d \xe4 = some text, which ends with a space \r\n" % n for n in range(30_000))

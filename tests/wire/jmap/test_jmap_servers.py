@@ -8,7 +8,7 @@ import pytest
 
 from http_wire import Http1, head
 from jmap import URN, USING, JmapCluster
-from roost import Daemon, metric, send_signal, wait_for
+from roost import metric, send_signal, wait_for
 
 CALLS = "roost_frontend_jmap_calls_total"
 
@@ -80,7 +80,7 @@ def test_a_replaced_frontend_finishes_its_requests(m, ann):
     old = m.front
     with frozen(wait_for(m.in_sync_master, "a master")):
         c = begin(ann, "Mailbox/get", {})
-        m.front = m.frontends[0] = Daemon(m.dir, "frontend", old.name, old.values)
+        m.front = m.frontends[0] = old.successor()
         vars(m.front).update(vars(old), log=os.path.join(m.dir, "successor.log"))
         m.front.start()
         wait_for(lambda: "role.drain.begun" in old.text(), "the takeover")

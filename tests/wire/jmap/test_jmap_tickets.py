@@ -115,6 +115,8 @@ def test_a_ticket_obeys_privileged_networks(m):
         assert [socket_status(user, query, X_Forwarded_For=peer, X_Forwarded_Proto="https") for peer in ("192.0.2.1", "192.0.2.2")] == [101, 401]
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 @pytest.mark.skipif(not has_faketime() or not is_plain(), reason="it needs libfaketime, which does not work with a sanitizer")
 def test_tickets_expire_and_an_event_source_still_resumes(m, provider):
     late = m.add_frontend(m.values, web=True)

@@ -2,9 +2,13 @@
 import socket
 import ssl
 
+import pytest
+
 from issuer import Authority
 from mupdate import is_plain
 from roost import PASSWORD, Murder, Raw
+
+pytestmark = [pytest.mark.optimized, pytest.mark.real_time]
 
 MESSAGE = b"Subject: large\r\n\r\n" + (b"x" * 78 + b"\r\n") * 500
 CLIENTS = 50

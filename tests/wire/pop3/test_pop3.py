@@ -18,6 +18,8 @@ from certificates import certificate
 from pop3 import Pop3
 from roost import PASSWORD, Murder, free_port, http, processor_time, send_signal, wait_for
 
+pytestmark = pytest.mark.threads
+
 LIMITS = {"pop3_max_line": "300", "pop3_max_messages": "50", "pop3_login_timeout_s": "2", "pop3_timeout_s": "3"}
 MESSAGES = [b"Subject: one\r\n\r\nfirst\r\n", b"Subject: two\r\n\r\n.\r\n..\r\n.dot\r\nlast line\r\n",
             b"Subject: three\r\nX: y\r\n\r\na\r\nb\r\nc\r\nd\r\n"]

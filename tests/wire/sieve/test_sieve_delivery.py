@@ -135,6 +135,8 @@ def test_keep_goes_to_the_folder_of_the_address(world):
     assert u.gets("+Closed").flags() == ["to-Closed"]
 
 
+@pytest.mark.optimized
+@pytest.mark.real_time
 def test_a_list_of_words_is_searched_in_a_large_message(world):
     """Scripts run at a low priority, and five times slower with a sanitizer. So only the plain build has the list that tests their budget."""
     count = 80 if is_plain() else 8

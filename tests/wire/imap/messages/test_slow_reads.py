@@ -15,6 +15,8 @@ from pop3 import Pop3
 from roost import PASSWORD, Murder, http, wait_for
 from slow_reads import SlowReads
 
+pytestmark = pytest.mark.threads
+
 DATA = bytes(range(256)) * 4
 HEADER = b"Subject: parts\r\nX-Rare: pearl\r\nMessage-ID: <1@x>\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n"
 TEXT = (b"--b\r\n\r\nneedle\r\n--b\r\nContent-Type: application/data\r\nContent-Transfer-Encoding: base64\r\n\r\n" +

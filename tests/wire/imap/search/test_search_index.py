@@ -10,6 +10,8 @@ import pytest
 from imap_commands import ok
 from roost import Murder, http, metric, wait_for
 
+pytestmark = pytest.mark.threads
+
 SEED = int(os.environ.get("ROOST_SEARCH_SEED", random.randrange(1 << 32)))
 MESSAGES = 330
 WORDS = ("Straße", "café", "naïve", "Ünïcödé", "日本語", "こんにちは", "поиск", "index", "Hello", "WORLD", "a", "of", "the", "=?x?", "x=3D", "100%",

@@ -6,6 +6,8 @@ import pytest
 from imap_commands import literal, ok
 from roost import Murder
 
+pytestmark = pytest.mark.threads
+
 # The second message has 10 MB in one mailbox, and in the other 700 kB, which is still too large to be searched on the loop.
 MAILBOXES = {"Large": 120000, "Medium": 8000}
 # Not ASCII, so that all of it is decoded and folded.

@@ -7,6 +7,8 @@ import pytest
 from imap_commands import SHARED, ok
 from roost import Murder, send_signal, wait_for
 
+pytestmark = pytest.mark.threads
+
 
 def clean(c):
     c.cmd("UNSELECT")

@@ -55,6 +55,8 @@ class Machine(Daemon):
             self.is_stopped = is_on
 
     def http(self, path, timeout=3):
+        if self.role == "login":  # it has no port
+            return 0, ""
         with self.cluster.net.inside(self.name):
             return http(self.values["admin_listen"], path, timeout)
 

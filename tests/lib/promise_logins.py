@@ -40,7 +40,7 @@ class Logins(contextlib.ExitStack):
         if session.attempt("EXAMINE INBOX")[1].startswith("OK"):
             account = next(model.accounts[login.name] for model in self.story.versions if login.expected(model))
             subjects = re.findall(r'"(m\d+)"', session.attempt("UID FETCH 1:* ENVELOPE")[0])
-            assert not (faults := self.story.model.ledger.faults(account, set(), subjects)), f"the session of {login} shows {faults}"
+            assert not (faults := self.story.model.ledger.faults(account, set(), subjects)), f"the session with {login} shows {faults}"
 
     def log_in(self, question, frontend, web_clients):
         """Returns a function that uses the session, if the protocol has sessions. JMAP reuses its connections, which remember their logins."""

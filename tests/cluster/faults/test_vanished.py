@@ -82,7 +82,7 @@ def vanish(cluster, machine, how):
     if how == "frozen":
         machine.freeze()
     else:
-        cluster.net.cut(machine.name, [n for n in cluster.machines if n != machine.name])
+        cluster.net.cut(machine.name, [m.name for m in cluster.machines.values() if m not in (machine, *cluster.logins)])
 
 
 HOWS = ["frozen", "cut off"]

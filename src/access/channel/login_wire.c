@@ -25,6 +25,8 @@ void login_message_write(const struct login_message *m, struct buffer *to)
 		buffer_add_varint(to, texts[i]->n);
 		buffer_add(to, *texts[i]);
 	}
+	if (m->position != 0)
+		buffer_add_varint(to, m->position);
 	buffer_set_u32le(to, start, (uint32_t)(to->n - start));
 }
 
@@ -49,6 +51,8 @@ bool login_message_read(struct bytes in, struct login_message *m_r)
 		ok = cursor_varint(&c, numbers[i]);
 	for (size_t i = 0; ok && texts[i] != NULL; i++)
 		ok = cursor_varint(&c, &length) && cursor_bytes(&c, length, texts[i]);
+	if (!ok || !cursor_varint(&c, &m_r->position))
+		m_r->position = 0;
 	return ok;
 }
 

@@ -54,6 +54,9 @@ enum login_tls_fact { TLS_FACT_EXPORTER, TLS_FACT_END_POINT, TLS_FACT_UNIQUE, TL
 struct login_message {
 	uint64_t kind, id, code, flags, count, connection, given, given_name;
 	struct bytes service, peer, name, user, account, ticket, detail, data, tls[TLS_FACTS];
+	/* The frontend's registry_required_position(), in an attempt or a WIRE_HTTP. It follows the texts, and is
+	 * omitted if it is 0. */
+	uint64_t position;
 };
 
 void login_message_write(const struct login_message *m, struct buffer *to);

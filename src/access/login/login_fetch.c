@@ -7,11 +7,17 @@
 #include "login_private.h"
 #include "names.h"
 #include "registry.h"
+#include "registry_position.h"
 #include "test_points.h"
 
-static bool needs_fetch(void)
+static bool trails_frontend(const struct login *l)
 {
-	return on_demand_is_active() || registry_is_behind();
+	return l->relayed != NULL && registry_lacks_position(l->relayed->position, l->fetch.since_ms);
+}
+
+static bool needs_fetch(const struct login *l)
+{
+	return on_demand_is_active() || registry_is_behind() || trails_frontend(l);
 }
 
 static bool depends_on_registry(const struct login *l, struct bytes name)
@@ -20,9 +26,9 @@ static bool depends_on_registry(const struct login *l, struct bytes name)
 }
 
 /* On a frontend, the question also requests the interim copy. */
-static void await_recent_copy(void)
+static void await_recent_copy(const struct login *l)
 {
-	if (!registry_suits(REGISTRY_TO_ADMIT)) {
+	if (!registry_suits(REGISTRY_TO_ADMIT) || trails_frontend(l)) {
 		test_reached("login.waits_for_copy");
 		on_demand_count_miss();
 	}
@@ -56,7 +62,7 @@ enum canonical_result login_fetch_users(struct login *l, struct bytes authcid, s
 {
 	const uint64_t mark = on_demand_mark();
 
-	if (!needs_fetch())
+	if (!needs_fetch(l))
 		return CANONICAL_DONE;
 	if (on_demand_is_active()) {
 		read_user(l, authcid);
@@ -64,7 +70,7 @@ enum canonical_result login_fetch_users(struct login *l, struct bytes authcid, s
 			read_user(l, authzid);
 	} else if (depends_on_registry(l, authcid) ||
 	           (l->class->daemons == LOGIN_NO_DAEMONS && depends_on_registry(l, authzid))) {
-		await_recent_copy();
+		await_recent_copy(l);
 	}
 	switch (on_demand_check(&l->fetch, mark)) {
 	case ON_DEMAND_COMPLETE:
@@ -83,7 +89,7 @@ enum canonical_result login_fetch_before_step(struct login *l, struct bytes resp
 	struct buffer authcid = { 0 }, authzid = { 0 };
 	enum canonical_result result;
 
-	if (!needs_fetch())
+	if (!needs_fetch(l))
 		return CANONICAL_DONE;
 	buffer_add(&authcid, sasl_server_authcid(l->sasl));
 	if (authcid.n == 0)

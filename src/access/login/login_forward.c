@@ -12,6 +12,7 @@
 #include "permit.h"
 #include "policy.h"
 #include "registry.h"
+#include "registry_position.h"
 #include "sources.h"
 #include "ticket_store.h"
 
@@ -194,6 +195,7 @@ enum login_result login_forward(struct login *l, struct login_message step)
 	              (login_is_repeated(l) ? WIRE_IS_REPEATED : 0u);
 	step.service = bytes_of(login_relay_service(l->class));
 	step.connection = conn_id(l->conn);
+	step.position = registry_required_position();
 	step.count = l->failures;
 	step.given = l->given;
 	step.given_name = l->given_name;

@@ -111,6 +111,7 @@ enum login_result login_unavailable(struct login *l, const struct fault *why);
 struct login_client {
 	struct conn_client at;
 	uint64_t conn_id;
+	uint64_t position; /* of the frontend's registry, at the latest step */
 	bool ends_tls;
 	const struct bytes *tls_facts; /* only during login_start() */
 	bool has_used_ticket;

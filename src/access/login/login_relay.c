@@ -124,6 +124,7 @@ static void begin_relayed(struct login_relay *r, const struct login_class *class
 	a->id = m->id;
 	a->client = (struct login_client){ .at = login_message_client(m),
 		                           .conn_id = m->connection,
+		                           .position = m->position,
 		                           .ends_tls = (m->flags & WIRE_ENDS_TLS) != 0,
 		                           .tls_facts = m->tls };
 	(void)map_put_u64(&r->attempts, a->id, a);
@@ -145,6 +146,7 @@ void login_relay_handle(struct login_relay *r, const struct login_message *m)
 	struct relayed_attempt *a = map_get_u64(&r->attempts, m->id);
 
 	if (m->kind == WIRE_RESPONSE && a != NULL && a->login.phase == LOGIN_EXCHANGE) {
+		a->client.position = m->position;
 		login_report(&a->login, login_line(&a->login, m->data));
 		return;
 	}

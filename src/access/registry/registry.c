@@ -193,6 +193,18 @@ bool registry_is_approaching(uint64_t position, uint64_t since_ms)
 	return clock_mono_ms() - missed_ms < (state == REGISTRY_LOADING ? COMPARISON_MS : RECONNECTION_MS);
 }
 
+uint64_t registry_required_position(void)
+{
+	return clock_mono_ms() < atomic_load(&registry_age()->down_from_ms) ? registry_position() : 0;
+}
+
+bool registry_lacks_position(uint64_t position, uint64_t since_ms)
+{
+	if (position <= atomic_load(&registry.reached))
+		return false;
+	return !registry_is_current() || !is_beyond_directory(position, since_ms != 0 ? since_ms : clock_mono_ms());
+}
+
 /* After the watchers. While the copies are compared, records arrive in any order. */
 static void advance_position(void)
 {

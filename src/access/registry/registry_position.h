@@ -21,4 +21,11 @@ void registry_position_answered(uint64_t sent_ms);
  * the copy cannot be written. The daemon has to serve from its copy then. */
 bool registry_is_approaching(uint64_t position, uint64_t since_ms);
 
+/* The position that a frontend requires of its login process. It is 0 while the directory counts as down, because the
+ * login process cannot catch up then. */
+uint64_t registry_required_position(void);
+/* Whether the copy lacks changes up to POSITION that the directory may have, however long it has been disconnected.
+ * SINCE_MS is the start of the wait, or 0 before it. */
+bool registry_lacks_position(uint64_t position, uint64_t since_ms);
+
 #endif

@@ -69,6 +69,7 @@ struct http_exchange {
 	struct inflight_share share;
 	struct timer *deadline; /* while the request arrives */
 	uint64_t began_ns;
+	uint64_t position; /* of http_relay_position() */
 	struct http_request request;
 	struct conn_client client; /* the connection's real peer, until the head is complete */
 	bool is_forwarded;

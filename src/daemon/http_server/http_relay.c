@@ -39,6 +39,7 @@ static struct http_exchange *read_relayed_head(struct http_connection *h, const 
 	http_logins_import(h, m);
 	x = http_exchange_new(h);
 	timer_stop(x->deadline);
+	x->position = m->position;
 	x->is_forwarded = (m->flags & WIRE_IS_FORWARDED) != 0;
 	x->stage = (m->flags & WIRE_HAS_DATA) != 0 ? HTTP_STAGE_READY : HTTP_STAGE_ANNOUNCED;
 	buffer_add(&x->message.method, m->service);
@@ -101,6 +102,11 @@ const struct http_version http_relayed_version = { .name = "relayed",
 	                                           .invite = invite_relayed_body,
 	                                           .retire = retire_relayed_connection,
 	                                           .close = close_relayed_connection };
+
+uint64_t http_relay_position(const struct http_exchange *x)
+{
+	return x->position;
+}
 
 void http_relay_begin(struct http_connection *h)
 {

@@ -12,5 +12,7 @@ void http_relay_respond(struct http_exchange *x, const struct login_message *res
 
 /* In the login process: the input of the new connection H begins with a WIRE_HTTP. Handlers cannot open streams. */
 void http_relay_begin(struct http_connection *h);
+/* The position of the registry that the frontend has sent with X, or 0. */
+uint64_t http_relay_position(const struct http_exchange *x);
 
 #endif

@@ -15,11 +15,13 @@
 #include "fe_reset_link.h"
 #include "fe_sign_on.h"
 #include "fe_web.h"
+#include "http_relay.h"
 #include "http_url.h"
 #include "log.h"
 #include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
+#include "registry_position.h"
 #include "separation.h"
 #include "web_session.h"
 #include "words.h"
@@ -398,7 +400,7 @@ static void try_held_request(void *arg)
 		fe_pause_for(&h->pause, NETWORK_LIST_POLL_MS);
 		return;
 	}
-	if (registry_is_behind())
+	if (registry_is_behind() || registry_lacks_position(http_relay_position(h->x), h->wait.since_ms))
 		on_demand_count_miss();
 	result = on_demand_check(&h->wait, mark);
 	if (result == ON_DEMAND_RETRY) {

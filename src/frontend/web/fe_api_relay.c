@@ -7,6 +7,7 @@
 #include "frontend_private.h"
 #include "http_relay.h"
 #include "login_monitor.h"
+#include "registry_position.h"
 
 struct relayed_request {
 	struct frontend *fe;
@@ -109,6 +110,7 @@ static void send_relayed_request(void *arg, const struct login_message *pong)
 		end_relayed_request(r);
 		return;
 	}
+	m.position = registry_required_position();
 	m.flags |= r->is_console ? WIRE_IS_CONSOLE : 0u;
 	conn_set_events(r->conn, &events, r);
 	conn_join_budget(r->conn, &r->fe->inflight, CONN_NO_LOGIN);

@@ -20,7 +20,8 @@ from managesieve import ManageSieve, install
 from pop3 import Pop3
 from roost import PASSWORD, agreed_master, http, scram_line, wait_for
 
-pytestmark = pytest.mark.skipif(not available() or not os.path.exists(HAPROXY), reason="no Cyrus murder or HAProxy is installed, or not root")
+pytestmark = [pytest.mark.older_layout,
+              pytest.mark.skipif(not available() or not os.path.exists(HAPROXY), reason="no Cyrus murder or HAProxy is installed, or not root")]
 USERS = {"ann": "backenda", "bob": "backendb", "cleo": "backenda", "dave": "backendb"}
 TREES = {"news": "backenda", "team": "backendb"}
 SCRIPT = 'require "fileinto";\r\nif header :contains "subject" "filed" { fileinto "INBOX/Work"; }\r\n'

@@ -10,7 +10,7 @@ from local import Lmtp
 from relay import Relay
 from roost import PASSWORD, Daemon, Raw, free_port, http, scram_line, wait_for
 
-pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+pytestmark = [pytest.mark.older_layout, pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")]
 USERS = ["u1", "u2"]
 
 

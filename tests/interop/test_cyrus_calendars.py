@@ -12,7 +12,7 @@ from mta import Smtp
 from registry import connect
 from roost import ROOST, reload, wait_for
 
-pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+pytestmark = [pytest.mark.older_layout, pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")]
 EVENT = ('Content-Type: text/calendar\r\nContent-Disposition: attachment; filename="e.ics"\r\n\r\nBEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:x\r\n'
          "BEGIN:VEVENT\r\nUID:e\r\nDTSTAMP:20200101T000000Z\r\nDTSTART:20200101T000000Z\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n")
 TYPES = {"#calendars": "calendar", "#calendars.Default": "calendar", "#addressbooks": "addressbook"}

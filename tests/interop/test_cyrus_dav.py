@@ -14,8 +14,9 @@ from mixed_cluster import Mixed
 from relay import Relay
 from roost import PASSWORD, wait_for
 
-pytestmark = pytest.mark.skipif(not (available() and os.path.exists(program("httpd")) and shutil.which("vdirsyncer")),
-                                reason="Cyrus with its httpd or vdirsyncer is not installed, or not root")
+pytestmark = [pytest.mark.older_layout,
+              pytest.mark.skipif(not (available() and os.path.exists(program("httpd")) and shutil.which("vdirsyncer")),
+                                 reason="Cyrus with its httpd or vdirsyncer is not installed, or not root")]
 PROPERTIES = '<D:displayname>Büro &amp; mehr</D:displayname><IC:calendar-color>#FF0000</IC:calendar-color><note xmlns="urn:x">Kept</note>'
 NAMES = "D:displayname", "IC:calendar-color", "{urn:x}note", "CS:getctag", "D:sync-token"
 PAIR = """

@@ -16,7 +16,7 @@ from api import Api, basic
 from imap_commands import ok
 from managesieve import ManageSieve
 from pop3 import Pop3
-from roost import PASSWORD, Daemon, send_signal, wait_for
+from roost import PASSWORD, send_signal, wait_for
 from slapd import Slapd, entry, person
 from tools import roost, run_on, tool, write_admin_config
 
@@ -300,8 +300,8 @@ def test_an_ambiguous_address_is_deferred(site):
 
 def test_lookup(site):
     site.change(user("shown", cn="Shown User", employeeType="1G", description="far@example.net"))
-    config = Daemon(site.m.dir, "frontend", "groups", {**site.front.values, "auth_mech": "pts", "ldap_member_method": "filter",
-                                                       "ldap_member_base": "dc=example"})
+    config = site.m.new_frontend("groups", {**site.front.values, "auth_mech": "pts", "ldap_member_method": "filter",
+                                            "ldap_member_base": "dc=example"})
     config.write()
     text = run_on(config, "user", "lookup", "shown@example.org")
     assert re.sub(r"key: .*\n", "", text) == """\
@@ -321,7 +321,7 @@ forwards to:  far@example.net
     ({"ldap_base": None}, "ldap_base: is missing"), ({"ldap_address_filter": "(mail=%x)"}, "unknown placeholder"),
     ({"ldap_key_attribute": "a b"}, "the name of one attribute"), ({"auth_mech": "pts", "ldap_user_attribute": "mail"}, "ldap_name_attribute")])
 def test_config_check(site, keys, message):
-    config = Daemon(site.m.dir, "frontend", "wrong", {k: v for k, v in {**site.front.values, **keys}.items() if v is not None})
+    config = site.m.new_frontend("wrong", {k: v for k, v in {**site.front.values, **keys}.items() if v is not None})
     config.write()
     assert message in roost("config", "check", config.config, status=1)
 

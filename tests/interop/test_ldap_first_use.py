@@ -33,7 +33,7 @@ def site():
                               person("bob", mail="robert@example.org"),
                               person("team", mail="team@example.org", description=["fred@example.org", "ann@example.org", "ben@example.org"])])
         cleanup.callback(ldap.stop)
-        m = AliasSite(separated=True, sieve=True)
+        m = AliasSite(sieve=True)
         m.relay = LateChanges(m.mupdate_port)
         cleanup.callback(m.relay.close)
         cleanup.callback(m.stop)

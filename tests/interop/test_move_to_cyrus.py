@@ -11,7 +11,7 @@ from receiving import mailbox
 from registry import connect
 from roost import ROOST, wait_for
 
-pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+pytestmark = [pytest.mark.older_layout, pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")]
 
 
 @pytest.fixture

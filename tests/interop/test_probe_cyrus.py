@@ -9,7 +9,7 @@ from mixed_cluster import mixed  # noqa: F401
 from probed_mta import Relay
 from roost import free_port, status, wait_for
 
-pytestmark = pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")
+pytestmark = [pytest.mark.older_layout, pytest.mark.skipif(not available(), reason="no Cyrus murder is installed, or not root")]
 
 
 def test_cyrus_takes_part_in_the_probe(mixed):  # noqa: F811

@@ -10,7 +10,7 @@ from account_sources import SourceSite, manual_keys, ssha
 from addresses import AuthClient, exchange, netstring
 from certificates import certificate
 from databases import MariaDB, PostgreSQL, quoted
-from roost import PASSWORD, Daemon, free_port, wait_for
+from roost import PASSWORD, free_port, wait_for
 from tools import roost, run_on
 
 REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
@@ -37,7 +37,7 @@ class Site(SourceSite):
         self.db.run(f"UPDATE mailbox SET {assignment} WHERE username = {quoted(address)}")
 
     def config_with(self, keys):
-        config = Daemon(self.m.dir, "frontend", "other", {k: v for k, v in {**self.front.values, **keys}.items() if v is not None})
+        config = self.m.new_frontend("other", {k: v for k, v in {**self.front.values, **keys}.items() if v is not None})
         config.write()
         return config
 

@@ -1,6 +1,8 @@
 """The last version without DAV is a replica of collections, and becomes their master for a while."""
 import contextlib
 
+import pytest
+
 import released
 from dav import Client, card, event
 from dav_sync import changes, etags, push
@@ -10,6 +12,7 @@ from slow_reads import SlowReads
 from tools import dump
 
 
+@pytest.mark.older_layout
 def test_collections_and_waiting_invitations_outlive_a_released_master():
     m, reads = Murder(["ann", "bob"], {"backenda": ["backenda1", "backenda2"]}, {"defaultdomain": "example.org"}), SlowReads()
     new, old = m.members.values()

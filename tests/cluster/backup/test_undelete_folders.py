@@ -115,8 +115,11 @@ def test_new_replica_has_what_is_deleted(world):
     assert count_of(fred, "Kept") == "5"
 
 
-def test_users_of_an_old_frontend_see_nothing_of_it(world):
-    w = world
+@pytest.mark.real_time
+@pytest.mark.older_layout
+def test_users_of_an_old_frontend_see_nothing_of_it(request):
+    w = World()
+    request.addfinalizer(w.m.stop)
     old = released.executable()
     front = w.m.add_frontend(executable=old)
     fred, admin = w.at("fred", front), w.at("admin", front)

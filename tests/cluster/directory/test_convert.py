@@ -15,6 +15,7 @@ import scratch
 from roost import ROOST, send_signal, wait_for
 from three_hosts import ThreeHosts
 
+pytestmark = pytest.mark.real_time
 STORE = "lib/roost/mupdate/directory"
 STAGE = f"{STORE}/converted"
 

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 import released
-from fixtures import directories_on_etcd, single_etcd  # noqa: F401
+from fixtures import directories_on_etcd, own_murder, single_etcd  # noqa: F401
 from mupdate import Directory, Mupdate
 from registry import connect, request
 from roost import ROOST, Murder, Raw, wait_for, wait_for_level
@@ -88,7 +88,10 @@ def test_more_differences_than_may_be_unanswered_are_repaired(m):
     assert rows(m) == before
 
 
-def test_the_index_is_rebuilt_after_a_released_version_has_written(m):
+@pytest.mark.real_time
+@pytest.mark.older_layout
+def test_the_index_is_rebuilt_after_a_released_version_has_written(own_murder):  # noqa: F811
+    m = own_murder
     before = rows(m)
     m.first.stop()
     m.mupdate.stop()
@@ -106,6 +109,8 @@ def test_the_index_is_rebuilt_after_a_released_version_has_written(m):
     assert rows(m, "backenda!") == before
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_the_directory_serves_without_the_index_until_there_is_room_for_it():
     m = Murder()
     m.mupdate.executable = released.executable()
@@ -142,6 +147,7 @@ def test_any_names_may_limit_a_page():
     m.stop()
 
 
+@pytest.mark.real_time
 def test_a_report_repairs_the_account_that_another_mupdate_server_has_left(directories_on_etcd, single_etcd):  # noqa: F811
     m = Murder()
     m.first.values["mupdate_port"] = m.mupdate_port = directories_on_etcd.ports[0]

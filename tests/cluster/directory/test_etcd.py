@@ -14,6 +14,8 @@ from etcd import At, Directories, Etcd, session
 from mupdate import Mupdate, serves, state
 from roost import SEED, Daemon, Murder, free_port, send_signal, wait_for
 
+pytestmark = pytest.mark.real_time
+
 
 @pytest.fixture(scope="module")
 def etcd():

@@ -13,6 +13,7 @@ from fixtures import single_etcd as plain  # noqa: F401
 from mupdate import state
 from roost import send_signal, wait_for
 
+pytestmark = pytest.mark.real_time
 A = "backenda!default"
 
 

@@ -11,6 +11,7 @@ from fixtures import single_etcd as etcd  # noqa: F401
 from mupdate import Mupdate, state
 from roost import wait_for
 
+pytestmark = pytest.mark.real_time
 A, B = "backenda!default", "backendb!default"
 PATIENCE_S = 20  # of a session: every command is answered, or the connection is closed
 

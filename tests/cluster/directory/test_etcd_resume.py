@@ -10,6 +10,8 @@ from fixtures import directories_on_etcd as pair, single_etcd  # noqa: F401
 from roost import wait_for
 from streams import Follower, activate, records
 
+pytestmark = pytest.mark.real_time
+
 
 def ctl(etcd, *words):
     r = etcd.ctl(*words)

@@ -10,6 +10,7 @@ from mupdate import Directory, Mupdate, state
 from roost import roost, wait_for
 
 
+@pytest.mark.real_time
 def test_tls_and_a_password(tmp_path):
     cert, key = certificate(tmp_path, "127.0.0.1")
     etcd = Etcd(1, tls=(cert, key)).start()
@@ -54,6 +55,7 @@ def attempt(f):
         return False
 
 
+@pytest.mark.real_time
 def test_configuration_that_cannot_be_right(plain):
     for values, line in (({"etcd_endpoints": "127.0.0.1:2379"}, "no URL of an etcd"),
                          ({"etcd_endpoints": "http://192.0.2.1:2379", "etcd_user": "u", "etcd_password": "p"}, "in the clear")):
@@ -73,6 +75,7 @@ def test_configuration_that_cannot_be_right(plain):
 NAMES = ["user.fred", "user.fred.Sent", "example.com!user.mary^smith", "user.odd name", "user.per%cent", "user.ta\tb", "user.\xff\x01"]
 
 
+@pytest.mark.real_time
 def test_moving_a_directory(plain, tmp_path):
     first = Directory().start()
     try:
@@ -124,6 +127,7 @@ def test_moving_a_directory(plain, tmp_path):
     assert roost("mupdate", "export", "-C", third.mupdate.config, status=None).stdout == text.stdout
 
 
+@pytest.mark.real_time
 def test_names_and_locations_of_every_octet(plain):
     d = Directories(plain, 2, extra={"etcd_prefix": "/octets/"}).start()
     try:
@@ -148,6 +152,7 @@ def test_names_and_locations_of_every_octet(plain):
         d.stop()
 
 
+@pytest.mark.real_time
 def test_a_follower_that_never_reads(plain):
     """What a follower is sent comes from the copy: it has the same bounds, and holds up nobody."""
     d = Directories(plain, 2, extra={"etcd_prefix": "/deaf/", "mupdate_max_pending": "1M"}).start()

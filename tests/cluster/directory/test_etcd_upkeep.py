@@ -13,6 +13,7 @@ from imap_commands import must
 from roost import ROOST, Murder, free_port, status, wait_for
 from tools import write_admin_config
 
+pytestmark = pytest.mark.real_time
 QUOTA = 4 << 20
 DAY = 24 * 3600
 

@@ -106,6 +106,7 @@ def test_three_members_wait_for_the_newest_after_an_import():
         assert "nothing to override" in site.roost("promote", "backenda", second.name, "--yes", status=1)
 
 
+@pytest.mark.real_time
 def test_an_import_into_etcd_is_overridden_and_the_other_history_is_salvaged():
     etcd = Etcd(1).start()
     try:

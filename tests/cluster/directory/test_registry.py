@@ -129,6 +129,7 @@ def in_etcd(directories, i):
     return connect(At(directories.ports[i]))
 
 
+@pytest.mark.real_time
 def test_mupdate_servers_share_the_registry_through_etcd(directories_on_etcd, single_etcd):
     one, two = in_etcd(directories_on_etcd, 0), in_etcd(directories_on_etcd, 1)
     records = fill(one, 300)
@@ -165,6 +166,7 @@ def test_a_failed_write_is_no_longer_reported_when_the_disk_works_again(site, mo
     assert r.get("test/a") is None
 
 
+@pytest.mark.real_time
 def test_etcd_forgets_tombstones_and_cannot_bring_a_record_back(directories_on_etcd, single_etcd):
     def stored():
         return str(single_etcd.ctl("get", "--prefix", "--keys-only", prefix)).count(prefix + "n")

@@ -11,6 +11,8 @@ from hosts import edit
 from roost import wait_for
 from three_hosts import ThreeHosts
 
+pytestmark = pytest.mark.real_time
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):

@@ -247,6 +247,8 @@ def test_a_frontend_that_stops_answers_open_commands(pair):
     assert pair.login().ok("STAT").startswith("2 ")
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_a_master_of_the_last_release():
     """It does not know how to go on: sessions end, and clients come again."""
     pair = Pair(released.executable())

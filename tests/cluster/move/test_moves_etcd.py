@@ -8,6 +8,7 @@ from fixtures import directories_on_etcd as pair, single_etcd  # noqa: F401
 from mupdate import Mupdate, heard, state
 from roost import wait_for
 
+pytestmark = pytest.mark.real_time
 FOLDERS = [f"user.fred.{i:03}" for i in range(300)]
 
 

@@ -130,6 +130,8 @@ def test_three_members_with_tls_and_a_snapshot(tmp_path):
     s.stop()
 
 
+@pytest.mark.real_time("released")
+@pytest.mark.older_layout("released")
 @pytest.mark.parametrize("version", ["same", "released"])
 def test_a_partition_is_added_by_a_rolling_restart(version):
     def restart(d, directory):

@@ -76,6 +76,8 @@ def test_the_periodic_check_finds_what_nobody_reads(pair):
     wait_for(lambda: dump_without_lsn(pair.first) == dump_without_lsn(replica), "the members agree")
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_an_earlier_release_rebuilds_the_index_and_this_one_converts_it(pair):
     member = pair.replica
     for executable, event in (released.executable(WITHOUT_CHECKSUMS), "store.index.rebuilding"), (ROOST, "kv.checksums.added"):
@@ -89,6 +91,8 @@ def test_an_earlier_release_rebuilds_the_index_and_this_one_converts_it(pair):
     assert "kv.store.damaged" not in member.text() and "store.index.rebuilding" not in member.text()[member.said:]
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_an_index_that_cannot_be_converted_is_used_and_named(pair):
     member = pair.replica
 

@@ -2,12 +2,15 @@
 import json
 import os
 
+import pytest
+
 import released
 from backed_up import flip_bit
 from roost import Murder, wait_for
 from s3 import S3Server
 from tools import roost, write_admin_config
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 FIRST_WITH_BACKUP_URL = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

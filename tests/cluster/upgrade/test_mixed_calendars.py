@@ -2,12 +2,15 @@
 import contextlib
 import subprocess
 
+import pytest
+
 import dav
 import released
 from invitations import CAROL, meeting
 from jmap import JmapCluster
 from roost import ROOST, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

@@ -1,9 +1,12 @@
 """Frontends of this version and of release 0.3.0 accept each other's cookies."""
+import pytest
+
 import released
 from api import Api
 from api_cluster import DOMAINS, ApiCluster
 from roost import PASSWORD, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

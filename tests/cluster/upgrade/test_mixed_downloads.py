@@ -2,10 +2,13 @@
 import contextlib
 import random
 
+import pytest
+
 import released
 from http_wire import Http2
 from jmap import JmapCluster
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

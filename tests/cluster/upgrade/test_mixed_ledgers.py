@@ -1,11 +1,14 @@
 """This version and release 0.3.0 take turns with one ledger, of which only this version keeps an image."""
 import contextlib
 
+import pytest
+
 import released
 from jmap import JmapCluster, message
 from jmap_model import Replica
 from roost import ROOST, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

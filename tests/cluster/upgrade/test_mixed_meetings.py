@@ -1,12 +1,15 @@
 """The senders of meetings and the alarms of guests while release 0.3.0 and this version take turns as the master."""
 import contextlib
 
+import pytest
+
 import released
 from dav import Client, event, grant
 from invitations import CAROL, calendar_mail, meeting, settle, with_calendars
 from jmap import JmapCluster
 from roost import ROOST, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 GIL, EVE = "gil@example.net", "eve@example.com"
 

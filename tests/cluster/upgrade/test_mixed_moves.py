@@ -6,6 +6,7 @@ from imap_commands import append, must
 from recovering import Site
 from roost import FORMAT_LEVEL, ROOST, status, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

@@ -9,6 +9,7 @@ from api import Api, basic
 from login import Client
 from roost import PASSWORD, Murder, reload, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

@@ -1,11 +1,14 @@
 """Threads keep their ids, and replies find them, while release 0.3.0 and this version take turns as the master."""
 import contextlib
 
+import pytest
+
 import released
 from jmap import Client, JmapCluster, message
 from jmap_mail import get_email
 from roost import ROOST, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 RELEASE = "ed2704ede899176fc0f5e0ccbec914b096ebac6b"
 
 

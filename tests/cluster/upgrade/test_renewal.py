@@ -1,10 +1,13 @@
 """Mail that the last release has parsed is parsed again once both members are upgraded, and both show the same."""
 import subprocess
 
+import pytest
+
 import released
 from imap_commands import must
 from roost import ROOST, Murder, kill_together, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 MESSAGE = ("To: a@x.org\r\nTo: second@x.org\r\nContent-Type: multipart/mixed; boundary*0=b\r\n\r\n--b\r\n\r\n> quoted\r\nown\r\nwords\r\n"
            "--b\r\nContent-Type: image/png; name=a b.png\r\n\r\npicture\r\n--b--\r\n")
 COUNT = 250  # more than one batch, and enough for the search index to be asked

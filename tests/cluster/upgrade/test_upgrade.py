@@ -16,6 +16,7 @@ import released
 from jmap import Client
 from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, status, wait_for
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
 LONG = "".join(f"X-{i}: {'x' * 900}\r\n" for i in range(12))  # so that few messages make a checkpoint
 USERS = {"fred": "backenda", "bob": "backendb"}
 

@@ -195,25 +195,21 @@ static lsn_t known_committed(struct store *s)
 	return known;
 }
 
-/* An index with outdated pages still shows how far the journal once reached. Without that, a damaged last entry would
+/* The last entry that an unclosed index had applied, or 0. Without it, a damaged last entry would
  * pass for one that was never acknowledged. */
-static bool check_journal_end(struct store *s, const struct store_options *o, struct fault *why)
+static lsn_t applied_before_crash(struct store *s, const struct store_options *o)
 {
 	uint64_t format;
 	struct fault ignored;
 
-	return !store_open_kv(s, o, false, &ignored) || !read_meta(s, &format, &ignored) ||
-	       journal_reaches(&s->journal, store_applied_lsn(s), why);
+	return store_open_kv(s, o, false, &ignored) && read_meta(s, &format, &ignored) ? store_applied_lsn(s) : 0;
 }
 
 /* Only an index that was closed in order is used. The checksums of its records cannot reveal an outdated page. */
-static bool open_index(struct store *s, const struct store_options *o, struct fault *why)
+static bool open_index(struct store *s, const struct store_options *o, enum kv_boot_state state, struct fault *why)
 {
-	const enum kv_boot_state state = read_index_mark(o->dir);
 	uint64_t format = 0;
 
-	if (state == KV_BOOT_UNCLOSED && !check_journal_end(s, o, why))
-		return false;
 	if (state == KV_BOOT_CLEAN &&
 	    (!store_mark_index(o->dir, false, why) || !store_open_kv(s, o, false, why) || !read_meta(s, &format, why)))
 		return false;
@@ -240,14 +236,18 @@ static bool forget_packed_after(struct store *s, lsn_t lsn, struct fault *why)
 
 bool store_recover_index(struct store *s, const struct store_options *o, struct fault *why)
 {
+	const enum kv_boot_state state = read_index_mark(o->dir);
+	const lsn_t applied = state == KV_BOOT_UNCLOSED ? applied_before_crash(s, o) : 0;
 	lsn_t known;
 
-	if (!open_index(s, o, why))
+	if (!journal_reaches(&s->journal, applied, why) || !open_index(s, o, state, why))
 		return false;
 	if (!journal_settle(&s->journal, store_applied_lsn(s), why) || !forget_packed_after(s, s->journal.last, why))
 		return false;
 	complete_grants(s);
 	known = known_committed(s);
+	if (known < applied)
+		known = applied;
 	while (store_applied_lsn(s) < known) {
 		if (store_apply_to(s, known, 4000, NULL, why) != STORE_OK)
 			return false;

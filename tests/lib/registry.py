@@ -2,6 +2,7 @@
 import contextlib
 import ctypes
 import ctypes.util
+import glob
 import json
 
 from mupdate import Mupdate
@@ -81,6 +82,12 @@ def wait_until_journaled(m, master, *users):
         wait_for(lambda: all(r.get(f"site/{table}") for table in ("scripts", "metadata")) and all(map(r.account, users)), "the site has its records")
         records = r.count()
     wait_for(lambda: (page := status(master))["registry"]["records"] >= records and page["registry_journaled"], "the records are in the journal")
+
+
+def copy_path(daemon):
+    """The directory of DAEMON's copy of the registry."""
+    path, = glob.glob(daemon.values["configdirectory"] + "/registry-*/")
+    return path
 
 
 @contextlib.contextmanager

@@ -277,7 +277,7 @@ class SeparatedFrontend(Daemon):
     """A frontend with its login process, .login. Tests set .values as for any frontend. The two start and end together.
     Each has its own log, because both follow the directory and report that in the same words."""
     ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
-    SECRETS = (*ACCOUNT, "users_file", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
+    SECRETS = (*ACCOUNT, "users_file", "frontend_accounts", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
                "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key", "dkim_secret")
 
     def __init__(self, directory, role, name, config):
@@ -298,7 +298,7 @@ class SeparatedFrontend(Daemon):
 
     def write(self):
         super().write()
-        self.login.values = {"frontend_config": self.own_config(), "configdirectory": f"{self.directory}/{self.login.name}",
+        self.login.values = {"frontend_config": self.own_config(), "configdirectory": f"{self.directory}/{self.login.name}", "frontend_accounts": RESTRICTED,
                              **{k: v for k, v in self.values.items() if k in self.SECRETS}}
         self.login.write()
 

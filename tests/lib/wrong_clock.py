@@ -5,7 +5,7 @@ import os
 import pytest
 
 import scratch
-from roost import status, wait_for
+from roost import SeparatedFrontend, status, wait_for
 from schedule import preload
 
 DAY = 86400
@@ -28,7 +28,7 @@ class Clock:
                             "FAKETIME_DONT_FAKE_MONOTONIC": "0" if uptime else "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1",
                             **scratch.open_to_sandboxes("/dev/shm", daemons[0].directory)}  # the library shares memory with child processes
         self.set(0)
-        for d in daemons:
+        for d in *daemons, *(d.login for d in daemons if isinstance(d, SeparatedFrontend)):
             d.executable = self.wrap(d.executable, f"{self.path}.{d.name}")
 
     def wrap(self, program, path):

@@ -248,6 +248,7 @@ def introduce(d, far):
         wait_for(lambda: states(r.ask("XREGWAIT", "0")).get("stalled") == "elsewhere", "both servers know the frontend")
 
 
+@pytest.mark.real_time
 def test_frontends_of_other_mupdate_servers_are_asked(directories_on_etcd):  # noqa: F811
     d = directories_on_etcd
     list_servers(d, *d.ports)
@@ -257,6 +258,7 @@ def test_frontends_of_other_mupdate_servers_are_asked(directories_on_etcd):  # n
     assert r.returncode == 1 and "frontend stalled has not confirmed" in r.stderr
 
 
+@pytest.mark.real_time
 def test_a_revocation_fails_if_a_frontends_mupdate_server_does_not_answer(directories_on_etcd):  # noqa: F811
     d = directories_on_etcd
     with contextlib.closing(silent_frontend(At(d.ports[1]), port=d.ports[1])) as far:  # that port responds to a probe
@@ -358,7 +360,7 @@ def test_the_api_does_not_show_a_result_from_a_copy_that_lacks_the_change(m):
         relay.hold(b"audit/")  # the worker writes this record after the frontend has accepted the request
         answer = pool.submit(api.request, "PATCH", "/users/ann", {"display_name": "Ann"})
         wait_for(lambda: relay.holds, "the worker has begun")
-        with registry.writes_blocked(front.values["configdirectory"] + "/registry-frontend"):
+        with registry.writes_blocked(registry.copy_path(front.login)):
             relay.hold(None)
             assert answer.result().status == 503 and "cannot show the result" in answer.result().json["detail"]
         assert "display name: Ann" in run(m, "user", "show", "ann").stdout

@@ -200,7 +200,7 @@ def test_journals_are_pruned_and_a_site_that_is_rebuilt_from_them_waits(site, ag
     wait_until_forgotten(site)
     wait_for_rounds(site, 2)
     daemons = site.m.mupdate, site.a, site.b, site.front
-    for daemon in daemons:
+    for daemon in *daemons, site.front.login:
         daemon.stop()
         shutil.rmtree(*glob.glob(daemon.values["configdirectory"] + "/registry-*/"))
     site.m.mupdate.values["registry_keep_s"] = 8

@@ -56,11 +56,11 @@ def log_in(m, at, source, name, password=PASSWORD, protocol="imap"):
 
 def guess(m, at, name, count):
     """The guessers do not wait for their refusals."""
-    before = at.text().count("login.attempt.refused")
+    before = at.all_logs().count("login.attempt.refused")
     for n in range(count):
         with connect(m, at, next(guessers)) as c:
             c.raw.send(f"a LOGIN {name.upper() if n % 2 else name} wrong{n}\r\n")
-            wait_for(lambda: at.text().count("login.attempt.refused") > before + n, "the guess is checked")
+            wait_for(lambda: at.all_logs().count("login.attempt.refused") > before + n, "the guess is checked")
 
 
 def use_up_turns(m, at, name):
@@ -129,7 +129,7 @@ def test_guesses_count_at_all_frontends(m, exists):
     assert {log_in(m, m.two, next(guessers), name, protocol=p) for p in ("pop3", "sieve", "lmtp")} == {"busy"}
     with connect(m, m.two, next(guessers)) as c:
         assert c.scram(name)[0] == "busy"
-    assert metric(m.two, "roost_login_slowed_accounts") == slowed + 1 and "login.account.slowed" in m.two.text()
+    assert metric(m.two, "roost_login_slowed_accounts") == slowed + 1 and "login.account.slowed" in m.two.login.text()
     wait_for(lambda: any("slowLogins" in e and name in e for e in map(json.dumps, m.api.items("/audit", events="failed_logins"))), "it is audited")
     if exists:
         assert m.api.get("/users/" + name)["wrong_passwords"] == LIMIT
@@ -200,4 +200,4 @@ def test_the_default_strength_outside_tests(m, monkeypatch):
     front = m.add_frontend(web=True)
     Api(f"127.0.0.1:{front.api}", m.api.headers).post("/users", {"name": "fay", "password": PASSWORD})
     assert hash_of(m, "fay").startswith("SCRAM-SHA-256$65536:") and log_in(m, front, None, "fay") == "ok"
-    assert "login.hashes.cheap" in m.first.text() and "login.hashes.cheap" not in front.text()
+    assert "login.hashes.cheap" in m.first.text() and "login.hashes.cheap" not in front.all_logs()

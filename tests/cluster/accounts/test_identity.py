@@ -475,6 +475,7 @@ def test_a_rename_without_a_job_keeps_the_account():
         m.stop()
 
 
+@pytest.mark.real_time
 def test_mupdate_servers_on_etcd_share_the_work(directories_on_etcd):  # noqa: F811
     m = Site()
     m.a.values["mupdate_port"], m.b.values["mupdate_port"] = ports = directories_on_etcd.ports
@@ -497,6 +498,8 @@ def test_mupdate_servers_on_etcd_share_the_work(directories_on_etcd):  # noqa: F
         m.stop()
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_accounts_begin_after_a_rolling_upgrade():
     old = released.executable()
     m = Site(notes_logins=True)

@@ -143,11 +143,12 @@ def test_a_passwd_file_of_dovecot(m):
     assert (rcpt(m, "bea"), rcpt(m, "bad")) == ("250", "550")
 
 
+@pytest.mark.real_time
 def test_a_slow_hash_is_computed_once(m):
     def cost(password, result):
-        before = processor_time(m.frontends[0])
+        before = processor_time(m.frontends[0].login)
         assert log_in(m, m.frontends[0], "sal", password) == result
-        return processor_time(m.frontends[0]) - before
+        return processor_time(m.frontends[0].login) - before
     import_lines(m, ["sal:" + SLOW])
     expect(m, "sal", "password", "ok")
     assert min(cost("password", "ok") for _ in range(3)) * 3 < cost("wrong", "no")
@@ -173,7 +174,7 @@ def test_only_the_administrator_of_a_domain_may_have_a_login_in_the_cluster(m):
     try:
         wait_for(lambda: log_in(m, at, "boss@example.org", "U*U") == "ok", "the frontend has the logins")
         assert log_in(m, at, "boss", "U*U") == "no"
-        wait_for(lambda: "login.cluster.ignored" in at.text(), "the reason is logged")
+        wait_for(lambda: "login.cluster.ignored" in at.all_logs(), "the reason is logged")
     finally:
         assert m.frontends.pop().stop() == 0
 
@@ -304,9 +305,9 @@ def test_application_passwords(m):
     assert results(m, "abby") == {"ok"} and results(m, "fred", phone) == {"no"}
     listed = json.loads(user(m, "app-password", "list", "abby", "--json").stdout)["app_passwords"]
     assert [(p["name"], p["protocols"]) for p in listed] == [("my phone", "imap pop3")]
-    wait_for(lambda: re.search(r'accepted .*protocol=pop .*address=127.0.0.1 user=abby mechanism=PLAIN source=cluster app_password="my phone"', at.text()),
+    wait_for(lambda: re.search(r'accepted .*protocol=pop .*address=127.0.0.1 user=abby mechanism=PLAIN source=cluster app_password="my phone"', at.all_logs()),
              "the login is logged")
-    assert phone not in at.text() and not re.search(r"attempt.accepted .*user=abby", m.first.text())
+    assert phone not in at.all_logs() and not re.search(r"attempt.accepted .*user=abby", m.first.text())
     for words, status in ((("add", "abby", "my phone"), 1), (("add", "abby", "a\x1bb"), 1), (("add", "nobody", "x"), 1), (("revoke", "abby", "other"), 1),
                           (("add", "abby", "x", "--protocols", "imap,ftp"), 2), (("add", "abby"), 2)):
         assert user(m, "app-password", *words, status=status).stdout == ""

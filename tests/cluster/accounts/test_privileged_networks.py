@@ -88,7 +88,7 @@ def test_mistakes_are_not_taken_for_host_names(m, tmp_path):
 
 def test_users_are_not_restricted_and_the_log_has_the_reason(m):
     assert logs_in(m, OUTSIDE, "fred") and not logs_in(m, "10.2.0.2", "admin")
-    wait_for(lambda: "address=10.2.0.2 user=admin mechanism=PLAIN reason=network" in m.front.text(), "the log line")
+    wait_for(lambda: "address=10.2.0.2 user=admin mechanism=PLAIN reason=network" in m.front.login.text(), "the log line")
 
 
 def test_a_refusal_for_the_network_is_not_a_guess(m):

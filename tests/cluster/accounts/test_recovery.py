@@ -437,7 +437,7 @@ def test_backups_bring_the_registry_back_after_the_loss_of_all_disks():
         backups = s.back_up(s.a, secret, "PRIVATE KEY", "roost token create", '"name":"billing"', "info@example.org", '"disabled":true'), s.back_up(s.b, f"account/{ids[1]}", "name/max", "info@example.org")
         assert secret not in dump(s.a) and "PRIVATE KEY" not in dump(s.a)
         assert secret not in "".join(must(s.at("admin", s.a), 'GETMETADATA (DEPTH infinity) "" (/shared /private)'))
-        for d in s.front, s.m.mupdate:
+        for d in s.front.login, s.front, s.m.mupdate:
             d.kill()
             shutil.rmtree(d.values["configdirectory"])
         os.mkdir(s.m.mupdate.values["configdirectory"])

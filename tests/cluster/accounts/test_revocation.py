@@ -171,11 +171,11 @@ def test_a_source_that_is_down_revokes_nothing(site):
         accesses = [a for a in enter(p, ["source", "api-token", "feed"], site.frontends) if a.form not in ("request", "subscription")]
         site.slapd.stop()
         try:
-            wait_for(lambda: all("source.server.down" in front.text() for front in site.frontends), "the frontends have asked")
+            wait_for(lambda: all("source.server.down" in front.login.text() for front in site.frontends), "the frontends have asked")
             expect(p, accesses, lambda a: True)
         finally:
             site.slapd.start()
-        wait_for(lambda: all("source.server.back" in front.text() for front in site.frontends), "the source is back")
+        wait_for(lambda: all("source.server.back" in front.login.text() for front in site.frontends), "the source is back")
         expect(p, accesses, lambda a: True)
         p.delete_entry()
         time.sleep(PROMISED_S)

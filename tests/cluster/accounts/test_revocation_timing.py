@@ -43,7 +43,7 @@ def test_a_login_that_waits_does_not_outlive_its_password(m):
             imap.line()
             imap.send(f"a LOGIN slow {PASSWORD}\r\n")
             form = pool.submit(Api(f"127.0.0.1:{front.http}").request, "POST", "/login", {"name": "slow", "password": PASSWORD})
-            wait_for(lambda: front.text().count("login.attempt.accepted") == 2, "both passwords are accepted")
+            wait_for(lambda: front.login.text().count("login.attempt.accepted") == 2, "both passwords are accepted")
             m.api.patch("/users/slow", {"password": "another password"})
             assert imap.line().startswith("* BYE") and form.result().status == 401
         user = Person(f"127.0.0.1:{front.http}", "slow", "another password")

@@ -9,6 +9,8 @@ from local import Lmtp
 from roost import FORMAT_LEVEL, PASSWORD, ROOST, Murder, http, wait_for
 from tools import tool
 
+pytestmark = [pytest.mark.real_time, pytest.mark.older_layout]
+
 USERS = {"müller": "m&APw-ller", "r&d": "r&-d", "jörg": "j&APY-rg", "zoë": "zo&AOs-", "åsa": "&AOU-sa", "noël": "no&AOs-l"}
 
 

@@ -1,6 +1,8 @@
 """A job to rename a user is one job for all mupdate servers that share an etcd."""
 import re
 
+import pytest
+
 from etcd import At
 from fixtures import directories_on_etcd as pair, single_etcd  # noqa: F401
 from mupdate import Mupdate, heard
@@ -15,6 +17,7 @@ def join(d, i, name):
     return c
 
 
+@pytest.mark.real_time
 def test_job_begins_at_one_and_ends_at_the_other(pair):
     a, b = join(pair, 0, "backenda"), join(pair, 1, "backendb")
     admins = [Mupdate(At(port), "admin") for port in pair.ports[:2]]

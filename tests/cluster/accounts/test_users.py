@@ -137,6 +137,8 @@ def test_server_that_is_down_does_its_part_when_it_is_back(murder):
     must(admin, "CREATE user/gus")
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_beside_an_older_daemon_only_mailboxes_are_renamed():
     """The older one cannot do its part, so nothing begins that would not end; once it is upgraded all goes along."""
     m = Murder(users=("ida", "ina", "iris"), notes_logins=True, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})

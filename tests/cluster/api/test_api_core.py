@@ -54,7 +54,7 @@ def test_a_name_that_could_get_no_mail_is_refused(api):
 
 
 def test_a_token_needs_an_administrator_as_its_owner(m):
-    done = m.roost("token", "create", "useless", "users:read", "-C", m.daemon("frontend1")["config"], check=False)
+    done = m.roost("token", "create", "useless", "users:read", "-C", m.daemon("frontend1-login")["config"], check=False)
     assert done.returncode == 1 and "not an administrator" in done.stderr
 
 
@@ -169,7 +169,7 @@ def test_the_audit_log_has_requests_and_commands(m, api):
 
 
 def test_a_worker_does_not_keep_old_pages_of_the_registry(m, api, records):
-    data = pathlib.Path(m.dir, "frontend1/registry-frontend/data.mdb")
+    data = pathlib.Path(m.dir, "frontend1-login/registry-login/data.mdb")
     assert api.get("/audit") == api.get("/audit")
     wait_for(lambda: not children_of(spawner_of(m)), "the workers have ended")
     size = data.stat().st_size
@@ -184,7 +184,7 @@ def children_of(pid):
 
 
 def spawner_of(m):
-    return next(child for child in children_of(m.daemon("frontend1")["pid"])
+    return next(child for child in children_of(m.daemon("frontend1-login")["pid"])
                 if not has_ended(child) and pathlib.Path(f"/proc/{child}/comm").read_text() != "roost-launcher\n")
 
 

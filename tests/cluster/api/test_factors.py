@@ -183,7 +183,7 @@ def test_the_password_alone_opens_nothing(m):
     with contextlib.closing(Client(m, "frontend-imap")) as c:
         c.scram(user.name)
         assert " NO " in c.said[-1] and sum(line.startswith("+") for line in c.said) == 1, "the server's proof would confirm the password"
-    refusals = [line for line in m.frontends[0].text().splitlines() if "login.attempt.refused" in line and user.name in line]
+    refusals = [line for line in m.frontends[0].login.text().splitlines() if "login.attempt.refused" in line and user.name in line]
     assert refusals and [line for line in refusals if "needs a second factor" not in line] == []
     assert user.send(path="/login/confirmation").status == user.send(path="/login/webmail").status == 401
     assert m.opens(user.name, user.confirmed(session).post("/account/app-passwords", {"name": "phone"})["password"]) == PROTOCOLS
@@ -315,7 +315,8 @@ def test_a_frontend_without_a_copy_skips_no_factor(m):
     user.enrol(Passkey())
     front.stop()
     m.mupdate.kill()
-    shutil.rmtree(front.values["configdirectory"] + "/registry-frontend")
+    for daemon in front.daemons():
+        shutil.rmtree(registry.copy_path(daemon))
     front.start()
     wait_for(lambda: "not loaded the second factors" in user.send().json["detail"], "the frontend has given up waiting")
     assert Person(m.console, "admin", PASSWORD).send().status == m.api.request("GET", "/status").status == 503

@@ -222,6 +222,7 @@ def deliver_and_count(site, address, user):
         return int(imap.select()[1][0])
 
 
+@pytest.mark.real_time
 def test_from_nothing_to_mail_and_then_a_second_server(tmp_path, request):
     if not has_namespaces():
         pytest.skip("network namespaces need root")

@@ -90,7 +90,7 @@ def test_a_frontend_is_not_talked_into_the_clear(murder):
     before = connections(m)
     with pytest.raises(OSError):
         c.select()
-    assert 2 <= connections(m) - before <= 30, "the frontend's capabilities, a mail and a POP3 client ask, too"
+    assert 2 <= connections(m) - before <= 37, "the frontend and its login process ask for capabilities, and a mail and a POP3 client wait, too"
     front.kill()
     front.process = None
     assert http(f"127.0.0.1:{m.first.admin}", "/status.json")[1].count('"lmtp_accepted":2,') == 1

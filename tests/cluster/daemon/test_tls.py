@@ -13,6 +13,8 @@ from local import Lmtp
 from pop3 import Pop3
 from roost import PASSWORD, wait_for
 
+pytestmark = pytest.mark.real_time
+
 
 def login(front, address, context, user):
     c = imaplib.IMAP4(address, int(front.values["imap_listen"].rsplit(":", 1)[1]), timeout=20)
@@ -31,6 +33,7 @@ def serve(front, address, context):
     wait_for(make, "the murder serves under TLS", 20)
 
 
+@pytest.mark.older_layout
 @pytest.mark.parametrize("place", ["frontend", "others"], indirect=True)
 def test_versions_speak_tls_with_each_other(place):
     _, front, address, context = place

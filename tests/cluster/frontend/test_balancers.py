@@ -164,7 +164,7 @@ def test_failed_logins_count_for_the_client(daemon, connect):
     for address in "198.51.100.1", "198.51.100.2", "::ffff:198.51.100.2", "127.0.0.9":
         assert connect(daemon.imap, v2(address, WITH_TLS)).cmd("LOGIN bob wrong")[1].startswith("NO")
     assert slowed() == before + 3
-    wait_for(lambda: "address=198.51.100.1 " in daemon.text(), "the log names the client")
+    wait_for(lambda: "address=198.51.100.1 " in daemon.all_logs(), "the log names the client")
 
 
 def test_a_header_comes_in_pieces_and_ends_with_the_tls_hello(m, daemon, connect):

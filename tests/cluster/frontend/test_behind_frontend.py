@@ -74,6 +74,10 @@ def change_password(m, name, like):
     m.registry.put("login/" + m.registry.account(name)["id"], m.registry.get("login/" + m.registry.account(like)["id"]))
 
 
+def stalled(daemon):
+    return threads.stopped(daemon.process.pid, "registry", anywhere=True)
+
+
 def is_behind(daemon):
     return status(daemon)["registry"]["behind"]
 
@@ -83,7 +87,7 @@ def test_a_stalled_frontend_reads_from_the_directory(site):
     phone = user(site, "app-password", "add", mobile, "phone").stdout.split()[0]
     assert log_in(site, changed, "old") == log_in(site, mobile, phone) == "ok"
     assert site.codes("info@example.org") == [550] and site.ask("domains", "new.test") == "NOTFOUND"
-    with threads.stopped(site.front.process.pid, "registry", anywhere=True):
+    with stalled(site.front), stalled(site.front.login):
         site.roost("alias", "add", "info@example.org", "fred")
         assert site.codes("info@example.org", "fred@example.org", "nobody@example.org") == [250, 250, 550]
         assert site.ask("recipients", "info@example.org").startswith("OK") and site.ask("senders", "info@example.org") == "OK fred"
@@ -111,7 +115,7 @@ def test_the_api_accepts_no_revoked_token_or_session(site):
     admin = Api(f"127.0.0.1:{site.front.api}", basic("admin", PASSWORD))
     script, browser = admin.with_token("users:read"), Api(f"127.0.0.1:{site.front.http}").log_in(name, "old")
     assert script.request("GET", "/users").status == browser.request("GET", "/login").status == 200
-    with registry.writes_blocked(f"{site.dir}/{site.front.name}/registry-frontend"):
+    with registry.writes_blocked(registry.copy_path(site.front.login)):
         site.roost("token", "revoke", script.token)
         user(site, "passwd", name, text="new")
         assert script.request("GET", "/users").status == 503
@@ -122,7 +126,7 @@ def test_the_api_accepts_no_revoked_token_or_session(site):
 def test_without_an_interim_copy_the_errors_are_temporary(site):
     name = new_user(site)
     site.relay.refuses_interim = True
-    with threads.stopped(site.front.process.pid, "registry", anywhere=True):
+    with stalled(site.front), stalled(site.front.login):
         user(site, "passwd", name, text="new")
         site.roost("alias", "add", "late@example.org", "fred")
         waiting = Raw(site.front.imap)
@@ -134,7 +138,7 @@ def test_without_an_interim_copy_the_errors_are_temporary(site):
 
 
 def test_a_refusal_waits_for_a_change_that_no_command_has_awaited(site):
-    with threads.stopped(site.front.process.pid, "registry", anywhere=True):
+    with stalled(site.front), stalled(site.front.login):
         site.registry.put("domain/direct.test", site.registry.get("domain/example.org"))
         site.registry.put("alias/x@direct.test", {"forwards": ["x@outside.test"]})
         assert site.ask("recipients", "x@direct.test").startswith("OK")
@@ -160,13 +164,15 @@ def test_a_frontend_that_was_frozen_does_not_trust_its_copy(cluster):
     silences = m.mupdate.text().count("directory.session.silent")
     c = Raw(front.imap)
     c.line()
-    send_signal(front.process.pid, signal.SIGSTOP)
+    for daemon in front.daemons():
+        send_signal(daemon.process.pid, signal.SIGSTOP)
     try:
         wait_for(lambda: m.mupdate.text().count("directory.session.silent") > silences, "the directory has given it up")
         change_password(m, name, other)
         c.send(f"a LOGIN {name} old\r\n")
     finally:
-        send_signal(front.process.pid, signal.SIGCONT)
+        for daemon in front.daemons():
+            send_signal(daemon.process.pid, signal.SIGCONT)
     assert c.line().startswith("a NO")
     assert m.frontends.pop().stop() == 0
 
@@ -185,7 +191,7 @@ def test_a_stalled_backend_makes_only_direct_logins_wait(site):
     name, other = new_user(site), new_user(site)
     user(site, "passwd", other, text="new")
     registry.wait_for_copies(site)  # a session waits, as it should, for each change that its frontend has
-    with threads.stopped(site.first.process.pid, "registry", anywhere=True):
+    with stalled(site.first):
         session = Raw(site.front.imap).login("fred")
         site.relay.move(1)  # the frontend does not learn of the change, so the backend need not wait for it
         wait_for(lambda: not status(site.front)["directory"], "it is cut off")

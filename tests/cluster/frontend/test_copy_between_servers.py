@@ -12,9 +12,9 @@ import pytest
 import released
 from imap_commands import append, must, refused, without_progress
 from relay import Relay
-from roost import PASSWORD, Murder, wait_for
+from roost import PASSWORD, ROOST, Murder, wait_for
 
-SERVERS = "backenda", "backendb", "backendc"  # the source, the target, and a target that runs the released version
+SERVERS = "backenda", "backendb"  # the source and the target
 NUMBERS = itertools.count()
 
 
@@ -31,10 +31,9 @@ class Redirecting(Relay):
         return data
 
 
-@pytest.fixture(name="m", scope="module")
-def cluster():
+def cluster(target_executable):
     m = Murder(users=["fred"], backends={s: [s + "1"] for s in SERVERS}, notes_logins=True)
-    m.members["backendc1"].executable = released.executable()
+    m.members["backendb1"].executable = target_executable
     m.start()
     m.relays = {s: Relay(m.members[s + "1"].imap) for s in SERVERS}
     directory = Redirecting(m.mupdate_port, {r.target: r.port for r in m.relays.values()})
@@ -47,6 +46,16 @@ def cluster():
         relay.close()
 
 
+@pytest.fixture(scope="module")
+def m():
+    yield from cluster(ROOST)
+
+
+@pytest.fixture
+def with_released_target():
+    yield from cluster(released.executable())
+
+
 def contents(m, box):
     """The subjects, with a mark on those that are flagged as deleted."""
     must(m.admin, f"EXAMINE {box}")
@@ -56,14 +65,14 @@ def contents(m, box):
 
 
 class Filing:
-    """Fred has selected a mailbox with SUBJECTS. The target is on SERVER and holds one message."""
+    """Fred has selected a mailbox with SUBJECTS. The target holds one message."""
 
-    def __init__(self, m, server="backendb", rights="lrswite", subjects=("one", "two", "pause", "four")):
+    def __init__(self, m, rights="lrswite", subjects=("one", "two", "pause", "four")):
         n = next(NUMBERS)
-        self.m, self.relay, self.subjects = m, m.relays[server], list(subjects)
+        self.m, self.relay, self.subjects = m, m.relays["backendb"], list(subjects)
         self.folder, self.source, self.target = f"s{n}", f"user/fred/s{n}", f"t{n}"
         self.name = f'"Shared Folders/{self.target}"'
-        must(m.admin, f"CREATE {self.target} {server}")
+        must(m.admin, f"CREATE {self.target} backendb")
         must(m.admin, f"SETACL {self.target} fred {rights}")
         must(m.admin, f"SETACL {self.target} admin lrswipkxtea")
         append(m.admin, self.target, "before")
@@ -86,10 +95,8 @@ class Filing:
         return without_progress(lines), done
 
 
-@pytest.mark.parametrize("verb", ["COPY", "MOVE"])
-@pytest.mark.parametrize("server, rights", [("backendb", "lrswite"), ("backendb", "li"), ("backendc", "lrswite")])
-def test_only_the_copies_are_removed(m, verb, server, rights):
-    f = Filing(m, server, rights)
+def check_that_only_the_copies_are_removed(m, verb, rights):
+    f = Filing(m, rights=rights)
     f.begin(verb)
     must(m.admin, f"APPEND {f.target} (\\Deleted) {{21+}}\r\nSubject: other\r\n\r\nx\r\n")
     must(m.admin, f"SETQUOTA {f.target} (MESSAGE 5)")
@@ -100,8 +107,24 @@ def test_only_the_copies_are_removed(m, verb, server, rights):
     assert must(f.c, "SEARCH ALL") == ["* SEARCH 1 2 3 4"]
 
 
-def test_copies_that_a_released_server_cannot_remove_are_reported(m):
-    f = Filing(m, "backendc", "lri")
+@pytest.mark.parametrize("verb", ["COPY", "MOVE"])
+@pytest.mark.parametrize("rights", ["lrswite", "li"])
+def test_only_the_copies_are_removed(m, verb, rights):
+    check_that_only_the_copies_are_removed(m, verb, rights)
+
+
+@pytest.mark.real_time
+@pytest.mark.older_layout
+@pytest.mark.parametrize("verb", ["COPY", "MOVE"])
+def test_a_released_server_removes_only_the_copies(with_released_target, verb):
+    check_that_only_the_copies_are_removed(with_released_target, verb, "lrswite")
+
+
+@pytest.mark.real_time
+@pytest.mark.older_layout
+def test_copies_that_a_released_server_cannot_remove_are_reported(with_released_target):
+    m = with_released_target
+    f = Filing(m, rights="lri")
     must(m.admin, f"SETQUOTA {f.target} (MESSAGE 3)")
     assert refused(f.c, f"MOVE 1:* {f.name}").endswith("some new messages remain in the target")
     assert contents(m, f.target) == ["before", "one", "two"]

@@ -16,7 +16,8 @@ import pytest
 
 import released
 from certificates import certificate
-from registry import writes_blocked
+from fixtures import own_murder  # noqa: F401
+from registry import copy_path, writes_blocked
 from roost import PASSWORD, Murder, Raw, free_port, http as get, send_signal, wait_for
 
 # What a client sends at each port, one line after the other, and how each answer begins.
@@ -160,7 +161,7 @@ def test_nobody_is_refused_and_sessions_go_on(murder, tmp_path):
     assert [mta.reply()[0] for _ in range(2)] == [250, 221]
     assert plain.cmd("LOGOUT")[1].startswith("OK") and secret.cmd("LOGOUT")[1].startswith("OK")
     assert ended(old) == 0
-    assert set(os.listdir(f"{murder.dir}/{old.name}")) - {f"trace-{old.name}"} == {"mailboxes", "registry-frontend", "successor.sock"}
+    assert set(os.listdir(f"{murder.dir}/{old.name}")) - {f"trace-{old.name}"} == {"mailboxes", "registry-frontend-redacted1", "successor.sock"}
 
     # The mupdate server never took them for two frontends of one name, and knows the one that is left.
     frontends = json.loads(get(murder.mupdate.values["admin_listen"], "/status.json")[1])["frontends"]
@@ -203,7 +204,8 @@ def test_the_old_process_dies_before_the_new_one_serves(murder):
     new = successor(murder, old)
     wait_for(lambda: "role.takeover.begun" in new.text() and os.path.exists(f"{murder.dir}/{old.name}/mailboxes.next/data.mdb"),
              "the new process has the sockets")
-    old.kill()
+    old.process.kill()  # its login process stays
+    ended(old)
     with contextlib.closing(Raw(old.imap)) as waiting:
         murder.mupdate.start()
         waiting.login("fred")
@@ -217,7 +219,8 @@ def test_the_new_process_dies_while_the_old_one_finishes(murder):
     session = Raw(old.imap).login("fred")
     dead = successor(murder, old)
     wait_until_it_serves(dead)
-    dead.kill()
+    dead.process.kill()
+    ended(dead)
     new = successor(murder, dead)
     wait_until_it_serves(new)
     assert "role.takeover.begun" not in new.text()
@@ -304,7 +307,7 @@ def test_sigterm_while_sessions_go_on(murder, has_successor):
 def test_a_process_that_hangs_keeps_its_place(murder):
     """A process can hang while it writes the registry, so the new one must not wait for that lock."""
     old = murder.add_frontend()
-    with writes_blocked(f"{murder.dir}/{old.name}/registry-frontend"):
+    with writes_blocked(copy_path(old)):
         send_signal(old.process.pid, signal.SIGSTOP)
         new = successor(murder, old)
         assert ended(new) == 1 and f"process {old.process.pid} serves with this configuration, and does not answer" in new.tail()
@@ -314,7 +317,10 @@ def test_a_process_that_hangs_keeps_its_place(murder):
         c.login("fred")
 
 
-def test_a_process_of_the_released_version_keeps_its_place(murder):
+@pytest.mark.real_time
+@pytest.mark.older_layout
+def test_a_process_of_the_released_version_keeps_its_place(own_murder):
+    murder = own_murder
     old = murder.add_frontend(executable=released.executable())
     new = successor(murder, old, executable=murder.first.executable)
     assert ended(new) == 1 and "imap_listen" in new.tail() and "Address already in use" in new.tail()
@@ -332,19 +338,21 @@ def is_alive(pid):
 
 
 class Supervisor:
-    """Is told as systemd is."""
+    """Starts .frontend, and receives its notices as systemd does."""
 
-    def __init__(self, where, monkeypatch):
+    def __init__(self, murder, where, monkeypatch):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
         self.socket.settimeout(20)
         self.socket.bind(f"{where}/notify")
         monkeypatch.setenv("NOTIFY_SOCKET", f"{where}/notify")
+        self.frontend = murder.add_frontend()
 
     def next_word(self):
-        """With who said it."""
+        """The next notice and its sender. The login process is another service."""
         text, more, _, _ = self.socket.recvmsg(200, socket.CMSG_SPACE(12))
-        return text.decode(), struct.unpack("iii", more[0][2])[0]
+        sender = struct.unpack("iii", more[0][2])[0]
+        return self.next_word() if sender == self.frontend.login.process.pid else (text.decode(), sender)
 
     def successor_of(self, pid):
         """The process that takes over from PID on SIGUSR2."""
@@ -358,8 +366,8 @@ class Supervisor:
 
 def test_sigusr2_starts_the_new_process(murder, tmp_path, monkeypatch):
     """The supervisor, which is told as systemd is, believes the old process only until that has named the new one."""
-    supervisor = Supervisor(tmp_path, monkeypatch)
-    old = murder.add_frontend()
+    supervisor = Supervisor(murder, tmp_path, monkeypatch)
+    old = supervisor.frontend
     pid = old.process.pid
     assert supervisor.next_word() == ("READY=1", pid)
     # A configuration with an error: the new process ends.
@@ -388,8 +396,8 @@ def test_sigusr2_starts_the_new_process(murder, tmp_path, monkeypatch):
 def test_the_old_process_ends_when_the_new_one_fails(murder, tmp_path, monkeypatch):
     """systemd starts a service again when none of its processes is left, and does not hear of the new one's end while the old one is its
     parent. A process that was relieved in its turn is no failure."""
-    supervisor = Supervisor(tmp_path, monkeypatch)
-    old = murder.add_frontend()
+    supervisor = Supervisor(murder, tmp_path, monkeypatch)
+    old = supervisor.frontend
     murder.frontends.remove(old)
     pids = [old.process.pid]
     assert supervisor.next_word() == ("READY=1", pids[0])

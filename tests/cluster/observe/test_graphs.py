@@ -2,8 +2,11 @@
 import contextlib
 import json
 
+import pytest
+
 import released
 from api import Api, basic
+from fixtures import own_murder  # noqa: F401
 from local import Lmtp
 from postfix_queue import PostfixQueue
 from roost import PASSWORD, Murder, http, status, wait_for
@@ -77,7 +80,10 @@ def test_sums_gaps_and_notes(m):
     first.kill()
 
 
-def test_a_released_frontend_is_named(m):
+@pytest.mark.real_time
+@pytest.mark.older_layout
+def test_a_released_frontend_is_named(own_murder):
+    m = own_murder
     old = m.add_frontend({}, executable=released.executable(WITHOUT_GRAPHS))
     found, notes = figures(m, "--minutes", 2)
     assert "its version" in notes[old.name] and found["delivered"]["values"] == [None, None]

@@ -157,6 +157,8 @@ def test_without_the_mupdate_server(m, tmp_path):
     wait_for(m.mupdate.has_started, "it is back")
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_released_daemons_raise_no_alarm():
     old, mixed = released.executable(), Murder(backends={"backenda": ["backenda1", "backenda2"]}, notes_logins=True)
     mixed.mupdate.executable = mixed.first.executable = old

@@ -205,6 +205,8 @@ def test_all_is_not_well_before_the_first_probe_and_a_failover_raises_no_alarm()
         wait_for(is_proved_again, "the next master confirms a probe")
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_a_released_member_gets_no_message():
     m = Murder(limits=NAMES, notes_logins=True)
     m.first.executable = released.executable()

@@ -116,6 +116,7 @@ def test_frontends_are_remembered_until_they_are_forgotten(m):
     wait_problems(m.mupdate)
 
 
+@pytest.mark.real_time
 def test_frontends_are_remembered_in_etcd():
     etcd = Etcd(1).start()
     both = Directories(etcd).start()

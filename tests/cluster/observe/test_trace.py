@@ -12,6 +12,7 @@ import pytest
 
 import mta
 import released
+from fixtures import own_murder  # noqa: F401
 from local import Lmtp
 from pop3 import Pop3
 from roost import PASSWORD, Daemon, Murder, Raw, http, roost, wait_for
@@ -214,7 +215,7 @@ def test_addresses_can_be_left_out(m):
         send(m.front, "secret2@x", "bob", "X-Redirect: secret@@example.org")
         wait_for(lambda: "sieve.script.failed" in m.b.text(), "the script's error is logged")
     assert not any({"msgid", "from", "to"} & set(e) for e in Story(m, word).events)
-    assert "secret" not in m.b.text() + m.front.text()
+    assert "secret" not in m.b.text() + m.front.all_logs()
 
 
 @pytest.mark.threads
@@ -297,8 +298,11 @@ def test_a_message_is_followed_to_another_server(m):
     assert Story(m, word).seen == [("user.fred.There", 1)]
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 @pytest.mark.threads
-def test_a_released_frontend_passes_the_id_on(m):
+def test_a_released_frontend_passes_the_id_on(own_murder):
+    m = own_murder
     old = m.add_frontend(executable=released.executable())
     s = Story(m, send(old, "released@x"), status=3)
     assert s.kinds == ["delivered"] and s.hosts[old.name]["state"] == "too_old"

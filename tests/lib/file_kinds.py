@@ -7,7 +7,7 @@ from pathlib import Path
 @dataclass(frozen=True)
 class FileKind:
     name: str
-    place: str  # "member", "mupdate", "frontend", "archive" or "backup"
+    place: str  # "member", "mupdate", "frontend", "login", "archive" or "backup"
     pattern: str  # of the path below that place's directory
     aim: str = ""  # the name of a text that the file has, and that is damaged; without one, the middle of the content is
     holds_data: bool = True  # otherwise nothing depends on the content, so damage need not be noticed
@@ -45,8 +45,12 @@ KINDS = (
     scratch_files("mupdate"),
     FileKind("list", "frontend", r"mailboxes/data\.mdb", "mailbox"),
     FileKind("list-mark", "frontend", r"mailboxes/complete"),
-    FileKind("frontend-registry", "frontend", r"registry-frontend/data\.mdb", "reply"),
+    FileKind("frontend-registry", "frontend", r"registry-frontend-redacted1/data\.mdb", "reply"),
     scratch_files("frontend"),
+    FileKind("login-list", "login", r"mailboxes/data\.mdb", "mailbox"),
+    FileKind("login-list-mark", "login", r"mailboxes/complete"),
+    FileKind("login-registry", "login", r"registry-login/data\.mdb", "reply"),
+    scratch_files("login"),
     FileKind("archived-object", "archive", r"mail/.*", mail="archived"),
     FileKind("archive-label", "archive", r"label"),
     FileKind("backup-label", "backup", r"repository"),

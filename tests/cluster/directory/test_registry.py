@@ -113,7 +113,7 @@ def test_a_damaged_copy_is_fetched_again(site):
     frontend = site.frontends[0]
     fill(connect(site), 100)
     frontend.stop()
-    with open(f"{site.dir}/frontend1/registry-frontend/data.mdb", "r+b") as f:
+    with open(f"{site.dir}/frontend1/registry-frontend-redacted1/data.mdb", "r+b") as f:
         f.write(b"\xff" * 9000)
     site.expect_event("kv.store.damaged")
     frontend.start()

@@ -241,7 +241,7 @@ def test_a_frontend_that_stops_answers_open_commands(pair):
     assert b"-ERR" not in rest.partition(b"\r\n.\r\n")[0]
     for p in asks, idle, reads:
         p.close()
-    assert front.process.wait(60) == 0
+    assert front.process.wait(60) == 0 and front.login.stop() == 0
     pair.m.frontends.remove(front)
     pair.heal()
     assert pair.login().ok("STAT").startswith("2 ")

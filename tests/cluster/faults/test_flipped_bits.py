@@ -80,7 +80,8 @@ class Site(Murder):
             f.writelines(f"{key}: {value}\n" for key, value in storage.items())
         self.expected.update(DAMAGE_EVENTS)
         self.places = {"member": [self.root / name for name in self.members], "mupdate": [self.root / "mupdate"],
-                       "frontend": [self.root / "frontend1"], "archive": [self.root / "archive"], "backup": [self.root / "backups"]}
+                       "frontend": [self.root / "frontend1"], "login": [self.root / "frontend1-login"],
+                       "archive": [self.root / "archive"], "backup": [self.root / "backups"]}
 
     run = Murder.roost
 

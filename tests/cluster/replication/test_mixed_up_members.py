@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 import scratch
-from roost import ROOST, Daemon, free_port, kill_together, wait_for
+from roost import ROOST, free_port, kill_together, wait_for
 from server import Server
 
 TAKEN = 3
@@ -26,7 +26,7 @@ def run_to_end(daemon, timeout=30):
 
 def twin(s, of, name, **values):
     """Another machine with OF's configuration, at other addresses and with a disk of its own."""
-    d = Daemon(s.dir, of.role, name, {**of.values, "configdirectory": f"{s.dir}/{name}", **values})
+    d = type(of)(s.dir, of.role, name, {**of.values, "configdirectory": f"{s.dir}/{name}", **values})
     for key in of.values:
         if key.endswith("_listen"):
             d.values[key] = f"127.0.0.1:{free_port()}"
@@ -348,6 +348,7 @@ def test_a_copied_frontend_ends_and_the_first_stays_up(server):
     assert "frontend front1 runs already" in line, line
     server.mail.deliver()
     assert any(line.split()[:2] == ["front1", "up"] for line in server.roost("status", server.first).stdout.splitlines())
+    assert other.login.stop() == 0
 
 
 def test_in_the_end_all_have_all(server):

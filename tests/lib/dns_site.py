@@ -16,7 +16,9 @@ class DnsSite(AliasSite):
         self.dns = SignedDns("127.0.0.1", port=port)
         shared = {"dkim_signer": getpass.getuser(), "dns_resolver": f"127.0.0.1:{port}"}
         self.api_address = f"127.0.0.1:{free_port()}"
-        super().open({}, **{**shared, "api_listen": self.api_address, **frontend})
+        self.key_socket = self.dir + ("/keys" if self.separated else "/map")
+        sockets = {"dkim_socket": self.key_socket} if self.separated else {}
+        super().open({}, **{**shared, **sockets, "api_listen": self.api_address, **frontend})
         self.api = Api(self.api_address, basic("admin", PASSWORD))
         with open(self.config, "a") as f:
             f.writelines(f"{key}: {value}\n" for key, value in shared.items())
@@ -33,5 +35,5 @@ class DnsSite(AliasSite):
     def ask_locally(self, table, key):
         with socket.socket(socket.AF_UNIX) as s:
             s.settimeout(30)
-            s.connect(self.dir + "/map")
+            s.connect(self.key_socket)
             return exchange(s, netstring(f"{table} {key}"))[0].strip()

@@ -3,6 +3,8 @@ import contextlib
 import pathlib
 import re
 
+import pytest
+
 from api import Api, basic
 from api_site import DOMAINS
 from login import Client, plain
@@ -29,8 +31,9 @@ def peak_kb(daemon):
     return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{daemon.process.pid}/status").read_text())[1])
 
 
+@pytest.mark.real_time
 def test_others_pass_a_queue_of_large_hashes(m):
-    before = peak_kb(m.front)
+    before = peak_kb(m.front.login)
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(contextlib.closing(Client(m, "frontend-imap"))) for _ in range(GUESSES + 3)]
         for n in range(GUESSES):
@@ -39,4 +42,4 @@ def test_others_pass_a_queue_of_large_hashes(m):
         assert clients.pop().login("bob@modest.example") == clients.pop().login("deputy") == "ok"
         assert clients.pop().login("tom@two.example") == "no"
         assert metric(m.front, "roost_login_hashes_waiting") > 0
-    assert peak_kb(m.front) - before < 1.7 * LARGE_KB
+    assert peak_kb(m.front.login) - before < 1.7 * LARGE_KB

@@ -25,7 +25,7 @@ def start_cluster():
 
 def refused(murder, where, login):
     """LOGIN(client) is refused at WHERE; the reason that the log has."""
-    daemon = murder.frontends[0] if where.startswith("frontend") else murder.first
+    daemon = murder.frontends[0].login if where.startswith("frontend") else murder.first
     before = len(daemon.text())
     c = Client(murder, where)
     assert login(c) == "no", where
@@ -67,6 +67,7 @@ def test_who_delivers_mail_has_no_business_at_the_mupdate_server(murder):
     c.close()
 
 
+@pytest.mark.real_time
 def test_an_mta_delivers_from_another_machine(murder):
     address = own_address()
     if address is None:

@@ -1,6 +1,5 @@
 """Login names are made canonical by LDAP (ldap_user_attribute), as at a Kolab site."""
 import contextlib
-import json
 import shutil
 import ssl
 
@@ -10,7 +9,7 @@ import scratch
 from imap_commands import no, ok
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
-from roost import PASSWORD, Murder, http, scram_line, wait_for
+from roost import PASSWORD, Murder, http, scram_line, status, wait_for
 from slapd import Slapd, entry, person
 from watched import problems
 
@@ -148,7 +147,7 @@ def test_while_ldap_is_down(site):
         assert site.login("backendb", where="backend-imap") == "ok", "moves and filing on another server need this"
         with contextlib.closing(site.m.raw().login("admin")) as c:
             assert c.cmd(f"SETACL user/{JOHN} later l")[1].startswith("NO [UNAVAILABLE]")
-        wait_for(lambda: ("lookup_failed", "frontend1") in problems(site.m.frontends[0]), "the status shows it")
+        wait_for(lambda: ("lookup_failed", "frontend1/login") in problems(site.m.frontends[0]), "the status shows it")
     finally:
         site.slapd.start()
     wait_for(lambda: site.login("later") == "ok", "logins work again")
@@ -161,4 +160,4 @@ def test_a_mistyped_base_is_critical(site):
     frontend.start()
     wait_for(lambda: http(f"127.0.0.1:{frontend.admin}", "/readyz")[0] == 200, "the frontend serves")
     assert site.login("doe") == "busy"
-    assert json.loads(http(f"127.0.0.1:{frontend.admin}", "/status.json")[1])["failed_lookups"]["refuses_logins"]
+    assert wait_for(lambda: status(frontend)["login_process"].get("failed_lookups"), "the status shows it")["refuses_logins"]

@@ -57,7 +57,7 @@ def delayed(cluster, where, source=None, password="wrong"):
 
 def log_of(murder, where):
     d = murder.mupdate if where == "mupdate" else murder.first if where.startswith("backend") else murder.frontends[0]
-    return d.text()
+    return d.all_logs()
 
 
 @pytest.fixture
@@ -149,6 +149,7 @@ def test_others_are_served_while_one_waits(strict):
     c.close()
 
 
+@pytest.mark.real_time
 def test_others_are_served_while_a_costly_password_is_compared():
     """An account's line says how many hashes its password costs: they are not made on a loop."""
     m = Murder(users=["fred"], loops=1)
@@ -318,7 +319,7 @@ def test_a_daemon_stops_while_clients_wait():
             held[-1].begin("PLAIN", plain("admin", password))
         held.append(Client(m, where, "127.0.3.2"))
         held[-1].begin("LOGIN")
-    wait_for(lambda: m.first.text().count("login.attempt.refused") >= 1 and front.text().count("login.attempt.refused") >= 1, "they wait")
+    wait_for(lambda: m.first.text().count("login.attempt.refused") >= 1 and front.login.text().count("login.attempt.refused") >= 1, "they wait")
     m.stop()
     for c in held:
         c.close()

@@ -67,7 +67,7 @@ def test_saslauthd_decides(place, where):
     assert c.bare("fred", "right") == "ok"
     c.close()
     assert place.fake.asked == [("fred", p, service, "") for p in ("wrong", "wronger", "right", "right")]
-    log = (place.m.first if where.startswith("backend") else place.m.frontends[0]).text()
+    log = (place.m.first if where.startswith("backend") else place.m.frontends[0]).all_logs()
     assert re.search("login.attempt.refused .*user=fred mechanism=PLAIN reason=credentials", log) and "wronger" not in log
 
 

@@ -6,13 +6,14 @@ import os
 import re
 import subprocess
 import time
+from pathlib import Path
 
 import pytest
 
 import scratch
 from issuer import AUDIENCE, ISSUER, Authority, Key, Server, claims, hmac_with, jwks, token
 from login import Client, port_of
-from roost import Daemon, Murder, http, metric, wait_for
+from roost import Murder, SeparatedFrontend, http, metric, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -54,9 +55,8 @@ class Place:
 
     def front(self, **more):
         """Another frontend, with other keys (None: without that)."""
-        log = f"{self.m.dir}/frontend{len(self.m.frontends) + 1}.log"
-        if os.path.exists(log):
-            os.unlink(log)  # of the last of that name
+        for suffix in "", "-login":  # the logs of the last frontend of that name
+            Path(f"{self.m.dir}/frontend{len(self.m.frontends) + 1}{suffix}.log").unlink(missing_ok=True)
         return self.m.add_frontend({k: v for k, v in {**self.on_frontend, **more}.items() if v is not None})
 
     def drop(self, front):
@@ -161,7 +161,8 @@ def test_a_wrong_token_is_refused_and_says_why(place, where):
         (token(e, b'{"a":' * 1000 + b"1" + b"}" * 1000), "invalid_token", "token"),
         (token(e, b"[" * 5000), "invalid_token", "token"),
     ]
-    log = place.m.first if where.startswith("backend") else place.m.frontends[0]
+    daemon = place.m.first if where.startswith("backend") else place.m.frontends[0]
+    log = daemon.daemons()[-1]
     for t, status, reason in rows:
         begin = len(log.text())
         result, heard = try_token(place, where, t, "fred")
@@ -170,7 +171,7 @@ def test_a_wrong_token_is_refused_and_says_why(place, where):
         line = wait_for(lambda at=begin: re.search(r"login.attempt.refused .*mechanism=OAUTHBEARER.*\n", log.text()[at:]), "the refusal is logged")[0]
         assert "reason=" + reason in line, line
         assert try_token(place, where, t, "fred", "XOAUTH2") == ("no", [{"status": "400", "schemes": "bearer", "scope": "email", "openid-configuration": ISSUER + "/.well-known/openid-configuration"}])
-    assert not any(t in log.text() or t.split(".")[2][:20] in log.text() for t, _, _ in rows if t.split(".")[2])
+    assert not any(t in daemon.all_logs() or t.split(".")[2][:20] in daemon.all_logs() for t, _, _ in rows if t.split(".")[2])
 
 
 @pytest.mark.parametrize("where", WHERE)
@@ -218,7 +219,7 @@ def test_long_tokens(place, where):
 
 @pytest.mark.parametrize("where", ["backend-imap", "frontend-imap"])
 def test_a_refused_token_counts_though_its_refusal_is_not_heard_out(place, where):
-    log = place.m.first if where.startswith("backend") else place.m.frontends[0]
+    log = place.m.first if where.startswith("backend") else place.m.frontends[0].login
     before = log.text().count("login.attempt.refused")
     for how in ("gone", "cancelled"):
         c = Client(place.m, where)
@@ -286,11 +287,11 @@ def test_old_keys_stay_in_use_when_the_issuer_is_away(place):
     assert ask() == "ok"
     for answer in ((500, ""), (200, '{"keys":[]}'), (200, "[" * 200000), (200, " " * 300000), (302, place.issuer.url + "/elsewhere")):
         place.issuer.answers["/jwks"] = answer
-        before = front.text().count("login.keys.unavailable")
+        before = front.login.text().count("login.keys.unavailable")
 
         def refused():
             assert ask() == "ok"
-            return front.text().count("login.keys.unavailable") > before
+            return front.login.text().count("login.keys.unavailable") > before
         wait_for(refused, "it was asked in vain")
     assert place.issuer.count("/elsewhere") == 0, "nobody is led elsewhere"
     place.issuer.answers["/jwks"] = (200, jwks(*place.keys))
@@ -304,12 +305,12 @@ def test_a_key_that_cannot_be_asked_for_is_not_the_client_s_fault(place):
     try:
         assert ask(token(place.keys[0], claims())) == "ok"
         place.issuer.answers["/jwks"] = (503, "")
-        wait_for(lambda: ask(token(place.keys[0], claims())) == "ok" and "login.keys.unavailable" in front.text(), "it was asked in vain")
-        begin = len(front.text())
+        wait_for(lambda: ask(token(place.keys[0], claims())) == "ok" and "login.keys.unavailable" in front.login.text(), "it was asked in vain")
+        begin = len(front.login.text())
         for _ in range(5):
             assert ask(token(new, claims())) == "busy"
-        wait_for(lambda: "login.check.unavailable" in front.text()[begin:], "it is logged")
-        assert "reason=token" not in front.text()[begin:]
+        wait_for(lambda: "login.check.unavailable" in front.login.text()[begin:], "it is logged")
+        assert "reason=token" not in front.login.text()[begin:]
         assert ask(token(place.forged, claims())) == "no", "of a key that is here"
         assert ask(token(new, claims(), {"alg": "none"})) == "no" and ask(token(place.keys[0], claims())) == "ok"
         place.issuer.answers["/jwks"] = (200, jwks(*place.keys, new))
@@ -328,8 +329,8 @@ def test_without_any_keys_nobody_can_say(place):
     place.issuer.answers["/jwks"] = (200, jwks(*place.keys))
     wait_for(lambda: c.auth("OAUTHBEARER", bearer(token(place.keys[0], claims())))[0] == "ok", "the keys are there")
     c.close()
-    assert "login.check.unavailable" in front.text()
-    assert "reason=token" not in front.text(), "it is no failure of the client's"
+    assert "login.check.unavailable" in front.login.text()
+    assert "reason=token" not in front.login.text(), "it is no failure of the client's"
     place.drop(front)
 
 
@@ -359,15 +360,15 @@ def test_an_issuer_that_introspects_no_signed_tokens(place):
     place.issuer.answers["/introspect"] = (400, json.dumps({"error": "unsupported_token_type", "error_description": "Structured JWT Tokens"}))
     try:
         assert try_token(place, "frontend-imap", token(place.keys[0], claims()), port=front.imap)[0] == "no"
-        assert "HTTP 400: unsupported_token_type: Structured JWT Tokens" in front.text() and "reason=token" in front.text()
+        assert "HTTP 400: unsupported_token_type: Structured JWT Tokens" in front.login.text() and "reason=token" in front.login.text()
         place.issuer.answers["/introspect"] = (401, json.dumps({"error": "invalid_client", "error_description": "client authentication failed"}))
         assert try_token(place, "frontend-imap", "opaque", port=front.imap)[0] == "busy"
-        assert "HTTP 401: invalid_client: client authentication failed" in front.text()
+        assert "HTTP 401: invalid_client: client authentication failed" in front.login.text()
         # A token of a client that has named no resource.
         place.issuer.answers["/introspect"] = place.introspect
         place.known["opaque5"] = {"active": True, "preferred_username": "fred", "scope": "email", "iss": ISSUER, "sub": "fred", "client_id": "x"}
         assert try_token(place, "frontend-imap", "opaque5", port=front.imap)[0] == "no"
-        assert "the token names no audience" in front.text()
+        assert "the token names no audience" in front.login.text()
     finally:
         place.issuer.answers["/introspect"] = place.introspect
         place.drop(front)
@@ -448,12 +449,11 @@ def test_another_s_certificate(place):
     ({"tls_login_ca_file": "/nonexistent"}, "tls_login_ca_file"), ({"login_trusted_networks": "10.0.0.0/8 fred"}, "login_trusted_networks"),
     ({"sasl_pwcheck_method": "pam"}, "sasl_pwcheck_method"),
 ])
-def test_a_configuration_that_cannot_work_is_refused(place, values, what):
-    base = place.m.frontends[0].values
-    d = Daemon(place.dir, "frontend", "wrong", {k: v for k, v in {**base, "member": "wrong", **values}.items() if v is not None})
-    if os.path.exists(d.log):
-        os.unlink(d.log)
-    d.start()
+def test_a_configuration_that_cannot_work_is_refused(place, tmp_path, values, what):
+    values = {**place.m.frontends[0].values, "member": "wrong", **values}
+    front = SeparatedFrontend(str(tmp_path), "frontend", "wrong", {k: v for k, v in values.items() if v is not None})
+    front.write()
+    d = (front if what == "tls_login_ca_file" else front.login).start()
     assert d.process.wait(10) == 1
     assert what in d.text(), d.text()
 

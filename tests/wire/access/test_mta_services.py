@@ -35,7 +35,7 @@ def test_failures_count_against_the_client(m):
         for i, client in enumerate(["192.0.2.7", "192.0.2.7", "2001:db8::7"]):
             assert c.plain("fred", f"wrong{i}", client=client) == ["FAIL", "1"]
     pattern = r"refused .*protocol=smtp .*address=(\S+:7|\S+\.7) .*of_address=(\d)"
-    wait_for(lambda: re.findall(pattern, m.front.text()) == [("192.0.2.7", "1"), ("192.0.2.7", "2"), ("2001:db8::7", "1")], "the log lines")
+    wait_for(lambda: re.findall(pattern, m.front.login.text()) == [("192.0.2.7", "1"), ("192.0.2.7", "2"), ("2001:db8::7", "1")], "the log lines")
 
 
 def test_temporary_failures(m):

@@ -366,6 +366,8 @@ def test_saslauthd_may_know_either_form():
         m.stop()
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_a_user_who_was_called_anyone_can_be_renamed():
     m = Murder(notes_logins=True)
     m.first.executable = released.executable()

@@ -186,17 +186,16 @@ def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
     assert "PRIVATE" not in audit + json.dumps(replies)
 
 
-@pytest.mark.parametrize("separated", [False, True])
-def test_only_the_secret_decrypts_new_keys(separated):
+@pytest.mark.older_layout("older")
+@pytest.mark.parametrize("layout", ["default", "older"])
+def test_only_the_secret_decrypts_new_keys(layout):
     def set_secret(secret, is_right):
         Path(m.config).write_text(f"{commands}dkim_secret: {secret}\n")
         reload(m.front, dkim_secret=secret)
         wait_for(lambda: ("dkim_key_unreadable" not in json.dumps(m.roost("status", "--json").json())) == is_right, "the status")
 
     old, new = "o" * 32, "n" * 32
-    m = DnsSite(limits=NAMING, separated=separated)
-    sockets = {"socketmap_socket": m.dir + "/other", "dkim_socket": m.dir + "/map"} if separated else {}
-    with contextlib.closing(m.open(**NAMING, **sockets, dkim_secret=old)):
+    with contextlib.closing(DnsSite(limits=NAMING).open(**NAMING, dkim_secret=old)) as m:
         m.roost("domain", "create", "plain.example")
         wait_for(lambda: "dkim_key_unencrypted" in json.dumps(m.roost("status", "--json").json()), "the notice")
         commands = Path(m.config).read_text()
@@ -206,6 +205,7 @@ def test_only_the_secret_decrypts_new_keys(separated):
         for domain in "plain.example", "command.example", "api.example":
             assert ("PRIVATE KEY" in json.dumps(m.registry.get(f"dkim/{domain}"))) == (domain == "plain.example")
             assert_signs(m, domain, keys(m, domain)["active"])
+            assert m.ask("dkim", domain).startswith("PERM ")
         m.roost("dkim", "rotate", "plain.example")
         m.roost("dkim", "activate", "plain.example", "--force")
         assert "PRIVATE KEY" not in json.dumps(m.registry.get("dkim/plain.example"))
@@ -247,7 +247,8 @@ def test_encrypted_keys_after_a_second_import_and_with_a_reused_domain(tmp_path)
 
 @pytest.mark.parametrize("key", ["dkim_secret", "ticket_key"])
 def test_each_word_of_a_secret_must_be_long(m, key, tmp_path):
-    path = tmp_path / "frontend.conf"
-    path.write_text(f"{Path(m.front.config).read_text()}{key}: {'a' * 32} {'b' * 31}\n")
+    path = tmp_path / "login.conf"
+    values = {**m.front.login.values, key: f"{'a' * 32} {'b' * 31}"}
+    path.write_text("".join(f"{name}: {value}\n" for name, value in values.items()))
     done = subprocess.run([ROOST, "config", "check", path], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
     assert done.returncode != 0 and f"{key}: each word needs at least 32" in done.stdout and "b" * 31 not in done.stdout

@@ -116,7 +116,7 @@ def test_public_ports_and_another_submission_server(m):
     assert '"v=spf1 mx a:smtp.example.net ~all"' in roost("dns", "example.org", m.bare)
     reload(m.bare, public_ports=None, submission_server=None)
     for line in "public_ports: smtp=25", "public_name: mail.example.org:993":
-        with open(m.bare.config) as good:
+        with open(m.bare.own_config()) as good:
             (m.webroot / "bad.conf").write_text(good.read() + line + "\n")
         assert line.split()[0] in roost("config", "check", m.webroot / "bad.conf", status=1)
 

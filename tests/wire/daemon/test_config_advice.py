@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from roost import Murder, free_port, wait_for
+from roost import PASSWORD, Murder, free_port, wait_for
 
 
 @pytest.fixture
@@ -12,6 +12,7 @@ def quiet():
     m = Murder()
     m.front = m.new_frontend("front", {
         "member": "front", "configdirectory": m.dir + "/front", "users_file": m.users, "proxy_authname": "frontend",
+        "proxy_password": PASSWORD, "mupdate_authname": "frontend", "mupdate_password": PASSWORD,
         "mupdate_server": "127.0.0.1", "mupdate_port": m.mupdate_port, "imap_listen": f"127.0.0.1:{free_port()}"})
     yield m
 

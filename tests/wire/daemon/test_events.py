@@ -34,7 +34,7 @@ def hook(murder):
         for d, values in before.items():
             d.values = values
             reload(d)
-            assert "hush" not in d.text()
+            assert "hush" not in d.all_logs()
 
 
 def do(murder, user, *commands):

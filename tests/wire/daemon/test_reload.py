@@ -125,7 +125,7 @@ def test_a_certificate_that_is_of_no_use_is_refused(murder, role):
         certificate(f"{murder.dir}/{name}", days, name)
     text = reload(daemon, tls_server_cert=murder.dir + "/other.pem", tls_server_key=murder.dir + "/other.key")
     assert " warning tls.certificate.expires_soon " in text and "error" not in text, text
-    check = subprocess.run([ROOST, "config", "check", daemon.config], capture_output=True, text=True, timeout=60, check=False)
+    check = subprocess.run([ROOST, "config", "check", daemon.own_config()], capture_output=True, text=True, timeout=60, check=False)
     assert " warning tls.certificate.expires_soon " in check.stderr, check
     assert "other" in shown(murder, role)
     metrics = http(daemon.values["admin_listen"], "/metrics")[1]

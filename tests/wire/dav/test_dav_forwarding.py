@@ -109,4 +109,4 @@ def test_a_wrong_feed_reveals_nothing(dav_cluster, ann, path):
     path = "/dav/feeds/" + path.format(account=ann.mail.account, secret=secret)
     r = ann.get(path, authorization=None)
     assert r.status == 404 and "no calendar at this address" in r.text and ann.put(path, "x").status == 405
-    assert all(secret not in daemon.text() for daemon in (dav_cluster.front, *dav_cluster.members.values()))
+    assert all(secret not in daemon.all_logs() for daemon in (dav_cluster.front, *dav_cluster.members.values()))

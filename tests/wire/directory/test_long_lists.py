@@ -1,5 +1,4 @@
 """Long lists of the directory: the mupdate server sends them in turns, and a master compares them in steps."""
-import os
 import re
 import select
 import signal
@@ -8,7 +7,7 @@ import pytest
 
 from fixtures import own_directory  # noqa: F401
 from mupdate import Mupdate
-from roost import Murder, Raw, wait_for
+from roost import Murder, Raw, send_signal, wait_for
 
 
 def activate(m, names, location):
@@ -71,8 +70,7 @@ def test_a_list_takes_turns_only_if_it_has_to_pass_over_other_records(location, 
     with select.epoll() as arrivals:  # which keeps the order in which sockets have become readable
         for c in lister, other:
             arrivals.register(c.s, select.EPOLLIN)
-        m.mupdate.process.send_signal(signal.SIGSTOP)
-        os.waitpid(m.mupdate.process.pid, os.WUNTRACED)
+        send_signal(m.mupdate.process.pid, signal.SIGSTOP)
         lister.send(f'l LIST "{location}"\r\nn NOOP\r\n')
         other.send("n NOOP\r\n")
         m.mupdate.process.send_signal(signal.SIGCONT)

@@ -171,6 +171,7 @@ def test_a_follower_that_never_reads_its_list(server):
     c.close()
 
 
+@pytest.mark.real_time
 def test_octet_by_octet(server):
     """Clients that send an octet a second delay nobody; those that do not get to authenticate are timed out."""
     pace = Pace(server, "user.drip")
@@ -263,6 +264,7 @@ def test_half_closed_sockets(server):
     c.close()
 
 
+@pytest.mark.real_time
 def test_connections_torn_at_every_moment(server):
     """Reset, with commands under way: nobody else notices, nothing is left open."""
     pace = Pace(server, "user.torn")

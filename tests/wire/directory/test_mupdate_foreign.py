@@ -218,6 +218,7 @@ def test_a_wrong_row_is_refused_at_the_start(values, complaint):
     assert f"{d.config}: line {number}: {key}: " in line, line
 
 
+@pytest.mark.real_time
 def test_the_directories_of_one_etcd_agree_on_the_master():
     etcd = Etcd(1).start()
     both = Directories(etcd, extra={"members-backenda": "one=cyrus1 two=cyrus2"})

@@ -116,6 +116,8 @@ def test_a_follower_that_was_cut_off_has_seen_what_the_restore_has_lost(director
     assert f.follow(directory.start()).listed == ANOTHER
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_a_released_server_has_written_in_between(directory):
     f = Follower().follow(directory)
     front = directory.add_frontend()
@@ -181,8 +183,8 @@ def test_a_frontend_on_a_slow_line_finishes_its_list():
     with filled(peer_timeout_ms=2000) as d, contextlib.closing(Relay(d.mupdate_port, rate=200_000)) as line:
         activate(admin(d), (f"user.v{i}" for i in range(800)), "x" * 1000)
         front = d.add_frontend({"mupdate_port": line.port, "peer_timeout_ms": 2000})
-        wait_for(lambda: logged(front, "frontend.list.complete"), "it has the list")
-        assert status(front)["mailboxes"] == 850 and logged(d.mupdate, "directory.follower.listed") == 1
+        wait_for(lambda: all(logged(x, "frontend.list.complete") for x in front.daemons()), "it and its login process have the list")
+        assert status(front)["mailboxes"] == 850 and logged(d.mupdate, "directory.follower.listed") == 2
 
 
 @pytest.mark.parametrize("through_follower", [False, True])
@@ -258,6 +260,8 @@ def test_a_frontend_finds_names_that_differ_in_case_in_a_long_list(directory):
     wait_for(lambda: 'users=2 such_as="user.Ann user.zoE"' in front.text(), "it names them")
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_a_released_frontend_has_written_the_copy(directory):
     front = directory.add_frontend()
     wait_for(lambda: logged(front, "frontend.list.complete"), "it has the list")

@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from api import Api, basic
+from fixtures import own_murder  # noqa: F401
 from http_wire import FILE, Http1, Http2, head, start_web_cluster
 from roost import PASSWORD, ROOST, metric, reload, wait_for
 
@@ -25,8 +26,8 @@ def ask(c, name, password=PASSWORD):
     return c.get(PATH, "Authorization: " + basic(name, password)["Authorization"])
 
 
-def logged(m, event, name):
-    return len(re.findall(rf"login\.attempt\.{event} .*protocol=http .*user={name} ", m.front.text()))
+def logged(m, event, name, protocol="http"):
+    return len(re.findall(rf"login\.attempt\.{event} .*protocol={protocol} .*user={name} ", m.front.all_logs()))
 
 
 @pytest.fixture(scope="module")
@@ -91,20 +92,24 @@ def test_other_hosts_need_tls_and_are_throttled(m):
     with connect(m.front.http) as clear, connect(m.front.https).secure(m.tls) as known, connect(m.front.https).secure(m.tls) as guesser:
         assert (ask(clear, "fred").status, ask(known, "fred").status) == (403, 200)
         assert [ask(guesser, "bob", f"guess{i}").status for i in range(3)] == [401] * 3 and guesser.is_closed()
-        wait_for(lambda: re.search(r"refused .*protocol=http .*address=192\.0\.2\.7 user=bob .*of_address=3", m.front.text()), "the log line")
+        wait_for(lambda: re.search(r"refused .*protocol=http .*address=192\.0\.2\.7 user=bob .*of_address=3", m.front.login.text()), "the log line")
         reload(m.front, login_delay_ms=60000, login_delay_max_ms=60000)
         assert ask(known, "fred").status == 200, "a connection that has proved its password is not delayed"
         reload(m.front, login_delay_ms=10, login_delay_max_ms=None)
 
 
-def test_streams_share_the_limit_on_failures(m):
+@pytest.mark.older_layout("api")
+@pytest.mark.parametrize("protocol, path", [("http", PATH), ("jmap", "/.well-known/jmap")], ids=["api", "jmap"])
+def test_streams_share_the_limit_on_failures(own_murder, protocol, path):  # noqa: F811
+    """With a login process, concurrent requests to the API can exceed the limit (docs/reference/login-process.md)."""
     def request(name, password):
-        return c.request(PATH, ("authorization", basic(name, password)["Authorization"]))
+        return c.request(path, ("authorization", basic(name, password)["Authorization"]))
 
+    m = own_murder
     with Http2(m.front.http) as c:
         right = [request("fred", PASSWORD) for _ in range(3)]
         assert [c.response(stream).status for stream in right] == [200] * 3
         guesses = [request("eve", f"guess{i}") for i in range(20)]
         assert [c.response(stream).status for stream in guesses] == [401] * 3 + [429] * 17
         assert c.end() == 0
-    assert logged(m, "refused", "eve") == 3
+    assert logged(m, "refused", "eve", protocol) == 3

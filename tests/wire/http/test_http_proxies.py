@@ -30,7 +30,7 @@ def authorization(name="fred", password=PASSWORD):
 
 def refusal(m, name):
     """The address of NAME's last failed login, and the number of failures that are held against it."""
-    address, count = wait_for(lambda: re.findall(rf"attempt\.refused .*address=(\S+) user={name} .*of_address=(\d+)", m.front.text()), "the log line")[-1]
+    address, count = wait_for(lambda: re.findall(rf"attempt\.refused .*address=(\S+) user={name} .*of_address=(\d+)", m.front.login.text()), "the log line")[-1]
     return address, int(count)
 
 
@@ -91,7 +91,7 @@ def turned_away(m, client):
         stack.callback(reload, m.front, login_delay_ms=10, login_delay_max_ms=None)
         for i in range(6):
             stack.enter_context(Http1(m.front.http, source=PROXY)).send(head(LOGIN, authorization(f"other{i}"), *forwarded(client)))
-        wait_for(lambda: re.search(rf"turned_away .*address={re.escape(client)}", m.front.text()), "the address has too many waiting logins")
+        wait_for(lambda: re.search(rf"turned_away .*address={re.escape(client)}", m.front.login.text()), "the address has too many waiting logins")
         yield
 
 

@@ -341,6 +341,7 @@ def test_stls(port, mail):
     p.ok("QUIT")
 
 
+@pytest.mark.real_time
 def test_a_client_that_does_not_read(port, mail, murder):
     """Others on the same loops go on, nothing piles up, and the client is dropped after pop3_timeout_s; one that reads slowly is not."""
     mail([BIG] * 5)
@@ -405,7 +406,7 @@ def test_the_listener_is_full():
 
 
 def is_stopped(pid):
-    return all(re.search(r"^State:\tT", open(f).read(), re.M) for f in glob.glob(f"/proc/{pid}/task/*/status"))
+    return all(re.search(r"^State:\t[Tt]", open(f).read(), re.M) for f in glob.glob(f"/proc/{pid}/task/*/status"))
 
 
 def test_a_login_waits_for_a_master():
@@ -473,13 +474,13 @@ def test_pop3s_needs_a_certificate():
     for role in ("backend", "frontend"):
         m = Murder(users=["fred"])
         daemon = m.first
-        daemon.role = role
         if role == "frontend":
-            daemon.values.update({"proxy_authname": "frontend", "proxy_password": PASSWORD})
+            daemon = m.new_frontend("front", {**daemon.values, "proxy_authname": "frontend", "proxy_password": PASSWORD})
         daemon.values["pop3s_listen"] = "127.0.0.1:1"
         daemon.start()
         assert daemon.process.wait(20) == 1
         assert "pop3s_listen" in daemon.tail() and "tls_server_cert" in daemon.tail()
+        daemon.stop()
 
 
 def test_a_damaged_message_is_said_to_be_unreadable():

@@ -3,6 +3,8 @@ import os
 import random
 import re
 
+import pytest
+
 import released
 from mupdate import Mupdate
 from roost import ROOST, Murder, Raw, wait_for
@@ -69,6 +71,8 @@ def test_the_index_finds_what_a_walk_finds(tmp_path):
     m.stop()
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_the_index_is_rebuilt_after_the_first_release_has_written_the_copy():
     m = Murder().start()
     wait_for(lambda: "driver.mailboxes.compared" in m.first.text(), "the backend leaves the directory alone")

@@ -120,8 +120,11 @@ def test_renaming_a_folder_leaves_them_alone(murder):
     ok(c.rename("INBOX/Play", "INBOX/Work"))
 
 
+@pytest.mark.real_time
+@pytest.mark.older_layout
 def test_a_released_frontend_does_not_show_them(murder, monkeypatch):
     monkeypatch.setattr(murder, "services", ("imap", "lmtp", "pop3", "admin"))
+    monkeypatch.setattr(murder, "separated", False)
     old = murder.add_frontend({"altnamespace": "no"}, executable=released.executable())
     assert listed(old.imap, "ann") == MAIL
     assert Raw(old.imap).login("bob").cmd("EXAMINE user/ann/#calendars/Attachments")[1].startswith("NO")

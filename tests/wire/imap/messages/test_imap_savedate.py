@@ -112,6 +112,7 @@ def test_preview_with_other_modifiers(c):
     assert len([x for x in lines if "PREVIEW" in x]) == 2
 
 
+@pytest.mark.real_time
 def test_preview_of_odd_messages(c, fronted):
     """Nested deeper than is looked at, of many parts, of a header without end: an answer, quickly."""
     deep = "".join(f"Content-Type: multipart/mixed; boundary=b{i}\r\n\r\n--b{i}\r\n" for i in range(300)) + "\r\ninnermost\r\n"

@@ -278,6 +278,7 @@ def test_at_random(c, other, seed):
         assert r.list == (set_of(m.group(1)) if m else []), (seed, again)
 
 
+@pytest.mark.real_time
 def test_many_changes_are_told_in_turns(c, other):
     """More than one turn of the loop has time for: the rest follows while the client idles. Each change makes ten sorts read a message."""
     schedule.require_real_time("this test needs work that takes time")
@@ -303,6 +304,7 @@ def test_many_changes_are_told_in_turns(c, other):
     assert done.startswith("OK") and told > 1
 
 
+@pytest.mark.real_time
 def test_many_that_go_are_told_in_turns(c, other):
     """Each is looked for in all sorted results, at their ends where the order is turned round: other clients' turns come between."""
     schedule.require_real_time("this test needs work that takes time")

@@ -167,6 +167,7 @@ def test_a_conversion_that_was_killed_is_repeated_a_few_times(site):
     assert search_days_later(c) == [1]
 
 
+@pytest.mark.real_time
 def test_the_converter_is_restricted(site):
     site.fill("Report", with_attachments(b"report\n"))
     report = site.note("report")

@@ -60,6 +60,7 @@ def test_what_is_found(large, program, wanted):
     c.close()
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("command", ["SEARCH BODY nowhere", "SEARCH FUZZY BODY nowhere", "SORT (SUBJECT) UTF-8 TEXT nowhere",
                                      "THREAD REFERENCES UTF-8 BODY nowhere", "ESEARCH IN (mailboxes Large) RETURN (COUNT) BODY nowhere"])
 def test_others_are_answered_meanwhile(session, command):

@@ -247,6 +247,7 @@ def test_no_more_mailboxes_are_watched_than_may_be(session):
         ok(other.cmd(f"DELETE Many/{i}"))
 
 
+@pytest.mark.real_time
 def test_progress_of_a_search(murder):
     """Here a client is told after a millisecond; a search has a turn of five."""
     b = murder.raw(murder.first.imap).login("fred")

@@ -5,11 +5,12 @@ import fcntl
 import os
 import shutil
 import subprocess
+import tarfile
 
 import pytest
 
 import schedule
-from roost import ROOT
+from roost import RESTRICTED, RESTRICTED_PASSWORD, ROOT, scram_line
 
 COMMIT = "812440402010dc22c861ac5167cccc05dc7952c6"
 BEFORE_DAV = "2eef56a37d4e2d41ea3ebb6c5fd35cade6ce2672"
@@ -58,3 +59,11 @@ def executable(commit=COMMIT):
             build(commit, directory, log)
             open(done, "w").close()
     return path
+
+
+def unpack(name, murder):
+    """Give MURDER the data in tests/released/NAME.tar.xz. Its users_file predates the login process, so the frontends' account is added."""
+    with tarfile.open(f"{ROOT}/tests/released/{name}.tar.xz") as tar:
+        tar.extractall(murder.dir)
+    with open(murder.users, "a") as f:
+        f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))

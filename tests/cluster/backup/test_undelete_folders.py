@@ -148,6 +148,7 @@ def test_deleted_folder_makes_room_on_a_full_disk(small_disk):
         admin.close()
 
 
+@pytest.mark.real_time
 def test_it_works_between_machines(place, tmp_path):
     """Where logins need TLS."""
     m, front, address, context = place

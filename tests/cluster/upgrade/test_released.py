@@ -2,13 +2,13 @@
 import json
 import os
 import re
-import tarfile
 
 import pytest
 
 import registry
 from local import Lmtp
-from roost import ROOT, Murder, http, wait_for
+from released import unpack
+from roost import Murder, http, wait_for
 from tools import run
 
 
@@ -19,8 +19,7 @@ def stored(request):
     m.mupdate.write()
     m.first.write()
     os.rmdir(f"{m.dir}/mupdate")
-    with tarfile.open(f"{ROOT}/tests/released/{request.param}.tar.xz") as tar:
-        tar.extractall(m.dir)
+    unpack(request.param, m)
     yield m
     m.stop()
 

@@ -2,12 +2,12 @@
 import os
 import re
 import subprocess
-import tarfile
 
 import calendars
 from calendars import PROPERTIES, TYPED, listed, stored_properties, types_of
 from cyrus_murder import ok
-from roost import ROOST, ROOT, Raw, wait_for
+from released import unpack
+from roost import ROOST, Raw, wait_for
 
 TYPES = {name: row[2] for name, row in TYPED.items()}
 MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
@@ -16,8 +16,7 @@ MAIL = ["INBOX", "INBOX/#drive", "INBOX/Work"]
 def start_cluster():
     m = calendars.cluster()
     os.rmdir(f"{m.dir}/mupdate")
-    with tarfile.open(f"{ROOT}/tests/released/calendars.tar.xz") as tar:
-        tar.extractall(m.dir)
+    unpack("calendars", m)
     m.mupdate.start()
     m.listed_before = listed(m.add_frontend({"altnamespace": "no"}).imap, "admin", 'LIST "" user/ann*')
     m.first.start()

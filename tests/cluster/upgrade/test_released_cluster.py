@@ -2,13 +2,13 @@
 import json
 import os
 import shutil
-import tarfile
 
 import pytest
 
 import released_cluster
 from local import Lmtp
-from roost import ROOT, Raw, roost
+from released import unpack
+from roost import Raw, roost
 
 
 def assert_unchanged(frontend, shown):
@@ -23,8 +23,7 @@ def stored(request):
     os.rmdir(f"{m.dir}/mupdate")
     for daemon in m.mupdate, *m.members.values():
         daemon.write()
-    with tarfile.open(f"{ROOT}/tests/released/{request.param}.tar.xz") as tar:
-        tar.extractall(m.dir)
+    unpack(request.param, m)
     with open(f"{m.dir}/shown.json") as f:
         yield m, json.load(f)
     m.stop()

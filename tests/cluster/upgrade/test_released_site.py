@@ -37,6 +37,7 @@ def stored(request):
     m.stop()
 
 
+@pytest.mark.older_layout("0.3.0")
 @pytest.mark.sanitized
 def test_clients_find_everything_and_keep_their_states(stored):
     m, shown = stored
@@ -55,6 +56,7 @@ def test_clients_find_everything_and_keep_their_states(stored):
             assert [list(c.sync(path, shown["tokens"][path])) for path in (c.calendar, c.addressbook)] == [[event], []]
 
 
+@pytest.mark.older_layout("0.3.0")
 def test_indexes_are_rebuilt(stored):
     m, shown = stored
     for member in m.members.values():
@@ -62,6 +64,7 @@ def test_indexes_are_rebuilt(stored):
     assert m.start().seen_by_users() == shown["users"]
 
 
+@pytest.mark.older_layout("0.3.0")
 def test_backups_are_tested_and_continued(stored):
     m, shown = stored
     m.start().tool("backup", "--test")

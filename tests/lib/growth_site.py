@@ -68,7 +68,7 @@ class Site:
             self.front = self.front.start() if self.m.frontends else self.m.add_frontend(settings, web=True)
         finally:
             del os.environ["ROOST_WORKER_COSTS"]
-        wait_for(lambda: all(status(daemon)["ready"] for daemon in self.daemons()), "all daemons are ready", self.patience)
+        wait_for(lambda: all(status(daemon)["ready"] for daemon in self.daemons() if daemon.role != "login"), "all daemons are ready", self.patience)
         wait_for_level(self.m)
 
     def stop(self):
@@ -186,7 +186,8 @@ class Site:
         return [sum(int(costs[i]) for costs in ended) for i in (0, 1)] if 2 * len(ended) == len(lines) else None
 
     def records_read(self):
-        return sum(metric(daemon, "roost_records_read_total") for daemon in self.daemons()) + self.workers()[0]
+        """A login process reports only those of its workers."""
+        return sum(metric(daemon, "roost_records_read_total") for daemon in self.daemons() if daemon.role != "login") + self.workers()[0]
 
     def settle(self):
         """Waits for the end of the daemons' background work."""

@@ -62,7 +62,7 @@ def test_a_silent_directory_is_waited_for_once(tmp_path):
 
 def test_a_frontend_that_disagrees_defers(site):
     other = site.add_frontend()
-    wait_for(lambda: disagrees(other) and "role.naming.differs" in other.text(), "the frontend reports it")
+    wait_for(lambda: disagrees(other) and "role.naming.differs" in other.all_logs(), "the frontend reports it")
     assert [reply(other, to) for to in ("uma@example.com", "nobody@example.org", "uma@example.org")] == [451, 451, 250]
     assert [reply(site.frontends[0], to) for to in ("uma@example.com", "nobody@example.org")] == [250, 550]
     assert "naming rules of frontend2 differ" in " ".join(run_on(site.frontends[0], "status", status=None).split())
@@ -76,7 +76,7 @@ def test_the_site_adopts_rules_when_all_agree(site):
     daemons = [*site.members.values(), site.frontends[0]]
     for daemon in daemons:
         restart(daemon, defaultdomain="example.net")
-    wait_for(lambda: all("role.naming.differs" in d.text() for d in daemons), "the stopped frontend still counts")
+    wait_for(lambda: all("role.naming.differs" in d.all_logs() for d in daemons), "the stopped frontend still counts")
     assert site.record("site/naming")["defaultdomain"] == "example.org"
     site.run("frontend", "forget", "frontend2")
     wait_for(lambda: site.record("site/naming")["defaultdomain"] == "example.net", "the site adopts the rules")

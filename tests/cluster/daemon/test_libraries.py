@@ -78,6 +78,6 @@ def test_groups_fail_as_in_an_outage_without_libldap(site, hide):
     file = hide("libldap")
     front = site.add_frontend({"auth_mech": "pts", "pts_module": "ldap", "ldap_uri": "ldap://127.0.0.1:1", "ldap_base": "dc=example"})
     assert site.raw(front.imap).login("fred").cmd("SELECT INBOX")[1].startswith("OK")
-    assert file.name in status(front)["missing_library"]
-    checked = subprocess.run([ROOST, "config", "check", front.config, "--role", "frontend"], capture_output=True, text=True)
+    assert file.name in status(front)["login_process"]["missing_library"]
+    checked = subprocess.run([ROOST, "config", "check", front.config], capture_output=True, text=True)
     assert "install libldap" in checked.stdout + checked.stderr

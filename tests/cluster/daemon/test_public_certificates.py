@@ -122,7 +122,7 @@ def test_a_bad_certificate_affects_no_other(site, how):
     assert connected.login("fred") == "ok"
     connected.close()
     assert how in status(site.front)["refused_reloads"]["tls_public_dir"]
-    assert roost("config", "check", site.front.config, status=1).count(how) == 2
+    assert roost("config", "check", site.front.own_config(), status=1).count(how) == 2
     shutil.rmtree(site.dir / "a")
     shutil.rmtree(site.dir / "new")
     reload(site.front)

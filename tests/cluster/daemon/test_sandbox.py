@@ -54,7 +54,7 @@ def outside():
 
 @pytest.fixture
 def site():
-    m = Murder(loops=1, separated=False)
+    m = Murder(loops=1)
     yield m
     m.stop()
 
@@ -85,6 +85,7 @@ def filters(task):
     return int(re.search(r"Seccomp_filters:\s+(\d+)", Path(task, "status").read_text())[1])
 
 
+@pytest.mark.older_layout
 @needs_landlock
 def test_all_threads_of_the_daemons_and_the_api_are_confined(probed):
     front = probed.start().add_frontend(web=True)
@@ -99,14 +100,10 @@ def test_all_threads_of_the_daemons_and_the_api_are_confined(probed):
 
 @needs_landlock
 def test_the_login_process_is_confined(probed):
-    m = Murder(loops=1, separated=True).start()
-    try:
-        front = m.add_frontend(web=True)
-        Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD)).get("/users")
-        assert "roost-api" in probes(front.login.text()) and results(front) == results(front.login) == {REFUSED}
-        assert filters(f"/proc/{front.login.process.pid}") == filters("/proc/self") + 1
-    finally:
-        m.stop()
+    front = probed.start().add_frontend(web=True)
+    Api(f"127.0.0.1:{front.api}", basic("admin", PASSWORD)).get("/users")
+    assert "roost-api" in probes(front.login.text()) and results(front) == results(front.login) == {REFUSED}
+    assert filters(f"/proc/{front.login.process.pid}") == filters("/proc/self") + 1
 
 
 def test_without_the_key_nothing_is_refused(probed):

@@ -67,9 +67,10 @@ def test_the_watchdog_hears_nothing_while_a_loop_hangs(murder, tmp_path, monkeyp
 def test_a_client_waits_at_the_supervisors_socket_for_the_start(murder):
     front = murder.add_frontend()
     front.stop()
+    front.login.start()
     with socket.create_server(("127.0.0.1", front.imap)) as used, socket.create_server(("127.0.0.1", 0)) as unused, open(front.log, "ab") as log:
         client = Raw(front.imap)
-        front.process = scratch.popen(["sh", "-c", 'LISTEN_PID=$$ exec "$@" 3<&0 4<&1 </dev/null >&2', "sh", ROOST, "frontend", "-C", front.config],
+        front.process = scratch.popen(["sh", "-c", 'LISTEN_PID=$$ exec "$@" 3<&0 4<&1 </dev/null >&2', "sh", ROOST, "frontend", "-C", front.own_config()],
                                       stdin=used, stdout=unused, stderr=log, env={**os.environ, "LISTEN_FDS": "2"})
         assert client.line().startswith("* OK")
         client.close()

@@ -73,7 +73,7 @@ def test_all_requests_of_a_greedy_domain_get_a_worker(send):
 def test_requests_wait_for_a_master_without_holding_workers(cluster, send):
     cluster.first.kill()
     waiting = [send(Request(BOB, "GET", CALENDARS)) for _ in range(3)]  # a user has two workers
-    wait_for(lambda: sum(len(children(spawner)) for spawner in children(cluster.frontends[0].process.pid)) >= 3, "all are waiting")
+    wait_for(lambda: sum(len(children(spawner)) for spawner in children(cluster.frontends[0].login.process.pid)) >= 3, "all are waiting")
     assert statuses([send(Request(BOB, "GET", "/api/v1/login"))]) == {200}
     cluster.first.start()
     assert statuses(waiting) == {200}

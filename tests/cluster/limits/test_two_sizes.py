@@ -83,7 +83,10 @@ def allowed_factor(row):
     return 1.5 * LARGE[0] / SMALL[0] if row.reason else 1.5 if "&" in row.marks else 1.2
 
 
-def test_no_cost_grows_with_the_site():
+@pytest.mark.older_layout("older")
+@pytest.mark.parametrize("layout", ["default", "older"])
+def test_no_cost_grows_with_the_site(layout):
+    """Only the older layout counts the records that a login reads."""
     with filled_site(*SMALL) as site:
         small_costs = [measure(site, section) for section in SECTIONS]
     with filled_site(*LARGE) as site:

@@ -9,6 +9,7 @@ import socket
 import subprocess
 import termios
 import threading
+from unittest import mock
 
 import pytest
 
@@ -118,13 +119,12 @@ def test_a_frontend_that_is_refused_or_locks_users_out(m):
     m.expect_event("frontend.imap.auth_refused")
     front.stop()
     m.certify(-3 * 3600)
-    password, front.values["proxy_password"] = front.values["proxy_password"], "wrong"
-    front.start()
+    with mock.patch.dict(front.ACCOUNT, proxy_password="wrong"):
+        front.start()
     found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"))
     assert "Users are locked out: the certificate of frontend1 expired 3 h ago" in found.values()
     assert get(front, "/readyz") == (503, "not ready\ncertificate: its certificate is expired or not valid yet\n")
     wait_for(lambda: m.roost("status", "--check", m.first, status=None).returncode == 2, "the check is critical")
-    front.values["proxy_password"] = password
     front.write()
     m.certify(VALID_S)
     wait_problems(front)

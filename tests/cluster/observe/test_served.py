@@ -43,8 +43,8 @@ def test_a_broken_users_file_is_noticed_without_a_login(m, replacement):
     os.rename(m.users, m.users + ".good")
     if replacement is not None:
         pathlib.Path(m.users).write_text(replacement)
-    daemons = m.mupdate, *m.members.values(), *m.frontends
-    assert all("users_file" in text for text in wait_problems(m.first, *(("reload_refused", d.name) for d in daemons)).values())
+    names = "mupdate", *m.members, "frontend1/login"
+    assert all("users_file" in text for text in wait_problems(m.first, *(("reload_refused", name) for name in names)).values())
     os.rename(m.users + ".good", m.users)
     wait_problems(m.first)
 
@@ -59,10 +59,12 @@ def test_a_broken_or_missing_groups_file_is_noticed_without_a_login(m):
     replace("staff: fred\n")
     assert front.stop() == 0
     front.values["groups_file"] = str(groups)
-    wait_for(front.start().has_started, "the frontend is back")
+    front.start()
+    wait_for(lambda: front.has_started() and front.login.has_started(), "the frontend is back")
     for damage in lambda: replace("no colon on this line\n"), groups.unlink:
         damage()
-        assert f"groups_file ({groups})" in wait_problems(front, ("reload_refused", front.name))["reload_refused", front.name]
+        found = wait_problems(front, ("reload_refused", front.name), ("reload_refused", front.name + "/login"))
+        assert all(f"groups_file ({groups})" in text for text in found.values())
         replace("staff: fred bob\n")
         wait_problems(front)
 

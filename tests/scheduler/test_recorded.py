@@ -5,6 +5,8 @@ import pytest
 
 from scheduled_run import ROOT, Run, why_unavailable
 
+pytestmark = pytest.mark.slow
+
 SEEDS = (1, 2)
 
 

@@ -151,6 +151,7 @@ RACE = """
 """
 
 
+@pytest.mark.smoke
 def test_a_seed_decides_everything(run):
     outputs = [output(run(RACE, "--seed", seed)) for seed in "11234"]
     assert outputs[0] == outputs[1]

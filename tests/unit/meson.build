@@ -11,6 +11,8 @@ unit_wraps = {
 }
 # These take seconds. They start first.
 unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
+# These are too slow for `make test`. CI runs them with the sanitizers.
+unit_not_smoke = ['keywords', 'modseq', 'pack_crash']
 # These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
 unit_on_disk = ['digest', 'modseq', 'store']
 unit_arguments = {
@@ -33,8 +35,8 @@ foreach folder : unit_folders
     endforeach
     program = executable('test_' + name, folder / 'test_' + name + '.c', include_directories: dirs, link_args: test_link_args + wraps,
       override_options: test_options, dependencies: deps + [dep_cmocka, dep_threads])
-    smoke_programs += [program, unit_arguments.get(name, [])]
-    test(name, program, args: unit_arguments.get(name, []), suite: ['unit', 'smoke'],
+    smoke_programs += name in unit_not_smoke ? [] : [program, unit_arguments.get(name, [])]
+    test(name, program, args: unit_arguments.get(name, []), suite: name in unit_not_smoke ? 'unit' : ['unit', 'smoke'],
       priority: name in unit_slow ? 1 : 0, env: name in unit_on_disk ? ['TMPDIR=/tmp'] : [], timeout: 300)
   endforeach
 endforeach

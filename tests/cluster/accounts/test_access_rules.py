@@ -87,6 +87,7 @@ def test_a_former_member_keeps_neither_a_calendar_nor_its_feed(m, keep):
     assert member.get(shared).status == 404
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("script, folder, sent", [
     (None, "", 2),
     ('redirect "TO"; discard;', "", 1),
@@ -157,6 +158,7 @@ def test_a_new_password_of_a_locked_user_comes_with_the_right_advice(m):
     assert "roost user unlock" in m.roost("user", "passwd", "stolen", text="a new long password\n")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("where", ["frontend", "backend"])
 def test_an_administrator_has_no_power_over_another_in_imap(m, keep, where):
     m.roost("user", "create", f"{where}@shop.example", "backenda", "--no-password")

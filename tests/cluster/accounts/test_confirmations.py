@@ -352,6 +352,7 @@ def test_a_server_is_forgotten_while_no_daemon_has_a_registry():
         d.stop()
 
 
+@pytest.mark.smoke
 def test_the_api_does_not_show_a_result_from_a_copy_that_lacks_the_change(m):
     with contextlib.closing(Relay(m.mupdate_port)) as relay, concurrent.futures.ThreadPoolExecutor() as pool:
         front = m.add_frontend({"mupdate_port": relay.port}, web=True)

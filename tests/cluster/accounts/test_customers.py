@@ -82,6 +82,7 @@ def m():
     m.mta.close()
 
 
+@pytest.mark.smoke
 def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
     boss = m.add_customer("seats.example", "boss", "ann", "gone")
     m.tool("user create outsider --no-password")
@@ -171,6 +172,7 @@ def test_an_appointed_administrator_is_not_locked_out(m):
     m.tool("domain resume staff.example")
 
 
+@pytest.mark.smoke
 def test_a_suspension(m):
     boss = m.add_customer("unpaid.example", "boss", "ann", "off")
     boss.patch("/users/off@unpaid.example", {"disabled": True})
@@ -213,6 +215,7 @@ def calendar_user(m):
         yield lambda name: with_calendars(stack.enter_context(contextlib.closing(dav.Client(m.front, name))))
 
 
+@pytest.mark.smoke
 def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
     m.add_customer("host.example", "ann")
     m.add_customer("guest.example", "bea", "bob")
@@ -230,6 +233,7 @@ def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
     reload(m.members["b"], dav_imip=None)
 
 
+@pytest.mark.slow
 def test_a_strangers_rules_spoil_no_request(m, calendar_user):
     m.add_customer("busy.example", "bob")
     bob = calendar_user("bob@busy.example")
@@ -285,6 +289,7 @@ def test_a_plain_deletion_waits_for_folders_that_the_next_customer_would_see(m):
     m.tool("domain delete late.example")
 
 
+@pytest.mark.slow
 def test_a_purge_across_a_failover_spares_similar_names(m):
     def others():
         lines = [line for member in m.masters() for pattern in ("*", "DELETED/*") for line in must(m.at("admin", member), f'LIST "" {pattern}')]
@@ -312,6 +317,7 @@ def test_a_purge_across_a_failover_spares_similar_names(m):
     assert "deleted.ex!Desk@deleted.ex" not in str(must(m.at("admin"), 'LIST "" *@deleted.ex'))
 
 
+@pytest.mark.smoke
 def test_the_next_customer_inherits_nothing(m, tmp_path):
     boss, b = m.add_customer("sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
     token = m.api.with_token("all:write", domain="sold.example")

@@ -76,6 +76,7 @@ def may_act_as(m, admin, user):
     return is_accepted
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_create_set_and_delete(m):
     assert m.run("domain", "create", "Bücher.Example", "--quota", "1.5G", "--user-quota", "200M").stdout == "xn--bcher-kva.example: created\n"
@@ -288,6 +289,7 @@ def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
     assert "MESSAGES 3" in connect(m, "will@user.vera.example").cmd("STATUS INBOX (MESSAGES)")[0][0]
 
 
+@pytest.mark.slow
 def test_a_quota_survives_failures(m):
     """This is the last test, because it loses a server."""
     for user, server in ("ann@hard.example", "backenda"), ("bob@hard.example", "backendb"):

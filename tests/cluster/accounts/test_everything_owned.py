@@ -294,6 +294,7 @@ def test_a_move_and_an_undelete_keep_everything(site: Site, furnished: Any, noth
     assert differences(before, ann.view()) == set()
 
 
+@pytest.mark.smoke
 def test_a_namesake_inherits_nothing(site: Site, furnished: Any, nothing: dict[str, Any]) -> None:
     bea, before = furnished("bea")
     site.roost("user", "delete", "bea")

@@ -106,6 +106,7 @@ def aged(site):
     return types.SimpleNamespace(ids=ids, backup=backup, live=live(site))
 
 
+@pytest.mark.slow
 def test_the_others_keep_their_aliases_and_groups(site, aged):
     assert site.rcpt("sales", site.front) == 250
     assert site.record("group/staff")["members"] == 1
@@ -155,6 +156,7 @@ def test_the_last_backup_at_backup_url_holds_the_horizon(site, aged, tmp_path):
     wait_until_forgotten(site)
 
 
+@pytest.mark.smoke
 def test_an_old_frontend_brings_nothing_back(site, aged):
     put_back(site.front)
     site.wait_for_frontend()

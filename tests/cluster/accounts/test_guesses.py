@@ -11,6 +11,8 @@ from api import Api, basic
 from login import Client, plain
 from roost import PASSWORD, ROOST, SCRAM_ITERATIONS, Murder, Raw, http, metric, reload, wait_for
 
+pytestmark = pytest.mark.smoke
+
 LIMIT = 4
 WAIT_S = 5  # of an attempt that gets no turn
 WEBMAIL = "127.0.4.1"

@@ -122,6 +122,7 @@ def test_an_unlock_resumes_no_rule_by_accident(m, s):
     assert can_log_in(m, name, NEW)
 
 
+@pytest.mark.smoke
 def test_waiting_mail_is_not_sent_during_a_lock_or_after_it(m, s):
     name = s.user.name
     install(m.front.sieve, name, f'redirect "{s.to}";')

@@ -129,6 +129,7 @@ def test_an_open_scram_exchange_does_not_outlive_the_password(m):
         assert c.scram("otto", "old")[0] == "no"
 
 
+@pytest.mark.smoke
 def test_a_passwd_file_of_dovecot(m):
     report = import_lines(m, ["# a comment", f"bea:{BCRYPT}:1000:1000::/home/bea::userdb_quota_rule=*:storage=1G", f"ari:{ARGON2}", "pat:{PLAIN}hunter2",
                               "bad:$6$hunter2", f"off:{BCRYPT}::::::nologin", f"twin:{BCRYPT}", f"Twin:{BCRYPT}", f"anyone:{BCRYPT}", "hunter2"], status=1)

@@ -14,6 +14,8 @@ from roost import PASSWORD, Murder, Raw, free_port, metric, reload, wait_for
 from tools import roost
 from watched import problems
 
+pytestmark = pytest.mark.smoke
+
 OFFICE, OUTSIDE, PROXY, BALANCER = "10.1.0.1", "10.2.0.1", "10.1.0.8", "10.1.0.9"
 LISTED = "10.1.0.0/24"
 KEYS = {"privileged_networks": LISTED, "allowplaintext": "yes", "login_delay_ms": 0}

@@ -44,6 +44,7 @@ def describe(m, user, word):
     must(m.at(user), f'SETMETADATA "" (/private/comment "{word}-remark")')
 
 
+@pytest.mark.slow
 def test_details_leave_every_copy(m):
     for user in "pat", "kim":
         m.add_user(user)

@@ -53,6 +53,7 @@ def assert_ended(site, secret, words="used or withdrawn"):
         assert r.status == 403 and words in r.json["detail"], r
 
 
+@pytest.mark.smoke
 def test_a_link_works_once(site):
     user = new_user(site)
     phone = site.admin.post(f"/users/{user}/app-passwords", {"name": "phone"})["password"]

@@ -127,6 +127,7 @@ def expect(p, accesses, should_work):
     assert not wrong, "\n".join(f"{a.label} {'has ended' if should_work(a) else 'still works'}" for a in wrong)
 
 
+@pytest.mark.smoke
 def test_every_service_and_credential_has_a_way_in():
     services = set(re.findall(r'ROW\(SERVICE_\w+, "(\w+)"', read("src/base/services.h")))
     credentials = dict(re.findall(r'ROW\(([A-Z_]+), "([\w-]+)"', read("src/access/auth/credential.h")))
@@ -134,6 +135,7 @@ def test_every_service_and_credential_has_a_way_in():
     assert KINDS == set(credentials.values()) | {"another's"}
 
 
+@pytest.mark.smoke("app-password-password", "delete-password", "disable-password", "entry-locked-source", "password-password", "session-end-password")
 @pytest.mark.threads("entry-deleted-source")
 @pytest.mark.parametrize("name, origin", [(name, origin) for name, loss in LOSSES.items() for origin in loss.origins])
 def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin):
@@ -195,6 +197,7 @@ def test_the_source_is_asked_about_a_user_without_a_session(site, way):
         expect(p, [access], lambda a: False)
 
 
+@pytest.mark.smoke
 def test_a_frontend_that_has_missed_a_loss_and_its_undoing_ends_the_sessions(site):
     p, front = Person(site, "password"), site.frontends[1]
     with p.connections:

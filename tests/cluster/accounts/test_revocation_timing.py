@@ -11,6 +11,8 @@ from authenticator import Passkey, Person
 from roost import PASSWORD, Raw, status, wait_for
 from wrong_clock import Clock
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture(scope="module")
 def m():

@@ -59,6 +59,7 @@ def test_folders_of_a_user(site):
     assert [f["name"] for f in site.json("folder", "list", "--user", "mary")["folders"]] == ["user/mary", "user/mary/Plans"]
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("words, status, text", [
     ("folder create --user nobody Plans", 1, "does not exist"),
     ("folder delete user/fred", 1, "roost user"),

@@ -14,7 +14,7 @@ from issuer import AUDIENCE, ISSUER, Key, OpenIdProvider, claims, token
 from roost import PASSWORD, Murder, free_port, wait_for
 from sign_on import Flow, sign_on
 
-pytestmark = pytest.mark.sanitized
+pytestmark = [pytest.mark.smoke, pytest.mark.sanitized]
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0}
 

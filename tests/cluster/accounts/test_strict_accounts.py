@@ -43,6 +43,7 @@ def test_commands_and_the_api_refuse_a_name(site, name, reason):
     assert not site.registry.account("fine") and not site.registry.account(name)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name, reason", BAD_NAMES)
 def test_imap_refuses_a_name(site, name, reason):
     c = Raw(site.front.imap).login("admin")
@@ -58,6 +59,7 @@ def test_plain_names_are_accepted(site):
     site.roost("alias", "add", "@example.com", "fred")
 
 
+@pytest.mark.smoke
 def test_no_domain_is_added_on_the_side(site):
     for alias, reason in ("@other.example", NOT_OURS), ("x@other.example", NOT_OURS), ("x|y@example.org", NOT_PLAIN):
         assert reason in site.roost("alias", "add", alias, "fred", status=1)
@@ -65,6 +67,7 @@ def test_no_domain_is_added_on_the_side(site):
         assert admin.setquota('"@other.example"', "(STORAGE 10)")[0] == "NO"
 
 
+@pytest.mark.smoke
 def test_only_plain_addresses_get_an_inbox_automatically(site):
     c = Raw(site.front.lmtp)
     c.reply()

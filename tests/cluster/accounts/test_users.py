@@ -117,6 +117,7 @@ def test_verbs_rename_and_delete(murder):
     assert status == 1 and "no such user" in text
 
 
+@pytest.mark.smoke
 def test_server_that_is_down_does_its_part_when_it_is_back(murder):
     m = murder
     admin, _ = person(m, "gus", "Far")

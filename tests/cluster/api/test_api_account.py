@@ -92,6 +92,7 @@ def test_users_and_administrators_see_the_same_reply_and_forwarding(m):
     own.refused(404, "GET", "/users/fred/forwarding")
 
 
+@pytest.mark.smoke
 def test_signing_out_everywhere_ends_only_the_callers_sessions(m):
     session, own, other = browser(m, "cy"), m.imap("cy", frontend=1), m.imap("fred")
     own.xatom("ID", '("name" "Thunderbird" "version" "140")')

@@ -46,6 +46,7 @@ def acts_as(site, name, user, where="frontend-imap"):
         return c.auth("PLAIN", f"{user}\0{name}\0{PASSWORD}".encode())[0] == "ok"
 
 
+@pytest.mark.smoke
 def test_tokens_and_sessions_end_with_the_role_and_do_not_return(site):
     admin = appointed(site)
     site.admin.put("/admins/" + admin.name)

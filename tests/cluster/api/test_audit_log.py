@@ -10,7 +10,7 @@ import registry
 from api import Api, basic
 from roost import PASSWORD, Raw, wait_for
 
-pytestmark = [pytest.mark.threads, pytest.mark.sanitized]
+pytestmark = [pytest.mark.smoke, pytest.mark.threads, pytest.mark.sanitized]
 
 BOSS, ANN = "boss@one.example", "ann@one.example"
 

@@ -14,6 +14,8 @@ from roost import PASSWORD, Murder, free_port, metric, status, wait_for
 from slapd import Slapd, person as ldap_person
 from wrong_clock import Clock
 
+pytestmark = pytest.mark.smoke
+
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1}
 PROTOCOLS = {"imap", "pop3", "sieve", "backend", "smtp", "jmap", "dav"}
 WEBMAIL = "127.0.0.8"

@@ -7,6 +7,8 @@ import api_site
 from roost import Murder, status, wait_for, wait_for_level
 from tools import roost, write_admin_config
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture(scope="module")
 def site():

@@ -33,6 +33,7 @@ def names(items, key="name"):
     return [item[key] for item in items]
 
 
+@pytest.mark.slow
 def test_a_users_life(site, admin):
     user = admin.post("/users", {"name": "Uma@Example.ORG", "password": " pass wörd ", "display_name": "<b>Uma</b>", "quota": 1025})
     assert user == admin.get("/users/uma")

@@ -49,6 +49,7 @@ def test_old_mail_leaves_both_members_and_is_stored_once(world):
     world.check()
 
 
+@pytest.mark.smoke
 def test_a_new_member_copies_no_archived_mail(world):
     _, replica = world.roles()
     replica.stop()

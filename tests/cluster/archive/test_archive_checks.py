@@ -103,6 +103,7 @@ def test_a_damaged_object_is_read_again_only_within_the_budget():
         assert not problem(master)
 
 
+@pytest.mark.slow
 def test_a_new_master_continues_the_pass_and_warns_when_it_is_overdue():
     with ArchiveWorld(verify_rate="100M", archive_verify_budget=1000) as w:
         keys = [archive_for(w, user) for user in ("fred", "bob", "ann")]

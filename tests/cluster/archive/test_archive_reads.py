@@ -84,6 +84,7 @@ def word_of(text):
     return max(re.findall(rb"\w+", text[300:900]), key=len).decode()
 
 
+@pytest.mark.slow
 def test_one_message_takes_one_request(w, c):
     must(c, "SELECT One")
     text = w.mail["fred"]["One"][1]

@@ -15,6 +15,8 @@ from restoring import World, count_of, fill, master
 from roost import Daemon, wait_for
 from tools import roost
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture(name="w", scope="module")
 def world():

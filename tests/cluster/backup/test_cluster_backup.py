@@ -33,6 +33,7 @@ def problems(site):
     return {(p["kind"], p["subject"]) for p in json.loads(site.run("status", "--json"))["health"]["problems"] if p["kind"].startswith("backup_")}
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_backups_are_incremental_encrypted_and_tested(site):
     server = site.home("fred")

@@ -10,6 +10,8 @@ from imap_commands import must
 from packed_mail import flip
 from tools import dump, roost
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture
 def world():

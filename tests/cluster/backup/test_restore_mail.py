@@ -18,6 +18,7 @@ def world():
     w.m.stop()
 
 
+@pytest.mark.smoke
 def test_user_and_folder_come_back_from_a_backup(world):
     w = world
     fred = w.at("fred")

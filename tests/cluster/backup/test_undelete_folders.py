@@ -171,6 +171,7 @@ def test_it_works_between_machines(place, tmp_path):
     c.logout()
 
 
+@pytest.mark.slow
 def test_interrupted_undeletion_is_repeated(world):
     """The master is killed in the middle: in the end all is there once, for the frontend, too."""
     w = world

@@ -3,8 +3,12 @@ import re
 import signal
 import subprocess
 
+import pytest
+
 import scratch
 from roost import ROOST, ports
+
+pytestmark = pytest.mark.smoke
 
 
 def test_nobody_is_disconnected():

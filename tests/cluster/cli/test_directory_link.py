@@ -47,6 +47,7 @@ def start(relay, *words):
     return subprocess.Popen([ROOST, *words, "-C", relay.config], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("words", [("user", "create", "bob", "--no-password"), ("quota", "show", "ann")], ids=["create", "quota"])
 def test_a_command_logs_in_once(relay, words):
     run_on(relay, *words)

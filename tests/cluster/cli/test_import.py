@@ -180,6 +180,7 @@ def test_views_bring_only_what_no_folder_has(site, capabilities):
     assert subjects(c, "[Gmail]/All Mail") == ["a", "archived"] and subjects(c) == []
 
 
+@pytest.mark.smoke
 def test_bad_messages_are_reported_and_come_later(site):
     site.inbox.bodies = {uid: mail(uid) for uid in range(1, 7)}
     site.inbox.bodies[6] += b"\0bare\n"

@@ -74,6 +74,7 @@ def d():
     ports.give_back(directory.port_base)
 
 
+@pytest.mark.smoke
 def test_the_printed_suggestions_work(d):
     with d.serving("--separate") as printed:
         outputs = ""
@@ -133,6 +134,7 @@ def test_no_restart_applies_to_the_login_process(d):
         assert client.noop()[0] == "OK"
 
 
+@pytest.mark.slow
 def test_a_separated_directory_keeps_its_layout_and_secrets(d):
     with d.serving("--separate"):
         before = d.files()

@@ -136,6 +136,7 @@ def test_install_notices_a_wrong_folder_and_a_needed_restart(site):
     assert "systemctl restart roost-backend@backenda1\n" in host.install()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("option, value, status, text", [
     ("--frontend", "../x", 1, "not a host name"), ("--frontend", "a\nadmins:x", 1, "not a host name"), ("--frontend", "f:143", 1, "without a port"),
     ("--frontend", "192.0.2.300", 1, "not a host name"), ("--frontend", "::", 1, "cannot connect"), ("--frontend", "localhost", 1, "cannot connect"),

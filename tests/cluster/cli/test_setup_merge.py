@@ -42,6 +42,7 @@ def test_both_changes_survive_each_later_run(site):
     assert "kept your backend-backenda1.conf" in site.install()
 
 
+@pytest.mark.smoke
 def test_keys_are_added_and_removed_but_the_operators_value_of_a_new_key_stays(site, tmp_path):
     site.edit("backup_key_reminder: yes\n", "backup_key_reminder: yes\ns3_region: ours")
     (tmp_path / "storage").write_text("backup_url: s3://backups/site\ns3_region: theirs\ns3_access_key: a\ns3_secret_key: b\n")

@@ -111,6 +111,7 @@ def spoil(site, folder, how):
         key.unlink()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("how", ["does not belong", "cannot use as certificate chain", "No such file", "has expired"])
 def test_a_bad_certificate_affects_no_other(site, how):
     connected = connect(site, "imaps", "mail.example.org")

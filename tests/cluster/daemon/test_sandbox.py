@@ -85,6 +85,7 @@ def filters(task):
     return int(re.search(r"Seccomp_filters:\s+(\d+)", Path(task, "status").read_text())[1])
 
 
+@pytest.mark.smoke
 @pytest.mark.older_layout
 @needs_landlock
 def test_all_threads_of_the_daemons_and_the_api_are_confined(probed):
@@ -237,6 +238,7 @@ def test_the_status_reports_a_lost_launcher(site):
     assert "config.file.taken" in reload(site.first, max_connections=100)
 
 
+@pytest.mark.smoke
 def test_the_executable_is_hardened():
     elf = subprocess.run(["readelf", "-Wld", "--dyn-syms", ROOST], capture_output=True, text=True, check=True).stdout
     if re.search("__[at]san_|__sancov", elf):

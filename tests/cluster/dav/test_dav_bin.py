@@ -110,6 +110,7 @@ def test_versions_are_listed_and_restored_after_a_failover_and_a_move(m, person)
     assert ann.get(kim).text == first and ("Unnamed", "changed") in listed(ann)
 
 
+@pytest.mark.smoke
 def test_a_rewind_is_synchronized_and_can_be_undone(m, person):
     ann = person()
     _, edited, deleted = (ann.add(event(uid=uid)) for uid in "abc")
@@ -264,6 +265,7 @@ def count_mail(m, user):
     return len(sent_mail(m, user)) - 1
 
 
+@pytest.mark.smoke
 def test_an_import_is_taken_back_without_messages(m, person, tmp_path):
     ann, then = person(), next_second()
     text = meeting(ann.address, CAROL, summary="Hers") + meeting(CAROL, ann.address)
@@ -320,6 +322,7 @@ def test_the_bin_after_a_restore_from_a_backup(m, person):
     copy_of(hall, "Meeting")
 
 
+@pytest.mark.smoke
 def test_meetings_follow_a_deleted_and_undeleted_user(m, person):
     ann, bob, hall = person(), person("backendb"), person(is_room=True)
     later = {"dtstart": "20900105T090000Z", "dtend": "20900105T100000Z"}

@@ -64,6 +64,7 @@ def test_the_age_counts_from_the_move_and_a_doubted_clock_expires_nothing(m):
     assert messages(c, "Trash") == 1
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("command, folder", [("RENAME Old Trash", "Trash"), ('SETMETADATA Old (/private/specialuse "\\\\Trash")', "Old")], ids=["name", "use"])
 def test_old_mail_gets_the_whole_time_when_its_folder_becomes_the_trash(m, command, folder):
     c = m.raw().login("fred")

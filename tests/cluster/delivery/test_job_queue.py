@@ -125,6 +125,7 @@ def lessons(m, user, count):
     return lambda: numbers_in([pathlib.Path(f"{m.learner}.{user.name}").read_text()])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [redirects, replies, submissions, invitations, local_invitations, filings, events, lessons])
 def test_a_flood_delays_no_other_user_and_survives_a_failover_and_a_move(m, kind):
     count = 200 if kind is submissions else 1000  # No more submissions may wait.
@@ -177,6 +178,7 @@ def test_all_mail_obeys_one_brake(m):
     wait_for(lambda: all(done() == dict.fromkeys(range(count), 1) for done in effects), "each message is sent once", 120)
 
 
+@pytest.mark.smoke
 @pytest.mark.threads
 def test_jobs_that_wait_for_a_worker_are_counted(m):
     master = wait_for(m.in_sync_master, "the pair is in sync")

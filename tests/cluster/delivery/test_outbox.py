@@ -179,6 +179,7 @@ def test_lists_in_ldap(m):
     assert is_listed(m, "bob", "dora@example.org", "tag:others") == {"listed"}, "the last answer counts"
 
 
+@pytest.mark.smoke
 def test_the_learner(m):
     def lessons(program):
         return sorted((words, text.split()[1].decode()) for words, text in program.calls())

@@ -59,6 +59,7 @@ def running_site():
         yield Site(m)
 
 
+@pytest.mark.slow
 def test_each_threshold_warns_once_also_across_a_failover(site):
     user = site.new_user("1000K")
     site.deliver(user, 790 * KIB)
@@ -80,6 +81,7 @@ def test_each_threshold_warns_once_also_across_a_failover(site):
     site.m.dumps_equal("backenda")
 
 
+@pytest.mark.slow
 def test_a_warning_is_repeated_only_after_room_was_made(site):
     user = site.new_user("1000K")
     for size in 700, 70, 40:
@@ -110,6 +112,7 @@ def test_the_number_of_messages_counts_and_tiny_limits_get_no_warning(site):
     assert site.warnings(tiny) == []
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_jmap_fills_a_mailbox_with_other_thresholds():
     cluster = JmapCluster(quota_warnings="50").start()

@@ -145,6 +145,7 @@ def test_a_verified_author_counts_only_where_the_operator_trusts_the_field(m):
     assert folders(m, "dan", subject) == ["Junk"]
 
 
+@pytest.mark.smoke
 def test_spam_that_junk_has_no_room_for_is_kept(m):
     with m.imap("fay", member=m.front) as c:
         assert c.create("Junk")[0] == "OK"
@@ -153,6 +154,7 @@ def test_spam_that_junk_has_no_room_for_is_kept(m):
     assert [folders(m, "fay", send(m, ["fay"], FLAG)) for _ in range(2)] == [["Junk"], ["INBOX"]]  # the first one exceeds the quota
 
 
+@pytest.mark.smoke
 def test_the_filter_can_ask_who_allows_a_sender(m):
     change(m, "senders", "fay", "--allow", "news.example")
     m.alias("add", "both@example.org", "fay", "eve")
@@ -200,6 +202,7 @@ def test_each_filter_learns_each_decision_once(m):
     assert [(lessons(f, first), lessons(f, large)) for f in m.filters] == [(["spam", "ham"], ["spam"])] * 2
 
 
+@pytest.mark.smoke
 def test_jmap_trains_too(m):
     with contextlib.closing(Client(m.web, "gus")) as c:
         subject = append(m)

@@ -107,6 +107,7 @@ def test_a_new_site_starts_one_member_after_the_other():
         wait_for(lambda: m.is_master("backenda1") and status(m.mupdate)["keeps_accounts"], "the site starts")
 
 
+@pytest.mark.smoke
 def test_a_new_site_starts_without_missing_hosts_as_the_status_advises():
     with site({**PAIR, "backendb": ["backendb1"]}) as m:
         m.mupdate.start()

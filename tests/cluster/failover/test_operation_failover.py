@@ -11,6 +11,8 @@ from operation import COMMANDS, MAIL, Proxy, literal, messages, session_id, stat
 from relay import Relay
 from roost import Murder, wait_for
 
+pytestmark = pytest.mark.smoke
+
 
 class Line(Relay):
     """A member's connection with the mupdate server. It can be made to break at a command: before the server has heard it, or before

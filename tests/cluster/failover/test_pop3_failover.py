@@ -92,6 +92,7 @@ def text_of(message):
     return message[message.index(b"Subject: "):]
 
 
+@pytest.mark.smoke("frozen")
 @pytest.mark.sanitized
 @pytest.mark.parametrize("how", HOWS)
 def test_numbers_marks_and_sizes_stay(pair, how):

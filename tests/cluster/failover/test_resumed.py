@@ -158,6 +158,7 @@ def test_a_message_that_is_being_sent_arrives_once(murder, lose):
     assert ok(other.cmd(f"STATUS {box} (MESSAGES)")) == [f"* STATUS {box} (MESSAGES 3)"]
 
 
+@pytest.mark.smoke
 def test_a_mailbox_that_is_gone_ends_the_session(murder, lose):
     other, box = filled(murder, 1)
     c = client(murder, box)

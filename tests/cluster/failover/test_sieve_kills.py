@@ -7,6 +7,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 import mta
 from imap_commands import must
 from local import Lmtp, Refused
@@ -71,6 +73,7 @@ def stored(m, user, box):
     return sorted(map(int, re.findall(r"Subject: (\d+)", text))), text.count("filtered"), text.count("$SieveFailed")
 
 
+@pytest.mark.slow
 def test_effects_are_had_once(tmp_path, request):
     print(f"ROOST_SEED={SEED}")
     chance, relay = random.Random(SEED), Mta(tmp_path / "accepted")

@@ -94,6 +94,7 @@ def pair():
         p.m.stop()
 
 
+@pytest.mark.slow
 def test_hand_overs_and_starts_at_two_sizes(pair):
     def costs():
         found = {"hand-over": pair.cost_of_hand_over()}
@@ -112,6 +113,7 @@ def test_hand_overs_and_starts_at_two_sizes(pair):
     assert not {name: reads for name, reads in per_user.items() if reads >= limits.get(name, 5)}
 
 
+@pytest.mark.slow
 def test_a_rename_does_not_read_the_remains_of_other_users(pair):
     def cost_of_rename(old, new):
         before = metric(pair.master, "roost_records_read_total")
@@ -126,6 +128,7 @@ def test_a_rename_does_not_read_the_remains_of_other_users(pair):
     assert cost_of_rename("first", "second") < without + 6 * 40  # the polls vary by about 100
 
 
+@pytest.mark.slow
 def test_only_a_start_reads_all_earlier_deletions(pair):
     def cost_of(*words):
         before = pair.reads()
@@ -152,6 +155,7 @@ def break_note(member):
         note.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
 
 
+@pytest.mark.smoke
 def test_a_replica_knows_the_waiting_work_however_it_was_restarted(pair):
     def check(expected_passes):
         pair.replica.start()

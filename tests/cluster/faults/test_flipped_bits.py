@@ -200,6 +200,7 @@ def cases():
             yield pytest.param(kind, 2, id=kind.name + "-on-both")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind, copies", cases())
 def test_a_flipped_bit(site, kind, copies):
     def is_repaired():

@@ -1,6 +1,10 @@
 """A short run of jmap_faults.py. ROOST_SEED chooses another one."""
+import pytest
+
 from jmap_faults import survive_faults
 from roost import SEED
+
+pytestmark = pytest.mark.slow
 
 
 def test_jmap_clients_notice_no_failover_and_no_move():

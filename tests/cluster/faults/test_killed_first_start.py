@@ -11,6 +11,8 @@ from promise_cluster import PromiseCluster
 from promise_story import Story
 from roost import SEED
 
+pytestmark = pytest.mark.slow
+
 STEP = 1 if os.environ.get("ROOST_POINTS") == "all" else 25
 
 

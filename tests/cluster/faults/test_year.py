@@ -1,6 +1,10 @@
 """Short runs of year.py. ROOST_SEED chooses others."""
+import pytest
+
 from roost import SEED
 from year import live_a_year
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_sites_year():

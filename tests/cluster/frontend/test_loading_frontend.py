@@ -124,6 +124,7 @@ def empty_interim_copy(frontend):
     wait_for(lambda: frontend.text().count("frontend.interim.serving") > before, "it has connected again")
 
 
+@pytest.mark.slow("fred")
 @pytest.mark.parametrize("user", ["fred", "gina", "eve@other.test"])
 def test_imap_has_the_same_answers(site, loading, user):
     """Fred's commands each begin with an empty interim copy."""

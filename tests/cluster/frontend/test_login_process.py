@@ -57,6 +57,7 @@ def test_a_ticket_is_for_one_user_and_one_service(site):
     assert site.opens_inbox(ann, ticket)
 
 
+@pytest.mark.smoke
 def test_each_call_needs_its_users_ticket(site):
     reload(site.front, ticket_lifetime_s=900)
     (ann, password), (bob, of_bob) = site.new_user(), site.new_user()
@@ -85,6 +86,7 @@ def test_a_revoked_ticket_is_refused_and_not_renewed(site, loss):
     assert not renew(site, ticket)
 
 
+@pytest.mark.smoke
 def test_a_session_outlives_its_first_ticket_through_a_failover_and_a_move(site):
     name, password = site.new_user()
     with session(site, name, password) as c:

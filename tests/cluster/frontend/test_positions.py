@@ -177,6 +177,7 @@ def test_a_backend_that_stays_behind_gives_a_temporary_error(c):
     assert "backend.registry.behind" in c.first.text()
 
 
+@pytest.mark.smoke
 def test_a_position_that_the_directory_lacks_is_given_up(c):
     s = c.raw().login("ann")
     s.send(f"* XPOSITION {2 ** 61}\r\n")

@@ -66,6 +66,7 @@ def test_a_domain_with_more_calls_than_threads_and_links(cluster, send):
     assert statuses(changes) == {201}
 
 
+@pytest.mark.smoke
 def test_all_requests_of_a_greedy_domain_get_a_worker(send):
     assert statuses([send(Request(name, "GET", "/api/v1/login")) for name in (BOB, *GREEDY * 3)]) == {200}
 

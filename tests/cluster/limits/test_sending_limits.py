@@ -200,6 +200,7 @@ def test_a_full_mailbox_is_refused_unless_its_server_is_away(m, new_sender):
         m.first.start()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("text", [b"nonsense\n\n", b"\n", b"protocol_state=DATA\nrecipient_count=-1\n\n", b"sender=" + b"x" * 16377])
 def test_a_malformed_request_closes_the_connection(m, text):
     with socket.create_connection(("127.0.0.1", int(m.front.values["policy_listen"].split(":")[1])), timeout=30) as s:

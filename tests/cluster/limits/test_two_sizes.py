@@ -83,6 +83,7 @@ def allowed_factor(row):
     return 1.5 * LARGE[0] / SMALL[0] if row.reason else 1.5 if "&" in row.marks else 1.2
 
 
+@pytest.mark.slow
 @pytest.mark.older_layout("older")
 @pytest.mark.parametrize("layout", ["default", "older"])
 def test_no_cost_grows_with_the_site(layout):
@@ -95,6 +96,7 @@ def test_no_cost_grows_with_the_site(layout):
         pytest.fail("\n".join(growing), pytrace=False)
 
 
+@pytest.mark.smoke
 def test_every_command_has_a_row():
     names = {command["name"] for command in json.loads(subprocess.check_output([ROOST, "help", "--json"]))["commands"] if command["name"]}
     only_groups = {name for name in names if any(other.startswith(name + " ") for other in names)}
@@ -105,6 +107,7 @@ def test_every_command_has_a_row():
     assert names - only_groups - run - not_run == set()
 
 
+@pytest.mark.smoke
 def test_every_route_has_a_row():
     m = Murder().start()
     api = Api(f"127.0.0.1:{m.add_frontend(web=True).api}")

@@ -79,6 +79,7 @@ def site():
         s.m.stop()
 
 
+@pytest.mark.smoke("True")
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_restarted_target_reports_the_commit(site, is_old):
     site.commit_and_kill_directory()
@@ -88,6 +89,7 @@ def test_a_restarted_target_reports_the_commit(site, is_old):
     site.check_has_moved()
 
 
+@pytest.mark.smoke("False")
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_new_master_of_the_source_waits_for_the_target(site, is_old):
     replica, = (member for member in (site.a, site.m.members["a2"]) if member is not site.source())

@@ -25,6 +25,7 @@ def server_of(m, box):
     return next(n for n, d in m.members.items() if any(box in line for line in must(m.raw(d.imap).login("admin"), f'LIST "" {box}')))
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_quiet_user_is_the_same_at_the_other_server(m):
     admin, c, _ = person(m, "fred")
@@ -108,6 +109,7 @@ def test_move_that_cannot_be_changes_nothing(m):
     assert login(m, "eve").cmd("XFER INBOX backendb")[1].startswith("NO")
 
 
+@pytest.mark.smoke
 def test_only_the_target_is_given_mail(m):
     c = m.raw(m.first.imap).login("finn")
     for words in '"READ" "0123456789abcdef"', '"FREEZE" "0123456789abcdef"', '"THAW" ""', '"HAVE" "x" "0" "AAAA"', '"READ"':

@@ -11,6 +11,8 @@ from retrying import command
 from roost import Murder, wait_for, wait_for_level
 from tools import tool
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture(scope="module")
 def m():

@@ -77,6 +77,7 @@ def test_renaming_a_reader_does_not_wait_for_the_removal(m):
     assert set(rights(login(m, "eve"), "INBOX")) == {"eve", "heir"}
 
 
+@pytest.mark.slow
 def test_a_new_master_continues_while_the_user_returns(m):
     move_large_user(m, "bob")
     old = wait_for(m.in_sync_master, "the pair is in sync")

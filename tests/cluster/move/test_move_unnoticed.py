@@ -9,6 +9,8 @@ from relay import Relay
 from roost import Murder, wait_for, wait_for_level
 from tools import tool
 
+pytestmark = pytest.mark.smoke
+
 USERS = [f"u{i}" for i in range(24)]
 UNUSED = iter(USERS)
 

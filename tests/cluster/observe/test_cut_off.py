@@ -51,6 +51,7 @@ def test_one_reachable_server_is_enough(m):
             assert get(front, "/readyz")[0] == 200
 
 
+@pytest.mark.smoke
 def test_frontends_stay_ready_when_all_backends_are_down(m):
     front = m.frontends[1]
     for member in m.members.values():

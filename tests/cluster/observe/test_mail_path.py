@@ -110,6 +110,7 @@ def test_probes_reach_each_server_and_leave_nothing(host):
     assert not any(" mail.message." in d.text() for d in (host.frontend, *host.m.members.values()))
 
 
+@pytest.mark.smoke
 def test_nobody_else_can_use_the_address_of_a_probe(host):
     host.wait_for_rounds(1)
     used = host.incoming.mails()[0].recipients[0]
@@ -137,6 +138,7 @@ def test_a_filter_that_is_bypassed_is_named(host):
     assert host.reports("mail_path_broken", "filter")["severity"] == "critical"
 
 
+@pytest.mark.slow
 def test_a_refusal_is_quoted_unless_a_hanging_program_explains_it(host):
     host.outgoing.is_down = True
     assert "Postfix replies 451 down" in host.reports("mail_path_broken", "outgoing")["text"]
@@ -151,6 +153,7 @@ def test_a_missing_policy_service_is_named(host):
     assert problem["severity"] == "critical" and "465 and 587" in problem["text"]
 
 
+@pytest.mark.slow
 def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     host.incoming.is_stuck = True
     queued = wait_for(lambda: host.incoming.queue[-1:], "a probe is in the queue")[0]

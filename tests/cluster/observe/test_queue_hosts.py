@@ -124,6 +124,7 @@ def test_a_lock_holds_the_mail_from_before_a_rename_and_says_what_it_has_skipped
                                                    "No mail was held at frontends without queue_socket: frontend3."]
 
 
+@pytest.mark.smoke
 def test_a_change_that_postfix_has_not_made_is_no_success(m):
     m.queues[1].add("STAYS1")
     (marker := m.queues[1].dir / "stubborn").touch()
@@ -200,6 +201,7 @@ def test_text_of_strangers_is_not_taken_for_fields(m):
     assert m.api.get("/trace", user="erik")["events"] == []
 
 
+@pytest.mark.smoke
 def test_only_probes_from_this_host_are_left_out(m):
     for queue_id, client in ("PROBE2", "localhost[127.0.0.1]"), ("FAKE03", "unknown[192.0.2.66]"):
         m.queues[0].log(f"smtpd {queue_id}: client={client}", f"cleanup {queue_id}: message-id=<roost-probe.1@example.org>",
@@ -208,6 +210,7 @@ def test_only_probes_from_this_host_are_left_out(m):
     assert m.api.get("/trace", id="PROBE2")["events"] == []
 
 
+@pytest.mark.smoke
 def test_log_addresses_applies_to_the_log(m):
     m.queues[1].log("smtpd HIDE01: client=a[192.0.2.7], sasl_method=PLAIN, sasl_username=gina", "cleanup HIDE01: message-id=<secret@example.org>",
                     "qmgr HIDE01: from=<secret@example.org>, size=9, nrcpt=1 (queue active)",

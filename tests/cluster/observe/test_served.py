@@ -49,6 +49,7 @@ def test_a_broken_users_file_is_noticed_without_a_login(m, replacement):
     wait_problems(m.first)
 
 
+@pytest.mark.smoke
 def test_a_broken_or_missing_groups_file_is_noticed_without_a_login(m):
     m.expect_event("groups.file.unreadable")
     front, groups = m.frontends[0], pathlib.Path(m.dir, "groups")

@@ -198,6 +198,7 @@ def test_many_messages_are_one_line_and_each_is_followed(m):
     assert len(wait_for(lambda: re.findall("mail.message.expunged .*user.bob.Many", m.b.text()), "it is logged")) == 1
 
 
+@pytest.mark.smoke
 @pytest.mark.threads
 def test_odd_text_stays_text(m):
     msgid = 'a b%41"\x1b[2J{mbox}\u009bé .@x'

@@ -196,6 +196,7 @@ def test_next_master_finishes_a_copy(pair, verb, user):
     assert numbers(c, "Far") == list(range(40)) and status(c, "INBOX") == (40 if verb == "COPY" else 0)
 
 
+@pytest.mark.slow
 def test_killed_daemons_leave_him_complete_on_one_partition(pair):
     seed = int(os.environ.get("ROOST_SEED", random.SystemRandom().randrange(1 << 30)))
     print(f"ROOST_SEED={seed}")

@@ -112,6 +112,7 @@ def test_the_directory_is_lost(pair):
     pair.check()
 
 
+@pytest.mark.slow
 @pytest.mark.threads
 def test_three_members_with_tls_and_a_snapshot(tmp_path):
     cert, key = certificate(tmp_path, "127.0.0.1")
@@ -130,6 +131,7 @@ def test_three_members_with_tls_and_a_snapshot(tmp_path):
     s.stop()
 
 
+@pytest.mark.smoke
 @pytest.mark.real_time("released")
 @pytest.mark.older_layout("released")
 @pytest.mark.parametrize("version", ["same", "released"])

@@ -113,6 +113,7 @@ def test_the_tools_know_all_writers():
     s.stop()
 
 
+@pytest.mark.slow
 def test_the_number_is_raised_by_a_rolling_restart_and_lowered_without_hiding_mail():
     s = pair(1)
     master, replica = s.all_in_sync()

@@ -10,6 +10,8 @@ from promise_clients import imap
 from promise_model import Delivery
 from promise_story import story
 
+pytestmark = pytest.mark.smoke
+
 BACKUPS = 4  # in one window. A backup costs much less than its cluster
 
 

@@ -4,6 +4,8 @@ import contextlib
 import signal
 import time
 
+import pytest
+
 from promise_cluster import PromiseCluster
 from promise_story import Story
 from promise_writers import ImapWriter, SharedAccount
@@ -31,6 +33,7 @@ def test_clients_during_a_hand_over():
         s.fail_over("backenda")
 
 
+@pytest.mark.smoke
 def test_clients_while_their_master_is_killed():
     with clients_of_ann({"backenda": 2}) as (s, clients):
         master = s.cluster.master("backenda")
@@ -39,6 +42,7 @@ def test_clients_while_their_master_is_killed():
             master.end(signal.SIGKILL)
 
 
+@pytest.mark.smoke
 def test_clients_during_a_move():
     with clients_of_ann({"backenda": 1, "backendb": 1}) as (s, clients), s.faults(), clients.working():
         s.move("ann")

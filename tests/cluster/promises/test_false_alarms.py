@@ -5,6 +5,8 @@ import json
 import re
 import time
 
+import pytest
+
 from promise_cluster import is_disturbed
 from promise_story import story
 
@@ -49,6 +51,7 @@ def test_a_hand_over_raises_no_alarm():
                     s.command("wait", "in-sync", at=s.cluster.members[0])
 
 
+@pytest.mark.slow
 def test_a_restart_is_reported_only_as_a_missing_daemon():
     with story({"backenda": 2}) as s:
         s.cluster.heal()

@@ -13,6 +13,8 @@ from promise_model import Delivery
 from promise_story import Story
 from relay import Relay
 
+pytestmark = pytest.mark.smoke
+
 
 def cancel(s, _):
     s.cluster.run("user", "move", "ann", "--cancel")

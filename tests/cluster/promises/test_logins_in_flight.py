@@ -17,6 +17,7 @@ def s():
         yield s
 
 
+@pytest.mark.smoke
 def test_a_password_changes(s):
     with s.faults():
         for _ in range(2):
@@ -24,6 +25,7 @@ def test_a_password_changes(s):
                 s.set_password("ann")
 
 
+@pytest.mark.smoke
 def test_a_token_and_an_application_password_are_revoked(s):
     token = s.create_token()
     with s.faults():
@@ -33,6 +35,7 @@ def test_a_token_and_an_application_password_are_revoked(s):
             s.revoke_app_password("ann")
 
 
+@pytest.mark.smoke
 def test_an_account_is_disabled_and_locked(s):
     with s.faults():
         with logins_in_flight(s):

@@ -66,6 +66,7 @@ def sick_server(members, partitions=(), **values):
         assert server.count("driver.handover.slow") <= 1 + math.log2(1 + (time.monotonic() - began) / FIRST_GAP_S)
 
 
+@pytest.mark.smoke
 def test_a_master_with_a_slow_disk_hands_over_and_leaves():
     with sick_server(3, partitions=["two"]) as s, s.faults(f"disk,backend:{s.master.name}/*,5000"):
         s.await_set(*s.replicas)
@@ -114,6 +115,7 @@ def test_a_member_behind_a_slow_network_leaves():
         s.await_alarm("member_slow", f"{s.replicas[0].name} is slow: the network")
 
 
+@pytest.mark.slow
 def test_a_flapping_member_stays_out():
     with sick_server(3) as s, s.faults(f"freeze,backend:{s.replicas[0].name}/*,2000,3000"):
         s.deliver_until(lambda: s.count("driver.member.flapping") > 0, "the master notices")

@@ -79,6 +79,7 @@ class Site(Server):
         assert self.read() == self.mail
 
 
+@pytest.mark.smoke
 def test_a_filling_member_is_no_complete_copy_and_resumes():
     with Site() as s:
         s.begin()

@@ -21,6 +21,7 @@ def dump(daemon):
     return r.stdout.split("\n", 2)[2]
 
 
+@pytest.mark.smoke
 def test_a_damaged_member_is_restored_by_one_command_and_a_needed_one_refused():
     p = Pair()
     try:

@@ -148,6 +148,7 @@ def stored(s):
     return {(mark, user) for user in USERS for mark in marks_of(s, user)[1]}
 
 
+@pytest.mark.slow
 @pytest.mark.sanitized
 def test_planned_switch_and_back():
     with Sites(is_remote=True) as s:
@@ -201,6 +202,7 @@ def test_loss_of_the_first_site_and_its_return(is_remote):
         check(s, [load], SEED)
 
 
+@pytest.mark.smoke
 def test_promotion_of_a_remote_member_while_the_directory_survives():
     with Sites(is_remote=True) as s:
         s.set_up()

@@ -10,6 +10,8 @@ import pytest
 from roost import is_running, wait_for
 from server import Server
 
+pytestmark = pytest.mark.smoke
+
 LEASE = 60  # seconds: longer than any test waits
 
 

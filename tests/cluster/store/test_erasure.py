@@ -83,6 +83,7 @@ def test_purge_erases_packed_and_new_mail(m):
     assert_stored(members, kept)
 
 
+@pytest.mark.smoke
 def test_former_home_and_absent_member_erase_too(m):
     master, replica = pair(m)
     create(m, "ann")

@@ -12,6 +12,7 @@ from tools import dump_without_lsn, roost
 from watched import problems
 
 
+@pytest.mark.slow
 def test_full_replica(small_disk):
     small = small_disk("10m")
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]}, limits={"journal_segment_size": "1M", "log_level": "info"})
@@ -40,6 +41,7 @@ def test_full_replica(small_disk):
                     d.kill()
 
 
+@pytest.mark.slow
 def test_a_full_replica_keeps_its_copy_until_the_mail_fits_and_then_starts_again(small_disk):
     """The master's journal still has all entries, which would never fit."""
     m = Murder(users=["fred"], backends={"backenda": ["backenda1", "backenda2"]},
@@ -194,6 +196,7 @@ def test_a_replica_applies_what_it_has_stored_when_another_program_fills_its_dis
     assert len(texts(m, "fred", m.two)) == 101
 
 
+@pytest.mark.slow
 def test_an_empty_replica_whose_snapshot_did_not_fit_returns_when_the_mail_does(pair):
     m = pair(journal_checkpoint="2M", journal_keep="1M")
     m.expect_event("driver.copy.failed")

@@ -41,6 +41,7 @@ def read_note(m, member):
     return "".join(m.raw(member.imap).login("fred").cmd("GETMETADATA INBOX /private/comment")[0])
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_a_master_that_meets_damage_leaves_the_answer_to_its_replica(pair):
     master, replica = pair.first, pair.replica

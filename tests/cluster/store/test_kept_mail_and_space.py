@@ -34,6 +34,7 @@ def stay_full(s, seconds):
     wait_for(has_lasted, "the disk stays full", 60, pause=0.2)
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_kept_mail_that_would_make_no_room_stays(small_disk):
     disk = small_disk("24m")

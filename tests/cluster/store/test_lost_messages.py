@@ -71,6 +71,7 @@ def test_a_new_replica_gets_everything_else(world):
     assert "".join(fred.cmd("FETCH 1:* (ENVELOPE BODYSTRUCTURE)")[0]).count("ENVELOPE") >= len(world.mail) - 1
 
 
+@pytest.mark.smoke
 def test_a_snapshot_first_fetches_what_only_its_receiver_has(world):
     master, replica = world.stop_replica()
     world.add(3)

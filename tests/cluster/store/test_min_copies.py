@@ -10,7 +10,7 @@ from roost import Murder, reload, send_signal, status, wait_for
 from tools import roost
 from watched import problems
 
-pytestmark = pytest.mark.sanitized
+pytestmark = [pytest.mark.smoke, pytest.mark.sanitized]
 
 MESSAGE = b"Subject: twice\r\n\r\nx\r\n"
 

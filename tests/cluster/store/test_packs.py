@@ -58,6 +58,7 @@ def start_cluster():
     return m
 
 
+@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_delivered_mail_is_compressed_and_read_in_all_ways(m):
     before = pack(m)

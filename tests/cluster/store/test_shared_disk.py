@@ -60,6 +60,7 @@ def free_megabytes(disk):
     return v.f_bavail * v.f_frsize >> 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("smaller_by", [0, 4])
 def test_a_move_that_does_not_fit_returns_its_space_and_costs_no_kept_mail(cluster, smaller_by):
     """A replica whose disk is SMALLER_BY some megabytes is sure to run out of room before its master."""

@@ -4,6 +4,8 @@ import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 from full_disk import leave
 from imap_commands import ok
 from roost import ROOST, Murder, Raw, status, wait_for
@@ -44,6 +46,7 @@ def connect(m):
     return Raw(m.first.imap, timeout=120).login("fred")
 
 
+@pytest.mark.slow
 def test_a_nearly_full_disk(small_disk):
     count = 1 << 15
     small = small_disk("200m")
@@ -83,6 +86,7 @@ def test_a_nearly_full_disk(small_disk):
     subprocess.run([ROOST, "verify", "-C", m.first.config], check=True, timeout=60)
 
 
+@pytest.mark.slow
 def test_a_deletion_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
     """A dump whose output nobody reads keeps its view open, as a slow checkpoint does."""
     small = small_disk("100m")
@@ -142,6 +146,7 @@ def test_a_replica_on_a_full_disk_waits_for_a_reader_of_the_index(small_disk):
     m.stop()
 
 
+@pytest.mark.slow
 def test_a_replica_whose_disk_is_fuller(small_disk):
     small = small_disk("400m")
     # One command of so many messages may hold a busy machine's writers for longer than the usual lease.
@@ -171,6 +176,7 @@ def test_a_replica_whose_disk_is_fuller(small_disk):
     m.stop()
 
 
+@pytest.mark.slow
 def test_what_was_expunged_is_let_go_of_on_a_nearly_full_disk(small_disk):
     """That is what makes room: it goes in small steps, which are never refused."""
     small = small_disk("200m")

@@ -77,6 +77,7 @@ def test_a_master_whose_clock_jumps_ahead_keeps_mail_until_the_clock_returns(sit
     assert kept(m.first) == (1, 1) and "Expiry" not in roost("status", "-C", m.admin_config, status=None)
 
 
+@pytest.mark.smoke
 def test_a_single_host_waits_for_the_operator_also_after_a_restart(site):
     m = site(1, one_host=True)
     remove_mail(m)

@@ -83,6 +83,7 @@ def start_alone(m):
     wait_for(lambda: m.imap("fred"), "it serves").logout()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_conversion_under_load(name):
     m = stored_pair(name)

@@ -77,6 +77,7 @@ def test_backups_are_tested_and_continued(stored):
     m.tool("backup", "--test")
 
 
+@pytest.mark.smoke
 def test_a_server_is_restored(stored):
     m, shown = stored
     shutil.rmtree(m.first.values["partition-default"])

@@ -1,6 +1,8 @@
 """The maps with which the signer rewrites envelope senders and reads authors."""
 import socket
 
+import pytest
+
 from addresses import AliasSite, exchange, netstring
 from lmtp_commands import say
 from roost import Raw, free_port, wait_for
@@ -32,6 +34,7 @@ def test_every_frontend_returns_a_bounce_to_the_sender(m):
     assert wait_for(lambda: (reply := ask_other())[:4] != "TEMP" and reply, "the second frontend") == "OK Pat+x@example.net"
 
 
+@pytest.mark.smoke
 def test_a_forged_address_does_not_reach_the_catch_all(m):
     m.alias("add", "@example.org", "fred", "all@example.net")
     forged = rewritten(m, "pat@example.net").replace("=pat@", "=sam@")
@@ -39,6 +42,7 @@ def test_a_forged_address_does_not_reach_the_catch_all(m):
     assert m.ask("recipients", "anybody@example.org").startswith("OK")
 
 
+@pytest.mark.smoke
 def test_a_local_copy_has_the_real_sender(m):
     address = rewritten(m, "pat@example.net")
     forged = address.replace("=pat@", "=sam@")
@@ -54,6 +58,7 @@ def test_a_local_copy_has_the_real_sender(m):
     assert paths == ["<pat@example.net>", f"<{forged}>"]
 
 
+@pytest.mark.smoke
 def test_authors_are_read_only_from_unambiguous_fields(m):
     assert m.ask("authors", '"boss@example.org" <fred@example.org>, (c@d) ann@example.org') == "OK fred@example.org\nann@example.org"
     for field in "", "Fred", "boss@example.org <fred@example.org>", "<fred@example.org boss@example.org>":

@@ -134,6 +134,7 @@ def test_an_error_belongs_to_one_user(site):
     assert "lookup_failed" in [kind for kind, _ in problems(site.backend)]
 
 
+@pytest.mark.smoke
 def test_unknown_groups_stop_neither_mail_nor_special_accounts(site):
     with open(site.dir + "/filing", "w") as f:
         f.write('require "fileinto"; fileinto "Shared Folders/granted";')
@@ -257,6 +258,7 @@ def test_what_active_directory_and_broken_servers_send(site, peer):
         wait_for(lambda: re.search(rf"groups\.lookup\.failed .*user={user} .*{cause}", site.log()), "the search is given up")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("keys, message", [
     ({"ldap_filter": "(uid=%s)"}, "ldap_filter: unknown placeholder %s"),
     ({"ldap_filter": "(uid=%u"}, "ldap_filter: expected a filter"),

@@ -144,6 +144,7 @@ def test_not_offered_without_an_issuer(place):
         c.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("where", WHERE)
 def test_a_wrong_token_is_refused_and_says_why(place, where):
     now, r, e = time.time(), place.keys[0], place.keys[1]
@@ -201,6 +202,7 @@ def test_malformed_messages(place, where):
         c.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("where", WHERE)
 def test_long_tokens(place, where):
     long = token(place.keys[1], claims(padding="x" * 6000))
@@ -386,6 +388,7 @@ def test_a_yes_is_remembered_no_longer_than_the_token_lasts(place):
     place.drop(front)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("answer", [(500, "{}"), (401, "{}"), (None, ""), (200, '{"active":true,"x":"' + "y" * 100000 + '"}'), (302, "http://127.0.0.1:1/")],
                          ids=["500", "401", "silent", "huge", "elsewhere"])
 def test_an_issuer_that_does_not_answer(place, answer):
@@ -439,6 +442,7 @@ def test_another_s_certificate(place):
     place.drop(front)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("values, what", [
     ({"oauth_jwks_url": "http://issuer.example/jwks"}, "oauth_jwks_url"),
     ({"oauth_introspection_url": "ftp://issuer.example/"}, "oauth_introspection_url"),

@@ -3,6 +3,8 @@ import contextlib
 import re
 import socket
 
+import pytest
+
 from addresses import AliasSite, AuthClient, b64, exchange, netstring
 from hosts import add_address, own_network
 from roost import PASSWORD, free_port, reload, wait_for
@@ -12,6 +14,7 @@ def start_cluster():
     return AliasSite(("fred", "bob", "mta")).open({"fred": "backenda"}, lmtp_admins="mta", max_connections_per_user=1)
 
 
+@pytest.mark.smoke
 def test_plain_and_login(m):
     with AuthClient(m.auth) as c, AuthClient(m.dir + "/auth") as local:
         assert [line.split()[:2] for line in c.handshake[:3]] == [["VERSION", "1"], ["MECH", "PLAIN"], ["MECH", "LOGIN"]]
@@ -24,12 +27,14 @@ def test_plain_and_login(m):
         assert c.ask("AUTH", "4", "SCRAM-SHA-256")[:2] == c.ask("AUTH", "4", "PLAIN", "resp=!")[:2] == ["FAIL", "4"]
 
 
+@pytest.mark.smoke
 def test_privileged_accounts_are_no_senders(m):
     with AuthClient(m.auth) as c:
         for user, acts_as in ("admin", ""), ("frontend", ""), ("mta", ""), ("admin", "fred"), ("frontend", "fred"), ("bob", "fred"):
             assert c.plain(user, acts_as=acts_as, client="127.0.0.1") == ["FAIL", "1"], user
 
 
+@pytest.mark.smoke
 def test_failures_count_against_the_client(m):
     with AuthClient(m.auth) as c:
         for i, client in enumerate(["192.0.2.7", "192.0.2.7", "2001:db8::7"]):
@@ -38,12 +43,14 @@ def test_failures_count_against_the_client(m):
     wait_for(lambda: re.findall(pattern, m.front.login.text()) == [("192.0.2.7", "1"), ("192.0.2.7", "2"), ("2001:db8::7", "1")], "the log lines")
 
 
+@pytest.mark.smoke
 def test_temporary_failures(m):
     with m.imap("bob", member=m.front), AuthClient(m.auth) as c, AuthClient(m.auth, minor=0) as postfix:
         assert c.plain("bob")[:4] == ["FAIL", "1", "temp", "code=temp_fail"]
         assert postfix.plain("bob") == []
 
 
+@pytest.mark.smoke
 def test_protocol_violations_end_the_connection(m):
     for fields in ("USER", "1", "fred"), ("VERSION", "1", "2"), ("AUTH", "1", "PLAIN", "resp=" + "A" * 16384):
         with AuthClient(m.auth) as c:

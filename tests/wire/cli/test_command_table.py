@@ -37,6 +37,7 @@ def roost_invocations(example):
         yield shlex.split(arguments)
 
 
+@pytest.mark.smoke
 def test_the_overview_lists_every_command_under_its_task(commands):
     overview = run("--help")
     assert (overview.returncode, overview.stderr) == (0, "") and overview.stdout == run("help").stdout == run().stderr
@@ -65,6 +66,7 @@ def test_every_command_has_help_with_its_options_and_an_example(commands):
             assert not sub["name"].startswith(c["name"] + " ") or sub["summary"] in done.stdout
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name", ["status", "user", "user create", "setup", "setup install", "help"])
 def test_all_ways_to_ask_for_help_agree(name):
     words = name.split()
@@ -170,6 +172,7 @@ def test_values_and_operands_reach_the_command(tmp_path):
     assert done.returncode == 0 and 'fileinto "a=b@example.org"' in done.stdout, done
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("line, status", [("roost status --check --xyzzy", 3), ("roost status --check -C /nonexistent", 3),
                                           ("roost status -C /nonexistent", 1), ("roost murder --dir /dev/null --pairs 0", 1), ("roost backend", 2)])
 def test_special_exit_statuses(line, status):

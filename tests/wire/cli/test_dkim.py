@@ -245,6 +245,7 @@ def test_encrypted_keys_after_a_second_import_and_with_a_reused_domain(tmp_path)
         assert_signs(m, "old.example", new)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("key", ["dkim_secret", "ticket_key"])
 def test_each_word_of_a_secret_must_be_long(m, key, tmp_path):
     path = tmp_path / "login.conf"

@@ -70,6 +70,7 @@ def test_mbox(murder, tmp_path):
     assert m.get_from().endswith("Wed Jul 17 09:44:25 1996") and m.get_payload() == ">From here\n>>>From there\nStatus: text\n"
 
 
+@pytest.mark.smoke
 def test_a_shared_tree(murder, tmp_path):
     export(murder, "--shared", "news", "--mbox", tmp_path)
     assert {p.name: len(mailbox.mbox(p)) for p in tmp_path.glob("[!.]*")} == {"INBOX.mbox": 0, "old.mbox": 1001}

@@ -69,6 +69,7 @@ def test_units_let_the_journal_keep_every_delivery(root):
     assert len(units) >= 3 and all(re.search(r"^LogRateLimitBurst=[1-9]\d{6,}$", unit, re.M) for unit in units if "Type=notify" in unit)
 
 
+@pytest.mark.slow
 def test_uninstall_leaves_only_what_is_the_operators(tmp_path):
     install_files("install", tmp_path, "/opt/mail")
     assert "ExecStart=/opt/mail/bin/roost " in (tmp_path / "opt/mail/lib/systemd/system/roost-frontend.service").read_text()

@@ -1,6 +1,8 @@
 """A server is lost for good, and its users shall have mailboxes elsewhere: `roost server forget`."""
 import imaplib
 
+import pytest
+
 from fixtures import own_murder as m  # noqa: F401
 from registry import wait_until_journaled
 from roost import PASSWORD, Murder, wait_for
@@ -21,6 +23,7 @@ def imap(m, user):
     return c
 
 
+@pytest.mark.slow
 def test_users_of_a_lost_server_begin_again_on_another(m):
     admin = imap(m, "admin")
     lost = m.members["backenda1"]

@@ -62,6 +62,7 @@ def test_who_may_replicate(receiver):
         c.close()
 
 
+@pytest.mark.smoke
 def test_pushes_go_on_into_a_live_mailbox_and_spare_other_mail(receiver, s):
     s.push("user.live", A, B, PARTITION="fast")
     assert "user.live" not in records(receiver)
@@ -83,6 +84,7 @@ def test_pushes_go_on_into_a_live_mailbox_and_spare_other_mail(receiver, s):
     assert uids(receiver, "user/live") == [2, 3, 4]
 
 
+@pytest.mark.smoke
 def test_live_folders_are_renamed_and_deleted(receiver, s):
     for name in "user.ren", "user.ren.a", "user.ren.b":
         s.push(name, A)
@@ -95,6 +97,7 @@ def test_live_folders_are_renamed_and_deleted(receiver, s):
     assert not [name for name in records(receiver) if "ren" in name]
 
 
+@pytest.mark.smoke
 def test_names_with_domains(receiver, s):
     deleted = f"ex.org!DELETED.user.j^o.Gone.{int(time.time()) - 3600:X}"
     for name in "ex.org!user.j^o", deleted, "user.fred", "user.fred.to a@b":
@@ -131,6 +134,7 @@ def test_undump_of_an_old_index(receiver):
         assert "BAD" in link.ask(b"LOCALCREATE user/ann/x")
 
 
+@pytest.mark.smoke
 def test_user_who_exists_here(receiver, s):
     for name in "empty", "taken":
         receiver.create_user(name)
@@ -179,6 +183,7 @@ BAD = [
 ]
 
 
+@pytest.mark.smoke
 def test_bad_commands_are_refused_with_the_cause(receiver, s):
     for command, cause in BAD:
         assert cause in s.ask(command), command
@@ -191,6 +196,7 @@ def test_bad_commands_are_refused_with_the_cause(receiver, s):
     assert s.line() == ""
 
 
+@pytest.mark.smoke
 def test_odd_messages_and_keywords_are_kept(receiver, s):
     bodies = [b"Subject: lf\n\nbare\n", b"Subject: nul\r\n\r\n\0\r\n", b""]
     s.upload(*bodies)
@@ -221,6 +227,7 @@ def test_uidls_and_scripts_stay_after_a_move(receiver, s):
     assert f"main.bc LAST_UPDATE 0 GUID {guid(b'keep;')} ISACTIVE 1" in s.ok("GET USER pop")
 
 
+@pytest.mark.smoke
 def test_xfer_that_breaks_off_keeps_the_only_copy(receiver, s):
     at_cyrus(receiver, 'RESERVE "user.half" "backendb!default"')
     s.push("user.half", A)

@@ -35,6 +35,7 @@ def response(s):
     return int(head.split()[1]), body
 
 
+@pytest.mark.smoke
 def test_metrics_are_served_while_the_sessions_loops_are_stopped(member):
     with threads.stopped(member.process.pid, "loop-"):
         status, page = http(f"127.0.0.1:{member.admin}", "/metrics")

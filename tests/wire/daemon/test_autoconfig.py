@@ -82,6 +82,7 @@ def test_thunderbird(m):
             for front in (m.front, m.bare)] == [[(*kind, f"https://{host}:{m.front.https}/dav/", user) for kind in (("addressBook", "carddav"), ("calendar", "caldav"))], []]
 
 
+@pytest.mark.smoke
 def test_outlook(m):
     host = "mail.example.org"
     assert outlook(m.front) == outlook(m.front, path="/AutoDiscover/AutoDiscover.XML", encoding="utf-16") == [
@@ -92,6 +93,7 @@ def test_outlook(m):
     assert json.loads(fetch(m.front, path + "ActiveSync")[1])["ErrorCode"] == "InvalidProtocol"
 
 
+@pytest.mark.smoke
 def test_apple(m):
     profile = apple(m.front)
     account, *others = profile["PayloadContent"]
@@ -104,12 +106,14 @@ def test_apple(m):
     assert len({uuid.UUID(p["PayloadUUID"]) for p in (profile, account, *others, apple(m.front, "bob@example.org"))}) == 5
 
 
+@pytest.mark.smoke
 def test_without_a_public_name_the_requests_host_is_used(m):
     assert thunderbird(m.bare)[0] == ("imap", "127.0.0.1", str(m.bare.imap), "plain", "%EMAILLOCALPART%")
     assert fetch(m.bare, AUTOCONFIG, Host="a&b'c")[0] == 400
     assert b"other.test" not in fetch(m.front, AUTOCONFIG, Host="other.test")[1]
 
 
+@pytest.mark.smoke
 def test_public_ports_and_another_submission_server(m):
     reload(m.bare, public_ports="imaps=993 imap=0 pop3=0 submissions=0", submission_server="smtp.example.net")
     assert outlook(m.bare) == [("IMAP", "127.0.0.1", "993", "SSL", "fred"), ("SMTP", "smtp.example.net", "587", "TLS", "fred")]
@@ -130,6 +134,7 @@ def test_with_virtual_domains_the_login_is_the_address():
     m.stop()
 
 
+@pytest.mark.smoke
 def test_users_cannot_be_told_from_others_and_text_stays_text(m):
     assert discover(m.front, "fred@example.org")[1].replace(b"fred", b"nobody") == discover(m.front, "nobody@example.org")[1]
     local = "</string>&\"'+]]>é"
@@ -137,6 +142,7 @@ def test_users_cannot_be_told_from_others_and_text_stays_text(m):
     assert outlook(m.front, "&lt;b&gt;&amp;@example.org")[0][-1] == "<b>&"
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("address", ["fred", "@example.org", "fred@", "fred@%3Cb%3E", "a%00@example.org", "%ff@example.org", "%zz@example.org", "x" * 300 + "@example.org"],
                          ids=lambda text: text[:20])
 def test_bad_addresses(m, address):
@@ -145,6 +151,7 @@ def test_bad_addresses(m, address):
         assert code == 400 and "emailaddress" in json.loads(body)["detail"]
 
 
+@pytest.mark.smoke
 def test_bad_xml(m):
     for (code, body), cause in [(discover(m.front, "&a;@example.org", doctype='<!DOCTYPE x [<!ENTITY a "fred">]>'), "DOCTYPE"), (discover(m.front, "<a>"), "not valid XML"),
                                 (discover(m.front, "<a>" * 9000), "larger than"), (discover(m.front, ""), "address is needed"),
@@ -153,6 +160,7 @@ def test_bad_xml(m):
     assert fetch(m.front, "/autodiscover/autodiscover.xml")[0] == fetch(m.front, AUTOCONFIG, b"x")[0] == 405
 
 
+@pytest.mark.smoke
 def test_challenges(m):
     folder = m.webroot / CHALLENGES.strip("/")
     folder.mkdir(parents=True)
@@ -172,6 +180,7 @@ def test_challenges(m):
         follow(f"http://127.0.0.1:{m.front.http}{CHALLENGES}missing", timeout=20)
 
 
+@pytest.mark.smoke
 def test_https_serves_them_too(m):
     c = http.client.HTTPSConnection("127.0.0.1", m.front.https, context=unverified(), timeout=20)
     c.request("GET", AUTOCONFIG)

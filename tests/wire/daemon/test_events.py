@@ -113,6 +113,7 @@ def test_any_bytes_make_valid_json(murder, hook):
     wait_for(lambda: ".role.reloaded" in murder.first.text()[before:], "the reload is over")
 
 
+@pytest.mark.smoke
 def test_no_secret_goes_in_the_clear(murder, hook):
     """This spelling of the receiver's address does not count as loopback."""
     reload(murder.first, webhook_url=hook.url, webhook_events="error")
@@ -123,6 +124,7 @@ def test_no_secret_goes_in_the_clear(murder, hook):
     assert sum(len(body) for _, _, body in hook.requests) == 2
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("status", [500, 401, None])
 def test_what_fails_is_sent_again_in_order(murder, hook, status):
     hook.status = status
@@ -146,6 +148,7 @@ def test_what_is_given_up_is_counted(murder, hook, receiver, status, retry_s):
     assert len(hook.requests) == 1
 
 
+@pytest.mark.smoke
 def test_the_queue_is_bounded_and_follows_a_new_url(murder, hook):
     with Receiver(429) as busy:
         busy.headers["Retry-After"] = 200
@@ -185,6 +188,7 @@ def test_https_needs_the_authority(murder, hook):
         assert r.requests[0][1]["Authorization"] == "Bearer hush"
 
 
+@pytest.mark.smoke
 def test_otlp_records_and_partial_success(murder, hook):
     hook.answer = b'{"partialSuccess": {"rejectedLogRecords": "1"}}'
     reload(murder.first, otlp_url=hook.url, otlp_events="Quota*")
@@ -206,6 +210,7 @@ def test_a_thread_exists_only_with_a_receiver(murder, hook):
     wait_for(lambda: not threads(), "it ends")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("key, value, words", [
     ("webhook_url", "ftp://127.0.0.1:{port}/hush", "is not a URL"), ("otlp_url", "127.0.0.1:{port}/hush", "is not a URL"),
     ("webhook_events", "Login MessageNwe", "MessageNwe"), ("webhook_authorization", "hush\u00fc", "byte 5"),
@@ -224,6 +229,7 @@ def test_every_metric_has_help_and_type(murder):
         assert samples(d)["process_resident_memory_bytes"] > 1e6
 
 
+@pytest.mark.smoke
 def test_labels_are_added_on_request(murder, hook):
     assert "roost_master" in samples(murder.first)
     for d in murder.first, murder.mupdate:

@@ -57,6 +57,7 @@ def test_syslog_may_come_late_and_restart(murder):
         os.unlink(path)
 
 
+@pytest.mark.slow
 def test_a_syslog_that_hangs_holds_nobody_up(murder):
     with listen(murder.dir + "/syslog") as s:
         murder.first.values.update(log_target="syslog", log_socket=s.getsockname())

@@ -28,6 +28,7 @@ def test_answers(ann, bob):
     assert busy(bob, ann) == ["TENTATIVE 10 11", "TENTATIVE 12 13", "BUSY 14 15", "BUSY 16 17"]
 
 
+@pytest.mark.smoke
 def test_only_the_latest_override_of_an_instance_counts(ann):
     overrides = [dav.vevent(uid="a", recurrence_id=instance, sequence=sequence, dtstart=f"20270104T{hour}0000Z", dtend=f"20270104T{hour + 1}0000Z")
                  for instance, sequence, hour in [("20270104T090000Z", "1", 11), (";TZID=Europe/Berlin:20270104T100000", "3", 13), ("20270104T090000Z", "2", 15)]]

@@ -60,6 +60,7 @@ def state_of(user, type="ContactCard"):
     return call(user, f"{type}/get", ids=[])["state"]
 
 
+@pytest.mark.smoke
 def test_both_protocols_change_the_same_cards(ann):
     assert ann.mail.session()["accounts"][ann.mail.account]["accountCapabilities"][CONTACTS] == {"maxAddressBooksPerCard": 1, "mayCreateAddressBook": True}
     book, empty = default_book(ann), state_of(ann)
@@ -91,6 +92,7 @@ def test_both_protocols_change_the_same_cards(ann):
     assert {"VERSION:3.0", "X-ADDRESSBOOKSERVER-KIND:group", "X-ADDRESSBOOKSERVER-MEMBER:urn:a"} < set(unfold(synced.only["A:address-data"]))
 
 
+@pytest.mark.smoke
 def test_ids_are_stable(ann):
     first, other = default_book(ann), ann.make_addressbook("Other")
     second = {books(ann)["Other"]["id"]: True}
@@ -106,6 +108,7 @@ def test_ids_are_stable(ann):
     assert refusal(ann, "ContactCard", update={id: {"addressBookIds": second}}) == "invalidProperties"
 
 
+@pytest.mark.smoke
 def test_invalid_cards_are_refused(ann, bob):
     book = default_book(ann)
     id = create(ann, "ContactCard", {"addressBookIds": book, "uid": "a"})
@@ -122,6 +125,7 @@ def test_invalid_cards_are_refused(ann, bob):
     assert state_of(ann) == state
 
 
+@pytest.mark.smoke
 def test_photos_are_blobs(ann, bob):
     uri = "data:image/png;base64," + base64.b64encode(PNG).decode()
     media = {"a": {"kind": "photo", "blobId": ann.mail.upload(PNG)}, "b": {"kind": "logo", "uri": uri}}
@@ -135,6 +139,7 @@ def test_photos_are_blobs(ann, bob):
         "PHOTO;PROP-ID=a;ENCODING=b;TYPE=PNG:" + uri.partition(",")[2]]
 
 
+@pytest.mark.smoke
 def test_queries(ann):
     ann.add(card("EMAIL:zoe@example.org", "NOTE:met in Köln", "REV:20200101T000000Z", uid="z", fn="Zoë Adams", n="Adams;Zoë;;;"))
     ann.add(card("ORG:Ship Yard", "TEL:555", "CATEGORIES:sailing", uid="b", fn="Bo Young", n="Young;Bo;;;"), ann.make_addressbook("Other"))
@@ -160,6 +165,7 @@ def test_queries(ann):
     assert r["removed"] == [] and r["added"] == [{"id": cards(ann)["c"]["id"], "index": 2}]
 
 
+@pytest.mark.smoke
 def test_address_books(ann):
     first, state = books(ann)["Contacts"], state_of(ann, "AddressBook")
     assert first == {"id": first["id"], "name": "Contacts", "description": None, "sortOrder": 0, "isDefault": True, "isSubscribed": True, "shareWith": None,
@@ -184,6 +190,7 @@ def test_address_books(ann):
     assert books(ann) == {"Contacts": first} and changes(ann, state) == ([], [], [added["created"]["c"]["id"]])
 
 
+@pytest.mark.smoke
 def test_a_long_name_from_carddav_is_shortened(ann):
     ann.make_addressbook("Long", f"<D:displayname>{'é' * 200}</D:displayname>")
     assert "é" * 127 in books(ann)
@@ -230,6 +237,7 @@ def test_sharing_and_copying(ann, bob):
     assert attempt(bob, "ContactCard/get", **at_ann) == "accountNotFound"
 
 
+@pytest.mark.smoke
 def test_a_resent_call_takes_effect_once(ann, dav_cluster):
     def send_twice(method, **arguments):
         first, second = jmap.send_twice(dav_cluster.members["backenda1"], ann.name, ann.mail.account, method, arguments, USING)
@@ -271,6 +279,7 @@ def test_a_share_through_a_group_pushes_no_mail_types(ann, bob, dav_cluster):
         assert set(wait_for(lambda: source.change().get(ann.mail.account), "the account's states are pushed")) == {"ContactCard"}
 
 
+@pytest.mark.smoke
 def test_a_card_with_too_many_values_can_only_be_read_and_destroyed(ann):
     ann.add(card("CATEGORIES:" + "a," * 100_000, uid="large"))
     large = cards(ann)["large"]
@@ -312,6 +321,7 @@ def test_sieve_reads_the_address_books(ann, bob, is_listed):
     assert is_listed("w@example.net", ":addrbook:default")
 
 
+@pytest.mark.smoke
 def test_a_sender_cannot_use_up_the_steps_of_a_script(ann, is_listed):
     """Comparing each address with each member would take more than sieve_max_steps."""
     ann.add(card(*(f"EMAIL:{i}{'x' * 200}@example.net" for i in range(3000)), "EMAIL:Last@example.net"))

@@ -74,6 +74,7 @@ def test_a_refused_change_is_given_up_and_fetched_again(dav_cluster, ann, bob):
     assert is_given_up(ann.put(ann.calendar + "x" * 256, event()))
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("data, stored", [
     (calendar(vevent(), method="REQUEST"), "SUMMARY:Meeting"), (event(uid=None), "UID:"), (event(summary="Café\0"), "SUMMARY:Café\r"),
     (card(version="2.1", fn=";ENCODING=QUOTED-PRINTABLE;CHARSET=ISO-8859-1:Ren=E9"), "FN:René")], ids=["method", "uid", "charset", "card"])

@@ -2,6 +2,8 @@
 import re
 import urllib.parse
 
+import pytest
+
 import dav
 from api import Api, basic
 from invitations import CAROL, calendar_mail, invite, sent_mail, with_calendars
@@ -110,6 +112,7 @@ def test_a_feed_defines_its_zones_and_keeps_them_apart(dav_cluster, ann, bob):
     assert load(dav_cluster, ann, export.replace("+0900", "+0800")) == {"unchanged": 2, "replaced": 1}
 
 
+@pytest.mark.smoke
 def test_an_invitation_defines_its_zone(dav_cluster, ann):
     invite(ann, CAROL, dtstart=";TZID=America/Phoenix:20900104T090000", dtend=None)
     (_, mail), = wait_for(lambda: sent_mail(dav_cluster, ann), "the invitation is sent")

@@ -79,6 +79,7 @@ def test_each_guest_has_their_own_alarms(dav_cluster, ann, bob, new_dav_user):
     assert bob.delete(path, if_match=bob.get(path).etag).status == 204
 
 
+@pytest.mark.smoke
 def test_a_returned_representation_is_the_guests(ann, bob):
     path = ann.add(event(alarm(60), uid="a"))
     etag = bob.get(path).etag

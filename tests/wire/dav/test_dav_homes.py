@@ -1,4 +1,6 @@
 """sync-collection on a home, the names and the MOVE of collections, and Prefer: return=representation."""
+import pytest
+
 import dav
 import jmap
 from dav_sync import is_refused
@@ -59,6 +61,7 @@ def test_a_moved_address_book_is_usable_and_remains_the_default(ann):
     assert [book["name"] for book in books if book["isDefault"]] == ["Contacts"]
 
 
+@pytest.mark.smoke
 def test_the_refusal_of_a_dot_names_it(ann):
     for name in "family.ics", ".hidden", "a@b.example.ics":
         r = ann.request("MKCALENDAR", ann.calendars + name)

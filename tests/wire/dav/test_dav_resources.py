@@ -7,6 +7,8 @@ import pytest
 import dav
 from dav import card, event, quote
 
+pytestmark = pytest.mark.smoke
+
 
 def test_resources_come_back_as_they_were_stored(ann):
     folded = event(summary="Grüße").encode().replace("ü".encode(), b"\xc3\r\n \xbc")

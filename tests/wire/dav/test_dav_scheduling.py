@@ -163,6 +163,7 @@ def test_a_group_can_answer_and_include_the_organizer(dav_cluster, ann, bob):
     assert ann.members(ann.calendar) == [path]
 
 
+@pytest.mark.smoke
 def test_nobody_takes_over_a_meeting(ann, bob, new_dav_user):
     cy, uid = new_dav_user(), str(uuid.uuid4())
     path = ann.add(meeting(ann, bob, uid=uid))

@@ -82,6 +82,7 @@ def test_sending_first_does_not_lock_the_organizer_out(ann, send):
     assert "another sender" in send(EVE, version(ann, CAROL, "CANCEL", sequence="100"))
 
 
+@pytest.mark.smoke
 def test_accepting_replaces_a_strangers_meeting_with_the_same_uid(ann, send):
     assert not send(EVE, version(ann, EVE, sequence="99"))
     ann.add(accepted(ann, CAROL))

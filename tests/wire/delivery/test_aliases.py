@@ -3,6 +3,8 @@ import concurrent.futures
 import email
 import socket
 
+import pytest
+
 import managesieve
 import mta
 import scratch
@@ -95,6 +97,7 @@ def test_vacation_answers_as_the_alias(m):
     assert authors == {b"own": "hers@other.test", b"other": "anna@other.test"}
 
 
+@pytest.mark.smoke
 def test_shared_folder_needs_no_right_to_post(m):
     assert "no shared folder" in m.alias("add", "help@other.test", "--folder", "Help.desk/In", status=1)
     with m.imap("admin", member=m.front) as admin:

@@ -119,6 +119,7 @@ def test_a_group_is_resolved_at_each_delivery(m):
     assert "no group nobody" in m.alias("add", "all@example.org", "group:nobody", status=1)
 
 
+@pytest.mark.slow
 def test_mail_for_a_group_that_outgrows_the_limit_waits(m):
     m.roost("group", "create", "crowd")
     m.alias("add", "crowd@example.org", "group:crowd")
@@ -129,6 +130,7 @@ def test_mail_for_a_group_that_outgrows_the_limit_waits(m):
     assert m.receivers("crowd@example.org") == 451
 
 
+@pytest.mark.smoke
 def test_those_who_work_in_a_folder_may_answer_for_it(m):
     """The folder is on fred's server, and not on bob's."""
     def allow(who, rights, expected):

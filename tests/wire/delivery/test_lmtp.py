@@ -7,6 +7,8 @@ from imap_commands import fetch, ok
 from lmtp_commands import MESSAGE, deliver, say, stuffed
 from roost import Murder, Raw, http, wait_for
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture
 def l(backend):  # noqa: E741

@@ -6,6 +6,8 @@ import pytest
 from mupdate import Mupdate, join, state
 from roost import Murder, Raw, wait_for
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.fixture(scope="module")
 def server():

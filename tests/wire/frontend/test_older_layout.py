@@ -11,7 +11,7 @@ from issuer import AUDIENCE, ISSUER, Key, claims, jwks, token
 from login import Client
 from roost import PASSWORD
 
-pytestmark = pytest.mark.older_layout
+pytestmark = [pytest.mark.smoke, pytest.mark.older_layout]
 
 # For each protocol, a command that needs the user's backend, and the start of its reply.
 COMMANDS = {"imap": ("s STATUS INBOX (MESSAGES)", "* STATUS"), "pop3": ("STAT", "+OK 0 "), "sieve": ("LISTSCRIPTS", "OK")}

@@ -33,6 +33,7 @@ def test_jmap(user, size):
     assert plain.fields["vary"] == packed.fields["vary"] == "Accept-Encoding" and packed.fields["content-type"] == "application/json"
 
 
+@pytest.mark.smoke
 def test_http2(user):
     body = echo_request(60_000).encode()
     with Http2(user.frontend.http) as c:

@@ -53,6 +53,7 @@ def test_pages_work_when_a_proxy_changes_the_host(m):
     assert log_in(m.front.api, f"Origin: {ORIGIN}").status == 403, "the users' pages may not use the console's API"
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name, source, field, address, count", [
     ("plain", PROXY, "192.0.2.1", "192.0.2.1", 1),
     ("forged", PROXY, "198.51.100.9, 192.0.2.2", "192.0.2.2", 1),
@@ -68,6 +69,7 @@ def test_whose_address_is_counted(m, name, source, field, address, count):
     assert refusal(m, name) == (address, count)
 
 
+@pytest.mark.smoke
 def test_clients_that_share_a_connection_do_not_share_failures(m):
     with Http1(m.front.http, source=PROXY) as c:
         for i in range(5):
@@ -95,6 +97,7 @@ def turned_away(m, client):
         yield
 
 
+@pytest.mark.smoke
 def test_a_proved_password_is_not_delayed_on_new_connections(m):
     ask = functools.partial(ask_anew, m, "192.0.2.12", "fred")
     assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
@@ -114,6 +117,7 @@ def test_a_proved_password_is_delayed_once_it_has_failed(m):
         assert ask(PASSWORD) == 429
 
 
+@pytest.mark.smoke
 def test_each_stream_has_its_own_client(m):
     reload(m.front, trusted_proxies="127.0.0.1")
     with Http2(m.front.http) as c:
@@ -125,6 +129,7 @@ def test_each_stream_has_its_own_client(m):
     assert [refusal(m, f"stream{i}") for i in range(6)] == [(f"192.0.2.{20 + i}", 1) for i in range(6)]
 
 
+@pytest.mark.smoke
 def test_the_clients_scheme_decides_about_passwords(m):
     with Http1(m.front.http, source=PROXY) as clear, Http1(m.front.https, source=PROXY).secure(m.tls) as secure:
         for c in clear, secure:
@@ -135,6 +140,7 @@ def test_the_clients_scheme_decides_about_passwords(m):
         assert clear.get(LOGIN, authorization(), "X-Forwarded-For: 192.0.2.30").status == 403
 
 
+@pytest.mark.smoke
 def test_connections_are_limited_by_the_clients_address(m):
     reload(m.front, max_connections_per_address=1, login_trusted_networks="127.0.0.1")
     with contextlib.ExitStack() as stack:
@@ -145,6 +151,7 @@ def test_connections_are_limited_by_the_clients_address(m):
     assert statuses == [200, 429, 200, 200]
 
 
+@pytest.mark.smoke
 def test_sessions_and_the_audit_log_have_the_clients_address(m):
     with Http1(m.front.http, source=PROXY) as c:
         assert c.get("/jmap/eventsource?types=*&closeafter=no&ping=0", authorization(), *forwarded("192.0.2.50")).status == 200
@@ -158,6 +165,7 @@ def test_sessions_and_the_audit_log_have_the_clients_address(m):
     wait_for(lambda: "192.0.2.51" in json.dumps(api.get("/audit")), "the audit log has the address")
 
 
+@pytest.mark.smoke
 def test_webmail_names_the_browser_before_the_login(m):
     def connect(source, *addresses):
         c = Raw(m.front.imap, source=source)
@@ -177,6 +185,7 @@ def test_webmail_names_the_browser_before_the_login(m):
         assert "192.0.2.62" in sessions and "192.0.2.63" not in sessions
 
 
+@pytest.mark.smoke
 def test_a_wrong_list_is_refused(m):
     path = m.dir + "/wrong.conf"
     with open(path, "w") as f:

@@ -228,6 +228,7 @@ def test_bulwark_reads_and_files(app):
     assert emptied["destroyed"] == [app.invoice]
 
 
+@pytest.mark.smoke
 def test_bulwark_searches(app):
     assert ids(app.page({"operator": "AND", "conditions": [{"inMailbox": app.inbox}, {"text": "invoi* attached*"}]}, SUMMARY)[0]) == [app.invoice]
 

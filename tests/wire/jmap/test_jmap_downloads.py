@@ -47,6 +47,7 @@ def check_ranges(user, blob, data):
         assert get(user, blob, Range=f"bytes={first}-{last}").body == data[first:last + 1]
 
 
+@pytest.mark.smoke
 def test_ranges_and_conditions(user):
     """RFC 9110 sections 13 and 14."""
     data = b"0123456789"

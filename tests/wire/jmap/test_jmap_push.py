@@ -64,6 +64,7 @@ def test_nothing_follows_the_verification_until_its_code_is_returned(user, servi
     assert endpoint.posts.empty()
 
 
+@pytest.mark.smoke
 def test_messages_are_encrypted_and_signed(jmap_cluster, user, service):
     """RFC 8620 section 7.2, RFC 9749 sections 3 and 4."""
     key = wait_for(lambda: user.session()["capabilities"][URN + "webpush-vapid"], "the cluster has a key")["applicationServerKey"]
@@ -109,6 +110,7 @@ def test_bad_properties(user, service):
     assert user.error("PushSubscription/set", ifInState="1") == "invalidArguments"
 
 
+@pytest.mark.smoke
 def test_a_call_that_is_sent_again_takes_effect_once(jmap_cluster, user, service):
     old, endpoint = service.endpoint().subscribe(user), service.endpoint()
     first, second = send_twice(jmap_cluster.first, user.name, user.account, "PushSubscription/set",
@@ -194,6 +196,7 @@ def test_responses_of_the_push_service(jmap_cluster, user, service):
     assert busy.posts.empty() and target.posts.empty() and len(listed(user)) == 4
 
 
+@pytest.mark.smoke
 def test_an_address_inside_the_network_gets_no_connection(jmap_cluster, new_user, tmp_path):
     """RFC 8620 section 8.6. Every URL here names this test's own listener."""
     user = new_user("backendb")

@@ -8,6 +8,8 @@ import pytest
 from jmap import message
 from roost import Raw
 
+pytestmark = pytest.mark.smoke
+
 CONTENT = ("messageId inReplyTo references sender from to cc bcc replyTo subject sentAt hasAttachment preview bodyValues textBody htmlBody "
            "attachments").split()
 METADATA = "id blobId threadId mailboxIds keywords size receivedAt".split()

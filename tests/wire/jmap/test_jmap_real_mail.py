@@ -38,6 +38,7 @@ def test_a_byte_order_mark(user):
         assert found["from"] == parsed["from"] and user.download(found["blobId"]) == text
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("text, used, named", [("안녕하세요", "euc-kr", "ks_c_5601-1987"), ("許功蓋", "big5", "big5"), ("Değişiklik", "cp1254", "iso-8859-9"),
                                                ("Grüße", "utf-8", "gb2312"), ("Café", "cp1252", "euc-kr"), ("Café", "cp1252", "utf-16")])
 def test_raw_fields_have_the_charset_of_the_body(user, text, used, named):

@@ -115,5 +115,6 @@ def test_a_sender_in_an_international_domain():
         cluster.stop()
 
 
+@pytest.mark.smoke
 def test_an_import_names_all_missing_properties(user):
     assert refusal(user.call("Email/import", emails={"e": {}})["notCreated"]["e"]) == "mailboxIds blobId"

@@ -65,6 +65,7 @@ def test_an_alias_is_an_identity_while_it_reaches_the_user(s):
     assert s.refusal(identityId=created)["type"] == "forbiddenMailFrom"
 
 
+@pytest.mark.smoke
 def test_sending(s):
     """Sections 7 and 7.5: the derived envelope, sendAt, no Bcc, and one implicit Email/set after the response."""
     draft = s.draft(From=f'"ann@work" (a@b) <{s.address}>', Resent_bcc="secret@example.com",
@@ -265,6 +266,7 @@ def test_vacation_is_the_accounts_rule(s):
     assert wait_for(lambda: (v := shown())["textBody"] == "Back soon" and v, "the change arrives")["htmlBody"] is None
 
 
+@pytest.mark.smoke
 def test_an_mdn_is_sent_once_and_can_be_parsed(s):
     """RFC 9007 sections 2.1 and 2.2."""
     asking = s.user.append(message(Disposition_Notification_To=f"Ann <{s.to}>", Message_ID="<asked@example.org>", Original_Recipient="rfc822; a@b"))

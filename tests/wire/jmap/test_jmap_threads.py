@@ -29,6 +29,7 @@ def test_times_and_placeholders(user, first, second, joins):
     assert (a == b) == joins
 
 
+@pytest.mark.smoke
 def test_a_raw_subject_is_threaded_and_sorted_in_the_charset_of_its_body(user):
     raw = user.append(message("Бюджет", Message_ID="<a@x>", Content_Type="text/plain; charset=koi8-r").decode().encode("koi8-r"))
     reply, other = (user.append(message(subject, References="<a@x>")) for subject in ("Ответ: Бюджет", "Август"))

@@ -43,6 +43,7 @@ def first_id(user):
         return source.event().id
 
 
+@pytest.mark.smoke
 def test_twake_mail_opens_a_websocket(user):
     session = user.session()
     own = session["accounts"][user.account]["accountCapabilities"]

@@ -15,6 +15,7 @@ def plain(text):
     return message(body=text, Content_Type="text/plain; charset=utf-8")
 
 
+@pytest.mark.smoke("read")
 @pytest.mark.parametrize("others", [0, 2000], ids=["read", "indexed"])  # with fewer, a search for a subject does not use the index
 def test_what_people_type(jmap_cluster, user, others):
     ids = [user.append(plain(text)) for text in TEXTS]

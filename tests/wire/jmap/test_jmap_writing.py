@@ -32,6 +32,7 @@ def test_import(user):
     assert user.error("Email/import", emails={}, ifInState=r["oldState"]) == "stateMismatch"
 
 
+@pytest.mark.smoke
 def test_import_converts_line_ends_and_reads_received(user):
     """RFC 8621 section 4.8: a repaired message has another blobId, and receivedAt has a default."""
     text = b"Received: by b; Tue, 1 Jan 2019 12:00:00 +0200\r\nReceived: by a; Mon, 1 Jan 2018 12:00:00 +0000\r\n" + message()
@@ -44,6 +45,7 @@ def test_import_converts_line_ends_and_reads_received(user):
     assert r["notCreated"]["b"]["existingId"] == made["id"]
 
 
+@pytest.mark.smoke
 def test_import_beside_an_email_from_cyrus(jmap_cluster, user):
     """RFC 8621 section 4.8: a duplicate that is allowed has its own id and its own keywords."""
     text = message()
@@ -62,6 +64,7 @@ def test_extreme_dates_of_arrival(user, date):
     assert f"-{date[:4]} {date[11:19]} +0000" in user.imap("FETCH 1 INTERNALDATE")[0]
 
 
+@pytest.mark.smoke
 def test_import_refuses_bad_input(user, new_user):
     """RFC 8621 section 4.8: each email fails alone."""
     other, inbox = new_user(), user.mailbox_id()
@@ -142,6 +145,7 @@ def test_bad_patches(user):
     assert user.error("Email/set", update={email: {}}, destroy=["x"] * 500) == "requestTooLarge"
 
 
+@pytest.mark.smoke
 def test_destroy(user, new_user):
     """RFC 8621 section 4.6: an email leaves all of its mailboxes. RFC 8620 section 5.3: notFound and stateMismatch."""
     other, text = new_user(), message()

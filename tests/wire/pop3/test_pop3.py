@@ -66,6 +66,7 @@ def left(murder):
     return [int(u) for u in data[0].split()]
 
 
+@pytest.mark.smoke
 def test_the_transaction_state(port, mail, murder):
     uids = mail()
     p = Pop3(port, "fred")
@@ -115,6 +116,7 @@ def test_nothing_is_deleted_without_quit(port, mail, murder):
     Pop3(port, "fred").close()
 
 
+@pytest.mark.smoke
 def test_commands_that_are_not_legal_or_not_right(port, mail):
     mail()
     p = Pop3(port)
@@ -137,6 +139,7 @@ def test_commands_that_are_not_legal_or_not_right(port, mail):
     assert p.cmd("XYZZY").startswith("-ERR unknown") and p.line() == "-ERR too many errors" and p.line() == ""
 
 
+@pytest.mark.smoke
 def test_capabilities(port):
     p = Pop3(port)
     before = p.many("CAPA").decode().splitlines()
@@ -217,6 +220,7 @@ def test_every_way_to_be_refused(port):
     p.close()
 
 
+@pytest.mark.smoke
 def test_the_acl_counts(port, mail, murder):
     uids = mail()
     admin = murder.imap("admin")
@@ -242,6 +246,7 @@ def test_the_acl_counts(port, mail, murder):
         admin.logout()
 
 
+@pytest.mark.smoke
 def test_what_others_do_meanwhile(port, mail, murder):
     uids = mail()
     p = Pop3(port, "fred")

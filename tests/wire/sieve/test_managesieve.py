@@ -14,6 +14,8 @@ from login import Client, b64, plain
 from managesieve import ManageSieve, install, literal
 from roost import PASSWORD, Murder, wait_for
 
+pytestmark = pytest.mark.smoke
+
 USERS = [f"u{i}" for i in range(24)]
 unused = iter(USERS)
 

@@ -227,6 +227,7 @@ def test_roost_sieve_lists(world, tmp_path):
     assert u.imap.cmd("XSCRIPTS INBOX")[1].startswith("NO [NOPERM]")
 
 
+@pytest.mark.smoke
 def test_roost_sieve_checks_and_runs(tmp_path):
     script, part, message = tmp_path / "main.sieve", tmp_path / "part.sieve", tmp_path / "message"
     script.write_text(REQUIRE + 'if envelope "from" "ann@example.org" { include "part"; }')

@@ -75,6 +75,7 @@ def test_first_login_at_a_backend(murder):
     assert {"user/fred", "user/fred/Gesendet"} <= directory(murder)
 
 
+@pytest.mark.smoke
 def test_first_login_through_a_frontend(murder):
     c = Raw(murder.frontends[0].imap).login("bob")
     check_all(c)
@@ -85,6 +86,7 @@ def test_first_login_through_a_frontend(murder):
     assert {"user/bob", "user/bob/Gesendet"} <= directory(murder)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("user,how", [("ann", "backend"), ("cleo", "frontends"), ("dora", "everywhere")])
 def test_many_first_logins_at_once(murder, user, how):
     ports = {"backend": [murder.first.imap] * 8, "frontends": [f.imap for f in murder.frontends] * 4,
@@ -110,6 +112,7 @@ def test_many_first_logins_at_once(murder, user, how):
     assert {f"user/{user}", f"user/{user}/Mist"} <= directory(murder)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("user,how", [("emil", "backend"), ("gus", "frontend")])
 def test_first_mail(murder, user, how):
     port = murder.first.lmtp if how == "backend" else murder.frontends[0].lmtp
@@ -122,6 +125,7 @@ def test_first_mail(murder, user, how):
     assert "user/nobody-of-that-name" not in directory(murder)
 
 
+@pytest.mark.smoke
 def test_not_for_administrators_and_daemons(murder):
     Raw(murder.frontends[0].imap).login("admin").close()
     murder.raw().login("admin").close()
@@ -131,6 +135,7 @@ def test_not_for_administrators_and_daemons(murder):
     assert not {"user/admin", "user/frontend", "user/backenda"} & directory(murder)
 
 
+@pytest.mark.smoke
 def test_clients_may_not_ask_for_it(murder):
     for port in (murder.first.imap, murder.frontends[0].imap):
         c = Raw(port).login("hans")
@@ -157,6 +162,7 @@ def test_off_by_default_and_only_for_who_is_listed():
         m.stop()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("key,value,words", [("xlist-nothing", "Sent", "xlist-nothing"), ("autocreate_inbox_folders", "Drafts | a//b", "a//b"),
                                              ("autocreate_subscribe_folders", "Other Users/x", "Other Users")])
 def test_what_cannot_be_is_refused_at_the_start(murder, tmp_path, key, value, words):

@@ -259,6 +259,7 @@ def test_what_may_not_be_seen_is_not_there(at, command, rights):
         assert not any("fred" in x for x in ok(w.bob.cmd(f'LIST "" {pattern}')))
 
 
+@pytest.mark.smoke
 def test_acl_commands_from_the_rfc(at):
     """Sections 2.1.1 and 3, with c for k, and d for x, t and e."""
     c = at("fred")

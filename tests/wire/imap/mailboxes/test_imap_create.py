@@ -1,9 +1,12 @@
 """CREATE by many at once."""
 import threading
 
+import pytest
+
 from imap_commands import ok, rows
 
 
+@pytest.mark.smoke
 def test_of_many_who_create_one_name_the_directory_keeps_it(fronted):
     """Those who came too late used to take the name away again, also from who had made it."""
     sessions = [fronted.raw(fronted.first.imap).login("fred") for _ in range(8)]

@@ -59,6 +59,7 @@ def test_several_patterns(c):
     assert names(c.cmd('LIST "" ("INBOX" "Vegetable" "Fruit/%" Fruit/A*)')) == ["Fruit/Apple", "Fruit/Banana", "INBOX", "Vegetable"]
 
 
+@pytest.mark.smoke
 def test_subscribed(c):
     found = rows(c.cmd('LIST (SUBSCRIBED) "" "*"'))
     assert sorted(found) == sorted(SUBSCRIBED)
@@ -76,6 +77,7 @@ def test_return_subscribed(c):
     assert "Tofu" in found and "Fruit/Peach" not in found
 
 
+@pytest.mark.smoke
 def test_recursivematch(c):
     found = rows(c.cmd('LIST (RECURSIVEMATCH SUBSCRIBED) "" "%"'))
     assert set(found) == {"INBOX", "Fruit", "Vegetable", "Sent"}
@@ -105,11 +107,13 @@ def test_status_in_list(c):
     ok(c.cmd("FETCH 1 FLAGS"))
 
 
+@pytest.mark.smoke
 def test_rights_in_list(c):
     lines = ok(c.cmd('LIST "" ("Tofu" "INBOX") RETURN (MYRIGHTS)'))
     assert any(re.match(r"\* MYRIGHTS Tofu l\w*a", x) for x in lines) and any(x.startswith("* MYRIGHTS INBOX ") for x in lines)
 
 
+@pytest.mark.smoke
 def test_several_servers(fronted, tree):
     """Only a frontend knows all; each mailbox's own server is asked for its STATUS."""
     c = fronted.raw(fronted.frontends[0].imap).login("ann")
@@ -131,6 +135,7 @@ def test_many_mailboxes_with_status(session, tree):
         ok(c.cmd(f"DELETE Many/{i}"))
 
 
+@pytest.mark.slow
 def test_a_long_list_is_told_as_the_client_takes_it(fronted, tree):
     """More than may wait for the client: backend and frontend go on where they were, in the order of names, with what was made meanwhile
     behind."""

@@ -123,6 +123,7 @@ def test_rights(c, session, rights, may_get, may_set_private, may_set_shared):
     no(c.cmd('SETMETADATA Nowhere (/shared/comment "x")')[1], "NONEXISTENT")
 
 
+@pytest.mark.smoke
 def test_entries_follow_the_mailbox(c):
     ok(c.cmd("CREATE Before"))
     ok(c.cmd('SETMETADATA Before (/private/comment "x")'))
@@ -160,6 +161,7 @@ def test_the_servers(c, admin, session, fronted):
     ok(admin.cmd('SETMETADATA "" (/shared/comment NIL)'))
 
 
+@pytest.mark.smoke
 def test_limits(c):
     no(c.cmd("SETMETADATA INBOX (/private/comment {2049+}\r\n" + "x" * 2049 + ")")[1], "NO [METADATA MAXSIZE 2048]")
     for mailbox in ("INBOX", "{5+}\r\nINBOX"):  # over what a literal may have, which is all that a frontend knows
@@ -205,6 +207,7 @@ def test_bad_names(c, name):
     ok(c.cmd("NOOP"))
 
 
+@pytest.mark.smoke
 def test_nul_needs_a_literal8(c):
     no(c.cmd(b"SETMETADATA INBOX (/private/comment {3+}\r\na\0b)")[1], "BAD")
 

@@ -258,6 +258,7 @@ def test_parallel_appends_never_pass_the_limit(at):
     assert quota_of(at()) == "INBOX (STORAGE 12 16 MESSAGE 12 12)"
 
 
+@pytest.mark.smoke
 def test_two_servers_count_what_they_have(limited):
     """One tree on two servers: the root is with its mailbox, and governs what is there."""
     fe = limited.frontends[0]

@@ -135,6 +135,7 @@ def check_part(c, number, part, path, whole):
     return [(path + [i + 1], p) for i, p in enumerate(inner[:3] + inner[-1:] if len(inner) > 4 else inner) if len(inner) <= 4 or i < 3]
 
 
+@pytest.mark.slow("backend")
 def test_they_are_kept_and_taken_apart(c, stored):
     for first in range(1, len(stored) + 1, 20):
         last = min(first + 19, len(stored))

@@ -91,6 +91,7 @@ def test_the_rfcs_examples(c):
     assert lines == ["* 2 FETCH (UID 2)"]
 
 
+@pytest.mark.smoke
 def test_values_are_octets(c):
     ok(c.cmd(b'STORE 2 ANNOTATION (/comment (value.priv ~{4+}\r\na\0b\xe9 value.shared ""))'))
     c.send("b FETCH 2 (ANNOTATION (/comment (value size)))\r\n")
@@ -99,6 +100,7 @@ def test_values_are_octets(c):
     assert c.line() == ' value.shared "" size.priv "4" size.shared "0")))' and c.line().startswith("b OK")
 
 
+@pytest.mark.smoke
 def test_search(c):
     ok(c.cmd('STORE 1,3 ANNOTATION (/comment (value.priv "about IMAP4 servers"))'))
     ok(c.cmd('STORE 2 ANNOTATION (/vendor/x/y (value.shared "imap4"))'))
@@ -114,6 +116,7 @@ def test_search(c):
     assert search('ANNOTATION /comment value ""') == ["1", "3"]
 
 
+@pytest.mark.smoke
 def test_sort(c):
     for n, value in ((1, "delta"), (2, "Alpha"), (4, "charlie")):
         ok(c.cmd(f'STORE {n} ANNOTATION (/altsubject (value.shared "{value}"))'))
@@ -128,6 +131,7 @@ def test_sort(c):
     assert any("NOUPDATE" in x for x in ok(answer))
 
 
+@pytest.mark.smoke
 def test_a_change_has_a_modseq(c, session):
     ok(c.cmd("ENABLE CONDSTORE"))
     other = session("fred")
@@ -148,6 +152,7 @@ def told(lines):
     return [x for x in lines if "ANNOTATION" in x]
 
 
+@pytest.mark.smoke
 def test_select_annotate_tells_changes(c, session):
     plain, other = session("fred"), session("fred")
     ok(plain.cmd("SELECT Annotated"))
@@ -213,6 +218,7 @@ def test_copies_have_what_their_user_may(c, session):
     ok(c.cmd("EXPUNGE"))
 
 
+@pytest.mark.smoke
 def test_append(c):
     text = PLAIN % "appended"
     ok(c.cmd(f'APPEND Annotated (\\Seen) ANNOTATION (/comment (value.priv "Don\'t send until I say so")) {{{len(text)}+}}\r\n{text}'))
@@ -230,6 +236,7 @@ def test_append(c):
     assert len(ok(c.cmd("FETCH 1:* (UID)"))) == 7
 
 
+@pytest.mark.smoke
 def test_parts(c):
     ok(c.cmd('STORE 4 ANNOTATION (/2/comment (value.priv "x") /1/flags/seen (value.priv "1"))'))
     assert fetch(c, "/* value.priv", 4)[4] == {"/2/comment": {"value.priv": "x"}, "/1/flags/seen": {"value.priv": "1"}}
@@ -277,6 +284,7 @@ def test_bad_input(c, command):
     ok(c.cmd("NOOP"))
 
 
+@pytest.mark.smoke
 def test_copies_to_another_server_have_them(fronted):
     """Through the frontend: fetched here, appended there."""
     admin = fronted.raw(fronted.members["backendb1"].imap).login("admin")

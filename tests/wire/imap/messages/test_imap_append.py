@@ -60,6 +60,7 @@ def test_one_message_still_has_one_uid(c):
     assert re.search(r"\[APPENDUID \d+ 4\]", append(c, message(4))[1])
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("parts,code", [
     ((message(4), b"nul \0 octet"), "CANNOT"), ((message(4), b""), "CANNOT"),
     ((message(4), "~{3+}\r\na\0b"), "UNKNOWN-CTE"),
@@ -135,6 +136,7 @@ def test_the_example_of_rfc_8508(c):
     assert subjects(c) == ["number 1", "number 3", "number newest"]
 
 
+@pytest.mark.smoke
 def test_replace_with_qresync_and_uidonly(c):
     ok(c.cmd("ENABLE QRESYNC"))
     lines, done = append(c, message("new"), command="UID REPLACE 2")
@@ -157,6 +159,7 @@ def test_replace_from_one_mailbox_to_another(fronted, session, c):
     ok(c.cmd("DELETE Sent"))
 
 
+@pytest.mark.smoke
 def test_replace_of_what_is_not_there(c):
     assert append(c, message("x"), command="REPLACE 9")[1].startswith("BAD")
     assert append(c, message("x"), command="UID REPLACE 9")[1].startswith("NO")
@@ -168,6 +171,7 @@ def test_replace_of_what_is_not_there(c):
     assert subjects(c) == [f"number {i}" for i in range(1, 4)]
 
 
+@pytest.mark.smoke
 def test_replace_of_what_another_has_expunged(session, c):
     other = session()
     ok(other.cmd("SELECT Box"))
@@ -238,6 +242,7 @@ def test_copy_on_another_server_has_the_same_emailid(fronted, elsewhere):
     c.close()
 
 
+@pytest.mark.smoke
 def test_replace_on_another_server(fronted, elsewhere):
     admin, rights = elsewhere
     c = fronted.raw(fronted.frontends[0].imap).login("fred")

@@ -80,6 +80,7 @@ def test_octets_that_cannot_be_kept(c):
     assert cat(c, url("/Box/;UID=3/;PARTIAL=100000"))[1].startswith("NO [CANNOT]")
 
 
+@pytest.mark.smoke
 def test_too_much(c):
     big = b"Subject: big\r\n\r\n" + b"x" * 700000
     ok(c.cmd(b"APPEND Box " + literal(big)))

@@ -79,6 +79,7 @@ def test_only_one_of_two_wins(session, c):
     assert d.cmd(rf"STORE 3 (UNCHANGEDSINCE {known}) +FLAGS (mine)")[1].startswith("OK [MODIFIED 3]")
 
 
+@pytest.mark.smoke
 def test_search_modseq(c):
     ms = modseqs(c)
     limit = ms[6]
@@ -154,6 +155,7 @@ def resync(c, parameters, mailbox="Box"):
     return ",".join(gone), fetched, lines
 
 
+@pytest.mark.smoke
 def test_resynchronising(session, q):
     lines = ok(q.cmd("SELECT Box"))
     validity, known = code(lines, "UIDVALIDITY"), code(lines, "HIGHESTMODSEQ")

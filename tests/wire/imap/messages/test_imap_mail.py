@@ -6,6 +6,8 @@ import pytest
 from imap_commands import fetch, no, ok
 from mail import crlf, samples
 
+pytestmark = pytest.mark.smoke
+
 MULTI = crlf(b"""From: =?utf-8?q?S=C3=B8ren?= <s@example.org>
 To: a@example.org, "B, C" <b@example.org>
 Cc: c@example.org

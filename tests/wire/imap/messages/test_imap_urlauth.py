@@ -20,6 +20,7 @@ def c(session):
     c.cmd("DELETE Box")
 
 
+@pytest.mark.smoke
 def test_an_authorized_url_gives_what_it_names(c, session):
     assert any(" URLAUTH" in x and "URL-PARTIAL" in x for x in ok(c.cmd("CAPABILITY")))
     assert any("[URLMECH INTERNAL]" in x for x in ok(c.cmd("SELECT Box")))
@@ -155,6 +156,7 @@ def elsewhere(fronted):
 THERE = "/Shared%20Folders/elsewhere/;UID=1"
 
 
+@pytest.mark.smoke
 def test_catenate_across_servers(elsewhere):
     c = elsewhere
     done = cat(c, text(b"A: b\r\n"), url(THERE + "/;SECTION=1.MIME"), text(b"+"), url("/Box/;UID=2/;SECTION=TEXT"), url(THERE + "/;SECTION=1"))[1]
@@ -173,12 +175,14 @@ def test_catenate_across_servers(elsewhere):
     assert body(c, 3).startswith(b"Subject: number 2")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("u", [THERE.replace("UID=1", "UID=9"), THERE.replace("/;UID", ";UIDVALIDITY=1/;UID"), THERE + "/;SECTION=7", "/Shared%20Folders/nowhere/;UID=1"])
 def test_a_bad_url_of_another_server(elsewhere, u):
     assert cat(elsewhere, text(b"A: b\r\n\r\n"), url(u))[1].startswith(f'NO [BADURL "{u}"]')
     assert "MESSAGES 2" in ok(elsewhere.cmd("STATUS Box (MESSAGES)"))[0]
 
 
+@pytest.mark.smoke
 def test_too_much_from_another_server(elsewhere):
     c = elsewhere
     ok(c.cmd(b'APPEND "Shared Folders/elsewhere" ' + literal(b"Subject: big\r\n\r\n" + b"x" * 700000)))
@@ -189,6 +193,7 @@ def test_too_much_from_another_server(elsewhere):
     assert "MESSAGES 2" in ok(c.cmd("STATUS Box (MESSAGES)"))[0]
 
 
+@pytest.mark.smoke
 def test_urls_of_both_servers(elsewhere, fronted):
     c = elsewhere
     here, there = generate(c, rump(what="/Box/;UID=1/;SECTION=TEXT"), rump(what=THERE + "/;SECTION=1"))

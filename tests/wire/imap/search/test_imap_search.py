@@ -37,6 +37,7 @@ def test_malformed(c, program):
     ok(c.cmd("NOOP"))
 
 
+@pytest.mark.smoke
 def test_saved_results(c):
     """As RFC 5182 section 2.3 plays it, on mail of our own."""
     assert not [x for x in ok(c.cmd("SEARCH RETURN (SAVE) FROM john")) if "SEARCH" in x]

@@ -77,6 +77,7 @@ def test_sort_returns(c):
     assert esearch(c.cmd("SORT RETURN (PARTIAL 2:3) (DATE) UTF-8 ALL")) == "PARTIAL (2:3 3,1)"
 
 
+@pytest.mark.smoke("backend")
 def test_many_are_sorted_in_turns(session, c):
     """More than one piece: sizes and dates at random, ties in the order of the mailbox."""
     rng = random.Random(5)

@@ -171,6 +171,7 @@ def clients(two):
         c.close()
 
 
+@pytest.mark.slow
 def test_the_index_changes_no_result(two, clients):
     """Random mail in random charsets and encodings, random programs."""
     rng = random.Random(SEED + 1)
@@ -254,6 +255,7 @@ def test_status_tells_of_it(two):
         assert metric(two[0].first, "roost_search_" + name) >= 0
 
 
+@pytest.mark.smoke
 def test_a_search_that_skips_messages_reports_those_that_were_expunged(two):
     """The index excludes all but one message, and another session expunges one of the others."""
     c, other = (two[0].raw().login("fred") for _ in range(2))

@@ -97,6 +97,7 @@ def test_messages_elsewhere(c, other):
     hears_nothing(c)
 
 
+@pytest.mark.smoke
 def test_flags_elsewhere(c, other):
     ok(c.cmd("NOTIFY SET (mailboxes misc (MessageNew MessageExpunge FlagChange))"))
     ok(other.cmd("SELECT misc"))
@@ -110,6 +111,7 @@ def test_flags_elsewhere(c, other):
     hears(c, r"\* STATUS misc \(UIDVALIDITY \d+ HIGHESTMODSEQ \d+\)")
 
 
+@pytest.mark.smoke
 def test_selected(c, other):
     """Section 5.2: EXISTS, then what is wanted of the message; without any command."""
     ok(c.cmd("NOTIFY SET (selected (MessageNew (uid body.peek[header.fields (from to subject)]) MessageExpunge FlagChange)) "
@@ -207,6 +209,7 @@ def test_in_idle(c, other):
     assert c.until("i")[1].startswith("OK")
 
 
+@pytest.mark.smoke
 def test_own_changes_are_no_news(c, other):
     """Section 5."""
     ok(c.cmd("NOTIFY SET (personal (MessageNew MessageExpunge MailboxName SubscriptionChange)) (selected (MessageNew (UID) MessageExpunge))"))
@@ -240,6 +243,7 @@ def test_names(c, other):
     hears(c, r'\* LIST \(\\HasNoChildren\) "/" Lists/Lemonade \("OLDNAME" \(Lists/New\)\)')
 
 
+@pytest.mark.smoke
 def test_renaming_with_what_is_below(c, other):
     """One response, the children come with it."""
     ok(c.cmd("NOTIFY SET (personal (MailboxName MessageNew MessageExpunge))"))
@@ -261,6 +265,7 @@ def test_new_mailboxes_are_watched(c, other):
     hears_nothing(c)
 
 
+@pytest.mark.smoke
 def test_subscriptions(c, other):
     """Section 5.5."""
     ok(c.cmd("NOTIFY SET (personal (SubscriptionChange))"))
@@ -293,6 +298,7 @@ def test_subscribed(c, other):
     hears(c, r"\* STATUS misc \(MESSAGES 3 UIDNEXT 4\)")
 
 
+@pytest.mark.smoke
 def test_metadata(c, other):
     """Sections 5.6 and 5.7: the names of the entries that changed."""
     ok(other.cmd('SETMETADATA misc (/shared/comment "one" /private/comment "two")'))
@@ -312,6 +318,7 @@ def test_metadata(c, other):
     hears_nothing(c)
 
 
+@pytest.mark.smoke
 def test_rights(session, other):
     """Sections 3.1 and 5.9."""
     bob = session("bob")
@@ -341,6 +348,7 @@ def test_unsupported_events(c, group):
     assert done.startswith("NO [BADEVENT (MessageNew MessageExpunge FlagChange AnnotationChange MailboxName SubscriptionChange "), done
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("text", [
     "", "SET", "NONE x", "SET NONE", "SET ()", "SET (selected)", "SET (selected ())", "SET (selected (MessageNew))", "SET (selected (MessageExpunge))",
     "SET (personal (FlagChange))", "SET (personal (MessageNew FlagChange))", "SET (selected (MailboxName))", "SET (selected-delayed (SubscriptionChange))",
@@ -359,6 +367,7 @@ def test_examples_without_inner_parentheses(c):
              "(subtree Lists MessageNew MessageExpunge)"))
 
 
+@pytest.mark.smoke
 def test_it_ends_with_the_login(c, other):
     ok(c.cmd("NOTIFY SET (personal (MessageNew MessageExpunge))"))
     ok(c.cmd("UNAUTHENTICATE"))
@@ -430,6 +439,7 @@ def test_selecting_on_another_server(f, other, team):
     assert ok(f.cmd("NOOP")) == [], "NONE holds there, too"
 
 
+@pytest.mark.smoke
 def test_subscribed_on_two_servers(f, other, team):
     ok(f.cmd(f"SUBSCRIBE {SHARED}"))
     ok(f.cmd("SUBSCRIBE misc"))

@@ -105,6 +105,7 @@ def with_expunges(text, count):
     return f"{head} {count} {sum(x ^ x >> 29 for x in products) % 2**64} {keywords} 1:{count} {recent}"
 
 
+@pytest.mark.slow
 def test_the_number_of_unreported_expunges_is_limited():
     with contextlib.ExitStack() as stack:
         m = Receiving(["fred"]).start()

@@ -141,6 +141,7 @@ def binary(c, what, uid=""):
     return value, done
 
 
+@pytest.mark.smoke
 def test_binary(c):
     ok(c.cmd(b"APPEND Box {%d+}\r\n%s" % (len(PARTS), PARTS)))
     assert binary(c, "BINARY.PEEK[1]")[0] == "Grüße".encode()

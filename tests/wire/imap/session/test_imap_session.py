@@ -7,6 +7,8 @@ import pytest
 from imap_commands import no, ok
 from roost import PASSWORD, Raw, wait_for
 
+pytestmark = pytest.mark.smoke
+
 
 def test_greeting_and_capabilities(backend):
     c = backend.raw()

@@ -6,6 +6,8 @@ import pytest
 from operation import COMMANDS, MAIL, Proxy, literal, messages, session_id, state
 from roost import Murder, wait_for
 
+pytestmark = pytest.mark.smoke
+
 
 def start_cluster():
     m = Murder(users=["fred", "bob"]).start()

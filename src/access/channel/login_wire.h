@@ -12,7 +12,7 @@
 
 /* The comments name the members of the request, and after the arrow those of the answer, which has the same id. */
 enum login_wire_kind {
-	WIRE_PING,   /* -> code: 1 if it is ready */
+	WIRE_PING,   /* code: 1 if the frontend requires no position any more -> code: 1 if it is ready */
 	WIRE_STATUS, /* code: 1 probes the backends -> data: a JSON object; detail: metrics */
 	WIRE_RELOAD, /* -> as for a ping */
 	/* An attempt. Its first message also has service, peer, flags, connection, count (of failures), given and

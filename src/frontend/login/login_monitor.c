@@ -13,6 +13,7 @@
 #include "permit_watch.h"
 #include "policy.h"
 #include "registry_offline.h"
+#include "registry_position.h"
 #include "separation.h"
 #include "ticket_store.h"
 
@@ -116,7 +117,8 @@ static void on_login_process_pong(void *arg, const struct login_message *m)
 static void ping_login_process(void *arg)
 {
 	if (monitor.timer != NULL && monitor.ping.request.n == 0)
-		login_call_send(&monitor.ping, (struct login_message){ .kind = WIRE_PING });
+		login_call_send(&monitor.ping,
+		                (struct login_message){ .kind = WIRE_PING, .code = registry_required_position() == 0 });
 }
 
 static void wake_login_monitor(void *home)

@@ -18,6 +18,7 @@
 #include "login_relay.h"
 #include "login_ticket.h"
 #include "reach.h"
+#include "registry_position.h"
 #include "role.h"
 #include "separation.h"
 #include "source_relay.h"
@@ -146,6 +147,8 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 
 	switch (m->kind) {
 	case WIRE_PING:
+		if (m->code != 0)
+			registry_waive_positions();
 		answer_ping(fe, c, m->id);
 		break;
 	case WIRE_RELOAD:

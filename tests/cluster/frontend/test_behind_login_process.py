@@ -74,4 +74,4 @@ def test_logins_continue_if_it_cannot_get_the_change(site, directory):
         site.mupdate.start()
         site.relay.move(site.mupdate_port)
         await_current_copies(site)
-    wait_for(lambda: login_answer(site, name, password).startswith("OK"), "the user logs in")
+    assert login_answer(site, name, password).startswith("OK")

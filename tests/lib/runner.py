@@ -46,6 +46,14 @@ class Batch:
         return ["-rfEs", "-m", " and ".join([f"({selection})", *conditions] if selection else conditions), *self.files]
 
 
+def candidates(folders, selection):
+    """Collecting is slow, so the files that lack a mark are left out if SELECTION is only that mark."""
+    paths = [ROOT / "tests" / folder for folder in folders.split()]
+    if not selection.isidentifier():
+        return paths
+    return [file for path in paths for file in sorted(path.rglob("test_*.py")) if f"mark.{selection}".encode() in file.read_bytes()]
+
+
 def make_batches(tests, max_files):
     """TESTS are pairs of a file and marks. Large batches come first, so that they do not end last."""
     groups = collections.defaultdict(dict)
@@ -136,7 +144,7 @@ class Runner:
     def python_tests(self, build, folders, selection="", real_time=False, max_files=8, waiters=CORES * WAITERS_PER_CORE):
         """Runs the tests of FOLDERS that have the marks SELECTION: first those under the scheduler, and then those in real time."""
         listing = LOGS / f"{self.part}.json"
-        self.step("collect", [*PYTEST, "-q", "--collect-only", f"--list-marks={listing}", "-m", selection, *(f"tests/{folder}" for folder in folders.split())],
+        self.step("collect", [*PYTEST, "-q", "--collect-only", f"--list-marks={listing}", "-m", selection, *candidates(folders, selection)],
                   ROOST=str(build.executable))
         batches = make_batches(json.loads(listing.read_text()), max_files)
         scheduled = [] if real_time else [batch for batch in batches if batch.can_be_scheduled()]

@@ -82,7 +82,6 @@ def m():
     m.mta.close()
 
 
-@pytest.mark.smoke
 def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
     boss = m.add_customer("seats.example", "boss", "ann", "gone")
     m.tool("user create outsider --no-password")
@@ -215,7 +214,6 @@ def calendar_user(m):
         yield lambda name: with_calendars(stack.enter_context(contextlib.closing(dav.Client(m.front, name))))
 
 
-@pytest.mark.smoke
 def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
     m.add_customer("host.example", "ann")
     m.add_customer("guest.example", "bea", "bob")
@@ -317,7 +315,6 @@ def test_a_purge_across_a_failover_spares_similar_names(m):
     assert "deleted.ex!Desk@deleted.ex" not in str(must(m.at("admin"), 'LIST "" *@deleted.ex'))
 
 
-@pytest.mark.smoke
 def test_the_next_customer_inherits_nothing(m, tmp_path):
     boss, b = m.add_customer("sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
     token = m.api.with_token("all:write", domain="sold.example")

@@ -11,8 +11,6 @@ from api import Api, basic
 from login import Client, plain
 from roost import PASSWORD, ROOST, SCRAM_ITERATIONS, Murder, Raw, http, metric, reload, wait_for
 
-pytestmark = pytest.mark.smoke
-
 LIMIT = 4
 WAIT_S = 5  # of an attempt that gets no turn
 WEBMAIL = "127.0.4.1"
@@ -83,6 +81,7 @@ def scram_iterations(m, at, name):
         return int(c.challenge(c.line()).rpartition(b",i=")[2])
 
 
+@pytest.mark.smoke
 def test_scram_shows_unknown_names_the_iterations_of_real_users(m):
     """Only the second frontend knows that the file's last account is a server's. The first imitates it as an ordinary user."""
     assert scram_iterations(m, m.two, "ann") == 5000
@@ -90,6 +89,7 @@ def test_scram_shows_unknown_names_the_iterations_of_real_users(m):
     assert {scram_iterations(m, m.one, f"nobody{n}") for n in range(80)} == {5000, SCRAM_ITERATIONS}
 
 
+@pytest.mark.smoke
 def test_no_way_to_set_a_password_weakens_its_hash(m):
     m.api.post("/users", {"name": "bea", "password_hash": BCRYPT})
     own = Api(f"127.0.0.1:{m.one.http}", basic("bea", "the second one"))
@@ -105,6 +105,7 @@ def test_no_way_to_set_a_password_weakens_its_hash(m):
     assert log_in(m, m.two, None, "bea", "the last one") == "ok"
 
 
+@pytest.mark.smoke
 def test_the_keys_set_the_least_strength(m):
     def iterations_in_file():
         with open(m.users) as f:

@@ -10,7 +10,7 @@ import registry
 from api import Api, basic
 from roost import PASSWORD, Raw, wait_for
 
-pytestmark = [pytest.mark.smoke, pytest.mark.threads, pytest.mark.sanitized]
+pytestmark = [pytest.mark.threads, pytest.mark.sanitized]
 
 BOSS, ANN = "boss@one.example", "ann@one.example"
 
@@ -46,6 +46,7 @@ def events_until(api, text, kind="access"):
     return api.items("/audit", events=kind)[::-1]
 
 
+@pytest.mark.smoke
 def test_a_refused_request_is_shown_to_the_operator_and_the_callers_domain(site):
     script = site.one.with_token("users:write")
     script.refused(403, "DELETE", "/users/tom@two.example")
@@ -55,6 +56,7 @@ def test_a_refused_request_is_shown_to_the_operator_and_the_callers_domain(site)
     assert entry in site.admin.items("/audit", events="access") and site.two.items("/audit", events="access") == []
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("daemon", ["frontend", "backend"])
 def test_administrators_use_of_imap_is_recorded_once(site, daemon):
     port = site.front.imap if daemon == "frontend" else site.m.members["backenda1"].imap

@@ -14,8 +14,6 @@ from roost import PASSWORD, Murder, free_port, metric, status, wait_for
 from slapd import Slapd, person as ldap_person
 from wrong_clock import Clock
 
-pytestmark = pytest.mark.smoke
-
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1}
 PROTOCOLS = {"imap", "pop3", "sieve", "backend", "smtp", "jmap", "dav"}
 WEBMAIL = "127.0.0.8"
@@ -75,6 +73,7 @@ def has_ended(session):
     return session.request("GET", "/login").status == 401
 
 
+@pytest.mark.smoke
 def test_a_cookie_alone_creates_no_lasting_access(m):
     user, admin = m.person("cookie"), Person(m.console, "admin", PASSWORD)
     page, console, forward = user.log_in(), admin.log_in(), {"addresses": ["thief@out.example"]}
@@ -93,6 +92,7 @@ def test_a_cookie_alone_creates_no_lasting_access(m):
     m.api.with_token("all:write").refused(403, "POST", "/login/factors", {"kind": "recovery"})
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("name, role", [("chief@one.example", "/admins/"), ("head@one.example", "/domains/one.example/admins/")])
 def test_a_cookie_alone_gets_no_administrators_login(m, name, role):
     admin, user = Person(m.console, "admin", PASSWORD), "/users/" + m.person(name).name
@@ -112,6 +112,7 @@ def test_a_cookie_alone_gets_no_administrators_login(m, name, role):
     assert_needs_confirmation("PATCH", user, {"name": name.partition("@")[0]})
 
 
+@pytest.mark.smoke
 def test_a_domains_administrator_cannot_remove_the_factor_of_an_appointed_one(m):
     boss, appointed = m.person("local@one.example"), m.person("global@one.example", Passkey())
     m.api.put("/domains/one.example/admins/" + boss.name)

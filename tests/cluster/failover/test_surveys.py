@@ -155,7 +155,6 @@ def break_note(member):
         note.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
 
 
-@pytest.mark.smoke
 def test_a_replica_knows_the_waiting_work_however_it_was_restarted(pair):
     def check(expected_passes):
         pair.replica.start()

@@ -1,13 +1,9 @@
 """A frontend that fails once to write its copy of the mailbox list gives no final answer from that copy."""
 import itertools
 
-import pytest
-
 import schedule
 from promise_clients import imap
 from promise_story import story
-
-pytestmark = pytest.mark.smoke
 
 MAX_SWEEPS = 20
 

@@ -131,7 +131,7 @@ def test_three_members_with_tls_and_a_snapshot(tmp_path):
     s.stop()
 
 
-@pytest.mark.smoke
+@pytest.mark.smoke("same")
 @pytest.mark.real_time("released")
 @pytest.mark.older_layout("released")
 @pytest.mark.parametrize("version", ["same", "released"])

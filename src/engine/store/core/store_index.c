@@ -309,7 +309,8 @@ static bool bring_back(struct store *s, lsn_t lsn, struct fault *why)
 		if (store_apply_to(s, lsn, SIZE_MAX, NULL, why) != STORE_OK)
 			return false;
 	}
-	return store_mark_index(s->dir, false, why);
+	/* Otherwise applied_before_crash() could find the state before the rewind. */
+	return kv_sync(s->kv, why) && store_mark_index(s->dir, false, why);
 }
 
 enum store_result store_rewind(struct store *s, lsn_t lsn, struct fault *why)

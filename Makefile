@@ -3,7 +3,7 @@
 # make install  install below PREFIX (/usr/local) in DESTDIR; make uninstall removes that
 # make deb      build the Debian package in build/deb
 # make test     install what is missing, build, test every feature within 5 minutes; make check does the same
-# make test-all: all tests, or the PARTS that `tests/run --help` lists
+# make test-all: all PARTS that `tests/run --help` lists, except threads
 # make test-site: as root, tests with real hosts and large programs (tests/site)
 # make lint     install what is missing, run the linters
 # make format   lay the C sources out as .clang-format says
@@ -35,7 +35,7 @@ all: deps-build build/roost
 	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C build --quiet programs
 
 configure-tests: deps-test build/roost
-	@if test -f build/build.ninja; then meson setup --reconfigure build -Dtests=true; else $(SETUP); fi $(QUIETLY)
+	@if test -f build/build.ninja; then meson setup --reconfigure build -Dtests=true $(MESON_FLAGS); else $(SETUP); fi $(QUIETLY)
 
 build/roost:
 	@mkdir -p build
@@ -98,16 +98,17 @@ SECONDS ?= 1800
 explore: configure-tests
 	@tests/explore --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(TESTS)
 
-fuzz: deps
+fuzz:
+	@packaging/install-deps build test gate
 	@tests/fuzz/run --seconds $(SECONDS) $(if $(JOBS),--jobs $(JOBS)) $(TARGETS)
 
-torture: deps all
+torture: deps-test all
 	@/usr/bin/python3 tests/cluster/faults/torture.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED))
 
-unnoticed: deps all
+unnoticed: deps-test all
 	@/usr/bin/python3 tests/cluster/faults/unnoticed.py --clients 200 --faults 120 $(if $(SEED),--seed $(SEED))
 
-year: deps all
+year: deps-test all
 	@/usr/bin/python3 tests/cluster/faults/year.py --seconds $(SECONDS) $(if $(SEED),--seed $(SEED)) $(if $(ARCHIVE),--archive $(ARCHIVE))
 
 bench: deps all

@@ -120,6 +120,14 @@ def pytest_sessionstart(session):
         session.config.issue_config_time_warning(pytest.PytestWarning(warning), stacklevel=2)
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report(collector):
+    """`make test` does not install a browser."""
+    report = (yield).get_result()
+    if report.failed and "No module named 'selenium'" in report.longreprtext:
+        report.outcome, report.longrepr = "skipped", (str(collector.path), 1, "Skipped: python3-selenium is not installed")
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     """A mark that names cases is removed from the function's other cases."""

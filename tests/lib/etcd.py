@@ -9,7 +9,7 @@ import urllib.request
 import schedule
 import scratch
 from mupdate import Mupdate
-from roost import PASSWORD, Daemon, free_port, http, scram_line, send_signal, wait_for
+from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, TICKET_KEY, Daemon, free_port, http, scram_line, send_signal, wait_for
 
 
 class Etcd:
@@ -91,6 +91,7 @@ class Directories:
             os.fchmod(f.fileno(), 0o600)
             for a in ["admin", "frontend", "fred", *servers, "cyrus1", "cyrus2"]:
                 f.write(scram_line(a, PASSWORD))
+            f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD))
         self.daemons, self.ports, self.admins = [], [], []
         for i in range(count):
             os.mkdir(f"{self.dir}/m{i}")
@@ -100,7 +101,7 @@ class Directories:
                       "admin_listen": f"127.0.0.1:{self.admins[i]}", "users_file": self.users, "admins": "admin",
                       "proxyservers": "frontend", "servers": " ".join(servers), "directory_store": "etcd",
                       "etcd_endpoints": " ".join(etcd.endpoints[i:] + etcd.endpoints[:i]), "index_map_size": "64M",
-                      "log_level": "debug"}
+                      "log_level": "debug", "frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY}
             config.update(extra or {})
             self.daemons.append(Daemon(self.dir, "mupdate", f"m{i}", config))
 

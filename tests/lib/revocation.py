@@ -11,6 +11,8 @@ import socket
 import subprocess
 from http.client import HTTPSConnection
 
+import pytest
+
 import issuer
 import login
 import saslauthd
@@ -23,7 +25,7 @@ from jmap_push import TEXT, EventSource, PushService, WebSocket, request_ticket
 from policy import PolicyCluster, Submission
 from roost import PASSWORD, free_port, reload, scram_line, wait_for
 from sign_on import sign_on
-from slapd import Slapd, person
+from slapd import HAS_SLAPD, Slapd, person
 
 DOMAIN = "a.example"
 PASSWORDS = {"password", "file", "source", "saslauthd"}
@@ -53,11 +55,11 @@ class Pushes(PushService):
 
 
 class Site(PolicyCluster):
-    """A pair, two frontends, and an LDAP server whose filter accepts only the entries with the title "active"."""
+    """A pair, two frontends, and, if slapd is installed, an LDAP server whose filter accepts only the entries with the title "active"."""
 
     def __init__(self):
         self.files = scratch.directory("roost-revocation.")
-        self.slapd = Slapd("dbnosync\nmoduleload ppolicy", entries=[person("nobody")])
+        self.slapd = HAS_SLAPD and Slapd("dbnosync\nmoduleload ppolicy", entries=[person("nobody")])
         self.pushes, self.saslauthd = Pushes(self.files), saslauthd.Fake(self.files + "/mux")
         self.saslauthd.behave = lambda name, password, *_: b"OK" if name.startswith("saslauthd") and password == PASSWORD else b"NO"
         self.provider, self.authority = issuer.OpenIdProvider(self.files), issuer.Authority()
@@ -73,7 +75,7 @@ class Site(PolicyCluster):
 
     def add_frontend(self, limits=None, **options):
         source = {"account_source": "ldap", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_name_attribute": "mail",
-                  "ldap_filter": "(&(description=%u)(title=active))", "account_cache_s": 1}
+                  "ldap_filter": "(&(description=%u)(title=active))", "account_cache_s": 1} if self.slapd else {}
         provider = {key: value for key, value in self.provider.settings.items() if key != "oauth_jwks_url"}
         return super().add_frontend({**limits, **source, **provider, "public_name": "mail.example.org", "public_ports": "https=443",
                                      **{f"{name}_listen": f"127.0.0.1:{free_port()}" for name in ("imaps", "pop3s")}}, **options)
@@ -89,7 +91,8 @@ class Site(PolicyCluster):
 
     def stop(self):
         with self.pushes, contextlib.ExitStack() as rest:
-            rest.callback(self.slapd.stop)
+            if self.slapd:
+                rest.callback(self.slapd.stop)
             rest.callback(self.saslauthd.stop)
             rest.callback(self.provider.stop)
             super().stop()
@@ -100,6 +103,8 @@ class Site(PolicyCluster):
         assert self.wait_master() is not former
 
     def change_ldap(self, ldif):
+        if not self.slapd:
+            pytest.skip("slapd is not installed")
         subprocess.run(["ldapmodify", "-xa", "-e", "relax", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
                        stdout=subprocess.DEVNULL, check=True)
 

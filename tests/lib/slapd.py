@@ -6,6 +6,8 @@ import subprocess
 import scratch
 from roost import PASSWORD, free_port, wait_for
 
+HAS_SLAPD = os.path.exists("/usr/sbin/slapd")
+
 
 class Slapd:
     """A real slapd on loopback, with a directory of its own."""

@@ -4,7 +4,6 @@ import contextlib
 import ctypes
 import itertools
 import re
-import shutil
 import time
 
 import pytest
@@ -15,8 +14,6 @@ from local import Lmtp
 from project import read
 from revocation import DOMAIN, FACTOR, FOR_PAGES, PASSWORDS, WAYS, Person, Site
 from roost import PASSWORD, scram_line, wait_for
-
-pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
 
 PROMISED_S = 2
 MESSAGES = itertools.count()  # a copy of an earlier message is not pushed

@@ -11,7 +11,7 @@ from api import Api, basic, exchange
 from authenticator import EDDSA, ES256, HAS_KEY, RS256, App, Passkey, Person, session_of
 from login import Client
 from roost import PASSWORD, Murder, free_port, metric, status, wait_for
-from slapd import Slapd, person as ldap_person
+from slapd import HAS_SLAPD, Slapd, person as ldap_person
 from wrong_clock import Clock
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "loops": 1}
@@ -330,6 +330,7 @@ def test_a_frontend_without_a_copy_skips_no_factor(m):
     assert user.prove().status == 200
 
 
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 def test_a_user_in_ldap_with_two_names(m):
     with contextlib.ExitStack() as stack:
         ldap = Slapd(entries=[ldap_person("lena", cn="helena", userPassword=ssha(PASSWORD))])

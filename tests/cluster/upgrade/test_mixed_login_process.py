@@ -1,0 +1,25 @@
+"""A frontend and its login process can be upgraded from 0.4.0 in either order."""
+import pytest
+
+import released
+from api import Api, basic
+from roost import PASSWORD, status, wait_for
+from separated import Site
+
+RELEASE = "ed245a5d475742a55e821a2836ce9afa35f38c1e"
+
+pytestmark = pytest.mark.real_time
+
+
+@pytest.mark.parametrize("role", ["frontend", "login"])
+def test_logins_and_the_api_work_beside_a_released_process(role):
+    executable = released.executable(RELEASE)
+    with Site() as site:
+        assert site.front.stop() == 0
+        (site.front if role == "frontend" else site.front.login).executable = executable
+        site.front.start()
+        wait_for(lambda: status(site.front)["ready"], "the frontend is ready")
+        name, password = site.new_user()
+        site.imap(name, password, site.front, "INBOX").logout()
+        Api(f"127.0.0.1:{site.front.api}", basic("admin", PASSWORD)).patch(f"/users/{name}", {"password": "another-password"})
+        site.imap(name, "another-password", site.front, "INBOX").logout()

@@ -525,6 +525,7 @@ static void login_process_reloaded(void *arg, const struct fault *tls_why)
 		log_event(LOG_ERROR, "frontend.tls.unreadable", LOG_FAULT(tls_why));
 	take_limits(arg);
 	fe_domain_status_reload();
+	fe_push_reload(arg);
 	log_event(LOG_INFO, "login.role.reloaded");
 }
 

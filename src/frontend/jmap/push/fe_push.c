@@ -106,7 +106,7 @@ static bool create_vapid_key(void *arg, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
-/* Called when the copy becomes current, when a site record changes, and for a Session without a key. */
+/* Called when the copy becomes current, when a site record changes, at a reload, and for a Session without a key. */
 static void ensure_vapid_key(void *arg, struct bytes name)
 {
 	const struct frontend *fe = arg;
@@ -173,6 +173,12 @@ struct fe_push *fe_push_new(struct frontend *fe)
 	if (fe->http_port != 0 || fe->https_port != 0)
 		registry_watch(SITE_RECORDS, ensure_vapid_key, fe);
 	return p;
+}
+
+void fe_push_reload(struct frontend *fe)
+{
+	if (fe->http_port != 0 || fe->https_port != 0)
+		ensure_vapid_key(fe, BYTES_NONE);
 }
 
 void fe_push_end_shard(struct fe_shard *shard)

@@ -8,6 +8,8 @@
 
 /* On the home loop, after fe_web_begin(). It also creates the cluster's VAPID key as soon as that is possible. */
 struct fe_push *fe_push_new(struct frontend *fe);
+/* Create the VAPID key if JMAP has been turned on. A login process sees no request that would cause this. */
+void fe_push_reload(struct frontend *fe);
 /* On SHARD's loop, when it is ending. */
 void fe_push_end_shard(struct fe_shard *shard);
 /* When the loops have ended. Sets *P to NULL; NULL is allowed. */

@@ -13,6 +13,7 @@ layer_sources += files(
   'registry_txn.c',
   'registry_upkeep.c',
   'registry_view.c',
+  'required_position.c',
   'slot_sets.c',
   'stop_note.c',
 )

@@ -67,7 +67,6 @@ static struct {
 	atomic_uint_fast64_t fetched;     /* the highest version from a stand-in */
 	atomic_uint_fast64_t reached;     /* the copy and its watchers have all changes up to this version */
 	atomic_uint_fast64_t beyond;      /* the last position that the directory has turned out not to have */
-	atomic_uint_fast64_t waived_ms;   /* of the last registry_waive_positions() */
 	atomic_uint_fast64_t answered_ms; /* when the last command that it has answered was sent */
 	atomic_uint_fast64_t missed_ms;   /* when a position was first missed while the copy was not current; or 0 */
 
@@ -194,22 +193,9 @@ bool registry_is_approaching(uint64_t position, uint64_t since_ms)
 	return clock_mono_ms() - missed_ms < (state == REGISTRY_LOADING ? COMPARISON_MS : RECONNECTION_MS);
 }
 
-uint64_t registry_required_position(void)
+uint64_t registry_reached_position(void)
 {
-	return clock_mono_ms() < atomic_load(&registry_age()->down_from_ms) ? registry_position() : 0;
-}
-
-void registry_waive_positions(void)
-{
-	atomic_store(&registry.waived_ms, clock_mono_ms());
-}
-
-bool registry_lacks_position(uint64_t position, uint64_t since_ms)
-{
-	if (position <= atomic_load(&registry.reached) ||
-	    (since_ms != 0 && since_ms < atomic_load(&registry.waived_ms)))
-		return false;
-	return !registry_is_current() || !is_beyond_directory(position, since_ms != 0 ? since_ms : clock_mono_ms());
+	return atomic_load(&registry.reached);
 }
 
 /* After the watchers. While the copies are compared, records arrive in any order. */

@@ -16,8 +16,8 @@ void registry_position_fetched(uint64_t version);
 /* The directory has answered a command that was sent at SENT_MS, and so has sent all earlier changes. */
 void registry_position_answered(uint64_t sent_ms);
 
-/* In the login process: end the current waits for positions, because the frontend no longer requires one. */
-void registry_waive_positions(void);
+/* The copy and its watchers have all changes up to this position. */
+uint64_t registry_reached_position(void);
 /* Whether the copy lacks changes up to POSITION, which is awaited since SINCE_MS, and can be expected to receive them.
  * That is not so if the directory lacks them too, if it does not return within a moment after a lost connection, or if
  * the copy cannot be written. The daemon has to serve from its copy then. */
@@ -29,5 +29,7 @@ uint64_t registry_required_position(void);
 /* Whether the copy lacks changes up to POSITION that the directory may have, however long it has been disconnected.
  * SINCE_MS is the start of the wait, or 0 before it. */
 bool registry_lacks_position(uint64_t position, uint64_t since_ms);
+/* In the login process: end the current waits for positions, because the frontend no longer requires one. */
+void registry_waive_positions(void);
 
 #endif

@@ -100,7 +100,7 @@ class Logins(contextlib.ExitStack):
     def check_other_sessions(self):
         for session in self.sessions:
             if all(self.expectations(session.login, session.first, len(self.story.versions))):
-                assert self.is_open(session) or is_disturbed(), f"{session.frontend.name} has ended the session of the valid {session.login}"
+                assert self.is_open(session) or is_disturbed(), f"{session.frontend.name} has ended the session with the valid {session.login}"
 
 
 @contextlib.contextmanager

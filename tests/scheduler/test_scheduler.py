@@ -322,7 +322,7 @@ def test_a_failure_prints_the_command_that_repeats_it(tmp_path):
     assert "the fault slow,frontend*/*,5 never happened" in first.stdout, "the example has no frontend"
     assert "the fault delay,*,frontend*,5 never happened" in first.stdout
     command = first.stdout.splitlines()[-1].removeprefix("replay: ")
-    assert shlex.split(command)[1:4] == ["tests/schedule", "--seed", "5"]
+    assert [word for word in shlex.split(command) if not word.startswith("ROOST=")][:3] == ["tests/schedule", "--seed", "5"]
     assert explanation(subprocess.run(command, shell=True, **options)) == explanation(first) != []
     assert explanation(subprocess.run(["tests/schedule", "--seed", "6", FAILING_TEST], **options)) != explanation(first)
 

@@ -46,6 +46,11 @@ def successor(m, old, executable=None, **values):
     return new.start()
 
 
+def retire(m, old):
+    """The test ends OLD itself. Its login process stays in the cluster, and so its name is not reused."""
+    m.frontends[m.frontends.index(old)] = old.login
+
+
 def wait_until_it_serves(new):
     wait_for(lambda: " frontend.role.started " in new.text(), "the new process serves")
 
@@ -295,7 +300,7 @@ def test_sigterm_while_sessions_go_on(murder, has_successor):
         assert get(f"127.0.0.1:{old.admin}", "/readyz")[0] == 503
         with pytest.raises(ConnectionRefusedError):
             Raw(old.imap)
-        murder.frontends.remove(old)
+        retire(murder, old)
     assert clients[0][0].cmd("STATUS INBOX (MESSAGES)")[1].startswith("OK")
     old.process.terminate()
     for c, word in clients:
@@ -382,7 +387,7 @@ def test_sigusr2_starts_the_new_process(murder, tmp_path, monkeypatch):
         with Callers(old) as callers:
             new = supervisor.successor_of(pid)
             assert ended(old) == 0
-            murder.frontends.remove(old)
+            retire(murder, old)
             callers.wait()
         os.kill(new, signal.SIGTERM)
         assert supervisor.next_word() == ("STOPPING=1", new)
@@ -398,7 +403,7 @@ def test_the_old_process_ends_when_the_new_one_fails(murder, tmp_path, monkeypat
     parent. A process that was relieved in its turn is no failure."""
     supervisor = Supervisor(murder, tmp_path, monkeypatch)
     old = supervisor.frontend
-    murder.frontends.remove(old)
+    retire(murder, old)
     pids = [old.process.pid]
     assert supervisor.next_word() == ("READY=1", pids[0])
     try:

@@ -312,7 +312,7 @@ def test_a_key_that_cannot_be_asked_for_is_not_the_client_s_fault(place):
         for _ in range(5):
             assert ask(token(new, claims())) == "busy"
         wait_for(lambda: "login.check.unavailable" in front.login.text()[begin:], "it is logged")
-        assert "reason=token" not in front.login.text()[begin:]
+        assert "reason=token" not in front.login.text()[begin:] and metric(front, "roost_login_unavailable_total") > 0
         assert ask(token(place.forged, claims())) == "no", "of a key that is here"
         assert ask(token(new, claims(), {"alg": "none"})) == "no" and ask(token(place.keys[0], claims())) == "ok"
         place.issuer.answers["/jwks"] = (200, jwks(*place.keys, new))
@@ -463,7 +463,8 @@ def test_a_configuration_that_cannot_work_is_refused(place, tmp_path, values, wh
 
 
 def test_metrics(place):
+    assert try_token(place, "frontend-imap", token(place.keys[0], claims(scope="openid")))[0] == "no"
     text = http(f"127.0.0.1:{place.m.frontends[0].admin}", "/metrics")[1]
     value = {m[0]: int(m[1]) for m in re.findall(r"^(roost_login_\S+) (\d+)$", text, re.M)}
-    assert value["roost_login_token_keys"] == 3 and value["roost_login_unavailable_total"] > 0
+    assert value["roost_login_token_keys"] == 3
     assert value['roost_login_refused_total{reason="scope"}'] > 0 and "roost_login_checks_waiting" in value

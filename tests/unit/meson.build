@@ -4,9 +4,10 @@ unit_folders = ['access', 'backend', 'base', 'cli', 'daemon', 'directory', 'fron
 unit_wraps = {
   'archive_read': ['clock_mono_ms', 'object_store_send'],
   'groups_cache': ['clock_mono_ms'],
-  'journal': ['fallocate64'],
+  'journal': ['fallocate64', 'fsync', 'fdatasync'],
   'kv': ['mdb_version', 'file_read_all'],
   'kv_cache': ['posix_fadvise64'],
+  'pack_copy': ['fsync', 'fdatasync'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
 }
 # These take seconds. They start first.

@@ -71,7 +71,7 @@ def check(c, box):
     assert subjects(c, box) == list(range(COUNT))
 
 
-@pytest.mark.parametrize("event", ["kill", "cut", "move"])
+@pytest.mark.parametrize("event", [pytest.param("kill", marks=pytest.mark.smoke), "cut", "move"])
 def test_answers_are_lost(server, event):
     master = server.all_in_sync()[0]
     c, relay = client(server, event), server.detours.to[master]

@@ -94,6 +94,25 @@ static void an_epoch_that_the_previous_process_may_have_known_confirms_nothing(v
 	replica_free(&core);
 }
 
+/* The replica's promise can begin as soon as the beacon is sent, so a late or repeated answer must add no time. */
+static void a_lease_runs_from_the_sending_of_the_beacon(void **state)
+{
+	const uint64_t sent = 5500, end = sent + 1000;
+	const struct peer_message ack = { .type = MESSAGE_BEACON_ACK, .epoch = 7, .lsn = 11, .time_ms = sent };
+	struct replica_event answer = { .type = EVENT_MESSAGE, .peer = 1, .message = &ack };
+
+	for (uint64_t arrival = sent; arrival <= end + 500; arrival += 250) {
+		resume(false, "a b");
+		replica_step(core, &(struct replica_event){ .type = EVENT_TICK, .now_ms = sent }, &out);
+		for (answer.now_ms = arrival; answer.now_ms <= arrival + 1; answer.now_ms++) {
+			replica_step(core, &answer, &out);
+			assert_int_equal(replica_act_until(core), end);
+			assert_int_equal(replica_may_act(core, answer.now_ms), answer.now_ms < end);
+		}
+		replica_free(&core);
+	}
+}
+
 static void only_requests_for_another_master_are_withdrawn(void **state)
 {
 	for (enum vote_kind kind = VOTE_DROP; kind <= VOTE_TAKE_EMPTY; kind++) {
@@ -161,6 +180,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_asynchronous_master_commits_synchronously_until_it_has_a_new_epoch),
 		cmocka_unit_test(an_epoch_that_the_previous_process_may_have_known_confirms_nothing),
+		cmocka_unit_test(a_lease_runs_from_the_sending_of_the_beacon),
 		cmocka_unit_test(only_requests_for_another_master_are_withdrawn),
 		cmocka_unit_test(a_caller_is_judged_by_its_disk),
 		cmocka_unit_test(invalid_messages_are_rejected),

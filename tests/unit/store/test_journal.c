@@ -23,6 +23,7 @@
 #include "journal_private.h"
 #include "log.h"
 #include "sparse.h"
+#include "sync_lib.h"
 
 #define SEGMENT_SIZE (SEGMENT_HEADER + 1800)
 #define ENTRIES 26
@@ -653,9 +654,29 @@ static void what_an_older_version_has_written_on_is_complete(void **state)
 	(void)unlink(newest);
 }
 
+/* The previous process may have been killed between writing its last batch and syncing it. */
+static void recovery_succeeds_only_after_syncing_what_it_found(void **state)
+{
+	struct fault why;
+	struct journal j;
+
+	for (int is_failing = 0; is_failing <= 1; is_failing++) {
+		record_syncs(is_failing);
+		must(journal_open(&j, dir, SEGMENT_SIZE, false, entry_check, &why), &why);
+		assert_int_equal(journal_settle(&j, 0, &why), !is_failing);
+		if (!is_failing) {
+			assert_int_equal(j.durable, ENTRIES);
+			assert_true(is_synced(path_of[files - 1]));
+			assert_true(is_synced(dir));
+		}
+		journal_close(&j);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_teardown(recovery_succeeds_only_after_syncing_what_it_found, stop_recording_syncs),
 		cmocka_unit_test(a_missing_segment_is_told),
 		cmocka_unit_test(every_changed_byte_is_told_and_all_else_is_kept),
 		cmocka_unit_test(a_journal_cut_anywhere_keeps_what_is_whole_or_says_what_is_missing),

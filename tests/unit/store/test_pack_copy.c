@@ -1,8 +1,9 @@
-/* Streamed copies of packs are checked while they arrive, and direct I/O keeps every byte. */
+/* Streamed copies of packs are checked while they arrive, copies are durable, and direct I/O keeps every byte. */
 #include "pack_lib.h"
 
 #include "bulk_io.h"
 #include "pack_copy.h"
+#include "sync_lib.h"
 
 #define BULK_FILE_SIZE ((5u << 20) + 123)
 #define NO_PIECE SIZE_MAX
@@ -72,6 +73,59 @@ static void lost_blocks_are_accepted(void **state)
 	store_close(&s);
 }
 
+/* Copy the packs of S into the directory JOURNAL. Returns the last pack's number, or 0 if the target failed. */
+static uint64_t copy_packs(struct store *s, const char *journal, bool is_streamed)
+{
+	char *dir = must_printf("%s/staged", journal);
+	struct pack_target *t = pack_target_open(dir, NULL);
+	struct pack_source *src = pack_source_open(s, BYTES_NONE, NULL);
+	struct buffer data = { 0 };
+	struct pack_piece piece = { 0 };
+	uint64_t last;
+
+	if (is_streamed)
+		pack_source_stream(src);
+	do {
+		last = piece.number;
+		buffer_clear(&data);
+		assert_true(pack_source_next(src, 1, &piece, &data, NULL));
+	} while (piece.number != 0 && pack_target_add(t, &piece, buffer_bytes(&data), NULL));
+	if (piece.number != 0 || !pack_target_finish(t, journal, NULL))
+		last = 0;
+	pack_source_close(&src);
+	pack_target_close(&t);
+	buffer_fini(&data);
+	free(dir);
+	return last;
+}
+
+static void a_copy_succeeds_only_after_syncing_every_pack(void **state)
+{
+	struct store *s = open_with_packs("synced");
+	char *journal = must_printf("%s/copy", s->dir), *packs = must_printf("%s/" PACKS_DIR, journal);
+
+	for (int is_streamed = 0; is_streamed <= 1; is_streamed++) {
+		uint64_t last;
+
+		record_syncs(false);
+		last = copy_packs(s, journal, is_streamed);
+		assert_true(last > 0);
+		assert_true(is_synced(packs));
+		for (uint64_t number = 1; number <= last; number++) {
+			char *path = pack_path(packs, number);
+
+			assert_true(is_synced(path));
+			free(path);
+		}
+		record_syncs(true);
+		assert_int_equal(copy_packs(s, journal, is_streamed), 0);
+	}
+	(void)stop_recording_syncs(state);
+	free(packs);
+	free(journal);
+	store_close(&s);
+}
+
 static void write_and_read(const char *path, struct bytes content, size_t step, bool is_direct)
 {
 	int fd = file_open(path, O_RDWR | O_CREAT | O_TRUNC, 0600, NULL);
@@ -114,6 +168,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_damaged_piece_is_refused_when_it_arrives),
 		cmocka_unit_test(lost_blocks_are_accepted),
+		cmocka_unit_test_teardown(a_copy_succeeds_only_after_syncing_every_pack, stop_recording_syncs),
 		cmocka_unit_test(pieces_of_any_size_come_back),
 	};
 

@@ -82,6 +82,7 @@ def m():
     m.mta.close()
 
 
+@pytest.mark.slow
 def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
     boss = m.add_customer("seats.example", "boss", "ann", "gone")
     m.tool("user create outsider --no-password")
@@ -248,6 +249,7 @@ def test_a_strangers_rules_spoil_no_request(m, calendar_user):
     assert "RECURRENCE-ID:20270104T090000Z" in found[own]["C:calendar-data"]
 
 
+@pytest.mark.slow
 def test_a_plain_deletion_keeps_deleted_users_for_the_provider_only(m):
     m.add_customer("plain.example", "ann", "bob")
     must(m.at("ann@plain.example"), "CREATE Secret")
@@ -315,6 +317,7 @@ def test_a_purge_across_a_failover_spares_similar_names(m):
     assert "deleted.ex!Desk@deleted.ex" not in str(must(m.at("admin"), 'LIST "" *@deleted.ex'))
 
 
+@pytest.mark.slow
 def test_the_next_customer_inherits_nothing(m, tmp_path):
     boss, b = m.add_customer("sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
     token = m.api.with_token("all:write", domain="sold.example")

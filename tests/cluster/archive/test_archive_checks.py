@@ -165,6 +165,7 @@ def test_an_unusable_storage_class_is_refused(world, tmp_path, name, error):
     assert error in roost("config", "check", tmp_path / "member.conf", status=1)
 
 
+@pytest.mark.slow
 def test_the_backups_repair_the_archive_or_are_incomplete(tmp_path):
     with Site(tmp_path, settings={"verify_interval_s": 1, "archive_cache_size": 0}, pairs=1) as site:
         site.add("fred", LONG_AGO)

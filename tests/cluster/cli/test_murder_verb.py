@@ -63,6 +63,7 @@ def test_interrupt_leaves_nothing_and_the_mail_stays():
     subprocess.run(["rm", "-rf", m.dir + "-other"], check=True)
 
 
+@pytest.mark.slow
 def test_a_killed_supervisor_takes_its_daemons_along():
     m = LocalMurder(["fred"], settings={}).start()
     pids = pids_of(m.dir)  # a process loses its command line before it closes its ports

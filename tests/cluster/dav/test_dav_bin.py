@@ -372,6 +372,7 @@ def test_a_server_that_was_down_frees_the_room_but_spares_a_new_user_of_the_name
     assert attendees(ann, open_one, "PARTSTAT") == {bob.address: "NEEDS-ACTION"} and copy_of(ann, "New")
 
 
+@pytest.mark.slow
 def test_the_sweep_spares_other_holders_of_an_address(m, person, tmp_path):
     ann, bob, namesake, gone, last = (person() for _ in range(5))
     (tmp_path / "file").write_text(meeting(bob.address, ann.address, summary="Imported"))

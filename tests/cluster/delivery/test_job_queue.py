@@ -164,6 +164,7 @@ def test_one_user_cannot_occupy_all_workers_with_several_kinds(m):
     assert len(m.mta.hanging) == WORKERS - 1
 
 
+@pytest.mark.slow
 @pytest.mark.threads
 def test_all_mail_obeys_one_brake(m):
     count, retries = FAILURES_TO_BRAKE, 12
@@ -221,6 +222,7 @@ def test_slow_retries_do_not_starve_their_users_new_mail(m):
     m.mta.permits.release(count)
 
 
+@pytest.mark.slow
 def test_a_disabled_user_does_not_engage_the_brake(m):
     master, user, count = wait_for(m.in_sync_master, "the pair is in sync"), m.user(), 4 * FAILURES_TO_BRAKE
     m.mta.held.add(user.name)

@@ -39,6 +39,7 @@ def append_many(user, count):
     user.imap(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(text), text) for text in texts))
 
 
+@pytest.mark.slow
 @BOTH_CACHES
 def test_states_outlive_compaction_and_restarts(cluster):
     """Each round adds about 10 KB to the log, so it is replaced by a snapshot several times."""
@@ -89,6 +90,7 @@ def test_calls_do_not_wait_for_an_account_that_the_server_cannot_store(small_dis
         cluster.stop()
 
 
+@pytest.mark.slow
 def test_calls_wait_for_indexing_in_the_background_and_a_stop_does_not(cluster):
     with contextlib.closing(cluster.new_user()) as user, concurrent.futures.ThreadPoolExecutor() as pool:
         append_many(user, 8)
@@ -182,6 +184,7 @@ def test_a_split_account_names_the_cure(cluster):
             user.call("Email/query")
 
 
+@pytest.mark.slow
 def test_mail_and_events_are_read_and_destroyed_on_a_full_disk(small_disk):
     with Server(1, [small_disk("32m")]) as s, contextlib.closing(Client(s.m.add_frontend(web=True), "fred")) as user:
         for number in range(60):

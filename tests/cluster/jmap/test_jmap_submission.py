@@ -52,6 +52,7 @@ def fail_over_during_a_call(master, s):
     assert sorted(s.user.call("EmailSubmission/query")["ids"]) == sorted(created["id"] for created in result["created"].values())
 
 
+@pytest.mark.slow
 def test_held_mail_is_sent_once_after_a_failover_a_move_and_a_rename(m, new_sender):
     """The MTA is down until then, so no timing matters. The users make no request that could wake the new masters."""
     stays, moves, renamed, deleted, cancels, filed = senders = [new_sender("backenda") for _ in range(6)]

@@ -82,6 +82,7 @@ def test_users_from_the_default_partition_of_cyrus_are_spread():
     m.stop()
 
 
+@pytest.mark.slow
 def test_the_tools_know_all_writers():
     s = pair(3)
     assert len(set(homes(s).values())) > 1

@@ -74,6 +74,7 @@ def test_a_master_with_a_slow_disk_hands_over_and_leaves():
         s.expect(s.count("driver.handover.slow") == 1, "the master has handed over")
 
 
+@pytest.mark.slow
 def test_a_slow_member_returns_when_its_copy_is_needed():
     with sick_server(3) as s, s.faults(f"disk,backend:{s.replicas[0].name}/*,2000"):
         s.await_set(s.master, s.replicas[1])
@@ -82,6 +83,7 @@ def test_a_slow_member_returns_when_its_copy_is_needed():
         s.await_set(s.master, s.replicas[0])
 
 
+@pytest.mark.slow
 def test_an_operator_can_promote_a_member_that_is_kept_out():
     with sick_server(2, slow_member_copies=1) as s, s.faults(f"disk,backend:{s.replicas[0].name}/*,500"):
         s.await_set(s.master)
@@ -94,6 +96,7 @@ def test_an_operator_can_promote_a_member_that_is_kept_out():
         s.await_alarm("member_slow", "because an operator has promoted it")
 
 
+@pytest.mark.slow
 def test_a_needed_member_returns_to_a_busy_pair_without_verdicts():
     with sick_server(2, slow_member_ms=0) as s, s.faults(f"disk,backend:{s.replicas[0].name}/*,600"):
         s.replicas[0].process.send_signal(signal.SIGSTOP)
@@ -102,6 +105,7 @@ def test_a_needed_member_returns_to_a_busy_pair_without_verdicts():
         s.await_set(s.master, s.replicas[0], pause_s=0.1)
 
 
+@pytest.mark.slow
 def test_a_starved_master_of_a_pair_hands_over_and_stays_in_sync():
     with sick_server(2, lease_ms=3000) as s, s.faults(f"freeze,backend:{s.master.name}/*,760,40"):
         s.deliver_until(lambda: s.replicas[0].get("/role")[0] == 200, "the partner is the master")
@@ -109,6 +113,7 @@ def test_a_starved_master_of_a_pair_hands_over_and_stays_in_sync():
         s.await_set(*s.replicas, s.master)
 
 
+@pytest.mark.slow
 def test_a_member_behind_a_slow_network_leaves():
     with sick_server(3, lease_ms=3000) as s, s.faults(f"delay,backend:{s.replicas[0].name},backend:*,500"):
         s.await_set(s.master, s.replicas[1])

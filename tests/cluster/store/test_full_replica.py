@@ -125,6 +125,7 @@ def fail_over(m):
     wait_for(lambda: m.is_master(m.two.name), "it takes over")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["sync", "async"])
 def test_the_only_good_copy_of_a_message_reaches_the_master_before_it_is_discarded(pair, mode):
     m = pair(sync_mode=mode, full_disk_grace_s=3600)
@@ -145,6 +146,7 @@ def test_the_only_good_copy_of_a_message_reaches_the_master_before_it_is_discard
     assert [text.endswith(precious) for text in texts(m, "bob", m.two)] == [True]
 
 
+@pytest.mark.slow
 def test_a_master_that_dies_during_the_trial_or_after_the_discard_costs_no_mail(pair):
     m = pair(full_disk_grace_s=3600, copy_rate="1M")
     deliver(m, "fred", 100)
@@ -166,6 +168,7 @@ def test_a_master_that_dies_during_the_trial_or_after_the_discard_costs_no_mail(
     wait_for(lambda: dump_without_lsn(m.one) == dump_without_lsn(m.two), "both have the same mail")
 
 
+@pytest.mark.slow
 def test_no_partition_is_discarded_until_all_that_share_the_disk_fit(pair):
     m = pair(["two"], full_disk_grace_s=3600)
     deliver(m, "fred", 30)
@@ -236,6 +239,7 @@ def test_a_rebuild_without_room_does_not_blame_the_checkpoint(small_disk):
         assert server.takes(LARGE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cure", ["more space", "less data"])
 def test_a_replica_with_room_for_a_snapshot_but_not_for_its_index_waits(pair, cure):
     m = pair(journal_checkpoint="2M", journal_keep="1M", max_user_metadata=0)

@@ -99,6 +99,7 @@ def test_a_user_leaves_a_server_that_refuses_mail(cluster, is_alone):
     assert status(m.master)["quarantined"] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay", [0, 86400])
 def test_one_partition_makes_room_for_another(cluster, delay):
     m = cluster("32m", ["other"], expunge_delay=delay)

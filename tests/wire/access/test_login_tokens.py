@@ -202,7 +202,6 @@ def test_malformed_messages(place, where):
         c.close()
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("where", WHERE)
 def test_long_tokens(place, where):
     long = token(place.keys[1], claims(padding="x" * 6000))
@@ -388,7 +387,6 @@ def test_a_yes_is_remembered_no_longer_than_the_token_lasts(place):
     place.drop(front)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("answer", [(500, "{}"), (401, "{}"), (None, ""), (200, '{"active":true,"x":"' + "y" * 100000 + '"}'), (302, "http://127.0.0.1:1/")],
                          ids=["500", "401", "silent", "huge", "elsewhere"])
 def test_an_issuer_that_does_not_answer(place, answer):
@@ -442,7 +440,6 @@ def test_another_s_certificate(place):
     place.drop(front)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("values, what", [
     ({"oauth_jwks_url": "http://issuer.example/jwks"}, "oauth_jwks_url"),
     ({"oauth_introspection_url": "ftp://issuer.example/"}, "oauth_introspection_url"),

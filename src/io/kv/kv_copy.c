@@ -68,14 +68,16 @@ struct kv *kv_copy_open(const char *dir, size_t map_size, const char *const *tab
                         const struct kv_sum *sum, struct bytes stamp_key, bool *is_whole_r, struct fault *why)
 {
 	struct kv_sum check = *sum;
+	enum kv_boot_state state;
 	struct kv *kv = NULL;
 
 	*is_whole_r = false;
 	if (kv_is_in_use(dir, why)) /* its files must not be removed */
 		return NULL;
-	if (copy_state(dir) == KV_BOOT_UNCLOSED) /* only the sum of all records reveals an outdated page */
+	state = copy_state(dir);
+	if (state == KV_BOOT_UNCLOSED) /* only the sum of all records reveals an outdated page */
 		check.max_bytes = UINT64_MAX;
-	*is_whole_r = kv_copy_is_whole(dir) && kv_copy_mark(dir, false, why);
+	*is_whole_r = state != KV_BOOT_LOST && kv_copy_mark(dir, false, why);
 	if (*is_whole_r) {
 		kv = kv_open(dir, map_size, tables, table_count, false, false, why);
 		if (kv == NULL)

@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "alloc.h"
-#include "clock.h"
 #include "file.h"
 #include "thread.h"
 
@@ -89,11 +88,12 @@ static enum object_result read_object_file(const char *path, struct object_reque
 	return result;
 }
 
-static void sweep_leftovers(struct object_directory *d, const char *incoming)
+/* The time is that of NEW_FILE: the hosts that share a file system may not agree with its clock. */
+static void sweep_leftovers(struct object_directory *d, const char *incoming, const char *new_file)
 {
-	const int64_t now = clock_wall_s();
-	DIR *dir = now >= d->next_sweep_s ? opendir(incoming) : NULL;
 	struct stat st;
+	const int64_t now = stat(new_file, &st) == 0 ? st.st_mtime : 0;
+	DIR *dir = now >= d->next_sweep_s ? opendir(incoming) : NULL;
 
 	if (dir == NULL)
 		return;
@@ -145,17 +145,20 @@ static bool make_object_dirs(const struct object_directory *d, const char *dir, 
 	return true;
 }
 
-static bool write_incoming_file(const char *path, gid_t group, struct bytes content, struct fault *why)
+static bool write_incoming_file(struct object_directory *d, const char *incoming, const char *path,
+                                struct object_request *r)
 {
-	struct iovec v = { (void *)(uintptr_t)content.p, content.n };
-	int fd = file_open(path, O_WRONLY | O_CREAT | O_EXCL, 0600, why);
+	struct iovec v = { (void *)(uintptr_t)r->content.p, r->content.n };
+	int fd = file_open(path, O_WRONLY | O_CREAT | O_EXCL, 0600, &r->why);
 	size_t written;
 	bool ok;
 
-	share_with_group(fd, group, 0660);
-	ok = fd >= 0 && (content.n == 0 || file_pwritev(fd, &v, 1, 0, path, &written, why)) &&
-	     file_datasync(fd, path, why);
-
+	if (fd < 0)
+		return false;
+	sweep_leftovers(d, incoming, path);
+	share_with_group(fd, sharing_group(d), 0660);
+	ok = (r->content.n == 0 || file_pwritev(fd, &v, 1, 0, path, &written, &r->why)) &&
+	     file_datasync(fd, path, &r->why);
 	file_close(&fd);
 	return ok;
 }
@@ -199,10 +202,8 @@ static enum object_result write_object_file(struct object_directory *d, const ch
 
 	(void)!getrandom(&random, sizeof(random), 0); /* O_EXCL detects a collision */
 	temporary = must_printf("%s/%016" PRIx64, incoming, random);
-	sweep_leftovers(d, incoming);
 	ok = (access(incoming, F_OK) == 0 || make_object_dirs(d, incoming, &r->why)) &&
-	     write_incoming_file(temporary, sharing_group(d), r->content, &r->why) &&
-	     publish_object_file(d, temporary, path, r);
+	     write_incoming_file(d, incoming, temporary, r) && publish_object_file(d, temporary, path, r);
 	r->is_full = !ok && (errno == ENOSPC || errno == EDQUOT);
 	if (!ok || r->keeps_existing)
 		(void)unlink(temporary);

@@ -32,7 +32,7 @@ QUIETLY = >build/setup.log || { tail -n 20 build/setup.log; exit 1; }
 
 all: deps-build build/roost
 	@test -f build/build.ninja || $(SETUP) -Dtests=false $(QUIETLY)
-	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C build --quiet programs
+	@GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ninja -C build --quiet -j$$(nproc) programs
 
 configure-tests: deps-test build/roost
 	@if test -f build/build.ninja; then meson setup --reconfigure build -Dtests=true $(MESON_FLAGS); else $(SETUP); fi $(QUIETLY)

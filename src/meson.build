@@ -155,11 +155,13 @@ foreach path, direct_uses : layer_uses
   endforeach
   # Tests of an unoptimized build would spend most of their time in these layers.
   is_hot = name in ['base', 'mime', 'mupdate', 'trace'] + (get_option('b_sanitize').contains('address') ? ['kv', 'fulltext', 'common', 'index'] : [])
-  options = get_option('grouped') and get_option('optimization') == '0' and is_hot ? ['optimization=1'] : []
+  # These administer a site, and mostly wait for disks and peers. At level 1, they compile in two thirds of the time.
+  is_cold = name in ['cli', 'api', 'health', 'tool', 'backend/accounts', 'backend/admin', 'backend/cyrus']
+  options = get_option('grouped') and { '0': is_hot, '2': is_cold }.get(get_option('optimization'), false) ? ['optimization=1'] : []
   if get_option('grouped')
     # The groups are formed during the build, so that an edit needs no new configuration. The spare ones are for conflicting names.
     groups = []
-    foreach number : range(layer_sources.length() / 12 + 5)
+    foreach number : range(layer_sources.length() / 10 + 3)
       groups += number < layer_sources.length() ? ['@0@-@1@.c'.format(name.underscorify(), number)] : []
     endforeach
     layer_sources = custom_target(input: layer_sources, output: groups, command: [group_sources, '@OUTPUT@', '--', '@INPUT@'])

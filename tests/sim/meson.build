@@ -5,7 +5,8 @@ sim = executable('sim', 'sim.c', 'sim_arbiter.c', 'sim_bugs.c', 'sim_check.c', '
 # Not among what runs by default (tests/meson.build); make simulate names it.
 test('sim', find_program('run'), args: ['--seeds', '1001..6000'], env: ['SIM=' + sim.full_path()], depends: sim,
   suite: 'long', timeout: 900)
-test('sim_short', sim, args: ['--seeds', '1..30', '--quiet'], suite: 'smoke', timeout: 300)
+test('sim_short', sim, args: ['--seeds', '1..200', '--quiet'], suite: 'smoke', timeout: 300)
+test('sim_async_short', sim, args: ['--async', '--seeds', '1..100', '--quiet'], suite: 'smoke', timeout: 300)
 smoke_programs += sim
 if get_option('b_sanitize') == 'none'
   test('sim_async', sim, args: ['--async', '--seeds', '1..3000', '--quiet'], suite: 'sim', timeout: 300)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "kv_copy.h"
 #include "kv_verify.h"
 
 #define MAP_SIZE (16u << 20)
@@ -246,6 +247,31 @@ static void a_sum_includes_the_stamps(void **state)
 	}
 }
 
+static struct kv *open_large_copy(bool expects_whole)
+{
+	const struct kv_sum sum = { 1, BYTES_LIT("sum"), .max_bytes = 1 };
+	bool is_whole;
+	struct kv *kv = kv_copy_open(dir, MAP_SIZE, tables, 2, &sum, BYTES_LIT("stamp"), &is_whole, &why);
+
+	assert_non_null(kv);
+	assert_int_equal(is_whole, expects_whole);
+	return kv;
+}
+
+static void a_large_copy_is_verified_unless_it_was_closed_in_order(void **state)
+{
+	struct kv *kv = open_large_copy(false);
+
+	fill(kv);
+	kv_close(&kv);
+	assert_true(kv_copy_mark(dir, false, &why));
+	assert_int_equal(count_and_close(open_large_copy(true)), RECORDS);
+	assert_true(flip("value-0077", 0, 0) && kv_copy_mark(dir, true, &why));
+	assert_int_equal(count_and_close(open_large_copy(true)), RECORDS);
+	/* Opening it has replaced the mark. */
+	assert_int_equal(count_and_close(open_large_copy(false)), 0);
+}
+
 static int make_dir(void **state)
 {
 	const char *parent = getenv("TMPDIR");
@@ -260,7 +286,7 @@ static int make_dir(void **state)
 
 static int remove_dir(void **state)
 {
-	static const char *const names[] = { "data.mdb", "data.mdb.damaged", "lock.mdb", "reserve" };
+	static const char *const names[] = { "complete", "data.mdb", "data.mdb.damaged", "lock.mdb", "reserve" };
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -317,6 +343,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_long_value_that_has_shrunk_is_no_damage, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(no_lookup_is_wrong_after_a_flip, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_file_of_an_earlier_release_is_converted, make_dir, remove_dir),
+		cmocka_unit_test_setup_teardown(a_large_copy_is_verified_unless_it_was_closed_in_order, make_dir,
+		                                remove_dir),
 		cmocka_unit_test_setup_teardown(a_sum_follows_all_changes, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(a_sum_includes_the_stamps, make_dir, remove_dir),
 		cmocka_unit_test_setup_teardown(changes_of_an_earlier_release_are_no_damage, make_dir, remove_dir),

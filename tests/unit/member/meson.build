@@ -9,4 +9,5 @@ unit_tests = {
   'pipeline': ['member', 'store'],
   'replica': ['replica'],
   'resume': ['replica'],
+  'safety_rules': ['member', 'directory'],
 }

@@ -8,6 +8,7 @@ unit_tests = {
   'compact': ['store'],
   'compressed_body': ['store'],
   'digest': ['store', 'index'],
+  'durability': ['store', 'directory'],
   'entry': ['store'],
   'expunged': ['store', 'index'],
   'imap_event': ['store'],

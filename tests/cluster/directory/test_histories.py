@@ -131,6 +131,7 @@ def test_an_import_into_etcd_is_overridden_and_the_other_history_is_salvaged():
         etcd.stop()
 
 
+@pytest.mark.smoke
 def test_a_frontend_exposes_an_old_copy():
     with Site(partitions=()) as site:
         site.copy_directory()

@@ -110,6 +110,7 @@ def test_a_disk_is_opened_by_its_own_member_only(server):
 
 
 @pytest.mark.parametrize("first", ["master", "replica"])
+@pytest.mark.smoke
 def test_a_copied_configuration_serves_nobody_while_the_first_lives(server, first):
     """A second machine, with an empty disk, and one with a copy of the first one's."""
     master = server.master()
@@ -161,6 +162,7 @@ def test_a_second_machine_that_ran_while_the_first_was_down(server):
     server.mail.check()
 
 
+@pytest.mark.smoke
 def test_an_old_copy_of_a_partition_does_not_take_over(server):
     """A snapshot of one machine is put back while all are down, and it starts first. Its partner has more, and comes some seconds later."""
     one, two = server.members.values()

@@ -26,6 +26,7 @@ def visible(s):
 
 
 @pytest.mark.parametrize("master_dies", [False, True])
+@pytest.mark.smoke
 def test_turns_are_sent_without_waiting_and_stay_hidden_until_they_are_acknowledged(master_dies):
     with Server(2, {"lease_ms": 15000}) as s, ThreadPoolExecutor() as pool:
         one, two = s.members.values()

@@ -98,6 +98,7 @@ def test_a_resumed_master_needs_a_member_that_is_not_in_sync():
         s.deliver()
 
 
+@pytest.mark.smoke
 def test_a_master_does_not_resume_without_a_member_that_was_removed():
     with server(3, partitions=()) as s:
         master, replica, removed = acquainted(s)
@@ -182,6 +183,7 @@ def test_a_takeover_that_is_granted_late_loses_nothing():
             relay.close()
 
 
+@pytest.mark.smoke
 def test_an_old_copy_and_a_second_process_are_not_admitted():
     with server(partitions=()) as s:
         master, replica = acquainted(s)

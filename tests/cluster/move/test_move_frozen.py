@@ -16,7 +16,7 @@ pytestmark = pytest.mark.smoke
 
 @pytest.fixture(scope="module")
 def m():
-    m = Murder(users=["late", *(f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2))],
+    m = Murder(users=["late", "busy", *(f"{who}{i}" for who in ("owner", "reader", "heir") for i in range(2))],
                backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
     m.relay = FailingWrites(m.mupdate_port)
     m.members["backendb1"].values["mupdate_port"] = m.relay.port
@@ -59,6 +59,38 @@ def test_reader_is_renamed_or_deleted_meanwhile(m, i, is_rename):
     for user, unseen in (reader, 1), (heir, 0 if is_rename else 1):
         must(admin, f"SETACL user/{owner} {user} lrs")
         assert f"UNSEEN {unseen}" in must(m.raw(m.frontends[0].imap).login(user), f'STATUS "Other Users/{owner}" (UNSEEN)')[0], user
+
+
+def test_every_kind_of_change_waits_and_is_done_at_the_target(m):
+    changes = [("APPEND Box {14+}\r\nSubject: x\r\n\r\n", "STATUS Box (MESSAGES)", "MESSAGES 1"),
+               ("STORE 1 +FLAGS (late)", "FETCH 1 FLAGS", "late"),
+               ("SUBSCRIBE Box", 'LSUB "" *', "Box"),
+               ("SETACL Box late lr", "GETACL Box", "late"),
+               ('SETMETADATA Box (/private/comment "late")', "GETMETADATA Box /private/comment", "late"),
+               ("SETQUOTA user/busy (MESSAGE 77)", "GETQUOTAROOT INBOX", "77")]
+    admin, answers = m.raw(m.frontends[0].imap).login("admin"), []
+    for name in "busy", "busy/Box", "busybody":
+        must(admin, f"CREATE user/{name} backenda")
+    append(admin, "user/busy", "one")
+    clients = [m.raw(m.frontends[0].imap).login("admin" if "QUOTA" in change else "busy") for change, _, _ in changes]
+    must(clients[1], "SELECT INBOX")
+    m.relay.hold(b"XUSERMOVED")
+    thread = begin(m, "XFER user/busy backendb", answers)
+    try:
+        wait_for(lambda: m.relay.holds, "the target asks for the commit")
+        for c, (change, _, _) in zip(clients, changes):
+            c.send(f"x {change}\r\n")
+            append(admin, "user/busybody", "not frozen")
+    finally:
+        m.relay.hold(None)
+        thread.join()
+    answers += [c.until("x")[1] for c in clients]
+    assert all(answer.startswith("OK") for answer in answers), answers
+    there = m.raw(m.members["backendb1"].imap).login("busy")
+    must(there, "SELECT INBOX")
+    for change, question, word in changes:
+        assert word in "".join(must(there, question)), change
+    assert f"MESSAGES {len(changes)}" in must(m.raw().login("admin"), "STATUS user/busybody (MESSAGES)")[0]
 
 
 def test_a_frontend_that_hears_late_of_the_move_tells_all_subscriptions(m):

@@ -1,6 +1,7 @@
 /* Intents with an id: done once, answered the same by whoever has the journal, and forgotten in time. */
 #include "store_lib.h"
 
+#include "clock.h"
 #include "entry.h"
 #include "index_operation.h"
 #include "index_tables.h"
@@ -179,6 +180,32 @@ static void very_scattered_copy_is_remembered_without_its_uids(void **state)
 	store_close(&s);
 }
 
+/* Two deliveries have run the script at the same time, and each has decided to send the vacation reply. */
+static void only_one_delivery_acts_on_a_new_memory(void **state)
+{
+	const struct append_memory reply = { BYTES_LIT("sender"), clock_wall_s() + 3600, .is_new = true };
+	const struct append_decision decision = { .inbox = BYTES_LIT("user.to"),
+		                                  .memories = &reply,
+		                                  .memory_count = 1 };
+	struct append_target target = { .mailbox = decision.inbox, .decision = &decision };
+	struct intent in = { .op = INTENT_APPEND,
+		             .append = { &target, 1, BYTES_LIT("one"), .body = BYTES_LIT("text") } };
+	struct store *s = must_open("memory");
+	struct arena a = { 0 };
+
+	(void)state;
+	(void)run(s, (struct intent){ .op = INTENT_LEVEL, .level = { STORE_FORMAT_LEVEL } }, &a);
+	(void)mailbox_with(s, "user.to", 0);
+	assert_true(run(s, in, &a).result == STORE_OK && !target.was_done);
+	assert_true(run(s, in, &a).result == STORE_OK && target.was_done);
+	in.append.op_id = BYTES_LIT("two");
+	assert_int_equal(run(s, in, &a).result, STORE_CONFLICT);
+	in.append.also_id = BYTES_LIT("one");
+	assert_true(run(s, in, &a).result == STORE_OK && target.was_done);
+	arena_fini(&a);
+	store_close(&s);
+}
+
 /* The table by itself: command NUMBER at TIME of sessions FROM to BELOW, spread over all ids. */
 static void put_sessions(struct store *s, unsigned from, unsigned below, uint32_t number, int64_t time)
 {
@@ -236,6 +263,7 @@ int main(void)
 		cmocka_unit_test(other_commands_of_the_session_are_refused),
 		cmocka_unit_test(below_the_level_nothing_is_remembered),
 		cmocka_unit_test(very_scattered_copy_is_remembered_without_its_uids),
+		cmocka_unit_test(only_one_delivery_acts_on_a_new_memory),
 		cmocka_unit_test(old_records_expire),
 	};
 

@@ -4,15 +4,18 @@
 
 #include "account_records.h"
 #include "alloc.h"
+#include "clock.h"
 #include "entry.h"
 #include "index.h"
 #include "index_delivery.h"
 #include "index_modseq.h"
+#include "index_operation.h"
 #include "index_quota.h"
 #include "index_tables.h"
 #include "names.h"
 #include "parcel.h"
 #include "parcel_form.h"
+#include "store_core.h"
 #include "store_reader.h"
 #include "store_transfer.h"
 
@@ -89,7 +92,7 @@ static void describe_deliveries(struct kv_txn *t, mailbox_id_t id, FILE *out)
 
 	index_scan_deliveries(t, id, &scan);
 	while (index_next_delivery(&scan, 0, &d))
-		sum += entry_hash(d.op_id) * (2 * (uint64_t)d.uid + 1);
+		sum += entry_hash(d.op_id) * (2 * (uint64_t)d.uid + 1) + (uint64_t)d.time;
 	delivery_scan_close(&scan);
 	(void)fprintf(out, " deliveries %016llx\n", (unsigned long long)sum);
 }
@@ -387,10 +390,12 @@ static void make_both(const char *old, const char *new, struct store **from_r, s
 	fill(*from_r);
 }
 
-/* Between the parcels of one mailbox, mail comes, and what has not been sent yet is flagged and expunged. */
+/* Between the parcels of one mailbox, mail comes, what has been sent is annotated, and what has not been sent yet is
+ * flagged and expunged. */
 static void large_mailbox_changes_while_it_is_carried(void **state)
 {
 	char *text = must_calloc(1, PARCEL_SIZE / 3);
+	struct arena a = { 0 };
 	struct store *from, *to;
 
 	(void)state;
@@ -408,6 +413,8 @@ static void large_mailbox_changes_while_it_is_carried(void **state)
 			                                .flags = uid % 2 == 0 ? IMAP_FLAG_DELETED : IMAP_FLAG_SEEN } };
 
 		assert_int_equal(carry(from, to, uid == 17 ? 2 : 1), uid == 17 ? 2 : 1);
+		assert_int_equal(
+			annotate(from, 1, (struct uid_range){ uid - 14, uid - 14 }, "", "/a", "x", &a).uid_count, 1);
 		assert_int_equal(append(from, "user.fred", "meanwhile", "", NULL), STORE_OK);
 		assert_int_equal(do_one(from, flag).result, STORE_OK);
 		assert_int_equal(do_one(from, (struct intent){ .op = INTENT_EXPUNGE,
@@ -422,6 +429,7 @@ static void large_mailbox_changes_while_it_is_carried(void **state)
 	assert_int_equal(do_one(to, arrive(ARRIVE_SETTLE, BYTES_NONE)).result, STORE_OK);
 	assert_same(from, to);
 	free(text);
+	arena_fini(&a);
 	store_close(&from);
 	store_close(&to);
 }
@@ -455,6 +463,132 @@ static void command_is_answered_as_it_was(void **state)
 	assert_int_equal(out.new_uids[0].last, 8);
 	assert_int_equal(out.mailbox, 2);
 	arena_fini(&a);
+	buffer_fini(&parcel);
+	store_close(&from);
+	store_close(&to);
+}
+
+/* The last pass, after which both stores must have the same tree. */
+static void finish_move(struct store *from, struct store *to)
+{
+	struct parcel_source *p = ask(to, true);
+	struct buffer parcel = { 0 };
+
+	while (read_one(p, from, &parcel))
+		assert_int_equal(do_one(to, arrive(ARRIVE_PARCEL, buffer_bytes(&parcel))).result, STORE_OK);
+	assert_int_equal(do_one(to, arrive(ARRIVE_SETTLE, BYTES_NONE)).result, STORE_OK);
+	assert_same(from, to);
+	parcel_source_free(&p);
+	buffer_fini(&parcel);
+}
+
+/* No second change causes the mailbox to be sent anyway. */
+static void a_single_late_change_arrives(void **state)
+{
+	const struct bytes work = BYTES_LIT("user.fred.Work"), keyword = BYTES_LIT("late");
+	const struct uid_range first = { 1, 1 }, last = { 5, 5 };
+	const struct rename_pair renamed = { work, BYTES_LIT("user.fred.Play") };
+	const struct attribute_change removal = { .name = BYTES_LIT("/a") };
+	const struct append_decision discard = { .inbox = fred.root };
+	struct append_target kept = { .mailbox = fred.root },
+			     discarded = { .mailbox = fred.root, .decision = &discard };
+	const struct intent changes[] = {
+		create("user.fred.New"),
+		{ .op = INTENT_DELETE, .delete.name = work },
+		{ .op = INTENT_RENAME, .rename = { &renamed, 1 } },
+		{ .op = INTENT_SET_ACL, .set_acl = { work, BYTES_LIT("fred\tlrs\t"), BYTES_LIT("fred\tlr\t") } },
+		{ .op = INTENT_SET_QUOTA, .set_quota = { work, { { true }, { 1000 } } } },
+		{ .op = INTENT_SUBSCRIBE, .subscribe = { fred.user, fred.root } },
+		{ .op = INTENT_UNSUBSCRIBE, .subscribe = { fred.user, work } },
+		{ .op = INTENT_APPEND, .append = { &kept, 1, BYTES_LIT("id"), .body = BYTES_LIT("text") } },
+		{ .op = INTENT_APPEND, .append = { &discarded, 1, BYTES_LIT("id"), .body = BYTES_LIT("text") } },
+		{ .op = INTENT_STORE,
+		  .store = { 1, &last, 1, INTENT_FLAGS_ADD, .keywords = &keyword, .keyword_count = 1 } },
+		{ .op = INTENT_ATTRIBUTE, .attribute = { .mailbox = 1, &last, 1, .changes = { &removal, 1, 0 } } },
+		{ .op = INTENT_EXPUNGE, .expunge = { 1, &last, .uid_count = 1 } },
+		{ .op = INTENT_UNDELETE, .undelete.name = fred.root },
+		{ .op = INTENT_RECLAIM, .reclaim = { INT64_MAX, 1 } },
+	};
+	struct arena a = { 0 };
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+		struct store *from, *to;
+
+		print_message("change %zu\n", i);
+		make_both(arena_printf(&a, "early%zu", i), arena_printf(&a, "late%zu", i), &from, &to);
+		raise_level(from, STORE_FORMAT_LEVEL);
+		raise_level(to, STORE_FORMAT_LEVEL);
+		(void)do_one(from, (struct intent){ .op = INTENT_SUBSCRIBE, .subscribe = { fred.user, work } });
+		(void)do_one(from, (struct intent){ .op = INTENT_EXPUNGE, .expunge = { 1, &first, .uid_count = 1 } });
+		(void)annotate(from, 1, last, "", "/a", "x", &a);
+		(void)carry(from, to, 100);
+		assert_int_not_equal(do_one(from, changes[i]).lsn, 0);
+		finish_move(from, to);
+		store_close(&from);
+		store_close(&to);
+	}
+	arena_fini(&a);
+}
+
+/* The session's command NUMBER has changed mailbox 2 as long ago as a frontend may repeat it. */
+static void put_answer(struct store *s, uint8_t session, uint32_t number)
+{
+	const struct entry_operation o = { { .session = { session }, .number = number },
+		                           clock_wall_s() - 30,
+		                           BYTES_LIT("\2") };
+	struct fault why;
+	struct kv_txn *t = kv_write(s->kv, &why);
+
+	assert_int_equal(index_put_operation(t, &o), KV_OK);
+	assert_true(kv_commit(&t, &why));
+}
+
+/* Sessions use both servers, which number their mailboxes differently. */
+static void the_newest_answer_of_each_session_stays(void **state)
+{
+	struct store *from, *to;
+	struct store_view *v;
+
+	(void)state;
+	make_both("asked", "answers", &from, &to);
+	(void)do_one(to, create("user.bob"));
+	for (uint8_t session = 0; session < 3; session++)
+		put_answer(from, session, 7);
+	put_answer(to, 1, 6);
+	put_answer(to, 2, 8);
+	finish_move(from, to);
+	v = store_view_open(to, NULL);
+	for (uint8_t session = 0; session < 3; session++) {
+		const struct operation_id id = { .session = { session }, .number = session == 2 ? 8 : 7 };
+		enum operation_state found;
+		struct bytes answer;
+
+		assert_int_equal(index_operation(store_view_txn(v), &id, &found, &answer), KV_OK);
+		assert_int_equal(found, OPERATION_DONE);
+		assert_int_equal(answer.p[0], session == 2 ? 2 : 3);
+	}
+	store_view_close(&v);
+	store_close(&from);
+	store_close(&to);
+}
+
+/* Both passes begin at the same position, so their parcels have the same serial numbers. */
+static void parcels_of_an_abandoned_pass_are_refused(void **state)
+{
+	struct buffer parcel = { 0 };
+	struct parcel_source *abandoned;
+	struct store *from, *to;
+
+	(void)state;
+	make_both("twice", "once", &from, &to);
+	abandoned = ask(to, false);
+	assert_int_equal(carry(from, to, 1), 1);
+	(void)do_one(from, create("user.fred.New"));
+	while (read_one(abandoned, from, &parcel))
+		assert_int_equal(do_one(to, arrive(ARRIVE_PARCEL, buffer_bytes(&parcel))).result, STORE_CONFLICT);
+	finish_move(from, to);
+	parcel_source_free(&abandoned);
 	buffer_fini(&parcel);
 	store_close(&from);
 	store_close(&to);
@@ -702,6 +836,9 @@ int main(void)
 		cmocka_unit_test(moved_tree_is_the_same),
 		cmocka_unit_test(large_mailbox_changes_while_it_is_carried),
 		cmocka_unit_test(command_is_answered_as_it_was),
+		cmocka_unit_test(a_single_late_change_arrives),
+		cmocka_unit_test(the_newest_answer_of_each_session_stays),
+		cmocka_unit_test(parcels_of_an_abandoned_pass_are_refused),
 		cmocka_unit_test(tree_settles_where_it_has_room),
 		cmocka_unit_test(given_up_tree_goes),
 		cmocka_unit_test(what_is_malformed_or_out_of_order_changes_nothing),

@@ -119,6 +119,7 @@ def test_the_next_move_does_not_open_a_tree_that_has_left(site):
     site.check_opens()
 
 
+@pytest.mark.smoke
 def test_a_freeze_waits_for_a_change_whose_pages_are_being_loaded(site):
     """The trace of a COPY needs a summary, which is not in memory after a start. Its load queues behind fred's other reads."""
     reads, c = SlowReads(), site.at("fred", site.a)
@@ -158,6 +159,7 @@ def test_a_former_server_cannot_delete_a_user_whom_an_old_record_lists_there(sit
     assert site.account("fred")["state"] == "active"
 
 
+@pytest.mark.smoke
 def test_a_copy_that_has_changed_since_its_freeze_is_quarantined(site):
     """An old copy of the directory has forgotten the thaw, and lets the first attempt commit."""
     job = site.begin()

@@ -139,6 +139,7 @@ def test_filing_elsewhere_follows_rights_and_quota(m, owner):
         assert flags(m, "fred", send(m, "fred", File=f"Other Users/{owner}/{name}")) == [{"$SieveFailed"}]
 
 
+@pytest.mark.smoke
 def test_only_servers_file_and_each_id_once(m):
     command = 'XFILE "0123" "bob" "%s" "" "1" {19+}\r\nSubject: xfiled\r\n\r\n'
     for account, text, answer in [("bob", command % "user.bob", "NO [NOPERM]"), ("backenda", 'XFILE "1"', "BAD"),

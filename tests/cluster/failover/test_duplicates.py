@@ -2,8 +2,6 @@
 import glob
 import threading
 
-import pytest
-
 from local import LocalMurder
 from roost import wait_for
 
@@ -30,7 +28,6 @@ def send_all(m, count, text):
     return answers
 
 
-@pytest.mark.smoke
 def test_once_whatever_happens_in_between():
     murder = LocalMurder(["fred", "mary"], pairs=1).start()
     murder.stop(keep=True)

@@ -119,6 +119,7 @@ def test_numbers_marks_and_sizes_stay(pair, how):
     assert list(pair.login().rows("UIDL").values())[:-1] == [v for i, v in ids.items() if i not in (1, 7)]
 
 
+@pytest.mark.smoke("frozen")
 @pytest.mark.parametrize("how", HOWS)
 def test_an_answer_goes_on_where_it_was_cut(pair, how):
     pair.fill([small(0), BIG, small(2)])
@@ -196,6 +197,7 @@ def test_clients_that_do_not_read_or_leave(pair):
     wait_for(lambda: pair.status(pair.front)["pop3_sessions"] == 0, "all sessions have ended")
 
 
+@pytest.mark.slow
 def test_hundreds_go_on(pair):
     pair.fill([small(i) for i in range(5)])
     sessions = [pair.login() for _ in range(300)]

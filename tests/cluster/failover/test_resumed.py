@@ -71,6 +71,7 @@ def filled(m, count):
     return c, name
 
 
+@pytest.mark.smoke("by_hand_over")
 @pytest.mark.sanitized
 def test_numbers_stay_and_changes_are_told_once(murder, lose):
     other, box = filled(murder, 6)

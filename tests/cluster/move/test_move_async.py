@@ -1,6 +1,8 @@
 """A user who has moved to an asynchronous pair is complete there also if its master is lost at once."""
 import re
 
+import pytest
+
 from imap_commands import append, must
 from relay import Relay
 from roost import FORMAT_LEVEL, Murder, http, wait_for
@@ -9,6 +11,7 @@ RATE = 1_000_000  # octets a second from the master to its replica
 MAILS = 60
 
 
+@pytest.mark.smoke
 def test_lost_master_takes_nobody_along_who_has_just_come():
     lines = {name: Relay(rate=RATE) for name in ("backendb1", "backendb2")}
     m = Murder(users=("fred",), backends={"backenda": ["backenda1"], "backendb": list(lines)},

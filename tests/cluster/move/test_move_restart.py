@@ -102,6 +102,7 @@ def begin_append(site, master):
     return c
 
 
+@pytest.mark.smoke
 def test_the_target_commits_while_the_restarted_source_serves(site):
     held = site.move_until_commit("backendb")
     source = site.restart_cut_off("backenda")

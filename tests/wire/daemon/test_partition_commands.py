@@ -227,6 +227,7 @@ def test_refused_batch_leaves_nothing_twice(direct, verb):
     assert (numbers(c, "Far"), numbers(c, "INBOX")) == (arrived, left)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("command, counts", [
     ("COPY 1:* Far", (7, 5)), ("MOVE 1:* Far", (2, 5)), ("COPY 1:* INBOX", (12, 0)), (f"REPLACE 1 Far {literal(mail(9))}", (6, 1))],
     ids=["copy", "move", "copy within", "replace"])

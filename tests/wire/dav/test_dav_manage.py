@@ -128,6 +128,7 @@ def test_an_import_respects_the_quota(dav_cluster, command, ann):
     assert (report["added"], [(r["uid"], "quota" in r["reason"].lower()) for r in report["refusals"]]) == (1, [("large", True)])
 
 
+@pytest.mark.smoke
 def test_a_resent_call_gives_the_first_answer(dav_cluster, ann):
     def send(head, data=b""):
         text = json.dumps({"user": ann.name, "userId": ann.mail.account, "peer": "", "accountId": ann.mail.account, "root": f"user.{ann.name}",

@@ -1,4 +1,6 @@
 """PROPFIND, PROPPATCH, MKCOL and MKCALENDAR."""
+import pytest
+
 import dav
 from dav import NAMESPACES, Multistatus, card, document, event, task
 
@@ -165,6 +167,7 @@ def test_refused_collections_are_not_created(ann):
     assert sorted(ann.members(ann.calendars)) == [ann.calendar, ann.inbox, ann.outbox] and ann.members(ann.addressbooks) == [ann.addressbook]
 
 
+@pytest.mark.smoke
 def test_resent_calls_take_effect_once(dav_cluster, ann):
     master, path = dav_cluster.members["backenda1"], ann.calendars + "Once/"
     assert [r.status for r in dav.send_twice(master, ann, "MKCALENDAR", path)] == [201, 201]

@@ -228,6 +228,7 @@ def test_a_repeated_put_succeeds_after_a_reply(ann, bob):
     assert (again.status, again.etag, parameters(ann, path, bob, "PARTSTAT")) == (201, None, ["ACCEPTED"])
 
 
+@pytest.mark.smoke
 def test_a_resent_put_invites_once(dav_cluster, ann, bob):
     path = ann.calendar + "m.ics"
     first, second = send_twice(dav_cluster.members["backenda1"], ann, "PUT", path, meeting(ann, bob), if_none_match="*")

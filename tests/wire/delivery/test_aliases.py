@@ -51,8 +51,10 @@ def test_each_target_gets_one_copy(m):
     assert m.codes("sales@example.org") == [550] and "(deleted)" in m.alias("show", "all@other.test")
 
 
+@pytest.mark.smoke
 def test_repeated_delivery_after_a_partial_failure(m):
     m.alias("add", "pair@example.org", "fred", "bob")
+    m.send("pair@example.org")  # an empty INBOX is not over any quota
     with m.imap("admin", member=m.front) as admin:
         assert admin.setquota("user/bob", "(MESSAGE 0)")[0] == "OK"
         message, [(code, text)] = m.send("pair@example.org")
@@ -61,6 +63,7 @@ def test_repeated_delivery_after_a_partial_failure(m):
     assert m.send("pair@example.org", message=message)[1][0][0] == 250 and inboxes(m, message) == [1, 1, 0]
 
 
+@pytest.mark.smoke
 def test_different_deliveries_are_not_taken_for_repetitions(m):
     m.add_user("gus")
     m.alias("add", "noise@example.org", "gus", "fred")

@@ -20,6 +20,7 @@ def moving():
     assert not re.findall(r"^\S+ (?:error .*|warning directory.mailbox.*)", m.m.mupdate.text(), re.M)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("restarts", [False, True])
 def test_the_commit_gives_all_mailboxes_of_the_source_to_the_target(moving, restarts):
     def step():
@@ -55,6 +56,7 @@ def test_the_commit_gives_all_mailboxes_of_the_source_to_the_target(moving, rest
     assert "XOVER" in moving.b.do("XUSERMOVED", "user.fred", job, "1", "1", "backendb!second")[1]
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("restarts", [False, True])
 def test_of_a_commit_and_a_thaw_one_is_granted(moving, restarts):
     job = moving.begin()
@@ -73,6 +75,7 @@ def test_of_a_commit_and_a_thaw_one_is_granted(moving, restarts):
     assert "XMOVED" in moving.admin.do("XUSERDONE", "user.fred", job, "")[1], "it cannot be given up any more"
 
 
+@pytest.mark.smoke
 def test_a_directory_that_may_be_old_waits_for_the_target(moving):
     job = moving.begin()
     moving.restart()
@@ -83,6 +86,7 @@ def test_a_directory_that_may_be_old_waits_for_the_target(moving):
     assert "XMOVED" in moving.a.do("XUSERTHAW", "user.fred", job, "1")[1]
 
 
+@pytest.mark.smoke
 def test_a_reported_commit_replaces_another_move(moving):
     job = moving.begin()
     moving.b.ok("XUSER", "user.fred", "user.fred", f"move=backendb source=backenda job={'1' * 16} moved=1 location=backendb!default")
@@ -90,6 +94,7 @@ def test_a_reported_commit_replaces_another_move(moving):
     assert job not in move and move[6:8] == ["1", "1"]
 
 
+@pytest.mark.smoke
 def test_the_steps_of_an_earlier_attempt_are_refused(moving):
     job = moving.begin()
     moving.b.ok("XUSERSTATE", "user.fred", job, "10", "30", "first", "1")
@@ -108,6 +113,7 @@ def test_the_steps_of_an_earlier_attempt_are_refused(moving):
     assert "XAGAIN" in moving.b.do("XUSERMOVED", "user.fred", job, "1", "1", "backendb!second")[1]
 
 
+@pytest.mark.smoke
 def test_a_new_term_of_the_source_undoes_its_freeze(moving):
     job = moving.begin()
     moving.a.ok("XREIGN", "backenda", "1", "backenda1", "backenda1")
@@ -115,6 +121,7 @@ def test_a_new_term_of_the_source_undoes_its_freeze(moving):
     moving.b.ok("XUSERMOVED", "user.fred", job, "1", "2", "backendb!default")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("who", ["admin", "a", "b"])
 def test_a_move_is_given_up_before_the_commit(moving, who):
     job = moving.begin()
@@ -127,6 +134,7 @@ def test_a_move_is_given_up_before_the_commit(moving, who):
     assert moving.begin() != job
 
 
+@pytest.mark.smoke
 def test_only_the_two_servers_speak_of_a_move(moving):
     job = moving.begin()
     for c in moving.a, moving.c, moving.admin:
@@ -177,6 +185,7 @@ def test_a_server_that_knows_no_moves_takes_no_part(moving):
     assert not any("XUSERMOVE" in line for line in moving.b.told) and any("XUSERS" in line for line in moving.b.told)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("source_first", [False, True])
 def test_a_lost_directory_hears_of_a_move_from_the_target(moving, source_first):
     """Both have the mailboxes under their names; the target's are newer."""

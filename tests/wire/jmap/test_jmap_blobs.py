@@ -118,6 +118,7 @@ def test_blob_upload_refuses(user):
     assert user.error("Blob/upload", create={f"c{i}": {"data": []} for i in range(501)}) == "requestTooLarge"
 
 
+@pytest.mark.smoke
 def test_a_resent_call_stores_each_blob_once(user, jmap_cluster):
     first, second = send_twice(jmap_cluster.members["backenda1"], user.name, user.account, "Blob/upload", {
         "create": {"b": {"data": [{"blobId": "#a"}] * 2}, "a": {"data": [{"data:asText": "x"}]}}})

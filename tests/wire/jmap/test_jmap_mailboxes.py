@@ -302,6 +302,7 @@ def test_a_shared_tree(jmap_cluster, user):
     assert f"Shared Folders/{tree}/b" in listed(user)
 
 
+@pytest.mark.smoke
 def test_a_resent_call_takes_effect_once(jmap_cluster, user):
     old, gone = create(user, "Old", role="sent"), create(user, "Gone")
     first, second = send_twice(jmap_cluster.members["backenda1"], user.name, user.account, "Mailbox/set", {

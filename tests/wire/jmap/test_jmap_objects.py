@@ -155,6 +155,7 @@ def test_references_decide_the_order(user):
     assert user.call("Mailbox/set", destroy=[a, b, c])["destroyed"] == [c, b, a]
 
 
+@pytest.mark.smoke
 def test_a_resent_set_gives_the_first_answers(user, jmap_cluster):
     a, b, c = create(user, "a", "b", "c")
     user.call("SieveScript/set", onSuccessActivateScript=a)

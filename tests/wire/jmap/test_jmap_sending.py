@@ -204,6 +204,7 @@ def test_cancelling_and_queries(s, new_user):
     assert s.user.error("EmailSubmission/query", filter={"before": "today"}) == "invalidArguments"
 
 
+@pytest.mark.smoke
 def test_a_canceled_message_is_never_sent(s):
     """Section 7. The cancellations race with the outbox."""
     draft = s.draft()
@@ -215,6 +216,7 @@ def test_a_canceled_message_is_never_sent(s):
     assert sorted(mail.recipients[1].split("@")[0] for mail in s.sent()) == sorted([*too_late, "last"])
 
 
+@pytest.mark.smoke
 def test_each_recipient_has_a_result(s):
     """Section 7: deliveryStatus. A recipient that is refused or deferred does not hold up the others."""
     never, later = f"never-{s.to}", f"later-{s.to}"

@@ -15,6 +15,7 @@ def attempt(jmap_cluster, user):
         yield lambda *call: {key: value for key, value in send(*call).items() if not key.endswith("State")}
 
 
+@pytest.mark.smoke
 def test_later_changes_of_another_client_stay(user, attempt):
     inbox, a, b = folders(user, "INBOX", "A", "B")
     marked, moved, gone = user.append(), user.append(), user.append(text := message())
@@ -32,6 +33,7 @@ def test_later_changes_of_another_client_stay(user, attempt):
     assert user.call("Email/get", ids=[])["state"] == state
 
 
+@pytest.mark.smoke
 def test_an_import_is_completed(user, attempt):
     """The first attempt has only the first mailbox, as if it had ended after the append."""
     a, b = folders(user, "A", "B")
@@ -41,6 +43,7 @@ def test_an_import_is_completed(user, attempt):
     assert flags_in(user, "A") == flags_in(user, "B") == [set()]
 
 
+@pytest.mark.smoke
 def test_a_change_that_was_taken_back_starts_again(jmap_cluster, user, attempt):
     a, b, full = folders(user, "A", "B", "Full")
     email, everywhere = user.append(), {a: True, b: True, full: True}

@@ -156,6 +156,7 @@ def test_each_recipient_has_his_own_answer_and_header(world):
     assert "hello" in users[0].fetch("A") and "X-Mine" not in users[0].fetch("A") and not users[2].flags()
 
 
+@pytest.mark.smoke
 def test_duplicates_are_suppressed_whatever_the_script_says_by_then(world):
     u = User(world, 'reject "no";', "A")
     assert deliver(world, u.name, message_id="same")[0][0] == 550
@@ -165,6 +166,7 @@ def test_duplicates_are_suppressed_whatever_the_script_says_by_then(world):
     assert (u.flags("A"), u.flags()) == ([""], [])
 
 
+@pytest.mark.smoke
 def test_what_is_remembered_moves_with_the_user(world):
     u = User(world, 'if exists "X-Spam" { discard; } elsif duplicate :header "subject" { addflag "again"; }')
     u.gets().gets(header="X-Spam: yes\r\n", message_id="discarded")
@@ -172,6 +174,7 @@ def test_what_is_remembered_moves_with_the_user(world):
     assert u.gets(message_id="discarded").gets().flags() == ["", "again"]
 
 
+@pytest.mark.smoke
 def test_one_reply_with_its_copy_for_a_user_who_is_named_twice(world):
     u = User(world, 'vacation :fcc "Sent" :subject "away" "Back in May.";', "Sent", "A")
     ok(u.imap, "SETACL A anyone p")
@@ -183,12 +186,14 @@ def test_one_reply_with_its_copy_for_a_user_who_is_named_twice(world):
     assert u.fetch("Sent").count("Back in May.") == 1 and (len(u.flags()), len(u.flags("A"))) == (2, 1)
 
 
+@pytest.mark.smoke
 def test_a_discard_for_one_address_does_not_take_the_mail_of_another(world):
     u = User(world, 'if envelope :detail "to" "old" { discard; } else { addheader "X-Mine" "1"; }')
     assert [code for code, _ in deliver(world, u.name + "+old", u.name)] == [250, 250]
     assert u.flags() == [""]
 
 
+@pytest.mark.smoke
 def test_a_far_folder_gets_one_message_for_two_addresses(world):
     u = User(world, 'fileinto "Far";', "Far backenda!two")
     deliver(world, u.name + "+a", u.name + "+b")

@@ -3,6 +3,7 @@ import contextlib
 import os
 import re
 import socket
+import subprocess
 import threading
 
 import pytest
@@ -10,7 +11,7 @@ import pytest
 import sync_peer as sync
 from damage import segments
 from repair import Pair, bodies
-from roost import kill_together, status, wait_for
+from roost import ROOST, kill_together, status, wait_for
 from sync_peer import SyncPeer
 
 
@@ -34,7 +35,7 @@ def make_directory(path):
 
 @pytest.fixture(scope="module")
 def pair():
-    p = Pair().start()
+    p = Pair(journal_checkpoint="128K").start()
     for event in ("store.segment.missing", "driver.gap.not_mended", "driver.core.reported"):
         p.expect_event(event)
     p.mails = bodies(150)
@@ -136,8 +137,25 @@ def test_a_busy_master_and_a_bad_line_delay_it_only(pair):
     assert p.is_whole(member)
 
 
+def test_a_killed_member_without_its_newer_entries_names_the_cause_and_its_partner_serves():
+    """Its index has to be rebuilt, and no checkpoint covers the missing segment."""
+    with contextlib.ExitStack() as stack:
+        p, mails = Pair().start(), bodies(80)
+        stack.callback(p.stop)
+        p.fill(mails).logout()
+        master, replica = p.master(), p.replica
+        master.kill()
+        os.unlink(segments(master)[1])
+        start = subprocess.run([ROOST, "backend", "-C", master.config], capture_output=True, text=True, timeout=60)
+        assert start.returncode != 0 and "restore this member from another member" in start.stderr
+        wait_for(lambda: p.master() is replica, "the partner takes over")
+        assert read_all(p, replica) == mails
+
+
+@pytest.mark.smoke
 def test_a_member_with_gaps_is_no_master(pair):
     p, master, replica = pair, pair.master(), pair.replica
+    wait_for(lambda: status(master)["checkpoint"] > len(p.mails) // 2, "a checkpoint covers the first segments")
     kill_together(replica, master)
     os.unlink(segments(master)[1])
     master.start()

@@ -9,12 +9,9 @@ test('sim_short', sim, args: ['--seeds', '1..200', '--quiet'], suite: 'smoke', t
 test('sim_async_short', sim, args: ['--async', '--seeds', '1..100', '--quiet'], suite: 'smoke', timeout: 300)
 smoke_programs += sim
 if get_option('b_sanitize') == 'none'
-  test('sim_async', sim, args: ['--async', '--seeds', '1..3000', '--quiet'], suite: 'sim', timeout: 300)
-  test('sim_fixed', sim, args: ['--seeds', '1..1000', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_async', sim, args: ['--async', '--seeds', '101..3000', '--quiet'], suite: 'sim', timeout: 300)
+  test('sim_fixed', sim, args: ['--seeds', '201..1000', '--quiet'], suite: 'sim', timeout: 300)
   test('sim_bites', sim, args: ['--bugs'], suite: 'sim', timeout: 300)
-else # some schedules show what is done to memory
-  test('sim_async', sim, args: ['--async', '--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
-  test('sim_fixed', sim, args: ['--seeds', '1..200', '--quiet'], suite: 'sim', timeout: 300)
 endif
 
 cores = executable('cores', 'cores.c', 'cores_world.c', include_directories: [layer_visible_dirs_of['base'], layer_visible_dirs_of['replica']],

@@ -3,11 +3,14 @@ unit_folders = ['access', 'backend', 'base', 'cli', 'daemon', 'directory', 'fron
 # Functions that a test replaces with its own, which have the prefix "__wrap_".
 unit_wraps = {
   'archive_read': ['clock_mono_ms', 'object_store_send'],
+  'backup_upkeep': ['fsync', 'fdatasync'],
   'groups_cache': ['clock_mono_ms'],
   'journal': ['fallocate64', 'fsync', 'fdatasync'],
   'kv': ['mdb_version', 'file_read_all'],
   'kv_cache': ['posix_fadvise64'],
   'pack_copy': ['fsync', 'fdatasync'],
+  'permit': ['clock_wall_s', 'clock_wall_us', 'registry_read', 'registry_end', 'registry_position'],
+  'repository': ['clock_wall_s', 'object_store_send'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
 }
 # These take seconds. They start first.

@@ -1,5 +1,6 @@
 unit_tests = {
   'auth': ['auth'],
+  'backup_round': ['accounts', 'registry'],
   'copy_age': ['registry'],
   'grants': ['store', 'index', 'grants'],
   'groups_cache': ['imap', 'groups'],
@@ -7,6 +8,7 @@ unit_tests = {
   'login': ['login'],
   'own_groups': ['accounts', 'registry', 'kv'],
   'password_hash': ['login'],
+  'permit': ['login', 'tokens', 'accounts', 'registry'],
   'sources': ['sources'],
   'registry': ['accounts', 'registry', 'kv'],
   'registry_horizon': ['registry', 'kv'],

@@ -65,6 +65,7 @@ def states(answer):
     return {name: state for state, _, name, _ in (line.split("\t") for line in answer.splitlines()[1:])}
 
 
+@pytest.mark.smoke
 def test_a_silent_frontend_fails_every_kind_of_change(m):
     changes = [("alias", "add", "info@example.org", "ann"), ("user", "passwd", "ann"), ("user", "disable", "ann"), ("group", "create", "staff")]
     api = Api(f"127.0.0.1:{m.front.api}", basic("admin", PASSWORD))
@@ -82,6 +83,7 @@ def test_a_silent_frontend_fails_every_kind_of_change(m):
     assert r.returncode == 0 and "frontend stalled is stopped" in r.stderr and "is disabled," in r.stdout
 
 
+@pytest.mark.smoke
 def test_a_frontend_that_is_cut_off_fails_only_revocations(m):
     with contextlib.closing(Relay(m.mupdate_port)) as relay:
         cut_off = m.add_frontend({"mupdate_port": relay.port})
@@ -143,6 +145,24 @@ def test_daemons_that_are_stopped_cause_no_failure(m):
     assert run(m, "alias", "add", "info@example.org", "ann").stderr == ""
 
 
+@pytest.mark.smoke
+def test_every_command_that_withdraws_a_login_is_confirmed_as_a_revocation(m):
+    """Only a revocation warns of a stopped frontend. A lock even fails then (test_locks.py)."""
+    assert run(m, "user", "create", "bob", stdin=PASSWORD).returncode == run(m, "user", "lock", "bob").returncode == 0
+    token = json.loads(run(m, "token", "create", "script", "users:read", "--json").stdout)["id"]
+    with open(m.config, "a") as f:
+        f.write("virtdomains: userid\n")  # only the command that suspends a domain needs it
+    m.add_frontend().kill()
+    for command in "user app-password add ann phone", "domain create a.example":
+        r = run(m, *command.split())
+        assert r.returncode == 0 and "old login" not in r.stderr, command
+    for command in (f"token revoke {token}", "user app-password revoke ann phone", "user passwd ann", "session end ann", "admin appoint ann",
+                    "admin dismiss ann", "user unlock bob", "user disable ann", "user rename ann anna", "user delete anna",
+                    "domain suspend a.example", "factor require admins"):
+        r = run(m, *command.split(), stdin=f"password for {command}")
+        assert r.returncode == 0 and "frontend frontend2 is stopped, and accepts the old login" in r.stderr, command
+
+
 def test_a_frozen_frontend_is_named(m):
     frozen = m.add_frontend()
     send_signal(frozen.process.pid, signal.SIGSTOP)
@@ -174,6 +194,7 @@ def test_the_api_shows_the_warning_of_a_revocation(m):
     assert "Roost-Warning" not in api.request("GET", "/users/ann").headers
 
 
+@pytest.mark.smoke
 def test_a_strict_revocation_fails_until_an_unreachable_frontend_is_forgotten(m):
     api = Api(f"127.0.0.1:{m.add_frontend({'strict_revocations': 'yes'}, web=True).api}", basic("admin", PASSWORD))
     with open(m.config, "a") as f:

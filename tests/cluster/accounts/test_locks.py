@@ -75,6 +75,7 @@ def test_a_revoked_application_password_and_a_restart_end_smtp_sessions(m, s):
     assert Submission(other, name).send() == "sent" and session.send() == ENDED
 
 
+@pytest.mark.smoke
 def test_a_lock_revokes_and_suspends_what_an_intruder_has_left(m, s):
     name, script = s.user.name, f'redirect "{s.to}";\r\nstop;\r\n'
     m.roost("user", "passwd", name, text=PASSWORD + "\n")

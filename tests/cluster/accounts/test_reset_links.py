@@ -58,7 +58,7 @@ def test_a_link_works_once(site):
     user = new_user(site)
     phone = site.admin.post(f"/users/{user}/app-passwords", {"name": "phone"})["password"]
     secret = secret_in(site.tool("user", "reset-link", user))
-    imap, browser = Raw(site.front.imap).login(user), site.pages[0].log_in(user, PASSWORD)
+    imap, browser = Raw(site.front.imap).login(user, phone), site.pages[0].log_in(user, PASSWORD)
     assert use(site.pages[0], secret, "short").status == 422 and use(site.admin, secret).status == 404
     stored = json.dumps(Registry(site.m).all(""))
     passwords = NEW + " 0", NEW + " 1"

@@ -76,6 +76,7 @@ def test_bad_input(site, words, status, text):
 
 
 @pytest.mark.sanitized
+@pytest.mark.smoke
 def test_groups(site):
     team = "Shared Folders/team"
     site.run("folder", "create", "team", "backendb")

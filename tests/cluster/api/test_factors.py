@@ -231,6 +231,7 @@ def test_only_the_factor_makes_an_address_known(m):
         assert metric(front, "roost_login_slowed_accounts") == slowed
 
 
+@pytest.mark.smoke
 def test_open_connections_end(m):
     def connect(name, password=PASSWORD):
         c = m.raw(m.frontends[1].imap)

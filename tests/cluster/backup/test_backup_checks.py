@@ -71,6 +71,7 @@ def test_backups_that_cannot_be_repaired_are_marked_and_not_continued(site):
 
 
 @pytest.mark.parametrize("prefix", ["points/", "data/"])
+@pytest.mark.slow("data/")
 def test_damage_in_an_old_backup_is_found(site, prefix):
     site.add("fred")
     site.run("backup", "--full")

@@ -215,6 +215,7 @@ def test_restore_explains_a_wrong_directory_and_a_missing_password(w):
     assert "pat has no password in the cluster" in tool(w, "restore", "--from", backup, "--user", "pat")
 
 
+@pytest.mark.smoke
 def test_restore_until(w):
     create(w, "late")
     backup = back_up(w, "until")

@@ -144,6 +144,7 @@ def test_a_refusal_waits_for_a_change_that_no_command_has_awaited(site):
         assert site.ask("recipients", "x@direct.test").startswith("OK")
 
 
+@pytest.mark.smoke
 def test_a_frontend_that_starts_compares_before_it_admits(site):
     name = new_user(site)
     assert site.front.stop() == 0
@@ -156,6 +157,7 @@ def test_a_frontend_that_starts_compares_before_it_admits(site):
     assert wait_for(lambda: log_in(site, name, "old"), "it listens") == "no"
 
 
+@pytest.mark.smoke
 def test_a_frontend_that_was_frozen_does_not_trust_its_copy(cluster):
     m = cluster
     front = m.add_frontend({**SETTINGS, "peer_timeout_ms": 1000})

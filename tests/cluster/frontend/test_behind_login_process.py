@@ -41,6 +41,7 @@ def token_status(site, token):
 
 
 @pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.smoke("False")
 def test_requests_fail_temporarily_while_it_is_cut_off(site, restarts):
     name, _ = site.new_user()
     token = site.roost("token", "create", "script", "users:read", "--json")

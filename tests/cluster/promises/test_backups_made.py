@@ -10,8 +10,6 @@ from promise_clients import imap
 from promise_model import Delivery
 from promise_story import story
 
-pytestmark = pytest.mark.smoke
-
 BACKUPS = 4  # in one window. A backup costs much less than its cluster
 
 
@@ -34,6 +32,7 @@ def back_up(s, *words, at=None, has_traffic=True):
     return due
 
 
+@pytest.mark.smoke("replica")
 @pytest.mark.parametrize("is_master", [True, False], ids=["master", "replica"])
 def test_the_backup_of_a_member_has_all_earlier_mail(is_master):
     """Under the scheduler, the replica learns late that an entry is committed. It gets no further mail, which would tell it sooner."""
@@ -49,6 +48,7 @@ def test_the_backup_of_a_member_has_all_earlier_mail(is_master):
             assert_restored(s, due, "--from", copy)
 
 
+@pytest.mark.smoke
 def test_the_backup_of_the_cluster_has_all_earlier_mail():
     place = pathlib.Path(scratch.directory("roost-backups."))
     (place / "key").write_text(os.urandom(32).hex() + "\n")

@@ -35,7 +35,6 @@ def test_a_token_and_an_application_password_are_revoked(s):
             s.revoke_app_password("ann")
 
 
-@pytest.mark.smoke
 def test_an_account_is_disabled_and_locked(s):
     with s.faults():
         with logins_in_flight(s):

@@ -84,6 +84,7 @@ def test_a_file_of_groups(filed, where):
     assert not filed.ann.cmd('SETACL Box "group:a\tb" lr')[1].startswith("OK")
 
 
+@pytest.mark.smoke
 def test_the_file_changes(filed):
     filed.grant(**{"group:new": "lr"})
     c = filed.login("dora", "frontend")
@@ -94,6 +95,7 @@ def test_the_file_changes(filed):
 
 
 @pytest.mark.parametrize("where", ["backend", "frontend"])
+@pytest.mark.smoke
 def test_a_former_member_loses_the_selected_folder(filed, where):
     def set_members(members):
         with open(filed.path + ".new", "w", encoding="utf-8") as f:

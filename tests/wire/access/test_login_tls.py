@@ -220,6 +220,7 @@ def test_resumed_sessions_prove_the_same(place):
         assert was_reused
 
 
+@pytest.mark.smoke
 def test_a_certificate_is_revoked_while_the_daemon_runs(place):
     assert external(place, "backend-imap", "late") == (True, "ok")
     place.ca.write(place.logins, place.ca.revoke(place.certificates["revoked"][2], place.certificates["late"][2]))

@@ -381,6 +381,7 @@ def test_store_of_several_flags_changes_what_it_may(at):
         assert answer in w.select(), rights
 
 
+@pytest.mark.smoke
 def test_rights_that_change_under_a_session(at):
     w = World(at)
     w.reset("lrswite")
@@ -399,6 +400,7 @@ def test_rights_that_change_under_a_session(at):
     assert seen[-1] == "* BYE you may not read the mailbox any more" and not any("FETCH (" in x for x in seen), seen
 
 
+@pytest.mark.smoke
 def test_idle_ends_with_the_right_to_read(at):
     w = World(at)
     w.reset("lr")

@@ -52,6 +52,7 @@ def test_expiry(c):
     assert urlfetch(c, *made) == [b"first part", None, None]
 
 
+@pytest.mark.smoke
 def test_keys_are_reset(c, session):
     c.cmd("DELETE Box2")
     ok(c.cmd("CREATE Box2"))
@@ -70,6 +71,7 @@ def test_keys_are_reset(c, session):
     ok(c.cmd("DELETE Box2"))
 
 
+@pytest.mark.smoke
 def test_a_url_ends_with_its_mailbox_and_its_rights(c, session):
     bob = session("bob")
     ok(c.cmd("SETACL Box bob lr"))

@@ -22,17 +22,20 @@ enum login_wire_kind {
 	WIRE_MECHANISM, /* name, data, tls */
 	WIRE_RESPONSE,  /* data */
 	WIRE_ABANDON,   /* no answer */
-	WIRE_RENEW,     /* ticket -> ticket; code: an enum fault_kind */
+	WIRE_RENEW,     /* ticket; code: 1 if a backend has refused it -> ticket; code: an enum fault_kind */
 	WIRE_SOURCE, /* code: an enum source_question; name -> code, user, data (targets), count and detail (a fault) */
 	WIRE_RECHECK, /* name; code: 1 for a fresh answer -> code: an enum source_standing */
 	WIRE_GROUPS,  /* code: an enum groups_question; name, account -> data; count and detail (a fault) */
 	WIRE_AUDIT,   /* data: the texts of events (audit_event.c); code: 1 for failed logins -> nothing */
 	/* A request to the API has a connection of its own. */
 	WIRE_HTTP,      /* service (the method), name (the target), account (the host), detail (the fields), data, peer,
-	                 * flags
+	                 * flags, code (the frontend's registry_position(), if it knows WIRE_HTTP_VERSIONS)
 	                 * -> code (the status), detail, data */
 	WIRE_HTTP_USER, /* from the login process: user */
 	WIRE_HTTP_BODY, /* from the login process: count (the limit) -> data */
+	/* From the login process: data (a batch of records; only accounts have values) -> nothing. A frontend that has
+	 * a newer version of one ends the request instead. */
+	WIRE_HTTP_VERSIONS,
 };
 
 enum login_wire_flag {

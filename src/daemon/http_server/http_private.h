@@ -70,6 +70,9 @@ struct http_exchange {
 	struct timer *deadline; /* while the request arrives */
 	uint64_t began_ns;
 	uint64_t position; /* of http_relay_position() */
+	uint64_t frontend_position;
+	loop_fn *on_confirmed; /* of http_relay_confirm() */
+	void *confirmed_arg;
 	struct http_request request;
 	struct conn_client client; /* the connection's real peer, until the head is complete */
 	bool is_forwarded;

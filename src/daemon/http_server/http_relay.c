@@ -40,6 +40,7 @@ static struct http_exchange *read_relayed_head(struct http_connection *h, const 
 	x = http_exchange_new(h);
 	timer_stop(x->deadline);
 	x->position = m->position;
+	x->frontend_position = m->code;
 	x->is_forwarded = (m->flags & WIRE_IS_FORWARDED) != 0;
 	x->stage = (m->flags & WIRE_HAS_DATA) != 0 ? HTTP_STAGE_READY : HTTP_STAGE_ANNOUNCED;
 	buffer_add(&x->message.method, m->service);
@@ -58,9 +59,17 @@ static void read_relayed_message(struct http_connection *h)
 	struct login_message m;
 	size_t size;
 
-	if ((x != NULL && x->stage != HTTP_STAGE_BODY) ||
+	if ((x != NULL && x->stage != HTTP_STAGE_BODY && x->on_confirmed == NULL) ||
 	    (size = login_message_receive(h->conn, LOGIN_WIRE_MAX_REQUEST + max_body, &m)) == 0)
 		return;
+	if (x != NULL && x->on_confirmed != NULL) {
+		loop_fn *fn = x->on_confirmed;
+
+		x->on_confirmed = NULL;
+		conn_consume(h->conn, size);
+		fn(x->confirmed_arg);
+		return;
+	}
 	if (x == NULL)
 		x = read_relayed_head(h, &m);
 	buffer_add(&x->message.body, m.data);
@@ -106,6 +115,18 @@ const struct http_version http_relayed_version = { .name = "relayed",
 uint64_t http_relay_position(const struct http_exchange *x)
 {
 	return x->position;
+}
+
+uint64_t http_relay_frontend_position(const struct http_exchange *x)
+{
+	return x->frontend_position;
+}
+
+void http_relay_confirm(struct http_exchange *x, struct bytes batch, loop_fn *fn, void *arg)
+{
+	x->on_confirmed = fn;
+	x->confirmed_arg = arg;
+	login_message_send(x->connection->conn, &(struct login_message){ .kind = WIRE_HTTP_VERSIONS, .data = batch });
 }
 
 void http_relay_begin(struct http_connection *h)

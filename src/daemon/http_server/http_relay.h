@@ -14,5 +14,9 @@ void http_relay_respond(struct http_exchange *x, const struct login_message *res
 void http_relay_begin(struct http_connection *h);
 /* The position of the registry that the frontend has sent with X, or 0. */
 uint64_t http_relay_position(const struct http_exchange *x);
+/* The position that the frontend has, even if it does not require it; or 0. */
+uint64_t http_relay_frontend_position(const struct http_exchange *x);
+/* Call FN(ARG) if the frontend has no newer version of a record in BATCH. Otherwise X is aborted. */
+void http_relay_confirm(struct http_exchange *x, struct bytes batch, loop_fn *fn, void *arg);
 
 #endif

@@ -25,7 +25,7 @@ bool fe_api_check_config(const struct config *c, struct fault *why);
  * caller. SET_COOKIE, which may be empty, is sent with a success. Both are copied. */
 void fe_api_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                     struct bytes set_cookie);
-/* fe_api_recheck.c. The same, unless LDAP or SQL has lost the caller. */
+/* fe_api_recheck.c. The same, unless LDAP or SQL has lost the caller, or the frontend has newer records of them. */
 void fe_api_recheck_and_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                                 struct bytes set_cookie);
 /* Answer 401, and record a failed login with the token ID. */

@@ -1,9 +1,20 @@
-/* fe_api_recheck.c - asks LDAP or SQL about a caller who has sent a token or a cookie, as a password's check would. */
+/* fe_api_recheck.c - asks LDAP or SQL about a caller who has sent a token or a cookie, as a password's check would.
+ * A login process that lacks changes also asks its frontend whether they concern the caller. */
 #include <stdlib.h>
 
+#include "account_login.h"
 #include "alloc.h"
+#include "api_token.h"
+#include "domain.h"
+#include "factors.h"
 #include "fe_api.h"
+#include "frontend_private.h"
+#include "http_relay.h"
+#include "registry.h"
+#include "registry_batch.h"
+#include "registry_position.h"
 #include "sources.h"
+#include "web_session.h"
 
 #define LOST_ENTRY_TEXT "the user's entry in LDAP or SQL is missing or disabled"
 
@@ -25,6 +36,11 @@ static void free_caller_recheck(void *arg)
 	free(r);
 }
 
+static bool needs_source_recheck(const struct api_message *who)
+{
+	return sources_are_used() && (who->at[API_FIELD_TOKEN].n > 0 || who->at[API_FIELD_SESSION].n > 0);
+}
+
 static void recheck_caller(void *arg)
 {
 	struct caller_recheck *r = arg;
@@ -33,7 +49,8 @@ static void recheck_caller(void *arg)
 	struct fault why;
 
 	(void)api_message_read(buffer_bytes(&r->who), &who);
-	standing = sources_recheck(&r->asker, who.at[API_FIELD_CALLER], false);
+	standing = needs_source_recheck(&who) ? sources_recheck(&r->asker, who.at[API_FIELD_CALLER], false)
+	                                      : STANDING_GOOD;
 	if (standing == STANDING_WAITS)
 		return;
 	http_on_abort(r->x, NULL, NULL);
@@ -49,12 +66,58 @@ static void recheck_caller(void *arg)
 	free_caller_recheck(r);
 }
 
+static void add_record_version(struct registry_txn *t, const char *kind, struct bytes name, struct buffer *batch)
+{
+	char *key = must_printf("%s%.*s", kind, BYTES_FMT(name));
+	/* An account has no secret, so it is sent with its value. */
+	const bool is_exported = strcmp(kind, ACCOUNT_RECORDS) == 0 && registry_export_record(t, bytes_of(key), batch);
+
+	if (name.n > 0 && !is_exported)
+		registry_batch_add(batch, &(struct registry_line){ .key = bytes_of(key),
+		                                                   .version = registry_version(t, kind, name) });
+	free(key);
+}
+
+/* Sends the versions of all records whose change can revoke the access of WHO. */
+static void confirm_caller(struct caller_recheck *r, const struct api_message *who)
+{
+	const struct bytes name = who->at[API_FIELD_CALLER], token = who->at[API_FIELD_TOKEN];
+	struct registry_txn *t = registry_read();
+	const struct factor_owner factors = factor_owner_of(t, r->fe->config, name);
+	struct buffer batch = { 0 }, domain = { 0 };
+	struct account a;
+
+	if (login_account_find(t, r->fe->config, name, &a)) {
+		add_record_version(t, ACCOUNT_RECORDS, bytes_of(a.id), &batch);
+		add_record_version(t, LOGIN_RECORDS, bytes_of(a.id), &batch);
+	}
+	add_record_version(t, NAME_RECORDS, name, &batch);
+	if (domain_normalize(bytes_from(name, bytes_rfind(name, '@') + 1), &domain, NULL))
+		add_record_version(t, DOMAIN_RECORDS, buffer_bytes(&domain), &batch);
+	if (token.n > 0) {
+		add_record_version(t, TOKEN_RECORDS, token, &batch);
+		add_record_version(t, DOMAIN_RECORDS, json_get_bytes(registry_peek(t, TOKEN_RECORDS, token), "domain"),
+		                   &batch);
+	} else {
+		add_record_version(t, factors.records, factors.key, &batch);
+		add_record_version(t, SITE_RECORDS, BYTES_LIT("factors"), &batch);
+	}
+	if (who->at[API_FIELD_SESSION].n > 0)
+		add_record_version(t, LOGOUT_RECORDS, name, &batch);
+	registry_end(&t);
+	http_relay_confirm(r->x, buffer_bytes(&batch), recheck_caller, r);
+	buffer_fini(&batch);
+	buffer_fini(&domain);
+}
+
 void fe_api_recheck_and_forward(struct frontend *fe, struct http_exchange *x, const struct api_message *who,
                                 struct bytes set_cookie)
 {
+	const bool lacks_changes = who->at[API_FIELD_CALLER].n > 0 &&
+	                           http_relay_frontend_position(x) > registry_reached_position();
 	struct caller_recheck *r;
 
-	if (!sources_are_used() || (who->at[API_FIELD_TOKEN].n == 0 && who->at[API_FIELD_SESSION].n == 0)) {
+	if (!lacks_changes && !needs_source_recheck(who)) {
 		fe_api_forward(fe, x, who, set_cookie);
 		return;
 	}
@@ -63,5 +126,8 @@ void fe_api_recheck_and_forward(struct frontend *fe, struct http_exchange *x, co
 	api_message_write(who, &r->who);
 	buffer_add(&r->set_cookie, set_cookie);
 	http_on_abort(x, free_caller_recheck, r);
-	recheck_caller(r);
+	if (lacks_changes)
+		confirm_caller(r, who);
+	else
+		recheck_caller(r);
 }

@@ -7,6 +7,8 @@
 #include "frontend_private.h"
 #include "http_relay.h"
 #include "login_monitor.h"
+#include "registry.h"
+#include "registry_batch.h"
 #include "registry_position.h"
 
 struct relayed_request {
@@ -47,6 +49,41 @@ static void relay_request_body(struct http_exchange *x, bool is_complete, void *
 	end_relayed_request(r);
 }
 
+/* Backends record an account's server and partition at any time, which revokes nothing. */
+static bool differs_only_in_place(struct registry_txn *t, const struct registry_line *line)
+{
+	json_t *records[] = { json_loadb((const char *)line->value.p, line->value.n, 0, NULL),
+		              json_deep_copy(registry_peek(t, "", line->key)) };
+	bool are_equal;
+
+	for (size_t i = 0; i < 2; i++) {
+		(void)json_object_del(records[i], "server");
+		(void)json_object_del(records[i], "partition");
+	}
+	are_equal = json_equal(records[0], records[1]);
+	json_decref(records[0]);
+	json_decref(records[1]);
+	return are_equal;
+}
+
+static void confirm_record_versions(struct relayed_request *r, struct bytes batch)
+{
+	struct registry_txn *t = registry_read();
+	struct registry_line line;
+	bool ok = true;
+
+	while (ok && registry_batch_next(&batch, &line))
+		ok = registry_version(t, "", line.key) <= line.version || differs_only_in_place(t, &line);
+	ok = ok && batch.n == 0 && registry_is_certain(t, REGISTRY_TO_ADMIT);
+	registry_end(&t);
+	if (ok) {
+		login_message_send(r->conn, &(struct login_message){ .kind = WIRE_HTTP_VERSIONS });
+		return;
+	}
+	http_respond_problem(r->x, 503, "the login process has missed a change of your access; see `roost status`");
+	end_relayed_request(r);
+}
+
 static void handle_relayed_message(struct relayed_request *r, const struct login_message *m)
 {
 	if (m->kind == WIRE_HTTP_USER && r->user == NULL) {
@@ -55,6 +92,8 @@ static void handle_relayed_message(struct relayed_request *r, const struct login
 		conn_set_user(r->conn, r->user);
 	} else if (m->kind == WIRE_HTTP_BODY) {
 		http_read_body(r->x, r->user, m->count, relay_request_body, r);
+	} else if (m->kind == WIRE_HTTP_VERSIONS) {
+		confirm_record_versions(r, m->data);
 	} else if (m->kind == WIRE_HTTP) {
 		http_relay_respond(r->x, m);
 		end_relayed_request(r);
@@ -110,6 +149,7 @@ static void send_relayed_request(void *arg, const struct login_message *pong)
 		end_relayed_request(r);
 		return;
 	}
+	m.code = registry_position();
 	m.position = registry_required_position();
 	m.flags |= r->is_console ? WIRE_IS_CONSOLE : 0u;
 	conn_set_events(r->conn, &events, r);

@@ -4,7 +4,8 @@ import shutil
 
 import pytest
 
-from api import PREFIX, bearer, exchange
+import registry
+from api import PREFIX, Api, basic, bearer, exchange
 from relay import Relay
 from roost import Raw, status, wait_for
 from separated import Site
@@ -57,6 +58,35 @@ def test_requests_fail_temporarily_while_it_is_cut_off(site, restarts):
     await_current_copies(site)
     assert token_status(site, token) == 401
     assert login_answer(site, name, NEW_PASSWORD).startswith("OK")
+
+
+def test_missed_revocations_hold_while_the_directory_is_down(site):
+    def user_status(headers):
+        return users.request("GET", "/login", headers=headers).status
+
+    def cookie_of(name, password):
+        return {"Cookie": users.request("POST", "/login", {"name": name, "password": password}).headers["Set-Cookie"].split(";")[0]}
+
+    users = Api(f"127.0.0.1:{site.front.http}")
+    changed, disabled, untouched = accounts = [site.new_user() for _ in range(3)]
+    cookies = [cookie_of(*account) for account in accounts]
+    revoked, kept = (site.roost("token", "create", name, "users:read", "--json") for name in ("revoked", "kept"))
+    site.relay.move(None)
+    with contextlib.closing(registry.connect(site)) as records:
+        key = "account/" + records.get("name/" + untouched[0])["account"]
+        records.put(key, {**records.get(key), "partition": "other"})
+    site.roost("token", "revoke", revoked["id"])
+    site.roost("user", "passwd", changed[0], text=NEW_PASSWORD)
+    site.roost("user", "disable", disabled[0])
+    site.mupdate.kill()
+    for restarts in False, True:
+        if restarts:
+            site.front.kill()
+            wait_for(site.front.start().has_started, "it has started")
+        assert [token_status(site, token) for token in (revoked, kept)] == [503, 200]
+        assert [user_status(cookie) for cookie in cookies] == [503, 503, 200]
+        assert [user_status(basic(*account)) for account in accounts] == [503, 503, 200]
+    assert login_answer(site, *changed).startswith("NO") and login_answer(site, *untouched).startswith("OK")
 
 
 @pytest.mark.parametrize("directory", ["down", "lost", "restored"])

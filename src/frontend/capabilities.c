@@ -3,7 +3,7 @@
  *
  * All servers belong to the home loop; what sessions read is rebuilt there at each change, under a lock. A look that
  * fails (no master, not reached, refused) is repeated, ever less often; until one succeeds what was known of the server
- * stays. */
+ * stays. A login process also reports its clock (login_ticket.h) on these connections. */
 #include "capabilities.h"
 
 #include <pthread.h>
@@ -17,7 +17,9 @@
 #include "capabilities_merge.h"
 #include "frontend_private.h"
 #include "log.h"
+#include "login_ticket.h"
 #include "reach.h"
+#include "separation.h"
 #include "words.h"
 
 #define DIAL_MS 3000
@@ -26,6 +28,7 @@
 #define LAST_PAUSE_MS 60000
 #define SETTLE_MS 5000 /* whoever is not known then does not keep clients away */
 #define LOOKS_AT_ONCE 16
+#define CLOCK_REPORT_MS 3600000 /* monotonic clocks drift apart */
 
 struct known {
 	struct capabilities *owner;
@@ -45,7 +48,7 @@ struct look {
 	struct conn *conn;
 	char address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
-	bool is_done;
+	bool has_sent_clock, is_done;
 	const char *refusal; /* why the login failed */
 };
 
@@ -199,8 +202,22 @@ static void look_is_over(struct capabilities *c, struct known *k, bool is_known)
 		timer_start(k->retry, 0, 0);
 	} else if (!is_known) {
 		timer_start(k->retry, backoff_failed(&k->backoff, loop_now_ms(c->fe->home)), 0);
+	} else if (is_login_process(c->fe->config)) {
+		timer_start(k->retry, CLOCK_REPORT_MS, 0);
 	}
 	consider_settled(c);
+}
+
+/* A delayed reading would prolong tickets, so the look fails and is repeated unless the backend answers in time. */
+static void report_ticket_clock(struct look *l)
+{
+	struct buffer command = { 0 };
+
+	buffer_add_str(&command, "FK ID (\"" TICKET_CLOCK_FIELD "\" \"");
+	ticket_clock_write(&command);
+	buffer_add_str(&command, "\")\r\n");
+	conn_write_buffer(l->conn, &command);
+	l->has_sent_clock = true;
 }
 
 static void go_on(struct look *l, enum imap_login_result result, const char *why)
@@ -212,6 +229,9 @@ static void go_on(struct look *l, enum imap_login_result result, const char *why
 		          LOG_STR("why", why));
 		l->refusal = why;
 		conn_abort(l->conn);
+	} else if (result == IMAP_LOGIN_DONE && is_login_process(c->fe->config) && !l->has_sent_clock &&
+	           words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRESUME"))) { /* not Cyrus */
+		report_ticket_clock(l);
 	} else if (result == IMAP_LOGIN_DONE) {
 		l->is_done = true;
 		if (!l->known->again)
@@ -227,7 +247,8 @@ static void on_input(struct conn *conn, void *arg)
 
 	if (l->known != NULL && !l->is_done) {
 		const char *why = NULL;
-		const enum imap_login_result result = imap_login_read(&l->login, conn, &why);
+		const enum imap_login_result result = l->has_sent_clock ? IMAP_LOGIN_DONE
+		                                                        : imap_login_read(&l->login, conn, &why);
 
 		go_on(l, result, why);
 	}
@@ -366,7 +387,8 @@ static void take_lesson(void *arg)
 		k->was_heard_of = k->was_looked_at = true;
 		reach_note(c->fe->reach, k->name, SERVICE_IMAP, address, NULL);
 		set_offered(c, k, buffer_bytes(&l->offered));
-		timer_stop(k->retry);
+		if (!is_login_process(c->fe->config))
+			timer_stop(k->retry);
 		if (will_offer_more(k) && k->look == NULL)
 			timer_start(k->retry, backoff_failed(&k->backoff, loop_now_ms(c->fe->home)), 0);
 		consider_settled(c);

@@ -1,6 +1,7 @@
 /* login_ticket.c - issues, verifies and renews tickets. The format is in docs/internals/login-process.md. */
 #include "login_ticket.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,13 +19,88 @@
 #define TICKET_SALT_SIZE 16
 /* Sessions survive an outage of the login process of this length. It is also the lifetime of an event's id in JMAP. */
 #define TICKET_RENEWABLE_S 86400
+#define MAX_TICKET_CLOCKS 256
+
+struct ticket_time {
+	uint64_t issuer; /* random for each process; 0: none */
+	uint64_t ms;     /* on its monotonic clock */
+};
+
+static struct {
+	pthread_mutex_t lock; /* guards the rest */
+	uint64_t own_id;
+	struct issuer_clock {
+		struct ticket_time reading;
+		uint64_t received_ms;
+	} known[MAX_TICKET_CLOCKS];
+} ticket_clocks = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 struct opened_ticket {
+	struct ticket_time issued;
 	uint64_t issued_s, lifetime_s;
 	uint64_t position; /* of the issuer's copy of the registry */
 	char service[16];
 	struct permit *permit; /* owned */
 };
+
+void ticket_clock_write(struct buffer *to)
+{
+	uint8_t random[URL_KEY_SIZE];
+
+	(void)pthread_mutex_lock(&ticket_clocks.lock);
+	if (ticket_clocks.own_id == 0 && url_key_make(random))
+		memcpy(&ticket_clocks.own_id, random, sizeof(ticket_clocks.own_id));
+	buffer_addf(to, "%llu.%llu", (unsigned long long)ticket_clocks.own_id, (unsigned long long)clock_mono_ms());
+	(void)pthread_mutex_unlock(&ticket_clocks.lock);
+}
+
+static struct ticket_time parse_ticket_time(struct bytes text)
+{
+	struct ticket_time t;
+
+	if (bytes_to_u64(bytes_cut(&text, '.'), UINT64_MAX, &t.issuer) && bytes_to_u64(text, INT64_MAX, &t.ms))
+		return t;
+	return (struct ticket_time){ 0 };
+}
+
+/* Returns the oldest entry if ISSUER has none. The lock is held. */
+static struct issuer_clock *find_issuer_clock(uint64_t issuer)
+{
+	struct issuer_clock *oldest = ticket_clocks.known;
+
+	for (struct issuer_clock *k = oldest; k < ticket_clocks.known + MAX_TICKET_CLOCKS; k++) {
+		if (k->reading.issuer == issuer)
+			return k;
+		if (k->received_ms < oldest->received_ms)
+			oldest = k;
+	}
+	return oldest;
+}
+
+void ticket_clock_learn(struct bytes reading)
+{
+	const struct ticket_time t = parse_ticket_time(reading);
+
+	(void)pthread_mutex_lock(&ticket_clocks.lock);
+	if (t.issuer != 0)
+		*find_issuer_clock(t.issuer) = (struct issuer_clock){ t, clock_mono_ms() };
+	(void)pthread_mutex_unlock(&ticket_clocks.lock);
+}
+
+/* The present time on the clock of ISSUER, or 0 if that is unknown. */
+static uint64_t issuer_now_ms(uint64_t issuer)
+{
+	const struct issuer_clock *k;
+	uint64_t ms = 0;
+
+	(void)pthread_mutex_lock(&ticket_clocks.lock);
+	if (issuer == ticket_clocks.own_id)
+		ms = clock_mono_ms();
+	else if ((k = find_issuer_clock(issuer))->reading.issuer == issuer)
+		ms = k->reading.ms + (clock_mono_ms() - k->received_ms);
+	(void)pthread_mutex_unlock(&ticket_clocks.lock);
+	return issuer != 0 ? ms : 0;
+}
 
 void ticket_issue(const struct config *c, const char *service, const struct permit *p, struct buffer *to)
 {
@@ -38,6 +114,8 @@ void ticket_issue(const struct config *c, const char *service, const struct perm
 	buffer_add_varint(&content, config_number(c, "ticket_lifetime_s"));
 	buffer_add_varint(&content, registry_position());
 	buffer_add_str(&content, service);
+	buffer_add_u8(&content, '\0'); /* release 0.4.0 ignores the rest of this word */
+	ticket_clock_write(&content);
 	buffer_add_u8(&content, ' ');
 	permit_write(p, &content);
 	buffer_add(&sealed, bytes_make(salt, TICKET_SALT_SIZE));
@@ -57,6 +135,8 @@ static void read_opened_ticket(struct bytes content, struct opened_ticket *t)
 	content = cursor_rest(&c);
 	service = bytes_cut(&content, ' ');
 	(void)snprintf(t->service, sizeof(t->service), "%.*s", BYTES_FMT(service));
+	(void)bytes_cut(&service, '\0');
+	t->issued = parse_ticket_time(service);
 	t->permit = permit_read(content);
 }
 
@@ -83,8 +163,12 @@ static bool open_ticket(const struct config *c, struct bytes ticket, struct open
 
 static bool check_ticket_age(const struct opened_ticket *t, uint64_t grace_s, struct fault *why)
 {
-	return (uint64_t)llabs(clock_wall_s() - (int64_t)t->issued_s) <= t->lifetime_s + grace_s ||
-	       fault_set(why, FAULT_CLIENT, "the ticket has expired, or the clocks differ");
+	const uint64_t now_ms = issuer_now_ms(t->issued.issuer);
+	const int64_t age_s = now_ms != 0 ? (int64_t)(now_ms - t->issued.ms) / 1000
+	                                  : clock_wall_s() - (int64_t)t->issued_s;
+
+	return (uint64_t)llabs(age_s) <= t->lifetime_s + grace_s ||
+	       fault_set(why, FAULT_CLIENT, "the ticket has expired%s", now_ms != 0 ? "" : ", or the clocks differ");
 }
 
 static struct permit_verdict judge_ticket(const struct config *c, struct users *users, struct permit *p)

@@ -13,6 +13,14 @@
 /* They send this prefix and the ticket as the password of `proxy_authname`. */
 #define TICKET_PASSWORD_PREFIX "roost-ticket~"
 
+/* The field of IMAP's ID in which a login process reports its monotonic clock to a backend. */
+#define TICKET_CLOCK_FIELD "roost-ticket-clock"
+
+/* Append a reading of the clock that dates this process's tickets. */
+void ticket_clock_write(struct buffer *to);
+/* Measure the age of an issuer's tickets from READING, which must be fresh and must not come from a frontend. */
+void ticket_clock_learn(struct bytes reading);
+
 /* SERVICE is the name of a protocol, as in struct login_class. */
 void ticket_issue(const struct config *c, const char *service, const struct permit *p, struct buffer *to);
 /* Returns the permit if TICKET lets its bearer act as USER in one of the SERVICES now, and otherwise NULL with WHY. The

@@ -13,10 +13,18 @@
 #include "secret_digest.h"
 #include "url_token.h"
 
+#define REFUSAL_GAP_MS 2000 /* a longer pause ends a series of refusals */
+#define REFUSAL_RENEWAL_MS 1000
+#define REFUSAL_PATIENCE_MS 5000
+#define FINAL_REFUSAL "it refuses new tickets; its clock or ticket_key may differ"
+
 struct stored_ticket {
 	struct list by_due;
 	uint64_t id, due_ms;
-	char *text; /* empty if the ticket is void */
+	uint64_t first_refused_ms, last_refused_ms; /* the latest series of refusals */
+	uint64_t renewed_ms;                        /* the first renewal in that series */
+	uint64_t hastened_ms;                       /* when a refusal last made a renewal due */
+	char *text;                                 /* empty if the ticket is void */
 	uint32_t holders;
 	bool was_used;
 };
@@ -174,7 +182,45 @@ bool ticket_store_is_void(uint64_t id)
 	return is_void;
 }
 
-uint64_t ticket_store_next_due(struct buffer *to)
+/* These are also the texts of release 0.4.0. The answer to a login does not give the reason. */
+static bool may_concern_ticket(struct bytes answer)
+{
+	return bytes_search(answer, BYTES_LIT("logins cannot be checked")) < answer.n ||
+	       bytes_search(answer, BYTES_LIT("the ticket has expired")) < answer.n ||
+	       bytes_search(answer, BYTES_LIT("another ticket_key")) < answer.n;
+}
+
+const char *ticket_store_refused(uint64_t id, struct bytes answer, const char *why)
+{
+	struct stored_ticket *t = lock_ticket(id);
+	const uint64_t now_ms = clock_mono_ms();
+	bool needs_renewal = false;
+
+	if (t != NULL && t->text[0] != '\0' && may_concern_ticket(answer)) {
+		if (now_ms > t->last_refused_ms + REFUSAL_GAP_MS)
+			t->first_refused_ms = now_ms;
+		t->last_refused_ms = now_ms;
+		needs_renewal = now_ms >= t->hastened_ms + REFUSAL_RENEWAL_MS;
+		if (t->renewed_ms >= t->first_refused_ms && now_ms >= t->renewed_ms + REFUSAL_PATIENCE_MS)
+			why = FINAL_REFUSAL;
+	}
+	if (needs_renewal) {
+		t->hastened_ms = now_ms;
+		t->was_used = true;
+		plan_ticket_renewal(t, true);
+	}
+	unlock_tickets();
+	if (needs_renewal)
+		tickets.wake(tickets.arg);
+	return why;
+}
+
+bool ticket_refusal_is_final(const char *why)
+{
+	return bytes_equal_str(bytes_of(why), FINAL_REFUSAL);
+}
+
+uint64_t ticket_store_next_due(struct buffer *to, bool *was_refused_r)
 {
 	const uint64_t now_ms = clock_mono_ms();
 	uint64_t id = 0;
@@ -188,6 +234,7 @@ uint64_t ticket_store_next_due(struct buffer *to)
 			break;
 		if (t->holders > 0 || t->was_used) {
 			id = t->id;
+			*was_refused_r = now_ms <= t->last_refused_ms + REFUSAL_GAP_MS;
 			t->was_used = false;
 			buffer_add_str(to, t->text);
 			plan_ticket_renewal(t, false);
@@ -206,6 +253,8 @@ bool ticket_store_renewed(uint64_t id, struct bytes ticket)
 
 	if (t != NULL)
 		replace_ticket_text(t, bytes_to_str(ticket));
+	if (t != NULL && t->renewed_ms < t->first_refused_ms)
+		t->renewed_ms = clock_mono_ms();
 	unlock_tickets();
 	return is_held;
 }

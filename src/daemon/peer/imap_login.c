@@ -114,7 +114,9 @@ static enum imap_login_result on_auth(struct imap_login *g, struct conn *c, cons
 		else
 			send_base64(c, "", buffer_bytes(&out));
 	} else if (bytes_equal_str(r->tag, "FA") && bytes_equal_nocase_str(r->code, "UNAVAILABLE")) {
-		result = fail(why_r, "it is not the master, or has a problem"); /* nothing is wrong with the account */
+		/* Nothing is wrong with the account. */
+		result = fail(why_r,
+		              ticket_store_refused(g->ticket, r->text, "it is not the master, or has a problem"));
 	} else if (bytes_equal_str(r->tag, "FA") && !bytes_equal_nocase_str(r->word, "OK")) {
 		g->on_refused(g, r->rest);
 		result = fail(why_r, "it refuses this daemon's account");

@@ -143,7 +143,7 @@ static void retry_sending(struct fe_call_sender *s, const char *why)
 {
 	discard_reply(s);
 	fe_call_turn_end(&s->turn);
-	if (!fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	if (ticket_refusal_is_final(why) || !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
 
@@ -218,7 +218,7 @@ static void on_call_answered(void *arg, const struct imap_response *r)
 		char why[200];
 
 		(void)snprintf(why, sizeof(why), "%.*s", BYTES_FMT(r->text));
-		retry_sending(s, why);
+		retry_sending(s, ticket_store_refused(s->user.ticket, r->text, why));
 	} else if (refusal == CALL_TOO_BIG) {
 		fail_sending(s, "requestTooLarge", "the call is too large for the server %s: %.*s", s->server,
 		             BYTES_FMT(r->text));

@@ -74,11 +74,14 @@ static void on_ticket_renewed(void *arg, const struct login_message *m)
 static void renew_next_ticket(struct renewal *r)
 {
 	struct buffer ticket = { 0 };
+	bool was_refused = false;
 
-	*r = (struct renewal){ { .answered = on_ticket_renewed, .arg = r }, ticket_store_next_due(&ticket) };
+	*r = (struct renewal){ { .answered = on_ticket_renewed, .arg = r },
+		               ticket_store_next_due(&ticket, &was_refused) };
 	if (r->ticket != 0)
-		login_call_send(&r->call,
-		                (struct login_message){ .kind = WIRE_RENEW, .ticket = buffer_bytes(&ticket) });
+		login_call_send(&r->call, (struct login_message){ .kind = WIRE_RENEW,
+		                                                  .code = was_refused,
+		                                                  .ticket = buffer_bytes(&ticket) });
 	buffer_fini(&ticket);
 }
 

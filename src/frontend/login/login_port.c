@@ -167,6 +167,10 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 		login_relay_handle(&ch->logins, m);
 		break;
 	case WIRE_RENEW:
+		if (m->code != 0)
+			reach_try(fe->reach); /* which reports the clock again */
+		begin_channel_lookup(ch, m);
+		break;
 	case WIRE_SOURCE:
 	case WIRE_RECHECK:
 	case WIRE_GROUPS:

@@ -5,6 +5,7 @@
 #include "base64.h"
 #include "fe_link.h"
 #include "log.h"
+#include "ticket_store.h"
 
 struct sieve_link {
 	struct fe_link base;
@@ -92,7 +93,7 @@ static void slink_setup_answered(struct sieve_link *l, struct bytes lines, const
 		          LOG_BYTES("answer", bytes_trim(lines)));
 		slink_give_up(l, "it refuses proxy_authname");
 	} else if (r->status != MANAGESIEVE_OK) {
-		fe_link_fail(&l->base, "it has a problem");
+		fe_link_fail(&l->base, ticket_store_refused(l->base.ticket, lines, "it has a problem"));
 	} else if (l->base.state == LINK_GREETING) {
 		slink_greeted(l, lines);
 	} else if (l->base.state == LINK_STARTTLS) {

@@ -6,6 +6,7 @@
 #include "alloc.h"
 #include "fe_pop3.h"
 #include "log.h"
+#include "ticket_store.h"
 
 #define LAST_WORDS_MS 5000
 #define LINE_MAX_BYTES 8192
@@ -92,7 +93,8 @@ static void auth_answered(struct pop3_link *l, const struct pop3_reply *r)
 		fe_link_abort(&l->base);
 		fe_pop3_link_refused(s, r->text);
 	} else if (bytes_equal_nocase_str(r->code, "SYS/TEMP")) {
-		fe_link_fail(&l->base, "it is not the master, or has a problem");
+		fe_link_fail(&l->base,
+		             ticket_store_refused(l->base.ticket, r->text, "it is not the master, or has a problem"));
 	} else if (l->asks_for_plain && l->base.initial != NULL) {
 		(void)fe_link_log_in(&l->base, false, BYTES_LIT("SCRAM-SHA-256"));
 	} else {

@@ -167,7 +167,7 @@ def test_an_hour_later_it_is_noted_again(m, monkeypatch):
         backend.start()
     wait_for(lambda: m.is_master("backendb1"), "it serves again")
     assert is_now(shown(m)["eve"])
-    log_in(m, "eve", m.add_frontend({"ticket_lifetime_s": 7200}).imap)  # by the backend's clock, a shorter ticket has expired
+    log_in(m, "eve")
     wait_for(lambda: is_now(shown(m)["eve"], 4000), "the later login is noted")
 
 

@@ -25,8 +25,7 @@ def test_a_master_whose_clock_was_behind_keeps_what_a_backup_needs(tmp_path):
 
         clock.set(-7200)
         wait_for_doubt(master, "jump")
-        with w.m.imap("fred", member=master, mailbox="INBOX") as c:  # with this clock, it refuses the frontend's tickets
-            assert c.store("1:2", "+FLAGS", r"\Deleted")[0] == c.expunge()[0] == "OK"
+        w.expunge("fred", 2)
         w.compact(master)
         wait_for(lambda: archive_status(master)["unused_bytes"], "the object is released")
         assert stored.exists()

@@ -1,14 +1,16 @@
 """Tickets, and a login process that restarts, hangs or disagrees with the backends."""
 import contextlib
 import signal
+import time
 
 import pytest
 
 import registry
 from api import PREFIX
 from jmap import Client, basic
-from roost import PASSWORD, TICKET_KEY, Raw, http, reload, send_signal, status, wait_for
-from separated import RENEW, Channel, Site
+from roost import PASSWORD, RESTRICTED, TICKET_KEY, Raw, http, reload, send_signal, status, wait_for
+from separated import RENEW, Channel, Site, plain
+from wrong_clock import YEAR, Clock
 
 LIFETIME_S = 6
 NEW_KEY = "another-ticket-key-of-the-same-length"
@@ -96,6 +98,58 @@ def test_a_session_outlives_its_first_ticket_through_a_failover_and_a_move(site)
         assert c.cmd("CREATE one")[1].startswith("OK")
         site.roost("user", "move", name, "backendb")
         assert c.cmd("SELECT one")[1].startswith("OK")
+
+
+@pytest.mark.parametrize("seconds", [YEAR, -YEAR], ids=["ahead", "behind"])
+@pytest.mark.parametrize("host", ["frontend", "backend"])
+def test_tickets_work_and_expire_with_a_wrong_clock(site, host, seconds):
+    name, password = site.new_user()
+    daemons = [site.front] if host == "frontend" else [site.members["backenda1"], site.members["backenda2"]]
+    clock = Clock(*daemons)
+    clock.set(seconds)
+    for d in daemons:
+        d.stop()
+        wait_for(d.start().has_started, "it has started")
+    with session(site, name, password) as c, contextlib.closing(Client(site.front, name, basic(name, password))) as web:
+        assert web.call("Mailbox/get")["list"]
+        clock.set(0)
+        expired = outlive_a_ticket(site, name, password)
+        assert web.call("Mailbox/get")["list"]
+        site.roost("failover", "backenda")
+        assert c.cmd("CREATE one")[1].startswith("OK")
+        assert not site.opens_inbox(name, expired)
+
+
+def test_only_a_login_process_reports_clocks_and_it_does_so_again_after_a_refusal(site):
+    def displace_known_clocks(link):
+        for issuer in range(1, 257):
+            assert link.cmd(f'ID ("roost-ticket-clock" "{issuer}.1")')[1].startswith("OK")
+
+    name, password = site.new_user()
+    site.front.stop()
+    site.front.values["ticket_lifetime_s"] = 900
+    Clock(site.front).set(YEAR)
+    wait_for(site.front.start().has_started, "it has started")
+    with session(site, name, password), contextlib.closing(Raw(site.master().imap)) as link:
+        ticket = site.log_in(name, password).ticket
+        link.line()
+        assert link.cmd(f"AUTHENTICATE X-ROOST-TICKET {plain(name, RESTRICTED, ticket)}")[1].startswith("OK")
+        displace_known_clocks(link)
+    assert site.opens_inbox(name, ticket)
+    with contextlib.closing(Raw(site.master().imap).login("frontend")) as link:
+        displace_known_clocks(link)
+    assert not site.opens_inbox(name, ticket)
+    with session(site, name, password):
+        assert site.opens_inbox(name, ticket)
+
+
+def test_a_request_fails_early_if_renewals_do_not_help(site):
+    name, password = site.new_user()
+    reload(site.master(), ticket_key=NEW_KEY)
+    with contextlib.closing(Raw(site.front.imap, timeout=60).login(name, password)) as c:
+        began = time.monotonic()
+        assert "its clock or ticket_key may differ" in c.cmd("SELECT INBOX")[1]
+        assert time.monotonic() - began < 25
 
 
 @pytest.mark.parametrize("fault", ["dies", "hangs"])

@@ -148,14 +148,6 @@ def test_a_purge_does_not_wait_for_the_clock(site):
 
 
 def test_uploads_unsent_mail_and_push_subscriptions_outlast_a_clock_that_is_ahead(tmp_path):
-    def set_clock(seconds):
-        """The member refuses tickets of another time, so the login process shares its clock, and the user logs in again."""
-        assert m.front.login.stop() == 0
-        clock.set(seconds)
-        m.front.login.executable = member.executable
-        wait_for(m.front.login.start().has_started, "the login process has started")
-        user.connection.close()
-
     (tmp_path / "script").write_text('redirect "later@example.net";')
     with PushService(tmp_path) as service:
         m = JmapCluster({"backenda": ["backenda1"]})
@@ -169,7 +161,7 @@ def test_uploads_unsent_mail_and_push_subscriptions_outlast_a_clock_that_is_ahea
             wait_for(lambda: m.mta.tried, "the MTA defers the redirect")
             member.stop()
             tried = len(m.mta.tried)
-            set_clock(YEAR)
+            clock.set(YEAR)
             member.values.update(jmap_upload_expiry=1, outbox_expire_s=1)
             member.start()
             wait_for_doubt(member, "has jumped forward")
@@ -179,7 +171,7 @@ def test_uploads_unsent_mail_and_push_subscriptions_outlast_a_clock_that_is_ahea
             user.append()
             let_expiry_run(member)
             assert user.download(blob) == b"x" and status(member)["outbox_jobs"] == 1
-            set_clock(0)
+            clock.set(0)
             wait_for_trust(member)
             assert [s["id"] for s in user.call("PushSubscription/get")["list"]] == [endpoint.id]
             wait_for(lambda: user.try_download(blob).status == 404, "the upload expires")

@@ -7,7 +7,7 @@ import textwrap
 
 import registry
 from imap_commands import literal, ok
-from local import Lmtp
+from local import Lmtp, delivery_code
 from project import read
 from roost import PASSWORD, Murder, wait_for
 from tools import run_on, tool
@@ -76,8 +76,7 @@ class SourceSite:
             return c.reply()
 
     def deliver(self, address):
-        with contextlib.closing(Lmtp(f"127.0.0.1:{self.front.lmtp}")) as c:
-            return c.deliver("sender@example.net", [address], b"Subject: hello\r\n\r\ntext\r\n")[0][0]
+        return delivery_code(self.front, address, b"Subject: hello\r\n\r\ntext\r\n", "sender@example.net")
 
     def problem(self):
         """The text of the frontend's failing lookups; empty if there are none."""

@@ -9,12 +9,12 @@ from roost import PASSWORD, Murder, Raw, free_port, wait_for
 
 
 class AliasSite(Murder):
-    def open(self, users, **frontend):
+    def open(self, users, web=False, **frontend):
         """USERS: the server of each."""
         self.start()
         self.socketmap, self.auth = free_port(), free_port()
         self.front = self.add_frontend({"socketmap_listen": f"127.0.0.1:{self.socketmap}", "socketmap_socket": self.dir + "/map",
-                                        "dovecot_auth_listen": f"127.0.0.1:{self.auth}", "dovecot_auth_socket": self.dir + "/auth", **frontend})
+                                        "dovecot_auth_listen": f"127.0.0.1:{self.auth}", "dovecot_auth_socket": self.dir + "/auth", **frontend}, web=web)
         self.registry = registry.connect(self)
         with open(self.config, "a") as f:
             f.writelines(f"{key}: {frontend[key]}\n" for key in ("virtdomains", "defaultdomain") if key in frontend)

@@ -7,12 +7,13 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 
 class ApiCluster(Murder):
-    def __init__(self):
-        super().__init__(users=("newcomer",), backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, limits=DOMAINS, partitions=("fast",))
+    def __init__(self, frontends=(DOMAINS, DOMAINS), **options):
+        """FRONTENDS has the keys of both frontends. OPTIONS replace the defaults below."""
+        super().__init__(**{"users": ("newcomer",), "backends": {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, "limits": DOMAINS,
+                            "partitions": ("fast",), **options})
         self.start()
         wait_for_level(self)
-        for _ in range(2):
-            self.add_frontend(DOMAINS, web=True)
+        self.front, _ = (self.add_frontend(keys, web=True) for keys in frontends)
         self.api, self.other_api = (self.api_of("admin", front) for front in self.frontends)
         wait_for(lambda: self.api.get("/events")["items"], "the cluster keeps accounts")
 
@@ -25,9 +26,6 @@ class ApiCluster(Murder):
         """Returns the user's IMAP connection."""
         self.api.post("/users", {"name": name, "password": PASSWORD, "server": server})
         return self.at(name)
-
-    def at(self, user):
-        return self.raw(self.frontends[0].imap).login(user)
 
 
 def expunge(c, folder, *headers):

@@ -137,9 +137,9 @@ class Cluster:
         values.update({"member": name, "proxyservers": "mta", "proxy_authname": "frontend", "proxy_password": PASSWORD, "loops": 2})
         # Clients are on the frontend's own machine.
         values.update({f"{k}_listen": f"127.0.0.1:{self.net.port(name, p)}" for k, p in (("imap", 143), ("lmtp", 24), ("pop3", 110))})
-        secrets = {key: values.pop(key) for key in SeparatedFrontend.SECRETS if key in values}
+        values, secrets = SeparatedFrontend.split(values)
         os.mkdir(f"{self.dir}/{name}-run")
-        self.add("frontend", name, {**values, **SeparatedFrontend.ACCOUNT, "login_socket": f"{self.dir}/{name}-run/socket"})
+        self.add("frontend", name, {**values, "login_socket": f"{self.dir}/{name}-run/socket"})
         self.add("login", f"{name}-login", {"frontend_config": self.machines[name].config, "configdirectory": f"{self.dir}/{name}-login/conf", **secrets})
 
     def start(self):

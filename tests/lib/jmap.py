@@ -187,6 +187,7 @@ class JmapCluster(Murder):
         self.mta = Smtp()
         self.values = {"smtp_backend": "host", "smtp_host": self.mta.address, "smtp_helo_name": "mail.example.org", "maxmessagesize": "4M", **values}
         super().__init__([f"u{i}" for i in range(MAX_USERS)], backends or {"backenda": ["backenda1"], "backendb": ["backendb1"]}, self.values, sieve=True)
+        self.companions.append(self.mta)
         self.numbers = itertools.count()
 
     def start(self):
@@ -198,10 +199,7 @@ class JmapCluster(Murder):
 
     def stop(self):
         self.administrator.close()
-        try:
-            super().stop()
-        finally:
-            self.mta.close()
+        super().stop()
 
     def admin(self, command):
         """Client.imap() as the administrator."""

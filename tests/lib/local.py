@@ -3,6 +3,7 @@
 Everything polls with a deadline. A murder that ends with a daemon that crashed, or an error in a log that the test did
 not announce (`expect_event`), fails the test.
 """
+import contextlib
 import glob
 import hashlib
 import imaplib
@@ -12,6 +13,7 @@ import re
 import signal
 import socket
 import subprocess
+from pathlib import Path
 
 import scratch
 from lmtp_commands import stuffed
@@ -35,11 +37,12 @@ def has_ended(pid):
 
 class LocalMurder(Administered):
     def __init__(self, users=("fred", "mary"), pairs=2, frontends=1, restart=True, directory=None, cores=2, settings=SMALL_SEGMENTS, frontend_settings=None,
-                 separated=None):
+                 separated=None, edit=lambda name, text: text):
         """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members.
-        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED: as for Murder."""
+        FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED: as for Murder.
+        EDIT returns the final text of a member's configuration, and also needs SETTINGS."""
         self.separated = LAYOUT.separated if separated is None else separated
-        self.cores, self.settings, self.frontend_settings = cores, settings, frontend_settings or {}
+        self.cores, self.settings, self.frontend_settings, self.edit = cores, settings, frontend_settings or {}, edit
         self.dir = directory or scratch.directory("roost-murder.")
         self.users, self.pairs, self.frontends, self.restart = list(users), pairs, frontends, restart
         self.expected = set()
@@ -48,12 +51,14 @@ class LocalMurder(Administered):
         self.own = {}  # daemons that the test started itself
         self.asked = []  # users whose passwords the supervisor reads from its input
 
-    def start(self):
+    def argv(self, *options):
         if self.port_base is None:  # not any free ports: while a daemon is away, an outgoing connection may get its port then
             self.port_base = ports.block()
-        argv = [ROOST, "murder", "--dir", self.dir, "--pairs", str(self.pairs), "--frontends", str(self.frontends),
-                "--port-base", str(self.port_base), "--user", "admin:" + ADMIN, *(["--separate"] if self.separated else [])]
-        env = {**os.environ, "ROOST_CORES": str(self.cores)}
+        return [ROOST, "murder", "--dir", self.dir, "--pairs", str(self.pairs), "--frontends", str(self.frontends),
+                "--port-base", str(self.port_base), "--user", "admin:" + ADMIN, *(["--separate"] if self.separated else []), *options]
+
+    def start(self, *options):
+        argv, env = self.argv(*options), {**os.environ, "ROOST_CORES": str(self.cores)}
         if self.settings and not os.path.exists(self.dir + "/mupdate.conf"):
             self.configure(argv, env)
         for u in self.users:
@@ -84,9 +89,8 @@ class LocalMurder(Administered):
         with socket.create_server(("127.0.0.1", self.port_base)):
             done = subprocess.run(argv, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
         assert done.returncode == 1 and str(self.port_base) in done.stderr, done
-        for path in glob.glob(self.dir + "/backend*.conf"):
-            with open(path, "a") as f:
-                f.writelines(f"{key}: {value}\n" for key, value in self.settings.items())
+        for path in Path(self.dir).glob("backend*.conf"):
+            path.write_text(self.edit(path.stem, path.read_text() + "".join(f"{key}: {value}\n" for key, value in self.settings.items())))
         for path in glob.glob(self.dir + "/frontend[0-9].conf"):
             with open(path, "a") as f:
                 f.writelines(f"{key}: {value}\n" for key, value in self.frontend_settings.items())
@@ -323,6 +327,12 @@ class Lmtp:
 
 class Refused(Exception):
     pass
+
+
+def delivery_code(daemon, user, message=b"Subject: x\r\n\r\nx\r\n", sender="sender@example.org"):
+    """Deliver one message to a daemon of a Murder."""
+    with contextlib.closing(Lmtp(f"127.0.0.1:{daemon.lmtp}")) as c:
+        return c.deliver(sender, [user], message)[0][0]
 
 
 def connect(m, user="fred"):

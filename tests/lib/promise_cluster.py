@@ -22,7 +22,6 @@ SERVICES = {"mupdate": ("mupdate", "admin"),
             "backend": ("imap", "lmtp", "pop3", "sieve", "sync", "admin"),
             "frontend": ("imap", "lmtp", "pop3", "sieve", "http", "api", "socketmap", "admin"),
             "login": ()}
-LOGIN_KEYS = (*SeparatedFrontend.SECRETS, "frontend_accounts")
 RESTART_ADVICE = "because it opens that copy only at its start"
 # These warnings outlast their cause, or wait for an operator. A test machine may be short of space, and a test's certificate is short-lived.
 LASTING_PROBLEMS = {"disk_low", "mail_deferred", "quarantined", "salvaged", "file_damaged", "backup_failed", "backup_files_failed",
@@ -135,7 +134,7 @@ class Frontend(Service):
         return [self, self.login]
 
     def settings(self):
-        return {key: value for key, value in self.values.items() if key not in LOGIN_KEYS} | SeparatedFrontend.ACCOUNT
+        return SeparatedFrontend.split(self.values)[0]
 
     def write(self):
         """A restart leaves the file alone, because the login process may be reading it."""
@@ -145,7 +144,7 @@ class Frontend(Service):
 
     def start(self):
         super().start()
-        self.login.values.update({key: value for key, value in self.values.items() if key in LOGIN_KEYS})
+        self.login.values.update(SeparatedFrontend.split(self.values)[1])
         self.login.start()
         return self
 

@@ -8,7 +8,6 @@ import os
 import pathlib
 import select
 import socket
-import subprocess
 from http.client import HTTPSConnection
 
 import pytest
@@ -105,8 +104,7 @@ class Site(PolicyCluster):
     def change_ldap(self, ldif):
         if not self.slapd:
             pytest.skip("slapd is not installed")
-        subprocess.run(["ldapmodify", "-xa", "-e", "relax", "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
-                       stdout=subprocess.DEVNULL, check=True)
+        self.slapd.change(ldif, "-e", "relax")
 
     def revoke_certificates(self, *certificates):
         self.authority.write(self.files + "/ca", self.authority.revoke(*certificates))

@@ -293,13 +293,18 @@ class SeparatedFrontend(Daemon):
     def own_config(self):
         return f"{self.directory}/{self.name}.conf"
 
+    @classmethod
+    def split(cls, values):
+        """VALUES as the frontend gets them, and the secrets among them, which are for its login process."""
+        return {k: v for k, v in values.items() if k not in cls.SECRETS} | cls.ACCOUNT, {k: v for k, v in values.items() if k in cls.SECRETS}
+
     def settings(self):
-        return {**{k: v for k, v in self.values.items() if k not in self.SECRETS}, **self.ACCOUNT, "login_socket": self.login_socket}
+        return {**self.split(self.values)[0], "login_socket": self.login_socket}
 
     def write(self):
         super().write()
         self.login.values = {"frontend_config": self.own_config(), "configdirectory": f"{self.directory}/{self.login.name}", "frontend_accounts": RESTRICTED,
-                             **{k: v for k, v in self.values.items() if k in self.SECRETS}}
+                             **self.split(self.values)[1]}
         self.login.write()
 
     def start(self):
@@ -385,6 +390,9 @@ class Administered:
         with self.inside():
             return roost(*words, status=status if check else None, etc=self.etc, **more)
 
+    def json(self, *words, **more):
+        return Administered.roost(self, *words, "--json", **more).json()
+
     def create_account(self, name, *words, password=PASSWORD):
         """Create a user with a login and an INBOX. WORDS are a server or options."""
         self.roost("user", "create", name, *words, "--password-stdin", text=password + "\n")
@@ -439,6 +447,12 @@ class Murder(Administered):
                 self.members[n] = d
         self.first = next(iter(self.members.values()))
         self.frontends = []
+        self.companions = []  # relays and other servers of the test, which stop() closes
+
+    def add_directory_status(self):
+        """Give the mupdate server the port .admin, from its next start on."""
+        self.mupdate.admin = free_port()
+        self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
 
     def new_frontend(self, name, config, executable=ROOST):
         """A frontend in the cluster's layout, which the caller starts and stops."""
@@ -535,6 +549,10 @@ class Murder(Administered):
     def raw(self, port=None):
         return Raw(port or self.first.imap)
 
+    def at(self, user, daemon=None):
+        """USER's raw IMAP connection to DAEMON, or to the first frontend."""
+        return self.raw((daemon or self.frontends[0]).imap).login(user)
+
     def expect_event(self, name):
         self.expected.add(name)
 
@@ -559,6 +577,8 @@ class Murder(Administered):
                 m = re.match(r"\S+ error (\S+)", line)
                 if (m and m.group(1) not in self.expected and not FULL_DISK_IN_BACKGROUND.search(line)) or "ERROR: AddressSanitizer" in line or "runtime error" in line:
                     problems.append(f"{d.name}: {line}")
+        for companion in self.companions:
+            companion.close()
         assert not problems, "\n".join(problems)
 
     def __enter__(self):

@@ -10,7 +10,7 @@ import struct
 import time
 
 from jmap import USING
-from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, free_port, status, wait_for, wait_for_level
+from roost import RESTRICTED, RESTRICTED_PASSWORD, Murder, Raw, status, wait_for, wait_for_level
 
 # See login_wire.h and login.h.
 Message = collections.namedtuple("Message", "kind id code flags count connection given given_name service peer name user account ticket detail data "
@@ -78,7 +78,7 @@ class Site(Murder):
     def __init__(self, **values):
         super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True)
         self.values, self.numbers = values, itertools.count()
-        self.mupdate.values["admin_listen"] = f"127.0.0.1:{free_port()}"
+        self.add_directory_status()
 
     def __enter__(self):
         self.start()

@@ -1,6 +1,4 @@
 """Two servers and a frontend, for tests of the data that belongs to the site."""
-import json
-
 import registry
 from imap_commands import must
 from roost import Murder, wait_for
@@ -10,16 +8,12 @@ class Site(Murder):
     def __init__(self, users, limits=None):
         super().__init__(users, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, limits, loops=1, sieve=True)
 
-    def login(self, user):
-        return self.raw(self.frontends[0].imap).login(user)
+    login = Murder.at
 
     def place(self, user, server):
         must(self.login("admin"), f"CREATE user/{user} {server}")
 
     run = Murder.roost
-
-    def json(self, *words):
-        return json.loads(self.run(*words, "--json"))
 
     def record(self, key):
         r = registry.Registry(self)

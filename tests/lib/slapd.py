@@ -44,6 +44,10 @@ index uid,member eq
     def load(self, ldif):
         subprocess.run(["/usr/sbin/slapadd", "-q", "-f", self.dir + "/slapd.conf"], input=ldif, text=True, check=True)
 
+    def change(self, ldif, *options):
+        subprocess.run(["ldapmodify", "-xa", *options, "-H", self.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
+                       stdout=subprocess.DEVNULL, check=True)
+
     def start(self):
         self.process = subprocess.Popen(["/usr/sbin/slapd", "-d", "0", "-f", self.dir + "/slapd.conf", "-h", f"{self.tls_url} {self.url}"])
         wait_for(self.answers, "slapd serves")

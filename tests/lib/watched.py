@@ -7,7 +7,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from roost import Murder, agreed_master, free_port, http, wait_for
+from roost import Murder, agreed_master, http, wait_for
 
 VALID_S = 80 * 86400
 
@@ -34,8 +34,7 @@ def wait_problems(daemon, *want):
 class WatchedMurder(Murder):
     def __init__(self, servers, frontends, **options):
         super().__init__(backends={s: [s + "1", s + "2"] for s in servers}, **options)
-        self.mupdate.admin = free_port()
-        self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
+        self.add_directory_status()
         self.expected |= {"tls.certificate.expired", "tls.certificate.invalid"}
         self.start()
         self.certify(VALID_S)

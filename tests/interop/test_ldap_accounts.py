@@ -4,10 +4,8 @@ import concurrent.futures
 import contextlib
 import json
 import re
-import shutil
 import signal
 import socket
-import subprocess
 
 import pytest
 
@@ -17,10 +15,10 @@ from imap_commands import ok
 from managesieve import ManageSieve
 from pop3 import Pop3
 from roost import PASSWORD, send_signal, wait_for
-from slapd import Slapd, entry, person
+from slapd import HAS_SLAPD, Slapd, entry, person
 from tools import roost, run_on, tool, write_admin_config
 
-pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+pytestmark = pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 
 REFUSED, UNAVAILABLE = "NO [AUTHENTICATIONFAILED]", "NO [UNAVAILABLE]"
 
@@ -29,44 +27,37 @@ def user(uid, **attributes):
     return person(uid, **{"userPassword": ssha(PASSWORD), "mail": f"{uid}@example.org", **attributes})
 
 
-class Site(SourceSite):
-    """The attribute employeeType has the quota, and description the forwarding targets."""
+def replace(site, uid, attribute, value=None):
+    site.slapd.change(f"dn: uid={uid},dc=example\nchangetype: modify\nreplace: {attribute}\n" + (f"{attribute}: {value}\n" if value else ""))
 
-    def __init__(self, slapd):
-        self.slapd = slapd
-        keys = {k: v for k, v in manual_keys("ldap").items() if k != "ldap_ca_file"}
-        server = {"ldap_uri": self.slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_base": "dc=example",
-                  "ldap_timeout": 60}
-        super().__init__({**keys, **server, "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"},
-                         backend_keys={**server, "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
-                                       "ldap_member_filter": "(description=%u)"})
 
-    def change(self, ldif, *options):
-        subprocess.run(["ldapmodify", "-xa", *options, "-H", self.slapd.url, "-D", "cn=root,dc=example", "-w", PASSWORD], input=ldif, text=True,
-                       stdout=subprocess.DEVNULL, check=True)
+def delete(site, uid):
+    site.slapd.change(f"dn: uid={uid},dc=example\nchangetype: delete\n")
 
-    def replace(self, uid, attribute, value=None):
-        self.change(f"dn: uid={uid},dc=example\nchangetype: modify\nreplace: {attribute}\n" + (f"{attribute}: {value}\n" if value else ""))
 
-    def delete(self, uid):
-        self.change(f"dn: uid={uid},dc=example\nchangetype: delete\n")
+def rename(site, uid, new):
+    site.slapd.change(f"dn: uid={uid},dc=example\nchangetype: modrdn\nnewrdn: uid={new}\ndeleteoldrdn: 1\n")
+    replace(site, new, "mail", f"{new}@example.org")
 
-    def rename(self, uid, new):
-        self.change(f"dn: uid={uid},dc=example\nchangetype: modrdn\nnewrdn: uid={new}\ndeleteoldrdn: 1\n")
-        self.replace(new, "mail", f"{new}@example.org")
 
-    def add(self, uid, **attributes):
-        """A user with one message."""
-        self.change(user(uid, **attributes))
-        assert self.deliver(f"{uid}@example.org") == 250
+def add(site, uid, **attributes):
+    """A user with one message."""
+    site.slapd.change(user(uid, **attributes))
+    assert site.deliver(f"{uid}@example.org") == 250
 
 
 @pytest.fixture(scope="module")
 def site():
+    """The attribute employeeType has the quota, and description the forwarding targets."""
     slapd = Slapd("dbnosync\nmoduleload ppolicy\noverlay ppolicy\ndatabase frontend\nallow bind_anon_dn",
                   [entry("cn=staff,dc=example", "groupOfNames", member="uid=shown,dc=example")])
     try:
-        s = Site(slapd)
+        keys = {k: v for k, v in manual_keys("ldap").items() if k != "ldap_ca_file"}
+        server = {"ldap_uri": slapd.url, "ldap_bind_dn": "cn=root,dc=example", "ldap_password": PASSWORD, "ldap_base": "dc=example", "ldap_timeout": 60}
+        s = SourceSite({**keys, **server, "ldap_quota_attribute": "employeeType", "ldap_forward_attribute": "description"},
+                       backend_keys={**server, "auth_mech": "pts", "ldap_member_method": "filter", "ldap_member_base": "dc=example",
+                                     "ldap_member_filter": "(description=%u)"})
+        s.slapd = slapd
         yield s
     finally:
         slapd.stop()
@@ -74,7 +65,7 @@ def site():
 
 
 def test_the_first_login_creates_the_account(site):
-    site.change(user("ann", cn="Ann Ångström", employeeType="2M"))
+    site.slapd.change(user("ann", cn="Ann Ångström", employeeType="2M"))
     assert site.login("ann", "wrong") == REFUSED and site.account("ann") is None
     assert set(re.findall(r"\\(Sent|Drafts|Trash|Junk|Archive)", site.imap("ann", 'LIST "" *'))) == {"Sent", "Drafts", "Trash", "Junk", "Archive"}
     account = site.account("ann")
@@ -87,7 +78,7 @@ def test_a_full_or_suspended_domain_gets_no_new_account(site, tmp_path):
         roost("domain", *words, "full.example", "-C", tmp_path / "admin.conf")
 
     write_admin_config(tmp_path / "admin.conf", site.m.mupdate_port)
-    site.change(user("late@full.example", mail="late@full.example"))
+    site.slapd.change(user("late@full.example", mail="late@full.example"))
     domain("create", "--max-users", "0")
     assert site.login("late@full.example") == UNAVAILABLE and site.rcpt("late@full.example") // 100 == 4
     domain("set", "--max-users", "1")
@@ -98,7 +89,7 @@ def test_a_full_or_suspended_domain_gets_no_new_account(site, tmp_path):
 
 
 def test_so_do_pop3_and_managesieve(site):
-    site.change(user("pop") + "\n" + user("sieve"))
+    site.slapd.change(user("pop") + "\n" + user("sieve"))
     with contextlib.closing(Pop3(site.front.pop3, "pop")) as c:
         assert "0 0" in str(c.ok("STAT"))
     with contextlib.closing(ManageSieve(site.front.sieve, "sieve")) as c:
@@ -108,7 +99,7 @@ def test_so_do_pop3_and_managesieve(site):
 
 def test_a_lock_overrides_the_entry_until_its_password_is_declared_changed(site):
     """It precedes the tests that leave a stopped frontend, at which a lock is incomplete."""
-    site.add("robbed")
+    add(site, "robbed")
     assert "kept outside the cluster" in site.user("lock", "robbed")
     wait_for(lambda: site.login("robbed") == REFUSED, "the frontend has the lock")
     assert site.deliver("robbed@example.org") == 250
@@ -120,7 +111,7 @@ def test_a_lock_overrides_the_entry_until_its_password_is_declared_changed(site)
 
 def test_concurrent_first_uses_create_one_account(site):
     names = [f"rush{i}" for i in range(10)]
-    site.change("\n".join(map(user, names)))
+    site.slapd.change("\n".join(map(user, names)))
     front = site.m.add_frontend(site.keys)
     wait_for(lambda: site.login("rush0", front=front) == "OK", "the second frontend has the registry")
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
@@ -135,16 +126,16 @@ def test_webmail_opens_the_account_of_an_entry(site):
             done = c.cmd("AUTHENTICATE PLAIN " + base64.b64encode(f"{name}\0frontend\0{PASSWORD}".encode()).decode())[1]
             return done.startswith("OK") and bool(ok(c.cmd("SELECT Sent")))
 
-    site.change(user("wendy", mail="w.web@example.org"))
+    site.slapd.change(user("wendy", mail="w.web@example.org"))
     assert log_in_for("w.web@example.org") and site.account("wendy")["source"] == "ldap"
-    site.delete("wendy")
+    delete(site, "wendy")
     assert not log_in_for("wendy")
 
 
 def test_addresses(site):
-    site.add("bea", mail=["bea@example.org", "b.smith@other.example"])
-    site.add("carl", description=["carl@example.org", "bea@example.org"])
-    site.change(entry("cn=team,dc=example", "inetOrgPerson", sn="team", mail="team@example.org", description="bea@example.org, local@example.org"))
+    add(site, "bea", mail=["bea@example.org", "b.smith@other.example"])
+    add(site, "carl", description=["carl@example.org", "bea@example.org"])
+    site.slapd.change(entry("cn=team,dc=example", "inetOrgPerson", sn="team", mail="team@example.org", description="bea@example.org, local@example.org"))
     before = site.messages("local")
     assert [site.deliver(a) for a in ("B.Smith+x@other.example", "team@example.org", "nobody@example.org")] == [250, 250, 550]
     assert (site.messages("b.smith@other.example"), site.messages("carl"), site.messages("local")) == (4, 1, before + 1)
@@ -153,22 +144,22 @@ def test_addresses(site):
 @pytest.mark.parametrize("name", ["*", "d*", "dora)(uid=*", "dora\\", "dor\\61"])
 def test_a_name_is_no_filter(site, name):
     if site.account("dora") is None:
-        site.add("dora")
+        add(site, "dora")
     assert site.login(name) == REFUSED
     assert site.rcpt('"' + name.replace("\\", "\\\\") + '"@example.org') // 100 == 5
     assert site.problem() == ""
 
 
 def test_passwords(site):
-    site.add("o'neil")
+    add(site, "o'neil")
     assert [site.login("o'neil", p) for p in (PASSWORD, "", PASSWORD + "x", "x" * 2000)] == ["OK", REFUSED, REFUSED, REFUSED]
-    site.replace("o'neil", "userPassword", ssha("pässword"))
+    replace(site, "o'neil", "userPassword", ssha("pässword"))
     assert [site.login("o'neil", p) for p in (PASSWORD, "pässword")] == [REFUSED, "OK"]
 
 
 def test_entries_cannot_take_local_or_privileged_names(site):
     other = ssha("from ldap")
-    site.change("\n".join(user(n, userPassword=other, mail=f"{n}.ldap@example.org") for n in ("admin", "frontend", "local")))
+    site.slapd.change("\n".join(user(n, userPassword=other, mail=f"{n}.ldap@example.org") for n in ("admin", "frontend", "local")))
     for name in ("admin", "frontend", "local"):
         assert site.login(name, "from ldap") == site.login(f"{name}.ldap@example.org", "from ldap") == REFUSED
     assert site.login("local") == "OK" and site.rcpt("admin.ldap@example.org") == 550
@@ -179,29 +170,29 @@ def test_an_existing_account_is_bound_at_first_sight(site):
     site.m.create_user("old")
     before = wait_for(lambda: site.account("old"), "the INBOX has an account")
     wait_for(lambda: site.deliver("old@example.org") == 250, "the frontend knows it")
-    site.change(user("old"))
+    site.slapd.change(user("old"))
     assert site.messages("old") == 1
     assert wait_for(lambda: site.account("old").get("source"), "it is bound") == "ldap" and site.account("old")["id"] == before["id"]
 
 
 def test_a_new_quota_is_applied(site):
-    site.add("quinn", employeeType="1048576")
+    add(site, "quinn", employeeType="1048576")
     site.imap("admin", "SETQUOTA user/quinn (STORAGE 7 MESSAGE 99)")
     assert site.quota("quinn") == 7
-    site.replace("quinn", "employeeType", "3G")
+    replace(site, "quinn", "employeeType", "3G")
     wait_for(lambda: site.quota("quinn") == 3 << 20, "the mailbox has the quota")
-    site.replace("quinn", "employeeType", "plenty")
+    replace(site, "quinn", "employeeType", "plenty")
     assert site.quota("quinn") == 3 << 20 and "source.quota.ignored" in site.front.all_logs()
-    site.replace("quinn", "employeeType")
+    replace(site, "quinn", "employeeType")
     wait_for(lambda: site.quota("quinn") is None, "it has none")
     assert "MESSAGE 1 99" in site.imap("quinn", "GETQUOTAROOT INBOX")
 
 
 def test_a_deleted_entry_ends_logins_and_mail(site):
-    site.add("gone")
+    add(site, "gone")
     application = site.user("app-password", "add", "gone", "phone").split()[0]
     assert site.login("gone", application) == site.login("gone") == "OK"
-    site.delete("gone")
+    delete(site, "gone")
     assert site.login("gone") == site.login("gone", application) == REFUSED and site.rcpt("gone@example.org") == 550
 
 
@@ -209,19 +200,19 @@ def test_a_deleted_entry_ends_logins_and_mail(site):
     ("dismissed", "pwdAccountLockedTime", "000001010000Z", True), ("guessed", "pwdAccountLockedTime", "20240506070809Z", False),
     ("expired", "pwdEndTime", "20240506070809Z", True)])
 def test_a_locked_entry_is_disabled_unless_a_guesser_has_locked_it(site, name, attribute, value, is_disabled):
-    site.add(name)
+    add(site, name)
     application = site.user("app-password", "add", name, "phone").split()[0]
     change = f"dn: uid={name},dc=example\nchangetype: modify\nreplace: {attribute}\n"
-    site.change(f"{change}{attribute}: {value}\n", "-e", "relax")
+    site.slapd.change(f"{change}{attribute}: {value}\n", "-e", "relax")
     assert site.login(name, application) == (REFUSED if is_disabled else "OK")
     assert (f"disabled by:  {attribute}" in site.lookup(name)) == is_disabled
     assert site.deliver(f"{name}@example.org") == 250 and ("source_disabled" in site.account(name)) == is_disabled
-    site.change(change, "-e", "relax")
+    site.slapd.change(change, "-e", "relax")
     assert site.messages(name) == 2 and "source_disabled" not in site.account(name)
 
 
 def test_a_name_that_administrators_cannot_type_breaks_no_list(site):
-    site.change(entry("cn=hara,dc=example", "inetOrgPerson", sn="hara", uid='o"hara', userPassword=ssha(PASSWORD)))
+    site.slapd.change(entry("cn=hara,dc=example", "inetOrgPerson", sn="hara", uid='o"hara', userPassword=ssha(PASSWORD)))
     assert site.messages('o"hara') == 0
     write_admin_config(config := site.m.dir + "/lists.conf", site.m.mupdate_port)
     assert 'not listed: user.o"hara' in roost("quota", "list", "-C", config)
@@ -232,7 +223,7 @@ def test_a_name_that_administrators_cannot_type_breaks_no_list(site):
 
 
 def test_a_disabled_account_has_no_login_under_any_name(site):
-    site.add("dis", mail=["dis@example.org", "dis.abled@example.org"])
+    add(site, "dis", mail=["dis@example.org", "dis.abled@example.org"])
     site.user("disable", "dis")
     assert site.login("dis") == site.login("dis.abled@example.org") == REFUSED and site.deliver("dis@example.org") == 250
 
@@ -240,9 +231,9 @@ def test_a_disabled_account_has_no_login_under_any_name(site):
 @pytest.mark.parametrize("cure, messages", [(("rebind", "same"), 2), (("delete", "other"), 1), (("rename", "third", "former"), 1)])
 def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
     name = cure[1]
-    site.add(name)
-    site.delete(name)
-    site.change(user(name))
+    add(site, name)
+    delete(site, name)
+    site.slapd.change(user(name))
     code, text = site.rcpt_reply(f"{name}@example.org")
     assert site.login(name) == REFUSED and code == 451 and "conflict" in str(text)
     wait_for(lambda: f"`roost user rebind {name}`" in site.problem(), "the status names the command")
@@ -254,12 +245,12 @@ def test_an_entry_that_is_created_again_inherits_nothing(site, cure, messages):
 
 
 def test_a_renamed_entry_keeps_its_account(site):
-    site.add("miller")
-    site.rename("miller", "baker")
+    add(site, "miller")
+    rename(site, "miller", "baker")
     assert site.deliver("baker@example.org") == 250 and site.messages("baker") == 2
     assert site.login("miller") == REFUSED and site.account("baker") is None
     wait_for(lambda: re.search(r"source\.entry\.renamed .*user=miller entry=baker", site.front.all_logs()), "the log has it")
-    site.change(user("miller"))
+    site.slapd.change(user("miller"))
     assert site.login("miller") == REFUSED
     wait_for(lambda: "`roost user rename miller baker`" in site.problem(), "the status names the command")
     status, text = tool(site.m, "rebind", "--all")
@@ -278,10 +269,10 @@ def test_groups_follow_the_entry_and_not_the_name(site):
 
     for command in ("CREATE board", "SETACL board anyone l", "SETACL board group:readers r", "SETACL board group:writers w"):
         site.imap("admin", command)
-    site.add("smith")
-    site.rename("smith", "jones")
-    site.change("\n".join([user("smith"), entry("cn=readers,dc=example", "organizationalRole", description="jones"),
-                           entry("cn=writers,dc=example", "organizationalRole", description="smith")]))
+    add(site, "smith")
+    rename(site, "smith", "jones")
+    site.slapd.change("\n".join([user("smith"), entry("cn=readers,dc=example", "organizationalRole", description="jones"),
+                                 entry("cn=writers,dc=example", "organizationalRole", description="smith")]))
     wait_for(lambda: rights("jones") == {"r"}, "the account has the groups of its renamed entry")
     site.user("rename", "smith", "jones")
     wait_for(lambda: site.login("smith") == "OK", "the name is free")
@@ -290,16 +281,16 @@ def test_groups_follow_the_entry_and_not_the_name(site):
 
 
 def test_an_ambiguous_address_is_deferred(site):
-    site.change(user("twin1", mail="twin@example.org") + "\n" + user("twin2", mail="twin@example.org"))
+    site.slapd.change(user("twin1", mail="twin@example.org") + "\n" + user("twin2", mail="twin@example.org"))
     assert site.rcpt("twin@example.org") // 100 == 4
     wait_for(lambda: "twin@example.org: ldap_address_filter finds more than one" in site.problem(), "the status has it")
-    site.delete("twin2")
+    delete(site, "twin2")
     assert site.rcpt("twin@example.org") == 250
     wait_for(lambda: site.problem() == "", "the status is clear")
 
 
 def test_lookup(site):
-    site.change(user("shown", cn="Shown User", employeeType="1G", description="far@example.net"))
+    site.slapd.change(user("shown", cn="Shown User", employeeType="1G", description="far@example.net"))
     config = site.m.new_frontend("groups", {**site.front.values, "auth_mech": "pts", "ldap_member_method": "filter",
                                             "ldap_member_base": "dc=example"})
     config.write()
@@ -327,7 +318,7 @@ def test_config_check(site, keys, message):
 
 
 def test_an_account_in_advance_keeps_the_password_of_its_entry(site, tmp_path):
-    site.change(user("early"))
+    site.slapd.change(user("early"))
     site.user("create", "early", "--no-password")
     admin = site.m.dir + "/cli.conf"
     for command in "alias add first@example.org early", "group create advance", "group add advance early", "quota set early 1M", \
@@ -343,7 +334,7 @@ def test_an_account_in_advance_keeps_the_password_of_its_entry(site, tmp_path):
 
 
 def test_an_outage(site):
-    site.add("olga")
+    add(site, "olga")
     site.slapd.stop()
     try:
         assert site.login("olga") == site.login("stranger") == UNAVAILABLE
@@ -357,8 +348,8 @@ def test_an_outage(site):
 
 
 def test_the_cache_and_a_server_that_hangs(site):
-    site.add("cate")
-    site.add("hank")
+    add(site, "cate")
+    add(site, "hank")
     front = site.m.add_frontend({**site.keys, "account_cache_s": 3600, "ldap_timeout": 1})
     wait_for(lambda: site.login("cate", front=front) == "OK", "the second frontend has the user")
     send_signal(site.slapd.process.pid, signal.SIGSTOP)
@@ -368,8 +359,8 @@ def test_the_cache_and_a_server_that_hangs(site):
         send_signal(site.slapd.process.pid, signal.SIGCONT)
     wait_for(lambda: site.login("hank", front=front) == "OK", "the server is used again")
     # An entry from the cache must not take the account back from its successor.
-    site.delete("cate")
-    site.change(user("cate", userPassword=ssha("second")))
+    delete(site, "cate")
+    site.slapd.change(user("cate", userPassword=ssha("second")))
     site.user("rebind", "cate")
     wait_for(lambda: site.login("cate", front=front) == REFUSED, "the entry is looked up again")
     assert site.login("cate", "second") == "OK" and front.stop() == 0
@@ -390,7 +381,7 @@ def test_a_stop_does_not_wait_for_a_server_that_hangs(site):
 
 
 def test_the_users_page_leaves_the_password_to_ldap(site):
-    site.add("pat")
+    add(site, "pat")
     front = site.m.add_frontend(site.keys, web=True)
     api = Api(f"127.0.0.1:{front.http}", basic("pat", PASSWORD))
     assert not api.get("/account")["password"]["can_change"]
@@ -399,18 +390,18 @@ def test_the_users_page_leaves_the_password_to_ldap(site):
 
 
 def test_rebind_all(site):
-    site.add("alla")
+    add(site, "alla")
     assert json.loads(site.user("rebind", "--all", "--json"))["accounts"] >= 1 and "source" not in site.account("alla")
     assert site.messages("alla") == 1
     wait_for(lambda: site.account("alla").get("source"), "it is bound again")
 
 
 def test_known_users_work_without_the_directory(site):
-    site.add("kim")
-    site.change(user("newcomer"))
+    add(site, "kim")
+    site.slapd.change(user("newcomer"))
     site.m.mupdate.kill()
     try:
-        site.replace("kim", "cn", "Another Name")
+        replace(site, "kim", "cn", "Another Name")
         assert site.deliver("kim@example.org") == 250 and site.messages("kim") == 2
         assert site.login("newcomer") == UNAVAILABLE and site.rcpt("newcomer@example.org") // 100 == 4
     finally:

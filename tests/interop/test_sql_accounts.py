@@ -19,30 +19,24 @@ MD5_CRYPT = "$1$abcdefgh$cHJi5PXp/ki/ktXzqlk6I1"
 SHA_CRYPT = "$6$abcdefgh$ltjgWl6579NluT/Vi1nwEvcil.G5Nbc4NiXZaNGStk8PSwGfQv72N2CKPPrVACtLtip/cZ/1GM/O6IND4WQhG."
 
 
-class Site(SourceSite):
-    def __init__(self, db):
-        self.db, self.socketmap, self.auth = db, free_port(), free_port()
-        db.run("INSERT INTO domain (domain) VALUES ('example.org'), ('b.example'), ('c.example'), ('alias.example')")
-        keys = {**manual_keys("postgresql"), **manual_keys(db.kind), "account_sql_ca_file": db.cert}
-        super().__init__({**keys, "account_sql_host": "127.0.0.1", "account_sql_port": db.port, "account_sql_database": "mail",
-                          "account_sql_timeout": 60, "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"},
-                         socketmap_listen=f"127.0.0.1:{self.socketmap}", dovecot_auth_listen=f"127.0.0.1:{self.auth}")
+def add(site, address, goto=None, **columns):
+    """As PostfixAdmin does it."""
+    site.db.insert("mailbox", **{"username": address, "password": ssha(PASSWORD), **columns})
+    site.db.insert("alias", address=address, goto=goto or address)
 
-    def add(self, address, goto=None, **columns):
-        """As PostfixAdmin does it."""
-        self.db.insert("mailbox", **{"username": address, "password": ssha(PASSWORD), **columns})
-        self.db.insert("alias", address=address, goto=goto or address)
 
-    def update(self, address, assignment):
-        self.db.run(f"UPDATE mailbox SET {assignment} WHERE username = {quoted(address)}")
+def update(site, address, assignment):
+    site.db.run(f"UPDATE mailbox SET {assignment} WHERE username = {quoted(address)}")
 
-    def config_with(self, keys):
-        config = self.m.new_frontend("other", {k: v for k, v in {**self.front.values, **keys}.items() if v is not None})
-        config.write()
-        return config
 
-    def failing_lookup(self, keys):
-        return run_on(self.config_with(keys), "user", "lookup", "x@b.example", status=1)
+def config_with(site, keys):
+    config = site.m.new_frontend("other", {k: v for k, v in {**site.front.values, **keys}.items() if v is not None})
+    config.write()
+    return config
+
+
+def failing_lookup(site, keys):
+    return run_on(config_with(site, keys), "user", "lookup", "x@b.example", status=1)
 
 
 @pytest.fixture(scope="module", params=[PostgreSQL, MariaDB], ids=lambda kind: kind.kind)
@@ -51,7 +45,13 @@ def site(request):
         pytest.skip(f"{request.param.kind} is not installed")
     db = request.param()
     try:
-        s = Site(db)
+        db.run("INSERT INTO domain (domain) VALUES ('example.org'), ('b.example'), ('c.example'), ('alias.example')")
+        socketmap, auth = free_port(), free_port()
+        keys = {**manual_keys("postgresql"), **manual_keys(db.kind), "account_sql_ca_file": db.cert}
+        s = SourceSite({**keys, "account_sql_host": "127.0.0.1", "account_sql_port": db.port, "account_sql_database": "mail",
+                        "account_sql_timeout": 60, "account_sql_password": PASSWORD, "account_sql_password_scheme": "PLAIN-MD5"},
+                       socketmap_listen=f"127.0.0.1:{socketmap}", dovecot_auth_listen=f"127.0.0.1:{auth}")
+        s.db, s.socketmap, s.auth = db, socketmap, auth
         yield s
     finally:
         db.remove()
@@ -59,32 +59,32 @@ def site(request):
 
 
 def test_the_first_login_or_message_creates_the_account(site):
-    site.add("ann@b.example", name="Ann Ångström", quota=1024000)
-    site.add("bea@example.org")
+    add(site, "ann@b.example", name="Ann Ångström", quota=1024000)
+    add(site, "bea@example.org")
     assert "\\Junk" in site.imap("Ann@B.example", 'LIST "" *') and site.quota("ann@b.example") == 1000
     assert site.account("ann@b.example")["display_name"] == "Ann Ångström"
     assert site.deliver("bea@example.org") == 250 and site.messages("bea") == site.messages("bea@example.org") == 1
-    site.update("ann@b.example", "quota = 5368709120")
+    update(site, "ann@b.example", "quota = 5368709120")
     wait_for(lambda: site.quota("ann@b.example") == 5 << 20, "the mailbox has the new quota")
 
 
 def test_hashes(site):
-    site.add("hash@b.example")
+    add(site, "hash@b.example")
     for value in (MD5_CRYPT, SHA_CRYPT, "{SHA512-CRYPT}" + SHA_CRYPT, hashlib.md5(b"secret").hexdigest()):
-        site.update("hash@b.example", f"password = '{value}'")
+        update(site, "hash@b.example", f"password = '{value}'")
         assert [site.login("hash@b.example", p) for p in ("secret", "secreT", "", value)] == ["OK", REFUSED, REFUSED, REFUSED]
     for value in ("NULL", "''", "'!'", "'*'"):
-        site.update("hash@b.example", f"password = {value}")
+        update(site, "hash@b.example", f"password = {value}")
         assert {site.login("hash@b.example", p) for p in ("secret", "", "!", "*")} == {REFUSED}
-    site.update("hash@b.example", "password = '{NO-SUCH}abc'")
+    update(site, "hash@b.example", "password = '{NO-SUCH}abc'")
     assert site.login("hash@b.example", "abc") == UNAVAILABLE
     wait_for(lambda: "hash@b.example: the column password" in site.problem(), "the status has it")
-    site.update("hash@b.example", f"password = '{MD5_CRYPT}'")
+    update(site, "hash@b.example", f"password = '{MD5_CRYPT}'")
     assert site.login("hash@b.example", "secret") == "OK"
 
 
 def test_names_are_parameters(site):
-    site.add("o'neil@b.example")
+    add(site, "o'neil@b.example")
     assert site.deliver("o'neil@b.example") == 250 and site.messages("o'neil@b.example") == 1
     for local in ("%", "o_neil", "x' OR '1'='1", "o'neil@b.example'-- ", "x\\", "$1", "?", "名前"):
         assert site.login(local) == site.login(local + "@b.example") == REFUSED
@@ -94,10 +94,10 @@ def test_names_are_parameters(site):
 
 def test_aliases(site):
     many = [f"a.rather.long.name.of.nobody{i}@b.example" for i in range(20)]
-    site.add("one@b.example")
-    site.add("two@b.example", goto="two@b.example,one@b.example")
-    site.add("away@b.example", goto="one@b.example")
-    site.add("own@c.example")
+    add(site, "one@b.example")
+    add(site, "two@b.example", goto="two@b.example,one@b.example")
+    add(site, "away@b.example", goto="one@b.example")
+    add(site, "own@c.example")
     for address, goto in {"list@b.example": ",".join([*many, "two@b.example"]), "@c.example": "one@b.example",
                           "ping@b.example": "pong@b.example", "pong@b.example": "ping@b.example,one@b.example"}.items():
         site.db.insert("alias", address=address, goto=goto)
@@ -114,10 +114,10 @@ def test_the_mta_gets_answers_from_the_source(site):
         with socket.create_connection(("127.0.0.1", site.socketmap), timeout=60) as s:
             return exchange(s, netstring(f"{table} {key}"))[0].strip()
 
-    site.add("mia@b.example")
+    add(site, "mia@b.example")
     site.db.insert("alias", address="sales@b.example", goto="mia@b.example")
     site.db.insert("alias", address="out@b.example", goto="far@outside.example")
-    site.add("vic@b.example", goto="vic@b.example,vic#b.example@autoreply.example")
+    add(site, "vic@b.example", goto="vic@b.example,vic#b.example@autoreply.example")
     assert "vic#b.example@autoreply.example" in ask("aliases", "vic@b.example")
     assert (ask("domains", "b.example"), ask("domains", "outside.example")) == ("OK b.example", "NOTFOUND")
     assert (ask("recipients", "mia@b.example"), ask("recipients", "mio@b.example")) == ("OK mia@b.example", "NOTFOUND")
@@ -128,11 +128,11 @@ def test_the_mta_gets_answers_from_the_source(site):
 
 
 def test_a_row_that_is_created_again_inherits_nothing(site):
-    site.add("again@b.example")
+    add(site, "again@b.example")
     assert site.deliver("again@b.example") == 250
-    site.update("again@b.example", "active = false")
+    update(site, "again@b.example", "active = false")
     assert site.login("again@b.example") == REFUSED and site.rcpt("again@b.example") == 550
-    site.update("again@b.example", "active = true, created = '2024-05-06 07:08:09'")
+    update(site, "again@b.example", "active = true, created = '2024-05-06 07:08:09'")
     assert site.login("again@b.example") == REFUSED and site.rcpt("again@b.example") // 100 == 4
     wait_for(lambda: "roost user rebind again@b.example" in site.problem(), "the status names the command")
     site.user("rebind", "again@b.example")
@@ -161,7 +161,7 @@ def test_another_schema(site):
     ("SELECT name FROM no_such_table WHERE name = %u", "no_such_table")])
 def test_lookup_explains_a_wrong_query(site, query, message):
     site.db.insert("mailbox", username=hashlib.md5(query.encode()).hexdigest())
-    assert message in site.failing_lookup({"account_sql_user_query": query})
+    assert message in failing_lookup(site, {"account_sql_user_query": query})
 
 
 def test_config_check(site):
@@ -170,29 +170,29 @@ def test_config_check(site):
                           ({"account_sql_host": "[::1]:5432"}, "set the port in account_sql_port"),
                           ({"account_sql_alias_query": "SELECT goto FROM alias WHERE address = '%u'"}, "without quotes"),
                           ({"account_sql_domain_query": "SELECT 1 FROM domain WHERE domain = %s"}, "unknown placeholder %s")):
-        assert message in roost("config", "check", site.config_with(keys).config, status=1)
+        assert message in roost("config", "check", config_with(site, keys).config, status=1)
 
 
 def test_tls(site, tmp_path):
     cipher = {"postgresql": "SELECT %u AS name, cipher AS id FROM pg_stat_ssl WHERE pid = pg_backend_pid()",
               "mariadb": "SELECT %u AS name, variable_value AS id FROM information_schema.session_status WHERE variable_name = 'SSL_CIPHER'"}
-    assert "key:          TLS_" in run_on(site.config_with({"account_sql_user_query": cipher[site.db.kind]}), "user", "lookup", "x@b.example")
-    assert "certificate" in site.failing_lookup({"account_sql_ca_file": certificate(tmp_path)[0]})
+    assert "key:          TLS_" in run_on(config_with(site, {"account_sql_user_query": cipher[site.db.kind]}), "user", "lookup", "x@b.example")
+    assert "certificate" in failing_lookup(site, {"account_sql_ca_file": certificate(tmp_path)[0]})
     if site.db.kind == "mariadb":  # libpq recognizes the address in this spelling
-        assert "SSL" in site.failing_lookup({"account_sql_host": "127.1"})
-    assert "has no user" in site.failing_lookup({"account_sql_ca_file": None})
+        assert "SSL" in failing_lookup(site, {"account_sql_host": "127.1"})
+    assert "has no user" in failing_lookup(site, {"account_sql_ca_file": None})
 
 
 def test_a_server_that_hangs(site):
     sleep = "pg_sleep(30)::text" if site.db.kind == "postgresql" else "SLEEP(30)"
     slow = {"account_sql_timeout": 1, "account_sql_user_query": f"SELECT %u AS name, {sleep} AS id"}
-    assert re.search("account_sql_timeout|timeout expired|timed out|Lost connection", site.failing_lookup(slow))
+    assert re.search("account_sql_timeout|timeout expired|timed out|Lost connection", failing_lookup(site, slow))
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        assert re.search("timeout|Lost connection", site.failing_lookup({"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}))
+        assert re.search("timeout|Lost connection", failing_lookup(site, {"account_sql_timeout": 1, "account_sql_port": silent.getsockname()[1]}))
 
 
 def test_an_outage(site):
-    site.add("olga@b.example")
+    add(site, "olga@b.example")
     assert site.deliver("olga@b.example") == 250
     site.db.stop()
     try:

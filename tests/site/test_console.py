@@ -14,53 +14,51 @@ NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 MARKUP = "<img src=x onerror=alert(1)><b>"
 
 
-class Site(LocalMurder):
-    """A cluster with virtual domains."""
+def start_cluster():
+    return LocalMurder(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING).start()
 
-    def __init__(self):
-        super().__init__(users=(), frontends=2, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING)
 
-    def run(self, *args, text=None):
-        return self.roost(*args, "--murder", self.dir, text=text).stdout
-
-    @contextlib.contextmanager
-    def frozen(self, *names):
+@contextlib.contextmanager
+def frozen(m, *names):
+    for name in names:
+        m.kill(name, signal.SIGSTOP)
+    try:
+        yield
+    finally:
         for name in names:
-            self.kill(name, signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            for name in names:
-                self.kill(name, signal.SIGCONT)
-
-    def add_user(self, name, *args):
-        self.run("user", "create", name, *args, text=password_of(name) + "\n")
-        wait_for(lambda: self.accepts(name, password_of(name)), f"{name} can log in")
-
-    def accepts(self, name, password):
-        host, port = self.info["frontends"][0]["imap"].rsplit(":", 1)
-        with imaplib.IMAP4(host, int(port), timeout=60) as c, contextlib.suppress(imaplib.IMAP4.error):
-            return c.login(name, password)
-        return False
-
-    def deliver(self, to, subject, sender="Bob Ross <bob@example.net>", message_id="<1@example.net>"):
-        message = f"From: {sender}\r\nSubject: {subject}\r\nMessage-ID: {message_id}\r\n\r\ntext\r\n"
-        assert self.lmtp().deliver("bob@example.net", [to], message.encode())[0][0] == 250
-
-    def empty_inbox(self, user):
-        with self.imap(user, mailbox="INBOX") as c:
-            c.store("1:*", "+FLAGS", r"\Deleted")
-            c.expunge()
-
-    def subjects(self, user):
-        with self.imap(user, mailbox="INBOX") as c:
-            return [c.fetch(n, "BODY.PEEK[HEADER.FIELDS (SUBJECT)]")[1][0][1].decode().strip() for n in c.search(None, "ALL")[1][0].split()]
+            m.kill(name, signal.SIGCONT)
 
 
-@pytest.fixture(scope="module")
-def m():
-    with Site() as site:
-        yield site
+def run(m, *args, text=None):
+    return m.roost(*args, "--murder", m.dir, text=text).stdout
+
+
+def add_user(m, name, *args):
+    run(m, "user", "create", name, *args, text=password_of(name) + "\n")
+    wait_for(lambda: accepts(m, name, password_of(name)), f"{name} can log in")
+
+
+def accepts(m, name, password):
+    host, port = m.info["frontends"][0]["imap"].rsplit(":", 1)
+    with imaplib.IMAP4(host, int(port), timeout=60) as c, contextlib.suppress(imaplib.IMAP4.error):
+        return c.login(name, password)
+    return False
+
+
+def deliver(m, to, subject, sender="Bob Ross <bob@example.net>", message_id="<1@example.net>"):
+    message = f"From: {sender}\r\nSubject: {subject}\r\nMessage-ID: {message_id}\r\n\r\ntext\r\n"
+    assert m.lmtp().deliver("bob@example.net", [to], message.encode())[0][0] == 250
+
+
+def empty_inbox(m, user):
+    with m.imap(user, mailbox="INBOX") as c:
+        c.store("1:*", "+FLAGS", r"\Deleted")
+        c.expunge()
+
+
+def subjects(m, user):
+    with m.imap(user, mailbox="INBOX") as c:
+        return [c.fetch(n, "BODY.PEEK[HEADER.FIELDS (SUBJECT)]")[1][0][1].decode().strip() for n in c.search(None, "ALL")[1][0].split()]
 
 
 @pytest.fixture(scope="module")
@@ -136,7 +134,7 @@ def test_create_a_domain_and_a_user(m, page):
     submit(page, "Create user")
     page.wait_text("h1", "ann@example.com")
     page.wait_text("main", "of 1.5 GiB")
-    assert m.accepts("ann@example.com", password)
+    assert accepts(m, "ann@example.com", password)
     page.look("user")
 
     page.click("example.com")
@@ -163,7 +161,7 @@ def test_limit_suspend_and_erase_a_domain(m, page):
     page.click("Resume domain")
     submit(page, "Resume")
     page.wait_text("main", "Suspend domain")
-    m.add_user("ann@unpaid.example")
+    add_user(m, "ann@unpaid.example")
     page.click("Delete domain")
     page.fill({"Type the domain's name to confirm": "unpaid.example"})
     page.click("Delete domain")
@@ -174,7 +172,7 @@ def test_limit_suspend_and_erase_a_domain(m, page):
 
 
 def test_change_a_password_by_keyboard(m, page):
-    m.add_user("kim")
+    add_user(m, "kim")
     page.tab_to("Users")
     page.press(Keys.ENTER)
     page.wait_text("h1:focus", "Users")
@@ -192,20 +190,20 @@ def test_change_a_password_by_keyboard(m, page):
     page.wait_text(".notices[role=status]", "The password was changed.")
     page.settle()
     assert page.focused() == "Change the password"
-    assert m.accepts("kim", "another-secret") and not m.accepts("kim", password_of("kim"))
+    assert accepts(m, "kim", "another-secret") and not accepts(m, "kim", password_of("kim"))
 
 
 def test_find_and_restore_a_message(m, page):
-    m.add_user("finn")
-    m.deliver("finn@example.org", "Our offer", message_id="<offer@example.net>")
-    m.deliver("finn@example.org", "Lunch on Friday")
+    add_user(m, "finn")
+    deliver(m, "finn@example.org", "Our offer", message_id="<offer@example.net>")
+    deliver(m, "finn@example.org", "Lunch on Friday")
     page.click("Find a message")
     page.fill({"Search by": "Message-ID or queue id", "Search for": "<offer@example.net>"})
     page.click("Search")
     page.wait_text("main", "Last seen in")
     page.look("trace")
 
-    m.empty_inbox("finn")
+    empty_inbox(m, "finn")
     page.open("/users/finn")
     page.click("Recent mail")
     page.wait_text("tbody", "bob@example.net")
@@ -217,15 +215,15 @@ def test_find_and_restore_a_message(m, page):
     page.look("user-deleted")
     page.click("Restore selected")
     page.wait_text(".toast", "Restored 1 message.")
-    assert m.subjects("finn") == ["Subject: Our offer"]
+    assert subjects(m, "finn") == ["Subject: Our offer"]
     page.click("Storage")
     page.wait_text("tbody", "INBOX 1")
     page.look("user-storage")
 
 
 def test_move_a_user(m, page):
-    m.add_user("mia", "backenda")
-    m.deliver("mia@example.org", "Before the move")
+    add_user(m, "mia", "backenda")
+    deliver(m, "mia@example.org", "Before the move")
     page.open("/users/mia")
     page.click("Move the user")
     page.wait_text("dialog select", "backendb")
@@ -234,15 +232,15 @@ def test_move_a_user(m, page):
     page.look("job")
     page.click("Open the user")
     page.wait_text("main", "Server backendb")
-    assert m.subjects("mia") == ["Subject: Before the move"]
+    assert subjects(m, "mia") == ["Subject: Before the move"]
     page.click("Moves and jobs")
     page.wait_text("tbody", "mia Done")
     page.look("jobs")
 
 
 def test_limit_lock_and_unlock_a_user(m, page):
-    m.add_user("robbed")
-    m.run("sieve", "put", "robbed", "main", "-", "--activate", text=f'redirect "thief@example.net"; # {MARKUP}\n')
+    add_user(m, "robbed")
+    run(m, "sieve", "put", "robbed", "main", "-", "--activate", text=f'redirect "thief@example.net"; # {MARKUP}\n')
     page.open("/users/robbed")
     page.click("Change the limit on sending")
     submit(page, "Save", {"Recipients an hour": "40"})
@@ -252,16 +250,16 @@ def test_limit_lock_and_unlock_a_user(m, page):
     page.wait_text("dialog pre", MARKUP)
     page.look("user-locked")
     submit(page, "Close")
-    assert not m.accepts("robbed", password_of("robbed"))
+    assert not accepts(m, "robbed", password_of("robbed"))
     page.click("Unlock the user")
     page.click("Keep the forwarding, reply and script")
     submit(page, "Unlock", {"New password": "a new long password"})
-    assert m.accepts("robbed", "a new long password")
+    assert accepts(m, "robbed", "a new long password")
 
 
 def test_disable_rename_delete_and_restore_a_user(m, page):
-    m.add_user("old")
-    m.deliver("old@example.org", "Kept")
+    add_user(m, "old")
+    deliver(m, "old@example.org", "Kept")
     with contextlib.closing(m.imap("old", mailbox="INBOX").sock):
         page.open("/users/old/logins")
         page.wait_text("tbody", "IMAP")
@@ -272,7 +270,7 @@ def test_disable_rename_delete_and_restore_a_user(m, page):
     page.click("Account")
     page.click("Disable the user")
     submit(page, "Disable")
-    assert not m.accepts("old", password_of("old"))
+    assert not accepts(m, "old", password_of("old"))
     page.click("Enable the user")
     submit(page, "Enable")
     page.click("Change the quota")
@@ -290,11 +288,11 @@ def test_disable_rename_delete_and_restore_a_user(m, page):
     page.click("Restore new")
     submit(page, "Restore")
     page.wait_text("main [role=status]", "Done")
-    assert m.accepts("new", password_of("old"))
+    assert accepts(m, "new", password_of("old"))
 
 
 def test_aliases_groups_and_shared_folders(m, page):
-    m.add_user("sam")
+    add_user(m, "sam")
     page.click("Groups")
     page.click("New group")
     submit(page, "Create group", {"Name": "staff"})
@@ -314,8 +312,8 @@ def test_aliases_groups_and_shared_folders(m, page):
     submit(page, "Create alias", {"Address": "help@example.org", "Deliver to": "sam", "Shared folder": "Support"})
     page.wait_text("tbody", "Support Shared folder")
     page.look("alias")
-    m.deliver("help@example.org", "Help")
-    assert m.subjects("sam") == ["Subject: Help"]
+    deliver(m, "help@example.org", "Help")
+    assert subjects(m, "sam") == ["Subject: Help"]
     with m.imap("sam") as c:
         assert c.select('"Shared Folders/Support"') == ("OK", [b"1"])
     for route in "aliases", "groups", "groups/staff", "folders":
@@ -327,11 +325,11 @@ def test_aliases_groups_and_shared_folders(m, page):
     submit(page, "Remove")
     page.click("Delete alias")
     submit(page, "Delete alias")
-    assert "help@" not in m.run("alias", "list")
+    assert "help@" not in run(m, "alias", "list")
 
 
 def test_filters(m, page):
-    m.add_user("fay")
+    add_user(m, "fay")
     page.open("/users/fay/filters")
     page.click("New script")
     page.fill({"Name": "sort", "Script": "file away;"})
@@ -343,23 +341,23 @@ def test_filters(m, page):
     page.click("Activate sort")
     page.wait_text("tbody", "sort Active")
     for subject in "spam", "ham":
-        m.deliver("fay@example.org", subject, message_id=f"<{subject}@example.net>")
-    assert m.subjects("fay") == ["Subject: ham"]
+        deliver(m, "fay@example.org", subject, message_id=f"<{subject}@example.net>")
+    assert subjects(m, "fay") == ["Subject: ham"]
     page.click("Change the reply")
     page.fill({"Message": "I am away."})
     submit(page, "Save")
-    assert "I am away." in m.run("user", "vacation", "fay")
+    assert "I am away." in run(m, "user", "vacation", "fay")
     page.fill({"Address or domain": "example.com"})
     page.click("Add")
     page.wait_text("main", "Blocked")
-    assert "block example.com" in m.run("user", "senders", "fay")
+    assert "block example.com" in run(m, "user", "senders", "fay")
     page.look("user-filters")
 
 
 def test_search_and_paging(m, page, tmp_path):
     names = [f"pupil{n:03}" for n in range(60)]
     (tmp_path / "users.csv").write_text("\n".join(["name,quota", *(name + ",1G" for name in names)]))
-    m.run("user", "create", "--csv", str(tmp_path / "users.csv"))
+    run(m, "user", "create", "--csv", str(tmp_path / "users.csv"))
     page.click("Users")
     page.look("users")
     page.fill({"Search users": "pupil"})
@@ -408,8 +406,8 @@ def test_tokens_and_the_audit_log(page):
 
 def test_an_administrator_is_appointed_and_dismissed(m, page):
     for name in "olive", "oscar":
-        m.add_user(name)
-    m.run("admin", "appoint", "olive")
+        add_user(m, name)
+    run(m, "admin", "appoint", "olive")
     page.log_in("olive", password_of("olive"))
     page.click("Administrators")
     page.wait_text("tbody", "admin In the configuration file")
@@ -425,15 +423,15 @@ def test_an_administrator_is_appointed_and_dismissed(m, page):
     page.click("Dismiss olive")
     page.click("Dismiss")
     page.control("Password")
-    assert m.run("admin", "list").split() == ["NAME", "SOURCE", "admin", "configuration"]
+    assert run(m, "admin", "list").split() == ["NAME", "SOURCE", "admin", "configuration"]
 
 
 @pytest.mark.installed
 def test_markup_and_long_names_stay_text(m, page):
     name = "o'hara&co#1?" + "w" * 50
-    m.add_user(name, "--display-name", MARKUP + "W" * 200)
-    m.deliver(name + "@example.org", MARKUP + "W" * 500, sender=f'"{MARKUP}" <bob@example.net>', message_id="<script>")
-    m.empty_inbox(name)
+    add_user(m, name, "--display-name", MARKUP + "W" * 200)
+    deliver(m, name + "@example.org", MARKUP + "W" * 500, sender=f'"{MARKUP}" <bob@example.net>', message_id="<script>")
+    empty_inbox(m, name)
     with m.imap(name) as c:
         assert c.create(f'"{MARKUP}"')[0] == c.delete(f'"{MARKUP}"')[0] == "OK"
 
@@ -472,7 +470,7 @@ def test_an_expired_session_keeps_what_was_typed(m, page):
     page.wait_text("dialog", "Log in again")
     submit(page, "Log in", {"Password": ADMIN})
     page.wait_text("h1", "late")
-    assert m.accepts("late", "late-secret")
+    assert accepts(m, "late", "late-secret")
 
 
 def test_a_change_whose_answer_was_lost_can_be_repeated(page):
@@ -497,10 +495,10 @@ def test_a_change_in_a_new_dialog_is_not_a_repetition(m, page):
     page.click("Create group")
     page.wait_text("dialog [role=alert]", "The change may have been made.")
     submit(page, "Cancel")
-    m.run("group", "delete", "twice")
+    run(m, "group", "delete", "twice")
     page.click("New group")
     submit(page, "Create group", {"Name": "twice"})
-    assert "twice" in m.run("group", "list")
+    assert "twice" in run(m, "group", "list")
 
 
 def test_a_change_is_reported_after_its_dialog_was_closed(page):
@@ -519,8 +517,8 @@ def test_a_change_is_reported_after_its_dialog_was_closed(page):
 
 def test_who_may_use_the_console(m, page):
     for name in "boss@school.test", "eve@school.test", "outsider":
-        m.add_user(name)
-    m.run("domain", "set", "school.test", "--add-admin", "boss")
+        add_user(m, name)
+    run(m, "domain", "set", "school.test", "--add-admin", "boss")
     page.click("Log out")
     page.control("Log in")
     page.look("login")
@@ -551,7 +549,7 @@ def test_backups_and_a_healthy_cluster(m, page, tmp_path):
     page.wait_text("tbody", "backenda Never")
     for server in m.info["servers"]:
         m.roost("backup", "-C", m.daemon(m.replica(server))["config"], str(tmp_path / server))
-    m.run("backup", "--test", str(tmp_path / "backenda"))
+    run(m, "backup", "--test", str(tmp_path / "backenda"))
     page.open("/backups")
     page.wait_text("tbody", "backenda Just now Passed")
     page.wait_text("tbody", "backendb Just now Not tested yet")
@@ -590,11 +588,11 @@ def test_without_the_directory(m, page):
 
 
 def test_stop_a_move(m, page):
-    m.add_user("stays", "backenda")
+    add_user(m, "stays", "backenda")
     page.open("/users/stays")
     page.click("Move the user")
     page.wait_text("dialog select", "backendb")
-    with m.frozen(*m.member_names("backendb")):
+    with frozen(m, *m.member_names("backendb")):
         submit(page, "Move", {"Server": "backendb"})
         page.wait_text("main [role=status]", "Running")
         page.click("Moves and jobs")
@@ -612,7 +610,7 @@ def test_old_data_is_never_green(m, page):
         return page.script("return getComputedStyle(document.querySelector('.verdict .icon')).color")
     page.wait_text(".verdict", "All is well")
     green = color()
-    with m.frozen("frontend1"):
+    with frozen(m, "frontend1"):
         page.wait_text("[role=alert]", "The data below is from")
         assert color() != green
         page.look("cluster-stale")

@@ -9,91 +9,75 @@ import pytest
 import dav
 import jmap
 import registry
-from api import Api, basic
+from api_cluster import ApiCluster
+from api_site import can_log_in
 from imap_commands import append, must
 from invitations import CAROL, attendees, calendar_mail, invite, meeting, settle, with_calendars
-from local import Lmtp
+from local import delivery_code
 from mta import Smtp
 from recovering import paused
 from retrying import retried
-from roost import PASSWORD, Murder, reload, status, wait_for, wait_for_level
+from roost import PASSWORD, reload, status, wait_for
 from tools import roost
 
 KEYS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0, "autocreate": "yes"}
 
 
-class Provider(Murder):
-    def __init__(self):
-        self.mta = Smtp()
-        super().__init__(users=("filed@seats.example", "filed@unpaid.example"), backends={"backenda": ["a", "a2"], "backendb": ["b"]},
-                         limits={**KEYS, "smtp_backend": "host", "smtp_host": self.mta.address})
-        self.start()
-        wait_for_level(self)
-        self.front = self.add_frontend(KEYS, web=True)
-        self.other = self.add_frontend(KEYS, web=True)
-        self.api = self.api_of("admin")
-        wait_for(lambda: self.api.get("/events")["items"], "the cluster keeps accounts")
-
-    def api_of(self, user, front=None):
-        return Api(f"127.0.0.1:{(front or self.front).api}", basic(user, PASSWORD))
-
-    def masters(self):
-        return [wait_for(self.in_sync_master, "the pair is in sync"), self.members["b"]]
-
-    def problems_in_status(self):
-        return str(json.loads(self.tool("status --json", None))["health"]["problems"])
-
-    def tool(self, line, status=0):
-        return self.roost(*line.split(), status=status)
-
-    def add_customer(self, domain, *users, **settings):
-        """USERS alternate between the servers. Returns the API client of boss, who administers the domain."""
-        self.api.post("/domains", {"name": domain, **settings})
-        for i, name in enumerate(users):
-            self.api.post("/users", {"name": f"{name}@{domain}", "password": PASSWORD, "server": "backend" + "ab"[i % 2]})
-        if "boss" in users:
-            self.api.put(f"/domains/{domain}/admins/boss@{domain}")
-        return self.api_of(f"boss@{domain}")
-
-    def at(self, user, daemon=None):
-        return self.raw((daemon or self.front).imap).login(user)
-
-    def accepts(self, user):
-        with contextlib.closing(self.raw(self.front.imap)) as c:
-            return c.cmd(f"LOGIN {user} {PASSWORD}")[1].startswith("OK")
-
-    def deliver(self, user, size=0):
-        with contextlib.closing(Lmtp(f"127.0.0.1:{self.front.lmtp}")) as c:
-            return c.deliver(CAROL, [user], b"Subject: news\r\n\r\n" + b"12345678\r\n" * (size // 10))[0][0]
-
-    def records(self, prefix=""):
-        with contextlib.closing(registry.connect(self)) as r:
-            return r.all(prefix)
-
-    def users_of(self, domain):
-        return [user["name"].partition("@")[0] for user in self.api.items("/users", domain=domain)]
+def start_cluster():
+    mta = Smtp()
+    m = ApiCluster((KEYS, KEYS), users=("filed@seats.example", "filed@unpaid.example"), backends={"backenda": ["a", "a2"], "backendb": ["b"]},
+                   partitions=(), limits={**KEYS, "smtp_backend": "host", "smtp_host": mta.address})
+    m.companions.append(mta)
+    return m
 
 
-@pytest.fixture(scope="module")
-def m():
-    m = Provider()
-    yield m
-    m.stop()
-    m.mta.close()
+def masters(m):
+    return [wait_for(m.in_sync_master, "the pair is in sync"), m.members["b"]]
+
+
+def problems_in_status(m):
+    return str(m.json("status", status=None)["health"]["problems"])
+
+
+def tool(m, line, status=0):
+    return m.roost(*line.split(), status=status)
+
+
+def add_customer(m, domain, *users, **settings):
+    """USERS alternate between the servers. Returns the API client of boss, who administers the domain."""
+    m.api.post("/domains", {"name": domain, **settings})
+    for i, name in enumerate(users):
+        m.api.post("/users", {"name": f"{name}@{domain}", "password": PASSWORD, "server": "backend" + "ab"[i % 2]})
+    if "boss" in users:
+        m.api.put(f"/domains/{domain}/admins/boss@{domain}")
+    return m.api_of(f"boss@{domain}")
+
+
+def deliver(m, user, size=0):
+    return delivery_code(m.front, user, b"Subject: news\r\n\r\n" + b"12345678\r\n" * (size // 10), CAROL)
+
+
+def records(m, prefix=""):
+    with contextlib.closing(registry.connect(m)) as r:
+        return r.all(prefix)
+
+
+def users_of(m, domain):
+    return [user["name"].partition("@")[0] for user in m.api.items("/users", domain=domain)]
 
 
 @pytest.mark.slow
 def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
-    boss = m.add_customer("seats.example", "boss", "ann", "gone")
-    m.tool("user create outsider --no-password")
+    boss = add_customer(m, "seats.example", "boss", "ann", "gone")
+    tool(m, "user create outsider --no-password")
     boss.delete("/users/gone@seats.example")
-    m.tool("domain set Seats.Example --max-users 2")
-    assert "users: 2 of 2" in m.tool("domain show seats.example")
+    tool(m, "domain set Seats.Example --max-users 2")
+    assert "users: 2 of 2" in tool(m, "domain show seats.example")
     boss.refused(403, "PATCH", "/domains/seats.example", {"max_users": 3})
     (tmp_path / "logins").write_text("new@seats.example:{PLAIN}a long password\n")
-    for refusal in (m.tool("user create new@SEATS.example --no-password", 1),
-                    m.tool(f"user import-logins {tmp_path}/logins", 1),
-                    m.tool("user rename outsider new@seats.example", 1),
+    for refusal in (tool(m, "user create new@SEATS.example --no-password", 1),
+                    tool(m, f"user import-logins {tmp_path}/logins", 1),
+                    tool(m, "user rename outsider new@seats.example", 1),
                     boss.refused(409, "POST", "/users", {"name": "new@seats.example"}),
                     m.api.refused(409, "PATCH", "/users/outsider", {"name": "new@seats.example"}),
                     boss.wait(boss.request("POST", "/user-imports", {"users": [{"name": "new@seats.example"}]}).json),
@@ -101,11 +85,11 @@ def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
                     m.at("boss@seats.example").cmd("CREATE user/new"),
                     m.at("admin").cmd("RENAME user/outsider user/new@seats.example")):
         assert "cannot have more users (limit: 2)" in str(refusal)
-    m.accepts("filed@seats.example")
+    can_log_in(m, "filed@seats.example", PASSWORD)
     boss.patch("/users/ann@seats.example", {"name": "anna@seats.example"})
-    assert m.users_of("seats.example") == ["anna", "boss"] and not must(m.at("admin"), 'LIST "" user/filed@seats.example')
+    assert users_of(m, "seats.example") == ["anna", "boss"] and not must(m.at("admin"), 'LIST "" user/filed@seats.example')
 
-    m.tool("user rename anna@seats.example anna")
+    tool(m, "user rename anna@seats.example anna")
     boss.post("/deleted-users/gone@seats.example/restore", {})
     assert boss.get("/domains/seats.example")["users"] == 2
     boss.delete("/users/gone@seats.example")
@@ -116,33 +100,33 @@ def test_no_way_of_adding_a_user_passes_the_limit(m, tmp_path):
 
 
 def test_concurrent_additions_fill_the_limits_exactly(m):
-    m.add_customer("rush.example", max_users=4, max_aliases=2)
-    sessions = [m.at("admin", daemon) for daemon in m.masters() * 2 + m.frontends]
+    add_customer(m, "rush.example", max_users=4, max_aliases=2)
+    sessions = [m.at("admin", daemon) for daemon in masters(m) * 2 + m.frontends]
     apis = [m.api_of("admin", front) for front in m.frontends]
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         answers = list(pool.map(lambda i: sessions[i].cmd(f"CREATE user/u{i}@rush.example")[1][:2], range(6)))
         statuses = list(pool.map(lambda i: apis[i % 2].request("POST", "/aliases", {"address": f"a{i}@rush.example", "targets": [CAROL]}).status, range(4)))
     assert sorted(answers) == ["NO"] * 2 + ["OK"] * 4 and sorted(statuses) == [201, 201, 409, 409]
     alias = f"a{statuses.index(201)}@rush.example"
-    m.tool(f"alias add {alias} dave@example.net")
-    m.tool(f"alias remove {alias} dave@example.net {CAROL}")
-    m.tool(f"alias add @rush.example {CAROL}")
-    assert "cannot have more aliases" in m.tool(f"alias add {alias} {CAROL}", 1)
+    tool(m, f"alias add {alias} dave@example.net")
+    tool(m, f"alias remove {alias} dave@example.net {CAROL}")
+    tool(m, f"alias add @rush.example {CAROL}")
+    assert "cannot have more aliases" in tool(m, f"alias add {alias} {CAROL}", 1)
 
     m.api.patch("/domains/rush.example", {"max_users": 20})
     for job in [api.request("POST", "/user-imports", {"users": [{"name": f"{x}{i}@rush.example"} for i in range(15)]}) for api, x in zip(apis, "vw")]:
         m.api.wait(job.json)
-    assert len(m.users_of("rush.example")) == m.api.get("/domains/rush.example")["users"] == 20
+    assert len(users_of(m, "rush.example")) == m.api.get("/domains/rush.example")["users"] == 20
 
 
 def test_bad_requests(m, tmp_path):
-    m.add_customer("bad.example")
+    add_customer(m, "bad.example")
     m.api.refused(422, "PATCH", "/domains/bad.example", {"max_users": -1})
     m.api.refused(422, "POST", "/domains/bad.example/purge", {"confirm": "other.example"})
     m.api.with_token("domains:write").refused(403, "POST", "/domains/bad.example/purge", {"confirm": "bad.example"})
-    assert "--yes" in m.tool("domain delete bad.example --purge", 2)
+    assert "--yes" in tool(m, "domain delete bad.example --purge", 2)
     for line in "suspend example.org", "set example.org --max-users 5", "delete example.org --purge --yes":
-        assert "the default domain cannot" in m.tool("domain " + line, 1)
+        assert "the default domain cannot" in tool(m, "domain " + line, 1)
     with open(shutil.copy(m.config, tmp_path), "a") as wrong:
         wrong.write("virtdomains: userid\ndefaultdomain: bad.example\n")
     assert "the default domain cannot" in roost("domain", "delete", "example.org", "--purge", "--yes", "-C", wrong.name, status=1)
@@ -151,62 +135,62 @@ def test_bad_requests(m, tmp_path):
 @pytest.mark.parametrize("record", ["naming//frontend2", "naming/backenda/a2"])
 def test_a_released_daemon_prevents_all_but_a_plain_deletion(m, record):
     """Such a daemon lacks the flag in its record."""
-    m.add_customer("early.example")
+    add_customer(m, "early.example")
     with contextlib.closing(registry.connect(m)) as r:
         present = r.get(record)
         r.put(record, {key: value for key, value in present.items() if key != "access_rules"})
         for words in "suspend", "set --max-users 5", "delete --purge --yes":
-            assert f"upgraded, and {record.rpartition('/')[2]} is not" in m.tool(f"domain {words} early.example", 1)
-        m.tool("domain delete early.example")
+            assert f"upgraded, and {record.rpartition('/')[2]} is not" in tool(m, f"domain {words} early.example", 1)
+        tool(m, "domain delete early.example")
         r.put(record, present)
 
 
 def test_an_appointed_administrator_is_not_locked_out(m):
-    m.add_customer("staff.example", "ann")
-    m.tool("admin appoint ann@staff.example")
+    add_customer(m, "staff.example", "ann")
+    tool(m, "admin appoint ann@staff.example")
     assert "administers the cluster" in m.api.with_token("domains:write").refused(409, "POST", "/domains/staff.example/suspend")
-    assert "administers the cluster" in m.tool("domain delete staff.example --purge --yes", 1)
+    assert "administers the cluster" in tool(m, "domain delete staff.example --purge --yes", 1)
     assert m.api_of("ann@staff.example").get("/domains/staff.example")["state"] == "active"
-    m.tool("admin dismiss ann@staff.example")
-    m.tool("domain suspend staff.example")
-    m.tool("domain resume staff.example")
+    tool(m, "admin dismiss ann@staff.example")
+    tool(m, "domain suspend staff.example")
+    tool(m, "domain resume staff.example")
 
 
 @pytest.mark.smoke
 def test_a_suspension(m):
-    boss = m.add_customer("unpaid.example", "boss", "ann", "off")
+    boss = add_customer(m, "unpaid.example", "boss", "ann", "off")
     boss.patch("/users/off@unpaid.example", {"disabled": True})
     tokens = boss.with_token("users:read"), m.api.with_token("users:read", domain="unpaid.example")
     browser, session = boss.log_in("boss@unpaid.example", PASSWORD), m.at("ann@unpaid.example")
     assert m.api.post("/domains/unpaid.example/suspend")["state"] == "suspended"
-    assert all("suspended" in m.tool(f"user {command} ann@unpaid.example") for command in ("show", "enable"))
+    assert all("suspended" in tool(m, f"user {command} ann@unpaid.example") for command in ("show", "enable"))
     assert m.api.get("/users/ann@unpaid.example")["domain_suspended"]
-    assert [line.split()[0] for line in m.tool("domain list").splitlines() if line.endswith("(suspended)")] == ["unpaid.example"]
+    assert [line.split()[0] for line in tool(m, "domain list").splitlines() if line.endswith("(suspended)")] == ["unpaid.example"]
     assert session.line().startswith("* BYE")
-    assert not any(m.accepts(name + "@unpaid.example") for name in ("boss", "ann", "filed"))
+    assert not any(can_log_in(m, name + "@unpaid.example", PASSWORD) for name in ("boss", "ann", "filed"))
     for api in boss, browser, *tokens:
         api.refused(401, "GET", "/users")
-    assert m.deliver("ann@unpaid.example") == 250
+    assert deliver(m, "ann@unpaid.example") == 250
 
-    m.tool("domain resume unpaid.example")
+    tool(m, "domain resume unpaid.example")
     assert "* 1 EXISTS" in must(m.at("ann@unpaid.example"), "SELECT INBOX")
-    assert m.accepts("filed@unpaid.example") and not m.accepts("off@unpaid.example")
+    assert can_log_in(m, "filed@unpaid.example", PASSWORD) and not can_log_in(m, "off@unpaid.example", PASSWORD)
     browser.refused(401, "GET", "/users")
     for api in boss.log_in("boss@unpaid.example", PASSWORD), *tokens:
         assert api.items("/users")
 
 
 def test_uploads_need_room_in_the_domain_but_do_not_block_mail(m):
-    m.add_customer("small.example", "ann", "bob", quota="100K")
+    add_customer(m, "small.example", "ann", "bob", quota="100K")
     with contextlib.ExitStack() as stack:
         ann, bob = (stack.enter_context(contextlib.closing(jmap.Client(m.front, name + "@small.example"))) for name in ("ann", "bob"))
         assert ann.try_upload(b"x" * 200_000).status == 507
         ann.upload(b"x" * 90_000)
         assert ann.try_upload(b"x" * 30_000).status == 507
-        wait_for(lambda: m.records("usage/small.example/"), "Ann's server has published its usage")
-        m.tool("domain set small.example --quota 101K")  # it waits until the other server has all records
+        wait_for(lambda: records(m, "usage/small.example/"), "Ann's server has published its usage")
+        tool(m, "domain set small.example --quota 101K")  # it waits until the other server has all records
         assert bob.try_upload(b"x" * 30_000).status == 507
-    assert [m.deliver("ann@small.example", 30_000) for _ in range(2)] == [250, 250]
+    assert [deliver(m, "ann@small.example", 30_000) for _ in range(2)] == [250, 250]
 
 
 @pytest.fixture
@@ -216,9 +200,9 @@ def calendar_user(m):
 
 
 def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
-    m.add_customer("host.example", "ann")
-    m.add_customer("guest.example", "bea", "bob")
-    m.tool("quota set bob@guest.example 500K")
+    add_customer(m, "host.example", "ann")
+    add_customer(m, "guest.example", "bea", "bob")
+    tool(m, "quota set bob@guest.example 500K")
     ann, bea, bob = map(calendar_user, ("ann@host.example", "bea@guest.example", "bob@guest.example"))
 
     def outcome(organizer):
@@ -226,7 +210,7 @@ def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
         return wait_for(lambda: (s := attendees(organizer, path, "SCHEDULE-STATUS")[bob.address]) != "1.0" and s, "the invitation is decided")
 
     assert [outcome(user) for user in (ann, ann, ann, bea)] == ["1.2", "1.2", "5.1", "1.2"]
-    m.tool("quota remove bob@guest.example")
+    tool(m, "quota remove bob@guest.example")
     reload(m.members["b"], dav_imip="updates")
     assert [outcome(user) for user in (ann, bea)] == ["1.1", "1.2"]
     reload(m.members["b"], dav_imip=None)
@@ -234,7 +218,7 @@ def test_another_domain_fills_only_a_share_of_the_quota(m, calendar_user):
 
 @pytest.mark.slow
 def test_a_strangers_rules_spoil_no_request(m, calendar_user):
-    m.add_customer("busy.example", "bob")
+    add_customer(m, "busy.example", "bob")
     bob = calendar_user("bob@busy.example")
     text = meeting(CAROL, bob.address, method="REQUEST", uid="UID-HERE", dtstart="00010104T090000Z", dtend="00010104T100000Z")
     text = text.replace("END:VEVENT", "RRULE:FREQ=DAILY;BYMONTH=2;BYMONTHDAY=30;COUNT=5\r\n" * 8 + "END:VEVENT")
@@ -251,17 +235,17 @@ def test_a_strangers_rules_spoil_no_request(m, calendar_user):
 
 @pytest.mark.slow
 def test_a_plain_deletion_keeps_deleted_users_for_the_provider_only(m):
-    m.add_customer("plain.example", "ann", "bob")
+    add_customer(m, "plain.example", "ann", "bob")
     must(m.at("ann@plain.example"), "CREATE Secret")
     must(m.at("ann@plain.example"), "DELETE Secret")
-    assert m.deliver("ann@plain.example") == 250
-    m.tool("user delete bob@plain.example")
+    assert deliver(m, "ann@plain.example") == 250
+    tool(m, "user delete bob@plain.example")
     m.members["b"].kill()
-    m.tool("user delete ann@plain.example")
+    tool(m, "user delete ann@plain.example")
     m.api.delete("/domains/plain.example")
-    boss = m.add_customer("plain.example", "boss")
+    boss = add_customer(m, "plain.example", "boss")
     m.members["b"].start()
-    wait_for(lambda: not m.records("job/"), "the server has done its part")
+    wait_for(lambda: not records(m, "job/"), "the server has done its part")
     with contextlib.closing(registry.connect(m)) as r:  # as if a host with a slow clock had created the domain
         r.put("domain/plain.example", {**r.get("domain/plain.example"), "created": 1})
 
@@ -278,54 +262,54 @@ def test_a_plain_deletion_keeps_deleted_users_for_the_provider_only(m):
 
 
 def test_a_plain_deletion_waits_for_folders_that_the_next_customer_would_see(m):
-    m.add_customer("late.example", "boss", "bob")
+    add_customer(m, "late.example", "boss", "bob")
     m.members["b"].kill()
-    m.tool("user delete bob@late.example")
+    tool(m, "user delete bob@late.example")
     assert must(m.at("boss@late.example"), 'LIST "" user/bob*')
-    m.tool("user delete boss@late.example")
-    assert "user/bob@late.example" in m.tool("domain delete late.example", 1)
+    tool(m, "user delete boss@late.example")
+    assert "user/bob@late.example" in tool(m, "domain delete late.example", 1)
     m.members["b"].start()
-    wait_for(lambda: not m.records("job/"), "the server has done its part")
-    m.tool("domain delete late.example")
+    wait_for(lambda: not records(m, "job/"), "the server has done its part")
+    tool(m, "domain delete late.example")
 
 
 @pytest.mark.slow
 def test_a_purge_across_a_failover_spares_similar_names(m):
     def others():
-        lines = [line for member in m.masters() for pattern in ("*", "DELETED/*") for line in must(m.at("admin", member), f'LIST "" {pattern}')]
+        lines = [line for member in masters(m) for pattern in ("*", "DELETED/*") for line in must(m.at("admin", member), f'LIST "" {pattern}')]
         return sorted(line for line in lines if "NonExistent" not in line and not line.rstrip('"').endswith("@deleted.ex"))
 
-    m.add_customer("deleted.ex", "kim", "lee", "max", "ned")
+    add_customer(m, "deleted.ex", "kim", "lee", "max", "ned")
     for domain in "deleted.ex", "ex", "sub.deleted.ex", "deleted.ex.net", "example.org":
         m.api.post("/users", {"name": "twin@" + domain, "password": PASSWORD, "server": "backenda"})
-        m.tool(f"folder create deleted.ex!Desk@{domain} backenda")
+        tool(m, f"folder create deleted.ex!Desk@{domain} backenda")
         session = m.at("twin@" + domain)
         for command in "CREATE kim@deleted.ex", "CREATE Old", "DELETE Old":
             must(session, command)
-    m.tool("user rename twin@deleted.ex emigrant")
-    before, master = others(), m.masters()[0]
+    tool(m, "user rename twin@deleted.ex emigrant")
+    before, master = others(), masters(m)[0]
     assert "DELETED/user/emigrant/Old" in str(before)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         with paused(m.members["b"]):
-            pool.submit(m.tool, "domain delete deleted.ex --purge --yes", None)
-            wait_for(lambda: m.records("job/"), "the purge has reached the users")
+            pool.submit(tool, m, "domain delete deleted.ex --purge --yes", None)
+            wait_for(lambda: records(m, "job/"), "the purge has reached the users")
             master.kill()
     wait_for(lambda: m.is_master("a2" if master.name == "a" else "a"), "the other member takes over")
-    wait_for(lambda: "there is no domain" in m.tool("domain delete deleted.ex --purge --yes", None), "a repetition finishes the purge")
+    wait_for(lambda: "there is no domain" in tool(m, "domain delete deleted.ex --purge --yes", None), "a repetition finishes the purge")
     master.start()
-    assert others() == before and not any(key.endswith("@deleted.ex") for key in m.records("name/"))
+    assert others() == before and not any(key.endswith("@deleted.ex") for key in records(m, "name/"))
     assert "deleted.ex!Desk@deleted.ex" not in str(must(m.at("admin"), 'LIST "" *@deleted.ex'))
 
 
 @pytest.mark.slow
 def test_the_next_customer_inherits_nothing(m, tmp_path):
-    boss, b = m.add_customer("sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
+    boss, b = add_customer(m, "sold.example", "boss", "ann", "gone", "left", quota="1G", max_users=9), m.members["b"]
     token = m.api.with_token("all:write", domain="sold.example")
     for line in ("folder create Sales@sold.example backendb", "folder create Sales/Old@sold.example", "folder create Board@sold.example.net backendb",
                  "acl set Sales@sold.example anyone read", "quota set --folder Sales@sold.example 1M", "folder delete Sales/Old@sold.example",
                  "group create staff@sold.example ann@sold.example", "alias add info@sold.example ann@sold.example", "user rename left@sold.example left",
                  "alias add all@example.org info@sold.example left", "dkim create sold.example"):
-        m.tool(line)
+        tool(m, line)
     admin = m.at("admin")
     must(admin, "SETACL Board@sold.example.net group:staff@sold.example lr")
     must(admin, "SETQUOTA user@sold.example (STORAGE 777)")
@@ -335,25 +319,25 @@ def test_the_next_customer_inherits_nothing(m, tmp_path):
     assert all(word in refusal for word in ("users", "aliases", "all@example.org", "groups", "folders", "rights")), refusal
     roost("backup", tmp_path, b)
 
-    m.tool("factor require everybody --domain sold.example")
+    tool(m, "factor require everybody --domain sold.example")
     b.kill()
-    assert "backendb" in m.tool("domain delete sold.example --purge --yes", 1)
+    assert "backendb" in tool(m, "domain delete sold.example --purge --yes", 1)
     assert m.api.get("/domains/sold.example")["state"] == "deleting"
-    wait_for(lambda: "deletion of sold.example is unfinished" in m.problems_in_status(), "the status names the domain")
+    wait_for(lambda: "deletion of sold.example is unfinished" in problems_in_status(m), "the status names the domain")
     for line in "domain create sold.example", "domain resume sold.example", "user create new@sold.example --no-password":
-        assert "is being deleted" in m.tool(line, 1)
+        assert "is being deleted" in tool(m, line, 1)
     for line in "group create late@sold.example", "token create late users:read --domain sold.example":
-        assert "is being deleted" in m.tool(line, 1)
+        assert "is being deleted" in tool(m, line, 1)
     b.start()
-    wait_for(lambda: not m.records("job/"), "the server has deleted its users")
+    wait_for(lambda: not records(m, "job/"), "the server has deleted its users")
     m.api.post("/domains/sold.example/purge", {"confirm": "sold.example"})
-    assert [key for key in m.records() if "sold.example" in key and not key.startswith(("audit/", "logout/")) or key.startswith("member/")] == []
-    for member in m.masters():
+    assert [key for key in records(m) if "sold.example" in key and not key.startswith(("audit/", "logout/")) or key.startswith("member/")] == []
+    for member in masters(m):
         assert [line for line in must(m.at("admin", member), 'LIST "" *') if "sold" in line and "Board" not in line] == []
-    assert "staff" not in m.tool("acl show Board@sold.example.net") and "info@" not in json.dumps(m.api.get("/aliases/all@example.org"))
+    assert "staff" not in tool(m, "acl show Board@sold.example.net") and "info@" not in json.dumps(m.api.get("/aliases/all@example.org"))
 
-    boss = m.add_customer("sold.example", "boss", "ann")
-    assert "nobody" in m.tool("factor require --domain sold.example") and "deletion" not in m.problems_in_status()
+    boss = add_customer(m, "sold.example", "boss", "ann")
+    assert "nobody" in tool(m, "factor require --domain sold.example") and "deletion" not in problems_in_status(m)
     token.refused(401, "GET", "/users")
     for path in "/deleted-users", "/folders", "/groups", "/aliases", "/tokens", "/users/ann@sold.example/deleted-folders":
         assert boss.items(path) == []
@@ -368,5 +352,5 @@ def test_the_next_customer_inherits_nothing(m, tmp_path):
     roost("restore", "--from", tmp_path, b)
     b.start()
     wait_for(lambda: status(b).get("has_applied_changes"), "the restored server has applied all changes")
-    assert "sold.example!Sales" in retried(lambda: m.tool("quarantine list --json"))
+    assert "sold.example!Sales" in retried(lambda: tool(m, "quarantine list --json"))
     assert not must(m.at("admin", b), 'LIST "" Sales@sold.example')

@@ -1,52 +1,42 @@
 """Domains, their administrators and their quotas, and `roost quota`, in a cluster of two servers."""
 import base64
-import glob
-import json
 import re
 
 import pytest
 
+from api_cluster import DOMAINS
 from local import LocalMurder, connect, take_over
 from operation import literal
 from partitions import fill, mail, said
-from roost import Raw, wait_for
+from roost import SMALL_SEGMENTS, Raw, wait_for
 
 
-class DomainCluster(LocalMurder):
-    def configure(self, argv, env):
-        super().configure(argv, env)
-        for path in glob.glob(self.dir + "/*end*.conf"):
-            with open(path, "a") as f:
-                f.write("virtdomains: userid\ndefaultdomain: example.org\n")
+def refusal(m, *words):
+    done = m.roost(*words, check=False)
+    assert done.returncode != 0 and done.stdout == "", done
+    return done.stderr
 
-    run = LocalMurder.roost
 
-    def json(self, *words):
-        return json.loads(self.run(*words, "--json").stdout)
+def add(m, user, server="backenda"):
+    m.create_account(user, server, password=f"pw-{user}")
+    return connect(m, user)
 
-    def refusal(self, *words):
-        done = self.run(*words, check=False)
-        assert done.returncode != 0 and done.stdout == "", done
-        return done.stderr
 
-    def add(self, user, server="backenda"):
-        self.create_account(user, server, password=f"pw-{user}")
-        return connect(self, user)
+def deliver(m, user, size=0):
+    lmtp = m.lmtp()
+    (code, _), = lmtp.deliver("a@example.net", [user], mail(0, size).encode())
+    lmtp.close()
+    return code
 
-    def deliver(self, user, size=0):
-        lmtp = self.lmtp()
-        (code, _), = lmtp.deliver("a@example.net", [user], mail(0, size).encode())
-        lmtp.close()
-        return code
 
-    def used(self, domain):
-        return self.json("domain", "show", domain)["used_kb"]
+def used(m, domain):
+    return m.json("domain", "show", domain)["used_kb"]
 
 
 @pytest.fixture(scope="module")
 def m():
-    with DomainCluster(users=(), restart=False) as m:
-        wait_for(lambda: m.run("domain", "create", "first.example", "--quota", "1G", check=False).returncode == 0, "the site has its naming rules")
+    with LocalMurder(users=(), restart=False, settings={**SMALL_SEGMENTS, **DOMAINS}, frontend_settings=DOMAINS) as m:
+        wait_for(lambda: m.roost("domain", "create", "first.example", "--quota", "1G", check=False).returncode == 0, "the site has its naming rules")
         yield m
 
 
@@ -79,14 +69,14 @@ def may_act_as(m, admin, user):
 @pytest.mark.smoke
 @pytest.mark.sanitized
 def test_create_set_and_delete(m):
-    assert m.run("domain", "create", "Bücher.Example", "--quota", "1.5G", "--user-quota", "200M").stdout == "xn--bcher-kva.example: created\n"
-    assert "already exists" in m.refusal("domain", "create", "XN--BCHER-KVA.example")
-    m.run("domain", "set", "bücher.example", "--server", "BackendB", "--user-quota", "none")
+    assert m.roost("domain", "create", "Bücher.Example", "--quota", "1.5G", "--user-quota", "200M").stdout == "xn--bcher-kva.example: created\n"
+    assert "already exists" in refusal(m, "domain", "create", "XN--BCHER-KVA.example")
+    m.roost("domain", "set", "bücher.example", "--server", "BackendB", "--user-quota", "none")
     settings = {"domain": "xn--bcher-kva.example", "quota_kb": 1536 << 10, "used_kb": 0, "user_quota_kb": None, "server": "backendb", "state": "active"}
     assert m.json("domain", "show", "bücher.example") == {**settings, "admins": [], "users": None, "max_users": None, "aliases": None, "max_aliases": None}
     assert settings in m.json("domain", "list")["domains"]
-    m.run("domain", "delete", "bücher.example")
-    assert "there is no domain" in m.refusal("domain", "show", "bücher.example")
+    m.roost("domain", "delete", "bücher.example")
+    assert "there is no domain" in refusal(m, "domain", "show", "bücher.example")
 
 
 @pytest.mark.parametrize("words, reason", [
@@ -103,27 +93,27 @@ def test_create_set_and_delete(m):
     (("quota", "set", "@new.example", "--messages", "5"), "only the size"),
 ])
 def test_bad_input(m, words, reason):
-    assert reason in m.refusal(*words)
+    assert reason in refusal(m, *words)
 
 
 def test_the_domain_of_an_inbox_appears_and_cannot_be_deleted(m):
     admin = connect(m, "admin")
     said(admin, "CREATE user/ann@found.example")
-    wait_for(lambda: "found.example" in m.run("domain", "list").stdout and "ann@found.example" in m.run("user", "list").stdout, "the domain appears")
-    m.run("domain", "set", "found.example", "--add-admin", "ann")
-    assert "still has users, such as ann@found.example" in m.refusal("domain", "delete", "found.example")
-    m.run("user", "delete", "ann@found.example")
-    m.run("alias", "add", "info@found.example", "ann@elsewhere.example")
-    assert "still has aliases" in m.refusal("domain", "delete", "found.example")
+    wait_for(lambda: "found.example" in m.roost("domain", "list").stdout and "ann@found.example" in m.roost("user", "list").stdout, "the domain appears")
+    m.roost("domain", "set", "found.example", "--add-admin", "ann")
+    assert "still has users, such as ann@found.example" in refusal(m, "domain", "delete", "found.example")
+    m.roost("user", "delete", "ann@found.example")
+    m.roost("alias", "add", "info@found.example", "ann@elsewhere.example")
+    assert "still has aliases" in refusal(m, "domain", "delete", "found.example")
 
 
 def test_an_administrator_of_a_domain(m):
-    before = m.add("boss@one.example")
+    before = add(m, "boss@one.example")
     for user in "otto@one.example", "vice@one.example", "pia@two.example":
-        m.add(user, "backendb")
-    assert "must be a user of one.example" in m.refusal("domain", "set", "one.example", "--add-admin", "pia@two.example")
+        add(m, user, "backendb")
+    assert "must be a user of one.example" in refusal(m, "domain", "set", "one.example", "--add-admin", "pia@two.example")
     assert not may_act_as(m, "boss@one.example", "otto@one.example")
-    m.run("domain", "set", "one.example", "--add-admin", "boss", "--add-admin", "Vice@One.Example", "--quota", "1G")
+    m.roost("domain", "set", "one.example", "--add-admin", "boss", "--add-admin", "Vice@One.Example", "--quota", "1G")
     wait_for(lambda: is_closed(before), "the session with the old mailbox names ends")
     boss = connect(m, "boss@one.example")
     for command in "SELECT user/otto", "SETQUOTA user/otto (STORAGE 100)", "CREATE user/new", "GETQUOTA @one.example":
@@ -135,19 +125,19 @@ def test_an_administrator_of_a_domain(m):
     otto = connect(m, "otto@one.example")
     acting = [act_as(m, "Boss@One.Example", "otto@one.example", daemon) for daemon in (None, m.daemon(m.master("backendb")))]
     assert all(is_accepted for _, is_accepted in acting)
-    m.run("domain", "set", "one.example", "--remove-admin", "boss")
+    m.roost("domain", "set", "one.example", "--remove-admin", "boss")
     for c in boss, *(c for c, _ in acting):
         wait_for(lambda: is_closed(c), "each session with the rights ends")
     said(otto, "SELECT INBOX")
     assert connect(m, "boss@one.example").cmd("SELECT user/otto")[1].startswith("NO")
 
-    m.run("user", "rename", "vice@one.example", "deputy@one.example")
-    assert "user/otto" not in said(m.add("vice@one.example"), 'LIST "" *')
+    m.roost("user", "rename", "vice@one.example", "deputy@one.example")
+    assert "user/otto" not in said(add(m, "vice@one.example"), 'LIST "" *')
     assert [a["name"] for a in m.json("domain", "show", "one.example")["admins"]] == ["deputy@one.example"]
 
-    m.run("user", "rename", "deputy@one.example", "deputy@two.example")
-    m.run("domain", "set", "one.example", "--add-admin", "boss")
-    m.run("user", "rename", "deputy@two.example", "deputy@one.example")
+    m.roost("user", "rename", "deputy@one.example", "deputy@two.example")
+    m.roost("domain", "set", "one.example", "--add-admin", "boss")
+    m.roost("user", "rename", "deputy@two.example", "deputy@one.example")
     assert [a["name"] for a in m.json("domain", "show", "one.example")["admins"]] == ["boss@one.example"]
 
 
@@ -157,100 +147,100 @@ def shown_folders(m, user):
 
 def test_both_spellings_of_a_domain_are_one_user(m):
     unicode, ascii = "uwe@müller.example", "uwe@xn--mller-kva.example"
-    assert "added the domain xn--mller-kva.example" in m.run("user", "create", unicode, "--password-stdin", text="secret\n").stderr
-    m.run("quota", "set", unicode, "1G")
-    m.run("folder", "create", "news@müller.example")
-    m.run("acl", "set", "news@müller.example", unicode, "read")
+    assert "added the domain xn--mller-kva.example" in m.roost("user", "create", unicode, "--password-stdin", text="secret\n").stderr
+    m.roost("quota", "set", unicode, "1G")
+    m.roost("folder", "create", "news@müller.example")
+    m.roost("acl", "set", "news@müller.example", unicode, "read")
     for name in unicode, ascii:
         assert m.json("user", "create", name, "--no-password")["users"][0]["result"] == "existed"
-        assert m.deliver(name) == 250 and m.json("quota", "show", name)["quotas"][0]["name"] == ascii
+        assert deliver(m, name) == 250 and m.json("quota", "show", name)["quotas"][0]["name"] == ascii
         c = Raw(int(m.info["frontends"][0]["imap"].rsplit(":", 1)[1]), timeout=60)
         c.line()
         said(c, b"AUTHENTICATE PLAIN " + base64.b64encode(f"\0{name}\0secret".encode()))
         said(c, "SELECT INBOX")
         assert "news" in said(c, 'LIST "" *')
-    m.run("domain", "set", "müller.example", "--add-admin", "uwe")
-    assert ascii in m.run("quota", "list").stdout
-    m.run("user", "rename", unicode, "udo@müller.example")
+    m.roost("domain", "set", "müller.example", "--add-admin", "uwe")
+    assert ascii in m.roost("quota", "list").stdout
+    m.roost("user", "rename", unicode, "udo@müller.example")
     assert len(shown_folders(m, "udo@müller.example")) == 6
 
 
 def test_namesakes_in_two_domains(m):
     for user in "dan", "dan@show.example":
-        m.run("user", "create", user, "--no-password")
-    m.run("folder", "create", "--user", "dan", "Mine")
-    m.run("folder", "create", "--user", "dan", "to@show.example")
-    assert "user.dan.to@show^example" in m.run("mailbox", "list").stdout
+        m.roost("user", "create", user, "--no-password")
+    m.roost("folder", "create", "--user", "dan", "Mine")
+    m.roost("folder", "create", "--user", "dan", "to@show.example")
+    assert "user.dan.to@show^example" in m.roost("mailbox", "list").stdout
     inside, outside = shown_folders(m, "dan"), shown_folders(m, "dan@show.example")
     assert (len(inside), len(outside)) == (8, 6) and "user/dan/Sent@show.example" in outside - inside
-    assert "in another domain" in m.refusal("acl", "set", "user/dan/Mine", "dan@show.example", "read")
-    assert "NAME@DOMAIN" in m.refusal("acl", "set", "user/dan/Sent@show.example", "dan", "read")
-    assert "no domain nowhere.example" in m.run("alias", "add", "x@nowhere.example", "dan").stderr
-    assert m.run("alias", "add", "x@show.example", "dan@show.example").stderr == ""
-    assert "did you mean x@show.example?" in m.refusal("alias", "add", "y@show.example", "x")
+    assert "in another domain" in refusal(m, "acl", "set", "user/dan/Mine", "dan@show.example", "read")
+    assert "NAME@DOMAIN" in refusal(m, "acl", "set", "user/dan/Sent@show.example", "dan", "read")
+    assert "no domain nowhere.example" in m.roost("alias", "add", "x@nowhere.example", "dan").stderr
+    assert m.roost("alias", "add", "x@show.example", "dan@show.example").stderr == ""
+    assert "did you mean x@show.example?" in refusal(m, "alias", "add", "y@show.example", "x")
 
 
 def test_tables_report_new_domains(m, tmp_path):
     (tmp_path / "users.csv").write_text("name;password\n" + "".join(f"u{i}@table.example;\n" for i in range(20)) + ";\n;;;;\n")
-    assert m.run("user", "create", "--csv", str(tmp_path / "users.csv")).stderr.count("added the domain table.example") == 1
+    assert m.roost("user", "create", "--csv", str(tmp_path / "users.csv")).stderr.count("added the domain table.example") == 1
     (tmp_path / "passwd").write_text("a@passwd.example:{PLAIN}secret\nb@passwd.example:{PLAIN}secret\n")
-    assert m.run("user", "import-logins", str(tmp_path / "passwd")).stderr.count("added the domain passwd.example") == 1
+    assert m.roost("user", "import-logins", str(tmp_path / "passwd")).stderr.count("added the domain passwd.example") == 1
 
 
 def test_undelete_accepts_the_names_of_users_and_folders(m):
-    m.run("user", "create", "john.doe@back.example", "--no-password")
+    m.roost("user", "create", "john.doe@back.example", "--no-password")
     said(connect(m, "admin"), "DELETE user/john.doe/Junk@back.example")
-    assert "back.example!user.john^doe.Junk is back" in m.run("undelete", "user/john.doe/Junk@back.example").stdout
-    m.run("user", "delete", "john.doe@back.example")
-    m.run("undelete", "john.doe@back.example", "--as", "j.doe@back.example")
+    assert "back.example!user.john^doe.Junk is back" in m.roost("undelete", "user/john.doe/Junk@back.example").stdout
+    m.roost("user", "delete", "john.doe@back.example")
+    m.roost("undelete", "john.doe@back.example", "--as", "j.doe@back.example")
     assert len(shown_folders(m, "j.doe@back.example")) == 6
 
-    m.run("user", "create", "both", "--no-password")
-    m.run("folder", "create", "both")
-    m.run("user", "delete", "both")
+    m.roost("user", "create", "both", "--no-password")
+    m.roost("folder", "create", "both")
+    m.roost("user", "delete", "both")
     said(connect(m, "admin"), "DELETE both")
     assert [row["name"] for row in m.json("undelete", "both", "--list")["mailboxes"]] == ["both"]
 
 
 def test_defaults_for_new_users(m):
-    m.run("domain", "create", "small.example", "--user-quota", "5M", "--server", "backendb")
-    m.run("user", "create", "tom@small.example", "--no-password")
+    m.roost("domain", "create", "small.example", "--user-quota", "5M", "--server", "backendb")
+    m.roost("user", "create", "tom@small.example", "--no-password")
     assert m.json("quota", "show", "tom@small.example")["quotas"][0]["quota_kb"] == 5 << 10
-    assert re.search("tom@small.example +backendb", m.run("user", "list").stdout)
+    assert re.search("tom@small.example +backendb", m.roost("user", "list").stdout)
 
 
 def test_quotas_of_users_and_folders(m):
-    carl, admin = m.add("carl"), connect(m, "admin")
+    carl, admin = add(m, "carl"), connect(m, "admin")
     fill(carl, "INBOX", 2, 10_300)
     said(admin, "CREATE sales")
     said(admin, "CREATE user/carl/Far backendb")
     said(admin, "CREATE user/carl/Near")
-    m.run("quota", "set", "Carl", "1G")
-    m.run("quota", "set", "carl", "--messages", "50")
-    m.run("quota", "set", "--folder", "sales", "10M")
-    m.run("quota", "set", "--folder", "user/carl/Near", "--folders", "5")
+    m.roost("quota", "set", "Carl", "1G")
+    m.roost("quota", "set", "carl", "--messages", "50")
+    m.roost("quota", "set", "--folder", "sales", "10M")
+    m.roost("quota", "set", "--folder", "user/carl/Near", "--folders", "5")
     assert "(STORAGE 20 1048576 MESSAGE 2 50)" in said(carl, "GETQUOTAROOT INBOX")
     row = {"name": "carl", "kind": "user", "used_kb": 20, "quota_kb": 1 << 20, "messages": 2, "max_messages": 50, "folders": None, "max_folders": None}
     assert m.json("quota", "show", "carl") == {"quotas": [row], "has_folders_elsewhere": True}
-    assert "roost user gather" in m.run("quota", "show", "carl").stdout
+    assert "roost user gather" in m.roost("quota", "show", "carl").stdout
 
     def listed(*more):
         return {q["name"] for q in m.json("quota", "list", *more)["quotas"] if "@" not in q["name"]}
     assert listed() == {"carl", "sales"} and listed("--all") == {"carl", "sales", "user/carl/Near"}
-    m.run("quota", "remove", "carl")
+    m.roost("quota", "remove", "carl")
     assert listed() == {"sales"}
 
 
 def test_a_quota_binds_across_servers(m):
-    ann, bob, admin = m.add("ann@full.example"), m.add("bob@full.example", "backendb"), connect(m, "admin")
-    m.add("eve@free.example", "backendb")
+    ann, bob, admin = add(m, "ann@full.example"), add(m, "bob@full.example", "backendb"), connect(m, "admin")
+    add(m, "eve@free.example", "backendb")
     fill(bob, "INBOX", 1, 10_300)
     assert refused(admin, "SETQUOTA @full.example (MESSAGE 5)", "CANNOT") and refused(admin, "SETQUOTA @typo.example (STORAGE 5)", "NONEXISTENT")
     said(admin, "SETQUOTA @Full.Example (STORAGE 100)")
-    assert m.deliver("ann@full.example", 103_000) == 250
-    wait_for(lambda: m.used("full.example") >= 110 and "OVERQUOTA" in said(bob, "SELECT INBOX"), "the other server has the figure")
+    assert deliver(m, "ann@full.example", 103_000) == 250
+    wait_for(lambda: used(m, "full.example") >= 110 and "OVERQUOTA" in said(bob, "SELECT INBOX"), "the other server has the figure")
     assert "* QUOTA @full.example (STORAGE" in said(admin, "GETQUOTA @full.example")
-    assert [m.deliver(user) for user in ("ann@full.example", "bob@full.example", "eve@free.example")] == [452, 452, 250]
+    assert [deliver(m, user) for user in ("ann@full.example", "bob@full.example", "eve@free.example")] == [452, 452, 250]
     assert refused(bob, f"APPEND INBOX {literal(mail(1))}", "OVERQUOTA") and refused(bob, "COPY 1 Trash", "OVERQUOTA")
     said(bob, "MOVE 1 Trash")
     said(admin, "CREATE user/bob/Far@full.example backenda")
@@ -269,23 +259,23 @@ def test_a_quota_binds_across_servers(m):
     said(ann, r"STORE 1 +FLAGS (\Deleted)")
     said(ann, "EXPUNGE")
     wait_for(lambda: bob.cmd(f"APPEND INBOX {literal(mail(1, 10_300))}")[1].startswith("OK"), "deleting has made room")
-    m.run("user", "move", "bob@full.example", "backenda")
-    wait_for(lambda: m.used("full.example") == 20, "a moved user counts once")
-    m.run("user", "delete", "bob@full.example")
-    wait_for(lambda: m.used("full.example") == 0, "a deleted user does not count")
+    m.roost("user", "move", "bob@full.example", "backenda")
+    wait_for(lambda: used(m, "full.example") == 20, "a moved user counts once")
+    m.roost("user", "delete", "bob@full.example")
+    wait_for(lambda: used(m, "full.example") == 0, "a deleted user does not count")
 
 
 def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
     """The mailbox user.vera.example!user.will sorts between user.vera.Drafts and user.vera.work."""
-    m.run("domain", "create", "user.vera.example")
-    assert m.add("vera").cmd("CREATE work")[1].startswith("OK")
-    m.add("will@user.vera.example")
+    m.roost("domain", "create", "user.vera.example")
+    assert add(m, "vera").cmd("CREATE work")[1].startswith("OK")
+    add(m, "will@user.vera.example")
     for words in ("move", "vera", "backendb"), ("rename", "vera", "verena"), ("delete", "verena"):
-        m.run("user", *words)
-        assert m.deliver("will@user.vera.example") == 250
+        m.roost("user", *words)
+        assert deliver(m, "will@user.vera.example") == 250
         assert m.json("user", "show", "will@user.vera.example")["server"] == "backenda"
         if words[0] == "rename":
-            assert m.deliver("verena+work") == 250 and "work" in m.run("folder", "list", "--user", "verena").stdout
+            assert deliver(m, "verena+work") == 250 and "work" in m.roost("folder", "list", "--user", "verena").stdout
     assert "MESSAGES 3" in connect(m, "will@user.vera.example").cmd("STATUS INBOX (MESSAGES)")[0][0]
 
 
@@ -293,22 +283,22 @@ def test_a_domain_whose_name_begins_like_a_users_tree_is_not_part_of_it(m):
 def test_a_quota_survives_failures(m):
     """This is the last test, because it loses a server."""
     for user, server in ("ann@hard.example", "backenda"), ("bob@hard.example", "backendb"):
-        fill(m.add(user, server), "INBOX", 1, 41_000)
-    m.run("quota", "set", "@hard.example", "100K")
-    wait_for(lambda: m.used("hard.example") == 80, "both servers have published")
+        fill(add(m, user, server), "INBOX", 1, 41_000)
+    m.roost("quota", "set", "@hard.example", "100K")
+    wait_for(lambda: used(m, "hard.example") == 80, "both servers have published")
     m.revive(take_over(m))
-    assert m.deliver("ann@hard.example", 41_000) == 250
-    wait_for(lambda: m.used("hard.example") == 120, "the new master has published")
+    assert deliver(m, "ann@hard.example", 41_000) == 250
+    wait_for(lambda: used(m, "hard.example") == 120, "the new master has published")
     bob = connect(m, "bob@hard.example")
     wait_for(lambda: "OVERQUOTA" in said(bob, "SELECT INBOX"), "the other server has the figure")
     m.wait_in_sync("backenda")
 
     m.kill("mupdate")
-    assert [m.deliver(user) for user in ("ann@hard.example", "bob@hard.example")] == [452, 452]
+    assert [deliver(m, user) for user in ("ann@hard.example", "bob@hard.example")] == [452, 452]
     assert refused(connect(m, "admin"), "SETQUOTA @hard.example ()", "UNAVAILABLE")
     m.revive("mupdate")
 
     m.kill_together(*m.member_names("backendb"))
-    wait_for(lambda: m.run("server", "forget", "backendb", "--yes", check=False).returncode == 0, "the server is forgotten", 60)
-    assert m.used("hard.example") == 80
-    wait_for(lambda: m.deliver("ann@hard.example") == 250, "its mail no longer counts")
+    wait_for(lambda: m.roost("server", "forget", "backendb", "--yes", check=False).returncode == 0, "the server is forgotten", 60)
+    assert used(m, "hard.example") == 80
+    wait_for(lambda: deliver(m, "ann@hard.example") == 250, "its mail no longer counts")

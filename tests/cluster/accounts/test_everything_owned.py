@@ -31,20 +31,10 @@ class OneRequest(PushHandler):
     protocol_version = "HTTP/1.0"
 
 
-class Site(JmapCluster):
-    def __init__(self, folder: Path, push: PushService) -> None:
-        (folder / "key").write_text(os.urandom(32).hex() + "\n")
-        storage = {"backup_url": folder / "backups", "archive_key_file": folder / "key"}
-        super().__init__(defaultdomain="example.org", backup_interval_s=0, backup_test_interval_s=0, **storage, **push.values)
-        self.push = push
-        with open(self.config, "a") as f:
-            f.writelines(f"{key}: {value}\n" for key, value in {**storage, "defaultdomain": "example.org"}.items())
-
-
 class Person:
     """A user on backenda, and a colleague on backendb. Each method with the name of a kind returns what clients see of it."""
 
-    def __init__(self, site: Site, name: str) -> None:
+    def __init__(self, site: JmapCluster, name: str) -> None:
         self.site, self.name, self.colleague = site, name, name + "-colleague"
         self.feed, self.url, self.app_password = "/dav/feeds/none", "imap://none", "none"
         site.create_account(self.name, "backenda")
@@ -254,17 +244,22 @@ def check_losses(before: dict[str, Any], after: dict[str, Any], expected: str, p
 
 
 @pytest.fixture(name="site", scope="module")
-def running_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+def running_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[JmapCluster]:
     dav.require_calendars()
+    folder = tmp_path_factory.mktemp("storage")
+    (folder / "key").write_text(os.urandom(32).hex() + "\n")
+    keys = {"backup_url": folder / "backups", "archive_key_file": folder / "key", "defaultdomain": "example.org"}
     with PushService(tmp_path_factory.mktemp("push")) as push:
         push.RequestHandlerClass = OneRequest
-        site = Site(tmp_path_factory.mktemp("storage"), push).start()
-        yield site
-        site.stop()
+        with JmapCluster(backup_interval_s=0, backup_test_interval_s=0, **keys, **push.values) as site:
+            site.push = push
+            with open(site.config, "a") as f:
+                f.writelines(f"{key}: {value}\n" for key, value in keys.items())
+            yield site
 
 
 @pytest.fixture(name="furnished")
-def furnished_person(site: Site) -> Callable[[str], tuple[Person, dict[str, Any]]]:
+def furnished_person(site: JmapCluster) -> Callable[[str], tuple[Person, dict[str, Any]]]:
     def make(name: str) -> tuple[Person, dict[str, Any]]:
         person = Person(site, name).furnish()
         return person, person.view()
@@ -272,12 +267,12 @@ def furnished_person(site: Site) -> Callable[[str], tuple[Person, dict[str, Any]
 
 
 @pytest.fixture(name="nothing", scope="module")
-def view_of_a_new_user(site: Site) -> dict[str, Any]:
+def view_of_a_new_user(site: JmapCluster) -> dict[str, Any]:
     return Person(site, "newcomer").view()
 
 
 @pytest.mark.sanitized
-def test_a_move_and_an_undelete_keep_everything(site: Site, furnished: Any, nothing: dict[str, Any]) -> None:
+def test_a_move_and_an_undelete_keep_everything(site: JmapCluster, furnished: Any, nothing: dict[str, Any]) -> None:
     ann, before = furnished("ann")
     assert len(NAMES) == len(re.findall(r"^\tUSER_(?!DATA)\w+,", LIST.with_suffix(".h").read_text(), re.M))
     assert [kind for kind in NAMES if before[kind] == nothing[kind]] == []
@@ -295,7 +290,7 @@ def test_a_move_and_an_undelete_keep_everything(site: Site, furnished: Any, noth
 
 
 @pytest.mark.smoke
-def test_a_namesake_inherits_nothing(site: Site, furnished: Any, nothing: dict[str, Any]) -> None:
+def test_a_namesake_inherits_nothing(site: JmapCluster, furnished: Any, nothing: dict[str, Any]) -> None:
     bea, before = furnished("bea")
     site.roost("user", "delete", "bea")
     site.create_account("bea", "backenda")
@@ -307,7 +302,7 @@ def test_a_namesake_inherits_nothing(site: Site, furnished: Any, nothing: dict[s
     assert differences(before, bea.view()) == {"WAITING_MAIL"}
 
 
-def test_a_restore_after_a_deletion(site: Site, furnished: Any) -> None:
+def test_a_restore_after_a_deletion(site: JmapCluster, furnished: Any) -> None:
     cleo, before = furnished("cleo")
     site.roost("backup")
     site.roost("user", "delete", "cleo")
@@ -316,7 +311,7 @@ def test_a_restore_after_a_deletion(site: Site, furnished: Any) -> None:
     check_losses(before, cleo.view(), "PUSH WAITING_MAIL SIEVE_MEMORY URL_KEYS", printed, RESTORE_WORDS)
 
 
-def test_a_purge_leaves_nothing_and_an_older_backup_restores_the_user(site: Site, furnished: Any, nothing: dict[str, Any]) -> None:
+def test_a_purge_leaves_nothing_and_an_older_backup_restores_the_user(site: JmapCluster, furnished: Any, nothing: dict[str, Any]) -> None:
     dana, before = furnished("dana")
     site.roost("backup")
     site.roost("user", "delete", "dana")
@@ -335,12 +330,12 @@ def test_a_purge_leaves_nothing_and_an_older_backup_restores_the_user(site: Site
     assert differences(nothing, dana.view()) == set()
 
 
-def has_remains(site: Site) -> bool:
+def has_remains(site: JmapCluster) -> bool:
     return "-account-remains" in subprocess.run([ROOST, "dump", "-C", site.members["backendb1"].config], capture_output=True, text=True, check=True).stdout
 
 
 @pytest.mark.parametrize("form", ["maildir", "mbox"])
-def test_an_export_is_imported(site: Site, furnished: Any, form: str, tmp_path: Path) -> None:
+def test_an_export_is_imported(site: JmapCluster, furnished: Any, form: str, tmp_path: Path) -> None:
     name = f"eve-{form}"
     eve, before = furnished(name)
     printed = site.roost("export", name, f"--{form}", tmp_path / "out")

@@ -17,49 +17,49 @@ from tools import run_on
 READS_PER_USER = 8
 
 
-class LostMove(Site):
-    def __init__(self):
-        super().__init__(["fred", "nina"])
-        self.target = self.source = None
+def join_as_target(site):
+    site.target = Mupdate(site.m, "backendb", "b")
+    site.target.ok(*serves("backendb", "b", [f"127.0.0.1:{free_port()}"] * 4, options="level=4"))
 
-    def join_as_target(self):
-        self.target = Mupdate(self.m, "backendb", "b")
-        self.target.ok(*serves("backendb", "b", [f"127.0.0.1:{free_port()}"] * 4, options="level=4"))
 
-    def begin(self, options="move=backendb"):
-        return Mupdate(self.m, "admin").do("XUSER", "user.fred", "user.fred", options)[1].split('"')[1]
+def begin(site, options="move=backendb"):
+    return Mupdate(site.m, "admin").do("XUSER", "user.fred", "user.fred", options)[1].split('"')[1]
 
-    def freeze(self, job):
-        """Returns the attempt and the epoch."""
-        return wait_for(lambda: re.search(r"XFROZEN (\d+) (\d+)", self.source.cmd(f'XCARRY "FREEZE" "{job}"')[1]), "the source has frozen").groups()
 
-    def lose_directory(self):
-        self.m.mupdate.kill()
-        shutil.rmtree(self.m.dir + "/mupdate")
-        log = len(self.m.mupdate.text())
-        self.m.mupdate.start()
-        wait_for(lambda: "directory.server.told" in self.m.mupdate.text()[log:], "the source has reported")
-        self.join_as_target()
+def freeze(site, job):
+    """Returns the attempt and the epoch."""
+    return wait_for(lambda: re.search(r"XFROZEN (\d+) (\d+)", site.source.cmd(f'XCARRY "FREEZE" "{job}"')[1]), "the source has frozen").groups()
 
-    def check_is_closed(self):
-        self.at("admin", self.a).send("a APPEND user/fred {3+}\r\nx\r\n\r\n")
-        must(self.at("nina", self.a), "APPEND INBOX {3+}\r\nx\r\n")
-        assert "MESSAGES 1" not in "".join(self.at("admin", self.a).cmd("STATUS user/fred (MESSAGES)")[0])
 
-    def check_opens(self):
-        self.roost("mailbox", "give-up", "backendb")
-        wait_for(lambda: self.at("admin", self.a).cmd("APPEND user/fred {3+}\r\nx\r\n")[1].startswith("OK"), "the source serves fred")
+def lose_directory(site):
+    site.m.mupdate.kill()
+    shutil.rmtree(site.m.dir + "/mupdate")
+    log = len(site.m.mupdate.text())
+    site.m.mupdate.start()
+    wait_for(lambda: "directory.server.told" in site.m.mupdate.text()[log:], "the source has reported")
+    join_as_target(site)
+
+
+def check_is_closed(site):
+    site.at("admin", site.a).send("a APPEND user/fred {3+}\r\nx\r\n\r\n")
+    must(site.at("nina", site.a), "APPEND INBOX {3+}\r\nx\r\n")
+    assert "MESSAGES 1" not in "".join(site.at("admin", site.a).cmd("STATUS user/fred (MESSAGES)")[0])
+
+
+def check_opens(site):
+    site.roost("mailbox", "give-up", "backendb")
+    wait_for(lambda: site.at("admin", site.a).cmd("APPEND user/fred {3+}\r\nx\r\n")[1].startswith("OK"), "the source serves fred")
 
 
 @pytest.fixture
 def site():
-    s = LostMove()
+    s = Site(["fred", "nina"])
     try:
         s.start()
         s.create("fred")
         s.create("nina")
         s.b.stop()
-        s.lose_directory()  # so that the test's member gets a term
+        lose_directory(s)  # so that the test's member gets a term
         s.source = s.at("admin", s.a)
         yield s
     finally:
@@ -67,56 +67,56 @@ def site():
 
 
 def test_the_thaw_of_the_next_move_does_not_end_the_freeze(site):
-    site.freeze(site.begin())
-    site.lose_directory()
-    job = site.begin()
-    site.freeze(job)
+    freeze(site, begin(site))
+    lose_directory(site)
+    job = begin(site)
+    freeze(site, job)
     must(site.source, f'XCARRY "THAW" "{job}"')
     wait_for(lambda: "backend.move.thawed" in site.a.text(), "the second freeze has ended")
-    site.check_is_closed()
-    site.check_opens()
+    check_is_closed(site)
+    check_opens(site)
 
 
 def test_a_restart_of_the_directory_does_not_end_the_freeze(site):
-    job = site.begin()
-    attempt, _ = site.freeze(job)
-    site.lose_directory()
+    job = begin(site)
+    attempt, _ = freeze(site, job)
+    lose_directory(site)
     wait_for(lambda: site.record(f"job/{job}") is None, "the registry has dropped the move")
     site.m.mupdate.kill()
     log = len(site.m.mupdate.text())
     site.m.mupdate.start()
     wait_for(lambda: "directory.server.told" in site.m.mupdate.text()[log:], "the source has reported")
-    site.join_as_target()
-    site.check_is_closed()
+    join_as_target(site)
+    check_is_closed(site)
     assert "has yet to report" in site.target.do("XUSERTHAW", "user.fred", job, attempt)[1]
-    site.check_opens()
+    check_opens(site)
     wait_for(lambda: site.registry().all("lost-move/") == {}, "the lost move is forgotten")
 
 
 def test_a_cancelled_move_between_partitions_does_not_end_the_freeze(site):
-    site.freeze(site.begin())
-    site.lose_directory()
+    freeze(site, begin(site))
+    lose_directory(site)
     send_signal(site.a.process.pid, signal.SIGSTOP)
     try:
-        Mupdate(site.m, "admin").ok("XUSERDONE", "user.fred", site.begin("move=backenda partition=slow"), "")
+        Mupdate(site.m, "admin").ok("XUSERDONE", "user.fred", begin(site, "move=backenda partition=slow"), "")
     finally:
         send_signal(site.a.process.pid, signal.SIGCONT)
     must(site.at("nina", site.a), "CREATE Work")  # the directory's answer follows its news of the move
-    site.check_is_closed()
-    site.check_opens()
+    check_is_closed(site)
+    check_opens(site)
 
 
 def test_the_next_move_does_not_open_a_tree_that_has_left(site):
-    job = site.begin()
-    attempt, epoch = site.freeze(job)
+    job = begin(site)
+    attempt, epoch = freeze(site, job)
     with writes_blocked(site.m.dir + "/mupdate/registry-mupdate"):
         site.target.ok("XUSERMOVED", "user.fred", job, attempt, epoch, "backendb!default")
         wait_for(lambda: "backend.move.left" in site.a.text(), "the source has heard of the commit")
-        site.lose_directory()
-    job = site.begin()
+        lose_directory(site)
+    job = begin(site)
     wait_for(lambda: site.source.cmd(f'XCARRY "THAW" "{job}"')[1].startswith("OK"), "the source knows the next move")
-    site.check_is_closed()
-    site.check_opens()
+    check_is_closed(site)
+    check_opens(site)
 
 
 @pytest.mark.smoke
@@ -136,7 +136,7 @@ def test_a_freeze_waits_for_a_change_whose_pages_are_being_loaded(site):
     for c in readers:
         must(c, "SELECT INBOX")
     must(copier, "SELECT Cold")
-    job, fetch = site.begin(), "t FETCH 1 BODY.PEEK[TEXT]\r\n"
+    job, fetch = begin(site), "t FETCH 1 BODY.PEEK[TEXT]\r\n"
     wait_for(lambda: site.source.cmd(f'XCARRY "THAW" "{job}"')[1].startswith("OK"), "the source knows the move")
     with reads.slow(0), reads.held(readers[0], fetch):
         for c in readers[1:]:
@@ -162,8 +162,8 @@ def test_a_former_server_cannot_delete_a_user_whom_an_old_record_lists_there(sit
 @pytest.mark.smoke
 def test_a_copy_that_has_changed_since_its_freeze_is_quarantined(site):
     """An old copy of the directory has forgotten the thaw, and lets the first attempt commit."""
-    job = site.begin()
-    attempt, epoch = site.freeze(job)
+    job = begin(site)
+    attempt, epoch = freeze(site, job)
     shutil.copytree(site.m.dir + "/mupdate", site.m.dir + "/old")
     must(site.source, f'XCARRY "THAW" "{job}"')
     append(site.at("fred", site.a), "INBOX", "newest")
@@ -173,7 +173,7 @@ def test_a_copy_that_has_changed_since_its_freeze_is_quarantined(site):
     log = len(site.m.mupdate.text())
     site.m.mupdate.start()
     wait_for(lambda: "directory.server.told" in site.m.mupdate.text()[log:], "the source has reported")
-    site.join_as_target()
+    join_as_target(site)
     site.target.ok("XUSERMOVED", "user.fred", job, attempt, epoch, "backendb!default")
     site.target.ok("XUSERDONE", "user.fred", job, "backendb")
     wait_for(lambda: "directory.move.done" in site.m.mupdate.text()[log:], "the move has ended")

@@ -8,9 +8,10 @@ import registry
 from account_sources import ssha
 from addresses import AuthClient
 from api import Api, basic, exchange
+from api_cluster import ApiCluster
 from authenticator import EDDSA, ES256, HAS_KEY, RS256, App, Passkey, Person, session_of
 from login import Client
-from roost import PASSWORD, Murder, free_port, metric, status, wait_for
+from roost import PASSWORD, free_port, metric, status, wait_for
 from slapd import HAS_SLAPD, Slapd, person as ldap_person
 from wrong_clock import Clock
 
@@ -20,53 +21,47 @@ WEBMAIL = "127.0.0.8"
 TOKEN = {"name": "script", "scopes": ["users:read"]}
 
 
-class Site(Murder):
-    def __init__(self):
-        super().__init__(users=("filed", "listed"), backends={"backenda": ["backenda1"]}, limits=KEYS, sieve=True)
-        self.smtp_auth = free_port()
-        self.start()
-        first = self.add_frontend({**KEYS, "trusted_proxies": WEBMAIL, "dovecot_auth_listen": f"127.0.0.1:{self.smtp_auth}"}, web=True)
-        self.page, self.console, self.other_page = (f"127.0.0.1:{port}" for port in (first.http, first.api, self.add_frontend(KEYS, web=True).http))
-        self.api = Api(self.console, basic("admin", PASSWORD))
-        self.wait_for_changes()
-
-    def wait_for_changes(self):
-        for front in self.frontends:
-            api = Api(f"127.0.0.1:{front.api}", self.api.headers)
-            wait_for(lambda: api.request("POST", "/domains", {"name": "one.example"}).status in (201, 409), "the API accepts changes")
-
-    tool = Murder.roost
-
-    def person(self, name, factor=None):
-        self.api.post("/users", {"name": name, "password": PASSWORD})
-        person = Person(self.page, name, PASSWORD)
-        if factor:
-            person.session = person.enrol(factor)
-        return person
-
-    def answers(self, user, password):
-        """Whether each way in accepts the password, and its answer."""
-        found = {}
-        for way, where in ("imap", "frontend-imap"), ("pop3", "frontend-pop3"), ("sieve", "frontend-sieve"), ("backend", "backend-imap"):
-            with contextlib.closing(Client(self, where)) as c:
-                found[way] = c.login(user, password) == "ok", c.said[-1]
-        with AuthClient(self.smtp_auth) as c:
-            reply = c.plain(user, password)
-            found["smtp"] = reply[0] == "OK", reply
-        for way, method, path in ("jmap", "HEAD", "/jmap/session"), ("dav", "HEAD", f"/dav/principals/user/{user}/"), ("api", "GET", "/api/v1/login"):
-            r = exchange(self.page, method, path, headers=basic(user, password))
-            found[way] = r.status != 401, r.body
-        return found
-
-    def opens(self, user, password=PASSWORD):
-        return {way for way, (is_open, _) in self.answers(user, password).items() if is_open}
+def start_cluster():
+    port = free_port()
+    m = ApiCluster(({**KEYS, "trusted_proxies": WEBMAIL, "dovecot_auth_listen": f"127.0.0.1:{port}"}, KEYS), users=("filed", "listed"),
+                   backends={"backenda": ["backenda1"]}, partitions=(), limits=KEYS, sieve=True)
+    m.smtp_auth = port
+    m.page, m.console, m.other_page = (f"127.0.0.1:{port}" for port in (m.front.http, m.front.api, m.frontends[1].http))
+    wait_for_changes(m)
+    return m
 
 
-@pytest.fixture(scope="module")
-def m():
-    site = Site()
-    yield site
-    site.stop()
+def wait_for_changes(m):
+    for front in m.frontends:
+        api = Api(f"127.0.0.1:{front.api}", m.api.headers)
+        wait_for(lambda: api.request("POST", "/domains", {"name": "one.example"}).status in (201, 409), "the API accepts changes")
+
+
+def new_person(m, name, factor=None):
+    m.api.post("/users", {"name": name, "password": PASSWORD})
+    person = Person(m.page, name, PASSWORD)
+    if factor:
+        person.session = person.enrol(factor)
+    return person
+
+
+def login_answers(m, user, password):
+    """Whether each way in accepts the password, and its answer."""
+    found = {}
+    for way, where in ("imap", "frontend-imap"), ("pop3", "frontend-pop3"), ("sieve", "frontend-sieve"), ("backend", "backend-imap"):
+        with contextlib.closing(Client(m, where)) as c:
+            found[way] = c.login(user, password) == "ok", c.said[-1]
+    with AuthClient(m.smtp_auth) as c:
+        reply = c.plain(user, password)
+        found["smtp"] = reply[0] == "OK", reply
+    for way, method, path in ("jmap", "HEAD", "/jmap/session"), ("dav", "HEAD", f"/dav/principals/user/{user}/"), ("api", "GET", "/api/v1/login"):
+        r = exchange(m.page, method, path, headers=basic(user, password))
+        found[way] = r.status != 401, r.body
+    return found
+
+
+def opens(m, user, password=PASSWORD):
+    return {way for way, (is_open, _) in login_answers(m, user, password).items() if is_open}
 
 
 def has_ended(session):
@@ -75,7 +70,7 @@ def has_ended(session):
 
 @pytest.mark.smoke
 def test_a_cookie_alone_creates_no_lasting_access(m):
-    user, admin = m.person("cookie"), Person(m.console, "admin", PASSWORD)
+    user, admin = new_person(m, "cookie"), Person(m.console, "admin", PASSWORD)
     page, console, forward = user.log_in(), admin.log_in(), {"addresses": ["thief@out.example"]}
     for person, session, method, path, body in [
             (admin, console, "POST", "/tokens", TOKEN), (admin, console, "PUT", "/users/cookie/forwarding", forward),
@@ -95,7 +90,7 @@ def test_a_cookie_alone_creates_no_lasting_access(m):
 @pytest.mark.smoke
 @pytest.mark.parametrize("name, role", [("chief@one.example", "/admins/"), ("head@one.example", "/domains/one.example/admins/")])
 def test_a_cookie_alone_gets_no_administrators_login(m, name, role):
-    admin, user = Person(m.console, "admin", PASSWORD), "/users/" + m.person(name).name
+    admin, user = Person(m.console, "admin", PASSWORD), "/users/" + new_person(m, name).name
     console, password = admin.log_in(), {"password": "known to the thief"}
 
     def assert_needs_confirmation(*request):
@@ -114,7 +109,7 @@ def test_a_cookie_alone_gets_no_administrators_login(m, name, role):
 
 @pytest.mark.smoke
 def test_a_domains_administrator_cannot_remove_the_factor_of_an_appointed_one(m):
-    boss, appointed = m.person("local@one.example"), m.person("global@one.example", Passkey())
+    boss, appointed = new_person(m, "local@one.example"), new_person(m, "global@one.example", Passkey())
     m.api.put("/domains/one.example/admins/" + boss.name)
     m.api.put("/admins/" + appointed.name)
     path = f"/users/{appointed.name}/factors/{appointed.factor.factor_id}"
@@ -126,7 +121,7 @@ def test_a_domains_administrator_cannot_remove_the_factor_of_an_appointed_one(m)
 
 @pytest.mark.parametrize("algorithm", [ES256, EDDSA, RS256])
 def test_any_frontend_accepts_an_assertion_once(m, algorithm):
-    user = m.person(f"key{-algorithm}", Passkey(algorithm))
+    user = new_person(m, f"key{-algorithm}", Passkey(algorithm))
     assert [item["kind"] for item in user.session.get("/login/factors")["items"]] == ["passkey", "recovery"]
     proof = user.factor.proof(user.request())
     assert session_of(m.page, user.send(proof, at=m.other_page)).get("/login")["name"] == user.name
@@ -135,7 +130,7 @@ def test_any_frontend_accepts_an_assertion_once(m, algorithm):
 
 @pytest.mark.sanitized
 def test_bad_passkeys(m):
-    user, other = m.person("picky", Passkey()), m.person("other", Passkey())
+    user, other = new_person(m, "picky", Passkey()), new_person(m, "other", Passkey())
     key, request, forged = user.factor, user.request(), Passkey()
     forged.id = key.id
     good = key.proof(request)
@@ -155,7 +150,7 @@ def test_bad_passkeys(m):
 
 
 def test_codes_work_once_and_guesses_are_limited(m):
-    user = m.person("codes", App())
+    user = new_person(m, "codes", App())
     proof = user.factor.proof()
     proof["code"] = proof["code"][:3] + " " + proof["code"][3:]
     assert [user.send(proof, at=at).status for at in (m.page, m.other_page, m.page)] == [200, 401, 401]
@@ -177,34 +172,34 @@ def test_codes_work_once_and_guesses_are_limited(m):
 
 
 def test_the_password_alone_opens_nothing(m):
-    user = m.person("closed")
+    user = new_person(m, "closed")
     before = user.log_in()
-    assert m.opens(user.name) == PROTOCOLS | {"api"}
+    assert opens(m, user.name) == PROTOCOLS | {"api"}
     session = user.enrol(Passkey())
-    assert has_ended(before) and m.opens(user.name) == set()
-    assert m.answers(user.name, PASSWORD) == m.answers(user.name, "wrong")
+    assert has_ended(before) and opens(m, user.name) == set()
+    assert login_answers(m, user.name, PASSWORD) == login_answers(m, user.name, "wrong")
     with contextlib.closing(Client(m, "frontend-imap")) as c:
         c.scram(user.name)
         assert " NO " in c.said[-1] and sum(line.startswith("+") for line in c.said) == 1, "the server's proof would confirm the password"
     refusals = [line for line in m.frontends[0].login.text().splitlines() if "login.attempt.refused" in line and user.name in line]
     assert refusals and [line for line in refusals if "needs a second factor" not in line] == []
     assert user.send(path="/login/confirmation").status == user.send(path="/login/webmail").status == 401
-    assert m.opens(user.name, user.confirmed(session).post("/account/app-passwords", {"name": "phone"})["password"]) == PROTOCOLS
+    assert opens(m, user.name, user.confirmed(session).post("/account/app-passwords", {"name": "phone"})["password"]) == PROTOCOLS
     user.confirmed(session).delete("/login/factors/" + user.factor.factor_id)
-    assert has_ended(session) and has_ended(before) and m.opens(user.name) == PROTOCOLS | {"api"}
+    assert has_ended(session) and has_ended(before) and opens(m, user.name) == PROTOCOLS | {"api"}
 
 
 def test_a_ticket_for_webmail(m):
-    user, other = m.person("web", first := Passkey()), m.person("neighbour", Passkey())
+    user, other = new_person(m, "web", first := Passkey()), new_person(m, "neighbour", Passkey())
     ticket = user.prove("/login/webmail", m.other_page).json["ticket"]
-    assert m.opens(user.name, ticket + PASSWORD) - {"backend"} == {"imap", "sieve", "smtp"}
+    assert opens(m, user.name, ticket + PASSWORD) - {"backend"} == {"imap", "sieve", "smtp"}
     for name, password in (user.name, ticket), (user.name, ticket + "wrong"), (user.name, ticket[:-3] + "~" + PASSWORD), (other.name, ticket + PASSWORD):
-        assert m.opens(name, password) == set()
+        assert opens(m, name, password) == set()
     user.enrol(Passkey())
     second = user.log_in()
     m.api.delete("/users/web/factors/" + first.factor_id)
     m.api.refused(404, "DELETE", "/users/web/factors/" + first.factor_id)
-    assert m.opens(user.name, ticket + PASSWORD) == set() and has_ended(user.session) and not has_ended(second)
+    assert opens(m, user.name, ticket + PASSWORD) == set() and has_ended(user.session) and not has_ended(second)
 
 
 def test_an_application_password_is_no_way_into_webmail(m):
@@ -212,7 +207,7 @@ def test_an_application_password_is_no_way_into_webmail(m):
         with contextlib.closing(Client(m, "frontend-imap", WEBMAIL)) as c:
             c.raw.cmd('ID ("x-originating-ip" "192.0.2.7")')
             return c.login(user.name, password)
-    user = m.person("roamer")
+    user = new_person(m, "roamer")
     phone = m.api.post("/users/roamer/app-passwords", {"name": "phone"})["password"]
     assert log_in(phone) == "ok"
     user.enrol(Passkey())
@@ -223,7 +218,7 @@ def test_only_the_factor_makes_an_address_known(m):
     def send(address, **more):
         return Api(f"127.0.0.1:{front.http}", {"X-Forwarded-For": address, "X-Forwarded-Proto": "https"}).request(
             "POST", "/login", {"name": user.name, "password": PASSWORD, **more})
-    user, owner, thief = m.person("guessed", Passkey()), "192.0.2.1", "192.0.2.2"
+    user, owner, thief = new_person(m, "guessed", Passkey()), "192.0.2.1", "192.0.2.2"
     front = m.add_frontend({**KEYS, "trusted_proxies": "127.0.0.1", "login_account_failures": 3, "login_delay_ms": 1}, web=True)
     assert "second_factor" in send(thief).json and send(owner, code=user.codes[0]).status == 200
     for address, slowed in (owner, 0), (thief, 1):
@@ -237,7 +232,7 @@ def test_open_connections_end(m):
         c = m.raw(m.frontends[1].imap)
         assert c.cmd(f'LOGIN {name} "{password}"')[1].startswith("OK")
         return c
-    user = m.person("open")
+    user = new_person(m, "open")
     plain, phone = connect("open"), connect("open", m.api.post("/users/open/app-passwords", {"name": "phone"})["password"])
     user.enrol(Passkey())
     assert plain.line().startswith("* BYE")
@@ -252,15 +247,15 @@ def test_open_connections_end(m):
 
 
 def test_a_domain_requires_a_factor(m):
-    boss, ann = m.person("boss@one.example"), m.person("ann@one.example")
+    boss, ann = new_person(m, "boss@one.example"), new_person(m, "ann@one.example")
     m.api.put("/domains/one.example/admins/boss@one.example")
     before = ann.log_in()
     Api(m.console, basic(boss.name, PASSWORD)).refused(403, "PUT", "/domains/one.example/factor-rule", {"required_of": "nobody"})
     m.api.put("/domains/one.example/factor-rule", {"required_of": "admins"})
-    assert m.opens(boss.name) == set() and not has_ended(before)
+    assert opens(m, boss.name) == set() and not has_ended(before)
     m.tool("factor", "require", "everybody", "--domain", "One.Example")
     m.tool("factor", "require", "everybody", "--domain", "none.example", status=1)
-    assert m.opens(ann.name) == set() and has_ended(before) and "imap" in m.opens("filed")
+    assert opens(m, ann.name) == set() and has_ended(before) and "imap" in opens(m, "filed")
     enrolling = ann.confirmed(ann.log_in())
     assert enrolling.get("/login")["must_enrol"] and ann.prove("/login/webmail").status == 403
     enrolling.refused(403, "GET", "/account")
@@ -270,11 +265,11 @@ def test_a_domain_requires_a_factor(m):
 
 
 def test_factors_belong_to_the_account(m):
-    user = m.person("maiden", Passkey())
+    user = new_person(m, "maiden", Passkey())
     m.tool("user", "rename", "maiden", "married")
     m.api.patch("/users/married", {"password": "a new password"})
     user.name, user.password = "married", "a new password"
-    assert user.prove().status == m.person("maiden").send().status == 200
+    assert user.prove().status == new_person(m, "maiden").send().status == 200
     assert "second factors: 2" in m.tool("user", "show", "married") and "second factors" not in m.tool("user", "show", "maiden")
     assert "second factors: 2" in m.tool("user", "lock", "married")
     with contextlib.closing(registry.connect(m)) as r:
@@ -289,7 +284,7 @@ def test_an_only_administrator_gets_back_in(m):
     m.tool("factor", "require", "admins")
     session = admin.enrol(Passkey())
     m.api.refused(401, "GET", "/users")
-    assert token.get("/users") and admin.confirmed(session).post("/tokens", TOKEN) and "imap" in m.opens("admin")
+    assert token.get("/users") and admin.confirmed(session).post("/tokens", TOKEN) and "imap" in opens(m, "admin")
     assert len(session.get("/login/factors")["items"]) == 2
     m.tool("factor", "remove", "admin", "--all")
     assert has_ended(session) and admin.send().json["must_enrol"]
@@ -310,7 +305,7 @@ def test_while_the_directory_is_down(m):
     wait_for(lambda: user.send({"code": user.codes[0]}).status == 200, "recovery codes work again")
     assert admin.send(assertion).status == 401
     m.tool("factor", "remove", "admin", "--all")
-    m.wait_for_changes()
+    wait_for_changes(m)
     assert user.send(code, at=m.other_page).status == 401
 
 
@@ -327,7 +322,7 @@ def test_a_frontend_without_a_copy_skips_no_factor(m):
     with contextlib.closing(Client(m, "frontend-imap")) as c, AuthClient(m.smtp_auth) as smtp:
         assert c.login(user.name) == "busy" and smtp.plain(user.name, PASSWORD)[0] == "FAIL"
     m.mupdate.start()
-    m.wait_for_changes()
+    wait_for_changes(m)
     assert user.prove().status == 200
 
 
@@ -348,7 +343,7 @@ def test_a_user_in_ldap_with_two_names(m):
 
 
 def test_a_frontend_whose_clock_is_wrong(m):
-    key, app, front = m.person("early", Passkey()), m.person("late", App()), m.frontends[1]
+    key, app, front = new_person(m, "early", Passkey()), new_person(m, "late", App()), m.frontends[1]
     confirmed = key.confirmed(key.session)
     Clock(front).set(3600)
     front.stop()

@@ -2,7 +2,6 @@
 import os
 import shutil
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -12,17 +11,14 @@ from roost import ROOST, wait_for
 pytestmark = pytest.mark.sanitized
 
 
-class OneDirectory(Site):
-    def configure(self, argv, env):
-        super().configure(argv, env)
-        for path in Path(self.dir).glob("backend*.conf"):
-            lines = [line for line in path.read_text().splitlines(True) if path.stem.endswith("1") or not line.startswith("backup_url")]
-            path.write_text("".join(lines) + f"backup_member: {path.stem[:-1]}1\nbackup_key_reminder: yes\n")
+def with_one_directory(member, text):
+    lines = [line for line in text.splitlines(True) if member.endswith("1") or not line.startswith("backup_url")]
+    return "".join(lines) + f"backup_member: {member[:-1]}1\nbackup_key_reminder: yes\n"
 
 
 @pytest.fixture(name="site", scope="module")
 def site_with_one_directory(tmp_path_factory):
-    with OneDirectory(tmp_path_factory.mktemp("storage")) as s:
+    with Site(tmp_path_factory.mktemp("storage"), edit=with_one_directory) as s:
         yield s
 
 

@@ -1,5 +1,4 @@
 """Backups that depend on the archive, in a cluster whose members each have their own archive directory."""
-import glob
 import shutil
 from pathlib import Path
 
@@ -8,16 +7,11 @@ import pytest
 from backed_up import LONG_AGO, Site, past_second
 
 
-class SeparateArchives(Site):
-    def configure(self, argv, env):
-        super().configure(argv, env)
-        for path in map(Path, glob.glob(f"{self.dir}/backend*.conf")):
-            path.write_text(path.read_text().replace(str(self.archive), str(self.archive / path.stem)))
-
-
 @pytest.fixture(name="site", scope="module")
 def site_with_archived_mail(tmp_path_factory):
-    with SeparateArchives(tmp_path_factory.mktemp("storage"), settings={"backup_copies_archive": "no"}) as s:
+    folder = tmp_path_factory.mktemp("storage")
+    with Site(folder, settings={"backup_copies_archive": "no"},
+              edit=lambda member, text: text.replace(f"{folder}/archive", f"{folder}/archive/{member}")) as s:
         if s.home("fred") == s.home("mary"):
             s.move_away("mary")
         for user in s.users:

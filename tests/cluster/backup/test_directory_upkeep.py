@@ -11,7 +11,6 @@ import pytest
 
 from backed_up import Site, backup_problems, flip_bit
 from full_disk import Server, incompressible, leave
-from local import LocalMurder
 from roost import SMALL_SEGMENTS, wait_for
 from schedule import preload
 from tools import roost
@@ -19,34 +18,34 @@ from tools import roost
 DAY = 86400
 
 
-class Plain(Site):
-    """A cluster without backup_url."""
+def back_up(site, place, *options, status=0):
+    return site.run("backup", place, *options, status=status, on="backenda1")
 
-    def __init__(self):
-        LocalMurder.__init__(self, restart=False, pairs=1, settings={**SMALL_SEGMENTS, "backup_directory_max_age_s": 0, "backup_keep_s": 7 * DAY,
-                                                                     "backup_test_interval_s": DAY, "backup_test_directory": "/nonexistent"})
 
-    def back_up(self, place, *options, status=0):
-        return self.run("backup", place, *options, status=status, on="backenda1")
+def make_full_backup(site, place, *options, status=0):
+    site.add("fred")
+    site.run("compact", on="backenda1")
+    return back_up(site, place, *options, status=status)
 
-    def make_full_backup(self, place, *options, status=0):
-        self.add("fred")
-        self.run("compact", on="backenda1")
-        return self.back_up(place, *options, status=status)
 
-    def extend_backup(self, place):
-        """The next full backup then has another name. A replica applies an entry a moment after the master."""
-        self.add("fred")
-        wait_for(lambda: "added entries" in self.back_up(place), "the member has applied a new entry")
+def extend_backup(site, place):
+    """The next full backup then has another name. A replica applies an entry a moment after the master."""
+    site.add("fred")
+    wait_for(lambda: "added entries" in back_up(site, place), "the member has applied a new entry")
 
-    def retire(self, place):
-        self.run("backup", "--retire", place, "--server", "backenda")
-        wait_for(lambda: not backup_problems(self), "the status has forgotten it")
+
+def retire(site, place):
+    site.run("backup", "--retire", place, "--server", "backenda")
+    wait_for(lambda: not backup_problems(site), "the status has forgotten it")
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    with Plain() as s, s.setting("backup_test_directory", tmp_path_factory.mktemp("tests")):
+    """Its settings are replaced, so that it has no backup_url."""
+    s = Site(tmp_path_factory.mktemp("storage"), pairs=1)
+    s.settings = {**SMALL_SEGMENTS, "backup_directory_max_age_s": 0, "backup_keep_s": 7 * DAY, "backup_test_interval_s": DAY,
+                  "backup_test_directory": "/nonexistent"}
+    with s, s.setting("backup_test_directory", tmp_path_factory.mktemp("tests")):
         s.add("fred")
         yield s
 
@@ -61,111 +60,111 @@ def make_older(base, days):
 
 
 def test_missing_parents_cause_a_warning(site, tmp_path):
-    assert "Check that the backup's disk is mounted" in site.back_up(tmp_path / "disk/roost")
-    assert "warning" not in site.back_up(tmp_path / "disk/other")
+    assert "Check that the backup's disk is mounted" in back_up(site, tmp_path / "disk/roost")
+    assert "warning" not in back_up(site, tmp_path / "disk/other")
 
 
 def test_a_failure_is_not_hidden_by_another_directory(site, tmp_path):
     lost, other = tmp_path / "lost", tmp_path / "other"
-    site.back_up(lost)
+    back_up(site, lost)
     shutil.rmtree(lost)
     lost.touch()
-    site.back_up(lost, status=1)
-    site.back_up(other)
+    back_up(site, lost, status=1)
+    back_up(site, other)
     assert f"in {lost} on backenda1 has failed" in wait_for(lambda: backup_problems(site).get("backup_failed"), "the warning")
     site.run("status", "--check", status=1)
     assert "no backup" in site.run("backup", "--retire", tmp_path / "unknown", "--server", "backenda", status=1)
-    site.retire(f"{lost}/")
-    site.back_up(lost / "mistyped", status=1)
+    retire(site, f"{lost}/")
+    back_up(site, lost / "mistyped", status=1)
     wait_for(lambda: backup_problems(site), "the warning")
-    site.back_up(other)
+    back_up(site, other)
     wait_for(lambda: not backup_problems(site), "a success replaces a path that never worked")
-    site.retire(other)
+    retire(site, other)
 
 
 def test_a_backup_that_has_stopped_is_overdue(site, tmp_path):
     for name in "once", "regular", "regular":
-        site.back_up(tmp_path / name)
+        back_up(site, tmp_path / name)
     with site.setting("backup_directory_max_age_s", 1):
         assert "regular" in wait_for(lambda: backup_problems(site).get("backup_overdue"), "the warning")
-        site.retire(tmp_path / "regular")
+        retire(site, tmp_path / "regular")
 
 
 def test_retention_goes_by_age(site, tmp_path):
     for _ in range(4):
-        site.make_full_backup(tmp_path, "--prune")
+        make_full_backup(site, tmp_path, "--prune")
     bases = full_backups(tmp_path)
     assert len(bases) == 4
     make_older(bases[2], 30)  # as by a clock that was behind
-    site.back_up(tmp_path, "--prune")
+    back_up(site, tmp_path, "--prune")
     assert full_backups(tmp_path) == bases
     for base, days in zip(bases, (20, 10, 5)):
         make_older(base, days)
-    site.back_up(tmp_path, "--prune")
+    back_up(site, tmp_path, "--prune")
     assert full_backups(tmp_path) == bases[1:]
-    site.back_up(tmp_path, "--keep", "2")
+    back_up(site, tmp_path, "--keep", "2")
     assert full_backups(tmp_path) == bases[2:]
-    site.retire(tmp_path)
+    retire(site, tmp_path)
 
 
 def test_a_full_backup_with_a_wrong_time_is_not_chosen(site, tmp_path):
     for _ in range(2):
-        site.make_full_backup(tmp_path)
+        make_full_backup(site, tmp_path)
     first, second = full_backups(tmp_path)
     make_older(first, 2)
     make_older(second, 4)
     assert "no full backup is as old" in site.run("backup", "--test", tmp_path, "--until", int(time.time()) - 3 * DAY, status=1)
-    site.retire(tmp_path)
+    retire(site, tmp_path)
 
 
 def test_the_check_tests_the_backup_and_replaces_a_damaged_one(site, tmp_path):
-    assert "has passed a restore test" in site.back_up(tmp_path, "--check")
+    assert "has passed a restore test" in back_up(site, tmp_path, "--check")
     assert json.loads(site.run("status", "--json"))["servers"][0]["backup"]["restore_test"]["state"] == "passed"
-    assert "restore test" not in site.back_up(tmp_path, "--check")
+    assert "restore test" not in back_up(site, tmp_path, "--check")
     damaged, = full_backups(tmp_path)
     checkpoint = next(damaged.glob("*.ckp"))
     checkpoint.write_bytes(flip_bit(checkpoint.read_bytes()))
-    site.extend_backup(tmp_path)
+    extend_backup(site, tmp_path)
     with site.setting("backup_test_interval_s", 1):
-        wait_for(lambda: "making a new full backup" in site.back_up(tmp_path, "--check", status=None), "the check is due")
+        wait_for(lambda: "making a new full backup" in back_up(site, tmp_path, "--check", status=None), "the check is due")
     assert len(full_backups(tmp_path)) == 2
     wait_for(lambda: set(backup_problems(site)) == {"backup_damaged"}, "the warning")
     shutil.rmtree(damaged)
     site.run("backup", "--verify", tmp_path)
     wait_for(lambda: not backup_problems(site), "the warning ends")
-    site.retire(tmp_path)
+    retire(site, tmp_path)
 
 
 def test_the_check_replaces_known_damage_at_once(site, tmp_path):
-    site.back_up(tmp_path, "--check")
+    back_up(site, tmp_path, "--check")
     damaged, = full_backups(tmp_path)
     checkpoint = next(damaged.glob("*.ckp"))
     checkpoint.write_bytes(flip_bit(checkpoint.read_bytes()))
-    site.extend_backup(tmp_path)
+    extend_backup(site, tmp_path)
     site.run("backup", "--verify", tmp_path, status=1)
-    assert "making a new full backup" in site.back_up(tmp_path, "--check", status=1)
+    assert "making a new full backup" in back_up(site, tmp_path, "--check", status=1)
     shutil.rmtree(damaged)
-    site.back_up(tmp_path, "--check")
+    back_up(site, tmp_path, "--check")
     wait_for(lambda: not backup_problems(site), "the warning ends")
-    site.retire(tmp_path)
+    retire(site, tmp_path)
 
 
 def test_a_restore_test_leaves_room_on_its_disk(site, tmp_path, small_disk):
     disk = small_disk("128k", tmp_path)
     with site.setting("backup_test_directory", disk):
-        assert "too little space" in site.back_up(tmp_path, "--check")
+        assert "too little space" in back_up(site, tmp_path, "--check")
     assert not os.listdir(str(disk))
     wait_for(lambda: "backup_test_failed" in backup_problems(site), "the warning")
-    site.retire(tmp_path)
+    retire(site, tmp_path)
 
 
 def test_a_concurrent_cleanup_does_not_fail_a_restore_test(site, tmp_path, monkeypatch):
     library, place = tmp_path / "early_cleanup.so", tmp_path / "backup"
     subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("early_cleanup.c")], check=True)
     monkeypatch.setenv("LD_PRELOAD", preload(library))
-    printed = site.back_up(place, "--check")
+    printed = back_up(site, place, "--check")
     assert "the directory was removed" in printed and "has passed a restore test" in printed
-    site.retire(place)
+    retire(site, place)
 
 
 def test_a_full_disk_is_pruned(site, small_disk):
@@ -173,15 +172,15 @@ def test_a_full_disk_is_pruned(site, small_disk):
     site.add("fred", lines=2000)
     place = f"{disk}/backup"
     for _ in range(4):
-        site.make_full_backup(place)
+        make_full_backup(site, place)
     bases = full_backups(place)
     leave(disk, 20000)
     site.add("fred", lines=200)
-    site.make_full_backup(place, status=1)
+    make_full_backup(site, place, status=1)
     assert full_backups(place) == bases
-    assert re.search("deleted.*wrote the index", site.back_up(place, "--keep", "2"), re.S)
+    assert re.search("deleted.*wrote the index", back_up(site, place, "--keep", "2"), re.S)
     assert full_backups(place)[0] == bases[-1]
-    site.retire(place)
+    retire(site, place)
 
 
 class Crowded:

@@ -2,7 +2,6 @@
 import contextlib
 import os
 import pathlib
-import shutil
 
 import pytest
 
@@ -11,7 +10,7 @@ from async_pair import Pair
 from local import Lmtp
 from partitioned import metric, status
 from roost import PASSWORD, Daemon, Murder, reload, wait_for
-from slapd import Slapd
+from slapd import HAS_SLAPD, Slapd
 from tools import run_on
 
 SCRIPT = r"""require ["variables", "vacation", "fileinto", "imap4flags", "extlists", "editheader"];
@@ -165,7 +164,7 @@ def test_lists_in_files(m):
         assert is_listed(m, "fred", "a@example.org", name) == {"$SieveFailed"}
 
 
-@pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 def test_lists_in_ldap(m):
     s = Slapd()
     try:

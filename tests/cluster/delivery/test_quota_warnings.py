@@ -11,105 +11,104 @@ from roost import Murder, wait_for
 from tools import roost
 
 KIB = 1024
+NUMBERS = itertools.count()
 
 
 def text(size):
     return b"From: pat@example.net\r\n\r\n" + (b"x" * 62 + b"\r\n") * (size // 64)
 
 
-class Site:
-    def __init__(self, m):
-        self.m, self.numbers = m, itertools.count()
+def user_with_quota(site, *limits):
+    name = f"user{next(NUMBERS)}"
+    site.create_account(name, password=f"pw-{name}")
+    site.roost("quota", "set", name, *limits)
+    return name
 
-    def admin(self, *words):
-        return self.m.roost(*words, "--murder", self.m.dir).stdout
 
-    def new_user(self, *limits):
-        name = f"user{next(self.numbers)}"
-        self.m.create_account(name, password=f"pw-{name}")
-        self.admin("quota", "set", name, *limits)
-        return name
+def deliver(site, user, size):
+    with contextlib.closing(site.lmtp()) as lmtp:
+        assert lmtp.deliver("pat@example.net", [user], text(size))[0][0] == 250
 
-    def deliver(self, user, size):
-        with contextlib.closing(self.m.lmtp()) as lmtp:
-            assert lmtp.deliver("pat@example.net", [user], text(size))[0][0] == 250
 
-    def append(self, user, folder, size):
-        with self.m.imap(user) as c:
-            assert c.append(folder, None, None, text(size))[0] == "OK"
+def append(site, user, folder, size):
+    with site.imap(user) as c:
+        assert c.append(folder, None, None, text(size))[0] == "OK"
 
-    def warnings(self, user):
-        with self.m.imap(user, mailbox="INBOX") as c:
-            return [email.message_from_bytes(c.fetch(n, "(BODY.PEEK[])")[1][0][1]) for n in c.search(None, "FROM postmaster")[1][0].split()]
 
-    def subjects(self, user, count):
-        wait_for(lambda: len(self.warnings(user)) >= count, f"{user} has {count} warnings")
-        return [w["Subject"] for w in self.warnings(user)]
+def warnings(site, user):
+    with site.imap(user, mailbox="INBOX") as c:
+        return [email.message_from_bytes(c.fetch(n, "(BODY.PEEK[])")[1][0][1]) for n in c.search(None, "FROM postmaster")[1][0].split()]
 
-    def settle(self):
-        """The master examines quotas in batches. Warnings for two other users show that the batch with all earlier changes has ended."""
-        for _ in range(2):
-            self.deliver(user := self.new_user("100K"), 85 * KIB)
-            self.subjects(user, 1)
+
+def subjects(site, user, count):
+    wait_for(lambda: len(warnings(site, user)) >= count, f"{user} has {count} warnings")
+    return [w["Subject"] for w in warnings(site, user)]
+
+
+def settle(site):
+    """The master examines quotas in batches. Warnings for two other users show that the batch with all earlier changes has ended."""
+    for _ in range(2):
+        deliver(site, user := user_with_quota(site, "100K"), 85 * KIB)
+        subjects(site, user, 1)
 
 
 @pytest.fixture(scope="module", name="site")
 def running_site():
     with LocalMurder(["fred"], pairs=1, restart=False) as m:
-        yield Site(m)
+        yield m
 
 
 @pytest.mark.slow
 def test_each_threshold_warns_once_also_across_a_failover(site):
-    user = site.new_user("1000K")
-    site.deliver(user, 790 * KIB)
-    site.settle()
-    assert site.warnings(user) == []
-    site.deliver(user, 22 * KIB)
-    assert site.subjects(user, 1) == ["Your mailbox is 81% full"]
-    assert "its limit is 1000 KB" in site.warnings(user)[0].get_payload()
+    user = user_with_quota(site, "1000K")
+    deliver(site, user, 790 * KIB)
+    settle(site)
+    assert warnings(site, user) == []
+    deliver(site, user, 22 * KIB)
+    assert subjects(site, user, 1) == ["Your mailbox is 81% full"]
+    assert "its limit is 1000 KB" in warnings(site, user)[0].get_payload()
 
-    old = take_over(site.m)
-    site.deliver(user, 10 * KIB)
-    site.settle()
-    assert len(site.warnings(user)) == 1
-    site.m.revive(old)
+    old = take_over(site)
+    deliver(site, user, 10 * KIB)
+    settle(site)
+    assert len(warnings(site, user)) == 1
+    site.revive(old)
 
-    site.deliver(user, 300 * KIB)
-    assert site.subjects(user, 2)[1] == "Your mailbox is full"
-    site.m.wait_in_sync("backenda")
-    site.m.dumps_equal("backenda")
+    deliver(site, user, 300 * KIB)
+    assert subjects(site, user, 2)[1] == "Your mailbox is full"
+    site.wait_in_sync("backenda")
+    site.dumps_equal("backenda")
 
 
 @pytest.mark.slow
 def test_a_warning_is_repeated_only_after_room_was_made(site):
-    user = site.new_user("1000K")
+    user = user_with_quota(site, "1000K")
     for size in 700, 70, 40:
-        site.append(user, "Sent", size * KIB)
-    assert site.subjects(user, 1) == ["Your mailbox is 81% full"]
+        append(site, user, "Sent", size * KIB)
+    assert subjects(site, user, 1) == ["Your mailbox is 81% full"]
 
     def remove_and_add(size):
-        with site.m.imap(user, mailbox="Sent") as c:
+        with site.imap(user, mailbox="Sent") as c:
             c.store("*", "+FLAGS", "\\Deleted")
             c.expunge()
-        site.settle()
-        site.append(user, "Drafts", size * KIB)
-        site.settle()
-        return len(site.warnings(user))
+        settle(site)
+        append(site, user, "Drafts", size * KIB)
+        settle(site)
+        return len(warnings(site, user))
     assert remove_and_add(40) == 1
     assert remove_and_add(70) == 2
 
 
 def test_the_number_of_messages_counts_and_tiny_limits_get_no_warning(site):
-    many, tiny = site.new_user("1G", "--messages", "100"), site.new_user("20K", "--messages", "10")
-    with site.m.imap(many) as c:
+    many, tiny = user_with_quota(site, "1G", "--messages", "100"), user_with_quota(site, "20K", "--messages", "10")
+    with site.imap(many) as c:
         for _ in range(80):
             assert c.append("INBOX", None, None, text(0))[0] == "OK"
-    site.deliver(tiny, 19 * KIB)
-    assert site.subjects(many, 1) == ["Your mailbox is 80% full"]
-    assert "uses 80 messages" in site.warnings(many)[0].get_payload()
-    site.settle()
-    assert site.warnings(tiny) == []
+    deliver(site, tiny, 19 * KIB)
+    assert subjects(site, many, 1) == ["Your mailbox is 80% full"]
+    assert "uses 80 messages" in warnings(site, many)[0].get_payload()
+    settle(site)
+    assert warnings(site, tiny) == []
 
 
 @pytest.mark.smoke

@@ -286,34 +286,25 @@ def test_what_is_compacted_meanwhile_is_read_anew(etcd, pair):
     assert len(session(pair, 1).do("LIST")[0]) == 12
 
 
-class SharedMurder(Murder):
-    """A pair whose members know two mupdate servers on one etcd."""
-
-    def __init__(self, etcd, prefix):
-        super().__init__(backends={"backenda": ["backenda1", "backenda2"]})
-        shared = {"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": prefix}
-        self.mupdate.values.update(shared)
-        values = dict(self.mupdate.values, configdirectory=self.dir + "/mupdate2")
-        self.second_port = free_port()
-        values["mupdate_listen"] = f"127.0.0.1:{self.second_port}"
-        os.mkdir(self.dir + "/mupdate2")
-        self.second = Daemon(self.dir, "mupdate", "mupdate2", values)
-        both = [f"127.0.0.1:{self.mupdate_port}", f"127.0.0.1:{self.second_port}"]
-        for i, m in enumerate(self.members.values()):
-            # Each its own first, so that they are connected to different ones.
-            m.values["mupdate_server"] = " ".join(both[i:] + both[:i])
-
-    def start(self):
-        """backenda1 first, so that it is master."""
-        self.second.start()
-        others = {n: d for n, d in self.members.items() if d is not self.first}
-        self.members = {self.first.name: self.first}
-        try:
-            return super().start()
-        finally:
-            self.members.update(others)
-            for d in others.values():
-                d.start()
+def start_at_two_directories(etcd, prefix):
+    """A pair whose members know two mupdate servers on one etcd. backenda1 starts first, so that it is master."""
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
+    shared = {"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": prefix}
+    m.mupdate.values.update(shared)
+    values = dict(m.mupdate.values, configdirectory=m.dir + "/mupdate2")
+    m.second_port = free_port()
+    values["mupdate_listen"] = f"127.0.0.1:{m.second_port}"
+    os.mkdir(m.dir + "/mupdate2")
+    m.second = Daemon(m.dir, "mupdate", "mupdate2", values)
+    both = [f"127.0.0.1:{m.mupdate_port}", f"127.0.0.1:{m.second_port}"]
+    for i, member in enumerate(m.members.values()):
+        # Each its own first, so that they are connected to different ones.
+        member.values["mupdate_server"] = " ".join(both[i:] + both[:i])
+    for daemon in m.second, m.mupdate, m.first:
+        daemon.start()
+    m.wait_until_ready()
+    m.members["backenda2"].start()
+    return m
 
 
 def test_a_second_process_at_the_other_server_is_refused(pair):
@@ -357,9 +348,8 @@ def servers(port):
 
 
 def test_a_pair_at_two_mupdate_servers(etcd):
-    m = SharedMurder(etcd, "/pair/")
+    m = start_at_two_directories(etcd, "/pair/")
     ports = [m.mupdate_port, m.second_port]
-    m.start()
     try:
         in_sync = lambda: all(servers(p)[0].get("backenda", (0, "", ""))[2].split() in (["backenda1", "backenda2"], ["backenda2", "backenda1"])
                               for p in ports)
@@ -394,8 +384,7 @@ def test_a_pair_at_two_mupdate_servers(etcd):
 def test_etcd_has_lost_what_its_servers_know(is_empty):
     """The mupdate servers go on, and learn again from the members."""
     e = Etcd(1).start()
-    m = SharedMurder(e, "/lost/")
-    m.start()
+    m = start_at_two_directories(e, "/lost/")
 
     def mailboxes(port):
         c = Mupdate(At(port), "admin")

@@ -1,4 +1,5 @@
 """A directory that is older than its members: servers wait for all of them, and two histories are noticed and salvaged."""
+import contextlib
 import json
 import os
 import re
@@ -8,67 +9,76 @@ import pytest
 
 from etcd import Etcd
 from partitioned import Server, put_disk, said, status
-from roost import free_port, http, kill_together, wait_for
+from roost import http, kill_together, wait_for
 
 
-class Site(Server):
-    def __init__(self, count=2, partitions=("two",), **limits):
-        super().__init__(count, partitions, **limits)
-        self.mupdate.admin = free_port()
-        self.mupdate.values["admin_listen"] = f"127.0.0.1:{self.mupdate.admin}"
-        self.store = self.dir + "/mupdate/directory"
+@contextlib.contextmanager
+def serving(count=2, directory_keys=(), **options):
+    site = Server(count, **{"partitions": ("two",), **options})
+    site.add_directory_status()
+    site.mupdate.values.update(directory_keys)
+    site.store = site.dir + "/mupdate/directory"
+    try:
+        site.begin()
+        wait_for(lambda: all(p["format_level"] >= 6 for d in site.members.values() for p in partitions(d)), "terms get ids")
+        yield site
+    finally:
+        site.stop()
 
-    def __enter__(self):
-        self.begin()
-        wait_for(lambda: all(p["format_level"] >= 6 for d in self.members.values() for p in partitions(d)), "terms get ids")
-        return self
 
-    def export(self):
-        return self.roost("mupdate", "export", self.mupdate)
+def export_directory(site):
+    return site.roost("mupdate", "export", site.mupdate)
 
-    def replace_by_export(self, text):
-        self.mupdate.kill()
-        if "etcd_prefix" in self.mupdate.values:
-            self.mupdate.values["etcd_prefix"] += "again/"
-            self.mupdate.write()
-        else:
-            shutil.rmtree(self.store)
-        self.roost("mupdate", "import", self.mupdate, text=text)
-        self.mupdate.start()
 
-    def copy_directory(self):
-        self.mupdate.stop()
-        shutil.copytree(self.store, self.store + ".copy")
-        self.mupdate.start()
+def replace_by_export(site, text):
+    site.mupdate.kill()
+    if "etcd_prefix" in site.mupdate.values:
+        site.mupdate.values["etcd_prefix"] += "again/"
+        site.mupdate.write()
+    else:
+        shutil.rmtree(site.store)
+    site.roost("mupdate", "import", site.mupdate, text=text)
+    site.mupdate.start()
 
-    def replace_by_copy(self, has_copy=True):
-        self.mupdate.kill()
-        shutil.rmtree(self.store)
-        if has_copy:
-            shutil.copytree(self.store + ".copy", self.store)
-        self.mupdate.start()
 
-    def run_ahead(self):
-        """The master takes mail that no other member has. All members, the master first."""
-        master, *others = self.all_in_sync()
-        kill_together(*others)
-        wait_for(lambda: all(p["in_sync"] == master.name for p in partitions(master)), "the master is alone")
-        self.deliver()
-        return master, *others
+def copy_directory(site):
+    site.mupdate.stop()
+    shutil.copytree(site.store, site.store + ".copy")
+    site.mupdate.start()
 
-    def record(self):
-        return json.loads(http(f"127.0.0.1:{self.mupdate.admin}", "/status.json")[1] or "{}").get("servers", {}).get("backenda", {})
 
-    def wait_until_refused(self, d):
-        wait_for(lambda: "[XHELD]" in said(d), f"{d.name} is refused a term")
-        assert not self.is_master(d.name)
+def replace_by_copy(site, has_copy=True):
+    site.mupdate.kill()
+    shutil.rmtree(site.store)
+    if has_copy:
+        shutil.copytree(site.store + ".copy", site.store)
+    site.mupdate.start()
 
-    def check_every_member(self):
-        """Each has every acknowledged message once, and they are the same."""
-        members = self.all_in_sync()
-        wait_for(lambda: not any(p["salvage_pending"] or p["diverged"] for d in members for p in partitions(d)), "nothing is left to salvage")
-        self.check()
-        wait_for(lambda: len({self.roost("dump", d) for d in members}) == 1, "the members are the same")
+
+def run_ahead(site):
+    """The master takes mail that no other member has. All members, the master first."""
+    master, *others = site.all_in_sync()
+    kill_together(*others)
+    wait_for(lambda: all(p["in_sync"] == master.name for p in partitions(master)), "the master is alone")
+    site.deliver()
+    return master, *others
+
+
+def server_record(site):
+    return json.loads(http(f"127.0.0.1:{site.mupdate.admin}", "/status.json")[1] or "{}").get("servers", {}).get("backenda", {})
+
+
+def wait_until_refused(site, d):
+    wait_for(lambda: "[XHELD]" in said(d), f"{d.name} is refused a term")
+    assert not site.is_master(d.name)
+
+
+def check_every_member(site):
+    """Each has every acknowledged message once, and they are the same."""
+    members = site.all_in_sync()
+    wait_for(lambda: not any(p["salvage_pending"] or p["diverged"] for d in members for p in partitions(d)), "nothing is left to salvage")
+    site.check()
+    wait_for(lambda: len({site.roost("dump", d) for d in members}) == 1, "the members are the same")
 
 
 def partitions(d):
@@ -83,15 +93,15 @@ def uids(site, user):
 
 
 def test_three_members_wait_for_the_newest_after_an_import():
-    with Site(3) as site:
-        export = site.export()
-        master, second, third = site.run_ahead()
+    with serving(3) as site:
+        export = export_directory(site)
+        master, second, third = run_ahead(site)
         master.kill()
-        site.replace_by_export(export)
+        replace_by_export(site, export)
         second.start()
         third.start()
-        site.wait_until_refused(second)
-        site.wait_until_refused(third)
+        wait_until_refused(site, second)
+        wait_until_refused(site, third)
         report = site.roost("status", status=None)
         assert f"backenda waits for {master.name} " in report and "roost promote backenda MEMBER --yes" in report, report
         assert "waits for all its members" in site.roost("promote", "backenda", second.name, status=1)
@@ -99,9 +109,9 @@ def test_three_members_wait_for_the_newest_after_an_import():
         # The wait is on record.
         site.mupdate.kill()
         site.mupdate.start()
-        wait_for(lambda: site.record().get("awaits_members"), "the server still waits")
+        wait_for(lambda: server_record(site).get("awaits_members"), "the server still waits")
         assert site.all_in_sync()[0] is master
-        site.check_every_member()
+        check_every_member(site)
         assert not any("store.suffix.saved" in d.text() for d in site.members.values())
         assert "nothing to override" in site.roost("promote", "backenda", second.name, "--yes", status=1)
 
@@ -110,20 +120,18 @@ def test_three_members_wait_for_the_newest_after_an_import():
 def test_an_import_into_etcd_is_overridden_and_the_other_history_is_salvaged():
     etcd = Etcd(1).start()
     try:
-        site = Site()
-        site.mupdate.values.update({"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": "/histories/"})
-        with site:
-            export = site.export()
-            master, other = site.run_ahead()
+        with serving(directory_keys={"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": "/histories/"}) as site:
+            export = export_directory(site)
+            master, other = run_ahead(site)
             seen = uids(site, "bob")
             master.kill()
-            site.replace_by_export(export)
+            replace_by_export(site, export)
             other.start()
-            site.wait_until_refused(other)
+            wait_until_refused(site, other)
             assert f"{other.name} is the master now" in site.roost("promote", "backenda", other.name, "--yes")
             site.deliver()
             assert site.all_in_sync()[0] is other
-            site.check_every_member()
+            check_every_member(site)
             assert "different histories" in said(master)
             now = uids(site, "bob")
             assert all(now.get(uid, subject) == subject for uid, subject in seen.items()), "a UID names another message"
@@ -133,32 +141,32 @@ def test_an_import_into_etcd_is_overridden_and_the_other_history_is_salvaged():
 
 @pytest.mark.smoke
 def test_a_frontend_exposes_an_old_copy():
-    with Site(partitions=()) as site:
-        site.copy_directory()
+    with serving(partitions=()) as site:
+        copy_directory(site)
         frontend = site.add_frontend()
-        master, other = site.run_ahead()
+        master, other = run_ahead(site)
         epoch = status(master)["epoch"]
         wait_for(lambda: re.search(rf"frontend\.server\.changed .* epoch={epoch} ", frontend.text()), "the frontend knows the term")
         master.kill()
-        site.replace_by_copy()
+        replace_by_copy(site)
         other.start()
-        wait_for(lambda: site.record().get("awaits_members"), "the server waits")
-        site.wait_until_refused(other)
+        wait_for(lambda: server_record(site).get("awaits_members"), "the server waits")
+        wait_until_refused(site, other)
         assert site.all_in_sync()[0] is master
-        site.check_every_member()
+        check_every_member(site)
 
 
 def test_a_serving_master_continues_and_a_restart_allows_a_takeover():
-    with Site() as site:
-        export = site.export()
-        site.copy_directory()
-        master, other = site.run_ahead()
+    with serving() as site:
+        export = export_directory(site)
+        copy_directory(site)
+        master, other = run_ahead(site)
         stops = master.text().count("driver.serving.ended")
-        for replace in (lambda: site.replace_by_export(export), site.replace_by_copy, lambda: site.replace_by_copy(False)):
+        for replace in (lambda: replace_by_export(site, export), lambda: replace_by_copy(site), lambda: replace_by_copy(site, False)):
             epoch = status(master)["epoch"]
             replace()
             wait_for(lambda: status(master)["epoch"] > epoch, "its configuration is on record again")
-            assert site.record()["in_sync"] == master.name and not site.record()["awaits_members"]
+            assert server_record(site)["in_sync"] == master.name and not server_record(site)["awaits_members"]
             site.deliver()
         assert master.text().count("driver.serving.ended") == stops
         site.all_in_sync()
@@ -171,9 +179,9 @@ def test_a_serving_master_continues_and_a_restart_allows_a_takeover():
 @pytest.mark.parametrize("has_more_terms", [False, True])
 def test_terms_with_one_number_are_distinguished(has_more_terms):
     """No daemon exposes the copy in time. The ids have to come from the index, a checkpoint or the journal."""
-    with Site(journal_checkpoint="64K") as site:
-        site.copy_directory()
-        first, second = site.run_ahead()
+    with serving(journal_checkpoint="64K") as site:
+        copy_directory(site)
+        first, second = run_ahead(site)
         epoch = status(first)["epoch"]
         if has_more_terms:
             first.kill()
@@ -181,23 +189,23 @@ def test_terms_with_one_number_are_distinguished(has_more_terms):
         site.deliver(lines=1000)
         first.kill()
         site.roost("rebuild", first)
-        site.replace_by_copy()
+        replace_by_copy(site)
         second.start()
         wait_for(lambda: site.is_master(second.name) and status(second)["epoch"] == epoch, "the epoch is granted again")
         for _ in range(3):
             site.deliver()
         winner, loser = site.all_in_sync()
         assert winner is (first if has_more_terms else second)
-        site.check_every_member()
+        check_every_member(site)
         assert said(loser).count("store.suffix.saved") == 2 and "store.suffix.saved" not in winner.text()
 
 
 def test_a_disk_of_the_other_history_is_salvaged():
-    with Site(partitions=()) as site:
-        site.copy_directory()
-        first, second = site.run_ahead()
+    with serving(partitions=()) as site:
+        copy_directory(site)
+        first, second = run_ahead(site)
         first.kill()
-        site.replace_by_copy()
+        replace_by_copy(site)
         second.start()
         site.deliver()
         site.deliver()
@@ -208,7 +216,7 @@ def test_a_disk_of_the_other_history_is_salvaged():
 
 def test_ids_survive_compaction_a_snapshot_and_a_restore():
     """The winner's EPOCH entries are gone each time. With a missing id the loser would salvage too much, or nothing."""
-    with Site(partitions=(), journal_segment_size="64K", journal_checkpoint="64K", journal_keep=0, expunge_delay=0) as site:
+    with serving(partitions=(), journal_segment_size="64K", journal_checkpoint="64K", journal_keep=0, expunge_delay=0) as site:
         def churn():
             with site.imap("fred", member=site.master(), mailbox="INBOX") as c:
                 assert c.append("INBOX", r"(\Deleted)", None, b"Subject: junk\r\n\r\n" + b"x" * 40000)[0] == "OK"
@@ -230,11 +238,11 @@ def test_ids_survive_compaction_a_snapshot_and_a_restore():
         master.write()
         site.all_in_sync()
         assert "driver.copy.taken" in said(other)
-        site.copy_directory()
-        loser, winner = site.run_ahead()
+        copy_directory(site)
+        loser, winner = run_ahead(site)
         epoch = status(loser)["epoch"]
         loser.kill()
-        site.replace_by_copy()
+        replace_by_copy(site)
         winner.start()
         wait_for(lambda: site.is_master(winner.name) and status(winner)["epoch"] == epoch, "the epoch is granted again")
         compact()
@@ -245,27 +253,27 @@ def test_ids_survive_compaction_a_snapshot_and_a_restore():
         site.roost("replace", "--yes", winner)
         winner.start()
         assert site.master() is winner and (loser, winner) == (master, other)
-        site.check_every_member()
+        check_every_member(site)
         assert re.findall(r"store\.suffix\.saved .*epoch=(\d+) .*items=(\d+)", loser.text()) == [(str(epoch), "1")]
         assert "store.suffix.saved" not in winner.text()
 
 
 def test_an_incomplete_member_is_not_forced():
-    with Site() as site:
-        export = site.export()
-        master, other = site.run_ahead()
+    with serving() as site:
+        export = export_directory(site)
+        master, other = run_ahead(site)
         master.kill()
-        site.replace_by_export(export)
+        replace_by_export(site, export)
         # What a member leaves that has installed a snapshot, and ends before it has the entries that complete it.
         floor = other.values["partition-two"] + "/floor"
         with open(floor, "w") as f:
             f.write("1000\n")
         other.start()
         wait_for(lambda: "that member is incomplete" in site.roost("promote", "backenda", other.name, "--yes", status=1), "it is refused")
-        assert site.record()["awaits_members"]
+        assert server_record(site)["awaits_members"]
         other.kill()
         os.unlink(floor)
         other.start()
-        site.wait_until_refused(other)
+        wait_until_refused(site, other)
         site.roost("promote", "backenda", other.name, "--yes")
-        site.check_every_member()
+        check_every_member(site)

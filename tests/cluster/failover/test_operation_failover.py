@@ -52,50 +52,47 @@ class Line(Relay):
         self.shut(source, to)
 
 
-class Pair(Murder):
-    def __init__(self):
-        super().__init__(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]})
-        self.lines = {n: Line(self.mupdate_port) for n in self.members}
-        for name, d in self.members.items():
-            d.values["mupdate_port"] = self.lines[name].port
+def serving(pair):
+    """The master, with its replica in sync and all that is new in force."""
+    def find():
+        # Status pages may be a second old, the directory's newest term is not.
+        granted = [line for line in pair.mupdate.text().splitlines() if " directory.reign.granted " in line]
+        master = next((n for n in pair.members if pair.members[n].process and pair.is_master(n)), None)
+        return master if master and f'master={master} in_sync="backenda1 backenda2"' in granted[-1] and \
+            "XOPERATION" in Proxy(pair.members[master].imap).capabilities else None
+    return wait_for(find, "both are in sync")
 
-    def serving(self):
-        """The master, with its replica in sync and all that is new in force."""
-        def find():
-            # Status pages may be a second old, the directory's newest term is not.
-            granted = [line for line in self.mupdate.text().splitlines() if " directory.reign.granted " in line]
-            master = next((n for n in self.members if self.members[n].process and self.is_master(n)), None)
-            return master if master and f'master={master} in_sync="backenda1 backenda2"' in granted[-1] and \
-                "XOPERATION" in Proxy(self.members[master].imap).capabilities else None
-        return wait_for(find, "both are in sync")
 
-    def next_master(self, lost):
-        other = next(n for n in self.members if n != lost)
-        wait_for(lambda: self.is_master(other), f"{other} takes over")
-        return self.members[other].imap
+def next_master(pair, lost):
+    other = next(n for n in pair.members if n != lost)
+    wait_for(lambda: pair.is_master(other), f"{other} takes over")
+    return pair.members[other].imap
 
-    def listed(self, name):
-        """What the directory says of fred's mailbox: nothing, or one line."""
-        c = Mupdate(self, "admin")
-        lines = c.ok("FIND", "user.fred." + name)
-        c.close()
-        return "".join(lines)
+
+def listed(pair, name):
+    """What the directory says of fred's mailbox: nothing, or one line."""
+    c = Mupdate(pair, "admin")
+    lines = c.ok("FIND", "user.fred." + name)
+    c.close()
+    return "".join(lines)
 
 
 @pytest.fixture(scope="module")
 def pair():
-    m = Pair()
+    m = Murder(users=["fred", "bob"], backends={"backenda": ["backenda1", "backenda2"]})
+    m.lines = {n: Line(m.mupdate_port) for n in m.members}
+    for name, d in m.members.items():
+        d.values["mupdate_port"] = m.lines[name].port
+    m.companions += m.lines.values()
     m.start_pair()
-    m.serving()
+    serving(m)
     yield m
-    m.serving()  # the last one to start can be stopped in order
+    serving(m)  # the last one to start can be stopped in order
     m.stop()
-    for line in m.lines.values():
-        line.close()
 
 
 def test_next_master_answers_as_the_lost_one_did(pair):
-    lost = pair.serving()
+    lost = serving(pair)
     port, sent = pair.members[lost].imap, []
     for i, (command, selects, answer) in enumerate(COMMANDS):
         c = Proxy(port)
@@ -114,7 +111,7 @@ def test_next_master_answers_as_the_lost_one_did(pair):
         c.close()
     before = state(port)
     pair.members[lost].kill()
-    port = pair.next_master(lost)
+    port = next_master(pair, lost)
     for (box, *again), told, done in sent:
         c = Proxy(port, box=box)
         lines, second = c.once(*again)
@@ -135,7 +132,7 @@ def test_next_master_answers_as_the_lost_one_did(pair):
     ("RENAME Old New", b"ACTIVATE", {"New"}), ("RENAME Old New", b"DELETE", {"New"}), ("DELETE Old", b"DELETE", set()),
     ("SETACL Old bob lr", b"ACTIVATE", {"Old"})])
 def test_directory_hears_what_the_lost_master_has_begun(pair, command, word, there, is_answered):
-    lost = pair.serving()
+    lost = serving(pair)
     c, session, line = Proxy(pair.members[lost].imap), session_id(), pair.lines[lost]
     c.must("CREATE Old")
     line.break_at(word, is_answered)
@@ -144,12 +141,12 @@ def test_directory_hears_what_the_lost_master_has_begun(pair, command, word, the
     pair.members[lost].kill()
     line.mend()
     try:
-        c = Proxy(pair.next_master(lost))
+        c = Proxy(next_master(pair, lost))
         assert c.once(session, 1, command)[1].startswith("OK")
         assert {x.rsplit(" ", 1)[1] for x in c.must('LIST "" *')[0]} == there | {"INBOX"}
         for name in ("Old", "New"):
-            assert (" MAILBOX " in pair.listed(name)) == (name in there) and " RESERVE " not in pair.listed(name)
-        assert not command.startswith("SETACL") or "bob" in pair.listed("Old")
+            assert (" MAILBOX " in listed(pair, name)) == (name in there) and " RESERVE " not in listed(pair, name)
+        assert not command.startswith("SETACL") or "bob" in listed(pair, "Old")
     finally:
         for name in there:
             c.cmd("DELETE " + name)
@@ -158,7 +155,7 @@ def test_directory_hears_what_the_lost_master_has_begun(pair, command, word, the
 
 def test_a_mailbox_stays_when_its_activation_is_lost(pair):
     """The directory may have published it. The command succeeds when it is sent again."""
-    name = pair.serving()
+    name = serving(pair)
     c, session, line = Proxy(pair.members[name].imap), session_id(), pair.lines[name]
     line.break_at(b"ACTIVATE", False)
     c.send(f"FO XOPERATION {session} 1\r\nx CREATE New\r\n")
@@ -167,7 +164,7 @@ def test_a_mailbox_stays_when_its_activation_is_lost(pair):
     assert c.until("x")[1].startswith("NO [UNAVAILABLE]")
     assert c.must('LIST "" New')[0]
     made = wait_for(lambda: (done := c.once(session, 1, "CREATE New")[1]).startswith("OK") and done, "the directory is there again")
-    assert " MAILBOX " in pair.listed("New")
+    assert " MAILBOX " in listed(pair, "New")
     assert c.once(session, 1, "CREATE New")[1] == made
     c.must("DELETE New")
 

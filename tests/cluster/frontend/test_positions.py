@@ -23,41 +23,33 @@ SOME_VALUE = {"value": 1}
 MESSAGE = b"Subject: hello\r\n\r\ntext\r\n"
 
 
-class Cluster(Murder):
-    """The frontend reaches the backend through relays that record what passes."""
+def stalled_backend(c):
+    return registry.writes_blocked(c.first.values["configdirectory"] + "/registry-backend")
 
-    def __init__(self):
-        super().__init__(users=("ann", "bob"), sieve=True, loops=1)
-        self.start()
-        self.relays = {port: Relay(getattr(self.first, port), records=True) for port in ("imap", "lmtp", "pop3", "sieve")}
-        self.directory = DirectoryRelay(self.mupdate_port, self.relays.values())
-        self.front = self.add_frontend({"mupdate_port": self.directory.port, "loops": 1}, web=True)
-        wait_for(lambda: status(self.first)["keeps_accounts"], "the cluster keeps accounts")
-        for user in "ann", "bob":
-            roost("user", "create", user, "--no-password", "-C", self.config)
 
-    def stop(self):
-        super().stop()
-        for relay in self.directory, *self.relays.values():
-            relay.close()
+def change(c, key="test/position", value=SOME_VALUE):
+    """Change a record, and return its version once the frontend has it."""
+    with contextlib.closing(registry.connect(c)) as r:
+        r.put(key, value and {**value, "after": r.versioned(key)[0]})
+        wait_for(lambda: "stored\t\tfrontend1" in r.ask("XREGWAIT", "20"), "the frontend has the change")
+        return r.versioned(key)[0]
 
-    def stalled_backend(self):
-        return registry.writes_blocked(self.first.values["configdirectory"] + "/registry-backend")
 
-    def change(self, key="test/position", value=SOME_VALUE):
-        """Change a record, and return its version once the frontend has it."""
-        with contextlib.closing(registry.connect(self)) as r:
-            r.put(key, value and {**value, "after": r.versioned(key)[0]})
-            wait_for(lambda: "stored\t\tfrontend1" in r.ask("XREGWAIT", "20"), "the frontend has the change")
-            return r.versioned(key)[0]
-
-    def positions(self, port):
-        return [int(n) for talk in self.relays[port].talks for n in LINE.findall(bytes(talk["C"]))]
+def positions(c, port):
+    return [int(n) for talk in c.relays[port].talks for n in LINE.findall(bytes(talk["C"]))]
 
 
 @pytest.fixture(name="c", scope="module")
 def shared_cluster():
-    c = Cluster()
+    """The frontend reaches the backend through relays that record what passes."""
+    c = Murder(users=("ann", "bob"), sieve=True, loops=1).start()
+    c.relays = {port: Relay(getattr(c.first, port), records=True) for port in ("imap", "lmtp", "pop3", "sieve")}
+    c.directory = DirectoryRelay(c.mupdate_port, c.relays.values())
+    c.companions += [c.directory, *c.relays.values()]
+    c.front = c.add_frontend({"mupdate_port": c.directory.port, "loops": 1}, web=True)
+    wait_for(lambda: status(c.first)["keeps_accounts"], "the cluster keeps accounts")
+    for user in "ann", "bob":
+        roost("user", "create", user, "--no-password", "-C", c.config)
     yield c
     c.stop()
 
@@ -127,10 +119,10 @@ def dav_request(c):
 def test_a_request_waits_for_the_backends_copy(c, port, prepare):
     request = prepare(c)
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        with c.stalled_backend():
-            version = c.change()
+        with stalled_backend(c):
+            version = change(c)
             answer = pool.submit(request)
-            wait_for(lambda: max(c.positions(port), default=0) >= version, "the frontend has sent its position")
+            wait_for(lambda: max(positions(c, port), default=0) >= version, "the frontend has sent its position")
             must(c.raw(), "NOOP")  # the backend's only loop has had its turn, and is not blocked
             assert not answer.done()
         answer.result()
@@ -144,10 +136,10 @@ def test_a_new_member_of_a_group_has_its_rights_in_the_next_command(c):
     with contextlib.closing(registry.connect(c)) as r:
         member = f"member/{r.get('group/staff')['id']}/{r.account('bob')['id']}"
     for record, answer in (SOME_VALUE, "OK"), (None, "NO"):
-        with c.stalled_backend():
-            version = c.change(member, record)
+        with stalled_backend(c):
+            version = change(c, member, record)
             bob.send('s STATUS "Other Users/ann" (MESSAGES)\r\n')
-            wait_for(lambda v=version: max(c.positions("imap")) >= v or not bob.is_unanswered(), "the frontend has handled the command")
+            wait_for(lambda v=version: max(positions(c, "imap")) >= v or not bob.is_unanswered(), "the frontend has handled the command")
         assert bob.until("s")[1].startswith(answer)
 
 
@@ -155,7 +147,7 @@ def test_nothing_is_sent_while_the_position_is_unchanged(c):
     request = imap_request(c)
     talk = next(t for t in reversed(c.relays["imap"].talks) if b"SELECT" in t["C"])
     for _ in range(3):
-        version = c.change()
+        version = change(c)
         for _ in range(5):
             request()
     sent = [int(n) for n in LINE.findall(bytes(talk["C"]))]
@@ -165,8 +157,8 @@ def test_nothing_is_sent_while_the_position_is_unchanged(c):
 def test_a_backend_that_stays_behind_gives_a_temporary_error(c):
     requests = {"imap": (f"a LOGIN ann {PASSWORD}", "* BYE [UNAVAILABLE]"), "lmtp": ("LHLO x", "421 4.3.2"), "pop3": ("USER ann", "-ERR [SYS/TEMP]"),
                 "sieve": ("NOOP", "BYE (TRYLATER)")}
-    with c.stalled_backend():
-        version, sessions = c.change(), {}
+    with stalled_backend(c):
+        version, sessions = change(c), {}
         for port, (request, _) in requests.items():
             s = sessions[port] = ManageSieve(c.first.sieve) if port == "sieve" else Raw(getattr(c.first, port))
             assert port == "sieve" or s.line()
@@ -207,7 +199,7 @@ def test_a_frontend_does_not_pass_on_a_clients_position(c):
     must(imap, "SELECT INBOX")
     imap.send(f"* XPOSITION {far}\r\n")
     assert " BAD " in imap.line() and pop3.cmd(f"* XPOSITION {far}").startswith("-ERR") and sieve.status(f"* XPOSITION {far}").startswith("NO")
-    assert all(far not in c.positions(port) for port in c.relays)
+    assert all(far not in positions(c, port) for port in c.relays)
 
 
 def test_a_backend_without_the_directory_serves_from_its_copy():

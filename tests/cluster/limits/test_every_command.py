@@ -6,14 +6,13 @@ import re
 import resource
 import signal
 import socket
-import subprocess
 
 import pytest
 
 import expensive
 from local import Lmtp
 from mupdate import Mupdate
-from roost import PASSWORD, ROOST, ROOT, Daemon, Murder, Raw, free_port, send_signal, wait_for
+from roost import ROOT, Murder, Raw, free_port, send_signal, wait_for
 
 pytestmark = pytest.mark.real_time
 
@@ -47,63 +46,53 @@ def wait_for_answer(run):
     assert run.socket.recv(1, socket.MSG_PEEK), run.command.text[:60]
 
 
-class Site:
-    """The users begin on backendb, and are moved to the pair backenda."""
+def move_to_pair(site):
+    for user in expensive.USERS:
+        site.roost("user", "move", user, "backenda", timeout=None)
 
-    def __init__(self):
-        limits = {"max_inflight": BUDGET, "sieve_maxscripts": 100, "search_index": "no"}
-        self.m = Murder(users=[*expensive.USERS, "other"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
-                        sieve=True, limits={**limits, "log_level": "info", "lease_ms": 5000, "peer_timeout_ms": 60000})
-        self.csync = free_port()
-        self.m.members["backendb1"].values["csync_listen"] = f"127.0.0.1:{self.csync}"
-        self.m.start()
-        self.frontend = self.m.add_frontend({"max_inflight": BUDGET, "log_level": "info", "peer_timeout_ms": 60000})
-        self.url = expensive.furnish(self.frontend, "backendb")
-        expensive.Session(self.frontend, "imap", "admin").ok("CREATE user/other backendb")
-        self.digests, self.runs = {}, 0
 
-    def daemons(self):
-        return [self.m.mupdate, self.frontend, *self.m.members.values()]
+def run_all(site, before=lambda: None, while_unread=lambda runs: None):
+    """Prepares a session for each command, calls BEFORE, sends all commands, calls WHILE_UNREAD, and then checks all answers."""
+    site.runs += 1
+    runs = [expensive.Run(site.frontend, command) for command in expensive.commands(site.runs, site.url)]
+    before()
+    with concurrent.futures.ThreadPoolExecutor(2 * len(runs)) as pool:
+        try:
+            for run in runs:
+                pool.submit(run.send)
+            while_unread(runs)
+            answers = [pool.submit(run.finish) for run in runs]
+            problems = [problem(site, n, run, answer) for n, (run, answer) in enumerate(zip(runs, answers))]
+        finally:
+            for run in runs:
+                run.socket.close()
+    assert not any(problems), "\n".join(filter(None, problems))
 
-    def move_to_pair(self):
-        tools = Daemon(self.m.dir, "tools", "tools", {"mupdate_server": "127.0.0.1", "mupdate_port": self.m.mupdate_port,
-                                                      "mupdate_authname": "admin", "mupdate_password": PASSWORD})
-        tools.write()
-        for user in expensive.USERS:
-            done = subprocess.run([ROOST, "user", "move", user, "backenda", "-C", tools.config], capture_output=True, text=True)
-            assert done.returncode == 0, done.stdout + done.stderr
 
-    def run_all(self, before=lambda: None, while_unread=lambda runs: None):
-        """Prepares a session for each command, calls BEFORE, sends all commands, calls WHILE_UNREAD, and then checks all answers."""
-        self.runs += 1
-        runs = [expensive.Run(self.frontend, command) for command in expensive.commands(self.runs, self.url)]
-        before()
-        with concurrent.futures.ThreadPoolExecutor(2 * len(runs)) as pool:
-            try:
-                for run in runs:
-                    pool.submit(run.send)
-                while_unread(runs)
-                answers = [pool.submit(run.finish) for run in runs]
-                problems = [self.problem(n, run, answer) for n, (run, answer) in enumerate(zip(runs, answers))]
-            finally:
-                for run in runs:
-                    run.socket.close()
-        assert not any(problems), "\n".join(filter(None, problems))
-
-    def problem(self, number, run, answer):
-        command = run.command
-        wrong = answer.exception() or answer.result()
-        digest = self.digests.setdefault(number, run.digest.digest())
-        if not wrong and command.user == expensive.READER and command.is_stable and digest != run.digest.digest():
-            wrong = "the answer differs from the first one"
-        return wrong and f"{command.protocol} {command.text[:60]!r}: {wrong!r}"
+def problem(site, number, run, answer):
+    command = run.command
+    wrong = answer.exception() or answer.result()
+    digest = site.digests.setdefault(number, run.digest.digest())
+    if not wrong and command.user == expensive.READER and command.is_stable and digest != run.digest.digest():
+        wrong = "the answer differs from the first one"
+    return wrong and f"{command.protocol} {command.text[:60]!r}: {wrong!r}"
 
 
 @pytest.fixture(scope="module")
 def site():
-    s = Site()
+    """The users begin on backendb, and are moved to the pair backenda."""
+    limits = {"max_inflight": BUDGET, "sieve_maxscripts": 100, "search_index": "no"}
+    s = Murder(users=[*expensive.USERS, "other"], backends={"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
+               sieve=True, limits={**limits, "log_level": "info", "lease_ms": 5000, "peer_timeout_ms": 60000})
+    s.csync = free_port()
+    s.members["backendb1"].values["csync_listen"] = f"127.0.0.1:{s.csync}"
+    s.start()
+    s.frontend = s.add_frontend({"max_inflight": BUDGET, "log_level": "info", "peer_timeout_ms": 60000})
+    s.url = expensive.furnish(s.frontend, "backendb")
+    expensive.Session(s.frontend, "imap", "admin").ok("CREATE user/other backendb")
+    s.digests, s.runs = {}, 0
     yield s
-    s.m.stop()
+    s.stop()
 
 
 @pytest.mark.parametrize("protocol", ["imap", "pop3", "lmtp", "sieve"])
@@ -112,8 +101,8 @@ def test_no_command_is_forgotten(protocol):
 
 
 def test_under_a_memory_cap_with_clients_that_do_not_read(site):
-    before = {daemon: memory(daemon, "RssAnon") for daemon in site.daemons()}
-    for daemon in site.daemons():
+    before = {daemon: memory(daemon, "RssAnon") for daemon in (site.mupdate, site.frontend, *site.members.values())}
+    for daemon in before:
         cap = memory(daemon, "VmData") + 3 * BUDGET  # stacks of threads count, too
         resource.prlimit(daemon.process.pid, resource.RLIMIT_DATA, (cap, cap))
 
@@ -127,16 +116,16 @@ def test_under_a_memory_cap_with_clients_that_do_not_read(site):
         for text in "SELECT INBOX", "SEARCH BODY Wetter", "FETCH 1 BODY[]":
             other.ok(text)
         other.close()
-        grown = {daemon.name: memory(daemon, "RssAnon") - before[daemon] for daemon in site.daemons()}
+        grown = {daemon.name: memory(daemon, "RssAnon") - before[daemon] for daemon in before}
         assert max(grown.values()) < BUDGET, grown
-    site.run_all(while_unread=others_are_served)
+    run_all(site, while_unread=others_are_served)
 
 
 def test_protocols_between_daemons_refuse_users(site):
     """Neither has a command for a user, however large its arguments."""
     for name, count in table("mupdate"):
         if name not in ("COMPRESS", "LOGOUT"):
-            c = Mupdate(site.m)
+            c = Mupdate(site)
             assert c.do(name, *["x" * 4000] * int(count))[1].startswith(("NO", "BAD")), name
             c.close()
     for name, noun in table("csync"):
@@ -150,15 +139,15 @@ def test_protocols_between_daemons_refuse_users(site):
 
 
 def test_after_a_move(site):
-    site.run_all(before=site.move_to_pair)
+    run_all(site, before=lambda: move_to_pair(site))
 
 
 def test_during_a_failover(site):
-    if " backenda" not in "".join(Mupdate(site.m, "admin").ok("FIND", f"user.{expensive.READER}")).replace('"', " "):
-        site.move_to_pair()
-    master = wait_for(site.m.in_sync_master, "the pair is in sync")
+    if " backenda" not in "".join(Mupdate(site, "admin").ok("FIND", f"user.{expensive.READER}")).replace('"', " "):
+        move_to_pair(site)
+    master = wait_for(site.in_sync_master, "the pair is in sync")
 
     def kill_master(runs):
         wait_for_answer(next(run for run in reversed(runs) if run.command.name == "LOGOUT"))  # the frontend answers it
         master.kill()
-    site.run_all(before=lambda: send_signal(master.process.pid, signal.SIGSTOP), while_unread=kill_master)
+    run_all(site, before=lambda: send_signal(master.process.pid, signal.SIGSTOP), while_unread=kill_master)

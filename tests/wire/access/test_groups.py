@@ -1,7 +1,6 @@
 """Groups in lists of rights, on a backend and through a frontend: from a file, from the system and from a real LDAP server."""
 import grp
 import os
-import shutil
 import signal
 
 import pytest
@@ -9,7 +8,7 @@ import pytest
 import scratch
 from imap_commands import no, ok
 from roost import PASSWORD, Murder, send_signal, wait_for
-from slapd import Slapd
+from slapd import HAS_SLAPD, Slapd
 
 BOX = '"Other Users/ann/Box"'
 
@@ -129,7 +128,7 @@ def test_groups_of_the_system():
         p.m.stop()
 
 
-@pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 def test_groups_in_ldap():
     s = Slapd()
     keys = {"auth_mech": "pts", "ldap_uri": f"ldap://127.0.0.1:{s.port}/", "ldap_base": "dc=example", "ldap_member_base": "dc=example",

@@ -15,10 +15,10 @@ from ldap_peer import Half, LdapPeer, done, found, reference, silent_server
 from local import Lmtp
 from managesieve import install
 from roost import PASSWORD, ROOST, Daemon, Murder, http, wait_for
-from slapd import Slapd, entry, person
+from slapd import HAS_SLAPD, Slapd, entry, person
 from watched import problems
 
-pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+pytestmark = pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 
 USERS = ["bob", "cleo", "many", "twin", "eve@a.test", "zed@b.test"]
 SCRIPT = 'require ["extlists", "fileinto"]; if address :list "From" ":addrbook:default" { discard; }'

@@ -1,6 +1,5 @@
 """Login names are made canonical by LDAP (ldap_user_attribute), as at a Kolab site."""
 import contextlib
-import shutil
 import ssl
 
 import pytest
@@ -10,68 +9,67 @@ from imap_commands import no, ok
 from issuer import AUDIENCE, ISSUER, Authority, Key, claims, jwks, token
 from login import Client
 from roost import PASSWORD, Murder, http, scram_line, status, wait_for
-from slapd import Slapd, entry, person
+from slapd import HAS_SLAPD, Slapd, entry, person
 from watched import problems
 
-pytestmark = pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+pytestmark = pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 
 JOHN, MARY = "john.doe@example.org", "mary@example.org"
 PORTS = [f"{role}-{protocol}" for role in ("frontend", "backend") for protocol in ("imap", "pop3", "sieve")]
 
 
-class Site:
-    def __init__(self):
-        directory, ca, self.key = scratch.directory("roost-kolab."), Authority(), Key("EdDSA", "k")
-        cert, key, _ = ca.issue(directory, "server", ["server"], addresses=["127.0.0.1"], client=False)
-        self.tls = ssl.create_default_context(cafile=ca.write(directory + "/ca.pem"))
-        self.tls.load_cert_chain(*ca.issue(directory, "doe", ["doe"])[:2])
-        with open(directory + "/jwks", "w") as f:
-            f.write(jwks(self.key))
-        self.slapd = Slapd(entries=[
-            person("doe", mail="John.Doe@example.org", cn=["doe", "jd@example.org", "shared", "later"]),
-            person("mary", mail=MARY, cn=["mary", "shared"]), person("two", mail=["a@example.org", "b@example.org"]),
-            person("server", mail="backendb"), person("boss", mail="boss@example.org"), person("claimer", mail="Boss@example.org"),
-            person("climber", mail="admin"), person("thief", mail="thief@example.org", cn=["thief", MARY]),
-            entry("cn=staff,dc=example", "groupOfNames", member="uid=doe,dc=example")])
-        keys = {"auth_mech": "pts", "ldap_uri": self.slapd.url, "ldap_base": "dc=example", "ldap_user_attribute": "mail",
-                "ldap_filter": "(&(objectClass=inetOrgPerson)(|(uid=%u)(cn=%U@%d)(cn=%u)(cn=%U@%r)))",
-                "ldap_member_method": "filter", "ldap_member_base": "dc=example", "virtdomains": "userid", "autocreate": "yes",
-                "proxyservers": "frontend webmail", "login_delay_max_ms": 10, "tls_server_cert": cert, "tls_server_key": key,
-                "tls_client_ca_file": directory + "/ca.pem", "tls_login_ca_file": directory + "/ca.pem",
-                "oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_file": directory + "/jwks"}
-        self.m = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True,
-                        backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
-        with open(self.m.users, "a") as f:
-            f.write(scram_line("doe", "another"))
-        self.m.mupdate.values["virtdomains"] = "userid"
-        self.m.start()
-        self.m.add_frontend(keys)
+def client(site, where="frontend-imap", **more):
+    return contextlib.closing(Client(site, where, **more))
 
-    def client(self, where="frontend-imap", **more):
-        return contextlib.closing(Client(self.m, where, **more))
 
-    def login(self, user, password=PASSWORD, authzid="", where="frontend-imap"):
-        with self.client(where) as c:
-            return c.auth("PLAIN", f"{authzid}\0{user}\0{password}".encode())[0]
+def login(site, user, password=PASSWORD, authzid="", where="frontend-imap"):
+    with client(site, where) as c:
+        return c.auth("PLAIN", f"{authzid}\0{user}\0{password}".encode())[0]
 
-    def bearer(self, user, authzid):
-        return f"user={authzid}\1auth=Bearer {token(self.key, claims(user))}\1\1".encode()
+
+def bearer(site, user, authzid):
+    return f"user={authzid}\1auth=Bearer {token(site.key, claims(user))}\1\1".encode()
 
 
 @pytest.fixture(scope="module")
 def site():
-    s = Site()
-    s.m.create_user(JOHN)
-    with contextlib.closing(s.m.raw(s.m.frontends[0].imap).login("doe")) as c:
+    directory, ca, signer = scratch.directory("roost-kolab."), Authority(), Key("EdDSA", "k")
+    cert, key, _ = ca.issue(directory, "server", ["server"], addresses=["127.0.0.1"], client=False)
+    tls = ssl.create_default_context(cafile=ca.write(directory + "/ca.pem"))
+    tls.load_cert_chain(*ca.issue(directory, "doe", ["doe"])[:2])
+    with open(directory + "/jwks", "w") as f:
+        f.write(jwks(signer))
+    slapd = Slapd(entries=[
+        person("doe", mail="John.Doe@example.org", cn=["doe", "jd@example.org", "shared", "later"]),
+        person("mary", mail=MARY, cn=["mary", "shared"]), person("two", mail=["a@example.org", "b@example.org"]),
+        person("server", mail="backendb"), person("boss", mail="boss@example.org"), person("claimer", mail="Boss@example.org"),
+        person("climber", mail="admin"), person("thief", mail="thief@example.org", cn=["thief", MARY]),
+        entry("cn=staff,dc=example", "groupOfNames", member="uid=doe,dc=example")])
+    keys = {"auth_mech": "pts", "ldap_uri": slapd.url, "ldap_base": "dc=example", "ldap_user_attribute": "mail",
+            "ldap_filter": "(&(objectClass=inetOrgPerson)(|(uid=%u)(cn=%U@%d)(cn=%u)(cn=%U@%r)))",
+            "ldap_member_method": "filter", "ldap_member_base": "dc=example", "virtdomains": "userid", "autocreate": "yes",
+            "proxyservers": "frontend webmail", "login_delay_max_ms": 10, "tls_server_cert": cert, "tls_server_key": key,
+            "tls_client_ca_file": directory + "/ca.pem", "tls_login_ca_file": directory + "/ca.pem",
+            "oauth_issuer": ISSUER, "oauth_audience": AUDIENCE, "oauth_jwks_file": directory + "/jwks"}
+    s = Murder(users=[JOHN, MARY, "local", "webmail", "shared", "two", "climber", "thief@example.org"], limits=keys, sieve=True,
+               backends={"backenda": ["backenda1"], "backendb": ["backendb1"]})
+    with open(s.users, "a") as f:
+        f.write(scram_line("doe", "another"))
+    s.mupdate.values["virtdomains"] = "userid"
+    s.start()
+    s.add_frontend(keys)
+    s.key, s.tls, s.slapd = signer, tls, slapd
+    s.create_user(JOHN)
+    with contextlib.closing(s.at("doe")) as c:
         ok(c.cmd("APPEND INBOX {7+}\r\nA: b\r\n\n"))
         ok(c.cmd("CREATE Box"))
-    with s.client("frontend-sieve") as c:
+    with client(s, "frontend-sieve") as c:
         assert c.login("doe") == "ok"
         c.raw.send('PUTSCRIPT "johns" "keep;"\r\n')
         assert c.line().startswith("OK")
     yield s
     s.slapd.stop()
-    s.m.stop()
+    s.stop()
 
 
 def is_john(c):
@@ -93,44 +91,44 @@ def test_every_mechanism_reaches_the_same_mail(site, where):
         "LOGIN": lambda c: c.auth("LOGIN", b"jd@example.org", password, initial=False)[0],
         "SCRAM": lambda c: c.scram("doe")[0],
         "certificate": lambda c: c.auth("EXTERNAL", b"")[0],
-        "token": lambda c: c.auth("XOAUTH2", site.bearer("doe", "jd@example.org"))[0],
+        "token": lambda c: c.auth("XOAUTH2", bearer(site, "doe", "jd@example.org"))[0],
         "own alias": lambda c: c.auth("PLAIN", b"jd@example.org\0doe\0" + password)[0],
         "administrator": lambda c: c.auth("PLAIN", b"doe\0admin\0" + password)[0],
     }.items():
-        with site.client(where, context=site.tls) as c:
+        with client(site, where, context=site.tls) as c:
             assert log_in(c) == "ok" and is_john(c), name
 
 
 def test_no_name_gets_a_second_inbox(site):
-    with site.client() as c:
+    with client(site) as c:
         assert c.auth("PLAIN", f"doe\0webmail\0{PASSWORD}".encode())[0] == "ok" and is_john(c)
-    with site.client(context=site.tls) as c:
-        assert c.auth("XOAUTH2", site.bearer("stranger", "stranger"))[0] == "no"
-        assert c.auth("XOAUTH2", site.bearer("claimer", "claimer"))[0] == "no", "two entries have this canonical name"
+    with client(site, context=site.tls) as c:
+        assert c.auth("XOAUTH2", bearer(site, "stranger", "stranger"))[0] == "no"
+        assert c.auth("XOAUTH2", bearer(site, "claimer", "claimer"))[0] == "no", "two entries have this canonical name"
     for name in "stranger", "do*", "x)(uid=doe", "do\\65":
-        assert site.login("webmail", authzid=name) == "no", name
+        assert login(site, "webmail", authzid=name) == "no", name
     for name in "shared", "two", "climber", MARY:
-        assert site.login(name) == "no", name
-    assert site.login("doe", "another") == "no", "only the password of the canonical account opens it"
-    assert site.login("mary", authzid="doe") == "no"
-    with contextlib.closing(site.m.raw().login("admin")) as c:
+        assert login(site, name) == "no", name
+    assert login(site, "doe", "another") == "no", "only the password of the canonical account opens it"
+    assert login(site, "mary", authzid="doe") == "no"
+    with contextlib.closing(site.raw().login("admin")) as c:
         mailboxes = {x.split()[-1].strip('"') for x in ok(c.cmd('LIST "" user/*')) if "\\Noselect" not in x}
         assert mailboxes == {"user/" + JOHN, "user/john.doe/Box@example.org"}
-    assert site.login("local") == site.login("admin", authzid="gone") == "ok"
+    assert login(site, "local") == login(site, "admin", authzid="gone") == "ok"
 
 
 def test_no_token_leads_to_a_servers_account(site):
-    with site.client("backend-imap", context=site.tls) as c:
+    with client(site, "backend-imap", context=site.tls) as c:
         for name in "backendb", "server":
-            assert c.auth("XOAUTH2", site.bearer(name, name))[0] == "no", name
+            assert c.auth("XOAUTH2", bearer(site, name, name))[0] == "no", name
 
 
 def test_rights_use_canonical_names(site):
-    with contextlib.closing(site.m.raw(site.m.frontends[0].imap).login("admin")) as c:
+    with contextlib.closing(site.raw(site.frontends[0].imap).login("admin")) as c:
         for command in "CREATE team@example.org backenda", "SETACL team@example.org group:staff lrw", "SETACL team@example.org -doe w":
             ok(c.cmd(command))
         assert f"-{JOHN} w" in ok(c.cmd("GETACL team@example.org"))[0]
-        with contextlib.closing(site.m.raw(site.m.frontends[0].imap).login("doe")) as john:
+        with contextlib.closing(site.raw(site.frontends[0].imap).login("doe")) as john:
             wait_for(lambda: set("rw") & set(ok(john.cmd('MYRIGHTS "Shared Folders/team"'))[0].split()[-1]) == {"r"}, "the group's rights")
         assert no(c.cmd("SETACL team@example.org shared l")[1])
         ok(c.cmd("DELETEACL team@example.org -jd@example.org"))
@@ -138,26 +136,26 @@ def test_rights_use_canonical_names(site):
 
 
 def test_while_ldap_is_down(site):
-    assert site.login("doe") == "ok"
+    assert login(site, "doe") == "ok"
     site.slapd.stop()
     try:
         for where in PORTS:
-            assert site.login("later", where=where) == "busy", where
-        assert site.login("doe") == site.login("admin") == site.login("frontend", authzid=MARY, where="backend-imap") == "ok"
-        assert site.login("backendb", where="backend-imap") == "ok", "moves and filing on another server need this"
-        with contextlib.closing(site.m.raw().login("admin")) as c:
+            assert login(site, "later", where=where) == "busy", where
+        assert login(site, "doe") == login(site, "admin") == login(site, "frontend", authzid=MARY, where="backend-imap") == "ok"
+        assert login(site, "backendb", where="backend-imap") == "ok", "moves and filing on another server need this"
+        with contextlib.closing(site.raw().login("admin")) as c:
             assert c.cmd(f"SETACL user/{JOHN} later l")[1].startswith("NO [UNAVAILABLE]")
-        wait_for(lambda: ("lookup_failed", "frontend1/login") in problems(site.m.frontends[0]), "the status shows it")
+        wait_for(lambda: ("lookup_failed", "frontend1/login") in problems(site.frontends[0]), "the status shows it")
     finally:
         site.slapd.start()
-    wait_for(lambda: site.login("later") == "ok", "logins work again")
+    wait_for(lambda: login(site, "later") == "ok", "logins work again")
 
 
 def test_a_mistyped_base_is_critical(site):
-    frontend = site.m.frontends[0]
+    frontend = site.frontends[0]
     assert frontend.stop() == 0
     frontend.values["ldap_base"] = "ou=typo,dc=example"
     frontend.start()
     wait_for(lambda: http(f"127.0.0.1:{frontend.admin}", "/readyz")[0] == 200, "the frontend serves")
-    assert site.login("doe") == "busy"
+    assert login(site, "doe") == "busy"
     assert wait_for(lambda: status(frontend)["login_process"].get("failed_lookups"), "the status shows it")["refuses_logins"]

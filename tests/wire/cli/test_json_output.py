@@ -3,7 +3,6 @@ import contextlib
 import json
 import pathlib
 import runpy
-import shutil
 import subprocess
 
 import pytest
@@ -17,7 +16,7 @@ from receiving import Receiving, Sender, mail
 from registry import connect
 from restoring import World, master
 from roost import PASSWORD, ROOST, ROOT, wait_for
-from slapd import Slapd, person
+from slapd import HAS_SLAPD, Slapd, person
 
 ODD = b'a"\\\x01\xff\xc3\xa9'
 
@@ -97,7 +96,7 @@ def test_rules(site):
 
 def test_sources(site, tmp_path):
     assert result(site, "user", "rebind", "--all") == {"accounts": 0}
-    if not shutil.which("slapd", path="/usr/sbin"):
+    if not HAS_SLAPD:
         pytest.skip("slapd is not installed")
     slapd, config = Slapd(entries=[person("cleo")]), tmp_path / "frontend.conf"
     try:

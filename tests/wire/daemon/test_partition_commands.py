@@ -22,40 +22,43 @@ def start_cluster():
     return m
 
 
-class Site:
-    def __init__(self, m, port):
-        self.m, self.port, self.admin = m, port, m.raw(port).login("admin")
+def entered_at(m, port):
+    """This test's users and its administrator connect to PORT."""
+    m.port, m.admin = port, m.raw(port).login("admin")
+    return m
 
-    def user(self, home="two", far="three"):
-        """Log in as a new user, whose folder Far is on another partition."""
-        name = next(self.m.unused)
-        said(self.admin, f"CREATE user/{name} {home}")
-        said(self.admin, f"CREATE user/{name}/Far {far}")
-        assert locations(self.m, f"user.{name}") == {f"backenda!{home}", f"backenda!{far}"}
-        c = self.m.raw(self.port).login(name)
-        c.name = name
-        return c
 
-    def placed(self, box, where=""):
-        said(self.admin, f"CREATE {box} {where}".strip())
-        return locations(self.m, box.replace("/", ".")).pop().split("!")[1]
+def log_in_new_user(site, home="two", far="three"):
+    """Log in as a new user, whose folder Far is on another partition."""
+    name = next(site.unused)
+    said(site.admin, f"CREATE user/{name} {home}")
+    said(site.admin, f"CREATE user/{name}/Far {far}")
+    assert locations(site, f"user.{name}") == {f"backenda!{home}", f"backenda!{far}"}
+    c = site.raw(site.port).login(name)
+    c.name = name
+    return c
+
+
+def placed(site, box, where=""):
+    said(site.admin, f"CREATE {box} {where}".strip())
+    return locations(site, box.replace("/", ".")).pop().split("!")[1]
 
 
 @pytest.fixture(name="site", params=["backend", "frontend"])
 def either_role(m, request):
-    return Site(m, (m.first if request.param == "backend" else m.frontends[0]).imap)
+    return entered_at(m, (m.first if request.param == "backend" else m.frontends[0]).imap)
 
 
 @pytest.fixture(name="direct")
 def backend_only(m):
-    return Site(m, m.first.imap)
+    return entered_at(m, m.first.imap)
 
 
 def test_configuration_places_new_trees(m, direct):
-    assert [direct.placed(box) for box in ("user/ted", "user/tom", "archive/2026")] == ["three", "default", "three"]
+    assert [placed(direct, box) for box in ("user/ted", "user/tom", "archive/2026")] == ["three", "default", "three"]
     reload(m.first, defaultpartition="two three", **{"placement-three": None, "placement-default": "user.ti*"})
-    assert {direct.placed(f"user/spread{i}") for i in range(12)} == {"two", "three"}
-    assert [direct.placed(box) for box in ("user/tim", "user/tom/New", "archive/2027")] == ["default", "default", "three"]
+    assert {placed(direct, f"user/spread{i}") for i in range(12)} == {"two", "three"}
+    assert [placed(direct, box) for box in ("user/tim", "user/tom/New", "archive/2027")] == ["default", "default", "three"]
 
 
 @pytest.mark.parametrize("values, complaint", [
@@ -72,8 +75,8 @@ def test_bad_configuration_is_refused(m, values, complaint):
 
 
 def test_administrators_choose_a_partition(m, site):
-    c = site.user()
-    assert [site.placed(f"user/{c.name}/{box}", where) for box, where in (("A", "backenda!default"), ("B", "backenda"), ("Far/C", ""))] == list(PARTITIONS)
+    c = log_in_new_user(site)
+    assert [placed(site, f"user/{c.name}/{box}", where) for box, where in (("A", "backenda!default"), ("B", "backenda"), ("Far/C", ""))] == list(PARTITIONS)
     for where in "four", "backenda!four":
         assert site.admin.cmd(f"CREATE user/{c.name}/D {where}")[1].startswith("NO")
     for line in "CREATE D three", "RENAME B B three":
@@ -95,9 +98,9 @@ def test_name_is_made_on_one_partition_only(m):
 
 
 def test_list_is_merged_and_ids_differ(site):
-    c = site.user()
+    c = log_in_new_user(site)
     for i, box in enumerate("fbdaec"):
-        site.placed(f"user/{c.name}/x{box}", PARTITIONS[i % 3])
+        placed(site, f"user/{c.name}/x{box}", PARTITIONS[i % 3])
     text = said(c, 'LIST "" x* RETURN (STATUS (MAILBOXID UIDVALIDITY))')
     assert re.findall(r'"/" x(\w)', text) == list("abcdef")
     assert len(set(re.findall(r"MAILBOXID \(([\w-]+)\)", text))) == len(set(re.findall(r"UIDVALIDITY (\d+)", text))) == 6
@@ -108,7 +111,7 @@ def test_list_is_merged_and_ids_differ(site):
 
 
 def test_idle_and_notify_hear_of_each_partition(m, site):
-    c = site.user()
+    c = log_in_new_user(site)
     other = m.raw(site.port).login(c.name)
     said(c, "SELECT Far")
     c.send("i IDLE\r\n")
@@ -131,7 +134,7 @@ def test_search_asks_the_index_of_the_mailbox(m, direct):
         before = asked()
         assert without_progress(c.cmd("SEARCH TEXT mail-77-end")[0]) == [f"* SEARCH {expected}"]
         return asked() > before
-    c = direct.user()
+    c = log_in_new_user(direct)
     for box, first in ("INBOX", 1), ("Far", 51):
         said(c, f"APPEND {box} " + " ".join(literal(mail(first + i)) for i in range(250)))
         said(c, f"SELECT {box}")
@@ -139,7 +142,7 @@ def test_search_asks_the_index_of_the_mailbox(m, direct):
 
 
 def test_user_has_his_own_state_in_a_mailbox_of_another_partition(site):
-    owner, reader = site.user(), site.user("three", "default")
+    owner, reader = log_in_new_user(site), log_in_new_user(site, "three", "default")
     box = f'"Other Users/{owner.name}"'
     fill(owner, "INBOX", 3)
     said(owner, f"SETACL INBOX {reader.name} lrs")
@@ -151,7 +154,7 @@ def test_user_has_his_own_state_in_a_mailbox_of_another_partition(site):
 
 
 def test_one_delivery_reaches_several_partitions(m, site):
-    users = [site.user(home, home) for home in ("three", "two", "default", "three")]
+    users = [log_in_new_user(site, home, home) for home in ("three", "two", "default", "three")]
     mta = Lmtp(f"127.0.0.1:{(m.first if site.port == m.first.imap else m.frontends[0]).lmtp}")
     for line in "MAIL FROM:<>", *(f"RCPT TO:<{c.name}>" for c in users):
         mta.say(line)
@@ -173,7 +176,7 @@ def described(c, uid):
 
 @pytest.mark.parametrize("verb", ["COPY", "MOVE"])
 def test_copy_is_like_its_original(site, verb):
-    c = site.user()
+    c = log_in_new_user(site)
     said(c, f"APPEND Far (other) {literal(mail(9))}")
     fill(c, "INBOX", 2)
     said(c, rf'APPEND INBOX (\Seen \Flagged one two) "01-Feb-2003 04:05:06 +0000" {literal(mail(2))}')
@@ -186,7 +189,7 @@ def test_copy_is_like_its_original(site, verb):
 
 
 def test_rights_and_quota_of_the_target_count(site):
-    c, other = site.user(), site.user()
+    c, other = log_in_new_user(site), log_in_new_user(site)
     box = f'"Other Users/{other.name}/Far"'
     fill(c, "INBOX", 3)
     said(c, "SELECT INBOX")
@@ -205,7 +208,7 @@ def test_rights_and_quota_of_the_target_count(site):
 
 
 def test_more_messages_than_a_batch_holds(direct):
-    c = direct.user()
+    c = log_in_new_user(direct)
     fill(c, "INBOX", 1)
     said(c, "SELECT INBOX")
     for _ in range(12):
@@ -216,7 +219,7 @@ def test_more_messages_than_a_batch_holds(direct):
 
 @pytest.mark.parametrize("verb", ["COPY", "MOVE"])
 def test_refused_batch_leaves_nothing_twice(direct, verb):
-    c, session, left, arrived = direct.user(), session_id(), [0, 1, 2], [9]
+    c, session, left, arrived = log_in_new_user(direct), session_id(), [0, 1, 2], [9]
     said(c, f"APPEND Far ({' '.join(f'k{i}' for i in range(64))}) {literal(mail(9))}")
     fill(c, "INBOX", 2, BATCH)
     said(c, f"APPEND INBOX (toomany) {literal(mail(2))}")
@@ -232,7 +235,7 @@ def test_refused_batch_leaves_nothing_twice(direct, verb):
     ("COPY 1:* Far", (7, 5)), ("MOVE 1:* Far", (2, 5)), ("COPY 1:* INBOX", (12, 0)), (f"REPLACE 1 Far {literal(mail(9))}", (6, 1))],
     ids=["copy", "move", "copy within", "replace"])
 def test_command_that_is_sent_again_is_done_once(direct, command, counts):
-    c, session, codes = direct.user(), session_id(), []
+    c, session, codes = log_in_new_user(direct), session_id(), []
     fill(c, "INBOX", 5, BATCH)
     for _ in range(2):
         codes += re.findall(r"\[(?:COPY|APPEND)UID .*?\]", str(Proxy(direct.port, c.name, "INBOX").once(session, 1, "UID " + command)))

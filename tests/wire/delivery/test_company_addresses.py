@@ -17,29 +17,27 @@ NAMING = {"virtdomains": "userid", "defaultdomain": "example.org"}
 USERS = {"fred": "backenda", "bob": "backendb", "anna@one.test": "backenda", "boss@one.test": "backenda"}
 
 
-class Company(AliasSite):
-    def add_frontend(self, limits):
-        return super().add_frontend(limits, web=True)
+def apply_change(m, *words):
+    result = m.roost(*words)
+    m.wait_for_frontend()
+    return result
 
-    def change(self, *words):
-        result = self.roost(*words)
-        self.wait_for_frontend()
-        return result
 
-    def receivers(self, address):
-        message, [(code, _)] = self.send(address)
-        return [name for name in USERS if self.copies(message, f"user/{name}")] if code == 250 else code
+def receivers(m, address):
+    message, [(code, _)] = m.send(address)
+    return [name for name in USERS if m.copies(message, f"user/{name}")] if code == 250 else code
 
-    def senders(self, address):
-        return set(self.ask("senders", address).removeprefix("OK ").split(",")) - {"NOTFOUND"}
+
+def senders_of(m, address):
+    return set(m.ask("senders", address).removeprefix("OK ").split(",")) - {"NOTFOUND"}
 
 
 def start_cluster():
     mta = Smtp()
     values = {**NAMING, "smtp_backend": "host", "smtp_host": mta.address, "smtp_helo_name": "mail.example.org", "sieve_senders": "own"}
-    m = Company(USERS, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, values, sieve=True)
+    m = AliasSite(USERS, {"backenda": ["backenda1"], "backendb": ["backendb1"]}, values, sieve=True)
     m.mta = mta
-    m.open(USERS, **NAMING)
+    m.open(USERS, web=True, **NAMING)
     wait_for(lambda: m.registry.get("domain/one.test"), "the domain of the users")
     return m
 
@@ -69,7 +67,7 @@ def may_send(m, user, address):
     [notice] = wait_for(lambda: [mail for mail in m.mta.mails() if to in mail.recipients], "the notification")
     managesieve.install(m.front.sieve, user, "keep;")
     by_sieve = email.message_from_bytes(notice.text)["From"] == address
-    assert by_jmap == by_sieve == (user in m.senders(address))
+    assert by_jmap == by_sieve == (user in senders_of(m, address))
     return by_jmap
 
 
@@ -79,16 +77,16 @@ def test_an_alias_domain_has_every_address_of_its_target(m):
     m.alias("add", "info@example.org", "bob")
     m.alias("add", "press@example.org", "fred", "office@agency.test")
     m.alias("add", "own@twin.test", "bob@twin.test")
-    assert [m.receivers(f"{name}@TWIN.test") for name in ("Fred+x", "info", "own", "nobody")] == [["fred"], ["bob"], ["bob"], 550]
+    assert [receivers(m, f"{name}@TWIN.test") for name in ("Fred+x", "info", "own", "nobody")] == [["fred"], ["bob"], ["bob"], 550]
     assert m.ask("recipients", "bob@twin.test") == "OK bob@twin.test" and m.ask("recipients", "nobody@twin.test") == "NOTFOUND"
     assert m.ask("aliases", "press@twin.test") == "OK office@agency.test,press=roost-local@twin.test"
-    assert m.receivers("press=roost-local@twin.test") == ["fred"]
+    assert receivers(m, "press=roost-local@twin.test") == ["fred"]
     assert may_send(m, "fred", "fred@twin.test") and may_send(m, "bob", "info@twin.test") and not may_send(m, "fred", "bob@twin.test")
 
     m.alias("add", "bob@twin.test", "fred")
-    assert m.receivers("bob@twin.test") == ["fred"] and not may_send(m, "bob", "bob@twin.test")
+    assert receivers(m, "bob@twin.test") == ["fred"] and not may_send(m, "bob", "bob@twin.test")
     m.alias("remove", "@twin.test", "@example.org")
-    assert m.receivers("fred@twin.test") == 550 and m.registry.get("alias/@twin.test") is None
+    assert receivers(m, "fred@twin.test") == 550 and m.registry.get("alias/@twin.test") is None
 
 
 def test_alias_domains_form_no_chains_or_loops(m):
@@ -106,14 +104,14 @@ def test_alias_domains_form_no_chains_or_loops(m):
 def test_a_group_is_resolved_at_each_delivery(m):
     m.roost("group", "create", "staff", "fred")
     m.alias("add", "all@example.org", "group:Staff", "fred")
-    assert m.receivers("all@example.org") == ["fred"] and not may_send(m, "bob", "all@example.org")
-    m.change("group", "add", "staff", "bob")
-    assert m.receivers("all@example.org") == ["fred", "bob"] and may_send(m, "bob", "all@example.org")
+    assert receivers(m, "all@example.org") == ["fred"] and not may_send(m, "bob", "all@example.org")
+    apply_change(m, "group", "add", "staff", "bob")
+    assert receivers(m, "all@example.org") == ["fred", "bob"] and may_send(m, "bob", "all@example.org")
     assert [(row["kind"], row["target"]) for row in m.alias("show", "all@example.org", "--json").json()["aliases"]] == [("user", "fred"), ("group", "group:staff")]
 
     m.roost("group", "delete", "staff")
-    m.change("group", "create", "staff", "bob")
-    assert m.receivers("all@example.org") == ["fred"] and "group:staff (deleted)" in m.alias("show", "all@example.org")
+    apply_change(m, "group", "create", "staff", "bob")
+    assert receivers(m, "all@example.org") == ["fred"] and "group:staff (deleted)" in m.alias("show", "all@example.org")
     m.alias("remove", "all@example.org", "group:staff")
     assert m.registry.get("alias/all@example.org")["accounts"] == [m.registry.account("fred")["id"]]
     assert "no group nobody" in m.alias("add", "all@example.org", "group:nobody", status=1)
@@ -126,8 +124,8 @@ def test_mail_for_a_group_that_outgrows_the_limit_waits(m):
     for number in range(249):
         m.registry.put(f"account/{number:032x}", {"name": f"gone{number}", "state": "deleted"})
         m.registry.put(f"member/{m.registry.get('group/crowd')['id']}/{number:032x}", {})
-    assert "deferred for crowd@example.org: the alias has too many targets (limit: 250)" in m.change("group", "add", "crowd", "fred")
-    assert m.receivers("crowd@example.org") == 451
+    assert "deferred for crowd@example.org: the alias has too many targets (limit: 250)" in apply_change(m, "group", "add", "crowd", "fred")
+    assert receivers(m, "crowd@example.org") == 451
 
 
 @pytest.mark.smoke
@@ -135,12 +133,12 @@ def test_those_who_work_in_a_folder_may_answer_for_it(m):
     """The folder is on fred's server, and not on bob's."""
     def allow(who, rights, expected):
         assert admin.setacl("Help", who, rights)[0] == "OK"
-        wait_for(lambda: m.senders("help@example.org") == expected, f"the rights of {who}")
+        wait_for(lambda: senders_of(m, "help@example.org") == expected, f"the rights of {who}")
 
     with m.imap("admin", member=m.front) as admin:
         assert admin.xatom("CREATE", "Help", "backenda")[0] == "OK"
         m.alias("add", "help@example.org", "--folder", "Help")
-        m.change("group", "create", "helpers", "bob")
+        apply_change(m, "group", "create", "helpers", "bob")
         allow("anyone", "lrswi", set())
         allow("bob", "lrsip", set())
         allow("fred", "lrswi", {"fred"})
@@ -163,16 +161,16 @@ def test_jmap_clients_are_offered_the_shared_addresses(m):
         m.alias("add", "shop-team", "group:sellers")
         m.alias("add", "shop-old@example.org", "shop@example.org")
         assert not offered()
-        m.change("group", "add", "sellers", "bob")
+        apply_change(m, "group", "add", "sellers", "bob")
         assert set(offered()) == {"shop-team"}
         m.roost("acl", "set", "Shop", "group:sellers", "write")
-        wait_for(lambda: m.senders("shop@example.org") == {"fred", "bob"}, "the directory has the rights")
+        wait_for(lambda: senders_of(m, "shop@example.org") == {"fred", "bob"}, "the directory has the rights")
         identities, state, sender = offered(), bob.call("Identity/get")["state"], Sender(m, bob)
         assert set(identities) == {"shop", "shop-team", "shop-old"}
         draft = sender.draft(From="shop@example.org")
         sender.submit(draft, identityId=identities["shop"])
         assert sender.wait_for_mail()[0].sender == "shop@example.org"
-        m.change("group", "remove", "sellers", "bob")
+        apply_change(m, "group", "remove", "sellers", "bob")
         assert sender.refusal(draft, identityId=identities["shop"])["type"] == "forbiddenFrom"
         assert set(bob.call("Identity/changes", sinceState=state)["destroyed"]) == set(identities.values())
 
@@ -186,14 +184,14 @@ def test_the_addresses_follow_the_account_and_not_its_name(m):
 
     def check(member, strangers):
         expected = {member} if member else set()
-        wait_for(lambda: m.senders("desk@second.test") == expected, "the folder's rights")
-        assert m.senders("crew@second.test") == expected
+        wait_for(lambda: senders_of(m, "desk@second.test") == expected, "the folder's rights")
+        assert senders_of(m, "crew@second.test") == expected
         message, [(code, _)] = m.send("crew@second.test")
         assert code == (250 if member else 550)
         assert {name for name in [*expected, *strangers] if m.copies(message, f"user/{name}")} == expected
         for name in *expected, *strangers:
             message, _ = m.send(f"{name}@second.test")
-            assert m.copies(message, f"user/{name}") == 1 and m.senders(f"{name}@second.test") == {name}
+            assert m.copies(message, f"user/{name}") == 1 and senders_of(m, f"{name}@second.test") == {name}
 
     new_alias_domain(m, "second.test")
     m.add_user("carl")
@@ -205,7 +203,7 @@ def test_the_addresses_follow_the_account_and_not_its_name(m):
     check("carl", [])
 
     change("user", "rename", "carl", "dave")
-    assert m.codes("carl@second.test") == [550] and m.senders("carl@second.test") == set()
+    assert m.codes("carl@second.test") == [550] and senders_of(m, "carl@second.test") == set()
     m.add_user("carl")
     check("dave", ["carl"])
 
@@ -219,7 +217,7 @@ def test_the_addresses_follow_the_account_and_not_its_name(m):
 
 def test_a_shared_address_follows_its_folder_and_no_new_group(m):
     def expect(senders):
-        wait_for(lambda: m.senders("orders@example.org") == senders, f"the senders {senders}")
+        wait_for(lambda: senders_of(m, "orders@example.org") == senders, f"the senders {senders}")
 
     m.roost("group", "create", "clerks", "bob")
     m.roost("folder", "create", "Orders")
@@ -227,7 +225,7 @@ def test_a_shared_address_follows_its_folder_and_no_new_group(m):
     m.alias("add", "orders@example.org", "--folder", "Orders")
     expect({"bob"})
 
-    m.change("folder", "rename", "Orders", "Sales")
+    apply_change(m, "folder", "rename", "Orders", "Sales")
     m.roost("folder", "create", "Orders")
     m.roost("acl", "set", "Orders", "fred", "write")
     expect({"bob"})
@@ -247,23 +245,23 @@ def test_a_shared_address_follows_its_folder_and_no_new_group(m):
 
 def test_abuse_and_root_reach_the_postmaster_unless_they_are_defined(m):
     new_alias_domain(m, "two.test", "one.test")
-    assert m.receivers("abuse@one.test") == 550 and m.ask("recipients", "root@two.test") == "NOTFOUND"
-    assert m.receivers("postmaster@one.test") == 451
+    assert receivers(m, "abuse@one.test") == 550 and m.ask("recipients", "root@two.test") == "NOTFOUND"
+    assert receivers(m, "postmaster@one.test") == 451
     m.alias("add", "postmaster@one.test", "anna@one.test")
     for address in "Abuse@one.test", "root@one.test", "abuse@two.test", "postmaster@two.test":
-        assert m.receivers(address) == ["anna@one.test"] and m.ask("recipients", address) == "OK " + address
-    assert m.senders("abuse@one.test") == set() and m.ask("recipients", "abuse@elsewhere.test") == "NOTFOUND"
+        assert receivers(m, address) == ["anna@one.test"] and m.ask("recipients", address) == "OK " + address
+    assert senders_of(m, "abuse@one.test") == set() and m.ask("recipients", "abuse@elsewhere.test") == "NOTFOUND"
     m.alias("add", "@one.test", "bob")
-    assert m.receivers("abuse@one.test") == m.receivers("root@two.test") == ["bob"] and m.senders("root@one.test") == set()
+    assert receivers(m, "abuse@one.test") == receivers(m, "root@two.test") == ["bob"] and senders_of(m, "root@one.test") == set()
     m.alias("delete", "@one.test")
     m.alias("add", "abuse@one.test", "fred")
-    assert m.receivers("abuse@one.test") == m.receivers("abuse@two.test") == ["fred"]
+    assert receivers(m, "abuse@one.test") == receivers(m, "abuse@two.test") == ["fred"]
 
 
 def test_the_administrator_of_a_domain_stays_in_it(m):
     m.roost("group", "create", "board", "fred")
     m.roost("group", "create", "team@one.test", "anna@one.test")
-    m.change("domain", "set", "one.test", "--add-admin", "boss")
+    apply_change(m, "domain", "set", "one.test", "--add-admin", "boss")
     boss = Api(f"127.0.0.1:{m.front.api}", basic("boss@one.test", PASSWORD))
     for address, target in ("@one.test", "@example.org"), ("x@one.test", "group:board"), ("x@one.test", "GROUP:board@example.org"):
         boss.refused(403, "POST", "/aliases", {"address": address, "targets": [target]})

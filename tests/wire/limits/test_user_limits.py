@@ -11,7 +11,7 @@ from imap_commands import no, ok
 from local import Lmtp
 from managesieve import install
 from roost import PASSWORD, Murder, http, wait_for
-from slapd import Slapd
+from slapd import HAS_SLAPD, Slapd
 from user_limits import KILO, deliver, sent_to
 
 USERS = [f"u{i}" for i in range(20)]
@@ -173,7 +173,7 @@ def test_the_status_has_only_the_code_of_a_reply(m):
     wait_for(lambda: 'smtp_host: 451"' in str(http(f"127.0.0.1:{m.first.admin}", "/status.json")[1]), "the deferral is a problem")
 
 
-@pytest.mark.skipif(not shutil.which("slapd", path="/usr/sbin"), reason="slapd is not installed")
+@pytest.mark.skipif(not HAS_SLAPD, reason="slapd is not installed")
 def test_a_script_waits_for_its_users_groups(tmp_path):
     ldap = Slapd()
     (tmp_path / "script").write_text('require ["fileinto", "envelope", "subaddress"];'

@@ -38,46 +38,34 @@ esac
 """
 
 
-class Site(Murder):
-    def __init__(self):
-        super().__init__(backends={"backenda": ["one", "two"]}, loops=1)
-        self.one, self.two = self.members.values()
-        self.program = self.dir + "/converter"
-        with open(self.program, "w") as f:
-            os.fchmod(f.fileno(), 0o700)
-            f.write(FAKE)
-        for d in self.one, self.two:
-            d.values.update({"search_converter": f"{self.program} {self.dir}", "search_converter_max_input": "512K",
-                             "search_converter_max_output": "4K", "search_converter_memory": "256M",
-                             "search_converter_timeout_s": 600, "expunge_mode": "immediate"})
-        self.two.values["search_index"] = "no"
-        self.expect_event("search.converter.unavailable")
-        self.master = self.one
+def select(site, name):
+    c = site.raw().login("fred")
+    must(c, f"SELECT {name}")
+    return c
 
-    def select(self, name):
-        c = self.raw(self.master.imap).login("fred")
-        must(c, f"SELECT {name}")
-        return c
 
-    def fill(self, name, *messages):
-        c = self.raw(self.master.imap).login("fred")
-        must(c, f"CREATE {name}")
-        c.send(f"a APPEND {name}".encode() + b"".join(b" {%d+}\r\n%s" % (len(m), m) for m in messages) + b"\r\n")
-        ok(c.until("a"))
-        if self.master is self.one:
-            self.wait_for_index()
-        return self.select(name)
+def fill(site, name, *messages):
+    c = site.raw().login("fred")
+    must(c, f"CREATE {name}")
+    c.send(f"a APPEND {name}".encode() + b"".join(b" {%d+}\r\n%s" % (len(m), m) for m in messages) + b"\r\n")
+    ok(c.until("a"))
+    if site.first is site.one:
+        wait_for_index(site)
+    return select(site, name)
 
-    def wait_for_index(self):
-        lsn = self.one.applied()
-        wait_for(lambda: (s := status(self.one)) and s["lsn"] >= lsn and s["search_index"] == "current" and s["search_lag"] == 0, "all is indexed", 90)
 
-    def conversions(self):
-        return metric(self.master, "roost_search_conversions_total")
+def wait_for_index(site):
+    lsn = site.one.applied()
+    wait_for(lambda: (s := status(site.one)) and s["lsn"] >= lsn and s["search_index"] == "current" and s["search_lag"] == 0, "all is indexed", 90)
 
-    def note(self, name):
-        path = f"{self.dir}/{name}"
-        return wait_for(lambda: os.path.exists(path) and open(path).read(), f"the converter has written {name}")
+
+def count_conversions(site):
+    return metric(site.first, "roost_search_conversions_total")
+
+
+def note(site, name):
+    path = f"{site.dir}/{name}"
+    return wait_for(lambda: os.path.exists(path) and open(path).read(), f"the converter has written {name}")
 
 
 def cached(daemon):
@@ -87,7 +75,19 @@ def cached(daemon):
 
 @pytest.fixture(scope="module")
 def site():
-    s = Site()
+    """The master is .first."""
+    s = Murder(backends={"backenda": ["one", "two"]}, loops=1)
+    s.one, s.two = s.members.values()
+    s.program = s.dir + "/converter"
+    with open(s.program, "w") as f:
+        os.fchmod(f.fileno(), 0o700)
+        f.write(FAKE)
+    for d in s.one, s.two:
+        d.values.update({"search_converter": f"{s.program} {s.dir}", "search_converter_max_input": "512K",
+                         "search_converter_max_output": "4K", "search_converter_memory": "256M",
+                         "search_converter_timeout_s": 600, "expunge_mode": "immediate"})
+    s.two.values["search_index"] = "no"
+    s.expect_event("search.converter.unavailable")
     try:
         with mock.patch.dict(os.environ, scratch.open_to_sandboxes(s.dir, "/proc", SHIPPED)):  # FAKE uses these
             s.start_pair()
@@ -125,32 +125,32 @@ SEARCHES = [("BODY", "MÜLLER", [1]), ("TEXT", "quarterly STRASSE", [2]), ("BODY
 
 
 def check_searches(site):
-    c = site.select("Mail")
+    c = select(site, "Mail")
     assert [(key, text, found(c, key, text)) for key, text, _ in SEARCHES] == SEARCHES
 
 
 @pytest.fixture(scope="module")
 def mail(site):
-    site.fill("Mail", *MAIL)
+    fill(site, "Mail", *MAIL)
 
 
 def test_searches_use_what_the_indexer_has_converted(site, mail):
-    conversions, answered = site.conversions(), metric(site.one, "roost_search_answered_total")
+    conversions, answered = count_conversions(site), metric(site.one, "roost_search_answered_total")
     check_searches(site)
     assert metric(site.one, "roost_search_answered_total") > answered
-    assert found(site.fill("Again", b"From: another\r\n" + MAIL[0]), "BODY", "invoice") == [1]
-    assert site.conversions() == conversions
+    assert found(fill(site, "Again", b"From: another\r\n" + MAIL[0]), "BODY", "invoice") == [1]
+    assert count_conversions(site) == conversions
 
 
 def test_a_bad_attachment_is_tried_once(site):
     failures = metric(site.one, "roost_search_conversion_failures_total")
-    c = site.fill("Bad", *(with_attachments(action + b"\n", b"say\nsibling") for action in (b"crash", b"refuse", b"allocate", b"flood", b"leave")))
-    conversions = site.conversions()
+    c = fill(site, "Bad", *(with_attachments(action + b"\n", b"say\nsibling") for action in (b"crash", b"refuse", b"allocate", b"flood", b"leave")))
+    conversions = count_conversions(site)
     assert [found(c, "BODY", word) for word in ("halfway", "allocated", "beginning", "parent", "sibling")] == [[], [], [4], [5], [1, 2, 3, 4, 5]]
-    assert site.conversions() == conversions and metric(site.one, "roost_search_conversion_failures_total") == failures + 3
+    assert count_conversions(site) == conversions and metric(site.one, "roost_search_conversion_failures_total") == failures + 3
     wait_for(lambda: "killed by signal 11" in site.one.text() and "exited with status 1" in site.one.text(), "the failures are logged")
     assert "private" not in site.one.text()
-    wait_for(lambda: not is_running(int(site.note("left"))), "the converter's child is killed")
+    wait_for(lambda: not is_running(int(note(site, "left"))), "the converter's child is killed")
 
 
 def test_a_conversion_that_was_killed_is_repeated_a_few_times(site):
@@ -159,18 +159,18 @@ def test_a_conversion_that_was_killed_is_repeated_a_few_times(site):
             os.utime(path, (0, 0))
         return found(c, "BODY", "survived")
 
-    c = site.fill("Killed", with_attachments(b"killed\nalways"))
-    conversions = site.conversions()
-    assert [search_days_later(c) for _ in range(5)] == [[]] * 5 and site.conversions() == conversions + 3
-    c = site.fill("Spared", with_attachments(b"killed\nonce"))
+    c = fill(site, "Killed", with_attachments(b"killed\nalways"))
+    conversions = count_conversions(site)
+    assert [search_days_later(c) for _ in range(5)] == [[]] * 5 and count_conversions(site) == conversions + 3
+    c = fill(site, "Spared", with_attachments(b"killed\nonce"))
     open(site.dir + "/spared", "w").close()
     assert search_days_later(c) == [1]
 
 
 @pytest.mark.real_time
 def test_the_converter_is_restricted(site):
-    site.fill("Report", with_attachments(b"report\n"))
-    report = site.note("report")
+    fill(site, "Report", with_attachments(b"report\n"))
+    report = note(site, "report")
     assert set(re.findall(r"(?m)^(\w+)=", report)) <= {"PATH", "LANG", "PWD", "SHLVL", "_"}
     assert re.search(r"NoNewPrivs:\s+1", report) and re.search(r"Max address space\s+268435456\s+268435456", report)
     assert re.search(r"Max core file size\s+0\s+0", report) and int(re.search(r"nice (\d+)", report)[1]) >= 15
@@ -179,9 +179,9 @@ def test_the_converter_is_restricted(site):
 
 def test_a_conversion_that_ran_out_of_time_is_repeated_with_more(site):
     reload(site.one, search_converter_timeout_s=1)
-    c = site.fill("Hang", with_attachments(b"hang\n"))
+    c = fill(site, "Hang", with_attachments(b"hang\n"))
     if os.path.exists(site.dir + "/hung"):  # on a busy machine it may not get that far
-        wait_for(lambda: not is_running(int(site.note("hung"))), "the converter's child is killed")
+        wait_for(lambda: not is_running(int(note(site, "hung"))), "the converter's child is killed")
     open(site.dir + "/cured", "w").close()
     assert found(c, "BODY", "recovered") == []
     reload(site.one, search_converter_timeout_s=600)
@@ -189,7 +189,7 @@ def test_a_conversion_that_ran_out_of_time_is_repeated_with_more(site):
 
 
 def test_a_search_is_refused_while_the_converter_cannot_run(site):
-    c = site.fill("Missing", with_attachments(b"missing\n"), *MAIL[-200:])
+    c = fill(site, "Missing", with_attachments(b"missing\n"), *MAIL[-200:])
     assert c.cmd("SEARCH BODY installed")[1].startswith("NO [UNAVAILABLE]")
     assert found(c, "BODY", "cover") == [1]
     wait_for(lambda: "no-such-program" in site.one.text(), "the reason is logged")
@@ -199,12 +199,12 @@ def test_a_search_is_refused_while_the_converter_cannot_run(site):
 
 def test_a_damaged_entry_is_replaced(site):
     before = cached(site.one)
-    c = site.fill("Damaged", says("fragile"))
+    c = fill(site, "Damaged", says("fragile"))
     with open((cached(site.one) - before).pop(), "r+b") as f:
         f.seek(-2, os.SEEK_END)
         f.write(b"??")
-    conversions = site.conversions()
-    assert found(c, "BODY", "fragile") == found(c, "TEXT", "fragile") == [1] and site.conversions() == conversions + 1
+    conversions = count_conversions(site)
+    assert found(c, "BODY", "fragile") == found(c, "TEXT", "fragile") == [1] and count_conversions(site) == conversions + 1
 
 
 def test_the_configuration_is_checked(site):
@@ -219,17 +219,17 @@ def test_the_configuration_is_checked(site):
 def check_erasure(site, word):
     """The converter makes text that the attachment does not contain."""
     def places():
-        return {os.path.dirname(path).split("/")[2] for _, path in traces(site.master, {"text": [word.upper().encode()]})}
-    gone = site.fill(word, with_attachments(b"shout\n" + word.encode()))
-    kept = site.fill(word + "-copy", b"From: another\r\n" + with_attachments(b"shout\n" + word.encode()))
+        return {os.path.dirname(path).split("/")[2] for _, path in traces(site.first, {"text": [word.upper().encode()]})}
+    gone = fill(site, word, with_attachments(b"shout\n" + word.encode()))
+    kept = fill(site, word + "-copy", b"From: another\r\n" + with_attachments(b"shout\n" + word.encode()))
     assert found(gone, "BODY", word) == [1] and places() == {"texts", "owners"}
     for c in gone, kept:
         assert found(c, "BODY", word) == [1]
-        others = len(cached(site.master)) - 2
+        others = len(cached(site.first)) - 2
         must(c, r"STORE 1 +FLAGS (\Deleted)")
         must(c, "EXPUNGE")
-        run_on(site.master, "compact")
-        assert places() == set() and len(cached(site.master)) == others
+        run_on(site.first, "compact")
+        assert places() == set() and len(cached(site.first)) == others
 
 
 def test_the_text_is_erased_with_the_mail(site):
@@ -237,26 +237,26 @@ def test_the_text_is_erased_with_the_mail(site):
 
 
 def test_reindex_converts_again(site):
-    c = site.fill("Upgraded", with_attachments(b"version\n"), *MAIL[-200:])
+    c = fill(site, "Upgraded", with_attachments(b"version\n"), *MAIL[-200:])
     assert found(c, "BODY", "upgraded") == []
     open(site.dir + "/upgraded", "w").close()
     run_on(site.one, "reindex")
     wait_for(lambda: metric(site.one, "roost_search_anew_total") == 1, "the index is rebuilt")
-    site.wait_for_index()
+    wait_for_index(site)
     assert found(c, "BODY", "upgraded") == [1]
 
 
 def test_the_other_member_finds_the_same(site, mail):
     message = with_attachments(b"stall\n")
-    must(site.select("INBOX"), f"APPEND INBOX {{{len(message)}+}}\r\n{message.decode()}")
+    must(select(site, "INBOX"), f"APPEND INBOX {{{len(message)}+}}\r\n{message.decode()}")
     wait_for(lambda: status(site.one) and os.path.exists(site.dir + "/stalled"), "reading the status has woken the indexer")
-    child = int(site.note("stalled"))
+    child = int(note(site, "stalled"))
     assert site.one.stop() == 0
     wait_for(lambda: not is_running(child), "a stop kills the converter")
-    site.master = site.two
+    site.first = site.two
     wait_for(lambda: site.is_master("two"), "the other member serves")
     reload(site.two, search_converter_wait_s=0)
-    assert site.select("Mail").cmd("SEARCH BODY invoice")[1].startswith("NO [LIMIT]") and site.conversions() == 0
+    assert select(site, "Mail").cmd("SEARCH BODY invoice")[1].startswith("NO [LIMIT]") and count_conversions(site) == 0
     reload(site.two, search_converter_wait_s=600)
     check_searches(site)
     check_erasure(site, "unindexed")

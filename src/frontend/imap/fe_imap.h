@@ -139,6 +139,8 @@ bool fe_resume_may(const struct fe_imap *s);
 bool fe_resume_begin(struct fe_imap *s, struct imap_link *l);
 
 /* fe_imap_moved.c */
+/* The command's server was chosen for the mailbox INTERNAL, which is not copied. */
+void fe_moved_set_place(struct fe_imap *s, struct bytes internal);
 /* The selected mailbox's connection is lost, or the command at hand waits: go to where their mailboxes are by now. */
 void fe_moved_follow(struct fe_imap *s);
 /* Whether the command at hand needs mailboxes that are no longer on its server (fe_imap_choose_with()). */

@@ -142,6 +142,7 @@ bool fe_ahead_read(struct fe_imap *s)
 	s->input.framer = framer;
 	conn_consume(s->conn, n);
 	q->cmd.place = arena_copy(&q->cmd.arena, s->cmd.place);
+	q->cmd.is_with_parent = s->cmd.is_with_parent;
 	fe_imap_begin_audit(s, &q->cmd);
 	fe_once_open_lane(s, &q->cmd);
 	send_queued(s, &q->cmd);

@@ -43,7 +43,7 @@ enum fe_step fe_imap_choose_for(struct fe_imap *s, struct bytes internal, const 
 {
 	enum fe_step step = fe_imap_choose(s, server);
 
-	s->cmd.place = arena_copy(&s->cmd.arena, internal);
+	fe_moved_set_place(s, arena_copy(&s->cmd.arena, internal));
 	return step;
 }
 

@@ -44,6 +44,7 @@ struct fe_command {
 	char server[LOCATIONS_SERVER_MAX]; /* the one that was chosen, */
 	struct bytes place; /* as this mailbox (internal, in the arena) is there: it may move. Empty: for another reason
 	                     */
+	bool is_with_parent;  /* PLACE was on the server of its nearest ancestor when that server was chosen */
 	bool is_for_selected; /* it goes wherever the selected mailbox is */
 	struct bytes *others; /* more mailboxes (internal) that it needs on the same server; in the arena */
 	size_t other_count;

@@ -523,7 +523,7 @@ static void status_answered(struct fe_imap *s)
 	j->wants[j->current].is_done = true;
 	while (++j->current < j->want_count) {
 		if (j->wants[j->current].is_asked) {
-			s->cmd.place = j->wants[j->current].internal;
+			fe_moved_set_place(s, j->wants[j->current].internal);
 			return;
 		}
 	}

@@ -41,6 +41,23 @@ static bool is_elsewhere(struct fe_imap *s, struct bytes internal, const char *s
 	return fe_moved_locate(s, internal, server_r) && strcasecmp(server_r, server) != 0;
 }
 
+void fe_moved_set_place(struct fe_imap *s, struct bytes internal)
+{
+	char server[LOCATIONS_SERVER_MAX];
+
+	s->cmd.place = internal;
+	s->cmd.is_with_parent = internal.n > 0 && fe_moved_locate_near(s, names_above(internal), server) &&
+	                        strcasecmp(server, s->cmd.server) == 0;
+}
+
+/* The command's mailbox may have been renamed or deleted, even by its own first attempt. The answer to that attempt
+ * moves with the mailbox's ancestors, unless they were on another server. */
+static bool locate_command(struct fe_imap *s, char server_r[LOCATIONS_SERVER_MAX])
+{
+	return s->cmd.is_with_parent ? fe_moved_locate_near(s, s->cmd.place, server_r)
+	                             : fe_moved_locate(s, s->cmd.place, server_r);
+}
+
 static bool was_tried(const struct fe_imap *s, const char *server)
 {
 	return bytes_has_word(buffer_bytes(&s->selected.tried), bytes_of(server));
@@ -81,7 +98,7 @@ void fe_moved_follow(struct fe_imap *s)
 		(void)snprintf(s->cmd.server, sizeof(s->cmd.server), "%s", s->selected.server);
 	else if (is_for_site_entries(s))
 		(void)locations_site_server(fe_imap_locations(s), SERVICE_IMAP, s->cmd.server);
-	else if (is_elsewhere(s, s->cmd.place, s->cmd.server, server))
+	else if (locate_command(s, server) && strcasecmp(server, s->cmd.server) != 0)
 		(void)snprintf(s->cmd.server, sizeof(s->cmd.server), "%s", server);
 }
 

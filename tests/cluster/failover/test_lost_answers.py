@@ -11,7 +11,7 @@ from jmap import JmapCluster, message
 from managesieve import ManageSieve, install
 from pop3 import Pop3
 from relay import DirectoryRelay, Relay
-from roost import status, wait_for
+from roost import reload, status, wait_for
 from sending import Sender
 
 TEXT = literal("Subject: new\r\n\r\ntext\r\n").decode()
@@ -83,13 +83,43 @@ def test_imap(m, user, lose_answer, command, answer, expected):
     assert counts(user, *expected) == list(expected.values())
 
 
-@pytest.mark.smoke("rename-cut", "delete-cut")
-@pytest.mark.parametrize("lose_answer", ["cut", pytest.param("move", marks=pytest.mark.xfail(
-    strict=True, reason="the frontend looks for the former name, and keeps asking the old server"))], indirect=True)
+def must_despite_loss(m, user, lose_answer, command):
+    with contextlib.closing(m.raw(m.front.imap).login(user.name)) as c:
+        done = lose_answer("imap", b"lost OK", lambda: c.send(f"lost {command}\r\n") or c.until("lost"))[1]
+    assert done.startswith("OK"), done
+
+
+@pytest.mark.smoke
 @pytest.mark.parametrize("command", ["RENAME Box New", "DELETE Box"], ids=["rename", "delete"])
 def test_imap_removes_a_name(m, user, lose_answer, command):
-    with contextlib.closing(m.raw(m.front.imap).login(user.name)) as c:
-        assert lose_answer("imap", b"lost OK", lambda: c.send(f"lost {command}\r\n") or c.until("lost"))[1].startswith("OK")
+    must_despite_loss(m, user, lose_answer, command)
+
+
+@pytest.mark.parametrize("command", ["RENAME Box/a New", "DELETE Box/a/b"], ids=["rename", "delete"])
+def test_imap_removes_a_nested_name(m, user, lose_answer, command):
+    user.imap("CREATE Box/a/b")
+    must_despite_loss(m, user, lose_answer, command)
+
+
+def test_imap_deletes_permanently(m, user, lose_answer):
+    reload(m.first, delete_mode="immediate")
+    try:
+        must_despite_loss(m, user, lose_answer, "DELETE Box")
+    finally:
+        reload(m.first, delete_mode=None)
+
+
+@pytest.mark.parametrize("lose_answer", ["cut"], indirect=True)
+def test_imap_does_not_follow_a_parent_on_another_server(m, user, lose_answer):
+    far = f"far-{user.name}"
+    for command in f"CREATE {far} backendb", f"CREATE {far}/near backenda", f"SETACL {far}/near {user.name} lrx":
+        m.admin(command)
+    must_despite_loss(m, user, lose_answer, f'DELETE "Shared Folders/{far}/near"')
+
+
+def test_jmap_destroys_a_mailbox(user, lose_answer):
+    box = user.mailbox_id("Box")
+    assert lose_answer("imap", b'"newState"', lambda: user.call("Mailbox/set", destroy=[box]))["destroyed"] == [box]
 
 
 @pytest.mark.smoke

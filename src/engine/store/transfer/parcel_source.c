@@ -207,13 +207,32 @@ static enum parcel_next read_list(struct parcel_source *p, struct kv_txn *t, str
 /* Twice as long as frontends send a command again. */
 #define ANSWERS_KEPT_S 60
 
+struct answer_filter {
+	const struct parcel_source *source;
+	struct kv_txn *txn;
+};
+
+/* A mailbox that was removed permanently has left no name, so it may have been in any tree. An answer that is sent
+ * needlessly expires at the target. */
+static bool may_be_deleted_from(struct kv_txn *t, mailbox_id_t mailbox, struct bytes root)
+{
+	struct mailbox m;
+	struct bytes name;
+
+	return index_mailbox(t, mailbox, &m) != KV_OK ||
+	       (names_is_deleted(m.name, &name, NULL) && names_is_in_tree(name, root));
+}
+
 static mailbox_id_t mailbox_of_tree(void *arg, mailbox_id_t mailbox)
 {
 	_Static_assert(offsetof(struct parcel_place, id) == 0, "for order_rank_u64()");
-	const struct parcel_source *p = arg;
+	const struct answer_filter *f = arg;
+	const struct parcel_source *p = f->source;
 	const size_t i = order_rank_u64(p->at.places, p->at.count, sizeof(*p->at.places), mailbox);
 
-	return i < p->at.count && p->at.places[i].id == mailbox ? mailbox : 0;
+	if (i < p->at.count && p->at.places[i].id == mailbox)
+		return mailbox;
+	return may_be_deleted_from(f->txn, mailbox, p->tree.root) ? mailbox : 0;
 }
 
 static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, struct buffer *parcel)
@@ -221,6 +240,7 @@ static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, 
 	const struct bytes last = bytes_make(p->answered, SESSION_ID_SIZE);
 	const int64_t since = clock_wall_s() - ANSWERS_KEPT_S;
 	struct parcel_head h = { .kind = PARCEL_ANSWERS };
+	struct answer_filter filter = { p, t };
 	struct parcel_list answers = { 0 };
 	struct buffer data = { 0 };
 	struct index_scan scan;
@@ -230,7 +250,7 @@ static enum parcel_next read_answers(struct parcel_source *p, struct kv_txn *t, 
 	index_scan_operations(t, p->is_answering ? last : BYTES_NONE, &scan);
 	while ((has = index_next_row(&scan, &row)) && answers.b.n < PARCEL_SIZE) {
 		if (row.key.n != SESSION_ID_SIZE || (p->is_answering && bytes_equal(row.key, last)) ||
-		    !operation_is_about(row.value, since, mailbox_of_tree, p))
+		    !operation_is_about(row.value, since, mailbox_of_tree, &filter))
 			continue;
 		buffer_add_bytes32(&answers.b, row.key);
 		buffer_add_bytes32(&answers.b, row.value);

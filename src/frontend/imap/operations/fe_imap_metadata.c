@@ -220,7 +220,7 @@ static void walk_tagged(struct fe_imap *s, const struct imap_response *r)
 	    size > j->longest)
 		j->longest = size;
 	if (++j->current < j->sent)
-		s->cmd.place = j->targets[j->current].internal;
+		fe_moved_set_place(s, j->targets[j->current].internal);
 	else
 		ask_next_target(s);
 }

@@ -47,7 +47,7 @@ static void begin_step(struct fe_imap *s)
 void fe_operation_ask(struct fe_imap *s, struct bytes place, const char *server)
 {
 	(void)fe_imap_choose(s, server);
-	s->cmd.place = place;
+	fe_moved_set_place(s, place);
 	begin_step(s);
 }
 

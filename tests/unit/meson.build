@@ -9,7 +9,7 @@ unit_wraps = {
   'kv': ['mdb_version', 'file_read_all'],
   'kv_cache': ['posix_fadvise64'],
   'pack_copy': ['fsync', 'fdatasync'],
-  'permit': ['clock_wall_s', 'clock_wall_us', 'registry_read', 'registry_end', 'registry_position'],
+  'permit': ['clock_mono_ms', 'clock_wall_s', 'clock_wall_us', 'registry_read', 'registry_end', 'registry_position'],
   'repository': ['clock_wall_s', 'object_store_send'],
   'salvage': ['rename', 'unlink', 'fsync', 'fdatasync'],
 }
@@ -19,6 +19,8 @@ unit_slow = ['backup', 'checkpoint', 'compact', 'journal', 'pack', 'pack_crash']
 unit_not_smoke = ['digest', 'keywords', 'kv_erase', 'modseq', 'pack', 'pack_crash', 'password_hash', 'quota']
 # These use a real disk, also when TMPDIR is in memory, where reserving large segments is expensive.
 unit_on_disk = ['digest', 'modseq', 'store']
+# With this variable, exhaustive tests try only a sample. CI tries everything, with the sanitizers.
+unit_env = get_option('b_sanitize') == 'none' ? ['TEST_SAMPLE=1'] : []
 unit_arguments = {
   # Journals of the released version.
   'entry': custom_target('stored', input: '../released/stored.tar.xz', output: 'stored.segments', capture: true, build_by_default: true,
@@ -41,6 +43,6 @@ foreach folder : unit_folders
       override_options: test_options, dependencies: deps + [dep_cmocka, dep_threads])
     smoke_programs += name in unit_not_smoke ? [] : [program, unit_arguments.get(name, [])]
     test(name, program, args: unit_arguments.get(name, []), suite: name in unit_not_smoke ? 'unit' : ['unit', 'smoke'],
-      priority: name in unit_slow ? 1 : 0, env: name in unit_on_disk ? ['TMPDIR=/tmp'] : [], timeout: 300)
+      priority: name in unit_slow ? 1 : 0, env: unit_env + (name in unit_on_disk ? ['TMPDIR=/tmp'] : []), timeout: 300)
   endforeach
 endforeach

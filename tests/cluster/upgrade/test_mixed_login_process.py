@@ -1,4 +1,4 @@
-"""A frontend and its login process can be upgraded from 0.4.0 in either order."""
+"""A frontend, its login process and the backends can be upgraded from 0.4.0 in any order."""
 import pytest
 
 import released
@@ -11,12 +11,16 @@ RELEASE = "ed245a5d475742a55e821a2836ce9afa35f38c1e"
 pytestmark = pytest.mark.real_time
 
 
-@pytest.mark.parametrize("role", ["frontend", "login"])
+@pytest.mark.parametrize("role", ["frontend", "login", "backends"])
 def test_logins_and_the_api_work_beside_a_released_process(role):
     executable = released.executable(RELEASE)
-    with Site() as site:
+    site = Site()
+    for member in site.members.values() if role == "backends" else []:
+        member.executable = executable
+    with site:
         assert site.front.stop() == 0
-        (site.front if role == "frontend" else site.front.login).executable = executable
+        for daemon in {"frontend": [site.front], "login": [site.front.login]}.get(role, []):
+            daemon.executable = executable
         site.front.start()
         wait_for(lambda: status(site.front)["ready"], "the frontend is ready")
         name, password = site.new_user()

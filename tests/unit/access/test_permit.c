@@ -74,6 +74,12 @@ int64_t __wrap_clock_wall_s(void)
 	return now_us / SECOND_US;
 }
 
+uint64_t __wrap_clock_mono_ms(void);
+uint64_t __wrap_clock_mono_ms(void)
+{
+	return (uint64_t)now_us / 1000;
+}
+
 /* It rises by one with each step of a test. */
 uint64_t __wrap_registry_position(void);
 uint64_t __wrap_registry_position(void)

@@ -309,6 +309,7 @@ static void check_member(size_t file, uint64_t at, struct bytes damaged)
 static void every_changed_byte_is_told_and_all_else_is_kept(void **state)
 {
 	static const uint8_t masks[] = { 0x01, 0x80, 0xff };
+	const size_t stride = getenv("TEST_SAMPLE") != NULL ? 7 : 1;
 
 	(void)state;
 	for (size_t file = 0; file < files; file++) {
@@ -318,7 +319,7 @@ static void every_changed_byte_is_told_and_all_else_is_kept(void **state)
 			/* Of the zeros in the header some are enough. */
 			if (at > 400 && at < SEGMENT_HEADER - 16 && at % 1000 != 0)
 				continue;
-			for (size_t i = 0; i < sizeof(masks); i++) {
+			for (size_t i = at * 2 % stride; i < sizeof(masks); i += stride) {
 				whole[file].p[at] ^= masks[i];
 				write_file(path_of[file], buffer_bytes(&whole[file]));
 				check_reader(file, at);

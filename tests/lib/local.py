@@ -40,7 +40,7 @@ class LocalMurder(Administered):
                  separated=None, edit=lambda name, text: text):
         """CORES: what the murder takes for those of the machine, which decide about its writers. SETTINGS: further keys of the members.
         FRONTEND_SETTINGS: further keys of the frontends, which apply only together with SETTINGS. SEPARATED: as for Murder.
-        EDIT returns the final text of a member's configuration, and also needs SETTINGS."""
+        EDIT takes a member's name and configuration, and returns the text to use. It also applies only together with SETTINGS."""
         self.separated = LAYOUT.separated if separated is None else separated
         self.cores, self.settings, self.frontend_settings, self.edit = cores, settings, frontend_settings or {}, edit
         self.dir = directory or scratch.directory("roost-murder.")
@@ -57,7 +57,8 @@ class LocalMurder(Administered):
         return [ROOST, "murder", "--dir", self.dir, "--pairs", str(self.pairs), "--frontends", str(self.frontends),
                 "--port-base", str(self.port_base), "--user", "admin:" + ADMIN, *(["--separate"] if self.separated else []), *options]
 
-    def start(self, *options):
+    def start(self, *options, waits_for_sync=True):
+        """OPTIONS go to `roost murder`."""
         argv, env = self.argv(*options), {**os.environ, "ROOST_CORES": str(self.cores)}
         if self.settings and not os.path.exists(self.dir + "/mupdate.conf"):
             self.configure(argv, env)
@@ -79,7 +80,7 @@ class LocalMurder(Administered):
             assert self.process.poll() is None, self.supervisor_text()
             return os.path.exists(os.path.join(self.dir, "murder.json"))
         wait_for(ready, "the murder is up", 90)
-        for server in self.info["servers"]:
+        for server in self.info["servers"] if waits_for_sync else ():
             self.wait_master(server)  # a replica is ready as soon as it follows, before it is in sync
         self.hashes = self.config_hashes()
         return self
@@ -330,7 +331,7 @@ class Refused(Exception):
 
 
 def delivery_code(daemon, user, message=b"Subject: x\r\n\r\nx\r\n", sender="sender@example.org"):
-    """Deliver one message to a daemon of a Murder."""
+    """Deliver one message to a daemon of a Murder, and return the LMTP reply code."""
     with contextlib.closing(Lmtp(f"127.0.0.1:{daemon.lmtp}")) as c:
         return c.deliver(sender, [user], message)[0][0]
 

@@ -295,7 +295,7 @@ class SeparatedFrontend(Daemon):
 
     @classmethod
     def split(cls, values):
-        """VALUES as the frontend gets them, and the secrets among them, which are for its login process."""
+        """Divide VALUES into the frontend's settings and the secrets for its login process."""
         return {k: v for k, v in values.items() if k not in cls.SECRETS} | cls.ACCOUNT, {k: v for k, v in values.items() if k in cls.SECRETS}
 
     def settings(self):
@@ -391,6 +391,7 @@ class Administered:
             return roost(*words, status=status if check else None, etc=self.etc, **more)
 
     def json(self, *words, **more):
+        """Run a command with --json, and return the parsed output."""
         return Administered.roost(self, *words, "--json", **more).json()
 
     def create_account(self, name, *words, password=PASSWORD):

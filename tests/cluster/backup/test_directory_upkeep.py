@@ -41,7 +41,7 @@ def retire(site, place):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    """Its settings are replaced, so that it has no backup_url."""
+    """A cluster without backup_url."""
     s = Site(tmp_path_factory.mktemp("storage"), pairs=1)
     s.settings = {**SMALL_SEGMENTS, "backup_directory_max_age_s": 0, "backup_keep_s": 7 * DAY, "backup_test_interval_s": DAY,
                   "backup_test_directory": "/nonexistent"}

@@ -19,7 +19,7 @@ def serving(d, *options):
     """Yields what the supervisor has printed, and stops it as Ctrl-C does."""
     Path(d.dir, "supervisor.out").unlink(missing_ok=True)
     try:
-        d.start(*options)
+        d.start(*options, waits_for_sync=False)  # the suggestions must work as soon as they are printed
         wait_for(lambda: "Logs are in" in d.supervisor_text(), "the suggestions are printed")
         yield d.supervisor_text()
     finally:

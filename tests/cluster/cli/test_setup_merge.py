@@ -18,6 +18,7 @@ def install(site, *options, status=0):
 
 @pytest.fixture
 def site(tmp_path):
+    """A directory with the output of `roost setup` in setup/, and the installed files in etc/."""
     set_up(tmp_path, "--domain", "example.org", "--host", "a.test")
     install(tmp_path)
     return tmp_path

@@ -286,7 +286,7 @@ def test_what_is_compacted_meanwhile_is_read_anew(etcd, pair):
     assert len(session(pair, 1).do("LIST")[0]) == 12
 
 
-def start_at_two_directories(etcd, prefix):
+def start_with_two_mupdate_servers(etcd, prefix):
     """A pair whose members know two mupdate servers on one etcd. backenda1 starts first, so that it is master."""
     m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
     shared = {"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": prefix}
@@ -348,7 +348,7 @@ def servers(port):
 
 
 def test_a_pair_at_two_mupdate_servers(etcd):
-    m = start_at_two_directories(etcd, "/pair/")
+    m = start_with_two_mupdate_servers(etcd, "/pair/")
     ports = [m.mupdate_port, m.second_port]
     try:
         in_sync = lambda: all(servers(p)[0].get("backenda", (0, "", ""))[2].split() in (["backenda1", "backenda2"], ["backenda2", "backenda1"])
@@ -384,7 +384,7 @@ def test_a_pair_at_two_mupdate_servers(etcd):
 def test_etcd_has_lost_what_its_servers_know(is_empty):
     """The mupdate servers go on, and learn again from the members."""
     e = Etcd(1).start()
-    m = start_at_two_directories(e, "/lost/")
+    m = start_with_two_mupdate_servers(e, "/lost/")
 
     def mailboxes(port):
         c = Mupdate(At(port), "admin")

@@ -209,7 +209,7 @@ def test_large_change_with_many_free_pages(site):
     """A dump that nobody reads keeps the replica from reusing pages, so its list of free pages outgrows the locked root."""
     c = site.at(USERS[3])
     select(site, c)
-    with subprocess.Popen([ROOST, "dump", "-C", site.members.values()[1].config], stdout=subprocess.PIPE) as dump:
+    with subprocess.Popen([ROOST, "dump", "-C", site.members["backenda2"].config], stdout=subprocess.PIPE) as dump:
         assert dump.stdout.read(1)
         for uid in range(1, 51):
             must(c, f"STORE {uid} +FLAGS.SILENT (\\Flagged)")

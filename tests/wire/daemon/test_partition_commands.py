@@ -22,7 +22,7 @@ def start_cluster():
     return m
 
 
-def entered_at(m, port):
+def use_port(m, port):
     """This test's users and its administrator connect to PORT."""
     m.port, m.admin = port, m.raw(port).login("admin")
     return m
@@ -46,12 +46,12 @@ def placed(site, box, where=""):
 
 @pytest.fixture(name="site", params=["backend", "frontend"])
 def either_role(m, request):
-    return entered_at(m, (m.first if request.param == "backend" else m.frontends[0]).imap)
+    return use_port(m, (m.first if request.param == "backend" else m.frontends[0]).imap)
 
 
 @pytest.fixture(name="direct")
 def backend_only(m):
-    return entered_at(m, m.first.imap)
+    return use_port(m, m.first.imap)
 
 
 def test_configuration_places_new_trees(m, direct):

@@ -13,20 +13,15 @@
 #include "secret_digest.h"
 #include "url_token.h"
 
-#define REFUSAL_GAP_MS 2000 /* a longer pause ends a series of refusals */
-#define REFUSAL_RENEWAL_MS 1000
-#define REFUSAL_PATIENCE_MS 5000
-#define FINAL_REFUSAL "it refuses new tickets; its clock or ticket_key may differ"
+#define REFUSAL_RENEWAL_MS 1000 /* the least time between two renewals after refusals */
 
 struct stored_ticket {
 	struct list by_due;
 	uint64_t id, due_ms;
-	uint64_t first_refused_ms, last_refused_ms; /* the latest series of refusals */
-	uint64_t renewed_ms;                        /* the first renewal in that series */
-	uint64_t hastened_ms;                       /* when a refusal last made a renewal due */
-	char *text;                                 /* empty if the ticket is void */
+	uint64_t refused_ms; /* when a refusal last made a renewal due */
+	char *text;          /* empty if the ticket is void */
 	uint32_t holders;
-	bool was_used;
+	bool was_used, was_refused; /* since the last renewal */
 };
 
 static struct {
@@ -194,30 +189,18 @@ const char *ticket_store_refused(uint64_t id, struct bytes answer, const char *w
 {
 	struct stored_ticket *t = lock_ticket(id);
 	const uint64_t now_ms = clock_mono_ms();
-	bool needs_renewal = false;
+	const bool is_suspect = t != NULL && t->text[0] != '\0' && may_concern_ticket(answer);
+	const bool needs_renewal = is_suspect && now_ms >= t->refused_ms + REFUSAL_RENEWAL_MS;
 
-	if (t != NULL && t->text[0] != '\0' && may_concern_ticket(answer)) {
-		if (now_ms > t->last_refused_ms + REFUSAL_GAP_MS)
-			t->first_refused_ms = now_ms;
-		t->last_refused_ms = now_ms;
-		needs_renewal = now_ms >= t->hastened_ms + REFUSAL_RENEWAL_MS;
-		if (t->renewed_ms >= t->first_refused_ms && now_ms >= t->renewed_ms + REFUSAL_PATIENCE_MS)
-			why = FINAL_REFUSAL;
-	}
 	if (needs_renewal) {
-		t->hastened_ms = now_ms;
-		t->was_used = true;
+		t->refused_ms = now_ms;
+		t->was_used = t->was_refused = true;
 		plan_ticket_renewal(t, true);
 	}
 	unlock_tickets();
 	if (needs_renewal)
 		tickets.wake(tickets.arg);
-	return why;
-}
-
-bool ticket_refusal_is_final(const char *why)
-{
-	return bytes_equal_str(bytes_of(why), FINAL_REFUSAL);
+	return is_suspect ? "it cannot check the login; its clock or ticket_key may differ" : why;
 }
 
 uint64_t ticket_store_next_due(struct buffer *to, bool *was_refused_r)
@@ -234,8 +217,8 @@ uint64_t ticket_store_next_due(struct buffer *to, bool *was_refused_r)
 			break;
 		if (t->holders > 0 || t->was_used) {
 			id = t->id;
-			*was_refused_r = now_ms <= t->last_refused_ms + REFUSAL_GAP_MS;
-			t->was_used = false;
+			*was_refused_r = t->was_refused;
+			t->was_used = t->was_refused = false;
 			buffer_add_str(to, t->text);
 			plan_ticket_renewal(t, false);
 			break;
@@ -253,8 +236,6 @@ bool ticket_store_renewed(uint64_t id, struct bytes ticket)
 
 	if (t != NULL)
 		replace_ticket_text(t, bytes_to_str(ticket));
-	if (t != NULL && t->renewed_ms < t->first_refused_ms)
-		t->renewed_ms = clock_mono_ms();
 	unlock_tickets();
 	return is_held;
 }

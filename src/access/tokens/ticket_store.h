@@ -24,10 +24,8 @@ struct sasl_client *ticket_store_begin_login(uint64_t id, const char *user);
 bool ticket_store_is_void(uint64_t id);
 
 /* A backend has answered a login or call with the temporary error ANSWER. If that may concern the ticket, it is
- * renewed. Returns the reason to report, which is WHY until renewals have proved useless. */
+ * renewed. Returns the reason to report, which is otherwise WHY. */
 const char *ticket_store_refused(uint64_t id, struct bytes answer, const char *why);
-/* Whether WHY, which may be NULL, is that other reason, after which a request is not repeated. */
-bool ticket_refusal_is_final(const char *why);
 
 /* Append a ticket whose renewal is due, and return its id; 0 if there is none. One of the next two functions follows.
  */

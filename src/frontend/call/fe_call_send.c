@@ -143,7 +143,7 @@ static void retry_sending(struct fe_call_sender *s, const char *why)
 {
 	discard_reply(s);
 	fe_call_turn_end(&s->turn);
-	if (ticket_refusal_is_final(why) || !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	if (!fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
 

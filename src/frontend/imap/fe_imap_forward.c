@@ -12,7 +12,6 @@
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
 #include "log.h"
-#include "ticket_store.h"
 
 static void retry_now(void *arg)
 {
@@ -46,7 +45,7 @@ void fe_imap_try_later(struct fe_imap *s, const char *why)
 	s->cmd.is_sent = false;
 	s->cmd.link = NULL;
 	fe_moved_follow(s);
-	if (!fe_imap_is_late(s) && !ticket_refusal_is_final(why)) {
+	if (!fe_imap_is_late(s)) {
 		fe_imap_retry(s, retry_now);
 		return;
 	}

@@ -16,7 +16,6 @@
 #include "missing.h"
 #include "peer_link.h"
 #include "sieve_link.h"
-#include "ticket_store.h"
 
 struct fe_sieve {
 	struct fe_session base;
@@ -159,8 +158,7 @@ static void task_give_up(struct fe_sieve *s, const char *why)
 static void task_retry(struct fe_sieve *s, const char *why)
 {
 	sieve_link_drop(&s->link);
-	if (locations_is_down(task_locations(s), s->server) || ticket_refusal_is_final(why) ||
-	    !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	if (locations_is_down(task_locations(s), s->server) || !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		task_give_up(s, why);
 }
 

@@ -12,7 +12,6 @@
 #include "peer_link.h"
 #include "names.h"
 #include "policy.h"
-#include "ticket_store.h"
 
 struct frontend *fe_pop3_frontend(const struct fe_pop3 *s)
 {
@@ -75,8 +74,7 @@ static void try_later(struct fe_pop3 *s, const char *why)
 {
 	uint64_t now = loop_now_ms(s->base.shard->loop);
 
-	if (now < s->pause.deadline_ms && !ticket_refusal_is_final(why) &&
-	    !locations_is_down(fe_pop3_frontend(s)->locations, s->server)) {
+	if (now < s->pause.deadline_ms && !locations_is_down(fe_pop3_frontend(s)->locations, s->server)) {
 		fe_pause_for(&s->pause,
 		             fe_wait_ms(&s->pause.wait, s->pause.deadline_ms, now) + fe_pop3_relay_delay_ms(s));
 		return;

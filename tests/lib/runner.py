@@ -31,7 +31,7 @@ class StepFailed(Exception):
 
 @dataclasses.dataclass
 class Batch:
-    """Files of one folder that share a pytest process, and so the fixtures of a session."""
+    """Files that share a pytest process, and so the fixtures of a session."""
     files: list
     marks: tuple
 
@@ -54,13 +54,14 @@ def candidates(folders, selection):
     return [file for path in paths for file in sorted(path.rglob("test_*.py")) if f"mark.{selection}".encode() in file.read_bytes()]
 
 
-def make_batches(tests, max_files):
-    """TESTS are pairs of a file and marks. Large batches come first, so that they do not end last."""
+def make_batches(tests, max_files, depth=None):
+    """TESTS are pairs of a file and marks. A batch stays within a folder; with DEPTH, only so many parts of the folder's path count.
+    Expensive batches come first, so that they do not end last."""
     groups = collections.defaultdict(dict)
     for file, marks in tests:
-        groups[os.path.dirname(file), tuple(mark for mark in BATCH_MARKS if mark in marks)][file] = True
+        groups[Path(file).parent.parts[:depth], tuple(mark for mark in BATCH_MARKS if mark in marks)][file] = True
     batches = [Batch(list(files)[i:i + max_files], marks) for (_, marks), files in groups.items() for i in range(0, len(files), max_files)]
-    return sorted(batches, key=lambda batch: -sum((ROOT / file).stat().st_size for file in batch.files))
+    return sorted(batches, key=lambda batch: (batch.files[0].startswith("tests/wire/"), -sum((ROOT / file).stat().st_size for file in batch.files)))
 
 
 def pytest_counts(code, output):
@@ -141,12 +142,12 @@ class Runner:
             self.record(f"C tests of {build.name}", re.sub(r"(?m)^.* OK +[\d.]+s\n", "", output), passed=found["Ok"], failed=failed, skipped=found["Skipped"])
             print(f"  C tests: {found['Ok']} passed, {failed} failed")
 
-    def python_tests(self, build, folders, selection="", real_time=False, max_files=8, waiters=CORES * WAITERS_PER_CORE):
+    def python_tests(self, build, folders, selection="", real_time=False, max_files=8, depth=None, waiters=CORES * WAITERS_PER_CORE):
         """Runs the tests of FOLDERS that have the marks SELECTION: first those under the scheduler, and then those in real time."""
         listing = LOGS / f"{self.part}.json"
         self.step("collect", [*PYTEST, "-q", "--collect-only", f"--list-marks={listing}", "-m", selection, *candidates(folders, selection)],
                   ROOST=str(build.executable))
-        batches = make_batches(json.loads(listing.read_text()), max_files)
+        batches = make_batches(json.loads(listing.read_text()), max_files, depth)
         scheduled = [] if real_time else [batch for batch in batches if batch.can_be_scheduled()]
         if scheduled and (reason := why_unavailable()):
             print(f"  The tests run in real time, without the scheduler's faults: {reason}")

@@ -81,7 +81,6 @@ def scram_iterations(m, at, name):
         return int(c.challenge(c.line()).rpartition(b",i=")[2])
 
 
-@pytest.mark.smoke
 def test_scram_shows_unknown_names_the_iterations_of_real_users(m):
     """Only the second frontend knows that the file's last account is a server's. The first imitates it as an ordinary user."""
     assert scram_iterations(m, m.two, "ann") == 5000
@@ -89,7 +88,6 @@ def test_scram_shows_unknown_names_the_iterations_of_real_users(m):
     assert {scram_iterations(m, m.one, f"nobody{n}") for n in range(80)} == {5000, SCRAM_ITERATIONS}
 
 
-@pytest.mark.smoke
 def test_no_way_to_set_a_password_weakens_its_hash(m):
     m.api.post("/users", {"name": "bea", "password_hash": BCRYPT})
     own = Api(f"127.0.0.1:{m.one.http}", basic("bea", "the second one"))

@@ -39,7 +39,6 @@ def check_inbox_appears(cluster):
         assert "NONEXISTENT" in session.attempt("EXAMINE Work")[1]
 
 
-@pytest.mark.smoke
 def test_the_server_is_down(cluster):
     cluster.members[0].end()
     assert "gets its INBOX when backenda can create it" in create(cluster).stderr

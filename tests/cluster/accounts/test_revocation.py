@@ -132,7 +132,7 @@ def test_every_service_and_credential_has_a_way_in():
     assert KINDS == set(credentials.values()) | {"another's"}
 
 
-@pytest.mark.smoke("app-password-password", "disable-password", "entry-locked-source", "line-file", "password-password", "session-end-password")
+@pytest.mark.smoke("app-password-password", "entry-locked-source", "line-file", "password-password", "session-end-password")
 @pytest.mark.threads("entry-deleted-source")
 @pytest.mark.parametrize("name, origin", [(name, origin) for name, loss in LOSSES.items() for origin in loss.origins])
 def test_a_loss_ends_what_rests_on_it_and_nothing_comes_back(site, name, origin):

@@ -14,7 +14,7 @@ from issuer import AUDIENCE, ISSUER, Key, OpenIdProvider, claims, token
 from roost import PASSWORD, Murder, free_port, wait_for
 from sign_on import Flow, sign_on
 
-pytestmark = [pytest.mark.smoke, pytest.mark.sanitized]
+pytestmark = [pytest.mark.sanitized]
 
 DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org", "login_delay_ms": 0}
 
@@ -66,6 +66,7 @@ def test_another_frontend_completes_a_login_once(site):
     assert answer["code"][-20:] not in site.front.all_logs() and not issuer_problem(site)
 
 
+@pytest.mark.smoke
 def test_a_code_needs_its_own_browser(site):
     mine, theirs = Flow(site.page), Flow(site.page)
     answer = site.provider.authorize(theirs.url, "fred")
@@ -76,6 +77,7 @@ def test_a_code_needs_its_own_browser(site):
         assert_refused(mine.complete(body), 400, "JSON object")
 
 
+@pytest.mark.smoke
 def test_who_is_admitted(site):
     assert sign_on(site.provider, site.console, "boss@one.example").session.get("/login")["role"] == "domain_admin"
     assert sign_on(site.provider, site.console, "fred").session is None
@@ -84,6 +86,7 @@ def test_who_is_admitted(site):
         assert_refused(log_in(site, name), 401, "cannot use single sign-on")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("change, words", [
     ({"nonce": "other"}, "another login"), ({"nonce": None}, "another login"), ({"aud": AUDIENCE}, "another client"),
     ({"azp": "other"}, "another client"), ({"iss": "https://other.example"}, "another issuer"), ({"sub": None}, "lacks sub"),
@@ -92,6 +95,7 @@ def test_wrong_id_tokens(site, change, words):
     assert_refused(log_in(site, **change), 401, words)
 
 
+@pytest.mark.smoke
 def test_an_id_token_opens_no_mailbox(site):
     assert log_in(site, aud=[AUDIENCE, site.provider.CLIENT]).session
     assert jmap_status(site.page, site.provider.id_token) == 401
@@ -99,6 +103,7 @@ def test_an_id_token_opens_no_mailbox(site):
     assert jmap_status(site.page, token(site.provider.key, claims(nonce="1", at_hash="2"))) == 200
 
 
+@pytest.mark.smoke
 def test_an_address_must_not_be_marked_as_unverified(site):
     for flag, status in (True, 200), ("true", 200), (None, 200), (False, 401), ("false", 401):
         secret = token(site.provider.key, claims(email="fred@example.org", email_verified=flag))
@@ -106,6 +111,7 @@ def test_an_address_must_not_be_marked_as_unverified(site):
     assert_refused(sign_on(site.provider, site.other, "fred", email="fred@example.org", email_verified=False), 401, "not verified")
 
 
+@pytest.mark.smoke
 def test_a_name_from_userinfo(site):
     site.provider.answers["/userinfo"] = 200, '{"sub": "1f0e", "preferred_username": "fred"}'
     assert_refused(log_in(site, None, sub="other"), 503, "another user")
@@ -113,6 +119,7 @@ def test_a_name_from_userinfo(site):
     assert site.provider.authorizations[-1] == "Bearer opaque"
 
 
+@pytest.mark.smoke
 def test_again_needs_a_fresh_login(site):
     assert "prompt=login" in Flow(site.page, "?again=1").url and "prompt" not in Flow(site.page).url
     for auth_time, words in (None, "auth_time"), (time.time() - 100, "credentials again"):
@@ -120,6 +127,7 @@ def test_again_needs_a_fresh_login(site):
     assert log_in(site, query="?again=1", auth_time=time.time()).session
 
 
+@pytest.mark.smoke
 def test_the_provider_confirms_a_session(site):
     request = "POST", "/account/app-passwords", {"name": "phone"}
     r = log_in(site, auth_time=time.time()).session.request(*request)
@@ -127,6 +135,7 @@ def test_the_provider_confirms_a_session(site):
     assert Api(site.other, log_in(site, query="?again=1", auth_time=time.time()).session.headers).call(*request)["password"]
 
 
+@pytest.mark.smoke
 def test_a_suspension_applies(site):
     def sessions():
         return [sign_on(site.provider, address, "boss@one.example").session for address in (site.console, site.page)]
@@ -137,6 +146,7 @@ def test_a_suspension_applies(site):
     assert [session.request("GET", "/login").status for session in before + sessions()] == [401, 401, 200, 200]
 
 
+@pytest.mark.smoke
 def test_an_appointed_administrator_needs_a_listed_network(site):
     def complete(port, client):
         flow = Flow(f"127.0.0.1:{port}")
@@ -148,6 +158,7 @@ def test_an_appointed_administrator_needs_a_listed_network(site):
     assert complete(front.api, "192.0.2.1").session and complete(front.http, "192.0.2.2").session
 
 
+@pytest.mark.smoke
 def test_the_issuer_changes_its_keys(site):
     assert_refused(log_in(site, key=Key("ES256", "unpublished")), 503, "cannot be verified")
     for name in "second", "second":
@@ -155,6 +166,7 @@ def test_the_issuer_changes_its_keys(site):
         assert log_in(site).session
 
 
+@pytest.mark.smoke
 def test_the_status_names_a_wrong_clock_or_secret(site):
     for offset in 3600, -3600:
         assert_refused(log_in(site, now=time.time() + offset), 503, "clocks of this server and the issuer differ by 3")
@@ -165,6 +177,7 @@ def test_the_status_names_a_wrong_clock_or_secret(site):
     assert log_in(site).session and not issuer_problem(site)
 
 
+@pytest.mark.smoke
 def test_the_issuer_is_down(site):
     flow = Flow(site.page)
     with mock.patch.dict(site.provider.answers, {"/token": (502, ""), "/metadata": (502, "")}):
@@ -176,6 +189,7 @@ def test_the_issuer_is_down(site):
     assert log_in(site).session and site.provider.authorizations[-1] is None and not issuer_problem(site)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("mechanism, start, end", [("OAUTHBEARER", "n,a={},", "AQ=="), ("XOAUTH2", "user={}", "")])
 def test_smtp_accepts_tokens(site, mechanism, start, end):
     def send(user, acts_as=None, **more):
@@ -188,6 +202,7 @@ def test_smtp_accepts_tokens(site, mechanism, start, end):
         assert send("fred", groups="x" * 6000) == ["OK", "1", "user=fred"]
 
 
+@pytest.mark.smoke
 def test_clients_discover_the_issuer(site):
     for path, headers in ("/.well-known/jmap", {}), ("/jmap/session", bearer("wrong")), ("/dav/", {}):
         challenges = exchange(site.other, "GET", path, headers=headers).headers.get_all("WWW-Authenticate")

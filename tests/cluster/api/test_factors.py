@@ -87,7 +87,6 @@ def test_a_cookie_alone_creates_no_lasting_access(m):
     m.api.with_token("all:write").refused(403, "POST", "/login/factors", {"kind": "recovery"})
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("name, role", [("chief@one.example", "/admins/"), ("head@one.example", "/domains/one.example/admins/")])
 def test_a_cookie_alone_gets_no_administrators_login(m, name, role):
     admin, user = Person(m.console, "admin", PASSWORD), "/users/" + new_person(m, name).name

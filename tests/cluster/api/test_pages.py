@@ -35,7 +35,6 @@ def test_pages_have_each_item_once(site, path, query, count):
         assert sorted(names(site.admin, path, limit=limit, **query)) == sorted(complete)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("path, cursor", [("/folders", "*folder:"), ("/quotas", "*mailbox:"), ("/quotas", "*domain:"), ("/users", ""), ("/groups", "")])
 def test_no_cursor_leads_out_of_an_administrators_domain(site, path, cursor):
     assert sorted(names(site.one, path, limit=1)) == names(site.admin, path, domain="one.example")
@@ -44,7 +43,6 @@ def test_no_cursor_leads_out_of_an_administrators_domain(site, path, cursor):
         assert all("one.example" in text for text in (page["next"], *(item["name"] for item in page["items"])) if text)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("path", ["/folders", "/quotas"])
 def test_an_invented_cursor_is_refused(site, path):
     assert "no page begins there" in site.admin.refused(422, "GET", path + "?after=*garbage")

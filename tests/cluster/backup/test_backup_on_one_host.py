@@ -38,7 +38,6 @@ def test_the_status_explains_a_backup_without_that_member(site):
     wait_for(lambda: "backendb1" in backup_problems(site)["backup_failed"], "the problem")
 
 
-@pytest.mark.smoke
 def test_the_reminder_lasts_until_a_true_copy_is_shown(site, tmp_path):
     def confirm(text):
         return subprocess.run([ROOST, "backup", "--confirm-key", "-", "--murder", site.dir], input=text, capture_output=True, text=True)

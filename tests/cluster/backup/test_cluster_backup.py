@@ -235,7 +235,6 @@ def test_lost_backups_are_reported_and_not_silently_replaced(site):
     site.run("backup", "--init")
 
 
-@pytest.mark.smoke
 def test_a_user_who_moves_during_the_backup_survives_a_disaster(site):
     source = site.home("fred")
     target, = {"backenda", "backendb"} - {source}

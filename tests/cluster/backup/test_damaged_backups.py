@@ -10,8 +10,6 @@ from imap_commands import must
 from packed_mail import flip
 from tools import dump, roost
 
-pytestmark = pytest.mark.smoke
-
 
 @pytest.fixture
 def world():
@@ -34,6 +32,7 @@ def erase(path, start, end):
         f.write(bytes(end - start))
 
 
+@pytest.mark.smoke
 def test_a_backup_has_damage_repaired_or_names_it(world, tmp_path):
     master, replica = world.roles()
     world.spoil(2, master)

@@ -10,7 +10,6 @@ from hosts import roost
 pytestmark = pytest.mark.sanitized
 
 
-@pytest.mark.smoke
 def test_the_conversion_of_the_directory_is_forgotten(tmp_path):
     etc = tmp_path / "etc"
     config, origin = etc / "mupdate.conf", etc / "setup/private/etcd"

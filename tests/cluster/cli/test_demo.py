@@ -8,8 +8,6 @@ import pytest
 import scratch
 from roost import ROOST, ports
 
-pytestmark = pytest.mark.smoke
-
 
 def test_nobody_is_disconnected():
     base = ports.block()
@@ -28,6 +26,7 @@ def test_nobody_is_disconnected():
     assert m and m[1] == m[2] != "0", rest
 
 
+@pytest.mark.smoke
 def test_what_is_asked_for_wrongly_is_refused():
     for words in (["--seconds"], ["--seconds", "x"], ["--minutes", "1"]):
         r = subprocess.run([ROOST, "demo", *words], capture_output=True, text=True, timeout=30)

@@ -381,7 +381,6 @@ def registry_journal(site):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke("daily_use-end_of_term")
 @pytest.mark.threads
 @pytest.mark.sanitized("daily_use-stop")
 @pytest.mark.parametrize("fault", [end_of_term, full_disk, stop])

@@ -110,7 +110,6 @@ def test_versions_are_listed_and_restored_after_a_failover_and_a_move(m, person)
     assert ann.get(kim).text == first and ("Unnamed", "changed") in listed(ann)
 
 
-@pytest.mark.smoke
 def test_a_rewind_is_synchronized_and_can_be_undone(m, person):
     ann = person()
     _, edited, deleted = (ann.add(event(uid=uid)) for uid in "abc")
@@ -322,7 +321,6 @@ def test_the_bin_after_a_restore_from_a_backup(m, person):
     copy_of(hall, "Meeting")
 
 
-@pytest.mark.smoke
 def test_meetings_follow_a_deleted_and_undeleted_user(m, person):
     ann, bob, hall = person(), person("backendb"), person(is_room=True)
     later = {"dtstart": "20900105T090000Z", "dtend": "20900105T100000Z"}

@@ -179,7 +179,6 @@ def test_all_mail_obeys_one_brake(m):
     wait_for(lambda: all(done() == dict.fromkeys(range(count), 1) for done in effects), "each message is sent once", 120)
 
 
-@pytest.mark.smoke
 @pytest.mark.threads
 def test_jobs_that_wait_for_a_worker_are_counted(m):
     master = wait_for(m.in_sync_master, "the pair is in sync")

@@ -87,7 +87,6 @@ def test_settings_follow_their_user(s):
         s.set_quota("ann")
 
 
-@pytest.mark.smoke
 @pytest.mark.sanitized
 def test_a_renamed_user_and_a_reused_name(s):
     s.create("ann", "backenda")

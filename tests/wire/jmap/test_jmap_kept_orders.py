@@ -1,12 +1,9 @@
 """Sorted results that are kept between calls equal those that are sorted afresh, whatever changes in between."""
 import random
 
-import pytest
-
 from jmap import message
 
 
-@pytest.mark.smoke
 def test_kept_results_follow_changes(user):
     rng = random.Random(55)
 

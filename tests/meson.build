@@ -2,7 +2,7 @@
 add_test_setup('short', exclude_suites: ['long'], is_default: true)
 # There are more than a hundred test programs. Their own code is not worth optimizing, and lld links them several times faster than ld.
 test_options = ['optimization=0']
-test_link_args = meson.get_compiler('c').get_supported_link_arguments('-fuse-ld=lld')
+test_link_args = meson.get_compiler('c').has_link_argument('-fuse-ld=lld') ? ['-fuse-ld=lld', '-Wl,--threads=1,--build-id=none'] : []
 # `make test` builds these programs, and runs the suite "smoke".
 smoke_programs = []
 subdir('unit')

@@ -61,7 +61,8 @@ def make_batches(tests, max_files, depth=None):
     for file, marks in tests:
         groups[Path(file).parent.parts[:depth], tuple(mark for mark in BATCH_MARKS if mark in marks)][file] = True
     batches = [Batch(list(files)[i:i + max_files], marks) for (_, marks), files in groups.items() for i in range(0, len(files), max_files)]
-    return sorted(batches, key=lambda batch: (batch.files[0].startswith("tests/wire/"), -sum((ROOT / file).stat().st_size for file in batch.files)))
+    counts = collections.Counter(file for file, _ in tests)
+    return sorted(batches, key=lambda batch: (batch.files[0].startswith("tests/wire/"), -sum(counts[file] for file in batch.files)))
 
 
 def pytest_counts(code, output):

@@ -44,7 +44,8 @@ foreach name : ['base', 'mime', 'trace', 'imap', 'lmtp', 'mupdate', 'replica', '
 endforeach
 whole = executable('whole', 'whole/archiving.c', 'whole/bucket.c', 'whole/check.c', 'whole/directory.c', 'whole/disk.c', 'whole/ground.c', 'whole/net.c',
   'whole/numbers.c', 'whole/sickness.c', 'whole/threads.c', 'whole/whole.c', 'whole/witness.c', 'whole/writers.c', include_directories: whole_dirs + [include_directories('whole')],
-  dependencies: [layer_dep_of['backend'], layer_dep_of['member'], layer_dep_of['directory'], dep_xxhash, dep_threads], link_args: whole_wraps)
+  dependencies: [layer_dep_of['backend'], layer_dep_of['member'], layer_dep_of['directory'], dep_xxhash, dep_threads], link_args: whole_wraps,
+  override_options: test_options)
 smoke_programs += whole
 test('sim_whole_short', whole, args: ['--seeds', '1..30'], suite: 'smoke', priority: 1, timeout: 300)
 test('sim_whole', whole, args: ['--seeds', '31..200'], suite: 'sim', priority: 1, timeout: 300)

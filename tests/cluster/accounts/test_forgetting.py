@@ -156,7 +156,6 @@ def test_the_last_backup_at_backup_url_holds_the_horizon(site, aged, tmp_path):
     wait_until_forgotten(site)
 
 
-@pytest.mark.smoke
 def test_an_old_frontend_brings_nothing_back(site, aged):
     put_back(site.front)
     site.wait_for_frontend()

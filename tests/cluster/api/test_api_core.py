@@ -196,7 +196,6 @@ def test_a_lost_spawner_is_replaced(m, api):
     assert api.get("/login") and spawner_of(m) != spawner
 
 
-@pytest.mark.smoke
 def test_a_user_cannot_crowd_out_others(m, api):
     """Each logout waits for the mupdate server."""
     fred, mary = (user_api(m, name).log_in(name, password_of(name)) for name in ("fred", "mary"))

@@ -145,7 +145,6 @@ def test_a_verified_author_counts_only_where_the_operator_trusts_the_field(m):
     assert folders(m, "dan", subject) == ["Junk"]
 
 
-@pytest.mark.smoke
 def test_spam_that_junk_has_no_room_for_is_kept(m):
     with m.imap("fay", member=m.front) as c:
         assert c.create("Junk")[0] == "OK"

@@ -124,7 +124,6 @@ def test_a_lock_holds_the_mail_from_before_a_rename_and_says_what_it_has_skipped
                                                    "No mail was held at frontends without queue_socket: frontend3."]
 
 
-@pytest.mark.smoke
 def test_a_change_that_postfix_has_not_made_is_no_success(m):
     m.queues[1].add("STAYS1")
     (marker := m.queues[1].dir / "stubborn").touch()

@@ -1,6 +1,7 @@
 /* fe_api_recheck.c - asks LDAP or SQL about a caller who has sent a token or a cookie, as a password's check would.
  * A login process that lacks changes also asks its frontend whether they concern the caller. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "account_login.h"
 #include "alloc.h"

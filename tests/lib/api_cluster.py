@@ -8,7 +8,7 @@ DOMAINS = {"virtdomains": "userid", "defaultdomain": "example.org"}
 
 class ApiCluster(Murder):
     def __init__(self, frontends=(DOMAINS, DOMAINS), **options):
-        """FRONTENDS has the settings for each of the two frontends. OPTIONS go to Murder."""
+        """FRONTENDS has the settings for each of the two frontends. OPTIONS go to the base class."""
         super().__init__(**{"users": ("newcomer",), "backends": {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, "limits": DOMAINS,
                             "partitions": ("fast",), **options})
         self.start()

@@ -8,28 +8,9 @@
 #include <cmocka.h>
 
 #include "ahead.h"
-#include "replica.h"
+#include "replica_steps.h"
 
 #define LEASE 1000
-
-static struct replica *core;
-static struct replica_actions out;
-static uint64_t now;
-
-static void step(struct replica_event ev)
-{
-	ev.now_ms = now;
-	replica_step(core, &ev, &out);
-}
-
-static const struct replica_action *find(enum replica_action_type type)
-{
-	for (size_t i = 0; i < out.count; i++) {
-		if (out.at[i].type == type)
-			return &out.at[i];
-	}
-	return NULL;
-}
 
 static void config(uint64_t epoch, const char *master, const char *in_sync)
 {

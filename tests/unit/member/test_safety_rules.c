@@ -10,7 +10,7 @@
 #include "clock.h"
 #include "member_private.h"
 #include "partition_claim.h"
-#include "replica.h"
+#include "replica_steps.h"
 #include "term.h"
 #include "writer.h"
 
@@ -22,24 +22,6 @@
 enum { A, B, C }; /* the core is that of A */
 
 static const struct history history = { 1, { { 7, 1, 0 } } };
-static struct replica *core;
-static struct replica_actions out;
-static uint64_t now;
-
-static void step(struct replica_event ev)
-{
-	ev.now_ms = now;
-	replica_step(core, &ev, &out);
-}
-
-static const struct replica_action *action(enum replica_action_type type)
-{
-	for (size_t i = 0; i < out.count; i++) {
-		if (out.at[i].type == type)
-			return &out.at[i];
-	}
-	return NULL;
-}
 
 static void hear(size_t peer, struct peer_message m)
 {
@@ -60,7 +42,7 @@ static uint64_t time_until(enum replica_action_type type)
 	for (uint64_t ms = 1; ms < 3 * LEASE; ms++) {
 		now++;
 		STEP(EVENT_TICK);
-		if (action(type) != NULL)
+		if (find(type) != NULL)
 			return ms;
 	}
 	return 0;
@@ -118,16 +100,16 @@ static void a_replica_waits_longer_than_the_lease_and_then_acknowledges_nothing(
 	follow();
 	STEP(EVENT_PEER_DOWN, .peer = B);
 	assert_int_equal(time_until(ACTION_ASK), GRACE);
-	assert_int_equal(action(ACTION_ASK)->in_sync, 1 << A | 1 << C);
+	assert_int_equal(find(ACTION_ASK)->in_sync, 1 << A | 1 << C);
 
 	follow();
 	STEP(EVENT_FOLLOWED, .lsn = 11, .epoch = 7);
 	assert_int_equal(time_until(ACTION_ASK), GRACE);
 	STEP(EVENT_ASK_LOST);
 	HEAR(B, MESSAGE_BEACON);
-	assert_null(action(ACTION_SEND));
+	assert_null(find(ACTION_SEND));
 	STEP(EVENT_LOCAL_DURABLE, .lsn = 11);
-	assert_null(action(ACTION_SEND));
+	assert_null(find(ACTION_SEND));
 }
 
 static void require_grace_period(void)
@@ -178,29 +160,29 @@ static void a_replica_reports_and_applies_only_what_it_has_synced(void **state)
 	follow();
 	STEP(EVENT_FOLLOWED, .lsn = 13, .epoch = 7);
 	STEP(EVENT_LOCAL_DURABLE, .lsn = 11);
-	assert_int_equal(action(ACTION_SEND)->message.lsn, 11);
+	assert_int_equal(find(ACTION_SEND)->message.lsn, 11);
 	assert_int_equal(replica_committed(core), 10);
 	HEAR(B, MESSAGE_BEACON, .committed = 13);
-	assert_int_equal(action(ACTION_SEND)->message.lsn, 11);
+	assert_int_equal(find(ACTION_SEND)->message.lsn, 11);
 	assert_int_equal(replica_committed(core), 11);
 	STEP(EVENT_LEAVE);
-	assert_int_equal(action(ACTION_SEND)->message.lsn, 11);
+	assert_int_equal(find(ACTION_SEND)->message.lsn, 11);
 	STEP(EVENT_PEER_UP, .peer = B);
-	assert_int_equal(action(ACTION_SEND)->message.lsn, 11);
+	assert_int_equal(find(ACTION_SEND)->message.lsn, 11);
 }
 
 static void a_replica_forgets_a_truncated_tail_and_keeps_what_it_has_applied(void **state)
 {
 	start(10, 0, "a b");
 	HEAR(B, MESSAGE_WELCOME, .lsn = 9);
-	assert_true(action(ACTION_TRUNCATE) == NULL && replica_has_diverged(core));
+	assert_true(find(ACTION_TRUNCATE) == NULL && replica_has_diverged(core));
 
 	follow();
 	STEP(EVENT_FOLLOWED, .lsn = 13, .epoch = 7);
 	STEP(EVENT_LOCAL_DURABLE, .lsn = 12);
 	STEP(EVENT_PEER_UP, .peer = B);
 	HEAR(B, MESSAGE_WELCOME, .lsn = 11);
-	assert_non_null(action(ACTION_TRUNCATE));
+	assert_non_null(find(ACTION_TRUNCATE));
 	STEP(EVENT_LOCAL_DURABLE, .lsn = 13);
 	assert_int_equal(replica_acked(core, A), 11);
 }
@@ -209,11 +191,11 @@ static void only_the_present_master_gets_a_lease(void **state)
 {
 	follow();
 	HEAR(C, MESSAGE_BEACON);
-	assert_null(action(ACTION_SEND));
+	assert_null(find(ACTION_SEND));
 	STEP(EVENT_PEER_UP, .peer = B);
 	HEAR(B, MESSAGE_WELCOME, .epoch = 6, .lsn = 10);
 	HEAR(B, MESSAGE_BEACON);
-	assert_null(action(ACTION_SEND));
+	assert_null(find(ACTION_SEND));
 }
 
 static void a_commit_needs_both_disks_and_the_lease(void **state)
@@ -244,11 +226,11 @@ static void a_member_is_added_when_it_has_everything_and_counts_from_the_request
 {
 	lead();
 	welcome(C);
-	assert_null(action(ACTION_ASK));
+	assert_null(find(ACTION_ASK));
 	HEAR(C, MESSAGE_ACK, .lsn = 11, .committed = MESSAGE_ACK_IS_FILLING);
-	assert_null(action(ACTION_ASK));
+	assert_null(find(ACTION_ASK));
 	HEAR(C, MESSAGE_ACK, .lsn = 11);
-	assert_non_null(action(ACTION_ASK));
+	assert_non_null(find(ACTION_ASK));
 	STEP(EVENT_ASK_LOST);
 	STEP(EVENT_ASK_ANSWERED, .epoch = 7);
 	now += LEASE / 2;
@@ -263,10 +245,10 @@ static void a_hand_over_finishes_running_changes_and_admits_no_more(void **state
 	lead();
 	store(12);
 	STEP(EVENT_PROMOTE, .peer = B);
-	assert_false(action(ACTION_GATE)->is_open);
+	assert_false(find(ACTION_GATE)->is_open);
 	HEAR(B, MESSAGE_ACK, .lsn = 12);
 	STEP(EVENT_APPLIED, .lsn = 12);
-	assert_non_null(action(ACTION_ASK));
+	assert_non_null(find(ACTION_ASK));
 	assert_int_equal(time_until(ACTION_GATE), 0);
 }
 

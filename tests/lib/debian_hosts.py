@@ -33,14 +33,24 @@ def run(*args, timeout=600, **more):
     return done.stdout
 
 
+@contextlib.contextmanager
+def locked(root):
+    """Concurrent tests share the systems in CACHE."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(f"{root}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
 def minimal_system(release):
     """The folder of an unchanged debootstrap. Copy it before use."""
     root, unfinished = CACHE / f"{release}-minimal", CACHE / f"{release}-minimal.new"
-    if not root.exists():
-        shutil.rmtree(unfinished, ignore_errors=True)
-        unfinished.mkdir(parents=True)
-        run("unshare", "--mount", "debootstrap", "--variant=minbase", release, unfinished, timeout=1800)
-        unfinished.rename(root)
+    with locked(root):
+        if not root.exists():
+            shutil.rmtree(unfinished, ignore_errors=True)
+            unfinished.mkdir(parents=True)
+            run("unshare", "--mount", "debootstrap", "--variant=minbase", release, unfinished, timeout=1800)
+            unfinished.rename(root)
     return root
 
 
@@ -61,11 +71,12 @@ def update_package_lists(root):
 def image(wanted, release="bookworm", recommends=True):
     """A system with ssh between its copies. WANTED, a Depends line, is only downloaded, so that hosts can install it without a mirror."""
     root = CACHE / ("debian" if release == "bookworm" else f"{release}-hosts")
-    if not (root / "root/.ssh/config").exists():
-        shutil.rmtree(root, ignore_errors=True)
-        bootstrap(root, release)
-    update_package_lists(root)
-    run("chroot", root, "apt-get", "satisfy", "-y", "--download-only", "-o", f"APT::Install-Recommends={recommends}", wanted, env=ENVIRONMENT)
+    with locked(root):
+        if not (root / "root/.ssh/config").exists():
+            shutil.rmtree(root, ignore_errors=True)
+            bootstrap(root, release)
+        update_package_lists(root)
+        run("chroot", root, "apt-get", "satisfy", "-y", "--download-only", "-o", f"APT::Install-Recommends={recommends}", wanted, env=ENVIRONMENT)
     return root
 
 
@@ -73,9 +84,7 @@ def installed_image(packages, release="bookworm"):
     """A system like that of image(), in which PACKAGES are installed. Their services start when a host boots."""
     root = CACHE / f"{release}-mail"
     record = root / "root/.installed"
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(f"{root}.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with locked(root):
         if not record.exists():
             shutil.rmtree(root, ignore_errors=True)
             bootstrap(root, release)

@@ -27,7 +27,7 @@ def test_each_version_serves_the_other(m):
             daemon.kill()
             daemon.executable = executable
             daemon.start()
-        wait_for(lambda: m.is_master("backenda1"), "the backend serves")
+        wait_for(lambda: m.is_master("backenda1") and m.front.has_started(), "both serve")
         return contextlib.closing(dav.Client(m.front, name))
 
     def load(command, text):

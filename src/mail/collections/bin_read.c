@@ -171,7 +171,8 @@ static enum store_result place_arrivals(struct history_cut *cut, struct store_vi
 	if (store_view_kept(v, id, a, &kept) != STORE_OK)
 		return STORE_FAILED;
 	for (size_t i = 0; i < kept.count; i++) {
-		place_arrival(cut, &kept.at[i].message);
+		if (!is_job_message(&kept.at[i].message))
+			place_arrival(cut, &kept.at[i].message);
 		(void)map_put_u64(&cut->kept, kept.at[i].message.uid, &kept.at[i]);
 	}
 	store_view_messages(v, id, 1, &it);

@@ -209,6 +209,20 @@ def test_a_restored_meeting_invites_again(m, person, way):
     assert {("CANCEL", "8"), ("REQUEST", "9")} < {pair for text in texts for pair in re.findall(r"(?s)METHOD:(\w+).*SEQUENCE:(\d+)", text)}
 
 
+def test_a_rewind_to_a_time_at_which_an_invitation_was_waiting(m, person):
+    ann = person()
+    lunch = ann.add(event(summary="Lunch"))
+    m.mta.set_down(True)
+    try:
+        path, then = invite(ann, CAROL), next_second()
+    finally:
+        m.mta.set_down(False)
+    ann.delete(lunch)
+    wait_for_attendees(ann, path, "SCHEDULE-STATUS", {CAROL: "1.1"})
+    assert count_mail(m, ann) == 1 and listed(ann) == [("Lunch", "deleted")]
+    assert ann.api.post(REWIND, {"to": then})["complete"] and set(contents(ann)) == {lunch, path}
+
+
 def test_an_attendee_takes_back_only_their_own_changes(person):
     ann, bob = person(), person()
     then = next_second()

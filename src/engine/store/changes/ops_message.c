@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "arena_grow.h"
+#include "calendar_job.h"
 #include "clock.h"
 #include "entry_event.h"
 #include "hidden_names.h"
@@ -188,8 +189,10 @@ static enum store_result run_expunge(struct store_turn *turn, struct intent *int
 
 	if (result != STORE_OK)
 		return result;
+	/* Other calendars keep their finished jobs, which a rewind could not tell from lost versions otherwise. */
 	if (bytes_equal_str(m.name, OUTBOX_NAME) || hidden_is_mailbox(m.name, m.acl) ||
-	    (in->only_deleted && mailbox_type_of(m.acl) == MAILBOX_CALENDAR)) /* a finished job */
+	    (in->only_deleted && mailbox_type_of(m.acl) == MAILBOX_CALENDAR &&
+	     bytes_ends(m.name, BYTES_LIT(CALENDAR_OUTBOX_SUFFIX))))
 		e.type = ENTRY_EXPUNGE;
 	out->mailbox = in->mailbox;
 	out->uidvalidity = m.uidvalidity;

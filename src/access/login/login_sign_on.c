@@ -136,8 +136,12 @@ static bool check_fresh_login(const struct code_exchange *e, struct fault *why)
 	const double login_s = json_number_value(json_object_get(e->claims, "auth_time"));
 	const double latest_s = login_s + (double)oauth_rules(e->oauth)->leeway_s;
 
+	if (!config_switch(e->config, "oauth_sso_reauthenticate"))
+		return true;
 	if (login_s <= 0)
-		return fault_set(why, FAULT_CLIENT, "the issuer does not report the time of the login (auth_time)");
+		return fault_set(
+			why, FAULT_CLIENT,
+			"the issuer does not report the time of the login (auth_time); see oauth_sso_reauthenticate");
 	if (latest_s >= (double)e->flow.began_s && latest_s >= (double)(clock_wall_s() - MAX_FRESH_LOGIN_AGE_S))
 		return true;
 	return fault_set(why, FAULT_CLIENT,

@@ -89,7 +89,7 @@ void sign_on_flow_add_url(const struct sign_on_flow *flow, const struct config *
 	add_derived_parameter(flow, "nonce", to);
 	add_code_challenge(flow, to);
 	/* max_age obliges the issuer to report auth_time. Some issuers treat 0 as a missing value. */
-	if (flow->is_again)
+	if (flow->is_again && config_switch(c, "oauth_sso_reauthenticate"))
 		buffer_add_str(to, "&prompt=login&max_age=60");
 }
 

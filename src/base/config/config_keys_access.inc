@@ -107,6 +107,8 @@
 	  "Secret of oauth_sso_client_id; empty for a public client" },
 	{ "oauth_sso_scope", "F", CONFIG_WORDS, "openid profile email", 0, 0, NULL,
 	  "Scopes that single sign-on requests; they must yield oauth_username_claim" },
+	{ "oauth_sso_reauthenticate", "F", CONFIG_SWITCH, "yes", 0, 0, NULL,
+	  "The issuer must ask for the credentials again before a sensitive change; with no, a new sign-on is enough" },
 
 	/* Groups */
 	{ "groups_file", "BF", CONFIG_STRING, NULL, 0, 0, NULL,

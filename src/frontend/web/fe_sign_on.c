@@ -139,7 +139,7 @@ static void begin_signed_on_session(struct http_exchange *x, const struct identi
 	struct web_login login = { .kind = CREDENTIAL_SINGLE_SIGN_ON };
 	struct buffer cookie = { 0 };
 
-	if (r->is_again)
+	if (r->is_again || !config_switch(r->fe->config, "oauth_sso_reauthenticate"))
 		memcpy(login.id, SIGN_ON_FRESH_ID, sizeof(SIGN_ON_FRESH_ID));
 	fe_api_begin_session(r->fe, x, r->is_console, identity->user, &login, &cookie);
 	http_on_abort(x, NULL, NULL);

@@ -135,6 +135,16 @@ def test_the_provider_confirms_a_session(site):
     assert Api(site.other, log_in(site, query="?again=1", auth_time=time.time()).session.headers).call(*request)["password"]
 
 
+def test_an_issuer_that_cannot_ask_again(site):
+    front = site.m.add_frontend({**DOMAINS, **site.provider.settings, "oauth_sso_reauthenticate": "no"}, web=True)
+    page = f"127.0.0.1:{front.http}"
+    assert "prompt" not in Flow(page, "?again=1").url
+    for device, query, auth_time in ("tablet", "", None), ("laptop", "?again=1", None), ("watch", "?again=1", time.time() - 86400):
+        assert sign_on(site.provider, page, "fred", query, auth_time=auth_time).session.post("/account/app-passwords", {"name": device})["password"]
+    Api(page, log_in(site).session.headers).refused(403, "POST", "/account/app-passwords", {"name": "unconfirmed"})
+    assert_refused(log_in(site, query="?again=1", auth_time=None), 401, "oauth_sso_reauthenticate")
+
+
 @pytest.mark.smoke
 def test_a_suspension_applies(site):
     def sessions():

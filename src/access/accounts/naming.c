@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "config_inherit.h"
+#include "domain.h"
 #include "registry.h"
 #include "user_name.h"
 
@@ -62,6 +63,105 @@ bool naming_differs(const json_t *record, const struct config *config, struct bu
 		differs = true;
 	}
 	return differs;
+}
+
+static bool changes_rule(const json_t *old, const json_t *new, const char *key)
+{
+	return !bytes_equal_nocase(json_get_bytes(old, key), json_get_bytes(new, key));
+}
+
+bool naming_describe_change(const json_t *old, const json_t *new, struct buffer *to)
+{
+	const size_t start = to->n;
+
+	for (const char *const *key = naming_keys; *key != NULL; key++) {
+		const char *before = json_get_text(old, *key), *after = json_get_text(new, *key);
+
+		if (changes_rule(old, new, *key))
+			buffer_addf(to, "%s%s: %s -> %s", to->n > start ? ", " : "", *key,
+			            before[0] != '\0' ? before : "(none)", after[0] != '\0' ? after : "(none)");
+	}
+	return to->n > start;
+}
+
+/* The kinds of names that new rules would orphan. `unixhierarchysep` changes no account's name or INBOX. */
+struct naming_change {
+	struct registry_txn *txn;
+	struct bytes new_default; /* names that end in this domain would mean the account without it */
+	bool orphans_short_names, orphans_long_names, orphans_upper_case;
+	struct bytes orphan;
+};
+
+static bool find_abandoned_domain(void *arg, struct bytes domain, const json_t *record)
+{
+	struct naming_change *c = arg;
+
+	c->orphans_short_names = !domain_is_same(c->new_default, domain);
+	return !c->orphans_short_names;
+}
+
+static struct naming_change examine_naming_change(struct registry_txn *t, const json_t *new)
+{
+	const json_t *old = naming_of_site(t);
+	struct naming_change c = { .txn = t };
+
+	if (old == NULL)
+		return c;
+	if (changes_rule(old, new, "defaultdomain")) {
+		c.new_default = json_get_bytes(new, "defaultdomain");
+		c.orphans_short_names = json_get_bytes(old, "defaultdomain").n > 0;
+	}
+	c.orphans_long_names = changes_rule(old, new, "virtdomains");
+	/* Without virtual domains, an account has had an address in every domain. */
+	if (c.orphans_long_names && strcmp(json_get_text(old, "virtdomains"), "off") == 0) {
+		c.orphans_short_names = c.new_default.n == 0;
+		registry_list(t, DOMAIN_RECORDS, BYTES_NONE, BYTES_NONE, find_abandoned_domain, &c);
+	}
+	c.orphans_upper_case = changes_rule(old, new, "username_tolower") &&
+	                       strcmp(json_get_text(new, "username_tolower"), "no") == 0;
+	return c;
+}
+
+static bool orphans_name(const struct naming_change *c, struct bytes name)
+{
+	const struct bytes domain = bytes_from(name, bytes_rfind(name, '@') + 1);
+
+	for (size_t i = 0; c->orphans_upper_case && i < name.n; i++) {
+		if (ascii_lower(name.p[i]) != name.p[i])
+			return true;
+	}
+	return domain.n == 0 ? c->orphans_short_names
+	                     : c->orphans_long_names || bytes_equal_nocase(domain, c->new_default);
+}
+
+static bool find_orphaned_name(void *arg, struct bytes name, struct bytes record)
+{
+	struct naming_change *c = arg;
+
+	if (orphans_name(c, name))
+		c->orphan = json_get_bytes(registry_peek(c->txn, NAME_RECORDS, name), "account");
+	return c->orphan.n == 0;
+}
+
+struct bytes naming_find_orphan(struct registry_txn *t, const json_t *record)
+{
+	struct naming_change c = examine_naming_change(t, record);
+
+	if (c.orphans_short_names || c.orphans_long_names || c.orphans_upper_case || c.new_default.n > 0)
+		registry_list_raw(t, NAME_RECORDS, BYTES_NONE, BYTES_NONE, find_orphaned_name, &c);
+	return c.orphan;
+}
+
+bool naming_needs_confirmation(struct registry_txn *t, const json_t *record, struct account *orphan_r)
+{
+	const struct bytes id = json_get_bytes(record, NAMING_ORPHAN);
+	struct naming_change c;
+
+	if (id.n == 0 || json_get_flag(record, NAMING_CONFIRMED) || !account_by_id(t, id, orphan_r) ||
+	    orphan_r->state == ACCOUNT_DELETED)
+		return false;
+	c = examine_naming_change(t, record);
+	return orphans_name(&c, bytes_of(orphan_r->name));
 }
 
 void naming_inherit(const struct config *config, const json_t *record)

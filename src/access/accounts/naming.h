@@ -1,5 +1,6 @@
 /* naming.h - the site's naming rules: the configuration keys that decide which mailbox a name means. Each backend and
- * frontend publishes those of its file, and the site adopts them when all agree. Any thread. */
+ * frontend publishes those of its file, and the site adopts them when all agree. Rules that would orphan an
+ * account also need the operator's confirmation. Any thread. */
 #ifndef ROOST_ACCOUNTS_NAMING_H
 #define ROOST_ACCOUNTS_NAMING_H
 
@@ -15,6 +16,9 @@
 /* A flag in such a record: the daemon enforces second factors, appointed administrators, and the suspension and limits
  * of domains. */
 #define NAMING_KNOWS_ACCESS_RULES "access_rules"
+/* In such a record: the id of an account that these rules would orphan, and the flag of `roost config confirm`. */
+#define NAMING_ORPHAN "orphan"
+#define NAMING_CONFIRMED "confirmed"
 
 /* The record of the site's rules; NULL until the first backend has published its own. */
 const json_t *naming_of_site(struct registry_txn *t);
@@ -26,6 +30,13 @@ void naming_set_strict(struct registry_txn *t, bool is_strict);
 /* Whether RECORD has other rules than CONFIG. If so, append its differing ones to RULES, which may be NULL, as in
  * "virtdomains: userid, defaultdomain: example.org". */
 bool naming_differs(const json_t *record, const struct config *config, struct buffer *rules);
+/* Append the changes from the record OLD to NEW, as in "defaultdomain: a.example -> b.example". False: none. */
+bool naming_describe_change(const json_t *old, const json_t *new, struct buffer *to);
+/* The id of an account that would lose an address or a login name if the site adopted the rules of RECORD; empty if
+ * there is none. It is lent by T. This may read the names of all accounts. */
+struct bytes naming_find_orphan(struct registry_txn *t, const json_t *record);
+/* Whether a daemon's RECORD, which may be NULL, is unconfirmed and would still orphan its NAMING_ORPHAN. */
+bool naming_needs_confirmation(struct registry_txn *t, const json_t *record, struct account *orphan_r);
 /* Give CONFIG the rules of RECORD that its file does not set (config_inherit.h). */
 void naming_inherit(const struct config *config, const json_t *record);
 
@@ -33,7 +44,8 @@ void naming_inherit(const struct config *config, const json_t *record);
 bool naming_disagrees(const struct config *config, struct buffer *rules);
 
 /* The LMTP reply of a daemon that cannot be sure which user an address means. */
-#define NAMING_DEFERRAL "451 4.3.5 this daemon's naming rules are not the site's; see roost status"
+#define NAMING_DEFERRAL "451 4.3.5 " NAMING_DEFERRAL_TEXT
+#define NAMING_DEFERRAL_TEXT "this daemon's naming rules are not the site's; see roost status"
 /* Whether ADDRESS belongs to another domain by the site's rules than by those of CONFIG. */
 bool naming_misreads(const struct config *config, struct bytes address);
 /* Follow the site's rules until registry_stop(), so that naming_misreads() reads no record while CONFIG agrees. */

@@ -7,6 +7,7 @@
 #include "folder_senders.h"
 #include "lists.h"
 #include "mime_syntax.h"
+#include "naming.h"
 #include "registry.h"
 #include "server_addresses.h"
 
@@ -174,6 +175,8 @@ bool own_address_is_allowed(struct backend *b, struct loop *loop, struct bytes u
 	                        own_address_is_shared(b->cfg, user, address, find_acl_blocking, &q, &a);
 
 	arena_fini(&a);
+	if (!is_allowed && naming_disagrees(b->cfg, NULL))
+		return fault_set(why, FAULT_TRANSIENT, NAMING_DEFERRAL_TEXT);
 	if (!is_allowed && !is_certain)
 		return fault_set(why, FAULT_TRANSIENT, "this server's copy of the aliases may be out of date");
 	return is_allowed;

@@ -5,12 +5,12 @@
 
 /* clang-format off */
 extern const struct cli_command
-	roost_setup, roost_setup_install, roost_murder, roost_demo, roost_config, roost_config_check,
+	roost_setup, roost_setup_install, roost_murder, roost_demo, roost_config, roost_config_check, roost_config_confirm,
 	roost_setup_invite, roost_setup_join, roost_setup_separate, roost_setup_renew_due, roost_config_convert, roost_help;
 static const struct cli_command *const start_commands[] = {
 	&roost_setup, &roost_setup_invite, &roost_setup_join, &roost_setup_separate, &roost_setup_renew_due,
 	&roost_setup_install, &roost_murder, &roost_demo, &roost_config, &roost_config_check,
-	&roost_config_convert, &roost_help, NULL
+	&roost_config_convert, &roost_config_confirm, &roost_help, NULL
 };
 
 extern const struct cli_command
@@ -280,6 +280,7 @@ static const char *const audited_commands[] = {
 	"queue retry",     "queue hold",        "queue release",      "queue delete",       "dkim create",
 	"factor remove",   "factor require",    "dkim import",        "dkim rotate",        "dkim activate",
 	"user reset-link", "admin appoint",     "admin dismiss",      "domain suspend",     "domain resume",
+	"config confirm",
 };
 
 bool commands_is_audited(const struct cli_command *c)

@@ -208,9 +208,9 @@ static int run_config_convert(const struct args *a)
 /* clang-format off */
 const struct cli_command roost_config = {
 	.name = "config",
-	.summary = "Check a configuration file, or convert one from Cyrus",
-	.description = "Both subcommands print all problems on standard error, and exit with status 1 if there are "
-	               "any.",
+	.summary = "Check or convert a configuration file, or confirm a change",
+	.description = "`check` and `convert` print all problems on standard error, and exit with status 1 if there "
+	               "are any.",
 	.example = "roost config check /etc/imapd.conf --role backend",
 	.manual = "reference/configuration.md reference/cyrus-keys.md",
 };

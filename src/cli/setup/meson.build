@@ -1,5 +1,6 @@
 layer_sources += files(
   'cmd_config.c',
+  'cmd_config_confirm.c',
   'cmd_setup.c',
   'config_files.c',
   'setup_ask.c',

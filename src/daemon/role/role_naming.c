@@ -18,7 +18,7 @@ static struct {
 	struct role *role;
 	struct timer *timer; /* NULL: stopped */
 	struct buffer name;  /* of this daemon's record */
-	atomic_bool is_updating, is_published;
+	atomic_bool is_updating, is_published, is_unconfirmed;
 	json_t *inherited; /* the record whose rules the mupdate server uses */
 	bool has_reported;
 } naming;
@@ -31,6 +31,13 @@ static bool find_dissenter(void *found, struct bytes name, const json_t *record)
 	return !*(bool *)found;
 }
 
+static bool awaits_confirmation(struct registry_txn *t)
+{
+	struct account orphan;
+
+	return naming_needs_confirmation(t, registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name)), &orphan);
+}
+
 /* The first rules are a backend's, because its mailboxes are stored under them. */
 static bool should_adopt(struct registry_txn *t)
 {
@@ -39,7 +46,7 @@ static bool should_adopt(struct registry_txn *t)
 
 	if (site == NULL)
 		return naming.role->class->kind == ROSTER_MEMBER;
-	if (!naming_differs(site, naming.role->config, NULL))
+	if (!naming_differs(site, naming.role->config, NULL) || awaits_confirmation(t))
 		return false;
 	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_dissenter, &has_dissenter);
 	return !has_dissenter;
@@ -75,7 +82,10 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	json_t *own = registry_edit(t, NAMING_RECORDS, buffer_bytes(&naming.name));
 
 	(void)arg;
+	if (naming_differs(own, config, NULL))
+		registry_set_flag(own, NAMING_CONFIRMED, false);
 	naming_write(own, config);
+	registry_set_text(own, NAMING_ORPHAN, naming_find_orphan(t, own));
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
 	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
@@ -137,6 +147,7 @@ static void check_naming(void *arg)
 	else if (!role_is_separated(naming.role)) /* otherwise its login process publishes the rules */
 		needs_update = !naming.is_published || should_adopt(t) || !has_published_strictness(t) ||
 		               should_switch_strictness(t);
+	naming.is_unconfirmed = naming.is_published && awaits_confirmation(t);
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
 	             (!needs_update && agrees_with_site(naming_of_site(t)));
 	registry_end(&t);
@@ -188,7 +199,9 @@ void role_naming_json(const struct role *r, struct buffer *to)
 {
 	struct buffer rules = { 0 };
 
-	if (naming_disagrees(r->config, &rules))
+	if (naming_disagrees(r->config, &rules)) {
 		json_key_string(to, "site_naming", buffer_bytes(&rules));
+		json_key_bool(to, "naming_unconfirmed", naming.is_unconfirmed);
+	}
 	buffer_fini(&rules);
 }

@@ -2,6 +2,7 @@
 #include "fe_address.h"
 
 #include "alias_edit.h"
+#include "naming.h"
 #include "registry.h"
 #include "user_name.h"
 
@@ -49,6 +50,9 @@ static enum fe_address_result find_domain(struct fe_lookup *l, struct registry_t
 
 	if (address_domain_is_ours(t, l->fe->config, domain))
 		return FE_ADDRESS_FOUND;
+	/* The site's default domain needs no record. */
+	if (domain.n > 0 && bytes_equal_nocase(domain, json_get_bytes(naming_of_site(t), "defaultdomain")))
+		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
 	result = result_of_source(l, sources_ask(&l->asker, SOURCE_DOMAIN, domain, &answer, &l->why));
 	if (result != FE_ADDRESS_UNKNOWN)
 		return result;
@@ -322,6 +326,8 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 
 	if (!readiness_check(frontend_conditions, l->fe, GATE_CLIENTS))
 		return fe_address_defer(l, "the mailbox list is not there yet");
+	if (naming_misreads(l->fe->config, address))
+		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
 	forget_results(l);
 	l->address = unmarked_address(l, address);
 	t = registry_read();

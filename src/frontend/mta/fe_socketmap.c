@@ -175,10 +175,10 @@ static bool answer_request(struct fe_socketmap *s, const struct socketmap_reques
 	result = fe_lookup_check(&s->mta.lookup, mark, result);
 	if (result == FE_ADDRESS_DEFERRED)
 		send_map_reply(s, SOCKETMAP_TEMP, bytes_of(s->mta.lookup.why.what));
-	else if (result == FE_ADDRESS_UNKNOWN && map->needs_naming && naming_disagrees(s->mta.lookup.fe->config, NULL))
-		send_map_reply(s, SOCKETMAP_TEMP, BYTES_LIT("this frontend's naming rules are not the site's"));
 	else if (result == FE_ADDRESS_FOUND && value.n > 0)
 		send_map_reply(s, SOCKETMAP_OK, buffer_bytes(&value));
+	else if (result != FE_ADDRESS_WAITS && map->needs_naming && naming_disagrees(s->mta.lookup.fe->config, NULL))
+		send_map_reply(s, SOCKETMAP_TEMP, BYTES_LIT("this frontend's naming rules are not the site's"));
 	else if (result != FE_ADDRESS_WAITS)
 		send_map_reply(s, SOCKETMAP_NOTFOUND, BYTES_NONE);
 	buffer_fini(&value);

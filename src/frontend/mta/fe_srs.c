@@ -5,6 +5,7 @@
 
 #include "clock.h"
 #include "fe_map_private.h"
+#include "naming.h"
 #include "registry.h"
 #include "srs.h"
 
@@ -61,6 +62,9 @@ enum fe_address_result fe_map_srs(struct fe_lookup *l, struct bytes key, struct 
 
 	if (srs_domain(l->fe->config).n == 0)
 		return fe_address_defer(l, "forwarded mail needs the key defaultdomain");
+	if (naming_misreads(l->fe->config,
+	                    bytes_of(arena_printf(&l->arena, "@%.*s", BYTES_FMT(srs_domain(l->fe->config))))))
+		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);
 	fe_srs_restore_sender(l->fe->config, key, &sender);
 	t = registry_read();
 	site = read_srs_site(t, l->fe->config);

@@ -8,6 +8,7 @@
 #include "fe_mta.h"
 #include "line_session.h"
 #include "log.h"
+#include "naming.h"
 #include "policy_request.h"
 #include "sending.h"
 #include "smtp_sessions.h"
@@ -148,7 +149,8 @@ static bool answer_incoming(struct fe_policy *s, const struct policy_request *r)
 	const uint64_t mark = on_demand_mark();
 	enum fe_address_result result;
 
-	if (!bytes_equal_str(r->state, "RCPT") || r->recipient.n == 0 || r->recipient.n > ADDRESS_MAX_LENGTH)
+	if (!bytes_equal_str(r->state, "RCPT") || r->recipient.n == 0 || r->recipient.n > ADDRESS_MAX_LENGTH ||
+	    naming_misreads(s->mta.lookup.fe->config, r->recipient))
 		return answer_policy(s, NO_OBJECTION);
 	result = fe_address_is_ours(&s->mta.lookup, r->recipient);
 	if (result == FE_ADDRESS_FOUND)

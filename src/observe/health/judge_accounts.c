@@ -146,6 +146,7 @@ const char *judge_account_upgrade(struct health *h)
 struct naming_groups {
 	const char *differing, *agreeing, *unknown;
 	const char *rules; /* the site's, as far as a daemon differs from them */
+	bool is_unconfirmed;
 };
 
 static void add_to_naming_group(struct health *h, struct naming_groups *g, struct health_daemon *d)
@@ -154,6 +155,7 @@ static void add_to_naming_group(struct health *h, struct naming_groups *g, struc
 
 	if (rules[0] != '\0') {
 		g->differing = health_join(h, g->differing, health_name(h, d));
+		g->is_unconfirmed |= json_get_flag(d->page, "naming_unconfirmed");
 		if (strstr(g->rules, rules) == NULL)
 			g->rules = health_join(h, g->rules, rules);
 		health_raise(&d->severity, HEALTH_WARNING);
@@ -167,7 +169,7 @@ static void add_to_naming_group(struct health *h, struct naming_groups *g, struc
 /* Only the operator knows whether the old or the new rules are intended, so neither group is called wrong. */
 void judge_naming(struct health *h)
 {
-	struct naming_groups g = { "", "", "", "" };
+	struct naming_groups g = { "", "", "", "", false };
 	const char *text, *advice;
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
@@ -183,6 +185,10 @@ void judge_naming(struct health *h)
 		"To change the site's rules, set the same new ones on %s. To keep them, undo the change on %s. "
 		"Restart each daemon whose file you edit.",
 		g.agreeing[0] != '\0' ? g.agreeing : "every backend and frontend", g.differing);
+	if (g.is_unconfirmed) {
+		text = health_say(h, "%s. The new rules would orphan accounts", text);
+		advice = health_say(h, "%s If the change is intended, also run roost config confirm.", advice);
+	}
 	if (g.unknown[0] != '\0')
 		advice = health_say(h, "%s A change also waits for %s, whose rules cannot be read now.", advice,
 		                    g.unknown);

@@ -1,9 +1,11 @@
 """The naming rules are the site's: commands inherit them, and a daemon that disagrees bounces nothing."""
+import contextlib
 import socket
 import subprocess
 
 import pytest
 
+from addresses import AliasSite
 from lmtp_commands import deliver, say
 from roost import ROOST, Raw, http, wait_for
 from site_cluster import Site
@@ -77,10 +79,66 @@ def test_the_site_adopts_rules_when_all_agree(site):
     for daemon in daemons:
         restart(daemon, defaultdomain="example.net")
     wait_for(lambda: all("role.naming.differs" in d.all_logs() for d in daemons), "the stopped frontend still counts")
+    site.run("config", "confirm", "--yes")
     assert site.record("site/naming")["defaultdomain"] == "example.org"
     site.run("frontend", "forget", "frontend2")
     wait_for(lambda: site.record("site/naming")["defaultdomain"] == "example.net", "the site adopts the rules")
     wait_for(lambda: all(disagrees(d) is False for d in daemons), "all agree")
+
+
+def change_rules(m, **rules):
+    for daemon in m.first, m.front:
+        restart(daemon, **rules)
+    for name in "backenda/backenda1", "/frontend1":
+        wait_for(lambda: rules.items() <= m.registry.get(f"naming/{name}").items(), "the daemon has published its rules")
+
+
+def wait_for_adoption(m):
+    wait_for(lambda: disagrees(m.first) is False and disagrees(m.front) is False, "the site has the daemons' rules")
+
+
+@pytest.fixture
+def small_site():
+    with contextlib.ExitStack() as stack:
+        def start(rules, user):
+            m = AliasSite((), limits=rules, loops=1)
+            stack.callback(m.stop)
+            return m.open({user: "backenda"}, **rules)
+        yield start
+
+
+def test_a_typing_error_on_all_hosts_bounces_nothing(small_site):
+    m = small_site(RULES, "uma")
+    restart(m.first, defaultdomain="example.net")
+    wait_for(lambda: "confirmed;" in m.roost("config", "confirm", "--yes"), "other rules are confirmed")
+    change_rules(m, defaultdomain="exmaple.org")
+    assert "defaultdomain: example.org -> exmaple.org; this orphans accounts such as uma" in m.roost("config", "confirm", status=1)
+    wait_for(lambda: "roost config confirm" in " ".join(run_on(m.front, "status", status=None).split()), "the status names the trouble")
+    assert m.codes("uma@example.org") == [451]
+    for table, key in ("domains", "example.org"), *((table, "uma@example.org") for table in ("recipients", "aliases", "senders", "srs")):
+        assert m.ask(table, key).startswith("TEMP "), table
+    assert m.ask("domains", "elsewhere.test") == "NOTFOUND"
+    change_rules(m, **RULES)
+    assert m.codes("uma@example.org", "nobody@example.org") == [250, 550]
+    assert "no daemon" in m.roost("config", "confirm")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("old, user, new, orphans", [
+    ({}, "uma", RULES, False), ({}, "uma", {"virtdomains": "userid"}, True),
+    (RULES, "uma.k", {"unixhierarchysep": "no", "username_tolower": "no"}, False),
+    ({"username_tolower": "no"}, "Uma", {"username_tolower": "yes"}, False),
+    (RULES, "uma@example.com", {"defaultdomain": "example.net"}, False), (RULES, "uma@example.com", {"defaultdomain": "example.com"}, True),
+    (RULES, "uma@example.com", {"virtdomains": "off"}, True)])
+def test_only_rules_that_orphan_an_account_need_a_confirmation(small_site, old, user, new, orphans):
+    m = small_site(old, user)
+    address = user if "@" in user else f"{user}@example.org"
+    change_rules(m, **new)
+    if orphans:
+        assert m.codes(address) == [451]
+        assert f"such as {user}" in m.roost("config", "confirm", "--yes")
+    wait_for_adoption(m)
+    assert m.codes(address) == [550 if orphans else 250]
 
 
 def test_users_from_before_virtdomains_move_into_their_domains():
@@ -95,6 +153,7 @@ def test_users_from_before_virtdomains_move_into_their_domains():
         m.run("quota", "set", "early@example.com", "1G")
         for daemon in *m.members.values(), m.frontends[0]:
             restart(daemon, **RULES)
+        wait_for(lambda: "confirmed;" in m.run("config", "confirm", "--yes"), "the rules are confirmed")
         wait_for(lambda: m.record("site/naming")["defaultdomain"] == "example.org", "the site adopts the rules")
         hint = "roost user rename early@example.com early@example.com"
         assert hint in m.run("user", "list") and hint in m.run("user", "show", "early@example.com", status=1)

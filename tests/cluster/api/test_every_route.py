@@ -239,6 +239,7 @@ LOCAL = {
     "It connects to a server that the operator names": "sieve audit, user compare",
     "It completes a restore, which has made all tokens expire": "adopt-storage",
     "It vouches for the clock of this host": "clock confirm",
+    "It vouches for the files of the hosts": "config confirm",
     "It draws on a terminal": "top",
 }
 

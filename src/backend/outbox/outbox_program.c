@@ -59,7 +59,7 @@ static enum attempt attempt_of_exit(int code, struct bytes said, struct fault *w
 	(void)fault_set(why, FAULT_TRANSIENT, "status %d", code);
 	if (said.n > 0)
 		(void)fault_context(why, "%.*s", BYTES_FMT(said));
-	if (code == EX_DATAERR || code == EX_NOUSER || code == EX_NOHOST || code == EX_NOPERM)
+	if (code == EX_DATAERR || code == EX_NOUSER || code == EX_NOHOST)
 		return ATTEMPT_REFUSED;
 	return code > STATUS_OF_SIGNALS ? ATTEMPT_UNKNOWN : ATTEMPT_LATER;
 }

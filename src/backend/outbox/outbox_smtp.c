@@ -18,7 +18,6 @@
 #include "utf8.h"
 #include "words.h"
 
-#define SMTP_LOGIN_NEEDED 530 /* the operator's to repair, and no verdict on the message */
 #define SMTP_CLOSING 421
 #define SMTP_MAX_REPLY_LINE 4096
 #define SMTP_QUIT_MS 1000
@@ -248,9 +247,26 @@ static bool is_utf8_header(struct bytes header)
 	return header.n == 0;
 }
 
-static enum attempt attempt_of_smtp_refusal(unsigned code)
+/* Whether a 5xx REPLY is about this host, its login or the server's configuration. MTAs delay such refusals until
+ * RCPT, and give some of them the same codes as spam, so that only their standard texts identify them. */
+static bool is_refusal_of_client(struct bytes reply)
 {
-	return code >= 500 && code != SMTP_LOGIN_NEEDED ? ATTEMPT_REFUSED : ATTEMPT_LATER;
+	static const char *const texts[] = { "relay access denied",    "relay not permitted",   "relaying denied",
+		                             "client host rejected",   "helo command rejected", "not logged in",
+		                             "authentication required" };
+	const struct bytes code = bytes_cut(&reply, ' '), status = bytes_sub(reply, 0, bytes_find(reply, ' '));
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		if (bytes_search_lower(reply, bytes_of(texts[i])) < reply.n)
+			return true;
+	}
+	return bytes_has_word(BYTES_LIT("502 503 521 530 534 535 538"), code) ||
+	       bytes_has_word(BYTES_LIT("5.3.1 5.3.2 5.3.5 5.7.8 5.7.9 5.7.10 5.7.11 5.7.25"), status);
+}
+
+static enum attempt attempt_of_smtp_refusal(const struct smtp_client *s)
+{
+	return s->code >= 500 && !is_refusal_of_client(bytes_of(s->reply)) ? ATTEMPT_REFUSED : ATTEMPT_LATER;
 }
 
 /* Whether the message can be sent. */
@@ -268,7 +284,7 @@ static bool send_smtp_recipients(struct smtp_client *s, const struct outgoing *m
 			return false;
 		if (mail->results != NULL)
 			mail->results[i] = (struct recipient_result){ is_accepted ? ATTEMPT_DONE
-				                                                  : attempt_of_smtp_refusal(s->code),
+				                                                  : attempt_of_smtp_refusal(s),
 				                                      arena_str(s->arena, bytes_of(s->reply)) };
 		has_any = has_any || is_accepted;
 		if ((i + 1) % SMTP_RECIPIENTS_PER_TIMEOUT == 0)
@@ -372,7 +388,7 @@ static enum attempt explain_smtp_failure(const struct smtp_client *s, struct fau
 	                                                                  : "its reply does not fit the command");
 
 	(void)fault_set(why, FAULT_TRANSIENT, "smtp_host: %.*s", BYTES_FMT(reason));
-	return s->code >= 400 || !s->has_sent_all ? attempt_of_smtp_refusal(s->code) : ATTEMPT_UNKNOWN;
+	return s->code >= 400 || !s->has_sent_all ? attempt_of_smtp_refusal(s) : ATTEMPT_UNKNOWN;
 }
 
 /* The failure of a message applies to each recipient that was not refused before. */

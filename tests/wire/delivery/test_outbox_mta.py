@@ -100,6 +100,20 @@ def test_the_name_is_configured_and_extensions_count_after_tls(m, tmp_path):
     assert m.smtp.envelopes["tls@example.net"] == ("imap.example.org", {"BODY=8BITMIME"})
 
 
+@pytest.mark.parametrize("reply", ["554 5.7.1 <a@example.net>: Relay access denied", "550 relay not permitted", "535 5.7.8 wrong login",
+                                   "504 5.5.2 <imap>: Helo command rejected: need fully-qualified hostname", "554 5.3.5 misconfigured"])
+def test_a_refusal_of_the_backend_is_tried_again(m, reply):
+    replies = [reply]
+
+    class Session(mta.SmtpSession):
+        def answer(self, line):
+            return replies.pop() if replies and line.startswith("RCPT") else super().answer(line)
+
+    with contextlib.closing(mta.Smtp(session=Session)) as smtp, configured(m, smtp_host=smtp.address):
+        redirect(m, "a@example.net", reply.encode())
+        wait_for(lambda: any(mail.recipients == ["a@example.net"] for mail in smtp.mails()), "the second attempt")
+
+
 def test_the_check_refuses_a_name_that_is_none(m):
     d = Daemon(m.dir, "backend", "checked", {**m.first.values, "smtp_helo_name": "my host"})
     d.write()

@@ -4,9 +4,9 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "alloc.h"
+#include "resources.h"
 
 /* bench/README.md, "Where one writer is the limit" */
 #define CORES_OF_A_WRITER 4
@@ -39,12 +39,11 @@ unsigned writers_number_of(const struct config *c, const char *partition)
 unsigned writers_cores(void)
 {
 	const char *given = getenv("ROOST_CORES");
-	const long online = sysconf(_SC_NPROCESSORS_ONLN);
 	uint64_t cores;
 
 	if (given != NULL && bytes_to_u64(bytes_of(given), CORES_MAX, &cores) && cores > 0)
 		return (unsigned)cores;
-	return online > 0 ? (unsigned)online : 1;
+	return resources_cores();
 }
 
 unsigned writers_for_cores(unsigned cores)

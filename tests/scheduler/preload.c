@@ -53,11 +53,14 @@ int clock_gettime(clockid_t id, struct timespec *ts)
 	return 0;
 }
 
-/* The daemons export their resident memory and their page faults, which depend on the machine's other work. */
+/* The daemons export their resident memory and their page faults, which depend on the machine's other work. Their
+ * defaults depend on its memory and its cgroups. */
 static const char *repeatable_file(const char *path)
 {
-	if (fnmatch("/proc/self/task/*/stat", path, FNM_PATHNAME) == 0)
+	if (fnmatch("/proc/self/task/*/stat", path, FNM_PATHNAME) == 0 || strcmp(path, "/proc/self/cgroup") == 0)
 		return "/dev/null";
+	if (strcmp(path, "/proc/meminfo") == 0)
+		return HOST_MEMORY_FILE;
 	return strcmp(path, "/proc/self/statm") == 0 ? MEMORY_FILE : path;
 }
 

@@ -103,7 +103,7 @@ static void create_file(const char *path, const char *content)
 	write_setting(path, content);
 }
 
-/* sysconf() counts the processors in this file, and the daemons size their pools by it. */
+/* sysconf() counts the processors in this file. */
 static void show_two_processors(void)
 {
 	static const char online[] = "/sys/devices/system/cpu/online", replacement[] = STATE_DIR "/processors";
@@ -194,6 +194,7 @@ void sandbox_enter(int slot)
 	mount_file_systems();
 	show_two_processors();
 	create_file(MEMORY_FILE, "25000 2500 1000 1000 0 1500 0\n");
+	create_file(HOST_MEMORY_FILE, "MemTotal: 16777216 kB\n");
 	set_up_network();
 }
 

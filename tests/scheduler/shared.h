@@ -7,6 +7,7 @@
 #define STATE_DIR "/dev/shm/scheduler"
 #define SHARED_FILE STATE_DIR "/shared"
 #define MEMORY_FILE STATE_DIR "/memory" /* replaces /proc/self/statm */
+#define HOST_MEMORY_FILE STATE_DIR "/meminfo"
 
 /* The scheduler takes a write to this descriptor as a request (control.h). */
 #define CONTROL_FD (-7000)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -15,11 +16,13 @@
 #include "config_private.h"
 #include "config_proposed.h"
 #include "file.h"
+#include "resources.h"
 #include "words.h"
 #include "writers.h"
 
 #define KEYS_REMEMBERED 251
 #define SETTING_BUCKETS 251
+#define MIN_MEMORY_SHARE (1u << 20)
 
 struct setting {
 	struct setting *next;           /* in the file's order */
@@ -441,15 +444,35 @@ const char *config_string(const struct config *c, const char *key)
 	return value_of(c, key, CONFIG_STRING);
 }
 
+/* The defaults of these keys are at most a fraction of the memory. Several daemons may share it. */
+static uint64_t fit_default_to_memory(const struct config_key *k, uint64_t preset)
+{
+	static const struct {
+		const char *key;
+		unsigned divisor;
+	} shares[] = { { "max_inflight", 8 }, { "jmap_cache", 16 }, { "archive_cache_size", 16 },
+		       { "pack_cache", 32 },  { "dav_cache", 32 },  { "mailbox_cache", 64 },
+		       { "sieve_cache", 128 } };
+
+	for (size_t i = 0; preset > MIN_MEMORY_SHARE && i < sizeof(shares) / sizeof(shares[0]); i++) {
+		if (strcmp(k->name, shares[i].key) == 0)
+			return MIN(preset, MAX(resources_memory() / shares[i].divisor, MIN_MEMORY_SHARE));
+	}
+	return preset;
+}
+
 uint64_t config_number(const struct config *c, const char *key)
 {
 	const char *text = value_of(c, key, CONFIG_NUMBER);
 	uint64_t v = 0;
 
 	if (text != NULL) {
-		bool ok = config_parse_number(bytes_of(text), key_named(key), &v);
+		const struct config_key *k = key_named(key);
+		bool ok = config_parse_number(bytes_of(text), k, &v);
 
 		assert(ok);
+		if (text == k->preset)
+			v = fit_default_to_memory(k, v);
 	}
 	return v;
 }

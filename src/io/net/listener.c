@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -22,6 +21,7 @@
 #include "log.h"
 #include "loop_private.h"
 #include "net_address.h"
+#include "resources.h"
 
 #define ACCEPT_BATCH 64
 #define REST_MS 100
@@ -158,18 +158,11 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 /* Descriptors are cheap, and the usual limit is an old one. */
 static void raise_limit(const struct listener *l)
 {
-	struct rlimit limit;
+	const uint64_t limit = resources_claim_descriptors();
 
-	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-		return;
-	if (limit.rlim_cur < limit.rlim_max) {
-		limit.rlim_cur = limit.rlim_max;
-		if (setrlimit(RLIMIT_NOFILE, &limit) != 0 && getrlimit(RLIMIT_NOFILE, &limit) != 0)
-			return;
-	}
-	if (limit.rlim_cur < l->max)
+	if (limit < l->max)
 		log_event(LOG_INFO, "net.listener.limited", LOG_STR("address", l->address), LOG_U64("max", l->max),
-		          LOG_U64("descriptors", (uint64_t)limit.rlim_cur));
+		          LOG_U64("descriptors", limit));
 }
 
 static size_t open_sockets(const char *addresses, int fds_r[NET_LISTEN_MAX], struct fault *why)

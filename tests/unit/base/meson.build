@@ -8,6 +8,7 @@ unit_tests = {
   'metric': ['base'],
   'plain_text': ['base'],
   'process': ['base'],
+  'resources': ['base'],
   'services': ['base'],
   'thread': ['base'],
   'typed_files': ['base'],

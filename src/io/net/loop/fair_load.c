@@ -4,9 +4,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/param.h>
-#include <unistd.h>
 
 #include "clock.h"
+#include "resources.h"
 
 #define CONTESTED_FOR_MS 60000
 #define MIN_GREEDY_REQUESTS 8
@@ -79,9 +79,5 @@ uint64_t fair_load_pace_login(uint32_t domain)
 
 size_t fair_load_cores(void)
 {
-	static atomic_size_t cores;
-
-	if (cores == 0)
-		cores = (size_t)MAX(sysconf(_SC_NPROCESSORS_ONLN), 1);
-	return cores;
+	return resources_cores();
 }

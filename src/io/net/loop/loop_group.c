@@ -1,17 +1,21 @@
 /* loop_group.c - the loops of a daemon's sessions, which start, run a function and stop together (loop.h). */
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <unistd.h>
+#include <sys/param.h>
 
 #include "alloc.h"
 #include "loop.h"
+#include "resources.h"
+
+/* A loop needs only a few descriptors itself. The rest is for clients and files. */
+#define DESCRIPTORS_PER_LOOP 64
 
 bool loops_start(struct loops *ls, size_t count, struct fault *why)
 {
 	if (count == 0) {
-		long cores = sysconf(_SC_NPROCESSORS_ONLN);
+		const uint64_t affordable = resources_claim_descriptors() / DESCRIPTORS_PER_LOOP;
 
-		count = cores > 0 ? (size_t)cores : 1;
+		count = MAX(MIN(resources_cores(), affordable), 1);
 	}
 	ls->at = must_calloc(count, sizeof(*ls->at));
 	for (ls->count = 0; ls->count < count; ls->count++) {

@@ -21,6 +21,7 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "mounts.h"
 #include "thread.h"
 
 #define LEFTOVER_AGE_S 3600
@@ -202,7 +203,8 @@ static enum object_result write_object_file(struct object_directory *d, const ch
 
 	(void)!getrandom(&random, sizeof(random), 0); /* O_EXCL detects a collision */
 	temporary = must_printf("%s/%016" PRIx64, incoming, random);
-	ok = (access(incoming, F_OK) == 0 || make_object_dirs(d, incoming, &r->why)) &&
+	ok = (access(incoming, F_OK) == 0 ||
+	      (mount_is_present(d->root, &r->why) && make_object_dirs(d, incoming, &r->why))) &&
 	     write_incoming_file(d, incoming, temporary, r) && publish_object_file(d, temporary, path, r);
 	r->is_full = !ok && (errno == ENOSPC || errno == EDQUOT);
 	if (!ok || r->keeps_existing)
@@ -296,6 +298,22 @@ static void explain_other_owner(const struct object_directory *d, const char *na
 	free(path);
 }
 
+/* Landlock does not restrict access(). */
+static void explain_sandbox(const struct object_directory *d, struct fault *why)
+{
+	char real[PATH_MAX];
+	int fd;
+
+	path_resolve_nearest(d->root, real);
+	fd = open(real, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0 && errno == EACCES && strcmp(real, "/") != 0 && access(real, R_OK) == 0)
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"%s is outside the sandbox; if it was mounted after the daemon started, restart the daemon",
+			real);
+	file_close(&fd);
+}
+
 enum object_result object_directory_send(struct object_directory *d, struct object_request *r)
 {
 	const bool had_existed = d->has_existed;
@@ -325,6 +343,7 @@ enum object_result object_directory_send(struct object_directory *d, struct obje
 		result = read_object_file(path, r);
 	}
 	if (result == OBJECT_FAILED) {
+		explain_sandbox(d, &r->why);
 		explain_other_owner(d, r->name, &r->why);
 		if (r->method == OBJECT_PUT)
 			explain_other_owner(d, ".incoming", &r->why);

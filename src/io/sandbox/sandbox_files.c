@@ -1,10 +1,10 @@
 /* sandbox_files.c - turns paths into Landlock's rules. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
 #include <linux/landlock.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "file.h"
+#include "mounts.h"
 #include "sandbox_private.h"
 
 /* The system's headers may be older than its kernel. */
@@ -79,16 +80,6 @@ static bool allow_inode(const struct ruleset *r, const char *path, uint64_t righ
 	return ok;
 }
 
-/* Resolves PATH, or the nearest directory above it that exists. */
-static void resolve_nearest(const char *path, char real_r[PATH_MAX])
-{
-	char copy[PATH_MAX], *rest = copy;
-
-	(void)snprintf(copy, sizeof(copy), "%s", path);
-	while (realpath(rest, real_r) == NULL)
-		rest = strcmp(rest, ".") == 0 ? memcpy(copy, "/", 2) : dirname(rest);
-}
-
 /* A rule for the root would allow everything. */
 static bool allow_parent(const struct ruleset *r, const char *path, enum sandbox_use use, struct fault *why)
 {
@@ -96,10 +87,58 @@ static bool allow_parent(const struct ruleset *r, const char *path, enum sandbox
 	char real[PATH_MAX];
 
 	if (use == USE_STORAGE)
-		resolve_nearest(parent, real);
+		path_resolve_nearest(parent, real);
 	else if (realpath(parent, real) == NULL)
 		return true;
 	return allow_inode(r, strcmp(real, "/") != 0 ? real : path, rights_of_use[use], why);
+}
+
+static bool contains_path_of_use(const struct ruleset *r, const char *dir, enum sandbox_use use)
+{
+	char real[PATH_MAX];
+
+	for (const struct sandbox_path *p = r->paths->first; p != NULL; p = p->next) {
+		if (p->use == use && realpath(p->path, real) != NULL && path_is_within(real, dir))
+			return true;
+	}
+	return false;
+}
+
+/* Landlock ignores the rule of a directory that a mount hides, and an unmount ends the rules on its disk. Only a rule
+ * above the mount point lasts. It must not expose the system, the configuration or other daemons' state. A disk with
+ * this daemon's own state stays mounted, and needs none. */
+static bool allow_above_mount(const struct ruleset *r, const char *point, struct fault *why)
+{
+	const char *above = dirname(arena_str(&r->paths->arena, bytes_of(point)));
+
+	if (path_is_within("/var/lib/roost", above) || path_is_within("/var/spool/roost", above) ||
+	    contains_path_of_use(r, above, USE_READ) || contains_path_of_use(r, above, USE_FILE) ||
+	    contains_path_of_use(r, point, USE_STATE))
+		return true;
+	return allow_inode(r, above, FS_WRITING, why);
+}
+
+static bool is_vacant_directory(const char *path)
+{
+	DIR *dir = opendir(path);
+	unsigned count = 0;
+
+	if (dir == NULL)
+		return errno == EACCES; /* operators lock mount points with mode 0 */
+	while (count <= 2 && readdir(dir) != NULL)
+		count++;
+	(void)closedir(dir);
+	return count <= 2;
+}
+
+static bool allow_later_mounts(const struct ruleset *r, const char *path, struct fault *why)
+{
+	char real[PATH_MAX], point[PATH_MAX];
+
+	path_resolve_nearest(path, real);
+	return (!is_vacant_directory(real) || allow_above_mount(r, real, why)) &&
+	       (!mount_point_of(MOUNTS_PRESENT, real, point) || allow_above_mount(r, point, why)) &&
+	       (!mount_point_of(MOUNTS_PLANNED, real, point) || allow_above_mount(r, point, why));
 }
 
 /* An ACME client renews a certificate by pointing a link at a new file beside the old one. */
@@ -109,6 +148,8 @@ static bool allow_path(const struct ruleset *r, const struct sandbox_path *p, st
 
 	if (p->use == USE_READ || p->use == USE_WRITE || p->use == USE_STATE)
 		return allow_inode(r, p->path, rights_of_use[p->use], why);
+	if (p->use == USE_STORAGE && strcmp(p->key, "login_socket") != 0 && !allow_later_mounts(r, p->path, why))
+		return false;
 	return allow_parent(r, p->path, p->use, why) &&
 	       (realpath(p->path, real) == NULL || allow_parent(r, real, p->use, why));
 }
@@ -137,7 +178,7 @@ bool sandbox_rules_cover(const struct sandbox_rule *rules, const struct sandbox_
 	char real[PATH_MAX];
 	struct stat st;
 
-	resolve_nearest(p->path, real);
+	path_resolve_nearest(p->path, real);
 	for (char *path = real; stat(path, &st) == 0; path = dirname(path)) {
 		for (const struct sandbox_rule *r = rules; r != NULL; r = r->next) {
 			if (r->device == st.st_dev && r->inode == st.st_ino)

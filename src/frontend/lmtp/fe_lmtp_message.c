@@ -153,6 +153,8 @@ bool fe_lmtp_read_body(struct fe_lmtp *s)
 	conn_consume(s->line.conn, used);
 	if (result == LMTP_DATA_END)
 		end_of_data(s);
+	else
+		fe_lmtp_await_turn(s);
 	return result == LMTP_DATA_END;
 }
 

@@ -35,6 +35,7 @@ void fe_lmtp_reset(struct fe_lmtp *s)
 	buffer_fini(&s->queue);
 	buffer_fini(&s->body);
 	(void)inflight_set(&s->fe->inflight, &s->share, 0);
+	fe_lmtp_end_turn(s);
 }
 
 static void name_delivery(struct fe_lmtp *s, const struct lmtp_command *mail)

@@ -15,6 +15,12 @@ enum fe_lmtp_state {
 	FLMTP_DELIVERING, /* the servers have it; nothing is read */
 };
 
+struct fe_lmtp_turn {
+	uint64_t expiry_ms;     /* 0: the message has had no turn */
+	uint64_t wait_until_ms; /* 0: it has not asked for one */
+	struct timer *timer;    /* while it waits */
+};
+
 struct fe_lmtp {
 	struct fe_session base;
 	struct frontend *fe;
@@ -25,6 +31,7 @@ struct fe_lmtp {
 	bool is_over_size;
 	const char *no_room;         /* the memory budget's refusal of the body; NULL: there is none */
 	struct inflight_share share; /* of the body */
+	struct fe_lmtp_turn turn;
 	struct fe_recipient *rcpts;
 	size_t rcpt_count, rcpt_cap;
 	struct fe_lookup lookup;
@@ -79,5 +86,11 @@ void fe_lmtp_cmd_data(struct line_session *line, const struct lmtp_command *cmd)
 bool fe_lmtp_read_body(struct fe_lmtp *s);
 /* For a session that ends while its message is being delivered. */
 void fe_lmtp_cancel_deliveries(struct fe_lmtp *s);
+
+/* fe_lmtp_turns.c */
+
+/* Pause the connection if its incomplete message has to wait for memory. It resumes automatically. */
+void fe_lmtp_await_turn(struct fe_lmtp *s);
+void fe_lmtp_end_turn(struct fe_lmtp *s);
 
 #endif

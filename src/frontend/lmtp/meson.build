@@ -10,4 +10,5 @@ layer_sources += files(
   'fe_lmtp_rcpt.c',
   'fe_lmtp_route.c',
   'fe_lmtp_session.c',
+  'fe_lmtp_turns.c',
 )

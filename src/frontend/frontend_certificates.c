@@ -2,14 +2,16 @@
  * frontend from starting or from using the others. */
 #include "frontend_private.h"
 
+#include "certificate_watch.h"
 #include "fe_mx.h"
 #include "log.h"
 #include "mail_path.h"
 #include "reload_state.h"
 #include "tls_public.h"
 
-void frontend_load_certificates(struct frontend *fe)
+static void load_public_certificates(void *arg)
 {
+	struct frontend *fe = arg;
 	const struct config *c = fe->config;
 	const struct tls_public_options options = { .dir = config_string(c, "tls_public_dir"),
 		                                    .default_name = config_string(c, "public_name"),
@@ -26,9 +28,16 @@ void frontend_load_certificates(struct frontend *fe)
 	fe_mx_examine(fe);
 }
 
-static void load_in_background(void *fe)
+static void reload_changed_certificates(void *fe)
 {
-	frontend_load_certificates(fe);
+	frontend_reload_certificates(fe);
+}
+
+void frontend_load_certificates(struct frontend *fe)
+{
+	load_public_certificates(fe);
+	if (fe->tls != NULL)
+		certificate_watch_on_change(reload_changed_certificates);
 }
 
 static void finish_reload(void *arg)
@@ -51,7 +60,7 @@ void frontend_reload_certificates(struct frontend *fe)
 	if (fe->tls == NULL)
 		finish_reload(fe);
 	else if (fe->certificate_reloads++ == 0)
-		loop_work(fe->home, load_in_background, finish_reload, fe);
+		loop_work(fe->home, load_public_certificates, finish_reload, fe);
 }
 
 void frontend_examine_certificates(const struct config *c, struct fault_list *to)

@@ -3,6 +3,7 @@ layer_sources += files(
   'backup_agent.c',
   'backup_process.c',
   'backup_status.c',
+  'certificate_watch.c',
   'deferrals.c',
   'drain.c',
   'free_memory.c',

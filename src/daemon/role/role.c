@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "backup_agent.h"
+#include "certificate_watch.h"
 #include "clock.h"
 #include "config_lines.h"
 #include "confirmed_time.h"
@@ -26,6 +27,7 @@
 #include "registry.h"
 #include "registry_offline.h"
 #include "reload.h"
+#include "resources.h"
 #include "role_audit.h"
 #include "role_naming.h"
 #include "separation.h"
@@ -274,6 +276,7 @@ static void on_reload_signal(void *arg)
 
 	reload_config(&reload);
 	events_reload();
+	certificate_watch_reset(r);
 	has_tls = reload_tls(&reload, &why);
 	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++)
 		listener_set_max(r->listeners[i], (size_t)config_number(r->config, "max_connections"));
@@ -325,6 +328,7 @@ static bool open_all(struct role *r, struct fault *why)
 {
 	const struct config *c = r->config;
 
+	certificate_watch_reset(r);
 	r->users = role_is_separated(r) ? users_open_masked(c, why) : users_open(config_string(c, "users_file"), why);
 	if (r->users == NULL || !reload_open_tls(c, &r->tls_server, &r->tls_client, why))
 		return false;
@@ -386,6 +390,9 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 		return false;
 	monitoring_start(&r, identity);
 	config_log_notices(config);
+	(void)resources_claim_descriptors();
+	log_event(LOG_INFO, "role.resources.found", LOG_U64("cores", resources_cores()),
+	          LOG_U64("memory", resources_memory()));
 	role_await_network(&r);
 	(void)pthread_mutex_init(&r.lock, NULL);
 	r.roster = roster_new(class->kind, config);

@@ -4,6 +4,7 @@
 #include "account.h"
 #include "audit_event.h"
 #include "backup_agent.h"
+#include "certificate_watch.h"
 #include "clock.h"
 #include "conn_limits.h"
 #include "damaged_files.h"
@@ -225,6 +226,7 @@ static void run_sampler(void *arg)
 		sample_traffic(r);
 	else if (is_login_process(r->config))
 		login_service_share_guesses(r->login_service);
+	certificate_watch_step(r);
 	role_return_free_memory();
 }
 

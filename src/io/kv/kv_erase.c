@@ -249,8 +249,6 @@ static bool clear_live_pages(struct kv *kv, const atomic_bool *is_stopping, stru
 
 bool kv_erase(struct kv *kv, bool releases, const atomic_bool *is_stopping, struct fault *why)
 {
-	if (kv->base == NULL)
-		return fault_set(why, FAULT_OPERATOR, "%s/data.mdb: its pages are larger than this machine's", kv->dir);
 	return await_older_readers(kv, why) && wipe_buffers(kv, is_stopping, why) &&
 	       clear_live_pages(kv, is_stopping, why) && kv_clear_free_pages(kv, releases, is_stopping, why) &&
 	       kv_sync(kv, why);

@@ -9,13 +9,17 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "file.h"
+#include "kv_page.h"
 #include "kv_record.h"
 #include "log.h"
+
+#define MAX_LMDB_PAGE 32768
 
 /* LMDB writes to its lock file through a mapping, where a full disk would be a SIGBUS: take the room beforehand. Not
  * while it is open, as closing any descriptor of it would drop LMDB's own locks. For the same
@@ -82,6 +86,19 @@ bool kv_is_in_use(const char *dir, struct fault *why)
 	return is;
 }
 
+bool kv_has_foreign_pages(const char *dir)
+{
+	char *data = must_printf("%s/data.mdb", dir);
+	int fd = open(data, O_RDONLY | O_CLOEXEC);
+	uint32_t size = 0;
+
+	if (fd >= 0)
+		(void)!pread(fd, &size, sizeof(size), PAGE_HEAD + HEAD_FREE);
+	file_close(&fd);
+	free(data);
+	return size != 0 && powerof2(size) && size != MIN(sysconf(_SC_PAGESIZE), MAX_LMDB_PAGE);
+}
+
 /* Each table of the file is one of TABLES, or the mark of checksums. A new file gets that mark if they are wanted. */
 static int check_names(struct kv *kv, MDB_txn *txn, const char *const *tables, struct fault *why)
 {
@@ -128,7 +145,24 @@ static bool cannot_be_used(const struct kv *kv, int rc, struct fault *why)
 	/* LMDB's own errors are below 0. */
 	if (rc < 0)
 		return kv_is_damaged(kv, why, "cannot be used: %s", mdb_strerror(rc));
+	if (rc == ENOMEM)
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s/data.mdb: too little address space is left; lower index_map_size, or raise the limit of ulimit -v",
+			kv->dir);
 	return fault_errno(why, FAULT_OPERATOR, rc, "%s/data.mdb: cannot be used", kv->dir);
+}
+
+/* The map is aligned only to the machine's pages. A larger page, from another machine, is recognized by its header. */
+static const uint8_t *page_of_first_key(const uint8_t *key, size_t page_size)
+{
+	const size_t step = MIN(page_size, (size_t)sysconf(_SC_PAGESIZE));
+	size_t at = (uintptr_t)key % step;
+
+	while (at + step < page_size &&
+	       (u16_at(key - at + 10) != PAGE_LEAF || u16_at(key - at + PAGE_HEAD) + NODE_HEAD != at))
+		at += step;
+	return key - at;
 }
 
 /* Find where the file is mapped, from an entry's place and the number that its page carries. */
@@ -145,8 +179,7 @@ static int find_base(struct kv *kv, MDB_txn *txn)
 
 	if (rc == 0)
 		rc = mdb_dbi_open(txn, NULL, 0, &names);
-	/* A mapping begins at a page of the machine's, so this goes only for pages that are not larger. */
-	if (rc != 0 || shape.ms_psize > (size_t)sysconf(_SC_PAGESIZE))
+	if (rc != 0)
 		return rc;
 	rc = mdb_cursor_open(txn, names, &cursor);
 	if (rc != 0)
@@ -155,7 +188,7 @@ static int find_base(struct kv *kv, MDB_txn *txn)
 	mdb_cursor_close(cursor);
 	if (rc != 0)
 		return rc;
-	page = (const uint8_t *)((uintptr_t)k.mv_data / shape.ms_psize * shape.ms_psize);
+	page = page_of_first_key(k.mv_data, shape.ms_psize);
 	memcpy(&number, page, sizeof(number));
 	page -= number * shape.ms_psize;
 	/* By a wrong number this is an address that is not there, which is told as damage, too. */

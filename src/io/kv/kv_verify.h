@@ -18,6 +18,8 @@
 struct kv *kv_open_with_checksums(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
                                   struct fault *why);
 bool kv_has_checksums(const struct kv *kv);
+/* Whether the file in DIR was created on a machine with another page size. It works, but without prefetching. */
+bool kv_has_foreign_pages(const char *dir);
 
 /* A cursor that does not begin at the start of TABLE verifies only keys and the lengths of values, so that it can stop
  * at a large record without reading it. Call this before the first transaction. */

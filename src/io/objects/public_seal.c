@@ -1,7 +1,7 @@
 /* public_seal.c - combines X25519 with seal_block(). OpenSSL has HPKE only from version 3.2, which Debian 12 lacks. */
 #include "public_seal.h"
 
-#include <assert.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <string.h>
@@ -17,17 +17,21 @@ struct x25519_pair {
 	uint8_t point[X25519_SIZE];
 };
 
-/* Erases SECRET. The caller frees the result's KEY. */
-static struct x25519_pair make_x25519_pair(struct seal_key *secret)
+/* Erases SECRET. After a success, the caller frees the pair's KEY. */
+static bool make_x25519_pair(struct seal_key *secret, struct x25519_pair *pair_r, struct fault *why)
 {
-	struct x25519_pair pair = { .key = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, secret->secret,
-		                                                        X25519_SIZE) };
-	size_t size = sizeof(pair.point);
-	const bool ok = pair.key != NULL && EVP_PKEY_get_raw_public_key(pair.key, pair.point, &size) == 1;
+	size_t size = sizeof(pair_r->point);
 
-	assert(ok); /* only an allocation can fail */
+	pair_r->key = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL, secret->secret, X25519_SIZE);
 	OPENSSL_cleanse(secret, sizeof(*secret));
-	return pair;
+	if (pair_r->key != NULL && EVP_PKEY_get_raw_public_key(pair_r->key, pair_r->point, &size) == 1)
+		return true;
+	EVP_PKEY_free(pair_r->key);
+	pair_r->key = NULL;
+	ERR_clear_error();
+	return fault_set(
+		why, FAULT_OPERATOR,
+		"the public key for backups needs the algorithm X25519, which OpenSSL does not offer here, as in FIPS mode; enable its default provider");
 }
 
 static bool derive_x25519_pair(struct keyring *k, uint64_t id, struct x25519_pair *pair_r, struct fault *why)
@@ -37,8 +41,7 @@ static bool derive_x25519_pair(struct keyring *k, uint64_t id, struct x25519_pai
 
 	if (!keyring_derive(k, id, "x25519", no_salt, &secret, why))
 		return false;
-	*pair_r = make_x25519_pair(&secret);
-	return true;
+	return make_x25519_pair(&secret, pair_r, why);
 }
 
 /* The key for the content depends on the shared secret and on both public points. */
@@ -105,7 +108,8 @@ bool public_seal(const struct public_key *key, struct bytes salt, struct bytes p
 
 	if (HMAC(EVP_sha256(), salt.p, (int)salt.n, plain.p, plain.n, secret.secret, NULL) == NULL)
 		return fault_set(why, FAULT_OPERATOR, "OpenSSL cannot derive a key");
-	writer = make_x25519_pair(&secret);
+	if (!make_x25519_pair(&secret, &writer, why))
+		return false;
 	ok = agree_on_seal_key(&writer, key->point, true, &secret);
 	if (ok) {
 		buffer_add_u64le(to, key->id);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "alloc.h"
@@ -12,6 +13,7 @@
 #include "index_file.h"
 #include "index_grants.h"
 #include "kv_boot.h"
+#include "kv_verify.h"
 #include "log.h"
 #include "pack_reclaim.h"
 #include "store_core.h"
@@ -20,11 +22,15 @@
 #include "store_room.h"
 #include "store_term.h"
 
+/* An index with another machine's page size is rebuilt like an unclosed one. */
 static enum kv_boot_state read_index_mark(const char *dir)
 {
-	char *path = must_printf("%s/index.boot", dir);
-	const enum kv_boot_state state = kv_boot_read(path);
+	char *path = must_printf("%s/index.boot", dir), *index_dir = must_printf("%s/index", dir);
+	enum kv_boot_state state = kv_boot_read(path);
 
+	if (state == KV_BOOT_CLEAN && kv_has_foreign_pages(index_dir))
+		state = KV_BOOT_UNCLOSED;
+	free(index_dir);
 	free(path);
 	return state;
 }
@@ -56,9 +62,10 @@ bool store_open_kv(struct store *s, const struct store_options *o, bool is_reade
 
 	s->kv = index_open(dir, store_map_of(o->map_size == 0 ? MAP_DEFAULT : o->map_size), is_reader, why);
 	free(dir);
-	if (s->kv == NULL)
+	if (s->kv == NULL && why != NULL &&
+	    strstr(why->what, "index_map_size") == NULL) /* a rebuild cannot cure that */
 		return fault_context(why, "the index (\"roost rebuild\" recreates it from the journal)");
-	return true;
+	return s->kv != NULL;
 }
 
 /* What "meta" says: LSN applied, and the form of the records. */

@@ -15,10 +15,10 @@ from network import own_address
 from roost import PASSWORD, Murder, free_port
 
 
-def certificate(directory, address="127.0.0.1", names=None):
+def certificate(directory, address="127.0.0.1", names=None, days=2):
     """The paths of a new certificate and of its key."""
     cert, key = pathlib.Path(directory, "cert.pem"), pathlib.Path(directory, "key.pem")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN=roost",
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", str(days), "-subj", "/CN=roost",
                     "-addext", f"subjectAltName={names or f'IP:{address},IP:127.0.0.1'}", "-keyout", str(key), "-out", str(cert)], check=True, capture_output=True)
     return cert, key
 

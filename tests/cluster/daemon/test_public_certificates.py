@@ -19,7 +19,7 @@ from tools import roost
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     folder = tmp_path_factory.mktemp("public")
-    cert, key = certificate(folder, names="DNS:front1.example.org,DNS:mail.example.org")
+    cert, key = certificate(folder, names="DNS:front1.example.org,DNS:mail.example.org", days=90)
     m = Murder(sieve=True).start()
     s = types.SimpleNamespace(m=m, ca=PublicCa(folder), dir=folder / "public", own=ssl.PEM_cert_to_DER_cert(cert.read_text()), imaps=free_port(), pop3s=free_port())
     s.front = m.add_frontend({"tls_server_cert": cert, "tls_server_key": key, "tls_public_dir": s.dir, "public_name": "mail.example.org",

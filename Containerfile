@@ -1,4 +1,4 @@
-# UNTRIED with a container engine. tests/site/test_debian13.py runs these steps in a Debian 13 folder instead.
+# The tests use no container engine. tests/site/test_debian13.py runs these steps in a Debian 13 folder instead.
 # docs/containers.md describes how to use the image.
 FROM docker.io/library/debian:13-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends make

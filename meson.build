@@ -4,6 +4,14 @@ project('roost', 'c',
   meson_version: '>=1.0.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
+if host_machine.system() != 'linux' or meson.get_compiler('c').get_define('__GLIBC__', prefix: '#include <limits.h>') == ''
+  error('roost needs Linux with the GNU C library (glibc); on other systems, such as Alpine, use the Containerfile')
+elif meson.get_compiler('c').sizeof('size_t') < 8
+  error('roost maps its journal and index into memory, and needs a 64-bit system')
+elif host_machine.endian() != 'little'
+  error('roost reads little-endian numbers directly from its files, and cannot run on a big-endian machine')
+endif
+
 if get_option('b_ndebug') != 'false'
   # An assertion that fails ends the process before it acknowledges or keeps what is wrong.
   error('roost is built with its assertions only: leave b_ndebug at false')

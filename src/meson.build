@@ -102,10 +102,6 @@ layer_uses = {
   'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
 }
 
-if meson.get_compiler('c').sizeof('size_t') < 8
-  error('roost maps its journal and index into memory, and needs a 64-bit system')
-endif
-
 embed_files = find_program('embed-files')
 group_sources = find_program('group-sources')
 subdir('web')

@@ -43,6 +43,7 @@ class Build:
 
 
 OPTIMIZED = Build("build")
+ARM64 = Build("build-arm64")  # tests/arm64/configure sets it up
 COVERAGE = Build("build-coverage", COVERAGE_FLAGS)
 # The checks of pointers end in a trap, which ASan reports as ILL with a stack trace. Their messages would be most of the program's data.
 ASAN = Build("build-asan", f"-fno-sanitize-recover=all -fsanitize-trap=null,alignment,pointer-overflow {COVERAGE_FLAGS}",

@@ -164,6 +164,9 @@ static enum departure_reply on_freeze(struct move_departure *d, const struct dep
 	}
 	if (!e->may_freeze)
 		return DEPARTURE_NOT_NOW;
+	d->mail_held_until_ms = e->is_sending ? e->now_ms + DEPARTURE_MAIL_HOLD_MS : 0;
+	if (e->is_sending)
+		return DEPARTURE_SENDING;
 	d->holder = e->client;
 	enter_frozen(d, out);
 	return DEPARTURE_GRANTED;
@@ -335,4 +338,9 @@ void move_departure_step(struct move_departure *d, const struct departure_event 
 		break;
 	}
 	check_step(&was, d, e);
+}
+
+bool move_departure_holds_mail(const struct move_departure *d, uint64_t now_ms)
+{
+	return d->state == DEPARTURE_FROZEN || now_ms < d->mail_held_until_ms;
 }

@@ -4,7 +4,10 @@
  *
  * The target reads the tree while it is in use, and then has it frozen. From then on the target may commit, so only the
  * directory can end the freeze: it either grants the thaw, which makes that attempt's commit fail, or reports the
- * commit. A tree that has left is refused until a minute after the end of its job. */
+ * commit. A tree that has left is refused until a minute after the end of its job.
+ *
+ * The tree is not frozen while its mail is being passed to the MTA. The outcome could not be journaled, so the target
+ * would send that mail again. The target repeats its request, and no further mail is begun meanwhile. */
 #ifndef ROOST_BACKEND_MOVE_DEPARTURE_H
 #define ROOST_BACKEND_MOVE_DEPARTURE_H
 
@@ -13,6 +16,7 @@
 #include <stdint.h>
 
 #define DEPARTURE_SILENT_MS 5000      /* without a step of the target; then the thaw is requested */
+#define DEPARTURE_MAIL_HOLD_MS 30000  /* after a freeze was refused for mail; the target asks again sooner */
 #define DEPARTURE_REMEMBERED_MS 60000 /* for frontends that have not heard of the move */
 
 enum departure_state {
@@ -36,6 +40,7 @@ struct move_departure {
 	bool is_over;       /* the job has ended, or the directory does not have it */
 	bool is_asking;     /* a thaw or a lookup is unanswered */
 	uint64_t asked_attempt;
+	uint64_t mail_held_until_ms;
 	uint64_t inherited_attempt; /* the latest in which an earlier master has frozen the tree */
 	bool is_doubted;            /* the tree has left, but the directory lists the job without the commit */
 	uint64_t doubted_ms;        /* since when */
@@ -56,7 +61,7 @@ enum departure_event_kind {
 
 	/* Steps of the target, which get a reply. ATTEMPT is 0 if the step names none. */
 	DEPARTURE_READ,    /* CLIENT, ATTEMPT */
-	DEPARTURE_FREEZE,  /* CLIENT, ATTEMPT, MAY_FREEZE */
+	DEPARTURE_FREEZE,  /* CLIENT, ATTEMPT, MAY_FREEZE, IS_SENDING */
 	DEPARTURE_CONFIRM, /* CLIENT, ATTEMPT: the target is about to be told that the tree is frozen */
 	DEPARTURE_RELEASE, /* CLIENT: it will not commit */
 
@@ -85,6 +90,7 @@ struct departure_event {
 	bool is_moved;
 	bool has_reporting_target; /* it is another Roost server, which reports a commit that the directory lacks */
 	bool may_freeze;           /* both servers have applied the same renames and deletions */
+	bool is_sending;           /* mail of the tree is being passed to the MTA */
 	bool may_serve;            /* this member is the serving master */
 };
 
@@ -103,6 +109,7 @@ enum departure_reply {
 	DEPARTURE_NO_JOB,
 	DEPARTURE_WRONG_ATTEMPT, /* the step's attempt has ended, or an earlier one has not */
 	DEPARTURE_NOT_NOW,       /* MAY_FREEZE is false */
+	DEPARTURE_SENDING,       /* IS_SENDING is true */
 };
 
 struct departure_actions {
@@ -113,5 +120,7 @@ struct departure_actions {
 
 void move_departure_step(struct move_departure *d, const struct departure_event *event,
                          struct departure_actions *actions_r);
+/* Whether the tree's outgoing mail has to wait. */
+bool move_departure_holds_mail(const struct move_departure *d, uint64_t now_ms);
 
 #endif

@@ -21,6 +21,7 @@ struct move_source *move_source_new(struct backend *b)
 
 	m->backend = b;
 	list_init(&m->ended);
+	list_init(&m->senders);
 	(void)pthread_mutex_init(&m->lock, NULL);
 	return m;
 }
@@ -284,6 +285,51 @@ static void do_departure_action(struct leaving *l, enum departure_action action)
 	}
 }
 
+/* ---- outgoing mail ---- */
+
+static bool overlaps_tree(struct bytes root, struct bytes name)
+{
+	return names_is_in_tree(root, name) || names_is_below(name, root);
+}
+
+static bool is_sending_mail(const struct leaving *l, uint64_t now_ms)
+{
+	LIST_EACH(at, &l->moves->senders)
+	{
+		const struct move_sender *s = LIST_OBJECT(at, struct move_sender, in_source);
+
+		if (now_ms < s->until_ms && overlaps_tree(bytes_of(l->root), s->root))
+			return true;
+	}
+	return false;
+}
+
+bool move_source_begin_sending(struct move_source *m, struct move_sender *s)
+{
+	const uint64_t now_ms = clock_mono_ms();
+	bool may_send = true;
+
+	s->until_ms = now_ms + 2 * 1000 * config_number(m->backend->cfg, "outbox_timeout_s");
+	(void)pthread_mutex_lock(&m->lock);
+	MAP_EACH (entry, &m->all) {
+		const struct leaving *l = entry.value;
+
+		if (move_departure_holds_mail(&l->departure, now_ms) && overlaps_tree(bytes_of(l->root), s->root))
+			may_send = false;
+	}
+	if (may_send)
+		list_push(&m->senders, &s->in_source);
+	(void)pthread_mutex_unlock(&m->lock);
+	return may_send;
+}
+
+void move_source_end_sending(struct move_source *m, struct move_sender *s)
+{
+	(void)pthread_mutex_lock(&m->lock);
+	list_remove(&s->in_source);
+	(void)pthread_mutex_unlock(&m->lock);
+}
+
 /* ---- events ---- */
 
 static bool needs_root_id(const struct departure_event *e)
@@ -299,6 +345,7 @@ enum departure_reply leaving_step(struct leaving *l, struct departure_event even
 
 	event.now_ms = clock_mono_ms();
 	event.root_id = needs_root_id(&event) ? root_id(l) : 0;
+	event.is_sending = event.kind == DEPARTURE_FREEZE && is_sending_mail(l, event.now_ms);
 	move_departure_step(&l->departure, &event, &actions);
 	if (was_frozen && l->departure.state != DEPARTURE_FROZEN)
 		atomic_fetch_sub(&l->moves->frozen, 1);
@@ -311,11 +358,6 @@ enum departure_reply leaving_step(struct leaving *l, struct departure_event even
 
 /* Which jobs an event is for. */
 typedef bool leaving_filter_fn(struct bytes root, struct bytes name);
-
-static bool overlaps_tree(struct bytes root, struct bytes name)
-{
-	return names_is_in_tree(root, name) || names_is_below(name, root);
-}
 
 /* Give EVENT to the jobs whose root matches NAME, or to all if MATCHES is NULL. Returns whether any job is left. */
 static bool step_each(struct move_source *m, leaving_filter_fn *matches, struct bytes name,

@@ -26,6 +26,7 @@ struct move_source {
 	pthread_mutex_t lock;   /* guards what follows */
 	struct map all;         /* struct leaving by id */
 	struct list ended;      /* those that only wait for the answer to their request */
+	struct list senders;    /* struct move_sender */
 	bool has_stale_markers; /* there may be some that are no longer needed */
 	atomic_size_t frozen;   /* trees; read without the lock */
 };

@@ -14,6 +14,7 @@
 #include "hidden_names.h"
 #include "jmap_json.h"
 #include "move_gate.h"
+#include "move_source.h"
 #include "muted_account.h"
 #include "outbox_file.h"
 #include "registry.h"
@@ -321,6 +322,19 @@ static bool advance_submission(struct submission_run *r)
 	return remaining_envelope(r).recipient_count > 0 || finish_submission(r);
 }
 
+static bool advance_unless_moving(struct submission_run *r)
+{
+	struct move_source *moves = r->outbox->backend->move_source;
+	struct move_sender sender = { .root = r->root };
+	bool ok;
+
+	if (!move_source_begin_sending(moves, &sender))
+		return false;
+	ok = advance_submission(r);
+	move_source_end_sending(moves, &sender);
+	return ok;
+}
+
 static int compare_newest_first(const void *a, const void *b)
 {
 	const struct submission_entry *x = a, *y = b;
@@ -400,7 +414,7 @@ static int64_t work_on_submissions(struct submission_run *r)
 	}
 	remove_old_submissions(r);
 	is_due = r->job != NULL && r->job->time <= now;
-	if (is_due && !advance_submission(r))
+	if (is_due && !advance_unless_moving(r))
 		return clock_wall_s() + 1;
 	if (retry != INT64_MAX)
 		r->turn->due_ms[TURN_RETRY] = 1000 * MIN(retry, recheck);

@@ -389,7 +389,8 @@ static void out_copy_more(struct move_out *o)
 	else if (user_jobs_begin_freeze(o->backend->user_jobs, o->id) && out_freeze(o))
 		loop_work(loop_current(), out_record_freeze, out_freeze_recorded, o);
 	else
-		out_fail(o, false, "a user is being renamed or deleted, or another attempt has begun");
+		out_fail(o, false,
+		         "a user is being renamed or deleted, mail is being sent, or another attempt has begun");
 }
 
 static void out_cleared(struct move_out *o)

@@ -12,6 +12,7 @@
 #include "imap_flags.h"
 #include "log.h"
 #include "move_gate.h"
+#include "move_source.h"
 #include "muted_account.h"
 #include "registry.h"
 #include "time_trust.h"
@@ -438,6 +439,18 @@ static void run_job_pass(struct job_pass *p)
 	}
 }
 
+static void run_mail_pass(struct job_pass *p)
+{
+	struct move_sender sender = { .root = p->root };
+
+	if (!move_source_begin_sending(p->backend->move_source, &sender)) {
+		p->turn->due_ms[TURN_NORMAL] = job_due_next_second();
+		return;
+	}
+	run_job_pass(p);
+	move_source_end_sending(p->backend->move_source, &sender);
+}
+
 static void run_calendar_turn(struct job_turn *t, enum job_route route)
 {
 	struct job_pass p = { .turn = t,
@@ -450,7 +463,7 @@ static void run_calendar_turn(struct job_turn *t, enum job_route route)
 	if (found == ATTEMPT_LATER)
 		t->due_ms[TURN_NORMAL] = job_due_next_second();
 	else if (found == ATTEMPT_DONE && job_turn_confirm_owner(t, p.task.user.names.user))
-		run_job_pass(&p);
+		(route == JOB_MAIL ? run_mail_pass : run_job_pass)(&p);
 	map_fini(&p.blocked);
 	buffer_fini(&p.mailed.hashes);
 	mail_task_fini(&p.task);

@@ -31,6 +31,8 @@ static void refuse_step(struct command *cmd, enum departure_reply reply)
 		(void)answer_no(cmd, "NOPERM", "no job gives these mailboxes to you");
 	else if (reply == DEPARTURE_WRONG_ATTEMPT)
 		(void)answer_no(cmd, "INUSE", "this attempt is over, or an earlier one is not over yet");
+	else if (reply == DEPARTURE_SENDING)
+		(void)answer_no(cmd, "INUSE", "the user's mail is being passed to the MTA");
 	else
 		(void)answer_no(cmd, "INUSE",
 		                "one of the servers has yet to rename or delete a user, or to finish a backup");

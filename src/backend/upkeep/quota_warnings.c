@@ -1,8 +1,9 @@
 /* quota_warnings.c - examines the quota of each mailbox shortly after a commit has changed its messages, by whichever
  * protocol.
  *
- * An attribute of the INBOX has the percentage of the last warning, and counts the warnings. It is written after the
- * message, whose operation id contains both numbers, so the next master does not repeat a warning. */
+ * An attribute of the INBOX has the percentage of the last warning for each resource, and counts the warnings. It is
+ * written after the message, whose operation id contains the highest percentage and the count, so the next master does
+ * not repeat a warning. */
 #include "quota_warnings.h"
 
 #include <sys/param.h>
@@ -23,14 +24,21 @@
 #define QUOTA_WARNING_DELAY_MS 500
 #define QUOTA_WARNING_RETRY_MS 5000
 #define QUOTA_WARNING_RECENT_S 3600
-#define QUOTA_WARNING_MARGIN 5      /* percent by which the usage must fall before a warning is repeated */
-#define QUOTA_WARNING_MIN_LIMIT 100 /* KiB or messages; of less, a warning would take more than one percent */
+#define QUOTA_WARNING_MARGIN 5 /* percent by which the usage must fall before a warning is repeated */
+/* Of a smaller limit, the warnings themselves would take too much. */
+#define QUOTA_WARNING_MIN_KIB 100
+#define QUOTA_WARNING_MIN_MESSAGES 10
+#define WARNED_RESOURCES (QUOTA_MESSAGE + 1)
+
+struct quota_level {
+	uint64_t used, limit, percent; /* all 0 if the resource gets no warnings */
+	uint64_t warned_percent;       /* as recorded */
+};
 
 struct quota_state {
-	struct bytes inbox, user;     /* in the arena */
-	enum quota_resource resource; /* the fuller one */
-	uint64_t used, limit, percent;
-	uint64_t warned_percent, warnings; /* as recorded */
+	struct bytes inbox, user; /* in the arena */
+	struct quota_level of[WARNED_RESOURCES];
+	uint64_t warnings; /* as recorded */
 };
 
 bool quota_warnings_check_config(const struct config *c, struct fault *why)
@@ -61,20 +69,24 @@ static uint64_t quota_threshold(const struct config *c, uint64_t percent)
 /* ---- reading ---- */
 
 /* False: no limit is large enough for warnings. */
-static bool find_fuller_resource(const struct quota *q, struct quota_state *s)
+static bool read_quota_levels(const struct quota *q, struct quota_state *s)
 {
-	for (enum quota_resource r = QUOTA_STORAGE; r <= QUOTA_MESSAGE; r++) {
+	for (enum quota_resource r = QUOTA_STORAGE; r < WARNED_RESOURCES; r++) {
 		const uint64_t limit = q->limits.limit[r], used = quota_used(q, r);
 
-		if (!q->limits.is_limited[r] || limit < QUOTA_WARNING_MIN_LIMIT ||
-		    (s->limit > 0 && used * 100 / limit <= s->percent))
-			continue;
-		s->resource = r;
-		s->used = used;
-		s->limit = limit;
-		s->percent = used * 100 / limit;
+		if (q->limits.is_limited[r] &&
+		    limit >= (r == QUOTA_MESSAGE ? QUOTA_WARNING_MIN_MESSAGES : QUOTA_WARNING_MIN_KIB))
+			s->of[r] = (struct quota_level){ .used = used, .limit = limit, .percent = used * 100 / limit };
 	}
-	return s->limit > 0;
+	return s->of[QUOTA_STORAGE].limit > 0 || s->of[QUOTA_MESSAGE].limit > 0;
+}
+
+static uint64_t next_recorded_number(struct bytes *record, uint64_t max, uint64_t fallback)
+{
+	struct bytes word;
+	uint64_t number;
+
+	return words_next(record, &word) && bytes_to_u64(word, max, &number) ? number : fallback;
 }
 
 /* Empty if there is none. False: it cannot be read. */
@@ -92,16 +104,17 @@ static bool read_inbox_record(struct store_view *v, mailbox_id_t inbox, const ch
 /* While an INBOX has only imported mail, a warning would take a UID that the next pass of the import may need. */
 static bool read_warning_record(struct store_view *v, const struct mailbox *inbox, struct quota_state *s)
 {
-	struct bytes value, word;
-	uint64_t last_imported;
+	struct bytes value;
+	uint64_t last_imported, highest;
 
 	if (!read_inbox_record(v, inbox->id, IMPORT_USER, IMPORT_LAST_UID, &value) ||
 	    (bytes_to_u64(value, UINT32_MAX, &last_imported) && inbox->uidnext <= last_imported + 1) ||
 	    !read_inbox_record(v, inbox->id, ACCOUNT_USER, QUOTA_WARNED, &value))
 		return false;
-	if (!words_next(&value, &word) || !bytes_to_u64(word, 100, &s->warned_percent) || !words_next(&value, &word) ||
-	    !bytes_to_u64(word, UINT32_MAX, &s->warnings))
-		s->warned_percent = s->warnings = 0;
+	highest = next_recorded_number(&value, 100, 0);
+	s->warnings = next_recorded_number(&value, UINT32_MAX, 0);
+	for (size_t r = 0; r < WARNED_RESOURCES; r++) /* earlier releases record only the highest */
+		s->of[r].warned_percent = next_recorded_number(&value, 100, highest);
 	return true;
 }
 
@@ -113,7 +126,7 @@ static bool read_quota_state(struct backend *b, mailbox_id_t mailbox, struct are
 	struct store_view *v = backend_view(b, NULL);
 	const bool ok = v != NULL && store_view_mailbox_by_id(v, mailbox, &m, NULL) == STORE_OK &&
 	                !names_is_moving(m.name) && store_view_quota_of(v, m.name, &q, NULL) == STORE_OK &&
-	                find_fuller_resource(&q, s) && names_is_user_root(q.root) &&
+	                read_quota_levels(&q, s) && names_is_user_root(q.root) &&
 	                !names_is_deleted(q.root, NULL, NULL) && !move_gate_has_moved(b, q.root) &&
 	                store_view_mailbox(v, q.root, &inbox, NULL) == STORE_OK && read_warning_record(v, &inbox, s);
 
@@ -139,8 +152,10 @@ static const char *quota_amount_text(enum quota_resource r, uint64_t n, struct a
 	return arena_printf(a, "%.*f %cB", *unit != 'K', size, *unit);
 }
 
-static struct bytes quota_warning_text(struct backend *b, const struct quota_state *s, struct arena *a)
+static struct bytes quota_warning_text(struct backend *b, const struct quota_state *s, enum quota_resource r,
+                                       struct arena *a)
 {
+	const struct quota_level *l = &s->of[r];
 	struct registry_txn *t = registry_read();
 	const struct bytes to = arena_copy(a, own_address_main(b, t, s->user, a));
 	const struct bytes domain = bytes_from(to, bytes_rfind(to, '@') + 1);
@@ -158,9 +173,9 @@ static struct bytes quota_warning_text(struct backend *b, const struct quota_sta
 		"To make room, delete messages that you no longer need, and then empty the\r\n"
 		"Trash folder. Your administrator can also raise the limit.\r\n",
 		BYTES_FMT(buffer_bytes(&date)), BYTES_FMT(domain), BYTES_FMT(to),
-		s->percent >= 100 ? "full" : arena_printf(a, "%llu%% full", (unsigned long long)s->percent),
+		l->percent >= 100 ? "full" : arena_printf(a, "%llu%% full", (unsigned long long)l->percent),
 		(unsigned long long)clock_wall_us(), (unsigned long long)map_hash(s->inbox), BYTES_FMT(domain),
-		quota_amount_text(s->resource, s->used, a), quota_amount_text(s->resource, s->limit, a));
+		quota_amount_text(r, l->used, a), quota_amount_text(r, l->limit, a));
 	buffer_fini(&date);
 	return bytes_of(text);
 }
@@ -173,33 +188,74 @@ static bool commit_for_warning(struct task *t, struct intent in)
 	return task_commit(t, PARTITION_NONE, in).result == STORE_OK;
 }
 
-static bool store_quota_warning(struct backend *b, struct task *t, const struct quota_state *s, const char *record,
+/* The first two words of the record. */
+static const char *quota_warning_id(const struct quota_state *s, struct arena *a)
+{
+	const uint64_t highest = MAX(s->of[QUOTA_STORAGE].warned_percent, s->of[QUOTA_MESSAGE].warned_percent);
+
+	return arena_printf(a, "%llu %llu", (unsigned long long)highest, (unsigned long long)s->warnings);
+}
+
+static bool store_quota_warning(struct backend *b, struct task *t, const struct quota_state *s, enum quota_resource r,
                                 struct arena *a)
 {
-	const struct new_message m = new_message_prepare(&b->mail, quota_warning_text(b, s, a), &message_as_text, a);
+	const struct new_message m = new_message_prepare(&b->mail, quota_warning_text(b, s, r, a), &message_as_text, a);
 	struct append_target target = {
 		.mailbox = s->inbox, .owner = s->user, .internaldate = clock_wall_s(), .quota = QUOTA_CHECK_NONE
 	};
 	struct intent in = { .op = INTENT_APPEND,
 		             .append = { .targets = &target,
 		                         .target_count = 1,
-		                         .op_id = bytes_of(arena_printf(a, "quota %s", record)),
+		                         .op_id = bytes_of(arena_printf(a, "quota %s", quota_warning_id(s, a))),
 		                         .body = m.body,
 		                         .structure = m.structure } };
 
 	return commit_for_warning(t, in);
 }
 
-static void record_quota_warning(struct task *t, struct bytes inbox, const char *record)
+static void record_quota_warning(struct task *t, const struct quota_state *s, struct arena *a)
 {
+	const char *record = arena_printf(a, "%s %llu %llu", quota_warning_id(s, a),
+	                                  (unsigned long long)s->of[QUOTA_STORAGE].warned_percent,
+	                                  (unsigned long long)s->of[QUOTA_MESSAGE].warned_percent);
 	const struct attribute_change change = { .user = BYTES_LIT(ACCOUNT_USER),
 		                                 .name = BYTES_LIT(QUOTA_WARNED),
 		                                 .value = bytes_of(record),
 		                                 .is_set = true };
 	struct intent in = { .op = INTENT_ATTRIBUTE,
-		             .attribute = { .name = inbox, .changes = { .at = &change, .count = 1 } } };
+		             .attribute = { .name = s->inbox, .changes = { .at = &change, .count = 1 } } };
 
 	(void)commit_for_warning(t, in);
+}
+
+/* A warning never takes the place of the last message that fits. It follows that message instead. */
+static bool is_warning_due(const struct config *c, const struct quota_state *s, enum quota_resource r)
+{
+	return quota_threshold(c, s->of[r].percent) > s->of[r].warned_percent &&
+	       (r != QUOTA_MESSAGE || s->of[r].used + 1 != s->of[r].limit);
+}
+
+/* It stores at most one warning. That changes the INBOX, which is then examined again. */
+static void update_quota_warnings(struct backend *b, struct task *t, struct quota_state *s, struct arena *a)
+{
+	bool has_changed = false;
+
+	for (struct quota_level *l = s->of; l < s->of + WARNED_RESOURCES; l++) {
+		const uint64_t near = quota_threshold(b->cfg, l->percent + QUOTA_WARNING_MARGIN);
+
+		has_changed = has_changed || near < l->warned_percent;
+		l->warned_percent = MIN(l->warned_percent, near);
+	}
+	for (enum quota_resource r = QUOTA_STORAGE; r < WARNED_RESOURCES; r++) {
+		if (!is_warning_due(b->cfg, s, r))
+			continue;
+		s->of[r].warned_percent = quota_threshold(b->cfg, s->of[r].percent);
+		s->warnings++;
+		has_changed = store_quota_warning(b, t, s, r, a);
+		break;
+	}
+	if (has_changed)
+		record_quota_warning(t, s, a);
 }
 
 /* False: the mailbox has to be examined again. */
@@ -209,16 +265,8 @@ static bool examine_quota_of(struct backend *b, struct task *t, mailbox_id_t mai
 	struct quota_state s = { 0 };
 	struct arena a = { 0 };
 
-	if (read_quota_state(b, mailbox, &a, &s)) {
-		const uint64_t reached = quota_threshold(b->cfg, s.percent);
-		const uint64_t near = quota_threshold(b->cfg, s.percent + QUOTA_WARNING_MARGIN);
-		const bool is_due = reached > s.warned_percent;
-		const char *record = arena_printf(&a, "%llu %llu", (unsigned long long)(is_due ? reached : near),
-		                                  (unsigned long long)s.warnings + is_due);
-
-		if (is_due ? store_quota_warning(b, t, &s, record, &a) : near < s.warned_percent)
-			record_quota_warning(t, s.inbox, record);
-	}
+	if (read_quota_state(b, mailbox, &a, &s))
+		update_quota_warnings(b, t, &s, &a);
 	arena_fini(&a);
 	return t->disk_failures == earlier_failures && task_may_continue(t);
 }
@@ -255,13 +303,16 @@ static bool has_recent_arrival(struct store_view *v, const struct mailbox *box)
 static bool is_warning_overdue(struct backend *b, struct store_view *v, const struct mailbox *box)
 {
 	struct quota_state s = { 0 };
+	const struct quota_level *storage = &s.of[QUOTA_STORAGE], *messages = &s.of[QUOTA_MESSAGE];
 	struct mailbox inbox;
 	struct quota q;
 
 	return box->exists > 0 && store_view_quota_of(v, box->name, &q, NULL) == STORE_OK &&
-	       find_fuller_resource(&q, &s) && quota_threshold(b->cfg, s.percent) > 0 && has_recent_arrival(v, box) &&
-	       store_view_mailbox(v, q.root, &inbox, NULL) == STORE_OK && read_warning_record(v, &inbox, &s) &&
-	       quota_threshold(b->cfg, s.percent) != s.warned_percent;
+	       read_quota_levels(&q, &s) && quota_threshold(b->cfg, MAX(storage->percent, messages->percent)) > 0 &&
+	       has_recent_arrival(v, box) && store_view_mailbox(v, q.root, &inbox, NULL) == STORE_OK &&
+	       read_warning_record(v, &inbox, &s) &&
+	       (quota_threshold(b->cfg, storage->percent) != storage->warned_percent ||
+	        quota_threshold(b->cfg, messages->percent) != messages->warned_percent);
 }
 
 static bool has_unexamined_quota(const struct survey_reader *r, const struct mailbox *m, uint32_t what)

@@ -100,7 +100,7 @@ def test_a_warning_is_repeated_only_after_room_was_made(site):
 
 
 def test_the_number_of_messages_counts_and_tiny_limits_get_no_warning(site):
-    many, tiny = user_with_quota(site, "1G", "--messages", "100"), user_with_quota(site, "20K", "--messages", "10")
+    many, tiny = user_with_quota(site, "1G", "--messages", "100"), user_with_quota(site, "20K", "--messages", "9")
     with site.imap(many) as c:
         for _ in range(80):
             assert c.append("INBOX", None, None, text(0))[0] == "OK"
@@ -109,6 +109,23 @@ def test_the_number_of_messages_counts_and_tiny_limits_get_no_warning(site):
     assert "uses 80 messages" in warnings(site, many)[0].get_payload()
     settle(site)
     assert warnings(site, tiny) == []
+
+
+@pytest.mark.slow
+def test_a_small_limit_on_messages_warns_although_the_storage_has_warned(site):
+    def add(count):
+        for _ in range(count):
+            deliver(site, user, 0)
+        settle(site)
+        return [w["Subject"].removeprefix("Your mailbox is ") for w in warnings(site, user)]
+    user = user_with_quota(site, "1000K", "--messages", "20")
+    deliver(site, user, 962 * KIB)
+    assert add(0) == ["96% full"]
+    assert add(14) == ["96% full", "80% full"] and "its limit is 20 messages" in warnings(site, user)[1].get_payload()
+    site.revive(take_over(site))
+    assert add(2) == ["96% full", "80% full"], "the last place is left for mail"
+    assert add(1) == ["96% full", "80% full", "full"]
+    site.wait_in_sync("backenda")
 
 
 @pytest.mark.smoke

@@ -5,7 +5,7 @@
 #include "store_records.h"
 
 #define ACCOUNT_STAMP "stamp"   /* ACCOUNT_USER's attribute of an INBOX: "ID GENERATION" */
-#define QUOTA_WARNED "warned"   /* the same: "PERCENT COUNT" of the warnings about its quota */
+#define QUOTA_WARNED "warned"   /* the same: the state of the warnings about its quota */
 #define ACCOUNT_MARK "changes"  /* ACCOUNT_USER's attribute of a partition: "applied=NUMBER ..." */
 #define ERASURE_REQUEST "erase" /* ACCOUNT_USER's attribute of a partition: a number that each purge raises */
 #define ERASURE_NOTE "purging"  /* the same: a purge has deleted mailboxes, and has not raised that number yet */

@@ -14,7 +14,7 @@ USERS = ["fred", "bob", "ann", "cleo", "dan", "eve"]
 @pytest.fixture(scope="module")
 def limited():
     m = Murder(users=USERS, backends={"backenda": ["backenda1"], "backendb": ["backendb1"]},
-               limits={"maxmessagesize": "1M", "quotawarn": "80"}).start()
+               limits={"maxmessagesize": "1M", "quotawarn": "80", "quota_warnings": "0"}).start()
     m.add_frontend()
     for u in USERS:
         m.create_user(u)

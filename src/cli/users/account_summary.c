@@ -72,6 +72,24 @@ void account_summary_print_factors(size_t count, struct printer *out)
 		printer_text(out, "second factors: %zu; review them with `roost factor list`\n", count);
 }
 
+size_t account_summary_count_app_passwords(struct registry_txn *t, const struct account *a)
+{
+	struct app_password p;
+	size_t count = 0;
+
+	while (account_app_password(t, a, count, &p))
+		count++;
+	return count;
+}
+
+static void print_app_password_count(size_t count, struct printer *out)
+{
+	printer_field(out, "app_passwords", cell_number(count));
+	if (count > 0)
+		printer_text(out, "application passwords: %zu; review them with `roost user app-password list`\n",
+		             count);
+}
+
 json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a)
 {
 	return json_deep_copy(registry_peek(t, RULES_RECORDS, bytes_of(a->id)));
@@ -112,6 +130,7 @@ static bool print_summary(void *arg, struct registry_txn *t, struct fault *why)
 	if (account_is_room(&a))
 		printer_text(s->out, "room: accepts invitations while it is free\n");
 	print_login(s, t, &a);
+	print_app_password_count(account_summary_count_app_passwords(t, &a), s->out);
 	account_summary_print_factors(account_summary_count_factors(t, s->config, &a), s->out);
 	print_guesses(s, t);
 	(void)account_summary_print_forwarding(registry_peek(t, RULES_RECORDS, bytes_of(a.id)), s->out);

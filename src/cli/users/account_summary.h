@@ -12,6 +12,8 @@ bool account_summary_print(const struct config *config, struct bytes user, struc
 size_t account_summary_count_factors(struct registry_txn *t, const struct config *config, const struct account *a);
 void account_summary_print_factors(size_t count, struct printer *out);
 
+size_t account_summary_count_app_passwords(struct registry_txn *t, const struct account *a);
+
 /* A's record of account_rules.h, which the caller owns; NULL if there is none. */
 json_t *account_summary_copy_rules(struct registry_txn *t, const struct account *a);
 /* Print the list "forwarding" of RULES, which may be NULL. Returns whether it has an address. */

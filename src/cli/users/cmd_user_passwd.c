@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "account_summary.h"
 #include "cmd_user.h"
 #include "command.h"
 #include "confirmation.h"
@@ -18,7 +19,7 @@ struct password_change {
 	bool is_in_file;
 	struct users_key file_key;
 	bool is_for_cluster, is_disabled, is_locked, is_held;
-	size_t revoked; /* application passwords */
+	size_t revoked, remaining; /* application passwords */
 	struct buffer hash, replaced;
 };
 
@@ -48,6 +49,7 @@ static bool choose_place(void *arg, struct registry_txn *t, struct fault *why)
 	c->is_disabled = has_account && json_get_flag(a.record, "disabled");
 	c->is_locked = has_account && account_is_locked(&a);
 	c->is_held = has_account && json_get_flag(a.record, "held");
+	c->remaining = has_account ? account_summary_count_app_passwords(t, &a) : 0;
 	c->is_for_cluster = true;
 	buffer_clear(&c->replaced);
 	buffer_add(&c->replaced, login_present_hash(t, c->config, c->name));
@@ -76,6 +78,7 @@ static bool store_hash(void *arg, struct registry_txn *t, struct fault *why)
 	if (!login_account_make(t, c->config, name, &a, why))
 		return false;
 	c->revoked = account_end_hold(t, &a);
+	c->remaining = account_summary_count_app_passwords(t, &a);
 	account_set_login(t, &a, buffer_bytes(&c->hash));
 	if (c->is_in_file)
 		account_note_imported(t, c->config, name, bytes_make(c->file_key.stored, USERS_KEY_SIZE));
@@ -124,6 +127,11 @@ static bool change_with_cluster(struct password_change *c, struct fault *why)
 	if (c->revoked > 0)
 		(void)fprintf(stderr, "The login came from a backup, so its application passwords were revoked: %zu\n",
 		              c->revoked);
+	else if (c->remaining > 0)
+		(void)fprintf(
+			stderr,
+			"Application passwords that remain valid: %zu. Review them with `roost user app-password list`.\n",
+			c->remaining);
 	if (c->is_locked)
 		(void)fputs("The account is locked; `roost user unlock` allows its logins.\n", stderr);
 	else if (c->is_disabled)

@@ -24,7 +24,7 @@ function setPassword(user, reload) {
 		fields: newPasswordField("New password", { required: true }),
 		action: "Change password",
 		submit: values => save(user, values),
-		done: "The password was changed.",
+		done: "The password was changed. Application passwords stay valid.",
 		after: reload,
 	});
 }

@@ -368,3 +368,15 @@ def test_users_of_a_server_that_is_down(site, admin):
     wait_for(lambda: admin.get("/users/late")["state"] == "active", "the server has created the INBOX")
     admin.patch("/users/away", {"disabled": False})
     assert can_log_in(site, "away", "second")
+
+
+def test_commands_mention_the_application_passwords_that_remain(site):
+    def outputs():
+        return site.m.roost("user", "passwd", "devices", text="another password\n"), site.m.roost("user", "show", "devices")
+    site.admin.post("/users", {"name": "devices", "password": PASSWORD})
+    assert "app-password" not in "".join(outputs())
+    for name in "phone", "tablet":
+        site.admin.post("/users/devices/app-passwords", {"name": name})
+    changed, shown = outputs()
+    assert "remain valid: 2" in changed and "application passwords: 2" in shown
+    assert site.m.json("user", "show", "devices")["app_passwords"] == 2

@@ -29,8 +29,15 @@
 #define PERMIT_ALERT_TICKS 4 /* after an event; users_version() checks its file only once a second */
 #define PERMIT_RESTING_MS 5000
 
-/* The records that permit_judge() reads, except for domains. Their names are account ids or user names. */
-static const char *const permit_records[] = { ACCOUNT_RECORDS, LOGIN_RECORDS, NAME_RECORDS };
+const struct permit_record permit_records[] = {
+	{ ACCOUNT_RECORDS, PERMIT_BY_ACCOUNT_ID },
+	{ LOGIN_RECORDS, PERMIT_BY_ACCOUNT_ID },
+	{ NAME_RECORDS, PERMIT_BY_USER_NAME },
+	{ DOMAIN_RECORDS, PERMIT_BY_DOMAIN },
+	{ ADMIN_FACTOR_RECORDS, PERMIT_BY_FACTOR_OWNER },
+	{ SITE_RECORDS, PERMIT_BY_FACTOR_RULE },
+	{ 0 },
+};
 
 struct permit_link {
 	struct list in_bucket;
@@ -354,6 +361,12 @@ static void check_permits_of_site(void *arg, struct bytes name)
 		permit_watches_check_all();
 }
 
+static void (*const permit_checks[PERMIT_RECORD_NAMES])(void *arg, struct bytes name) = {
+	[PERMIT_BY_ACCOUNT_ID] = check_permits_of_account, [PERMIT_BY_USER_NAME] = check_permits_of_account,
+	[PERMIT_BY_DOMAIN] = check_permits_of_domain,      [PERMIT_BY_FACTOR_OWNER] = check_every_permit,
+	[PERMIT_BY_FACTOR_RULE] = check_permits_of_site,
+};
+
 /* A file that cannot be watched is polled. */
 static void plan_permit_tick(bool has_new_users)
 {
@@ -405,11 +418,8 @@ void permit_watches_open(struct loop *home, const struct config *config, struct 
 	permit_watches.users_file =
 		file_watch_new(home, has_login_process(config) ? read_masked_users : alert_permit_watches, NULL);
 	plan_permit_tick(true);
-	for (size_t i = 0; i < sizeof(permit_records) / sizeof(permit_records[0]); i++)
-		registry_watch(permit_records[i], check_permits_of_account, NULL);
-	registry_watch(DOMAIN_RECORDS, check_permits_of_domain, NULL);
-	registry_watch(SITE_RECORDS, check_permits_of_site, NULL);
-	registry_watch(ADMIN_FACTOR_RECORDS, check_every_permit, NULL);
+	for (const struct permit_record *r = permit_records; r->kind != NULL; r++)
+		registry_watch(r->kind, permit_checks[r->name], NULL);
 }
 
 void permit_watches_stop(void)

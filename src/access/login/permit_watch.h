@@ -10,6 +10,21 @@
 #include "map.h"
 #include "permit.h"
 
+/* The kinds of records that permit_judge() reads for a session, each with what its names are. */
+struct permit_record {
+	const char *kind; /* NULL ends the list */
+	enum permit_record_name {
+		PERMIT_BY_ACCOUNT_ID,
+		PERMIT_BY_USER_NAME,
+		PERMIT_BY_DOMAIN,
+		PERMIT_BY_FACTOR_OWNER, /* the key of a factor_owner who has no account */
+		PERMIT_BY_FACTOR_RULE,  /* only SITE_FACTOR_RECORD */
+		PERMIT_RECORD_NAMES
+	} name;
+};
+
+extern const struct permit_record permit_records[];
+
 struct permit_watch;
 
 struct permit_session {

@@ -11,6 +11,7 @@
 #include "fe_api.h"
 #include "frontend_private.h"
 #include "http_relay.h"
+#include "permit_watch.h"
 #include "registry.h"
 #include "registry_batch.h"
 #include "registry_position.h"
@@ -86,22 +87,24 @@ static void confirm_caller(struct caller_recheck *r, const struct api_message *w
 	struct registry_txn *t = registry_read();
 	const struct factor_owner factors = factor_owner_of(t, r->fe->config, name);
 	struct buffer batch = { 0 }, domain = { 0 };
+	struct bytes names[PERMIT_RECORD_NAMES] = { [PERMIT_BY_USER_NAME] = name };
 	struct account a;
 
-	if (login_account_find(t, r->fe->config, name, &a)) {
-		add_record_version(t, ACCOUNT_RECORDS, bytes_of(a.id), &batch);
-		add_record_version(t, LOGIN_RECORDS, bytes_of(a.id), &batch);
-	}
-	add_record_version(t, NAME_RECORDS, name, &batch);
+	if (login_account_find(t, r->fe->config, name, &a))
+		names[PERMIT_BY_ACCOUNT_ID] = bytes_of(a.id);
 	if (domain_normalize(bytes_from(name, bytes_rfind(name, '@') + 1), &domain, NULL))
-		add_record_version(t, DOMAIN_RECORDS, buffer_bytes(&domain), &batch);
+		names[PERMIT_BY_DOMAIN] = buffer_bytes(&domain);
 	if (token.n > 0) {
 		add_record_version(t, TOKEN_RECORDS, token, &batch);
 		add_record_version(t, DOMAIN_RECORDS, json_get_bytes(registry_peek(t, TOKEN_RECORDS, token), "domain"),
 		                   &batch);
 	} else {
-		add_record_version(t, factors.records, factors.key, &batch);
-		add_record_version(t, SITE_RECORDS, BYTES_LIT("factors"), &batch);
+		names[PERMIT_BY_FACTOR_OWNER] = factors.key;
+		names[PERMIT_BY_FACTOR_RULE] = BYTES_LIT(SITE_FACTOR_RECORD);
+	}
+	for (const struct permit_record *record = permit_records; record->kind != NULL; record++) {
+		if (names[record->name].n > 0)
+			add_record_version(t, record->kind, names[record->name], &batch);
 	}
 	if (who->at[API_FIELD_SESSION].n > 0)
 		add_record_version(t, LOGOUT_RECORDS, name, &batch);

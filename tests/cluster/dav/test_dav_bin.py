@@ -223,6 +223,39 @@ def test_a_rewind_to_a_time_at_which_an_invitation_was_waiting(m, person):
     assert ann.api.post(REWIND, {"to": then})["complete"] and set(contents(ann)) == {lunch, path}
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("sent", ["before", "afterwards"])
+def test_a_rewind_to_an_invitation_that_was_waiting_survives_a_failover_and_a_move(m, person, sent):
+    """The finished job is either copied with the calendar, or is finished by the new master or server."""
+    def send_invitations():
+        m.mta.set_down(False)
+        for user in users:
+            wait_for_attendees(user, paths[user], "SCHEDULE-STATUS", {CAROL: "1.1"})
+            assert count_mail(m, user) == 1
+    users = person(), person()
+    lunches = {user: user.add(event(summary="Lunch")) for user in users}
+    m.mta.set_down(True)
+    try:
+        paths, then = {user: invite(user, CAROL) for user in users}, next_second()
+        for user in users:
+            user.delete(lunches[user])
+        if sent == "before":
+            send_invitations()
+        master = wait_for(m.in_sync_master, "the pair is in sync")
+        master.kill()
+        assert listed(users[0]) == [("Lunch", "deleted")]
+        master.start()
+        wait_for(m.in_sync_master, "the pair is in sync again")
+        administer(m, "user", "move", users[1].name, "backendb")
+    finally:
+        m.mta.set_down(False)
+    if sent == "afterwards":
+        send_invitations()
+    for user in users:
+        assert listed(user) == [("Lunch", "deleted")]
+        assert user.api.post(REWIND, {"to": then})["complete"] and set(contents(user)) == {lunches[user], paths[user]}
+
+
 def test_an_attendee_takes_back_only_their_own_changes(person):
     ann, bob = person(), person()
     then = next_second()

@@ -71,7 +71,7 @@ USER_COMMANDS = """
 
 USER_ROUTES = """
     & POST /users {"name": "e$n@big.example", "password_hash": "$hash", "server": "backenda"}
-    GET /users/e$n@big.example<|/usage|/quota|/send-limit|/factors|/move-check?server=backendb>
+    GET /users/e$n@big.example<|/usage|/quota|/send-limit|/factors|/refused-logins|/move-check?server=backendb>
     PATCH /users/e$n@big.example<|/quota> {"quota": "1G"}
     DELETE /users/e$n@big.example/<quota|sessions>
     PUT /users/e$n@big.example/send-limit {"limit": 5}

@@ -270,7 +270,8 @@ static bool list_audit_entry(void *arg, const json_t *entry)
 	const struct audit_query *q = l->query;
 	json_t *items = json_object_get(l->page, "items"), *shown;
 
-	if (entry == NULL || !audit_is_of_domain(l->t, entry, q->domain) || !has_field(entry, "token", q->token))
+	if (entry == NULL || !audit_is_of_domain(l->t, entry, q->domain) || !has_field(entry, "token", q->token) ||
+	    (q->matches != NULL && !q->matches(q->arg, entry)))
 		return true;
 	shown = audit_describe(entry);
 	if (q->text == NULL || value_has_text(shown, q->text))

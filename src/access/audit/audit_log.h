@@ -41,10 +41,12 @@ json_t *audit_shorten(const json_t *input);
 struct audit_query {
 	enum audit_ring ring;
 	bool only_jobs;
-	const char *after;  /* an id; NULL: begin with the newest entry */
-	const char *text;   /* NULL, or a part of one of its strings, in any ASCII case */
-	const char *domain; /* NULL, or the domain to which the caller was limited */
-	const char *token;  /* NULL, or the token that was used */
+	const char *after;                               /* an id; NULL: begin with the newest entry */
+	const char *text;                                /* NULL, or a part of one of its strings, in any ASCII case */
+	const char *domain;                              /* NULL, or the domain to which the caller was limited */
+	const char *token;                               /* NULL, or the token that was used */
+	bool (*matches)(void *arg, const json_t *entry); /* NULL, or a further condition */
+	void *arg;
 	size_t limit;
 };
 

@@ -1,15 +1,16 @@
-// A user's open sessions and application passwords.
+// A user's open sessions, refused logins and application passwords.
 
-import { path, remove } from "../shared/api.js";
+import { get, path, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
 import { ago, count, day } from "../shared/format.js";
 import { pagedList } from "../shared/list.js";
-import { button, card } from "../shared/widgets.js";
+import { loaded } from "../shared/load.js";
+import { button, card, empty, table } from "../shared/widgets.js";
 import { userFactorCard } from "./factors.js";
 import { change, rowButton } from "./parts.js";
 import { userTabs } from "./user-tabs.js";
 
-const PROTOCOLS = { dav: "CalDAV and CardDAV", imap: "IMAP", jmap: "JMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
+const PROTOCOLS = { api: "API", dav: "CalDAV and CardDAV", http: "HTTP", imap: "IMAP", jmap: "JMAP", pop3: "POP3", sieve: "ManageSieve", smtp: "SMTP" };
 
 const protocolName = protocol => PROTOCOLS[protocol] ?? protocol;
 
@@ -38,6 +39,16 @@ function sessionCard(user) {
 	return card("Sessions", { actions: button("Disconnect all", disconnect, { kind: "small" }) }, list);
 }
 
+function refusalCard(user) {
+	const render = ({ items }) => items.length === 0 ? empty("The audit log has no refused login of this user.") : table([
+		{ title: "Address", cell: refusal => refusal.address },
+		{ title: "Protocol", cell: refusal => protocolName(refusal.protocol) },
+		{ title: "Reason", cell: refusal => [refusal.reason, refusal.count > 1 && h("p.hint", count(refusal.count, "attempt"))] },
+		{ title: "Refused", kind: "number", cell: refusal => ago(refusal.time) },
+	], items);
+	return card("Last refused logins", {}, loaded(() => get(path`/users/${user}/refused-logins`), render, { everyMs: 10000 }));
+}
+
 function appPasswordCard(user) {
 	const revoke = ({ name }) => change({
 		title: `Revoke ${name}?`,
@@ -62,5 +73,5 @@ function appPasswordCard(user) {
 }
 
 export function userLoginsPage({ names: [name] }) {
-	return [userTabs(name, "/logins"), sessionCard(name), appPasswordCard(name), userFactorCard(name)];
+	return [userTabs(name, "/logins"), sessionCard(name), refusalCard(name), appPasswordCard(name), userFactorCard(name)];
 }

@@ -8,6 +8,7 @@ import pytest
 import api_site
 import registry
 from api import Api, basic
+from authenticator import App, Person
 from roost import PASSWORD, Raw, wait_for
 
 pytestmark = [pytest.mark.threads, pytest.mark.sanitized]
@@ -84,6 +85,23 @@ def test_a_failed_login_does_not_show_an_unknown_name(site):
     assert not any(api_site.can_log_in(site, name, "wrong") for name in ("my password", "tom@two.example"))
     assert [e["caller"] for e in events_until(site.admin, "tom@", "failed_logins")] == [None, "tom@two.example"]
     assert [e["caller"] for e in site.two.items("/audit", events="failed_logins")] == ["tom@two.example"]
+
+
+def test_a_users_refused_logins(site):
+    def refusals(attempts):
+        wait_for(lambda: sum(r["count"] for r in site.one.get(path)["items"]) >= attempts, "the refusals are recorded")
+        return [r for r in site.one.get(path)["items"] for _ in range(r["count"])]
+    name, path = "an@one.example", "/users/an@one.example/refused-logins"
+    site.one.post("/users", {"name": name, "password": PASSWORD})
+    assert refusals(0) == []
+    assert not any(api_site.can_log_in(site, user, "wrong") for user in (ANN, name, "An@One.Example"))
+    assert [(r["address"], r["protocol"], "password" in r["reason"]) for r in refusals(2)] == [("127.0.0.1", "imap", True)] * 2
+    person = Person(site.user_address, name, PASSWORD)
+    person.enrol(App())
+    assert person.send({"code": person.factor.code(3600)}).status == 401
+    assert ["code is wrong" in r["reason"] for r in refusals(3)].count(True) == 1
+    site.two.refused(403, "GET", path)
+    site.one.with_token("users:read").refused(403, "GET", path)
 
 
 def test_a_customer_cannot_overwrite_the_entries_of_others(site, records):

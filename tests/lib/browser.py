@@ -76,6 +76,11 @@ class Page:
     def open(self, route=""):
         self.driver.get("about:blank")
         self.driver.get(f"{self.url}#{route}")
+        self.forget_confirmation()
+
+    def forget_confirmation(self):
+        """As if five minutes had passed, so that a test's dialogs do not depend on its speed."""
+        self.script("if (location.protocol.startsWith('http')) sessionStorage.removeItem('roost-confirmation')")
 
     def forget_cookies(self):
         self.driver.execute_cdp_cmd("Network.clearBrowserCookies", {})
@@ -86,6 +91,7 @@ class Page:
         self.fill({label: name, "Password": password})
         self.click("Log in")
         self.wait_text(".caller", "Log out")
+        self.forget_confirmation()
 
     def confirm(self, password):
         self.wait_text("dialog", "Confirm that it is you")

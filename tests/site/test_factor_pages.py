@@ -15,7 +15,7 @@ USER_LABEL = "Address or user name"
 
 @pytest.fixture(scope="module", name="m")
 def cluster():
-    m = LocalMurder(users=("fred",), pairs=1, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING).start()
+    m = LocalMurder(users=("fred", "ann"), pairs=1, restart=False, settings={**SMALL_SEGMENTS, **NAMING}, frontend_settings=NAMING).start()
     yield m
     m.stop()
 
@@ -61,6 +61,7 @@ def test_a_user_adds_a_passkey_and_sets_up_a_phone(m, driver, tmp_path):
     page.click("App passwords")
     page.click("New app password")
     page.fill({"Device or app": "phone"})
+    page.forget_confirmation()
     page.click("Create")
     page.confirm(password)
     page.click("Use a passkey")
@@ -92,10 +93,39 @@ def test_a_user_adds_a_passkey_and_sets_up_a_phone(m, driver, tmp_path):
     console.assert_clean()
 
 
+def test_a_user_on_a_phone_types_the_password_once(m, driver):
+    page = page_at(m, driver, "http", "/account/")
+    send_password(page, "ann", password_of("ann"), USER_LABEL)
+    page.click("Second factors")
+    page.click("Add an authenticator app")
+    link = page.control("Open in an app on this device", "a[href]").get_attribute("href")
+    app = App(page.text("dialog code"))
+    assert link == f"otpauth://totp/localhost:ann?secret={app.secret}&issuer=localhost"
+    page.fill({"Code from the app": app.code()})
+    page.click("Add")
+    page.wait_text("dialog", "Your recovery codes")
+    driver.refresh()
+    page.click("App passwords")
+    page.click("New app password")
+    page.fill({"Device or app": "phone"})
+    page.click("Create")
+    page.wait_text("dialog", "only this once")
+    page.assert_clean()
+
+    with pytest.raises(imaplib.IMAP4.error):
+        m.imap("ann")
+    console = page_at(m, driver, "api", "/")
+    console.log_in("admin", ADMIN)
+    console.open("/users/ann/logins")
+    console.wait_text("main", "Address Protocol Reason Refused 127.0.0.1 IMAP")
+    console.look("user-refusals")
+    console.assert_clean()
+
+
 def test_an_administrator_has_to_add_an_app(m, driver):
     page = page_at(m, driver, "api", "/")
     m.roost("factor", "require", "admins", "--murder", m.dir)
-    page.log_in("admin", ADMIN)
+    send_password(page, "admin", ADMIN)
     page.wait_text("main", "must have a second factor")
     page.click("Add an authenticator app")
     page.wait_text("dialog", "Scan this code")
@@ -117,6 +147,7 @@ def test_an_administrator_has_to_add_an_app(m, driver):
     page.click("Second factors")
     page.click("Change who needs a second factor")
     page.fill({"Required of": "Nobody"})
+    page.forget_confirmation()
     page.click("Save")
     page.confirm(ADMIN)
     page.fill({"Code": codes[0]})

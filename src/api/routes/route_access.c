@@ -8,7 +8,7 @@
 #include "confirmation.h"
 #include "web_session.h"
 
-#define CALLER_TYPE "{name:string role:'admin'|'domain_admin'|'user' domain:string|null must_enrol?:boolean}"
+#define CALLER_MEMBERS "name:string role:'admin'|'domain_admin'|'user' domain:string|null must_enrol?:boolean"
 #define TOKEN_MEMBERS \
 	"id:string name:string owner:string scopes:[string] domain:string|null created:time expires:time|null"
 
@@ -39,6 +39,15 @@ static json_t *get_login_ticket(struct api_call *call)
 	struct api_request *r = api_request_of(call);
 
 	return json_pack("{s:s}", "ticket", arena_str(&r->arena, r->in.at[API_FIELD_TICKET]));
+}
+
+static json_t *describe_new_login(struct api_call *call)
+{
+	json_t *caller = describe_caller(call);
+
+	if (caller != NULL)
+		(void)json_object_update_new(caller, get_login_ticket(call));
+	return caller;
 }
 
 static json_t *get_webmail_ticket(struct api_call *call)
@@ -141,8 +150,10 @@ const struct api_route access_routes[] = {
 	{ "GET", "/openapi.json", "getOpenApi", "Get this description", .role = API_ANYBODY, .result = "{*:any}",
 	  .handle = get_openapi },
 	{ "POST", "/login", "logIn", "Log in, and get a session cookie", .role = API_ANYBODY,
-	  .description = "If a second factor is missing, the problem has `second_factor`, with a challenge for passkeys.",
-	  .inputs = LOGIN_INPUTS, .result = CALLER_TYPE, .is_unaudited = true, .handle = describe_caller },
+	  .description = "If a second factor is missing, the problem has `second_factor`, with a challenge for passkeys. "
+	                 "The ticket is like that of `/login/confirmation`.",
+	  .inputs = LOGIN_INPUTS, .result = "{" CALLER_MEMBERS " ticket:string}", .is_unaudited = true,
+	  .handle = describe_new_login },
 	{ "POST", "/login/confirmation", "confirmLogin", "Prove your credentials again", .role = API_ANYBODY,
 	  .description = "For five minutes, a session that sends the ticket in the field `Roost-Confirmation` may do "
 	                 "everything that needs the password.",
@@ -151,7 +162,7 @@ const struct api_route access_routes[] = {
 	  .description = "The ticket, followed by the password, logs in by IMAP, SMTP and ManageSieve. It is empty if you "
 	                 "have no factor.",
 	  .inputs = LOGIN_INPUTS, .result = "{ticket:string}", .is_unaudited = true, .handle = get_webmail_ticket },
-	{ "GET", "/login", "getLogin", "Show who is logged in", .role = API_AUTHENTICATED, .result = CALLER_TYPE,
+	{ "GET", "/login", "getLogin", "Show who is logged in", .role = API_AUTHENTICATED, .result = "{" CALLER_MEMBERS "}",
 	  .handle = describe_caller },
 	{ "DELETE", "/login", "logOut", "End this session", .role = API_AUTHENTICATED, .is_unaudited = true,
 	  .handle = log_out },

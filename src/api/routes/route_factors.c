@@ -80,6 +80,7 @@ static bool store_enrolment(void *arg, struct registry_txn *t, struct fault *why
 static json_t *add_own_factor(struct api_call *call)
 {
 	const struct factor_owner o = calling_owner(call);
+	const struct bytes ticket = api_request_of(call)->in.at[API_FIELD_TICKET];
 	struct enrolment e = { .call = call, .had_factors = factors_of(&o) != NULL };
 	struct fault why;
 
@@ -89,7 +90,8 @@ static json_t *add_own_factor(struct api_call *call)
 	e.codes = json_array();
 	confirmation_begin(CONFIRM_BRIEFLY);
 	if (registry_remote_once(call->config, store_enrolment, &e, &why) && confirmation_end(&why))
-		return json_pack("{s:s s:o}", "id", e.id, "recovery_codes", e.codes);
+		return json_pack("{s:s s:o s:s*}", "id", e.id, "recovery_codes", e.codes, "ticket",
+		                 ticket.n > 0 ? route_format(call, "%.*s", BYTES_FMT(ticket)) : NULL);
 	json_decref(e.codes);
 	return api_fail_with(call, &why);
 }
@@ -148,7 +150,7 @@ const struct api_route factors_routes[] = {
 	  .result = "{secret:string challenge:string passkeys:[string]}", .handle = offer_factor },
 	{ "POST", API_FACTORS_PATH, "addOwnFactor", "Add a second factor, or replace your recovery codes",
 	  .description = "The first factor comes with recovery codes, which only this response has. A session that would "
-	                 "end gets a new cookie.",
+	                 "end gets a new cookie, and a new ticket for `Roost-Confirmation`.",
 	  .role = API_AUTHENTICATED, .needs_password = true,
 	  .inputs = API_INPUTS(
 		{ "kind", FACTOR_KIND_TYPE, .help = "The kind of the factor.", .flags = API_REQUIRED },
@@ -157,7 +159,7 @@ const struct api_route factors_routes[] = {
 		{ "code", .help = "For an app, its current code.", .flags = API_SECRET },
 		{ "passkey", "{client_data:string authenticator_data:string algorithm:integer}",
 		  .help = "For a passkey, the browser's response in base64url.", .flags = API_SECRET | API_LONG_TEXT }),
-	  .result = "{id:string recovery_codes:[string]}", .status = 201, .has_secret_result = true,
+	  .result = "{id:string recovery_codes:[string] ticket?:string}", .status = 201, .has_secret_result = true,
 	  .handle = add_own_factor },
 	{ "DELETE", API_FACTORS_PATH "/{factor}", "removeOwnFactor", "Remove one of your second factors",
 	  .role = API_AUTHENTICATED, .needs_password = true, .inputs = API_INPUTS(INPUT_FACTOR),

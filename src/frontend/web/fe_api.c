@@ -116,25 +116,39 @@ static bool is_enrolling(const struct web_login *login)
 	return login->kind == CREDENTIAL_SECOND_FACTOR && strcmp(login->id, FACTOR_ENROLLING) == 0;
 }
 
+static void make_confirmation(const struct api_arrival *a, const char *user, const struct web_login *login,
+                              struct buffer *ticket)
+{
+	struct web_session_context context = open_session_context(a);
+
+	context.purpose = a->port->confirmation;
+	web_session_begin(&context, user, login, ticket);
+	registry_end(&context.registry);
+}
+
 /* The first factor ends the sessions that rest on the password alone. Its id is chosen here, so that the response can
- * carry a cookie that rests on the factor. SESSION is NULL if the request has none. */
+ * carry a cookie and a confirmation that rest on the factor. SESSION is NULL if the request has none. */
 static void forward_for_user(const struct api_arrival *a, struct http_exchange *x, struct api_message who,
                              const struct web_login *session)
 {
 	struct web_login next = { .kind = CREDENTIAL_SECOND_FACTOR };
-	struct buffer cookie = { 0 };
+	struct buffer cookie = { 0 }, ticket = { 0 };
 
 	if (is_api_request(http_request_of(x), "POST", API_FACTORS_PATH)) {
 		char *user = bytes_to_str(who.at[API_FIELD_CALLER]);
 
 		account_new_id(next.id);
 		who.at[API_FIELD_NEW_FACTOR] = bytes_of(next.id);
-		if (session != NULL && (session->kind == CREDENTIAL_PASSWORD || is_enrolling(session)))
+		if (session != NULL && (session->kind == CREDENTIAL_PASSWORD || is_enrolling(session))) {
 			fe_api_begin_session(a->fe, x, a->port == &admin_port, user, &next, &cookie);
+			make_confirmation(a, user, &next, &ticket);
+			who.at[API_FIELD_TICKET] = buffer_bytes(&ticket);
+		}
 		free(user);
 	}
 	forward_to_worker(a, x, who, buffer_bytes(&cookie));
 	buffer_fini(&cookie);
+	buffer_fini(&ticket);
 }
 
 /* A copy of A for the callback of a login, which frees it. It is also freed if X ends before that. */
@@ -161,16 +175,6 @@ static bool is_login_form(const struct http_request *r)
 	       is_api_request(r, "POST", "/login/webmail");
 }
 
-static void make_confirmation(const struct api_arrival *a, const char *user, const struct web_login *login,
-                              struct buffer *ticket)
-{
-	struct web_session_context context = open_session_context(a);
-
-	context.purpose = a->port->confirmation;
-	web_session_begin(&context, user, login, ticket);
-	registry_end(&context.registry);
-}
-
 /* The cookie or ticket is sent only if the worker lets USER use this port. */
 static void complete_login_form(struct http_exchange *x, const char *user, const struct web_login *login, void *arrival)
 {
@@ -180,7 +184,7 @@ static void complete_login_form(struct http_exchange *x, const char *user, const
 
 	if (is_api_request(http_request_of(x), "POST", "/login"))
 		fe_api_begin_session(a->fe, x, a->port == &admin_port, user, login, &cookie);
-	else if (is_api_request(http_request_of(x), "POST", "/login/confirmation"))
+	if (!is_api_request(http_request_of(x), "POST", "/login/webmail"))
 		make_confirmation(a, user, login, &ticket);
 	else if (login->kind == CREDENTIAL_SECOND_FACTOR && !is_enrolling(login))
 		factor_webmail_ticket(a->fe->config, user, login->id, &ticket);
@@ -285,7 +289,7 @@ static bool is_recent_login(const struct web_login *login)
 }
 
 /* How the USER of SESSION can prove their credentials again. It is empty if they have just done so. A single sign-on
- * has an id only if the provider has asked for them. */
+ * has an id only if it counts as such a proof. */
 static struct bytes way_to_confirm(const struct api_arrival *a, struct http_exchange *x,
                                    struct web_session_context context, struct bytes user,
                                    const struct web_login *session)

@@ -4,6 +4,7 @@ import { notifyWarning } from "./notice.js";
 
 const TIMEOUT_MS = 60000;
 const FILE_TIMEOUT_MS = 900000;
+const CONFIRMATION_KEY = "roost-confirmation";
 const LOGIN_ROUTE = /^\/login(\/confirmation|\/webmail)?$/;
 
 export class ApiError extends Error {
@@ -16,7 +17,6 @@ export class ApiError extends Error {
 
 let renewSession = null;
 let confirmSession = null;
-let confirmation = null;
 // The last change, unless it is known to have succeeded. If the user repeats it, it is sent with the same Idempotency-Key.
 // An error settles nothing, because it may only say that the first attempt is still running.
 let unsettled = null;
@@ -37,9 +37,9 @@ export function onConfirmationNeeded(confirm) {
 	confirmSession = confirm;
 }
 
-// TICKET is sent with all further requests. It is kept only in this page's memory, where a thief of cookies does not find it.
+// TICKET is sent with all further requests. Only this tab has it, so a thief of cookies does not find it.
 export function setConfirmation(ticket) {
-	confirmation = ticket;
+	sessionStorage.setItem(CONFIRMATION_KEY, ticket ?? "");
 }
 
 // A template tag that encodes each value as one segment: path`/users/${name}`.
@@ -121,6 +121,8 @@ export async function request(method, route, { query, body, file, credentials, t
 	if (method !== "GET" && !isLogin && !file)
 		init.headers["Idempotency-Key"] = idempotencyKey(`${method} ${url} ${init.body}`);
 	for (;;) {
+		const confirmation = sessionStorage.getItem(CONFIRMATION_KEY);
+
 		if (confirmation)
 			init.headers["Roost-Confirmation"] = confirmation;
 		try {

@@ -1,6 +1,6 @@
 // The page on which users and administrators manage their own second factors.
 
-import { get, path, post, remove, saveFile } from "./api.js";
+import { get, path, post, remove, saveFile, setConfirmation } from "./api.js";
 import { plainCode } from "./credentials.js";
 import { formDialog, showDialog } from "./dialog.js";
 import { h } from "./dom.js";
@@ -36,7 +36,8 @@ async function addApp(user) {
 	return formDialog({
 		title: "New authenticator app",
 		text: "Scan this code with the app, or enter the key below it.",
-		fields: [await qrCode(uri, "QR code for the app"), copyable(secret, "the key"), nameField("My phone"),
+		fields: [await qrCode(uri, "QR code for the app"), copyable(secret, "the key"),
+			h("p", h("a", { href: uri }, "Open in an app on this device")), nameField("My phone"),
 			field("Code from the app", "code", { required: true, inputmode: "numeric", autocomplete: "one-time-code" })],
 		action: "Add",
 		submit: ({ name, code }) => post("/login/factors", { kind: "totp", name, secret, code: plainCode(code) }),
@@ -67,6 +68,8 @@ async function removeFactor({ id, name }, reload) {
 export function factorsPage({ caller }) {
 	async function add(enrol, reload) {
 		const added = await enrol(caller.name);
+		if (added?.ticket)
+			setConfirmation(added.ticket);
 		if (added?.recovery_codes.length)
 			await showRecoveryCodes(added.recovery_codes);
 		if (added)

@@ -1,18 +1,17 @@
 // Logs in and out. When a session expires, a dialog asks for the password, so the page keeps what was typed.
 
-import { ApiError, get, onConfirmationNeeded, onSessionExpired, remove } from "./api.js";
-import { askForConfirmation, confirmWith, passwordField, sendCredentials } from "./credentials.js";
+import { ApiError, get, onConfirmationNeeded, onSessionExpired, remove, setConfirmation } from "./api.js";
+import { askForConfirmation, passwordField, sendCredentials } from "./credentials.js";
 import { openDialog } from "./dialog.js";
 import { h, replace } from "./dom.js";
 import { field, form } from "./form.js";
 import { completeSignOn, signOnAgainButton, signOnButton } from "./sign-on.js";
 import { banner, button } from "./widgets.js";
 
-// A user who has to add a factor is not asked for the password twice in a row.
+// For a few minutes, a login also counts as a confirmation.
 async function sendLogin(credentials) {
-	const caller = await sendCredentials("/login", credentials);
-	if (caller.must_enrol)
-		await confirmWith(credentials);
+	const { ticket, ...caller } = await sendCredentials("/login", credentials);
+	setConfirmation(ticket);
 	return caller;
 }
 
@@ -61,6 +60,7 @@ export async function logIn(root, options) {
 }
 
 export async function logOut() {
+	setConfirmation(null);
 	try {
 		await remove("/login");
 	} catch (error) {

@@ -68,6 +68,23 @@ def has_ended(session):
     return session.request("GET", "/login").status == 401
 
 
+def test_one_login_confirms_a_factor_and_an_application_password(m):
+    def with_ticket(response, ticket):
+        return Api(m.other_page, {**session_of(m.page, response).headers, "Roost-Confirmation": ticket})
+    user, app, request = new_person(m, "hurried"), App(), ("POST", "/account/app-passwords")
+    login = user.prove()
+    page = with_ticket(login, login.json["ticket"])
+    assert "ticket" not in page.get("/login")
+    added = page.request("POST", "/login/factors", app.enrolment(page.get("/login/factor-offer")))
+    with_ticket(added, login.json["ticket"]).refused(403, *request, {"name": "phone"})
+    page = with_ticket(added, added.json["ticket"])
+    assert page.call(*request, {"name": "phone"})["password"]
+    assert "ticket" not in page.post("/login/factors", {"kind": "recovery"}), "a ticket cannot prolong itself"
+    assert "ticket" not in user.send().json
+    login = user.send(app.proof())
+    assert with_ticket(login, login.json["ticket"]).call(*request, {"name": "tablet"})["password"]
+
+
 @pytest.mark.smoke
 def test_a_cookie_alone_creates_no_lasting_access(m):
     user, admin = new_person(m, "cookie"), Person(m.console, "admin", PASSWORD)

@@ -1,10 +1,14 @@
 """How mail travels between the site and other servers: TLS, DANE, MTA-STS and a smarthost."""
+import contextlib
 import hashlib
+import socket
 import ssl
 
 import pytest
 from cryptography.hazmat.primitives import serialization
 
+from debian_hosts import run
+from provider import ProviderSession, ProviderSmtp
 from roost import wait_for
 
 
@@ -13,9 +17,9 @@ def publish_tlsa(provider):
     provider.zone.set(f"_25._tcp.{provider.mx}", "TLSA", f"3 1 1 {hashlib.sha256(key).hexdigest()}")
 
 
-def deferred(site, recipient, reason):
+def deferred(site, recipient, reason, **fields):
     """Sends a message that has to stay in the queue for REASON."""
-    subject = site.submit("fred", recipient)
+    subject = site.submit("fred", recipient, **fields)
     site.host.until(f"postqueue -j | grep -F {recipient} | grep -i '{reason}'")
     return subject
 
@@ -123,7 +127,9 @@ def test_a_smarthost_gets_the_login_only_over_verified_tls(site):
         assert "include:_spf.relay.example" in site.sh("roost dns example.org")
         assert site.sh("stat -c %a:%G /etc/roost/smarthost-login") == "600:root"
         subject = deferred(site, "relayed@example.net", "certificate not verified")
+        deferred(site, "report@example.net", "certificate not verified", TLS_Required="No")
         assert not relay.server.logins
+        assert not site.sh("postconf -n 2>&1 >/dev/null"), "Postfix has warnings"
         relay.use_certificate(relay.mx)
         assert_arrives_on_retry(site, relay, "relayed@example.net", subject)
         assert [(mail.login, mail.signers) for mail in relay.mails(subject)] == [("site", ["example.org"])]
@@ -133,3 +139,60 @@ def test_a_smarthost_gets_the_login_only_over_verified_tls(site):
     site.provider.received("pat@example.net", site.submit("fred", "pat@example.net"))
     assert site.sh("postconf -h relayhost smtp_sasl_auth_enable smtp_tls_security_level").split() == ["no", "may"]
     assert site.sh("postconf -h smtp_sasl_password_maps; postconf -X smtp_sasl_password_maps") == "inline:{partner.example=a:b}"
+
+
+class UnwillingSession(ProviderSession):
+    def answer(self, line):
+        replies = {"login": "530 5.7.0 Log in first", "relay": "554 5.7.1 <a@b>: Relay access denied"}
+        return replies.get(line.removeprefix("RCPT TO:<").partition("@")[0]) or super().answer(line)
+
+
+@pytest.mark.slow
+def test_mail_waits_while_the_smarthost_does_not_admit_the_site(site):
+    relay = site.add_provider("unwilling.example", "192.0.2.131", port=587)
+    relay.server.RequestHandlerClass = UnwillingSession
+    try:
+        site.sh("roost setup --smarthost mx.unwilling.example")
+        subjects = {recipient: deferred(site, recipient, "said: 5") for recipient in ("login@example.net", "relay@example.net")}
+        assert "nobody of that name" in " ".join(site.stored("fred", site.submit("fred", "never@example.net"))[1].as_string().split())
+    finally:
+        site.sh("roost setup --smarthost none")
+    for recipient, subject in subjects.items():
+        assert_arrives_on_retry(site, site.provider, recipient, subject)
+
+
+class Ipv6Smtp(ProviderSmtp):
+    address_family = socket.AF_INET6
+
+    def server_bind(self):
+        super().server_bind()
+        self.server_address = self.server_address[:2]
+
+
+@pytest.mark.slow
+def test_mail_leaves_by_ipv6_only_from_a_published_address(site):
+    published, nearer, remote = "2001:db8::1", "2001:db8::98", "2001:db8::99"
+    provider = site.add_provider("dual.example", "192.0.2.132")
+    site.dns.set(provider.mx, "AAAA", remote)
+    site.dns.set("six.example", "MX", "10 mx.six.example.")
+    site.dns.set("mx.six.example", "AAAA", remote)
+    with contextlib.ExitStack() as undo:
+        undo.callback(site.sh, "roost setup; test -z $(postconf -h smtp_bind_address6)")
+        undo.callback(site.dns.set, "mail.example.org", "AAAA")
+        for netns, device, address in (site.host.netns, "eth0", published), (site.host.netns, "eth0", nearer), (site.hosts.netns, "switch", remote):
+            run("ip", "-n", netns, "address", "add", f"{address}/64", "dev", device, "nodad")
+            undo.callback(run, "ip", "-n", netns, "address", "delete", f"{address}/64", "dev", device)
+        with site.network():
+            server = undo.enter_context(contextlib.closing(Ipv6Smtp(site.dns, remote, 25)))
+
+        site.dns.set("mail.example.org", "AAAA", "2001:db8::")  # another host's
+        site.sh("roost setup")
+        for _ in range(8):
+            assert provider.received("pat@dual.example", site.submit("fred", "pat@dual.example")).spf == "pass"
+        deferred(site, "pat@six.example", "DNS reply filter")
+
+        site.dns.set("mail.example.org", "AAAA", "2001:db8::", published)
+        site.sh("unbound-control flush mail.example.org; roost setup")
+        [mail] = wait_for(lambda: site.sh("postqueue -f") or server.mails(), "the message", 90, pause=1)
+        assert (mail.client, mail.spf) == (published, "pass")
+        assert not site.sh("postconf -n 2>&1 >/dev/null"), "Postfix has warnings"

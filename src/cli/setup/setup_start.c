@@ -24,7 +24,7 @@ struct host_start {
 	size_t count;
 	bool has_etcd;
 	bool replaces_opendkim;
-	const char *missing;          /* the warnings about programs that are not installed */
+	const char *missing;          /* the warnings about missing or untested programs */
 	struct postfix_plan *postfix; /* NULL: the folder has no settings for it */
 };
 
@@ -87,6 +87,8 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 		if (!h->replaces_opendkim)
 			settings = bytes_of(arena_printf(&s->arena, "%.*s" OPENDKIM_SETTINGS, BYTES_FMT(settings)));
 	}
+	settings = bytes_of(arena_printf(&s->arena, "%s%.*s", site_ipv6_settings(s, h->daemons[h->count - 1].config),
+	                                 BYTES_FMT(settings)));
 	return (h->postfix = setup_postfix_plan(s, settings, domain, public_name, why)) != NULL;
 }
 

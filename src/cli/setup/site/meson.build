@@ -5,6 +5,7 @@ layer_sources += files(
   'site_backups.c',
   'site_copy.c',
   'site_growth.c',
+  'site_ipv6.c',
   'site_merge.c',
   'site_preview.c',
   'site_resolver.c',

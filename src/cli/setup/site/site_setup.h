@@ -40,6 +40,11 @@ bool site_add_host(struct setup *s, const char *host, struct fault *why);
 /* When all hosts run: let three mupdate servers take over from the single one, if that is this host's. */
 bool site_convert_directory(struct setup *s, struct fault *why);
 
+/* site_ipv6.c */
+
+/* The lines of postfix.settings that let mail leave this host by IPv6, or "". FRONTEND must have a public_name. */
+const char *site_ipv6_settings(struct setup *s, const struct config *frontend);
+
 /* site_preview.c */
 
 /* What happens to a file or setting that is SETUP_BOTH_CHANGED. */

@@ -1,4 +1,5 @@
 """Incoming mail passes Rspamd: its sender is checked, spam goes to Junk, and users train the filter."""
+import contextlib
 import random
 import smtplib
 
@@ -104,9 +105,80 @@ def test_an_arc_chain_is_checked(site, user, change, result):
 
 
 def test_the_policy_of_the_author_is_obeyed(site, user):
-    assert refusal(site, f"ceo@{new_domain(site, policy='reject')}", user).startswith("554 5.7.1 The message fails the DMARC policy")
+    assert refusal(site, f"ceo@{new_domain(site, policy='reject')}", user, **SPAMMY).startswith("554 5.7.1 Spam")
+    for policy in "reject", "reject; t=y":
+        assert is_spam(site, user, site.deliver(user, "list@example.net", From=f"ceo@{new_domain(site, policy=policy)}"))
+    assert is_spam(site, user, send(site, "", user, OUTSIDE, From=f"mailer-daemon@{new_domain(site, policy='reject')}"))
     assert is_spam(site, user, send(site, f"ceo@{new_domain(site, policy='quarantine')}", user, OUTSIDE))
     assert not is_spam(site, user, send(site, f"ceo@{new_domain(site, 'v=spf1 ?all', 'none')}", user, OUTSIDE))
+
+
+@pytest.mark.slow
+def test_an_alias_forwards_a_post_that_only_fails_dmarc(site):
+    site.sh(f"roost alias add {(alias := new_subject() + '@example.org')} member@example.net")
+    author = f"ceo@{new_domain(site, policy='reject')}"
+    mail = site.provider.received("member@example.net", site.deliver(alias, "list@example.net", From=author))
+    assert (mail.dmarc, mail.sealers) == ("fail", ["example.org"])
+    assert "no mailbox" in refusal(site, author, alias, OUTSIDE)
+
+
+@contextlib.contextmanager
+def rspamd_override(site, name, text):
+    def restart():
+        site.sh("systemctl restart rspamd")
+        site.host.until("curl -s --unix-socket /run/roost-filter/controller http://localhost/ping")
+    site.sh(f"mkdir -p /etc/rspamd/override.d; echo '{text}' >/etc/rspamd/override.d/{name}")
+    try:
+        restart()
+        yield
+    finally:
+        site.sh(f"rm /etc/rspamd/override.d/{name}")
+        restart()
+
+
+@pytest.mark.slow
+def test_a_trusted_sealer_vouches_only_for_authors_of_other_sites(site, user):
+    def post(author, *sealers, result="pass", footer=b""):
+        text = message("list@example.net", user, subject := new_subject(), From=author)
+        for index, sealer in enumerate(sealers):
+            text = f"Authentication-Results: {sealer.mx}; arc={'pass' if index else 'none'}; dmarc={result}\r\n".encode() + text
+            text = b"".join(dkim.arc_sign(text, b"key", sealer.domain.encode(), sealer.key, sealer.mx.encode())) + text
+        site.provider.send("list@example.net", user, text + footer)
+        return site.stored(user, subject)[0]
+    trusted, other = site.provider, site.add_provider("sealer.example", "192.0.2.130")
+    author = f"ceo@{new_domain(site, policy='reject')}"
+    own = [new_domain(site, policy=policy) for policy in ("reject", "quarantine; t=y", "none")]
+    for domain in own:
+        site.sh(f"roost domain create {domain}; roost user senders {user} --allow boss@{domain}")
+    with rspamd_override(site, "arc.conf", 'whitelisted_signers_map = ["example.net"];'):
+        assert [post(author, trusted), post(author, other, trusted)] == ["INBOX"] * 2
+        assert [post(author, other), post(author, trusted, other), post(author, trusted, result="fail"), post(author, trusted, footer=b"More.\r\n")] == ["Junk"] * 4
+        assert [post(f"boss@{domain}", trusted) for domain in own] == ["Junk"] * 3
+
+
+@pytest.mark.slow
+def test_an_author_with_a_detail_is_one_author(site, user):
+    assert site.stored(user, site.deliver(user, "pat+news@example.net"))[1]["X-Roost-Verified-From"] == "pat+news@example.net"
+    assert not is_spam(site, user, site.deliver(user, From="first.last@gmail.com"))
+    with rspamd_override(site, "headers_group.conf", "symbols { EMAIL_PLUS_ALIASES { weight = 0.0; enabled = true; } }"):
+        assert refusal(site, "pat+news@example.net", user, OUTSIDE).startswith("451 4.7.1 The mail filter is misconfigured")
+
+
+@pytest.mark.slow
+def test_setup_warns_of_an_untested_rspamd(site):
+    assert "not tested" not in site.printed
+    site.sh("mkdir -p newer; printf '#!/bin/sh\\necho Rspamd daemon version 3.14.2\\n' >newer/rspamd; chmod +x newer/rspamd")
+    assert "not tested with Rspamd 3.14 " in site.sh("PATH=/root/newer:$PATH roost setup --dry-run")
+
+
+@pytest.mark.slow
+def test_submission_waits_if_the_filter_is_not_given_the_login(site, user):
+    reconfigure_postfix(site, "postconf milter_mail_macros=i")
+    try:
+        with pytest.raises(smtplib.SMTPDataError, match="^.451.*login"):
+            site.submit("fred", user)
+    finally:
+        reconfigure_postfix(site, "postconf -X milter_mail_macros")
 
 
 @pytest.mark.parametrize("author", ["boss@{}", "The Boss <BOSS@{}.>", "boss@office.{}", "Board: boss@{};"])

@@ -73,6 +73,46 @@ def test_the_domain_of_the_author_signs(site):
         assert site.provider.received("a@example.net", subject).signers == [author.strip(">").partition("@")[2]]
 
 
+def resend(site, text, recipient, resender="olga@example.org"):
+    with site.submission("olga") as smtp:
+        smtp.sendmail("olga@example.org", recipient, f"Resent-From: {resender}\r\nResent-To: {recipient}\r\n".encode() + text)
+
+
+@pytest.mark.slow
+def test_resent_mail_keeps_its_author_and_gets_no_signature(site):
+    text = site.provider.signed(message("pat@example.net", "olga@example.org", subject := new_subject(), Sender="list@example.net"))
+    resend(site, text, "a@example.net")
+    assert site.provider.received("a@example.net", subject).signers == ["example.net"]
+    resend(site, message("sam@unsigned.example", "olga@example.org", subject := new_subject(), Resent_From="pat@example.net"), "a@example.net")
+    assert site.provider.received("a@example.net", subject).signers == []
+    assert "cannot be in the Resent-From field" in refusal(resend, site, b"Resent-From: olga@example.org\r\n" + text, "a@example.net", "omar@example.org")[1]
+    assert site.provider.received("a@example.net", site.submit("olga", "a@example.net", Resent_From="olga@example.org")).signers == ["example.org"]
+
+
+@pytest.mark.slow
+def test_resent_mail_from_a_colleague_must_be_genuine(site):
+    text = site.provider.received("a@example.net", subject := site.submit("omar", "a@example.net")).text
+    resend(site, text, "b@example.net")
+    assert site.provider.received("b@example.net", subject).signers == ["example.org"]
+    authors = ["omar@example.org", "OMAR@Example.Org.", "boss@office.example.org", "oleg@customer.example.com", "oleg@a.CUSTOMER.example.com.", "omar",
+               "oleg@customer(x).example.com", "oleg@customer. example.com", "Board: oleg@customer.example.com;", "pat@example.net, omar@example.org",
+               "omar@example.org <pat@example.net>", "pat@example.net\r\nSender: omar@example.org", "pat@example.net\r\nFrom: omar@example.org"]
+    for forged in [text + b"Pay now.\r\n"] + [message("pat@example.net", "fred@example.org", subject, From=author) for author in authors]:
+        assert refusal(resend, site, forged, "fred@example.org")[0] == 554, forged
+
+
+@pytest.mark.slow
+def test_long_lines_keep_signatures_and_seals_valid(site):
+    body = "\r\n".join(["<td>An item of your order</td>" * 4000, "." * 999, "." * 2048, "." * 13000, "The end."])
+    fields = {"body": body, "References": " ".join(f"<{n}@example.net>" for n in range(200))}
+    assert site.provider.received("a@example.net", site.submit("olga", "a@example.net", **fields)).signers == ["example.org"]
+    site.add_user("olaf")
+    site.put_script("olaf", 'redirect "olaf@example.net";')
+    for recipient, target in ("o-away@example.org", "away@example.net"), ("olaf@example.org", "olaf@example.net"):
+        mail = site.provider.received(target, site.deliver(recipient, **fields))
+        assert (mail.signers, mail.sealers) == (["example.net"], ["example.org"]) and body.encode() in mail.text
+
+
 def test_mail_from_jmap_is_signed_for_its_author(site):
     login = {"Authorization": "Basic " + base64.b64encode(f"oleg@customer.example.com:{PASSWORD}".encode()).decode(), "Content-Type": "application/json"}
     session = json.loads(site.get(f"https://{PUBLIC_NAME}/jmap/session", headers=login).body)
@@ -106,7 +146,10 @@ def test_the_port_for_other_hosts_signs_only_for_backends(site):
         cp /etc/roost/postfix.settings one-host.settings
         sed -n '/^2587/,/^$/p' two-hosts/hosts/first.example.org/postfix.settings >>/etc/roost/postfix.settings; roost setup""")
     try:
-        with connect("olga", PASSWORD) as smtp, pytest.raises(smtplib.SMTPRecipientsRefused):
+        with site.smtp(port=2587) as smtp:
+            assert not smtp.has_extn("auth")
+            assert [smtp.mail("")[0], smtp.rcpt("a@example.net")[0], smtp.rcpt("olga@example.org")[0]] == [250, 450, 450]
+        with connect("olga", PASSWORD) as smtp, pytest.raises(smtplib.SMTPRecipientsRefused, match="450"):
             smtp.sendmail("olga@example.org", "a@example.net", message("olga@example.org", "a@example.net", new_subject()))
         with connect("sieve_relay", site.sh("cat /etc/roost/setup/passwords/sieve_relay")) as smtp:
             smtp.sendmail("", "a@example.net", message("oleg@customer.example.com", "a@example.net", reply := new_subject()))

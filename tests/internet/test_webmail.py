@@ -49,10 +49,11 @@ def test_the_frontends_services_work_behind_nginx(site):
 def test_only_roundcubes_public_files_are_served(site):
     assert site.get(ORIGIN + "/").headers["Location"] == "/webmail/"
     assert site.get(f"http://{PUBLIC_NAME}/webmail/").headers["Location"] == ORIGIN + "/webmail/"
-    assert site.get(ORIGIN + "/webmail/skins/elastic/images/logo.svg").status == 200
+    for path in "skins/elastic/images/logo.svg", "program/js/app.min.js", "program/resources/blank.gif", "plugins/archive/archive.min.js":
+        assert site.get(f"{ORIGIN}/webmail/{path}").status == site.get(f"{ORIGIN}/webmail/static.php/{path}").status == 200
     for path in "config/config.inc.php", "plugins/roost/roost.php", "plugins/managesieve/composer.json", "installer/", "logs/errors.log", "index.php/x", \
             "temp/", "skins/../config/debian-db.php", "skins/..%2f..%2fwebmail/config/x.css", "plugins/managesieve/config.inc.php":
-        assert site.get(f"{ORIGIN}/webmail/{path}").status == 404
+        assert site.get(f"{ORIGIN}/webmail/{path}").status == site.get(f"{ORIGIN}/webmail/static.php/{path}").status == 404
 
 
 def test_a_wrong_password_counts_against_the_browsers_address(site):
@@ -90,6 +91,17 @@ def test_the_largest_attachment_can_be_sent(site):
     assert "add2attachment_list" not in browser.attach(draft, bytes(20_000))
     assert "sent_successfully" in browser.send(draft, "pat@example.net", subject)
     assert site.provider.received("pat@example.net", subject).signers == ["example.org"]
+
+
+@pytest.mark.slow
+def test_mail_can_be_resent(site):
+    site.add_user("wolf")
+    browser = logged_in(site, "wolf")
+    for uid, signer in (1, "example.net"), (2, "example.org"):
+        site.stored("wolf", subject := site.deliver("wolf@example.org") if uid == 1 else site.submit("fred", "wolf@example.org"))
+        browser.request("_task=mail&_action=bounce&_framed=1", {"_uid": uid, "_mbox": "INBOX", "_from": browser.compose()[1], "_to": "sam@example.net"})
+        mail = site.provider.received("sam@example.net", subject)
+        assert mail.signers == [signer] and "wolf@example.org" in mail.message["Resent-From"]
 
 
 def test_roost_and_postfix_have_one_limit(site):

@@ -25,6 +25,24 @@ static void place_program_file(struct setup *s, struct setup_folder *f, const st
 		memmove(&f->files[i], &f->files[i + 1], (--f->count - i) * sizeof(f->files[0]));
 }
 
+static const char *version_warning(struct setup *s, const struct site_program *p)
+{
+	const char *text = setup_run(s, SETUP_ARGS(p->executable, "--version"), NULL, NULL), *digits = "0123456789";
+	const char *version = text != NULL ? text + strcspn(text, digits) : "";
+	size_t length = strspn(version, digits);
+
+	if (version[length] == '.')
+		length += 1 + strspn(version + length + 1, digits);
+	if (length > 0 && bytes_has_word(bytes_of(p->tested_versions), bytes_make(version, length)))
+		return "";
+	return arena_printf(&s->arena,
+	                    "warning: Roost was not tested with %s %s (tested: %s). Check that mail arrives and is "
+	                    "signed, or install Debian's package.\n",
+	                    p->name,
+	                    length > 0 ? arena_str(&s->arena, bytes_make(version, length)) : "of an unknown version",
+	                    p->tested_versions);
+}
+
 void programs_place_files(struct setup *s, struct setup_folder *f, const char **missing_r)
 {
 	*missing_r = "";
@@ -36,6 +54,8 @@ void programs_place_files(struct setup *s, struct setup_folder *f, const char **
 			                          "%swarning: %s is not installed. %s Run `apt-get install %s`, and "
 			                          "repeat this command.\n",
 			                          *missing_r, p->name, p->loss, p->packages);
+		else if (p->tested_versions != NULL && folder_has_program(f, p))
+			*missing_r = arena_printf(&s->arena, "%s%s", *missing_r, version_warning(s, p));
 		for (const struct program_file *file = p->files; file->name != NULL; file++)
 			place_program_file(s, f, file, is_installed);
 	}

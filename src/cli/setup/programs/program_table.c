@@ -41,7 +41,7 @@ const struct site_program site_programs[] = {
 	                         { "rspamd-classifier-bayes.conf", RSPAMD_DIR "local.d/classifier-bayes.conf", NULL },
 	                         { "rspamd-probe.lua", RSPAMD_DIR "roost.d/probe.lua", NULL }),
 	  .check = "redis /run/redis-roost/redis.sock", .prepare = restart_rspamd_too },
-	{ .name = "Rspamd", .executable = "rspamd", .packages = "rspamd", .unit = "rspamd",
+	{ .name = "Rspamd", .executable = "rspamd", .packages = "rspamd", .unit = "rspamd", .tested_versions = "3.4 3.12",
 	  .loss = "Spam and forged mail reach the users, From is not checked, and outgoing mail is not signed with the domains' keys.",
 	  .files = PROGRAM_FILES(
 		{ "rspamd-tmpfiles.conf", RSPAMD_TMPFILES, NULL },
@@ -50,6 +50,8 @@ const struct site_program site_programs[] = {
 		{ "rspamd-worker-controller.conf", RSPAMD_DIR "local.d/worker-controller.inc", NULL },
 		{ "rspamd-worker-normal.conf", RSPAMD_DIR "local.d/worker-normal.inc", NULL },
 		{ "rspamd-worker-proxy.conf", RSPAMD_DIR "local.d/worker-proxy.inc", NULL },
+		{ "rspamd-headers-group.conf", RSPAMD_DIR "local.d/headers_group.conf", NULL },
+		{ "rspamd-aliases.conf", RSPAMD_DIR "local.d/aliases.conf", NULL },
 		{ "rspamd-arc.conf", RSPAMD_DIR "local.d/arc.conf", NULL },
 		{ "rspamd-asn.conf", RSPAMD_DIR "local.d/asn.conf", NULL },
 		{ "rspamd-dkim.conf", RSPAMD_DIR "local.d/dkim.conf", NULL },

@@ -18,6 +18,7 @@ struct site_program {
 	const char *packages;   /* for apt-get */
 	const char *loss;       /* a sentence about what the site lacks without it */
 	const char *unit;
+	const char *tested_versions;      /* words MAJOR.MINOR, as `--version` prints them; NULL: any will do */
 	const struct program_file *files; /* ended by one without a name */
 	/* Whether the plan has the program. NULL: every site has. */
 	bool (*is_planned)(const struct setup *s);
@@ -51,7 +52,7 @@ bool programs_prove(struct setup *s, struct fault *why);
 /* program_start.c */
 
 /* Give the files in F their places on this host, and drop those of programs that are not installed. MISSING_R gets a
- * warning for each such program. */
+ * warning for each such program, and for each version that was not tested. */
 void programs_place_files(struct setup *s, struct setup_folder *f, const char **missing_r);
 /* Before F is written: record which programs need a restart, in case this run is interrupted. */
 bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *why);

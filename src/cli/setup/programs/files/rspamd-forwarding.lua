@@ -1,7 +1,6 @@
 -- From `roost setup`: gives forwarded mail an envelope sender of this site (SRS), and keeps spam, forgeries and loops
 -- from being forwarded. The frontend restores the sender of the copies that it delivers.
 
-local rspamd_util = require 'rspamd_util'
 local roost = require 'roost'
 
 local MAX_OWN_SEALS = 3 -- a message that has arrived here more often is in a loop
@@ -81,31 +80,6 @@ local function keep_spam_here(task, forwarders)
   task:set_milter_reply { del_rcpt = removed, add_rcpt = added }
 end
 
--- The plan_ functions make their lookups, and then pass FINISH a function that acts when the verdict is known.
-
-local function plan_incoming(task, finish)
-  with_forwarders(task, function(forwarders)
-    if #forwarders == 0 then
-      return finish(function() end)
-    end
-    with_new_sender(task, function(sender)
-      finish(function()
-        if roost.is_spam(task) then
-          keep_spam_here(task, forwarders)
-        elseif count_own_seals(task) >= MAX_OWN_SEALS then
-          roost.refuse(task, 'The message is in a forwarding loop')
-        else
-          change_sender(task, sender)
-        end
-      end)
-    end)
-  end)
-end
-
-local function registered_domain(name)
-  return rspamd_util.get_tld(((name or ''):lower():gsub('%.+$', '')))
-end
-
 -- Calls CALLBACK with whether the redirect leaves the site. It has one recipient.
 local function with_destination(task, callback)
   with_forwarders(task, function(forwarders)
@@ -138,7 +112,7 @@ local function with_author_in(task, domain, callback)
   roost.lookup(task, 'authors', text, function(lines)
     local is_found = not lines and text:lower():gsub('%b()', ''):gsub('%s', ''):find(domain, 1, true) ~= nil
     for other in (lines or ''):gmatch('@([^@\n]+)') do
-      is_found = is_found or registered_domain(other) == domain
+      is_found = is_found or roost.registered_domain(other) == domain
     end
     callback(is_found, lines and lines:match('^[^\n]+$'))
   end)
@@ -148,7 +122,7 @@ end
 -- author other than the redirecting user would gain this, and otherwise with nil.
 local function with_exposed_domain(task, callback)
   roost.lookup(task, 'srs-domain', '', function(name)
-    local domain = registered_domain(name)
+    local domain = roost.registered_domain(name)
     with_author_in(task, domain, function(is_found, author)
       if not is_found then
         return callback(nil)
@@ -160,21 +134,33 @@ local function with_exposed_domain(task, callback)
   end)
 end
 
-local function require_signature(task, domain)
-  local is_unknown = false
-  for _, signature in ipairs(task:get_dkim_results()) do
-    if registered_domain(signature.domain) == domain then
-      if signature.result == 'allow' then
-        return
-      end
-      is_unknown = is_unknown or signature.result == 'tempfail'
+-- A list's post may be in Junk only for its author's DMARC policy. The next site can judge that by the seal, and its
+-- bounce reaches no bystander if SPF has confirmed the sender.
+local function may_be_list_post(task, sender)
+  return task:cache_get('roost_only_fails_policy') and sender ~= '' and task:has_symbol('R_SPF_ALLOW')
+end
+
+-- The plan_ functions make their lookups, and then pass FINISH a function that acts when the verdict is known.
+
+local function plan_incoming(task, finish)
+  with_forwarders(task, function(forwarders)
+    if #forwarders == 0 then
+      return finish(function() end)
     end
-  end
-  if is_unknown then
-    roost.defer(task, 'The DNS lookup for DKIM has failed; try again later')
-  else
-    roost.refuse(task, "The message is not forwarded, because it names an author of this site but lacks the site's signature")
-  end
+    with_new_sender(task, function(sender)
+      with_author_in(task, roost.registered_domain((sender or ''):match('[^@]*$')), function(would_pass_dmarc)
+        finish(function()
+          if roost.is_spam(task) and (would_pass_dmarc or not may_be_list_post(task, sender)) then
+            keep_spam_here(task, forwarders)
+          elseif count_own_seals(task) >= MAX_OWN_SEALS then
+            roost.refuse(task, 'The message is in a forwarding loop')
+          else
+            change_sender(task, sender)
+          end
+        end)
+      end)
+    end)
+  end)
 end
 
 local function plan_redirect(task, finish)
@@ -182,7 +168,7 @@ local function plan_redirect(task, finish)
     with_exposed_domain(task, function(domain)
       finish(function()
         if domain then
-          require_signature(task, domain)
+          roost.require_signature(task, domain)
         end
         change_sender(task, sender)
       end)

@@ -5,8 +5,6 @@ local lua_mime = require 'lua_mime'
 local rspamd_util = require 'rspamd_util'
 local roost = require 'roost'
 
-local MAX_DOMAIN_LABELS = 6 -- of the parent domains that are looked up
-local MAX_DOMAIN_LENGTH = 253
 local MAX_ADDRESS_LENGTH = 320
 local MAX_ASKED_RECIPIENTS = 50
 
@@ -71,25 +69,22 @@ local function is_verified(task, domain)
   return task:has_symbol('R_SPF_ALLOW') and is_aligned(sender ~= '' and sender or task:get_helo())
 end
 
--- Calls CALLBACK if DOMAIN, or a domain above it, is one of the site's.
-local function if_own_domain(task, domain, callback)
-  local registered = rspamd_util.get_tld(domain)
-  while #domain >= #registered do
-    if domain ~= '' and #domain <= MAX_DOMAIN_LENGTH and select(2, domain:gsub('%.', '')) < MAX_DOMAIN_LABELS then
-      roost.lookup(task, 'domains', domain, function(value)
-        if value then
-          callback()
-        end
-      end)
-    end
-    domain = domain:match('^[^.]*%.(.+)$')
-    if not domain then
-      return
+-- Whether the last seal of a valid ARC chain is from a domain in whitelisted_signers_map. An earlier seal does not count,
+-- because a later sealer can replace the text. The symbol has no score if the sealer itself has seen DMARC fail.
+local function has_trusted_seal(task)
+  local chain, trusted = (task:get_symbol('ARC_ALLOW') or {})[1], (task:get_symbol('ARC_ALLOW_TRUSTED') or {})[1]
+  for _, seal in ipairs(chain and trusted and trusted.score < 0 and trusted.options or {}) do
+    if seal == chain.options[1] then
+      return true
     end
   end
+  return false
 end
 
 local function check_author(task)
+  if #(task:get_from { 'mime', 'orig' } or {}) > #(task:get_from('mime') or {}) then
+    return roost.defer(task, "The mail filter is misconfigured: Rspamd's rules for aliases must be off")
+  end
   local found = authors(task)
   if task:get_header_count('From') > 1 or #found > 1 then
     return roost.refuse(task, 'A message must have only one From field, with one address')
@@ -102,14 +97,13 @@ local function check_author(task)
   if is_verified(task, author.domain) then
     local address = author.user .. '@' .. author.domain
     task:cache_set('roost_verified_from', #address <= MAX_ADDRESS_LENGTH and not address:find('[%c ]') and address)
-  elseif task:has_symbol('DMARC_POLICY_REJECT') then
-    roost.refuse(task, "The message fails the DMARC policy of its From domain")
   elseif task:has_symbol('DMARC_DNSFAIL') then
     roost.defer(task, 'The DNS lookups for SPF, DKIM or DMARC have failed; try again later')
-  elseif task:has_symbol('DMARC_POLICY_QUARANTINE') then
-    task:cache_set('roost_is_suspect', true)
   else
-    if_own_domain(task, author.domain, function() task:cache_set('roost_is_suspect', true) end)
+    -- Posts from mailing lists fail DMARC too, so even the policy `reject` only sends a message to Junk.
+    local fails_policy = task:has_symbol('DMARC_POLICY_REJECT') or task:has_symbol('DMARC_POLICY_QUARANTINE')
+    task:cache_set('roost_fails_policy', fails_policy and not has_trusted_seal(task))
+    roost.if_own_domain(task, author.domain, function() task:cache_set('roost_is_suspect', true) end)
   end
 end
 
@@ -157,7 +151,9 @@ local function judge(task)
       end
     end)
   elseif action ~= 'reject' and action ~= 'soft reject' then
-    accept(task, is_spam or task:cache_get('roost_is_suspect') == true)
+    local is_suspect, fails_policy = is_spam or task:cache_get('roost_is_suspect'), task:cache_get('roost_fails_policy')
+    task:cache_set('roost_only_fails_policy', fails_policy == true and not is_suspect)
+    accept(task, is_suspect or fails_policy or false)
   end
 end
 
@@ -175,7 +171,7 @@ roost.rule('ROOST_AUTHOR', 'check', function(task)
   if is_judged(task) then
     check_author(task)
   end
-end, { 'DMARC_CHECK' })
+end, { 'ARC_CHECK', 'DMARC_CHECK' })
 
 roost.rule('ROOST_VERDICT', 'verdict', function(task)
   if roost.way(task) == 'incoming' then

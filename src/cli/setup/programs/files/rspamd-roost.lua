@@ -4,11 +4,14 @@
 local lua_auth_results = require 'lua_auth_results'
 local rspamd_logger = require 'rspamd_logger'
 local rspamd_tcp = require 'rspamd_tcp'
+local rspamd_util = require 'rspamd_util'
 
 local roost = { public_name = '@PUBLIC_NAME@' }
 
 local MAP_HOST, MAP_PORT = ('@SOCKETMAP@'):match('^(.*):(%d+)$')
 local MAP_TIMEOUT_S = 10
+local MAX_DOMAIN_LABELS = 6 -- of the parent domains that are looked up
+local MAX_DOMAIN_LENGTH = 253
 local PROBE_LOCAL_PART = '^roost%-probe=' .. ('%x'):rep(32) .. '$'
 local DEFER_PRIORITY, REFUSE_PRIORITY = 2, 3
 local WAYS = { ['roost-submission'] = 'submission', ['roost-site'] = 'site' }
@@ -19,9 +22,6 @@ local STAGES = {
   last = { type = 'postfilter', priority = 21 },
   final = { type = 'postfilter', priority = 22 },
 }
-
--- This rule adds a copy of each address without its +detail, which would look like a further author or recipient.
-rspamd_config:set_symbol_callback('EMAIL_PLUS_ALIASES', function() end)
 
 -- Answers with 554 and TEXT, which is one line of ASCII.
 function roost.refuse(task, text)
@@ -115,6 +115,46 @@ function roost.pause(task, seconds, callback)
   end
   if not rspamd_tcp.request { task = task, host = MAP_HOST, port = tonumber(MAP_PORT), timeout = seconds, callback = on_end } then
     on_end()
+  end
+end
+
+function roost.registered_domain(name)
+  return rspamd_util.get_tld(((name or ''):lower():gsub('%.+$', '')))
+end
+
+-- Refuses the message unless it has a valid signature from the registered DOMAIN. This needs the stage 'last'.
+function roost.require_signature(task, domain)
+  local is_unknown = false
+  for _, signature in ipairs(task:get_dkim_results()) do
+    if roost.registered_domain(signature.domain) == domain then
+      if signature.result == 'allow' then
+        return
+      end
+      is_unknown = is_unknown or signature.result == 'tempfail'
+    end
+  end
+  if is_unknown then
+    roost.defer(task, 'The DNS lookup for DKIM has failed; try again later')
+  else
+    roost.refuse(task, "The message is not forwarded, because it names an author of this site but lacks the site's signature")
+  end
+end
+
+-- Calls CALLBACK if DOMAIN, or a domain above it, is one of the site's.
+function roost.if_own_domain(task, domain, callback)
+  local registered = rspamd_util.get_tld(domain)
+  while #domain >= #registered do
+    if domain ~= '' and #domain <= MAX_DOMAIN_LENGTH and select(2, domain:gsub('%.', '')) < MAX_DOMAIN_LABELS then
+      roost.lookup(task, 'domains', domain, function(value)
+        if value then
+          callback()
+        end
+      end)
+    end
+    domain = domain:match('^[^.]*%.(.+)$')
+    if not domain then
+      return
+    end
   end
 end
 

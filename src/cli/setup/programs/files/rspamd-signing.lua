@@ -18,15 +18,20 @@ local function domain_of(address)
   return address:match('@([^@]+)$') or ''
 end
 
-local function refuse_author(task, address)
+local function refuse_field(task, name)
+  roost.refuse(task, 'The message needs exactly one ' .. name .. ' field, of the form "Name" <name@domain>')
+end
+
+local function refuse_author(task, name, address)
   local shown = address:sub(1, MAX_SHOWN_BYTES):gsub('[^%w@.+_=-]', '?')
-  roost.refuse(task, shown .. ' is not one of your addresses, so it cannot be in the From or Sender field')
+  roost.refuse(task, shown .. ' is not one of your addresses, so it cannot be in the ' .. name .. ' field')
 end
 
 -- Calls CALLBACK with the addresses in the field NAME, or with nil unless there is exactly one such field that is valid.
+-- Each resending adds a Resent-From field at the top, so only the first of those is read.
 local function with_authors(task, name, callback)
   local fields = task:get_header_full(name) or {}
-  if #fields ~= 1 or #(fields[1].value or '') > MAX_FIELD_BYTES then
+  if #fields == 0 or #fields > 1 and name ~= 'Resent-From' or #(fields[1].value or '') > MAX_FIELD_BYTES then
     return callback(nil)
   end
   roost.lookup(task, 'authors', fields[1].value or '', function(lines)
@@ -84,13 +89,13 @@ end
 local function with_own_authors(task, name, callback)
   with_authors(task, name, function(addresses)
     if not addresses then
-      return roost.refuse(task, 'The message needs exactly one ' .. name .. ' field, of the form "Name" <name@domain>')
+      return refuse_field(task, name)
     end
     local unchecked = #addresses
     for _, address in ipairs(addresses) do
       roost.lookup(task, 'senders', address, function(users)
         if not roost.list_has(users, task:get_user()) then
-          return refuse_author(task, address)
+          return refuse_author(task, name, address)
         end
         unchecked = unchecked - 1
         if unchecked == 0 then
@@ -101,11 +106,59 @@ local function with_own_authors(task, name, callback)
   end)
 end
 
-local function sign_submission(task)
+local function sign_own_mail(task)
   if task:has_header('Sender') then
     with_own_authors(task, 'Sender', function() end)
   end
   with_own_authors(task, 'From', function(addresses) sign(task, domain_of(addresses[1])) end)
+end
+
+-- Resent mail keeps its author (RFC 5322 3.6.6), and is not signed. It must already have the signature of a domain in From
+-- or Sender that is the site's, that may be another spelling of one, or for which SPF could vouch.
+local function check_resent_mail(task, author)
+  local envelope = ((task:get_from { 'smtp', 'orig' } or {})[1] or {}).domain or ''
+  local signers = {}
+  local function check(address)
+    local domain = domain_of(address):lower():gsub('%.+$', '')
+    local registered = roost.registered_domain(domain)
+    if envelope == '' or roost.registered_domain(envelope) == registered or not domain:find('^[%w.-]+$') then
+      signers[registered] = true
+    else
+      roost.if_own_domain(task, domain, function() signers[registered] = true end)
+    end
+  end
+  task:cache_set('roost_required_signers', signers)
+  with_own_authors(task, 'Resent-From', function() end)
+  check(author)
+  if task:has_header('Sender') then
+    with_authors(task, 'Sender', function(addresses)
+      if not addresses or #addresses > 1 then
+        return refuse_field(task, 'Sender')
+      end
+      check(addresses[1])
+    end)
+  end
+end
+
+local function sign_submission(task)
+  if not task:get_user() then
+    return roost.defer(task, 'The mail filter is misconfigured: Postfix has not reported a login')
+  end
+  if not task:has_header('Resent-From') then
+    return sign_own_mail(task)
+  end
+  with_authors(task, 'From', function(addresses)
+    if not addresses or #addresses > 1 then
+      return sign_own_mail(task)
+    end
+    roost.lookup(task, 'senders', addresses[1], function(users)
+      if roost.list_has(users, task:get_user()) then
+        sign_own_mail(task)
+      else
+        check_resent_mail(task, addresses[1])
+      end
+    end)
+  end)
 end
 
 -- The backend has checked the authors, and only a redirect can have its field. Any local account can reach the port.
@@ -156,4 +209,10 @@ local HANDLERS = { submission = sign_submission, site = sign_backend_mail, ['loc
 -- This runs before the verdict, so that a message that runs out of time is deferred.
 roost.rule('ROOST_SIGNING', 'first', function(task)
   HANDLERS[roost.way(task)](task)
+end)
+
+roost.rule('ROOST_RESENT', 'last', function(task)
+  for domain in pairs(task:cache_get('roost_required_signers') or {}) do
+    roost.require_signature(task, domain)
+  end
 end)

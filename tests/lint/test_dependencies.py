@@ -5,6 +5,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from packaged import listed_packages
 from roost import ROOT
 
@@ -64,3 +66,13 @@ def test_the_package_declares_the_libraries_that_make_installs():
         return set(re.findall(r"[\w.+-]+-dev\b", text)) - {"libc6-dev"}
     installed = " ".join(listed_packages("build", "deb"))
     assert libraries(Path(ROOT, "debian/control").read_text()) == libraries(installed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("endian, header, reason", [("big", "#include_next <limits.h>", "big-endian"), ("little", "", "glibc")])
+def test_the_build_refuses_systems_that_cannot_work(tmp_path, endian, header, reason):
+    (tmp_path / "limits.h").write_text(header + "\n")
+    (tmp_path / "cross").write_text(f"[binaries]\nc = ['cc', '-I{tmp_path}']\n"
+                                    f"[host_machine]\nsystem = 'linux'\ncpu_family = 's390x'\ncpu = 's390x'\nendian = '{endian}'\n")
+    done = subprocess.run(["meson", "setup", "--cross-file", tmp_path / "cross", tmp_path / "build", ROOT], capture_output=True, text=True)
+    assert re.search(f"ERROR: .*{reason}", done.stdout) and "dependency" not in done.stdout, done.stdout

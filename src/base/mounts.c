@@ -1,6 +1,7 @@
 /* mounts.c - reads the tables of mounts. It accesses no other mount point, because that file server may hang. */
 #include "mounts.h"
 
+#include <glob.h>
 #include <libgen.h>
 #include <mntent.h>
 #include <stdio.h>
@@ -24,6 +25,16 @@ bool path_is_within(const char *path, const char *dir)
 	return strncmp(path, dir, n) == 0 && (path[n] == '/' || path[n] == '\0');
 }
 
+static void keep_innermost(char *candidate, const char *path, char point[PATH_MAX])
+{
+	size_t n = strlen(candidate);
+
+	while (n > 0 && strchr("/ \t\r\n", candidate[n - 1]) != NULL)
+		candidate[--n] = '\0';
+	if (n > strlen(point) && path_is_within(path, candidate))
+		memcpy(point, candidate, n + 1);
+}
+
 bool mount_point_of(const char *table, const char *path, char point_r[PATH_MAX])
 {
 	FILE *f = setmntent(table, "re");
@@ -33,15 +44,35 @@ bool mount_point_of(const char *table, const char *path, char point_r[PATH_MAX])
 	point_r[0] = '\0';
 	if (f == NULL)
 		return false;
-	while (getmntent_r(f, &e, line, sizeof(line)) != NULL) {
-		size_t n = strlen(e.mnt_dir);
-
-		while (n > 0 && e.mnt_dir[n - 1] == '/')
-			e.mnt_dir[--n] = '\0';
-		if (n > strlen(point_r) && path_is_within(path, e.mnt_dir))
-			memcpy(point_r, e.mnt_dir, n + 1);
-	}
+	while (getmntent_r(f, &e, line, sizeof(line)) != NULL)
+		keep_innermost(e.mnt_dir, path, point_r);
 	(void)endmntent(f);
+	return point_r[0] != '\0';
+}
+
+static void read_mount_unit(const char *unit, const char *path, char point[PATH_MAX])
+{
+	FILE *f = fopen(unit, "re");
+	char line[PATH_MAX];
+
+	if (f == NULL)
+		return;
+	while (fgets(line, sizeof(line), f) != NULL) {
+		if (strncmp(line, "Where", strlen("Where")) == 0)
+			keep_innermost(line + strcspn(line, "/"), path, point);
+	}
+	(void)fclose(f);
+}
+
+bool mount_point_planned(const char *path, char point_r[PATH_MAX])
+{
+	glob_t units = { 0 };
+
+	(void)mount_point_of("/etc/fstab", path, point_r);
+	(void)glob("/etc/systemd/system/*.mount", 0, NULL, &units);
+	for (size_t i = 0; i < units.gl_pathc; i++)
+		read_mount_unit(units.gl_pathv[i], path, point_r);
+	globfree(&units);
 	return point_r[0] != '\0';
 }
 
@@ -50,9 +81,9 @@ bool mount_is_present(const char *path, struct fault *why)
 	char real[PATH_MAX], planned[PATH_MAX], present[PATH_MAX];
 
 	path_resolve_nearest(path, real);
-	if (!mount_point_of(MOUNTS_PLANNED, real, planned) || access(MOUNTS_PRESENT, R_OK) != 0 ||
+	if (!mount_point_planned(real, planned) || access(MOUNTS_PRESENT, R_OK) != 0 ||
 	    (mount_point_of(MOUNTS_PRESENT, real, present) && path_is_within(present, planned)))
 		return true;
-	return fault_set(why, FAULT_OPERATOR, "%s is not mounted; mount it, or remove it from " MOUNTS_PLANNED,
-	                 planned);
+	return fault_set(why, FAULT_OPERATOR,
+	                 "%s is not mounted; mount it, or remove its entry in /etc/fstab or its mount unit", planned);
 }

@@ -138,7 +138,7 @@ static bool allow_later_mounts(const struct ruleset *r, const char *path, struct
 	path_resolve_nearest(path, real);
 	return (!is_vacant_directory(real) || allow_above_mount(r, real, why)) &&
 	       (!mount_point_of(MOUNTS_PRESENT, real, point) || allow_above_mount(r, point, why)) &&
-	       (!mount_point_of(MOUNTS_PLANNED, real, point) || allow_above_mount(r, point, why));
+	       (!mount_point_planned(real, point) || allow_above_mount(r, point, why));
 }
 
 /* An ACME client renews a certificate by pointing a link at a new file beside the old one. */

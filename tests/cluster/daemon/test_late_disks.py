@@ -1,4 +1,4 @@
-"""The disk of the archive and the backups is mounted after the daemons have entered their sandbox."""
+"""The disk of the archive is mounted after the daemons have entered their sandbox."""
 import contextlib
 import os
 import shutil
@@ -84,12 +84,16 @@ def test_archived_mail_returns_with_its_disk(site, point, restarts):
         site.stop()
 
 
-@pytest.mark.skipif(not os.path.exists("/etc/fstab"), reason="there is no /etc/fstab")
-def test_the_first_use_waits_for_a_disk_of_fstab(site, point):
+@pytest.mark.parametrize("plan", ["/etc/fstab", "/etc/systemd/system"])
+@pytest.mark.slow
+def test_the_first_use_waits_for_a_planned_disk(site, point, plan):
+    if not os.path.exists(plan):
+        pytest.skip(f"there is no {plan}")
     (point / "NOT_MOUNTED").touch()
-    table = Path(site.dir, "fstab")
-    table.write_text(f"disk {point} tmpfs nofail\n")
-    with mounted("--bind", table, "/etc/fstab"):
+    Path(site.dir, "system").mkdir()
+    Path(site.dir, "system/disk.mount").write_text(f"[Mount]\nWhat=disk\nWhere = {point}/\n")
+    Path(site.dir, "fstab").write_text(f"disk {point} tmpfs nofail\n")
+    with mounted("--bind", Path(site.dir, Path(plan).name), plan):
         site.start()
         wait_for(lambda: f"{point} is not mounted" in problem(site.first), "the status names the disk")
         assert os.listdir(point) == ["NOT_MOUNTED"]
@@ -98,6 +102,7 @@ def test_the_first_use_waits_for_a_disk_of_fstab(site, point):
             site.stop()
 
 
+@pytest.mark.slow
 def test_a_mount_beside_the_configuration_does_not_make_that_writable(site, point):
     (point.parent / "etc").mkdir()
     site.first.values["users_file"] = shutil.copy(site.users, point.parent / "etc")

@@ -25,6 +25,7 @@
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "line_session.h"
+#include "local_socket.h"
 #include "log.h"
 #include "login_channel.h"
 #include "login_monitor.h"
@@ -536,6 +537,15 @@ static bool check_no_network_port(const struct config *c, struct fault *why)
 	                    "a login process has no network port; its frontend reports its status");
 }
 
+static bool check_workers_socket(const struct config *c, struct fault *why)
+{
+	char *path = must_printf("%.*s/" WORKERS_SOCKET, BYTES_FMT(bytes_of(config_string(c, "configdirectory"))));
+	const bool ok = local_check_path(path, why) || config_fault(c, "configdirectory", why, "%s", why->what);
+
+	free(path);
+	return ok;
+}
+
 static const struct role_class login_process_class = {
 	.kind = ROSTER_FRONTEND,
 	.name = "login",
@@ -551,7 +561,7 @@ static const struct role_class login_process_class = {
 	.serves_people = true,
 	.conditions = frontend_copy_conditions,
 	.checks = (config_check_fn *const[]){ source_check_config, fe_api_check_config, dkim_secret_check_config,
-	                                      check_no_network_port, NULL },
+	                                      check_no_network_port, check_workers_socket, NULL },
 	.open = open_role,
 	.begin = begin_login_process,
 	.started = login_process_started,

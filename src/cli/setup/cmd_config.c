@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "command.h"
 #include "config_files.h"
@@ -117,6 +118,26 @@ static const struct cli_daemon *role_of_config(const struct cli_daemon *roles, c
 	return NULL;
 }
 
+/* The role of the daemon that this host starts with PATH; NULL: none. A damaged file's keys may suggest another. */
+static const struct cli_daemon *role_of_installed_file(const struct cli_daemon *roles, const char *path)
+{
+	const struct cli_daemon *role = NULL;
+	struct arena a = { 0 };
+	struct installed_file *f;
+	struct stat named, installed;
+	struct fault ignored;
+
+	if (stat(path, &named) != 0 || !installed_list(&a, installed_dir(), &f, &ignored))
+		f = NULL;
+	for (; f != NULL && role == NULL; f = f->next) {
+		if (stat(f->path, &installed) == 0 && installed.st_dev == named.st_dev &&
+		    installed.st_ino == named.st_ino)
+			role = config_find_role(roles, f->role);
+	}
+	arena_fini(&a);
+	return role;
+}
+
 /* ROLE: NULL if the operator has named none. */
 static int show_config_file(const char *path, const struct cli_daemon *roles, const struct cli_daemon *role,
                             bool converts, bool is_installed)
@@ -197,7 +218,10 @@ static int run_config_check(const struct args *a)
 		return show_config_file(CONFIG_ENVIRONMENT, a->daemons, chosen_role(a), false, false);
 	if (a->count == 0)
 		return check_installed(a->daemons, chosen_role(a));
-	return show_config_file(a->operands[0], a->daemons, chosen_role(a), false, false);
+	return show_config_file(a->operands[0], a->daemons,
+	                        args_has(a, "--role") ? chosen_role(a)
+	                                              : role_of_installed_file(a->daemons, a->operands[0]),
+	                        false, false);
 }
 
 static int run_config_convert(const struct args *a)
@@ -226,8 +250,8 @@ const struct cli_command roost_config_check = {
 	.example = "roost config check /etc/imapd.conf --role backend",
 	.options = OPTIONS(
 		{ .name = "--role", .value = "backend|frontend|login|mupdate",
-		  .help = "Check the file for this daemon. By default the role is guessed from the keys, if "
-		          "possible." }),
+		  .help = "Check the file for this daemon. By default a file in `/etc/roost` has the role of its "
+		          "name, and that of another file is guessed from its keys, if possible." }),
 	.run_with_status = run_config_check,
 };
 

@@ -34,7 +34,7 @@ void lmtp_cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 	if (s->helo == NULL) {
 		lmtp_say(s, "503 5.5.1 LHLO first");
 	} else if (!may_deliver(s)) {
-		lmtp_say(s, "530 5.7.0 authentication required");
+		lmtp_say(s, "430 4.7.0 authentication as one of lmtp_admins, admins or proxyservers is required");
 	} else if (s->has_mail) {
 		lmtp_say(s, "503 5.5.1 a transaction is under way");
 	} else if (cmd->client.n > 0 && !ip_address_parse(host_of_client(cmd->client), &origin)) {

@@ -7,7 +7,7 @@
  * its answer; the mastership was lost with a delivery waiting: 450 4.3.2, with [XNOTMASTER] to a frontend, which sends
  * it again under its operation id; message over maxmessagesize: 552 5.3.4; too many recipients: 452 4.5.3; too many
  * messages in memory: 452 4.3.1; over quota: 452 4.2.2, or 552 5.2.2 by configuration, at RCPT where it is so already;
- * disk full: 452 4.3.1; store broken: 451 4.3.0; a stranger: 530 5.7.0. A body that is refused is still read to its
+ * disk full: 452 4.3.1; store broken: 451 4.3.0; a stranger: 430 4.7.0. A body that is refused is still read to its
  * end, but not kept. Commands that follow DATA's body wait until it is committed (PIPELINING). */
 #include "lmtp_session.h"
 

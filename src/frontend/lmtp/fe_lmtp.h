@@ -92,6 +92,9 @@ void fe_check_cancel(struct fe_check **check);
  * LOCATIONS_FAILED: the mailbox is being made or moved, or the list cannot be read. */
 enum locations_result fe_lmtp_route(struct frontend *fe, struct bytes address, struct fe_recipient *r);
 
+/* Whether the mailbox list has R's mailbox now. */
+bool fe_lmtp_is_listed(struct frontend *fe, const struct fe_recipient *r);
+
 /* The mailbox of R may have moved: have R's server be the one where it is by now. */
 void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r);
 

@@ -15,6 +15,7 @@
 
 /* A larger message waits for the reply to DATA: it may be refused, and the round trip is little of its time. */
 #define AT_ONCE_MAX (256u << 10)
+#define BACKEND_WANTS_LOGIN 430
 #define TARGET_NOT_READY "451 4.3.0 a target of this alias is not ready, try again later"
 
 struct fe_delivery {
@@ -277,15 +278,37 @@ static bool is_not_master(const struct lmtp_reply *r)
 	return r->code == 450 && bytes_search(r->text, BYTES_LIT("[XNOTMASTER]")) < r->text.n;
 }
 
+/* Whether a 5xx reply is about the message or its recipient, by the subject of its status (RFC 3463). The size is not,
+ * because this frontend has accepted it. Nor is a mailbox that only the backend cannot find. */
+static bool justifies_bounce(const struct fe_delivery *d, const struct fe_recipient *rc, const struct lmtp_reply *r)
+{
+	const bool answers_mail = d->replies == 1;
+	const struct bytes subject = bytes_sub(r->text, 0, 4);
+
+	if (r->code < 550 || r->code > 554)
+		return false;
+	if (answers_mail)
+		return bytes_has_word(BYTES_LIT("5.1. 5.6."), subject);
+	if (bytes_starts(r->text, BYTES_LIT("5.1.1 ")))
+		return !fe_lmtp_is_listed(d->shard->fe, rc);
+	return !bytes_has_word(BYTES_LIT("5.3. 5.4. 5.5."), subject);
+}
+
 /* An unknown target does not make its alias unknown: it may be renamed just now, or its server may lack XROOST-ALIAS.
  */
 static void take_final(struct fe_delivery *d, struct fe_recipient *rc, const struct lmtp_reply *r)
 {
+	const bool is_site_fault = r->code == BACKEND_WANTS_LOGIN || (r->code >= 500 && !justifies_bounce(d, rc, r));
 	char reply[256];
 
-	(void)snprintf(reply, sizeof(reply), "%u %.*s", r->code, BYTES_FMT(bytes_sub(r->text, 0, 200)));
-	answer(rc,
-	       rc->alias != NULL && bytes_starts(bytes_of(reply), BYTES_LIT("550 5.1.1")) ? TARGET_NOT_READY : reply);
+	if (rc->alias != NULL && r->code == 550 && bytes_starts(r->text, BYTES_LIT("5.1.1")))
+		(void)snprintf(reply, sizeof(reply), TARGET_NOT_READY);
+	else if (is_site_fault)
+		(void)snprintf(reply, sizeof(reply), "451 4.3.5 %.40s refuses mail that the frontend accepts: %u %.*s",
+		               d->server, r->code, BYTES_FMT(bytes_sub(r->text, 0, 150)));
+	else
+		(void)snprintf(reply, sizeof(reply), "%u %.*s", r->code, BYTES_FMT(bytes_sub(r->text, 0, 200)));
+	answer(rc, reply);
 }
 
 static void flight_done(struct fe_delivery *d)
@@ -312,7 +335,7 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 		if (r->code != 250)
 			(void)snprintf(d->why, sizeof(d->why), "MAIL: %u %.*s", r->code,
 			               BYTES_FMT(bytes_sub(r->text, 0, 100)));
-		if (r->code >= 500) {
+		if (r->code >= 500 || r->code == BACKEND_WANTS_LOGIN) {
 			for (size_t i = 0; i < d->sent_count; i++)
 				take_final(d, d->recipients[d->sent[i]], r);
 		}

@@ -109,6 +109,18 @@ static void set_route(struct fe_recipient *r, const struct place *place, const s
 	r->folder = folder->n > 0 ? bytes_to_str(buffer_bytes(folder)) : NULL;
 }
 
+bool fe_lmtp_is_listed(struct frontend *fe, const struct fe_recipient *r)
+{
+	struct arena a = { 0 };
+	struct place place;
+	const bool is_listed = find_place(fe, &a, bytes_of(r->address), r->alias != NULL, &place, NULL) ==
+	                               LOCATIONS_FOUND &&
+	                       place.location.n > 0;
+
+	arena_fini(&a);
+	return is_listed;
+}
+
 void fe_lmtp_follow(struct frontend *fe, struct fe_recipient *r)
 {
 	struct arena a = { 0 };

@@ -104,7 +104,7 @@ static void cmd_mail(struct line_session *line, const struct lmtp_command *cmd)
 	if (!s->has_lhlo) {
 		line_session_reply(&s->line, "503 5.5.1 LHLO first");
 	} else if (line->identity.user == NULL && !conn_is_loopback(line->conn)) {
-		line_session_reply(&s->line, "530 5.7.0 authentication is needed");
+		line_session_reply(&s->line, "430 4.7.0 authentication is needed");
 	} else if (s->has_mail) {
 		line_session_reply(&s->line, "503 5.5.1 there is a transaction already");
 	} else if (cmd->size > s->fe->max_message) {

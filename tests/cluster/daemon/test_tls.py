@@ -63,7 +63,7 @@ def test_everything_under_tls(place):
     c.logout()
     # An MTA on another machine proves who it is.
     lmtp = Lmtp(front.values["lmtp_listen"])
-    assert lmtp.deliver("s@example.org", ["fred"], b"Subject: y\r\n\r\nz\r\n")[0][0] == 530
+    assert lmtp.deliver("s@example.org", ["fred"], b"Subject: y\r\n\r\nz\r\n")[0][0] == 430
     lmtp.say("STARTTLS")
     lmtp.expect(2)
     lmtp.s = context.wrap_socket(lmtp.s, server_hostname=address)

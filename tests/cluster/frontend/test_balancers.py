@@ -142,7 +142,7 @@ def test_all_services_of_a_backend(m, connect):
 def test_no_header_makes_a_client_local(daemon, connect):
     for header in LOCAL, b"PROXY UNKNOWN\r\n", v2("127.0.0.1"), v2("::1"), v2("198.51.100.7"):
         c = connect(daemon.lmtp, header + b"LHLO mta\r\nMAIL FROM:<>\r\n")
-        assert [c.reply()[0] for _ in range(3)] == [220, 250, 530]
+        assert [c.reply()[0] for _ in range(3)] == [220, 250, 430]
         assert connect(daemon.imap, header).cmd(f"LOGIN fred {PASSWORD}")[1].startswith("NO")
 
 

@@ -72,7 +72,7 @@ def test_an_mta_delivers_from_another_machine(murder):
     address = own_address()
     if address is None:
         pytest.skip("this machine has loopback only")
-    for user, code in ("x.y", 530), ("mta", 250):
+    for user, code in ("x.y", 430), ("mta", 250):
         c = Client(murder, "backend-lmtp", host=address)
         assert c.scram(user)[0] == "ok"
         c.raw.send("MAIL FROM:<s@example.org>\r\n")

@@ -12,6 +12,7 @@ import pytest
 from account_sources import SourceSite, manual_keys, ssha
 from api import Api, basic
 from imap_commands import ok
+from login import Client
 from managesieve import ManageSieve
 from pop3 import Pop3
 from roost import PASSWORD, send_signal, wait_for
@@ -62,6 +63,14 @@ def site():
     finally:
         slapd.stop()
     s.m.stop()
+
+
+def test_a_backend_accepts_no_application_password_of_an_entry(site):
+    add(site, "mobile")
+    password = site.m.json("user", "app-password", "add", "mobile", "phone")["password"]
+    assert site.login("mobile", password).startswith("OK")
+    with contextlib.closing(Client(site.m, "backend-imap")) as c:
+        assert c.login("mobile", password) == "no"
 
 
 def test_the_first_login_creates_the_account(site):

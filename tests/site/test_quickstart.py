@@ -58,10 +58,13 @@ def test_the_console_and_the_users_page_answer(site):
 @pytest.mark.installed
 def test_no_inner_port_serves_strangers(site):
     assert {site.get(f"http://mail.example.org:{port}/status.json").status for port in (8080, 8081, 8082)} == {403}
+    for port in 24, 1024, 1110, 1143, 3905, 5190:
+        with site.connect(site.host.address, port, internet.STRANGER) as stranger:
+            assert b"is not in privileged_networks" in stranger.recv(1000)
     for port in 24, 1024:
-        with site.network(), smtplib.LMTP(site.host.address, port, "client.test") as lmtp:
-            lmtp.ehlo()
-            assert lmtp.mail("")[0] >= 400
+        with site.connect(site.host.address, port) as listed, listed.makefile("rb") as replies:
+            listed.sendall(b"LHLO client.test\r\nMAIL FROM:<>\r\nQUIT\r\n")
+            assert int(replies.readlines()[-2][:3]) >= 400
     for port in 53, 2525, 2526, 2527, 2529, 2587, 6379, 8461, 11332, 11333, 11334:
         with pytest.raises(ConnectionRefusedError):
             site.connect(site.host.address, port)

@@ -29,6 +29,14 @@ static const struct mechanism mechanisms[] = {
 };
 #define MECHANISMS (sizeof(mechanisms) / sizeof(mechanisms[0]))
 
+/* Some clients choose SCRAM whenever it is offered, although it cannot check application passwords, imported hashes or
+ * passwords in LDAP. Daemons keep it for each other. */
+static bool is_default_mechanism(const struct config *c, const char *name)
+{
+	return !bytes_starts(bytes_of(name), BYTES_LIT("SCRAM-")) || !config_switch(c, "strict_logins") ||
+	       !config_is_set(c, "login_socket");
+}
+
 static bool is_listed(const struct config *c, const char *name)
 {
 	struct bytes word;
@@ -37,7 +45,7 @@ static bool is_listed(const struct config *c, const char *name)
 		if (bytes_equal_nocase_str(word, name))
 			return true;
 	}
-	return !config_is_set(c, "sasl_mech_list");
+	return !config_is_set(c, "sasl_mech_list") && is_default_mechanism(c, name);
 }
 
 void auth_mechanisms(const struct config *c, const struct auth_means *means, struct buffer *to)
@@ -79,6 +87,12 @@ bool auth_is_admin(const struct config *c, struct bytes name)
 bool auth_is_any_admin(const struct config *c, struct bytes name)
 {
 	return user_name_is_listed(c, "admins", name);
+}
+
+bool auth_is_strict_admin(const struct config *c, struct bytes name)
+{
+	return config_switch(c, "strict_logins") && auth_is_any_admin(c, name) && !auth_is_daemon(c, name) &&
+	       !user_name_is_listed(c, "command_accounts", name);
 }
 
 bool auth_is_proxy(const struct config *c, struct bytes name)

@@ -29,6 +29,7 @@ struct identity {
 	bool is_admin;           /* USER administers the whole cluster (auth_is_admin()) */
 	bool is_proxy;           /* AUTHCID is one of `proxyservers`: a frontend speaks for USER */
 	bool is_restricted;      /* it is one of `frontend_accounts`, and has no ticket for this service */
+	bool lacks_role;         /* USER does not administer their domain here (permit_withholds_role()) */
 	bool suits_jmap;         /* the same credentials would open USER's JMAP session */
 	struct permit *permit;   /* owned; NULL between daemons, and after login_on_revoked() */
 	struct login_stay *stay; /* owned; may be NULL */
@@ -92,6 +93,7 @@ struct login_proof {
 	bool excludes_jmap;                        /* that application password is not valid for JMAP */
 	char factor[LOGIN_FACTOR_ID_SIZE];         /* the second factor that webmail's ticket proves, or empty */
 	bool is_ticket;
+	bool withholds_role;     /* as the ticket's permit does */
 	bool only_creates_inbox; /* the ticket is for calls, and the session is for XAUTOCREATE */
 	bool is_undecided;       /* SCRAM: it is not known whether the user exists */
 };

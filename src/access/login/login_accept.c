@@ -8,6 +8,7 @@
 #include "login_admins.h"
 #include "login_canonical.h"
 #include "login_cluster.h"
+#include "login_door.h"
 #include "login_factor.h"
 #include "login_fetch.h"
 #include "login_guess.h"
@@ -270,7 +271,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	/* A password has been checked by now, so it must slow its address as a wrong one does. */
 	if (!login_origin_confirm(l, authcid, &why))
 		return login_refuse(l, login_uses_token(l) ? REASON_NETWORK : REASON_AUTHORIZATION, &why);
-	if (!may_be(l, authcid, authzid, &why))
+	if (!login_door_admits_proof(l, authcid, authzid, &why) || !may_be(l, authcid, authzid, &why))
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	if (!admit_identity(l, authcid, authzid, &why))
 		return why.kind == FAULT_CLIENT ? login_refuse(l, REASON_AUTHORIZATION, &why)
@@ -280,6 +281,7 @@ static enum login_result accept_as(struct login *l, struct bytes authcid, struct
 	id->is_admin = auth_is_admin(cfg, authzid);
 	id->is_proxy = auth_is_proxy(cfg, authcid) || auth_needs_tickets(cfg, authcid);
 	id->is_restricted = l->proof.only_creates_inbox || auth_needs_tickets(cfg, bytes_of(id->user));
+	id->lacks_role = l->proof.withholds_role;
 	id->suits_jmap = (login_uses_token(l) || (l->proof.source != NULL && auth_takes_passwords(cfg, true))) &&
 	                 !l->proof.excludes_jmap && !auth_is_privileged(cfg, authcid) &&
 	                 user_name_same(cfg, authcid, authzid);

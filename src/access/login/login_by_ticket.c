@@ -52,6 +52,7 @@ enum check_result login_check_ticket(struct login *l, const struct sasl_question
 	}
 	l->proof = (struct login_proof){ .source = "ticket",
 		                         .is_ticket = p != NULL,
+		                         .withholds_role = permit_withholds_role(p),
 		                         .only_creates_inbox = only_creates_inbox };
 	free(p);
 	return l->proof.is_ticket ? CHECK_RIGHT : CHECK_UNAVAILABLE;

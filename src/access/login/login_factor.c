@@ -10,7 +10,7 @@
 #include "policy.h"
 #include "registry.h"
 
-/* The commands log in with the password of an administrator in `admins`, but use none of these protocols. */
+/* The commands may log in with the password of an administrator in `admins`, but use none of these protocols. */
 #define PROTOCOLS_WITHOUT_COMMANDS "http jmap dav pop smtp"
 
 _Static_assert(LOGIN_FACTOR_ID_SIZE > ACCOUNT_ID_LENGTH, "a proof holds the id of a factor");
@@ -19,7 +19,7 @@ static bool factors_apply(const struct login *l, struct bytes name)
 {
 	if (l->class->asks_for_factor || !l->service->is_for_people)
 		return false;
-	return login_cluster_applies(l, name) ||
+	return login_cluster_applies(l, name) || auth_is_strict_admin(l->service->config, name) ||
 	       ((l->is_from_webmail ||
 	         bytes_has_word(BYTES_LIT(PROTOCOLS_WITHOUT_COMMANDS), bytes_of(l->class->protocol))) &&
 	        auth_is_admin(l->service->config, name));

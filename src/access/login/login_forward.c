@@ -93,6 +93,7 @@ static enum login_result adopt_forwarded_identity(struct login *l)
 		                          .account = m->account.n > 0 ? bytes_to_str(m->account) : NULL,
 		                          .is_admin = auth_is_admin(l->service->config, m->user),
 		                          .is_proxy = auth_is_proxy(l->service->config, m->name),
+		                          .lacks_role = permit_withholds_role(f->permit),
 		                          .suits_jmap = (m->flags & WIRE_SUITS_JMAP) != 0,
 		                          .permit = f->permit != NULL ? permit_copy(f->permit) : NULL };
 	ticket_store_hold(&l->ticket, f->permit != NULL ? f->permit->stored_ticket : 0);

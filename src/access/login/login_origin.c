@@ -7,6 +7,7 @@
 
 #include "account_login.h"
 #include "admin_role.h"
+#include "login_door.h"
 #include "login_private.h"
 #include "network_list.h"
 #include "policy.h"
@@ -136,6 +137,10 @@ static bool admits_at_port(struct login *l, struct bytes name, struct bytes resp
 	const struct config *c = l->service->config;
 	struct fault why;
 
+	if (!login_door_admits_name(l, name, &why)) {
+		*result_r = refuse_unchecked(l, response, REASON_AUTHORIZATION, &why);
+		return false;
+	}
 	if (!is_at_users_http_port(l) || !auth_is_privileged(c, name) || auth_only_administers_domain(c, name))
 		return true;
 	if (l->class->audience == LOGIN_FOR_ACCOUNT_PAGE)
@@ -152,7 +157,7 @@ bool login_origin_admits(struct login *l, struct bytes response, loop_fn *retry,
 	struct buffer name = { 0 };
 	bool admits;
 
-	if (!has_networks && !is_at_users_http_port(l))
+	if (!has_networks && !is_at_users_http_port(l) && !config_switch(l->service->config, "strict_logins"))
 		return true;
 	find_claimed_name(l, response, &name);
 	admits = name.n == 0 ||

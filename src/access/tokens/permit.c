@@ -20,6 +20,7 @@
 #include "user_name.h"
 
 #define RECHECK_SLACK_S 86400 /* so that an account's record is written at most once a day */
+#define ROLE_IS_WITHHELD 0x08
 
 static const struct permit_verdict still_valid = { PERMIT_VALID, NULL },
 				   not_known = { PERMIT_UNKNOWN, "the accounts cannot be read now" };
@@ -56,12 +57,21 @@ static struct account *account_of_party(const struct permit_context *c, const st
 }
 
 /* A session's rights and mailbox names are chosen at its login, so it also ends when it gains a role. */
-static uint8_t roles_of_party(const struct permit_context *c, const struct permit_party *party)
+static uint8_t roles_of_party(const struct permit_context *c, const struct permit *p, const struct permit_party *party)
 {
 	const struct bytes name = bytes_of(party->name);
 	const bool is_appointed = party->account[0] != '\0' && domain_has_admin(c->registry, c->config, name);
+	const bool is_listed = auth_is_any_admin(c->config, name);
+	const bool is_withheld = (is_listed || is_appointed) && p->kind == CREDENTIAL_APP_PASSWORD &&
+	                         config_switch(c->config, "strict_logins");
 
-	return (uint8_t)(auth_is_any_admin(c->config, name) | auth_is_proxy(c->config, name) << 1 | is_appointed << 2);
+	return (uint8_t)(is_listed | auth_is_proxy(c->config, name) << 1 | is_appointed << 2 |
+	                 (is_withheld ? ROLE_IS_WITHHELD : 0));
+}
+
+bool permit_withholds_role(const struct permit *p)
+{
+	return p != NULL && (p->holder.roles & ROLE_IS_WITHHELD) != 0;
 }
 
 static uint64_t mark_for_permit(const struct permit *p, const struct account *a)
@@ -118,7 +128,7 @@ static struct account *record_party(const struct permit_context *c, const struct
 	a = account_of_party(c, party, a);
 	if (a != NULL)
 		bind_party(p, party, a);
-	party->roles = roles_of_party(c, party);
+	party->roles = roles_of_party(c, p, party);
 	party->suspensions = (uint32_t)domain_suspensions(c->registry, bytes_of(party->name));
 	return a;
 }
@@ -227,7 +237,7 @@ static struct permit_verdict judge_party(const struct permit_context *c, const s
 	if (a != NULL)
 		v = judge_history(c, p, party, a);
 	if (v.state == PERMIT_VALID && p->form == PERMIT_SESSION && !p->is_foreign &&
-	    roles_of_party(c, party) != party->roles)
+	    roles_of_party(c, p, party) != party->roles)
 		return revoked_because("an administrator's role has changed");
 	if (v.state == PERMIT_VALID && party == permit_person(c->config, p))
 		v = judge_domain(c, p, party, a);
@@ -247,7 +257,7 @@ static struct permit_verdict judge_token(struct registry_txn *t, const json_t *r
 	                                                           : still_valid;
 }
 
-/* The commands of an administrator in `admins` use the password alone. A cookie's mark is the time of its login. */
+/* Commands and daemons use their password alone. A cookie's mark is the time of its login. */
 static struct permit_verdict judge_factor(const struct permit_context *c, const struct permit *p)
 {
 	const struct bytes name = bytes_of(p->holder.name);
@@ -255,7 +265,7 @@ static struct permit_verdict judge_factor(const struct permit_context *c, const 
 	const uint64_t session_us = p->ticket_us != 0 ? p->ticket_us : UINT64_MAX;
 	struct factor_owner owner;
 
-	if (!is_cookie && !has_factor && !depends_on_account(c->config, name))
+	if (!is_cookie && !has_factor && !depends_on_account(c->config, name) && !auth_is_strict_admin(c->config, name))
 		return still_valid;
 	owner = factor_owner_of(c->registry, c->config, name);
 	if (factors_allow_session(&owner, has_factor ? p->id : "", is_cookie ? p->holder.mark : session_us))

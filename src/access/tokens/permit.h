@@ -81,6 +81,9 @@ void permit_set_account(struct permit_party *party, struct bytes id);
 /* The party that must be allowed to log in: the user if the holder is webmail, and otherwise the holder. An
  * administrator can act as a user who is not. */
 const struct permit_party *permit_person(const struct config *config, const struct permit *p);
+/* Whether the holder administers a domain, but not in this session, which an application password has opened under
+ * `strict_logins`. The issuer decides that for all daemons. P may be NULL. */
+bool permit_withholds_role(const struct permit *p);
 /* A session whose user has got their first account is bound to it here. */
 struct permit_verdict permit_judge(const struct permit_context *c, struct permit *p);
 /* Whether it is paused or revoked. */

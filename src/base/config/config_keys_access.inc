@@ -5,6 +5,10 @@
 	  "New users and aliases need a plain address in one of the site's domains, and new passwords need 10 characters; the same on all daemons" },
 	{ "strict_revocations", "MBFT", CONFIG_SWITCH, "no", 0, 0, NULL,
 	  "A command or API request that revokes a login fails, instead of warning, while it cannot reach a frontend that has not confirmed it" },
+	{ "strict_logins", "MBF", CONFIG_SWITCH, "no", 0, 0, NULL,
+	  "Inner ports admit only privileged_networks, people log in only at frontends, administrators need their second factor in every protocol, and application passwords carry no administrator's role" },
+	{ "command_accounts", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
+	  "Those of `admins` that commands and other programs use. strict_logins treats all others as people" },
 	{ "users_file", "MBF", CONFIG_STRING, NULL, 0, 0, NULL, "File of user names and SCRAM keys" },
 	{ "admins", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
 	  "Users with all rights. With virtdomains, user@domain administers only that domain, unless it is defaultdomain" },
@@ -48,7 +52,7 @@
 
 	/* Passwords */
 	{ "sasl_mech_list", "MBF", CONFIG_WORDS, NULL, 0, 0, NULL,
-	  "SASL mechanisms that may be offered; empty: all that can be used" },
+	  "SASL mechanisms that may be offered; empty: all that can be used, but no SCRAM at a frontend with strict_logins" },
 	{ "password_scheme", "MBFT", CONFIG_CHOICE, "scram", 0, 0, "scram argon2id",
 	  "Hash of new passwords in the cluster; argon2id is stronger, but does not work with the SCRAM mechanisms" },
 	{ "password_iterations", "MBFT", CONFIG_NUMBER, "65536", 4096, 1000000, NULL,

@@ -9,6 +9,7 @@
 #include "installed.h"
 #include "net_address.h"
 #include "setup_dkim.h"
+#include "setup_logins.h"
 #include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -373,7 +374,10 @@ static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 	     (!(starts_site || is_dry_run) || check_can_start(&s, why)) && (!is_dry_run || site_copy_enter(&s, why));
 	s.domain = NULL; /* it was only checked: the plan comes first */
 	ok = ok && setup_lock_dir(s.dir, &lock, why) && gather_plan(&s, a, why) &&
-	     (s.domain == NULL || is_files_only || check_can_start(&s, why)) && write_setup(&s, is_files_only, why);
+	     (s.domain == NULL || is_files_only || check_can_start(&s, why)) &&
+	     (!args_has(a, "--strict-logins") || setup_logins_advance(&s, why)) && write_setup(&s, is_files_only, why);
+	if (ok && !is_dry_run)
+		setup_logins_print_advice(&s);
 	(void)fflush(stdout);
 	if (!ok && is_new)
 		(void)rmdir(s.dir); /* if it is still empty */
@@ -520,6 +524,9 @@ const struct cli_command roost_setup = {
 		  .help = "Let administrators and daemons log in only from the cluster's hosts and these networks, addresses or "
 		          "names, which commas separate. `hosts` adds none, and `any` ends the restriction. A new site begins "
 		          "with the address of your SSH session." },
+		{ .name = "--strict-logins",
+		  .help = "Give a running site the logins of a new one: closed inner ports, an account for commands, and no SCRAM "
+		          "at frontends. It takes two rounds." },
 		{ .name = "--backups", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Write a site's encrypted backups to the storage that FILE describes with `backup_url` and the "
 		          "`s3_` keys. `local` is a directory on the first host, which new sites begin with." },

@@ -11,6 +11,7 @@ layer_sources += files(
   'setup_folder.c',
   'setup_install.c',
   'setup_invitation.c',
+  'setup_logins.c',
   'setup_mail_files.c',
   'setup_mupdates.c',
   'setup_mx.c',

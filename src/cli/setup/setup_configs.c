@@ -7,6 +7,7 @@
 #include "installed.h"
 #include "separation.h"
 #include "setup_mx.h"
+#include "setup_logins.h"
 #include "site_roles.h"
 #include "site_setup.h"
 
@@ -127,7 +128,7 @@ static void add_daemon_keys(struct host_files *h, const char *accounts)
 		buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\n", accounts);
 	else
 		buffer_add_str(&h->text, "login_socket: /run/roost-login/socket\n");
-	buffer_add_str(&h->text, "admins: admin\n");
+	setup_logins_add_keys(h->s, &h->text);
 	setup_privileged_add_key(h->s, &h->text);
 	if (h->s->has_strict_accounts)
 		buffer_add_str(&h->text, "strict_accounts: yes\n");
@@ -319,8 +320,11 @@ static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 static bool add_admin_conf(struct host_files *h, struct fault *why)
 {
 	begin_conf(h, "For administrators' commands");
-	if (!add_client_keys(h, "admin", why))
+	if (!add_client_keys(h, h->s->logins == SETUP_LOGINS_STRICT ? SETUP_COMMAND_ACCOUNT : "admin", why))
 		return false;
+	if (h->s->logins != SETUP_LOGINS_OPEN) /* so that commands give these names to no user */
+		buffer_add_str(&h->text,
+		               "admins: admin " SETUP_COMMAND_ACCOUNT "\nproxyservers: proxy\nlmtp_admins: mta\n");
 	buffer_addf(&h->text, "status_from: %s:%u %s:%u\n", setup_bracketed(h->s, h->s->frontends.at[0]),
 	            SETUP_STATUS_PORT, setup_bracketed(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
 	if (strcmp(h->host, h->s->frontends.at[0]) == 0)

@@ -5,6 +5,7 @@
 
 #include "file.h"
 #include "net_address.h"
+#include "setup_logins.h"
 #include "site_roles.h"
 #include "site_setup.h"
 #include "typed_text.h"
@@ -171,7 +172,7 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations deleted-users privileged-networks roles"),
+			"revocations deleted-users privileged-networks roles logins"),
 		bytes_of(kind));
 }
 
@@ -198,6 +199,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return setup_privileged_set(s, value, why);
 	if (strcmp(kind, "roles") == 0)
 		return roles_set(s, value, why);
+	if (strcmp(kind, "logins") == 0)
+		return setup_logins_set(s, value, why);
 	if (strcmp(kind, "web") == 0)
 		return setup_site_set_web(s, value, why);
 	if (strcmp(kind, "accounts") == 0)
@@ -240,6 +243,8 @@ bool setup_plan_check(const struct setup *s, struct fault *why)
 
 	if (missing != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s holds no cluster yet, and a new one needs %s", s->dir, missing);
+	if (s->logins == SETUP_LOGINS_STRICT && s->roles != SETUP_ROLES_SEPARATE)
+		return fault_set(why, FAULT_CLIENT, "%s/plan: \"logins strict\" needs \"roles separate\"", s->dir);
 	for (size_t i = 0; s->hosts.count > 1 && i < s->hosts.count; i++) {
 		if (net_address_is_loopback(bytes_of(s->hosts.at[i])))
 			return fault_set(why, FAULT_CLIENT,
@@ -296,6 +301,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "web %s\n", s->web == SETUP_WEBMAIL ? "webmail" : "proxy");
 	if (s->roles != SETUP_ROLES_SHARED)
 		buffer_addf(&text, "roles %s\n", s->roles == SETUP_ROLES_SEPARATE ? "separate" : "prepared");
+	if (s->logins != SETUP_LOGINS_OPEN)
+		buffer_addf(&text, "logins %s\n", s->logins == SETUP_LOGINS_STRICT ? "strict" : "prepared");
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
 	if (s->has_strict_revocations)

@@ -54,6 +54,9 @@ enum setup_web { SETUP_WEB_DIRECT, SETUP_BEHIND_PROXY, SETUP_WEBMAIL };
 /* Whether each role has its own account. PREPARED: not yet, but backends and mupdate servers accept tickets. */
 enum setup_roles { SETUP_ROLES_SHARED, SETUP_ROLES_PREPARED, SETUP_ROLES_SEPARATE };
 
+/* Whether the daemons have `strict_logins`. PREPARED: not yet, but they know the commands' account. */
+enum setup_logins { SETUP_LOGINS_OPEN, SETUP_LOGINS_PREPARED, SETUP_LOGINS_STRICT };
+
 struct setup {
 	struct arena arena;
 	const char *dir;
@@ -84,9 +87,10 @@ struct setup {
 	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
 
-	/* roles_plan.c's. */
+	/* roles_plan.c's and setup_logins.c's. */
 	enum setup_roles roles, old_roles;
-	struct setup_list unprepared; /* the hosts that keep this run from separating the roles */
+	enum setup_logins logins, old_logins;
+	struct setup_list unprepared; /* the hosts that keep this run from taking the second round */
 
 	/* setup_mupdates.c's. */
 	const char *converted_from; /* the host of the single mupdate server that the three replace; NULL: none */

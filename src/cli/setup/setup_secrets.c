@@ -6,6 +6,7 @@
 #include "file.h"
 #include "murder_private.h"
 #include "password_hash.h"
+#include "setup_logins.h"
 #include "site_roles.h"
 #include "users.h"
 
@@ -96,6 +97,9 @@ bool setup_make_accounts(struct setup *s, struct fault *why)
 	          provide_account(s, "daemons", "admin", is_old, why) &&
 	          provide_account(s, "daemons", "proxy", is_old, why);
 
+	if (ok && s->logins != SETUP_LOGINS_OPEN)
+		ok = provide_account(s, "users", SETUP_COMMAND_ACCOUNT, s->old_logins != SETUP_LOGINS_OPEN, why) &&
+		     provide_account(s, "daemons", SETUP_COMMAND_ACCOUNT, true, why);
 	if (ok && s->domain != NULL)
 		ok = provide_account(s, "users", SETUP_RELAY_ACCOUNT, is_old, why);
 	for (size_t i = 0; ok && i < s->servers.count; i++)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "setup_private.h"
+#include "setup_logins.h"
 #include "words.h"
 
 #define SETUP_USER_MAX 64
@@ -60,7 +61,8 @@ bool setup_site_set_user(struct setup *s, const char *value, struct fault *why)
 		                 "give the part of the address before the @, with up to %d letters, digits and inner "
 		                 "dots, hyphens or underscores",
 		                 SETUP_USER_MAX);
-	if (words_have(BYTES_LIT("admin proxy mta anyone anonymous " SETUP_RELAY_ACCOUNT), bytes_of(name)))
+	if (words_have(BYTES_LIT("admin proxy mta anyone anonymous " SETUP_RELAY_ACCOUNT " " SETUP_COMMAND_ACCOUNT),
+	               bytes_of(name)))
 		return fault_set(why, FAULT_CLIENT, "the name %s is reserved; choose another", name);
 	if (s->first_user != NULL && strcmp(s->first_user, name) != 0 && setup_is_finished(s))
 		return fault_set(why, FAULT_CLIENT, "the first user was %s; add another with `roost user create %s`",
@@ -112,8 +114,10 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 	if (s->old_hosts == 0)
 		s->has_strict_accounts = s->has_strict_revocations = s->has_encrypted_backups =
 			s->has_shared_size_limit = s->forgets_deleted_users = true;
-	if (s->old_hosts == 0)
+	if (s->old_hosts == 0) {
 		s->roles = SETUP_ROLES_SEPARATE;
+		s->logins = SETUP_LOGINS_STRICT;
+	}
 	if (host == NULL && s->old_hosts == 0)
 		host = setup_machine_name(s);
 	if (s->old_hosts == 0 && !give_missing_roles(s, host, must_resolve, &reason))

@@ -66,6 +66,8 @@ static enum imap_login_result authenticate(struct imap_login *g, struct conn *c,
 static enum imap_login_result on_greeting(struct imap_login *g, struct conn *c, const struct imap_response *r,
                                           const char **why_r)
 {
+	if (bytes_ends(r->rest, BYTES_LIT("is not in privileged_networks")))
+		return fail(why_r, "its privileged_networks does not have this host's address");
 	if (!r->is_untagged || !bytes_equal_nocase_str(r->word, "OK"))
 		return fail(why_r,
 		            bytes_equal_nocase_str(r->word, "BYE") ? "it is not the master" : "it does not greet");

@@ -135,6 +135,12 @@ static bool admit_client(struct conn *c, void *arg)
 	return login_limits_admit(r->login_service, c, brings_many_clients, r);
 }
 
+/* A frontend's other ports are for users, or have a list of their own. */
+static bool is_inner_service(const struct role *r, const struct role_service *s)
+{
+	return !s->is_local && (r->class->kind != ROSTER_FRONTEND || strcmp(s->key, "lmtp_listen") == 0);
+}
+
 static bool open_listeners(struct role *r, struct fault *why)
 {
 	const struct role_service *s = r->class->services;
@@ -156,6 +162,8 @@ static bool open_listeners(struct role *r, struct fault *why)
 			listener_set_deadline(r->listeners[i], r->config, s[i].login_timeout_key);
 		if (s[i].may_be_tls && r->tls_server != NULL)
 			listener_set_optional_tls(r->listeners[i], r->tls_server);
+		if (is_inner_service(r, &s[i]))
+			listener_set_inner(r->listeners[i], r->config);
 		if (s[i].is_http)
 			listener_offer_http2(r->listeners[i]);
 		if (s[i].is_for_users)

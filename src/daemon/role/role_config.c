@@ -7,6 +7,7 @@
 #include "balancers.h"
 #include "events.h"
 #include "local_socket.h"
+#include "login_door.h"
 #include "login_oauth.h"
 #include "network_list.h"
 #include "role.h"
@@ -111,12 +112,15 @@ void role_examine(const struct role_class *class, const struct config *c, struct
 		                                     { .key = "sync_listen" },
 		                                     { .key = "log_socket", .is_local = true },
 		                                     { .key = NULL } };
+	struct fault why;
 
 	examine_needed(class, c, to);
 	examine_with(class->checks, c, to);
 	examine_services(class->services, c, to);
 	examine_services(inner, c, to);
 	examine_with(of_all, c, to);
+	if (!login_door_check_config(c, class->kind == ROSTER_FRONTEND, &why))
+		fault_list_add(to, &why);
 	if (class->serves_people)
 		examine_with(for_people, c, to);
 }

@@ -18,6 +18,7 @@
 #include "login_counts.h"
 #include "loop_beat.h"
 #include "metric.h"
+#include "login_door.h"
 #include "peer_link.h"
 #include "registry_link.h"
 #include "reload_state.h"
@@ -157,6 +158,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_u64(to, "uptime_s", (clock_mono_ms() - r->began_ms) / 1000);
 	json_key_bool(to, "accepts_tickets",
 	              config_is_set(r->config, "frontend_accounts") && config_is_set(r->config, "ticket_key"));
+	json_key_bool(to, "has_command_accounts", login_door_has_command_accounts(r->config, r->users));
 	if (roster_is_joining(r->roster))
 		json_key_bool(to, "joining", true);
 	if (r->is_stopping)

@@ -117,6 +117,8 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);
 	domain_allow_admin(&s->names, login_may_act_as);
+	/* The namespace stays an administrator's, so folders and URLs have the same names with every credential. */
+	s->names.is_domain_admin &= !s->auth.identity.lacks_role;
 	s->auth.own_until_ms = is_himself ? loop_now_ms(s->base.shard->loop) + OWN_LOGIN_MS : 0;
 	(void)atomic_fetch_add(&fe->logins, 1);
 	conn_set_timeout(s->conn, config_number(fe->config, "imap_idle_timeout_s") * 1000);

@@ -1,8 +1,8 @@
-/* admission.c - what comes before a service's greeting: a balancer's PROXY header, then the TLS handshake, each where
- * it is configured.
+/* admission.c - what comes before a service's greeting: the check of the address at an inner port, a balancer's PROXY
+ * header, then the TLS handshake, each where it is configured.
  *
- * If either fails or takes too long, the connection is closed without a word and the log says why. It is closed, too,
- * once its listener is: no service knows of it, and it would keep a process from ending. */
+ * If one of the last two fails or takes too long, the connection is closed without a word and the log says why. It is
+ * closed, too, once its listener is: no service knows of it, and it would keep a process from ending. */
 #include "admission.h"
 
 #include <stdlib.h>
@@ -13,7 +13,9 @@
 #include "balancers.h"
 #include "conn_private.h"
 #include "log.h"
+#include "network_list.h"
 #include "tls_private.h"
+#include "unlisted_daemons.h"
 
 #define HANDSHAKE_MS 30000
 #define ADMISSION_LOOK_MS 250
@@ -210,20 +212,12 @@ static void admission_look(void *arg)
 	}
 }
 
-static void admission_arrive(void *arg)
+static void continue_admission(struct admission *a)
 {
 	static const struct conn_events events = { .on_input = on_header_input, .on_closed = on_header_closed };
-	struct admission *a = arg;
 	const struct admission_terms *t = &a->terms;
-	struct conn *c = conn_new(a->loop);
+	struct conn *c = a->conn;
 
-	a->conn = c;
-	c->count = t->count;
-	if (!conn_adopt(c, a->fd) || c->state != CONN_OPEN) {
-		admission_free(a);
-		return;
-	}
-	c->is_proxied = t->config != NULL && balancers_send_header(t->config, t->key, c->peer);
 	if (!c->is_proxied && !check_address(a))
 		return;
 	if (!c->is_proxied && t->tls == NULL) {
@@ -238,6 +232,73 @@ static void admission_arrive(void *arg)
 	} else {
 		begin_tls(a);
 	}
+}
+
+/* The service's refusal supplies the protocol's form of a temporary error. */
+static void refuse_unlisted_address(struct admission *a)
+{
+	struct conn *c = a->conn;
+	const struct bytes form = bytes_of(a->terms.tls == NULL ? a->terms.refusal : NULL);
+	const size_t start = bytes_search(form, BYTES_LIT("too many"));
+
+	if (start < form.n) {
+		char *text = must_printf("%.*s%.*s is not in privileged_networks%s\r\n",
+		                         BYTES_FMT(bytes_sub(form, 0, start)),
+		                         BYTES_FMT(net_address_host(bytes_of(c->peer))),
+		                         bytes_find(form, '"') < start ? "\"" : "");
+
+		(void)send(a->fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
+		free(text);
+	}
+	unlisted_address_note(c, a->terms.key != NULL ? a->terms.key : "sync_listen", a->terms.admit == NULL);
+	admission_free(a);
+	conn_abort(c);
+}
+
+static void leave_input_unread(struct conn *c, void *arg) {}
+
+/* A known address never waits for DNS. An unknown one does, because its host may be new or have moved. */
+static void check_inner_network(void *arg)
+{
+	static const struct conn_events events = { .on_input = leave_input_unread, .on_closed = on_closed_unused };
+	struct admission *a = arg;
+	struct conn *c = a->conn;
+	const bool is_pending = network_list_is_pending(a->terms.inner_config, PRIVILEGED_NETWORKS, c->peer, false);
+
+	if (a->look != NULL && atomic_load(&a->terms.count->is_closed)) {
+		conn_abort(c);
+		admission_free(a);
+	} else if (network_list_has(a->terms.inner_config, PRIVILEGED_NETWORKS, c->peer, false)) {
+		if (a->look != NULL)
+			conn_kick(c);
+		timer_free(&a->look);
+		continue_admission(a);
+	} else if (!is_pending) {
+		refuse_unlisted_address(a);
+	} else if (a->look == NULL) {
+		conn_set_events(c, &events, a);
+		a->look = timer_new(a->loop, check_inner_network, a);
+		timer_start(a->look, NETWORK_LIST_POLL_MS, NETWORK_LIST_POLL_MS);
+	}
+}
+
+static void admission_arrive(void *arg)
+{
+	struct admission *a = arg;
+	const struct admission_terms *t = &a->terms;
+	struct conn *c = conn_new(a->loop);
+
+	a->conn = c;
+	c->count = t->count;
+	if (!conn_adopt(c, a->fd) || c->state != CONN_OPEN) {
+		admission_free(a);
+		return;
+	}
+	c->is_proxied = t->config != NULL && balancers_send_header(t->config, t->key, c->peer);
+	if (t->inner_config != NULL && !c->is_proxied && config_switch(t->inner_config, "strict_logins"))
+		check_inner_network(a);
+	else
+		continue_admission(a);
 }
 
 void admission_begin(struct loop *loop, int fd, const struct admission_terms *terms)

@@ -13,8 +13,9 @@ struct admission_terms {
 	const char *key;
 	const struct config *deadline_config; /* NULL: there is no deadline */
 	const char *deadline_key;
-	const char *refusal;      /* NULL: none is sent */
-	listener_admit_fn *admit; /* NULL: the service is not for mail clients */
+	const struct config *inner_config; /* NULL: the port is public */
+	const char *refusal;               /* NULL: none is sent */
+	listener_admit_fn *admit;          /* NULL: the service is not for mail clients */
 	void *admit_arg;
 	listener_fn *called;
 	void *arg;

@@ -244,6 +244,11 @@ void listener_set_deadline(struct listener *l, const struct config *config, cons
 	l->terms.deadline_key = key;
 }
 
+void listener_set_inner(struct listener *l, const struct config *config)
+{
+	l->terms.inner_config = config;
+}
+
 void listener_set_optional_tls(struct listener *l, struct tls_context *tls)
 {
 	l->terms.tls = tls;

@@ -43,6 +43,9 @@ void listener_set_balancers(struct listener *l, const struct config *config, con
 /* Close connections whose PROXY header and TLS handshake are not complete after the seconds in CONFIG's KEY (0: never).
  * Both are lent until the loops have ended. */
 void listener_set_deadline(struct listener *l, const struct config *config, const char *key);
+/* While CONFIG has `strict_logins`, refuse all but balancers and `privileged_networks` before any input is parsed.
+ * CONFIG is lent until the loops have ended. */
+void listener_set_inner(struct listener *l, const struct config *config);
 /* Use TLS with the clients whose first byte begins a handshake. Only for protocols in which the client sends first. */
 void listener_set_optional_tls(struct listener *l, struct tls_context *tls);
 /* Offer HTTP/2 and HTTP/1.1 in TLS handshakes (ALPN). */

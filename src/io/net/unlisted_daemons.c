@@ -7,10 +7,16 @@
 #include "clock.h"
 #include "conn_relay.h"
 #include "json.h"
+#include "log.h"
+#include "map.h"
 #include "net_address.h"
 #include "network_list.h"
 
 #define UNLISTED_SHOWN_MS 300000
+#define UNLISTED_SLOTS 64
+#define UNLISTED_PAUSE_MS 60000 /* between an address's log lines; a longer pause also ends its series */
+#define PERSISTENT_ATTEMPTS 4
+#define PERSISTENT_MS 30000
 
 static pthread_mutex_t unlisted_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct unlisted_daemon {
@@ -18,6 +24,11 @@ static struct unlisted_daemon {
 	char account[256];
 	uint64_t until_ms;
 } last_unlisted;
+static struct refusal_series {
+	uint64_t address; /* its hash */
+	uint64_t first_ms, last_ms, next_log_ms;
+	uint64_t attempts; /* at ports for daemons */
+} refusal_series[UNLISTED_SLOTS];
 
 void unlisted_daemon_note(const struct conn *c, struct bytes account)
 {
@@ -27,6 +38,47 @@ void unlisted_daemon_note(const struct conn *c, struct bytes account)
 	(void)pthread_mutex_lock(&unlisted_lock);
 	last_unlisted = d;
 	(void)pthread_mutex_unlock(&unlisted_lock);
+}
+
+/* The lock is held. NULL: other addresses use all slots, which keeps them from flooding the log. */
+static struct refusal_series *find_refusal_series(uint64_t address, uint64_t now)
+{
+	struct refusal_series *unused = NULL;
+
+	for (struct refusal_series *s = refusal_series; s < refusal_series + UNLISTED_SLOTS; s++) {
+		if (s->last_ms == 0 || now > s->last_ms + UNLISTED_PAUSE_MS)
+			unused = s;
+		else if (s->address == address)
+			return s;
+	}
+	if (unused != NULL)
+		*unused = (struct refusal_series){ .address = address, .first_ms = now };
+	return unused;
+}
+
+void unlisted_address_note(const struct conn *c, const char *key, bool is_for_daemons)
+{
+	const struct bytes host = net_address_host(bytes_of(conn_peer(c)));
+	const uint64_t address = map_hash(host), now = clock_mono_ms();
+	struct refusal_series *s;
+	bool is_logged, is_persistent;
+
+	(void)pthread_mutex_lock(&unlisted_lock);
+	s = find_refusal_series(address, now);
+	if (s == NULL) {
+		(void)pthread_mutex_unlock(&unlisted_lock);
+		return;
+	}
+	s->last_ms = now;
+	is_logged = now >= s->next_log_ms;
+	if (is_logged)
+		s->next_log_ms = now + UNLISTED_PAUSE_MS;
+	is_persistent = is_for_daemons && ++s->attempts >= PERSISTENT_ATTEMPTS && now >= s->first_ms + PERSISTENT_MS;
+	(void)pthread_mutex_unlock(&unlisted_lock);
+	if (is_logged)
+		log_event(LOG_INFO, "net.address.refused", LOG_BYTES("address", host), LOG_STR("key", key));
+	if (is_persistent)
+		unlisted_daemon_note(c, BYTES_NONE);
 }
 
 void unlisted_daemon_json(const struct config *config, struct buffer *to)

@@ -206,13 +206,14 @@ static void judge_lookups(struct health *h, struct health_daemon *d)
 static void judge_unlisted_daemon(struct health *h, struct health_daemon *d)
 {
 	const json_t *refused = json_object_get(d->page, "unlisted_daemon");
+	const char *account = json_get_text(refused, "account");
 
 	if (refused != NULL)
 		health_blame(
 			h, d, HEALTH_WARNING, "daemon_unlisted",
-			health_say(h, "%s refuses the account %s from %s, which is not in its privileged_networks",
-		                   health_name(h, d), json_get_text(refused, "account"),
-		                   json_get_text(refused, "address")),
+			health_say(h, "%s refuses %s%s from %s, which is not in its privileged_networks",
+		                   health_name(h, d), account[0] != '\0' ? "the account " : "repeated connections",
+		                   account, json_get_text(refused, "address")),
 			"If that host is yours, add it to the key and reload, or use `roost setup --privileged-networks`. "
 			"Otherwise close the cluster's inner ports in your firewall.");
 }

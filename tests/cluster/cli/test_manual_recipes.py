@@ -27,7 +27,7 @@ USED_BY = dict(re.findall(r'\{ "([\w-]+)",\s+"([MBFT ]+)"', config_table()))
 ROLE_LETTERS = {"mupdate": "M", "backend": "B", "frontend": "F", "login": "F", "admin": "T"}
 SETTING = re.compile(r"^([\w-]+): (?:.*\\\n)*.*\n", re.M)
 FILE_NAME = re.compile(r"`(?:/etc/roost/)?([\w*-]+\.conf)`")
-ACCOUNTS = ["admin", "proxy", "frontend", "backenda", "sieve_relay", "mta"]
+ACCOUNTS = ["admin", "roost_commands", "proxy", "frontend", "backenda", "sieve_relay", "mta"]
 USER_PASSWORD, NEW_PASSWORD = "ten-green-bottles", "a-new-privileged-password"
 
 
@@ -216,6 +216,6 @@ def test_a_privileged_password_is_changed(tmp_path, account):
         check_service(host, tmp_path, relay, "restarted")
 
     run_setup(tmp_path)
-    assert [path for path in host.folder.glob("*.conf") if NEW_PASSWORD in path.read_text()] or account == "mta"
+    assert [path for path in host.folder.glob("*.conf") if NEW_PASSWORD in path.read_text()] or account in ("admin", "mta")
     host.install("--keep")
     host.roost("config", "check")

@@ -379,6 +379,8 @@ const char *listener_address(const struct listener *l)
 }
 
 /* Simulated connections have no handshake. */
+void listener_set_inner(struct listener *l, const struct config *config) {}
+
 void listener_set_deadline(struct listener *l, const struct config *config, const char *key) {}
 
 void listener_close(struct listener **l)

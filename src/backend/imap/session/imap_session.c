@@ -192,6 +192,7 @@ void session_logged_in(struct session *s)
 	s->user = mail_user_of(&b->mail, &s->client, bytes_of(s->identity.user), s->identity.is_admin);
 	s->user.is_operator = is_by_operator(b->cfg, &s->identity);
 	domain_allow_admin(&s->user.names, login_may_act_as);
+	s->user.names.is_domain_admin &= !s->identity.lacks_role;
 	session_enter(s, SESSION_AUTHED);
 	/* Another daemon that acts for itself moves many users' mail, so no user's share limits it. */
 	conn_set_user(s->client.conn, s->identity.is_proxy && session_may_replicate(s) ? NULL : s->identity.user);

@@ -17,8 +17,8 @@ bool roles_set(struct setup *s, const char *value, struct fault *why)
 }
 
 /* The daemon of C on HOST. The operator may have moved its status port in the host's folder. */
-static bool ask_planned_daemon(struct setup *s, const char *host, const struct installed_file *c, bool *accepts_r,
-                               struct fault *why)
+static bool ask_planned_daemon(struct setup *s, const char *host, const struct installed_file *c, const char *flag,
+                               bool *accepts_r, struct fault *why)
 {
 	struct config *config = config_examine(c->path, why);
 	const char *own = config != NULL ? setup_status_address(s, config) : NULL, *address;
@@ -33,15 +33,15 @@ static bool ask_planned_daemon(struct setup *s, const char *host, const struct i
 	if ((status = http_get_status_page(address, ROLES_ASK_MS)) == NULL)
 		return fault_set(why, FAULT_OPERATOR, "%s does not answer at %s; all daemons must run",
 		                 setup_unit_of(s, c), address);
-	*accepts_r = json_get_flag(status, "accepts_tickets");
-	ok = json_object_get(status, "accepts_tickets") != NULL;
+	*accepts_r = json_get_flag(status, flag);
+	ok = json_object_get(status, flag) != NULL;
 	json_decref(status);
 	return ok || fault_set(why, FAULT_OPERATOR, "%s on %s runs an earlier release; upgrade all hosts first",
 	                       setup_unit_of(s, c), host);
 }
 
-/* Clears *IS_PREPARED if a backend or the mupdate server of HOST accepts no tickets. */
-static bool ask_planned_host(struct setup *s, const char *host, bool *is_prepared, struct fault *why)
+bool roles_ask_host(struct setup *s, const char *host, const char *flag, bool counts_frontend, bool *is_prepared,
+                    struct fault *why)
 {
 	const char *folder = arena_printf(&s->arena, "%s/hosts/%s", s->dir, host);
 	struct installed_file *c;
@@ -55,21 +55,20 @@ static bool ask_planned_host(struct setup *s, const char *host, bool *is_prepare
 
 		if (strcmp(c->role, "admin") == 0 || strcmp(c->role, "login") == 0)
 			continue;
-		if (!ask_planned_daemon(s, host, c, &accepts, why))
+		if (!ask_planned_daemon(s, host, c, flag, &accepts, why))
 			return false;
-		*is_prepared &= accepts || strcmp(c->role, "frontend") == 0;
+		*is_prepared &= accepts || (!counts_frontend && strcmp(c->role, "frontend") == 0);
 	}
 	return true;
 }
 
-static bool check_frontend_name(struct setup *s, struct fault *why)
+bool roles_check_name_is_free(struct setup *s, const char *name, const char *programs, struct fault *why)
 {
 	const char *admin = arena_printf(&s->arena, "%s/admin.conf", installed_dir());
 
-	return setup_run(s, SETUP_ARGS("roost", "user", "show", ROLES_FRONTEND_LOGIN, "-C", admin), NULL, NULL) ==
-	               NULL ||
-	       fault_set(why, FAULT_CLIENT,
-	                 "the frontends will log in as " ROLES_FRONTEND_LOGIN "; rename the user of that name first");
+	return setup_run(s, SETUP_ARGS("roost", "user", "show", name, "-C", admin), NULL, NULL) == NULL ||
+	       fault_set(why, FAULT_CLIENT, "the %s will log in as %s; rename the user of that name first", programs,
+	                 name);
 }
 
 bool roles_advance(struct setup *s, struct fault *why)
@@ -79,11 +78,12 @@ bool roles_advance(struct setup *s, struct fault *why)
 	for (size_t i = 0; i < s->hosts.count; i++) {
 		bool is_prepared = s->roles == SETUP_ROLES_PREPARED;
 
-		if (!ask_planned_host(s, s->hosts.at[i], &is_prepared, why))
+		if (!roles_ask_host(s, s->hosts.at[i], "accepts_tickets", false, &is_prepared, why))
 			return false;
 		if (!is_prepared && s->hosts.count > 1)
 			s->unprepared.at[s->unprepared.count++] = s->hosts.at[i];
 	}
 	s->roles = s->unprepared.count > 0 ? SETUP_ROLES_PREPARED : SETUP_ROLES_SEPARATE;
-	return s->old_roles != SETUP_ROLES_SHARED || check_frontend_name(s, why);
+	return s->old_roles != SETUP_ROLES_SHARED ||
+	       roles_check_name_is_free(s, ROLES_FRONTEND_LOGIN, "frontends", why);
 }

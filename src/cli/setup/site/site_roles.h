@@ -17,6 +17,12 @@
 
 /* Take the value of a plan's line "roles". */
 bool roles_set(struct setup *s, const char *value, struct fault *why);
+/* Clear *IS_PREPARED unless the status of each daemon of HOST has FLAG set. A frontend needs that only with
+ * COUNTS_FRONTEND. False: a daemon does not answer, or its release does not know the flag. */
+bool roles_ask_host(struct setup *s, const char *host, const char *flag, bool counts_frontend, bool *is_prepared,
+                    struct fault *why);
+/* False: a user has the NAME with which these PROGRAMS are to log in. */
+bool roles_check_name_is_free(struct setup *s, const char *name, const char *programs, struct fault *why);
 /* Ask all daemons, and advance the plan as far as they allow. */
 bool roles_advance(struct setup *s, struct fault *why);
 

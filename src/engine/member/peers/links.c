@@ -415,8 +415,10 @@ static void open_on_loop(void *arg)
 		                                CALLERS_MAX + w->count * (w->member->count - 1), accept_member, w,
 		                                o->why);
 		ok = links->listener != NULL || config_fault(w->o->config, "sync_listen", o->why, "%s", o->why->what);
-		if (ok)
+		if (ok) {
 			listener_set_deadline(links->listener, w->o->config, "sync_login_timeout_s");
+			listener_set_inner(links->listener, w->o->config);
+		}
 	}
 	if (!ok)
 		timer_free(&links->redial);

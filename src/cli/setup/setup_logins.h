@@ -5,7 +5,7 @@
 
 #include "setup_private.h"
 
-#define SETUP_COMMAND_ACCOUNT "roost_commands" /* no server can have this name */
+#define SETUP_COMMAND_ACCOUNT "site_commands" /* no server can have this name */
 
 /* Take the value of a plan's line "logins". */
 bool setup_logins_set(struct setup *s, const char *value, struct fault *why);

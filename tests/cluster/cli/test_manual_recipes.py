@@ -27,7 +27,7 @@ USED_BY = dict(re.findall(r'\{ "([\w-]+)",\s+"([MBFT ]+)"', config_table()))
 ROLE_LETTERS = {"mupdate": "M", "backend": "B", "frontend": "F", "login": "F", "admin": "T"}
 SETTING = re.compile(r"^([\w-]+): (?:.*\\\n)*.*\n", re.M)
 FILE_NAME = re.compile(r"`(?:/etc/roost/)?([\w*-]+\.conf)`")
-ACCOUNTS = ["admin", "roost_commands", "proxy", "frontend", "backenda", "sieve_relay", "mta"]
+ACCOUNTS = ["admin", "site_commands", "proxy", "frontend", "backenda", "sieve_relay", "mta"]
 USER_PASSWORD, NEW_PASSWORD = "ten-green-bottles", "a-new-privileged-password"
 
 

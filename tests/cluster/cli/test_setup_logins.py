@@ -21,7 +21,7 @@ def write_earlier_plan(directory, *lines):
     run_setup(directory, *SITE)
     for line in "logins strict", *lines:
         edit(directory / "plan", line + "\n", "")
-    for name in "passwords/roost_commands", "private/users", "private/daemons":
+    for name in "passwords/site_commands", "private/users", "private/daemons":
         (directory / name).unlink()
 
 
@@ -51,7 +51,7 @@ def test_every_host_of_a_new_site_is_strict(tmp_path):
     run_setup(tmp_path, "--add-host", "b.test", "--strict-logins")
     files = {path: path.read_text() for role in ("admin", "mupdate", "backend", "login", "frontend") for path in tmp_path.glob(f"hosts/*/{role}*.conf")}
     assert {path.stem for path, text in files.items() if "strict_logins: yes" not in text} == {"admin", "login"}
-    for account, holders in ("admin", set()), ("roost_commands", {"admin"}):
+    for account, holders in ("admin", set()), ("site_commands", {"admin"}):
         assert {path.stem for path, text in files.items() if (tmp_path / "passwords" / account).read_text() in text} == holders
     assert "inner ports serve any address" in run_setup(tmp_path, "--privileged-networks", "any")
 
@@ -85,7 +85,7 @@ def test_a_running_site_is_converted(tmp_path):
         assert "lacks the account" in run_setup(tmp_path, "--strict-logins")
         install_and_reload(host, "--keep")
         assert "lacks the account" in run_setup(tmp_path, "--strict-logins"), "the operator's file of users was kept"
-        host.roost("user", "add", "roost_commands", input=(tmp_path / "passwords/roost_commands").read_text())
+        host.roost("user", "add", "site_commands", input=(tmp_path / "passwords/site_commands").read_text())
         install_and_reload(host)
         host.roost("user", "create", "bob", input=SECRET)
 
@@ -99,7 +99,7 @@ def test_a_running_site_is_converted(tmp_path):
         host.roost("user", "create", "carl", input=SECRET)
         for name, password in ("carl", SECRET), ("admin", admin):
             assert logs_in(FRONTEND, name, password) and not logs_in(BACKEND, name, password)
-        for name in "admin", "roost_commands", "proxy", "mta":
+        for name in "admin", "site_commands", "proxy", "mta":
             assert "privileged account" in host.roost("user", "create", name, input=SECRET, status=1)
-        assert host.roost("admin", "list").split()[2::2] == ["admin", "roost_commands"]
+        assert host.roost("admin", "list").split()[2::2] == ["admin", "site_commands"]
         assert "no second factor" in host.roost("factor", "list", "admin")

@@ -71,7 +71,7 @@ USER_COMMANDS = """
 
 USER_ROUTES = """
     & POST /users {"name": "e$n@big.example", "password_hash": "$hash", "server": "backenda"}
-    GET /users/e$n@big.example<|/usage|/quota|/send-limit|/factors|/refused-logins|/move-check?server=backendb>
+    GET /users/e$n@big.example<|/usage|/quota|/send-limit|/factors|/move-check?server=backendb>
     PATCH /users/e$n@big.example<|/quota> {"quota": "1G"}
     DELETE /users/e$n@big.example/<quota|sessions>
     PUT /users/e$n@big.example/send-limit {"limit": 5}
@@ -225,6 +225,7 @@ SECTIONS = [
     *map(rows, (SHARING, DOMAINS, ACCESS, REFUSED, SERVERS, HAND_OVERS)),
     # docs/reference/limits.md lists the rest.
     rows("<GET /trace?user=|roost trace --user >$ann", "it reads the trace record, which grows up to `trace_size`"),
+    rows("GET /users/$ann/refused-logins", "it reads two lists of the audit log, which grow up to 10,000 entries"),
     rows("roost <user list|user search|alias list|group list|folder list|quota list|mailbox list|undelete --users --list|mupdate export -C $mupdate>", "it prints the complete site"),
     rows("GET /users?limit=$page&q=user", "`total` counts all matches"),
     rows("GET /users?limit=$page&sort=<used|last_login>", "no index has these figures, because deliveries and logins would have to update it"),

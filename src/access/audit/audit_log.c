@@ -319,7 +319,7 @@ static void list_audit_ring(struct audit_listing *l, uint64_t before, uint64_t l
 		if (!list_audit_slot(l, (struct audit_position){ ring, next - 1 }))
 			return;
 	}
-	if (overwritten > 0)
+	if (overwritten > 0 && !l->query->skips_reserves)
 		audit_reserve_each(l->t, rings[ring].letter, l->query->domain, before, list_audit_entry, l);
 }
 

@@ -41,6 +41,7 @@ json_t *audit_shorten(const json_t *input);
 struct audit_query {
 	enum audit_ring ring;
 	bool only_jobs;
+	bool skips_reserves;                             /* which grow with the number of domains */
 	const char *after;                               /* an id; NULL: begin with the newest entry */
 	const char *text;                                /* NULL, or a part of one of its strings, in any ASCII case */
 	const char *domain;                              /* NULL, or the domain to which the caller was limited */

@@ -97,6 +97,7 @@ static void insert_refusal(json_t *refusals, const json_t *entry)
 static void collect_refusals(struct refusal_search *s, enum audit_ring ring, const char *text, json_t *refusals)
 {
 	const struct audit_query query = { .ring = ring,
+		                           .skips_reserves = s->call->caller.domain == NULL,
 		                           .text = text,
 		                           .domain = s->call->caller.domain,
 		                           .matches = is_refusal_of_account,

@@ -82,6 +82,23 @@ def test_the_first_login_creates_the_account(site):
     assert re.fullmatch(r"[0-9a-f-]{36}", account["source_key"]) and site.quota("ann") == 2048
 
 
+def test_an_outdated_phone_does_not_lock_the_entry(site):
+    site.slapd.change("dn: cn=strict,dc=example\nobjectClass: device\nobjectClass: pwdPolicy\ncn: strict\npwdAttribute: userPassword\n"
+                      "pwdLockout: TRUE\npwdMaxFailure: 3\n")
+    add(site, "hazel", pwdPolicySubentry="cn=strict,dc=example")
+    assert [site.login("hazel", "last-year") for _ in range(6)] == [REFUSED] * 6
+    assert site.login("hazel") == "OK"
+
+    assert site.login("hazel", "next-year") == REFUSED
+    replace(site, "hazel", "userPassword", ssha("next-year"))
+    assert [site.login("hazel", password) for password in ("last-year", "next-year")] == [REFUSED, "OK"]
+
+    replace(site, "hazel", "userPassword", ssha("third"))
+    assert [site.login("hazel", password) for password in ("a", "b", "c", "third")] == [REFUSED] * 4, "the entry is locked"
+    replace(site, "hazel", "pwdAccountLockedTime")
+    assert site.login("hazel", "third") == "OK"
+
+
 def test_a_full_or_suspended_domain_gets_no_new_account(site, tmp_path):
     def domain(*words):
         roost("domain", *words, "full.example", "-C", tmp_path / "admin.conf")

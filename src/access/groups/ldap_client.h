@@ -13,7 +13,7 @@ struct ldap_client {
 	size_t server;          /* index in `ldap_uri` */
 };
 
-#define LDAP_MAX_ATTRIBUTES 12
+#define LDAP_MAX_ATTRIBUTES 14
 
 struct ldap_query {
 	const char *base;

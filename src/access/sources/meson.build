@@ -15,7 +15,7 @@ layer_sources += files(
 )
 layer_deps = [dep_ssl, dep_jansson]
 if dep_ldap.found()
-  layer_sources += files('source_ldap.c')
+  layer_sources += files('ldap_refusals.c', 'source_ldap.c')
 endif
 # Only the headers: the libraries are loaded at run time.
 foreach client, dep : { 'postgresql': dep_pq, 'mariadb': dep_mariadb }

@@ -2,11 +2,13 @@
 #include "clock.h"
 #include "groups_ldap.h"
 #include "ldap_locks.h"
+#include "ldap_refusals.h"
 #include "log.h"
 #include "source_driver.h"
 
 enum user_attribute { AT_NAME, AT_KEY, AT_DISPLAY_NAME, AT_QUOTA, AT_ADDRESS, AT_FORWARD, AT_COUNT };
-_Static_assert(AT_COUNT + LDAP_LOCKS <= LDAP_MAX_ATTRIBUTES, "one search gets all attributes");
+enum policy_attribute { AT_CHANGED = AT_COUNT + LDAP_LOCKS, AT_FAILURE, AT_END };
+_Static_assert(AT_END <= LDAP_MAX_ATTRIBUTES, "one search gets all attributes");
 
 static const char *const attribute_keys[AT_COUNT] = {
 	[AT_NAME] = "ldap_name_attribute",
@@ -83,7 +85,9 @@ static bool search_entry(struct ldap_client *client, bool is_address, struct byt
 {
 	const struct config *c = client->config;
 	const char *filter_key = is_address ? "ldap_address_filter" : "ldap_filter";
-	const char *attributes[LDAP_MAX_ATTRIBUTES] = { 0 };
+	const char *attributes[LDAP_MAX_ATTRIBUTES] = {
+		[AT_CHANGED] = "pwdChangedTime", [AT_FAILURE] = "pwdFailureTime"
+	};
 
 	for (enum user_attribute at = 0; at < AT_COUNT; at++)
 		attributes[at] = attribute_name(c, at);
@@ -100,13 +104,22 @@ static bool search_entry(struct ldap_client *client, bool is_address, struct byt
 	       fault_context(why, "%s", found->dn);
 }
 
+static bool check_entry_password(struct ldap_client *client, const struct ldap_found *found, struct bytes password,
+                                 struct source_entry *e, struct fault *why)
+{
+	const struct ldap_password_state state = { attribute_value(found, AT_CHANGED, 0),
+		                                   attribute_value(found, AT_FAILURE, 0),
+		                                   attribute_value(found, AT_COUNT + LDAP_LOCKED_TIME, 0) };
+
+	return ldap_check_password_once(client, found->dn, &state, password, &e->is_password_right, why);
+}
+
 static bool find_ldap_user(void *client, struct bytes name, struct bytes password, struct source_entry *e,
                            struct fault *why)
 {
 	struct ldap_found found = { 0 };
 	const bool ok = search_entry(client, false, name, &found, e, why) &&
-	                (e->name == NULL ||
-	                 ldap_client_check_password(client, found.dn, password, &e->is_password_right, why));
+	                (e->name == NULL || check_entry_password(client, &found, password, e, why));
 
 	ldap_found_fini(&found);
 	return ok;

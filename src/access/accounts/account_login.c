@@ -61,8 +61,14 @@ size_t account_revoke_app_passwords(struct registry_txn *t, const struct account
 	const size_t count = json_array_size(json_object_get(login, "app_passwords"));
 
 	if (count > 0)
-		(void)json_object_del(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords");
+		(void)json_object_set_new(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords",
+		                          json_array());
 	return count;
+}
+
+bool account_has_had_app_password(struct registry_txn *t, const struct account *a)
+{
+	return json_object_get(registry_get(t, LOGIN_RECORDS, bytes_of(a->id)), "app_passwords") != NULL;
 }
 
 size_t account_end_hold(struct registry_txn *t, const struct account *a)

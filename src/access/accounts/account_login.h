@@ -65,6 +65,8 @@ bool account_add_app_password(struct registry_txn *t, const struct account *a, c
 bool account_revoke_app_password(struct registry_txn *t, const struct account *a, const char *name, struct fault *why);
 /* Returns their number. */
 size_t account_revoke_app_passwords(struct registry_txn *t, const struct account *a);
+/* Revoked ones count. */
+bool account_has_had_app_password(struct registry_txn *t, const struct account *a);
 
 /* The account that the login NAME opens. */
 bool login_account_find(struct registry_txn *t, const struct config *config, struct bytes name,

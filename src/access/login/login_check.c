@@ -5,8 +5,11 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "api_token.h"
+#include "app_password.h"
 #include "check_share.h"
 #include "clock.h"
+#include "factor_seal.h"
 #include "log.h"
 #include "login_cache.h"
 #include "login_cluster.h"
@@ -14,6 +17,7 @@
 #include "login_saslauthd.h"
 #include "login_sign_on.h"
 #include "login_source.h"
+#include "login_ticket.h"
 #include "net_address.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -306,12 +310,21 @@ static enum check_result check_saslauthd(struct login *l, const struct sasl_ques
 static const struct password_source {
 	const char *name; /* in the log */
 	enum check_result (*check)(struct login *l, const struct sasl_question *q, struct fault *why);
+	bool is_external;
 } password_sources[] = {
-	{ LOGIN_SOURCE_CLUSTER, check_cluster },
-	{ LOGIN_SOURCE_FILE, check_file },
-	{ "account_source", login_source_check },
-	{ "saslauthd", check_saslauthd },
+	{ LOGIN_SOURCE_CLUSTER, check_cluster, false },
+	{ LOGIN_SOURCE_FILE, check_file, false },
+	{ "account_source", login_source_check, true },
+	{ "saslauthd", check_saslauthd, true },
 };
+
+/* Such a secret may be valid elsewhere in Roost, and another service would count it towards a lockout. */
+static bool is_own_credential(const struct login *l, const struct sasl_question *q)
+{
+	return api_token_id(q->secret).n > 0 || bytes_starts(q->secret, BYTES_LIT(WEBMAIL_TICKET_PREFIX)) ||
+	       bytes_starts(q->secret, BYTES_LIT(TICKET_PASSWORD_PREFIX)) ||
+	       (app_password_looks_generated(q->secret) && login_cluster_has_had_app_password(l, q->name));
+}
 
 enum check_result login_check_unknown_user(struct login *l, const struct sasl_question *q, struct fault *why)
 {
@@ -339,6 +352,8 @@ enum check_result login_check(struct login *l, const struct sasl_question *q, st
 	for (size_t i = 0; i < sizeof(password_sources) / sizeof(password_sources[0]); i++) {
 		enum check_result result;
 
+		if (password_sources[i].is_external && is_own_credential(l, q))
+			break;
 		l->proof = (struct login_proof){ .source = password_sources[i].name };
 		result = password_sources[i].check(l, q, why);
 		if (result != CHECK_UNKNOWN)

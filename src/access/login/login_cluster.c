@@ -77,6 +77,16 @@ bool login_cluster_has_password(const struct login_service *s, struct bytes name
 	return has;
 }
 
+bool login_cluster_has_had_app_password(const struct login *l, struct bytes name)
+{
+	struct registry_txn *t = begin_reading(l);
+	struct account a;
+	struct fault why;
+	const bool has = find_account(t, l->service, name, &a) && account_has_had_app_password(t, &a);
+
+	return !end_reading(l, t, &why) || has;
+}
+
 char *login_cluster_account(const struct login *l, struct bytes name)
 {
 	struct registry_txn *t;

@@ -9,6 +9,7 @@ bool login_cluster_applies(const struct login *l, struct bytes name);
 /* False with WHY: a user whom the registry does not know may exist. */
 bool login_cluster_check_complete(struct fault *why);
 bool login_cluster_has_password(const struct login_service *s, struct bytes name);
+bool login_cluster_has_had_app_password(const struct login *l, struct bytes name);
 /* The id of NAME's account, to be freed; NULL: it has none. */
 char *login_cluster_account(const struct login *l, struct bytes name);
 

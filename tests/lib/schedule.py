@@ -64,6 +64,11 @@ def limit_delays_outside_windows(ms):
     request(f"limit {ms}")
 
 
+def extend(seconds):
+    """For a test that takes so much virtual time that the run would count as hung."""
+    request(f"extend {seconds}")
+
+
 def begin_operation():
     """The search lets disks hang from this moment, when the work that the previous operation left behind is still in progress."""
     request("operation")

@@ -52,6 +52,8 @@ long control_request(const struct thread *t)
 		faults_begin_operation();
 	} else if (rest != NULL && strcmp(verb, "limit") == 0) {
 		faults_limit_delays(strtoull(rest, NULL, 10) * MS);
+	} else if (rest != NULL && strcmp(verb, "extend") == 0) {
+		schedule_extend(strtoull(rest, NULL, 10) * SECOND);
 	} else if (rest != NULL && strcmp(verb, "reached") == 0) {
 		counter("reached %s", rest)->value++;
 	} else if (rest != NULL && strcmp(verb, "rare") == 0) {

@@ -5,6 +5,7 @@
  *   close             closes it
  *   operation         marks the beginning of an operation, at which hangs begin and end
  *   limit MS          limits the delays of slow threads outside windows
+ *   extend SECONDS    raises the limit of virtual time
  *   hold THREAD-ID    stops a thread, and "release THREAD-ID" lets it continue
  *   reached NAME      test_reached()
  *   rare NAME         test_takes_rare_path(); the answer is 1 or 0 */

@@ -200,11 +200,17 @@ static void describe_hang(bool is_deadlock)
 		fprintf(stderr, "  %s[%d] %s\n", t->label, t->id, t->call != NULL ? t->call->name : "-");
 }
 
+static uint64_t extension_ns;
+
+void schedule_extend(uint64_t ns)
+{
+	extension_ns += ns;
+}
+
 int schedule_run(uint64_t limit_ns)
 {
-	const uint64_t end_ns = BEGIN_NS + limit_ns;
-
 	while (command_exit_code < 0) {
+		const uint64_t end_ns = BEGIN_NS + limit_ns + extension_ns;
 		struct thread *t = choose_thread(end_ns);
 
 		if (t == NULL) {

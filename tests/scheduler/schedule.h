@@ -16,5 +16,7 @@ void schedule_begin(void);
 
 /* Returns the command's exit code, or EXIT_HUNG if it can never end or has not ended after LIMIT_NS of virtual time. */
 int schedule_run(uint64_t limit_ns);
+/* Raises that limit by NS. */
+void schedule_extend(uint64_t ns);
 
 #endif

@@ -2,6 +2,7 @@
 #include "known_addresses.h"
 
 #include <openssl/hmac.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,8 +10,11 @@
 #include "clock.h"
 #include "registry.h"
 
-#define MAX_KNOWN_ADDRESSES 16
-#define KNOWN_ADDRESS_PAUSE_US 10000000 /* between the writes of one record */
+#define MAX_KNOWN_ADDRESSES 32
+#define KNOWN_ADDRESS_PAUSE_US 60000000 /* between the writes of a full record */
+#define MAX_ADDRESS_UPDATES 1000
+
+static atomic_uint address_updates; /* in progress */
 
 struct known_address {
 	char id[ACCOUNT_ID_LENGTH + 1];
@@ -29,9 +33,14 @@ static struct known_address known_address_of(const struct account *a, struct byt
 	return k;
 }
 
+static const json_t *stored_addresses(struct registry_txn *t, const struct known_address *k)
+{
+	return json_object_get(registry_get(t, KNOWN_ADDRESS_RECORDS, bytes_of(k->id)), "digests");
+}
+
 static bool is_address_stored(struct registry_txn *t, const struct known_address *k)
 {
-	const json_t *digests = json_object_get(registry_get(t, KNOWN_ADDRESS_RECORDS, bytes_of(k->id)), "digests");
+	const json_t *digests = stored_addresses(t, k);
 
 	for (size_t i = 0; i < json_array_size(digests); i++) {
 		if (json_integer_value(json_array_get(digests, i)) == k->digest)
@@ -51,8 +60,9 @@ bool known_address_has(struct registry_txn *t, const struct account *a, struct b
 static bool is_address_due(struct registry_txn *t, const struct known_address *k)
 {
 	return !is_address_stored(t, k) &&
-	       (uint64_t)clock_wall_us() - registry_version(t, KNOWN_ADDRESS_RECORDS, bytes_of(k->id)) >=
-	               KNOWN_ADDRESS_PAUSE_US;
+	       (json_array_size(stored_addresses(t, k)) < MAX_KNOWN_ADDRESSES ||
+	        (uint64_t)clock_wall_us() - registry_version(t, KNOWN_ADDRESS_RECORDS, bytes_of(k->id)) >=
+	                KNOWN_ADDRESS_PAUSE_US);
 }
 
 static bool store_known_address(void *arg, struct registry_txn *t, struct fault *why)
@@ -77,6 +87,7 @@ static bool store_known_address(void *arg, struct registry_txn *t, struct fault 
 static void free_known_address(void *arg, const struct fault *why)
 {
 	(void)why;
+	address_updates--;
 	free(arg);
 }
 
@@ -85,8 +96,8 @@ void known_address_add(struct registry_txn *t, const struct account *a, struct b
 	struct known_address *k = must_alloc(sizeof(*k));
 
 	*k = known_address_of(a, address);
-	if (is_address_due(t, k) && registry_can_update())
+	if (address_updates++ < MAX_ADDRESS_UPDATES && is_address_due(t, k) && registry_can_update())
 		registry_update(store_known_address, free_known_address, k);
 	else
-		free(k);
+		free_known_address(k, NULL);
 }

@@ -1,5 +1,5 @@
-/* known_addresses.h - the addresses from which an account's owner has logged in while others were guessing the
- * password. All frontends exempt them from the account's delay, also after a restart. Any thread. */
+/* known_addresses.h - the addresses from which an account's owner has logged in. The limits on guessing spare the owner
+ * there, at all frontends and after a restart. Any thread. */
 #ifndef ROOST_ACCOUNTS_KNOWN_ADDRESSES_H
 #define ROOST_ACCOUNTS_KNOWN_ADDRESSES_H
 
@@ -9,7 +9,7 @@
 #define KNOWN_ADDRESS_RECORDS "known/"
 
 bool known_address_has(struct registry_txn *t, const struct account *a, struct bytes address);
-/* In a daemon. It does not wait, and does nothing if the directory is down or the record has just changed. */
+/* In a daemon. It does not wait. If the directory is down or busy, a later login stores the address. */
 void known_address_add(struct registry_txn *t, const struct account *a, struct bytes address);
 
 #endif

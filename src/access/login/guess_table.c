@@ -106,17 +106,7 @@ static struct guessed_name *ensure_guessed_name(struct guess_table *t, const str
 
 static uint64_t all_guesses(const struct guessed_name *n, const struct guess *g)
 {
-	return (n != NULL ? n->count : 0) + g->elsewhere.guesses;
-}
-
-bool guess_table_is_paced(struct guess_table *t, const struct guess *g)
-{
-	bool is_paced;
-
-	lock_and_expire(t, g->now_ms);
-	is_paced = all_guesses(map_get_u64(&t->names, g->name), g) >= g->limit;
-	(void)pthread_mutex_unlock(&t->lock);
-	return is_paced;
+	return n->count + g->elsewhere.guesses;
 }
 
 static uint64_t *find_recent_guess(struct guessed_name *n, uint64_t what)

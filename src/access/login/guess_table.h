@@ -42,8 +42,6 @@ struct guess_table *guess_table_new(const struct throttle *delays);
 /* Sets *T to NULL; NULL is allowed. */
 void guess_table_free(struct guess_table **t);
 
-/* Whether G's name has reached the limit. */
-bool guess_table_is_paced(struct guess_table *t, const struct guess *g);
 struct guess_turn guess_table_add(struct guess_table *t, const struct guess *g);
 /* G was right. WAS_COUNTED is from its turn. */
 void guess_table_take_back(struct guess_table *t, const struct guess *g, bool was_counted);

@@ -13,7 +13,6 @@
 
 #include "alloc.h"
 #include "base64.h"
-#include "clock.h"
 #include "login_canonical.h"
 #include "login_factor.h"
 #include "login_fetch.h"
@@ -23,6 +22,7 @@
 #include "login_private.h"
 #include "login_sign_on.h"
 #include "login_source.h"
+#include "login_turn.h"
 #include "permit_watch.h"
 #include "policy.h"
 #include "registry.h"
@@ -75,9 +75,8 @@ void login_end_attempt(struct login *l)
 	free(l->tls_facts);
 	l->tls_facts = NULL;
 	login_forward_end(l, false);
-	if (l->is_inside)
-		throttle_leave(l->service->throttle, &l->address);
-	l->is_inside = l->has_spoken_last = l->waits_for_owner = l->is_guess = l->has_passed_ceiling = false;
+	(void)login_turn_end(l, GATE_UNCHECKED);
+	l->has_spoken_last = l->waits_for_owner = l->is_guess = l->has_passed_ceiling = false;
 	l->proof = (struct login_proof){ 0 };
 	l->fetch = (struct on_demand_wait){ 0 };
 	l->sign_on_problem = NULL;
@@ -86,6 +85,9 @@ void login_end_attempt(struct login *l)
 
 void login_fini(struct login *l)
 {
+	/* A right password is usually answered from a cache, so a guesser need not wait for the slower refusal. */
+	if (l->phase == LOGIN_CHECKING)
+		(void)login_turn_end(l, GATE_WRONG);
 	login_end_attempt(l);
 	login_forward_end(l, true);
 	ticket_store_hold(&l->ticket, 0);
@@ -261,7 +263,7 @@ static enum login_result ask(struct login *l)
 		return verdict(l, login_check_ticket(l, &q, &why), BYTES_NONE, &why);
 	l->what = print_of(l, &q);
 	if (q.kind == SASL_PASSWORD && !login_guess_admit(l, q.secret, &wait_ms))
-		return login_turn_away(l, "account");
+		return LOGIN_UNAVAILABLE;
 	if (wait_ms > 0) {
 		login_wait(l, LOGIN_HELD, ask_in_turn, wait_ms);
 		return LOGIN_WAITS;
@@ -302,6 +304,7 @@ static enum login_result handle(struct login *l, enum sasl_result result, struct
 	case SASL_MORE:
 		break;
 	}
+	(void)login_turn_end(l, GATE_UNCHECKED); /* the address must not wait for this client */
 	l->has_spoken_last = result == SASL_OK;
 	l->phase = LOGIN_EXCHANGE;
 	buffer_clear(&l->challenge);
@@ -381,7 +384,7 @@ static enum login_result step_if_admitted(struct login *l, bool has_response, st
 	if (has_response && !login_origin_admits(l, response, hold_over, &result))
 		return result;
 	if (awaits_scram_proof(l) && !login_guess_admit(l, BYTES_NONE, &wait_ms))
-		return login_turn_away(l, "account");
+		return LOGIN_UNAVAILABLE;
 	if (wait_ms > 0)
 		return hold_response(l, has_response, response, wait_ms);
 	return step_mechanism(l, has_response, response);
@@ -430,22 +433,11 @@ bool login_resume(struct login *l)
 	return true;
 }
 
-/* The mechanism is chosen: let it in, now or later. */
 static enum login_result enter(struct login *l, bool has_response, struct bytes response)
 {
-	uint64_t wait_ms;
-
 	l->what = 0;
 	l->is_counted = false;
-	if (login_is_repeated(l) ||
-	    (l->given_name != 0 && throttle_is_proved(l->service->throttle, &l->address, l->given_name, l->given)))
-		return step(l, has_response, response);
-	if (!throttle_enter(l->service->throttle, &l->address, clock_mono_ms(), &wait_ms))
-		return login_turn_away(l, "address");
-	l->is_inside = true;
-	if (wait_ms == 0)
-		return step(l, has_response, response);
-	return hold_response(l, has_response, response, wait_ms);
+	return step(l, has_response, response);
 }
 
 /* What the names that daemons send stand for is the session's business. */
@@ -547,7 +539,6 @@ enum login_result login_password(struct login *l, struct bytes name, struct byte
 static void note_request_credentials(struct login *l, struct bytes name, struct bytes secret)
 {
 	l->given = print_of(l, &(struct sasl_question){ .name = name, .secret = secret });
-	l->given_name = login_is_proxied(l) ? print_of(l, &(struct sasl_question){ .name = name }) : 0;
 }
 
 enum login_result login_password_of_request(struct login *l, struct bytes name, struct bytes password)
@@ -571,7 +562,7 @@ enum login_result login_sign_on(struct login *l, struct bytes proof, struct faul
 
 	login_end_attempt(l);
 	let_spell(l, &o);
-	l->given = l->given_name = 0;
+	l->given = 0;
 	l->is_bare = false;
 	l->sign_on_problem = problem_r;
 	l->sasl = sasl_server_new(&o, BYTES_LIT("OAUTHBEARER"));

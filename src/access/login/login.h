@@ -6,8 +6,8 @@
  * the class's done(), from the loop, and the session reads nothing until then. What takes long is done elsewhere
  * (login_service.h), and a delay is a timer.
  *
- * An attempt waits first where its address has failed before (login_throttle.h), then it is looked at; if it fails the
- * answer is held back, longer with each failure on the connection. */
+ * A password may have to wait for its check (login_guess.h). A refusal is delayed, longer with each failure on the
+ * connection. */
 #ifndef ROOST_LOGIN_LOGIN_H
 #define ROOST_LOGIN_LOGIN_H
 
@@ -134,15 +134,14 @@ struct login {
 	void *revoked_arg;
 	struct registry_txn *registry; /* owned; while a check and its verdict share their reads */
 	struct throttle_address address;
-	bool is_inside;    /* the gate counts us */
-	uint64_t what;     /* stands for what is tried */
-	bool is_counted;   /* it has failed already */
-	unsigned failures; /* on this connection */
+	struct login_turn *turn; /* owned; while a password waits for its check, or is being checked */
+	uint64_t what;           /* stands for what is tried */
+	bool is_counted;         /* it has failed already */
+	unsigned failures;       /* on this connection */
 	bool is_spent;
 	bool is_guess, is_counted_guess;
 	bool has_passed_ceiling, counts_for_ceiling; /* login_guess.c */
 	uint64_t given, accepted; /* login_password_of_request(): keyed hashes of credentials; 0: none */
-	uint64_t given_name;      /* the same of the name alone, behind a proxy; otherwise 0 */
 	struct timer *deadline;   /* login_limits.c; NULL: none is running */
 	bool is_overdue;
 };

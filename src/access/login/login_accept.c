@@ -1,5 +1,6 @@
 /* login_accept.c - a client has proved who it is: whether it may log in, and as whom. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -132,7 +133,20 @@ static enum login_result let_in(struct login *l)
 	return LOGIN_WAITS;
 }
 
-/* At a frontend, the users of a domain that logs in too often wait briefly. */
+/* The patience for the groups begins at the end of the delay. */
+static void yield_to_other_domains(void *arg)
+{
+	struct login *l = arg;
+	const uint64_t now = clock_mono_ms(), due = l->groups_until_ms - GROUPS_PATIENCE_MS;
+	const uint64_t others_ms = fair_load_others_wait_ms(fair_domain_of(fair_key(bytes_of(l->identity->authcid))));
+
+	if (now < due && others_ms > 0)
+		login_wait(l, LOGIN_LOOKING_UP, yield_to_other_domains, MIN(due - now, others_ms));
+	else
+		look_for_groups(l);
+}
+
+/* At a frontend, the users of a domain that logs in too often are delayed while another domain waits. */
 static enum login_result let_in_at_fair_pace(struct login *l)
 {
 	const struct bytes name = bytes_of(l->identity->authcid);
@@ -142,9 +156,9 @@ static enum login_result let_in_at_fair_pace(struct login *l)
 
 	if (delay_ms == 0)
 		return let_in(l);
-	login_end_attempt(l); /* other domains' logins from the same address must not wait for this one */
+	login_end_attempt(l);
 	l->groups_until_ms = clock_mono_ms() + delay_ms + GROUPS_PATIENCE_MS;
-	login_wait(l, LOGIN_LOOKING_UP, look_for_groups, delay_ms);
+	login_wait(l, LOGIN_LOOKING_UP, yield_to_other_domains, 0);
 	return LOGIN_WAITS;
 }
 
@@ -202,8 +216,6 @@ static void note_accepted_login(struct login *l)
 	l->accepted = l->given;
 	if (l->forward != NULL)
 		return;
-	if (l->given_name != 0)
-		throttle_prove(l->service->throttle, &l->address, l->given_name, l->given);
 	atomic_fetch_add(&l->service->accepted, 1);
 	log_login(l);
 }

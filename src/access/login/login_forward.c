@@ -199,7 +199,6 @@ enum login_result login_forward(struct login *l, struct login_message step)
 	step.position = registry_required_position();
 	step.count = l->failures;
 	step.given = l->given;
-	step.given_name = l->given_name;
 	step.name = bytes_sub(step.name, 0, MAX_FORWARDED_TEXT);
 	step.data = bytes_sub(step.data, 0, MAX_FORWARDED_TEXT);
 	for (size_t i = 0; step.kind == WIRE_MECHANISM && i < TLS_FACTS; i++)

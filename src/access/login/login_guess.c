@@ -1,5 +1,5 @@
-/* login_guess.c - a daemon remembers its users' addresses in the cache of passwords, so usual logins write nothing.
- * Only while an account is paced are they also read from and written to the registry (known_addresses.h). */
+/* login_guess.c - decides which limits apply to an attempt. Users' addresses are in the registry (known_addresses.h),
+ * and in the cache of passwords, which also serves names without an account and outages of the directory. */
 #include "login_guess.h"
 
 #include <stdlib.h>
@@ -16,6 +16,7 @@
 #include "login_cluster.h"
 #include "login_counts.h"
 #include "login_private.h"
+#include "login_turn.h"
 #include "net_address.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -94,18 +95,15 @@ struct visit {
 	uint64_t name, period;
 };
 
-static bool has_visited(const struct login *l, const struct guess *g, uint64_t periods_ago)
+static struct visit visit_of(const struct login *l, struct bytes name)
 {
-	const struct visit v = { g->name, g->now_ms / VISIT_PERIOD_MS - periods_ago };
-
-	return login_cache_has(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
+	return (struct visit){ guess_name_digest(l->service->config, name), clock_mono_ms() / VISIT_PERIOD_MS };
 }
 
-static void remember_visit(const struct login *l, const struct guess *g)
+static bool has_visited(const struct login *l, struct visit v, uint64_t periods_ago)
 {
-	const struct visit v = { g->name, g->now_ms / VISIT_PERIOD_MS };
-
-	login_cache_add(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
+	v.period -= periods_ago;
+	return login_cache_has(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
 }
 
 static bool find_guessed_account(const struct login *l, struct bytes name, struct registry_txn *t, struct account *a)
@@ -113,25 +111,40 @@ static bool find_guessed_account(const struct login *l, struct bytes name, struc
 	return login_cluster_applies(l, name) && login_account_find(t, l->service->config, name, a);
 }
 
-static bool is_known_in_cluster(const struct login *l)
+static bool is_known_at_address(const struct login *l, struct bytes name)
 {
-	struct registry_txn *t = registry_read();
+	struct registry_txn *t;
 	struct account a;
-	const bool is_known = find_guessed_account(l, sasl_server_authcid(l->sasl), t, &a) &&
-	                      known_address_has(t, &a, client_address(l));
+	struct visit v;
+	bool is_known;
 
+	if (l->address.n == 0 || l->service->cache == NULL)
+		return false;
+	v = visit_of(l, name);
+	if (has_visited(l, v, 0) || has_visited(l, v, 1))
+		return true;
+	t = registry_read();
+	is_known = find_guessed_account(l, name, t, &a) && known_address_has(t, &a, client_address(l));
 	registry_end(&t);
 	return is_known;
 }
 
-static void make_known_in_cluster(const struct login *l, struct bytes name)
+static void make_address_known(const struct login *l, struct bytes name)
 {
-	struct registry_txn *t = registry_read();
+	struct registry_txn *t;
 	struct account a;
+	struct visit v;
 
+	if (l->address.n == 0 || l->service->cache == NULL || l->proof.is_ticket || login_is_repeated(l) ||
+	    (l->is_from_webmail && is_internal_login(l, name)))
+		return;
+	v = visit_of(l, name);
+	login_cache_add(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
+	t = l->registry != NULL ? l->registry : registry_read();
 	if (find_guessed_account(l, name, t, &a))
 		known_address_add(t, &a, client_address(l));
-	registry_end(&t);
+	if (t != l->registry)
+		registry_end(&t);
 }
 
 static bool is_valid_app_password(struct login *l, struct bytes password)
@@ -167,10 +180,8 @@ static bool admit_by_origin(struct login *l, struct bytes password, uint64_t *wa
 	struct guess_turn turn;
 	struct guess g;
 
-	*wait_ms_r = 0;
-	if (l->is_guess || !describe_guess(l, sasl_server_authcid(l->sasl), &g) || has_visited(l, &g, 0) ||
-	    has_visited(l, &g, 1) || is_valid_app_password(l, password) ||
-	    is_generated_operator_password(l, password) || (guess_table_is_paced(table, &g) && is_known_in_cluster(l)))
+	if (l->is_guess || login_turn_is_of_known_user(l) || !describe_guess(l, sasl_server_authcid(l->sasl), &g) ||
+	    is_generated_operator_password(l, password))
 		return true;
 	describe_origin(l, &g);
 	turn = guess_table_add(table, &g);
@@ -209,7 +220,7 @@ static bool admit_below_ceiling(struct login *l, struct bytes password, uint64_t
 	const struct guess g = guess_for_ceiling(l);
 	struct guess_turn turn;
 
-	if (g.limit == 0 || is_valid_app_password(l, password) || is_generated_operator_password(l, password))
+	if (g.limit == 0 || is_generated_operator_password(l, password))
 		return true;
 	turn = guess_table_add(l->service->all_guesses, &g);
 	if (turn.begins_pacing)
@@ -220,35 +231,53 @@ static bool admit_below_ceiling(struct login *l, struct bytes password, uint64_t
 	return !turn.is_refused;
 }
 
-bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
+/* The limit that refuses the attempt, or NULL. A frontend's claim that the connection has proved this password does not
+ * lift the ceiling. */
+static const char *refusing_limit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
 {
-	return admit_by_origin(l, password, wait_ms_r) &&
-	       (l->has_passed_ceiling || !has_guess_ceiling(l) || admit_below_ceiling(l, password, wait_ms_r));
+	if (!login_is_repeated(l)) {
+		enum gate_state state;
+
+		if (l->turn == NULL)
+			login_turn_begin(l, is_known_at_address(l, sasl_server_authcid(l->sasl)));
+		state = login_turn_poll(l, wait_ms_r);
+		if (state != GATE_ADMITTED || login_turn_is_repetition(l))
+			return state == GATE_REFUSED ? "address" : NULL;
+	}
+	if (admit_by_origin(l, password, wait_ms_r) &&
+	    (l->has_passed_ceiling || !has_guess_ceiling(l) || admit_below_ceiling(l, password, wait_ms_r)))
+		return NULL;
+	return "account";
 }
 
-static void make_address_known(const struct login *l, struct bytes name, const struct guess *g)
+bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r)
 {
-	remember_visit(l, g);
-	if (guess_table_is_paced(l->service->guesses, g))
-		make_known_in_cluster(l, name);
+	const char *limit;
+
+	*wait_ms_r = 0;
+	if (l->turn == NULL && is_valid_app_password(l, password))
+		return true;
+	limit = refusing_limit(l, password, wait_ms_r);
+	if (limit != NULL)
+		(void)login_turn_away(l, limit);
+	return limit == NULL;
 }
 
 void login_guess_accept(struct login *l)
 {
 	struct guess g;
 
+	(void)login_turn_end(l, GATE_RIGHT);
 	if (l->has_passed_ceiling) {
 		g = guess_for_ceiling(l);
 		guess_table_take_back(l->service->all_guesses, &g, l->counts_for_ceiling);
 	}
-	if (!describe_guess(l, sasl_server_authcid(l->sasl), &g))
-		return;
-	if (l->is_guess) {
+	if (l->is_guess && describe_guess(l, sasl_server_authcid(l->sasl), &g)) {
 		describe_origin(l, &g);
 		guess_table_take_back(l->service->guesses, &g, l->is_counted_guess);
 	}
 	if (!l->class->asks_for_factor)
-		make_address_known(l, sasl_server_authcid(l->sasl), &g);
+		make_address_known(l, sasl_server_authcid(l->sasl));
 }
 
 void login_guess_accept_form(struct login_service *s, struct bytes name, const char *peer, bool is_proxied)
@@ -258,10 +287,8 @@ void login_guess_accept_form(struct login_service *s, struct bytes name, const c
 		                 .service = s,
 		                 .address = (is_proxied ? throttle_address_told : throttle_address_of)(s->throttle,
 		                                                                                       peer) };
-	struct guess g;
 
-	if (describe_guess(&l, name, &g))
-		make_address_known(&l, name, &g);
+	make_address_known(&l, name);
 }
 
 void login_service_share_guesses(struct login_service *s)

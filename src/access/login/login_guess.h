@@ -1,14 +1,16 @@
-/* login_guess.h - decides which attempts are guesses at an account, and passes them to guess_table.h.
+/* login_guess.h - applies the limits on guessing: first that of the address (address_gate.h), then that of the account
+ * (guess_table.h).
  *
- * A password or a SCRAM proof is a guess unless it is a valid application password, or comes from a trusted network or
- * from an address at which that user has logged in, or is one of the cluster's own logins. All on the login's loop. */
+ * They apply to passwords and SCRAM proofs, but not to valid application passwords. The account's limit also exempts
+ * trusted networks, addresses at which that user has logged in, and the cluster's own logins. All on the login's loop.
+ */
 #ifndef ROOST_LOGIN_LOGIN_GUESS_H
 #define ROOST_LOGIN_LOGIN_GUESS_H
 
 #include "login.h"
 
-/* Call it before the check. PASSWORD is empty with SCRAM. False: the attempt must fail temporarily without a check.
- * Otherwise it has to wait for *WAIT_MS_R, which is 0 at all later calls for this attempt. */
+/* Call it before the check. PASSWORD is empty with SCRAM. False: the attempt has been turned away. Otherwise, while
+ * *WAIT_MS_R is not 0, wait with login_wait() and call it again. */
 bool login_guess_admit(struct login *l, struct bytes password, uint64_t *wait_ms_r);
 /* The attempt has succeeded, with any kind of credential. */
 void login_guess_accept(struct login *l);

@@ -1,10 +1,13 @@
 /* login_refuse.c - an attempt that fails: it is counted and logged, and its answer is delayed. */
+#include <string.h>
+
 #include "audit_event.h"
 #include "clock.h"
 #include "log.h"
 #include "login_canonical.h"
 #include "login_factor.h"
 #include "login_private.h"
+#include "login_turn.h"
 #include "net_address.h"
 
 const char *const login_reasons[REASON_COUNT] = {
@@ -56,43 +59,67 @@ static bool lacks_second_factor(const struct login *l, struct fault *why)
 	return l->proof.factor[0] == '\0' && !login_factor_admit(l, said_name(l), why) && why->kind == FAULT_CLIENT;
 }
 
-/* Count it and log it. The log line is one that is read by programs: docs/authentication.md. */
-void login_note_failure(struct login *l, enum login_reason reason, const struct fault *why)
+static void audit_refusal(const struct login *l, const char *text)
 {
-	struct login_service *s = l->service;
-	/* A token that the issuer did sign is nobody's guess: a hundred of them run out in any large office. */
-	bool is_genuine = reason == REASON_EXPIRED || reason == REASON_SCOPE;
-	/* Nor is a password that was not checked. A daemon must get in quickly once its address is listed. */
-	unsigned there = is_genuine || reason == REASON_NETWORK
-	                         ? 0
-	                         : throttle_failed(s->throttle, &l->address, clock_mono_ms(), l->what);
-	struct fault factor_fault;
-
-	if (reason == REASON_CREDENTIALS && lacks_second_factor(l, &factor_fault))
-		why = &factor_fault;
-	if (l->given_name != 0)
-		throttle_forget_proof(s->throttle, &l->address, l->given_name);
-	l->is_counted = true;
-	l->accepted = 0;
-	l->failures++;
-	l->is_spent = l->failures >= s->max_failures;
-	atomic_fetch_add(&s->refused[reason], 1);
-	log_event(LOG_INFO, "login.attempt.refused", LOG_STR("protocol", l->class->protocol),
-	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("address", net_address_host(bytes_of(login_peer(l)))),
-	          LOG_BYTES("user", said_name(l)), LOG_STR("mechanism", login_mechanism_name(l)),
-	          LOG_STR("reason", login_reasons[reason]), LOG_U64("failures", l->failures),
-	          LOG_U64("of_address", there), LOG_FAULT(why));
 	audit_event(&(struct audit_event){ .operation = "logIn",
 	                                   .summary = "Log in",
 	                                   .caller = said_name(l),
 	                                   .address = bytes_of(login_peer(l)),
 	                                   .protocol = bytes_of(l->class->protocol),
-	                                   .error = bytes_of(reason_texts[reason]),
+	                                   .error = bytes_of(text),
 	                                   .is_failed_login = true });
 }
 
-/* Hold the answer back. Whoever waits for his refusal is not inside any more: others of his address may be looked at.
- */
+/* Returns whether the attempt was a guess. A password that lacks its second factor is not even checked. For a stranger
+ * it still counts, or the missing pause would reveal the account. */
+static bool count_guess(struct login *l, bool lacks_factor)
+{
+	if (l->turn == NULL)
+		return !login_is_repeated(l) && l->proof.app_password[0] == '\0' &&
+		       (l->sasl == NULL || !login_uses_token(l));
+	return login_turn_end(l, lacks_factor && login_turn_is_of_known_user(l) ? GATE_UNCHECKED : GATE_WRONG) &&
+	       !lacks_factor;
+}
+
+/* The filter for fail2ban (docs/authentication.md) expects the address directly after the connection, so it does not
+ * match a line that has "guess=no" between them. */
+static void log_refusal(const struct login *l, enum login_reason reason, bool is_guess, const struct fault *why)
+{
+	struct log_field fields[] = {
+		LOG_STR("protocol", l->class->protocol),
+		LOG_U64("conn", login_conn_id(l)),
+		LOG_STR("guess", "no"),
+		LOG_BYTES("address", net_address_host(bytes_of(login_peer(l)))),
+		LOG_BYTES("user", said_name(l)),
+		LOG_STR("mechanism", login_mechanism_name(l)),
+		LOG_STR("reason", login_reasons[reason]),
+		LOG_U64("failures", l->failures),
+		LOG_U64("of_address", throttle_guesses(l->service->throttle, &l->address, clock_mono_ms())),
+		LOG_FAULT(why),
+		{ .key = NULL },
+	};
+
+	if (is_guess)
+		memmove(&fields[2], &fields[3], sizeof(fields) - 3 * sizeof(*fields));
+	log_fields(LOG_INFO, "login.attempt.refused", fields);
+}
+
+void login_note_failure(struct login *l, enum login_reason reason, const struct fault *why)
+{
+	struct login_service *s = l->service;
+	struct fault factor_fault;
+	const bool lacks_factor = reason == REASON_CREDENTIALS && lacks_second_factor(l, &factor_fault);
+	const bool is_guess = count_guess(l, lacks_factor);
+
+	l->is_counted = true;
+	l->accepted = 0;
+	l->failures++;
+	l->is_spent = l->failures >= s->max_failures;
+	atomic_fetch_add(&s->refused[reason], 1);
+	log_refusal(l, reason, is_guess, lacks_factor ? &factor_fault : why);
+	audit_refusal(l, lacks_factor ? factor_fault.what : reason_texts[reason]);
+}
+
 enum login_result login_hold_back(struct login *l)
 {
 	uint64_t delay = throttle_delay_ms(l->service->throttle, l->failures);
@@ -117,6 +144,9 @@ enum login_result login_turn_away(struct login *l, const char *limit)
 	log_event(LOG_INFO, "login.attempt.turned_away", LOG_STR("protocol", l->class->protocol),
 	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("address", net_address_host(bytes_of(login_peer(l)))),
 	          LOG_STR("limit", limit), LOG_BYTES("user", said_name(l)));
+	if (login_turn_is_of_known_user(l) || l->is_guess)
+		audit_refusal(l,
+		              "not checked, because of too many wrong passwords from this address or for this account");
 	l->is_spent = true;
 	login_end_attempt(l);
 	return LOGIN_UNAVAILABLE;

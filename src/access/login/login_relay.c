@@ -132,7 +132,6 @@ static void begin_relayed(struct login_relay *r, const struct login_class *class
 	l->is_from_webmail = (m->flags & WIRE_IS_FORWARDED) != 0;
 	l->failures = (uint16_t)m->count;
 	l->given = m->given;
-	l->given_name = m->given_name;
 	l->accepted = (m->flags & WIRE_IS_REPEATED) != 0 ? m->given : 0;
 	login_init(l, class, r->service, r->conn, &a->identity, a);
 	login_report(l, m->kind == WIRE_PASSWORD ? login_password(l, m->name, m->data)

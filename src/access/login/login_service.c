@@ -237,6 +237,11 @@ void login_service_lookups_json(struct buffer *to)
 	groups_problems_json(to);
 }
 
+void login_service_refusals_json(struct login_service *s, struct buffer *to)
+{
+	throttle_status_json(s->throttle, clock_mono_ms(), to);
+}
+
 uint64_t login_service_refusals(struct login_service *s)
 {
 	uint64_t total = atomic_load(&s->turned_away);
@@ -256,7 +261,7 @@ void login_service_metrics(struct login_service *s, struct buffer *to)
 	metric_add(to, "roost_login_accepted_total", atomic_load(&s->accepted));
 	metric_add(to, "roost_login_turned_away_total", atomic_load(&s->turned_away));
 	metric_add(to, "roost_login_unavailable_total", atomic_load(&s->unavailable));
-	metric_add(to, "roost_login_slowed_addresses", throttle_count(s->throttle));
+	metric_add(to, "roost_login_slowed_addresses", throttle_count(s->throttle, clock_mono_ms()));
 	metric_add(to, "roost_login_slowed_accounts",
 	           s->guesses != NULL ? guess_table_paced_names(s->guesses, clock_mono_ms()) : 0);
 	metric_add(to, "roost_login_hashes_waiting",

@@ -1,43 +1,40 @@
 /* login_throttle.c - a map of addresses in a ring by when they were last heard of; one lock over both. */
 #include "login_throttle.h"
 
+#include <arpa/inet.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "alloc.h"
 #include "ip_address.h"
+#include "json.h"
 #include "list.h"
 #include "map.h"
 #include "net_address.h"
 
 #define NETWORKS_MAX 256
-#define TRIED_MAX 4
-#define MAX_PROOFS 8
 #define TRUST_MS (24ull * 3600 * 1000)
-#define FAILURES_MAX 1000
+#define GUESSES_PER_ADDRESS 8 /* on average, in a full table */
+#define REFUSAL_SHOWN_MS 300000
+#define MAX_SHOWN_ADDRESSES 5
+#define CLIENT_PATIENCE_MS 5000
 
-/* The upper halves of two hashes. Zero: unused. */
-struct proof {
-	uint32_t who, what;
-};
-
+/* All trusted networks share one entry, which only recognizes repetitions. */
 struct entry {
-	struct list by_age;
+	struct list by_age;    /* unless it has attempts */
+	struct list in_slowed; /* from its first guess */
 	struct throttle_address address;
-	unsigned failures;
-	unsigned inside;           /* attempts that have begun and not ended */
-	uint64_t next_ms;          /* when the next attempt may be looked at */
-	uint64_t failed_ms;        /* the last failure */
-	uint64_t trusted_ms;       /* until when it is trusted; 0: not */
-	uint64_t tried[TRIED_MAX]; /* what failed last */
-	unsigned tried_at, proofs_at;
-	struct proof proofs[MAX_PROOFS];
+	struct address_gate gate;
+	size_t attempts;
+	uint64_t trusted_ms; /* until when it is trusted; 0: not */
+	uint64_t shown_ms;   /* until when the status shows that it refuses known users */
 };
 
 /* What the configuration says. It never changes; another takes its place, and it stays until the gate is freed. */
 struct rules {
-	struct throttle_options o;
+	struct gate_rules gate;
+	size_t max_addresses;
 	struct ip_network networks[NETWORKS_MAX];
 	size_t network_count;
 	struct rules *older;
@@ -48,7 +45,8 @@ struct throttle {
 	pthread_mutex_t lock; /* guards the rest */
 	struct map entries;   /* struct entry, owned */
 	struct list by_age;   /* oldest first */
-	size_t slowed;        /* entries with failures */
+	struct list slowed;   /* entries that may have recent guesses */
+	size_t guesses;       /* of all entries */
 };
 
 static struct rules *rules_new(const struct throttle_options *o, struct fault *why)
@@ -56,7 +54,8 @@ static struct rules *rules_new(const struct throttle_options *o, struct fault *w
 	struct rules *r = must_calloc(1, sizeof(*r));
 	struct bytes word;
 
-	r->o = *o;
+	r->gate = (struct gate_rules){ o->delay_ms, o->delay_max_ms, o->forget_ms };
+	r->max_addresses = o->max_addresses;
 	for (size_t i = 0; config_word(o->trusted, "login_trusted_networks", i, &word); i++) {
 		if (i == NETWORKS_MAX || !ip_network_parse(word, &r->networks[i])) {
 			(void)config_fault(o->trusted, "login_trusted_networks", why,
@@ -81,6 +80,7 @@ struct throttle *throttle_new(const struct throttle_options *o, struct fault *wh
 	g = must_calloc(1, sizeof(*g));
 	g->rules = r;
 	list_init(&g->by_age);
+	list_init(&g->slowed);
 	(void)pthread_mutex_init(&g->lock, NULL);
 	return g;
 }
@@ -96,6 +96,14 @@ bool throttle_change(struct throttle *g, const struct throttle_options *o, struc
 	return true;
 }
 
+static void free_address_entry(void *entry)
+{
+	struct entry *e = entry;
+
+	gate_fini(&e->gate);
+	free(e);
+}
+
 void throttle_free(struct throttle **gp)
 {
 	struct throttle *g = *gp;
@@ -108,9 +116,7 @@ void throttle_free(struct throttle **gp)
 		older = r->older;
 		free(r);
 	}
-	LIST_EACH(m, &g->by_age)
-	free(LIST_OBJECT(m, struct entry, by_age));
-	map_fini(&g->entries);
+	map_fini_with(&g->entries, free_address_entry);
 	(void)pthread_mutex_destroy(&g->lock);
 	free(g);
 }
@@ -143,178 +149,119 @@ struct throttle_address throttle_address_told(const struct throttle *g, const ch
 
 uint64_t throttle_delay_ms(const struct throttle *g, unsigned n)
 {
-	uint64_t ms = g->rules->o.delay_ms;
+	return gate_delay_ms(&g->rules->gate, n);
+}
 
-	if (n == 0 || ms == 0)
-		return 0;
-	for (; n > 1 && ms < g->rules->o.delay_max_ms; n--)
-		ms *= 2;
-	return ms < g->rules->o.delay_max_ms ? ms : g->rules->o.delay_max_ms;
+static struct bytes address_key(const struct throttle_address *a)
+{
+	return a->n > 0 ? bytes_make(a->bytes, a->n) : BYTES_LIT("trusted");
 }
 
 static void drop(struct throttle *g, struct entry *e)
 {
-	(void)map_take(&g->entries, bytes_make(e->address.bytes, e->address.n));
+	(void)map_take(&g->entries, address_key(&e->address));
 	list_remove(&e->by_age);
-	g->slowed -= e->failures > 0;
-	free(e);
+	list_remove(&e->in_slowed);
+	g->guesses -= e->gate.guess_count;
+	free_address_entry(e);
 }
 
-/* The entry of A, forgotten of what is long ago; made if it is not there and MAKE. */
-static struct entry *entry_of(struct throttle *g, const struct throttle_address *a, uint64_t now, bool make)
+/* The entry of A, which stays in the table until release_entry(). */
+static struct entry *hold_entry(struct throttle *g, const struct throttle_address *a)
 {
-	struct entry *e = map_get(&g->entries, bytes_make(a->bytes, a->n));
+	struct entry *e = map_get(&g->entries, address_key(a));
 
-	if (e == NULL && make) {
-		if (g->entries.n >= g->rules->o.max_addresses)
-			drop(g, LIST_OBJECT(g->by_age.next, struct entry, by_age));
+	if (e == NULL) {
 		e = must_calloc(1, sizeof(*e));
 		e->address = *a;
 		list_init(&e->by_age);
-		(void)map_put(&g->entries, bytes_make(a->bytes, a->n), e);
+		list_init(&e->in_slowed);
+		gate_init(&e->gate);
+		(void)map_put(&g->entries, address_key(a), e);
 	}
-	if (e == NULL)
-		return NULL;
 	list_remove(&e->by_age);
-	list_push(&g->by_age, &e->by_age);
-	if (e->failures > 0 && now - e->failed_ms >= g->rules->o.forget_ms) {
-		e->failures = 0;
-		memset(e->tried, 0, sizeof(e->tried));
-		g->slowed--;
-	}
+	e->attempts++;
 	return e;
 }
 
-bool throttle_enter(struct throttle *g, const struct throttle_address *a, uint64_t now, uint64_t *wait_ms_r)
+static void release_entry(struct throttle *g, struct entry *e)
 {
-	struct entry *e;
-	bool may = true;
+	const size_t max = g->rules->max_addresses;
 
-	*wait_ms_r = 0;
-	if (a->n == 0)
-		return true;
-	(void)pthread_mutex_lock(&g->lock);
-	e = entry_of(g, a, now, true);
-	if (e->trusted_ms <= now) {
-		unsigned n = e->failures +
-		             (e->inside >= THROTTLE_SIDE_BY_SIDE ? e->inside - THROTTLE_SIDE_BY_SIDE + 1 : 0);
-		uint64_t begins = e->next_ms > now ? e->next_ms : now;
-
-		may = begins - now <= 2 * g->rules->o.delay_max_ms;
-		if (may) {
-			*wait_ms_r = begins - now;
-			e->next_ms = begins + throttle_delay_ms(g, n);
-		}
-	}
-	if (may)
-		e->inside++;
-	(void)pthread_mutex_unlock(&g->lock);
-	return may;
-}
-
-void throttle_leave(struct throttle *g, const struct throttle_address *a)
-{
-	struct entry *e;
-
-	if (a->n == 0)
-		return;
-	(void)pthread_mutex_lock(&g->lock);
-	/* The table may have forgotten it, and begun again, meanwhile. */
-	e = map_get(&g->entries, bytes_make(a->bytes, a->n));
-	if (e != NULL && e->inside > 0)
-		e->inside--;
-	if (e != NULL && e->inside == 0 && e->failures == 0 && e->trusted_ms == 0)
+	if (--e->attempts == 0 && e->gate.guess_count == 0 && e->trusted_ms == 0) {
 		drop(g, e);
+		return;
+	}
+	while (!list_is_empty(&g->by_age) &&
+	       (g->entries.n > max || g->guesses > max * GUESSES_PER_ADDRESS + GATE_MAX_GUESSES))
+		drop(g, LIST_OBJECT(list_shift(&g->by_age), struct entry, by_age));
+	if (e->attempts == 0)
+		list_push(&g->by_age, &e->by_age);
+}
+
+static bool is_trusted_entry(const struct entry *e, uint64_t now)
+{
+	return e->address.n == 0 || e->trusted_ms > now;
+}
+
+/* Takes the lock. NULL: A has no entry. */
+static struct entry *lock_entry(struct throttle *g, const struct throttle_address *a)
+{
+	(void)pthread_mutex_lock(&g->lock);
+	return map_get(&g->entries, address_key(a));
+}
+
+void throttle_enter(struct throttle *g, const struct throttle_address *a, struct gate_attempt *attempt, uint64_t now)
+{
+	const struct gate_rules *rules = &g->rules->gate;
+	struct entry *e;
+
+	(void)pthread_mutex_lock(&g->lock);
+	e = hold_entry(g, a);
+	gate_enter(&e->gate, rules, attempt, is_trusted_entry(e, now) || gate_delay_ms(rules, 1) == 0, now);
 	(void)pthread_mutex_unlock(&g->lock);
 }
 
-static bool was_tried(const struct entry *e, uint64_t what)
+enum gate_state throttle_poll(struct throttle *g, const struct throttle_address *a, struct gate_attempt *attempt,
+                              uint64_t now, uint64_t *wait_ms_r)
 {
-	for (size_t i = 0; what != 0 && i < TRIED_MAX; i++) {
-		if (e->tried[i] == what)
-			return true;
-	}
-	return false;
+	struct entry *e = lock_entry(g, a);
+	const enum gate_state state = gate_poll(&e->gate, &g->rules->gate, attempt, now, wait_ms_r);
+
+	if (state == GATE_REFUSED && attempt->lane == LANE_KNOWN_TURN)
+		e->shown_ms = now + REFUSAL_SHOWN_MS;
+	(void)pthread_mutex_unlock(&g->lock);
+	return state;
 }
 
-unsigned throttle_failed(struct throttle *g, const struct throttle_address *a, uint64_t now, uint64_t what)
+bool throttle_leave(struct throttle *g, const struct throttle_address *a, struct gate_attempt *attempt,
+                    enum gate_outcome outcome, uint64_t now)
 {
-	struct entry *e;
-	unsigned n = 0;
+	struct entry *e = lock_entry(g, a);
+	bool is_guess;
 
-	if (a->n == 0)
-		return 0;
-	(void)pthread_mutex_lock(&g->lock);
-	e = entry_of(g, a, now, true);
-	if (e->trusted_ms <= now) {
-		if (!was_tried(e, what) && e->failures < FAILURES_MAX) {
-			uint64_t next;
+	/* A client that gives up, as Postfix does after 10 s, is refused in effect. */
+	if (!attempt->is_admitted && attempt->lane == LANE_KNOWN_TURN &&
+	    now >= attempt->entered_ms + CLIENT_PATIENCE_MS)
+		e->shown_ms = now + REFUSAL_SHOWN_MS;
+	g->guesses -= e->gate.guess_count;
+	is_guess = gate_leave(&e->gate, &g->rules->gate, attempt, outcome, now);
+	g->guesses += e->gate.guess_count;
+	if (is_guess && !is_trusted_entry(e, now) && list_is_empty(&e->in_slowed))
+		list_push(&g->slowed, &e->in_slowed);
+	release_entry(g, e);
+	(void)pthread_mutex_unlock(&g->lock);
+	return is_guess;
+}
 
-			g->slowed += e->failures == 0;
-			e->failures++;
-			e->tried[e->tried_at++ % TRIED_MAX] = what;
-			next = now + throttle_delay_ms(g, e->failures);
-			e->next_ms = e->next_ms > next ? e->next_ms : next;
-		}
-		e->failed_ms = now;
-		n = e->failures;
-	}
+unsigned throttle_guesses(struct throttle *g, const struct throttle_address *a, uint64_t now)
+{
+	const struct entry *e = lock_entry(g, a);
+	const unsigned n = e == NULL || is_trusted_entry(e, now) ? 0
+	                                                         : gate_recent_guesses(&e->gate, &g->rules->gate, now);
+
 	(void)pthread_mutex_unlock(&g->lock);
 	return n;
-}
-
-static struct proof proof_of(uint64_t who, uint64_t what)
-{
-	return (struct proof){ (uint32_t)(who >> 32) | 1, (uint32_t)(what >> 32) | 1 };
-}
-
-static struct proof *find_proof(struct entry *e, uint32_t who)
-{
-	for (size_t i = 0; e != NULL && i < MAX_PROOFS; i++) {
-		if (e->proofs[i].who == who)
-			return &e->proofs[i];
-	}
-	return NULL;
-}
-
-void throttle_prove(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what)
-{
-	const struct proof given = proof_of(who, what);
-	struct proof *p;
-	struct entry *e;
-
-	(void)pthread_mutex_lock(&g->lock);
-	e = map_get(&g->entries, bytes_make(a->bytes, a->n));
-	p = find_proof(e, given.who);
-	if (e != NULL)
-		*(p != NULL ? p : &e->proofs[e->proofs_at++ % MAX_PROOFS]) = given;
-	(void)pthread_mutex_unlock(&g->lock);
-}
-
-bool throttle_is_proved(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what)
-{
-	const struct proof given = proof_of(who, what);
-	struct proof *p;
-	bool is_proved;
-
-	(void)pthread_mutex_lock(&g->lock);
-	p = find_proof(map_get(&g->entries, bytes_make(a->bytes, a->n)), given.who);
-	is_proved = p != NULL && p->what == given.what;
-	if (p != NULL && !is_proved)
-		p->what = 0;
-	(void)pthread_mutex_unlock(&g->lock);
-	return is_proved;
-}
-
-void throttle_forget_proof(struct throttle *g, const struct throttle_address *a, uint64_t who)
-{
-	struct proof *p;
-
-	(void)pthread_mutex_lock(&g->lock);
-	p = find_proof(map_get(&g->entries, bytes_make(a->bytes, a->n)), proof_of(who, 0).who);
-	if (p != NULL)
-		p->what = 0;
-	(void)pthread_mutex_unlock(&g->lock);
 }
 
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now)
@@ -324,10 +271,10 @@ void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64
 	if (a->n == 0)
 		return;
 	(void)pthread_mutex_lock(&g->lock);
-	e = entry_of(g, a, now, true);
+	e = hold_entry(g, a);
 	e->trusted_ms = now + TRUST_MS;
-	g->slowed -= e->failures > 0;
-	e->failures = 0;
+	list_remove(&e->in_slowed);
+	release_entry(g, e);
 	(void)pthread_mutex_unlock(&g->lock);
 }
 
@@ -338,19 +285,58 @@ bool throttle_is_trusted(struct throttle *g, const struct throttle_address *a, u
 
 	if (a->n == 0)
 		return true;
-	(void)pthread_mutex_lock(&g->lock);
-	e = map_get(&g->entries, bytes_make(a->bytes, a->n));
-	is_trusted = e != NULL && e->trusted_ms > now;
+	e = lock_entry(g, a);
+	is_trusted = e != NULL && is_trusted_entry(e, now);
 	(void)pthread_mutex_unlock(&g->lock);
 	return is_trusted;
 }
 
-size_t throttle_count(struct throttle *g)
+size_t throttle_count(struct throttle *g, uint64_t now)
 {
-	size_t n;
+	size_t n = 0;
 
 	(void)pthread_mutex_lock(&g->lock);
-	n = g->slowed;
+	LIST_EACH(m, &g->slowed)
+	{
+		const struct entry *e = LIST_OBJECT(m, struct entry, in_slowed);
+
+		if (gate_recent_guesses(&e->gate, &g->rules->gate, now) > 0)
+			n++;
+		else if (e->shown_ms <= now)
+			list_remove(m);
+	}
 	(void)pthread_mutex_unlock(&g->lock);
 	return n;
+}
+
+static void add_refusing_address(const struct throttle *g, const struct entry *e, uint64_t now, struct buffer *to)
+{
+	char text[INET6_ADDRSTRLEN];
+	uint8_t bytes[16] = { 0 };
+
+	memcpy(bytes, e->address.bytes, e->address.n);
+	(void)inet_ntop(e->address.n == 4 ? AF_INET : AF_INET6, bytes, text, sizeof(text));
+	buffer_addf(to, "{\"address\":\"%s%s\",\"causes\":[", text, e->address.n == 4 ? "" : "/64");
+	gate_add_causes(&e->gate, &g->rules->gate, now, to);
+	buffer_add_str(to, "]}");
+}
+
+void throttle_status_json(struct throttle *g, uint64_t now, struct buffer *to)
+{
+	size_t shown = 0;
+
+	(void)pthread_mutex_lock(&g->lock);
+	for (struct list *m = g->slowed.next; m != &g->slowed && shown < MAX_SHOWN_ADDRESSES; m = m->next) {
+		const struct entry *e = LIST_OBJECT(m, struct entry, in_slowed);
+
+		if (e->shown_ms <= now)
+			continue;
+		if (shown == 0)
+			json_key(to, "refused_users");
+		buffer_add_u8(to, shown++ == 0 ? '[' : ',');
+		add_refusing_address(g, e, now, to);
+	}
+	(void)pthread_mutex_unlock(&g->lock);
+	if (shown > 0)
+		buffer_add_u8(to, ']');
 }

@@ -1,19 +1,12 @@
-/* login_throttle.h - who has failed to log in from where: a bounded table of addresses that forgets, and how long the
- * next attempt from each has to wait.
+/* login_throttle.h - a bounded table with a gate (address_gate.h) for each address that sends passwords.
  *
- * An address is an IPv4 address or the /64 of an IPv6 one. After N failures attempts from there follow each other no
- * faster than delay_ms, twice that, four times, ... up to delay_max_ms apart, however many connections they come over;
- * one that would have to wait longer than twice delay_max_ms is turned away. The same wrong password again is no new
- * failure: it tells the guesser nothing, and is what a forgotten device does all day. After forget_ms without a failure
- * an address is like any other. When the table is full the address that has been quiet longest is forgotten. Time is
- * given by the caller. Any thread. */
+ * An address is an IPv4 address or the /64 of an IPv6 one. A full table forgets the address that has been quiet
+ * longest. The caller supplies the time. Any thread. */
 #ifndef ROOST_LOGIN_LOGIN_THROTTLE_H
 #define ROOST_LOGIN_LOGIN_THROTTLE_H
 
+#include "address_gate.h"
 #include "config.h"
-
-/* Attempts from one address that may be looked at side by side before the further ones count as failures. */
-#define THROTTLE_SIDE_BY_SIDE 16
 
 struct throttle;
 
@@ -40,19 +33,16 @@ struct throttle_address throttle_address_of(const struct throttle *g, const char
 /* The same behind a balancer, where loopback may stand for anybody and is not trusted. */
 struct throttle_address throttle_address_told(const struct throttle *g, const char *peer);
 
-/* An attempt begins: *WAIT_MS_R is how long it has to wait before anybody looks at it. False: too many wait already.
- * Each that may begin ends with throttle_leave(). */
-bool throttle_enter(struct throttle *g, const struct throttle_address *a, uint64_t now_ms, uint64_t *wait_ms_r);
-void throttle_leave(struct throttle *g, const struct throttle_address *a);
-/* It failed. WHAT stands for what was tried (a keyed hash of name and secret); 0: cannot be told. Returns how many
- * failures the address has by now; 0: it is trusted. */
-unsigned throttle_failed(struct throttle *g, const struct throttle_address *a, uint64_t now_ms, uint64_t what);
-/* For clients that cannot keep a connection, and so log in for each request. WHO and WHAT are keyed hashes of the name,
- * and of the name with its secret. Once a throttled address has proved credentials, they need not wait again. Any other
- * secret for that name ends this, or the missing delay would mark the right one among many guesses. */
-void throttle_prove(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what);
-bool throttle_is_proved(struct throttle *g, const struct throttle_address *a, uint64_t who, uint64_t what);
-void throttle_forget_proof(struct throttle *g, const struct throttle_address *a, uint64_t who);
+/* As gate_enter(), gate_poll() and gate_leave(). Every attempt that enters must leave. Its wake() is called under the
+ * table's lock, on any thread. */
+void throttle_enter(struct throttle *g, const struct throttle_address *a, struct gate_attempt *attempt,
+                    uint64_t now_ms);
+enum gate_state throttle_poll(struct throttle *g, const struct throttle_address *a, struct gate_attempt *attempt,
+                              uint64_t now_ms, uint64_t *wait_ms_r);
+bool throttle_leave(struct throttle *g, const struct throttle_address *a, struct gate_attempt *attempt,
+                    enum gate_outcome outcome, uint64_t now_ms);
+/* The guesses from A in the last forget_ms; 0 if it is trusted. */
+unsigned throttle_guesses(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);
 /* One of `proxyservers` has authenticated from there, so that many users' attempts will come from there: trusted for a
  * day. */
 void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);
@@ -60,7 +50,9 @@ void throttle_trust(struct throttle *g, const struct throttle_address *a, uint64
 bool throttle_is_trusted(struct throttle *g, const struct throttle_address *a, uint64_t now_ms);
 /* The delay after N failures. */
 uint64_t throttle_delay_ms(const struct throttle *g, unsigned n);
-/* Addresses that are held up. */
-size_t throttle_count(struct throttle *g);
+/* The addresses with a guess in the last forget_ms. */
+size_t throttle_count(struct throttle *g, uint64_t now_ms);
+/* Append "refused_users" to a JSON object, if known users have recently got no turn. */
+void throttle_status_json(struct throttle *g, uint64_t now_ms, struct buffer *to);
 
 #endif

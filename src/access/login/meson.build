@@ -1,4 +1,5 @@
 layer_sources += files(
+  'address_gate.c',
   'guess_table.c',
   'login.c',
   'login_accept.c',
@@ -26,6 +27,7 @@ layer_sources += files(
   'login_source.c',
   'login_stay.c',
   'login_throttle.c',
+  'login_turn.c',
   'login_workers.c',
   'permit_watch.c',
   'oauth_discovery.c',

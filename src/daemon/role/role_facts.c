@@ -184,6 +184,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	mupdate_addresses_json(r, to);
 	json_key_u64(to, "user_logins", login_service_user_logins(r->login_service));
 	login_service_lookups_json(to);
+	login_service_refusals_json(r->login_service, to);
 	deferrals_json(to);
 	sending_status_json(r->config, to);
 	role_naming_json(r, to);

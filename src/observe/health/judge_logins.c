@@ -1,4 +1,5 @@
-/* judge_logins.c - judges the frontends' login processes, and whether the backends can read their tickets. */
+/* judge_logins.c - judges the frontends' logins and login processes, and whether the backends can read their tickets.
+ */
 #include "health_private.h"
 
 #define LOGIN_CUT_OFF_S 10
@@ -84,6 +85,31 @@ static void judge_silent_login_process(struct health *h, struct health_daemon *f
 		             "Ask again in a few seconds.");
 }
 
+/* A page has few such addresses. One problem names them all, because its kind and subject identify it. */
+static void judge_refused_users(struct health *h, struct health_daemon *d)
+{
+	const char *addresses = "", *users = "";
+	const json_t *refused, *cause;
+	size_t i, k;
+
+	json_array_foreach (json_object_get(d->page, "refused_users"), i, refused) {
+		addresses = health_join(h, addresses, json_get_text(refused, "address"));
+		json_array_foreach (json_object_get(refused, "causes"), k, cause)
+			users = health_join(h, users,
+			                    health_say(h, "%s (%u)", json_get_text(cause, "user"),
+			                               (unsigned)health_number(cause, "guesses")));
+	}
+	if (addresses[0] != '\0')
+		health_blame(
+			h, d, HEALTH_WARNING, "logins_refused",
+			health_say(
+				h,
+				"%s refuses logins of the usual users of %s, after wrong passwords from there for %s",
+				health_name(h, d), addresses, users[0] != '\0' ? users : "other names"),
+			"Find the device that sends them; the log has login.attempt.refused. Application passwords and tokens "
+			"still work. If the address is webmail or a load balancer, add it to login_trusted_networks.");
+}
+
 static void judge_login_process(struct health *h, struct health_daemon *frontend, json_t *page)
 {
 	struct health_daemon login = *frontend;
@@ -91,6 +117,7 @@ static void judge_login_process(struct health *h, struct health_daemon *frontend
 	login.name = health_say(h, "%s/login", frontend->name);
 	login.page = page;
 	judge_process(h, &login);
+	judge_refused_users(h, &login);
 	judge_ticket_keys(h, &login);
 	judge_mask_keys(h, &login);
 	judge_login_account(h, frontend, &login);
@@ -110,6 +137,7 @@ void judge_logins(struct health *h)
 	HEALTH_EACH (d, h->frontends, h->frontend_count) {
 		json_t *page = json_object_get(d->page, "login_process");
 
+		judge_refused_users(h, d);
 		if (json_get_flag(d->page, "can_separate"))
 			unseparated = health_join(h, unseparated, d->name);
 		else if (json_object_get(page, "silence") != NULL)

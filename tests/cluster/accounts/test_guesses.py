@@ -140,7 +140,7 @@ def test_guesses_count_at_all_frontends(m, exists):
 def test_the_owner_is_not_locked_out(m):
     home, phone = next(guessers), next(guessers)
     app_password = m.api.post("/users/ann/app-passwords", {"name": "phone"})["password"]
-    assert log_in(m, m.one, home, "ann") == "ok" and not records(m, "known/")
+    assert log_in(m, m.one, home, "ann") == "ok"
     guess(m, m.one, "ann", LIMIT)
     use_up_turns(m, m.one, "ann")
     assert log_in(m, m.one, home, "ann") == log_in(m, m.one, None, "ann") == "ok"

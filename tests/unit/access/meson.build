@@ -4,6 +4,7 @@ unit_tests = {
   'copy_age': ['registry'],
   'grants': ['store', 'index', 'grants'],
   'groups_cache': ['imap', 'groups'],
+  'address_gate': ['login'],
   'guess_table': ['login'],
   'login': ['login'],
   'own_groups': ['accounts', 'registry', 'kv'],

@@ -69,7 +69,7 @@ static void right_and_repeated_passwords_do_not_count(void **state)
 		assert_int_equal(guess_table_add(table, &stale).is_counted, i == 0);
 		guess_table_take_back(table, &right, guess_table_add(table, &right).is_counted);
 	}
-	assert_false(guess_table_is_paced(table, &right));
+	assert_int_equal(guess_table_paced_names(table, 0), 0);
 	assert_false(guess_table_has_changes(table, 0));
 }
 
@@ -83,8 +83,8 @@ static void a_flood_of_names_does_not_reset_a_count(void **state)
 		(void)guess_table_add(table, &target);
 	for (uint64_t i = 0; i < 8ull * MAX_GUESSED_NAMES; i++)
 		(void)guess_table_add(table, &(struct guess){ .name = 2 + i / 4, .limit = LIMIT });
-	assert_true(guess_table_is_paced(table, &target));
-	assert_false(guess_table_is_paced(table, &(struct guess){ .name = 2, .limit = 1 }));
+	assert_true(guess_table_add(table, &target).begins_pacing);
+	assert_false(guess_table_add(table, &(struct guess){ .name = 2, .limit = 1 }).begins_pacing);
 	counts = guess_table_export(table, 0, &n);
 	assert_int_equal(n, MAX_SHARED_GUESS_COUNTS);
 	assert_int_equal(counts[0].name, target.name);

@@ -42,23 +42,28 @@ static int free_config(void **state)
 	return 0;
 }
 
-/* How long an attempt at NOW waits; it ends at once. UINT64_MAX: turned away. */
+/* How long a stranger's attempt at NOW has to wait for the next turn. */
 static uint64_t wait_of(struct throttle *g, const char *peer, uint64_t now)
 {
-	struct throttle_address a = throttle_address_of(g, peer);
-	uint64_t ms;
+	const struct throttle_address a = throttle_address_of(g, peer);
+	struct gate_attempt attempt = { .name = 1 };
+	uint64_t ms = 0;
 
-	if (!throttle_enter(g, &a, now, &ms))
-		return UINT64_MAX;
-	throttle_leave(g, &a);
+	throttle_enter(g, &a, &attempt, now);
+	assert_int_not_equal(throttle_poll(g, &a, &attempt, now, &ms), GATE_REFUSED);
+	(void)throttle_leave(g, &a, &attempt, GATE_UNCHECKED, now);
 	return ms;
 }
 
 static unsigned failed(struct throttle *g, const char *peer, uint64_t now, uint64_t what)
 {
-	struct throttle_address a = throttle_address_of(g, peer);
+	const struct throttle_address a = throttle_address_of(g, peer);
+	struct gate_attempt attempt = { .name = 1, .what = what };
 
-	return throttle_failed(g, &a, now, what);
+	throttle_enter(g, &a, &attempt, now);
+	assert_true(attempt.is_admitted);
+	(void)throttle_leave(g, &a, &attempt, GATE_WRONG, now);
+	return throttle_guesses(g, &a, now);
 }
 
 static void delays_double_up_to_the_most(void **state)
@@ -80,49 +85,24 @@ static void an_address_that_failed_waits_and_others_do_not(void **state)
 	(void)state;
 	assert_int_equal(wait_of(g, "192.0.2.1:1000", 5000), 0);
 	assert_int_equal(failed(g, "192.0.2.1:1000", 5000, 0), 1);
-	assert_int_equal(wait_of(g, "192.0.2.1:1001", 5000), 100);
-	/* The attempt that waits takes its turn: the next comes behind it. */
-	assert_int_equal(wait_of(g, "192.0.2.1:1002", 5000), 200);
+	assert_int_equal(wait_of(g, "192.0.2.1:1001", 5000), 150);
 	assert_int_equal(wait_of(g, "192.0.2.2:1000", 5000), 0);
-	assert_int_equal(failed(g, "192.0.2.1:1000", 5000, 0), 2);
-	assert_int_equal(wait_of(g, "192.0.2.1:1001", 5300), 0);
-	assert_int_equal(wait_of(g, "192.0.2.1:1001", 5300), 200);
-	assert_int_equal(throttle_count(g), 1);
+	assert_int_equal(failed(g, "192.0.2.1:1000", 5150, 0), 2);
+	assert_int_equal(wait_of(g, "192.0.2.1:1001", 5150), 300);
+	assert_int_equal(wait_of(g, "192.0.2.1:1001", 5450), 0);
+	assert_int_equal(wait_of(g, "192.0.2.1:1002", 5450), 0);
+	assert_int_equal(throttle_count(g, 5450), 1);
 	throttle_free(&g);
 }
 
-static void too_many_at_once_are_turned_away(void **state)
+static void an_old_password_is_remembered_among_many_guesses(void **state)
 {
 	struct throttle *g = throttle(16);
-	unsigned may = 0;
 
-	(void)state;
-	for (unsigned i = 0; i < 5; i++)
-		(void)failed(g, "192.0.2.1:1", 1000, 0);
-	for (unsigned i = 0; i < 20; i++)
-		may += wait_of(g, "192.0.2.1:1", 1000) != UINT64_MAX;
-	assert_int_equal(may, 2);
-	assert_int_equal(wait_of(g, "192.0.2.1:1", 1000 + 60000), 0);
-	throttle_free(&g);
-}
-
-static void a_crowd_without_failures_is_slowed_past_its_first(void **state)
-{
-	struct throttle *g = throttle(16);
-	struct throttle_address a = throttle_address_of(g, "192.0.2.1:1");
-	uint64_t ms;
-
-	(void)state;
-	for (unsigned i = 0; i < THROTTLE_SIDE_BY_SIDE; i++) {
-		assert_true(throttle_enter(g, &a, 1000, &ms));
-		assert_int_equal(ms, 0);
+	for (uint64_t i = 0; i < GATE_MAX_GUESSES + 10; i++) {
+		assert_int_equal(failed(g, "192.0.2.1:1", i * 120000, 7), i == 0);
+		assert_int_equal(failed(g, "192.0.2.1:1", i * 120000 + 60000, 8 + i), 1);
 	}
-	assert_true(throttle_enter(g, &a, 1000, &ms));
-	assert_true(throttle_enter(g, &a, 1000, &ms));
-	assert_int_equal(ms, 100);
-	for (unsigned i = 0; i < THROTTLE_SIDE_BY_SIDE + 2; i++)
-		throttle_leave(g, &a);
-	assert_int_equal(wait_of(g, "192.0.2.1:1", 2000), 0);
 	throttle_free(&g);
 }
 
@@ -135,8 +115,8 @@ static void the_same_again_is_no_new_failure(void **state)
 	for (unsigned i = 0; i < 50; i++)
 		assert_int_equal(failed(g, "192.0.2.1:1", 1000 + i * 1000, 7), 1);
 	assert_int_equal(failed(g, "192.0.2.1:1", 52000, 8), 2);
-	assert_int_equal(failed(g, "192.0.2.1:1", 52000, 0), 3);
-	assert_int_equal(failed(g, "192.0.2.1:1", 52000, 0), 4);
+	assert_int_equal(failed(g, "192.0.2.1:1", 53000, 0), 3);
+	assert_int_equal(failed(g, "192.0.2.1:1", 54000, 0), 4);
 	throttle_free(&g);
 }
 
@@ -148,7 +128,7 @@ static void what_is_long_ago_is_forgotten(void **state)
 	(void)failed(g, "192.0.2.1:1", 1000, 0);
 	(void)failed(g, "192.0.2.1:1", 2000, 0);
 	assert_int_equal(wait_of(g, "192.0.2.1:1", 2000 + 60000), 0);
-	assert_int_equal(throttle_count(g), 0);
+	assert_int_equal(throttle_count(g, 2000 + 60000), 0);
 	assert_int_equal(failed(g, "192.0.2.1:1", 63000, 0), 1);
 	throttle_free(&g);
 }
@@ -163,12 +143,12 @@ static void a_full_table_forgets_who_was_quiet_longest(void **state)
 		(void)snprintf(peer, sizeof(peer), "192.0.2.%u:1", i);
 		(void)failed(g, peer, 1000 + i, 0);
 	}
-	(void)failed(g, "192.0.2.0:1", 1100, 0);
+	(void)failed(g, "192.0.2.0:1", 1150, 7);
 	for (unsigned i = 0; i < 1000; i++) {
 		(void)snprintf(peer, sizeof(peer), "198.51.%u.%u:1", i / 250, i % 250);
 		(void)failed(g, peer, 1200, 0);
 		(void)failed(g, "192.0.2.0:1", 1200, 7);
-		assert_true(throttle_count(g) <= 16);
+		assert_true(throttle_count(g, 2000) <= 16);
 	}
 	assert_true(wait_of(g, "192.0.2.0:1", 1200) > 0);
 	assert_int_equal(wait_of(g, "192.0.2.1:1", 1200), 0);
@@ -181,11 +161,11 @@ static void a_network_of_ipv6_is_one_address(void **state)
 
 	(void)state;
 	(void)failed(g, "[2001:db8::1]:1000", 1000, 0);
-	assert_int_equal(wait_of(g, "[2001:db8::ffff:1]:1000", 1000), 100);
+	assert_int_equal(wait_of(g, "[2001:db8::ffff:1]:1000", 1000), 150);
 	assert_int_equal(wait_of(g, "[2001:db8:0:1::1]:1000", 1000), 0);
 	/* An IPv4 address is the same whichever way it comes. */
 	(void)failed(g, "[::ffff:192.0.2.1]:1000", 1000, 0);
-	assert_int_equal(wait_of(g, "192.0.2.1:1000", 1000), 100);
+	assert_int_equal(wait_of(g, "192.0.2.1:1000", 1000), 150);
 	throttle_free(&g);
 }
 
@@ -204,7 +184,7 @@ static void trusted_networks_are_not_slowed(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		assert_int_equal(failed(g, rows[i].peer, 1000, 0), rows[i].is_trusted ? 0 : 1);
-		assert_int_equal(wait_of(g, rows[i].peer, 1000), rows[i].is_trusted ? 0 : 100);
+		assert_int_equal(wait_of(g, rows[i].peer, 1000), rows[i].is_trusted ? 0 : 150);
 	}
 	throttle_free(&g);
 }
@@ -215,11 +195,11 @@ static void an_address_of_a_proxy_is_trusted_for_a_day(void **state)
 	struct throttle_address a = throttle_address_of(g, "192.0.2.1:1");
 
 	(void)state;
-	(void)throttle_failed(g, &a, 1000, 0);
+	(void)failed(g, "192.0.2.1:1", 1000, 0);
 	throttle_trust(g, &a, 1000);
 	assert_int_equal(wait_of(g, "192.0.2.1:1", 1100), 0);
 	assert_int_equal(failed(g, "192.0.2.1:1", 2000, 0), 0);
-	assert_int_equal(throttle_count(g), 0);
+	assert_int_equal(throttle_count(g, 2000), 0);
 	assert_int_equal(failed(g, "192.0.2.1:1", 1000 + 24ull * 3600 * 1000, 0), 1);
 	throttle_free(&g);
 }
@@ -254,8 +234,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(delays_double_up_to_the_most),
 		cmocka_unit_test(an_address_that_failed_waits_and_others_do_not),
-		cmocka_unit_test(too_many_at_once_are_turned_away),
-		cmocka_unit_test(a_crowd_without_failures_is_slowed_past_its_first),
+		cmocka_unit_test(an_old_password_is_remembered_among_many_guesses),
 		cmocka_unit_test(the_same_again_is_no_new_failure),
 		cmocka_unit_test(what_is_long_ago_is_forgotten),
 		cmocka_unit_test(a_full_table_forgets_who_was_quiet_longest),

@@ -112,21 +112,27 @@ static void a_domain_leaves_memory_for_the_next(void **state)
 	assert_int_equal(f.now + f.domains + f.users.n, 0);
 }
 
-static uint64_t delay_after_many_logins(uint32_t domain)
+static uint64_t delay_after_many_logins(uint32_t domain, bool has_rival)
 {
 	uint64_t delay_ms = 0;
 
-	for (size_t i = 0; delay_ms == 0 && i < 1000 * fair_load_cores(); i++)
+	for (size_t i = 0; delay_ms == 0 && i < 100000; i++) {
+		if (has_rival)
+			fair_load_note_request(domain + 1);
 		delay_ms = fair_load_pace_login(domain);
+	}
 	return delay_ms;
 }
 
 static void logins_are_delayed_only_beside_another_domain(void **state)
 {
-	assert_int_equal(delay_after_many_logins(1), 0);
-	fair_load_note_request(2);
-	assert_true(delay_after_many_logins(1) > 0);
+	assert_int_equal(delay_after_many_logins(1, false), 0);
+	assert_true(delay_after_many_logins(1, true) > 0);
 	assert_int_equal(fair_load_pace_login(2), 0);
+	while (fair_load_others_wait_ms(1) > 0)
+		fair_load_note_request(1);
+	assert_true(fair_load_is_contested());
+	assert_int_equal(delay_after_many_logins(1, false), 0);
 }
 
 int main(void)

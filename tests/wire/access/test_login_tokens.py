@@ -13,7 +13,7 @@ import pytest
 import scratch
 from issuer import AUDIENCE, ISSUER, Authority, Key, Server, claims, hmac_with, jwks, token
 from login import Client, port_of
-from roost import Murder, SeparatedFrontend, http, metric, wait_for
+from roost import Murder, SeparatedFrontend, http, metric, reload, wait_for
 
 pytestmark = pytest.mark.threads
 
@@ -234,18 +234,18 @@ def test_a_refused_token_counts_though_its_refusal_is_not_heard_out(place, where
 
 
 def test_an_office_whose_tokens_run_out_is_not_slowed_down(place):
-    """They are the issuer's, if late; whoever makes some up is."""
-    front = place.front(login_delay_ms="200", login_delay_max_ms="1000", login_trusted_networks="10.0.0.0/8")
+    front = place.front(login_delay_ms="5", login_trusted_networks="10.0.0.0/8")
     ask = lambda t: try_token(place, "frontend-imap", t, port=front.imap, source="127.0.7.1")[0]
-    for i in range(6):
-        assert ask(token(place.keys[1], claims(exp=int(time.time()) - 100 - i))) == "no"
-    assert metric(front, "roost_login_slowed_addresses") == 0
+    for i in range(3):
+        for stale in token(place.keys[1], claims(exp=int(time.time()) - 100 - i)), token(Key("ES256", "e1"), claims()), f"inactive{i}":
+            assert ask(stale) == "no"
+    assert metric(front, "roost_login_slowed_addresses") == 0 and front.login.text().count(" guess=no address=127.0.7.1 ") == 9
+    reload(front, login_delay_ms=600000, login_delay_max_ms=600000)
+    guesser = Client(place.m, "frontend-imap", "127.0.7.1", port=front.imap)
+    guesser.raw.send("a LOGIN fred guess\r\n")
+    wait_for(lambda: metric(front, "roost_login_slowed_addresses") == 1, "passwords from that address wait")
     assert ask(token(place.keys[1], claims())) == "ok"
-    for i in range(4):
-        begin = time.monotonic()
-        assert ask(token(Key("ES256", "e1"), claims())) == "no"
-    assert metric(front, "roost_login_slowed_addresses") == 1
-    assert ask(token(place.keys[1], claims())) == "ok" and time.monotonic() - begin >= 1
+    guesser.close()
     place.drop(front)
 
 

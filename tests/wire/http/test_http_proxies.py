@@ -85,36 +85,19 @@ def ask_anew(m, client, name, password):
         return c.get(LOGIN, authorization(name, password), *forwarded(client)).status
 
 
-@contextlib.contextmanager
-def turned_away(m, client):
-    """CLIENT, which has failed before, has so many waiting logins that each further one is refused."""
-    reload(m.front, login_delay_ms=60000, login_delay_max_ms=60000)
-    with contextlib.ExitStack() as stack:
-        stack.callback(reload, m.front, login_delay_ms=10, login_delay_max_ms=None)
-        for i in range(6):
-            stack.enter_context(Http1(m.front.http, source=PROXY)).send(head(LOGIN, authorization(f"other{i}"), *forwarded(client)))
-        wait_for(lambda: re.search(rf"turned_away .*address={re.escape(client)}", m.front.login.text()), "the address has too many waiting logins")
-        yield
-
-
 @pytest.mark.smoke
-def test_a_proved_password_is_not_delayed_on_new_connections(m):
-    ask = functools.partial(ask_anew, m, "192.0.2.12", "fred")
-    assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
-    with turned_away(m, "192.0.2.12"):
-        assert [ask(PASSWORD) for _ in range(3)] == [200] * 3
-        assert (ask("guess"), ask(PASSWORD)) == (429, 429), "the right password must not stand out among guesses"
-
-
-def test_a_proved_password_is_delayed_once_it_has_failed(m):
-    ask = functools.partial(ask_anew, m, "192.0.2.13", "ann")
-    m.roost("user", "create", "ann", text=PASSWORD + "\n")
-    wait_for(lambda: m.imap("ann", member=m.front), "the frontend knows her").logout()
-    assert (ask("mistyped"), ask(PASSWORD)) == (401, 200)
-    m.roost("user", "passwd", "ann", text="second\n")
-    wait_for(lambda: ask(PASSWORD) == 401, "the frontend has the new password")
-    with turned_away(m, "192.0.2.13"):
-        assert ask(PASSWORD) == 429
+def test_a_known_user_is_not_delayed_on_new_connections(m):
+    ask = functools.partial(ask_anew, m, "192.0.2.12")
+    assert ask("fred", PASSWORD) == 200
+    reload(m.front, login_delay_ms=600000, login_delay_max_ms=600000)
+    with Http1(m.front.http, source=PROXY) as guesser:
+        guesser.send(head(LOGIN, authorization("other"), *forwarded("192.0.2.12")))
+        assert refusal(m, "other") == ("192.0.2.12", 1)
+    reload(m.front, login_delay_ms=10, login_delay_max_ms=None)  # the pause continues, and attempts do not wait for its end
+    assert [ask("fred", password) for password in (PASSWORD, "mistyped", PASSWORD)] == [200, 401, 200]
+    assert ask("bob", PASSWORD) == 429
+    assert [ask("fred", f"guess{n}") for n in range(5)] == [401] * 4 + [429]
+    assert ask("fred", PASSWORD) == 429, "the right password must not stand out among guesses"
 
 
 @pytest.mark.smoke

@@ -18,6 +18,7 @@
 #define LOGINS_PER_CORE 100  /* in a second */
 #define LOGIN_BURST_MS 50
 #define MAX_LOGIN_DELAY_MS 2000
+#define REQUEST_MS 100   /* for this time after a request, its domain counts as waiting */
 #define LOGIN_SLOTS 1024 /* a collision gives a domain a new burst */
 
 static pthread_mutex_t login_pace_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -26,18 +27,29 @@ static struct login_pace {
 	uint64_t due_us; /* when its logins so far would have ended at the permitted rate */
 } login_paces[LOGIN_SLOTS];
 
-static atomic_uint_fast64_t last_domain; /* plus one; 0 before the first request */
+static atomic_uint_fast64_t last_domain;                       /* plus one; 0 before the first request */
+static atomic_uint_fast64_t last_request_ms, rival_request_ms; /* of that domain, and of any other */
 static atomic_uint_fast64_t contested_until_ms, expensive_until_ms[EXPENSIVE_SLOTS];
 
-/* It rarely writes, so that the loops do not contend for these variables. */
+/* A process with one domain writes only once a millisecond, so that the loops do not contend for these variables. */
 void fair_load_note_request(uint32_t domain)
 {
-	const uint64_t mark = (uint64_t)domain + 1;
+	const uint64_t mark = (uint64_t)domain + 1, now = clock_mono_ms();
 
-	if (last_domain == mark || clock_mono_ms() + CONTESTED_FOR_MS - 1000 < contested_until_ms)
-		return;
-	if (atomic_exchange(&last_domain, mark) != 0)
-		contested_until_ms = clock_mono_ms() + CONTESTED_FOR_MS;
+	if (last_domain != mark && atomic_exchange(&last_domain, mark) != 0) {
+		rival_request_ms = last_request_ms;
+		contested_until_ms = now + CONTESTED_FOR_MS;
+	}
+	if (last_request_ms != now)
+		last_request_ms = now;
+}
+
+uint64_t fair_load_others_wait_ms(uint32_t domain)
+{
+	const uint64_t request_ms = last_domain == (uint64_t)domain + 1 ? rival_request_ms : last_request_ms;
+	const uint64_t now = clock_mono_ms();
+
+	return request_ms != 0 && request_ms + REQUEST_MS > now ? request_ms + REQUEST_MS - now : 0;
 }
 
 void fair_load_note_cost(uint32_t domain, uint64_t cpu_ns)
@@ -64,7 +76,7 @@ uint64_t fair_load_pace_login(uint32_t domain)
 	uint64_t now_us, ahead_ms;
 
 	fair_load_note_request(domain);
-	if (!fair_load_is_contested())
+	if (fair_load_others_wait_ms(domain) == 0)
 		return 0;
 	(void)pthread_mutex_lock(&login_pace_lock);
 	now_us = clock_mono_ns() / 1000;

@@ -15,8 +15,10 @@ void fair_load_note_cost(uint32_t domain, uint64_t cpu_ns);
 bool fair_load_is_contested(void);
 /* Whether DOMAIN is greedy if it has UNFINISHED requests, and the process is contested. */
 bool fair_load_is_greedy(uint32_t domain, size_t unfinished);
-/* Count a login to DOMAIN, and return by how many milliseconds to delay it. Logins are served on the loops, where
- * priorities do not help, so a contested process spaces out those of a domain that has used up its burst. */
+/* For how long other domains than DOMAIN still count as waiting, unless they send another request. */
+uint64_t fair_load_others_wait_ms(uint32_t domain);
+/* Count a login to DOMAIN, and return by how many milliseconds to delay it, as long as others wait. Logins are served
+ * on the loops, where priorities do not help, so those of a domain that has used up its burst are spaced out. */
 uint64_t fair_load_pace_login(uint32_t domain);
 size_t fair_load_cores(void);
 

@@ -68,10 +68,7 @@ static bool is_past_generalized_time(struct bytes value, int64_t now)
 }
 
 const struct ldap_lock ldap_locks[LDAP_LOCKS] = {
-	{ "userAccountControl", has_disabled_bit, false },
-	[LDAP_LOCKED_TIME] = { "pwdAccountLockedTime", is_permanent_lock, false },
-	{ "nsAccountLock", is_ldap_true, false },
-	{ "accountExpires", is_past_ad_time, true },
-	{ "pwdEndTime", is_past_generalized_time, true },
-	{ "krbPrincipalExpiration", is_past_generalized_time, true },
+	{ "userAccountControl", has_disabled_bit, false }, { "pwdAccountLockedTime", is_permanent_lock, false },
+	{ "nsAccountLock", is_ldap_true, false },          { "accountExpires", is_past_ad_time, true },
+	{ "pwdEndTime", is_past_generalized_time, true },  { "krbPrincipalExpiration", is_past_generalized_time, true },
 };

@@ -16,7 +16,6 @@ struct ldap_lock {
 };
 
 #define LDAP_LOCKS 6
-#define LDAP_LOCKED_TIME 1 /* the row of pwdAccountLockedTime */
 extern const struct ldap_lock ldap_locks[LDAP_LOCKS];
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "buffer.h"
 #include "clock.h"
 #include "secret_digest.h"
 
@@ -21,33 +22,34 @@ static void make_refusal_key(void)
 		abort();
 }
 
-static uint64_t digest_of_bind(const char *dn, struct bytes changed, struct bytes password)
+static uint64_t digest_of_bind(const struct ldap_password_state *s, struct bytes password)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	uint64_t digest[SECRET_DIGEST_SIZE / sizeof(uint64_t)];
 	struct buffer context = { 0 };
 
 	(void)pthread_once(&once, make_refusal_key);
-	buffer_addf(&context, "%u %.*s %s", (unsigned)(clock_mono_ms() / REFUSAL_PERIOD_MS), BYTES_FMT(changed), dn);
+	buffer_addf(&context, "%u %.*s %.*s %s", (unsigned)(clock_mono_ms() / REFUSAL_PERIOD_MS), BYTES_FMT(s->changed),
+	            BYTES_FMT(s->first_failure), s->dn);
 	secret_digest(refusal_key, buffer_bytes(&context), password, (uint8_t *)digest);
 	buffer_fini(&context);
 	return digest[0];
 }
 
-bool ldap_check_password_once(struct ldap_client *client, const char *dn, const struct ldap_password_state *state,
-                              struct bytes password, bool *is_right_r, struct fault *why)
+bool ldap_refusal_is_known(const struct ldap_password_state *state, struct bytes password)
 {
-	const uint64_t digest = digest_of_bind(dn, state->changed, password);
-	atomic_uint_fast64_t *slot = &refused_binds[digest % REFUSAL_SLOTS];
+	const uint64_t digest = digest_of_bind(state, password);
 
-	*is_right_r = false;
-	if (password.n == 0 || (*slot == digest && state->failure.n > 0 && state->locked.n == 0))
-		return true;
-	if (!ldap_client_check_password(client, dn, password, is_right_r, why))
-		return false;
-	if (!*is_right_r && state->locked.n == 0)
-		*slot = digest;
-	else if (*slot == digest)
-		*slot = 0;
-	return true;
+	return refused_binds[digest % REFUSAL_SLOTS] == digest;
+}
+
+/* A server also refuses right passwords, as during a lockout, but records no failure for them. */
+void ldap_refusal_add(const struct ldap_password_state *before, const struct ldap_password_state *after,
+                      struct bytes password)
+{
+	const uint64_t digest = digest_of_bind(after, password);
+
+	if (after->last_failure.n > 0 && !bytes_equal(before->last_failure, after->last_failure) &&
+	    bytes_equal(before->changed, after->changed))
+		refused_binds[digest % REFUSAL_SLOTS] = digest;
 }

@@ -1,19 +1,21 @@
 /* ldap_refusals.h - keeps a device with an old password from locking its owner's entry in OpenLDAP.
  *
- * A refused password is not sent again while ppolicy shows that the answer would be the same: the password is
- * unchanged, its failures are still counted, and no lockout was the reason. Any thread. */
+ * A password that ppolicy has counted as wrong is not sent again while the answer would be the same: the entry's
+ * password is unchanged, and its failures have not been cleared. Any thread. */
 #ifndef ROOST_SOURCES_LDAP_REFUSALS_H
 #define ROOST_SOURCES_LDAP_REFUSALS_H
 
-#include "ldap_client.h"
+#include "bytes.h"
 
-/* The first values of these attributes, or nothing. */
 struct ldap_password_state {
-	struct bytes changed, failure, locked; /* pwdChangedTime, pwdFailureTime, pwdAccountLockedTime */
+	const char *dn;
+	struct bytes changed;                     /* pwdChangedTime, or nothing */
+	struct bytes first_failure, last_failure; /* of pwdFailureTime, or nothing */
 };
 
-/* As ldap_client_check_password(). */
-bool ldap_check_password_once(struct ldap_client *client, const char *dn, const struct ldap_password_state *state,
-                              struct bytes password, bool *is_right_r, struct fault *why);
+bool ldap_refusal_is_known(const struct ldap_password_state *state, struct bytes password);
+/* A bind with PASSWORD was refused between these two states. */
+void ldap_refusal_add(const struct ldap_password_state *before, const struct ldap_password_state *after,
+                      struct bytes password);
 
 #endif

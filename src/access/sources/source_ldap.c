@@ -104,14 +104,43 @@ static bool search_entry(struct ldap_client *client, bool is_address, struct byt
 	       fault_context(why, "%s", found->dn);
 }
 
-static bool check_entry_password(struct ldap_client *client, const struct ldap_found *found, struct bytes password,
-                                 struct source_entry *e, struct fault *why)
+static struct ldap_password_state password_state_of(const struct ldap_found *found)
 {
-	const struct ldap_password_state state = { attribute_value(found, AT_CHANGED, 0),
-		                                   attribute_value(found, AT_FAILURE, 0),
-		                                   attribute_value(found, AT_COUNT + LDAP_LOCKED_TIME, 0) };
+	const int failures = libldap.ldap_count_values_len(found->attributes[AT_FAILURE]);
 
-	return ldap_check_password_once(client, found->dn, &state, password, &e->is_password_right, why);
+	return (struct ldap_password_state){ found->dn, attribute_value(found, AT_CHANGED, 0),
+		                             attribute_value(found, AT_FAILURE, 0),
+		                             attribute_value(found, AT_FAILURE, failures > 0 ? failures - 1 : 0) };
+}
+
+static void note_refused_bind(struct ldap_client *client, struct bytes name, const struct ldap_password_state *before,
+                              struct bytes password)
+{
+	struct ldap_found found = { 0 };
+	struct source_entry e = { 0 };
+	struct fault ignored;
+
+	if (search_entry(client, false, name, &found, &e, &ignored) && found.dn != NULL) {
+		const struct ldap_password_state after = password_state_of(&found);
+
+		ldap_refusal_add(before, &after, password);
+	}
+	source_entry_fini(&e);
+	ldap_found_fini(&found);
+}
+
+static bool check_entry_password(struct ldap_client *client, struct bytes name, const struct ldap_found *found,
+                                 struct bytes password, struct source_entry *e, struct fault *why)
+{
+	const struct ldap_password_state state = password_state_of(found);
+
+	if (password.n == 0 || ldap_refusal_is_known(&state, password))
+		return true;
+	if (!ldap_client_check_password(client, found->dn, password, &e->is_password_right, why))
+		return false;
+	if (!e->is_password_right)
+		note_refused_bind(client, name, &state, password);
+	return true;
 }
 
 static bool find_ldap_user(void *client, struct bytes name, struct bytes password, struct source_entry *e,
@@ -119,7 +148,7 @@ static bool find_ldap_user(void *client, struct bytes name, struct bytes passwor
 {
 	struct ldap_found found = { 0 };
 	const bool ok = search_entry(client, false, name, &found, e, why) &&
-	                (e->name == NULL || check_entry_password(client, &found, password, e, why));
+	                (e->name == NULL || check_entry_password(client, name, &found, password, e, why));
 
 	ldap_found_fini(&found);
 	return ok;

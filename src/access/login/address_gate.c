@@ -19,7 +19,7 @@
 struct gate_guess {
 	struct list by_age;
 	uint64_t name, what, first_ms, last_ms;
-	bool is_from_reserve;
+	bool is_from_reserve, is_abandoned;
 	char user[];
 };
 
@@ -101,7 +101,7 @@ static struct gate_guess *least_useful_guess(const struct address_gate *g, uint6
 	return least;
 }
 
-static void add_guess(struct address_gate *g, const struct gate_attempt *a, uint64_t now)
+static void add_guess(struct address_gate *g, const struct gate_attempt *a, bool is_abandoned, uint64_t now)
 {
 	const size_t size = strlen(a->user) + 1;
 	struct gate_guess *guess = must_calloc(1, sizeof(*guess) + size);
@@ -112,6 +112,7 @@ static void add_guess(struct address_gate *g, const struct gate_attempt *a, uint
 	guess->what = a->what;
 	guess->first_ms = guess->last_ms = now;
 	guess->is_from_reserve = a->lane == LANE_RESERVE;
+	guess->is_abandoned = is_abandoned;
 	memcpy(guess->user, a->user, size);
 	list_push(&g->guesses, &guess->by_age);
 	g->guess_count++;
@@ -181,6 +182,16 @@ static bool is_turn_free(const struct address_gate *g, uint64_t now)
 	       list_is_empty(&g->checking[LANE_TURN]);
 }
 
+/* The reserve's running checks of other passwords for A's name. */
+static unsigned count_rival_checks(const struct address_gate *g, const struct gate_attempt *a)
+{
+	unsigned n = 0;
+
+	LIST_EACH(m, &g->checking[LANE_RESERVE])
+	n += attempt_at(m)->name == a->name && (a->what == 0 || attempt_at(m)->what != a->what);
+	return n;
+}
+
 /* With IF_ALL_FAIL, the reserve's running checks count as guesses. An address without recent guesses opens one part to
  * everybody, so that its first logins are checked concurrently. */
 static bool fits_reserve(const struct address_gate *g, const struct gate_rules *r, const struct gate_attempt *a,
@@ -196,11 +207,10 @@ static bool fits_reserve(const struct address_gate *g, const struct gate_rules *
 	for (struct list *m = g->guesses.prev; m != &g->guesses && guess_at(m)->first_ms + RESERVE_PERIOD_MS > now;
 	     m = m->prev)
 		used += guess_at(m)->is_from_reserve;
-	for (struct list *m = running->next; if_all_fail && m != running; m = m->next) {
+	for (struct list *m = running->next; if_all_fail && m != running; m = m->next)
 		used++;
-		closed += is_known && attempt_at(m)->name == a->name &&
-		          (a->what == 0 || attempt_at(m)->what != a->what);
-	}
+	if (is_known && if_all_fail)
+		closed += count_rival_checks(g, a);
 	if (is_known && closed < RESERVE_PARTS)
 		closed = a->is_overdue ? 0 : MAX(closed, 1);
 	return closed < RESERVE_PARTS && used < size * (RESERVE_PARTS - closed) / RESERVE_PARTS;
@@ -219,6 +229,7 @@ static void admit_first(struct address_gate *g, enum gate_lane lane, const struc
 		a->wake(a);
 }
 
+/* The reserve's first attempt waits for running checks, unless it would block the lane with a flood at one name. */
 static void admit_waiting(struct address_gate *g, const struct gate_rules *r, const struct gate_attempt *caller,
                           uint64_t now)
 {
@@ -228,7 +239,7 @@ static void admit_waiting(struct address_gate *g, const struct gate_rules *r, co
 
 		if (fits_reserve(g, r, a, true, now))
 			admit_first(g, LANE_RESERVE, caller);
-		else if (fits_reserve(g, r, a, false, now))
+		else if (fits_reserve(g, r, a, false, now) && (a->what == 0 || count_rival_checks(g, a) < 2))
 			break;
 		else
 			join_lane(g, a, turn_lane_of(a));
@@ -242,6 +253,8 @@ static void admit_waiting(struct address_gate *g, const struct gate_rules *r, co
 void gate_enter(struct address_gate *g, const struct gate_rules *r, struct gate_attempt *a, bool is_exempt,
                 uint64_t now)
 {
+	const struct gate_guess *earlier = is_exempt ? NULL : find_guess(g, a->what, now);
+
 	list_init(&a->in_lane);
 	a->lane = GATE_LANES;
 	a->is_admitted = is_exempt;
@@ -249,7 +262,7 @@ void gate_enter(struct address_gate *g, const struct gate_rules *r, struct gate_
 	if (is_exempt)
 		return;
 	admit_waiting(g, r, NULL, now);
-	if (find_guess(g, a->what, now) != NULL)
+	if (earlier != NULL && !earlier->is_abandoned)
 		join_lane(g, a, LANE_REPETITION);
 	else
 		join_lane(g, a,
@@ -287,15 +300,16 @@ bool gate_leave(struct address_gate *g, const struct gate_rules *r, struct gate_
                 uint64_t now)
 {
 	struct gate_guess *earlier = outcome == GATE_UNCHECKED ? NULL : find_guess(g, a->what, now);
-	const bool is_guess = outcome == GATE_WRONG && earlier == NULL;
+	const bool is_guess = outcome == GATE_WRONG ? earlier == NULL || earlier->is_abandoned
+	                                            : outcome == GATE_ABANDONED && earlier == NULL;
 
 	list_remove(&a->in_lane);
 	if (is_guess)
-		add_guess(g, a, now);
-	else if (outcome == GATE_WRONG)
-		earlier->last_ms = now;
-	else if (earlier != NULL)
+		add_guess(g, a, outcome == GATE_ABANDONED, now);
+	else if (earlier != NULL && outcome == GATE_RIGHT)
 		forget_guess(g, earlier);
+	else if (earlier != NULL)
+		earlier->last_ms = now;
 	if (is_guess && a->lane == turn_lane_of(a))
 		g->next_turn_ms = now + gate_delay_ms(r, count_guesses(g, r, 0, now)) * 3 / 2;
 	admit_waiting(g, r, NULL, now);

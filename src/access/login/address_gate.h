@@ -26,7 +26,8 @@ struct gate_rules {
 
 enum gate_lane { LANE_REPETITION, LANE_RESERVE, LANE_KNOWN_TURN, LANE_TURN, GATE_LANES };
 enum gate_state { GATE_WAITS, GATE_ADMITTED, GATE_REFUSED };
-enum gate_outcome { GATE_UNCHECKED, GATE_RIGHT, GATE_WRONG };
+/* An abandoned check counts as a guess until its password proves right, but permits no repetition. */
+enum gate_outcome { GATE_UNCHECKED, GATE_RIGHT, GATE_WRONG, GATE_ABANDONED };
 
 struct gate_attempt {
 	uint64_t name, what;       /* hashes of the name, and of the name with its password; WHAT is 0 with SCRAM */

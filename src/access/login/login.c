@@ -87,7 +87,7 @@ void login_fini(struct login *l)
 {
 	/* A right password is usually answered from a cache, so a guesser need not wait for the slower refusal. */
 	if (l->phase == LOGIN_CHECKING)
-		(void)login_turn_end(l, GATE_WRONG);
+		(void)login_turn_end(l, GATE_ABANDONED);
 	login_end_attempt(l);
 	login_forward_end(l, true);
 	ticket_store_hold(&l->ticket, 0);

@@ -42,7 +42,9 @@ void login_turn_begin(struct login *l, bool is_known)
 	const struct bytes name = sasl_server_authcid(l->sasl);
 	struct login_turn *t = must_calloc(1, sizeof(*t));
 
-	t->attempt = (struct gate_attempt){ .what = l->what, .wake = post_admission };
+	/* A form checks passwords that the other protocols refuse without a check, so it repeats none of theirs. */
+	t->attempt = (struct gate_attempt){ .what = l->class->asks_for_factor ? l->what << 1 : l->what,
+		                            .wake = post_admission };
 	if (l->address.n > 0)
 		t->attempt.name = guess_name_digest(l->service->config, name);
 	if (is_known)

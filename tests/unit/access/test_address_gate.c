@@ -182,6 +182,35 @@ static void a_crowd_of_newcomers_is_never_refused(void **state)
 	assert_int_equal(admitted, PEOPLE);
 }
 
+static void a_flood_that_is_not_counted_blocks_no_colleague(void **state)
+{
+	static struct office o;
+
+	gate_init(&o.gate);
+	for (unsigned i = 0; i < MAX_GUESSER_CLIENTS; i++)
+		send_password(&o, &o.guesser[i], 1, 100 + i, GATE_UNCHECKED);
+	send_password(&o, o.people, 2, 2, GATE_RIGHT);
+	assert_true(o.people->attempt.is_admitted);
+}
+
+static void an_abandoned_check_counts_until_it_proves_right(void **state)
+{
+	static const enum gate_outcome outcomes[] = { GATE_ABANDONED, GATE_ABANDONED, GATE_RIGHT, GATE_ABANDONED,
+		                                      GATE_WRONG };
+	static const unsigned counts[] = { 1, 1, 0, 1, 2 };
+	static struct office o;
+
+	gate_init(&o.gate);
+	for (size_t i = 0; i < sizeof(counts) / sizeof(*counts); i++) {
+		send_password(&o, o.people, 1, 1, outcomes[i]);
+		assert_int_not_equal(o.people->attempt.lane, LANE_REPETITION);
+		assert_int_equal(advance(&o, o.people), GATE_WAITS);
+		assert_int_equal(advance(&o, o.people), GATE_ADMITTED);
+		assert_int_equal(gate_recent_guesses(&o.gate, &rules, o.now), counts[i]);
+	}
+	gate_fini(&o.gate);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -189,6 +218,8 @@ int main(void)
 		cmocka_unit_test(a_guesser_with_one_connection_locks_nobody_out),
 		cmocka_unit_test(a_flood_at_all_colleagues_gets_no_further_guesses),
 		cmocka_unit_test(a_crowd_of_newcomers_is_never_refused),
+		cmocka_unit_test(a_flood_that_is_not_counted_blocks_no_colleague),
+		cmocka_unit_test(an_abandoned_check_counts_until_it_proves_right),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

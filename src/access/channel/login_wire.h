@@ -15,9 +15,9 @@ enum login_wire_kind {
 	WIRE_PING,   /* code: 1 if the frontend requires no position any more -> code: 1 if it is ready */
 	WIRE_STATUS, /* code: 1 probes the backends -> data: a JSON object; detail: metrics */
 	WIRE_RELOAD, /* -> as for a ping */
-	/* An attempt. Its first message also has service, peer, flags, connection, count (of failures), given and
-	 * given_name. -> code: an enum login_result; flags, count, data, and after a success the identity in name,
-	 * user, account, detail (the permit) and ticket. */
+	/* An attempt. Its first message also has service, peer, flags, connection, count (of failures) and given; only
+	 * earlier releases use given_name. -> code: an enum login_result; flags, count, data, and after a success the
+	 * identity in name, user, account, detail (the permit) and ticket. */
 	WIRE_PASSWORD,  /* name, data */
 	WIRE_MECHANISM, /* name, data, tls */
 	WIRE_RESPONSE,  /* data */

@@ -102,10 +102,8 @@ static void judge_refused_users(struct health *h, struct health_daemon *d)
 	if (addresses[0] != '\0')
 		health_blame(
 			h, d, HEALTH_WARNING, "logins_refused",
-			health_say(
-				h,
-				"%s refuses logins of the usual users of %s, after wrong passwords from there for %s",
-				health_name(h, d), addresses, users[0] != '\0' ? users : "other names"),
+			health_say(h, "%s refuses known users at %s, after wrong passwords from there for %s",
+		                   health_name(h, d), addresses, users[0] != '\0' ? users : "other names"),
 			"Find the device that sends them; the log has login.attempt.refused. Application passwords and tokens "
 			"still work. If the address is webmail or a load balancer, add it to login_trusted_networks.");
 }

@@ -50,7 +50,7 @@ def test_the_default_budget_is_a_share_of_the_memory(site, monkeypatch):
     assert deliver_together(site.first, "fred", 1, MEGABYTE * 3) == [250]
 
 
-def test_large_messages_wait_for_each_other_but_small_ones_do_not(site):
+def test_large_messages_take_turns_even_behind_a_stalled_one(site):
     site.start().create_user("fred")
     front = site.add_frontend({"max_inflight": "24M", "maxmessagesize": "4M"})
     stalled = []

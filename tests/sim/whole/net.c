@@ -378,9 +378,9 @@ const char *listener_address(const struct listener *l)
 	return addresses[l->m->self];
 }
 
-/* Simulated connections have no handshake. */
 void listener_set_inner(struct listener *l, const struct config *config) {}
 
+/* Simulated connections have no handshake. */
 void listener_set_deadline(struct listener *l, const struct config *config, const char *key) {}
 
 void listener_close(struct listener **l)

@@ -18,6 +18,7 @@
 #include "login_sign_on.h"
 #include "login_source.h"
 #include "login_ticket.h"
+#include "naming.h"
 #include "net_address.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -326,12 +327,20 @@ static bool is_own_credential(const struct login *l, const struct sasl_question 
 	       (app_password_looks_generated(q->secret) && login_cluster_has_had_app_password(l, q->name));
 }
 
+/* False with WHY: NAME may exist although this daemon does not find it. */
+static bool can_refuse_name(const struct login *l, struct bytes name, struct fault *why)
+{
+	return !login_cluster_applies(l, name) ||
+	       (login_cluster_check_complete(why) &&
+	        (!naming_misreads(l->service->config, name) || fault_set(why, FAULT_TRANSIENT, NAMING_DEFERRAL_TEXT)));
+}
+
 enum check_result login_check_unknown_user(struct login *l, const struct sasl_question *q, struct fault *why)
 {
 	struct buffer decoy = { 0 };
 	enum check_result result;
 
-	if (login_cluster_applies(l, q->name) && !login_cluster_check_complete(why))
+	if (!can_refuse_name(l, q->name, why))
 		return CHECK_UNAVAILABLE;
 	if (l->service->is_for_people && !login_cluster_applies(l, q->name) &&
 	    login_cluster_has_password(l->service, q->name))
@@ -391,8 +400,7 @@ bool login_find_key(void *arg, struct bytes name, struct users_key *key_r)
 	} else {
 		l->proof = (struct login_proof){ .source = LOGIN_SOURCE_FILE };
 		is_known = is_known && !login_cluster_has_imported(l, name, key_r);
-		l->proof.is_undecided = !is_known && login_cluster_applies(l, name) &&
-		                        !login_cluster_check_complete(NULL);
+		l->proof.is_undecided = !is_known && !can_refuse_name(l, name, NULL);
 	}
 	if (!is_known && !on_demand_is_active())
 		imitate_cluster_key(l, name, key_r);

@@ -7,7 +7,7 @@ import pytest
 
 from addresses import AliasSite
 from lmtp_commands import deliver, say
-from roost import ROOST, Raw, http, wait_for
+from roost import PASSWORD, ROOST, Raw, http, wait_for
 from site_cluster import Site
 from tools import run_on, write_admin_config
 
@@ -115,6 +115,8 @@ def test_a_typing_error_on_all_hosts_bounces_nothing(small_site):
     assert "defaultdomain: example.org -> exmaple.org; this orphans accounts such as uma" in m.roost("config", "confirm", status=1)
     wait_for(lambda: "roost config confirm" in " ".join(run_on(m.front, "status", status=None).split()), "the status names the trouble")
     assert m.codes("uma@example.org") == [451]
+    with contextlib.closing(m.raw(m.front.imap)) as c:
+        assert c.cmd(f"LOGIN uma@example.org {PASSWORD}")[1].startswith("NO [UNAVAILABLE]")
     for table, key in ("domains", "example.org"), *((table, "uma@example.org") for table in ("recipients", "aliases", "senders", "srs")):
         assert m.ask(table, key).startswith("TEMP "), table
     assert m.ask("domains", "elsewhere.test") == "NOTFOUND"

@@ -86,7 +86,7 @@ static void print_app_password_count(size_t count, struct printer *out)
 {
 	printer_field(out, "app_passwords", cell_number(count));
 	if (count > 0)
-		printer_text(out, "application passwords: %zu; review them with `roost user app-password list`\n",
+		printer_text(out, "application passwords: %zu; review them with `roost user app-password list USER`\n",
 		             count);
 }
 

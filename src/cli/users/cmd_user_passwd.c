@@ -130,7 +130,7 @@ static bool change_with_cluster(struct password_change *c, struct fault *why)
 	else if (c->remaining > 0)
 		(void)fprintf(
 			stderr,
-			"Application passwords that remain valid: %zu. Review them with `roost user app-password list`.\n",
+			"Application passwords that remain valid: %zu. Review them with `roost user app-password list USER`.\n",
 			c->remaining);
 	if (c->is_locked)
 		(void)fputs("The account is locked; `roost user unlock` allows its logins.\n", stderr);
@@ -160,13 +160,23 @@ static bool change_without_cluster(const struct password_change *c, bool may_hav
 	return true;
 }
 
+static bool change_privileged_password(const struct password_change *c, struct fault *why)
+{
+	if (c->reads_hash || !config_is_set(c->config, "users_file") || !change_in_file(c, why))
+		return false;
+	report_file_change(
+		c,
+		"Each daemon's users_file and each configuration that logs in with this account need the new password too (authentication.md).");
+	return true;
+}
+
 static bool change_password(struct password_change *c, struct fault *why)
 {
 	struct registry_remote *r;
 	bool is_old = false, ok;
 
 	if (!login_name_check_ordinary(c->config, bytes_of(c->name), why))
-		return !c->reads_hash && config_is_set(c->config, "users_file") && change_in_file(c, why);
+		return change_privileged_password(c, why);
 	if (!login_file_lookup(c->config, c->name, &c->is_in_file, &c->file_key, why))
 		return false;
 	if (!config_is_set(c->config, "mupdate_server")) {

@@ -15,7 +15,7 @@ from imap_commands import ok
 from login import Client
 from managesieve import ManageSieve
 from pop3 import Pop3
-from roost import PASSWORD, send_signal, wait_for
+from roost import PASSWORD, reload, send_signal, wait_for
 from slapd import HAS_SLAPD, Slapd, entry, person
 from tools import roost, run_on, tool, write_admin_config
 
@@ -65,12 +65,14 @@ def site():
     s.m.stop()
 
 
-def test_a_backend_accepts_no_application_password_of_an_entry(site):
+def test_a_strict_backend_accepts_no_application_password_of_an_entry(site):
     add(site, "mobile")
     password = site.m.json("user", "app-password", "add", "mobile", "phone")["password"]
     assert site.login("mobile", password).startswith("OK")
-    with contextlib.closing(Client(site.m, "backend-imap")) as c:
-        assert c.login("mobile", password) == "no"
+    for is_strict, result in ("yes", "no"), ("no", "ok"):
+        reload(site.m.first, strict_logins=is_strict, command_accounts="admin")
+        with contextlib.closing(Client(site.m, "backend-imap")) as c:
+            assert c.login("mobile", password) == result
 
 
 def test_the_first_login_creates_the_account(site):

@@ -10,7 +10,6 @@
 #include "policy.h"
 #include "registry.h"
 #include "separation.h"
-#include "source_account.h"
 #include "user_name.h"
 
 bool login_door_check_config(const struct config *c, bool is_frontend, struct fault *why)
@@ -51,20 +50,15 @@ bool login_door_has_command_accounts(const struct config *c, struct users *users
 	return count > 0;
 }
 
-enum account_origin { HAS_NO_ACCOUNT, ACCOUNT_OF_CLUSTER, ACCOUNT_OF_SOURCE };
-
-static enum account_origin origin_of_account(const struct login *l, struct bytes name)
+static bool has_cluster_account(const struct login *l, struct bytes name)
 {
 	struct registry_txn *t = l->registry != NULL ? l->registry : registry_read();
-	enum account_origin origin = HAS_NO_ACCOUNT;
 	struct account a;
+	const bool has = login_account_find(t, l->service->config, name, &a);
 
-	if (login_account_find(t, l->service->config, name, &a))
-		origin = source_account_is_bound(&a) && account_login_hash(t, &a)[0] == '\0' ? ACCOUNT_OF_SOURCE
-		                                                                             : ACCOUNT_OF_CLUSTER;
 	if (t != l->registry)
 		registry_end(&t);
-	return origin;
+	return has;
 }
 
 /* A name that only users_file has can be a new server's, of which this backend has not been notified yet. The mupdate
@@ -73,7 +67,7 @@ static bool is_name_of_person(const struct login *l, struct bytes name)
 {
 	return auth_is_strict_admin(l->service->config, name) ||
 	       (login_cluster_applies(l, name) &&
-	        (!has_line_in_users_file(l->service->users, name) || origin_of_account(l, name) != HAS_NO_ACCOUNT));
+	        (!has_line_in_users_file(l->service->users, name) || has_cluster_account(l, name)));
 }
 
 bool login_door_admits_name(const struct login *l, struct bytes name, struct fault *why)
@@ -85,20 +79,10 @@ bool login_door_admits_name(const struct login *l, struct bytes name, struct fau
 	                 "with strict_logins, people log in at a frontend, and commands as one of command_accounts");
 }
 
-/* Application passwords, tokens and certificates outlive an entry in LDAP or SQL, which a backend cannot look up. */
-static bool needs_source_of_frontend(const struct login *l, struct bytes name)
-{
-	return l->class->daemons == LOGIN_DAEMONS_ARE_PROXIES &&
-	       (l->proof.source == NULL || l->proof.app_password[0] != '\0') && !login_is_special(l->service, name) &&
-	       origin_of_account(l, name) == ACCOUNT_OF_SOURCE && !has_line_in_users_file(l->service->users, name);
-}
-
 bool login_door_admits_proof(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)
 {
 	const struct config *c = l->service->config;
 
-	if (needs_source_of_frontend(l, authcid))
-		return fault_set(why, FAULT_CLIENT, "only a frontend can check a user of account_source");
 	if (l->proof.app_password[0] != '\0' && config_switch(c, "strict_logins") &&
 	    !user_name_same(c, authcid, authzid))
 		return fault_set(why, FAULT_CLIENT, "an application password may not act as %.*s", BYTES_FMT(authzid));

@@ -160,6 +160,7 @@ def test_failed_logins_are_throttled_across_connections(m):
         refused = m.first.text().count("login.attempt.refused")
         stack.enter_context(connect(m)).sendall(head(password="first"))
         wait_for(lambda: m.first.text().count("login.attempt.refused") > refused, "the failure is counted")
+        stack.enter_context(reloaded(m.first, login_delay_max_ms=1000))  # attempts no longer wait for the end of this pause
         for i in range(4):
             stack.enter_context(connect(m)).sendall(head(password=f"guess{i}"))
         wait_for(lambda: "login.attempt.turned_away" in m.first.text(), "further attempts are not checked")

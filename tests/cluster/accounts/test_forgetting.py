@@ -113,6 +113,7 @@ def test_the_others_keep_their_aliases_and_groups(site, aged):
     assert site.record("former-name/ann") == {"account": aged.ids["ann"]}
 
 
+@pytest.mark.slow
 def test_all_copies_forget(site, aged):
     assert "backend.change.skipped" not in site.b.text()
     wait_for(lambda: {status(d)["registry"]["records"] for d in (site.a, site.b, site.front)} == {len(rows(site, ""))}, "the copies are equal")

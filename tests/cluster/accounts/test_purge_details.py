@@ -79,6 +79,7 @@ def test_details_leave_every_copy(m):
     assert not files_with(m, "vanishing", absent)
 
 
+@pytest.mark.slow
 def test_a_plain_deletion_keeps_the_details_until_a_purge(m):
     m.add_user("lee")
     m.tool("user", "set", "lee", "--display-name", "Lee postponed")

@@ -143,6 +143,7 @@ def test_only_rules_that_orphan_an_account_need_a_confirmation(small_site, old, 
     assert m.codes(address) == [550 if orphans else 250]
 
 
+@pytest.mark.slow
 def test_users_from_before_virtdomains_move_into_their_domains():
     m = Site(())
     m.start()

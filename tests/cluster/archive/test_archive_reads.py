@@ -95,6 +95,7 @@ def test_one_message_takes_one_request(w, c):
     assert all(metric(w.roles()[0], f"roost_archive_cache_{name}") > 0 for name in ("hits_total", "misses_total", "bytes"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["Forwards", "Backwards", "POP3"])
 def test_a_download_takes_at_most_a_request_per_megabyte(w, c, way):
     texts = w.mail["ann"]["INBOX"] if way == "POP3" else w.mail["fred"][way]

@@ -101,6 +101,7 @@ def test_the_budget_is_kept_until_a_test_fails(site):
         site.run("backup", "--test")
 
 
+@pytest.mark.slow
 def test_scheduled_tests_are_shown_and_follow_a_failover(site):
     def passes_again():
         before = restore_test(site).get("last_passed")
@@ -144,6 +145,7 @@ def test_a_running_test_is_stopped_when_its_disk_gets_full(site, small_disk, tmp
         wait_for(lambda: not backup_problems(site), "the next test passes", 60)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [-7200, 7200])
 def test_a_wrong_time_does_not_change_the_order(site, error):
     def chosen(until):
@@ -184,6 +186,7 @@ def test_backups_that_need_lost_objects_of_the_archive_are_reported(tmp_path):
         assert "but not to entry" in site.run("backup", "--test", place, on=member, status=1)
 
 
+@pytest.mark.slow
 def test_a_full_disk_is_pruned(tmp_path, small_disk):
     disk = small_disk("8m")
     with Site(tmp_path, pairs=1, settings={"backup_url": f"{disk}/backups"}) as site:

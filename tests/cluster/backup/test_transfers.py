@@ -89,12 +89,14 @@ def test_a_backup_and_a_restore_outlast_a_slowdown(site, spare):
     assert "retrying for up to" in site.run("restore", on=spare)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method, prefix, command", [("PUT", "data/", ("backup", "--full")), ("PUT", "archive/", ("backup", "--full")),
                                                      ("GET", "data/", ("backup", "--test")), ("GET", "archive/", ("backup", "--test"))])
 def test_requests_are_concurrent(site, method, prefix, command):
     run_while_held(site, [site.s3.hold(method, f"^{prefix}") for _ in range(3)], *command)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["points/", "data/", "archive/"])
 def test_reading_back_is_concurrent(site, prefix):
     while len(site.names("points/")) < 3:
@@ -122,6 +124,7 @@ def test_a_backup_overlaps_its_requests_and_repeats_none(site, tmp_path):
     assert len(requested(site, "HEAD", "repository")) == 1 and len(requested(site, "LIST", "points/")) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [("restore",), ("backup", "--test"), ("restore", "--user", "fred", "--as", "mary")], ids=" ".join)
 def test_a_download_resumes_with_what_it_can_verify(site, spare, command):
     site.run("backup", "--full")

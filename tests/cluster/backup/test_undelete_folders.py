@@ -135,6 +135,7 @@ def test_users_of_an_old_frontend_see_nothing_of_it(request):
     assert count_of(fred, "Gone") == "1"
 
 
+@pytest.mark.slow
 def test_deleted_folder_makes_room_on_a_full_disk(small_disk):
     """It is kept no longer then, and deleting works all the same."""
     with Server(1, [small_disk("32m")]) as s:

@@ -9,6 +9,7 @@ import scratch
 from roost import ROOST, ports
 
 
+@pytest.mark.slow
 def test_nobody_is_disconnected():
     base = ports.block()
     p = scratch.popen([ROOST, "demo", "--port-base", str(base)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

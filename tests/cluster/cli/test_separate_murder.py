@@ -126,6 +126,7 @@ def test_a_separated_directory_keeps_its_layout_and_secrets(d):
     assert "frontend1-login.conf is missing" in refusal(d)
 
 
+@pytest.mark.slow
 def test_an_older_directory_keeps_its_layout(d):
     with serving(d) as printed:
         before = files(d)

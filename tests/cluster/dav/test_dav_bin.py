@@ -149,6 +149,7 @@ def test_endless_rewrites_do_not_push_out_the_good_version(person):
     assert ann.api.post(REWIND, {"to": then})["complete"] and "Good" in ann.get(path).text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["replaced", "touched", "deleted"])
 def test_expired_versions_make_the_history_incomplete(m, person, loss):
     ann = person("backendb")
@@ -176,6 +177,7 @@ def test_the_last_address_book_stays(person):
     assert [folder["title"] for folder in ann.api.items("/account/deleted-folders")] == ["Friends"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["version", "messages", "calendar", "rewind"])
 def test_a_restored_meeting_invites_again(m, person, way):
     ann, bob, hall = person(), person("backendb"), person(is_room=True)

@@ -59,6 +59,7 @@ def test_no_rows_are_sent_if_all_agree(m):
     assert report(m) == {"directory": len(OURS), "announced": 0, "removed": 0, "rows": 0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage, announced, removed", [
     (lambda acl: ["ACTIVATE", "m0700", "backenda!default", "eve\tl\t"], 1, 0),
     (lambda acl: ["ACTIVATE", "m0700", "backenda!fast", acl], 1, 0),

@@ -45,6 +45,7 @@ def finish_fetch(c):
     c.close()
 
 
+@pytest.mark.slow
 def test_damage_is_repaired_within_a_literal(pair):
     master, c = begin_fetch(pair, None)
     damage.spoil(master, b"line 19990 ")

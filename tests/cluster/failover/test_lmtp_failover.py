@@ -43,6 +43,7 @@ def check(m, names):
         assert copies(m, user, names) == dict.fromkeys(names, 1), (user, SEED)
 
 
+@pytest.mark.slow
 @pytest.mark.sanitized
 @pytest.mark.parametrize("how", Faults.HOWS)
 def test_an_mta_goes_on(murder, how):

@@ -155,6 +155,7 @@ def break_note(member):
         note.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
 
 
+@pytest.mark.slow
 def test_a_replica_knows_the_waiting_work_however_it_was_restarted(pair):
     def check(expected_passes):
         pair.replica.start()
@@ -199,6 +200,7 @@ def test_a_replica_notices_that_a_global_script_breaks_a_users_script(pair):
     assert status(pair.master)["sieve_failing_scripts"] == 1
 
 
+@pytest.mark.slow
 def test_the_journal_repairs_old_registries_despite_clean_stops(pair):
     def restart_all(meanwhile):
         for d in reversed(pair.daemons):

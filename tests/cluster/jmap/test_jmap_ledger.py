@@ -160,6 +160,7 @@ def test_states_follow_a_renamed_user_and_not_the_name(cluster):
         assert other.error("Email/query", accountId=replica.account) == "accountNotFound"
 
 
+@pytest.mark.slow
 @BOTH_CACHES
 def test_states_outlive_a_change_of_partition_and_an_undeleted_user(cluster):
     config = "-C", cluster.config

@@ -122,6 +122,7 @@ def test_nobody_else_can_use_the_address_of_a_probe(host):
         assert [code for code, _ in lmtp.deliver("pat@example.net", [used], b"A: b\r\n")] == [550]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change, why", [
     (lambda host: bytes, "without a signature by the key first"),
     (lambda host: signer("example.org", "first", new_key()), "not valid"),
@@ -165,6 +166,7 @@ def test_probes_that_stay_in_the_queue_are_reported_and_later_discarded(host):
     assert messages(host.m.raw().login("fred")) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("line, why", [("exim 127.0.0.1:1 exim4", "not a known program"), ("unbound", "not NAME ADDRESS UNIT"), ("smtp 127.0.0.1:1 postfix", "twice")])
 def test_a_wrong_list_is_reported(host, line, why):
     host.list.write_text(host.programs + line)

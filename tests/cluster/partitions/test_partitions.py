@@ -51,6 +51,7 @@ def test_a_replica_loses_one_disk(pair, lost):
     pair.leave_alone(replica)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("old", [["two"], ["default", "two", "three"]], ids=["one", "all"])
 def test_old_copies_catch_up_and_the_only_member_in_sync_takes_no_other_disk(pair, old):
     d = pair.all_in_sync()[1]

@@ -109,6 +109,7 @@ def test_a_filling_member_is_no_complete_copy_and_resumes():
         wait_for(lambda: s.status(s.new)["search_index"] == "current", "it indexes the old mail")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limits", [{"sync_mode": "async"}, {"writers": 2}], ids=["async", "partitions"])
 def test_old_mail_changes_meanwhile(limits):
     with new_server(expunge_delay=0, journal_keep=0, journal_checkpoint="64K", **limits) as s:
@@ -214,6 +215,7 @@ def test_the_next_master_has_not_packed_the_old_mail():
         assert packs(s.new) and s.status(s.new)["damaged"] == 0
 
 
+@pytest.mark.slow
 def test_a_copy_of_old_mail_is_salvaged_when_that_mail_has_arrived():
     with new_server(3) as s:
         begin(s)
@@ -237,6 +239,7 @@ def test_a_copy_of_old_mail_is_salvaged_when_that_mail_has_arrived():
             assert b"PDF" in c.fetch(str(len(s.mail)), "BODYSTRUCTURE")[1][0].upper()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("backup", ["directory", "backup_url", None])
 def test_new_mail_survives_the_loss_of_the_master(backup, tmp_path):
     key, place = tmp_path / "key", tmp_path / "backup"

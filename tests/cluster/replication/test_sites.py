@@ -174,6 +174,7 @@ def test_planned_switch_and_back():
         check(s, [load], SEED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_remote", [True, False])
 def test_loss_of_the_first_site_and_its_return(is_remote):
     with Sites(is_remote) as s:

@@ -6,6 +6,8 @@ import random
 import shutil
 import threading
 
+import pytest
+
 from load import USERS, Load, check
 from relay import Relay
 from outages import assert_no_takeover
@@ -20,6 +22,7 @@ def started(s, *members):
     return s.members.values()
 
 
+@pytest.mark.slow
 def test_two_masters_die_one_after_the_other():
     print("ROOST_SEED", SEED)
     rng = random.Random(SEED)
@@ -101,6 +104,7 @@ def memory_kb(member):
         return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
 
 
+@pytest.mark.slow
 def test_a_remote_member_costs_nobody_anything():
     print("ROOST_SEED", SEED)
     with Server(3, {"sync_remote": "backenda3", "lease_ms": 1000}) as s:

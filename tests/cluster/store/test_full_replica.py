@@ -186,6 +186,7 @@ def test_no_partition_is_discarded_until_all_that_share_the_disk_fit(pair):
     assert [[text.endswith(LARGE) for text in texts(m, user, m.two)] for user in ("fred", "bob")] == [[True] * 2, [True] * 3]
 
 
+@pytest.mark.slow
 def test_a_replica_applies_what_it_has_stored_when_another_program_fills_its_disk(pair):
     m = pair()
     deliver(m, "fred", 1)

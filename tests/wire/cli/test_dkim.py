@@ -62,6 +62,7 @@ def test_each_domain_has_its_own_key_which_only_the_signer_gets(m):
     assert_signs(m, "one.example", one)
 
 
+@pytest.mark.slow
 def test_a_new_key_signs_only_when_its_record_is_published(m):
     m.roost("domain", "create", "turn.example")
     assert "no key of turn.example is waiting" in m.roost("dkim", "activate", "turn.example", status=1)
@@ -91,6 +92,7 @@ def test_a_domain_that_comes_with_its_first_user_gets_a_key(m):
     assert_signs(m, "added.example", keys(m, "added.example")["active"])
 
 
+@pytest.mark.slow
 def test_import(m, tmp_path):
     m.roost("domain", "create", "moved.example")
     own, key = keys(m, "moved.example")["active"], rsa.generate_private_key(65537, 1024)
@@ -129,6 +131,7 @@ def test_domains_without_a_key_can_share_an_imported_one(m, tmp_path):
     assert keys(m, "keyed.example") == own and keys(m, "c.example")["active"]["value"] != record_of(key)
 
 
+@pytest.mark.slow
 def test_the_status_warns_while_a_domain_has_no_key(m):
     def warnings():
         return [problem["text"] for problem in m.roost("status", "--json").json()["health"]["problems"] if problem["kind"] == "dkim_key_missing"]
@@ -148,6 +151,7 @@ def test_the_status_warns_while_a_domain_has_no_key(m):
     wait_for(lambda: warnings() == [], "the end of the warning")
 
 
+@pytest.mark.slow
 def test_the_next_owner_of_a_name_inherits_no_key(m):
     m.roost("domain", "create", "sold.example")
     m.roost("dkim", "rotate", "sold.example")
@@ -186,6 +190,7 @@ def test_the_api_manages_keys_and_shows_no_private_one(m, tmp_path):
     assert "PRIVATE" not in audit + json.dumps(replies)
 
 
+@pytest.mark.slow
 @pytest.mark.older_layout("older")
 @pytest.mark.parametrize("layout", ["default", "older"])
 def test_only_the_secret_decrypts_new_keys(layout):
@@ -223,6 +228,7 @@ def test_only_the_secret_decrypts_new_keys(layout):
         assert "are encrypted" in m.roost("dkim", "rotate", "plain.example", status=1)
 
 
+@pytest.mark.slow
 def test_encrypted_keys_after_a_second_import_and_with_a_reused_domain(tmp_path):
     secret, key = "s" * 32, rsa.generate_private_key(65537, 1024)
     import_key = "dkim", "import", "old.example", "--key", write_key(tmp_path / "key", key), "--selector", "mail"

@@ -268,6 +268,7 @@ def test_placement(site):
     assert result(site, "server", "undrain", server) == {"server": server, "drained": False}
 
 
+@pytest.mark.slow
 def test_failovers_and_moves():
     site = World(partitions=("fast",))
     site.admin_conf = site.config

@@ -189,6 +189,7 @@ def test_files_in_the_api(admin, own, ann):
     wait_for(lambda: {"exportAddressBook", "importCalendar"} <= {entry["operation"] for entry in admin.get("/audit", q=ann.name)["items"]}, "they are audited")
 
 
+@pytest.mark.slow
 def test_unread_exports_are_limited():
     m = JmapCluster({"backenda": ["backenda1"]}, max_inflight="32M", maxmessagesize="8M").start()
     try:

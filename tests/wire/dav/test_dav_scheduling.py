@@ -253,6 +253,7 @@ def test_the_inbox_drops_old_messages(ann, bob):
     assert len(bob.members(bob.inbox)) == 1 and len(bob.members(bob.calendar)) == 2
 
 
+@pytest.mark.slow
 def test_the_inbox_has_at_most_100_messages(ann, new_dav_user):
     cy = new_dav_user()
     for n in range(100):

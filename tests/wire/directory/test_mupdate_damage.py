@@ -249,6 +249,7 @@ def granted_wrongly(d, names):
     return got
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["zeros", "ones", "noise", "another page", "rubbish behind its head"])
 def test_wrong_pages(made, kind):
     """Some pages behind the heads are something else. Whatever happens, it is said in a line that names the store, and no

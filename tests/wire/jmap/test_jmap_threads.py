@@ -47,6 +47,7 @@ def fill(user, folder):
     user.imap(f"COPY 1:4000 {folder}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_threads_do_not_depend_on_the_order_of_indexing(new_user, seed):
     """Replies name only their parents, and the dates are no guide. Two users file the same mail differently."""

@@ -98,6 +98,7 @@ def test_too_many_keywords_name_their_limit(m):
     no(m.root.cmd(f"APPEND user/chief ({keywords}) {{4+}}\r\na: b")[1], "[LIMIT]", "imap_max_keywords = 1024")
 
 
+@pytest.mark.slow
 def test_a_rename_ends_without_widening_rights(m):
     (name, c), (_, owner) = new_user(m), new_user(m)
     ok(c.cmd("CREATE " + "f" * 465))

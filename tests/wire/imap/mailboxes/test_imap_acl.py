@@ -22,7 +22,7 @@ def start_cluster():
     return m
 
 
-@pytest.fixture(params=["backend", "frontend"])
+@pytest.fixture(params=[pytest.param("backend", marks=pytest.mark.slow), "frontend"])
 def at(request, murder):
     """A function that logs in there; Fred's and Bob's mailboxes are those of a new user at first."""
     made = []

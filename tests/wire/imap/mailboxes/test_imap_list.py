@@ -123,6 +123,7 @@ def test_several_servers(fronted, tree):
     c.close()
 
 
+@pytest.mark.slow
 def test_many_mailboxes_with_status(session, tree):
     """More than are asked for at once."""
     c = session("ann")

@@ -22,7 +22,7 @@ def limited():
     m.stop()
 
 
-@pytest.fixture(params=["backend", "frontend"])
+@pytest.fixture(params=[pytest.param("backend", marks=pytest.mark.slow), "frontend"])
 def at(request, limited):
     """Log in at the backend that has the users, or at the frontend; each time the users begin without limits and mail."""
     made = []

@@ -280,6 +280,7 @@ class Model:
         self.uids = []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(2))
 def test_three_readers_and_the_owner_see_what_a_model_says(at, seed):
     r = random.Random(seed)

@@ -75,6 +75,7 @@ def test_others_are_answered_meanwhile(session, command):
     assert answered == 10
 
 
+@pytest.mark.slow
 def test_a_client_that_goes_meanwhile_leaves_nothing(session, large):
     other = session()
     for _ in range(3):
@@ -87,6 +88,7 @@ def test_a_client_that_goes_meanwhile_leaves_nothing(session, large):
     assert ok(other.cmd("SEARCH BODY plain"))[-1] == "* SEARCH 3"
 
 
+@pytest.mark.slow
 def test_a_large_message_that_is_expunged_meanwhile(session):
     c, other = session(), session()
     ok(c.cmd("CREATE Gone"))

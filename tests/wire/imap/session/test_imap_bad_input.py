@@ -186,6 +186,7 @@ def mutated(rng, command):
     return bytes(data)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_mutated_commands_are_answered(fronted, port, seed):
     """Whatever comes is answered, and what comes behind it: three lines more than a literal that a mutation has announced may swallow."""

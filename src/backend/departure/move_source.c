@@ -304,12 +304,21 @@ static bool is_sending_mail(const struct leaving *l, uint64_t now_ms)
 	return false;
 }
 
+static void stop_senders(const struct leaving *l)
+{
+	LIST_EACH(at, &l->moves->senders)
+	{
+		struct move_sender *s = LIST_OBJECT(at, struct move_sender, in_source);
+
+		s->was_frozen |= overlaps_tree(bytes_of(l->root), s->root);
+	}
+}
+
 bool move_source_begin_sending(struct move_source *m, struct move_sender *s)
 {
 	const uint64_t now_ms = clock_mono_ms();
 	bool may_send = true;
 
-	s->until_ms = now_ms + 2 * 1000 * config_number(m->backend->cfg, "outbox_timeout_s");
 	(void)pthread_mutex_lock(&m->lock);
 	MAP_EACH (entry, &m->all) {
 		const struct leaving *l = entry.value;
@@ -319,6 +328,18 @@ bool move_source_begin_sending(struct move_source *m, struct move_sender *s)
 	}
 	if (may_send)
 		list_push(&m->senders, &s->in_source);
+	(void)pthread_mutex_unlock(&m->lock);
+	return may_send;
+}
+
+bool move_source_confirm_sending(struct move_source *m, struct move_sender *s)
+{
+	bool may_send;
+
+	(void)pthread_mutex_lock(&m->lock);
+	may_send = !s->was_frozen;
+	if (may_send)
+		s->until_ms = clock_mono_ms() + 2 * 1000 * config_number(m->backend->cfg, "outbox_timeout_s");
 	(void)pthread_mutex_unlock(&m->lock);
 	return may_send;
 }
@@ -347,6 +368,8 @@ enum departure_reply leaving_step(struct leaving *l, struct departure_event even
 	event.root_id = needs_root_id(&event) ? root_id(l) : 0;
 	event.is_sending = event.kind == DEPARTURE_FREEZE && is_sending_mail(l, event.now_ms);
 	move_departure_step(&l->departure, &event, &actions);
+	if (l->departure.state == DEPARTURE_FROZEN)
+		stop_senders(l);
 	if (was_frozen && l->departure.state != DEPARTURE_FROZEN)
 		atomic_fetch_sub(&l->moves->frozen, 1);
 	if (l->departure.state == DEPARTURE_ENDED || event.kind == DEPARTURE_JOB_OVER)

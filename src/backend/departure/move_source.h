@@ -39,13 +39,16 @@ bool move_source_tick(struct move_source *m);
 /* A task that passes mail of the INBOX ROOT to the MTA, and journals the outcome. */
 struct move_sender {
 	struct bytes root; /* set by the caller; borrowed until the end */
-	uint64_t until_ms;
+	uint64_t until_ms; /* moves wait until then */
+	bool was_frozen;
 	struct list in_source;
 };
 
-/* Moves of S's tree wait until move_source_end_sending(), but at most for twice outbox_timeout_s, because a full disk
- * can block the task. False: a move is about to complete, so nothing may be sent, and no end follows. Any thread. */
+/* False: a move is about to complete, so nothing may be sent, and no end follows. Any thread. */
 bool move_source_begin_sending(struct move_source *m, struct move_sender *s);
+/* Call it just before the MTA can accept a message. Moves of S's tree then wait until the end, but at most for twice
+ * outbox_timeout_s, because a full disk can block the task. False: a move has overtaken S, which must not send. */
+bool move_source_confirm_sending(struct move_source *m, struct move_sender *s);
 void move_source_end_sending(struct move_source *m, struct move_sender *s);
 
 #endif

@@ -42,12 +42,13 @@ struct submission_run {
 	struct fault why;
 
 	struct submission_entry *job;
+	struct move_sender sender;
 	json_t *value, *object;
 	struct buffer text;
 	bool has_lost_address; /* it names a sender that is no longer the user's */
 	bool has_tried_mta;
 	bool is_withheld; /* because of a lock */
-	bool is_outdated; /* a change of the job has failed */
+	bool is_outdated; /* a change of the job has failed, or it may have moved */
 };
 
 static struct intent_answer commit_submission(struct submission_run *r, struct intent *in)
@@ -72,8 +73,9 @@ static bool claim_submission(void *arg)
 {
 	struct submission_run *r = arg;
 
+	r->is_outdated = !move_source_confirm_sending(r->outbox->backend->move_source, &r->sender);
 	registry_set_flag(r->value, SUBMISSION_CLAIMED, true);
-	return store_submission(r, r->job->time);
+	return !r->is_outdated && store_submission(r, r->job->time);
 }
 
 static bool load_submitted_text(struct submission_run *r)
@@ -325,13 +327,13 @@ static bool advance_submission(struct submission_run *r)
 static bool advance_unless_moving(struct submission_run *r)
 {
 	struct move_source *moves = r->outbox->backend->move_source;
-	struct move_sender sender = { .root = r->root };
 	bool ok;
 
-	if (!move_source_begin_sending(moves, &sender))
+	r->sender = (struct move_sender){ .root = r->root };
+	if (!move_source_begin_sending(moves, &r->sender))
 		return false;
 	ok = advance_submission(r);
-	move_source_end_sending(moves, &sender);
+	move_source_end_sending(moves, &r->sender);
 	return ok;
 }
 

@@ -7,6 +7,7 @@
 #include "clock.h"
 #include "imip.h"
 #include "move_gate.h"
+#include "move_source.h"
 #include "send_limit.h"
 #include "sending.h"
 #include "submission_private.h"
@@ -31,7 +32,8 @@ static bool still_owns_mailing(void *arg)
 {
 	const struct job_pass *p = arg;
 
-	return backend_may_serve(p->backend) && !move_gate_has_moved(p->backend, p->root);
+	return backend_may_serve(p->backend) && !move_gate_has_moved(p->backend, p->root) &&
+	       move_source_confirm_sending(p->backend->move_source, p->sender);
 }
 
 static const char *state_of_mail_attempt(enum attempt result)

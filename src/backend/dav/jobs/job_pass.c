@@ -447,7 +447,9 @@ static void run_mail_pass(struct job_pass *p)
 		p->turn->due_ms[TURN_NORMAL] = job_due_next_second();
 		return;
 	}
+	p->sender = &sender;
 	run_job_pass(p);
+	p->sender = NULL;
 	move_source_end_sending(p->backend->move_source, &sender);
 }
 

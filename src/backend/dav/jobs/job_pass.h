@@ -33,6 +33,7 @@ struct job_pass {
 	struct bytes root, account_id; /* the id is empty if the account is not known */
 	struct map blocked;            /* the recipients that have an earlier message waiting */
 	struct job_mailed mailed;
+	struct move_sender *sender;         /* on the route JOB_MAIL */
 	size_t mailings, deferred_mailings; /* so far, including those that the brake has held back */
 	bool has_progress, has_mta_failed;
 	uint64_t until_ms; /* the end of the user's turn */

@@ -9,6 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "file.h"
+
+#define MAX_MOUNT_UNIT 65536
+
 void path_resolve_nearest(const char *path, char real_r[PATH_MAX])
 {
 	char copy[PATH_MAX], *rest = copy;
@@ -52,16 +56,18 @@ bool mount_point_of(const char *table, const char *path, char point_r[PATH_MAX])
 
 static void read_mount_unit(const char *unit, const char *path, char point[PATH_MAX])
 {
-	FILE *f = fopen(unit, "re");
+	struct buffer text = { 0 };
 	char line[PATH_MAX];
 
-	if (f == NULL)
-		return;
-	while (fgets(line, sizeof(line), f) != NULL) {
-		if (strncmp(line, "Where", strlen("Where")) == 0)
+	(void)file_read_all(unit, MAX_MOUNT_UNIT, &text, NULL, NULL);
+	for (struct bytes rest = buffer_bytes(&text); rest.n > 0;) {
+		const struct bytes next = bytes_cut(&rest, '\n');
+
+		(void)snprintf(line, sizeof(line), "%.*s", BYTES_FMT(next));
+		if (bytes_starts(next, BYTES_LIT("Where")))
 			keep_innermost(line + strcspn(line, "/"), path, point);
 	}
-	(void)fclose(f);
+	buffer_fini(&text);
 }
 
 bool mount_point_planned(const char *path, char point_r[PATH_MAX])

@@ -540,7 +540,8 @@ static bool check_no_network_port(const struct config *c, struct fault *why)
 static bool check_workers_socket(const struct config *c, struct fault *why)
 {
 	char *path = must_printf("%.*s/" WORKERS_SOCKET, BYTES_FMT(bytes_of(config_string(c, "configdirectory"))));
-	const bool ok = local_check_path(path, why) || config_fault(c, "configdirectory", why, "%s", why->what);
+	const bool ok = local_check_path(path, why) ||
+	                config_fault(c, "configdirectory", why, "its socket " WORKERS_SOCKET " %s", why->what);
 
 	free(path);
 	return ok;

@@ -450,9 +450,9 @@ def test_another_s_certificate(place):
     ({"tls_login_ca_file": "/nonexistent"}, "tls_login_ca_file"), ({"login_trusted_networks": "10.0.0.0/8 fred"}, "login_trusted_networks"),
     ({"sasl_pwcheck_method": "pam"}, "sasl_pwcheck_method"),
 ])
-def test_a_configuration_that_cannot_work_is_refused(place, tmp_path, values, what):
+def test_a_configuration_that_cannot_work_is_refused(place, values, what):
     values = {**place.m.frontends[0].values, "member": "wrong", **values}
-    front = SeparatedFrontend(str(tmp_path), "frontend", "wrong", {k: v for k, v in values.items() if v is not None})
+    front = SeparatedFrontend(scratch.directory("roost-test."), "frontend", "wrong", {k: v for k, v in values.items() if v is not None})
     front.write()
     d = (front if what == "tls_login_ca_file" else front.login).start()
     assert d.process.wait(10) == 1

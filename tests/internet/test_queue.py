@@ -132,7 +132,7 @@ def test_refusals_at_port_25_are_traced(site, user):
         assert smtp.rcpt("nobody-here@example.org")[0] == 550
         smtp.rset()
         with pytest.raises(smtplib.SMTPDataError):
-            smtp.sendmail("pat@example.net", f"{user}@example.org", message("pat@example.net", f"{user}@example.org", new_subject()))
+            smtp.sendmail("pat@example.net", f"{user}@example.org", message("pat@example.net, kim@example.net", f"{user}@example.org", new_subject()))
     [forged] = traced(site, f"--user {user}", "mta.refused")["mta.refused"]
     assert forged["from"] == "pat@example.net" and forged["why"].startswith("5.7.1")
     [unknown] = traced(site, f"--from {shlex.quote(sender)}", "mta.refused")["mta.refused"]

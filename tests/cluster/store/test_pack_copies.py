@@ -99,7 +99,7 @@ def test_backups_have_packs_and_restore(world):
     assert "complete" in roost("backup", "--verify", backup)
     for options, expected in ((), dump(replica)), (("--lsn", base), before):
         _, config = restore_elsewhere(world, backup, *options)
-        assert roost("dump", "-C", config) == expected
+        assert roost("dump", "-C", config).splitlines()[2:] == expected.splitlines()[2:]  # background work can advance the LSN
         roost("verify", "-C", config)
 
     must(fred := world.at("fred"), "DELETE Old")

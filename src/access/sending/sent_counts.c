@@ -1,9 +1,11 @@
 /* sent_counts.c - a process writes only its own member of a record, and always writes all of its counts. An update can
  * therefore be repeated, and the counts of a process that has ended stay until they expire. Each subject has at most
- * one update under way. One that fails is repeated with the next change, or when the directory is back. */
+ * one update under way. One that fails is repeated with the next change, when the directory is back, and every few
+ * seconds. */
 #include "sent_counts.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,6 +29,7 @@ static struct {
 	pthread_once_t once;
 	struct send_limit *own;
 	char process[ACCOUNT_ID_LENGTH + 1];
+	atomic_bool has_failed;
 	pthread_mutex_t lock; /* guards the map and its values */
 	struct map unpublished;
 } counting = { .once = PTHREAD_ONCE_INIT, .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -104,6 +107,8 @@ static void end_publication(void *arg, const struct fault *why)
 	(void)pthread_mutex_lock(&counting.lock);
 	p->is_running = repeats = p->is_outdated;
 	p->is_outdated = false;
+	if (why != NULL)
+		counting.has_failed = true;
 	if (why == NULL && !repeats) {
 		(void)map_take(&counting.unpublished, bytes_of(p->subject));
 		free(p->subject);
@@ -150,6 +155,13 @@ static void publish_after_outage(void *unused, struct bytes changed)
 	for (size_t at = 0; at < subjects.n; at += strlen((const char *)subjects.p + at) + 1)
 		publish_counts((const char *)subjects.p + at);
 	buffer_fini(&subjects);
+}
+
+/* A directory that has just started can refuse an update although the copy is current. */
+void sent_counts_retry(void)
+{
+	if (counting.has_failed && registry_can_update() && atomic_exchange(&counting.has_failed, false))
+		publish_after_outage(NULL, BYTES_NONE);
 }
 
 static void start_counting(void)

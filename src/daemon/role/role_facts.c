@@ -26,6 +26,7 @@
 #include "role_private.h"
 #include "sandbox.h"
 #include "sending.h"
+#include "sent_counts.h"
 #include "separation.h"
 #include "ticket_key.h"
 #include "tls_public.h"
@@ -229,6 +230,7 @@ static void run_sampler(void *arg)
 		sample_traffic(r);
 	else if (is_login_process(r->config))
 		login_service_share_guesses(r->login_service);
+	sent_counts_retry();
 	certificate_watch_step(r);
 	role_return_free_memory();
 }

@@ -14,6 +14,7 @@ import weakref
 
 CONTROL_FD = -7000  # as in tests/scheduler/shared.h: the scheduler takes a write to it as a request
 FIRED_FILE = "/dev/shm/scheduler/fired"
+COUNTERS_FILE = "/dev/shm/scheduler/counters"
 IS_ACTIVE = "ROOST_SCHEDULED" in os.environ
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__))) + "/"
 HASHES = {}  # by the id of a living object
@@ -80,6 +81,13 @@ def fired():
         return []
     with open(FIRED_FILE) as f:
         return f.read().splitlines()
+
+
+def seen(kind):
+    """The names in one section of the report so far: "threads" has each PROCESS/THREAD, and "link" each "SENDER RECEIVER" of a window."""
+    request("counters")
+    with open(COUNTERS_FILE) as f:
+        return sorted(line.rpartition(" ")[0].removeprefix(kind + " ") for line in f if line.startswith(kind + " "))
 
 
 @contextlib.contextmanager

@@ -33,6 +33,16 @@ static long set_held(const char *id, bool is_held)
 	return 0;
 }
 
+static long write_counters(void)
+{
+	FILE *out = fopen(STATE_DIR "/counters", "we");
+
+	if (out == NULL)
+		return -errno;
+	counters_write(out);
+	return fclose(out) == 0 ? 0 : -errno;
+}
+
 long control_request(const struct thread *t)
 {
 	char text[1024] = "", *rest = text;
@@ -43,6 +53,8 @@ long control_request(const struct thread *t)
 	verb = strsep(&rest, " ");
 	if (strcmp(verb, "open") == 0)
 		return open_window(rest);
+	if (strcmp(verb, "counters") == 0)
+		return write_counters();
 	if (strcmp(verb, "begin") == 0) {
 		schedule_begin();
 	} else if (strcmp(verb, "close") == 0) {

@@ -3,6 +3,7 @@
  *   begin             starts the schedule again, so that it does not depend on how the test program was loaded
  *   open [FAULT...]   opens the window for faults, with these additional ones
  *   close             closes it
+ *   counters          writes the report so far to STATE_DIR/counters
  *   operation         marks the beginning of an operation, at which hangs begin and end
  *   limit MS          limits the delays of slow threads outside windows
  *   extend SECONDS    raises the limit of virtual time

@@ -28,21 +28,6 @@ static bool is_log(const struct thread *t)
 	return t->file >= 0 && int_argument(t, 0) <= STDERR_FILENO;
 }
 
-/* The test's own files are no steps, since Python writes some only on its first run. */
-enum arrival disk_arrive(struct thread *t)
-{
-	if (!t->process->is_product)
-		return NO_SWITCH;
-	if (is_sync(t))
-		t->delayed_until_ns = now() + faults_sync_ns(t) + MIN_SYNC_NS + random_below(MAX_SYNC_NS - MIN_SYNC_NS);
-	return SWITCH;
-}
-
-static enum arrival arrive_with_descriptor(struct thread *t)
-{
-	return thread_open_file(t) ? disk_arrive(t) : NO_SWITCH;
-}
-
 /* CALL:PATH, such as "fdatasync:/dev/shm/tmp/a/journal/1.seg". */
 static void name_point(const struct thread *t, char *point, size_t size)
 {
@@ -59,14 +44,46 @@ static void name_point(const struct thread *t, char *point, size_t size)
 	snprintf(point, size, "%s:%s", t->call->name, path);
 }
 
+static bool is_open_to_faults(const struct thread *t)
+{
+	return t->process->is_product && faults_window_is_open() && !is_log(t) &&
+	       (t->file < 0 || !S_ISCHR(t->file_status.st_mode));
+}
+
+static bool is_blocked(const struct thread *t)
+{
+	char point[PATH_MAX + 32];
+
+	if (t->faults == 0 || !is_open_to_faults(t))
+		return false;
+	name_point(t, point, sizeof point);
+	return faults_block_change(t, point);
+}
+
+/* The test's own files are no steps, since Python writes some only on its first run. */
+enum arrival disk_arrive(struct thread *t)
+{
+	if (!t->process->is_product)
+		return NO_SWITCH;
+	if (is_sync(t))
+		t->delayed_until_ns = now() + faults_sync_ns(t) + MIN_SYNC_NS + random_below(MAX_SYNC_NS - MIN_SYNC_NS);
+	if (is_blocked(t))
+		t->stalled_until_ns = NEVER;
+	return SWITCH;
+}
+
+static enum arrival arrive_with_descriptor(struct thread *t)
+{
+	return thread_open_file(t) ? disk_arrive(t) : NO_SWITCH;
+}
+
 /* Returns true if the call does not take place. T may be freed then. */
 static bool meets_fault(struct thread *t)
 {
 	char point[PATH_MAX + 32];
 	int error;
 
-	if (!t->process->is_product || !faults_window_is_open() || is_log(t) ||
-	    (t->file >= 0 && S_ISCHR(t->file_status.st_mode)))
+	if (!is_open_to_faults(t))
 		return false;
 	name_point(t, point, sizeof point);
 	error = faults_at_disk(t, point);

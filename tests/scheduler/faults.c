@@ -22,7 +22,24 @@
 #define CHAOS_ONE_IN 7
 #define MAX_CHAOS_PERIOD_NS (4 * SECOND)
 
-enum kind { SLOW, CHAOS, STALL, HANG, CRASH, FAIL, DELAY, CUT, RESET, RARE, DISK, FREEZE };
+enum kind {
+	SLOW,
+	CHAOS,
+	STALL,
+	HANG,
+	CRASH,
+	FAIL,
+	DELAY,
+	CUT,
+	RESET,
+	RARE,
+	DISK,
+	FREEZE,
+	STUCK,
+	BROKEN,
+	BLOCKED,
+	MUTE
+};
 
 /* The letters are the fields after the name: a Glob of threads or processes, a Peer's glob, Milliseconds, a Number, an
  * Errno, and optionally a glob of points (Where). */
@@ -41,6 +58,10 @@ static const struct {
 	[RARE] = { "rare", "N", "the form is rare,PERCENT" },
 	[DISK] = { "disk", "GM", "the form is disk,THREADS,MS" },
 	[FREEZE] = { "freeze", "GMN", "the form is freeze,THREADS,MS,RUNNING_MS" },
+	[STUCK] = { "stuck", "G", "the form is stuck,THREADS" },
+	[BROKEN] = { "broken", "GEW", "the form is broken,THREADS,EIO|ENOSPC[,CALL:PATH]" },
+	[BLOCKED] = { "blocked", "GW", "the form is blocked,THREADS[,CALL:PATH]" },
+	[MUTE] = { "mute", "GP", "the form is mute,SENDERS,RECEIVERS" },
 };
 
 struct fault {
@@ -111,7 +132,8 @@ const char *faults_add(const char *text)
 	while (f.kind < COUNT_OF(kinds) && strcmp(kinds[f.kind].name, name) != 0)
 		f.kind++;
 	if (f.kind == COUNT_OF(kinds))
-		return "the kinds are slow, chaos, stall, hang, crash, fail, delay, cut, reset, rare, disk and freeze";
+		return "the kinds are slow, chaos, stall, hang, crash, fail, delay, cut, reset, rare, disk, freeze, "
+		       "stuck, broken, blocked and mute";
 	for (type = kinds[f.kind].fields; *type != '\0' && rest != NULL; type++)
 		if (!parse_field(&f, *type, strsep(&rest, ",")))
 			return kinds[f.kind].usage;
@@ -246,14 +268,17 @@ void faults_begin_operation(void)
 			f->until_ns = happens(f, f->glob, "hangs") ? now() + f->duration_ns : 0;
 }
 
-/* A disk fault or a freeze acts in every window, and is announced when it first does. */
+/* A lasting fault acts in every window, and is announced when it first does. */
+static bool acts(struct fault *f)
+{
+	if (is_window_open && f->opportunities++ == 0)
+		announce(f->text);
+	return is_window_open;
+}
+
 static bool afflicts(struct fault *f, enum kind kind, const struct thread *t)
 {
-	if (f->kind != kind || !is_window_open || !selects(f, t))
-		return false;
-	if (f->opportunities++ == 0)
-		announce(f->text);
-	return true;
+	return f->kind == kind && selects(f, t) && acts(f);
 }
 
 uint64_t faults_sync_ns(const struct thread *t)
@@ -271,6 +296,8 @@ uint64_t faults_hang_end_ns(const struct thread *t)
 	for (struct fault *f = faults; t->faults != 0 && f < faults + fault_count; f++) {
 		if (f->kind == HANG && selects(f, t))
 			end = later(end, f->until_ns);
+		if (afflicts(f, STUCK, t))
+			return NEVER;
 		if (afflicts(f, FREEZE, t))
 			end = later(end, now() - now() % (f->duration_ns + f->number * MS) + f->duration_ns);
 	}
@@ -284,7 +311,27 @@ int faults_at_disk(const struct thread *t, const char *point)
 		if ((f->kind == CRASH || f->kind == FAIL) && selects(f, t) && matches(f->where, point) &&
 		    happens(f, t->label, point))
 			return f->kind == CRASH ? FAULT_CRASH : f->error;
+	EACH_FAULT (f)
+		if (matches(f->where, point) && afflicts(f, BROKEN, t))
+			return f->error;
 	return 0;
+}
+
+bool faults_block_change(const struct thread *t, const char *point)
+{
+	EACH_FAULT (f)
+		if (matches(f->where, point) && afflicts(f, BLOCKED, t))
+			return true;
+	return false;
+}
+
+bool faults_mute(const char *from, const char *to)
+{
+	counter("link %s %s", from, to)->value += is_window_open;
+	EACH_FAULT (f)
+		if (f->kind == MUTE && matches(f->glob, from) && matches(f->peer, to) && acts(f))
+			return true;
+	return false;
 }
 
 bool faults_concern_network(void)

@@ -1,8 +1,8 @@
 /* faults.h - the faults of a run. docs/internals/testing.md describes their syntax and effects.
  *
  * Delays act during the complete run. The other faults break a daemon, so they act only while the test has opened a
- * window for them. Each of those counts its opportunities in the window, and happens once, at the given one. The report
- * counts the opportunities, too, so that a search can choose among them. */
+ * window for them. Some last as long as the window. The rest count their opportunities in it, and happen once, at the
+ * given one. The report counts the opportunities, too, so that a search can choose among them. */
 #ifndef ROOST_SCHEDULER_FAULTS_H
 #define ROOST_SCHEDULER_FAULTS_H
 
@@ -43,7 +43,13 @@ uint64_t faults_sync_ns(const struct thread *t);
 /* T is about to change a file. Returns 0, FAULT_CRASH, or the errno with which the call fails. */
 int faults_at_disk(const struct thread *t, const char *point);
 
+/* Whether that change waits until the window closes. */
+bool faults_block_change(const struct thread *t, const char *point);
+
 bool faults_concern_network(void);
+
+/* Whether data in this direction is held until the window closes. */
+bool faults_mute(const char *from, const char *to);
 
 /* One process sends to another. Returns false for a reset. Otherwise it may raise *DUE_NS, the time of arrival. */
 bool faults_at_send(const char *from, const char *to, uint64_t *due_ns);

@@ -144,6 +144,18 @@ static const char *peer_of(const struct thread *t)
 	return is_internet(&peer) && type == SOCK_STREAM ? port_owners[ntohs(peer.v4.sin_port)] : NULL;
 }
 
+/* The other process at a UNIX-domain socket, or NULL. */
+static const char *local_peer_of(const struct thread *t)
+{
+	struct ucred peer = { 0 };
+	socklen_t size = sizeof peer;
+	const struct thread *leader;
+
+	getsockopt(t->file, SOL_SOCKET, SO_PEERCRED, &peer, &size);
+	leader = thread_find(peer.pid);
+	return leader != NULL && leader->process != t->process ? leader->process->name : NULL;
+}
+
 bool network_intercepts_send(struct thread *t)
 {
 	const uint8_t *data;
@@ -153,13 +165,15 @@ bool network_intercepts_send(struct thread *t)
 
 	if (!S_ISSOCK(t->file_status.st_mode) || (!faults_concern_network() && flights == NULL))
 		return false;
-	if ((peer = peer_of(t)) == NULL)
-		return false;
-	if (!faults_at_send(t->process->name, peer, &due_ns)) {
+	if ((peer = peer_of(t)) == NULL) {
+		peer = local_peer_of(t);
+	} else if (!faults_at_send(t->process->name, peer, &due_ns)) {
 		/* This sends RST, and the write then fails with ECONNRESET. */
 		(void)connect(t->file, &(struct sockaddr){ .sa_family = AF_UNSPEC }, sizeof(struct sockaddr));
 		return false;
 	}
+	if (peer != NULL && faults_mute(t->process->name, peer))
+		due_ns = NEVER;
 	if (due_ns <= now() && *flight_of(t) == NULL)
 		return false;
 	size = thread_output(t, &data);
@@ -192,6 +206,16 @@ static bool send_segment(int fd, struct segment *s)
 	return s->sent == s->size;
 }
 
+/* A sender sets this option just before it closes the socket, so that the kernel discards the unsent data. */
+static bool is_aborted(int fd)
+{
+	struct linger linger = { 0 };
+	socklen_t size = sizeof linger;
+
+	getsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, &size);
+	return linger.l_onoff != 0 && linger.l_linger == 0;
+}
+
 uint64_t network_deliver(bool *has_sent_r)
 {
 	uint64_t next = NEVER;
@@ -208,7 +232,7 @@ uint64_t network_deliver(bool *has_sent_r)
 			at = &f->next;
 		} else {
 			*has_sent_r = true;
-			if (send_segment(f->fd, s)) {
+			if (is_aborted(f->fd) || send_segment(f->fd, s)) {
 				f->first = s->next;
 				free(s);
 			}

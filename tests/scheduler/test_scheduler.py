@@ -260,6 +260,7 @@ WRITER = """
     ("crash,*,1,fsync:*/file", 137, "done"),
     ("fail,*,2,ENOSPC", 0, "28 done done"),
     ("fail,*,1,EIO,rename:*", 0, "done done 5"),
+    ("broken,*,EIO,[wf]*:/dev/shm/file", 0, "5 5 done"),
 ])
 def test_disk_faults_hit_the_named_call(run, fault, code, printed):
     done = run(WRITER, "--fault", fault)
@@ -291,6 +292,41 @@ def test_network_faults_keep_the_order_of_data(run):
     assert output(run(SENDER, "--fault", "reset,*,*,3")) == "ConnectionResetError 0"
     text, seconds = output(run(SENDER, "--fault", "delay,*,*,20000")).split()
     assert text == "abcdefgh" and 5 < int(seconds) <= 20
+
+
+@pytest.mark.parametrize("fault, waits", [("stuck,*/unnamed", True), ("blocked,*,*:/dev/shm/a*", True), ("blocked,*,*:/dev/shm/b*", False)])
+def test_a_lasting_stall_ends_with_its_window(run, fault, waits):
+    program = f"""
+        (worker := threading.Timer(1, os.mkdir, ["/dev/shm/a"])).start()
+        time.sleep(0.5)
+        with schedule.faults("{fault}") as window:
+            worker.join(500)
+            print(worker.is_alive())
+        worker.join()
+        print(bool(window.fired))
+    """
+    assert output(run(program)).split() == [str(waits)] * 2
+
+
+@pytest.mark.parametrize("family, address, aborts, late", [("AF_INET", ("127.0.0.1", 999), 0, "b'x'"), ("AF_INET", ("127.0.0.1", 999), 1, "reset"),
+                                                           ("AF_UNIX", "/dev/shm/socket", 0, "b'x'")])
+def test_a_mute_process_still_receives(run, family, address, aborts, late):
+    other = (f"import socket, struct; s = socket.socket(socket.{family}); s.connect({address!r}); s.send(s.recv(1)); "
+             f"s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', {aborts}, 0))")
+    program = f"""
+        import select
+        server = socket.create_server({address!r}, family=socket.{family})
+        with schedule.faults("mute,python*,command:*"):
+            other = subprocess.Popen([{sys.executable!r}, "-c", {other!r}])
+            peer, _ = server.accept()
+            peer.send(b"x")
+            print(other.wait(), select.select([peer], [], [], 500)[0], len(schedule.seen("link")))
+        try:
+            print(peer.recv(1))
+        except ConnectionResetError:
+            print("reset")
+    """
+    assert output(run(program)).split() == ["0", "[]", "2", late]
 
 
 def test_marked_branches_are_steered_and_reported(run, tmp_path):

@@ -159,6 +159,11 @@ void flusher_tick(struct member_partition *p)
 		store_failure(p->store, &why);
 		report_journal_failure(p, &why);
 	}
+	/* An idle member must not count as a copy either when its files are gone. */
+	if (!p->is_replacing && !w->has_given_up && !store_is_in_place(p->store, &why)) {
+		store_fail(p->store, &why);
+		report_journal_failure(p, &why);
+	}
 	if (!f->is_flushing ||
 	    ms < config_number(w->o->config, "lease_ms") * HANG_LEASES +
 	                    store_flushing_bytes(p->store) / SLOWEST_DISK ||

@@ -266,6 +266,11 @@ void store_flush_run(struct store *s)
 	journal_flush_run(&s->journal);
 }
 
+bool store_is_in_place(struct store *s, struct fault *why)
+{
+	return journal_is_in_place(&s->journal, why);
+}
+
 uint64_t store_flushing_bytes(const struct store *s)
 {
 	return s->journal.is_flushing ? s->journal.flushing.bytes : 0;

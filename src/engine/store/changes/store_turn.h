@@ -64,6 +64,8 @@ mailbox_id_t store_take_crowded_mailbox(struct store *s);
 bool store_flush_begin(struct store *s);
 /* Write and sync it. Flusher thread, after store_flush_begin() and before store_flush_done(). */
 void store_flush_run(struct store *s);
+/* False with WHY: the file that receives new entries was deleted, moved or replaced. Each flush checks that, too. */
+bool store_is_in_place(struct store *s, struct fault *why);
 /* Bytes of the flush under way; 0: there is none. */
 uint64_t store_flushing_bytes(const struct store *s);
 /* Bytes of all flushes since the opening. */

@@ -2,8 +2,12 @@
  * steps that the writer's turn calls. Reading is journal_read.c, opening and recovery journal_open.c, dropping the end
  * journal_cut.c. */
 #include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -178,6 +182,33 @@ static size_t zeros_ahead(struct journal *j, uint64_t bytes)
 	return file_overwrites_in_place(s->fd) ? (size_t)(s->zeroed - end) : 0;
 }
 
+/* Writes and syncs of an open file still succeed when the next start would not find it. The file's times are not
+ * requested, because since Linux 6.13 that makes the next write update the inode. */
+static bool is_segment_in_place(struct segment *s, struct fault *why)
+{
+	struct statx file;
+
+	if (s->inode == 0) {
+		if (statx(s->fd, "", AT_EMPTY_PATH, STATX_INO, &file) != 0)
+			return fault_errno(why, FAULT_OPERATOR, errno, "%s", s->path);
+		s->device = makedev(file.stx_dev_major, file.stx_dev_minor);
+		s->inode = file.stx_ino;
+	}
+	/* Other errors, such as wrong permissions of a directory, lose no mail. */
+	if (statx(AT_FDCWD, s->path, 0, STATX_INO, &file) != 0)
+		return (errno != ENOENT && errno != ENOTDIR && errno != ESTALE) ||
+		       fault_set(why, FAULT_OPERATOR, "%s was deleted or moved while it was in use", s->path);
+	return (file.stx_ino == s->inode && makedev(file.stx_dev_major, file.stx_dev_minor) == s->device) ||
+	       fault_set(why, FAULT_OPERATOR, "%s was replaced while it was in use", s->path);
+}
+
+bool journal_is_in_place(struct journal *j, struct fault *why)
+{
+	struct segment *last = j->count > 0 ? j->segments[j->count - 1] : NULL;
+
+	return j->is_flushing || j->is_unnamed || last == NULL || last->is_sparse || is_segment_in_place(last, why);
+}
+
 static bool write_batch(struct journal *j, struct fault *why)
 {
 	static uint8_t zeros[ZEROS_AHEAD]; /* not const, which would put them into the executable */
@@ -204,7 +235,7 @@ static bool write_batch(struct journal *j, struct fault *why)
 	if (ahead > 0)
 		v[count++] = (struct iovec){ zeros, ahead };
 	ok = file_pwritev(s->fd, v, count, (off_t)s->used, s->path, &written, why) &&
-	     file_datasync(s->fd, s->path, why);
+	     file_datasync(s->fd, s->path, why) && is_segment_in_place(s, why);
 	free(v);
 	return ok;
 }

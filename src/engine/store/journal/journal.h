@@ -114,6 +114,8 @@ void journal_drop_pending(struct journal *j);
 bool journal_flush_begin(struct journal *j);
 void journal_flush_run(struct journal *j);
 bool journal_flush_done(struct journal *j, struct fault *why);
+/* See store_is_in_place(). */
+bool journal_is_in_place(struct journal *j, struct fault *why);
 /* Drop all entries after LSN, on the disk, too. A crash leaves all of the suffix, or a shorter one, or none. */
 enum store_result journal_truncate_after(struct journal *j, lsn_t lsn, struct fault *why);
 epoch_t journal_epoch_at(const struct journal *j, lsn_t lsn);

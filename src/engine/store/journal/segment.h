@@ -29,10 +29,11 @@ struct segment {
 	char *path;
 	int fd;
 	lsn_t first, previous;
-	uint64_t size;         /* allocated */
-	_Atomic uint64_t used; /* end of the last batch; of an old one an estimate until a reader has scanned it, which
-	                          may be at any time */
-	uint64_t zeroed;       /* the flusher's: up to where it has written zeros ahead of the batches */
+	uint64_t size;          /* allocated */
+	_Atomic uint64_t used;  /* end of the last batch; of an old one an estimate until a reader has scanned it, which
+	                           may be at any time */
+	uint64_t zeroed;        /* the flusher's: up to where it has written zeros ahead of the batches */
+	uint64_t device, inode; /* of FD, once the journal has compared it with PATH; otherwise 0 */
 	const uint8_t *map;
 	/* Where each entry begins, from FIRST on, 0: its header is damaged; guarded by the journal's lock, grows only.
 	 */

@@ -71,12 +71,39 @@ static void ask_for_term(struct local_member *m)
 	buffer_fini(&epoch);
 }
 
+static void round_trip_done(void *arg, enum mupdate_outcome outcome, struct bytes text)
+{
+	struct local_member *m = arg;
+
+	if (m->is_closed || m->ballot.voters == 0)
+		return;
+	if (outcome == MUPDATE_OUTCOME_LOST)
+		m->is_answer_lost = true; /* the request follows the next join, which is a round trip, too */
+	else
+		ask_for_term(m);
+}
+
+/* To a member that receives nothing, all others seem to have failed. If it excluded them, none could take over from it.
+ * So it first proves that it receives the directory's answers. At level 1, a NOOP would end the report of mailboxes. */
+static void ask_after_round_trip(struct local_member *m)
+{
+	const bool may_noop = mupdate_client_level(m->directory) > 1;
+	const struct bytes any_name = BYTES_LIT(".");
+
+	m->is_answer_lost = !mupdate_client_send(m->directory, may_noop ? "NOOP" : "FIND", &any_name, may_noop ? 0 : 1,
+	                                         NULL, round_trip_done, m);
+}
+
 static void count_votes(struct local_member *m)
 {
 	for (size_t i = 0; i < m->count; i++)
 		m->ballot.able_in[i] = atomic_load(&m->writers[i]->able_in);
-	if (member_has_joined(m) && ballot_decide(&m->ballot, clock_mono_ms()))
+	if (!member_has_joined(m) || !ballot_decide(&m->ballot, clock_mono_ms()))
+		return;
+	if (m->ballot.asked.kind == VOTE_ADD || m->ballot.asked.kind == VOTE_HAND_OVER)
 		ask_for_term(m);
+	else
+		ask_after_round_trip(m);
 }
 
 static void take_vote(struct writer *w, const void *vote)

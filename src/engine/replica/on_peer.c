@@ -309,6 +309,7 @@ void replica_on_message(struct replica *r, const struct replica_event *ev)
 {
 	const struct peer_message *m = ev->message;
 
+	r->peers[ev->peer].unanswered = 0;
 	switch (m->type) {
 	case MESSAGE_HELLO:
 		on_hello(r, ev->peer, ev);

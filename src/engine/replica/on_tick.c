@@ -8,6 +8,9 @@
 #define YIELD_LEASES 10
 /* Commits wait for a slow member that is needed in the set, while it is at most so many leases behind. */
 #define RECALL_LEASES 25
+/* After so many, which take three leases, an in-sync member gets no beacons until it answers. A master that could not
+ * exclude it by then may be receiving nothing, and its beacons would keep that member from taking over. */
+#define MAX_UNANSWERED_BEACONS 15
 
 void replica_beacon(struct replica *r)
 {
@@ -21,8 +24,13 @@ void replica_beacon(struct replica *r)
 	r->beacon_ms = r->now_ms;
 	r->beacon_lsn = r->committed;
 	for (size_t i = 0; i < r->o.count; i++) {
-		if (i != r->o.self && r->peers[i].is_welcomed)
-			replica_send(r, i, &beacon);
+		struct replica_peer *p = &r->peers[i];
+
+		if (i == r->o.self || !p->is_welcomed ||
+		    ((r->in_sync & MEMBER_BIT(i)) != 0 && p->unanswered >= MAX_UNANSWERED_BEACONS))
+			continue;
+		p->unanswered++;
+		replica_send(r, i, &beacon);
 	}
 }
 

@@ -11,6 +11,7 @@ struct replica_peer {
 	bool is_leaving;      /* master: it is stopping, and has asked for a set without it */
 	bool is_filling;      /* master: it lacks old mail, and must not be in the set */
 	bool is_awaited;      /* master: commits wait for it although it is not in the set */
+	unsigned unanswered;  /* master: the beacons that were sent to it since its last message */
 	uint64_t acked;       /* master: durable there */
 	uint64_t lease_until; /* master: lease_ms after the send time of the last beacon it acknowledged; 0: none */
 	uint64_t progress_ms; /* master: when it last had all, or acknowledged more */

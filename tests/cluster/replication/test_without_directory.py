@@ -159,11 +159,13 @@ def test_a_takeover_that_is_granted_late_loses_nothing():
     try:
         master, replica = acquainted(s.begin())
         # The request waits in the socket of the stopped server, long after the replica has given it up.
+        relays[replica.name].hold(b"XREIGN")
+        master.kill()
+        wait_for(lambda: relays[replica.name].holds, "the replica asks for the term")
         send_signal(s.mupdate.process.pid, signal.SIGSTOP)
         for relay in relays.values():
             relay.target = free_port()
-        master.kill()
-        wait_for(lambda: "driver.reign.asked" in said(replica), "the replica asks for the term")
+        relays[replica.name].hold(None)
         master.start()
         with s.load():
             assert s.master() is master

@@ -1,0 +1,201 @@
+"""Faults for which Roost has no check of its own: each thread stalls, each directory's files fail, and each link is cut in each direction.
+
+A minute later, the clients are served or the status is critical. If only one member has the fault, they are served.
+The faults are derived from a sound cluster's threads, files and links. TEST_FAULTS=REGEX selects some, and -s prints each result."""
+import collections
+import concurrent.futures
+import contextlib
+import functools
+import itertools
+import os
+import re
+import threading
+import time
+from unittest import mock
+
+import pytest
+
+import promise_clients
+import schedule
+from promise_clients import Denied, Temporary, deliver, imap, text_of
+from promise_cluster import PromiseCluster, until_empty
+from promise_story import concurrently
+from roost import PASSWORD
+
+pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
+
+USERS = "ann", "bob", "cat", "dan"
+DEADLINE_S = 60
+ANSWER_S = 10  # a client gives up after this silence
+PAUSE_S = 7  # between a client's visits
+UNUSED_S = 12  # a thread or file that nothing has needed by then is not waited for
+MAX_NEW_MASTERS = 2
+FINAL_EXITS = {2, 3}  # RestartPreventExitStatus of the units
+PROCESSES = {"master": "backend:MASTER", "replica": "backend:REPLICA", "directory": "mupdate:mupdate", "frontend": "frontend:frontend1",
+             "login": "login:frontend1-login"}
+
+
+class Client:
+    def __init__(self, user, frontend):
+        self.user, self.frontend, self.numbers, self.acknowledged = user, frontend, itertools.count(1000), []
+
+    def receive(self):
+        subject = f"m{next(self.numbers)}"
+        assert deliver(self.frontend, self.user, text_of(subject)), f"mail for {self.user} has bounced"
+        self.acknowledged.append(subject)
+
+    def read(self):
+        with imap(self.frontend, self.user, PASSWORD) as session:
+            session.must("SELECT INBOX")
+            for subject in self.acknowledged[-1:]:
+                found = re.search(r"SEARCH (\d+)", session.must(f"UID SEARCH BODY {subject}"))
+                assert found and f"text of {subject}" in session.must(f"UID FETCH {found[1]} BODY[]"), f"{self.user} misses {subject}"
+
+    def visit(self):
+        """Returns the failures."""
+        failures = []
+        for step in self.receive, self.read:
+            try:
+                step()
+            except (Temporary, TimeoutError) as error:
+                failures.append(f"{self.user} cannot {step.__name__} at {self.frontend.name}: {error}")
+        return failures
+
+    def work(self, is_over):
+        while not is_over.is_set():
+            self.visit()
+            is_over.wait(PAUSE_S)
+
+    def check_mail(self):
+        with imap(self.frontend, self.user, PASSWORD) as session:
+            stored = collections.Counter(session.subjects("INBOX"))
+        assert set(self.acknowledged) <= set(stored) and max(stored.values()) == 1, f"{self.user} has {stored} of {self.acknowledged}"
+
+
+def visit_all(clients):
+    return sum(concurrently([client.visit for client in clients]), [])
+
+
+@contextlib.contextmanager
+def site():
+    """Gives the cluster, its clients, and the members' names by their roles."""
+    cluster = PromiseCluster({"backenda": 2}, loops=2, new_user_folders="INBOX")
+    for member in cluster.members:
+        del member.values["lease_ms"]
+    with contextlib.ExitStack() as stack, mock.patch.object(promise_clients, "PATIENCE", ANSWER_S):
+        stack.callback(cluster.__enter__().kill)
+        for user in USERS:
+            cluster.run("user", "create", user, "--password-stdin", text=PASSWORD + "\n").check_returncode()
+        clients = list(map(Client, USERS, itertools.cycle(cluster.frontends)))
+        assert not visit_all(clients)
+        master = cluster.master("backenda")
+        yield cluster, clients, {"MASTER" if member is master else "REPLICA": member.name for member in cluster.members}
+
+
+@contextlib.contextmanager
+def working(cluster, clients):
+    """The help desk also changes an account, which every daemon has to store."""
+    is_over = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(len(clients) + 1) as pool:
+        jobs = [pool.submit(cluster.run, "alias", "add", f"office{len(cluster.commands)}", USERS[0]), *(pool.submit(client.work, is_over) for client in clients)]
+        try:
+            yield
+        finally:
+            is_over.set()
+            cluster.kill_commands()
+    for job in jobs:
+        job.result()
+
+
+def replace_all(text, pairs):
+    return functools.reduce(lambda result, pair: result.replace(*pair), pairs, text)
+
+
+@functools.cache
+def survey():
+    """The threads, links and directories of a working cluster."""
+    with site() as (cluster, clients, names):
+        with schedule.faults(), working(cluster, clients):
+            time.sleep(DEADLINE_S)
+        found = {"threads": schedule.seen("threads"), "links": schedule.seen("link"),
+                 "directories": sorted(os.path.relpath(path, cluster.dir) for path, _, files in os.walk(cluster.dir) if files)}
+    return {kind: [replace_all(item, map(reversed, names.items())) for item in items] for kind, items in found.items()}
+
+
+# Each of these gives faults, and whether only PROCESS is to blame for them.
+
+def threads(process):
+    """Of numbered threads, all stall, and then only the last."""
+    labels = [label for label in survey()["threads"] if label.startswith(process + "/") and not label.endswith("/unnamed")]
+    kinds = {re.sub(r"\d+$", "[0-9]*", label): label for label in labels}
+    return {f"stuck,{glob}": True for glob in (f"{process}/*", *kinds, *kinds.values())}
+
+
+def files(process):
+    top = process.partition(":")[2]
+    paths = [top, *(path for path in survey()["directories"] if path.startswith(top + "/"))]
+    return {f"{fault},*/{path}/*": True for path in paths for fault in (f"broken,{process}/*,EIO", f"blocked,{process}/*")}
+
+
+def links(process):
+    """With each peer, with all peers of a kind, and with everybody. One frontend of two cannot show that a member has failed."""
+    peers = [peer for peer in PROCESSES.values() if {f"{process} {peer}", f"{peer} {process}"} & set(survey()["links"])]
+    blamed = {"*": True}
+    for peer in peers:
+        if list(PROCESSES.values()).index(peer) > list(PROCESSES.values()).index(process):
+            blamed.update({peer: False, peer.replace("frontend1", "*"): True})
+    return {f"mute,{a},{b}": is_blamed for peer, is_blamed in blamed.items() for a, b in ((process, peer), (peer, process))}
+
+
+def terms(cluster):
+    """The master of each."""
+    return re.findall(r" directory\.reign\.granted .*master=(\w+)", cluster.mupdate.text())
+
+
+def endure(fault, must_serve, cluster, clients, names):
+    """Returns a description of the result."""
+    before = len(schedule.fired())
+    schedule.extend(1000)
+    with schedule.faults(replace_all(fault, names.items())), working(cluster, clients):
+        time.sleep(UNUSED_S)
+        if not schedule.fired()[before:]:
+            return "unused"
+        time.sleep(DEADLINE_S - UNUSED_S)
+        health, failures = concurrently([cluster.health, lambda: visit_all(clients)])
+    critical = {p["kind"] for p in health["problems"] if p["severity"] == "critical"}
+    assert not failures or (critical and not must_serve), f"{len(failures)} failures, as {failures[0]}; the status: {health['headline']}"
+    cluster.heal()
+    until_empty(lambda: visit_all(clients), "all are served after the fault", DEADLINE_S)
+    for client in clients:
+        client.check_mail()
+    for daemon in cluster.processes():
+        assert all(code >= 0 and code not in FINAL_EXITS for code in daemon.exits), f"{daemon.name} has ended with {set(daemon.exits)}"
+    assert sum(a != b for a, b in itertools.pairwise(terms(cluster))) <= MAX_NEW_MASTERS, f"the masters were {terms(cluster)}"
+    return f"reported as {critical}" if failures else "served"
+
+
+@pytest.mark.slow("REPLICA")
+@pytest.mark.parametrize("member", ["MASTER", "REPLICA"])
+def test_a_member_that_receives_nothing_leaves_the_server_to_its_partner(member):
+    with site() as parts:
+        assert endure(f"mute,*,backend:{member}", True, *parts) == "served"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("faults_of", [threads, files, links])
+@pytest.mark.parametrize("daemon", PROCESSES)
+def test_clients_are_served_or_the_status_is_critical(daemon, faults_of):
+    """A cluster is used again until its term changes, because members remember their hand-overs."""
+    pending = [item for item in faults_of(PROCESSES[daemon]).items() if re.search(os.environ.get("TEST_FAULTS", ""), item[0])]
+    failed = []
+    while pending:
+        with site() as (cluster, clients, names):
+            first_terms = terms(cluster)
+            try:
+                while pending and terms(cluster) == first_terms:
+                    fault, is_confined = pending.pop(0)
+                    print(fault, endure(fault, is_confined and daemon in ("master", "replica"), cluster, clients, names), flush=True)
+            except (AssertionError, Denied) as error:
+                print(fault, "FAILED in", os.path.basename(cluster.dir), str(error).partition("\n")[0], flush=True)
+                failed.append(fault)
+    assert not failed

@@ -343,6 +343,10 @@ void lmtp_body_ended(struct lmtp_session *s)
 	} else if (!backend_may_serve(s->backend)) {
 		reply_all(s, s->line.identity.is_proxy ? "450 4.3.2 [XNOTMASTER] not the master any more"
 		                                       : "450 4.3.2 try again later");
+	} else if (conn_is_hung_up(s->client.conn, s->has_op_id)) {
+		/* The sender has given up, and will send the message again. Only a frontend sends an operation id, and
+		 * unlike other clients it never ends its direction while it waits for a reply. */
+		reply_all(s, "451 4.4.2 the sender has closed the connection");
 	} else {
 		deliver(s);
 		return;

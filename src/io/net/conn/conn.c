@@ -93,6 +93,21 @@ void conn_note_why(struct conn *c, const struct fault *why)
 	*c->why = *why;
 }
 
+/* After an ordinary close, the system keeps sending for minutes. A request that was given up could then still run. */
+static bool has_request_in_transit(const struct conn *c)
+{
+	return c->host != NULL && conn_arrived(c) < c->life.handed;
+}
+
+static void reset_at_close(struct conn *c)
+{
+	const struct linger no_linger = { .l_onoff = 1 };
+	int fd;
+
+	if (uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0)
+		(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &no_linger, sizeof(no_linger));
+}
+
 void conn_finish(struct conn *c, const struct fault *why)
 {
 	if (c->state == CONN_CLOSED)
@@ -100,6 +115,8 @@ void conn_finish(struct conn *c, const struct fault *why)
 	c->state = CONN_CLOSED;
 	if (why != NULL)
 		conn_note_why(c, why);
+	if (c->why != NULL && has_request_in_transit(c))
+		reset_at_close(c);
 	list_remove(&c->dirty);
 	list_remove(&c->kicked);
 	list_remove(&c->unacked);
@@ -245,12 +262,9 @@ void conn_close(struct conn *c)
 
 void conn_abort(struct conn *c)
 {
-	const struct linger at_once = { .l_onoff = 1 };
-	int fd;
-
 	/* A peer that does not take what it is sent would have the system keep megabytes for it, and hear of the end
 	 * last. */
-	if (c->state != CONN_CLOSED && conn_pending(c) > 0 && uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0)
-		(void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+	if (c->state != CONN_CLOSED && (conn_pending(c) > 0 || has_request_in_transit(c)))
+		reset_at_close(c);
 	conn_finish(c, NULL);
 }

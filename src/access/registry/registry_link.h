@@ -11,6 +11,8 @@
 
 /* The MUPDATE extension's level that has the registry's commands. */
 #define REGISTRY_LEVEL 5
+/* A daemon's XREGPUT with a tag that begins with this letter may be answered after later commands. */
+#define REGISTRY_UNORDERED_TAG "W"
 /* A page of records ends with the first one that crosses this size. */
 #define REGISTRY_PAGE_BYTES (256u << 10)
 /* The longest string of those commands and their answers. */

@@ -13,6 +13,7 @@
 #include "log.h"
 #include "mupdate_client_private.h"
 #include "net_address.h"
+#include "registry_link.h"
 #include "registry_sync.h"
 
 #define FIRST_PAUSE_MS 50
@@ -103,15 +104,29 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		c->o.events->on_down(c->o.arg);
 }
 
-static void answer(struct mupdate_client *c, const struct mupdate_line *line)
+/* Answers arrive in order, except that to an update of the registry. NULL: no command has this tag. */
+static struct client_command *command_with_tag(struct mupdate_client *c, struct bytes text)
 {
-	struct list *first = c->commands.next;
-	struct client_command *cmd = LIST_OBJECT(first, struct client_command, in_client);
-	struct bytes text = line->count > 0 ? line->args[0] : BYTES_NONE;
 	uint64_t tag;
 
-	if (list_is_empty(&c->commands) || !bytes_to_u64(bytes_from(line->tag, 1), UINT64_MAX, &tag) ||
-	    tag != cmd->tag) {
+	if (!bytes_to_u64(bytes_from(text, 1), UINT64_MAX, &tag))
+		return NULL;
+	LIST_EACH(m, &c->commands)
+	{
+		struct client_command *cmd = LIST_OBJECT(m, struct client_command, in_client);
+
+		if (cmd->tag == tag)
+			return cmd;
+	}
+	return NULL;
+}
+
+static void answer(struct mupdate_client *c, const struct mupdate_line *line)
+{
+	struct client_command *cmd = command_with_tag(c, line->tag);
+	struct bytes text = line->count > 0 ? line->args[0] : BYTES_NONE;
+
+	if (cmd == NULL) {
 		client_fail(c, "an answer to nothing asked: tag \"%.*s\"", BYTES_FMT(line->tag));
 		return;
 	}
@@ -125,7 +140,7 @@ static void answer(struct mupdate_client *c, const struct mupdate_line *line)
 			cmd->record(cmd->arg, line->args[0], line->args[1], false, BYTES_NONE);
 		return;
 	}
-	list_remove(first);
+	list_remove(&cmd->in_client);
 	roster_note_answer(c->o.roster);
 	if (c->o.syncs_registry)
 		registry_sync_answered(cmd->sent_ms);
@@ -311,7 +326,8 @@ bool mupdate_client_send(struct mupdate_client *c, const char *verb, const struc
 	cmd->done = done;
 	cmd->arg = arg;
 	list_push(&c->commands, &cmd->in_client);
-	buffer_addf(&out, "A%llu %s", (unsigned long long)cmd->tag, verb);
+	buffer_addf(&out, "%s%llu %s", strcmp(verb, "XREGPUT") == 0 ? REGISTRY_UNORDERED_TAG : "A",
+	            (unsigned long long)cmd->tag, verb);
 	for (size_t i = 0; i < count; i++)
 		mupdate_add_string(&out, args[i]);
 	buffer_add_str(&out, "\r\n");

@@ -1,4 +1,5 @@
-/* dir_registry.c - a session takes no other command while the registry works for it, so its answers stay in order. */
+/* dir_registry.c - a session takes no other command while the registry works for it, so its answers stay in order.
+ * The exception is a daemon's update, which must not delay its requests for terms, mailboxes and moves. */
 #include "dir_registry.h"
 
 #include <stdlib.h>
@@ -19,7 +20,7 @@ struct pending {
 	uint64_t session;
 	struct buffer tag;
 	size_t count, left;
-	bool is_offer;
+	bool is_offer, is_unordered;
 	struct part {
 		struct pending *of;
 		struct buffer result;
@@ -329,7 +330,9 @@ static void answer_pending(void *arg)
 		dir_answer(s, buffer_bytes(&p->tag), "NO", why.what);
 	else if (s != NULL)
 		dir_answer_data(s, buffer_bytes(&p->tag), results);
-	if (s != NULL)
+	if (s != NULL && p->is_unordered)
+		s->has_unordered_put = false;
+	else if (s != NULL)
 		resume(s);
 	buffer_fini(&all);
 	buffer_fini(&p->tag);
@@ -400,6 +403,11 @@ void dir_registry_put(struct dir_session *s, const struct mupdate_line *line)
 		}
 	}
 	p = begin_pending(s, line);
+	if (s->follows_registry && !s->has_unordered_put &&
+	    bytes_starts(line->tag, BYTES_LIT(REGISTRY_UNORDERED_TAG))) {
+		p->is_unordered = s->has_unordered_put = true;
+		s->is_awaiting_registry = false;
+	}
 	for (size_t i = 0; i < line->count; i++)
 		registry_commit(line->args[i], on_result, &p->parts[i]);
 }

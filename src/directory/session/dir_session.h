@@ -166,6 +166,7 @@ struct dir_session {
 	bool has_synced_registry;                /* its copy has been compared */
 	uint64_t waiting_since_ms;               /* when a command first had to wait for it */
 	bool is_awaiting_registry;               /* nothing else is taken */
+	bool has_unordered_put;                  /* an XREGPUT is running while other commands are served */
 	uint64_t registry_asked, registry_acked; /* numbers of XREGASK */
 
 	size_t writes; /* with the writer */

@@ -1,7 +1,6 @@
 """Accounts follow their INBOXes and jobs, also when the directory or a server returns with old data."""
 import contextlib
 import itertools
-import json
 import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor
@@ -43,14 +42,6 @@ def account_of(site, name, **expected):
         found = connect(site).account(name)
         return found if found and found.items() >= {"state": "active", **expected}.items() else None
     return wait_for(matching, f"{name} has an account with {expected}")
-
-
-def wait_until_audited(site):
-    """Members write their audit events a second later, in order. While a test blocks the registry, their other commands would wait behind those."""
-    markers = {member: f"marker{next(numbers):04}" for member in site.members.values()}
-    for member, name in markers.items():
-        create(site, name, member)
-    wait_for(lambda: all(name in json.dumps(connect(site).all("audit/e/")) for name in markers.values()), "the members have written their events")
 
 
 def changes(site, account):
@@ -264,7 +255,6 @@ def test_a_move_whose_commit_never_reached_the_registry_is_completed(site, name,
         send_signal(site.a.process.pid, signal.SIGCONT)
 
     account = create(site, name, site.b)
-    wait_until_audited(site)
     site.frontends[0].stop()
     save_directory(site)
     site.roost("user", "move", name, "backenda")

@@ -19,8 +19,6 @@ def source_master(site):
 
 def commit_and_kill_directory(site):
     """The copy "old" of the directory has the job without its commit."""
-    # The directory serves a connection in order, so a new server's own update of the registry would be blocked ahead of its commit.
-    wait_for(lambda: len((site.registry().get("site/scripts") or {}).get("migrated", ())) == 2, "both servers have finished their start")
     with contextlib.ExitStack() as registry_is_blocked:
         with threads.stopped(site.b.process.pid, "loop"):
             Mupdate(site.m, "admin").ok("XUSER", "user.fred", "user.fred", "move=backendb")

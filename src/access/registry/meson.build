@@ -4,6 +4,7 @@ layer_sources += files(
   'registry.c',
   'registry_age.c',
   'registry_batch.c',
+  'registry_disk.c',
   'registry_problem.c',
   'registry_find.c',
   'registry_horizon.c',

@@ -13,6 +13,7 @@
 #include "list.h"
 #include "log.h"
 #include "map.h"
+#include "registry_disk.h"
 #include "registry_index.h"
 #include "registry_position.h"
 #include "registry_problem.h"
@@ -74,7 +75,7 @@ static struct {
 	struct map sent;      /* struct job by id */
 	struct list watchers; /* jobs of JOB_WATCH */
 	uint64_t last_id;
-	bool has_unlogged_problem;
+	struct fault unlogged_problem;
 	struct registry_upkeep upkeep;
 
 	pthread_mutex_t lock; /* guards the rest */
@@ -82,12 +83,10 @@ static struct {
 	struct list queue;
 	size_t queued_bytes;
 	bool is_running;
-	struct fault problem; /* FAULT_NONE: the copy can be written */
 } registry = { .lock = PTHREAD_MUTEX_INITIALIZER, .wake = PTHREAD_COND_INITIALIZER };
 
 static void describe_copy(struct registry_view *v)
 {
-	v->kv = registry.kv;
 	registry_describe_age(v);
 	v->is_complete = registry.kv == NULL || atomic_load(&registry.is_complete);
 }
@@ -97,6 +96,7 @@ struct registry_txn *registry_read(void)
 	struct registry_view *v = must_calloc(1, sizeof(*v));
 
 	describe_copy(v);
+	v->kv = registry_disk_acquire(registry.kv);
 	return registry_txn_new(&registry_snapshot_source, v);
 }
 
@@ -143,10 +143,12 @@ void registry_set_link(const struct registry_link *link)
 
 static uint64_t read_highest_version(void)
 {
-	struct kv_txn *t = registry.kv != NULL ? kv_read(registry.kv, NULL) : NULL;
+	struct kv *kv = registry_disk_acquire(registry.kv);
+	struct kv_txn *t = kv != NULL ? kv_read(kv, NULL) : NULL;
 	const uint64_t highest = t != NULL ? registry_store_highest(t) : 0;
 
 	kv_end(&t);
+	registry_disk_release(kv);
 	return highest;
 }
 
@@ -414,9 +416,9 @@ static void notify_watchers(struct bytes changed)
 
 static void enter_state(enum registry_state state)
 {
-	if (registry.has_unlogged_problem)
-		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(&registry.problem));
-	registry.has_unlogged_problem = false;
+	if (registry.unlogged_problem.kind != FAULT_NONE)
+		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(&registry.unlogged_problem));
+	registry.unlogged_problem.kind = FAULT_NONE;
 	if (state == REGISTRY_CURRENT) {
 		atomic_store(&registry.is_complete, true);
 		atomic_store(&registry.was_current, true);
@@ -475,35 +477,22 @@ static void conclude(struct job *j)
 	finish(j);
 }
 
-/* WHY is NULL when a write has succeeded. */
-static void set_problem(const struct fault *why)
-{
-	const bool is_new = why != NULL && !registry_has_problem();
-
-	(void)pthread_mutex_lock(&registry.lock);
-	registry.problem = why != NULL ? *why : (struct fault){ .kind = FAULT_NONE };
-	registry_note_problem(why != NULL);
-	(void)pthread_mutex_unlock(&registry.lock);
-	if (is_new)
-		log_event(LOG_ERROR, "registry.copy.failed", LOG_FAULT(why));
-}
-
 static void run_turn(struct list *jobs)
 {
 	const struct registry_link *link;
 	struct turn turn = { .view.kv = registry.kv };
 	struct fault why;
 	struct list *m;
-	bool ok = (turn.view.txn = kv_write(registry.kv, &why)) != NULL;
+	bool ok = (turn.view.txn = registry_disk_begin(&why)) != NULL;
 
 	for (m = jobs->next; ok && m != jobs; m = m->next)
 		run_job(&turn, LIST_OBJECT(m, struct job, in_list));
 	if (turn.changed.n > 0)
 		atomic_store(&registry.highest, 0);
-	ok = ok && kv_commit(&turn.view.txn, &why);
+	ok = ok && registry_disk_commit(&turn.view.txn, buffer_bytes(&turn.changed), &why);
 	atomic_store(&registry.highest, read_highest_version());
 	if (!ok || (turn.changed.n > 0 && !registry.is_temporary))
-		set_problem(ok ? NULL : &why);
+		registry_set_problem(ok ? NULL : &why);
 	link = atomic_load(&registry.link);
 	if (ok && turn.changed.n > 0 && link != NULL && link->changed != NULL)
 		link->changed(buffer_bytes(&turn.changed));
@@ -532,10 +521,11 @@ static bool needs_trial_write(void)
 static bool await_job(void)
 {
 	const uint64_t now_ms = clock_mono_ms();
-	const uint64_t due_ms = registry.upkeep.due_ms != 0 ? registry.upkeep.due_ms : now_ms + REGISTRY_WRITE_RETRY_MS;
+	const uint64_t upkeep_ms = registry_disk_due_ms() != 0 ? registry_disk_due_ms() : registry.upkeep.due_ms;
+	const uint64_t due_ms = upkeep_ms != 0 ? upkeep_ms : now_ms + REGISTRY_WRITE_RETRY_MS;
 	struct timespec deadline;
 
-	if (registry.upkeep.due_ms == 0 && !needs_trial_write())
+	if (upkeep_ms == 0 && !needs_trial_write())
 		return pthread_cond_wait(&registry.wake, &registry.lock) == 0;
 	deadline = clock_deadline(due_ms > now_ms ? due_ms - now_ms : 0);
 	return pthread_cond_clockwait(&registry.wake, &registry.lock, CLOCK_MONOTONIC, &deadline) == 0;
@@ -570,6 +560,20 @@ static void abandon(struct job *j)
 	finish(j);
 }
 
+static void maintain_file(void)
+{
+	/* While the copies are compared, the records of a purge may arrive in any order. */
+	registry_upkeep_run(&registry.upkeep, registry.link, !registry.is_temporary && registry_is_current());
+	kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
+}
+
+static void maintain_idle_file(void)
+{
+	if (needs_trial_write() && registry_store_try_write(registry.kv))
+		registry_set_problem(NULL);
+	maintain_file();
+}
+
 static void *run(void *unused)
 {
 	struct list jobs, *m;
@@ -578,13 +582,11 @@ static void *run(void *unused)
 	list_init(&jobs);
 	kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
 	while (take_jobs(&jobs)) {
-		if (!list_is_empty(&jobs))
+		const bool is_idle = list_is_empty(&jobs);
+
+		if (!is_idle)
 			run_turn(&jobs);
-		else if (needs_trial_write() && registry_store_try_write(registry.kv))
-			set_problem(NULL);
-		/* While the copies are compared, the records of a purge may arrive in any order. */
-		registry_upkeep_run(&registry.upkeep, registry.link, !registry.is_temporary && registry_is_current());
-		kv_lock_file(registry.kv, MAX_LOCKED_BYTES);
+		registry_disk_maintain(is_idle ? maintain_idle_file : maintain_file);
 	}
 	while ((m = list_shift(&registry.queue)) != NULL || (m = list_shift(&registry.watchers)) != NULL)
 		abandon(LIST_OBJECT(m, struct job, in_list));
@@ -605,9 +607,8 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	registry.is_temporary = registry.kv == NULL;
 	registry.is_shared = is_shared;
 	/* It is logged later, because a daemon that cannot start for the same reason should report that only once. */
-	registry.problem = registry.is_temporary && directory != NULL ? failure : (struct fault){ .kind = FAULT_NONE };
-	registry.has_unlogged_problem = registry.problem.kind != FAULT_NONE;
-	registry_note_problem(registry.has_unlogged_problem);
+	registry.unlogged_problem = registry.is_temporary && directory != NULL ? failure : (struct fault){ 0 };
+	registry_note_problem(registry.unlogged_problem.kind != FAULT_NONE ? &failure : NULL);
 	if (registry.is_temporary && (registry.kv = registry_store_open_temporary(map_size, why)) == NULL)
 		return fault_context(why, "the registry");
 	t = kv_read(registry.kv, NULL);
@@ -623,7 +624,8 @@ bool registry_open(const char *directory, size_t map_size, bool is_shared, struc
 	registry.queued_bytes = 0;
 	registry.is_running = true;
 	atomic_store(&registry.is_stopping, false);
-	if (!thread_start(&registry.thread, "registry", run, NULL, why))
+	if (!registry_disk_open(registry.kv, map_size, why) ||
+	    !thread_start(&registry.thread, "registry", run, NULL, why))
 		registry.is_running = false;
 	return registry.is_running;
 }
@@ -659,6 +661,7 @@ void registry_stop(void)
 void registry_close(void)
 {
 	registry_stop();
+	registry_disk_close();
 	kv_close(&registry.kv);
 	atomic_store(&registry.link, NULL);
 }
@@ -668,7 +671,7 @@ void registry_json(struct buffer *to)
 	struct kv_txn *t = registry.kv != NULL ? kv_read(registry.kv, NULL) : NULL;
 	const bool is_behind = registry_is_behind(), is_current = registry_is_current();
 	const uint64_t since_ms = atomic_load(&registry.outdated_since_ms), now_ms = clock_mono_ms();
-	const uint64_t lag_ms = copy_age_lag_ms(registry_age(), now_ms);
+	const uint64_t lag_ms = copy_age_lag_ms(registry_age(), now_ms), stalled_ms = registry_disk_stalled_ms();
 
 	json_key(to, "registry");
 	buffer_add_u8(to, '{');
@@ -677,8 +680,9 @@ void registry_json(struct buffer *to)
 		json_key_u64(to, "outdated_s", (is_current ? lag_ms : now_ms - since_ms) / 1000);
 	json_key_bool(to, "behind", is_behind);
 	json_key_bool(to, "temporary", registry.is_temporary);
-	if (lag_ms >= COPY_MAX_LAG_MS)
-		json_key_u64(to, "stalled_s", lag_ms / 1000);
+	json_key_bool(to, "in_memory", stalled_ms > 0);
+	if (stalled_ms > 0 || lag_ms >= COPY_MAX_LAG_MS)
+		json_key_u64(to, "stalled_s", (stalled_ms > 0 ? stalled_ms : lag_ms) / 1000);
 	json_key_bool(to, "indexed", t != NULL && registry_index_is_complete(t));
 	json_key_u64(to, "records", t != NULL ? registry_store_count(t) : 0);
 	json_key_u64(to, "horizon", t != NULL ? registry_store_horizon(t).version : 0);
@@ -686,12 +690,6 @@ void registry_json(struct buffer *to)
 		json_key_u64(to, "erased",
 		             registry.is_temporary ? registry_store_wanted_erasure(t) : registry_store_last_erasure(t));
 	kv_end(&t);
-	/* A stalled thread may hold the lock. */
-	if (registry_has_problem()) {
-		(void)pthread_mutex_lock(&registry.lock);
-		if (registry.problem.kind != FAULT_NONE)
-			json_key_string(to, "problem", bytes_of(registry.problem.what));
-		(void)pthread_mutex_unlock(&registry.lock);
-	}
+	registry_problem_json(to);
 	buffer_add_u8(to, '}');
 }

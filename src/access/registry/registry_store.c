@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "cursor.h"
+#include "kv_copy.h"
 #include "kv_erase.h"
 #include "kv_verify.h"
 #include "registry_offline.h"
@@ -59,6 +60,11 @@ struct kv *registry_store_open_reader(const char *dir, struct fault *why)
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why)
 {
 	return with_stamps(kv_open_temporary("registry", map_size, tables, T_COUNT, why));
+}
+
+struct kv *registry_store_open_in_memory(size_t map_size, struct fault *why)
+{
+	return with_stamps(kv_open_in_memory("registry", map_size, tables, T_COUNT, why));
 }
 
 static uint64_t get_number(struct kv_txn *t, struct bytes name)

@@ -37,6 +37,8 @@ struct kv *registry_store_open(const char *dir, size_t map_size, struct fault *w
 struct kv *registry_store_open_reader(const char *dir, struct fault *why);
 /* A copy without files, which ends with the process. */
 struct kv *registry_store_open_temporary(size_t map_size, struct fault *why);
+/* The same without any use of a disk. */
+struct kv *registry_store_open_in_memory(size_t map_size, struct fault *why);
 
 /* Store the lines of BATCH that are newer. Append to CURRENT those that the copy has afterwards, or with ONLY_NEW those
  * that it did not have before. CURRENT also gets the tombstones that refute lines; returns whether there are any. */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "on_demand.h"
+#include "registry_disk.h"
 #include "registry_shortcuts.h"
 #include "registry_tables.h"
 
@@ -254,6 +255,7 @@ static void free_view(void *arg)
 
 	buffer_fini(&v->line);
 	kv_end(&v->txn);
+	registry_disk_release(v->kv);
 	free(v);
 }
 

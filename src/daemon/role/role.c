@@ -25,6 +25,7 @@
 #include "permit_watch.h"
 #include "record_labels.h"
 #include "registry.h"
+#include "registry_disk.h"
 #include "registry_offline.h"
 #include "reload.h"
 #include "resources.h"
@@ -317,6 +318,8 @@ static bool open_registry(const struct role *r, struct fault *why)
 	char *dir = parent != NULL ? registry_directory(parent, name) : NULL;
 	bool ok;
 
+	if (r->class->kind != ROSTER_MUPDATE)
+		registry_disk_allow_spare();
 	registry_set_labeller(&site_labeller);
 	ok = registry_open(dir, share > REGISTRY_MIN_MAP ? (size_t)share : REGISTRY_MIN_MAP, r->class->has_successors,
 	                   why);

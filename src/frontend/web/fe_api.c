@@ -21,6 +21,7 @@
 #include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
+#include "registry_disk.h"
 #include "registry_position.h"
 #include "separation.h"
 #include "web_session.h"
@@ -404,7 +405,9 @@ static void try_held_request(void *arg)
 		fe_pause_for(&h->pause, NETWORK_LIST_POLL_MS);
 		return;
 	}
-	if (registry_is_behind() || registry_lacks_position(http_relay_position(h->x), h->wait.since_ms))
+	/* Workers read the copy's file. */
+	if (registry_is_behind() || registry_disk_stalled_ms() > 0 ||
+	    registry_lacks_position(http_relay_position(h->x), h->wait.since_ms))
 		on_demand_count_miss();
 	result = on_demand_check(&h->wait, mark);
 	if (result == ON_DEMAND_RETRY) {

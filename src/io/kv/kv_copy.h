@@ -31,4 +31,8 @@ bool kv_copy_move(struct kv *copy, const char *to, struct fault *why);
 /* Remove the directory DIR with what was left there by a process that ended too early. */
 void kv_copy_discard(const char *dir);
 
+/* Like kv_open_temporary(), but never on a disk. */
+struct kv *kv_open_in_memory(const char *purpose, size_t map_size, const char *const *tables, size_t table_count,
+                             struct fault *why);
+
 #endif

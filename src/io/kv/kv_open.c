@@ -354,8 +354,8 @@ static bool open_or_create_env(struct kv *kv, size_t map_size, const char *const
 
 static bool open_exclusive(struct kv *kv, size_t map_size, const char *const *tables, struct fault *why)
 {
-	const bool ok = file_make_dirs(kv->dir, 0700, why) && take_lock_room(kv, kv->dir, why) && take_file(kv, why) &&
-	                open_or_create_env(kv, map_size, tables, why) &&
+	const bool ok = (kv->is_temporary || file_make_dirs(kv->dir, 0700, why)) && take_lock_room(kv, kv->dir, why) &&
+	                take_file(kv, why) && open_or_create_env(kv, map_size, tables, why) &&
 	                (!kv->is_durable || file_sync_dir(kv->dir, why));
 
 	if (!ok)
@@ -376,6 +376,19 @@ struct kv *kv_open(const char *dir, size_t map_size, const char *const *tables, 
 		kv_close(&kv);
 	else if (is_durable)
 		kv_take_reserve(kv);
+	return kv;
+}
+
+struct kv *kv_open_in_temporary_dir(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
+                                    struct fault *why)
+{
+	struct kv *kv = new_kv(dir, table_count, why);
+
+	if (kv == NULL)
+		return NULL;
+	kv->is_copy = kv->is_temporary = true;
+	if (!open_exclusive(kv, map_size, tables, why))
+		kv_close(&kv);
 	return kv;
 }
 

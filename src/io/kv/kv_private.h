@@ -29,7 +29,7 @@ struct kv {
 	atomic_bool is_nameless; /* a copy: the files there are another process's */
 	char *former_dir;        /* which a message may still name; NULL: it has not moved */
 	bool is_copy;            /* the content can be rebuilt: what is damaged is set aside */
-	bool is_durable;
+	bool is_durable, is_temporary;
 	const uint8_t *base; /* where the file is mapped; NULL: not known */
 	void *lock_map;      /* a second mapping of the lock file; may be NULL */
 	size_t map_size, page_size;
@@ -61,6 +61,9 @@ _Noreturn void kv_damaged(const struct kv *kv, const char *why);
 /* kv_open_with_checksums() without the conversion. */
 struct kv *kv_open_checked(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
                            struct fault *why);
+/* kv_open() without any sync, not even of DIR, which exists. */
+struct kv *kv_open_in_temporary_dir(const char *dir, size_t map_size, const char *const *tables, size_t table_count,
+                                    struct fault *why);
 void kv_remove_lock_file(const char *dir);
 /* Have the status name a file that was set aside in DIR, if there is one. */
 void kv_report_set_aside(const char *dir);

@@ -88,6 +88,12 @@ void judge_registry(struct health *h, struct health_daemon *d)
 		                        json_get_flag(copy, "temporary")
 		                                ? "Then restart it, because it opens that copy only at its start."
 		                                : "Restart it if this warning stays."));
+	else if (problem[0] == '\0' && stalled_s >= STALLED_S && json_get_flag(copy, "in_memory"))
+		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",
+		             health_say(h, "%s has kept changes of the accounts only in memory for %s",
+		                        health_name(h, d), health_duration(h, stalled_s)),
+		             health_say(h, "Check the disk of its configdirectory. Logins and deliveries continue%s.",
+		                        d->role == HEALTH_FRONTEND ? ", but its API may be unavailable" : ""));
 	else if (problem[0] == '\0' && stalled_s >= STALLED_S)
 		health_blame(
 			h, d, HEALTH_WARNING, "accounts_outdated",

@@ -8,6 +8,7 @@ import pytest
 import dav
 import jmap
 import registry
+import threads
 from imap_commands import must
 from local import Lmtp
 from managesieve import ManageSieve
@@ -24,7 +25,7 @@ MESSAGE = b"Subject: hello\r\n\r\ntext\r\n"
 
 
 def stalled_backend(c):
-    return registry.writes_blocked(c.first.values["configdirectory"] + "/registry-backend")
+    return threads.stopped(c.first.process.pid, "registry", anywhere=True)
 
 
 def change(c, key="test/position", value=SOME_VALUE):

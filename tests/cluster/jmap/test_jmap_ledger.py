@@ -6,10 +6,11 @@ import subprocess
 import pytest
 
 import dav
+import threads
 from full_disk import LARGE, Server, use_up
 from jmap import Client, JmapCluster, MethodError, attempts, message
 from jmap_model import Replica
-from registry import connect, writes_blocked
+from registry import connect
 from roost import PASSWORD, ROOST, metric, status, wait_for
 from tools import roost
 
@@ -61,7 +62,7 @@ def test_states_outlive_compaction_and_restarts(cluster):
 
 def test_calls_wait_until_the_server_has_received_a_new_account(cluster):
     with contextlib.closing(Client(cluster.front, cluster.new_name())) as user, concurrent.futures.ThreadPoolExecutor() as pool:
-        with writes_blocked(cluster.first.values["configdirectory"] + "/registry-backend"):
+        with threads.stopped(cluster.first.process.pid, "registry", anywhere=True):
             cluster.admin(f"CREATE user/{user.name} backenda")
             call = pool.submit(user.call, "Identity/set", create={"work": {"email": f"{user.name}+work@backenda"}})
             with contextlib.closing(connect(cluster)) as r:

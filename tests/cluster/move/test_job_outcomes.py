@@ -6,10 +6,10 @@ import shutil
 
 import pytest
 
+import threads
 from imap_commands import must
 from mupdate import Mupdate
 from recovering import Site, paused
-from registry import writes_blocked
 from roost import wait_for
 
 
@@ -43,7 +43,7 @@ def begin(site, admin, line):
 
 def test_a_user_is_deleted_before_the_new_home_has_the_move_in_its_registry(site):
     source, target = site.at("admin", site.a), site.at("admin", site.b)
-    with writes_blocked(site.b.values["configdirectory"] + "/registry-backend"):
+    with threads.stopped(site.b.process.pid, "registry", anywhere=True):
         must(source, "XFER user/fred backendb")
         target.send("d DELETE user/fred\r\n")
         wait_for(lambda: "directory.user.begun" in site.m.mupdate.text() or not target.is_unanswered(), "the deletion is decided")

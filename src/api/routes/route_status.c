@@ -286,9 +286,10 @@ static json_t *list_certificates(struct api_call *call)
 #define MEMBER_TYPE \
 	"{" DAEMON_MEMBERS "role:'master'|'replica'|'unknown' state:'in-sync'|'behind'|'down'|'unknown' " \
 	"lag:integer|null disk_free_bytes:integer|null disk_bytes:integer|null}"
+#define REQUESTS_TYPE "{total:integer served:integer late:integer failed:integer unanswered:integer}"
 #define SERVER_TYPE \
 	"{name:string epoch:integer master:string|null serving:boolean|null drained:boolean awaited:boolean " \
-	"mailboxes:integer|null archived_bytes:integer|null members:[" MEMBER_TYPE "]}"
+	"mailboxes:integer|null archived_bytes:integer|null requests?:" REQUESTS_TYPE " members:[" MEMBER_TYPE "]}"
 #define PATH_STATE_TYPE "'passed'|'failed'|'unknown'"
 #define MAIL_PATH_TYPE \
 	"{state:" PATH_STATE_TYPE " age_seconds:integer parts:[{name:string title:string state:" PATH_STATE_TYPE \
@@ -300,9 +301,10 @@ static json_t *list_certificates(struct api_call *call)
 /* clang-format off */
 const struct api_route status_routes[] = {
 	{ "GET", "/status", "getStatus", "Show the cluster's problems, servers and frontends",
-	  .description = "It also answers while the directory is down.",
+	  .description = "It also answers while the directory is down. `complete` is true if every check could be made. "
+	                 "`requests` counts the last minute, and its `served` only those that were served in time.",
 	  .scope = "cluster",
-	  .result = "{severity:" SEVERITY_TYPE " headline:string time:time "
+	  .result = "{severity:" SEVERITY_TYPE " headline:string complete?:boolean time:time requests?:" REQUESTS_TYPE " "
 	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string text:string advice:string}] "
 	            "directory:{address:string up:boolean} servers:[" SERVER_TYPE "] frontends:[" FRONTEND_TYPE "]}",
 	  .command = "status", .handle = read_status },

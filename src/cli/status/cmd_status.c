@@ -9,7 +9,9 @@
 #include "backup_record.h"
 #include "command.h"
 #include "drained.h"
+#include "health_figures.h"
 #include "health_report.h"
+#include "health_words.h"
 #include "murder_health.h"
 #include "node_line.h"
 #include "registry_remote.h"
@@ -74,6 +76,15 @@ static json_t *is_served(const json_t *members)
 	return is_known ? json_false() : json_null();
 }
 
+static json_t *requests_json(const struct health *h, const struct health_server *s)
+{
+	const struct health_requests r = health_requests(h, s);
+
+	return json_pack("{s:I, s:I, s:I, s:I, s:I}", "total", (json_int_t)r.total, "served", (json_int_t)r.served,
+	                 "late", (json_int_t)r.late, "failed", (json_int_t)r.failed, "unanswered",
+	                 (json_int_t)r.unanswered);
+}
+
 static void add_lags_and_states(json_t *members);
 
 static json_t *server_json(const struct health *h, const struct health_server *s)
@@ -82,10 +93,11 @@ static json_t *server_json(const struct health *h, const struct health_server *s
 	json_t *members = members_json(h, s);
 
 	add_lags_and_states(members);
-	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o, s:o}", "name", s->name, "epoch",
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o, s:o, s:o}", "name", s->name, "epoch",
 	                 (json_int_t)s->epoch, "master", s->master, "in_sync", s->in_sync, "served", is_served(members),
 	                 "awaited", s->is_awaited, "drained", false, "archived_bytes",
-	                 archive.is_used ? json_integer(archive.mail_bytes) : json_null(), "members", members);
+	                 archive.is_used ? json_integer(archive.mail_bytes) : json_null(), "requests",
+	                 requests_json(h, s), "members", members);
 }
 
 static bool add_server_records(void *servers, struct registry_txn *t, struct fault *why)
@@ -120,10 +132,10 @@ static json_t *collect_status(const struct config *config, const struct health *
 
 		(void)json_array_append_new(fronts, with_details(one, f));
 	}
-	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o}", "directory", "server",
+	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o, s:o}", "directory", "server",
 	                 host.n > 0 ? (const char *)host.p : "", host.n, "port",
 	                 (int)config_number(config, "mupdate_port"), "up", has_directory, "servers", servers,
-	                 "frontends", fronts, "health", health_report_json(h));
+	                 "frontends", fronts, "requests", requests_json(h, NULL), "health", health_report_json(h));
 }
 
 static struct cell text_cell(const json_t *j, const char *key)
@@ -431,6 +443,7 @@ static void print_frontend_table(const json_t *fronts, struct printer *out)
 static void print_all(struct health *h, const json_t *all, struct printer *out)
 {
 	const json_t *directory = json_object_get(all, "directory");
+	const char *served = health_served_text(h, NULL);
 
 	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_get_text(directory, "server"),
 	             (json_int_t)json_get_number(directory, "port"));
@@ -442,6 +455,17 @@ static void print_all(struct health *h, const json_t *all, struct printer *out)
 	(void)putchar('\n');
 	print_frontend_table(json_object_get(all, "frontends"), out);
 	status_print_paths(h);
+	if (served[0] != '\0')
+		(void)printf("\n%s\n", served);
+}
+
+static bool affects_users(const struct health *h)
+{
+	HEALTH_EACH (p, h->problems, h->problem_count) {
+		if (health_is_effect(p))
+			return true;
+	}
+	return false;
 }
 
 static void print_status(const struct args *a, struct health *h, bool has_directory)
@@ -449,16 +473,18 @@ static void print_status(const struct args *a, struct health *h, bool has_direct
 	json_t *all = collect_status(a->config, h, has_directory);
 	struct buffer problems = { 0 };
 
+	health_report_text(h, &problems);
 	if (a->out->is_json) {
 		(void)json_dumpf(all, stdout, JSON_INDENT(2));
 		(void)putchar('\n');
-	} else {
-		if (!args_has(a, "--check")) {
-			print_all(h, all, a->out);
-			(void)putchar('\n');
-		}
-		health_report_text(h, &problems);
+	} else if (args_has(a, "--check")) {
 		(void)fwrite(problems.p, 1, problems.n, stdout);
+	} else if (affects_users(h)) {
+		(void)printf("%.*s\n", BYTES_FMT(buffer_bytes(&problems)));
+		print_all(h, all, a->out);
+	} else {
+		print_all(h, all, a->out);
+		(void)printf("\n%.*s", BYTES_FMT(buffer_bytes(&problems)));
 	}
 	buffer_fini(&problems);
 	json_decref(all);
@@ -470,22 +496,18 @@ static int run_status(const struct args *a)
 	struct fault why;
 	enum murder_health_result result = args_has(a, "--no-retry") ? murder_health_without_retry(a->config, &h, &why)
 	                                                             : murder_health(a->config, NULL, &h, &why);
-	enum health_severity severity = HEALTH_OK;
-	int status;
+	int status, check = CHECK_UNKNOWN;
 
 	if (result != MURDER_UNSEEN) {
 		print_status(a, &h, result == MURDER_SEEN);
-		severity = h.severity;
+		if (h.severity >= HEALTH_WARNING || h.unchecked == NULL)
+			check = murder_health_check_status(h.severity);
 		health_fini(&h);
 	} else if (args_has(a, "--check") && !a->out->is_json) {
 		(void)puts("UNKNOWN: no daemon answers");
 	}
 	status = result == MURDER_SEEN ? 0 : command_failed(&why);
-	if (!args_has(a, "--check"))
-		return status;
-	if (result == MURDER_UNSEEN)
-		return CHECK_UNKNOWN;
-	return murder_health_check_status(severity);
+	return args_has(a, "--check") ? check : status;
 }
 
 /* clang-format off */

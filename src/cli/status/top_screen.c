@@ -36,8 +36,7 @@ static void draw_problems(const struct health *h, const struct top_style *style,
 {
 	size_t shown = style->is_terminal && h->problem_count > PROBLEMS_SHOWN ? PROBLEMS_SHOWN : h->problem_count;
 
-	if (h->severity < HEALTH_WARNING)
-		buffer_addf(to, "OK: %s\n", health_headline(h));
+	health_report_verdict(h, to);
 	HEALTH_EACH (p, h->problems, shown) {
 		size_t start;
 
@@ -70,8 +69,11 @@ static void draw_traffic(struct health *h, const struct top_style *style, struct
 	size_t n;
 	const struct health_daemon *at = health_entrances(h, &n);
 	struct health_series s = health_series(at, n, "sessions");
+	const char *served = health_served_text(h, NULL);
 	long long sessions = 0;
 
+	if (served[0] != '\0')
+		buffer_addf(to, "%s\n", served);
 	HEALTH_EACH (d, at, n)
 		sessions += health_sessions(d);
 	draw_graph(style, "sessions", health_say(h, "%lld", sessions), &s, to);

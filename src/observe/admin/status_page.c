@@ -41,16 +41,19 @@ static void write_head(struct health *h, int64_t now_s, struct buffer *to)
 static void write_verdict(struct health *h, struct buffer *to)
 {
 	bool is_well = h->severity < HEALTH_WARNING;
-	enum health_severity severity = is_well ? HEALTH_OK : h->severity;
+	enum health_severity severity = is_well && h->unchecked == NULL ? HEALTH_OK : h->severity;
+	const char *served = health_served_text(h, NULL);
 
 	page_add(to, "<section class='verdict %s'>", health_severity_name(severity));
 	page_mark(to, severity);
 	page_add(to, "<div><h1>%s</h1>", health_headline(h));
-	if (is_well)
+	if (severity == HEALTH_OK)
 		page_add(to, "<p>%s and %s. Nothing to do.</p>", counted(h, h->server_count, "server"),
 		         counted(h, h->frontend_count, "frontend"));
-	else
+	else if (!is_well)
 		page_add(to, "<p><b>Next:</b> %s</p>", h->problems[0].advice);
+	if (served[0] != '\0')
+		page_add(to, "<p>%s</p>", served);
 	page_add(to, "</div></section>\n<ul class=problems>");
 	for (size_t i = is_well ? 0 : 1; i < h->problem_count; i++) {
 		page_add(to, "<li>");
@@ -183,6 +186,7 @@ static void write_reach(struct health *h, const struct health_server *s, struct 
 static void write_server(struct health *h, const struct health_server *s, struct buffer *to)
 {
 	const char *failover = health_failover_text(h, s), *archived = health_archive_text(h, s);
+	const char *served = health_served_text(h, s);
 
 	begin_card(h, s->name, s->severity, s->members, s->count, to);
 	write_daemons(h, s, s->members, s->count, to);
@@ -195,6 +199,8 @@ static void write_server(struct health *h, const struct health_server *s, struct
 		page_add(to, "<span>Asynchronous</span>");
 	if (archived[0] != '\0')
 		page_add(to, "<span>Has %s</span>", archived);
+	if (served[0] != '\0')
+		page_add(to, "<span>%s</span>", served);
 	write_reach(h, s, to);
 	if (failover[0] != '\0')
 		page_add(to, "<span>Last failover %s</span>", failover);

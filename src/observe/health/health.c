@@ -11,6 +11,11 @@ void health_raise(enum health_severity *severity, enum health_severity to)
 		*severity = to;
 }
 
+static unsigned problem_rank(const struct health_problem *p)
+{
+	return 2 * p->severity + health_is_effect(p);
+}
+
 void health_add(struct health *h, struct health_problem p)
 {
 	size_t at = 0;
@@ -18,7 +23,7 @@ void health_add(struct health *h, struct health_problem p)
 	HEALTH_EACH (known, h->problems, h->problem_count) {
 		if (strcmp(known->kind, p.kind) == 0 && strcmp(known->subject, p.subject) == 0)
 			return;
-		at += known->severity >= p.severity;
+		at += problem_rank(known) >= problem_rank(&p);
 	}
 	h->problems = must_realloc(h->problems, h->problem_count + 1, sizeof(p));
 	memmove(h->problems + at + 1, h->problems + at, (h->problem_count++ - at) * sizeof(p));
@@ -40,12 +45,23 @@ void health_blame_server(struct health *h, struct health_server *s, enum health_
 	health_add(h, (struct health_problem){ severity, kind, s->name, text, advice });
 }
 
+void health_note_unchecked(struct health *h, struct health_daemon *d, const char *kind, const char *text,
+                           const char *advice)
+{
+	health_blame(h, d, HEALTH_NOTICE, kind, text, advice);
+	if (h->unchecked == NULL)
+		h->unchecked = text;
+}
+
 void health_judge(json_t *facts, struct health *h)
 {
+	bool sees_others;
+
 	*h = (struct health){ .facts = json_incref(facts), .problems = must_alloc(0) };
 	health_read_facts(h);
 	judge_certificates(h);
-	if (!judge_start(h) && !judge_isolation(h)) {
+	sees_others = !judge_start(h) && !judge_isolation(h);
+	if (sees_others) {
 		judge_mupdate(h);
 		judge_servers(h);
 		judge_archive(h);
@@ -56,8 +72,11 @@ void health_judge(json_t *facts, struct health *h)
 		judge_queues(h);
 		judge_site(h);
 	}
+	judge_status_ports(h);
 	judge_hosts(h);
 	judge_files(h);
+	if (sees_others)
+		judge_outcomes(h);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		HEALTH_EACH (m, s->members, s->count)
 			health_raise(&s->severity, m->severity);

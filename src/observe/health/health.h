@@ -54,7 +54,7 @@ struct health_server {
 	size_t count;
 	struct health_daemon *serving; /* NULL: nobody, or Cyrus */
 	const char *successor;         /* of a hand-over that has just been granted; NULL: there is none */
-	bool is_listed, is_cyrus, is_awaited;
+	bool is_listed, is_cyrus, is_awaited, is_forgotten;
 	enum health_severity severity;
 };
 
@@ -62,11 +62,12 @@ struct health_server {
 struct health {
 	struct arena arena;
 	json_t *facts;
-	struct health_problem *problems;           /* the worst first */
+	struct health_problem *problems;           /* the worst first, and effects before causes */
 	struct health_server *servers;             /* by name */
 	struct health_daemon *daemons;             /* by role, server and name */
 	struct health_daemon *frontends, *mupdate; /* among them */
 	size_t problem_count, server_count, daemon_count, frontend_count;
+	const char *unchecked; /* the text of the first check that could not be made; NULL: there is none */
 	enum health_severity severity;
 };
 
@@ -75,6 +76,8 @@ struct health {
 /* Judge FACTS, of which a reference is kept. */
 void health_judge(json_t *facts, struct health *h_r);
 void health_fini(struct health *h);
+/* Whether P is a measured effect on users, rather than a cause. */
+bool health_is_effect(const struct health_problem *p);
 
 /* The rule for certificates alone, for /readyz, which cannot wait for other facts. */
 bool health_certificate_is_valid(int64_t not_before, int64_t not_after, int64_t now);

@@ -1,6 +1,10 @@
 /* health_figures.c - sums over partitions, daemons and time. */
 #include "health_figures.h"
 
+#include <strings.h>
+
+#define MAX_REQUESTS (INT64_C(1) << 50)
+
 const json_t *health_peer(const json_t *page, const char *name)
 {
 	return json_object_get(json_object_get(page, "peers"), name);
@@ -80,6 +84,32 @@ enum health_life health_reach(const struct health_daemon *frontend, const struct
 
 	*why_r = json_get_text(said, "why");
 	return json_is_true(ok) ? HEALTH_UP : json_is_false(ok) ? HEALTH_DOWN : HEALTH_UNKNOWN;
+}
+
+void health_add_requests(struct health_requests *sum, const json_t *row)
+{
+	if (sum->total > MAX_REQUESTS)
+		return;
+	sum->served += health_number(row, "served");
+	sum->late += health_number(row, "late");
+	sum->failed += health_number(row, "failed");
+	sum->unanswered += health_number(row, "unanswered");
+	sum->total = sum->served + sum->late + sum->failed + sum->unanswered;
+}
+
+struct health_requests health_requests(const struct health *h, const struct health_server *s)
+{
+	struct health_requests sum = { 0 };
+	const json_t *row;
+	size_t i;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		json_array_foreach (json_object_get(f->page, "outcomes"), i, row) {
+			if (s == NULL || strcasecmp(json_get_text(row, "server"), s->name) == 0)
+				health_add_requests(&sum, row);
+		}
+	}
+	return sum;
 }
 
 struct health_series health_series(const struct health_daemon *daemons, size_t count, const char *name)

@@ -25,6 +25,15 @@ int health_free_percent(const json_t *disk);
 /* *WHY_R is the frontend's own text, unchecked. */
 enum health_life health_reach(const struct health_daemon *frontend, const struct health_server *s, const char **why_r);
 
+/* Real requests of the last minute. SERVED counts only those that were in time. */
+struct health_requests {
+	int64_t total, served, late, failed, unanswered;
+};
+/* ROW is one of a frontend's "outcomes". */
+void health_add_requests(struct health_requests *sum, const json_t *row);
+/* The sum over all frontends for S. With NULL, it covers all servers and the logins. */
+struct health_requests health_requests(const struct health *h, const struct health_server *s);
+
 struct health_certificate {
 	bool is_known, is_invalid, locks_out, ends_soon;
 	int64_t left_s;

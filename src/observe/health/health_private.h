@@ -5,9 +5,6 @@
 #include "health_figures.h"
 #include "health_words.h"
 
-/* The kind of the one notice with which all is not known to be well. */
-#define HEALTH_PATH_UNPROVED "mail_path_unproved"
-
 void health_read_facts(struct health *h);
 /* Whether D says that it is connected to the mupdate server. */
 bool health_has_directory(const struct health_daemon *d);
@@ -20,12 +17,16 @@ void health_blame(struct health *h, struct health_daemon *d, enum health_severit
                   const char *text, const char *advice);
 void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, const char *kind,
                          const char *text, const char *advice);
+/* Add a notice about a check that could not be made. It raises no alarm, but the status is no longer OK. */
+void health_note_unchecked(struct health *h, struct health_daemon *d, const char *kind, const char *text,
+                           const char *advice);
 
 void judge_certificates(struct health *h);
 /* True: the asker hears nobody, so that nothing can be said of others. */
 bool judge_isolation(struct health *h);
 /* True: the asker has just started, and nothing can be concluded about the others. */
 bool judge_start(struct health *h);
+void judge_status_ports(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
 void judge_slow_member(struct health *h, const struct health_server *s, struct health_daemon *m);
@@ -40,6 +41,7 @@ void judge_registry(struct health *h, struct health_daemon *d);
 /* A sentence about the daemons that delay or ignore accounts, without its period; "" if there are none. */
 const char *judge_account_upgrade(struct health *h);
 void judge_frontends(struct health *h);
+void judge_outcomes(struct health *h);
 void judge_queues(struct health *h);
 void judge_mail_paths(struct health *h);
 void judge_site(struct health *h);

@@ -35,10 +35,15 @@ void health_report_problem(const struct health_problem *p, size_t columns, struc
 	add_wrapped(to, "    next:", p->advice, columns < ADVICE_COLUMNS ? columns : ADVICE_COLUMNS);
 }
 
-void health_report_text(const struct health *h, struct buffer *to)
+void health_report_verdict(const struct health *h, struct buffer *to)
 {
 	if (h->severity < HEALTH_WARNING)
-		buffer_addf(to, "OK: %s\n", health_headline(h));
+		buffer_addf(to, "%s: %s\n", h->unchecked != NULL ? "UNKNOWN" : "OK", health_headline(h));
+}
+
+void health_report_text(const struct health *h, struct buffer *to)
+{
+	health_report_verdict(h, to);
 	HEALTH_EACH (p, h->problems, h->problem_count)
 		health_report_problem(p, SIZE_MAX, to);
 }
@@ -54,8 +59,8 @@ json_t *health_report_json(const struct health *h)
 
 		(void)json_array_append_new(problems, one);
 	}
-	return json_pack("{s:s, s:s, s:o}", "severity", health_severity_name(h->severity), "headline",
-	                 health_headline(h), "problems", problems);
+	return json_pack("{s:s, s:s, s:b, s:o}", "severity", health_severity_name(h->severity), "headline",
+	                 health_headline(h), "complete", h->unchecked == NULL, "problems", problems);
 }
 
 void health_report_metrics(const struct health *h, struct buffer *to)

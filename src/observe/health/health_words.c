@@ -164,21 +164,20 @@ const char *health_failover_text(struct health *h, const struct health_server *s
 	                  json_get_text(last, "from"), did, json_get_text(last, "to"));
 }
 
-/* Only a frontend knows whether it checks its mail path, and with which result. */
-static bool leaves_path_unproved(const struct health *h, const struct health_problem *p)
+/* The share is rounded down, so that 100% means all. */
+const char *health_served_text(struct health *h, const struct health_server *s)
 {
-	HEALTH_EACH (f, h->frontends, h->frontend_count) {
-		if (f->page == NULL && strcmp(p->kind, "status_unreadable") == 0 && strcmp(p->subject, f->name) == 0)
-			return true;
-	}
-	return strcmp(p->kind, HEALTH_PATH_UNPROVED) == 0;
+	const struct health_requests r = health_requests(h, s);
+
+	if (r.total == 0)
+		return "";
+	return health_say(h, "%g%% of %lld request%s served in time in the last minute",
+	                  (double)(r.served * 1000 / r.total) / 10, (long long)r.total, r.total == 1 ? "" : "s");
 }
 
 const char *health_headline(const struct health *h)
 {
-	HEALTH_EACH (p, h->problems, h->problem_count) {
-		if (p->severity >= HEALTH_WARNING || leaves_path_unproved(h, p))
-			return p->text;
-	}
-	return "All is well";
+	if (h->severity >= HEALTH_WARNING)
+		return h->problems[0].text;
+	return h->unchecked != NULL ? h->unchecked : "All is well";
 }

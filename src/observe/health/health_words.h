@@ -25,7 +25,9 @@ const char *health_version(struct health *h, const struct health_daemon *d);
 /* "master", "in sync", "down" and so on. S: its server; NULL unless it is a member. */
 const char *health_state(const struct health_server *s, const struct health_daemon *d);
 const char *health_failover_text(struct health *h, const struct health_server *s);
-/* The worst problem, unless that is a notice. */
+/* The share of health_requests() that was served in time. */
+const char *health_served_text(struct health *h, const struct health_server *s);
+/* The worst problem above a notice, or else a check that could not be made. */
 const char *health_headline(const struct health *h);
 
 #endif

@@ -78,11 +78,11 @@ static void judge_silent_login_process(struct health *h, struct health_daemon *f
 			health_say(h, "Nobody can log in at %s: %s", frontend->name, silence),
 			"Open sessions and deliveries continue. Run `systemctl restart roost-login` on that host, and read its log.");
 	else
-		health_blame(h, frontend, HEALTH_NOTICE, "login_process_slow",
-		             health_say(h,
-		                        "The login process of %s has not sent its status in time, and was not checked",
-		                        frontend->name),
-		             "Ask again in a few seconds.");
+		health_note_unchecked(
+			h, frontend, "login_process_slow",
+			health_say(h, "The login process of %s has not sent its status in time, and was not checked",
+		                   frontend->name),
+			"Ask again in a few seconds.");
 }
 
 /* A page has few such addresses. One problem names them all, because its kind and subject identify it. */

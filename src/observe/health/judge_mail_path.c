@@ -147,9 +147,9 @@ static void judge_path_of(struct health *h, struct health_daemon *f, const json_
 		                        health_duration(h, health_number(path, "age_s"))),
 		             "Read its log, and restart it if this lasts.");
 	else if (!judge_path_parts(h, f, parts) && strcmp(json_get_text(path, "state"), "passed") != 0)
-		health_blame(h, f, HEALTH_NOTICE, HEALTH_PATH_UNPROVED,
-		             health_say(h, "The mail path of %s is being checked", f->name),
-		             health_say(h, "Ask again in a moment%s.", first_open_part(h, parts)));
+		health_note_unchecked(h, f, "mail_path_unproved",
+		                      health_say(h, "The mail path of %s is being checked", f->name),
+		                      health_say(h, "Ask again in a moment%s.", first_open_part(h, parts)));
 }
 
 void judge_mail_paths(struct health *h)

@@ -18,9 +18,9 @@ bool judge_start(struct health *h)
 		return false;
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		d->life = d == self ? HEALTH_UP : HEALTH_UNKNOWN;
-	health_blame(h, self, HEALTH_NOTICE, "starting",
-	             health_say(h, "%s is starting, and does not know the other daemons yet", self->name),
-	             "Ask again in a moment.");
+	health_note_unchecked(h, self, "starting",
+	                      health_say(h, "%s is starting, and does not know the other daemons yet", self->name),
+	                      "Ask again in a moment.");
 	return true;
 }
 
@@ -44,6 +44,34 @@ bool judge_isolation(struct health *h)
 	             health_say(h, "%s reaches no other daemon: it is cut off, or all are down", self->name),
 	             "Open the status page of another host. If that one is well, check this host's network.");
 	return true;
+}
+
+static void judge_status_port(struct health *h, struct health_daemon *d)
+{
+	const char *name = health_name(h, d);
+
+	if (d->silence[0] != '\0') {
+		const char *text = health_say(h, "%s is connected, but its status cannot be read", name);
+		const char *advice = health_say(h, "Check admin_listen and the firewall (%s: %s).", d->admin,
+		                                d->silence);
+
+		/* A daemon that has not joined is starting or stopping, or has a warning already. */
+		if (d->is_joined)
+			health_blame(h, d, HEALTH_WARNING, "status_unreadable", text, advice);
+		health_note_unchecked(h, d, "status_unreadable", text, advice);
+	} else if (d->page == NULL && d->at[0] != '\0' && d->admin[0] == '\0' && d != h->mupdate && !d->is_cyrus) {
+		health_note_unchecked(h, d, "status_unreadable",
+		                      health_say(h, "%s was not checked, because it has no status port", name),
+		                      "Set admin_listen there, and restart it.");
+	}
+}
+
+void judge_status_ports(struct health *h)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->life == HEALTH_UP && !d->is_stopping)
+			judge_status_port(h, d);
+	}
 }
 
 static void judge_link_to_mupdate(struct health *h, struct health_daemon *d)
@@ -163,9 +191,10 @@ static void judge_etcd_size(struct health *h)
 			             "Defragment it with etcdctl. A full etcd allows no failover.");
 	}
 	if (!is_known)
-		health_blame(h, h->mupdate, HEALTH_NOTICE, "etcd_size_unknown",
-		             "etcd does not report its size or its quota, so there is no warning before it is full",
-		             "Let the mupdate server read /v3/maintenance/status and /metrics at etcd_endpoints.");
+		health_note_unchecked(
+			h, h->mupdate, "etcd_size_unknown",
+			"etcd does not report its size or its quota, so there is no warning before it is full",
+			"Let the mupdate server read /v3/maintenance/status and /metrics at etcd_endpoints.");
 }
 
 void judge_mupdate(struct health *h)
@@ -208,9 +237,10 @@ void judge_mupdate(struct health *h)
 		judge_link_to_mupdate(h, d);
 		judge_mupdate_addresses(h, d);
 		if (d->is_expected && !d->is_joined && !d->is_cyrus && d->life != HEALTH_DOWN && !m->is_stopping)
-			health_blame(h, m, HEALTH_NOTICE, "starting",
-			             "The mupdate server has just started, and some daemons have yet to connect",
-			             "Ask again in a moment.");
+			health_note_unchecked(
+				h, m, "starting",
+				"The mupdate server has just started, and some daemons have yet to connect",
+				"Ask again in a moment.");
 	}
 }
 

@@ -583,7 +583,8 @@ static bool is_missed_by_frontends(const struct health *h, const struct health_s
 
 static void judge_server(struct health *h, struct health_server *s)
 {
-	if (judge_forgotten(h, s))
+	s->is_forgotten = judge_forgotten(h, s);
+	if (s->is_forgotten)
 		return;
 	HEALTH_EACH (m, s->members, s->count) {
 		judge_member(h, m);

@@ -13,6 +13,7 @@ layer_sources += files(
   'judge_logins.c',
   'judge_queue.c',
   'judge_mail_path.c',
+  'judge_outcomes.c',
   'judge_routes.c',
   'judge_servers.c',
   'judge_site.c',

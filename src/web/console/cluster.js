@@ -2,7 +2,7 @@
 
 import { get, path, post, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
-import { clock, count, duration, number, size } from "../shared/format.js";
+import { clock, count, duration, number, percent, size } from "../shared/format.js";
 import { icon } from "../shared/icons.js";
 import { loaded } from "../shared/load.js";
 import { badge, card, facts, heading, quiet, state, table } from "../shared/widgets.js";
@@ -25,12 +25,16 @@ const isOnlyProblem = ({ problems, headline }) => problems.length === 1 && probl
 // A site on one host has nothing to tell apart, so it is described without the cluster's terms.
 const isSingle = ({ servers, frontends }) => servers.length === 1 && servers[0].members.length === 1 && frontends.length === 1;
 
+const servedShare = ({ requests }) => requests?.total > 0 &&
+	`${percent(requests.served, requests.total)}% of ${count(requests.total, "request")} served in time in the last minute`;
+
 function verdict(status) {
 	const { severity, headline, time, servers, frontends, directory } = status;
 	const extent = isSingle(status) ? "One copy of the mail" : `${count(servers.length, "server")} and ${count(frontends.length, "frontend")}`;
 	return h("section.verdict", { class: severity }, icon(severity),
 		h("div", h("span.unseen", { role: "status" }, `State of the cluster: ${severity}`), h("h2", headline),
 			isOnlyProblem(status) && advice(status.problems[0]),
+			servedShare(status) && h("p", servedShare(status)),
 			h("p.quiet", `${extent}, checked at ${clock(time)}`)),
 		!(isSingle(status) && directory.up) && state(directory.up ? "ok" : "critical", directory.up ? "Directory is up" : "Directory is down"));
 }

@@ -13,6 +13,9 @@ export function count(value, singular, plural = singular + "s") {
 	return `${number(value)} ${value === 1 ? singular : plural}`;
 }
 
+// Rounded down to a tenth, so that 100 means all.
+export const percent = (part, total) => Math.floor(1000 * part / total) / 10;
+
 export function size(bytes) {
 	let unit = 0;
 	for (; bytes >= 1024 && unit < SIZE_UNITS.length - 1; unit++)

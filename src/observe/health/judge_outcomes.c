@@ -1,0 +1,283 @@
+/* judge_outcomes.c - reports the users who are not served, or are served slowly, from the frontends' tables of
+ * outcomes. Each server, and the logins, get at most one problem. It runs last, so that it can name a known cause. */
+#include <string.h>
+
+#include "health_private.h"
+
+#define FIRST_OUTCOME_S 2 /* after a start or a hand-over, a probe has ended by then */
+
+/* The worst comes first. */
+static const struct outcome_rule {
+	const char *state;
+	enum health_severity severity;
+	bool is_delay;
+	const char *kind, *who, *verb;
+	const char *login_kind, *login_text;
+} outcome_rules[] = {
+	{ "failing", HEALTH_CRITICAL, false, "users_not_served", "The users", "have not been served", "logins_failing",
+	  "Logins have been failing" },
+	{ "partial", HEALTH_WARNING, false, "some_users_not_served", "Some users", "have not been served",
+	  "some_logins_failing", "Some logins have been failing" },
+	{ "slow", HEALTH_WARNING, true, "service_slow", "The users", "have been served slowly", "logins_slow",
+	  "Logins have been slow" },
+};
+
+enum { EXPLAINS_FAILURES = 1, EXPLAINS_DELAYS = 2, EXPLAINS_LOGINS = 4, OF_ANY_COPY = 8, OF_ANY_SUBJECT = 16 };
+
+/* The likeliest comes first. This list only chooses the explanation; an effect is reported without one too. */
+static const struct known_cause {
+	const char *kind;
+	unsigned traits;
+} known_causes[] = {
+	{ "no_master", EXPLAINS_FAILURES | EXPLAINS_DELAYS },
+	{ "members_awaited", EXPLAINS_FAILURES },
+	{ "login_process_down", EXPLAINS_FAILURES | EXPLAINS_LOGINS },
+	{ "certificate_invalid", EXPLAINS_FAILURES },
+	{ "ticket_key_differs", EXPLAINS_FAILURES },
+	{ "frontend_isolated", EXPLAINS_FAILURES },
+	{ "store_failed", EXPLAINS_FAILURES },
+	{ "no_room", EXPLAINS_FAILURES },
+	{ "too_few_copies", EXPLAINS_FAILURES },
+	{ "connections_full", EXPLAINS_FAILURES },
+	{ "naming_differs", EXPLAINS_FAILURES | EXPLAINS_LOGINS | OF_ANY_SUBJECT },
+	{ "archive_unavailable", EXPLAINS_FAILURES | EXPLAINS_DELAYS },
+	{ "member_slow", EXPLAINS_FAILURES | EXPLAINS_DELAYS | OF_ANY_COPY },
+	{ "lookup_failed", EXPLAINS_LOGINS },
+	{ "accounts_outdated", EXPLAINS_LOGINS },
+	{ "login_process_cut_off", EXPLAINS_LOGINS },
+};
+
+/* The sum of the frontends' rows that have one state. */
+struct user_effect {
+	const struct outcome_rule *rule;
+	struct health_server *server; /* NULL: it concerns logins */
+	const char *frontends, *services, *why;
+	int64_t since_s, users, mean_ms; /* the highest: a user may be in several rows */
+	struct health_requests requests;
+	bool is_refusing;
+};
+
+/* LIST has names between commas and slashes, like a problem's subject. */
+static bool lists_name(const char *list, const char *name)
+{
+	for (size_t n; *list != '\0'; list += n + (list[n] != '\0')) {
+		n = strcspn(list, ", /");
+		if (n > 0 && bytes_equal_str(bytes_make(list, n), name))
+			return true;
+	}
+	return false;
+}
+
+static const char *service_title(const char *service)
+{
+	static const char *const titles[][2] = { { "imap", "IMAP" },
+		                                 { "lmtp", "deliveries" },
+		                                 { "pop3", "POP3" },
+		                                 { "sieve", "ManageSieve" },
+		                                 { "http", "HTTP" } };
+
+	for (size_t i = 0; i < sizeof(titles) / sizeof(titles[0]); i++) {
+		if (strcmp(titles[i][0], service) == 0)
+			return titles[i][1];
+	}
+	return service;
+}
+
+static bool has_outcome(const json_t *row, const struct health_server *s, const char *state)
+{
+	return strcasecmp(json_get_text(row, "server"), s != NULL ? s->name : "") == 0 &&
+	       strcmp(json_get_text(row, "state"), state) == 0;
+}
+
+static void keep_highest(int64_t *highest, const json_t *row, const char *key)
+{
+	if (health_number(row, key) > *highest)
+		*highest = health_number(row, key);
+}
+
+static void add_frontend_outcomes(struct health *h, struct user_effect *e, struct health_daemon *f)
+{
+	bool is_affected = false;
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach (json_object_get(f->page, "outcomes"), i, row) {
+		const char *service = service_title(json_get_text(row, "service"));
+
+		if (!has_outcome(row, e->server, e->rule->state))
+			continue;
+		is_affected = true;
+		if (!lists_name(e->services, service))
+			e->services = health_join(h, e->services, service);
+		if (e->why[0] == '\0')
+			e->why = json_get_text(row, "why");
+		keep_highest(&e->since_s, row, "since_s");
+		keep_highest(&e->users, row, "users");
+		keep_highest(&e->mean_ms, row, "mean_ms");
+		health_add_requests(&e->requests, row);
+		e->is_refusing |= json_get_flag(row, "refusing");
+	}
+	if (!is_affected)
+		return;
+	e->frontends = health_join(h, e->frontends, f->name);
+	if (e->server == NULL)
+		health_raise(&f->severity, e->rule->severity);
+}
+
+static bool is_on_path(struct health *h, const struct user_effect *e, const char *subject, unsigned traits)
+{
+	const struct health_server *s = e->server;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (lists_name(e->frontends, f->name) && lists_name(subject, f->name))
+			return true;
+	}
+	if (s == NULL)
+		return false;
+	HEALTH_EACH (m, s->members, s->count) {
+		const char *name = health_name(h, m);
+
+		if (lists_name((traits & OF_ANY_COPY) != 0 ? s->in_sync : s->master, m->name) &&
+		    (strcmp(subject, name) == 0 || lists_name(subject, name)))
+			return true;
+	}
+	return strcmp(subject, s->name) == 0;
+}
+
+static const struct health_problem *likeliest_cause(struct health *h, const struct user_effect *e)
+{
+	const unsigned wanted = e->server == NULL   ? EXPLAINS_LOGINS
+	                        : e->rule->is_delay ? EXPLAINS_DELAYS
+	                                            : EXPLAINS_FAILURES;
+
+	HEALTH_EACH (c, known_causes, sizeof(known_causes) / sizeof(known_causes[0])) {
+		HEALTH_EACH (p, h->problems, h->problem_count) {
+			if ((c->traits & wanted) != 0 && strcmp(p->kind, c->kind) == 0 &&
+			    ((c->traits & OF_ANY_SUBJECT) != 0 || is_on_path(h, e, p->subject, c->traits)))
+				return p;
+		}
+	}
+	return NULL;
+}
+
+static const char *describe_effect(struct health *h, const struct user_effect *e)
+{
+	const struct health_requests *r = &e->requests;
+	const long long count = e->rule->is_delay ? r->late : r->failed + r->unanswered;
+	const char *since = health_duration(h, e->since_s), *extent = "";
+
+	if (e->users > 0)
+		extent = health_say(h, "at least %lld user%s", (long long)e->users, e->users == 1 ? "" : "s");
+	if (count > 0)
+		extent = health_join(h, extent,
+		                     health_say(h, "%lld of %lld requests in the last minute", count,
+		                                (long long)r->total));
+	if (e->rule->is_delay && e->mean_ms > 0)
+		extent = health_join(h, extent,
+		                     health_say(h, "mean wait %s", health_latency_text(h, (double)e->mean_ms)));
+	if (extent[0] == '\0')
+		extent = "found by probes";
+	if (e->server == NULL)
+		return health_say(h, "%s for %s (at %s; %s)", e->rule->login_text, since, e->frontends, extent);
+	return health_say(h, "%s of %s %s for %s (%s through %s; %s)", e->rule->who, e->server->name, e->rule->verb,
+	                  since, e->services, e->frontends, extent);
+}
+
+static const char *advise_failover(struct health *h, const struct health_server *s)
+{
+	const char *advice = "";
+	int64_t wait_s = 0;
+
+	HEALTH_EACH (m, s->members, s->count) {
+		keep_highest(&wait_s, m->page, "relief_wait_s");
+		if (m != s->serving && m->life == HEALTH_UP && lists_name(s->in_sync, m->name))
+			advice = health_say(h, " If only that host is at fault, run: roost failover %s", s->name);
+	}
+	if (wait_s == 0)
+		return advice;
+	return health_say(h, " The role has moved recently, and will not move automatically for %s.%s",
+	                  health_duration(h, wait_s), advice);
+}
+
+static const char *advise_without_cause(struct health *h, const struct user_effect *e)
+{
+	const struct health_server *s = e->server;
+
+	if (s == NULL)
+		return "Read the logs of the frontend and its login process, and check the source of the accounts.";
+	if (s->serving == NULL)
+		return health_say(h, "Read the logs of %s, and check the network to it.", s->name);
+	return health_say(h, "Read the log of %s, and check its disks, its load and the network from %s.%s",
+	                  s->serving->name, e->frontends, advise_failover(h, s));
+}
+
+static void report_effect(struct health *h, const struct user_effect *e)
+{
+	const struct health_problem *cause = likeliest_cause(h, e);
+	struct health_problem p = { e->rule->severity, e->rule->login_kind, "murder", describe_effect(h, e),
+		                    cause != NULL ? cause->advice : advise_without_cause(h, e) };
+
+	if (cause != NULL)
+		p.text = health_say(h, "%s. Likely cause: %s", p.text, cause->text);
+	if (e->is_refusing)
+		p.advice = health_say(h, "Requests get a temporary error immediately. %s", p.advice);
+	if (e->why[0] != '\0' && !e->rule->is_delay)
+		p.advice = health_say(h, "The last failure: %s. %s", e->why, p.advice);
+	if (e->server != NULL) {
+		p.kind = e->rule->kind;
+		p.subject = e->server->name;
+		health_raise(&e->server->severity, p.severity);
+	}
+	health_add(h, p);
+}
+
+/* S is NULL for logins. Returns whether users are affected. */
+static bool judge_service(struct health *h, struct health_server *s)
+{
+	HEALTH_EACH (rule, outcome_rules, sizeof(outcome_rules) / sizeof(outcome_rules[0])) {
+		struct user_effect e = { .rule = rule, .server = s, .frontends = "", .services = "", .why = "" };
+
+		HEALTH_EACH (f, h->frontends, h->frontend_count)
+			add_frontend_outcomes(h, &e, f);
+		if (e.frontends[0] != '\0') {
+			report_effect(h, &e);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void judge_unknown_service(struct health *h, const struct health_server *s)
+{
+	const json_t *row;
+	size_t i;
+
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		json_array_foreach (json_object_get(f->page, "outcomes"), i, row) {
+			if (has_outcome(row, s, "unknown") && health_number(row, "since_s") >= FIRST_OUTCOME_S &&
+			    !f->is_stopping)
+				health_note_unchecked(h, f, "service_unchecked",
+				                      health_say(h, "%s does not know yet whether %s serves its users",
+				                                 f->name, s->name),
+				                      "Ask again in a few seconds.");
+		}
+	}
+}
+
+bool health_is_effect(const struct health_problem *p)
+{
+	HEALTH_EACH (rule, outcome_rules, sizeof(outcome_rules) / sizeof(outcome_rules[0])) {
+		if (strcmp(p->kind, rule->kind) == 0 || strcmp(p->kind, rule->login_kind) == 0)
+			return true;
+	}
+	return false;
+}
+
+void judge_outcomes(struct health *h)
+{
+	(void)judge_service(h, NULL);
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (!s->is_forgotten && !judge_service(h, s) && (s->serving != NULL || s->is_cyrus))
+			judge_unknown_service(h, s);
+	}
+}

@@ -195,12 +195,27 @@ void role_naming_stop(void)
 	naming.inherited = NULL;
 }
 
+static void naming_change_json(const struct config *config, struct buffer *to)
+{
+	struct registry_txn *t = registry_read();
+	json_t *own = json_object();
+	struct buffer change = { 0 };
+
+	naming_write(own, config);
+	if (naming_describe_change(naming_of_site(t), own, &change))
+		json_key_string(to, "naming_change", buffer_bytes(&change));
+	buffer_fini(&change);
+	json_decref(own);
+	registry_end(&t);
+}
+
 void role_naming_json(const struct role *r, struct buffer *to)
 {
 	struct buffer rules = { 0 };
 
 	if (naming_disagrees(r->config, &rules)) {
 		json_key_string(to, "site_naming", buffer_bytes(&rules));
+		naming_change_json(r->config, to);
 		json_key_bool(to, "naming_unconfirmed", naming.is_unconfirmed);
 	}
 	buffer_fini(&rules);

@@ -151,19 +151,22 @@ const char *judge_account_upgrade(struct health *h)
 /* Daemons by what is known about the naming rules in their files. */
 struct naming_groups {
 	const char *differing, *agreeing, *unknown;
-	const char *rules; /* the site's, as far as a daemon differs from them */
+	const char *rules;   /* the site's, as far as a daemon differs from them */
+	const char *changes; /* from those to the daemons' values; earlier releases do not report them */
 	bool is_unconfirmed;
 };
 
 static void add_to_naming_group(struct health *h, struct naming_groups *g, struct health_daemon *d)
 {
-	const char *rules = json_get_text(d->page, "site_naming");
+	const char *rules = json_get_text(d->page, "site_naming"), *change = json_get_text(d->page, "naming_change");
 
 	if (rules[0] != '\0') {
 		g->differing = health_join(h, g->differing, health_name(h, d));
 		g->is_unconfirmed |= json_get_flag(d->page, "naming_unconfirmed");
 		if (strstr(g->rules, rules) == NULL)
 			g->rules = health_join(h, g->rules, rules);
+		if (strstr(g->changes, change) == NULL)
+			g->changes = health_join(h, g->changes, change);
 		health_raise(&d->severity, HEALTH_WARNING);
 	} else if (d->role != HEALTH_MUPDATE && !d->is_cyrus) {
 		const char **group = d->page != NULL ? &g->agreeing : &g->unknown;
@@ -175,7 +178,7 @@ static void add_to_naming_group(struct health *h, struct naming_groups *g, struc
 /* Only the operator knows whether the old or the new rules are intended, so neither group is called wrong. */
 void judge_naming(struct health *h)
 {
-	struct naming_groups g = { "", "", "", "", false };
+	struct naming_groups g = { "", "", "", "", "", false };
 	const char *text, *advice;
 
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
@@ -184,6 +187,8 @@ void judge_naming(struct health *h)
 		return;
 	text = health_say(h, "The naming rules of %s differ from the site's (%s), so mail may be deferred", g.differing,
 	                  g.rules);
+	if (g.changes[0] != '\0')
+		text = health_say(h, "%s. Their files change %s", text, g.changes);
 	if (g.agreeing[0] != '\0')
 		text = health_say(h, "%s. The site's rules are in force on %s", text, g.agreeing);
 	advice = health_say(

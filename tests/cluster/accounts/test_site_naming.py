@@ -67,7 +67,8 @@ def test_a_frontend_that_disagrees_defers(site):
     wait_for(lambda: disagrees(other) and "role.naming.differs" in other.all_logs(), "the frontend reports it")
     assert [reply(other, to) for to in ("uma@example.com", "nobody@example.org", "uma@example.org")] == [451, 451, 250]
     assert [reply(site.frontends[0], to) for to in ("uma@example.com", "nobody@example.org")] == [250, 550]
-    assert "naming rules of frontend2 differ" in " ".join(run_on(site.frontends[0], "status", status=None).split())
+    report = " ".join(run_on(site.frontends[0], "status", status=None).split())
+    assert "naming rules of frontend2 differ" in report and "defaultdomain: example.org -> (none)" in report
     other.stop()
 
 

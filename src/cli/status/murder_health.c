@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "cluster.h"
 #include "directory_link.h"
 #include "gather.h"
@@ -14,7 +15,8 @@
 #include "net_address.h"
 #include "words.h"
 
-#define PROBE_MS 250 /* for frontends to try the masters */
+#define PROBE_MS 250        /* for frontends to try the masters */
+#define FIRST_PROBE_MS 3500 /* by then the first probe of a master has passed or failed */
 #define SOURCES_AGAIN 3
 
 static json_t *roster_of_mupdate(const struct config *config, struct fault *why)
@@ -150,6 +152,20 @@ static void await_probes(struct gather *g, const json_t *daemons)
 	json_decref(probing);
 }
 
+static void judge_after_probes(struct gather *g, json_t *facts, struct health *h_r)
+{
+	const uint64_t until_ms = clock_mono_ms() + FIRST_PROBE_MS;
+
+	await_probes(g, json_object_get(facts, "daemons"));
+	health_judge(facts, h_r);
+	while (h_r->awaits_probes && h_r->severity < HEALTH_WARNING && clock_mono_ms() < until_ms) {
+		health_fini(h_r);
+		(void)poll(NULL, 0, PROBE_MS);
+		gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+		health_judge(facts, h_r);
+	}
+}
+
 static enum murder_health_result gather_health(const struct config *config, const struct health *before,
                                                bool asks_mupdate, struct health *h_r, struct fault *why)
 {
@@ -166,8 +182,9 @@ static enum murder_health_result gather_health(const struct config *config, cons
 	if (facts != NULL) {
 		gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
 		if (before == NULL)
-			await_probes(g, json_object_get(facts, "daemons"));
-		health_judge(facts, h_r);
+			judge_after_probes(g, facts, h_r);
+		else
+			health_judge(facts, h_r);
 		json_decref(facts);
 	}
 	gather_free(&g);

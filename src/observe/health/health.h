@@ -68,6 +68,7 @@ struct health {
 	struct health_daemon *frontends, *mupdate; /* among them */
 	size_t problem_count, server_count, daemon_count, frontend_count;
 	const char *unchecked; /* the text of the first check that could not be made; NULL: there is none */
+	bool awaits_probes;    /* a frontend has no outcome for a master yet, so it is worth asking again */
 	enum health_severity severity;
 };
 

@@ -4,8 +4,6 @@
 
 #include "health_private.h"
 
-#define FIRST_OUTCOME_S 2 /* after a start or a hand-over, a probe has ended by then */
-
 /* The worst comes first. */
 static const struct outcome_rule {
 	const char *state;
@@ -95,13 +93,14 @@ static void keep_highest(int64_t *highest, const json_t *row, const char *key)
 		*highest = health_number(row, key);
 }
 
-static void add_frontend_outcomes(struct health *h, struct user_effect *e, struct health_daemon *f)
+/* Returns whether PAGE has a row for E. Its requests are added to SUM. */
+static bool add_outcome_rows(struct health *h, struct user_effect *e, const json_t *page, struct health_requests *sum)
 {
 	bool is_affected = false;
 	const json_t *row;
 	size_t i;
 
-	json_array_foreach (json_object_get(f->page, "outcomes"), i, row) {
+	json_array_foreach (json_object_get(page, "outcomes"), i, row) {
 		const char *service = service_title(json_get_text(row, "service"));
 
 		if (!has_outcome(row, e->server, e->rule->state))
@@ -114,10 +113,19 @@ static void add_frontend_outcomes(struct health *h, struct user_effect *e, struc
 		keep_highest(&e->since_s, row, "since_s");
 		keep_highest(&e->users, row, "users");
 		keep_highest(&e->mean_ms, row, "mean_ms");
-		health_add_requests(&e->requests, row);
+		health_add_requests(sum, row);
 		e->is_refusing |= json_get_flag(row, "refusing");
 	}
-	if (!is_affected)
+	return is_affected;
+}
+
+/* Only the login process sees the checks that hang there, but the frontend counts all requests. */
+static void add_frontend_outcomes(struct health *h, struct user_effect *e, struct health_daemon *f)
+{
+	struct health_requests ignored = { 0 };
+
+	if (!add_outcome_rows(h, e, f->page, &e->requests) &&
+	    (e->server != NULL || !add_outcome_rows(h, e, json_object_get(f->page, "login_process"), &ignored)))
 		return;
 	e->frontends = health_join(h, e->frontends, f->name);
 	if (e->server == NULL)
@@ -167,7 +175,8 @@ static const char *describe_effect(struct health *h, const struct user_effect *e
 	const char *since = health_duration(h, e->since_s), *extent = "";
 
 	if (e->users > 0)
-		extent = health_say(h, "at least %lld user%s", (long long)e->users, e->users == 1 ? "" : "s");
+		extent = health_say(h, "at least %lld %s%s", (long long)e->users, e->server != NULL ? "user" : "client",
+		                    e->users == 1 ? "" : "s");
 	if (count > 0)
 		extent = health_join(h, extent,
 		                     health_say(h, "%lld of %lld requests in the last minute", count,
@@ -254,12 +263,13 @@ static void judge_unknown_service(struct health *h, const struct health_server *
 
 	HEALTH_EACH (f, h->frontends, h->frontend_count) {
 		json_array_foreach (json_object_get(f->page, "outcomes"), i, row) {
-			if (has_outcome(row, s, "unknown") && health_number(row, "since_s") >= FIRST_OUTCOME_S &&
-			    !f->is_stopping)
-				health_note_unchecked(h, f, "service_unchecked",
-				                      health_say(h, "%s does not know yet whether %s serves its users",
-				                                 f->name, s->name),
-				                      "Ask again in a few seconds.");
+			if (!has_outcome(row, s, "unknown") || f->is_stopping)
+				continue;
+			h->awaits_probes = true;
+			health_note_unchecked(h, f, "service_unchecked",
+			                      health_say(h, "%s does not know yet whether %s serves its users", f->name,
+			                                 s->name),
+			                      "Ask again in a few seconds.");
 		}
 	}
 }

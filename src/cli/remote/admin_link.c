@@ -21,6 +21,7 @@ void admin_link_post(const struct admin_link *link, const char *path, struct byt
 		                        .headers = { "Content-Type: text/plain", act_as },
 		                        .tls = admin.tls,
 		                        .tunnel = link->is_tls ? ADMIN_TRACE_TUNNEL : NULL,
+		                        .is_in_cluster = true,
 		                        .is_post = true,
 		                        .timeout_ms = timeout_ms != 0 ? timeout_ms : admin.idle_timeout_ms,
 		                        .connect_timeout_ms = ADMIN_LINK_CONNECT_MS,

@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "client_stream.h"
+#include "host_lookup.h"
 #include "loop_wait.h"
 #include "net_address.h"
 #include "site_naming.h"
@@ -294,6 +295,31 @@ static void stop_link(struct directory_link *l)
 	config_free(&l->config);
 }
 
+/* The lookups run concurrently, and do not count against the time for the login. False: no server has an address. */
+static bool resolve_directory(const struct config *config, struct fault *why)
+{
+	struct host_addresses found;
+	struct bytes word;
+	bool ok = !config_word(config, "mupdate_server", 0, &word);
+
+	for (int pass = 0; pass < 2; pass++) {
+		for (size_t i = 0; !ok && config_word(config, "mupdate_server", i, &word); i++) {
+			char *address = net_address_with_port(word, config_number(config, "mupdate_port"));
+
+			if (!host_needs_lookup(address)) {
+				ok = true;
+			} else if (pass == 0) {
+				host_lookup_start(address, HOST_FRESH_MS);
+			} else {
+				host_lookup_wait(address, NULL, NULL);
+				ok = host_lookup_result(address, &found, why);
+			}
+			free(address);
+		}
+	}
+	return ok || fault_context(why, "cannot query the mupdate server");
+}
+
 static bool start_link(struct directory_link *l, const struct config *config, struct fault *why)
 {
 	struct buffer packed = { 0 }, problem = { 0 };
@@ -301,6 +327,8 @@ static bool start_link(struct directory_link *l, const struct config *config, st
 	bool ok;
 
 	stop_link(l);
+	if (!resolve_directory(config, why))
+		return false;
 	l->tls = tls_client_new(config_string(config, "tls_client_ca_file"), why);
 	if (l->tls == NULL || (l->loop = loop_start("directory-link", why)) == NULL)
 		return false;
@@ -417,6 +445,8 @@ bool directory_is_listening(const struct config *config, struct fault *why)
 	struct bytes word;
 	bool accepts = false;
 
+	if (!resolve_directory(config, why))
+		return false;
 	for (size_t i = 0; !accepts && config_word(config, "mupdate_server", i, &word); i++) {
 		char *address = net_address_with_port(word, config_number(config, "mupdate_port"));
 		struct client_stream *s = client_stream_new(

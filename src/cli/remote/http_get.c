@@ -10,9 +10,9 @@
 static long get_from_admin_port(const char *address, const char *path, long timeout_ms, json_t **json_r)
 {
 	char *url = must_printf("http://%s%s", address, path);
-	const struct http_request request = { .url = url,
-		                              .timeout_ms = (uint64_t)timeout_ms,
-		                              .truncates_body = json_r == NULL };
+	const struct http_request request = {
+		.url = url, .timeout_ms = (uint64_t)timeout_ms, .is_in_cluster = true, .truncates_body = json_r == NULL
+	};
 	struct http_response response;
 	const bool is_answered = http_client_send(NULL, &request, &response);
 

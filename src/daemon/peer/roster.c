@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "host_lookup.h"
 #include "json.h"
 #include "map.h"
 #include "net_address.h"
@@ -77,6 +78,27 @@ static void set_presence(struct roster_daemon *d, bool is_up)
 	d->is_up = is_up;
 }
 
+/* A failover during an outage of DNS needs the address of a daemon that has never been dialled. */
+static void look_up_in_advance(const char *address)
+{
+	if (host_needs_lookup(address))
+		host_lookup_start(address, HOST_FRESH_MS);
+}
+
+/* Each word of KEY is [NAME=]HOST[:PORT]. */
+static void look_up_configured(const struct config *c, const char *key)
+{
+	struct bytes word;
+
+	for (size_t i = 0; config_word(c, key, i, &word); i++) {
+		const size_t equals = bytes_find(word, '=');
+		char *address = net_address_with_port(equals < word.n ? bytes_from(word, equals + 1) : word, 0);
+
+		look_up_in_advance(address);
+		free(address);
+	}
+}
+
 struct roster *roster_new(enum roster_kind self, const struct config *c)
 {
 	struct roster *r = must_calloc(1, sizeof(*r));
@@ -91,6 +113,8 @@ struct roster *roster_new(enum roster_kind self, const struct config *c)
 
 		d->is_self = true;
 		r->joining = d;
+		look_up_configured(c, "mupdate_server");
+		look_up_configured(c, "sync_peers");
 	}
 	return r;
 }
@@ -186,6 +210,8 @@ void roster_note_node(struct roster *r, const struct node_line *n)
 	if (!lock_roster(r))
 		return;
 	d = daemon_of(r, n->server.n > 0 ? ROSTER_MEMBER : ROSTER_FRONTEND, n->server, n->name);
+	for (size_t i = 0; n->is_up && !d->is_up && i < SERVICE_COUNT; i++)
+		look_up_in_advance(n->at.at[i]);
 	d->is_named = true;
 	d->was_up = d->was_up && !n->is_up;
 	set_presence(d, n->is_up);

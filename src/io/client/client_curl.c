@@ -3,11 +3,17 @@
 
 #include <openssl/ssl.h>
 #include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "alloc.h"
+#include "buffer.h"
 #include "clock.h"
+#include "host_lookup.h"
 #include "map.h"
+#include "net_address.h"
 #include "tls.h"
 
 #define CA_CACHE_MAX_S 86400
@@ -143,6 +149,49 @@ CURL *client_curl_new(const struct client_curl_options *o)
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_USERNAME, o->user);
 	(void)libcurl.curl_easy_setopt(curl, CURLOPT_PASSWORD, o->password);
 	return curl;
+}
+
+/* libcurl has its own rules for localhost and for international names. */
+char *client_curl_named_address(const char *url)
+{
+	CURLU *parsed = client_curl_load() ? libcurl.curl_url() : NULL;
+	char *host = NULL, *port = NULL, *address = NULL;
+
+	if (parsed == NULL)
+		return NULL;
+	if (libcurl.curl_url_set(parsed, CURLUPART_URL, url, 0) == CURLUE_OK &&
+	    libcurl.curl_url_get(parsed, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
+	    libcurl.curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK &&
+	    bytes_is_ascii(bytes_of(host)) && !net_address_is_loopback(bytes_of(host)) &&
+	    !bytes_ends(bytes_of(host), BYTES_LIT(".localhost")))
+		address = must_printf("%s:%s", host, port);
+	libcurl.curl_free(host);
+	libcurl.curl_free(port);
+	libcurl.curl_url_cleanup(parsed);
+	if (address != NULL && host_needs_lookup(address))
+		return address;
+	free(address);
+	return NULL;
+}
+
+bool client_curl_set_addresses(CURL *curl, const char *address, struct curl_slist **list, struct fault *why)
+{
+	struct host_addresses found;
+	struct buffer entry = { 0 };
+
+	if (!host_lookup_result(address, &found, why))
+		return false;
+	buffer_add_str(&entry, address);
+	for (size_t i = 0; i < found.count; i++)
+		buffer_addf(&entry, strchr(found.text[i], ':') != NULL ? "%c[%s]" : "%c%s", i == 0 ? ':' : ',',
+		            found.text[i]);
+	buffer_add_u8(&entry, '\0');
+	libcurl.curl_slist_free_all(*list);
+	/* The option cannot express the zone of a link-local address. */
+	*list = strchr((char *)entry.p, '%') == NULL ? libcurl.curl_slist_append(NULL, (char *)entry.p) : NULL;
+	(void)libcurl.curl_easy_setopt(curl, CURLOPT_RESOLVE, *list);
+	buffer_fini(&entry);
+	return true;
 }
 
 CURLM *client_curl_new_multi(void)

@@ -59,4 +59,10 @@ CURL *client_curl_new(const struct client_curl_options *options);
 bool client_curl_omits_ca_directory(const struct client_tls *tls, const struct client_ca_cache *cache);
 CURLM *client_curl_new_multi(void);
 
+/* A new string with the HOST:PORT of URL if host_lookup.h can resolve its name; otherwise NULL. */
+char *client_curl_named_address(const char *url);
+/* Give CURL the known addresses of that name, so that it makes no lookup. The caller frees *LIST after the handle.
+ * False with WHY, which may be NULL. */
+bool client_curl_set_addresses(CURL *curl, const char *address, struct curl_slist **list, struct fault *why);
+
 #endif

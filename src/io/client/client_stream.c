@@ -10,6 +10,7 @@
 #include "alloc.h"
 #include "client_private.h"
 #include "clock.h"
+#include "host_lookup.h"
 #include "http_url.h"
 
 #define STREAM_POLL_MS 100
@@ -19,6 +20,8 @@ struct client_stream {
 	CURL *curl; /* NULL: libcurl cannot be used */
 	char *address;
 	struct curl_slist *route; /* from the name in the URL to ADDRESS; NULL: they are the same */
+	char *named_address;      /* NULL: host_lookup.h is not used */
+	struct curl_slist *resolved;
 	bool is_open, has_login, has_failed_tls;
 	uint64_t idle_timeout_ms, deadline_ms;
 	bool (*is_cancelled)(void *arg);
@@ -103,6 +106,8 @@ static CURL *new_stream_handle(struct client_stream *s, const struct client_stre
 	buffer_add_u8(&url, '\0');
 	options.url = (const char *)url.p;
 	curl = client_curl_new(&options);
+	if (o->socket_path == NULL && o->examined_name == NULL)
+		s->named_address = client_curl_named_address(options.url);
 	buffer_fini(&url);
 	return curl;
 }
@@ -166,6 +171,9 @@ void client_stream_free(struct client_stream **s)
 		libcurl.curl_easy_cleanup((*s)->curl);
 	if ((*s)->route != NULL)
 		libcurl.curl_slist_free_all((*s)->route);
+	if ((*s)->resolved != NULL)
+		libcurl.curl_slist_free_all((*s)->resolved);
+	free((*s)->named_address);
 	free((*s)->address);
 	free(*s);
 	*s = NULL;
@@ -199,6 +207,13 @@ const char *client_stream_rejection(const struct client_stream *s)
 	return s->rejection;
 }
 
+static bool ends_stream_lookup(void *arg)
+{
+	const struct client_stream *s = arg;
+
+	return is_stream_cancelled(s) || clock_mono_ms() >= s->deadline_ms;
+}
+
 bool client_stream_open(struct client_stream *s, struct fault *why)
 {
 	CURLcode code;
@@ -206,6 +221,13 @@ bool client_stream_open(struct client_stream *s, struct fault *why)
 	if (s->is_open)
 		return true;
 	s->rejection[0] = '\0';
+	if (s->curl != NULL && s->named_address != NULL) {
+		host_lookup_wait(s->named_address, ends_stream_lookup, s);
+		if (!client_curl_set_addresses(s->curl, s->named_address, &s->resolved, why)) {
+			s->error = client_curl_error(CURLE_COULDNT_RESOLVE_HOST);
+			return false;
+		}
+	}
 	code = s->curl != NULL ? libcurl.curl_easy_perform(s->curl) : CURLE_FAILED_INIT;
 	s->is_open = code == CURLE_OK;
 	s->has_failed_tls = code == CURLE_USE_SSL_FAILED || code == CURLE_SSL_CONNECT_ERROR;

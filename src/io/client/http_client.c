@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "client_private.h"
+#include "host_lookup.h"
 #include "ip_address.h"
 #include "list.h"
 #include "net_address.h"
@@ -34,7 +35,8 @@ struct http_transfer {
 	const struct http_request *request;
 	struct http_response *response;
 	CURL *curl; /* NULL: not running */
-	struct curl_slist *headers, *connect_to;
+	struct curl_slist *headers, *connect_to, *resolved;
+	char *named_address; /* NULL: host_lookup.h is not used */
 	struct bytes unsent;
 	bool omits_ca_directory;
 };
@@ -241,9 +243,11 @@ static void end_http_transfer(struct http_client *c, struct http_transfer *t, CU
 		t->curl = NULL;
 		libcurl.curl_slist_free_all(t->headers);
 		libcurl.curl_slist_free_all(t->connect_to);
+		libcurl.curl_slist_free_all(t->resolved);
 	}
 	r->retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	r->result = classify_curl_code(t->request, code);
+	r->is_unresolved = code == CURLE_COULDNT_RESOLVE_HOST;
 	is_ours = r->result == HTTP_TOO_LARGE || r->result == HTTP_CANCELLED;
 	r->error = !is_ours                      ? client_curl_error(code)
 	           : r->result == HTTP_TOO_LARGE ? "the answer is too long"
@@ -267,11 +271,19 @@ static bool begin_http_transfer(struct http_client *c, struct http_transfer *t)
 		                                     .error = t->response->detail };
 
 	*t->response = (struct http_response){ 0 };
-	t->headers = t->connect_to = NULL;
+	t->headers = t->connect_to = t->resolved = NULL;
 	t->omits_ca_directory = client_curl_omits_ca_directory(&r->tls, &c->ca_cache);
 	if (c->multi == NULL)
 		c->multi = client_curl_new_multi();
 	if (!c->is_cancelled && c->multi != NULL && (t->curl = client_curl_new(&options)) != NULL) {
+		struct fault why;
+
+		if (t->named_address != NULL &&
+		    !client_curl_set_addresses(t->curl, t->named_address, &t->resolved, &why)) {
+			(void)snprintf(t->response->detail, HTTP_DETAIL_SIZE, "%.*s", HTTP_DETAIL_SIZE - 1, why.what);
+			end_http_transfer(c, t, CURLE_COULDNT_RESOLVE_HOST);
+			return false;
+		}
 		set_request_options(t);
 		if (libcurl.curl_multi_add_handle(c->multi, t->curl) == CURLM_OK)
 			return true;
@@ -348,6 +360,26 @@ static size_t advance_http_transfers(struct http_client *c, struct http_transfer
 	return running;
 }
 
+static bool is_http_client_cancelled(void *client)
+{
+	return ((struct http_client *)client)->is_cancelled;
+}
+
+/* The lookups run concurrently. */
+static void resolve_cluster_hosts(struct http_client *c, const struct http_request *requests, struct http_transfer *all,
+                                  size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		all[i].named_address = requests[i].is_in_cluster ? client_curl_named_address(requests[i].url) : NULL;
+		if (all[i].named_address != NULL)
+			host_lookup_start(all[i].named_address, HOST_FRESH_MS);
+	}
+	for (size_t i = 0; i < count; i++) {
+		if (all[i].named_address != NULL)
+			host_lookup_wait(all[i].named_address, is_http_client_cancelled, c);
+	}
+}
+
 void http_client_send_all(struct http_client *c, const struct http_request *requests, struct http_response *responses_r,
                           size_t count)
 {
@@ -355,6 +387,7 @@ void http_client_send_all(struct http_client *c, const struct http_request *requ
 	size_t begun = 0, running = 0;
 	int wait_ms = 0;
 
+	resolve_cluster_hosts(c, requests, all, count);
 	while (begun < count || running > 0) {
 		if (begun == count || running == MAX_CONCURRENT_REQUESTS)
 			(void)libcurl.curl_multi_poll(c->multi, NULL, 0, wait_ms, NULL);
@@ -366,6 +399,8 @@ void http_client_send_all(struct http_client *c, const struct http_request *requ
 		if (running > 0)
 			running = advance_http_transfers(c, all, begun, &wait_ms);
 	}
+	for (size_t i = 0; i < count; i++)
+		free(all[i].named_address);
 	free(all);
 }
 

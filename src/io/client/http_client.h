@@ -25,6 +25,9 @@ struct http_request {
 	 * text. This starts TLS on a port that otherwise serves plain HTTP. */
 	const char *tunnel;
 	const char *unix_socket; /* connect to this path instead of the URL's host; NULL: do not */
+	/* The host belongs to the cluster. host_lookup_wait() resolves its name before the time-outs begin. Not for
+	 * http_client_start(). */
+	bool is_in_cluster;
 
 	const char *method; /* NULL: GET, or POST with IS_POST */
 	bool is_post;       /* BODY is sent */
@@ -63,6 +66,7 @@ enum http_result {
 
 struct http_response {
 	enum http_result result;
+	bool is_unresolved;            /* with HTTP_NOT_SENT: the lookup of the host's name has failed */
 	long status;                   /* with HTTP_ANSWERED */
 	long tunnel_status;            /* of the response to CONNECT; 0: none */
 	struct buffer head;            /* for http_head_field() */

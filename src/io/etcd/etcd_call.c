@@ -97,6 +97,7 @@ bool etcd_post(struct etcd *e, const char *path, struct http_request request, st
 	bool ok;
 
 	request.url = url;
+	request.is_in_cluster = true;
 	request.is_post = request.body.n > 0;
 	request.avoids_http2 = true; /* a peer port takes HTTP/2 for gRPC */
 	request.headers[0] = "Content-Type: application/json";

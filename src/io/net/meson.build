@@ -5,6 +5,7 @@ layer_sources += files(
   'descriptors.c',
   'dns_query.c',
   'gzip.c',
+  'host_lookup.c',
   'inflight.c',
   'inherited.c',
   'ip_address.c',

@@ -36,6 +36,8 @@ static void note_response(json_t *daemon, const struct http_response *r)
 		(void)json_object_set_new(daemon, "silence", json_string(r->error));
 	else if (r->status != 200 || !gather_note(daemon, buffer_bytes(&r->body)))
 		(void)json_object_set_new(daemon, "silence", json_string("the answer is no status"));
+	if (r->is_unresolved)
+		(void)json_object_set_new(daemon, "unresolved", json_true());
 	if (r->result == HTTP_ANSWERED && r->status == 404)
 		(void)json_object_set_new(daemon, "lacks_path", json_true());
 }
@@ -60,6 +62,7 @@ static json_t *ask_daemons(struct gather *g, json_t *daemons, const char *path, 
 		asked[count] = daemon;
 		requests[count++] = (struct http_request){ .url = arena_printf(&a, "http://%s%s", address, path),
 			                                   .timeout_ms = timeout_ms,
+			                                   .is_in_cluster = true,
 			                                   .closes_connection = true };
 	}
 	http_client_send_all(g->http, requests, responses, count);

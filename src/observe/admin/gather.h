@@ -15,7 +15,8 @@ struct gather *gather_new(void);
 /* Sets *G to NULL; NULL is allowed. */
 void gather_free(struct gather **g);
 /* GET PATH of each of a roster's DAEMONS (health.h) that has an address and is not "self", and give it "status" or
- * "silence", with "lacks_path" after a 404. Blocks for up to 1.5 s for each 128 of them. */
+ * "silence", with "lacks_path" after a 404, or "unresolved" after a failed lookup. Blocks for up to 1.5 s for each
+ * 128 of them, after the lookups (host_lookup.h). */
 void gather_ask(struct gather *g, json_t *daemons, const char *path);
 /* Have that return at once, also in future. Any thread. */
 void gather_cancel(struct gather *g);

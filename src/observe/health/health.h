@@ -41,6 +41,7 @@ struct health_daemon {
 	bool is_starting, is_stopping; /* its state is about to change, so its connections are not judged */
 	json_t *page;                  /* NULL: it was not asked, or is silent */
 	const char *silence;           /* why; "" otherwise */
+	bool is_unresolved;            /* the cause is a failed lookup of its name */
 	enum health_life life;
 	int64_t lost_s;  /* for how long the mupdate server has missed it, at least; 0: not known */
 	int64_t ahead_s; /* its clock, against most others */

@@ -114,6 +114,7 @@ static void read_daemon(struct health *h, const json_t *j)
 	d->is_expected = json_get_flag(j, "expected");
 	d->is_cyrus = strcmp(kind, "cyrus") == 0;
 	d->silence = clean_string(h, j, "silence");
+	d->is_unresolved = json_get_flag(j, "unresolved");
 	d->page = json_object_get(j, "status");
 	if (d->page != NULL && !is_page_of(d->page, d)) {
 		d->page = NULL;

@@ -52,8 +52,9 @@ static void judge_status_port(struct health *h, struct health_daemon *d)
 
 	if (d->silence[0] != '\0') {
 		const char *text = health_say(h, "%s is connected, but its status cannot be read", name);
-		const char *advice = health_say(h, "Check admin_listen and the firewall (%s: %s).", d->admin,
-		                                d->silence);
+		const char *cause = d->is_unresolved ? "DNS and this host's /etc/resolv.conf"
+		                                     : "admin_listen and the firewall";
+		const char *advice = health_say(h, "Check %s (%s: %s).", cause, d->admin, d->silence);
 
 		/* A daemon that has not joined is starting or stopping, or has a warning already. */
 		if (d->is_joined)

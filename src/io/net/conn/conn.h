@@ -76,7 +76,7 @@ enum conn_name { CONN_NAME_CN, CONN_NAME_EMAIL /* subjectAltName rfc822Name */ }
  * (tls_server_new()) do not vouch for it, or it has no such name or several. */
 bool conn_peer_name(const struct conn *c, enum conn_name kind, struct buffer *to);
 
-/* Connect to ADDRESS ("host:port", "[v6]:port"; names are resolved on the pool, and all their addresses tried in turn)
+/* Connect to ADDRESS ("host:port", "[v6]:port"; host_lookup.h resolves names, and all addresses are tried in turn)
  * on L. Never fails from within: on_closed tells. TLS: NULL, or the client context to be used from the first byte,
  * checking the certificate against the host's name. TIMEOUT_MS bounds everything up to on_ready. */
 struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
@@ -207,7 +207,7 @@ uint64_t conn_time_left(const struct conn *c, uint64_t ms);
 /* End it once the queued output has left; no more on_input. It is aborted if for 10 s none has, and in any case after a
  * minute. */
 void conn_close(struct conn *c);
-/* End it now; queued output is dropped. If there is any the peer sees a reset. */
+/* End it now; queued output is dropped, and if it was dialled also the system's. The peer then sees a reset. */
 void conn_abort(struct conn *c);
 /* From within on_closed: keep C valid until conn_release(). It stays closed, drops all output and has no events. */
 void conn_retain(struct conn *c);

@@ -1,10 +1,7 @@
-/* conn_dial.c - connecting: resolve the name on the pool, try its addresses in turn, then TLS if asked for.
+/* conn_dial.c - connecting: resolve the name (host_lookup.h), try its addresses in turn, then TLS if asked for.
  *
  * Each address gets its share of the time that is left, so that one which does not answer leaves some for the others.
- * The connection has its socket only once one of them has answered; until then an attempt holds it.
- *
- * A request of the pool outlives a connection that ends meanwhile: conn_finish() cuts the two apart and the request's
- * own callback frees it. */
+ * The connection has its socket only once one of them has answered; until then an attempt holds it. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +12,7 @@
 #include "alloc.h"
 #include "conn_private.h"
 #include "descriptors.h"
+#include "host_lookup.h"
 #include "loop_private.h"
 #include "net_address.h"
 #include "net_cure.h"
@@ -27,16 +25,17 @@ struct attempt {
 };
 
 struct dial {
-	uv_getaddrinfo_t resolve;
-	struct conn *conn; /* NULL once the connection has ended while the name was resolved */
+	struct conn *conn;
 	struct tls_context *tls;
-	struct addrinfo *found, *next; /* owned; the next to be tried */
-	unsigned left;                 /* from NEXT on */
-	struct attempt *attempt;       /* NULL: none */
-	struct timer *patience;        /* with the attempt */
+	struct host_watch *lookup; /* NULL: the dial is not waiting for DNS */
+	struct host_addresses found;
+	size_t tried;            /* of these, including the current attempt */
+	struct attempt *attempt; /* NULL: none */
+	struct timer *patience;  /* with the attempt */
 	uint64_t timeout_ms, until_ms;
 	struct buffer reasons; /* of those that failed */
-	char host[NET_HOST_MAX];
+	char *address;
+	char service[8];
 };
 
 static void free_attempt(uv_handle_t *h)
@@ -61,8 +60,8 @@ static void free_dial(struct dial *d)
 	if (d->attempt != NULL)
 		(void)close(end_attempt(d));
 	timer_free(&d->patience);
-	if (d->found != NULL)
-		uv_freeaddrinfo(d->found);
+	host_watch_cancel(&d->lookup);
+	free(d->address);
 	buffer_fini(&d->reasons);
 	free(d);
 }
@@ -72,11 +71,18 @@ void conn_dial_detach(struct conn *c)
 	struct dial *d = c->dial;
 
 	c->dial = NULL;
-	if (d == NULL)
-		return;
-	d->conn = NULL;
-	if (d->found != NULL)
+	if (d != NULL)
 		free_dial(d);
+}
+
+void conn_dial_expire(struct conn *c)
+{
+	struct dial *d = c->dial;
+	struct fault why;
+
+	if (d == NULL || d->lookup == NULL || host_lookup_result(d->address, &d->found, &why))
+		(void)fault_set(&why, FAULT_TRANSIENT, "%s: no connection in time", c->peer);
+	conn_finish(c, &why);
 }
 
 static void refuse(struct dial *d, const char *reason)
@@ -121,26 +127,12 @@ static void connected(struct dial *d)
 
 static void try_next(struct dial *d);
 
-/* The address before NEXT is not to be had. */
-static void failed(struct dial *d, const struct addrinfo *a, const char *reason)
+/* The current attempt has failed. */
+static void failed(struct dial *d, const char *reason)
 {
-	char host[INET6_ADDRSTRLEN] = "?";
-
-	/* With one address its name says it all. */
-	if (d->found->ai_next != NULL) {
-		(void)getnameinfo(a->ai_addr, a->ai_addrlen, host, sizeof(host), NULL, 0, NI_NUMERICHOST);
-		buffer_addf(&d->reasons, "%s%s: ", d->reasons.n > 0 ? "; " : "", host);
-	}
+	if (d->found.count > 1)
+		buffer_addf(&d->reasons, "%s%s: ", d->reasons.n > 0 ? "; " : "", d->found.text[d->tried - 1]);
 	buffer_add_str(&d->reasons, reason);
-}
-
-static const struct addrinfo *present(const struct dial *d)
-{
-	const struct addrinfo *a = d->found;
-
-	while (a->ai_next != d->next)
-		a = a->ai_next;
-	return a;
 }
 
 static void on_writable(uv_poll_t *poll, int status, int events)
@@ -157,7 +149,7 @@ static void on_writable(uv_poll_t *poll, int status, int events)
 		connected(d);
 		return;
 	}
-	failed(d, present(d), uv_strerror(rc != 0 ? uv_translate_sys_error(rc) : status));
+	failed(d, uv_strerror(rc != 0 ? uv_translate_sys_error(rc) : status));
 	(void)close(end_attempt(d));
 	try_next(d);
 }
@@ -166,7 +158,7 @@ static void on_late(void *arg)
 {
 	struct dial *d = arg;
 
-	failed(d, present(d), "no answer");
+	failed(d, "no answer");
 	(void)close(end_attempt(d));
 	try_next(d);
 }
@@ -202,48 +194,47 @@ static bool begin_attempt(struct dial *d, const struct addrinfo *to)
 	(void)uv_poll_init(loop_uv(l), &a->poll, fd);
 	(void)uv_poll_start(&a->poll, UV_WRITABLE, on_writable);
 	/* The last has until the connection's own time is over. */
-	if (d->left > 0)
-		timer_start(d->patience, d->until_ms > now ? (d->until_ms - now) / (d->left + 1) : 0, 0);
+	if (d->tried < d->found.count)
+		timer_start(d->patience, d->until_ms > now ? (d->until_ms - now) / (d->found.count - d->tried + 1) : 0,
+		            0);
 	return true;
 }
 
 static void try_next(struct dial *d)
 {
-	while (d->next != NULL) {
-		const struct addrinfo *a = d->next;
-		int err;
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | AI_NUMERICHOST };
 
-		d->next = a->ai_next;
-		d->left--;
-		if (begin_attempt(d, a))
+	while (d->tried < d->found.count) {
+		struct addrinfo *a;
+		int family, err = getaddrinfo(d->found.text[d->tried++], d->service, &hints, &a);
+
+		if (err != 0) {
+			failed(d, gai_strerror(err));
+			continue;
+		}
+		family = a->ai_family;
+		err = begin_attempt(d, a) ? 0 : errno;
+		freeaddrinfo(a);
+		if (err == 0)
 			return;
-		err = errno;
-		failed(d, a, uv_strerror(uv_translate_sys_error(err)));
-		if (d->found->ai_next == NULL) /* of several addresses this one may not matter */
-			buffer_add_str(&d->reasons, net_cure_dial(a->ai_family, err));
+		failed(d, uv_strerror(uv_translate_sys_error(err)));
+		if (d->found.count == 1) /* of several addresses this one may not matter */
+			buffer_add_str(&d->reasons, net_cure_dial(family, err));
 	}
 	buffer_add_u8(&d->reasons, '\0');
 	refuse(d, (const char *)d->reasons.p);
 }
 
-static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *found)
+static void on_resolved(void *arg)
 {
-	struct dial *d = req->data;
+	struct dial *d = arg;
+	struct fault why;
 
-	d->found = d->next = found;
-	if (d->conn == NULL) {
-		free_dial(d);
+	d->lookup = NULL;
+	if (!host_lookup_result(d->address, &d->found, &why)) {
+		conn_finish(d->conn, &why);
 		return;
 	}
-	if (status != 0 || found == NULL) {
-		buffer_addf(&d->reasons, "the name cannot be resolved: %s" NET_CURE_NAME,
-		            status != 0 ? uv_strerror(status) : "no address");
-		buffer_add_u8(&d->reasons, '\0');
-		refuse(d, (const char *)d->reasons.p);
-		return;
-	}
-	for (const struct addrinfo *a = found; a != NULL; a = a->ai_next)
-		d->left++;
 	d->patience = timer_new(d->conn->loop, on_late, d);
 	try_next(d);
 }
@@ -254,21 +245,16 @@ static void try_first(void *arg)
 }
 
 /* A numeric address needs no thread. The attempt begins from a timer, so that it never fails inside conn_dial(). */
-static int resolve_host(struct dial *d, unsigned port)
+static void resolve_host(struct dial *d)
 {
-	struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | AI_NUMERICHOST };
-	char service[8];
-
-	(void)snprintf(service, sizeof(service), "%u", port);
-	if (getaddrinfo(d->host, service, &hints, &d->found) == 0) {
-		d->next = d->found;
-		d->left = 1;
-		d->patience = timer_new(d->conn->loop, try_first, d);
-		timer_expire(d->patience);
-		return 0;
+	if (host_needs_lookup(d->address)) {
+		d->lookup = host_lookup_watch(d->conn->loop, d->address, on_resolved, d);
+		return;
 	}
-	hints.ai_flags = AI_NUMERICSERV;
-	return uv_getaddrinfo(loop_uv(d->conn->loop), &d->resolve, on_resolved, d->host, service, &hints);
+	d->found.count = 1;
+	(void)snprintf(d->found.text[0], sizeof(d->found.text[0]), "%s", d->conn->host);
+	d->patience = timer_new(d->conn->loop, try_first, d);
+	timer_expire(d->patience);
 }
 
 struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *tls, uint64_t timeout_ms,
@@ -277,8 +263,8 @@ struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *
 	struct conn *c = conn_new(l);
 	struct dial *d = must_calloc(1, sizeof(*d));
 	struct fault why;
+	char host[NET_HOST_MAX];
 	unsigned port;
-	int rc;
 
 	c->is_daemon = true;
 	conn_set_events(c, events, arg);
@@ -287,22 +273,15 @@ struct conn *conn_dial(struct loop *l, const char *address, struct tls_context *
 	d->tls = tls;
 	d->timeout_ms = timeout_ms;
 	d->until_ms = loop_now_ms(l) + timeout_ms;
-	d->resolve.data = d;
+	d->address = must_strdup(address);
 	c->dial = d;
 	conn_set_timeout(c, timeout_ms);
-	if (!net_address_split(address, d->host, &port, &why)) {
-		rc = UV_EINVAL;
-	} else {
-		c->host = must_strdup(d->host);
-		rc = resolve_host(d, port);
-		if (rc != 0)
-			(void)fault_set(&why, FAULT_TRANSIENT, "%s: %s", address, uv_strerror(rc));
+	if (!net_address_split(address, host, &port, &why)) {
+		conn_finish(c, &why); /* it calls nobody before the loop's next turn */
+		return c;
 	}
-	if (rc != 0) {
-		/* conn_finish() calls nobody before the loop's next turn. */
-		c->dial = NULL;
-		free_dial(d);
-		conn_finish(c, &why);
-	}
+	c->host = must_strdup(host);
+	(void)snprintf(d->service, sizeof(d->service), "%u", port);
+	resolve_host(d);
 	return c;
 }

@@ -172,6 +172,8 @@ void out_drop(struct out_queue *q, size_t n);
 
 /* conn_dial.c: the connection ends while it is being dialled. */
 void conn_dial_detach(struct conn *c);
+/* End it because its time is over. */
+void conn_dial_expire(struct conn *c);
 
 /* conn_timer.c: the connection is flushing or lingering: end it in time. */
 void conn_timer_start(struct conn *c);

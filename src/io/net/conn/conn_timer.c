@@ -98,8 +98,7 @@ void conn_timer_fired(void *conn)
 
 	switch (c->state) {
 	case CONN_DIALING:
-		(void)fault_set(&why, FAULT_TRANSIENT, "%s: no connection in time", c->peer);
-		conn_finish(c, &why);
+		conn_dial_expire(c);
 		return;
 	case CONN_FLUSHING:
 		if (conn_life_moves(c) && uv_now(loop_uv(c->loop)) - c->closed_ms < CLOSE_FLUSH_MOST_MS) {

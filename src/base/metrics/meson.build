@@ -3,4 +3,5 @@ layer_sources += files(
   'metric.c',
   'metric_page.c',
   'metric_table.c',
+  'outcome_row.c',
 )

@@ -6,6 +6,7 @@ unit_tests = {
   'log': ['base'],
   'mailbox_type': ['imap'],
   'metric': ['base'],
+  'outcome_row': ['base'],
   'plain_text': ['base'],
   'process': ['base'],
   'resources': ['base'],

@@ -8,4 +8,5 @@ layer_sources += files(
   'loop_wait.c',
   'loop_watch.c',
   'pool.c',
+  'timed_request.c',
 )

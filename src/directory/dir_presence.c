@@ -6,11 +6,14 @@
 #include "dir_presence.h"
 
 #include "cursor.h"
+#include "dir_complaints.h"
 #include "dir_frontends.h"
 #include "dir_registry.h"
 #include "dir_rival.h"
 #include "log.h"
 #include "node_line.h"
+
+#define COMPLAINT_KEY "promote/unserved/"
 
 static void say(struct directory *d, struct buffer *key, struct buffer *value)
 {
@@ -66,7 +69,7 @@ void dir_presence_tell(struct directory *d, const struct node *n)
 	say(d, &key, &value);
 }
 
-void dir_presence_promote(struct directory *d, const struct server *server, struct bytes member)
+static void promote_elsewhere(struct directory *d, const struct server *server, struct bytes member)
 {
 	struct buffer key = { 0 }, value = { 0 };
 
@@ -76,6 +79,50 @@ void dir_presence_promote(struct directory *d, const struct server *server, stru
 	buffer_add_bytes32(&value, member);
 	buffer_add_u64le(&value, server->epoch);
 	say(d, &key, &value);
+}
+
+bool dir_presence_hand_over(struct directory *d, struct server *server, struct bytes member)
+{
+	const struct member *master = server_member(server, bytes_of(server->master), false);
+	struct dir_session *to = master == NULL ? NULL : dir_session_find(d, master->node.session);
+
+	if (to != NULL)
+		dir_ask_master(to, server, member);
+	else if (master != NULL && master->node.session == DIR_ELSEWHERE)
+		promote_elsewhere(d, server, member);
+	else
+		return false;
+	return true;
+}
+
+/* Earlier releases would take a key with a new prefix for a frontend. They ignore this one, as it names no server. */
+void dir_presence_complain(struct directory *d, const struct complaint *c)
+{
+	struct buffer key = { 0 }, value = { 0 };
+
+	if (d->etcd == NULL)
+		return;
+	buffer_addf(&key, COMPLAINT_KEY "%.*s", BYTES_FMT(c->server));
+	buffer_add_bytes32(&value, dir_etcd_owner(d->etcd));
+	buffer_add_bytes32(&value, c->partner);
+	buffer_add_u64le(&value, c->epoch);
+	buffer_add_bytes32(&value, c->frontend);
+	buffer_add_u8(&value, c->is_silent);
+	say(d, &key, &value);
+}
+
+static void read_shared_complaint(struct directory *d, struct bytes server, struct cursor *value)
+{
+	struct complaint c = { .server = server };
+	struct bytes writer;
+	uint8_t is_silent;
+
+	if (!cursor_bytes32(value, UINT16_MAX, &writer) || bytes_equal(writer, dir_etcd_owner(d->etcd)) ||
+	    !cursor_bytes32(value, UINT16_MAX, &c.partner) || !cursor_u64le(value, &c.epoch) ||
+	    !cursor_bytes32(value, UINT16_MAX, &c.frontend) || !cursor_u8(value, &is_silent))
+		return;
+	c.is_silent = is_silent != 0;
+	(void)dir_complaints_announce(d, c);
 }
 
 /* Read what write_node() has written here or in an earlier version, which ends it before POP3 or what follows. M is the
@@ -274,6 +321,9 @@ void dir_presence_heard(void *arg, struct presence *p)
 		dir_registry_compared(d);
 	} else if (p->kind == PRESENCE_RESET || p->kind == PRESENCE_LISTED) {
 		node_table_each(&d->nodes, p->kind == PRESENCE_LISTED ? drop_stale : doubt, d);
+	} else if (bytes_starts(p->key, BYTES_LIT(COMPLAINT_KEY))) {
+		if (!is_gone)
+			read_shared_complaint(d, bytes_from(p->key, sizeof(COMPLAINT_KEY) - 1), &c);
 	} else if (bytes_starts(p->key, BYTES_LIT("promote/"))) {
 		/* Also one's own: the master may have come here meanwhile. */
 		if (!is_gone && cursor_bytes32(&c, UINT16_MAX, &owner))

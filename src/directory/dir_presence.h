@@ -3,6 +3,7 @@
 #ifndef ROOST_DIRECTORY_DIR_PRESENCE_H
 #define ROOST_DIRECTORY_DIR_PRESENCE_H
 
+#include "complaint_line.h"
 #include "dir_etcd.h"
 #include "dir_session.h"
 
@@ -10,8 +11,10 @@
 void dir_presence_tell(struct directory *d, const struct node *n);
 /* Append N's key: "member/SERVER/MEMBER" or "frontend/NAME". */
 void dir_presence_key(struct buffer *to, const struct node *n);
-/* Ask the mupdate server that SERVER's master is connected to for a hand-over to MEMBER. */
-void dir_presence_promote(struct directory *d, const struct server *server, struct bytes member);
+/* Ask SERVER's master for a hand-over to MEMBER. False: it is not connected to any mupdate server. */
+bool dir_presence_hand_over(struct directory *d, struct server *server, struct bytes member);
+/* Pass C on to the other mupdate servers. */
+void dir_presence_complain(struct directory *d, const struct complaint *c);
 
 /* Have the mupdate server that said KEY find out whether that is so still.
  */

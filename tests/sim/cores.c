@@ -114,6 +114,8 @@ static void make_fault(void)
 		break;
 	default:
 		member_tell_cores(m, ~0u, (struct packet){ .event = { .type = EVENT_PROMOTE, .peer = peer } });
+		member_tell_cores(m, ~0u,
+		                  (struct packet){ .event = { .type = EVENT_DEPOSE, .epoch = m->ballot.able_in[0] } });
 	}
 }
 

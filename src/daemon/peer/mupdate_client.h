@@ -15,6 +15,7 @@
 #include "services.h"
 #include "tls.h"
 
+struct complaint;
 struct mupdate_client;
 
 enum mupdate_outcome {
@@ -59,6 +60,7 @@ struct user_job_line {
 #define MUPDATE_LEVEL_RANGES 6
 #define MUPDATE_LEVEL_ATTEMPTS 7
 #define MUPDATE_LEVEL_FAILED_REPORTS 7
+#define MUPDATE_LEVEL_COMPLAINTS 8
 
 /* Told without being asked; NULL where not wanted. Bytes are lent during the call. */
 struct mupdate_client_events {
@@ -93,6 +95,8 @@ struct mupdate_client_events {
 	void (*on_user_jobs)(void *arg);
 	/* The master is asked to hand over to MEMBER. */
 	void (*on_promote)(void *arg, struct bytes server, struct bytes member);
+	/* A frontend gets no service from a master. */
+	void (*on_complaint)(void *arg, const struct complaint *c);
 	/* After XREGFOLLOW on a client without SYNCS_REGISTRY: a line whose WORD begins with XREG. */
 	void (*on_registry)(void *arg, struct bytes word, struct bytes text);
 };

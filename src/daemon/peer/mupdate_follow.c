@@ -1,4 +1,5 @@
 /* mupdate_follow.c - what the server says unasked: the update stream and the extension's pushes. */
+#include "complaint_line.h"
 #include "mupdate_client_private.h"
 
 #define POSITION_MAX 256
@@ -156,6 +157,11 @@ void client_pushed_line(struct mupdate_client *c, const struct mupdate_line *lin
 	} else if (bytes_equal_str(line->word, "XPROMOTE") && line->count == 2) {
 		if (e->on_promote != NULL)
 			e->on_promote(c->o.arg, a[0], a[1]);
+	} else if (bytes_equal_str(line->word, "XUNSERVED")) {
+		struct complaint complaint;
+
+		if (e->on_complaint != NULL && complaint_read(line, &complaint) && complaint.frontends > 0)
+			e->on_complaint(c->o.arg, &complaint);
 	} else if (bytes_starts(line->word, BYTES_LIT("XREG")) && line->count == 1) {
 		if (e->on_registry != NULL)
 			e->on_registry(c->o.arg, line->word, a[0]);

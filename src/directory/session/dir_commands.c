@@ -3,6 +3,7 @@
 
 #include "chars.h"
 #include "dir_accounts.h"
+#include "dir_complaints.h"
 #include "dir_confirm.h"
 #include "dir_digests.h"
 #include "dir_frontends.h"
@@ -372,6 +373,8 @@ static const struct command_row rows[] = {
 	{ "XREGWAIT", 0, 1, T_STREAMING | T_MASTER, NULL, dir_confirm_wait },
 	{ "XREIGN", 4, 4, T_STREAMING | T_MASTER, NULL, dir_term },
 	{ "XROWS", 3, 3, 0, NULL, dir_digests_send_rows },
+	{ "XRELIEVE", 1, 1, T_MASTER, NULL, dir_complaints_relieve },
+	{ "XUNSERVED", 4, 4, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_complaints_receive },
 	{ "XSERVE", 7, 7, T_STREAMING | T_MASTER | T_FRONTEND, NULL, dir_serve },
 	{ "XTOLD", 1, 2, T_MASTER, NULL, dir_told },
 	{ "XUPDATE", 1, 1, T_FRONTEND, NULL, dir_resume_begin },

@@ -301,8 +301,6 @@ void dir_promote(struct dir_session *s, const struct mupdate_line *line)
 	struct bytes member = line->args[1];
 	const char *refusal = promote_refusal(s, server, member);
 	struct dir_promotion *p;
-	struct member *master;
-	struct dir_session *to;
 
 	if (refusal == NULL && member.n == 0) {
 		member = other_member(server);
@@ -325,9 +323,7 @@ void dir_promote(struct dir_session *s, const struct mupdate_line *line)
 		promote_foreign(s, line, server, member);
 		return;
 	}
-	master = server_member(server, bytes_of(server->master), false);
-	to = master == NULL ? NULL : dir_session_find(d, master->node.session);
-	if (to == NULL && (master == NULL || master->node.session != DIR_ELSEWHERE)) {
+	if (!dir_presence_hand_over(d, server, member)) {
 		dir_answer(s, line->tag, "NO", "the master is not connected; its replica takes over by itself");
 		return;
 	}
@@ -342,10 +338,6 @@ void dir_promote(struct dir_session *s, const struct mupdate_line *line)
 	timer_start(p->deadline, PROMOTE_MS, 0);
 	list_push(&d->promotions, &p->in_dir);
 	s->is_promoting = true;
-	if (to != NULL)
-		dir_ask_master(to, server, member);
-	else
-		dir_presence_promote(d, server, member);
 }
 
 void dir_left(struct dir_session *s)

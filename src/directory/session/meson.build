@@ -1,6 +1,7 @@
 layer_sources += files(
   'dir_claim.c',
   'dir_commands.c',
+  'dir_complaints.c',
   'dir_confirm.c',
   'dir_digests.c',
   'dir_frontends.c',

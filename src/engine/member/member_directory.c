@@ -14,6 +14,7 @@
 #include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_relief.h"
 #include "member_roll_call.h"
 #include "member_term.h"
 #include "names_escape.h"
@@ -36,6 +37,7 @@ static const struct mupdate_client_events events = {
 	.on_user_job = on_user_job,
 	.on_user_jobs = on_user_jobs,
 	.on_promote = on_promote,
+	.on_complaint = member_relief_note_complaint,
 };
 
 static void on_up(void *arg, bool is_roost)
@@ -73,6 +75,7 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 		return;
 	if (bytes_equal_nocase_str(server, m->server)) {
 		member_join_note_term(m, epoch, master, in_sync);
+		member_relief_note_term(m, epoch, master);
 		member_term_told(m, epoch, master, in_sync);
 		mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));
 	} else {
@@ -326,4 +329,5 @@ void member_directory_open(struct local_member *m)
 void member_directory_close(struct local_member *m)
 {
 	mupdate_client_stop(&m->directory);
+	relief_fini(&m->relief);
 }

@@ -9,6 +9,7 @@
 #include "copy_pace.h"
 #include "last_failover.h"
 #include "member_leave.h"
+#include "relief.h"
 #include "writer.h"
 
 struct local_member {
@@ -27,6 +28,7 @@ struct local_member {
 	struct ballot ballot;
 	struct clock_exchange clocks;
 	struct member_fitness *fitness;
+	struct relief relief;
 	bool is_answer_lost; /* to the ballot's question */
 	bool is_held;        /* the last answer was that the server waits for its members: repetitions are not logged */
 

@@ -18,6 +18,7 @@
 #include "member_fitness.h"
 #include "member_join.h"
 #include "member_private.h"
+#include "member_relief.h"
 #include "metric.h"
 #include "pack_repair.h"
 #include "progress.h"
@@ -26,9 +27,9 @@
 #include "scrub.h"
 #include "snapshot_receive.h"
 #include "snapshot_send.h"
+#include "store_fill.h"
 #include "thread.h"
 #include "ticker.h"
-#include "store_fill.h"
 #include "time_trust.h"
 #include "turn.h"
 
@@ -237,6 +238,7 @@ static void write_status(struct writer *w, struct buffer *to)
 		last_failover_json(&m->last_failover, to);
 		time_trust_json(to);
 		member_fitness_status(m, to);
+		member_relief_status(m, to);
 		if (writer_lacks_copies(w))
 			json_key_u64(to, "lacks_copies", config_number(w->o->config, "min_copies"));
 		member_names(w, w->remote, words, sizeof(words));

@@ -11,6 +11,7 @@ layer_sources += files(
   'member_fitness.c',
   'member_join.c',
   'member_leave.c',
+  'member_relief.c',
   'member_roll_call.c',
   'member_status.c',
   'member_term.c',

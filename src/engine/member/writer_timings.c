@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -85,6 +86,7 @@ void writer_timings_advance(struct writer *w)
 	timing_end_round(&t->loop);
 	(void)pthread_mutex_lock(&w->member->lock);
 	t->sync_summary = summarize_syncs(w, now_ms);
+	t->latest_sync_ms = MAX(t->sync_summary.last, flusher_busy_ms(w->partition));
 	t->loop_summary = timing_summarize(&t->loop);
 	(void)pthread_mutex_unlock(&w->member->lock);
 	if (w->number == 0)

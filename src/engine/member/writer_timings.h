@@ -16,6 +16,7 @@ struct writer_timings {
 	bool has_probe_failed;
 	/* Under the member's lock. */
 	struct timing_summary sync_summary, loop_summary;
+	uint64_t latest_sync_ms; /* of the last round, or of the running sync if that is longer */
 };
 
 /* The writer's timer, which was set for DUE_MS, has fired or is being set again. */

@@ -1,9 +1,9 @@
 layer_sources += files(
   'ahead.c',
   'ballot.c',
+  'filling.c',
   'fitness.c',
   'fitness_message.c',
-  'filling.c',
   'history.c',
   'message.c',
   'on_directory.c',
@@ -11,6 +11,7 @@ layer_sources += files(
   'on_peer.c',
   'on_tick.c',
   'partition_run.c',
+  'relief.c',
   'replica.c',
   'replica_rest.c',
   'resume.c',

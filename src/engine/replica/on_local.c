@@ -108,6 +108,16 @@ void replica_on_leave(struct replica *r)
 		replica_send(r, (size_t)r->master, &ack);
 }
 
+/* This is as safe as a late grant: the member acknowledges no further beacon, and waits out the lease that it has
+ * given. */
+void replica_on_depose(struct replica *r, uint64_t epoch)
+{
+	if (r->epoch == epoch && replica_follows_begun_term(r) && replica_is_whole(r) && !r->is_failed &&
+	    !r->is_stopping && !r->may_lack_packs && r->is_directory_up &&
+	    (r->in_sync & ~r->o.remote & MEMBER_BIT(r->o.self)) != 0)
+		replica_ask(r, r->o.self, r->in_sync & ~MEMBER_BIT(r->master));
+}
+
 void replica_on_promote(struct replica *r, size_t peer)
 {
 	if (r->role != REPLICA_MASTER || peer == r->o.self || r->hand_over_to >= 0)

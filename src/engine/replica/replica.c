@@ -248,6 +248,9 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case EVENT_PROMOTE:
 		replica_on_promote(r, ev->peer);
 		break;
+	case EVENT_DEPOSE:
+		replica_on_depose(r, ev->epoch);
+		break;
 	case EVENT_STOPPING:
 		r->is_stopping = true;
 		break;

@@ -93,7 +93,8 @@ enum replica_event_type {
 	EVENT_LEAVE,          /* follower: ask the master for a set without this member. May be repeated */
 	EVENT_PACKS_IN_DOUBT, /* packs are missing, or may be: other in-sync members get time to take the term first */
 	EVENT_PACKS_COMPLETE,
-	EVENT_AVOID, /* AVOIDANCE replaces the previous one */
+	EVENT_DEPOSE, /* follower: request the next term now, if the present one is still EPOCH */
+	EVENT_AVOID,  /* AVOIDANCE replaces the previous one */
 };
 
 /* A master keeps the slow or flapping MEMBERS out of its in-sync set, but only while COPIES others are in it. It waits

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'complaint_line.c',
   'confirmation_line.c',
   'known_epochs.c',
   'list_digest.c',

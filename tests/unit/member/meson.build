@@ -2,6 +2,7 @@ unit_tests = {
   'ballot': ['replica'],
   'comparison': ['member'],
   'fitness': ['replica'],
+  'relief': ['replica'],
   'copy_pace': ['member'],
   'histories': ['store', 'directory'],
   'listed': ['member'],

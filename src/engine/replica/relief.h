@@ -1,0 +1,58 @@
+/* relief.h - decides when a member replaces a master that the frontends get no service from. Pure.
+ *
+ * The partner decides, because the master cannot be relied on, and because only the partner knows whether its own disk
+ * is the cause. Every member receives all complaints, and so counts the moves for itself.
+ * docs/reference/outcomes.md has the rules. */
+#ifndef ROOST_REPLICA_RELIEF_H
+#define ROOST_REPLICA_RELIEF_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Zero-initialise. */
+struct relief {
+	struct relief_vote {
+		uint64_t frontend, at_ms;
+		size_t partner;
+	} *votes;
+	size_t vote_count;
+	uint64_t epoch;
+	int master;
+	uint64_t majority_ms; /* when most frontends have last complained */
+	uint64_t asked_ms;    /* for a hand-over, in this epoch */
+	bool has_forced;
+	unsigned moves; /* recent ones */
+	uint64_t moved_ms;
+	bool was_futile; /* the complaints have continued after the last one */
+};
+
+struct relief_complaint {
+	uint64_t frontend; /* a hash of its name */
+	uint64_t frontends;
+	size_t partner;
+	bool is_silent;
+};
+
+struct relief_facts {
+	uint64_t now_ms, lease_ms;
+	size_t self;
+	bool could_take_over;
+	bool is_async;
+	uint64_t sync_ms; /* of this member's slowest disk: its last syncs, or the running one */
+};
+
+enum relief_step {
+	RELIEF_WAIT,
+	RELIEF_ASK,   /* the master for a hand-over */
+	RELIEF_FORCE, /* request the term without the master, and wait out its lease */
+};
+
+void relief_note_term(struct relief *r, uint64_t epoch, int master, uint64_t now_ms);
+/* Frontends repeat their complaints, so nothing else has to drive the steps. */
+enum relief_step relief_note_complaint(struct relief *r, const struct relief_complaint *c, const struct relief_facts *x);
+/* For how long the role must still stay where it is. */
+uint64_t relief_wait_ms(const struct relief *r, uint64_t now_ms);
+void relief_fini(struct relief *r);
+
+#endif

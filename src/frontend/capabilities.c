@@ -18,7 +18,8 @@
 #include "frontend_private.h"
 #include "log.h"
 #include "login_ticket.h"
-#include "reach.h"
+#include "outcomes.h"
+#include "reply_outcome.h"
 #include "separation.h"
 #include "words.h"
 
@@ -48,7 +49,7 @@ struct look {
 	struct conn *conn;
 	char address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
-	bool has_sent_clock, is_done;
+	bool has_greeted, is_shed, has_sent_clock, is_done;
 	const char *refusal; /* why the login failed */
 };
 
@@ -227,7 +228,7 @@ static void go_on(struct look *l, enum imap_login_result result, const char *why
 	if (result == IMAP_LOGIN_FAILED) {
 		log_event(LOG_DEBUG, "frontend.capabilities.unknown", LOG_STR("server", l->known->name),
 		          LOG_STR("why", why));
-		l->refusal = why;
+		l->refusal = l->is_shed ? "it has too many connections" : why;
 		conn_abort(l->conn);
 	} else if (result == IMAP_LOGIN_DONE && is_login_process(c->fe->config) && !l->has_sent_clock &&
 	           words_have(buffer_bytes(&l->login.capabilities), BYTES_LIT("XRESUME"))) { /* not Cyrus */
@@ -245,6 +246,10 @@ static void on_input(struct conn *conn, void *arg)
 {
 	struct look *l = arg;
 
+	if (!l->has_greeted)
+		l->is_shed = outcome_of_temporary_error(conn_input(conn)) == OUTCOME_SHED;
+	l->has_greeted = true;
+	conn_set_timeout(conn, TALK_MS);
 	if (l->known != NULL && !l->is_done) {
 		const char *why = NULL;
 		const enum imap_login_result result = l->has_sent_clock ? IMAP_LOGIN_DONE
@@ -259,7 +264,7 @@ static void on_ready(struct conn *conn, void *arg)
 	struct look *l = arg;
 	const char *why = NULL;
 
-	conn_set_timeout(conn, TALK_MS); /* then it is aborted */
+	conn_set_timeout(conn, conn_daemon_patience()); /* then it is aborted */
 	if (l->known != NULL) {
 		enum imap_login_result result = imap_login_ready(&l->login, conn, &why);
 
@@ -277,7 +282,10 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		                      : why != NULL      ? why->what
 		                                         : "the connection ended";
 
-		reach_note(k->owner->fe->reach, k->name, SERVICE_IMAP, l->address, l->is_done ? NULL : failure);
+		if (!k->again)
+			outcomes_note_login(k->owner->fe->outcomes, k->name, l->address,
+			                    (struct probe_result){ l->is_done ? NULL : failure, l->is_shed,
+			                                           !l->has_greeted });
 		k->look = NULL;
 		k->owner->looks--;
 		look_is_over(k->owner, k, l->is_done && !will_offer_more(k));
@@ -301,7 +309,7 @@ static void try_look(void *arg)
 		return;
 	}
 	if (!locations_master(c->fe->locations, k->name, SERVICE_IMAP, address, &epoch)) {
-		reach_note(c->fe->reach, k->name, SERVICE_IMAP, "", "no master is known");
+		outcomes_note_login(c->fe->outcomes, k->name, "", (struct probe_result){ .why = "no master is known" });
 		look_is_over(c, k, false);
 		return;
 	}
@@ -311,6 +319,7 @@ static void try_look(void *arg)
 	l->login = frontend_imap_login(c->fe, l->address, "");
 	k->look = l;
 	c->looks++;
+	outcomes_begin_login(c->fe->outcomes, k->name);
 	l->conn = conn_dial(c->fe->home, l->address, NULL, DIAL_MS, &look_events, l);
 }
 
@@ -329,6 +338,16 @@ void capabilities_look(struct capabilities *c, struct bytes server)
 	}
 	backoff_reset(&k->backoff);
 	timer_start(k->retry, 0, 0);
+}
+
+void capabilities_probe(struct capabilities *c, struct bytes server)
+{
+	struct known *k = known_of(c, server, false);
+
+	if (k == NULL)
+		capabilities_look(c, server);
+	else if (k->look == NULL && !c->is_stopped)
+		timer_start(k->retry, 0, 0);
 }
 
 void capabilities_forget(struct capabilities *c, struct bytes server)
@@ -385,7 +404,6 @@ static void take_lesson(void *arg)
 		struct known *k = known_of(c, bytes_of(l->server), true);
 
 		k->was_heard_of = k->was_looked_at = true;
-		reach_note(c->fe->reach, k->name, SERVICE_IMAP, address, NULL);
 		set_offered(c, k, buffer_bytes(&l->offered));
 		if (!is_login_process(c->fe->config))
 			timer_stop(k->retry);

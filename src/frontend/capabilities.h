@@ -28,6 +28,8 @@ void capabilities_free(struct capabilities **c);
 
 /* SERVER was heard of, or has another master: look what it offers. */
 void capabilities_look(struct capabilities *c, struct bytes server);
+/* Log in there again for the table of outcomes, unless that is under way. */
+void capabilities_probe(struct capabilities *c, struct bytes server);
 /* SERVER has nothing any more. */
 void capabilities_forget(struct capabilities *c, struct bytes server);
 /* A whole mailbox list was read: all servers have been heard of. */

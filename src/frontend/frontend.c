@@ -13,6 +13,7 @@
 #include "dkim_secret.h"
 #include "fe_api.h"
 #include "fe_call.h"
+#include "fe_domain_status.h"
 #include "fe_imap.h"
 #include "fe_link.h"
 #include "fe_managesieve.h"
@@ -21,7 +22,6 @@
 #include "fe_push.h"
 #include "fe_queue.h"
 #include "fe_recheck.h"
-#include "fe_domain_status.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "line_session.h"
@@ -32,10 +32,9 @@
 #include "login_port.h"
 #include "mail_path.h"
 #include "names.h"
+#include "outcomes.h"
 #include "policy.h"
-#include "probe.h"
 #include "public_site.h"
-#include "reach.h"
 #include "registry.h"
 #include "registry_link.h"
 #include "role.h"
@@ -158,17 +157,16 @@ static void on_server_changed(void *arg, struct bytes server)
 {
 	struct frontend *fe = arg;
 
-	reach_forget(fe->reach, server);
+	outcomes_reset(fe->outcomes, server, true);
 	capabilities_look(fe->capabilities, server);
 	frontend_post_to_shards(fe, fe_links_check_master, server);
 }
 
-static void on_master_lost(void *arg, struct bytes server)
+static void on_master_doubted(void *arg, struct bytes server)
 {
 	struct frontend *fe = arg;
 
-	if (!fe->is_stopping)
-		probe_begin(fe, server);
+	outcomes_doubt(fe->outcomes, server);
 }
 
 static void end_sessions_of_name(struct fe_shard *shard, const char *user)
@@ -202,7 +200,7 @@ static void on_server_gone(void *arg, struct bytes server)
 {
 	struct frontend *fe = arg;
 
-	reach_forget(fe->reach, server);
+	outcomes_reset(fe->outcomes, server, false);
 	capabilities_forget(fe->capabilities, server);
 }
 
@@ -222,7 +220,7 @@ static void on_interim_serving(void *arg)
 }
 
 static const struct locations_events list_events = { .changed = on_server_changed,
-	                                             .lost = on_master_lost,
+	                                             .doubted = on_master_doubted,
 	                                             .gone = on_server_gone,
 	                                             .whole = on_list_whole,
 	                                             .serving = on_interim_serving,
@@ -248,6 +246,7 @@ static void end_shard(void *arg)
 	struct fe_shard *sh = arg;
 
 	sh->is_ending = true;
+	timed_requests_stop();
 	give_notice(sh, SIZE_MAX);
 	fe_lmtp_end_idle(sh);
 	fe_web_end_sessions(sh);
@@ -333,6 +332,7 @@ static bool begin(void *arg, struct fault *why)
 	if (fe->locations == NULL)
 		return false;
 	capabilities_recall(fe->capabilities);
+	outcomes_start(fe->outcomes);
 	frontend_names_init(fe);
 	if (!has_login_process(fe->config))
 		fe->placer = account_placer_new(fe);
@@ -414,12 +414,11 @@ static void stop(void *arg)
 	mail_path_stop(fe->mail_path);
 	login_monitor_stop();
 	listener_close(&fe->for_workers);
-	probes_stop(fe);
 	fe_recheck_stop();
 	fe_queue_stop();
 	frontend_names_stop(fe);
 	account_placer_stop(fe->placer);
-	reach_stop(fe->reach);
+	outcomes_stop(fe->outcomes);
 	if (fe->capabilities != NULL)
 		capabilities_stop(fe->capabilities);
 	if (fe->locations != NULL)
@@ -599,15 +598,14 @@ bool frontend_run(const struct config *config, struct fault *why)
 
 	fe->config = config;
 	fe->name = config_string(config, "member");
-	list_init(&fe->probes);
-	fe->reach = reach_new(fe);
+	fe->outcomes = outcomes_new(fe);
 	fe->mail_path = mail_path_new(fe);
 	fe->calls = fe_calls_new();
 	take_limits(fe);
 	if (has_login_process(config))
 		login_channel_use(config_string(config, "login_socket"));
 	ok = role_run(is_login_process(config) ? &login_process_class : &frontend_class, fe, config, why);
-	reach_free(&fe->reach);
+	outcomes_free(&fe->outcomes);
 	mail_path_free(&fe->mail_path);
 	fe_calls_free(&fe->calls);
 	free(fe);

@@ -63,9 +63,8 @@ struct frontend {
 	struct names_source mailbox_names; /* the list's */
 	struct name_check *name_check;     /* frontend_names.c */
 	struct capabilities *capabilities;
-	struct reach *reach;
+	struct outcomes *outcomes;
 	struct mail_path *mail_path;
-	struct list probes; /* probe.c */
 	bool is_stopping;
 	unsigned certificate_reloads; /* requested since the running one began, including it */
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */

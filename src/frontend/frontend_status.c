@@ -2,9 +2,9 @@
 #include "capabilities.h"
 #include "fe_call.h"
 #include "fe_dav.h"
+#include "fe_domain_status.h"
 #include "fe_mx.h"
 #include "fe_queue.h"
-#include "fe_domain_status.h"
 #include "fe_web.h"
 #include "frontend_private.h"
 #include "json.h"
@@ -13,8 +13,8 @@
 #include "mail_path.h"
 #include "metric.h"
 #include "on_demand.h"
+#include "outcomes.h"
 #include "public_site.h"
-#include "reach.h"
 #include "registry_link.h"
 #include "role.h"
 
@@ -51,7 +51,7 @@ void frontend_conditions(void *arg, struct readiness *r)
 	if (role_is_separated(fe->role))
 		readiness_require(r, GATE_READY | GATE_TAKEOVER, "login", login_monitor_state() == LOGIN_PROCESS_READY,
 		                  "it is waiting for its login process");
-	readiness_require(r, GATE_READY, "backends", !reach_is_cut_off(fe->reach), "it reaches no backend");
+	readiness_require(r, GATE_READY, "backends", !outcomes_is_cut_off(fe->outcomes), "it reaches no backend");
 	/* The process that it replaces serves from complete copies, so an interim copy is not enough. */
 	readiness_require(r, GATE_TAKEOVER, "copies", !awaits_registry && locations_is_followed(fe->locations),
 	                  "its own copies are still loading");
@@ -61,7 +61,7 @@ void frontend_probe(void *arg)
 {
 	struct frontend *fe = arg;
 
-	reach_try(fe->reach);
+	outcomes_refresh(fe->outcomes);
 	login_monitor_probe();
 }
 
@@ -87,7 +87,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 	json_key_u64(to, "resent", atomic_load(&fe->resent));
 	locations_status_json(fe->locations, to);
 	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
-	reach_json(fe->reach, to);
+	outcomes_json(fe->outcomes, to);
 	mail_path_json(fe->mail_path, to);
 	fe_queue_json(to);
 	fe_mx_json(to);
@@ -127,7 +127,7 @@ void frontend_metrics(void *arg, struct buffer *to)
 	else
 		login_service_metrics(fe->login_service, to);
 	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));
-	reach_metrics(fe->reach, to);
+	outcomes_metrics(fe->outcomes, to);
 	mail_path_metrics(fe->mail_path, to);
 	fe_queue_metrics(to);
 	role_facts_metrics(fe->role, to);

@@ -22,12 +22,12 @@ struct locations;
 /* Called on the home loop. SERVER is lent during the call.
  *
  * changed  a server has another master, or none; or is heard of for the first time, be it as the place of a mailbox
- * lost     the directory has lost the connection of a server's master
+ * doubted  the directory has lost the connection of a server's master, or a frontend has complained about it
  * gone     a server of which the directory knows no members is no mailbox's place any more, in a whole list
  * whole    the list is complete and current */
 struct locations_events {
 	void (*changed)(void *arg, struct bytes server);
-	void (*lost)(void *arg, struct bytes server);
+	void (*doubted)(void *arg, struct bytes server);
 	void (*gone)(void *arg, struct bytes server);
 	void (*whole)(void *arg);
 	/* The interim copy has begun to answer. */
@@ -136,6 +136,11 @@ bool locations_is_replica(struct locations *p, const char *server, enum service 
 bool locations_lost_master(struct locations *p, const char *server, char address_r[LOCATIONS_ADDRESS_MAX]);
 /* The master that the directory has lost, at that address for IMAP, answers or not. True: that is new. */
 bool locations_set_silent(struct locations *p, const char *server, const char *address, bool is_silent);
+/* A connected, in-sync member of SERVER other than its master. They take turns. False: there is none. */
+bool locations_partner(struct locations *p, const char *server, size_t turn, char member_r[LOCATIONS_SERVER_MAX],
+                       struct services *at_r);
+/* Send a complaint (complaint_line.h). False: the directory is down, or of an earlier release. On the home loop. */
+bool locations_complain(struct locations *p, const char *server, const char *partner, bool is_silent);
 /* The server whose name comes first; false: none is known. */
 bool locations_first_server(struct locations *p, char server_r[LOCATIONS_SERVER_MAX]);
 /* The server whose name comes next behind AFTER, which may be SERVER_R; false: there is none. */

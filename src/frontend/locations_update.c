@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "clock.h"
+#include "complaint_line.h"
 #include "instance.h"
 #include "kv_copy.h"
 #include "location.h"
@@ -368,7 +369,15 @@ static void on_node(void *arg, const struct node_line *n)
 	if (is_new_master || is_back)
 		p->o.events->changed(p->o.arg, n->server);
 	if (is_lost)
-		p->o.events->lost(p->o.arg, n->server);
+		p->o.events->doubted(p->o.arg, n->server);
+}
+
+/* A frontend without clients has a vote too, so it has to find out. */
+static void on_complaint(void *arg, const struct complaint *c)
+{
+	struct locations *p = arg;
+
+	p->o.events->doubted(p->o.arg, c->server);
 }
 
 static void welcomed(void *arg, enum mupdate_outcome outcome, struct bytes text)
@@ -475,6 +484,7 @@ const struct mupdate_client_events locations_events = {
 	.on_caught_up = on_caught_up,
 	.on_server = on_server,
 	.on_node = on_node,
+	.on_complaint = on_complaint,
 	.on_awaited = on_awaited,
 	.on_user_job = on_user_job,
 	.on_user_jobs = on_user_jobs,

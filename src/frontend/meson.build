@@ -15,11 +15,10 @@ layer_sources += files(
   'locations_grants.c',
   'locations_interim.c',
   'locations_loads.c',
+  'locations_partners.c',
   'locations_servers.c',
   'locations_site.c',
   'locations_sync.c',
   'locations_update.c',
-  'probe.c',
-  'reach.c',
 )
-layer_dirs = ['call', 'dav', 'imap', 'imap/operations', 'interim', 'jmap', 'jmap/push', 'link', 'lmtp', 'login', 'managesieve', 'mta', 'policy', 'path', 'pop3', 'queue', 'web']
+layer_dirs = ['call', 'dav', 'imap', 'imap/operations', 'interim', 'jmap', 'jmap/push', 'link', 'lmtp', 'login', 'managesieve', 'mta', 'outcomes', 'policy', 'path', 'pop3', 'queue', 'web']

@@ -19,6 +19,7 @@
 #include "login_guess.h"
 #include "login_limits.h"
 #include "login_origin.h"
+#include "login_outcome.h"
 #include "login_private.h"
 #include "login_sign_on.h"
 #include "login_source.h"
@@ -63,6 +64,7 @@ void login_init(struct login *l, const struct login_class *class, struct login_s
 /* The attempt is over, whatever came of it. */
 void login_end_attempt(struct login *l)
 {
+	login_outcome_free(l);
 	login_check_drop(l);
 	login_canonical_free(l);
 	login_source_free(l);
@@ -396,6 +398,7 @@ static enum login_result step(struct login *l, bool has_response, struct bytes r
 	struct fault why = { 0 };
 	uint64_t delay_ms = 0;
 
+	login_outcome_begin(l);
 	if (has_response && must_wait_for_owner(l, response)) {
 		l->has_response = true;
 		buffer_add(&l->response, response);

@@ -134,10 +134,11 @@ struct login {
 	void *revoked_arg;
 	struct registry_txn *registry; /* owned; while a check and its verdict share their reads */
 	struct throttle_address address;
-	struct login_turn *turn; /* owned; while a password waits for its check, or is being checked */
-	uint64_t what;           /* stands for what is tried */
-	bool is_counted;         /* it has failed already */
-	unsigned failures;       /* on this connection */
+	struct login_turn *turn;   /* owned; while a password waits for its check, or is being checked */
+	struct timed_login *timed; /* owned; during an attempt at a frontend */
+	uint64_t what;             /* stands for what is tried */
+	bool is_counted;           /* it has failed already */
+	unsigned failures;         /* on this connection */
 	bool is_spent;
 	bool is_guess, is_counted_guess;
 	bool has_passed_ceiling, counts_for_ceiling; /* login_guess.c */

@@ -14,8 +14,9 @@
 #include "login_fetch.h"
 #include "login_guess.h"
 #include "login_limits.h"
-#include "login_permit.h"
 #include "login_origin.h"
+#include "login_outcome.h"
+#include "login_permit.h"
 #include "login_private.h"
 #include "login_source.h"
 #include "names.h"
@@ -238,6 +239,7 @@ enum login_result login_begin_session(struct login *l)
 		identity_fini(id);
 		return login_refuse(l, REASON_AUTHORIZATION, &why);
 	}
+	login_outcome_note(l, NULL);
 	if (l->forward == NULL)
 		login_guess_accept(l);
 	if (l->relayed != NULL)

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "login_fetch.h"
+#include "login_outcome.h"
 #include "login_private.h"
 #include "login_relay.h"
 #include "permit.h"
@@ -157,6 +158,10 @@ static void on_forwarded_answer(void *arg, const struct login_message *m)
 		await_agreeing_copy(l);
 		return;
 	}
+	/* An attempt that the limits on guessing turn away is spent. */
+	if (m->code == LOGIN_UNAVAILABLE && !l->is_spent)
+		login_outcome_note(l,
+		                   "the login process cannot check it, and logs the reason as login.check.unavailable");
 	if (m->code == LOGIN_CONTINUE) {
 		l->phase = LOGIN_EXCHANGE;
 		buffer_clear(&l->challenge);
@@ -203,6 +208,7 @@ enum login_result login_forward(struct login *l, struct login_message step)
 	step.data = bytes_sub(step.data, 0, MAX_FORWARDED_TEXT);
 	for (size_t i = 0; step.kind == WIRE_MECHANISM && i < TLS_FACTS; i++)
 		step.tls[i] = buffer_bytes(&l->tls_facts[i]);
+	login_outcome_begin(l);
 	f->is_open = true;
 	l->phase = LOGIN_CHECKING;
 	login_call_send(&f->call, step);

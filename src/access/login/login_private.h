@@ -38,8 +38,9 @@ struct login_service {
 	void *servers_arg;
 	struct groups *groups; /* NULL: there are none */
 	struct throttle *throttle;
-	struct guess_table *guesses;     /* NULL unless it is for people */
-	struct guess_table *all_guesses; /* from any address (login_guess.c) */
+	struct shared_outcomes *outcomes; /* NULL: logins are not timed */
+	struct guess_table *guesses;      /* NULL unless it is for people */
+	struct guess_table *all_guesses;  /* from any address (login_guess.c) */
 	bool offers_tokens;
 	struct conn_tally *by_address, *by_user;
 	atomic_uint_fast64_t user_logins; /* by users themselves, not by daemons or administrators */

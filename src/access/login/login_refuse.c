@@ -6,6 +6,7 @@
 #include "log.h"
 #include "login_canonical.h"
 #include "login_factor.h"
+#include "login_outcome.h"
 #include "login_private.h"
 #include "login_turn.h"
 #include "net_address.h"
@@ -155,6 +156,7 @@ enum login_result login_turn_away(struct login *l, const char *limit)
 enum login_result login_unavailable(struct login *l, const struct fault *why)
 {
 	atomic_fetch_add(&l->service->unavailable, 1);
+	login_outcome_note(l, why->what);
 	log_event(LOG_WARNING, "login.check.unavailable", LOG_STR("protocol", l->class->protocol),
 	          LOG_U64("conn", login_conn_id(l)), LOG_BYTES("user", said_name(l)),
 	          LOG_STR("mechanism", login_mechanism_name(l)), LOG_FAULT(why));

@@ -17,8 +17,9 @@ layer_sources += files(
   'login_http.c',
   'login_limits.c',
   'login_oauth.c',
-  'login_permit.c',
   'login_origin.c',
+  'login_outcome.c',
+  'login_permit.c',
   'login_refuse.c',
   'login_relay.c',
   'login_saslauthd.c',
@@ -29,8 +30,8 @@ layer_sources += files(
   'login_throttle.c',
   'login_turn.c',
   'login_workers.c',
-  'permit_watch.c',
   'oauth_discovery.c',
+  'permit_watch.c',
   'sign_on_flow.c',
 )
 layer_deps = [dep_ssl, dep_jansson]

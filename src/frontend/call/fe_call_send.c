@@ -7,8 +7,11 @@
 #include "alloc.h"
 #include "clock.h"
 #include "fe_call_turn.h"
+#include "json_get.h"
 #include "log.h"
+#include "outcomes.h"
 #include "own_link.h"
+#include "reply_outcome.h"
 #include "ticket_store.h"
 
 /* A server remembers the last call of each lane for ten minutes, so lanes are reused. */
@@ -36,6 +39,7 @@ struct fe_call_sender {
 	struct fe_call_turn turn;
 	struct own_link *link;
 	bool is_sent; /* on LINK */
+	struct timed_request request;
 	struct call_reply reply;
 	struct inflight_share share;
 };
@@ -90,6 +94,7 @@ void fe_call_send_cancel(struct fe_call_sender **sender)
 	if (s == NULL)
 		return;
 	*sender = NULL;
+	timed_request_abandon(&s->request);
 	own_link_drop(&s->link);
 	fe_call_turn_end(&s->turn);
 	fe_pause_cancel(&s->pause);
@@ -98,8 +103,22 @@ void fe_call_send_cancel(struct fe_call_sender **sender)
 	free(s);
 }
 
+static void note_call_outcome(struct fe_call_sender *s)
+{
+	const struct call_response *last = &s->reply.responses[s->reply.count - 1];
+	json_t *error = call_is_error(last) ? call_response_parse(last) : NULL;
+	const struct bytes why = bytes_of(json_get_text(error, "description"));
+
+	if (bytes_starts(bytes_of(json_get_text(error, "type")), BYTES_LIT("server")))
+		timed_request_end(&s->request, outcome_of_temporary_error(why), why);
+	else
+		timed_request_end(&s->request, error == NULL ? OUTCOME_SERVED : OUTCOME_IGNORED, why);
+	json_decref(error);
+}
+
 static void deliver_reply(struct fe_call_sender *s)
 {
+	note_call_outcome(s);
 	(void)fe_call_charge(&s->user, &s->share, 0);
 	s->fn(s->arg, &s->reply);
 	fe_call_send_cancel(&s);
@@ -143,7 +162,9 @@ static void retry_sending(struct fe_call_sender *s, const char *why)
 {
 	discard_reply(s);
 	fe_call_turn_end(&s->turn);
-	if (!fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	timed_request_retry(&s->request, why);
+	if (outcomes_is_hopeless(s->user.shard->fe->outcomes, s->server, TRAFFIC_HTTP) ||
+	    !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
 
@@ -188,6 +209,7 @@ static void charge_call_reply(void *arg, size_t size)
 {
 	struct fe_call_sender *s = arg;
 
+	timed_request_progress(&s->request);
 	if (!fe_call_charge(&s->user, &s->share, size) && !s->call.changes) {
 		own_link_drop(&s->link);
 		fail_sending(s, "serverUnavailable", "%s", s->share.refusal);
@@ -262,6 +284,11 @@ static void send_to_server(struct fe_call_sender *s, const char *server)
 	s->is_sent = false;
 	if (!fe_call_turn_ask(&s->turn, &s->user, s->server, &s->pause))
 		return;
+	timed_request_begin(&s->request, outcomes_row(s->user.shard->fe->outcomes, s->server, TRAFFIC_HTTP),
+	                    (struct outcome_event){ .user = map_hash(bytes_of(s->user.name)),
+	                                            .kind = (uint16_t)map_hash(bytes_of(s->call.method)),
+	                                            .is_bulk = true },
+	                    s->call.data.n);
 	s->link = own_link_start(s->user.shard, s->server, "", &events, s);
 	if (s->link != NULL)
 		return;

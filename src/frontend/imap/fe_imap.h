@@ -21,8 +21,10 @@
 #include "fe_imap_output.h"
 #include "frontend_private.h"
 #include "imap_input.h"
+#include "imap_response.h"
 #include "loop_step.h"
 #include "names.h"
+#include "timed_request.h"
 
 struct imap_link;
 struct imap_response;
@@ -80,8 +82,9 @@ struct fe_imap {
 
 	struct fe_output output;
 	struct fe_command cmd;
-	struct fe_ahead *ahead; /* the queue behind it; owned; NULL: it is empty */
-	uint64_t commands;      /* so far */
+	struct timed_request request; /* its step at a server */
+	struct fe_ahead *ahead;       /* the queue behind it; owned; NULL: it is empty */
+	uint64_t commands;            /* so far */
 	/* fe_imap_once.c: the session's id, empty until it is needed, and the number of its last change. */
 	char key[FRONTEND_ID_SIZE];
 	uint64_t changes;
@@ -180,5 +183,10 @@ void fe_imap_link_deposed(struct fe_imap *s, struct imap_link *l);
  * session has a command then, and the client's next one waits. */
 bool fe_autocreate_is_due(struct fe_imap *s);
 void fe_autocreate_begin(struct fe_imap *s);
+
+/* fe_imap_outcome.c: the command is about to try its server. */
+void fe_imap_outcome_begin(struct fe_imap *s);
+/* That server has sent the response R, or else (NULL) a later part of one. */
+void fe_imap_outcome_note(struct fe_imap *s, const struct imap_response *r);
 
 #endif

@@ -180,6 +180,7 @@ bool fe_ahead_advance(struct fe_imap *s, struct imap_link *l)
 	s->cmd = q->cmd;
 	free(q);
 	fe_imap_begin(s, FRONTEND_PATIENCE_MS);
+	fe_imap_outcome_begin(s);
 	conn_kick(s->conn);
 	return true;
 }

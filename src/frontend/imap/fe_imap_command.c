@@ -74,6 +74,7 @@ void fe_imap_begin_audit(struct fe_imap *s, struct fe_command *cmd)
 
 void fe_imap_forget(struct fe_imap *s)
 {
+	timed_request_abandon(&s->request);
 	(void)imap_input_hold(&s->input, 0);
 	timer_free(&s->cmd.retry);
 	fe_operation_end(s);

@@ -58,6 +58,7 @@ struct fe_command {
 	uint8_t lane;                   /* of that number; 0: it was sent when no other was under way */
 	bool ends_queue;                /* what the client has sent next has to wait for it: fe_imap_ahead.c */
 	bool has_continued;             /* the client has the "+" of IDLE */
+	uint64_t progress_report;       /* a hash of the last INPROGRESS */
 	struct fe_answer answer;        /* how much of it the client has */
 	struct fe_operation *operation; /* owned; NULL: the command is forwarded as it stands */
 	struct buffer final;            /* the tagged line that waits for the list */

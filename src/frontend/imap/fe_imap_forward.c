@@ -12,6 +12,7 @@
 #include "fe_imap_operation.h"
 #include "fe_imap_replies.h"
 #include "log.h"
+#include "outcomes.h"
 
 static void retry_now(void *arg)
 {
@@ -35,7 +36,7 @@ void fe_imap_retry(struct fe_imap *s, loop_fn *again)
 bool fe_imap_is_late(const struct fe_imap *s)
 {
 	return loop_now_ms(s->base.shard->loop) >= s->cmd.deadline_ms ||
-	       locations_is_down(fe_imap_locations(s), s->cmd.server);
+	       outcomes_is_hopeless(fe_imap_frontend(s)->outcomes, s->cmd.server, TRAFFIC_IMAP);
 }
 
 void fe_imap_try_later(struct fe_imap *s, const char *why)
@@ -46,9 +47,11 @@ void fe_imap_try_later(struct fe_imap *s, const char *why)
 	s->cmd.link = NULL;
 	fe_moved_follow(s);
 	if (!fe_imap_is_late(s)) {
+		timed_request_retry(&s->request, why);
 		fe_imap_retry(s, retry_now);
 		return;
 	}
+	timed_request_end(&s->request, OUTCOME_FAILED, bytes_of(why));
 	(void)snprintf(text, sizeof(text), "[UNAVAILABLE] the server %.60s cannot be reached now: %.80s", s->cmd.server,
 	               why);
 	log_event(LOG_WARNING, "frontend.imap.given_up", LOG_U64("conn", s->id), LOG_STR("server", s->cmd.server),
@@ -79,6 +82,7 @@ void fe_imap_try(struct fe_imap *s)
 
 	if (s->is_leaving)
 		return;
+	fe_imap_outcome_begin(s);
 	if (l == NULL) {
 		fe_imap_try_later(s, why);
 		return;
@@ -180,6 +184,8 @@ void fe_imap_link_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 		fe_notify_overflow(s);
 		return;
 	}
+	if (s->cmd.link == l && s->cmd.is_sent)
+		fe_imap_outcome_note(s, is_parsed ? &r : NULL);
 	if (fe_operation_uses(s, l) && !fe_operation_relays(s, l, segment, is_first)) {
 		fe_operation_segment(s, l, segment, is_first, has_literal);
 		return;
@@ -196,6 +202,8 @@ void fe_imap_link_segment(struct fe_imap *s, struct imap_link *l, struct bytes s
 
 void fe_imap_link_literal(struct fe_imap *s, struct imap_link *l, struct bytes piece)
 {
+	if (s->cmd.link == l)
+		fe_imap_outcome_note(s, NULL);
 	if (fe_operation_uses(s, l) && !l->is_relayed) {
 		fe_operation_literal(l, piece);
 		return;

@@ -7,6 +7,7 @@
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
 #include "fe_imap_operation.h"
+#include "outcomes.h"
 #include "peer_link.h"
 #include "words.h"
 
@@ -354,8 +355,10 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 	}
 	if (s->is_leaving)
 		return NULL;
-	if (!locations_is_worth_trying(fe_imap_locations(s), server))
+	if (!outcomes_is_worth_trying(fe_imap_frontend(s)->outcomes, server, TRAFFIC_IMAP, 0)) {
+		*why_r = locations_is_down(fe_imap_locations(s), server) ? "it is down" : "it has stopped answering";
 		return NULL;
+	}
 	if (is_again && s->base.shard->dialled_again >= AGAIN_MAX) {
 		*why_r = "others go first";
 		return NULL;

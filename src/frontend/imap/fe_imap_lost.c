@@ -68,6 +68,7 @@ bool fe_imap_may_repeat(const struct fe_imap *s)
 
 void fe_imap_give_up(struct fe_imap *s, const char *why, const char *text)
 {
+	timed_request_end(&s->request, OUTCOME_FAILED, bytes_of(why));
 	if (s->output.is_cut)
 		fe_imap_selected_lost(s, why);
 	else if (s->cmd.operation != NULL)

@@ -12,6 +12,7 @@ layer_sources += files(
   'fe_imap_lost.c',
   'fe_imap_moved.c',
   'fe_imap_once.c',
+  'fe_imap_outcome.c',
   'fe_imap_output.c',
   'fe_imap_resume.c',
   'fe_imap_route.c',

@@ -7,9 +7,9 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "outcomes.h"
 #include "peer_link.h"
 #include "policy.h"
-#include "reach.h"
 #include "ticket_store.h"
 
 #define LINK_DIAL_MS 3000
@@ -44,7 +44,7 @@ void fe_link_fail(struct fe_link *l, const char *why)
 	if (l->is_ended)
 		return;
 	if (l->state != LINK_READY)
-		reach_doubt(l->shard->fe->reach);
+		outcomes_doubt(l->shard->fe->outcomes, bytes_of(l->server));
 	fe_link_abort(l);
 	l->protocol->lost(l, why);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "call_wire.h"
+#include "outcomes.h"
 #include "peer_link.h"
 
 #define OWN_LINK_IDLE_MS 60000
@@ -219,7 +220,9 @@ struct own_link *own_link_start(struct fe_shard *shard, const char *server, cons
 		return NULL;
 	l = user[0] == '\0' ? take_idle_own_link(shard, address, epoch) : NULL;
 	if (l == NULL)
-		return locations_is_worth_trying(list, server) ? own_link_dial(shard, server, user, events, arg) : NULL;
+		return outcomes_is_worth_trying(shard->fe->outcomes, server, TRAFFIC_HTTP, 0)
+		               ? own_link_dial(shard, server, user, events, arg)
+		               : NULL;
 	l->events = events;
 	l->arg = arg;
 	send_own_command(l);

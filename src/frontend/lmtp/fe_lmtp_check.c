@@ -5,6 +5,7 @@
 
 #include "alloc.h"
 #include "fe_lmtp.h"
+#include "outcomes.h"
 #include "peer_link.h"
 
 #define CHECK_TIMEOUT_MS 1000
@@ -102,7 +103,7 @@ struct fe_check *fe_check_begin(struct fe_shard *sh, const struct fe_check_reque
 
 	/* A server without an epoch is not Roost. */
 	if (!locations_master(sh->fe->locations, server, SERVICE_LMTP, address, &epoch) || epoch == 0 ||
-	    locations_is_down(sh->fe->locations, server) || peer_link_rests(address))
+	    outcomes_is_hopeless(sh->fe->outcomes, server, TRAFFIC_LMTP) || peer_link_rests(address))
 		return NULL;
 	c = must_calloc(1, sizeof(*c));
 	c->request = *request;

@@ -10,7 +10,9 @@
 #include "fe_lmtp.h"
 #include "lmtp_data.h"
 #include "log.h"
+#include "outcomes.h"
 #include "peer_link.h"
+#include "reply_outcome.h"
 #include "role.h"
 
 /* A larger message waits for the reply to DATA: it may be refused, and the round trip is little of its time. */
@@ -34,7 +36,10 @@ struct fe_delivery {
 	struct master_losses deaths;
 	uint64_t epoch; /* of this flight's server */
 	uint64_t began_ns;
-	bool is_cancelled, is_over, is_waiting;
+	struct timed_request request;
+	uint64_t user;   /* for the table of outcomes */
+	bool is_refused; /* without an attempt */
+	bool is_cancelled, is_over, is_waiting, has_given_up;
 	bool is_rerouted; /* by bypass_scripts(): the next flight is no retry */
 	size_t *sent;     /* which recipients this flight asked for, in order */
 	size_t sent_count;
@@ -114,12 +119,33 @@ static void over_now(void *arg)
 		done(done_arg);
 }
 
+/* A delivery counts once, so that one message to many recipients cannot speak for many users. */
+static void note_delivery_outcome(struct fe_delivery *d)
+{
+	enum outcome best = OUTCOME_IGNORED;
+	struct bytes why = BYTES_NONE;
+
+	for (size_t i = 0; i < d->count; i++) {
+		const struct bytes reply = bytes_of(d->recipients[i]->reply);
+
+		if (outcome_of_lmtp(reply) < best) {
+			best = outcome_of_lmtp(reply);
+			why = reply;
+		}
+	}
+	timed_request_end(&d->request, d->has_given_up ? OUTCOME_UNANSWERED : best, why);
+}
+
 /* Every recipient is answered: tell from the loop. */
 static void over(struct fe_delivery *d)
 {
 	if (d->is_over)
 		return;
 	d->is_over = true;
+	if (d->is_cancelled)
+		timed_request_abandon(&d->request);
+	else
+		note_delivery_outcome(d);
 	d->shard->fe->waiting_deliveries -= d->is_waiting;
 	histogram_add(&d->shard->fe->role->traffic.durations, (clock_mono_ns() - d->began_ns) / 1000);
 	timer_free(&d->timer);
@@ -149,6 +175,16 @@ static void choose_server(struct fe_delivery *d)
 
 static void fly(void *arg);
 
+/* A server that has had the message may still store it, and the MTA's next attempt would then double it. Such a
+ * delivery keeps all its patience. */
+static bool is_delivery_hopeless(const struct fe_delivery *d)
+{
+	struct frontend *fe = d->shard->fe;
+
+	return d->losses > 0 ? locations_is_down(fe->locations, d->server)
+	                     : d->is_refused || outcomes_is_hopeless(fe->outcomes, d->server, TRAFFIC_LMTP);
+}
+
 /* This flight is over without an answer for everybody. */
 static void again(struct fe_delivery *d, const char *why)
 {
@@ -176,8 +212,8 @@ static void again(struct fe_delivery *d, const char *why)
 		timer_start(d->timer, 0, 0);
 		return;
 	}
-	if (loop_now_ms(d->shard->loop) < d->deadline_ms && !d->is_cancelled &&
-	    !locations_is_down(d->shard->fe->locations, d->server)) {
+	if (loop_now_ms(d->shard->loop) < d->deadline_ms && !d->is_cancelled && !is_delivery_hopeless(d)) {
+		timed_request_retry(&d->request, why);
 		(void)atomic_fetch_add(&d->shard->fe->resent, 1);
 		d->shard->fe->waiting_deliveries += !d->is_waiting;
 		d->is_waiting = true;
@@ -190,6 +226,7 @@ static void again(struct fe_delivery *d, const char *why)
 		if (!d->recipients[i]->is_answered)
 			answer(d->recipients[i], reply);
 	}
+	d->has_given_up = true;
 	log_event(LOG_WARNING, "frontend.lmtp.given_up", LOG_STR("server", d->server), LOG_STR("why", d->why));
 	over(d);
 }
@@ -409,15 +446,20 @@ static const struct lmtp_link_events link_events = { on_ready, on_reply, on_lost
 static void fly(void *arg)
 {
 	struct fe_delivery *d = arg;
+	struct outcomes *outcomes = d->shard->fe->outcomes;
 	char address[LOCATIONS_ADDRESS_MAX];
 
 	choose_server(d);
+	timed_request_begin(&d->request, outcomes_row(outcomes, d->server, TRAFFIC_LMTP),
+	                    (struct outcome_event){ .user = d->user }, d->message->size);
 	if (!locations_master(d->shard->fe->locations, d->server, SERVICE_LMTP, address, &d->epoch)) {
 		again(d, "the server has no master");
 		return;
 	}
-	if (!locations_is_worth_trying(d->shard->fe->locations, d->server)) {
-		again(d, "the server is down");
+	d->is_refused = d->losses == 0 && !outcomes_is_worth_trying(outcomes, d->server, TRAFFIC_LMTP, d->user);
+	if (d->is_refused) {
+		again(d, locations_is_down(d->shard->fe->locations, d->server) ? "the server is down"
+		                                                               : "the server has stopped answering");
 		return;
 	}
 	if (peer_link_rests(address)) {
@@ -425,6 +467,20 @@ static void fly(void *arg)
 		return;
 	}
 	d->link = lmtp_link_take(d->shard, d->server, address, &link_events, d);
+}
+
+/* All spellings and details of an address are one user. */
+static uint64_t hash_recipient(struct bytes address)
+{
+	uint64_t hash = 0;
+	bool is_detail = false;
+
+	for (size_t i = 0; i < address.n; i++) {
+		is_detail = (is_detail || address.p[i] == '+') && address.p[i] != '@';
+		if (!is_detail)
+			hash = hash * 131 + (address.p[i] | 0x20u);
+	}
+	return hash;
 }
 
 struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct fe_recipient **recipients,
@@ -437,6 +493,7 @@ struct fe_delivery *fe_deliver(struct fe_shard *sh, struct fe_message *m, struct
 	d->message = m;
 	m->refs++;
 	d->count = count;
+	d->user = hash_recipient(bytes_of(recipients[0]->address));
 	d->recipients = must_calloc(count, sizeof(*d->recipients));
 	memcpy(d->recipients, recipients, count * sizeof(*recipients));
 	d->sent = must_calloc(count, sizeof(*d->sent));

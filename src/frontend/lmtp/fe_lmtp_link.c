@@ -4,7 +4,7 @@
 
 #include "fe_lmtp.h"
 #include "log.h"
-#include "reach.h"
+#include "reply_outcome.h"
 
 #define IDLE_MS 60000
 #define IDLE_MAX 128
@@ -14,39 +14,19 @@ static struct lmtp_link *lmtp_link_of(struct fe_link *link)
 	return LIST_OBJECT(link, struct lmtp_link, base);
 }
 
-static void note_reach(const struct fe_link *link, const char *failure)
-{
-	reach_note(link->shard->fe->reach, link->server, SERVICE_LMTP, link->address, failure);
-}
-
-static void report_loss(struct lmtp_link *l, const char *why)
-{
-	if (l->events != NULL)
-		l->events->on_lost(l->arg, l->base.end, why);
-	else
-		l->base.shard->lmtp_idle_count--;
-}
-
 static void lmtp_lost(struct fe_link *link, const char *why)
 {
-	if (link->state != LINK_READY)
-		note_reach(link, why);
-	report_loss(lmtp_link_of(link), why);
-}
+	struct lmtp_link *l = lmtp_link_of(link);
 
-/* A graceful close does not show that the server is unreachable. */
-static void lmtp_closed(struct fe_link *link, const struct fault *why)
-{
-	if (why != NULL)
-		return;
-	fe_link_abort(link);
-	report_loss(lmtp_link_of(link), "the backend closed the connection");
+	if (l->events != NULL)
+		l->events->on_lost(l->arg, link->end, why);
+	else
+		link->shard->lmtp_idle_count--;
 }
 
 static void lmtp_ready(struct lmtp_link *l)
 {
 	fe_link_set_ready(&l->base);
-	note_reach(&l->base, NULL);
 	l->events->on_ready(l->arg);
 }
 
@@ -100,7 +80,8 @@ static void lmtp_line(struct fe_link *link, struct bytes line)
 		fe_link_fail(link, "what is said is not LMTP");
 	} else if (r.code == 421) {
 		link->end = master_end_of(r.text);
-		fe_link_fail(link, "the backend is closing");
+		l->is_shed = outcome_of_temporary_error(r.text) == OUTCOME_SHED;
+		fe_link_fail(link, l->is_shed ? "the backend has too many connections" : "the backend is closing");
 	} else if (l->events == NULL) {
 		fe_link_fail(link, "words nobody asked for");
 	} else if (link->state == LINK_CAPABILITIES) {
@@ -156,7 +137,6 @@ static const struct fe_link_protocol lmtp_protocol = {
 	.read = lmtp_read,
 	.lost = lmtp_lost,
 	.fini = lmtp_link_fini,
-	.closed = lmtp_closed,
 };
 
 static void ready_again(void *arg)

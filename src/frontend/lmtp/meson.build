@@ -8,6 +8,7 @@ layer_sources += files(
   'fe_lmtp_message.c',
   'fe_lmtp_probe.c',
   'fe_lmtp_rcpt.c',
+  'fe_lmtp_relay.c',
   'fe_lmtp_route.c',
   'fe_lmtp_session.c',
   'fe_lmtp_turns.c',

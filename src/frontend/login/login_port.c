@@ -17,7 +17,7 @@
 #include "local_socket.h"
 #include "login_relay.h"
 #include "login_ticket.h"
-#include "reach.h"
+#include "outcomes.h"
 #include "registry_position.h"
 #include "role.h"
 #include "separation.h"
@@ -129,7 +129,7 @@ static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id
 	buffer_add_u8(&page, '{');
 	readiness_json(&now, &page);
 	json_key_bool(&page, "directory", locations_is_followed(fe->locations));
-	reach_json(fe->reach, &page);
+	outcomes_json(fe->outcomes, &page);
 	fe_domain_status_json(fe->config, config_is_set(fe->config, "dkim_signer"), &page);
 	role_facts_json(fe->role, &page);
 	buffer_add_u8(&page, '}');
@@ -157,7 +157,7 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 		break;
 	case WIRE_STATUS:
 		if (m->code != 0)
-			reach_try(fe->reach);
+			outcomes_refresh(fe->outcomes);
 		answer_status(fe, c, m->id);
 		break;
 	case WIRE_PASSWORD:
@@ -168,7 +168,7 @@ static void handle_channel_message(struct frontend_channel *ch, const struct log
 		break;
 	case WIRE_RENEW:
 		if (m->code != 0)
-			reach_try(fe->reach); /* which reports the clock again */
+			outcomes_refresh(fe->outcomes); /* which reports the clock again */
 		begin_channel_lookup(ch, m);
 		break;
 	case WIRE_SOURCE:

@@ -14,6 +14,7 @@
 #include "locations_site.h"
 #include "log.h"
 #include "missing.h"
+#include "outcomes.h"
 #include "peer_link.h"
 #include "sieve_link.h"
 
@@ -22,6 +23,7 @@ struct fe_sieve {
 	struct managesieve_front front;
 	struct sieve_link *link;
 	struct fe_pause pause;
+	struct timed_request timed;
 	struct buffer inbox; /* internal name; empty: an administrator */
 	char server[LOCATIONS_SERVER_MAX];
 	struct sieve_request request;
@@ -46,6 +48,7 @@ static struct locations *task_locations(const struct fe_sieve *s)
 static void task_clear(struct fe_sieve *s)
 {
 	fe_pause_cancel(&s->pause);
+	timed_request_abandon(&s->timed);
 	buffer_fini(&s->request.line);
 	buffer_fini(&s->task.missed);
 	buffer_fini(&s->task.refusal);
@@ -143,6 +146,7 @@ static void round_answered(struct fe_sieve *s, struct bytes lines, const struct 
 
 static void task_give_up(struct fe_sieve *s, const char *why)
 {
+	timed_request_end(&s->timed, OUTCOME_FAILED, bytes_of(why));
 	log_event(LOG_WARNING, "frontend.managesieve.given_up", LOG_U64("conn", conn_id(s->front.line.conn)),
 	          LOG_STR("server", s->server), LOG_STR("why", why));
 	if (s->inbox.n > 0) {
@@ -158,7 +162,9 @@ static void task_give_up(struct fe_sieve *s, const char *why)
 static void task_retry(struct fe_sieve *s, const char *why)
 {
 	sieve_link_drop(&s->link);
-	if (locations_is_down(task_locations(s), s->server) || !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	timed_request_retry(&s->timed, why);
+	if (outcomes_is_hopeless(s->base.shard->fe->outcomes, s->server, TRAFFIC_SIEVE) ||
+	    !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		task_give_up(s, why);
 }
 
@@ -166,6 +172,11 @@ static void task_answered(void *arg, struct bytes lines, const struct managesiev
 {
 	struct fe_sieve *s = arg;
 
+	if (bytes_equal_nocase_str(last->code, "TRYLATER"))
+		timed_request_end(&s->timed, OUTCOME_FAILED, BYTES_LIT("its master replies TRYLATER"));
+	else
+		timed_request_end(&s->timed, last->status == MANAGESIEVE_OK ? OUTCOME_SERVED : OUTCOME_IGNORED,
+		                  BYTES_NONE);
 	if (s->task.kind == TASK_LOGIN) { /* the list shows what came of it */
 		sieve_link_drop(&s->link);
 		s->task.has_asked_for_inbox = true;
@@ -198,6 +209,10 @@ static void task_send(struct fe_sieve *s)
 	uint64_t before, epoch;
 	const bool has_master = locations_master(task_locations(s), s->server, SERVICE_IMAP, address, &before);
 
+	timed_request_begin(&s->timed, outcomes_row(s->base.shard->fe->outcomes, s->server, TRAFFIC_SIEVE),
+	                    (struct outcome_event){ .user = map_hash(bytes_of(s->front.line.identity.user)),
+	                                            .kind = s->request.changes },
+	                    s->request.line.n);
 	if (!locations_master(task_locations(s), s->server, SERVICE_SIEVE, address, &epoch)) {
 		if (has_master && epoch == before)
 			task_give_up(s, "the server's master has no sieve_listen");

@@ -12,9 +12,9 @@
 #include "clock.h"
 #include "fe_mx.h"
 #include "log.h"
+#include "outcomes.h"
 #include "path_certificate.h"
 #include "path_private.h"
-#include "reach.h"
 #include "role.h"
 #include "thread.h"
 
@@ -111,7 +111,7 @@ static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 	/* Neither an invalid certificate nor a broken network prevents a round, which reports them. */
 	const bool is_ready = !role_is_draining(p->fe->role) &&
 	                      (readiness_check(frontend_conditions, p->fe, GATE_READY) ||
-	                       reach_is_cut_off(p->fe->reach));
+	                       outcomes_is_cut_off(p->fe->outcomes));
 	struct path_round *r = list != NULL && is_ready ? path_round_run(p, list) : NULL, *old;
 
 	if (p->is_stopping) {

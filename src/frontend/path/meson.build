@@ -3,7 +3,6 @@ layer_sources += files(
   'path_certificate.c',
   'path_probe.c',
   'path_programs.c',
-  'path_relay.c',
   'path_report.c',
   'path_round.c',
   'path_signature.c',

@@ -107,11 +107,6 @@ const struct path_program *path_program_find(struct bytes name);
 /* path_probe.c: send PROBE over SMTP, which has been greeted, and wait for its return and for the masters. */
 void path_probe_send(struct mail_path *p, struct client_stream *smtp, struct path_probe *probe);
 void path_probe_fini(struct path_probe *probe);
-/* Record the answer of the probe ID's delivery number INDEX, unless that probe is over. WHY NULL: it is confirmed. */
-void path_probe_answered(struct mail_path *p, const char *id, size_t index, uint64_t epoch, const char *why);
-
-/* path_relay.c: send MESSAGE to SERVER's master. path_probe_answered() follows, unless the frontend stops. */
-void path_relay(struct fe_shard *sh, const char *id, size_t index, const char *server, struct bytes message);
 
 /* path_signature.c: whether MESSAGE has a valid DKIM signature of DOMAIN, by the key SELECTOR. PUBLIC_KEY is
  * in base64. Any thread. */

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "compose_field.h"
+#include "fe_lmtp_relay.h"
 #include "lmtp_reply.h"
 #include "path_private.h"
 #include "probe_address.h"
@@ -127,16 +128,35 @@ bool mail_path_awaits(struct mail_path *p, struct bytes id)
 	return is_awaited;
 }
 
+static void note_relayed_probe(struct frontend *fe, const struct lmtp_relay *relay, const char *why)
+{
+	struct mail_path *p = fe->mail_path;
+	struct path_probe *probe;
+
+	(void)pthread_mutex_lock(&p->lock);
+	if ((probe = awaited_probe(p, bytes_of(relay->id))) != NULL) {
+		probe->deliveries[relay->number].epoch = relay->epoch;
+		(void)snprintf(probe->deliveries[relay->number].why, PATH_WHY_SIZE, "%s", why != NULL ? why : "");
+		probe->unanswered--;
+		(void)pthread_cond_broadcast(&p->changed);
+	}
+	(void)pthread_mutex_unlock(&p->lock);
+}
+
 static void relay_to_all_servers(struct fe_shard *sh, struct path_probe *probe)
 {
 	struct path_delivery d = { .why = "its master has not answered" };
+	struct lmtp_relay relay = { .timeout_ms = path_timeout_ms(sh->fe->mail_path), .done = note_relayed_probe };
 
+	(void)snprintf(relay.id, sizeof(relay.id), "%s", probe->id);
 	for (bool has_next = locations_first_server(sh->fe->locations, d.server); has_next;
 	     has_next = locations_next_server(sh->fe->locations, d.server, d.server)) {
 		probe->deliveries = must_realloc(probe->deliveries, probe->delivery_count + 1, sizeof(d));
 		probe->deliveries[probe->delivery_count] = d;
 		probe->unanswered++;
-		path_relay(sh, probe->id, probe->delivery_count++, d.server, buffer_bytes(&probe->message));
+		relay.number = probe->delivery_count++;
+		(void)snprintf(relay.server, sizeof(relay.server), "%s", d.server);
+		lmtp_relay_begin(sh, &relay, buffer_bytes(&probe->message));
 	}
 }
 
@@ -151,20 +171,6 @@ void mail_path_receive(struct fe_shard *sh, struct bytes id, struct bytes messag
 		probe->has_returned = true;
 		buffer_add(&probe->message, message);
 		relay_to_all_servers(sh, probe);
-		(void)pthread_cond_broadcast(&p->changed);
-	}
-	(void)pthread_mutex_unlock(&p->lock);
-}
-
-void path_probe_answered(struct mail_path *p, const char *id, size_t index, uint64_t epoch, const char *why)
-{
-	struct path_probe *probe;
-
-	(void)pthread_mutex_lock(&p->lock);
-	if ((probe = awaited_probe(p, bytes_of(id))) != NULL) {
-		probe->deliveries[index].epoch = epoch;
-		(void)snprintf(probe->deliveries[index].why, PATH_WHY_SIZE, "%s", why != NULL ? why : "");
-		probe->unanswered--;
 		(void)pthread_cond_broadcast(&p->changed);
 	}
 	(void)pthread_mutex_unlock(&p->lock);

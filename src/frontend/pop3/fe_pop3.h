@@ -20,6 +20,7 @@
 #include "pop3_auth.h"
 #include "pop3_marks.h"
 #include "pop3_reply.h"
+#include "timed_request.h"
 
 struct fe_pop3;
 
@@ -67,6 +68,7 @@ struct fe_pop3 {
 	struct pop3_link *link;
 	struct fe_pause pause; /* before the next attempt to open the INBOX */
 	struct fe_pop3_relay relay;
+	struct timed_request request; /* the opening of the INBOX, or the first command */
 	char server[LOCATIONS_SERVER_MAX];
 	bool has_synced; /* the mailbox list was brought up to date for this login */
 };
@@ -112,5 +114,8 @@ bool pop3_link_write(struct pop3_link *l, struct bytes b);
 void pop3_link_resume(struct pop3_link *l);
 /* The client will say no more: what is under way is awaited, no longer than a moment of silence. */
 void pop3_link_eof(struct pop3_link *l);
+
+/* Enter VERB in the table of outcomes, unless a request is open. */
+void fe_pop3_time_request(struct fe_pop3 *s, enum pop3_verb verb);
 
 #endif

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "fe_pop3.h"
 #include "log.h"
+#include "reply_outcome.h"
 
 /* Those who lost the same backend look for the next one within a millisecond for each of them, and within this time. */
 #define DELAY_MOST_MS 2000
@@ -123,6 +124,8 @@ static bool forward(struct fe_pop3 *s, const struct pop3_command *cmd, size_t le
 	if (!pop3_link_write(s->link, bytes_sub(conn_input(s->auth.line.conn), r->sent, length)))
 		return false;
 	s->auth.line.errors = 0;
+	if (r->sent == 0)
+		fe_pop3_time_request(s, cmd->verb);
 	if (!r->has_answer)
 		pop3_answer_begin(&r->answer, cmd);
 	r->has_answer = true;
@@ -169,6 +172,7 @@ static void answered(struct fe_pop3 *s)
 	r->has_answer = r->sent > 0;
 	if (r->has_answer) {
 		(void)command_at(s, 0, &cmd);
+		fe_pop3_time_request(s, cmd.verb);
 		pop3_answer_begin(&r->answer, &cmd);
 	}
 	fe_pop3_relay_run(s);
@@ -212,10 +216,15 @@ size_t fe_pop3_relay_answer(struct fe_pop3 *s, struct bytes in)
 		return in.n;
 	}
 	result = pass_answer(s, in, &used);
-	if (result == POP3_ANSWER_OVER)
+	timed_request_progress(&s->request);
+	if (result == POP3_ANSWER_OVER) {
+		timed_request_end(&s->request,
+		                  s->relay.answer.is_ok ? OUTCOME_SERVED : outcome_of_pop3(bytes_sub(in, 0, used)),
+		                  bytes_trim(bytes_sub(in, 0, used)));
 		answered(s);
-	else if (result == POP3_ANSWER_WRONG)
+	} else if (result == POP3_ANSWER_WRONG) {
 		fe_pop3_relay_given_up(s, "its answer is not what the client has the beginning of");
+	}
 	return used;
 }
 

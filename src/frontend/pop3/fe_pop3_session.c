@@ -9,9 +9,11 @@
 #include "log.h"
 #include "login_admins.h"
 #include "missing.h"
-#include "peer_link.h"
 #include "names.h"
+#include "outcomes.h"
+#include "peer_link.h"
 #include "policy.h"
+#include "reply_outcome.h"
 
 struct frontend *fe_pop3_frontend(const struct fe_pop3 *s)
 {
@@ -21,6 +23,7 @@ struct frontend *fe_pop3_frontend(const struct fe_pop3 *s)
 void fe_pop3_end(struct fe_pop3 *s, const char *text)
 {
 	fe_pause_cancel(&s->pause);
+	timed_request_abandon(&s->request);
 	if (s->auth.line.state != FPOP3_PIPE && s->link != NULL) {
 		fe_link_abort(&s->link->base); /* without QUIT nothing is deleted */
 		s->link = NULL;
@@ -53,10 +56,27 @@ static void describe(const struct fe_session *base, struct fe_session_facts *f_r
 
 static const struct fe_session_class session_class = { notice, describe, NULL };
 
+static enum request_wait pop3_request_waits_for(const struct timed_request *r)
+{
+	return conn_pending(LIST_OBJECT(r, const struct fe_pop3, request)->auth.line.conn) > 0 ? REQUEST_EXCUSED
+	                                                                                       : REQUEST_WAITS;
+}
+
+void fe_pop3_time_request(struct fe_pop3 *s, enum pop3_verb verb)
+{
+	s->request.waits_for = pop3_request_waits_for;
+	timed_request_begin(&s->request, outcomes_row(fe_pop3_frontend(s)->outcomes, s->server, TRAFFIC_POP3),
+	                    (struct outcome_event){ .user = map_hash(bytes_of(s->user)),
+	                                            .kind = (uint16_t)verb,
+	                                            .is_bulk = verb == POP3_QUIT },
+	                    0);
+}
+
 /* ---- the way to the INBOX ---- */
 
 static void not_opened(struct fe_pop3 *s, const char *text)
 {
+	timed_request_end(&s->request, outcome_of_pop3(bytes_of(text)), bytes_of(text));
 	if (s->auth.line.state == FPOP3_RELAY) {
 		fe_pop3_relay_given_up(s, text);
 		return;
@@ -74,7 +94,9 @@ static void try_later(struct fe_pop3 *s, const char *why)
 {
 	uint64_t now = loop_now_ms(s->base.shard->loop);
 
-	if (now < s->pause.deadline_ms && !locations_is_down(fe_pop3_frontend(s)->locations, s->server)) {
+	if (now < s->pause.deadline_ms &&
+	    !outcomes_is_hopeless(fe_pop3_frontend(s)->outcomes, s->server, TRAFFIC_POP3)) {
+		timed_request_retry(&s->request, why);
 		fe_pause_for(&s->pause,
 		             fe_wait_ms(&s->pause.wait, s->pause.deadline_ms, now) + fe_pop3_relay_delay_ms(s));
 		return;
@@ -133,6 +155,7 @@ static void open_inbox(struct fe_pop3 *s)
 	case LOCATIONS_FOUND:
 		break;
 	}
+	fe_pop3_time_request(s, POP3_PASS);
 	if (!is_active)
 		try_later(s, "the mailbox is being made or moved");
 	else if (!locations_master(locations, s->server, SERVICE_POP3, address, &s->relay.epoch))
@@ -155,6 +178,7 @@ void fe_pop3_link_ready(struct fe_pop3 *s, struct bytes text)
 {
 	struct conn *c = s->auth.line.conn;
 
+	timed_request_end(&s->request, OUTCOME_SERVED, BYTES_NONE);
 	if (s->auth.line.state == FPOP3_RELAY) {
 		log_event(LOG_DEBUG, "frontend.pop3.resumed", LOG_U64("conn", s->id), LOG_STR("user", s->user),
 		          LOG_STR("server", s->server), LOG_STR("backend", s->link->base.address));
@@ -319,6 +343,7 @@ static void on_closed(struct conn *c, void *arg, const struct fault *why)
 	struct fe_pop3 *s = arg;
 
 	fe_pause_cancel(&s->pause);
+	timed_request_abandon(&s->request);
 	if (s->link != NULL)
 		fe_link_abort(&s->link->base); /* without QUIT nothing is deleted */
 	list_remove(&s->base.in_shard);

@@ -1,0 +1,98 @@
+/* outcomes_private.h - the table, for the files of this folder. */
+#ifndef ROOST_FRONTEND_OUTCOMES_PRIVATE_H
+#define ROOST_FRONTEND_OUTCOMES_PRIVATE_H
+
+#include "outcomes.h"
+
+#define PROBED_KINDS 2
+/* A probe that has failed or hung for this long counts. */
+#define PROBE_LASTING_MS 3000
+
+struct probe_state {
+	uint64_t began_ms;   /* of the running one; 0: there is none */
+	uint64_t ended_ms;   /* 0: none has ended in this term */
+	uint64_t failing_ms; /* when the first of the failed ones began; 0: the last one has succeeded */
+	uint64_t shed_ms;    /* when a limit has last refused one */
+	uint64_t asked_ms;   /* when it was last wanted */
+	bool was_slow;       /* the last one has failed only after a wait */
+	bool is_wanted;
+	char why[OUTCOME_WHY_SIZE];
+};
+
+struct table_row {
+	struct shared_outcomes shared;
+	/* The present or last trouble, which continues across a failover that does not help. */
+	uint64_t since_ms, seen_ms;
+};
+
+/* Connections that only wait for a member's greeting. */
+struct partner_check {
+	char member[LOCATIONS_SERVER_MAX]; /* empty: none is being checked */
+	size_t turn;
+	uint64_t began_ms;
+	struct conn *conns[TRAFFIC_KINDS];
+	unsigned missing; /* greetings */
+};
+
+struct server_outcomes {
+	struct outcomes *owner;
+	char name[LOCATIONS_SERVER_MAX];
+	atomic_bool is_doubted;
+	struct table_row *rows[TRAFFIC_KINDS]; /* NULL: unused so far */
+	struct probe_state probes[PROBED_KINDS];
+	bool exists;
+	uint64_t term_ms; /* when the term began, as far as this process knows */
+	bool has_changed; /* it is not the first one */
+	bool has_trouble; /* it is reviewed frequently; only the home loop writes this */
+
+	/* Only the home loop uses these. */
+	uint64_t doubted_ms;
+	struct partner_check partner;
+	uint64_t complaining_ms; /* since when; 0: it is not */
+};
+
+struct outcomes {
+	struct frontend *fe;
+	struct timer *timer;
+	atomic_bool is_cut_off;
+	atomic_bool has_trouble; /* false: no server can be hopeless */
+	atomic_uint silent_loops;
+
+	/* Guards the rest and the servers. It is taken before a row's lock, and before that of the locations. */
+	pthread_mutex_t lock;
+	struct map servers; /* struct server_outcomes by its name in lower case */
+	struct table_row *logins;
+	uint64_t asked_ms;    /* when a question for the status has last caused a probe */
+	uint64_t pinged_ms;   /* when the loops were last asked for a sign of life */
+	uint64_t isolated_ms; /* since when no server has been reached, or 0 */
+	bool is_running;
+};
+
+/* A row's requests and probes together. */
+struct row_verdict {
+	struct outcome_verdict v;
+	bool is_known, is_overloaded, is_hopeless;
+	bool probe_fails;
+	char why[OUTCOME_WHY_SIZE];
+};
+
+/* All of these need the lock. */
+
+/* outcomes.c */
+struct server_outcomes *outcomes_server(struct outcomes *o, struct bytes name);
+struct row_verdict outcomes_judge(struct server_outcomes *s, enum traffic_kind kind, uint64_t now_ms);
+struct row_verdict outcomes_judge_logins(struct outcomes *o, uint64_t now_ms);
+void outcomes_reset_row(struct table_row *row);
+bool outcomes_is_probed(const struct outcomes *o, enum traffic_kind kind);
+bool outcomes_has_hung_loop(const struct outcomes *o, uint64_t now_ms);
+/* Whether the last probe's failure may only show that the term had not begun yet. */
+bool outcomes_probe_was_early(const struct server_outcomes *s, enum traffic_kind kind);
+
+/* outcomes_probe.c, without the lock: the on_trouble() of a struct server_outcomes. */
+void outcomes_doubt_server(void *server);
+
+/* outcomes_complaint.c, on the home loop. The first returns whether it has to be called again soon. */
+bool outcomes_consider_complaint(struct server_outcomes *s, uint64_t now_ms);
+void outcomes_end_complaint(struct server_outcomes *s);
+
+#endif

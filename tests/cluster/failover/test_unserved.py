@@ -1,0 +1,230 @@
+"""The role moves when the frontends get no service, and only then. Requests do not wait for a server that is known to fail."""
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import re
+import threading
+import time
+
+import pytest
+
+import schedule
+from promise_clients import Denied, Temporary, connected, deliver, imap, managesieve, pop3, text_of
+from promise_cluster import PAIR_AND_SINGLE, PromiseCluster, until_empty
+from promise_story import concurrently
+from roost import PASSWORD, reload
+
+pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
+
+USERS = "ann", "bob", "cat"
+NUMBERS = itertools.count()
+
+
+@contextlib.contextmanager
+def site(servers=None, frontends=1, home="backenda", **values):
+    cluster = PromiseCluster(servers or {"backenda": 2}, frontends, new_user_folders="INBOX", **values).__enter__()
+    try:
+        for user in USERS:
+            create(cluster, user, home)
+        yield cluster
+    finally:
+        cluster.kill()
+
+
+def create(cluster, user, server):
+    cluster.run("user", "create", user, server, "--password-stdin", text=PASSWORD + "\n").check_returncode()
+
+
+def receive(frontend, user):
+    assert deliver(frontend, user, text_of(f"m{next(NUMBERS)}"))
+
+
+def read(frontend, user):
+    with imap(frontend, user, PASSWORD) as session:
+        return session.subjects("INBOX")
+
+
+def timed(request, *arguments):
+    """Whether it was served, and after how many seconds."""
+    began = time.monotonic()
+    with contextlib.suppress(Temporary):
+        request(*arguments)
+        return True, time.monotonic() - began
+    return False, time.monotonic() - began
+
+
+@contextlib.contextmanager
+def traffic(frontends, users=USERS, requests=(receive, read), pause=3):
+    def work(request, frontend, user):
+        while not is_over.is_set():
+            timed(request, frontend, user)
+            is_over.wait(pause)
+
+    is_over = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(99) as pool:
+        jobs = [pool.submit(work, *client) for client in itertools.product(requests, frontends, users)]
+        try:
+            yield
+        finally:
+            is_over.set()
+    for job in jobs:
+        job.result()
+
+
+def moves(cluster):
+    masters = re.findall(r" directory\.reign\.granted .*server=backenda .*master=(\w+)", cluster.mupdate.text())
+    assert masters
+    return sum(a != b for a, b in itertools.pairwise(masters))
+
+
+def row(frontend, service, server="backenda"):
+    return next(r for r in frontend.page()["outcomes"] if (r["server"], r["service"]) == (server, service))
+
+
+def counts(frontend, *names):
+    found = row(frontend, *names)
+    return [found[counter] for counter in ("served", "late", "failed", "unanswered")]
+
+
+def partner_of(cluster, master):
+    return next(member for member in cluster.members if member is not master)
+
+
+def test_requests_are_counted_without_the_clients_mistakes():
+    with site({"backenda": 1}) as cluster:
+        frontend = cluster.frontends[0]
+        receive(frontend, "ann")
+        assert not deliver(frontend, "nobody", text_of("m0"))
+        with imap(frontend, "ann", PASSWORD) as session:
+            session.must("SELECT INBOX")
+            before = counts(frontend, "imap")
+            for command in "FETCH 1 BODY[]", "FETCH 9 BODY[]", "CREATE INBOX", "NOOP":
+                session.attempt(command)
+            assert counts(frontend, "imap") == [before[0] + 2, 0, 0, 0]
+        with pop3(frontend, "ann", PASSWORD) as ask, pytest.raises(Temporary):
+            ask("DELE 9")
+        with managesieve(frontend, "ann", PASSWORD) as ask:
+            ask("LISTSCRIPTS")
+            ask('GETSCRIPT "none"')
+        with pytest.raises(Denied), imap(frontend, "ann", "wrong"):
+            pass
+        assert [counts(frontend, *names) for names in (["lmtp"], ["pop3"], ["sieve"], ["login", ""])] == [[n, 0, 0, 0] for n in (1, 2, 1, 3)]
+        assert re.search(r"(?m)^roost_frontend_served_ratio\S* 1\.0+$", frontend.get("/metrics")[1])
+
+
+@pytest.mark.slow("answers", "lease", "accepts")
+@pytest.mark.parametrize("faults, is_forced", [
+    pytest.param(["mute,frontend:*,M"], False, id="requests"),
+    pytest.param(["mute,M,frontend:*"], False, id="answers"),
+    pytest.param(["mute,frontend:*,M", "mute,mupdate:*,M"], True, id="lease"),
+    pytest.param(["stuck,M/main"], False, id="accepts")])
+def test_the_role_moves_within_15_seconds_and_clients_only_wait(faults, is_forced):
+    """The second frontend has no clients, and has to find out for itself."""
+    with site(frontends=2) as cluster:
+        master, frontend = cluster.master("backenda"), cluster.frontends[0]
+        with schedule.faults(*(fault.replace("M", f"backend:{master.name}") for fault in faults)):
+            results = concurrently([lambda: timed(receive, frontend, "ann"), lambda: timed(read, frontend, "bob")])
+        assert all(is_served and seconds < 15 for is_served, seconds in results), results
+        assert moves(cluster) == 1 and ("driver.relief.forced" in partner_of(cluster, master).text()) == is_forced
+        cluster.heal()
+        assert len(read(frontend, "ann")) == 1
+
+
+@pytest.mark.slow
+def test_an_idle_site_writes_nothing_and_still_notices():
+    def files():
+        return {path: os.stat(path).st_mtime_ns for top, _, names in os.walk(cluster.dir) for path in (f"{top}/{name}" for name in names)}
+
+    def changes_of_two_minutes():
+        before = files()
+        time.sleep(120)
+        return files().items() - before.items()
+
+    with site() as cluster:
+        until_empty(changes_of_two_minutes, "the site rests", 600)
+        with schedule.faults(f"mute,frontend:*,backend:{cluster.master('backenda').name}"):
+            until_empty(lambda: moves(cluster) != 1, "the role moves", 60)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault, frontends, seconds", [
+    ("mute,frontend:frontend1,MASTER", 2, 60), ("mute,frontend:*,backend:*", 1, 60), ("freeze,frontend:*/*,6000,300", 1, 60),
+    ("disk,backend:*/*,3000", 1, 600), ("disk,backend:*/*,9000", 1, 90), ("disk,REPLICA/*,9000", 1, 90), ("stuck,REPLICA/flusher", 1, 60),
+    ("slow,backend:*/loop*,1500", 1, 600)])
+def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds):
+    with site(frontends=frontends) as cluster:
+        master = cluster.master("backenda")
+        fault = fault.replace("MASTER", f"backend:{master.name}").replace("REPLICA", f"backend:{partner_of(cluster, master).name}")
+        with traffic(cluster.frontends), schedule.faults(fault):
+            time.sleep(seconds)
+        assert moves(cluster) == 0
+        assert re.search(r'outcome="(late|failed|unanswered)"\S* [1-9]', cluster.frontends[0].get("/metrics")[1]), "the fault has had no effect"
+
+
+@pytest.mark.slow
+def test_a_master_at_its_limit_of_connections_stays():
+    with site(imap_login_timeout_s=900) as cluster, contextlib.ExitStack() as held:
+        master = cluster.master("backenda")
+        reload(master, max_connections=4)
+        while held.enter_context(connected(master.imap)).line().startswith("* OK"):
+            pass
+        with traffic(cluster.frontends, requests=[read]):
+            time.sleep(60)
+            assert row(cluster.frontends[0], "imap")["state"] == "failing"
+        assert moves(cluster) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("users, expected", [(["ann", "Ann+x", "ann+y"], 0), (USERS, 1)])
+def test_errors_move_the_role_only_for_several_users_and_not_again_soon(users, expected):
+    """Both members defer this mail, so a move does not help."""
+    with site() as cluster, contextlib.ExitStack() as stack:
+        for member in cluster.members:
+            reload(member, maxmessagesize=20000)
+        stack.enter_context(traffic(cluster.frontends, users, [lambda frontend, user: deliver(frontend, user, text_of("m1", 30000))]))
+        time.sleep(280)
+        assert moves(cluster) == expected
+        assert row(cluster.frontends[0], "lmtp")["since_s"] > 270
+        assert all(("relief_wait_s" in member.page()) == bool(expected) for member in cluster.members)
+        time.sleep(60)
+        assert moves(cluster) == 2 * expected
+
+
+@pytest.mark.slow
+def test_clients_that_idle_or_do_not_read_are_not_unserved():
+    with site() as cluster, contextlib.ExitStack() as stack:
+        frontend = cluster.frontends[0]
+        for user, command in itertools.product(USERS, ("IDLE", "FETCH 1:* BODY[]")):
+            assert deliver(frontend, user, text_of("m1", 6 << 20))
+            session = stack.enter_context(imap(frontend, user, PASSWORD))
+            session.must("SELECT INBOX")
+            session.connection.send(f"a {command}\r\n")
+        time.sleep(30)
+        assert row(frontend, "imap")["state"] == "ok" and moves(cluster) == 0
+
+
+@pytest.mark.slow
+def test_a_silent_server_is_refused_at_once_until_it_recovers():
+    with site(PAIR_AND_SINGLE, home="backendb") as cluster:
+        frontend = cluster.frontends[0]
+        create(cluster, "dan", "backenda")
+        with schedule.faults("mute,backend:backendb1,frontend:*"):
+            until_empty(lambda: [s for s in ("imap", "lmtp") if not row(frontend, s, "backendb")["refusing"]], "it is known to fail", 80)
+            for request, user in itertools.product((receive, read), ("ann", "dan")):
+                is_served, seconds = timed(request, frontend, user)
+                assert is_served == (user == "dan") and seconds < 0.5
+        until_empty(lambda: not timed(receive, frontend, "ann")[0], "it is served again", 3)
+        assert len(read(frontend, "ann")) == 1
+
+
+@pytest.mark.slow
+def test_few_deliveries_hang_at_a_server_that_passes_its_probes():
+    with site({"backenda": 1}) as cluster, concurrent.futures.ThreadPoolExecutor(20) as postfix:
+        frontend = cluster.frontends[0]
+        with schedule.faults("stuck,backend:*/flusher"):
+            first = postfix.submit(timed, receive, frontend, "ann")
+            until_empty(lambda: not row(frontend, "lmtp")["refusing"], "it is known to fail", 50)
+            others = [postfix.submit(timed, receive, frontend, "ann") for _ in range(12)]
+            assert len(concurrent.futures.wait(others, 2).not_done) <= 3
+        assert sum(job.result()[0] for job in (first, *others)) == len(read(frontend, "ann"))

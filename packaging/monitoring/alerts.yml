@@ -1,4 +1,4 @@
-# Prometheus's alert rules for Roost. The daemons decide what is a problem, so there are no thresholds here.
+# Prometheus's alert rules for Roost. The daemons decide what is a problem, and most rules only pass that on.
 # Each murder is one job whose name begins with "roost".
 groups:
   - name: roost
@@ -19,6 +19,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: "Check the host, and `systemctl status 'roost*'` on it."
+
+      # A lasting failure is a RoostProblem. This also catches brief ones that recur, and those of only a few users.
+      - alert: RoostRequestsNotServed
+        expr: |
+          (sum by (job, target) (increase(roost_frontend_requests_total{outcome!="served"}[10m])) >= 10)
+            / sum by (job, target) (increase(roost_frontend_requests_total[10m])) > 0.05
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ or $labels.target "Logins" }}: over 5% of the requests are not served in time'
+          description: "`outcomes` in each frontend's /status.json has the last failure."
 
       # A part that fails is a RoostProblem. This also catches one that fails too briefly each time to be reported.
       - alert: RoostMailPathUnproved

@@ -32,6 +32,7 @@
 #include "login_port.h"
 #include "mail_path.h"
 #include "names.h"
+#include "graphs.h"
 #include "outcomes.h"
 #include "policy.h"
 #include "public_site.h"
@@ -307,6 +308,14 @@ static void open_shards(struct frontend *fe)
 	}
 }
 
+static void count_frontend_requests(void *outcomes, int64_t *requests_r, int64_t *served_r)
+{
+	const struct outcome_counts totals = outcomes_totals(outcomes);
+
+	*served_r = (int64_t)totals.of[OUTCOME_SERVED];
+	*requests_r = (int64_t)outcome_counts_sum(&totals);
+}
+
 static bool begin(void *arg, struct fault *why)
 {
 	struct frontend *fe = arg;
@@ -333,6 +342,7 @@ static bool begin(void *arg, struct fault *why)
 		return false;
 	capabilities_recall(fe->capabilities);
 	outcomes_start(fe->outcomes);
+	graphs_count_requests(count_frontend_requests, fe->outcomes);
 	frontend_names_init(fe);
 	if (!has_login_process(fe->config))
 		fe->placer = account_placer_new(fe);

@@ -36,6 +36,22 @@ tests:
               summary: a does not answer
               description: "Check the host, and `systemctl status 'roost*'` on it."
 
+  - name: recurring failures raise an alert, but one failover or a few requests do not
+    interval: 1m
+    input_series:
+      - {series: 'roost_frontend_requests_total{job="roost",target="a",outcome="served"}', values: 0+90x30}
+      - {series: 'roost_frontend_requests_total{job="roost",target="a",outcome="late"}', values: 0+10x30}
+      - {series: 'roost_frontend_requests_total{job="roost",target="b",outcome="late"}', values: 0x15 500x15}
+      - {series: 'roost_frontend_requests_total{job="roost",target="c",outcome="failed"}', values: 0+0.5x30}
+    alert_rule_test:
+      - eval_time: 22m
+        alertname: RoostRequestsNotServed
+        exp_alerts:
+          - exp_labels: {job: roost, target: a, severity: warning}
+            exp_annotations:
+              summary: "a: over 5% of the requests are not served in time"
+              description: "`outcomes` in each frontend's /status.json has the last failure."
+
   - name: a slow master hands over
     interval: 1m
     input_series:

@@ -21,6 +21,7 @@ def test_graphs_of_an_hour_and_a_day(m):
         other.stop()
         other.start()
         wait_for(lambda: status(other)["queue"].get("deferred") == 1, "the queue is known")
+        m.at("fred", other).close()
         samples = len(status(other)["history"]["sessions"])
         wait_for(lambda: len(status(other)["history"]["sessions"]) > samples, "the frontend has taken a sample")
         clock.set(600)
@@ -34,6 +35,8 @@ def test_graphs_of_an_hour_and_a_day(m):
         page.wait_text(".card", f"{other.name} has figures for")
         assert "peak 1." in page.script("return document.querySelector('[data-key=queued] svg').ariaLabel")
         assert 0 < page.script("return document.querySelector('[data-key=queued] .line').getTotalLength()") < 10
+        page.wait_text("[data-key=served_in_time]", "Overall 100%")
+        page.wait_text(".verdict", "served in time")
         page.look("graphs")
         page.fill({"Period": "Last day"})
         page.wait_text("[data-key=queued]", "24 h ago")

@@ -102,6 +102,8 @@ static const char *graph_note(struct arena *a, const json_t *frontend, size_t mi
 	if (known < minutes)
 		return arena_printf(a, "has figures for %zu of the %zu minutes%s", known, minutes,
 		                    json_array_size(sessions) < minutes ? ", because it started recently" : "");
+	if (graph_series_of(frontend, GRAPH_REQUESTS) == NULL)
+		return "is not included in the requests, because its version does not count them";
 	return NULL;
 }
 
@@ -157,7 +159,8 @@ static bool run_graphs(const struct args *a, struct fault *why)
 const struct cli_command roost_graphs = {
 	.name = "graphs",
 	.summary = "Show the figures of the console's graphs",
-	.description = "Adds up the frontends' deliveries, sessions, refused logins and queued messages for each minute. "
+	.description = "Adds up the frontends' deliveries, sessions, refused logins, queued messages and requests "
+	               "for each minute. "
 	               "It prints the latest minute, the highest one and the total, and names the frontends whose "
 	               "figures are incomplete. With `--json` it also prints every minute.",
 	.example = "roost graphs --minutes 1440",

@@ -14,7 +14,12 @@ const struct graph_kind graph_kinds[GRAPH_FIGURES] = {
 	[GRAPH_SESSIONS] = { "sessions", false },
 	[GRAPH_REFUSED_LOGINS] = { "refused_logins", true },
 	[GRAPH_QUEUED] = { "queued", false },
+	[GRAPH_REQUESTS] = { "requests", true },
+	[GRAPH_SERVED] = { "served_in_time", true },
 };
+
+static graphs_requests_fn *request_counter;
+static void *request_counter_arg;
 
 static pthread_mutex_t graph_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct {
@@ -48,6 +53,12 @@ void graphs_set_queue_length(int64_t length)
 	(void)pthread_mutex_unlock(&graph_lock);
 }
 
+void graphs_count_requests(graphs_requests_fn *count, void *arg)
+{
+	request_counter = count;
+	request_counter_arg = arg;
+}
+
 static void add_graph_sample(const int64_t sample[GRAPH_FIGURES])
 {
 	const uint64_t number = current_graph_minute();
@@ -71,6 +82,8 @@ void graphs_sample(uint64_t delivered, uint64_t sessions, uint64_t refused_login
 		                          [GRAPH_SESSIONS] = (int64_t)sessions,
 		                          [GRAPH_REFUSED_LOGINS] = (int64_t)refused_logins };
 
+	if (request_counter != NULL)
+		request_counter(request_counter_arg, &sample[GRAPH_REQUESTS], &sample[GRAPH_SERVED]);
 	(void)pthread_mutex_lock(&graph_lock);
 	sample[GRAPH_QUEUED] = graph_ring.has_queue ? graph_ring.queue_length : GRAPH_UNKNOWN;
 	add_graph_sample(sample);

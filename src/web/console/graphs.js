@@ -3,13 +3,14 @@
 import { get } from "../shared/api.js";
 import { h } from "../shared/dom.js";
 import { select } from "../shared/form.js";
-import { number } from "../shared/format.js";
+import { number, percent } from "../shared/format.js";
 import { loaded } from "../shared/load.js";
 import { card } from "../shared/widgets.js";
 
 const EVERY_MS = 30000;
 const TITLES = {
 	delivered: "Deliveries per minute", sessions: "Sessions", refused_logins: "Refused logins per minute", queued: "Messages in the queue",
+	requests: "Requests per minute", served_in_time: "Served in time (%)",
 };
 
 function shape(name, attributes, ...children) {
@@ -44,22 +45,34 @@ function plot({ values }, top, label) {
 		shape("path", { class: "line", d: line.join("") }));
 }
 
+// A minute without requests has no share.
+function asShare({ name, values, total }, requests) {
+	const shares = values.map((value, i) => requests.values[i] ? percent(value, requests.values[i]) : null);
+	const lowest = Math.min(...shares.filter(share => share !== null));
+
+	return { name, values: shares, top: 100, text: requests.total ? `Overall ${percent(total, requests.total)}%, lowest ${lowest}%` : "No requests" };
+}
+
 function graph(figure) {
-	const title = TITLES[figure.name] ?? figure.name, top = axisTop(figure.peak ?? 0), minutes = figure.values.length;
+	const text = figure.text ?? summary(figure);
+	const title = TITLES[figure.name] ?? figure.name, top = figure.top ?? axisTop(figure.peak ?? 0), minutes = figure.values.length;
 	const known = figure.values.filter(value => value !== null).length;
 	const ago = share => minutes > 60 ? `${share * minutes / 60} h ago` : `${share * minutes} min ago`;
 	const axis = (name, labels) => h("div", { class: name, "aria-hidden": "true" }, labels.map(label => h("span", label)));
 
 	return h("figure.graph", { "data-key": figure.name },
-		h("figcaption", h("h3", title), h("p.quiet", summary(figure))),
+		h("figcaption", h("h3", title), h("p.quiet", text)),
 		axis("y-axis", [top, top / 2, 0].map(value => number(value))),
-		plot(figure, top, `${title}: ${summary(figure)}. ${known} of the last ${minutes} minutes are known.`),
+		plot(figure, top, `${title}: ${text}. ${known} of the last ${minutes} minutes are known.`),
 		axis("x-axis", [ago(1), ago(0.5), "now"]));
 }
 
 function render({ figures, notes }) {
-	return [h("div.graphs", figures.map(graph)),
-		h("div", figures.some(figure => figure.values.includes(null)) && h("p.hint", "Shaded periods have no figures."),
+	const requests = figures.find(figure => figure.name === "requests");
+	const shown = figures.map(figure => figure.name === "served_in_time" ? asShare(figure, requests) : figure);
+
+	return [h("div.graphs", shown.map(graph)),
+		h("div", shown.some(figure => figure.values.includes(null)) && h("p.hint", "Shaded periods have no figures."),
 			notes.map(note => h("p.hint", `${note.frontend} ${note.text}.`)))];
 }
 

@@ -60,6 +60,7 @@ def test_sums_gaps_and_notes(m):
 
     found, notes = figures(m)
     assert [found[name]["total"] for name in ("delivered", "refused_logins", "sessions")] == [3, 1, None]
+    assert found["requests"]["total"] >= found["served_in_time"]["total"] >= 3
     assert found["sessions"]["peak"] >= 1 and found["queued"]["peak"] == 1
     for figure in found.values():
         assert len(figure["values"]) == 60 and figure["values"][:45] == [None] * 45 and figure["values"][-7:-4] == [None] * 3

@@ -116,12 +116,12 @@ def test_only_plain_and_bounded_answers_count(m):
 def test_a_frontend_that_is_refused_or_locks_users_out(m):
     front = m.frontends[0]
     m.pair()
-    m.expect_event("frontend.imap.auth_refused")
+    m.expected |= {"frontend.imap.auth_refused", "frontend.lmtp.auth_refused"}
     front.stop()
     m.certify(-3 * 3600)
     with mock.patch.dict(front.ACCOUNT, proxy_password="wrong"):
         front.start()
-    found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"))
+    found = wait_problems(m.first, ("certificate_invalid", front.name), ("server_unreachable", "backenda"), ("users_not_served", "backenda"))
     assert "Users are locked out: the certificate of frontend1 expired 3 h ago" in found.values()
     assert get(front, "/readyz") == (503, "not ready\ncertificate: its certificate is expired or not valid yet\n")
     wait_for(lambda: m.roost("status", "--check", m.first, status=None).returncode == 2, "the check is critical")

@@ -280,4 +280,8 @@ void sim_arbiter_promote(struct sim *s, int to)
 		force(s, to);
 	else if (s->held_epoch == 0 && p.conn != 0)
 		sim_send(s, ARBITER, s->master, &p);
+	/* Sometimes the successor does not wait for the hand-over, as after the frontends' complaints. */
+	if (s->now % 3 == 0 && to != s->master && s->joined[to] != 0)
+		sim_send(s, ARBITER, to,
+		         &(struct packet){ .kind = PACKET_PROMOTE, .conn = s->joined[to], .master = to });
 }

@@ -399,6 +399,8 @@ static void take_directory(struct member *m, const struct packet *p)
 		break;
 	case PACKET_PROMOTE:
 		ev = (struct replica_event){ .type = EVENT_PROMOTE, .peer = (size_t)p->master };
+		if (p->master == m->self)
+			ev = (struct replica_event){ .type = EVENT_DEPOSE, .epoch = replica_epoch(m->core) };
 		member_event(m, &ev);
 		break;
 	default:

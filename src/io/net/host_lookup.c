@@ -19,6 +19,7 @@
 #define BRIEF_LOOKUP_MS 200
 /* By default, the resolver waits 5 s for each of up to three name servers. */
 #define LONG_LOOKUP_MS 12000
+#define DIAL_FRESH_MS 1000
 #define LOOKUP_CANCEL_CHECK_MS 100
 
 struct host_entry {
@@ -203,11 +204,8 @@ bool host_lookup_result(const char *address, struct host_addresses *found_r, str
 	(void)pthread_mutex_unlock(&host_table.lock);
 	if (found_r->count > 0)
 		return true;
-	(void)fault_set(why, FAULT_TRANSIENT, "%s: cannot connect: the name cannot be resolved: %s" NET_CURE_NAME,
-	                address, error != 0 && error != EAI_AGAIN ? gai_strerror(error) : "DNS has not answered");
-	if (why != NULL)
-		why->code = FAULT_CODE_DNS;
-	return false;
+	return fault_set(why, FAULT_TRANSIENT, "%s: cannot connect: the name cannot be resolved: %s" NET_CURE_NAME,
+	                 address, error != 0 && error != EAI_AGAIN ? gai_strerror(error) : "DNS has not answered");
 }
 
 void host_lookup_wait(const char *address, bool (*is_cancelled)(void *arg), void *arg)
@@ -246,7 +244,8 @@ struct host_watch *host_lookup_watch(struct loop *l, const char *address, loop_f
 	*w = (struct host_watch){ .loop = l, .patience = timer_new(l, end_host_watch, w), .done = done, .arg = arg };
 	list_init(&w->in_entry);
 	(void)pthread_mutex_lock(&host_table.lock);
-	e = renew_host_entry(address, 0);
+	e = find_host_entry(address);
+	e = renew_host_entry(address, e != NULL && e->known.count > 0 ? DIAL_FRESH_MS : 0);
 	if (e == NULL || !e->is_running) {
 		loop_post(l, deliver_host_watch, w);
 	} else {

@@ -9,8 +9,6 @@
 #include "fault.h"
 #include "loop.h"
 
-/* The code of a fault whose cause is a lookup, also from conn_dial() and client_stream_open(). */
-#define FAULT_CODE_DNS 1000
 #define HOST_MAX_ADDRESSES 32
 
 struct host_addresses {
@@ -30,8 +28,8 @@ bool host_lookup_result(const char *address, struct host_addresses *found_r, str
 void host_lookup_wait(const char *address, bool (*is_cancelled)(void *arg), void *arg);
 #define HOST_FRESH_MS 5000
 
-/* For loops: renew the result, and call DONE(ARG) on L when the lookup has ended, or after a brief wait if addresses
- * are known. The watch is freed before that call. */
+/* For loops: renew the result, unless it has addresses from the last second. Call DONE(ARG) on L when the lookup has
+ * ended, or after a brief wait if addresses are known. The watch is freed before that call. */
 struct host_watch *host_lookup_watch(struct loop *l, const char *address, loop_fn *done, void *arg);
 /* On that loop. Sets *W to NULL; NULL is allowed. */
 void host_watch_cancel(struct host_watch **w);

@@ -106,6 +106,20 @@ def test_a_change_whose_own_sync_stalls_takes_effect():
         assert is_refused(m, "ann")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("size", ["16k", "76k", "88k"])
+def test_without_room_in_memory_the_member_waits_for_its_disk(small_disk, size):
+    with Murder(limits={"sandbox": "no"}) as m:
+        m.first.stop()
+        with mock.patch.dict(os.environ, MEMORY_TMPDIR=small_disk(size).path):
+            m.first.start()
+        start(m)
+        with registry.writes_blocked(registry.copy_path(m.first)):
+            assert "has not confirmed" in m.roost("user", "passwd", "ann", text="another-password\n").stderr
+            wait_for(lambda: "registry.spare.failed" in m.first.text(), "the member has tried")
+        assert is_refused(m, "ann") and is_served(m, "ann", "another-password")
+
+
 def test_an_update_that_waits_at_the_directory_delays_no_other_command():
     def has_unanswered_update():
         talk = relay.talks[-1]

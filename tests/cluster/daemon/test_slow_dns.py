@@ -58,10 +58,15 @@ def check_service(m):
 
 @pytest.mark.parametrize("fault", [SLOW, DOWN, "0 down"])
 def test_sessions_and_a_failover_use_the_last_addresses(m, fault):
+    def count_lookups():
+        return len(list(threads.threads(m.frontends[0].process.pid, "lookup")))
+
     set_dns(fault)
+    while "net.lookup.failed" not in m.frontends[0].text() and count_lookups() == 0:  # the last answer is still fresh
+        check_service(m)
     with concurrent.futures.ThreadPoolExecutor(10) as pool:
         list(pool.map(check_service, [m] * 10))
-    assert fault != DOWN or 0 < len(list(threads.threads(m.frontends[0].process.pid, "lookup"))) <= 4
+    assert count_lookups() <= 4
     master = m.wait_master()
     master.kill()
     check_service(m)

@@ -22,7 +22,7 @@
 #include "listener.h"
 #include "net_address.h"
 
-/* What "several.test" stands for; the end is NULL. */
+/* The addresses of the names in "several.test", up to a NULL. Dials reuse answers, so each test has its own name. */
 static const char *const *several;
 
 static struct addrinfo *entry(const char *host, const char *port)
@@ -52,7 +52,7 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
 {
 	static const char *const every[] = { "0.0.0.0", "::", NULL };
 	const char *const one[] = { host, NULL };
-	const char *const *at = host == NULL ? every : strcmp(host, "several.test") == 0 ? several : one;
+	const char *const *at = host == NULL ? every : strstr(host, "several.test") != NULL ? several : one;
 
 	if (at == several && (hints->ai_flags & AI_NUMERICHOST) != 0)
 		return EAI_NONAME;
@@ -203,7 +203,7 @@ static bool has_ipv6(void)
 static void each_address_of_a_name_is_dialled(void **state)
 {
 	static const char *const addresses[] = { "127.0.0.3", "127.0.0.2", "127.0.0.1", NULL };
-	static const char *const to[] = { "several.test", NULL };
+	static const char *const to[] = { "first.several.test", NULL };
 	struct seen s = { 0 };
 
 	(void)state;
@@ -216,7 +216,7 @@ static void each_address_of_a_name_is_dialled(void **state)
 static void who_answers_at_no_address_is_told_of_with_each_reason(void **state)
 {
 	static const char *const addresses[] = { "127.0.0.3", "127.0.0.2", NULL };
-	static const char *const to[] = { "several.test", NULL };
+	static const char *const to[] = { "second.several.test", NULL };
 	struct seen s = { 0 };
 
 	(void)state;
@@ -229,7 +229,7 @@ static void who_answers_at_no_address_is_told_of_with_each_reason(void **state)
 static void an_address_that_does_not_answer_leaves_time_for_the_next(void **state)
 {
 	static const char *const addresses[] = { "127.0.0.2", "127.0.0.1", NULL };
-	static const char *const to[] = { "several.test", NULL };
+	static const char *const to[] = { "third.several.test", NULL };
 	struct sockaddr_in silent = { .sin_family = AF_INET };
 	struct seen s = { 0 };
 	char at[32];

@@ -76,6 +76,10 @@ static void note_user_outcome(struct outcome_row *r, const struct outcome_event 
 		u->other_successes++;
 		return;
 	}
+	/* A client that has given up a request may already have repeated it with success. */
+	if (is_known && u->outcome < OUTCOME_FAILED && u->at_ms + e->wait_ms > now_ms &&
+	    (outcome == OUTCOME_UNANSWERED || (outcome == OUTCOME_OVERDUE && u->kind == e->kind)))
+		return;
 	/* A late answer is usually overdue first, which must not interrupt a series of them. */
 	if (is_known && u->outcome == OUTCOME_OVERDUE && outcome == OUTCOME_LATE)
 		u->repeats++;

@@ -107,6 +107,15 @@ static void waiting_through_a_failover_is_late_but_does_not_make_the_new_master_
 	assert_int_equal(outcome_row_judge(&row, now_ms).state, OUTCOMES_OK);
 }
 
+static void a_request_that_was_repeated_with_success_leaves_its_user_served(void **state)
+{
+	(void)run(3, 10, 0, OUTCOME_FAILED);
+	for (uint64_t user = 0; user < 10; user++)
+		add(user, FETCH, OUTCOME_UNANSWERED, 20000);
+	assert_int_equal(outcome_row_judge(&row, now_ms).state, OUTCOMES_OK);
+	assert_int_equal(row.total.of[OUTCOME_UNANSWERED], 10);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -117,6 +126,7 @@ int main(void)
 		cmocka_unit_test_setup(late_answers_extend_the_patience_for_a_minute, start_row),
 		cmocka_unit_test_setup(waiting_through_a_failover_is_late_but_does_not_make_the_new_master_slow,
 		                       start_row),
+		cmocka_unit_test_setup(a_request_that_was_repeated_with_success_leaves_its_user_served, start_row),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@ import functools
 import itertools
 import os
 import re
+import signal
 import threading
 import time
 from unittest import mock
@@ -17,7 +18,7 @@ import pytest
 
 import promise_clients
 import schedule
-from promise_clients import Denied, Temporary, deliver, imap, text_of
+from promise_clients import Denied, Temporary, Web, deliver, imap, text_of
 from promise_cluster import PromiseCluster, until_empty
 from promise_story import concurrently
 from roost import PASSWORD
@@ -29,6 +30,7 @@ DEADLINE_S = 60
 ANSWER_S = 10  # a client gives up after this silence
 PAUSE_S = 7  # between a client's visits
 UNUSED_S = 12  # a thread or file that nothing has needed by then is not waited for
+LARGE_BYTES = 300_000
 MAX_NEW_MASTERS = 2
 FINAL_EXITS = {2, 3}  # RestartPreventExitStatus of the units
 PROCESSES = {"master": "backend:MASTER", "replica": "backend:REPLICA", "directory": "mupdate:mupdate", "frontend": "frontend:frontend1",
@@ -36,12 +38,15 @@ PROCESSES = {"master": "backend:MASTER", "replica": "backend:REPLICA", "director
 
 
 class Client:
+    """One user also uses JMAP and receives large messages, which need the pools of threads."""
+
     def __init__(self, user, frontend):
+        self.is_demanding = user == USERS[-1]
         self.user, self.frontend, self.numbers, self.acknowledged = user, frontend, itertools.count(1000), []
 
     def receive(self):
         subject = f"m{next(self.numbers)}"
-        assert deliver(self.frontend, self.user, text_of(subject)), f"mail for {self.user} has bounced"
+        assert deliver(self.frontend, self.user, text_of(subject, LARGE_BYTES * self.is_demanding)), f"mail for {self.user} has bounced"
         self.acknowledged.append(subject)
 
     def read(self):
@@ -51,10 +56,14 @@ class Client:
                 found = re.search(r"SEARCH (\d+)", session.must(f"UID SEARCH BODY {subject}"))
                 assert found and f"text of {subject}" in session.must(f"UID FETCH {found[1]} BODY[]"), f"{self.user} misses {subject}"
 
+    def browse(self):
+        with Web(self.frontend.http, self.user, PASSWORD) as web:
+            assert len(self.acknowledged) <= len(web.results(("Email/query", {}))[0]["ids"])
+
     def visit(self):
         """Returns the failures."""
         failures = []
-        for step in self.receive, self.read:
+        for step in self.receive, self.read, *[self.browse] * self.is_demanding:
             try:
                 step()
             except (Temporary, TimeoutError) as error:
@@ -76,6 +85,15 @@ def visit_all(clients):
     return sum(concurrently([client.visit for client in clients]), [])
 
 
+def create(cluster, user):
+    return cluster.run("user", "create", user, "--password-stdin", text=PASSWORD + "\n")
+
+
+def welcome(cluster):
+    if create(cluster, user := f"new{len(cluster.commands)}").returncode == 0:
+        Client(user, cluster.frontends[0]).visit()
+
+
 @contextlib.contextmanager
 def site():
     """Gives the cluster, its clients, and the members' names by their roles."""
@@ -85,7 +103,7 @@ def site():
     with contextlib.ExitStack() as stack, mock.patch.object(promise_clients, "PATIENCE", ANSWER_S):
         stack.callback(cluster.__enter__().kill)
         for user in USERS:
-            cluster.run("user", "create", user, "--password-stdin", text=PASSWORD + "\n").check_returncode()
+            create(cluster, user).check_returncode()
         clients = list(map(Client, USERS, itertools.cycle(cluster.frontends)))
         assert not visit_all(clients)
         master = cluster.master("backenda")
@@ -94,10 +112,10 @@ def site():
 
 @contextlib.contextmanager
 def working(cluster, clients):
-    """The help desk also changes an account, which every daemon has to store."""
+    """The help desk also creates a user, whose account and INBOX the daemons have to store."""
     is_over = threading.Event()
     with concurrent.futures.ThreadPoolExecutor(len(clients) + 1) as pool:
-        jobs = [pool.submit(cluster.run, "alias", "add", f"office{len(cluster.commands)}", USERS[0]), *(pool.submit(client.work, is_over) for client in clients)]
+        jobs = [pool.submit(welcome, cluster), *(pool.submit(client.work, is_over) for client in clients)]
         try:
             yield
         finally:
@@ -134,7 +152,9 @@ def threads(process):
 def files(process):
     top = process.partition(":")[2]
     paths = [top, *(path for path in survey()["directories"] if path.startswith(top + "/"))]
-    return {f"{fault},*/{path}/*": True for path in paths for fault in (f"broken,{process}/*,EIO", f"blocked,{process}/*")}
+    errors = ("EIO", "ENOSPC") if process.startswith("backend:") else ("EIO",)
+    faults = f"blocked,{process}/*", *(f"broken,{process}/*,{error}" for error in errors)
+    return {f"{fault},*/{path}/*": True for path in paths for fault in faults}
 
 
 def links(process):
@@ -179,6 +199,17 @@ def endure(fault, must_serve, cluster, clients, names):
 def test_a_member_that_receives_nothing_leaves_the_server_to_its_partner(member):
     with site() as parts:
         assert endure(f"mute,*,backend:{member}", True, *parts) == "served"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["blocked,mupdate:*,*/registry-*", "stuck,mupdate:*/registry*"])
+def test_a_failover_does_not_wait_for_the_registry_of_the_directory(fault):
+    with site() as (cluster, clients, _), schedule.faults(fault) as window, working(cluster, clients):
+        time.sleep(PAUSE_S / 2)
+        cluster.master("backenda").end(signal.SIGKILL)
+        until_empty(lambda: not cluster.master("backenda"), "the partner takes over", 1)
+        assert not visit_all(clients)
+    assert window.fired
 
 
 @pytest.mark.slow

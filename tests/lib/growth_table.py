@@ -258,5 +258,5 @@ NOT_RUN = {
     "It works on a bucket": "archive init, archive drop-holds, adopt-storage",
     "It reads or replaces all files of a daemon": "dump, verify, partition remove, rebuild, reindex, replace, restore, resync, mupdate convert, mupdate import",
     "It works on the files that a failover has salvaged": "salvage show, salvage apply, salvage discard, salvage take",
-    "It is a client of a server that the operator names": "sieve audit, user compare",
+    "It is a client of a server that the operator names": "sieve audit, user compare, test-alert",
 }

@@ -7,41 +7,18 @@
 
 #include "chars.h"
 #include "outbox_private.h"
-
-#define HELO_NAME_MAX 255
+#include "smtp_client.h"
 
 static bool uses_smtp(const struct config *c)
 {
 	return strcmp(config_string(c, "smtp_backend"), "host") == 0;
 }
 
-static bool is_helo_name(struct bytes name)
-{
-	const bool is_literal = bytes_starts(name, BYTES_LIT("[")) && bytes_ends(name, BYTES_LIT("]"));
-
-	if (is_literal)
-		name = bytes_sub(name, 1, name.n - 2);
-	for (size_t i = 0; i < name.n; i++) {
-		if (!ascii_is_alnum(name.p[i]) && name.p[i] != '.' && name.p[i] != (is_literal ? ':' : '-'))
-			return false;
-	}
-	return name.n > 0 && name.n <= HELO_NAME_MAX;
-}
-
 bool outbox_check(const struct config *c, struct fault *why)
 {
-	const struct bytes host = bytes_of(config_string(c, "smtp_host"));
-	const char *helo = config_string(c, "smtp_helo_name");
-	const struct bytes option = bytes_from(host, bytes_find(host, '/'));
-
 	if (!uses_smtp(c))
 		return config_string(c, "sendmail") != NULL || config_fault(c, "sendmail", why, "is empty");
-	if (host.n == option.n || (option.n > 0 && !bytes_equal_str(option, "/tls")))
-		return config_fault(c, "smtp_host", why, "expected HOST:PORT or HOST:PORT/tls");
-	if (helo != NULL && !is_helo_name(bytes_of(helo)))
-		return config_fault(c, "smtp_helo_name", why,
-		                    "expected a host name in ASCII, or an address in brackets");
-	return true;
+	return smtp_client_check_config(c, why);
 }
 
 bool outbox_has_mta(const struct config *c)

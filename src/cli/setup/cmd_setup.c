@@ -58,8 +58,8 @@ static bool add_to_plan(struct setup *s, const struct args *a, bool are_writers,
 
 static bool is_site_option(const char *name)
 {
-	static const char *const names[] = { "--add-host",  "--backups",         "--dry-run",
-		                             "--smarthost", "--smarthost-login", "--spf-include" };
+	static const char *const names[] = { "--add-host",        "--backups",     "--dry-run", "--smarthost",
+		                             "--smarthost-login", "--spf-include", "--alerts",  "--alert-ping" };
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (strcmp(name, names[i]) == 0)
@@ -97,6 +97,8 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 	    (asks && s->domain == NULL && !setup_ask(s, why)))
 		return false;
 	setup_mupdates_choose(s);
+	if (s->domain != NULL && s->old_hosts == 0 && !args_has(a, "--alerts"))
+		s->alerts = "postmaster";
 	if (s->domain != NULL && s->old_hosts == 0 && !args_has(a, "--privileged-networks"))
 		setup_privileged_choose(s, !args_has(a, "--files-only"));
 	return setup_plan_check(s, why) && setup_mupdates_check(s, why) && setup_writers_choose(s, why);
@@ -530,6 +532,11 @@ const struct cli_command roost_setup = {
 		{ .name = "--backups", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Write a site's encrypted backups to the storage that FILE describes with `backup_url` and the "
 		          "`s3_` keys. `local` is a directory on the first host, which new sites begin with." },
+		{ .name = "--alerts", .value = "ADDRESS", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Mail lasting problems to the postmaster and to this address at another provider. With `postmaster`, "
+		          "the default of a new site, there is no second address. `none` turns alerts off." },
+		{ .name = "--alert-ping", .value = "URL", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Request this URL of a monitoring service every minute while the site serves. `none` ends that." },
 		{ .name = "--smarthost", .value = "HOST[:PORT]", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Send all outgoing mail through this server, with verified TLS. The default port is 587. `none` ends that." },
 		{ .name = "--smarthost-login", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,

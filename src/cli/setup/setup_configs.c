@@ -233,11 +233,6 @@ static bool add_smtp_keys(struct host_files *h, struct fault *why)
 {
 	struct setup *s = h->s;
 
-	if (s->domain != NULL)
-		buffer_add_str(
-			&h->text,
-			"\n# The mail of scripts is signed, so it needs one of the user's addresses.\nsieve_senders: own\n");
-	buffer_add_str(&h->text, "\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\n");
 	if (s->domain == NULL || setup_list_has(&s->frontends, h->host)) {
 		buffer_addf(&h->text, "smtp_host: %s\n", s->domain == NULL ? "localhost:25" : SETUP_SIEVE_SMTP);
 		return s->domain == NULL || add_login_keys(h, "smtp_auth", SETUP_RELAY_ACCOUNT, why);
@@ -245,6 +240,20 @@ static bool add_smtp_keys(struct host_files *h, struct fault *why)
 	buffer_addf(&h->text, "smtp_host: %s:" SETUP_RELAY_PORT "/tls\nsmtp_ca_file: " INSTALLED_DIR "/ca.pem\n",
 	            setup_bracketed(s, s->frontends.at[0]));
 	return add_login_keys(h, "smtp_auth", SETUP_RELAY_ACCOUNT, why);
+}
+
+static void add_alert_keys(struct host_files *h)
+{
+	const struct setup *s = h->s;
+
+	if (s->alerts == NULL)
+		return;
+	buffer_addf(&h->text, "\n# Mail about problems that last.\nalerts: yes\nalert_to: postmaster@%s", s->domain);
+	if (strchr(s->alerts, '@') != NULL)
+		buffer_addf(&h->text, " %s", s->alerts);
+	if (s->alert_ping != NULL)
+		buffer_addf(&h->text, "\nalert_ping_url: %s", s->alert_ping);
+	buffer_add_u8(&h->text, '\n');
 }
 
 static bool add_backend_conf(struct host_files *h, const struct setup_member *m, struct fault *why)
@@ -273,8 +282,16 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
 	if (s->domain != NULL)
 		buffer_add_str(&h->text, "spam_to_junk: yes\nspam_trust_verified_from: yes\n\n");
-	if (!add_frontend_account(h, why) || !add_client_keys(h, m->server, why) || !add_smtp_keys(h, why))
+	if (!add_frontend_account(h, why) || !add_client_keys(h, m->server, why))
 		return false;
+	if (s->domain != NULL)
+		buffer_add_str(
+			&h->text,
+			"\n# The mail of scripts is signed, so it needs one of the user's addresses.\nsieve_senders: own\n");
+	buffer_add_str(&h->text, "\n# The MTA that sends Sieve's redirects and replies.\nsmtp_backend: host\n");
+	if (!add_smtp_keys(h, why))
+		return false;
+	add_alert_keys(h);
 	site_backups_add_keys(s, m, &h->text);
 	end_conf(h, arena_printf(&s->arena, "backend-%s.conf", m->name));
 	return true;
@@ -312,6 +329,12 @@ static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 		buffer_add_str(&h->text, "registry_keep_s: 15552000\n"); /* 180 days */
 	if (setup_runs_etcd(h->s, h->host))
 		add_etcd_keys(h);
+	/* It reports that all members are down. Several mupdate servers would not know of each other's mail. */
+	if (h->s->alerts != NULL && strcmp(h->host, h->s->mupdates.at[0]) == 0) {
+		add_alert_keys(h);
+		if (!add_smtp_keys(h, why))
+			return false;
+	}
 	site_backups_add_keys(h->s, NULL, &h->text);
 	end_conf(h, "mupdate.conf");
 	return true;

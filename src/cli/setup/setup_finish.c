@@ -100,6 +100,8 @@ static void print_site_summary(struct setup *s, bool is_new)
 		(void)printf(
 			"  - Get a public certificate for %s (see certificates.md). Until then, clients warn about it.\n",
 			name);
+	if (s->alerts == NULL || strchr(s->alerts, '@') == NULL)
+		(void)printf("  - Choose an address at another provider for alerts: roost setup --alerts ADDRESS\n");
 	site_resolver_print_advice(s);
 	site_backups_print_advice(s);
 }

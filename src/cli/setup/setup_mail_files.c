@@ -2,14 +2,14 @@
 #include "site_programs.h"
 #include "site_setup.h"
 
-/* Whether a member runs on a host without a frontend, and therefore without Postfix. */
+/* Whether a daemon that sends mail runs on a host without a frontend, and therefore without Postfix. */
 static bool needs_relay(const struct setup *s)
 {
 	for (size_t i = 0; i < s->member_count; i++) {
 		if (!setup_list_has(&s->frontends, s->members[i].host))
 			return true;
 	}
-	return false;
+	return s->alerts != NULL && !setup_list_has(&s->frontends, s->mupdates.at[0]);
 }
 
 bool setup_add_mail_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)

@@ -3,7 +3,10 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "alert_mail.h"
+#include "chars.h"
 #include "file.h"
+#include "http_client.h"
 #include "net_address.h"
 #include "setup_logins.h"
 #include "site_roles.h"
@@ -12,6 +15,7 @@
 #include "words.h"
 
 #define PLAN_HOST_MAX 200 /* leaves room in a file's name */
+#define PLAN_URL_MAX 1000
 #define PLAN_SERVER_MAX 32
 #define PLAN_SERVER_MEMBERS_MAX 8 /* as replication has it */
 
@@ -161,6 +165,25 @@ static bool plan_spf_include(struct setup *s, const char *value, struct fault *w
 	return plan_list_add(&s->spf_includes, plan_lower(s, bytes_of(value)), why);
 }
 
+static bool plan_alerts(struct setup *s, const char *value, struct fault *why)
+{
+	s->alerts = strcmp(value, "none") != 0 ? value : NULL;
+	return s->alerts == NULL || strcmp(value, "postmaster") == 0 || alert_mail_is_address(bytes_of(value)) ||
+	       fault_set(why, FAULT_CLIENT, "give one address in ASCII, or `postmaster`, or `none`");
+}
+
+static bool plan_alert_ping(struct setup *s, const char *value, struct fault *why)
+{
+	struct http_url url;
+
+	s->alert_ping = strcmp(value, "none") != 0 ? value : NULL;
+	return s->alert_ping == NULL ||
+	       (strlen(value) <= PLAN_URL_MAX && strpbrk(value, " #\\") == NULL &&
+	        !chars_have_c0_control(bytes_of(value)) && http_url_parse(value, &url)) ||
+	       fault_set(why, FAULT_CLIENT, "give an http or https URL of at most %d characters, or `none`",
+	                 PLAN_URL_MAX);
+}
+
 static bool plan_rule(bool *is_on, const char *kind, const char *value, const char *expected, struct fault *why)
 {
 	*is_on = strcmp(value, expected) == 0;
@@ -172,7 +195,7 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations deleted-users privileged-networks roles logins"),
+			"revocations deleted-users privileged-networks roles logins alerts alert-ping"),
 		bytes_of(kind));
 }
 
@@ -193,6 +216,10 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return site_backups_set(s, value, why);
 	if (strcmp(kind, "smarthost") == 0)
 		return site_smarthost_set(s, value, why);
+	if (strcmp(kind, "alerts") == 0)
+		return plan_alerts(s, text, why);
+	if (strcmp(kind, "alert-ping") == 0)
+		return plan_alert_ping(s, text, why);
 	if (strcmp(kind, "spf-include") == 0)
 		return plan_spf_include(s, value, why);
 	if (strcmp(kind, "privileged-networks") == 0)
@@ -243,6 +270,11 @@ bool setup_plan_check(const struct setup *s, struct fault *why)
 
 	if (missing != NULL)
 		return fault_set(why, FAULT_CLIENT, "%s holds no cluster yet, and a new one needs %s", s->dir, missing);
+	if (s->alerts != NULL && s->domain == NULL)
+		return fault_set(why, FAULT_CLIENT, "%s/plan: \"alerts\" needs a domain", s->dir);
+	if (s->alert_ping != NULL && s->alerts == NULL)
+		return fault_set(why, FAULT_CLIENT,
+		                 "the ping needs alerts; add --alerts postmaster, or --alert-ping none");
 	if (s->logins == SETUP_LOGINS_STRICT && s->roles != SETUP_ROLES_SEPARATE)
 		return fault_set(why, FAULT_CLIENT, "%s/plan: \"logins strict\" needs \"roles separate\"", s->dir);
 	for (size_t i = 0; s->hosts.count > 1 && i < s->hosts.count; i++) {
@@ -315,6 +347,10 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "backup %s\n", s->backup_storage != NULL ? "shared" : "local");
 	if (s->privileged_networks != NULL)
 		buffer_addf(&text, "privileged-networks hosts%s\n", s->privileged_networks);
+	if (s->alerts != NULL)
+		buffer_addf(&text, "alerts %s\n", s->alerts);
+	if (s->alert_ping != NULL)
+		buffer_addf(&text, "alert-ping %s\n", s->alert_ping);
 	if (s->smarthost != NULL)
 		buffer_addf(&text, "smarthost %s\n", s->smarthost);
 	for (size_t i = 0; i < s->spf_includes.count; i++)

@@ -81,6 +81,8 @@ struct setup {
 	bool has_shared_size_limit;    /* maxmessagesize is lowered to the limit that Postfix gets */
 	const char *backup_storage;    /* the lines of configuration that describe it; NULL: a directory of one host */
 	const char *backup_public_key; /* NULL: the site has no recovery key */
+	const char *alerts;            /* an outside address, or "postmaster" without one; NULL: they are off */
+	const char *alert_ping;        /* a URL; NULL: none */
 	const char *smarthost;         /* as Postfix writes it; NULL: there is none */
 	const char *smarthost_login;   /* the file that this run was given; NULL: none */
 	struct setup_list spf_includes;

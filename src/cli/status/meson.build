@@ -3,6 +3,7 @@ layer_sources += files(
   'cmd_history.c',
   'cmd_session.c',
   'cmd_status.c',
+  'cmd_test_alert.c',
   'cmd_top.c',
   'cmd_wait.c',
   'murder_health.c',

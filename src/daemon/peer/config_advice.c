@@ -108,6 +108,7 @@ void config_advise_on_rights(const struct config *c)
 		                               "etcd_password",
 		                               "oauth_client_secret",
 		                               "webhook_authorization",
+		                               "alert_ping_url",
 		                               "otlp_authorization",
 		                               "s3_secret_key",
 		                               "s3_session_token",

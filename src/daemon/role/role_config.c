@@ -3,6 +3,7 @@
 #include <string.h>
 #include <stdlib.h>
 
+#include "alerts.h"
 #include "backup_agent.h"
 #include "balancers.h"
 #include "events.h"
@@ -100,13 +101,10 @@ static void examine_with(config_check_fn *const *checks, const struct config *c,
 
 void role_examine(const struct role_class *class, const struct config *c, struct fault_list *to)
 {
-	static config_check_fn *const of_all[] = { check_certificate,
-		                                   check_advertised,
-		                                   login_service_check,
-		                                   events_check_config,
-		                                   network_lists_check,
-		                                   backup_agent_check_config,
-		                                   NULL };
+	static config_check_fn *const of_all[] = { check_certificate,         check_advertised,
+		                                   login_service_check,       events_check_config,
+		                                   alerts_check_config,       network_lists_check,
+		                                   backup_agent_check_config, NULL };
 	static config_check_fn *const for_people[] = { check_own_oauth, balancers_check, trusted_proxies_check, NULL };
 	static const struct role_service inner[] = { { .key = "admin_listen" },
 		                                     { .key = "sync_listen" },

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "account.h"
+#include "alerts.h"
 #include "audit_event.h"
 #include "backup_agent.h"
 #include "certificate_watch.h"
@@ -177,6 +178,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	library_problem_json(to);
 	ticket_key_json(r->config, to);
 	sandbox_json(to);
+	alerts_status_json(to);
 	unlisted_daemon_json(r->config, to);
 	accounts_json(to);
 	backup_agent_json(r, to);

@@ -4,5 +4,6 @@ layer_sources += files(
   'http_client.c',
   'imap_client.c',
   'rspamd_client.c',
+  'smtp_client.c',
 )
 layer_deps = [loaded_dep_of['curl']]

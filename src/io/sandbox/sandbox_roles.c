@@ -29,7 +29,7 @@
 static const struct sandbox_role sandbox_roles[] = {
 	{ .name = "mupdate", .calls = CALLS_NETWORK | CALLS_STORAGE | CALLS_PROGRAMS, .is_daemon = true,
 	  .paths = { [USE_READ] = DAEMON_READS,
-	             [USE_FILE] = DAEMON_FILES "etcd_ca_file etcd_cert_file etcd_key_file",
+	             [USE_FILE] = DAEMON_FILES "etcd_ca_file etcd_cert_file etcd_key_file smtp_ca_file",
 	             [USE_WRITE] = DAEMON_WRITES,
 	             [USE_STATE] = "configdirectory",
 	             [USE_STORAGE] = "backup_url" } },

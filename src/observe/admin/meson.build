@@ -1,4 +1,7 @@
 layer_sources += files(
+  'alert_list.c',
+  'alert_mail.c',
+  'alerts.c',
   'gather.c',
   'graphs.c',
   'overview.c',

@@ -79,6 +79,30 @@ static json_t *own_facts(const struct admin_source *s)
 	return facts;
 }
 
+json_t *overview_roster(struct overview *o)
+{
+	struct buffer text = { 0 };
+	json_t *roster;
+
+	o->source->daemon.roster_json(o->source->daemon.arg, &text);
+	roster = json_loadb((const char *)text.p, text.n, 0, NULL);
+	buffer_fini(&text);
+	return roster;
+}
+
+json_t *overview_gather(struct overview *o, struct gather *g)
+{
+	json_t *facts;
+
+	(void)pthread_mutex_lock(o->source_lock);
+	if (o->source->probe != NULL)
+		o->source->probe(o->source->arg);
+	facts = own_facts(o->source);
+	(void)pthread_mutex_unlock(o->source_lock);
+	gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+	return facts;
+}
+
 static void write_forms(json_t *facts, struct buffer forms[OVERVIEW_FORMS])
 {
 	struct health h;
@@ -111,12 +135,7 @@ static void make_round(struct overview *o)
 	json_t *facts;
 
 	(void)pthread_mutex_unlock(&o->lock);
-	(void)pthread_mutex_lock(o->source_lock);
-	if (o->source->probe != NULL)
-		o->source->probe(o->source->arg);
-	facts = own_facts(o->source);
-	(void)pthread_mutex_unlock(o->source_lock);
-	gather_ask(o->gather, json_object_get(facts, "daemons"), GATHER_STATUS);
+	facts = overview_gather(o, o->gather);
 	write_forms(facts, forms);
 	json_decref(facts);
 	(void)pthread_mutex_lock(&o->lock);

@@ -1,11 +1,12 @@
-/* overview.h - the judgement of the complete murder, for this daemon's HTTP side. No function but overview_stop()
- * blocks. */
+/* overview.h - the judgement of the complete murder, for this daemon's HTTP side. Only overview_gather() and
+ * overview_stop() block. */
 #ifndef ROOST_ADMIN_OVERVIEW_H
 #define ROOST_ADMIN_OVERVIEW_H
 
 #include <pthread.h>
 
 #include "admin.h"
+#include "gather.h"
 #include "loop.h"
 
 enum overview_form { OVERVIEW_PAGE, OVERVIEW_JSON, OVERVIEW_TEXT, OVERVIEW_METRICS, OVERVIEW_FORMS };
@@ -21,6 +22,9 @@ bool overview_await(struct overview *o, loop_fn *fn, void *arg);
 bool overview_read(struct overview *o, enum overview_form form, struct buffer *to);
 /* Append the metrics of problems, by what is known without waiting. Under SOURCE_LOCK. */
 void overview_metrics(struct overview *o, struct buffer *to);
+/* The facts of health.h, before and after asking all daemons with G. The caller owns the result. Any thread. */
+json_t *overview_roster(struct overview *o);
+json_t *overview_gather(struct overview *o, struct gather *g);
 /* Stop: nobody waits afterwards. Free: when no handler runs any more. NULL is allowed. */
 void overview_stop(struct overview *o);
 void overview_free(struct overview **o);

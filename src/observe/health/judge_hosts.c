@@ -360,12 +360,40 @@ static void judge_saved_files(struct health *h)
 	}
 }
 
+/* The daemons take turns at a mail that fails, so the subject is not one of them. */
+static void judge_alerts(struct health *h)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const json_t *alerts = json_object_get(d->page, "alerts");
+		const char *mail = json_get_text(alerts, "mail_error"), *ping = json_get_text(alerts, "ping_error");
+
+		if (mail[0] != '\0')
+			health_add(
+				h,
+				(struct health_problem){
+					HEALTH_WARNING, "alert_unsent", "murder",
+					health_say(h, "%s cannot send an alert: %s", health_name(h, d), mail),
+					"It is tried again. Check the MTA and alert_to, then run on that host: roost test-alert" });
+		if (ping[0] != '\0')
+			health_add(h, (struct health_problem){
+					      HEALTH_WARNING, "alert_ping_failed", "murder",
+					      health_say(h, "The request of %s to alert_ping_url fails: %s",
+			                                 health_name(h, d), ping),
+					      "Check the URL, and whether that host can reach it." });
+		if (json_get_flag(alerts, "overdue"))
+			health_blame(h, d, HEALTH_WARNING, "alerts_overdue",
+			             health_say(h, "%s has stopped checking for alerts", health_name(h, d)),
+			             "Check the disk of its configdirectory, then restart it.");
+	}
+}
+
 void judge_hosts(struct health *h)
 {
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		judge_host(h, d);
 	judge_logins(h);
 	judge_saved_files(h);
+	judge_alerts(h);
 	judge_naming(h);
 	judge_awaited_accounts(h);
 	judge_versions(h);

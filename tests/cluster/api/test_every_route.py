@@ -232,7 +232,7 @@ LOCAL = {
     "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, user add, user del, archive new-key",
-    "It needs the key and the credentials of this host's member": "archive init, archive drop-holds",
+    "It needs the key and the credentials of this host's member": "archive init, archive drop-holds, test-alert",
     "It works on the disks of this host's daemon": "backup, compact, dump, mailbox check, partition remove, rebuild, reindex, replace, restore, resync, "
     "verify, salvage list, salvage show, salvage apply, salvage discard, salvage take, mupdate convert",
     "It waits for this host's daemon": "wait spare, wait in-sync, wait ready",

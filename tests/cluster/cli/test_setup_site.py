@@ -24,6 +24,8 @@ def site(tmp_path_factory):
 
 @pytest.mark.parametrize("options, message", [
     *((f"--domain {domain}", "not a mail domain") for domain in ("org", "a@example.org", "192.0.2.1", "a..org", "a.org/b", "a" * 64 + ".org")),
+    ("--domain a.test --alerts fred", "give one address"), ("--domain a.test --alert-ping a.test/x", "https URL"),
+    ("--domain a.test --host a.test --alerts none --alert-ping https://a.test/x", "needs alerts"),
     ("--domain a.test --user admin", "is reserved"), ("--domain a.test --user a@a.test", "before the @"),
     ("--domain a.test --host a.test --user backenda", "of a user and of a server"), ("--domain a.test --host a,b", "only one name")])
 def test_bad_input_writes_nothing(tmp_path, options, message):
@@ -149,6 +151,16 @@ def test_only_a_new_site_gets_strict_accounts(tmp_path):
     assert are_strict() == are_strict() == {True}
     edit(tmp_path / "plan", "accounts strict\n", "")
     assert are_strict() == {False}
+
+
+def test_members_and_the_first_mupdate_server_send_alerts(tmp_path):
+    def values(key, *options):
+        roost("setup", "--dir", tmp_path, "--files-only", *options)
+        return [value for f in tmp_path.glob("hosts/*/*.conf") for value in re.findall(f"^{key}: (.*)", f.read_text(), re.M)]
+    assert values("alert_to", *SITE[:-1]) == ["postmaster@example.org"] * 2
+    assert values("alert_to", "--alerts", "none") == values("alerts") == []
+    assert values("alert_ping_url", "--alerts", "Pat@b.test", "--alert-ping", url := "https://b.test/push/X?status=up&ping=") == [url] * 2
+    assert values("alert_to", "--add-host", "b.test", "--add-host", "c.test") == ["postmaster@example.org Pat@b.test"] * 4
 
 
 def test_privileged_networks_follow_the_hosts_of_a_new_site(tmp_path):

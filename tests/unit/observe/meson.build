@@ -1,3 +1,4 @@
 unit_tests = {
+  'alert_list': ['admin'],
   'health': ['admin'],
 }

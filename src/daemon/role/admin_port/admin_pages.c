@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admin_private.h"
+#include "alerts.h"
 #include "alloc.h"
 #include "graphs.h"
 #include "http_url.h"
@@ -106,7 +107,8 @@ static void route_page(struct page_request *p)
 		s->status_json(s->arg, &p->body);
 		buffer_add_u8(&p->body, '\n');
 		send_page(p, TYPE_JSON);
-	} else if (is_page(p, GRAPHS_PATH) && graphs_json(&p->body)) {
+	} else if ((is_page(p, GRAPHS_PATH) && graphs_json(&p->body)) ||
+	           (is_page(p, ALERTS_PATH) && alerts_page_json(&p->body))) {
 		send_page(p, TYPE_JSON);
 	} else if (is_page(p, "/roster.json")) {
 		s->daemon.roster_json(s->daemon.arg, &p->body);

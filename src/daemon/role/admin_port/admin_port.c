@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "admin_private.h"
+#include "alerts.h"
 #include "alloc.h"
 #include "local_socket.h"
 #include "network_list.h"
@@ -155,6 +156,8 @@ bool admin_serve(struct admin *a, const struct role *r, struct fault *why)
 {
 	a->role = r;
 	a->overview = overview_new(&r->source, &a->lock);
+	if (r->class->kind == ROSTER_MEMBER || r->class->kind == ROSTER_MUPDATE)
+		alerts_start(r->config, a->overview, r->class->kind == ROSTER_MUPDATE);
 	a->loop = loop_new(why);
 	if (a->loop != NULL && !thread_start(&a->thread, "admin", run_admin_loop, a, why))
 		loop_join(&a->loop);
@@ -200,6 +203,7 @@ static void drop_admin_clients(void *arg)
 
 void admin_stop(struct admin *a)
 {
+	alerts_stop();
 	if (a == NULL || a->loop == NULL || a->is_stopped)
 		return;
 	overview_stop(a->overview);

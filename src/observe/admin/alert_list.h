@@ -1,0 +1,50 @@
+/* alert_list.h - the problems that alerts follow, and the rules for announcing their beginning and end. Pure.
+ *
+ * Durations are counted in rounds of checks, so that another daemon can continue the count whatever its clock shows.
+ * A problem that has ended stays in the list for a week. Its entry overrides older copies, and reveals flapping. */
+#ifndef ROOST_ADMIN_ALERT_LIST_H
+#define ROOST_ADMIN_ALERT_LIST_H
+
+#include "buffer.h"
+#include "health.h"
+
+#define ALERT_ROUNDS_PER_DELAY 5 /* in alert_delay_s */
+#define MAX_ALERTS 250
+
+/* Times are seconds since 1970. The texts are truncated, and have no control characters. */
+struct alert {
+	char kind[64], subject[200], text[400];
+	int64_t since_s, until_s;       /* when the problem was first seen, and first missed */
+	enum health_severity announced; /* HEALTH_OK: not yet, or its end has been announced */
+	unsigned seen;                  /* rounds that had the problem; 0: it is over */
+	unsigned missed;                /* rounds since the last of them */
+	unsigned relapses;              /* each within a day of the previous end */
+	unsigned unsent;                /* one bit for each address of alert_to that lacks the last announcement */
+	int64_t announced_s;
+	/* These only rise. Of two copies, that with the later announcement or mail wins, and then the later change. */
+	int64_t news_version, version;
+	bool is_news; /* the last round has announced it; not stored */
+};
+
+struct alert_list {
+	struct alert *at; /* owned */
+	size_t count;
+};
+
+/* Count a round with the judgement H. Due announcements are made together, at most once in DELAY_S, and their mail is
+ * then unsent for the bits of RECIPIENTS. */
+void alert_list_observe(struct alert_list *l, struct health *h, int64_t now_s, int64_t delay_s, unsigned recipients);
+/* The bits of the recipients that lack an announcement. */
+unsigned alert_list_unsent(const struct alert_list *l);
+void alert_list_mark_sent(struct alert_list *l, unsigned recipients, int64_t now_s);
+/* Whether H was made without contact with any other daemon, so that the absence of a problem proves nothing. */
+bool alert_view_is_blind(const struct health *h);
+
+/* Append L as a JSON array. */
+void alert_list_json(const struct alert_list *l, struct buffer *to);
+/* Adopt the newer entries of such an array, which may be malformed or NULL, and drop expired ones. */
+void alert_list_merge(struct alert_list *l, const json_t *other, int64_t now_s);
+/* Whether OTHER has every announcement of L that still needs a mail, now or at the problem's end. */
+bool alert_list_is_known_to(const struct alert_list *l, const json_t *other);
+
+#endif

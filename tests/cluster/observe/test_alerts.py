@@ -1,0 +1,191 @@
+"""The operator gets one mail when a problem has lasted, and one at its end (docs/reference/alerts.md). A round takes one second here."""
+import contextlib
+import email
+import email.policy
+import json
+import pathlib
+import signal
+
+import pytest
+
+import mta
+from event_receiver import Handler, Receiver
+from roost import Murder, http, roost, send_signal, status, wait_for
+
+POSTMASTER, OUTSIDE = "postmaster@example.org", "pat@example.net"
+
+
+class PingHandler(Handler):
+    def do_GET(self):
+        self.server.pings += 1
+        self.send_response(self.server.status)
+        self.end_headers()
+
+
+def watchers(m):
+    return [d for d in (*m.members.values(), m.mupdate) if d.process]
+
+
+def page(daemon):
+    code, text = http(f"127.0.0.1:{daemon.admin}", "/alerts.json")
+    return json.loads(text) if code == 200 else {}
+
+
+def sender(m):
+    """Waits until one daemon sends, and all have its list."""
+    def find():
+        pages = {d: page(d) for d in watchers(m)}
+        senders = [d for d, p in pages.items() if p.get("sender")]
+        return all(pages.values()) and len({str(sorted(map(str, p["problems"]))) for p in pages.values()}) == 1 and len(senders) == 1 and senders[0]
+    return wait_for(find, "one sender", 60, pause=0.2)
+
+
+@contextlib.contextmanager
+def alerting(members=("backenda1", "backenda2"), to=f"{POSTMASTER} {OUTSIDE}"):
+    """Each daemon has its own MTA, and all of these append to m.mails."""
+    m = Murder(backends={"backenda": list(members)})
+    m.add_directory_status()
+    with Receiver() as m.hook:
+        m.hook.RequestHandlerClass, m.hook.pings, m.mails = PingHandler, 0, []
+        for d in *m.members.values(), m.mupdate:
+            d.mta = mta.Smtp()
+            d.mta.accepted = m.mails
+            m.companions.append(d.mta)
+            d.values.update(alerts="yes", alert_to=to, alert_delay_s=5, smtp_host=d.mta.address, webhook_url=m.hook.url, alert_ping_url=m.hook.url)
+        with m:
+            m.add_frontend()
+            m.wait_master()
+            yield m
+
+
+def mails(m, to=OUTSIDE):
+    return [email.message_from_bytes(mail.text, policy=email.policy.default) for mail in m.mails if mail.recipients == [to]]
+
+
+def labels(m, to=OUTSIDE):
+    return [mail["Subject"].split()[1] for mail in mails(m, to)]
+
+
+def wait_mail(m, count, to=OUTSIDE):
+    return wait_for(lambda: mails(m, to)[count - 1:], f"mail {count}", 90, pause=0.2)[0]
+
+
+def pass_rounds(m, count):
+    goal = m.hook.pings + count
+    wait_for(lambda: m.hook.pings >= goal, "rounds with a ping", 90, pause=0.2)
+
+
+def kinds(m):
+    return {p["kind"] for p in m.json("status", check=False)["health"]["problems"]}
+
+
+def test_the_loss_of_the_senders_host_and_the_directory_is_mailed_once():
+    with alerting() as m:
+        lost = sender(m)
+        lost.kill()
+        wait_for(lambda: m.master() and status(m.master())["in_sync"] == m.master().name, "one member serves alone")
+        m.mupdate.kill()
+        text = wait_mail(m, 1).get_content()
+        assert text.count("It began at") == 2 and f"{lost.name} down" in text and "systemctl start roost-mupdate" in " ".join(text.split())
+        m.mupdate.start()
+        lost.start()
+        for kind in "member_down", "mupdate_down":
+            m.hook.wait("vnd.roost.alert.problem.ended", **{"vnd.roost.kind": kind})
+        pass_rounds(m, 7)
+        assert labels(m).count("WARNING:") == 1 and labels(m, POSTMASTER) == labels(m)
+        assert sum(mail.get_content().count("ENDED:") for mail in mails(m)) == len(m.hook.events("vnd.roost.alert.problem.began")) == 2
+
+
+@pytest.mark.slow
+def test_the_directory_reports_the_only_member_and_stops_the_ping():
+    with alerting(["backenda1"]) as m:
+        pass_rounds(m, 1)
+        m.first.kill()
+        assert sender(m) is m.mupdate
+        pings = m.hook.pings
+        assert "CRITICAL: backenda" in wait_mail(m, 1)["Subject"] and m.hook.pings == pings
+        m.first.start()
+        assert "All is well" in wait_mail(m, 2).get_content()
+        pass_rounds(m, 7)
+        assert labels(m) == ["CRITICAL:", "ENDED:"] and sender(m) is m.first
+
+
+@pytest.mark.slow
+def test_a_restart_of_all_senders_repeats_nothing():
+    with alerting(["backenda1"]) as m:
+        spare = m.add_frontend()
+        spare.kill()
+        wait_mail(m, 1)
+        sender(m)
+        for d in watchers(m):
+            d.stop()
+        m.start()
+        pass_rounds(m, 12)
+        assert labels(m) == ["WARNING:"]
+        spare.start()
+        assert "ENDED: frontend2" in wait_mail(m, 2)["Subject"]
+
+
+@pytest.mark.slow
+def test_a_frozen_sender_is_replaced():
+    with alerting() as m:
+        frozen = sender(m)
+        send_signal(frozen.process.pid, signal.SIGSTOP)
+        try:
+            assert frozen.name in wait_mail(m, 1)["Subject"]
+        finally:
+            send_signal(frozen.process.pid, signal.SIGCONT)
+        wait_mail(m, 2)
+        pass_rounds(m, 7)
+        assert labels(m) == ["WARNING:", "ENDED:"]
+
+
+@pytest.mark.slow
+def test_an_unsent_mail_is_shown_and_leaves_through_any_mta():
+    with alerting() as m:
+        for d in watchers(m):
+            d.mta.set_down(True)
+        m.add_frontend().kill()
+        m.hook.wait("vnd.roost.alert.problem.began")
+        wait_for(lambda: all(d.mta.attempts() for d in watchers(m)), "each daemon has tried", pause=0.2)
+        assert "alert_unsent" in kinds(m)
+        m.mupdate.mta.set_down(False)
+        assert "frontend2" in wait_mail(m, 1)["Subject"]
+        pass_rounds(m, 12)
+        assert "alert_unsent" not in kinds(m) and sum("frontend2" in mail["Subject"] for mail in mails(m)) == 1
+
+
+@pytest.mark.slow
+def test_a_refused_address_neither_delays_nor_repeats_the_others_mail():
+    with alerting(to=f"never@example.org {OUTSIDE}") as m:
+        m.add_frontend().kill()
+        assert "550 nobody" in wait_mail(m, 2)["Subject"]
+        pass_rounds(m, 12)
+        assert len(m.mails) == 2
+        done = roost("test-alert", m.first, status=1)
+        assert OUTSIDE in done.stdout and "never@example.org: smtp_host: 550" in done.stderr and labels(m)[2] == "TEST:"
+
+
+@pytest.mark.slow
+def test_a_healthy_site_writes_nothing_and_a_brief_problem_is_not_mailed():
+    with alerting() as m:
+        def files():
+            return {p: p.stat().st_mtime_ns for p in pathlib.Path(m.dir).glob("*/alerts-*")}
+        m.hook.status = 404
+        wait_for(lambda: "alert_ping_failed" in kinds(m), "the failed ping is shown")
+        m.hook.status = 200
+        pass_rounds(m, 8)
+        before, logs = files(), {d: len(d.text()) for d in watchers(m) + m.frontends}
+        pass_rounds(m, 15)
+        assert files() == before and not m.mails
+        assert [line for d, size in logs.items() for line in d.text()[size:].splitlines() if " debug " not in line] == []
+
+
+@pytest.mark.parametrize("values, words", [({"alert_to": "fred"}, "NAME@DOMAIN"), ({"alert_to": "a@b>,c@d"}, "NAME@DOMAIN"), ({"alert_to": "a@b " * 5}, "more than 4"),
+                                           ({"alert_to": "a@b"}, "needs smtp_host"), ({"alert_to": "a@b", "alert_ping_url": "ftp://localhost/"}, "http or https"),
+                                           ({}, "--alerts")])
+def test_bad_settings_are_named(values, words):
+    member = Murder().first
+    member.values.update(alerts="yes", **values)
+    member.write()
+    assert words in roost("test-alert", member, status=1).stderr

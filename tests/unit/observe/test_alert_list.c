@@ -1,0 +1,110 @@
+/* test_alert_list.c - when problems are announced, in rounds of one minute. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "alert_list.h"
+
+#define START_S 1000000
+
+/* Each round runs on a copy of the list, as if the sender changed every time. */
+static void replace_by_copy(struct alert_list *l, int64_t now_s)
+{
+	struct buffer text = { 0 };
+	json_t *copy;
+
+	alert_list_json(l, &text);
+	copy = json_loadb((const char *)text.p, text.n, 0, NULL);
+	l->count = 0;
+	alert_list_merge(l, copy, now_s);
+	json_decref(copy);
+	buffer_fini(&text);
+}
+
+/* FOUND is a notice (n), a warning (w) or a critical problem (c) of a member. Otherwise there is none, and the member
+ * is up (.) or down (d), or all daemons are (x). Returns the announcement: W, C, E for the end, or a period. */
+static char run_round(struct alert_list *l, size_t minute, char found)
+{
+	struct health_daemon daemons[] = {
+		{ .server = "a", .name = "a1", .life = found == 'd' ? HEALTH_DOWN : HEALTH_UP },
+		{ .role = HEALTH_MUPDATE,
+		  .server = "",
+		  .name = "mupdate",
+		  .life = found == 'x' ? HEALTH_UNKNOWN : HEALTH_UP },
+	};
+	struct health_problem p = { found == 'c'   ? HEALTH_CRITICAL
+		                    : found == 'w' ? HEALTH_WARNING
+		                                   : HEALTH_NOTICE,
+		                    "kind", "a1", "text", "" };
+	struct health h = {
+		.problems = &p, .problem_count = strchr("nwc", found) != NULL, .daemons = daemons, .daemon_count = 2
+	};
+	const int64_t now_s = START_S + 60 * (int64_t)minute;
+
+	replace_by_copy(l, now_s);
+	alert_list_observe(l, &h, now_s, 300, 1);
+	arena_fini(&h.arena);
+	if (alert_list_unsent(l) == 0)
+		return '.';
+	alert_list_mark_sent(l, 1, now_s);
+	return "E?WC"[l->at[0].announced];
+}
+
+static void lasting_problems_are_announced_once(void **state)
+{
+	static const struct {
+		const char *found, *announced;
+	} rows[] = {
+		{ "nnnnnnnn", "........" },
+		{ "wwwww...wwwww...", "................" },
+		{ "wwwwwwwwwwww.....", ".....W........E.." },
+		{ "w.w.w.w.w.w.w.w.", "..........W....." },
+		{ "wwwwwwcccccwwwwwc", ".....W....C......" },
+		{ "cccccc......", ".....C....E." },
+		{ "wwwwwwdddddd...", ".....W........E" },
+		{ "wwwwwwxxxxxx...", ".....W........E" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct alert_list l = { 0 };
+		char got[32] = "";
+
+		for (size_t minute = 0; rows[i].found[minute] != '\0'; minute++)
+			got[minute] = run_round(&l, minute, rows[i].found[minute]);
+		assert_string_equal(got, rows[i].announced);
+		free(l.at);
+	}
+}
+
+static void a_day_of_flapping_causes_few_mails_and_is_forgotten(void **state)
+{
+	(void)state;
+	for (size_t period = 7; period < 300; period *= 2) {
+		struct alert_list l = { 0 };
+		size_t mails = 0;
+
+		for (size_t minute = 0; minute < 1700; minute++)
+			mails += run_round(&l, minute, minute < 1440 && minute % period < 6 ? 'w' : '.') != '.';
+		assert_in_range(mails, 2, 14);
+		assert_int_equal(l.at[0].announced, HEALTH_OK);
+		alert_list_merge(&l, NULL, START_S + 9 * 86400);
+		assert_int_equal(l.count, 0);
+		free(l.at);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(lasting_problems_are_announced_once),
+		cmocka_unit_test(a_day_of_flapping_causes_few_mails_and_is_forgotten),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -36,6 +36,7 @@ def test_graphs_of_an_hour_and_a_day(m):
         assert "peak 1." in page.script("return document.querySelector('[data-key=queued] svg').ariaLabel")
         assert 0 < page.script("return document.querySelector('[data-key=queued] .line').getTotalLength()") < 10
         page.wait_text("[data-key=served_in_time]", "Overall 100%")
+        m.at("fred").close()
         page.wait_text(".verdict", "served in time")
         page.look("graphs")
         page.fill({"Period": "Last day"})

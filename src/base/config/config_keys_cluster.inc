@@ -13,6 +13,8 @@
 	  "Milliseconds of sustained delay from which a member can count as [slow](slow-members.md); 0: no member counts as slow or flapping" },
 	{ "slow_member_copies", "B", CONFIG_NUMBER, "2", 1, 8, NULL,
 	  "Sound copies that must remain for a slow or flapping member to be kept out of the in-sync set; with 1, a pair gives up its second copy for speed" },
+	{ "failover_if_unserved", "B", CONFIG_SWITCH, "yes", 0, 0, NULL,
+	  "Take over from a master that most frontends [get no service from](outcomes.md#when-the-role-moves)" },
 	{ "full_disk_grace_s", "B", CONFIG_NUMBER, "15", 0, 1ull << 32, NULL,
 	  "Seconds for which a master with a full disk warns before it drops kept mail [to make room](partitions.md#disk-space); a full replica keeps its copy for a third of that time; `roost setup` sets 900" },
 	{ "lease_ms", "B", CONFIG_NUMBER, "1000", 100, MS_MAX, NULL,

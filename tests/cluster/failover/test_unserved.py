@@ -163,6 +163,13 @@ def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds)
 
 
 @pytest.mark.slow
+def test_an_operator_can_turn_it_off():
+    with site(failover_if_unserved="no") as cluster, schedule.faults(f"mute,frontend:*,backend:{cluster.master('backenda').name}"):
+        assert not timed(read, cluster.frontends[0], "ann")[0]
+        assert moves(cluster) == 0 and "frontend.server.unserved" in cluster.frontends[0].text()
+
+
+@pytest.mark.slow
 def test_a_master_at_its_limit_of_connections_stays():
     with site(imap_login_timeout_s=900) as cluster, contextlib.ExitStack() as held:
         master = cluster.master("backenda")

@@ -16,7 +16,6 @@
 #include "catch_up.h"
 #include "config_advice.h"
 #include "converter.h"
-#include "crash.h"
 #include "domains.h"
 #include "ending.h"
 #include "holds.h"
@@ -514,7 +513,6 @@ bool backend_run(const struct config *config, struct fault *why)
 	struct backend *b = must_calloc(1, sizeof(*b));
 	bool ok;
 
-	crash_install();
 	b->cfg = config;
 	b->call_tables = backend_call_tables;
 	b->server = config_string(config, "servername");

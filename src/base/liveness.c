@@ -5,6 +5,8 @@
 #include <stdatomic.h>
 #include <stddef.h>
 
+#include "suspect.h"
+
 struct liveness {
 	atomic_bool has_moved;
 	const char *name;
@@ -20,6 +22,7 @@ static struct liveness *watched_threads; /* guarded by LIVENESS_LOCK */
 void liveness_note(void)
 {
 	atomic_store_explicit(&own_liveness.has_moved, true, memory_order_relaxed);
+	suspect_note_progress();
 }
 
 void liveness_watch(const char *name, void (*nudge)(void *arg), void *arg)

@@ -11,7 +11,7 @@
  * another thread, and must not wait for this one. */
 void liveness_watch(const char *name, void (*nudge)(void *arg), void *arg);
 void liveness_unwatch(void);
-/* The calling thread has got a step further. Any thread; it costs one store. */
+/* The calling thread has got a step further. Any thread; it costs two stores. */
 void liveness_note(void);
 /* Whether each watched thread has made progress since the last call. REPORT is called for each one that has not,
  * because a thread that hangs can block others. It must not start or end a watched thread. */

@@ -28,6 +28,7 @@ layer_sources += files(
   'radix.c',
   'resources.c',
   'services.c',
+  'suspect.c',
   'test_points.c',
   'thread.c',
   'time_trust.c',
@@ -38,5 +39,5 @@ layer_sources += files(
 layer_sources += configure_file(
   input: 'version.c.in', output: 'version.c', configuration: { 'VERSION': meson.project_version() })
 layer_sources += configure_file(input: 'library_files.c.in', output: 'library_files.c', configuration: library_files)
-layer_deps = [dep_jansson, dep_dl]
+layer_deps = [dep_jansson, dep_dl, dep_xxhash]
 layer_dirs = ['config', 'log', 'metrics', 'text']

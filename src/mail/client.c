@@ -1,6 +1,7 @@
 /* client.c - the clients of a shard, and the ways of their requests to the writer's thread and back. */
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "clock.h"
@@ -21,7 +22,26 @@ struct client_working {
 	loop_fn *fn;
 	client_worked_fn *told;
 	void *arg;
+	struct suspect suspect;
+	uint8_t suspect_text[];
 };
+
+static size_t suspect_text_size(const struct client *c)
+{
+	return c->suspect.user.n + c->suspect.what.n;
+}
+
+/* Work on another thread may outlive its client. TEXT has suspect_text_size() bytes. */
+static struct suspect copy_suspect(const struct client *c, uint8_t *text)
+{
+	struct suspect s = c->suspect;
+
+	if (s.user.n > 0)
+		s.user.p = memcpy(text, s.user.p, s.user.n);
+	if (s.what.n > 0)
+		s.what.p = memcpy(text + s.user.n, s.what.p, s.what.n);
+	return s;
+}
 
 void client_init(struct client *c, struct shard *s, uint64_t id)
 {
@@ -73,8 +93,9 @@ bool client_charge(struct client *c, struct inflight_share *share, uint64_t n, s
 
 struct submission *submission_new(struct client *c)
 {
-	struct submission *s = must_calloc(1, sizeof(*s));
+	struct submission *s = must_calloc(1, sizeof(*s) + suspect_text_size(c));
 
+	s->request.suspect = copy_suspect(c, (uint8_t *)(s + 1));
 	s->shard = c->shard;
 	s->client = c->id;
 	s->began_ns = clock_mono_ns();
@@ -95,13 +116,14 @@ void submission_answer(void *arg)
 	struct client *c = map_get_u64(&s->shard->clients, s->client);
 
 	if (c != NULL) {
-		const struct crash_suspect outer = crash_enter(c->shard, c->id);
+		struct crash_scope scope;
 
+		crash_enter_client(&scope, c);
 		client_end_wait(c);
 		if (c->class->committed != NULL)
 			c->class->committed(c, s);
 		s->answered(c, s);
-		crash_leave(outer);
+		crash_leave(&scope);
 	}
 	submission_free(s);
 }
@@ -181,10 +203,11 @@ void client_repair_or_confirm(struct client *c, lsn_t lsn, bool *is_lost_r, clie
 static void working(void *arg)
 {
 	const struct client_working *w = arg;
-	const struct crash_suspect outer = crash_enter(w->shard, w->client);
+	struct crash_scope scope;
 
+	crash_enter(&scope, w->shard, w->client, &w->suspect);
 	w->fn(w->arg);
-	crash_leave(outer);
+	crash_leave(&scope);
 }
 
 /* loop_fn on the client's loop. */
@@ -192,23 +215,25 @@ static void worked(void *arg)
 {
 	struct client_working *w = arg;
 	struct client *c = map_get_u64(&w->shard->clients, w->client);
-	const struct crash_suspect outer = crash_enter(w->shard, w->client);
+	struct crash_scope scope;
 
+	crash_enter(&scope, w->shard, w->client, c != NULL ? &c->suspect : NULL);
 	list_remove(&w->in_client);
 	if (c != NULL)
 		client_end_wait(c);
 	w->told(c, w->arg);
-	crash_leave(outer);
+	crash_leave(&scope);
 	free(w);
 }
 
 static struct pool_job *start_job(struct client *c, enum pool_class class, loop_fn *fn, client_worked_fn *told,
                                   void *arg)
 {
-	struct client_working *w = must_alloc(sizeof(*w));
+	struct client_working *w = must_alloc(sizeof(*w) + suspect_text_size(c));
 	const char *user = c->class->user != NULL ? c->class->user(c) : NULL;
 
 	*w = (struct client_working){ .shard = c->shard, .client = c->id, .fn = fn, .told = told, .arg = arg };
+	w->suspect = copy_suspect(c, w->suspect_text);
 	list_push(&c->jobs, &w->in_client);
 	c->waiting++;
 	w->job = pool_run(c->shard->loop, class, bytes_of(user), working, worked, w);

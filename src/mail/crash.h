@@ -4,21 +4,22 @@
 #ifndef ROOST_MAIL_CRASH_H
 #define ROOST_MAIL_CRASH_H
 
-#include <stdint.h>
+#include "suspect.h"
 
+struct client;
 struct shard;
 
-/* The client for which a thread works. */
-struct crash_suspect {
-	struct shard *shard; /* NULL: none */
+/* A scope of suspect.h in which a thread works for a client. */
+struct crash_scope {
+	struct suspect_scope scope; /* first */
+	struct shard *shard;
 	uint64_t client;
 };
 
-/* Handle the signals of a crash. Call it before a store is opened: the store's handlers must see a signal first, as a
- * damaged file is not the fault of a command. */
-void crash_install(void);
-/* The calling thread works for CLIENT until the result is passed to crash_leave(). Calls may nest. Any thread. */
-struct crash_suspect crash_enter(struct shard *shard, uint64_t client);
-void crash_leave(struct crash_suspect outer);
+/* The calling thread works on SUSPECT, which may be NULL, for CLIENT until crash_leave(). Any thread. */
+void crash_enter(struct crash_scope *s, struct shard *shard, uint64_t client, const struct suspect *suspect);
+/* The same on C's loop, for whichever command C->suspect names. */
+void crash_enter_client(struct crash_scope *s, const struct client *c);
+void crash_leave(struct crash_scope *s);
 
 #endif

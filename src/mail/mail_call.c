@@ -76,11 +76,12 @@ static void deliver_result(void *arg)
 	struct client *c = call->user.client;
 
 	if (c != NULL) {
-		const struct crash_suspect outer = crash_enter(c->shard, c->id);
+		struct crash_scope scope;
 
+		crash_enter_client(&scope, c);
 		detach_call(call);
 		call->done(c, &call->result);
-		crash_leave(outer);
+		crash_leave(&scope);
 	}
 	mail_call_drop(call);
 }

@@ -10,6 +10,7 @@
 #include "mail_error.h"
 #include "net_address.h"
 #include "shard.h"
+#include "suspect.h"
 
 struct client;
 struct pool_job;
@@ -64,6 +65,7 @@ struct client {
 	bool is_repeated;   /* the current command was sent before under its OPERATION, and had an effect */
 	bool has_operation; /* the intents of the command at hand have the next id, and each the next step */
 	struct operation_id operation;
+	struct suspect suspect;               /* the current command; the session sets it */
 	enum command_cause cause, next_cause; /* of the current command, and of the next one */
 	struct {
 		struct timer *timer; /* owned; NULL unless the next request waits for the registry */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "crash.h"
 #include "loop_wait.h"
 #include "mail_call.h"
 #include "pool.h"
@@ -14,6 +15,7 @@ struct step_batch {
 	struct mail_task *task;
 	struct mail_step *const *steps;
 	size_t count, open;
+	struct suspect suspect;
 	struct completion ended;
 };
 
@@ -119,7 +121,8 @@ static void start_steps(void *arg)
 		s->client = (struct client){ .class = &step_class,
 			                     .is_repeated = s->is_repeated,
 			                     .has_operation = s->operation.number != 0,
-			                     .operation = s->operation };
+			                     .operation = s->operation,
+			                     .suspect = b->suspect };
 		client_init(&s->client, t->shard, atomic_fetch_add(&next_id, 1));
 		client_set_peer(&s->client, bytes_of(t->peer));
 		s->user = t->user;
@@ -128,14 +131,20 @@ static void start_steps(void *arg)
 			(void)mail_store_succeeded(STORE_NOT_MASTER, &s->error);
 			mail_step_end(s, NULL);
 		} else {
+			struct crash_scope scope;
+
+			crash_enter_client(&scope, &s->client);
 			s->start(s, &s->user, end_step_with_result);
+			crash_leave(&scope);
 		}
 	}
 }
 
 bool mail_task_run(struct mail_task *t, struct mail_step *const *steps, size_t count)
 {
-	struct step_batch b = { .task = t, .steps = steps, .count = count, .open = count };
+	struct step_batch b = {
+		.task = t, .steps = steps, .count = count, .open = count, .suspect = suspect_current()
+	};
 
 	if (count == 0)
 		return true;

@@ -15,6 +15,7 @@ layer_sources += files(
   'backup_test.c',
   'change.c',
   'confirmed_time.c',
+  'crash_records.c',
   'domain.c',
   'domain_admin.c',
   'domain_limits.c',

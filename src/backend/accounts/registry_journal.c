@@ -16,15 +16,16 @@
 #include "backup_record.h"
 #include "catch_up.h"
 #include "change_survey.h"
+#include "crash_records.h"
 #include "event_history.h"
+#include "factors.h"
 #include "forgetting.h"
 #include "format_levels.h"
 #include "guess_counts.h"
-#include "factors.h"
 #include "inbox_audit.h"
 #include "job_outcome.h"
-#include "known_addresses.h"
 #include "json.h"
+#include "known_addresses.h"
 #include "log.h"
 #include "private_entries.h"
 #include "purge_erasure.h"
@@ -114,6 +115,7 @@ static bool is_volatile(struct bytes key)
 {
 	static const char *const kinds[] = { "usage/",
 		                             "daemon/",
+		                             CRASH_RECORD,
 		                             FORGETTING_RECORDS,
 		                             HISTORY_RECORDS,
 		                             BACKUP_RECORDS,

@@ -10,6 +10,7 @@
 #include "log.h"
 #include "registry.h"
 #include "registry_link.h"
+#include "suspect.h"
 
 #define MAX_DESCRIPTION 512
 #define CALL_CHARGE_UNIT (64u << 10) /* so that small calls touch no shared counter, and are never refused */
@@ -188,6 +189,41 @@ static bool check_user_has_arrived(struct call *c)
 	return call_fail_with(c, &e);
 }
 
+/* The parser limits the depth. */
+static uint64_t hash_call_value(uint64_t key, json_t *value)
+{
+	const char *name;
+	json_t *member;
+
+	key = suspect_hash(key + (uint64_t)json_integer_value(value) + json_is_true(value), jmap_bytes(value));
+	for (size_t i = 0; i < json_array_size(value); i++)
+		key = hash_call_value(key, json_array_get(value, i));
+	json_object_foreach (value, name, member)
+		key = hash_call_value(suspect_hash(key, bytes_of(name)), member);
+	return key;
+}
+
+static bool run_call_handler(struct call *c)
+{
+	struct suspect s = { .kind = SUSPECT_COMMAND,
+		             .size = c->data.n,
+		             .user = bytes_of(c->head.user),
+		             .what = bytes_of(c->handler->method) };
+	const struct bytes parts[] = { s.user, s.what, c->root, c->data };
+	struct suspect_scope scope;
+	bool ok;
+
+	s.key = hash_call_value(0, c->head.arguments);
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		s.key = suspect_hash(s.key, parts[i]);
+	if (suspect_is_left_out(s.key))
+		return call_fail(c, "serverFail", "This request " SUSPECT_REFUSAL ".");
+	suspect_enter(&scope, &s, WAITS_FOR_ANYTHING);
+	ok = c->handler->run(c);
+	suspect_leave(&scope);
+	return ok;
+}
+
 void call_run(struct call *c)
 {
 	const struct call_handler *h = c->handler;
@@ -201,7 +237,7 @@ void call_run(struct call *c)
 		(void)call_fail(c, "unknownMethod", "The account's server does not know %s.", c->head.method);
 	else if ((h->flags & CALL_PERSONAL) != 0 && !c->is_owner)
 		(void)call_fail(c, "accountNotSupportedByMethod", "%s works only in your own account.", h->method);
-	else if (!check_user_has_arrived(c) || (c->needs_ticket && !call_check_ticket(c)) || !h->run(c))
+	else if (!check_user_has_arrived(c) || (c->needs_ticket && !call_check_ticket(c)) || !run_call_handler(c))
 		(void)call_fail(c, "serverFail", "%s has failed.", h->method); /* unless the handler has said why */
 	if (!ledger_is_intact(c->ledger, &e))
 		(void)call_fail_with(c, &e);

@@ -16,6 +16,7 @@
 #include "server_entries.h"
 #include "sieve_records.h"
 #include "spam.h"
+#include "suspect.h"
 #include "user_rules.h"
 #include "version.h"
 
@@ -347,10 +348,40 @@ static void restrict_if_muted(struct filter *f, const struct sieve_script *scrip
 	}
 }
 
+/* A crash may be due to the message or to the scripts, so they are first left out for this message only. The message
+ * of a delivery has a new Received field at each attempt, and is therefore named by that delivery's key. */
+static bool run_unless_left_out(struct filter *f, const struct sieve_script *const *scripts,
+                                enum sieve_outcome *outcome_r)
+{
+	const enum suspect_waits waits = f->may_block ? WAITS_FOR_ANYTHING : WAITS_FOR_LOCKS;
+	struct suspect always = { .key = SUSPECT_SCRIPT,
+		                  .kind = SUSPECT_SCRIPT,
+		                  .size = f->input.message.n,
+		                  .user = f->user },
+		       once;
+	struct suspect_scope outer, inner;
+
+	for (size_t i = 0; i < SCRIPTS_AT_DELIVERY; i++)
+		always.key = suspect_hash(always.key + (scripts[i] != NULL ? sieve_script_hash(scripts[i]) : 0),
+		                          f->user);
+	once = always;
+	once.what = BYTES_LIT("run on one message");
+	once.key = f->delivery != NULL ? suspect_hash(always.key + suspect_current().key, f->user)
+	                               : suspect_hash(always.key, f->input.message);
+	if (suspect_is_left_out(always.key) || suspect_is_left_out(once.key))
+		return fault_set(&f->why, FAULT_OPERATOR, "the script " SUSPECT_REFUSAL);
+	suspect_enter(&outer, &always, waits);
+	suspect_enter(&inner, &once, waits);
+	*outcome_r = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
+	suspect_leave(&inner);
+	suspect_leave(&outer);
+	return true;
+}
+
 static bool run_scripts(struct filter *f)
 {
 	const struct sieve_script *scripts[SCRIPTS_AT_DELIVERY];
-	enum sieve_outcome outcome;
+	enum sieve_outcome outcome = SIEVE_DONE;
 
 	if (!find_own_mailboxes(f) || !find_rules(f) ||
 	    !(f->event != NULL ? filter_event_scripts(f, scripts) : find_filter_scripts(f, scripts)))
@@ -358,7 +389,8 @@ static bool run_scripts(struct filter *f)
 	if (!f->is_spam)
 		restrict_if_muted(f, scripts);
 	complete_input(f);
-	outcome = sieve_run(scripts, SCRIPTS_AT_DELIVERY, &f->input, &f->scratch, &f->result, &f->why);
+	if (!run_unless_left_out(f, scripts, &outcome))
+		return false;
 	if (outcome != SIEVE_DONE)
 		f->failed_script = f->result.failed_script;
 	else if (f->event != NULL)

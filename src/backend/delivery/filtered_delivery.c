@@ -94,16 +94,17 @@ static bool run_for(struct delivered_to *t, bool may_block)
 static void run_on_pool(void *arg)
 {
 	struct filtering *x = arg;
-	const struct crash_suspect outer = crash_enter(x->sub->shard, x->sub->client);
 	const uint64_t until = clock_mono_ns() + POOL_SLICE_NS;
+	struct crash_scope scope;
 
+	crash_enter(&scope, x->sub->shard, x->sub->client, &x->sub->request.suspect);
 	for (struct delivered_to *t = x->pooled; t < x->to + x->count; t++) {
 		if (t->state == TO_RUN && (t->filter->wants_pool || filter_wanted(t->filter) == NULL))
 			(void)run_for(t, true);
 		if (clock_mono_ns() > until)
 			break;
 	}
-	crash_leave(outer);
+	crash_leave(&scope);
 }
 
 /* ---- what scripts want ---- */
@@ -500,20 +501,16 @@ static void journal_group(struct filtering *x, struct bytes header)
 		t->sent->keywords = &failed;
 		t->sent->keyword_count = t->state == TO_FAILED;
 	}
-	x->request = (struct member_request){
-		.intent = &x->intent, .arena = &x->sub->arena, .done = group_journaled, .arg = x
-	};
+	x->request = (struct member_request){ .intent = &x->intent,
+		                              .arena = &x->sub->arena,
+		                              .done = group_journaled,
+		                              .arg = x,
+		                              .suspect = x->sub->request.suspect };
 	backend_submit(x->backend, &x->request);
 }
 
-static void filtering_step(void *filtering)
+static void continue_filtering(struct filtering *x)
 {
-	struct filtering *x = filtering;
-
-	if (map_get_u64(&x->sub->shard->clients, x->sub->client) == NULL) {
-		submission_free(x->sub); /* the sender has no answer, and comes again */
-		return;
-	}
 	do {
 		if (!decide_for_all(x))
 			return;
@@ -525,6 +522,21 @@ static void filtering_step(void *filtering)
 		}
 	}
 	submission_answer(x->sub);
+}
+
+static void filtering_step(void *filtering)
+{
+	struct filtering *x = filtering;
+	const struct client *c = map_get_u64(&x->sub->shard->clients, x->sub->client);
+	struct crash_scope scope;
+
+	if (c == NULL) {
+		submission_free(x->sub); /* the sender has no answer, and comes again */
+		return;
+	}
+	crash_enter_client(&scope, c);
+	continue_filtering(x);
+	crash_leave(&scope);
 }
 
 static void free_filter(void *arg)

@@ -7,11 +7,12 @@
 #include <string.h>
 
 #include "annotation.h"
-#include "selected.h"
+#include "body_suspect.h"
 #include "email_id.h"
 #include "imap_date.h"
 #include "imap_flags.h"
 #include "imap_writer.h"
+#include "selected.h"
 #include "uid_ranges.h"
 
 #define FETCH_BATCH 16384              /* short answers are handed over together */
@@ -269,11 +270,15 @@ static void write_preview(struct fetch_answer *o, bool is_lazy)
 	bool has = mime_blob_preview(blob_of(o), &text);
 
 	if (!has && !is_lazy && !o->omits_bodies && find_body(o)) {
+		struct body_scope scope;
+
 		o->result = body_read(&o->reader, &o->body, (struct body_range){ 0, FETCH_PREVIEW_READ }, &body,
 		                      &o->why);
 		o->work += body.n;
 		has = o->result == BODY_OK;
-		mime_preview(buffer_bytes(&body), &o->s->backend->mail.mime_limits, &made);
+		if (body_enter(&scope, &o->body, WAITS_NEVER))
+			mime_preview(buffer_bytes(&body), &o->s->backend->mail.mime_limits, &made);
+		body_leave(&scope);
 		text = buffer_bytes(&made);
 	}
 	buffer_add_str(&o->line, "PREVIEW ");

@@ -11,13 +11,14 @@
 #include "filtered_delivery.h"
 #include "lmtp_duplicate.h"
 #include "lmtp_quota.h"
+#include "lmtp_suspect.h"
 #include "lmtp_trace.h"
 #include "log.h"
 #include "mime_line_ends.h"
 #include "new_message.h"
 #include "pool.h"
-#include "spam.h"
 #include "role.h"
+#include "spam.h"
 #include "trace_header.h"
 
 #define REJECTION_MAX 250 /* bytes of a reply that frontends pass on */
@@ -151,6 +152,7 @@ static void delivered(struct client *c, struct submission *sub)
 	          LOG_STR("result", store_result_name(sub->request.answer.result)), LOG_U64("size", in->body.n),
 	          LOG_U64("recipients", in->target_count), LOG_U64("done", done));
 	c->is_awaited = false;
+	c->suspect = (struct suspect){ 0 };
 	if (s->line.state == LINE_ENDING)
 		return;
 	await_command(s);
@@ -229,11 +231,12 @@ struct unparsed_delivery {
 static void parse_delivery(void *arg)
 {
 	struct submission *sub = ((struct unparsed_delivery *)arg)->sub;
-	const struct crash_suspect outer = crash_enter(sub->shard, sub->client);
+	struct crash_scope scope;
 	struct arena a = { 0 };
-	const struct new_message m = new_message_prepare(sub->shard->server, buffer_bytes(&sub->body), &message_as_text,
-	                                                 &a);
+	struct new_message m;
 
+	crash_enter(&scope, sub->shard, sub->client, &sub->request.suspect);
+	m = new_message_prepare(sub->shard->server, buffer_bytes(&sub->body), &message_as_text, &a);
 	/* A converted message replaces the original, since the share of max_inflight covers only one of them. */
 	if (m.body.p != sub->body.p) {
 		buffer_fini(&sub->body);
@@ -243,7 +246,7 @@ static void parse_delivery(void *arg)
 	sub->intent.append.structure = arena_copy(&sub->arena, m.structure);
 	calendar_jobs_add_to_delivery(backend_of(sub->shard), &sub->intent.append, &sub->arena);
 	arena_fini(&a);
-	crash_leave(outer);
+	crash_leave(&scope);
 }
 
 /* loop_fn on the session's loop. */
@@ -251,18 +254,18 @@ static void submit_delivery(void *arg)
 {
 	const struct unparsed_delivery *d = arg;
 	struct lmtp_session *s = map_get_u64(&d->sub->shard->clients, d->sub->client);
-	struct crash_suspect outer;
+	struct crash_scope scope;
 
 	if (s == NULL) {
 		submission_free(d->sub); /* the sender has no reply, and tries again */
 		return;
 	}
-	outer = crash_enter(s->client.shard, s->client.id);
+	crash_enter_client(&scope, &s->client);
 	if (s->filtered != NULL)
 		filtered_delivery_submit(&s->client, d->sub, d->sender, s->filtered, delivered);
 	else
 		client_submit(&s->client, d->sub, delivered);
-	crash_leave(outer);
+	crash_leave(&scope);
 }
 
 static void parse_and_submit(struct lmtp_session *s, struct submission *sub)
@@ -288,6 +291,7 @@ static void deliver(struct lmtp_session *s)
 	int64_t now = clock_wall_s();
 
 	sub = submission_new(c);
+	c->suspect = sub->request.suspect; /* that copy outlives the envelope */
 	sub->intent.origin = lmtp_origin(s, &sub->arena);
 	drop_first_return_path(s);
 	in = &sub->intent.append;
@@ -320,6 +324,17 @@ static void deliver(struct lmtp_session *s)
 	conn_pause(c->conn, true);
 }
 
+/* False: the delivery is left out. */
+static bool name_delivery(struct lmtp_session *s, struct bytes message)
+{
+	const struct suspect suspect = lmtp_suspect(message, s->recipients[0].address);
+
+	if (suspect_is_left_out(suspect.key))
+		return false;
+	s->client.suspect = suspect;
+	return true;
+}
+
 void lmtp_body_ended(struct lmtp_session *s)
 {
 	struct bytes got = bytes_from(buffer_bytes(&s->body), s->body_start);
@@ -347,6 +362,8 @@ void lmtp_body_ended(struct lmtp_session *s)
 		/* The sender has given up, and will send the message again. Only a frontend sends an operation id, and
 		 * unlike other clients it never ends its direction while it waits for a reply. */
 		reply_all(s, "451 4.4.2 the sender has closed the connection");
+	} else if (!name_delivery(s, got)) {
+		reply_all(s, "451 4.6.0 this message " SUSPECT_REFUSAL);
 	} else {
 		deliver(s);
 		return;

@@ -162,11 +162,12 @@ static void run(struct line_session *line)
 static void on_input(struct conn *c, void *arg)
 {
 	struct lmtp_session *s = arg;
-	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
+	struct crash_scope scope;
 
 	(void)c;
+	crash_enter_client(&scope, &s->client);
 	run(&s->line);
-	crash_leave(outer);
+	crash_leave(&scope);
 }
 
 /* The delivery's end, if it comes, finds the connection closed. */

@@ -5,6 +5,7 @@ layer_sources += files(
   'lmtp_quota.c',
   'lmtp_recipient.c',
   'lmtp_session.c',
+  'lmtp_suspect.c',
   'lmtp_trace.c',
   'lmtp_verdict.c',
 )

@@ -14,6 +14,7 @@
 #include "outbox_inbox.h"
 #include "redirect_key.h"
 #include "sending.h"
+#include "suspect.h"
 #include "time_trust.h"
 #include "trace.h"
 #include "trace_header.h"
@@ -21,6 +22,7 @@
 #define SALVAGED_KEEP_S (7 * 86400)
 
 struct job_work {
+	struct suspect suspect;
 	struct outbox *outbox;
 	const struct job_place *at;
 	uint64_t began_ns;
@@ -280,6 +282,14 @@ static enum attempt attempt_job(struct job_work *w)
 		                w->value.n == 0 ? "an earlier master may have sent it" : "the job cannot be read");
 		return w->value.n == 0 ? ATTEMPT_UNKNOWN : ATTEMPT_LATER;
 	}
+	w->suspect = (struct suspect){ .key = suspect_hash(suspect_hash(w->job.kind, w->job.user), bytes_of(w->at->id)),
+		                       .kind = SUSPECT_JOB,
+		                       .user = w->job.user,
+		                       .what = bytes_of(w->at->id) };
+	if (suspect_is_left_out(w->suspect.key)) {
+		(void)fault_set(&w->why, FAULT_OPERATOR, "the job " SUSPECT_REFUSAL);
+		return ATTEMPT_LATER;
+	}
 	if (w->job.kind == OUTBOX_REDIRECT || w->job.kind == OUTBOX_REPLY)
 		return w->job.is_operators ? attempt_sending(w) : attempt_sending_for_user(w);
 	if (!load_job_text(w))
@@ -416,8 +426,10 @@ static bool settle_job(struct job_work *w, enum attempt result)
 void outbox_work(struct job_turn *t, const struct job_place *at)
 {
 	struct job_work w = { .outbox = t->backend->outbox, .at = at, .began_ns = clock_mono_ns() };
+	struct suspect_scope scope;
 	bool is_over = true;
 
+	suspect_enter(&scope, &w.suspect, WAITS_FOR_ANYTHING);
 	if (load_job(&w)) {
 		is_over = at->id[0] == '\0' || settle_job(&w, attempt_job(&w));
 		if (is_over)
@@ -425,7 +437,8 @@ void outbox_work(struct job_turn *t, const struct job_place *at)
 		else
 			defer_job(&w);
 	}
-	if (!w.is_over_limit)
+	suspect_leave(&scope);
+	if (!w.is_over_limit && !suspect_is_left_out(w.suspect.key))
 		job_turn_note_attempt(t, is_over);
 	buffer_fini(&w.text);
 	arena_fini(&w.arena);

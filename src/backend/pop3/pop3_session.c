@@ -66,6 +66,21 @@ static void say_notice(struct pop3_session *s)
 		line_session_end(&s->auth.line, "-ERR [SYS/TEMP] this member is not the master");
 }
 
+static void run_transaction_command(struct pop3_session *s, const struct pop3_command *cmd, struct bytes text)
+{
+	const struct bytes user = bytes_of(s->auth.line.identity.user);
+	const bool may_have_secret = cmd->word.n > 0;
+
+	s->client.suspect = (struct suspect){ .key = may_have_secret ? 0 : suspect_hash(suspect_hash(0, user), text),
+		                              .kind = SUSPECT_COMMAND,
+		                              .user = user,
+		                              .what = BYTES_LIT("POP3") };
+	if (suspect_is_left_out(s->client.suspect.key))
+		conn_write(s->client.conn, BYTES_LIT("-ERR [SYS/TEMP] this command " SUSPECT_REFUSAL "\r\n"));
+	else
+		pop3_transaction(s, cmd);
+}
+
 static void on_command(struct line_session *line, struct bytes text)
 {
 	struct pop3_session *s = LIST_OBJECT(line, struct pop3_session, auth.line);
@@ -77,7 +92,7 @@ static void on_command(struct line_session *line, struct bytes text)
 		if (!backend_may_serve(s->backend))
 			say_notice(s);
 		else if (line->state == POP3_TRANSACTION)
-			pop3_transaction(s, &cmd);
+			run_transaction_command(s, &cmd, text);
 		else
 			pop3_auth_command(&s->auth, &cmd);
 	}
@@ -98,7 +113,9 @@ void pop3_run(struct pop3_session *s)
 	const uint64_t until = line_session_slice_end();
 	struct line_session *line = &s->auth.line;
 	bool goes_on = true;
+	struct crash_scope scope;
 
+	crash_enter_client(&scope, &s->client);
 	while (goes_on && !conn_is_full(line->conn)) {
 		if (line->state == POP3_SENDING) {
 			pop3_send_more(s);
@@ -109,6 +126,7 @@ void pop3_run(struct pop3_session *s)
 			          line_session_read(line);
 		}
 	}
+	crash_leave(&scope);
 	if (conn_input_has_ended(line->conn) && reads_lines(s) && !line_session_has_line(line))
 		line_session_end(line, NULL);
 }
@@ -120,12 +138,8 @@ static void resume(struct line_session *line)
 
 static void on_input(struct conn *c, void *arg)
 {
-	struct pop3_session *s = arg;
-	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
-
 	(void)c;
-	pop3_run(s);
-	crash_leave(outer);
+	pop3_run(arg);
 }
 
 static void body_arrived(void *arg)

@@ -9,6 +9,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "fair_queue.h"
+#include "suspect.h"
 #include "task.h"
 
 #define WHEEL_TICK_MS 250
@@ -17,6 +18,7 @@
 #define SERVING_CHECK_MS 250 /* no event reports that a master has its lease back */
 #define HAND_OVER_PAUSE_MS 2000
 #define MAX_RETRY_PAUSE_S 256
+#define LEFT_OUT_PAUSE_MS 10000
 #define LONG_BACKLOG 32 /* jobs */
 #define FAILURES_TO_BRAKE 16
 #define RECOVERY_DISTANCE_MS 30000
@@ -201,13 +203,33 @@ static void request_job_count(const struct job_source *s)
 		request_job_turn(find_or_add_job_source(s->queue, key, key.id), TURN_NORMAL);
 }
 
+static void run_turn_unless_left_out(struct job_source *s)
+{
+	static const char *const names[LANES] = {
+		[LANE_MTA] = "for sending",         [LANE_FILE] = "for filing",    [LANE_LEARN] = "for the spam filter",
+		[LANE_CALENDAR] = "for scheduling", [LANE_COUNT] = "for counting", [LANE_SCRIPTS] = "for IMAP events",
+		[LANE_UPKEEP] = "for upkeep"
+	};
+	struct suspect suspect = { .kind = SUSPECT_JOB, .what = bytes_of(names[s->key.kind->lane]) };
+	struct suspect_scope scope;
+
+	suspect.key = suspect_hash(suspect_hash(s->key.id, suspect.what), bytes_of(s->queue->backend->server));
+	if (suspect_is_left_out(suspect.key)) {
+		s->turn.due_ms[s->turn.type] = job_due_in(LEFT_OUT_PAUSE_MS);
+		return;
+	}
+	suspect_enter(&scope, &suspect, WAITS_FOR_ANYTHING);
+	s->key.kind->run_turn(&s->turn);
+	suspect_leave(&scope);
+}
+
 /* The lease may have ended while the task waited for a thread. */
 static void run_job_turn(struct task *task, void *source)
 {
 	struct job_source *s = source;
 
 	if (!s->queue->is_stopping && (s->lane->rules->is_internal || backend_may_serve(task->backend)))
-		s->key.kind->run_turn(&s->turn);
+		run_turn_unless_left_out(s);
 	else
 		s->turn.due_ms[s->turn.type] = TURN_NOW;
 }

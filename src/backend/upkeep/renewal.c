@@ -10,6 +10,7 @@
 
 #include "background.h"
 #include "body.h"
+#include "body_suspect.h"
 #include "log.h"
 #include "store.h"
 
@@ -52,14 +53,17 @@ static void renew_body(struct renewal *r, const struct body_handle *h, struct by
 	struct buffer message = { 0 }, made = { 0 };
 	struct fault why;
 	const enum body_result result = body_read_local(h, BODY_ALL, &message, &why);
+	struct body_scope scope;
 
 	if (result != BODY_OK && result != BODY_GONE && result != BODY_UNAVAILABLE)
 		log_skipped_body(h->id, &why);
-	if (result == BODY_OK && mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
+	if (body_enter(&scope, h, WAITS_NEVER) && result == BODY_OK &&
+	    mime_blob_renew(&made, old, buffer_bytes(&message), &r->backend->mail.mime_limits) &&
 	    made.n <= STRUCTURE_MAX)
 		r->rows[r->count++] = (struct renewed){ .body = h->id,
 			                                .hash = h->hash,
 			                                .structure = arena_copy(&r->arena, buffer_bytes(&made)) };
+	body_leave(&scope);
 	r->parsed++;
 	r->bytes += message.n + made.n;
 	buffer_fini(&message);

@@ -54,3 +54,12 @@ void utf8_add_latin1(struct buffer *to, uint8_t c)
 		buffer_add_u8(to, (uint8_t)(0x80 | (c & 0x3f)));
 	}
 }
+
+size_t utf8_valid_prefix(struct bytes text)
+{
+	size_t at = 0, n;
+
+	while (at < text.n && (n = utf8_valid(bytes_from(text, at))) > 0)
+		at += n;
+	return at;
+}

@@ -7,6 +7,8 @@
 
 /* Bytes of the valid character at the start of TEXT, which is not empty; 0: there is none. */
 size_t utf8_valid(struct bytes text);
+/* The number of bytes before the first invalid or incomplete character. TEXT may be empty. */
+size_t utf8_valid_prefix(struct bytes text);
 /* Whether TEXT is valid, and has no ASCII control characters. */
 bool utf8_is_printable(struct bytes text);
 /* Bytes of the character at the start of TEXT, which is not empty, as its first byte tells: 1 to 4, and no more than

@@ -1,21 +1,57 @@
 /* cmd_daemons.c - `roost mupdate`, `roost backend` and `roost frontend` run a daemon in the foreground. The subcommands
  * of `roost mupdate` work on the directory's store. */
+#include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "alloc.h"
+#include "clock.h"
 #include "cmd_config.h"
 #include "command.h"
 #include "config_lines.h"
+#include "crash_records.h"
 #include "ending.h"
 #include "log.h"
+#include "registry_remote.h"
 #include "reload.h"
 #include "sandbox.h"
 #include "thread.h"
 
 /* Another process has the daemon's identity, so a restart cannot help. */
 #define EXIT_TAKEN 3
+#define EXIT_REPORT_S 3
 
 enum daemon_action { ACTION_SERVE, ACTION_EXPORT, ACTION_IMPORT, ACTION_CONVERT, ACTION_ETCD };
+
+struct member_exit {
+	const char *member, *why;
+};
+
+static bool write_member_exit(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct member_exit *e = arg;
+
+	crash_record_note_exit(t, e->member, e->why, (uint64_t)clock_wall_s());
+	return true;
+}
+
+static void exit_without_report(int signo)
+{
+	_exit(1);
+}
+
+/* The status cannot ask a member that has exited. A directory that hangs must not delay the restart. */
+static void report_member_exit(const struct config *config, const struct fault *why)
+{
+	struct member_exit e = { config_string(config, "member"), why->what };
+	struct fault ignored;
+
+	log_set_level(LOG_ERROR); /* so that the reason remains the last line */
+	(void)signal(SIGALRM, exit_without_report);
+	(void)alarm(EXIT_REPORT_S);
+	(void)registry_remote_note(config, write_member_exit, &e, &ignored);
+	(void)alarm(0);
+}
 
 static int run_with_log(const struct cli_daemon *d, const struct config *config, enum daemon_action action)
 {
@@ -46,6 +82,8 @@ static int run_with_log(const struct cli_daemon *d, const struct config *config,
 		free(text);
 	}
 	log_drain();
+	if (!ok && d->has_partitions && why.kind != FAULT_TAKEN)
+		report_member_exit(config, &why);
 	return ok ? 0 : why.kind == FAULT_TAKEN ? EXIT_TAKEN : 1;
 }
 

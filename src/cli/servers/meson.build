@@ -1,5 +1,6 @@
 layer_sources += files(
   'cmd_clock.c',
+  'cmd_crash.c',
   'cmd_daemons.c',
   'cmd_failover.c',
   'cmd_frontend.c',

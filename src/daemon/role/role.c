@@ -30,6 +30,7 @@
 #include "reload.h"
 #include "resources.h"
 #include "role_audit.h"
+#include "role_crashes.h"
 #include "role_naming.h"
 #include "separation.h"
 #include "thread.h"
@@ -241,6 +242,7 @@ void role_begin_serving(struct role *r)
 	atomic_store(&r->is_accepting, true);
 	notify_supervisor(r);
 	watchdog_start(r);
+	role_crashes_start();
 }
 
 void role_stop_serving(struct role *r)
@@ -253,6 +255,7 @@ void role_stop_serving(struct role *r)
 	timer_free(&r->winding);
 	stop_listening(r);
 	watchdog_stop(r);
+	role_crashes_stop();
 	takeover_give_up(r);
 	successor_await_no_more(r);
 	drain_end(r);
@@ -350,6 +353,7 @@ static bool open_all(struct role *r, struct fault *why)
 	if ((r->class->has_successors && !takeover_begin(r, why)) || !open_registry(r, why) ||
 	    !start_time_trust(r, why))
 		return false;
+	role_crashes_load();
 	network_list_prepare(c, PRIVILEGED_NETWORKS);
 	r->login_service = login_service_open(c, r->users, r->class->serves_people, why);
 	if (r->login_service == NULL || !r->class->open(r->arg, r, why))
@@ -399,6 +403,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 		log_set_identity(identity);
 	if (!check_config(class, config, why) || (r.home = loop_new(why)) == NULL)
 		return false;
+	role_crashes_install(&r);
 	monitoring_start(&r, identity);
 	config_log_notices(config);
 	(void)resources_claim_descriptors();

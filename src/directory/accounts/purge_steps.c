@@ -7,6 +7,7 @@
 #include "alias_edit.h"
 #include "api_token.h"
 #include "audit_erasure.h"
+#include "crash_records.h"
 #include "factors.h"
 #include "known_addresses.h"
 #include "private_entries.h"
@@ -116,9 +117,14 @@ static void purge_audit_log(struct purge_step *s)
 	s->room -= audit_erase_details(s->t, s->config, s->account, s->room, &s->after);
 }
 
+static void purge_crashes(struct purge_step *s)
+{
+	crash_record_purge(s->t, s->account->name);
+}
+
 /* The position in this table is stored, so new steps are added at its end. */
 static void (*const purge_steps[])(struct purge_step *s) = {
-	purge_aliases, purge_private_extras, purge_tokens, purge_share_notices, purge_audit_log,
+	purge_aliases, purge_private_extras, purge_tokens, purge_share_notices, purge_audit_log, purge_crashes,
 };
 
 /* A field that is not listed here is removed, so a new one cannot be forgotten. */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "body_suspect.h"
 #include "indexer_private.h"
 #include "mime_loose.h"
 #include "mime_raw.h"
@@ -110,15 +111,18 @@ static enum body_result collect_attachments(struct indexer *ix, struct text_read
 /* Pass all text of the body H to add_text(), or clear r->is_complete. */
 static enum body_result collect_text(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
+	struct suspect_scope decoding;
 	struct fault ignored;
 	enum body_result result;
 
 	buffer_clear(&r->message);
 	result = h->id == 0 ? BODY_GONE : body_read_blocking(h, BODY_ALL, &r->message, &ignored);
 	r->room = TEXT_MAX;
+	suspect_enter(&decoding, NULL, WAITS_NEVER);
 	r->is_complete = result == BODY_OK && has_plain_header(buffer_bytes(&r->message), ix->limits);
 	if (r->is_complete)
 		(void)mime_each_text(buffer_bytes(&r->message), ix->limits, true, add_text, r);
+	suspect_leave(&decoding);
 	if (result == BODY_OK)
 		result = collect_attachments(ix, r, h);
 	if (r->message.cap > KEEP_BUFFER)
@@ -129,13 +133,16 @@ static enum body_result collect_text(struct indexer *ix, struct text_reader *r, 
 const struct message_filters *text_filters(struct indexer *ix, struct text_reader *r, const struct body_handle *h)
 {
 	struct message_filters *m;
+	struct body_scope scope;
 	enum body_result result;
 
 	prepare_text_reader(r);
 	m = &r->recent[h->id % RECENT_FILTERS];
 	if (h->id != 0 && m->body == h->id && m->hash == h->hash)
 		return m;
-	result = collect_text(ix, r, h);
+	r->is_complete = false;
+	result = body_enter(&scope, h, WAITS_FOR_ANYTHING) ? collect_text(ix, r, h) : BODY_OK;
+	body_leave(&scope);
 	m->body = r->is_complete ? h->id : 0;
 	m->hash = h->hash;
 	m->seed = (uint8_t)h->id;

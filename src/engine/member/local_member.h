@@ -12,6 +12,7 @@
 #include "mupdate_client.h"
 #include "own_partitions.h"
 #include "services.h"
+#include "suspect.h"
 #include "tls.h"
 #include "users.h"
 #include "witness.h"
@@ -121,6 +122,7 @@ struct member_request {
 	                       elsewhere; STORE_FAILED: nothing was done. False with either: the outcome is unknown */
 	loop_fn *done;      /* DONE(ARG) is posted to the loop that submitted, exactly once, never from within */
 	void *arg;
+	struct suspect suspect; /* the input that has caused it, if any */
 
 	/* The member's. */
 	struct list waiting;

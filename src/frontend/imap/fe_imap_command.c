@@ -11,6 +11,7 @@
 #include "fe_imap_ahead.h"
 #include "fe_imap_link.h"
 #include "fe_imap_operation.h"
+#include "imap_suspect.h"
 
 #define FAILURES_MAX 10
 
@@ -251,7 +252,7 @@ void fe_imap_reroute(struct fe_imap *s)
 		fe_imap_end(s, "NO", why.what); /* a limit was lowered meanwhile */
 }
 
-void fe_imap_command(struct fe_imap *s, struct bytes bytes)
+static void run_client_command(struct fe_imap *s, struct bytes bytes, struct suspect *suspect)
 {
 	struct frontend *fe = fe_imap_frontend(s);
 	const char *refusal;
@@ -267,10 +268,29 @@ void fe_imap_command(struct fe_imap *s, struct bytes bytes)
 		return;
 	}
 	s->failures = 0;
+	suspect->what = bytes_of(imap_command_name(&s->cmd.c));
 	if (s->user != NULL && s->cmd.c.verb != IMAP_CAPABILITY &&
 	    s->auth.told_version != capabilities_version(fe->capabilities))
 		fe_auth_tell_capabilities(s);
 	fe_imap_begin(s, FRONTEND_PATIENCE_MS);
 	fe_imap_begin_audit(s, &s->cmd);
 	fe_imap_run(s, dispatch);
+}
+
+void fe_imap_command(struct fe_imap *s, struct bytes bytes)
+{
+	struct suspect suspect = imap_suspect(s->user, suspect_hash(1, buffer_bytes(&s->selected.name)), bytes);
+	struct suspect_scope scope;
+
+	if (suspect_is_left_out(suspect.key)) {
+		fe_imap_leave_for(s, bytes);
+		conn_write(s->conn, imap_suspect_tag(bytes));
+		conn_write(s->conn, BYTES_LIT(" NO [SERVERBUG] this command " SUSPECT_REFUSAL "\r\n"));
+		conn_consume(s->conn, bytes.n);
+		fe_imap_done(s);
+		return;
+	}
+	suspect_enter(&scope, &suspect, WAITS_FOR_LOCKS);
+	run_client_command(s, bytes, &suspect);
+	suspect_leave(&scope);
 }

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "body_suspect.h"
 #include "cyrus_ids.h"
 #include "ledger_private.h"
 #include "mime_envelope.h"
@@ -136,6 +137,7 @@ static bool add_batched_message(struct ledger_batch *b, struct store_view *v, co
 {
 	struct bytes structure;
 	struct cyrus_ids cyrus;
+	struct body_scope scope;
 
 	if (email_id_of(v, message, m->id, why) != STORE_OK ||
 	    store_view_summary(v, message, &structure, why) != STORE_OK)
@@ -143,7 +145,8 @@ static bool add_batched_message(struct ledger_batch *b, struct store_view *v, co
 	m->size = (uint32_t)message->size;
 	m->received = message->internaldate;
 	m->cyrus_thread = mime_blob_cyrus_ids(structure, &cyrus) ? cyrus.thread : 0;
-	read_thread_keys(b, structure, m);
+	read_thread_keys(b, body_enter_message(&scope, v, message) ? structure : BYTES_NONE, m);
+	body_leave(&scope);
 	b->at = ledger_grow(b->at, b->count, sizeof(*b->at));
 	b->at[b->count++] = *m;
 	hash_index_put(&b->places, (uint64_t)m->folder << 32 | m->uid, b->count);

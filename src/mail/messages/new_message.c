@@ -9,6 +9,7 @@
 #include "cyrus_ids.h"
 #include "email_id.h"
 #include "mime_line_ends.h"
+#include "suspect.h"
 
 const struct message_form message_as_text = { .keeps_line_ends = false };
 const struct message_form message_as_stored = { .keeps_line_ends = true };
@@ -39,8 +40,12 @@ struct new_message new_message_prepare(const struct mail_server *s, struct bytes
 	const uint64_t level = store_set_level(s->stores);
 	struct new_message m = { .body = form->keeps_line_ends ? body : mime_with_crlf(body, &s->mime_limits, a) };
 	struct buffer structure = { 0 };
+	const struct suspect unnamed = { .size = body.n };
+	struct suspect_scope scope;
 
+	suspect_enter(&scope, &unnamed, WAITS_NEVER);
 	mime_blob_write(&structure, m.body, &s->mime_limits);
+	suspect_leave(&scope);
 	if (level >= 1)
 		add_email_id(&structure, m.body);
 	if (form->has_cyrus_ids && level >= STORE_LEVEL_CYRUS_IDS)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "body_suspect.h"
 #include "mime_raw.h"
 #include "mime_sort_keys.h"
 #include "threads.h"
@@ -215,7 +216,15 @@ void column_read_source(struct column_source *m, unsigned kinds)
 
 void column_read_row(struct column_source *m, struct column_draft *d, uint32_t uid)
 {
+	struct body_scope scope;
+
+	if (!body_enter_message(&scope, m->view, &m->msg)) {
+		m->envelope = (struct envelope){ 0 };
+		m->kept = BYTES_NONE;
+		m->has_kept = true;
+	}
 	begin_row(d, uid);
 	take_value(m, d);
 	end_row(d);
+	body_leave(&scope);
 }

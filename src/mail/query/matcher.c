@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "attachment_text.h"
+#include "body_suspect.h"
 #include "list_pattern.h"
 #include "mail_user.h"
 #include "mime_loose.h"
@@ -340,6 +341,23 @@ static void score_on_loop(struct matcher *m, struct string_term *s)
 	m->has_scored = true;
 }
 
+/* A message that is left out has no text. */
+static void score_string(struct matcher *m, struct string_term *s)
+{
+	struct body_scope scope;
+
+	if (!body_enter_message(&scope, m->candidate->view, m->candidate->message)) {
+		s->score = 0;
+		s->attempt = m->attempt;
+	} else if (needs_pool(m, s) ||
+	           (m->attachments == ATTACHMENTS_SOME && matcher_needs_attachments(s->key->type, 0))) {
+		score_on_pool(m, s);
+	} else if (m->stop == MATCH_NO) {
+		score_on_loop(m, s);
+	}
+	body_leave(&scope);
+}
+
 static bool has_string(struct matcher *m, struct string_term *s)
 {
 	if (m->stop != MATCH_NO || matcher_excludes(m, s, m->candidate->message))
@@ -347,11 +365,7 @@ static bool has_string(struct matcher *m, struct string_term *s)
 	if (s->attempt != m->attempt) {
 		if (s->key->type != SEARCH_ANNOTATION && !matcher_has_summary(m))
 			return false;
-		if (needs_pool(m, s) ||
-		    (m->attachments == ATTACHMENTS_SOME && matcher_needs_attachments(s->key->type, 0)))
-			score_on_pool(m, s);
-		else if (m->stop == MATCH_NO)
-			score_on_loop(m, s);
+		score_string(m, s);
 		if (m->stop != MATCH_NO)
 			return false;
 	}

@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "attachment_text.h"
+#include "body_suspect.h"
 #include "loop_slice.h"
 #include "mail_user.h"
 #include "mime_attachment.h"
@@ -86,9 +87,12 @@ static bool score_key(struct scoring_job *j, struct offloaded_key *k, struct byt
 	struct arena a = { 0 };
 	struct mime_fuzzy *fuzzy = k->key.is_fuzzy ? mime_fuzzy_new(&a, k->folded) : NULL;
 	uint64_t began = clock_mono_ns();
+	struct suspect_scope scope;
 	bool ok = true;
 
+	suspect_enter(&scope, NULL, fuzzy != NULL ? WAITS_FOR_ANYTHING : WAITS_NEVER); /* FUZZY may take long */
 	k->score = matcher_score_text(&k->key, k->folded, fuzzy, text, &j->limits);
+	suspect_leave(&scope);
 	loop_slice_spent(clock_mono_ns() - began);
 	if (matcher_needs_attachments(k->key.type, k->score) && (ok = load_attached(j)) && j->attached.n > 0) {
 		began = clock_mono_ns();
@@ -107,8 +111,10 @@ static void score_keys(void *arg)
 	struct buffer body = { 0 };
 	struct arena a = { 0 };
 	struct bytes header;
+	struct body_scope scope;
 	uint64_t until;
 
+	(void)body_enter(&scope, &j->body, WAITS_FOR_ANYTHING); /* the matcher has checked it */
 	if (j->body.id != 0)
 		j->result = (j->waits_for_archive ? body_read_blocking : body_read_local)(&j->body, BODY_ALL, &body,
 		                                                                          &j->why);
@@ -122,6 +128,7 @@ static void score_keys(void *arg)
 			break;
 		j->scored++;
 	}
+	body_leave(&scope);
 	buffer_fini(&j->attached);
 	buffer_fini(&body);
 	arena_fini(&a);

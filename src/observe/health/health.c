@@ -4,6 +4,7 @@
 
 #include "alloc.h"
 #include "health_private.h"
+#include "judge_crashes.h"
 
 void health_raise(enum health_severity *severity, enum health_severity to)
 {
@@ -75,6 +76,7 @@ void health_judge(json_t *facts, struct health *h)
 	judge_status_ports(h);
 	judge_hosts(h);
 	judge_files(h);
+	judge_crashes(h);
 	if (sees_others)
 		judge_outcomes(h);
 	HEALTH_EACH (s, h->servers, h->server_count) {

@@ -8,6 +8,7 @@ layer_sources += files(
   'judge_accounts.c',
   'judge_backups.c',
   'judge_buckets.c',
+  'judge_crashes.c',
   'judge_files.c',
   'judge_hosts.c',
   'judge_logins.c',

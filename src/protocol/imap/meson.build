@@ -17,6 +17,7 @@ layer_sources += files(
   'imap_parse_urlauth.c',
   'imap_reader.c',
   'imap_response.c',
+  'imap_suspect.c',
   'imap_threads.c',
   'imap_url.c',
   'imap_value.c',

@@ -31,6 +31,8 @@ struct sieve_script *sieve_compile(struct bytes text, sieve_extensions_t allowed
 void sieve_script_free(struct sieve_script **s);
 /* Bytes of memory that it takes, roughly. */
 size_t sieve_script_size(const struct sieve_script *s);
+/* The key of its text (suspect.h). */
+uint64_t sieve_script_hash(const struct sieve_script *s);
 
 /* A redirect adds this field, with the user's address. */
 #define SIEVE_LOOP_FIELD "X-Roost-Redirected-By"

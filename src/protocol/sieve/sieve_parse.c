@@ -4,6 +4,7 @@
 
 #include "alloc.h"
 #include "sieve_script_private.h"
+#include "suspect.h"
 
 #define NESTING_MAX 500 /* of blocks and tests together */
 /* A short expression can compile to a long one, so all of them get room in proportion to the script. */
@@ -207,7 +208,7 @@ static bool parse_script(struct sieve_parser *p, struct bytes text)
 	return parse_commands(p, &p->script->commands) && (cursor_at_end(&p->in) || expected(p, "a command"));
 }
 
-struct sieve_script *sieve_compile(struct bytes text, sieve_extensions_t allowed, struct fault *why)
+static struct sieve_script *compile_sieve_text(struct bytes text, sieve_extensions_t allowed, struct fault *why)
 {
 	struct sieve_script *s = must_calloc(1, sizeof(*s));
 	struct fault fault = { 0 };
@@ -237,4 +238,31 @@ void sieve_script_free(struct sieve_script **s)
 size_t sieve_script_size(const struct sieve_script *s)
 {
 	return s->size;
+}
+
+struct sieve_script *sieve_compile(struct bytes text, sieve_extensions_t allowed, struct fault *why)
+{
+	const struct suspect suspect = { .key = suspect_hash(SUSPECT_SCRIPT, text),
+		                         .kind = SUSPECT_SCRIPT,
+		                         .size = text.n,
+		                         .user = suspect_current().user,
+		                         .what = BYTES_LIT("compilation") };
+	struct suspect_scope scope;
+	struct sieve_script *script;
+
+	if (suspect_is_left_out(suspect.key)) {
+		(void)fault_set(why, FAULT_CLIENT, "this script " SUSPECT_REFUSAL);
+		return NULL;
+	}
+	suspect_enter(&scope, &suspect, WAITS_NEVER);
+	script = compile_sieve_text(text, allowed, why);
+	suspect_leave(&scope);
+	if (script != NULL)
+		script->hash = suspect.key;
+	return script;
+}
+
+uint64_t sieve_script_hash(const struct sieve_script *s)
+{
+	return s->hash;
 }

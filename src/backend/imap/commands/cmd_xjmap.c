@@ -5,6 +5,7 @@
 #include "alloc.h"
 #include "answer.h"
 #include "call.h"
+#include "crash.h"
 #include "dispatch.h"
 #include "holds.h"
 #include "move_gate.h"
@@ -102,9 +103,12 @@ static void end_xjmap(void *arg)
 static void run_xjmap(void *arg)
 {
 	struct xjmap *x = arg;
+	struct crash_scope scope;
 
+	crash_enter(&scope, x->shard, x->client, NULL);
 	if (!atomic_load(&x->call.task.is_abandoned))
 		call_run(&x->call);
+	crash_leave(&scope);
 }
 
 static void parse_xjmap_head(void *arg)

@@ -232,6 +232,7 @@ void session_logged_out(struct session *s)
 	s->features = 0;
 	client_set_peer(&s->client, BYTES_NONE);
 	s->user.names = (struct names){ 0 };
+	s->client.suspect.user = BYTES_NONE;
 	identity_fini(&s->identity);
 	login_logged_out(&s->login);
 	conn_set_user(s->client.conn, CONN_NO_LOGIN);

@@ -9,6 +9,7 @@
  * max_inflight has no room. */
 #include "session_private.h"
 
+#include "crash.h"
 #include "operation.h"
 #include "selected.h"
 
@@ -84,11 +85,29 @@ static void run_ahead(struct session *s, struct command *cmd)
 	s->ahead_bytes += cmd->ahead_bytes;
 }
 
+/* Run the first N bytes of the input, which FRAMER has read. False: the command has to wait. */
+static bool append_ahead(struct session *s, size_t n, const struct imap_framer *framer)
+{
+	const struct suspect oldest = s->client.suspect;
+	struct crash_scope scope;
+	struct command *cmd;
+
+	s->client.suspect = session_suspect(s, n);
+	crash_enter_client(&scope, &s->client);
+	cmd = suspect_is_left_out(s->client.suspect.key) ? NULL : parse_plain_append(s, n);
+	if (cmd != NULL) {
+		s->input.framer = *framer;
+		run_ahead(s, cmd);
+	}
+	crash_leave(&scope);
+	s->client.suspect = oldest;
+	return cmd != NULL;
+}
+
 bool session_read_ahead(struct session *s)
 {
 	struct imap_framer framer = s->input.framer; /* a copy: a command that waits is framed again */
 	struct fault why = { 0 };
-	struct command *cmd;
 	enum imap_frame found;
 	struct bytes in, tag;
 	size_t n = 0;
@@ -107,12 +126,10 @@ bool session_read_ahead(struct session *s)
 		conn_consume(s->client.conn, n);
 		return true;
 	}
-	if (found != FRAME_COMMAND || (cmd = parse_plain_append(s, n)) == NULL) {
+	if (found != FRAME_COMMAND || !append_ahead(s, n, &framer)) {
 		newest_command(s)->shares_commit = false;
 		return false;
 	}
-	s->input.framer = framer;
-	run_ahead(s, cmd);
 	return true;
 }
 

@@ -8,16 +8,17 @@
 #include "admin_audit.h"
 #include "alloc.h"
 #include "answer.h"
-#include "selected.h"
 #include "clock.h"
 #include "crash.h"
 #include "dispatch.h"
+#include "imap_suspect.h"
 #include "inprogress.h"
 #include "limit.h"
 #include "log.h"
 #include "notify.h"
 #include "operation.h"
 #include "policy.h"
+#include "selected.h"
 
 struct command *session_command_new(const struct session *s)
 {
@@ -45,6 +46,7 @@ void session_free_command(struct session *s)
 	inprogress_end(s);
 	(void)imap_input_hold(&s->input, 0);
 	s->cmd = NULL;
+	s->client.suspect = (struct suspect){ 0 };
 	session_command_free(cmd);
 }
 
@@ -229,10 +231,11 @@ static void turn_come(void *arg)
 
 void session_continue(struct session *s)
 {
-	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
+	struct crash_scope scope;
 
+	crash_enter_client(&scope, &s->client);
 	session_stepped(s, s->cmd->resume(s, s->cmd));
-	crash_leave(outer);
+	crash_leave(&scope);
 }
 
 void session_resume(struct session *s, enum cmd_step step)
@@ -358,6 +361,8 @@ static enum imap_parse parse_command(struct session *s, struct command *cmd, str
 
 	if (cmd->input_bytes > 0)
 		cmd->c.tag = arena_copy(&cmd->arena, cmd->c.tag);
+	if (parsed == IMAP_PARSE_OK)
+		s->client.suspect.what = bytes_of(imap_command_name(&cmd->c));
 	return parsed;
 }
 
@@ -406,6 +411,28 @@ static enum cmd_step begin_after_prefetch(struct session *s, struct command *cmd
 	return begin_command(s, cmd);
 }
 
+struct suspect session_suspect(const struct session *s, size_t n)
+{
+	return imap_suspect(s->state != SESSION_NOT_AUTHED ? s->identity.user : NULL,
+	                    s->state == SESSION_SELECTED ? s->selected->id : 0,
+	                    bytes_sub(conn_input(s->client.conn), 0, n));
+}
+
+/* The parser gets only the tag, because the rest may be what crashes it. */
+static enum cmd_step refuse_suspect(struct session *s, struct command *cmd)
+{
+	const struct bytes tag = imap_suspect_tag(text_of_command(s, cmd));
+	struct fault why;
+
+	cmd->bytes = bytes_of(arena_printf(&cmd->arena, "%.*s NOOP\r\n", BYTES_FMT(tag)));
+	consume_command(s, cmd);
+	if (parse_command(s, cmd, &why) != IMAP_PARSE_OK)
+		return refuse_command(s, cmd, &why);
+	cmd->is_quiet = true;
+	return operation_begin(s, cmd, cmd->bytes) ? answer_no(cmd, "SERVERBUG", "this command " SUSPECT_REFUSAL)
+	                                           : CMD_DONE;
+}
+
 static void run_command(struct session *s, size_t n)
 {
 	const struct bytes text = bytes_sub(conn_input(s->client.conn), 0, n);
@@ -421,7 +448,9 @@ static void run_command(struct session *s, size_t n)
 		cmd->bytes = arena_copy(&cmd->arena, text);
 		conn_consume(s->client.conn, n);
 	}
-	if (parse_command(s, cmd, &why) != IMAP_PARSE_OK)
+	if (suspect_is_left_out(s->client.suspect.key))
+		session_stepped(s, refuse_suspect(s, cmd));
+	else if (parse_command(s, cmd, &why) != IMAP_PARSE_OK)
 		session_stepped(s, refuse_command(s, cmd, &why));
 	else if (operation_note(s, cmd))
 		session_free_command(s);
@@ -431,9 +460,11 @@ static void run_command(struct session *s, size_t n)
 
 void session_command(struct session *s, size_t n)
 {
-	const struct crash_suspect outer = crash_enter(s->client.shard, s->client.id);
+	struct crash_scope scope;
 
+	s->client.suspect = session_suspect(s, n);
+	crash_enter_client(&scope, &s->client);
 	conn_mark_boundary(s->client.conn);
 	run_command(s, n);
-	crash_leave(outer);
+	crash_leave(&scope);
 }

@@ -17,6 +17,8 @@ void session_command_free(struct command *cmd);
 enum cmd_step session_dispatch(struct session *s, struct command *cmd);
 /* The first N bytes of the input are a command: run it, and take them from the input. */
 void session_command(struct session *s, size_t n);
+/* The name of that command for suspect.h. */
+struct suspect session_suspect(const struct session *s, size_t n);
 /* The handler of the command at hand returned STEP. */
 void session_stepped(struct session *s, enum cmd_step step);
 /* Run the next step of the command at hand, which has waited for its turn or for room in the output. */

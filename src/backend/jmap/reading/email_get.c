@@ -1,6 +1,7 @@
 /* email_get.c - Email/get (RFC 8621 section 4.2), in three passes that each release what the next does not need: the
  * metadata from the ledger, then the summaries from a view, then the bodies, if any are necessary.
  * The outlines of large messages are cached with the columns, so that their attachments are read and decoded once. */
+#include "body_suspect.h"
 #include "json.h"
 #include "mime_raw.h"
 #include "reading_private.h"
@@ -28,6 +29,15 @@ struct email_getter {
 	struct buffer response;
 };
 
+/* Replaces a message that must not be decoded, so that it is still listed. Its blob remains the original. */
+static struct email_source left_out_source(void)
+{
+	return (struct email_source){
+		.message = BYTES_LIT("Subject: (This message cannot be displayed, but it can be downloaded)\r\n\r\n"),
+		.blob_id = BYTES_LIT("none")
+	};
+}
+
 static bool charge_email_writer(void *call, size_t bytes)
 {
 	return call_charge(call, CALL_MEMORY_RESPONSE, bytes);
@@ -50,7 +60,14 @@ bool reading_begin_emails(struct call *c, bool is_get, struct buffer *to, struct
 
 bool reading_write_content(struct call *c, struct email_writer *w, const struct email_source *s)
 {
-	if (!email_write_content(w, s))
+	const struct suspect unnamed = { .size = s->message.n + w->max_bytes / 4 };
+	struct suspect_scope scope;
+	bool fits;
+
+	suspect_enter(&scope, &unnamed, WAITS_FOR_LOCKS);
+	fits = email_write_content(w, s);
+	suspect_leave(&scope);
+	if (!fits)
 		return call_fail(c, "requestTooLarge",
 		                 "the call would return more than %u bytes, or read more than %u: ask for less",
 		                 JMAP_MAX_RESPONSE_BYTES, JMAP_MAX_READ_BYTES);
@@ -173,11 +190,16 @@ static bool use_email_summary(struct email_getter *g, struct store_view *v, stru
 	                  ? email_source_of_summary(g->writer.request, structure, &e->source, &e->header_size)
 	                  : EMAIL_NEEDS_MESSAGE;
 	if (e->need == EMAIL_NEEDS_NOTHING) {
+		struct body_scope scope;
+		bool ok;
+
+		if (!body_enter_message(&scope, v, &e->message))
+			e->source = left_out_source();
 		e->content.at = g->text.n;
-		if (!reading_write_content(g->call, &g->writer, &e->source))
-			return false;
+		ok = reading_write_content(g->call, &g->writer, &e->source);
 		e->content.size = g->text.n - e->content.at;
-		return true;
+		body_leave(&scope);
+		return ok;
 	}
 	e->source.preview = arena_copy(&g->call->task.arena, e->source.preview);
 	e->source.structure = BYTES_NONE; /* it ends with the view */
@@ -285,8 +307,13 @@ static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
 	const struct bytes text = buffer_bytes(&g->text);
 	struct buffer data = { 0 };
 	struct column *outline = NULL;
-	bool ok = e->need == EMAIL_NEEDS_NOTHING || load_wanted_email(g, e, &data, &outline);
+	struct body_scope scope;
+	bool ok = true;
 
+	if (!body_enter(&scope, &e->body, WAITS_FOR_ANYTHING))
+		e->source = left_out_source();
+	else if (e->need != EMAIL_NEEDS_NOTHING)
+		ok = load_wanted_email(g, e, &data, &outline);
 	if (e->is_found) {
 		json_sep(&g->response);
 		buffer_add(&g->response, bytes_sub(text, e->metadata.at, e->metadata.size));
@@ -295,6 +322,7 @@ static bool write_wanted_email(struct email_getter *g, struct wanted_email *e)
 			ok = reading_write_content(g->call, &g->writer, &e->source);
 		buffer_add_u8(&g->response, '}');
 	}
+	body_leave(&scope);
 	column_release(&outline);
 	buffer_fini(&data);
 	return ok && reading_may_continue(g->call, g->writer.work, g->response.n);

@@ -1,6 +1,7 @@
 /* search_snippet.c - SearchSnippet/get (RFC 8621 section 5). A message that cannot be read has null snippets. */
 #include "email_search.h"
 
+#include "body_suspect.h"
 #include "jmap_body.h"
 #include "mime_loose.h"
 #include "mime_raw.h"
@@ -105,9 +106,12 @@ static json_t *new_search_snippet(const struct call *c, const struct snippet_ter
 	json_t *subject = NULL, *preview = NULL;
 	struct buffer message = { 0 }, html = { 0 };
 	struct arena a = { 0 };
+	const struct body_handle none = { 0 };
+	struct body_scope scope;
 	struct fault why;
 
-	if (source->has_body && t->subject_count + t->body_count > 0 &&
+	if (body_enter(&scope, source->has_body ? &source->body : &none, WAITS_FOR_ANYTHING) && source->has_body &&
+	    t->subject_count + t->body_count > 0 &&
 	    body_read_blocking(&source->body, range, &message, &why) == BODY_OK) {
 		if (mime_subject_snippet(mime_raw_header(buffer_bytes(&message), &c->task.user.server->mime_limits, &a),
 		                         t->in_subject, t->subject_count, &html))
@@ -117,6 +121,7 @@ static json_t *new_search_snippet(const struct call *c, const struct snippet_ter
 		                                           t->in_body, t->body_count, SNIPPET_MAX_PREVIEW_BYTES, &html))
 			preview = jmap_string(buffer_bytes(&html));
 	}
+	body_leave(&scope);
 	buffer_fini(&message);
 	buffer_fini(&html);
 	arena_fini(&a);

@@ -518,9 +518,12 @@ static bool add_intents(struct member_partition *p, const struct extras *with)
 	{
 		struct member_request *r = LIST_OBJECT(at, struct member_request, waiting);
 		const bool has_room = store_turn_has_room(p->store, r->cost);
+		struct suspect_scope scope;
 
+		suspect_enter(&scope, &r->suspect, WAITS_FOR_ANYTHING);
 		if (has_room)
 			store_turn_add(p->store, r->intent, r->arena, &r->answer);
+		suspect_leave(&scope);
 		/* A turn stays within one segment, so only the next one can continue in another. */
 		if (!has_room || r->answer.needs_next_turn) {
 			postpone_requests(t, at);

@@ -4,4 +4,5 @@ layer_sources += files(
   'body_journal.c',
   'body_slow.c',
   'body_stored.c',
+  'body_suspect.c',
 )

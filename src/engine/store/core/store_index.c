@@ -178,7 +178,7 @@ static bool make_index(struct store *s, const struct store_options *o, lsn_t lim
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s: the index must be rebuilt, but no intact checkpoint is left and the journal is complete only from "
-			"entry %llu: restore this member from another member",
+			"entry %llu: restore this member from another member (roost resync)",
 			s->dir, (unsigned long long)first);
 	return o != NULL ? begin_again(s, o, why) : empty_in_place(s, why);
 }

@@ -178,6 +178,7 @@ bool apply_entry(struct kv_txn *t, const struct entry *e, struct store_changes *
 		return true;
 	log_event(LOG_ERROR, "store.apply.failed", LOG_U64("lsn", e->lsn), LOG_U64("type", e->type),
 	          LOG_U64("result", r));
-	return fault_set(why, FAULT_OPERATOR, "the index cannot take entry %llu; restore this member from the other",
+	return fault_set(why, FAULT_OPERATOR,
+	                 "the index cannot take entry %llu; restore this member from the other (roost resync)",
 	                 (unsigned long long)e->lsn);
 }

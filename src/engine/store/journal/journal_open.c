@@ -111,7 +111,7 @@ static bool recover_last(struct journal *j, struct segment *s, bool is_reader, s
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s: damaged at %llu, though later entries are whole: not torn, corrupt; restore this member from "
-			"the other",
+			"the other (roost resync)",
 			s->path, (unsigned long long)good);
 	j->has_tail = true;
 	return true;
@@ -139,7 +139,7 @@ bool journal_reaches(const struct journal *j, lsn_t known, struct fault *why)
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"%s: ends at %llu with entry %llu, but %llu was applied: the journal's end is missing or damaged; restore "
-			"this member from the other",
+			"this member from the other (roost resync)",
 			s == NULL ? j->dir : s->path, s == NULL ? 0ull : (unsigned long long)s->used,
 			(unsigned long long)j->last, (unsigned long long)known);
 	return true;
@@ -240,7 +240,10 @@ static bool open_one(struct journal *j, const char *name, bool is_last, struct u
 	bool ok = true;
 
 	if (s != NULL && s->first != first) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s: the header names another first entry", path);
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"%s: the header names another first entry; restore this member from the other (roost resync)",
+			path);
 		segment_free(s);
 		s = NULL;
 	}

@@ -90,9 +90,10 @@ enum journal_place journal_locate(struct journal *j, lsn_t lsn, struct segment *
 	if (found && *off_r != 0 && *off_r <= s->size)
 		return JOURNAL_FOUND;
 	if (found)
-		(void)fault_set(why, FAULT_OPERATOR,
-		                "%s: the header of entry %llu is damaged; restore this member from the other", s->path,
-		                (unsigned long long)lsn);
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"%s: the header of entry %llu is damaged; restore this member from the other (roost resync)",
+			s->path, (unsigned long long)lsn);
 	else if (is_missing && current->is_absent)
 		(void)fault_set(why, FAULT_OPERATOR, "%s: with entry %llu, is missing", current->path,
 		                (unsigned long long)lsn);
@@ -383,8 +384,8 @@ bool journal_find(struct journal *j, lsn_t lsn, struct bytes *head_r, struct byt
 	if (!entry_header_read(bytes_make(map + off, (size_t)(size - off)), &h) || h.lsn != lsn ||
 	    (uint64_t)h.head_size + h.body_size > size - off)
 		return fault_set(why, FAULT_OPERATOR,
-		                 "%s: entry %llu at %llu is damaged; restore this member from the other", s->path,
-		                 (unsigned long long)lsn, (unsigned long long)off);
+		                 "%s: entry %llu at %llu is damaged; restore this member from the other (roost resync)",
+		                 s->path, (unsigned long long)lsn, (unsigned long long)off);
 	*head_r = bytes_make(map + off, h.head_size);
 	*body_r = bytes_make(map + off + h.head_size, h.body_size);
 	return true;

@@ -63,9 +63,10 @@ enum journal_place journal_place_for(struct journal *j, lsn_t lsn, uint64_t n, s
 	}
 	(void)pthread_mutex_unlock(&j->lock);
 	if (place == JOURNAL_DAMAGED)
-		(void)fault_set(why, FAULT_OPERATOR,
-		                "%s: what is around entry %llu is damaged, too; restore this member from the other",
-		                s->path, (unsigned long long)lsn);
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"%s: what is around entry %llu is damaged, too; restore this member from the other (roost resync)",
+			s->path, (unsigned long long)lsn);
 	return place;
 }
 

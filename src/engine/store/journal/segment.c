@@ -50,7 +50,8 @@ static bool read_table(struct segment *s, uint64_t at, struct fault *why)
 	uint64_t count, hash;
 
 	if (at < SEGMENT_HEADER || at > s->size || s->size - at < TABLE_HEADER)
-		return fault_set(why, FAULT_OPERATOR, "%s: is cut short", s->path);
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%s: is cut short; restore this member from the other (roost resync)", s->path);
 	c = cursor_of(bytes_make(s->map + at, TABLE_HEADER));
 	(void)cursor_u32le(&c, &magic);
 	(void)cursor_u32le(&c, &zero);
@@ -58,7 +59,8 @@ static bool read_table(struct segment *s, uint64_t at, struct fault *why)
 	(void)cursor_u64le(&c, &hash);
 	if (magic != TABLE_MAGIC || hash != entry_hash(bytes_make(s->map + at, 16)) ||
 	    count > (s->size - at - TABLE_HEADER) / TABLE_ROW)
-		return fault_set(why, FAULT_OPERATOR, "%s: the table is damaged; restore this member from the other",
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%s: the table is damaged; restore this member from the other (roost resync)",
 		                 s->path);
 	s->table = at + TABLE_HEADER;
 	s->table_count = count;
@@ -87,19 +89,24 @@ static bool header_read(struct segment *s, struct fault *why)
 	(void)cursor_u64le(&end, &table);
 	(void)cursor_u64le(&end, &hash);
 	if (!bytes_equal_str(magic, SEGMENT_MAGIC))
-		return fault_set(why, FAULT_OPERATOR, "%s: is not a journal segment", s->path);
-	if (major != 1)
 		return fault_set(why, FAULT_OPERATOR,
-		                 "%s: has format version %u, this program reads 1 (or its header is damaged)", s->path,
-		                 major);
+		                 "%s: is not a journal segment; restore this member from the other (roost resync)",
+		                 s->path);
+	if (major != 1)
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s: has format version %u, this program reads 1 (or its header is damaged: roost resync)",
+			s->path, major);
 	if (hash != entry_hash(bytes_sub(all, 0, SEGMENT_HEADER - 8)) || count > SEGMENT_EPOCHS_MAX || s->first == 0)
-		return fault_set(why, FAULT_OPERATOR, "%s: the header is damaged; restore this member from the other",
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%s: the header is damaged; restore this member from the other (roost resync)",
 		                 s->path);
 	s->is_sparse = minor >= 1 && (flags & SEGMENT_SPARSE) != 0;
 	if (!s->is_sparse)
 		return true;
 	if (s->last < s->first)
-		return fault_set(why, FAULT_OPERATOR, "%s: the header is damaged; restore this member from the other",
+		return fault_set(why, FAULT_OPERATOR,
+		                 "%s: the header is damaged; restore this member from the other (roost resync)",
 		                 s->path);
 	s->dropped = dropped;
 	return read_table(s, table, why);
@@ -143,7 +150,10 @@ struct segment *segment_open(const char *path, bool is_reader, struct fault *why
 	if (s->fd < 0)
 		goto fail;
 	if (fstat(s->fd, &st) != 0 || st.st_size < SEGMENT_HEADER) {
-		(void)fault_set(why, FAULT_OPERATOR, "%s: is too short for a journal segment", path);
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"%s: is too short for a journal segment; restore this member from the other (roost resync)",
+			path);
 		goto fail;
 	}
 	s->size = (uint64_t)st.st_size;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "body_suspect.h"
 #include "compact_private.h"
 #include "cursor.h"
 #include "extent_builder.h"
@@ -138,14 +139,31 @@ static size_t batch_count(const struct summary_batch *b)
 	return b->changes.n / sizeof(struct pack_change);
 }
 
-static void prepare_sort_keys(struct summary_batch *b, uint32_t uid, const struct summary *summary)
+/* Sort keys need the decoder, so a message that is left out counts as unreadable. M is only set if S has a body. */
+static void write_sort_keys_of(struct summary_batch *b, const struct message *m, const struct summary *s,
+                               struct buffer *to)
+{
+	struct body_handle h = { .id = s->body, .hash = s->hash, .mailbox = b->mailbox, .store = b->lookup.store };
+	const struct summary none = { 0 };
+	struct body_scope scope;
+
+	if (s->body != 0) {
+		h.size = m->size;
+		h.uid = m->uid;
+	}
+	summary_write_sort_keys(to, body_enter(&scope, &h, WAITS_NEVER) ? s : &none);
+	body_leave(&scope);
+}
+
+static void prepare_sort_keys(struct summary_batch *b, uint32_t uid, const struct message *m,
+                              const struct summary *summary)
 {
 	size_t start;
 
 	buffer_add_u32le(&b->prepared, uid);
 	buffer_add_u32le(&b->prepared, 0);
 	start = b->prepared.n;
-	summary_write_sort_keys(&b->prepared, summary);
+	write_sort_keys_of(b, m, summary, &b->prepared);
 	buffer_set_u32le(&b->prepared, start - sizeof(uint32_t), (uint32_t)(b->prepared.n - start));
 }
 
@@ -165,7 +183,7 @@ static bool load_summary(void *arg, uint64_t uid, struct pack_item *item)
 		catalog_put_home(b->job->t, m.body, &(struct catalog_home){ .owner = b->mailbox });
 	summary_write(&item->bytes, b->mailbox, &summary);
 	if (b->prepares_keys)
-		prepare_sort_keys(b, (uint32_t)uid, &summary);
+		prepare_sort_keys(b, (uint32_t)uid, &m, &summary);
 	return true;
 }
 
@@ -188,7 +206,7 @@ static bool load_sort_keys(void *arg, uint64_t uid, struct pack_item *item)
 	    (lookup_stored_summary(&b->lookup, b->mailbox, &m, true, &summary) != PACK_OK &&
 	     lookup_summary(&b->lookup, b->mailbox, m.body, &summary, NULL) != STORE_OK))
 		summary = (struct summary){ 0 };
-	summary_write_sort_keys(&item->bytes, &summary);
+	write_sort_keys_of(b, &m, &summary, &item->bytes);
 	return true;
 }
 

@@ -1,0 +1,71 @@
+/* judge_crashes.c - reports recent crashes with their suspects, and why members have exited. Most daemons report the
+ * same list, so any that answers is enough. */
+#include "judge_crashes.h"
+
+#include <string.h>
+
+#include "health_private.h"
+
+#define CRASH_WARNS_S 3600
+
+static const char *describe_suspect(struct health *h, const json_t *s)
+{
+	const char *what = json_get_text(s, "what"), *user = json_get_text(s, "user");
+
+	return health_say(h, "%s%s%s%s%s", json_get_text(s, "kind"), what[0] != '\0' ? " " : "", what,
+	                  user[0] != '\0' ? " of user " : "", user);
+}
+
+static void judge_suspect(struct health *h, const json_t *s, int64_t now)
+{
+	const char *id = json_get_text(s, "id"), *daemon = json_get_text(s, "daemon");
+	const int64_t age_s = now > health_number(s, "time") ? now - health_number(s, "time") : 0;
+	const long long count = health_number(s, "crashes");
+	const char *retry = id[0] == '\0' || json_get_flag(s, "local") ? "--all" : id;
+	const char *last = health_say(h, "%s crashed %s ago (%s%s)", daemon, health_duration(h, age_s),
+	                              json_get_text(s, "cause"),
+	                              count > 1 ? health_say(h, ", %lld crashes in all", count) : "");
+	struct health_problem p = { HEALTH_WARNING, "daemon_crashed", health_say(h, "%s", id[0] != '\0' ? id : daemon),
+		                    last, "" };
+
+	if (json_get_flag(s, "left_out")) {
+		p.kind = "input_left_out";
+		p.text = health_say(h, "The %s is left out: %s", describe_suspect(h, s), last);
+		p.advice = health_say(h, "Report this bug. When it is fixed, run: roost crash retry %s", retry);
+	} else {
+		p.severity = age_s < CRASH_WARNS_S ? HEALTH_WARNING : HEALTH_NOTICE;
+		if (id[0] != '\0')
+			p.text = health_say(h, "%s in the %s", last, describe_suspect(h, s));
+		p.advice = health_say(h, "Read its log, and report the bug. To dismiss this, run: roost crash retry %s",
+		                      retry);
+	}
+	health_add(h, p);
+}
+
+static void judge_exit_of(struct health *h, struct health_daemon *m, const json_t *exits)
+{
+	const char *why = json_get_text(json_object_get(exits, m->name), "why");
+	const char *advice = "A restart will not help until the cause of its exit is removed.";
+
+	if (m->role != HEALTH_MEMBER || m->life != HEALTH_DOWN || why[0] == '\0')
+		return;
+	HEALTH_EACH (p, h->problems, h->problem_count) {
+		if (strcmp(p->kind, "member_down") == 0 && strcmp(p->subject, health_name(h, m)) == 0)
+			p->advice = advice;
+	}
+	health_blame(h, m, HEALTH_WARNING, "member_exited", health_say(h, "%s has exited: %s", m->name, why),
+	             health_say(h, "Correct this on %s, and then start it.", health_host(h, m)));
+}
+
+void judge_crashes(struct health *h)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		const json_t *suspects = json_object_get(d->page, "crashes"),
+			     *exits = json_object_get(d->page, "exits");
+
+		for (size_t i = 0; i < json_array_size(suspects); i++)
+			judge_suspect(h, json_array_get(suspects, i), health_number(d->page, "time"));
+		for (size_t i = 0; exits != NULL && i < h->daemon_count; i++)
+			judge_exit_of(h, &h->daemons[i], exits);
+	}
+}

@@ -193,7 +193,7 @@ SERVERS = """
     POST /queue/<retry|hold|release|delete> {"all": true}
     roost server undrain backendb
     POST /servers/backendb/undrain
-    roost <clock confirm --yes|config confirm --yes|archive resume|archive recall>
+    roost <clock confirm --yes|crash retry --all|config confirm --yes|archive resume|archive recall>
     POST /archive/<recall|resume>
 """
 

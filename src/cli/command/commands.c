@@ -125,7 +125,7 @@ extern const struct cli_command
 	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_wait_ready, roost_server,
 	roost_server_drain, roost_server_undrain, roost_server_forget, roost_partition, roost_partition_list,
 	roost_partition_drain, roost_partition_remove, roost_rebalance;
-extern const struct cli_command roost_clock, roost_clock_confirm;
+extern const struct cli_command roost_clock, roost_clock_confirm, roost_crash, roost_crash_retry;
 extern const struct cli_command
 	roost_archive, roost_archive_status, roost_archive_recall, roost_archive_resume, roost_archive_new_key,
 	roost_archive_init, roost_archive_drop_holds;
@@ -133,6 +133,7 @@ static const struct cli_command *const server_commands[] = {
 	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_wait_ready, &roost_server,
 	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_partition, &roost_partition_list,
 	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, &roost_clock, &roost_clock_confirm,
+	&roost_crash, &roost_crash_retry,
 	&roost_archive, &roost_archive_status,
 	&roost_archive_recall, &roost_archive_resume, &roost_archive_new_key, &roost_archive_init,
 	&roost_archive_drop_holds, NULL
@@ -280,7 +281,7 @@ static const char *const audited_commands[] = {
 	"queue retry",     "queue hold",        "queue release",      "queue delete",       "dkim create",
 	"factor remove",   "factor require",    "dkim import",        "dkim rotate",        "dkim activate",
 	"user reset-link", "admin appoint",     "admin dismiss",      "domain suspend",     "domain resume",
-	"config confirm",
+	"config confirm",  "crash retry",
 };
 
 bool commands_is_audited(const struct cli_command *c)

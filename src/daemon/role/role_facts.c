@@ -17,12 +17,13 @@
 #include "json.h"
 #include "library.h"
 #include "login_counts.h"
+#include "login_door.h"
 #include "loop_beat.h"
 #include "metric.h"
-#include "login_door.h"
 #include "peer_link.h"
 #include "registry_link.h"
 #include "reload_state.h"
+#include "role_crashes.h"
 #include "role_naming.h"
 #include "role_private.h"
 #include "sandbox.h"
@@ -175,6 +176,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	registry_json(to);
 	audit_events_json(to);
 	damaged_files_json(to);
+	role_crashes_json(to);
 	library_problem_json(to);
 	ticket_key_json(r->config, to);
 	sandbox_json(to);

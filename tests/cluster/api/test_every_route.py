@@ -241,6 +241,7 @@ LOCAL = {
     "It completes a restore, which has made all tokens expire": "adopt-storage",
     "It vouches for the clock of this host": "clock confirm",
     "It vouches for the files of the hosts": "config confirm",
+    "It vouches for the software of the hosts": "crash retry",
     "It draws on a terminal": "top",
 }
 

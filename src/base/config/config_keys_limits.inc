@@ -109,8 +109,7 @@
 	{ "pop3_timeout_s", "BF", CONFIG_NUMBER, "600", 1, 1u << 20, NULL,
 	  "Seconds after which a silent POP3 client is disconnected, and nothing is deleted" },
 	{ "hang_timeout_s", "BF", CONFIG_NUMBER, "5", 0, 3600, NULL,
-	  "Seconds that a thread may spin or be stuck on one input before the daemon records a crash and exits. Large "
-	  "inputs and long jobs get more. 0: no limit" },
+	  "Seconds that a thread may spin or be stuck on a small input before the daemon aborts. 0: no limit" },
 
 	/* Sieve scripts */
 	{ "imapsieve_url", "BF", CONFIG_STRING, NULL, 0, 0, NULL,

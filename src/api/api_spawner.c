@@ -22,6 +22,7 @@
 #include "fair_load.h"
 #include "http_client.h"
 #include "local_socket.h"
+#include "resources.h"
 #include "thread.h"
 
 #define SHARED_REQUESTS 256
@@ -172,7 +173,7 @@ static int start_workers(struct spawner *s)
 			if (i == GREEDY_WORKERS && now_ms < s->next_greedy_ms)
 				return (int)(s->next_greedy_ms - now_ms);
 			if (i == GREEDY_WORKERS)
-				s->next_greedy_ms = now_ms + 1000 / (GREEDY_STARTS_PER_CORE * fair_load_cores());
+				s->next_greedy_ms = now_ms + 1000 / (GREEDY_STARTS_PER_CORE * resources_cores());
 			start_worker(s, LIST_OBJECT(fair_queue_take(&s->queues[i]), struct spawned_request, item));
 		}
 	}

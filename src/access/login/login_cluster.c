@@ -51,14 +51,12 @@ static bool find_account(struct registry_txn *t, const struct login_service *s, 
 	return found;
 }
 
-/* A password that is accepted immediately needs the same records twice. */
-static struct registry_txn *begin_reading(const struct login *l)
+struct registry_txn *login_begin_reading(const struct login *l)
 {
 	return l->registry != NULL ? l->registry : registry_read();
 }
 
-/* False with WHY: a read has failed. */
-static bool end_reading(const struct login *l, struct registry_txn *t, struct fault *why)
+bool login_end_reading(const struct login *l, struct registry_txn *t, struct fault *why)
 {
 	const bool has_failed = registry_has_failed(t, why);
 
@@ -79,12 +77,12 @@ bool login_cluster_has_password(const struct login_service *s, struct bytes name
 
 bool login_cluster_has_had_app_password(const struct login *l, struct bytes name)
 {
-	struct registry_txn *t = begin_reading(l);
+	struct registry_txn *t = login_begin_reading(l);
 	struct account a;
 	struct fault why;
 	const bool has = find_account(t, l->service, name, &a) && account_has_had_app_password(t, &a);
 
-	return !end_reading(l, t, &why) || has;
+	return !login_end_reading(l, t, &why) || has;
 }
 
 char *login_cluster_account(const struct login *l, struct bytes name)
@@ -96,9 +94,10 @@ char *login_cluster_account(const struct login *l, struct bytes name)
 
 	if (!login_cluster_applies(l, name))
 		return NULL;
-	t = begin_reading(l);
+	t = login_begin_reading(l);
 	id = find_account(t, l->service, name, &a) ? must_strdup(a.id) : NULL;
-	(void)end_reading(l, t, &why); /* login_cluster_admit() has refused the login if the registry cannot be read */
+	(void)login_end_reading(l, t,
+	                        &why); /* login_cluster_admit() has refused the login if the registry cannot be read */
 	return id;
 }
 
@@ -135,7 +134,7 @@ static bool find_cluster_password(struct login *l, struct bytes name, struct byt
 
 	if (!login_cluster_applies(l, name))
 		return true;
-	t = begin_reading(l);
+	t = login_begin_reading(l);
 	if (find_account(t, l->service, name, &a)) {
 		match_app_password(l, t, &a, password);
 		if (l->proof.credential == 0) {
@@ -145,7 +144,7 @@ static bool find_cluster_password(struct login *l, struct bytes name, struct byt
 			l->proof.credential = credential_of(&a, hash);
 		}
 	}
-	return end_reading(l, t, why);
+	return login_end_reading(l, t, why);
 }
 
 bool login_cluster_find(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
@@ -233,14 +232,14 @@ static bool admit_user(const struct login *l, struct bytes name, const struct lo
 
 	if (!login_cluster_applies(l, name))
 		return true;
-	t = begin_reading(l);
+	t = login_begin_reading(l);
 	found = find_account(t, l->service, name, &a);
 	ok = (is_proof_current(proof, t, found ? &a : NULL) ||
 	      fault_set(why, FAULT_CLIENT, "the password is not this account's current one")) &&
 	     (found ? account_check_enabled(&a, why) : domain_check_active(t, name, why));
 	if (!registry_is_certain(t, REGISTRY_TO_ADMIT))
 		ok = fault_set(why, FAULT_TRANSIENT, "this daemon's copy of the accounts is behind");
-	return end_reading(l, t, why) && ok;
+	return login_end_reading(l, t, why) && ok;
 }
 
 bool login_cluster_admit(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why)

@@ -5,6 +5,11 @@
 
 #include "login.h"
 
+/* L's own transaction if it has one, because a password that is accepted immediately needs the same records twice. */
+struct registry_txn *login_begin_reading(const struct login *l);
+/* False with WHY, which may be NULL: a read has failed. */
+bool login_end_reading(const struct login *l, struct registry_txn *t, struct fault *why);
+
 bool login_cluster_applies(const struct login *l, struct bytes name);
 /* False with WHY: a user whom the registry does not know may exist. */
 bool login_cluster_check_complete(struct fault *why);

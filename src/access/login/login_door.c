@@ -1,5 +1,5 @@
-/* login_door.c - decides who may log in at a backend or the mupdate server, and for whom an application password may
- * act. A frontend with `strict_logins` has a login process, so any other daemon that checks a login is an inner one. */
+/* login_door.c - restricts logins at backends and mupdate servers, and the accounts that an application password may
+ * act as. With `strict_logins`, only the login process accepts the logins of people. */
 #include "login_door.h"
 
 #include <openssl/crypto.h>
@@ -52,12 +52,11 @@ bool login_door_has_command_accounts(const struct config *c, struct users *users
 
 static bool has_cluster_account(const struct login *l, struct bytes name)
 {
-	struct registry_txn *t = l->registry != NULL ? l->registry : registry_read();
+	struct registry_txn *t = login_begin_reading(l);
 	struct account a;
 	const bool has = login_account_find(t, l->service->config, name, &a);
 
-	if (t != l->registry)
-		registry_end(&t);
+	(void)login_end_reading(l, t, NULL);
 	return has;
 }
 

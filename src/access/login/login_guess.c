@@ -140,11 +140,10 @@ static void make_address_known(const struct login *l, struct bytes name)
 		return;
 	v = visit_of(l, name);
 	login_cache_add(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
-	t = l->registry != NULL ? l->registry : registry_read();
+	t = login_begin_reading(l);
 	if (find_guessed_account(l, name, t, &a))
 		known_address_add(t, &a, client_address(l));
-	if (t != l->registry)
-		registry_end(&t);
+	(void)login_end_reading(l, t, NULL);
 }
 
 static bool is_valid_app_password(struct login *l, struct bytes password)

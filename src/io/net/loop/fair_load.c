@@ -67,7 +67,7 @@ bool fair_load_is_greedy(uint32_t domain, size_t unfinished)
 {
 	const size_t weight = clock_mono_ms() < expensive_until_ms[domain % EXPENSIVE_SLOTS] ? EXPENSIVE_WEIGHT : 1;
 
-	return unfinished * weight >= MAX(MIN_GREEDY_REQUESTS, GREEDY_REQUESTS_PER_CORE * fair_load_cores());
+	return unfinished * weight >= MAX(MIN_GREEDY_REQUESTS, GREEDY_REQUESTS_PER_CORE * resources_cores());
 }
 
 uint64_t fair_load_pace_login(uint32_t domain)
@@ -84,12 +84,7 @@ uint64_t fair_load_pace_login(uint32_t domain)
 		*pace = (struct login_pace){ .domain = domain, .due_us = now_us };
 	ahead_ms = (pace->due_us - now_us) / 1000;
 	if (ahead_ms < LOGIN_BURST_MS + MAX_LOGIN_DELAY_MS)
-		pace->due_us += 1000000 / (LOGINS_PER_CORE * fair_load_cores());
+		pace->due_us += 1000000 / (LOGINS_PER_CORE * resources_cores());
 	(void)pthread_mutex_unlock(&login_pace_lock);
 	return ahead_ms > LOGIN_BURST_MS ? MIN(ahead_ms - LOGIN_BURST_MS, MAX_LOGIN_DELAY_MS) : 0;
-}
-
-size_t fair_load_cores(void)
-{
-	return resources_cores();
 }

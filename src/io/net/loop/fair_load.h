@@ -20,6 +20,5 @@ uint64_t fair_load_others_wait_ms(uint32_t domain);
 /* Count a login to DOMAIN, and return by how many milliseconds to delay it, as long as others wait. Logins are served
  * on the loops, where priorities do not help, so those of a domain that has used up its burst are spaced out. */
 uint64_t fair_load_pace_login(uint32_t domain);
-size_t fair_load_cores(void);
 
 #endif

@@ -7,6 +7,7 @@
 #include "alloc.h"
 #include "fair_load.h"
 #include "loop_private.h"
+#include "resources.h"
 #include "thread.h"
 
 #define MIN_THREADS_PER_USER 2
@@ -131,7 +132,7 @@ static void add_thread_if_needed(struct pool *p)
 
 static size_t workers_per_user(void)
 {
-	const size_t half = fair_load_cores() / 2;
+	const size_t half = resources_cores() / 2;
 
 	return half > MIN_THREADS_PER_USER ? half : MIN_THREADS_PER_USER;
 }

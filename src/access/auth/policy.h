@@ -31,7 +31,7 @@ bool auth_takes_passwords(const struct config *c, bool may_send_plain);
 bool auth_is_admin(const struct config *c, struct bytes name);
 /* Whether NAME is one of `admins`, perhaps for one domain only. This never grants a right. */
 bool auth_is_any_admin(const struct config *c, struct bytes name);
-/* Whether NAME is one of `admins` whom `strict_logins` treats as a person: no command or daemon uses that account. */
+/* Whether NAME is a person's account in `admins`, not a command's or a daemon's. False without `strict_logins`. */
 bool auth_is_strict_admin(const struct config *c, struct bytes name);
 /* Whether NAME is one of `proxyservers`. */
 bool auth_is_proxy(const struct config *c, struct bytes name);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "alerts.h"
 #include "backup_agent.h"
 #include "certificate_watch.h"
 #include "clock.h"
@@ -288,6 +289,7 @@ static void on_reload_signal(void *arg)
 
 	reload_config(&reload);
 	events_reload();
+	alerts_reload();
 	certificate_watch_reset(r);
 	has_tls = reload_tls(&reload, &why);
 	for (size_t i = 0; i < ROLE_SERVICES_MAX; i++)

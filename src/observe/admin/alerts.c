@@ -22,6 +22,7 @@
 #include "log.h"
 #include "thread.h"
 
+#define ALERT_PROBE_WAIT_US 1000000
 #define ALERT_PING_TIMEOUT_MS 10000
 #define MAX_ALERT_ROUND_MS (MAX_ALERT_RECIPIENTS * ALERT_MAIL_TIMEOUT_MS + ALERT_PING_TIMEOUT_MS + 30000)
 #define MAX_ALERT_FILE_SIZE (1 << 20)
@@ -196,27 +197,38 @@ static void send_alert_ping(void)
 	http_response_fini(&r);
 }
 
-static void judge_and_send(void)
+static void judge_cluster(struct health *h_r)
 {
 	json_t *facts = overview_gather(alerts.overview, alerts.gather);
+
+	health_judge(facts, h_r);
+	json_decref(facts);
+}
+
+static void judge_and_send(void)
+{
 	unsigned recipients = 0;
 	struct bytes word;
 	struct health h;
 
 	for (size_t i = 0; i < MAX_ALERT_RECIPIENTS && config_word(alerts.config, "alert_to", i, &word); i++)
 		recipients |= 1u << i;
-	health_judge(facts, &h);
+	judge_cluster(&h);
+	if (h.awaits_probes && !alerts.is_stopping) { /* which the first request has started */
+		health_fini(&h);
+		thread_sleep_us(ALERT_PROBE_WAIT_US);
+		judge_cluster(&h);
+	}
 	if (!alerts.is_stopping) {                                               /* a cancelled round lacks answers */
 		alert_list_mark_sent(&alerts.list, ~recipients, clock_wall_s()); /* for addresses that were removed */
 		alert_list_observe(&alerts.list, &h, clock_wall_s(),
 		                   (int64_t)config_number(alerts.config, "alert_delay_s"), recipients);
 		log_announcements();
-		if (h.severity < HEALTH_CRITICAL && !alert_view_is_blind(&h))
+		if (h.severity < HEALTH_CRITICAL && !h.awaits_probes && !alert_view_is_blind(&h))
 			send_alert_ping();
 		mail_announcements(&h);
 	}
 	health_fini(&h);
-	json_decref(facts);
 }
 
 /* ---- the rounds ---- */

@@ -311,10 +311,6 @@ static void judge_host(struct health *h, struct health_daemon *d)
 		health_blame(h, d, HEALTH_NOTICE, "draining",
 		             health_say(h, "%s is stopping, and waits for its sessions to end", name),
 		             "No action is needed: it exits automatically.");
-	if (d->life == HEALTH_UP && !d->is_stopping && d->silence[0] != '\0')
-		health_blame(h, d, HEALTH_NOTICE, "status_unreadable",
-		             health_say(h, "%s is connected, but its status cannot be read", name),
-		             health_say(h, "Check admin_listen and the firewall (%s: %s).", d->admin, d->silence));
 }
 
 static void judge_versions(struct health *h)

@@ -181,6 +181,16 @@ def test_a_healthy_site_writes_nothing_and_a_brief_problem_is_not_mailed():
         assert [line for d, size in logs.items() for line in d.text()[size:].splitlines() if " debug " not in line] == []
 
 
+@pytest.mark.slow
+def test_a_reload_turns_alerts_on_and_off():
+    with Murder() as m:
+        for value in "yes", "no":
+            m.first.values.update(alerts=value, alert_delay_s=1)
+            m.first.write()
+            send_signal(m.first.process.pid, signal.SIGHUP)
+            wait_for(lambda: page(m.first).get("sender", False) == (value == "yes"), f"alerts: {value}")
+
+
 @pytest.mark.parametrize("values, words", [({"alert_to": "fred"}, "NAME@DOMAIN"), ({"alert_to": "a@b>,c@d"}, "NAME@DOMAIN"), ({"alert_to": "a@b " * 5}, "more than 4"),
                                            ({"alert_to": "a@b"}, "needs smtp_host"), ({"alert_to": "a@b", "alert_ping_url": "ftp://localhost/"}, "http or https"),
                                            ({}, "--alerts")])

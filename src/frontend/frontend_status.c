@@ -10,7 +10,6 @@
 #include "json.h"
 #include "local_account.h"
 #include "login_monitor.h"
-#include "loop_delay.h"
 #include "mail_path.h"
 #include "metric.h"
 #include "on_demand.h"
@@ -20,7 +19,6 @@
 #include "role.h"
 
 #define INSTALLED_FRONTEND "/etc/roost/frontend.conf" /* which `roost setup` can convert */
-#define STALLED_S (3 * TRAFFIC_STEP_S)                /* the home loop turns at least once in each step */
 
 const char *frontend_role(const struct readiness *r)
 {
@@ -67,20 +65,6 @@ void frontend_probe(void *arg)
 	login_monitor_probe();
 }
 
-/* The requests that wait for a stalled loop never reach the table of outcomes. */
-static void stall_json(const struct frontend *fe, struct buffer *to)
-{
-	uint64_t longest_ms = loop_unturned_ms(fe->role->home);
-
-	for (size_t i = 0; i < fe->loops.count; i++) {
-		const uint64_t ms = loop_backlog_ms(fe->loops.at[i]);
-
-		longest_ms = ms > longest_ms ? ms : longest_ms;
-	}
-	if (longest_ms / 1000 >= STALLED_S)
-		json_key_u64(to, "stalled_s", longest_ms / 1000);
-}
-
 void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
@@ -92,7 +76,6 @@ void frontend_status_json(void *arg, struct buffer *to)
 	json_key_string(to, "role", BYTES_LIT("frontend"));
 	json_key_string(to, "name", bytes_of(fe->name));
 	readiness_json(&now, to);
-	stall_json(fe, to);
 	json_key_bool(to, "draining", role_is_draining(fe->role));
 	json_key_u64(to, "imap_sessions", atomic_load(&fe->imap_sessions));
 	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));

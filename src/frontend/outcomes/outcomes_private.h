@@ -63,6 +63,7 @@ struct outcomes {
 	struct map servers; /* struct server_outcomes by its name in lower case */
 	struct table_row *logins;
 	uint64_t asked_ms;    /* when a question for the status has last caused a probe */
+	uint64_t reviewed_ms; /* when the home loop has last reviewed the servers */
 	uint64_t pinged_ms;   /* when the loops were last asked for a sign of life */
 	uint64_t isolated_ms; /* since when no server has been reached, or 0 */
 	bool is_running;

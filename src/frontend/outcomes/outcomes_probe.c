@@ -234,7 +234,7 @@ static void ping_loops(struct outcomes *o, uint64_t now_ms)
 
 	if (o->silent_loops > 0 || now_ms < o->pinged_ms + PROBE_GAP_MS)
 		return;
-	o->pinged_ms = now_ms;
+	o->pinged_ms = MIN(now_ms, o->reviewed_ms + IDLE_REVIEW_MS); /* a missed review is an unanswered ping */
 	o->silent_loops = (unsigned)fe->loops.count + 1;
 	loop_post(fe->home, answer_loop_ping, o);
 	for (size_t i = 0; i < fe->loops.count; i++)
@@ -256,6 +256,7 @@ static void review_servers(void *arg)
 		if (s->exists && review_server(s, now_ms))
 			has_trouble = true;
 	}
+	o->reviewed_ms = now_ms;
 	update_cut_off(o, now_ms);
 	ping_loops(o, now_ms);
 	(void)outcomes_judge_logins(o, now_ms); /* which notes when their trouble began */
@@ -315,6 +316,7 @@ void outcomes_start(struct outcomes *o)
 	timer_start_on_beat(o->timer, o->fe->home, IDLE_REVIEW_MS);
 	(void)pthread_mutex_lock(&o->lock);
 	o->is_running = true;
+	o->reviewed_ms = clock_mono_ms();
 	(void)pthread_mutex_unlock(&o->lock);
 }
 

@@ -29,7 +29,6 @@ static const struct known_cause {
 } known_causes[] = {
 	{ "no_master", EXPLAINS_FAILURES | EXPLAINS_DELAYS },
 	{ "members_awaited", EXPLAINS_FAILURES },
-	{ "frontend_stalled", EXPLAINS_FAILURES | EXPLAINS_LOGINS },
 	{ "login_process_down", EXPLAINS_FAILURES | EXPLAINS_LOGINS },
 	{ "certificate_invalid", EXPLAINS_FAILURES },
 	{ "ticket_key_differs", EXPLAINS_FAILURES },

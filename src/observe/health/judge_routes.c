@@ -317,15 +317,6 @@ static void judge_frontend(struct health *h, struct health_daemon *f, size_t liv
 				h,
 				"Check %s, then run there: systemctl start roost-frontend (if it is gone for good: roost frontend forget %s)",
 				health_host(h, f), f->name));
-	} else if (health_number(f->page, "stalled_s") > 0 && !f->is_stopping) {
-		health_blame(
-			h, f, HEALTH_CRITICAL, "frontend_stalled",
-			health_say(h, "Clients of %s have had no answer for %s, because one of its threads has stalled",
-		                   f->name, health_duration(h, health_number(f->page, "stalled_s"))),
-			health_say(
-				h,
-				"Check the disks and the memory of %s, then run there: systemctl restart roost-frontend",
-				health_host(h, f)));
 	} else if (reaches_nobody(h, f, &why)) {
 		health_blame(h, f, HEALTH_CRITICAL, "frontend_isolated", health_say(h, "%s reaches no server", f->name),
 		             health_say(h, CHECK_ROUTE " %s", why));

@@ -5,6 +5,7 @@ The faults are derived from a sound cluster's threads, files and links. TEST_FAU
 import collections
 import concurrent.futures
 import contextlib
+import copy
 import functools
 import itertools
 import os
@@ -43,6 +44,11 @@ class Client:
     def __init__(self, user, frontend):
         self.is_demanding = user == USERS[-1]
         self.user, self.frontend, self.numbers, self.acknowledged = user, frontend, itertools.count(1000), []
+
+    def at(self, frontend):
+        moved = copy.copy(self)
+        moved.frontend = frontend
+        return moved
 
     def receive(self):
         subject = f"m{next(self.numbers)}"
@@ -182,6 +188,10 @@ def endure(fault, must_serve, cluster, clients, names):
             return "unused"
         time.sleep(DEADLINE_S - UNUSED_S)
         health, failures = concurrently([cluster.health, lambda: visit_all(clients)])
+        if down := {p["subject"] for p in health["problems"] if p["kind"] == "frontend_down" and p["severity"] != "critical"}:
+            # The status claims that the other frontend is enough, so the clients use that one.
+            other, = (frontend for frontend in cluster.frontends if frontend.name not in down)
+            failures = visit_all([client.at(other) for client in clients])
     critical = {p["kind"] for p in health["problems"] if p["severity"] == "critical"}
     assert not failures or (critical and not must_serve), f"{len(failures)} failures, as {failures[0]}; the status: {health['headline']}"
     cluster.heal()

@@ -21,7 +21,6 @@
 #include "clock.h"
 #include "deflater.h"
 #include "liveness.h"
-#include "loop_delay.h"
 #include "loop_memory.h"
 #include "loop_private.h"
 #include "loop_step.h"
@@ -55,7 +54,6 @@ struct loop {
 	bool is_stopping; /* loop's thread only */
 	char name[16];
 	size_t holds;
-	_Atomic uint64_t turned_ms;
 	struct fair_queue steps;
 	struct list dirty;
 	struct list kicked;
@@ -74,7 +72,6 @@ struct loop {
 	pthread_mutex_t lock; /* guards the rest */
 	struct post *posts;
 	size_t post_count, post_cap;
-	uint64_t first_post_ms;
 	bool is_ended;
 };
 
@@ -171,23 +168,6 @@ struct loop *loop_current(void)
 uint64_t loop_now_ms(struct loop *l)
 {
 	return uv_now(&l->uv);
-}
-
-uint64_t loop_backlog_ms(struct loop *l)
-{
-	uint64_t ms;
-
-	(void)pthread_mutex_lock(&l->lock);
-	ms = l->post_count > 0 ? clock_mono_ms() - l->first_post_ms : 0;
-	(void)pthread_mutex_unlock(&l->lock);
-	return ms;
-}
-
-uint64_t loop_unturned_ms(const struct loop *l)
-{
-	const uint64_t turned_ms = l->turned_ms;
-
-	return turned_ms != 0 ? clock_mono_ms() - turned_ms : 0;
 }
 
 static void run_posts(struct loop *l)
@@ -290,7 +270,6 @@ static void on_prepare(uv_prepare_t *prepare)
 	struct list now;
 	struct list *m;
 
-	atomic_store_explicit(&l->turned_ms, clock_mono_ms(), memory_order_relaxed);
 	if (fair_queue_is_ready(&l->steps))
 		run_steps(l);
 	list_init(&now);
@@ -494,8 +473,6 @@ bool loop_try_post(struct loop *l, loop_fn *fn, void *arg)
 	}
 	l->posts = must_grow(l->posts, l->post_count, &l->post_cap, sizeof(*l->posts));
 	is_first = l->post_count == 0;
-	if (is_first)
-		l->first_post_ms = clock_mono_ms();
 	l->posts[l->post_count++] = (struct post){ fn, arg };
 	if (is_first)
 		(void)atomic_fetch_add(&l->ringing, 1);

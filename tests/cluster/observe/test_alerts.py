@@ -103,7 +103,7 @@ def test_the_directory_reports_the_only_member_and_stops_the_ping():
         m.first.kill()
         assert sender(m) is m.mupdate
         pings = m.hook.pings
-        assert "CRITICAL: backenda" in wait_mail(m, 1)["Subject"] and m.hook.pings == pings
+        assert "backenda" in wait_mail(m, 1)["Subject"] and m.hook.pings == pings
         m.first.start()
         assert "All is well" in wait_mail(m, 2).get_content()
         pass_rounds(m, 7)

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "body_suspect.h"
 #include "mail_client.h"
 
 #define LINE_END BYTES_LIT("\r\n")
@@ -257,4 +258,13 @@ enum body_result part_read(struct part_reader *r, size_t max, struct buffer *to,
 	}
 	r->left -= to->n - start;
 	return result;
+}
+
+void part_preview(const struct body_handle *h, struct bytes text, const struct mime_limits *limits, struct buffer *to)
+{
+	struct body_scope scope;
+
+	if (body_enter(&scope, h, WAITS_NEVER))
+		mime_preview(text, limits, to);
+	body_leave(&scope);
 }

@@ -98,4 +98,7 @@ enum body_result part_read(struct part_reader *r, size_t max, struct buffer *to,
 /* A MAX that suits the memory budget, for a piece that is sent to the client. */
 size_t part_piece_size(const struct part_reader *r);
 
+/* mime_preview() of TEXT, the beginning of the message H. It is empty if that message is left out (body_suspect.h). */
+void part_preview(const struct body_handle *h, struct bytes text, const struct mime_limits *limits, struct buffer *to);
+
 #endif

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "annotation.h"
-#include "body_suspect.h"
 #include "email_id.h"
 #include "imap_date.h"
 #include "imap_flags.h"
@@ -270,15 +269,11 @@ static void write_preview(struct fetch_answer *o, bool is_lazy)
 	bool has = mime_blob_preview(blob_of(o), &text);
 
 	if (!has && !is_lazy && !o->omits_bodies && find_body(o)) {
-		struct body_scope scope;
-
 		o->result = body_read(&o->reader, &o->body, (struct body_range){ 0, FETCH_PREVIEW_READ }, &body,
 		                      &o->why);
 		o->work += body.n;
 		has = o->result == BODY_OK;
-		if (body_enter(&scope, &o->body, WAITS_NEVER))
-			mime_preview(buffer_bytes(&body), &o->s->backend->mail.mime_limits, &made);
-		body_leave(&scope);
+		part_preview(&o->body, buffer_bytes(&body), &o->s->backend->mail.mime_limits, &made);
 		text = buffer_bytes(&made);
 	}
 	buffer_add_str(&o->line, "PREVIEW ");

@@ -1,17 +1,20 @@
 /* reply_outcome.c - sorts replies by their response codes. */
 #include "reply_outcome.h"
 
-static bool names_limit(struct bytes text, const char *key)
+#include "suspect.h"
+
+static bool reply_mentions(struct bytes text, const char *words)
 {
-	return bytes_search(text, bytes_of(key)) < text.n;
+	return bytes_search(text, bytes_of(words)) < text.n;
 }
 
 enum outcome outcome_of_temporary_error(struct bytes text)
 {
-	if (names_limit(text, "max_inflight_user_percent)") || names_limit(text, "max_connections_per_user)"))
+	if (reply_mentions(text, "max_inflight_user_percent)") || reply_mentions(text, "max_connections_per_user)") ||
+	    reply_mentions(text, SUSPECT_REFUSAL))
 		return OUTCOME_IGNORED;
-	return names_limit(text, "max_inflight)") || names_limit(text, "(max_connections") ||
-	                       names_limit(text, "(LimitNOFILE)")
+	return reply_mentions(text, "max_inflight)") || reply_mentions(text, "(max_connections") ||
+	                       reply_mentions(text, "(LimitNOFILE)")
 	               ? OUTCOME_SHED
 	               : OUTCOME_FAILED;
 }

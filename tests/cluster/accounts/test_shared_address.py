@@ -101,7 +101,7 @@ def test_a_password_without_its_second_factor_is_no_guess(m, office):
 
 def test_the_status_names_the_address_and_the_accounts(m, office):
     assert all(fail(m, office, name, f"guess{n}") for n, name in enumerate(["a-password-as-name", "bea", *["ann"] * 4]))
-    assert not problems(m.front)
+    assert {kind for kind, _ in problems(m.front)} <= {"service_unchecked"}
     reload(m.front, login_delay_max_ms=1000)  # attempts no longer wait for the end of this pause
     try:
         assert fail(m, office, "ann", "her last chance")

@@ -30,8 +30,11 @@ def test_changes_fail_temporarily(thread):
         frontend, ann = s.cluster.frontends[0], ("ann", s.model.accounts["ann"].password)
         changes = [(*ann, "CREATE Work"), (*ann, "RENAME Sent Outbox"), ("admin", PASSWORD, "CREATE news/local"), ("admin", PASSWORD, "DELETE user/bob")]
         with threads.stopped(s.cluster.mupdate.process.pid, thread, anywhere=True):
-            if thread == "registry":  # all later commands of the master wait behind this update
+            if thread == "registry":
                 attempt(frontend, *ann, 'SETMETADATA "" (/private/comment "late")')
+                with imap(frontend, *ann) as session:
+                    session.must("CREATE Meanwhile")
+                attempt(frontend, *changes.pop())  # all later commands of the master wait behind a user's deletion
             concurrently([functools.partial(attempt, frontend, *change) for change in changes])
         with imap(frontend, *ann) as session:
             session.must("CREATE Later")

@@ -152,7 +152,7 @@ static void on_crash(int signo, siginfo_t *info, void *context)
 	}
 	log_drain();
 	(void)alarm(former_alarm);
-	if (signo == SIGABRT)
+	if (signo == SIGABRT || was_sent)
 		(void)signal(signo, SIG_DFL);
 	else
 		(void)sigaction(signo, &former_actions[row], NULL);

@@ -162,7 +162,7 @@ bool outcome_row_has_failed(const struct outcome_row *r, uint64_t user, uint64_t
 /* The users whose last outcome has at least some severity. */
 struct user_tally {
 	unsigned remembered;
-	uint64_t latest_ms, since_ms;
+	uint64_t all_repeats, latest_ms, since_ms;
 	/* In the window: */
 	unsigned affected, others, shed, silent;
 	uint64_t repeats, other_successes;
@@ -178,6 +178,7 @@ static struct user_tally tally_users(const struct outcome_row *r, enum outcome s
 		if (!is_remembered(u, now_ms) || u->outcome < severity)
 			continue;
 		t.remembered++;
+		t.all_repeats += u->repeats;
 		second_ms = MAX(second_ms, MIN(t.latest_ms, u->at_ms));
 		t.latest_ms = MAX(t.latest_ms, u->at_ms);
 		t.since_ms = MIN(t.since_ms, u->since_ms);
@@ -215,9 +216,10 @@ struct outcome_verdict outcome_row_judge(const struct outcome_row *r, uint64_t n
 
 	if (are_most_affected(&failed) && (has_lasted || failed.repeats >= OUTCOME_LASTING_FAILURES)) {
 		v.state = OUTCOMES_FAILING;
-		v.blames_server = has_lasted && is_current &&
-		                  failed.affected - failed.shed > MAX(failed.others + failed.shed, 1);
 		v.is_silent = 2 * failed.silent >= failed.affected;
+		v.blames_server = has_lasted && is_current &&
+		                  (v.is_silent || failed.all_repeats >= OUTCOME_LASTING_FAILURES) &&
+		                  failed.affected - failed.shed > MAX(failed.others + failed.shed, 1);
 	} else if (has_lasted && is_current && failed.affected > 1 &&
 	           failed.affected * OUTCOME_PARTIAL_SHARE >= failed.affected + failed.others) {
 		v.state = OUTCOMES_PARTIAL;

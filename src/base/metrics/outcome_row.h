@@ -16,7 +16,7 @@ enum outcome {
 	OUTCOME_LATE,
 	OUTCOME_FAILED,
 	OUTCOME_UNANSWERED,
-	OUTCOME_SHED,    /* a limit on the load has refused it; it is counted as failed */
+	OUTCOME_SHED,    /* it has failed for a cause that a failover cannot cure, such as a limit */
 	OUTCOME_OVERDUE, /* it is still waiting, and is not counted yet */
 	OUTCOME_IGNORED, /* the client's own mistake, or another server's request */
 };

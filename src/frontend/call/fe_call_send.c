@@ -160,11 +160,14 @@ static void fail_sending(struct fe_call_sender *s, const char *type, const char 
 
 static void retry_sending(struct fe_call_sender *s, const char *why)
 {
+	const struct frontend *fe = s->user.shard->fe;
+	const bool is_hopeless = s->may_have_changed ? locations_is_down(fe->locations, s->server)
+	                                             : outcomes_is_hopeless(fe->outcomes, s->server, TRAFFIC_HTTP);
+
 	discard_reply(s);
 	fe_call_turn_end(&s->turn);
 	timed_request_retry(&s->request, why);
-	if (outcomes_is_hopeless(s->user.shard->fe->outcomes, s->server, TRAFFIC_HTTP) ||
-	    !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
+	if (is_hopeless || !fe_pause_to_retry(&s->pause, FRONTEND_PATIENCE_MS))
 		fail_sending(s, "serverUnavailable", "the account's server is not available: %s", why);
 }
 

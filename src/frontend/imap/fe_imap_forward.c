@@ -33,10 +33,15 @@ void fe_imap_retry(struct fe_imap *s, loop_fn *again)
 	timer_start(s->cmd.retry, fe_wait_ms(&s->cmd.wait, s->cmd.deadline_ms, loop_now_ms(s->base.shard->loop)), 0);
 }
 
+/* A lost master may have carried out the command, so it waits for the next one, which knows. */
 bool fe_imap_is_late(const struct fe_imap *s)
 {
-	return loop_now_ms(s->base.shard->loop) >= s->cmd.deadline_ms ||
-	       outcomes_is_hopeless(fe_imap_frontend(s)->outcomes, s->cmd.server, TRAFFIC_IMAP);
+	const struct frontend *fe = fe_imap_frontend(s);
+
+	if (loop_now_ms(s->base.shard->loop) >= s->cmd.deadline_ms)
+		return true;
+	return s->cmd.losses > 0 ? locations_is_down(fe->locations, s->cmd.server)
+	                         : outcomes_is_hopeless(fe->outcomes, s->cmd.server, TRAFFIC_IMAP);
 }
 
 void fe_imap_try_later(struct fe_imap *s, const char *why)

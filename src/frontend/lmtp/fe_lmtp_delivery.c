@@ -345,6 +345,7 @@ static void take_final(struct fe_delivery *d, struct fe_recipient *rc, const str
 		               d->server, r->code, BYTES_FMT(bytes_sub(r->text, 0, 150)));
 	else
 		(void)snprintf(reply, sizeof(reply), "%u %.*s", r->code, BYTES_FMT(bytes_sub(r->text, 0, 200)));
+	timed_request_progress(&d->request);
 	answer(rc, reply);
 }
 
@@ -368,6 +369,9 @@ static void on_reply(void *arg, const struct lmtp_reply *r)
 	struct fe_delivery *d = arg;
 	size_t n = d->replies++;
 
+	/* Waiting for a mailbox that has moved is not this server's fault. */
+	if (is_not_master(r) && bytes_search(r->text, BYTES_LIT("another server")) < r->text.n)
+		timed_request_end(&d->request, OUTCOME_IGNORED, BYTES_NONE);
 	if (n == 0) {
 		if (r->code != 250)
 			(void)snprintf(d->why, sizeof(d->why), "MAIL: %u %.*s", r->code,

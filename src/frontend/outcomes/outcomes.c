@@ -15,6 +15,7 @@
 #define SAME_TROUBLE_MS 30000
 /* So many deliveries may hang at a hopeless server that passes its probes. They show when it has recovered. */
 #define MAX_TRIAL_DELIVERIES 4
+#define EXTRA_TRIAL_MS 30000 /* those may hang for a reason of their own */
 
 static struct table_row *new_table_row(loop_fn *on_trouble, void *arg)
 {
@@ -133,10 +134,13 @@ static void add_failed_probe(struct row_verdict *j, enum outcome_state state, ui
 }
 
 /* The row's sample of users is replaced all the time, so it does not know when a long trouble began. */
-static void date_trouble(struct table_row *row, struct row_verdict *j, uint64_t now_ms)
+static void date_trouble(struct table_row *row, struct row_verdict *j, uint64_t answered_ms, uint64_t now_ms)
 {
-	if (j->v.state == OUTCOMES_OK)
+	if (j->v.state == OUTCOMES_OK) {
+		if (answered_ms > row->seen_ms)
+			row->seen_ms = 0;
 		return;
+	}
 	if (row->seen_ms == 0 || j->v.since_ms > row->seen_ms + SAME_TROUBLE_MS)
 		row->since_ms = j->v.since_ms;
 	row->seen_ms = now_ms;
@@ -153,20 +157,22 @@ struct row_verdict outcomes_judge(struct server_outcomes *s, enum traffic_kind k
 		const uint64_t since_ms = p->failing_ms != 0 ? p->failing_ms : p->began_ms;
 
 		j.is_known = j.is_known || (p->ended_ms != 0 && p->failing_ms == 0);
-		j.is_overloaded = j.is_overloaded || (p->shed_ms != 0 && now_ms < p->shed_ms + RECENT_SHEDDING_MS);
+		j.is_shedding = p->shed_ms != 0 && now_ms < p->shed_ms + RECENT_SHEDDING_MS;
+		j.is_overloaded = j.is_overloaded || j.is_shedding;
 		if (since_ms != 0 && now_ms >= since_ms + PROBE_LASTING_MS)
 			add_failed_probe(&j,
 			                 answered_ms > since_ms && now_ms < answered_ms + RECENT_SUCCESS_MS
 			                         ? OUTCOMES_PARTIAL
 			                         : OUTCOMES_FAILING,
 			                 since_ms, p->failing_ms != 0 ? p->why : "no answer");
+		j.probe_fails_quickly = j.probe_fails && p->failing_ms != 0 && !p->was_slow;
 	} else {
 		j.is_known = true;
 	}
 	j.is_hopeless = j.v.state == OUTCOMES_FAILING && !j.is_overloaded &&
 	                now_ms >= MAX(j.v.since_ms, answered_ms) + FRONTEND_PATIENCE_MS &&
 	                (j.probe_fails || (j.v.is_silent && kind == TRAFFIC_LMTP) || j.v.blames_server);
-	date_trouble(s->rows[kind], &j, now_ms);
+	date_trouble(s->rows[kind], &j, answered_ms, now_ms);
 	return j;
 }
 
@@ -178,7 +184,7 @@ struct row_verdict outcomes_judge_logins(struct outcomes *o, uint64_t now_ms)
 	j.is_known = true;
 	if (outcomes_has_hung_loop(o, now_ms))
 		add_failed_probe(&j, OUTCOMES_FAILING, o->pinged_ms, "a thread that serves clients does not answer");
-	date_trouble(o->logins, &j, now_ms);
+	date_trouble(o->logins, &j, answered_ms, now_ms);
 	return j;
 }
 
@@ -213,14 +219,19 @@ bool outcomes_is_hopeless(struct outcomes *o, const char *server, enum traffic_k
 }
 
 /* If only one user's mail hangs, the other users are not held back. */
-static bool may_try_delivery(struct shared_outcomes *shared, const struct row_verdict *j, uint64_t user)
+static bool may_try_delivery(struct server_outcomes *s, const struct row_verdict *j, uint64_t user)
 {
+	struct shared_outcomes *shared = &s->rows[TRAFFIC_LMTP]->shared;
+	const uint64_t now_ms = clock_mono_ms();
 	bool has_failed;
 
 	(void)pthread_mutex_lock(&shared->lock);
-	has_failed = outcome_row_has_failed(&shared->row, user, clock_mono_ms());
+	has_failed = outcome_row_has_failed(&shared->row, user, now_ms);
 	(void)pthread_mutex_unlock(&shared->lock);
-	return shared->open <= MAX_TRIAL_DELIVERIES || (j->v.users < 2 && !has_failed);
+	if (shared->open > MAX_TRIAL_DELIVERIES && now_ms < s->trial_ms + EXTRA_TRIAL_MS)
+		return j->v.users < 2 && !has_failed;
+	s->trial_ms = now_ms;
+	return true;
 }
 
 /* An attempt that fails quickly costs nothing, and ends the refusals as soon as the server is back. */
@@ -238,7 +249,7 @@ bool outcomes_is_worth_trying(struct outcomes *o, const char *server, enum traff
 		if (j.is_hopeless && j.probe_fails)
 			is_worth = !s->probes[kind].was_slow;
 		else if (j.is_hopeless && kind == TRAFFIC_LMTP)
-			is_worth = may_try_delivery(&s->rows[kind]->shared, &j, user);
+			is_worth = may_try_delivery(s, &j, user);
 		(void)pthread_mutex_unlock(&o->lock);
 	}
 	return is_worth && locations_is_worth_trying(o->fe->locations, server);

@@ -11,70 +11,62 @@
 #define COMPLAINT_EAGER_MS 20000
 #define COMPLAINT_GAP_MS 4000
 
-static void drop_partner_conn(struct partner_check *p, struct conn *c)
+static const enum service service_of_traffic[TRAFFIC_KINDS] = {
+	[TRAFFIC_IMAP] = SERVICE_IMAP,   [TRAFFIC_LMTP] = SERVICE_LMTP, [TRAFFIC_POP3] = SERVICE_POP3,
+	[TRAFFIC_SIEVE] = SERVICE_SIEVE, [TRAFFIC_HTTP] = SERVICE_IMAP,
+};
+
+static bool has_partner_greeted(const struct partner_check *p)
 {
 	for (size_t i = 0; i < TRAFFIC_KINDS; i++) {
-		if (p->conns[i] == c)
-			p->conns[i] = NULL;
+		if (p->knocks[i].is_unanswered)
+			return false;
 	}
-	conn_set_events(c, NULL, NULL);
-}
-
-static void read_partner_greeting(struct conn *c, void *arg)
-{
-	struct partner_check *p = arg;
-
-	p->missing--;
-	drop_partner_conn(p, c);
-	conn_abort(c);
-}
-
-static void on_partner_closed(struct conn *c, void *arg, const struct fault *why)
-{
-	drop_partner_conn(arg, c);
+	return true;
 }
 
 static void end_partner_check(struct partner_check *p)
 {
-	for (size_t i = 0; i < TRAFFIC_KINDS; i++) {
-		struct conn *c = p->conns[i];
-
-		if (c != NULL) {
-			drop_partner_conn(p, c);
-			conn_abort(c);
-		}
-	}
+	for (size_t i = 0; i < TRAFFIC_KINDS; i++)
+		fe_knock_end(&p->knocks[i]);
 	p->member[0] = '\0';
+}
+
+/* Whether the master offers this service, or its partner does. Otherwise a move changes nothing for it. */
+static bool can_move_affect(const struct server_outcomes *s, enum traffic_kind kind)
+{
+	char address[LOCATIONS_ADDRESS_MAX], member[LOCATIONS_SERVER_MAX];
+	struct locations *locations = s->owner->fe->locations;
+	struct services at;
+	uint64_t epoch;
+
+	return locations_master(locations, s->name, service_of_traffic[kind], address, &epoch) ||
+	       (locations_partner(locations, s->name, s->partner.turn, member, &at) &&
+	        at.at[service_of_traffic[kind]][0] != '\0');
 }
 
 /* The member must not be worse than the master for any protocol that is in use. */
 static void begin_partner_check(struct server_outcomes *s, uint64_t now_ms)
 {
-	static const struct conn_events events = { .on_input = read_partner_greeting, .on_closed = on_partner_closed };
-	static const enum service ports[] = { [TRAFFIC_IMAP] = SERVICE_IMAP, [TRAFFIC_LMTP] = SERVICE_LMTP,
-		                              [TRAFFIC_POP3] = SERVICE_POP3, [TRAFFIC_SIEVE] = SERVICE_SIEVE };
 	const struct frontend *fe = s->owner->fe;
 	struct partner_check *p = &s->partner;
 	struct services at;
 
 	p->began_ms = now_ms;
-	p->missing = 0;
 	if (!locations_partner(fe->locations, s->name, p->turn, p->member, &at))
 		return;
-	for (enum traffic_kind kind = 0; kind < sizeof(ports) / sizeof(ports[0]); kind++) {
-		const char *address = at.at[ports[kind]];
-
-		if (!outcomes_is_probed(s->owner, kind) && (s->rows[kind] == NULL || !outcomes_judge(s, kind, now_ms).v.blames_server))
-			continue;
-		p->missing++;
-		if (address[0] != '\0')
-			p->conns[kind] = conn_dial(fe->home, address, NULL, PROBE_LASTING_MS, &events, p);
+	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
+		if (can_move_affect(s, kind) &&
+		    (outcomes_is_probed(s->owner, kind) ||
+		     (s->rows[kind] != NULL && outcomes_judge(s, kind, now_ms).v.blames_server)))
+			fe_knock_begin(&p->knocks[kind], fe->home, at.at[service_of_traffic[kind]], PROBE_LASTING_MS);
 	}
 }
 
 static void send_complaint(struct server_outcomes *s, const struct row_verdict *j, uint64_t now_ms)
 {
-	if (!locations_complain(s->owner->fe->locations, s->name, s->partner.member, !j->probe_fails && j->v.is_silent) ||
+	if (!locations_complain(s->owner->fe->locations, s->name, s->partner.member,
+	                        !j->probe_fails && j->v.is_silent) ||
 	    s->complaining_ms != 0)
 		return;
 	s->complaining_ms = now_ms;
@@ -94,9 +86,9 @@ static void continue_complaint(struct server_outcomes *s, const struct row_verdi
 	struct partner_check *p = &s->partner;
 
 	if (p->member[0] != '\0') {
-		if (now_ms < p->began_ms + (p->missing == 0 ? PARTNER_CHECK_MS : PROBE_LASTING_MS))
+		if (now_ms < p->began_ms + (has_partner_greeted(p) ? PARTNER_CHECK_MS : PROBE_LASTING_MS))
 			return;
-		if (p->missing == 0)
+		if (has_partner_greeted(p))
 			send_complaint(s, j, now_ms);
 		else
 			p->turn++;
@@ -110,20 +102,26 @@ static void continue_complaint(struct server_outcomes *s, const struct row_verdi
 bool outcomes_consider_complaint(struct server_outcomes *s, uint64_t now_ms)
 {
 	struct row_verdict worst = { 0 };
+	bool is_overloaded = false, is_broken = false, has_trouble = false;
 	bool is_excused = is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms);
 
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
 		if (s->rows[kind] != NULL) {
 			const struct row_verdict j = outcomes_judge(s, kind, now_ms);
 
-			is_excused = is_excused || j.is_overloaded;
-			if (!worst.probe_fails && (j.probe_fails || j.v.blames_server))
+			is_excused = is_excused || j.is_shedding;
+			is_overloaded = is_overloaded || j.is_overloaded;
+			has_trouble = has_trouble || j.probe_fails || j.v.blames_server;
+			if ((!j.probe_fails && !j.v.blames_server) || !can_move_affect(s, kind))
+				continue;
+			is_broken = is_broken || j.probe_fails_quickly;
+			if (!worst.probe_fails)
 				worst = j;
 		}
 	}
-	if (worst.v.state == OUTCOMES_OK || is_excused)
+	if (worst.v.state == OUTCOMES_OK || is_excused || (is_overloaded && !is_broken))
 		outcomes_end_complaint(s);
 	else
 		continue_complaint(s, &worst, now_ms);
-	return worst.v.state != OUTCOMES_OK;
+	return has_trouble;
 }

@@ -2,6 +2,7 @@
 #ifndef ROOST_FRONTEND_OUTCOMES_PRIVATE_H
 #define ROOST_FRONTEND_OUTCOMES_PRIVATE_H
 
+#include "fe_knock.h"
 #include "outcomes.h"
 
 #define PROBED_KINDS 2
@@ -25,13 +26,11 @@ struct table_row {
 	uint64_t since_ms, seen_ms;
 };
 
-/* Connections that only wait for a member's greeting. */
 struct partner_check {
 	char member[LOCATIONS_SERVER_MAX]; /* empty: none is being checked */
 	size_t turn;
 	uint64_t began_ms;
-	struct conn *conns[TRAFFIC_KINDS];
-	unsigned missing; /* greetings */
+	struct fe_knock knocks[TRAFFIC_KINDS];
 };
 
 struct server_outcomes {
@@ -41,9 +40,10 @@ struct server_outcomes {
 	struct table_row *rows[TRAFFIC_KINDS]; /* NULL: unused so far */
 	struct probe_state probes[PROBED_KINDS];
 	bool exists;
-	uint64_t term_ms; /* when the term began, as far as this process knows */
-	bool has_changed; /* it is not the first one */
-	bool has_trouble; /* it is reviewed frequently; only the home loop writes this */
+	uint64_t trial_ms; /* when a delivery was last let through although it was hopeless */
+	uint64_t term_ms;  /* when the term began, as far as this process knows */
+	bool has_changed;  /* it is not the first one */
+	bool has_trouble;  /* it is reviewed frequently; only the home loop writes this */
 
 	/* Only the home loop uses these. */
 	uint64_t doubted_ms;
@@ -73,7 +73,8 @@ struct outcomes {
 struct row_verdict {
 	struct outcome_verdict v;
 	bool is_known, is_overloaded, is_hopeless;
-	bool probe_fails;
+	bool is_shedding; /* the overload is a limit that refuses probes, and not only late answers */
+	bool probe_fails, probe_fails_quickly;
 	char why[OUTCOME_WHY_SIZE];
 };
 

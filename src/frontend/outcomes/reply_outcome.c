@@ -3,6 +3,12 @@
 
 #include "suspect.h"
 
+/* Limits on the load, and what both members depend on. */
+static const char *const other_causes[] = { "max_inflight)",       "(max_connections", "(LimitNOFILE)",
+	                                    "cannot be looked up", "is not ready",     "cannot be made now",
+	                                    "the archive",         "the directory",    "the groups",
+	                                    "too many changes",    "mupdate server" };
+
 static bool reply_mentions(struct bytes text, const char *words)
 {
 	return bytes_search(text, bytes_of(words)) < text.n;
@@ -13,10 +19,11 @@ enum outcome outcome_of_temporary_error(struct bytes text)
 	if (reply_mentions(text, "max_inflight_user_percent)") || reply_mentions(text, "max_connections_per_user)") ||
 	    reply_mentions(text, SUSPECT_REFUSAL))
 		return OUTCOME_IGNORED;
-	return reply_mentions(text, "max_inflight)") || reply_mentions(text, "(max_connections") ||
-	                       reply_mentions(text, "(LimitNOFILE)")
-	               ? OUTCOME_SHED
-	               : OUTCOME_FAILED;
+	for (size_t i = 0; i < sizeof(other_causes) / sizeof(other_causes[0]); i++) {
+		if (reply_mentions(text, other_causes[i]))
+			return OUTCOME_SHED;
+	}
+	return OUTCOME_FAILED;
 }
 
 enum outcome outcome_of_imap(const struct imap_response *r)

@@ -155,10 +155,13 @@ static void open_inbox(struct fe_pop3 *s)
 	case LOCATIONS_FOUND:
 		break;
 	}
-	fe_pop3_time_request(s, POP3_PASS);
-	if (!is_active)
+	if (!is_active) {
+		timed_request_end(&s->request, OUTCOME_IGNORED, BYTES_NONE);
 		try_later(s, "the mailbox is being made or moved");
-	else if (!locations_master(locations, s->server, SERVICE_POP3, address, &s->relay.epoch))
+		return;
+	}
+	fe_pop3_time_request(s, POP3_PASS);
+	if (!locations_master(locations, s->server, SERVICE_POP3, address, &s->relay.epoch))
 		try_later(s, "the server has no master that serves POP3");
 	else if (peer_link_rests(address))
 		try_later(s, "TLS with the server cannot be had");

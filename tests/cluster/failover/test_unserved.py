@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import re
+import signal
 import threading
 import time
 
@@ -149,7 +150,7 @@ def test_an_idle_site_writes_nothing_and_still_notices():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault, frontends, seconds", [
-    ("mute,frontend:frontend1,MASTER", 2, 60), ("mute,frontend:*,backend:*", 1, 60), ("freeze,frontend:*/*,6000,300", 1, 60),
+    ("mute,frontend:frontend1,MASTER", 2, 60), ("mute,backend:*,frontend:*", 1, 60),
     ("disk,backend:*/*,3000", 1, 600), ("disk,backend:*/*,9000", 1, 90), ("disk,REPLICA/*,9000", 1, 90), ("stuck,REPLICA/flusher", 1, 60),
     ("slow,backend:*/loop*,1500", 1, 600)])
 def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds):
@@ -160,6 +161,30 @@ def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds)
             time.sleep(seconds)
         assert moves(cluster) == 0
         assert re.search(r'outcome="(late|failed|unanswered)"\S* [1-9]', cluster.frontends[0].get("/metrics")[1]), "the fault has had no effect"
+
+
+@pytest.mark.slow
+def test_a_pause_of_the_frontend_moves_nothing():
+    with site() as cluster, contextlib.ExitStack() as stack:
+        frontend = cluster.frontends[0]
+        sessions = [stack.enter_context(imap(frontend, user, PASSWORD)) for user in USERS]
+        with schedule.faults("mute,backend:*,frontend:*"):
+            for session in sessions:
+                session.connection.send("a SELECT INBOX\r\n")
+            time.sleep(1.5)
+            frontend.send(signal.SIGSTOP)
+        time.sleep(8)
+        frontend.send(signal.SIGCONT)
+        time.sleep(20)
+        assert counts(frontend, "imap")[1] == len(USERS) and moves(cluster) == 0
+
+
+@pytest.mark.slow
+def test_a_partner_that_only_greets_is_tried_once():
+    with site() as cluster:
+        with traffic(cluster.frontends), schedule.faults("mute,frontend:*,backend:*"):
+            time.sleep(90)
+        assert moves(cluster) == 1
 
 
 @pytest.mark.slow
@@ -235,3 +260,17 @@ def test_few_deliveries_hang_at_a_server_that_passes_its_probes():
             others = [postfix.submit(timed, receive, frontend, "ann") for _ in range(12)]
             assert len(concurrent.futures.wait(others, 2).not_done) <= 3
         assert sum(job.result()[0] for job in (first, *others)) == len(read(frontend, "ann"))
+
+
+@pytest.mark.slow
+def test_a_command_that_a_failing_master_has_received_waits_for_the_next_one():
+    with site(failover_if_unserved="no") as cluster, imap(cluster.frontends[0], "ann", PASSWORD) as session:
+        master, frontend, text = cluster.master("backenda"), cluster.frontends[0], text_of("m1")
+        session.must("SELECT INBOX")
+        with schedule.faults(f"mute,backend:{master.name},frontend:*"):
+            session.connection.send(f"a APPEND INBOX {{{len(text)}+}}\r\n{text}\r\n")
+            until_empty(lambda: not row(frontend, "imap")["refusing"], "it is known to fail", 80)
+            master.end(signal.SIGKILL)
+        while (line := session.connection.line()).startswith("* "):
+            assert not line.startswith("* BYE")
+        assert line.startswith("a OK") and len(read(frontend, "ann")) == 1

@@ -67,10 +67,10 @@ static void one_user_is_reported_only_alone_and_never_blames_the_server(void **s
 static void a_quiet_site_is_judged_by_its_last_users(void **state)
 {
 	(void)run(1, 10, 0, OUTCOME_FAILED);
-	for (uint64_t user = 0; user < 2; user++) {
-		now_ms += 20000;
+	for (uint64_t user = 0; user < 5; user++) {
+		now_ms += 12000;
 		add(user, FETCH, OUTCOME_FAILED, 1);
-		assert_int_equal(outcome_row_judge(&row, now_ms).blames_server, user);
+		assert_int_equal(outcome_row_judge(&row, now_ms).blames_server, user == 4);
 	}
 }
 

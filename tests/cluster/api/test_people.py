@@ -61,6 +61,7 @@ def test_a_users_life(site, admin):
     admin.refused(404, "GET", "/users/una")
 
 
+@pytest.mark.slow
 def test_a_rename_or_deletion_has_reached_a_slow_frontend_when_it_ends(site, admin):
     config = f"{site.m.dir}/slow-admin.conf"
     write_admin_config(config, site.m.mupdate_port)

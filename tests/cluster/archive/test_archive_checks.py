@@ -66,6 +66,7 @@ def test_the_budget_holds_across_a_restart_and_presence_is_checked_beyond_it(wor
     replica.start()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", [flip_last_bit, lambda content: content[:-1], None], ids=["bit", "size", "lost"])
 def test_damage_that_nobody_reads_is_reported_on_both_members(world, damage):
     world.add("cleo", 1)

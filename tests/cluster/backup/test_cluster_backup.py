@@ -90,6 +90,7 @@ def test_a_backup_that_lacks_archived_mail_is_marked(site):
     assert completeness() == [False, True]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault, cause", [("full", "the bucket is full"), ("down", "unreachable")])
 def test_a_failing_bucket_is_reported(site, fault, cause):
     site.s3.fault = fault

@@ -177,6 +177,7 @@ def test_full_target_leaves_all_where_it_is(small_disk):
     m.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb, user", [("COPY", "fred"), ("MOVE", "ann")])
 def test_next_master_finishes_a_copy(pair, verb, user):
     master, session = wait_for(pair.in_sync_master, "in sync"), session_id()

@@ -195,6 +195,7 @@ def test_one_disk_is_full(monkeypatch):
     s.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", ["master", "replica"])
 def test_one_disk_hangs(role, monkeypatch):
     s = Server(lease_ms=1000)

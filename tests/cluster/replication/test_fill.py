@@ -127,6 +127,7 @@ def test_old_mail_changes_meanwhile(limits):
         assert (read(s), read(s, "Kept")) == (s.mail, kept)
 
 
+@pytest.mark.slow
 def test_large_packs_and_a_long_journal():
     """The packs need direct I/O in several requests, and the entries several bursts."""
     with new_server(journal_segment_size="8M", copy_rate=0) as s:
@@ -140,6 +141,7 @@ def test_large_packs_and_a_long_journal():
         assert "driver.fill.finished" in s.new.text()
 
 
+@pytest.mark.slow
 def test_users_move_in_and_out_meanwhile():
     m = move_workload.start({"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]},
                             limits={"journal_segment_size": "128K", "copy_rate": "8K"})
@@ -187,6 +189,7 @@ def test_a_purge_reaches_the_packs_that_have_arrived():
         finish(s)
 
 
+@pytest.mark.slow
 def test_the_disk_fills_during_the_transfer(small_disk):
     disk = small_disk("64m")
     with new_server() as s:

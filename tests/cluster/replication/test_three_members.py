@@ -49,6 +49,7 @@ def test_two_masters_die_one_after_the_other():
         check(s, [load], SEED)
 
 
+@pytest.mark.slow
 def test_hand_overs_among_three():
     """Orderly ones refuse nothing; the others follow the new master."""
     print("ROOST_SEED", SEED)

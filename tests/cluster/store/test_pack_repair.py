@@ -133,6 +133,7 @@ def test_a_query_repairs_a_structure_that_it_cannot_read(world):
         wait_for(lambda member=replica: "ok: " in verify(member, None), "the summaries are rebuilt")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", ["pack", "pack and catalog", "directory"])
 def test_missing_packs(world, loss):
     world.add(2)  # the other member has these in its journal

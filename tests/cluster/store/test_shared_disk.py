@@ -117,6 +117,7 @@ def test_one_partition_makes_room_for_another(cluster, delay):
         assert roost(d, "rebuild").stdout.count("rebuilt: ") >= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("was_master", [False, True])
 def test_a_nearly_full_master_keeps_the_entries_that_its_replica_has_just_missed(cluster, was_master):
     """The replica would have no room for a snapshot beside its own copy."""

@@ -54,6 +54,7 @@ def test_every_command_in_the_source_is_listed(commands):
     assert sorted(defined) == sorted(c["name"] for c in commands)
 
 
+@pytest.mark.slow
 def test_every_command_has_help_with_its_options_and_an_example(commands):
     for c in commands:
         done = run(*c["name"].split(), "--help")
@@ -74,6 +75,7 @@ def test_all_ways_to_ask_for_help_agree(name):
     assert {(r.returncode, r.stdout) for r in results} == {(0, results[0].stdout)}
 
 
+@pytest.mark.slow
 def test_every_example_parses(commands):
     for c in commands:
         name = c["name"].split()

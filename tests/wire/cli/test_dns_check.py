@@ -134,6 +134,7 @@ def test_the_published_records_are_right(m, published):
     assert m.roost("dns", "--check").endswith(" right, 0 unknown, 0 missing, 0 different\n")
 
 
+@pytest.mark.slow
 @pytest.mark.smoke("example.org-TXT-texts1-None")
 @pytest.mark.parametrize("name, kind, texts, state", [
     ("example.org", "TXT", ["v=spf1 ip4:192.0.2.0/30 include:relay.example.net -all", "verification=1"], None),

@@ -266,6 +266,7 @@ def test_limits(c):
     ok(c.cmd('UID STORE 100:200 ANNOTATION (/comment (value.priv "x"))'))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [
     "FETCH 1 (ANNOTATION)", "FETCH 1 (ANNOTATION ())", "FETCH 1 (ANNOTATION (/comment))", "FETCH 1 (ANNOTATION (/comment ()))",
     "FETCH 1 (ANNOTATION (() value))", "FETCH 1 (ANNOTATION (/comment nothing))", "FETCH 1 (ANNOTATION (comment value))",

@@ -93,6 +93,7 @@ def test_search_modseq(c):
     assert esearch(c.cmd("SEARCH RETURN (COUNT) MODSEQ 99999999")) == "COUNT 0"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [
     "SELECT Box (QRESYNC (1 1))", "UID FETCH 1:* (FLAGS) (CHANGEDSINCE 1 VANISHED)",  # not enabled
     "SELECT Box (", "SELECT Box ()", "SELECT Box (NOSUCH)", "SELECT Box (CONDSTORE CONDSTORE)", "SELECT Box (QRESYNC)",

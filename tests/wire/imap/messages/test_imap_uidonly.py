@@ -24,6 +24,7 @@ def test_is_offered(session):
     assert " UIDONLY" in "".join(ok(session().cmd("CAPABILITY")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [
     "FETCH 1 FLAGS", "FETCH 1:* (UID)", r"STORE 1 +FLAGS (\Seen)", "COPY 1 INBOX", "MOVE * INBOX", "SEARCH ALL", "SEARCH RETURN (MIN) UNSEEN",
     "UID SEARCH 1:5", "UID SEARCH NOT (OR FLAGGED 2)", "UID SEARCH *", "SORT (DATE) UTF-8 ALL", "UID SORT (DATE) UTF-8 2:4",

@@ -69,6 +69,7 @@ def test_example(c):
     assert c.cmd("FETCH 1 UID")[1].startswith("BAD")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sources,wanted", [
     ("mailboxes folder1", {"folder1"}), ("mailboxes (folder1 Folder2)", {"folder1", "Folder2"}), ("subtree-one (Folder2)", {"Folder2", "Folder2/peach"}),
     ("subtree (Folder2 folder1)", {"folder1", "Folder2", "Folder2/peach", "Folder2/peach/stone"}),
@@ -156,6 +157,7 @@ def test_refused_alike_by_all(c):
     assert esearch(c, "IN (mailboxes folder1) UID 1:2") == {"folder1": "ALL 1:2"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", [
     "", "IN ALL", "IN () ALL", "IN (bogus) ALL", 'IN ("personal") ALL', "IN (selected-delayed) ALL", "IN (subtree-one) ALL", "IN (subtree-one ) ALL",
     "IN (subtree-one (Test) ) ALL", "IN (mailboxes ()) ALL", "IN (mailboxes (a b) ALL", "IN (personal)", "IN (personal) RETURN (NOSUCH) ALL",

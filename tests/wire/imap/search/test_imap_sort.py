@@ -219,6 +219,7 @@ def test_partial(session):
     assert len(ok(c.cmd("UID FETCH 1:* (UID) (PARTIAL -7:-99)"))) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [
     "SORT", "SORT (DATE)", "SORT (DATE) UTF-8", "SORT () UTF-8 ALL", "SORT (NOSUCH) UTF-8 ALL", "SORT (REVERSE) UTF-8 ALL",
     "SORT DATE UTF-8 ALL", "SORT (DATE UTF-8 ALL", "SORT RETURN (NOSUCH) (DATE) UTF-8 ALL", "SORT RETURN (SAVE) (DATE) UTF-8 ALL",

@@ -186,6 +186,7 @@ def test_the_index_changes_no_result(two, clients):
     assert metric(two[0].first, "roost_search_failures_total") == 0
 
 
+@pytest.mark.slow
 def test_sort_and_thread_find_the_same(clients):
     rng = random.Random(SEED + 2)
     for _ in range(8):

@@ -43,7 +43,8 @@ bool locations_complain(struct locations *p, const char *server, const char *par
 	uint64_t epoch;
 	bool is_sent;
 
-	if (p->client == NULL || p->part != LOCATIONS_ONLY || mupdate_client_level(p->client) < MUPDATE_LEVEL_COMPLAINTS)
+	if (p->client == NULL || p->part != LOCATIONS_ONLY ||
+	    mupdate_client_level(p->client) < MUPDATE_LEVEL_COMPLAINTS)
 		return false;
 	(void)locations_master(p, server, SERVICE_IMAP, address, &epoch);
 	buffer_add_u64(&text, epoch);

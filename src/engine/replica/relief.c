@@ -57,7 +57,9 @@ static unsigned unforgiven_moves(const struct relief *r, uint64_t now_ms)
 uint64_t relief_wait_ms(const struct relief *r, uint64_t now_ms)
 {
 	const unsigned moves = unforgiven_moves(r, now_ms);
-	const uint64_t gap_ms = moves == 0 ? 0 : (r->was_futile ? RELIEF_FUTILE_GAP_MS : RELIEF_FIRST_GAP_MS) << (moves - 1);
+	const uint64_t gap_ms = moves == 0
+	                                ? 0
+	                                : (r->was_futile ? RELIEF_FUTILE_GAP_MS : RELIEF_FIRST_GAP_MS) << (moves - 1);
 
 	return gap_ms - MIN(gap_ms, now_ms - r->moved_ms);
 }

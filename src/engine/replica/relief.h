@@ -15,7 +15,7 @@ struct relief {
 	struct relief_vote {
 		uint64_t frontend, at_ms;
 		size_t partner;
-	} *votes;
+	} * votes;
 	size_t vote_count;
 	uint64_t epoch;
 	int master;
@@ -50,7 +50,8 @@ enum relief_step {
 
 void relief_note_term(struct relief *r, uint64_t epoch, int master, uint64_t now_ms);
 /* Frontends repeat their complaints, so nothing else has to drive the steps. */
-enum relief_step relief_note_complaint(struct relief *r, const struct relief_complaint *c, const struct relief_facts *x);
+enum relief_step relief_note_complaint(struct relief *r, const struct relief_complaint *c,
+                                       const struct relief_facts *x);
 /* For how long the role must still stay where it is. */
 uint64_t relief_wait_ms(const struct relief *r, uint64_t now_ms);
 void relief_fini(struct relief *r);

@@ -28,7 +28,8 @@ static enum request_wait imap_command_waits_for(const struct timed_request *r)
 {
 	const struct fe_imap *s = LIST_OBJECT(r, const struct fe_imap, request);
 
-	return s->is_leaving || s->orphan != NULL || s->output.is_awaited || conn_pending(s->conn) > 0 ? REQUEST_EXCUSED : REQUEST_WAITS;
+	return s->is_leaving || s->orphan != NULL || s->output.is_awaited || conn_pending(s->conn) > 0 ? REQUEST_EXCUSED
+	                                                                                               : REQUEST_WAITS;
 }
 
 /* An administrator's commands, such as XFER, may take any time. */
@@ -41,8 +42,8 @@ void fe_imap_outcome_begin(struct fe_imap *s)
 	if (s->is_admin)
 		return;
 	s->request.waits_for = imap_command_waits_for;
-	timed_request_begin(&s->request, outcomes_row(fe_imap_frontend(s)->outcomes, s->cmd.server, TRAFFIC_IMAP), event,
-	                    s->cmd.raw.n + (s->cmd.operation != NULL ? s->cmd.operation->held : 0));
+	timed_request_begin(&s->request, outcomes_row(fe_imap_frontend(s)->outcomes, s->cmd.server, TRAFFIC_IMAP),
+	                    event, s->cmd.raw.n + (s->cmd.operation != NULL ? s->cmd.operation->held : 0));
 }
 
 void fe_imap_outcome_note(struct fe_imap *s, const struct imap_response *r)

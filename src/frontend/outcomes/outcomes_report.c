@@ -83,7 +83,8 @@ static bool read_reach(const struct server_outcomes *s, char why_r[OUTCOME_WHY_S
 		if (outcomes_probe_was_early(s, kind)) {
 			is_known = false;
 		} else if (s->probes[kind].failing_ms != 0) {
-			(void)snprintf(why_r, OUTCOME_WHY_SIZE + 8, "%s: %s", kind == TRAFFIC_IMAP ? "IMAP" : "LMTP", s->probes[kind].why);
+			(void)snprintf(why_r, OUTCOME_WHY_SIZE + 8, "%s: %s", kind == TRAFFIC_IMAP ? "IMAP" : "LMTP",
+			               s->probes[kind].why);
 			return true;
 		}
 	}

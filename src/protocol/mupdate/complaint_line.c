@@ -12,7 +12,9 @@ bool complaint_read(const struct mupdate_line *line, struct complaint *c_r)
 
 	if (line->count < 4)
 		return false;
-	*c_r = (struct complaint){ .server = a[0], .partner = a[2], .is_silent = bytes_equal(a[3], complaint_symptom(true)) };
+	*c_r = (struct complaint){ .server = a[0],
+		                   .partner = a[2],
+		                   .is_silent = bytes_equal(a[3], complaint_symptom(true)) };
 	if (line->count >= 6 && bytes_to_u64(a[5], UINT32_MAX, &c_r->frontends))
 		c_r->frontend = a[4];
 	return bytes_to_u64(a[1], UINT64_MAX, &c_r->epoch);

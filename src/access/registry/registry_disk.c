@@ -260,8 +260,10 @@ bool registry_disk_commit(struct kv_txn **t, struct bytes changed, struct fault 
 
 	if (!uses_spare()) {
 		const bool has_failed = kv_has_failed(*t);
-		const struct copy_marks marks = has_failed ? (struct copy_marks){ 0 } : marks_of_copy(*t);
+		struct copy_marks marks = { 0 };
 
+		if (!has_failed)
+			marks = marks_of_copy(*t);
 		*t = NULL;
 		if (call_disk_or_switch(commit_in_file)) {
 			*why = copy_disk.why;

@@ -137,7 +137,8 @@ def test_servers(site):
 
 def test_graphs(site):
     figures = result(site, "graphs", "--minutes", 3)["figures"]
-    assert [(figure["name"], len(figure["values"])) for figure in figures] == [("delivered", 3), ("sessions", 3), ("refused_logins", 3), ("queued", 3)]
+    assert [(figure["name"], len(figure["values"])) for figure in figures] == [
+        (name, 3) for name in ("delivered", "sessions", "refused_logins", "queued", "requests", "served_in_time")]
 
 
 def test_sharing(site):

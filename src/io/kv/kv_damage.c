@@ -108,11 +108,16 @@ static const struct kv *kv_at(const uint8_t *address)
 static void on_signal(int signo, siginfo_t *info, void *context)
 {
 	const struct kv *kv = kv_inside != NULL ? kv_inside : kv_at(info->si_addr);
+	const struct sigaction *former = &before[signo == SIGBUS];
+	const bool was_sent = info->si_code <= 0;
 
-	(void)context;
-	if (kv == NULL) {
-		/* Not ours: it happens again, as if nobody had been here. */
-		(void)sigaction(signo, &before[signo == SIGBUS], NULL);
+	if (kv == NULL || was_sent) {
+		/* The former handler gets it. A fault repeats when this one returns, but a sent signal does not. */
+		(void)sigaction(signo, former, NULL);
+		if (was_sent && (former->sa_flags & SA_SIGINFO) != 0)
+			former->sa_sigaction(signo, info, context);
+		else if (was_sent)
+			(void)raise(signo);
 		return;
 	}
 	/* Should the line hang on what this thread holds, the process ends all the same. */

@@ -195,6 +195,11 @@ def test_a_lock_and_a_signal_from_outside_blame_no_input(m):
     assert ["id" in crash for crash in status(master)["crashes"]] == [False]
 
 
+def test_a_segmentation_fault_that_was_only_sent_ends_the_daemon_too(m):
+    m.wait_master().process.send_signal(signal.SIGSEGV)
+    settle(m, 1, "signal from outside")
+
+
 def test_the_status_shows_why_a_member_has_exited(m):
     master, replica = m.members.values()
     m.kill_replica(master, replica)

@@ -6,7 +6,7 @@
 #define ISOLATED_FROM 3 /* so many silent daemons, and no other, are more likely one broken network */
 #define DEFERRED_MANY 10
 
-#define CHECK_ROUTE "Check the firewall between them, tls_client_ca_file, and the frontend's proxy_password."
+#define CHECK_ROUTE "Check DNS, the firewall between them, tls_client_ca_file, and the frontend's proxy_password."
 
 bool judge_start(struct health *h)
 {
@@ -50,6 +50,8 @@ static void judge_status_port(struct health *h, struct health_daemon *d)
 {
 	const char *name = health_name(h, d);
 
+	if (d->page != NULL) /* it may have stopped between two questions */
+		return;
 	if (d->silence[0] != '\0') {
 		const char *text = health_say(h, "%s is connected, but its status cannot be read", name);
 		const char *cause = d->is_unresolved ? "DNS and this host's /etc/resolv.conf"
@@ -60,7 +62,7 @@ static void judge_status_port(struct health *h, struct health_daemon *d)
 		if (d->is_joined)
 			health_blame(h, d, HEALTH_WARNING, "status_unreadable", text, advice);
 		health_note_unchecked(h, d, "status_unreadable", text, advice);
-	} else if (d->page == NULL && d->at[0] != '\0' && d->admin[0] == '\0' && d != h->mupdate && !d->is_cyrus) {
+	} else if (d->at[0] != '\0' && d->admin[0] == '\0' && d != h->mupdate && !d->is_cyrus) {
 		health_note_unchecked(h, d, "status_unreadable",
 		                      health_say(h, "%s was not checked, because it has no status port", name),
 		                      "Set admin_listen there, and restart it.");

@@ -10,9 +10,10 @@ static bool run_test_alert(const struct args *a, struct fault *why)
 	bool ok = true;
 
 	if (!config_switch(a->config, "alerts") || !config_word(a->config, "alert_to", 0, &to))
-		return fault_set(why, FAULT_OPERATOR,
-		                 "%s needs `alerts: yes` and alert_to; on a site, run roost setup --alerts ADDRESS",
-		                 config_path(a->config));
+		return fault_set(
+			why, FAULT_OPERATOR,
+			"%s needs `alerts: yes` and alert_to, which only members and mupdate servers have; on a site, roost setup --alerts ADDRESS writes them",
+			config_path(a->config));
 	if (!alerts_check_config(a->config, why))
 		return false;
 	for (; config_word(a->config, "alert_to", e.recipient, &to); e.recipient++) {

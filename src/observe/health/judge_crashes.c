@@ -33,10 +33,14 @@ static void judge_suspect(struct health *h, const json_t *s, int64_t now)
 		p.text = health_say(h, "The %s is left out: %s", describe_suspect(h, s), last);
 		p.advice = health_say(h, "Report this bug. When it is fixed, run: roost crash retry %s", retry);
 	} else {
+		const bool was_signalled = strcmp(json_get_text(s, "cause"), "signal from outside") == 0;
+
 		p.severity = age_s < CRASH_WARNS_S ? HEALTH_WARNING : HEALTH_NOTICE;
 		if (id[0] != '\0')
 			p.text = health_say(h, "%s in the %s", last, describe_suspect(h, s));
-		p.advice = health_say(h, "Read its log, and report the bug. To dismiss this, run: roost crash retry %s",
+		p.advice = health_say(h, "Read its log, and %s. To dismiss this, run: roost crash retry %s",
+		                      was_signalled ? "find out whether systemd's watchdog or a person sent the signal"
+		                                    : "report the bug",
 		                      retry);
 	}
 	health_add(h, p);

@@ -273,8 +273,9 @@ static void judge_replica(struct health *h, const struct health_server *s, struc
 	else if (health_filling_page(m->page) != NULL)
 		judge_filling(h, s, m);
 	else if (!is_in_sync(s, m) && should_be_in_sync(h, s, m) && !health_is_kept_out(s, m))
-		blame_replica(h, s, m, "member_behind", "is catching up",
-		              "Leave the master running until it is in sync. roost status shows how far it is.");
+		blame_replica(
+			h, s, m, "member_behind", "is catching up",
+			"Leave the master running until it is in sync. roost status shows how far it is. If it makes no progress, check its disk and the network between the members.");
 	if (missing == NULL)
 		judge_layout(h, s, m);
 }

@@ -7,7 +7,8 @@
 #include "clock.h"
 #include "json.h"
 
-void last_failover_note(struct last_failover *f, const struct ballot *b, const char *self, struct bytes master)
+void last_failover_note(struct last_failover *f, const struct ballot *b, const char *self, struct bytes master,
+                        bool is_relief)
 {
 	bool has_taken = b->voters != 0 && (b->asked.kind == VOTE_TAKE || b->asked.kind == VOTE_TAKE_EMPTY);
 	bool has_ended = f->has_master_ended;
@@ -17,6 +18,7 @@ void last_failover_note(struct last_failover *f, const struct ballot *b, const c
 		return;
 	memcpy(f->from, f->to, sizeof(f->from));
 	(void)snprintf(f->to, sizeof(f->to), "%.*s", BYTES_FMT(master));
+	f->was_unserved = is_relief;
 	f->at_ms = clock_mono_ms();
 	if (!bytes_equal_str(master, self))
 		f->why = "";
@@ -35,6 +37,8 @@ void last_failover_json(const struct last_failover *f, struct buffer *to)
 	json_key_string(to, "from", bytes_of(f->from));
 	json_key_string(to, "to", bytes_of(f->to));
 	json_key_string(to, "why", bytes_of(f->why));
+	if (f->was_unserved)
+		json_key_bool(to, "unserved", true);
 	json_key_u64(to, "ago_s", (clock_mono_ms() - f->at_ms) / 1000);
 	buffer_add_u8(to, '}');
 }

@@ -11,10 +11,12 @@ struct last_failover {
 	const char *why;
 	uint64_t at_ms;
 	bool has_master_ended; /* its witness has said so in this term; the owner sets it */
+	bool was_unserved;     /* the frontends' complaints have caused it */
 };
 
 /* The directory names MASTER, before B has its answer. SELF is this member. */
-void last_failover_note(struct last_failover *f, const struct ballot *b, const char *self, struct bytes master);
+void last_failover_note(struct last_failover *f, const struct ballot *b, const char *self, struct bytes master,
+                        bool is_relief);
 /* Append "last_failover" to a JSON object, if there was one. */
 void last_failover_json(const struct last_failover *f, struct buffer *to);
 

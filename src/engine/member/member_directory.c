@@ -75,8 +75,8 @@ static void on_server(void *arg, struct bytes server, uint64_t epoch, struct byt
 		return;
 	if (bytes_equal_nocase_str(server, m->server)) {
 		member_join_note_term(m, epoch, master, in_sync);
+		member_term_told(m, epoch, master, in_sync); /* it reads the complaints about the former term */
 		member_relief_note_term(m, epoch, master);
-		member_term_told(m, epoch, master, in_sync);
 		mailbox_list_named(m, epoch > 0 && bytes_equal_str(master, m->name));
 	} else {
 		mailbox_list_retry_soon(m); /* its new master may give up contested names */

@@ -198,7 +198,8 @@ void member_term_roll_call(struct local_member *m, uint64_t epoch, struct bytes 
 
 void member_term_told(struct local_member *m, uint64_t epoch, struct bytes master, struct bytes in_sync)
 {
-	last_failover_note(&m->last_failover, &m->ballot, m->name, master);
+	last_failover_note(&m->last_failover, &m->ballot, m->name, master,
+	                   relief_is_under_way(&m->relief, clock_mono_ms()));
 	member_status_refresh(m->writers[0]); /* before the role changes, which the status reads directly */
 	tell_term(m, EVENT_CONFIG, epoch, master, in_sync);
 	if (m->is_answer_lost && m->ballot.asked.epoch < epoch) {

@@ -32,6 +32,11 @@ void relief_note_term(struct relief *r, uint64_t epoch, int master, uint64_t now
 	r->asked_ms = 0;
 }
 
+bool relief_is_under_way(const struct relief *r, uint64_t now_ms)
+{
+	return r->asked_ms != 0 && now_ms < r->majority_ms + RELIEF_VOTE_MS;
+}
+
 /* Returns how many frontends name the same partner as C. */
 static size_t add_relief_vote(struct relief *r, const struct relief_complaint *c, uint64_t now_ms)
 {

@@ -52,6 +52,8 @@ void relief_note_term(struct relief *r, uint64_t epoch, int master, uint64_t now
 /* Frontends repeat their complaints, so nothing else has to drive the steps. */
 enum relief_step relief_note_complaint(struct relief *r, const struct relief_complaint *c,
                                        const struct relief_facts *x);
+/* Whether this member has asked for the role in this term, and the complaints continue. */
+bool relief_is_under_way(const struct relief *r, uint64_t now_ms);
 /* For how long the role must still stay where it is. */
 uint64_t relief_wait_ms(const struct relief *r, uint64_t now_ms);
 void relief_fini(struct relief *r);

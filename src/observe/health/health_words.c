@@ -156,7 +156,8 @@ const char *health_failover_text(struct health *h, const struct health_server *s
 	if (last == NULL)
 		return "";
 	why = json_get_text(last, "why");
-	did = strcmp(why, "ended") == 0         ? "'s process ended"
+	did = json_get_flag(last, "unserved")   ? " did not serve its users"
+	      : strcmp(why, "ended") == 0       ? "'s process ended"
 	      : strcmp(why, "silent") == 0      ? " stopped answering"
 	      : strcmp(why, "handed_over") == 0 ? " handed over in order"
 	                                        : " was master";

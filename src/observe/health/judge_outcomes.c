@@ -4,6 +4,8 @@
 
 #include "health_private.h"
 
+#define RELIEF_REPORTED_S 86400
+
 /* The worst comes first. */
 static const struct outcome_rule {
 	const char *state;
@@ -274,6 +276,25 @@ static void judge_unknown_service(struct health *h, const struct health_server *
 	}
 }
 
+/* The former master gets no requests, so nothing shows whether its fault is gone. */
+static void judge_relief(struct health *h, struct health_server *s)
+{
+	const json_t *last = s->serving != NULL ? json_object_get(s->serving->page, "last_failover") : NULL;
+	const int64_t ago_s = health_number(last, "ago_s");
+	const char *former = json_get_text(last, "from");
+
+	if (!json_get_flag(last, "unserved") || ago_s >= RELIEF_REPORTED_S)
+		return;
+	health_blame_server(
+		h, s, HEALTH_NOTICE, "master_relieved",
+		health_say(h, "%s was replaced %s ago because it did not serve its users, and may still be faulty",
+	                   former, health_duration(h, ago_s)),
+		health_say(
+			h,
+			"Look for frontend.server.unserved in a frontend's log, and repair the cause. To try %s again, run: roost failover %s",
+			former, s->name));
+}
+
 bool health_is_effect(const struct health_problem *p)
 {
 	HEALTH_EACH (rule, outcome_rules, sizeof(outcome_rules) / sizeof(outcome_rules[0])) {
@@ -289,5 +310,6 @@ void judge_outcomes(struct health *h)
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (!s->is_forgotten && !judge_service(h, s) && (s->serving != NULL || s->is_cyrus))
 			judge_unknown_service(h, s);
+		judge_relief(h, s);
 	}
 }

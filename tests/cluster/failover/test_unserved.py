@@ -129,6 +129,7 @@ def test_the_role_moves_within_15_seconds_and_clients_only_wait(faults, is_force
         assert all(is_served and seconds < 15 for is_served, seconds in results), results
         assert moves(cluster) == 1 and ("driver.relief.forced" in partner_of(cluster, master).text()) == is_forced
         cluster.heal()
+        assert f"{master.name} was replaced" in cluster.run("status").stdout
         assert len(read(frontend, "ann")) == 1
 
 
@@ -248,10 +249,18 @@ def test_a_silent_server_is_refused_at_once_until_it_recovers():
                 assert is_served == (user == "dan") and seconds < 0.5
         until_empty(lambda: not timed(receive, frontend, "ann")[0], "it is served again", 3)
         assert len(read(frontend, "ann")) == 1
+        assert row(frontend, "lmtp", "backendb")["state"] == "ok"
+        with schedule.faults("mute,backend:backendb1,frontend:*"):
+            until_empty(lambda: row(frontend, "lmtp", "backendb")["state"] != "failing", "it fails again", 40)
+            assert row(frontend, "lmtp", "backendb")["since_s"] < 15, "a second outage has its own duration"
 
 
 @pytest.mark.slow
 def test_few_deliveries_hang_at_a_server_that_passes_its_probes():
+    def is_refused():
+        others.append(postfix.submit(timed, receive, frontend, "ann"))
+        return bool(concurrent.futures.wait(others[-1:], 2).done)
+
     with site({"backenda": 1}) as cluster, concurrent.futures.ThreadPoolExecutor(20) as postfix:
         frontend = cluster.frontends[0]
         with schedule.faults("stuck,backend:*/flusher"):
@@ -259,6 +268,8 @@ def test_few_deliveries_hang_at_a_server_that_passes_its_probes():
             until_empty(lambda: not row(frontend, "lmtp")["refusing"], "it is known to fail", 50)
             others = [postfix.submit(timed, receive, frontend, "ann") for _ in range(12)]
             assert len(concurrent.futures.wait(others, 2).not_done) <= 3
+            until_empty(is_refused, "one more is let through", 40)
+            assert is_refused()
         assert sum(job.result()[0] for job in (first, *others)) == len(read(frontend, "ann"))
 
 

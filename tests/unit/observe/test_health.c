@@ -28,6 +28,7 @@
 #define NO_A "'reaches':{'a':{'ok':false,'why':'refused'}}"
 #define NO_A2 SAYS("a1", "'peers':{'a2':{'connected':false}}")
 #define TOOK_OVER(ago) "'last_failover':{'from':'a2','to':'a1','why':'silent','ago_s':" #ago "}"
+#define RELIEVED(ago) SAYS("a1", "'last_failover':{'from':'a2','to':'a1','unserved':true,'ago_s':" #ago "}")
 #define NO_MASTER SAYS("a1", "'role':'replica'")
 #define HANDED_OVER(ago) "'last_failover':{'from':'a1','to':'a2','why':'handed_over','ago_s':" #ago "}"
 #define LEAVING(connected) SAYS("a1", "'peers':{'a2':{'leaving':true,'connected':" #connected "}}")
@@ -153,6 +154,8 @@ static const struct row {
 	{ "a partner could serve", { FAILING }, "c users_not_served a;", "failover a\n" },
 	{ "no partner could", { FAILING, ALONE }, "c users_not_served a;w member_behind a2;", "f1.\nWARNING" },
 	{ "the role has moved", { FAILING, SAYS("a2", "'relief_wait_s':240") }, "c users_not_served a;", "4 min" },
+	{ "a move has helped", { RELIEVED(600) }, "n master_relieved a;", "a2 was replaced 10 min ago" },
+	{ "a day after the move", { RELIEVED(86400) }, "", "" },
 	{ "effect and cause", { FAILING, NO_MASTER }, "c users_not_served a;c no_master a;", "cause: a has no master" },
 	{ "a replica's fault is no cause",
 	  { FAILING, SAYS("a2", "'failed':'x'") },

@@ -1,6 +1,5 @@
 """Mupdate servers that share an etcd of three nodes: nothing granted twice, nothing acknowledged lost, whoever dies."""
 import math
-import os
 import random
 import re
 import shutil
@@ -10,9 +9,9 @@ import time
 
 import pytest
 
-from etcd import At, Directories, Etcd, session
+from etcd import At, Directories, Etcd, session, start_with_two_mupdate_servers
 from mupdate import Mupdate, serves, state
-from roost import SEED, Daemon, Murder, free_port, send_signal, wait_for
+from roost import SEED, send_signal, wait_for
 
 pytestmark = pytest.mark.real_time
 
@@ -284,27 +283,6 @@ def test_what_is_compacted_meanwhile_is_read_anew(etcd, pair):
     assert sorted(x for x in seen if "DELETE" in x) == sorted(f'u DELETE "user.c{i}"' for i in range(0, 20, 2))
     assert not any(f'"user.c{i}"' in x for i in range(1, 20, 2) for x in seen), seen
     assert len(session(pair, 1).do("LIST")[0]) == 12
-
-
-def start_with_two_mupdate_servers(etcd, prefix):
-    """A pair whose members know two mupdate servers on one etcd. backenda1 starts first, so that it is master."""
-    m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
-    shared = {"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": prefix}
-    m.mupdate.values.update(shared)
-    values = dict(m.mupdate.values, configdirectory=m.dir + "/mupdate2")
-    m.second_port = free_port()
-    values["mupdate_listen"] = f"127.0.0.1:{m.second_port}"
-    os.mkdir(m.dir + "/mupdate2")
-    m.second = Daemon(m.dir, "mupdate", "mupdate2", values)
-    both = [f"127.0.0.1:{m.mupdate_port}", f"127.0.0.1:{m.second_port}"]
-    for i, member in enumerate(m.members.values()):
-        # Each its own first, so that they are connected to different ones.
-        member.values["mupdate_server"] = " ".join(both[i:] + both[:i])
-    for daemon in m.second, m.mupdate, m.first:
-        daemon.start()
-    m.wait_until_ready()
-    m.members["backenda2"].start()
-    return m
 
 
 def test_a_second_process_at_the_other_server_is_refused(pair):

@@ -1,3 +1,4 @@
 unit_tests = {
   'imap_again': ['frontend'],
+  'reply_outcome': ['frontend'],
 }

@@ -166,21 +166,38 @@ static void judge_after_probes(struct gather *g, json_t *facts, struct health *h
 	}
 }
 
+struct roster_search {
+	struct gather *gather;
+	const struct config *config;
+	const struct health *before;
+	bool asks_mupdate;
+	struct fault *why;
+	enum murder_health_result result;
+};
+
+static json_t *find_roster(void *arg)
+{
+	struct roster_search *s = arg;
+	json_t *facts = s->before != NULL ? roster_of_daemons(s->gather, sources_of(s->before)) : NULL;
+
+	s->result = MURDER_SEEN;
+	if (facts == NULL && s->asks_mupdate && http_client_load(s->why))
+		facts = roster_of_mupdate(s->config, s->why);
+	if (facts == NULL) {
+		facts = roster_of_daemons(s->gather, configured_sources(s->config));
+		s->result = facts != NULL ? MURDER_SEEN_WITHOUT_MUPDATE : MURDER_UNSEEN;
+	}
+	return facts;
+}
+
 static enum murder_health_result gather_health(const struct config *config, const struct health *before,
                                                bool asks_mupdate, struct health *h_r, struct fault *why)
 {
 	struct gather *g = gather_new();
-	json_t *facts = before != NULL ? roster_of_daemons(g, sources_of(before)) : NULL;
-	enum murder_health_result result = MURDER_SEEN;
+	struct roster_search search = { g, config, before, asks_mupdate, why, MURDER_UNSEEN };
+	json_t *facts = gather_status(g, find_roster, &search);
 
-	if (facts == NULL && asks_mupdate && http_client_load(why))
-		facts = roster_of_mupdate(config, why);
-	if (facts == NULL) {
-		facts = roster_of_daemons(g, configured_sources(config));
-		result = facts != NULL ? MURDER_SEEN_WITHOUT_MUPDATE : MURDER_UNSEEN;
-	}
 	if (facts != NULL) {
-		gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
 		if (before == NULL)
 			judge_after_probes(g, facts, h_r);
 		else
@@ -188,7 +205,7 @@ static enum murder_health_result gather_health(const struct config *config, cons
 		json_decref(facts);
 	}
 	gather_free(&g);
-	return result;
+	return search.result;
 }
 
 enum murder_health_result murder_health(const struct config *config, const struct health *before, struct health *h_r,

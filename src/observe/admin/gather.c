@@ -1,14 +1,17 @@
 /* gather.c - plain HTTP to each daemon's admin address, on a new connection each time. */
 #include "gather.h"
 
+#include <poll.h>
 #include <stdlib.h>
 
 #include "alloc.h"
 #include "clock.h"
 #include "health.h"
 #include "http_client.h"
+#include "json_get.h"
 
 #define ANSWER_MS 1500
+#define STOP_NOTICED_MS 400 /* by then the roster shows that a daemon has stopped */
 
 struct gather {
 	struct http_client *http;
@@ -87,6 +90,36 @@ void gather_ask(struct gather *g, json_t *daemons, const char *path)
 	if (json_array_size(unconnected) > 0 && spent_ms < ANSWER_MS)
 		json_decref(ask_daemons(g, unconnected, path, ANSWER_MS - spent_ms));
 	json_decref(unconnected);
+}
+
+static bool has_silent_daemon_that_is_up(const json_t *daemons)
+{
+	const json_t *d;
+	size_t i;
+
+	json_array_foreach (daemons, i, d) {
+		if (json_get_flag(d, "up") && json_object_get(d, "silence") != NULL &&
+		    json_object_get(d, "status") == NULL)
+			return true;
+	}
+	return false;
+}
+
+json_t *gather_status(struct gather *g, json_t *(*roster)(void *arg), void *arg)
+{
+	const uint64_t began_ms = clock_mono_ms();
+	json_t *facts = roster(arg);
+
+	if (facts == NULL)
+		return NULL;
+	gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+	if (clock_mono_ms() >= began_ms + ANSWER_MS || !has_silent_daemon_that_is_up(json_object_get(facts, "daemons")))
+		return facts;
+	json_decref(facts);
+	(void)poll(NULL, 0, STOP_NOTICED_MS);
+	facts = roster(arg);
+	gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+	return facts;
 }
 
 struct gather *gather_new(void)

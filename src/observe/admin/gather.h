@@ -18,7 +18,10 @@ void gather_free(struct gather **g);
  * "silence", with "lacks_path" after a 404, or "unresolved" after a failed lookup. Blocks for up to 1.5 s for each
  * 128 of them, after the lookups (host_lookup.h). */
 void gather_ask(struct gather *g, json_t *daemons, const char *path);
-/* Have that return at once, also in future. Any thread. */
+/* Return ROSTER(ARG), which may be NULL, with the status of its daemons. One that is listed as up but rejects the
+ * question may be stopping, so all this is then repeated once after a short pause. */
+json_t *gather_status(struct gather *g, json_t *(*roster)(void *arg), void *arg);
+/* Have both return at once, also in future. Any thread. */
 void gather_cancel(struct gather *g);
 /* Give DAEMON its "status". False: ANSWER is no JSON object. */
 bool gather_note(json_t *daemon, struct bytes answer);

@@ -90,8 +90,9 @@ json_t *overview_roster(struct overview *o)
 	return roster;
 }
 
-json_t *overview_gather(struct overview *o, struct gather *g)
+static json_t *probe_and_read_own_facts(void *arg)
 {
+	struct overview *o = arg;
 	json_t *facts;
 
 	(void)pthread_mutex_lock(o->source_lock);
@@ -99,8 +100,12 @@ json_t *overview_gather(struct overview *o, struct gather *g)
 		o->source->probe(o->source->arg);
 	facts = own_facts(o->source);
 	(void)pthread_mutex_unlock(o->source_lock);
-	gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
 	return facts;
+}
+
+json_t *overview_gather(struct overview *o, struct gather *g)
+{
+	return gather_status(g, probe_and_read_own_facts, o);
 }
 
 static void write_forms(json_t *facts, struct buffer forms[OVERVIEW_FORMS])

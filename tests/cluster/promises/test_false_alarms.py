@@ -61,6 +61,5 @@ def test_a_restart_is_reported_only_as_a_missing_daemon():
                 with only_alarms(s, MISSING_COPY):
                     s.restart(daemon)
                     s.command("wait", "in-sync", at=daemon)
-            # A frontend that stops after the list of daemons was read is still on it, but does not answer.
-            with only_alarms(s, {"frontend_down", "status_unreadable", "frontend_not_ready", "login_process_down"}):
+            with only_alarms(s, {"frontend_down", "frontend_not_ready", "login_process_down"}):
                 s.restart(s.cluster.frontends[0])  # with its login process

@@ -43,7 +43,9 @@ DISK_ERRORS = ["driver.journal.failed", "driver.turn.refused", "driver.follow.re
 # LMDB will not go on after a failed write of its first pages: the index is made anew. But only so long after the disk failed.
 INDEX_ERROR, INDEX_ERROR_WITHIN = "kv.store.damaged", 30
 # A file that cannot be opened is reported like a damaged one.
-OPEN_ERRORS, OPEN_ERRORS_WITHIN = ["store.pack.damaged", "store.segment.missing", "driver.entry.damaged", "driver.pack.not_repaired"], 5
+OPEN_ERRORS = ["store.pack.damaged", "store.pack.unreadable", "store.segment.missing", "driver.entry.damaged", "driver.entry.not_mended",
+               "driver.pack.not_repaired"]
+OPEN_ERRORS_WITHIN = 5
 # Mail is packed, merged and swept within seconds, and a member that was away needs a snapshot.
 EARLY_PACKING = {"journal_segment_size": "256K", "journal_checkpoint": "512K", "journal_keep": "2M", "expunge_delay": 5}
 QUIET = 4.0  # seconds between faults, at most

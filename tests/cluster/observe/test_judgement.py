@@ -23,7 +23,8 @@ pytestmark = pytest.mark.threads
 
 
 def start_cluster():
-    return WatchedMurder(["backenda"], 1)
+    """The tests share it, so a broken frontend must not move the role, which leaves a notice."""
+    return WatchedMurder(["backenda"], 1, limits={"failover_if_unserved": "no"})
 
 
 def wait_text(daemon, path, text):

@@ -8,6 +8,8 @@
 
 /* The trouble must outlast this wait, which also covers a pause of the frontend itself. */
 #define PARTNER_CHECK_MS 900
+/* When a fault ends for both members, the partner may greet first. This is the time for the master to pass a probe. */
+#define PARTNER_RETURN_MS 9000
 #define COMPLAINT_EAGER_MS 20000
 #define COMPLAINT_GAP_MS 4000
 
@@ -78,6 +80,7 @@ void outcomes_end_complaint(struct server_outcomes *s)
 {
 	end_partner_check(&s->partner);
 	s->partner.turn = 0;
+	s->partner.missed_ms = 0;
 	s->complaining_ms = 0;
 }
 
@@ -86,12 +89,21 @@ static void continue_complaint(struct server_outcomes *s, const struct row_verdi
 	struct partner_check *p = &s->partner;
 
 	if (p->member[0] != '\0') {
-		if (now_ms < p->began_ms + (has_partner_greeted(p) ? PARTNER_CHECK_MS : PROBE_LASTING_MS))
+		const bool has_greeted = has_partner_greeted(p);
+
+		if (!has_greeted && p->missed_ms == 0 && now_ms >= p->began_ms + PARTNER_CHECK_MS)
+			p->missed_ms = now_ms;
+		if (now_ms < p->began_ms + (has_greeted ? PARTNER_CHECK_MS : PROBE_LASTING_MS))
 			return;
-		if (has_partner_greeted(p))
-			send_complaint(s, j, now_ms);
-		else
+		if (!has_greeted) {
+			p->missed_ms = now_ms;
 			p->turn++;
+		} else if (p->missed_ms != 0 && now_ms < p->missed_ms + PARTNER_RETURN_MS) {
+			for (enum traffic_kind kind = 0; outcomes_is_probed(s->owner, kind); kind++)
+				s->probes[kind].is_wanted = true;
+		} else {
+			send_complaint(s, j, now_ms);
+		}
 		end_partner_check(p);
 	}
 	if (s->complaining_ms == 0 || now_ms < s->complaining_ms + COMPLAINT_EAGER_MS ||

@@ -30,6 +30,7 @@ struct partner_check {
 	char member[LOCATIONS_SERVER_MAX]; /* empty: none is being checked */
 	size_t turn;
 	uint64_t began_ms;
+	uint64_t missed_ms; /* when a partner was last out of reach during this trouble, or 0 */
 	struct fe_knock knocks[TRAFFIC_KINDS];
 };
 

@@ -165,6 +165,20 @@ def test_nothing_moves_unless_the_master_is_the_cause(fault, frontends, seconds)
 
 
 @pytest.mark.slow
+def test_the_end_of_an_outage_of_both_members_moves_nothing():
+    """The partner's answers arrive first, as when TCP repeats the master's later."""
+    with site() as cluster, traffic(cluster.frontends, ["ann"]):
+        master = cluster.master("backenda")
+        for seconds in 8, 11, 25:
+            with schedule.faults("mute,backend:*,frontend:*"):
+                time.sleep(seconds)
+            with schedule.faults(f"mute,backend:{master.name},frontend:*"):
+                time.sleep(3)
+            time.sleep(65)
+            assert moves(cluster) == 0
+
+
+@pytest.mark.slow
 def test_a_pause_of_the_frontend_moves_nothing():
     with site() as cluster, contextlib.ExitStack() as stack:
         frontend = cluster.frontends[0]

@@ -27,7 +27,7 @@ def start_cluster():
     m.mupdate.start()
     m.first.start()
     wait_for(lambda: m.is_master("backenda1"), "the backend serves")
-    for event in "peer.link.in_clear", "login.daemon.in_clear", "peer.link.no_certificate", "frontend.imap.auth_refused":
+    for event in "peer.link.in_clear", "login.daemon.in_clear", "peer.link.no_certificate", "frontend.imap.auth_refused", "frontend.lmtp.auth_refused":
         m.expect_event(event)
     return m
 

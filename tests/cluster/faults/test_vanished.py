@@ -7,7 +7,7 @@ import pytest
 from cluster import Cluster
 from network import has_namespaces
 from pop3 import Pop3
-from roost import Raw, wait_for
+from roost import Raw, reload, wait_for
 from threads import stopped
 from waiting import KINDS, large_message
 
@@ -203,8 +203,11 @@ def test_a_master_whose_disk_hangs_is_replaced(cluster):
     assert count(cluster, "lmtp@a") == before + 1
 
 
-def test_a_master_whose_threads_hang_is_replaced(cluster):
-    """As those do that read from a disk which does not answer."""
+@pytest.mark.parametrize("relief", ["no", "yes"])
+def test_a_master_whose_threads_hang_is_replaced(cluster, relief):
+    """As those do that read from a disk which does not answer. It ends, unless its partner has relieved it before."""
+    for member in cluster.members:
+        reload(member, failover_if_unserved=relief)
     master = cluster.wait_in_sync()
     sessions = [KINDS[name](cluster, "fred", timeout=60) for name in ("IDLE", "NOOP", "LMTP")]
     cluster.expected.add("backend.loop.hangs")
@@ -212,7 +215,10 @@ def test_a_master_whose_threads_hang_is_replaced(cluster):
         idle, noop, lmtp = heard_by(sessions)
         assert cluster.master() is not master
     assert idle.endswith("EXISTS") and noop.startswith("t OK") and lmtp.startswith("250"), (idle, noop, lmtp)
-    ended_and_comes_back(cluster, master, "the disk has kept clients waiting")
+    if relief == "no":
+        ended_and_comes_back(cluster, master, "the disk has kept clients waiting")
+    else:
+        cluster.dumps()
 
 
 def test_a_master_without_a_partner_is_waited_for_only_while_it_lives(cluster):

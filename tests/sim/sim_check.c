@@ -116,7 +116,7 @@ void check_ask(struct sim *s, const struct member *m, int master)
 {
 	int old = replica_master(m->core);
 
-	if (master == m->self && old >= 0 && old != m->self && link_has_unread(m, (size_t)old))
+	if (master == m->self && old >= 0 && old != m->self && !m->is_deposing && link_has_unread(m, (size_t)old))
 		sim_problem(s, "%s asks for the term of %s, and has not read what that has said", sim_names[m->self],
 		            sim_names[old]);
 }

@@ -401,7 +401,9 @@ static void take_directory(struct member *m, const struct packet *p)
 		ev = (struct replica_event){ .type = EVENT_PROMOTE, .peer = (size_t)p->master };
 		if (p->master == m->self)
 			ev = (struct replica_event){ .type = EVENT_DEPOSE, .epoch = replica_epoch(m->core) };
+		m->is_deposing = ev.type == EVENT_DEPOSE;
 		member_event(m, &ev);
+		m->is_deposing = false;
 		break;
 	default:
 		sim_trace(m->sim, "%s: loses the arbiter", name(m));

@@ -216,7 +216,7 @@ struct member {
 	uint64_t incarnation;                       /* 0: there is no witness */
 	uint64_t paused_until, restart_at, stop_at; /* STOP_AT: ends orderly, by then at the latest */
 	bool is_stopping;
-	bool is_deposing; /* it is taking the role from a master that it may still hear */
+	bool is_deposing;     /* it is taking the role from a master that it may still hear */
 	uint64_t stood_still; /* BUG_CLOCK_STANDS: how long in all */
 	double rate;          /* of its clock */
 	uint64_t offset_ms;

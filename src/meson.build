@@ -6,7 +6,8 @@
 #
 # A layer without sources stands for the layers that it uses: its users get their include directories.
 #
-# A part of the backend is named by its complete path, and its users may also use everything that it may use.
+# A part of one of divided_layers is named by its complete path, and its users may also use everything that it may use.
+divided_layers = ['mail', 'backend', 'frontend', 'directory', 'cli']
 layer_uses = {
   'base': [],
   'protocol/mime': ['base'],
@@ -76,6 +77,7 @@ layer_uses = {
   'engine/converter': ['base', 'sandbox', 'mime', 'store'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
   'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts', 'dav'],
+
   'backend/core': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'call', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
   'backend/background': ['backend/core'],
   'backend/call': ['backend/core'],
@@ -96,9 +98,13 @@ layer_uses = {
   'backend/pop3': ['backend/accounts'],
   'backend/imap': ['backend/cyrus', 'backend/jmap'],
   'backend': ['backend/upkeep', 'backend/admin', 'backend/lmtp', 'backend/pop3', 'backend/imap'],
+
   'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'call', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'dav', 'postfix', 'channel', 'groups'],
+
   'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts', 'tokens', 'sources'],
+
   'cli': ['base', 'sandbox', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'jmap', 'call', 'dav', 'postfix', 'mta'],
+
   'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
 }
 
@@ -111,14 +117,15 @@ layer_visible_dirs_of = {}
 layer_dep_of = {}
 layer_passes_on = {}
 foreach path, direct_uses : layer_uses
-  name = path.startswith('backend/') ? path : path.split('/')[-1]
+  is_part = path.contains('/') and path.split('/')[0] in divided_layers
+  name = is_part ? path : path.split('/')[-1]
   uses = []
   foreach direct : direct_uses
     foreach u : layer_passes_on.get(direct, []) + [direct]
       uses += u in uses ? [] : [u]
     endforeach
   endforeach
-  if path.startswith('backend/')
+  if is_part
     layer_passes_on += { name: uses }
   endif
   layer_sources = []
@@ -152,7 +159,7 @@ foreach path, direct_uses : layer_uses
   # Tests of an unoptimized build would spend most of their time in these layers.
   is_hot = name in ['base', 'mime', 'mupdate', 'trace'] + (get_option('b_sanitize').contains('address') ? ['kv', 'fulltext', 'common', 'index'] : [])
   # These administer a site, and mostly wait for disks and peers. At level 1, they compile in two thirds of the time.
-  is_cold = name in ['cli', 'api', 'health', 'tool', 'backend/accounts', 'backend/admin', 'backend/cyrus']
+  is_cold = path.startswith('cli') or name in ['api', 'health', 'tool', 'backend/accounts', 'backend/admin', 'backend/cyrus']
   options = get_option('grouped') and { '0': is_hot, '2': is_cold }.get(get_option('optimization'), false) ? ['optimization=1'] : []
   if get_option('grouped')
     # The groups are formed during the build, so that an edit needs no new configuration. The spare ones are for conflicting names.

@@ -8,6 +8,7 @@ layer_sources += files(
   'address.c',
   'admin_role.c',
   'alias_edit.c',
+  'backend_wall.c',
   'backup_directory.c',
   'backup_key.c',
   'backup_record.c',

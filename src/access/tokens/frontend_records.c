@@ -51,6 +51,7 @@ static const struct readable_kind {
 	{ "site/spam-filters", NULL },
 	{ "site/srs", NULL },
 	{ "site/vapid", "public" },
+	{ "site/wall", NULL },
 	{ "token/", "account" },
 	{ "usage/", NULL },
 	{ "", "" },

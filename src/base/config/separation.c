@@ -17,6 +17,7 @@ const char *const login_secret_keys[] = {
 	"s3_secret_key",
 	"backup_s3_secret_key",
 	"dkim_secret",
+	"login_secret",
 	NULL,
 };
 

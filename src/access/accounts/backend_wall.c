@@ -1,0 +1,10 @@
+/* backend_wall.c - reads the record in which the directory notes that backends are restricted. */
+#include "backend_wall.h"
+
+#include "account.h"
+#include "json_get.h"
+
+bool backend_wall_is_up(struct registry_txn *t)
+{
+	return json_get_flag(registry_peek(t, SITE_RECORDS, BYTES_LIT("wall")), "up");
+}

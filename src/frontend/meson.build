@@ -1,24 +1,5 @@
 layer_sources += files(
-  'account_placer.c',
-  'capabilities.c',
-  'capabilities_merge.c',
-  'fe_pause.c',
-  'fe_recheck.c',
   'frontend.c',
-  'frontend_certificates.c',
-  'frontend_moves.c',
-  'frontend_names.c',
-  'frontend_sources.c',
   'frontend_status.c',
-  'locations.c',
-  'locations_choose.c',
-  'locations_grants.c',
-  'locations_interim.c',
-  'locations_loads.c',
-  'locations_partners.c',
-  'locations_servers.c',
-  'locations_site.c',
-  'locations_sync.c',
-  'locations_update.c',
 )
-layer_dirs = ['call', 'dav', 'imap', 'imap/operations', 'interim', 'jmap', 'jmap/push', 'link', 'lmtp', 'login', 'managesieve', 'mta', 'outcomes', 'policy', 'path', 'pop3', 'queue', 'web']
+layer_dirs = ['accounts', 'call', 'core', 'dav', 'http', 'imap', 'imap/operations', 'jmap', 'jmap/push', 'link', 'lmtp', 'locations', 'login', 'managesieve', 'mta', 'outcomes', 'policy', 'path', 'pop3', 'queue', 'web']

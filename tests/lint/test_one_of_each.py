@@ -18,7 +18,7 @@ RULES = {
                      ["src/protocol/imap/", "src/io/client/imap_client.c", "src/frontend/imap/operations/"], "imap_reader.h"),
     # Only the code that maintains a copy, waits for it, or reports on it may ask for its state.
     "registry-state": (r"\bregistry_is_(complete|current|loading|stuck|behind)\b",
-                       ["src/access/registry/", "src/daemon/peer/registry_sync.c", "src/frontend/locations_interim.c",
+                       ["src/access/registry/", "src/daemon/peer/registry_sync.c", "src/frontend/locations/locations_interim.c",
                         "src/daemon/role/role_facts.c", "src/backend/core/backend_ready.c",
                         "src/backend/accounts/", "src/access/login/login_fetch.c", "src/frontend/web/fe_api.c",
                         "src/backend/call/call.c"],
@@ -66,7 +66,7 @@ def test_a_mechanism_is_not_copied(sources, rule):
 
 def test_the_frontend_has_one_link_to_backends(sources):
     pattern = r"\b(conn_dial|conn_start_tls_client|sasl_client_new|peer_link_may_login|peer_link_failed|locations_is_gone)\b"
-    uses = [(name, line_of(code, m.start()), m[0]) for name, text in sources.items() if re.match(r"src/frontend/\w+/", name)
+    uses = [(name, line_of(code, m.start()), m[0]) for name, text in sources.items() if re.match(r"src/frontend/(?!locations/|outcomes/fe_knock)", name)
             for code in [code_of(text)] for m in re.finditer(pattern, code)]
     assert any(name == "src/frontend/link/fe_link.c" for name, _, _ in uses), "the link no longer matches the rule"
     fail_on([f"{name}:{line}: {word} belongs in the link; use fe_link.h" for name, line, word in uses if not name.startswith("src/frontend/link/")])

@@ -1,6 +1,6 @@
 layer_sources += files(
-  'fe_knock.c',
+  'capabilities.c',
+  'capabilities_merge.c',
   'fe_link.c',
-  'master_loss.c',
   'own_link.c',
 )

@@ -9,4 +9,5 @@ layer_sources += files(
   'fe_mta.c',
   'fe_socketmap.c',
   'fe_srs.c',
+  'smtp_sessions.c',
 )

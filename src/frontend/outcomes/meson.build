@@ -1,4 +1,5 @@
 layer_sources += files(
+  'fe_knock.c',
   'outcomes.c',
   'outcomes_complaint.c',
   'outcomes_probe.c',

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'fe_mx.c',
   'mail_path.c',
   'path_certificate.c',
   'path_probe.c',

@@ -1,4 +1,3 @@
 layer_sources += files(
   'fe_policy.c',
-  'smtp_sessions.c',
 )

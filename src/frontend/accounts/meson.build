@@ -1,0 +1,5 @@
+layer_sources += files(
+  'account_placer.c',
+  'fe_recheck.c',
+  'frontend_sources.c',
+)

@@ -1,0 +1,16 @@
+layer_sources += files(
+  'interim.c',
+  'interim_questions.c',
+  'interim_registry.c',
+  'key_ranges.c',
+  'locations.c',
+  'locations_choose.c',
+  'locations_grants.c',
+  'locations_interim.c',
+  'locations_loads.c',
+  'locations_partners.c',
+  'locations_servers.c',
+  'locations_site.c',
+  'locations_sync.c',
+  'locations_update.c',
+)

@@ -25,7 +25,7 @@ static struct users *open_users(void)
 	int fd = mkstemp(path);
 
 	FUZZ_CHECK(fd >= 0 && atexit(remove_file) == 0);
-	FUZZ_CHECK(users_derive(BYTES_LIT("pass"), key.salt, key.salt_size, key.iterations, key.stored, key.server));
+	FUZZ_CHECK(users_derive(BYTES_LIT("pass"), &key, NULL));
 	users_line_write(&line, BYTES_LIT("fred"), &key);
 	FUZZ_CHECK(write(fd, line.p, line.n) == (ssize_t)line.n);
 	(void)close(fd);

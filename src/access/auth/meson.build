@@ -16,6 +16,7 @@ layer_sources += files(
   'sasl_scram.c',
   'sasl_server.c',
   'secret_digest.c',
+  'server_key.c',
   'ticket_key.c',
   'totp.c',
   'url_token.c',

@@ -19,6 +19,7 @@
 #include "policy.h"
 #include "typed_text.h"
 #include "secret_digest.h"
+#include "server_key.h"
 #include "ticket_key.h"
 #include "user_name.h"
 #include "users_private.h"
@@ -472,7 +473,7 @@ bool users_verify(struct users *u, struct bytes name, struct bytes password)
 	if (was_seen(u, name, print))
 		return true;
 	is_known = users_lookup_or_fake(u, name, &key);
-	is_right = users_key_matches(&key, password) && is_known;
+	is_right = (server_key_matches(&key, password) || users_key_matches(&key, password)) && is_known;
 	if (is_right)
 		note_seen(u, name, &key, print);
 	return is_right;

@@ -39,19 +39,24 @@ char *users_prepare(struct bytes text)
 	return in;
 }
 
-bool users_derive(struct bytes password, const uint8_t *salt, size_t salt_size, uint32_t iterations,
-                  uint8_t stored_r[USERS_KEY_SIZE], uint8_t server_r[USERS_KEY_SIZE])
+bool users_derive(struct bytes password, struct users_key *key, uint8_t *client_r)
 {
+	char *prepared = users_prepare(password);
 	uint8_t salted[USERS_KEY_SIZE], client[USERS_KEY_SIZE];
 	unsigned n = USERS_KEY_SIZE;
-	bool ok = PKCS5_PBKDF2_HMAC((const char *)password.p, (int)password.n, salt, (int)salt_size, (int)iterations,
-	                            EVP_sha256(), USERS_KEY_SIZE, salted) == 1 &&
+	bool ok = PKCS5_PBKDF2_HMAC(prepared, (int)strlen(prepared), key->salt, (int)key->salt_size,
+	                            (int)key->iterations, EVP_sha256(), USERS_KEY_SIZE, salted) == 1 &&
 	          HMAC(EVP_sha256(), salted, USERS_KEY_SIZE, (const uint8_t *)"Client Key", 10, client, &n) != NULL &&
-	          HMAC(EVP_sha256(), salted, USERS_KEY_SIZE, (const uint8_t *)"Server Key", 10, server_r, &n) != NULL &&
-	          EVP_Digest(client, USERS_KEY_SIZE, stored_r, &n, EVP_sha256(), NULL) == 1;
+	          HMAC(EVP_sha256(), salted, USERS_KEY_SIZE, (const uint8_t *)"Server Key", 10, key->server, &n) !=
+	                  NULL &&
+	          EVP_Digest(client, USERS_KEY_SIZE, key->stored, &n, EVP_sha256(), NULL) == 1;
 
+	if (ok && client_r != NULL)
+		memcpy(client_r, client, sizeof(client));
 	explicit_bzero(salted, sizeof(salted));
 	explicit_bzero(client, sizeof(client));
+	explicit_bzero(prepared, strlen(prepared));
+	free(prepared);
 	return ok;
 }
 
@@ -116,18 +121,6 @@ void users_line_write(struct buffer *to, struct bytes name, const struct users_k
 	buffer_add_u8(to, '\n');
 }
 
-/* Fill in the two keys for the salt and the iterations of *KEY. */
-static bool derive_keys(struct bytes password, struct users_key *key)
-{
-	char *prepared = users_prepare(password);
-	const bool ok = users_derive(bytes_of(prepared), key->salt, key->salt_size, key->iterations, key->stored,
-	                             key->server);
-
-	explicit_bzero(prepared, strlen(prepared));
-	free(prepared);
-	return ok;
-}
-
 bool users_check_password(struct bytes password, struct fault *why)
 {
 	return (password.n > 0 && password.n <= USERS_PASSWORD_MAX && bytes_find(password, '\0') == password.n) ||
@@ -141,15 +134,15 @@ bool users_key_make(struct bytes password, uint32_t iterations, struct users_key
 		return false;
 	if (getrandom(key_r->salt, SALT_SIZE, 0) != SALT_SIZE)
 		return fault_errno(why, FAULT_OPERATOR, errno, "random numbers");
-	return derive_keys(password, key_r) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
+	return users_derive(password, key_r, NULL) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys");
 }
 
 bool users_key_matches(const struct users_key *key, struct bytes password)
 {
 	struct users_key derived = *key;
 
-	return derive_keys(password, &derived) && CRYPTO_memcmp(derived.stored, key->stored, USERS_KEY_SIZE) == 0 &&
-	       password.n > 0;
+	return users_derive(password, &derived, NULL) &&
+	       CRYPTO_memcmp(derived.stored, key->stored, USERS_KEY_SIZE) == 0 && password.n > 0;
 }
 
 static bool check_name(struct bytes name, struct fault *why)
@@ -218,27 +211,29 @@ static bool read_key(const char *path, struct bytes name, struct users_key *key_
 	return ok;
 }
 
-bool users_set_password(const char *path, struct bytes name, struct bytes password, uint32_t iterations,
-                        struct fault *why)
+bool users_set_key(const char *path, struct bytes name, const struct users_key *key, struct fault *why)
 {
-	struct users_key key;
 	struct buffer text = { 0 };
-	bool found, ok;
-	int lock;
+	int lock = check_name(name, why) ? lock_file(path, why) : -1;
+	bool found, ok = lock >= 0 && copy_others(path, name, &text, &found, why);
 
-	if (read_key(path, name, &key, &(struct fault){ 0 }) && key.iterations > iterations)
-		iterations = key.iterations;
-	if (!check_name(name, why) || !users_key_make(password, iterations, &key, why))
-		return false;
-	lock = lock_file(path, why);
-	ok = lock >= 0 && copy_others(path, name, &text, &found, why);
 	if (ok) {
-		users_line_write(&text, name, &key);
+		users_line_write(&text, name, key);
 		ok = file_replace(path, buffer_bytes(&text), 0600, why);
 	}
 	file_close(&lock);
 	buffer_fini(&text);
 	return ok;
+}
+
+bool users_set_password(const char *path, struct bytes name, struct bytes password, uint32_t iterations,
+                        struct fault *why)
+{
+	struct users_key key;
+
+	if (read_key(path, name, &key, &(struct fault){ 0 }) && key.iterations > iterations)
+		iterations = key.iterations;
+	return users_key_make(password, iterations, &key, why) && users_set_key(path, name, &key, why);
 }
 
 bool users_delete(const char *path, struct bytes name, struct fault *why)

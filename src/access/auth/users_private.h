@@ -23,9 +23,11 @@ bool users_check_password(struct bytes password, struct fault *why);
 /* A key with a new salt. False with WHY: the password is not allowed. */
 bool users_key_make(struct bytes password, uint32_t iterations, struct users_key *key_r, struct fault *why);
 bool users_key_matches(const struct users_key *key, struct bytes password);
-/* StoredKey and ServerKey of a prepared password (RFC 5802 section 3). */
-bool users_derive(struct bytes password, const uint8_t *salt, size_t salt_size, uint32_t iterations,
-                  uint8_t stored_r[USERS_KEY_SIZE], uint8_t server_r[USERS_KEY_SIZE]);
+/* Fill in StoredKey and ServerKey for the salt and the iterations of *KEY (RFC 5802 section 3). CLIENT_R, unless it is
+ * NULL, receives the ClientKey. */
+bool users_derive(struct bytes password, struct users_key *key, uint8_t *client_r);
+/* Add or replace NAME's line in the file at PATH. */
+bool users_set_key(const char *path, struct bytes name, const struct users_key *key, struct fault *why);
 /* SASLprep (RFC 4013) for queries; a string it refuses is left as it is, and so matches only itself. The caller wipes
  * and frees. */
 char *users_prepare(struct bytes text);

@@ -10,6 +10,7 @@
 #include "password_hash.h"
 #include "password_prompt.h"
 #include "policy.h"
+#include "server_key.h"
 #include "strict_accounts.h"
 #include "user_logins.h"
 #include "user_name.h"
@@ -18,7 +19,7 @@
 /* A daemon derives its key on an event loop, and earlier releases do so for each connection. */
 static uint32_t choose_file_iterations(const struct config *config, struct bytes name, struct bytes password)
 {
-	const bool is_daemon = auth_is_daemon(config, name) ||
+	const bool is_daemon = auth_is_daemon(config, name) || server_file_is_required(config) ||
 	                       user_name_same(config, name, bytes_of(config_string(config, "servername"))) ||
 	                       user_name_same(config, name, bytes_of(config_string(config, "proxy_authname")));
 
@@ -28,6 +29,17 @@ static uint32_t choose_file_iterations(const struct config *config, struct bytes
 		              "`openssl rand -base64 18` prints one.\n",
 		              BYTES_FMT(name));
 	return is_daemon ? USERS_ITERATIONS : password_iterations(config);
+}
+
+static bool store_file_password(const struct config *config, struct bytes name, struct bytes password,
+                                struct fault *why)
+{
+	const char *file = config_string(config, "users_file");
+	const uint32_t iterations = choose_file_iterations(config, name, password);
+
+	if (server_file_is_required(config))
+		return server_file_set_password(file, config_string(config, "servername"), name, password, why);
+	return users_set_password(file, name, password, iterations, why);
 }
 
 bool account_set_password(const struct config *config, const char *name, bool is_new, struct fault *why)
@@ -46,8 +58,7 @@ bool account_set_password(const struct config *config, const char *name, bool is
 	if (!exists && !is_new)
 		return fault_set(why, FAULT_CLIENT, "%s is not in %s; `roost user add` creates an account", name, file);
 	ok = password_prompt_new(password, why) && password_check_new(config, bytes_of(password), why) &&
-	     users_set_password(file, bytes_of(name), bytes_of(password),
-	                        choose_file_iterations(config, bytes_of(name), bytes_of(password)), why);
+	     store_file_password(config, bytes_of(name), bytes_of(password), why);
 	explicit_bzero(password, sizeof(password));
 	return ok;
 }

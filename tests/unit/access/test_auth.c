@@ -50,16 +50,18 @@ static void keys_are_those_of_the_rfc(void **state)
 {
 	struct users_line line;
 	struct fault why;
-	uint8_t stored[USERS_KEY_SIZE], server[USERS_KEY_SIZE];
+	struct users_key derived;
 
 	(void)state;
 	assert_true(users_line_parse(BYTES_LIT("user:SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$"
 	                                       "WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:"
 	                                       "wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="),
 	                             &line, &why));
-	assert_true(users_derive(BYTES_LIT("pencil"), line.key.salt, line.key.salt_size, 4096, stored, server));
-	assert_memory_equal(stored, line.key.stored, USERS_KEY_SIZE);
-	assert_memory_equal(server, line.key.server, USERS_KEY_SIZE);
+	derived = (struct users_key){ .iterations = 4096, .salt_size = line.key.salt_size };
+	memcpy(derived.salt, line.key.salt, derived.salt_size);
+	assert_true(users_derive(BYTES_LIT("pencil"), &derived, NULL));
+	assert_memory_equal(derived.stored, line.key.stored, USERS_KEY_SIZE);
+	assert_memory_equal(derived.server, line.key.server, USERS_KEY_SIZE);
 }
 
 static void malformed_lines_are_refused(void **state)

@@ -1,0 +1,29 @@
+/* server_key.h - lets a daemon or a command log in at a backend without giving it anything that works elsewhere. Any
+ * thread.
+ *
+ * The lines of a server's users_file have a salt that is derived from the server's name. A *server key* is SCRAM's
+ * ClientKey (RFC 5802 section 3) for that salt, and is sent in the place of the password. The password still works. */
+#ifndef ROOST_ACCESS_AUTH_SERVER_KEY_H
+#define ROOST_ACCESS_AUTH_SERVER_KEY_H
+
+#include "users.h"
+
+#define SERVER_KEY_PREFIX "roost-key~"
+
+struct server_key {
+	char text[sizeof(SERVER_KEY_PREFIX) + 2 * USERS_KEY_SIZE];
+};
+
+/* The first call for a server and a password takes a few milliseconds. */
+struct server_key server_key_make(const char *server, const char *password);
+bool server_key_matches(const struct users_key *line, struct bytes given);
+
+/* Whether C is the configuration of a backend with `restrict_backends`. */
+bool server_file_is_required(const struct config *c);
+/* Like users_set_password(), for the file of SERVER. The hash is quick, so the password must be a generated one. */
+bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,
+                              struct fault *why);
+/* Whether LINE was made by that function for SERVER. */
+bool server_line_is_for(const struct users_key *line, const char *server);
+
+#endif

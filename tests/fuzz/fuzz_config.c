@@ -1,5 +1,6 @@
 /* fuzz_config.c - the configuration file: whatever it holds, every key can then be asked for as its type. */
 #include "config.h"
+#include "config_keys.h"
 #include "fuzz.h"
 
 static void ask(const struct config *c, const struct config_key *key)

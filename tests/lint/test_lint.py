@@ -230,12 +230,6 @@ def test_cyrus_keys_are_documented():
     assert made.stdout == read("docs/reference/cyrus-keys.md"), "stale: docs/reference/generate-cyrus-keys > docs/reference/cyrus-keys.md"
 
 
-def test_keys_that_need_a_restart_are_documented():
-    listed = re.search(r"config_keys_of_start\[\] =(.*?);", config_table(), re.S)[1]
-    keys = " ".join(re.findall(r'"([^"]*)"', listed)).split()
-    assert sorted(key for key, fields in documented_keys().items() if fields[3] == "yes") == sorted(keys)
-
-
 def test_configuration_keys_have_help_and_are_unique():
     text = config_table()
     keys = config_keys()

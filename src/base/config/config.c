@@ -144,10 +144,6 @@ static bool is_environment(const char *path)
 	return strcmp(path, CONFIG_ENVIRONMENT) == 0;
 }
 
-/* The keys of a frontend's file that must not apply to its login process. */
-#define FRONTEND_ONLY_KEYS \
-	"configdirectory admin_listen mupdate_authname mupdate_password proxy_authname proxy_password"
-
 static void add_line(struct settings *to, const struct config_line *l)
 {
 	add(to, &(struct setting){ .key = config_key_of(bytes_of(l->name)),
@@ -172,7 +168,7 @@ static void add_frontend_settings(struct config *c, struct config_line *naming, 
 		if (!ok)
 			config_line_fault(l, &why);
 		else if (config_line_is_setting(l) && find_in(all, l->name) == NULL &&
-		         !bytes_has_word(BYTES_LIT(FRONTEND_ONLY_KEYS), bytes_of(l->name)))
+		         !config_key_has(config_key_of(bytes_of(l->name)), KEY_NOT_INHERITED))
 			add_line(all, l);
 	}
 	if (!ok)
@@ -308,21 +304,9 @@ void config_free(struct config **c)
 	*c = NULL;
 }
 
-/* Whether LIST, words separated by blanks, has KEY. */
-static bool has_key(const char *list, const struct config_key *key)
-{
-	struct bytes rest = bytes_of(list), word;
-
-	while (words_next(&rest, &word)) {
-		if (bytes_equal_str(word, key->name))
-			return true;
-	}
-	return false;
-}
-
 static bool is_fixed(const struct config_key *key, const char *also_fixed)
 {
-	return has_key(config_keys_of_start, key) || has_key(also_fixed, key);
+	return config_key_has(key, KEY_RESTART) || bytes_has_word(bytes_of(also_fixed), bytes_of(key->name));
 }
 
 static void note(struct buffer *names, const char *name)
@@ -444,21 +428,12 @@ const char *config_string(const struct config *c, const char *key)
 	return value_of(c, key, CONFIG_STRING);
 }
 
-/* The defaults of these keys are at most a fraction of the memory. Several daemons may share it. */
+/* The defaults of some keys are at most a fraction of the memory. Several daemons may share it. */
 static uint64_t fit_default_to_memory(const struct config_key *k, uint64_t preset)
 {
-	static const struct {
-		const char *key;
-		unsigned divisor;
-	} shares[] = { { "max_inflight", 8 }, { "jmap_cache", 16 }, { "archive_cache_size", 16 },
-		       { "pack_cache", 32 },  { "dav_cache", 32 },  { "mailbox_cache", 64 },
-		       { "sieve_cache", 128 } };
+	const unsigned divisor = KEY_MEMORY_DIVISOR(k->rules);
 
-	for (size_t i = 0; preset > MIN_MEMORY_SHARE && i < sizeof(shares) / sizeof(shares[0]); i++) {
-		if (strcmp(k->name, shares[i].key) == 0)
-			return MIN(preset, MAX(resources_memory() / shares[i].divisor, MIN_MEMORY_SHARE));
-	}
-	return preset;
+	return divisor > 0 ? MIN(preset, MAX(resources_memory() / divisor, MIN_MEMORY_SHARE)) : preset;
 }
 
 uint64_t config_number(const struct config *c, const char *key)

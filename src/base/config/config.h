@@ -1,5 +1,5 @@
 /* config.h - the configuration file: the syntax of imapd.conf ("key: value", '#' starts a comment line), one table of
- * every key with its type and default (config_keys.c), checked whole when read.
+ * every key with its type and default (config_keys.h), checked whole when read.
  *
  * An unknown key, a value of the wrong type or out of range, or a key given twice is a fault that names file, line and
  * (for an unknown key) the nearest known one. Cyrus's keys are translated, ignored or refused (config_lines.h).
@@ -13,32 +13,6 @@
 #include "buffer.h"
 #include "bytes.h"
 #include "fault.h"
-
-enum config_type {
-	CONFIG_STRING, /* the rest of the line, trimmed */
-	CONFIG_WORDS,  /* words separated by white space */
-	CONFIG_NUMBER, /* decimal within MIN..MAX, with an optional K, M or G (powers of 1024) behind it; sizes and
-	                  times may have exact units instead (quantity.h) */
-	CONFIG_SWITCH, /* yes/no, true/false, on/off, 1/0, t/f */
-	CONFIG_CHOICE, /* one of the words in CHOICES */
-};
-
-struct config_key {
-	const char *name;    /* a trailing '-' makes it a family: "partition-" takes partition-NAME */
-	const char *used_by; /* for the manual: letters of M mupdate server, B backend, F frontend, T tools */
-	enum config_type type;
-	const char *preset; /* default, as it would be written; NULL: none (empty) */
-	uint64_t min, max;
-	const char *choices; /* separated by spaces; of a number its unit: B, B/s, KiB, or s unless NAME ends in _s or
-	                        _ms */
-	const char *help;    /* one sentence, for docs/reference/configuration.md */
-};
-
-/* Every key there is, ended by a NULL name. */
-extern const struct config_key config_keys[];
-
-/* Keys that a daemon looks at when it starts only, separated by blanks. */
-extern const char config_keys_of_start[];
 
 struct config;
 
@@ -62,7 +36,7 @@ void config_pack_setting(const char *name, const char *value, struct buffer *to)
 /* The configuration that these two have written. The caller frees it. */
 struct config *config_unpack(struct bytes packed, const char *path);
 
-/* What a daemon that runs with RUNNING takes of the file READ again: all but the keys in config_keys_of_start and
+/* What a daemon that runs with RUNNING takes of the file READ again: all but the keys with KEY_RESTART and those in
  * ALSO_FIXED. The names of those that change are appended to TAKEN, of those that differ and stay as they are to LEFT.
  * The caller frees it, or hands it to config_replace(). */
 struct config *config_merged(const struct config *running, const struct config *read, const char *also_fixed,

@@ -99,12 +99,17 @@ static void set_value(struct arena *a, struct config_line *l, const char *key, s
 	l->verdict = CONFIG_TAKEN;
 }
 
+static bool may_come_from_file(const struct config_key *key)
+{
+	return config_key_has(key, KEY_SECRET | KEY_VERBATIM);
+}
+
 static void set_from_file(struct arena *a, struct config_line *l, const struct config_key *key, const char *path)
 {
 	struct buffer text = { 0 };
 	struct fault why;
 
-	if (!config_key_is_secret(key))
+	if (!may_come_from_file(key))
 		config_line_judge(l, CONFIG_REFUSED,
 		                  arena_printf(a, "only passwords and other secrets are read from files: set %s",
 		                               config_variable_of(a, key->name)));
@@ -122,7 +127,7 @@ static void judge_unknown(struct arena *a, struct config_line *l, struct bytes n
 {
 	for (const struct config_key *k = config_keys; name.n >= TYPO_MIN_LENGTH && name.n < 64 && k->name != NULL;
 	     k++) {
-		const char *in_file = config_key_is_secret(k) ? arena_printf(a, "%s" FILE_SUFFIX, k->name) : k->name;
+		const char *in_file = may_come_from_file(k) ? arena_printf(a, "%s" FILE_SUFFIX, k->name) : k->name;
 		const char *key = bytes_ends(name, BYTES_LIT(FILE_SUFFIX)) ? in_file : k->name;
 
 		if (config_key_is_family(k) || edit_distance(name, bytes_of(key)) > TYPO_MAX_EDITS)

@@ -2,6 +2,7 @@
 #ifndef ROOST_BASE_CONFIG_PRIVATE_H
 #define ROOST_BASE_CONFIG_PRIVATE_H
 
+#include "config_keys.h"
 #include "config_lines.h"
 
 #define CONFIG_MAX_SIZE (1024 * 1024)
@@ -21,8 +22,7 @@ void config_lines_from_environment(struct config_lines *to);
 /* The name of the variable that sets KEY. */
 const char *config_variable_of(struct arena *a, const char *key);
 
-/* config_value.c. Roost's key NAME, or NULL. */
-const struct config_key *config_key_of(struct bytes name);
+/* config_value.c */
 bool config_key_is_family(const struct config_key *key);
 /* The key, Roost's or Cyrus's, that the fewest edits make of NAME, and how many they are. */
 struct bytes config_nearest_key(struct bytes name, size_t *edits_r);
@@ -37,7 +37,6 @@ void config_lines_judge(struct config_lines *all);
 
 /* config_typed.c. Remove the remark, quotes and commas that a value of KEY may have, or refuse L. */
 void config_line_clean(struct arena *a, struct config_line *l, const struct config_key *key);
-bool config_key_is_secret(const struct config_key *key);
 /* Replace a valid size or time with exact units by the number that KEY takes. Warn of a factor that looks like a unit.
  */
 void config_line_convert_unit(struct arena *a, struct config_line *l, const struct config_key *key);

@@ -8,28 +8,6 @@
 #include "typed_text.h"
 #include "words.h"
 
-/* Patterns of keys, as config_name_fits() takes them. */
-#define SECRET_KEYS "*_password|*_secret|*_authorization|*s3_access_key|*_secret_key|*_session_token"
-#define PROSE_KEYS "metadata_server|metadata_admin"
-#define KEYS_WITH_HASHES \
-	"autocreate_*_folders|specialuse_*|xlist-|placement-|sieve_list-|ldap_*base|ldap_*filter|ldap_bind_dn|" \
-	"postuser|etcd_user|*_authname|oauth_client_id"
-#define NAME_LIST_KEYS \
-	"admins|autocreate_users|lmtp_admins|members-|proxyservers|serverlist|servers|submitservers|sync_remote"
-#define URL_LIST_KEYS "defaultacl|etcd_endpoints|ldap_*uri|oauth_audience|oauth_scope"
-#define TEXT_LIST_KEYS "*_listen|*_events|defaultpartition|sieve_extensions|status_from"
-#define SERVER_KEYS "mupdate_server|smtp_host|status_from"
-
-static bool key_fits(const struct config_key *key, const char *patterns)
-{
-	return config_name_fits(bytes_of(patterns), key->name);
-}
-
-bool config_key_is_secret(const struct config_key *key)
-{
-	return key_fits(key, SECRET_KEYS);
-}
-
 static void warn_about_secret(struct arena *a, struct config_line *l)
 {
 	struct bytes value = bytes_of(l->value), inner;
@@ -51,7 +29,7 @@ static bool has_joined_secret(struct bytes text)
 		const struct bytes name = bytes_sub(word, 0, bytes_find(word, ':'));
 		const struct config_key *key = config_key_of(bytes_sub(name, 0, bytes_find(name, '=')));
 
-		if (key != NULL && config_key_is_secret(key))
+		if (config_key_has(key, KEY_VERBATIM))
 			return true;
 	}
 	return false;
@@ -99,7 +77,7 @@ static void clean_list(struct arena *a, struct config_line *l, const struct conf
 		config_line_warn(a, l,
 		                 arena_printf(a, "the end of the line is ignored as a remark, and the list is \"%s\"",
 		                              l->value));
-	else if (has_remark && (key->type == CONFIG_WORDS || key_fits(key, "defaultacl")))
+	else if (has_remark && (key->type == CONFIG_WORDS || strcmp(key->name, "defaultacl") == 0))
 		config_line_warn(a, l, "the end of the line is ignored as a remark");
 }
 
@@ -108,7 +86,7 @@ static void clean_single(struct arena *a, struct config_line *l, const struct co
 	const struct bytes all = typed_trim(bytes_of(l->value));
 	struct bytes value = typed_before_remark(all), rest = bytes_from(all, value.n), mark;
 
-	if (!typed_unquote(value, &value) && key_fits(key, KEYS_WITH_HASHES) && typed_next_word(&rest, &mark)) {
+	if (!typed_unquote(value, &value) && config_key_has(key, KEY_HASH_SIGNS) && typed_next_word(&rest, &mark)) {
 		if (mark.n > 1)
 			value = all;
 		config_line_warn(a, l,
@@ -125,7 +103,7 @@ static void clean_single(struct arena *a, struct config_line *l, const struct co
 		return;
 	}
 	l->value = arena_str(a, value);
-	if (key_fits(key, "defaultdomain|member|servername"))
+	if (config_key_has(key, KEY_STORED_NAME))
 		config_line_warn(
 			a, l,
 			arena_printf(
@@ -138,23 +116,23 @@ void config_line_clean(struct arena *a, struct config_line *l, const struct conf
 {
 	const struct bytes text = typed_before_remark(bytes_of(l->value));
 
-	if (config_key_is_secret(key))
+	if (config_key_has(key, KEY_VERBATIM))
 		warn_about_secret(a, l);
 	else if (has_joined_secret(text))
 		config_line_judge(l, CONFIG_REFUSED,
 		                  "the value contains the key of a secret: put each key on a line of its own");
-	else if (key_fits(key, SERVER_KEYS) && bytes_find(text, '@') < text.n)
+	else if (config_key_has(key, KEY_SERVER) && bytes_find(text, '@') < text.n)
 		config_line_judge(l, CONFIG_REFUSED,
 		                  "an address cannot contain a user or password: they have their own keys");
-	else if (key_fits(key, "etcd_prefix"))
+	else if (strcmp(key->name, "etcd_prefix") == 0)
 		warn_about_prefix(a, l);
-	else if (key_fits(key, NAME_LIST_KEYS))
+	else if (config_key_has(key, KEY_NAME_LIST))
 		clean_list(a, l, key, TYPED_NAMES);
-	else if (key_fits(key, URL_LIST_KEYS))
+	else if (config_key_has(key, KEY_URL_LIST))
 		clean_list(a, l, key, TYPED_URLS);
-	else if (key->type == CONFIG_WORDS || key_fits(key, TEXT_LIST_KEYS))
+	else if (key->type == CONFIG_WORDS || config_key_has(key, KEY_WORD_LIST))
 		clean_list(a, l, key, TYPED_WORDS);
-	else if (!key_fits(key, PROSE_KEYS))
+	else if (!config_key_has(key, KEY_PROSE))
 		clean_single(a, l, key);
 }
 

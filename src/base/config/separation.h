@@ -19,9 +19,6 @@ static inline bool has_login_process(const struct config *c)
 	return config_string(c, "login_socket") != NULL && !is_login_process(c);
 }
 
-/* The keys that a frontend must leave to its login process. The list ends with NULL. */
-extern const char *const login_secret_keys[];
-
 /* False with WHY: a word of SECRET, which is the value of `ticket_key` or `dkim_secret`, is too short. */
 bool check_secret_words(struct bytes secret, struct fault *why);
 

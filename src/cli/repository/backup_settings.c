@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "config_keys.h"
 #include "config_places.h"
 #include "partition_files.h"
 #include "registry_txn.h"

@@ -16,6 +16,7 @@
 #include "backup_settings.h"
 #include "base64.h"
 #include "clock.h"
+#include "config_keys.h"
 #include "config_lines.h"
 #include "file.h"
 #include "host_files.h"
@@ -140,14 +141,6 @@ static void bundle_path(struct bundling *b, const char *path, unsigned depth)
 	free(entries);
 }
 
-static bool names_host_file(struct bytes key)
-{
-	return bytes_ends(key, BYTES_LIT("_file")) ||
-	       bytes_has_word(BYTES_LIT(
-				      "tls_server_cert tls_server_key tls_public_dir ldap_client_cert ldap_client_key"),
-	                      key);
-}
-
 static void bundle_config(void *arg, const struct config *c)
 {
 	struct bundling *b = arg;
@@ -159,7 +152,7 @@ static void bundle_config(void *arg, const struct config *c)
 		bundle_path(b, l->path, 0);
 		(void)json_object_set_new(json_object_get(b->files, l->path), "is_config", json_true());
 		if ((l->verdict == CONFIG_TAKEN || l->verdict == CONFIG_TRANSLATED) &&
-		    names_host_file(bytes_of(l->name)) && l->value[0] != '\0')
+		    config_key_has(config_key_of(bytes_of(l->name)), KEY_HOST_FILE) && l->value[0] != '\0')
 			bundle_path(b, backup_settings_absolute(l->value, b->arena), MAX_BUNDLE_DEPTH);
 	}
 }

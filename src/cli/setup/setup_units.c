@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "config_keys.h"
 #include "file.h"
 #include "http_get.h"
 #include "net_address.h"

@@ -6,6 +6,7 @@
 #include <sys/vfs.h>
 
 #include "alloc.h"
+#include "config_keys.h"
 #include "file.h"
 #include "log.h"
 #include "net_address.h"
@@ -103,24 +104,10 @@ static void advise_frontend(const struct config *c)
 /* Who reads the passwords of daemons can read everybody's mail. */
 void config_advise_on_rights(const struct config *c)
 {
-	static const char *const secrets[] = { "proxy_password",
-		                               "mupdate_password",
-		                               "etcd_password",
-		                               "oauth_client_secret",
-		                               "webhook_authorization",
-		                               "alert_ping_url",
-		                               "otlp_authorization",
-		                               "s3_secret_key",
-		                               "s3_session_token",
-		                               "backup_s3_secret_key",
-		                               "backup_s3_session_token",
-		                               "oauth_sso_client_secret",
-		                               "ticket_key",
-		                               "dkim_secret" };
 	struct stat status;
 
-	for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++) {
-		const char *path = config_path_of(c, secrets[i]);
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		const char *path = config_key_has(k, KEY_SECRET) ? config_path_of(c, k->name) : NULL;
 
 		if (path == NULL || stat(path, &status) != 0 || (status.st_mode & S_IROTH) == 0)
 			continue;

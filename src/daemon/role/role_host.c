@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "config_keys.h"
 #include "file.h"
 #include "groups.h"
 #include "login_oauth.h"

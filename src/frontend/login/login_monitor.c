@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "config_keys.h"
 #include "frontend_private.h"
 #include "json.h"
 #include "kv_copy.h"
@@ -42,10 +43,10 @@ bool login_monitor_check_config(const struct config *c, struct fault *why)
 		return config_fault(c, "frontend_config", why, "makes this the file of `roost login`");
 	if (!has_login_process(c))
 		return true;
-	for (const char *const *key = login_secret_keys; *key != NULL; key++) {
-		if (config_is_set(c, *key))
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		if (config_key_has(k, KEY_LOGIN_ONLY) && config_is_set(c, k->name))
 			return config_fault(
-				c, *key, why,
+				c, k->name, why,
 				"belongs in the file of the login process, because this frontend has login_socket");
 	}
 	if (auth_is_proxy(c, bytes_of(config_string(c, "proxy_authname"))))

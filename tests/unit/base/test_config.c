@@ -10,6 +10,8 @@
 #include <cmocka.h>
 
 #include "config.h"
+#include "config_keys.h"
+#include "config_private.h"
 
 static struct config *parsed(const char *text)
 {
@@ -109,21 +111,34 @@ static void a_line_without_its_colon_is_not_repeated(void **state)
 	assert_null(strstr(why.what, "TopSecret"));
 }
 
-/* A name that is misspelt there would be taken in by running daemons that never look at it again. */
-static void keys_of_start_are_keys(void **state)
+static void each_key_states_whether_it_needs_a_restart(void **state)
 {
-	struct bytes rest = bytes_of(config_keys_of_start);
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		if (config_key_has(k, KEY_RELOAD) == config_key_has(k, KEY_RESTART))
+			fail_msg("%s needs either KEY_RELOAD or KEY_RESTART", k->name);
+	}
+}
 
-	(void)state;
-	while (rest.n > 0) {
-		struct bytes word = bytes_sub(rest, 0, bytes_find(rest, ' '));
-		const struct config_key *k = config_keys;
+static void keys_have_the_rules_that_their_names_suggest(void **state)
+{
+	static const struct {
+		const char *names;
+		unsigned any_of;
+	} conventions[] = {
+		{ "*_password|*_secret|*_authorization|*_secret_key|*_token", KEY_SECRET },
+		{ "*_password|*_secret|*_authorization|*_secret_key|*_token|*_access_key", KEY_VERBATIM },
+		{ "backup_*|s3_*", KEY_LOGIN_ONLY | KEY_MOVED_TO_LOGIN },
+		{ "*_file|*_cert", KEY_HOST_FILE },
+		{ "*_listen", KEY_RESTART },
+		{ "*_listen", KEY_WORD_LIST },
+	};
 
-		while (k->name != NULL && !bytes_equal_str(word, k->name))
-			k++;
-		if (k->name == NULL)
-			fail_msg("\"%.*s\" is no key", BYTES_FMT(word));
-		rest = bytes_from(rest, word.n + 1);
+	for (const struct config_key *k = config_keys; k->name != NULL; k++) {
+		for (size_t i = 0; i < sizeof(conventions) / sizeof(conventions[0]); i++) {
+			if (config_name_fits(bytes_of(conventions[i].names), k->name) &&
+			    !config_key_has(k, conventions[i].any_of))
+				fail_msg("%s lacks a rule of the keys %s", k->name, conventions[i].names);
+		}
 	}
 }
 
@@ -133,7 +148,8 @@ int main(void)
 		cmocka_unit_test(a_reload_takes_what_needs_no_restart_and_tells_the_rest),
 		cmocka_unit_test(readers_never_see_half_of_a_change),
 		cmocka_unit_test(a_line_without_its_colon_is_not_repeated),
-		cmocka_unit_test(keys_of_start_are_keys),
+		cmocka_unit_test(each_key_states_whether_it_needs_a_restart),
+		cmocka_unit_test(keys_have_the_rules_that_their_names_suggest),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 #include <linux/magic.h>
 
+#include "config_keys.h"
 #include "config_lines.h"
 #include "file.h"
 #include "typed_table.h"

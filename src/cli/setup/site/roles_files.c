@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "separation.h"
+#include "config_keys.h"
 #include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -85,13 +85,7 @@ static struct setup_file *changeable_file(struct setup_folder *f, const char *na
 
 static bool is_for_login_only(struct bytes key)
 {
-	for (const char *const *secret = login_secret_keys; *secret != NULL; secret++) {
-		if (bytes_equal_str(key, *secret))
-			return true;
-	}
-	/* These are useless without their secrets. */
-	return bytes_starts(key, BYTES_LIT("backup_")) || bytes_starts(key, BYTES_LIT("s3_")) ||
-	       bytes_equal_str(key, "ldap_client_cert");
+	return config_key_has(config_key_of(key), KEY_LOGIN_ONLY | KEY_MOVED_TO_LOGIN);
 }
 
 /* Setup's own version of frontend.conf has no such lines, so only a merged one can. login.conf is written first, and

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "config_keys.h"
 #include "file.h"
 #include "keyring.h"
 #include "public_seal.h"

@@ -1,0 +1,69 @@
+/* config_keys.h - the table of configuration keys. A row states all rules of its key. */
+#ifndef ROOST_BASE_CONFIG_KEYS_H
+#define ROOST_BASE_CONFIG_KEYS_H
+
+#include "bytes.h"
+
+enum config_type {
+	CONFIG_STRING, /* the rest of the line, trimmed */
+	CONFIG_WORDS,  /* words separated by white space */
+	CONFIG_NUMBER, /* decimal within MIN..MAX, with an optional K, M or G (powers of 1024) behind it; sizes and
+	                  times may have exact units instead (quantity.h) */
+	CONFIG_SWITCH, /* yes/no, true/false, on/off, 1/0, t/f */
+	CONFIG_CHOICE, /* one of the words in CHOICES */
+};
+
+enum config_rule {
+	/* Each row has exactly one of these two. */
+	KEY_RELOAD = 1 << 0,  /* a reload applies a new value */
+	KEY_RESTART = 1 << 1, /* a daemon reads it only when it starts */
+
+	/* Where it belongs. */
+	KEY_SECRET = 1 << 2,         /* daemons warn if everybody can read the file that sets it */
+	KEY_LOGIN_ONLY = 1 << 3,     /* a frontend that has a login process refuses it; setup moves it to login.conf */
+	KEY_MOVED_TO_LOGIN = 1 << 4, /* it is useless without such a key, so setup moves it too */
+	KEY_NOT_INHERITED = 1 << 5,  /* a login process ignores the value in its frontend's file */
+	KEY_HOST_FILE = 1 << 6,      /* it names a file or directory that the backup of the host includes */
+
+	/* How the value is read. By default, a remark and surrounding quotes are removed. */
+	KEY_VERBATIM = 1 << 7,     /* a credential, which may contain any character */
+	KEY_PROSE = 1 << 8,        /* free text, from which nothing is removed */
+	KEY_HASH_SIGNS = 1 << 9,   /* a word may begin with '#' */
+	KEY_NAME_LIST = 1 << 10,   /* a list of TYPED_NAMES (typed_text.h) */
+	KEY_URL_LIST = 1 << 11,    /* a list of TYPED_URLS */
+	KEY_WORD_LIST = 1 << 12,   /* a list of TYPED_WORDS, which is the default of CONFIG_WORDS */
+	KEY_SERVER = 1 << 13,      /* addresses, which must not contain a user or password */
+	KEY_STORED_NAME = 1 << 14, /* mail is stored under it, so removing anything causes a warning */
+
+	KEY_PASSWORD = KEY_SECRET | KEY_VERBATIM,
+};
+
+/* A further rule: the default is at most the host's memory divided by DIVISOR, which is below 1024. */
+#define KEY_MEMORY_SHARE(divisor) ((divisor) << 20)
+#define KEY_MEMORY_DIVISOR(rules) ((rules) >> 20)
+
+struct config_key {
+	const char *name;    /* a trailing '-' makes it a family: "partition-" takes partition-NAME */
+	const char *used_by; /* for the manual: letters of M mupdate server, B backend, F frontend, T tools */
+	enum config_type type;
+	const char *preset; /* default, as it would be written; NULL: none (empty) */
+	uint64_t min, max;
+	const char *choices; /* separated by spaces; of a number its unit: B, B/s, KiB, or s unless NAME ends in _s or
+	                        _ms */
+	unsigned rules;      /* of enum config_rule */
+	const char *help;    /* one sentence, for docs/reference/configuration.md */
+};
+
+/* Every key there is, ended by a NULL name. */
+extern const struct config_key config_keys[];
+
+/* Roost's key NAME, or NULL. */
+const struct config_key *config_key_of(struct bytes name);
+
+/* Whether KEY has any of RULES. False if KEY is NULL. */
+static inline bool config_key_has(const struct config_key *key, unsigned rules)
+{
+	return key != NULL && (key->rules & rules) != 0;
+}
+
+#endif

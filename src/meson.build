@@ -25,7 +25,7 @@ layer_uses = {
   'protocol/autoconfig': ['base'],
   'protocol/http': ['base'],
   'protocol/jmap': ['base', 'mime', 'names', 'search'],
-  'protocol/call': ['base', 'imap', 'jmap'],
+  'protocol/call': ['base', 'imap'],
   'protocol/dav': ['base', 'mime', 'names', 'search', 'http', 'jmap'],
   'io/net': ['base'],
   'io/sandbox': ['base', 'net'],

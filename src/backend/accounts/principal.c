@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "group.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "mail_mailbox.h"
 #include "map.h"
 #include "registry.h"

@@ -15,7 +15,7 @@
 #include <stdarg.h>
 
 #include "call_wire.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "mail_task.h"
 
 enum call_memory { CALL_MEMORY_BLOB, CALL_MEMORY_RESPONSE, CALL_MEMORY_USES };

@@ -1,7 +1,7 @@
 /* dsn_parameters.c - an MTA refuses the mail for a malformed parameter, so the values are checked strictly. */
 #include "dsn_parameters.h"
 
-#include "jmap_json.h"
+#include "json_values.h"
 #include "words.h"
 
 #define MAX_ENVID_BYTES 100

@@ -3,7 +3,7 @@
 
 #include "clock.h"
 #include "dsn_parameters.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "mime.h"
 #include "outbox_private.h"
 #include "postfix_ident.h"

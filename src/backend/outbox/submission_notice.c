@@ -1,7 +1,7 @@
 /* submission_notice.c - the message that a user gets about recipients that a submission has not reached. It includes
  * the original, because the user may have no other copy. Addresses and replies are free of control characters. */
 #include "compose_field.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "submission_private.h"
 
 static const char *reply_for_recipient(const json_t *object, const json_t *recipient)

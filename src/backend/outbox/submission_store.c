@@ -5,7 +5,7 @@
 #include "arena_grow.h"
 #include "cursor.h"
 #include "imap_flags.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "trace_header.h"
 
 /* Add the attributes of the message M, or those of the mailbox itself if M is zeroed. */

@@ -12,7 +12,7 @@
 #include "body.h"
 #include "clock.h"
 #include "hidden_names.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "move_gate.h"
 #include "move_source.h"
 #include "muted_account.h"

@@ -5,6 +5,7 @@ layer_sources += files(
   'edit_distance.c',
   'json.c',
   'json_get.c',
+  'json_values.c',
   'percent.c',
   'quantity.c',
   'terminal.c',

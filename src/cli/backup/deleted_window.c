@@ -4,7 +4,7 @@
 
 #include "arena_grow.h"
 #include "deleted_users_wire.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "master_call.h"
 #include "names.h"
 

@@ -4,7 +4,7 @@
 #include "account_rules.h"
 #include "address.h"
 #include "group.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "private_entries.h"
 #include "registry_batch.h"
 #include "registry_remote.h"

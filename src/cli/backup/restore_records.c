@@ -1,7 +1,7 @@
 /* restore_records.c - restores the records of a user that IMAP cannot write, and reports those that are left out. */
 #include "dav_records.h"
-#include "jmap_json.h"
 #include "jmap_records.h"
+#include "json_values.h"
 #include "restore_private.h"
 #include "sieve_records.h"
 #include "view_others.h"

@@ -6,7 +6,7 @@
 #include "collection_actions.h"
 #include "dav_manage_wire.h"
 #include "dav_path.h"
-#include "jmap_json.h"
+#include "json_values.h"
 
 #define STILL_CANCELLED "the restored meetings are still cancelled for their attendees"
 

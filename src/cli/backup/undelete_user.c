@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "hidden_names.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "undelete_items.h"
 #include "user_data.h"
 #include "user_data_remote.h"

@@ -7,7 +7,7 @@
 #include "account_rules.h"
 #include "address.h"
 #include "collection_remote.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "registry_remote.h"
 #include "user_data_remote.h"
 

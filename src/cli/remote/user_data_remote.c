@@ -6,7 +6,7 @@
 
 #include "alias_edit.h"
 #include "clock.h"
-#include "jmap_json.h"
+#include "json_values.h"
 #include "registry_remote.h"
 #include "thread.h"
 #include "user_data_wire.h"

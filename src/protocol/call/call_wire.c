@@ -6,8 +6,8 @@
 
 #include "alloc.h"
 #include "imap_writer.h"
-#include "jmap_json.h"
 #include "json.h"
+#include "json_values.h"
 
 static void add_member(struct buffer *to, const char *key, const json_t *value)
 {

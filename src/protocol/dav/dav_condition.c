@@ -1,7 +1,7 @@
 /* dav_condition.c - compares the conditions of a request with the state of its target. */
 #include "dav_condition.h"
 
-#include "jmap_json.h"
+#include "json_values.h"
 #include "mime.h"
 
 /* A proxy that compresses responses makes their tags weak, and some clients drop the quotes. Both are accepted. */

@@ -1,7 +1,7 @@
 /* dav_wire.c - the head of a request as JSON. */
 #include "dav_wire.h"
 
-#include "jmap_json.h"
+#include "json_values.h"
 
 static json_t *write_dav_target(const struct dav_target *t)
 {

@@ -1,5 +1,6 @@
 /* contact_get.c - reads cards as ContactCard objects, and ContactCard/get. */
 #include "contacts_private.h"
+#include "jmap_json.h"
 #include "json.h"
 #include "reading_private.h"
 #include "words.h"

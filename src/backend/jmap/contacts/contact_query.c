@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "contacts_private.h"
+#include "jmap_json.h"
 #include "jmap_query.h"
 #include "jmap_terms.h"
 #include "mime_loose.h"

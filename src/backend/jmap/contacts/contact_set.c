@@ -5,6 +5,7 @@
 
 #include "contacts_private.h"
 #include "dav_limits.h"
+#include "jmap_json.h"
 #include "utf8.h"
 #include "vcard.h"
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "jmap_json.h"
 #include "log.h"
 #include "principal.h"
 #include "registry.h"

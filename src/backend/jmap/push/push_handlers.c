@@ -6,6 +6,7 @@
 #include "account.h"
 #include "clock.h"
 #include "jmap_handlers.h"
+#include "jmap_json.h"
 #include "push_private.h"
 #include "push_sender.h"
 #include "push_state.h"

@@ -2,6 +2,7 @@
  * metadata from the ledger, then the summaries from a view, then the bodies, if any are necessary.
  * The outlines of large messages are cached with the columns, so that their attachments are read and decoded once. */
 #include "body_suspect.h"
+#include "jmap_json.h"
 #include "json.h"
 #include "mime_raw.h"
 #include "reading_private.h"

@@ -1,6 +1,7 @@
 /* email_filter.c - reads a filter (RFC 8621 section 4.4.1) into a tree of conditions in the call's arena. */
 #include "chars.h"
 #include "email_search.h"
+#include "jmap_json.h"
 #include "jmap_terms.h"
 #include "mime_loose.h"
 

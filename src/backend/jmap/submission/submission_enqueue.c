@@ -6,6 +6,7 @@
 #include "email_goal.h"
 #include "hidden_mailbox.h"
 #include "jmap_blob.h"
+#include "jmap_json.h"
 #include "jmap_sending.h"
 #include "log.h"
 #include "new_message.h"

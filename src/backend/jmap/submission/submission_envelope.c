@@ -3,6 +3,7 @@
  */
 #include "dsn_parameters.h"
 #include "email_header.h"
+#include "jmap_json.h"
 #include "jmap_sending.h"
 #include "mime.h"
 #include "sieve.h"

@@ -4,6 +4,7 @@
 
 #include "clock.h"
 #include "jmap_email_set.h"
+#include "jmap_json.h"
 #include "jmap_sending.h"
 #include "outbox.h"
 #include "trace.h"

@@ -2,6 +2,7 @@
  */
 #include "account_rules.h"
 #include "completion.h"
+#include "jmap_json.h"
 #include "jmap_sending.h"
 #include "mime_syntax.h"
 #include "outbox.h"

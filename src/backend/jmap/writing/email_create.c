@@ -6,6 +6,7 @@
 
 #include "email_edit.h"
 #include "jmap_blob.h"
+#include "jmap_json.h"
 #include "mail_append.h"
 #include "words.h"
 

@@ -3,6 +3,7 @@
 #include "email_goal.h"
 #include "email_object.h"
 #include "jmap_blob.h"
+#include "jmap_json.h"
 #include "jmap_patch.h"
 
 static json_t *immutable_metadata(const struct ledger *l, uint32_t email)

@@ -5,7 +5,7 @@
 #ifndef ROOST_PROTOCOL_DAV_JSCONTACT_H
 #define ROOST_PROTOCOL_DAV_JSCONTACT_H
 
-#include "jmap_json.h"
+#include "json_values.h"
 #include "vobject.h"
 
 /* An item takes far more memory in JSON than in a card, so the lines beyond this many are not read. */

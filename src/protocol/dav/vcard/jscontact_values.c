@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "chars.h"
+#include "jmap_json.h"
 #include "jscontact_private.h"
 
 bool card_is_name(struct bytes name)

@@ -101,7 +101,13 @@ layer_uses = {
 
   'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'call', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'dav', 'postfix', 'channel', 'groups'],
 
-  'directory': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'login', 'kv', 'grants', 'admin', 'client', 'etcd', 'peer', 'role', 'registry', 'accounts', 'tokens', 'sources'],
+  'directory/records': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'kv', 'grants', 'client', 'peer', 'registry', 'accounts'],
+  'directory/etcd': ['etcd', 'admin', 'login', 'role', 'directory/records'],
+  'directory/conversion': ['directory/etcd'],
+  'directory/session': ['tokens', 'sources', 'directory/etcd'],
+  'directory/accounts': ['directory/session'],
+  'directory/jobs': ['directory/accounts'],
+  'directory': ['directory/conversion', 'directory/jobs'],
 
   'cli': ['base', 'sandbox', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'jmap', 'call', 'dav', 'postfix', 'mta'],
 
@@ -181,7 +187,7 @@ endforeach
 
 role_dirs = []
 role_deps = []
-foreach name : ['base', 'http', 'net', 'registry', 'accounts', 'peer', 'role', 'directory', 'backend', 'frontend', 'cli', 'api']
+foreach name : ['base', 'http', 'net', 'registry', 'accounts', 'peer', 'role', 'directory', 'directory/etcd', 'directory/conversion', 'backend', 'frontend', 'cli', 'api']
   role_dirs += layer_dirs_of[name]
 endforeach
 foreach name : ['directory', 'backend', 'frontend', 'cli', 'api']

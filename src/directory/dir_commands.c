@@ -3,6 +3,7 @@
 
 #include "chars.h"
 #include "dir_accounts.h"
+#include "dir_commands.h"
 #include "dir_complaints.h"
 #include "dir_confirm.h"
 #include "dir_digests.h"
@@ -15,6 +16,7 @@
 #include "dir_session.h"
 #include "location.h"
 #include "log.h"
+#include "open_job.h"
 #include "record_store.h"
 #include "time_trust.h"
 #include "user_name.h"

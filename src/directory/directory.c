@@ -12,18 +12,18 @@
 #include "config_advice.h"
 #include "conversion_stage.h"
 #include "dir_accounts.h"
+#include "dir_commands.h"
 #include "dir_etcd.h"
 #include "dir_etcd_member.h"
 #include "dir_etcd_registry.h"
 #include "dir_etcd_survey.h"
 #include "dir_follow.h"
 #include "dir_frontends.h"
-#include "dir_indexer.h"
 #include "dir_history.h"
+#include "dir_indexer.h"
 #include "dir_jobs.h"
 #include "dir_lmdb.h"
 #include "dir_members.h"
-#include "dir_move_private.h"
 #include "dir_presence.h"
 #include "dir_registry.h"
 #include "dir_session.h"
@@ -394,9 +394,19 @@ void directory_examine_host(const struct config *config, struct fault_list *to)
 	role_examine_host(&directory_class, config, to);
 }
 
+static const struct dir_hooks session_hooks = {
+	.command = dir_command,
+	.jobs_changed = dir_jobs_changed,
+	.jobs_write = dir_jobs_write,
+	.jobs_give_up = dir_jobs_give_up,
+	.accounts_forget_reports = dir_accounts_forget_reports,
+	.accounts_daemons_changed = dir_accounts_daemons_changed,
+	.accounts_daemons_json = dir_accounts_daemons_json,
+};
+
 bool directory_run(const struct config *config, struct fault *why)
 {
-	struct directory d = { .config = config, .owner_lock = -1 };
+	struct directory d = { .hooks = &session_hooks, .config = config, .owner_lock = -1 };
 	bool ok;
 
 	list_init(&d.followers);

@@ -1,11 +1,11 @@
 /* dir_admission.c - the commands that accounts can delay or refuse: joining, and claiming an INBOX. */
 #include "account_history.h"
 #include "dir_accounts_private.h"
-#include "dir_jobs_private.h"
 #include "job_log.h"
 #include "location.h"
 #include "missing.h"
 #include "node_line.h"
+#include "open_job.h"
 #include "option_words.h"
 #include "record_store.h"
 

@@ -4,8 +4,8 @@
 
 #include "alloc.h"
 #include "dir_accounts_private.h"
-#include "dir_jobs_private.h"
 #include "log.h"
+#include "open_job.h"
 #include "record_store.h"
 #include "words.h"
 

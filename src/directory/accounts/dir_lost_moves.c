@@ -5,7 +5,7 @@
 
 #include "alloc.h"
 #include "dir_accounts_private.h"
-#include "dir_jobs_private.h"
+#include "open_job.h"
 
 static bool owes_report(struct dir_accounts *a, struct bytes server)
 {

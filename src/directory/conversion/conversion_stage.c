@@ -11,7 +11,6 @@
 #include "alloc.h"
 #include "conversion_copy.h"
 #include "dir_etcd.h"
-#include "dir_move_private.h"
 #include "file.h"
 
 #define STAGE_FILE "converted"
@@ -99,4 +98,14 @@ pid_t conversion_store_owner(const struct config *c)
 	file_close(&fd);
 	free(path);
 	return is_owned ? lock.l_pid : 0;
+}
+
+bool dir_store_is_etcd(const struct config *c)
+{
+	return strcmp(config_string(c, "directory_store"), "etcd") == 0 && !conversion_is_pending(c);
+}
+
+char *dir_store_path(const struct config *c)
+{
+	return must_printf("%s/directory", config_string(c, "configdirectory"));
 }

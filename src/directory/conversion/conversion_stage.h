@@ -29,4 +29,9 @@ bool conversion_claim_store(const struct config *c, int *fd_r, struct fault *why
 /* The process that has claimed the store; 0: none. */
 pid_t conversion_store_owner(const struct config *c);
 
+/* False also for the source of a conversion, until it has closed its store. */
+bool dir_store_is_etcd(const struct config *c);
+/* Where the records' LMDB is; the caller frees. */
+char *dir_store_path(const struct config *c);
+
 #endif

@@ -13,7 +13,6 @@
 #include "conversion_stage.h"
 #include "dir_etcd.h"
 #include "dir_etcd_survey.h"
-#include "dir_move_private.h"
 #include "record_store.h"
 #include "thread.h"
 

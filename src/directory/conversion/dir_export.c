@@ -9,7 +9,7 @@
 #include "dir_etcd.h"
 #include "dir_etcd_scan.h"
 #include "dir_follow.h"
-#include "dir_move_private.h"
+#include "dir_move.h"
 #include "kv_copy.h"
 #include "record_codec.h"
 #include "record_store.h"
@@ -20,16 +20,6 @@ struct out {
 	struct bytes prefix; /* etcd's */
 	bool is_damaged;
 };
-
-bool dir_store_is_etcd(const struct config *c)
-{
-	return strcmp(config_string(c, "directory_store"), "etcd") == 0 && !conversion_is_pending(c);
-}
-
-char *dir_store_path(const struct config *c)
-{
-	return must_printf("%s/directory", config_string(c, "configdirectory"));
-}
 
 static void field(struct out *o, struct bytes b)
 {
@@ -130,18 +120,6 @@ static void on_pair(void *arg, struct bytes key, struct bytes value)
 		else
 			write_term(o, bytes_from(rest, 7), &term);
 	}
-}
-
-void dir_prefix_end(struct bytes prefix, struct buffer *to)
-{
-	buffer_clear(to);
-	buffer_add(to, prefix);
-	while (to->n > 0 && to->p[to->n - 1] == 0xff)
-		to->n--;
-	if (to->n > 0)
-		to->p[to->n - 1]++;
-	else
-		buffer_add_u8(to, 0);
 }
 
 static bool export_etcd(const struct config *c, struct out *o, struct fault *why)

@@ -4,9 +4,10 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "conversion_stage.h"
 #include "dir_etcd.h"
 #include "dir_history.h"
-#include "dir_move_private.h"
+#include "dir_move.h"
 #include "kv.h"
 #include "record_codec.h"
 #include "server_index.h"

@@ -8,6 +8,8 @@
 #include "config.h"
 #include "fault.h"
 
+#define DIR_MOVE_HEAD "roost-directory\t1"
+
 /* Write all records and configurations as of one moment; the mupdate server may run meanwhile. */
 bool directory_export(const struct config *c, FILE *to, struct fault *why);
 /* Read them into a store that has none, or (etcd, after an import that broke off) none that differ. Nothing is changed

@@ -3,8 +3,6 @@
  * is exhausted, the next range is one byte wider. */
 #include "dir_etcd_scan.h"
 
-#include "dir_move_private.h"
-
 #define PAGE_KEYS 2000
 
 struct scan_page {
@@ -59,4 +57,16 @@ enum etcd_result etcd_scan_page(struct etcd *e, struct etcd_scan *scan, struct f
 void etcd_scan_fini(struct etcd_scan *scan)
 {
 	buffer_fini(&scan->next);
+}
+
+void dir_prefix_end(struct bytes prefix, struct buffer *to)
+{
+	buffer_clear(to);
+	buffer_add(to, prefix);
+	while (to->n > 0 && to->p[to->n - 1] == 0xff)
+		to->n--;
+	if (to->n > 0)
+		to->p[to->n - 1]++;
+	else
+		buffer_add_u8(to, 0);
 }

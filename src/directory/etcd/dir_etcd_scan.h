@@ -20,4 +20,7 @@ struct etcd_scan {
 enum etcd_result etcd_scan_page(struct etcd *e, struct etcd_scan *scan, struct fault *why);
 void etcd_scan_fini(struct etcd_scan *scan);
 
+/* The key after all that begin with PREFIX. */
+void dir_prefix_end(struct bytes prefix, struct buffer *to);
+
 #endif

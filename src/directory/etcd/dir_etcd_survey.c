@@ -9,7 +9,7 @@
 #include "clock.h"
 #include "dir_etcd_member.h"
 #include "dir_etcd_private.h"
-#include "dir_move_private.h"
+#include "dir_etcd_scan.h"
 #include "json.h"
 #include "thread.h"
 #include "words.h"

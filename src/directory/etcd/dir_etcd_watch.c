@@ -12,7 +12,6 @@
 #include "dir_etcd_private.h"
 #include "dir_etcd_registry.h"
 #include "dir_etcd_scan.h"
-#include "dir_move_private.h"
 #include "log.h"
 #include "record_codec.h"
 

@@ -72,16 +72,6 @@ void dir_jobs_fini(struct directory *d)
 
 /* ---- who takes part ---- */
 
-bool dir_server_is_up(const struct server *s)
-{
-	LIST_EACH(at, &s->members)
-	{
-		if (LIST_OBJECT(at, struct member, in_server)->node.session != 0)
-			return true;
-	}
-	return false;
-}
-
 bool dir_server_is_old(const struct server *s, unsigned jobs)
 {
 	LIST_EACH(at, &s->members)
@@ -96,19 +86,6 @@ bool dir_server_is_old(const struct server *s, unsigned jobs)
 			return true;
 	}
 	return false;
-}
-
-bool dir_server_is_forgotten(const struct server *s)
-{
-	struct registry_txn *t;
-	bool is;
-
-	if (s->is_foreign || dir_server_is_up(s))
-		return false;
-	t = registry_read();
-	is = s->epoch < server_forgotten_before(t, bytes_of(s->name));
-	registry_end(&t);
-	return is;
 }
 
 static bool takes_part(const struct directory *d, const struct server *s)

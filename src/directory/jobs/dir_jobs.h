@@ -18,8 +18,6 @@ void dir_move_commit(struct dir_session *s, const struct mupdate_line *line);
 void dir_move_thaw(struct dir_session *s, const struct mupdate_line *line);
 /* A CHANGE_MOVE_ROW is decided. */
 void dir_move_row_noted(struct directory *d, const struct dir_change *c);
-/* Whether the mailbox NAME is where it is by a move. */
-bool dir_move_has(struct directory *d, struct bytes name);
 /* The store is there: rows of mailboxes that have moved follow. */
 void dir_moves_resume(struct directory *d);
 /* SERVER lists mailboxes. A Cyrus does so before it deletes those that are not its own, so what has been copied to it
@@ -33,11 +31,5 @@ void dir_jobs_noted(struct directory *d, const struct dir_change *c);
 void dir_jobs_changed(struct directory *d);
 /* Append a line for each open job that clients of LEVEL know, and the line that ends them. */
 void dir_jobs_write(struct directory *d, struct buffer *to, unsigned level);
-
-/* Whether `roost server forget` has given S up. If S returns, it gets a new term, and applies the log of changes
- * without a job. */
-bool dir_server_is_forgotten(const struct server *s);
-/* Whether a member of S has a session. */
-bool dir_server_is_up(const struct server *s);
 
 #endif

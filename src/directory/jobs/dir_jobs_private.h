@@ -3,13 +3,7 @@
 #define ROOST_DIRECTORY_DIR_JOBS_PRIVATE_H
 
 #include "dir_jobs.h"
-
-/* In directory.jobs.open. */
-struct open_job {
-	struct arena arena;
-	struct job job;
-	bool is_inherited; /* it was open when this process started, perhaps with an old copy of the directory */
-};
+#include "open_job.h"
 
 /* dir_jobs.c */
 /* Whether a member of S is connected that was not told of such jobs: of those of level JOBS. */
@@ -25,8 +19,6 @@ const char *dir_job_id(struct arena *a);
 /* dir_moves.c */
 void dir_move_begin(struct dir_session *s, const struct mupdate_line *line);
 void dir_move_cancel(struct dir_session *s, const struct mupdate_line *line);
-/* The open move of FROM; NULL: none. */
-const struct open_job *dir_move_open(struct directory *d, struct bytes from);
 /* Have the rows of the mailboxes changed that JOB has moved. False: there are none left. */
 bool dir_move_follow(struct directory *d, const struct job *job);
 /* * XUSERMOVE id from source target options missing down attempt moved copied total note */

@@ -27,24 +27,6 @@
 /* Rows that follow in one chain: with the commit they are one transaction of LMDB. */
 #define ROWS_MAX 4000
 
-const struct open_job *dir_move_open(struct directory *d, struct bytes from)
-{
-	const struct open_job *o = map_get(&d->jobs.open, from);
-
-	return o != NULL && job_is_move(&o->job) ? o : NULL;
-}
-
-bool dir_move_has(struct directory *d, struct bytes name)
-{
-	MAP_EACH (entry, &d->jobs.open) {
-		const struct job *job = &((const struct open_job *)entry.value)->job;
-
-		if (job->move.is_moved && job_concerns(job, name))
-			return true;
-	}
-	return false;
-}
-
 /* ---- beginning ---- */
 
 /* The server of the first mailbox at or below ROOT, in A, as it is spelled there; empty: there is none. False: the

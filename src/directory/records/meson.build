@@ -21,3 +21,4 @@ layer_sources += files(
   'server_index.c',
   'term.c',
 )
+layer_deps = [dep_xxhash]

@@ -17,8 +17,6 @@
  * taking it out of the configuration, or by an administrator's XTOLD. */
 #include <string.h>
 
-#include "dir_accounts.h"
-#include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_presence.h"
 #include "dir_session.h"
@@ -105,7 +103,7 @@ static void await_all(struct directory *d, bool is_store_empty, const char *why)
 	struct bytes word;
 
 	log_event(LOG_WARNING, "directory.servers.awaited", LOG_STR("why", why));
-	dir_accounts_forget_reports(d);
+	d->hooks->accounts_forget_reports(d);
 	for (size_t i = 0; config_word(d->config, "servers", i, &word); i++)
 		await(d, word, is_store_empty);
 	for (size_t i = 0; config_family(d->config, "members-", i, &name, &value); i++)
@@ -261,7 +259,7 @@ void dir_told(struct dir_session *s, const struct mupdate_line *line)
 	if (!s->is_admin)
 		c->member = arena_copy(&c->arena, bytes_of(s->member));
 	else
-		dir_jobs_give_up(s->dir, server->name);
+		s->dir->hooks->jobs_give_up(s->dir, server->name);
 	s->writes++;
 	dir_writer_submit(s->dir->writer, c);
 }

@@ -5,15 +5,16 @@
 #include "alloc.h"
 #include "dir_claim.h"
 #include "dir_frontends.h"
-#include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_presence.h"
 #include "dir_rival.h"
 #include "dir_session.h"
+#include "drained.h"
 #include "location.h"
 #include "log.h"
 #include "node_line.h"
 #include "option_words.h"
+#include "registry.h"
 #include "role.h"
 #include "user_name.h"
 
@@ -57,7 +58,7 @@ void dir_tell_node(struct directory *d, const struct node *n)
 	buffer_fini(&old);
 	buffer_fini(&new);
 	if (node_is_member(n))
-		dir_jobs_changed(d);
+		d->hooks->jobs_changed(d);
 	dir_status_changed(d);
 }
 
@@ -98,7 +99,7 @@ static void begin_watching(struct dir_session *s)
 	node_table_write_all(&out, &s->dir->nodes, s->level);
 	dir_awaited_write(s->dir, &out);
 	if (s->level >= DIR_LEVEL_JOBS)
-		dir_jobs_write(s->dir, &out, s->level);
+		s->dir->hooks->jobs_write(s->dir, &out, s->level);
 	conn_write_buffer(s->conn, &out);
 	list_remove(&s->watcher);
 	list_push(&s->dir->watchers, &s->watcher);
@@ -310,4 +311,27 @@ void dir_nodes_left(struct dir_session *s)
 	}
 	if (s->front != NULL)
 		node_left(s, node_table_front(table, bytes_of(s->front), false));
+}
+
+bool dir_server_is_up(const struct server *s)
+{
+	LIST_EACH(at, &s->members)
+	{
+		if (LIST_OBJECT(at, struct member, in_server)->node.session != 0)
+			return true;
+	}
+	return false;
+}
+
+bool dir_server_is_forgotten(const struct server *s)
+{
+	struct registry_txn *t;
+	bool is;
+
+	if (s->is_foreign || dir_server_is_up(s))
+		return false;
+	t = registry_read();
+	is = s->epoch < server_forgotten_before(t, bytes_of(s->name));
+	registry_end(&t);
+	return is;
 }

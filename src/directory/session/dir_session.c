@@ -335,7 +335,7 @@ static bool take_line(struct dir_session *s)
 		if (s->account == NULL)
 			go_on = before_login(s, &line);
 		else
-			go_on = dir_command(s, &line);
+			go_on = s->dir->hooks->command(s, &line);
 		if (!go_on && s->writes > 0 && s->list.kind == LIST_NONE)
 			return false; /* it waits for the writes before it: the line stays */
 		(void)atomic_fetch_add(&s->dir->commands, 1);

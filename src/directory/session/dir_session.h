@@ -48,7 +48,22 @@ struct dir_told {
 	struct map roles;
 };
 
+struct dir_session;
+struct directory;
+
+/* The calls from sessions to the layers above them. directory.c names the functions, whose headers describe them. */
+struct dir_hooks {
+	bool (*command)(struct dir_session *s, const struct mupdate_line *line);
+	void (*jobs_changed)(struct directory *d);
+	void (*jobs_write)(struct directory *d, struct buffer *to, unsigned level);
+	void (*jobs_give_up)(struct directory *d, const char *server);
+	void (*accounts_forget_reports)(struct directory *d);
+	void (*accounts_daemons_changed)(struct directory *d);
+	void (*accounts_daemons_json)(struct directory *d, struct buffer *to);
+};
+
 struct directory {
+	const struct dir_hooks *hooks;
 	const struct config *config;
 	struct role *role; /* NULL at first; it lends: */
 	struct loop *loop;
@@ -198,10 +213,6 @@ void dir_logout(struct dir_session *s, struct bytes tag);
 /* Let commands go on; call after whatever they waited for has come. */
 void dir_session_resume(struct dir_session *s);
 
-/* Commands after authentication (dir_commands.c). False: the session must not take further commands now. */
-bool dir_command(struct dir_session *s, const struct mupdate_line *line);
-void dir_changes_done(void *dir, struct dir_change *first);
-
 /* LIST and UPDATE (dir_stream.c). */
 void dir_list_begin(struct dir_session *s, enum list_kind kind, const struct mupdate_line *line);
 void dir_list_go_on(struct dir_session *s);
@@ -228,6 +239,11 @@ void dir_tell_watchers_from(struct directory *d, unsigned level, struct bytes li
 void dir_tell_node(struct directory *d, const struct node *n);
 /* The session ends: its member or frontend is down. */
 void dir_nodes_left(struct dir_session *s);
+/* Whether `roost server forget` has given S up. If S returns, it gets a new term, and applies the log of changes
+ * without a job. */
+bool dir_server_is_forgotten(const struct server *s);
+/* Whether a member of S has a session. */
+bool dir_server_is_up(const struct server *s);
 /* Whether ACCOUNT may join SERVER as MEMBER, by `servers`. */
 bool dir_may_join(const struct config *c, struct bytes account, struct bytes authzid, struct bytes server,
                   struct bytes member);

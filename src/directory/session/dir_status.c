@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dir_accounts.h"
-#include "dir_jobs.h"
 #include "dir_session.h"
 #include "json.h"
 #include "metric.h"
@@ -318,8 +316,8 @@ static void write_status(void *arg)
 	}
 	buffer_add_u8(&status, ']');
 	status_problems(d, &status);
-	dir_accounts_daemons_json(d, &status);
-	dir_accounts_daemons_changed(d);
+	d->hooks->accounts_daemons_json(d, &status);
+	d->hooks->accounts_daemons_changed(d);
 	metrics_of_presence(d, &metrics);
 	update_roster(d);
 	(void)pthread_mutex_lock(&d->told.lock);

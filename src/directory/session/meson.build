@@ -17,4 +17,5 @@ layer_sources += files(
   'dir_status.c',
   'dir_stream.c',
   'dir_terms.c',
+  'open_job.c',
 )

@@ -16,6 +16,7 @@
 #include "frontend.h"
 #include "init.h"
 #include "terminal.h"
+#include "wings.h"
 
 static const struct cli_daemon daemons[] = {
 	{ .name = "mupdate",
@@ -53,6 +54,7 @@ int main(int argc, char **argv)
 	terminal_protect();
 	/* libuv's pool ends after the exit handlers have run, and its threads may have used OpenSSL. */
 	(void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+	wings_install();
 	/* A backend starts its witness process this way. It is not a command for operators. */
 	if (argc >= 2 && strcmp(argv[1], "witness") == 0)
 		return backend_witness(argc - 1, argv + 1);

@@ -114,6 +114,9 @@ layer_uses = {
   'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
 }
 
+# The layers that supply the rows of wings.c. No layer of a daemon's core uses them.
+wing_layers = []
+
 embed_files = find_program('embed-files')
 group_sources = find_program('group-sources')
 subdir('web')
@@ -193,4 +196,11 @@ endforeach
 foreach name : ['directory', 'backend', 'frontend', 'cli', 'api']
   role_deps += layer_dep_of[name]
 endforeach
+wing_dirs = []
+foreach name : wing_layers
+  wing_dirs += layer_dirs_of[name]
+  role_deps += layer_dep_of[name]
+endforeach
+wings = static_library('roost_wings', 'wings.c', include_directories: role_dirs + wing_dirs, dependencies: role_deps)
+role_deps += declare_dependency(link_with: wings)
 roost = executable('roost', 'main.c', include_directories: role_dirs, dependencies: role_deps, install: true)

@@ -1,0 +1,6 @@
+/* wings.c - lists the wings of each daemon. */
+#include "wings.h"
+
+void wings_install(void)
+{
+}

@@ -53,6 +53,7 @@ const struct cli_command roost_adopt_storage = {
 		{ .name = "--yes", .help = "Confirm that no other cluster uses the archive and the backups." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_adopt_storage,
 };
 /* clang-format on */

@@ -147,6 +147,7 @@ const struct cli_command roost_archive_status = {
 	.example = "roost archive status",
 	.options = OPTIONS(OPTION_JSON, OPTION_HEALTH_CHECK, OPTION_NO_RETRY, OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_archive_status,
 };
 /* clang-format on */

@@ -174,6 +174,7 @@ const struct cli_command roost_archive_recall = {
 		  .help = "Fail when a problem has prevented all progress for this long. The default is 30." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_archive_recall,
 };
 
@@ -184,6 +185,7 @@ const struct cli_command roost_archive_resume = {
 	.example = "roost archive resume",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_archive_resume,
 };
 /* clang-format on */

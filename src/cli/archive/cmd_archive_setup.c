@@ -155,6 +155,7 @@ const struct cli_command roost_archive_new_key = {
 	.description = "Writes a random key to the first line of FILE, and keeps the older keys. A new file has mode 0600. "
 	               "Members whose `archive_key_file` it is use the key for new objects immediately.",
 	.example = "roost archive new-key /etc/roost/archive.key",
+	.effect = COMMAND_LOCAL,
 	.run = run_archive_new_key,
 };
 
@@ -170,6 +171,7 @@ const struct cli_command roost_archive_init = {
 		  .help = "Replace an unreadable label, or that of another cluster. That cluster must no longer exist." },
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_OPERATES,
 	.run = run_archive_init,
 };
 
@@ -186,6 +188,7 @@ const struct cli_command roost_archive_drop_holds = {
 		  .help = "Drop the holds whose oldest backup is older than this: " TIME_OPTION_FORMS "." },
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_OPERATES,
 	.run = run_archive_drop_holds,
 };
 /* clang-format on */

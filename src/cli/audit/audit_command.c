@@ -12,52 +12,33 @@
 #include "alloc.h"
 #include "audit_log.h"
 #include "clock.h"
-#include "commands.h"
+#include "command.h"
 #include "registry_remote.h"
 
-/* These commands show a setting unless they are given a change. */
-static bool only_shows(const struct args *a)
+/* No command takes a password as an argument, but an operator may have put one into a URL. */
+static const char *hide_credentials(const char *text, bool *has_hidden)
 {
-	static const char *const changes[] = { "--on", "--off", "--subject", "--text", "--start", "--end" };
+	const char *rest = text + strcspn(text, ": ");
 
-	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
-		if (args_find(a, changes[i]) != NULL)
-			return false;
-	}
-	if (strcmp(a->command->name, "factor require") == 0)
-		return a->count == 0;
-	return a->count == 1 &&
-	       (strcmp(a->command->name, "user vacation") == 0 || strcmp(a->command->name, "user forward") == 0 ||
-	        bytes_ends(bytes_of(a->command->name), BYTES_LIT(" limit")));
+	if (strncmp(rest, "://", 3) != 0 || strchr(rest, '@') == NULL)
+		return text;
+	*has_hidden = true;
+	return "(hidden URL)";
 }
 
-static bool is_audited(const struct args *a)
-{
-	const struct bytes name = bytes_of(a->command->name);
-
-	if (only_shows(a) || args_find(a, "--list") != NULL || args_find(a, "--check") != NULL ||
-	    (strcmp(a->command->name, "user app-password") == 0 && strcmp(a->operands[0], "list") == 0))
-		return false;
-	/* An export changes nothing, but it reads a user's private data. */
-	if (bytes_starts(name, BYTES_LIT("calendar ")) || bytes_starts(name, BYTES_LIT("addressbook ")))
-		return !bytes_ends(name, BYTES_LIT(" list"));
-	return commands_is_audited(a->command);
-}
-
-/* No command takes a password as an argument. */
-static json_t *describe_arguments(const struct args *a)
+static json_t *describe_arguments(const struct args *a, bool *has_hidden)
 {
 	json_t *words = json_array(), *input;
 
 	for (size_t i = 0; i < a->count; i++)
-		(void)json_array_append_new(words, json_string(a->operands[i]));
+		(void)json_array_append_new(words, json_string(hide_credentials(a->operands[i], has_hidden)));
 	for (size_t i = 0; i < a->given_count; i++) {
 		const struct given_option *o = &a->given[i];
+		const char *text = o->text != NULL ? hide_credentials(o->text, has_hidden) : NULL;
 
 		if (!bytes_has_word(BYTES_LIT("-C --murder --json"), bytes_of(o->option->name)))
-			(void)json_array_append_new(words, o->text == NULL
-			                                           ? json_string(o->option->name)
-			                                           : json_sprintf("%s=%s", o->option->name, o->text));
+			(void)json_array_append_new(words, text == NULL ? json_string(o->option->name)
+			                                                : json_sprintf("%s=%s", o->option->name, text));
 	}
 	input = json_pack("{s:o}", "arguments", audit_shorten(words));
 	json_decref(words);
@@ -86,15 +67,16 @@ static bool append_command_entry(void *entry, struct registry_txn *t, struct fau
 void audit_command(const struct args *a, int status, bool is_unconfirmed, const struct fault *why)
 {
 	struct fault failure;
+	bool has_hidden = false;
 	json_t *entry;
 
-	if (!is_audited(a) || a->config == NULL || !config_is_set(a->config, "mupdate_server"))
+	if (a->config == NULL || !config_is_set(a->config, "mupdate_server"))
 		return;
 	entry = json_pack("{s:s* s:o* s:o s:s s:o s:s s:I}", "caller", config_string(a->config, "mupdate_authname"),
 	                  "address", describe_operator(), "operation", json_sprintf("roost %s", a->command->name),
-	                  "summary", a->command->summary, "input", describe_arguments(a), "state",
+	                  "summary", a->command->summary, "input", describe_arguments(a, &has_hidden), "state",
 	                  status == 0 ? "succeeded" : "failed", "finished", (json_int_t)clock_wall_s());
-	if (status != 0)
+	if (status != 0 && !has_hidden) /* the error may repeat the URL */
 		(void)json_object_set_new(entry, "error", json_string(why->what));
 	registry_set_flag(entry, "unconfirmed", is_unconfirmed);
 	/* A command that has failed has probably reported the same problem. */

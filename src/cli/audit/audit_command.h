@@ -5,8 +5,7 @@
 #include "args.h"
 
 /* Call it after the command, with its exit status and its last error. IS_UNCONFIRMED: it has failed although its change
- * is stored. Nothing is recorded for a command that changes nothing in the cluster. If a success cannot be recorded, a
- * warning is printed. */
+ * is stored. If a success cannot be recorded, a warning is printed. */
 void audit_command(const struct args *a, int status, bool is_unconfirmed, const struct fault *why);
 
 #endif

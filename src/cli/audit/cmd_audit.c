@@ -109,6 +109,7 @@ const struct cli_command roost_audit = {
 		{ .name = "--limit", .value = "N", .min = 1, .max = 50000, .help = "List at most N entries. The default is 50." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.check = check_audit_options,
 	.run = run_audit,
 };

@@ -157,6 +157,7 @@ const struct cli_command roost_token_create = {
 		  .help = "The administrator for whom the token acts. The default is the one who runs the command." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_token_create,
 };
 
@@ -167,6 +168,7 @@ const struct cli_command roost_token_list = {
 	.example = "roost token list",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_token_list,
 };
 
@@ -178,6 +180,7 @@ const struct cli_command roost_token_revoke = {
 	.example = "roost token revoke 3f9c1a7e5b2d4c68",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.check = check_token_id,
 	.run = run_token_revoke,
 };

@@ -211,6 +211,8 @@ const struct cli_command roost_backup = {
 		          "it can be restored to." },
 		OPTION_CLUSTER),
 	.choose_config = config_for_backup,
+	.effect = COMMAND_LOCAL,
+	.skips_naming_rules = true,
 	.check = check_backup,
 	.run_with_status = run_backup,
 };

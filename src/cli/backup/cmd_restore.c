@@ -158,6 +158,11 @@ static int run_restore(const struct args *a)
 	return ok ? 0 : command_failed(&why);
 }
 
+static enum cli_effect effect_of_restore(const struct args *a)
+{
+	return is_partial_restore(a) ? COMMAND_OPERATES : COMMAND_LOCAL;
+}
+
 /* clang-format off */
 const struct cli_command roost_restore = {
 	.name = "restore",
@@ -222,6 +227,7 @@ const struct cli_command roost_restore = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.choose_config = config_for_restore,
+	.choose_effect = effect_of_restore,
 	.check = check_restore,
 	.run_with_status = run_restore,
 };

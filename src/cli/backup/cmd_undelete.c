@@ -128,6 +128,11 @@ static bool run_undelete(const struct args *a, struct fault *why)
 	return read_undelete_intent(a, a->arena, &in, why) && undelete(a, &in, why);
 }
 
+static enum cli_effect effect_of_undelete(const struct args *a)
+{
+	return args_has(a, "--list") ? COMMAND_SHOWS : COMMAND_CHANGES;
+}
+
 /* clang-format off */
 const struct cli_command roost_undelete = {
 	.name = "undelete",
@@ -178,6 +183,7 @@ const struct cli_command roost_undelete = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.choose_config = config_for_undelete,
+	.choose_effect = effect_of_undelete,
 	.check = check_undelete,
 	.run = run_undelete,
 };

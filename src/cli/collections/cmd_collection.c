@@ -73,6 +73,7 @@ const struct cli_command roost_##word##_list = { \
 	               "unless the configuration has `public_name`.", \
 	.example = "roost " #word " list fred", \
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER), \
+	.effect = COMMAND_SHOWS, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_create = { \
 	.name = #word " create", \
@@ -82,6 +83,7 @@ const struct cli_command roost_##word##_list = { \
 	               "`-` and `_`.", \
 	.example = "roost " #word " create fred work --name 'At work'", \
 	.options = OPTIONS(__VA_ARGS__, OPTION_JSON, OPTION_CLUSTER), \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_set = { \
 	.name = #word " set", \
@@ -90,6 +92,7 @@ const struct cli_command roost_##word##_list = { \
 	.description = "An empty value removes the setting.", \
 	.example = "roost " #word " set fred work --name Quarry", \
 	.options = OPTIONS(__VA_ARGS__, OPTION_JSON, OPTION_CLUSTER), \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_delete = { \
 	.name = #word " delete", \
@@ -99,6 +102,7 @@ const struct cli_command roost_##word##_list = { \
 	               "cancelled or declined for local users and rooms, unless they were only imported.", \
 	.example = "roost " #word " delete fred work", \
 	.options = OPTIONS(DELETE_OPTIONS_##word, OPTION_CLUSTER), \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_rewind = { \
 	.name = #word " rewind", \
@@ -115,6 +119,7 @@ const struct cli_command roost_##word##_list = { \
 		{ .name = "--dry-run", .help = "Only count the changes." }, \
 		{ .name = "--partial", .help = "If the history is incomplete, restore the remaining versions and remove nothing." }, \
 		OPTION_JSON, OPTION_CLUSTER), \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_share = { \
 	.name = #word " share", \
@@ -124,6 +129,7 @@ const struct cli_command roost_##word##_list = { \
 	.example = "roost " #word " share fred work group:staff --write", \
 	.options = OPTIONS({ .name = "--write", .help = "Allow changes. The default is to allow only reading." }, \
 	                   OPTION_JSON, OPTION_CLUSTER), \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_unshare = { \
 	.name = #word " unshare", \
@@ -132,6 +138,7 @@ const struct cli_command roost_##word##_list = { \
 	.description = "A user keeps the access that a group gives them.", \
 	.example = "roost " #word " unshare fred work barney", \
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER), \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_import = { \
 	.name = #word " import", \
@@ -145,6 +152,7 @@ const struct cli_command roost_##word##_list = { \
 	.options = OPTIONS({ .name = "--replace-newer", .help = "Also replace items that are newer than those in FILE." }, \
 	                   OPTION_JSON, OPTION_CLUSTER), \
 	.accepts_stdin = true, \
+	.effect = COMMAND_CHANGES, \
 	COLLECTION_COMMAND, \
 }, roost_##word##_export = { \
 	.name = #word " export", \
@@ -153,6 +161,7 @@ const struct cli_command roost_##word##_list = { \
 	.description = "The file has all " items ", and may have 64 MiB.", \
 	.example = "roost " #word " export fred Default > FILE", \
 	.options = OPTIONS(OPTION_CLUSTER), \
+	.effect = COMMAND_READS_PRIVATE, \
 	COLLECTION_COMMAND, \
 }
 
@@ -179,6 +188,7 @@ const struct cli_command roost_calendar_feed = {
 		{ .name = "--renew", .help = "Replace the address. The old one stops working." },
 		{ .name = "--revoke", .excludes = "--renew", .help = "Remove the address." },
 		OPTION_JSON, OPTION_CLUSTER),
+	.effect = COMMAND_CHANGES,
 	COLLECTION_COMMAND,
 };
 

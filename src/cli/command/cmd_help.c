@@ -97,6 +97,7 @@ const struct cli_command roost_help = {
 		  .help = "Check the syntax of the command line that follows, without running it. The exit status "
 		          "is 0 if it is valid, and 2 otherwise." },
 		{ .name = "--json", .help = "Print all commands and their options as one JSON object." }),
+	.effect = COMMAND_SHOWS,
 	.check = check_help,
 	.run_with_status = run_help,
 };

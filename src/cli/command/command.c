@@ -20,7 +20,7 @@
 /* The first word of the running command, for error messages. */
 static const char *running_name = "";
 static struct fault last_error, deferred_error;
-static bool is_change_unconfirmed;
+static bool is_change_unconfirmed, is_input_refused;
 static struct command_embedding *embedding; /* NULL if the command was run from a shell */
 
 void command_progress(uint64_t done, uint64_t total)
@@ -46,6 +46,12 @@ int command_failed(const struct fault *why)
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "%sroost %s: %s\n", log_error_prefix(), running_name, why->what);
 	return 1;
+}
+
+int command_refused(const struct fault *why)
+{
+	is_input_refused = true;
+	return command_failed(why);
 }
 
 void command_fail_at_end(const struct fault *why)
@@ -163,8 +169,8 @@ static bool load_config(struct args *a, struct fault *why)
 	a->config = path != NULL ? config_read(path, why) : NULL;
 	free(path);
 	if (a->config != NULL && need != INSTALLED_DEFAULTS && need != INSTALLED_VIEW && need != INSTALLED_MEMBER &&
-	    need != INSTALLED_DAEMON)
-		site_naming_load(a->config, c->name);
+	    need != INSTALLED_DAEMON && !c->skips_naming_rules)
+		site_naming_load(a->config);
 	return a->config != NULL;
 }
 
@@ -176,6 +182,22 @@ static int start_error_status(const struct args *a, int status)
 			return a->given[i].option->error_status;
 	}
 	return status;
+}
+
+static const struct effect_rules {
+	bool is_audited;
+	enum confirmation_need need;
+} effect_rules[] = {
+	[COMMAND_SHOWS] = { false, CONFIRM_BRIEFLY },        [COMMAND_LOCAL] = { false, CONFIRM_BRIEFLY },
+	[COMMAND_READS_PRIVATE] = { true, CONFIRM_BRIEFLY }, [COMMAND_OPERATES] = { true, CONFIRM_BRIEFLY },
+	[COMMAND_CHANGES] = { true, CONFIRM_CHANGE },        [COMMAND_REVOKES] = { true, CONFIRM_REVOCATION },
+};
+
+static struct effect_rules rules_of_command(const struct args *a)
+{
+	const struct cli_command *c = a->command;
+
+	return effect_rules[c->choose_effect != NULL ? c->choose_effect(a) : c->effect];
 }
 
 static int end_confirmation(int status)
@@ -212,8 +234,7 @@ static int run_in_arena(struct args *a)
 static int run_configured(struct args *a)
 {
 	struct printer out = { .is_json = args_find(a, "--json") != NULL, .copies_text = embedding != NULL };
-	const enum confirmation_need need = confirmation_need_of(a->command->name,
-	                                                         a->count > 0 ? a->operands[0] : NULL);
+	const enum confirmation_need need = rules_of_command(a).need;
 	struct fault why;
 	bool keeps_output;
 	int status;
@@ -244,7 +265,8 @@ static int run_parsed(struct args *a)
 	if (!load_config(a, &why))
 		return start_error_status(a, command_failed(&why));
 	status = run_configured(a);
-	audit_command(a, status, is_change_unconfirmed, &last_error);
+	if (rules_of_command(a).is_audited && !is_input_refused)
+		audit_command(a, status, is_change_unconfirmed, &last_error);
 	return status;
 }
 

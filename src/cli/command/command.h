@@ -40,6 +40,19 @@ struct cli_option {
 	const char *expects; /* completes the message "--option takes ..." when PARSE fails */
 };
 
+/* What a command does. This decides whether it is audited, and how it waits for the daemons (confirmation.h). */
+enum cli_effect {
+	/* These are not audited. */
+	COMMAND_SHOWS = 1,
+	COMMAND_LOCAL, /* it works on a host's files, daemons or backups, so it must not wait for the audit log */
+
+	/* These are audited. */
+	COMMAND_READS_PRIVATE, /* it reads a user's mail, scripts, events or contacts from the cluster */
+	COMMAND_OPERATES,      /* it changes servers or their data, and succeeds even if a frontend does not confirm */
+	COMMAND_CHANGES,       /* frontends act on its change, so those that are connected must confirm it */
+	COMMAND_REVOKES,       /* it may end somebody's access, so all running frontends must confirm it */
+};
+
 struct cli_command {
 	const char *name;    /* "status", or "user create" for a subcommand */
 	const char *summary; /* one imperative phrase, without a period */
@@ -57,6 +70,11 @@ struct cli_command {
 	/* The configuration to load if neither -C nor --murder is given. CHOOSE_CONFIG, if set, overrides it. */
 	enum installed_need config;
 	enum installed_need (*choose_config)(const struct args *a);
+	/* A command that can be run has exactly one of these two. The arguments have passed CHECK. */
+	enum cli_effect effect;
+	enum cli_effect (*choose_effect)(const struct args *a);
+	/* It takes no names of users or mailboxes, and must stay quick while the directory hangs (site_naming.h). */
+	bool skips_naming_rules;
 	/* Optional. Checks the rules that the table cannot express; false is a usage error. It must have no side
 	 * effects, and the configuration is not loaded yet. */
 	bool (*check)(const struct args *a, struct fault *why);
@@ -114,6 +132,9 @@ void command_progress(uint64_t done, uint64_t total);
 int command_failed(const struct fault *why);
 /* For a loss that does not stop the command: if it succeeds otherwise, it ends like command_failed(WHY). */
 void command_fail_at_end(const struct fault *why);
+/* Like command_failed(), for a command that has done nothing because of its input. As after a usage error, nothing is
+ * audited, because that input may contain a misplaced password. */
+int command_refused(const struct fault *why);
 /* Print WHY and the synopsis of C on standard error, and return EXIT_USAGE. */
 int command_usage_error(const struct cli_command *c, const struct fault *why);
 

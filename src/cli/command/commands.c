@@ -262,33 +262,3 @@ const char *commands_last_word(const struct cli_command *c)
 
 	return space != NULL ? space + 1 : c->name;
 }
-
-/* The commands that change a running cluster. */
-static const char *const audited_commands[] = {
-	"acl remove",      "acl set",           "alias add",          "alias delete",       "alias remove",
-	"clock confirm",   "domain create",     "domain delete",      "domain set",         "failover",
-	"folder create",   "folder delete",     "folder rename",      "frontend forget",    "group add",
-	"group create",    "group delete",      "group remove",       "mailbox give-up",    "partition drain",
-	"promote",         "quarantine delete", "quarantine release", "quota remove",       "quota set",
-	"rebalance",       "server drain",      "server forget",      "server undrain",     "session end",
-	"standby adopt",   "standby drop",      "token create",       "token revoke",       "undelete",
-	"user adopt",      "user app-password", "user confirm",       "user create",        "user delete",
-	"user disable",    "user enable",       "user gather",        "user import-logins", "user move",
-	"user passwd",     "user rebind",       "user recreate",      "user rename",        "user set",
-	"sieve activate",  "sieve deactivate",  "sieve delete",       "sieve put",          "user forward",
-	"user vacation",   "archive recall",    "archive resume",     "archive init",       "archive drop-holds",
-	"adopt-storage",   "user lock",         "user unlock",        "user limit",         "domain limit",
-	"queue retry",     "queue hold",        "queue release",      "queue delete",       "dkim create",
-	"factor remove",   "factor require",    "dkim import",        "dkim rotate",        "dkim activate",
-	"user reset-link", "admin appoint",     "admin dismiss",      "domain suspend",     "domain resume",
-	"config confirm",  "crash retry",
-};
-
-bool commands_is_audited(const struct cli_command *c)
-{
-	for (size_t i = 0; i < sizeof(audited_commands) / sizeof(audited_commands[0]); i++) {
-		if (strcmp(audited_commands[i], c->name) == 0)
-			return true;
-	}
-	return false;
-}

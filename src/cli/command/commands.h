@@ -19,8 +19,6 @@ const struct cli_command *commands_next(struct command_iter *it);
 const struct cli_command *commands_next_below(struct command_iter *it, const struct cli_command *parent);
 /* The command with the one-word name WORD, or NULL. */
 const struct cli_command *commands_find(const char *word);
-/* Whether C is listed as changing a running cluster. */
-bool commands_is_audited(const struct cli_command *c);
 /* "create" for the command "user create". */
 const char *commands_last_word(const struct cli_command *c);
 

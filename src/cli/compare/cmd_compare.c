@@ -300,6 +300,11 @@ static int run_user_compare(const struct args *a)
 	return status;
 }
 
+static enum cli_effect effect_of_compare(const struct args *a)
+{
+	return args_has(a, "--save") ? COMMAND_LOCAL : COMMAND_READS_PRIVATE;
+}
+
 /* clang-format off */
 const struct cli_command roost_user_compare = {
 	.name = "user compare",
@@ -333,6 +338,7 @@ const struct cli_command roost_user_compare = {
 		{ .name = "--json", .excludes = "--save", .help = "Print the differences as one JSON object." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_compare,
 	.check = check_compare,
 	.run_with_status = run_user_compare,
 };

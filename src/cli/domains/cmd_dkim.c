@@ -277,6 +277,7 @@ const struct cli_command roost_dkim_show = {
 	.example = "roost dkim show example.org",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_dkim_show,
 };
 
@@ -289,6 +290,7 @@ const struct cli_command roost_dkim_create = {
 	.example = "roost dkim create",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_dkim_create,
 };
 
@@ -308,6 +310,7 @@ const struct cli_command roost_dkim_import = {
 		  .help = "The part of its record's name before `._domainkey`." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_dkim_import,
 };
 
@@ -320,6 +323,7 @@ const struct cli_command roost_dkim_rotate = {
 	.example = "roost dkim rotate example.org",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_dkim_rotate,
 };
 
@@ -334,6 +338,7 @@ const struct cli_command roost_dkim_activate = {
 		{ .name = "--force", .help = "Do not look up the record, as when the current key has been stolen." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_dkim_activate,
 };
 /* clang-format on */

@@ -175,6 +175,7 @@ const struct cli_command roost_dns = {
 		          "checked." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_dns,
 };
 /* clang-format on */

@@ -476,6 +476,7 @@ const struct cli_command roost_domain_create = {
 	.example = "roost domain create example.com --quota 50G --user-quota 2G",
 	.options = OPTIONS(DOMAIN_SETTINGS, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_domain_create,
 };
 
@@ -493,6 +494,7 @@ const struct cli_command roost_domain_set = {
 		  .help = "Make this administrator an ordinary user again." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = check_domain_set,
 	.run = run_domain_set,
 };
@@ -506,6 +508,7 @@ const struct cli_command roost_domain_suspend = {
 	.example = "roost domain suspend example.com",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run = run_domain_suspend,
 };
 
@@ -517,6 +520,7 @@ const struct cli_command roost_domain_resume = {
 	.example = "roost domain resume example.com",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_domain_resume,
 };
 
@@ -527,6 +531,7 @@ const struct cli_command roost_domain_list = {
 	.example = "roost domain list",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_domain_list,
 };
 
@@ -538,6 +543,7 @@ const struct cli_command roost_domain_show = {
 	.example = "roost domain show example.com",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_domain_show,
 };
 /* clang-format on */

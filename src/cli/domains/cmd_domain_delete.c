@@ -152,6 +152,7 @@ const struct cli_command roost_domain_delete = {
 		{ .name = "--yes", .needs = "--purge", .help = "Confirm the purge." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_domain_delete,
 };
 /* clang-format on */

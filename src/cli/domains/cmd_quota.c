@@ -381,6 +381,7 @@ const struct cli_command roost_quota_show = {
 	.example = "roost quota show fred\nroost quota show @example.com",
 	.options = OPTIONS(OPTION_FOLDER, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_quota_read,
 };
 
@@ -398,6 +399,7 @@ const struct cli_command roost_quota_set = {
 		  .help = "Limit the number of folders." },
 		OPTION_FOLDER, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = check_quota_set,
 	.run = run_quota_set,
 };
@@ -410,6 +412,7 @@ const struct cli_command roost_quota_remove = {
 	.example = "roost quota remove fred",
 	.options = OPTIONS(OPTION_FOLDER, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_quota_remove,
 };
 
@@ -424,6 +427,7 @@ const struct cli_command roost_quota_list = {
 		{ .name = "--all", .help = "Also list the limits on users' single folders." },
 		OPTIONS_OF_PAGE, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_quota_read,
 };
 /* clang-format on */

@@ -268,6 +268,7 @@ const struct cli_command roost_export = {
 		{ .name = "--shared", .help = "NAME is a shared folder, not a user." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_READS_PRIVATE,
 	.check = check_export,
 	.run_with_status = run_export,
 };

@@ -78,7 +78,9 @@ static int run_import(const struct args *a)
 
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
-	if (!import_options_read(&j, a, &why) || !check_both_ends(&j, &why) || !run_importers(&j, threads, &why))
+	if (!import_options_read(&j, a, &why))
+		status = command_refused(&why);
+	else if (!check_both_ends(&j, &why) || !run_importers(&j, threads, &why))
 		status = command_failed(&why);
 	if (status == 0 && !import_report_end(&j))
 		status = 1;
@@ -155,6 +157,7 @@ const struct cli_command roost_import = {
 		  .help = "Record in DIR what has been imported. The default is `~/.roost-import`." },
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = import_options_check,
 	.run_with_status = run_import,
 };

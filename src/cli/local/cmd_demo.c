@@ -121,6 +121,7 @@ const struct cli_command roost_demo = {
 		  .help = "Stop after N seconds instead of waiting for Ctrl-C." },
 		{ .name = "--port-base", .value = "PORT", .max = UINT16_MAX,
 		  .help = "The first port to use. The default is 15300." }),
+	.effect = COMMAND_LOCAL,
 	.run = run_demo_command,
 };
 /* clang-format on */

@@ -235,6 +235,7 @@ const struct cli_command roost_murder = {
 		  .help = "Give each frontend a login process, as on a new site. An existing DIR keeps the layout "
 		          "that it was created with. The absolute path of DIR can have at most 78 bytes." },
 		{ .name = "--no-restart", .help = "Do not restart a daemon that has died." }),
+	.effect = COMMAND_LOCAL,
 	.run = run_local_cluster,
 };
 /* clang-format on */

@@ -201,6 +201,7 @@ const struct cli_command roost_server_drain = {
 	.example = "roost server drain backendb --at-once 5",
 	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_server_drain,
 };
 
@@ -213,6 +214,7 @@ const struct cli_command roost_server_undrain = {
 	.example = "roost server undrain backendb",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_server_undrain,
 };
 /* clang-format on */

@@ -39,6 +39,7 @@ const struct cli_command roost_user_gather = {
 		{ .name = "--all", .help = "Do this for every user." },
 		OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = args_check_name_or_all,
 	.run = run_user_gather,
 };

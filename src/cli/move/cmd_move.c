@@ -212,6 +212,11 @@ static bool run_rebalance(const struct args *a, struct fault *why)
 	return ok;
 }
 
+static enum cli_effect effect_of_user_move(const struct args *a)
+{
+	return args_has(a, "--check") ? COMMAND_SHOWS : COMMAND_CHANGES;
+}
+
 /* clang-format off */
 const struct cli_command roost_user_move = {
 	.name = "user move",
@@ -234,6 +239,7 @@ const struct cli_command roost_user_move = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_user_move,
 	.check = check_move_target,
 	.run = run_user_move,
 };
@@ -247,6 +253,7 @@ const struct cli_command roost_rebalance = {
 	.manual = "cluster.md",
 	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_rebalance,
 };
 /* clang-format on */

@@ -169,6 +169,7 @@ const struct cli_command roost_partition_list = {
 	.example = "roost partition list",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_partition_list,
 };
 
@@ -180,6 +181,7 @@ const struct cli_command roost_partition_drain = {
 	.example = "roost partition drain 'backenda!slow' 'backenda!fast'",
 	.options = OPTIONS(OPTION_CONCURRENT_MOVES, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_partition_drain,
 };
 /* clang-format on */

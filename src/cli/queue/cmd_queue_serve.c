@@ -170,6 +170,7 @@ const struct cli_command roost_queue_serve = {
 		          "account are admitted." },
 		{ .name = "--sandbox", .help = "Restrict the service and its programs to the system calls and files that they need." }),
 	.config = INSTALLED_NONE,
+	.effect = COMMAND_LOCAL,
 	.run = run_queue_service,
 };
 /* clang-format on */

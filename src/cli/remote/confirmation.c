@@ -39,49 +39,6 @@ static struct {
 	struct fault warning; /* FAULT_NONE if no command has printed one */
 } confirmation = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
-/* The first row whose words begin the command applies. */
-static const struct {
-	const char *words;
-	enum confirmation_need need;
-} confirmation_needs[] = {
-	{ "user app-password revoke", CONFIRM_REVOCATION },
-	{ "user delete", CONFIRM_REVOCATION },
-	{ "user disable", CONFIRM_REVOCATION },
-	{ "user lock", CONFIRM_REVOCATION },
-	{ "user passwd", CONFIRM_REVOCATION },
-	{ "user rename", CONFIRM_REVOCATION },
-	{ "user unlock", CONFIRM_REVOCATION },
-	{ "domain suspend", CONFIRM_REVOCATION },
-	{ "factor", CONFIRM_REVOCATION },
-	{ "token revoke", CONFIRM_REVOCATION },
-	{ "admin", CONFIRM_REVOCATION },
-	{ "session end", CONFIRM_REVOCATION },
-	{ "acl", CONFIRM_CHANGE },
-	{ "alias", CONFIRM_CHANGE },
-	{ "calendar", CONFIRM_CHANGE },
-	{ "dkim", CONFIRM_CHANGE },
-	{ "domain", CONFIRM_CHANGE },
-	{ "folder", CONFIRM_CHANGE },
-	{ "group", CONFIRM_CHANGE },
-	{ "token", CONFIRM_CHANGE },
-	{ "undelete", CONFIRM_CHANGE },
-	{ "user", CONFIRM_CHANGE },
-};
-
-enum confirmation_need confirmation_need_of(const char *name, const char *operand)
-{
-	char command[100];
-
-	(void)snprintf(command, sizeof(command), "%s %s ", name, operand != NULL ? operand : "");
-	for (size_t i = 0; i < sizeof(confirmation_needs) / sizeof(confirmation_needs[0]); i++) {
-		const size_t size = strlen(confirmation_needs[i].words);
-
-		if (strncmp(command, confirmation_needs[i].words, size) == 0 && command[size] == ' ')
-			return confirmation_needs[i].need;
-	}
-	return CONFIRM_BRIEFLY;
-}
-
 static void add_clause(struct confirmation_verdict *v, bool is_failure, const struct confirmation_line *daemon,
                        const char *text)
 {

@@ -15,9 +15,6 @@ enum confirmation_need {
 	CONFIRM_REVOCATION, /* it also fails if a frontend runs, or with `strict_revocations` may run, without one */
 };
 
-/* The need of the command NAME, such as "user passwd". OPERAND is its first one, or NULL. */
-enum confirmation_need confirmation_need_of(const char *name, const char *operand);
-
 /* A command begins. */
 void confirmation_begin(enum confirmation_need need);
 /* Wait for the daemons, which are asked through R. The result replaces that of earlier waits, since it covers their

@@ -10,9 +10,6 @@
 #include "registry_remote.h"
 #include "user_name.h"
 
-/* These must stay quick while the directory hangs, and need no rules. */
-#define COMMANDS_WITHOUT_NAMES "backup failover frontend promote"
-
 /* The configuration that lacks the site's rules because the directory was not reached, and the reason. */
 static _Atomic(const struct config *) lacking_rules;
 static struct fault lacking_why; /* FAULT_NONE: try again */
@@ -50,12 +47,11 @@ static bool inherit_site_rules(void *arg, struct registry_txn *t, struct fault *
 	return true;
 }
 
-void site_naming_load(const struct config *config, const char *name)
+void site_naming_load(const struct config *config)
 {
-	const struct bytes verb = bytes_sub(bytes_of(name), 0, bytes_find(bytes_of(name), ' '));
 	struct inheritance i = { .config = config };
 
-	if (bytes_has_word(BYTES_LIT(COMMANDS_WITHOUT_NAMES), verb) || is_mail_daemon(config))
+	if (is_mail_daemon(config))
 		return;
 	if (!directory_is_listening(config, NULL) || !registry_remote_try(config, inherit_site_rules, &i, &lacking_why))
 		lacking_rules = config;

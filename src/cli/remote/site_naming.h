@@ -4,9 +4,9 @@
 
 #include "config.h"
 
-/* Add the site's rules to CONFIG for the command NAME. Nothing happens if the command takes no names of users or
- * mailboxes, CONFIG is a backend's or a frontend's, or the directory accepts no connection. Blocks. */
-void site_naming_load(const struct config *config, const char *name);
+/* Add the site's rules to CONFIG. Nothing happens if CONFIG is a backend's or a frontend's, or if the directory accepts
+ * no connection. Blocks. */
+void site_naming_load(const struct config *config);
 /* Before each connection to the directory. False with WHY: site_naming_load() has missed the rules, and they are still
  * unknown or not those that the command has used so far. A failure to load them is reported without waiting again. */
 bool site_naming_confirm(struct fault *why);

@@ -47,6 +47,7 @@ const struct cli_command roost_clock_confirm = {
 	.example = "roost clock confirm --yes",
 	.options = OPTIONS(OPTION_CLUSTER, { .name = "--yes", .help = "The time that this host shows is correct." }),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_clock_confirm,
 };
 /* clang-format on */

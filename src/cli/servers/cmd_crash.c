@@ -43,6 +43,7 @@ const struct cli_command roost_crash_retry = {
 	.example = "roost crash retry 5f0c2a9be41000c8",
 	.options = OPTIONS(OPTION_CLUSTER, { .name = "--all", .help = "Forget all crashes, including those of frontends." }),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_crash_retry,
 };
 /* clang-format on */

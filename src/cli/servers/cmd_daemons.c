@@ -124,6 +124,7 @@ const struct cli_command roost_backend = {
 	           "roost backend -C /etc/roost/backend-backenda1.conf",
 	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_SERVE,
 };
@@ -143,6 +144,7 @@ const struct cli_command roost_frontend = {
 	           "roost frontend -C /etc/roost/frontend.conf",
 	.manual = "install.md reference/systemd.md",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_SERVE,
 };
@@ -158,6 +160,7 @@ const struct cli_command roost_login = {
 	           "roost login -C /etc/roost/login.conf",
 	.manual = "reference/login-process.md",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_SERVE,
 };
@@ -172,6 +175,7 @@ const struct cli_command roost_mupdate = {
 	           "roost mupdate -C /etc/roost/mupdate.conf",
 	.manual = "cluster.md reference/mupdate.md",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_SERVE,
 };
@@ -182,6 +186,7 @@ const struct cli_command roost_mupdate_export = {
 	.description = "Prints all records of the directory in the format that `roost mupdate import` reads.",
 	.example = "roost mupdate export > directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_EXPORT,
 };
@@ -193,6 +198,7 @@ const struct cli_command roost_mupdate_import = {
 	               "mupdate server must be stopped.",
 	.example = "roost mupdate import < directory.txt",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_IMPORT,
 };
@@ -205,6 +211,7 @@ const struct cli_command roost_mupdate_convert = {
 	               "lets etcd take over. If it is interrupted, run it again.",
 	.example = "roost mupdate convert",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_CONVERT,
 };
@@ -218,6 +225,7 @@ const struct cli_command roost_mupdate_etcd = {
 	.example = "systemctl enable --now roost-etcd\n"
 	           "roost mupdate etcd -C /etc/roost/mupdate.conf",
 	.options = OPTIONS(OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_daemon,
 	.action = ACTION_ETCD,
 };

@@ -143,6 +143,8 @@ const struct cli_command roost_failover = {
 	.manual = "cluster.md",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
+	.skips_naming_rules = true,
 	.run = run_failover,
 };
 
@@ -164,6 +166,8 @@ const struct cli_command roost_promote = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
+	.skips_naming_rules = true,
 	.run = run_promote,
 };
 /* clang-format on */

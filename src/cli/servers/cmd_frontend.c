@@ -35,6 +35,8 @@ const struct cli_command roost_frontend_forget = {
 	.example = "roost frontend forget frontend2",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
+	.skips_naming_rules = true,
 	.run = run_frontend_forget,
 };
 /* clang-format on */

@@ -283,6 +283,7 @@ const struct cli_command roost_mailbox_list = {
 	.example = "roost mailbox list backenda",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = list_mailboxes,
 };
 
@@ -294,6 +295,7 @@ const struct cli_command roost_mailbox_find = {
 	.example = "roost mailbox find user.fred.Sent",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = find_mailbox_server,
 };
 
@@ -308,6 +310,7 @@ const struct cli_command roost_mailbox_check = {
 		OPTION_CONFIG,
 		{ .name = "--murder", .value = "DIR", .flags = OPTION_ONCE, .excludes = "-C" }),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_SHOWS,
 	.run = check_mailboxes,
 };
 
@@ -320,6 +323,7 @@ const struct cli_command roost_mailbox_give_up = {
 	.example = "roost mailbox give-up backendb",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = give_up,
 };
 /* clang-format on */

@@ -111,6 +111,7 @@ const struct cli_command roost_replace = {
 		OPTION_PARTITION,
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run = run_replace,
 };
 /* clang-format on */

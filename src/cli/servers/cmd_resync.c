@@ -131,6 +131,7 @@ const struct cli_command roost_resync = {
 		OPTION_PARTITION,
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run = run_resync,
 };
 /* clang-format on */

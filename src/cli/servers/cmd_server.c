@@ -120,6 +120,7 @@ const struct cli_command roost_server_forget = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_server_forget,
 };
 /* clang-format on */

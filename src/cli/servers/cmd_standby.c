@@ -271,6 +271,7 @@ const struct cli_command roost_standby_list = {
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.ignored_operands = 1,
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_standby_list,
 };
 
@@ -284,6 +285,7 @@ const struct cli_command roost_standby_adopt = {
 	.example = "roost standby adopt user.bob",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = check_standby_name,
 	.run = run_standby_adopt,
 };
@@ -296,6 +298,7 @@ const struct cli_command roost_standby_drop = {
 	.example = "roost standby drop user.bob",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = check_standby_name,
 	.run = run_standby_drop,
 };
@@ -309,6 +312,7 @@ const struct cli_command roost_user_adopt = {
 	.example = "roost user adopt fred",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_user_adopt,
 };
 /* clang-format on */

@@ -252,6 +252,7 @@ const struct cli_command roost_config_check = {
 		{ .name = "--role", .value = "backend|frontend|login|mupdate",
 		  .help = "Check the file for this daemon. By default a file in `/etc/roost` has the role of its "
 		          "name, and that of another file is guessed from its keys, if possible." }),
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_config_check,
 };
 
@@ -265,6 +266,7 @@ const struct cli_command roost_config_convert = {
 	.options = OPTIONS(
 		{ .name = "--role", .value = "backend|frontend|mupdate",
 		  .help = "Also check that the file has everything that this daemon needs." }),
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_config_convert,
 };
 /* clang-format on */

@@ -78,6 +78,7 @@ const struct cli_command roost_config_confirm = {
 	.example = "roost config confirm --yes",
 	.options = OPTIONS(OPTION_CLUSTER, { .name = "--yes", .help = "The change is intended." }),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_config_confirm,
 };
 /* clang-format on */

@@ -257,6 +257,7 @@ const struct cli_command roost_acl_show = {
 	.example = "roost acl show --user fred INBOX",
 	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_acl_show,
 };
 
@@ -280,6 +281,7 @@ const struct cli_command roost_acl_set = {
 		{ .name = "--force", .help = "Accept a user who does not exist, or is in another domain." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = check_acl_set,
 	.run = run_acl_set,
 };
@@ -294,6 +296,7 @@ const struct cli_command roost_acl_remove = {
 		{ .name = "--deny", .help = "Remove the entry that denies rights." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_acl_remove,
 };
 /* clang-format on */

@@ -203,6 +203,7 @@ const struct cli_command roost_folder_create = {
 		  .help = "Give a shared folder the rights of the folder above it, or `defaultacl` if there is none." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_folder_create,
 };
 
@@ -216,6 +217,7 @@ const struct cli_command roost_folder_delete = {
 		{ .name = "--recursive", .help = "Also delete the folders below it." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_folder_delete,
 };
 
@@ -227,6 +229,7 @@ const struct cli_command roost_folder_rename = {
 	.example = "roost folder rename Projects Customers",
 	.options = OPTIONS(OPTION_FOLDER_OWNER, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_folder_rename,
 };
 
@@ -241,6 +244,7 @@ const struct cli_command roost_folder_list = {
 		  .help = "List only the shared folders of this domain." },
 		OPTIONS_OF_PAGE, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.check = check_folder_list,
 	.run = run_folder_list,
 };

@@ -425,6 +425,7 @@ const struct cli_command roost_group_create = {
 	.options = OPTIONS({ .name = "--keep-rights", .help = "Give the group the rights that its name has already." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = check_group_name,
 	.run = run_group_create,
 };
@@ -437,6 +438,7 @@ const struct cli_command roost_group_delete = {
 	.example = "roost group delete staff",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_group_delete,
 };
 
@@ -449,6 +451,7 @@ const struct cli_command roost_group_add = {
 	.example = "roost group add staff uma",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_group_add,
 };
 
@@ -460,6 +463,7 @@ const struct cli_command roost_group_remove = {
 	.example = "roost group remove staff uma",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_group_remove,
 };
 
@@ -470,6 +474,7 @@ const struct cli_command roost_group_list = {
 	.example = "roost group list",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_group_list,
 };
 
@@ -481,6 +486,7 @@ const struct cli_command roost_group_show = {
 	.example = "roost group show staff",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_group_show,
 };
 /* clang-format on */

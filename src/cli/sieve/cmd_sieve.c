@@ -223,6 +223,7 @@ const struct cli_command roost_sieve_check = {
 		{ .name = "--to", .value = "ADDRESS" }),
 	.accepts_stdin = true,
 	.config = INSTALLED_DEFAULTS,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_sieve_check,
 };
 
@@ -241,6 +242,7 @@ const struct cli_command roost_sieve_run = {
 		OPTION_SIEVE_CONFIG),
 	.accepts_stdin = true,
 	.config = INSTALLED_DEFAULTS,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_sieve_run,
 };
 /* clang-format on */

@@ -216,6 +216,7 @@ const struct cli_command roost_sieve_audit = {
 		OPTION_JSON,
 		OPTION_SIEVE_CONFIG),
 	.config = INSTALLED_DEFAULTS,
+	.effect = COMMAND_SHOWS,
 	.check = check_audit,
 	.run_with_status = run_sieve_audit,
 };

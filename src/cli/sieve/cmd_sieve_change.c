@@ -81,6 +81,7 @@ const struct cli_command roost_sieve_put = {
 		OPTION_JSON, OPTION_CLUSTER),
 	.accepts_stdin = true,
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = check_script_operand,
 	.run = run_sieve_put,
 };
@@ -93,6 +94,7 @@ const struct cli_command roost_sieve_activate = {
 	.example = "roost sieve activate fred work",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = check_script_operand,
 	.run = run_sieve_activate,
 };
@@ -105,6 +107,7 @@ const struct cli_command roost_sieve_deactivate = {
 	.example = "roost sieve deactivate fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_sieve_activate,
 };
 
@@ -116,6 +119,7 @@ const struct cli_command roost_sieve_delete = {
 	.example = "roost sieve delete fred work",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.check = check_script_operand,
 	.run = run_sieve_delete,
 };

@@ -229,6 +229,11 @@ static int run_sieve_failing(const struct args *a)
 	return status;
 }
 
+static enum cli_effect effect_of_sieve_list(const struct args *a)
+{
+	return a->count > 1 ? COMMAND_READS_PRIVATE : COMMAND_SHOWS;
+}
+
 /* clang-format off */
 const struct cli_command roost_sieve_list = {
 	.name = "sieve list",
@@ -239,6 +244,7 @@ const struct cli_command roost_sieve_list = {
 	.example = "roost sieve list fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_sieve_list,
 	.run = run_sieve_list,
 };
 
@@ -251,6 +257,7 @@ const struct cli_command roost_sieve_failing = {
 	.example = "roost sieve failing",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_sieve_failing,
 };
 /* clang-format on */

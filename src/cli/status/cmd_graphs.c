@@ -171,6 +171,7 @@ const struct cli_command roost_graphs = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
+	.effect = COMMAND_SHOWS,
 	.run = run_graphs,
 };
 /* clang-format on */

@@ -61,6 +61,7 @@ const struct cli_command roost_history = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_history,
 };
 /* clang-format on */

@@ -180,6 +180,7 @@ const struct cli_command roost_session_list = {
 	.example = "roost session list fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_session_list,
 };
 
@@ -192,6 +193,7 @@ const struct cli_command roost_session_end = {
 	.example = "roost session end fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run_with_status = run_session_end,
 };
 /* clang-format on */

@@ -527,6 +527,7 @@ const struct cli_command roost_status = {
 		OPTION_NO_RETRY,
 		OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_status,
 };
 /* clang-format on */

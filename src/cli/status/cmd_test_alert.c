@@ -36,6 +36,7 @@ const struct cli_command roost_test_alert = {
 	.manual = "monitoring.md reference/alerts.md",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run = run_test_alert,
 };
 /* clang-format on */

@@ -184,6 +184,7 @@ const struct cli_command roost_top = {
 	.manual = "monitoring.md",
 	.options = OPTIONS(OPTION_CLUSTER),
 	.config = INSTALLED_VIEW,
+	.effect = COMMAND_SHOWS,
 	.run = run_top,
 };
 /* clang-format on */

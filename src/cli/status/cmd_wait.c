@@ -225,6 +225,7 @@ const struct cli_command roost_wait_spare = {
 	.example = "roost wait spare && systemctl restart roost-backend@backenda1",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_SHOWS,
 	.check = check_wait,
 	.run = run_wait_spare,
 };
@@ -240,6 +241,7 @@ const struct cli_command roost_wait_in_sync = {
 	.example = "roost wait in-sync 600",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_SHOWS,
 	.check = check_wait,
 	.run = run_wait_in_sync,
 };
@@ -254,6 +256,7 @@ const struct cli_command roost_wait_ready = {
 	.example = "roost wait ready 0",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_DAEMON,
+	.effect = COMMAND_SHOWS,
 	.check = check_wait,
 	.run = run_wait_ready,
 };

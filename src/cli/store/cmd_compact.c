@@ -237,6 +237,7 @@ const struct cli_command roost_compact = {
 	.manual = "cluster.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_JSON, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_compact,
 };
 /* clang-format on */

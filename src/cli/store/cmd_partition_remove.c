@@ -113,6 +113,7 @@ const struct cli_command roost_partition_remove = {
 		{ .name = "--yes", .help = "Remove it even if it has mailboxes or cannot be read." },
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run = run_partition_remove,
 };
 /* clang-format on */

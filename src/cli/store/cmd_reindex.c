@@ -37,6 +37,7 @@ const struct cli_command roost_reindex = {
 	.manual = "troubleshooting.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run = run_reindex,
 };
 /* clang-format on */

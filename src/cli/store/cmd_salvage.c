@@ -331,6 +331,7 @@ const struct cli_command roost_salvage_list = {
 	.description = "Prints each item and the reason why it was kept.",
 	.example = "roost salvage list",
 	.options = OPTIONS(OPTION_JSON, OPTION_PARTITION, OPTION_CONFIG),
+	.effect = COMMAND_SHOWS,
 	.run = run_salvage_list,
 	.config = INSTALLED_MEMBER,
 };
@@ -342,6 +343,7 @@ const struct cli_command roost_salvage_show = {
 	.description = "Prints the message ITEM, which is named as in `roost salvage list`.",
 	.example = "roost salvage show 12-3456/7",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run = run_salvage_show,
 	.config = INSTALLED_MEMBER,
 };
@@ -353,6 +355,7 @@ const struct cli_command roost_salvage_apply = {
 	.description = "Applies the named items, or all kept items if you name none.",
 	.example = "roost salvage apply 12-3456/7",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run = run_salvage_apply,
 	.config = INSTALLED_MEMBER,
 };
@@ -364,6 +367,7 @@ const struct cli_command roost_salvage_discard = {
 	.description = "Discards the named items without applying them.",
 	.example = "roost salvage discard 12-3456/7",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run = run_salvage_discard,
 	.config = INSTALLED_MEMBER,
 };
@@ -376,6 +380,7 @@ const struct cli_command roost_salvage_take = {
 	               "at that point. Without DIR, the member does this with its own partitions at its next start.",
 	.example = "roost salvage take /mnt/old-disk/roost",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
+	.effect = COMMAND_LOCAL,
 	.run = run_salvage_take,
 	.config = INSTALLED_MEMBER,
 };

@@ -98,6 +98,7 @@ const struct cli_command roost_dump = {
 	.manual = "troubleshooting.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_dump,
 };
 
@@ -118,6 +119,7 @@ const struct cli_command roost_verify = {
 		OPTION_PARTITION,
 		OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_SHOWS,
 	.run_with_status = run_verify,
 };
 
@@ -131,6 +133,7 @@ const struct cli_command roost_rebuild = {
 	.manual = "troubleshooting.md",
 	.options = OPTIONS(OPTION_PARTITION, OPTION_CONFIG),
 	.config = INSTALLED_MEMBER,
+	.effect = COMMAND_LOCAL,
 	.run_with_status = run_rebuild,
 };
 /* clang-format on */

@@ -125,6 +125,7 @@ const struct cli_command roost_trace = {
 		OPTION_JSON,
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.check = check_trace,
 	.run_with_status = run_trace,
 };

@@ -123,6 +123,7 @@ const struct cli_command roost_admin_appoint = {
 	.example = "roost admin appoint ann",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run = run_admin_appoint,
 };
 
@@ -134,6 +135,7 @@ const struct cli_command roost_admin_dismiss = {
 	.example = "roost admin dismiss ann",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run = run_admin_dismiss,
 };
 
@@ -144,6 +146,7 @@ const struct cli_command roost_admin_list = {
 	.example = "roost admin list",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_admin_list,
 };
 /* clang-format on */

@@ -400,6 +400,7 @@ const struct cli_command roost_alias_add = {
 	           "roost alias add @example.org fred",
 	.options = OPTIONS(TARGET_OPTIONS, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = check_target_count,
 	.run = run_alias_add,
 };
@@ -412,6 +413,7 @@ const struct cli_command roost_alias_remove = {
 	.example = "roost alias remove sales@example.org anna",
 	.options = OPTIONS(TARGET_OPTIONS, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = check_target_count,
 	.run = run_alias_remove,
 };
@@ -425,6 +427,7 @@ const struct cli_command roost_alias_delete = {
 	.example = "roost alias delete sales@example.org",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_alias_delete,
 };
 /* clang-format on */

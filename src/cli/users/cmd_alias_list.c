@@ -138,6 +138,7 @@ const struct cli_command roost_alias_list = {
 		  .help = "List only the aliases that have this user as a direct target." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_alias_list,
 };
 
@@ -149,6 +150,7 @@ const struct cli_command roost_alias_show = {
 	.example = "roost alias show sales@example.org",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_alias_show,
 };
 /* clang-format on */

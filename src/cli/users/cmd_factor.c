@@ -141,6 +141,11 @@ static bool run_factor_require(const struct args *a, struct fault *why)
 	return true;
 }
 
+static enum cli_effect effect_of_factor_require(const struct args *a)
+{
+	return a->count > 0 ? COMMAND_REVOKES : COMMAND_SHOWS;
+}
+
 /* clang-format off */
 const struct cli_command roost_factor = {
 	.name = "factor",
@@ -159,6 +164,7 @@ const struct cli_command roost_factor_list = {
 	.example = "roost factor list fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_factor_list,
 };
 
@@ -172,6 +178,7 @@ const struct cli_command roost_factor_remove = {
 	.example = "roost factor remove admin --all",
 	.options = OPTIONS({ .name = "--all", .help = "Remove all factors of the user." }, OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.check = check_factor_remove,
 	.run = run_factor_remove,
 };
@@ -192,6 +199,7 @@ const struct cli_command roost_factor_require = {
 		  .help = "Use the rule of this domain instead of the site's." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_factor_require,
 	.check = check_factor_require,
 	.run = run_factor_require,
 };

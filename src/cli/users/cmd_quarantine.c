@@ -307,6 +307,7 @@ const struct cli_command roost_quarantine_list = {
 	.example = "roost quarantine list",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_quarantine_list,
 };
 
@@ -322,6 +323,7 @@ const struct cli_command roost_quarantine_release = {
 		  .help = "Put the copy into a new folder `Recovered-ID` of this user instead." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_quarantine_release,
 };
 
@@ -334,6 +336,7 @@ const struct cli_command roost_quarantine_delete = {
 	.example = "roost quarantine delete 5c1e07a9b3d2",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_OPERATES,
 	.run = run_quarantine_delete,
 };
 /* clang-format on */

@@ -122,6 +122,11 @@ static bool run_domain_limit(const struct args *a, struct fault *why)
 	return ok;
 }
 
+static enum cli_effect effect_of_send_limit(const struct args *a)
+{
+	return a->count > 1 ? COMMAND_CHANGES : COMMAND_SHOWS;
+}
+
 /* clang-format off */
 const struct cli_command roost_user_limit = {
 	.name = "user limit",
@@ -132,6 +137,7 @@ const struct cli_command roost_user_limit = {
 	.example = "roost user limit newsletter 3000",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_send_limit,
 	.check = check_limit_operand,
 	.run = run_user_limit,
 };
@@ -145,6 +151,7 @@ const struct cli_command roost_domain_limit = {
 	.example = "roost domain limit example.org 20000",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_send_limit,
 	.check = check_limit_operand,
 	.run = run_domain_limit,
 };

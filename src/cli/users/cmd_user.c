@@ -151,6 +151,7 @@ const struct cli_command roost_user_add = {
 	.example = "roost user add fred",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_ACCOUNTS,
+	.effect = COMMAND_LOCAL,
 	.run = run_user_add,
 };
 
@@ -162,6 +163,7 @@ const struct cli_command roost_user_del = {
 	.example = "roost user del fred",
 	.options = OPTIONS(OPTION_CONFIG),
 	.config = INSTALLED_ACCOUNTS,
+	.effect = COMMAND_LOCAL,
 	.run = run_user_del,
 };
 /* clang-format on */

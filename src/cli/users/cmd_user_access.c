@@ -213,6 +213,11 @@ static bool run_user_app_password(const struct args *a, struct fault *why)
 	return is_action(a, "add") ? add_app_password(&c, why) : revoke_app_password(&c, why);
 }
 
+static enum cli_effect effect_of_app_password(const struct args *a)
+{
+	return is_action(a, "list") ? COMMAND_SHOWS : is_action(a, "add") ? COMMAND_CHANGES : COMMAND_REVOKES;
+}
+
 /* clang-format off */
 const struct cli_command roost_user_disable = {
 	.name = "user disable",
@@ -224,6 +229,7 @@ const struct cli_command roost_user_disable = {
 	.example = "roost user disable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run_with_status = run_user_disable,
 };
 
@@ -235,6 +241,7 @@ const struct cli_command roost_user_enable = {
 	.example = "roost user enable fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_user_enable,
 };
 
@@ -255,6 +262,7 @@ const struct cli_command roost_user_app_password = {
 		          "separated by commas. The default is all of them." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_app_password,
 	.check = check_app_password,
 	.run = run_user_app_password,
 };

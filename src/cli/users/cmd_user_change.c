@@ -148,6 +148,7 @@ const struct cli_command roost_user_rename = {
 	.example = "roost user rename fred frederick",
 	.options = OPTIONS(OPTION_KEEP_FILE, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run = run_user_rename,
 };
 
@@ -166,6 +167,7 @@ const struct cli_command roost_user_delete = {
 		          "is in quarantine." },
 		OPTION_KEEP_FILE, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.run = run_user_delete,
 };
 
@@ -176,6 +178,7 @@ const struct cli_command roost_user_jobs = {
 	.example = "roost user jobs",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_user_jobs,
 };
 /* clang-format on */

@@ -412,6 +412,7 @@ const struct cli_command roost_user_create = {
 		  .help = "Create no login, as for a user whom LDAP or OAuth authenticates." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run_with_status = run_user_create,
 };
 /* clang-format on */

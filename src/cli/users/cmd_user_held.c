@@ -164,6 +164,7 @@ const struct cli_command roost_user_blocked = {
 	.example = "roost user blocked",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_user_blocked,
 };
 
@@ -179,6 +180,7 @@ const struct cli_command roost_user_confirm = {
 		{ .name = "--all", .help = "Accept all held logins." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = args_check_name_or_all,
 	.run = run_user_confirm,
 };

@@ -294,6 +294,7 @@ const struct cli_command roost_user_import_logins = {
 		  .help = "Import only the login of this user." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.choose_config = account_choose_config,
+	.effect = COMMAND_CHANGES,
 	.run_with_status = run_user_import_logins,
 };
 /* clang-format on */

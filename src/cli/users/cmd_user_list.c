@@ -601,6 +601,7 @@ const struct cli_command roost_user_list = {
 		{ .name = "--total", .help = "End with the number of users and their storage, as on a terminal." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = list_users,
 };
 
@@ -613,6 +614,7 @@ const struct cli_command roost_user_show = {
 	.example = "roost user show fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = show_user,
 };
 /* clang-format on */

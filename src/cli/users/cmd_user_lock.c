@@ -378,6 +378,7 @@ const struct cli_command roost_user_lock = {
 	.example = "roost user lock fred",
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.check = check_lock,
 	.run_with_status = run_user_lock,
 };
@@ -398,6 +399,7 @@ const struct cli_command roost_user_unlock = {
 		  .help = "Resume the forwarding, the out-of-office reply and the script, because they are the user's own." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_REVOKES,
 	.check = check_unlock_options,
 	.run_with_status = run_user_unlock,
 };

@@ -132,6 +132,7 @@ const struct cli_command roost_user_missing = {
 	.options = OPTIONS(OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.manual = "troubleshooting.md",
+	.effect = COMMAND_SHOWS,
 	.run = run_user_missing,
 };
 
@@ -148,6 +149,7 @@ const struct cli_command roost_user_recreate = {
 		OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
 	.manual = "troubleshooting.md",
+	.effect = COMMAND_CHANGES,
 	.run = run_user_recreate,
 };
 /* clang-format on */

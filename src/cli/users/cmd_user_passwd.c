@@ -218,6 +218,7 @@ const struct cli_command roost_user_passwd = {
 		{ .name = "--hash", .help = "Read a password hash instead, and store it in the cluster." },
 		OPTION_CLUSTER),
 	.choose_config = account_choose_config,
+	.effect = COMMAND_REVOKES,
 	.run = run_user_passwd,
 };
 /* clang-format on */

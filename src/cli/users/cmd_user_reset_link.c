@@ -100,6 +100,7 @@ const struct cli_command roost_user_reset_link = {
 		{ .name = "--token", .value = "ID", .needs = "--maker", .help = "Also end the link with this API token." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.run = run_user_reset_link,
 };
 /* clang-format on */

@@ -242,6 +242,16 @@ static bool run_user_forward(const struct args *a, struct fault *why)
 	return true;
 }
 
+static enum cli_effect effect_of_vacation(const struct args *a)
+{
+	return changes_vacation(a) ? COMMAND_CHANGES : COMMAND_SHOWS;
+}
+
+static enum cli_effect effect_of_forward(const struct args *a)
+{
+	return changes_forwarding(a) ? COMMAND_CHANGES : COMMAND_SHOWS;
+}
+
 /* clang-format off */
 const struct cli_command roost_user_vacation = {
 	.name = "user vacation",
@@ -265,6 +275,7 @@ const struct cli_command roost_user_vacation = {
 		  .expects = TIME_OPTION_EXPECTS, .help = "Stop at TIME. A date means the end of that day." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_vacation,
 	.run = run_user_vacation,
 };
 
@@ -282,6 +293,7 @@ const struct cli_command roost_user_forward = {
 		{ .name = "--off", .help = "Stop forwarding." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_forward,
 	.check = check_user_forward,
 	.run = run_user_forward,
 };

@@ -60,6 +60,7 @@ const struct cli_command roost_user_search = {
 		{ .name = "--rooms", .help = "List only rooms." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_SHOWS,
 	.run = run_user_search,
 };
 /* clang-format on */

@@ -53,6 +53,11 @@ static bool run_user_senders(const struct args *a, struct fault *why)
 	return ok;
 }
 
+static enum cli_effect effect_of_user_senders(const struct args *a)
+{
+	return a->count > 1 ? COMMAND_CHANGES : COMMAND_SHOWS;
+}
+
 /* clang-format off */
 const struct cli_command roost_user_senders = {
 	.name = "user senders",
@@ -71,6 +76,7 @@ const struct cli_command roost_user_senders = {
 		{ .name = "--remove", .help = "Remove each SENDER from the list." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.choose_effect = effect_of_user_senders,
 	.check = check_user_senders,
 	.run = run_user_senders,
 };

@@ -63,6 +63,7 @@ const struct cli_command roost_user_set = {
 		{ .name = "--no-room", .excludes = "--room", .help = "Stop that. Existing bookings are kept." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = check_user_settings,
 	.run = run_user_set,
 };

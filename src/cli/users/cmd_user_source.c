@@ -224,6 +224,7 @@ const struct cli_command roost_user_lookup = {
 	.example = "roost user lookup fred@example.org",
 	.options = OPTIONS(OPTION_JSON, OPTION_CONFIG),
 	.config = INSTALLED_ACCOUNTS,
+	.effect = COMMAND_SHOWS,
 	.run = run_user_lookup,
 };
 
@@ -239,6 +240,7 @@ const struct cli_command roost_user_rebind = {
 		{ .name = "--all", .help = "Do this for all accounts, after a change of the source or of all its keys." },
 		OPTION_JSON, OPTION_CLUSTER),
 	.config = INSTALLED_ADMIN,
+	.effect = COMMAND_CHANGES,
 	.check = args_check_name_or_all,
 	.run = run_user_rebind,
 };

@@ -15,5 +15,4 @@ layer_sources += files(
   'domain_records.c',
   'quota_remote.c',
   'quota_roots.c',
-  'quota_size.c',
 )

@@ -9,4 +9,5 @@ layer_sources += files(
   'move_jobs.c',
   'survey.c',
   'user_gather.c',
+  'user_job.c',
 )

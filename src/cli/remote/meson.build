@@ -14,7 +14,9 @@ layer_sources += files(
   'masters.c',
   'registry_remote.c',
   'site_naming.c',
+  'standby_list.c',
   'tree_home.c',
   'user_data_remote.c',
+  'user_domain.c',
   'user_usage.c',
 )

@@ -8,6 +8,4 @@ layer_sources += files(
   'cmd_replace.c',
   'cmd_resync.c',
   'cmd_server.c',
-  'cmd_standby.c',
-  'standby_list.c',
 )

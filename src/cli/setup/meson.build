@@ -1,8 +1,5 @@
 layer_sources += files(
-  'cmd_config.c',
-  'cmd_config_confirm.c',
   'cmd_setup.c',
-  'config_files.c',
   'setup_ask.c',
   'setup_certificates.c',
   'setup_configs.c',

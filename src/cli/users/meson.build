@@ -32,8 +32,6 @@ layer_sources += files(
   'rules_support.c',
   'text_pattern.c',
   'user_access.c',
-  'user_domain.c',
-  'user_job.c',
   'user_logins.c',
   'user_search.c',
 )

@@ -1,6 +1,7 @@
 layer_sources += files(
   'cmd_compare.c',
-  'differences.c',
+  'cmd_sieve_audit.c',
+  'cmd_standby.c',
   'inventory.c',
   'inventory_imap.c',
   'visibility.c',

@@ -1,0 +1,17 @@
+layer_sources += files(
+  'cmd_restore.c',
+  'restore_command.c',
+  'restore_entries.c',
+  'restore_filed.c',
+  'restore_folder.c',
+  'restore_identity.c',
+  'restore_mail.c',
+  'restore_messages.c',
+  'restore_readers.c',
+  'restore_records.c',
+  'restore_report.c',
+  'restore_rights.c',
+  'restore_settings.c',
+  'restore_source.c',
+  'restore_typed.c',
+)

@@ -34,7 +34,7 @@ bool account_is_room(const struct account *a)
 
 bool accounts_are_kept(struct registry_txn *t)
 {
-	return registry_peek(t, SITE_RECORDS, BYTES_LIT("id")) != NULL;
+	return registry_peek(t, SITE_RECORDS, BYTES_LIT(SITE_ID_RECORD)) != NULL;
 }
 
 void account_from_record(const char *id, const json_t *record, struct account *account_r)

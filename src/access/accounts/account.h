@@ -6,14 +6,6 @@
 #include "config.h"
 #include "registry_txn.h"
 
-/* Kinds of records. */
-#define SITE_RECORDS "site/"       /* "id": exists once the cluster keeps accounts */
-#define ACCOUNT_RECORDS "account/" /* by account id */
-#define NAME_RECORDS "name/"       /* by user name: { "account": id } */
-#define LOGIN_RECORDS "login/"     /* by account id */
-#define ALIAS_RECORDS "alias/"     /* by address in lower case */
-#define DOMAIN_RECORDS "domain/"   /* by domain in lower case */
-
 #define ACCOUNT_ID_LENGTH 32 /* hexadecimal digits */
 
 enum account_state {

@@ -7,9 +7,6 @@
 #include "account.h"
 #include "arena.h"
 
-/* By user name in lower case, from a rename until the name is claimed again: { "account": id }. */
-#define FORMER_NAME_RECORDS "former-name/"
-
 /* The account that has INBOX now. */
 bool history_holder(struct registry_txn *t, const struct config *config, struct bytes inbox, struct account *account_r);
 /* The account that had INBOX at AFTER: the first to give up that name since then, else the one that has it now. It may

@@ -4,9 +4,6 @@
 
 #include "account.h"
 
-/* By user name: { "keys": [...] }, the StoredKeys' first bytes of the lines of users_file that the cluster replaces. */
-#define IMPORTED_RECORDS "imported/"
-
 #define MAX_APP_PASSWORDS 50     /* of one account */
 #define APP_PASSWORD_NAME_MAX 64 /* bytes */
 #define APP_PASSWORD_PROTOCOLS "dav imap jmap pop3 sieve smtp"

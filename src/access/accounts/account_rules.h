@@ -5,10 +5,6 @@
 
 #include "account.h"
 
-/* By account id: { "vacation": true, "subject", "text", "generated_text": true, "html", "start", "end",
- * "forward": [address...], "no_copy": true }. */
-#define RULES_RECORDS "rules/"
-
 #define MAX_VACATION_SUBJECT 500 /* bytes */
 #define MAX_VACATION_TEXT 8192
 #define MAX_VACATION_HTML 32768

@@ -9,10 +9,6 @@
 #include "arena.h"
 #include "map.h"
 
-/* One record for each target of an alias, except outside addresses. It is named "ACCOUNT-ID/ALIAS",
- * or "FIELD-HASH/ALIAS" with the target_field(), and its `target` is the value of which HASH is the hash. */
-#define ALIAS_INDEX_RECORDS "alias-of/"
-
 /* An entry among the accounts of an alias that has a group or a domain as a target. Earlier releases cannot find this
  * account, so they defer the mail instead of ignoring those targets. */
 #define ALIAS_GUARD "needs-roost-0.4.0"
@@ -110,7 +106,5 @@ void aliases_of_target(struct registry_txn *t, enum target_kind kind, struct byt
 void alias_add_index_prefix(struct buffer *key, enum target_kind kind, struct bytes value);
 /* Whether an alias "LOCAL@..." exists in any domain. An update is repeated if an alias is added meanwhile. */
 bool alias_has_local_part(struct registry_txn *t, struct bytes local);
-/* The record of SITE_RECORDS that each addition changes. */
-#define ALIAS_SERIAL "alias_serial"
 
 #endif

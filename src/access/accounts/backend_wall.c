@@ -6,5 +6,5 @@
 
 bool backend_wall_is_up(struct registry_txn *t)
 {
-	return json_get_flag(registry_peek(t, SITE_RECORDS, BYTES_LIT("wall")), "up");
+	return json_get_flag(registry_peek(t, SITE_RECORDS, BYTES_LIT(SITE_WALL_RECORD)), "up");
 }

@@ -6,8 +6,6 @@
 #include "backup_record.h"
 #include "config.h"
 
-#define BACKUP_DIRECTORY_RECORDS BACKUP_RECORDS "/directories/" /* by server, in lower case */
-
 enum backup_check {
 	BACKUP_VERIFICATION, /* of all files */
 	BACKUP_RESTORE_TEST,

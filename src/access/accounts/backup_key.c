@@ -7,7 +7,7 @@
 
 #include "account.h"
 
-#define KEY_RECORD BYTES_LIT("backup_key")
+#define KEY_RECORD BYTES_LIT(SITE_BACKUP_KEY_RECORD)
 
 static const char *const key_members[] = { [BACKUP_KEY_MAIN] = "id", [BACKUP_KEY_RECOVERY] = "recovery" };
 

@@ -4,8 +4,6 @@
 
 #include "registry_txn.h"
 
-#define BACKUP_RECORDS "backup/" /* by server, in lower case */
-
 struct backup_outcome {
 	const char *server, *member, *directory;
 	int64_t time;      /* when the run began, in seconds since 1970 */

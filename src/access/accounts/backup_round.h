@@ -7,10 +7,6 @@
 #include "backup_record.h"
 #include "config.h"
 
-#define BACKUP_ROUND_RECORDS BACKUP_RECORDS "/"
-#define BACKUP_RUN_RECORDS BACKUP_ROUND_RECORDS "run/"   /* by server, in lower case */
-#define BACKUP_HOST_RECORDS BACKUP_ROUND_RECORDS "host/" /* by daemon */
-#define BACKUP_TEST_RECORDS BACKUP_ROUND_RECORDS "test/" /* by server; only while its last test has failed */
 /* The hidden command of the process that does the work. Its input is a line with the job as a JSON object, followed by
  * the result of config_pack(). Its output is the outcome as a JSON object. */
 #define BACKUP_WORKER_COMMAND "backup-worker"

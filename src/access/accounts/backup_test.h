@@ -5,9 +5,6 @@
 
 #include "backup_round.h"
 
-/* By server. It is separate from BACKUP_TEST_RECORDS, whose existence means a failure to older releases. */
-#define BACKUP_CHECK_RECORDS BACKUP_ROUND_RECORDS "check/"
-
 struct backup_test_outcome {
 	uint64_t began;       /* identifies a scheduled test; otherwise 0 */
 	uint64_t stored;      /* the last round that had stored a backup when the test began */

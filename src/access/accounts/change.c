@@ -13,8 +13,6 @@
 #include "words.h"
 
 #define NUMBER_DIGITS 20
-/* By the first digits of the hash of an INBOX's name: { its other digits: number }. "last" applies to all names. */
-#define RELEASED_RECORDS "released/"
 #define RELEASED_KEY_DIGITS 3
 #define RELEASED_DIGITS 9
 #define MAX_RELEASED_FIELDS 256
@@ -31,7 +29,7 @@ static struct bytes name_of(uint64_t number, char name[NUMBER_DIGITS + 1])
 
 uint64_t change_last(struct registry_txn *t)
 {
-	return json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT("changes")), "last");
+	return json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT(SITE_CHANGES_RECORD)), "last");
 }
 
 static void add_move_to_history(struct registry_txn *t, const struct change *c)
@@ -54,7 +52,7 @@ void change_add(struct registry_txn *t, struct change *c)
 	json_t *record;
 
 	c->number = now > next ? now : next;
-	registry_set_number(registry_edit(t, SITE_RECORDS, BYTES_LIT("changes")), "last", c->number);
+	registry_set_number(registry_edit(t, SITE_RECORDS, BYTES_LIT(SITE_CHANGES_RECORD)), "last", c->number);
 	record = registry_edit(t, CHANGE_RECORDS, name_of(c->number, name));
 	registry_set_text(record, "kind", bytes_of(kind_names[c->kind]));
 	registry_set_text(record, "account", bytes_of(c->account));

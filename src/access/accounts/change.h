@@ -5,10 +5,6 @@
 
 #include "registry_txn.h"
 
-#define CHANGE_RECORDS "change/" /* by number, in 20 digits */
-#define JOB_RECORDS "job/"       /* by id, while it is open */
-#define BUSY_RECORDS "busy/"     /* by user name, while a job concerns it: { "job": id } */
-
 enum change_kind { CHANGE_RENAME, CHANGE_DELETE, CHANGE_MOVE };
 
 /* Strings that do not apply are empty; change_add() also accepts NULL. Those of change_after() belong to T. */

@@ -5,7 +5,6 @@
 #include "registry.h"
 #include "time_trust.h"
 
-#define CLOCK_RECORDS "clock/"
 #define CONFIRMED_RECORD BYTES_LIT("confirmed")
 
 void confirmed_time_set(struct registry_txn *t)

@@ -8,10 +8,6 @@
 
 #include "registry_txn.h"
 
-#define CRASH_RECORD "site/crashes"
-/* Its version changes when the operator clears all crashes. Even a frontend with a redacted copy sees that. */
-#define CRASHES_CLEARED_RECORD "site/crashes-cleared"
-
 /* Append those of the array CRASHES that LIST lacks, and remove those that are too old at NOW, or too many. */
 void crash_list_merge(json_t *list, const json_t *crashes, uint64_t now);
 /* A new array with the suspects of LIST: the fields of an input, with "crashes", "left_out", and the "time", "daemon"

@@ -132,7 +132,8 @@ static void create_domain_record(struct registry_txn *t, struct bytes domain)
 		registry_set_text(record, "id", bytes_of(id));
 		/* This is change_last(), without taking one of the update's keys. */
 		registry_set_number(record, "after_change",
-		                    json_get_number(registry_peek(t, SITE_RECORDS, BYTES_LIT("changes")), "last"));
+		                    json_get_number(registry_peek(t, SITE_RECORDS, BYTES_LIT(SITE_CHANGES_RECORD)),
+		                                    "last"));
 	}
 }
 

@@ -11,7 +11,6 @@
 
 #include "domain.h"
 
-#define DOMAIN_LIMIT_RECORDS "limits/" /* by domain: { "users", "max_users", "aliases", "max_aliases", "closed" } */
 #define DOMAIN_NO_LIMIT UINT64_MAX
 #define DOMAIN_MAX_LIMIT 1000000000
 

@@ -4,8 +4,6 @@
 
 #include "domain.h"
 
-#define USAGE_RECORDS "usage/" /* by DOMAIN/SERVER, in lower case: { "bytes", "hidden_bytes" } */
-
 struct domain_bytes {
 	uint64_t mail;   /* with calendars and contacts */
 	uint64_t hidden; /* JMAP's uploads and waiting submissions */

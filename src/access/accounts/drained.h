@@ -5,9 +5,6 @@
 
 #include "registry_txn.h"
 
-/* By server name in lower case: { "drained": true, "forgotten_before": EPOCH } */
-#define SERVER_RECORDS "server/"
-
 /* NAME is in any case. An update does not depend on the answer. */
 bool server_is_drained(struct registry_txn *t, struct bytes name);
 /* False with WHY, a message for the operator, if the server is drained. */

@@ -7,7 +7,6 @@
 
 #include "registry_txn.h"
 
-#define HISTORY_RECORDS "history/"
 #define HISTORY_MAX_EVENTS 100 /* in one record */
 
 struct cluster_event {

@@ -9,10 +9,6 @@
 
 #include "account.h"
 
-#define ADMIN_FACTOR_RECORDS "admin-factors/" /* by name in lower case */
-#define SITE_FACTOR_RECORD "factors"          /* in SITE_RECORDS */
-#define FACTOR_USE_RECORDS "factor-use/"      /* by the owner's key; see factor_check.h */
-
 #define FACTOR_PASSKEY "passkey"
 #define FACTOR_TOTP "totp"
 #define FACTOR_RECOVERY "recovery" /* one set of codes, which exists only beside another factor */

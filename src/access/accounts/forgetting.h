@@ -5,11 +5,6 @@
 #include "config.h"
 #include "registry_txn.h"
 
-/* "round": { "id", "proposal" }, the directory's latest question. */
-#define FORGETTING_RECORDS "forgetting/"
-/* By "SERVER/MEMBER" or "/FRONTEND": { "round": its id, "limit", "reason", "master" }. */
-#define FORGETTING_ANSWER_RECORDS FORGETTING_RECORDS "by/"
-
 /* The highest horizon that is allowed. */
 struct forgetting_limit {
 	uint64_t version;

@@ -5,9 +5,6 @@
 
 #include "account.h"
 
-#define GROUP_RECORDS "group/"   /* by group_name(): { "id": random, "members": count } */
-#define MEMBER_RECORDS "member/" /* by "GROUP-ID/ACCOUNT-ID"; a new group of an old name starts without members */
-
 #define GROUP_MAX_NAME 200
 #define GROUP_MAX_MEMBERS 50000
 

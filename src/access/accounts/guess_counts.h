@@ -9,10 +9,6 @@
 #include "config.h"
 #include "registry_txn.h"
 
-/* By a hexadecimal digit: { PROCESS: [[name's digest, guesses, expiry in seconds since 1970]...] }. Masters do not
- * journal them. */
-#define GUESS_RECORDS "guesses/"
-
 #define GUESS_PERIOD_S 3600
 #define MAX_SHARED_GUESS_COUNTS 1000 /* of one process */
 

@@ -5,8 +5,6 @@
 
 #include "registry_txn.h"
 
-/* By the first three digits of the job's id: { "jobs": "ID=done ID=given-up ..." }, the newest first. */
-#define JOB_OUTCOME_RECORDS "outcome/"
 #define JOB_OUTCOMES_PER_RECORD 4
 
 enum job_outcome {

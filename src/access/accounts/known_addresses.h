@@ -5,9 +5,6 @@
 
 #include "account.h"
 
-/* By account id: { "digests": [...] }, the newest last. Masters do not journal them. */
-#define KNOWN_ADDRESS_RECORDS "known/"
-
 bool known_address_has(struct registry_txn *t, const struct account *a, struct bytes address);
 /* In a daemon. It does not wait. If the directory is down or busy, a later login stores the address. */
 void known_address_add(struct registry_txn *t, const struct account *a, struct bytes address);

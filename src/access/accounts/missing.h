@@ -4,8 +4,6 @@
 
 #include "account.h"
 
-#define MISSING_RECORDS "missing/" /* by account id: { "since": microseconds }; the directory writes them */
-
 /* Whether USER has an account that has, is about to get, or has lost an INBOX. A caller that finds no INBOX must then
  * defer the user's mail, and must not create one. That holds on every server, because mail may have been routed by an
  * outdated record. */

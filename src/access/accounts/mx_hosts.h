@@ -5,8 +5,6 @@
 
 #include "registry_txn.h"
 
-#define MX_RECORDS "mx/" /* by the frontend's name */
-
 /* The texts are borrowed. */
 struct mx_host {
 	const char *name;

@@ -10,7 +10,7 @@
 #include "registry.h"
 #include "user_name.h"
 
-#define SITE_NAMING BYTES_LIT("naming")
+#define SITE_NAMING BYTES_LIT(SITE_NAMING_RECORD)
 
 static const char *const naming_keys[] = { "virtdomains", "defaultdomain", "username_tolower", "unixhierarchysep",
 	                                   NULL };

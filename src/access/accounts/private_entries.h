@@ -6,10 +6,6 @@
 
 #include "site_table.h"
 
-/* By account id, or "admin:NAME" for an administrator without an account:
- * { "entries": { NAME: base64 }, "extra_count": number, "extra_bytes": sum of private_entry_size() }. */
-#define PRIVATE_RECORDS "private/"
-
 #define PRIVATE_ENTRIES_MAX_BYTES (64u << 10) /* of private_entries_size() */
 
 /* The extra entries, by private_extra_name(). */

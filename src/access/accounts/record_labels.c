@@ -101,8 +101,7 @@ static void label_any_record(struct bytes key, struct bytes record, struct recor
 	json_decref(parsed);
 }
 
-static const char *const labelled_kinds[] = { ACCOUNT_RECORDS, ALIAS_RECORDS, GROUP_RECORDS, NULL };
-const struct record_labeller site_labeller = { .version = 2, .kinds = labelled_kinds, .label = label_any_record };
+const struct record_labeller site_labeller = { .version = 2, .label = label_any_record };
 
 struct bytes label_in_domain(struct registry_txn *t, const char *list, struct bytes domain)
 {

@@ -8,10 +8,8 @@
 #include "registry.h"
 #include "user_name.h"
 
-#define PART_RECORDS "part/" /* by "ID/NUMBER": { "data": base64 } */
-
-const struct site_table site_scripts = { "script/", "scripts" };
-const struct site_table site_metadata = { "metadata/", "metadata" };
+const struct site_table site_scripts = { SCRIPT_RECORDS, SITE_SCRIPTS_RECORD };
+const struct site_table site_metadata = { METADATA_RECORDS, SITE_METADATA_RECORD };
 
 const json_t *site_table_head(struct registry_txn *t, const struct site_table *table)
 {

@@ -48,7 +48,6 @@ enum user_data_place {
 struct user_data_row {
 	const char *name; /* for operators */
 	enum user_data_place place;
-	const char *records; /* the kind of the registry's record that has the account's id as its name, or NULL */
 };
 
 struct user_data_row user_data_row(enum user_data kind);

@@ -8,7 +8,6 @@
 #include "audit_reserve.h"
 #include "clock.h"
 #include "domain.h"
-#include "purge_records.h"
 #include "registry.h"
 #include "user_name.h"
 #include "utc.h"

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "arena_grow.h"
-#include "purge_records.h"
 
 #define OPERATOR_RESERVE 10000 /* entries of each ring */
 #define DOMAIN_RESERVE 200

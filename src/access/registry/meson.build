@@ -9,6 +9,7 @@ layer_sources += files(
   'registry_find.c',
   'registry_horizon.c',
   'registry_index.c',
+  'registry_rules.c',
   'registry_shortcuts.c',
   'registry_store.c',
   'registry_txn.c',

@@ -8,9 +8,6 @@
 #include "buffer.h"
 #include "registry_txn.h"
 
-/* After each change of this record, every daemon erases the replaced and removed values from the file of its copy. */
-#define REGISTRY_ERASURE_KEY "site/purges"
-
 /* A snapshot for reading; never NULL. It is cheap, and must end before the loop's turn does. */
 struct registry_txn *registry_read(void);
 /* Sets *T to NULL; NULL is allowed. */

@@ -16,8 +16,7 @@ struct record_labels {
 };
 
 struct record_labeller {
-	uint8_t version;          /* an index of another version is rebuilt */
-	const char *const *kinds; /* in order, and ended by NULL */
+	uint8_t version; /* an index of another version is rebuilt */
 	/* The result must depend only on the arguments. */
 	void (*label)(struct bytes key, struct bytes record, struct record_labels *to);
 };

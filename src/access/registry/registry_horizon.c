@@ -4,18 +4,14 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 
-static atomic_uint_fast64_t stand_in_horizon;
+#include "registry_rules.h"
 
-/* The kinds whose keys come and go with users. A kind can be listed only if its tombstones have no meaning of their
- * own, and its versions come from the clock. Each is followed by a slash in a key. */
-static const char forgotten_kinds[] = "account alias alias-of busy change external factor-use former-name group job "
-				      "known login logout member missing name purge recheck rules sent "
-				      "shares token";
+static atomic_uint_fast64_t stand_in_horizon;
 
 bool registry_horizon_covers(uint64_t version, const struct registry_line *line)
 {
 	return version != 0 && line->version <= version &&
-	       bytes_has_word(bytes_of(forgotten_kinds), bytes_sub(line->key, 0, bytes_find(line->key, '/')));
+	       registry_rules_of(line->key)->tombstone == TOMBSTONE_FORGOTTEN;
 }
 
 /* A lost directory and new daemons may have begun a site whose records are all newer than the horizon. Its id

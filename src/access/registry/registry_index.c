@@ -7,6 +7,7 @@
 
 #include "registry_tables.h"
 #include "slot_sets.h"
+#include "registry_rules.h"
 
 /* The labeller's version, and then the key at which building continues. */
 #define INDEX_STATE BYTES_LIT("h-state")
@@ -242,10 +243,8 @@ void registry_index_update(struct kv_txn *t, struct bytes key, struct bytes valu
 {
 	if (labeller == NULL)
 		set_entry(t, INDEX_STATE, BYTES_NONE, false);
-	for (size_t i = 0; labeller != NULL && labeller->kinds[i] != NULL; i++) {
-		if (bytes_starts(key, bytes_of(labeller->kinds[i])) && bytes_compare(key, indexed_until(t)) < 0)
-			relabel(t, key, registry_table_line(t, key).value, value);
-	}
+	else if (registry_rules_of(key)->index.is_labelled && bytes_compare(key, indexed_until(t)) < 0)
+		relabel(t, key, registry_table_line(t, key).value, value);
 }
 
 /* ---- building ---- */
@@ -276,10 +275,13 @@ static bool remove_outdated_entries(struct kv_txn *t)
 /* The first record from FROM on that is of a labelled kind, or ALL_INDEXED. */
 static struct bytes next_to_index(struct kv_txn *t, struct bytes from)
 {
-	for (size_t i = 0; labeller->kinds[i] != NULL; i++) {
-		const struct bytes kind = bytes_of(labeller->kinds[i]);
-		const struct bytes key = first_key(t, INDEXED_TABLE, bytes_compare(from, kind) > 0 ? from : kind, 0);
+	for (size_t i = 0; i < registry_rule_count; i++) {
+		const struct bytes kind = bytes_of(registry_rule_table[i].prefix);
+		struct bytes key;
 
+		if (!registry_rule_table[i].index.is_labelled)
+			continue;
+		key = first_key(t, INDEXED_TABLE, bytes_compare(from, kind) > 0 ? from : kind, 0);
 		if (bytes_starts(key, kind))
 			return key;
 	}

@@ -9,24 +9,12 @@
 
 #include "cursor.h"
 #include "registry_tables.h"
+#include "registry_rules.h"
 
 #define SHORTCUTS BYTES_LIT("=")
 #define LANDINGS BYTES_LIT("=l")
 #define TAGS BYTES_LIT("=t")
 #define VALID BYTES_LIT("shortcuts")
-
-/* A change of this table needs another name for VALID. */
-static const struct tag_rule {
-	const char *kind;
-	const char *opening; /* precedes each string that is a tag; NULL: the tag is the last level of the name */
-} tag_rules[] = {
-	{ "change/", "\"account\":" }, { "change/", "\"kind\":" },   { "change/", "\"mailbox\":" },
-	{ "group/", "\"id\":" },       { "member/", NULL },          { "shares/", "\"account\":" },
-	{ "shares/", "\"by\":" },      { "token/", "\"account\":" },
-};
-
-/* The same holds for these. An account has such a tag if it contains the string, as a value or as a member's name. */
-static const char *const account_tags[] = { "\"new\"", "\"quota_due\"" };
 
 struct shortcut {
 	uint8_t text[KV_KEY_MAX];
@@ -62,7 +50,7 @@ static uint64_t hash_tag(struct bytes tag)
 
 static bool is_listed_line(const struct registry_line *line)
 {
-	return line->value.n > 0 && !(bytes_starts(line->key, BYTES_LIT("account/")) &&
+	return line->value.n > 0 && !(bytes_starts(line->key, BYTES_LIT(ACCOUNT_RECORDS)) &&
 	                              REGISTRY_RAW_HAS(line->value, "state", "\"deleted\""));
 }
 
@@ -81,16 +69,12 @@ static void set_shortcut(struct kv_txn *t, struct bytes key, bool is_set)
 		(void)(is_set ? kv_put(t, T_BUCKETS, key, BYTES_NONE) : kv_del(t, T_BUCKETS, key));
 }
 
-/* Append the hashes of the tags that RULE finds in LINE. */
-static void hash_tags(const struct tag_rule *rule, const struct registry_line *line, struct buffer *hashes)
+/* Append the hash of each string that follows OPENING in REST. */
+static void hash_member_tags(struct bytes opening, struct bytes rest, struct buffer *hashes)
 {
-	const struct bytes opening = bytes_of(rule->opening);
-	struct bytes rest = line->value;
 	struct buffer scratch = { 0 };
 
-	if (opening.n == 0)
-		buffer_add_u64le(hashes, hash_tag(bytes_from(line->key, bytes_rfind(line->key, '/') + 1)));
-	while (opening.n > 0 && (rest = bytes_from(rest, registry_raw_find(rest, opening))).n > 0) {
+	while ((rest = bytes_from(rest, registry_raw_find(rest, opening))).n > 0) {
 		/* Spaces may precede the quote. */
 		const struct bytes quoted = bytes_sub(rest, 0,
 		                                      opening.n + bytes_find(bytes_from(rest, opening.n), '"') + 1);
@@ -101,13 +85,17 @@ static void hash_tags(const struct tag_rule *rule, const struct registry_line *l
 	buffer_fini(&scratch);
 }
 
-static void hash_account_tags(struct bytes record, struct buffer *hashes)
+static void hash_tags(const struct registry_line *line, struct buffer *hashes)
 {
-	for (size_t i = 0; i < sizeof(account_tags) / sizeof(account_tags[0]); i++) {
-		const struct bytes quoted = bytes_of(account_tags[i]);
+	for (struct bytes rules = bytes_of(registry_rules_of(line->key)->index.tags); rules.n > 0;) {
+		const struct bytes rule = bytes_cut(&rules, ' ');
 
-		if (registry_raw_find(record, quoted) < record.n)
-			buffer_add_u64le(hashes, hash_tag(bytes_sub(quoted, 1, quoted.n - 2)));
+		if (rule.p[0] == '/')
+			buffer_add_u64le(hashes, hash_tag(bytes_from(line->key, bytes_rfind(line->key, '/') + 1)));
+		else if (rule.p[rule.n - 1] == ':')
+			hash_member_tags(rule, line->value, hashes);
+		else if (registry_raw_find(line->value, rule) < line->value.n)
+			buffer_add_u64le(hashes, hash_tag(bytes_sub(rule, 1, rule.n - 2)));
 	}
 }
 
@@ -117,12 +105,8 @@ static void set_tags(struct kv_txn *t, const struct registry_line *line, bool is
 	struct shortcut s;
 	uint64_t hash;
 
-	for (size_t i = 0; line->value.n > 0 && i < sizeof(tag_rules) / sizeof(tag_rules[0]); i++) {
-		if (bytes_starts(line->key, bytes_of(tag_rules[i].kind)))
-			hash_tags(&tag_rules[i], line, &hashes);
-	}
-	if (bytes_starts(line->key, BYTES_LIT("account/")) && is_listed_line(line))
-		hash_account_tags(line->value, &hashes);
+	if (is_listed_line(line))
+		hash_tags(line, &hashes);
 	for (struct cursor c = cursor_of(buffer_bytes(&hashes)); cursor_u64le(&c, &hash);) {
 		if (hash != 0)
 			set_shortcut(t, tag_shortcut(&s, hash, line->key), is_set);

@@ -239,7 +239,7 @@ bool registry_store_stamp(struct kv_txn *t, struct bytes request, struct buffer 
 struct registry_horizon registry_store_horizon(struct kv_txn *t)
 {
 	const uint64_t version = get_number(t, HORIZON);
-	const uint64_t site = registry_table_line(t, BYTES_LIT("site/id")).version;
+	const uint64_t site = registry_table_line(t, BYTES_LIT(SITE_RECORDS SITE_ID_RECORD)).version;
 
 	return (struct registry_horizon){ version, version != 0 ? get_number(t, ORIGIN) : site, site };
 }

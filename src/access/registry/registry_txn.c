@@ -8,6 +8,7 @@
 #include "registry.h"
 #include "registry_source.h"
 #include "registry_tags.h"
+#include "registry_rules.h"
 
 /* Reading very many records must not take quadratic time. An update with more than these cannot commit anyway. */
 #define MAX_GUARDED_SEARCHED (2 * REGISTRY_MAX_KEYS)
@@ -422,6 +423,9 @@ static bool add_to_request(const struct record *r, struct buffer *request, struc
 
 	if (!registry_key_is_valid(r->key))
 		return !is_changed(r) || fault_set(why, FAULT_CLIENT, "a name is too long or has control characters");
+	if (is_changed(r) && !registry_key_has_row(r->key))
+		return fault_set(why, FAULT_OPERATOR, "the record %.*s has no row in registry_rules.c",
+		                 BYTES_FMT(r->key));
 	if (is_changed(r) && r->edited != NULL && (text = json_dumps(r->edited, JSON_COMPACT)) == NULL)
 		return fault_set(why, FAULT_CLIENT, "a name or text is not valid UTF-8");
 	if (is_changed(r))

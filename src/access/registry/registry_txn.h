@@ -1,6 +1,6 @@
 /* registry_txn.h - reading and changing the records of the registry (docs/internals/accounts.md).
  *
- * A record is a JSON object. Its key is a kind, which is a literal such as "account/", followed by a name. The same
+ * A record is a JSON object. Its key is a kind from registry_kinds.h, followed by a name. The same
  * functions work on a daemon's copy (registry.h) and, in a command, on the directory (registry_remote.h).
  *
  * A transaction belongs to one thread. It sees its own changes, and owns every JSON value that it returns. */
@@ -11,6 +11,7 @@
 #include "certainty.h"
 #include "fault.h"
 #include "json_get.h"
+#include "registry_kinds.h"
 
 #define REGISTRY_MAX_KEY 500            /* bytes; a key has no control characters */
 #define REGISTRY_MAX_VALUE (192u << 10) /* bytes of one record */
@@ -43,7 +44,7 @@ void registry_list(struct registry_txn *t, const char *kind, struct bytes prefix
 /* The same with deleted accounts. Its cost includes the tombstones. */
 void registry_list_all(struct registry_txn *t, const char *kind, struct bytes prefix, struct bytes after,
                        registry_list_fn *fn, void *arg);
-/* Like registry_list(), but it may omit the records that lack TAG. registry_shortcuts.c lists the tags. */
+/* Like registry_list(), but it may omit the records that lack TAG. registry_rules.c lists the tags. */
 void registry_list_tagged(struct registry_txn *t, const char *kind, struct bytes tag, struct bytes after,
                           registry_list_fn *fn, void *arg);
 /* Like registry_list(), but faster, because FN gets the record as compact JSON. */

@@ -7,9 +7,6 @@
 
 #include "registry_txn.h"
 
-/* By subject: { PROCESS: [[expiry in seconds since 1970, recipients]...] }. Masters do not journal them. */
-#define SENT_RECORDS "sent/"
-
 /* The published count of SUBJECT, for commands. */
 uint64_t sent_counts_published(struct registry_txn *t, const char *subject);
 /* The count of SUBJECT as this daemon knows it. */

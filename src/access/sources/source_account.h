@@ -10,8 +10,6 @@
 #include "account.h"
 #include "source_entry.h"
 
-#define EXTERNAL_RECORDS "external/" /* by "SOURCE/KEY": { "account": id } */
-
 enum source_binding {
 	BINDING_NO_ACCOUNT,
 	BINDING_OPEN,     /* the account of the entry's name has yet to be bound to it */

@@ -7,8 +7,6 @@
 
 #include "account.h"
 
-#define TOKEN_RECORDS "token/" /* by id */
-
 #define API_SCOPES "users domains aliases groups quotas rights scripts sessions mail calendars trace cluster audit"
 #define API_TOKEN_ID_LENGTH 16
 #define API_TOKEN_MAX_NAME 64

@@ -7,7 +7,6 @@
 
 #include "registry_txn.h"
 
-#define DKIM_RECORDS "dkim/" /* by domain */
 #define DKIM_MAX_RETIRED 8
 #define DKIM_MAX_KEYS (DKIM_MAX_RETIRED + 2)
 #define DKIM_RETIRED_DAYS 14 /* longer than mail stays in a queue */

@@ -1,5 +1,4 @@
-/* frontend_records.c - lists the records that a frontend gets, and removes their secrets. Kinds and members are hidden
- * unless they are listed. A frontend keeps its copy, so a longer list needs a new REDACTED_REGISTRY in role.c. */
+/* frontend_records.c - applies the frontends' columns of registry_rules.c. */
 #include "frontend_records.h"
 
 #include <stdlib.h>
@@ -8,54 +7,7 @@
 #include "json_get.h"
 #include "registry_batch.h"
 #include "ticket_key.h"
-
-#define MEMBERS_OF_LOGINS "hash changed app_passwords name protocols factors id kind factors_since"
-
-static const struct readable_kind {
-	const char *prefix;
-	const char *members; /* at any depth; NULL: all. A member `hash` is masked */
-} readable_kinds[] = {
-	{ "account/", NULL },
-	{ "name/", NULL },
-	{ "login/", MEMBERS_OF_LOGINS },
-	{ "admin-factors/", MEMBERS_OF_LOGINS },
-	{ "alias-of/", NULL },
-	{ "alias/", NULL },
-	{ "busy/", NULL },
-	{ "change/", NULL },
-	{ "clock/", NULL },
-	{ "daemon/", NULL },
-	{ "dkim/", "domain_created active waiting retired selector public since" },
-	{ "domain/", NULL },
-	{ "forgetting/", NULL },
-	{ "former-name/", NULL },
-	{ "group/", NULL },
-	{ "job/", NULL },
-	{ "limits/", NULL },
-	{ "member/", NULL },
-	{ "missing/", NULL },
-	{ "mx/", NULL },
-	{ "naming/", NULL },
-	{ "outcome/", NULL },
-	{ "recheck/", NULL },
-	{ "rules/", NULL },
-	{ "sent/", NULL },
-	{ "server/", NULL },
-	{ "site/alias_serial", NULL },
-	{ "site/changes", NULL },
-	{ "site/factors", NULL },
-	{ "site/id", NULL },
-	{ "site/metadata", NULL },
-	{ "site/naming", NULL },
-	{ "site/scripts", NULL },
-	{ "site/spam-filters", NULL },
-	{ "site/srs", NULL },
-	{ "site/vapid", "public" },
-	{ "site/wall", NULL },
-	{ "token/", "account" },
-	{ "usage/", NULL },
-	{ "", "" },
-};
+#include "registry_rules.h"
 
 static void keep_members(const struct config *c, json_t *value, const char *members)
 {
@@ -98,14 +50,12 @@ void frontend_records_redact(const struct config *c, struct bytes batch, struct 
 	struct registry_line line;
 
 	while (registry_batch_next(&batch, &line)) {
-		const struct readable_kind *kind = readable_kinds;
+		const char *members = registry_rules_of(line.key)->frontend_reads;
 
-		while (!bytes_starts(line.key, bytes_of(kind->prefix)))
-			kind++;
-		if (kind->members == NULL || line.value.n == 0)
+		if (strcmp(members, REGISTRY_ALL_MEMBERS) == 0 || line.value.n == 0)
 			registry_batch_add(to, &line);
 		else
-			add_redacted_line(c, line, kind->members, to);
+			add_redacted_line(c, line, members, to);
 	}
 }
 
@@ -117,11 +67,21 @@ static bool is_record_of(struct bytes key, const char *prefix, const char *name)
 
 static bool is_writable_by_frontend(const struct registry_line *line, const char *name)
 {
-	const struct bytes key = line->key;
+	const struct registry_rules *rules = registry_rules_of(line->key);
 
-	return bytes_starts(key, BYTES_LIT("sent/")) || bytes_starts(key, BYTES_LIT("recheck/")) ||
-	       is_record_of(key, "mx/", name) || bytes_equal_str(key, "site/spam-filters") ||
-	       (bytes_equal_str(key, "site/srs") && line->version == 0) || is_record_of(key, "forgetting/by//", name);
+	switch (registry_key_has_row(line->key) ? rules->frontend_writes : FRONTEND_WRITES_NONE) {
+	case FRONTEND_WRITES_NONE:
+		break;
+	case FRONTEND_WRITES_ANY:
+		return true;
+	case FRONTEND_WRITES_FIRST:
+		return line->version == 0;
+	case FRONTEND_WRITES_OWN:
+		return is_record_of(line->key, rules->prefix, name);
+	case FRONTEND_WRITES_OWN_DAEMON:
+		return is_record_of(bytes_from(line->key, strlen(rules->prefix)), "/", name);
+	}
+	return false;
 }
 
 bool frontend_records_allow(struct bytes request, const char *name, struct fault *why)

@@ -10,9 +10,6 @@
 #include "credential.h"
 #include "users.h"
 
-/* By account id: { "until": seconds }. The frontends look this account up in LDAP or SQL although it has no session. */
-#define RECHECK_RECORDS "recheck/"
-
 #define PERMIT_DISABLED_TEXT "the account is disabled"
 
 enum permit_form {

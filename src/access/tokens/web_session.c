@@ -58,7 +58,7 @@ static void add_signature(const struct web_session_context *c, const struct web_
                           struct buffer *to)
 {
 	const struct bytes key = bytes_of(config_string(c->config, "proxy_password"));
-	const json_t *site = registry_peek(c->registry, SITE_RECORDS, BYTES_LIT("id"));
+	const json_t *site = registry_peek(c->registry, SITE_RECORDS, BYTES_LIT(SITE_ID_RECORD));
 	uint8_t mac[EVP_MAX_MD_SIZE];
 	struct buffer text = { 0 };
 	unsigned size = 0;

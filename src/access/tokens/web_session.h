@@ -10,10 +10,6 @@
 #include "credential.h"
 #include "users.h"
 
-/* By user name: { "before": microseconds, "ended": [microseconds...], "generation": number }. A session is known by
- * the time of its login. */
-#define LOGOUT_RECORDS "logout/"
-
 struct web_session_context {
 	struct registry_txn *registry;
 	const struct config *config;

@@ -62,7 +62,7 @@ bool registry_backup_has_site(struct store_view *v)
 {
 	struct registry_line line;
 
-	return registry_backup_find(v, BYTES_LIT(SITE_RECORDS "id"), &line) && line.value.n > 0;
+	return registry_backup_find(v, BYTES_LIT(SITE_RECORDS SITE_ID_RECORD), &line) && line.value.n > 0;
 }
 
 struct attribute_change registry_backup_change(const struct registry_line *line, bool is_set, struct arena *a)
@@ -238,7 +238,7 @@ static bool is_of_another_incarnation(const struct offering *o, struct registry_
 	json_t *stored;
 	bool differs;
 
-	if (!bytes_equal_str(line->key, SITE_RECORDS "id") || line->value.n == 0)
+	if (!bytes_equal_str(line->key, SITE_RECORDS SITE_ID_RECORD) || line->value.n == 0)
 		return false;
 	known = registry_peek(t, "", line->key);
 	stored = json_loadb((const char *)line->value.p, line->value.n, 0, NULL);

@@ -9,34 +9,22 @@
 #include <string.h>
 
 #include "account_history.h"
-#include "account_rules.h"
 #include "account_stamp.h"
 #include "alloc.h"
 #include "arena_grow.h"
-#include "backup_record.h"
 #include "catch_up.h"
 #include "change_survey.h"
-#include "crash_records.h"
-#include "event_history.h"
-#include "factors.h"
-#include "forgetting.h"
 #include "format_levels.h"
-#include "guess_counts.h"
 #include "inbox_audit.h"
-#include "job_outcome.h"
 #include "json.h"
-#include "known_addresses.h"
 #include "log.h"
-#include "private_entries.h"
 #include "purge_erasure.h"
-#include "purge_records.h"
 #include "registry.h"
 #include "registry_backup.h"
 #include "registry_horizon.h"
 #include "registry_survey.h"
-#include "sent_counts.h"
-#include "share_records.h"
 #include "store.h"
+#include "registry_rules.h"
 
 #define KEYS_PER_ROUND 500
 #define BYTES_PER_ROUND (128u << 10)
@@ -111,30 +99,6 @@ static bool add_changed_key(struct bytes key)
 
 /* ---- comparing ---- */
 
-static bool is_volatile(struct bytes key)
-{
-	static const char *const kinds[] = { "usage/",
-		                             "daemon/",
-		                             CRASH_RECORD,
-		                             FORGETTING_RECORDS,
-		                             HISTORY_RECORDS,
-		                             BACKUP_RECORDS,
-		                             SHARE_RECORDS,
-		                             SENT_RECORDS,
-		                             GUESS_RECORDS,
-		                             KNOWN_ADDRESS_RECORDS,
-		                             JOB_OUTCOME_RECORDS,
-		                             AUDIT_ACCESS_RECORDS,
-		                             AUDIT_FAILED_LOGIN_RECORDS,
-		                             FACTOR_USE_RECORDS };
-
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		if (bytes_starts(key, bytes_of(kinds[i])))
-			return true;
-	}
-	return false;
-}
-
 static bool is_ours(const struct backend *b, const struct account *a)
 {
 	return a->state == ACCOUNT_DELETED || a->server[0] == '\0' || is_this_server(b, a->server);
@@ -142,14 +106,14 @@ static bool is_ours(const struct backend *b, const struct account *a)
 
 static bool is_wanted(struct journal_round *r, struct bytes key)
 {
-	struct bytes id = bytes_from(key, bytes_find(key, '/') + 1);
+	const struct registry_rules *rules = registry_rules_of(key);
+	struct bytes id = bytes_from(key, strlen(rules->prefix));
 	struct account account;
 
-	if (bytes_starts(key, BYTES_LIT(NAME_RECORDS)))
-		id = bytes_of(json_get_text(registry_peek(r->t, NAME_RECORDS, id), "account"));
-	else if (!bytes_starts(key, BYTES_LIT(ACCOUNT_RECORDS)) && !bytes_starts(key, BYTES_LIT(LOGIN_RECORDS)) &&
-	         !bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS)) && !bytes_starts(key, BYTES_LIT(RULES_RECORDS)))
-		return !is_volatile(key);
+	if (rules->journaling == JOURNALED_BY_REFERENCE)
+		id = bytes_of(json_get_text(registry_peek(r->t, rules->prefix, id), "account"));
+	else if (rules->journaling != JOURNALED_AT_HOME)
+		return rules->journaling == JOURNALED;
 	return id.n == 0 || !account_by_id(r->t, id, &account) || is_ours(r->backend, &account);
 }
 
@@ -454,7 +418,7 @@ void registry_journal_resume(void)
 
 static void note_changed_key(void *arg, struct bytes key)
 {
-	if (key.n == 0 || is_volatile(key))
+	if (key.n == 0 || registry_rules_of(key)->journaling == NOT_JOURNALED)
 		return;
 	registry_survey_note(key);
 	if (add_changed_key(key))

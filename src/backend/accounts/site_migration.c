@@ -302,7 +302,7 @@ static void record_changed(void *arg, struct bytes key)
 	if (bytes_starts(key, BYTES_LIT(PRIVATE_RECORDS))) {
 		private_extras_sweep(bytes_from(key, sizeof(PRIVATE_RECORDS) - 1));
 		report_change(b, STORE_CHANGE_ATTRIBUTES);
-	} else if (key.n == 0 || bytes_equal_str(key, SITE_RECORDS "scripts") ||
+	} else if (key.n == 0 || bytes_equal_str(key, SITE_RECORDS SITE_SCRIPTS_RECORD) ||
 	           bytes_starts(key, bytes_of(site_metadata.kind))) {
 		report_change(b, STORE_CHANGE_ATTRIBUTES | STORE_CHANGE_SCRIPTS);
 	}

@@ -13,7 +13,6 @@
 #include "group.h"
 #include "names.h"
 #include "private_entries.h"
-#include "purge_records.h"
 #include "record_labels.h"
 #include "user_job.h"
 

@@ -7,7 +7,6 @@
 #include "clock.h"
 #include "health_words.h"
 #include "murder_health.h"
-#include "purge_records.h"
 #include "registry.h"
 #include "registry_remote.h"
 #include "thread.h"

@@ -8,8 +8,6 @@
 #include "config.h"
 #include "fault.h"
 
-/* A site record with one member for each frontend that has a filter: its name, and the token that it requires. */
-#define LESSON_TOKENS_RECORD "spam-filters"
 #define LESSON_MAX_BYTES (4u << 20) /* masters send only this much of a message */
 #define LESSON_TIMEOUT_MS 20000
 

@@ -246,7 +246,7 @@ void role_crashes_start(void)
 
 	crashes.timer = timer_new(home, check_hangs_and_expiry, NULL);
 	timer_start_on_beat(crashes.timer, home, TRAFFIC_STEP_S * 1000);
-	registry_watch("site/", crash_record_changed, home);
+	registry_watch(SITE_RECORDS, crash_record_changed, home);
 }
 
 void role_crashes_stop(void)

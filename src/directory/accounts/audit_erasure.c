@@ -10,7 +10,6 @@
 #include "chars.h"
 #include "group.h"
 #include "inbox_plan.h"
-#include "purge_records.h"
 #include "user_name.h"
 
 #define ERASED "(erased)"

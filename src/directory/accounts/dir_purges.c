@@ -3,7 +3,6 @@
 
 #include "alloc.h"
 #include "dir_accounts_private.h"
-#include "purge_records.h"
 #include "purge_steps.h"
 
 struct purge_update {

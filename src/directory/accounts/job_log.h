@@ -8,8 +8,6 @@
 #include "job_record.h"
 #include "registry_txn.h"
 
-#define LOST_MOVE_RECORDS "lost-move/" /* by the job's id: { "mailbox", "source", "target" } */
-
 enum job_log_state { JOB_UNLOGGED, JOB_OPEN, JOB_FINISHED };
 
 /* *JOB_R is filled for JOB_OPEN, and belongs to T. */

@@ -5,18 +5,13 @@
 #include <string.h>
 
 #include "alias_edit.h"
-#include "api_token.h"
 #include "audit_erasure.h"
 #include "crash_records.h"
-#include "factors.h"
-#include "known_addresses.h"
 #include "private_entries.h"
-#include "purge_records.h"
 #include "registry.h"
 #include "registry_tags.h"
-#include "share_records.h"
 #include "source_account.h"
-#include "user_data.h"
+#include "registry_rules.h"
 
 #define RECORDS_PER_PURGE_UPDATE 20
 
@@ -122,10 +117,41 @@ static void purge_crashes(struct purge_step *s)
 	crash_record_purge(s->t, s->account->name);
 }
 
-/* The position in this table is stored, so new steps are added at its end. */
-static void (*const purge_steps[])(struct purge_step *s) = {
-	purge_aliases, purge_private_extras, purge_tokens, purge_share_notices, purge_audit_log, purge_crashes,
-};
+static void run_purge_step(struct purge_step *s, enum registry_purge_step step)
+{
+	switch (step) {
+	case NO_PURGE_STEP:
+		break;
+	case PURGE_STEP_ALIASES:
+		purge_aliases(s);
+		break;
+	case PURGE_STEP_PRIVATE:
+		purge_private_extras(s);
+		break;
+	case PURGE_STEP_TOKENS:
+		purge_tokens(s);
+		break;
+	case PURGE_STEP_NOTICES:
+		purge_share_notices(s);
+		break;
+	case PURGE_STEP_AUDIT:
+		purge_audit_log(s);
+		break;
+	case PURGE_STEP_CRASHES:
+		purge_crashes(s);
+		break;
+	}
+}
+
+/* The row of the step at the stored POSITION, or NULL after the last one. */
+static const struct registry_rules *find_purge_step(uint64_t position)
+{
+	for (size_t i = 0; i < registry_rule_count; i++) {
+		if (registry_rule_table[i].life.purge_step == NO_PURGE_STEP + 1 + position)
+			return &registry_rule_table[i];
+	}
+	return NULL;
+}
 
 /* A field that is not listed here is removed, so a new one cannot be forgotten. */
 static void strip_account(struct registry_txn *t, struct account *a)
@@ -144,17 +170,14 @@ static void strip_account(struct registry_txn *t, struct account *a)
 
 static void remove_own_records(struct registry_txn *t, struct account *a)
 {
-	for (enum user_data kind = 0; kind < USER_DATA_KINDS; kind++) {
-		const char *records = user_data_row(kind).records;
+	for (size_t i = 0; i < registry_rule_count; i++) {
+		const struct registry_rules *row = &registry_rule_table[i];
 
-		if (records != NULL && registry_get(t, records, bytes_of(a->id)) != NULL)
-			registry_remove(t, records, bytes_of(a->id));
+		if (row->life.in_purge == PURGE_BY_ID)
+			registry_remove(t, row->prefix, bytes_of(a->id));
+		else if (row->life.in_purge == PURGE_UNBINDS && source_account_is_bound(a))
+			source_account_unbind(t, a);
 	}
-	if (registry_get(t, KNOWN_ADDRESS_RECORDS, bytes_of(a->id)) != NULL)
-		registry_remove(t, KNOWN_ADDRESS_RECORDS, bytes_of(a->id));
-	factors_forget_use(t, bytes_of(a->id));
-	if (source_account_is_bound(a))
-		source_account_unbind(t, a);
 }
 
 void purge_begin(struct registry_txn *t, struct account *a)
@@ -170,9 +193,10 @@ bool purge_remove_account(struct registry_txn *t, struct account *a)
 {
 	struct purge_step s = { .t = t, .account = a, .room = 1 };
 
-	purge_aliases(&s);
-	if (s.room > 0)
-		purge_private_extras(&s);
+	for (size_t i = 0; s.room > 0 && i < registry_rule_count; i++) {
+		if (registry_rule_table[i].life.in_expiry == EXPIRY_BY_STEP)
+			run_purge_step(&s, registry_rule_table[i].life.purge_step);
+	}
 	if (s.room == 0)
 		return false;
 	remove_own_records(t, a);
@@ -191,6 +215,7 @@ static void finish_purge(struct registry_txn *t, struct bytes id)
 void purge_continue(struct registry_txn *t, const struct config *config, struct bytes id)
 {
 	const json_t *stored = registry_get(t, PURGE_RECORDS, id);
+	const struct registry_rules *row;
 	struct account account;
 	struct purge_step s = { t, config, &account,
 		                bytes_of(registry_copy(t, bytes_of(json_get_text(stored, "after")))),
@@ -198,9 +223,9 @@ void purge_continue(struct registry_txn *t, const struct config *config, struct 
 	/* An account that has been restored meanwhile keeps what is left. */
 	const bool is_deleted = stored != NULL && account_by_id(t, id, &account) && account.state == ACCOUNT_DELETED;
 
-	for (uint64_t step = json_get_number(stored, "step");
-	     is_deleted && step < sizeof(purge_steps) / sizeof(purge_steps[0]); step++) {
-		purge_steps[step](&s);
+	for (uint64_t step = json_get_number(stored, "step"); is_deleted && (row = find_purge_step(step)) != NULL;
+	     step++) {
+		run_purge_step(&s, row->life.purge_step);
 		if (s.room == 0) {
 			json_t *position = registry_edit(t, PURGE_RECORDS, id);
 

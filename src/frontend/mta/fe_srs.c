@@ -9,7 +9,6 @@
 #include "registry.h"
 #include "srs.h"
 
-#define SRS_RECORD "srs"
 #define SRS_KEY_SIZE 32
 
 static struct bytes srs_domain(const struct config *config)

@@ -14,5 +14,6 @@ unit_tests = {
   'registry': ['accounts', 'registry', 'kv'],
   'registry_horizon': ['registry', 'kv'],
   'registry_index': ['accounts', 'registry', 'kv'],
+  'registry_rules': ['registry', 'kv'],
   'token': ['auth'],
 }

@@ -119,17 +119,17 @@ static void a_missing_result_is_a_failure(void **state)
 
 static void an_older_record_does_not_undo_a_removal(void **state)
 {
-	assert_true(merge(BYTES_LIT("t/a\t5\t\n")) > 0);
-	assert_int_equal(merge(BYTES_LIT("t/a\t4\t{}\nt/a\t5\t{}\n")), 0);
-	assert_true(merge(BYTES_LIT("t/a\t6\t{}\n")) > 0);
+	assert_true(merge(BYTES_LIT("mx/a\t5\t\n")) > 0);
+	assert_int_equal(merge(BYTES_LIT("mx/a\t4\t{}\nmx/a\t5\t{}\n")), 0);
+	assert_true(merge(BYTES_LIT("mx/a\t6\t{}\n")) > 0);
 }
 
 static bool add_up(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const uint64_t sum = json_get_number(registry_get(t, "t/", BYTES_LIT("read")), "n") +
-	                     json_get_number(registry_peek(t, "t/", BYTES_LIT("peeked")), "n");
+	const uint64_t sum = json_get_number(registry_get(t, "mx/", BYTES_LIT("read")), "n") +
+	                     json_get_number(registry_peek(t, "mx/", BYTES_LIT("peeked")), "n");
 
-	registry_set_number(registry_edit(t, "t/", BYTES_LIT("sum")), "n", sum);
+	registry_set_number(registry_edit(t, "mx/", BYTES_LIT("sum")), "n", sum);
 	return true;
 }
 
@@ -139,10 +139,10 @@ static void an_update_depends_on_what_it_gets(void **state)
 	struct fault why;
 
 	assert_true(decide(add_up, NULL, &request, &why));
-	(void)merge(BYTES_LIT("t/read\t1\t{\"n\":1}\n"));
+	(void)merge(BYTES_LIT("mx/read\t1\t{\"n\":1}\n"));
 	assert_false(commit(&request));
 	assert_true(decide(add_up, NULL, &request, &why));
-	(void)merge(BYTES_LIT("t/peeked\t1\t{\"n\":2}\n"));
+	(void)merge(BYTES_LIT("mx/peeked\t1\t{\"n\":2}\n"));
 	assert_true(commit(&request));
 
 	/* Nothing is written once the sum is right. */
@@ -156,22 +156,22 @@ static void a_damaged_record_fails_the_update(void **state)
 	struct buffer request = { 0 };
 	struct fault why;
 
-	(void)merge(BYTES_LIT("t/read\t1\t{\n"));
+	(void)merge(BYTES_LIT("mx/read\t1\t{\n"));
 	assert_false(decide(add_up, NULL, &request, &why));
-	assert_non_null(strstr(why.what, "t/read is damaged"));
+	assert_non_null(strstr(why.what, "mx/read is damaged"));
 }
 
 static bool write_text(void *arg, struct registry_txn *t, struct fault *why)
 {
 	const char *const *name_and_text = arg;
 
-	registry_set_text(registry_edit(t, "t/", bytes_of(name_and_text[0])), "text", bytes_of(name_and_text[1]));
+	registry_set_text(registry_edit(t, "mx/", bytes_of(name_and_text[0])), "text", bytes_of(name_and_text[1]));
 	return true;
 }
 
 static void text_cannot_add_a_line(void **state)
 {
-	const char *in_name[] = { "a\t0\t{}\nt/b", "x" }, *in_text[] = { "a", "x\nt/b\t0\t{}" },
+	const char *in_name[] = { "a\t0\t{}\nmx/b", "x" }, *in_text[] = { "a", "x\nmx/b\t0\t{}" },
 		   *broken[] = { "a", "\xff" };
 	struct buffer request = { 0 };
 	struct fault why;

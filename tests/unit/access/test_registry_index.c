@@ -148,7 +148,7 @@ static void changes_by_another_release_and_during_the_rebuild_are_found(void **s
 {
 	write_accounts(ACCOUNTS, 1, "First");
 	kv_stamp_commits(copy, 0, BYTES_NONE);
-	registry_set_labeller(&(struct record_labeller){ .kinds = (const char *[]){ NULL } });
+	registry_set_labeller(&(struct record_labeller){ .version = UINT8_MAX });
 	write_accounts(ACCOUNTS, 10, "Second");
 	registry_set_labeller(&site_labeller);
 	kv_stamp_commits(copy, T_NUMBERS, BYTES_LIT("stamp"));

@@ -7,7 +7,6 @@
 #include "log.h"
 #include "principal.h"
 #include "registry.h"
-#include "share_records.h"
 #include "share_with.h"
 #include "site_call.h"
 #include "time_trust.h"

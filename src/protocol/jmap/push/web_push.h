@@ -13,9 +13,6 @@
 #define WEB_PUSH_SALT_SIZE 16
 #define WEB_PUSH_MAX_TEXT 3993 /* so that the message has the 4,096 bytes that every push service accepts */
 
-/* The name of the "site/" record of the registry that has the cluster's key pair for VAPID. */
-#define WEB_PUSH_SITE_RECORD "vapid"
-
 struct web_push_pair {
 	uint8_t public_key[WEB_PUSH_PUBLIC_SIZE];
 	uint8_t private_key[WEB_PUSH_PRIVATE_SIZE];

@@ -365,7 +365,6 @@ static void reloaded(void *arg, const struct fault *tls_why)
 	backend_take_limits(b);
 	scripts_reload(b);
 	mailbox_walk_examine(0, STORE_CHANGE_SCRIPTS);
-	background_reload();
 	log_event(LOG_INFO, "backend.role.reloaded");
 }
 
@@ -385,7 +384,6 @@ static void stop(void *arg)
 	if (b->role != NULL && b->role->has_started)
 		log_event(LOG_INFO, "backend.role.stopping");
 	atomic_store(&b->is_stopping, true);
-	background_stop();
 	outbox_stop(b->outbox);
 	push_service_stop(b->push_service);
 	if (b->watch != NULL)

@@ -3,7 +3,6 @@
 
 #include "archive.h"
 #include "attachment_text.h"
-#include "background.h"
 #include "catch_up.h"
 #include "indexer.h"
 #include "json.h"
@@ -12,6 +11,7 @@
 #include "push_service.h"
 #include "receiver.h"
 #include "role.h"
+#include "runner.h"
 #include "script_watch.h"
 #include "scripts.h"
 #include "store_erase.h"
@@ -107,7 +107,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		push_service_status_json(b->push_service, to);
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
-		background_status_json(to);
+		runner_status_json(to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count());
 		json_key_u64(to, "sieve_event_mailboxes", job_queue_length(b->job_queue, LANE_SCRIPTS));
 	}

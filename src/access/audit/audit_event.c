@@ -16,8 +16,10 @@
 #include "net_address.h"
 #include "policy.h"
 #include "registry.h"
+#include "runner.h"
 #include "utf8.h"
 
+#define AUDIT_EVENT_INTERVAL_MS 1000
 #define EVENTS_PER_UPDATE 25 /* each takes up to three keys */
 #define MAX_EVENT_TEXT 320   /* bytes */
 #define MAX_FULL_SHARES 10   /* the customers' waiting events together, in multiples of one share's limit */
@@ -30,7 +32,6 @@ struct event_queue {
 	json_t *counts;  /* the number of these, by share */
 	json_t *batch;   /* an array of entries; it stays until it is stored */
 	uint64_t batch_ms;
-	bool is_writing;
 	struct login_call call; /* with a login process, which writes the batch */
 };
 
@@ -40,9 +41,6 @@ static struct {
 	pthread_mutex_t lock;
 	const struct config *_Atomic config; /* NULL unless the daemon is running */
 	struct event_queue queues[EVENT_QUEUES];
-	void (*wake)(void *arg);
-	void *arg;
-	bool is_awake;
 } recorder = { .lock = PTHREAD_MUTEX_INITIALIZER,
 	       .queues = { [ACCESS_QUEUE] = { .ring = AUDIT_OF_ACCESS, .share_limit = 500 },
 	                   [FAILED_LOGIN_QUEUE] = {
@@ -171,7 +169,7 @@ static bool count_event(struct event_queue *q, json_t *entry, uint64_t count, bo
 
 static void fill_batch(struct event_queue *q)
 {
-	if (json_array_size(q->batch) == 0)
+	if (json_array_size(q->batch) == 0 && json_object_size(q->waiting) > 0)
 		q->batch_ms = clock_mono_ms();
 	while (json_array_size(q->batch) < EVENTS_PER_UPDATE && json_object_size(q->waiting) > 0) {
 		void *oldest = json_object_iter(q->waiting);
@@ -210,10 +208,7 @@ static void record_event(const struct audit_event *event, uint64_t count)
 		(void)count_event(q, overflow, count, true);
 		json_decref(overflow);
 	}
-	if (recorder.config != NULL && !recorder.is_awake) {
-		recorder.is_awake = true;
-		recorder.wake(recorder.arg);
-	}
+	runner_wake(&audit_job, AUDIT_EVENT_INTERVAL_MS);
 	json_decref(entry);
 	(void)pthread_mutex_unlock(&recorder.lock);
 }
@@ -284,26 +279,25 @@ static bool append_batch(void *arg, struct registry_txn *t, struct fault *why)
 	return !registry_has_failed(t, why);
 }
 
-static void write_batch(struct event_queue *q);
-
 static void end_batch(void *arg, const struct fault *why)
 {
 	struct event_queue *q = arg;
-	bool continues;
 
 	(void)pthread_mutex_lock(&recorder.lock);
 	if (why == NULL)
 		(void)json_array_clear(q->batch);
-	q->is_writing = false;
-	continues = why == NULL && !q->is_paced && json_object_size(q->waiting) >= EVENTS_PER_UPDATE;
+	if (!q->is_paced && json_object_size(q->waiting) >= EVENTS_PER_UPDATE)
+		runner_wake_now(&audit_job);
 	(void)pthread_mutex_unlock(&recorder.lock);
-	if (continues)
-		write_batch(q);
 }
 
 static void end_relayed_batch(void *queue, const struct login_message *answer)
 {
-	end_batch(queue, answer != NULL ? NULL : &(struct fault){ .kind = FAULT_TRANSIENT });
+	if (answer != NULL)
+		end_batch(queue, NULL);
+	else
+		runner_fail(&audit_job, NULL); /* a silent login process has its own report */
+	runner_release(&audit_job);
 }
 
 static void relay_batch(struct event_queue *q)
@@ -313,6 +307,7 @@ static void relay_batch(struct event_queue *q)
 	for (size_t i = 0; i < json_array_size(q->batch); i++)
 		write_relayed_entry(json_array_get(q->batch, i), &lines);
 	q->call = (struct login_call){ .answered = end_relayed_batch, .arg = q };
+	runner_hold(&audit_job);
 	login_call_send(&q->call, (struct login_message){ .kind = WIRE_AUDIT,
 	                                                  .code = q->ring == AUDIT_OF_FAILED_LOGINS,
 	                                                  .data = buffer_bytes(&lines) });
@@ -321,33 +316,28 @@ static void relay_batch(struct event_queue *q)
 
 static void write_batch(struct event_queue *q)
 {
-	bool starts = false;
+	bool starts;
 
 	(void)pthread_mutex_lock(&recorder.lock);
-	if (!q->is_writing && registry_can_update()) {
+	if (!q->is_paced || clock_mono_ms() >= q->batch_ms + AUDIT_EVENT_INTERVAL_MS)
 		fill_batch(q);
-		q->is_writing = starts = json_array_size(q->batch) > 0;
-	}
+	starts = json_array_size(q->batch) > 0;
+	if (json_object_size(q->waiting) > 0)
+		runner_wake(&audit_job, AUDIT_EVENT_INTERVAL_MS);
 	(void)pthread_mutex_unlock(&recorder.lock);
 	if (starts && login_channel_is_used())
 		relay_batch(q);
 	else if (starts)
-		registry_update(append_batch, end_batch, q);
+		runner_update(&audit_job, append_batch, end_batch, q);
 }
 
-bool audit_events_write(void)
+static void write_audit_events(struct runner_job *job)
 {
-	bool has_more;
-
 	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++)
 		write_batch(q);
-	(void)pthread_mutex_lock(&recorder.lock);
-	has_more = recorder.is_awake = count_unwritten() > 0;
-	(void)pthread_mutex_unlock(&recorder.lock);
-	return has_more;
 }
 
-void audit_events_start(const struct config *config, void (*wake)(void *arg), void *arg)
+static void start_recorder(struct runner_job *job)
 {
 	(void)pthread_mutex_lock(&recorder.lock);
 	for (struct event_queue *q = recorder.queues; q < recorder.queues + EVENT_QUEUES; q++) {
@@ -355,13 +345,11 @@ void audit_events_start(const struct config *config, void (*wake)(void *arg), vo
 		q->counts = json_object();
 		q->batch = json_array();
 	}
-	recorder.wake = wake;
-	recorder.arg = arg;
-	recorder.config = config;
+	recorder.config = job->config;
 	(void)pthread_mutex_unlock(&recorder.lock);
 }
 
-void audit_events_stop(void)
+static void stop_recorder(struct runner_job *job)
 {
 	(void)pthread_mutex_lock(&recorder.lock);
 	if (count_unwritten() > 0)
@@ -376,6 +364,15 @@ void audit_events_stop(void)
 	recorder.config = NULL;
 	(void)pthread_mutex_unlock(&recorder.lock);
 }
+
+struct runner_job audit_job = {
+	.name = "audit-events",
+	.processes = RUNS_EVERYWHERE,
+	.run = write_audit_events,
+	.start = start_recorder,
+	.stop = stop_recorder,
+	.keeps_retry_pause = true,
+};
 
 void audit_events_json(struct buffer *to)
 {

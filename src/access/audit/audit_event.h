@@ -9,8 +9,6 @@
 #include "buffer.h"
 #include "config.h"
 
-#define AUDIT_EVENT_INTERVAL_MS 1000
-
 /* All but the first two members may be empty or NULL. The texts may contain any bytes, and are shortened. */
 struct audit_event {
 	const char *operation;   /* a name for programs, such as "endSession" */
@@ -32,11 +30,8 @@ void audit_event(const struct audit_event *event);
 struct login_message;
 void audit_events_receive(const struct login_message *m);
 
-/* For the role, which stops after the registry. After WAKE(ARG), which is called on any thread, it calls
- * audit_events_write() every AUDIT_EVENT_INTERVAL_MS until that returns false. */
-void audit_events_start(const struct config *config, void (*wake)(void *arg), void *arg);
-bool audit_events_write(void);
-void audit_events_stop(void);
+/* Writes the events (runner.h). */
+extern struct runner_job audit_job;
 /* Append "audit_events" to a JSON object. */
 void audit_events_json(struct buffer *to);
 

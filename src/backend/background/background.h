@@ -1,20 +1,15 @@
-/* background.h - the runner of a master's recurring work.
+/* background.h - a master's recurring work: jobs of the runner (runner.h) that follow terms and commits.
  *
- * Each kind of such work is a *job*: a function, and the events after which it has to run. background_rows.c lists the
- * jobs. The runner keeps one due time for each on the first shard's loop. An event can only bring that time forward, so
- * a burst of events causes one run. When the time has come and the member serves clients, the runner calls the function
- * as a task (task.h). A job never runs twice concurrently; an event during a run causes another run afterwards.
- *
- * A run that returns false is repeated after the job's pause. If the task has a fault then, and the failures last for a
- * minute, the runner logs that once, and the status reports it. The status also reports a run that has made no progress
- * for five minutes. A replica ignores events, so a job must find its unfinished work in the store or the registry when
- * a term begins.
+ * background_rows.c lists them. When such a job is due and the member serves clients, its function is called as a task
+ * (task.h). A run that returns false is repeated, and counts as a failure if the task has a fault then. A replica
+ * ignores events, so a job must find its unfinished work in the store or the registry when a term begins.
  *
  * A process has one backend, so a job keeps its state in static variables, and frees nothing at the end. State that
  * only its runs use needs no lock. State that is valid for one term is stored with the number of background_term(). */
 #ifndef ROOST_BACKEND_BACKGROUND_BACKGROUND_H
 #define ROOST_BACKEND_BACKGROUND_BACKGROUND_H
 
+#include "runner.h"
 #include "task.h"
 
 struct survey_reader;
@@ -45,15 +40,9 @@ struct background_job {
 	uint64_t (*work_basis)(const struct survey_reader *r);
 	bool visits_all; /* also a mailbox without attributes can have work */
 
-	/* The runner's. */
-	struct timer *timer;
-	uint64_t due_ms; /* 0: never. Under the runner's lock, as are the next two */
-	struct map mailboxes;
-	struct fault lasting_failure;
-	uint64_t failing_since_ms;
-	uint64_t run_term, paused_until_ms; /* of the last run */
-	atomic_uint_fast64_t progress_ms;   /* 0 between runs */
-	bool is_running, is_finished;
+	/* background.c's. */
+	struct runner_job in_runner;
+	struct map mailboxes; /* under its lock */
 };
 
 /* ---- for jobs, and for the code that gives them work; any thread ---- */
@@ -77,15 +66,10 @@ struct store_changes background_take_mailboxes(struct background_job *job);
 
 /* ---- for backend.c ---- */
 
-/* JOBS ends with NULL. B has its shards. */
+/* JOBS ends with NULL. B has its shards. The role reloads and stops them. */
 void background_start(struct backend *b, struct background_job *const *jobs);
-void background_reload(void);
-/* No further run begins, and the loop ends after the current ones. It is allowed without a start. */
-void background_stop(void);
 /* The loops have ended. It is allowed without a start. */
 void background_end(void);
-/* Append "delayed_jobs" to a JSON object. Any thread, after the start. */
-void background_status_json(struct buffer *to);
 /* The member's events, on a writer's thread. */
 void background_set_serving(bool serves);
 void background_note_commit(size_t partition, const struct store_changes *changes);

@@ -3,7 +3,6 @@
  * The main thread's loop accepts connections and takes signals. It runs once everything is open, so no function of the
  * role meets one that is half open, but for the admin port's: it answers once BEGIN has returned. */
 #include "network_list.h"
-#include "role_forgetting.h"
 #include "role_private.h"
 
 #include <assert.h>
@@ -30,9 +29,9 @@
 #include "registry_offline.h"
 #include "reload.h"
 #include "resources.h"
-#include "role_audit.h"
 #include "role_crashes.h"
 #include "role_naming.h"
+#include "runner.h"
 #include "separation.h"
 #include "thread.h"
 #include "time_trust.h"
@@ -230,9 +229,7 @@ void role_begin_serving(struct role *r)
 	}
 	r->class->started(r->arg);
 	role_naming_start(r);
-	if (!is_login_process(r->config))
-		role_forgetting_start(r);
-	role_audit_start(r);
+	runner_start(role_jobs, r->home, r);
 	if (!role_is_separated(r))
 		backup_agent_start(r);
 	if (r->class->kind == ROSTER_FRONTEND && !is_login_process(r->config))
@@ -265,8 +262,7 @@ void role_stop_serving(struct role *r)
 	registry_stop();
 	permit_watches_stop();
 	role_naming_stop();
-	role_forgetting_stop();
-	role_audit_stop();
+	runner_stop();
 	backup_agent_stop();
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */
@@ -296,6 +292,7 @@ static void on_reload_signal(void *arg)
 		listener_set_max(r->listeners[i], (size_t)config_number(r->config, "max_connections"));
 	login_service_reload(r->login_service);
 	network_list_prepare(r->config, PRIVILEGED_NETWORKS);
+	runner_reload();
 	lesson_port_reload();
 	role_naming_reload();
 	backup_agent_reload();
@@ -405,6 +402,7 @@ bool role_run(const struct role_class *class, void *arg, const struct config *co
 		log_set_identity(identity);
 	if (!check_config(class, config, why) || (r.home = loop_new(why)) == NULL)
 		return false;
+	runner_init(role_process(&r), config);
 	role_crashes_install(&r);
 	monitoring_start(&r, identity);
 	config_log_notices(config);

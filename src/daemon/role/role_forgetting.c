@@ -1,22 +1,18 @@
-/* role_forgetting.c - the timer runs only while a round is unanswered. */
-#include "role_forgetting.h"
-
+/* role_forgetting.c - the job with which a backend or frontend answers the directory's rounds (forgetting.h). */
 #include "forgetting.h"
 #include "registry.h"
 #include "role_private.h"
+#include "runner.h"
 #include "user_name.h"
 
 #define ANSWER_RETRY_MS 2000
 
-static struct {
-	struct role *role;
-	struct timer *timer; /* NULL: stopped */
-} answering;
+extern struct runner_job forgetting_job;
 
 /* It belongs to T. */
 static struct bytes answering_name(struct registry_txn *t)
 {
-	const struct role *r = answering.role;
+	const struct role *r = forgetting_job.arg;
 	struct buffer name = { 0 };
 
 	if (r->class->kind == ROSTER_MEMBER)
@@ -29,19 +25,19 @@ static struct bytes answering_name(struct registry_txn *t)
 /* MASTER is NULL unless this daemon is one. */
 static bool write_round_answer(void *master, struct registry_txn *t, struct fault *why)
 {
-	forgetting_answer(t, answering.role->config, answering_name(t), master != NULL);
+	forgetting_answer(t, forgetting_job.config, answering_name(t), master != NULL);
 	return true;
 }
 
-static void answer_round(void *unused)
+static void answer_round(struct runner_job *job)
 {
-	struct role *r = answering.role;
+	struct role *r = job->arg;
 	struct role_backup_state state = { 0 };
 	struct registry_txn *t;
 	const json_t *answer;
 	bool is_due;
 
-	if (answering.timer == NULL || !registry_can_update() || role_is_draining(r))
+	if (role_is_draining(r))
 		return;
 	t = registry_read();
 	answer = registry_peek(t, FORGETTING_ANSWER_RECORDS, answering_name(t));
@@ -52,26 +48,15 @@ static void answer_round(void *unused)
 	if (!is_due)
 		return;
 	if (!state.is_master || state.is_settled)
-		registry_update(write_round_answer, NULL, state.is_master ? r : NULL);
-	timer_start(answering.timer, ANSWER_RETRY_MS, 0);
+		runner_update(job, write_round_answer, NULL, state.is_master ? r : NULL);
+	else
+		runner_fail(job, NULL);
 }
 
-static void round_changed(void *home, struct bytes name)
-{
-	if (name.n == 0 || bytes_equal_str(name, "round"))
-		loop_post(home, answer_round, NULL);
-}
-
-void role_forgetting_start(struct role *r)
-{
-	if (r->class->kind == ROSTER_MUPDATE)
-		return;
-	answering.role = r;
-	answering.timer = timer_new(r->home, answer_round, NULL);
-	registry_watch(FORGETTING_RECORDS, round_changed, r->home);
-}
-
-void role_forgetting_stop(void)
-{
-	timer_free(&answering.timer);
-}
+struct runner_job forgetting_job = {
+	.name = "forgetting",
+	.processes = RUNS_IN_BACKEND | RUNS_IN_FRONTEND,
+	.run = answer_round,
+	.on_records = { FORGETTING_RECORDS "round" },
+	.retry_ms = ANSWER_RETRY_MS,
+};

@@ -27,6 +27,11 @@ void role_begin_serving(struct role *r);
 /* End the sessions, and then the process. */
 void role_stop_serving(struct role *r);
 
+/* role_jobs.c */
+extern struct runner_job *const role_jobs[];
+/* Its bits of enum runner_process. */
+unsigned role_process(const struct role *r);
+
 /* role_facts.c. The admin port is about to answer. */
 void role_facts_begin(struct role *r);
 

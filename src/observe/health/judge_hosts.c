@@ -278,6 +278,34 @@ static void judge_ports(struct health *h, struct health_daemon *d)
 		             health_say(h, "Raise %s there. roost session list shows who is connected.", limit));
 }
 
+/* A master's problem is that of its server. */
+static void judge_background_jobs(struct health *h, struct health_daemon *d)
+{
+	static const char advice[] =
+		"Check its disks and the mupdate server. Failed work is retried. If a job still makes no progress, restart the daemon.";
+	json_t *jobs = json_object_get(d->page, "delayed_jobs"), *reason;
+	struct health_server *server = NULL;
+	const char *name, *list = "", *text;
+
+	json_object_foreach (jobs, name, reason) {
+		if (json_is_string(reason))
+			list = health_say(h, "%s%s%s (%s)", list, list[0] != '\0' ? ", " : "", name,
+			                  json_string_value(reason));
+	}
+	if (list[0] == '\0')
+		return;
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (s->serving == d)
+			server = s;
+	}
+	text = health_say(h, "%s cannot finish its background work: %s",
+	                  server != NULL ? server->name : health_name(h, d), list);
+	if (server != NULL)
+		health_blame_server(h, server, HEALTH_WARNING, "background_delayed", text, advice);
+	else
+		health_blame(h, d, HEALTH_WARNING, "background_delayed", text, advice);
+}
+
 void judge_process(struct health *h, struct health_daemon *d)
 {
 	judge_ports(h, d);
@@ -288,6 +316,7 @@ void judge_process(struct health *h, struct health_daemon *d)
 	judge_sandbox(h, d);
 	judge_push_services(h, d);
 	judge_registry(h, d);
+	judge_background_jobs(h, d);
 }
 
 static void judge_host(struct health *h, struct health_daemon *d)

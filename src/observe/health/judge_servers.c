@@ -481,23 +481,6 @@ static const char *members_holding_level(struct health *h, const struct health_s
 	return has_newer && held_by[0] == '\0' ? old : held_by;
 }
 
-static void judge_background_jobs(struct health *h, struct health_server *s, const json_t *page)
-{
-	json_t *jobs = json_object_get(page, "delayed_jobs"), *reason;
-	const char *name, *list = "";
-
-	json_object_foreach (jobs, name, reason) {
-		if (json_is_string(reason))
-			list = health_say(h, "%s%s%s (%s)", list, list[0] != '\0' ? ", " : "", name,
-			                  json_string_value(reason));
-	}
-	if (list[0] != '\0')
-		health_blame_server(
-			h, s, HEALTH_WARNING, "background_delayed",
-			health_say(h, "%s cannot finish its background work: %s", s->name, list),
-			"Check the master's disks and the mupdate server. Failed work is retried. If a job still makes no progress, restart the master.");
-}
-
 static void judge_master(struct health *h, struct health_server *s)
 {
 	const json_t *page = s->serving->page;
@@ -509,7 +492,6 @@ static void judge_master(struct health *h, struct health_server *s)
 
 	judge_recovery(h, s, page);
 	judge_backups(h, s, page);
-	judge_background_jobs(h, s, page);
 	if (contested > 0)
 		health_blame_server(
 			h, s, HEALTH_WARNING, "mailbox_conflict",

@@ -352,6 +352,7 @@ static bool close_store(void *arg, struct fault *why)
 	node_table_fini(&d->nodes);
 	map_fini(&d->sessions);
 	buffer_fini(&d->line);
+	buffer_fini(&d->mupdate_servers);
 	dir_status_fini(d);
 	return true;
 }

@@ -76,6 +76,13 @@ def wait_for_copies(m):
         wait_for(lambda: r.ask("XREGWAIT") == "done", "all daemons have the records")
 
 
+def wait_for_wall(m, is_up=True):
+    """Wait until restrict_backends is in force, or no longer, and the connected daemons know that."""
+    with contextlib.closing(connect(m)) as r:
+        wait_for(lambda: (r.get("site/wall") or {}).get("up", False) == is_up, "the directory has decided about restrict_backends")
+    wait_for_copies(m)
+
+
 def wait_until_journaled(m, master, *users):
     """A new site and the accounts of USERS cause journal entries in the background. This is for tests that count entries or fail a write."""
     with contextlib.closing(connect(m)) as r:

@@ -107,6 +107,8 @@ free_port = ports.free
 
 SPREAD_OVER = os.environ.get("ROOST_PARTITIONS", "").split()  # any test of a protocol, with the users on these partitions
 LAYOUT = types.SimpleNamespace(separated=not IS_RELEASED)  # the default of new clusters, which the mark older_layout changes
+RESTRICTS_BACKENDS = "ROOST_RESTRICT_BACKENDS" in os.environ  # the default of Murder, to try any test with that key
+LOGIN_SECRET = "a-login-secret-that-only-the-tests-use"
 TICKET_KEY = "a-ticket-key-that-only-the-tests-use"
 RESTRICTED, RESTRICTED_PASSWORD = "restricted", "only-for-deliveries"  # the account of frontends that have a login process
 FORMAT_LEVEL = 7  # that the daemons reach without an archive
@@ -278,7 +280,7 @@ class SeparatedFrontend(Daemon):
     Each has its own log, because both follow the directory and report that in the same words."""
     ACCOUNT = {"proxy_authname": RESTRICTED, "proxy_password": RESTRICTED_PASSWORD, "mupdate_authname": RESTRICTED, "mupdate_password": RESTRICTED_PASSWORD}
     SECRETS = (*ACCOUNT, "users_file", "frontend_accounts", "ticket_key", "ldap_password", "ldap_client_key", "account_sql_password", "oauth_client_secret",
-               "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key", "dkim_secret")
+               "oauth_sso_client_secret", "archive_key_file", "s3_secret_key", "backup_url", "backup_s3_secret_key", "dkim_secret", "login_secret")
 
     def __init__(self, directory, role, name, config):
         super().__init__(directory, role, name, {"ticket_key": TICKET_KEY, **config})
@@ -346,10 +348,11 @@ def kill_together(*daemons):
         d.kill()
 
 
-def write_admin_config(path, port):
+def write_admin_config(path, port, **values):
     """The configuration of an administrator's tools for the mupdate server at PORT."""
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
         f.write(f"mupdate_server: 127.0.0.1\nmupdate_port: {port}\nmupdate_authname: admin\nmupdate_password: {PASSWORD}\n")
+        f.writelines(f"{key}: {value}\n" for key, value in values.items())
 
 
 class Output(str):
@@ -402,12 +405,18 @@ class Administered:
 class Murder(Administered):
     """A mupdate server and backends. BACKENDS: {"backenda": ["backenda1"]}: members by server."""
 
-    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=None):
+    def __init__(self, users=("fred", "bob"), backends=None, limits=None, loops=2, notes_logins=False, partitions=(), sieve=False, separated=None,
+                 restrict_backends=None):
         """NOTES_LOGINS: as by default; also for members of the last release, which refuse the key that turns it off.
         PARTITIONS: names of those beside "default". SIEVE: members and frontends serve ManageSieve at their .sieve.
-        SEPARATED: whether each frontend has a login process; by default as in LAYOUT."""
+        SEPARATED: whether each frontend has a login process; by default as in LAYOUT.
+        RESTRICT_BACKENDS: all daemons and commands have that key; see wait_for_wall()."""
         self.separated = separated = LAYOUT.separated if separated is None else separated
         tickets = {"frontend_accounts": RESTRICTED, "ticket_key": TICKET_KEY} if separated else {}
+        self.restrict_backends = separated and RESTRICTS_BACKENDS if restrict_backends is None else restrict_backends
+        wall = {"restrict_backends": "yes"} if self.restrict_backends else {}
+        self.wall_keys = wall and {**wall, "login_secret": LOGIN_SECRET}  # of frontends and commands
+        tickets |= wall
         self.services = ("imap", "lmtp", "pop3", "admin") + (("sieve",) if sieve else ())
         self.dir = scratch.directory("roost-test.")
         self.expected = set()
@@ -421,7 +430,7 @@ class Murder(Administered):
             f.write(scram_line(RESTRICTED, RESTRICTED_PASSWORD) if separated else "")
         self.mupdate_port = free_port()
         self.config = self.dir + "/admin.conf"
-        write_admin_config(self.config, self.mupdate_port)
+        write_admin_config(self.config, self.mupdate_port, **self.wall_keys)
         self.mupdate = Daemon(self.dir, "mupdate", "mupdate", {
             "configdirectory": self.dir + "/mupdate", "mupdate_listen": f"127.0.0.1:{self.mupdate_port}",
             "users_file": self.users, "admins": "admin", "proxyservers": "frontend", "log_level": "debug",
@@ -457,7 +466,7 @@ class Murder(Administered):
 
     def new_frontend(self, name, config, executable=ROOST):
         """A frontend in the cluster's layout, which the caller starts and stops."""
-        front = (SeparatedFrontend if self.separated else Daemon)(self.dir, "frontend", name, config)
+        front = (SeparatedFrontend if self.separated else Daemon)(self.dir, "frontend", name, {**self.wall_keys, **config})
         for daemon in front.daemons():
             daemon.executable = executable
         return front

@@ -38,7 +38,7 @@ const char *instance_id(void)
 	return id;
 }
 
-void instance_words(struct buffer *to)
+void instance_words(const struct config *c, struct buffer *to)
 {
 	char host[256] = "", pid[24];
 
@@ -47,6 +47,8 @@ void instance_words(struct buffer *to)
 	option_words_add(to, "instance", bytes_of(instance_id()));
 	option_words_add(to, "host", bytes_of(host));
 	option_words_add(to, "pid", bytes_of(pid));
+	if (config_switch(c, "restrict_backends"))
+		option_words_add(to, "wall", BYTES_LIT("1"));
 }
 
 void instance_end_if_taken(struct bytes text)

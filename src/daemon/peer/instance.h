@@ -3,6 +3,7 @@
 #define ROOST_PEER_INSTANCE_H
 
 #include "buffer.h"
+#include "config.h"
 
 /* 16 hexadecimal digits, chosen at random when they are first asked for: another process has others. */
 const char *instance_id(void);
@@ -10,8 +11,8 @@ const char *instance_id(void);
  * is asked of here. */
 void instance_continue(const char *of);
 /* Append what a daemon tells the mupdate server of itself in the options of XSERVE (option_words.h):
- * "instance", and for messages "host" and "pid". */
-void instance_words(struct buffer *to);
+ * "instance", "wall", and for messages "host" and "pid". */
+void instance_words(const struct config *c, struct buffer *to);
 /* TEXT is the mupdate server's refusal: if it says that the name is another process's this one ends (ending.h). */
 void instance_end_if_taken(struct bytes text);
 

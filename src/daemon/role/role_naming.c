@@ -7,6 +7,7 @@
 #include "naming.h"
 #include "registry.h"
 #include "roster_query.h"
+#include "separation.h"
 #include "strict_accounts.h"
 #include "user_name.h"
 
@@ -88,6 +89,9 @@ static bool publish_rules(void *arg, struct registry_txn *t, struct fault *why)
 	registry_set_text(own, NAMING_ORPHAN, naming_find_orphan(t, own));
 	registry_set_flag(own, NAMING_KNOWS_GROUPS_AND_DOMAINS, true);
 	registry_set_flag(own, NAMING_KNOWS_ACCESS_RULES, true);
+	registry_set_flag(own, NAMING_RESTRICTS_BACKENDS,
+	                  (naming.role->class->kind == ROSTER_MEMBER || is_login_process(config)) &&
+	                          config_switch(config, "restrict_backends"));
 	registry_set_flag(own, NAMING_STRICT, strict_accounts(config));
 	if (should_adopt(t))
 		naming_adopt(t, config);

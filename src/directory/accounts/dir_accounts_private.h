@@ -104,6 +104,11 @@ void accounts_hold(struct dir_accounts *a, struct dir_session *s);
 /* dir_site.c */
 void site_work(struct dir_accounts *a);
 
+/* dir_wall.c. LACKING has the members and frontends that cannot work with restricted backends, as JSON strings. The
+ * functions add the other daemons to it. */
+void wall_work(struct dir_accounts *a, struct registry_txn *t, struct buffer *lacking);
+void wall_json(struct dir_accounts *a, struct registry_txn *t, struct buffer *lacking, struct buffer *to);
+
 /* dir_events.c */
 void events_work(struct dir_accounts *a);
 

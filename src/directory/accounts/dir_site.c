@@ -7,6 +7,7 @@
 #include "dir_accounts_private.h"
 #include "json.h"
 #include "log.h"
+#include "naming.h"
 #include "option_words.h"
 #include "words.h"
 
@@ -16,6 +17,7 @@ struct survey {
 	struct registry_txn *t;
 	struct arena arena;
 	struct buffer awaited, released; /* JSON strings, separated by commas */
+	struct buffer unrestricted;      /* the same, for dir_wall.c */
 	size_t following;
 	bool has_members;
 	bool has_history; /* a member knows a term from before it joined */
@@ -24,7 +26,7 @@ struct survey {
 struct daemon_note {
 	struct dir_accounts *accounts;
 	char *key; /* NULL: the update creates the site */
-	bool follows;
+	bool follows, supports_wall;
 	char id[ACCOUNT_ID_LENGTH + 1]; /* empty: the site existed */
 };
 
@@ -40,12 +42,29 @@ static const json_t *daemon_record(struct survey *v, const char *server, struct 
 	                     bytes_of(arena_printf(&v->arena, "%s/%.*s", server, BYTES_FMT(name))));
 }
 
+static bool reports_wall(const struct node *node)
+{
+	return option_words_find(bytes_of(node->options), "wall").n > 0;
+}
+
+/* A login process does not join, so it reports in the record of its naming rules. */
+static bool supports_wall(struct survey *v, const struct node *node, const json_t *record)
+{
+	if (node != NULL && node->session != 0 ? !reports_wall(node) : !json_get_flag(record, "wall"))
+		return false;
+	return node == NULL || node_is_member(node) ||
+	       json_get_flag(registry_peek(v->t, NAMING_RECORDS, bytes_of(arena_printf(&v->arena, "/%s", node->name))),
+	                     NAMING_RESTRICTS_BACKENDS);
+}
+
 /* NODE is NULL for a member that has not joined since this process started. */
 static void survey_daemon(struct survey *v, const char *server, struct bytes name, const struct node *node)
 {
 	const json_t *record = daemon_record(v, server, name);
 	const struct dir_session *s = node != NULL ? dir_session_find(v->dir, node->session) : NULL;
 
+	if (!supports_wall(v, node, record))
+		add_name(&v->unrestricted, name);
 	if (s != NULL ? s->follows_registry : json_get_flag(record, "follows")) {
 		v->following++;
 		return;
@@ -85,6 +104,7 @@ static bool lacks_members(struct survey *v, const struct server *server, uint64_
 static void survey_server(struct survey *v, struct server *server)
 {
 	struct bytes in_sync = bytes_of(server->in_sync), name;
+	const size_t before = v->unrestricted.n;
 	uint64_t known = 0;
 
 	LIST_EACH(at, &server->members)
@@ -102,8 +122,13 @@ static void survey_server(struct survey *v, struct server *server)
 		survey_daemon(v, server->name, name, NULL);
 		known++;
 	}
-	if (lacks_members(v, server, known))
-		add_name(&v->awaited, bytes_of(arena_printf(&v->arena, "another member of %s", server->name)));
+	if (lacks_members(v, server, known)) {
+		name = bytes_of(arena_printf(&v->arena, "another member of %s", server->name));
+		add_name(&v->awaited, name);
+		add_name(&v->unrestricted, name);
+	}
+	if (dir_server_is_forgotten(server))
+		v->unrestricted.n = before;
 }
 
 static void survey_begin(struct directory *d, struct survey *v)
@@ -136,6 +161,7 @@ static void survey_end(struct survey *v)
 	arena_fini(&v->arena);
 	buffer_fini(&v->awaited);
 	buffer_fini(&v->released);
+	buffer_fini(&v->unrestricted);
 }
 
 void dir_accounts_daemons_json(struct directory *d, struct buffer *to)
@@ -152,6 +178,7 @@ void dir_accounts_daemons_json(struct directory *d, struct buffer *to)
 	buffer_add_u8(to, '[');
 	buffer_add(to, buffer_bytes(are_kept ? &v.released : &v.awaited));
 	buffer_add_u8(to, ']');
+	wall_json(d->accounts, v.t, &v.unrestricted, to);
 	survey_end(&v);
 	forgetting_json(d->accounts, to);
 }
@@ -163,8 +190,10 @@ static bool write_note(void *arg, struct registry_txn *t, struct fault *why)
 	(void)why;
 	n->id[0] = '\0';
 	if (n->key != NULL) {
-		(void)json_object_set_new(registry_edit(t, DAEMON_RECORDS, bytes_of(n->key)), "follows",
-		                          json_boolean(n->follows));
+		json_t *record = registry_edit(t, DAEMON_RECORDS, bytes_of(n->key));
+
+		(void)json_object_set_new(record, "follows", json_boolean(n->follows));
+		registry_set_flag(record, "wall", n->supports_wall);
 	} else if (registry_get(t, SITE_RECORDS, BYTES_LIT("id")) == NULL) {
 		account_new_id(n->id);
 		registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT("id")), "id", bytes_of(n->id));
@@ -185,12 +214,13 @@ static void note_written(void *arg, const struct fault *why)
 	free(n);
 }
 
-/* Takes KEY. */
-static void submit_note(struct dir_accounts *a, char *key, bool follows)
+/* Takes the key of NOTE. */
+static void submit_note(struct dir_accounts *a, struct daemon_note note)
 {
 	struct daemon_note *n = must_alloc(sizeof(*n));
 
-	*n = (struct daemon_note){ .accounts = a, .key = key, .follows = follows };
+	*n = note;
+	n->accounts = a;
 	a->site_updates++;
 	accounts_update(a, write_note, note_written, n);
 }
@@ -201,8 +231,12 @@ static void remember_daemon(void *arg, struct node *node)
 	const struct dir_session *s = dir_session_find(v->dir, node->session);
 	const json_t *record = s != NULL ? daemon_record(v, node->server, bytes_of(node->name)) : NULL;
 
-	if (s != NULL && (record == NULL || json_get_flag(record, "follows") != s->follows_registry))
-		submit_note(v->dir->accounts, must_printf("%s/%s", node->server, node->name), s->follows_registry);
+	if (s != NULL && (record == NULL || json_get_flag(record, "follows") != s->follows_registry ||
+	                  json_get_flag(record, "wall") != reports_wall(node)))
+		submit_note(v->dir->accounts,
+		            (struct daemon_note){ .key = must_printf("%s/%s", node->server, node->name),
+		                                  .follows = s->follows_registry,
+		                                  .supports_wall = reports_wall(node) });
 }
 
 void site_work(struct dir_accounts *a)
@@ -219,9 +253,10 @@ void site_work(struct dir_accounts *a)
 	survey_begin(a->dir, &v);
 	if (!a->are_kept && v.awaited.n == 0 && v.following > 0 && !registry_has_failed(v.t, NULL)) {
 		events_work(a); /* so that a new site has its first events from the beginning */
-		submit_note(a, NULL, false);
+		submit_note(a, (struct daemon_note){ .key = NULL });
 	}
 	node_table_each(&a->dir->nodes, remember_daemon, &v);
+	wall_work(a, v.t, &v.unrestricted);
 	a->have_daemons_changed = a->site_updates > 0;
 	survey_end(&v);
 }

@@ -14,6 +14,7 @@ layer_sources += files(
   'dir_scan_note.c',
   'dir_seats.c',
   'dir_site.c',
+  'dir_wall.c',
   'inbox_plan.c',
   'job_log.c',
   'purge_steps.c',

@@ -33,6 +33,8 @@ struct presence {
 		PRESENCE_GONE,
 		PRESENCE_LISTED,   /* all that is there has been given */
 		PRESENCE_COMPARED, /* a running mupdate server has called dir_etcd_set_compared(); given once */
+		PRESENCE_SERVERS,  /* the value has a line for each running mupdate server: "1" if it has
+		                      restrict_backends or else "0", and its etcd_member */
 	} kind;
 	struct bytes key; /* without the prefix: "member/..." */
 	struct bytes value;

@@ -50,7 +50,9 @@ static enum etcd_result beat(struct lease_thread *k, struct fault *why)
 	buffer_addf(&value, " %s", member != NULL ? member : "-");
 	if (dir_etcd_awaits_conversion(k->e))
 		buffer_add_str(&value, " " DIR_ETCD_WAITING);
-	else if (atomic_load(&k->e->has_compared))
+	if (config_switch(k->e->config, "restrict_backends"))
+		buffer_add_str(&value, " " DIR_ETCD_WALL);
+	if (!dir_etcd_awaits_conversion(k->e) && atomic_load(&k->e->has_compared))
 		buffer_add_str(&value, " " DIR_ETCD_COMPARED);
 	result = put(k, buffer_bytes(&key), buffer_bytes(&value), why);
 	buffer_fini(&key);

@@ -15,6 +15,7 @@
 /* The heartbeats of the mupdate servers, and the words that may end them. */
 #define DIR_ETCD_HEARTBEATS "mupdate/"
 #define DIR_ETCD_WAITING "waiting"
+#define DIR_ETCD_WALL "wall"
 #define DIR_ETCD_COMPARED "compared"
 
 /* The key that a mupdate server writes when it starts or copies all keys. Earlier versions ignore it. */
@@ -78,6 +79,8 @@ struct dir_etcd {
 	bool has_witness_value;
 	bool is_converted; /* etcd has the key DIR_ETCD_CONVERTED */
 	bool has_told_compared;
+	struct map servers; /* the lines of PRESENCE_SERVERS, by the keys of the heartbeats */
+	bool have_servers_changed;
 	bool has_failed; /* the copy could not be written: begin again */
 
 	pthread_mutex_t lock; /* guards the rest */

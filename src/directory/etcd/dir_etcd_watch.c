@@ -82,10 +82,44 @@ static bool take_job(struct dir_etcd *e, struct bytes root, const struct bytes *
 	return dir_mirror_put_job(e->mirror, root, &job, why);
 }
 
-/* The text after the prefix in KEY is that of a member or frontend that is connected. */
+/* VALUE NULL: that mupdate server has ended. */
+static void note_heartbeat(struct dir_etcd *e, struct bytes owner, const struct bytes *value)
+{
+	char *old = map_take(&e->servers, owner), *line = NULL;
+
+	if (value != NULL) {
+		struct bytes words = bytes_from(*value, bytes_find(*value, ' ') + 1);
+		const struct bytes member = bytes_cut(&words, ' ');
+
+		line = must_printf("%d%.*s\n", bytes_has_word(words, BYTES_LIT(DIR_ETCD_WALL)), BYTES_FMT(member));
+		(void)map_put(&e->servers, owner, line);
+	}
+	e->have_servers_changed |= !bytes_equal(bytes_of(old), bytes_of(line));
+	free(old);
+}
+
+static void push_mupdate_servers(struct dir_etcd *e)
+{
+	struct buffer lines = { 0 };
+
+	MAP_EACH (entry, &e->servers)
+		buffer_add_str(&lines, entry.value);
+	push_presence(e, PRESENCE_SERVERS, BYTES_NONE, buffer_bytes(&lines));
+	e->have_servers_changed = false;
+	buffer_fini(&lines);
+}
+
+static void reset_presence(struct dir_etcd *e)
+{
+	push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
+	map_fini_with(&e->servers, free);
+}
+
+/* The text after the prefix in KEY is that of a daemon that is connected. */
 static bool is_connection(struct bytes key)
 {
-	return bytes_starts(key, BYTES_LIT("member/")) || bytes_starts(key, BYTES_LIT("frontend/"));
+	return bytes_starts(key, BYTES_LIT("member/")) || bytes_starts(key, BYTES_LIT("frontend/")) ||
+	       bytes_starts(key, BYTES_LIT(DIR_ETCD_HEARTBEATS));
 }
 
 /* It is a request to a master, or the answer. Only a new one counts. */
@@ -122,6 +156,8 @@ static void take_key(struct dir_etcd *e, struct bytes key, const struct bytes *v
 		e->is_converted = value != NULL;
 	else if (bytes_equal_str(key, DIR_ETCD_FRONTENDS))
 		ok = dir_mirror_put_frontends(e->mirror, value != NULL ? *value : BYTES_NONE, &why);
+	else if (in_table(key, DIR_ETCD_HEARTBEATS, &name))
+		note_heartbeat(e, name, value);
 	else if (is_connection(key) || is_request(key))
 		push_presence(e, value == NULL ? PRESENCE_GONE : PRESENCE_PUT, key,
 		              value == NULL ? BYTES_NONE : *value);
@@ -143,7 +179,7 @@ static void put_mark(struct dir_etcd *e)
 static bool hand_over(struct dir_etcd *e, int64_t revision)
 {
 	const bool is_current = revision == 0 || revision >= e->start_revision;
-	struct presence *heard = is_current ? e->heard : NULL;
+	struct presence *heard = NULL;
 	struct dir_change *changes;
 	struct fault why;
 
@@ -154,7 +190,10 @@ static bool hand_over(struct dir_etcd *e, int64_t revision)
 		fail_copy(e, &why);
 	if (e->has_failed)
 		return false;
+	if (revision > 0 && e->have_servers_changed)
+		push_mupdate_servers(e);
 	if (is_current) {
+		heard = e->heard;
 		e->heard = NULL;
 		e->heard_last = &e->heard;
 	}
@@ -320,7 +359,7 @@ static enum etcd_result list(struct dir_etcd *e, struct fault *why)
 		revision = is_written ? revision : 0;
 		e->has_failed = !dir_mirror_list_begin(e->mirror, why);
 		dir_etcd_registry_begin_list();
-		push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
+		reset_presence(e);
 		result = list_table(e, "", &revision, true, why);
 	}
 	if (result == ETCD_OK && end_list(e, why) && finish_list(e, revision, buffer_bytes(&run), is_written)) {
@@ -352,10 +391,12 @@ static enum etcd_result resume(struct dir_etcd *e, struct fault *why)
 			return result;
 		dir_etcd_registry_end_list();
 	}
-	push_presence(e, PRESENCE_RESET, BYTES_NONE, BYTES_NONE);
+	reset_presence(e);
 	result = list_table(e, "frontend/", &revision, false, why);
 	if (result == ETCD_OK)
 		result = list_table(e, "member/", &revision, false, why);
+	if (result == ETCD_OK)
+		result = list_table(e, DIR_ETCD_HEARTBEATS, &revision, false, why);
 	if (result == ETCD_OK && dir_etcd_awaits_conversion(e))
 		result = list_table(e, DIR_ETCD_CONVERTED, &revision, false, why);
 	if (result == ETCD_OK) {
@@ -497,5 +538,6 @@ void *dir_etcd_watcher(void *arg)
 			dir_etcd_pause(e, (unsigned)backoff_failed(&backoff, dir_etcd_now_ms()), false);
 		}
 	}
+	map_fini_with(&e->servers, free);
 	return NULL;
 }

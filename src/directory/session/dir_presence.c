@@ -319,6 +319,10 @@ void dir_presence_heard(void *arg, struct presence *p)
 
 	if (p->kind == PRESENCE_COMPARED) {
 		dir_registry_compared(d);
+	} else if (p->kind == PRESENCE_SERVERS) {
+		buffer_clear(&d->mupdate_servers);
+		buffer_add(&d->mupdate_servers, p->value);
+		dir_status_changed(d);
 	} else if (p->kind == PRESENCE_RESET || p->kind == PRESENCE_LISTED) {
 		node_table_each(&d->nodes, p->kind == PRESENCE_LISTED ? drop_stale : doubt, d);
 	} else if (bytes_starts(p->key, BYTES_LIT(COMPLAINT_KEY))) {

@@ -89,6 +89,7 @@ struct directory {
 	struct list promotions;
 	struct list questions; /* dir_rival.c */
 	struct node_table nodes;
+	struct buffer mupdate_servers; /* the last PRESENCE_SERVERS (dir_etcd.h) */
 	struct {
 		struct map open;       /* struct open_job by the old name */
 		struct buffer done;    /* words: ids of commands whose jobs were done lately */

@@ -295,7 +295,7 @@ static void add_options(struct local_member *m, const struct journal_claim *jour
 	struct join *j = m->join;
 	struct buffer number = { 0 };
 
-	instance_words(to);
+	instance_words(m->o.config, to);
 	buffer_add_u64(&number, w->able_count);
 	option_words_add(to, "members", buffer_bytes(&number));
 	buffer_clear(&number);

@@ -397,7 +397,7 @@ void locations_introduce(struct locations *p)
 	const char *verb;
 	size_t count;
 
-	instance_words(&options);
+	instance_words(p->o.config, &options);
 	option_words_add(&options, "types", BYTES_LIT("1"));
 	mupdate_client_add_epochs(p->client, &options);
 	self.options = buffer_bytes(&options);

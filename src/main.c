@@ -1,4 +1,4 @@
-/* main.c - connects the command line to the three daemons. The commands are listed in cli/command/commands.c. */
+/* main.c - connects the command line to the three daemons. The commands are listed in cli/command_table.c. */
 #include <openssl/crypto.h>
 #include <string.h>
 

@@ -110,9 +110,35 @@ layer_uses = {
   'directory/jobs': ['directory/accounts'],
   'directory': ['directory/conversion', 'directory/jobs'],
 
-  'cli': ['base', 'sandbox', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'jmap', 'call', 'dav', 'postfix', 'mta'],
+  'cli/remote': ['base', 'sandbox', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'call', 'postfix', 'mta'],
+  'cli/command': ['cli/remote'],
+  'cli/audit': ['cli/command'],
+  'cli/config': ['cli/command'],
+  'cli/local': ['cli/command'],
+  'cli/move': ['cli/command'],
+  'cli/queue': ['cli/command'],
+  'cli/sieve': ['cli/command'],
+  'cli/status': ['cli/command'],
+  'cli/store': ['cli/command'],
+  'cli/trace': ['cli/command'],
+  'cli/domains': ['cli/move'],
+  'cli/sharing': ['cli/domains'],
+  'cli/users': ['cli/domains', 'cli/queue', 'cli/sieve', 'cli/status'],
+  'cli/servers': ['cli/config', 'cli/domains', 'cli/store'],
+  'cli/archive': ['cli/status'],
+  'cli/repository': ['cli/archive', 'cli/store'],
+  'cli/backup': ['cli/repository'],
+  # These also handle calendars and contacts, or the site.
+  'cli/collections': ['dav', 'cli/command'],
+  'cli/export': ['cli/collections'],
+  'cli/import': ['cli/export', 'cli/users'],
+  'cli/migration': ['cli/import'],
+  'cli/restore': ['dav', 'cli/repository'],
+  'cli/undelete': ['cli/collections', 'cli/move', 'cli/store'],
+  'cli/setup': ['cli/local'],
+  'cli': ['cli/audit', 'cli/trace', 'cli/sharing', 'cli/servers', 'cli/backup', 'cli/migration', 'cli/restore', 'cli/undelete', 'cli/setup'],
 
-  'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli', 'dav', 'postfix'],
+  'api': ['base', 'kv', 'autoconfig', 'trace', 'health', 'admin', 'mime', 'names', 'search', 'imap', 'sieve', 'managesieve', 'mupdate', 'csync', 'net', 'http', 'client', 'auth', 'objects', 'store', 'imported', 'peer', 'registry', 'accounts', 'audit', 'sources', 'tokens', 'cli/users', 'cli/undelete', 'cli', 'dav', 'postfix'],
 }
 
 # The layers that supply the rows of wings.c. No layer of a daemon's core uses them.
@@ -191,7 +217,7 @@ endforeach
 
 role_dirs = []
 role_deps = []
-foreach name : ['base', 'http', 'net', 'registry', 'accounts', 'peer', 'role', 'directory', 'directory/etcd', 'directory/conversion', 'backend', 'frontend', 'cli', 'api']
+foreach name : ['base', 'http', 'net', 'registry', 'accounts', 'peer', 'role', 'directory', 'directory/etcd', 'directory/conversion', 'backend', 'frontend', 'cli/command', 'cli/repository', 'api']
   role_dirs += layer_dirs_of[name]
 endforeach
 foreach name : ['directory', 'backend', 'frontend', 'cli', 'api']

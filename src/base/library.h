@@ -15,6 +15,12 @@
 /* The files that match the headers of the build; empty if it had none. */
 extern const char libcurl_file[], libldap_file[], libical_file[];
 
+/* False in a build without libical, which serves no calendars. */
+static inline bool ical_is_built(void)
+{
+	return libical_file[0] != '\0';
+}
+
 struct library_symbol {
 	const char *name;
 	void *pointer; /* the address of a function pointer */

@@ -2,7 +2,7 @@
  *
  * To add a command:
  * 1. Define a `const struct cli_command` in a file cmd_NAME.c in the folder of its subject.
- * 2. Add it to the list in commands.c.
+ * 2. Add it to the list in command_table.c.
  * 3. Run docs/man/generate.
  *
  * Help texts are plain sentences. A blank line separates paragraphs, a line that starts with "- " is a list item, and

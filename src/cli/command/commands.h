@@ -4,6 +4,14 @@
 
 #include "command.h"
 
+struct command_group {
+	const char *title;
+	const struct cli_command *const *commands; /* ends with NULL */
+};
+
+/* The program defines this table, which ends with a NULL title. That of `roost` is in command_table.c. */
+extern const struct command_group command_groups[];
+
 /* Describes `roost` itself. It is not in the list. */
 extern const struct cli_command roost_program;
 

@@ -3,6 +3,7 @@ layer_sources += files(
   'audit_command.c',
   'cmd_help.c',
   'command.c',
+  'commands.c',
   'differences.c',
   'help.c',
   'installed.c',

@@ -13,7 +13,7 @@
 #include "local_socket.h"
 #include "murder_private.h"
 #include "separation.h"
-#include "site_roles.h"
+#include "site_accounts.h"
 #include "users.h"
 #include "writers.h"
 

@@ -7,7 +7,7 @@
 #include "alloc.h"
 #include "cluster.h"
 #include "file.h"
-#include "ical.h"
+#include "library.h"
 #include "murder_private.h"
 #include "node_line.h"
 

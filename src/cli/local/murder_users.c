@@ -4,7 +4,7 @@
 
 #include "file.h"
 #include "murder_private.h"
-#include "site_roles.h"
+#include "site_accounts.h"
 #include "users.h"
 
 #define MADE_UP_LENGTH 12 /* it will be typed */

@@ -15,7 +15,6 @@
 #include "user_name.h"
 #include "words.h"
 #include "domain.h"
-#include "policy.h"
 #include "user_domain.h"
 
 #define UNAVAILABLE "[UNAVAILABLE] " /* such a refusal may leave the outcome open */
@@ -166,32 +165,6 @@ static bool visit(struct job_visit *v, const struct config *config)
 		return fault_set(v->why, FAULT_TRANSIENT, "the connection to the mupdate server was lost%s%s",
 		                 v->has_begun ? "" : " before it responded", advice);
 	return outcome == DIRECTORY_OK;
-}
-
-/* A user with a reserved name can be renamed or deleted. */
-static bool check_old_name(const struct config *config, struct bytes user, struct fault *why)
-{
-	const struct names names = names_of(config, user, false);
-
-	return user_name_is_acl_keyword(user) || names_check_user(&names, user, why);
-}
-
-bool user_job_inbox(const struct config *config, const char *user, bool is_new, struct buffer *to, struct fault *why)
-{
-	const struct names names = names_of(config, bytes_of(user), false);
-	struct buffer name = { 0 };
-
-	if (!is_new)
-		return check_old_name(config, bytes_of(user), why) && user_find_inbox(config, bytes_of(user), to, why);
-	if (!names_check_new_user(&names, bytes_of(user), why))
-		return false;
-	if (auth_needs_tickets(config, bytes_of(user)))
-		return fault_set(why, FAULT_CLIENT, "%s is a privileged account; choose another name, and add an alias",
-		                 user);
-	domain_spell_user(config, bytes_of(user), &name);
-	names_inbox(&names, buffer_bytes(&name), to);
-	buffer_fini(&name);
-	return true;
 }
 
 static bool follow_user_job(const struct config *config, struct job_visit v, bool purges, struct buffer *postponed)

@@ -7,10 +7,6 @@
 #include "fault.h"
 #include "printer.h"
 
-/* Append the internal name of USER's INBOX. A user who is there may be stored with capitals; a new name is canonical.
- * False with WHY: that can be no user; or, with the INBOX appended, the user is outside the domain (user_domain.h). */
-bool user_job_inbox(const struct config *config, const char *user, bool is_new, struct buffer *to, struct fault *why);
-
 /* TO is NULL: the user is deleted; PURGES: for good, with what is kept to be had back. Prints what each server has
  * done, and which will do it later; their names are appended to POSTPONED, which may be NULL. Blocks the calling
  * thread. False with WHY: nothing was changed, or the mupdate server was lost while the servers were at it, which WHY

@@ -3,7 +3,7 @@
 
 #include "cluster.h"
 #include "http_get.h"
-#include "ical.h"
+#include "library.h"
 #include "local_account.h"
 
 #define FRONTEND_TIMEOUT_MS 3000

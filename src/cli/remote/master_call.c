@@ -7,7 +7,7 @@
 #include "names.h"
 #include "registry_remote.h"
 #include "thread.h"
-#include "user_job.h"
+#include "user_domain.h"
 
 #define CALL_PATIENCE_MS 20000
 #define CALL_RETRY_US 200000

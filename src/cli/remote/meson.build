@@ -20,3 +20,4 @@ layer_sources += files(
   'user_domain.c',
   'user_usage.c',
 )
+layer_deps = [dep_jansson, dep_ssl]

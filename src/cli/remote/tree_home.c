@@ -4,7 +4,7 @@
 #include "dav_records.h"
 #include "location.h"
 #include "names.h"
-#include "user_job.h"
+#include "user_domain.h"
 
 #define HOME_LIST_MS 120000
 

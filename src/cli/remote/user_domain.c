@@ -2,14 +2,11 @@
  * example.com!user.ann. The account has the same name in both cases. */
 #include "user_domain.h"
 
-#include <stdio.h>
-
 #include "cluster.h"
-#include "dkim_material.h"
-#include "domain_edit.h"
+#include "domain.h"
 #include "names.h"
 #include "names_escape.h"
-#include "registry_remote.h"
+#include "policy.h"
 #include "user_name.h"
 
 bool user_check_address(struct bytes name, struct fault *why)
@@ -31,32 +28,6 @@ bool user_check_address(struct bytes name, struct fault *why)
 	return bytes_find(name, '+') >= at ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "a user name must not contain '+', which precedes a folder's name in an address");
-}
-
-struct added_domain {
-	const struct config *config;
-	struct buffer name;
-};
-
-static bool give_key_to_domain(void *arg, struct registry_txn *t, struct fault *why)
-{
-	const struct added_domain *d = arg;
-
-	return domain_check_exists(t, buffer_bytes(&d->name), why) &&
-	       dkim_material_provide(t, d->config, buffer_bytes(&d->name), why);
-}
-
-void user_report_new_domain(const struct config *config, struct bytes user)
-{
-	struct added_domain d = { .config = config };
-	struct fault why;
-
-	(void)fprintf(stderr, "note: added the domain %.*s for %.*s\n", BYTES_FMT(domain_of_user(config, user)),
-	              BYTES_FMT(user));
-	if (config_is_set(config, "dkim_signer") && !(domain_normalize(domain_of_user(config, user), &d.name, &why) &&
-	                                              registry_remote_once(config, give_key_to_domain, &d, &why)))
-		(void)fprintf(stderr, "warning: the domain has no DKIM key (%s); run `roost dkim create`\n", why.what);
-	buffer_fini(&d.name);
 }
 
 bool user_check_owner_in_domain(const struct config *config, struct bytes internal, struct fault *why)
@@ -117,4 +88,30 @@ bool user_check_reachable(const struct config *config, struct bytes user, struct
 
 	buffer_fini(&inbox);
 	return ok;
+}
+
+/* A user with a reserved name can be renamed or deleted. */
+static bool check_old_name(const struct config *config, struct bytes user, struct fault *why)
+{
+	const struct names names = names_of(config, user, false);
+
+	return user_name_is_acl_keyword(user) || names_check_user(&names, user, why);
+}
+
+bool user_job_inbox(const struct config *config, const char *user, bool is_new, struct buffer *to, struct fault *why)
+{
+	const struct names names = names_of(config, bytes_of(user), false);
+	struct buffer name = { 0 };
+
+	if (!is_new)
+		return check_old_name(config, bytes_of(user), why) && user_find_inbox(config, bytes_of(user), to, why);
+	if (!names_check_new_user(&names, bytes_of(user), why))
+		return false;
+	if (auth_needs_tickets(config, bytes_of(user)))
+		return fault_set(why, FAULT_CLIENT, "%s is a privileged account; choose another name, and add an alias",
+		                 user);
+	domain_spell_user(config, bytes_of(user), &name);
+	names_inbox(&names, buffer_bytes(&name), to);
+	buffer_fini(&name);
+	return true;
 }

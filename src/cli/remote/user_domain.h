@@ -9,8 +9,6 @@
 
 /* False with WHY: mail cannot be addressed to NAME. Only for new names, because existing users keep theirs. */
 bool user_check_address(struct bytes name, struct fault *why);
-/* Print a note that the domain of USER was added, and give that domain a DKIM key if the site signs mail. */
-void user_report_new_domain(const struct config *config, struct bytes user);
 
 /* False with WHY, which names the remedy: the owner of the mailbox INTERNAL is outside the domain. */
 bool user_check_owner_in_domain(const struct config *config, struct bytes internal, struct fault *why);
@@ -19,5 +17,9 @@ bool user_check_owner_in_domain(const struct config *config, struct bytes intern
 bool user_find_inbox(const struct config *config, struct bytes user, struct buffer *to, struct fault *why);
 /* The same without the INBOX, and always true without `virtdomains`. */
 bool user_check_reachable(const struct config *config, struct bytes user, struct fault *why);
+
+/* Append the internal name of USER's INBOX. A user who is there may be stored with capitals; a new name is canonical.
+ * False with WHY: that can be no user; or, with the INBOX appended, the user is outside the domain. */
+bool user_job_inbox(const struct config *config, const char *user, bool is_new, struct buffer *to, struct fault *why);
 
 #endif

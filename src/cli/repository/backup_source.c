@@ -7,11 +7,11 @@
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "alloc.h"
+#include "chosen_partitions.h"
 #include "clock.h"
 #include "cluster.h"
 #include "file.h"
@@ -26,17 +26,6 @@ struct source {
 	bool is_running; /* a daemon has this very partition open */
 	struct fault *reason;
 };
-
-bool backup_source_is_in_use(const char *dir)
-{
-	char *path = must_printf("%s/lock", dir);
-	int fd = file_open(path, O_RDONLY, 0, NULL);
-	bool is = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
-
-	file_close(&fd);
-	free(path);
-	return is;
-}
 
 /* The next member of sync_peers, from *AT on, that is not this one. */
 static bool next_peer(const struct source *s, size_t *at, struct bytes *name_r, struct bytes *address_r)
@@ -196,7 +185,7 @@ void backup_source_examine(const struct config *config, const char *dir, struct 
                            struct fault *reason_r)
 {
 	const char *server = config_string(config, "servername"), *member = config_string(config, "member");
-	const struct source s = { config, run_r->server, run_r->member, backup_source_is_in_use(dir), reason_r };
+	const struct source s = { config, run_r->server, run_r->member, partition_is_in_use(dir), reason_r };
 
 	(void)snprintf(run_r->server, sizeof(run_r->server), "%s", server != NULL ? server : "");
 	(void)snprintf(run_r->member, sizeof(run_r->member), "%s", member != NULL ? member : "");

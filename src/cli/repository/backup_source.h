@@ -10,9 +10,6 @@
 void backup_source_examine(const struct config *config, const char *dir, struct backup_run *run_r,
                            struct fault *reason_r);
 
-/* Whether a daemon has the partition in DIR open. */
-bool backup_source_is_in_use(const char *dir);
-
 /* Print the server, age and source of the backup in DIR. With ONLY_WARNINGS a backup of a good source is not shown. */
 void backup_source_describe(const char *dir, bool only_warnings, FILE *to);
 

@@ -24,3 +24,4 @@ layer_sources += files(
   'setup_units.c',
   'setup_writers.c',
 )
+layer_dirs = ['programs', 'site']

@@ -1,10 +1,15 @@
 /* chosen_partitions.c - a member's partitions, by its configuration. */
 #include "chosen_partitions.h"
 
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 
+#include "alloc.h"
 #include "cyrus_spool.h"
+#include "file.h"
 
 bool chosen_partitions_read(const struct config *c, const char *partition, struct chosen_partitions *p_r,
                             struct fault *why)
@@ -60,4 +65,15 @@ bool chosen_partitions_each(const struct chosen_partitions *p, const struct args
 		ok = false;
 	}
 	return ok;
+}
+
+bool partition_is_in_use(const char *dir)
+{
+	char *path = must_printf("%s/lock", dir);
+	int fd = file_open(path, O_RDONLY, 0, NULL);
+	bool is = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+
+	file_close(&fd);
+	free(path);
+	return is;
 }

@@ -24,4 +24,7 @@ typedef bool chosen_partition_fn(const struct args *a, const char *name, const s
 bool chosen_partitions_each(const struct chosen_partitions *p, const struct args *a, chosen_partition_fn *fn,
                             struct fault *why);
 
+/* Whether a daemon has the partition in DIR open. */
+bool partition_is_in_use(const char *dir);
+
 #endif

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "alloc.h"
-#include "backup_source.h"
 #include "chosen_partitions.h"
 #include "clock.h"
 #include "command.h"
@@ -103,7 +102,7 @@ static uint64_t measure_archive(const struct compacted_partition *p)
 
 static bool check_member_running(const struct compacted_partition *p, struct fault *why)
 {
-	return backup_source_is_in_use(p->dir) ||
+	return partition_is_in_use(p->dir) ||
 	       fault_set(why, FAULT_OPERATOR, "no member is running on %s; start it first", p->dir);
 }
 

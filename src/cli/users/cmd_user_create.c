@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "account_login.h"
+#include "added_domain.h"
 #include "alloc.h"
 #include "cmd_user.h"
 #include "command.h"

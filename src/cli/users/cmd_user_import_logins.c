@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "account_login.h"
+#include "added_domain.h"
 #include "arena_grow.h"
 #include "cluster.h"
 #include "cmd_user.h"

@@ -20,7 +20,7 @@
 #include "password_prompt.h"
 #include "queue_hosts.h"
 #include "rules_support.h"
-#include "setup_private.h"
+#include "site_accounts.h"
 #include "source_account.h"
 #include "trace_line.h"
 #include "user_access.h"

@@ -1,5 +1,6 @@
 layer_sources += files(
   'account_summary.c',
+  'added_domain.c',
   'alias_target.c',
   'cmd_admin.c',
   'cmd_alias.c',

@@ -16,7 +16,7 @@
 #include "purge_details.h"
 #include "registry_remote.h"
 #include "thread.h"
-#include "user_job.h"
+#include "user_domain.h"
 #include "health_archive.h"
 
 #define PURGE_POLL_US 250000

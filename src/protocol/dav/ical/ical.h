@@ -4,15 +4,13 @@
 #ifndef ROOST_PROTOCOL_DAV_ICAL_H
 #define ROOST_PROTOCOL_DAV_ICAL_H
 
+#include "library.h"
 #include "resource_facts.h"
 #include "vobject_file.h"
 #include "xml_tree.h"
 
 #define ICAL_PRODUCT "-//Roost//Roost//EN"
 #define ICAL_TYPE "text/calendar; charset=utf-8"
-
-/* False in a build without libical, which serves no calendars. */
-bool ical_is_built(void);
 
 struct ical_range {
 	int64_t start, end; /* INT64_MIN and INT64_MAX: no bound */

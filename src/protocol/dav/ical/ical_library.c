@@ -43,11 +43,6 @@ static bool load_libical(void)
 	return library_load(&library, NULL);
 }
 
-bool ical_is_built(void)
-{
-	return true;
-}
-
 void ical_system_zone(const char *name, struct buffer *to)
 {
 	/* The library adds to its list of zones without a lock. */

@@ -4,11 +4,6 @@
 #include "ical.h"
 #include "ical_zone.h"
 
-bool ical_is_built(void)
-{
-	return false;
-}
-
 void ical_system_zone(const char *name, struct buffer *to) {}
 
 bool ical_scaled_rule_expand(const struct ical_rule *rule, int64_t from, int64_t to, int64_t *steps, ical_time_fn *fn,

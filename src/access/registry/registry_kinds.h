@@ -105,6 +105,10 @@
 #define CRASH_RECORD "site/crashes"
 /* Its version changes when the operator clears all crashes. Even a frontend with a redacted copy sees that. */
 #define CRASHES_CLEARED_RECORD "site/crashes-cleared"
+/* The ids of the words of `login_secret`: { "current": id, "frontends": { NAME: "ID ID..." } }. */
+#define LOGIN_KEYS_RECORD "site/login_keys"
+/* While secret members are encrypted: { "since": microseconds, "converting": true }. */
+#define SEALING_RECORD "site/sealing"
 /* After each change of this record, every daemon erases the replaced and removed values from the file of its copy. */
 #define REGISTRY_ERASURE_KEY "site/purges"
 

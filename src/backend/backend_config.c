@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "converter.h"
 #include "autocreate.h"
 #include "backend_private.h"
+#include "converter.h"
 #include "cyrus_spool.h"
 #include "lists.h"
 #include "mail_mailbox.h"
@@ -14,6 +14,7 @@
 #include "quota_warnings.h"
 #include "scripts.h"
 #include "server_entries.h"
+#include "server_key.h"
 
 static bool check_mupdate_server(const struct config *c, struct fault *why)
 {
@@ -32,6 +33,7 @@ static bool check_imap_listen(const struct config *c, struct fault *why)
 config_check_fn *const backend_checks[] = {
 	check_mupdate_server,
 	placement_check,
+	server_key_check_config,
 	cyrus_spool_check,
 	scripts_check_config,
 	lists_check,

@@ -35,6 +35,7 @@ enum service { SERVICE_ROWS(SERVICE_CONSTANT) SERVICE_COUNT };
 struct services {
 	char at[SERVICE_COUNT][SERVICE_ADDRESS_MAX + 1]; /* host:port; "": not served */
 	const char *frontend; /* in a command's list of the cluster: the name of a frontend; otherwise NULL */
+	char key_server[SERVICE_ADDRESS_MAX + 1]; /* there too: the server of a member that takes server keys */
 };
 
 /* "imap", and "imap_listen", the key of the configuration. They live for ever. */

@@ -126,12 +126,6 @@ void frontend_post_to_shards(struct frontend *fe, fe_shard_fn *fn, struct bytes 
 	}
 }
 
-static void account_refused(const struct imap_login *login, struct bytes answer)
-{
-	log_event(LOG_ERROR, "frontend.imap.auth_refused", LOG_STR("backend", login->address),
-	          LOG_BYTES("answer", answer));
-}
-
 struct line_server frontend_line_server(struct frontend *fe)
 {
 	return (struct line_server){ .config = fe->config,
@@ -140,17 +134,6 @@ struct line_server frontend_line_server(struct frontend *fe)
 		                     .tls = fe->tls,
 		                     .login_failures = &fe->login_failures,
 		                     .inflight = &fe->inflight };
-}
-
-struct imap_login frontend_imap_login(const struct frontend *fe, const char *address, const char *user)
-{
-	return (struct imap_login){ .config = fe->config,
-		                    .tls = fe->tls_client,
-		                    .account = config_string(fe->config, "proxy_authname"),
-		                    .password = config_string(fe->config, "proxy_password"),
-		                    .address = address,
-		                    .user = user,
-		                    .on_refused = account_refused };
 }
 
 /* Deliveries and commands that wait for a master look again by themselves. */

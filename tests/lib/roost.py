@@ -129,13 +129,24 @@ def loaded_libraries(program):
         return sorted({name.decode() for name in re.findall(rb"lib(?:curl|ldap|ical)[-.\d]*\.so\.\d+", f.read())})
 
 
-def scram_line(name, password, iterations=SCRAM_ITERATIONS):
-    salt = os.urandom(12)
+def scram_line(name, password, iterations=SCRAM_ITERATIONS, salt=None):
+    salt = salt or os.urandom(12)
     salted = hashlib.pbkdf2_hmac("sha256", password.encode(), salt, iterations)
     stored = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest()
     server = hmac.digest(salted, b"Server Key", "sha256")
     b64 = lambda b: base64.b64encode(b).decode()
     return f"{name}:SCRAM-SHA-256${iterations}:{b64(salt)}${b64(stored)}:{b64(server)}\n"
+
+
+def server_salt(server):
+    return b"roost-server:" + hashlib.sha256(server.lower().encode()).digest()
+
+
+def write_server_file(path, server, passwords):
+    """The users_file of a SERVER with restrict_backends."""
+    with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
+        f.writelines(scram_line(name, password, 4096, server_salt(server)) for name, password in passwords.items())
+    return path
 
 
 def wait_for(condition, what, timeout=30, pause=None):
@@ -440,9 +451,11 @@ class Murder(Administered):
         for server, names in backends.items():
             ports = {n: {k: free_port() for k in (*self.services, "sync")} for n in names}
             peers = " ".join(f"{n}=127.0.0.1:{p['sync']}" for n, p in ports.items())
+            passwords = {**dict.fromkeys(accounts, PASSWORD), RESTRICTED: RESTRICTED_PASSWORD}
+            users_file = write_server_file(f"{self.users}-{server}", server, passwords) if wall else self.users
             for n, p in ports.items():
                 config = {"servername": server, "member": n, "configdirectory": f"{self.dir}/{n}",
-                          "partition-default": f"{self.dir}/{n}/mail", "users_file": self.users, "admins": "admin",
+                          "partition-default": f"{self.dir}/{n}/mail", "users_file": users_file, "admins": "admin",
                           "proxyservers": "frontend", "mupdate_server": "127.0.0.1", "mupdate_port": self.mupdate_port,
                           "mupdate_authname": server, "mupdate_password": PASSWORD, "sync_peers": peers,
                           "log_level": "debug", "loops": loops, "index_map_size": "256M", "login_delay_ms": "10", **SMALL_SEGMENTS, **tickets}

@@ -5,6 +5,8 @@ import contextlib
 import itertools
 import json
 import os
+import pathlib
+import re
 import socket
 import struct
 import time
@@ -18,6 +20,7 @@ Message = collections.namedtuple("Message", "kind id code flags count connection
 PING, STATUS, RELOAD, PASSWORD, MECHANISM, RESPONSE, ABANDON, RENEW, SOURCE, RECHECK, GROUPS, AUDIT, HTTP = range(13)
 IS_TLS, IS_LOOPBACK, HAS_DATA, IS_REPEATED, IS_CONSOLE = 1, 2, 32, 64, 128
 CONTINUE, OK, REFUSED, UNAVAILABLE = range(4)
+MAX_MAPPING = 200 << 20  # larger ones are a sanitizer's shadow, or reserved address space
 
 
 def varint(n):
@@ -72,11 +75,19 @@ def plain(user, account, secret):
     return base64.b64encode(f"{user}\0{account}\0{secret}".encode()).decode()
 
 
+def memory_of(daemon):
+    with open(f"/proc/{daemon.process.pid}/mem", "rb", 0) as memory:
+        for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{daemon.process.pid}/maps").read_text()):
+            size = int(end, 16) - int(start, 16)
+            with contextlib.suppress(OSError):  # it was unmapped meanwhile
+                yield os.pread(memory.fileno(), size, int(start, 16)).strip(b"\0") if size <= MAX_MAPPING else b""
+
+
 class Site(Murder):
     """The pair backenda, the server backendb, and the frontend .front with VALUES."""
 
-    def __init__(self, **values):
-        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True)
+    def __init__(self, restrict_backends=None, **values):
+        super().__init__(["fred"], {"backenda": ["backenda1", "backenda2"], "backendb": ["backendb1"]}, sieve=True, restrict_backends=restrict_backends)
         self.values, self.numbers = values, itertools.count()
         self.add_directory_status()
 

@@ -5,5 +5,7 @@
 #include "registry_txn.h"
 
 bool backend_wall_is_up(struct registry_txn *t);
+/* The same by this daemon's copy. */
+bool backend_wall_is_up_here(void);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "alloc.h"
 #include "map.h"
+#include "policy.h"
 #include "user_name.h"
 #include "users_private.h"
 
@@ -82,6 +83,38 @@ bool server_file_is_required(const struct config *c)
 {
 	return config_switch(c, "restrict_backends") && config_is_set(c, "servername") &&
 	       !config_is_set(c, "login_socket") && !config_is_set(c, "mupdate_listen");
+}
+
+/* A file that cannot be read or parsed is reported when it is opened. */
+static bool check_server_file(const struct config *c, const char *path, struct fault *why)
+{
+	struct buffer text = { 0 };
+	struct users_line line;
+	struct fault ignored;
+	bool ok = true;
+
+	(void)users_copy_others(path, BYTES_NONE, &text, &(bool){ false }, &ignored);
+	for (struct bytes rest = buffer_bytes(&text); ok && rest.n > 0;) {
+		if (users_line_parse(bytes_cut(&rest, '\n'), &line, &ignored) && line.name.n > 0 &&
+		    !server_line_is_for(&line.key, config_string(c, "servername")))
+			ok = config_fault(
+				c, "restrict_backends", why,
+				"needs a users_file that only this server uses; remove %.*s from %s, or set that password again with `roost user passwd -C %s`",
+				BYTES_FMT(line.name), path, config_path(c));
+	}
+	buffer_fini(&text);
+	return ok;
+}
+
+bool server_key_check_config(const struct config *c, struct fault *why)
+{
+	if (!server_file_is_required(c))
+		return true;
+	if (!auth_takes_passwords(c, true))
+		return config_fault(c, "restrict_backends", why, "needs PLAIN in sasl_mech_list");
+	if (auth_may_link(c, false, false) && !auth_may_send_plain(c, false, false))
+		return config_fault(c, "restrict_backends", why, "cannot be used with allowplaintext_daemons");
+	return !config_is_set(c, "users_file") || check_server_file(c, config_string(c, "users_file"), why);
 }
 
 bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,

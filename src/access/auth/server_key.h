@@ -9,9 +9,10 @@
 #include "users.h"
 
 #define SERVER_KEY_PREFIX "roost-key~"
+#define SERVER_KEY_LENGTH (sizeof(SERVER_KEY_PREFIX) - 1 + 2 * USERS_KEY_SIZE)
 
 struct server_key {
-	char text[sizeof(SERVER_KEY_PREFIX) + 2 * USERS_KEY_SIZE];
+	char text[SERVER_KEY_LENGTH + 1];
 };
 
 /* The first call for a server and a password takes a few milliseconds. */
@@ -20,6 +21,8 @@ bool server_key_matches(const struct users_key *line, struct bytes given);
 
 /* Whether C is the configuration of a backend with `restrict_backends`. */
 bool server_file_is_required(const struct config *c);
+/* False with WHY: such a backend could not check server keys. */
+bool server_key_check_config(const struct config *c, struct fault *why);
 /* Like users_set_password(), for the file of SERVER. The hash is quick, so the password must be a generated one. */
 bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,
                               struct fault *why);

@@ -56,6 +56,13 @@ static uint64_t derive_number(const uint8_t purpose[SECRET_DIGEST_SIZE], struct 
 	return number;
 }
 
+uint64_t ticket_worker_proof(const struct config *c)
+{
+	static const uint8_t for_workers[SECRET_DIGEST_SIZE] = "worker";
+
+	return derive_number(for_workers, bytes_of(config_string(c, "proxy_password")), 0);
+}
+
 static uint64_t id_of_ticket_key(struct bytes word)
 {
 	return (derive_number(for_key_ids, word, 0) & KEY_ID_BITS) | 1;

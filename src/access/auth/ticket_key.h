@@ -14,6 +14,8 @@
 bool ticket_key_check_config(const struct config *c, struct fault *why);
 /* Derive the key of one ticket from the word of `ticket_key` at INDEX. False: there is no such word. */
 bool ticket_key_derive(const struct config *c, size_t index, struct bytes salt, uint8_t key_r[SECRET_DIGEST_SIZE]);
+/* A number that only login processes can compute. Their workers' tickets have it, because backends know the key. */
+uint64_t ticket_worker_proof(const struct config *c);
 /* Append "ticket_keys" with a public id of each word to a JSON object, if the key is set. */
 void ticket_key_json(const struct config *c, struct buffer *to);
 

@@ -158,8 +158,7 @@ static bool check_name(struct bytes name, struct fault *why)
 	return true;
 }
 
-/* Copy the file's lines to B, but for NAME's. */
-static bool copy_others(const char *path, struct bytes name, struct buffer *b, bool *found_r, struct fault *why)
+bool users_copy_others(const char *path, struct bytes name, struct buffer *b, bool *found_r, struct fault *why)
 {
 	struct buffer text = { 0 };
 	int err;
@@ -215,7 +214,7 @@ bool users_set_key(const char *path, struct bytes name, const struct users_key *
 {
 	struct buffer text = { 0 };
 	int lock = check_name(name, why) ? lock_file(path, why) : -1;
-	bool found, ok = lock >= 0 && copy_others(path, name, &text, &found, why);
+	bool found, ok = lock >= 0 && users_copy_others(path, name, &text, &found, why);
 
 	if (ok) {
 		users_line_write(&text, name, key);
@@ -241,7 +240,7 @@ bool users_delete(const char *path, struct bytes name, struct fault *why)
 	struct buffer text = { 0 };
 	int lock = lock_file(path, why);
 	bool found = false;
-	bool ok = lock >= 0 && copy_others(path, name, &text, &found, why);
+	bool ok = lock >= 0 && users_copy_others(path, name, &text, &found, why);
 
 	if (ok && !found)
 		ok = fault_set(why, FAULT_CLIENT, "%s: no user \"%.*s\"", path, BYTES_FMT(name));
@@ -261,7 +260,7 @@ bool users_rename(const char *path, struct bytes from, struct bytes to, struct f
 	ok = ok && lock >= 0 && read_key(path, from, &key, why) && users_exists(path, to, &found, why);
 	if (ok && found)
 		ok = fault_set(why, FAULT_CLIENT, "%s: there is a user \"%.*s\" already", path, BYTES_FMT(to));
-	ok = ok && copy_others(path, from, &text, &found, why);
+	ok = ok && users_copy_others(path, from, &text, &found, why);
 	if (ok) {
 		users_line_write(&text, to, &key);
 		ok = file_replace(path, buffer_bytes(&text), 0600, why);
@@ -275,7 +274,7 @@ bool users_rename(const char *path, struct bytes from, struct bytes to, struct f
 bool users_exists(const char *path, struct bytes name, bool *found_r, struct fault *why)
 {
 	struct buffer text = { 0 };
-	bool ok = copy_others(path, name, &text, found_r, why);
+	bool ok = users_copy_others(path, name, &text, found_r, why);
 
 	buffer_fini(&text);
 	return ok;
@@ -284,7 +283,7 @@ bool users_exists(const char *path, struct bytes name, bool *found_r, struct fau
 char *users_spell(const char *path, const struct config *config, struct bytes name, struct fault *why)
 {
 	struct buffer text = { 0 }, spelled = { 0 };
-	bool found, ok = copy_others(path, name, &text, &found, why);
+	bool found, ok = users_copy_others(path, name, &text, &found, why);
 	struct bytes rest = buffer_bytes(&text), alike = BYTES_NONE;
 	struct users_line line;
 	size_t count = 0;

@@ -26,6 +26,8 @@ bool users_key_matches(const struct users_key *key, struct bytes password);
 /* Fill in StoredKey and ServerKey for the salt and the iterations of *KEY (RFC 5802 section 3). CLIENT_R, unless it is
  * NULL, receives the ClientKey. */
 bool users_derive(struct bytes password, struct users_key *key, uint8_t *client_r);
+/* Append the lines of the file at PATH to B, except NAME's. A missing file has none. */
+bool users_copy_others(const char *path, struct bytes name, struct buffer *b, bool *found_r, struct fault *why);
 /* Add or replace NAME's line in the file at PATH. */
 bool users_set_key(const char *path, struct bytes name, const struct users_key *key, struct fault *why);
 /* SASLprep (RFC 4013) for queries; a string it refuses is left as it is, and so matches only itself. The caller wipes

@@ -1,5 +1,6 @@
 layer_sources += files(
   'api_token.c',
+  'backend_login.c',
   'dkim_keys.c',
   'dkim_secret.c',
   'factor_check.c',

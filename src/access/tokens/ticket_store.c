@@ -9,7 +9,6 @@
 #include "clock.h"
 #include "list.h"
 #include "map.h"
-#include "sasl.h"
 #include "secret_digest.h"
 #include "url_token.h"
 
@@ -150,18 +149,6 @@ void ticket_store_get(uint64_t id, struct buffer *to)
 		t->was_used |= t->holders == 0;
 	}
 	unlock_tickets();
-}
-
-struct sasl_client *ticket_store_begin_login(uint64_t id, const char *user)
-{
-	const struct bytes account = bytes_of(config_string(tickets.config, "proxy_authname"));
-	struct buffer ticket = { 0 };
-	struct sasl_client *c;
-
-	ticket_store_get(id, &ticket);
-	c = sasl_client_new("PLAIN", account, bytes_of(user), buffer_bytes(&ticket));
-	buffer_fini(&ticket);
-	return c;
 }
 
 bool ticket_store_is_void(uint64_t id)

@@ -18,8 +18,6 @@ uint64_t ticket_store_add(const struct permit *p, const char *service, struct by
 void ticket_store_hold(uint64_t *held, uint64_t id);
 /* Append the ticket, if it is still there. */
 void ticket_store_get(uint64_t id, struct buffer *to);
-/* The client's side of SASL_TICKET, or NULL. */
-struct sasl_client *ticket_store_begin_login(uint64_t id, const char *user);
 /* Whether its renewal was refused. */
 bool ticket_store_is_void(uint64_t id);
 

@@ -136,7 +136,7 @@ static void begin_peer_call(void *arg)
 	const struct backend *b = c->backend;
 
 	c->began_ms = clock_mono_ms();
-	c->link = imap_peer_new(&peer_call_class, b->cfg, b->role->tls_client, c->address, c);
+	c->link = imap_peer_new(&peer_call_class, b->cfg, b->role->tls_client, c->request->server, c->address, c);
 	c->timer = timer_new(loop_current(), look_at_peer_call, c);
 	timer_start(c->timer, PEER_CALL_LOOK_MS, PEER_CALL_LOOK_MS);
 }

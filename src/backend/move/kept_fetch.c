@@ -145,7 +145,8 @@ static void begin_transfer(void *arg)
 {
 	struct kept_fetch *f = arg;
 
-	f->peer = imap_peer_new(&kept_source_class, f->backend->cfg, f->backend->role->tls_client, f->address, f);
+	f->peer = imap_peer_new(&kept_source_class, f->backend->cfg, f->backend->role->tls_client, f->source,
+	                        f->address, f);
 }
 
 /* ---- the task ---- */

@@ -10,6 +10,7 @@ struct kept_fetch {
 	struct backend *backend;
 	struct bytes name, source_partition;   /* borrowed until DONE */
 	struct bytes root;                     /* of the batches: NAME, without the final dot of a tree */
+	const char *source;                    /* its server; borrowed too */
 	char address[SERVICE_ADDRESS_MAX + 1]; /* of the source's master */
 	size_t partition;                      /* that gets the copy */
 	loop_fn *done;                         /* called exactly once, never from within */

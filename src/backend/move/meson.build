@@ -1,5 +1,6 @@
 layer_sources += files(
   'kept_fetch.c',
+  'kept_offers.c',
   'move_archive.c',
   'move_arrival.c',
   'move_leftovers.c',

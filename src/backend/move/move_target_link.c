@@ -210,7 +210,8 @@ void arriving_dial(struct arriving *a)
 	char address[SERVICE_ADDRESS_MAX + 1];
 
 	if (server_addresses_find(a->backend->server_addresses, a->source, address))
-		a->link = imap_peer_new(&source_class, a->backend->cfg, a->backend->role->tls_client, address, a);
+		a->link = imap_peer_new(&source_class, a->backend->cfg, a->backend->role->tls_client, a->source,
+		                        address, a);
 	else
 		source_lost(a, "its server has no master now");
 }

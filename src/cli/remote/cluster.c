@@ -7,10 +7,12 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "backend_login.h"
 #include "directory_link.h"
 #include "location.h"
 #include "mailbox_type.h"
 #include "names.h"
+#include "registry_remote.h"
 #include "words.h"
 
 #define READ_MS 5000
@@ -120,6 +122,32 @@ static bool read_cluster_through(struct directory_link *l, const struct config *
 	return connect_to_roost_directory(l, config, why) && call_directory(l, call, why);
 }
 
+struct key_question {
+	const struct config *config;
+	bool needs_password;
+};
+
+static bool read_use_of_keys(void *arg, struct registry_txn *t, struct fault *why)
+{
+	struct key_question *q = arg;
+
+	q->needs_password = !backends_take_keys(t, q->config);
+	return true;
+}
+
+static void note_key_servers(const struct config *config, struct cluster *c)
+{
+	struct key_question q = { .config = config };
+	struct fault ignored;
+
+	if (!config_switch(config, "restrict_backends") ||
+	    (registry_remote_try(config, read_use_of_keys, &q, &ignored) && q.needs_password))
+		return;
+	for (size_t i = 0; i < c->member_count; i++)
+		(void)snprintf(c->members[i].at.key_server, sizeof(c->members[i].at.key_server), "%s",
+		               c->members[i].server);
+}
+
 bool cluster_read(const struct config *config, struct cluster *c, struct fault *why)
 {
 	if (!read_cluster_through(directory_link_shared(), config, c, why)) {
@@ -134,6 +162,7 @@ bool cluster_read(const struct config *config, struct cluster *c, struct fault *
 		qsort(c->fronts, c->front_count, sizeof(*c->fronts), node_order);
 	for (size_t i = 0; i < c->front_count; i++)
 		c->fronts[i].at.frontend = c->fronts[i].name;
+	note_key_servers(config, c);
 	return true;
 }
 

@@ -6,6 +6,8 @@
 #include "login_ticket.h"
 #include "net_address.h"
 #include "separation.h"
+#include "server_key.h"
+#include "ticket_key.h"
 
 #define ADMIN_CONNECT_MS 5000
 #define ADMIN_IDLE_MS 60000
@@ -21,13 +23,28 @@ void imap_admin_set_patience(uint64_t ms)
 static const char *ticket_for_frontend(const struct config *config, const char *frontend)
 {
 	static _Thread_local char password[1024];
-	const char *account = config_string(config, "proxy_authname");
+	const struct permit permit = { .id = frontend,
+		                       .secret = ticket_worker_proof(config),
+		                       .holder.name = config_string(config, "proxy_authname") };
 	struct buffer ticket = { 0 };
 
-	ticket_issue(config, TICKET_FOR_FRONTENDS, &(struct permit){ .id = frontend, .holder.name = account }, &ticket);
+	ticket_issue(config, TICKET_FOR_FRONTENDS, &permit, &ticket);
 	(void)snprintf(password, sizeof(password), TICKET_PASSWORD_PREFIX "%.*s", BYTES_FMT(buffer_bytes(&ticket)));
 	buffer_fini(&ticket);
 	return password;
+}
+
+/* The result lasts until this thread's next call. */
+static const char *secret_for_daemon(const struct config *config, const struct services *at, const char *password)
+{
+	static _Thread_local struct server_key key;
+
+	if (at->frontend != NULL && is_login_process(config))
+		return ticket_for_frontend(config, at->frontend);
+	if (at->key_server[0] == '\0' || password == NULL)
+		return password;
+	key = server_key_make(at->key_server, password);
+	return key.text;
 }
 
 struct client_stream_options imap_admin_options(const struct config *config, const struct services *at,
@@ -44,9 +61,8 @@ struct client_stream_options imap_admin_options(const struct config *config, con
 		/* No certificate is issued for 127.0.0.1. */
 		.tls = { .ca_file = config_string(config, "tls_client_ca_file"), .is_unverified = is_local },
 		.user = config_string(config, is_proxy ? "proxy_authname" : "mupdate_authname"),
-		.password = at->frontend != NULL && is_login_process(config)
-		                    ? ticket_for_frontend(config, at->frontend)
-		                    : config_string(config, is_proxy ? "proxy_password" : "mupdate_password"),
+		.password = secret_for_daemon(config, at,
+		                              config_string(config, is_proxy ? "proxy_password" : "mupdate_password")),
 		.authzid = authzid,
 		.connect_timeout_ms = ADMIN_CONNECT_MS,
 		.idle_timeout_ms = ADMIN_IDLE_MS,

@@ -21,7 +21,7 @@ static struct sieve_remote *open_at(const struct config *config, const struct se
 		                         .ca_file = options.tls.ca_file,
 		                         .is_plain = options.is_plain,
 		                         .master = options.user,
-		                         .password = options.password,
+		                         .password = arena_str(a, bytes_of(options.password)),
 		                         .is_in_cluster = true };
 	r = sieve_remote_open(server, user, a, why);
 	/* The same account has just logged in by IMAP, so the server is changing its role, or the user is moving. */

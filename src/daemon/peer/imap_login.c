@@ -47,13 +47,12 @@ static enum imap_login_result authenticate(struct imap_login *g, struct conn *c,
 
 	if (!peer_link_may_login(cfg, c, g->address, why_r))
 		return IMAP_LOGIN_FAILED;
-	g->sasl = g->ticket != 0
-	                  ? ticket_store_begin_login(g->ticket, g->user)
-	                  : sasl_client_new(mechanism, bytes_of(g->account), bytes_of(g->user), bytes_of(g->password));
+	g->sasl = backend_login_begin(cfg, mechanism, &g->as);
 	if (g->sasl == NULL || sasl_client_step(g->sasl, BYTES_NONE, &first, &why) == SASL_FAIL) {
 		result = fail(why_r, "cannot authenticate");
 	} else {
-		(void)snprintf(prefix, sizeof(prefix), "FA AUTHENTICATE %s ", g->ticket != 0 ? SASL_TICKET : mechanism);
+		(void)snprintf(prefix, sizeof(prefix), "FA AUTHENTICATE %s ",
+		               g->as.ticket != 0 ? SASL_TICKET : mechanism);
 		g->state = IMAP_LOGIN_AUTH;
 		if (g->position != NULL)
 			position_line_send(g->position, c);
@@ -118,7 +117,7 @@ static enum imap_login_result on_auth(struct imap_login *g, struct conn *c, cons
 	} else if (bytes_equal_str(r->tag, "FA") && bytes_equal_nocase_str(r->code, "UNAVAILABLE")) {
 		/* Nothing is wrong with the account. */
 		result = fail(why_r,
-		              ticket_store_refused(g->ticket, r->text, "it is not the master, or has a problem"));
+		              ticket_store_refused(g->as.ticket, r->text, "it is not the master, or has a problem"));
 	} else if (bytes_equal_str(r->tag, "FA") && !bytes_equal_nocase_str(r->word, "OK")) {
 		g->on_refused(g, r->rest);
 		result = fail(why_r, "it refuses this daemon's account");

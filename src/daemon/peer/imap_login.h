@@ -4,6 +4,7 @@
 #ifndef ROOST_PEER_IMAP_LOGIN_H
 #define ROOST_PEER_IMAP_LOGIN_H
 
+#include "backend_login.h"
 #include "buffer.h"
 #include "config.h"
 #include "conn.h"
@@ -22,11 +23,10 @@ enum imap_login_state {
 /* Zero-initialise. What the first fields point to is lent for the exchange. */
 struct imap_login {
 	const struct config *config;
-	struct tls_context *tls;        /* for STARTTLS */
-	const char *account, *password; /* the daemon's own */
-	const char *address, *user;     /* user "": for the daemon itself */
-	uint64_t ticket;                /* replaces the password unless it is 0 (ticket_store.h) */
-					/* The backend refuses the account, with ANSWER: an operator has to know. */
+	struct tls_context *tls; /* for STARTTLS */
+	const char *address;
+	struct backend_login as;
+	/* The backend refuses the account, with ANSWER: an operator has to know. */
 	void (*on_refused)(const struct imap_login *login, struct bytes answer);
 	/* Learns whether the backend accepts positions, and sends the first one before the login. May be NULL. */
 	struct position_sender *position;

@@ -16,7 +16,7 @@ struct imap_peer {
 	const struct imap_peer_class *class;
 	void *arg;
 	struct conn *conn;
-	char *address;
+	char *server, *address;
 	struct imap_login login;
 	struct imap_client *client;
 	bool is_ready;
@@ -137,12 +137,13 @@ static void on_peer_closed(struct conn *c, void *arg, const struct fault *why)
 	}
 	imap_login_fini(&p->login);
 	imap_client_free(&p->client);
+	free(p->server);
 	free(p->address);
 	free(p);
 }
 
 struct imap_peer *imap_peer_new(const struct imap_peer_class *class, const struct config *config,
-                                struct tls_context *tls, const char *address, void *arg)
+                                struct tls_context *tls, const char *server, const char *address, void *arg)
 {
 	static const struct conn_events events = { .on_ready = on_peer_connected,
 		                                   .on_input = on_peer_input,
@@ -152,6 +153,7 @@ struct imap_peer *imap_peer_new(const struct imap_peer_class *class, const struc
 
 	p->class = class;
 	p->arg = arg;
+	p->server = must_strdup(server);
 	p->address = must_strdup(address);
 	p->client = imap_client_new(NULL);
 	p->client->name = "it";
@@ -159,10 +161,11 @@ struct imap_peer *imap_peer_new(const struct imap_peer_class *class, const struc
 	p->login = (struct imap_login){
 		.config = config,
 		.tls = tls,
-		.account = config_string(config, class->is_cyrus ? "proxy_authname" : "mupdate_authname"),
-		.password = config_string(config, class->is_cyrus ? "proxy_password" : "mupdate_password"),
 		.address = p->address,
-		.user = "",
+		.as = { .server = class->is_cyrus ? NULL : p->server,
+		        .account = config_string(config, class->is_cyrus ? "proxy_authname" : "mupdate_authname"),
+		        .password = config_string(config, class->is_cyrus ? "proxy_password" : "mupdate_password"),
+		        .user = "" },
 		.on_refused = log_refused_account
 	};
 	p->conn = conn_dial(loop_current(), p->address, NULL, PEER_DIAL_MS, &events, p);

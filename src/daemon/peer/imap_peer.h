@@ -32,9 +32,9 @@ struct imap_peer_class {
 	void (*raw_input)(void *arg, struct bytes in);
 };
 
-/* Dial ADDRESS. CLASS, CONFIG and TLS (for STARTTLS) must outlive the peer. */
+/* Dial SERVER at ADDRESS. CLASS, CONFIG and TLS (for STARTTLS) must outlive the peer. */
 struct imap_peer *imap_peer_new(const struct imap_peer_class *class, const struct config *config,
-                                struct tls_context *tls, const char *address, void *arg);
+                                struct tls_context *tls, const char *server, const char *address, void *arg);
 /* End the connection; no callback follows. Sets *P to NULL; NULL is allowed. */
 void imap_peer_free(struct imap_peer **p);
 

@@ -88,7 +88,7 @@ static void autocreate_or_refuse(struct caller_login *l, struct bytes inbox)
 	         (l->link = own_link_start(l->user.shard, server, l->user.name, &events, l)) == NULL)
 		retry_caller_login(l, "No server can create the INBOX now.");
 	else
-		l->link->login.ticket = l->user.ticket;
+		l->link->login.as.ticket = l->user.ticket;
 }
 
 /* ---- the user's own account ---- */

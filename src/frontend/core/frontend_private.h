@@ -144,8 +144,6 @@ typedef void fe_shard_fn(struct fe_shard *shard, const char *name);
 void frontend_post_to_shards(struct frontend *fe, fe_shard_fn *fn, struct bytes name);
 /* For line_session_init(). */
 struct line_server frontend_line_server(struct frontend *fe);
-/* A login of the frontend's at the backend at ADDRESS for USER ("": for itself); all is lent. */
-struct imap_login frontend_imap_login(const struct frontend *fe, const char *address, const char *user);
 /* The names that USER has for mailboxes, with those of the directory (names.h). */
 struct names frontend_names(const struct frontend *fe, struct bytes user, bool is_admin);
 /* names_to_internal(), with the result in A. It is empty if EXTERNAL is invalid. */

@@ -371,9 +371,9 @@ struct imap_link *imap_link_get(struct fe_imap *s, const char *server, const cha
 	l->session = s;
 	l->epoch = epoch;
 	l->login = must_alloc(sizeof(*l->login));
-	*l->login = frontend_imap_login(fe_imap_frontend(s), l->base.address, l->base.user);
+	*l->login = frontend_imap_login(fe_imap_frontend(s), l->base.server, l->base.address, l->base.user);
 	fe_link_use_ticket(&l->base, s->auth.login.ticket);
-	l->login->ticket = l->base.ticket;
+	l->login->as.ticket = l->base.ticket;
 	l->login->position = &l->base.position;
 	list_push(&s->links, &l->in_session);
 	fe_watch_dialled(s, l);

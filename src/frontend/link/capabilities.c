@@ -15,6 +15,7 @@
 #include "alloc.h"
 #include "backoff.h"
 #include "capabilities_merge.h"
+#include "fe_link.h"
 #include "frontend_private.h"
 #include "log.h"
 #include "login_ticket.h"
@@ -47,7 +48,7 @@ struct known {
 struct look {
 	struct known *known; /* NULL: nobody wants to know any more */
 	struct conn *conn;
-	char address[LOCATIONS_ADDRESS_MAX];
+	char server[LOCATIONS_SERVER_MAX], address[LOCATIONS_ADDRESS_MAX];
 	struct imap_login login;
 	bool has_greeted, is_shed, has_sent_clock, is_done;
 	const char *refusal; /* why the login failed */
@@ -316,7 +317,8 @@ static void try_look(void *arg)
 	l = must_calloc(1, sizeof(*l));
 	l->known = k;
 	(void)snprintf(l->address, sizeof(l->address), "%s", address);
-	l->login = frontend_imap_login(c->fe, l->address, "");
+	(void)snprintf(l->server, sizeof(l->server), "%s", k->name);
+	l->login = frontend_imap_login(c->fe, l->server, l->address, "");
 	k->look = l;
 	c->looks++;
 	outcomes_begin_login(c->fe->outcomes, k->name);

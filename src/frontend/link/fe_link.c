@@ -7,6 +7,7 @@
 
 #include "alloc.h"
 #include "base64.h"
+#include "log.h"
 #include "outcomes.h"
 #include "peer_link.h"
 #include "policy.h"
@@ -123,10 +124,36 @@ static void forget_initial(struct fe_link *l)
 	l->initial = NULL;
 }
 
+static void account_refused(const struct imap_login *login, struct bytes answer)
+{
+	log_event(LOG_ERROR, "frontend.imap.auth_refused", LOG_STR("backend", login->address),
+	          LOG_BYTES("answer", answer));
+}
+
+static struct backend_login describe_login(const struct frontend *fe, const char *server, const char *user)
+{
+	return (struct backend_login){ .server = locations_is_roost_server(fe->locations, bytes_of(server)) ? server
+		                                                                                            : NULL,
+		                       .account = config_string(fe->config, "proxy_authname"),
+		                       .password = config_string(fe->config, "proxy_password"),
+		                       .user = user };
+}
+
+struct imap_login frontend_imap_login(const struct frontend *fe, const char *server, const char *address,
+                                      const char *user)
+{
+	return (struct imap_login){ .config = fe->config,
+		                    .tls = fe->tls_client,
+		                    .address = address,
+		                    .as = describe_login(fe, server, user),
+		                    .on_refused = account_refused };
+}
+
 bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 {
 	const struct config *cfg = l->shard->fe->config;
 	const bool is_tls = conn_is_tls(l->conn), is_loopback = conn_is_loopback(l->conn);
+	struct backend_login as = describe_login(l->shard->fe, l->server, l->user);
 	const char *mechanism, *refusal;
 
 	if (offers_tls && !is_tls && !is_loopback && peer_link_uses_tls(cfg)) {
@@ -147,9 +174,8 @@ bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms)
 		fe_link_send_position(l); /* some of a user's rights are decided at the login */
 	forget_initial(l);
 	sasl_client_free(&l->sasl);
-	l->sasl = l->ticket != 0 ? ticket_store_begin_login(l->ticket, l->user)
-	                         : sasl_client_new(mechanism, bytes_of(config_string(cfg, "proxy_authname")),
-	                                           bytes_of(l->user), bytes_of(config_string(cfg, "proxy_password")));
+	as.ticket = l->ticket;
+	l->sasl = backend_login_begin(cfg, mechanism, &as);
 	if (l->sasl == NULL || !step_sasl(l, mechanism, BYTES_NONE))
 		fe_link_fail(l, "cannot authenticate");
 	return true;

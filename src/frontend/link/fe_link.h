@@ -20,6 +20,7 @@
 #define ROOST_FRONTEND_LINK_FE_LINK_H
 
 #include "frontend_private.h"
+#include "imap_login.h"
 #include "position_line.h"
 
 #define FE_LINK_LOGIN_MS 10000
@@ -96,6 +97,9 @@ void *fe_link_dial(const struct fe_link_protocol *protocol, struct fe_shard *sha
  * authenticate with the best of MECHANISMS (separated by spaces). Returns false, having done nothing, if only the last
  * step is left and no mechanism is usable. */
 bool fe_link_log_in(struct fe_link *l, bool offers_tls, struct bytes mechanisms);
+/* IMAP's login at SERVER for USER, or with "" for the frontend itself. It borrows the arguments. */
+struct imap_login frontend_imap_login(const struct frontend *fe, const char *server, const char *address,
+                                      const char *user);
 /* Discards unconsumed input. */
 void fe_link_start_tls(struct fe_link *l);
 /* Returns false, having sent nothing, if the challenge is invalid. */

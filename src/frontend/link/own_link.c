@@ -200,7 +200,7 @@ struct own_link *own_link_dial(struct fe_shard *shard, const char *server, const
 	l->events = events;
 	l->arg = arg;
 	l->epoch = epoch;
-	l->login = frontend_imap_login(shard->fe, l->base.address, l->base.user);
+	l->login = frontend_imap_login(shard->fe, l->base.server, l->base.address, l->base.user);
 	l->login.position = &l->base.position;
 	l->collector.limits = (struct imap_limits){ .line = OWN_LINK_MAX_LINE,
 		                                    .literal = OWN_LINK_MAX_RESPONSE,

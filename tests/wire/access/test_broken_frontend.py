@@ -20,10 +20,9 @@ from authenticator import App, Person
 from jmap import Client, message
 from mupdate import Mupdate
 from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, ROOST, TICKET_KEY, Raw, reload, scram_line, status, wait_for
-from separated import Channel, Site, plain
+from separated import Channel, Site, memory_of, plain
 
 MASTER_PASSWORD = "opens-every-mailbox-" + os.urandom(8).hex()
-MAX_MAPPING = 200 << 20  # larger ones are a sanitizer's shadow, or reserved address space
 
 
 @pytest.fixture(scope="module")
@@ -33,14 +32,6 @@ def site():
     users.write_text(re.sub("(?m)^frontend:.*\n", scram_line("frontend", MASTER_PASSWORD), users.read_text()))
     with s:
         yield s
-
-
-def memory_of(daemon):
-    with open(f"/proc/{daemon.process.pid}/mem", "rb", 0) as memory:
-        for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{daemon.process.pid}/maps").read_text()):
-            size = int(end, 16) - int(start, 16)
-            with contextlib.suppress(OSError):  # it was unmapped meanwhile
-                yield os.pread(memory.fileno(), size, int(start, 16)).strip(b"\0") if size <= MAX_MAPPING else b""
 
 
 def files_of(front):

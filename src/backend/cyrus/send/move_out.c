@@ -490,7 +490,7 @@ static void out_dial(void *arg)
 	} else {
 		(void)map_put(&b->move_source->outgoing, o->copy.root, o);
 		o->awaits_cyrus = true;
-		o->link = imap_peer_new(&cyrus_class, b->cfg, b->role->tls_client,
+		o->link = imap_peer_new(&cyrus_class, b->cfg, b->role->tls_client, o->target,
 		                        arena_printf(&o->arena, "%s:%u", o->target, service_port(SERVICE_IMAP)), o);
 	}
 }

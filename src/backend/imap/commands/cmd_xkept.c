@@ -8,6 +8,7 @@
 #include "imap_writer.h"
 #include "intent_batch.h"
 #include "kept_fetch.h"
+#include "kept_offers.h"
 #include "log.h"
 #include "mime_headline.h"
 #include "parcel_stream.h"
@@ -157,6 +158,13 @@ static bool has_only_kept(struct store *store, struct bytes prefix)
 	return ok && it.result == STORE_OK;
 }
 
+/* OFFER name server */
+static enum cmd_step offer_kept_mailbox(struct session *s, struct command *cmd)
+{
+	kept_offer(cmd->c.words[ARG_NAME], cmd->c.words[ARG_SECOND]);
+	return answer_ok(cmd, "offered");
+}
+
 /* READ name partition [level [archive]]: earlier sources refuse the last two, so the target sends them only if it needs
  * to. */
 static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
@@ -167,6 +175,9 @@ static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 	struct fault why;
 	size_t partition;
 
+	if (!s->identity.is_admin && !kept_may_read(cmd->c.words[ARG_NAME], bytes_of(s->identity.authcid)))
+		return answer_no(cmd, "NOPERM",
+		                 "restrict_backends is in force, and no command has offered this mailbox");
 	if (cmd->c.word_count > ARG_THIRD && !bytes_to_u64(cmd->c.words[ARG_THIRD], UINT32_MAX, &tree.target_level))
 		return answer_bad(cmd, "READ takes a mailbox, a partition and a format level");
 	if (cmd->c.word_count > ARG_THIRD + 1)
@@ -221,6 +232,7 @@ static enum cmd_step fetch_kept_mailbox(struct session *s, struct command *cmd)
 	f.arg = sub = new_own_submission(s, kept_mailbox_fetched);
 	f.name = arena_copy(&sub->arena, cmd->c.words[ARG_NAME]);
 	f.root = kept_root(f.name);
+	f.source = arena_str(&sub->arena, cmd->c.words[ARG_THIRD]);
 	f.source_partition = arena_copy(&sub->arena, cmd->c.words[ARG_FOURTH]);
 	sub->state = arena_alloc(&sub->arena, sizeof(f));
 	*(struct kept_fetch *)sub->state = f;
@@ -444,13 +456,10 @@ static const struct kept_subcommand {
 	size_t min_arguments, max_arguments;
 	enum cmd_step (*run)(struct session *s, struct command *cmd);
 } kept_subcommands[] = {
-	{ "LIST", 3, 3, list_kept_mailboxes },
-	{ "READ", 2, 4, read_kept_mailbox },
-	{ "FETCH", 4, 4, fetch_kept_mailbox },
-	{ "REMOVE", 2, 2, remove_kept_mailbox },
-	{ "REMOVE", 3, 1 + MAX_REMOVED, remove_kept_mailboxes },
-	{ "EXPUNGED", 2, 2, list_expunged_messages },
-	{ "UNDELETE", 3, 3, undelete_expunged },
+	{ "LIST", 3, 3, list_kept_mailboxes },        { "OFFER", 2, 2, offer_kept_mailbox },
+	{ "READ", 2, 4, read_kept_mailbox },          { "FETCH", 4, 4, fetch_kept_mailbox },
+	{ "REMOVE", 2, 2, remove_kept_mailbox },      { "REMOVE", 3, 1 + MAX_REMOVED, remove_kept_mailboxes },
+	{ "EXPUNGED", 2, 2, list_expunged_messages }, { "UNDELETE", 3, 3, undelete_expunged },
 	{ "DESCRIBE", 2, 2, describe_expunged },
 };
 

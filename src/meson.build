@@ -100,7 +100,27 @@ layer_uses = {
   'backend/imap': ['backend/cyrus', 'backend/jmap'],
   'backend': ['backend/upkeep', 'backend/admin', 'backend/lmtp', 'backend/pop3', 'backend/imap'],
 
-  'frontend': ['base', 'autoconfig', 'trace', 'mime', 'names', 'search', 'imap', 'lmtp', 'mta', 'pop3', 'managesieve', 'jmap', 'call', 'sieve', 'mupdate', 'http', 'http_server', 'net', 'client', 'auth', 'login', 'session', 'kv', 'grants', 'peer', 'admin', 'role', 'registry', 'runner', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'dav', 'postfix', 'channel', 'groups'],
+  'frontend/locations': ['base', 'names', 'mupdate', 'net', 'kv', 'grants', 'peer', 'registry', 'accounts', 'auth'],
+  'frontend/core': ['trace', 'mime', 'search', 'imap', 'lmtp', 'pop3', 'managesieve', 'call', 'sieve', 'client', 'login', 'session', 'admin', 'role', 'runner', 'audit', 'sources', 'tokens', 'channel', 'groups', 'frontend/locations'],
+  'frontend/outcomes': ['frontend/core'],
+  'frontend/link': ['frontend/outcomes'],
+  'frontend/accounts': ['frontend/core'],
+  'frontend/imap': ['frontend/link'],
+  'frontend/lmtp': ['frontend/link'],
+  'frontend/pop3': ['frontend/link'],
+  'frontend/managesieve': ['frontend/link'],
+  'frontend/login': ['frontend/imap'],
+  'frontend': ['frontend/accounts', 'frontend/lmtp', 'frontend/pop3', 'frontend/managesieve', 'frontend/login'],
+  'frontend/http': ['http', 'http_server', 'autoconfig', 'dav', 'frontend/core'],
+  'frontend/call': ['jmap', 'frontend/link', 'frontend/http'],
+  'frontend/jmap': ['frontend/call'],
+  'frontend/dav': ['frontend/call'],
+  'frontend/web': ['frontend/login', 'frontend/http'],
+  'frontend/path': ['jmap', 'frontend/lmtp'],
+  'frontend/mta': ['mta', 'frontend/path'],
+  'frontend/policy': ['sending', 'frontend/mta'],
+  'frontend/queue': ['postfix', 'frontend/core'],
+  'frontend/site': ['frontend/web', 'frontend/policy', 'frontend/queue'],
 
   'directory/records': ['base', 'names', 'mupdate', 'replica', 'net', 'auth', 'kv', 'grants', 'client', 'peer', 'registry', 'runner', 'accounts'],
   'directory/etcd': ['etcd', 'admin', 'login', 'role', 'directory/records'],
@@ -142,7 +162,7 @@ layer_uses = {
 }
 
 # The layers that supply the rows of wings.c. No layer of a daemon's core uses them.
-wing_layers = []
+wing_layers = ['frontend/jmap', 'frontend/dav', 'frontend/site']
 
 embed_files = find_program('embed-files')
 group_sources = find_program('group-sources')

@@ -5,6 +5,11 @@
 #include "config.h"
 #include "fault.h"
 
+/* The rows of the wings (fe_part.h), which are in libraries of their own. */
+extern const struct fe_part fe_jmap_wing, fe_dav_wing, fe_site_wing;
+/* WINGS ends with NULL, and is not copied. Call this first; without it, only the core runs. */
+void frontend_set_wings(const struct fe_part *const *wings);
+
 /* Run the role on this thread until SIGTERM or SIGINT. False with WHY where it could not start; true after an orderly
  * end. */
 bool frontend_run(const struct config *config, struct fault *why);

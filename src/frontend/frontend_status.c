@@ -1,20 +1,13 @@
 /* frontend_status.c - what a frontend tells of itself on admin_listen. Any thread. */
+#include "frontend_status.h"
+
 #include "capabilities.h"
-#include "fe_call.h"
-#include "fe_dav.h"
-#include "fe_domain_status.h"
-#include "fe_mx.h"
-#include "fe_queue.h"
-#include "fe_web.h"
-#include "frontend_private.h"
+#include "fe_part.h"
 #include "json.h"
-#include "local_account.h"
 #include "login_monitor.h"
-#include "mail_path.h"
 #include "metric.h"
 #include "on_demand.h"
 #include "outcomes.h"
-#include "public_site.h"
 #include "registry_link.h"
 #include "role.h"
 
@@ -69,9 +62,7 @@ void frontend_status_json(void *arg, struct buffer *to)
 {
 	struct frontend *fe = arg;
 	const struct readiness now = role_readiness(fe->role);
-	struct public_site site = fe_dav_public_site(fe);
 
-	site.has_signer = local_account_exists(config_string(fe->config, "dkim_signer"));
 	buffer_add_u8(to, '{');
 	json_key_string(to, "role", BYTES_LIT("frontend"));
 	json_key_string(to, "name", bytes_of(fe->name));
@@ -81,21 +72,16 @@ void frontend_status_json(void *arg, struct buffer *to)
 	json_key_u64(to, "lmtp_sessions", atomic_load(&fe->lmtp_sessions));
 	json_key_u64(to, "managesieve_sessions", role_connections(fe->role, "sieve_listen"));
 	json_key_u64(to, "pop3_sessions", atomic_load(&fe->pop3_sessions));
-	json_key_u64(to, "http_connections", fe_web_connections(fe));
 	json_key_u64(to, "accepted", atomic_load(&fe->accepted));
 	json_key_u64(to, "refused", atomic_load(&fe->refused));
 	json_key_u64(to, "resent", atomic_load(&fe->resent));
 	locations_status_json(fe->locations, to);
 	json_key_u64(to, "waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	outcomes_json(fe->outcomes, to);
-	mail_path_json(fe->mail_path, to);
-	fe_queue_json(to);
-	fe_mx_json(to);
-	login_monitor_json(to);
 	if (!role_is_separated(fe->role) && bytes_equal_str(bytes_of(config_path(fe->config)), INSTALLED_FRONTEND))
 		json_key_bool(to, "can_separate", true);
-	fe_domain_status_json(fe->config, site.has_signer, to);
-	public_site_json(&site, to);
+	FE_PARTS_EACH (part, fe, status_json)
+		part->status_json(fe, to);
 	role_facts_json(fe->role, to);
 	buffer_add_u8(to, '}');
 }
@@ -108,10 +94,6 @@ void frontend_metrics(void *arg, struct buffer *to)
 	metric_add(to, "roost_frontend_lmtp_sessions", atomic_load(&fe->lmtp_sessions));
 	metric_add(to, "roost_frontend_managesieve_sessions", role_connections(fe->role, "sieve_listen"));
 	metric_add(to, "roost_frontend_pop3_sessions", atomic_load(&fe->pop3_sessions));
-	metric_add(to, "roost_frontend_http_connections", fe_web_connections(fe));
-	metric_add(to, "roost_frontend_http_responses_total", atomic_load(&fe->http.responses));
-	metric_add(to, "roost_frontend_http_refusals_total", atomic_load(&fe->http.refusals));
-	fe_calls_metrics(fe->calls, to);
 	metric_add(to, "roost_frontend_draining", role_is_draining(fe->role));
 	metric_add(to, "roost_frontend_logins_total", atomic_load(&fe->logins));
 	metric_add(to, "roost_frontend_login_failures_total", atomic_load(&fe->login_failures));
@@ -128,8 +110,8 @@ void frontend_metrics(void *arg, struct buffer *to)
 		login_service_metrics(fe->login_service, to);
 	metric_add(to, "roost_frontend_waiting_deliveries", atomic_load(&fe->waiting_deliveries));
 	outcomes_metrics(fe->outcomes, to);
-	mail_path_metrics(fe->mail_path, to);
-	fe_queue_metrics(to);
+	FE_PARTS_EACH (part, fe, metrics)
+		part->metrics(fe, to);
 	role_facts_metrics(fe->role, to);
 	tls_metrics(fe->tls, to);
 }

@@ -1,5 +1,7 @@
 /* frontend_sources.c - starts the LDAP or SQL source, which needs the list of mailboxes to create accounts. */
-#include "frontend_private.h"
+#include "fe_accounts_part.h"
+#include "fe_part.h"
+#include "source_driver.h"
 #include "sources_host.h"
 
 /* The caller frees the result. */
@@ -45,9 +47,22 @@ static bool choose_source_server(void *arg, struct bytes user, struct buffer *to
 	return found;
 }
 
-bool frontend_open_sources(struct frontend *fe, struct fault *why)
+static bool open_sources(struct frontend *fe, struct fault *why)
 {
 	const struct sources_host host = { fe->config, fe->users, find_source_inbox, choose_source_server, fe };
 
 	return sources_open(&host, why);
 }
+
+static void close_sources(struct frontend *fe)
+{
+	sources_close();
+}
+
+const struct fe_part fe_sources_part = {
+	.processes = FE_IN_BOTH,
+	FE_NEEDS(&fe_names_part),
+	FE_CHECKS(source_check_config),
+	.begin = open_sources,
+	.close = close_sources,
+};

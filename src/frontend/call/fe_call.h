@@ -16,6 +16,7 @@
 #include "call_wire.h"
 #include "fe_pause.h"
 #include "frontend_private.h"
+#include "http_server.h"
 #include "jmap_json.h"
 
 #define FE_CALL_ID_SIZE 34
@@ -32,13 +33,9 @@ struct fe_calls {
 	atomic_uint_fast64_t requests[HTTP_MAIL_PROTOCOLS], errors[HTTP_MAIL_PROTOCOLS], resent[HTTP_MAIL_PROTOCOLS];
 };
 
-/* On the main thread: before the loops start, and after they have ended. */
-struct fe_calls *fe_calls_new(void);
-void fe_calls_free(struct fe_calls **calls);
+extern const struct fe_part fe_calls_part;
 /* The frontend stops. On the shard's loop. */
 void fe_calls_end_shard(struct fe_shard *shard);
-/* Any thread. */
-void fe_calls_metrics(struct fe_calls *calls, struct buffer *to);
 
 /* ---- users ---- */
 

@@ -3,6 +3,7 @@
 
 #include "alloc.h"
 #include "fe_call.h"
+#include "fe_web.h"
 #include "jmap_limits.h"
 #include "jmap_request.h"
 #include "metric.h"
@@ -31,24 +32,24 @@ static const struct {
 	[FE_CALL_FEED] = { .max = DAV_MAX_CONCURRENT_FEEDS },
 };
 
-struct fe_calls *fe_calls_new(void)
+static bool begin_calls(struct frontend *fe, struct fault *why)
 {
-	struct fe_calls *calls = must_calloc(1, sizeof(*calls));
-
-	pthread_mutex_init(&calls->lock, NULL);
-	return calls;
+	fe->calls = must_calloc(1, sizeof(*fe->calls));
+	pthread_mutex_init(&fe->calls->lock, NULL);
+	return true;
 }
 
-void fe_calls_free(struct fe_calls **calls)
+static void close_calls(struct frontend *fe)
 {
-	pthread_mutex_destroy(&(*calls)->lock);
-	map_fini(&(*calls)->loads);
-	free(*calls);
-	*calls = NULL;
+	pthread_mutex_destroy(&fe->calls->lock);
+	map_fini(&fe->calls->loads);
+	free(fe->calls);
 }
 
-void fe_calls_metrics(struct fe_calls *calls, struct buffer *to)
+static void write_call_metrics(struct frontend *fe, struct buffer *to)
 {
+	struct fe_calls *calls = fe->calls;
+
 	metric_add(to, "roost_frontend_jmap_requests_total", atomic_load(&calls->requests[HTTP_JMAP]));
 	metric_add(to, "roost_frontend_jmap_calls_total", atomic_load(&calls->jmap_calls));
 	metric_add(to, "roost_frontend_jmap_failures_total", atomic_load(&calls->errors[HTTP_JMAP]));
@@ -57,6 +58,15 @@ void fe_calls_metrics(struct fe_calls *calls, struct buffer *to)
 	metric_add(to, "roost_frontend_dav_failures_total", atomic_load(&calls->errors[HTTP_DAV]));
 	metric_add(to, "roost_frontend_dav_resent_total", atomic_load(&calls->resent[HTTP_DAV]));
 }
+
+const struct fe_part fe_calls_part = {
+	.processes = FE_IN_BOTH,
+	FE_NEEDS(&fe_http_part),
+	.begin = begin_calls,
+	.close = close_calls,
+	.end_shard = fe_calls_end_shard,
+	.metrics = write_call_metrics,
+};
 
 bool fe_call_admit(const struct fe_caller *user, enum fe_call_work work, struct buffer *problem)
 {

@@ -3,9 +3,8 @@
 #include "frontend_private.h"
 
 #include "certificate_watch.h"
-#include "fe_mx.h"
+#include "fe_part.h"
 #include "log.h"
-#include "mail_path.h"
 #include "reload_state.h"
 #include "tls_public.h"
 
@@ -25,7 +24,8 @@ static void load_public_certificates(void *arg)
 		log_event(LOG_ERROR, "tls.certificate.unusable", LOG_FAULT(&problems.at[i]));
 	reload_state_set(RELOAD_PUBLIC_CERTIFICATES, problems.count > 0 ? problems.at[0].what : NULL);
 	fault_list_fini(&problems);
-	fe_mx_examine(fe);
+	FE_PARTS_EACH (part, fe, examine_certificates)
+		part->examine_certificates(fe);
 }
 
 static void reload_changed_certificates(void *fe)
@@ -46,8 +46,8 @@ static void finish_reload(void *arg)
 	const bool is_outdated = fe->certificate_reloads > 1;
 
 	fe->certificate_reloads = 0;
-	if (fe_mx_awaits_mta())
-		mail_path_start(fe->mail_path);
+	FE_PARTS_EACH (part, fe, certificates_reloaded)
+		part->certificates_reloaded(fe);
 	if (is_outdated && !fe->is_stopping)
 		frontend_reload_certificates(fe);
 	else

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "frontend_private.h"
+#include "fe_part.h"
 #include "log.h"
 #include "user_name.h"
 
@@ -28,9 +28,11 @@ static bool first_mailbox(void *arg, struct bytes prefix, struct buffer *name)
 	return name->n > before;
 }
 
-void frontend_names_init(struct frontend *fe)
+static bool begin_names(struct frontend *fe, struct fault *why)
 {
 	fe->mailbox_names = (struct names_source){ first_mailbox, fe, login_service_groups(fe->login_service) };
+	login_service_know_mailboxes(fe->login_service, &fe->mailbox_names);
+	return true;
 }
 
 struct names frontend_names(const struct frontend *fe, struct bytes user, bool is_admin)
@@ -119,7 +121,7 @@ void frontend_names_check(struct frontend *fe)
 	check_step(fe->name_check);
 }
 
-void frontend_names_stop(struct frontend *fe)
+static void stop_name_check(struct frontend *fe)
 {
 	struct name_check *a = fe->name_check;
 
@@ -132,3 +134,5 @@ void frontend_names_stop(struct frontend *fe)
 	buffer_fini(&a->names);
 	free(a);
 }
+
+const struct fe_part fe_names_part = { .processes = FE_IN_BOTH, .begin = begin_names, .stop = stop_name_check };

@@ -5,7 +5,6 @@
 #include <stdatomic.h>
 
 #include "conn.h"
-#include "http_connection.h"
 #include "imap_login.h"
 #include "inflight.h"
 #include "list.h"
@@ -32,7 +31,7 @@ struct fe_shard {
 	struct frontend *fe;
 	struct loop *loop;
 	struct list sessions;     /* struct fe_session */
-	struct list disabled;     /* fe_imap_sessions.c */
+	struct list disabled;     /* fe_session.c */
 	struct map imap_sessions; /* struct fe_imap by id: who waits for something may be gone when it comes */
 	struct list links;        /* struct fe_link, in use */
 	struct list lmtp_idle;    /* struct fe_link, not in use */
@@ -42,6 +41,8 @@ struct fe_shard {
 	size_t dialled_again;   /* struct imap_link, of sessions that lost their server, not logged in yet */
 	bool is_ending;
 };
+
+#define FE_MAX_PARTS 32
 
 struct capabilities;
 struct role;
@@ -55,6 +56,9 @@ struct frontend {
 	struct users *users;
 	struct login_service *login_service;
 	struct tls_context *tls, *tls_client;
+
+	const struct fe_part *parts[FE_MAX_PARTS + 1]; /* those that have begun, and NULL */
+	size_t part_count;
 
 	struct fe_shard *shards;
 	struct locations *locations;
@@ -70,7 +74,7 @@ struct frontend {
 	_Atomic uint64_t max_message; /* of the configuration; SIGHUP sets them */
 	_Atomic uint64_t progress_ms;
 	struct inflight inflight;
-	struct http_service http;
+	struct http_service *http;
 	struct fe_calls *calls;
 	struct fe_push *push;
 	struct smtp_sessions *smtp_sessions;
@@ -118,17 +122,13 @@ struct fe_session {
 void fe_session_begin(struct fe_session *s, const struct fe_session_class *class, struct frontend *fe,
                       const struct conn *c);
 void fe_session_notice(struct fe_session *s, enum fe_notice why);
-/* fe_imap_sessions.c: end the struct fe_session SESSION, whose permit is revoked. */
+/* End the struct fe_session SESSION, whose permit is revoked. */
 void fe_session_revoke(void *session, const char *reason);
+/* Append the line of XSESSIONS for S. */
+void fe_session_write(struct buffer *to, const struct fe_session *s, const struct fe_session_facts *f);
+/* Append and forget the lines of the sessions that have just ended because USER was disabled. */
+void fe_sessions_report_disabled(struct fe_shard *shard, const char *user, struct buffer *to);
 void fe_sessions_forget_disabled(struct fe_shard *shard);
-
-/* frontend_status.c: for struct admin_source. */
-const char *frontend_role(const struct readiness *r);
-readiness_fn frontend_conditions;
-readiness_fn frontend_copy_conditions; /* those that a login process has too */
-void frontend_probe(void *arg);
-void frontend_status_json(void *arg, struct buffer *to);
-void frontend_metrics(void *arg, struct buffer *to);
 
 /* frontend_certificates.c: read tls_public_dir. This blocks. */
 void frontend_load_certificates(struct frontend *fe);
@@ -142,19 +142,18 @@ void frontend_tree_moved(void *arg, struct bytes root);
 /* Call FN with a copy of NAME on the loop of each shard, unless the frontend is stopping. On the home loop. */
 typedef void fe_shard_fn(struct fe_shard *shard, const char *name);
 void frontend_post_to_shards(struct frontend *fe, fe_shard_fn *fn, struct bytes name);
+/* Whether the conditions of frontend_status.c leave GATE open. Any thread. */
+bool frontend_allows(struct frontend *fe, enum gate gate);
 /* For line_session_init(). */
 struct line_server frontend_line_server(struct frontend *fe);
 /* The names that USER has for mailboxes, with those of the directory (names.h). */
 struct names frontend_names(const struct frontend *fe, struct bytes user, bool is_admin);
 /* names_to_internal(), with the result in A. It is empty if EXTERNAL is invalid. */
 struct bytes fe_internal_name(const struct names *n, struct bytes external, struct arena *a);
-void frontend_names_init(struct frontend *fe);
-/* After frontend_names_init(). False with WHY. */
-bool frontend_open_sources(struct frontend *fe, struct fault *why);
+extern const struct fe_part fe_names_part;
 /* Warn of users who have mailboxes under two names that differ in capitals only. The first call reads the list,
  * in the background. */
 void frontend_names_check(struct frontend *fe);
-void frontend_names_stop(struct frontend *fe);
 struct fe_shard *fe_shard_of(struct frontend *fe, const struct loop *loop);
 /* An id that no other has, chosen at random: 32 hex digits. Backends know by it what they are sent twice. */
 #define FRONTEND_ID_SIZE 33
@@ -166,8 +165,5 @@ struct fe_wait {
 /* How long to wait until the next look, of what may wait until DEADLINE_MS: short while a failover may be under way,
  * then ever longer, since thousands may wait for a server that is gone. */
 uint64_t fe_wait_ms(struct fe_wait *w, uint64_t deadline_ms, uint64_t now_ms);
-
-void fe_lmtp_accept(struct conn *c, void *frontend);
-void fe_lmtp_end_idle(struct fe_shard *sh);
 
 #endif

@@ -3,10 +3,8 @@
 #define ROOST_FRONTEND_DAV_FE_DAV_H
 
 #include "frontend_private.h"
-#include "public_site.h"
+#include "http_server.h"
 
-/* public_site_of(), without calendars if this build has none. */
-struct public_site fe_dav_public_site(const struct frontend *fe);
 /* Whether this frontend serves DAV, and calendars if NEEDS_CALENDARS is set. If not, X has its response.
  * Otherwise it has the fields that keep browsers from running its content. */
 bool fe_dav_check_offered(const struct frontend *fe, struct http_exchange *x, bool needs_calendars);

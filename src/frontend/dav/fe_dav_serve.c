@@ -10,14 +10,6 @@
 #define HOME_METHODS DISCOVERY_METHODS ", PUT, POST, DELETE, COPY, MOVE, MKCOL, MKCALENDAR, ACL"
 #define SEARCH_CLASSES ", calendarserver-principal-property-search, calendarserver-principal-search"
 
-struct public_site fe_dav_public_site(const struct frontend *fe)
-{
-	struct public_site site = public_site_of(fe->config);
-
-	site.has_caldav = site.has_caldav && ical_is_built();
-	return site;
-}
-
 bool fe_dav_check_offered(const struct frontend *fe, struct http_exchange *x, bool needs_calendars)
 {
 	const char *problem = !config_switch(fe->config, "dav") ? "CalDAV and CardDAV are turned off (dav: no)."

@@ -11,4 +11,5 @@ layer_sources += files(
   'fe_dav_request.c',
   'fe_dav_search.c',
   'fe_dav_serve.c',
+  'fe_dav_wing.c',
 )

@@ -4,64 +4,15 @@
 #include <stdlib.h>
 
 #include "alloc.h"
-#include "dav_path.h"
-#include "fe_api.h"
-#include "fe_dav.h"
-#include "fe_jmap_service.h"
-#include "fe_mx.h"
-#include "fe_push.h"
+#include "http_connection.h"
 #include "http_relay.h"
+#include "json.h"
+#include "metric.h"
+#include "net_address.h"
+#include "public_site.h"
 #include "role.h"
 #include "separation.h"
-
-enum web_ports {
-	WEB_USERS = 1,
-	WEB_ADMINS = 2,
-	WEB_BOTH = WEB_USERS | WEB_ADMINS,
-	WEB_ANY_CASE = 4,
-	WEB_READS_BODY = 8, /* the handler calls http_read_body() */
-	WEB_SECRET_PATH = 16,
-};
-
-/* The first row that matches wins. An asterisk in a path stands for any text. WEB_ANY_CASE is about the path. */
-static const struct web_mount {
-	enum web_ports ports;
-	const char *path;
-	void (*handler)(struct frontend *fe, struct http_exchange *x);
-} mounts[] = {
-	{ WEB_ADMINS | WEB_READS_BODY, API_PREFIX "/*" API_UPLOAD_SUFFIX, fe_api_serve_admin },
-	{ WEB_USERS | WEB_READS_BODY, API_PREFIX "/*" API_UPLOAD_SUFFIX, fe_api_serve_user },
-	{ WEB_ADMINS, API_PREFIX "/*", fe_api_serve_admin },
-	{ WEB_USERS, API_PREFIX "/*", fe_api_serve_user },
-	{ WEB_ADMINS, "/", fe_web_serve_console },
-	{ WEB_ADMINS, "/console/*", fe_web_serve_console },
-	{ WEB_ADMINS, "/shared/*", fe_web_serve_console },
-	{ WEB_USERS, "/", fe_web_serve_root },
-	{ WEB_USERS, "/account", fe_web_serve_account },
-	{ WEB_USERS, "/account/*", fe_web_serve_account },
-	{ WEB_USERS, "/shared/*", fe_web_serve_account },
-	{ WEB_USERS, "/.well-known/jmap", fe_jmap_serve_session },
-	{ WEB_USERS, "/jmap/session", fe_jmap_serve_session },
-	{ WEB_USERS | WEB_READS_BODY, "/jmap/api", fe_jmap_serve_api },
-	{ WEB_USERS | WEB_READS_BODY, "/jmap/upload/*", fe_jmap_serve_upload },
-	{ WEB_USERS, "/jmap/download/*", fe_jmap_serve_download },
-	{ WEB_USERS, "/jmap/eventsource", fe_push_serve_event_source },
-	{ WEB_USERS, FE_WEBSOCKET_PATH, fe_push_serve_websocket },
-	{ WEB_USERS, FE_JMAP_TICKET_PATH, fe_jmap_serve_ticket },
-	{ WEB_USERS, "/.well-known/caldav*", fe_web_redirect_to_dav },
-	{ WEB_USERS, "/.well-known/carddav*", fe_web_redirect_to_dav },
-	{ WEB_USERS | WEB_SECRET_PATH, DAV_FEEDS "*", fe_dav_serve_feed },
-	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX, fe_dav_serve },
-	{ WEB_USERS | WEB_READS_BODY, DAV_PREFIX "/*", fe_dav_serve },
-	{ WEB_USERS, FE_RESOURCE_METADATA "*", fe_web_serve_resource_metadata },
-	{ WEB_USERS, "/.well-known/acme-challenge/*", fe_web_serve_acme_challenge },
-	{ WEB_USERS, "/.well-known/mta-sts.txt", fe_web_serve_mta_sts },
-	{ WEB_USERS, "/.well-known/autoconfig/mail/config-v1.1.xml", fe_web_serve_autoconfig },
-	{ WEB_USERS, "/mail/config-v1.1.xml", fe_web_serve_autoconfig },
-	{ WEB_USERS, "/mail.mobileconfig", fe_web_serve_apple_profile },
-	{ WEB_USERS | WEB_ANY_CASE, "/autodiscover/autodiscover.xml", fe_web_serve_autodiscover },
-	{ WEB_USERS | WEB_ANY_CASE, "/autodiscover/autodiscover.json*", fe_web_serve_autodiscover_json },
-};
+#include "tls_public.h"
 
 struct fe_web {
 	struct fe_session base;
@@ -83,15 +34,33 @@ static bool is_mounted_at(const struct web_mount *mount, struct bytes path)
 	return (mount->ports & WEB_ANY_CASE) != 0 ? bytes_equal_nocase(path, pattern) : bytes_equal(path, pattern);
 }
 
+/* The first mount at PATH that has all of FLAGS, or NULL. */
+static const struct web_mount *find_mount(const struct frontend *fe, enum web_ports flags, struct bytes path)
+{
+	FE_PARTS_EACH (part, fe, mounts) {
+		for (const struct web_mount *m = part->mounts; m->path != NULL; m++) {
+			if ((m->ports & flags) == flags && is_mounted_at(m, path))
+				return m;
+		}
+	}
+	return NULL;
+}
+
 static bool handler_reads_body(void *arg, struct bytes path)
 {
 	const struct fe_web *s = arg;
+	const struct web_mount *mount = find_mount(s->base.shard->fe, s->port, path);
 
-	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
-		if ((mounts[i].ports & s->port) != 0 && is_mounted_at(&mounts[i], path))
-			return (mounts[i].ports & WEB_READS_BODY) != 0;
-	}
-	return false;
+	return mount != NULL && (mount->ports & WEB_READS_BODY) != 0;
+}
+
+/* RFC 6797. With the cluster's certificate, the field would keep users from accepting their browser's warning. */
+static void add_hsts(const struct frontend *fe, struct http_exchange *x)
+{
+	const struct http_request *r = http_request_of(x);
+
+	if (r->is_tls && fe->tls != NULL && tls_public_covers(fe->tls, net_address_host(r->host)))
+		http_add_field(x, "Strict-Transport-Security", BYTES_LIT("max-age=31536000"));
 }
 
 static bool is_console_session(void *arg)
@@ -103,25 +72,22 @@ static void route_web_request(void *arg, struct http_exchange *x)
 {
 	const struct fe_web *s = arg;
 	struct frontend *fe = s->base.shard->fe;
-	const char *problem = "There is nothing at this path.";
+	const struct bytes path = http_request_of(x)->path;
+	const struct web_mount *own = find_mount(fe, s->port, path);
+	const struct web_mount *mount = own != NULL ? own : find_mount(fe, WEB_USERS, path);
 
 	if (role_is_draining(fe->role))
 		http_connection_retire(s->http);
-	fe_web_add_hsts(fe, x);
-	for (size_t i = 0; i < sizeof(mounts) / sizeof(mounts[0]); i++) {
-		if (!is_mounted_at(&mounts[i], http_request_of(x)->path))
-			continue;
-		if ((mounts[i].ports & WEB_SECRET_PATH) != 0)
-			http_hide_path(x);
-		if ((mounts[i].ports & s->port) != 0) {
-			mounts[i].handler(fe, x);
-			return;
-		}
-		if (s->port == WEB_ADMINS)
-			problem =
-				"This is the administrators' port. That page is at the port for users (https_listen).";
-	}
-	http_respond_problem(x, 404, "%s", problem);
+	add_hsts(fe, x);
+	if (mount != NULL && (mount->ports & WEB_SECRET_PATH) != 0)
+		http_hide_path(x);
+	if (own != NULL)
+		own->handler(fe, x);
+	else if (mount != NULL)
+		http_respond_problem(
+			x, 404, "This is the administrators' port. That page is at the port for users (https_listen).");
+	else
+		http_respond_problem(x, 404, "There is nothing at this path.");
 }
 
 static void add_web_metadata_url(void *arg, struct http_exchange *x, struct buffer *to)
@@ -137,7 +103,7 @@ static void dismiss_web_session(struct fe_session *base, enum fe_notice why)
 static const struct fe_session_class web_class = { .notice = dismiss_web_session };
 
 /* A connection outlives this call, but the session after it may be a handler's, which ends with its request. */
-void fe_web_end_sessions(struct fe_shard *shard)
+static void fe_web_end_sessions(struct fe_shard *shard)
 {
 	for (struct list *m = shard->sessions.next; m != &shard->sessions; m = m->next) {
 		struct fe_session *s = LIST_OBJECT(m, struct fe_session, in_shard);
@@ -161,13 +127,13 @@ static struct fe_web *accept_web_session(struct frontend *fe, struct conn *c, en
 
 	s->port = port;
 	fe_session_begin(&s->base, &web_class, fe, c);
-	s->http = http_connection_new(&fe->http, c, s);
+	s->http = http_connection_new(fe->http, c, s);
 	if (s->base.shard->is_ending)
 		http_connection_stop(s->http);
 	return s;
 }
 
-void fe_web_accept_relayed(struct frontend *fe, struct conn *c, bool is_console)
+static void fe_web_accept_relayed(struct frontend *fe, struct conn *c, bool is_console)
 {
 	const struct fe_web *s = accept_web_session(fe, c, is_console ? WEB_ADMINS : WEB_USERS);
 
@@ -179,24 +145,26 @@ void fe_web_accept_relayed(struct frontend *fe, struct conn *c, bool is_console)
 static void route_relayed_request(void *arg, struct http_exchange *x)
 {
 	const struct fe_web *s = arg;
+	struct frontend *fe = s->base.shard->fe;
+	const struct web_mount *mount = find_mount(fe, s->port | WEB_RELAYED, http_request_of(x)->path);
 
-	if (bytes_starts(http_request_of(x)->path, BYTES_LIT(API_PREFIX "/")))
-		(s->port == WEB_ADMINS ? fe_api_serve_admin : fe_api_serve_user)(s->base.shard->fe, x);
+	if (mount != NULL)
+		mount->handler(fe, x);
 	else
 		http_respond_problem(x, 404, "There is nothing at this path.");
 }
 
-void fe_web_accept_user(struct conn *c, void *frontend)
+static void fe_web_accept_user(struct conn *c, void *frontend)
 {
 	(void)accept_web_session(frontend, c, WEB_USERS);
 }
 
-void fe_web_accept_admin(struct conn *c, void *frontend)
+static void fe_web_accept_admin(struct conn *c, void *frontend)
 {
 	(void)accept_web_session(frontend, c, WEB_ADMINS);
 }
 
-uint64_t fe_web_connections(struct frontend *fe)
+static uint64_t fe_web_connections(struct frontend *fe)
 {
 	return role_connections(fe->role, "http_listen") + role_connections(fe->role, "https_listen") +
 	       role_connections(fe->role, "api_listen");
@@ -212,20 +180,37 @@ static unsigned listening_port(const struct frontend *fe, const char *key)
 	return bytes_to_u64(bytes_from(address, bytes_rfind(address, ':') + 1), UINT16_MAX, &port) ? (unsigned)port : 0;
 }
 
-void fe_web_begin(struct frontend *fe)
+static bool begin_http(struct frontend *fe, struct fault *why)
 {
-	fe->http.config = fe->config;
-	fe->http.login_service = fe->login_service;
-	fe->http.inflight = &fe->inflight;
-	fe->http.add_metadata_url = add_web_metadata_url;
-	fe->http.handle = is_login_process(fe->config) ? route_relayed_request : route_web_request;
-	fe->http.reads_body = handler_reads_body;
-	fe->http.is_console = is_console_session;
-	fe->http.closed = free_web_session;
+	fe->http = must_calloc(1, sizeof(*fe->http));
+	fe->http->config = fe->config;
+	fe->http->login_service = fe->login_service;
+	fe->http->inflight = &fe->inflight;
+	fe->http->add_metadata_url = add_web_metadata_url;
+	fe->http->handle = is_login_process(fe->config) ? route_relayed_request : route_web_request;
+	fe->http->reads_body = handler_reads_body;
+	fe->http->is_console = is_console_session;
+	fe->http->closed = free_web_session;
 	fe->http_port = listening_port(fe, "http_listen");
 	fe->https_port = listening_port(fe, "https_listen");
-	if (!is_login_process(fe->config))
-		fe_mx_begin(fe);
+	return true;
+}
+
+static void close_http(struct frontend *fe)
+{
+	free(fe->http);
+}
+
+static void write_http_status(struct frontend *fe, struct buffer *to)
+{
+	json_key_u64(to, "http_connections", fe_web_connections(fe));
+}
+
+static void write_http_metrics(struct frontend *fe, struct buffer *to)
+{
+	metric_add(to, "roost_frontend_http_connections", fe_web_connections(fe));
+	metric_add(to, "roost_frontend_http_responses_total", atomic_load(&fe->http->responses));
+	metric_add(to, "roost_frontend_http_refusals_total", atomic_load(&fe->http->refusals));
 }
 
 bool fe_web_require_get(struct http_exchange *x, const char *detail)
@@ -236,3 +221,28 @@ bool fe_web_require_get(struct http_exchange *x, const char *detail)
 	http_respond_problem(x, 405, "%s", detail);
 	return false;
 }
+
+static const struct web_mount oauth_mounts[] = {
+	{ WEB_USERS, FE_RESOURCE_METADATA "*", fe_web_serve_resource_metadata },
+	{ 0 },
+};
+
+static const struct fe_part http_ports_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_SERVICES({ .key = "http_listen", .accept = fe_web_accept_user, HTTP_SERVICE },
+	            { .key = "https_listen", .is_tls = true, .accept = fe_web_accept_user, HTTP_SERVICE },
+	            { .key = "api_listen", .may_be_tls = true, .accept = fe_web_accept_admin, HTTP_SERVICE }),
+	FE_CHECKS(public_site_check_config),
+	.mounts = oauth_mounts,
+	.status_json = write_http_status,
+	.metrics = write_http_metrics,
+};
+
+const struct fe_part fe_http_part = {
+	.processes = FE_IN_BOTH,
+	FE_NEEDS(&http_ports_part),
+	.begin = begin_http,
+	.close = close_http,
+	.end_shard = fe_web_end_sessions,
+	.accept_relayed_http = fe_web_accept_relayed,
+};

@@ -2,19 +2,34 @@
 #ifndef ROOST_FRONTEND_WEB_FE_WEB_H
 #define ROOST_FRONTEND_WEB_FE_WEB_H
 
-#include "frontend_private.h"
+#include "fe_part.h"
 #include "http_server.h"
+#include "public_site.h"
 
-/* Before the first connection, on the main thread. */
-void fe_web_begin(struct frontend *fe);
-void fe_web_accept_user(struct conn *c, void *frontend);
-void fe_web_accept_admin(struct conn *c, void *frontend);
-/* The frontend stops. On the shard's loop. */
-void fe_web_end_sessions(struct fe_shard *shard);
-/* Any thread. */
-uint64_t fe_web_connections(struct frontend *fe);
+enum web_ports {
+	WEB_USERS = 1,
+	WEB_ADMINS = 2,
+	WEB_BOTH = WEB_USERS | WEB_ADMINS,
+	WEB_ANY_CASE = 4,
+	WEB_READS_BODY = 8, /* the handler calls http_read_body() */
+	WEB_SECRET_PATH = 16,
+	WEB_RELAYED = 32, /* a login process serves it too */
+};
+
+/* The first row that matches wins, and a row without a path ends a table. An asterisk in a path stands for any text.
+ * WEB_ANY_CASE is about the path. */
+struct web_mount {
+	enum web_ports ports;
+	const char *path;
+	void (*handler)(struct frontend *fe, struct http_exchange *x);
+};
+
+/* A part that has mounts needs this one. */
+extern const struct fe_part fe_http_part;
 
 /* fe_web_origin.c */
+/* public_site_of(), without calendars if this build has none. */
+struct public_site fe_web_public_site(const struct frontend *fe);
 /* Append the scheme, host and port by which the client of X reaches the site, as in "https://mail.example.org". */
 void fe_web_add_origin(const struct frontend *fe, struct http_exchange *x, struct buffer *to);
 /* Whether the request has no Origin, or is from a page at the address that it was sent to. At the port for users, the
@@ -23,16 +38,16 @@ bool fe_web_is_from_own_origin(const struct frontend *fe, struct http_exchange *
 /* Whether the client claims to use HTTPS. Anybody can, so this may only shape the response to that client. */
 bool fe_web_claims_https(struct http_exchange *x);
 
-/* fe_web_pages.c: the handlers for the files of src/web/. */
-void fe_web_serve_console(struct frontend *fe, struct http_exchange *x);
-void fe_web_serve_account(struct frontend *fe, struct http_exchange *x);
-/* The root leads browsers to the account page, and is a collection for DAV's methods. */
-void fe_web_serve_root(struct frontend *fe, struct http_exchange *x);
-void fe_web_redirect_to_dav(struct frontend *fe, struct http_exchange *x);
-
-/* fe_web_tls.c */
-void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x);
-void fe_web_add_hsts(const struct frontend *fe, struct http_exchange *x);
+/* fe_web_redirect.c */
+void fe_web_redirect(struct http_exchange *x, struct bytes location);
+/* Whether X has come from another host without TLS. */
+bool fe_web_is_exposed(struct http_exchange *x);
+/* Whether it has, although users are offered HTTPS. */
+bool fe_web_must_use_https(const struct frontend *fe, struct http_exchange *x);
+/* Redirect to the same path at HOST. PORT is 0 if HOST is complete. */
+void fe_web_redirect_to_https(struct http_exchange *x, struct bytes host, unsigned port);
+/* Redirect to the same path at the users' port for HTTPS. */
+void fe_web_redirect_to_https_port(const struct frontend *fe, struct http_exchange *x);
 
 /* fe_web_oauth.c. The path of a resource follows this one. */
 #define FE_RESOURCE_METADATA "/.well-known/oauth-protected-resource"
@@ -40,19 +55,7 @@ void fe_web_serve_resource_metadata(struct frontend *fe, struct http_exchange *x
 /* Append the URL of the metadata for the path of X, if it has any. */
 void fe_web_add_metadata_url(const struct frontend *fe, struct http_exchange *x, struct buffer *to);
 
-/* fe_acme.c */
-void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x);
-
-/* fe_autoconfig.c: for Thunderbird, Apple's devices and Outlook. */
-void fe_web_serve_autoconfig(struct frontend *fe, struct http_exchange *x);
-void fe_web_serve_apple_profile(struct frontend *fe, struct http_exchange *x);
-void fe_web_serve_autodiscover(struct frontend *fe, struct http_exchange *x);
-void fe_web_serve_autodiscover_json(struct frontend *fe, struct http_exchange *x);
-
 /* Returns whether the method is GET or HEAD. Otherwise it responds with status 405 and DETAIL. */
 bool fe_web_require_get(struct http_exchange *x, const char *detail);
-
-/* In a login process: the input of C begins with a complete WIRE_HTTP. */
-void fe_web_accept_relayed(struct frontend *fe, struct conn *c, bool is_console);
 
 #endif

@@ -1,6 +1,15 @@
 /* fe_web_origin.c - the origin at which a client sees this frontend, which a reverse proxy hides by changing Host. */
 #include "fe_web.h"
+#include "ical.h"
 #include "public_site.h"
+
+struct public_site fe_web_public_site(const struct frontend *fe)
+{
+	struct public_site site = public_site_of(fe->config);
+
+	site.has_caldav = site.has_caldav && ical_is_built();
+	return site;
+}
 
 static bool is_public_origin(const struct frontend *fe, struct bytes origin)
 {

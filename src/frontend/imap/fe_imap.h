@@ -90,6 +90,7 @@ struct fe_imap {
 	uint64_t changes;
 };
 
+extern const struct fe_part fe_imap_part;
 void fe_imap_accept(struct conn *c, void *frontend);
 
 /* fe_imap_session.c */

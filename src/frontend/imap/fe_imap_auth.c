@@ -6,11 +6,11 @@
 #include "fe_imap_command.h"
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
-#include "fe_jmap_service.h"
+#include "fe_part.h"
 #include "log.h"
 #include "login_admins.h"
-#include "policy.h"
 #include "managesieve_front.h"
+#include "policy.h"
 #include "words.h"
 
 /* Backends that are dialled later learn nothing of the login: they may follow on one that was lost. */
@@ -20,7 +20,11 @@
  */
 static bool add_jmap_url(struct fe_imap *s, struct buffer *to)
 {
-	return s->user != NULL && s->auth.suits_jmap && fe_jmap_add_session_url(fe_imap_frontend(s), s->conn, to);
+	const struct frontend *fe = fe_imap_frontend(s);
+
+	FE_PARTS_EACH (part, fe, add_jmap_url)
+		return s->user != NULL && s->auth.suits_jmap && part->add_jmap_url(fe, s->conn, to);
+	return false;
 }
 
 static void add_jmap_capability(struct fe_imap *s, struct buffer *out)
@@ -112,7 +116,8 @@ static void logged_in(struct fe_imap *s, struct bytes tag, struct bytes user)
 	s->auth.authcid = bytes_to_str(bytes_of(s->auth.identity.authcid));
 	s->auth.account = s->auth.identity.account;
 	s->auth.identity.account = NULL;
-	s->auth.suits_jmap = s->auth.identity.suits_jmap && fe_jmap_has_account(fe, user);
+	FE_PARTS_EACH (part, fe, has_jmap_account)
+		s->auth.suits_jmap = s->auth.identity.suits_jmap && part->has_jmap_account(fe, user);
 	conn_set_user(s->conn, s->user);
 	s->is_admin = auth_is_admin(fe->config, user);
 	s->names = frontend_names(fe, bytes_of(s->user), s->is_admin);

@@ -10,6 +10,7 @@
 #include "fe_imap_link.h"
 #include "fe_imap_notify.h"
 #include "fe_imap_operation.h"
+#include "fe_part.h"
 
 #define CLIENT_CHECK_MS 20
 #define MAX_CHECK_DOUBLINGS 7
@@ -270,3 +271,9 @@ void fe_imap_accept(struct conn *c, void *arg)
 	else
 		greet(s);
 }
+
+const struct fe_part fe_imap_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_SERVICES({ .key = "imap_listen", .accept = fe_imap_accept, IMAP_SERVICE },
+	            { .key = "imaps_listen", .is_tls = true, .accept = fe_imap_accept, IMAP_SERVICE }),
+};

@@ -21,3 +21,4 @@ layer_sources += files(
   'fe_imap_sessions.c',
   'fe_imap_watch.c',
 )
+layer_dirs = ['operations']

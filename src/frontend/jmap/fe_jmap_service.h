@@ -3,6 +3,7 @@
 #define ROOST_FRONTEND_JMAP_FE_JMAP_SERVICE_H
 
 #include "frontend_private.h"
+#include "http_server.h"
 
 /* Append the URL of the Session resource for the client of another protocol on C. False, with nothing appended: JMAP is
  * not offered to it or not by all servers, or the site's name is unknown. */

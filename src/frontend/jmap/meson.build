@@ -9,4 +9,6 @@ layer_sources += files(
   'fe_jmap_session.c',
   'fe_jmap_ticket.c',
   'fe_jmap_upload.c',
+  'fe_jmap_wing.c',
 )
+layer_dirs = ['push']

@@ -11,9 +11,6 @@
 #include "buffer.h"
 #include "bytes.h"
 
-/* What a server offers is stored beside the mailbox list, under this and its name. */
-#define CAPABILITIES_KEY_PREFIX "capabilities/"
-
 struct frontend;
 struct capabilities;
 

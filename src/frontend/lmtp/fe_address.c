@@ -324,7 +324,7 @@ enum fe_address_result fe_address_resolve(struct fe_lookup *l, struct bytes addr
 	struct registry_txn *t;
 	enum fe_address_result result;
 
-	if (!readiness_check(frontend_conditions, l->fe, GATE_CLIENTS))
+	if (!frontend_allows(l->fe, GATE_CLIENTS))
 		return fe_address_defer(l, "the mailbox list is not there yet");
 	if (naming_misreads(l->fe->config, address))
 		return fe_address_defer(l, NAMING_DEFERRAL_TEXT);

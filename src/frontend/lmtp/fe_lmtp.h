@@ -122,4 +122,9 @@ void lmtp_link_write_message(struct lmtp_link *l, struct fe_message *m);
 /* Give it back for others (IS_CLEAN) or end it; no event comes after. */
 void lmtp_link_release(struct lmtp_link *l, bool is_clean);
 
+/* Close the shard's pool of links. */
+void fe_lmtp_end_idle(struct fe_shard *sh);
+
+extern const struct fe_part fe_lmtp_part;
+
 #endif

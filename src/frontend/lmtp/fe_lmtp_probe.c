@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "fe_lmtp_session.h"
-#include "mail_path.h"
+#include "fe_part.h"
 #include "probe_address.h"
 
 bool fe_lmtp_probe_rcpt(struct fe_lmtp *s, struct bytes address)
@@ -25,8 +25,10 @@ bool fe_lmtp_probe_rcpt(struct fe_lmtp *s, struct bytes address)
 
 void fe_lmtp_probe_end(struct fe_lmtp *s)
 {
-	if (!s->is_over_size && s->no_room == NULL)
-		mail_path_receive(s->base.shard, bytes_of(s->probe_id), buffer_bytes(&s->body));
+	if (!s->is_over_size && s->no_room == NULL) {
+		FE_PARTS_EACH (part, s->fe, receive_probe)
+			part->receive_probe(s->base.shard, bytes_of(s->probe_id), buffer_bytes(&s->body));
+	}
 	line_session_reply(&s->line, "250 2.0.0 the probe is discarded");
 	fe_lmtp_reset(s);
 }

@@ -10,8 +10,12 @@
 #include "alloc.h"
 #include "fe_lmtp.h"
 #include "lmtp_data.h"
+#include "outcomes.h"
 #include "peer_link.h"
 #include "probe_address.h"
+
+#define PROBE_TIMEOUT_MS 5000
+#define PROBE_LINES 150 /* of 64 bytes, which is more than a jumbo frame */
 
 enum { RELAY_MAIL, RELAY_RCPT_OR_RSET, RELAY_DATA, RELAY_MESSAGE };
 
@@ -119,4 +123,24 @@ void lmtp_relay_begin(struct fe_shard *sh, const struct lmtp_relay *relay, struc
 	lmtp_data_write(&r->wire, message);
 	r->timer = timer_new(sh->loop, on_relay_timer, r);
 	timer_start(r->timer, 0, 0);
+}
+
+static void end_delivery_probe(struct frontend *fe, const struct lmtp_relay *relay, const char *why)
+{
+	outcomes_note_delivery(fe->outcomes, relay->server, relay->number,
+	                       (struct probe_result){ .why = why, .is_shed = relay->is_shed });
+}
+
+void lmtp_relay_probe(struct fe_shard *sh, const char *server, uint64_t began_ms)
+{
+	struct lmtp_relay relay = { .number = began_ms, .timeout_ms = PROBE_TIMEOUT_MS, .done = end_delivery_probe };
+	struct buffer message = { 0 };
+
+	fe_choose_id(relay.id);
+	(void)snprintf(relay.server, sizeof(relay.server), "%s", server);
+	buffer_add_str(&message, "Subject: probe\r\n\r\n");
+	for (size_t i = 0; i < PROBE_LINES && message.n < sh->fe->max_message / 2; i++)
+		buffer_addf(&message, "%062d\r\n", 0);
+	lmtp_relay_begin(sh, &relay, buffer_bytes(&message));
+	buffer_fini(&message);
 }

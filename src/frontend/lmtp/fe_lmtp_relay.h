@@ -18,5 +18,7 @@ struct lmtp_relay {
 
 /* The arguments are copied. */
 void lmtp_relay_begin(struct fe_shard *sh, const struct lmtp_relay *relay, struct bytes message);
+/* The `probe_delivery` of struct outcomes_hooks. */
+void lmtp_relay_probe(struct fe_shard *sh, const char *server, uint64_t began_ms);
 
 #endif

@@ -7,7 +7,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "deferrals.h"
-#include "fe_srs.h"
+#include "fe_part.h"
 #include "net_address.h"
 #include "policy.h"
 #include "role.h"
@@ -38,9 +38,18 @@ void fe_lmtp_reset(struct fe_lmtp *s)
 	fe_lmtp_end_turn(s);
 }
 
+static void set_envelope_sender(struct fe_lmtp *s, struct bytes sender)
+{
+	FE_PARTS_EACH (part, s->fe, restore_sender) {
+		part->restore_sender(s->fe->config, sender, &s->from);
+		return;
+	}
+	buffer_add(&s->from, sender);
+}
+
 static void name_delivery(struct fe_lmtp *s, const struct lmtp_command *mail)
 {
-	fe_srs_restore_sender(s->fe->config, mail->address, &s->from);
+	set_envelope_sender(s, mail->address);
 	fe_choose_id(s->id);
 	s->mail_ns = clock_mono_ns();
 	s->size = mail->size;
@@ -251,7 +260,7 @@ static const struct lmtp_class class_of_lmtp = {
 	.unknown = "500 5.5.1 not a command of LMTP",
 };
 
-void fe_lmtp_accept(struct conn *c, void *arg)
+static void fe_lmtp_accept(struct conn *c, void *arg)
 {
 	struct frontend *fe = arg;
 	const struct line_server server = frontend_line_server(fe);
@@ -271,3 +280,10 @@ void fe_lmtp_accept(struct conn *c, void *arg)
 	else
 		line_session_replyf(&s->line, "220 %s Roost LMTP ready", fe->name);
 }
+
+const struct fe_part fe_lmtp_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_SERVICES({ .key = "lmtp_listen", .accept = fe_lmtp_accept, LMTP_SERVICE },
+	            { .key = "lmtpsocket", .is_local = true, .accept = fe_lmtp_accept, LMTP_SERVICE }),
+	.end_shard = fe_lmtp_end_idle,
+};

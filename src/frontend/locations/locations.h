@@ -172,6 +172,8 @@ void locations_note(struct locations *p, struct bytes key, struct bytes value);
 /* Call FN for all that is kept under keys that begin with PREFIX; lent during the call. */
 typedef void locations_note_fn(void *arg, struct bytes key, struct bytes value);
 void locations_notes(struct locations *p, struct bytes prefix, locations_note_fn *fn, void *arg);
+/* What a server offers is stored beside the mailbox list, under this and its name. */
+#define CAPABILITIES_KEY_PREFIX "capabilities/"
 
 /* A number that rises after each change of the list. */
 uint64_t locations_commits(const struct locations *p);

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "alloc.h"
-#include "capabilities.h"
 #include "cursor.h"
 #include "locations_private.h"
 #include "words.h"

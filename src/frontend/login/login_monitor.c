@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "config_keys.h"
-#include "frontend_private.h"
+#include "fe_part.h"
 #include "json.h"
 #include "kv_copy.h"
 #include "local_socket.h"
@@ -37,7 +37,8 @@ static struct {
 	atomic_bool wants_probe;
 } monitor;
 
-bool login_monitor_check_config(const struct config *c, struct fault *why)
+/* Fails if the frontend has a login process, and also a secret that only that may have. */
+static bool login_monitor_check_config(const struct config *c, struct fault *why)
 {
 	if (is_login_process(c))
 		return config_fault(c, "frontend_config", why, "makes this the file of `roost login`");
@@ -135,10 +136,10 @@ static void keep_login_channel(void *arg)
 	login_channel_keep(true);
 }
 
-void login_monitor_start(struct frontend *fe)
+static bool login_monitor_start(struct frontend *fe, struct fault *why)
 {
 	if (!has_login_process(fe->config))
-		return;
+		return true;
 	monitor.fe = fe;
 	monitor.state = LOGIN_PROCESS_STARTING;
 	monitor.ping.answered = monitor.reload.answered = on_login_process_pong;
@@ -148,9 +149,11 @@ void login_monitor_start(struct frontend *fe)
 	login_channel_keep(true);
 	for (size_t i = 0; i < fe->loops.count; i++)
 		loop_post(fe->loops.at[i], keep_login_channel, NULL);
+	return true;
 }
 
-void login_monitor_discard_hashes(void)
+/* Remove the copy of the registry from before the frontend had a login process, once no other process serves. */
+static void login_monitor_discard_hashes(struct frontend *fe)
 {
 	char *dir;
 
@@ -161,7 +164,8 @@ void login_monitor_discard_hashes(void)
 	free(dir);
 }
 
-void login_monitor_reload(void)
+/* The login process reads the frontend's file too. */
+static void login_monitor_reload(struct frontend *fe)
 {
 	if (monitor.timer == NULL)
 		return;
@@ -169,7 +173,7 @@ void login_monitor_reload(void)
 	login_call_send(&monitor.reload, (struct login_message){ .kind = WIRE_RELOAD });
 }
 
-void login_monitor_stop(void)
+static void login_monitor_stop(struct frontend *fe)
 {
 	timer_free(&monitor.timer);
 	login_call_cancel(&monitor.ping);
@@ -177,6 +181,11 @@ void login_monitor_stop(void)
 	for (size_t i = 0; i < CONCURRENT_RENEWALS; i++)
 		login_call_cancel(&monitor.renewals[i].call);
 	login_channel_keep(false);
+}
+
+static void login_monitor_close(struct frontend *fe)
+{
+	ticket_store_close();
 }
 
 enum login_process_state login_monitor_state(void)
@@ -202,7 +211,7 @@ static bool fetch_login_pages(struct buffer *in, struct login_message *pages_r, 
 	return false;
 }
 
-void login_monitor_json(struct buffer *to)
+static void login_monitor_json(struct frontend *fe, struct buffer *to)
 {
 	struct login_message pages;
 	struct buffer in = { 0 };
@@ -232,3 +241,14 @@ void login_monitor_metrics(struct buffer *to)
 		buffer_add(to, pages.detail);
 	buffer_fini(&in);
 }
+
+const struct fe_part login_monitor_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_CHECKS(login_monitor_check_config),
+	.begin = login_monitor_start,
+	.started = login_monitor_discard_hashes,
+	.reloaded = login_monitor_reload,
+	.stop = login_monitor_stop,
+	.close = login_monitor_close,
+	.status_json = login_monitor_json,
+};

@@ -7,11 +7,9 @@
 
 #include "alloc.h"
 #include "audit_event.h"
-#include "fe_domain_status.h"
 #include "fe_imap.h"
-#include "fe_web.h"
+#include "fe_part.h"
 #include "file.h"
-#include "frontend_private.h"
 #include "groups.h"
 #include "json.h"
 #include "local_socket.h"
@@ -121,7 +119,7 @@ static void answer_ping(const struct frontend *fe, struct conn *c, uint64_t id)
 	login_message_send(c, &(struct login_message){ .id = id, .code = readiness_allows(&now, GATE_TAKEOVER) });
 }
 
-static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id)
+static void answer_status(struct frontend *fe, struct conn *c, uint64_t id)
 {
 	const struct readiness now = role_readiness(fe->role);
 	struct buffer page = { 0 }, metrics = { 0 };
@@ -130,7 +128,8 @@ static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id
 	readiness_json(&now, &page);
 	json_key_bool(&page, "directory", locations_is_followed(fe->locations));
 	outcomes_json(fe->outcomes, &page);
-	fe_domain_status_json(fe->config, config_is_set(fe->config, "dkim_signer"), &page);
+	FE_PARTS_EACH (part, fe, status_json)
+		part->status_json(fe, &page);
 	role_facts_json(fe->role, &page);
 	buffer_add_u8(&page, '}');
 	login_service_metrics(fe->login_service, &metrics);
@@ -142,7 +141,7 @@ static void answer_status(const struct frontend *fe, struct conn *c, uint64_t id
 
 static void handle_channel_message(struct frontend_channel *ch, const struct login_message *m)
 {
-	const struct frontend *fe = ch->base.shard->fe;
+	struct frontend *fe = ch->base.shard->fe;
 	struct conn *c = ch->logins.conn;
 
 	switch (m->kind) {
@@ -211,9 +210,11 @@ static void read_frontend_channel(struct conn *c, void *arg)
 
 	while (!conn_is_full(c) && (size = login_message_receive(c, max, &m)) > 0) {
 		if (m.kind == WIRE_HTTP) {
-			free_frontend_channel(c, ch, NULL);
-			fe_web_accept_relayed(fe, c, (m.flags & WIRE_IS_CONSOLE) != 0);
-			return;
+			FE_PARTS_EACH (part, fe, accept_relayed_http) {
+				free_frontend_channel(c, ch, NULL);
+				part->accept_relayed_http(fe, c, (m.flags & WIRE_IS_CONSOLE) != 0);
+				return;
+			}
 		}
 		handle_channel_message(ch, &m);
 		conn_consume(c, size);
@@ -226,7 +227,7 @@ static void dismiss_frontend_channel(struct fe_session *s, enum fe_notice why)
 	conn_close(LIST_OBJECT(s, struct frontend_channel, base)->logins.conn);
 }
 
-void login_port_accept(struct conn *c, void *frontend)
+static void login_port_accept(struct conn *c, void *frontend)
 {
 	static const struct conn_events events = { .on_input = read_frontend_channel,
 		                                   .on_drained = read_frontend_channel,
@@ -243,16 +244,46 @@ void login_port_accept(struct conn *c, void *frontend)
 		conn_close(c);
 }
 
-struct listener *login_port_open_for_workers(struct frontend *fe, struct fault *why)
+/* The API's workers act as an administrator, so they must not pass through the frontend. */
+static bool open_workers_socket(struct frontend *fe, struct fault *why)
 {
 	char *path = must_printf("%s/" WORKERS_SOCKET, config_string(fe->config, "configdirectory"));
 	char *dir = bytes_to_str(bytes_sub(bytes_of(path), 0, bytes_rfind(bytes_of(path), '/')));
-	struct listener *l = NULL;
 
 	if (local_check_path(path, why) && file_make_dirs(dir, 0700, why))
-		l = listener_open(fe->home, &fe->loops, path, NULL, config_number(fe->config, "max_connections"),
-		                  fe_imap_accept, fe, why);
+		fe->for_workers = listener_open(fe->home, &fe->loops, path, NULL,
+		                                config_number(fe->config, "max_connections"), fe_imap_accept, fe, why);
 	free(path);
 	free(dir);
-	return l;
+	return fe->for_workers != NULL;
 }
+
+static void close_workers_socket(struct frontend *fe)
+{
+	listener_close(&fe->for_workers);
+}
+
+static bool check_no_network_port(const struct config *c, struct fault *why)
+{
+	return !config_is_set(c, "admin_listen") ||
+	       config_fault(c, "admin_listen", why,
+	                    "a login process has no network port; its frontend reports its status");
+}
+
+static bool check_workers_socket(const struct config *c, struct fault *why)
+{
+	char *path = must_printf("%.*s/" WORKERS_SOCKET, BYTES_FMT(bytes_of(config_string(c, "configdirectory"))));
+	const bool ok = local_check_path(path, why) ||
+	                config_fault(c, "configdirectory", why, "its socket " WORKERS_SOCKET " %s", why->what);
+
+	free(path);
+	return ok;
+}
+
+const struct fe_part login_port_part = {
+	.processes = FE_IN_LOGIN,
+	FE_SERVICES({ .key = "login_socket", .is_local = true, .accept = login_port_accept }),
+	FE_CHECKS(check_no_network_port, check_workers_socket),
+	.begin = open_workers_socket,
+	.stop = close_workers_socket,
+};

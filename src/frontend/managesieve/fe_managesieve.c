@@ -10,12 +10,14 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "fe_part.h"
 #include "fe_pause.h"
 #include "locations_site.h"
 #include "log.h"
 #include "missing.h"
 #include "outcomes.h"
 #include "peer_link.h"
+#include "sieve_config.h"
 #include "sieve_link.h"
 
 struct fe_sieve {
@@ -295,7 +297,7 @@ static void fe_sieve_logged_in(struct managesieve_front *f)
 	sieve_link_drop(&s->link); /* of the user before UNAUTHENTICATE */
 	buffer_clear(&s->inbox);
 	s->request.account = f->line.identity.account;
-	if (!readiness_check(frontend_conditions, fe, GATE_CLIENTS)) {
+	if (!frontend_allows(fe, GATE_CLIENTS)) {
 		managesieve_refuse_login(f, "NO (TRYLATER)", "the mailbox list is not there yet");
 	} else if (f->line.identity.is_admin) {
 		task_finish(s, BYTES_LIT("OK\r\n"));
@@ -348,7 +350,7 @@ static void fe_sieve_describe(const struct fe_session *base, struct fe_session_f
 	*f_r = (struct fe_session_facts){ .protocol = "sieve", .user = line->identity.user, .conn = line->conn };
 }
 
-void fe_managesieve_accept(struct conn *c, void *frontend)
+static void fe_managesieve_accept(struct conn *c, void *frontend)
 {
 	static const struct fe_session_class class = { fe_sieve_notice, fe_sieve_describe, NULL };
 	static const struct managesieve_role hooks = { .logged_in = fe_sieve_logged_in,
@@ -368,3 +370,9 @@ void fe_managesieve_accept(struct conn *c, void *frontend)
 	else
 		managesieve_greet(&s->front);
 }
+
+const struct fe_part fe_managesieve_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_SERVICES({ .key = "sieve_listen", .accept = fe_managesieve_accept, MANAGESIEVE_SERVICE }),
+	FE_CHECKS(sieve_config_check),
+};

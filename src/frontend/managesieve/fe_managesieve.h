@@ -4,6 +4,6 @@
 
 #include "managesieve_front.h"
 
-void fe_managesieve_accept(struct conn *c, void *frontend);
+extern const struct fe_part fe_managesieve_part;
 
 #endif

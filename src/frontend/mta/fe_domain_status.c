@@ -8,8 +8,11 @@
 #include "dkim_keys.h"
 #include "dkim_secret.h"
 #include "domain.h"
+#include "fe_part.h"
 #include "json.h"
+#include "local_account.h"
 #include "registry.h"
+#include "separation.h"
 
 struct domain_tally {
 	size_t count;
@@ -90,8 +93,12 @@ static void write_domain_tally(const char *key, const struct domain_tally *tally
 	buffer_add_u8(to, '}');
 }
 
-void fe_domain_status_json(const struct config *c, bool has_signer, struct buffer *to)
+/* Append a member for each problem that some domain has. Problems with keys count only if there is a signer. */
+static void fe_domain_status_json(struct frontend *fe, struct buffer *to)
 {
+	const struct config *c = fe->config;
+	const bool has_signer = is_login_process(c) ? config_is_set(c, "dkim_signer")
+	                                            : local_account_exists(config_string(c, "dkim_signer"));
 	struct domain_problems domains;
 
 	(void)pthread_mutex_lock(&domain_status.lock);
@@ -112,13 +119,21 @@ static void outdate_domain_status(void *arg, struct bytes name)
 	domain_status.is_outdated = true;
 }
 
-void fe_domain_status_begin(void)
+static bool fe_domain_status_begin(struct frontend *fe, struct fault *why)
 {
 	registry_watch(DOMAIN_RECORDS, outdate_domain_status, NULL);
 	registry_watch(DKIM_RECORDS, outdate_domain_status, NULL);
+	return true;
 }
 
-void fe_domain_status_reload(void)
+static void fe_domain_status_reload(struct frontend *fe)
 {
 	domain_status.is_outdated = true;
 }
+
+const struct fe_part fe_domain_status_part = {
+	.processes = FE_IN_BOTH,
+	.begin = fe_domain_status_begin,
+	.reloaded = fe_domain_status_reload,
+	.status_json = fe_domain_status_json,
+};

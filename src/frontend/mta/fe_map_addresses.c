@@ -36,6 +36,8 @@ enum fe_address_result fe_map_recipients(struct fe_lookup *l, struct bytes key, 
 	registry_end(&t);
 	if (probe_address_id(key, &probe)) {
 		(void)lmtp_address_write(value, key);
+		if (l->fe->mail_path == NULL)
+			return FE_ADDRESS_UNKNOWN; /* a login process sends no probes */
 		return mail_path_awaits(l->fe->mail_path, probe) ? FE_ADDRESS_FOUND : FE_ADDRESS_UNKNOWN;
 	}
 	if (fe_srs_is_reserved(l->fe->config, key))

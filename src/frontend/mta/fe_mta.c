@@ -4,11 +4,14 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "fe_part.h"
+#include "fe_srs.h"
 #include "ip_address.h"
 #include "log.h"
 #include "net_address.h"
+#include "smtp_sessions.h"
 
-bool fe_mta_check_config(const struct config *config, struct fault *why)
+static bool fe_mta_check_config(const struct config *config, struct fault *why)
 {
 	struct ip_network network;
 	struct bytes word;
@@ -107,3 +110,37 @@ void mta_session_accept(const struct mta_service *service, struct frontend *fe, 
 	if (s->base.shard->is_ending)
 		mta_session_end(s);
 }
+
+static bool begin_mta(struct frontend *fe, struct fault *why)
+{
+	fe->smtp_sessions = smtp_sessions_new(fe->config, fe->users);
+	return true;
+}
+
+static void close_mta(struct frontend *fe)
+{
+	smtp_sessions_free(&fe->smtp_sessions);
+}
+
+static void end_smtp_sessions(struct frontend *fe, struct bytes user)
+{
+	smtp_sessions_end(fe->smtp_sessions, user);
+}
+
+const struct fe_part fe_mta_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_SERVICES({ .key = "socketmap_listen", .accept = fe_socketmap_accept },
+	            { .key = "socketmap_socket", .is_local = true, .accept = fe_socketmap_accept },
+	            { .key = "dovecot_auth_listen", .accept = fe_dovecot_auth_accept },
+	            { .key = "dovecot_auth_socket", .is_local = true, .accept = fe_dovecot_auth_accept }),
+	FE_CHECKS(fe_mta_check_config),
+	.begin = begin_mta,
+	.close = close_mta,
+	.end_sessions = end_smtp_sessions,
+	.restore_sender = fe_srs_restore_sender,
+};
+
+const struct fe_part fe_dkim_socket_part = {
+	.processes = FE_IN_LOGIN,
+	FE_SERVICES({ .key = "dkim_socket", .is_local = true, .accept = fe_socketmap_accept }),
+};

@@ -10,10 +10,10 @@
 #define MTA_IDLE_MS (3600 * 1000)
 #define MTA_REQUEST_MS (60 * 1000) /* for the rest of a request that has begun */
 
+extern const struct fe_part fe_mta_part, fe_dkim_socket_part;
+
 void fe_socketmap_accept(struct conn *c, void *frontend);
 void fe_dovecot_auth_accept(struct conn *c, void *frontend);
-void fe_policy_accept(struct conn *c, void *frontend);
-bool fe_mta_check_config(const struct config *config, struct fault *why);
 
 /* Whether the peer may use these services. If not, that is logged and C is closed. */
 bool fe_mta_admit(struct frontend *fe, struct conn *c, const char *service);

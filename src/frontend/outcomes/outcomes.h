@@ -18,9 +18,19 @@ struct probe_result {
 	bool is_silent;  /* the master has sent nothing */
 };
 
+/* The links and protocols, which are in higher layers. */
+struct outcomes_hooks {
+	/* Begin a probe that ends in outcomes_note_login(). On the home loop. */
+	void (*probe_login)(struct capabilities *c, struct bytes server);
+	/* Begin one that ends in outcomes_note_delivery(). On SHARD's loop. */
+	void (*probe_delivery)(struct fe_shard *shard, const char *server, uint64_t began_ms);
+	/* The master of a server has become silent, or answers again. */
+	fe_shard_fn *check_links;
+};
+
 /* On the home loop. Free it when all loops have ended. */
 struct outcomes *outcomes_new(struct frontend *fe);
-void outcomes_start(struct outcomes *o);
+void outcomes_start(struct outcomes *o, const struct outcomes_hooks *hooks);
 void outcomes_stop(struct outcomes *o);
 void outcomes_free(struct outcomes **o);
 /* SERVER has a new term, or is gone unless it EXISTS. */
@@ -33,6 +43,8 @@ void outcomes_note_login(struct outcomes *o, const char *server, const char *add
 
 /* For timed_request_begin(). Rows last as long as O. */
 struct shared_outcomes *outcomes_row(struct outcomes *o, const char *server, enum traffic_kind kind);
+/* BEGAN_MS identifies the probe, so that the result from a former master is ignored. */
+void outcomes_note_delivery(struct outcomes *o, const char *server, uint64_t began_ms, struct probe_result result);
 /* There is a reason to probe SERVER soon. */
 void outcomes_doubt(struct outcomes *o, struct bytes server);
 /* Somebody asks for the status, so old probes are repeated. */

@@ -54,6 +54,7 @@ struct server_outcomes {
 
 struct outcomes {
 	struct frontend *fe;
+	const struct outcomes_hooks *hooks;
 	struct timer *timer;
 	atomic_bool is_cut_off;
 	atomic_bool has_trouble; /* false: no server can be hopeless */

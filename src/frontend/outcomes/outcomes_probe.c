@@ -4,9 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "capabilities.h"
 #include "clock.h"
-#include "fe_lmtp_relay.h"
 #include "log.h"
 #include "login_outcome.h"
 #include "loop_beat.h"
@@ -19,9 +17,7 @@
 #define PROBE_GAP_MS 1000
 #define PROBE_LONG_GAP_MS 10000
 #define PROBE_EAGER_MS 20000
-#define PROBE_TIMEOUT_MS 5000
 #define PROBE_SLOW_MS 500
-#define PROBE_LINES 150 /* of 64 bytes, which is more than a jumbo frame */
 #define CUT_OFF_AFTER_MS 8000
 
 static void review_servers(void *arg);
@@ -76,7 +72,7 @@ void outcomes_note_login(struct outcomes *o, const char *server, const char *add
 {
 	/* A master that the directory has lost may be frozen without a successor, or may only lack the directory. */
 	if (locations_set_silent(o->fe->locations, server, address, result.is_silent))
-		frontend_post_to_shards(o->fe, fe_links_check_master, bytes_of(server));
+		frontend_post_to_shards(o->fe, o->hooks->check_links, bytes_of(server));
 	(void)pthread_mutex_lock(&o->lock);
 	note_probe(outcomes_server(o, bytes_of(server)), TRAFFIC_IMAP, result);
 	(void)pthread_mutex_unlock(&o->lock);
@@ -89,37 +85,28 @@ void outcomes_begin_login(struct outcomes *o, const char *server)
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
-/* The relay's number is the time at which it began, so that a former master's result is recognized. */
-static void end_delivery_probe(struct frontend *fe, const struct lmtp_relay *relay, const char *why)
+void outcomes_note_delivery(struct outcomes *o, const char *server, uint64_t began_ms, struct probe_result result)
 {
-	struct outcomes *o = fe->outcomes;
 	struct server_outcomes *s;
 
 	(void)pthread_mutex_lock(&o->lock);
-	s = outcomes_server(o, bytes_of(relay->server));
-	if (s->probes[TRAFFIC_LMTP].began_ms == relay->number)
-		note_probe(s, TRAFFIC_LMTP, (struct probe_result){ .why = why, .is_shed = relay->is_shed });
+	s = outcomes_server(o, bytes_of(server));
+	if (s->probes[TRAFFIC_LMTP].began_ms == began_ms)
+		note_probe(s, TRAFFIC_LMTP, result);
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
 static void begin_delivery_probe(void *server)
 {
 	struct server_outcomes *s = server;
-	struct lmtp_relay relay = { .timeout_ms = PROBE_TIMEOUT_MS, .done = end_delivery_probe };
-	struct buffer message = { 0 };
+	struct fe_shard *shard = &s->owner->fe->shards[0];
+	uint64_t began_ms;
 
 	(void)pthread_mutex_lock(&s->owner->lock);
-	relay.number = s->probes[TRAFFIC_LMTP].began_ms;
+	began_ms = s->probes[TRAFFIC_LMTP].began_ms;
 	(void)pthread_mutex_unlock(&s->owner->lock);
-	if (relay.number == 0 || s->owner->fe->shards[0].is_ending)
-		return;
-	fe_choose_id(relay.id);
-	memcpy(relay.server, s->name, sizeof(relay.server));
-	buffer_add_str(&message, "Subject: probe\r\n\r\n");
-	for (size_t i = 0; i < PROBE_LINES && message.n < s->owner->fe->max_message / 2; i++)
-		buffer_addf(&message, "%062d\r\n", 0);
-	lmtp_relay_begin(&s->owner->fe->shards[0], &relay, buffer_bytes(&message));
-	buffer_fini(&message);
+	if (began_ms != 0 && !shard->is_ending)
+		s->owner->hooks->probe_delivery(shard, s->name, began_ms);
 }
 
 static bool has_recent_traffic(struct shared_outcomes *shared, uint64_t now_ms)
@@ -165,7 +152,7 @@ static bool review_server(struct server_outcomes *s, uint64_t now_ms)
 
 		if (p->began_ms == 0 && is_probe_due(s, kind, now_ms)) {
 			if (kind == TRAFFIC_IMAP) {
-				capabilities_probe(fe->capabilities, bytes_of(s->name));
+				s->owner->hooks->probe_login(fe->capabilities, bytes_of(s->name));
 			} else {
 				p->began_ms = now_ms;
 				loop_post(fe->shards[0].loop, begin_delivery_probe, s);
@@ -309,8 +296,9 @@ void outcomes_refresh(struct outcomes *o)
 	(void)pthread_mutex_unlock(&o->lock);
 }
 
-void outcomes_start(struct outcomes *o)
+void outcomes_start(struct outcomes *o, const struct outcomes_hooks *hooks)
 {
+	o->hooks = hooks;
 	login_service_count_in(o->fe->login_service, &o->logins->shared);
 	o->timer = timer_new(o->fe->home, review_servers, o);
 	timer_start_on_beat(o->timer, o->fe->home, IDLE_REVIEW_MS);

@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "fe_mx.h"
+#include "fe_part.h"
 #include "log.h"
 #include "outcomes.h"
 #include "path_certificate.h"
@@ -110,8 +111,7 @@ static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 	const char *list = find_program_list(p);
 	/* Neither an invalid certificate nor a broken network prevents a round, which reports them. */
 	const bool is_ready = !role_is_draining(p->fe->role) &&
-	                      (readiness_check(frontend_conditions, p->fe, GATE_READY) ||
-	                       outcomes_is_cut_off(p->fe->outcomes));
+	                      (frontend_allows(p->fe, GATE_READY) || outcomes_is_cut_off(p->fe->outcomes));
 	struct path_round *r = list != NULL && is_ready ? path_round_run(p, list) : NULL, *old;
 
 	if (p->is_stopping) {
@@ -174,7 +174,7 @@ static void *run_rounds(void *arg)
 	return NULL;
 }
 
-struct mail_path *mail_path_new(struct frontend *fe)
+static bool mail_path_begin(struct frontend *fe, struct fault *why)
 {
 	struct mail_path *p = must_calloc(1, sizeof(*p));
 
@@ -183,12 +183,16 @@ struct mail_path *mail_path_new(struct frontend *fe)
 	list_init(&p->probes);
 	(void)pthread_mutex_init(&p->lock, NULL);
 	thread_cond_init(&p->changed);
-	return p;
+	fe->mail_path = p;
+	return true;
 }
 
 /* If the thread cannot be started, the status reports that the rounds are overdue. */
-void mail_path_start(struct mail_path *p)
+/* Begin a round now, if the configuration asks for rounds. */
+static void mail_path_start(struct frontend *fe)
 {
+	struct mail_path *p = fe->mail_path;
+
 	if (p->is_stopping || find_program_list(p) == NULL)
 		return;
 	(void)pthread_mutex_lock(&p->lock);
@@ -200,26 +204,45 @@ void mail_path_start(struct mail_path *p)
 		p->has_thread = thread_start(&p->thread, "mail-path", run_rounds, p, NULL);
 }
 
-void mail_path_stop(struct mail_path *p)
+static void look_for_new_certificate(struct frontend *fe)
 {
+	if (fe_mx_awaits_mta())
+		mail_path_start(fe);
+}
+
+/* No round begins after this, and the running one is cancelled. */
+static void mail_path_stop(struct frontend *fe)
+{
+	struct mail_path *p = fe->mail_path;
+
 	(void)pthread_mutex_lock(&p->lock);
 	p->is_stopping = true;
 	(void)pthread_cond_broadcast(&p->changed);
 	(void)pthread_mutex_unlock(&p->lock);
 }
 
-void mail_path_join(struct mail_path *p)
+static void mail_path_close(struct frontend *fe)
 {
+	struct mail_path *p = fe->mail_path;
+
 	if (p->has_thread)
 		(void)pthread_join(p->thread, NULL);
-	p->has_thread = false;
+	path_round_free(&p->round);
+	(void)pthread_cond_destroy(&p->changed);
+	(void)pthread_mutex_destroy(&p->lock);
+	free(p);
 }
 
-void mail_path_free(struct mail_path **p)
-{
-	path_round_free(&(*p)->round);
-	(void)pthread_cond_destroy(&(*p)->changed);
-	(void)pthread_mutex_destroy(&(*p)->lock);
-	free(*p);
-	*p = NULL;
-}
+const struct fe_part mail_path_part = {
+	.processes = FE_IN_FRONTEND,
+	.begin = mail_path_begin,
+	.started = mail_path_start,
+	.reloaded = mail_path_start,
+	.retire = mail_path_stop,
+	.stop = mail_path_stop,
+	.close = mail_path_close,
+	.status_json = mail_path_json,
+	.metrics = mail_path_metrics,
+	.certificates_reloaded = look_for_new_certificate,
+	.receive_probe = mail_path_receive,
+};

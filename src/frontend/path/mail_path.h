@@ -7,15 +7,7 @@
 
 #include "frontend_private.h"
 
-struct mail_path *mail_path_new(struct frontend *fe);
-/* Begin a round now, if the configuration asks for rounds. On the home loop. */
-void mail_path_start(struct mail_path *p);
-/* No round begins after this, and the running one is cancelled. On the home loop. */
-void mail_path_stop(struct mail_path *p);
-/* Wait for the thread. Call it after mail_path_stop(), before freeing the frontend's list. */
-void mail_path_join(struct mail_path *p);
-/* Sets *P to NULL. */
-void mail_path_free(struct mail_path **p);
+extern const struct fe_part mail_path_part;
 
 /* Whether the probe ID is being sent, and its recipient has yet to be accepted. Any thread. */
 bool mail_path_awaits(struct mail_path *p, struct bytes id);
@@ -23,7 +15,7 @@ bool mail_path_awaits(struct mail_path *p, struct bytes id);
 void mail_path_receive(struct fe_shard *sh, struct bytes id, struct bytes message);
 
 /* Append "mail_path" to a JSON object, or the metrics; nothing unless mail_programs_file exists. Any thread. */
-void mail_path_json(struct mail_path *p, struct buffer *to);
-void mail_path_metrics(struct mail_path *p, struct buffer *to);
+void mail_path_json(struct frontend *fe, struct buffer *to);
+void mail_path_metrics(struct frontend *fe, struct buffer *to);
 
 #endif

@@ -52,8 +52,10 @@ static void add_part_json(const struct path_part *part, struct buffer *to)
 	buffer_add_u8(to, '}');
 }
 
-void mail_path_json(struct mail_path *p, struct buffer *to)
+void mail_path_json(struct frontend *fe, struct buffer *to)
 {
+	struct mail_path *p = fe->mail_path;
+
 	if (!p->has_list)
 		return;
 	(void)pthread_mutex_lock(&p->lock);
@@ -71,8 +73,10 @@ void mail_path_json(struct mail_path *p, struct buffer *to)
 	(void)pthread_mutex_unlock(&p->lock);
 }
 
-void mail_path_metrics(struct mail_path *p, struct buffer *to)
+void mail_path_metrics(struct frontend *fe, struct buffer *to)
 {
+	struct mail_path *p = fe->mail_path;
+
 	if (!p->has_list)
 		return;
 	(void)pthread_mutex_lock(&p->lock);

@@ -6,6 +6,8 @@
 #include "audit_event.h"
 #include "fe_address.h"
 #include "fe_mta.h"
+#include "fe_part.h"
+#include "fe_policy.h"
 #include "line_session.h"
 #include "log.h"
 #include "naming.h"
@@ -185,10 +187,16 @@ static void read_policy_requests(struct conn *c, void *arg)
 	}
 }
 
-void fe_policy_accept(struct conn *c, void *frontend)
+static void fe_policy_accept(struct conn *c, void *frontend)
 {
 	static const struct mta_service service = { "policy", sizeof(struct fe_policy), read_policy_requests,
 		                                    forget_policy_request };
 
 	mta_session_accept(&service, frontend, c);
 }
+
+const struct fe_part fe_policy_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_NEEDS(&fe_mta_part),
+	FE_SERVICES({ .key = "policy_listen", .accept = fe_policy_accept }),
+};

@@ -73,7 +73,7 @@ struct fe_pop3 {
 	bool has_synced; /* the mailbox list was brought up to date for this login */
 };
 
-void fe_pop3_accept(struct conn *c, void *frontend);
+extern const struct fe_part fe_pop3_part;
 
 /* fe_pop3_session.c */
 struct frontend *fe_pop3_frontend(const struct fe_pop3 *s);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "alloc.h"
+#include "fe_part.h"
 #include "fe_pop3.h"
 #include "log.h"
 #include "login_admins.h"
@@ -245,7 +246,7 @@ static void logged_in(struct line_session *line)
 	s->is_own_login = login_is_own(fe->config, bytes_of(line->identity.authcid), bytes_of(line->identity.user));
 	s->user = line->identity.user;
 	line->identity.user = NULL;
-	if (!readiness_check(frontend_conditions, fe, GATE_CLIENTS)) {
+	if (!frontend_allows(fe, GATE_CLIENTS)) {
 		line_session_log_out(line);
 		free(s->user);
 		s->user = NULL;
@@ -365,7 +366,7 @@ static const struct conn_events events = {
 	.on_closed = on_closed,
 };
 
-void fe_pop3_accept(struct conn *c, void *arg)
+static void fe_pop3_accept(struct conn *c, void *arg)
 {
 	static const struct login_class logins = {
 		.protocol = "pop", LINE_LOGIN_CLASS("pop3_login_timeout_s"), .takes_tokens = true, .has_mailboxes = true
@@ -388,3 +389,9 @@ void fe_pop3_accept(struct conn *c, void *arg)
 	else
 		pop3_greet(&s->auth, "");
 }
+
+const struct fe_part fe_pop3_part = {
+	.processes = FE_IN_FRONTEND,
+	FE_SERVICES({ .key = "pop3_listen", .accept = fe_pop3_accept, POP3_SERVICE },
+	            { .key = "pop3s_listen", .is_tls = true, .accept = fe_pop3_accept, POP3_SERVICE }),
+};

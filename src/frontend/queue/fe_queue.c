@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "fe_part.h"
 #include "fe_postfix_log.h"
 #include "file.h"
 #include "graphs.h"
@@ -178,8 +179,9 @@ static void *follow_queue_service(void *arg)
 	return NULL;
 }
 
-void fe_queue_start(const struct config *config)
+static void fe_queue_start(struct frontend *fe)
 {
+	const struct config *config = fe->config;
 	struct fault why = { .what = "the frontend has no descriptor left" };
 
 	if (config_string(config, "queue_socket") == NULL || queue_watch.has_thread)
@@ -198,7 +200,7 @@ void fe_queue_start(const struct config *config)
 	}
 }
 
-void fe_queue_stop(void)
+static void fe_queue_stop(struct frontend *fe)
 {
 	if (!queue_watch.has_thread)
 		return;
@@ -226,7 +228,7 @@ static void add_queue_figures(struct buffer *to, bool as_metrics)
 	}
 }
 
-void fe_queue_json(struct buffer *to)
+static void fe_queue_json(struct frontend *fe, struct buffer *to)
 {
 	(void)pthread_mutex_lock(&queue_watch.lock);
 	if (queue_watch.is_on) {
@@ -243,7 +245,7 @@ void fe_queue_json(struct buffer *to)
 	(void)pthread_mutex_unlock(&queue_watch.lock);
 }
 
-void fe_queue_metrics(struct buffer *to)
+static void fe_queue_metrics(struct frontend *fe, struct buffer *to)
 {
 	(void)pthread_mutex_lock(&queue_watch.lock);
 	if (queue_watch.is_on) {
@@ -255,3 +257,12 @@ void fe_queue_metrics(struct buffer *to)
 	}
 	(void)pthread_mutex_unlock(&queue_watch.lock);
 }
+
+const struct fe_part fe_queue_part = {
+	.processes = FE_IN_FRONTEND,
+	.started = fe_queue_start,
+	.retire = fe_queue_stop,
+	.stop = fe_queue_stop,
+	.status_json = fe_queue_json,
+	.metrics = fe_queue_metrics,
+};

@@ -12,7 +12,7 @@
 
 #include "alloc.h"
 #include "chars.h"
-#include "fe_web.h"
+#include "fe_web_pages.h"
 #include "file.h"
 #include "http_url.h"
 #include "pool.h"

@@ -2,8 +2,7 @@
  * account is looked up. */
 #include "autoconfig.h"
 #include "domain.h"
-#include "fe_dav.h"
-#include "fe_web.h"
+#include "fe_web_pages.h"
 #include "http_url.h"
 #include "net_address.h"
 #include "utf8.h"
@@ -25,7 +24,7 @@ static bool begin_inquiry(struct inquiry *q, const struct frontend *fe, struct h
 {
 	const struct http_request *r = http_request_of(x);
 
-	*q = (struct inquiry){ .x = x, .site = fe_dav_public_site(fe) };
+	*q = (struct inquiry){ .x = x, .site = fe_web_public_site(fe) };
 	if (is_post ? !bytes_equal_str(r->method, "POST")
 	            : !bytes_equal_str(r->method, "GET") && !bytes_equal_str(r->method, "HEAD")) {
 		http_add_field(x, "Allow", bytes_of(is_post ? "POST" : "GET, HEAD"));

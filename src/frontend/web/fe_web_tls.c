@@ -1,10 +1,8 @@
-/* fe_web_tls.c - asks other mail servers (MTA-STS, RFC 8461) and browsers (HSTS, RFC 6797) to insist on TLS. */
-#include "fe_web.h"
+/* fe_web_tls.c - asks other mail servers (MTA-STS, RFC 8461) to insist on TLS. */
+#include "fe_web_pages.h"
 #include "mx_hosts.h"
-#include "net_address.h"
 #include "public_site.h"
 #include "registry.h"
-#include "tls_public.h"
 
 void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
 {
@@ -31,13 +29,4 @@ void fe_web_serve_mta_sts(struct frontend *fe, struct http_exchange *x)
 	else
 		http_respond_problem(x, 503, "The policy is not known here yet.");
 	buffer_fini(&policy);
-}
-
-/* With the cluster's certificate, the field would keep users from accepting their browser's warning. */
-void fe_web_add_hsts(const struct frontend *fe, struct http_exchange *x)
-{
-	const struct http_request *r = http_request_of(x);
-
-	if (r->is_tls && fe->tls != NULL && tls_public_covers(fe->tls, net_address_host(r->host)))
-		http_add_field(x, "Strict-Transport-Security", BYTES_LIT("max-age=31536000"));
 }

@@ -1,7 +1,6 @@
 layer_sources += files(
   'dovecot_auth.c',
   'policy_request.c',
-  'probe_address.c',
   'socketmap.c',
   'srs.c',
 )

@@ -11,6 +11,7 @@ layer_sources += files(
   'names_spelling.c',
   'names_user.c',
   'names_utf8.c',
+  'probe_address.c',
   'special_use.c',
 )
 layer_deps = [dep_utf8proc, dep_idn2]

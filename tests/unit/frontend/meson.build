@@ -1,4 +1,4 @@
 unit_tests = {
-  'imap_again': ['frontend'],
-  'reply_outcome': ['frontend'],
+  'imap_again': ['frontend/imap'],
+  'reply_outcome': ['frontend/outcomes'],
 }

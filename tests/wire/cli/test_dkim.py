@@ -53,6 +53,7 @@ def test_each_domain_has_its_own_key_which_only_the_signer_gets(m):
     assert_signs(m, "bücher.example", other)
     for name in "sub.one.example", "foreign.example", "a b", "":
         assert m.ask_locally("dkim", name) == "NOTFOUND"
+    assert m.ask_locally("recipients", f"roost-probe={0:032}@one.example") == "NOTFOUND"
     assert m.ask("dkim", "one.example").startswith("PERM ")
     signer = m.front.values["dkim_signer"]
     for account in "nobody", "no-such-account":

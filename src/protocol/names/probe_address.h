@@ -1,6 +1,6 @@
 /* probe_address.h - the recipient of a probe message, roost-probe=ID@DOMAIN. Pure. */
-#ifndef ROOST_PROTOCOL_MTA_PROBE_ADDRESS_H
-#define ROOST_PROTOCOL_MTA_PROBE_ADDRESS_H
+#ifndef ROOST_PROTOCOL_NAMES_PROBE_ADDRESS_H
+#define ROOST_PROTOCOL_NAMES_PROBE_ADDRESS_H
 
 #include "bytes.h"
 

@@ -1,0 +1,3 @@
+layer_sources += files(
+  'fe_site_wing.c',
+)

@@ -10,6 +10,7 @@
 #include "chars.h"
 #include "group.h"
 #include "inbox_plan.h"
+#include "names.h"
 #include "user_name.h"
 
 #define ERASED "(erased)"
@@ -20,7 +21,7 @@
 
 struct held_name {
 	struct bytes name;
-	struct bytes needle; /* a part of every spelling, in lower case */
+	struct bytes needle, internal_needle; /* every spelling contains one of them; in lower case */
 	uint64_t from_s, until_s;
 };
 
@@ -39,9 +40,13 @@ struct audit_erasure {
 static void add_held_name(struct audit_erasure *e, struct bytes name, uint64_t until_s)
 {
 	const struct bytes lower = chars_lower(&e->arena, bytes_sub(name, 0, bytes_find(name, '@')));
+	char *internal = arena_str(&e->arena, lower);
 
+	for (char *dot = internal; (dot = strchr(dot, '.')) != NULL;)
+		*dot = '^';
 	e->names = arena_grow(&e->arena, e->names, e->name_count, &e->name_capacity, sizeof(*e->names));
-	e->names[e->name_count++] = (struct held_name){ arena_copy(&e->arena, name), lower, e->since_s, until_s };
+	e->names[e->name_count++] = (struct held_name){ arena_copy(&e->arena, name), lower, bytes_of(internal),
+		                                        e->since_s, until_s };
 }
 
 static bool note_former_name(void *arg, const struct change *c)
@@ -58,6 +63,18 @@ static bool note_former_name(void *arg, const struct change *c)
 	return true;
 }
 
+/* Whether TEXT is NAME, or the internal name of one of that user's mailboxes. */
+static bool is_name_or_mailbox(const struct audit_erasure *e, struct bytes text, struct bytes name)
+{
+	struct buffer owner = { 0 };
+	const bool matches = user_name_same(e->config, user_name_short(e->config, text), name) ||
+	                     (names_owner(&(struct names){ 0 }, text, &owner) &&
+	                      user_name_same(e->config, buffer_bytes(&owner), name));
+
+	buffer_fini(&owner);
+	return matches;
+}
+
 /* A name also counts as a part of a folder's name, as an option's value, and with the default domain. A word in a
  * sentence does not. */
 static bool text_has_name(const struct audit_erasure *e, struct bytes text, struct bytes name)
@@ -65,7 +82,7 @@ static bool text_has_name(const struct audit_erasure *e, struct bytes text, stru
 	for (size_t start = 0, end = 0; end <= text.n; end++) {
 		if (end < text.n && strchr("=/:", text.p[end]) == NULL)
 			continue;
-		if (user_name_same(e->config, user_name_short(e->config, bytes_sub(text, start, end - start)), name))
+		if (is_name_or_mailbox(e, bytes_sub(text, start, end - start), name))
 			return true;
 		start = end + 1;
 	}
@@ -146,7 +163,11 @@ static void erase_texts(const struct audit_erasure *e, json_t *value)
 static bool may_name_account(const struct audit_erasure *e, struct bytes record)
 {
 	for (size_t i = 0; i < e->name_count; i++) {
-		if (bytes_search_lower(record, e->names[i].needle) < record.n)
+		const struct held_name *n = &e->names[i];
+
+		if (bytes_search_lower(record, n->needle) < record.n ||
+		    (!bytes_equal(n->needle, n->internal_needle) &&
+		     bytes_search_lower(record, n->internal_needle) < record.n))
 			return true;
 	}
 	return false;

@@ -121,7 +121,7 @@ static const struct cli_command *const migration_commands[] = {
 
 extern const struct cli_command
 	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_wait_ready, roost_server,
-	roost_server_drain, roost_server_undrain, roost_server_forget, roost_partition, roost_partition_list,
+	roost_server_drain, roost_server_undrain, roost_server_forget, roost_server_trust, roost_partition, roost_partition_list,
 	roost_partition_drain, roost_partition_remove, roost_rebalance;
 extern const struct cli_command roost_clock, roost_clock_confirm, roost_crash, roost_crash_retry;
 extern const struct cli_command
@@ -129,7 +129,7 @@ extern const struct cli_command
 	roost_archive_init, roost_archive_drop_holds;
 static const struct cli_command *const server_commands[] = {
 	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_wait_ready, &roost_server,
-	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_partition, &roost_partition_list,
+	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_server_trust, &roost_partition, &roost_partition_list,
 	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, &roost_clock, &roost_clock_confirm,
 	&roost_crash, &roost_crash_retry,
 	&roost_archive, &roost_archive_status,

@@ -8,6 +8,7 @@
 #include "dir_confirm.h"
 #include "dir_digests.h"
 #include "dir_frontends.h"
+#include "dir_guard.h"
 #include "dir_jobs.h"
 #include "dir_members.h"
 #include "dir_ranges.h"
@@ -138,6 +139,8 @@ static bool submit_record(struct dir_session *s, const struct mupdate_line *line
 	const char *refusal = write_refusal(s, line->args[0], checks_location ? &line->args[1] : NULL);
 	struct dir_change *c;
 
+	if (refusal == NULL)
+		refusal = dir_guard_mailbox_refusal(s, command, line->args[0]);
 	if (refusal != NULL) {
 		/* Answers keep the order of the commands: this one, too, goes through the writer's queue by waiting for
 		 * it. */

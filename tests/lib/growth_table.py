@@ -204,7 +204,7 @@ HAND_OVERS = """
 
 REFUSED = """
     ! roost <quarantine release 1|quarantine delete 1|standby adopt user.x|standby drop user.x|user adopt x|user recreate $ann|user lookup $ann>
-    ! roost <promote backenda x|server forget backendb|frontend forget frontend1|mailbox give-up x|partition drain backendb!x backendb!x>
+    ! roost <promote backenda x|server forget backendb|server trust backendb|frontend forget frontend1|mailbox give-up x|partition drain backendb!x backendb!x>
     ! POST /<quarantine/1/release|standby/user.x/adopt|users/x/adopt|missing-users/$ann/recreate|jobs/$job/cancel|servers/backendb/forget|servers/x/give-up>
     ! DELETE /<quarantine/1|standby/user.x|frontends/frontend1|users/$ann/move|folders/Sales@one.example/move|users/$ann/factors/1|login/factors/1>
     ! POST /servers/backenda/promote {"member": "x"}

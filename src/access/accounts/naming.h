@@ -6,9 +6,7 @@
 
 #include "account.h"
 
-/* By "SERVER/MEMBER", or "/MEMBER" for a frontend: the rules of that daemon's file. */
-#define NAMING_RECORDS "naming/"
-/* A flag in such a record: the daemon has `strict_accounts`. The site's record has it while any daemon does, so that
+/* A flag in NAMING_RECORDS: the daemon has `strict_accounts`. The site's record has it while any daemon does, so that
  * commands inherit the key. It is no naming rule, because daemons that disagree about it still deliver alike. */
 #define NAMING_STRICT "strict"
 /* A flag in such a record: the daemon follows the targets of aliases that are groups or domains. */

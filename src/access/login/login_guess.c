@@ -8,6 +8,7 @@
 #include "account_login.h"
 #include "app_password.h"
 #include "audit_event.h"
+#include "backend_wall.h"
 #include "clock.h"
 #include "guess_table.h"
 #include "known_addresses.h"
@@ -141,7 +142,7 @@ static void make_address_known(const struct login *l, struct bytes name)
 	v = visit_of(l, name);
 	login_cache_add(l->service->cache, bytes_make(&v, sizeof(v)), client_address(l));
 	t = login_begin_reading(l);
-	if (find_guessed_account(l, name, t, &a))
+	if (!backend_wall_restricts(t, l->service->config) && find_guessed_account(l, name, t, &a))
 		known_address_add(t, &a, client_address(l));
 	(void)login_end_reading(l, t, NULL);
 }
@@ -293,11 +294,16 @@ void login_guess_accept_form(struct login_service *s, struct bytes name, const c
 void login_service_share_guesses(struct login_service *s)
 {
 	struct guess_count *counts;
+	struct registry_txn *t;
 	size_t n;
 
 	if (s->guesses == NULL || !guess_counts_are_due(guess_table_has_changes(s->guesses, clock_mono_ms())))
 		return;
 	counts = guess_table_export(s->guesses, clock_mono_ms(), &n);
-	guess_counts_publish(counts, n);
+	t = registry_read();
+	/* A restricted backend must not be able to reset the counts of others. */
+	if (!backend_wall_restricts(t, s->config))
+		guess_counts_publish(counts, n);
+	registry_end(&t);
 	free(counts);
 }

@@ -95,4 +95,7 @@ void registry_recent_position(struct registry_txn *t, struct buffer *position);
 /* Like registry_export_buckets(), for the records of that index from POSITION on. */
 bool registry_export_recent(struct registry_txn *t, struct buffer *position, struct buffer *batch);
 
+/* Begins the refusal of an offer that `restrict_backends` does not accept. */
+#define REGISTRY_AHEAD "[XAHEAD] "
+
 #endif

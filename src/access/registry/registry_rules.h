@@ -18,6 +18,25 @@ enum registry_frontend_writes {
 	FRONTEND_WRITES_OWN_DAEMON, /* the record "/FRONTEND" */
 };
 
+/* What a server's account may write under `restrict_backends` (backend_records.c). */
+enum registry_backend_writes {
+	BACKEND_WRITES_NONE = 1,
+	/* The key decides, so these records may also be offered. */
+	BACKEND_WRITES_ANY,
+	BACKEND_WRITES_OWN,      /* the records "SERVER" and "SERVER/..." */
+	BACKEND_WRITES_OWN_PART, /* the record "DOMAIN/SERVER" */
+	BACKEND_WRITES_REQUEST,  /* the record "request" */
+	/* The change decides. */
+	BACKEND_WRITES_ACCOUNT,  /* at its home, the outcome of creating the INBOX or setting its quota; a new empty one
+	                          */
+	BACKEND_WRITES_NEW_NAME, /* for such a new account */
+	BACKEND_WRITES_REUSED_NAME, /* the removal, together with that claim */
+	BACKEND_WRITES_USER_COUNT,  /* together with that claim */
+	BACKEND_WRITES_VACATION,    /* at the account's home */
+	BACKEND_WRITES_DOMAIN,      /* its quota; without strict_accounts, also a new one */
+	BACKEND_WRITES_NAMING,      /* the first rules, and the beginning of strict_accounts */
+};
+
 /* Only journaled records are in backups. */
 enum registry_journaling {
 	NOT_JOURNALED = 1,
@@ -114,6 +133,7 @@ struct registry_rules {
 	 * "hash" is masked. A frontend keeps its copy, so revealing more needs a new REDACTED_REGISTRY in role.c. */
 	const char *frontend_reads;
 	enum registry_frontend_writes frontend_writes;
+	enum registry_backend_writes backend_writes;
 	enum registry_journaling journaling;
 	struct registry_indexing index;
 	enum registry_tombstone tombstone;

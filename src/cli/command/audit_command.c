@@ -11,6 +11,7 @@
 #include "account.h"
 #include "alloc.h"
 #include "audit_log.h"
+#include "backend_wall.h"
 #include "clock.h"
 #include "command.h"
 #include "registry_remote.h"
@@ -55,12 +56,19 @@ static json_t *describe_operator(void)
 	return json_sprintf("%.64s@%s", name != NULL ? name : user != NULL ? user->pw_name : "unknown", host);
 }
 
-static bool append_command_entry(void *entry, struct registry_txn *t, struct fault *why)
+struct command_entry {
+	const struct config *config;
+	const json_t *entry;
+};
+
+/* With the file of a restricted backend, a command can write only among the daemons' events. */
+static bool append_command_entry(void *arg, struct registry_txn *t, struct fault *why)
 {
+	const struct command_entry *e = arg;
 	char id[AUDIT_ID_SIZE];
 
 	if (accounts_are_kept(t))
-		audit_append(t, AUDIT_OF_ADMINS, entry, id);
+		audit_append(t, backend_wall_restricts(t, e->config) ? AUDIT_OF_ACCESS : AUDIT_OF_ADMINS, e->entry, id);
 	return true;
 }
 
@@ -80,7 +88,9 @@ void audit_command(const struct args *a, int status, bool is_unconfirmed, const 
 		(void)json_object_set_new(entry, "error", json_string(why->what));
 	registry_set_flag(entry, "unconfirmed", is_unconfirmed);
 	/* A command that has failed has probably reported the same problem. */
-	if (!registry_remote_note(a->config, append_command_entry, entry, &failure) && status == 0)
+	if (!registry_remote_note(a->config, append_command_entry, &(struct command_entry){ a->config, entry },
+	                          &failure) &&
+	    status == 0)
 		(void)fprintf(stderr, "warning: the command is not in the audit log: %s\n", failure.what);
 	json_decref(entry);
 }

@@ -8,4 +8,5 @@ layer_sources += files(
   'cmd_replace.c',
   'cmd_resync.c',
   'cmd_server.c',
+  'cmd_server_trust.c',
 )

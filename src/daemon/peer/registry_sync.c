@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,7 @@
 #include "test_points.h"
 
 #define RETRY_MS 1000
+#define MAX_AHEAD_RETRY_MS 16000
 #define DIGEST_DIGITS 16
 /* After this time, a daemon may confirm changes that it has not stored, because it is behind until it has. */
 #define CONFIRM_MS 2000
@@ -52,8 +54,9 @@ struct marker {
 };
 
 static struct {
-	pthread_mutex_t lock; /* guards LOOP */
-	struct loop *loop;    /* NULL: stopped */
+	pthread_mutex_t lock;       /* guards LOOP */
+	struct loop *loop;          /* NULL: stopped */
+	atomic_uint ahead_retry_ms; /* 0 unless the directory has refused this copy's newer records */
 
 	/* The loop's own. */
 	struct mupdate_client *client;
@@ -99,6 +102,11 @@ static bool post(loop_fn *fn, struct step *s)
 	return is_running;
 }
 
+bool registry_sync_is_ahead(void)
+{
+	return sync_state.ahead_retry_ms != 0;
+}
+
 static void fail_round(struct bytes why)
 {
 	if (!sync_state.has_failed_before)
@@ -106,7 +114,7 @@ static void fail_round(struct bytes why)
 	sync_state.has_failed_before = true;
 	sync_state.round++;
 	registry_set_state(REGISTRY_DETACHED);
-	timer_start(sync_state.retry, RETRY_MS, 0);
+	timer_start(sync_state.retry, registry_sync_is_ahead() ? sync_state.ahead_retry_ms : RETRY_MS, 0);
 }
 
 static void run_step(void *arg)
@@ -151,6 +159,9 @@ static void on_answer(void *arg, enum mupdate_outcome outcome, struct bytes text
 	buffer_add(&s->text, text);
 	if (outcome != MUPDATE_OUTCOME_OK)
 		s->has_failed = !fault_set(&s->why, FAULT_TRANSIENT, "the mupdate server: %.*s", BYTES_FMT(text));
+	if (s->has_failed && bytes_starts(text, BYTES_LIT(REGISTRY_AHEAD)) &&
+	    sync_state.ahead_retry_ms < MAX_AHEAD_RETRY_MS)
+		sync_state.ahead_retry_ms += RETRY_MS;
 	if (s->has_failed && s->round == sync_state.round && registry_age()->needs_comparison)
 		copy_age_unreachable(registry_age());
 	run_step(s);
@@ -365,6 +376,7 @@ static void become_current(struct step *s)
 	}
 	sync_state.synced_round = s->round;
 	sync_state.has_failed_before = false;
+	sync_state.ahead_retry_ms = 0;
 	registry_set_state(REGISTRY_CURRENT);
 }
 

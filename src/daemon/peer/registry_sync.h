@@ -18,6 +18,9 @@ void registry_sync_heard(void);
 /* An untagged line whose word begins with XREG. */
 void registry_sync_pushed(const struct mupdate_line *line);
 
+/* Whether the copy cannot become current, because `restrict_backends` refuses its newer records. Any thread. */
+bool registry_sync_is_ahead(void);
+
 /* Call DONE(ARG) once the copy has stored all changes received so far, or else is behind until it has. That takes at
  * most COPY_MAX_LAG_MS, and may happen within this call. Together with an answered NOOP, it is a barrier. DONE must
  * not call this function. */

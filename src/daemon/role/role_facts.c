@@ -22,6 +22,7 @@
 #include "metric.h"
 #include "peer_link.h"
 #include "registry_link.h"
+#include "registry_sync.h"
 #include "reload_state.h"
 #include "role_crashes.h"
 #include "role_naming.h"
@@ -188,6 +189,8 @@ void role_facts_json(struct role *r, struct buffer *to)
 	login_service_refresh(r->login_service);
 	reload_state_json(to);
 	registry_json(to);
+	if (registry_sync_is_ahead())
+		json_key_bool(to, "registry_ahead", true);
 	audit_events_json(to);
 	damaged_files_json(to);
 	role_crashes_json(to);

@@ -2,6 +2,7 @@
  * the removal of a daemon changes no record. */
 #include "role_naming.h"
 
+#include "backend_wall.h"
 #include "json.h"
 #include "log.h"
 #include "naming.h"
@@ -39,7 +40,8 @@ static bool awaits_confirmation(struct registry_txn *t)
 	return naming_needs_confirmation(t, registry_peek(t, NAMING_RECORDS, buffer_bytes(&naming.name)), &orphan);
 }
 
-/* The first rules are a backend's, because its mailboxes are stored under them. */
+/* The first rules are a backend's, because its mailboxes are stored under them. A restricted one leaves later changes
+ * to the login processes. */
 static bool should_adopt(struct registry_txn *t)
 {
 	const json_t *site = naming_of_site(t);
@@ -47,7 +49,8 @@ static bool should_adopt(struct registry_txn *t)
 
 	if (site == NULL)
 		return naming.role->class->kind == ROSTER_MEMBER;
-	if (!naming_differs(site, naming.role->config, NULL) || awaits_confirmation(t))
+	if (!naming_differs(site, naming.role->config, NULL) || awaits_confirmation(t) ||
+	    backend_wall_restricts(t, naming.role->config))
 		return false;
 	registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_dissenter, &has_dissenter);
 	return !has_dissenter;
@@ -66,6 +69,8 @@ static bool should_switch_strictness(struct registry_txn *t)
 	const json_t *site = naming_of_site(t);
 	bool is_strict = strict_accounts(naming.role->config);
 
+	if (!is_strict && backend_wall_restricts(t, naming.role->config))
+		return false;
 	if (!is_strict && json_get_flag(site, NAMING_STRICT))
 		registry_list(t, NAMING_RECORDS, BYTES_NONE, BYTES_NONE, find_strict_daemon, &is_strict);
 	return site != NULL && is_strict != json_get_flag(site, NAMING_STRICT);

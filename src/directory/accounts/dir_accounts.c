@@ -6,11 +6,8 @@
 #include "alloc.h"
 #include "clock.h"
 #include "dir_accounts_private.h"
-#include "drained.h"
 #include "forgetting.h"
 #include "log.h"
-#include "naming.h"
-#include "purge_records.h"
 
 #define MAX_NEWS_BYTES (4u << 20)
 
@@ -112,7 +109,7 @@ static bool concerns_site(struct bytes key)
 {
 	return bytes_starts(key, BYTES_LIT(DAEMON_RECORDS)) || bytes_equal_str(key, SITE_RECORDS "id") ||
 	       bytes_starts(key, BYTES_LIT(NAMING_RECORDS)) || bytes_starts(key, BYTES_LIT(SERVER_RECORDS)) ||
-	       bytes_equal_str(key, SITE_RECORDS "wall");
+	       bytes_equal_str(key, SITE_RECORDS SITE_WALL_RECORD);
 }
 
 static void note_site(struct dir_accounts *a)

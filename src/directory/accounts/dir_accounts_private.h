@@ -8,8 +8,6 @@
 #include "job_log.h"
 #include "registry.h"
 
-#define DAEMON_RECORDS "daemon/"
-
 #define ACCOUNTS_RETRY_MS 1000
 #define ACCOUNTS_MAX_QUEUED 100000 /* users who await a check; beyond that, a scan finds them */
 #define ACCOUNTS_ROUND 256         /* users who are checked in one turn of the loop */

@@ -76,7 +76,8 @@ static enum admission admit_member(struct dir_accounts *a, struct dir_session *s
 	server = node_table_server(&a->dir->nodes, claim.server, false);
 	patience_ms = sync_patience(s, server, !bytes_equal_str(claim.epoch, "0"), is_current);
 	/* The synchronization uses this connection, so the session cannot be held for it. */
-	if (s->follows_registry && patience_ms > 0 && !has_waited(s, patience_ms)) {
+	if ((s->follows_registry && patience_ms > 0 && !has_waited(s, patience_ms)) ||
+	    (s->is_ahead && has_logged_job(a, server))) {
 		*refusal_r = MUPDATE_SYNCING "the registry is not synchronized yet";
 		return ADMISSION_REFUSED;
 	}

@@ -4,6 +4,7 @@
 #include "dir_accounts_private.h"
 #include "json.h"
 #include "log.h"
+#include "policy.h"
 
 static bool wants_wall(const struct dir_accounts *a)
 {
@@ -56,22 +57,26 @@ static void list_other_mupdate_servers(const struct dir_accounts *a, struct buff
 	}
 }
 
-/* A Cyrus backend never has members, so only the servers count that have yet to report their mailboxes. */
-static void list_servers_without_members(struct directory *d, struct buffer *to)
+/* A restored server offers its accounts before it reports its mailboxes, and could not do so afterwards. */
+static void list_unready_servers(struct directory *d, bool is_up, struct buffer *to)
 {
 	MAP_EACH (entry, &d->nodes.servers) {
 		const struct server *s = entry.value;
 
-		if (!s->is_foreign && s->epoch == 0 && list_is_empty(&s->members) && dir_is_awaited(d, s))
-			add_wall_name(to, "", entry.key);
+		if (s->is_foreign || !dir_is_configured(d, s->name))
+			continue;
+		if (!is_up && dir_is_awaited(d, s))
+			add_wall_name(to, "the first report of ", entry.key);
+		if (auth_is_admin(d->config, entry.key) || auth_is_proxy(d->config, entry.key))
+			add_wall_name(to, "an account outside admins and proxyservers for ", entry.key);
 	}
 }
 
 /* Leave in LACKING the daemons that keep this server's setting from being the site's. */
-static void complete_lacking(struct dir_accounts *a, struct buffer *lacking)
+static void complete_lacking(struct dir_accounts *a, struct registry_txn *t, struct buffer *lacking)
 {
 	if (wants_wall(a))
-		list_servers_without_members(a->dir, lacking);
+		list_unready_servers(a->dir, backend_wall_is_up(t), lacking);
 	else
 		buffer_clear(lacking);
 	list_other_mupdate_servers(a, lacking);
@@ -81,7 +86,7 @@ void wall_json(struct dir_accounts *a, struct registry_txn *t, struct buffer *la
 {
 	if (!wants_wall(a) && !backend_wall_is_up(t))
 		return;
-	complete_lacking(a, lacking);
+	complete_lacking(a, t, lacking);
 	json_key(to, "restrict_backends");
 	buffer_add_u8(to, '{');
 	json_key_bool(to, "configured", wants_wall(a));
@@ -92,7 +97,7 @@ void wall_json(struct dir_accounts *a, struct registry_txn *t, struct buffer *la
 
 static bool write_wall(void *accounts, struct registry_txn *t, struct fault *why)
 {
-	registry_set_flag(registry_edit(t, SITE_RECORDS, BYTES_LIT("wall")), "up", wants_wall(accounts));
+	registry_set_flag(registry_edit(t, SITE_RECORDS, BYTES_LIT(SITE_WALL_RECORD)), "up", wants_wall(accounts));
 	return true;
 }
 
@@ -113,7 +118,7 @@ void wall_work(struct dir_accounts *a, struct registry_txn *t, struct buffer *la
 {
 	if (!a->are_kept || backend_wall_is_up(t) == wants_wall(a))
 		return;
-	complete_lacking(a, lacking);
+	complete_lacking(a, t, lacking);
 	if (lacking->n > 0 || registry_has_failed(t, NULL))
 		return;
 	a->site_updates++;

@@ -249,9 +249,11 @@ void dir_job_begin(struct dir_session *s, const struct mupdate_line *line)
 	else {
 		job.missing = buffer_bytes(&missing);
 		no = refusal(s, &job);
+		no = no != NULL ? no : dir_job_guard_user(s, &job);
 	}
 	if (no != NULL) {
-		if (s->has_joined && bytes_starts(bytes_of(no), BYTES_LIT("[XOLD]")))
+		if (s->has_joined && bytes_starts(bytes_of(no), BYTES_LIT("[XOLD]")) &&
+		    dir_job_guard_user(s, &job) == NULL)
 			dir_accounts_expect(s->dir, job.from, job.to);
 		dir_answer(s, line->tag, "NO", no);
 	} else {

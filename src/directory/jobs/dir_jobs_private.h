@@ -31,4 +31,10 @@ bool dir_is_cyrus_scripts(struct bytes name);
 /* Mark JOB as a move to Cyrus. NULL, or why it cannot begin. */
 const char *dir_move_prepare_foreign(struct dir_session *s, struct job *job, const struct server *source);
 
+/* dir_job_guard.c. Why `restrict_backends` forbids S to begin JOB, which is a rename or deletion, a move, or a move
+ * that has committed before. NULL: it does not. */
+const char *dir_job_guard_user(struct dir_session *s, const struct job *job);
+const char *dir_job_guard_move(struct dir_session *s, const struct job *job);
+const char *dir_job_guard_report(struct dir_session *s, const struct job *job);
+
 #endif

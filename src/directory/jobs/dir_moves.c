@@ -161,6 +161,8 @@ static const char *prepare(struct dir_session *s, struct job *job)
 		return arena_printf(&s->arena, "[NONEXISTENT] %s has no mailbox %.*s", from->name,
 		                    BYTES_FMT(job->from));
 	job->move = (struct job_move){ .source = bytes_of(from->name), .target = bytes_of(to->name), .attempt = 1 };
+	if ((no = dir_job_guard_move(s, job)) != NULL)
+		return no;
 	if (to->is_foreign && (no = dir_move_prepare_foreign(s, job, from)) != NULL)
 		return no;
 	if (partition.n > 0 && !to->is_foreign && lacks_partition(&s->arena, to, partition, from == to))
@@ -191,6 +193,7 @@ static const char *prepare_made(struct dir_session *s, struct job *job)
 	const struct open_job *o = dir_move_open(s->dir, job->from);
 	const bool is_open = o != NULL && bytes_equal(o->job.id, id);
 	enum move_report verdict;
+	const char *no;
 	struct registry_txn *t;
 	bool is_ok = true;
 
@@ -213,6 +216,8 @@ static const char *prepare_made(struct dir_session *s, struct job *job)
 	job->missing = bytes_of(arena_printf(&s->arena, "%s %s", source->name, s->server));
 	if (!location_same_server(location_of(job->move.location).server, job->move.target))
 		return "the location is another server's";
+	if ((no = dir_job_guard_report(s, job)) != NULL)
+		return no;
 	/* Another move would take the old copy. */
 	if (o != NULL && !is_open && !o->job.move.is_moved)
 		cancel_for_report(s->dir, &o->job);

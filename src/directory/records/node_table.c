@@ -79,6 +79,7 @@ void server_set_term(struct server *s, const struct term *term)
 	node_table_set(&s->master, term->master);
 	node_table_set(&s->in_sync, term->in_sync);
 	s->is_awaited = term->is_awaited;
+	s->is_lost = s->is_lost && s->is_awaited;
 	s->held_epoch = term->held_epoch;
 }
 

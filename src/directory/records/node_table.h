@@ -52,6 +52,8 @@ struct server {
 	uint64_t unconfirmed_until_ms; /* dir_hold.c: until then a daemon may yet show that the record is behind */
 	/* It has yet to tell which mailboxes it has (dir_awaited.c): on record; or since this process began. */
 	bool is_awaited, is_unheard;
+	bool is_lost; /* it has been awaited since this process found the store empty, which no member can bring about
+	               */
 };
 
 struct node_table {

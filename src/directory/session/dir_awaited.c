@@ -130,6 +130,17 @@ static bool is_new_murder(const struct directory *d)
 	return has_members;
 }
 
+static bool has_member_ahead(const struct directory *d, const struct server *server)
+{
+	MAP_EACH (entry, &d->sessions) {
+		const struct dir_session *s = entry.value;
+
+		if (s->is_ahead && location_same_server(bytes_of(s->server), bytes_of(server->name)))
+			return true;
+	}
+	return false;
+}
+
 static void settled(void *arg)
 {
 	struct directory *d = arg;
@@ -140,7 +151,8 @@ static void settled(void *arg)
 		struct server *s = entry.value;
 
 		has_changed = has_changed || s->is_unheard;
-		s->is_unheard = s->is_unheard && s->held_epoch != 0; /* a held record may lack mailboxes, too */
+		/* In both cases the store is old, and may lack mailboxes. */
+		s->is_unheard = s->is_unheard && (s->held_epoch != 0 || has_member_ahead(d, s));
 		if (is_new && s->is_awaited && (s->epoch > 0 || !awaits_absent))
 			submit_told(d, s, "");
 	}
@@ -170,6 +182,11 @@ void dir_awaited_begin(struct directory *d)
 	d->has_members = false;
 	if (d->began_empty && !is_known)
 		await_all(d, true, "there are no records: the directory is new, or was lost");
+	MAP_EACH (entry, &d->nodes.servers) {
+		struct server *s = entry.value;
+
+		s->is_lost = s->is_awaited && (s->is_lost || d->began_empty);
+	}
 	if (d->is_stopping)
 		return;
 	if (d->settling == NULL)
@@ -204,7 +221,7 @@ void dir_awaited_done(struct directory *d, const struct dir_change *c)
 	if (!c->is_ok)
 		return;
 	if (c->kind == CHANGE_TOLD) {
-		s->is_awaited = s->is_unheard = false;
+		s->is_awaited = s->is_unheard = s->is_lost = false;
 		log_event(LOG_INFO, "directory.server.told", LOG_STR("server", s->name));
 		dir_presence_told(d, s);
 	}

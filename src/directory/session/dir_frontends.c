@@ -2,6 +2,7 @@
  * path whichever mupdate server has received it. */
 #include "dir_frontends.h"
 
+#include "dir_guard.h"
 #include "frontend_list.h"
 #include "log.h"
 #include "record_store.h"
@@ -86,6 +87,10 @@ void dir_frontends_forget(struct dir_session *s, const struct mupdate_line *line
 	const struct node *f = node_table_front(&s->dir->nodes, line->args[0], false);
 	struct dir_change *c;
 
+	if (dir_guard_applies(s)) {
+		dir_answer(s, line->tag, "NO", dir_guard_refuse(s, "forget a frontend"));
+		return;
+	}
 	if (f == NULL || f->session != 0) {
 		dir_answer(s, line->tag, "NO",
 		           f == NULL ? "there is no frontend of that name"

@@ -5,6 +5,7 @@
 #include "alloc.h"
 #include "dir_claim.h"
 #include "dir_frontends.h"
+#include "dir_guard.h"
 #include "dir_members.h"
 #include "dir_presence.h"
 #include "dir_rival.h"
@@ -228,6 +229,11 @@ void dir_join(struct dir_session *s, const struct mupdate_line *line)
 		log_event(LOG_WARNING, "directory.join.refused", LOG_U64("conn", s->id), LOG_STR("account", s->account),
 		          LOG_BYTES("server", claim.server), LOG_BYTES("member", claim.name));
 		dir_answer(s, line->tag, "NO", "this account may not join as that member");
+		return;
+	}
+	/* Frontends would take it for Cyrus. */
+	if (services_empty(&claim.at) && dir_guard_applies(s)) {
+		dir_answer(s, line->tag, "NO", dir_guard_refuse(s, "join without addresses"));
 		return;
 	}
 	server = node_table_server(&d->nodes, claim.server, true);

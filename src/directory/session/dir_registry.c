@@ -11,6 +11,7 @@
 #include "dir_confirm.h"
 #include "dir_etcd.h"
 #include "dir_etcd_registry.h"
+#include "dir_guard.h"
 #include "frontend_records.h"
 #include "registry_find.h"
 #include "registry_link.h"
@@ -23,7 +24,7 @@ struct pending {
 	bool is_offer, is_unordered;
 	struct part {
 		struct pending *of;
-		struct buffer result;
+		struct buffer result; /* set in advance if the request is refused */
 	} parts[MUPDATE_ARGS_MAX];
 };
 
@@ -343,7 +344,8 @@ static void on_result(void *arg, const struct fault *why)
 {
 	struct part *part = arg;
 
-	registry_result_add(&part->result, why);
+	if (part->result.n == 0)
+		registry_result_add(&part->result, why);
 	if (--part->of->left == 0)
 		loop_post(server.dir->loop, answer_pending, part->of);
 }
@@ -379,14 +381,25 @@ static void select_refutable(struct bytes batch, struct buffer *to)
 /* XREGOFFER batch */
 void dir_registry_offer(struct dir_session *s, const struct mupdate_line *line)
 {
-	struct pending *p = begin_pending(s, line);
-	struct buffer refutable = { 0 };
+	struct buffer selected = { 0 };
+	struct fault why;
 
-	p->is_offer = true;
 	if (s->is_restricted)
-		select_refutable(line->args[0], &refutable);
-	registry_offer(s->is_restricted ? buffer_bytes(&refutable) : line->args[0], on_result, &p->parts[0]);
-	buffer_fini(&refutable);
+		select_refutable(line->args[0], &selected);
+	if (s->is_restricted || dir_guard_select_offer(s, line->args[0], &selected, &why)) {
+		struct pending *p = begin_pending(s, line);
+
+		p->is_offer = true;
+		registry_offer(buffer_bytes(&selected), on_result, &p->parts[0]);
+	} else {
+		dir_answer(s, line->tag, "NO", why.what);
+		/* A report of mailboxes may follow, which would give new accounts to the users in these records. */
+		if (s->has_synced_registry && s->has_joined) {
+			s->is_over = true;
+			conn_close(s->conn);
+		}
+	}
+	buffer_fini(&selected);
 }
 
 /* XREGPUT request...: each is committed or refused separately. */
@@ -408,8 +421,15 @@ void dir_registry_put(struct dir_session *s, const struct mupdate_line *line)
 		p->is_unordered = s->has_unordered_put = true;
 		s->is_awaiting_registry = false;
 	}
-	for (size_t i = 0; i < line->count; i++)
-		registry_commit(line->args[i], on_result, &p->parts[i]);
+	for (size_t i = 0; i < line->count; i++) {
+		if (dir_guard_allows_update(s, line->args[i], &why)) {
+			registry_commit(line->args[i], on_result, &p->parts[i]);
+			continue;
+		}
+		/* The answer waits for its turn, so that it follows the change which has outdated the request. */
+		registry_result_add(&p->parts[i].result, &why);
+		registry_merge(BYTES_NONE, on_result, &p->parts[i]);
+	}
 }
 
 void dir_registry_reach_changed(struct directory *d)
@@ -445,11 +465,12 @@ void dir_registry_synced(struct dir_session *s, const struct mupdate_line *line)
 		return;
 	}
 	s->has_synced_registry = true;
+	s->is_ahead = false;
 	if (s->is_restricted) {
 		dir_answer(s, line->tag, "OK", "done");
 		return;
 	}
-	if (line->count > 0)
+	if (line->count > 0 && !dir_guard_doubts(s))
 		dir_registry_raise_horizon(registry_horizon_parse(line->args[0]));
 	dir_registry_compared(s->dir);
 	if (s->dir->etcd != NULL)

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'backend_records.c',
   'dir_awaited.c',
   'dir_claim.c',
   'dir_complaints.c',
@@ -6,6 +7,7 @@ layer_sources += files(
   'dir_digests.c',
   'dir_first.c',
   'dir_frontends.c',
+  'dir_guard.c',
   'dir_hold.c',
   'dir_nodes.c',
   'dir_presence.c',

@@ -66,6 +66,49 @@ static void judge_audit_events(struct health *h, struct health_daemon *d)
 			"Its events wait in memory, and are lost if it stops. Check the disk and the log of the mupdate server.");
 }
 
+/* D is the mupdate server. */
+static void judge_restriction(struct health *h, const struct health_daemon *d)
+{
+	const json_t *wall = json_object_get(d->page, "restrict_backends");
+	const char *names = join_names(h, json_object_get(wall, "waits_for"), false);
+	const char *advice =
+		"Give every daemon this version and the same restrict_backends, and every frontend a login process. Then restart them.";
+
+	if (names[0] == '\0')
+		return;
+	if (!json_get_flag(wall, "in_force"))
+		health_add(h, (struct health_problem){
+				      HEALTH_NOTICE, "restriction_awaited", "murder",
+				      health_say(h, "restrict_backends is not in force yet, and waits for %s", names),
+				      advice });
+	else
+		health_add(
+			h,
+			(struct health_problem){
+				HEALTH_WARNING, "restriction_differs", "murder",
+				json_get_flag(wall, "configured")
+					? health_say(
+						  h,
+						  "restrict_backends is in force, but logins may fail because it lacks %s",
+						  names)
+					: health_say(h, "restrict_backends stays in force because of %s", names),
+				advice });
+}
+
+static void blame_newer_records(struct health *h, struct health_daemon *d)
+{
+	health_blame(
+		h, d, HEALTH_WARNING, "accounts_ahead",
+		health_say(
+			h,
+			"%s has newer accounts than the directory, which restrict_backends does not accept from a backend",
+			health_name(h, d)),
+		health_say(
+			h,
+			"Start all login processes, and change no accounts. If this stays without a restore, suspect a break-in. After a restore, run: roost server trust %s",
+			d->server));
+}
+
 void judge_registry(struct health *h, struct health_daemon *d)
 {
 	const json_t *copy = json_object_get(d->page, "registry");
@@ -80,6 +123,12 @@ void judge_registry(struct health *h, struct health_daemon *d)
 
 	judge_sending(h, d);
 	judge_audit_events(h, d);
+	if (d->role == HEALTH_MUPDATE)
+		judge_restriction(h, d);
+	if (json_get_flag(d->page, "registry_ahead")) {
+		blame_newer_records(h, d);
+		return;
+	}
 	/* A full disk under a member's store has its own problem. */
 	if (problem[0] != '\0' && json_object_get(d->page, "no_room") == NULL)
 		health_blame(h, d, HEALTH_WARNING, "accounts_outdated",

@@ -232,6 +232,7 @@ LOCAL = {
     "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, user add, user del, archive new-key",
+    "It is a step of a restore, during which the API may have old accounts": "server trust",
     "It needs the key and the credentials of this host's member": "archive init, archive drop-holds, test-alert",
     "It works on the disks of this host's daemon": "backup, compact, dump, mailbox check, partition remove, rebuild, reindex, replace, restore, resync, "
     "verify, salvage list, salvage show, salvage apply, salvage discard, salvage take, mupdate convert",

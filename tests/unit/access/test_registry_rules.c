@@ -26,7 +26,8 @@ static void every_row_has_every_column(void **state)
 {
 	EACH_ROW
 	{
-		CHECK(row->secrets != NULL && row->frontend_reads != NULL && row->frontend_writes != 0);
+		CHECK(row->secrets != NULL && row->frontend_reads != NULL && row->frontend_writes != 0 &&
+		      row->backend_writes != 0);
 		CHECK(row->journaling != 0 && row->index.tags != NULL && row->tombstone != 0);
 		CHECK(row->life.owner != 0 && row->life.in_purge != 0 && row->life.purge_step != 0);
 		CHECK(row->life.in_expiry != 0 && row->life.in_deletion != 0);

@@ -152,6 +152,11 @@ static void await_probes(struct gather *g, const json_t *daemons)
 	json_decref(probing);
 }
 
+static json_t *same_roster(void *facts)
+{
+	return json_incref(facts);
+}
+
 static void judge_after_probes(struct gather *g, json_t *facts, struct health *h_r)
 {
 	const uint64_t until_ms = clock_mono_ms() + FIRST_PROBE_MS;
@@ -161,7 +166,7 @@ static void judge_after_probes(struct gather *g, json_t *facts, struct health *h
 	while (h_r->awaits_probes && h_r->severity < HEALTH_WARNING && clock_mono_ms() < until_ms) {
 		health_fini(h_r);
 		(void)poll(NULL, 0, PROBE_MS);
-		gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+		json_decref(gather_status(g, same_roster, facts));
 		health_judge(facts, h_r);
 	}
 }

@@ -1,7 +1,7 @@
 /* gather.c - plain HTTP to each daemon's admin address, on a new connection each time. */
 #include "gather.h"
 
-#include <poll.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -15,6 +15,9 @@
 
 struct gather {
 	struct http_client *http;
+	pthread_mutex_t lock;
+	pthread_cond_t cancelled;
+	bool is_cancelled;
 };
 
 bool gather_note(json_t *daemon, struct bytes answer)
@@ -45,15 +48,13 @@ static void note_response(json_t *daemon, const struct http_response *r)
 		(void)json_object_set_new(daemon, "lacks_path", json_true());
 }
 
-/* Returns an array of the daemons to which no connection could be made. */
-static json_t *ask_daemons(struct gather *g, json_t *daemons, const char *path, uint64_t timeout_ms)
+static void ask_daemons(struct gather *g, json_t *daemons, const char *path, uint64_t timeout_ms)
 {
 	const size_t total = json_array_size(daemons);
 	struct arena a = { 0 };
 	struct http_request *requests = arena_array(&a, total + 1, sizeof(*requests));
 	struct http_response *responses = arena_array(&a, total + 1, sizeof(*responses));
 	json_t **asked = arena_array(&a, total + 1, sizeof(json_t *));
-	json_t *unconnected = json_array();
 	size_t count = 0;
 
 	for (size_t i = 0; i < total; i++) {
@@ -71,54 +72,67 @@ static json_t *ask_daemons(struct gather *g, json_t *daemons, const char *path, 
 	http_client_send_all(g->http, requests, responses, count);
 	for (size_t i = 0; i < count; i++) {
 		note_response(asked[i], &responses[i]);
-		if (responses[i].result == HTTP_NOT_SENT)
-			(void)json_array_append(unconnected, asked[i]);
 		http_response_fini(&responses[i]);
 	}
 	arena_fini(&a);
-	return unconnected;
 }
 
-/* A daemon that starts during the round may already be on the page of another, and would seem to run without answering.
- * So those that have refused are asked again after all others. */
 void gather_ask(struct gather *g, json_t *daemons, const char *path)
 {
-	const uint64_t began_ms = clock_mono_ms();
-	json_t *unconnected = ask_daemons(g, daemons, path, ANSWER_MS);
-	const uint64_t spent_ms = clock_mono_ms() - began_ms;
-
-	if (json_array_size(unconnected) > 0 && spent_ms < ANSWER_MS)
-		json_decref(ask_daemons(g, unconnected, path, ANSWER_MS - spent_ms));
-	json_decref(unconnected);
+	ask_daemons(g, daemons, path, ANSWER_MS);
 }
 
-static bool has_silent_daemon_that_is_up(const json_t *daemons)
+/* False: G is cancelled. */
+static bool pause_gathering(struct gather *g, uint64_t ms)
 {
-	const json_t *d;
+	const struct timespec deadline = clock_deadline(ms);
+	bool continues;
+
+	(void)pthread_mutex_lock(&g->lock);
+	while (!g->is_cancelled && pthread_cond_clockwait(&g->cancelled, &g->lock, CLOCK_MONOTONIC, &deadline) == 0)
+		continue;
+	continues = !g->is_cancelled;
+	(void)pthread_mutex_unlock(&g->lock);
+	return continues;
+}
+
+/* Ask all daemons of FACTS, and fill SILENT with those that have not answered. Returns whether one of these is listed
+ * as up. */
+static bool find_silent_daemons(struct gather *g, json_t *facts, json_t *silent)
+{
+	json_t *daemons = json_object_get(facts, "daemons"), *d;
+	bool is_one_up = false;
 	size_t i;
 
+	gather_ask(g, daemons, GATHER_STATUS);
+	(void)json_array_clear(silent);
 	json_array_foreach (daemons, i, d) {
-		if (json_get_flag(d, "up") && json_object_get(d, "silence") != NULL &&
-		    json_object_get(d, "status") == NULL)
-			return true;
+		if (json_object_get(d, "silence") != NULL && json_object_get(d, "status") == NULL) {
+			(void)json_array_append(silent, d);
+			is_one_up = is_one_up || json_get_flag(d, "up");
+		}
 	}
-	return false;
+	return is_one_up;
 }
 
+/* A daemon that stops or starts during a round seems to run without answering. After a stop, the roster and the other
+ * pages are outdated. After a start, its own silence is, so silent daemons get the last question. */
 json_t *gather_status(struct gather *g, json_t *(*roster)(void *arg), void *arg)
 {
 	const uint64_t began_ms = clock_mono_ms();
-	json_t *facts = roster(arg);
+	json_t *facts = roster(arg), *silent = json_array();
+	uint64_t until_ms = clock_mono_ms() + ANSWER_MS, now_ms;
 
-	if (facts == NULL)
-		return NULL;
-	gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
-	if (clock_mono_ms() >= began_ms + ANSWER_MS || !has_silent_daemon_that_is_up(json_object_get(facts, "daemons")))
-		return facts;
-	json_decref(facts);
-	(void)poll(NULL, 0, STOP_NOTICED_MS);
-	facts = roster(arg);
-	gather_ask(g, json_object_get(facts, "daemons"), GATHER_STATUS);
+	if (facts != NULL && find_silent_daemons(g, facts, silent) && clock_mono_ms() < began_ms + ANSWER_MS &&
+	    pause_gathering(g, STOP_NOTICED_MS)) {
+		json_decref(facts);
+		facts = roster(arg);
+		until_ms = clock_mono_ms() + ANSWER_MS;
+		(void)find_silent_daemons(g, facts, silent);
+	}
+	if (json_array_size(silent) > 0 && (now_ms = clock_mono_ms()) < until_ms)
+		ask_daemons(g, silent, GATHER_STATUS, until_ms - now_ms);
+	json_decref(silent);
 	return facts;
 }
 
@@ -126,13 +140,19 @@ struct gather *gather_new(void)
 {
 	struct gather *g = must_calloc(1, sizeof(*g));
 
-	g->http = http_client_new();
+	*g = (struct gather){ .http = http_client_new(),
+		              .lock = PTHREAD_MUTEX_INITIALIZER,
+		              .cancelled = PTHREAD_COND_INITIALIZER };
 	return g;
 }
 
 void gather_cancel(struct gather *g)
 {
 	http_client_cancel(g->http);
+	(void)pthread_mutex_lock(&g->lock);
+	g->is_cancelled = true;
+	(void)pthread_cond_broadcast(&g->cancelled);
+	(void)pthread_mutex_unlock(&g->lock);
 }
 
 void gather_free(struct gather **g)

@@ -1,4 +1,5 @@
 unit_tests = {
   'alert_list': ['admin'],
+  'gather': ['admin'],
   'health': ['admin'],
 }

@@ -119,6 +119,7 @@ static enum imap_login_result on_auth(struct imap_login *g, struct conn *c, cons
 		result = fail(why_r,
 		              ticket_store_refused(g->as.ticket, r->text, "it is not the master, or has a problem"));
 	} else if (bytes_equal_str(r->tag, "FA") && !bytes_equal_nocase_str(r->word, "OK")) {
+		g->is_refused = true;
 		g->on_refused(g, r->rest);
 		result = fail(why_r, "it refuses this daemon's account");
 	} else if (bytes_equal_str(r->tag, "FA") && bytes_starts_nocase(r->code, BYTES_LIT("CAPABILITY "))) {

@@ -31,6 +31,7 @@ struct imap_login {
 	/* Learns whether the backend accepts positions, and sends the first one before the login. May be NULL. */
 	struct position_sender *position;
 	enum imap_login_state state;
+	bool is_refused;    /* ON_REFUSED has been called */
 	bool refuses_plain; /* the greeting names mechanisms, and PLAIN is not one of them: true until TLS is there */
 	struct sasl_client *sasl;
 	struct imap_collector input; /* for imap_login_read() */

@@ -286,7 +286,7 @@ static void on_closed(struct conn *conn, void *arg, const struct fault *why)
 		if (!k->again)
 			outcomes_note_login(k->owner->fe->outcomes, k->name, l->address,
 			                    (struct probe_result){ l->is_done ? NULL : failure, l->is_shed,
-			                                           !l->has_greeted });
+			                                           !l->has_greeted, l->login.is_refused });
 		k->look = NULL;
 		k->owner->looks--;
 		look_is_over(k->owner, k, l->is_done && !will_offer_more(k));

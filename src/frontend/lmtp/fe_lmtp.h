@@ -105,7 +105,8 @@ struct lmtp_link {
 	void *arg;
 	struct timer *again; /* reports that a reused link is ready */
 	struct buffer mechanisms;
-	bool is_shed; /* the backend has refused it because of a limit */
+	bool is_shed;    /* the backend has refused it because of a limit */
+	bool is_refused; /* it has rejected the frontend's account */
 	struct lmtp_extensions {
 		bool op, check, folder, alias, client, data_at_once, probe, utf8, tls;
 	} has;

@@ -65,6 +65,7 @@ static void auth_reply(struct lmtp_link *l, const struct lmtp_reply *r)
 	if (r->code == 235) {
 		lmtp_ready(l);
 	} else if (r->code != 334 || !fe_link_answer_challenge(&l->base, bytes_trim(r->text))) {
+		l->is_refused = r->code == 535;
 		log_event(LOG_ERROR, "frontend.lmtp.auth_refused", LOG_STR("backend", l->base.address),
 		          LOG_BYTES("answer", r->text));
 		fe_link_fail(&l->base, "the backend refuses proxy_authname");

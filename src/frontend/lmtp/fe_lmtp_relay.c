@@ -77,6 +77,7 @@ static void relay_link_lost(void *arg, enum master_end end, const char *why)
 	struct running_relay *r = arg;
 
 	r->relay.is_shed = r->link->is_shed;
+	r->relay.is_refused = r->link->is_refused;
 	r->link = NULL;
 	end_relay(r, why);
 }
@@ -128,7 +129,8 @@ void lmtp_relay_begin(struct fe_shard *sh, const struct lmtp_relay *relay, struc
 static void end_delivery_probe(struct frontend *fe, const struct lmtp_relay *relay, const char *why)
 {
 	outcomes_note_delivery(fe->outcomes, relay->server, relay->number,
-	                       (struct probe_result){ .why = why, .is_shed = relay->is_shed });
+	                       (struct probe_result){
+				       .why = why, .is_shed = relay->is_shed, .is_refused = relay->is_refused });
 }
 
 void lmtp_relay_probe(struct fe_shard *sh, const char *server, uint64_t began_ms)

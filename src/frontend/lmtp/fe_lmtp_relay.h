@@ -13,7 +13,8 @@ struct lmtp_relay {
 
 	/* Results. */
 	uint64_t epoch;
-	bool is_shed; /* a limit on the load has refused it */
+	bool is_shed;    /* a limit on the load has refused it */
+	bool is_refused; /* the backend has rejected the frontend's account */
 };
 
 /* The arguments are copied. */

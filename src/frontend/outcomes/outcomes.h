@@ -16,6 +16,7 @@ struct probe_result {
 	const char *why; /* NULL: it has succeeded */
 	bool is_shed;    /* a limit on the load has refused it */
 	bool is_silent;  /* the master has sent nothing */
+	bool is_refused; /* it has rejected the frontend's account */
 };
 
 /* The links and protocols, which are in higher layers. */

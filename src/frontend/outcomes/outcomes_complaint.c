@@ -1,6 +1,7 @@
 /* outcomes_complaint.c - reports a master that gives this frontend no service, and names an in-sync member that greets
  * it. The directory passes the complaint on, and that member decides (relief.h). */
 #include <string.h>
+#include <sys/param.h>
 
 #include "log.h"
 #include "outcomes_private.h"
@@ -8,8 +9,7 @@
 
 /* The trouble must outlast this wait, which also covers a pause of the frontend itself. */
 #define PARTNER_CHECK_MS 900
-/* When a fault ends for both members, the partner may greet first. This is the time for the master to pass a probe. */
-#define PARTNER_RETURN_MS 9000
+#define MAX_RETURN_WAIT_MS 9000
 #define COMPLAINT_EAGER_MS 20000
 #define COMPLAINT_GAP_MS 4000
 
@@ -55,6 +55,7 @@ static void begin_partner_check(struct server_outcomes *s, uint64_t now_ms)
 	struct services at;
 
 	p->began_ms = now_ms;
+	p->silent_ms = 0;
 	if (!locations_partner(fe->locations, s->name, p->turn, p->member, &at))
 		return;
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
@@ -80,8 +81,24 @@ void outcomes_end_complaint(struct server_outcomes *s)
 {
 	end_partner_check(&s->partner);
 	s->partner.turn = 0;
-	s->partner.missed_ms = 0;
+	s->partner.trusted_ms = 0;
+	map_fini(&s->partner.silences);
 	s->complaining_ms = 0;
+}
+
+/* When a fault ends for both members, the partner may greet first, so the master gets time to pass a probe. Like
+ * TCP's pauses, that time grows with the length of the fault, which only this partner's own silence indicates. */
+static void judge_partner(struct partner_check *p, bool has_greeted, uint64_t now_ms)
+{
+	const uintptr_t silent_ms = (uintptr_t)map_get(&p->silences, bytes_of(p->member)) + p->silent_ms;
+
+	if (!has_greeted) {
+		(void)map_put(&p->silences, bytes_of(p->member), (void *)silent_ms);
+		p->trusted_ms = 0;
+		p->turn++;
+	} else if (p->trusted_ms == 0) {
+		p->trusted_ms = now_ms + MIN(2 * silent_ms, MAX_RETURN_WAIT_MS);
+	}
 }
 
 static void continue_complaint(struct server_outcomes *s, const struct row_verdict *j, uint64_t now_ms)
@@ -91,17 +108,15 @@ static void continue_complaint(struct server_outcomes *s, const struct row_verdi
 	if (p->member[0] != '\0') {
 		const bool has_greeted = has_partner_greeted(p);
 
-		if (!has_greeted && p->missed_ms == 0 && now_ms >= p->began_ms + PARTNER_CHECK_MS)
-			p->missed_ms = now_ms;
+		if (!has_greeted && now_ms >= p->began_ms + PARTNER_CHECK_MS)
+			p->silent_ms = now_ms - p->began_ms;
 		if (now_ms < p->began_ms + (has_greeted ? PARTNER_CHECK_MS : PROBE_LASTING_MS))
 			return;
-		if (!has_greeted) {
-			p->missed_ms = now_ms;
-			p->turn++;
-		} else if (p->missed_ms != 0 && now_ms < p->missed_ms + PARTNER_RETURN_MS) {
+		judge_partner(p, has_greeted, now_ms);
+		if (has_greeted && now_ms < p->trusted_ms) {
 			for (enum traffic_kind kind = 0; outcomes_is_probed(s->owner, kind); kind++)
 				s->probes[kind].is_wanted = true;
-		} else {
+		} else if (has_greeted) {
 			send_complaint(s, j, now_ms);
 		}
 		end_partner_check(p);
@@ -111,11 +126,31 @@ static void continue_complaint(struct server_outcomes *s, const struct row_verdi
 		begin_partner_check(s, now_ms);
 }
 
+/* A replica accepts no login, so only another server can show that the frontend's password is right. */
+static bool may_have_wrong_password(const struct server_outcomes *s)
+{
+	const struct probe_state *own = &s->probes[s->probes[TRAFFIC_IMAP].was_refused ? TRAFFIC_IMAP : TRAFFIC_LMTP];
+
+	if (!own->was_refused)
+		return false;
+	MAP_EACH (entry, &s->owner->servers) {
+		const struct server_outcomes *other = entry.value;
+		const struct probe_state *p = &other->probes[TRAFFIC_IMAP];
+
+		/* If its probes have failed meanwhile, the password may just have been corrected. */
+		if (other != s && other->exists && p->ended_ms > own->failing_ms && p->failing_ms == 0 &&
+		    p->failed_ms < own->failing_ms)
+			return false;
+	}
+	return true;
+}
+
 bool outcomes_consider_complaint(struct server_outcomes *s, uint64_t now_ms)
 {
 	struct row_verdict worst = { 0 };
 	bool is_overloaded = false, is_broken = false, has_trouble = false;
-	bool is_excused = is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms);
+	bool is_excused = is_login_process(s->owner->fe->config) || outcomes_has_hung_loop(s->owner, now_ms) ||
+	                  may_have_wrong_password(s);
 
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++) {
 		if (s->rows[kind] != NULL) {

@@ -13,9 +13,11 @@ struct probe_state {
 	uint64_t began_ms;   /* of the running one; 0: there is none */
 	uint64_t ended_ms;   /* 0: none has ended in this term */
 	uint64_t failing_ms; /* when the first of the failed ones began; 0: the last one has succeeded */
+	uint64_t failed_ms;  /* when one has last failed */
 	uint64_t shed_ms;    /* when a limit has last refused one */
 	uint64_t asked_ms;   /* when it was last wanted */
 	bool was_slow;       /* the last one has failed only after a wait */
+	bool was_refused;    /* one of the failed ones has found the frontend's account rejected */
 	bool is_wanted;
 	char why[OUTCOME_WHY_SIZE];
 };
@@ -30,7 +32,9 @@ struct partner_check {
 	char member[LOCATIONS_SERVER_MAX]; /* empty: none is being checked */
 	size_t turn;
 	uint64_t began_ms;
-	uint64_t missed_ms; /* when a partner was last out of reach during this trouble, or 0 */
+	uint64_t silent_ms;  /* for how long this check has found the member silent */
+	struct map silences; /* the sum of that for the failed checks of this trouble, by member */
+	uint64_t trusted_ms; /* from when the member may be named; 0: it has not greeted yet */
 	struct fe_knock knocks[TRAFFIC_KINDS];
 };
 

@@ -57,7 +57,9 @@ static void note_probe(struct server_outcomes *s, enum traffic_kind kind, struct
 		}
 	}
 	p->failing_ms = result.why == NULL ? 0 : p->failing_ms != 0 ? p->failing_ms : began_ms;
+	p->failed_ms = result.why != NULL ? now_ms : p->failed_ms;
 	p->shed_ms = result.is_shed ? now_ms : p->shed_ms;
+	p->was_refused = result.why != NULL && (p->was_refused || result.is_refused);
 	p->was_slow = result.why != NULL && now_ms >= began_ms + PROBE_SLOW_MS;
 	p->began_ms = 0;
 	p->ended_ms = now_ms;

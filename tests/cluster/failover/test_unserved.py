@@ -7,6 +7,7 @@ import re
 import signal
 import threading
 import time
+from unittest import mock
 
 import pytest
 
@@ -14,7 +15,7 @@ import schedule
 from promise_clients import Denied, Temporary, connected, deliver, imap, managesieve, pop3, text_of
 from promise_cluster import PAIR_AND_SINGLE, PromiseCluster, until_empty
 from promise_story import concurrently
-from roost import PASSWORD, reload
+from roost import PASSWORD, RESTRICTED, SeparatedFrontend, reload, scram_line
 
 pytestmark = pytest.mark.skipif(not schedule.IS_ACTIVE, reason="only the scheduler injects these faults")
 
@@ -176,6 +177,64 @@ def test_the_end_of_an_outage_of_both_members_moves_nothing():
                 time.sleep(3)
             time.sleep(65)
             assert moves(cluster) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("silent", [0, 1])
+def test_a_silent_third_member_costs_only_its_own_check(silent):
+    with site({"backenda": 3}) as cluster:
+        master = cluster.master("backenda")
+        replicas = [member for member in cluster.members if member is not master]
+        with schedule.faults(*(f"mute,backend:{member.name},frontend:*" for member in (master, replicas[silent]))):
+            is_served, seconds = timed(read, cluster.frontends[0], "ann")
+        assert is_served and seconds < 12 and cluster.master("backenda") is replicas[1 - silent]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("silent_s", [6.3, 6.8])
+def test_a_late_first_greeting_of_the_partner_costs_little(silent_s):
+    with site() as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        master = cluster.master("backenda")
+        with schedule.faults("mute,backend:*,frontend:*", f"stuck,backend:{master.name}/main"):
+            request = pool.submit(timed, read, cluster.frontends[0], "ann")
+            time.sleep(silent_s)
+        with schedule.faults(f"mute,backend:{master.name},frontend:*"):
+            is_served, seconds = request.result()
+        assert is_served and seconds < 12 and moves(cluster) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("servers", [None, PAIR_AND_SINGLE], ids=["one server", "two servers"])
+def test_a_wrong_proxy_password_and_its_correction_move_nothing(servers):
+    with site(servers) as cluster, traffic(cluster.frontends):
+        frontend = cluster.frontends[0]
+        with mock.patch.dict(SeparatedFrontend.ACCOUNT, proxy_password="wrong"):
+            reload(frontend, proxy_password=PASSWORD, log_level="debug")
+        for _ in range(6):
+            cluster.run("status")  # which causes probes
+            time.sleep(15)
+        assert "auth_refused" in frontend.text() and row(frontend, "imap")["state"] != "ok"
+        reload(frontend, log_level="info")
+        time.sleep(60)
+        assert row(frontend, "imap")["state"] == "ok"
+        assert moves(cluster) == 0 and "was replaced" not in cluster.run("status").stdout
+
+
+@pytest.mark.slow
+def test_a_master_that_alone_rejects_the_frontend_is_replaced():
+    with site(PAIR_AND_SINGLE) as cluster:
+        with open(cluster.mupdate.values["users_file"]) as f:
+            lines = [scram_line(RESTRICTED, "other") if line.startswith(RESTRICTED + ":") else line for line in f]
+        broken = partner_of(cluster, cluster.master("backenda"))
+        broken.end()
+        broken.values["users_file"] = f"{cluster.dir}/other-users"
+        with open(os.open(broken.values["users_file"], os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
+            f.writelines(lines)
+        broken.start()
+        until_empty(cluster.unpaired_servers, "the pair is in sync")
+        cluster.run("failover", "backenda").check_returncode()
+        with traffic(cluster.frontends):
+            until_empty(lambda: moves(cluster) != 2, "the role moves back", 30)
 
 
 @pytest.mark.slow

@@ -23,8 +23,7 @@ pytestmark = pytest.mark.threads
 
 
 def start_cluster():
-    """The tests share it, so a broken frontend must not move the role, which leaves a notice."""
-    return WatchedMurder(["backenda"], 1, limits={"failover_if_unserved": "no"})
+    return WatchedMurder(["backenda"], 1)
 
 
 def wait_text(daemon, path, text):

@@ -19,6 +19,7 @@
 #include "login_monitor.h"
 #include "login_port.h"
 #include "outcomes.h"
+#include "runner.h"
 #include "separation.h"
 #include "trace.h"
 
@@ -168,13 +169,20 @@ static void dismiss(void *arg, size_t count)
 	}
 }
 
+static void start_parts(struct frontend *fe)
+{
+	FE_PARTS_EACH (part, fe, started)
+		part->started(fe);
+	FE_PARTS_EACH (part, fe, jobs)
+		runner_start(part->jobs, fe->home, fe);
+}
+
 static void started(void *arg)
 {
 	struct frontend *fe = arg;
 
 	config_advise(fe->config, ADVICE_FRONTEND);
-	FE_PARTS_EACH (part, fe, started)
-		part->started(fe);
+	start_parts(fe);
 	log_event(LOG_INFO, "frontend.role.started", LOG_STR("imap", role_address(fe->role, "imap_listen")),
 	          LOG_STR("lmtp", role_address(fe->role, "lmtp_listen")),
 	          LOG_STR("pop3", role_address(fe->role, "pop3_listen")));
@@ -267,8 +275,7 @@ static void login_process_started(void *arg)
 	struct frontend *fe = arg;
 
 	config_advise_on_rights(fe->config);
-	FE_PARTS_EACH (part, fe, started)
-		part->started(fe);
+	start_parts(fe);
 	log_event(LOG_INFO, "login.role.started", LOG_STR("socket", config_string(fe->config, "login_socket")));
 }
 

@@ -10,23 +10,17 @@
 #include "frontend_private.h"
 #include "new_accounts.h"
 #include "registry.h"
+#include "runner.h"
 
 #define BATCH_SIZE 100
 #define MAX_RUNNING 16
 #define RETRY_MS 200
 
-struct account_placer {
-	struct frontend *fe;
-	struct new_accounts *waiting;
-	struct timer *retry; /* NULL: stopped */
-	size_t running;
-};
+static struct new_accounts *unplaced;
 
 struct placement {
-	struct account_placer *placer;
 	char ids[BATCH_SIZE][ACCOUNT_ID_LENGTH + 1];
 	size_t count;
-	bool ok;
 };
 
 static bool choose_home(struct frontend *fe, struct registry_txn *t, const struct account *a,
@@ -51,13 +45,13 @@ static bool choose_home(struct frontend *fe, struct registry_txn *t, const struc
 static bool place(void *arg, struct registry_txn *t, struct fault *why)
 {
 	struct placement *p = arg;
-	struct frontend *fe = p->placer->fe;
+	struct frontend *fe = account_placer_job.arg;
 	char server[LOCATIONS_SERVER_MAX];
 	struct account a;
 
 	(void)why;
 	for (size_t i = 0; i < p->count; i++) {
-		if (!new_accounts_find(p->placer->waiting, t, bytes_of(p->ids[i]), &a))
+		if (!new_accounts_find(unplaced, t, bytes_of(p->ids[i]), &a))
 			continue;
 		if (choose_home(fe, t, &a, server) && locations_is_roost_server(fe->locations, bytes_of(server)))
 			account_set_home(t, &a, bytes_of(server), BYTES_NONE);
@@ -67,77 +61,50 @@ static bool place(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
-static void place_more(void *arg);
-
-static void end_placement(void *arg)
+static void end_placement(void *arg, const struct fault *why)
 {
 	struct placement *p = arg;
-	struct account_placer *placer = p->placer;
 
-	placer->running--;
-	for (size_t i = 0; !p->ok && i < p->count; i++)
-		new_accounts_put_back(placer->waiting, bytes_of(p->ids[i]));
-	if (placer->retry != NULL)
-		timer_start(placer->retry, p->ok ? 0 : RETRY_MS, 0);
+	for (size_t i = 0; why != NULL && i < p->count; i++)
+		new_accounts_put_back(unplaced, bytes_of(p->ids[i]));
 	free(p);
 }
 
-static void on_placed(void *arg, const struct fault *why)
+static void place_accounts(struct runner_job *job)
 {
-	struct placement *p = arg;
+	const struct frontend *fe = job->arg;
 
-	p->ok = why == NULL;
-	loop_post(p->placer->fe->home, end_placement, p);
-}
-
-static void place_more(void *arg)
-{
-	struct account_placer *placer = arg;
-
-	while (placer->retry != NULL && placer->running < MAX_RUNNING && new_accounts_are_waiting(placer->waiting)) {
+	for (size_t i = 0; i < MAX_RUNNING && new_accounts_are_waiting(unplaced); i++) {
 		struct placement *p;
 
-		if (!registry_can_update() || !locations_is_followed(placer->fe->locations)) {
-			timer_start(placer->retry, RETRY_MS, 0);
+		if (!locations_is_followed(fe->locations)) {
+			runner_fail(job, NULL);
 			return;
 		}
 		p = must_calloc(1, sizeof(*p));
-		p->placer = placer;
-		while (p->count < BATCH_SIZE && new_accounts_take(placer->waiting, p->ids[p->count]))
+		while (p->count < BATCH_SIZE && new_accounts_take(unplaced, p->ids[p->count]))
 			p->count++;
-		placer->running++;
-		registry_update(place, on_placed, p);
+		runner_update(job, place, end_placement, p);
 	}
+	if (new_accounts_are_waiting(unplaced))
+		runner_wake_now(job);
 }
 
-static void wake_placer(void *arg)
+static void wake_placer(void *job)
 {
-	struct account_placer *placer = arg;
-
-	loop_post(placer->fe->home, place_more, placer);
+	runner_wake_now(job);
 }
 
-struct account_placer *account_placer_new(struct frontend *fe)
+static void start_placer(struct runner_job *job)
 {
-	struct account_placer *p = must_calloc(1, sizeof(*p));
-
-	p->fe = fe;
-	p->retry = timer_new(fe->home, place_more, p);
-	p->waiting = new_accounts_watch("", wake_placer, p);
-	return p;
+	unplaced = new_accounts_watch("", wake_placer, job);
 }
 
-void account_placer_stop(struct account_placer *p)
-{
-	if (p != NULL)
-		timer_free(&p->retry);
-}
-
-void account_placer_free(struct account_placer **p)
-{
-	if (*p == NULL)
-		return;
-	new_accounts_free(&(*p)->waiting);
-	free(*p);
-	*p = NULL;
-}
+struct runner_job account_placer_job = {
+	.name = "account-placer",
+	.processes = RUNS_IN_LOGIN,
+	.run = place_accounts,
+	.start = start_placer,
+	.retry_ms = RETRY_MS,
+	.keeps_retry_pause = true,
+};

@@ -3,13 +3,7 @@
 #ifndef ROOST_FRONTEND_ACCOUNT_PLACER_H
 #define ROOST_FRONTEND_ACCOUNT_PLACER_H
 
-struct account_placer;
-struct frontend;
-
-struct account_placer *account_placer_new(struct frontend *fe);
-/* After registry_stop(). These allow NULL. */
-void account_placer_stop(struct account_placer *p);
-/* When the loop has ended. */
-void account_placer_free(struct account_placer **p);
+/* Its ARG is the frontend (runner.h). */
+extern struct runner_job account_placer_job;
 
 #endif

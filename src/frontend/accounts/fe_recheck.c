@@ -1,4 +1,4 @@
-/* fe_recheck.c - each loop lists its accounts, and the home loop does the rest. */
+/* fe_recheck.c - each loop lists its accounts, and the home loop does the rest. A round is one run of the job. */
 #include "fe_recheck.h"
 
 #include <stdlib.h>
@@ -9,16 +9,21 @@
 #include "frontend_private.h"
 #include "permit_watch.h"
 #include "registry.h"
+#include "runner.h"
+#include "source_presence.h"
 #include "sources.h"
 
 #define RECHECK_BATCH 16
 #define RECHECK_MIN_MS 1000
+#define RECHECK_RETRY_MS 5000
 
 static struct {
 	struct frontend *fe;
-	struct timer *timer; /* NULL: it has stopped */
+	bool has_stopped;
 	struct source_asker asker;
-	uint64_t began_ms;
+	uint64_t next_round_ms;
+	struct map unrecorded; /* the lost accounts whose records do not show that yet */
+	bool was_unrecorded;   /* one of them has been so since an earlier run */
 	struct map accounts;   /* of this round, by id; empty between rounds */
 	struct map_iter batch; /* the position before the accounts that are being looked up */
 } recheck;
@@ -37,21 +42,28 @@ static bool recheck_account(struct bytes id)
 
 	if (account_by_id(t, id, &a) && a.state != ACCOUNT_DELETED)
 		standing = sources_recheck(&recheck.asker, bytes_of(a.name), true);
+	if (standing == STANDING_LOST && !source_presence_is_lost(&a)) {
+		(void)map_put(&recheck.unrecorded, id, &recheck.unrecorded);
+		if (map_get(&recheck.accounts, id) == &recheck.unrecorded)
+			recheck.was_unrecorded = true;
+	}
 	registry_end(&t);
 	if (standing == STANDING_LOST)
 		frontend_post_to_shards(recheck.fe, end_sessions_without_entry, id);
 	return standing != STANDING_WAITS;
 }
 
-/* A tenth of the time is left for the lookups. */
-static void await_next_recheck(void)
+static void end_recheck_run(struct runner_job *job)
 {
-	const uint64_t cache_ms = config_number(recheck.fe->config, "account_cache_s") * 900;
-	const uint64_t next_ms = recheck.began_ms + (cache_ms > RECHECK_MIN_MS ? cache_ms : RECHECK_MIN_MS);
+	static const struct fault why = { .kind = FAULT_TRANSIENT,
+		                          .what = "the loss of a user's entry cannot be recorded" };
 	const uint64_t now_ms = clock_mono_ms();
 
 	map_fini(&recheck.accounts);
-	timer_start(recheck.timer, next_ms > now_ms ? next_ms - now_ms : 0, 0);
+	if (recheck.unrecorded.n > 0)
+		runner_fail(job, recheck.was_unrecorded && registry_can_update() ? &why : NULL);
+	runner_wake(job, recheck.next_round_ms > now_ms ? recheck.next_round_ms - now_ms : 0);
+	runner_release(job);
 }
 
 static void recheck_batch(void *arg)
@@ -60,6 +72,9 @@ static void recheck_batch(void *arg)
 	bool is_complete = true;
 	size_t count = 0;
 
+	if (recheck.has_stopped)
+		return;
+	fe_recheck_job.progress_ms = clock_mono_ms();
 	for (; count < RECHECK_BATCH && map_next(&recheck.accounts, &e.iter, &e.key, &e.value); count++)
 		is_complete = recheck_account(e.key) && is_complete;
 	if (!is_complete)
@@ -67,9 +82,19 @@ static void recheck_batch(void *arg)
 	sources_end(&recheck.asker);
 	recheck.batch = e.iter;
 	if (count == RECHECK_BATCH)
-		timer_start(recheck.timer, 0, 0);
+		loop_post(recheck.fe->home, recheck_batch, NULL);
 	else
-		await_next_recheck();
+		end_recheck_run(&fe_recheck_job);
+}
+
+static void begin_recheck_batches(void)
+{
+	MAP_EACH (entry, &recheck.unrecorded)
+		(void)map_put(&recheck.accounts, entry.key, entry.value);
+	map_fini(&recheck.unrecorded);
+	recheck.was_unrecorded = false;
+	recheck.batch = (struct map_iter){ 0 };
+	recheck_batch(NULL);
 }
 
 static bool add_requested_recheck(void *arg, struct bytes id, const json_t *record)
@@ -117,41 +142,48 @@ static void begin_recheck_round(void *arg)
 	}
 	free(maps);
 	loop_release(recheck.fe->home);
-	if (recheck.timer == NULL) {
-		map_fini(&recheck.accounts);
+	if (recheck.has_stopped)
 		return;
-	}
 	add_stored_rechecks();
-	recheck.batch = (struct map_iter){ 0 };
-	recheck_batch(NULL);
+	begin_recheck_batches();
 }
 
-static void continue_rechecks(void *arg)
+static void run_rechecks(struct runner_job *job)
 {
 	const struct loops *loops = &recheck.fe->loops;
+	/* A tenth of the time is left for the lookups. */
+	const uint64_t cache_ms = config_number(job->config, "account_cache_s") * 900;
 
-	if (recheck.accounts.n > 0) {
-		recheck_batch(NULL);
+	runner_hold(job);
+	if (clock_mono_ms() < recheck.next_round_ms) {
+		begin_recheck_batches();
 		return;
 	}
-	recheck.began_ms = clock_mono_ms();
+	recheck.next_round_ms = clock_mono_ms() + (cache_ms > RECHECK_MIN_MS ? cache_ms : RECHECK_MIN_MS);
 	loop_hold(recheck.fe->home);
 	loops_each(loops, list_accounts_of_loop, begin_recheck_round, must_calloc(loops->count, sizeof(struct map)));
 }
 
-void fe_recheck_start(struct frontend *fe)
+static void start_rechecks(struct runner_job *job)
 {
-	if (!sources_are_used())
-		return;
-	recheck.fe = fe;
+	recheck.fe = job->arg;
 	recheck.asker.wake = recheck_batch;
-	recheck.timer = timer_new(fe->home, continue_rechecks, NULL);
-	timer_start(recheck.timer, RECHECK_MIN_MS, 0);
+	if (sources_are_used())
+		runner_wake(job, RECHECK_MIN_MS);
 }
 
-void fe_recheck_stop(void)
+static void stop_rechecks(struct runner_job *job)
 {
-	timer_free(&recheck.timer);
+	recheck.has_stopped = true;
 	sources_end(&recheck.asker);
-	map_fini(&recheck.accounts);
 }
+
+struct runner_job fe_recheck_job = {
+	.name = "source-recheck",
+	.processes = RUNS_IN_FRONTEND,
+	.run = run_rechecks,
+	.start = start_rechecks,
+	.stop = stop_rechecks,
+	.runs_offline = true,
+	.retry_ms = RECHECK_RETRY_MS,
+};

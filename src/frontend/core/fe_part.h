@@ -26,6 +26,11 @@ enum fe_processes { FE_IN_FRONTEND = 1, FE_IN_LOGIN = 2, FE_IN_BOTH = FE_IN_FRON
 			.key = NULL \
 		} \
 	}
+#define FE_JOBS(...) \
+	.jobs = (struct runner_job *const[]) \
+	{ \
+		__VA_ARGS__, NULL \
+	}
 #define FE_CHECKS(...) \
 	.checks = (config_check_fn *const[]) \
 	{ \
@@ -38,6 +43,7 @@ struct fe_part {
 	const struct role_service *services;
 	config_check_fn *const *checks;
 	const struct web_mount *mounts; /* fe_web.h */
+	struct runner_job *const *jobs; /* runner.h; they start after STARTED, with the frontend as their ARG */
 
 	/* The steps of struct role_class, on the main thread. No other function of a row is called before its BEGIN,
 	 * and STOP and CLOSE follow even if BEGIN fails. These run in the order of the rows: */

@@ -62,7 +62,6 @@ struct frontend {
 
 	struct fe_shard *shards;
 	struct locations *locations;
-	struct account_placer *placer;
 	struct listener *for_workers;      /* only in a login process */
 	struct names_source mailbox_names; /* the list's */
 	struct name_check *name_check;     /* frontend_names.c */

@@ -252,7 +252,7 @@ static json_t *describe_session(const struct fe_caller *user, const struct fe_ca
 	                    described, "primaryAccounts", primary, "username",
 	                    jmap_string(bytes_of(accounts->at[0].name)), "state", state);
 	add_session_urls(session, origin);
-	fe_push_add_capabilities(user->shard->fe, session, user->id, origin);
+	fe_push_add_capabilities(session, user->id, origin);
 	return session;
 }
 

@@ -3,18 +3,11 @@
 #include "fe_jmap_service.h"
 #include "fe_push.h"
 #include "fe_web.h"
-#include "separation.h"
 
 static bool begin_jmap(struct frontend *fe, struct fault *why)
 {
 	fe->push = fe_push_new(fe);
 	return true;
-}
-
-static void reload_jmap(struct frontend *fe)
-{
-	if (is_login_process(fe->config))
-		fe_push_reload(fe);
 }
 
 static void close_jmap(struct frontend *fe)
@@ -37,9 +30,9 @@ static const struct web_mount jmap_mounts[] = {
 const struct fe_part fe_jmap_wing = {
 	.processes = FE_IN_BOTH,
 	FE_NEEDS(&fe_calls_part),
+	FE_JOBS(&fe_vapid_job),
 	.mounts = jmap_mounts,
 	.begin = begin_jmap,
-	.reloaded = reload_jmap,
 	.close = close_jmap,
 	.end_shard = fe_push_end_shard,
 	.has_jmap_account = fe_jmap_has_account,

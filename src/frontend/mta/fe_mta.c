@@ -129,6 +129,7 @@ static void end_smtp_sessions(struct frontend *fe, struct bytes user)
 
 const struct fe_part fe_mta_part = {
 	.processes = FE_IN_FRONTEND,
+	FE_JOBS(&fe_srs_job),
 	FE_SERVICES({ .key = "socketmap_listen", .accept = fe_socketmap_accept },
 	            { .key = "socketmap_socket", .is_local = true, .accept = fe_socketmap_accept },
 	            { .key = "dovecot_auth_listen", .accept = fe_dovecot_auth_accept },

@@ -7,9 +7,12 @@
 #include "fe_map_private.h"
 #include "naming.h"
 #include "registry.h"
+#include "runner.h"
 #include "srs.h"
 
 #define SRS_KEY_SIZE 32
+
+static atomic_bool is_srs_key_wanted;
 
 static struct bytes srs_domain(const struct config *config)
 {
@@ -41,12 +44,25 @@ static bool create_srs_key(void *arg, struct registry_txn *t, struct fault *why)
 	return true;
 }
 
+static void ensure_srs_key(struct runner_job *job)
+{
+	if (is_srs_key_wanted)
+		runner_update(job, create_srs_key, NULL, NULL);
+}
+
+struct runner_job fe_srs_job = {
+	.name = "srs-key",
+	.processes = RUNS_IN_FRONTEND,
+	.run = ensure_srs_key,
+	.keeps_retry_pause = true,
+};
+
 /* The miss makes the lookup repeat for a few seconds, until the key has arrived. */
 static enum fe_address_result await_srs_key(struct fe_lookup *l, struct registry_txn *t)
 {
 	if (registry_can_update() && accounts_are_kept(t)) {
-		if (l->fetch.since_ms == 0)
-			registry_update(create_srs_key, NULL, NULL);
+		is_srs_key_wanted = true;
+		runner_wake_now(&fe_srs_job);
 		on_demand_count_miss();
 	}
 	return fe_address_defer(l, "the key for forwarded mail is not available yet, try again later");

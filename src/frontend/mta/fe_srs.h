@@ -11,5 +11,7 @@ bool fe_srs_is_reserved(const struct config *config, struct bytes address);
 enum fe_address_result fe_srs_resolve(struct fe_lookup *l, struct bytes address, struct buffer *value);
 /* Append the original sender if this site has rewritten SENDER, and otherwise SENDER. Any thread. */
 void fe_srs_restore_sender(const struct config *config, struct bytes sender, struct buffer *to);
+/* Creates the key (runner.h). */
+extern struct runner_job fe_srs_job;
 
 #endif

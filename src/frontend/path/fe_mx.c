@@ -13,6 +13,7 @@
 #include "mx_hosts.h"
 #include "registry.h"
 #include "role.h"
+#include "runner.h"
 #include "tls_public.h"
 #include "words.h"
 
@@ -27,7 +28,6 @@ struct mx_facts {
 
 /* A process has one frontend. */
 static struct {
-	atomic_bool has_begun;
 	pthread_mutex_t lock; /* guards FACTS */
 	struct mx_facts facts;
 } own_mx = { .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -77,22 +77,29 @@ static bool write_mx_record(void *arg, struct registry_txn *t, struct fault *why
 }
 
 /* This also repairs the record after a lost connection, a restore, or `roost frontend forget`. A process that is being
- * replaced leaves it to its successor. Any thread. */
-static void check_mx_record(void *arg, struct bytes changed)
+ * replaced leaves it to its successor. */
+static void check_mx_record(struct runner_job *job)
 {
-	struct frontend *fe = arg;
+	struct frontend *fe = job->arg;
 	const struct mx_facts facts = current_mx_facts();
 	struct registry_txn *t;
 	bool differs;
 
-	if (!registry_can_update() || role_is_draining(fe->role))
+	if (role_is_draining(fe->role))
 		return;
 	t = registry_read();
 	differs = !is_mx_recorded(&facts, mx_hosts_read(t, bytes_of(fe->name))) && accounts_are_kept(t);
 	registry_end(&t);
 	if (differs)
-		registry_update(write_mx_record, NULL, fe);
+		runner_update(job, write_mx_record, NULL, fe);
 }
+
+struct runner_job fe_mx_job = {
+	.name = "mx-record",
+	.processes = RUNS_IN_FRONTEND,
+	.run = check_mx_record,
+	.on_records = { MX_RECORDS, SITE_RECORDS },
+};
 
 void fe_mx_examine(struct frontend *fe)
 {
@@ -115,15 +122,7 @@ void fe_mx_examine(struct frontend *fe)
 	}
 	own_mx.facts = facts;
 	(void)pthread_mutex_unlock(&own_mx.lock);
-	if (own_mx.has_begun)
-		check_mx_record(fe, BYTES_NONE);
-}
-
-void fe_mx_begin(struct frontend *fe)
-{
-	own_mx.has_begun = true;
-	registry_watch(MX_RECORDS, check_mx_record, fe);
-	registry_watch(SITE_RECORDS, check_mx_record, fe);
+	runner_wake_now(&fe_mx_job);
 }
 
 bool fe_mx_name(char name_r[FE_MX_NAME_SIZE])
@@ -134,7 +133,7 @@ bool fe_mx_name(char name_r[FE_MX_NAME_SIZE])
 	return name_r[0] != '\0';
 }
 
-void fe_mx_observe(struct frontend *fe, const char *name, struct bytes chain)
+void fe_mx_observe(const char *name, struct bytes chain)
 {
 	const struct tls_public_facts presented = tls_public_examine_chain(chain, name);
 
@@ -144,7 +143,7 @@ void fe_mx_observe(struct frontend *fe, const char *name, struct bytes chain)
 		own_mx.facts.is_mta_checked = own_mx.facts.has_seen_mta = true;
 	}
 	(void)pthread_mutex_unlock(&own_mx.lock);
-	check_mx_record(fe, BYTES_NONE);
+	runner_wake_now(&fe_mx_job);
 }
 
 static bool awaits_mta(const struct mx_facts *f)

@@ -41,7 +41,7 @@ void path_observe_certificate(struct mail_path *p)
 		return;
 	s = client_stream_new(&options);
 	if (client_stream_examine(s, &chain))
-		fe_mx_observe(p->fe, name, buffer_bytes(&chain));
+		fe_mx_observe(name, buffer_bytes(&chain));
 	client_stream_set_deadline(s, clock_mono_ms() + 1000);
 	if (chain.n > 0 && client_stream_write(s, BYTES_LIT("QUIT\r\n"), NULL))
 		(void)client_stream_peek(s, &reply, NULL);

@@ -15,7 +15,6 @@ static bool begin_mx(struct frontend *fe, struct fault *why)
 {
 	if (fe->tls != NULL)
 		fe_mx_examine(fe);
-	fe_mx_begin(fe);
 	return true;
 }
 
@@ -26,6 +25,7 @@ static void write_mx_status(struct frontend *fe, struct buffer *to)
 
 static const struct fe_part mx_part = {
 	.processes = FE_IN_FRONTEND,
+	FE_JOBS(&fe_mx_job),
 	.begin = begin_mx,
 	.status_json = write_mx_status,
 	.examine_certificates = fe_mx_examine,

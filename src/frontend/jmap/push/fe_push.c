@@ -9,7 +9,7 @@
 #include "jmap_method.h"
 #include "permit_watch.h"
 #include "registry.h"
-#include "separation.h"
+#include "runner.h"
 #include "ticket_store.h"
 #include "web_push.h"
 
@@ -106,19 +106,26 @@ static bool create_vapid_key(void *arg, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
-/* Called when the copy becomes current, when a site record changes, at a reload, and for a Session without a key. */
-static void ensure_vapid_key(void *arg, struct bytes name)
+static void ensure_vapid_key(struct runner_job *job)
 {
-	const struct frontend *fe = arg;
+	const struct frontend *fe = job->arg;
 	struct registry_txn *t = registry_read();
-	const bool is_due = !has_login_process(fe->config) && config_switch(fe->config, "jmap") &&
+	const bool is_due = (fe->http_port != 0 || fe->https_port != 0) && config_switch(fe->config, "jmap") &&
 	                    accounts_are_kept(t) &&
 	                    registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)) == NULL;
 
 	registry_end(&t);
 	if (is_due)
-		registry_update(create_vapid_key, NULL, NULL);
+		runner_update(job, create_vapid_key, NULL, NULL);
 }
+
+struct runner_job fe_vapid_job = {
+	.name = "vapid-key",
+	.processes = RUNS_IN_LOGIN,
+	.run = ensure_vapid_key,
+	.reload = runner_wake_now,
+	.on_records = { SITE_RECORDS },
+};
 
 void fe_push_add_vapid_key(struct buffer *to)
 {
@@ -139,7 +146,7 @@ static json_t *describe_websocket(struct bytes origin)
 }
 
 /* Twake Mail looks for WebSocket among the capabilities of the account. */
-void fe_push_add_capabilities(struct frontend *fe, json_t *session, const char *account, struct bytes origin)
+void fe_push_add_capabilities(json_t *session, const char *account, struct bytes origin)
 {
 	json_t *capabilities = json_object_get(session, "capabilities"), *websocket = describe_websocket(origin);
 	const json_t *own = json_object_get(json_object_get(session, "accounts"), account);
@@ -149,9 +156,7 @@ void fe_push_add_capabilities(struct frontend *fe, json_t *session, const char *
 	(void)json_object_update(json_object_get(own, "accountCapabilities"), websocket);
 	json_decref(websocket);
 	fe_push_add_vapid_key(&key);
-	if (key.n == 0)
-		ensure_vapid_key(fe, BYTES_NONE);
-	else
+	if (key.n > 0)
 		(void)json_object_set_new(capabilities, JMAP_URN "webpush-vapid",
 		                          json_pack("{s:o}", "applicationServerKey", jmap_string(buffer_bytes(&key))));
 	buffer_fini(&key);
@@ -170,15 +175,7 @@ struct fe_push *fe_push_new(struct frontend *fe)
 		list_init(&p->shards[i].sweep_order);
 		p->shards[i].all_types = json_pack("{s:n}", "types");
 	}
-	if (fe->http_port != 0 || fe->https_port != 0)
-		registry_watch(SITE_RECORDS, ensure_vapid_key, fe);
 	return p;
-}
-
-void fe_push_reload(struct frontend *fe)
-{
-	if (fe->http_port != 0 || fe->https_port != 0)
-		ensure_vapid_key(fe, BYTES_NONE);
 }
 
 void fe_push_end_shard(struct fe_shard *shard)

@@ -6,10 +6,10 @@
 
 #define FE_WEBSOCKET_PATH "/jmap/ws"
 
-/* On the home loop, after fe_web_begin(). It also creates the cluster's VAPID key as soon as that is possible. */
+/* On the home loop, after fe_web_begin(). */
 struct fe_push *fe_push_new(struct frontend *fe);
-/* Create the VAPID key if JMAP has been turned on. A login process sees no request that would cause this. */
-void fe_push_reload(struct frontend *fe);
+/* Creates the cluster's VAPID key. Its ARG is the frontend (runner.h). */
+extern struct runner_job fe_vapid_job;
 /* On SHARD's loop, when it is ending. */
 void fe_push_end_shard(struct fe_shard *shard);
 /* When the loops have ended. Sets *P to NULL; NULL is allowed. */
@@ -19,7 +19,7 @@ void fe_push_serve_event_source(struct frontend *fe, struct http_exchange *x);
 void fe_push_serve_websocket(struct frontend *fe, struct http_exchange *x);
 
 /* Add those of WebSocket, tickets and VAPID to the SESSION of ACCOUNT's owner. ORIGIN is from fe_web_add_origin(). */
-void fe_push_add_capabilities(struct frontend *fe, json_t *session, const char *account, struct bytes origin);
+void fe_push_add_capabilities(json_t *session, const char *account, struct bytes origin);
 /* Append the public VAPID key, if the cluster has one yet. */
 void fe_push_add_vapid_key(struct buffer *to);
 

@@ -13,6 +13,7 @@
 #include "log.h"
 #include "registry.h"
 #include "registry_remote.h"
+#include "registry_secrets.h"
 #include "thread.h"
 
 #define MAX_STORED_RESULT (16u << 10) /* bytes, for a repeated request */
@@ -123,6 +124,7 @@ static bool read_earlier_attempt(void *arg, struct registry_txn *t, struct fault
 
 	json_decref(c->earlier);
 	c->earlier = c->key != NULL ? json_deep_copy(audit_find_by_key(t, c->ring, c->key)) : NULL;
+	(void)registry_plain(t, json_get_text(c->earlier, "request"));
 	return true;
 }
 

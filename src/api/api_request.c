@@ -5,6 +5,7 @@
 #include "api_private.h"
 #include "api_token.h"
 #include "domain.h"
+#include "login_secret.h"
 #include "policy.h"
 #include "registry.h"
 #include "registry_offline.h"
@@ -36,6 +37,7 @@ static bool open_frontend_registry(struct api_request *r)
 	const bool ok = registry_open_reader(dir, &why);
 
 	free(dir);
+	registry_set_cipher(login_secret_cipher(r->config));
 	api_renew_registry(&r->call);
 	/* The state of the cluster matters most when something is wrong, and needs no accounts. */
 	if (ok || r->call.route->role == API_ANYBODY ||

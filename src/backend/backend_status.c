@@ -10,6 +10,7 @@
 #include "outbox.h"
 #include "push_service.h"
 #include "receiver.h"
+#include "registry_backup.h"
 #include "role.h"
 #include "runner.h"
 #include "script_watch.h"
@@ -49,9 +50,21 @@ static void partition_json(struct backend *b, struct local_member *d, size_t i, 
 		json_key_string(to, "search_index", BYTES_LIT("off"));
 }
 
+static void journaled_sealing_json(const struct backend *b, struct buffer *to)
+{
+	struct store_view *v = store_view_open(b->stores->stores[0], NULL);
+	struct registry_line line;
+
+	if (v != NULL && registry_backup_find(v, BYTES_LIT(SEALING_RECORD), &line))
+		json_key_u64(to, "sealing_journaled", line.version);
+	store_view_close(&v);
+}
+
 /* The first one's figures are also those of the backend. */
 static void partitions_json(struct backend *b, struct local_member *d, struct buffer *to)
 {
+	if (d != NULL && config_switch(b->cfg, "restrict_backends"))
+		journaled_sealing_json(b, to);
 	partition_json(b, d, 0, to);
 	if (b->stores->count == 1)
 		return;

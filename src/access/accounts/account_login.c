@@ -10,6 +10,8 @@
 #include "domain.h"
 #include "names.h"
 #include "registry.h"
+#include "registry_secrets.h"
+#include "sealing.h"
 #include "user_name.h"
 #include "utf8.h"
 
@@ -37,9 +39,14 @@ void account_set_login(struct registry_txn *t, const struct account *a, struct b
 	json_t *login = registry_edit(t, LOGIN_RECORDS, bytes_of(a->id));
 	const struct bytes former = json_get_bytes(login, "hash");
 
-	if (former.n > 0 && !bytes_equal(former, hash))
+	if (!bytes_equal(former, hash) && (former.n > 0 || sealing_is_in_use(t)))
 		account_raise_mark(login, "changed");
 	registry_set_text(login, "hash", hash);
+}
+
+void account_adopt_login(struct registry_txn *t, const struct account *a, struct bytes hash)
+{
+	registry_set_text(registry_edit(t, LOGIN_RECORDS, bytes_of(a->id)), "hash", hash);
 }
 
 uint64_t account_login_mark(struct registry_txn *t, const struct account *a)
@@ -193,8 +200,13 @@ bool account_is_imported(struct registry_txn *t, const struct config *config, st
                          struct bytes stored_key)
 {
 	const json_t *record = registry_peek(t, IMPORTED_RECORDS, registry_lower(t, user_name_short(config, name)));
+	const json_t *keys = json_object_get(record, "keys");
 
-	return record != NULL && has_key(json_object_get(record, "keys"), stored_key);
+	if (keys != NULL && has_key(keys, stored_key))
+		return true;
+	for (size_t i = 0; i < json_array_size(keys); i++)
+		(void)registry_plain(t, json_string_value(json_array_get(keys, i)));
+	return false;
 }
 
 bool account_app_password(struct registry_txn *t, const struct account *a, size_t index, struct app_password *p_r)

@@ -8,13 +8,17 @@
 #define APP_PASSWORD_NAME_MAX 64 /* bytes */
 #define APP_PASSWORD_PROTOCOLS "dav imap jmap pop3 sieve smtp"
 
-/* The password hash, which belongs to T; empty if the cluster has no password for A. */
+/* The password hash, which belongs to T; empty if the cluster has no password for A. To use its content, or that of an
+ * application password's hash, pass it through registry_plain(). */
 const char *account_login_hash(struct registry_txn *t, const struct account *a);
 /* Whether this daemon's copy of the registry has a password for the user NAME. */
 bool account_name_has_login(const struct config *config, struct bytes name);
 /* HASH is a result of password_hash_make() or password_hash_import(). */
 void account_set_login(struct registry_txn *t, const struct account *a, struct bytes hash);
-/* A mark (account_ending.h) that rises when the password is replaced. */
+/* The same for A's first HASH if that is their line of users_file, so that their sessions continue. */
+void account_adopt_login(struct registry_txn *t, const struct account *a, struct bytes hash);
+/* A mark (account_ending.h) that rises when the password is replaced. While hashes are encrypted, it is the only sign
+ * of a change, and also rises with the cluster's first password. */
 uint64_t account_login_mark(struct registry_txn *t, const struct account *a);
 /* Accept a held login as it was in the backup. */
 void account_confirm_login(struct registry_txn *t, const struct account *a);

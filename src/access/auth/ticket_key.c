@@ -120,6 +120,10 @@ bool password_masks_differ(uint64_t a, uint64_t b)
 
 void password_mask_hash(const struct config *c, struct bytes hash, struct buffer *to)
 {
+	if (is_sealed_text(hash)) {
+		buffer_add_str(to, SEALED_PREFIX);
+		return;
+	}
 	buffer_add_str(to, MASKED_HASH);
 	buffer_add_u64(to, password_mask(c, password_print_of_hash(hash)));
 }

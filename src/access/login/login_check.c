@@ -286,12 +286,13 @@ static enum check_result check_cluster(struct login *l, const struct sasl_questi
 static enum check_result check_file(struct login *l, const struct sasl_question *q, struct fault *why)
 {
 	struct users_key key;
-	const bool is_known = users_lookup(l->service->users, q->name, &key) &&
-	                      !login_cluster_has_imported(l, q->name, &key);
+	const enum certainty is_void = users_lookup(l->service->users, q->name, &key)
+	                                       ? login_cluster_has_imported(l, q->name, &key, why)
+	                                       : CERTAIN_YES;
 
 	OPENSSL_cleanse(&key, sizeof(key));
-	if (!is_known)
-		return CHECK_UNKNOWN;
+	if (is_void != CERTAIN_NO)
+		return is_void == CERTAIN_YES ? CHECK_UNKNOWN : CHECK_UNAVAILABLE;
 	if (users_was_verified(l->service->users, q->name, q->secret))
 		return CHECK_RIGHT;
 	return ask_hasher(l, verify_with_file, q, BYTES_NONE, why);
@@ -398,9 +399,12 @@ bool login_find_key(void *arg, struct bytes name, struct users_key *key_r)
 	if (hash.n > 0) {
 		is_known = password_hash_scram_key(buffer_bytes(&hash), key_r);
 	} else {
+		const enum certainty is_void = is_known ? login_cluster_has_imported(l, name, key_r, NULL)
+		                                        : CERTAIN_YES;
+
 		l->proof = (struct login_proof){ .source = LOGIN_SOURCE_FILE };
-		is_known = is_known && !login_cluster_has_imported(l, name, key_r);
-		l->proof.is_undecided = !is_known && !can_refuse_name(l, name, NULL);
+		is_known = is_void == CERTAIN_NO;
+		l->proof.is_undecided = is_void == NOT_KNOWN_YET || (!is_known && !can_refuse_name(l, name, NULL));
 	}
 	if (!is_known && !on_demand_is_active())
 		imitate_cluster_key(l, name, key_r);

@@ -15,6 +15,7 @@
 #include "permit.h"
 #include "policy.h"
 #include "registry.h"
+#include "registry_secrets.h"
 #include "user_name.h"
 
 #define MAX_DECOY_RECORDS 16 /* that are read to find a hash */
@@ -116,7 +117,7 @@ static void match_app_password(struct login *l, struct registry_txn *t, const st
 	if (!app_password_hash(password, &hash))
 		return;
 	for (size_t i = 0; account_app_password(t, a, i, &p); i++) {
-		if (strlen(p.hash) == hash.n && CRYPTO_memcmp(p.hash, hash.p, hash.n) == 0 &&
+		if (strlen(registry_plain(t, p.hash)) == hash.n && CRYPTO_memcmp(p.hash, hash.p, hash.n) == 0 &&
 		    bytes_has_word(bytes_of(p.protocols), bytes_of(protocol))) {
 			(void)snprintf(l->proof.app_password, sizeof(l->proof.app_password), "%s", p.name);
 			l->proof.credential = credential_of(a, p.hash);
@@ -138,7 +139,7 @@ static bool find_cluster_password(struct login *l, struct bytes name, struct byt
 	if (find_account(t, l->service, name, &a)) {
 		match_app_password(l, t, &a, password);
 		if (l->proof.credential == 0) {
-			const char *hash = account_login_hash(t, &a);
+			const char *hash = registry_plain(t, account_login_hash(t, &a));
 
 			buffer_add_str(hash_r, hash);
 			l->proof.credential = credential_of(&a, hash);
@@ -157,17 +158,17 @@ bool login_cluster_find(struct login *l, struct bytes name, struct bytes passwor
 	return true;
 }
 
-bool login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key)
+enum certainty login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key,
+                                          struct fault *why)
 {
 	struct registry_txn *t;
 	bool has;
 
 	if (!login_cluster_applies(l, name))
-		return false;
+		return CERTAIN_NO;
 	t = registry_read();
 	has = account_is_imported(t, l->service->config, name, bytes_make(key->stored, sizeof(key->stored)));
-	registry_end(&t);
-	return has;
+	return !login_end_reading(l, t, why) ? NOT_KNOWN_YET : has ? CERTAIN_YES : CERTAIN_NO;
 }
 
 struct decoy {

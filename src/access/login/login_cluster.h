@@ -3,6 +3,7 @@
 #ifndef ROOST_LOGIN_LOGIN_CLUSTER_H
 #define ROOST_LOGIN_LOGIN_CLUSTER_H
 
+#include "certainty.h"
 #include "login.h"
 
 /* L's own transaction if it has one, because a password that is accepted immediately needs the same records twice. */
@@ -22,8 +23,9 @@ char *login_cluster_account(const struct login *l, struct bytes name);
  * NAME's hash, if the cluster has one, to HASH_R. False with WHY: the registry cannot be read. */
 bool login_cluster_find(struct login *l, struct bytes name, struct bytes password, struct buffer *hash_r,
                         struct fault *why);
-/* Whether the cluster has replaced NAME's line of users_file, which has KEY. */
-bool login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key);
+/* Whether the cluster has replaced NAME's line of users_file, which has KEY. NOT_KNOWN_YET sets WHY. */
+enum certainty login_cluster_has_imported(const struct login *l, struct bytes name, const struct users_key *key,
+                                          struct fault *why);
 /* Append the hash of some account, if there is any, for an unknown NAME. It is always the same for one name, so the
  * time of a check varies among unknown names as it does among real ones. */
 void login_cluster_decoy(const struct login *l, struct bytes name, struct buffer *hash_r);

@@ -5,6 +5,7 @@
 #include <openssl/crypto.h>
 
 #include "account_login.h"
+#include "backend_wall.h"
 #include "login_cluster.h"
 #include "login_private.h"
 #include "policy.h"
@@ -69,10 +70,26 @@ static bool is_name_of_person(const struct login *l, struct bytes name)
 	        (!has_line_in_users_file(l->service->users, name) || has_cluster_account(l, name)));
 }
 
+bool login_door_is_closed(const struct login *l)
+{
+	struct registry_txn *t;
+	bool is_closed;
+
+	if (l->class->daemons == LOGIN_NO_DAEMONS)
+		return false;
+	t = login_begin_reading(l);
+	is_closed = backend_wall_is_up(t);
+	(void)login_end_reading(l, t, NULL);
+	return is_closed;
+}
+
 bool login_door_admits_name(const struct login *l, struct bytes name, struct fault *why)
 {
 	const struct config *c = l->service->config;
 
+	if (l->class->daemons != LOGIN_NO_DAEMONS && login_cluster_applies(l, name) && login_door_is_closed(l) &&
+	    is_name_of_person(l, name))
+		return fault_set(why, FAULT_CLIENT, "with restrict_backends, users log in at a frontend");
 	return !config_switch(c, "strict_logins") || is_login_process(c) || !is_name_of_person(l, name) ||
 	       fault_set(why, FAULT_CLIENT,
 	                 "with strict_logins, people log in at a frontend, and commands as one of command_accounts");

@@ -15,4 +15,9 @@ bool login_door_admits_name(const struct login *l, struct bytes name, struct fau
 /* The same for AUTHCID, who has proved their name with L's credential and wants to act as AUTHZID. */
 bool login_door_admits_proof(const struct login *l, struct bytes authcid, struct bytes authzid, struct fault *why);
 
+/* Whether L is at a backend that refuses all users, because `restrict_backends` is in force. It then gives this reason
+ * for every refusal, so that it reveals no names. */
+bool login_door_is_closed(const struct login *l);
+#define LOGIN_CLOSED_TEXT "wrong name or password, or wrong server: users log in at a frontend"
+
 #endif

@@ -6,6 +6,7 @@
 #include "login_factor.h"
 #include "login_private.h"
 #include "names.h"
+#include "permit.h"
 #include "registry.h"
 #include "registry_position.h"
 #include "test_points.h"
@@ -34,6 +35,14 @@ static void await_recent_copy(const struct login *l)
 	}
 }
 
+static void read_sealing_state(const struct config *config)
+{
+	struct permit_context c = { registry_read(), config, NULL };
+
+	(void)permit_needs_serial(&c);
+	registry_end(&c.registry);
+}
+
 static void read_user(struct login *l, struct bytes given)
 {
 	const struct login_service *s = l->service;
@@ -49,7 +58,8 @@ static void read_user(struct login *l, struct bytes given)
 	names_inbox(&n, buffer_bytes(&stored), &inbox);
 	(void)s->mailboxes->first(s->mailboxes->arg, buffer_bytes(&inbox), &first);
 	(void)login_cluster_has_password(s, buffer_bytes(&name));
-	(void)login_cluster_has_imported(l, buffer_bytes(&name), &(struct users_key){ 0 });
+	(void)login_cluster_has_imported(l, buffer_bytes(&name), &(struct users_key){ 0 }, NULL);
+	read_sealing_state(s->config);
 	(void)domain_is_admin(s->config, buffer_bytes(&name));
 	(void)domain_is_admin(s->config, buffer_bytes(&stored));
 	buffer_fini(&name);

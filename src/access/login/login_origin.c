@@ -157,7 +157,8 @@ bool login_origin_admits(struct login *l, struct bytes response, loop_fn *retry,
 	struct buffer name = { 0 };
 	bool admits;
 
-	if (!has_networks && !is_at_users_http_port(l) && !config_switch(l->service->config, "strict_logins"))
+	if (!has_networks && !is_at_users_http_port(l) && !config_switch(l->service->config, "strict_logins") &&
+	    !config_switch(l->service->config, "restrict_backends"))
 		return true;
 	find_claimed_name(l, response, &name);
 	admits = name.n == 0 ||

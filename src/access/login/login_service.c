@@ -14,6 +14,7 @@
 #include "login_cache.h"
 #include "login_counts.h"
 #include "login_private.h"
+#include "login_secret.h"
 #include "metric.h"
 #include "password_hash.h"
 #include "policy.h"
@@ -99,7 +100,7 @@ bool login_service_check(const struct config *c, struct fault *why)
 
 	if (config_string(c, "tls_login_ca_file") != NULL && config_string(c, "tls_server_cert") == NULL)
 		return config_fault(c, "tls_login_ca_file", why, "needs tls_server_cert and tls_server_key");
-	if (!groups_check(c, why) || !ticket_key_check_config(c, why))
+	if (!groups_check(c, why) || !ticket_key_check_config(c, why) || !login_secret_check_config(c, why))
 		return false;
 	g = throttle_new(&go, why);
 	ok = g != NULL;

@@ -6,9 +6,11 @@
 #include "arena.h"
 #include "chars.h"
 #include "registry.h"
+#include "registry_rules.h"
+#include "registry_secrets.h"
 #include "registry_source.h"
 #include "registry_tags.h"
-#include "registry_rules.h"
+#include "separation.h"
 
 /* Reading very many records must not take quadratic time. An update with more than these cannot commit anyway. */
 #define MAX_GUARDED_SEARCHED (2 * REGISTRY_MAX_KEYS)
@@ -22,17 +24,30 @@ struct record {
 	uint64_t version;
 	json_t *stored; /* NULL: there is none */
 	json_t *edited; /* NULL: it is removed, if IS_EDITED */
-	bool is_edited;
+	bool is_edited, is_rewritten;
 };
 
 struct registry_txn {
 	const struct registry_source *source;
 	void *arg;
+	struct registry_cipher cipher;
 	struct arena arena;
 	struct record *guarded, *peeked; /* newest first */
 	bool is_update, has_failed;
 	struct fault why;
 };
+
+static struct registry_cipher cipher_of_process;
+
+void registry_set_cipher(struct registry_cipher cipher)
+{
+	cipher_of_process = cipher;
+}
+
+void registry_txn_set_cipher(struct registry_txn *t, struct registry_cipher cipher)
+{
+	t->cipher = cipher;
+}
 
 struct registry_txn *registry_txn_new(const struct registry_source *source, void *arg)
 {
@@ -40,6 +55,7 @@ struct registry_txn *registry_txn_new(const struct registry_source *source, void
 
 	t->source = source;
 	t->arg = arg;
+	t->cipher = cipher_of_process;
 	return t;
 }
 
@@ -101,6 +117,20 @@ static json_t *own(struct registry_txn *t, json_t *value)
 	return value;
 }
 
+static bool has_secret_members(const struct registry_txn *t, struct bytes key)
+{
+	return t->cipher.config != NULL && registry_rules_of(key)->secrets[0] != '\0';
+}
+
+const char *registry_plain(struct registry_txn *t, const char *value)
+{
+	if (!is_sealed_text(bytes_of(value)))
+		return value;
+	t->has_failed = !fault_set(&t->why, FAULT_TRANSIENT,
+	                           "login_secret is missing here, or does not decrypt the stored credentials");
+	return "";
+}
+
 /* The caller owns the result. NULL for a removed record, and after a failure. */
 static json_t *parse(struct registry_txn *t, const struct registry_line *line)
 {
@@ -109,6 +139,8 @@ static json_t *parse(struct registry_txn *t, const struct registry_line *line)
 	if (value == NULL && line->value.n > 0)
 		t->has_failed = !fault_set(&t->why, FAULT_OPERATOR, "the registry's record %.*s is damaged",
 		                           BYTES_FMT(line->key));
+	if (value != NULL && has_secret_members(t, line->key))
+		t->cipher.decrypt(t->cipher.config, line->key, value);
 	return value;
 }
 
@@ -178,6 +210,12 @@ json_t *registry_edit(struct registry_txn *t, const char *kind, struct bytes nam
 		r->edited = own(t, value_of(r) != NULL ? json_deep_copy(r->stored) : json_object());
 	r->is_edited = true;
 	return r->edited;
+}
+
+void registry_rewrite(struct registry_txn *t, struct bytes key)
+{
+	(void)registry_edit(t, "", key);
+	find(t, "", key, true)->is_rewritten = true;
 }
 
 json_t *registry_create(struct registry_txn *t, const char *kind, struct bytes name)
@@ -413,7 +451,16 @@ bool registry_export_record(struct registry_txn *t, struct bytes key, struct buf
 
 static bool is_changed(const struct record *r)
 {
-	return r->is_edited && r->edited != r->stored && !json_equal(r->edited, r->stored);
+	return r->is_rewritten || (r->is_edited && r->edited != r->stored && !json_equal(r->edited, r->stored));
+}
+
+/* It works on a copy, because the caller may share values with the record, and use them again. */
+static bool encrypt_edited(struct registry_txn *t, struct record *r, struct fault *why)
+{
+	if (r->edited == NULL || !has_secret_members(t, r->key) || !is_changed(r))
+		return true;
+	r->edited = own(t, json_deep_copy(r->edited));
+	return t->cipher.encrypt(t->cipher.config, t, r->key, r->edited, why);
 }
 
 static bool add_to_request(const struct record *r, struct buffer *request, struct fault *why)
@@ -443,6 +490,8 @@ bool registry_txn_decide(struct registry_txn *t, registry_update_fn *fn, void *a
 
 	t->is_update = true;
 	ok = fn(arg, t, why);
+	for (struct record *r = t->guarded; r != NULL && ok; r = r->next)
+		ok = encrypt_edited(t, r, why);
 	if (registry_has_failed(t, why) || !ok)
 		return false;
 	for (const struct record *r = t->guarded; r != NULL; r = r->next)

@@ -11,6 +11,7 @@
 #include "factor_seal.h"
 #include "passkey.h"
 #include "registry.h"
+#include "registry_secrets.h"
 #include "totp.h"
 #include "web_session.h"
 
@@ -94,7 +95,7 @@ static bool check_recovery_code(struct factor_check *c, const struct factor_owne
 		return fault_set(&c->why, FAULT_TRANSIENT,
 		                 "a recovery code cannot be used while the mupdate server is down");
 	for (size_t i = 0; i < json_array_size(hashes); i++) {
-		if (bytes_equal(hash, bytes_of(json_string_value(json_array_get(hashes, i)))))
+		if (bytes_equal(hash, bytes_of(registry_plain(o->t, json_string_value(json_array_get(hashes, i))))))
 			return accept_factor(c, set) &&
 			       json_array_remove(json_object_get(factor_edit(o, c->id), "hashes"), i) == 0;
 	}
@@ -128,7 +129,8 @@ static bool check_app_code(struct factor_check *c, const struct factor_owner *o,
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *factor = json_array_get(list, i);
 		const uint64_t step = factor_is(factor, FACTOR_TOTP)
-		                              ? totp_find_step(json_get_text(factor, "secret"), code, now_s)
+		                              ? totp_find_step(registry_plain(o->t, json_get_text(factor, "secret")),
+		                                               code, now_s)
 		                              : 0;
 
 		if (step == 0)
@@ -190,10 +192,10 @@ static bool decide_factor_check(void *arg, struct registry_txn *t, struct fault 
 		return fault_set(why, FAULT_TRANSIENT, "the factors have just been removed");
 	(void)pthread_mutex_lock(&offline_uses.lock);
 	c->use = read_factor_use(&o);
-	if (!registry_has_failed(t, NULL)) {
+	if (!registry_has_failed(t, NULL))
 		check_factor_proof(c, &o);
+	if (!registry_has_failed(t, NULL))
 		write_factor_use(c, &o);
-	}
 	(void)pthread_mutex_unlock(&offline_uses.lock);
 	return !registry_has_failed(t, why);
 }

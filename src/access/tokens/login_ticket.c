@@ -9,6 +9,7 @@
 #include "clock.h"
 #include "cursor.h"
 #include "keyring.h"
+#include "login_secret.h"
 #include "names.h"
 #include "registry.h"
 #include "registry_position.h"
@@ -106,6 +107,7 @@ void ticket_issue(const struct config *c, const char *service, const struct perm
 {
 	struct buffer content = { 0 }, sealed = { 0 };
 	uint8_t salt[URL_KEY_SIZE];
+	struct permit shown = *p;
 	struct seal_key key;
 
 	if (!url_key_make(salt) || !ticket_key_derive(c, 0, bytes_make(salt, TICKET_SALT_SIZE), key.secret))
@@ -117,7 +119,9 @@ void ticket_issue(const struct config *c, const char *service, const struct perm
 	buffer_add_u8(&content, '\0'); /* release 0.4.0 ignores the rest of this word */
 	ticket_clock_write(&content);
 	buffer_add_u8(&content, ' ');
-	permit_write(p, &content);
+	if (p->sends_serial && !p->is_blinded)
+		shown.secret = login_secret_blind(c, p->secret);
+	permit_write(&shown, &content);
 	buffer_add(&sealed, bytes_make(salt, TICKET_SALT_SIZE));
 	seal_block(&key, TICKET_FORMAT, buffer_bytes(&content), &sealed);
 	base64url_encode(to, buffer_bytes(&sealed));
@@ -138,6 +142,10 @@ static void read_opened_ticket(struct bytes content, struct opened_ticket *t)
 	(void)bytes_cut(&service, '\0');
 	t->issued = parse_ticket_time(service);
 	t->permit = permit_read(content);
+	if (t->permit == NULL)
+		return;
+	t->permit->is_blinded = t->permit->sends_serial;
+	t->permit->issued_us = (t->issued_s + 1) * 1000000;
 }
 
 static bool open_ticket(const struct config *c, struct bytes ticket, struct opened_ticket *t, struct fault *why)
@@ -176,6 +184,7 @@ static struct permit_verdict judge_ticket(const struct config *c, struct users *
 	struct permit_context context = { registry_read(), c, users };
 	const struct permit_verdict v = permit_judge(&context, p);
 
+	p->sends_serial = p->is_blinded || permit_needs_serial(&context);
 	registry_end(&context.registry);
 	return v;
 }

@@ -13,9 +13,12 @@
 #include "clock.h"
 #include "domain.h"
 #include "factors.h"
+#include "login_secret.h"
 #include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
+#include "sealing.h"
+#include "separation.h"
 #include "ticket_key.h"
 #include "user_name.h"
 
@@ -88,24 +91,42 @@ uint64_t permit_file_secret(struct users *users, struct bytes login)
 	return users != NULL && users_lookup(users, login, &key) ? password_print_of_key(&key) : 0;
 }
 
-static uint64_t password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
-{
-	const struct bytes hash = bytes_of(a != NULL ? account_login_hash(c->registry, a) : "");
+/* The registry's password or application password of a permit's holder. */
+struct stored_password {
+	struct bytes hash; /* empty: there is none */
+	/* It follows from the time of the last change, so it reveals nothing and does not depend on the encryption. It
+	 * is 0 for an application password that a frontend has received without that time. */
+	uint64_t serial;
+};
 
-	if (hash.n > 0)
-		return password_print_of_hash(hash);
-	return p->is_foreign ? p->secret : permit_file_secret(c->users, bytes_of(p->login));
-}
-
-static uint64_t app_password_secret(const struct permit_context *c, const struct permit *p, const struct account *a)
+static struct stored_password password_of_permit(const struct permit_context *c, const struct permit *p,
+                                                 const struct account *a)
 {
 	struct app_password found;
 
+	if (a != NULL && p->kind != CREDENTIAL_APP_PASSWORD)
+		return (struct stored_password){ bytes_of(account_login_hash(c->registry, a)),
+			                         account_login_mark(c->registry, a) + 1 };
 	for (size_t i = 0; a != NULL && account_app_password(c->registry, a, i, &found); i++) {
 		if (strcmp(found.name, p->id) == 0)
-			return password_print_of_hash(bytes_of(found.hash));
+			return (struct stored_password){ bytes_of(found.hash), found.created_us };
 	}
-	return 0;
+	return (struct stored_password){ .serial = 1 };
+}
+
+static uint64_t password_secret(const struct permit_context *c, const struct permit *p, struct bytes hash)
+{
+	if (hash.n > 0)
+		return password_print_of_hash(hash);
+	return p->kind == CREDENTIAL_APP_PASSWORD ? 0 : permit_file_secret(c->users, bytes_of(p->login));
+}
+
+/* Administrators also log in while the registry cannot be read. */
+bool permit_needs_serial(const struct permit_context *c)
+{
+	return config_words(c->config, "login_secret").n > 0 &&
+	       (sealing_is_in_use(c->registry) ||
+	        (config_switch(c->config, "restrict_backends") && !registry_is_certain(c->registry, REGISTRY_TO_READ)));
 }
 
 /* ---- issuing ---- */
@@ -161,8 +182,11 @@ struct permit *permit_issue(const struct permit_context *c, const struct permit 
 	struct permit *p = permit_copy(login);
 	struct account found;
 	const struct account *a = record_party(c, p, &p->holder, &found);
+	const struct stored_password stored = password_of_permit(c, p, a);
 
-	p->secret = p->kind == CREDENTIAL_APP_PASSWORD ? app_password_secret(c, p, a) : password_secret(c, p, a);
+	p->secret = password_secret(c, p, stored.hash);
+	p->serial = stored.serial;
+	p->sends_serial = permit_needs_serial(c);
 	if (p->user.name != NULL)
 		(void)record_party(c, p, &p->user, &found);
 	return p;
@@ -273,14 +297,42 @@ static struct permit_verdict judge_factor(const struct permit_context *c, const 
 	return revoked_because(has_factor ? "the second factor was removed" : "the account needs a second factor");
 }
 
-static bool has_other_secret(const struct permit *p, uint64_t secret)
+/* A permit from before the encryption has no serial. */
+static bool has_same_serial(const struct permit *p, uint64_t serial)
 {
-	return p->is_masked ? password_masks_differ(p->secret, secret) : p->secret != secret;
+	return p->serial != 0 ? p->serial == serial : p->issued_us == 0 || serial <= p->issued_us;
+}
+
+/* A blinded secret that matches is restored, so that the next ticket gets the present word of `login_secret`. */
+static bool has_same_secret(const struct permit_context *c, struct permit *p, uint64_t secret)
+{
+	if (!p->is_blinded)
+		return p->is_masked ? !password_masks_differ(p->secret, secret) : p->secret == secret;
+	if (!login_secret_has_blinded(c->config, secret, p->secret))
+		return false;
+	p->secret = secret;
+	p->is_blinded = false;
+	return true;
+}
+
+static bool has_same_password(const struct permit_context *c, struct permit *p, const struct account *a)
+{
+	const struct stored_password stored = password_of_permit(c, p, a);
+	bool is_same;
+
+	if (stored.hash.n == 0 && p->is_foreign)
+		return p->kind != CREDENTIAL_APP_PASSWORD;
+	if (is_sealed_text(stored.hash) || (stored.hash.n > 0 && p->is_blinded))
+		is_same = p->secret != 0 && has_same_serial(p, stored.serial);
+	else
+		is_same = has_same_secret(c, p, password_secret(c, p, stored.hash));
+	if (is_same && p->serial == 0 && registry_is_certain(c->registry, REGISTRY_TO_ADMIT))
+		p->serial = stored.serial;
+	return is_same;
 }
 
 /* A is the holder's account, or NULL. A cookie's signature and a subscription's digest cover their password. */
-static struct permit_verdict judge_credential(const struct permit_context *c, const struct permit *p,
-                                              const struct account *a)
+static struct permit_verdict judge_credential(const struct permit_context *c, struct permit *p, const struct account *a)
 {
 	switch (p->kind) {
 	case CREDENTIAL_PASSWORD:
@@ -288,11 +340,11 @@ static struct permit_verdict judge_credential(const struct permit_context *c, co
 	case CREDENTIAL_SOURCE_PASSWORD:
 	case CREDENTIAL_SASLAUTHD_PASSWORD:
 	case CREDENTIAL_SECOND_FACTOR:
-		if (p->form == PERMIT_SESSION && has_other_secret(p, password_secret(c, p, a)))
+		if (p->form == PERMIT_SESSION && !has_same_password(c, p, a))
 			return revoked_because("the password was changed or removed");
 		return p->precedes_factor ? still_valid : judge_factor(c, p);
 	case CREDENTIAL_APP_PASSWORD:
-		if (p->form == PERMIT_SESSION && has_other_secret(p, app_password_secret(c, p, a)))
+		if (p->form == PERMIT_SESSION && !has_same_password(c, p, a))
 			return revoked_because("the application password was revoked");
 		break;
 	case CREDENTIAL_API_TOKEN:

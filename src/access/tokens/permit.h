@@ -34,10 +34,14 @@ struct permit {
 	bool precedes_factor; /* it is that of a login form, which has yet to ask for the second factor */
 	bool is_masked;       /* SECRET is a mask (ticket_key.h) */
 	bool is_foreign;      /* another daemon has issued it, with another users_file and other lists of roles */
+	bool sends_serial; /* hashes are encrypted, so its wire form has SERIAL, and its ticket has a blinded SECRET */
+	bool is_blinded;   /* SECRET is from login_secret_blind() */
 	/* The id of the token or factor, or the name of the application password. Never NULL. */
 	const char *id;
 	const char *login;          /* only of a session: the holder's name in users_file */
 	uint64_t secret;            /* only of a session: identifies the stored password; 0 if Roost has none */
+	uint64_t serial;            /* only of a session: replaces SECRET where the hash is encrypted; 0: not known */
+	uint64_t issued_us;         /* only from a ticket: a time at which its password was still current */
 	uint64_t ticket_us;         /* only of a session: when its first ticket was issued; 0 if it has none */
 	uint64_t token_ends_s;      /* only for tickets: when the OAuth token expires; 0: never */
 	uint64_t stored_ticket;     /* its id in ticket_store.h, or 0 */
@@ -72,6 +76,8 @@ void permit_write(const struct permit *p, struct buffer *to);
 struct permit *permit_read(struct bytes text);
 /* The `secret` of a login with the line of users_file for LOGIN. */
 uint64_t permit_file_secret(struct users *users, struct bytes login);
+/* Whether new tickets need `sends_serial`. */
+bool permit_needs_serial(const struct permit_context *c);
 /* Bind a party of a stored permit to the account ID, which may be empty. */
 void permit_set_account(struct permit_party *party, struct bytes id);
 

@@ -39,6 +39,10 @@ void permit_write(const struct permit *p, struct buffer *to)
 {
 	buffer_add_varint(to, p->ticket_us);
 	buffer_add_varint(to, p->token_ends_s);
+	if (p->sends_serial) {
+		add_ticket_text(to, "");
+		buffer_add_varint(to, p->serial);
+	}
 	add_ticket_text(to, credential_name(p->kind));
 	add_ticket_text(to, p->id);
 	add_ticket_text(to, p->login);
@@ -55,9 +59,14 @@ struct permit *permit_read(struct bytes text)
 	const char *credential;
 
 	if (!cursor_varint(&c, &p.ticket_us) || !cursor_varint(&c, &p.token_ends_s) ||
-	    !read_ticket_text(&c, &credential) || !credential_by_name(bytes_of(credential), &p.kind) ||
-	    !read_ticket_text(&c, &p.id) || !read_ticket_text(&c, &p.login) || !cursor_u64le(&c, &p.secret) ||
-	    !read_ticket_party(&c, &p.holder))
+	    !read_ticket_text(&c, &credential))
+		return NULL;
+	p.issued_us = p.ticket_us;
+	p.sends_serial = credential[0] == '\0';
+	if (p.sends_serial && (!cursor_varint(&c, &p.serial) || !read_ticket_text(&c, &credential)))
+		return NULL;
+	if (!credential_by_name(bytes_of(credential), &p.kind) || !read_ticket_text(&c, &p.id) ||
+	    !read_ticket_text(&c, &p.login) || !cursor_u64le(&c, &p.secret) || !read_ticket_party(&c, &p.holder))
 		return NULL;
 	return cursor_at_end(&c) || read_ticket_party(&c, &p.user) ? permit_copy(&p) : NULL;
 }

@@ -10,6 +10,7 @@
 #include "domain.h"
 #include "permit.h"
 #include "policy.h"
+#include "registry_secrets.h"
 #include "url_token.h"
 
 struct stored_link {
@@ -122,7 +123,8 @@ static bool link_has_secret(const struct stored_link *l, struct bytes secret)
 	bool is_same;
 
 	add_link_facts(l, &facts);
-	is_same = url_token_is_right(secret, buffer_bytes(&facts), json_get_bytes(l->json, "digest"));
+	is_same = url_token_is_right(secret, buffer_bytes(&facts),
+	                             bytes_of(registry_plain(l->registry, json_get_text(l->json, "digest"))));
 	buffer_fini(&facts);
 	return is_same;
 }

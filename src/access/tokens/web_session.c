@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "domain.h"
 #include "permit.h"
+#include "registry_secrets.h"
 #include "user_name.h"
 
 #define MAX_STORED_LOGOUTS 20 /* of one user; an older one also ends the sessions that began before it */
@@ -42,7 +43,7 @@ static void add_credentials(const struct web_session_context *c, struct bytes us
 	struct users_key key;
 
 	if (login_account_find(c->registry, c->config, user, &account)) {
-		hash = bytes_of(account_login_hash(c->registry, &account));
+		hash = bytes_of(registry_plain(c->registry, account_login_hash(c->registry, &account)));
 		buffer_addf(to, "%s %d ", account.id, account_check_enabled(&account, NULL));
 	}
 	if (hash.n == 0 && users_lookup(c->users, user, &key))

@@ -123,7 +123,29 @@ static void add_round_change(struct journal_round *r, struct attribute_change ch
 	r->changes[r->count++] = change;
 }
 
-/* KEY is that of a purge which has ended. Returns whether this round may journal that. */
+/* Whether LINE ends a purge, or the encryption of credentials. */
+static bool ends_with_erasure(const struct registry_line *line)
+{
+	if (line->value.n == 0)
+		return bytes_starts(line->key, BYTES_LIT(PURGE_RECORDS));
+	return bytes_equal_str(line->key, SEALING_RECORD) && !REGISTRY_RAW_HAS(line->value, "converting", "true");
+}
+
+/* The status compares the erasure's number with the version of SEALING_RECORD, which is from another clock. */
+static void request_round_erasure(struct journal_round *r, struct store *first)
+{
+	const uint64_t sealed = registry_version(r->t, "", BYTES_LIT(SEALING_RECORD));
+	struct attribute_change request = purge_erasure_next(first, &r->batch.arena);
+
+	(void)bytes_to_u64(request.value, UINT64_MAX, &r->erasure);
+	if (r->erasure < sealed) {
+		r->erasure = sealed;
+		request.value = bytes_of(arena_printf(&r->batch.arena, "%llu", (unsigned long long)sealed));
+	}
+	add_round_change(r, request);
+}
+
+/* KEY is that of a line that ends_with_erasure(). Returns whether this round may journal it. */
 static bool end_purge(struct journal_round *r, struct bytes key)
 {
 	struct store *first = r->backend->stores->stores[0];
@@ -133,11 +155,9 @@ static bool end_purge(struct journal_round *r, struct bytes key)
 			(void)map_put(&journaled.purges, key, &journaled);
 		(void)pthread_mutex_unlock(&journaled.lock);
 	} else if (r->erasure == 0 && store_format_level(first) >= STORE_LEVEL_ERASURE &&
-	           purge_erasure_concerns(r->backend, r->t, bytes_from(key, strlen(PURGE_RECORDS)))) {
-		const struct attribute_change request = purge_erasure_next(first, &r->batch.arena);
-
-		(void)bytes_to_u64(request.value, UINT64_MAX, &r->erasure);
-		add_round_change(r, request);
+	           (bytes_equal_str(key, SEALING_RECORD) ||
+	            purge_erasure_concerns(r->backend, r->t, bytes_from(key, strlen(PURGE_RECORDS))))) {
+		request_round_erasure(r, first);
 	}
 	return r->ends_purges;
 }
@@ -155,7 +175,7 @@ static void compare_line(struct journal_round *r, const struct registry_line *li
 	r->differs = true;
 	if (r->is_trial)
 		return;
-	if (!bytes_starts(line->key, BYTES_LIT(PURGE_RECORDS)) || line->value.n > 0 || end_purge(r, line->key))
+	if (!ends_with_erasure(line) || end_purge(r, line->key))
 		add_round_change(r, registry_backup_change(line, wanted, &r->batch.arena));
 }
 

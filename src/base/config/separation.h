@@ -19,7 +19,15 @@ static inline bool has_login_process(const struct config *c)
 	return config_string(c, "login_socket") != NULL && !is_login_process(c);
 }
 
-/* False with WHY: a word of SECRET, which is the value of `ticket_key` or `dkim_secret`, is too short. */
+/* It begins each value of the registry that `dkim_secret` or `login_secret` has encrypted. */
+#define SEALED_PREFIX "sealed:"
+
+static inline bool is_sealed_text(struct bytes text)
+{
+	return bytes_starts(text, BYTES_LIT(SEALED_PREFIX));
+}
+
+/* False with WHY: a word of SECRET, which is the value of a key such as `ticket_key`, is too short. */
 bool check_secret_words(struct bytes secret, struct fault *why);
 
 #endif

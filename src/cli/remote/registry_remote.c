@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "confirmation.h"
 #include "directory_link.h"
+#include "login_secret.h"
 #include "map.h"
 #include "names.h"
 #include "registry_link.h"
@@ -344,12 +345,14 @@ static const struct registry_source rehearsal_source = { .get = rehearse_get, .s
 
 /* Updating. */
 
-static bool decide(const struct registry_source *source, void *source_arg, registry_update_fn *fn, void *arg,
-                   struct buffer *request, struct fault *why)
+static bool decide(const struct config *config, const struct registry_source *source, void *source_arg,
+                   registry_update_fn *fn, void *arg, struct buffer *request, struct fault *why)
 {
 	struct registry_txn *t = registry_txn_new(source, source_arg);
-	const bool ok = registry_txn_decide(t, fn, arg, request, why);
+	bool ok;
 
+	registry_txn_set_cipher(t, login_secret_cipher(config));
+	ok = registry_txn_decide(t, fn, arg, request, why);
 	registry_end(&t);
 	return ok;
 }
@@ -375,7 +378,7 @@ bool registry_remote_run(struct registry_remote *r, registry_update_fn *fn, void
 		struct bytes text, results;
 
 		failure.kind = FAULT_NONE;
-		ok = decide(&remote_source, r, fn, arg, &request, &failure);
+		ok = decide(r->config, &remote_source, r, fn, arg, &request, &failure);
 		text = buffer_bytes(&request);
 		ok = ok && (text.n == 0 ||
 		            (put(r, &text, 1, &results, &failure) && registry_result_next(&results, &failure)));
@@ -483,7 +486,7 @@ static bool prefetch(struct registry_remote *r, registry_update_fn *fn, void *co
 
 		for (size_t i = 0; i < count; i++) {
 			buffer_clear(&request);
-			(void)decide(&rehearsal_source, &h, fn, args[i], &request, &ignored);
+			(void)decide(r->config, &rehearsal_source, &h, fn, args[i], &request, &ignored);
 		}
 		ok = fetch(r, buffer_bytes(&h.missing), why);
 		buffer_fini(&request);
@@ -502,7 +505,7 @@ bool registry_remote_run_all(struct registry_remote *r, registry_update_fn *fn, 
 	size_t sent = 0;
 
 	for (size_t i = 0; ok && i < count; i++) {
-		ok = decide(&remote_source, r, fn, args[i], &requests[i], why);
+		ok = decide(r->config, &remote_source, r, fn, args[i], &requests[i], why);
 		if (requests[i].n > 0)
 			texts[sent++] = buffer_bytes(&requests[i]);
 	}

@@ -3,14 +3,16 @@
 
 #include "cluster.h"
 #include "command.h"
+#include "login_secret.h"
 #include "mx_hosts.h"
 #include "registry_remote.h"
 
 #define FORGET_MS 20000
 
-static bool forget_mx_record(void *name, struct registry_txn *t, struct fault *why)
+static bool forget_frontend_records(void *name, struct registry_txn *t, struct fault *why)
 {
 	mx_hosts_write(t, *(struct bytes *)name, &(struct mx_host){ .name = "" });
+	login_secret_forget(t, *(struct bytes *)name);
 	return true;
 }
 
@@ -20,7 +22,7 @@ static bool run_frontend_forget(const struct args *a, struct fault *why)
 
 	if (!cluster_command(a->config, "XFORGET", &name, 1, FORGET_MS, NULL, NULL, why))
 		return false;
-	(void)registry_remote_note(a->config, forget_mx_record, &name, why);
+	(void)registry_remote_note(a->config, forget_frontend_records, &name, why);
 	(void)printf("the frontend %s is forgotten\n", a->operands[0]);
 	return true;
 }

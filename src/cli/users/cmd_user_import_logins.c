@@ -192,7 +192,7 @@ static bool import_login(void *arg, struct registry_txn *t, struct fault *why)
 			l->outcome = OUTCOME_EXTERNAL;
 			return true;
 		}
-		account_set_login(t, &a, l->hash);
+		(has_key ? account_adopt_login : account_set_login)(t, &a, l->hash);
 		l->outcome = OUTCOME_IMPORTED;
 	}
 	if (has_key)

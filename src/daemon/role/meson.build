@@ -20,6 +20,7 @@ layer_sources += files(
   'role_host.c',
   'role_jobs.c',
   'role_naming.c',
+  'role_sealing.c',
   'stop.c',
   'successor.c',
   'supervisor.c',

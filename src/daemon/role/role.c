@@ -22,6 +22,7 @@
 #include "lesson_port.h"
 #include "log.h"
 #include "login_limits.h"
+#include "login_secret.h"
 #include "permit_watch.h"
 #include "record_labels.h"
 #include "registry.h"
@@ -322,6 +323,7 @@ static bool open_registry(const struct role *r, struct fault *why)
 
 	if (r->class->kind != ROSTER_MUPDATE)
 		registry_disk_allow_spare();
+	registry_set_cipher(login_secret_cipher(r->config));
 	registry_set_labeller(&site_labeller);
 	ok = registry_open(dir, share > REGISTRY_MIN_MAP ? (size_t)share : REGISTRY_MIN_MAP, r->class->has_successors,
 	                   why);

@@ -1,6 +1,7 @@
 /* role_jobs.c - the table of the recurring work that daemons share (runner.h). Each job's ARG is the role. */
 #include "audit_event.h"
 #include "role_private.h"
+#include "role_sealing.h"
 #include "runner.h"
 #include "separation.h"
 
@@ -10,6 +11,7 @@ extern struct runner_job forgetting_job;
 struct runner_job *const role_jobs[] = {
 	&forgetting_job, /* answers the directory's rounds of forgetting */
 	&audit_job,      /* writes events to the audit log */
+	&sealing_job,    /* encrypts the credentials in the registry */
 	NULL,
 };
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "clock.h"
+#include "login_door.h"
 #include "loop_step.h"
 
 void line_session_init(struct line_session *s, const struct line_class *class, const struct line_server *server,
@@ -126,6 +127,8 @@ void line_session_login(struct line_session *s, enum login_result result)
 	if (result == LOGIN_REFUSED)
 		(void)atomic_fetch_add(s->server.login_failures, 1);
 	text = s->class->login_texts[result];
+	if (result == LOGIN_REFUSED && s->class->login_closed != NULL && login_door_is_closed(&s->login))
+		text = s->class->login_closed;
 	if ((s->class->login_errors & 1u << result) != 0)
 		line_session_refuse(s, text);
 	else

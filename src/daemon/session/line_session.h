@@ -41,6 +41,7 @@ struct line_class {
 
 	const char *challenge;          /* what stands before the base64 of a challenge */
 	const char *const *login_texts; /* by enum login_result, from LOGIN_REFUSED to LOGIN_NEEDS_TLS */
+	const char *login_closed;       /* NULL, or the refusal if login_door_is_closed() */
 	unsigned login_errors;          /* 1 << enum login_result: those that count as errors */
 	const char *too_many_logins, *too_many_errors, *too_long, *too_late;
 	unsigned errors_max; /* with so many the session ends */

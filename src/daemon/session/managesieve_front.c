@@ -10,6 +10,7 @@
 
 #include "admin_audit.h"
 #include "list.h"
+#include "login_door.h"
 #include "names.h"
 #include "net_address.h"
 #include "registry_position.h"
@@ -420,9 +421,10 @@ static const char *const front_login_texts[] = {
 	.protocol = "sieve", LINE_LOGIN_CLASS("sieve_login_timeout_s"), .takes_tokens = true, .has_mailboxes = true
 #define FRONT_LINES \
 	.logged_in = front_logged_in, .resume = front_run, .send_challenge = front_challenge, \
-	.login_texts = front_login_texts, .login_errors = ~0u, .too_many_logins = "BYE \"too many failed logins\"", \
-	.too_many_errors = "BYE \"too many errors\"", .too_long = "BYE \"the line is too long\"", \
-	.too_late = "BYE \"timeout (sieve_login_timeout_s)\"", .errors_max = 10
+	.login_texts = front_login_texts, .login_errors = ~0u, .login_closed = "NO \"" LOGIN_CLOSED_TEXT "\"", \
+	.too_many_logins = "BYE \"too many failed logins\"", .too_many_errors = "BYE \"too many errors\"", \
+	.too_long = "BYE \"the line is too long\"", .too_late = "BYE \"timeout (sieve_login_timeout_s)\"", \
+	.errors_max = 10
 
 void managesieve_init(struct managesieve_front *f, const struct managesieve_role *role,
                       const struct line_server *server, struct conn *conn)

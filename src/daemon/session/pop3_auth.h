@@ -5,6 +5,7 @@
 #define ROOST_SESSION_POP3_AUTH_H
 
 #include "line_session.h"
+#include "login_door.h"
 #include "pop3_command.h"
 
 struct pop3_auth {
@@ -17,8 +18,9 @@ extern const char *const pop3_login_texts[];
 size_t pop3_line_max(const struct line_session *s);
 #define POP3_LINE_CLASS \
 	.line_max = pop3_line_max, .challenge = "+ ", .login_texts = pop3_login_texts, .login_errors = ~0u, \
-	.too_many_logins = "-ERR too many failed logins", .too_many_errors = "-ERR too many errors", \
-	.too_long = "-ERR the line is too long", .too_late = "-ERR timeout (pop3_login_timeout_s)", .errors_max = 10
+	.login_closed = "-ERR [AUTH] " LOGIN_CLOSED_TEXT, .too_many_logins = "-ERR too many failed logins", \
+	.too_many_errors = "-ERR too many errors", .too_long = "-ERR the line is too long", \
+	.too_late = "-ERR timeout (pop3_login_timeout_s)", .errors_max = 10
 
 /* Say +OK to one who has just connected; the time to log in begins. SUFFIX ends the line. */
 void pop3_greet(struct pop3_auth *a, const char *suffix);

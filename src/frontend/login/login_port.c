@@ -18,6 +18,7 @@
 #include "outcomes.h"
 #include "registry_position.h"
 #include "role.h"
+#include "role_sealing.h"
 #include "separation.h"
 #include "source_relay.h"
 
@@ -130,6 +131,7 @@ static void answer_status(struct frontend *fe, struct conn *c, uint64_t id)
 	outcomes_json(fe->outcomes, &page);
 	FE_PARTS_EACH (part, fe, status_json)
 		part->status_json(fe, &page);
+	role_sealing_json(fe->config, &page);
 	role_facts_json(fe->role, &page);
 	buffer_add_u8(&page, '}');
 	login_service_metrics(fe->login_service, &metrics);

@@ -339,7 +339,9 @@ static void authenticate_by_cookie(const struct api_arrival *a, struct http_exch
 		add_cookie_attributes(x, &removal);
 		http_add_field(x, "Set-Cookie", buffer_bytes(&removal));
 	}
-	if (!is_valid)
+	if (!is_valid && registry_has_failed(context.registry, NULL))
+		http_respond_problem(x, 503, "the session cannot be checked now; try again later");
+	else if (!is_valid)
 		refuse_unauthenticated(x, "the session has ended; log in again");
 	else
 		forward_for_session(a, x, &context, buffer_bytes(&user), &login);

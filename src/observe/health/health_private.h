@@ -49,6 +49,7 @@ void judge_hosts(struct health *h);
 /* The part of that which also applies to a login process. */
 void judge_process(struct health *h, struct health_daemon *d);
 void judge_logins(struct health *h);
+void judge_sealing(struct health *h);
 /* PAGE is the status of a member of S. */
 void judge_backups(struct health *h, struct health_server *s, const json_t *page);
 void judge_files(struct health *h);

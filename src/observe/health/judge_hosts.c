@@ -417,6 +417,7 @@ void judge_hosts(struct health *h)
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		judge_host(h, d);
 	judge_logins(h);
+	judge_sealing(h);
 	judge_saved_files(h);
 	judge_alerts(h);
 	judge_naming(h);

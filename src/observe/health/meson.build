@@ -16,6 +16,7 @@ layer_sources += files(
   'judge_mail_path.c',
   'judge_outcomes.c',
   'judge_routes.c',
+  'judge_sealing.c',
   'judge_servers.c',
   'judge_site.c',
   'judge_slow_members.c',

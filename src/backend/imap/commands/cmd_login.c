@@ -5,6 +5,7 @@
 #include "dispatch.h"
 #include "last_login.h"
 #include "login_admins.h"
+#include "login_door.h"
 #include "long_name.h"
 #include "policy.h"
 
@@ -79,7 +80,8 @@ static enum cmd_step took(struct session *s, struct command *cmd, enum login_res
 		return logged_in(s, cmd);
 	case LOGIN_REFUSED:
 		atomic_fetch_add(&s->backend->counters.login_failures, 1);
-		return answer_no(cmd, "AUTHENTICATIONFAILED", "wrong name or password");
+		return answer_no(cmd, "AUTHENTICATIONFAILED",
+		                 login_door_is_closed(&s->login) ? LOGIN_CLOSED_TEXT : "wrong name or password");
 	case LOGIN_UNAVAILABLE:
 		return answer_no(cmd, "UNAVAILABLE", "logins cannot be checked now, try again later");
 	case LOGIN_TOO_MANY:

@@ -14,6 +14,8 @@
 #include "permit.h"
 #include "push_private.h"
 #include "registry.h"
+#include "sealing.h"
+#include "separation.h"
 #include "users.h"
 #include "web_push.h"
 
@@ -31,17 +33,30 @@ static const char *digest_of_credential(struct call *c, struct bytes facts)
 	return arena_adopt_str(&c->task.arena, &text);
 }
 
-/* NULL: it does not exist. */
-static const char *digest_of_app_password(struct call *c, struct registry_txn *t, const struct account *a,
-                                          const char *name)
+/* Returns whether HASH is encrypted. */
+static bool read_password_serial(struct registry_txn *t, struct bytes hash, uint64_t changed_us,
+                                 struct push_credential *to)
+{
+	to->serial = hash.n > 0 ? changed_us + 1 : 0;
+	if (is_sealed_text(hash))
+		to->sealed_since = json_get_number(sealing_record(t), "since") + 1;
+	return to->sealed_since != 0;
+}
+
+/* False: it does not exist. */
+static bool read_app_secret(struct call *c, struct registry_txn *t, const struct account *a, const char *name,
+                            struct push_credential *to)
 {
 	struct app_password p;
 
 	for (size_t i = 0; account_app_password(t, a, i, &p); i++) {
-		if (strcmp(p.name, name) == 0)
-			return digest_of_credential(c, bytes_of(p.hash));
+		if (strcmp(p.name, name) != 0)
+			continue;
+		if (!read_password_serial(t, bytes_of(p.hash), p.created_us, to))
+			to->secret = digest_of_credential(c, bytes_of(p.hash));
+		return true;
 	}
-	return NULL;
+	return false;
 }
 
 /* A line of users_file keeps its digest when it is imported into the registry. */
@@ -50,6 +65,9 @@ static void read_login_secret(struct call *c, struct bytes hash, struct push_cre
 	const struct config *config = c->backend->cfg;
 	struct users_key key;
 
+	to->lacks_lines = hash.n == 0 && config_switch(config, "restrict_backends");
+	if (to->lacks_lines)
+		return;
 	if (hash.n == 0)
 		to->holder = arena_printf(&c->task.arena, "%.*s/%.*s",
 		                          BYTES_FMT(bytes_of(config_string(config, "servername"))),
@@ -84,6 +102,7 @@ static enum push_validity read_push_credential(struct call *c, struct registry_t
 	const char *key = json_get_text(registry_peek(t, SITE_RECORDS, BYTES_LIT(WEB_PUSH_SITE_RECORD)), "public");
 	const struct bytes app = BYTES_LIT(CALL_APP_CREDENTIAL);
 	enum permit_state state;
+	struct bytes hash;
 	struct account a;
 
 	/* During a rename, the INBOX and the account have different names for a moment. */
@@ -95,10 +114,10 @@ static enum push_validity read_push_credential(struct call *c, struct registry_t
 	to->mark = account_ending_mark(&a, ENDS_SUBSCRIPTIONS);
 	to->digest = digest_of_credential(c, bytes_of(arena_printf(&c->task.arena, "%s %s %s", a.id, key, name)));
 	if (bytes_starts(bytes_of(name), app))
-		return (to->secret = digest_of_app_password(c, t, &a, name + app.n)) != NULL ? PUSH_VALID
-		                                                                             : PUSH_REVOKED;
-	if (name[0] == '\0')
-		read_login_secret(c, bytes_of(account_login_hash(t, &a)), to);
+		return read_app_secret(c, t, &a, name + app.n, to) ? PUSH_VALID : PUSH_REVOKED;
+	hash = bytes_of(account_login_hash(t, &a));
+	if (name[0] == '\0' && !read_password_serial(t, hash, account_login_mark(t, &a), to))
+		read_login_secret(c, hash, to);
 	return PUSH_VALID;
 }
 
@@ -126,6 +145,11 @@ enum push_validity push_credential_check(const struct push_credential *credentia
 	if (strcmp(credential->digest, json_get_text(subscription, "digest")) != 0 ||
 	    credential->mark > json_get_number(subscription, "mark"))
 		return PUSH_REVOKED;
+	if (json_get_number(subscription, "serial") != 0)
+		return json_get_number(subscription, "serial") == credential->serial ? PUSH_VALID : PUSH_REVOKED;
+	/* The subscription is from before the encryption, so the password must be too. */
+	if (credential->sealed_since != 0)
+		return credential->serial <= credential->sealed_since ? PUSH_VALID : PUSH_REVOKED;
 	if (credential->secret == NULL)
 		return knows_holder ? PUSH_DOUBTFUL : PUSH_VALID;
 	json_object_foreach (secrets, holder, secret) {
@@ -149,6 +173,12 @@ bool push_credential_remember(const struct push_credential *credential, json_t *
 {
 	const json_t *secrets = json_object_get(subscription, "secrets");
 
+	if ((credential->sealed_since != 0 || credential->lacks_lines) &&
+	    (secrets != NULL || json_get_number(subscription, "serial") != credential->serial)) {
+		(void)json_object_del(subscription, "secrets"); /* they would allow guesses */
+		registry_set_number(subscription, "serial", credential->serial);
+		return true;
+	}
 	if (credential->secret == NULL || json_object_get(secrets, credential->holder) != NULL)
 		return false;
 	if (!json_is_object(secrets) || json_object_size(secrets) >= MAX_CREDENTIAL_HOLDERS)

@@ -38,12 +38,16 @@ enum push_validity { PUSH_VALID, PUSH_DOUBTFUL, PUSH_REVOKED };
 
 /* The strings last as long as the call, and count only if it is valid. */
 struct push_credential {
-	bool is_current; /* it is recent enough to end a subscription */
+	bool is_current;  /* it is recent enough to end a subscription */
+	bool lacks_lines; /* the password is not in the registry, and a restricted backend has no users in users_file */
 	enum push_validity validity;
 	uint64_t mark;      /* the account's, for subscriptions (account_ending.h) */
 	const char *digest; /* of the account's id, the credential's name and the VAPID key */
 	const char *secret; /* a digest of the password's hash; NULL: none is known */
 	const char *holder; /* of that hash: the registry, or this member */
+	/* An encrypted hash has no digest. The time of the password's last change, plus 1, takes its place. */
+	uint64_t serial;       /* 0: the registry has no such password */
+	uint64_t sealed_since; /* in microseconds; 0: the hash is not encrypted */
 };
 
 /* The user's credential NAME (call_wire.h), as it is now. */

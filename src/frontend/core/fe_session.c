@@ -1,4 +1,4 @@
-/* fe_session.c - the start and the forced end of a session of any protocol, and its line in XSESSIONS. */
+/* fe_session.c - for all protocols, how a session begins, is ended, and is listed by XSESSIONS. */
 #include <stdlib.h>
 
 #include "alloc.h"

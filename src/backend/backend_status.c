@@ -12,7 +12,6 @@
 #include "receiver.h"
 #include "registry_backup.h"
 #include "role.h"
-#include "runner.h"
 #include "script_watch.h"
 #include "scripts.h"
 #include "store_erase.h"
@@ -120,7 +119,6 @@ void backend_status_json(void *arg, struct buffer *to)
 		push_service_status_json(b->push_service, to);
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
-		runner_status_json(to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count());
 		json_key_u64(to, "sieve_event_mailboxes", job_queue_length(b->job_queue, LANE_SCRIPTS));
 	}

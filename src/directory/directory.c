@@ -321,7 +321,6 @@ static void stop(void *arg)
 	timer_free(&d->status_timer);
 	dir_indexer_stop(&d->indexer);
 	dir_hold_stop(d);
-	dir_accounts_stop(d);
 	dir_sessions_end(d, "shutting down");
 }
 

@@ -48,6 +48,9 @@ LIMITS = {
     "member-requests": (r"\bstruct member_request\b", "backend/", 14, "task_commit()"),
     # A search from id 0 only asks whether there is any mailbox.
     "walks": (r"\bstore_view_(names(_from)?\([^,]+, BYTES_NONE|next_(mailbox|with_attributes)\([^,]+, [^0])", "backend/(?!imap/|background/mailbox_survey)", 5, "mailbox_walk.h"),
+    "registry-updates": (r"\bregistry_update\(", "", 11, "a job of runner.h, unless the update belongs to one request"),
+    "unchecked-updates": (r"\bregistry_update\([^,;]+,\s*NULL\b", "", 0, "runner_update()"),
+    "runners": (r'\.background\.delayed"|json_key\(\w+, "delayed_jobs"', "", 1, "runner.h"),
     "job-outcomes": (r'"outbox\.job\.deferred"', "", 1, "the outbox's function for outcomes"),
     "texts-of-faults": (r"\b(strstr|strn?cmp|bytes_search\w*)\([^;]*(\.|->)what\b", "(cli|api)/", 0, "the fault's code"),
     "admin-sessions": (r"\bimap_admin_new\(", "(cli/(?!remote/)|api/)", 2, "masters.h"),

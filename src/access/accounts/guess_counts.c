@@ -4,18 +4,20 @@
 
 #include <openssl/sha.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "account.h"
 #include "alloc.h"
+#include "backend_wall.h"
 #include "clock.h"
 #include "domain.h"
 #include "map.h"
 #include "registry.h"
+#include "runner.h"
 
 #define GUESS_DIGEST_BYTES 6
+#define GUESS_CHECK_MS 5000
 #define GUESS_SKEW_S 300
 #define MAX_GUESS_PARTS 5     /* in one record */
 #define PAUSE_PER_COUNT_MS 30 /* limits a process's writes to about 1 kB a second */
@@ -27,8 +29,10 @@ struct expiring_sum {
 
 static struct {
 	char process[ACCOUNT_ID_LENGTH + 1];
-	atomic_bool is_writing, has_failed;
-	atomic_uint_fast64_t next_write_ms;
+	guess_export_fn *export;
+	void *arg;
+	bool has_failed;
+	uint64_t next_write_ms;
 	pthread_mutex_t lock;
 	struct map elsewhere; /* struct expiring_sum by name; under the lock */
 } guessing = { .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -134,8 +138,10 @@ static void reload_guess_sums(void *unused, struct bytes changed)
 	map_fini_with(&old, free);
 }
 
-void guess_counts_start(void)
+void guess_counts_start(guess_export_fn *fn, void *arg)
 {
+	guessing.export = fn;
+	guessing.arg = arg;
 	account_new_id(guessing.process);
 	reload_guess_sums(NULL, BYTES_NONE);
 	registry_watch(GUESS_RECORDS, reload_guess_sums, NULL);
@@ -167,7 +173,8 @@ static bool write_guess_part(void *own, struct registry_txn *t, struct fault *wh
 	void *next;
 
 	(void)why;
-	if (!accounts_are_kept(t))
+	/* A restricted backend must not be able to reset the counts of others. */
+	if (!accounts_are_kept(t) || backend_wall_restricts(t, guess_counts_job.config))
 		return true;
 	record = registry_edit(t, GUESS_RECORDS, bytes_of(guessing.process + ACCOUNT_ID_LENGTH - 1));
 	json_object_foreach_safe (record, next, process, part) {
@@ -183,27 +190,35 @@ static bool write_guess_part(void *own, struct registry_txn *t, struct fault *wh
 
 static void end_guess_write(void *own, const struct fault *why)
 {
-	json_decref(own);
 	guessing.has_failed = why != NULL;
-	guessing.is_writing = false;
+	if (why == NULL)
+		guessing.next_write_ms = clock_mono_ms() + json_array_size(own) * PAUSE_PER_COUNT_MS;
+	json_decref(own);
 }
 
-bool guess_counts_are_due(bool has_changes)
-{
-	return !guessing.is_writing && (has_changes || guessing.has_failed) &&
-	       clock_mono_ms() >= guessing.next_write_ms && registry_can_update();
-}
-
-void guess_counts_publish(const struct guess_count *counts, size_t n)
+static void publish_guesses(struct runner_job *job)
 {
 	const json_int_t now = clock_wall_s();
-	json_t *own = json_array();
+	struct guess_count *counts;
+	json_t *own;
+	size_t n;
 
+	runner_wake_on_beat(job, GUESS_CHECK_MS);
+	if (guessing.export == NULL || clock_mono_ms() < guessing.next_write_ms ||
+	    (counts = guessing.export(guessing.arg, !guessing.has_failed, &n)) == NULL)
+		return;
+	own = json_array();
 	for (size_t i = 0; i < n; i++)
 		(void)json_array_append_new(own,
 		                            json_pack("[III]", (json_int_t)counts[i].name,
 		                                      (json_int_t)counts[i].guesses, now + counts[i].seconds_left));
-	guessing.is_writing = true;
-	guessing.next_write_ms = clock_mono_ms() + n * PAUSE_PER_COUNT_MS;
-	registry_update(write_guess_part, end_guess_write, own);
+	free(counts);
+	runner_update(job, write_guess_part, end_guess_write, own);
 }
+
+struct runner_job guess_counts_job = {
+	.name = "guess-counts",
+	.processes = RUNS_IN_BACKEND | RUNS_IN_LOGIN,
+	.run = publish_guesses,
+	.retry_ms = GUESS_CHECK_MS,
+};

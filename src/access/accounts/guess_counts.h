@@ -26,12 +26,12 @@ uint64_t guess_name_digest(const struct config *config, struct bytes name);
 /* The sum of all published counts, for commands. */
 uint64_t guess_counts_published(struct registry_txn *t, uint64_t name);
 
-/* Begin to follow the other daemons' counts, once the registry is open. */
-void guess_counts_start(void);
+/* Returns this process's counts, which the caller frees. With IF_CHANGED, it returns NULL if they are those of its last
+ * call. */
+typedef struct guess_count *guess_export_fn(void *arg, bool if_changed, size_t *n_r);
+/* Begin to follow the other daemons' counts, once the registry is open. The job (runner.h) publishes those of FN. */
+void guess_counts_start(guess_export_fn *fn, void *arg);
+extern struct runner_job guess_counts_job;
 struct guess_sum guess_counts_elsewhere(uint64_t name);
-/* Whether guess_counts_publish() should be called now. HAS_CHANGES: the counts differ from those of its last call. */
-bool guess_counts_are_due(bool has_changes);
-/* Replace this process's part. It does not wait. */
-void guess_counts_publish(const struct guess_count *counts, size_t n);
 
 #endif

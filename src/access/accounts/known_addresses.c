@@ -2,23 +2,23 @@
 #include "known_addresses.h"
 
 #include <openssl/hmac.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-#include "alloc.h"
+#include "backend_wall.h"
 #include "clock.h"
 #include "registry.h"
+#include "runner.h"
 
 #define MAX_KNOWN_ADDRESSES 32
 #define KNOWN_ADDRESS_PAUSE_US 60000000 /* between the writes of a full record */
 #define MAX_ADDRESS_UPDATES 1000
 
-static atomic_uint address_updates; /* in progress */
-
+/* Items are compared as bytes, so it has no padding. */
 struct known_address {
 	char id[ACCOUNT_ID_LENGTH + 1];
-	json_int_t digest;
+	uint8_t digest[3];
 };
 
 static struct known_address known_address_of(const struct account *a, struct bytes address)
@@ -29,8 +29,13 @@ static struct known_address known_address_of(const struct account *a, struct byt
 	(void)snprintf(k.id, sizeof(k.id), "%s", a->id);
 	if (HMAC(EVP_sha256(), k.id, ACCOUNT_ID_LENGTH, address.p, address.n, digest, NULL) == NULL)
 		abort();
-	k.digest = digest[0] << 16 | digest[1] << 8 | digest[2];
+	memcpy(k.digest, digest, sizeof(k.digest));
 	return k;
+}
+
+static json_int_t address_number(const struct known_address *k)
+{
+	return k->digest[0] << 16 | k->digest[1] << 8 | k->digest[2];
 }
 
 static const json_t *stored_addresses(struct registry_txn *t, const struct known_address *k)
@@ -43,7 +48,7 @@ static bool is_address_stored(struct registry_txn *t, const struct known_address
 	const json_t *digests = stored_addresses(t, k);
 
 	for (size_t i = 0; i < json_array_size(digests); i++) {
-		if (json_integer_value(json_array_get(digests, i)) == k->digest)
+		if (json_integer_value(json_array_get(digests, i)) == address_number(k))
 			return true;
 	}
 	return false;
@@ -65,39 +70,36 @@ static bool is_address_due(struct registry_txn *t, const struct known_address *k
 	                KNOWN_ADDRESS_PAUSE_US);
 }
 
-static bool store_known_address(void *arg, struct registry_txn *t, struct fault *why)
+static void store_known_address(struct registry_txn *t, const void *item)
 {
-	const struct known_address *k = arg;
+	const struct known_address *k = item;
 	json_t *record, *digests;
 	struct account a;
 
-	(void)why;
-	if (!account_by_id(t, bytes_of(k->id), &a) || a.state == ACCOUNT_DELETED || !is_address_due(t, k))
-		return true;
+	if (!account_by_id(t, bytes_of(k->id), &a) || a.state == ACCOUNT_DELETED || !is_address_due(t, k) ||
+	    backend_wall_restricts(t, known_addresses_job.config))
+		return;
 	record = registry_edit(t, KNOWN_ADDRESS_RECORDS, bytes_of(k->id));
 	if (!json_is_array(json_object_get(record, "digests")))
 		(void)json_object_set_new(record, "digests", json_array());
 	digests = json_object_get(record, "digests");
-	(void)json_array_append_new(digests, json_integer(k->digest));
+	(void)json_array_append_new(digests, json_integer(address_number(k)));
 	if (json_array_size(digests) > MAX_KNOWN_ADDRESSES)
 		(void)json_array_remove(digests, 0);
-	return true;
 }
 
-static void free_known_address(void *arg, const struct fault *why)
-{
-	(void)why;
-	address_updates--;
-	free(arg);
-}
+struct runner_job known_addresses_job = {
+	.name = "known-addresses",
+	.processes = RUNS_IN_BACKEND | RUNS_IN_LOGIN,
+	.write_item = store_known_address,
+	.max_items = MAX_ADDRESS_UPDATES,
+	.keeps_retry_pause = true,
+};
 
 void known_address_add(struct registry_txn *t, const struct account *a, struct bytes address)
 {
-	struct known_address *k = must_alloc(sizeof(*k));
+	const struct known_address k = known_address_of(a, address);
 
-	*k = known_address_of(a, address);
-	if (address_updates++ < MAX_ADDRESS_UPDATES && is_address_due(t, k) && registry_can_update())
-		registry_update(store_known_address, free_known_address, k);
-	else
-		free_known_address(k, NULL);
+	if (is_address_due(t, &k))
+		runner_add_item(&known_addresses_job, bytes_make(&k, sizeof(k)));
 }

@@ -6,7 +6,8 @@
 #include "account.h"
 
 bool known_address_has(struct registry_txn *t, const struct account *a, struct bytes address);
-/* In a daemon. It does not wait. If the directory is down or busy, a later login stores the address. */
+/* In a daemon. The job (runner.h) stores the address, unless 1,000 others are waiting. */
 void known_address_add(struct registry_txn *t, const struct account *a, struct bytes address);
+extern struct runner_job known_addresses_job;
 
 #endif

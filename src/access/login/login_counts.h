@@ -10,7 +10,5 @@ struct login_service;
 uint64_t login_service_refusals(struct login_service *s);
 /* Append the addresses whose known users are refused to the status. */
 void login_service_refusals_json(struct login_service *s, struct buffer *to);
-/* Publish the counts of wrong passwords, if they have changed. The role calls it every few seconds. */
-void login_service_share_guesses(struct login_service *s);
 
 #endif

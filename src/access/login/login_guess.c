@@ -290,20 +290,3 @@ void login_guess_accept_form(struct login_service *s, struct bytes name, const c
 
 	make_address_known(&l, name);
 }
-
-void login_service_share_guesses(struct login_service *s)
-{
-	struct guess_count *counts;
-	struct registry_txn *t;
-	size_t n;
-
-	if (s->guesses == NULL || !guess_counts_are_due(guess_table_has_changes(s->guesses, clock_mono_ms())))
-		return;
-	counts = guess_table_export(s->guesses, clock_mono_ms(), &n);
-	t = registry_read();
-	/* A restricted backend must not be able to reset the counts of others. */
-	if (!backend_wall_restricts(t, s->config))
-		guess_counts_publish(counts, n);
-	registry_end(&t);
-	free(counts);
-}

@@ -56,6 +56,13 @@ static struct workers *start_user_hashers(struct fault *why)
 	return workers_start(shared, (shared + 1) / 2, why);
 }
 
+static struct guess_count *export_guesses(void *table, bool if_changed, size_t *n_r)
+{
+	const uint64_t now_ms = clock_mono_ms();
+
+	return !if_changed || guess_table_has_changes(table, now_ms) ? guess_table_export(table, now_ms, n_r) : NULL;
+}
+
 static bool open_checks(struct login_service *s, struct fault *why)
 {
 	const struct config *c = s->config;
@@ -69,7 +76,7 @@ static bool open_checks(struct login_service *s, struct fault *why)
 		          LOG_STR("why", "ROOST_CHEAP_HASHES is set, which is only for tests"));
 	s->cache = login_cache_new();
 	s->guesses = guess_table_new(s->throttle);
-	guess_counts_start();
+	guess_counts_start(export_guesses, s->guesses);
 	s->user_hashers = start_user_hashers(why);
 	if (s->user_hashers == NULL)
 		return false;

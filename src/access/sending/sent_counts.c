@@ -1,38 +1,26 @@
 /* sent_counts.c - a process writes only its own member of a record, and always writes all of its counts. An update can
- * therefore be repeated, and the counts of a process that has ended stay until they expire. Each subject has at most
- * one update under way. One that fails is repeated with the next change, when the directory is back, and every few
- * seconds. */
+ * therefore be repeated, and the counts of a process that has ended stay until they expire. */
 #include "sent_counts.h"
 
 #include <pthread.h>
-#include <stdatomic.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "account.h"
-#include "alloc.h"
 #include "clock.h"
-#include "map.h"
 #include "registry.h"
+#include "runner.h"
 #include "send_limit.h"
 
 #define COUNT_LIFE_S (SEND_PERIODS * SEND_PERIOD_MS / 1000)
 #define MAX_SKEW_S 300
+#define MAX_UNPUBLISHED_SUBJECTS 20000
 #define PROCESS_ID_LENGTH 12
-
-struct publication {
-	char *subject;
-	bool is_running, is_outdated;
-};
 
 static struct {
 	pthread_once_t once;
 	struct send_limit *own;
 	char process[ACCOUNT_ID_LENGTH + 1];
-	atomic_bool has_failed;
-	pthread_mutex_t lock; /* guards the map and its values */
-	struct map unpublished;
-} counting = { .once = PTHREAD_ONCE_INIT, .lock = PTHREAD_MUTEX_INITIALIZER };
+} counting = { .once = PTHREAD_ONCE_INIT };
 
 /* An expiry that is too far away is from a wrong clock. */
 static uint64_t sum_of_part(const json_t *part, int64_t now)
@@ -79,90 +67,30 @@ static json_t *own_part(const char *subject, int64_t now)
 	return part;
 }
 
-static bool write_own_part(void *arg, struct registry_txn *t, struct fault *why)
+static void write_own_part(struct registry_txn *t, const void *subject)
 {
-	const struct publication *p = arg;
 	const int64_t now = clock_wall_s();
 	json_t *record, *part;
 	const char *process;
 	void *next;
 
-	(void)why;
 	if (!accounts_are_kept(t))
-		return true;
-	record = registry_edit(t, SENT_RECORDS, bytes_of(p->subject));
+		return;
+	record = registry_edit(t, SENT_RECORDS, bytes_of(subject));
 	json_object_foreach_safe (record, next, process, part) {
 		if (sum_of_part(part, now) == 0)
 			(void)json_object_del(record, process);
 	}
-	(void)json_object_set_new(record, counting.process, own_part(p->subject, now));
-	return true;
+	(void)json_object_set_new(record, counting.process, own_part(subject, now));
 }
 
-static void end_publication(void *arg, const struct fault *why)
-{
-	struct publication *p = arg;
-	bool repeats;
-
-	(void)pthread_mutex_lock(&counting.lock);
-	p->is_running = repeats = p->is_outdated;
-	p->is_outdated = false;
-	if (why != NULL)
-		counting.has_failed = true;
-	if (why == NULL && !repeats) {
-		(void)map_take(&counting.unpublished, bytes_of(p->subject));
-		free(p->subject);
-		free(p);
-	}
-	(void)pthread_mutex_unlock(&counting.lock);
-	if (repeats)
-		registry_update(write_own_part, end_publication, p);
-}
-
-static void publish_counts(const char *subject)
-{
-	struct publication *p;
-	bool starts;
-
-	(void)pthread_mutex_lock(&counting.lock);
-	p = map_get(&counting.unpublished, bytes_of(subject));
-	if (p == NULL) {
-		p = must_calloc(1, sizeof(*p));
-		p->subject = must_strdup(subject);
-		(void)map_put(&counting.unpublished, bytes_of(subject), p);
-	}
-	starts = !p->is_running;
-	p->is_outdated = p->is_running;
-	p->is_running = true;
-	(void)pthread_mutex_unlock(&counting.lock);
-	if (starts)
-		registry_update(write_own_part, end_publication, p);
-}
-
-static void publish_after_outage(void *unused, struct bytes changed)
-{
-	struct buffer subjects = { 0 };
-
-	(void)unused;
-	if (changed.n > 0)
-		return;
-	(void)pthread_mutex_lock(&counting.lock);
-	MAP_EACH (entry, &counting.unpublished) {
-		buffer_add(&subjects, entry.key);
-		buffer_add_u8(&subjects, '\0');
-	}
-	(void)pthread_mutex_unlock(&counting.lock);
-	for (size_t at = 0; at < subjects.n; at += strlen((const char *)subjects.p + at) + 1)
-		publish_counts((const char *)subjects.p + at);
-	buffer_fini(&subjects);
-}
-
-/* A directory that has just started can refuse an update although the copy is current. */
-void sent_counts_retry(void)
-{
-	if (counting.has_failed && registry_can_update() && atomic_exchange(&counting.has_failed, false))
-		publish_after_outage(NULL, BYTES_NONE);
-}
+struct runner_job sent_counts_job = {
+	.name = "sent-counts",
+	.processes = RUNS_IN_BACKEND | RUNS_IN_FRONTEND | RUNS_IN_LOGIN,
+	.write_item = write_own_part,
+	.max_items = MAX_UNPUBLISHED_SUBJECTS,
+	.keeps_retry_pause = true,
+};
 
 static void start_counting(void)
 {
@@ -171,7 +99,6 @@ static void start_counting(void)
 	account_new_id(id);
 	memcpy(counting.process, id + ACCOUNT_ID_LENGTH - PROCESS_ID_LENGTH, PROCESS_ID_LENGTH);
 	counting.own = send_limit_new();
-	registry_watch(SENT_RECORDS, publish_after_outage, NULL);
 }
 
 uint64_t sent_counts_published(struct registry_txn *t, const char *subject)
@@ -200,12 +127,12 @@ bool sent_counts_add(struct registry_txn *t, const char *subject, uint32_t count
 	elsewhere = sum_of_processes(t, subject, counting.process);
 	if (elsewhere > max || !send_limit_take(counting.own, bytes_of(subject), count, max - elsewhere, now_ms))
 		return false;
-	publish_counts(subject);
+	runner_add_item(&sent_counts_job, bytes_of(subject));
 	return true;
 }
 
 void sent_counts_subtract(const char *subject, uint32_t count, uint64_t added_ms)
 {
 	send_limit_refund(counting.own, bytes_of(subject), count, added_ms);
-	publish_counts(subject);
+	runner_add_item(&sent_counts_job, bytes_of(subject));
 }

@@ -15,7 +15,7 @@ uint64_t sent_counts_read(struct registry_txn *t, const char *subject);
 bool sent_counts_add(struct registry_txn *t, const char *subject, uint32_t count, uint64_t max, uint64_t now_ms);
 /* Subtract recipients that were added at ADDED_MS. */
 void sent_counts_subtract(const char *subject, uint32_t count, uint64_t added_ms);
-/* Repeat the updates that have failed. The role calls it every few seconds. */
-void sent_counts_retry(void);
+/* Publishes the changed counts (runner.h). */
+extern struct runner_job sent_counts_job;
 
 #endif

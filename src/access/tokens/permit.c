@@ -17,11 +17,13 @@
 #include "on_demand.h"
 #include "policy.h"
 #include "registry.h"
+#include "runner.h"
 #include "sealing.h"
 #include "separation.h"
 #include "ticket_key.h"
 #include "user_name.h"
 
+#define MAX_RECHECK_REQUESTS 10000
 #define RECHECK_SLACK_S 86400 /* so that an account's record is written at most once a day */
 #define ROLE_IS_WITHHELD 0x08
 
@@ -384,30 +386,34 @@ struct recheck_request {
 	uint64_t until_s;
 };
 
-static bool store_recheck_request(void *arg, struct registry_txn *t, struct fault *why)
+static void store_recheck_request(struct registry_txn *t, const void *item)
 {
-	const struct recheck_request *r = arg;
-	json_t *record = registry_edit(t, RECHECK_RECORDS, bytes_of(r->account));
+	const struct recheck_request *r = item;
+	const struct bytes id = bytes_of(r->account);
+	struct account a;
 
-	if (json_get_number(record, "until") < r->until_s)
-		registry_set_number(record, "until", r->until_s + RECHECK_SLACK_S);
-	return true;
+	if (account_by_id(t, id, &a) && a.state != ACCOUNT_DELETED &&
+	    json_get_number(registry_get(t, RECHECK_RECORDS, id), "until") < r->until_s)
+		registry_set_number(registry_edit(t, RECHECK_RECORDS, id), "until", r->until_s + RECHECK_SLACK_S);
 }
 
-static void free_recheck_request(void *arg, const struct fault *why)
-{
-	free(arg);
-}
+struct runner_job recheck_requests_job = {
+	.name = "recheck-requests",
+	.processes = RUNS_IN_BACKEND | RUNS_IN_FRONTEND | RUNS_IN_LOGIN,
+	.write_item = store_recheck_request,
+	.max_items = MAX_RECHECK_REQUESTS,
+	.keeps_retry_pause = true,
+};
 
 void permit_request_rechecks(struct registry_txn *t, const struct account *a, uint64_t until_s)
 {
-	struct recheck_request *r;
+	struct recheck_request r;
 
 	if (json_get_text(a->record, "source")[0] == '\0' ||
 	    json_get_number(registry_peek(t, RECHECK_RECORDS, bytes_of(a->id)), "until") >= until_s)
 		return;
-	r = must_alloc(sizeof(*r));
-	r->until_s = until_s;
-	(void)snprintf(r->account, sizeof(r->account), "%s", a->id);
-	registry_update(store_recheck_request, free_recheck_request, r);
+	memset(&r, 0, sizeof(r)); /* items are compared as bytes */
+	r.until_s = until_s;
+	(void)snprintf(r.account, sizeof(r.account), "%s", a->id);
+	runner_add_item(&recheck_requests_job, bytes_make(&r, sizeof(r)));
 }

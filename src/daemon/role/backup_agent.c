@@ -11,9 +11,9 @@
 #include "backup_test.h"
 #include "change.h"
 #include "clock.h"
-#include "loop_beat.h"
 #include "registry.h"
 #include "roster_query.h"
+#include "runner.h"
 #include "storage_adoption.h"
 #include "time_trust.h"
 #include "user_name.h"
@@ -26,11 +26,9 @@
 #define AGENT_SETTLE_MS 10000 /* for the master to journal all changes of accounts */
 #define AGENT_ACCEPT_MS 5000  /* for a replica, which may be of an older release, to start its run */
 
-/* While IS_UPDATING, the registry's thread reads it, and the main thread leaves it alone. */
+/* During an update, the registry's thread reads it, and the main thread leaves it alone. */
 static struct backup_agent {
 	struct role *role;
-	struct timer *timer;
-	atomic_bool is_updating, has_update_failed;
 	struct buffer server; /* in lower case */
 	struct buffer name;   /* of this daemon's record */
 
@@ -42,13 +40,6 @@ static struct backup_agent {
 	struct buffer assignee;
 	struct backup_process mail, files, test;
 } agent;
-
-static void agent_updated(void *arg, const struct fault *why)
-{
-	(void)arg;
-	atomic_store(&agent.has_update_failed, why != NULL);
-	atomic_store(&agent.is_updating, false);
-}
 
 static const json_t *own_run(struct registry_txn *t)
 {
@@ -341,58 +332,34 @@ static uint64_t agent_pause_ms(struct registry_txn *t)
 	return AGENT_RESTING_MS;
 }
 
-static void step_agent(void *arg)
+static void step_agent(struct runner_job *job)
 {
-	struct registry_txn *t;
-	bool is_busy = atomic_load(&agent.is_updating);
-	uint64_t pause_ms = AGENT_IDLE_MS;
+	struct registry_txn *t = registry_read();
 
-	(void)arg;
-	if (agent.timer == NULL)
-		return;
-	if (!is_busy && !atomic_exchange(&agent.has_update_failed, false) && registry_can_update()) {
-		t = registry_read();
-		pending_agent_update = next_agent_update(t);
-		pause_ms = agent_pause_ms(t);
-		registry_end(&t);
-		is_busy = pending_agent_update != NULL || agent.mail.job != NULL || agent.files.job != NULL ||
-		          agent.unsettled_ms != 0;
-		atomic_store(&agent.is_updating, pending_agent_update != NULL);
-		if (pending_agent_update != NULL)
-			registry_update(decide_agent_update, agent_updated, NULL);
-	}
-	if (is_busy)
-		timer_start(agent.timer, AGENT_BUSY_MS, 0);
+	pending_agent_update = next_agent_update(t);
+	if (pending_agent_update != NULL || agent.mail.job != NULL || agent.files.job != NULL ||
+	    agent.unsettled_ms != 0)
+		runner_wake(job, AGENT_BUSY_MS);
 	else
-		timer_start_on_beat(agent.timer, agent.role->home, pause_ms);
+		runner_wake_on_beat(job, agent_pause_ms(t));
+	registry_end(&t);
+	if (pending_agent_update != NULL)
+		runner_update(job, decide_agent_update, NULL, NULL);
 }
 
-static void wake_agent(void *loop, struct bytes name)
+static void start_agent(struct runner_job *job)
 {
-	(void)name;
-	loop_post(loop, step_agent, NULL);
-}
-
-void backup_agent_start(struct role *r)
-{
+	struct role *r = job->arg;
 	char host[HOST_NAME_MAX + 1] = "";
 
 	(void)gethostname(host, sizeof(host) - 1);
-	agent = (struct backup_agent){ .role = r, .timer = timer_new(r->home, step_agent, NULL) };
+	agent.role = r;
 	user_name_lower(bytes_of(config_string(r->config, "servername")), &agent.server);
 	buffer_addf(&agent.name, "%s:%.300s", host, config_path(r->config));
-	registry_watch(BACKUP_ROUND_RECORDS, wake_agent, r->home);
-	timer_start(agent.timer, AGENT_IDLE_MS, 0);
 }
 
-void backup_agent_reload(void)
+static void stop_agent(struct runner_job *job)
 {
-	step_agent(NULL);
-}
-
-void backup_agent_stop(void)
-{
-	timer_free(&agent.timer);
 	backup_process_end(&agent.mail);
 	backup_process_end(&agent.files);
 	backup_process_end(&agent.test);
@@ -400,3 +367,14 @@ void backup_agent_stop(void)
 	buffer_fini(&agent.name);
 	buffer_fini(&agent.assignee);
 }
+
+struct runner_job backup_agent_job = {
+	.name = "backup-agent",
+	.processes = RUNS_IN_DIRECTORY | RUNS_IN_BACKEND | RUNS_IN_LOGIN,
+	.run = step_agent,
+	.start = start_agent,
+	.reload = runner_wake_now,
+	.stop = stop_agent,
+	.on_records = { BACKUP_ROUND_RECORDS },
+	.keeps_retry_pause = true,
+};

@@ -6,10 +6,7 @@
 #include "role.h"
 
 bool backup_agent_check_config(const struct config *c, struct fault *why);
-/* On the main thread. The stop follows registry_stop(), and needs no start. */
-void backup_agent_start(struct role *r);
-void backup_agent_reload(void);
-void backup_agent_stop(void);
+extern struct runner_job backup_agent_job;
 /* Append the age and the problems of the server's backup, if R is a member. Any thread. */
 void backup_agent_json(const struct role *r, struct buffer *to);
 void backup_agent_metrics(const struct role *r, struct buffer *to);

@@ -10,16 +10,20 @@
 #include <string.h>
 
 #include "account.h"
+#include "clock.h"
 #include "file.h"
 #include "map.h"
 #include "registry.h"
+#include "role.h"
 #include "rspamd_client.h"
+#include "runner.h"
 
 #define RECENT_LESSONS 4096
+#define WITHDRAWAL_PAUSE_MS 60000
 #define MAX_PROGRAM_LIST_BYTES 65536
 
 static struct {
-	const struct config *config;
+	atomic_uint_fast64_t next_withdrawal_ms;
 	atomic_bool can_learn; /* true until it is known, so that masters keep their lessons */
 	pthread_mutex_t lock;  /* guards all below */
 	char token[ACCOUNT_ID_LENGTH + 1];
@@ -31,7 +35,7 @@ static struct {
 /* If the commit fails, no master learns of the token, so it does no harm to accept it. */
 static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const char *name = config_string(lesson_port.config, "member"), *stored;
+	const char *name = config_string(lesson_token_job.config, "member"), *stored;
 	char token[ACCOUNT_ID_LENGTH + 1];
 
 	(void)arg;
@@ -54,7 +58,7 @@ static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault
 
 static bool withdraw_lesson_token(void *arg, struct registry_txn *t, struct fault *why)
 {
-	const char *name = config_string(lesson_port.config, "member");
+	const char *name = config_string(lesson_token_job.config, "member");
 
 	(void)arg;
 	(void)why;
@@ -63,16 +67,23 @@ static bool withdraw_lesson_token(void *arg, struct registry_txn *t, struct faul
 	return true;
 }
 
-/* A change of the record causes no withdrawal, or this process and its successor might undo each other's for ever. */
-static void check_lesson_token(void *arg, struct bytes name)
+/* Without the pause, this process and a predecessor of an earlier release could undo each other's updates. */
+static void end_token_withdrawal(void *arg, const struct fault *why)
 {
-	(void)arg;
-	if (!lesson_port.can_learn) {
-		if (name.n == 0)
-			registry_update(withdraw_lesson_token, NULL, NULL);
-	} else if (name.n == 0 || bytes_equal_str(name, "id") || bytes_equal_str(name, LESSON_TOKENS_RECORD)) {
-		registry_update(publish_lesson_token, NULL, NULL);
-	}
+	if (why == NULL)
+		lesson_port.next_withdrawal_ms = clock_mono_ms() + WITHDRAWAL_PAUSE_MS;
+}
+
+static void check_lesson_token(struct runner_job *job)
+{
+	if (role_is_draining(job->arg))
+		return;
+	if (lesson_port.can_learn)
+		runner_update(job, publish_lesson_token, NULL, NULL);
+	else if (clock_mono_ms() >= lesson_port.next_withdrawal_ms)
+		runner_update(job, withdraw_lesson_token, end_token_withdrawal, NULL);
+	else
+		runner_wake(job, WITHDRAWAL_PAUSE_MS);
 }
 
 static bool list_has_program(const struct buffer *list, const char *line_start)
@@ -101,20 +112,21 @@ static bool host_can_learn(const struct config *config)
 	return can_learn;
 }
 
-void lesson_port_start(const struct config *config)
+static void examine_spam_filter(struct runner_job *job)
 {
-	lesson_port.config = config;
-	lesson_port.can_learn = host_can_learn(config);
-	registry_watch(SITE_RECORDS, check_lesson_token, NULL);
+	lesson_port.can_learn = host_can_learn(job->config);
+	lesson_port.next_withdrawal_ms = 0;
+	runner_wake_now(job);
 }
 
-void lesson_port_reload(void)
-{
-	if (lesson_port.config == NULL)
-		return;
-	lesson_port.can_learn = host_can_learn(lesson_port.config);
-	check_lesson_token(NULL, BYTES_NONE);
-}
+struct runner_job lesson_token_job = {
+	.name = "lesson-token",
+	.processes = RUNS_IN_FRONTEND,
+	.run = check_lesson_token,
+	.start = examine_spam_filter,
+	.reload = examine_spam_filter,
+	.on_records = { SITE_RECORDS "id", SITE_RECORDS LESSON_TOKENS_RECORD },
+};
 
 bool lesson_port_is_token(struct bytes given)
 {

@@ -16,11 +16,8 @@ struct lesson {
 	uint64_t order; /* greater for a later decision of the user */
 };
 
-/* Keep a token in the registry while this frontend's host has a filter that can learn. CONFIG is lent until
- * registry_stop(). */
-void lesson_port_start(const struct config *config);
-/* Check again whether it has one. Does nothing before lesson_port_start(). On the same thread. */
-void lesson_port_reload(void);
+/* Keeps a token in the registry while this frontend's host has a filter that can learn (runner.h). */
+extern struct runner_job lesson_token_job;
 /* Whether this host accepts lessons, and whether GIVEN is the token that they need. Any thread. */
 bool lesson_port_can_learn(void);
 bool lesson_port_is_token(struct bytes given);

@@ -12,14 +12,12 @@
 #include <string.h>
 
 #include "alerts.h"
-#include "backup_agent.h"
 #include "certificate_watch.h"
 #include "clock.h"
 #include "config_lines.h"
 #include "confirmed_time.h"
 #include "events.h"
 #include "inherited.h"
-#include "lesson_port.h"
 #include "log.h"
 #include "login_limits.h"
 #include "login_secret.h"
@@ -31,7 +29,6 @@
 #include "reload.h"
 #include "resources.h"
 #include "role_crashes.h"
-#include "role_naming.h"
 #include "runner.h"
 #include "separation.h"
 #include "thread.h"
@@ -229,19 +226,13 @@ void role_begin_serving(struct role *r)
 			listener_resume(r->listeners[i]);
 	}
 	r->class->started(r->arg);
-	role_naming_start(r);
 	runner_start(role_jobs, r->home, r);
-	if (!role_is_separated(r))
-		backup_agent_start(r);
-	if (r->class->kind == ROSTER_FRONTEND && !is_login_process(r->config))
-		lesson_port_start(r->config);
 	confirmed_time_watch();
 	if (r->class->has_successors)
 		successor_await(r);
 	atomic_store(&r->is_accepting, true);
 	notify_supervisor(r);
 	watchdog_start(r);
-	role_crashes_start();
 }
 
 void role_stop_serving(struct role *r)
@@ -254,7 +245,6 @@ void role_stop_serving(struct role *r)
 	timer_free(&r->winding);
 	stop_listening(r);
 	watchdog_stop(r);
-	role_crashes_stop();
 	takeover_give_up(r);
 	successor_await_no_more(r);
 	drain_end(r);
@@ -262,9 +252,7 @@ void role_stop_serving(struct role *r)
 	close_listeners(r);
 	registry_stop();
 	permit_watches_stop();
-	role_naming_stop();
 	runner_stop();
-	backup_agent_stop();
 	r->class->stop(r->arg);
 	/* Logins that wait are told on their connections' loop, which has to run. */
 	if (!r->class->has_loops)
@@ -294,9 +282,6 @@ static void on_reload_signal(void *arg)
 	login_service_reload(r->login_service);
 	network_list_prepare(r->config, PRIVILEGED_NETWORKS);
 	runner_reload();
-	lesson_port_reload();
-	role_naming_reload();
-	backup_agent_reload();
 	users_check_now(r->users);
 	login_service_refresh(r->login_service);
 	permit_watches_check_all();

@@ -16,6 +16,7 @@
 #include "loop_beat.h"
 #include "registry.h"
 #include "role_private.h"
+#include "runner.h"
 #include "separation.h"
 #include "suspect.h"
 
@@ -24,9 +25,8 @@
 static struct {
 	struct role *role;
 	char name[128], note_path[PATH_MAX], list_path[PATH_MAX];
-	struct timer *timer; /* NULL: not running */
+	struct timer *timer; /* for hangs, which must not wait for the job's updates */
 	bool has_any;        /* there are crashes or exits, which expire */
-	atomic_bool is_sharing;
 
 	pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
 	json_t *unshared;     /* this daemon's crashes */
@@ -80,12 +80,10 @@ static bool share_crashes(void *unused, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
-/* After a failure, the timer tries again. */
 static void crashes_shared(void *unused, const struct fault *why)
 {
 	if (why == NULL)
 		drop_unshared_crashes();
-	crashes.is_sharing = false;
 }
 
 static void add_crash_status(const char *key, const json_t *value)
@@ -123,7 +121,8 @@ static void apply_crash_record(const json_t *record)
 	json_decref(suspects);
 }
 
-static void review_crashes(void)
+/* Returns whether the site's record has to be updated. */
+static bool review_crashes(void)
 {
 	json_t *own = copy_unshared_crashes(); /* first, so that a crash that is just being shared is not missed */
 	const bool has_own = json_array_size(own) > 0;
@@ -135,30 +134,21 @@ static void review_crashes(void)
 	crash_note_set_cleared(registry_version(t, CRASHES_CLEARED_RECORD, BYTES_NONE));
 	registry_end(&t);
 	apply_crash_record(record);
-	if (role_is_separated(crashes.role)) {
-		if (!crashes.has_any)
-			drop_unshared_crashes();
-	} else if (is_due) {
-		crashes.has_any = true;
-		if (crashes.timer != NULL && registry_can_update() && !atomic_exchange(&crashes.is_sharing, true))
-			registry_update(share_crashes, crashes_shared, NULL);
-	}
 	json_decref(record);
+	if (role_is_separated(crashes.role) && !crashes.has_any)
+		drop_unshared_crashes();
+	return is_due && !role_is_separated(crashes.role);
 }
 
-static void review_changed_crashes(void *unused)
+static void check_crashes(struct runner_job *job)
 {
-	if (crashes.timer != NULL)
-		review_crashes();
+	if (review_crashes() && registry_can_update())
+		runner_update(job, share_crashes, crashes_shared, NULL);
+	if (crashes.has_any)
+		runner_wake_on_beat(job, TRAFFIC_STEP_S * 1000);
 }
 
-static void crash_record_changed(void *home, struct bytes name)
-{
-	if (name.n == 0 || bytes_starts(name, BYTES_LIT("crashes")))
-		loop_post(home, review_changed_crashes, NULL);
-}
-
-static void check_hangs_and_expiry(void *unused)
+static void check_hangs(void *unused)
 {
 	const uint64_t limit_s = config_number(crashes.role->config, "hang_timeout_s");
 
@@ -166,8 +156,6 @@ static void check_hangs_and_expiry(void *unused)
 		timer_start(crashes.timer, 1000, 0);
 	else
 		timer_start_on_beat(crashes.timer, crashes.role->home, TRAFFIC_STEP_S * 1000);
-	if (crashes.has_any)
-		review_crashes();
 }
 
 /* The last line of the file that is valid JSON, or NULL. */
@@ -237,22 +225,32 @@ void role_crashes_load(void)
 	json_decref(stored);
 	if (note != NULL)
 		adopt_crash_note(note);
-	review_crashes();
+	(void)review_crashes();
 }
 
-void role_crashes_start(void)
+static void start_crash_checks(struct runner_job *job)
 {
 	struct loop *home = crashes.role->home;
 
-	crashes.timer = timer_new(home, check_hangs_and_expiry, NULL);
+	crashes.timer = timer_new(home, check_hangs, NULL);
 	timer_start_on_beat(crashes.timer, home, TRAFFIC_STEP_S * 1000);
-	registry_watch(SITE_RECORDS, crash_record_changed, home);
+	runner_wake_now(job);
 }
 
-void role_crashes_stop(void)
+static void stop_crash_checks(struct runner_job *job)
 {
 	timer_free(&crashes.timer);
 }
+
+struct runner_job crashes_job = {
+	.name = "crashes",
+	.processes = RUNS_EVERYWHERE,
+	.run = check_crashes,
+	.start = start_crash_checks,
+	.stop = stop_crash_checks,
+	.runs_offline = true,
+	.on_records = { CRASH_RECORD, CRASHES_CLEARED_RECORD },
+};
 
 void role_crashes_json(struct buffer *to)
 {

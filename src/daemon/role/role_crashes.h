@@ -11,8 +11,7 @@ struct role;
 void role_crashes_install(struct role *r);
 /* After the registry is opened, and before any input is processed. */
 void role_crashes_load(void);
-void role_crashes_start(void);
-void role_crashes_stop(void);
+extern struct runner_job crashes_job;
 /* Append "crashes" and "exits" to a JSON object, if there are any. Any thread. */
 void role_crashes_json(struct buffer *to);
 

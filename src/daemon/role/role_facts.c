@@ -27,9 +27,9 @@
 #include "role_crashes.h"
 #include "role_naming.h"
 #include "role_private.h"
+#include "runner.h"
 #include "sandbox.h"
 #include "sending.h"
-#include "sent_counts.h"
 #include "separation.h"
 #include "server_key.h"
 #include "ticket_key.h"
@@ -191,6 +191,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	registry_json(to);
 	if (registry_sync_is_ahead())
 		json_key_bool(to, "registry_ahead", true);
+	runner_status_json(to);
 	audit_events_json(to);
 	damaged_files_json(to);
 	role_crashes_json(to);
@@ -239,7 +240,6 @@ static void sample_traffic(struct role *r)
 	if (r->class->kind == ROSTER_FRONTEND)
 		graphs_sample(r->traffic.delivered, sessions, login_service_refusals(r->login_service));
 	traffic_sample(&r->traffic, sessions);
-	login_service_share_guesses(r->login_service);
 }
 
 static void run_sampler(void *arg)
@@ -249,9 +249,6 @@ static void run_sampler(void *arg)
 	timer_start_on_beat(r->sampler, r->home, TRAFFIC_STEP_S * 1000);
 	if (r->admin != NULL && r->class->serves_people)
 		sample_traffic(r);
-	else if (is_login_process(r->config))
-		login_service_share_guesses(r->login_service);
-	sent_counts_retry();
 	certificate_watch_step(r);
 	role_return_free_memory();
 }

@@ -1,17 +1,33 @@
 /* role_jobs.c - the table of the recurring work that daemons share (runner.h). Each job's ARG is the role. */
 #include "audit_event.h"
+#include "backup_agent.h"
+#include "guess_counts.h"
+#include "known_addresses.h"
+#include "lesson_port.h"
+#include "role_crashes.h"
+#include "role_naming.h"
 #include "role_private.h"
 #include "role_sealing.h"
 #include "runner.h"
+#include "sent_counts.h"
 #include "separation.h"
 
 /* Jobs that no other code refers to have no header. */
 extern struct runner_job forgetting_job;
+extern struct runner_job recheck_requests_job;
 
 struct runner_job *const role_jobs[] = {
-	&forgetting_job, /* answers the directory's rounds of forgetting */
-	&audit_job,      /* writes events to the audit log */
-	&sealing_job,    /* encrypts the credentials in the registry */
+	&naming_job,           /* publishes and compares the naming rules */
+	&forgetting_job,       /* answers the directory's rounds of forgetting */
+	&audit_job,            /* writes events to the audit log */
+	&backup_agent_job,     /* schedules, starts and records backups */
+	&crashes_job,          /* shares crashes, and applies those of others */
+	&lesson_token_job,     /* announces the host's spam filter */
+	&guess_counts_job,     /* shares the counts of wrong passwords */
+	&known_addresses_job,  /* stores the addresses from which users log in */
+	&sent_counts_job,      /* shares the counts of recipients */
+	&recheck_requests_job, /* asks frontends to keep looking up a user in LDAP or SQL */
+	&sealing_job,          /* encrypts the credentials in the registry */
 	NULL,
 };
 

@@ -8,6 +8,7 @@
 #include "naming.h"
 #include "registry.h"
 #include "roster_query.h"
+#include "runner.h"
 #include "separation.h"
 #include "strict_accounts.h"
 #include "user_name.h"
@@ -18,9 +19,8 @@
 /* A process has one role and one registry. */
 static struct {
 	struct role *role;
-	struct timer *timer; /* NULL: stopped */
-	struct buffer name;  /* of this daemon's record */
-	atomic_bool is_updating, is_published, is_unconfirmed;
+	struct buffer name; /* of this daemon's record */
+	atomic_bool is_published, is_unconfirmed;
 	json_t *inherited; /* the record whose rules the mupdate server uses */
 	bool has_reported;
 } naming;
@@ -110,7 +110,6 @@ static void rules_published(void *arg, const struct fault *why)
 	(void)arg;
 	if (why == NULL)
 		naming.is_published = true;
-	naming.is_updating = false;
 }
 
 static void report_disagreement(void)
@@ -142,14 +141,11 @@ static bool agrees_with_site(const json_t *site)
 	       json_get_flag(site, NAMING_STRICT) == strict_accounts(naming.role->config);
 }
 
-static void check_naming(void *arg)
+static void check_naming(struct runner_job *job)
 {
 	struct registry_txn *t;
 	bool needs_update = false, is_settled;
 
-	(void)arg;
-	if (naming.timer == NULL || naming.is_updating)
-		return;
 	t = registry_read();
 	if (naming.role->class->kind == ROSTER_MUPDATE)
 		inherit_rules(naming_of_site(t));
@@ -160,49 +156,36 @@ static void check_naming(void *arg)
 	is_settled = naming.role->class->kind == ROSTER_MUPDATE ||
 	             (!needs_update && agrees_with_site(naming_of_site(t)));
 	registry_end(&t);
-	timer_start(naming.timer, is_settled && registry_can_update() ? NAMING_SETTLED_MS : NAMING_CHECK_MS,
-	            NAMING_CHECK_MS);
-	if (needs_update && registry_can_update() && !role_is_draining(naming.role)) {
-		naming.is_updating = true;
-		registry_update(publish_rules, rules_published, NULL);
-	} else if (naming.is_published) {
+	runner_wake(job, is_settled ? NAMING_SETTLED_MS : NAMING_CHECK_MS);
+	if (needs_update && registry_can_update() && !role_is_draining(naming.role))
+		runner_update(job, publish_rules, rules_published, NULL);
+	else if (naming.is_published)
 		report_disagreement();
-	}
 }
 
-static void site_record_changed(void *home, struct bytes name)
+static void start_naming(struct runner_job *job)
 {
-	(void)name;
-	loop_post(home, check_naming, NULL);
-}
+	struct role *r = job->arg;
 
-void role_naming_start(struct role *r)
-{
 	naming.role = r;
 	if (r->class->kind == ROSTER_MEMBER)
 		user_name_lower(bytes_of(config_string(r->config, "servername")), &naming.name);
 	buffer_add_u8(&naming.name, '/');
 	buffer_add(&naming.name, bytes_of(config_string(r->config, "member")));
-	naming.timer = timer_new(r->home, check_naming, NULL);
-	timer_start(naming.timer, 0, NAMING_CHECK_MS);
+	runner_wake_now(job);
 	if (r->class->kind != ROSTER_MUPDATE)
 		naming_watch(r->config);
-	registry_watch(SITE_RECORDS, site_record_changed, r->home);
-	registry_watch(NAMING_RECORDS, site_record_changed, r->home);
 }
 
-void role_naming_reload(void)
-{
-	check_naming(NULL);
-}
-
-void role_naming_stop(void)
-{
-	timer_free(&naming.timer);
-	buffer_fini(&naming.name);
-	json_decref(naming.inherited);
-	naming.inherited = NULL;
-}
+struct runner_job naming_job = {
+	.name = "naming",
+	.processes = RUNS_EVERYWHERE,
+	.run = check_naming,
+	.start = start_naming,
+	.reload = runner_wake_now,
+	.runs_offline = true,
+	.on_records = { SITE_RECORDS, NAMING_RECORDS },
+};
 
 static void naming_change_json(const struct config *config, struct buffer *to)
 {

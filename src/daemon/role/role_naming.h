@@ -5,10 +5,7 @@
 
 #include "role.h"
 
-/* On the main thread, while the registry is open. Stopping is allowed without a start. */
-void role_naming_start(struct role *r);
-void role_naming_reload(void);
-void role_naming_stop(void);
+extern struct runner_job naming_job;
 /* Append "site_naming" to a JSON object if the daemon disagrees with the site. Any thread. */
 void role_naming_json(const struct role *r, struct buffer *to);
 

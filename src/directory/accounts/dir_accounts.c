@@ -1,5 +1,5 @@
-/* dir_accounts.c - one timer drives the work. Each part compares the directory with the registry and repairs the
- * difference, so it can be repeated after a crash, and by several mupdate servers concurrently. */
+/* dir_accounts.c - one job of the runner drives the work. Each part compares the directory with the registry and
+ * repairs the difference, so it can be repeated after a crash, and by several mupdate servers concurrently. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,8 +8,12 @@
 #include "dir_accounts_private.h"
 #include "forgetting.h"
 #include "log.h"
+#include "runner.h"
 
 #define MAX_NEWS_BYTES (4u << 20)
+#define RECENT_FAILURE_MS (3 * ACCOUNTS_RETRY_MS)
+
+static struct runner_job accounts_job;
 
 struct update {
 	struct dir_accounts *accounts;
@@ -25,15 +29,10 @@ bool accounts_are_ready(const struct dir_accounts *a)
 	return a->are_kept && a->has_been_current && registry_can_update();
 }
 
+/* Long work leaves a pause between its steps. */
 void accounts_wake(struct dir_accounts *a, uint64_t delay_ms)
 {
-	const uint64_t due_ms = loop_now_ms(a->dir->loop) + delay_ms;
-
-	if (a->timer == NULL || (a->due_ms != 0 && a->due_ms <= due_ms))
-		return;
-	a->due_ms = due_ms;
-	if (!a->is_working)
-		timer_start(a->timer, delay_ms, 0);
+	runner_wake(&accounts_job, delay_ms == 0 && a->is_working ? 1 : delay_ms);
 }
 
 /* Updates. */
@@ -51,6 +50,10 @@ static void end_update(void *arg)
 
 	if (u->has_failed && u->why.kind == FAULT_OPERATOR)
 		log_event(LOG_WARNING, "directory.account.unwritten", LOG_FAULT(&u->why));
+	if (u->has_failed && (u->why.kind == FAULT_OPERATOR || u->why.kind == FAULT_TRANSIENT)) {
+		u->accounts->failure = u->why;
+		u->accounts->failing_until_ms = clock_mono_ms() + RECENT_FAILURE_MS;
+	}
 	u->done(u->arg, u->has_failed ? &u->why : NULL);
 	accounts_wake(u->accounts, u->has_failed ? ACCOUNTS_RETRY_MS : 0);
 	loop_release(u->accounts->dir->loop);
@@ -227,14 +230,11 @@ static void release_sessions(struct dir_accounts *a)
 	buffer_fini(&held);
 }
 
-/* A timer that is due when its callback returns runs again before any input is read, so this one is started last, and
- * with a delay. */
-static void work(void *arg)
+/* Sessions wait for this, so a run does not wait for its updates. The following runs report their failures. */
+static void work(struct runner_job *job)
 {
-	struct dir_accounts *a = arg;
-	uint64_t now;
+	struct dir_accounts *a = job->arg;
 
-	a->due_ms = 0;
 	a->is_working = true;
 	accounts_read_news(a);
 	if (a->has_been_current && registry_can_update())
@@ -249,10 +249,16 @@ static void work(void *arg)
 	}
 	release_sessions(a);
 	a->is_working = false;
-	now = loop_now_ms(a->dir->loop);
-	if (a->due_ms != 0)
-		timer_start(a->timer, a->due_ms > now ? a->due_ms - now : 1, 0);
+	if (clock_mono_ms() < a->failing_until_ms)
+		runner_fail(job, &a->failure);
 }
+
+static struct runner_job accounts_job = {
+	.name = "directory-accounts",
+	.processes = RUNS_IN_DIRECTORY,
+	.run = work,
+	.runs_offline = true,
+};
 
 /* Events of the directory. */
 
@@ -290,7 +296,6 @@ void dir_accounts_start(struct directory *d)
 
 	a->dir = d;
 	a->events.started_us = (uint64_t)clock_wall_us();
-	a->timer = timer_new(d->loop, work, a);
 	list_init(&a->queue);
 	list_init(&a->urgent);
 	list_init(&a->delayed);
@@ -300,12 +305,7 @@ void dir_accounts_start(struct directory *d)
 	note_site(a);
 	scan_resume(a);
 	registry_watch("", on_registry_changed, a);
-}
-
-void dir_accounts_stop(struct directory *d)
-{
-	if (d->accounts != NULL)
-		timer_free(&d->accounts->timer);
+	runner_start((struct runner_job *const[]){ &accounts_job, NULL }, d->loop, a);
 }
 
 void dir_accounts_free(struct directory *d)

@@ -6,7 +6,6 @@
 #include "dir_session.h"
 
 void dir_accounts_start(struct directory *d);
-void dir_accounts_stop(struct directory *d);
 /* After the registry's thread and the loop have ended. */
 void dir_accounts_free(struct directory *d);
 /* Before that, while the store is still open: spare the next start its scan of all accounts. */

@@ -29,9 +29,9 @@ struct dir_accounts {
 	struct registry_news news;
 	bool has_been_current, are_kept;
 	uint64_t current_since_ms; /* the first time in this process */
-	struct timer *timer;
-	bool is_working;    /* in the timer's callback */
-	uint64_t due_ms;    /* of the timer; 0: stopped */
+	bool is_working;           /* in a run of the job */
+	struct fault failure;      /* of the last update that has failed */
+	uint64_t failing_until_ms;
 	struct buffer held; /* ids of sessions, 8 bytes each */
 
 	bool have_daemons_changed;

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "aborted_seed.h"
+
 struct world world;
 
 static const struct weakness weaknesses[] = {
@@ -162,6 +164,7 @@ static bool passes(uint64_t seed, struct weakness weakness)
 
 	memset(&world, 0, sizeof(world));
 	world.random = seed;
+	name_seed_on_abort(seed);
 	world.weakness = weakness;
 	world.count = 2 + below(MEMBERS - 1);
 	world.parts = 2 + below(PARTS - 1);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "aborted_seed.h"
 #include "sim.h"
 
 /* After the faults have ended: writes are accepted, and all members are in sync and the same, within so many beacons.
@@ -272,6 +273,7 @@ static struct result run(uint64_t seed, const struct how *how, FILE *trace)
 	struct sim *s = &world;
 	struct result r = { 0 };
 
+	name_seed_on_abort(seed);
 	init(s, seed, how);
 	s->trace = trace;
 	for (size_t i = 0; i < s->count; i++)

@@ -56,6 +56,9 @@ bool ballot_decide(struct ballot *b, uint64_t now_ms)
 			continue;
 		b->asked = b->votes[i];
 		b->voters = agreeing_with(b, &b->asked);
+		/* Every partition must already wait for a new member, or have stopped for a hand-over. */
+		if (b->asked.kind == VOTE_ADD || b->asked.kind == VOTE_HAND_OVER)
+			assert((size_t)__builtin_popcount(b->voters) == b->count);
 		for (size_t k = 0; k < b->count; k++) {
 			if ((b->voters >> k & 1) != 0)
 				b->votes[k].kind = VOTE_NONE;

@@ -5,6 +5,7 @@ layer_sources += files(
   'fitness.c',
   'fitness_message.c',
   'history.c',
+  'invariants.c',
   'message.c',
   'on_directory.c',
   'on_local.c',

@@ -32,6 +32,8 @@ struct replica_action *replica_act(struct replica *r, enum replica_action_type t
 	struct replica_action *a;
 
 	assert(r->out->count < REPLICA_ACTIONS_MAX);
+	if (type == ACTION_COMMIT)
+		replica_assert_commit(r);
 	a = &r->out->at[r->out->count++];
 	*a = (struct replica_action){ .type = type };
 	return a;
@@ -41,6 +43,7 @@ void replica_send(struct replica *r, size_t peer, const struct peer_message *m)
 {
 	struct replica_action *a = replica_act(r, ACTION_SEND);
 
+	replica_assert_message(r, peer, m);
 	a->peer = peer;
 	a->message = *m;
 }
@@ -175,6 +178,8 @@ static void note_time(struct replica *r, uint64_t now_ms)
 
 void replica_step(struct replica *r, const struct replica_event *ev, struct replica_actions *out)
 {
+	const struct replica_before before = replica_before_step(r);
+
 	out->count = 0;
 	r->out = out;
 	note_time(r, ev->now_ms);
@@ -266,6 +271,7 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 		break;
 	}
 	replica_on_tick(r);
+	replica_assert_step(r, &before, ev);
 	r->out = NULL;
 }
 

@@ -120,6 +120,21 @@ void replica_beacon(struct replica *r);
 /* Follower: the master says LSN is committed; what of it is durable here may be applied. */
 void replica_note_committed(struct replica *r, uint64_t lsn);
 
+/* invariants.c compares the state after a step with this part of the previous one. */
+struct replica_before {
+	enum replica_role role;
+	int master;
+	member_set_t in_sync;
+	struct replica_ask ask;
+	uint64_t epoch, last, durable, committed;
+	bool is_gathering, is_unconfirmed;
+};
+struct replica_before replica_before_step(const struct replica *r);
+void replica_assert_step(const struct replica *r, const struct replica_before *before, const struct replica_event *ev);
+/* These are checked when they are decided, because the rest of the step may begin another term. */
+void replica_assert_commit(const struct replica *r);
+void replica_assert_message(const struct replica *r, size_t peer, const struct peer_message *m);
+
 /* filling.c: the last entry that the master and all awaited members have. */
 uint64_t replica_awaited_lsn(const struct replica *r);
 

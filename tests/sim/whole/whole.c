@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "aborted_seed.h"
 #include "alloc.h"
 #include "archive.h"
 #include "compact_private.h"
@@ -664,6 +665,7 @@ static bool run(uint64_t seed, enum lie lie, FILE *trace)
 	uint64_t next_fault = 300 * MS;
 	bool ok;
 
+	name_seed_on_abort(seed);
 	init(seed, lie, trace);
 	for (size_t i = 0; i < w.count; i++)
 		start_member(&w.members[i]);

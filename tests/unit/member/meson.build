@@ -9,6 +9,7 @@ unit_tests = {
   'moving_trees': ['member'],
   'pipeline': ['member', 'store'],
   'replica': ['replica'],
+  'replica_invariants': ['replica'],
   'resume': ['replica'],
   'safety_rules': ['member', 'directory'],
 }

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "registry_rules.h"
 #include "registry_tables.h"
 #include "slot_sets.h"
-#include "registry_rules.h"
 
 /* The labeller's version, and then the key at which building continues. */
 #define INDEX_STATE BYTES_LIT("h-state")

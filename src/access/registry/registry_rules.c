@@ -16,9 +16,9 @@
 #define LABELS { true, "" }
 #define TAGS_ONLY(tags) { false, tags }
 #define LABELS_AND_TAGS(tags) { true, tags }
-#define VALUE_OF(member) "\"" member "\": "
-#define HAS_STRING(text) "\"" text "\" "
-#define LAST_LEVEL "/ "
+#define VALUE_OF(member) "\"" member "\": " /* each value of that member is a tag */
+#define HAS_STRING(text) "\"" text "\" "    /* TEXT is a tag if it occurs as a value or as a member's name */
+#define LAST_LEVEL "/ "                     /* the last level of the record's name is a tag */
 
 #define OF_SITE { OWNER_SITE, PURGE_KEEPS, NO_PURGE_STEP, EXPIRY_KEEPS, DELETION_KEEPS }
 
@@ -113,7 +113,7 @@ const struct registry_rules registry_rule_table[] = {
 	  { OWNER_USER, PURGE_BY_ID, NO_PURGE_STEP, EXPIRY_WITH_ACCOUNT, DELETION_KEEPS } },
 	{ LOGOUT_RECORDS, NO_SECRETS, READS_NONE, FRONTEND_WRITES_NONE, BACKEND_WRITES_NONE,
 	  JOURNALED, NO_INDEX, TOMBSTONE_FORGOTTEN,
-	  { OWNER_USER, PURGE_KEEPS, NO_PURGE_STEP, EXPIRY_OF_LOGOUTS, DELETION_KEEPS } },
+	  { OWNER_USER, PURGE_IN_STEP, PURGE_STEP_LOGOUTS, EXPIRY_OF_LOGOUTS, DELETION_KEEPS } },
 	{ LOST_MOVE_RECORDS, NO_SECRETS, READS_NONE, FRONTEND_WRITES_NONE, BACKEND_WRITES_NONE,
 	  JOURNALED, NO_INDEX, TOMBSTONE_KEPT, OF_SITE },
 	{ MEMBER_RECORDS, NO_SECRETS, READS_ALL, FRONTEND_WRITES_NONE, BACKEND_WRITES_NONE,

@@ -47,9 +47,8 @@ enum registry_journaling {
 
 struct registry_indexing {
 	bool is_labelled; /* for registry_find(). A change needs a new version in record_labels.c */
-	/* Rules for registry_list_tagged(), each followed by a space. A change needs a new VALID in
-	 * registry_shortcuts.c. "MEMBER":  each value of that member is a tag "TEXT"     is a tag if the record
-	 * contains it, as a value or as a member's name /          the last level of the name is a tag */
+	/* For registry_list_tagged(); registry_rules.c has their forms. A change needs a new VALID in
+	 * registry_shortcuts.c. */
 	const char *tags;
 };
 
@@ -82,6 +81,7 @@ enum registry_purge_step {
 	PURGE_STEP_NOTICES,
 	PURGE_STEP_AUDIT,
 	PURGE_STEP_CRASHES,
+	PURGE_STEP_LOGOUTS, /* unless that could revive a cookie (spent_logouts.h) */
 };
 
 /* How a record is removed when its deleted user is forgotten (account_expiry.c). */

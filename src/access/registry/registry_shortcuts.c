@@ -8,8 +8,8 @@
 #include <xxhash.h>
 
 #include "cursor.h"
-#include "registry_tables.h"
 #include "registry_rules.h"
+#include "registry_tables.h"
 
 #define SHORTCUTS BYTES_LIT("=")
 #define LANDINGS BYTES_LIT("=l")

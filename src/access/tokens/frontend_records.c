@@ -6,8 +6,8 @@
 
 #include "json_get.h"
 #include "registry_batch.h"
-#include "ticket_key.h"
 #include "registry_rules.h"
+#include "ticket_key.h"
 
 static void keep_members(const struct config *c, json_t *value, const char *members)
 {

@@ -22,9 +22,9 @@
 #include "registry.h"
 #include "registry_backup.h"
 #include "registry_horizon.h"
+#include "registry_rules.h"
 #include "registry_survey.h"
 #include "store.h"
-#include "registry_rules.h"
 
 #define KEYS_PER_ROUND 500
 #define BYTES_PER_ROUND (128u << 10)

@@ -2,11 +2,9 @@
 #include "clock.h"
 #include "command.h"
 #include "daemon_features.h"
-#include "dkim_keys.h"
 #include "domain_content.h"
 #include "domain_edit.h"
 #include "domain_limits.h"
-#include "sent_counts.h"
 #include "thread.h"
 #include "user_name.h"
 
@@ -100,19 +98,6 @@ static bool check_domain_is_empty(struct domain_content *c, const char *advice, 
 	return is_complete;
 }
 
-static bool remove_empty_domain(void *arg, struct registry_txn *t, struct fault *why)
-{
-	const struct domain_content *c = arg;
-
-	if (!domain_check_unchanged(arg, t, why))
-		return false;
-	dkim_keys_remove(t, c->domain);
-	registry_remove(t, SENT_RECORDS, bytes_of(domain_id(t, c->domain)));
-	registry_remove(t, DOMAIN_LIMIT_RECORDS, c->domain);
-	registry_remove(t, DOMAIN_RECORDS, c->domain);
-	return true;
-}
-
 /* A domain's administrators see the audit entries from the second of its creation on. */
 static void wait_for_next_second(void)
 {
@@ -130,8 +115,7 @@ static bool run_domain_delete(const struct args *a, struct fault *why)
 	    !registry_remote_run(c.registry, check_domain_is_deletable, &c, why) || (purges && !purge_domain(&c, why)))
 		return false;
 	wait_for_next_second();
-	if (!check_domain_is_empty(&c, advice, why) || !domain_records_tidy(&c, why) ||
-	    !registry_remote_run(c.registry, remove_empty_domain, &c, why))
+	if (!check_domain_is_empty(&c, advice, why) || !domain_records_remove(&c, why))
 		return false;
 	domain_print_outcome(a->out, c.domain, "deleted");
 	return true;

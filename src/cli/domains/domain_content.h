@@ -45,8 +45,8 @@ bool domain_check_unchanged(void *content, struct registry_txn *t, struct fault 
 bool domain_records_survey(struct domain_content *c, struct fault *why);
 /* Erase the users, also deleted ones, the aliases and the groups. */
 bool domain_records_erase(struct domain_content *c, struct fault *why);
-/* Remove the records that do not prevent a deletion, such as tokens. */
-bool domain_records_tidy(struct domain_content *c, struct fault *why);
+/* Remove the records that do not prevent a deletion, such as tokens, and then the domain itself. */
+bool domain_records_remove(struct domain_content *c, struct fault *why);
 
 /* domain_mailboxes.c. Both continue after a server has failed. */
 bool domain_mailboxes_survey(struct domain_content *c, struct fault *why);

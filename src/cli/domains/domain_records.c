@@ -4,7 +4,6 @@
 
 #include "account_history.h"
 #include "alias_edit.h"
-#include "api_token.h"
 #include "arena_grow.h"
 #include "change.h"
 #include "command.h"
@@ -14,6 +13,7 @@
 #include "names.h"
 #include "private_entries.h"
 #include "record_labels.h"
+#include "registry_rules.h"
 #include "user_job.h"
 
 struct domain_records;
@@ -142,7 +142,7 @@ static bool collect_domain_records(void *arg, struct registry_txn *t, struct fau
 	l->count = 0;
 	if (l->choose == choose_foreign_alias)
 		query.label = BYTES_LIT(LABEL_INDIRECT_ALIASES);
-	if (bytes_has_word(BYTES_LIT(ACCOUNT_RECORDS " " ALIAS_RECORDS " " GROUP_RECORDS), bytes_of(l->kind)))
+	if (registry_rules_of(bytes_of(l->kind))->index.is_labelled)
 		registry_find_sorted(t, &query, BYTES_NONE, collect_domain_record, l);
 	else
 		registry_list(t, l->kind, BYTES_NONE, BYTES_NONE, collect_domain_record, l);
@@ -276,17 +276,71 @@ static bool purge_domain_users(struct domain_content *c, struct fault *why)
 	return ok;
 }
 
-bool domain_records_erase(struct domain_content *c, struct fault *why)
+static bool drop_domain_kind(struct domain_content *c, const struct registry_rules *row, struct fault *why)
 {
-	return drop_domain_records(c, ALIAS_RECORDS, choose_foreign_alias, drop_targets_in_domain, why) &&
-	       drop_domain_records(c, ALIAS_RECORDS, choose_by_name, drop_domain_alias, why) &&
-	       drop_domain_groups(c, why) && purge_domain_users(c, why);
+	switch (row->life.in_deletion) {
+	case DELETION_KEEPS:
+	case DELETION_INDIRECT:
+	case DELETION_BY_ID:
+	case DELETION_BY_NAME:
+		break;
+	case DELETION_OF_ALIASES:
+		return drop_domain_records(c, row->prefix, choose_foreign_alias, drop_targets_in_domain, why) &&
+		       drop_domain_records(c, row->prefix, choose_by_name, drop_domain_alias, why);
+	case DELETION_OF_GROUPS:
+		return drop_domain_groups(c, why);
+	case DELETION_PURGES_USERS:
+		return purge_domain_users(c, why);
+	case DELETION_OF_TOKENS:
+		return drop_domain_records(c, row->prefix, choose_domain_token, drop_domain_record, why);
+	case DELETION_BY_ADDRESS:
+		return drop_domain_records(c, row->prefix, choose_by_name, drop_domain_record, why);
+	case DELETION_OF_ADMIN_ENTRIES:
+		return drop_domain_records(c, row->prefix, choose_admin_entries, drop_admin_entries, why);
+	case DELETION_BY_FIRST_LEVEL:
+		return drop_domain_records(c, row->prefix, choose_domain_usage, drop_domain_record, why);
+	}
+	return true;
 }
 
-bool domain_records_tidy(struct domain_content *c, struct fault *why)
+/* From FIRST until before END. */
+static bool drop_domain_kinds(struct domain_content *c, enum registry_in_deletion first, enum registry_in_deletion end,
+                              struct fault *why)
 {
-	return drop_domain_records(c, TOKEN_RECORDS, choose_domain_token, drop_domain_record, why) &&
-	       drop_domain_records(c, FORMER_NAME_RECORDS, choose_by_name, drop_domain_record, why) &&
-	       drop_domain_records(c, PRIVATE_RECORDS, choose_admin_entries, drop_admin_entries, why) &&
-	       drop_domain_records(c, USAGE_RECORDS, choose_domain_usage, drop_domain_record, why);
+	for (enum registry_in_deletion how = first; how < end; how++) {
+		for (size_t i = 0; i < registry_rule_count; i++) {
+			if (registry_rule_table[i].life.in_deletion == how &&
+			    !drop_domain_kind(c, &registry_rule_table[i], why))
+				return false;
+		}
+	}
+	return true;
+}
+
+static bool remove_empty_domain(void *arg, struct registry_txn *t, struct fault *why)
+{
+	const struct domain_content *c = arg;
+
+	if (!domain_check_unchanged(arg, t, why))
+		return false;
+	for (size_t i = 0; i < registry_rule_count; i++) {
+		const struct registry_rules *row = &registry_rule_table[i];
+
+		if (row->life.in_deletion == DELETION_BY_ID)
+			registry_remove(t, row->prefix, bytes_of(c->id));
+		else if (row->life.in_deletion == DELETION_BY_NAME)
+			registry_remove(t, row->prefix, c->domain);
+	}
+	return true;
+}
+
+bool domain_records_erase(struct domain_content *c, struct fault *why)
+{
+	return drop_domain_kinds(c, DELETION_OF_ALIASES, DELETION_OF_TOKENS, why);
+}
+
+bool domain_records_remove(struct domain_content *c, struct fault *why)
+{
+	return drop_domain_kinds(c, DELETION_OF_TOKENS, DELETION_BY_ID, why) &&
+	       registry_remote_run(c->registry, remove_empty_domain, c, why);
 }

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "account_history.h"
-#include "api_token.h"
 #include "change.h"
-#include "group.h"
 #include "purge_steps.h"
+#include "registry_rules.h"
+#include "spent_logouts.h"
 
 #define READS_PER_EXPIRY_STEP 1000
 /* A removal involves up to three records. That of an account involves more, and counts as several. */
@@ -18,6 +18,7 @@
 
 struct expiry_step {
 	struct registry_txn *t;
+	const struct config *config;
 	struct account_expiry *at;
 	const char *kind;
 	size_t reads, removals;
@@ -120,23 +121,60 @@ static bool expire_change(void *arg, struct bytes name, const json_t *record)
 	return pass_record(s, name);
 }
 
-static const struct {
-	const char *kind;
-	registry_list_fn *visit;
-} expiry_phases[] = {
-	{ MEMBER_RECORDS, expire_membership },     { TOKEN_RECORDS, expire_reference },
-	{ FORMER_NAME_RECORDS, expire_reference }, { ACCOUNT_RECORDS, expire_account },
-	{ CHANGE_RECORDS, expire_change },
-};
-
-void account_expiry_step(struct registry_txn *t, struct account_expiry *e)
+static bool expire_logouts(void *arg, struct bytes name, const json_t *record)
 {
-	struct expiry_step s = { .t = t, .at = e, .kind = expiry_phases[e->phase].kind };
+	struct expiry_step *s = arg;
 
-	registry_list_all(t, s.kind, BYTES_NONE, bytes_of(e->after), expiry_phases[e->phase].visit, &s);
+	if (registry_version(s->t, s->kind, name) <= s->at->horizon &&
+	    spent_logouts_remove(s->t, s->config, name, 0, 0))
+		s->removals += REMOVALS_PER_ACCOUNT;
+	return pass_record(s, name);
+}
+
+/* NULL: such kinds need no phase. */
+static registry_list_fn *expiry_visitor(enum registry_in_expiry how)
+{
+	switch (how) {
+	case EXPIRY_KEEPS:
+	case EXPIRY_INDIRECT:
+	case EXPIRY_WITH_ACCOUNT:
+	case EXPIRY_BY_STEP:
+		break;
+	case EXPIRY_OF_MEMBERSHIPS:
+		return expire_membership;
+	case EXPIRY_BY_REFERENCE:
+		return expire_reference;
+	case EXPIRY_OF_ACCOUNT:
+		return expire_account;
+	case EXPIRY_OF_CHANGES:
+		return expire_change;
+	case EXPIRY_OF_LOGOUTS:
+		return expire_logouts;
+	}
+	return NULL;
+}
+
+/* NULL after the last phase. */
+static const struct registry_rules *row_of_expiry_phase(size_t phase)
+{
+	for (enum registry_in_expiry how = EXPIRY_OF_MEMBERSHIPS; expiry_visitor(how) != NULL; how++) {
+		for (size_t i = 0; i < registry_rule_count; i++) {
+			if (registry_rule_table[i].life.in_expiry == how && phase-- == 0)
+				return &registry_rule_table[i];
+		}
+	}
+	return NULL;
+}
+
+void account_expiry_step(struct registry_txn *t, const struct config *config, struct account_expiry *e)
+{
+	const struct registry_rules *row = row_of_expiry_phase(e->phase);
+	struct expiry_step s = { .t = t, .config = config, .at = e, .kind = row->prefix };
+
+	registry_list_all(t, s.kind, BYTES_NONE, bytes_of(e->after), expiry_visitor(row->life.in_expiry), &s);
 	if (!has_expiry_room(&s))
 		return;
 	e->after[0] = '\0';
-	if (++e->phase == sizeof(expiry_phases) / sizeof(expiry_phases[0]))
+	if (row_of_expiry_phase(++e->phase) == NULL)
 		*e = (struct account_expiry){ 0 };
 }

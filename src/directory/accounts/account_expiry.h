@@ -3,6 +3,7 @@
 #ifndef ROOST_DIRECTORY_ACCOUNT_EXPIRY_H
 #define ROOST_DIRECTORY_ACCOUNT_EXPIRY_H
 
+#include "config.h"
 #include "registry_txn.h"
 
 /* A position in a pass. Set only HORIZON at the beginning. */
@@ -13,6 +14,6 @@ struct account_expiry {
 };
 
 /* Decide the next update, and advance E as if it were committed. */
-void account_expiry_step(struct registry_txn *t, struct account_expiry *e);
+void account_expiry_step(struct registry_txn *t, const struct config *config, struct account_expiry *e);
 
 #endif

@@ -198,7 +198,7 @@ static bool decide_expiry(void *arg, struct registry_txn *t, struct fault *why)
 	struct dir_accounts *a = arg;
 
 	a->forgetting.next = a->forgetting.expiry;
-	account_expiry_step(t, &a->forgetting.next);
+	account_expiry_step(t, a->dir->config, &a->forgetting.next);
 	return true;
 }
 

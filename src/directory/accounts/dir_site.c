@@ -194,9 +194,9 @@ static bool write_note(void *arg, struct registry_txn *t, struct fault *why)
 
 		(void)json_object_set_new(record, "follows", json_boolean(n->follows));
 		registry_set_flag(record, "wall", n->supports_wall);
-	} else if (registry_get(t, SITE_RECORDS, BYTES_LIT("id")) == NULL) {
+	} else if (registry_get(t, SITE_RECORDS, BYTES_LIT(SITE_ID_RECORD)) == NULL) {
 		account_new_id(n->id);
-		registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT("id")), "id", bytes_of(n->id));
+		registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT(SITE_ID_RECORD)), "id", bytes_of(n->id));
 	}
 	return true;
 }

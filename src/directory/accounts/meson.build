@@ -18,4 +18,5 @@ layer_sources += files(
   'inbox_plan.c',
   'job_log.c',
   'purge_steps.c',
+  'spent_logouts.c',
 )

@@ -6,12 +6,15 @@
 
 #include "alias_edit.h"
 #include "audit_erasure.h"
+#include "change.h"
 #include "crash_records.h"
+#include "inbox_plan.h"
 #include "private_entries.h"
 #include "registry.h"
+#include "registry_rules.h"
 #include "registry_tags.h"
 #include "source_account.h"
-#include "registry_rules.h"
+#include "spent_logouts.h"
 
 #define RECORDS_PER_PURGE_UPDATE 20
 
@@ -117,6 +120,40 @@ static void purge_crashes(struct purge_step *s)
 	crash_record_purge(s->t, s->account->name);
 }
 
+struct logout_purge {
+	struct purge_step *step;
+	uint64_t done;     /* the last change that an earlier update has handled */
+	uint64_t since_us; /* when the account got the name that it gives up next; 0: unknown */
+};
+
+static bool purge_logouts_of_name(void *arg, const struct change *c)
+{
+	struct logout_purge *p = arg;
+	struct purge_step *s = p->step;
+	struct buffer name = { 0 }, number = { 0 };
+
+	if (c->kind == CHANGE_MOVE || strcmp(c->account, s->account->id) != 0)
+		return true;
+	if (c->number > p->done && inbox_owner(bytes_of(c->mailbox), &name) &&
+	    spent_logouts_remove(s->t, s->config, buffer_bytes(&name), p->since_us, c->number)) {
+		buffer_add_u64(&number, c->number);
+		(void)count_purged(s, buffer_bytes(&number), RECORDS_PER_PURGE_UPDATE);
+	}
+	p->since_us = c->kind == CHANGE_RENAME ? c->number : 0;
+	buffer_fini(&name);
+	buffer_fini(&number);
+	return s->room > 0;
+}
+
+static void purge_logouts(struct purge_step *s)
+{
+	struct logout_purge p = { .step = s, .since_us = s->account->created_us };
+
+	if (!bytes_to_u64(s->after, UINT64_MAX, &p.done))
+		p.done = 0;
+	change_each_of_account(s->t, bytes_of(s->account->id), 0, purge_logouts_of_name, &p);
+}
+
 static void run_purge_step(struct purge_step *s, enum registry_purge_step step)
 {
 	switch (step) {
@@ -139,6 +176,9 @@ static void run_purge_step(struct purge_step *s, enum registry_purge_step step)
 		break;
 	case PURGE_STEP_CRASHES:
 		purge_crashes(s);
+		break;
+	case PURGE_STEP_LOGOUTS:
+		purge_logouts(s);
 		break;
 	}
 }

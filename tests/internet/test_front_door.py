@@ -1,19 +1,11 @@
 """A site with strict logins gets a second host, gives them up, and is converted again while a client stays connected."""
 import contextlib
-import re
 from pathlib import Path
 
 import pytest
 
 import internet
 import scratch
-
-
-def set_up_all_hosts(site, options=""):
-    printed = site.sh(f"roost setup {options}")
-    for command in re.findall(r"(?m)^    (roost setup invite .*)", printed):
-        site.sh(command)
-    return printed
 
 
 def ports_that_serve_strangers(site):
@@ -30,16 +22,16 @@ def test_two_hosts_are_converted():
     with contextlib.closing(internet.Site(Path(scratch.directory("roost-door.")))) as site:
         site.set_up()
         site.add_host("second", "192.0.2.2")
-        set_up_all_hosts(site, "--add-host second.example.org")
+        site.set_up_all_hosts("--add-host second.example.org")
         assert ports_that_serve_strangers(site) == set()
 
-        site.sh("sed -i '/^logins /d' /etc/roost/setup/plan")
-        assert "roost setup --strict-logins" in set_up_all_hosts(site)
+        site.sh("sed -i -E '/^(logins|backends) /d' /etc/roost/setup/plan")
+        assert "roost setup --strict-logins" in site.set_up_all_hosts()
         assert 1143 in ports_that_serve_strangers(site)
         with site.imap("fred") as client:
             client.select()
-            assert "not strict yet" in set_up_all_hosts(site, "--strict-logins")
-            assert "not strict yet" not in set_up_all_hosts(site, "--strict-logins")
+            assert "not strict yet" in site.set_up_all_hosts("--strict-logins")
+            assert "not strict yet" not in site.set_up_all_hosts("--strict-logins")
             assert ports_that_serve_strangers(site) == set()
             site.sh("roost promote backenda backenda2")
             assert client.select()[0] == "OK"

@@ -94,6 +94,16 @@ def installed_image(packages, release="bookworm"):
     return root
 
 
+@contextlib.contextmanager
+def in_network(netns):
+    with open("/proc/thread-self/ns/net") as before, open(f"/run/netns/{netns}") as ours:
+        assert libc.setns(ours.fileno(), 0) == 0
+        try:
+            yield
+        finally:
+            libc.setns(before.fileno(), 0)
+
+
 class Host:
     def __init__(self, site, name, address):
         self.site, self.name, self.address = site, name, address
@@ -165,6 +175,10 @@ class Host:
         os.unlink(f"{self.disk}.img")
         run("mkfs.ext4", "-q", f"{self.disk}.img", "8G")
 
+    def network(self):
+        """Sockets that this thread makes meanwhile are this host's."""
+        return in_network(self.netns)
+
     def sh(self, script):
         """Its output. Each command must succeed."""
         return run("nsenter", "--all", f"--target={self.init}", "bash", "-eo", "pipefail", "-c", "cd\n" + script, env=OPERATOR).strip()
@@ -209,15 +223,9 @@ class Site:
         self.undo.callback(run, "ip", "netns", "delete", name)
         run("ip", "-n", name, "link", "set", "lo", "up")
 
-    @contextlib.contextmanager
     def network(self):
         """Sockets that this thread makes meanwhile are on the hosts' network."""
-        with open("/proc/thread-self/ns/net") as before, open(f"/run/netns/{self.netns}") as ours:
-            assert libc.setns(ours.fileno(), 0) == 0
-            try:
-                yield
-            finally:
-                libc.setns(before.fileno(), 0)
+        return in_network(self.netns)
 
     def close(self):
         """The journals stay in the folder."""

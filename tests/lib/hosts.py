@@ -71,7 +71,7 @@ class Host(Administered):
 
     def start_all(self):
         for file in sorted(self.etc.glob("*.conf"), reverse=True):
-            if file.stem not in ("admin", *self.processes):
+            if re.fullmatch("mupdate|backend-.*|login|frontend", file.stem) and file.stem not in self.processes:
                 self.start(file.stem)
                 self.wait_for_line(file.stem, ".role.started")
 

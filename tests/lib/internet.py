@@ -246,6 +246,13 @@ class Site(Internet):
         self.publish_domain("example.org")
         self.keep_compiled_patterns(self.host)
 
+    def set_up_all_hosts(self, options=""):
+        """Runs setup and the invitations that it prints. Returns its output."""
+        printed = self.sh(f"roost setup {options}")
+        for command in re.findall(r"(?m)^    (roost setup invite .*)", printed):
+            self.sh(command)
+        return printed
+
     def confirm_key(self):
         self.sh(CONFIRM_KEYS)
 

@@ -2,6 +2,9 @@
 import base64
 import concurrent.futures
 import contextlib
+import os
+import pathlib
+import re
 import threading
 
 from roost import wait_for
@@ -20,9 +23,18 @@ def account_of(host, unit):
     return host.sh(f"stat -c %U /proc/$(systemctl show -P MainPID {unit})")
 
 
+def process_of(host, unit):
+    """The id of the unit's main process outside the host."""
+    inner, space = host.sh(f"systemctl show -P MainPID {unit}"), os.readlink(f"/proc/{host.init}/ns/pid")
+    for folder in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):  # it has ended
+            if os.readlink(folder / "ns/pid") == space and re.search(rf"(?m)^NSpid:.*\t{inner}$", (folder / "status").read_text()):
+                return folder.name
+
+
 def assert_is_separate(host, member="backenda1", more_public=""):
     """HOST has all roles, and the site has local backups."""
-    public = f"ca.pem cert.pem frontend-cert.pem mail-programs postfix-resolv.conf dkim.txt {more_public}"
+    public = f"ca.pem cert.pem frontend-cert.pem backend-cert.pem mail-programs postfix-resolv.conf dkim.txt {more_public}"
     for unit, account, names, own in [
         ("roost-frontend", "roost-frontend", "frontend.conf frontend-key.pem public", ["/var/lib/roost/frontend"]),
         ("roost-login", "roost-login", "frontend.conf frontend-key.pem public login.conf users", ["/var/lib/roost-login"]),

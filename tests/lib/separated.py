@@ -75,9 +75,9 @@ def plain(user, account, secret):
     return base64.b64encode(f"{user}\0{account}\0{secret}".encode()).decode()
 
 
-def memory_of(daemon):
-    with open(f"/proc/{daemon.process.pid}/mem", "rb", 0) as memory:
-        for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{daemon.process.pid}/maps").read_text()):
+def memory_of(pid):
+    with open(f"/proc/{pid}/mem", "rb", 0) as memory:
+        for start, end in re.findall(r"(?m)^(\w+)-(\w+) rw", pathlib.Path(f"/proc/{pid}/maps").read_text()):
             size = int(end, 16) - int(start, 16)
             with contextlib.suppress(OSError):  # it was unmapped meanwhile
                 yield os.pread(memory.fileno(), size, int(start, 16)).strip(b"\0") if size <= MAX_MAPPING else b""

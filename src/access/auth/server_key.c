@@ -85,6 +85,14 @@ bool server_file_is_required(const struct config *c)
 	       !config_is_set(c, "login_socket") && !config_is_set(c, "mupdate_listen");
 }
 
+static bool server_line_is_for(const struct users_key *line, const char *server)
+{
+	const struct users_key expected = salt_of_server(server);
+
+	return line->iterations == expected.iterations &&
+	       bytes_equal(bytes_make(line->salt, line->salt_size), bytes_make(expected.salt, expected.salt_size));
+}
+
 /* A file that cannot be read or parsed is reported when it is opened. */
 static bool check_server_file(const struct config *c, const char *path, struct fault *why)
 {
@@ -117,20 +125,28 @@ bool server_key_check_config(const struct config *c, struct fault *why)
 	return !config_is_set(c, "users_file") || check_server_file(c, config_string(c, "users_file"), why);
 }
 
+static bool derive_server_line(const char *server, struct bytes password, struct users_key *line_r, struct fault *why)
+{
+	*line_r = salt_of_server(server);
+	return users_check_password(password, why) &&
+	       (users_derive(password, line_r, NULL) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys"));
+}
+
 bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,
                               struct fault *why)
 {
-	struct users_key line = salt_of_server(server);
+	struct users_key line;
 
-	return users_check_password(password, why) &&
-	       (users_derive(password, &line, NULL) || fault_set(why, FAULT_OPERATOR, "cannot derive the keys")) &&
-	       users_set_key(path, name, &line, why);
+	return derive_server_line(server, password, &line, why) && users_set_key(path, name, &line, why);
 }
 
-bool server_line_is_for(const struct users_key *line, const char *server)
+bool server_file_add_line(struct buffer *to, const char *server, struct bytes name, struct bytes password,
+                          struct fault *why)
 {
-	const struct users_key expected = salt_of_server(server);
+	struct users_key line;
 
-	return line->iterations == expected.iterations &&
-	       bytes_equal(bytes_make(line->salt, line->salt_size), bytes_make(expected.salt, expected.salt_size));
+	if (!derive_server_line(server, password, &line, why))
+		return false;
+	users_line_write(to, name, &line);
+	return true;
 }

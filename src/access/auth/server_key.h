@@ -6,6 +6,7 @@
 #ifndef ROOST_ACCESS_AUTH_SERVER_KEY_H
 #define ROOST_ACCESS_AUTH_SERVER_KEY_H
 
+#include "buffer.h"
 #include "users.h"
 
 #define SERVER_KEY_PREFIX "roost-key~"
@@ -26,7 +27,8 @@ bool server_key_check_config(const struct config *c, struct fault *why);
 /* Like users_set_password(), for the file of SERVER. The hash is quick, so the password must be a generated one. */
 bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,
                               struct fault *why);
-/* Whether LINE was made by that function for SERVER. */
-bool server_line_is_for(const struct users_key *line, const char *server);
+/* The same, but append the line to TO. */
+bool server_file_add_line(struct buffer *to, const char *server, struct bytes name, struct bytes password,
+                          struct fault *why);
 
 #endif

@@ -8,6 +8,7 @@
 #include "file.h"
 #include "installed.h"
 #include "net_address.h"
+#include "setup_backends.h"
 #include "setup_dkim.h"
 #include "setup_logins.h"
 #include "site_programs.h"
@@ -296,7 +297,9 @@ static bool start_site(struct setup *s, struct setup_folder *folders, struct fau
 		return false;
 	if (s->is_dry_run)
 		return preview_site(s, folders, own, why);
-	(void)setup_dkim_import(s, NULL); /* before the signer changes; a failure is reported below */
+	if (setup_backends_are_converted(s))
+		site_backups_save_files(s); /* so that no backup has encrypted passwords without their secret */
+	(void)setup_dkim_import(s, NULL);   /* before the signer changes; a failure is reported below */
 	ok = (!has_role || setup_start(s, folders[own].path, why)) &&
 	     (!s->starts_hosts || setup_schedule_renewal(s, why));
 	if (ok)
@@ -377,9 +380,13 @@ static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 	s.domain = NULL; /* it was only checked: the plan comes first */
 	ok = ok && setup_lock_dir(s.dir, &lock, why) && gather_plan(&s, a, why) &&
 	     (s.domain == NULL || is_files_only || check_can_start(&s, why)) &&
-	     (!args_has(a, "--strict-logins") || setup_logins_advance(&s, why)) && write_setup(&s, is_files_only, why);
-	if (ok && !is_dry_run)
+	     (!args_has(a, "--strict-logins") || setup_logins_advance(&s, why)) &&
+	     (!args_has(a, "--restrict-backends") || setup_backends_restrict(&s, why)) &&
+	     write_setup(&s, is_files_only, why);
+	if (ok && !is_dry_run) {
 		setup_logins_print_advice(&s);
+		setup_backends_print_advice(&s);
+	}
 	(void)fflush(stdout);
 	if (!ok && is_new)
 		(void)rmdir(s.dir); /* if it is still empty */
@@ -529,6 +536,9 @@ const struct cli_command roost_setup = {
 		{ .name = "--strict-logins",
 		  .help = "Give a running site the logins of a new one: closed inner ports, an account for commands, and no SCRAM "
 		          "at frontends. It takes two rounds." },
+		{ .name = "--restrict-backends",
+		  .help = "Keep passwords and second factors from the backends of a running site, as in a new one. It needs strict "
+		          "logins, and restarts the daemons." },
 		{ .name = "--backups", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Write a site's encrypted backups to the storage that FILE describes with `backup_url` and the "
 		          "`s3_` keys. `local` is a directory on the first host, which new sites begin with." },

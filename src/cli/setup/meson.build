@@ -1,6 +1,7 @@
 layer_sources += files(
   'cmd_setup.c',
   'setup_ask.c',
+  'setup_backends.c',
   'setup_certificates.c',
   'setup_configs.c',
   'setup_dkim.c',

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "file.h"
+#include "setup_backends.h"
 #include "site_roles.h"
 
 #define AUTHORITY_DAYS 7300
@@ -181,15 +182,17 @@ static const char *alternative_name(struct setup *s, const char *host)
 	return arena_printf(&s->arena, "%s:%s", setup_is_address(host) ? "IP" : "DNS", host);
 }
 
-static X509 *draft_for_host(struct setup *s, const char *host, bool is_frontends, EVP_PKEY *key, X509 *issuer)
+/* ROLE_STEM is empty for the certificate of the host itself. */
+static X509 *draft_for_host(struct setup *s, const char *host, const char *role_stem, EVP_PKEY *key, X509 *issuer)
 {
 	X509 *cert = draft_certificate(s, host, key, (int)s->days);
 	const char *names = alternative_name(s, host);
-	/* etcd admits every client certificate of the CA, so only its own hosts get one, and never their frontends. */
-	const char *usage = setup_runs_etcd(s, host) && !is_frontends ? "serverAuth,clientAuth" : "serverAuth";
+	/* etcd admits every client certificate of the CA, so only its own hosts get one, and no other role. */
+	const char *usage = setup_runs_etcd(s, host) && role_stem[0] == '\0' ? "serverAuth,clientAuth" : "serverAuth";
+	const bool is_public = setup_list_has(&s->frontends, host) && strcmp(role_stem, BACKENDS_STEM) != 0;
 	bool ok;
 
-	for (size_t i = 0; setup_list_has(&s->frontends, host) && i < s->public_names.count; i++)
+	for (size_t i = 0; is_public && i < s->public_names.count; i++)
 		names = arena_printf(&s->arena, "%s,%s", names, alternative_name(s, s->public_names.at[i]));
 	ok = cert != NULL && add_x509_extension(cert, issuer, NID_subject_alt_name, names) &&
 	     add_x509_extension(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
@@ -217,18 +220,17 @@ static bool is_as_good_as(X509 *old, const X509 *draft, const X509 *issuer)
 	       has_extension_of(old, draft, NID_subject_alt_name) && has_extension_of(old, draft, NID_ext_key_usage);
 }
 
-static bool provide_certificate(struct setup *s, const char *host, bool is_frontends, struct signer *ca,
+static bool provide_certificate(struct setup *s, const char *host, const char *role_stem, struct signer *ca,
                                 struct fault *why)
 {
-	const char *stem = arena_printf(&s->arena, "%s/private/%s%s", s->dir, host,
-	                                is_frontends ? ROLES_FRONTEND_STEM : "");
+	const char *stem = arena_printf(&s->arena, "%s/private/%s%s", s->dir, host, role_stem);
 	const char *path = arena_printf(&s->arena, "%s.pem", stem);
 	EVP_PKEY *key = NULL;
 	X509 *old = NULL, *draft;
 
 	if (!provide_key(s, arena_printf(&s->arena, "%s.key", stem), &key, why))
 		return false;
-	draft = draft_for_host(s, host, is_frontends, key, ca->cert);
+	draft = draft_for_host(s, host, role_stem, key, ca->cert);
 	if (draft == NULL)
 		return openssl_failed(path, "cannot create the certificate", why);
 	if (!s->renews && load_certificate(s, path, &old, NULL) && is_as_good_as(old, draft, ca->cert))
@@ -242,9 +244,12 @@ bool setup_make_certificates(struct setup *s, struct fault *why)
 	bool ok = provide_authority(s, &ca, why);
 
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
-		ok = provide_certificate(s, s->hosts.at[i], false, &ca, why);
+		ok = provide_certificate(s, s->hosts.at[i], "", &ca, why);
 	for (size_t i = 0; ok && s->roles == SETUP_ROLES_SEPARATE && i < s->frontends.count; i++)
-		ok = provide_certificate(s, s->frontends.at[i], true, &ca, why);
+		ok = provide_certificate(s, s->frontends.at[i], ROLES_FRONTEND_STEM, &ca, why);
+	for (size_t i = 0; ok && setup_backends_have_own_files(s) && i < s->hosts.count; i++)
+		ok = !setup_has_member(s, s->hosts.at[i]) ||
+		     provide_certificate(s, s->hosts.at[i], BACKENDS_STEM, &ca, why);
 	if (ok && !is_valid_for_days(ca.cert, (int)s->days))
 		(void)printf(
 			"warning: %s/ca.pem expires within %d days, and all certificates with it; replace the CA\n",

@@ -6,6 +6,7 @@
 
 #include "installed.h"
 #include "separation.h"
+#include "setup_backends.h"
 #include "setup_mx.h"
 #include "setup_logins.h"
 #include "site_roles.h"
@@ -107,28 +108,32 @@ static bool add_dkim_secret(struct host_files *h, struct fault *why)
 	return h->s->domain == NULL || !has_separate_roles(h) || add_secret_key(h, ROLES_DKIM_SECRET, why);
 }
 
+static bool add_login_secret(struct host_files *h, struct fault *why)
+{
+	return !setup_backends_have_own_files(h->s) || add_secret_key(h, BACKENDS_LOGIN_SECRET, why);
+}
+
 static void add_sandbox_key(struct host_files *h)
 {
 	if (has_separate_roles(h))
 		buffer_add_str(&h->text, "sandbox: yes\n");
 }
 
-/* ACCOUNTS is NULL for a frontend with a login process. */
-static void add_daemon_keys(struct host_files *h, const char *accounts)
+/* ACCOUNTS is NULL for a frontend with a login process. TLS_PREFIX begins the names of its certificate and key. */
+static void add_daemon_keys(struct host_files *h, const char *accounts, const char *tls_prefix)
 {
 	buffer_addf(&h->text, "admin_listen: %s:%u\n", h->inner, SETUP_STATUS_PORT + h->slot++);
 	if (h->s->domain != NULL)
 		add_admin_networks(h);
 	buffer_add_str(&h->text, "metrics_labels: yes\n\n");
-	buffer_addf(&h->text, "tls_server_cert: " INSTALLED_DIR "/%s\n",
-	            accounts != NULL ? "cert.pem" : ROLES_FRONTEND_CERT);
-	buffer_addf(&h->text, "tls_server_key: " INSTALLED_DIR "/%s\n\n",
-	            accounts != NULL ? "key.pem" : ROLES_FRONTEND_KEY);
+	buffer_addf(&h->text, "tls_server_cert: " INSTALLED_DIR "/%scert.pem\n", tls_prefix);
+	buffer_addf(&h->text, "tls_server_key: " INSTALLED_DIR "/%skey.pem\n\n", tls_prefix);
 	if (accounts != NULL)
 		buffer_addf(&h->text, "users_file: " INSTALLED_DIR "/%s\n", accounts);
 	else
 		buffer_add_str(&h->text, "login_socket: /run/roost-login/socket\n");
 	setup_logins_add_keys(h->s, &h->text);
+	setup_backends_add_key(h->s, &h->text);
 	setup_privileged_add_key(h->s, &h->text);
 	if (h->s->has_strict_accounts)
 		buffer_add_str(&h->text, "strict_accounts: yes\n");
@@ -180,7 +185,7 @@ static bool add_login_conf(struct host_files *h, struct fault *why)
 	               "frontend_config: " INSTALLED_DIR "/frontend.conf\n\n"
 	               "configdirectory: /var/lib/roost-login\nusers_file: " INSTALLED_DIR "/users\n");
 	if (!add_login_keys(h, "mupdate", "proxy", why) || !add_login_keys(h, "proxy", "proxy", why) ||
-	    !add_frontend_account(h, why) || !add_dkim_secret(h, why))
+	    !add_frontend_account(h, why) || !add_dkim_secret(h, why) || !add_login_secret(h, why))
 		return false;
 	add_sandbox_key(h);
 	if (h->s->domain != NULL)
@@ -204,7 +209,10 @@ static bool add_frontend_conf(struct host_files *h, size_t number, struct fault 
 	for (size_t i = 0; i < h->s->spf_includes.count; i++)
 		buffer_addf(&h->text, "%s %s%s", i == 0 ? "spf_include:" : "", h->s->spf_includes.at[i],
 		            i + 1 == h->s->spf_includes.count ? "\n" : "");
-	add_daemon_keys(h, has_separate_roles(h) ? NULL : "users");
+	if (has_separate_roles(h))
+		add_daemon_keys(h, NULL, "frontend-");
+	else
+		add_daemon_keys(h, "users", "");
 	if (h->s->domain != NULL && h->s->privileged_networks != NULL)
 		buffer_add_str(&h->text, "privileged_accounts: " SETUP_RELAY_ACCOUNT "\n");
 	if (h->s->domain != NULL)
@@ -278,7 +286,10 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 	buffer_addf(&h->text, "sieve_listen: %s:%u\nlmtp_listen: %s:%u\n", h->inner, 4190 + shift, h->inner,
 	            24 + shift);
 	buffer_addf(&h->text, "sync_listen: %s:%u\n", h->inner, planned_sync_port(s, m));
-	add_daemon_keys(h, "daemons");
+	if (setup_backends_have_own_files(s))
+		add_daemon_keys(h, arena_printf(&s->arena, "backend-%s" BACKENDS_USERS_ENDING, m->name), "backend-");
+	else
+		add_daemon_keys(h, "daemons", "");
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
 	if (s->domain != NULL)
 		buffer_add_str(&h->text, "spam_to_junk: yes\nspam_trust_verified_from: yes\n\n");
@@ -318,7 +329,7 @@ static bool add_mupdate_conf(struct host_files *h, struct fault *why)
 {
 	begin_conf(h, "The mupdate server");
 	buffer_addf(&h->text, "configdirectory: /var/lib/roost/mupdate\n\nmupdate_listen: %s:3905\n", h->inner);
-	add_daemon_keys(h, "daemons");
+	add_daemon_keys(h, "daemons", "");
 	buffer_add_str(&h->text, "proxyservers: proxy\nservers:");
 	for (size_t i = 0; i < h->s->servers.count; i++)
 		buffer_addf(&h->text, " %s", h->s->servers.at[i]);
@@ -356,8 +367,9 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 		buffer_add_str(&h->text, DKIM_SIGNER_SETTING);
 	if (h->s->roles != SETUP_ROLES_SHARED)
 		buffer_add_str(&h->text, FRONTEND_ACCOUNT_SETTING);
-	if (!add_dkim_secret(h, why))
+	if (!add_dkim_secret(h, why) || !add_login_secret(h, why))
 		return false;
+	setup_backends_add_key(h->s, &h->text);
 	add_revocation_key(h);
 	end_conf(h, "admin.conf");
 	return true;
@@ -394,23 +406,36 @@ static bool add_frontend_certificate(struct host_files *h, struct fault *why)
 	       add_private_file(h, ROLES_FRONTEND_CERT, h->host, ROLES_FRONTEND_STEM ".pem", why);
 }
 
+static bool add_backend_files(struct host_files *h, struct fault *why)
+{
+	for (const struct setup_member *m = h->s->members; m < h->s->members + h->s->member_count; m++) {
+		if (strcmp(m->host, h->host) == 0 && !setup_backends_add_users(h->s, h->folder, m, why))
+			return false;
+	}
+	return add_private_file(h, BACKENDS_KEY, h->host, BACKENDS_STEM ".key", why) &&
+	       add_private_file(h, BACKENDS_CERT, h->host, BACKENDS_STEM ".pem", why);
+}
+
 bool setup_fill_folder(struct setup *s, const char *host, struct setup_folder *f, struct fault *why)
 {
 	struct host_files h = { .s = s, .folder = f, .host = host, .inner = "*" };
-	unsigned frontends = setup_list_has(&s->frontends, host) ? 1 : 0;
+	const bool has_frontend = setup_list_has(&s->frontends, host);
+	const bool has_backend_files = setup_has_member(s, host) && setup_backends_have_own_files(s);
+	const bool needs_daemons = setup_list_has(&s->mupdates, host) ||
+	                           (setup_has_member(s, host) && !has_backend_files);
 	bool ok;
 
 	if (setup_is_address(host) || strcmp(host, "localhost") == 0)
 		h.inner = setup_bracketed(s, host);
 	f->path = arena_printf(&s->arena, "%s/hosts/%s", s->dir, host);
-	ok = add_all_confs(&h, why) && (frontends == 0 || add_private_file(&h, "users", "users", "", why)) &&
-	     (h.slot == frontends || add_private_file(&h, "daemons", "daemons", "", why)) &&
-	     add_private_file(&h, "key.pem", host, ".key", why) &&
+	ok = add_all_confs(&h, why) && (!has_frontend || add_private_file(&h, "users", "users", "", why)) &&
+	     (!needs_daemons || add_private_file(&h, "daemons", "daemons", "", why)) &&
+	     (!has_backend_files || add_backend_files(&h, why)) && add_private_file(&h, "key.pem", host, ".key", why) &&
 	     add_private_file(&h, "cert.pem", host, ".pem", why) &&
 	     setup_folder_copy(s, f, "ca.pem", arena_printf(&s->arena, "%s/ca.pem", s->dir), why) &&
-	     (frontends == 0 || !has_separate_roles(&h) || add_frontend_certificate(&h, why)) &&
+	     (!has_frontend || !has_separate_roles(&h) || add_frontend_certificate(&h, why)) &&
 	     roles_add_drop_ins(s, f, host, why) && site_backups_add_key_file(s, f, host, why) &&
-	     (frontends == 0 || s->domain == NULL || setup_add_mail_files(s, f, host, why));
+	     (!has_frontend || s->domain == NULL || setup_add_mail_files(s, f, host, why));
 	buffer_fini(&h.text);
 	return ok;
 }

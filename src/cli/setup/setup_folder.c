@@ -13,6 +13,7 @@
 
 #include "config_proposed.h"
 #include "file.h"
+#include "setup_backends.h"
 #include "site_merge.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -189,7 +190,8 @@ static bool give_program_rights(const struct setup_file *file, const char *path,
 static bool give_setup_rights(const struct setup_folder *f, const struct setup_file *file, const char *path,
                               struct fault *why)
 {
-	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem " ROLES_FRONTEND_CERT), bytes_of(file->name));
+	bool is_public = bytes_has_word(BYTES_LIT("ca.pem cert.pem " ROLES_FRONTEND_CERT " " BACKENDS_CERT),
+	                                bytes_of(file->name));
 	bool is_shared = f->has_group &&
 	                 !bytes_has_word(BYTES_LIT("admin.conf " SITE_SMARTHOST_FILE), bytes_of(file->name));
 

@@ -10,6 +10,7 @@
 #include "config_proposed.h"
 #include "file.h"
 #include "installed.h"
+#include "setup_backends.h"
 #include "site_merge.h"
 #include "site_programs.h"
 #include "site_roles.h"
@@ -75,9 +76,22 @@ static bool take_mail_files(struct setup *s, struct setup_folder *f, const char 
 	       (take_host_file(s, f, from, SETUP_POSTFIX_FILE, why) && programs_load_files(s, f, from, why));
 }
 
+/* Add the accounts of the members among CONFS, and their key. */
+static bool take_backend_files(struct setup *s, struct setup_folder *f, const char *from,
+                               const struct installed_file *confs, struct fault *why)
+{
+	for (const struct installed_file *c = confs; c != NULL; c = c->next) {
+		if (strcmp(c->role, "backend") == 0 &&
+		    !take_host_file(s, f, from, arena_printf(&s->arena, "%s" BACKENDS_USERS_ENDING, c->name), why))
+			return false;
+	}
+	return take_host_file(s, f, from, BACKENDS_KEY, why) && take_host_file(s, f, from, BACKENDS_CERT, why);
+}
+
 bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f, struct installed_file **confs_r,
                        struct fault *why)
 {
+	const bool has_backend_files = setup_exists(arena_printf(&s->arena, "%s/" BACKENDS_KEY, from));
 	bool has_users = false, has_daemons = false;
 
 	if (!installed_list(&s->arena, from, confs_r, why))
@@ -90,10 +104,12 @@ bool setup_folder_load(struct setup *s, const char *from, struct setup_folder *f
 		if (!take_configuration(s, f, from, arena_printf(&s->arena, "%s.conf", c->name), why))
 			return false;
 		has_users |= strcmp(c->role, "frontend") == 0;
-		has_daemons |= strcmp(c->role, "backend") == 0 || strcmp(c->role, "mupdate") == 0;
+		has_daemons |= (strcmp(c->role, "backend") == 0 && !has_backend_files) ||
+		               strcmp(c->role, "mupdate") == 0;
 	}
 	return (!has_users || take_host_file(s, f, from, "users", why)) &&
 	       (!has_daemons || take_host_file(s, f, from, "daemons", why)) &&
+	       (!has_backend_files || take_backend_files(s, f, from, *confs_r, why)) &&
 	       take_host_file(s, f, from, "key.pem", why) && take_host_file(s, f, from, "cert.pem", why) &&
 	       take_host_file(s, f, from, "ca.pem", why) && take_optional_file(s, f, from, SITE_KEY_FILE, why) &&
 	       take_optional_file(s, f, from, SITE_SMARTHOST_FILE, why) &&
@@ -244,7 +260,8 @@ bool setup_install_prepare(struct setup *s, const char *from, struct setup_folde
 bool setup_install_write(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	(void)umask(022); /* a stricter one would keep the daemons out of a new folder */
-	return file_make_dirs(f->path, 0755, why) && setup_folder_write(s, f, why) && roles_install(s, f, why);
+	return file_make_dirs(f->path, 0755, why) && setup_folder_write(s, f, why) && roles_install(s, f, why) &&
+	       setup_backends_hide_old_files(s, f, why);
 }
 
 bool setup_install(struct setup *s, const char *from, struct fault *why)

@@ -38,6 +38,15 @@ static bool plan_list_add(struct setup_list *l, const char *word, struct fault *
 	return true;
 }
 
+bool setup_has_member(const struct setup *s, const char *host)
+{
+	for (size_t i = 0; i < s->member_count; i++) {
+		if (strcmp(s->members[i].host, host) == 0)
+			return true;
+	}
+	return false;
+}
+
 bool setup_is_address(const char *host)
 {
 	struct in6_addr a;
@@ -195,7 +204,7 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations deleted-users privileged-networks roles logins alerts alert-ping"),
+			"revocations deleted-users privileged-networks roles logins backends alerts alert-ping"),
 		bytes_of(kind));
 }
 
@@ -234,6 +243,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return plan_rule(&s->has_strict_accounts, kind, value, "strict", why);
 	if (strcmp(kind, "revocations") == 0)
 		return plan_rule(&s->has_strict_revocations, kind, value, "strict", why);
+	if (strcmp(kind, "backends") == 0)
+		return plan_rule(&s->restricts_backends, kind, value, "restricted", why);
 	if (strcmp(kind, "size-limit") == 0)
 		return plan_rule(&s->has_shared_size_limit, kind, value, "shared", why);
 	if (strcmp(kind, "deleted-users") == 0)
@@ -277,6 +288,8 @@ bool setup_plan_check(const struct setup *s, struct fault *why)
 		                 "the ping needs alerts; add --alerts postmaster, or --alert-ping none");
 	if (s->logins == SETUP_LOGINS_STRICT && s->roles != SETUP_ROLES_SEPARATE)
 		return fault_set(why, FAULT_CLIENT, "%s/plan: \"logins strict\" needs \"roles separate\"", s->dir);
+	if (s->restricts_backends && s->logins != SETUP_LOGINS_STRICT)
+		return fault_set(why, FAULT_CLIENT, "%s/plan: \"backends restricted\" needs \"logins strict\"", s->dir);
 	for (size_t i = 0; s->hosts.count > 1 && i < s->hosts.count; i++) {
 		if (net_address_is_loopback(bytes_of(s->hosts.at[i])))
 			return fault_set(why, FAULT_CLIENT,
@@ -317,6 +330,7 @@ bool setup_plan_read(struct setup *s, struct fault *why)
 	s->old_hosts = s->hosts.count;
 	s->old_frontends = s->frontends.count;
 	s->old_servers = s->servers.count;
+	s->had_restricted_backends = s->restricts_backends;
 	return true;
 }
 
@@ -335,6 +349,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "roles %s\n", s->roles == SETUP_ROLES_SEPARATE ? "separate" : "prepared");
 	if (s->logins != SETUP_LOGINS_OPEN)
 		buffer_addf(&text, "logins %s\n", s->logins == SETUP_LOGINS_STRICT ? "strict" : "prepared");
+	if (s->restricts_backends)
+		buffer_add_str(&text, "backends restricted\n");
 	if (s->has_strict_accounts)
 		buffer_add_str(&text, "accounts strict\n");
 	if (s->has_strict_revocations)

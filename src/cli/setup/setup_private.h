@@ -77,6 +77,7 @@ struct setup {
 	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
 	bool has_strict_revocations;
 	bool forgets_deleted_users;
+	bool restricts_backends, had_restricted_backends;
 	bool has_encrypted_backups;
 	bool has_shared_size_limit;    /* maxmessagesize is lowered to the limit that Postfix gets */
 	const char *backup_storage;    /* the lines of configuration that describe it; NULL: a directory of one host */
@@ -107,6 +108,7 @@ struct setup {
 /* setup_plan.c */
 
 bool setup_list_has(const struct setup_list *l, const char *word);
+bool setup_has_member(const struct setup *s, const char *host);
 bool setup_is_address(const char *host);
 /* Whether NAME is a DNS name that is not too long for a plan. */
 bool setup_is_name(const char *name);
@@ -191,7 +193,7 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[SETUP_HOST_MEMBERS_MAX + 64];
+	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 66];
 	size_t count;
 };
 

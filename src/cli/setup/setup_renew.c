@@ -3,17 +3,25 @@
 #include <stdio.h>
 
 #include "installed.h"
+#include "setup_backends.h"
 #include "site_roles.h"
+
+/* Add a role's certificate CERT to F, if the folder has its KEY. */
+static bool add_role_certificate(struct setup *s, struct setup_folder *f, const char *host, const char *stem,
+                                 const char *key, const char *cert, struct fault *why)
+{
+	const char *original = arena_printf(&s->arena, "%s/private/%s%s.pem", s->dir, host, stem);
+
+	return !setup_exists(original) || !setup_exists(arena_printf(&s->arena, "%s/%s", f->path, key)) ||
+	       setup_folder_copy(s, f, cert, original, why);
+}
 
 /* Let F, whose path is set, have HOST's current certificates. A file that the operator has replaced is kept. */
 static bool update_certificate(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
 {
-	const char *frontends = arena_printf(&s->arena, "%s/private/%s" ROLES_FRONTEND_STEM ".pem", s->dir, host);
-
-	if (setup_exists(frontends) && setup_exists(arena_printf(&s->arena, "%s/" ROLES_FRONTEND_KEY, f->path)) &&
-	    !setup_folder_copy(s, f, ROLES_FRONTEND_CERT, frontends, why))
-		return false;
-	return setup_folder_copy(s, f, "cert.pem", arena_printf(&s->arena, "%s/private/%s.pem", s->dir, host), why) &&
+	return add_role_certificate(s, f, host, ROLES_FRONTEND_STEM, ROLES_FRONTEND_KEY, ROLES_FRONTEND_CERT, why) &&
+	       add_role_certificate(s, f, host, BACKENDS_STEM, BACKENDS_KEY, BACKENDS_CERT, why) &&
+	       setup_folder_copy(s, f, "cert.pem", arena_printf(&s->arena, "%s/private/%s.pem", s->dir, host), why) &&
 	       setup_folder_compare(s, f, why) && setup_folder_write(s, f, why);
 }
 

@@ -6,6 +6,7 @@
 #include "file.h"
 #include "murder_private.h"
 #include "password_hash.h"
+#include "setup_backends.h"
 #include "setup_logins.h"
 #include "site_roles.h"
 #include "users.h"
@@ -45,7 +46,8 @@ bool setup_provide_password(struct setup *s, const char *account, bool is_in_use
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back, as the hosts use that password",
 		                 path);
 	return murder_make_password(password, why) &&
-	       (!bytes_has_word(BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET), bytes_of(account)) ||
+	       (!bytes_has_word(BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET " " BACKENDS_LOGIN_SECRET),
+	                        bytes_of(account)) ||
 	        murder_make_password(password + PASSWORD_SIZE, why)) &&
 	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
 }
@@ -83,6 +85,8 @@ static bool provide_role_secrets(struct setup *s, struct fault *why)
 		                 "the name " ROLES_FRONTEND_LOGIN " is reserved for the frontends' account");
 	return provide_account(s, "daemons", ROLES_FRONTEND_LOGIN, is_in_use, why) &&
 	       setup_provide_password(s, ROLES_TICKET_KEY, is_in_use, why) &&
+	       (!s->restricts_backends ||
+	        setup_provide_password(s, BACKENDS_LOGIN_SECRET, s->had_restricted_backends, why)) &&
 	       (s->domain == NULL || s->roles != SETUP_ROLES_SEPARATE ||
 	        setup_provide_password(s, ROLES_DKIM_SECRET, s->old_roles == SETUP_ROLES_SEPARATE, why));
 }

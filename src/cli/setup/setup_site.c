@@ -113,7 +113,7 @@ bool setup_site_complete(struct setup *s, const char *host, bool must_resolve, s
 		s->first_user = "owner";
 	if (s->old_hosts == 0)
 		s->has_strict_accounts = s->has_strict_revocations = s->has_encrypted_backups =
-			s->has_shared_size_limit = s->forgets_deleted_users = true;
+			s->has_shared_size_limit = s->forgets_deleted_users = s->restricts_backends = true;
 	if (s->old_hosts == 0) {
 		s->roles = SETUP_ROLES_SEPARATE;
 		s->logins = SETUP_LOGINS_STRICT;

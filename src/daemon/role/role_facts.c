@@ -31,7 +31,6 @@
 #include "sandbox.h"
 #include "sending.h"
 #include "separation.h"
-#include "server_key.h"
 #include "ticket_key.h"
 #include "tls_public.h"
 #include "unlisted_daemons.h"
@@ -156,18 +155,6 @@ static void mupdate_addresses_json(const struct role *r, struct buffer *to)
 	json_key_u64(to, "mupdate_addresses", count);
 }
 
-/* Whether it has the files that restrict_backends needs. */
-static bool is_prepared_for_restriction(const struct role *r)
-{
-	struct users_key line;
-
-	if (r->class->kind != ROSTER_MEMBER)
-		return !is_login_process(r->config) || config_is_set(r->config, "login_secret");
-	return r->users != NULL && config_is_set(r->config, "servername") &&
-	       users_lookup(r->users, bytes_of(config_string(r->config, "mupdate_authname")), &line) &&
-	       server_line_is_for(&line, config_string(r->config, "servername"));
-}
-
 void role_facts_json(struct role *r, struct buffer *to)
 {
 	json_key_string(to, "version", bytes_of(roost_version));
@@ -176,7 +163,7 @@ void role_facts_json(struct role *r, struct buffer *to)
 	json_key_bool(to, "accepts_tickets",
 	              config_is_set(r->config, "frontend_accounts") && config_is_set(r->config, "ticket_key"));
 	json_key_bool(to, "has_command_accounts", login_door_has_command_accounts(r->config, r->users));
-	json_key_bool(to, "is_prepared_for_restriction", is_prepared_for_restriction(r));
+	json_key_bool(to, "has_restrict_backends", config_switch(r->config, "restrict_backends"));
 	if (roster_is_joining(r->roster))
 		json_key_bool(to, "joining", true);
 	if (r->is_stopping)

@@ -201,7 +201,7 @@ def start_daemons(host):
 @pytest.mark.parametrize("account", ACCOUNTS)
 def test_a_privileged_password_is_changed(tmp_path, account):
     host = new_site(tmp_path)
-    assert {path.name for path in tmp_path.glob("passwords/*")} == {*ACCOUNTS, "ticket_key", "dkim_secret"}
+    assert {path.name for path in tmp_path.glob("passwords/*")} == {*ACCOUNTS, "ticket_key", "dkim_secret", "login_secret"}
     with contextlib.closing(Smtp()) as relay:
         set_value(host.etc / "backend-backenda1.conf", "smtp_host", relay.address)
         add_settings(host.etc / "frontend.conf", "", ["mail_programs_file"])  # there is no Postfix or Rspamd to probe

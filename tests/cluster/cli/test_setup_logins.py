@@ -1,5 +1,6 @@
 """The strict logins of a site of `roost setup`, and the two rounds in which an existing site gets them."""
 import imaplib
+import shutil
 import signal
 
 import pytest
@@ -19,10 +20,11 @@ def run_setup(directory, *options, **more):
 def write_earlier_plan(directory, *lines):
     """The plan and the secrets of a site from before strict logins. It also lacks LINES."""
     run_setup(directory, *SITE)
-    for line in "logins strict", *lines:
+    for line in "logins strict", "backends restricted", *lines:
         edit(directory / "plan", line + "\n", "")
-    for name in "passwords/site_commands", "private/users", "private/daemons":
+    for name in "passwords/site_commands", "passwords/login_secret", "private/users", "private/daemons":
         (directory / name).unlink()
+    shutil.rmtree(directory / "hosts")
 
 
 def logs_in(port, name, password):

@@ -90,10 +90,10 @@ def test_nothing_that_the_frontend_can_read_opens_another_mailbox(site):
         answers = [read_records(d, *command) for command in (("XREGLIST", "", ""), ("XREGPULL", "1" * 1024, ""), ("XREGSINCE", ""),
                                                              ("XREGGET", "\n".join(keys)), ("XREGSELECT", "login/", "", ""))]
         assert all("login/" in answer for answer in answers)
-        loot = b"\n".join([*memory_of(site.front), *files_of(site.front), "".join(answers).encode()])
+        loot = b"\n".join([*memory_of(site.front.process.pid), *files_of(site.front), "".join(answers).encode()])
     assert [s for s in secrets if s in loot] == []
     assert base64.b64encode(f"admin\0frontend\0{MASTER_PASSWORD}".encode()) not in loot
-    assert any(TICKET_KEY.encode() in part for part in memory_of(site.front.login)), "this search finds secrets where there are some"
+    assert any(TICKET_KEY.encode() in part for part in memory_of(site.front.login.process.pid)), "this search finds secrets where there are some"
 
     tickets = {t.decode() for t in re.findall(rb"(?<![\w-])[\w-]{80,250}(?![\w-])", loot) if len(set(t)) > 30}
     assert any(site.opens_inbox(visitor, t) for t in tickets)

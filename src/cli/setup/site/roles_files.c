@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "config_keys.h"
+#include "setup_backends.h"
 #include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -28,7 +29,6 @@ static const struct role_readers {
 	{ "roost-frontend", "frontend.conf " ROLES_FRONTEND_KEY },
 	{ "roost-login", "login.conf users" },
 	{ "roost-mupdate", "mupdate.conf" },
-	{ "roost-cluster", "key.pem daemons" },
 	{ 0 },
 };
 
@@ -62,8 +62,20 @@ static bool uses_role_accounts(const struct setup_folder *f)
 	       (setup_folder_find(f, "frontend.unit") != NULL || setup_folder_find(f, "mupdate.unit") != NULL);
 }
 
+/* The group that reads key.pem and `daemons`, or NULL for the folder's. Restricted backends have their own. */
+static const char *group_of_cluster_files(const struct setup_folder *f)
+{
+	if (strcmp(f->path, INSTALLED_DIR) == 0 && setup_folder_find(f, BACKENDS_KEY) != NULL)
+		return "roost-mupdate";
+	return uses_role_accounts(f) ? "roost-cluster" : NULL;
+}
+
 void roles_place_files(struct setup_folder *f)
 {
+	for (struct setup_file *file = f->files; file < f->files + f->count; file++) {
+		if (bytes_has_word(BYTES_LIT("key.pem daemons"), bytes_of(file->name)))
+			file->group = group_of_cluster_files(f);
+	}
 	for (struct setup_file *file = f->files; uses_role_accounts(f) && file < f->files + f->count; file++) {
 		for (const struct role_drop_in *d = role_drop_ins; d->name != NULL; d++) {
 			if (strcmp(file->name, d->name) == 0)
@@ -180,15 +192,13 @@ static bool examine_role(struct setup *s, struct setup_folder *f, const char *ro
 }
 
 /* Clients that trust the operator's certificate would refuse setup's. */
-static bool check_own_certificate(const struct setup_folder *f, struct fault *why)
+static bool check_own_certificate(const struct setup_folder *f, const char *key, const char *cert, struct fault *why)
 {
-	const struct setup_file *next = setup_folder_find(f, ROLES_FRONTEND_CERT);
+	const struct setup_file *next = setup_folder_find(f, cert);
 
 	return next == NULL || next->action != SETUP_NEW || setup_folder_find(f, "key.pem")->action != SETUP_EDITED ||
-	       fault_set(why, FAULT_CLIENT,
-	                 "%s/key.pem is your own; provide " ROLES_FRONTEND_KEY " and " ROLES_FRONTEND_CERT
-	                 " too, and add --keep",
-	                 f->path);
+	       fault_set(why, FAULT_CLIENT, "%s/key.pem is your own; provide %s and %s too, and add --keep", f->path,
+	                 key, cert);
 }
 
 bool roles_examine(struct setup *s, struct setup_folder *f, struct fault *why)
@@ -198,14 +208,17 @@ bool roles_examine(struct setup *s, struct setup_folder *f, struct fault *why)
 
 	if (frontend != NULL && login != NULL && setup_file_outcome(s, f, login, &login_text, NULL))
 		move_login_secrets(s, frontend, login, login_text);
+	if (!check_own_certificate(f, BACKENDS_KEY, BACKENDS_CERT, why))
+		return false;
 	if (!uses_role_accounts(f))
 		return true;
 	if (getgrnam("roost-cluster") == NULL || !setup_exists("/run/roost-login"))
 		return fault_set(
 			why, FAULT_OPERATOR,
 			"this host lacks the roles' accounts; run `systemd-sysusers` and `systemd-tmpfiles --create`");
-	return check_own_certificate(f, why) && examine_role(s, f, "frontend", why) &&
-	       examine_role(s, f, "login", why) && examine_role(s, f, "mupdate", why);
+	return check_own_certificate(f, ROLES_FRONTEND_KEY, ROLES_FRONTEND_CERT, why) &&
+	       examine_role(s, f, "frontend", why) && examine_role(s, f, "login", why) &&
+	       examine_role(s, f, "mupdate", why);
 }
 
 bool roles_install(struct setup *s, const struct setup_folder *f, struct fault *why)

@@ -189,6 +189,16 @@ static bool start_backup_units(struct setup *s, struct fault *why)
 	return true;
 }
 
+void site_backups_save_files(struct setup *s)
+{
+	struct fault cause;
+
+	if (covers_all_servers(s) && setup_exists(SETUP_ADMIN_CONF) &&
+	    (s->backup_storage != NULL || setup_is_this_machine(s, s->members[0].host)) &&
+	    setup_run(s, SETUP_ADMIN_COMMAND("backup", "--files"), NULL, &cause) == NULL)
+		(void)printf("warning: this host's files are not backed up: %s\n", cause.what);
+}
+
 /* The file private/backed-up describes the storage that has worked. Only root can save the setup directory, so every
  * run does that. */
 bool site_backups_make(struct setup *s, struct fault *why)
@@ -196,16 +206,13 @@ bool site_backups_make(struct setup *s, struct fault *why)
 	const char *marker = backup_secret_path(s, "backed-up"), *printed;
 	const struct bytes storage = bytes_of(s->backup_storage != NULL ? s->backup_storage : LOCAL_BACKUP_URL);
 	struct bytes proven;
-	struct fault cause;
 
 	if (!setup_is_finished(s) && !start_backup_units(s, why))
 		return false;
 	if (!covers_all_servers(s) || !setup_exists(SETUP_ADMIN_CONF))
 		return true;
 	if (setup_read(s, marker, &proven, NULL) && bytes_equal(proven, storage)) {
-		if ((s->backup_storage != NULL || setup_is_this_machine(s, s->members[0].host)) &&
-		    setup_run(s, SETUP_ADMIN_COMMAND("backup", "--files"), NULL, &cause) == NULL)
-			(void)printf("warning: this host's files are not backed up: %s\n", cause.what);
+		site_backups_save_files(s);
 		return true;
 	}
 	if ((printed = setup_run(s, SETUP_ADMIN_COMMAND("backup"), NULL, why)) == NULL)

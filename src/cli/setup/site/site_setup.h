@@ -19,6 +19,8 @@ bool site_backups_write(struct setup *s, struct fault *why);
 void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct buffer *to);
 /* Add the key to the folder of HOST, if its daemons need it. */
 bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
+/* Save this host's files, if it can reach the storage. A failure is printed as a warning. */
+void site_backups_save_files(struct setup *s);
 /* When all hosts run: prove that a new storage works, and save this host's files. */
 bool site_backups_make(struct setup *s, struct fault *why);
 /* Print the items about backups in the list of what setup cannot do. */

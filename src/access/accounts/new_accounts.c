@@ -132,17 +132,6 @@ struct new_accounts *new_accounts_watch_quotas(const char *server, void (*wake)(
 	return watch_accounts(server, true, wake, arg);
 }
 
-void new_accounts_free(struct new_accounts **n)
-{
-	if (*n == NULL)
-		return;
-	map_fini(&(*n)->ids);
-	buffer_fini(&(*n)->queue);
-	(void)pthread_mutex_destroy(&(*n)->lock);
-	free(*n);
-	*n = NULL;
-}
-
 bool new_accounts_take(struct new_accounts *n, char id_r[ACCOUNT_ID_LENGTH + 1])
 {
 	bool found = false;

@@ -7,12 +7,10 @@
 struct new_accounts;
 
 /* Collect those whose home is SERVER, which is borrowed; "" stands for those without a home. WAKE is called on the
- * registry's thread when one is added to the empty set. */
+ * registry's thread when one is added to the empty set. The set lasts as long as the process. */
 struct new_accounts *new_accounts_watch(const char *server, void (*wake)(void *arg), void *arg);
 /* The same for the active accounts of SERVER that have the flag `quota_due`. */
 struct new_accounts *new_accounts_watch_quotas(const char *server, void (*wake)(void *arg), void *arg);
-/* After registry_stop(). Sets *N to NULL; NULL is allowed. */
-void new_accounts_free(struct new_accounts **n);
 
 /* Remove one from the set. It may have changed meanwhile: see new_accounts_find(). False: the set is empty. */
 bool new_accounts_take(struct new_accounts *n, char id_r[ACCOUNT_ID_LENGTH + 1]);

@@ -24,6 +24,7 @@
 #include "user_name.h"
 
 #define MAX_RECHECK_REQUESTS 10000
+#define RECHECK_STEP_S 3600   /* so that repeated requests are equal, and wait as one item */
 #define RECHECK_SLACK_S 86400 /* so that an account's record is written at most once a day */
 #define ROLE_IS_WITHHELD 0x08
 
@@ -413,7 +414,7 @@ void permit_request_rechecks(struct registry_txn *t, const struct account *a, ui
 	    json_get_number(registry_peek(t, RECHECK_RECORDS, bytes_of(a->id)), "until") >= until_s)
 		return;
 	memset(&r, 0, sizeof(r)); /* items are compared as bytes */
-	r.until_s = until_s;
+	r.until_s = (until_s / RECHECK_STEP_S + 1) * RECHECK_STEP_S;
 	(void)snprintf(r.account, sizeof(r.account), "%s", a->id);
 	runner_add_item(&recheck_requests_job, bytes_make(&r, sizeof(r)));
 }

@@ -579,6 +579,7 @@ const struct cli_command roost_setup = {
 		  .help = "The lifetime of new certificates. The default is 730 days." },
 		OPTION_SETUP_WAIT,
 		OPTION_CONFLICTS),
+	.effect = COMMAND_LOCAL,
 	.run = run_setup,
 };
 
@@ -590,6 +591,7 @@ const struct cli_command roost_setup_install = {
 	               "that the folder is for.",
 	.example = "roost setup install roost-setup/hosts/localhost",
 	.options = OPTIONS(OPTION_CONFLICTS),
+	.effect = COMMAND_LOCAL,
 	.run = run_setup_install,
 };
 
@@ -601,6 +603,7 @@ const struct cli_command roost_setup_invite = {
 	               "and keys, so send it only through a protected channel, such as ssh.",
 	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join",
 	.options = OPTIONS(OPTION_SETUP_DIR),
+	.effect = COMMAND_LOCAL,
 	.run = run_setup_invite,
 };
 
@@ -613,6 +616,7 @@ const struct cli_command roost_setup_join = {
 	.example = "roost setup invite b.example.org | ssh root@b.example.org roost setup join\n"
 	           "roost setup join --wait 3600 < invitation",
 	.options = OPTIONS(OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
+	.effect = COMMAND_LOCAL,
 	.run = run_setup_join,
 };
 
@@ -625,6 +629,7 @@ const struct cli_command roost_setup_separate = {
 	.example = "roost setup separate",
 	.manual = "reference/host-accounts.md",
 	.options = OPTIONS(OPTION_SETUP_DIR, OPTION_SETUP_WAIT, OPTION_DRY_RUN, OPTION_CONFLICTS),
+	.effect = COMMAND_LOCAL,
 	.run = run_setup_separate,
 };
 
@@ -636,6 +641,7 @@ const struct cli_command roost_setup_renew_due = {
 	               "reloads them.",
 	.example = "roost setup renew-due",
 	.options = OPTIONS(OPTION_SETUP_DIR),
+	.effect = COMMAND_LOCAL,
 	.run = run_setup_renew_due,
 };
 /* clang-format on */

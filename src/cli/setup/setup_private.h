@@ -11,6 +11,7 @@
 #include "config.h"
 #include "fault.h"
 #include "installed.h"
+#include "site_accounts.h"
 
 #define SETUP_LIST_MAX 256
 #define SETUP_HOST_MEMBERS_MAX 8
@@ -22,8 +23,7 @@
 #define SETUP_SOCKETMAP "127.0.0.1:2526"
 #define SETUP_MTA_LOGINS "127.0.0.1:2527"
 #define SETUP_SIEVE_SMTP "127.0.0.1:2525" /* Postfix accepts the mail of this host's members */
-#define SETUP_RELAY_PORT "2587"           /* and that of members on other hosts, */
-#define SETUP_RELAY_ACCOUNT "sieve_relay" /* which log in with this account */
+#define SETUP_RELAY_PORT "2587"           /* and that of members on other hosts, as SETUP_RELAY_ACCOUNT */
 #define SETUP_HTTP_BEHIND_PROXY "127.0.0.1:2580"
 #define SETUP_PROGRAM_LIST INSTALLED_DIR "/mail-programs"
 #define SETUP_WEBMAIL_STATUS "127.0.0.1:2581"

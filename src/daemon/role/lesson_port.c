@@ -125,7 +125,7 @@ struct runner_job lesson_token_job = {
 	.run = check_lesson_token,
 	.start = examine_spam_filter,
 	.reload = examine_spam_filter,
-	.on_records = { SITE_RECORDS "id", SITE_RECORDS LESSON_TOKENS_RECORD },
+	.on_records = { SITE_RECORDS SITE_ID_RECORD, SITE_RECORDS LESSON_TOKENS_RECORD },
 };
 
 bool lesson_port_is_token(struct bytes given)

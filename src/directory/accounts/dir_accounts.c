@@ -110,7 +110,7 @@ static void note_key(struct dir_accounts *a, struct bytes key)
 
 static bool concerns_site(struct bytes key)
 {
-	return bytes_starts(key, BYTES_LIT(DAEMON_RECORDS)) || bytes_equal_str(key, SITE_RECORDS "id") ||
+	return bytes_starts(key, BYTES_LIT(DAEMON_RECORDS)) || bytes_equal_str(key, SITE_RECORDS SITE_ID_RECORD) ||
 	       bytes_starts(key, BYTES_LIT(NAMING_RECORDS)) || bytes_starts(key, BYTES_LIT(SERVER_RECORDS)) ||
 	       bytes_equal_str(key, SITE_RECORDS SITE_WALL_RECORD);
 }

@@ -1,3 +1,4 @@
 unit_tests = {
+  'command_effects': ['cli'],
   'setup_privileged': ['cli'],
 }

@@ -5,7 +5,6 @@
 
 #include "setup_private.h"
 
-#define ROLES_FRONTEND_LOGIN "frontend"
 #define ROLES_TICKET_KEY "ticket_key"   /* among the passwords; no server can have this name */
 #define ROLES_DKIM_SECRET "dkim_secret" /* the same */
 #define ROLES_FRONTEND_KEY "frontend-key.pem"

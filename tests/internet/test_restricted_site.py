@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+import api
 import internet
 import intruder
 import released
@@ -24,6 +25,7 @@ IN_FORCE = "curl -s localhost:8082/status.json | grep '\"in_force\": *true'"
 def new_network():
     if reason := internet.obstacle():
         pytest.skip(reason)
+    api.description.cache_clear()  # these tests have several releases at one address
     with contextlib.closing(internet.Site(Path(scratch.directory("roost-restricted.")))) as site:
         yield site
 
@@ -56,7 +58,7 @@ def test_a_backend_of_a_new_site_has_nothing_that_works_elsewhere(new_network):
     site.sh(ask_etcd.format(""))
     first.fails(ask_etcd.format("backend-"))
 
-    site.sh("roost user move neighbour backendb --wait; roost promote backenda backenda2")
+    site.sh("roost user move neighbour backendb; roost promote backenda backenda2")
     for name in "victim", "imported":
         site.deliver(f"{name}@example.org")
         site.imap(name, intruder.PASSWORD).logout()
@@ -102,6 +104,7 @@ def test_a_site_of_the_last_release_is_converted_destroyed_and_restored(new_netw
     for host in site.hosts:
         site.install(host)
         host.sh("/usr/share/roost/restart")
+    api.description.cache_clear()
     site.set_up_all_hosts()
     assert "--strict-logins" in site.host.fails("roost setup --restrict-backends")
     site.set_up_all_hosts("--strict-logins")

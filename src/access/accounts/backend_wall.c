@@ -13,10 +13,11 @@ bool backend_wall_is_up(struct registry_txn *t)
 	return json_get_flag(registry_peek(t, SITE_RECORDS, BYTES_LIT(SITE_WALL_RECORD)), "up");
 }
 
-bool backend_wall_is_up_here(void)
+bool backend_wall_is_up_here(const struct config *config)
 {
 	struct registry_txn *t = registry_read();
-	const bool is_up = backend_wall_is_up(t);
+	const bool is_up = backend_wall_is_up(t) ||
+	                   (registry_has_failed(t, NULL) && config_switch(config, "restrict_backends"));
 
 	registry_end(&t);
 	return is_up;

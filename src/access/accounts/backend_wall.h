@@ -6,8 +6,8 @@
 #include "registry_txn.h"
 
 bool backend_wall_is_up(struct registry_txn *t);
-/* The same by this daemon's copy. */
-bool backend_wall_is_up_here(void);
+/* The same by this daemon's copy, or by CONFIG if the copy cannot be read. */
+bool backend_wall_is_up_here(const struct config *config);
 /* Whether it is in force, and CONFIG is a backend's. */
 bool backend_wall_restricts(struct registry_txn *t, const struct config *config);
 

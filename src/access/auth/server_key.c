@@ -114,6 +114,17 @@ static bool check_server_file(const struct config *c, const char *path, struct f
 	return ok;
 }
 
+/* The backend has the password of the account that KEY names, and other servers list the same accounts as this one. */
+static bool check_own_account(const struct config *c, const char *key, struct fault *why)
+{
+	const struct bytes name = bytes_of(config_string(c, key));
+
+	return name.n == 0 || !(auth_is_any_admin(c, name) || auth_is_proxy(c, name) || auth_needs_tickets(c, name)) ||
+	       config_fault(
+		       c, key, why,
+		       "with restrict_backends, this account must not be in admins, proxyservers or frontend_accounts");
+}
+
 bool server_key_check_config(const struct config *c, struct fault *why)
 {
 	if (!server_file_is_required(c))
@@ -122,7 +133,9 @@ bool server_key_check_config(const struct config *c, struct fault *why)
 		return config_fault(c, "restrict_backends", why, "needs PLAIN in sasl_mech_list");
 	if (auth_may_link(c, false, false) && !auth_may_send_plain(c, false, false))
 		return config_fault(c, "restrict_backends", why, "cannot be used with allowplaintext_daemons");
-	return !config_is_set(c, "users_file") || check_server_file(c, config_string(c, "users_file"), why);
+	return check_own_account(c, "mupdate_authname", why) &&
+	       (!config_is_set(c, "proxy_password") || check_own_account(c, "proxy_authname", why)) &&
+	       (!config_is_set(c, "users_file") || check_server_file(c, config_string(c, "users_file"), why));
 }
 
 static bool derive_server_line(const char *server, struct bytes password, struct users_key *line_r, struct fault *why)

@@ -22,7 +22,7 @@ bool server_key_matches(const struct users_key *line, struct bytes given);
 
 /* Whether C is the configuration of a backend with `restrict_backends`. */
 bool server_file_is_required(const struct config *c);
-/* False with WHY: such a backend could not check server keys. */
+/* False with WHY: such a backend could not check server keys, or has an account that opens other servers' mail. */
 bool server_key_check_config(const struct config *c, struct fault *why);
 /* Like users_set_password(), for the file of SERVER. The hash is quick, so the password must be a generated one. */
 bool server_file_set_password(const char *path, const char *server, struct bytes name, struct bytes password,

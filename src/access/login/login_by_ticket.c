@@ -32,7 +32,7 @@ static struct permit *verify_ticket_of_worker(const struct config *c, const stru
 		return NULL;
 	if (strcasecmp(p->id, config_string(c, "member")) != 0)
 		(void)fault_set(why, FAULT_CLIENT, "the ticket is for another frontend");
-	else if (p->secret != ticket_worker_proof(c) && backend_wall_is_up_here())
+	else if (p->secret != ticket_worker_proof(c) && backend_wall_is_up_here(c))
 		(void)fault_set(why, FAULT_CLIENT, "the ticket was not made with this proxy_password");
 	else
 		return p;
@@ -52,7 +52,7 @@ static bool read_frontend_ticket(const struct login_service *s, const struct sas
 		return fault_set(why, FAULT_OPERATOR, "only one of frontend_accounts can log in with a ticket");
 	return (users_lookup(s->users, q->name, &line) &&
 	        server_key_matches(&line, bytes_sub(q->secret, 0, key_size))) ||
-	       !backend_wall_is_up_here() ||
+	       !backend_wall_is_up_here(s->config) ||
 	       fault_set(
 		       why, FAULT_OPERATOR,
 		       "restrict_backends is in force, and the frontend's key is missing or does not match users_file");

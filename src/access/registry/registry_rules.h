@@ -127,7 +127,8 @@ struct registry_ownership {
 struct registry_rules {
 	const char *prefix;
 	/* The members that allow a login or guesses at a password, as paths with dots; they pass through arrays. Their
-	 * strings are stored encrypted under `restrict_backends` (login_secret.h). */
+	 * strings are stored encrypted under `restrict_backends` (login_secret.h). "~" precedes one that no command
+	 * replaces, and whose loss is therefore not reported. */
 	const char *secrets;
 	/* The members, at any depth, that one of `frontend_accounts` receives, or REGISTRY_ALL_MEMBERS. A listed member
 	 * "hash" is masked. A frontend keeps its copy, so revealing more needs a new REDACTED_REGISTRY in role.c. */

@@ -19,6 +19,7 @@ struct secret_walk {
 	void (*visit)(struct secret_walk *w, json_t *string, struct bytes text);
 	struct bytes words, current;
 	struct text_seal seal;
+	bool is_dispensable;
 	struct secret_census census;
 };
 
@@ -101,6 +102,8 @@ static struct secret_census walk_secrets(struct secret_walk w, struct bytes key,
 	struct buffer context = { 0 };
 
 	for (struct bytes path, rest = bytes_of(registry_rules_of(key)->secrets); words_next(&rest, &path);) {
+		w.is_dispensable = bytes_starts(path, BYTES_LIT("~"));
+		path = bytes_from(path, w.is_dispensable);
 		buffer_clear(&context);
 		buffer_add_bytes32(&context, is_audit_key(key) ? json_get_bytes(record, "id") : key);
 		buffer_add_bytes32(&context, path);
@@ -120,7 +123,7 @@ static void decrypt_member(struct secret_walk *w, json_t *string, struct bytes t
 		w->census.plain++;
 	else if ((word = sealed_text_read(&w->seal, w->words, text, &plain)).n == 0 ||
 	         json_string_setn_nocheck(string, (const char *)plain.p, plain.n) != 0)
-		w->census.unreadable++;
+		w->census.unreadable += !w->is_dispensable;
 	else if (bytes_equal(word, w->current))
 		w->census.current++;
 	else

@@ -79,7 +79,8 @@ static void take_recipient(struct lmtp_session *s, struct bytes address, struct 
 	bool is_unknown;
 	const char *text = lmtp_recipient_find(&s->client, address, s->size, &s->arena, &r, &is_unknown);
 
-	if (is_unknown && may_create && lmtp_recipient_create(&s->client, address, created)) {
+	if (is_unknown && may_create &&
+	    lmtp_recipient_create(&s->client, address, s->line.identity.is_proxy, created)) {
 		s->waiting = arena_copy(&s->arena, address);
 		s->waiting_alias = r.alias;
 		s->waiting_ignores_quota = ignores_quota;

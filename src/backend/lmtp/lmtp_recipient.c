@@ -93,17 +93,18 @@ const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t
 	return lmtp_quota_text(b);
 }
 
-bool lmtp_recipient_create(struct client *c, struct bytes address, mail_done_fn *ended)
+bool lmtp_recipient_create(struct client *c, struct bytes address, bool is_from_frontend, mail_done_fn *ended)
 {
+	const enum autocreate_cause cause = is_from_frontend ? AUTOCREATE_FOR_FRONTENDS_MAIL : AUTOCREATE_FOR_MAIL;
 	struct buffer user = { 0 };
 	bool is_due;
 
 	lmtp_route_user(backend_of(c->shard), address, false, &user);
-	is_due = autocreate_is_due(c->shard->server, buffer_bytes(&user), true);
+	is_due = autocreate_is_due(c->shard->server, buffer_bytes(&user), cause);
 	if (!is_due && config_switch(backend_of(c->shard)->cfg, "lmtp_downcase_rcpt")) {
 		buffer_clear(&user);
 		lmtp_route_user(backend_of(c->shard), address, true, &user);
-		is_due = autocreate_is_due(c->shard->server, buffer_bytes(&user), true);
+		is_due = autocreate_is_due(c->shard->server, buffer_bytes(&user), cause);
 	}
 	if (is_due)
 		autocreate_start(c, buffer_bytes(&user), ended);

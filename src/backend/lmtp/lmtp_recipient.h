@@ -23,6 +23,6 @@ struct lmtp_recipient {
 const char *lmtp_recipient_find(struct client *c, struct bytes address, uint64_t size, struct arena *a,
                                 struct lmtp_recipient *r, bool *is_unknown_r);
 /* Begin to make an INBOX for ADDRESS, who has none. False: he is not to have one. */
-bool lmtp_recipient_create(struct client *c, struct bytes address, mail_done_fn *ended);
+bool lmtp_recipient_create(struct client *c, struct bytes address, bool is_from_frontend, mail_done_fn *ended);
 
 #endif

@@ -61,7 +61,7 @@ static void managesieve_have_inbox(struct managesieve_session *s)
 {
 	struct bytes user = bytes_of(s->front.line.identity.user);
 
-	if (autocreate_is_due(&s->backend->mail, user, false))
+	if (autocreate_is_due(&s->backend->mail, user, AUTOCREATE_AT_LOGIN))
 		autocreate_start(&s->client, user, managesieve_inbox_made);
 	else
 		managesieve_welcome(s);

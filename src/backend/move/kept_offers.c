@@ -42,11 +42,11 @@ void kept_offer(struct bytes name, struct bytes server)
 	(void)pthread_mutex_unlock(&kept_offers.lock);
 }
 
-bool kept_may_read(struct bytes name, struct bytes server)
+bool kept_may_read(const struct config *config, struct bytes name, struct bytes server)
 {
 	const struct kept_offer wanted = new_kept_offer(name, server);
 	const uint64_t now_ms = clock_mono_ms();
-	bool may = !backend_wall_is_up_here();
+	bool may = !backend_wall_is_up_here(config);
 
 	(void)pthread_mutex_lock(&kept_offers.lock);
 	for (const struct kept_offer *o = kept_offers.ring; !may && o < kept_offers.ring + MAX_KEPT_OFFERS; o++)

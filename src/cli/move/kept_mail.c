@@ -102,7 +102,8 @@ static bool fetch_kept(struct masters *m, const struct kept_row *row, struct loc
 	const struct bytes words[] = { row->name, to.partition, row->server, row->partition };
 	const struct bytes offer[] = { BYTES_LIT("OFFER"), row->name, to.server };
 
-	if (!masters_run(m, row->server, "XKEPT", offer, 3, NULL, NULL, why) && !imap_client_is_too_old(why))
+	if (config_is_set(m->config, "restrict_backends") &&
+	    !masters_run(m, row->server, "XKEPT", offer, 3, NULL, NULL, why) && !imap_client_is_too_old(why))
 		return false;
 	return imap_admin_ask_once(m->config, masters_address(m, to.server), FETCH_MS, "XKEPT \"FETCH\" ? ? ? ?", words,
 	                           NULL, NULL, why);

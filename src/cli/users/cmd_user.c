@@ -35,8 +35,14 @@ static bool store_file_password(const struct config *config, struct bytes name, 
                                 struct fault *why)
 {
 	const char *file = config_string(config, "users_file");
-	const uint32_t iterations = choose_file_iterations(config, name, password);
+	uint32_t iterations;
 
+	if (server_file_is_required(config) && auth_is_any_admin(config, name) &&
+	    !user_name_is_listed(config, "command_accounts", name) && !password_looks_generated(password))
+		return fault_set(
+			why, FAULT_CLIENT,
+			"a restricted backend could guess this administrator's password; use one from `openssl rand -base64 18`");
+	iterations = choose_file_iterations(config, name, password);
 	if (server_file_is_required(config))
 		return server_file_set_password(file, config_string(config, "servername"), name, password, why);
 	return users_set_password(file, name, password, iterations, why);

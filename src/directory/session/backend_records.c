@@ -21,8 +21,8 @@ struct backend_write {
 	const struct config *config;
 	struct bytes server, request;
 	struct registry_line line;
-	struct bytes name;       /* the key without its kind */
-	const json_t *old, *new; /* either may be NULL */
+	struct bytes name;        /* the key without its kind */
+	const json_t *old, *next; /* either may be NULL */
 };
 
 static bool has_member(const json_t *record, const char *member)
@@ -47,7 +47,8 @@ static bool retains_members(const json_t *a, const json_t *b, const char *except
 
 static bool changes_only(const struct backend_write *w, const char *members)
 {
-	return w->new != NULL &&retains_members(w->old, w->new, members) && retains_members(w->new, w->old, members);
+	return w->next != NULL && retains_members(w->old, w->next, members) &&
+	       retains_members(w->next, w->old, members);
 }
 
 static bool is_writers_account(const struct backend_write *w, struct account *a_r)
@@ -105,7 +106,7 @@ static bool is_unused_account_id(struct registry_txn *t, struct bytes id)
 /* private_entries_claim() gives a user of `users_file` an empty account. */
 static bool may_claim_name(const struct backend_write *w)
 {
-	const struct bytes id = json_get_bytes(w->new, "account");
+	const struct bytes id = json_get_bytes(w->next, "account");
 	struct fault why;
 
 	return w->old == NULL && changes_only(w, "account") && is_unused_account_id(w->t, id) &&
@@ -116,7 +117,7 @@ static bool may_claim_name(const struct backend_write *w)
 /* Lists search the text of an account's record, so it must have no other spelling, such as a repeated member. */
 static bool is_spelled_compactly(const struct backend_write *w)
 {
-	char *text = json_dumps(w->new, JSON_COMPACT);
+	char *text = json_dumps(w->next, JSON_COMPACT);
 	const bool is = bytes_equal(w->line.value, bytes_of(text));
 
 	free(text);
@@ -125,14 +126,14 @@ static bool is_spelled_compactly(const struct backend_write *w)
 
 static bool may_write_account(const struct backend_write *w)
 {
-	const struct bytes state = json_get_bytes(w->new, "state");
+	const struct bytes state = json_get_bytes(w->next, "state");
 	const bool is_empty = bytes_equal_str(state, account_state_name(ACCOUNT_EMPTY)) &&
-	                      !has_member(w->new, "server");
+	                      !has_member(w->next, "server");
 	struct account a;
 
 	if (w->old == NULL)
 		return is_empty && changes_only(w, "name state generation") &&
-		       request_sets(w, NAME_RECORDS, json_get_bytes(w->new, "name"), "account", w->name);
+		       request_sets(w, NAME_RECORDS, json_get_bytes(w->next, "name"), "account", w->name);
 	if (!is_writers_account(w, &a))
 		return false;
 	if (a.state == ACCOUNT_NEW && is_empty) /* the INBOX could not be created */
@@ -176,10 +177,10 @@ static bool may_make_change(const struct backend_write *w, enum registry_backend
 	case BACKEND_WRITES_NEW_NAME:
 		return may_claim_name(w);
 	case BACKEND_WRITES_REUSED_NAME:
-		return w->new == NULL &&request_claims(w, false);
+		return w->next == NULL && request_claims(w, false);
 	case BACKEND_WRITES_USER_COUNT:
 		return changes_only(w, "users") && request_claims(w, true) &&
-		       json_get_number(w->new, "users") > json_get_number(w->old, "users");
+		       json_get_number(w->next, "users") > json_get_number(w->old, "users");
 	case BACKEND_WRITES_VACATION:
 		return is_writers_account(w, &a) &&
 		       changes_only(w, "vacation subject text html generated_text start end");
@@ -187,7 +188,7 @@ static bool may_make_change(const struct backend_write *w, enum registry_backend
 		return may_write_domain(w);
 	case BACKEND_WRITES_NAMING:
 		return w->name.n == 0 &&
-		       (w->old == NULL || (changes_only(w, NAMING_STRICT) && json_get_flag(w->new, NAMING_STRICT)));
+		       (w->old == NULL || (changes_only(w, NAMING_STRICT) && json_get_flag(w->next, NAMING_STRICT)));
 	default:
 		return false;
 	}
@@ -196,14 +197,14 @@ static bool may_make_change(const struct backend_write *w, enum registry_backend
 static bool may_write_line(struct backend_write *w)
 {
 	const struct registry_rules *row = registry_rules_of(w->line.key);
-	json_t *new = json_loadb((const char *)w->line.value.p, w->line.value.n, 0, NULL);
+	json_t *next = json_loadb((const char *)w->line.value.p, w->line.value.n, 0, NULL);
 	bool may;
 
 	w->name = bytes_from(w->line.key, strlen(row->prefix));
 	w->old = registry_peek(w->t, "", w->line.key);
-	w->new = new;
-	may = (new != NULL || w->line.value.n == 0) && may_make_change(w, row->backend_writes);
-	json_decref(new);
+	w->next = next;
+	may = (next != NULL || w->line.value.n == 0) && may_make_change(w, row->backend_writes);
+	json_decref(next);
 	return may;
 }
 

@@ -16,16 +16,7 @@
 
 bool dir_guard_applies(const struct dir_session *s)
 {
-	struct registry_txn *t;
-	bool applies;
-
-	if (s->server == NULL)
-		return false;
-	t = registry_read();
-	applies = backend_wall_is_up(t) ||
-	          (registry_has_failed(t, NULL) && config_switch(s->dir->config, "restrict_backends"));
-	registry_end(&t);
-	return applies;
+	return s->server != NULL && backend_wall_is_up_here(s->dir->config);
 }
 
 bool dir_guard_doubts(const struct dir_session *s)
@@ -153,13 +144,15 @@ static bool has_moved_to_sender(const struct dir_session *s, struct bytes name)
 
 const char *dir_guard_mailbox_refusal(struct dir_session *s, enum record_command command, struct bytes name)
 {
+	s->has_deleted_as_cyrus |= command == RECORD_DELETE && !s->has_joined;
 	if (!dir_guard_applies(s))
 		return NULL;
 	/* Only Cyrus passes a mailbox on in this way. */
 	if (command == RECORD_ACTIVATE && is_reserved_by_other_roost_server(s, name) && !has_moved_to_sender(s, name))
 		return dir_guard_refuse(s, "activate a mailbox that another server has reserved");
 	/* After a DELETE, this would count as a rename by Cyrus, and the account would keep its password. */
-	if (command == RECORD_RESERVE && !s->has_joined && dir_guard_is_privileged(s->dir, name))
+	if (command == RECORD_RESERVE && (!s->has_joined || s->has_deleted_as_cyrus) &&
+	    dir_guard_is_privileged(s->dir, name))
 		return dir_guard_refuse(s, "reserve the INBOX of a privileged account");
 	return NULL;
 }

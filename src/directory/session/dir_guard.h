@@ -1,5 +1,5 @@
-/* dir_guard.h - what `restrict_backends` forbids a session of a server's account (docs/internals/directory.md). On the
- * loop. */
+/* dir_guard.h - what `restrict_backends` forbids a session of a server's account
+ * (docs/reference/restricted-backends.md). On the loop. */
 #ifndef ROOST_DIRECTORY_DIR_GUARD_H
 #define ROOST_DIRECTORY_DIR_GUARD_H
 

@@ -181,6 +181,7 @@ struct dir_session {
 	bool follows_registry;                   /* a daemon with a copy of the registry; set before it joins */
 	bool has_synced_registry;                /* its copy has been compared */
 	bool is_ahead;                           /* it has offered records that restrict_backends has refused */
+	bool has_deleted_as_cyrus;               /* it has sent DELETE without having joined */
 	uint64_t waiting_since_ms;               /* when a command first had to wait for it */
 	bool is_awaiting_registry;               /* nothing else is taken */
 	bool has_unordered_put;                  /* an XREGPUT is running while other commands are served */

@@ -103,11 +103,14 @@ static bool is_listed(const struct config *cfg, struct bytes user)
 	       user_name_is_listed(cfg, "autocreate_users", user);
 }
 
-/* Who logs in is somebody. Mail may be for anybody: he has to be known here, or to be named. */
-static bool is_somebody(const struct mail_server *s, struct bytes user)
+/* Mail can have any recipient. A restricted backend's users_file has no users, so it relies on the frontend's check. */
+static bool is_somebody(const struct mail_server *s, struct bytes user, enum autocreate_cause cause)
 {
 	struct users_key ignored;
 
+	if (cause == AUTOCREATE_AT_LOGIN ||
+	    (cause == AUTOCREATE_FOR_FRONTENDS_MAIL && config_is_set(s->cfg, "restrict_backends")))
+		return true;
 	return user_name_is_listed(s->cfg, "autocreate_users", user) || account_name_has_login(s->cfg, user) ||
 	       (s->users != NULL && users_lookup(s->users, user, &ignored));
 }
@@ -120,7 +123,7 @@ static bool is_server(const struct mail_server *s, struct bytes user)
 	       user_name_is_listed(s->cfg, "servers", user);
 }
 
-bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_mail)
+bool autocreate_is_due(const struct mail_server *s, struct bytes user, enum autocreate_cause cause)
 {
 	struct names n = names_of(s->cfg, user, false);
 	struct buffer inbox = { 0 };
@@ -128,10 +131,10 @@ bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_m
 	struct store_view *v;
 	bool is_due = false;
 
-	if (!config_switch(s->cfg, is_mail ? "autocreate_post" : "autocreate") || user.n == 0 ||
+	if (!config_switch(s->cfg, cause == AUTOCREATE_AT_LOGIN ? "autocreate" : "autocreate_post") || user.n == 0 ||
 	    !user_name_check_unreserved(s->cfg, user, NULL) || auth_is_any_admin(s->cfg, user) ||
 	    auth_is_proxy(s->cfg, user) || is_server(s, user) || !is_listed(s->cfg, user) ||
-	    (is_mail && !is_somebody(s, user)) || account_expects_inbox(s->cfg, user) ||
+	    !is_somebody(s, user, cause) || account_expects_inbox(s->cfg, user) ||
 	    !strict_check_owner(s->cfg, user, NULL))
 		return false;
 	names_inbox(&n, user, &inbox);

@@ -11,8 +11,9 @@
 
 /* Whether the keys say what can be. False with WHY. */
 bool autocreate_check(const struct config *cfg, struct fault *why);
-/* Whether USER has no INBOX here and may have one made: at a login, or for mail that came. */
-bool autocreate_is_due(const struct mail_server *s, struct bytes user, bool is_mail);
+enum autocreate_cause { AUTOCREATE_AT_LOGIN, AUTOCREATE_FOR_MAIL, AUTOCREATE_FOR_FRONTENDS_MAIL };
+/* Whether USER has no INBOX here, and may get one. */
+bool autocreate_is_due(const struct mail_server *s, struct bytes user, enum autocreate_cause cause);
 /* Create it for the client C, log the outcome, and call DONE as mail_user.h describes. */
 void autocreate_start(struct client *c, struct bytes user, mail_done_fn *done);
 

@@ -2,6 +2,7 @@
 import contextlib
 import json
 import shutil
+import smtplib
 import time
 
 import pytest
@@ -11,7 +12,7 @@ from jmap import Client
 from lmtp_commands import post
 from mupdate import Mupdate, serves, state
 from registry import connect, copy_path, wait_for_wall
-from roost import Daemon, Murder, free_port, status, wait_for
+from roost import PASSWORD, Daemon, Murder, free_port, scram_line, status, wait_for
 
 pytestmark = pytest.mark.slow
 REFUSED = "restrict_backends forbids"
@@ -139,6 +140,36 @@ def test_other_commands(site):
         for command in (("ACTIVATE", "shared", "backenda!default", ""), ("RESERVE", "user.admin", "backenda!default"), ("XFORGET", "frontend1"),
                         serves("backenda", "spare", [])):
             assert REFUSED in c.do(*command)[1], command
+
+
+def test_joining_between_the_steps_of_a_rename_gains_no_privileged_name():
+    with running(new_site()) as m, as_backend(m) as c:
+        c.ok("DELETE", "user.ann")
+        c.ok(*serves("backenda", "spare", ["127.0.0.1:1"] * 4, options="level=4 wall=1"))
+        assert "privileged account" in c.do("RESERVE", "user.admin", "backenda!default")[1]
+
+
+@pytest.mark.parametrize("values", [{"proxy_authname": "frontend", "proxy_password": "x"}, {"proxyservers": "frontend backenda"}, {"admins": "backenda"}])
+def test_a_backend_refuses_an_account_that_opens_other_mail(site, tmp_path, values):
+    (tmp_path / "backend.conf").write_text("".join(f"{key}: {value}\n" for key, value in {**site.first.values, **values}.items()))
+    assert "must not be in admins" in site.roost("config", "check", tmp_path / "backend.conf", status=1)
+
+
+def test_a_backend_gets_no_hash_of_a_chosen_password_of_an_administrator(site):
+    assert "could guess" in site.roost("user", "passwd", "admin", site.first, text="ten-green-bottles\n", status=1)
+
+
+def test_mail_creates_the_inbox_of_a_user_whom_only_the_frontend_knows():
+    with Murder(users=(), restrict_backends=True, limits={"autocreate_post": "yes"}) as m:
+        with open(m.users, "a") as f:
+            f.write(scram_line("filed", PASSWORD))
+        front = m.add_frontend({"autocreate_post": "yes"})
+        wait_for_wall(m)
+        for daemon, name, code in (m.first, "filed", 550), (front, "unknown", 550), (front, "filed", 250):
+            with smtplib.LMTP("127.0.0.1", daemon.lmtp) as c:
+                c.ehlo()
+                c.mail("ann@example.net")
+                assert c.rcpt(name)[0] == code
 
 
 def test_the_work_of_backends_is_not_refused():

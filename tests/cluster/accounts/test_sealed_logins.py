@@ -238,6 +238,22 @@ def test_a_wrong_secret_delays_logins_and_stores_nothing(site):
     assert "needs login_secret" in separated.Murder.roost(site, "login", site.front, check=False)
 
 
+def test_new_passwords_end_the_loss_of_the_secret(site, tmp_path):
+    (tmp_path / "users").write_text(scram_line("bob", PASSWORD))
+    site.roost("user", "import-logins", tmp_path / "users")
+    api = Api(f"127.0.0.1:{site.front.api}", basic("admin", PASSWORD))
+    assert api.request("POST", "/users", {"name": "cat", "password": PASSWORD}, {"Idempotency-Key": "1"}).status == 201
+    api.post("/users/cat/reset-link")
+    restrict(site)
+    set_command_secret(site, NEW_SECRET)
+    reload(site.front, login_secret=NEW_SECRET)
+    wait_for(lambda: "unreadable records: 3" in json.dumps(site.json("status", check=False)), "the status counts the users")
+    for name in "ann", "bob", "cat":
+        site.roost("user", "passwd", name, text="another password\n")
+        assert outcome(site, name, "another password") == "OK"
+    wait_for_problems(site)
+
+
 def test_a_rotation_waits_for_every_login_process(site):
     second, third = (site.add_frontend({"restrict_backends": "yes", "login_secret": LOGIN_SECRET}) for _ in range(2))
     restrict(site)

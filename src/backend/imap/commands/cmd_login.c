@@ -38,7 +38,8 @@ static enum cmd_step finish_login(struct session *s, struct command *cmd)
 		return CMD_WANT_BODY;
 	note_login(s);
 	/* A frontend says when: his INBOX may be elsewhere. */
-	if (s->identity.is_proxy || !autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), false))
+	if (s->identity.is_proxy ||
+	    !autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), AUTOCREATE_AT_LOGIN))
 		return long_name_transfer(s) ? CMD_WANT_COMMIT : CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;
@@ -58,7 +59,7 @@ enum cmd_step cmd_xautocreate(struct session *s, struct command *cmd)
 	if (!s->identity.is_proxy)
 		return answer_bad(cmd, "unknown command");
 	(void)answer_ok(cmd, "done");
-	if (!autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), false))
+	if (!autocreate_is_due(&s->backend->mail, bytes_of(s->identity.user), AUTOCREATE_AT_LOGIN))
 		return CMD_DONE;
 	autocreate_start(&s->client, bytes_of(s->identity.user), created);
 	return CMD_WANT_COMMIT;

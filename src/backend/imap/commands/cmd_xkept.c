@@ -175,7 +175,8 @@ static enum cmd_step read_kept_mailbox(struct session *s, struct command *cmd)
 	struct fault why;
 	size_t partition;
 
-	if (!s->identity.is_admin && !kept_may_read(cmd->c.words[ARG_NAME], bytes_of(s->identity.authcid)))
+	if (!s->identity.is_admin &&
+	    !kept_may_read(s->backend->cfg, cmd->c.words[ARG_NAME], bytes_of(s->identity.authcid)))
 		return answer_no(cmd, "NOPERM",
 		                 "restrict_backends is in force, and no command has offered this mailbox");
 	if (cmd->c.word_count > ARG_THIRD && !bytes_to_u64(cmd->c.words[ARG_THIRD], UINT32_MAX, &tree.target_level))

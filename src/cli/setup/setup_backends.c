@@ -113,7 +113,7 @@ void setup_backends_print_advice(const struct setup *s)
 {
 	if (setup_backends_are_converted(s))
 		(void)printf(
-			"\nBackends are restricted as soon as all hosts have their files, and `roost status` shows the progress.\n"
+			"\nBackends are restricted as soon as all hosts have their files, and `roost status` has a notice until then.\n"
 			"From then on, a restore brings back passwords only together with %s/passwords/" BACKENDS_LOGIN_SECRET
 			".\n%s\n",
 			s->dir,

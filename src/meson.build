@@ -116,7 +116,7 @@ layer_uses = {
   'frontend/jmap': ['frontend/call'],
   'frontend/dav': ['frontend/call'],
   'frontend/web': ['frontend/login', 'frontend/http'],
-  'frontend/path': ['jmap', 'frontend/lmtp'],
+  'frontend/path': ['frontend/lmtp'],
   'frontend/mta': ['mta', 'frontend/path'],
   'frontend/policy': ['sending', 'frontend/mta'],
   'frontend/queue': ['postfix', 'frontend/core'],

@@ -1,7 +1,8 @@
 /* submission_notice.c - the message that a user gets about recipients that a submission has not reached. It includes
  * the original, because the user may have no other copy. Addresses and replies are free of control characters. */
-#include "compose_field.h"
+#include "chars.h"
 #include "json_values.h"
+#include "mime_encode.h"
 #include "submission_private.h"
 
 static const char *reply_for_recipient(const json_t *object, const json_t *recipient)
@@ -35,7 +36,7 @@ void submission_notice_write(struct buffer *to, const json_t *job, bool is_recov
 	size_t i;
 
 	buffer_add_str(to, "Date: ");
-	compose_date(to, now, 0);
+	mime_encode_date(to, now, 0);
 	buffer_addf(
 		to,
 		"\r\nFrom: Mail Delivery System <postmaster@%.*s>\r\nTo: %.*s\r\nSubject: Your message was %snot delivered\r\n"

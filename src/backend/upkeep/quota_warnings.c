@@ -10,16 +10,16 @@
 
 #include "account_records.h"
 #include "clock.h"
-#include "compose_field.h"
 #include "import.h"
 #include "mailbox_tree.h"
+#include "mime_encode.h"
 #include "move_gate.h"
 #include "new_message.h"
 #include "own_address.h"
 #include "quota.h"
 #include "registry.h"
-#include "work_survey.h"
 #include "words.h"
+#include "work_survey.h"
 
 #define QUOTA_WARNING_DELAY_MS 500
 #define QUOTA_WARNING_RETRY_MS 5000
@@ -163,7 +163,7 @@ static struct bytes quota_warning_text(struct backend *b, const struct quota_sta
 	const char *text;
 
 	registry_end(&t);
-	compose_date(&date, clock_wall_s(), 0);
+	mime_encode_date(&date, clock_wall_s(), 0);
 	text = arena_printf(
 		a,
 		"Date: %.*s\r\nFrom: Mail System <postmaster@%.*s>\r\nTo: <%.*s>\r\nSubject: Your mailbox is %s\r\n"

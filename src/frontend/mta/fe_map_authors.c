@@ -1,6 +1,6 @@
 /* fe_map_authors.c - reads a From or Sender field for the signer, by the same rule as JMAP's submissions. */
-#include "email_header.h"
 #include "fe_map_private.h"
+#include "mime_forms.h"
 
 /* KEY is the body of the field. The value has one address a line. A malformed field is not found. */
 enum fe_address_result fe_map_authors(struct fe_lookup *l, struct bytes key, struct buffer *value)

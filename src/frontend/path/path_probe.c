@@ -8,9 +8,9 @@
 
 #include "alloc.h"
 #include "clock.h"
-#include "compose_field.h"
 #include "fe_lmtp_relay.h"
 #include "lmtp_reply.h"
+#include "mime_encode.h"
 #include "path_private.h"
 #include "probe_address.h"
 
@@ -59,7 +59,7 @@ static bool submit_probe(const struct frontend *fe, struct client_stream *smtp, 
 
 	if (domain == NULL)
 		return fault_set(why, FAULT_OPERATOR, "the frontend has no defaultdomain");
-	compose_date(&date, clock_wall_s(), 0);
+	mime_encode_date(&date, clock_wall_s(), 0);
 	to = arena_printf(&a, PROBE_ADDRESS_PREFIX "%s@%s", probe->id, domain);
 	text = arena_printf(&a,
 	                    "From: <postmaster@%s>\r\nTo: <%s>\r\nSubject: Probe of the mail path\r\nDate: %.*s\r\n"

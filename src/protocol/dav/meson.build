@@ -1,6 +1,5 @@
 layer_sources += files(
   'dav_condition.c',
-  'collection_rights.c',
   'dav_path.c',
   'dav_propstat.c',
   'dav_wire.c',

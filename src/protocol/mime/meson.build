@@ -9,6 +9,7 @@ layer_sources += files(
   'mime_decode.c',
   'mime_encode.c',
   'mime_envelope.c',
+  'mime_forms.c',
   'mime_fuzzy.c',
   'mime_header.c',
   'mime_headline.c',

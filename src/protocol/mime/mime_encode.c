@@ -1,8 +1,11 @@
 /* mime_encode.c - encoded words and the sections of parameters never split a character. */
 #include "mime_encode.h"
 
+#include <stdlib.h>
+
 #include "base64.h"
 #include "mime_syntax.h"
+#include "utc.h"
 
 #define WORD_BYTES 39      /* in an encoded word, which then fits behind "Subject: " */
 #define PARAMETER_BYTES 18 /* in one section of a parameter */
@@ -120,4 +123,12 @@ void mime_encode_base64(struct buffer *to, struct bytes content)
 		base64_encode(to, bytes_sub(content, 0, line_bytes));
 		buffer_add_str(to, "\r\n");
 	}
+}
+
+void mime_encode_date(struct buffer *to, int64_t seconds, int zone)
+{
+	char text[UTC_TEXT];
+
+	utc_text(seconds + zone * 60, "%a, %d %b %4Y %H:%M:%S", text);
+	buffer_addf(to, "%s %c%02d%02d", text, zone < 0 ? '-' : '+', abs(zone) / 60, abs(zone) % 60);
 }

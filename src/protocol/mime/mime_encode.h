@@ -26,5 +26,7 @@ void mime_encode_parameter(struct buffer *to, struct bytes name, struct bytes va
 void mime_encode_quoted_printable(struct buffer *to, struct bytes line);
 /* Append CONTENT in lines of base64, each with its line end. */
 void mime_encode_base64(struct buffer *to, struct bytes content);
+/* Append a date-time (RFC 5322 section 3.3). ZONE is in minutes east of UTC. */
+void mime_encode_date(struct buffer *to, int64_t seconds, int zone);
 
 #endif

@@ -1,6 +1,7 @@
 layer_sources += files(
   'acl.c',
   'acl_words.c',
+  'collection_rights.c',
   'list_pattern.c',
   'mailbox_access.c',
   'names.c',

@@ -3,6 +3,7 @@
 
 #include "compose_content.h"
 #include "compose_field.h"
+#include "mime_encode.h"
 #include "mime_syntax.h"
 #include "utf8.h"
 #include "words.h"
@@ -179,7 +180,7 @@ static bool write_mdn_header(struct call *c, const struct mdn_source *s, struct 
 		                            json_pack("{sO}", "email",
 		                                      json_object_get(json_array_get(s->recipients, i), "email")));
 	buffer_add_str(to, "Date: ");
-	compose_date(to, s->now, 0);
+	mime_encode_date(to, s->now, 0);
 	buffer_addf(to, "\r\nMessage-ID: <%s%.*s>\r\nAuto-Submitted: auto-replied\r\nMIME-Version: 1.0\r\n", s->unique,
 	            BYTES_FMT(bytes_from(address, bytes_rfind(address, '@'))));
 	return write_mdn_field(c, to, "From", EMAIL_AS_ADDRESSES, from) &&

@@ -3,6 +3,7 @@
 #include "compose_field.h"
 #include "email_header.h"
 #include "jmap_sending.h"
+#include "mime_encode.h"
 #include "mime_syntax.h"
 #include "site_fields.h"
 #include "words.h"
@@ -60,7 +61,7 @@ static void write_outgoing_message(struct submission_draft *d)
 
 	if (mime_field(header, "Date").p == NULL) {
 		buffer_add_str(&d->outgoing, "Date: ");
-		compose_date(&d->outgoing, d->release, 0);
+		mime_encode_date(&d->outgoing, d->release, 0);
 		buffer_add_str(&d->outgoing, "\r\n");
 	}
 	if (mime_field(header, "Message-ID").p == NULL)

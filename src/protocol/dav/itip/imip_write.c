@@ -125,7 +125,7 @@ static bool add_letter_header(struct imip_writer *w)
 	                      json_pack("[o]", new_letter_address(vproperty_parameter(w->author, "CN"), l->sender))) &&
 	     add_letter_field(w, "Subject", EMAIL_AS_TEXT, jmap_string(headline_of_letter(w)));
 	buffer_add_str(w->to, "Date: ");
-	compose_date(w->to, l->date, 0);
+	mime_encode_date(w->to, l->date, 0);
 	buffer_addf(w->to, "\r\nMessage-ID: <%s@%.*s>\r\nAuto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n",
 	            l->id, BYTES_FMT(bytes_is_ascii(domain) ? domain : BYTES_LIT("calendar.invalid")));
 	return ok;

@@ -8,6 +8,7 @@
 
 #include "compose_private.h"
 #include "mime.h"
+#include "mime_encode.h"
 
 #define MAX_NAMED_PROBLEMS 50
 #define MAX_VALUE_FIELD_BYTES 1024 /* of JSON; each part that uses the body value reads it again */
@@ -191,7 +192,7 @@ static void insert_missing_fields(struct composer *x, const struct header_draft 
 	}
 	if (json_object_get(h->names, "date") == NULL) {
 		buffer_add_str(&fields, "Date: ");
-		compose_date(&fields, x->in->now, 0);
+		mime_encode_date(&fields, x->in->now, 0);
 		buffer_add_str(&fields, "\r\n");
 	}
 	if (json_object_get(h->names, "mime-version") == NULL)

@@ -9,7 +9,6 @@
 #include "mime_encode.h"
 #include "mime_syntax.h"
 #include "names.h"
-#include "utc.h"
 #include "utf8.h"
 
 #define ADDRESS_SPECIALS "()<>[]:;@\\,\""
@@ -30,14 +29,6 @@ struct bytes compose_without_brackets(struct bytes text)
 {
 	text = bytes_trim(text);
 	return text.n > 1 && text.p[0] == '<' && text.p[text.n - 1] == '>' ? bytes_sub(text, 1, text.n - 2) : text;
-}
-
-void compose_date(struct buffer *to, int64_t seconds, int zone)
-{
-	char text[UTC_TEXT];
-
-	utc_text(seconds + zone * 60, "%a, %d %b %4Y %H:%M:%S", text);
-	buffer_addf(to, "%s %c%02d%02d", text, zone < 0 ? '-' : '+', abs(zone) / 60, abs(zone) % 60);
 }
 
 /* ---- text ---- */
@@ -251,7 +242,7 @@ static const char *write_date_form(struct buffer *body, const json_t *value)
 
 	if (!jmap_read_date(value, &seconds, &zone))
 		return "must be a Date";
-	compose_date(body, seconds, zone);
+	mime_encode_date(body, seconds, zone);
 	return NULL;
 }
 

@@ -14,8 +14,6 @@ const char *compose_field(struct buffer *to, const struct email_field *field, co
 const char *compose_folded_field(struct buffer *to, struct bytes name, struct bytes body);
 /* TEXT without white space, and then without one pair of angle brackets, around it. */
 struct bytes compose_without_brackets(struct bytes text);
-/* Append a date-time (RFC 5322 section 3.3). ZONE is in minutes east of UTC. */
-void compose_date(struct buffer *to, int64_t seconds, int zone);
 /* Whether TEXT is not empty, and has neither control characters nor spaces nor any of EXCLUDED. */
 bool compose_is_word(struct bytes text, const char *excluded);
 

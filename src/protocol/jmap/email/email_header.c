@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "arena_grow.h"
 #include "chars.h"
 #include "email_text.h"
 #include "jmap_json.h"
@@ -17,90 +16,7 @@ struct address_walk {
 	struct buffer text; /* first, since the function gets a pointer to it */
 	struct buffer *json;
 	bool has_groups, is_in_group;
-	struct arena *arena;
-	struct email_address *at;
-	size_t count, cap;
 };
-
-static bool needs_quotes(struct bytes local)
-{
-	for (size_t i = 0; i < local.n; i++) {
-		if (local.p[i] <= ' ' || strchr("()<>@,;:\\\"[]", local.p[i]) != NULL)
-			return true;
-	}
-	return false;
-}
-
-static void add_local_part(struct buffer *to, struct bytes local)
-{
-	if (needs_quotes(local))
-		buffer_add_quoted(to, local);
-	else
-		buffer_add(to, local);
-}
-
-/* The result is lent by SCRATCH. */
-static struct email_address decode_address(const struct mime_address *a, struct buffer *scratch)
-{
-	size_t n;
-
-	buffer_clear(scratch);
-	email_decode_text(a->name, scratch);
-	n = scratch->n;
-	if (a->host.n > 0) {
-		add_local_part(scratch, a->mailbox);
-		buffer_add_u8(scratch, '@');
-	}
-	buffer_add(scratch, a->host.n > 0 ? a->host : a->mailbox);
-	return (struct email_address){ bytes_trim(bytes_sub(buffer_bytes(scratch), 0, n)),
-		                       bytes_from(buffer_bytes(scratch), n) };
-}
-
-static void collect_address(struct buffer *walk, const struct mime_address *a)
-{
-	struct address_walk *w = (struct address_walk *)walk;
-	struct email_address address;
-
-	if (a->host.p == NULL)
-		return;
-	address = decode_address(a, &w->text);
-	w->at = arena_grow(w->arena, w->at, w->count, &w->cap, sizeof(*w->at));
-	w->at[w->count++] = (struct email_address){ arena_copy(w->arena, address.name),
-		                                    arena_copy(w->arena, address.email) };
-}
-
-struct email_address *email_addresses(struct bytes body, struct arena *a, size_t *count_r)
-{
-	struct address_walk w = { .arena = a };
-
-	mime_each_address(body, collect_address, &w.text);
-	buffer_fini(&w.text);
-	*count_r = w.count;
-	return w.at;
-}
-
-bool email_shows_only(struct bytes body, const struct email_address *addresses, size_t count, struct arena *a)
-{
-	struct cursor c = cursor_of(body);
-	struct bytes quoted;
-	size_t next = 0;
-
-	for (mime_skip_cfws(&c); !cursor_at_end(&c); mime_skip_cfws(&c)) {
-		const size_t offset = (size_t)(c.p - body.p);
-		struct bytes address;
-		size_t at;
-
-		if (mime_take_quoted(&c, a, &quoted) || *c.p++ != '@')
-			continue;
-		if (next == count)
-			return false;
-		address = addresses[next++].email;
-		at = bytes_rfind(address, '@');
-		if (at > offset || !bytes_starts(bytes_from(body, offset - at), address))
-			return false;
-	}
-	return next == count;
-}
 
 static void close_address_group(struct address_walk *w)
 {
@@ -113,7 +29,7 @@ static void open_address_group(struct address_walk *w, struct bytes name)
 {
 	json_sep(w->json);
 	buffer_add_str(w->json, "{\"name\":");
-	email_write_optional(w->json, decode_address(&(struct mime_address){ .name = name }, &w->text).name);
+	email_write_optional(w->json, email_decode_address(&(struct mime_address){ .name = name }, &w->text).name);
 	buffer_add_str(w->json, ",\"addresses\":[");
 	w->is_in_group = true;
 }
@@ -145,7 +61,7 @@ static void write_email_address(struct buffer *walk, const struct mime_address *
 	}
 	if (w->has_groups && !w->is_in_group)
 		open_address_group(w, BYTES_NONE);
-	address = decode_address(a, &w->text);
+	address = email_decode_address(a, &w->text);
 	json_sep(w->json);
 	buffer_add_str(w->json, "{\"name\":");
 	email_write_optional(w->json, address.name);

@@ -4,6 +4,7 @@
 
 #include "arena.h"
 #include "buffer.h"
+#include "mime_forms.h"
 
 enum email_form {
 	EMAIL_AS_RAW,
@@ -32,15 +33,5 @@ bool email_is_field_name(struct bytes name);
 void email_write_field(struct buffer *to, struct bytes header, const struct email_field *field);
 /* Append all fields of HEADER as a list of EmailHeader objects. */
 void email_write_headers(struct buffer *to, struct bytes header);
-
-struct email_address {
-	struct bytes name;  /* in the Text form; empty: it has none */
-	struct bytes email; /* with its local part quoted if necessary. It is not validated */
-};
-/* The addresses in the BODY of a field, without their groups, in A. */
-struct email_address *email_addresses(struct bytes body, struct arena *a, size_t *count_r);
-/* Our parser repairs or skips what is malformed, and a recipient's may do that differently. This returns whether each @
- * of BODY, outside quotes and comments, is that of the next of its ADDRESSES, spelled in the same way. */
-bool email_shows_only(struct bytes body, const struct email_address *addresses, size_t count, struct arena *a);
 
 #endif

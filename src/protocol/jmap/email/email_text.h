@@ -3,14 +3,12 @@
 #define ROOST_PROTOCOL_JMAP_EMAIL_TEXT_H
 
 #include "mime.h"
+#include "mime_forms.h"
 
 /* Append TEXT as a JSON string, without NUL. Bytes that are not UTF-8, and noncharacters, become U+FFFD. */
 void email_write_string(struct buffer *to, struct bytes text);
 /* The same, but null if TEXT is empty. */
 void email_write_optional(struct buffer *to, struct bytes text);
-
-/* Append the BODY of a field in the Text form (RFC 8621 section 4.1.2.2), as UTF-8. */
-void email_decode_text(struct bytes body, struct buffer *to);
 
 /* A part's ENTITY is its header and its body. */
 struct bytes email_entity(struct bytes message, const struct mime_part *part);

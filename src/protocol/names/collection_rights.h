@@ -1,6 +1,6 @@
 /* collection_rights.h - what a user may do in a calendar, an address book or their homes. Pure. */
-#ifndef ROOST_PROTOCOL_DAV_COLLECTION_RIGHTS_H
-#define ROOST_PROTOCOL_DAV_COLLECTION_RIGHTS_H
+#ifndef ROOST_PROTOCOL_NAMES_COLLECTION_RIGHTS_H
+#define ROOST_PROTOCOL_NAMES_COLLECTION_RIGHTS_H
 
 #include "names.h"
 

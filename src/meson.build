@@ -77,9 +77,10 @@ layer_uses = {
   'engine/member': ['base', 'mime', 'trace', 'names', 'mupdate', 'replica', 'net', 'auth', 'objects', 'store', 'peer', 'registry', 'accounts'],
   'engine/converter': ['base', 'sandbox', 'mime', 'store'],
   'engine/indexer': ['base', 'mime', 'fulltext', 'store', 'converter'],
-  'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts', 'dav'],
+  'mail': ['base', 'trace', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'fulltext', 'converter', 'indexer', 'registry', 'accounts'],
+  'mail/collections': ['base', 'mime', 'names', 'search', 'mupdate', 'net', 'auth', 'store', 'peer', 'member', 'registry', 'accounts', 'mail', 'dav'],
 
-  'backend/core': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'jmap', 'call', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'runner', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'dav', 'postfix'],
+  'backend/core': ['base', 'trace', 'mime', 'names', 'search', 'imap', 'sieve', 'lmtp', 'pop3', 'managesieve', 'call', 'http', 'mupdate', 'csync', 'net', 'client', 'auth', 'groups', 'login', 'session', 'fulltext', 'store', 'imported', 'peer', 'admin', 'role', 'member', 'converter', 'indexer', 'mail', 'registry', 'runner', 'accounts', 'audit', 'sending', 'sources', 'tokens', 'postfix'],
   'backend/background': ['backend/core'],
   'backend/call': ['backend/core'],
   'backend/queue': ['backend/background'],
@@ -92,13 +93,13 @@ layer_uses = {
   'backend/cyrus': ['backend/delivery', 'backend/move'],
   'backend/upkeep': ['backend/addresses'],
   'backend/managesieve': ['backend/delivery'],
-  'backend/jmap': ['backend/call', 'backend/managesieve'],
-  'backend/dav': ['backend/call', 'backend/delivery'],
-  'backend/admin': ['backend/cyrus', 'backend/jmap'],
-  'backend/lmtp': ['backend/dav'],
+  'backend/admin': ['backend/call', 'backend/cyrus'],
+  'backend/lmtp': ['backend/delivery'],
   'backend/pop3': ['backend/accounts'],
-  'backend/imap': ['backend/cyrus', 'backend/jmap'],
-  'backend': ['backend/upkeep', 'backend/admin', 'backend/lmtp', 'backend/pop3', 'backend/imap'],
+  'backend/imap': ['backend/call', 'backend/cyrus'],
+  'backend': ['backend/upkeep', 'backend/managesieve', 'backend/admin', 'backend/lmtp', 'backend/pop3', 'backend/imap'],
+  'backend/jmap': ['jmap', 'mail/collections', 'backend/call', 'backend/managesieve'],
+  'backend/dav': ['jmap', 'mail/collections', 'backend/call', 'backend/delivery'],
 
   'frontend/locations': ['base', 'names', 'mupdate', 'net', 'kv', 'grants', 'peer', 'registry', 'accounts', 'auth'],
   'frontend/core': ['trace', 'mime', 'search', 'imap', 'lmtp', 'pop3', 'managesieve', 'call', 'sieve', 'client', 'login', 'session', 'admin', 'role', 'runner', 'audit', 'sources', 'tokens', 'channel', 'groups', 'frontend/locations'],
@@ -162,7 +163,7 @@ layer_uses = {
 }
 
 # The layers that supply the rows of wings.c. No layer of a daemon's core uses them.
-wing_layers = ['frontend/jmap', 'frontend/dav', 'frontend/site']
+wing_layers = ['backend/jmap', 'backend/dav', 'frontend/jmap', 'frontend/dav', 'frontend/site']
 
 embed_files = find_program('embed-files')
 group_sources = find_program('group-sources')

@@ -7,12 +7,11 @@
 
 #include <stdlib.h>
 
-#include "account_watch.h"
 #include "alloc.h"
 #include "archive.h"
 #include "attachment_text.h"
+#include "backend_assembly.h"
 #include "backend_private.h"
-#include "calendar_jobs.h"
 #include "catch_up.h"
 #include "config_advice.h"
 #include "converter.h"
@@ -35,7 +34,6 @@
 #include "partition_search.h"
 #include "peer_link.h"
 #include "pop3_session.h"
-#include "push_service.h"
 #include "receiver.h"
 #include "registry_survey.h"
 #include "role.h"
@@ -48,6 +46,14 @@
 #include "user_jobs_run.h"
 #include "user_remains_sweep.h"
 #include "wind_down.h"
+
+struct backend_process {
+	struct backend backend; /* first, so that the role's argument points to both */
+	struct backend_assembly assembly;
+};
+
+static const struct backend_wing *const no_wings[] = { NULL };
+static const struct backend_wing *const *backend_wings = no_wings;
 
 /* member_events: on the writer thread. */
 
@@ -62,7 +68,8 @@ static void on_serving(void *arg, bool may_serve)
 
 	move_reports_set_serving(b->move_reports, may_serve);
 	catch_up_set_serving(b->catch_up, may_serve);
-	push_service_set_serving(b->push_service, may_serve);
+	BACKEND_WINGS_EACH (wing, b, set_serving)
+		wing->set_serving(b, may_serve);
 	background_set_serving(may_serve);
 	for (size_t i = 0; !may_serve && i < b->loops.count; i++)
 		shard_notice(&b->shards[i], NOTICE_NOT_MASTER);
@@ -273,15 +280,16 @@ static bool is_known_server(void *arg, const char *name)
 
 static bool begin(void *arg, struct fault *why)
 {
-	struct backend *b = arg;
+	struct backend_process *process = arg;
+	struct backend *b = &process->backend;
 
 	b->loops = b->role->loops;
 	b->shards = must_calloc(b->loops.count, sizeof(*b->shards));
 	b->shard_count = b->loops.count;
 	for (size_t i = 0; i < b->shard_count; i++)
 		shard_init(&b->shards[i], &b->mail, b->loops.at[i]);
-	b->account_watches = account_watches_new(b);
-	b->push_service = push_service_new(b);
+	BACKEND_WINGS_EACH (wing, b, begin)
+		wing->begin(b);
 	b->move_gate = move_gate_new(b);
 	b->lists = lists_new(b->cfg);
 	b->move_source = move_source_new(b);
@@ -296,8 +304,8 @@ static bool begin(void *arg, struct fault *why)
 	b->witness = witness_start(b->cfg);
 	b->domains = domains_new(b);
 	b->job_queue = job_queue_new(b);
-	outbox_start(b, calendar_job_kinds);
-	background_start(b, background_rows);
+	outbox_start(b);
+	background_start(b, process->assembly.jobs);
 	return start_member(b, why);
 }
 
@@ -385,7 +393,8 @@ static void stop(void *arg)
 		log_event(LOG_INFO, "backend.role.stopping");
 	atomic_store(&b->is_stopping, true);
 	outbox_stop(b->outbox);
-	push_service_stop(b->push_service);
+	BACKEND_WINGS_EACH (wing, b, stop)
+		wing->stop(b);
 	if (b->watch != NULL)
 		loop_watch_stop(b->watch);
 	if (b->user_jobs != NULL)
@@ -424,8 +433,8 @@ static bool close_disk(void *arg, struct fault *why)
 	server_addresses_free(&b->server_addresses);
 	job_queue_free(&b->job_queue);
 	outbox_free(&b->outbox);
-	push_service_free(&b->push_service);
-	account_watches_free(&b->account_watches);
+	BACKEND_WINGS_EACH (wing, b, close)
+		wing->close(b);
 	lists_free(&b->lists);
 	domains_free(&b->domains);
 	move_record_close(&b->move_record);
@@ -472,7 +481,6 @@ static const struct role_class backend_class = {
 	.serves_people = true,
 	.admin = { .role = backend_role_name, .status_json = backend_status_json, .metrics = backend_metrics },
 	.conditions = backend_conditions,
-	.checks = backend_checks,
 	.check_host = own_partitions_check,
 	.open = open_disk,
 	.begin = begin,
@@ -485,6 +493,11 @@ static const struct role_class backend_class = {
 	.close = close_disk,
 };
 
+void backend_set_wings(const struct backend_wing *const *wings)
+{
+	backend_wings = wings;
+}
+
 int backend_witness(int argc, char **argv)
 {
 	return witness_main(argc, argv);
@@ -492,14 +505,19 @@ int backend_witness(int argc, char **argv)
 
 void backend_examine(const struct config *config, struct fault_list *to)
 {
-	role_examine(&backend_class, config, to);
+	struct backend_assembly a;
+
+	backend_assemble(&a, &backend_class, backend_wings);
+	role_examine(&a.class, config, to);
 }
 
 void backend_examine_host(const struct config *config, struct fault_list *to)
 {
+	struct backend_assembly a;
 	struct fault why;
 
-	role_examine_host(&backend_class, config, to);
+	backend_assemble(&a, &backend_class, backend_wings);
+	role_examine_host(&a.class, config, to);
 	if (!lists_check_searches(config, &why))
 		fault_list_add(to, &why);
 	if (!converter_check_host(config, &why))
@@ -508,11 +526,14 @@ void backend_examine_host(const struct config *config, struct fault_list *to)
 
 bool backend_run(const struct config *config, struct fault *why)
 {
-	struct backend *b = must_calloc(1, sizeof(*b));
+	struct backend_process *process = must_calloc(1, sizeof(*process));
+	struct backend *b = &process->backend;
 	bool ok;
 
+	backend_assemble(&process->assembly, &backend_class, backend_wings);
 	b->cfg = config;
-	b->call_tables = backend_call_tables;
+	b->wings = backend_wings;
+	b->call_tables = process->assembly.calls;
 	b->server = config_string(config, "servername");
 	b->member = config_string(config, "member");
 	b->stores = &b->own.set;
@@ -520,12 +541,12 @@ bool backend_run(const struct config *config, struct fault *why)
 	backend_take_limits(b);
 	recent_init(&b->recent);
 	(void)pthread_rwlock_init(&b->member_lock, NULL);
-	ok = role_run(&backend_class, b, config, why);
+	ok = role_run(&process->assembly.class, process, config, why);
 	scripts_free(&b->scripts);
 	recent_fini(&b->recent);
 	mail_server_fini(&b->mail);
 	(void)pthread_rwlock_destroy(&b->member_lock);
 	backend_free_limits(b);
-	free(b);
+	free(process);
 	return ok;
 }

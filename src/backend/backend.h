@@ -6,6 +6,11 @@
 #include "config.h"
 #include "fault.h"
 
+/* The rows of the wings (backend_wing.h), which are in libraries of their own. */
+extern const struct backend_wing backend_jmap_wing, backend_dav_wing;
+/* WINGS ends with NULL, and is not copied. Call this first; without it, only the core runs. */
+void backend_set_wings(const struct backend_wing *const *wings);
+
 /* Run the role on this thread until SIGTERM or SIGINT; SIGHUP re-reads certificates. CONFIG lives until this returns.
  * False with WHY where it could not start (nothing is left open), or its disk failed and it ended in order; true after
  * any other end. */

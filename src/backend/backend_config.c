@@ -10,7 +10,6 @@
 #include "mail_mailbox.h"
 #include "outbox.h"
 #include "placement.h"
-#include "push_target.h"
 #include "quota_warnings.h"
 #include "scripts.h"
 #include "server_entries.h"
@@ -44,7 +43,6 @@ config_check_fn *const backend_checks[] = {
 	mail_check_default_acl,
 	member_check_config,
 	converter_check,
-	push_target_check_config,
 	NULL,
 };
 

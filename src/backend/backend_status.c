@@ -3,12 +3,12 @@
 
 #include "archive.h"
 #include "attachment_text.h"
+#include "backend_wing.h"
 #include "catch_up.h"
 #include "indexer.h"
 #include "json.h"
 #include "metric.h"
 #include "outbox.h"
-#include "push_service.h"
 #include "receiver.h"
 #include "registry_backup.h"
 #include "role.h"
@@ -116,7 +116,8 @@ void backend_status_json(void *arg, struct buffer *to)
 		outbox_problems_json(b->outbox, to);
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
-		push_service_status_json(b->push_service, to);
+		BACKEND_WINGS_EACH (wing, b, status_json)
+			wing->status_json(b, to);
 		receiver_status_json(b, to);
 		catch_up_status_json(b->catch_up, to);
 		json_key_u64(to, "sieve_failing_scripts", script_watch_count());

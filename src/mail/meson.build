@@ -19,4 +19,4 @@ layer_sources += files(
   'upload_pace.c',
   'watchers.c',
 )
-layer_dirs = ['collections', 'ledger', 'mailboxes', 'messages', 'query']
+layer_dirs = ['ledger', 'mailboxes', 'messages', 'query']

@@ -6,7 +6,7 @@ fuzz_targets = {
   'bucket': ['base', 'objects', 'store'],
   'checkpoint': ['base', 'mime', 'imap', 'kv', 'store'],
   'attachment_text': ['base', 'mime', 'converter'],
-  'collection': ['base', 'dav', 'mail'],
+  'collection': ['base', 'mail/collections'],
   'config': ['base'],
   'dav_request': ['base', 'dav'],
   'dns_reply': ['base', 'cli'],

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "address_books.h"
 #include "alloc.h"
+#include "backend_wing.h"
 #include "clock.h"
 #include "file.h"
 #include "groups.h"
@@ -34,7 +34,6 @@ struct cached_list {
 };
 
 struct lists {
-	struct address_cache *books;
 	pthread_mutex_t lock; /* guards all below */
 	struct map cached;    /* search and user -> struct cached_list, owned */
 	struct list by_age;
@@ -320,36 +319,16 @@ bool lists_members(struct backend *b, struct bytes user, struct bytes name, stru
 	return false;
 }
 
-static struct bytes find_book_member(const void *addresses, struct bytes value)
-{
-	return book_addresses_find(addresses, value);
-}
-
 bool lists_book_members(struct backend *b, struct book_list_request *q, struct bytes name,
                         struct sieve_members *members_r, struct fault *why)
 {
-	const struct bytes given = bytes_from(short_list_name(name), LISTS_BOOK.n);
-	const bool is_default = bytes_equal_nocase_str(given, "default");
-	const struct book_addresses *addresses;
-	struct buffer decoded = { 0 };
-	struct mailbox book;
-	bool is_found;
+	const struct bytes list = short_list_name(name);
 
-	if (!bytes_starts_nocase(short_list_name(name), LISTS_BOOK))
+	if (!bytes_starts_nocase(list, LISTS_BOOK))
 		return false;
-	mime_decode_escapes(given, '%', false, &decoded);
-	is_found = q->root.n > 0 && (is_default ? address_book_default(q->view, q->root, &book)
-	                                        : address_book_named(q->view, q->root, buffer_bytes(&decoded), &book));
-	buffer_fini(&decoded);
-	if (store_view_has_failed(q->view))
-		return fault_set(why, FAULT_TRANSIENT, "the address books cannot be read");
-	if (!is_found)
-		return is_default; /* everybody has that one */
-	addresses = address_book_addresses(b->lists->books, q->view, &book, q->until_ns, q->arena, why);
-	q->is_unfinished = addresses == NULL && why->kind == FAULT_NONE;
-	if (addresses != NULL)
-		*members_r = (struct sieve_members){ book_addresses_text(addresses), find_book_member, addresses };
-	return addresses != NULL;
+	BACKEND_WINGS_EACH (wing, b, book_members)
+		return wing->book_members(b, q, bytes_from(list, LISTS_BOOK.n), members_r, why);
+	return false;
 }
 
 struct lists *lists_new(const struct config *c)
@@ -361,7 +340,6 @@ struct lists *lists_new(const struct config *c)
 		log_event(LOG_WARNING, "groups.config.wrong", LOG_FAULT(&why));
 	(void)pthread_mutex_init(&l->lock, NULL);
 	list_init(&l->by_age);
-	l->books = address_cache_new();
 	return l;
 }
 
@@ -369,7 +347,6 @@ void lists_free(struct lists **l)
 {
 	if (*l == NULL)
 		return;
-	address_cache_free(&(*l)->books);
 	shrink_lists(*l, 0);
 	map_fini(&(*l)->cached);
 	(void)pthread_mutex_destroy(&(*l)->lock);

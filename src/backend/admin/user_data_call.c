@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "account.h"
+#include "backend_wing.h"
 #include "catch_up.h"
 #include "dav_records.h"
-#include "jmap_sending.h"
+#include "json_get.h"
 #include "registry.h"
 #include "user_data_wire.h"
 #include "user_plan.h"
@@ -151,25 +153,32 @@ static bool add_feed(struct call *c, json_t *response)
 	return change.value.n == 0 || submit_for_call(c, &in);
 }
 
+static const struct user_data_action core_actions[] = {
+	{ "deletions", list_deletions, false },
+	{ "return_remains", return_remains, false },
+	{ "subscribe", add_user_subscription, true },
+	{ "add_feed", add_feed, true },
+	{ 0 },
+};
+
+static const struct user_data_action *find_user_data_action(const struct user_data_action *table, struct bytes name)
+{
+	while (table->name != NULL && !bytes_equal_str(name, table->name))
+		table++;
+	return table->name != NULL ? table : NULL;
+}
+
 static bool serve_user_data(struct call *c)
 {
-	static const struct {
-		const char *name;
-		bool (*run)(struct call *c, json_t *response);
-		bool needs_home;
-	} actions[] = {
-		{ "deletions", list_deletions, false },           { "return_remains", return_remains, false },
-		{ "subscribe", add_user_subscription, true },     { "identities", identity_read_records, true },
-		{ "add_identities", identity_add_records, true }, { "add_feed", add_feed, true },
-	};
+	const struct bytes name = text_argument(c, "action");
+	const struct user_data_action *action = find_user_data_action(core_actions, name);
 	json_t *response = call_keep(c, json_object());
 
-	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
-		if (bytes_equal_str(text_argument(c, "action"), actions[i].name) &&
-		    strlen(c->head.user_id) == ACCOUNT_ID_LENGTH && (c->is_owner || !actions[i].needs_home))
-			return actions[i].run(c, response) && call_respond(c, NULL, json_incref(response));
-	}
-	return call_fail(c, "unknownMethod", "there is no such action for this account");
+	BACKEND_WINGS_EACH (wing, c->backend, user_data_actions)
+		action = action != NULL ? action : find_user_data_action(wing->user_data_actions, name);
+	if (action == NULL || strlen(c->head.user_id) != ACCOUNT_ID_LENGTH || (action->needs_home && !c->is_owner))
+		return call_fail(c, "unknownMethod", "there is no such action for this account");
+	return action->run(c, response) && call_respond(c, NULL, json_incref(response));
 }
 
 const struct call_handler user_data_calls[] = {

@@ -1,8 +1,9 @@
 /* background.h - a master's recurring work: jobs of the runner (runner.h) that follow terms and commits.
  *
- * background_rows.c lists them. When such a job is due and the member serves clients, its function is called as a task
- * (task.h). A run that returns false is repeated, and counts as a failure if the task has a fault then. A replica
- * ignores events, so a job must find its unfinished work in the store or the registry when a term begins.
+ * backend_assembly.c and the wings' rows list them. When such a job is due and the member serves clients, its function
+ * is called as a task (task.h). A run that returns false is repeated, and counts as a failure if the task has a fault
+ * then. A replica ignores events, so a job must find its unfinished work in the store or the registry when a term
+ * begins.
  *
  * A process has one backend, so a job keeps its state in static variables, and frees nothing at the end. State that
  * only its runs use needs no lock. State that is valid for one term is stored with the number of background_term(). */

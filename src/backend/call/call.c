@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "account.h"
-#include "jmap_limits.h"
 #include "ledger.h"
 #include "log.h"
 #include "registry.h"
@@ -50,9 +49,9 @@ bool call_charge(struct call *c, enum call_memory use, size_t bytes)
 
 bool call_respond_text(struct call *c, const char *name, struct bytes arguments)
 {
-	if (c->responses.n + arguments.n > JMAP_MAX_RESPONSE_BYTES)
+	if (c->responses.n + arguments.n > CALL_MAX_RESPONSE_BYTES)
 		return call_fail(c, "requestTooLarge", "The response would have more than %u bytes.",
-		                 JMAP_MAX_RESPONSE_BYTES);
+		                 CALL_MAX_RESPONSE_BYTES);
 	call_write_response(&c->responses, name != NULL ? name : c->head.method, arguments);
 	return true;
 }

@@ -18,6 +18,8 @@
 #include "json_values.h"
 #include "mail_task.h"
 
+#define CALL_MAX_RESPONSE_BYTES (64u << 20)
+
 enum call_memory { CALL_MEMORY_BLOB, CALL_MEMORY_RESPONSE, CALL_MEMORY_USES };
 
 struct call {
@@ -52,6 +54,8 @@ enum call_flag {
 	CALL_PERSONAL = 1 << 0,    /* outside the user's own account it fails with accountNotSupportedByMethod */
 	CALL_FOR_ADMINS = 1 << 1,  /* administrators may send it too */
 	CALL_FOR_SERVERS = 1 << 2, /* other servers may send it too */
+	CALL_DAV_TICKET = 1 << 3,  /* its ticket is from a login to DAV instead of JMAP */
+	CALL_NO_TICKET = 1 << 4,   /* it needs none, because its handler demands a secret that only this server knows */
 };
 
 /* A row of a table that ends with a NULL method. */

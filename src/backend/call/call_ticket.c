@@ -5,7 +5,6 @@
 #include "account.h"
 #include "backend_private.h"
 #include "call.h"
-#include "dav_wire.h"
 #include "log.h"
 #include "login_ticket.h"
 #include "registry.h"
@@ -43,13 +42,13 @@ static bool refuse_call_ticket(struct call *c, const struct fault *why)
 bool call_check_ticket(struct call *c)
 {
 	struct call_head *h = &c->head;
-	const bool is_dav = strcmp(h->method, DAV_CALL) == 0 || strcmp(h->method, DAV_FREE_BUSY_CALL) == 0;
+	const bool is_dav = (c->handler->flags & CALL_DAV_TICKET) != 0;
 	struct fault why;
 	struct permit *p;
 	bool ok;
 
-	if (strcmp(h->method, DAV_FEED_CALL) == 0)
-		return true; /* its handler demands the feed's secret, which only this server knows */
+	if ((c->handler->flags & CALL_NO_TICKET) != 0)
+		return true;
 	p = ticket_verify(c->backend->cfg, h->ticket, is_dav ? "dav" : "jmap", bytes_of(h->user), &why);
 	if (p == NULL)
 		return refuse_call_ticket(c, &why);

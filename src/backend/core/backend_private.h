@@ -21,6 +21,7 @@
 #include "store_view.h"
 
 struct backend;
+struct backend_wing;
 struct catch_up;
 struct domains;
 struct holds;
@@ -96,9 +97,6 @@ struct backend {
 	struct lists *lists;
 	struct domains *domains;
 	struct outbox *outbox;
-	const struct call_handler *const *call_tables; /* ends with NULL */
-	struct account_watches *account_watches;
-	struct push_service *push_service;
 	struct salvage_forwards *salvage_forwards;
 	struct move_gate *move_gate;
 	struct move_source *move_source;
@@ -110,6 +108,14 @@ struct backend {
 	struct backend_counters counters;
 	const struct backend_limits *_Atomic limits;
 	struct role *role; /* NULL before there are users and logins */
+
+	/* Both end with NULL. */
+	const struct backend_wing *const *wings;
+	const struct call_handler *const *call_tables; /* of the wings and the core */
+	/* Only the wings use these. */
+	struct account_watches *account_watches;
+	struct push_service *push_service;
+	struct address_cache *address_cache;
 };
 
 static inline struct backend *backend_of(const struct shard *s)
@@ -158,9 +164,6 @@ void backend_end_user(struct backend *b, struct bytes user);
  * nobody's). Frontends bring their sessions there. */
 void backend_end_moved(struct backend *b, const char *user, const mailbox_id_t *ids, size_t count);
 
-/* background_rows.c */
-extern struct background_job *const background_rows[];
-
 /* backend_ready.c */
 readiness_fn backend_conditions;
 
@@ -169,13 +172,10 @@ const char *backend_role_name(const struct readiness *r);
 void backend_status_json(void *arg, struct buffer *to);
 void backend_metrics(void *arg, struct buffer *to);
 
-/* Whether a backend can run with C. */
+/* The core's checks of the configuration. */
 extern config_check_fn *const backend_checks[];
 /* Set B's limits as the configuration has them now. */
 void backend_take_limits(struct backend *b);
 void backend_free_limits(struct backend *b);
-
-/* call_tables.c. The folders below this one use b->call_tables. */
-extern const struct call_handler *const backend_call_tables[];
 
 #endif

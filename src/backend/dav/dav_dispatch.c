@@ -110,9 +110,9 @@ static bool serve_dav_call(struct call *c)
 }
 
 const struct call_handler dav_calls[] = {
-	{ DAV_CALL, serve_dav_call, NULL, 0 },
-	{ DAV_FEED_CALL, dav_serve_feed, NULL, CALL_PERSONAL },
-	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, 0 },
+	{ DAV_CALL, serve_dav_call, NULL, CALL_DAV_TICKET },
+	{ DAV_FEED_CALL, dav_serve_feed, NULL, CALL_PERSONAL | CALL_NO_TICKET },
+	{ DAV_FREE_BUSY_CALL, schedule_free_busy_call, NULL, CALL_DAV_TICKET },
 	{ DAV_MANAGE_CALL, dav_manage, NULL, CALL_PERSONAL | CALL_FOR_ADMINS },
 	{ DAV_SCHEDULE_CALL, calendar_jobs_receive_call, NULL, CALL_PERSONAL | CALL_FOR_SERVERS },
 	{ 0 },

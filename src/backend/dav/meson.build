@@ -1,4 +1,5 @@
 layer_sources += files(
+  'backend_dav_wing.c',
   'dav_data.c',
   'dav_delete.c',
   'dav_dispatch.c',

@@ -1,4 +1,5 @@
 layer_sources += files(
+  'backend_jmap_wing.c',
   'jmap_call.c',
   'jmap_history.c',
   'jmap_states.c',

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "calendar_jobs.h"
+#include "backend_wing.h"
 #include "clock.h"
 #include "crash.h"
 #include "filtered_delivery.h"
@@ -244,7 +244,8 @@ static void parse_delivery(void *arg)
 		sub->intent.append.body = buffer_bytes(&sub->body);
 	}
 	sub->intent.append.structure = arena_copy(&sub->arena, m.structure);
-	calendar_jobs_add_to_delivery(backend_of(sub->shard), &sub->intent.append, &sub->arena);
+	BACKEND_WINGS_EACH (wing, backend_of(sub->shard), add_to_delivery)
+		wing->add_to_delivery(backend_of(sub->shard), &sub->intent.append, &sub->arena);
 	arena_fini(&a);
 	crash_leave(&scope);
 }

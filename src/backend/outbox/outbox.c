@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "alloc.h"
+#include "backend_wing.h"
 #include "clock.h"
 #include "json.h"
 #include "log.h"
@@ -71,8 +72,10 @@ void outbox_examine_submissions(struct outbox *o, mailbox_id_t mailbox)
 
 void outbox_examine_calendars(struct outbox *o, mailbox_id_t home)
 {
-	for (const struct job_kind *const *kind = o->calendar_kinds; *kind != NULL; kind++)
-		job_queue_add(o->backend->job_queue, *kind, home, home, TURN_NORMAL);
+	BACKEND_WINGS_EACH (wing, o->backend, calendar_job_kinds) {
+		for (const struct job_kind *const *kind = wing->calendar_job_kinds; *kind != NULL; kind++)
+			job_queue_add(o->backend->job_queue, *kind, home, home, TURN_NORMAL);
+	}
 }
 
 struct store_view *outbox_view(struct outbox *o, size_t partition, struct mailbox *m_r)
@@ -129,13 +132,12 @@ static void count_outboxes(struct job_turn *t)
 	}
 }
 
-void outbox_start(struct backend *b, const struct job_kind *const *calendar_kinds)
+void outbox_start(struct backend *b)
 {
 	struct outbox *o = must_calloc(1, sizeof(*o));
 
 	o->backend = b;
 	o->loop = b->shards[0].loop;
-	o->calendar_kinds = calendar_kinds;
 	o->send_limit = send_limit_new();
 	list_init(&o->arrivals);
 	list_init(&o->attempts);

@@ -10,9 +10,8 @@ bool outbox_check(const struct config *c, struct fault *why);
 /* False: the sendmail program cannot be run, so no mail can be sent. */
 bool outbox_has_mta(const struct config *c);
 
-/* Set b->outbox, after b->job_queue. CALENDAR_KINDS ends with NULL, and their sources are calendar homes. These three
- * functions are for the main thread, and the other two allow NULL. */
-void outbox_start(struct backend *b, const struct job_kind *const *calendar_kinds);
+/* Set b->outbox, after b->job_queue. These three functions are for the main thread, and the other two allow NULL. */
+void outbox_start(struct backend *b);
 /* Stop the job queue. This waits at most a second for the attempts that are running, and then has them broken off. */
 void outbox_stop(struct outbox *o);
 /* After the loops have ended. */

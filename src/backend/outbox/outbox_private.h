@@ -52,7 +52,6 @@ struct outbox_scan {
 struct outbox {
 	struct backend *backend;
 	struct loop *loop; /* that runs the job queue */
-	const struct job_kind *const *calendar_kinds;
 	struct send_limit *send_limit;
 	atomic_bool is_stopping, is_broken_off;
 	const char *_Atomic probed_sendmail, *_Atomic exim_sendmail; /* values of the key; NULL: none yet */

@@ -1,4 +1,4 @@
-"""Each job of background_rows.c is caught during a run, meets a fault, and must then complete its work.
+"""Each of a backend's background jobs is caught during a run, meets a fault, and must then complete its work.
 
 A function that is marked with @work gives one job something to do, catches it, and returns a condition that holds when the work is
 complete. A row without such a function is caught at the start of its first run. Many jobs share a cluster, which saves time."""
@@ -36,7 +36,10 @@ def rows():
     sources = "".join(path.read_text() for path in backend.rglob("*.c"))
     definitions = dict(re.findall(r"\nstruct background_job (\w+) = \{(.*?)\};", sources, re.S))
     found = {}
-    for variable in re.findall(r"&(\w+),", (backend / "background_rows.c").read_text()):
+    tables = re.findall(r"struct background_job \*const \w+\[\] = \{(.*?)\};", sources, re.S)
+    listed = re.findall(r"&(\w+),", "".join(tables))
+    assert sorted(listed) == sorted(definitions), "each job needs one row, in the core's table or in a wing's"
+    for variable in sorted(listed):
         name = re.search(r'\.name = "(.*?)"', definitions[variable])[1]
         found[name] = name if ".run =" in definitions[variable] else "mailbox-walk"
     return found

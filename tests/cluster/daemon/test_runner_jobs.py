@@ -2,7 +2,7 @@
 
 A case is named after its job. It prepares the site and yields. Then, while updates are refused, it gives the job something to do, and
 yields the subject of the expected problem and a condition for the record. All cases share one cluster and one outage.
-The jobs of background_rows.c have their cases in test_background_jobs.py."""
+A backend's background jobs have their cases in test_background_jobs.py."""
 import contextlib
 import os
 import re

@@ -2,7 +2,7 @@
  * head is stored last, so a push that is cut short is sent again. */
 #include "receiver_private.h"
 
-#include "imported_resource.h"
+#include "backend_wing.h"
 #include "log.h"
 #include "placement.h"
 #include "recent_record.h"
@@ -203,12 +203,20 @@ static bool is_pushed_by_cyrus(const struct push *p)
 	return is_at_csync_port || is_dump || csync_get(p->head, "SYNC_CRC") != NULL;
 }
 
+static bool find_resource_facts(const struct push *p, struct bytes message, struct attribute_change *facts_r,
+                                struct arena *a)
+{
+	BACKEND_WINGS_EACH (wing, p->r->backend, resource_facts)
+		return wing->resource_facts(message, p->type, facts_r, a);
+	return false;
+}
+
 static void add_resource_facts(const struct push *p, struct import_message *m, struct arena *a)
 {
 	struct change_list all = { .arena = a };
 	struct attribute_change facts;
 
-	if (!m->has_body || m->is_expunged || !imported_resource_facts(m->body, p->type, &facts, a))
+	if (!m->has_body || m->is_expunged || !find_resource_facts(p, m->body, &facts, a))
 		return;
 	for (size_t i = 0; i < m->attributes.count; i++)
 		change_list_add(&all, m->attributes.at[i].user, m->attributes.at[i].name, m->attributes.at[i].value);

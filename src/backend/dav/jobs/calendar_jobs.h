@@ -6,7 +6,7 @@
 #include "call.h"
 #include "job_queue.h"
 
-/* Two kinds for outbox_start(), whose sources are calendar homes. The first reaches local users, and
+/* Two kinds of jobs, whose sources are calendar homes. The first reaches local users, and
  * passes all other recipients to the second. So an MTA that hangs delays no local user. */
 extern const struct job_kind *const calendar_job_kinds[];
 

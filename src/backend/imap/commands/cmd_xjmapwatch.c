@@ -2,9 +2,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "account_watch.h"
+#include "account_watcher.h"
 #include "alloc.h"
 #include "answer.h"
+#include "backend_wing.h"
 #include "dispatch.h"
 #include "session_private.h"
 
@@ -16,6 +17,14 @@ struct jmap_watch {
 	struct session *session;
 	uint64_t number;
 };
+
+/* NULL: this program has no JMAP. */
+static const struct backend_wing *watching_wing(const struct session *s)
+{
+	BACKEND_WINGS_EACH (wing, s->backend, start_watcher)
+		return wing;
+	return NULL;
+}
 
 static void report_jmap_change(struct account_watcher *watcher)
 {
@@ -33,7 +42,7 @@ static void report_jmap_change(struct account_watcher *watcher)
 static void free_jmap_watch(struct jmap_watch *w)
 {
 	if (w != NULL)
-		account_watcher_stop(&w->watcher);
+		watching_wing(w->session)->stop_watcher(&w->watcher);
 	free(w);
 }
 
@@ -51,12 +60,15 @@ void session_end_jmap_watches(struct session *s)
 enum cmd_step cmd_xjmapwatch(struct session *s, struct command *cmd)
 {
 	const struct bytes *words = cmd->c.words;
+	const struct backend_wing *wing = watching_wing(s);
 	const bool adds = cmd->c.word_count == 3;
 	struct jmap_watch *w;
 	uint64_t number;
 
 	if (!session_is_of_frontend(s))
 		return answer_no(cmd, "NOPERM", "only frontends watch JMAP accounts");
+	if (wing == NULL)
+		return answer_no(cmd, "CANNOT", "this server has no JMAP");
 	if ((!adds && cmd->c.word_count != 1) || !bytes_to_u64(words[0], UINT64_MAX, &number) ||
 	    (adds && (words[2].n == 0 || words[2].n > NAMES_MAX || bytes_find(words[2], '\0') < words[2].n)))
 		return answer_bad(cmd, "expected a number, alone or with a user and a root");
@@ -70,6 +82,6 @@ enum cmd_step cmd_xjmapwatch(struct session *s, struct command *cmd)
 	w = must_alloc(sizeof(*w));
 	*w = (struct jmap_watch){ .watcher.changed = report_jmap_change, .session = s, .number = number };
 	(void)map_put_u64(s->jmap_watches, number, w);
-	account_watcher_start(&w->watcher, s->client.shard, words[2], words[1]);
+	wing->start_watcher(&w->watcher, s->client.shard, words[2], words[1]);
 	return answer_ok(cmd, "done");
 }

@@ -4,22 +4,11 @@
 #ifndef ROOST_BACKEND_JMAP_PUSH_ACCOUNT_WATCH_H
 #define ROOST_BACKEND_JMAP_PUSH_ACCOUNT_WATCH_H
 
-#include "backend_private.h"
+#include "account_watcher.h"
 
 /* For the main thread: once B has its shards, and after their loops have ended. The second allows NULL. */
 struct account_watches *account_watches_new(struct backend *b);
 void account_watches_free(struct account_watches **all);
-
-struct account_watcher {
-	/* It must not start or stop a watcher. */
-	void (*changed)(struct account_watcher *w);
-
-	/* Private. */
-	struct list in_tree;
-	struct watched_tree *tree;
-	struct watcher subscriptions;
-	bool is_due;
-};
 
 /* W is zeroed except for CHANGED, which is also called once when the watch is in force, and never from within. The tree
  * ROOT need not exist. On the loop of S, as is the next. */

@@ -3,9 +3,11 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "alloc.h"
 #include "config_advice.h"
+#include "config_keys.h"
 #include "fe_accounts_part.h"
 #include "fe_imap.h"
 #include "fe_lmtp.h"
@@ -242,6 +244,8 @@ static bool close_all(void *arg, struct fault *why)
 	return true;
 }
 
+static config_check_fn check_listeners;
+
 static const struct role_class frontend_class = {
 	.kind = ROSTER_FRONTEND,
 	.name = "frontend",
@@ -255,7 +259,7 @@ static const struct role_class frontend_class = {
 	           .metrics = frontend_metrics,
 	           .probe = frontend_probe },
 	.conditions = frontend_conditions,
-	FE_CHECKS(frontend_check_certificate_keys),
+	FE_CHECKS(frontend_check_certificate_keys, check_listeners),
 	.open = open_role,
 	.begin = begin,
 	.succeed = succeed,
@@ -349,6 +353,26 @@ static const struct role_class *assemble(struct assembly *a, enum fe_processes p
 	a->class.services = a->services;
 	a->class.checks = a->checks;
 	return &a->class;
+}
+
+/* A program that lacks a wing refuses that wing's ports. The role itself serves admin_listen. */
+static bool check_listeners(const struct config *c, struct fault *why)
+{
+	struct assembly a;
+
+	(void)assemble(&a, FE_IN_FRONTEND);
+	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
+		const struct role_service *s = a.services;
+
+		if (!bytes_ends(bytes_of(key->name), BYTES_LIT("_listen")) || strchr(key->used_by, 'F') == NULL ||
+		    strcmp(key->name, "admin_listen") == 0 || !config_is_set(c, key->name))
+			continue;
+		while (s->key != NULL && strcmp(s->key, key->name) != 0)
+			s++;
+		if (s->key == NULL)
+			return config_fault(c, key->name, why, "needs a wing that this program does not have");
+	}
+	return true;
 }
 
 void login_process_examine(const struct config *config, struct fault_list *to)

@@ -11,4 +11,6 @@ subdir('fuzz')
 subdir('scheduler')
 programs += executable('object-client', 'lib/object_client.c', include_directories: layer_visible_dirs_of['objects'], dependencies: layer_dep_of['objects'],
   link_args: test_link_args, override_options: test_options)
+programs += executable('roost-core', 'lib/core_daemons.c', include_directories: role_dirs + layer_dirs_of['sandbox'],
+  dependencies: [layer_dep_of['directory'], layer_dep_of['backend'], layer_dep_of['frontend']], link_args: test_link_args, override_options: test_options)
 alias_target('smoke-programs', smoke_programs)

@@ -6,6 +6,7 @@ import os
 import re
 import subprocess
 
+from layers import layer_of, layers
 from project import TOP, c_files, code_of, config_table, fail_on, includes, line_of, read, tracked
 
 MAX_LINES = 700
@@ -32,35 +33,6 @@ VENDORS = {"lmdb.h": "kv", "uv.h": "net", "zlib.h": "net", "sqlite3.h": "fulltex
 PURE = ["mime", "names", "search", "imap", "sieve", "lmtp", "pop3", "managesieve", "mupdate", "csync", "replica", "health"]
 IMPURE_HEADERS = {"sys/socket.h", "netinet/in.h", "time.h", "sys/time.h", "unistd.h", "fcntl.h", "sys/stat.h", "pthread.h",
                   "clock.h", "file.h", "log.h", "poll.h", "netdb.h"}
-
-
-def layer_rows():
-    """The table layer_uses of src/meson.build: each layer's path, and the names of the layers that it uses."""
-    table = re.search(r"^layer_uses = \{(.*?)^\}", read("src/meson.build"), re.M | re.S)
-    assert table, "src/meson.build has no layer_uses"
-    return {m[1]: re.findall(r"'([\w/-]+)'", m[2]) for m in re.finditer(r"'([\w/-]+)': \[([^\]]*)\]", table[1])}
-
-
-LAYER_ROWS = layer_rows()
-
-
-def layer_name(path):
-    return path if path.startswith("backend/") else os.path.basename(path)
-
-
-def layers():
-    """The layers that each layer may use. A layer without files of its own stands for those that it uses."""
-    uses = {}
-    for path, used in LAYER_ROWS.items():
-        uses[layer_name(path)] = sorted({*used, *(passed for u in used if u.startswith("backend/") for passed in uses.get(u, []))})
-    with_files = {layer_of(name) for name in c_files("src")}
-    return {layer: used + [part for u in used if u not in with_files for part in uses.get(u, [])] for layer, used in uses.items()}
-
-
-def layer_of(name):
-    """The name of the innermost layer that holds the file, or None."""
-    paths = [path for path in LAYER_ROWS if name.startswith(f"src/{path}/")]
-    return layer_name(max(paths, key=len)) if paths else None
 
 
 def headers_by_layer(uses):

@@ -9,6 +9,7 @@ layer_sources += files(
   'mupdate_login.c',
   'peer_link.c',
   'position_line.c',
+  'registry_requests.c',
   'registry_sync.c',
   'reload.c',
   'roster.c',

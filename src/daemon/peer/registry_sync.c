@@ -16,6 +16,7 @@
 #include "log.h"
 #include "registry_link.h"
 #include "registry_position.h"
+#include "registry_requests.h"
 #include "test_points.h"
 
 #define RETRY_MS 1000
@@ -30,8 +31,7 @@ _Static_assert(CONFIRM_MS >= COPY_MAX_LAG_MS, "a copy is behind before it confir
 
 /* Work that passes between the loop and the registry's thread. It is void once its round is over. */
 struct step {
-	struct list in_list;
-	uint64_t round, id;
+	uint64_t round;
 	uint64_t received_ms;         /* of a pushed batch */
 	void (*next)(struct step *s); /* on the loop; may be NULL */
 	struct buffer text;
@@ -70,8 +70,7 @@ static struct {
 	bool knows_horizons;                  /* the directory does */
 	char wanted[REGISTRY_BUCKETS];
 	struct buffer position;
-	struct buffer since;       /* where the recent records begin; empty once they were asked for */
-	struct list waiting, sent; /* steps with requests to commit */
+	struct buffer since; /* where the recent records begin; empty once they were asked for */
 } sync_state = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 static struct step *new_step(void (*next)(struct step *s), struct bytes text)
@@ -90,14 +89,14 @@ static void free_step(struct step *s)
 }
 
 /* Any thread. False: the client has stopped. */
-static bool post(loop_fn *fn, struct step *s)
+static bool post(loop_fn *fn, void *arg)
 {
 	bool is_running;
 
 	(void)pthread_mutex_lock(&sync_state.lock);
 	is_running = sync_state.loop != NULL;
 	if (is_running)
-		loop_post(sync_state.loop, fn, s);
+		loop_post(sync_state.loop, fn, arg);
 	(void)pthread_mutex_unlock(&sync_state.lock);
 	return is_running;
 }
@@ -504,19 +503,13 @@ static void ask_for_digests(void)
 	send_command("XREGFOLLOW", NULL, 0, on_digests);
 }
 
-static bool has_registry(void)
-{
-	return sync_state.client != NULL && mupdate_client_is_up(sync_state.client) &&
-	       mupdate_client_level(sync_state.client) >= REGISTRY_LEVEL;
-}
-
 static void begin_round(void *unused)
 {
 	(void)unused;
 	sync_state.round++;
 	sync_state.has_pulled = false;
 	buffer_clear(&sync_state.since);
-	if (!has_registry())
+	if (!registry_requests_have_server())
 		return;
 	if (mupdate_client_can_resume(sync_state.client)) {
 		struct registry_txn *t = registry_read();
@@ -529,70 +522,12 @@ static void begin_round(void *unused)
 
 /* Updates and offers. */
 
-static void refuse(struct step *s, enum fault_kind kind, struct bytes text)
+static void commit(uint64_t id, struct bytes text)
 {
-	(void)fault_set(&s->why, kind, "%.*s", BYTES_FMT(text));
-	registry_answer(s->id, &s->why);
-	free_step(s);
-}
+	struct registry_request *request = registry_request_new(id, text);
 
-static void send_requests(void);
-
-/* An OK has one line for each request. */
-static void on_committed(void *unused, enum mupdate_outcome outcome, struct bytes text)
-{
-	struct list *m;
-
-	(void)unused;
-	while ((m = list_shift(&sync_state.sent)) != NULL) {
-		struct step *s = LIST_OBJECT(m, struct step, in_list);
-
-		if (outcome != MUPDATE_OUTCOME_OK) {
-			refuse(s, FAULT_TRANSIENT, text);
-			continue;
-		}
-		registry_answer(s->id, registry_result_next(&text, &s->why) ? NULL : &s->why);
-		free_step(s);
-	}
-	send_requests();
-}
-
-static void send_requests(void)
-{
-	struct bytes requests[MUPDATE_ARGS_MAX];
-	size_t count = 0, size = 0;
-	struct list *m;
-
-	while (!has_registry() && (m = list_shift(&sync_state.waiting)) != NULL)
-		refuse(LIST_OBJECT(m, struct step, in_list), FAULT_TRANSIENT,
-		       BYTES_LIT("no mupdate server with a registry is connected"));
-	if (!list_is_empty(&sync_state.sent))
-		return;
-	while (count < MUPDATE_ARGS_MAX && size < REGISTRY_PAGE_BYTES &&
-	       (m = list_shift(&sync_state.waiting)) != NULL) {
-		list_push(&sync_state.sent, m);
-		requests[count] = buffer_bytes(&LIST_OBJECT(m, struct step, in_list)->text);
-		size += requests[count++].n;
-	}
-	if (count > 0)
-		(void)mupdate_client_send(sync_state.client, "XREGPUT", requests, count, NULL, on_committed, NULL);
-}
-
-static void queue_request(void *arg)
-{
-	struct step *s = arg;
-
-	list_push(&sync_state.waiting, &s->in_list);
-	send_requests();
-}
-
-static void commit(uint64_t id, struct bytes request)
-{
-	struct step *s = new_step(NULL, request);
-
-	s->id = id;
-	if (!post(queue_request, s))
-		refuse(s, FAULT_TRANSIENT, BYTES_LIT("the daemon is stopping"));
+	if (!post(registry_requests_send, request))
+		registry_request_refuse(request, BYTES_LIT("the daemon is stopping"));
 }
 
 /* Without a connection, the next round uploads the records. */
@@ -601,7 +536,7 @@ static void send_offer(void *arg)
 	struct step *s = arg;
 	const struct bytes batch = buffer_bytes(&s->text);
 
-	if (has_registry())
+	if (registry_requests_have_server())
 		send_command("XREGOFFER", &batch, 1, NULL);
 	free_step(s);
 }
@@ -629,8 +564,7 @@ void registry_sync_start(struct mupdate_client *c, struct loop *l)
 
 	sync_state.client = c;
 	sync_state.retry = timer_new(l, begin_round, NULL);
-	list_init(&sync_state.waiting);
-	list_init(&sync_state.sent);
+	registry_requests_use(c);
 	list_init(&sync_state.markers);
 	copy_age_missed(registry_age(), false);
 	copy_age_connecting(registry_age(), clock_mono_ms());
@@ -640,7 +574,7 @@ void registry_sync_start(struct mupdate_client *c, struct loop *l)
 
 void registry_sync_connected(void)
 {
-	if (has_registry()) {
+	if (registry_requests_have_server()) {
 		copy_age_missed(registry_age(), false);
 		copy_age_connected(registry_age());
 	} else {
@@ -648,8 +582,8 @@ void registry_sync_connected(void)
 		copy_age_compared(registry_age());
 	}
 	/* The loss of a directory without a registry is no reason to wait. */
-	sync_state.is_connected = has_registry();
-	registry_set_state(has_registry() ? REGISTRY_LOADING : REGISTRY_CURRENT);
+	sync_state.is_connected = registry_requests_have_server();
+	registry_set_state(registry_requests_have_server() ? REGISTRY_LOADING : REGISTRY_CURRENT);
 	begin_round(NULL);
 }
 
@@ -700,6 +634,7 @@ void registry_sync_stop(void)
 		free_marker(m);
 	}
 	sync_state.client = NULL;
+	registry_requests_use(NULL);
 	timer_free(&sync_state.retry);
 	buffer_fini(&sync_state.position);
 	buffer_fini(&sync_state.since);

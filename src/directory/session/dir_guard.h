@@ -1,4 +1,4 @@
-/* dir_guard.h - what `restrict_backends` forbids a session of a server's account
+/* dir_guard.h - what `restrict_backends` forbids a server's account to do
  * (docs/reference/restricted-backends.md). On the loop. */
 #ifndef ROOST_DIRECTORY_DIR_GUARD_H
 #define ROOST_DIRECTORY_DIR_GUARD_H

@@ -1,6 +1,6 @@
 /* fe_web_origin.c - the origin at which a client sees this frontend, which a reverse proxy hides by changing Host. */
 #include "fe_web.h"
-#include "ical.h"
+#include "library.h"
 #include "public_site.h"
 
 struct public_site fe_web_public_site(const struct frontend *fe)

@@ -45,9 +45,10 @@ static void invent_journal(struct replica_event *ev, struct history *history)
 
 static struct peer_message invent_message(const struct replica *r)
 {
-	static const int to_master[] = { MESSAGE_HELLO, MESSAGE_ACK, MESSAGE_BEACON_ACK, MESSAGE_BEACON_ACK };
-	static const int to_follower[] = { MESSAGE_WELCOME, MESSAGE_BEACON, MESSAGE_ENTRIES,
-		                           MESSAGE_OFFER,   MESSAGE_FORKED, MESSAGE_REFUSE };
+	static const enum message_type to_master[] = { MESSAGE_HELLO, MESSAGE_ACK, MESSAGE_BEACON_ACK,
+		                                       MESSAGE_BEACON_ACK };
+	static const enum message_type to_follower[] = { MESSAGE_WELCOME, MESSAGE_BEACON, MESSAGE_ENTRIES,
+		                                         MESSAGE_OFFER,   MESSAGE_FORKED, MESSAGE_REFUSE };
 	const bool is_to_master = (r->role == REPLICA_MASTER) == (below(10) != 0);
 	struct peer_message m = { .type = is_to_master ? ONE_OF(to_master) : ONE_OF(to_follower) };
 

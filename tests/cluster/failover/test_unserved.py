@@ -200,7 +200,8 @@ def test_a_late_first_greeting_of_the_partner_costs_little(silent_s):
             time.sleep(silent_s)
         with schedule.faults(f"mute,backend:{master.name},frontend:*"):
             is_served, seconds = request.result()
-        assert is_served and seconds < 12 and moves(cluster) == 1
+        # The partner is checked after about 5 s, and trusted after twice its silence. The checks, which begin on a beat, add up to 3 s.
+        assert is_served and seconds < silent_s + 2 * (silent_s - 5) + 3 and moves(cluster) == 1
 
 
 @pytest.mark.slow

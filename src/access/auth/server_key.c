@@ -107,8 +107,8 @@ static bool check_server_file(const struct config *c, const char *path, struct f
 		    !server_line_is_for(&line.key, config_string(c, "servername")))
 			ok = config_fault(
 				c, "restrict_backends", why,
-				"needs a users_file that only this server uses; remove %.*s from %s, or set that password again with `roost user passwd -C %s`",
-				BYTES_FMT(line.name), path, config_path(c));
+				"the line of %.*s in %s was not made for the servername %s; correct that name, remove the line, or set the password again with `roost user passwd -C %s`",
+				BYTES_FMT(line.name), path, config_string(c, "servername"), config_path(c));
 	}
 	buffer_fini(&text);
 	return ok;

@@ -51,7 +51,8 @@ def test_a_released_master_is_relieved_and_other_released_daemons_leave_the_role
     m.members.get(old, m.mupdate).executable = released.executable(RELEASE)
     try:
         if old == "mupdate":
-            m.start().create_user("fred")  # with that server, an empty member waits for its partner
+            m.first = m.start().wait_master()  # with that server, an empty member waits for its partner, and either can be the master
+            m.create_user("fred")
         else:
             m.start_pair()
         master = m.wait_master()

@@ -225,7 +225,7 @@ def test_the_shim_knows_every_call_that_changes_files():
                  "linkat", "symlink", "unlinkat", "rmdir", "mkdirat", "msync", "syncfs", "fopen", "mknod"}
     roost = os.environ.get("ROOST", os.path.join(ROOT, "build/src/roost"))
     # The verbs' own files (an export, the state of an import) are no partition's.
-    layers = [a for a in glob.glob(os.path.dirname(os.path.realpath(roost)) + "/libroost_*.a") if not a.endswith("_cli.a")]
+    layers = [a for a in glob.glob(os.path.dirname(os.path.realpath(roost)) + "/libroost_*.a") if not os.path.basename(a).startswith("libroost_cli")]
     undefined = subprocess.run(["nm", "--undefined-only", *layers], capture_output=True, text=True, check=True).stdout
     names = set(re.findall(r"(?m) U (\w+?)(?:64)?$", undefined))
     assert "fdatasync" in names

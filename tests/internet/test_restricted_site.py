@@ -59,8 +59,10 @@ def test_a_backend_of_a_new_site_has_nothing_that_works_elsewhere(new_network):
     first.fails(ask_etcd.format("backend-"))
 
     site.sh("roost user move neighbour backendb; roost promote backenda backenda2")
-    for name in "victim", "imported":
+    for name in "victim", "neighbour":
         site.deliver(f"{name}@example.org")
+    site.stored("fred", site.deliver("fred@example.org"))
+    for name in "victim", "imported":
         site.imap(name, intruder.PASSWORD).logout()
 
 

@@ -41,6 +41,7 @@
 /* By a hexadecimal digit: { PROCESS: [[name's digest, guesses, expiry in seconds since 1970]...] }. */
 #define GUESS_RECORDS "guesses/"
 #define HISTORY_RECORDS "history/" /* by server or daemon (event_history.h) */
+#define HOST_RECORDS "host/"       /* by id: the state that the host itself reports (docs/internals/hosts.md) */
 /* By user name: { "keys": [...] }, the StoredKeys' first bytes of the lines of users_file that the cluster replaces. */
 #define IMPORTED_RECORDS "imported/"
 #define JOB_RECORDS "job/" /* by id, while it is open */
@@ -92,9 +93,12 @@
 #define SITE_BACKUP_KEY_RECORD "backup_key"
 #define SITE_CHANGES_RECORD "changes"
 #define SITE_FACTOR_RECORD "factors"
-#define SITE_ID_RECORD "id" /* exists once the cluster keeps accounts */
+#define SITE_HOSTS_RECORD "hosts" /* the hosts of the plan, for the status */
+#define SITE_ID_RECORD "id"       /* exists once the cluster keeps accounts */
 #define SITE_METADATA_RECORD "metadata"
 #define SITE_NAMING_RECORD "naming"
+#define SITE_PLAN_RECORD "plan"       /* the setup directory, sealed with a key that only root can read */
+#define SITE_RESTART_RECORD "restart" /* the host that may restart its daemons now */
 #define SITE_SCRIPTS_RECORD "scripts"
 #define LESSON_TOKENS_RECORD "spam-filters" /* { FRONTEND: the token that its lessons need } */
 #define SRS_RECORD "srs"

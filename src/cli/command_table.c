@@ -120,6 +120,9 @@ static const struct cli_command *const migration_commands[] = {
 };
 
 extern const struct cli_command
+	roost_host, roost_host_list, roost_host_add, roost_host_replace, roost_host_remove, roost_host_maintenance,
+	roost_host_alone, roost_host_rename, roost_host_serve;
+extern const struct cli_command
 	roost_failover, roost_promote, roost_wait, roost_wait_spare, roost_wait_in_sync, roost_wait_ready, roost_server,
 	roost_server_drain, roost_server_undrain, roost_server_forget, roost_server_trust, roost_partition, roost_partition_list,
 	roost_partition_drain, roost_partition_remove, roost_rebalance;
@@ -128,6 +131,8 @@ extern const struct cli_command
 	roost_archive, roost_archive_status, roost_archive_recall, roost_archive_resume, roost_archive_new_key,
 	roost_archive_init, roost_archive_drop_holds;
 static const struct cli_command *const server_commands[] = {
+	&roost_host, &roost_host_list, &roost_host_add, &roost_host_replace, &roost_host_remove, &roost_host_maintenance,
+	&roost_host_alone, &roost_host_rename, &roost_host_serve,
 	&roost_failover, &roost_promote, &roost_wait, &roost_wait_spare, &roost_wait_in_sync, &roost_wait_ready, &roost_server,
 	&roost_server_drain, &roost_server_undrain, &roost_server_forget, &roost_server_trust, &roost_partition, &roost_partition_list,
 	&roost_partition_drain, &roost_partition_remove, &roost_rebalance, &roost_clock, &roost_clock_confirm,

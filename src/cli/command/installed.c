@@ -10,6 +10,7 @@
 
 #include "alloc.h"
 #include "config.h"
+#include "file.h"
 
 const char *installed_dir(void)
 {
@@ -118,9 +119,16 @@ static char *find_only_daemon(struct fault *why)
 	return path;
 }
 
+static bool has_only_members(void)
+{
+	return !file_exists_in(installed_dir(), "mupdate.conf") && !file_exists_in(installed_dir(), "frontend.conf") &&
+	       file_exists_in(installed_dir(), "setup");
+}
+
+/* Every host of a site has admin.conf. On one that has only members, it is there for `roost host`. */
 static char *find_admin_or_member(struct fault *why)
 {
-	char *admin = installed_of_role("admin", why), *member;
+	char *admin = has_only_members() ? NULL : installed_of_role("admin", why), *member;
 
 	if (admin == NULL)
 		return installed_of_role("backend", why);

@@ -1,37 +1,22 @@
-/* cmd_setup.c - the options of `roost setup`, the order of its work, and what it tells the operator to do next. */
+/* cmd_setup.c - the commands of `roost setup`, and their options. */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "command.h"
-#include "file.h"
 #include "installed.h"
-#include "net_address.h"
+#include "setup_apply.h"
 #include "setup_backends.h"
-#include "setup_dkim.h"
 #include "setup_logins.h"
-#include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
 
-#define SETUP_DAYS 730
 #define SETUP_DAYS_MAX 3650
-#define SETUP_WAIT_S 120
-#define SETUP_VALUE (OPTION_NOT_EMPTY | OPTION_NO_DASH)
 /* clang-format off */
-#define OPTION_CONFLICTS \
-	{ .name = "--keep", \
-	  .help = "Keep a file that you have edited, and write the new version to `NAME.new`." }, \
-	{ .name = "--replace", .excludes = "--keep", \
-	  .help = "Replace a file that you have edited, and save your version as `NAME.old`." }
 #define OPTION_SETUP_DIR \
 	{ .name = "--dir", .value = "DIR", .flags = SETUP_VALUE, \
 	  .help = "The directory of the plan, the secrets and the hosts' folders. The default is `/etc/roost/setup` " \
 	          "for a site that was started with `--domain`, and otherwise `roost-setup`." }
-#define OPTION_SETUP_WAIT \
-	{ .name = "--wait", .value = "SECONDS", .min = 1, .max = 7 * 86400, .flags = SETUP_VALUE, \
-	  .help = "Wait this long for each daemon to serve, and for a member to be in sync. The default is 120." }
 #define OPTION_DRY_RUN \
 	{ .name = "--dry-run", .help = "Only print how this host's files, Postfix's settings and the daemons would change." }
 /* clang-format on */
@@ -69,6 +54,17 @@ static bool is_site_option(const char *name)
 	return false;
 }
 
+static bool add_one_of_three_hosts(struct setup *s, const char *host, struct fault *why)
+{
+	const size_t before = s->hosts.count;
+
+	return site_add_host(s, host, why) &&
+	       (s->hosts.count == before || s->hosts.count <= SETUP_ETCD_MEMBERS ||
+	        fault_set(
+			why, FAULT_CLIENT,
+			"the site has three hosts; add further ones with `roost host add`, or with --server and --frontend"));
+}
+
 static bool add_site_options(struct setup *s, const struct args *a, struct fault *why)
 {
 	for (size_t i = 0; i < a->given_count; i++) {
@@ -77,7 +73,7 @@ static bool add_site_options(struct setup *s, const struct args *a, struct fault
 		if (s->domain == NULL && is_site_option(name))
 			return fault_set(why, FAULT_CLIENT, "%s is only for a site that was set up with --domain",
 			                 name);
-		if ((strcmp(name, "--add-host") == 0 && !site_add_host(s, value, why)) ||
+		if ((strcmp(name, "--add-host") == 0 && !add_one_of_three_hosts(s, value, why)) ||
 		    (strcmp(name, "--backups") == 0 && !site_backups_choose(s, value, why)))
 			return fault_context(why, "%s %.100s", name, value);
 	}
@@ -102,241 +98,23 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 		s->alerts = "postmaster";
 	if (s->domain != NULL && s->old_hosts == 0 && !args_has(a, "--privileged-networks"))
 		setup_privileged_choose(s, !args_has(a, "--files-only"));
-	return setup_plan_check(s, why) && setup_mupdates_check(s, why) && setup_writers_choose(s, why);
-}
-
-/* PATH as one word for a shell. It begins so that scp does not take an IPv6 address in it for a host. */
-static const char *shell_path(struct setup *s, const char *path)
-{
-	const char *quoted = "";
-	bool is_plain = true;
-
-	if (path[0] != '/' && strcspn(path, ":") < strcspn(path, "/"))
-		path = arena_printf(&s->arena, "./%s", path);
-	for (const char *p = path; *p != '\0'; p++) {
-		is_plain = is_plain && (ascii_is_alnum((uint8_t)*p) || strchr("/.:_-", *p) != NULL);
-		quoted = arena_printf(&s->arena, "%s%s%c", quoted, *p == '\'' ? "'\\'" : "", *p);
-	}
-	return is_plain ? path : arena_printf(&s->arena, "'%s'", quoted);
-}
-
-static const char *scp_login(struct setup *s, const char *host)
-{
-	return arena_printf(&s->arena, strchr(host, ':') != NULL ? "'root@[%s]'" : "root@%s", host);
-}
-
-static bool is_this_host(const char *host)
-{
-	char own[NET_HOST_MAX] = "";
-
-	return net_address_is_loopback(bytes_of(host)) ||
-	       (gethostname(own, sizeof(own) - 1) == 0 && bytes_equal_nocase_str(bytes_of(own), host));
-}
-
-static const char *site_dir(struct setup *s)
-{
-	return arena_printf(&s->arena, "%s/setup", installed_dir());
-}
-
-static void print_invitation(struct setup *s, const char *host)
-{
-	const char *dir = strcmp(s->dir, site_dir(s)) == 0
-	                          ? ""
-	                          : arena_printf(&s->arena, " --dir %s", shell_path(s, s->dir));
-
-	(void)printf("    roost setup invite %s%s | ssh root@%s roost setup join\n", host, dir, host);
-}
-
-static void forget_reported_news(struct setup *s, const struct setup_folder *folders)
-{
-	if (fflush(stdout) != 0 || ferror(stdout))
-		return;
-	for (size_t i = 0; i < s->hosts.count; i++)
-		setup_folder_forget_news(s, &folders[i]);
-}
-
-static void print_install_steps(struct setup *s, const struct setup_folder *folders)
-{
-	const bool invites = s->domain != NULL || s->roles != SETUP_ROLES_SHARED;
-	size_t told = 0;
-
-	for (size_t i = 0; i < s->hosts.count; i++) {
-		const char *host = s->hosts.at[i];
-
-		if (!setup_folder_has_news(s, &folders[i]) && !setup_list_has(&s->unprepared, host))
-			continue;
-		if (told++ == 0)
-			(void)puts(
-				invites ? "\nNothing was installed or started. To do that on each host:"
-					: "\nNext, install each folder on its host. That prints the commands for its daemons:");
-		if (invites)
-			print_invitation(s, host);
-		else if (is_this_host(host))
-			(void)printf("    roost setup install %s\n", shell_path(s, folders[i].path));
-		else
-			(void)printf("    scp -rp %s %s:\n    ssh root@%s roost setup install %s\n",
-			             shell_path(s, folders[i].path), scp_login(s, host), host, host);
-	}
-	if (told == 0)
-		(void)printf("%s: nothing has changed\n", s->dir);
-	forget_reported_news(s, folders);
-}
-
-static void print_later_steps(struct setup *s)
-{
-	if (s->domain != NULL) {
-		if (!setup_is_finished(s))
-			setup_print_first_user_steps(s);
-		return;
-	}
-	if (s->old_hosts == 0) {
-		(void)printf("\nThen, on %s:\n    roost status\n    roost user create NAME\n\n", s->frontends.at[0]);
-		(void)printf(
-			"Status pages, from port 8080 on, need no login: close them to the public in your firewall.\n");
-		(void)printf("Keep %s safe: it has all passwords and keys. Run `roost setup --renew` within %d days.\n",
-		             s->dir, (int)s->days);
-		return;
-	}
-	if (s->frontends.count > s->old_frontends)
-		(void)printf("\nThen give each new frontend the users' accounts:\n");
-	for (size_t i = s->old_frontends; i < s->frontends.count; i++)
-		(void)printf("    scp %s:" INSTALLED_DIR "/users %s:" INSTALLED_DIR "/users\n",
-		             scp_login(s, s->frontends.at[0]), scp_login(s, s->frontends.at[i]));
-}
-
-/* Neither the plan nor a host's folder changes before all folders are known to be free of conflicts. */
-static bool write_folders(struct setup *s, struct setup_folder *folders, struct fault *why)
-{
-	bool ok = file_make_dirs(arena_printf(&s->arena, "%s/private", s->dir), 0700, why) &&
-	          file_make_dirs(arena_printf(&s->arena, "%s/passwords", s->dir), 0700, why) &&
-	          setup_make_accounts(s, why) && setup_make_certificates(s, why) && site_backups_write(s, why) &&
-	          site_smarthost_write(s, s->smarthost_login, why);
-
-	for (size_t i = 0; ok && i < s->hosts.count; i++)
-		ok = setup_fill_folder(s, s->hosts.at[i], &folders[i], why) &&
-		     setup_folder_compare(s, &folders[i], why);
-	ok = ok && setup_mupdates_write(s, why) && setup_plan_write(s, why);
-	for (size_t i = 0; ok && i < s->hosts.count; i++)
-		ok = setup_folder_remember_news(s, &folders[i], why) && setup_folder_write(s, &folders[i], why);
-	return ok;
-}
-
-/* The place of this machine among the hosts, or their number if it has no role. */
-static size_t find_own_host(struct setup *s)
-{
-	size_t i = 0;
-
-	while (i < s->hosts.count && !setup_is_this_machine(s, s->hosts.at[i]))
-		i++;
-	return i;
-}
-
-/* Print the command for each other host that has new files or does not run, and return their number. */
-static size_t print_invitations(struct setup *s, const struct setup_folder *folders, size_t own)
-{
-	bool needs_webmail = false;
-	size_t count = 0;
-
-	for (size_t i = 0; i < s->hosts.count; i++) {
-		const char *host = s->hosts.at[i];
-
-		if (i == own ||
-		    (!setup_folder_has_news(s, &folders[i]) && !setup_list_has(&s->unprepared, host) &&
-		     setup_answers(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, host), SETUP_STATUS_PORT),
-		                   NULL)))
-			continue;
-		if (count++ == 0)
-			(void)printf(
-				"\nThese hosts have new files, or do not run yet. Install the package on each, and run here:\n");
-		print_invitation(s, host);
-		needs_webmail |= webmail_is_planned(s) && setup_list_has(&s->frontends, host);
-	}
-	if (needs_webmail)
-		(void)printf("Before that, each frontend's host needs the packages of webmail:\n    " WEBMAIL_INSTALL
-		             "\n");
-	forget_reported_news(s, folders);
-	return count;
-}
-
-/* Whether DIR is a directory, and no link, that only the caller can change. */
-static bool is_private_dir(const char *dir)
-{
-	struct stat st;
-
-	return lstat(dir, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() &&
-	       (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
-}
-
-static bool preview_site(struct setup *s, const struct setup_folder *folders, size_t own, struct fault *why)
-{
-	if (own < s->hosts.count && !setup_start(s, folders[own].path, why))
-		return false;
-	for (size_t i = 0; i < s->hosts.count; i++) {
-		if (i != own && setup_folder_has_news(s, &folders[i]))
-			(void)printf(
-				"%s gets new files with its invitation. `roost setup join --dry-run` shows them first.\n",
-				s->hosts.at[i]);
-	}
-	return true;
-}
-
-static bool start_site(struct setup *s, struct setup_folder *folders, struct fault *why)
-{
-	const size_t own = find_own_host(s);
-	const bool has_role = own < s->hosts.count;
-	bool ok;
-
-	/* Its files decide what Postfix runs as root. */
-	if (!s->starts_hosts && !is_private_dir(s->dir))
-		return fault_set(why, FAULT_CLIENT,
-		                 "%s is a link, or others than root can change it, so nothing was installed from it",
-		                 s->dir);
-	if ((has_role && setup_list_has(&s->frontends, s->hosts.at[own]) &&
-	     (!setup_has_postfix(s, why) || (webmail_is_planned(s) && !webmail_check_packages(s, why)))) ||
-	    !write_folders(s, folders, why))
-		return false;
-	if (s->is_dry_run)
-		return preview_site(s, folders, own, why);
-	if (setup_backends_are_converted(s))
-		site_backups_save_files(s); /* so that no backup has encrypted passwords without their secret */
-	(void)setup_dkim_import(s, NULL);   /* before the signer changes; a failure is reported below */
-	ok = (!has_role || setup_start(s, folders[own].path, why)) &&
-	     (!s->starts_hosts || setup_schedule_renewal(s, why));
-	if (ok)
-		setup_dkim_provide(s);
-	if (s->hosts.count > 1) {
-		setup_writers_print(s);
-		setup_mupdates_print(s);
-	}
-	if (print_invitations(s, folders, own) == 0)
-		return ok && setup_finish(s, why);
-	if (ok && !setup_is_finished(s))
-		(void)printf("\nThen run `roost setup` here again, to create the domain and the first user.\n");
-	else if (ok && s->begins_conversion)
-		(void)printf("\nThen run `roost setup` here again, so that the three mupdate servers take over.\n");
-	return ok;
+	return setup_plan_settle(s, why);
 }
 
 static bool write_setup(struct setup *s, bool is_files_only, struct fault *why)
 {
-	struct setup_folder *folders = arena_array(&s->arena, s->hosts.count, sizeof(*folders));
+	const struct setup_folder *folders;
 
 	if (s->domain != NULL && !is_files_only)
-		return start_site(s, folders, why);
-	if (!write_folders(s, folders, why))
+		return site_apply(s, why);
+	if ((folders = setup_write_folders(s, why)) == NULL)
 		return false;
 	setup_writers_print(s);
 	setup_mupdates_print(s);
-	print_install_steps(s, folders);
-	print_later_steps(s);
+	setup_print_install_steps(s, folders);
 	if (s->old_hosts == 0)
 		setup_privileged_print(s);
 	return true;
-}
-
-static enum setup_conflict chosen_conflict(const struct args *a)
-{
-	return args_has(a, "--keep") ? SETUP_KEEP : args_has(a, "--replace") ? SETUP_REPLACE : SETUP_REFUSE;
 }
 
 /* A site that runs on this host is found from any working directory, even if another user has left a plan there. */
@@ -344,9 +122,9 @@ static const char *choose_setup_dir(struct setup *s, const struct args *a, bool 
 {
 	if (args_has(a, "--dir"))
 		return args_text(a, "--dir");
-	if (setup_exists("roost-setup/plan") && is_private_dir("roost-setup"))
+	if (setup_exists("roost-setup/plan") && setup_is_private_dir("roost-setup"))
 		return "roost-setup";
-	return starts_site || access(site_dir(s), F_OK) == 0 ? site_dir(s) : "roost-setup";
+	return starts_site || access(setup_site_dir(s), F_OK) == 0 ? setup_site_dir(s) : "roost-setup";
 }
 
 static bool check_can_start(struct setup *s, struct fault *why)
@@ -362,23 +140,22 @@ static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true,
 		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
-		           .conflict = chosen_conflict(a),
+		           .conflict = setup_chosen_conflict(a),
 		           .days = args_number(a, "--days", SETUP_DAYS),
 		           .renews = args_has(a, "--renew"),
 		           .smarthost_login = args_text(a, "--smarthost-login"),
 		           .is_dry_run = is_dry_run };
 	const bool is_files_only = args_has(a, "--files-only"), starts_site = args_has(a, "--domain") && !is_files_only;
-	int lock = -1;
 	bool is_new, ok;
 
 	s.dir = choose_setup_dir(&s, a, starts_site);
-	s.starts_hosts = !is_files_only && strcmp(s.dir, site_dir(&s)) == 0;
+	s.starts_hosts = !is_files_only && strcmp(s.dir, setup_site_dir(&s)) == 0;
 	is_new = !setup_exists(s.dir);
 	ok = (!args_has(a, "--domain") || setup_site_set_domain(&s, args_text(a, "--domain"), why) ||
 	      fault_context(why, "--domain")) &&
 	     (!(starts_site || is_dry_run) || check_can_start(&s, why)) && (!is_dry_run || site_copy_enter(&s, why));
 	s.domain = NULL; /* it was only checked: the plan comes first */
-	ok = ok && setup_lock_dir(s.dir, &lock, why) && gather_plan(&s, a, why) &&
+	ok = ok && setup_open(&s, why) && gather_plan(&s, a, why) &&
 	     (s.domain == NULL || is_files_only || check_can_start(&s, why)) &&
 	     (!args_has(a, "--strict-logins") || setup_logins_advance(&s, why)) &&
 	     (!args_has(a, "--restrict-backends") || setup_backends_restrict(&s, why)) &&
@@ -390,8 +167,7 @@ static bool set_up(const struct args *a, bool is_dry_run, struct fault *why)
 	(void)fflush(stdout);
 	if (!ok && is_new)
 		(void)rmdir(s.dir); /* if it is still empty */
-	file_close(&lock);
-	arena_fini(&s.arena);
+	setup_close(&s);
 	return ok;
 }
 
@@ -399,7 +175,7 @@ static bool upgrades_site(const struct args *a)
 {
 	struct setup s = { 0 };
 	const bool upgrades = !args_has(a, "--files-only") &&
-	                      strcmp(choose_setup_dir(&s, a, false), site_dir(&s)) == 0 && site_needs_upgrade(&s);
+	                      strcmp(choose_setup_dir(&s, a, false), setup_site_dir(&s)) == 0 && site_needs_upgrade(&s);
 
 	arena_fini(&s.arena);
 	return upgrades;
@@ -436,31 +212,29 @@ static bool check_is_upgraded(struct setup *s, struct fault *why)
 static bool run_setup_separate(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true,
-		           .conflict = chosen_conflict(a),
+		           .conflict = setup_chosen_conflict(a),
 		           .days = SETUP_DAYS,
 		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		           .is_dry_run = args_has(a, "--dry-run") };
-	int lock = -1;
 	bool ok;
 
 	s.dir = choose_setup_dir(&s, a, false);
-	s.starts_hosts = strcmp(s.dir, site_dir(&s)) == 0;
-	ok = (!setup_exists(s.dir) || setup_lock_dir(s.dir, &lock, why)) && setup_plan_read(&s, why) &&
-	     check_can_separate(&s, why) && (!s.is_dry_run || site_copy_enter(&s, why)) && setup_plan_check(&s, why) &&
-	     setup_mupdates_check(&s, why) && setup_writers_choose(&s, why) && roles_advance(&s, why) &&
-	     check_is_upgraded(&s, why) && write_setup(&s, false, why);
+	s.starts_hosts = strcmp(s.dir, setup_site_dir(&s)) == 0;
+	ok = (!setup_exists(s.dir) || (s.is_dry_run ? setup_lock_site(&s, s.wait_s, why) : setup_open(&s, why))) &&
+	     setup_plan_read(&s, why) && check_can_separate(&s, why) && (!s.is_dry_run || site_copy_enter(&s, why)) &&
+	     setup_plan_settle(&s, why) && roles_advance(&s, why) && check_is_upgraded(&s, why) &&
+	     write_setup(&s, false, why);
 	if (ok && s.roles == SETUP_ROLES_PREPARED)
 		(void)printf(
 			"\nThis is the first of two rounds. When all hosts have their files, run `roost setup separate` again.\n");
 	(void)fflush(stdout);
-	file_close(&lock);
-	arena_fini(&s.arena);
+	setup_close(&s);
 	return ok;
 }
 
 static bool run_setup_install(const struct args *a, struct fault *why)
 {
-	struct setup s = { .arena.is_secret = true, .conflict = chosen_conflict(a) };
+	struct setup s = { .arena.is_secret = true, .conflict = setup_chosen_conflict(a) };
 	const bool ok = setup_install(&s, a->operands[0], why);
 
 	arena_fini(&s.arena);
@@ -473,36 +247,35 @@ static bool run_setup_invite(const struct args *a, struct fault *why)
 	bool ok;
 
 	s.dir = choose_setup_dir(&s, a, false);
-	s.starts_hosts = strcmp(s.dir, site_dir(&s)) == 0;
-	ok = setup_plan_read(&s, why) && setup_invite(&s, a->operands[0], why);
-	arena_fini(&s.arena);
+	s.starts_hosts = strcmp(s.dir, setup_site_dir(&s)) == 0;
+	ok = (!setup_exists(s.dir) || !s.starts_hosts || setup_lock_site(&s, SETUP_WAIT_S, why)) &&
+	     setup_plan_read(&s, why) && setup_invite(&s, a->operands[0], why);
+	setup_close(&s);
 	return ok;
 }
 
 static bool run_setup_join(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true,
-		           .conflict = chosen_conflict(a),
+		           .conflict = setup_chosen_conflict(a),
 		           .wait_s = args_number(a, "--wait", SETUP_WAIT_S),
 		           .is_dry_run = args_has(a, "--dry-run") };
 	const bool ok = setup_can_start(&s, why) && setup_join(&s, why);
 
 	(void)fflush(stdout);
-	arena_fini(&s.arena);
+	setup_close(&s);
 	return ok;
 }
 
 static bool run_setup_renew_due(const struct args *a, struct fault *why)
 {
 	struct setup s = { .arena.is_secret = true, .conflict = SETUP_KEEP, .days = SETUP_DAYS };
-	int lock = -1;
 	bool ok;
 
 	s.dir = choose_setup_dir(&s, a, false);
-	ok = (!setup_exists(s.dir) || setup_lock_dir(s.dir, &lock, why)) && setup_plan_read(&s, why) &&
+	ok = (!setup_exists(s.dir) || setup_lock_site(&s, SETUP_WAIT_S, why)) && setup_plan_read(&s, why) &&
 	     setup_renew_due(&s, why);
-	file_close(&lock);
-	arena_fini(&s.arena);
+	setup_close(&s);
 	return ok;
 }
 
@@ -515,9 +288,10 @@ const struct cli_command roost_setup = {
 	               "host run on this one. It prints a command for each further host, and is safe to repeat.\n\n"
 	               "Without `--domain`, it only writes a folder for each host of a cluster, and prints the "
 	               "commands to run next. If you name no hosts, it asks for them.\n\n"
-	               "To add hosts later, run it again with only the new ones.",
+	               "To change a site later, run it on any of its hosts with only the new options; the other hosts follow. "
+	               "`roost host` adds, replaces and removes hosts.",
 	.example = "roost setup --domain example.org --user fred\n"
-	           "roost setup --add-host second.example.org --add-host third.example.org",
+	           "roost setup --webmail",
 	.manual = "quickstart.md install.md reference/setup.md",
 	.options = OPTIONS(
 		{ .name = "--domain", .value = "DOMAIN", .flags = SETUP_VALUE | OPTION_ONCE,

@@ -1,5 +1,7 @@
 layer_sources += files(
   'cmd_setup.c',
+  'setup_advice.c',
+  'setup_apply.c',
   'setup_ask.c',
   'setup_backends.c',
   'setup_certificates.c',
@@ -25,4 +27,4 @@ layer_sources += files(
   'setup_units.c',
   'setup_writers.c',
 )
-layer_dirs = ['programs', 'site']
+layer_dirs = ['hosts', 'programs', 'site']

@@ -195,12 +195,13 @@ static bool add_login_conf(struct host_files *h, struct fault *why)
 	return true;
 }
 
-static bool add_frontend_conf(struct host_files *h, size_t number, struct fault *why)
+static bool add_frontend_conf(struct host_files *h, struct fault *why)
 {
 	const char *account = has_separate_roles(h) ? ROLES_FRONTEND_LOGIN : "proxy";
 
 	begin_conf(h, "The frontend");
-	buffer_addf(&h->text, "member: front%zu\nconfigdirectory: /var/lib/roost/frontend\n", number);
+	buffer_addf(&h->text, "member: %s\nconfigdirectory: /var/lib/roost/frontend\n",
+	            setup_frontend_name(h->s, h->host));
 	add_node_keys(h);
 	buffer_add_str(&h->text, "imap_listen: *:143\nimaps_listen: *:993\npop3_listen: *:110\npop3s_listen: *:995\n"
 	                         "sieve_listen: *:4190\nlmtp_listen: *:24\n");
@@ -359,8 +360,11 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	if (h->s->logins != SETUP_LOGINS_OPEN) /* so that commands give these names to no user */
 		buffer_add_str(&h->text,
 		               "admins: admin " SETUP_COMMAND_ACCOUNT "\nproxyservers: proxy\nlmtp_admins: mta\n");
-	buffer_addf(&h->text, "status_from: %s:%u %s:%u\n", setup_bracketed(h->s, h->s->frontends.at[0]),
+	buffer_addf(&h->text, "status_from: %s:%u %s:%u", setup_bracketed(h->s, h->s->frontends.at[0]),
 	            SETUP_STATUS_PORT, setup_bracketed(h->s, h->s->members[0].host), SETUP_STATUS_PORT);
+	if (h->s->domain != NULL && strcmp(h->host, h->s->frontends.at[0]) != 0) /* in case that host is lost */
+		buffer_addf(&h->text, " %s:%u", setup_bracketed(h->s, h->host), SETUP_STATUS_PORT);
+	buffer_add_u8(&h->text, '\n');
 	if (strcmp(h->host, h->s->frontends.at[0]) == 0)
 		buffer_add_str(&h->text, "users_file: " INSTALLED_DIR "/users\n");
 	if (h->s->domain != NULL)
@@ -380,17 +384,16 @@ static bool add_all_confs(struct host_files *h, struct fault *why)
 	const struct setup *s = h->s;
 	bool has_mupdate = setup_list_has(&s->mupdates, h->host);
 
-	for (size_t i = 0; i < s->frontends.count; i++) {
-		if (strcmp(s->frontends.at[i], h->host) == 0 && !add_frontend_conf(h, i + 1, why))
-			return false;
-	}
+	if (setup_list_has(&s->frontends, h->host) && !add_frontend_conf(h, why))
+		return false;
 	for (size_t i = 0; i < s->member_count; i++) {
 		if (strcmp(s->members[i].host, h->host) == 0 && !add_backend_conf(h, &s->members[i], why))
 			return false;
 	}
 	if (has_mupdate && !add_mupdate_conf(h, why))
 		return false;
-	return (!has_mupdate && strcmp(h->host, s->frontends.at[0]) != 0) || add_admin_conf(h, why);
+	return (s->domain == NULL && !has_mupdate && strcmp(h->host, s->frontends.at[0]) != 0) ||
+	       add_admin_conf(h, why);
 }
 
 static bool add_private_file(struct host_files *h, const char *name, const char *stem, const char *ending,

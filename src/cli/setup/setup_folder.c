@@ -42,6 +42,24 @@ bool setup_lock_dir(const char *dir, int *fd_r, struct fault *why)
 	       fault_set(why, FAULT_TRANSIENT, "another `roost setup` is running in %s; wait for it", dir);
 }
 
+static void close_setup_lock(void *fd)
+{
+	file_close(fd);
+}
+
+void setup_keep_lock(struct setup *s, int fd)
+{
+	int *kept = arena_alloc(&s->arena, sizeof(*kept));
+
+	*kept = fd;
+	arena_on_free(&s->arena, close_setup_lock, kept);
+}
+
+const char *setup_site_dir(struct setup *s)
+{
+	return arena_printf(&s->arena, "%s/setup", installed_dir());
+}
+
 bool setup_folder_add(struct setup_folder *f, const char *name, struct bytes content, struct fault *why)
 {
 	if (f->count == sizeof(f->files) / sizeof(f->files[0]))
@@ -73,6 +91,18 @@ static const char *digest_path(struct setup *s, const struct setup_folder *f, co
 	return arena_printf(&s->arena, "%s/.setup/%s", f->path, file->name);
 }
 
+/* A host that has missed some versions, as in maintenance, needs the one that it was offered to merge its edits. */
+static bool keeps_offered_version(const struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+{
+	return s->starts_hosts && file->path == NULL && strcmp(f->path, INSTALLED_DIR) == 0 &&
+	       bytes_ends(bytes_of(file->name), BYTES_LIT(".conf"));
+}
+
+static const char *offered_path(struct setup *s, const struct setup_folder *f, const struct setup_file *file)
+{
+	return arena_printf(&s->arena, "%s" SITE_PREVIOUS_ENDING, digest_path(s, f, file));
+}
+
 static bool compare_setup_file(struct setup *s, const struct setup_folder *f, struct setup_file *file,
                                struct fault *why)
 {
@@ -85,6 +115,8 @@ static bool compare_setup_file(struct setup *s, const struct setup_folder *f, st
 	if (!setup_read(s, path, &present, why))
 		return false;
 	(void)setup_read(s, digest_path(s, f, file), &offered, NULL); /* without one the file is the operator's */
+	if (keeps_offered_version(s, f, file) && !bytes_equal(offered, content_digest(s, file->previous)))
+		(void)setup_read(s, offered_path(s, f, file), &file->previous, NULL);
 	if (bytes_equal(present, file->content))
 		file->action = SETUP_SAME;
 	else if (bytes_equal(offered, content_digest(s, file->content)))
@@ -234,6 +266,14 @@ static bool keep_previous_version(struct setup *s, const struct setup_folder *f,
 	       file_replace(arena_printf(&s->arena, "%s" SITE_PREVIOUS_ENDING, path), present, 0600, why);
 }
 
+static bool replace_if_changed(struct setup *s, const char *path, struct bytes content, struct fault *why)
+{
+	struct bytes present;
+
+	return (setup_read(s, path, &present, NULL) && bytes_equal(present, content)) ||
+	       file_replace(path, content, 0600, why);
+}
+
 static bool write_setup_file(struct setup *s, const struct setup_folder *f, const struct setup_file *file,
                              struct fault *why)
 {
@@ -253,7 +293,9 @@ static bool write_setup_file(struct setup *s, const struct setup_folder *f, cons
 	if ((changes || file->action == SETUP_SAME || (file->path == NULL && file->group != NULL)) &&
 	    !give_setup_rights(f, file, path, why))
 		return false;
-	return file_replace(digest_path(s, f, file), content_digest(s, file->content), 0600, why);
+	return (!keeps_offered_version(s, f, file) ||
+	        replace_if_changed(s, offered_path(s, f, file), file->content, why)) &&
+	       replace_if_changed(s, digest_path(s, f, file), content_digest(s, file->content), why);
 }
 
 static void print_files_with(struct setup *s, const struct setup_folder *f, enum setup_action action, const char *what)
@@ -278,7 +320,7 @@ bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fa
 		if (!write_setup_file(s, f, &f->files[i], why))
 			return false;
 	}
-	if (s->is_dry_run)
+	if (s->is_dry_run || ((s->follows || s->changes_hosts) && strcmp(f->path, INSTALLED_DIR) != 0))
 		return true;
 	print_files_with(s, f, SETUP_NEW, "wrote");
 	print_files_with(s, f, SETUP_UPDATE, "updated");

@@ -10,21 +10,21 @@
 #include "base64.h"
 #include "file.h"
 #include "partition_files.h"
-#include "site_programs.h"
+#include "setup_apply.h"
+#include "site_hosts.h"
 #include "site_merge.h"
-#include "site_setup.h"
+#include "site_programs.h"
 
 #define INVITATION_START "roost-invitation 1 "
 #define INVITATION_END "\nend\n"
 #define INVITATION_MAX (64u << 20)
 #define INVITATION_DIR INSTALLED_DIR "/.setup/invitation"
 
-/* These hosts have the administrator's password anyway. */
-static bool add_setup_copy(struct setup *s, const char *host, struct setup_folder *f, struct fault *why)
+static bool add_setup_copy(struct setup *s, struct setup_folder *f, struct fault *why)
 {
 	struct bytes copy;
 
-	return s->domain == NULL || !s->starts_hosts || !setup_list_has(&s->mupdates, host) ||
+	return s->domain == NULL || !s->starts_hosts ||
 	       (site_copy_pack(s, &copy, why) && setup_folder_add(f, SITE_COPY_FILE, copy, why));
 }
 
@@ -42,7 +42,7 @@ bool setup_invite(struct setup *s, const char *host, struct fault *why)
 		return fault_set(why, FAULT_CLIENT,
 		                 "the output contains secrets; pipe it into `ssh root@%s roost setup join`", host);
 	if (!setup_folder_load(s, arena_printf(&s->arena, "%s/hosts/%s", s->dir, host), &f, &confs, why) ||
-	    !add_setup_copy(s, host, &f, why))
+	    !add_setup_copy(s, &f, why))
 		return false;
 	buffer_addf(&text, INVITATION_START "%s", host);
 	for (size_t i = 0; i < f.count; i++) {
@@ -94,16 +94,34 @@ static bool unpack_invitation_line(struct setup *s, char *line, struct fault *wh
 	return ok;
 }
 
+/* The copy comes first, so that a host whose daemons fail to start can still follow the plan. */
+static bool install_invited_copy(struct setup *s, struct fault *why)
+{
+	return site_copy_install(s, s->invited_copy, why) && plan_revision_read(s, why) &&
+	       host_leave_old_directory(s, why);
+}
+
+static bool start_invited_host(struct setup *s, struct fault *why)
+{
+	bool ok;
+
+	s->starts_hosts = setup_read(s, INVITATION_DIR "/" SITE_COPY_FILE, &s->invited_copy, NULL);
+	s->before_install = s->starts_hosts ? install_invited_copy : NULL;
+	ok = setup_start(s, INVITATION_DIR, why);
+	if (s->revision == NULL)
+		return ok;
+	ok = ok && (json_get_flag(plan_own_host(s), "maintenance") || host_note_applied(s, why));
+	host_report(s, NULL);
+	return host_start_service(s, ok ? why : &(struct fault){ 0 }) && ok;
+}
+
 static bool unpack_and_start(struct setup *s, char *lines, struct fault *why)
 {
 	bool ok = store_remove_tree(INVITATION_DIR, 1, why) && file_make_dirs(INVITATION_DIR, 0700, why);
-	struct bytes copy;
 
 	for (char *line; ok && (line = strsep(&lines, "\n")) != NULL;)
 		ok = unpack_invitation_line(s, line, why);
-	ok = ok && setup_start(s, INVITATION_DIR, why) &&
-	     (s->is_dry_run || !setup_read(s, INVITATION_DIR "/" SITE_COPY_FILE, &copy, NULL) ||
-	      site_copy_install(s, copy, why));
+	ok = ok && start_invited_host(s, why);
 	(void)store_remove_tree(INVITATION_DIR, 1, &(struct fault){ 0 });
 	return ok;
 }
@@ -122,7 +140,10 @@ bool setup_join(struct setup *s, struct fault *why)
 		                 "the invitation is for %.200s, which does not resolve to an address of this machine; "
 		                 "if it is the right one, add the name to /etc/hosts",
 		                 host);
-	if (!file_make_dirs(INSTALLED_DIR, 0755, why) || !setup_lock_dir(INSTALLED_DIR "/.setup", &lock, why))
+	s->dir = SETUP_SITE_DIR;
+	if (!file_make_dirs(INSTALLED_DIR, 0755, why) ||
+	    (setup_exists(s->dir) && !setup_lock_site(s, s->wait_s, why)) ||
+	    !setup_lock_dir(INSTALLED_DIR "/.setup", &lock, why))
 		return false;
 	ok = unpack_and_start(s, lines, why) && (s->is_dry_run || programs_prove(s, why));
 	file_close(&lock);

@@ -1,5 +1,6 @@
-/* setup_plan.c - which daemon runs on which host. The plan only grows, so names of members never change. Its file has
- * one option a line. Hosts and names become parts of paths, configurations and commands: only plain ones are taken. */
+/* setup_plan.c - which daemon runs on which host. Daemons are numbered in order, past the names of removed ones, so
+ * their names never change. The plan's file has one option a line. Hosts and names become parts of paths,
+ * configurations and commands: only plain ones are taken. */
 #include <arpa/inet.h>
 #include <string.h>
 
@@ -9,8 +10,8 @@
 #include "http_client.h"
 #include "net_address.h"
 #include "setup_logins.h"
+#include "site_hosts.h"
 #include "site_roles.h"
-#include "site_setup.h"
 #include "typed_text.h"
 #include "words.h"
 
@@ -93,7 +94,7 @@ static char *plan_lower(struct setup *s, struct bytes text)
 	return copy;
 }
 
-static const char *plan_host(struct setup *s, struct bytes given, struct fault *why)
+const char *setup_plan_host(struct setup *s, struct bytes given, struct fault *why)
 {
 	bool has_brackets = given.n > 2 && given.p[0] == '[' && given.p[given.n - 1] == ']';
 	const char *host = plan_lower(s, has_brackets ? bytes_sub(given, 1, given.n - 2) : given);
@@ -126,6 +127,33 @@ static bool plan_server(struct setup *s, const char *server, struct fault *why)
 	return plan_list_add(&s->servers, server, why);
 }
 
+/* The name of the daemon that has EARLIER others of its kind before it. */
+static const char *numbered_name(struct setup *s, const char *stem, size_t earlier)
+{
+	for (size_t number = 1;; number++) {
+		const char *name = arena_printf(&s->arena, "%s%zu", stem, number);
+
+		if (!setup_list_has(&s->removed, name) && earlier-- == 0)
+			return name;
+	}
+}
+
+const char *setup_frontend_name(struct setup *s, const char *host)
+{
+	for (size_t i = 0; i < s->frontends.count; i++) {
+		if (strcmp(s->frontends.at[i], host) == 0)
+			return numbered_name(s, "front", i);
+	}
+	return "";
+}
+
+static bool plan_removed(struct setup *s, const char *name, struct fault *why)
+{
+	return is_dns_label(bytes_of(name))
+	               ? plan_list_add(&s->removed, name, why)
+	               : fault_set(why, FAULT_CLIENT, "give the name of one daemon, such as front1");
+}
+
 static bool plan_member(struct setup *s, const char *server, const char *host, struct fault *why)
 {
 	size_t of_server = 0, on_host = 0;
@@ -143,8 +171,9 @@ static bool plan_member(struct setup *s, const char *server, const char *host, s
 		return fault_set(why, FAULT_LIMIT,
 		                 "setup accepts at most %d members of a server, %d on a host and %d in all",
 		                 PLAN_SERVER_MEMBERS_MAX, SETUP_HOST_MEMBERS_MAX, SETUP_LIST_MAX);
-	s->members[s->member_count++] =
-		(struct setup_member){ server, arena_printf(&s->arena, "%s%s%zu", server, joint, of_server + 1), host };
+	s->members[s->member_count++] = (struct setup_member){
+		server, numbered_name(s, arena_printf(&s->arena, "%s%s", server, joint), of_server), host
+	};
 	return true;
 }
 
@@ -204,7 +233,7 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations deleted-users privileged-networks roles logins backends alerts alert-ping"),
+			"revocations deleted-users privileged-networks roles logins backends alerts alert-ping removed"),
 		bytes_of(kind));
 }
 
@@ -217,6 +246,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 
 	if (strcmp(kind, "writers") == 0)
 		return setup_writers_add(s, value, why);
+	if (strcmp(kind, "removed") == 0)
+		return plan_removed(s, text, why);
 	if (strcmp(kind, "domain") == 0)
 		return setup_site_set_domain(s, value, why);
 	if (strcmp(kind, "user") == 0)
@@ -262,7 +293,7 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 			return false;
 	}
 	while (words_next(&rest, &word)) {
-		const char *host = plan_host(s, word, why);
+		const char *host = setup_plan_host(s, word, why);
 
 		if (host != NULL && setup_list_has(&seen, host))
 			return fault_set(why, FAULT_CLIENT, "%s is given twice", host);
@@ -310,6 +341,8 @@ static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
 	if (!setup_plan_takes(kind))
 		return fault_set(why, FAULT_CLIENT,
 		                 "does not begin with mupdate, server, frontend or another word of a plan");
+	if (strcmp(kind, "removed") == 0 && s->member_count > 0)
+		return fault_set(why, FAULT_CLIENT, "must precede the lines of the servers");
 	return setup_plan_add(s, kind, arena_str(&s->arena, typed_trim(line)), why);
 }
 
@@ -331,7 +364,7 @@ bool setup_plan_read(struct setup *s, struct fault *why)
 	s->old_frontends = s->frontends.count;
 	s->old_servers = s->servers.count;
 	s->had_restricted_backends = s->restricts_backends;
-	return true;
+	return host_table_read(s, why);
 }
 
 bool setup_plan_write(struct setup *s, struct fault *why)
@@ -371,6 +404,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "smarthost %s\n", s->smarthost);
 	for (size_t i = 0; i < s->spf_includes.count; i++)
 		buffer_addf(&text, "spf-include %s\n", s->spf_includes.at[i]);
+	for (size_t i = 0; i < s->removed.count; i++)
+		buffer_addf(&text, "removed %s\n", s->removed.at[i]);
 	for (size_t i = 0; i < s->mupdates.count; i++)
 		buffer_addf(&text, "mupdate %s\n", s->mupdates.at[i]);
 	for (size_t i = 0; i < s->member_count; i++)

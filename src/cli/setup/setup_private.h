@@ -4,6 +4,7 @@
 #ifndef ROOST_VERBS_SETUP_PRIVATE_H
 #define ROOST_VERBS_SETUP_PRIVATE_H
 
+#include <jansson.h>
 #include <sys/types.h>
 
 #include "arena.h"
@@ -33,6 +34,7 @@
 #define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
 #define SETUP_ACME_DIR "/var/lib/roost-acme"
 #define SETUP_BACKUP_DIR "/var/backups/roost"
+#define SETUP_SITE_DIR INSTALLED_DIR "/setup"
 #define SETUP_ADMIN_CONF INSTALLED_DIR "/admin.conf"
 
 /* Without duplicates, in the order of their first mention. */
@@ -63,15 +65,22 @@ struct setup {
 	enum setup_conflict conflict;
 	uint64_t days;
 	bool renews;
-	uint64_t wait_s;   /* for daemons to become ready */
-	bool starts_hosts; /* DIR is, or stands for, the directory of the site that runs on this host */
-	bool is_dry_run;   /* DIR is a temporary copy, and the changes to this host are only printed */
+	uint64_t wait_s;     /* for daemons to become ready */
+	bool starts_hosts;   /* DIR is, or stands for, the directory of the site that runs on this host */
+	bool is_dry_run;     /* DIR is a temporary copy, and the changes to this host are only printed */
+	bool changes_hosts;  /* a command of `roost host`, which leaves the first user and the backups to `roost setup`
+	                      */
+	bool follows;        /* the service applies a plan that another run has written */
+	bool awaits_nothing; /* the daemons cannot serve before the command's next step */
+	/* Called when this host has passed all checks, before its first file changes. May be NULL. */
+	bool (*before_install)(struct setup *s, struct fault *why);
 
 	/* The plan. Hosts are names in lower case, or addresses in their shortest form without brackets. */
 	struct setup_list hosts, mupdates, frontends, servers, public_names;
 	struct setup_member members[SETUP_LIST_MAX];
 	size_t member_count;
-	const char *domain; /* NULL: a bare cluster, without Postfix, HTTP and virtual domains */
+	struct setup_list removed; /* the names of daemons that are gone, which the numbering skips */
+	const char *domain;        /* NULL: a bare cluster, without Postfix, HTTP and virtual domains */
 	const char *first_user;
 	enum setup_web web;
 	bool has_strict_accounts; /* as new sites do; those of earlier releases keep their rules */
@@ -89,6 +98,12 @@ struct setup {
 	struct setup_list spf_includes;
 	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
+
+	/* site_hosts.h's. */
+	json_t *host_table, *revision;
+	const char *turn_name; /* under which this run has the turn; NULL: it has none */
+	bool lacks_directory;
+	struct bytes invited_copy; /* of the setup directory, while an invitation is installed */
 
 	/* roles_plan.c's and setup_logins.c's. */
 	enum setup_roles roles, old_roles;
@@ -114,6 +129,10 @@ bool setup_is_address(const char *host);
 bool setup_is_name(const char *name);
 /* HOST, in brackets if it is an IPv6 address. */
 const char *setup_bracketed(struct setup *s, const char *host);
+/* GIVEN in the form in which a plan has a host. */
+const char *setup_plan_host(struct setup *s, struct bytes given, struct fault *why);
+/* The name of the frontend on HOST, or "". */
+const char *setup_frontend_name(struct setup *s, const char *host);
 /* Whether --KIND is an option that adds to the plan. */
 bool setup_plan_takes(const char *kind);
 /* Add what --KIND VALUE says. What the plan has already is no fault. */
@@ -202,6 +221,10 @@ bool setup_read(struct setup *s, const char *path, struct bytes *content_r, stru
 bool setup_exists(const char *path);
 /* Create DIR if necessary, and keep other runs of setup out of it until *FD_R is closed. */
 bool setup_lock_dir(const char *dir, int *fd_r, struct fault *why);
+/* Close FD with the arena. */
+void setup_keep_lock(struct setup *s, int fd);
+/* The directory of the site that runs on this host. */
+const char *setup_site_dir(struct setup *s);
 bool setup_folder_add(struct setup_folder *f, const char *name, struct bytes content, struct fault *why);
 /* Add a file NAME with the content of the file FROM. */
 bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name, const char *from, struct fault *why);

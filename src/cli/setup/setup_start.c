@@ -259,6 +259,8 @@ static bool await_host(struct setup *s, const struct host_start *h, struct fault
 	const char *silent = silent_peers(s, h);
 
 	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++) {
+		if (s->follows && !(d->was_ready && d->needs_restart))
+			continue; /* the next host needs only what this one has interrupted */
 		if (!d->was_ready &&
 		    bytes_equal_str(bytes_of(config_string(d->config, "directory_conversion")), "target"))
 			(void)printf("%s: waits for `roost mupdate convert`\n", d->unit);
@@ -269,7 +271,7 @@ static bool await_host(struct setup *s, const struct host_start *h, struct fault
 		else
 			return false;
 	}
-	if (silent[0] != '\0')
+	if (silent[0] != '\0' && !s->changes_hosts)
 		(void)printf("No answer yet from%s. If these hosts have joined, check the firewall.\n", silent);
 	return true;
 }
@@ -287,6 +289,22 @@ static void preview_host(struct setup *s, const struct host_start *h)
 	(void)fputs(h->missing, stdout);
 }
 
+/* The hook may stop the mupdate server, or request its restart. */
+static bool call_before_install(struct setup *s, struct host_start *h, struct fault *why)
+{
+	if (s->before_install == NULL)
+		return true;
+	if (!s->before_install(s, why))
+		return false;
+	for (struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++) {
+		if (strcmp(d->role, "mupdate") != 0)
+			continue;
+		d->was_active = setup_unit_is(s, "is-active", d->unit);
+		d->needs_restart = d->was_active && (d->needs_restart || setup_unit_is_marked(s, d->unit));
+	}
+	return true;
+}
+
 bool setup_start(struct setup *s, const char *from, struct fault *why)
 {
 	struct host_start h = { 0 };
@@ -297,5 +315,6 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 		preview_host(s, &h);
 		return true;
 	}
-	return install_host_files(s, &h, why) && start_host_units(s, &h, why) && await_host(s, &h, why);
+	return call_before_install(s, &h, why) && install_host_files(s, &h, why) && start_host_units(s, &h, why) &&
+	       (s->awaits_nothing || await_host(s, &h, why));
 }

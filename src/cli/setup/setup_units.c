@@ -92,6 +92,21 @@ static const char *wait_text(struct setup *s)
 	return arena_printf(&s->arena, "%llu", (unsigned long long)s->wait_s);
 }
 
+/* A member that gets its first partner, or loses all that it had, has nobody to wait for. */
+static bool keeps_a_partner(const struct setup_daemon *d)
+{
+	struct config *running = config_read(d->path, &(struct fault){ 0 });
+	bool keeps = running == NULL;
+	struct bytes peer;
+
+	for (size_t i = 0; running != NULL && config_word(running, "sync_peers", i, &peer); i++)
+		keeps |= config_has_word(d->config, "sync_peers", peer) &&
+		         !bytes_equal(bytes_sub(peer, 0, bytes_find(peer, '=')),
+		                      bytes_of(config_string(running, "member")));
+	config_free(&running);
+	return keeps;
+}
+
 bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault *why)
 {
 	const bool is_marked = setup_unit_is_marked(s, d->unit);
@@ -101,8 +116,8 @@ bool setup_daemon_examine(struct setup *s, struct setup_daemon *d, struct fault 
 	d->needs_restart = d->was_active && (d->needs_restart || is_marked);
 	if (!d->was_active)
 		return d->inherits_ports || check_daemon_ports(s, d, why);
-	/* By the old configuration, a member that gets its first partner has nobody to wait for. */
 	return !d->needs_restart || s->is_dry_run || is_marked || !d->was_ready || !has_role(d, "backend") ||
+	       !keeps_a_partner(d) ||
 	       setup_run(s, SETUP_ARGS("roost", "wait", "spare", wait_text(s), "-C", d->path), NULL, why) != NULL ||
 	       fault_context(why, "%s needs a restart", d->unit);
 }

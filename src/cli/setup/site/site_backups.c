@@ -125,6 +125,18 @@ static bool has_local_backups(const struct setup *s, const char *host)
 	return strcmp(host, s->members[0].host) == 0;
 }
 
+bool site_backups_are_on(const struct setup *s, const char *host)
+{
+	return s->has_encrypted_backups && s->backup_storage == NULL && has_local_backups(s, host);
+}
+
+bool site_backups_await_other_copy(struct setup *s, const char *host, struct fault *why)
+{
+	return !site_backups_are_on(s, host) ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "%s has the only local backups; choose a storage with `roost setup --backups`", host);
+}
+
 /* The member of SERVER on the host of the local backups, or NULL. */
 static const struct setup_member *local_backup_member(const struct setup *s, const char *server)
 {

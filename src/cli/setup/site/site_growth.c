@@ -9,17 +9,47 @@
 
 #define SITE_FULL_HOSTS 3
 
+bool site_check_exists(const struct setup *s, struct fault *why)
+{
+	return s->domain != NULL ||
+	       fault_set(why, FAULT_CLIENT,
+	                 "%s has no site; this needs one that was set up with `roost setup --domain`", s->dir);
+}
+
+static bool has_frontend_elsewhere(const struct setup *s, const char *host)
+{
+	return s->frontends.count > 1 || strcmp(s->frontends.at[0], host) != 0;
+}
+
+/* A site of an earlier release that has grown in this way can still be maintained. */
+bool site_check_public_name(const struct setup *s, struct fault *why)
+{
+	const char *name = s->public_names.at[0];
+
+	if (s->domain == NULL || s->frontends.count == s->old_frontends || !setup_list_has(&s->hosts, name) ||
+	    !has_frontend_elsewhere(s, name))
+		return true;
+	return fault_set(
+		why, FAULT_CLIENT,
+		"%s is the name for clients, and will lead to all frontends, so it cannot be a host's name too. %s",
+		name,
+		s->old_hosts > 0 && strcmp(s->hosts.at[s->hosts.count - 1], name) != 0
+			? "Give that host a second name in DNS, and run `roost host rename NEW-NAME` on it"
+			: "Use another name for that host");
+}
+
+bool site_check_new_host(const struct setup *s, const char *name, struct fault *why)
+{
+	if (setup_list_has(&s->hosts, name))
+		return fault_set(why, FAULT_CLIENT, "the site already has a host %s", name);
+	return s->hosts.count == 1 || strcmp(name, s->public_names.at[0]) != 0 ||
+	       fault_set(why, FAULT_CLIENT, "%s is the name for clients, so it cannot be a host's name too", name);
+}
+
 bool site_add_host(struct setup *s, const char *host, struct fault *why)
 {
-	const size_t before = s->hosts.count;
-
-	if (!setup_plan_add(s, "frontend", host, why))
-		return false;
-	if (s->hosts.count > before && s->hosts.count > SITE_FULL_HOSTS)
-		return fault_set(
-			why, FAULT_CLIENT,
-			"the site has three hosts; give further ones their roles with --server and --frontend");
-	if (!setup_plan_add(s, "server", arena_printf(&s->arena, "%s=%s", s->servers.at[0], host), why))
+	if (!setup_plan_add(s, "frontend", host, why) ||
+	    !setup_plan_add(s, "server", arena_printf(&s->arena, "%s=%s", s->servers.at[0], host), why))
 		return false;
 	if (s->hosts.count != SITE_FULL_HOSTS || s->mupdates.count != 1)
 		return true;

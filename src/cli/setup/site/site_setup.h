@@ -23,21 +23,35 @@ bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const ch
 void site_backups_save_files(struct setup *s);
 /* When all hosts run: prove that a new storage works, and save this host's files. */
 bool site_backups_make(struct setup *s, struct fault *why);
+bool site_backups_are_on(const struct setup *s, const char *host);
+bool site_backups_await_other_copy(struct setup *s, const char *host, struct fault *why);
 /* Print the items about backups in the list of what setup cannot do. */
 void site_backups_print_advice(struct setup *s);
 
 /* site_copy.c */
 
+/* Call FN for each file of the setup directory. NAME is its path there, and both arguments live in the arena. */
+typedef void site_copy_fn(void *arg, const char *name, struct bytes content);
+bool site_copy_walk(struct setup *s, site_copy_fn *fn, void *arg, struct fault *why);
+/* Write the file with the path NAME in DIR, and create its directories. */
+bool site_copy_put(struct setup *s, const char *dir, const char *name, struct bytes content, struct fault *why);
 /* The setup directory as one text. */
 bool site_copy_pack(struct setup *s, struct bytes *text_r, struct fault *why);
-/* Make that text this host's setup directory. One with another plan is saved. */
+/* Make that text this host's setup directory, which the caller has locked if it exists. One with another plan is saved.
+ */
 bool site_copy_install(struct setup *s, struct bytes text, struct fault *why);
 /* Continue in a temporary copy of the setup directory, which is removed with the arena. */
 bool site_copy_enter(struct setup *s, struct fault *why);
 
 /* site_growth.c */
 
-/* Take a value of --add-host. */
+/* Whether the plan that was read is that of a site. */
+bool site_check_exists(const struct setup *s, struct fault *why);
+/* False: the plan has grown so that clients and the cluster would use one name for different hosts. */
+bool site_check_public_name(const struct setup *s, struct fault *why);
+/* Whether a host can get the name NAME. */
+bool site_check_new_host(const struct setup *s, const char *name, struct fault *why);
+/* Give HOST a frontend and a member of the first server. */
 bool site_add_host(struct setup *s, const char *host, struct fault *why);
 /* When all hosts run: let three mupdate servers take over from the single one, if that is this host's. */
 bool site_convert_directory(struct setup *s, struct fault *why);

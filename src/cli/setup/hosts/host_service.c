@@ -1,0 +1,271 @@
+/* host_service.c - `roost host serve`: applies each revision of the plan on this host, and keeps the host's record and
+ * the registry's copy of the plan current. Each round starts from the files, so an interrupted one does no harm. */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "file.h"
+#include "http_get.h"
+#include "setup_apply.h"
+#include "site_hosts.h"
+#include "thread.h"
+
+#define PLAN_POLL_MS 2000
+#define FULL_ROUND_MS 10000
+#define APPLY_RETRY_MS 30000
+#define ADMISSION_ASK_MS 1500
+#define MAX_ASKED_HOSTS 4
+#define PAUSED_FILE HOST_STATE_DIR "/paused"
+
+struct follower {
+	uint64_t seen_serial;   /* in site/hosts */
+	uint64_t next_round_ms; /* even if that stays the same */
+	uint64_t failed_serial, retry_ms;
+	struct fault failure; /* of the last attempt to apply FAILED_SERIAL */
+	char printed[FAULT_WHAT_MAX];
+	bool is_finished;
+};
+
+static struct setup follower_setup(void)
+{
+	return (struct setup){ .arena.is_secret = true,
+		               .dir = SETUP_SITE_DIR,
+		               .days = SETUP_DAYS,
+		               .wait_s = SETUP_WAIT_S,
+		               .starts_hosts = true,
+		               .follows = true };
+}
+
+/* A removed host cannot log in to read the plan. It sees only that a host with a directory refuses its address. */
+static bool is_shut_out(struct setup *s)
+{
+	const json_t *hosts = json_object_get(plan_summary(s), "hosts"), *host;
+	bool is_refused = false;
+	size_t i, asked = 0;
+
+	json_array_foreach (hosts, i, host) {
+		const char *name = json_get_text(host, "name");
+		long status;
+
+		if (host == plan_own_host(s) ||
+		    (!s->lacks_directory && (json_array_size(hosts) != 2 || json_get_flag(host, "mupdate"))) ||
+		    asked++ >= MAX_ASKED_HOSTS || !host_answers_at(s, name, HOST_MUPDATE_PORT))
+			continue;
+		status = http_get(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, name), SETUP_STATUS_PORT),
+		                  "/healthz", ADMISSION_ASK_MS);
+		if (status == 200)
+			return false;
+		is_refused |= status == 403;
+	}
+	return is_refused;
+}
+
+/* That sign is not authenticated, so the host pauses only while it lasts. Its mupdate server continues, in case the
+ * others need it for their majority. At a start, systemd starts the enabled units itself. */
+static bool check_admission(struct setup *s, bool is_starting, struct fault *why)
+{
+	if (is_shut_out(s)) {
+		if (is_starting || !setup_exists(PAUSED_FILE)) {
+			(void)file_replace(PAUSED_FILE, BYTES_NONE, 0600, NULL);
+			host_pause(s);
+		}
+		return fault_set(why, FAULT_OPERATOR,
+		                 "the other hosts refuse this one, so it has stopped serving. It was removed or "
+		                 "replaced, or its name no longer resolves to its address");
+	}
+	if (!is_starting && setup_exists(PAUSED_FILE)) {
+		host_resume(s);
+		(void)unlink(PAUSED_FILE);
+	}
+	return true;
+}
+
+static void retire_this_host(struct setup *s, struct follower *f)
+{
+	struct fault why;
+
+	host_report(s, NULL);
+	f->is_finished = host_retire(s, &why);
+	(void)printf("%s\n", f->is_finished
+	                             ? "This machine was removed from the site or replaced. Its units are stopped "
+	                               "and disabled. Its disk still has mail and the site's keys, so erase it."
+	                             : why.what);
+}
+
+/* The source converts the directory when all three mupdate servers run. */
+static bool is_conversion_due(struct setup *s)
+{
+	const json_t *files = json_object_get(s->revision, "files"), *records, *host;
+	size_t i;
+
+	if (json_object_get(files, "private/converted") != NULL || plan_own_host(s) == NULL ||
+	    strcmp(json_get_text(files, "private/etcd"), json_get_text(plan_own_host(s), "name")) != 0)
+		return false;
+	records = host_records_read(s);
+	json_array_foreach (json_object_get(plan_summary(s), "hosts"), i, host) {
+		if (json_get_flag(host, "mupdate") &&
+		    json_get_number(host_record_of(records, host), "serial") < plan_serial(s))
+			return false;
+	}
+	return true;
+}
+
+/* Programs such as the renewal of certificates change files without setup. */
+static bool find_own_changes(struct setup *s, bool *has_changes_r, struct fault *why)
+{
+	json_t *shared = json_object_get(s->revision, "files"), *files = plan_files_read(s, why);
+	const char *edited = files != NULL ? plan_files_find_edit(shared, files) : NULL;
+
+	*has_changes_r = files != NULL && edited == NULL && !json_equal(files, shared);
+	return files != NULL &&
+	       (edited == NULL || host_has_applied(s) ||
+	        fault_set(why, FAULT_OPERATOR, "%s/%s has changes that the site lacks; run `roost setup` on this host",
+	                  s->dir, edited));
+}
+
+static bool work_in_turn(struct setup *s, struct fault *why)
+{
+	bool has_changes;
+
+	if (!plan_pull(s, why) || !find_own_changes(s, &has_changes, why) ||
+	    (has_changes && !plan_publish(s, plan_summary(s), why)))
+		return false;
+	if (plan_retires_this_host(s) || (host_has_applied(s) && !is_conversion_due(s)))
+		return true;
+	return setup_plan_read(s, why) && setup_plan_settle(s, why) &&
+	       (host_has_applied(s) ? site_convert_directory(s, why) : site_apply(s, why));
+}
+
+/* Nobody can grant the turn to the host that has yet to start the directory. */
+static bool must_start_directory(struct setup *s)
+{
+	return s->lacks_directory && json_get_flag(plan_own_host(s), "mupdate") &&
+	       !setup_unit_is(s, "is-enabled", "roost-mupdate");
+}
+
+static bool follow_revision(struct setup *s, struct follower *f, struct fault *why)
+{
+	bool has_changes, ok;
+
+	if (f->failed_serial == plan_serial(s) && clock_mono_ms() < f->retry_ms && !host_has_applied(s)) {
+		*why = f->failure;
+		return false;
+	}
+	if (f->failed_serial != plan_serial(s) && !host_has_applied(s))
+		host_report(s, NULL);
+	if (!host_leave_old_directory(s, why) || !find_own_changes(s, &has_changes, why))
+		return false;
+	if (!has_changes && host_has_applied(s) && (clock_mono_ms() < f->retry_ms || !is_conversion_due(s)))
+		return true;
+	f->next_round_ms = 0;
+	if (!plan_turn_take(s, &(struct fault){ 0 }) && !must_start_directory(s))
+		return true;
+	ok = work_in_turn(s, why);
+	s->lacks_directory = false;
+	if (!ok) {
+		f->failed_serial = plan_serial(s);
+		f->retry_ms = clock_mono_ms() + APPLY_RETRY_MS;
+		f->failure = *why;
+	}
+	return ok;
+}
+
+static void note_round(struct setup *s, struct follower *f, const char *error)
+{
+	if (error == NULL && host_has_applied(s))
+		error = plan_conflict_notice(s);
+	if (error != NULL && strcmp(error, f->printed) != 0)
+		(void)printf("error: %s\n", error);
+	(void)snprintf(f->printed, sizeof(f->printed), "%s", error != NULL ? error : "");
+	host_report(s, error);
+	if (s->turn_name == NULL && plan_own_host(s) != NULL)
+		s->turn_name = json_get_text(plan_own_host(s), "name"); /* in case an interrupted run has left it */
+}
+
+static void run_round(struct follower *f)
+{
+	struct setup s = follower_setup();
+	struct fault why;
+	bool ok;
+
+	f->next_round_ms = 0;
+	if (setup_lock_site(&s, 0, &why)) {
+		f->next_round_ms = clock_mono_ms() + FULL_ROUND_MS;
+		ok = plan_revision_read(&s, &why) &&
+		     (s.revision != NULL || fault_set(&why, FAULT_OPERATOR, "this host has no shared plan")) &&
+		     plan_pull(&s, &why);
+		if (plan_retires_this_host(&s))
+			retire_this_host(&s, f);
+		else if (ok && check_admission(&s, false, &why) && plan_repair(&s, &why) &&
+		         follow_revision(&s, f, &why))
+			note_round(&s, f, NULL);
+		else
+			note_round(&s, f, why.what);
+	}
+	setup_close(&s);
+}
+
+static bool read_listed_serial(void *serial_r, struct registry_txn *t, struct fault *why)
+{
+	*(uint64_t *)serial_r = json_get_number(registry_get(t, SITE_RECORDS, BYTES_LIT(SITE_HOSTS_RECORD)), "serial");
+	return true;
+}
+
+static bool has_plan_changed(struct follower *f)
+{
+	struct setup s = follower_setup();
+	const uint64_t before = f->seen_serial;
+
+	(void)plan_directory_run(&s, read_listed_serial, &f->seen_serial, &(struct fault){ 0 });
+	setup_close(&s);
+	return f->seen_serial != before;
+}
+
+/* systemd then starts the new program, which writes the files of its own release. */
+static bool is_program_replaced(void)
+{
+	char path[PATH_MAX];
+	const ssize_t n = readlink("/proc/self/exe", path, sizeof(path));
+
+	return n > 0 && bytes_ends(bytes_make(path, (size_t)n), BYTES_LIT(" (deleted)"));
+}
+
+void host_service_run(void)
+{
+	struct follower f = { 0 };
+
+	while (!f.is_finished && !is_program_replaced()) {
+		if (has_plan_changed(&f) || clock_mono_ms() >= f.next_round_ms)
+			run_round(&f);
+		(void)fflush(stdout);
+		thread_sleep_us(PLAN_POLL_MS * 1000);
+	}
+	if (f.is_finished) {
+		struct setup s = follower_setup();
+
+		(void)setup_run(&s, SETUP_ARGS("systemctl", "stop", "--no-block", HOST_SERVICE), NULL, NULL);
+		setup_close(&s);
+	}
+}
+
+/* While the directory is locked, setup itself is starting this service. */
+void host_service_check(void)
+{
+	struct setup s = follower_setup();
+	struct fault why;
+
+	if (setup_lock_site(&s, 0, &why) && plan_revision_read(&s, &why) && s.revision != NULL) {
+		(void)plan_pull(&s, &why);
+		if (plan_retires_this_host(&s)) {
+			(void)host_retire(&s, &why);
+		} else if (host_has_old_directory(&s)) {
+			host_pause(&s);
+			(void)host_leave_old_directory(&s, &why);
+		} else {
+			(void)check_admission(&s, true, &why);
+		}
+	}
+	setup_close(&s);
+}

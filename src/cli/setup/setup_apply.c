@@ -115,7 +115,7 @@ struct setup_folder *setup_write_folders(struct setup *s, struct fault *why)
 	     (s->follows || (setup_mupdates_write(s, why) && host_table_write(s, why) && setup_plan_write(s, why)));
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = (s->follows || setup_folder_remember_news(s, &folders[i], why)) &&
-		     setup_folder_write(s, &folders[i], why);
+		     setup_folder_write(s, &folders[i], why) && setup_folder_drop_roles(s, &folders[i], why);
 	return ok ? folders : NULL;
 }
 

@@ -328,6 +328,21 @@ bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fa
 	return true;
 }
 
+bool setup_folder_drop_roles(struct setup *s, const struct setup_folder *f, struct fault *why)
+{
+	struct installed_file *c = NULL;
+	bool ok = installed_list(&s->arena, f->path, &c, why);
+
+	for (; ok && c != NULL; c = c->next) {
+		const struct setup_file file = { .name = arena_printf(&s->arena, "%s.conf", c->name) };
+
+		if (setup_folder_find(f, file.name) == NULL && setup_exists(digest_path(s, f, &file)))
+			ok = (rename(c->path, arena_printf(&s->arena, "%s.old", c->path)) == 0 ||
+			      fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot rename", c->path));
+	}
+	return ok;
+}
+
 static const char *news_marker(struct setup *s, const struct setup_folder *f)
 {
 	return arena_printf(&s->arena, "%s/.setup/unreported", f->path);

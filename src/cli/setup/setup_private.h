@@ -232,6 +232,8 @@ bool setup_folder_copy(struct setup *s, struct setup_folder *f, const char *name
 bool setup_folder_compare(struct setup *s, struct setup_folder *f, struct fault *why);
 /* Do what was decided, and print it. */
 bool setup_folder_write(struct setup *s, const struct setup_folder *f, struct fault *why);
+/* Rename the configurations that an earlier run wrote into a host's folder for roles that it no longer has. */
+bool setup_folder_drop_roles(struct setup *s, const struct setup_folder *f, struct fault *why);
 /* Whether F's host needs new files. That is remembered until the operator has been told, because a run that is
  * repeated after an interruption finds no change. */
 bool setup_folder_has_news(struct setup *s, const struct setup_folder *f);

@@ -22,7 +22,7 @@
 struct follower {
 	uint64_t seen_serial;   /* in site/hosts */
 	uint64_t next_round_ms; /* even if that stays the same */
-	uint64_t failed_serial, retry_ms;
+	uint64_t prepared_serial, failed_serial, retry_ms;
 	struct fault failure; /* of the last attempt to apply FAILED_SERIAL */
 	char printed[FAULT_WHAT_MAX];
 	bool is_finished;
@@ -145,6 +145,22 @@ static bool must_start_directory(struct setup *s)
 	       !setup_unit_is(s, "is-enabled", "roost-mupdate");
 }
 
+/* The turn may need the planned admin.conf, if the directory has moved or has a new password. */
+static bool prepare_folders(struct setup *s, struct follower *f, struct fault *why)
+{
+	struct setup copy = follower_setup();
+	bool ok;
+
+	if (f->prepared_serial == plan_serial(s) || host_has_applied(s))
+		return true;
+	ok = setup_plan_read(&copy, why) && setup_plan_settle(&copy, why) && setup_write_folders(&copy, why) != NULL;
+	setup_close(&copy);
+	if (ok)
+		f->prepared_serial = plan_serial(s);
+	s->lacks_directory = false;
+	return ok;
+}
+
 static bool follow_revision(struct setup *s, struct follower *f, struct fault *why)
 {
 	bool has_changes, ok;
@@ -155,7 +171,7 @@ static bool follow_revision(struct setup *s, struct follower *f, struct fault *w
 	}
 	if (f->failed_serial != plan_serial(s) && !host_has_applied(s))
 		host_report(s, NULL);
-	if (!host_leave_old_directory(s, why) || !find_own_changes(s, &has_changes, why))
+	if (!host_leave_old_directory(s, why) || !find_own_changes(s, &has_changes, why) || !prepare_folders(s, f, why))
 		return false;
 	if (!has_changes && host_has_applied(s) && (clock_mono_ms() < f->retry_ms || !is_conversion_due(s)))
 		return true;

@@ -259,7 +259,7 @@ bool plan_repair(struct setup *s, struct fault *why)
 
 	if (s->revision == NULL || !plan_directory_run(s, store_offered_plan, &p, why))
 		return s->revision == NULL || s->lacks_directory;
-	if (p.is_stored && p.exists && strcmp(revision_id(p.revision), revision_id(s->revision)) != 0)
+	if (s->follows && p.is_stored && p.exists && strcmp(revision_id(p.revision), revision_id(s->revision)) != 0)
 		(void)printf("warning: the registry had %s plan, and now has revision %llu\n",
 		             p.revision != NULL ? "an old" : "an altered", (unsigned long long)plan_serial(s));
 	return true;

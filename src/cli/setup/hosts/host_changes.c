@@ -255,7 +255,7 @@ static enum step_result step_without(struct setup *s, const char *lost, struct f
 		s->awaits_nothing = true;
 		return step_if(host_edit_move_directory(s, own, false, why), STEP_APPLY);
 	}
-	if (!setup_unit_is(s, "is-enabled", "roost-mupdate")) {
+	if (!setup_unit_is(s, "is-enabled", "roost-mupdate")) { /* an earlier run was interrupted */
 		s->awaits_nothing = true;
 		return STEP_APPLY;
 	}
@@ -389,8 +389,9 @@ static enum step_result step_to_let_go(struct setup *s, const char *host, struct
 		return step_if(check_site_can_spare(s, host, why) && site_backups_await_other_copy(s, host, why) &&
 		                       begin_maintenance(s, host, why),
 		               STEP_APPLY);
-	return has_only_directory(s, host) ? step_if(host_edit_move_directory(s, own, false, why), STEP_APPLY)
-	                                   : STEP_DONE;
+	return has_only_directory(s, host) && host_has_mail_role(s, host)
+	               ? step_if(host_edit_move_directory(s, own, false, why), STEP_APPLY)
+	               : STEP_DONE;
 }
 
 static enum step_result step_replace(struct setup *s, const struct host_request *r, struct fault *why)
@@ -527,7 +528,7 @@ static enum step_result step_remove(struct setup *s, const struct host_request *
 		return result;
 	if (!check_site_can_spare(s, host, why))
 		return STEP_FAILED;
-	if (setup_runs_etcd(s, host) && s->hosts.count == SETUP_ETCD_MEMBERS)
+	if (has_only_directory(s, host) || (setup_runs_etcd(s, host) && s->hosts.count == SETUP_ETCD_MEMBERS))
 		return step_to_single_directory(s, host, why);
 	return step_if(host_edit_remove(s, host, why), STEP_APPLY);
 }

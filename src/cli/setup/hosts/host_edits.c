@@ -133,6 +133,11 @@ bool host_edit_remove(struct setup *s, const char *host, struct fault *why)
 	       store_remove_tree(host_folder_path(s, host), HOST_FOLDER_DEPTH, why);
 }
 
+bool host_has_mail_role(const struct setup *s, const char *host)
+{
+	return setup_list_has(&s->frontends, host) || setup_has_member(s, host);
+}
+
 bool host_edit_move_directory(struct setup *s, const char *host, bool keeps_data, struct fault *why)
 {
 	char generation[PASSWORD_SIZE + 1];
@@ -142,5 +147,11 @@ bool host_edit_move_directory(struct setup *s, const char *host, bool keeps_data
 	s->mupdates = (struct setup_list){ .at = { host }, .count = 1 };
 	registry_set_text(s->host_table, "directory", bytes_of(generation));
 	registry_set_text(s->host_table, "directory_kept_on", bytes_of(keeps_data ? host : ""));
+	for (size_t i = s->hosts.count; i-- > 0;) {
+		const char *other = s->hosts.at[i];
+
+		if (strcmp(other, host) != 0 && !host_has_mail_role(s, other) && !host_edit_remove(s, other, why))
+			return false;
+	}
 	return file_remove_in(s->dir, "private/converted", why);
 }

@@ -121,7 +121,10 @@ bool host_edit_add(struct setup *s, const char *name, bool is_arbiter, struct fa
 /* OLD gets the name NEW, and keeps its keys if it is the same machine. */
 bool host_edit_replace(struct setup *s, const char *old, const char *new, bool is_same_machine, struct fault *why);
 bool host_edit_remove(struct setup *s, const char *host, struct fault *why);
-/* HOST gets the only mupdate server. Unless it KEEPS_DATA, that is filled again from the other daemons. */
+/* Whether HOST has a frontend or a member. */
+bool host_has_mail_role(const struct setup *s, const char *host);
+/* HOST gets the only mupdate server. Unless it KEEPS_DATA, that is filled again from the other daemons. Hosts that have
+ * no role left are removed. */
 bool host_edit_move_directory(struct setup *s, const char *host, bool keeps_data, struct fault *why);
 
 /* host_changes.c: the commands' steps. OPTIONS has only what the command line sets. */

@@ -42,7 +42,7 @@ def test_a_site_that_cannot_be_started_is_refused(site, tmp_path):
 
 def test_only_the_frontends_host_gets_postfix(site):
     assert {f.name for f in site.glob("hosts/b.test/[a-z]*")} == {
-        "backend-backenda2.conf", "backend-backenda2.users", "backend-key.pem", "backend-cert.pem", "archive.key", "key.pem", "cert.pem", "ca.pem"}
+        "backend-backenda2.conf", "backend-backenda2.users", "backend-key.pem", "backend-cert.pem", "admin.conf", "archive.key", "key.pem", "cert.pem", "ca.pem"}
     assert "smtp_host: a.test:2587/tls" in (site / "hosts/b.test/backend-backenda2.conf").read_text()
     assert "\n2587/inet" in (site / "hosts/a.test/postfix.settings").read_text()
     assert "smtp_auth_authname: sieve_relay" in (site / "hosts/a.test/backend-backenda1.conf").read_text()

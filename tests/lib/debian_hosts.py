@@ -145,7 +145,7 @@ class Host:
         (self.root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(names))
         (self.root / "etc/resolv.conf").write_text("")
         self.site.prepare(self)
-        run("ip", "-n", self.site.netns, "link", "set", "dev", self.name, "up")
+        self.set_link("up")
         enter = "".join(f"echo $$ >{group}/cgroup.procs; " for group in self.control_groups())
         with open(f"{self.root}.console", "ab") as log:
             self.container = subprocess.Popen(
@@ -156,9 +156,13 @@ class Host:
         self.init = int(wait_for(lambda: subprocess.run(["pgrep", "-xP", str(self.container.pid), "systemd"], capture_output=True).stdout, log.name))
         self.until("systemctl is-active multi-user.target")
 
+    def set_link(self, state):
+        """STATE is up or down."""
+        run("ip", "-n", self.site.netns, "link", "set", "dev", self.name, state)
+
     def cut_power(self):
         """It sends nothing any more, and its disk loses what was not synced."""
-        run("ip", "-n", self.site.netns, "link", "set", "dev", self.name, "down")
+        self.set_link("down")
         if self.init and self.disk.is_mount():
             fd = os.open(self.disk, os.O_RDONLY)
             fcntl.ioctl(fd, EXT4_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))

@@ -15,9 +15,9 @@ FORGETFUL = {"registry_keep_s": 3, "expunge_delay": 1, "erase_within": 0, "backu
 class Registry(Mupdate):
     """M has a `mupdate_port`."""
 
-    def __init__(self, m, password=PASSWORD):
+    def __init__(self, m, password=PASSWORD, account="admin"):
         super().__init__(m)
-        assert self.auth("admin", password=password)[1].startswith("OK")
+        assert self.auth(account, password=password)[1].startswith("OK")
         self.ask("XREGOPEN")
 
     def ask(self, verb, *args):

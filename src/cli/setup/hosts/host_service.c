@@ -125,6 +125,13 @@ static bool find_own_changes(struct setup *s, bool *has_changes_r, struct fault 
 	                  s->dir, edited));
 }
 
+/* An operator's --keep holds for all hosts. --replace does not, because the operator has not seen their edits. */
+static bool read_followed_plan(struct setup *s, struct fault *why)
+{
+	s->conflict = json_get_flag(s->revision, "keeps_edits") ? SETUP_KEEP : SETUP_REFUSE;
+	return setup_plan_read(s, why) && setup_plan_settle(s, why);
+}
+
 static bool work_in_turn(struct setup *s, struct fault *why)
 {
 	bool has_changes;
@@ -134,7 +141,7 @@ static bool work_in_turn(struct setup *s, struct fault *why)
 		return false;
 	if (plan_retires_this_host(s) || (host_has_applied(s) && !is_conversion_due(s)))
 		return true;
-	return setup_plan_read(s, why) && setup_plan_settle(s, why) &&
+	return read_followed_plan(s, why) &&
 	       (host_has_applied(s) ? site_convert_directory(s, why) : site_apply(s, why));
 }
 
@@ -153,7 +160,8 @@ static bool prepare_folders(struct setup *s, struct follower *f, struct fault *w
 
 	if (f->prepared_serial == plan_serial(s) || host_has_applied(s))
 		return true;
-	ok = setup_plan_read(&copy, why) && setup_plan_settle(&copy, why) && setup_write_folders(&copy, why) != NULL;
+	copy.revision = s->revision;
+	ok = read_followed_plan(&copy, why) && setup_write_folders(&copy, why) != NULL;
 	setup_close(&copy);
 	if (ok)
 		f->prepared_serial = plan_serial(s);

@@ -278,8 +278,9 @@ static json_t *new_revision(struct setup *s, json_t *files, json_t *summary, str
 	history = json_pack("[s#]", id, PLAN_ID_SIZE);
 	(void)json_array_extend(history, json_object_get(s->revision, "history"));
 	(void)json_array_remove(history, MAX_PLAN_HISTORY);
-	return setup_keep_json(s, json_pack("{s:I,s:o,s:s,s:O,s:O}", "serial", (json_int_t)serial, "history", history,
-	                                    "by", setup_machine_name(s), "summary", summary, "files", files));
+	return setup_keep_json(s, json_pack("{s:I,s:o,s:s,s:b,s:O,s:O}", "serial", (json_int_t)serial, "history",
+	                                    history, "by", setup_machine_name(s), "keeps_edits",
+	                                    s->conflict == SETUP_KEEP, "summary", summary, "files", files));
 }
 
 bool plan_publish(struct setup *s, json_t *summary, struct fault *why)

@@ -82,12 +82,12 @@ def test_two_operators_both_get_their_change(site):
         host.sh("grep 198.51.100.0/24 /etc/roost/frontend.conf; grep pat@example.net /etc/roost/backend-*.conf")
 
 
-def test_an_edit_is_neither_applied_nor_lost_before_its_operator_runs_setup(site):
+def test_an_edit_that_conflicts_or_renumbers_is_reported(site):
     first, second = site.hosts
     second.sh(f"echo 'spf-include one.example.net' >>{PLAN}")
-    assert "second.example.org cannot apply" in first.fails("roost setup --spf-include two.example.net")
-    assert "--replace" in second.fails("roost setup")
-    second.sh(f"roost setup --replace; grep one.example.net {PLAN}.old; grep two.example.net /etc/roost/frontend.conf")
+    first.sh("roost setup --spf-include two.example.net")
+    assert "whose version has won" in second.fails("roost setup")
+    second.sh(f"roost setup; grep one.example.net {PLAN}.old; grep two.example.net /etc/roost/frontend.conf")
     second.sh(f"cp {PLAN} plan; sed -i '/^\\(server\\|frontend\\).*first/d' {PLAN}")
     assert "front2 on second.example.org would become front1" in second.fails("roost setup")
     second.sh(f"cp plan {PLAN}")
@@ -118,6 +118,7 @@ def test_the_survivor_continues_alone_and_its_partner_yields(site):
     site.subjects.append(only_there := internet.new_subject())
     (first.root / "root/message").write_bytes(internet.message("fred@example.org", "fred@example.org", only_there))
     first.until(f"curl -sS -u 'fred:{internet.PASSWORD}' imap://localhost/INBOX -T message")
+    assert "roost host alone" in second.fails("roost host remove first.example.org")
     assert "serves alone" in second.sh("roost host alone; roost host alone")
     site.host = second
     site.add_user("ann")
@@ -147,7 +148,7 @@ def test_maintenance_outlasts_a_reboot(site):
     first.sh("roost promote backenda backenda2; roost host maintenance second.example.org; roost host maintenance second.example.org")
     assert "is in maintenance" in first.fails("roost host maintenance first.example.org")
     first.sh("roost setup --spf-include four.example.net")
-    second.sh("echo 'max_connections: 5000' >>/etc/roost/frontend.conf; sync")
+    second.sh("echo 'max_connections: 5000' >>/etc/roost/frontend.conf; sed -i '/^admin_networks/s/$/ 192.0.2.77/' /etc/roost/frontend.conf; sync")
     second.cut_power()
     second.boot()
     first.sh("roost setup --spf-include five.example.net")
@@ -163,6 +164,7 @@ def test_a_running_host_is_removed_with_its_queue_and_backups(site):
     site.add_host("fourth", "192.0.2.4")
     first.sh("roost host add fourth.example.org")
     join(first, "fourth")
+    second.sh("grep '^admin_networks:.* fourth.example.org 192.0.2.77$' /etc/roost/frontend.conf")
     first.sh("postconf defer_transports=smtp; postfix reload")
     subject = site.submit("fred", "pat@example.net")
     assert "another one" in first.fails("roost host remove first.example.org")

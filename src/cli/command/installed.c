@@ -167,7 +167,8 @@ static char *find_for_need(enum installed_need need, struct fault *why)
 		return find_login_or_frontend(why);
 	path = find_installed(
 		"admin", false,
-		"`roost setup` writes it for the mupdate server's host and the first frontend: run this there", why);
+		"`roost setup` writes it for all hosts of a site, or the mupdate server's host and the first frontend: run this there",
+		why);
 	if (path == NULL && need == INSTALLED_VIEW)
 		path = find_login_or_frontend(NULL);
 	if (path == NULL && need == INSTALLED_VIEW)

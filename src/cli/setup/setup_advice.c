@@ -108,23 +108,30 @@ void setup_print_install_steps(struct setup *s, const struct setup_folder *folde
 	print_later_steps(s);
 }
 
-/* A host that follows the plan gets its files from there. */
+static bool lacks_files(struct setup *s, const char *host, const struct setup_folder *f)
+{
+	return setup_folder_has_news(s, f) || setup_list_has(&s->unprepared, host) ||
+	       !host_answers_at(s, host, SETUP_STATUS_PORT);
+}
+
+/* A host that follows the plan gets its files from there, except for the CA's key. */
 size_t setup_print_invitations(struct setup *s, const struct setup_folder *folders, size_t own)
 {
 	const json_t *records = s->revision != NULL ? host_records_read(s) : NULL;
 	bool needs_webmail = false;
-	size_t count = 0;
+	size_t count = 0, printed = 0;
 
 	for (size_t i = 0; i < s->hosts.count; i++) {
 		const char *host = s->hosts.at[i];
+		const bool follows = host_record_of(records,
+		                                    host_summary_find(plan_summary(s), "hosts", "name", host)) != NULL;
+		const bool is_awaited = i != own && !follows && lacks_files(s, host, &folders[i]);
 
-		if (i == own ||
-		    host_record_of(records, host_summary_find(plan_summary(s), "hosts", "name", host)) != NULL ||
-		    (!setup_folder_has_news(s, &folders[i]) && !setup_list_has(&s->unprepared, host) &&
-		     setup_answers(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, host), SETUP_STATUS_PORT),
-		                   NULL)))
+		if (!is_awaited &&
+		    (i == own || records == NULL || !setup_is_finished(s) || (follows && !s->has_new_authority)))
 			continue;
-		if (count++ == 0)
+		count += is_awaited;
+		if (printed++ == 0)
 			(void)printf(
 				"\nThese hosts have new files, or do not run yet. Install the package on each, and run here:\n");
 		print_invitation(s, host);

@@ -73,11 +73,10 @@ bool setup_open(struct setup *s, struct fault *why)
 	if (plan_retires_this_host(s))
 		return fault_set(why, FAULT_CLIENT,
 		                 "this machine was removed from the site or replaced; use one of its hosts");
-	if ((notice = plan_conflict_notice(s)) != NULL)
-		(void)printf("warning: %s\n", notice);
-	if (!s->is_dry_run)
-		plan_forget_conflict();
-	return true;
+	if ((notice = plan_conflict_notice(s)) == NULL || s->is_dry_run)
+		return true;
+	plan_forget_conflict();
+	return fault_set(why, FAULT_CLIENT, "%s", notice);
 }
 
 void setup_close(struct setup *s)
@@ -111,8 +110,8 @@ struct setup_folder *setup_write_folders(struct setup *s, struct fault *why)
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = setup_fill_folder(s, s->hosts.at[i], &folders[i], why) &&
 		     setup_folder_compare(s, &folders[i], why);
-	ok = ok &&
-	     (s->follows || (setup_mupdates_write(s, why) && host_table_write(s, why) && setup_plan_write(s, why)));
+	ok = ok && (s->follows || (setup_mupdates_write(s, why) && host_table_write(s, why) &&
+	                           setup_plan_write(s, why) && host_delete_departed(s, why)));
 	for (size_t i = 0; ok && i < s->hosts.count; i++)
 		ok = (s->follows || setup_folder_remember_news(s, &folders[i], why)) &&
 		     setup_folder_write(s, &folders[i], why) && setup_folder_drop_roles(s, &folders[i], why);
@@ -170,6 +169,14 @@ static bool await_old_directory_stop(struct setup *s, struct fault *why)
 	return true;
 }
 
+/* `roost setup` also applies an unchanged plan on all hosts, which may have a new release or new packages. */
+static bool request_new_run(struct setup *s, struct fault *why)
+{
+	return s->changes_hosts || s->lacks_directory ||
+	       site_copy_put(s, s->dir, "private/last-run",
+	                     bytes_of(arena_printf(&s->arena, "%lld\n", (long long)clock_wall_us())), why);
+}
+
 static bool share_plan(struct setup *s, struct fault *why)
 {
 	const json_t *before = plan_summary(s);
@@ -178,14 +185,19 @@ static bool share_plan(struct setup *s, struct fault *why)
 	if (!shares_plan(s))
 		return true;
 	if (!s->follows) {
-		if (!plan_publish(s, host_summary(s), why))
+		const struct bytes authority = json_get_bytes(json_object_get(s->revision, "files"), "ca.pem");
+
+		if (!request_new_run(s, why) || !plan_publish(s, host_summary(s), why))
 			return false;
+		s->has_new_authority = authority.n > 0 &&
+		                       !bytes_equal(authority,
+		                                    json_get_bytes(json_object_get(s->revision, "files"), "ca.pem"));
 		hosts_await_fetch(s, before);
 	}
 	if (s->lacks_directory && before != NULL && plan_serial(s) != serial && !s->awaits_nothing)
 		(void)printf(
 			"warning: the directory cannot be reached, so the other hosts get this change when it returns\n");
-	return await_old_directory_stop(s, why) && host_leave_old_directory(s, why);
+	return host_forget_applied(s, why) && await_old_directory_stop(s, why) && host_leave_old_directory(s, why);
 }
 
 static bool start_own_host(struct setup *s, const struct setup_folder *folders, size_t own, struct fault *why)
@@ -221,8 +233,10 @@ static bool check_site_programs(struct setup *s, size_t own, struct fault *why)
 
 static bool conclude_site(struct setup *s, size_t invitations, struct fault *why)
 {
-	if (s->changes_hosts)
+	if (s->changes_hosts) {
+		site_backups_save_files(s);
 		return true;
+	}
 	if (invitations == 0)
 		return setup_finish(s, why);
 	if (!setup_is_finished(s))

@@ -42,7 +42,8 @@ bool site_apply(struct setup *s, struct fault *why);
 
 /* Print the commands that install the folders, and what follows them. */
 void setup_print_install_steps(struct setup *s, const struct setup_folder *folders);
-/* Print the invitation of each host that needs one, except the one at place OWN, and return their number. */
+/* Print the invitation of each host that needs one, except the one at place OWN. Returns how many of them lack their
+ * files. */
 size_t setup_print_invitations(struct setup *s, const struct setup_folder *folders, size_t own);
 
 #endif

@@ -98,7 +98,7 @@ static bool unpack_invitation_line(struct setup *s, char *line, struct fault *wh
 static bool install_invited_copy(struct setup *s, struct fault *why)
 {
 	return site_copy_install(s, s->invited_copy, why) && plan_revision_read(s, why) &&
-	       host_leave_old_directory(s, why);
+	       host_forget_applied(s, why) && host_leave_old_directory(s, why);
 }
 
 static bool start_invited_host(struct setup *s, struct fault *why)

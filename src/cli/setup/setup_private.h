@@ -103,7 +103,9 @@ struct setup {
 	json_t *host_table, *revision;
 	const char *turn_name; /* under which this run has the turn; NULL: it has none */
 	bool lacks_directory;
-	struct bytes invited_copy; /* of the setup directory, while an invitation is installed */
+	bool has_new_authority;
+	struct setup_list departed; /* the hosts that this run takes out of the plan */
+	struct bytes invited_copy;  /* of the setup directory, while an invitation is installed */
 
 	/* roles_plan.c's and setup_logins.c's. */
 	enum setup_roles roles, old_roles;
@@ -344,6 +346,7 @@ struct setup_daemon {
 	const char *unit, *role, *path;
 	const struct config *config; /* as it is after the installation */
 	bool was_active, was_ready, needs_restart;
+	bool stays_stopped;  /* the operator has stopped it, and this run only follows the plan */
 	bool inherits_ports; /* a daemon that is restarted before it may still have them */
 };
 

@@ -64,7 +64,9 @@ static bool add_host_daemon(struct setup *s, struct host_start *h, const struct 
 		d->inherits_ports |= other->needs_restart;
 	h->has_etcd |= config_is_set(d->config, "etcd_member");
 	h->count++;
-	return setup_daemon_examine(s, d, why);
+	d->stays_stopped = s->follows && file->action != SETUP_NEW && !setup_unit_is_marked(s, d->unit) &&
+	                   !setup_unit_is(s, "is-active", d->unit);
+	return d->stays_stopped || setup_daemon_examine(s, d, why);
 }
 
 static bool examine_mail_programs(struct setup *s, struct host_start *h, struct fault *why)
@@ -113,7 +115,8 @@ static bool examine_host(struct setup *s, struct host_start *h, const char *from
 static bool install_host_files(struct setup *s, const struct host_start *h, struct fault *why)
 {
 	for (size_t i = 0; i < h->count; i++) {
-		if (h->daemons[i].needs_restart && !setup_unit_mark(s, h->daemons[i].unit, why))
+		if ((h->daemons[i].needs_restart || (!h->daemons[i].was_active && !h->daemons[i].stays_stopped)) &&
+		    !setup_unit_mark(s, h->daemons[i].unit, why))
 			return false;
 	}
 	if (setup_gets_account(s, &h->folder, "queue") && !setup_unit_mark(s, "roost-queue", why))
@@ -198,7 +201,7 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	      setup_unit_unmark(s, "roost-queue", why)))
 		return false;
 	for (size_t i = 0; i < h->count; i++) {
-		if (!setup_daemon_start(s, daemon_to_start(h, i), why))
+		if (!daemon_to_start(h, i)->stays_stopped && !setup_daemon_start(s, daemon_to_start(h, i), why))
 			return false;
 	}
 	if (!roles_reclaim_users(s, &h->folder, why))
@@ -301,6 +304,7 @@ static bool call_before_install(struct setup *s, struct host_start *h, struct fa
 			continue;
 		d->was_active = setup_unit_is(s, "is-active", d->unit);
 		d->needs_restart = d->was_active && (d->needs_restart || setup_unit_is_marked(s, d->unit));
+		d->stays_stopped &= !setup_unit_is_marked(s, d->unit);
 	}
 	return true;
 }

@@ -44,11 +44,17 @@ static enum step_result run_step(struct setup *s, host_step_fn *fn, const struct
 	    (before = plan_files_read(s, why)) == NULL)
 		return STEP_FAILED;
 	serial = plan_serial(s);
-	result = fn(s, r, why);
+	if (s->revision != NULL && plan_files_find_edit(json_object_get(s->revision, "files"), before) != NULL) {
+		(void)printf("%s has changes that were not published; applying them first\n", s->dir);
+		s->awaits_nothing = s->lacks_directory;
+		result = STEP_APPLY;
+	} else {
+		result = fn(s, r, why);
+	}
 	if (result > STEP_DONE && !(setup_plan_settle(s, why) && site_apply(s, why)))
 		result = STEP_FAILED;
 	if (result == STEP_FAILED && plan_serial(s) == serial && (after = plan_files_read(s, NULL)) != NULL)
-		(void)plan_files_merge(s, after, before, NULL);
+		(void)plan_files_merge(s, after, before, &(const char *){ NULL }, NULL);
 	return result;
 }
 
@@ -162,7 +168,7 @@ static bool has_other_frontend(struct setup *s, const struct cluster *c, const c
 	return false;
 }
 
-/* A host that has not joined yet has no part in etcd. */
+/* A host that has not joined yet needs no directory. */
 static bool check_other_hosts(struct setup *s, const char *leaving, struct fault *why)
 {
 	for (size_t i = 0; i < s->hosts.count; i++) {
@@ -170,17 +176,17 @@ static bool check_other_hosts(struct setup *s, const char *leaving, struct fault
 
 		if (strcmp(host, leaving) == 0 || is_this_machine(s, host))
 			continue;
-		if (setup_runs_etcd(s, leaving) && setup_runs_etcd(s, host) && reported_state(s, host) != NULL &&
-		    !host_answers(s, host))
+		if (setup_list_has(&s->mupdates, leaving) && (setup_runs_etcd(s, host) || s->mupdates.count == 1) &&
+		    reported_state(s, host) != NULL && !host_answers(s, host))
 			return fault_set(
 				why, FAULT_TRANSIENT,
-				"%s is down, and etcd needs two of its hosts; bring it back or replace it first", host);
+				"%s is down, and would be left without a directory; bring it back or replace it first",
+				host);
 		if (reported_state(s, host) == NULL && host_answers(s, host))
 			return fault_set(
 				why, FAULT_OPERATOR,
-				"%s does not follow the plan yet; upgrade it, and run `roost setup invite %s | ssh "
-				"root@%s roost setup join`",
-				host, host, host);
+				"%s does not follow the plan yet; upgrade it, and run `roost setup` and its invitations",
+				host);
 	}
 	return true;
 }
@@ -253,7 +259,7 @@ static enum step_result step_without(struct setup *s, const char *lost, struct f
 		return STEP_FAILED;
 	if (has_only_directory(s, lost)) {
 		s->awaits_nothing = true;
-		return step_if(host_edit_move_directory(s, own, false, why), STEP_APPLY);
+		return step_if(host_edit_move_directory(s, own, DIRECTORY_IS_TAKEN, why), STEP_APPLY);
 	}
 	if (!setup_unit_is(s, "is-enabled", "roost-mupdate")) { /* an earlier run was interrupted */
 		s->awaits_nothing = true;
@@ -371,6 +377,25 @@ bool hosts_set_maintenance(const struct setup *options, const char *name, bool b
 
 /* Replacing and removing. */
 
+/* The lost host may have the only current mail, and giving that up is the operator's decision. */
+static bool check_survivor_serves(struct setup *s, const char *lost, const char *own, struct fault *why)
+{
+	const struct cluster *c = has_only_directory(s, lost) ? NULL : read_site_cluster(s, why);
+
+	if (s->hosts.count == 2 && find_member_to_force(s, c, own) != NULL)
+		return fault_set(
+			why, FAULT_CLIENT,
+			"this host does not serve without %s. If that will not return soon, run `roost host alone` first",
+			lost);
+	for (const struct setup_member *m = s->members; c != NULL && m < s->members + s->member_count; m++) {
+		if (strcmp(m->host, lost) == 0 && !check_server_can_spare(s, c, m, why))
+			(void)printf(
+				"warning: no running member has all mail of %s. Keep the disk of %s, and see cluster.md\n",
+				m->server, lost);
+	}
+	return true;
+}
+
 /* STEP_DONE: the site no longer needs anything of HOST but its place in etcd. */
 static enum step_result step_to_let_go(struct setup *s, const char *host, struct fault *why)
 {
@@ -384,14 +409,15 @@ static enum step_result step_to_let_go(struct setup *s, const char *host, struct
 	if (host_is_in_maintenance(s, host) && is_leaving_unfinished(s, host))
 		return STEP_APPLY;
 	if (!host_answers(s, host))
-		return s->hosts.count == 2 ? step_without(s, host, why) : STEP_DONE;
+		return step_if(check_survivor_serves(s, host, own, why), STEP_DONE);
+	if (!site_backups_await_other_copy(s, host, why))
+		return STEP_FAILED;
 	if (!host_is_in_maintenance(s, host))
-		return step_if(check_site_can_spare(s, host, why) && site_backups_await_other_copy(s, host, why) &&
-		                       begin_maintenance(s, host, why),
-		               STEP_APPLY);
-	return has_only_directory(s, host) && host_has_mail_role(s, host)
-	               ? step_if(host_edit_move_directory(s, own, false, why), STEP_APPLY)
-	               : STEP_DONE;
+		return step_if(begin_maintenance(s, host, why), STEP_APPLY);
+	if (!has_only_directory(s, host) || !host_has_mail_role(s, host))
+		return STEP_DONE;
+	return step_if(check_other_hosts(s, host, why) && host_edit_move_directory(s, own, DIRECTORY_IS_REFILLED, why),
+	               STEP_APPLY);
 }
 
 static enum step_result step_replace(struct setup *s, const struct host_request *r, struct fault *why)
@@ -500,7 +526,8 @@ static enum step_result step_to_single_directory(struct setup *s, const char *le
 	                        strcmp(s->converted_from, leaving) != 0;
 
 	return step_if(own != NULL &&
-	                       host_edit_move_directory(s, keeps_data ? s->converted_from : own, keeps_data, why),
+	                       host_edit_move_directory(s, keeps_data ? s->converted_from : own,
+	                                                keeps_data ? DIRECTORY_KEEPS_DATA : DIRECTORY_IS_REFILLED, why),
 	               STEP_APPLY);
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "clock.h"
 #include "file.h"
 #include "murder_private.h"
 #include "partition_files.h"
@@ -35,20 +36,25 @@ static void replace_in_list(struct setup_list *l, const char *old, const char *n
 	l->count = kept;
 }
 
-/* A NEW of NULL deletes the files. */
-static bool move_host_keys(struct setup *s, const char *old, const char *new, struct fault *why)
+static bool delete_host_keys(struct setup *s, const char *host, struct fault *why)
 {
-	const char *dir = arena_printf(&s->arena, "%s/private", s->dir);
-
 	for (size_t i = 0; i < sizeof(host_key_files) / sizeof(host_key_files[0]); i++) {
-		const char *name = arena_printf(&s->arena, "%s%s", old, host_key_files[i]);
-		const char *path = arena_printf(&s->arena, "%s/%s", dir, name);
-
-		if (new == NULL && !file_remove_in(dir, name, why))
+		if (!file_remove_in(s->dir, arena_printf(&s->arena, "private/%s%s", host, host_key_files[i]), why))
 			return false;
-		if (new != NULL && rename(path, arena_printf(&s->arena, "%s/%s%s", dir, new, host_key_files[i])) != 0 &&
-		    errno != ENOENT)
-			return fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot rename", path);
+	}
+	return true;
+}
+
+static bool copy_host_keys(struct setup *s, const char *old, const char *new, struct fault *why)
+{
+	for (size_t i = 0; i < sizeof(host_key_files) / sizeof(host_key_files[0]); i++) {
+		struct bytes content;
+
+		if (setup_read(s, arena_printf(&s->arena, "%s/private/%s%s", s->dir, old, host_key_files[i]), &content,
+		               NULL) &&
+		    !site_copy_put(s, s->dir, arena_printf(&s->arena, "private/%s%s", new, host_key_files[i]), content,
+		                   why))
+			return false;
 	}
 	return true;
 }
@@ -56,6 +62,16 @@ static bool move_host_keys(struct setup *s, const char *old, const char *new, st
 static const char *host_folder_path(struct setup *s, const char *host)
 {
 	return arena_printf(&s->arena, "%s/hosts/%s", s->dir, host);
+}
+
+bool host_delete_departed(struct setup *s, struct fault *why)
+{
+	for (size_t i = 0; i < s->departed.count; i++) {
+		if (!delete_host_keys(s, s->departed.at[i], why) ||
+		    !store_remove_tree(host_folder_path(s, s->departed.at[i]), HOST_FOLDER_DEPTH, why))
+			return false;
+	}
+	return true;
 }
 
 bool host_edit_add(struct setup *s, const char *name, bool is_arbiter, struct fault *why)
@@ -76,9 +92,12 @@ bool host_edit_add(struct setup *s, const char *name, bool is_arbiter, struct fa
 /* The folder moves too, because it has the operator's edits, and the versions from which a host merges its own. */
 static bool rename_planned_host(struct setup *s, const char *old, const char *new, struct fault *why)
 {
+	json_t *moved = json_object_get(s->host_table, "moved");
+
 	(void)json_object_set(json_object_get(s->host_table, "hosts"), new, host_table_row(s, old));
-	if (strcmp(json_get_text(s->host_table, "directory_kept_on"), old) == 0)
-		registry_set_text(s->host_table, "directory_kept_on", bytes_of(new));
+	if (strcmp(json_get_text(moved, "directory_kept_on"), old) == 0)
+		registry_set_text(moved, "directory_kept_on", bytes_of(new));
+	s->departed.at[s->departed.count++] = old;
 	replace_in_list(&s->hosts, old, new);
 	replace_in_list(&s->frontends, old, new);
 	replace_in_list(&s->mupdates, old, new);
@@ -97,8 +116,11 @@ bool host_edit_replace(struct setup *s, const char *old, const char *new, bool i
 		host_table_retire(s, old);
 		registry_set_flag(host_table_row(s, old), "maintenance", false);
 	}
-	return move_host_keys(s, old, is_same_machine ? new : NULL, why) &&
-	       (strcmp(old, new) == 0 || rename_planned_host(s, old, new, why));
+	/* An interrupted run must not leave a new key without the record of the old one. */
+	if (strcmp(old, new) == 0)
+		return host_table_write(s, why) && delete_host_keys(s, old, why);
+	return delete_host_keys(s, new, why) && (!is_same_machine || copy_host_keys(s, old, new, why)) &&
+	       rename_planned_host(s, old, new, why);
 }
 
 static bool note_removed_daemon(struct setup *s, const char *name, struct fault *why)
@@ -129,8 +151,8 @@ bool host_edit_remove(struct setup *s, const char *host, struct fault *why)
 			successor = s->hosts.at[i];
 	}
 	replace_in_list(&s->mupdates, host, successor);
-	return move_host_keys(s, host, NULL, why) &&
-	       store_remove_tree(host_folder_path(s, host), HOST_FOLDER_DEPTH, why);
+	s->departed.at[s->departed.count++] = host;
+	return true;
 }
 
 bool host_has_mail_role(const struct setup *s, const char *host)
@@ -138,20 +160,36 @@ bool host_has_mail_role(const struct setup *s, const char *host)
 	return setup_list_has(&s->frontends, host) || setup_has_member(s, host);
 }
 
-bool host_edit_move_directory(struct setup *s, const char *host, bool keeps_data, struct fault *why)
+static bool remove_hosts_without_role(struct setup *s, struct fault *why)
+{
+	for (size_t i = s->hosts.count; i-- > 0;) {
+		const char *host = s->hosts.at[i];
+
+		if (setup_list_has(&s->mupdates, host) || host_has_mail_role(s, host))
+			continue;
+		if (!host_edit_remove(s, host, why))
+			return false;
+		(void)printf("%s has no role without its mupdate server, and leaves the site. Erase its disk.\n", host);
+	}
+	return true;
+}
+
+bool host_edit_move_directory(struct setup *s, const char *host, enum directory_move move, struct fault *why)
 {
 	char generation[PASSWORD_SIZE + 1];
+	json_t *moved;
 
 	if (!murder_make_password(generation, why))
 		return false;
-	s->mupdates = (struct setup_list){ .at = { host }, .count = 1 };
-	registry_set_text(s->host_table, "directory", bytes_of(generation));
-	registry_set_text(s->host_table, "directory_kept_on", bytes_of(keeps_data ? host : ""));
-	for (size_t i = s->hosts.count; i-- > 0;) {
-		const char *other = s->hosts.at[i];
-
-		if (strcmp(other, host) != 0 && !host_has_mail_role(s, other) && !host_edit_remove(s, other, why))
-			return false;
+	moved = json_pack("{s:s}", "directory", generation);
+	(void)json_object_set_new(s->host_table, "moved", moved);
+	if (move == DIRECTORY_KEEPS_DATA)
+		registry_set_text(moved, "directory_kept_on", bytes_of(host));
+	if (move == DIRECTORY_IS_TAKEN) {
+		registry_set_text(moved, "directory_taken_from", bytes_of(s->mupdates.at[0]));
+		registry_set_number(moved, "directory_taken_at", (uint64_t)clock_wall_s());
+		registry_set_number(moved, "directory_taken_in", plan_serial(s) + SERIALS_OF_MOVED_DIRECTORY);
 	}
-	return file_remove_in(s->dir, "private/converted", why);
+	s->mupdates = (struct setup_list){ .at = { host }, .count = 1 };
+	return remove_hosts_without_role(s, why) && file_remove_in(s->dir, "private/converted", why);
 }

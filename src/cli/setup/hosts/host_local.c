@@ -41,11 +41,18 @@ bool host_note_applied(struct setup *s, struct fault *why)
 	return s->revision == NULL || set_host_state(s, "applied", revision_effect(s), why);
 }
 
+bool host_forget_applied(struct setup *s, struct fault *why)
+{
+	return set_host_state(s, "applied", "", why);
+}
+
 /* A unit that this host lacks counts as stopped. ACTION is "stop" or "disable". */
 static bool stop_host_unit(struct setup *s, const char *action, const char *unit, struct fault *why)
 {
 	if (strcmp(action, "disable") == 0)
 		(void)setup_run(s, SETUP_ARGS("systemctl", "disable", unit), NULL, NULL);
+	if (strcmp(unit, "roost-frontend") == 0) /* the next client would start it again */
+		(void)setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-frontend.socket"), NULL, NULL);
 	(void)setup_run(s, SETUP_ARGS("systemctl", "stop", unit), NULL, NULL);
 	return !setup_unit_is(s, "is-active", unit) ||
 	       fault_set(why, FAULT_OPERATOR, "%s does not stop; see `journalctl -u %s`", unit, unit);
@@ -55,7 +62,8 @@ bool host_start_service(struct setup *s, struct fault *why)
 {
 	if (s->revision == NULL || s->follows)
 		return true;
-	if (json_array_size(json_object_get(plan_summary(s), "hosts")) == 1)
+	if (json_array_size(json_object_get(plan_summary(s), "hosts")) == 1 &&
+	    json_get_text(plan_summary(s), "directory_taken_from")[0] == '\0')
 		return stop_host_unit(s, "disable", HOST_SERVICE, why);
 	if (setup_unit_is(s, "is-active", HOST_SERVICE))
 		return true;
@@ -92,7 +100,8 @@ static bool leave_directory(struct setup *s, struct fault *why)
 	if (own != NULL && strcmp(json_get_text(own, "name"), json_get_text(plan_summary(s), "directory_kept_on")) == 0)
 		return stop_host_unit(s, "disable", "roost-etcd", why) && set_aside(s, MUPDATE_DATA_DIR "/etcd", why);
 	return !setup_exists(INSTALLED_DIR "/mupdate.conf") ||
-	       (stop_directory(s, why) && set_aside(s, MUPDATE_DATA_DIR, why) &&
+	       (setup_unit_mark(s, "roost-mupdate", why) && stop_directory(s, why) &&
+	        set_aside(s, MUPDATE_DATA_DIR, why) &&
 	        (json_get_flag(own, "mupdate") || set_aside(s, INSTALLED_DIR "/mupdate.conf", why)));
 }
 
@@ -111,7 +120,8 @@ bool host_leave_old_directory(struct setup *s, struct fault *why)
 	        (setup_unit_mark(s, "roost-mupdate", why) && set_host_state(s, "removed", removed, why)));
 }
 
-/* In the order in which they stop. Programs that setup has not configured here are left alone. */
+/* In the order in which they stop. They are marked then, so that a later revision starts them again.
+ * Programs that setup has not configured here are left alone. */
 static struct setup_list serving_units(struct setup *s)
 {
 	struct setup_list units = { 0 };
@@ -139,11 +149,9 @@ static bool prepare_to_stop(struct setup *s, const char *unit, struct fault *why
 {
 	const char *member = strchr(unit, '@');
 
-	if (!setup_unit_is(s, "is-active", unit))
-		return true;
 	if (strcmp(unit, "roost-frontend") == 0)
 		return setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, why) != NULL;
-	return member == NULL ||
+	return member == NULL || !setup_unit_is(s, "is-active", unit) ||
 	       setup_run(s,
 	                 SETUP_ARGS("roost", "wait", "spare", "-C",
 	                            arena_printf(&s->arena, INSTALLED_DIR "/backend-%s.conf", member + 1)),
@@ -155,7 +163,8 @@ bool host_enter_maintenance(struct setup *s, struct fault *why)
 	const struct setup_list units = serving_units(s);
 
 	for (size_t i = 0; i < units.count; i++) {
-		if (!prepare_to_stop(s, units.at[i], why) || !stop_host_unit(s, "disable", units.at[i], why))
+		if (!prepare_to_stop(s, units.at[i], why) || !setup_unit_mark(s, units.at[i], why) ||
+		    !stop_host_unit(s, "disable", units.at[i], why))
 			return false;
 		(void)printf("%s: stopped for maintenance\n", units.at[i]);
 	}
@@ -166,8 +175,11 @@ void host_pause(struct setup *s)
 {
 	const struct setup_list units = serving_units(s);
 
-	for (size_t i = 0; i < units.count; i++)
+	for (size_t i = 0; i < units.count; i++) {
+		if (setup_unit_is(s, "is-enabled", units.at[i]))
+			(void)setup_unit_mark(s, units.at[i], NULL);
 		(void)stop_host_unit(s, "stop", units.at[i], NULL);
+	}
 }
 
 void host_resume(struct setup *s)
@@ -175,8 +187,9 @@ void host_resume(struct setup *s)
 	const struct setup_list units = serving_units(s);
 
 	for (size_t i = units.count; i-- > 0;) {
-		if (setup_unit_is(s, "is-enabled", units.at[i]))
-			(void)setup_run(s, SETUP_ARGS("systemctl", "start", units.at[i]), NULL, NULL);
+		if (setup_unit_is_marked(s, units.at[i]) &&
+		    setup_run(s, SETUP_ARGS("systemctl", "start", units.at[i]), NULL, NULL) != NULL)
+			(void)setup_unit_unmark(s, units.at[i], NULL);
 	}
 }
 

@@ -169,8 +169,9 @@ static bool await_host_plan(struct setup *s, const json_t *host, const json_t *r
 
 		has_fetched |= json_get_number(record, "fetched") >= plan_serial(s);
 		if (has_fetched && error[0] != '\0')
-			return fault_set(why, FAULT_OPERATOR, "%s cannot apply the plan, and keeps trying: %s", name,
-			                 error);
+			return fault_set(why, FAULT_OPERATOR,
+			                 "%s cannot apply the plan. It keeps trying, or run `roost setup` there: %s",
+			                 name, error);
 		if (!setup_pause_until(began + 1000 * (has_fetched ? WAITS_OF_A_HOST * s->wait_s : HOST_FETCH_S)))
 			return fault_set(why, FAULT_TRANSIENT, "%s has not applied the plan yet: %s", name,
 			                 error[0] != '\0' ? error : "see `journalctl -u " HOST_SERVICE "` there");

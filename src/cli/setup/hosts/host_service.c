@@ -17,6 +17,8 @@
 #define APPLY_RETRY_MS 30000
 #define ADMISSION_ASK_MS 1500
 #define MAX_ASKED_HOSTS 4
+#define REFUSALS_TO_PAUSE 3
+#define PARTNERS_PLAN_MS 45000
 #define PAUSED_FILE HOST_STATE_DIR "/paused"
 
 struct follower {
@@ -24,6 +26,8 @@ struct follower {
 	uint64_t next_round_ms; /* even if that stays the same */
 	uint64_t prepared_serial, failed_serial, retry_ms;
 	struct fault failure; /* of the last attempt to apply FAILED_SERIAL */
+	unsigned refusals;    /* in successive rounds */
+	uint64_t resume_ms;   /* until then, a paused host waits for its partner's plan */
 	char printed[FAULT_WHAT_MAX];
 	bool is_finished;
 };
@@ -38,20 +42,19 @@ static struct setup follower_setup(void)
 		               .follows = true };
 }
 
-/* A removed host cannot log in to read the plan. It sees only that a host with a directory refuses its address. */
+/* A removed host cannot log in to read the plan. It sees only that hosts with a directory refuse its address. */
 static bool is_shut_out(struct setup *s)
 {
-	const json_t *hosts = json_object_get(plan_summary(s), "hosts"), *host;
+	const json_t *host;
 	bool is_refused = false;
 	size_t i, asked = 0;
 
-	json_array_foreach (hosts, i, host) {
+	json_array_foreach (json_object_get(plan_summary(s), "hosts"), i, host) {
 		const char *name = json_get_text(host, "name");
 		long status;
 
-		if (host == plan_own_host(s) ||
-		    (!s->lacks_directory && (json_array_size(hosts) != 2 || json_get_flag(host, "mupdate"))) ||
-		    asked++ >= MAX_ASKED_HOSTS || !host_answers_at(s, name, HOST_MUPDATE_PORT))
+		if (host == plan_own_host(s) || asked++ >= MAX_ASKED_HOSTS ||
+		    !host_answers_at(s, name, HOST_MUPDATE_PORT))
 			continue;
 		status = http_get(arena_printf(&s->arena, "%s:%d", setup_bracketed(s, name), SETUP_STATUS_PORT),
 		                  "/healthz", ADMISSION_ASK_MS);
@@ -62,24 +65,56 @@ static bool is_shut_out(struct setup *s)
 	return is_refused;
 }
 
-/* That sign is not authenticated, so the host pauses only while it lasts. Its mupdate server continues, in case the
- * others need it for their majority. At a start, systemd starts the enabled units itself. */
-static bool check_admission(struct setup *s, bool is_starting, struct fault *why)
+/* It may have continued alone, and will then send its plan to this host's old directory. */
+static bool has_partner_directory(struct setup *s)
 {
-	if (is_shut_out(s)) {
-		if (is_starting || !setup_exists(PAUSED_FILE)) {
-			(void)file_replace(PAUSED_FILE, BYTES_NONE, 0600, NULL);
-			host_pause(s);
+	const json_t *hosts = json_object_get(plan_summary(s), "hosts"), *own = plan_own_host(s);
+	const json_t *partner = json_array_get(hosts, own == json_array_get(hosts, 0) ? 1 : 0);
+
+	return json_array_size(hosts) == 2 && json_get_flag(own, "mupdate") &&
+	       host_answers_at(s, json_get_text(partner, "name"), HOST_MUPDATE_PORT);
+}
+
+static void pause_serving(struct setup *s)
+{
+	(void)file_replace(PAUSED_FILE, BYTES_NONE, 0600, NULL);
+	host_pause(s);
+}
+
+/* These signs are not authenticated, so the host only pauses, until it has a directory that does not confirm them. Its
+ * mupdate server continues, because the others may need it for their majority. */
+static bool check_admission(struct setup *s, struct follower *f, struct fault *why)
+{
+	if (!s->lacks_directory) {
+		f->refusals = 0;
+		if (setup_exists(PAUSED_FILE) && host_has_applied(s) &&
+		    (clock_mono_ms() >= f->resume_ms || !has_partner_directory(s))) {
+			host_resume(s);
+			(void)unlink(PAUSED_FILE);
 		}
-		return fault_set(why, FAULT_OPERATOR,
-		                 "the other hosts refuse this one, so it has stopped serving. It was removed or "
-		                 "replaced, or its name no longer resolves to its address");
+		return true;
 	}
-	if (!is_starting && setup_exists(PAUSED_FILE)) {
-		host_resume(s);
-		(void)unlink(PAUSED_FILE);
+	if (!setup_exists(PAUSED_FILE)) {
+		f->refusals = is_shut_out(s) ? f->refusals + 1 : 0;
+		if (f->refusals < REFUSALS_TO_PAUSE)
+			return true;
+		pause_serving(s);
 	}
-	return true;
+	return fault_set(why, FAULT_OPERATOR,
+	                 "this host has stopped serving until it reaches the directory. If it does not, it was removed "
+	                 "or replaced, or its name no longer resolves to its address");
+}
+
+/* The others may know only this host's directory, unless the survivor has forced the move. */
+static bool yield_directory(struct setup *s, struct fault *why)
+{
+	if (host_has_old_directory(s) && setup_unit_is(s, "is-active", "roost-mupdate")) {
+		if (json_get_text(plan_summary(s), "directory_taken_from")[0] != '\0')
+			host_pause(s);
+		else
+			hosts_await_fetch(s, plan_summary(s));
+	}
+	return host_leave_old_directory(s, why);
 }
 
 static void retire_this_host(struct setup *s, struct follower *f)
@@ -87,6 +122,8 @@ static void retire_this_host(struct setup *s, struct follower *f)
 	struct fault why;
 
 	host_report(s, NULL);
+	if (host_has_old_directory(s) && json_get_text(plan_summary(s), "directory_taken_from")[0] == '\0')
+		hosts_await_fetch(s, plan_summary(s));
 	f->is_finished = host_retire(s, &why);
 	(void)printf("%s\n", f->is_finished
 	                             ? "This machine was removed from the site or replaced. Its units are stopped "
@@ -173,15 +210,15 @@ static bool follow_revision(struct setup *s, struct follower *f, struct fault *w
 {
 	bool has_changes, ok;
 
-	if (f->failed_serial == plan_serial(s) && clock_mono_ms() < f->retry_ms && !host_has_applied(s)) {
+	if (f->failed_serial == plan_serial(s) && clock_mono_ms() < f->retry_ms) {
 		*why = f->failure;
 		return false;
 	}
 	if (f->failed_serial != plan_serial(s) && !host_has_applied(s))
 		host_report(s, NULL);
-	if (!host_leave_old_directory(s, why) || !find_own_changes(s, &has_changes, why) || !prepare_folders(s, f, why))
+	if (!yield_directory(s, why) || !find_own_changes(s, &has_changes, why) || !prepare_folders(s, f, why))
 		return false;
-	if (!has_changes && host_has_applied(s) && (clock_mono_ms() < f->retry_ms || !is_conversion_due(s)))
+	if (!has_changes && host_has_applied(s) && !is_conversion_due(s))
 		return true;
 	f->next_round_ms = 0;
 	if (!plan_turn_take(s, &(struct fault){ 0 }) && !must_start_directory(s))
@@ -222,11 +259,12 @@ static void run_round(struct follower *f)
 		     plan_pull(&s, &why);
 		if (plan_retires_this_host(&s))
 			retire_this_host(&s, f);
-		else if (ok && check_admission(&s, false, &why) && plan_repair(&s, &why) &&
-		         follow_revision(&s, f, &why))
+		else if (ok && check_admission(&s, f, &why) && plan_repair(&s, &why) && follow_revision(&s, f, &why))
 			note_round(&s, f, NULL);
 		else
 			note_round(&s, f, why.what);
+		if (s.revision != NULL)
+			plan_offer_to_former_directory(&s);
 	}
 	setup_close(&s);
 }
@@ -247,7 +285,7 @@ static bool has_plan_changed(struct follower *f)
 	return f->seen_serial != before;
 }
 
-/* systemd then starts the new program, which writes the files of its own release. */
+/* systemd then starts the new program. */
 static bool is_program_replaced(void)
 {
 	char path[PATH_MAX];
@@ -258,7 +296,7 @@ static bool is_program_replaced(void)
 
 void host_service_run(void)
 {
-	struct follower f = { 0 };
+	struct follower f = { .resume_ms = clock_mono_ms() + PARTNERS_PLAN_MS };
 
 	while (!f.is_finished && !is_program_replaced()) {
 		if (has_plan_changed(&f) || clock_mono_ms() >= f.next_round_ms)
@@ -287,8 +325,9 @@ void host_service_check(void)
 		} else if (host_has_old_directory(&s)) {
 			host_pause(&s);
 			(void)host_leave_old_directory(&s, &why);
-		} else {
-			(void)check_admission(&s, true, &why);
+		} else if (s.lacks_directory &&
+		           (setup_exists(PAUSED_FILE) || has_partner_directory(&s) || is_shut_out(&s))) {
+			pause_serving(&s);
 		}
 	}
 	setup_close(&s);

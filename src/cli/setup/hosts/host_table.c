@@ -160,8 +160,7 @@ json_t *host_summary(struct setup *s)
 		(void)json_array_insert_new(hosts, place, entry);
 	}
 	registry_set_number(summary, "removed_daemons", s->removed.count);
-	registry_set_text(summary, "directory", json_get_bytes(s->host_table, "directory"));
-	registry_set_text(summary, "directory_kept_on", json_get_bytes(s->host_table, "directory_kept_on"));
+	(void)json_object_update(summary, json_object_get(s->host_table, "moved"));
 	return setup_keep_json(s, summary);
 }
 

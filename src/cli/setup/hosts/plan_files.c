@@ -62,6 +62,13 @@ static void collect_edited_file(struct plan_collection *c, const char *name, str
 	(void)json_object_set_new(c->files, digest_name, encode_plan_file(offered));
 }
 
+/* Setup and editors leave these. */
+static bool is_spare_copy(struct bytes path)
+{
+	return bytes_ends(path, BYTES_LIT(".old")) || bytes_ends(path, BYTES_LIT("~")) ||
+	       bytes_ends(path, BYTES_LIT(".swp"));
+}
+
 static void collect_plan_file(void *arg, const char *name, struct bytes content)
 {
 	struct plan_collection *c = arg;
@@ -71,7 +78,7 @@ static void collect_plan_file(void *arg, const char *name, struct bytes content)
 		collect_edited_file(c, name, content);
 	else if (bytes_has_word(BYTES_LIT("plan ca.pem"), path) ||
 	         ((bytes_starts(path, BYTES_LIT("passwords/")) || bytes_starts(path, BYTES_LIT("private/"))) &&
-	          !bytes_has_word(BYTES_LIT(UNSHARED_FILES), path) && !bytes_ends(path, BYTES_LIT(".old"))))
+	          !bytes_has_word(BYTES_LIT(UNSHARED_FILES), path) && !is_spare_copy(path)))
 		(void)json_object_set_new(c->files, name, encode_plan_file(content));
 }
 
@@ -89,9 +96,11 @@ static bool is_same_file(const json_t *a, const json_t *b, const char *name)
 	return first == second || json_equal(first, second);
 }
 
-/* Programs write the other files, such as certificates, so any host's version of those will do. */
+/* Programs write the others, such as certificates and the first user's password, so any host's version will do. */
 static bool is_operators_file(const char *name)
 {
+	if (bytes_starts(bytes_of(name), BYTES_LIT("passwords/")))
+		return strchr(name, '@') == NULL;
 	return !bytes_starts(bytes_of(name), BYTES_LIT("private/")) || strcmp(name, HOST_TABLE_FILE) == 0;
 }
 
@@ -122,44 +131,30 @@ static bool put_plan_file(struct setup *s, const char *name, const json_t *value
 	return file_remove_in(s->dir, name, why);
 }
 
-/* A host that only follows must not apply a file that the operator may still be editing. */
-static bool check_local_edit(struct setup *s, const char *name, bool is_conflict, const json_t *value,
-                             struct fault *why)
+bool plan_files_save_old(struct setup *s, const char *name, const json_t *value, struct fault *why)
 {
-	const char *saved = arena_printf(&s->arena, "%s.old", name);
-
-	if (s->follows)
-		return fault_set(why, FAULT_OPERATOR,
-		                 "%s/%s has changes that the site lacks; run `roost setup` on this host", s->dir, name);
-	if (!is_conflict || value == NULL)
-		return true;
-	if (s->conflict != SETUP_REPLACE)
-		return fault_set(why, FAULT_CLIENT,
-		                 "%s/%s was changed both here and on another host. Add --replace to take the site's "
-		                 "version (yours goes to NAME.old), and then repeat your change",
-		                 s->dir, name);
-	(void)printf("%s/%s: your version is saved as %s\n", s->dir, name, saved);
-	return put_plan_file(s, saved, value, why);
+	return put_plan_file(s, arena_printf(&s->arena, "%s.old", name), value, why);
 }
 
-bool plan_files_merge(struct setup *s, json_t *base, json_t *next, struct fault *why)
+bool plan_files_merge(struct setup *s, json_t *base, json_t *next, const char **conflict_r, struct fault *why)
 {
 	json_t *local = plan_files_read(s, why), *all = setup_keep_json(s, json_object()), *value;
 	const char *name;
 
+	*conflict_r = NULL;
 	if (local == NULL)
 		return false;
 	(void)json_object_update(all, base);
-	(void)json_object_update(all, local);
 	(void)json_object_update(all, next);
 	json_object_foreach (all, name, value) {
-		if (is_operators_file(name) && !is_same_file(local, base, name) && !is_same_file(local, next, name) &&
-		    !check_local_edit(s, name, !is_same_file(base, next, name), json_object_get(local, name), why))
-			return false;
-	}
-	json_object_foreach (all, name, value) {
-		if (!is_same_file(base, next, name) && !is_same_file(local, next, name) &&
-		    !put_plan_file(s, name, json_object_get(next, name), why))
+		if (is_same_file(base, next, name) || is_same_file(local, next, name))
+			continue;
+		if (is_operators_file(name) && !is_same_file(local, base, name)) {
+			*conflict_r = name;
+			if (!plan_files_save_old(s, name, json_object_get(local, name), why))
+				return false;
+		}
+		if (!put_plan_file(s, name, json_object_get(next, name), why))
 			return false;
 	}
 	return true;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base64.h"
+#include "clock.h"
 #include "file.h"
 #include "keyring.h"
 #include "murder_private.h"
@@ -15,10 +16,10 @@
 
 #define PLAN_SEAL_NAME SITE_RECORDS SITE_PLAN_RECORD
 #define PLAN_CONFLICT_FILE HOST_STATE_DIR "/conflict"
+#define PLAN_KEY_PROOF_FILE ".key-proved" /* the key has opened a plan from the registry */
+#define FORMER_DIRECTORY_S (90 * 86400)
 #define MAX_PLAN_HISTORY 100
 #define PLAN_ID_SIZE 10
-/* A moved directory outranks whatever the cut-off host may have changed. */
-#define SERIALS_OF_MOVED_DIRECTORY 1000
 
 /* What the registry has. */
 struct stored_plan {
@@ -112,11 +113,12 @@ static bool descends_from(const json_t *revision, const json_t *ancestor)
 	       json_get_number(revision, "serial") >= json_get_number(ancestor, "serial") + MAX_PLAN_HISTORY;
 }
 
-/* Of two revisions with one serial, that of the registry wins. */
+/* The order is total, so a directory cannot make a host alternate between two revisions. */
 static bool outranks(const json_t *stored, const json_t *own)
 {
-	return stored != NULL && json_get_number(stored, "serial") >= json_get_number(own, "serial") &&
-	       strcmp(revision_id(stored), revision_id(own)) != 0;
+	const uint64_t first = json_get_number(stored, "serial"), second = json_get_number(own, "serial");
+
+	return stored != NULL && (first != second ? first > second : strcmp(revision_id(stored), revision_id(own)) > 0);
 }
 
 static bool read_stored_plan(void *arg, struct registry_txn *t, struct fault *why)
@@ -141,34 +143,43 @@ static bool read_stored_plan(void *arg, struct registry_txn *t, struct fault *wh
 	return true;
 }
 
+/* With a key that has worked, a record for another key counts as altered. */
 static bool check_plan_key(const struct stored_plan *p, struct fault *why)
 {
-	return !p->has_other_key || (p->setup->conflict == SETUP_REPLACE && p->setup->revision != NULL) ||
+	return !p->has_other_key || setup_exists(plan_path(p->setup, PLAN_KEY_PROOF_FILE)) ||
+	       (p->setup->conflict == SETUP_REPLACE && p->setup->revision != NULL) ||
 	       fault_set(
 		       why, FAULT_OPERATOR,
 		       "this host lacks the key of the site's plan. Send it an invitation from the host that ran "
 		       "`roost setup` last. If no host has that key, `roost setup --replace` publishes this host's plan");
 }
 
+static bool add_conflict_notice(struct setup *s, const char *name, struct fault *why)
+{
+	return s->is_dry_run || file_replace(PLAN_CONFLICT_FILE, bytes_of(name), 0600, why);
+}
+
+/* Changes that NEXT does not descend from count as edits that conflict with it. */
 static bool note_passed_over(struct setup *s, const json_t *next, struct fault *why)
 {
-	const struct bytes own = json_get_bytes(json_object_get(s->revision, "files"), "plan");
+	json_t *own = json_object_get(s->revision, "files");
+	const char *name = plan_files_find_edit(json_object_get(next, "files"), own);
 
-	if (descends_from(next, s->revision) ||
-	    bytes_equal(own, json_get_bytes(json_object_get(next, "files"), "plan")))
+	if (name == NULL || descends_from(next, s->revision))
 		return true;
-	return file_replace(plan_path(s, "plan.old"), own, 0600, why) &&
-	       file_replace(PLAN_CONFLICT_FILE, BYTES_NONE, 0600, why);
+	return plan_files_save_old(s, name, json_object_get(own, name), why) && add_conflict_notice(s, name, why);
 }
 
 const char *plan_conflict_notice(struct setup *s)
 {
-	if (!setup_exists(PLAN_CONFLICT_FILE))
+	struct bytes name;
+
+	if (!setup_read(s, PLAN_CONFLICT_FILE, &name, NULL))
 		return NULL;
 	return arena_printf(&s->arena,
-	                    "two hosts changed the plan while they could not reach each other, and the other one has "
-	                    "won. Compare %s/plan with plan.old, and repeat the missing changes with `roost setup`",
-	                    s->dir);
+	                    "%s/%.*s was changed both here and on another host, whose version has won. This host's is "
+	                    "saved with the ending .old. Repeat the missing changes, and run `roost setup` here",
+	                    s->dir, BYTES_FMT(name));
 }
 
 void plan_forget_conflict(void)
@@ -178,29 +189,18 @@ void plan_forget_conflict(void)
 
 static bool adopt_revision(struct setup *s, json_t *next, struct fault *why)
 {
+	const char *conflict;
+
 	if (!outranks(next, s->revision))
 		return true;
-	if ((s->revision != NULL && !s->is_dry_run && !note_passed_over(s, next, why)) ||
-	    !plan_files_merge(s, json_object_get(s->revision, "files"), json_object_get(next, "files"), why) ||
-	    !save_revision(s, next, why))
+	if ((s->revision != NULL && !note_passed_over(s, next, why)) ||
+	    !plan_files_merge(s, json_object_get(s->revision, "files"), json_object_get(next, "files"), &conflict,
+	                      why) ||
+	    (conflict != NULL && !add_conflict_notice(s, conflict, why)) || !save_revision(s, next, why))
 		return false;
 	(void)printf("%s: took revision %llu of the plan, from %s\n", s->dir, (unsigned long long)plan_serial(s),
 	             json_get_text(next, "by"));
 	return true;
-}
-
-/* The partner of a host with the only mupdate server may have continued alone, with a directory of its own. */
-static bool pull_from_partner(struct setup *s, struct fault *why)
-{
-	const json_t *hosts = json_object_get(plan_summary(s), "hosts"), *own = plan_own_host(s);
-	const json_t *partner = json_array_get(hosts, own == json_array_get(hosts, 0) ? 1 : 0);
-	struct stored_plan p = { .setup = s };
-
-	if (json_array_size(hosts) != 2 || !json_get_flag(own, "mupdate") ||
-	    !host_answers_at(s, json_get_text(partner, "name"), HOST_MUPDATE_PORT) ||
-	    !plan_directory_run_at(s, json_get_text(partner, "name"), read_stored_plan, &p, &(struct fault){ 0 }))
-		return true;
-	return adopt_revision(s, p.revision, why);
 }
 
 bool plan_pull(struct setup *s, struct fault *why)
@@ -208,8 +208,10 @@ bool plan_pull(struct setup *s, struct fault *why)
 	struct stored_plan p = { .setup = s };
 
 	if (!plan_directory_run(s, read_stored_plan, &p, why))
-		return s->lacks_directory && pull_from_partner(s, why);
-	return check_plan_key(&p, why) && adopt_revision(s, p.revision, why) && pull_from_partner(s, why);
+		return s->lacks_directory;
+	if (p.revision != NULL && !s->is_dry_run && !setup_exists(plan_path(s, PLAN_KEY_PROOF_FILE)))
+		(void)file_replace(plan_path(s, PLAN_KEY_PROOF_FILE), BYTES_NONE, 0600, NULL);
+	return check_plan_key(&p, why) && adopt_revision(s, p.revision, why);
 }
 
 static bool put_sealed_plan(struct setup *s, struct registry_txn *t, const json_t *revision, struct fault *why)
@@ -263,6 +265,24 @@ bool plan_repair(struct setup *s, struct fault *why)
 		(void)printf("warning: the registry had %s plan, and now has revision %llu\n",
 		             p.revision != NULL ? "an old" : "an altered", (unsigned long long)plan_serial(s));
 	return true;
+}
+
+/* That host does not ask this one, because it would have to log in at a port that any process here could open. Once it
+ * has the revision, the same holds for its port. */
+void plan_offer_to_former_directory(struct setup *s)
+{
+	const json_t *summary = plan_summary(s), *records;
+	const char *former = json_get_text(summary, "directory_taken_from");
+	struct stored_plan p = { .setup = s, .offer = s->revision };
+
+	if (former[0] == '\0' || !json_get_flag(plan_own_host(s), "mupdate") ||
+	    clock_wall_s() > (int64_t)json_get_number(summary, "directory_taken_at") + FORMER_DIRECTORY_S ||
+	    (records = host_records_read(s)) == NULL ||
+	    json_get_number(host_record_of(records, host_summary_find(summary, "hosts", "name", former)), "fetched") >=
+	            json_get_number(summary, "directory_taken_in") ||
+	    !host_answers_at(s, former, HOST_MUPDATE_PORT))
+		return;
+	(void)plan_directory_run_at(s, former, store_offered_plan, &p, &(struct fault){ 0 });
 }
 
 static json_t *new_revision(struct setup *s, json_t *files, json_t *summary, struct fault *why)

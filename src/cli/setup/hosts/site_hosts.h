@@ -12,6 +12,8 @@
 #define PLAN_KEY_FILE "private/plan.key"
 #define PLAN_REVISION_FILE ".revision"
 #define HOST_MUPDATE_PORT 3905
+/* A revision that moves the directory skips these, and so outranks whatever a cut-off host has changed. */
+#define SERIALS_OF_MOVED_DIRECTORY 1000
 
 /* host_table.c: what the setup directory knows about hosts, besides their roles. */
 
@@ -43,8 +45,11 @@ bool host_check_daemon_names(struct setup *s, struct fault *why);
 json_t *plan_files_read(struct setup *s, struct fault *why);
 /* The first file that an operator has changed between these versions, or NULL. */
 const char *plan_files_find_edit(json_t *base, json_t *local);
-/* Change the directory from BASE to NEXT, and keep its own changes. */
-bool plan_files_merge(struct setup *s, json_t *base, json_t *next, struct fault *why);
+/* Write VALUE, which may be NULL, to NAME.old. */
+bool plan_files_save_old(struct setup *s, const char *name, const json_t *value, struct fault *why);
+/* Change the directory from BASE to NEXT, and keep its own changes to other files. *CONFLICT_R is NULL, or a file whose
+ * edited version had to be saved as NAME.old. */
+bool plan_files_merge(struct setup *s, json_t *base, json_t *next, const char **conflict_r, struct fault *why);
 /* A digest of the files that decide what a host installs. */
 const char *plan_files_effect(struct setup *s, json_t *files);
 
@@ -77,6 +82,8 @@ bool plan_retires_this_host(struct setup *s);
 bool plan_pull(struct setup *s, struct fault *why);
 /* Store this host's revision in the registry, unless that has the same or a newer one. */
 bool plan_repair(struct setup *s, struct fault *why);
+/* After `roost host alone`: store it in the old directory too, if the partner has returned with that. */
+void plan_offer_to_former_directory(struct setup *s);
 /* Make the directory's files and SUMMARY a new revision, if they differ from the present one. Without a directory, it
  * is stored only on this host. */
 bool plan_publish(struct setup *s, json_t *summary, struct fault *why);
@@ -100,8 +107,10 @@ bool hosts_await_plan(struct setup *s, struct fault *why);
 /* host_local.c: what a revision means for this machine. */
 
 bool host_has_applied(struct setup *s);
-/* Record that, and run HOST_SERVICE if there are other hosts. */
 bool host_note_applied(struct setup *s, struct fault *why);
+/* Before the first change: a run that fails halfway has applied neither revision. */
+bool host_forget_applied(struct setup *s, struct fault *why);
+/* Run HOST_SERVICE, unless the site has no use for it. */
 bool host_start_service(struct setup *s, struct fault *why);
 /* Whether the directory has moved since this host's mupdate server last ran. */
 bool host_has_old_directory(struct setup *s);
@@ -121,11 +130,17 @@ bool host_edit_add(struct setup *s, const char *name, bool is_arbiter, struct fa
 /* OLD gets the name NEW, and keeps its keys if it is the same machine. */
 bool host_edit_replace(struct setup *s, const char *old, const char *new, bool is_same_machine, struct fault *why);
 bool host_edit_remove(struct setup *s, const char *host, struct fault *why);
+/* After the plan is written: delete the keys and folders of the hosts that these changes have taken out of it. */
+bool host_delete_departed(struct setup *s, struct fault *why);
 /* Whether HOST has a frontend or a member. */
 bool host_has_mail_role(const struct setup *s, const char *host);
-/* HOST gets the only mupdate server. Unless it KEEPS_DATA, that is filled again from the other daemons. Hosts that have
- * no role left are removed. */
-bool host_edit_move_directory(struct setup *s, const char *host, bool keeps_data, struct fault *why);
+enum directory_move {
+	DIRECTORY_IS_REFILLED, /* from the other daemons */
+	DIRECTORY_IS_TAKEN,    /* the same, without the consent of its present host */
+	DIRECTORY_KEEPS_DATA,  /* the host is the source of an unfinished conversion */
+};
+/* HOST gets the only mupdate server. Hosts that have no role left are removed. */
+bool host_edit_move_directory(struct setup *s, const char *host, enum directory_move move, struct fault *why);
 
 /* host_changes.c: the commands' steps. OPTIONS has only what the command line sets. */
 

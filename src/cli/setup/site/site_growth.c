@@ -26,7 +26,7 @@ bool site_check_public_name(const struct setup *s, struct fault *why)
 {
 	const char *name = s->public_names.at[0];
 
-	if (s->domain == NULL || s->frontends.count == s->old_frontends || !setup_list_has(&s->hosts, name) ||
+	if (s->domain == NULL || s->frontends.count <= s->old_frontends || !setup_list_has(&s->hosts, name) ||
 	    !has_frontend_elsewhere(s, name))
 		return true;
 	return fault_set(

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "config_proposed.h"
+#include "words.h"
 
 /* The line of TEXT that sets KEY, without its end. It is empty if there is none. */
 static struct bytes line_of_key(struct bytes text, struct bytes key)
@@ -34,11 +35,23 @@ static void append_merged_line(struct merge *m, struct bytes line)
 	m->has_added = true;
 }
 
+/* NEXT with the words that the operator has added to BASE. */
+static struct bytes merge_words(struct merge *m, struct bytes base, struct bytes own, struct bytes next)
+{
+	struct bytes word;
+
+	for (own = bytes_from(own, bytes_find(own, ':') + 1); words_next(&own, &word);) {
+		if (!bytes_has_word(base, word) && !bytes_has_word(next, word))
+			next = bytes_of(arena_printf(&m->s->arena, "%.*s %.*s", BYTES_FMT(next), BYTES_FMT(word)));
+	}
+	return next;
+}
+
 /* False: both have changed KEY. If both have added it, the operator's value stays, as does their certificate. */
 static bool merge_key(struct merge *m, struct bytes key)
 {
-	const struct bytes base = line_of_key(m->base, key), next = line_of_key(m->next, key);
-	const struct bytes own = line_of_key(m->result, key);
+	const struct bytes base = line_of_key(m->base, key), own = line_of_key(m->result, key);
+	struct bytes next = line_of_key(m->next, key);
 
 	if (bytes_equal(base, next) || bytes_equal(bytes_trim(own), next))
 		return true;
@@ -46,7 +59,9 @@ static bool merge_key(struct merge *m, struct bytes key)
 		append_merged_line(m, next);
 	if (base.n == 0)
 		return true;
-	if (!bytes_equal(bytes_trim(own), base))
+	if (bytes_equal_str(key, "admin_networks") && own.n > 0 && next.n > 0)
+		next = merge_words(m, base, own, next);
+	else if (!bytes_equal(bytes_trim(own), base))
 		return bytes_has_word(BYTES_LIT("tls_server_cert tls_server_key"), key);
 	m->result = bytes_of(arena_printf(&m->s->arena, "%.*s%.*s%.*s",
 	                                  BYTES_FMT(bytes_sub(m->result, 0, (size_t)(own.p - m->result.p))),

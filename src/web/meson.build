@@ -27,6 +27,7 @@ web_files = files(
   'console/folders.js',
   'console/graphs.js',
   'console/groups.js',
+  'console/hosts.js',
   'console/index.html',
   'console/jobs.js',
   'console/mail-path.js',

@@ -214,9 +214,12 @@ static json_t *list_backups(struct api_call *call)
 	json_t *servers = read_daemons(call, "servers");
 
 	for (size_t i = 0; i < json_array_size(servers); i++) {
-		const char *name = json_get_text(json_array_get(servers, i), "name");
+		const json_t *server = json_array_get(servers, i);
+		const char *name = json_get_text(server, "name");
 		json_t *backup = backup_record_read(call->registry, name);
 
+		if (json_get_flag(server, "backups_out_of_reach"))
+			(void)json_object_set_new(backup, "out_of_reach", json_true());
 		(void)json_object_set_new(backup, "server", json_string(name));
 		(void)json_array_set_new(servers, i, backup);
 	}
@@ -297,16 +300,22 @@ static json_t *list_certificates(struct api_call *call)
 #define FRONTEND_TYPE \
 	"{" DAEMON_MEMBERS "up:boolean sessions:integer|null deliveries:integer|null mail_path?:" MAIL_PATH_TYPE "}"
 #define SEVERITY_TYPE "'ok'|'notice'|'warning'|'critical'"
+#define HOST_TYPE \
+	"{id:integer name:string state:'up'|'down'|'maintenance'|'waiting'|'behind'|'unknown' severity:" SEVERITY_TYPE \
+	" running:boolean|null frontend:string|null members:[{server:string name:string}] mupdate:boolean " \
+	"backups:boolean addresses:[string] error:string|null}"
 
 /* clang-format off */
 const struct api_route status_routes[] = {
 	{ "GET", "/status", "getStatus", "Show the cluster's problems, servers and frontends",
 	  .description = "It also answers while the directory is down. `complete` is true if every check could be made. "
-	                 "`requests` counts the last minute, and its `served` only those that were served in time.",
+	                 "`requests` counts the last minute, and its `served` only those that were served in time. "
+	                 "`hosts` is empty unless `roost setup --domain` manages several.",
 	  .scope = "cluster",
 	  .result = "{severity:" SEVERITY_TYPE " headline:string complete?:boolean time:time requests?:" REQUESTS_TYPE " "
 	            "problems:[{kind:string severity:" SEVERITY_TYPE " subject:string text:string advice:string}] "
-	            "directory:{address:string up:boolean} servers:[" SERVER_TYPE "] frontends:[" FRONTEND_TYPE "]}",
+	            "directory:{address:string up:boolean} hosts?:[" HOST_TYPE "] "
+	            "servers:[" SERVER_TYPE "] frontends:[" FRONTEND_TYPE "]}",
 	  .command = "status", .handle = read_status },
 	{ "GET", "/servers", "listServers", "List the servers and their members",
 	  .scope = "cluster", .result = "{items:[" SERVER_TYPE "]}", .command = "status", .handle = list_servers },
@@ -346,12 +355,13 @@ const struct api_route status_routes[] = {
 	  .page_key = "id", .command = "history", .handle = list_events },
 	{ "GET", "/backups", "listBackups", "Show the last backup of each server",
 	  .description = "The state is `failed` if the last run of `roost backup` has failed. The age is that of the "
-	                 "last success. `restore_test` is missing until the backup has been tested.",
+	                 "last success. `restore_test` is missing until the backup has been tested. `out_of_reach` is "
+	                 "true while no running member has the server's local backups.",
 	  .scope = "cluster",
 	  .result = "{items:[{server:string state:'never'|'ok'|'failed' age_seconds:integer|null "
 	            "last_success:{time:time member:string directory:string}|null "
 	            "last_failure:{time:time member:string directory:string error:string}|null "
-	            "restore_test?:{state:'passed'|'failed' last_passed:time|null age_seconds:integer|null "
+	            "out_of_reach?:boolean restore_test?:{state:'passed'|'failed' last_passed:time|null age_seconds:integer|null "
 	            "error:string|null}}]}",
 	  .command = "status", .handle = list_backups },
 	{ 0 },

@@ -10,6 +10,7 @@
 #include "command.h"
 #include "drained.h"
 #include "health_figures.h"
+#include "health_hosts.h"
 #include "health_report.h"
 #include "health_words.h"
 #include "murder_health.h"
@@ -93,9 +94,10 @@ static json_t *server_json(const struct health *h, const struct health_server *s
 	json_t *members = members_json(h, s);
 
 	add_lags_and_states(members);
-	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:o, s:o, s:o}", "name", s->name, "epoch",
+	return json_pack("{s:s, s:I, s:s, s:s, s:o, s:b, s:b, s:b, s:o, s:o, s:o}", "name", s->name, "epoch",
 	                 (json_int_t)s->epoch, "master", s->master, "in_sync", s->in_sync, "served", is_served(members),
-	                 "awaited", s->is_awaited, "drained", false, "archived_bytes",
+	                 "awaited", s->is_awaited, "drained", false, "backups_out_of_reach",
+	                 s->are_backups_out_of_reach, "archived_bytes",
 	                 archive.is_used ? json_integer(archive.mail_bytes) : json_null(), "requests",
 	                 requests_json(h, s), "members", members);
 }
@@ -132,10 +134,11 @@ static json_t *collect_status(const struct config *config, const struct health *
 
 		(void)json_array_append_new(fronts, with_details(one, f));
 	}
-	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o, s:o}", "directory", "server",
+	return json_pack("{s:{s:s%, s:i, s:b}, s:o, s:o, s:o, s:o, s:o}", "directory", "server",
 	                 host.n > 0 ? (const char *)host.p : "", host.n, "port",
-	                 (int)config_number(config, "mupdate_port"), "up", has_directory, "servers", servers,
-	                 "frontends", fronts, "requests", requests_json(h, NULL), "health", health_report_json(h));
+	                 (int)config_number(config, "mupdate_port"), "up", has_directory, "hosts", health_hosts_json(h),
+	                 "servers", servers, "frontends", fronts, "requests", requests_json(h, NULL), "health",
+	                 health_report_json(h));
 }
 
 static struct cell text_cell(const json_t *j, const char *key)
@@ -440,6 +443,25 @@ static void print_frontend_table(const json_t *fronts, struct printer *out)
 	}
 }
 
+static void print_host_table(struct health *h, const json_t *hosts, struct printer *out)
+{
+	const struct table_column columns[] = {
+		{ .heading = "HOST", .width = -name_width(hosts, 15) },
+		{ .heading = "STATE", .width = -26 },
+		{ .heading = "ROLES" },
+		{ 0 },
+	};
+
+	if (h->host_count == 0)
+		return;
+	printer_list(out, "hosts", columns);
+	printer_headings(out);
+	HEALTH_EACH (host, h->hosts, h->host_count)
+		PRINTER_ROW(out, cell_str(host->name), cell_str(health_host_state_text(host)),
+		            cell_str(health_host_roles(h, host)));
+	(void)putchar('\n');
+}
+
 static void print_all(struct health *h, const json_t *all, struct printer *out)
 {
 	const json_t *directory = json_object_get(all, "directory");
@@ -447,6 +469,7 @@ static void print_all(struct health *h, const json_t *all, struct printer *out)
 
 	(void)printf("mupdate server %s, port %" JSON_INTEGER_FORMAT "\n\n", json_get_text(directory, "server"),
 	             (json_int_t)json_get_number(directory, "port"));
+	print_host_table(h, json_object_get(all, "hosts"), out);
 	print_server_table(json_object_get(all, "servers"), out);
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (health_archive(s->serving).is_used)
@@ -514,8 +537,8 @@ static int run_status(const struct args *a)
 const struct cli_command roost_status = {
 	.name = "status",
 	.summary = "Show the cluster's problems, servers and frontends",
-	.description = "Prints the current problems, the members of each server with their role, state and lag, and "
-	               "the frontends. A member is in one of these states:\n\n"
+	.description = "Prints the current problems, the hosts of a site that has several, the members of each server "
+	               "with their role, state and lag, and the frontends. A member is in one of these states:\n\n"
 	               "- `in-sync`: It has all acknowledged mail, and can become the master.\n"
 	               "- `behind`: It is catching up, or is kept out because it is slow or flapping.\n"
 	               "- `down`: It is not connected.",

@@ -21,6 +21,7 @@ layer_sources += files(
   'role_jobs.c',
   'role_naming.c',
   'role_sealing.c',
+  'role_site_hosts.c',
   'stop.c',
   'successor.c',
   'supervisor.c',

@@ -27,6 +27,7 @@
 #include "role_crashes.h"
 #include "role_naming.h"
 #include "role_private.h"
+#include "role_site_hosts.h"
 #include "runner.h"
 #include "sandbox.h"
 #include "sending.h"
@@ -189,6 +190,8 @@ void role_facts_json(struct role *r, struct buffer *to)
 	unlisted_daemon_json(r->config, to);
 	accounts_json(to);
 	backup_agent_json(r, to);
+	if (!registry_is_loading() && role_process(r) != RUNS_IN_LOGIN)
+		role_site_hosts_json(r, to);
 	if (!r->class->serves_people)
 		return;
 	mupdate_addresses_json(r, to);

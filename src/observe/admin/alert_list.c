@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "alloc.h"
+#include "health_hosts.h"
 #include "health_words.h"
 #include "json.h"
 #include "mime_encode.h"
@@ -80,7 +81,7 @@ static bool was_alert_checked(const struct alert *a, struct health *h)
 		                 bytes_of(health_say(h, "%s/", health_name(h, d)))))
 			return false;
 	}
-	return !alert_view_is_blind(h);
+	return !alert_view_is_blind(h) && !health_outage_is_unchecked(h, a->host);
 }
 
 static unsigned rounds_to_end(const struct alert *a)
@@ -134,20 +135,33 @@ static void announce_alert(struct alert *a, const struct health_problem *p, int6
 	raise_version(&a->news_version, now_s);
 }
 
+/* The entry that counts P, which is added if necessary; NULL if the list is full. A problem that was announced
+ * separately keeps its own entry, which would otherwise end too early. */
+static struct alert *alert_for_problem(struct alert_list *l, struct health *h, const struct health_problem *p)
+{
+	const struct alert named = alert_named(p->kind, p->subject);
+	struct alert *own = find_same_alert(l, &named);
+
+	for (size_t i = 0; (own == NULL || own->announced == HEALTH_OK) && i < l->count; i++) {
+		if (l->at[i].seen > 0 && health_outage_includes(h, l->at[i].host, p))
+			return &l->at[i];
+	}
+	if (own == NULL && l->count < (p->severity == HEALTH_CRITICAL ? MAX_ALERTS : MAX_ALERTS_WITH_WARNINGS))
+		own = append_alert(l, named);
+	if (own != NULL)
+		own->host = health_outage_begun_by(h, p);
+	return own;
+}
+
 void alert_list_observe(struct alert_list *l, struct health *h, int64_t now_s, int64_t delay_s, unsigned recipients)
 {
 	const struct health_problem *present[MAX_ALERTS] = { 0 };
 	bool is_due = false, is_too_soon = false;
 
 	HEALTH_EACH (p, h->problems, h->problem_count) {
-		const struct alert named = alert_named(p->kind, p->subject);
-		const struct alert *a = find_same_alert(l, &named);
+		const struct alert *a = p->severity >= HEALTH_WARNING ? alert_for_problem(l, h, p) : NULL;
 
-		if (p->severity < HEALTH_WARNING)
-			break;
-		if (a == NULL && l->count < (p->severity == HEALTH_CRITICAL ? MAX_ALERTS : MAX_ALERTS_WITH_WARNINGS))
-			a = append_alert(l, named);
-		if (a != NULL)
+		if (a != NULL && present[a - l->at] == NULL)
 			present[a - l->at] = p;
 	}
 	for (size_t i = 0; i < l->count; i++) {
@@ -204,6 +218,8 @@ void alert_list_json(const struct alert_list *l, struct buffer *to)
 		json_key_u64(to, "relapses", a->relapses);
 		json_key_u64(to, "unsent", a->unsent);
 		json_key_u64(to, "announced_at", (uint64_t)a->announced_s);
+		if (a->host != 0)
+			json_key_u64(to, "host", (uint64_t)a->host);
 		json_key_u64(to, "news_version", (uint64_t)a->news_version);
 		json_key_u64(to, "version", (uint64_t)a->version);
 		buffer_add_u8(to, '}');
@@ -224,6 +240,7 @@ static struct alert read_alert(const json_t *j)
 	a.relapses = (unsigned)MIN(health_number(j, "relapses"), MAX_RELAPSES);
 	a.unsent = (unsigned)health_number(j, "unsent");
 	a.announced_s = health_number(j, "announced_at");
+	a.host = health_number(j, "host");
 	a.news_version = health_number(j, "news_version");
 	a.version = health_number(j, "version");
 	return a;

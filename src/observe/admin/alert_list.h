@@ -1,7 +1,8 @@
 /* alert_list.h - the problems that alerts follow, and the rules for announcing their beginning and end. Pure.
  *
  * Durations are counted in rounds of checks, so that another daemon can continue the count whatever its clock shows.
- * A problem that has ended stays in the list for a week. Its entry overrides older copies, and reveals flapping. */
+ * A problem that has ended stays in the list for a week. Its entry overrides older copies, and reveals flapping.
+ * The outage of a host is one entry, which lasts through all problems of its replacement (health_hosts.h). */
 #ifndef ROOST_ADMIN_ALERT_LIST_H
 #define ROOST_ADMIN_ALERT_LIST_H
 
@@ -21,6 +22,7 @@ struct alert {
 	unsigned relapses;              /* each within a day of the previous end */
 	unsigned unsent;                /* one bit for each address of alert_to that lacks the last announcement */
 	int64_t announced_s;
+	int64_t host; /* the id of the host whose outage this is, or 0 */
 	/* These only rise. Of two copies, that with the later announcement or mail wins, and then the later change. */
 	int64_t news_version, version;
 	bool is_news; /* the last round has announced it; not stored */

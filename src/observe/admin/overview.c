@@ -11,6 +11,7 @@
 #include "alloc.h"
 #include "clock.h"
 #include "gather.h"
+#include "health_hosts.h"
 #include "health_report.h"
 #include "status_page.h"
 #include "thread.h"
@@ -119,6 +120,8 @@ static void write_forms(json_t *facts, struct buffer forms[OVERVIEW_FORMS])
 	health_report_text(&h, &forms[OVERVIEW_TEXT]);
 	health_report_metrics(&h, &forms[OVERVIEW_METRICS]);
 	report = health_report_json(&h);
+	if (h.host_count > 0)
+		(void)json_object_set_new(report, "hosts", health_hosts_json(&h));
 	text = json_dumps(report, 0);
 	buffer_addf(&forms[OVERVIEW_JSON], "%s\n", text != NULL ? text : "{}");
 	free(text);

@@ -1,9 +1,10 @@
-/* status_page.c - from top to bottom: the verdict, further problems, traffic, and a card for each server, for the
- * frontends and for the mupdate server, the worst first. */
+/* status_page.c - from top to bottom: the verdict, further problems, traffic, hosts, and a card for each server, for
+ * the frontends and for the mupdate server, the worst first. */
 #include "status_page.h"
 
 #include <string.h>
 
+#include "health_hosts.h"
 #include "health_words.h"
 #include "page_parts.h"
 #include "utc.h"
@@ -232,11 +233,33 @@ static void write_cards(struct health *h, enum health_severity severity, struct 
 	write_group(h, "Directory", severity, h->mupdate, 1, to);
 }
 
+static void write_hosts(struct health *h, struct buffer *to)
+{
+	enum health_severity worst = HEALTH_OK;
+
+	if (h->host_count == 0)
+		return;
+	HEALTH_EACH (host, h->hosts, h->host_count)
+		worst = host->severity > worst ? host->severity : worst;
+	begin_card(h, "Hosts", worst, h->daemons, 0, to);
+	page_add(to, "<table class=hosts><thead><tr><th>Name<th>State<th>Roles</thead><tbody>");
+	HEALTH_EACH (host, h->hosts, h->host_count) {
+		page_add(to, "<tr class=%s><th scope=row>", health_severity_name(host->severity));
+		page_mark(to,
+		          host->state == HEALTH_HOST_UP || host->severity > HEALTH_OK ? host->severity : HEALTH_NOTICE);
+		page_add(to, "%s</th><td class=state><span>%s</span></td>", host->name, health_host_state_text(host));
+		write_cell("Roles", health_host_roles(h, host), false, to);
+		page_add(to, "</tr>\n");
+	}
+	page_add(to, "</tbody></table></div></section>\n");
+}
+
 void status_page_write(struct health *h, int64_t now_s, struct buffer *to)
 {
 	write_head(h, now_s, to);
 	write_verdict(h, to);
 	write_traffic(h, to);
+	write_hosts(h, to);
 	for (int severity = HEALTH_CRITICAL; severity >= HEALTH_OK; severity--)
 		write_cards(h, (enum health_severity)severity, to);
 	page_add(to, "<footer><a href=health.json>health.json</a><a href=status.json>status.json</a>"

@@ -30,8 +30,38 @@ struct health_problem {
 	const char *text, *advice;
 };
 
+enum health_host_state {
+	HEALTH_HOST_UNKNOWN,
+	HEALTH_HOST_UP,
+	HEALTH_HOST_DOWN,
+	HEALTH_HOST_MAINTENANCE,
+	HEALTH_HOST_WAITING, /* for its invitation */
+	HEALTH_HOST_BEHIND,  /* the plan */
+};
+
+/* A host of the site's plan. */
+struct health_host {
+	int64_t id;
+	const char *name;
+	const char *operand;  /* the name for a command line, or "NAME" if a shell could misread it */
+	const char *frontend; /* "": it has none */
+	const char *error;    /* why it cannot follow the plan; "" otherwise */
+	struct {
+		const char *server, *name;
+	} * members;
+	const char **addresses;
+	size_t member_count, address_count;
+	bool has_mupdate, has_backups, is_in_maintenance, has_joined, is_behind;
+	enum health_life life; /* up if any of its daemons is */
+	enum health_host_state state;
+	bool is_absent; /* its state explains why its daemons are down */
+	int64_t lost_s; /* as of a daemon */
+	enum health_severity severity;
+};
+
 struct health_daemon {
 	enum health_role role;
+	struct health_host *host; /* NULL: the plan does not have it, or there is none */
 	const char *server, *name;
 	const char *at, *admin; /* all addresses (services.h); that of its status, or "" */
 	bool is_listed;         /* by the mupdate server; else only a term or a partner names it */
@@ -56,6 +86,7 @@ struct health_server {
 	struct health_daemon *serving; /* NULL: nobody, or Cyrus */
 	const char *successor;         /* of a hand-over that has just been granted; NULL: there is none */
 	bool is_listed, is_cyrus, is_awaited, is_forgotten;
+	bool are_backups_out_of_reach; /* only some members keep them, and each of those is down or has none yet */
 	enum health_severity severity;
 };
 
@@ -67,7 +98,9 @@ struct health {
 	struct health_server *servers;             /* by name */
 	struct health_daemon *daemons;             /* by role, server and name */
 	struct health_daemon *frontends, *mupdate; /* among them */
-	size_t problem_count, server_count, daemon_count, frontend_count;
+	struct health_host *hosts;                 /* in the order of the plan */
+	size_t problem_count, server_count, daemon_count, frontend_count, host_count;
+	const json_t *plan;    /* the newest "site_hosts" of any page; NULL: the site has no such records */
 	const char *unchecked; /* the text of the first check that could not be made; NULL: there is none */
 	bool awaits_probes;    /* a frontend has no outcome for a master yet, so it is worth asking again */
 	enum health_severity severity;

@@ -355,6 +355,7 @@ void health_read_facts(struct health *h)
 	h->daemons = arena_array(&h->arena, 1, sizeof(*h->daemons));
 	h->servers = arena_array(&h->arena, 1, sizeof(*h->servers));
 	read_names(h);
+	health_read_hosts(h);
 	sort_into_groups(h);
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		find_life(h, d);

@@ -8,15 +8,33 @@
 void health_read_facts(struct health *h);
 /* Whether D says that it is connected to the mupdate server. */
 bool health_has_directory(const struct health_daemon *d);
+/* Before the daemons are sorted. It leaves out the members of removed hosts. */
+void health_read_hosts(struct health *h);
+/* These two need the life of each daemon. */
+void health_find_host_states(struct health *h);
+void health_find_backups(struct health *h);
+size_t health_count_mupdate_hosts(const struct health *h);
+/* The host of etcd's member at URL, or NULL. */
+const struct health_host *health_host_of_etcd(const struct health *h, const char *url);
+/* These return lists of names. */
+const char *health_host_daemons(struct health *h, const struct health_host *host);
+const char *health_hosts_with_backups(struct health *h, const struct health_host *except);
+/* The advice for a site of two hosts whose survivor cannot serve; NULL on any other site. */
+const char *health_advise_alone(struct health *h);
+/* The severity that P has beside the problems of the absent hosts. HEALTH_OK: one of them replaces it. */
+enum health_severity health_severity_beside_hosts(struct health *h, const struct health_problem *p);
 
 void health_raise(enum health_severity *severity, enum health_severity to);
-/* Add a problem behind those that are at least as bad, unless there is one of its kind and subject. */
+/* Add a problem behind those that are at least as bad, unless there is one of its kind and subject, or an absent host
+ * explains it. */
 void health_add(struct health *h, struct health_problem p);
 /* The same, and mark the subject. */
 void health_blame(struct health *h, struct health_daemon *d, enum health_severity severity, const char *kind,
                   const char *text, const char *advice);
 void health_blame_server(struct health *h, struct health_server *s, enum health_severity severity, const char *kind,
                          const char *text, const char *advice);
+void health_blame_host(struct health *h, struct health_host *host, enum health_severity severity, const char *kind,
+                       const char *text, const char *advice);
 /* Add a notice about a check that could not be made. It raises no alarm, but the status is no longer OK. */
 void health_note_unchecked(struct health *h, struct health_daemon *d, const char *kind, const char *text,
                            const char *advice);
@@ -27,6 +45,8 @@ bool judge_isolation(struct health *h);
 /* True: the asker has just started, and nothing can be concluded about the others. */
 bool judge_start(struct health *h);
 void judge_status_ports(struct health *h);
+void judge_site_hosts(struct health *h);
+void judge_host_contents(struct health *h);
 void judge_mupdate(struct health *h);
 void judge_servers(struct health *h);
 void judge_slow_member(struct health *h, const struct health_server *s, struct health_daemon *m);

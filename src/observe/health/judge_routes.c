@@ -133,7 +133,11 @@ static void judge_etcd_members(struct health *h)
 
 	json_array_foreach (members, i, m) {
 		const char *url = json_get_text(m, "url");
+		const struct health_host *host = health_host_of_etcd(h, url);
 
+		/* Maintenance may include a reboot, but does not stop these two. */
+		if (host != NULL && host->is_absent && host->life != HEALTH_UP)
+			continue;
 		if (!json_get_flag(m, "up"))
 			health_blame(
 				h, h->mupdate, HEALTH_WARNING, "etcd_member_down",

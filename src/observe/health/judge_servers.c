@@ -21,7 +21,7 @@ static bool is_refused(const struct health *h, const struct health_daemon *m)
 
 static void judge_masterless(struct health *h, struct health_server *s)
 {
-	const char *down = "", *advice;
+	const char *down = "", *alone = health_advise_alone(h), *advice;
 	bool has_candidate = false, has_refused = false;
 
 	HEALTH_EACH (m, s->members, s->count) {
@@ -36,7 +36,7 @@ static void judge_masterless(struct health *h, struct health_server *s)
 	}
 	if (has_candidate && h->mupdate->severity >= HEALTH_WARNING &&
 	    !json_get_flag(h->mupdate->page, "store_in_reach"))
-		advice = "Bring the mupdate server back: without it no member can take over.";
+		advice = alone != NULL ? alone : "Bring the mupdate server back: without it no member can take over.";
 	else if (has_candidate && json_get_text(h->mupdate->page, "etcd_write_error")[0] != '\0')
 		advice = "Make etcd accept writes again: until then no member can take over.";
 	else if (has_candidate)

@@ -3,6 +3,8 @@ layer_sources += files(
   'health_archive.c',
   'health_facts.c',
   'health_figures.c',
+  'health_hosts.c',
+  'health_outages.c',
   'health_report.c',
   'health_words.c',
   'judge_accounts.c',
@@ -10,6 +12,7 @@ layer_sources += files(
   'judge_buckets.c',
   'judge_crashes.c',
   'judge_files.c',
+  'judge_host_contents.c',
   'judge_hosts.c',
   'judge_logins.c',
   'judge_queue.c',
@@ -19,6 +22,7 @@ layer_sources += files(
   'judge_sealing.c',
   'judge_servers.c',
   'judge_site.c',
+  'judge_site_hosts.c',
   'judge_slow_members.c',
 )
 layer_deps = [dep_jansson]

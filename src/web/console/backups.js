@@ -11,6 +11,8 @@ const RECENT_SECONDS = 36 * 3600;
 
 function age(backup) {
 	const seconds = backup.age_seconds;
+	if (backup.out_of_reach && seconds !== null)
+		return state("critical", "Out of reach");
 	if (backup.state === "failed")
 		return state("critical", "The last run failed");
 	if (seconds === null)

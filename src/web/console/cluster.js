@@ -1,4 +1,4 @@
-// The overview: the cluster's problems, its servers and frontends, and the latest events.
+// The overview: the cluster's problems, its hosts, servers and frontends, and the latest events.
 
 import { get, path, post, remove } from "../shared/api.js";
 import { h } from "../shared/dom.js";
@@ -9,6 +9,7 @@ import { badge, card, facts, heading, quiet, state, table } from "../shared/widg
 import { backupSummary } from "./backups.js";
 import { recentEvents } from "./events.js";
 import { graphsCard } from "./graphs.js";
+import { hostsCard } from "./hosts.js";
 import { mailPathCard } from "./mail-path.js";
 import { change, link, rowButton, showJob } from "./parts.js";
 
@@ -150,7 +151,7 @@ function singleCard({ servers: [server], frontends: [frontend] }) {
 }
 
 function render(status, reload) {
-	return [verdict(status), problemList(isOnlyProblem(status) ? [] : status.problems),
+	return [verdict(status), problemList(isOnlyProblem(status) ? [] : status.problems), hostsCard(status),
 		isSingle(status) ? singleCard(status) : [
 			h("div.columns.servers", status.servers.map(server => serverCard(server, status, reload))),
 			status.frontends.length > 0 && frontendCard(status, reload),

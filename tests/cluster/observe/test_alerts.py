@@ -4,13 +4,15 @@ import email
 import email.policy
 import json
 import pathlib
+import shutil
 import signal
 
 import pytest
 
 import mta
 from event_receiver import Handler, Receiver
-from roost import Murder, http, roost, send_signal, status, wait_for
+from host_records import planned, write_joined, write_plan, write_reports
+from roost import Murder, http, kill_together, roost, send_signal, status, wait_for
 
 POSTMASTER, OUTSIDE = "postmaster@example.org", "pat@example.net"
 
@@ -41,7 +43,7 @@ def sender(m):
 
 
 @contextlib.contextmanager
-def alerting(members=("backenda1", "backenda2"), to=f"{POSTMASTER} {OUTSIDE}"):
+def alerting(members=("backenda1", "backenda2"), to=f"{POSTMASTER} {OUTSIDE}", delay_s=5):
     """Each daemon has its own MTA, and all of these append to m.mails."""
     m = Murder(backends={"backenda": list(members)})
     m.add_directory_status()
@@ -51,7 +53,7 @@ def alerting(members=("backenda1", "backenda2"), to=f"{POSTMASTER} {OUTSIDE}"):
             d.mta = mta.Smtp()
             d.mta.accepted = m.mails
             m.companions.append(d.mta)
-            d.values.update(alerts="yes", alert_to=to, alert_delay_s=5, smtp_host=d.mta.address, webhook_url=m.hook.url, alert_ping_url=m.hook.url)
+            d.values.update(alerts="yes", alert_to=to, alert_delay_s=delay_s, smtp_host=d.mta.address, webhook_url=m.hook.url, alert_ping_url=m.hook.url)
         with m:
             m.add_frontend()
             m.wait_master()
@@ -94,6 +96,62 @@ def test_the_loss_of_the_senders_host_and_the_directory_is_mailed_once():
         pass_rounds(m, 7)
         assert labels(m).count("WARNING:") == 1 and labels(m, POSTMASTER) == labels(m)
         assert sum(mail.get_content().count("ENDED:") for mail in mails(m)) == len(m.hook.events("vnd.roost.alert.problem.began")) == 2
+
+
+def test_a_host_that_is_lost_and_replaced_is_mailed_once():
+    """It has the sender. Its successor has another name, and needs many rounds to start all its daemons."""
+    with alerting() as m:
+        m.add_frontend()
+        hosts = [planned(1), planned(2), {"id": 3, "name": "host3.example.org", "key": "key3", "mupdate": True}]
+        write_joined(m, hosts)
+        member = sender(m)
+        number = int(member.name[-1])
+        kill_together(member, m.frontends[number - 1])
+        assert f"The host host{number}.example.org is down" in wait_mail(m, 1)["Subject"]
+        hosts[number - 1] = planned(number, name="new.example.org", key="new")
+        write_plan(m, hosts, 2)
+        pass_rounds(m, 8)
+        shutil.rmtree(member.values["configdirectory"])
+        member.start()
+        write_reports(m, hosts, 2)
+        pass_rounds(m, 8)
+        assert labels(m) == ["WARNING:"] and "frontend_down" in kinds(m)
+        m.frontends[number - 1].start()
+        assert "All is well" in wait_mail(m, 2).get_content()
+        pass_rounds(m, 7)
+        assert labels(m) == ["WARNING:", "ENDED:"] and len(m.hook.events("vnd.roost.alert.problem.began")) == 1
+
+
+@pytest.mark.slow
+def test_the_survivor_of_two_hosts_mails_once_without_the_directory():
+    """The rounds are longer, because the probes need some seconds to find that users are not served."""
+    with alerting(delay_s=50) as m:
+        m.add_frontend()
+        member = sender(m)
+        number = int(member.name[-1])
+        write_joined(m, [planned(n, mupdate=n == number) for n in (1, 2)])
+        lost = m.mupdate, member, m.frontends[number - 1]
+        kill_together(*lost)
+        text = " ".join(wait_mail(m, 1).get_content().split())
+        assert f"The host host{number}.example.org is down" in text and "roost host alone" in text
+        wait_for(lambda: status(m.members[f"backenda{3 - number}"])["lost_s"]["mupdate"] > 200, "other problems have had time", 300, pause=5)
+        assert len(mails(m)) == 1
+        for daemon in lost:
+            daemon.start()
+        wait_mail(m, 2)
+        pass_rounds(m, 7)
+        assert labels(m)[1:] == ["ENDED:"]
+
+
+@pytest.mark.slow
+def test_maintenance_is_not_mailed():
+    with alerting() as m:
+        m.add_frontend()
+        write_joined(m, [planned(1, mupdate=True), planned(2, maintenance=True)])
+        m.frontends[1].stop()
+        m.members["backenda2"].stop()
+        pass_rounds(m, 12)
+        assert kinds(m) == {"host_maintenance"} and not m.mails
 
 
 @pytest.mark.slow

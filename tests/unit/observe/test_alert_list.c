@@ -99,11 +99,72 @@ static void a_day_of_flapping_causes_few_mails_and_is_forgotten(void **state)
 	}
 }
 
+/* FOUND is the problem of a host or its member: it is lost (l), awaited under a new name (i), catching up (b), or out
+ * of room (r). Otherwise there is none, and it is up (.), in maintenance (m) or removed (x). */
+static char run_host_round(struct alert_list *l, size_t minute, char found)
+{
+	struct health_host host = { .id = 2,
+		                    .name = found == 'l' ? "old" : "new",
+		                    .state = found == 'm' ? HEALTH_HOST_MAINTENANCE : HEALTH_HOST_UP };
+	struct health_daemon daemons[] = {
+		{ .host = &host, .server = "a", .name = "a2", .life = HEALTH_UP },
+		{ .role = HEALTH_MUPDATE, .server = "", .name = "mupdate", .life = HEALTH_UP },
+	};
+	struct health_problem problems[] = { { HEALTH_WARNING, "host_down", "old", "l", "" },
+		                             { HEALTH_WARNING, "host_awaited", "new", "i", "" },
+		                             { HEALTH_WARNING, "member_behind", "a2", "b", "" },
+		                             { HEALTH_WARNING, "disk_low", "a2", "r", "" } };
+	struct health h = { .daemons = daemons, .daemon_count = 2, .hosts = &host, .host_count = found != 'x' };
+	const int64_t now_s = START_S + 60 * (int64_t)minute;
+	char announced = '.';
+
+	HEALTH_EACH (p, problems, sizeof(problems) / sizeof(problems[0])) {
+		if (p->text[0] == found)
+			h.problems = p;
+	}
+	h.problem_count = h.problems != NULL;
+	replace_by_copy(l, now_s);
+	alert_list_observe(l, &h, now_s, 300, 1);
+	arena_fini(&h.arena);
+	HEALTH_EACH (a, l->at, l->count) {
+		if (a->unsent != 0 && announced != 'W')
+			announced = "E?WC"[a->announced];
+	}
+	alert_list_mark_sent(l, 1, now_s);
+	return announced;
+}
+
+static void the_outage_of_a_host_is_announced_once(void **state)
+{
+	static const struct {
+		const char *found, *announced;
+	} rows[] = {
+		{ "lllllllliiiiiiii.bbbbbbbb.....", ".....W.....................E.." },
+		{ "lliibbbbbbbb.....", ".....W........E.." },
+		{ "llllllmmmmmmbb...", ".....W..........E" },
+		{ "llllllllxxxx", ".....W....E." },
+		{ "llllllllrrrrrrrr", ".....W....W....." },
+		{ "llllll......bbbbbb", ".....W....E......W" },
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct alert_list l = { 0 };
+		char got[32] = "";
+
+		for (size_t minute = 0; rows[i].found[minute] != '\0'; minute++)
+			got[minute] = run_host_round(&l, minute, rows[i].found[minute]);
+		assert_string_equal(got, rows[i].announced);
+		free(l.at);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(lasting_problems_are_announced_once),
 		cmocka_unit_test(a_day_of_flapping_causes_few_mails_and_is_forgotten),
+		cmocka_unit_test(the_outage_of_a_host_is_announced_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

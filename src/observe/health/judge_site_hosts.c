@@ -1,0 +1,251 @@
+/* judge_site_hosts.c - gives one problem to each host of the plan that is lost, awaited, in maintenance or behind. It
+ * runs before the judges of the daemons, whose symptoms it replaces (health_outages.c). */
+#include <string.h>
+
+#include "health_private.h"
+
+#define MAINTENANCE_FORGOTTEN_S (4 * 3600)
+#define PLAN_OVERDUE_S 300 /* since the plan has changed, or another host has applied it */
+
+#define FOLLOW_ADVICE "Run `roost setup` on that host, or read `journalctl -u roost-host` there."
+
+/* TEXT, followed by SENTENCE unless that is empty. */
+static const char *with_sentence(struct health *h, const char *text, const char *sentence)
+{
+	return sentence[0] == '\0' ? text : health_say(h, "%s. %s", text, sentence);
+}
+
+/* LIST, with "and" in place of its last comma. */
+static const char *with_and(struct health *h, const char *list)
+{
+	const char *comma = strrchr(list, ',');
+
+	return comma == NULL ? list : health_say(h, "%.*s and%s", (int)(comma - list), list, comma + 1);
+}
+
+static bool has_member_of(const struct health_host *host, const struct health_server *s)
+{
+	HEALTH_EACH (m, host->members, host->member_count) {
+		if (strcasecmp(m->server, s->name) == 0)
+			return true;
+	}
+	return false;
+}
+
+static size_t count_copies(const struct health_server *s)
+{
+	size_t copies = 0;
+
+	HEALTH_EACH (m, s->members, s->count)
+		copies += m->life != HEALTH_DOWN && bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
+	return copies;
+}
+
+/* What the site lacks while HOST is absent. A server without a master has a critical problem of its own. */
+static const char *describe_consequences(struct health *h, const struct health_host *host, const char *text)
+{
+	const char *single = "", *unreachable = "";
+
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (has_member_of(host, s) && s->serving != NULL && count_copies(s) < 2)
+			single = health_join(h, single, s->name);
+		if (has_member_of(host, s) && host->has_backups && s->are_backups_out_of_reach)
+			unreachable = health_join(h, unreachable, s->name);
+	}
+	if (single[0] != '\0')
+		text = health_say(h, "%s. There is no second copy of %s", text, with_and(h, single));
+	if (unreachable[0] != '\0')
+		text = health_say(h, "%s. No other host has the backups of %s", text, with_and(h, unreachable));
+	else if (host->has_backups && health_hosts_with_backups(h, host)[0] != '\0')
+		text = health_say(h, "%s. The backups are also on %s", text, health_hosts_with_backups(h, host));
+	if (host->has_mupdate && !host->is_in_maintenance && h->mupdate->life == HEALTH_DOWN)
+		text = health_say(h, "%s. There is no failover, and no mailbox can be created", text);
+	return text;
+}
+
+static const char *describe_contents(struct health *h, const struct health_host *host)
+{
+	const char *list = health_host_daemons(h, host);
+
+	if (host->frontend[0] != '\0')
+		list = health_join(h, list, "a mail queue");
+	if (host->has_mupdate)
+		list = health_join(h, list,
+		                   health_count_mupdate_hosts(h) == 1 ? "the mupdate server" : "a mupdate server");
+	if (host->has_backups)
+		list = health_join(h, list, "local backups");
+	return list[0] == '\0' ? "" : health_say(h, "It had %s", with_and(h, list));
+}
+
+static bool lacks_directory(const struct health *h)
+{
+	return h->mupdate->life == HEALTH_DOWN || json_is_false(json_object_get(h->mupdate->page, "store_in_reach"));
+}
+
+static bool has_idle_member(const struct health *h, const struct health_host *host)
+{
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (s->serving == NULL && s->successor == NULL && has_member_of(host, s))
+			return true;
+	}
+	return false;
+}
+
+const char *health_advise_alone(struct health *h)
+{
+	for (size_t i = 0; h->host_count == 2 && i < 2; i++) {
+		const struct health_host *lost = &h->hosts[i], *survivor = &h->hosts[1 - i];
+
+		if (lost->life == HEALTH_DOWN && survivor->life == HEALTH_UP &&
+		    ((lost->has_mupdate && lacks_directory(h)) || has_idle_member(h, survivor)))
+			return health_say(h, "Start %s again. If that is not possible, run on %s: roost host alone",
+			                  lost->name, survivor->name);
+	}
+	return NULL;
+}
+
+static bool has_other_frontend(const struct health *h, const struct health_host *host)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (f->host != host && f->life == HEALTH_UP)
+			return true;
+	}
+	return false;
+}
+
+/* With a service address, clients reach another host anyway. */
+static const char *advise_dns(struct health *h, const struct health_host *host)
+{
+	const char *name = json_get_text(h->plan, "public_name"), *addresses = "";
+
+	if (host->frontend[0] == '\0' || name[0] == '\0' || json_get_text(h->plan, "service_address")[0] != '\0' ||
+	    !has_other_frontend(h, host))
+		return "";
+	HEALTH_EACH (address, host->addresses, host->address_count)
+		addresses = health_join(h, addresses, *address);
+	return health_say(h, "Clients may wait for it until you remove the DNS record%s of %s for %s. ",
+	                  host->address_count == 1 ? "" : "s", name,
+	                  addresses[0] != '\0' ? with_and(h, addresses) : "that host");
+}
+
+static const char *describe_queue(const struct health *h, const struct health_host *host)
+{
+	bool is_served = has_other_frontend(h, host);
+
+	if (host->frontend[0] == '\0')
+		return "";
+	HEALTH_EACH (s, h->servers, h->server_count)
+		is_served = is_served && (s->serving != NULL || s->is_cyrus);
+	return is_served ? "Another host sends the mail in its Postfix's queue after five minutes. "
+	                 : "The mail in its Postfix's queue may wait until the site serves again. ";
+}
+
+static void report_lost_host(struct health *h, struct health_host *host)
+{
+	const char *text = health_say(h, "The host %s is %s", host->name,
+	                              host->lost_s > 0 ? health_say(h, "down (%s)", health_duration(h, host->lost_s))
+	                                               : "down");
+	const char *cure = health_advise_alone(h);
+
+	text = describe_consequences(h, host, with_sentence(h, text, describe_contents(h, host)));
+	if (host->error[0] != '\0')
+		text = health_say(h, "%s. It could not follow the plan: %s", text, host->error);
+	if (cure == NULL)
+		cure = health_say(h,
+		                  "Start it again. If it is lost, run `roost host replace %s`, or `roost host remove "
+		                  "%s` to continue without it.",
+		                  host->operand, host->operand);
+	health_blame_host(h, host, HEALTH_WARNING, "host_down", text,
+	                  health_say(h, "%s%s%s", describe_queue(h, host), advise_dns(h, host), cure));
+}
+
+/* A host of an earlier release serves before it has joined. Its loss must be news, so there are two kinds. */
+static void report_waiting_host(struct health *h, struct health_host *host)
+{
+	const char *advice = health_say(h, "Run: roost setup invite %s | ssh root@%s roost setup join", host->operand,
+	                                host->operand);
+
+	if (host->is_absent)
+		health_blame_host(
+			h, host, HEALTH_WARNING, "host_awaited",
+			describe_consequences(h, host,
+		                              health_say(h, "The host %s is not running, and waits for its invitation",
+		                                         host->name)),
+			health_say(h, "%s (if it is no longer wanted: roost host remove %s)", advice, host->operand));
+	else
+		health_blame_host(
+			h, host, HEALTH_WARNING, "host_not_joined",
+			health_say(h, "The host %s has not finished joining, so it does not follow the site's plan",
+		                   host->name),
+			advice);
+}
+
+/* The records do not say when the maintenance began, but the plan has not changed since. */
+static void report_maintenance(struct health *h, struct health_host *host)
+{
+	const int64_t age_s = health_number(h->plan, "age_s");
+	const bool is_forgotten = age_s >= MAINTENANCE_FORGOTTEN_S;
+	const char *text = is_forgotten ? health_say(h, "The host %s has been in maintenance for at least %s",
+	                                             host->name, health_duration(h, age_s))
+	                                : health_say(h, "The host %s is in maintenance", host->name);
+
+	health_blame_host(h, host, is_forgotten ? HEALTH_WARNING : HEALTH_NOTICE,
+	                  is_forgotten ? "host_maintenance_overdue" : "host_maintenance",
+	                  describe_consequences(h, host, text),
+	                  health_say(h, "When the work is done, run: roost host maintenance %s --end", host->operand));
+}
+
+/* Without the directory, a host can neither fetch the plan nor report on it. */
+static void judge_following(struct health *h, struct health_host *host)
+{
+	const int64_t idle_s = health_number(h->plan, "idle_s");
+
+	if (host->error[0] != '\0')
+		health_blame_host(h, host, HEALTH_WARNING, "host_plan_failed",
+		                  health_say(h, "The host %s cannot follow the site's plan: %s", host->name,
+		                             host->error),
+		                  FOLLOW_ADVICE);
+	else if (idle_s >= PLAN_OVERDUE_S && !lacks_directory(h))
+		health_blame_host(h, host, HEALTH_WARNING, "host_behind",
+		                  health_say(h, "The host %s has not applied the plan that was changed %s ago",
+		                             host->name, health_duration(h, health_number(h->plan, "age_s"))),
+		                  FOLLOW_ADVICE);
+}
+
+/* An arbiter is known only through the mupdate server, which has a problem of its own if it cannot report. */
+static void report_unknown_host(struct health *h, struct health_host *host)
+{
+	const char *text = health_say(h, "The host %s was not checked, because its daemons are not known", host->name);
+
+	if (health_host_daemons(h, host)[0] == '\0')
+		return;
+	health_blame_host(h, host, HEALTH_NOTICE, "host_unchecked", text,
+	                  "Ask again in a moment. If this lasts, run `roost setup` on that host.");
+	if (h->unchecked == NULL)
+		h->unchecked = text;
+}
+
+void judge_site_hosts(struct health *h)
+{
+	HEALTH_EACH (host, h->hosts, h->host_count) {
+		switch (host->state) {
+		case HEALTH_HOST_DOWN:
+			report_lost_host(h, host);
+			break;
+		case HEALTH_HOST_WAITING:
+			report_waiting_host(h, host);
+			break;
+		case HEALTH_HOST_MAINTENANCE:
+			report_maintenance(h, host);
+			break;
+		case HEALTH_HOST_BEHIND:
+			judge_following(h, host);
+			break;
+		case HEALTH_HOST_UNKNOWN:
+			report_unknown_host(h, host);
+			break;
+		case HEALTH_HOST_UP:
+			break;
+		}
+	}
+}

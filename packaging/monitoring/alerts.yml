@@ -18,7 +18,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "Check the host, and `systemctl status 'roost*'` on it."
+          description: "Check the host, and `systemctl status 'roost*'` on it. Silence this alert during `roost host maintenance`."
 
       # A lasting failure is a RoostProblem. This also catches brief ones that recur, and those of only a few users.
       - alert: RoostRequestsNotServed

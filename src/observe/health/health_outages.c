@@ -6,13 +6,20 @@
 #include "health_private.h"
 
 /* What a problem's subject has to do with the host. */
-enum outage_subject { THE_HOST, ITS_DAEMON, ITS_DIRECTORY, SERVER_WITH_ITS_BACKUPS, SERVER_TRAINING_ITS_FILTER };
+enum outage_subject {
+	THE_HOST,
+	ITS_DAEMON,
+	ITS_DIRECTORY,
+	ANY_COPY_OF_ITS_BACKUPS,
+	SERVER_WITH_ITS_BACKUPS,
+	SERVER_TRAINING_ITS_FILTER,
+};
 
 enum outage_part {
-	OUTAGE_BEGINNING,
-	OUTAGE_SYMPTOM,
-	OUTAGE_LIKELY_SYMPTOM, /* it may have another cause too, so it remains as a notice */
-	OUTAGE_RECOVERY,
+	OUTAGE_BEGINNING = 1,
+	OUTAGE_SYMPTOM = 2,
+	OUTAGE_LIKELY_SYMPTOM = 4, /* it may have another cause too, so it remains as a notice */
+	OUTAGE_RECOVERY = 8,
 };
 
 static const struct outage_kind {
@@ -25,6 +32,7 @@ static const struct outage_kind {
 	{ "member_down", ITS_DAEMON, OUTAGE_SYMPTOM },
 	{ "frontend_down", ITS_DAEMON, OUTAGE_SYMPTOM },
 	{ "mupdate_down", ITS_DIRECTORY, OUTAGE_SYMPTOM },
+	{ "backup_copy_incomplete", ITS_DAEMON, OUTAGE_SYMPTOM },
 	{ "backups_unreachable", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
 	{ "backup_failed", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
 	{ "backup_overdue", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
@@ -36,22 +44,13 @@ static const struct outage_kind {
 	{ "host_lacks_backups", THE_HOST, OUTAGE_RECOVERY },
 	{ "host_lacks_certificate", THE_HOST, OUTAGE_RECOVERY },
 	{ "host_lacks_frontend", THE_HOST, OUTAGE_RECOVERY },
+	{ "backup_copy_incomplete", ANY_COPY_OF_ITS_BACKUPS, OUTAGE_RECOVERY },
 	{ "member_behind", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "member_not_following", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "mupdate_unreachable", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "backend_not_ready", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "frontend_not_ready", ITS_DAEMON, OUTAGE_RECOVERY },
 };
-
-/* A critical problem affects users, and is always reported separately. */
-static const struct outage_kind *outage_kind_of(const struct health_problem *p)
-{
-	HEALTH_EACH (k, outage_kinds, sizeof(outage_kinds) / sizeof(outage_kinds[0])) {
-		if (p->severity == HEALTH_WARNING && strcmp(k->kind, p->kind) == 0)
-			return k;
-	}
-	return NULL;
-}
 
 /* While another host has the backups, an absent one does not explain their failure. */
 static bool depends_on_backups_of(const struct health_server *s, const struct health_host *host)
@@ -76,6 +75,8 @@ static bool concerns_host(struct health *h, enum outage_subject type, const char
 {
 	if (type == THE_HOST)
 		return strcmp(subject, host->name) == 0;
+	if (type == ANY_COPY_OF_ITS_BACKUPS)
+		return host->has_backups;
 	/* Maintenance does not stop the mupdate server, and one of several is replaced within seconds. */
 	if (type == ITS_DIRECTORY)
 		return host->has_mupdate && !host->is_in_maintenance && health_count_mupdate_hosts(h) == 1;
@@ -94,25 +95,34 @@ static bool concerns_host(struct health *h, enum outage_subject type, const char
 	return false;
 }
 
+/* The bits of enum outage_part that P has for HOST. A critical problem affects users, and so is never a part. */
+static unsigned parts_in_outage(struct health *h, const struct health_problem *p, const struct health_host *host)
+{
+	unsigned parts = 0;
+
+	HEALTH_EACH (k, outage_kinds, sizeof(outage_kinds) / sizeof(outage_kinds[0])) {
+		if (p->severity == HEALTH_WARNING && strcmp(k->kind, p->kind) == 0 &&
+		    concerns_host(h, k->subject, p->subject, host))
+			parts |= k->part;
+	}
+	return parts;
+}
+
 enum health_severity health_severity_beside_hosts(struct health *h, const struct health_problem *p)
 {
-	const struct outage_kind *k = outage_kind_of(p);
-
-	if (k == NULL || (k->part != OUTAGE_SYMPTOM && k->part != OUTAGE_LIKELY_SYMPTOM))
-		return p->severity;
 	HEALTH_EACH (host, h->hosts, h->host_count) {
-		if (host->is_absent && concerns_host(h, k->subject, p->subject, host))
-			return k->part == OUTAGE_SYMPTOM ? HEALTH_OK : HEALTH_NOTICE;
+		const unsigned parts = host->is_absent ? parts_in_outage(h, p, host) : 0;
+
+		if ((parts & (OUTAGE_SYMPTOM | OUTAGE_LIKELY_SYMPTOM)) != 0)
+			return (parts & OUTAGE_SYMPTOM) != 0 ? HEALTH_OK : HEALTH_NOTICE;
 	}
 	return p->severity;
 }
 
 int64_t health_outage_begun_by(struct health *h, const struct health_problem *p)
 {
-	const struct outage_kind *k = outage_kind_of(p);
-
 	HEALTH_EACH (host, h->hosts, h->host_count) {
-		if (k != NULL && k->part == OUTAGE_BEGINNING && concerns_host(h, k->subject, p->subject, host))
+		if ((parts_in_outage(h, p, host) & OUTAGE_BEGINNING) != 0)
 			return host->id;
 	}
 	return 0;
@@ -129,10 +139,9 @@ static const struct health_host *host_with_id(const struct health *h, int64_t id
 
 bool health_outage_includes(struct health *h, int64_t id, const struct health_problem *p)
 {
-	const struct outage_kind *k = outage_kind_of(p);
 	const struct health_host *host = host_with_id(h, id);
 
-	return k != NULL && host != NULL && concerns_host(h, k->subject, p->subject, host);
+	return host != NULL && parts_in_outage(h, p, host) != 0;
 }
 
 bool health_outage_is_unchecked(const struct health *h, int64_t id)

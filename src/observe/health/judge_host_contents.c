@@ -48,13 +48,27 @@ static const char *list_missing_backups(struct health *h, const struct health_ho
 	return servers;
 }
 
+/* The masters compare the copies, and judge_backups.c reports that. */
+static bool has_incomplete_copy(const struct health *h, const struct health_host *host)
+{
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		const json_t *page = s->serving != NULL ? s->serving->page : NULL;
+
+		HEALTH_EACH (m, host->members, host->member_count) {
+			if (json_object_get(json_object_get(page, "backup_incomplete_copies"), m->name) != NULL)
+				return true;
+		}
+	}
+	return false;
+}
+
 const char *health_hosts_with_backups(struct health *h, const struct health_host *except)
 {
 	const char *names = "";
 
 	HEALTH_EACH (host, h->hosts, h->host_count) {
 		if (host != except && host->has_backups && host->life == HEALTH_UP && !host->is_absent &&
-		    list_missing_backups(h, host)[0] == '\0')
+		    list_missing_backups(h, host)[0] == '\0' && !has_incomplete_copy(h, host))
 			names = health_join(h, names, host->name);
 	}
 	return names;
@@ -125,7 +139,8 @@ static void judge_frontend_of_host(struct health *h, struct health_host *host)
 			h, host, HEALTH_WARNING, "host_lacks_certificate",
 			health_say(h, "The host %s has no public certificate for %s, unlike %s, so clients refuse it",
 		                   host->name, json_get_text(h->plan, "public_name"), other->name),
-			"If it does not arrive within a few minutes, run `roost setup` on that host, and read its output.");
+			"If it does not arrive within a few minutes, run `roost setup` on that host, and read "
+			"`journalctl -u roost-certificates` there.");
 }
 
 void judge_host_contents(struct health *h)
@@ -139,7 +154,7 @@ void judge_host_contents(struct health *h)
 			continue;
 		if (host->frontend[0] != '\0')
 			judge_frontend_of_host(h, host);
-		if (missing[0] != '\0')
+		if (missing[0] != '\0' && !has_incomplete_copy(h, host))
 			health_blame_host(h, host, HEALTH_WARNING, "host_lacks_backups",
 			                  health_say(h, "The host %s has no backup of %s yet", host->name, missing),
 			                  "When its members are in sync, run: roost backup");

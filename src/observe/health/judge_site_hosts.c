@@ -60,6 +60,8 @@ static const char *describe_consequences(struct health *h, const struct health_h
 		text = health_say(h, "%s. The backups are also on %s", text, health_hosts_with_backups(h, host));
 	if (host->has_mupdate && !host->is_in_maintenance && h->mupdate->life == HEALTH_DOWN)
 		text = health_say(h, "%s. There is no failover, and no mailbox can be created", text);
+	else if (host->has_mupdate && host->life == HEALTH_DOWN && health_host_daemons(h, host)[0] == '\0')
+		text = health_say(h, "%s. If another host fails, there is no failover", text);
 	return text;
 }
 
@@ -98,7 +100,7 @@ const char *health_advise_alone(struct health *h)
 
 		if (lost->life == HEALTH_DOWN && survivor->life == HEALTH_UP &&
 		    ((lost->has_mupdate && lacks_directory(h)) || has_idle_member(h, survivor)))
-			return health_say(h, "Start %s again. If that is not possible, run on %s: roost host alone",
+			return health_say(h, "Start %s again. If that is not possible, run `roost host alone` on %s.",
 			                  lost->name, survivor->name);
 	}
 	return NULL;
@@ -123,9 +125,9 @@ static const char *advise_dns(struct health *h, const struct health_host *host)
 		return "";
 	HEALTH_EACH (address, host->addresses, host->address_count)
 		addresses = health_join(h, addresses, *address);
-	return health_say(h, "Clients may wait for it until you remove the DNS record%s of %s for %s. ",
+	return health_say(h, " Meanwhile, remove the DNS record%s of %s for %s, because clients wait for that host.",
 	                  host->address_count == 1 ? "" : "s", name,
-	                  addresses[0] != '\0' ? with_and(h, addresses) : "that host");
+	                  addresses[0] != '\0' ? with_and(h, addresses) : "its addresses");
 }
 
 static const char *describe_queue(const struct health *h, const struct health_host *host)
@@ -136,8 +138,8 @@ static const char *describe_queue(const struct health *h, const struct health_ho
 		return "";
 	HEALTH_EACH (s, h->servers, h->server_count)
 		is_served = is_served && (s->serving != NULL || s->is_cyrus);
-	return is_served ? "Another host sends the mail in its Postfix's queue after five minutes. "
-	                 : "The mail in its Postfix's queue may wait until the site serves again. ";
+	return is_served ? " Another host sends the mail in its Postfix's queue after five minutes."
+	                 : " The mail in its Postfix's queue may wait until the site serves again.";
 }
 
 static void report_lost_host(struct health *h, struct health_host *host)
@@ -156,7 +158,7 @@ static void report_lost_host(struct health *h, struct health_host *host)
 		                  "%s` to continue without it.",
 		                  host->operand, host->operand);
 	health_blame_host(h, host, HEALTH_WARNING, "host_down", text,
-	                  health_say(h, "%s%s%s", describe_queue(h, host), advise_dns(h, host), cure));
+	                  health_say(h, "%s%s%s", cure, advise_dns(h, host), describe_queue(h, host)));
 }
 
 /* A host of an earlier release serves before it has joined. Its loss must be news, so there are two kinds. */

@@ -121,7 +121,9 @@ function forgetFrontend({ name }, reload) {
 	});
 }
 
-function frontendCard({ frontends, directory }, reload) {
+function frontendCard({ frontends, directory, hosts }, reload) {
+	// A frontend of the plan leaves with its host.
+	const canForget = ({ name, up }) => !up && !hosts?.some(host => host.frontend === name);
 	return card("Frontends", {}, table([
 		{ title: "Frontend", cell: frontend => h("strong", frontend.name) },
 		{ title: "State", kind: "tight", cell: frontend => frontend.up ? state("ok", "Up") : state("critical", "Down") },
@@ -130,8 +132,8 @@ function frontendCard({ frontends, directory }, reload) {
 		{ title: "Deliveries", cell: frontend => optional(frontend.deliveries, number) },
 		{ title: "Up for", kind: "tight", cell: frontend => optional(frontend.uptime_seconds, duration) },
 		{ title: "Version", cell: frontend => optional(frontend.version, String) },
-		directory.up && frontends.some(frontend => !frontend.up) &&
-			{ kind: "actions", cell: frontend => !frontend.up && rowButton("Forget", frontend.name, () => forgetFrontend(frontend, reload)) },
+		directory.up && frontends.some(canForget) &&
+			{ kind: "actions", cell: frontend => canForget(frontend) && rowButton("Forget", frontend.name, () => forgetFrontend(frontend, reload)) },
 	], frontends, frontend => frontend.name));
 }
 

@@ -1,13 +1,12 @@
 """The status lists the hosts of the site's plan, and reports a lost one as one problem (docs/reference/status.md, "Hosts")."""
 import contextlib
 import json
-import os
 import shutil
 
 import pytest
 
 from api import Api, basic
-from host_records import planned, write_joined, write_plan, write_reports
+from host_records import keep_backups_on, planned, write_joined, write_plan, write_reports
 from roost import PASSWORD, Murder, http, kill_together, wait_for
 
 
@@ -17,12 +16,7 @@ def two_hosts(backups_on=None):
     m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
     m.add_directory_status()
     if backups_on:
-        with open(os.open(f"{m.dir}/key", os.O_WRONLY | os.O_CREAT, 0o600), "w") as f:
-            f.write(os.urandom(32).hex() + "\n")
-        os.mkdir(f"{m.dir}/vault")
-        m.members[backups_on].values["backup_url"] = f"{m.dir}/vault"
-        for member in m.members.values():
-            member.values.update(backup_member=backups_on, archive_key_file=f"{m.dir}/key", backup_interval_s=0, backup_test_interval_s=0)
+        keep_backups_on(m, backups_on)
     try:
         m.start_pair()
         m.add_frontend(web=True)
@@ -115,7 +109,7 @@ def test_the_survivor_of_two_reports_without_the_directory():
             problems = status["health"]["problems"]
             assert [host["state"] for host in status["hosts"]] == ["down", "up"] and status["health"]["severity"] == "critical"
             assert [p["kind"] for p in problems if p["kind"].endswith("_down")] == ["host_down"]
-            assert all("run on host2.example.org: roost host alone" in p["advice"] for p in problems if p["kind"] in ("no_master", "host_down"))
+            assert all("run `roost host alone` on host2.example.org" in p["advice"] for p in problems if p["kind"] in ("no_master", "host_down"))
 
 
 def test_backups_that_are_missing_or_out_of_reach():

@@ -95,6 +95,24 @@ static bool is_address_of(const struct health_host *host, const char *address)
 	return bytes_equal_nocase_str(bare, host->name);
 }
 
+bool health_host_has_member_of(const struct health_host *host, const struct health_server *s)
+{
+	HEALTH_EACH (m, host->members, host->member_count) {
+		if (strcasecmp(m->server, s->name) == 0)
+			return true;
+	}
+	return false;
+}
+
+size_t health_count_copies(const struct health_server *s)
+{
+	size_t copies = 0;
+
+	HEALTH_EACH (m, s->members, s->count)
+		copies += m->life != HEALTH_DOWN && bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
+	return copies;
+}
+
 size_t health_count_mupdate_hosts(const struct health *h)
 {
 	size_t count = 0;

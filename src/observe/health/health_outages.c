@@ -11,6 +11,7 @@ enum outage_subject {
 	ITS_DAEMON,
 	ITS_DIRECTORY,
 	ANY_COPY_OF_ITS_BACKUPS,
+	ANY_QUEUE_COPIED_TO_IT,
 	SERVER_WITH_ITS_BACKUPS,
 	SERVER_TRAINING_ITS_FILTER,
 };
@@ -39,6 +40,7 @@ static const struct outage_kind {
 	{ "backup_test_overdue", SERVER_WITH_ITS_BACKUPS, OUTAGE_SYMPTOM },
 	{ "learner_failing", SERVER_TRAINING_ITS_FILTER, OUTAGE_SYMPTOM },
 	{ "outbox_stuck", SERVER_TRAINING_ITS_FILTER, OUTAGE_LIKELY_SYMPTOM },
+	{ "queue_not_copied", ANY_QUEUE_COPIED_TO_IT, OUTAGE_LIKELY_SYMPTOM },
 	{ "host_not_joined", THE_HOST, OUTAGE_RECOVERY },
 	{ "host_behind", THE_HOST, OUTAGE_RECOVERY },
 	{ "host_lacks_backups", THE_HOST, OUTAGE_RECOVERY },
@@ -55,9 +57,15 @@ static const struct outage_kind {
 /* While another host has the backups, an absent one does not explain their failure. */
 static bool depends_on_backups_of(const struct health_server *s, const struct health_host *host)
 {
-	HEALTH_EACH (m, host->members, host->member_count) {
-		if (host->has_backups && strcasecmp(m->server, s->name) == 0)
-			return !host->is_absent || s->are_backups_out_of_reach;
+	return host->has_backups && health_host_has_member_of(host, s) &&
+	       (!host->is_absent || s->are_backups_out_of_reach);
+}
+
+static bool leaves_single_copy(const struct health *h, const struct health_host *host)
+{
+	HEALTH_EACH (s, h->servers, h->server_count) {
+		if (health_host_has_member_of(host, s) && health_count_copies(s) < 2)
+			return true;
 	}
 	return false;
 }
@@ -77,6 +85,8 @@ static bool concerns_host(struct health *h, enum outage_subject type, const char
 		return strcmp(subject, host->name) == 0;
 	if (type == ANY_COPY_OF_ITS_BACKUPS)
 		return host->has_backups;
+	if (type == ANY_QUEUE_COPIED_TO_IT)
+		return leaves_single_copy(h, host);
 	/* Maintenance does not stop the mupdate server, and one of several is replaced within seconds. */
 	if (type == ITS_DIRECTORY)
 		return host->has_mupdate && !host->is_in_maintenance && health_count_mupdate_hosts(h) == 1;

@@ -13,6 +13,9 @@ void health_read_hosts(struct health *h);
 /* These two need the life of each daemon. */
 void health_find_host_states(struct health *h);
 void health_find_backups(struct health *h);
+bool health_host_has_member_of(const struct health_host *host, const struct health_server *s);
+/* The members of S that are in sync, and not down. */
+size_t health_count_copies(const struct health_server *s);
 size_t health_count_mupdate_hosts(const struct health *h);
 /* The host of etcd's member at URL, or NULL. */
 const struct health_host *health_host_of_etcd(const struct health *h, const char *url);

@@ -23,33 +23,15 @@ static const char *with_and(struct health *h, const char *list)
 	return comma == NULL ? list : health_say(h, "%.*s and%s", (int)(comma - list), list, comma + 1);
 }
 
-static bool has_member_of(const struct health_host *host, const struct health_server *s)
-{
-	HEALTH_EACH (m, host->members, host->member_count) {
-		if (strcasecmp(m->server, s->name) == 0)
-			return true;
-	}
-	return false;
-}
-
-static size_t count_copies(const struct health_server *s)
-{
-	size_t copies = 0;
-
-	HEALTH_EACH (m, s->members, s->count)
-		copies += m->life != HEALTH_DOWN && bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name));
-	return copies;
-}
-
 /* What the site lacks while HOST is absent. A server without a master has a critical problem of its own. */
 static const char *describe_consequences(struct health *h, const struct health_host *host, const char *text)
 {
 	const char *single = "", *unreachable = "";
 
 	HEALTH_EACH (s, h->servers, h->server_count) {
-		if (has_member_of(host, s) && s->serving != NULL && count_copies(s) < 2)
+		if (health_host_has_member_of(host, s) && s->serving != NULL && health_count_copies(s) < 2)
 			single = health_join(h, single, s->name);
-		if (has_member_of(host, s) && host->has_backups && s->are_backups_out_of_reach)
+		if (health_host_has_member_of(host, s) && host->has_backups && s->are_backups_out_of_reach)
 			unreachable = health_join(h, unreachable, s->name);
 	}
 	if (single[0] != '\0')
@@ -87,7 +69,7 @@ static bool lacks_directory(const struct health *h)
 static bool has_idle_member(const struct health *h, const struct health_host *host)
 {
 	HEALTH_EACH (s, h->servers, h->server_count) {
-		if (s->serving == NULL && s->successor == NULL && has_member_of(host, s))
+		if (s->serving == NULL && s->successor == NULL && health_host_has_member_of(host, s))
 			return true;
 	}
 	return false;

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "alert_list.h"
+#include "health_hosts.h"
 
 #define START_S 1000000
 
@@ -159,12 +160,32 @@ static void the_outage_of_a_host_is_announced_once(void **state)
 	}
 }
 
+static void missing_copies_belong_to_an_outage_only_without_a_second_member(void **state)
+{
+	struct health_host host = { .id = 2, .name = "two", .member_count = 1 };
+	__typeof__(*host.members) planned = { "a", "a2" };
+	struct health_daemon members[] = { { .name = "a1", .life = HEALTH_UP }, { .name = "a2", .life = HEALTH_UP } };
+	struct health_server server = { .name = "a", .in_sync = "a1", .members = members, .count = 2 };
+	struct health h = { .servers = &server, .server_count = 1, .hosts = &host, .host_count = 1 };
+	struct health_problem p = { HEALTH_WARNING, "queue_not_copied", "f1", "", "" };
+
+	(void)state;
+	host.members = &planned;
+	assert_true(health_outage_includes(&h, 2, &p));
+	p.severity = HEALTH_CRITICAL;
+	assert_false(health_outage_includes(&h, 2, &p));
+	p.severity = HEALTH_WARNING;
+	server.in_sync = "a1 a2";
+	assert_false(health_outage_includes(&h, 2, &p));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(lasting_problems_are_announced_once),
 		cmocka_unit_test(a_day_of_flapping_causes_few_mails_and_is_forgotten),
 		cmocka_unit_test(the_outage_of_a_host_is_announced_once),
+		cmocka_unit_test(missing_copies_belong_to_an_outage_only_without_a_second_member),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

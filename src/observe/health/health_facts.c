@@ -95,6 +95,14 @@ static bool is_younger_than(const struct health_daemon *d, int64_t seconds)
 	return json_object_get(d->page, "uptime_s") != NULL && health_number(d->page, "uptime_s") < seconds;
 }
 
+bool health_roster_is_complete(const struct health *h)
+{
+	const struct health_daemon *m = h->mupdate;
+
+	return m->life == HEALTH_UP && m->is_joined && m->page != NULL && !m->is_stopping &&
+	       !is_younger_than(m, RECONNECT_S) && !json_is_false(json_object_get(m->page, "store_in_reach"));
+}
+
 static void read_daemon(struct health *h, const json_t *j)
 {
 	const char *kind = json_get_text(j, "kind"), *name = clean_string(h, j, "name");

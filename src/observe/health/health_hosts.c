@@ -206,10 +206,11 @@ static enum health_life life_by_etcd(const struct health *h, const struct health
 	return host->has_mupdate && has_majority ? life : HEALTH_UNKNOWN;
 }
 
-/* The host has been down since the last of its daemons was lost. */
+/* The host has been down since the last of its daemons was lost. A new directory may never have seen any of them. */
 static void find_host_life(const struct health *h, struct health_host *host)
 {
 	const enum health_life by_etcd = life_by_etcd(h, host);
+	const bool is_missing = (host->member_count > 0 || host->frontend[0] != '\0') && health_roster_is_complete(h);
 	bool has[] = {
 		[HEALTH_UNKNOWN] = false, [HEALTH_UP] = by_etcd == HEALTH_UP, [HEALTH_DOWN] = by_etcd == HEALTH_DOWN
 	};
@@ -223,7 +224,7 @@ static void find_host_life(const struct health *h, struct health_host *host)
 	}
 	if (has[HEALTH_UP])
 		host->life = HEALTH_UP;
-	else if (has[HEALTH_DOWN] && !has[HEALTH_UNKNOWN])
+	else if ((has[HEALTH_DOWN] || is_missing) && !has[HEALTH_UNKNOWN])
 		host->life = HEALTH_DOWN;
 }
 

@@ -8,6 +8,8 @@
 void health_read_facts(struct health *h);
 /* Whether D says that it is connected to the mupdate server. */
 bool health_has_directory(const struct health_daemon *d);
+/* Whether every running daemon has had the time to connect, so that one which is not listed does not serve. */
+bool health_roster_is_complete(const struct health *h);
 /* Before the daemons are sorted. It leaves out the members of removed hosts. */
 void health_read_hosts(struct health *h);
 /* These two need the life of each daemon. */

@@ -121,19 +121,17 @@ static const struct health_daemon *frontend_with_valid_certificate(const struct 
 static void judge_frontend_of_host(struct health *h, struct health_host *host)
 {
 	const struct health_daemon *own = NULL, *other = frontend_with_valid_certificate(h);
-	bool is_roster_known = false;
 
-	HEALTH_EACH (d, h->daemons, h->daemon_count) {
-		if (d->host == host && d->role == HEALTH_FRONTEND)
-			own = d;
-		if (d->host == host && d->role == HEALTH_MEMBER && d->is_joined && !d->is_starting)
-			is_roster_known = h->mupdate->is_joined && !h->mupdate->is_starting;
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (f->host == host)
+			own = f;
 	}
-	if (own == NULL && is_roster_known)
+	if (own == NULL && health_roster_is_complete(h))
 		health_blame_host(h, host, HEALTH_WARNING, "host_lacks_frontend",
-		                  health_say(h, "The frontend %s of the host %s is not running", host->frontend,
-		                             host->name),
-		                  "Run on that host: systemctl start roost-frontend");
+		                  health_say(h,
+		                             "The frontend %s of the host %s has not connected to the mupdate server",
+		                             host->frontend, host->name),
+		                  "Run `systemctl start roost-frontend` on that host, or read the frontend's log.");
 	if (own != NULL && own->page != NULL && certificate_for_clients(own) == NULL && other != NULL)
 		health_blame_host(
 			h, host, HEALTH_WARNING, "host_lacks_certificate",

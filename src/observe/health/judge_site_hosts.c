@@ -196,13 +196,11 @@ static void judge_following(struct health *h, struct health_host *host)
 		                  FOLLOW_ADVICE);
 }
 
-/* An arbiter is known only through the mupdate server, which has a problem of its own if it cannot report. */
 static void report_unknown_host(struct health *h, struct health_host *host)
 {
-	const char *text = health_say(h, "The host %s was not checked, because its daemons are not known", host->name);
+	const char *text = health_say(h, "The host %s was not checked, because nothing is known about its daemons",
+	                              host->name);
 
-	if (health_host_daemons(h, host)[0] == '\0')
-		return;
 	health_blame_host(h, host, HEALTH_NOTICE, "host_unchecked", text,
 	                  "Ask again in a moment. If this lasts, run `roost setup` on that host.");
 	if (h->unchecked == NULL)

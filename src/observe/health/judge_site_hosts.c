@@ -2,6 +2,7 @@
  * runs before the judges of the daemons, whose symptoms it replaces (health_outages.c). */
 #include <string.h>
 
+#include "health_figures.h"
 #include "health_private.h"
 
 #define MAINTENANCE_FORGOTTEN_S (4 * 3600)
@@ -66,11 +67,16 @@ static bool lacks_directory(const struct health *h)
 	return h->mupdate->life == HEALTH_DOWN || json_is_false(json_object_get(h->mupdate->page, "store_in_reach"));
 }
 
-static bool has_idle_member(const struct health *h, const struct health_host *host)
+/* Whether a member on HOST runs, but does not take over because it is out of sync. */
+static bool needs_promotion(const struct health *h, const struct health_host *host)
 {
 	HEALTH_EACH (s, h->servers, h->server_count) {
-		if (s->serving == NULL && s->successor == NULL && health_host_has_member_of(host, s))
-			return true;
+		HEALTH_EACH (m, s->members, s->count) {
+			if (s->serving == NULL && m->host == host && m->life == HEALTH_UP &&
+			    !bytes_has_word(bytes_of(s->in_sync), bytes_of(m->name)) &&
+			    health_filling_page(m->page) == NULL)
+				return true;
+		}
 	}
 	return false;
 }
@@ -81,7 +87,7 @@ const char *health_advise_alone(struct health *h)
 		const struct health_host *lost = &h->hosts[i], *survivor = &h->hosts[1 - i];
 
 		if (lost->life == HEALTH_DOWN && survivor->life == HEALTH_UP &&
-		    ((lost->has_mupdate && lacks_directory(h)) || has_idle_member(h, survivor)))
+		    (lacks_directory(h) ? lost->has_mupdate : needs_promotion(h, survivor)))
 			return health_say(h, "Start %s again. If that is not possible, run `roost host alone` on %s.",
 			                  lost->name, survivor->name);
 	}

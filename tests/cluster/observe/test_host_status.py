@@ -111,6 +111,14 @@ def test_the_survivor_of_two_reports_without_the_directory():
             assert [p["kind"] for p in problems if p["kind"].endswith("_down")] == ["host_down"]
             assert all("run `roost host alone` on host2.example.org" in p["advice"] for p in problems if p["kind"] in ("no_master", "host_down"))
 
+        shutil.rmtree(m.mupdate.values["configdirectory"])
+        m.mupdate.start()
+        wait_for(lambda: "backenda waits for" in m.roost("status", check=False), "the member has joined the new directory", pause=0.5)
+        m.roost("promote", "backenda", "backenda2", "--yes")
+        write_plan(m, [planned(1), planned(2, mupdate=True)], 1001)
+        text = wait_problems(m.mupdate, "host_down", timeout=60)
+        assert "host1.example.org is down" in text and "It had backenda1, frontend1 and a mail queue" in text and "alone" not in text
+
 
 def test_backups_that_are_missing_or_out_of_reach():
     with two_hosts(backups_on="backenda2") as m:

@@ -76,7 +76,7 @@ static const char *const well[] = {
 };
 
 static const struct row {
-	const char *name, *changes[8];
+	const char *name, *changes[9];
 	const char *want;  /* the severity's letter, kind and subject of all problems */
 	const char *words; /* in their text */
 } rows[] = {
@@ -471,6 +471,19 @@ static const struct row {
 	    SAYS("a1", "'directory':'x'"), SAYS("f1", "'directory':false") },
 	  "c no_master a;w host_down two;",
 	  "its mail waits\n    next: Start two again. If that is not possible, run `roost host alone` on one." },
+	{ "its member is out of sync",
+	  { PAIR(",'mupdate':true", ""), HOST_TWO_LOST, NO_MASTER, "'a':{'master':'a2','in_sync':'a2'}" },
+	  "c no_master a;w host_down two;",
+	  "`roost host alone` on one" },
+	{ "it continues alone, and its member stops",
+	  { PAIR(",'mupdate':true", ""), HOST_TWO_LOST, DEAD("a1") },
+	  "c no_master a;w host_down two;",
+	  "roost host replace two" },
+	{ "or its mupdate server",
+	  { PAIR(",'mupdate':true", ""), HOST_TWO_LOST, NO_MASTER, DEAD("mupdate"), SAYS("a1", "'directory':'x'"),
+	    SAYS("f1", "'directory':false") },
+	  "c no_master a;w host_down two;w mupdate_down mupdate;",
+	  "Bring the mupdate server back" },
 	{ "the last frontend",
 	  { PAIR("", ""), HOST_TWO_LOST, SAYS("a1", "'site_hosts':{'version':6,'hosts':[" HOST(2, "two", "") "]}"),
 	    DEAD("f1") },

@@ -156,7 +156,8 @@ void health_read_hosts(struct health *h)
 	h->plan = newest_plan(h);
 	all = json_object_get(h->plan, "hosts");
 	h->hosts = arena_array(&h->arena, MIN(json_array_size(all), HEALTH_MAX_HOSTS) + 1, sizeof(*h->hosts));
-	for (size_t i = 0; i < MIN(json_array_size(all), HEALTH_MAX_HOSTS); i++)
+	/* A site that was reduced to one host keeps the records, but no service keeps them current. */
+	for (size_t i = 0; json_array_size(all) > 1 && i < MIN(json_array_size(all), HEALTH_MAX_HOSTS); i++)
 		read_host(h, json_array_get(all, i));
 	HEALTH_EACH (d, h->daemons, h->daemon_count)
 		d->host = find_host_of(h, d);

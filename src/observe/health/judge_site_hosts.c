@@ -195,7 +195,7 @@ static void judge_following(struct health *h, struct health_host *host)
 		                  health_say(h, "The host %s cannot follow the site's plan: %s", host->name,
 		                             host->error),
 		                  FOLLOW_ADVICE);
-	else if (idle_s >= PLAN_OVERDUE_S && !lacks_directory(h))
+	else if (host->is_behind && idle_s >= PLAN_OVERDUE_S && !lacks_directory(h))
 		health_blame_host(h, host, HEALTH_WARNING, "host_behind",
 		                  health_say(h, "The host %s has not applied the plan that was changed %s ago",
 		                             host->name, health_duration(h, health_number(h->plan, "age_s"))),
@@ -225,6 +225,8 @@ void judge_site_hosts(struct health *h)
 			break;
 		case HEALTH_HOST_MAINTENANCE:
 			report_maintenance(h, host);
+			if (host->life == HEALTH_UP)
+				judge_following(h, host);
 			break;
 		case HEALTH_HOST_BEHIND:
 			judge_following(h, host);

@@ -16,7 +16,8 @@ const char *health_host_roles(struct health *h, const struct health_host *host);
 /* An array, which the caller owns (docs/reference/status.md, "Hosts"). */
 json_t *health_hosts_json(const struct health *h);
 
-/* An outage of a host begins when it is lost or awaited, and ends when it has all that it should have. */
+/* An outage of a host begins when it is lost or awaited, and ends when it has all that it should have, or has run
+ * for an hour. */
 
 /* The id of the host whose outage P reports; 0 if P is another problem. */
 int64_t health_outage_begun_by(struct health *h, const struct health_problem *p);

@@ -5,6 +5,8 @@
 #include "health_hosts.h"
 #include "health_private.h"
 
+#define MAX_RECOVERY_S 3600
+
 /* What a problem's subject has to do with the host. */
 enum outage_subject {
 	THE_HOST,
@@ -147,11 +149,21 @@ static const struct health_host *host_with_id(const struct health *h, int64_t id
 	return NULL;
 }
 
+/* An outage without an end would hide the host's later problems, and its next loss. */
+static bool is_recovery_overdue(const struct health *h, const struct health_host *host)
+{
+	HEALTH_EACH (d, h->daemons, h->daemon_count) {
+		if (d->host == host && !host->is_absent && health_number(d->page, "uptime_s") >= MAX_RECOVERY_S)
+			return true;
+	}
+	return false;
+}
+
 bool health_outage_includes(struct health *h, int64_t id, const struct health_problem *p)
 {
 	const struct health_host *host = host_with_id(h, id);
 
-	return host != NULL && parts_in_outage(h, p, host) != 0;
+	return host != NULL && !is_recovery_overdue(h, host) && parts_in_outage(h, p, host) != 0;
 }
 
 bool health_outage_is_unchecked(const struct health *h, int64_t id)

@@ -100,20 +100,23 @@ static void a_day_of_flapping_causes_few_mails_and_is_forgotten(void **state)
 	}
 }
 
-/* FOUND is the problem of a host or its member: it is lost (l), awaited under a new name (i), catching up (b), or out
- * of room (r). Otherwise there is none, and it is up (.), in maintenance (m) or removed (x). */
+/* FOUND is the problem of a host or its member: it is lost (l), awaited under a new name (i), catching up (b), still
+ * doing so after an hour (h), or out of room (r). Otherwise there is none, and it is up (.), in maintenance (m) or
+ * removed (x). */
 static char run_host_round(struct alert_list *l, size_t minute, char found)
 {
 	struct health_host host = { .id = 2,
 		                    .name = found == 'l' ? "old" : "new",
 		                    .state = found == 'm' ? HEALTH_HOST_MAINTENANCE : HEALTH_HOST_UP };
+	json_t *page = json_pack("{s:i}", "uptime_s", found == 'h' ? 3600 : 3599);
 	struct health_daemon daemons[] = {
-		{ .host = &host, .server = "a", .name = "a2", .life = HEALTH_UP },
+		{ .host = &host, .server = "a", .name = "a2", .life = HEALTH_UP, .page = page },
 		{ .role = HEALTH_MUPDATE, .server = "", .name = "mupdate", .life = HEALTH_UP },
 	};
 	struct health_problem problems[] = { { HEALTH_WARNING, "host_down", "old", "l", "" },
 		                             { HEALTH_WARNING, "host_awaited", "new", "i", "" },
 		                             { HEALTH_WARNING, "member_behind", "a2", "b", "" },
+		                             { HEALTH_WARNING, "member_behind", "a2", "h", "" },
 		                             { HEALTH_WARNING, "disk_low", "a2", "r", "" } };
 	struct health h = { .daemons = daemons, .daemon_count = 2, .hosts = &host, .host_count = found != 'x' };
 	const int64_t now_s = START_S + 60 * (int64_t)minute;
@@ -127,6 +130,7 @@ static char run_host_round(struct alert_list *l, size_t minute, char found)
 	replace_by_copy(l, now_s);
 	alert_list_observe(l, &h, now_s, 300, 1);
 	arena_fini(&h.arena);
+	json_decref(page);
 	HEALTH_EACH (a, l->at, l->count) {
 		if (a->unsent != 0 && announced != 'W')
 			announced = "E?WC"[a->announced];
@@ -145,6 +149,7 @@ static void the_outage_of_a_host_is_announced_once(void **state)
 		{ "llllllmmmmmmbb...", ".....W..........E" },
 		{ "llllllllxxxx", ".....W....E." },
 		{ "llllllllrrrrrrrr", ".....W....W....." },
+		{ "llllllbbhhhhhhhhllllll", ".....W....W.......W..." },
 		{ "llllll......bbbbbb", ".....W....E......W" },
 	};
 

@@ -27,7 +27,7 @@ static const char *with_and(struct health *h, const char *list)
 /* What the site lacks while HOST is absent. A server without a master has a critical problem of its own. */
 static const char *describe_consequences(struct health *h, const struct health_host *host, const char *text)
 {
-	const char *single = "", *unreachable = "";
+	const char *single = "", *unreachable = "", *holders = health_hosts_with_backups(h, host);
 
 	HEALTH_EACH (s, h->servers, h->server_count) {
 		if (health_host_has_member_of(host, s) && s->serving != NULL && health_count_copies(s) < 2)
@@ -37,10 +37,11 @@ static const char *describe_consequences(struct health *h, const struct health_h
 	}
 	if (single[0] != '\0')
 		text = health_say(h, "%s. There is no second copy of %s", text, with_and(h, single));
+	if (host->has_backups && holders[0] != '\0')
+		text = health_say(h, "%s. The backups are also on %s", text, holders);
 	if (unreachable[0] != '\0')
-		text = health_say(h, "%s. No other host has the backups of %s", text, with_and(h, unreachable));
-	else if (host->has_backups && health_hosts_with_backups(h, host)[0] != '\0')
-		text = health_say(h, "%s. The backups are also on %s", text, health_hosts_with_backups(h, host));
+		text = health_say(h, "%s. No other host %s backups of %s", text,
+		                  holders[0] != '\0' ? "makes" : "has the", with_and(h, unreachable));
 	if (host->has_mupdate && !host->is_in_maintenance && h->mupdate->life == HEALTH_DOWN)
 		text = health_say(h, "%s. There is no failover, and no mailbox can be created", text);
 	else if (host->has_mupdate && host->life == HEALTH_DOWN && health_host_daemons(h, host)[0] == '\0')
@@ -118,16 +119,25 @@ static const char *advise_dns(struct health *h, const struct health_host *host)
 	                  addresses[0] != '\0' ? with_and(h, addresses) : "its addresses");
 }
 
+static bool copies_queues(const struct health *h)
+{
+	HEALTH_EACH (f, h->frontends, h->frontend_count) {
+		if (json_get_flag(json_object_get(json_object_get(f->page, "queue"), "copies"), "enabled"))
+			return true;
+	}
+	return false;
+}
+
 static const char *describe_queue(const struct health *h, const struct health_host *host)
 {
-	bool is_served = has_other_frontend(h, host);
+	bool is_taken_over = copies_queues(h);
 
 	if (host->frontend[0] == '\0')
 		return "";
 	HEALTH_EACH (s, h->servers, h->server_count)
-		is_served = is_served && (s->serving != NULL || s->is_cyrus);
-	return is_served ? " Another host sends the mail in its Postfix's queue after five minutes."
-	                 : " The mail in its Postfix's queue may wait until the site serves again.";
+		is_taken_over = is_taken_over && (s->serving != NULL || s->is_cyrus);
+	return is_taken_over ? " Another host sends the mail in its Postfix's queue after five minutes."
+	                     : " No other host can send the mail in its Postfix's queue at present.";
 }
 
 static void report_lost_host(struct health *h, struct health_host *host)
@@ -146,7 +156,8 @@ static void report_lost_host(struct health *h, struct health_host *host)
 		                  "%s` to continue without it.",
 		                  host->operand, host->operand);
 	health_blame_host(h, host, HEALTH_WARNING, "host_down", text,
-	                  health_say(h, "%s%s%s", cure, advise_dns(h, host), describe_queue(h, host)));
+	                  health_say(h, "%s%s%s See lost-host.md.", cure, advise_dns(h, host),
+	                             describe_queue(h, host)));
 }
 
 /* A host of an earlier release serves before it has joined. Its loss must be news, so there are two kinds. */

@@ -301,7 +301,7 @@ static json_t *list_certificates(struct api_call *call)
 	"{" DAEMON_MEMBERS "up:boolean sessions:integer|null deliveries:integer|null mail_path?:" MAIL_PATH_TYPE "}"
 #define SEVERITY_TYPE "'ok'|'notice'|'warning'|'critical'"
 #define HOST_TYPE \
-	"{id:integer name:string state:'up'|'down'|'maintenance'|'waiting'|'behind'|'unknown' severity:" SEVERITY_TYPE \
+	"{id:integer name:string state:'up'|'down'|'maintenance'|'invited'|'behind'|'unknown' severity:" SEVERITY_TYPE \
 	" running:boolean|null frontend:string|null members:[{server:string name:string}] mupdate:boolean " \
 	"backups:boolean addresses:[string] error:string|null}"
 

@@ -447,7 +447,7 @@ static void print_host_table(struct health *h, const json_t *hosts, struct print
 {
 	const struct table_column columns[] = {
 		{ .heading = "HOST", .width = -name_width(hosts, 15) },
-		{ .heading = "STATE", .width = -26 },
+		{ .heading = "STATE", .width = -15 },
 		{ .heading = "ROLES" },
 		{ 0 },
 	};

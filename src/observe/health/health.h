@@ -35,7 +35,7 @@ enum health_host_state {
 	HEALTH_HOST_UP,
 	HEALTH_HOST_DOWN,
 	HEALTH_HOST_MAINTENANCE,
-	HEALTH_HOST_WAITING, /* for its invitation */
+	HEALTH_HOST_INVITED, /* and has not joined yet */
 	HEALTH_HOST_BEHIND,  /* the plan */
 };
 

@@ -232,7 +232,7 @@ static void find_host_life(const struct health *h, struct health_host *host)
 static enum health_host_state state_of_host(const struct health_host *host)
 {
 	if (!host->has_joined)
-		return HEALTH_HOST_WAITING;
+		return HEALTH_HOST_INVITED;
 	if (host->is_in_maintenance)
 		return HEALTH_HOST_MAINTENANCE;
 	if (host->life != HEALTH_UP)
@@ -246,7 +246,7 @@ void health_find_host_states(struct health *h)
 		find_host_life(h, host);
 		host->state = state_of_host(host);
 		host->is_absent = host->state == HEALTH_HOST_DOWN || host->state == HEALTH_HOST_MAINTENANCE ||
-		                  (host->state == HEALTH_HOST_WAITING && host->life != HEALTH_UP);
+		                  (host->state == HEALTH_HOST_INVITED && host->life != HEALTH_UP);
 	}
 }
 
@@ -257,7 +257,7 @@ static const struct {
 	[HEALTH_HOST_UP] = { "up", "up" },
 	[HEALTH_HOST_DOWN] = { "down", "down" },
 	[HEALTH_HOST_MAINTENANCE] = { "maintenance", "in maintenance" },
-	[HEALTH_HOST_WAITING] = { "waiting", "waiting for its invitation" },
+	[HEALTH_HOST_INVITED] = { "invited", "invited" },
 	[HEALTH_HOST_BEHIND] = { "behind", "behind the plan" },
 };
 

@@ -7,9 +7,9 @@
 #define HEALTH_MAX_HOSTS 256
 #define HEALTH_MAX_HOST_ITEMS 16 /* members of one host, and its addresses */
 
-/* "up", "down", "maintenance", "waiting", "behind" or "unknown". */
+/* "up", "down", "maintenance", "invited", "behind" or "unknown". */
 const char *health_host_state_name(const struct health_host *host);
-/* The same for people, such as "waiting for its invitation". */
+/* The same for people, such as "in maintenance". */
 const char *health_host_state_text(const struct health_host *host);
 /* "backenda2, front2, mupdate, backups". */
 const char *health_host_roles(struct health *h, const struct health_host *host);

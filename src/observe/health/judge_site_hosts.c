@@ -161,7 +161,7 @@ static void report_lost_host(struct health *h, struct health_host *host)
 }
 
 /* A host of an earlier release serves before it has joined. Its loss must be news, so there are two kinds. */
-static void report_waiting_host(struct health *h, struct health_host *host)
+static void report_invited_host(struct health *h, struct health_host *host)
 {
 	const char *advice = health_say(h, "Run: roost setup invite %s | ssh root@%s roost setup join", host->operand,
 	                                host->operand);
@@ -231,8 +231,8 @@ void judge_site_hosts(struct health *h)
 		case HEALTH_HOST_DOWN:
 			report_lost_host(h, host);
 			break;
-		case HEALTH_HOST_WAITING:
-			report_waiting_host(h, host);
+		case HEALTH_HOST_INVITED:
+			report_invited_host(h, host);
 			break;
 		case HEALTH_HOST_MAINTENANCE:
 			report_maintenance(h, host);

@@ -7,7 +7,7 @@ const STATES = {
 	up: ["ok", "Up"],
 	down: ["critical", "Down"],
 	maintenance: ["notice", "In maintenance"],
-	waiting: ["warning", "Waiting for its invitation"],
+	invited: ["warning", "Invited"],
 	behind: ["notice", "Behind the plan"],
 };
 

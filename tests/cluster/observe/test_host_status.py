@@ -83,6 +83,7 @@ def test_a_lost_host_is_one_problem_on_every_display():
         hosts[1] = planned(2, name="new.example.org", key="new")
         write_plan(m, hosts, 3)
         assert "roost setup invite new.example.org | ssh root@new.example.org roost setup join" in wait_problems(front, "host_awaited")
+        assert states(m)[1] == "invited"
         m.members["backenda2"].start()
         m.frontends[1].start()
         wait_problems(front, "host_not_joined")

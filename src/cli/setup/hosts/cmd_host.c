@@ -198,7 +198,7 @@ const struct cli_command roost_host_maintenance = {
 	.summary = "Take a host out of service, or put it back",
 	.operands = "HOST",
 	.description = "HOST passes on the service address, its queue and the master role. Its Postfix, frontend and members "
-	               "then stay stopped, also after a reboot, and its absence raises no alert. Only one host can be in "
+	               "then stay stopped, also after a reboot, and raise no alert for four hours. Only one host can be in "
 	               "maintenance, and only while the others can serve all mail.",
 	.example = "roost host maintenance second.example.org\nroost host maintenance second.example.org --end",
 	.options = OPTIONS(

@@ -9,6 +9,7 @@ import urllib.request
 import schedule
 import scratch
 from mupdate import Mupdate
+from relay import Relay
 from roost import PASSWORD, RESTRICTED, RESTRICTED_PASSWORD, TICKET_KEY, Daemon, Murder, free_port, http, scram_line, send_signal, wait_for
 
 
@@ -141,8 +142,9 @@ def session(d, i, who="admin", timeout=20):
     return Mupdate(At(d.ports[i]), who, timeout=timeout)
 
 
-def start_with_two_mupdate_servers(etcd, prefix):
-    """A pair whose members know two mupdate servers on one etcd. backenda1 starts first, so that it is master."""
+def start_with_two_mupdate_servers(etcd, prefix, is_relayed=False):
+    """A pair whose members know two mupdate servers on one etcd. backenda1 starts first, so that it is master.
+    IS_RELAYED: they reach the first mupdate server through .relay."""
     m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
     shared = {"directory_store": "etcd", "etcd_endpoints": " ".join(etcd.endpoints), "etcd_prefix": prefix}
     m.mupdate.values.update(shared)
@@ -151,12 +153,17 @@ def start_with_two_mupdate_servers(etcd, prefix):
     values["mupdate_listen"] = f"127.0.0.1:{m.second_port}"
     os.mkdir(m.dir + "/mupdate2")
     m.second = Daemon(m.dir, "mupdate", "mupdate2", values)
-    both = [f"127.0.0.1:{m.mupdate_port}", f"127.0.0.1:{m.second_port}"]
+    if is_relayed:
+        m.relay = Relay(m.mupdate_port)
+        m.companions.append(m.relay)
+    both = [f"127.0.0.1:{m.relay.port if is_relayed else m.mupdate_port}", f"127.0.0.1:{m.second_port}"]
     for i, member in enumerate(m.members.values()):
         # Each its own first, so that they are connected to different ones.
         member.values["mupdate_server"] = " ".join(both[i:] + both[:i])
-    for daemon in m.second, m.mupdate, m.first:
+    for daemon in m.second, m.mupdate:
         daemon.start()
+    wait_for(lambda: all("directory.etcd.reached" in daemon.text() for daemon in (m.second, m.mupdate)), "both accept members")
+    m.first.start()
     m.wait_until_ready()
     m.members["backenda2"].start()
     return m

@@ -1,5 +1,6 @@
 /* dir_nodes.c - who is connected: members and frontends come and go, and whoever watches is told. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "advertised.h"
 #include "alloc.h"
@@ -58,8 +59,13 @@ void dir_tell_node(struct directory *d, const struct node *n)
 	}
 	buffer_fini(&old);
 	buffer_fini(&new);
-	if (node_is_member(n))
+	if (node_is_member(n)) {
+		const struct server *server = node_table_server(&d->nodes, bytes_of(n->server), true);
+
+		if (n->session != 0 && strcmp(n->name, server->master) == 0)
+			dir_repeat_promotions(d, server);
 		d->hooks->jobs_changed(d);
+	}
 	dir_status_changed(d);
 }
 

@@ -270,6 +270,9 @@ void dir_force(struct dir_session *s, const struct mupdate_line *line);
 bool dir_may_promote(const struct dir_session *s, const struct server *server);
 /* Ask the master, whose session is TO, to hand over to MEMBER. */
 void dir_ask_master(struct dir_session *to, const struct server *server, struct bytes member);
+/* SERVER has a new term, or its master has joined again. The master may therefore have missed or abandoned the
+ * hand-overs that are awaited here. */
+void dir_repeat_promotions(struct directory *d, const struct server *server);
 /* The session ends: its promotions are nobody's, and nobody is connected by it. */
 void dir_left(struct dir_session *s);
 /* Of a CHANGE_PARTITION (dir_claim.c): whoever watches is told what it has changed; then who asked. */

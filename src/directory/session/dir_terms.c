@@ -13,6 +13,7 @@
 #include "record_store.h"
 
 #define PROMOTE_MS 30000
+#define PROMOTE_REPEAT_MS 1000 /* a master refuses a successor that has not yet connected to it */
 
 /* Somebody waits for a server to change its master. */
 struct dir_promotion {
@@ -21,7 +22,7 @@ struct dir_promotion {
 	uint64_t session;
 	char *tag, *server, *member; /* MEMBER empty: any other than BEFORE */
 	char *before;
-	struct timer *deadline;
+	struct timer *deadline, *repeat;
 };
 
 static void tell_server(struct directory *d, const struct server *server)
@@ -139,6 +140,7 @@ static void promotion_over(struct dir_promotion *p, const char *status, const ch
 	}
 	list_remove(&p->in_dir);
 	timer_free(&p->deadline);
+	timer_free(&p->repeat);
 	free(p->tag);
 	free(p->server);
 	free(p->member);
@@ -149,6 +151,28 @@ static void promotion_over(struct dir_promotion *p, const char *status, const ch
 static void promotion_late(void *arg)
 {
 	promotion_over(arg, "NO", "the master did not change in time; see the members' logs");
+}
+
+static void repeat_promotion(void *arg)
+{
+	const struct dir_promotion *p = arg;
+	struct server *server = node_table_server(&p->dir->nodes, bytes_of(p->server), true);
+	const struct bytes name = bytes_of(p->member);
+	const struct member *m = server_member(server, name, false);
+
+	if (term_has_member(bytes_of(server->in_sync), name) || (m != NULL && member_is_remote(m)))
+		(void)dir_presence_hand_over(p->dir, server, name);
+}
+
+void dir_repeat_promotions(struct directory *d, const struct server *server)
+{
+	LIST_EACH(at, &d->promotions)
+	{
+		struct dir_promotion *p = LIST_OBJECT(at, struct dir_promotion, in_dir);
+
+		if (strcmp(p->server, server->name) == 0)
+			timer_start(p->repeat, PROMOTE_REPEAT_MS, 0);
+	}
 }
 
 /* S has told its mailboxes before it was on record as the master, and will not do so again unless it joins again. */
@@ -178,6 +202,7 @@ static void term_changed(struct directory *d, struct server *server, const struc
 		          LOG_U64("epoch", server->epoch), LOG_STR("master", server->master),
 		          LOG_STR("in_sync", server->in_sync));
 		tell_server(d, server);
+		dir_repeat_promotions(d, server);
 		LIST_EACH(at, &server->members)
 		have_told_again(dir_session_find(d, LIST_OBJECT(at, struct member, in_server)->node.session), server);
 	}
@@ -335,6 +360,7 @@ void dir_promote(struct dir_session *s, const struct mupdate_line *line)
 	p->member = bytes_to_str(member);
 	p->before = must_strdup(server->master);
 	p->deadline = timer_new(d->loop, promotion_late, p);
+	p->repeat = timer_new(d->loop, repeat_promotion, p);
 	timer_start(p->deadline, PROMOTE_MS, 0);
 	list_push(&d->promotions, &p->in_dir);
 	s->is_promoting = true;

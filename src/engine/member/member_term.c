@@ -137,6 +137,9 @@ static void continue_promotion(struct local_member *m)
 
 void member_term_promote(struct local_member *m, size_t peer)
 {
+	/* The directory repeats its request, which must not prolong the wait. */
+	if (m->promotion_due_ms != 0 && m->promoted == peer)
+		return;
 	m->promoted = peer;
 	m->promotion_due_ms = clock_mono_ms() + PREPARE_HAND_OVER_MS;
 	continue_promotion(m);

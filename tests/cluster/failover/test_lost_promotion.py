@@ -1,0 +1,42 @@
+"""`roost failover` succeeds although the request to the master is lost with the master's connection to the directory."""
+import concurrent.futures
+import contextlib
+
+import pytest
+
+from etcd import Etcd, start_with_two_mupdate_servers
+from relay import Relay
+from roost import Murder, wait_for
+
+
+def fail_over_and_lose_the_request(m, relay, disconnect):
+    assert m.wait_master() is m.first
+    relay.hold(b"* XPROMOTE")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        command = pool.submit(m.roost, "failover", "backenda")
+        wait_for(lambda: relay.holds, "the request is on its way")
+        disconnect()
+        relay.hold(None)
+        assert "backenda2 is the master now" in command.result()
+
+
+def test_the_master_joins_the_same_mupdate_server_again():
+    m = Murder(backends={"backenda": ["backenda1", "backenda2"]})
+    m.companions.append(relay := Relay(m.mupdate_port))
+    m.first.values["mupdate_port"] = relay.port
+    try:
+        m.start_pair()
+        fail_over_and_lose_the_request(m, relay, relay.cut)
+    finally:
+        m.stop()
+
+
+@pytest.mark.real_time
+def test_the_master_joins_another_mupdate_server():
+    with contextlib.ExitStack() as stack:
+        etcd = Etcd(1).start()
+        stack.callback(etcd.stop)
+        m = start_with_two_mupdate_servers(etcd, "/promotion/", is_relayed=True)
+        stack.callback(m.second.stop)
+        stack.callback(m.stop)
+        fail_over_and_lose_the_request(m, m.relay, m.relay.close)

@@ -8,6 +8,7 @@
 #include "mailbox_survey.h"
 #include "mailbox_walk.h"
 #include "move_purge.h"
+#include "new_filters.h"
 #include "quota_warnings.h"
 #include "readmit_call.h"
 #include "registry_journal.h"
@@ -38,6 +39,7 @@ static struct background_job *const core_jobs[] = {
 	&type_conversion,  /* repairs the types of mailboxes from Cyrus */
 	&job_search,       /* finds stored jobs */
 	&script_watch,     /* finds scripts that cannot run */
+	&new_filters,      /* trains new spam filters */
 	&domain_usage,     /* counts and publishes the usage of domains */
 	&quota_setter,     /* sets quotas from LDAP and SQL */
 	&site_migration,   /* copies global scripts and metadata to the registry */

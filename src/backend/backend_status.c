@@ -8,6 +8,7 @@
 #include "indexer.h"
 #include "json.h"
 #include "metric.h"
+#include "new_filters.h"
 #include "outbox.h"
 #include "receiver.h"
 #include "registry_backup.h"
@@ -116,6 +117,7 @@ void backend_status_json(void *arg, struct buffer *to)
 		outbox_problems_json(b->outbox, to);
 		buffer_add_u8(to, ']');
 		outbox_status_json(b->outbox, to);
+		new_filters_status_json(b, to);
 		BACKEND_WINGS_EACH (wing, b, status_json)
 			wing->status_json(b, to);
 		receiver_status_json(b, to);

@@ -31,6 +31,7 @@
 #define DOMAIN_RECORDS "domain/"         /* by domain in lower case */
 #define EXTERNAL_RECORDS "external/"     /* by "SOURCE/KEY": { "account": id } */
 #define FACTOR_USE_RECORDS "factor-use/" /* by the owner's key; see factor_check.h */
+#define FILTER_RECORDS "filter/"         /* by the frontend's name: the state of its spam filter (filter_state.h) */
 /* "round": { "id", "proposal" }, the directory's latest question. */
 #define FORGETTING_RECORDS "forgetting/"
 /* By "SERVER/MEMBER" or "/FRONTEND": { "round": its id, "limit", "reason", "master" }. */

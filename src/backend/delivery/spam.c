@@ -17,7 +17,7 @@ static void add_claimed_sender(struct buffer *to, const struct mime_address *add
 }
 
 /* A filter other than ours may leave a sender's own field above the one that it adds. */
-static bool has_spam_flag(struct bytes header)
+bool spam_has_flag(struct bytes header)
 {
 	struct bytes name, body;
 
@@ -31,7 +31,7 @@ static bool has_spam_flag(struct bytes header)
 struct spam_facts spam_facts_of(const struct config *config, struct bytes message, struct bytes sender, struct arena *a)
 {
 	const struct bytes header = mime_header_of(message);
-	struct spam_facts facts = { .is_flagged = config_switch(config, "spam_to_junk") && has_spam_flag(header) };
+	struct spam_facts facts = { .is_flagged = config_switch(config, "spam_to_junk") && spam_has_flag(header) };
 	struct buffer claimed = { 0 };
 
 	if (config_switch(config, "spam_trust_verified_from"))

@@ -13,6 +13,8 @@ struct spam_facts {
 	struct bytes claimed;
 };
 
+/* Whether a filter has marked the message with HEADER as spam. */
+bool spam_has_flag(struct bytes header);
 /* SENDER is that of the envelope. The result borrows from MESSAGE, and lives in A. */
 struct spam_facts spam_facts_of(const struct config *config, struct bytes message, struct bytes sender,
                                 struct arena *a);

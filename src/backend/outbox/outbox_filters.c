@@ -46,22 +46,41 @@ static bool is_outbox_broken_off(void *outbox)
 	return ((struct outbox *)outbox)->is_broken_off;
 }
 
-/* MODEL with the address and the token of one frontend. */
-static struct http_request lesson_request(const struct config *config, struct http_request model, const char *address,
-                                          const char *token, struct arena *a)
+/* False with WHY: the frontend NAME cannot be reached. */
+static bool address_lesson(const struct backend *b, const char *name, const char *token, const struct filter_request *r,
+                           struct arena *a, struct http_request *request_r, struct fault *why)
 {
-	const bool is_plain = net_address_is_loopback(bytes_of(address)) || config_switch(config, "allowplaintext");
+	struct services at;
+	const char *address = at.at[SERVICE_ADMIN];
+	bool is_plain;
 
-	model.url = arena_printf(a, "%s://%s/learn", is_plain ? "http" : "https", address);
-	model.tunnel = is_plain ? NULL : ADMIN_TRACE_TUNNEL;
-	model.tls.ca_file = config_string(config, "tls_client_ca_file");
-	model.headers[0] = arena_printf(a, "Roost-Token: %s", token);
-	return model;
+	if (!roster_frontend_is_up(b->role->roster, bytes_of(name), &at))
+		return fault_set(why, FAULT_TRANSIENT, "%s: the frontend is down", name);
+	if (address[0] == '\0')
+		return fault_set(why, FAULT_OPERATOR, "%s: the frontend has no admin_listen", name);
+	is_plain = net_address_is_loopback(bytes_of(address)) || config_switch(b->cfg, "allowplaintext");
+	*request_r = (struct http_request){
+		.url = arena_printf(a, "%s://%s/learn", is_plain ? "http" : "https", address),
+		.tunnel = is_plain ? NULL : ADMIN_TRACE_TUNNEL,
+		.tls.ca_file = config_string(b->cfg, "tls_client_ca_file"),
+		.headers = { arena_printf(a, "Roost-Token: %s", token), arena_printf(a, "Roost-Lesson: %s", r->kind),
+		             arena_printf(a, "Roost-Order: %" PRIu64, r->order), "Content-Type: message/rfc822",
+		             r->filter_id != NULL ? arena_printf(a, "Roost-Filter: %s", r->filter_id) : NULL },
+		.is_post = true,
+		.body = bytes_sub(r->body, 0, LESSON_MAX_BYTES),
+		.waits_for_continue = true,
+		.timeout_ms = LESSON_TIMEOUT_MS,
+		.connect_timeout_ms = LESSON_CONNECT_MS,
+		.is_cancelled = r->is_cancelled,
+		.arg = r->arg,
+	};
+	return true;
 }
 
 /* False with WHY: a frontend that has yet to learn is left out. */
-static bool plan_lesson_round(const struct backend *b, const struct outbox_job *job, const struct http_request *model,
-                              struct arena *a, struct lesson_round *round_r, struct fault *why)
+static bool plan_lesson_round(const struct backend *b, const struct outbox_job *job,
+                              const struct filter_request *request, struct arena *a, struct lesson_round *round_r,
+                              struct fault *why)
 {
 	struct registry_txn *t = registry_read();
 	json_t *tokens = json_deep_copy(registry_peek(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD))), *token;
@@ -72,22 +91,16 @@ static bool plan_lesson_round(const struct backend *b, const struct outbox_job *
 
 	registry_end(&t);
 	*round_r = (struct lesson_round){ arena_array(a, json_object_size(tokens) + 1, sizeof(*round_r->names)),
-		                          arena_array(a, json_object_size(tokens) + 1, sizeof(*model)), 0 };
+		                          arena_array(a, json_object_size(tokens) + 1, sizeof(*round_r->requests)), 0 };
 	json_object_foreach (tokens, name, token) {
-		struct services at;
-
 		if (has_learned(job, name) || !json_is_string(token) ||
 		    !roster_may_have(b->role->roster, bytes_of(arena_printf(a, "/%s", name))))
 			continue;
-		if (!roster_frontend_is_up(b->role->roster, bytes_of(name), &at)) {
-			is_complete = fault_set(why, FAULT_TRANSIENT, "%s: the frontend is down", name);
-		} else if (at.at[SERVICE_ADMIN][0] == '\0') {
-			is_complete = fault_set(why, FAULT_OPERATOR, "%s: the frontend has no admin_listen", name);
-		} else {
-			round_r->names[round_r->count] = arena_copy(a, bytes_of(name));
-			round_r->requests[round_r->count++] = lesson_request(b->cfg, *model, at.at[SERVICE_ADMIN],
-			                                                     json_string_value(token), a);
-		}
+		if (address_lesson(b, name, json_string_value(token), request, a, &round_r->requests[round_r->count],
+		                   why))
+			round_r->names[round_r->count++] = arena_copy(a, bytes_of(name));
+		else
+			is_complete = false;
 	}
 	json_decref(tokens);
 	return is_complete;
@@ -106,20 +119,15 @@ static bool check_lesson_response(struct bytes name, const struct http_response 
 enum attempt outbox_train_filters(struct outbox *o, struct outbox_job *job, const struct message *m, struct bytes text,
                                   struct arena *a, struct fault *why)
 {
-	const struct http_request model = {
-		.headers = { NULL, job->kind == OUTBOX_LEARN_SPAM ? "Roost-Lesson: spam" : "Roost-Lesson: ham",
-		             arena_printf(a, "Roost-Order: %" PRIu64, (uint64_t)m->savedate << 32 | m->uid),
-		             "Content-Type: message/rfc822" },
-		.is_post = true,
-		.body = bytes_sub(text, 0, LESSON_MAX_BYTES),
-		.waits_for_continue = true,
-		.timeout_ms = LESSON_TIMEOUT_MS,
-		.connect_timeout_ms = LESSON_CONNECT_MS,
+	const struct filter_request request = {
+		.kind = job->kind == OUTBOX_LEARN_SPAM ? "spam" : "ham",
+		.order = (uint64_t)m->savedate << 32 | m->uid,
+		.body = text,
 		.is_cancelled = is_outbox_broken_off,
 		.arg = o,
 	};
 	struct lesson_round round;
-	bool is_done = plan_lesson_round(o->backend, job, &model, a, &round, why);
+	bool is_done = plan_lesson_round(o->backend, job, &request, a, &round, why);
 	struct http_response *responses = arena_array(a, round.count + 1, sizeof(*responses));
 	struct bytes *learned = arena_array(a, job->recipient_count + round.count + 1, sizeof(*learned));
 	struct http_client *client = http_client_new();
@@ -137,6 +145,31 @@ enum attempt outbox_train_filters(struct outbox *o, struct outbox_job *job, cons
 	}
 	http_client_free(&client);
 	return is_done ? ATTEMPT_DONE : ATTEMPT_LATER;
+}
+
+enum attempt outbox_send_to_filter(const struct backend *b, const char *frontend, const struct filter_request *request,
+                                   struct fault *why)
+{
+	struct arena a = { 0 };
+	struct registry_txn *t = registry_read();
+	const char *token = arena_str(&a,
+	                              json_get_bytes(registry_peek(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)),
+	                                             frontend));
+	struct http_request http;
+	struct http_response response;
+	bool ok;
+
+	registry_end(&t);
+	ok = address_lesson(b, frontend, token, request, &a, &http, why);
+	if (ok) {
+		(void)http_client_send(NULL, &http, &response);
+		ok = check_lesson_response(bytes_of(frontend), &response, why) &&
+		     (response.status == 200 ||
+		      fault_set(why, FAULT_TRANSIENT, "%s: it has no filter that can learn", frontend));
+		http_response_fini(&response);
+	}
+	arena_fini(&a);
+	return ok ? ATTEMPT_DONE : ATTEMPT_LATER;
 }
 
 void outbox_note_learning(struct outbox *o, enum learner learner, const struct fault *why)

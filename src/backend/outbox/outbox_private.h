@@ -13,7 +13,7 @@
 #define OUTBOX_LANES (LANE_LEARN + 1) /* the jobs of an outbox use the first lanes */
 #define OUTBOX_WALK_STEP 1000         /* messages that are looked at in one view */
 
-enum learner { LEARNER_FILTERS, LEARNER_SPAM_PROGRAM, LEARNER_HAM_PROGRAM, LEARNERS };
+enum learner { LEARNER_FILTERS, LEARNER_NEW_FILTERS, LEARNER_SPAM_PROGRAM, LEARNER_HAM_PROGRAM, LEARNERS };
 
 /* What came of an attempt. All but the first come with a fault. */
 enum attempt {
@@ -154,6 +154,18 @@ bool outbox_has_filters(void);
 /* Send TEXT, the message M, to the filters that have not learned it yet. Those that do are added to JOB, in A. */
 enum attempt outbox_train_filters(struct outbox *o, struct outbox_job *job, const struct message *m, struct bytes text,
                                   struct arena *a, struct fault *why);
+/* A request to a frontend's POST /learn (docs/internals/formats.md, "Lessons"). */
+struct filter_request {
+	const char *kind;
+	uint64_t order;
+	const char *filter_id; /* only for the beginning and the end of a training */
+	struct bytes body;
+	bool (*is_cancelled)(void *arg);
+	void *arg;
+};
+/* Send it to one FRONTEND. DONE, or LATER. */
+enum attempt outbox_send_to_filter(const struct backend *b, const char *frontend, const struct filter_request *request,
+                                   struct fault *why);
 /* Record the result of LEARNER's latest attempt. WHY is NULL after a success. */
 void outbox_note_learning(struct outbox *o, enum learner learner, const struct fault *why);
 /* True with WHY: the latest attempt of a learner has failed, less than an hour ago. */

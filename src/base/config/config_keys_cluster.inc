@@ -229,6 +229,8 @@
 	  "Whether mail with `X-Spam-Flag: YES` goes to the Junk folder instead of through the user's script" },
 	{ "spam_trust_verified_from", "B", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
 	  "Whether `X-Roost-Verified-From` shows that mail is from an allowed sender or a meeting's sender. Every MTA must remove a forged one" },
+	{ "spam_learn_kept_mail", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RELOAD,
+	  "Whether a new spam filter also learns from recent mail in INBOXes that no user has reported" },
 	{ "spam_filter_socket", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART,
 	  "UNIX socket of the controller of this host's Rspamd, which is trained by the users' Junk folders" },
 	{ "sieve_learn_spam", "B", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD,

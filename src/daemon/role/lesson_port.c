@@ -1,7 +1,10 @@
 /* lesson_port.c - passes lessons to Rspamd's controller.
  *
  * Members have no account at frontends, so the frontend publishes a token in the registry, which only the cluster can
- * read. That record also shows masters which frontends to wait for. */
+ * read. That record also shows masters which frontends to wait for.
+ *
+ * A host in maintenance loses its token, so no lessons wait for it. Its next token makes its filter count as new, and
+ * the masters then send what it has missed. */
 #include "lesson_port.h"
 
 #include <errno.h>
@@ -29,8 +32,30 @@ static struct {
 	char token[ACCOUNT_ID_LENGTH + 1];
 	struct recent_lesson {
 		uint64_t hash, order;
+		bool is_spam;
 	} recent[RECENT_LESSONS];
 } lesson_port = { .can_learn = true, .lock = PTHREAD_MUTEX_INITIALIZER };
+
+/* Returns whether the frontend OWN is on such a host. */
+static bool withdraw_tokens_for_maintenance(struct registry_txn *t, const char *own)
+{
+	const json_t *hosts = json_object_get(registry_get(t, SITE_RECORDS, BYTES_LIT(SITE_HOSTS_RECORD)), "hosts"),
+		     *host;
+	bool is_own = false;
+	size_t i;
+
+	json_array_foreach (hosts, i, host) {
+		const char *name = json_get_text(host, "frontend");
+
+		if (!json_get_flag(host, "maintenance"))
+			continue;
+		is_own = is_own || strcmp(name, own) == 0;
+		if (json_object_get(registry_get(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name) != NULL)
+			registry_set_text(registry_edit(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name,
+			                  BYTES_NONE);
+	}
+	return is_own;
+}
 
 /* If the commit fails, no master learns of the token, so it does no harm to accept it. */
 static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault *why)
@@ -40,7 +65,7 @@ static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault
 
 	(void)arg;
 	(void)why;
-	if (!accounts_are_kept(t))
+	if (!accounts_are_kept(t) || withdraw_tokens_for_maintenance(t, name))
 		return true;
 	stored = json_get_text(registry_get(t, SITE_RECORDS, BYTES_LIT(LESSON_TOKENS_RECORD)), name);
 	if (strlen(stored) == ACCOUNT_ID_LENGTH) {
@@ -53,6 +78,14 @@ static bool publish_lesson_token(void *arg, struct registry_txn *t, struct fault
 	(void)pthread_mutex_lock(&lesson_port.lock);
 	memcpy(lesson_port.token, token, sizeof(token));
 	(void)pthread_mutex_unlock(&lesson_port.lock);
+	return true;
+}
+
+static bool publish_filter_state(void *arg, struct registry_txn *t, struct fault *why)
+{
+	(void)arg;
+	(void)why;
+	filter_state_write(t, config_string(lesson_token_job.config, "member"));
 	return true;
 }
 
@@ -78,6 +111,8 @@ static void check_lesson_token(struct runner_job *job)
 {
 	if (role_is_draining(job->arg))
 		return;
+	if (lesson_port.can_learn && filter_state_is_known())
+		runner_update(job, publish_filter_state, NULL, NULL);
 	if (lesson_port.can_learn)
 		runner_update(job, publish_lesson_token, NULL, NULL);
 	else if (clock_mono_ms() >= lesson_port.next_withdrawal_ms)
@@ -125,7 +160,8 @@ struct runner_job lesson_token_job = {
 	.run = check_lesson_token,
 	.start = examine_spam_filter,
 	.reload = examine_spam_filter,
-	.on_records = { SITE_RECORDS SITE_ID_RECORD, SITE_RECORDS LESSON_TOKENS_RECORD },
+	.on_records = { SITE_RECORDS SITE_ID_RECORD, SITE_RECORDS LESSON_TOKENS_RECORD, SITE_RECORDS SITE_HOSTS_RECORD,
+	                FILTER_RECORDS },
 };
 
 bool lesson_port_is_token(struct bytes given)
@@ -152,16 +188,35 @@ static bool is_lesson_superseded(const struct lesson *lesson, struct bytes messa
 	bool is_superseded;
 
 	(void)pthread_mutex_lock(&lesson_port.lock);
-	is_superseded = recent->hash == hash && recent->order > lesson->order;
-	if (!is_superseded)
-		*recent = (struct recent_lesson){ hash, lesson->order };
+	if (recent->hash != hash || recent->order <= lesson->order)
+		*recent = (struct recent_lesson){ hash, lesson->order, lesson->is_spam };
+	is_superseded = recent->is_spam != lesson->is_spam;
 	(void)pthread_mutex_unlock(&lesson_port.lock);
 	return is_superseded;
+}
+
+bool lesson_port_check_filter(const struct config *config, const struct filter_training *training,
+                              atomic_bool *is_cancelled, struct fault *why)
+{
+	char token[sizeof(lesson_port.token)];
+	bool has_changed, ok;
+
+	(void)pthread_mutex_lock(&lesson_port.lock);
+	memcpy(token, lesson_port.token, sizeof(token));
+	(void)pthread_mutex_unlock(&lesson_port.lock);
+	if (!lesson_port.can_learn || token[0] == '\0')
+		return fault_set(why, FAULT_TRANSIENT, "the filter is not announced");
+	ok = filter_state_refresh(config, bytes_of(token), training, is_cancelled, &has_changed, why);
+	if (has_changed)
+		runner_wake_now(&lesson_token_job);
+	return ok;
 }
 
 bool lesson_port_teach(const struct config *config, const struct lesson *lesson, struct bytes message,
                        atomic_bool *is_cancelled, struct fault *why)
 {
+	/* An empty filter must be noticed before lessons make it look trained. One without Roost's rule learns too. */
+	(void)lesson_port_check_filter(config, NULL, is_cancelled, why);
 	return is_lesson_superseded(lesson, message) ||
 	       rspamd_learn(config_string(config, "spam_filter_socket"), lesson->is_spam, message,
 	                    LESSON_TIMEOUT_MS / 2, is_cancelled, why);

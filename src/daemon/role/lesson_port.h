@@ -7,6 +7,7 @@
 
 #include "config.h"
 #include "fault.h"
+#include "filter_state.h"
 
 #define LESSON_MAX_BYTES (4u << 20) /* masters send only this much of a message */
 #define LESSON_TIMEOUT_MS 20000
@@ -16,7 +17,8 @@ struct lesson {
 	uint64_t order; /* greater for a later decision of the user */
 };
 
-/* Keeps a token in the registry while this frontend's host has a filter that can learn (runner.h). */
+/* Keeps a token and the filter's state in the registry while this frontend's host has a filter that can learn, and
+ * withdraws the tokens of hosts in maintenance (runner.h). */
 extern struct runner_job lesson_token_job;
 /* Whether this host accepts lessons, and whether GIVEN is the token that they need. Any thread. */
 bool lesson_port_can_learn(void);
@@ -25,5 +27,8 @@ bool lesson_port_is_token(struct bytes given);
  * has to be repeated. */
 bool lesson_port_teach(const struct config *config, const struct lesson *lesson, struct bytes message,
                        atomic_bool *is_cancelled, struct fault *why);
+/* As filter_state_refresh(), and have the state published. */
+bool lesson_port_check_filter(const struct config *config, const struct filter_training *training,
+                              atomic_bool *is_cancelled, struct fault *why);
 
 #endif

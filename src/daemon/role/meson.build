@@ -9,6 +9,7 @@ layer_sources += files(
   'drain.c',
   'free_memory.c',
   'init.c',
+  'filter_state.c',
   'lesson_port.c',
   'monitoring.c',
   'queue_link.c',

@@ -12,6 +12,7 @@
 #include "clock.h"
 #include "fe_mx.h"
 #include "fe_part.h"
+#include "lesson_port.h"
 #include "log.h"
 #include "outcomes.h"
 #include "path_certificate.h"
@@ -113,7 +114,11 @@ static uint64_t run_and_publish_round(struct mail_path *p, uint64_t *retry_ms)
 	const bool is_ready = !role_is_draining(p->fe->role) &&
 	                      (frontend_allows(p->fe, GATE_READY) || outcomes_is_cut_off(p->fe->outcomes));
 	struct path_round *r = list != NULL && is_ready ? path_round_run(p, list) : NULL, *old;
+	struct fault ignored;
 
+	/* This notices a filter that has lost its training. The round itself reports one that is down. */
+	if (r != NULL)
+		(void)lesson_port_check_filter(p->fe->config, NULL, &p->is_stopping, &ignored);
 	if (p->is_stopping) {
 		path_round_free(&r);
 		return 0;

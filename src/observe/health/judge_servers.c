@@ -509,6 +509,11 @@ static void judge_master(struct health *h, struct health_server *s)
 			health_say(h, "%s cannot train a spam filter: %s", s->name,
 		                   json_get_text(page, "learner_failure")),
 			"Start the frontend, rspamd and redis-server@roost on that host, or repair the program. The lessons wait for outbox_expire_s.");
+	if (json_get_text(page, "learning_filters")[0] != '\0')
+		health_blame_server(h, s, HEALTH_NOTICE, "filter_learning",
+		                    health_say(h, "The spam filter of %s is still learning from the mail on %s",
+		                               json_get_text(page, "learning_filters"), s->name),
+		                    "This takes a few minutes. Until then, more spam may pass that host.");
 	if (xfers > 0)
 		health_blame_server(
 			h, s, HEALTH_WARNING, "xfer_unfinished",

@@ -440,6 +440,7 @@ static const struct row {
 	  { SAYS("a1", "'delayed_jobs':{'renewal':'no space','odd':1,'move-purge':'failed'}") },
 	  "w background_delayed a;",
 	  "work: renewal (no space), move-purge (failed)" },
+	{ "new filter", { SAYS("a1", "'learning_filters':'f1'") }, "n filter_learning a;", "" },
 	{ "learner", { SAYS("a1", "'learner_failure':'f1: it is down'") }, "w learner_failing a;", "f1: it is down" },
 	{ "other types",
 	  { SAYS("a1", "'disks':[7,{'size':-1}],'peers':[],'certificate':3,'history':{'timed':'x'}") },

@@ -37,6 +37,7 @@ setup_files = files(
   'files/rspamd-resolver.conf',
   'files/rspamd-roost.lua',
   'files/rspamd-signing.lua',
+  'files/rspamd-state.lua',
   'files/rspamd-statistics-group.conf',
   'files/rspamd-tmpfiles.conf',
   'files/rspamd-worker-controller.conf',

@@ -39,6 +39,7 @@ const struct site_program site_programs[] = {
 	  .files = PROGRAM_FILES({ "redis.settings", "/etc/redis/redis-roost.conf", NULL },
 	                         { "rspamd-redis-unit.conf", "/etc/systemd/system/rspamd.service.d/roost-redis.conf", NULL },
 	                         { "rspamd-classifier-bayes.conf", RSPAMD_DIR "local.d/classifier-bayes.conf", NULL },
+	                         { "rspamd-state.lua", RSPAMD_DIR "roost.d/state.lua", NULL },
 	                         { "rspamd-probe.lua", RSPAMD_DIR "roost.d/probe.lua", NULL }),
 	  .check = "redis /run/redis-roost/redis.sock", .prepare = restart_rspamd_too },
 	{ .name = "Rspamd", .executable = "rspamd", .packages = "rspamd", .unit = "rspamd", .tested_versions = "3.4 3.12",

@@ -24,8 +24,9 @@ struct trace_request {
 	bool is_at_frontend, acts_as_admin;
 	struct login login;
 	struct lesson lesson;
-	struct bytes message;       /* of the lesson; in the arena of the session's search */
-	struct queue_request queue; /* borrows from that arena too */
+	struct filter_training training; /* its FILTER_ID is empty for a lesson */
+	struct bytes message;            /* of the lesson; in the arena of the session's search */
+	struct queue_request queue;      /* borrows from that arena too */
 };
 
 static void reject_trace_request(struct trace_request *q, unsigned status, const char *reason)
@@ -109,6 +110,8 @@ static bool teach_filter(struct trace_session *s)
 {
 	struct trace_request *q = (struct trace_request *)s;
 
+	if (q->training.filter_id.n > 0)
+		return lesson_port_check_filter(q->config, &q->training, &s->port->is_stopped, &s->why);
 	return lesson_port_teach(q->config, &q->lesson, q->message, &s->port->is_stopped, &s->why);
 }
 
@@ -117,22 +120,34 @@ static void handle_lesson_body(struct http_exchange *x, bool is_complete, void *
 {
 	struct trace_request *q = arg;
 
-	q->message = copy_request_body(q);
+	q->message = q->training.server = copy_request_body(q);
+	if (q->training.filter_id.n > 0 && !filter_state_is_word(q->training.server)) {
+		reject_trace_request(q, 400, "400 Bad Request");
+		return;
+	}
 	q->session.work = teach_filter;
 	trace_session_work(&q->session);
 }
 
-static void handle_lesson_head(struct trace_request *q, struct http_exchange *x)
+static bool read_lesson_kind(struct trace_request *q, struct http_exchange *x)
 {
 	const struct bytes kind = http_field(x, "Roost-Lesson");
 
 	q->lesson.is_spam = bytes_equal_str(kind, "spam");
+	q->training.is_complete = bytes_equal_str(kind, "end");
+	if (!q->training.is_complete && !bytes_equal_str(kind, "begin"))
+		return q->lesson.is_spam || bytes_equal_str(kind, "ham");
+	q->training.filter_id = arena_copy(&q->session.search.arena, http_field(x, "Roost-Filter"));
+	return filter_state_is_word(q->training.filter_id);
+}
+
+static void handle_lesson_head(struct trace_request *q, struct http_exchange *x)
+{
 	if (!q->is_at_frontend || !lesson_port_can_learn())
 		reject_trace_request(q, 404, "404 Not Found");
 	else if (!lesson_port_is_token(http_field(x, "Roost-Token")) || !may_send_secrets(q))
 		reject_trace_request(q, 403, "403 Forbidden");
-	else if ((!q->lesson.is_spam && !bytes_equal_str(kind, "ham")) ||
-	         !bytes_to_u64(http_field(x, "Roost-Order"), UINT64_MAX, &q->lesson.order) ||
+	else if (!read_lesson_kind(q, x) || !bytes_to_u64(http_field(x, "Roost-Order"), UINT64_MAX, &q->lesson.order) ||
 	         !has_length_up_to(x, LESSON_MAX_BYTES) || !expects_continue(x))
 		reject_trace_request(q, 400, "400 Bad Request");
 	else

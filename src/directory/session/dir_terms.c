@@ -160,6 +160,9 @@ static void repeat_promotion(void *arg)
 	const struct bytes name = bytes_of(p->member);
 	const struct member *m = server_member(server, name, false);
 
+	/* Asking a later master would cause a second hand-over. */
+	if (strcmp(p->before, server->master) != 0)
+		return;
 	if (term_has_member(bytes_of(server->in_sync), name) || (m != NULL && member_is_remote(m)))
 		(void)dir_presence_hand_over(p->dir, server, name);
 }

@@ -5,6 +5,7 @@ import contextlib
 import pytest
 
 from etcd import Etcd, start_with_two_mupdate_servers
+from mupdate import Mupdate
 from relay import Relay
 from roost import Murder, wait_for
 
@@ -27,6 +28,27 @@ def test_the_master_joins_the_same_mupdate_server_again():
     try:
         m.start_pair()
         fail_over_and_lose_the_request(m, relay, relay.cut)
+    finally:
+        m.stop()
+
+
+def test_a_request_is_not_repeated_to_the_next_master():
+    m = Murder(backends={"backenda": ["backenda1", "backenda2", "backenda3"]})
+    m.companions.append(relay := Relay(m.mupdate_port))
+    m.first.values["mupdate_port"] = relay.port
+    try:
+        m.start_pair()
+        m.roost("wait", "in-sync")
+        assert m.wait_master() is m.first
+        m.companions += (sessions := [Mupdate(m, "admin", timeout=60) for _ in range(2)])
+        relay.hold(b"* XPROMOTE")
+        for session, member in zip(sessions, ("backenda2", "backenda3")):
+            session.send(f'P XPROMOTE "backenda" "{member}"\r\n')
+            wait_for(lambda: relay.holds, "a request is on its way")
+        m.roost("status", status=None)
+        relay.hold(None)
+        assert [session.until("P")[1].split()[0] for session in sessions] == ["OK", "NO"]
+        assert m.wait_master().name == "backenda2"
     finally:
         m.stop()
 

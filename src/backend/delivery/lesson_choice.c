@@ -31,17 +31,16 @@
 /* Beyond this, one user's lessons must not outnumber those of all others, nor unread mail the other good mail. */
 #define UNCONTESTED_LESSONS 50
 
-#define MAX_CANDIDATES 200 /* of one user and source */
-#define MAX_OTHER_FOLDERS 50
-#define MAIN_FOLDER_WINDOW 5000 /* the newest messages that are considered in the INBOX and in Junk */
-#define SMALL_FOLDER_WINDOW 200
+#define MAX_CANDIDATES 200    /* of one user and source */
+#define CANDIDATE_WINDOW 5000 /* the newest messages that are considered in the INBOX and in Junk */
+#define JUNK_ACTIVITY_WINDOW 200
 #define MAX_HEADER_READS 2500 /* for one source */
 #define LESSON_HEADER_BYTES 32768
 #define USERS_PER_PAUSE 50
 #define CHOICE_PAUSE_MS 5
 
 /* The better evidence of a user's decision comes first. */
-enum lesson_source { MOVED_TO_JUNK, STORED_IN_JUNK, MOVED_TO_INBOX, MOVED_ELSEWHERE, READ_IN_INBOX, UNREAD, SOURCES };
+enum lesson_source { MOVED_TO_JUNK, STORED_IN_JUNK, MOVED_TO_INBOX, READ_IN_INBOX, UNREAD, SOURCES };
 
 struct teacher {
 	mailbox_id_t inbox;
@@ -101,16 +100,9 @@ static void view_newest_messages(struct store_view *v, mailbox_id_t mailbox, siz
 	store_view_messages(v, mailbox, from, it_r);
 }
 
-struct teacher_folders {
-	mailbox_id_t junk; /* 0: there is none */
-	mailbox_id_t others[MAX_OTHER_FOLDERS];
-	size_t other_count;
-};
-
-static bool find_teacher_folders(struct backend *b, struct store_view *v, struct bytes inbox,
-                                 struct teacher_folders *folders_r)
+/* False: INBOX is not that of a user of this server. *JUNK_R is 0 if there is no such folder. */
+static bool find_teacher_junk(struct backend *b, struct store_view *v, struct bytes inbox, mailbox_id_t *junk_r)
 {
-	const unsigned ignored = SPECIAL_USE_TRASH | SPECIAL_USE_SENT | SPECIAL_USE_DRAFTS;
 	struct names names = mail_names(&b->mail, BYTES_NONE, false);
 	struct special_uses uses = { 0 };
 	struct buffer owner = { 0 };
@@ -118,19 +110,15 @@ static bool find_teacher_folders(struct backend *b, struct store_view *v, struct
 	struct bytes name;
 	mailbox_id_t id;
 
-	*folders_r = (struct teacher_folders){ 0 };
+	*junk_r = 0;
 	if (!names_is_user_root(inbox) || move_gate_has_moved(b, inbox) || !names_owner(&names, inbox, &owner))
 		return false;
 	names = mail_names(&b->mail, buffer_bytes(&owner), false);
 	mail_special_uses(&names, v, &uses);
 	store_view_tree(v, inbox, &it);
 	while (view_names_next(&it, &name, &id)) {
-		const unsigned use = special_use_of(&uses, &names, name);
-
-		if ((use & SPECIAL_USE_JUNK) != 0)
-			folders_r->junk = id;
-		else if ((use & ignored) == 0 && name.n > inbox.n && folders_r->other_count < MAX_OTHER_FOLDERS)
-			folders_r->others[folders_r->other_count++] = id;
+		if ((special_use_of(&uses, &names, name) & SPECIAL_USE_JUNK) != 0)
+			*junk_r = id;
 	}
 	view_names_end(&it);
 	special_uses_fini(&uses);
@@ -144,7 +132,7 @@ static int64_t junk_activity(struct store_view *v, mailbox_id_t junk)
 	struct message m;
 	int64_t activity = 0;
 
-	view_newest_messages(v, junk, SMALL_FOLDER_WINDOW, &it);
+	view_newest_messages(v, junk, JUNK_ACTIVITY_WINDOW, &it);
 	while (view_messages_next(&it, &m))
 		activity = MAX(activity, was_moved_here(&m) ? m.savedate : 1);
 	view_messages_end(&it);
@@ -169,17 +157,16 @@ static void keep_most_active_teachers(struct lesson_search *s)
 static bool find_teachers(struct lesson_search *s)
 {
 	struct name_walk w = { .stores = s->task->backend->stores };
-	struct teacher_folders folders;
+	mailbox_id_t junk;
 	size_t users = 0;
 
 	while (task_may_continue(s->task) && name_walk_next(&w)) {
-		if (!find_teacher_folders(s->task->backend, w.view, w.name, &folders))
+		if (!find_teacher_junk(s->task->backend, w.view, w.name, &junk))
 			continue;
 		if (s->teacher_count == 2 * MAX_TEACHERS)
 			keep_most_active_teachers(s);
-		s->teachers[s->teacher_count++] = (struct teacher){
-			.inbox = w.id, .activity = folders.junk != 0 ? junk_activity(w.view, folders.junk) : 0
-		};
+		s->teachers[s->teacher_count++] =
+			(struct teacher){ .inbox = w.id, .activity = junk != 0 ? junk_activity(w.view, junk) : 0 };
 		if (++users % USERS_PER_PAUSE == 0) {
 			name_walk_pause(&w);
 			(void)task_sleep(s->task, CHOICE_PAUSE_MS);
@@ -190,30 +177,27 @@ static bool find_teachers(struct lesson_search *s)
 }
 
 /* SOURCES: the message is no candidate. */
-static enum lesson_source source_of_message(const struct message *m, bool is_in_inbox, bool is_in_junk)
+static enum lesson_source source_of_message(const struct message *m, bool is_in_junk)
 {
 	if ((m->flags & IMAP_FLAG_DELETED) != 0 || m->size > MAX_LESSON_SIZE)
 		return SOURCES;
 	if (is_in_junk)
 		return was_moved_here(m) ? MOVED_TO_JUNK : STORED_IN_JUNK;
 	if (was_moved_here(m))
-		return is_in_inbox ? MOVED_TO_INBOX : MOVED_ELSEWHERE;
-	if (!is_in_inbox)
-		return SOURCES;
+		return MOVED_TO_INBOX;
 	return (m->flags & IMAP_FLAG_SEEN) != 0 ? READ_IN_INBOX : UNREAD;
 }
 
 static void add_folder_candidates(struct lesson_search *s, struct store_view *v, struct teacher *teacher,
                                   mailbox_id_t mailbox, bool is_junk)
 {
-	const bool is_inbox = mailbox == teacher->inbox;
 	const int64_t oldest = clock_wall_s() - MAX_KEPT_MAIL_AGE_S;
 	struct view_messages it;
 	struct message m;
 
-	view_newest_messages(v, mailbox, is_inbox || is_junk ? MAIN_FOLDER_WINDOW : SMALL_FOLDER_WINDOW, &it);
+	view_newest_messages(v, mailbox, CANDIDATE_WINDOW, &it);
 	while (view_messages_next(&it, &m)) {
-		const enum lesson_source source = source_of_message(&m, is_inbox, is_junk);
+		const enum lesson_source source = source_of_message(&m, is_junk);
 		struct candidate_list *list;
 
 		if (source == SOURCES)
@@ -252,7 +236,7 @@ static void rank_teacher_candidates(struct candidate_list *list, size_t first)
 static bool add_teacher_candidates(struct lesson_search *s, struct teacher *teacher)
 {
 	struct store_view *v = backend_view(s->task->backend, &s->task->why);
-	struct teacher_folders folders;
+	mailbox_id_t junk;
 	struct mailbox inbox;
 	size_t first[SOURCES];
 
@@ -261,12 +245,10 @@ static bool add_teacher_candidates(struct lesson_search *s, struct teacher *teac
 	for (size_t i = 0; i < SOURCES; i++)
 		first[i] = s->candidates[i].count;
 	if (store_view_mailbox_by_id(v, teacher->inbox, &inbox, NULL) == STORE_OK &&
-	    find_teacher_folders(s->task->backend, v, arena_copy(&s->arena, inbox.name), &folders)) {
+	    find_teacher_junk(s->task->backend, v, arena_copy(&s->arena, inbox.name), &junk)) {
 		add_folder_candidates(s, v, teacher, teacher->inbox, false);
-		if (folders.junk != 0)
-			add_folder_candidates(s, v, teacher, folders.junk, true);
-		for (size_t i = 0; i < folders.other_count; i++)
-			add_folder_candidates(s, v, teacher, folders.others[i], false);
+		if (junk != 0)
+			add_folder_candidates(s, v, teacher, junk, true);
 	}
 	store_view_close(&v);
 	for (size_t i = 0; i < SOURCES; i++)
@@ -332,19 +314,16 @@ static bool is_reported_by_user(enum lesson_source source, struct bytes header)
 		return !spam_has_flag(header);
 	if (source == STORED_IN_JUNK) /* with a score, a script or a blocked sender has filed it */
 		return !spam_has_flag(header) && mime_field(header, "X-Spam-Score").n == 0;
-	return (source == MOVED_TO_INBOX || source == MOVED_ELSEWHERE) && spam_has_flag(header);
+	return source == MOVED_TO_INBOX && spam_has_flag(header);
 }
 
-/* Users report too little good mail. Mail that was delivered without a score is between the site's users, or imported,
- * and is not disclosed to frontends. */
+/* Users report too little good mail. Mail without a score has not come from outside, and is never disclosed. */
 static bool is_good_kept_mail(enum lesson_source source, struct bytes header)
 {
 	const struct bytes score = bytes_trim(mime_field(header, "X-Spam-Score"));
 
-	if (source < MOVED_TO_INBOX || source == MOVED_ELSEWHERE || spam_has_flag(header))
+	if (source < MOVED_TO_INBOX || score.n == 0 || spam_has_flag(header))
 		return false;
-	if (score.n == 0)
-		return mime_field(header, "Received").n == 0;
 	return source == MOVED_TO_INBOX ||
 	       (score.p[0] == '-' && (source == READ_IN_INBOX || mime_field(header, "X-Roost-Verified-From").n > 0));
 }

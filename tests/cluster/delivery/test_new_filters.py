@@ -77,7 +77,7 @@ def start_site(members, users):
         with m.imap("admin", member=m.front) as c:
             assert c.create(f"user/{user}")[0] == "OK"
         with m.imap(user, member=m.front) as c:
-            assert all(c.create(folder)[0] == "OK" for folder in ("Junk", "Trash", "Work"))
+            assert all(c.create(folder)[0] == "OK" for folder in ("Junk", "Work"))
     return m
 
 
@@ -102,7 +102,7 @@ def store(m, user, folder, *subjects, header="", age=HOUR, flags=None, author="p
     with m.imap(user, member=m.front) as c:
         for subject in subjects:
             date = time.time() - age if age else time.time() + HOUR
-            assert c.append(folder, flags, date, f"Subject: {subject}\r\nReceived: by mx\r\nFrom: {author}\r\n{header}\r\ntext\r\n".encode())[0] == "OK"
+            assert c.append(folder, flags, date, f"Subject: {subject}\r\nFrom: {author}\r\n{header}\r\ntext\r\n".encode())[0] == "OK"
     return list(subjects)
 
 
@@ -126,11 +126,9 @@ def test_a_new_filter_learns_what_users_have_decided(m):
     store(m, "ann", "Junk", "filed-by-a-script", header=DOUBTFUL, age=0)
     store(m, "ann", "Junk", "appended", age=0)
     store(m, "bob", "INBOX", "rescued", header=FLAGGED, age=YEAR)
-    store(m, "bob", "Work", "rescued-to-a-folder", header=FLAGGED)
-    store(m, "bob", "Trash", "thrown-away", header=FLAGGED)
-    store(m, "bob", "Work", "filed-away", header=GOOD)
+    store(m, "bob", "Work", "imported-spam", header=FLAGGED)
     store(m, "bob", "INBOX", "old", header=GOOD, age=YEAR)
-    store(m, "bob", "INBOX", "from-a-colleague")
+    store(m, "bob", "INBOX", "own-reply")
     store(m, "bob", "INBOX", "verified", header=GOOD, age=0)
     store(m, "bob", "INBOX", "read", header="X-Spam-Score: -0.10\r\n", age=0, flags=r"(\Seen)")
     store(m, "bob", "INBOX", "unverified", header="X-Spam-Score: -0.10\r\n", age=0)
@@ -143,7 +141,7 @@ def test_a_new_filter_learns_what_users_have_decided(m):
     store(m, "ann", "Junk", "marked-as-deleted", flags=r"(\Deleted)")
     m.roost("user", "delete", "cy")
     f, kept = add_filter(m), add_filter(m, has_worked_before=True)
-    reported = {"spam": ["appended", "reported"], "ham": ["copied-back", "rescued", "rescued-to-a-folder"]}
+    reported = {"spam": ["appended", "reported"], "ham": ["copied-back", "rescued"]}
     assert f.wait_for_training() == {**reported, "ham": sorted(reported["ham"] + ["read", "verified"])}
     assert len(f.lessons) == len(dict(f.lessons))
 

@@ -21,6 +21,12 @@ static inline uint64_t adoption_pending_since(const json_t *record)
 	return json_get_number(record, "restored");
 }
 
+/* When the cluster was restored, also after the adoption. Release 0.4.0 did not record that. */
+static inline uint64_t adoption_restored_at(const json_t *record)
+{
+	return json_get_number(record, "restored_at");
+}
+
 static inline uint64_t adoption_id(const json_t *record)
 {
 	return json_get_number(record, "id");
@@ -29,6 +35,7 @@ static inline uint64_t adoption_id(const json_t *record)
 static inline void adoption_set_pending(json_t *record, uint64_t time)
 {
 	registry_set_number(record, "restored", time > 0 ? time : 1);
+	registry_set_number(record, "restored_at", time);
 }
 
 /* ID is random, and is between 1 and INT64_MAX. Only in an update. */

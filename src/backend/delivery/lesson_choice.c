@@ -52,8 +52,8 @@ struct lesson_candidate {
 	struct chosen_lesson lesson;
 	lsn_t body;
 	struct teacher *teacher;
-	size_t rank;    /* among the user's candidates of this source; 0 is the newest */
-	bool is_recent; /* it may be used although nobody has reported it */
+	size_t rank; /* among the user's candidates of this source; 0 is the newest */
+	bool is_recent;
 };
 
 struct candidate_list {
@@ -63,6 +63,7 @@ struct candidate_list {
 
 struct lesson_search {
 	struct task *task;
+	int64_t kept_before;
 	struct arena arena;
 	struct teacher teachers[2 * MAX_TEACHERS];
 	size_t teacher_count;
@@ -204,7 +205,8 @@ static void add_folder_candidates(struct lesson_search *s, struct store_view *v,
 			continue;
 		list = &s->candidates[source];
 		list->at = must_grow(list->at, list->count, &list->cap, sizeof(*list->at));
-		list->at[list->count++] = (struct lesson_candidate){ .lesson = { mailbox, m.uid, m.savedate, is_junk },
+		list->at[list->count++] = (struct lesson_candidate){ .lesson = { mailbox, m.uid, m.savedate, is_junk,
+			                                                         false },
 			                                             .body = m.body,
 			                                             .teacher = teacher,
 			                                             .is_recent = m.internaldate >= oldest };
@@ -330,7 +332,7 @@ static bool is_good_kept_mail(enum lesson_source source, struct bytes header)
 
 static bool may_use_kept_mail(const struct lesson_search *s, const struct lesson_candidate *c)
 {
-	return c->is_recent && config_switch(s->task->backend->cfg, "spam_learn_kept_mail");
+	return c->is_recent && c->lesson.savedate < s->kept_before;
 }
 
 static bool is_minority(size_t part, size_t all)
@@ -377,6 +379,7 @@ static void consider_lesson(struct lesson_search *s, enum lesson_source source, 
 		    *(of_domain = count_of_author_domain(s, header)) == MAX_KEPT_MAIL_OF_DOMAIN)
 			return;
 		++*of_domain;
+		c->lesson.is_kept = true;
 	}
 	if (is_new)
 		s->chosen_count++;
@@ -428,13 +431,14 @@ static void alternate_lessons(const struct lesson_search *s, struct lesson_choic
 	}
 }
 
-bool lesson_choice_make(struct task *t, struct lesson_choice *choice_r)
+bool lesson_choice_make(struct task *t, int64_t kept_before, struct lesson_choice *choice_r)
 {
 	struct lesson_search *s = must_calloc(1, sizeof(*s));
 	bool ok;
 
 	*choice_r = (struct lesson_choice){ 0 };
 	s->task = t;
+	s->kept_before = kept_before;
 	ok = find_teachers(s) && task_may_continue(t);
 	for (size_t i = 0; ok && i < s->teacher_count; i++)
 		ok = add_teacher_candidates(s, &s->teachers[i]);

@@ -11,6 +11,7 @@ struct chosen_lesson {
 	uint32_t uid;
 	int64_t savedate;
 	bool is_spam;
+	bool is_kept; /* no user has reported it */
 };
 
 struct lesson_choice {
@@ -18,8 +19,9 @@ struct lesson_choice {
 	size_t count;
 };
 
-/* The caller frees CHOICE_R->lessons in any case. False: T cannot continue, or has a fault. */
-bool lesson_choice_make(struct task *t, struct lesson_choice *choice_r);
+/* Kept mail is chosen only if it was saved before the time KEPT_BEFORE, which may be 0.
+ * The caller frees CHOICE_R->lessons in any case. False: T cannot continue, or has a fault. */
+bool lesson_choice_make(struct task *t, int64_t kept_before, struct lesson_choice *choice_r);
 /* Append RANGE of the lesson's message to TO, or nothing if it has been moved, deleted or damaged.
  * False with a fault in T: it cannot be read now. */
 bool lesson_choice_read(struct task *t, const struct chosen_lesson *lesson, struct body_range range, struct buffer *to);

@@ -2,9 +2,14 @@
  * this server.
  *
  * A filter itself records the end of its training, so a master stores nothing. After a failover or a failure the
- * training begins again, and Rspamd ignores the messages that it knows. */
+ * training begins again, and Rspamd ignores the messages that it knows.
+ *
+ * A frontend can always claim that its filter is empty, and that yields only reported mail. Kept mail also needs a time
+ * that no frontend can write: when its host has joined, or when the site was restored. It is mail from before that
+ * time, and is sent only shortly after it, so repeated claims gain next to nothing. */
 #include "new_filters.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -19,7 +24,9 @@
 #include "registry.h"
 #include "role.h"
 #include "roster_query.h"
+#include "storage_adoption.h"
 
+#define NEW_HOST_S (2 * 3600)
 #define LESSON_PAUSE_MS 100
 #define TRAINING_RETRY_MS 10000
 #define LESSON_RETRY_MS 1000
@@ -31,8 +38,9 @@
 
 struct pupil {
 	const char *frontend, *filter_id;
-	bool is_up, is_learning;
-	size_t skipped;
+	int64_t kept_before; /* as for lesson_choice_make() */
+	bool is_ready, is_learning;
+	size_t taught, skipped;
 };
 
 struct pupil_list {
@@ -50,6 +58,12 @@ struct training_history {
 };
 
 static struct map training_histories; /* by frontend */
+static atomic_bool was_training_on;   /* in the last run */
+
+static bool is_filter_mail(const struct backend *b, const char *choice)
+{
+	return bytes_equal_str(bytes_of(config_string(b->cfg, "spam_new_filter_mail")), choice);
+}
 
 /* This server's name as filters store it. */
 static const char *trainer_name(const struct backend *b, struct arena *a)
@@ -61,6 +75,35 @@ static const char *trainer_name(const struct backend *b, struct arena *a)
 	return name;
 }
 
+/* False: the plan has a host for FRONTEND that has yet to join. *JOINED_R is 0 if the time is unknown. */
+static bool has_pupil_joined(struct pupil_list *list, const char *frontend, uint64_t *joined_r)
+{
+	const json_t *plan = registry_peek(list->txn, SITE_RECORDS, BYTES_LIT(SITE_HOSTS_RECORD)), *host, *report;
+	size_t i;
+
+	*joined_r = 0;
+	json_array_foreach (json_object_get(plan, "hosts"), i, host) {
+		if (!bytes_equal_str(json_get_bytes(host, "frontend"), frontend))
+			continue;
+		report = registry_peek(list->txn, HOST_RECORDS,
+		                       bytes_of(arena_printf(&list->arena, "%" PRIu64, json_get_number(host, "id"))));
+		if (!bytes_equal(json_get_bytes(report, "key"), json_get_bytes(host, "key")))
+			return false;
+		*joined_r = json_get_number(report, "joined");
+	}
+	return true;
+}
+
+static int64_t kept_mail_limit(const struct pupil_list *list, uint64_t joined)
+{
+	const uint64_t now = (uint64_t)clock_wall_s(), restored = adoption_restored_at(adoption_record(list->txn));
+	const uint64_t since = MAX(joined, restored);
+
+	return is_filter_mail(list->backend, "kept") && since > now - NEW_HOST_S && since < now + NEW_HOST_S
+	               ? (int64_t)since
+	               : 0;
+}
+
 static bool add_pupil(void *arg, struct bytes name, const json_t *record)
 {
 	struct pupil_list *list = arg;
@@ -69,22 +112,27 @@ static bool add_pupil(void *arg, struct bytes name, const json_t *record)
 	const char *frontend = arena_str(&list->arena, name);
 	const struct bytes id = json_get_bytes(record, "id");
 	struct services at;
+	uint64_t joined;
+	bool has_joined;
 
 	if (!filter_state_is_word(id) || json_get_flag(record, "kept") || json_get_text(tokens, frontend)[0] == '\0' ||
 	    bytes_has_word(json_get_bytes(record, "trained_by"), bytes_of(trainer_name(list->backend, &list->arena))) ||
 	    !roster_may_have(roster, bytes_of(arena_printf(&list->arena, "/%s", frontend))))
 		return true;
+	has_joined = has_pupil_joined(list, frontend, &joined);
 	list->at = must_grow(list->at, list->count, &list->cap, sizeof(*list->at));
 	list->at[list->count++] = (struct pupil){ .frontend = frontend,
 		                                  .filter_id = arena_str(&list->arena, id),
-		                                  .is_up = roster_frontend_is_up(roster, name, &at) };
+		                                  .kept_before = kept_mail_limit(list, joined),
+		                                  .is_ready = has_joined && roster_frontend_is_up(roster, name, &at) };
 	return true;
 }
 
 static void find_pupils(const struct backend *b, struct pupil_list *list_r)
 {
 	*list_r = (struct pupil_list){ .backend = b, .txn = registry_read() };
-	registry_list(list_r->txn, FILTER_RECORDS, BYTES_NONE, BYTES_NONE, add_pupil, list_r);
+	if (!is_filter_mail(b, "none"))
+		registry_list(list_r->txn, FILTER_RECORDS, BYTES_NONE, BYTES_NONE, add_pupil, list_r);
 	registry_end(&list_r->txn);
 }
 
@@ -103,7 +151,7 @@ void new_filters_status_json(struct backend *b, struct buffer *to)
 		return;
 	find_pupils(b, &list);
 	for (size_t i = 0; i < list.count; i++) {
-		if (list.at[i].is_up)
+		if (list.at[i].is_ready)
 			buffer_addf(&names, "%s%s", names.n > 0 ? " " : "", list.at[i].frontend);
 	}
 	if (names.n > 0)
@@ -171,9 +219,14 @@ static void teach_pupil(struct training_run *run, struct pupil *p, const struct 
 		                                .order = (uint64_t)lesson->savedate << 32,
 		                                .body = text };
 
+	if (lesson->is_kept && lesson->savedate >= p->kept_before)
+		return;
 	for (int attempts = 0; attempts < 2; attempts++) {
-		if (send_to_pupil(run, p, request) == ATTEMPT_DONE || !task_sleep(run->task, LESSON_RETRY_MS) ||
-		    !send_training_mark(run, p, "begin"))
+		if (send_to_pupil(run, p, request) == ATTEMPT_DONE) {
+			p->taught++;
+			return;
+		}
+		if (!task_sleep(run->task, LESSON_RETRY_MS) || !send_training_mark(run, p, "begin"))
 			return;
 	}
 	if (++p->skipped > MAX_SKIPPED_LESSONS) {
@@ -233,7 +286,7 @@ static void begin_training(struct training_run *run, struct pupil *p)
 {
 	struct training_history *h = history_of_pupil(p);
 
-	if (!p->is_up || is_pupil_trained(p))
+	if (!p->is_ready || is_pupil_trained(p))
 		return;
 	if (!is_training_due(h)) {
 		(void)fault_set(&run->failure, FAULT_TRANSIENT, "%s: its training has begun %u times, and now pauses",
@@ -246,7 +299,7 @@ static void begin_training(struct training_run *run, struct pupil *p)
 	}
 }
 
-static void end_training(struct training_run *run, struct pupil *p, size_t lessons)
+static void end_training(struct training_run *run, struct pupil *p)
 {
 	struct training_history *h = history_of_pupil(p);
 
@@ -254,8 +307,7 @@ static void end_training(struct training_run *run, struct pupil *p, size_t lesso
 		return;
 	free(h->trained_id);
 	h->trained_id = must_strdup(p->filter_id);
-	log_event(LOG_INFO, "outbox.training.ended", LOG_STR("frontend", p->frontend),
-	          LOG_U64("count", lessons - p->skipped));
+	log_event(LOG_INFO, "outbox.training.ended", LOG_STR("frontend", p->frontend), LOG_U64("count", p->taught));
 }
 
 static void report_training_failure(const struct training_run *run)
@@ -268,17 +320,22 @@ static bool train_new_filters(struct task *t)
 {
 	struct training_run run = { .task = t };
 	struct lesson_choice choice = { 0 };
+	int64_t kept_before = 0;
 	bool is_done = true;
 
+	was_training_on = !is_filter_mail(t->backend, "none");
 	find_pupils(t->backend, &run.pupils);
 	forget_confirmed_trainings(&run.pupils);
-	for (size_t i = 0; i < run.pupils.count; i++)
+	for (size_t i = 0; i < run.pupils.count; i++) {
 		begin_training(&run, &run.pupils.at[i]);
+		if (run.pupils.at[i].is_learning)
+			kept_before = MAX(kept_before, run.pupils.at[i].kept_before);
+	}
 	report_training_failure(&run);
-	if (is_any_pupil_learning(&run.pupils) && lesson_choice_make(t, &choice) &&
+	if (is_any_pupil_learning(&run.pupils) && lesson_choice_make(t, kept_before, &choice) &&
 	    teach_chosen_lessons(&run, &choice)) {
 		for (size_t i = 0; i < run.pupils.count; i++)
-			end_training(&run, &run.pupils.at[i], choice.count);
+			end_training(&run, &run.pupils.at[i]);
 	}
 	for (size_t i = 0; i < run.pupils.count; i++)
 		is_done = is_done && is_pupil_trained(&run.pupils.at[i]);
@@ -288,10 +345,17 @@ static bool train_new_filters(struct task *t)
 	return is_done;
 }
 
+/* A reload may have turned the training on. */
+static uint64_t new_filters_interval_ms(const struct backend *b)
+{
+	return background_term() != 0 && !was_training_on && !is_filter_mail(b, "none") ? TRAINING_RETRY_MS : 0;
+}
+
 struct background_job new_filters = {
 	.name = "new-filters",
 	.run = train_new_filters,
 	.retry_ms = TRAINING_RETRY_MS,
 	.on_new_term = true,
 	.on_records = FILTER_RECORDS,
+	.interval_ms = new_filters_interval_ms,
 };

@@ -293,7 +293,8 @@ static bool add_backend_conf(struct host_files *h, const struct setup_member *m,
 		add_daemon_keys(h, "daemons", "");
 	buffer_add_str(&h->text, "proxyservers: proxy\n\n");
 	if (s->domain != NULL)
-		buffer_add_str(&h->text, "spam_to_junk: yes\nspam_trust_verified_from: yes\n\n");
+		buffer_add_str(&h->text,
+		               "spam_to_junk: yes\nspam_trust_verified_from: yes\nspam_new_filter_mail: kept\n\n");
 	if (!add_frontend_account(h, why) || !add_client_keys(h, m->server, why))
 		return false;
 	if (s->domain != NULL)

@@ -69,7 +69,7 @@ class Filter(socketserver.UnixStreamServer):
 
 
 def start_site(members, users):
-    m = Murder(users=users, backends={"backenda": members}, loops=1).start()
+    m = Murder(users=users, backends={"backenda": members}, loops=1, limits={"spam_new_filter_mail": "kept"}).start()
     m.front = m.add_frontend()
     m.registry = registry.connect(m)
     m.companions.append(m.registry)
@@ -94,6 +94,29 @@ def add_filter(m, has_worked_before=False):
     programs.write_text(f"rspamd {m.dir}/rspamd rspamd\nredis {m.dir}/redis redis\n")
     m.companions.append(f := Filter(f"{m.dir}/filter{len(m.frontends)}", has_worked_before))
     f.front = m.add_frontend({"spam_filter_socket": f.server_address, "mail_programs_file": programs})
+    return f
+
+
+def plan_host(m, frontend, key):
+    m.registry.put("site/hosts", {"serial": 1, "hosts": [{"id": 2, "name": "second", "frontend": frontend, "key": key}]})
+
+
+def join_host(m, key, age=0):
+    m.registry.put("host/2", {"serial": 1, "key": key, "joined": int(time.time()) - age})
+
+
+def wait_for_next_second():
+    second = int(time.time())
+    wait_for(lambda: int(time.time()) > second, "a later second")
+
+
+def add_new_host(m):
+    """Its frontend starts before the host has joined, as with setup."""
+    plan_host(m, f"frontend{len(m.frontends) + 1}", "first")
+    f = add_filter(m)
+    wait_for(lambda: m.registry.get(f"filter/{f.front.name}"), "the filter is known")
+    wait_for_next_second()
+    join_host(m, "first")
     return f
 
 
@@ -134,21 +157,53 @@ def test_a_new_filter_learns_what_users_have_decided(m):
     store(m, "bob", "INBOX", "unverified", header="X-Spam-Score: -0.10\r\n", age=0)
     store(m, "bob", "INBOX", "doubtful", header=DOUBTFUL, age=0, flags=r"(\Seen)")
     store(m, "cy", "Junk", "of-a-deleted-user")
-    second = int(time.time())
-    wait_for(lambda: int(time.time()) > second, "a later second")
+    wait_for_next_second()
     change(m, "ann", "Junk", "copied-back", "COPY", "INBOX")
     change(m, "ann", "Junk", "expunged", "STORE", "+FLAGS", r"(\Deleted)")
     store(m, "ann", "Junk", "marked-as-deleted", flags=r"(\Deleted)")
     m.roost("user", "delete", "cy")
-    f, kept = add_filter(m), add_filter(m, has_worked_before=True)
+    f, kept = add_new_host(m), add_filter(m, has_worked_before=True)
     reported = {"spam": ["appended", "reported"], "ham": ["copied-back", "rescued"]}
     assert f.wait_for_training() == {**reported, "ham": sorted(reported["ham"] + ["read", "verified"])}
     assert len(f.lessons) == len(dict(f.lessons))
 
-    reload(m.first, spam_learn_kept_mail="no")
+    reload(m.first, spam_new_filter_mail="reported")
     f.lose_data()
     assert f.wait_for_training() == reported
     assert m.registry.get(f"filter/{kept.front.name}")["kept"] and not kept.lessons
+
+
+def test_a_frontend_cannot_ask_for_kept_mail_unless_its_host_is_new(m):
+    def ham_after_loss(*filters):
+        registry.wait_for_copies(m)
+        for f in filters:
+            f.lose_data()
+        return [f.wait_for_training()["ham"] for f in filters]
+
+    store(m, "ann", "Junk", "spam")
+    store(m, "ann", "INBOX", "earlier", header=GOOD, age=0)
+    old, new = add_filter(m), add_new_host(m)
+    assert [f.wait_for_training()["ham"] for f in (old, new)] == [[], ["earlier"]]
+    store(m, "ann", "INBOX", "later", header=GOOD, age=0)
+    assert ham_after_loss(old, new) == [[], ["earlier"]]
+
+    join_host(m, "first", age=-3 * HOUR)  # its clock is wrong
+    assert ham_after_loss(new) == [[]]
+
+    wait_for_next_second()
+    m.registry.put("backup//adoption", {"id": 1, "restored_at": int(time.time())})
+    assert ham_after_loss(old) == [["earlier", "later"]]
+
+
+def test_an_upgraded_master_sends_no_stored_mail_until_it_is_configured(m):
+    reload(m.first, spam_new_filter_mail=None)
+    store(m, "ann", "Junk", "spam")
+    f = add_new_host(m)
+    registry.wait_for_copies(m)
+    wait_for_next_second()
+    assert "learning_filters" not in status(m.first) and "outbox.training.began" not in m.first.text() and not f.lessons
+    reload(m.first, spam_new_filter_mail="reported")
+    assert f.wait_for_training()["spam"] == ["spam"]
 
 
 def test_neither_a_user_nor_a_sender_dominates(m):
@@ -156,7 +211,7 @@ def test_neither_a_user_nor_a_sender_dominates(m):
     store(m, "bob", "Junk", *numbered("bob", 3))
     for n in range(30):
         store(m, "cy", "INBOX", f"flood-{n}", header=GOOD, age=0, author=f"a@host{n}.flood.example")
-    f = add_filter(m)
+    f = add_new_host(m)
     wait_for(lambda: f.lessons, "the training begins")
     began = time.monotonic()
     assert f"{f.front.name} is still learning" in problems(m)["filter_learning"]

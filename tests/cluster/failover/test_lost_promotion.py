@@ -37,7 +37,10 @@ def test_a_request_is_not_repeated_to_the_next_master():
     m.companions.append(relay := Relay(m.mupdate_port))
     m.first.values["mupdate_port"] = relay.port
     try:
-        m.start_pair()
+        m.mupdate.start()
+        for member in m.members.values():
+            member.start()
+            m.wait_until_ready()
         m.roost("wait", "in-sync")
         assert m.wait_master() is m.first
         m.companions += (sessions := [Mupdate(m, "admin", timeout=60) for _ in range(2)])

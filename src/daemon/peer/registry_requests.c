@@ -1,6 +1,7 @@
 /* registry_requests.c - one XREGPUT is under way at a time, and the requests that arrive meanwhile share the next. */
 #include "registry_requests.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "alloc.h"
@@ -16,6 +17,7 @@ struct registry_request {
 static struct {
 	struct mupdate_client *client;
 	struct list waiting, sent;
+	atomic_uint level;
 } outgoing = { .waiting = { &outgoing.waiting, &outgoing.waiting }, .sent = { &outgoing.sent, &outgoing.sent } };
 
 struct registry_request *registry_request_new(uint64_t id, struct bytes text)
@@ -45,6 +47,16 @@ void registry_request_refuse(struct registry_request *r, struct bytes reason)
 void registry_requests_use(struct mupdate_client *c)
 {
 	outgoing.client = c;
+}
+
+void registry_requests_note_level(void)
+{
+	outgoing.level = outgoing.client != NULL ? mupdate_client_level(outgoing.client) : 0;
+}
+
+unsigned registry_requests_level(void)
+{
+	return outgoing.level;
 }
 
 bool registry_requests_have_server(void)

@@ -574,6 +574,7 @@ void registry_sync_start(struct mupdate_client *c, struct loop *l)
 
 void registry_sync_connected(void)
 {
+	registry_requests_note_level();
 	if (registry_requests_have_server()) {
 		copy_age_missed(registry_age(), false);
 		copy_age_connected(registry_age());

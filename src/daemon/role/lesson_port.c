@@ -17,10 +17,13 @@
 #include "file.h"
 #include "map.h"
 #include "registry.h"
+#include "registry_requests.h"
 #include "role.h"
 #include "rspamd_client.h"
 #include "runner.h"
 
+/* An earlier mupdate server refuses the record, together with all updates that share its request. */
+#define FILTER_RECORD_LEVEL 8
 #define RECENT_LESSONS 4096
 #define WITHDRAWAL_PAUSE_MS 60000
 #define MAX_PROGRAM_LIST_BYTES 65536
@@ -111,7 +114,7 @@ static void check_lesson_token(struct runner_job *job)
 {
 	if (role_is_draining(job->arg))
 		return;
-	if (lesson_port.can_learn && filter_state_is_known())
+	if (lesson_port.can_learn && filter_state_is_known() && registry_requests_level() >= FILTER_RECORD_LEVEL)
 		runner_update(job, publish_filter_state, NULL, NULL);
 	if (lesson_port.can_learn)
 		runner_update(job, publish_lesson_token, NULL, NULL);

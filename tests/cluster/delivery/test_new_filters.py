@@ -13,6 +13,7 @@ import pytest
 
 import registry
 from roost import Murder, reload, status, wait_for
+from wrong_clock import Clock
 
 FLAGGED = "X-Spam-Flag: YES\r\nX-Spam-Score: 9.00\r\n"
 GOOD = "X-Spam-Score: -1.00\r\nX-Roost-Verified-From: pat@example.net\r\n"
@@ -193,6 +194,21 @@ def test_a_frontend_cannot_ask_for_kept_mail_unless_its_host_is_new(m):
     wait_for_next_second()
     m.registry.put("backup//adoption", {"id": 1, "restored_at": int(time.time())})
     assert ham_after_loss(old) == [["earlier", "later"]]
+
+
+def test_a_host_is_new_for_two_hours(m):
+    clock = Clock(m.first)
+    m.first.stop()
+    m.first.start()
+    m.wait_until_ready()
+    wait_for(lambda: store(m, "ann", "INBOX", "kept", header=GOOD, age=0), "the master serves")
+    f = add_new_host(m)
+    assert f.wait_for_training()["ham"] == ["kept"]
+    clock.set(2 * HOUR + 60)
+    for _ in range(3):  # the master reads its clock's file once a second
+        wait_for_next_second()
+    f.lose_data()
+    assert f.wait_for_training()["ham"] == []
 
 
 def test_an_upgraded_master_sends_no_stored_mail_until_it_is_configured(m):

@@ -7,7 +7,7 @@ import pytest
 from etcd import Etcd, start_with_two_mupdate_servers
 from mupdate import Mupdate
 from relay import Relay
-from roost import Murder, wait_for
+from roost import Murder, status, wait_for
 
 
 def fail_over_and_lose_the_request(m, relay, disconnect):
@@ -41,14 +41,14 @@ def test_a_request_is_not_repeated_to_the_next_master():
         for member in m.members.values():
             member.start()
             m.wait_until_ready()
-        m.roost("wait", "in-sync")
+        wait_for(lambda: len(status(m.first)["in_sync"].split()) == 3, "all members are in sync")
         assert m.wait_master() is m.first
         m.companions += (sessions := [Mupdate(m, "admin", timeout=60) for _ in range(2)])
         relay.hold(b"* XPROMOTE")
         for session, member in zip(sessions, ("backenda2", "backenda3")):
             session.send(f'P XPROMOTE "backenda" "{member}"\r\n')
             wait_for(lambda: relay.holds, "a request is on its way")
-        m.roost("status", status=None)
+        Mupdate(m, "admin").close()  # the mupdate server has now read both requests
         relay.hold(None)
         assert [session.until("P")[1].split()[0] for session in sessions] == ["OK", "NO"]
         assert m.wait_master().name == "backenda2"

@@ -73,8 +73,10 @@ static bool write_own_report(void *arg, struct registry_txn *t, struct fault *wh
 	if (r->is_retired && !is_own)
 		return true;
 	record = registry_edit(t, HOST_RECORDS, name);
-	if (!is_own)
+	if (!is_own) {
 		(void)json_object_clear(record);
+		registry_set_number(record, "joined", (uint64_t)clock_wall_s());
+	}
 	registry_set_text(record, "key", key);
 	registry_set_number(record, "fetched", plan_serial(s));
 	if (host_has_applied(s))

@@ -45,7 +45,7 @@ def test_a_backend_of_a_new_site_has_nothing_that_works_elsewhere(new_network):
     target = types.SimpleNamespace(roost=run, setup=first.root / "etc/roost/setup", login_socket=f"/proc/{first.init}/root/run/roost-login/socket",
                                    backendb_port=2143, first=first.network, second=second.network)
     secrets = intruder.store_secrets(target)
-    assert "backenda: backed up" in first.fails("roost backup")  # backendb has no member on the host of the backups
+    assert "the copy of backenda2 is complete" in first.sh("roost backup")
 
     paths = roles.files_for(first, "roost", "-r")
     assert {"/etc/roost/backend-key.pem", "/etc/roost/archive.key"} <= paths

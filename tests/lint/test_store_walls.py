@@ -20,7 +20,7 @@ PUBLIC_HEADERS = {
     "open": {"cyrus_spool.h", "partition_list.h", "store.h", "store_identity.h", "store_readers.h"},
     "tool": {"archive_findings.h", "compact_request.h", "store_salvage_from.h", "store_tool.h", "undelete.h", "verify_archive.h"},
     "backup": {"backup_manifest.h", "backup_reader.h", "backup_retention.h", "backup_set.h", "restore_fill.h"},
-    "repository": {"repository.h", "restored_mail.h"},
+    "repository": {"repository.h", "repository_copy.h", "restored_mail.h"},
 }
 
 

@@ -9,6 +9,7 @@ layer_sources += files(
   'admin_role.c',
   'alias_edit.c',
   'backend_wall.c',
+  'backup_copies.c',
   'backup_directory.c',
   'backup_key.c',
   'backup_record.c',

@@ -1,6 +1,7 @@
 /* cmd_backup.c - `roost backup`: of the cluster, or of one member into a directory. */
 #include <stdlib.h>
 
+#include "backup_holding.h"
 #include "backup_settings.h"
 #include "backup_source.h"
 #include "cluster_backup.h"
@@ -79,7 +80,8 @@ static bool check_backup(const struct args *a, struct fault *why)
 /* The host of admin.conf does not need the key itself. */
 static bool cluster_has_backup_url(const struct config *c)
 {
-	bool has_url = config_string(c, "backup_url") != NULL;
+	bool has_url = config_string(c, "backup_url") != NULL || config_is_set(c, "backup_holders") ||
+	               config_is_set(c, "backup_member");
 	struct fault ignored;
 	struct health h;
 
@@ -106,6 +108,8 @@ static int run_with_settings(const struct args *a)
 		                "DIR is missing, and neither this host nor a reachable member has backup_url");
 		return command_usage_error(a->command, &why);
 	}
+	if (place == NULL && is_inspection(a))
+		c = backup_holding_choose(c, a->arena);
 	if (args_has(a, "--list"))
 		ok = cluster_backup_list(a, c, dir, &why);
 	else if (args_has(a, "--test"))

@@ -3,6 +3,7 @@ layer_sources += files(
   'cluster.c',
   'cluster_pages.c',
   'confirmation.c',
+  'copy_watch.c',
   'daemon_features.c',
   'directory_link.c',
   'frontend_site.c',

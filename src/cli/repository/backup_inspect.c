@@ -171,7 +171,8 @@ static void ask_running_cluster(struct cluster_test *t)
 	struct fault why;
 
 	if (!registry_remote_note(c, backup_cluster_identify, &t->id, &why) ||
-	    (t->id.repository[0] != '\0' && (t->servers = backup_cluster_servers(c, &why)) == NULL))
+	    ((t->id.repository[0] != '\0' || config_is_set(c, "backup_holders")) &&
+	     (t->servers = backup_cluster_servers(c, &why)) == NULL))
 		(void)fprintf(stderr, "warning: `roost status` will not show this test: %s\n", why.what);
 }
 

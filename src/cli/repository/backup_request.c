@@ -3,10 +3,12 @@
 #include <strings.h>
 
 #include "backup_cluster.h"
+#include "backup_holding.h"
 #include "backup_round.h"
 #include "clock.h"
 #include "cluster.h"
 #include "cluster_backup.h"
+#include "copy_watch.h"
 #include "host_files.h"
 #include "registry_remote.h"
 #include "storage_guard.h"
@@ -17,6 +19,7 @@
 #define ROUND_ROSTER_MS 2000
 #define ROUND_PATIENCE_MS 20000 /* for a server or the directory, while nothing is running */
 #define ROUND_HOSTS_MS 5000     /* for the hosts' files, after the last server */
+#define ROUND_COPIES_MS 60000   /* for the holders' copies, after that */
 
 struct round_watch {
 	const struct config *config;
@@ -170,7 +173,7 @@ static bool save_own_files(const struct config *c, uint64_t round, bool needs_kn
 	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
 	                (!needs_known || id.repository[0] != '\0' ||
 	                 fault_set(why, FAULT_CLIENT, "there is no backup yet")) &&
-	                repository_open_known(&r, c, id.site, id.repository, why) &&
+	                backup_holding_open(&r, c, id.site, id.repository, why) &&
 	                storage_guard_ask(c, &standing, why) && storage_guard_admit(&r, standing, why) &&
 	                host_files_save(&r, round, outcome, why);
 
@@ -300,6 +303,27 @@ static bool report_hosts(struct round_watch *w, struct fault *why)
 	return ok;
 }
 
+/* The backup is made even if only one copy has it, so the others are only warned of. */
+static void report_copies(const struct config *c)
+{
+	const struct bytes holders = config_words(c, "backup_holders");
+	json_t *verdicts, *verdict;
+	const char *name;
+	struct fault why;
+
+	if (holders.n == 0)
+		return;
+	if ((verdicts = copy_watch_compare(c, holders, ROUND_COPIES_MS, &why)) == NULL)
+		(void)printf("warning: the state of the copies is unknown: %s\n", why.what);
+	json_object_foreach (verdicts, name, verdict) {
+		if (json_string_length(verdict) == 0)
+			(void)printf("the copy of %s is complete\n", name);
+		else
+			(void)printf("warning: the copy of %s is not complete: %s\n", name, json_string_value(verdict));
+	}
+	json_decref(verdicts);
+}
+
 bool cluster_backup_make(const struct args *a, const struct config *c, struct fault *why)
 {
 	struct round_watch w = { .config = c,
@@ -318,8 +342,10 @@ bool cluster_backup_make(const struct args *a, const struct config *c, struct fa
 			"warning: the last test has failed. Test again. If it still finds damage, this backup may reuse damaged data: run `roost backup --full`\n");
 	if (ok && w.repository == NULL)
 		ok = fault_set(why, FAULT_OPERATOR, "no server was backed up completely");
-	ok = ok && report_hosts(&w, why) &&
-	     (w.failures == 0 || fault_set(why, FAULT_OPERATOR, "the backup is incomplete"));
+	ok = ok && report_hosts(&w, why);
+	if (ok)
+		report_copies(c);
+	ok = ok && (w.failures == 0 || fault_set(why, FAULT_OPERATOR, "the backup is incomplete"));
 	registry_remote_close(&w.registry);
 	cluster_fini(&w.cluster);
 	json_decref(w.runs);
@@ -336,8 +362,10 @@ bool cluster_backup_files(const struct config *c, struct fault *why)
 	                (json_object_get(outcome, "daemons") != NULL ||
 	                 fault_set(why, FAULT_CLIENT, "this host has no configuration files"));
 
-	if (ok)
+	if (ok) {
 		print_host_outcome(outcome);
+		copy_watch_notify(c);
+	}
 	json_decref(outcome);
 	return ok;
 }

@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "alloc.h"
 #include "config_keys.h"
 #include "config_places.h"
 #include "partition_files.h"
@@ -28,7 +29,7 @@ enum installed_need backup_settings_need(const struct args *a)
 
 static void note_backup_url(void *has_url, const struct config *c)
 {
-	if (config_is_set(c, "backup_url"))
+	if (config_is_set(c, "backup_url") || config_is_set(c, "backup_holders"))
 		*(bool *)has_url = true;
 }
 
@@ -111,6 +112,11 @@ static void pack_storage_keys(void *packed, const struct config *c)
 			config_pack_setting(k->name, number, packed);
 		} else if (k->type == CONFIG_SWITCH) {
 			config_pack_setting(k->name, config_switch(c, k->name) ? "yes" : "no", packed);
+		} else if (k->type == CONFIG_WORDS) {
+			char *words = bytes_to_str(config_words(c, k->name));
+
+			config_pack_setting(k->name, words, packed);
+			free(words);
 		} else if (config_string(c, k->name) != NULL) {
 			config_pack_setting(k->name, config_string(c, k->name), packed);
 		}

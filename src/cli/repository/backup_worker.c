@@ -1,10 +1,11 @@
-/* backup_worker.c - does one job for a daemon: its server's run or restore test, or its host's files. It ends with the
- * daemon. */
+/* backup_worker.c - does one job for a daemon: its server's run or restore test, its host's files, or its copy of
+ * the backups. It ends with the daemon. */
 #include <signal.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include "backup_cluster.h"
+#include "backup_holding.h"
 #include "backup_round.h"
 #include "backup_settings.h"
 #include "backup_source.h"
@@ -97,12 +98,13 @@ static bool store_point(struct repository_run *run, const json_t *job, json_t *o
 /* A full repository is pruned, and gets a second attempt. */
 static bool store_point_with_room(struct repository_run *run, const json_t *job, json_t *outcome, struct fault *why)
 {
-	const struct repository_run fresh = *run;
+	struct repository_run fresh = *run;
 	bool ok = store_point(run, job, outcome, why);
 
 	report_findings(run, outcome);
 	if (ok || !run->repository->is_full || !repository_make_room(run))
 		return ok;
+	fresh.kept_from = run->kept_from;
 	*run = fresh;
 	run->repository->is_full = false;
 	ok = store_point(run, job, outcome, why);
@@ -110,6 +112,27 @@ static bool store_point_with_room(struct repository_run *run, const json_t *job,
 	if (!ok && run->repository->is_full)
 		(void)repository_make_room(run);
 	return ok;
+}
+
+static bool conclude_run(struct repository_run *run, const json_t *job, json_t *outcome, struct fault *why)
+{
+	const struct repository *r = run->repository;
+
+	registry_set_flag(outcome, "is_stored", true);
+	registry_set_number(outcome, "serial", run->point.serial);
+	registry_set_flag(outcome, "keeps_versions", object_store_keeps_versions(r->objects));
+	registry_set_number(outcome, "offline", repository_count_offline(run));
+	registry_set_flag(outcome, "has_verified_all", run->verifies_all && run->unreadable.kind == FAULT_NONE);
+	registry_set_number(outcome, "time", run->point.time);
+	if (run->damage.kind != FAULT_NONE)
+		return fault_set(why, FAULT_OPERATOR, "%s; all other mail was backed up, and earlier backups are kept",
+		                 run->damage.what);
+	if (r->may_delete && !backup_run_needs_repeat(job, json_object_get(outcome, "arrivals")) &&
+	    !repository_prune(run, why))
+		return fault_context(why, "the backup was made, but old ones cannot be deleted");
+	return run->unreadable.kind == FAULT_NONE ||
+	       fault_set(why, FAULT_OPERATOR, "the backup was made, but earlier ones cannot be checked: %s",
+	                 run->unreadable.what);
 }
 
 static bool back_up_server(struct repository *r, const json_t *job, json_t *outcome, struct fault *why)
@@ -120,31 +143,20 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 		                      .server = repository_name(json_get_text(job, "server"), &r->arena),
 		                      .is_full = json_get_flag(job, "is_full"),
 		                      .verifies_all = json_get_flag(job, "verifies_all"),
+		                      .last_serial = json_get_number(job, "last_serial"),
 		                      .cutoff = json_get_number(job, "cutoff"),
 		                      .point = { .is_undated = json_get_flag(job, "is_undated") } };
 	const struct storage_standing standing = standing_of_job(job);
+	bool ok;
 
 	if (!chosen_partitions_read(r->config, NULL, &p, why) ||
 	    !backup_settings_open_archive(r->config, NULL, &r->arena, &run.archive, why))
 		return false;
 	if (run.archive != NULL)
 		run.archive->standing = standing;
-	if (!store_point_with_room(&run, job, outcome, why))
-		return false;
-	registry_set_flag(outcome, "is_stored", true);
-	registry_set_flag(outcome, "keeps_versions", object_store_keeps_versions(r->objects));
-	registry_set_number(outcome, "offline", repository_count_offline(&run));
-	registry_set_flag(outcome, "has_verified_all", run.verifies_all && run.unreadable.kind == FAULT_NONE);
-	registry_set_number(outcome, "time", run.point.time);
-	if (run.damage.kind != FAULT_NONE)
-		return fault_set(why, FAULT_OPERATOR, "%s; all other mail was backed up, and earlier backups are kept",
-		                 run.damage.what);
-	if (r->may_delete && !backup_run_needs_repeat(job, json_object_get(outcome, "arrivals")) &&
-	    !repository_prune(&run, why))
-		return fault_context(why, "the backup was made, but old ones cannot be deleted");
-	return run.unreadable.kind == FAULT_NONE ||
-	       fault_set(why, FAULT_OPERATOR, "the backup was made, but earlier ones cannot be checked: %s",
-	                 run.unreadable.what);
+	ok = store_point_with_room(&run, job, outcome, why) && conclude_run(&run, job, outcome, why);
+	registry_set_number(outcome, "kept_from", run.kept_from);
+	return ok;
 }
 
 struct test_job {
@@ -196,10 +208,11 @@ static bool do_upload_job(const struct config *c, const json_t *job, json_t *out
 	bool ok;
 
 	scheduled_test_clean(c);
-	ok = repository_open_known(&r, c, json_get_text(job, "site"), json_get_text(job, "repository"), why) &&
+	ok = backup_holding_open(&r, c, json_get_text(job, "site"), json_get_text(job, "repository"), why) &&
 	     storage_guard_admit(&r, standing_of_job(job), why) &&
-	     (json_object_get(job, "server") != NULL
-	              ? back_up_server(&r, job, outcome, why)
+	     (json_object_get(job, "server") != NULL ? back_up_server(&r, job, outcome, why)
+	      : json_object_get(job, "copy") != NULL
+	              ? backup_holding_update(&r, job, outcome, why)
 	              : host_files_save(&r, json_get_number(job, "round"), outcome, why));
 	registry_set_number(outcome, "bytes", r.uploaded);
 	registry_set_text(outcome, "repository", bytes_of(r.id));

@@ -6,6 +6,7 @@
 #include "repository.h"
 
 #define HOSTS_FOLDER "hosts/"
+#define HOST_FILES_MIN_KEPT 10 /* bundles of each directory */
 /* It precedes content that needs the recovery key. It is not base64, so earlier releases refuse the file. */
 #define HOST_FILE_SEALED "sealed:"
 

@@ -15,6 +15,7 @@
 #include "public_seal.h"
 #include "registry_txn.h"
 #include "utc.h"
+#include "words.h"
 
 #define MAX_RESTORED_KEY_FILE (1u << 20)
 
@@ -33,7 +34,7 @@ static bool rewrite_for_drill(struct buffer *config, const char *archive_url)
 			is_separate = false;
 		if (bytes_equal_nocase_str(key, "archive_url"))
 			buffer_addf(&changed, "archive_url: %s\n", archive_url);
-		else if (!bytes_equal_nocase_str(key, "backup_url") && !bytes_equal_nocase_str(key, "backup_member"))
+		else if (!words_have(BYTES_LIT("backup_url backup_member backup_holders"), key))
 			buffer_add(&changed, line);
 		rest = bytes_from(rest, line.n);
 	}

@@ -26,7 +26,6 @@
 
 #define MAX_BUNDLE_BYTES (256u << 20)
 #define MAX_BUNDLE_DEPTH 5
-#define MIN_KEPT_BUNDLES 10
 #define MAX_BUNDLE_DELAY_S 60
 
 struct bundling {
@@ -246,7 +245,7 @@ static bool store_bundle(struct repository *r, const char *folder, const struct 
 	                                             is_complete, time),
 	                                bundle, why);
 
-	for (size_t i = 0; ok && r->may_delete && i + MIN_KEPT_BUNDLES <= earlier->count &&
+	for (size_t i = 0; ok && r->may_delete && i + HOST_FILES_MIN_KEPT <= earlier->count &&
 	                   host_files_time(earlier->at[i + 1].name) + keep < time;
 	     i++)
 		ok = repository_delete(r, earlier->at[i].name, why);

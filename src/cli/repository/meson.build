@@ -1,5 +1,6 @@
 layer_sources += files(
   'backup_cluster.c',
+  'backup_holding.c',
   'backup_inspect.c',
   'backup_key_copy.c',
   'backup_request.c',

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "backup_holding.h"
 #include "backup_settings.h"
 #include "backup_source.h"
 #include "chosen_partitions.h"
@@ -120,8 +121,9 @@ static bool check_restore(const struct args *a, struct fault *why)
 static int run_restore(const struct args *a)
 {
 	const char *dir = member_directory(a);
-	const struct config *settings = backup_settings_of(a->config, dir == NULL ? args_text(a, "--from") : NULL,
-	                                                   args_text(a, "--key-file"), a->arena);
+	const struct config *given = backup_settings_of(a->config, dir == NULL ? args_text(a, "--from") : NULL,
+	                                                args_text(a, "--key-file"), a->arena);
+	const struct config *settings = args_has(a, "--from") ? given : backup_holding_choose(given, a->arena);
 	const struct restore_selection selection = { .config = a->config,
 		                                     .out = a->out,
 		                                     .from = dir,
@@ -137,7 +139,8 @@ static int run_restore(const struct args *a)
 	struct fault why;
 	bool ok;
 
-	if (dir == NULL && config_string(settings, "backup_url") == NULL && !args_has(a, "--fill")) {
+	if (dir == NULL && config_string(settings, "backup_url") == NULL &&
+	    !config_is_set(settings, "backup_holders") && !args_has(a, "--fill")) {
 		(void)fault_set(&why, FAULT_CLIENT, "--from is required, because backup_url is not set");
 		return command_usage_error(a->command, &why);
 	}

@@ -315,7 +315,7 @@ const struct cli_command roost_setup = {
 		          "logins, and restarts the daemons." },
 		{ .name = "--backups", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Write a site's encrypted backups to the storage that FILE describes with `backup_url` and the "
-		          "`s3_` keys. `local` is a directory on the first host, which new sites begin with." },
+		          "`s3_` keys. `local` is a directory on each of the first two hosts, which new sites begin with." },
 		{ .name = "--alerts", .value = "ADDRESS", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Mail lasting problems to the postmaster and to this address at another provider. With `postmaster`, "
 		          "the default of a new site, there is no second address. `none` turns alerts off." },

@@ -234,7 +234,7 @@ static bool check_site_programs(struct setup *s, size_t own, struct fault *why)
 static bool conclude_site(struct setup *s, size_t invitations, struct fault *why)
 {
 	if (s->changes_hosts) {
-		site_backups_save_files(s);
+		(void)site_backups_save_files(s);
 		return true;
 	}
 	if (invitations == 0)
@@ -258,7 +258,7 @@ bool site_apply(struct setup *s, struct fault *why)
 	if (s->follows)
 		return start_own_host(s, folders, own, why);
 	if (setup_backends_are_converted(s))
-		site_backups_save_files(s); /* so that no backup has encrypted passwords without their secret */
+		(void)site_backups_save_files(s); /* so that no backup has encrypted passwords without their secret */
 	(void)setup_dkim_import(s, NULL);   /* before the signer changes; a failure is reported below */
 	ok = start_own_host(s, folders, own, why) && (!s->starts_hosts || setup_schedule_renewal(s, why));
 	if (s->awaits_nothing || (!ok && s->changes_hosts))

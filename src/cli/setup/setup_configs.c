@@ -376,6 +376,7 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 		return false;
 	setup_backends_add_key(h->s, &h->text);
 	add_revocation_key(h);
+	site_backups_add_command_keys(h->s, h->host, &h->text);
 	end_conf(h, "admin.conf");
 	return true;
 }

@@ -4,9 +4,11 @@
 
 #include <limits.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "archive_site.h"
+#include "backup_copies.h"
 #include "backup_process.h"
 #include "backup_test.h"
 #include "change.h"
@@ -17,14 +19,17 @@
 #include "storage_adoption.h"
 #include "time_trust.h"
 #include "user_name.h"
+#include "words.h"
 
 #define AGENT_BUSY_MS 50
 #define AGENT_IDLE_MS 1000
-#define AGENT_RESTING_MS 5000 /* between rounds */
-#define AGENT_ROUND_MS 60000  /* from the start of a round until the agent may rest */
-#define AGENT_UNUSED_MS 60000 /* on a site without backups */
-#define AGENT_SETTLE_MS 10000 /* for the master to journal all changes of accounts */
-#define AGENT_ACCEPT_MS 5000  /* for a replica, which may be of an older release, to start its run */
+#define AGENT_RESTING_MS 5000   /* between rounds */
+#define AGENT_ROUND_MS 60000    /* from the start of a round until the agent may rest */
+#define AGENT_UNUSED_MS 60000   /* on a site without backups */
+#define AGENT_SETTLE_MS 10000   /* for the master to journal all changes of accounts */
+#define AGENT_ACCEPT_MS 5000    /* for a replica, which may be of an older release, to start its run */
+#define AGENT_MIN_RETRY_MS 2000 /* after a comparison of the copies has failed */
+#define AGENT_MAX_RETRY_MS 60000
 
 /* During an update, the registry's thread reads it, and the main thread leaves it alone. */
 static struct backup_agent {
@@ -38,7 +43,12 @@ static struct backup_agent {
 	uint64_t unsettled_ms;        /* since when an assignment has been waiting; 0: none is */
 	uint64_t settled;             /* for the next assignment */
 	struct buffer assignee;
-	struct backup_process mail, files, test;
+	struct backup_process mail, files, test, copy;
+
+	uint64_t started_us;
+	bool has_reported_start;
+	uint64_t copy_stamp;                   /* of the last comparison; 0: another one is due */
+	uint64_t copy_retry_ms, copy_pause_ms; /* when it is repeated, and after which pause; 0: it has succeeded */
 } agent;
 
 static const json_t *own_run(struct registry_txn *t)
@@ -51,14 +61,20 @@ static bool has_backup_url(void)
 	return config_string(agent.role->config, "backup_url") != NULL;
 }
 
-static const char *only_member(void)
+/* The members that have the directory, separated by spaces. NULL: all share backup_url. */
+static const char *chosen_members(void)
 {
 	return config_string(agent.role->config, "backup_member");
 }
 
 static bool server_has_backups(void)
 {
-	return has_backup_url() || only_member() != NULL;
+	return has_backup_url() || chosen_members() != NULL;
+}
+
+static struct bytes copy_holders(void)
+{
+	return config_words(agent.role->config, "backup_holders");
 }
 
 static bool is_own_member(struct bytes name)
@@ -119,6 +135,7 @@ static void accept_run(struct registry_txn *t)
 static void record_run(struct registry_txn *t)
 {
 	backup_round_note_repository(t, agent.role->config, agent.mail.job, agent.mail.outcome);
+	backup_copies_note_run(t, agent.role->config, agent.mail.job, agent.mail.outcome);
 	backup_run_finish(t, agent.mail.job, agent.mail.outcome);
 }
 
@@ -140,6 +157,17 @@ static void record_test(struct registry_txn *t)
 	};
 
 	backup_test_record(t, buffer_bytes(&agent.server), &outcome);
+}
+
+static void record_holder_start(struct registry_txn *t)
+{
+	backup_copy_note_start(t, buffer_bytes(&agent.server), agent.role->config, agent.started_us);
+}
+
+static void record_copy(struct registry_txn *t)
+{
+	backup_copy_note_outcome(t, buffer_bytes(&agent.server), agent.role->config, agent.copy.job,
+	                         agent.copy.outcome);
 }
 
 /* ---- steps. Each returns the update that is due, or NULL. ---- */
@@ -195,12 +223,73 @@ static agent_update_fn *step_as_tester(struct registry_txn *t, bool is_master)
 	return NULL;
 }
 
-static void start_run_job(struct registry_txn *t, const json_t *run)
+static void set_expiry_cutoff(json_t *job)
 {
 	const int64_t cutoff = time_trust_cutoff((int64_t)config_number(agent.role->config, "backup_keep_s"));
-	json_t *job = json_deep_copy(run);
 
 	registry_set_number(job, "cutoff", cutoff > 0 ? (uint64_t)cutoff : 0);
+}
+
+static void end_copy_job(uint64_t now)
+{
+	const bool has_failed = json_object_get(agent.copy.outcome, "error") != NULL ||
+	                        json_object_get(agent.copy.outcome, "unreached") != NULL;
+
+	agent.copy_pause_ms = has_failed ? MIN(MAX(2 * agent.copy_pause_ms, AGENT_MIN_RETRY_MS), AGENT_MAX_RETRY_MS)
+	                                 : 0;
+	agent.copy_retry_ms = has_failed ? now + agent.copy_pause_ms : 0;
+	backup_process_end(&agent.copy);
+}
+
+static agent_update_fn *step_with_copies(struct registry_txn *t, json_t *copies, uint64_t now)
+{
+	const json_t *report = backup_copy_report(copies, bytes_of(config_string(agent.role->config, "member")));
+	const uint64_t stamp = backup_copies_stamp(copies, copy_holders());
+	json_t *job;
+
+	agent.has_reported_start = json_get_number(report, "started") == agent.started_us ||
+	                           (agent.has_reported_start && report != NULL);
+	if (!agent.has_reported_start)
+		return record_holder_start;
+	if (backup_process_poll(&agent.copy, agent.role->config)) {
+		if (json_get_number(report, "began") != json_get_number(agent.copy.job, "began"))
+			return record_copy;
+		end_copy_job(now);
+	}
+	if (agent.copy.job != NULL || !backup_is_holder(agent.role->config) ||
+	    (stamp == agent.copy_stamp && (agent.copy_retry_ms == 0 || now < agent.copy_retry_ms)))
+		return NULL;
+	agent.copy_stamp = stamp;
+	job = json_pack("{s:O, s:I, s:O*}", "copy", copies, "began", (json_int_t)clock_wall_us(), "read_back",
+	                json_object_get(report, "read_back"));
+	set_expiry_cutoff(job);
+	start_agent_job(&agent.copy, t, job);
+	return NULL;
+}
+
+static agent_update_fn *step_as_holder(struct registry_txn *t, uint64_t now)
+{
+	agent_update_fn *update;
+	json_t *copies;
+
+	if (agent.copy.job == NULL && !backup_is_holder(agent.role->config)) {
+		agent.has_reported_start = false;
+		return NULL;
+	}
+	copies = backup_copies_read(t);
+	update = step_with_copies(t, copies, now);
+	json_decref(copies);
+	return update;
+}
+
+static void start_run_job(struct registry_txn *t, const json_t *run)
+{
+	json_t *job = json_deep_copy(run), *copies = backup_copies_read(t);
+
+	set_expiry_cutoff(job);
+	registry_set_number(job, "last_serial",
+	                    backup_copies_last_serial(copies, copy_holders(), json_get_text(run, "server")));
+	json_decref(copies);
 	registry_set_flag(job, "is_undated", !time_is_trusted());
 	registry_set_flag(job, "verifies_all",
 	                  json_get_flag(backup_test_state(t, buffer_bytes(&agent.server)), "verifies_all"));
@@ -233,17 +322,42 @@ static agent_update_fn *step_as_member(struct registry_txn *t, bool is_master)
 static bool may_back_up(struct bytes member)
 {
 	return is_own_member(member) ||
-	       ((only_member() != NULL ? bytes_equal_str(member, only_member()) : has_backup_url()) &&
+	       ((chosen_members() != NULL ? bytes_has_word(bytes_of(chosen_members()), member) : has_backup_url()) &&
 	        strcmp(config_string(agent.role->config, "sync_mode"), "async") != 0 &&
 	        roster_is_in_sync(agent.role->roster, buffer_bytes(&agent.server), member));
+}
+
+/* The member of the last run continues, because its copy has the latest point. If it has stored nothing, as on a full
+ * disk, the next one gets its turn. A member that is up and has not accepted its run is not waited for. */
+static struct bytes choose_among_chosen(const json_t *run)
+{
+	const struct bytes last = bytes_of(json_get_text(run, "member"));
+	const bool is_open = backup_run_is_open(run);
+	struct bytes name, first = BYTES_NONE;
+	bool is_after_last = false;
+
+	if (!is_open && json_get_number(run, "stored") == json_get_number(run, "done") &&
+	    bytes_has_word(bytes_of(chosen_members()), last) && may_back_up(last))
+		return last;
+	for (struct bytes rest = bytes_of(chosen_members());
+	     !(is_open && may_back_up(last)) && words_next(&rest, &name);) {
+		if (may_back_up(name) && is_after_last)
+			return name;
+		if (may_back_up(name) && first.n == 0)
+			first = name;
+		is_after_last = is_after_last || bytes_equal(name, last);
+	}
+	return first.n > 0 ? first : bytes_of(config_string(agent.role->config, "member"));
 }
 
 /* Members pack their mail differently, so the replica that was chosen once is kept even when it becomes the master. */
 static struct bytes choose_assignee(const json_t *run)
 {
 	const struct config *c = agent.role->config;
-	struct bytes name = bytes_of(only_member() != NULL ? only_member() : json_get_text(run, "preferred"));
+	struct bytes name = bytes_of(json_get_text(run, "preferred"));
 
+	if (chosen_members() != NULL)
+		return choose_among_chosen(run);
 	if (backup_run_is_open(run))
 		return bytes_of(config_string(c, "member"));
 	if (may_back_up(name))
@@ -318,6 +432,8 @@ static agent_update_fn *next_agent_update(struct registry_txn *t)
 		agent.unsettled_ms = 0;
 	if ((update = step_as_member(t, state.is_master)) == NULL)
 		update = step_as_tester(t, state.is_master);
+	if (update == NULL)
+		update = step_as_holder(t, now);
 	return update == NULL && state.is_master ? step_as_master(t, &state, now) : update;
 }
 
@@ -338,7 +454,7 @@ static void step_agent(struct runner_job *job)
 
 	pending_agent_update = next_agent_update(t);
 	if (pending_agent_update != NULL || agent.mail.job != NULL || agent.files.job != NULL ||
-	    agent.unsettled_ms != 0)
+	    agent.copy.job != NULL || agent.unsettled_ms != 0)
 		runner_wake(job, AGENT_BUSY_MS);
 	else
 		runner_wake_on_beat(job, agent_pause_ms(t));
@@ -354,8 +470,16 @@ static void start_agent(struct runner_job *job)
 
 	(void)gethostname(host, sizeof(host) - 1);
 	agent.role = r;
+	agent.started_us = (uint64_t)clock_wall_us();
 	user_name_lower(bytes_of(config_string(r->config, "servername")), &agent.server);
 	buffer_addf(&agent.name, "%s:%.300s", host, config_path(r->config));
+}
+
+/* The holders or their addresses may have changed. */
+static void reload_agent(struct runner_job *job)
+{
+	agent.copy_stamp = 0;
+	runner_wake_now(job);
 }
 
 static void stop_agent(struct runner_job *job)
@@ -363,6 +487,7 @@ static void stop_agent(struct runner_job *job)
 	backup_process_end(&agent.mail);
 	backup_process_end(&agent.files);
 	backup_process_end(&agent.test);
+	backup_process_end(&agent.copy);
 	buffer_fini(&agent.server);
 	buffer_fini(&agent.name);
 	buffer_fini(&agent.assignee);
@@ -373,7 +498,7 @@ struct runner_job backup_agent_job = {
 	.processes = RUNS_IN_DIRECTORY | RUNS_IN_BACKEND | RUNS_IN_LOGIN,
 	.run = step_agent,
 	.start = start_agent,
-	.reload = runner_wake_now,
+	.reload = reload_agent,
 	.stop = stop_agent,
 	.on_records = { BACKUP_ROUND_RECORDS },
 	.keeps_retry_pause = true,

@@ -1,5 +1,6 @@
 /* backup_agent.h - this daemon's part in the cluster's backups (docs/internals/backups.md). Every daemon with a
- * backup_url saves its host's files. A master keeps the schedule and assigns runs, and a member carries them out. */
+ * backup_url saves its host's files. A master keeps the schedule and assigns runs, and a member carries them out. A
+ * holder keeps its copy complete. */
 #ifndef ROOST_ROLE_BACKUP_AGENT_H
 #define ROOST_ROLE_BACKUP_AGENT_H
 

@@ -64,6 +64,8 @@ static void conclude_backup_process(struct backup_process *p, const struct confi
 		log_event(LOG_WARNING, "backup.test.failed", LOG_STR("why", error));
 	else if (json_object_get(p->job, "test") != NULL)
 		log_event(LOG_INFO, "backup.test.passed", LOG_STR("server", json_get_text(p->job, "test")));
+	else if (json_object_get(p->job, "copy") != NULL && error[0] != '\0')
+		log_event(LOG_WARNING, "backup.copy.failed", LOG_STR("why", error));
 	else if (error[0] != '\0')
 		log_event(LOG_WARNING, "backup.run.failed", LOG_STR("why", error));
 	else if (json_object_get(p->job, "server") != NULL)

@@ -3,6 +3,7 @@
 
 #include "archive_site.h"
 #include "backup_agent.h"
+#include "backup_copies.h"
 #include "backup_directory.h"
 #include "backup_key.h"
 #include "backup_test.h"
@@ -11,6 +12,7 @@
 #include "json.h"
 #include "keyring.h"
 #include "metric.h"
+#include "net_address.h"
 #include "object_store.h"
 #include "public_seal.h"
 #include "registry.h"
@@ -18,6 +20,29 @@
 #include "user_name.h"
 
 #define OVERDUE_MARGIN_S 10
+
+static bool check_backup_holders(const struct config *c, struct fault *why)
+{
+	const char *url = config_string(c, "backup_url");
+	struct backup_holder h;
+
+	for (struct bytes rest = config_words(c, "backup_holders"); backup_holders_next(&rest, &h);) {
+		char *address = bytes_to_str(h.address), host[NET_HOST_MAX];
+		unsigned port;
+		const bool is_valid = h.name.n > 0 && net_address_split(address, host, &port, why) && port != 0;
+
+		free(address);
+		if (!is_valid)
+			return config_fault(c, "backup_holders", why, "write each as MEMBER=HOST:PORT");
+		if (url != NULL && url[0] != '/')
+			return config_fault(c, "backup_holders", why, "needs a directory as backup_url");
+		if (bytes_equal(h.name, bytes_of(config_string(c, "member"))) &&
+		    (url == NULL || !config_is_set(c, "admin_listen")))
+			return config_fault(c, "backup_holders", why,
+			                    "names this member, which therefore needs backup_url and admin_listen");
+	}
+	return true;
+}
 
 bool backup_agent_check_config(const struct config *c, struct fault *why)
 {
@@ -28,6 +53,8 @@ bool backup_agent_check_config(const struct config *c, struct fault *why)
 	if (config_string(c, "backup_public_key") != NULL &&
 	    !public_key_parse(bytes_of(config_string(c, "backup_public_key")), &key))
 		return config_fault(c, "backup_public_key", why, "is not the output of `roost backup --public-key`");
+	if (!check_backup_holders(c, why))
+		return false;
 	if (config_string(c, "backup_url") == NULL)
 		return true;
 	if (config_string(c, "archive_key_file") == NULL)
@@ -43,6 +70,7 @@ struct backup_facts {
 	uint64_t age_s, test_passed, offline;
 	const char *error, *test_error, *damage;
 	json_t *directories;                    /* those with problems; owned */
+	json_t *incomplete_copies;              /* the reasons, by holder; owned */
 	const char *files_daemon, *files_error; /* the first daemon of the cluster that could not save its files */
 	struct registry_txn *txn;
 };
@@ -61,6 +89,23 @@ static bool find_failed_host(void *arg, struct bytes daemon, const json_t *recor
 	return false;
 }
 
+static json_t *find_incomplete_copies(const struct config *c, struct registry_txn *t)
+{
+	const struct bytes holders = config_words(c, "backup_holders");
+	json_t *state = holders.n > 0 && archive_site_id(t)[0] != '\0' ? backup_copies_read(t) : NULL;
+	json_t *reasons = json_object();
+	struct backup_holder h;
+	struct fault why;
+
+	for (struct bytes rest = holders; state != NULL && backup_holders_next(&rest, &h);) {
+		if (!backup_copy_is_complete(state, holders, h.name, true, &why))
+			(void)json_object_setn_new(reasons, (const char *)h.name.p, h.name.n,
+			                           backup_record_text(why.what));
+	}
+	json_decref(state);
+	return reasons;
+}
+
 /* With a backup_url, backups to a member's own directory do not count, because they would hide a failure. */
 static struct backup_facts read_backup_facts(const struct config *c, struct registry_txn *t)
 {
@@ -72,6 +117,7 @@ static struct backup_facts read_backup_facts(const struct config *c, struct regi
 
 	user_name_lower(bytes_of(config_string(c, "servername")), &server);
 	f.test_passed = backup_test_last_passed(t, buffer_bytes(&server), &test_error);
+	f.incomplete_copies = find_incomplete_copies(c, t);
 	f.directories = backup_directory_problems(t, buffer_bytes(&server), c);
 	if (config_string(c, "backup_url") != NULL || config_string(c, "backup_member") != NULL) {
 		const json_t *run = registry_peek(t, BACKUP_RUN_RECORDS, buffer_bytes(&server));
@@ -122,6 +168,15 @@ static bool is_recovery_key_unconfirmed(const struct config *c, struct registry_
 	       !backup_key_is_confirmed(t, BACKUP_KEY_RECOVERY, key.id);
 }
 
+static void add_json_value(struct buffer *to, const char *key, const json_t *value)
+{
+	char *text = json_dumps(value, JSON_COMPACT);
+
+	json_key(to, key);
+	buffer_addf(to, "%s", text != NULL ? text : "null");
+	free(text);
+}
+
 void backup_agent_json(const struct role *r, struct buffer *to)
 {
 	struct registry_txn *t;
@@ -155,14 +210,12 @@ void backup_agent_json(const struct role *r, struct buffer *to)
 		json_key_u64(to, "backup_offline_objects", f.offline);
 	if (f.keeps_versions)
 		json_key_bool(to, "backup_keeps_versions", true);
-	if (json_array_size(f.directories) > 0) {
-		char *text = json_dumps(f.directories, JSON_COMPACT);
-
-		json_key(to, "backup_directory_problems");
-		buffer_addf(to, "%s", text != NULL ? text : "[]");
-		free(text);
-	}
+	if (json_array_size(f.directories) > 0)
+		add_json_value(to, "backup_directory_problems", f.directories);
+	if (json_object_size(f.incomplete_copies) > 0)
+		add_json_value(to, "backup_incomplete_copies", f.incomplete_copies);
 	json_decref(f.directories);
+	json_decref(f.incomplete_copies);
 	if (f.files_error != NULL) {
 		json_key_string(to, "backup_files_daemon", bytes_of(f.files_daemon));
 		json_key_string(to, "backup_files_error", bytes_of(f.files_error));
@@ -185,9 +238,10 @@ void backup_agent_metrics(const struct role *r, struct buffer *to)
 	metric_add(to, "roost_backup_failing",
 	           f.is_overdue || f.error[0] != '\0' || f.test_error[0] != '\0' || f.files_error != NULL ||
 	                   f.is_test_overdue || f.offline > 0 || f.damage[0] != '\0' ||
-	                   json_array_size(f.directories) > 0);
+	                   json_array_size(f.directories) > 0 || json_object_size(f.incomplete_copies) > 0);
 	if (f.test_passed != 0)
 		metric_add(to, "roost_backup_test_age_seconds", now > f.test_passed ? now - f.test_passed : 0);
 	json_decref(f.directories);
+	json_decref(f.incomplete_copies);
 	registry_end(&t);
 }

@@ -2,6 +2,7 @@ layer_sources += files(
   'keyring.c',
   'object_batch.c',
   'object_directory.c',
+  'object_remote.c',
   'object_store.c',
   'public_seal.c',
   's3_bucket.c',

@@ -1,4 +1,4 @@
-/* object_private.h - what object_store.c shares with the two kinds of stores. */
+/* object_private.h - what object_store.c shares with the three kinds of stores. */
 #ifndef ROOST_OBJECTS_OBJECT_PRIVATE_H
 #define ROOST_OBJECTS_OBJECT_PRIVATE_H
 
@@ -30,6 +30,15 @@ struct object_directory {
 
 /* R is valid. The caller adds the store's name to a fault. */
 enum object_result object_directory_send(struct object_directory *d, struct object_request *r);
+
+struct object_remote;
+
+/* LOCATION is HOST:PORT or HOST:PORT/PREFIX. IS_CANCELLED outlives the store. NULL with WHY. */
+struct object_remote *object_remote_open(struct bytes location, const struct config *c, const atomic_bool *is_cancelled,
+                                         struct fault *why);
+void object_remote_close(struct object_remote **s);
+/* Like object_directory_send(). */
+enum object_result object_remote_send(struct object_remote *s, struct object_request *r);
 
 struct s3_bucket;
 

@@ -1,4 +1,4 @@
-/* object_store.c - checks requests, passes them to a directory or a bucket, and records their outcomes. */
+/* object_store.c - checks requests, passes them to a directory, a bucket or another host, and records outcomes. */
 #include "object_private.h"
 
 #include <inttypes.h>
@@ -11,12 +11,14 @@
 #include "clock.h"
 #include "histogram.h"
 #include "metric.h"
+#include "object_remote.h"
 
 #define S3_SCHEME BYTES_LIT("s3://")
 
 struct object_store {
 	char *url;
-	struct s3_bucket *bucket; /* NULL: the store is DIRECTORY */
+	struct s3_bucket *bucket;
+	struct object_remote *remote; /* if both are NULL, the store is DIRECTORY */
 	struct object_directory directory;
 	atomic_bool is_cancelled;
 
@@ -63,9 +65,12 @@ struct object_store *object_store_open(const char *url, const struct config *c, 
 	if (bytes_starts_nocase(bytes_of(url), S3_SCHEME))
 		s->bucket = s3_bucket_open(bytes_from(bytes_of(s->url), S3_SCHEME.n), c, key_prefix, &s->is_cancelled,
 		                           why);
+	else if (bytes_starts(bytes_of(url), BYTES_LIT(OBJECT_REMOTE_SCHEME)))
+		s->remote = object_remote_open(bytes_from(bytes_of(s->url), strlen(OBJECT_REMOTE_SCHEME)), c,
+		                               &s->is_cancelled, why);
 	else
 		(void)fault_set(why, FAULT_OPERATOR, "the location must be s3://BUCKET/PREFIX or an absolute path");
-	if (s->bucket == NULL)
+	if (s->bucket == NULL && s->remote == NULL)
 		object_store_close(&s);
 	return s;
 }
@@ -76,6 +81,7 @@ void object_store_close(struct object_store **s)
 		return;
 	(void)pthread_mutex_destroy(&(*s)->lock);
 	s3_bucket_close(&(*s)->bucket);
+	object_remote_close(&(*s)->remote);
 	free((*s)->url);
 	free(*s);
 	*s = NULL;
@@ -172,7 +178,9 @@ enum object_result object_store_send(struct object_store *s, struct object_reque
 		(void)fault_context(&r->why, "%s", s->url);
 		return r->result = OBJECT_FAILED;
 	}
-	r->result = s->bucket != NULL ? s3_bucket_send(s->bucket, r) : object_directory_send(&s->directory, r);
+	r->result = s->bucket != NULL   ? s3_bucket_send(s->bucket, r)
+	            : s->remote != NULL ? object_remote_send(s->remote, r)
+	                                : object_directory_send(&s->directory, r);
 	if (r->result == OBJECT_MISSING && r->why.kind == FAULT_NONE)
 		(void)fault_set(&r->why, FAULT_OPERATOR, "the object %s is missing", r->name);
 	if (r->result != OBJECT_OK)

@@ -1,4 +1,6 @@
 /* judge_backups.c - judges the backups of a server, and whether the operator has copies of their keys. */
+#include <string.h>
+
 #include "health_private.h"
 
 static void judge_cluster_backup(struct health *h, struct health_server *s, const json_t *page)
@@ -66,11 +68,35 @@ static void judge_backup_directory(struct health *h, struct health_server *s, co
 		                    "Run roost backup --test DIR there, and check the log of its timer.");
 }
 
+/* The subject is the holder, which may be a member of another server than S. */
+static void judge_backup_copy(struct health *h, struct health_server *s, const char *holder, const char *reason)
+{
+	const char *text = health_say(h, "the copy of the backups on the host of %s is not complete: %s", holder,
+	                              reason);
+	const char *advice =
+		"Until it is, some backups are on only one host. It is filled automatically while that member runs "
+		"and reaches the other's status port. If its disk is full, enlarge it or lower backup_keep_s.";
+
+	HEALTH_EACH (server, h->servers, h->server_count) {
+		HEALTH_EACH (m, server->members, server->count) {
+			if (strcmp(m->name, holder) == 0) {
+				health_blame(h, m, HEALTH_WARNING, "backup_copy_incomplete", text, advice);
+				return;
+			}
+		}
+	}
+	health_blame_server(h, s, HEALTH_WARNING, "backup_copy_incomplete", text, advice);
+}
+
 void judge_backups(struct health *h, struct health_server *s, const json_t *page)
 {
 	const json_t *directories = json_object_get(page, "backup_directory_problems");
+	json_t *copies = json_object_get(page, "backup_incomplete_copies"), *reason;
+	const char *holder;
 
 	judge_cluster_backup(h, s, page);
+	json_object_foreach (copies, holder, reason)
+		judge_backup_copy(h, s, holder, json_get_text(copies, holder));
 	if (json_get_flag(page, "backup_key_unconfirmed"))
 		health_blame_server(
 			h, s, HEALTH_WARNING, "backup_key_unconfirmed",

@@ -90,19 +90,33 @@ def test_added_hosts_get_every_role(setup, tmp_path):
     assert "has three hosts" in setup("--add-host", "d.test", status=1)
 
 
-def test_backups_move_from_the_first_host_to_a_storage_and_back(setup, tmp_path):
+def test_backups_move_from_the_hosts_to_a_storage_and_back(setup, tmp_path):
     def places():
         return {f.stem: re.findall(r"^backup_(?:url|member): (.*)", f.read_text(), re.M) for f in tmp_path.glob("hosts/*/backend-*.conf")}
 
     setup("--add-host", "b.test")
     local, key = places(), (tmp_path / "hosts/a.test/archive.key").read_text()
-    assert local == {"backend-backenda1": ["/var/backups/roost/site", "backenda1"], "backend-backenda2": ["backenda1"]}
+    assert local == {f"backend-backenda{i}": ["/var/backups/roost/site", "backenda1 backenda2"] for i in (1, 2)}
     (tmp_path / "storage").write_text("\ufeffbackup_url: /mnt/backups")
     setup("--backups", "storage")
     (tmp_path / "storage").unlink()
     assert "nothing has changed" in setup() and list(places().values()) == [["/mnt/backups"]] * 2
     setup("--backups", "local")
     assert places() == local and {f.read_text() for f in tmp_path.glob("hosts/*/archive.key")} == {key}
+
+
+def test_two_hosts_hold_the_local_backups_and_all_can_find_them(setup, tmp_path):
+    def values(key):
+        return {str(f.relative_to(tmp_path / "hosts")): found[1] for f in tmp_path.glob("hosts/*/*.conf") if (found := re.search(rf"(?m)^{key}: (.*)", f.read_text()))}
+
+    setup()
+    assert not values("backup_holders")
+    setup("--server", "backenda=b.test,c.test", "--mupdate", "a.test,b.test,d.test")
+    members = [f"{host}.test/backend-backenda{i}.conf" for i, host in enumerate("abc", 1)]
+    assert sorted(values("backup_url")) == members[:2]
+    ports = [values("admin_listen")[member].split(":")[1] for member in members]
+    assert values("backup_holders") == dict.fromkeys([*members, "d.test/admin.conf"], f"backenda1=a.test:{ports[0]} backenda2=b.test:{ports[1]}")
+    assert not (tmp_path / "hosts/d.test/archive.key").exists()
 
 
 def test_a_smarthost_leaves_nothing_behind(setup, tmp_path):

@@ -1,16 +1,23 @@
 /* site_backups.c - the encrypted backups of a site. They go to the storage that the operator has described, or else to
- * a directory on the host of the first member. A server without a member on that host keeps the hourly timer. */
+ * a directory on each of the first two hosts with a member. A server without a member on these keeps the hourly timer.
+ */
 #include <stdio.h>
 #include <string.h>
 
+#include "clock.h"
 #include "config_keys.h"
+#include "copy_watch.h"
 #include "file.h"
+#include "json_get.h"
 #include "keyring.h"
 #include "public_seal.h"
 #include "site_setup.h"
+#include "thread.h"
 
 #define LOCAL_BACKUP_URL SETUP_BACKUP_DIR "/site"
 #define INSTALLED_KEY INSTALLED_DIR "/" SITE_KEY_FILE
+#define COMPARISON_MS 5000 /* the least time that the holders get for one */
+#define COMPARISON_PAUSE_US 2000000
 
 static const char *backup_secret_path(struct setup *s, const char *name)
 {
@@ -34,8 +41,9 @@ bool site_backups_set(struct setup *s, const char *value, struct fault *why)
 
 static bool is_storage_key(struct bytes name)
 {
-	return !bytes_has_word(BYTES_LIT("archive_key_file backup_member backup_key_reminder backup_public_key"),
-	                       name) &&
+	return !bytes_has_word(
+		       BYTES_LIT("archive_key_file backup_holders backup_member backup_key_reminder backup_public_key"),
+		       name) &&
 	       (bytes_starts(name, BYTES_LIT("backup_")) || bytes_starts(name, BYTES_LIT("archive_")) ||
 	        bytes_starts(name, BYTES_LIT("s3_")));
 }
@@ -73,14 +81,15 @@ bool site_backups_choose(struct setup *s, const char *value, struct fault *why)
 	return ok;
 }
 
-/* The installed key comes first, because the operator may have made or rotated it. */
+/* The installed key comes first, because the operator may have made or rotated it. On a host that follows the
+ * plan, it may be older than the plan's. */
 static bool provide_backup_key(struct setup *s, struct fault *why)
 {
 	const char *path = backup_secret_path(s, SITE_KEY_FILE);
 	struct keyring *keys;
 	struct bytes text;
 
-	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY))
+	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY) || (s->follows && setup_exists(path)))
 		return setup_exists(path) ||
 		       setup_run(s, SETUP_ARGS("roost", "archive", "new-key", path), NULL, why) != NULL;
 	if ((keys = keyring_open(INSTALLED_KEY, false, why)) == NULL)
@@ -120,31 +129,59 @@ bool site_backups_write(struct setup *s, struct fault *why)
 	         file_replace(backup_secret_path(s, "storage.conf"), bytes_of(s->backup_storage), 0600, why)));
 }
 
-static bool has_local_backups(const struct setup *s, const char *host)
+/* The first member keeps the local backups. This one keeps their second copy; NULL: the site has only one. */
+static const struct setup_member *second_holder(const struct setup *s)
 {
-	return strcmp(host, s->members[0].host) == 0;
+	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
+		if (strcmp(m->host, s->members[0].host) != 0)
+			return m;
+	}
+	return NULL;
 }
 
 bool site_backups_are_on(const struct setup *s, const char *host)
 {
-	return s->has_encrypted_backups && s->backup_storage == NULL && has_local_backups(s, host);
+	const struct setup_member *second = second_holder(s);
+
+	return s->has_encrypted_backups && s->backup_storage == NULL && s->member_count > 0 &&
+	       (strcmp(host, s->members[0].host) == 0 || (second != NULL && strcmp(host, second->host) == 0));
 }
 
-bool site_backups_await_other_copy(struct setup *s, const char *host, struct fault *why)
+/* M is the first member of its host, so only a frontend has an earlier status port. */
+static const char *holder_entry(struct setup *s, const struct setup_member *m)
 {
-	return !site_backups_are_on(s, host) ||
-	       fault_set(why, FAULT_CLIENT,
-	                 "%s has the only local backups; choose a storage with `roost setup --backups`", host);
+	return arena_printf(&s->arena, "%s=%s:%d", m->name, setup_bracketed(s, m->host),
+	                    SETUP_STATUS_PORT + setup_list_has(&s->frontends, m->host));
 }
 
-/* The member of SERVER on the host of the local backups, or NULL. */
+/* The value of backup_holders. The site has a second holder. */
+static const char *holder_entries(struct setup *s)
+{
+	return arena_printf(&s->arena, "%s %s", holder_entry(s, s->members), holder_entry(s, second_holder(s)));
+}
+
+/* The first member of SERVER on a host of the local backups, or NULL. */
 static const struct setup_member *local_backup_member(const struct setup *s, const char *server)
 {
 	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++) {
-		if (strcmp(m->server, server) == 0 && has_local_backups(s, m->host))
+		if (strcmp(m->server, server) == 0 && site_backups_are_on(s, m->host))
 			return m;
 	}
 	return NULL;
+}
+
+static void add_local_keys(struct setup *s, const struct setup_member *m, struct buffer *to)
+{
+	if (site_backups_are_on(s, m->host))
+		buffer_add_str(to, "backup_url: " LOCAL_BACKUP_URL "\n");
+	buffer_add_str(to, "backup_member:");
+	for (const struct setup_member *o = s->members; o < s->members + s->member_count; o++) {
+		if (strcmp(o->server, m->server) == 0 && site_backups_are_on(s, o->host))
+			buffer_addf(to, " %s", o->name);
+	}
+	buffer_add_u8(to, '\n');
+	if (second_holder(s) != NULL)
+		buffer_addf(to, "backup_holders: %s\n", holder_entries(s));
 }
 
 void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct buffer *to)
@@ -157,8 +194,7 @@ void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct
 	if (s->backup_storage != NULL)
 		buffer_add_str(to, s->backup_storage);
 	else
-		buffer_addf(to, "%sbackup_member: %s\n", m == local ? "backup_url: " LOCAL_BACKUP_URL "\n" : "",
-		            local->name);
+		add_local_keys(s, m, to);
 	if (s->backup_public_key != NULL)
 		buffer_addf(to, "backup_public_key: %s\n", s->backup_public_key);
 	buffer_add_str(to, "archive_key_file: " INSTALLED_KEY "\n");
@@ -166,13 +202,29 @@ void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct
 		buffer_add_str(to, "backup_key_reminder: yes\n");
 }
 
-bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
+static bool do_daemons_need_key(const struct setup *s, const char *host)
 {
 	bool is_needed = s->backup_storage != NULL;
 
 	for (const struct setup_member *m = s->members; m < s->members + s->member_count; m++)
 		is_needed |= strcmp(m->host, host) == 0 && local_backup_member(s, m->server) != NULL;
-	return !s->has_encrypted_backups || !is_needed ||
+	return is_needed;
+}
+
+/* The key in the setup directory is only for root. */
+void site_backups_add_command_keys(struct setup *s, const char *host, struct buffer *to)
+{
+	if (!s->has_encrypted_backups || do_daemons_need_key(s, host) || second_holder(s) == NULL)
+		return;
+	buffer_addf(to, "backup_holders: %s\narchive_key_file: " INSTALLED_DIR "/setup/private/" SITE_KEY_FILE "\n",
+	            holder_entries(s));
+	if (s->backup_public_key != NULL)
+		buffer_addf(to, "backup_public_key: %s\n", s->backup_public_key);
+}
+
+bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
+{
+	return !s->has_encrypted_backups || !do_daemons_need_key(s, host) ||
 	       setup_folder_copy(s, f, SITE_KEY_FILE, backup_secret_path(s, SITE_KEY_FILE), why);
 }
 
@@ -201,14 +253,60 @@ static bool start_backup_units(struct setup *s, struct fault *why)
 	return true;
 }
 
-void site_backups_save_files(struct setup *s)
+static bool can_write_backups_here(struct setup *s)
+{
+	const struct setup_member *second = second_holder(s);
+
+	return s->backup_storage != NULL || setup_is_this_machine(s, s->members[0].host) ||
+	       (second != NULL && setup_is_this_machine(s, second->host));
+}
+
+bool site_backups_save_files(struct setup *s)
 {
 	struct fault cause;
 
-	if (covers_all_servers(s) && setup_exists(SETUP_ADMIN_CONF) &&
-	    (s->backup_storage != NULL || setup_is_this_machine(s, s->members[0].host)) &&
-	    setup_run(s, SETUP_ADMIN_COMMAND("backup", "--files"), NULL, &cause) == NULL)
-		(void)printf("warning: this host's files are not backed up: %s\n", cause.what);
+	if (!covers_all_servers(s) || !setup_exists(SETUP_ADMIN_CONF) || !can_write_backups_here(s))
+		return false;
+	if (setup_run(s, SETUP_ADMIN_COMMAND("backup", "--files"), NULL, &cause) != NULL)
+		return true;
+	(void)printf("warning: this host's files are not backed up: %s\n", cause.what);
+	return false;
+}
+
+static bool check_copy_is_complete(struct setup *s, const struct config *admin, const struct setup_member *holder,
+                                   uint64_t end_ms, struct fault *why)
+{
+	const uint64_t now = clock_mono_ms();
+	json_t *verdicts = copy_watch_compare(admin, bytes_of(holder_entries(s)),
+	                                      end_ms > now + COMPARISON_MS ? end_ms - now : COMPARISON_MS, why);
+	const char *verdict = json_get_text(verdicts, holder->name);
+	const bool ok = verdicts != NULL && (verdict[0] == '\0' || fault_set(why, FAULT_TRANSIENT, "%s", verdict));
+
+	json_decref(verdicts);
+	return ok;
+}
+
+bool site_backups_await_elsewhere(struct setup *s, const char *host, struct fault *why)
+{
+	const uint64_t end_ms = clock_mono_ms() + s->wait_s * 1000;
+	const struct setup_member *other;
+	struct config *admin;
+	bool ok;
+
+	if (!site_backups_are_on(s, host))
+		return true;
+	if ((other = strcmp(host, s->members[0].host) == 0 ? second_holder(s) : s->members) == NULL)
+		return fault_set(why, FAULT_CLIENT, "only %s has the backups; first add another host with a member",
+		                 host);
+	if ((admin = config_read(arena_printf(&s->arena, "%s/admin.conf", installed_dir()), why)) == NULL)
+		return false;
+	while (!(ok = check_copy_is_complete(s, admin, other, end_ms, why)) && clock_mono_ms() + COMPARISON_MS < end_ms)
+		thread_sleep_us(COMPARISON_PAUSE_US);
+	config_free(&admin);
+	return ok ||
+	       fault_context(why,
+	                     "the backups still depend on %s, because their copy on %s is not known to be complete",
+	                     host, other->host);
 }
 
 /* The file private/backed-up describes the storage that has worked. Only root can save the setup directory, so every
@@ -224,7 +322,7 @@ bool site_backups_make(struct setup *s, struct fault *why)
 	if (!covers_all_servers(s) || !setup_exists(SETUP_ADMIN_CONF))
 		return true;
 	if (setup_read(s, marker, &proven, NULL) && bytes_equal(proven, storage)) {
-		site_backups_save_files(s);
+		(void)site_backups_save_files(s);
 		return true;
 	}
 	if ((printed = setup_run(s, SETUP_ADMIN_COMMAND("backup"), NULL, why)) == NULL)
@@ -242,7 +340,9 @@ void site_backups_print_advice(struct setup *s)
 	else if (s->backup_storage == NULL)
 		(void)printf("  - Copy the backups in " LOCAL_BACKUP_URL " on %s to another machine regularly,\n"
 		             "    or choose a bucket with `roost setup --backups FILE` (see backup.md).\n",
-		             s->members[0].host);
+		             second_holder(s) == NULL
+		                     ? s->members[0].host
+		                     : arena_printf(&s->arena, "%s or %s", s->members[0].host, second_holder(s)->host));
 	if (s->has_encrypted_backups)
 		(void)printf("  - Keep a copy of " INSTALLED_KEY
 		             " in a safe place. Without it, nobody can read the backups.\n"

@@ -17,14 +17,20 @@ bool site_backups_choose(struct setup *s, const char *value, struct fault *why);
 bool site_backups_write(struct setup *s, struct fault *why);
 /* Append the keys of a daemon's configuration. M is NULL for a daemon that is no member. */
 void site_backups_add_keys(struct setup *s, const struct setup_member *m, struct buffer *to);
+/* Append the keys with which the commands on HOST read the local backups, unless they find them in a member's file. */
+void site_backups_add_command_keys(struct setup *s, const char *host, struct buffer *to);
+/* Whether HOST has a copy of the local backups. */
+bool site_backups_are_on(const struct setup *s, const char *host);
+/* Wait for up to `wait_s` until another running host has all backups that HOST has. S is the plan that the site runs
+ * with, so HOST is still part of it. */
+bool site_backups_await_elsewhere(struct setup *s, const char *host, struct fault *why);
 /* Add the key to the folder of HOST, if its daemons need it. */
 bool site_backups_add_key_file(struct setup *s, struct setup_folder *f, const char *host, struct fault *why);
-/* Save this host's files, if it can reach the storage. A failure is printed as a warning. */
-void site_backups_save_files(struct setup *s);
+/* Save this host's files, if it can reach the storage, and return whether that was done. A failure is printed as a
+ * warning. */
+bool site_backups_save_files(struct setup *s);
 /* When all hosts run: prove that a new storage works, and save this host's files. */
 bool site_backups_make(struct setup *s, struct fault *why);
-bool site_backups_are_on(const struct setup *s, const char *host);
-bool site_backups_await_other_copy(struct setup *s, const char *host, struct fault *why);
 /* Print the items about backups in the list of what setup cannot do. */
 void site_backups_print_advice(struct setup *s);
 

@@ -67,7 +67,7 @@ static void route_admin_request(void *arg, struct http_exchange *x)
 		await_admin_lookup(client, x);
 	else if (!network_list_has(a->role->config, ADMIN_NETWORKS, r->peer, false))
 		http_respond_line(x, 403, "your address is not in admin_networks");
-	else if (trace_is_on() && !a->is_local && needs_trace_session(x))
+	else if (!a->is_local && (copy_port_has_route(a, r) || (trace_is_on() && needs_trace_session(x))))
 		client->session = trace_session_begin(a, x);
 	else if (bytes_equal_str(r->method, "GET") || bytes_equal_str(r->method, "HEAD"))
 		admin_serve_page(a, x);

@@ -38,7 +38,7 @@ struct trace_session {
 	struct conn *conn;
 	bool (*work)(struct trace_session *s);   /* runs on the pool, and sets WHY if it fails */
 	void (*worked)(struct trace_session *s); /* not called once the connection is gone */
-	void (*closed)(struct trace_session *s);
+	void (*closed)(struct trace_session *s); /* may be NULL */
 
 	/* The pool owns these during the work: */
 	struct trace_search search;
@@ -66,9 +66,12 @@ bool trace_session_search(struct trace_session *s);
 /* The connection is gone. Free S, now or when its work has ended. */
 void trace_session_end(struct trace_session *s);
 
-/* trace_http.c and trace_legacy.c. Each allocates a session, and serves X. */
+/* copy_port.c, trace_http.c and trace_legacy.c. Each allocates a session, and serves X. */
+struct trace_session *copy_port_begin(struct admin *a, struct http_exchange *x);
 struct trace_session *trace_http_begin(struct admin *a, struct http_exchange *x);
 struct trace_session *trace_legacy_begin(struct admin *a, struct http_exchange *x);
+/* Whether R asks for the copy of the backups, and this daemon has one. */
+bool copy_port_has_route(const struct admin *a, const struct http_request *r);
 /* Whether R is a POST request that trace_http.c serves. */
 bool trace_http_has_route(const struct http_request *r);
 /* Serve the request that follows CONNECT. */

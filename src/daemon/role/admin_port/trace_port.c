@@ -1,6 +1,6 @@
 /* trace_port.c - limits the number of trace sessions, and runs their work on the pool in the order of its arrival.
- * trace_http.c and trace_legacy.c implement the protocols. The admin port serves them because a replica has no mail
- * port. */
+ * trace_http.c, trace_legacy.c and copy_port.c implement the protocols. The admin port serves them because a replica
+ * has no mail port. */
 #include <stdlib.h>
 
 #include "admin_private.h"
@@ -73,13 +73,16 @@ struct trace_session *trace_session_begin(struct admin *a, struct http_exchange 
 		http_respond_line(x, 503, "too many traces are running");
 		return NULL;
 	}
+	if (copy_port_has_route(a, http_request_of(x)))
+		return copy_port_begin(a, x);
 	return bytes_equal_str(http_field(x, "Upgrade"), "roost-trace") ? trace_legacy_begin(a, x)
 	                                                                : trace_http_begin(a, x);
 }
 
 void trace_session_end(struct trace_session *s)
 {
-	s->closed(s);
+	if (s->closed != NULL)
+		s->closed(s);
 	list_remove(&s->in_queue);
 	trace_port.sessions--;
 	s->is_closed = true;

@@ -3,6 +3,7 @@ layer_sources += files(
   'repository_archive.c',
   'repository_blocks.c',
   'repository_chunks.c',
+  'repository_copy.c',
   'repository_download.c',
   'repository_needs.c',
   'repository_points.c',

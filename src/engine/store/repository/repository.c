@@ -13,7 +13,6 @@
 #include "order.h"
 #include "repository_private.h"
 
-#define REPOSITORY_LABEL "repository"
 #define REPOSITORY_FORMAT 1
 #define DELETED_TOGETHER 1000
 
@@ -222,12 +221,17 @@ const struct object_info *repository_listed(const struct repository_listing *l, 
 	return l->count > 0 ? bsearch(&wanted, l->at, l->count, sizeof(*l->at), order_string) : NULL;
 }
 
-/* The id shows whether several hosts see the same directory. */
+static bool has_other_copies(const struct repository *r)
+{
+	return config_words(r->config, "backup_holders").n > 0;
+}
+
+/* The id shows whether several hosts see the same directory. Copies that begin concurrently get the same. */
 static bool write_repository_label(struct repository *r, const char *site, struct fault *why)
 {
-	const char *id = object_store_is_bucket(r->objects)
-	                         ? r->url
-	                         : arena_printf(&r->arena, "%lld", (long long)clock_wall_us());
+	const char *id = object_store_is_bucket(r->objects) ? r->url
+	                 : has_other_copies(r)              ? site
+	                                       : arena_printf(&r->arena, "%lld", (long long)clock_wall_us());
 	json_t *label = json_pack("{s:i, s:s, s:s, s:s}", "format", REPOSITORY_FORMAT, "site", site, "id",
 	                          r->id != NULL ? r->id : id, "key", repository_key(r));
 
@@ -239,6 +243,7 @@ static bool report_lost_repository(const struct repository *r, struct fault *why
 	return fault_set(why, FAULT_OPERATOR,
 	                 "%s lacks the cluster's latest backups; %s, or start again with `roost backup --init`", r->url,
 	                 object_store_is_bucket(r->objects) ? "check the bucket"
+	                 : has_other_copies(r)              ? "start another of backup_holders, which has them"
 	                                                    : "mount the same directory on all hosts");
 }
 
@@ -249,6 +254,11 @@ bool repository_check_present(struct repository *r, struct fault *why)
 	if (repository_send(r->objects, &head, why))
 		return true;
 	return head.result == OBJECT_MISSING ? report_lost_repository(r, why) : false;
+}
+
+bool repository_has_label(struct repository *r)
+{
+	return repository_check_present(r, &(struct fault){ 0 });
 }
 
 /* Points name their site too, so a lost label neither prevents a restore nor admits another cluster. */
@@ -290,9 +300,13 @@ static bool check_repository_label(struct repository *r, const char *site, struc
 	if (site != NULL && strcmp(site, r->site) != 0)
 		return fault_set(why, FAULT_OPERATOR,
 		                 "%s has the backups of another cluster; give each cluster its own backup_url", r->url);
-	if (r->id != NULL && strcmp(r->id, json_get_text(label, "id")) != 0)
-		return report_lost_repository(r, why);
-	r->id = json_get_text(label, "id");
+	if (r->id == NULL)
+		r->id = json_get_text(label, "id");
+	/* A copy that was away during `roost backup --init` is merged with the new one. */
+	if (strcmp(r->id, json_get_text(label, "id")) != 0 &&
+	    !(has_other_copies(r) ? site == NULL || write_repository_label(r, site, why)
+	                          : report_lost_repository(r, why)))
+		return false;
 	r->has_older_key = strcmp(json_get_text(label, "key"), repository_key(r)) != 0;
 	return true;
 }
@@ -302,12 +316,15 @@ bool repository_rekey_label(struct repository *r, struct fault *why)
 	return !r->has_older_key || write_repository_label(r, r->site, why);
 }
 
-static bool repository_connect(struct repository *r, const struct config *c, struct fault *why)
+bool repository_connect(struct repository *r, const struct config *c, struct fault *why)
 {
 	const char *key_file = config_string(c, "archive_key_file");
 	struct fault cause;
 
 	*r = (struct repository){ .config = c, .url = config_string(c, "backup_url") };
+	if (r->url == NULL && has_other_copies(r))
+		return fault_set(why, FAULT_OPERATOR,
+		                 "this host has no copy of the backups, and no member in backup_holders is available");
 	if (r->url == NULL)
 		return config_string(c, "backup_member") != NULL
 		               ? fault_set(

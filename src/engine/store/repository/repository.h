@@ -37,6 +37,9 @@ bool repository_open(struct repository *r, const struct config *c, struct fault 
  * created if there is none, and none is known. */
 bool repository_open_known(struct repository *r, const struct config *c, const char *site, const char *known,
                            struct fault *why);
+/* Open it without reading or checking its label. */
+bool repository_connect(struct repository *r, const struct config *c, struct fault *why);
+bool repository_has_label(struct repository *r);
 /* Seal the label with the newest key, unless it has that. Hosts without this key can then open no backup at all. */
 bool repository_rekey_label(struct repository *r, struct fault *why);
 void repository_close(struct repository *r);
@@ -124,6 +127,7 @@ struct repository_run {
 	const char *server;      /* in lower case */
 	bool is_full;            /* rely on nothing that is stored */
 	bool verifies_all;       /* read all that it relies on, whatever backup_verify_budget allows */
+	uint64_t last_serial;    /* the highest that another copy may have; if this one lacks it, the run is full */
 	uint64_t cutoff;         /* only points up to this time may count as older than backup_keep_s */
 
 	/* Results. The caller adds `member`, `servers`, `settled` and `arrivals` to the record before the commit. */
@@ -132,7 +136,8 @@ struct repository_run {
 	size_t offline;          /* copies of archived objects that were in an offline storage class */
 	struct fault unreadable; /* a stored object could not be read back, unless its kind is FAULT_NONE */
 	struct repository_finding *findings;
-	uint64_t replaced; /* damaged objects that are intact again */
+	uint64_t replaced;  /* damaged objects that are intact again */
+	uint64_t kept_from; /* the serial below which it has pruned the points; 0: it has pruned none */
 
 	/* Private. */
 	struct backup_point *parent;
@@ -150,6 +155,10 @@ size_t repository_count_offline(const struct repository_run *run);
 bool repository_commit(struct repository_run *run, struct fault *why);
 /* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need. */
 bool repository_prune(struct repository_run *run, struct fault *why);
+/* Follow the pruning of another copy: delete the points of SERVER below the serial KEPT_FROM, except the last two and
+ * those after the time CUTOFF. */
+bool repository_expire(struct repository *r, const char *server, uint64_t kept_from, uint64_t cutoff,
+                       struct fault *why);
 /* After a run has failed for lack of space, delete what it has uploaded, and the points that have expired, except the
  * last two. Returns whether another run would have more room. */
 bool repository_make_room(struct repository_run *run);

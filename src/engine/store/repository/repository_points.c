@@ -10,7 +10,6 @@
 #include "repository_private.h"
 #include "utc.h"
 
-#define POINTS_FOLDER "points/"
 #define POINT_WITH_ARCHIVE ".archive"
 #define POINT_INCOMPLETE "incomplete-"
 #define POINT_UNDATED "undated-"

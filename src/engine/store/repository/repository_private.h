@@ -5,6 +5,8 @@
 #include "json_get.h"
 #include "repository.h"
 
+#define REPOSITORY_LABEL "repository"
+#define POINTS_FOLDER "points/"
 #define REPOSITORY_CHUNK (16u << 20)
 #define REPOSITORY_CHUNKS "data/"
 #define REPOSITORY_ZSTD_LEVEL 3

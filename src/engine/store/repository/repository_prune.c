@@ -120,6 +120,7 @@ static bool prune_points(struct repository_run *run, struct backup_points *all, 
 		names[count] = all->at[count].name;
 	all->at += expired;
 	all->count -= expired;
+	run->kept_from = all->at[0].serial;
 	if (!repository_prune_archive(run, all->at[0].serial, why) || !repository_delete_all(r, names, count, why))
 		return false;
 	count = 0;
@@ -139,6 +140,19 @@ bool repository_prune(struct repository_run *run, struct fault *why)
 	return (expired <= all.count / PRUNED_SHARE ||
 	        (prune_points(run, &all, expired, why) && prune_chunks(run, &all, &chunks, why))) &&
 	       repository_hold_archive(run, &all, why);
+}
+
+bool repository_expire(struct repository *r, const char *server, uint64_t kept_from, uint64_t cutoff, struct fault *why)
+{
+	struct repository_run run = { .repository = r, .server = server };
+	struct backup_points all;
+	size_t expired = 0, chunks;
+
+	if (!repository_points(r, server, &all, why))
+		return false;
+	while (expired + 2 < all.count && all.at[expired].serial < kept_from && all.at[expired].time <= cutoff)
+		expired++;
+	return expired == 0 || (prune_points(&run, &all, expired, why) && prune_chunks(&run, &all, &chunks, why));
 }
 
 /* Each failed run leaves a checkpoint that no later one can use, and these would take all space that becomes free. If

@@ -280,6 +280,11 @@ static bool find_predecessor(struct repository_run *run, const json_t **usable_r
 		return false;
 	run->parent = all.count > 0 ? &all.at[all.count - 1] : NULL;
 	run->point.serial = run->parent != NULL ? run->parent->serial + 1 : 1;
+	/* The points between may arrive later, and pruning them would take the chunks of an older predecessor. */
+	if (run->point.serial <= run->last_serial) {
+		run->point.serial = run->last_serial + 1;
+		run->is_full = true;
+	}
 	if (run->is_full)
 		return true;
 	if (run->parent != NULL && !repository_load(r, run->parent, why) && why->kind == FAULT_TRANSIENT)

@@ -9,10 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "file.h"
 #include "server_key.h"
 #include "setup_logins.h"
 #include "site_roles.h"
+#include "site_setup.h"
 
 bool setup_backends_have_own_files(struct setup *s)
 {
@@ -50,6 +53,13 @@ static bool check_passwords_are_current(struct setup *s, struct fault *why)
 	return ok;
 }
 
+/* It exists from before the plan is changed until the operator has got the advice. It is among the hosts' folders,
+ * because other hosts have no need of it. */
+static const char *conversion_marker(struct setup *s)
+{
+	return arena_printf(&s->arena, "%s/hosts/.restricting", s->dir);
+}
+
 bool setup_backends_restrict(struct setup *s, struct fault *why)
 {
 	if (s->restricts_backends)
@@ -62,12 +72,15 @@ bool setup_backends_restrict(struct setup *s, struct fault *why)
 			return false;
 	}
 	s->restricts_backends = true;
-	return check_passwords_are_current(s, why);
+	return check_passwords_are_current(s, why) &&
+	       file_make_dirs(arena_printf(&s->arena, "%s/hosts", s->dir), 0700, why) &&
+	       file_replace(conversion_marker(s), BYTES_NONE, 0600, why);
 }
 
-bool setup_backends_are_converted(const struct setup *s)
+bool setup_backends_are_converted(struct setup *s)
 {
-	return s->restricts_backends && !s->had_restricted_backends && s->old_hosts > 0;
+	return s->restricts_backends && s->old_hosts > 0 &&
+	       (!s->had_restricted_backends || setup_exists(conversion_marker(s)));
 }
 
 /* Only an explicit "no" lets the login processes decrypt the credentials again. */
@@ -109,16 +122,26 @@ bool setup_backends_hide_old_files(struct setup *s, const struct setup_folder *f
 	return ok;
 }
 
-void setup_backends_print_advice(const struct setup *s)
+/* The backups have the setup directory only if it is this host's own. */
+static void print_conversion_advice(struct setup *s)
+{
+	const bool is_saved = s->starts_hosts && site_backups_save_files(s);
+
+	(void)printf(
+		"\nBackends are restricted as soon as all hosts have their files, and `roost status` has a notice until then.\n"
+		"From then on, a restore brings back passwords only together with %s/passwords/" BACKENDS_LOGIN_SECRET
+		".\n%s\n",
+		s->dir,
+		is_saved ? "The backups have that file, and the recovery key opens it."
+			 : "Copy that file to another machine now.");
+	if (fflush(stdout) == 0 && !ferror(stdout))
+		(void)unlink(conversion_marker(s));
+}
+
+void setup_backends_print_advice(struct setup *s)
 {
 	if (setup_backends_are_converted(s))
-		(void)printf(
-			"\nBackends are restricted as soon as all hosts have their files, and `roost status` has a notice until then.\n"
-			"From then on, a restore brings back passwords only together with %s/passwords/" BACKENDS_LOGIN_SECRET
-			".\n%s\n",
-			s->dir,
-			s->has_encrypted_backups ? "The backups have that file, and the recovery key opens it."
-						 : "Copy that file to another machine now.");
+		print_conversion_advice(s);
 	else if (!s->restricts_backends && s->logins == SETUP_LOGINS_STRICT)
 		(void)puts(
 			"\nThe backends of this site can read and set all passwords. `roost setup --restrict-backends` ends that\n"

@@ -16,8 +16,8 @@
 bool setup_backends_have_own_files(struct setup *s);
 /* Check that the running site can be converted, and change the plan. */
 bool setup_backends_restrict(struct setup *s, struct fault *why);
-/* Whether this run restricts the backends of an existing site. */
-bool setup_backends_are_converted(const struct setup *s);
+/* Whether this run restricts the backends of an existing site, or finishes an earlier run that did. */
+bool setup_backends_are_converted(struct setup *s);
 /* Append `restrict_backends` to a daemon's file. */
 void setup_backends_add_key(struct setup *s, struct buffer *text);
 /* Add M's users_file to the folder F. */
@@ -25,6 +25,6 @@ bool setup_backends_add_users(struct setup *s, struct setup_folder *f, const str
 /* After F is installed: leave to root the files that backends could read earlier and that F no longer has. */
 bool setup_backends_hide_old_files(struct setup *s, const struct setup_folder *f, struct fault *why);
 /* Print the operator's next step, if there is one. */
-void setup_backends_print_advice(const struct setup *s);
+void setup_backends_print_advice(struct setup *s);
 
 #endif

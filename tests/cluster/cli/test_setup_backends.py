@@ -8,7 +8,7 @@ import pytest
 import scratch
 from hosts import Host, edit, own_network, roost
 from intruder import answer_to
-from roost import http, wait_for
+from roost import ROOST, http, wait_for
 
 SITE = "--domain example.org --host 127.0.0.1 --writers 1".split()
 SECRET = "ten-green-bottles"
@@ -103,7 +103,11 @@ def test_a_running_site_is_converted_and_goes_back(tmp_path, order):
         host.roost("user", "create", "ann", input=SECRET)
         (host.etc / "daemons.old").write_text("")
 
-        assert "passwords/login_secret" in run_setup(tmp_path, "--restrict-backends")
+        with open("/dev/full", "w") as lost:
+            subprocess.run([ROOST, "setup", "--dir", tmp_path, "--files-only", "--restrict-backends"], stdout=lost)
+        assert "backends restricted" in (tmp_path / "plan").read_text()
+        assert "passwords/login_secret.\nCopy that file" in run_setup(tmp_path, "--restrict-backends")
+        assert "Copy that file" not in run_setup(tmp_path)
         assert host.install().count("systemctl restart") == 4
         assert (host.etc / "daemons.old").stat().st_mode & 0o777 == 0o600
         restart_in_turn(host, order)

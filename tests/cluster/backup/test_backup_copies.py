@@ -132,14 +132,16 @@ def test_a_holder_that_is_behind_continues_alone_and_both_histories_are_kept(sit
     assert site.serials("backenda2") == list(range(1, site.serials("backenda1")[-1] + 1))
 
 
-def test_damage_in_either_copy_is_repaired_from_the_other(site):
-    for holder, damage in zip(HOLDERS, (Path.unlink, lambda path: path.write_bytes(flip_bit(path.read_bytes())))):
-        chunk = min(site.copies[holder].glob("data/backenda/*"))
-        intact = chunk.read_bytes()
+@pytest.mark.parametrize("holder", HOLDERS)
+@pytest.mark.parametrize("damage", [Path.unlink, lambda path: path.write_bytes(flip_bit(path.read_bytes()))], ids=["missing", "changed"])
+def test_damage_in_either_copy_is_repaired(site, holder, damage):
+    test_first_backup = "backup", "--test", site.copies[holder], "--server", "backenda", "--until", site.first_time
+    for chunk in site.copies[holder].glob("data/backenda/0000000001-*"):
         damage(chunk)
-        past_second()
-        site.run("backup")
-        assert chunk.read_bytes() == intact
+    site.run(*test_first_backup, status=1)
+    past_second()
+    site.run("backup")
+    assert "the restored mail matches" in site.run(*test_first_backup)
 
 
 def test_expired_backups_leave_both_copies_and_do_not_return(site):

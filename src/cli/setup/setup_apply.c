@@ -218,6 +218,15 @@ static bool start_own_host(struct setup *s, const struct setup_folder *folders, 
 	return host_start_service(s, ok ? why : &(struct fault){ 0 }) && ok;
 }
 
+static bool follow_on_own_host(struct setup *s, const struct setup_folder *folders, size_t own, struct fault *why)
+{
+	if (!start_own_host(s, folders, own, why))
+		return false;
+	if (!host_is_in_maintenance(s, s->hosts.at[own]))
+		(void)site_backups_save_files(s);
+	return true;
+}
+
 static bool check_site_programs(struct setup *s, size_t own, struct fault *why)
 {
 	/* Its files decide what Postfix runs as root. */
@@ -256,10 +265,10 @@ bool site_apply(struct setup *s, struct fault *why)
 	if (s->is_dry_run)
 		return preview_site(s, folders, own, why);
 	if (s->follows)
-		return start_own_host(s, folders, own, why);
+		return follow_on_own_host(s, folders, own, why);
 	if (setup_backends_are_converted(s))
 		(void)site_backups_save_files(s); /* so that no backup has encrypted passwords without their secret */
-	(void)setup_dkim_import(s, NULL);   /* before the signer changes; a failure is reported below */
+	(void)setup_dkim_import(s, NULL);         /* before the signer changes; a failure is reported below */
 	ok = start_own_host(s, folders, own, why) && (!s->starts_hosts || setup_schedule_renewal(s, why));
 	if (s->awaits_nothing || (!ok && s->changes_hosts))
 		return ok;

@@ -112,6 +112,8 @@ static bool start_invited_host(struct setup *s, struct fault *why)
 		return ok;
 	ok = ok && (json_get_flag(plan_own_host(s), "maintenance") || host_note_applied(s, why));
 	host_report(s, NULL);
+	if (ok && !s->lacks_directory && setup_plan_read(s, why))
+		(void)site_backups_save_files(s);
 	return host_start_service(s, ok ? why : &(struct fault){ 0 }) && ok;
 }
 

@@ -62,7 +62,7 @@ static struct bytes cut_webmail_ticket(const struct login *l, struct bytes *secr
 	struct bytes rest = bytes_from(*secret, prefix.n), factor;
 
 	if (!bytes_starts(*secret, prefix) ||
-	    !bytes_has_word(BYTES_LIT("imap sieve smtp"), bytes_of(l->class->protocol)))
+	    !bytes_has_word(BYTES_LIT("dav imap sieve smtp"), bytes_of(l->class->protocol)))
 		return BYTES_NONE;
 	factor = factor_unseal(l->service->config, SEAL_WEBMAIL, BYTES_NONE, bytes_cut(&rest, WEBMAIL_TICKET_END));
 	if (factor.n == 0 || rest.n == 0)

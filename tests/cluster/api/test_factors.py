@@ -208,7 +208,7 @@ def test_the_password_alone_opens_nothing(m):
 def test_a_ticket_for_webmail(m):
     user, other = new_person(m, "web", first := Passkey()), new_person(m, "neighbour", Passkey())
     ticket = user.prove("/login/webmail", m.other_page).json["ticket"]
-    assert opens(m, user.name, ticket + PASSWORD) - {"backend"} == {"imap", "sieve", "smtp"}
+    assert opens(m, user.name, ticket + PASSWORD) - {"backend"} == {"dav", "imap", "sieve", "smtp"}
     for name, password in (user.name, ticket), (user.name, ticket + "wrong"), (user.name, ticket[:-3] + "~" + PASSWORD), (other.name, ticket + PASSWORD):
         assert opens(m, name, password) == set()
     user.enrol(Passkey())

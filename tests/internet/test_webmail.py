@@ -1,16 +1,24 @@
 """`roost setup --webmail` on a running site: Roundcube, and the frontend's own pages behind its nginx."""
+import base64
 import concurrent.futures
+import html.parser
 import json
 import os
+import re
+import shlex
 import ssl
+import urllib.parse
+import zlib
 
 import pytest
 
 from api import basic
+from authenticator import App
+from dav import card, unfold
 from internet import PUBLIC_NAME, new_subject
 from packaged import PASSWORD, blocks
 from roost import wait_for
-from webmail import ORIGIN, Roundcube, check_proxy, refused_logins
+from webmail import ORIGIN, Roundcube, add_contact, check_proxy, contact_form, list_contacts, logged_in, refused_logins
 
 
 def deploy(site, directory, *names):
@@ -34,12 +42,6 @@ def site(site):
     site.sh("".join(blocks("reference/webmail.md", "Remove webmail")))
     assert site.get(ORIGIN + "/").headers["Location"] == "/account/"
     assert "nginx" not in site.sh("cat /etc/roost/mail-programs")
-
-
-def logged_in(site, user):
-    browser = Roundcube(site)
-    assert browser.log_in(user)
-    return browser
 
 
 def test_the_frontends_services_work_behind_nginx(site):
@@ -132,16 +134,280 @@ def test_a_session_ends_with_its_password(site, user, command):
     assert '"task":"login"' in browser.request("_task=addressbook").text
 
 
-def test_a_reused_name_does_not_get_the_address_book(site):
-    def contacts():
-        return logged_in(site, "warren").request("_task=addressbook&_action=list&_source=0&_remote=1").text
+SAVED = {"confirmation"}
+SETTINGS = "/private/vendor/roost/webmail"
 
+
+def new_user(site, name):
+    site.add_user(name)
+    return logged_in(site, name)
+
+
+def php(site, code):
+    """Runs CODE as Roundcube does. $db is its database."""
+    start = "define('INSTALL_PATH', '/var/lib/roundcube/'); require INSTALL_PATH . 'program/include/clisetup.php'; $db = $rcmail->get_dbh();"
+    return site.sh(f"runuser -u www-data -- php -r {shlex.quote(start + code)}")
+
+
+def expire_caches(site):
+    php(site, """$db->query("UPDATE users SET last_login = '2020-01-01'");""")
+    site.sh("systemctl start roundcube-gc")
+
+
+def is_on_the_host(site, text):
+    return site.sh(f"cat /var/lib/dbconfig-common/sqlite3/roundcube/* | grep -ac '{text}' || true") != "0"
+
+
+def phone(site, user, method, name="", body=None):
+    r = site.get(f"{ORIGIN}/dav/addressbooks/user/{user}/Default/{name}", method, body, basic(user, PASSWORD))
+    assert r.status < 300, r
+    return r.body.decode()
+
+
+def cards(site, user):
+    """Their lines by their names."""
+    found = [unfold(text) for text in re.findall(r"(?s)BEGIN:VCARD.*?END:VCARD", phone(site, user, "GET"))]
+    named = {next(line[3:] for line in lines if line.startswith("FN:")): lines for lines in found}
+    assert len(named) == len(found), found
+    return named
+
+
+def sign(browser, address, signature, **more):
+    return browser.save("settings", "save-identity", iid=browser.compose()[1], email=address, name="", signature=signature, standard=1, **more)
+
+
+def everything(browser):
+    return (sorted(browser.contacts()), browser.signatures(), browser.responses(), browser.env("_task=mail")["pagesize"],
+            [row["email"] for row in browser.contacts(source=1).values()])
+
+
+def fill(browser, user):
+    assert browser.save("addressbook", "save", **contact_form(f"Friend of {user}", "friend@example.net")) == SAVED
+    assert sign(browser, f"{user}@example.org", f"Greetings from {user}") == SAVED
+    assert browser.save("settings", "save-response", name="Thanks", text="Thank you.") == SAVED
+    assert browser.save("settings", "save-prefs", section="mailbox", mail_pagesize=17) == SAVED
+    assert "sent_successfully" in browser.send(browser.compose(), "pat@example.net", new_subject())
+    return [f"Friend of {user}"], [(f"{user}@example.org", f"Greetings from {user}")], ["Thanks"], 17, ["pat@example.net"]
+
+
+def test_contacts_and_groups_are_those_of_the_phone(site):
+    browser = new_user(site, "willa")
+    own = ["item1.TEL:+1 555 0100", "item1.X-ABLabel:Boat", "BDAY:1980-02-03", "X-FAVOURITE:tea", "CATEGORIES:Sailing", "PHOTO;ENCODING=b;TYPE=PNG:iVBORw0KGgo="]
+    phone(site, "willa", "PUT", "c%20c.vcf", card("EMAIL;TYPE=INTERNET,WORK,pref:carol@example.net", "item2.URL:http://old.example", "item2.X-ABLabel:Blog", *own, uid="carol"))
+    phone(site, "willa", "PUT", "crew.vcf", card("KIND:group", "MEMBER:urn:uuid:carol", "MEMBER:urn:uuid:absent", version="4.0", fn="Crew"))
+    crew = browser.groups()["Crew"]
+    [carol] = browser.contacts(crew).values()
+
+    form = contact_form("Carol Clark", "new@example.net", firstname="Carol", surname="Clark", birthday="1980-02-03", cid=carol["ID"])
+    assert browser.save("addressbook", "save", **form, **{"phone[]": "+1 555 0100", "subtype_phone[]": "boat"}) == SAVED
+    lines = cards(site, "willa")["Carol Clark"]
+    assert {*own, "UID:carol", "EMAIL;TYPE=home:new@example.net"} <= set(lines) and not re.search("carol@|item2", str(lines))
+
+    assert browser.save("addressbook", "save", **contact_form("Zoë <b>", "zoe@example.net"), gid=crew) == SAVED
+    for action, fields in ("group-delmembers", {"_cid": carol["ID"]}), ("group-rename", {"_name": "Old, crew"}), ("group-create", {"_name": "New"}):
+        assert browser.post("addressbook", action, {"_source": 0, "_gid": crew, **fields}) == SAVED
+    stored = cards(site, "willa")
+    [uid] = (line[4:] for line in stored["Zoë <b>"] if line.startswith("UID:"))
+    assert [line.rpartition(":")[2] for line in stored["Old\\, crew"] if "MEMBER" in line] == ["absent", uid]
+
+    phone(site, "willa", "DELETE", "c%20c.vcf")
+    assert browser.save("addressbook", "save", **form) == {"error"}
+    [zoe] = browser.contacts().values()
+    assert browser.post("addressbook", "delete", {"_source": 0, "_cid": zoe["ID"]}) == SAVED
+    assert browser.post("addressbook", "group-delete", {"_source": 0, "_gid": crew}) == SAVED
+    assert list(cards(site, "willa")) == list(browser.groups()) == ["New"]
+
+
+class Form(html.parser.HTMLParser):
+    """FIELDS has the names and values that a browser would send."""
+
+    def __init__(self, page):
+        super().__init__()
+        self.fields, self.open = [], None
+        self.feed(page)
+
+    def handle_starttag(self, tag, attributes):
+        given = dict(attributes)
+        if tag in ("input", "select", "textarea") and given.get("name") and given.get("type") != "file":
+            self.fields.append((given["name"], None if tag == "select" else given.get("value") or ""))
+            self.open = tag
+        elif tag == "option" and self.open == "select" and (self.fields[-1][1] is None or "selected" in given):
+            self.fields[-1] = (self.fields[-1][0], given.get("value") or "")
+
+    def handle_data(self, text):
+        if self.open == "textarea":
+            self.fields[-1] = (self.fields[-1][0], text)
+
+    def handle_endtag(self, tag):
+        if tag == self.open:
+            self.open = None
+
+
+def test_saving_the_form_keeps_what_a_phone_has_written(site):
+    browser = new_user(site, "whitney")
+    text = card("ORG:Acme;Sales", "item1.EMAIL;type=INTERNET;type=pref:c@example.net", "item1.X-ABLabel:_$!<Other>!$_", "EMAIL:plain@example.net",
+                "TEL;type=CELL;type=VOICE;type=pref:1", "TEL;type=IPHONE;type=CELL:2", "TEL;type=HOME;type=FAX:3", "item2.TEL:4", "item2.X-ABLabel:Boat",
+                r"item3.ADR;type=HOME:;Flat 2;1 Road;Town;;123;UK", "item3.X-ABADR:gb", r"NOTE:one\, two\nthree", "BDAY;X-APPLE-OMIT-YEAR=1604:1604-03-04",
+                "item4.X-ABRELATEDNAMES;type=pref:Sam", "item4.X-ABLabel:_$!<Spouse>!$_", "IMPP:xmpp:c@example.net", "PHOTO;ENCODING=b;TYPE=PNG:iVBORw0KGgo=")
+    phone(site, "whitney", "PUT", "carol.vcf", text)
+    page = browser.request(f"_task=addressbook&_action=edit&_source=0&_cid={browser.contacts()['Carol Clark']['ID']}&_framed=1").text
+    assert browser.post("addressbook", "save", urllib.parse.urlencode(Form(page).fields), "_framed") == SAVED
+    assert [line for line in cards(site, "whitney")["Carol Clark"] if not line.startswith("REV:")] == unfold(text)
+
+
+def test_a_large_address_book_is_loaded_and_follows_a_replacement(site):
+    browser = new_user(site, "winnie")
+    site.sh(r"""printf 'BEGIN:VCARD\nVERSION:3.0\nFN:Person %s\nEND:VCARD\n' {1..450} | roost addressbook import winnie Default -""")
+    assert "of 450" in browser.request("_task=addressbook&_action=list&_source=0&_remote=1").text
+    site.sh("roost addressbook create winnie work; roost addressbook delete winnie Default")
+    upload = ('--cut\r\nContent-Disposition: form-data; name="_file[]"; filename="a.vcf"\r\n\r\n' + card("CATEGORIES:Choir") + "\r\n--cut--\r\n").encode()
+    browser.request("_task=addressbook&_action=import&_target=0&_groups=1&_framed=1", upload, "multipart/form-data; boundary=cut")
+    assert list(browser.contacts()) == list(browser.contacts(browser.groups()["Choir"])) == ["Carol Clark"]
+    assert "FN:Carol Clark" in site.sh("roost addressbook export winnie work")
+
+
+def test_the_database_is_only_a_cache(site):
+    browser = new_user(site, "wyatt")
+    expected = fill(browser, "wyatt")
+    large = base64.b64encode(os.urandom(400_000)).decode()
+    assert browser.save("settings", "save-response", name="Large", text=large) == SAVED
+    expected[2].insert(0, "Large")
+    expire_caches(site)
+    assert not is_on_the_host(site, "from wyatt") and not is_on_the_host(site, "of wyatt")
+    browser = logged_in(site, "wyatt")
+    assert everything(browser) == expected
+
+    id = php(site, """echo $db->query("SELECT response_id FROM responses WHERE name = 'Large'")->fetchColumn();""")
+    assert large in browser.request(f"_task=settings&_action=response-get&_id={id}&_remote=1").text
+    assert browser.save("settings", "save-response", name="Huge", text=large * 4) == {"error"}
+    assert browser.post("settings", "delete-response", {"_id": id}) == SAVED
+    with site.imap("wyatt") as imap:
+        imap.xatom("GETMETADATA", f"(DEPTH infinity) INBOX {SETTINGS}")
+        assert 100 < len(str(imap.response("METADATA"))) < 5000
+
+
+def test_the_data_follows_the_account_and_not_its_name(site):
+    browser = new_user(site, "warren")
+    contacts, [(_, signature)], *rest = fill(browser, "warren")
+    site.sh("roost user rename warren werner")
     site.add_user("warren")
-    logged_in(site, "warren").request("_task=addressbook&_action=save&_source=0&_framed=1", {"_name": "Secret Friend", "_email[]": "s@example.net", "_subtype_email[]": "home"})
-    assert "Secret Friend" in contacts()
-    site.sh("roost user delete warren --purge --wait")
-    site.add_user("warren")
-    assert "Secret Friend" not in contacts()
+    assert "_task=login" in browser.request("_task=addressbook").headers["Location"]
+    assert everything(logged_in(site, "warren")) == ([], [("warren@example.org", "")], [], 50, [])
+    expected = (contacts, [("werner@example.org", signature)], *rest)
+    assert everything(logged_in(site, "werner")) == expected
+
+    site.sh("roost backup; roost user delete werner --purge --wait")
+    expire_caches(site)
+    assert not is_on_the_host(site, "from warren") and not is_on_the_host(site, "of warren")
+    site.sh(f"roost restore --user werner; echo '{PASSWORD}' | roost user passwd werner")
+    assert everything(logged_in(site, "werner")) == expected
+
+
+def test_a_change_that_roost_refuses_is_shown_as_a_failure(site):
+    browser = new_user(site, "wesley")
+    expected = fill(browser, "wesley")
+    site.sh("roost quota set wesley --messages 1")
+    with site.imap("wesley") as imap:
+        for size in 30000, 1000, 10:
+            for i in range(200):
+                if imap.xatom("SETMETADATA", f'INBOX (/private/filler-{size}-{i} "{"x" * size}")')[0] != "OK":
+                    break
+    noise = os.urandom(300).hex()
+    assert browser.save("addressbook", "save", **contact_form("Late", "late@example.net")) == {"error"}
+    assert browser.post("addressbook", "group-create", {"_source": 0, "_name": "Late"}) == {"error"}
+    assert sign(browser, "wesley@example.org", noise) == {"error"}
+    assert browser.save("settings", "save-response", name="Late", text=noise) == {"error"}
+    assert browser.save("settings", "save-prefs", section="addressbook", default_addressbook=noise) == {"error"}
+    assert not is_on_the_host(site, "late@example.net") and everything(browser) == expected
+
+
+def test_settings_that_a_client_has_written_are_ignored(site):
+    """A preference can override any of Roundcube's settings."""
+    site.add_user("wendel")
+    deflater = zlib.compressobj(wbits=-15)
+    text = base64.b64encode(deflater.compress(b'{"mail_pagesize": 7}') + deflater.flush()).decode()
+    with site.imap("wendel") as imap:
+        assert imap.xatom("SETMETADATA", f'INBOX ({SETTINGS}/preferences "0" {SETTINGS}/preferences/0-0 "{text}")')[0] == "OK"
+    browser = logged_in(site, "wendel")
+    assert browser.env("_task=mail")["pagesize"] == 50
+    assert browser.save("settings", "save-prefs", section="mailbox", mail_pagesize=17) == SAVED
+
+
+def test_a_ticket_of_a_second_factor_opens_the_address_book(site):
+    def call(path, fields=None):
+        r = site.get(f"{ORIGIN}/api/v1/login{path}", "POST" if fields else "GET", fields and json.dumps(fields), headers)
+        assert r.status < 300, r
+        headers["Cookie"] = r.headers.get("Set-Cookie", headers["Cookie"]).split(";")[0]
+        return json.loads(r.body)
+
+    site.add_user("wynn")
+    add_contact(site, "wynn", "Early", "early@example.net")
+    headers = {"Origin": ORIGIN, "X-Requested-With": "page", "Content-Type": "application/json", "Cookie": ""}
+    login, app = {"name": "wynn", "password": PASSWORD}, App()
+    call("", login)
+    headers["Roost-Confirmation"] = call("/confirmation", login)["ticket"]
+    call("/factors", app.enrolment(call("/factor-offer")))
+    browser = logged_in(site, "wynn", call("/webmail", {**login, **app.proof()})["ticket"] + PASSWORD)
+    assert browser.save("addressbook", "save", **contact_form("Late", "late@example.net")) == SAVED
+    assert list(browser.contacts()) == ["Early", "Late"] and not Roundcube(site).log_in("wynn")
+
+
+def leave_old_rows(site, user, contacts, group, signature, responses):
+    """Gives the host the rows that release 0.4.0 would have for USER. CONTACTS are Roundcube's fields, and all are in GROUP."""
+    with site.imap(user) as imap:
+        inbox = re.search(r"MAILBOXID \((.*?)\)", imap.status("INBOX", "(MAILBOXID)")[1][0].decode())[1]
+    php(site, f"""[$name, $inbox, $contacts, $group, $signature, $responses] = json_decode('{json.dumps([user, inbox, contacts, group, signature, responses])}', true);
+        $db->query("UPDATE users SET username = 'moved' || user_id WHERE username = ?", "$name@example.org");
+        $user = rcube_user::create("$name@example.org", '127.0.0.1');
+        $user->save_prefs(['roost_inbox' => $inbox, 'mail_pagesize' => 10 + count($contacts)], true);
+        $user->update_identity($user->get_identity()['identity_id'], ['signature' => $signature]);
+        array_map(fn ($name) => $user->insert_response(['name' => $name, 'data' => 'Text']), $responses);
+        $book = new rcube_contacts($db, $user->ID);
+        $book->add_to_group($book->create_group($group)['id'], array_map([$book, 'insert'], $contacts));""")
+
+
+def test_old_rows_of_several_hosts_are_carried_over_once(site):
+    def person(name, *phones, address=None):
+        return {"name": name, "email:home": [address or f"{name.split()[0].lower()}@example.net"], "phone:mobile": phones}
+
+    site.add_user("wallace")
+    phone(site, "wallace", "PUT", "carol.vcf", card("EMAIL:Carol@example.net", "TEL:555 01"))
+    leave_old_rows(site, "wallace", [person("Carol", "555-01", "02"), person("Pat", "03", "04"), person("Sam")], "Club", "Old greetings", ["Yes", "No"])
+    site.sh("roost user rename wallace walker; rm /etc/roost/.setup/webmail-carried")
+    assert "contacts and settings are now in Roost (users: 1;" in site.sh("roost setup")
+    stored = cards(site, "walker")
+    assert sorted(stored) == ["Carol Clark", "Club", "Pat", "Sam"]
+    assert [line for line in stored["Carol Clark"] if line[:3] in ("TEL", "EMA")] == ["EMAIL:Carol@example.net", "TEL:555 01", "TEL;TYPE=cell:02"]
+
+    browser = logged_in(site, "walker")
+    assert everything(browser) == (["Carol Clark", "Pat", "Sam"], [("walker@example.org", "Old greetings")], ["No", "Yes"], 13, [])
+    ids, club = {name: row["ID"] for name, row in browser.contacts().items()}, browser.groups()["Club"]
+    no = re.search(r'id="rcmrow(\d+)"[^>]*><td class="name">No<', browser.request("_task=settings&_action=responses").text)[1]
+    assert SAVED == sign(browser, "walker@example.org", "New greetings") == browser.post("settings", "delete-response", {"_id": no})
+    assert SAVED == browser.post("addressbook", "delete", {"_source": 0, "_cid": ids["Sam"]})
+    assert SAVED == browser.post("addressbook", "group-delmembers", {"_source": 0, "_gid": club, "_cid": ids["Carol Clark"]})
+    assert SAVED == browser.save("addressbook", "save", **contact_form("Pat", "pat@example.net", cid=ids["Pat"]), **{"phone[]": "03", "subtype_phone[]": "mobile"})
+
+    # Setup could not reach the user at this second host, so their login does the work.
+    others = [person("Carol"), person("Pat Smith", "04", "05"), person("Sam Jones"), person("Kim", address="pat@example.net")]
+    leave_old_rows(site, "walker", others, "club", "Old greetings", ["No", "Maybe"])
+    browser = logged_in(site, "walker")
+    assert everything(browser) == (["Carol Clark", "Kim", "Pat"], [("walker@example.org", "New greetings")], ["Maybe", "Yes"], 13, [])
+    assert [list(browser.contacts(id)) for id in browser.groups().values()] == [["Kim", "Pat"]]
+    assert [line[-2:] for line in cards(site, "walker")["Pat"] if line.startswith("TEL")] == ["03", "05"]
+    assert not is_on_the_host(site, "Sam Jones")
+
+
+def test_old_rows_wait_until_roost_accepts_them(site):
+    site.add_user("wilbur")
+    site.stored("wilbur", site.deliver("wilbur@example.org"))
+    leave_old_rows(site, "wilbur", [{"name": "Pat", "email:home": ["pat@example.net"]}], "Club", "", [])
+    printed = site.sh("roost quota set wilbur --messages 1; rm /etc/roost/.setup/webmail-carried; roost setup")
+    assert re.search("warning: some of webmail's contacts .* wilbur: .*quota", printed)
+    assert '"warning"' in logged_in(site, "wilbur").request("_task=addressbook").text
+    site.sh("roost quota remove wilbur")
+    expire_caches(site)
+    assert list_contacts(site, "wilbur") == {"Pat": "pat@example.net"}
 
 
 def test_nginx_presents_each_public_certificate(site):

@@ -52,6 +52,58 @@ class Roundcube:
         fields = {"_id": draft[0], "_from": draft[1], "_to": recipient, "_subject": subject, "_message": "Hello.", "_store_target": "Sent"}
         return self.request("_task=mail&_action=send&_framed=1", fields).text
 
+    def post(self, task, action, fields, mode="_remote"):
+        """The type of each message that Roundcube shows for the change, such as "confirmation" or "error". A form has the MODE _framed."""
+        return set(re.findall(r'display_message\(\\?".*?",\\?"(\w+)', self.request(f"_task={task}&_action={action}&{mode}=1", fields).text))
+
+    def save(self, task, action, **fields):
+        """Sends a form. The names of FIELDS lack their underscore."""
+        return self.post(task, action, {f"_{name}": value for name, value in fields.items()}, "_framed")
+
+    def env(self, query):
+        """The variables of a page."""
+        return json.JSONDecoder().raw_decode(self.request(query).text.partition("rcmail.set_env(")[2])[0]
+
+    def contacts(self, group="", source=0):
+        """The first 50 by their names, each with its ID and its email."""
+        script = json.loads(self.request(f"_task=addressbook&_action=list&_source={source}&_gid={group}&_remote=1").text)["exec"]
+        rows = [json.loads(f"[{row}]")[3] for row in re.findall(r"this\.add_contact_row\((.*)\);", script)]
+        assert len({row["name"] for row in rows}) == len(rows), rows
+        return {row["name"]: row for row in rows}
+
+    def groups(self):
+        """Their ids by their names."""
+        return {group["name"]: group["id"] for group in (self.env("_task=addressbook").get("contactgroups") or {}).values()}
+
+    def signatures(self):
+        """Those of all identities, as a new message offers them: (address, text)."""
+        env = self.env(urllib.parse.urlsplit(self.request("_task=mail&_action=compose").headers["Location"]).query)
+        texts = env["signatures"] or {}
+        return sorted((identity["email"], texts.get(id, {}).get("text", "").removeprefix("-- \n")) for id, identity in env["identities"].items())
+
+    def responses(self):
+        return sorted(re.findall(r'<td class="name">(.*?)</td>', self.request("_task=settings&_action=responses").text))
+
+
+def logged_in(site, user, password=PASSWORD):
+    browser = Roundcube(site)
+    assert browser.log_in(user, password)
+    return browser
+
+
+def contact_form(name, address, **more):
+    return {"source": 0, "name": name, "email[]": address, "subtype_email[]": "home", **more}
+
+
+def add_contact(site, user, name, address):
+    """Through Roundcube at the public name."""
+    assert logged_in(site, user).save("addressbook", "save", **contact_form(name, address)) == {"confirmation"}
+
+
+def list_contacts(site, user):
+    """The addresses of the first 50 by their names, as Roundcube at the public name shows them."""
+    return {name: row["email"] for name, row in logged_in(site, user).contacts().items()}
+
 
 def refused_logins(site, user):
     """(protocol, address, failures of that address) for each in the frontend's log."""

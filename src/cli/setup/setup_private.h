@@ -214,7 +214,7 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 66];
+	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 82];
 	size_t count;
 };
 

@@ -8,6 +8,7 @@
 #include "password_hash.h"
 #include "setup_backends.h"
 #include "setup_logins.h"
+#include "site_programs.h"
 #include "site_roles.h"
 #include "users.h"
 
@@ -108,5 +109,5 @@ bool setup_make_accounts(struct setup *s, struct fault *why)
 		ok = provide_account(s, "users", SETUP_RELAY_ACCOUNT, is_old, why);
 	for (size_t i = 0; ok && i < s->servers.count; i++)
 		ok = provide_account(s, "daemons", s->servers.at[i], i < s->old_servers, why);
-	return ok && (s->roles == SETUP_ROLES_SHARED || provide_role_secrets(s, why));
+	return ok && webmail_provide_key(s, why) && (s->roles == SETUP_ROLES_SHARED || provide_role_secrets(s, why));
 }

@@ -319,6 +319,12 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 		preview_host(s, &h);
 		return true;
 	}
-	return call_before_install(s, &h, why) && install_host_files(s, &h, why) && start_host_units(s, &h, why) &&
-	       (s->awaits_nothing || await_host(s, &h, why));
+	if (!call_before_install(s, &h, why) || !install_host_files(s, &h, why) || !start_host_units(s, &h, why))
+		return false;
+	if (s->awaits_nothing)
+		return true;
+	if (!await_host(s, &h, why))
+		return false;
+	webmail_carry_over(s, &h.folder);
+	return true;
 }

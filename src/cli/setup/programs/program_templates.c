@@ -8,7 +8,7 @@
 extern const struct embedded_file setup_files[];
 
 /* NULL: NAME is no variable, so the text stays as it is. */
-static const char *template_variable(const struct setup *s, struct bytes name, const char *host)
+static const char *template_variable(struct setup *s, struct bytes name, const char *host)
 {
 	const struct {
 		const char *name, *value;
@@ -30,7 +30,7 @@ static const char *template_variable(const struct setup *s, struct bytes name, c
 		if (bytes_equal_str(name, variables[i].name))
 			return variables[i].value;
 	}
-	return NULL;
+	return webmail_variable(s, name, host);
 }
 
 const char *setup_template(struct setup *s, const char *name, const char *host, struct fault *why)

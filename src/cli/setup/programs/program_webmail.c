@@ -1,14 +1,19 @@
 /* program_webmail.c - what PHP and nginx need besides their files. */
 #include <glob.h>
 #include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "clock.h"
+#include "file.h"
 #include "site_programs.h"
 
 #define PHP_VARIABLE "@PHP@"
 #define PHP_FPM_PATH "/usr/sbin/php-fpm"
+#define WEBMAIL_KEY "webmail_key"
+#define WEBMAIL_PEER_PORT "2582"
+#define WEBMAIL_CARRIED_MARK INSTALLED_DIR "/.setup/webmail-carried"
 
 bool webmail_is_planned(const struct setup *s)
 {
@@ -85,4 +90,72 @@ bool webmail_prepare_nginx(struct setup *s, const struct site_program *p, struct
 	if (!setup_unit_is(s, "is-active", p->unit))
 		return await_web_ports(s, why);
 	return setup_unit_start(s, "reload", p->unit, why) && setup_unit_unmark(s, p->unit, why);
+}
+
+/* The users' settings are signed with the key, so a lost one must not be replaced unnoticed. */
+bool webmail_provide_key(struct setup *s, struct fault *why)
+{
+	bool is_in_use = false;
+	const char *key;
+
+	if (!webmail_is_planned(s))
+		return true;
+	for (size_t i = 0; i < s->frontends.count; i++)
+		is_in_use |= setup_exists(
+			arena_printf(&s->arena, "%s/hosts/%s/" WEBMAIL_KEY_FILE, s->dir, s->frontends.at[i]));
+	if (!setup_provide_password(s, WEBMAIL_KEY, is_in_use, why) ||
+	    (key = setup_password(s, WEBMAIL_KEY, why)) == NULL)
+		return false;
+	while (ascii_is_alnum((uint8_t)*key))
+		key++;
+	return *key == '\0' ||
+	       fault_set(why, FAULT_OPERATOR, "%s/passwords/" WEBMAIL_KEY " may have only letters and digits", s->dir);
+}
+
+/* The name by which a browser's cookie refers to the frontend at place I. It must not change while the host lives. */
+static const char *session_host_name(struct setup *s, size_t i)
+{
+	return arena_printf(&s->arena, "front%zu", i + 1);
+}
+
+const char *webmail_variable(struct setup *s, struct bytes name, const char *host)
+{
+	const char *own = "", *peers = "";
+
+	if (!bytes_starts(name, BYTES_LIT("WEBMAIL_")))
+		return NULL;
+	if (bytes_equal_str(name, "WEBMAIL_KEY"))
+		return setup_password(s, WEBMAIL_KEY, NULL); /* webmail_provide_key() has checked it */
+	if (bytes_equal_str(name, "WEBMAIL_PEER_PORT"))
+		return WEBMAIL_PEER_PORT;
+	if (bytes_equal_str(name, "WEBMAIL_PEER_SERVER"))
+		return s->frontends.count > 1 ? setup_template(s, "nginx-peers.settings", host, NULL) : "";
+	for (size_t i = 0; i < s->frontends.count; i++) {
+		if (strcmp(s->frontends.at[i], host) == 0)
+			own = session_host_name(s, i);
+		else
+			peers = arena_printf(&s->arena, "%s    %s %s:" WEBMAIL_PEER_PORT ";\n", peers,
+			                     session_host_name(s, i), setup_bracketed(s, s->frontends.at[i]));
+	}
+	return bytes_equal_str(name, "WEBMAIL_HOST") ? own : bytes_equal_str(name, "WEBMAIL_PEERS") ? peers : NULL;
+}
+
+/* After one success, root never again reads the database, which Roundcube's account can write. */
+void webmail_carry_over(struct setup *s, const struct setup_folder *f)
+{
+	const char *output;
+	struct fault why;
+
+	if (setup_folder_find(f, WEBMAIL_KEY_FILE) == NULL || setup_exists(WEBMAIL_CARRIED_MARK))
+		return;
+	output = setup_run(s,
+	                   SETUP_ARGS("php", WEBMAIL_PLUGIN_DIR "carry-over.php",
+	                              arena_printf(&s->arena, "/proc/%d/exe", (int)getpid())),
+	                   NULL, &why);
+	if (output != NULL && output[0] != '\0')
+		(void)printf("%s\n", output);
+	if (output == NULL || !file_replace(WEBMAIL_CARRIED_MARK, BYTES_NONE, 0600, &why))
+		(void)printf("warning: some of webmail's contacts and settings are still only on this host. They are "
+		             "carried over when their users log in here, or when you repeat this command. %s\n",
+		             why.what);
 }

@@ -65,6 +65,8 @@ bool programs_start(struct setup *s, const struct setup_folder *f, struct fault 
 #define WEBMAIL_PACKAGES "nginx php-fpm roundcube-sqlite3 roundcube-plugins"
 #define WEBMAIL_INSTALL "DEBIAN_FRONTEND=noninteractive apt-get install " WEBMAIL_PACKAGES
 #define WEBMAIL_FILE "nginx.settings" /* a host's folder has it if the plan has webmail */
+#define WEBMAIL_KEY_FILE "roundcube-key"
+#define WEBMAIL_PLUGIN_DIR "/var/lib/roundcube/plugins/roost/"
 
 /* TEXT, which is an executable, a unit or a path of a row, with this host's version of PHP in the place of @PHP@. */
 const char *program_local_name(struct setup *s, const char *text);
@@ -72,5 +74,12 @@ bool webmail_is_planned(const struct setup *s);
 /* Whether all of webmail is installed. Otherwise the frontend must not give up its ports. */
 bool webmail_check_packages(struct setup *s, struct fault *why);
 bool webmail_prepare_nginx(struct setup *s, const struct site_program *p, struct fault *why);
+/* Make the site's key for webmail if the plan has webmail and the key is missing. */
+bool webmail_provide_key(struct setup *s, struct fault *why);
+/* The value of the templates' variable NAME for HOST. NULL: it is none of webmail's. */
+const char *webmail_variable(struct setup *s, struct bytes name, const char *host);
+/* After F is installed and the host serves: move the data that an earlier release has left in Roundcube's database into
+ * Roost. A failure is a warning, and the next run tries again. */
+void webmail_carry_over(struct setup *s, const struct setup_folder *f);
 
 #endif

@@ -1,5 +1,8 @@
 <?php
-// From `roost setup --webmail`: what Roundcube needs to work with Roost, and has no setting for.
+// From `roost setup --webmail`: what Roundcube needs to work with Roost, and has no setting for. This file has the logins
+// and sessions, and data.php the contacts and settings.
+
+require_once __DIR__ . '/data.php';
 
 class roost extends rcube_plugin
 {
@@ -9,6 +12,7 @@ class roost extends rcube_plugin
 
     public function init()
     {
+        $this->add_hook('startup', [$this, 'claim_browser']);
         $this->add_hook('authenticate', [$this, 'limit_logins']);
         $this->add_hook('authenticate', [$this, 'add_ticket']);
         $this->add_hook('template_object_loginform', [$this, 'offer_second_factor']);
@@ -18,6 +22,24 @@ class roost extends rcube_plugin
         $this->add_hook('login_after', [$this, 'remember_address']);
         $this->add_hook('ready', [$this, 'check_new_address']);
         $this->add_hook('settings_actions', [$this, 'link_account_page']);
+        new roost_data($this);
+    }
+
+    // The cookie makes the other hosts forward the browser's requests to this one, unless its frontend is stopped. A request in
+    // the background that finds no session leaves the cookie alone, so the session's host gets a second chance.
+    public function claim_browser($args)
+    {
+        $host = $_SERVER['ROOST_HOST'] ?? null;
+        $is_page = empty($_REQUEST['_remote']) && empty($_REQUEST['_framed']);
+
+        if (isset($_SERVER['ROOST_IS_FORWARDED']) && !@stream_socket_client('tcp://' . roost_dav::ADDRESS, timeout: 1)) {
+            http_response_code(502);
+            exit;
+        }
+        if ($host !== null && $host !== ($_COOKIE['roost_host'] ?? null) && ($is_page || !empty($_SESSION['user_id']))) {
+            rcube_utils::setcookie('roost_host', $host);
+        }
+        return $args;
     }
 
     // The script is Roost's. It asks for a code or a passkey, and fills the field _roost_ticket.
@@ -98,14 +120,14 @@ class roost extends rcube_plugin
     }
 
     // Roundcube knows users only by name, and would give a deleted user's address book to the next user of that name. The
-    // id of the INBOX distinguishes them. The former user's data is kept under the name NAME#ID.
+    // id of the INBOX distinguishes them. The former user's rows are set aside under the name NAME#NUMBER.
     public function check_owner($args)
     {
         $rcmail = rcmail::get_instance();
         $inbox = $rcmail->get_storage()->conn->status('INBOX', ['MAILBOXID'])['MAILBOXID'][0] ?? null;
         $known = $rcmail->user->get_prefs()['roost_inbox'] ?? null;
 
-        if ($known !== null && $inbox !== $known && ($inbox === null || !$this->replace_user($known))) {
+        if ($known !== null && $inbox !== $known && ($inbox === null || !$this->replace_user())) {
             $rcmail->kill_session();
             return ['_task' => 'login'];
         }
@@ -115,14 +137,14 @@ class roost extends rcube_plugin
         return $args;
     }
 
-    private function replace_user($old_inbox)
+    private function replace_user()
     {
         $rcmail = rcmail::get_instance();
         $db = $rcmail->get_dbh();
         $old = $rcmail->user->data;
 
         $db->query('UPDATE ' . $db->table_name('users', true) . ' SET `username` = ? WHERE `user_id` = ?',
-            "{$old['username']}#$old_inbox", $old['user_id']);
+            "{$old['username']}#{$old['user_id']}", $old['user_id']);
         $user = $db->is_error() ? null : rcube_user::create($old['username'], $old['mail_host']);
         if ($user) {
             $rcmail->set_user($user);

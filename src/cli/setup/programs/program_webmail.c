@@ -112,12 +112,7 @@ bool webmail_provide_key(struct setup *s, struct fault *why)
 	       fault_set(why, FAULT_OPERATOR, "%s/passwords/" WEBMAIL_KEY " may have only letters and digits", s->dir);
 }
 
-/* The name by which a browser's cookie refers to the frontend at place I. It must not change while the host lives. */
-static const char *session_host_name(struct setup *s, size_t i)
-{
-	return arena_printf(&s->arena, "front%zu", i + 1);
-}
-
+/* A browser's cookie refers to a host by the name of its frontend, which never changes. */
 const char *webmail_variable(struct setup *s, struct bytes name, const char *host)
 {
 	const char *own = "", *peers = "";
@@ -132,10 +127,11 @@ const char *webmail_variable(struct setup *s, struct bytes name, const char *hos
 		return s->frontends.count > 1 ? setup_template(s, "nginx-peers.settings", host, NULL) : "";
 	for (size_t i = 0; i < s->frontends.count; i++) {
 		if (strcmp(s->frontends.at[i], host) == 0)
-			own = session_host_name(s, i);
+			own = setup_frontend_name(s, host);
 		else
 			peers = arena_printf(&s->arena, "%s    %s %s:" WEBMAIL_PEER_PORT ";\n", peers,
-			                     session_host_name(s, i), setup_bracketed(s, s->frontends.at[i]));
+			                     setup_frontend_name(s, s->frontends.at[i]),
+			                     setup_bracketed(s, s->frontends.at[i]));
 	}
 	return bytes_equal_str(name, "WEBMAIL_HOST") ? own : bytes_equal_str(name, "WEBMAIL_PEERS") ? peers : NULL;
 }

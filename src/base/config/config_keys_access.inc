@@ -227,7 +227,7 @@
 	{ "acme_challenge_dir", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD,
 	  "An ACME client's webroot, whose .well-known/acme-challenge is served at http_listen" },
 	{ "acme_peers", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,
-	  "Hosts to which the CA is redirected in turn for a challenge that this frontend does not have" },
+	  "Frontends that are asked by HTTP for a challenge that this one does not have, as HOST or HOST:PORT; at most 128 are used" },
 	{ "submission_server", "F", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD,
 	  "Host name of the MTA through which clients send mail, for their automatic set-up; empty: public_name" },
 	{ "public_ports", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,

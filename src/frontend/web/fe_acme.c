@@ -1,8 +1,8 @@
 /* fe_acme.c - serves the files with which an ACME client proves that it controls a name (HTTP-01, RFC 8555
  * section 8.3).
  *
- * Behind a shared name the CA may reach any frontend. One that lacks the file redirects to the first of `acme_peers`,
- * that one to the second, and so on. The query counts the steps, so the chain always ends. */
+ * Behind a shared name the CA may reach any frontend. One that lacks the file asks all of `acme_peers` for it
+ * concurrently, so it does not matter which of them are down. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -14,21 +14,24 @@
 #include "chars.h"
 #include "fe_web_pages.h"
 #include "file.h"
+#include "http_any.h"
 #include "http_url.h"
 #include "pool.h"
 
 #define CHALLENGE_PATH "/.well-known/acme-challenge/"
 #define MAX_TOKEN_LENGTH 128
 #define MAX_CHALLENGE_SIZE 1024
+#define ACME_PEER_TIMEOUT_MS 3000
+/* A request with this step is not passed on. Release 0.4.0 takes it as the end of its chain of redirects. */
+#define LAST_ACME_STEP "65535"
 
 struct challenge {
-	const struct config *config;
 	struct http_exchange *x; /* NULL: the client has left */
 	struct pool_job *job;
-	char *path;
-	int error; /* an errno, or 0 */
-	size_t size;
-	uint8_t content[MAX_CHALLENGE_SIZE];
+	char *path, *peer_path;
+	struct buffer peers; /* words */
+	int error;           /* an errno, or 0 */
+	struct buffer content;
 };
 
 static bool is_token(struct bytes text)
@@ -47,30 +50,21 @@ static void read_challenge(void *arg)
 		c->error = errno == ELOOP ? ENOENT : errno;
 	else if (!S_ISREG(file.st_mode) || file.st_size > MAX_CHALLENGE_SIZE)
 		c->error = ENOENT;
-	else if (file_pread(fd, c->content, (size_t)file.st_size, 0, c->path, NULL))
-		c->size = (size_t)file.st_size;
+	else if (file_pread(fd, buffer_reserve(&c->content, MAX_CHALLENGE_SIZE), (size_t)file.st_size, 0, c->path,
+	                    NULL))
+		c->content.n = (size_t)file.st_size;
 	else
 		c->error = EIO;
 	file_close(&fd);
 }
 
-static void redirect_to_next_peer(const struct config *config, struct http_exchange *x)
+/* On a pool thread. */
+static void fetch_challenge(void *arg)
 {
-	const struct http_request *r = http_request_of(x);
-	struct buffer url = { 0 };
-	struct bytes peer;
-	uint64_t step;
+	struct challenge *c = arg;
 
-	if (!bytes_to_u64(http_query_value(r->query, "step"), UINT16_MAX, &step))
-		step = 0;
-	if (!config_word(config, "acme_peers", (size_t)step, &peer)) {
-		http_respond_problem(x, 404, "There is no such challenge.");
-		return;
-	}
-	buffer_addf(&url, "http://%.*s%.*s?step=%u", BYTES_FMT(peer), BYTES_FMT(r->path), (unsigned)step + 1);
-	http_add_field(x, "Location", buffer_bytes(&url));
-	http_respond(x, 302, NULL, BYTES_NONE);
-	buffer_fini(&url);
+	if (http_get_any(buffer_bytes(&c->peers), c->peer_path, MAX_CHALLENGE_SIZE, ACME_PEER_TIMEOUT_MS, &c->content))
+		c->error = 0;
 }
 
 static void answer_challenge(void *arg)
@@ -78,13 +72,28 @@ static void answer_challenge(void *arg)
 	struct challenge *c = arg;
 
 	if (c->x != NULL && c->error == 0)
-		http_respond(c->x, 200, "text/plain", bytes_make(c->content, c->size));
+		http_respond(c->x, 200, "text/plain", buffer_bytes(&c->content));
 	else if (c->x != NULL && c->error == ENOENT)
-		redirect_to_next_peer(c->config, c->x);
+		http_respond_problem(c->x, 404, "There is no such challenge.");
 	else if (c->x != NULL) /* the ACME client shows this text to the operator */
 		http_respond_problem(c->x, 500, "The frontend cannot read acme_challenge_dir: %s.", strerror(c->error));
+	buffer_fini(&c->content);
+	buffer_fini(&c->peers);
+	free(c->peer_path);
 	free(c->path);
 	free(c);
+}
+
+/* Files are read in another pool, so frontends that ask each other cannot block each other. */
+static void ask_peers_if_missing(void *arg)
+{
+	struct challenge *c = arg;
+
+	if (c->x != NULL && c->error == ENOENT && c->peers.n > 0)
+		c->job = pool_run(http_loop(c->x), POOL_ARCHIVE, BYTES_LIT(CHALLENGE_PATH), fetch_challenge,
+		                  answer_challenge, c);
+	else
+		answer_challenge(c);
 }
 
 static void abandon_challenge(void *arg)
@@ -95,7 +104,7 @@ static void abandon_challenge(void *arg)
 	pool_cancel(c->job);
 }
 
-/* All requests count as one user of the pool, so that they cannot take over its threads. */
+/* All requests count as one user of the pools, so that they cannot take over their threads. */
 void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x)
 {
 	const struct http_request *r = http_request_of(x);
@@ -107,15 +116,20 @@ void fe_web_serve_acme_challenge(struct frontend *fe, struct http_exchange *x)
 		return;
 	if (!is_token(token)) {
 		http_respond_problem(x, 404, "There is no such challenge.");
-	} else if (dir == NULL) {
-		redirect_to_next_peer(fe->config, x);
-	} else {
-		c = must_calloc(1, sizeof(*c));
-		c->config = fe->config;
-		c->x = x;
+		return;
+	}
+	c = must_calloc(1, sizeof(*c));
+	c->x = x;
+	c->peer_path = must_printf(CHALLENGE_PATH "%.*s?step=" LAST_ACME_STEP, BYTES_FMT(token));
+	if (!bytes_equal_str(http_query_value(r->query, "step"), LAST_ACME_STEP))
+		buffer_add(&c->peers, config_words(fe->config, "acme_peers"));
+	http_on_abort(x, abandon_challenge, c);
+	if (dir != NULL) {
 		c->path = must_printf("%s" CHALLENGE_PATH "%.*s", dir, BYTES_FMT(token));
-		c->job = pool_run(http_loop(x), POOL_READ, BYTES_LIT(CHALLENGE_PATH), read_challenge, answer_challenge,
-		                  c);
-		http_on_abort(x, abandon_challenge, c);
+		c->job = pool_run(http_loop(x), POOL_READ, BYTES_LIT(CHALLENGE_PATH), read_challenge,
+		                  ask_peers_if_missing, c);
+	} else {
+		c->error = ENOENT;
+		ask_peers_if_missing(c);
 	}
 }

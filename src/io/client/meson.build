@@ -1,6 +1,7 @@
 layer_sources += files(
   'client_curl.c',
   'client_stream.c',
+  'http_any.c',
   'http_client.c',
   'imap_client.c',
   'rspamd_client.c',

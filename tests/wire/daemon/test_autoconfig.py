@@ -5,8 +5,8 @@ import json
 import os
 import plistlib
 import re
+import socket
 import urllib.parse
-import urllib.request
 import uuid
 from xml.etree import ElementTree
 
@@ -172,12 +172,12 @@ def test_challenges(m):
     for name in "", "missing", "large", "link", "pipe", "../../key.pem", "..%2f..%2fkey.pem", "x" * 300:
         assert fetch(m.front, CHALLENGES + name)[0] in (400, 404), name
 
-    for front in m.front, m.bare:
-        reload(front, acme_peers=f"127.0.0.1:{m.bare.http} 127.0.0.1:{m.front.http}")
-    follow = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
-    assert follow(f"http://127.0.0.1:{m.bare.http}{CHALLENGES}to-k_en1", timeout=20).read() == b"proof"
-    with pytest.raises(urllib.error.HTTPError, match="404"):
-        follow(f"http://127.0.0.1:{m.front.http}{CHALLENGES}missing", timeout=20)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        for front in m.front, m.bare:
+            reload(front, acme_peers=f"127.0.0.1:{silent.getsockname()[1]} 127.0.0.1:{m.bare.http} 127.0.0.1:{m.front.http}")
+        assert fetch(m.bare, CHALLENGES + "to-k_en1") == fetch(m.bare, CHALLENGES + "to-k_en1?step=1") == (200, b"proof")
+    for front, name in (m.front, "missing"), (m.bare, "large"), (m.bare, "to-k_en1?step=65535"):
+        assert fetch(front, CHALLENGES + name)[0] == 404
 
 
 @pytest.mark.smoke

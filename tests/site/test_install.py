@@ -31,7 +31,10 @@ def test_the_manual_leads_to_a_site_that_receives_and_sends(site):
         site.add_host(name, address)
     site.publish_host(internet.PUBLIC_NAME, site.hosts["front1"].address)
     *installation, status = steps("install.md")
-    printed = follow(site.hosts, installation)
+    follow(site.hosts, installation[:-1])
+    with pytest.raises(ConnectionRefusedError):  # Postfix would reject the site's mail
+        site.connect(internet.PUBLIC_NAME, 25)
+    printed = follow(site.hosts, installation[-1:])
     print(printed)
     assert printed.index("roost-mupdate: waits for other hosts") < printed.index("roost-frontend: ready") < printed.index("is running.")
     site.host = site.hosts["backenda1"]

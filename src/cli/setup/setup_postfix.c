@@ -552,7 +552,9 @@ static bool reload_postfix(struct setup *s, const struct postfix_plan *p, struct
 {
 	const char *action = p->is_running && !setup_unit_is_marked(s, "postfix") ? "reload-or-restart" : "restart";
 
-	return setup_unit_start(s, action, "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
+	/* A new host has it masked until now, because with Debian's settings it would reject the site's mail. */
+	return setup_run(s, SETUP_ARGS("systemctl", "unmask", "postfix"), NULL, why) != NULL &&
+	       setup_unit_start(s, action, "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
 	       await_postfix(s, why);
 }
 

@@ -152,6 +152,7 @@ class Host:
                 ["sh", "-ec", enter + 'exec "$@"', "sh", "systemd-nspawn", "--boot", "--register=no", "--keep-unit", "--resolv-conf=off",
                  "--link-journal=no", f"--machine={self.netns}", f"--hostname={self.name}", f"--network-namespace-path=/run/netns/{self.netns}",
                  "--system-call-filter=landlock_create_ruleset landlock_add_rule landlock_restrict_self",  # Debian 12 does not allow these by default
+                 "--capability=CAP_NET_ADMIN",  # for keepalived, in the host's own network namespace
                  "-D", self.root], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.init = int(wait_for(lambda: subprocess.run(["pgrep", "-xP", str(self.container.pid), "systemd"], capture_output=True).stdout, log.name))
         self.until("systemctl is-active multi-user.target")

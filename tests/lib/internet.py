@@ -35,8 +35,8 @@ OUTSIDE = "192.0.2.99"   # the DNS server, and the provider example.net
 STRANGER = "192.0.2.66"  # no domain allows it to send
 CLIENT = "192.0.2.77"    # the users' clients
 PUBLIC_NAME = "mail.example.org"
-PROGRAMS = """ca-certificates caddy curl dns-root-data etcd-server libsasl2-modules nginx opendkim php-fpm postfix postfix-mta-sts-resolver procps
-    redis-server roundcube roundcube-plugins roundcube-sqlite3 rspamd tzdata unbound""".split()
+PROGRAMS = """ca-certificates caddy certbot curl dns-root-data etcd-server keepalived libsasl2-modules nginx opendkim pebble php-fpm postfix
+    postfix-mta-sts-resolver procps redis-server roundcube roundcube-plugins roundcube-sqlite3 rspamd tzdata unbound""".split()
 # A host behaves as if these were not installed, until a test or setup starts them.
 STOPPED = "caddy etcd nginx opendkim php*-fpm rspamd".split()
 # Unbound answers for the addresses of documentation itself, unless it is told otherwise. It must not deny a name that a test has just added.

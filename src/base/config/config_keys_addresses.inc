@@ -34,6 +34,8 @@
 	  "System account that may look up private DKIM keys at socketmap_socket. Where it is set, `roost domain create` creates a key" },
 	{ "mx_hosts", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,
 	  "Names of the hosts that receive and send mail with their frontend's certificates, for `roost dns` and the MTA-STS policy; empty: public_name" },
+	{ "service_address", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,
+	  "The IPv4 and IPv6 address of public_name, if that moves between hosts; for `roost dns`" },
 	{ "spf_include", "F", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,
 	  "Domains whose SPF records name further hosts that send the site's mail, such as a smarthost's; for `roost dns`" },
 	{ "mta_sts", "F", CONFIG_CHOICE, "auto", 0, 0, "auto testing none", KEY_RELOAD,

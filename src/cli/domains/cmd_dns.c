@@ -78,6 +78,16 @@ static void collect_mx_host(void *arg, const struct mx_host *host)
 		dns_report_add(&c->report, NULL, &record);
 }
 
+static void collect_service_host(struct dns_command *c)
+{
+	const struct public_site *site = &c->site;
+	const struct bytes addresses = dns_service_addresses(site);
+
+	dns_report_note(&c->report, "%.*s needs %sthe service address, and no other: %.*s", BYTES_FMT(site->name),
+	                addresses.n == 0 ? "the public address that leads to " : "", BYTES_FMT(site->service_address));
+	dns_report_add_service_host(&c->report, site->name, addresses);
+}
+
 /* What concerns all domains. */
 static void collect_site(struct dns_command *c)
 {
@@ -88,11 +98,15 @@ static void collect_site(struct dns_command *c)
 	if (!can_be_target(site->name))
 		dns_report_note(&c->report,
 		                "The frontends have no host name in public_name, so these records assume mail.DOMAIN.");
+	else if (site->service_address.n > 0)
+		collect_service_host(c);
 	else if (site->mx_hosts.n > 0 && !words_have(site->mx_hosts, site->name))
 		dns_report_note(&c->report, "%.*s also needs an A or AAAA record for each frontend.",
 		                BYTES_FMT(site->name));
 	for (struct bytes rest = site->mx_hosts.n == 0 && can_be_target(site->name) ? site->name : site->mx_hosts;
 	     words_next(&rest, &host);) {
+		if (site->service_address.n > 0 && bytes_equal_nocase(host, site->name))
+			continue;
 		dns_report_note(&c->report, "%.*s also needs an A or AAAA record, and a PTR record for its address.",
 		                BYTES_FMT(host));
 		dns_report_add_host(&c->report, host, true);

@@ -218,11 +218,31 @@ static struct ip_address address_in(const char *value)
 	return address;
 }
 
-struct dns_verdict dns_check_addresses(struct dns_resolver *r, const char *host)
+static bool has_only_addresses(const struct dns_answer *answer, struct bytes needed)
+{
+	struct ip_network one;
+	struct bytes word;
+	size_t count = 0, found = 0;
+
+	for (; words_next(&needed, &word) && ip_network_parse(word, &one); count++) {
+		for (size_t i = 0; i < answer->count; i++) {
+			const struct ip_address address = address_in(answer->values[i]);
+
+			found += ip_network_has(&one, &address);
+		}
+	}
+	return found == count && answer->count == count;
+}
+
+struct dns_verdict dns_check_addresses(struct dns_resolver *r, const char *host, const char *needed)
 {
 	const struct dns_answer addresses = dns_lookup_addresses(r, arena_printf(&r->arena, "%s.", host));
 	bool has_loopback = false;
 
+	if (needed[0] != '\0')
+		return with_answer(r, &addresses,
+		                   right_if(has_only_addresses(&addresses, bytes_of(needed)),
+		                            "it must have the service address, and no other"));
 	for (size_t i = 0; i < addresses.count; i++) {
 		const struct ip_address address = address_in(addresses.values[i]);
 

@@ -17,8 +17,9 @@ struct dns_verdict {
 
 const char *dns_state_name(enum dns_state state);
 struct dns_verdict dns_check_record(struct dns_resolver *r, const struct dns_record *needed);
-/* Whether HOST, a name without a final dot, has an address that other sites can reach. */
-struct dns_verdict dns_check_addresses(struct dns_resolver *r, const char *host);
+/* Whether HOST, a name without a final dot, has an address that other sites can reach. Unless the words NEEDED are
+ * empty, it must have exactly these. */
+struct dns_verdict dns_check_addresses(struct dns_resolver *r, const char *host, const char *needed);
 /* Whether each address of HOST leads back to its name. */
 struct dns_verdict dns_check_reverse(struct dns_resolver *r, const char *host);
 /* The TXT records of NAME that begin with VERSION, such as "v=spf1". */

@@ -4,6 +4,7 @@
 #include <openssl/sha.h>
 #include <string.h>
 
+#include "ip_address.h"
 #include "words.h"
 
 #define MAX_TXT_STRING 255
@@ -72,6 +73,38 @@ static void add_spf_record(struct zone *z, const char *name, const char *mechani
 	                                    .value = arena_printf(z->arena, "v=spf1 %s ~all", mechanisms),
 	                                    .purpose = purpose,
 	                                    .hosts = hosts });
+}
+
+struct bytes dns_service_addresses(const struct public_site *site)
+{
+	struct bytes private = BYTES_LIT("10.0.0.0/8 100.64.0.0/10 172.16.0.0/12 192.168.0.0/16 fc00::/7"), word;
+	struct ip_network network;
+	struct ip_address address;
+
+	while (words_next(&private, &word) && ip_network_parse(word, &network)) {
+		for (struct bytes rest = site->service_address; words_next(&rest, &word);) {
+			if (!ip_address_parse(word, &address) || ip_network_has(&network, &address))
+				return BYTES_NONE;
+		}
+	}
+	return site->service_address;
+}
+
+static bool is_in_zone(const struct zone *z, const char *name)
+{
+	return bytes_ends(bytes_of(arena_printf(z->arena, ".%s", name)),
+	                  bytes_of(arena_printf(z->arena, ".%s", z->domain)));
+}
+
+static void add_address_records(struct zone *z)
+{
+	struct bytes rest = dns_service_addresses(z->site), address;
+
+	while (is_in_zone(z, z->host) && words_next(&rest, &address))
+		z->fn(z->arg, &(struct dns_record){ .name = z->host,
+		                                    .type = bytes_find(address, ':') < address.n ? "AAAA" : "A",
+		                                    .value = arena_str(z->arena, address),
+		                                    .purpose = "The service address, which moves between the hosts" });
 }
 
 static void add_host_records(struct zone *z)
@@ -197,6 +230,7 @@ void dns_records_list(struct arena *a, const struct dns_domain *d, dns_record_fn
 
 	z.domain = arena_printf(a, "%.*s.", BYTES_FMT(d->name));
 	z.host = arena_printf(a, "%.*s.", BYTES_FMT(d->site.name));
+	add_address_records(&z);
 	add_host_records(&z);
 	add_signing_records(&z, d);
 	add_policy_records(&z, d);

@@ -32,6 +32,8 @@ void dns_records_list(struct arena *a, const struct dns_domain *d, dns_record_fn
 /* The record that publishes KEY, and the one for DANE at HOST. */
 struct dns_record dns_record_of_key(struct arena *a, struct bytes domain, const struct dkim_key *key);
 struct dns_record dns_record_of_mx(struct arena *a, const struct mx_host *host);
+/* The site's service addresses, as words. Empty if one is private, because DNS then needs the provider's address. */
+struct bytes dns_service_addresses(const struct public_site *site);
 /* Append the value of RECORD as a zone file has it (RFC 1035 section 5.1). */
 void dns_record_write_value(const struct dns_record *record, struct buffer *to);
 

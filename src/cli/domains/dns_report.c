@@ -6,7 +6,7 @@
 
 #include "dns_check.h"
 
-/* A note has only a purpose, a domain without a key its cure there, and a host a name. */
+/* A note has only a purpose, a domain without a key its cure there, and a host a name and the addresses it needs. */
 struct dns_item {
 	struct dns_item *next;
 	const char *domain;
@@ -61,7 +61,16 @@ void dns_report_add_host(struct dns_report *r, struct bytes host, bool sends)
 		if (bytes_equal_nocase_str(host, i->record.name))
 			return;
 	}
-	append_dns_item(r, &r->hosts, (struct dns_item){ .record.name = arena_str(r->arena, host), .sends = sends });
+	append_dns_item(r, &r->hosts,
+	                (struct dns_item){ .record = { .name = arena_str(r->arena, host), .value = "" },
+	                                   .sends = sends });
+}
+
+void dns_report_add_service_host(struct dns_report *r, struct bytes host, struct bytes addresses)
+{
+	append_dns_item(r, &r->hosts,
+	                (struct dns_item){ .record = { .name = arena_str(r->arena, host),
+	                                               .value = arena_str(r->arena, addresses) } });
 }
 
 static void print_dns_records(const struct dns_items *list, const char *key, struct printer *out)
@@ -131,9 +140,9 @@ static void check_dns_host(struct dns_tally *t, const struct dns_item *host)
 	print_verdict(t, NULL,
 	              &(struct dns_record){ .name = name,
 	                                    .type = "A",
-	                                    .value = "",
+	                                    .value = host->record.value,
 	                                    .purpose = "The host's addresses, in A or AAAA records" },
-	              dns_check_addresses(&t->resolver, host->record.name));
+	              dns_check_addresses(&t->resolver, host->record.name, host->record.value));
 	if (host->sends)
 		print_verdict(t, NULL,
 		              &(struct dns_record){ .name = name,
@@ -149,10 +158,13 @@ static void announce_dns_records(struct dns_tally *t, const struct dns_items *li
 		dns_lookup_announce(&t->resolver, i->record.name, i->record.type);
 }
 
+/* Addresses are checked with their host. */
 static void check_dns_records(struct dns_tally *t, const struct dns_items *list)
 {
-	for (const struct dns_item *i = list->first; i != NULL; i = i->next)
-		print_verdict(t, i->domain, &i->record, dns_check_record(&t->resolver, &i->record));
+	for (const struct dns_item *i = list->first; i != NULL; i = i->next) {
+		if (strcmp(i->record.type, "A") != 0 && strcmp(i->record.type, "AAAA") != 0)
+			print_verdict(t, i->domain, &i->record, dns_check_record(&t->resolver, &i->record));
+	}
 }
 
 static void check_dns_report(struct dns_tally *t, const struct dns_report *r)

@@ -25,6 +25,8 @@ void dns_report_add(struct dns_report *r, const char *domain, const struct dns_r
 void dns_report_add_keyless(struct dns_report *r, const char *domain, bool exists);
 /* HOST needs an address, and reverse DNS if it SENDS mail. Only the first call for a host counts. */
 void dns_report_add_host(struct dns_report *r, struct bytes host, bool sends);
+/* HOST needs exactly the words ADDRESSES, or any if they are empty. It counts as a call of dns_report_add_host(). */
+void dns_report_add_service_host(struct dns_report *r, struct bytes host, struct bytes addresses);
 
 void dns_report_print(const struct dns_report *r, struct printer *out);
 /* Look everything up, print the outcome, and set the exit status. False with WHY: the configuration is wrong. */

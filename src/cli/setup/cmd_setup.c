@@ -8,6 +8,7 @@
 #include "setup_apply.h"
 #include "setup_backends.h"
 #include "setup_logins.h"
+#include "site_address.h"
 #include "site_roles.h"
 #include "site_setup.h"
 
@@ -98,7 +99,10 @@ static bool gather_plan(struct setup *s, const struct args *a, struct fault *why
 		s->alerts = "postmaster";
 	if (s->domain != NULL && s->old_hosts == 0 && !args_has(a, "--privileged-networks"))
 		setup_privileged_choose(s, !args_has(a, "--files-only"));
-	return setup_plan_settle(s, why);
+	return setup_plan_settle(s, why) &&
+	       (!args_has(a, "--service-address") || args_has(a, "--files-only") ||
+	        site_address_check_network(s, why)) &&
+	       site_address_store_hook(s, args_text(a, "--service-address-hook"), why);
 }
 
 static bool write_setup(struct setup *s, bool is_files_only, struct fault *why)
@@ -321,6 +325,12 @@ const struct cli_command roost_setup = {
 		          "the default of a new site, there is no second address. `none` turns alerts off." },
 		{ .name = "--alert-ping", .value = "URL", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Request this URL of a monitoring service every minute while the site serves. `none` ends that." },
+		{ .name = "--service-address", .value = "ADDRESS", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Let keepalived keep this address of the public name on a working host. Give an IPv4 address, an IPv6 "
+		          "address, or both with a comma. `none` ends that." },
+		{ .name = "--service-address-hook", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,
+		  .help = "Run this shell script on the host that gets the service address, for a provider that moves addresses "
+		          "by an API. `none` ends that." },
 		{ .name = "--smarthost", .value = "HOST[:PORT]", .flags = SETUP_VALUE | OPTION_ONCE,
 		  .help = "Send all outgoing mail through this server, with verified TLS. The default port is 587. `none` ends that." },
 		{ .name = "--smarthost-login", .value = "FILE", .flags = SETUP_VALUE | OPTION_ONCE,

@@ -4,10 +4,11 @@
 
 #include "setup_private.h"
 
-/* HOST's own name if the site has several frontends, and their names can all be in the public DNS. Otherwise the public
- * name. */
+/* Whether the site has several frontends or a service address, and the hosts' names can all be in the public DNS. */
+bool setup_has_mx_for_each(const struct setup *s);
+/* HOST's own name in that case, and otherwise the public name. */
 const char *setup_mx_name(const struct setup *s, const char *host);
-/* The lines `mx_hosts` and `acme_peers` of frontend.conf, as far as the site needs them. */
+/* The lines `mx_hosts`, `acme_peers` and `service_address` of frontend.conf, as far as the site needs them. */
 const char *setup_mx_setting(struct setup *s);
 
 #endif

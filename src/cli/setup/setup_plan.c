@@ -10,6 +10,7 @@
 #include "http_client.h"
 #include "net_address.h"
 #include "setup_logins.h"
+#include "site_address.h"
 #include "site_hosts.h"
 #include "site_roles.h"
 #include "typed_text.h"
@@ -233,7 +234,8 @@ bool setup_plan_takes(const char *kind)
 	return bytes_has_word(
 		BYTES_LIT(
 			"mupdate server frontend public-name writers domain user accounts backup smarthost spf-include web size-limit "
-			"revocations deleted-users privileged-networks roles logins backends alerts alert-ping removed"),
+			"revocations deleted-users privileged-networks roles logins backends alerts alert-ping removed "
+			"service-address"),
 		bytes_of(kind));
 }
 
@@ -256,6 +258,8 @@ bool setup_plan_add(struct setup *s, const char *kind, const char *value, struct
 		return site_backups_set(s, value, why);
 	if (strcmp(kind, "smarthost") == 0)
 		return site_smarthost_set(s, value, why);
+	if (strcmp(kind, "service-address") == 0)
+		return site_address_set(s, value, why);
 	if (strcmp(kind, "alerts") == 0)
 		return plan_alerts(s, text, why);
 	if (strcmp(kind, "alert-ping") == 0)
@@ -327,7 +331,7 @@ bool setup_plan_check(const struct setup *s, struct fault *why)
 			                 "the other hosts cannot connect to %s; give that host's name or address",
 			                 s->hosts.at[i]);
 	}
-	return true;
+	return site_address_check_plan(s, why);
 }
 
 static bool plan_line(struct setup *s, struct bytes line, struct fault *why)
@@ -400,6 +404,8 @@ bool setup_plan_write(struct setup *s, struct fault *why)
 		buffer_addf(&text, "alerts %s\n", s->alerts);
 	if (s->alert_ping != NULL)
 		buffer_addf(&text, "alert-ping %s\n", s->alert_ping);
+	if (s->service_address != NULL)
+		buffer_addf(&text, "service-address %s\n", s->service_address);
 	if (s->smarthost != NULL)
 		buffer_addf(&text, "smarthost %s\n", s->smarthost);
 	for (size_t i = 0; i < s->spf_includes.count; i++)

@@ -95,6 +95,7 @@ struct setup {
 	const char *alert_ping;        /* a URL; NULL: none */
 	const char *smarthost;         /* as Postfix writes it; NULL: there is none */
 	const char *smarthost_login;   /* the file that this run was given; NULL: none */
+	const char *service_address;   /* one address, or that of IPv4, a space and that of IPv6; NULL: there is none */
 	struct setup_list spf_includes;
 	const char *privileged_networks; /* besides the hosts, each after a space; NULL: logins are not restricted */
 	size_t old_hosts, old_frontends, old_servers; /* how many of each an earlier run has had */
@@ -214,7 +215,7 @@ struct setup_folder {
 	const char *path;
 	bool has_group; /* the daemons read by GROUP; otherwise secrets are for the owner alone */
 	gid_t group;
-	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 82];
+	struct setup_file files[2 * SETUP_HOST_MEMBERS_MAX + 88];
 	size_t count;
 };
 

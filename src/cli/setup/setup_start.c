@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "site_address.h"
 #include "site_programs.h"
 #include "site_roles.h"
 #include "site_setup.h"
@@ -100,7 +101,7 @@ static bool examine_host(struct setup *s, struct host_start *h, const char *from
 	struct installed_file *c;
 
 	if ((setup_exists(arena_printf(&s->arena, "%s/" WEBMAIL_FILE, from)) && !webmail_check_packages(s, why)) ||
-	    !setup_install_prepare(s, from, &h->folder, &c, &h->missing, why))
+	    !site_address_check_host(s, from, why) || !setup_install_prepare(s, from, &h->folder, &c, &h->missing, why))
 		return false;
 	for (; c != NULL; c = c->next, file++) {
 		if (strcmp(c->role, "admin") != 0 && !add_host_daemon(s, h, c, file, why))
@@ -319,7 +320,10 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 		preview_host(s, &h);
 		return true;
 	}
-	if (!call_before_install(s, &h, why) || !install_host_files(s, &h, why) || !start_host_units(s, &h, why))
+	if (!call_before_install(s, &h, why) || !install_host_files(s, &h, why) || !site_address_retire(s, &h.folder, why))
+		return false;
+	site_public_install(s, &h.folder);
+	if (!start_host_units(s, &h, why) || !site_public_schedule(s, &h.folder, why))
 		return false;
 	if (s->awaits_nothing)
 		return true;

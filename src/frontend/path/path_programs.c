@@ -164,6 +164,19 @@ static void check_web_page(struct path_check *c)
 	free(request);
 }
 
+/* `roost setup watch-address` sends one line. */
+static void check_service_address(struct path_check *c)
+{
+	struct client_stream *s = open_program(c, "http");
+	struct bytes line;
+
+	if (s == NULL || !client_stream_peek(s, &line, NULL))
+		fail_check(c, "keepalived or roost-address does not run");
+	else if (!bytes_equal_str(bytes_trim(line), "ok"))
+		(void)snprintf(c->why, sizeof(c->why), "%.*s", BYTES_FMT(bytes_trim(line)));
+	client_stream_free(&s);
+}
+
 static const struct path_program path_programs[] = {
 	{ "smtp", "Postfix", check_smtp, .way = PATH_INCOMING, .waits_on = { "rspamd" } },
 	{ "site-smtp", "Postfix", check_smtp, .way = PATH_OUTGOING, .waits_on = { "rspamd" } },
@@ -177,6 +190,7 @@ static const struct path_program path_programs[] = {
 	{ "mta-sts", "The MTA-STS resolver", check_mta_sts, .carries_probes = false },
 	{ "nginx", "nginx", check_web_page, .carries_probes = false },
 	{ "php", "PHP", check_web_page, .waits_on = { "nginx" } },
+	{ "service-address", "The service address", check_service_address, .carries_probes = false },
 };
 
 const struct path_program *path_program_find(struct bytes name)

@@ -25,6 +25,8 @@ static const struct path_effect {
 	  "Check that the frontend has policy_listen as `roost setup` writes it, and then restart the frontend." },
 	{ "dns", HEALTH_WARNING, "Names of other sites cannot be resolved securely",
 	  "Check the clock there, that the firewall lets DNS out, and `journalctl -u unbound`." },
+	{ "service-address", HEALTH_CRITICAL, "The service address cannot be held",
+	  "Read `journalctl -u keepalived -u roost-address` there." },
 	{ "incoming", HEALTH_CRITICAL, "Incoming mail does not pass",
 	  "Run `postfix check` there, and read `journalctl -u 'postfix*' -u rspamd`." },
 	{ "outgoing", HEALTH_CRITICAL, "Outgoing mail does not pass",

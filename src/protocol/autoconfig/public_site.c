@@ -64,6 +64,7 @@ struct public_site public_site_of(const struct config *c)
 	struct public_site site = { .name = bytes_of(config_string(c, "public_name")),
 		                    .submission_server = bytes_of(config_string(c, "submission_server")),
 		                    .mx_hosts = config_words(c, "mx_hosts"),
+		                    .service_address = config_words(c, "service_address"),
 		                    .spf_includes = config_words(c, "spf_include"),
 		                    .mta_sts = bytes_of(config_string(c, "mta_sts")),
 		                    .has_signer = config_is_set(c, "dkim_signer"),
@@ -144,6 +145,11 @@ bool public_site_check_config(const struct config *c, struct fault *why)
 			                    "submission, submissions, sieve, http and https",
 			                    BYTES_FMT(word));
 	}
+	for (size_t i = 0; config_word(c, "service_address", i, &word); i++) {
+		if (!public_host_is_address(word))
+			return config_fault(c, "service_address", why, "\"%.*s\" is not an IP address",
+			                    BYTES_FMT(word));
+	}
 	return check_host_key(c, "public_name", why) && check_host_key(c, "submission_server", why) &&
 	       check_names_key(c, "mx_hosts", PUBLIC_MAX_MX_HOSTS, why) &&
 	       check_names_key(c, "spf_include", MAX_SPF_INCLUDES, why);
@@ -156,6 +162,8 @@ void public_site_json(const struct public_site *site, struct buffer *to)
 	json_key_string(to, "name", site->name);
 	json_key_string(to, "submission_server", site->submission_server);
 	json_key_string(to, "mx_hosts", site->mx_hosts);
+	if (site->service_address.n > 0)
+		json_key_string(to, "service_address", site->service_address);
 	json_key_string(to, "spf_include", site->spf_includes);
 	json_key_string(to, "mta_sts", site->mta_sts);
 	json_key_bool(to, "signer", site->has_signer);

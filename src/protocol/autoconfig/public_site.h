@@ -30,6 +30,7 @@ struct public_site {
 	struct bytes submission_server;       /* empty: NAME */
 	unsigned ports[PUBLIC_SERVICE_COUNT]; /* 0: not offered */
 	struct bytes mx_hosts;                /* words; empty: NAME, with an MTA of which nothing is known */
+	struct bytes service_address;         /* words: the addresses of NAME; empty: they are not known */
 	struct bytes spf_includes;            /* words */
 	struct bytes mta_sts;                 /* as the key; empty for a frontend that serves no policy */
 	bool has_signer;                      /* the caller clears it if the account `dkim_signer` does not exist */

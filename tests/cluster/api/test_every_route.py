@@ -231,7 +231,7 @@ LOCAL = {
     "It is a daemon, or starts some": "backend, frontend, login, mupdate, mupdate etcd, demo, queue serve, host serve",
     "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
-    "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, user add, user del, archive new-key",
+    "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, setup watch-address, user add, user del, archive new-key",
     "It works with the plan that only root can read": "host list, host add, host replace, host rename, host remove, host maintenance, host alone",
     "It is a step of a restore, during which the API may have old accounts": "server trust",
     "It needs the key and the credentials of this host's member": "archive init, archive drop-holds, test-alert",

@@ -1,4 +1,7 @@
 layer_sources += files(
+  'address_keepalived.c',
+  'address_probes.c',
+  'address_watch.c',
   'program_checks.c',
   'program_start.c',
   'program_table.c',
@@ -14,6 +17,8 @@ setup_files = files(
   'files/nginx.settings',
   'files/php-pool.settings',
   'files/frontend.unit',
+  'files/keepalived-unit.conf',
+  'files/keepalived.settings',
   'files/mta-sts.settings',
   'files/mupdate.unit',
   'files/postfix-relay.settings',

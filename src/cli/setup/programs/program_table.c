@@ -1,5 +1,5 @@
 /* program_table.c - one row for each program that setup configures beside Postfix. */
-#include "site_programs.h"
+#include "site_address.h"
 
 #define RSPAMD_DIR "/etc/rspamd/"
 #define RSPAMD_TMPFILES "/etc/tmpfiles.d/roost-filter.conf"
@@ -94,6 +94,14 @@ const struct site_program site_programs[] = {
 	                         { "nginx-proxy.settings", "/etc/nginx/snippets/roost-proxy.conf", NULL }),
 	  .is_planned = webmail_is_planned, .prepare = webmail_prepare_nginx, .address = SETUP_WEBMAIL_STATUS,
 	  .check = "nginx " SETUP_WEBMAIL_STATUS "/" },
+	{ .name = "keepalived", .executable = "keepalived", .packages = "keepalived", .unit = "keepalived",
+	  .loss = "This host cannot hold the service address.",
+	  .files = PROGRAM_FILES({ ADDRESS_SETTINGS_FILE, ADDRESS_SETTINGS_PATH, NULL },
+	                         { ADDRESS_HOOK_FILE, ADDRESS_HOOK_PATH, "root" },
+	                         { "keepalived.settings", ADDRESS_KEEPALIVED_PATH, NULL },
+	                         { "keepalived-unit.conf", ADDRESS_DROP_IN_PATH, NULL }),
+	  .is_planned = site_address_is_planned, .file_text = site_address_file_text, .prepare = site_address_prepare,
+	  .address = ADDRESS_REPORT_LISTEN, .check = "service-address " ADDRESS_REPORT_LISTEN },
 	{ 0 },
 };
 /* clang-format on */

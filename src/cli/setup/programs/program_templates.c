@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "embedded.h"
+#include "file.h"
 #include "setup_mx.h"
 #include "site_programs.h"
 
@@ -57,15 +58,23 @@ const char *setup_template(struct setup *s, const char *name, const char *host, 
 	return arena_adopt_str(&s->arena, &text);
 }
 
+/* The folder may still have the file of a program that has left the plan. */
+static bool add_program_file(struct setup *s, struct setup_folder *f, const struct site_program *p, const char *name,
+                             const char *host, struct fault *why)
+{
+	const char *text;
+
+	if (p->is_planned != NULL && !p->is_planned(s))
+		return !file_exists_in(f->path, name) || file_remove_in(f->path, name, why);
+	text = (p->file_text != NULL ? p->file_text : setup_template)(s, name, host, why);
+	return text != NULL && setup_folder_add(f, name, bytes_of(text), why);
+}
+
 bool programs_add_files(struct setup *s, struct setup_folder *f, const char *host, struct fault *why)
 {
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
-		if (p->is_planned != NULL && !p->is_planned(s))
-			continue;
 		for (const struct program_file *file = p->files; file->name != NULL; file++) {
-			const char *text = setup_template(s, file->name, host, why);
-
-			if (text == NULL || !setup_folder_add(f, file->name, bytes_of(text), why))
+			if (!add_program_file(s, f, p, file->name, host, why))
 				return false;
 		}
 	}

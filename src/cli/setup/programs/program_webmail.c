@@ -1,13 +1,12 @@
 /* program_webmail.c - what PHP and nginx need besides their files. */
 #include <glob.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "clock.h"
 #include "file.h"
 #include "site_programs.h"
+#include "site_setup.h"
 
 #define PHP_VARIABLE "@PHP@"
 #define PHP_FPM_PATH "/usr/sbin/php-fpm"
@@ -55,17 +54,7 @@ bool webmail_check_packages(struct setup *s, struct fault *why)
 /* Public certificates may be older than webmail. */
 static bool write_certificate_servers(struct setup *s, struct fault *why)
 {
-	char program[PATH_MAX] = "";
-
-	if (!setup_exists(SETUP_PUBLIC_DIR))
-		return true;
-	if (readlink("/proc/self/exe", program, sizeof(program) - 1) <= 0)
-		return fault_set(why, FAULT_OPERATOR, "cannot find deploy-certificate, because /proc is not mounted");
-	program[bytes_rfind(bytes_of(program), '/')] = '\0';
-	return setup_run(s,
-	                 SETUP_ARGS("bash", arena_printf(&s->arena, "%s/../share/roost/deploy-certificate", program),
-	                            "--nginx"),
-	                 NULL, why) != NULL;
+	return !setup_exists(SETUP_PUBLIC_DIR) || site_public_run(s, "--nginx", why) != NULL;
 }
 
 /* A frontend that has just been replaced keeps its ports until it drains. */

@@ -22,6 +22,8 @@ struct site_program {
 	const struct program_file *files; /* ended by one without a name */
 	/* Whether the plan has the program. NULL: every site has. */
 	bool (*is_planned)(const struct setup *s);
+	/* The content of the file NAME for HOST. NULL: all files are templates. */
+	const char *(*file_text)(struct setup *s, const char *name, const char *host, struct fault *why);
 	/* Runs after the files are installed, and before the unit starts. May be NULL. */
 	bool (*prepare)(struct setup *s, const struct site_program *p, struct fault *why);
 	const char *address; /* that accepts connections once it has started; NULL: the state of the unit shows that */

@@ -78,6 +78,15 @@ bool site_needs_upgrade(struct setup *s);
 /* Ask the person at the terminal whether to continue. Without a terminal, the answer is yes. */
 bool site_preview_confirm(struct fault *why);
 
+/* site_public.c. F is the installed folder, and nothing is done unless it has Postfix's settings. */
+
+/* Run deploy-certificate with OPTION, and return its output. */
+const char *site_public_run(struct setup *s, const char *option, struct fault *why);
+/* Before the daemons start: exchange public certificates with the setup directory. A failure is printed. */
+void site_public_install(struct setup *s, const struct setup_folder *f);
+/* After they have started: let this host obtain and renew its own, in the background. */
+bool site_public_schedule(struct setup *s, const struct setup_folder *f, struct fault *why);
+
 /* site_smarthost.c */
 
 /* Take HOST[:PORT] or "none". */

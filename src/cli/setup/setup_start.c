@@ -320,7 +320,8 @@ bool setup_start(struct setup *s, const char *from, struct fault *why)
 		preview_host(s, &h);
 		return true;
 	}
-	if (!call_before_install(s, &h, why) || !install_host_files(s, &h, why) || !site_address_retire(s, &h.folder, why))
+	if (!call_before_install(s, &h, why) || !install_host_files(s, &h, why) ||
+	    !site_address_retire(s, &h.folder, why))
 		return false;
 	site_public_install(s, &h.folder);
 	if (!start_host_units(s, &h, why) || !site_public_schedule(s, &h.folder, why))

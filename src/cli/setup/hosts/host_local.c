@@ -6,6 +6,7 @@
 
 #include "clock.h"
 #include "file.h"
+#include "site_address.h"
 #include "site_hosts.h"
 #include "site_programs.h"
 
@@ -127,7 +128,7 @@ static struct setup_list serving_units(struct setup *s)
 	struct setup_list units = { 0 };
 	struct installed_file *c = NULL;
 
-	if (setup_exists(HOST_STATE_DIR "/keepalived.settings"))
+	if (setup_exists(ADDRESS_SETTINGS_PATH))
 		units.at[units.count++] = "keepalived";
 	if (setup_exists(HOST_STATE_DIR "/" WEBMAIL_FILE))
 		units.at[units.count++] = "nginx";
@@ -206,5 +207,6 @@ bool host_retire(struct setup *s, struct fault *why)
 	return stop_directory(s, why) && set_aside(s, MUPDATE_DATA_DIR, why) &&
 	       stop_host_unit(s, "disable", "roost-queue", why) &&
 	       stop_host_unit(s, "disable", "roost-renew.timer", why) &&
+	       stop_host_unit(s, "disable", "roost-certificates.timer", why) &&
 	       setup_run(s, SETUP_ARGS("systemctl", "disable", HOST_SERVICE), NULL, why) != NULL;
 }

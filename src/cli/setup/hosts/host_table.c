@@ -159,6 +159,7 @@ json_t *host_summary(struct setup *s)
 			place++;
 		(void)json_array_insert_new(hosts, place, entry);
 	}
+	registry_set_text(summary, "service_address", bytes_of(s->service_address));
 	registry_set_number(summary, "removed_daemons", s->removed.count);
 	(void)json_object_update(summary, json_object_get(s->host_table, "moved"));
 	return setup_keep_json(s, summary);

@@ -81,21 +81,36 @@ bool site_backups_choose(struct setup *s, const char *value, struct fault *why)
 	return ok;
 }
 
-/* The installed key comes first, because the operator may have made or rotated it. On a host that follows the
- * plan, it may be older than the plan's. */
+/* Whether the key file at PATH has replaced the newest key of KEYS by a later one. */
+static bool has_later_key(const char *path, struct keyring *keys)
+{
+	const uint8_t salt[SEAL_SALT_SIZE] = { 0 };
+	struct fault ignored;
+	struct keyring *other = keyring_open(path, false, &ignored);
+	const bool has = other != NULL && keyring_newest(other) != keyring_newest(keys) &&
+	                 keyring_derive(other, keyring_newest(keys), "", salt, &(struct seal_key){ 0 }, &ignored);
+
+	keyring_close(&other);
+	return has;
+}
+
+/* The installed key comes first, because the operator may have made or rotated it. But this host may also have missed
+ * a rotation on another one. */
 static bool provide_backup_key(struct setup *s, struct fault *why)
 {
 	const char *path = backup_secret_path(s, SITE_KEY_FILE);
 	struct keyring *keys;
 	struct bytes text;
+	bool is_outdated;
 
-	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY) || (s->follows && setup_exists(path)))
+	if (!s->starts_hosts || !setup_exists(INSTALLED_KEY))
 		return setup_exists(path) ||
 		       setup_run(s, SETUP_ARGS("roost", "archive", "new-key", path), NULL, why) != NULL;
 	if ((keys = keyring_open(INSTALLED_KEY, false, why)) == NULL)
 		return false;
+	is_outdated = has_later_key(path, keys);
 	keyring_close(&keys);
-	return setup_read(s, INSTALLED_KEY, &text, why) && file_replace(path, text, 0600, why);
+	return is_outdated || (setup_read(s, INSTALLED_KEY, &text, why) && file_replace(path, text, 0600, why));
 }
 
 /* It would protect nothing while all daemons share an account, and earlier releases do not know the setting. */
@@ -106,7 +121,7 @@ static bool provide_recovery_key(struct setup *s, struct fault *why)
 
 	if (s->roles == SETUP_ROLES_SHARED)
 		return true;
-	if (!setup_exists(path)) {
+	if (!s->follows && !setup_exists(path)) {
 		if (setup_run(s, SETUP_ARGS("roost", "archive", "new-key", path), NULL, why) == NULL)
 			return false;
 		if (s->old_hosts > 0)
@@ -123,6 +138,8 @@ static bool provide_recovery_key(struct setup *s, struct fault *why)
 
 bool site_backups_write(struct setup *s, struct fault *why)
 {
+	if (s->follows) /* the files have come with the plan */
+		return !s->has_encrypted_backups || provide_recovery_key(s, why);
 	return !s->has_encrypted_backups ||
 	       (provide_backup_key(s, why) && provide_recovery_key(s, why) &&
 	        (s->backup_storage == NULL ||

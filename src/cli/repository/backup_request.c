@@ -171,6 +171,8 @@ static bool save_own_files(const struct config *c, uint64_t round, bool needs_kn
 	struct storage_standing standing;
 	struct repository r = { 0 };
 	const bool ok = registry_remote_once(c, backup_cluster_identify, &id, why) &&
+	                (id.site[0] != '\0' ||
+	                 fault_set(why, FAULT_TRANSIENT, "the cluster has no id yet; wait until it has a master")) &&
 	                (!needs_known || id.repository[0] != '\0' ||
 	                 fault_set(why, FAULT_CLIENT, "there is no backup yet")) &&
 	                backup_holding_open(&r, c, id.site, id.repository, why) &&

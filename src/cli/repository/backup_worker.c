@@ -143,6 +143,7 @@ static bool back_up_server(struct repository *r, const json_t *job, json_t *outc
 		                      .server = repository_name(json_get_text(job, "server"), &r->arena),
 		                      .is_full = json_get_flag(job, "is_full"),
 		                      .verifies_all = json_get_flag(job, "verifies_all"),
+		                      .lacks_history = json_get_flag(job, "lacks_history"),
 		                      .last_serial = json_get_number(job, "last_serial"),
 		                      .cutoff = json_get_number(job, "cutoff"),
 		                      .point = { .is_undated = json_get_flag(job, "is_undated") } };

@@ -282,6 +282,20 @@ static agent_update_fn *step_as_holder(struct registry_txn *t, uint64_t now)
 	return update;
 }
 
+/* A member that is no holder does not know which of them shares its directory. */
+static bool may_own_copy_be_incomplete(const json_t *copies)
+{
+	const bool is_holder = backup_is_holder(agent.role->config);
+	struct backup_holder h;
+
+	for (struct bytes rest = copy_holders(); backup_holders_next(&rest, &h);) {
+		if ((!is_holder || is_own_member(h.name)) &&
+		    !backup_copy_is_complete(copies, copy_holders(), h.name, true, &(struct fault){ 0 }))
+			return true;
+	}
+	return is_holder && !agent.has_reported_start;
+}
+
 static void start_run_job(struct registry_txn *t, const json_t *run)
 {
 	json_t *job = json_deep_copy(run), *copies = backup_copies_read(t);
@@ -289,6 +303,7 @@ static void start_run_job(struct registry_txn *t, const json_t *run)
 	set_expiry_cutoff(job);
 	registry_set_number(job, "last_serial",
 	                    backup_copies_last_serial(copies, copy_holders(), json_get_text(run, "server")));
+	registry_set_flag(job, "lacks_history", may_own_copy_be_incomplete(copies));
 	json_decref(copies);
 	registry_set_flag(job, "is_undated", !time_is_trusted());
 	registry_set_flag(job, "verifies_all",

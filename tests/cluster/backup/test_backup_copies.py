@@ -7,6 +7,7 @@ import re
 import shutil
 import urllib.error
 import urllib.request
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -59,6 +60,10 @@ class TwoCopies(Site):
         self.kill(holder)
         wait_for(lambda: self.master("backenda") == other, "the other member is the master")
         return other
+
+    def revive_alone(self, holder):
+        self.revive(holder)
+        wait_for(lambda: self.master("backenda") == holder, "it is the master again")
 
     def bring_back(self, holder):
         self.revive(holder)
@@ -154,6 +159,46 @@ def test_expired_backups_leave_both_copies_and_do_not_return(site):
     site.run("backup")
     assert site.objects("backenda1") == site.objects("backenda2")
     assert len(site.serials("backenda2")) == 3 and old.isdisjoint(site.objects("backenda2"))
+
+
+def test_a_copy_that_lacks_old_backups_keeps_the_hold_on_the_archive(site):
+    def held_since():
+        hold, = (hold for hold in site.archive.glob("holds/*/*") if hold.stem != of_first_copy)
+        return int(hold.suffix[1:])
+
+    of_first_copy, = (stem for stem, servers in Counter(hold.stem for hold in site.archive.glob("holds/*/*")).items() if servers == 2)
+    site.lose("backenda1")
+    site.run_elsewhere("backup")
+    before = held_since()
+    site.kill("backenda2")
+    for point in sorted(site.copies["backenda2"].glob("points/backenda/0*"))[:-1]:
+        point.unlink()
+    site.revive_alone("backenda2")
+    past_second()
+    site.run_elsewhere("backup")
+    assert held_since() <= before
+    site.bring_back("backenda1")
+    site.wait_equal()
+    site.run_elsewhere("backup")
+    assert held_since() > before
+
+
+def test_the_last_holder_continues_with_its_copy(site):
+    serials = site.serials("backenda2")
+    site.lose("backenda1")
+    site.kill("backenda2")
+    config = Path(site.dir, "backenda2.conf")
+    of_two = config.read_text()
+    config.write_text(re.sub(r"(?m)^backup_(holders|member): .*\n", "", of_two) + "backup_member: backenda2\n")
+    site.revive_alone("backenda2")
+    site.run_elsewhere("backup")
+    assert site.serials("backenda2") == [*serials, serials[-1] + 1]
+    assert "the restored mail matches" in site.run("backup", "--test", site.copies["backenda2"], "--server", "backenda")
+    site.kill("backenda2")
+    config.write_text(of_two)
+    site.revive_alone("backenda2")
+    site.bring_back("backenda1")
+    site.wait_equal()
 
 
 def test_the_second_copy_restores_the_cluster_and_refills_the_first(site):

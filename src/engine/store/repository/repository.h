@@ -127,6 +127,7 @@ struct repository_run {
 	const char *server;      /* in lower case */
 	bool is_full;            /* rely on nothing that is stored */
 	bool verifies_all;       /* read all that it relies on, whatever backup_verify_budget allows */
+	bool lacks_history;      /* another copy may have older points, so the hold on the archive must stay */
 	uint64_t last_serial;    /* the highest that another copy may have; if this one lacks it, the run is full */
 	uint64_t cutoff;         /* only points up to this time may count as older than backup_keep_s */
 

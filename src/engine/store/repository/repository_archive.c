@@ -35,9 +35,20 @@ static bool check_archive_present(const struct repository_run *run, struct fault
 	return ok;
 }
 
-bool repository_hold_archive(struct repository_run *run, const struct backup_points *points, struct fault *why)
+/* Copies with the same backup_url share a hold. */
+static bool place_hold(const struct repository_run *run, int64_t time, struct fault *why)
 {
 	const struct repository *r = run->repository;
+	const char *server = config_string(r->config, "servername");
+	int64_t oldest = INT64_MAX;
+
+	return check_archive_present(run, why) &&
+	       (!run->lacks_history || archive_oldest_hold(run->archive, server, &oldest, why)) &&
+	       archive_hold(run->archive, server, r->url, oldest < time ? oldest : time, why);
+}
+
+bool repository_hold_archive(struct repository_run *run, const struct backup_points *points, struct fault *why)
+{
 	uint64_t time = (uint64_t)clock_wall_s();
 
 	for (size_t i = 0; i < points->count; i++) {
@@ -45,9 +56,7 @@ bool repository_hold_archive(struct repository_run *run, const struct backup_poi
 			time = points->at[i].time;
 	}
 	/* A point's time is taken just after its state. */
-	if (run->archive == NULL ||
-	    (check_archive_present(run, why) &&
-	     archive_hold(run->archive, config_string(r->config, "servername"), r->url, (int64_t)time - 1, why)))
+	if (run->archive == NULL || place_hold(run, (int64_t)time - 1, why))
 		return true;
 	/* New mail is backed up even while the archive is down. */
 	run->damage = *why;

@@ -38,7 +38,7 @@ void site_public_install(struct setup *s, const struct setup_folder *f)
 	if (setup_folder_find(f, SETUP_POSTFIX_FILE) == NULL ||
 	    !(setup_exists(SETUP_PUBLIC_DIR) || has_stored_file(s, "*.public")))
 		return;
-	if ((printed = site_public_run(s, "--sync", &why)) == NULL)
+	if ((printed = site_public_run(s, s->follows ? "--adopt" : "--sync", &why)) == NULL)
 		(void)printf("warning: this host may lack the site's public certificates: %s\n", why.what);
 	else if (printed[0] != '\0')
 		(void)printf("%s\n", printed);

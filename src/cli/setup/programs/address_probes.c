@@ -51,7 +51,7 @@ static void resolve_address_peer(struct address_round *r, struct address_peer *p
 	}
 }
 
-void address_find_peers(struct address_round *r, bool waits)
+void address_find_peers(struct address_round *r)
 {
 	struct bytes rest = site_address_setting(r->settings, "hosts"), name;
 
@@ -61,6 +61,7 @@ void address_find_peers(struct address_round *r, bool waits)
 			.name = arena_str(&r->s->arena, name),
 			.is_frontend = words_have(site_address_setting(r->settings, "frontends"), name),
 			.is_mupdate = words_have(site_address_setting(r->settings, "mupdates"), name),
+			.is_in_maintenance = words_have(site_address_setting(r->settings, "maintenance"), name),
 		};
 
 		if (strcmp(p.name, r->host) == 0)
@@ -70,7 +71,7 @@ void address_find_peers(struct address_round *r, bool waits)
 			host_lookup_start(status_address_of(r->s, p.name), PEER_LOOKUP_MS);
 	}
 	for (struct address_peer *p = r->peers; p < r->peers + r->peer_count; p++) {
-		if (waits && !setup_is_address(p->name))
+		if (r->is_first && !setup_is_address(p->name))
 			host_lookup_wait(status_address_of(r->s, p->name), NULL, NULL);
 		resolve_address_peer(r, p);
 	}

@@ -55,18 +55,23 @@ struct address_hook {
 struct address_watch {
 	uint64_t began_ms;
 	unsigned cut_off_rounds, rejected_rounds;
-	uint64_t rejected_ms; /* when a host has last rejected this one; 0: never */
+	size_t peer_count;     /* in the last round */
+	bool awaits_new_hosts; /* the plan has grown, and this host has held the address without a majority since */
+	uint64_t rejected_ms;  /* when a host has last rejected this one; 0: never */
 	struct address_hook hook;
 	char problem[FAULT_WHAT_MAX]; /* for the status; empty: there is none */
 	char logged[2 * FAULT_WHAT_MAX];
 };
 
-/* If the network splits the hosts in half, the side with the directory continues. */
+/* If the network splits the hosts in half, the side with the directory continues. One of two hosts does not need a
+ * partner that runs no keepalived. */
 static bool reaches_enough_hosts(const struct address_round *r)
 {
 	size_t mupdates = words_have(site_address_setting(r->settings, "mupdates"), bytes_of(r->host));
 	size_t reached = 1, reached_mupdates = mupdates;
 
+	if (r->peer_count == 1 && (!r->peers[0].is_frontend || r->peers[0].is_in_maintenance))
+		return true;
 	for (const struct address_peer *p = r->peers; p < r->peers + r->peer_count; p++) {
 		reached += p->is_reached;
 		mupdates += p->is_mupdate;
@@ -74,6 +79,17 @@ static bool reaches_enough_hosts(const struct address_round *r)
 	}
 	return 2 * reached > r->peer_count + 1 ||
 	       (2 * reached_mupdates > mupdates && (reached > 1 || r->peer_count == 1));
+}
+
+/* Hosts that were just added may not run yet, and the holder does not wait for them. */
+static bool is_host_cut_off(struct address_watch *w, const struct address_round *r, bool holds)
+{
+	const bool lacks_hosts = !reaches_enough_hosts(r);
+	const bool has_grown = !r->is_first && r->peer_count > w->peer_count && w->cut_off_rounds == 0;
+
+	w->awaits_new_hosts = lacks_hosts && holds && (has_grown || w->awaits_new_hosts);
+	w->peer_count = r->peer_count;
+	return lacks_hosts && !w->awaits_new_hosts;
 }
 
 /* The reason why this host must not have the address, or NULL. One host with an old plan cannot oust the holder. */
@@ -87,7 +103,7 @@ static const char *reason_to_stay_out(struct address_watch *w, const struct addr
 		rejecting = p->rejects ? p->name : rejecting;
 		is_admitted |= p->admits;
 	}
-	w->cut_off_rounds = reaches_enough_hosts(r) ? 0 : w->cut_off_rounds + 1;
+	w->cut_off_rounds = is_host_cut_off(w, r, holds) ? w->cut_off_rounds + 1 : 0;
 	w->rejected_rounds = rejecting == NULL || (holds && is_admitted) ? 0 : w->rejected_rounds + 1;
 	if (w->cut_off_rounds > patience)
 		return "this host reaches too few of the others";
@@ -237,7 +253,7 @@ static void log_address_state(struct address_watch *w, struct setup *s, const st
 /* keepalived keeps its last configuration if no new one can be made, and a holder then keeps the address. */
 static bool run_address_round(struct address_watch *w, struct setup *s, bool is_first, bool is_only, struct fault *why)
 {
-	struct address_round r = { .s = s };
+	struct address_round r = { .s = s, .is_first = is_first };
 	struct address_health health;
 	const char *obstacle, *problem;
 	bool holds, is_configured, has_changed;
@@ -246,7 +262,7 @@ static bool run_address_round(struct address_watch *w, struct setup *s, bool is_
 		return false;
 	r.addresses = site_address_setting(r.settings, "address");
 	r.host = arena_str(&s->arena, site_address_setting(r.settings, "host"));
-	address_find_peers(&r, is_first);
+	address_find_peers(&r);
 	is_configured = address_write_keepalived(&r, why);
 	holds = address_is_held(&r);
 	address_probe_peers(&r);

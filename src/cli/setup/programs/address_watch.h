@@ -15,13 +15,14 @@ struct address_peer {
 	const char *name;
 	const char *address; /* numeric; NULL: the name does not resolve */
 	bool has_family;     /* ADDRESS is of the same family as the first service address */
-	bool is_frontend, is_mupdate;
+	bool is_frontend, is_mupdate, is_in_maintenance;
 	bool is_reached;      /* it has accepted or refused a connection */
 	bool admits, rejects; /* its status port has answered so, which shows whether its plan has this host */
 };
 
 struct address_round {
 	struct setup *s;
+	bool is_first;
 	struct bytes settings;
 	struct bytes addresses; /* words */
 	const char *host;
@@ -31,8 +32,8 @@ struct address_round {
 
 /* address_probes.c */
 
-/* Fill in the peers, with the addresses that are known by now. WAITS: until their names have been looked up. */
-void address_find_peers(struct address_round *r, bool waits);
+/* Fill in the peers, with the addresses that are known by now. The first round waits for the lookups. */
+void address_find_peers(struct address_round *r);
 /* Ask them all, for at most half a second. */
 void address_probe_peers(struct address_round *r);
 

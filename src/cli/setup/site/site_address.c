@@ -12,6 +12,7 @@
 #include "host_lookup.h"
 #include "ip_address.h"
 #include "setup_mx.h"
+#include "site_hosts.h"
 #include "words.h"
 
 #define ADDRESS_HOOK_MAX 8192
@@ -223,6 +224,7 @@ const char *site_address_file_text(struct setup *s, const char *name, const char
 {
 	struct buffer text = { 0 };
 	struct bytes hook = BYTES_NONE;
+	struct setup_list resting = { 0 };
 
 	if (strcmp(name, ADDRESS_HOOK_FILE) == 0)
 		return !setup_exists(stored_hook_path(s)) || setup_read(s, stored_hook_path(s), &hook, why)
@@ -238,6 +240,11 @@ const char *site_address_file_text(struct setup *s, const char *name, const char
 	add_address_setting(&text, "hosts", &s->hosts);
 	add_address_setting(&text, "frontends", &s->frontends);
 	add_address_setting(&text, "mupdates", &s->mupdates);
+	for (size_t i = 0; i < s->hosts.count; i++) {
+		if (host_is_in_maintenance(s, s->hosts.at[i]))
+			resting.at[resting.count++] = s->hosts.at[i];
+	}
+	add_address_setting(&text, "maintenance", &resting);
 	return arena_adopt_str(&s->arena, &text);
 }
 

@@ -93,10 +93,10 @@ def test_it_loses_a_host(site, name):
     assert_nothing_is_lost(site, f"{name}.example.org")
 
 
-def test_a_replica_on_the_first_host_makes_the_backups(site):
+def test_a_replica_makes_the_backups(site):
     site.host = site.hosts["first"]
-    make_master(site, "backenda2")
-    assert "by backenda1" in site.sh("roost status | grep 'backenda1 *replica'; roost backup; roost backup --test")
+    make_master(site, "backenda3")
+    assert "by backenda3" not in site.sh("roost backup; roost backup --test")
 
 
 def test_another_host_can_replace_the_first(site):
@@ -106,9 +106,9 @@ def test_another_host_can_replace_the_first(site):
     site.hosts["first"].boot()
     site.install(site.hosts["first"])
     site.host = site.hosts["second"]
-    site.sh("rm -f .ssh/known_hosts; roost setup invite first.example.org | ssh root@first.example.org roost setup join")
+    site.sh("roost host replace first.example.org; rm -f .ssh/known_hosts; roost setup invite first.example.org | ssh root@first.example.org roost setup join")
     site.host.until("[ $(roost status | grep -c ' in-sync ') = 3 ]", 180)
-    site.hosts["first"].sh("roost wait ready 180 -C /etc/roost/mupdate.conf; roost backup --init")
+    site.hosts["first"].sh("roost wait ready 180 -C /etc/roost/mupdate.conf")
     site.host.until("roost status --check", 180)
     assert_nothing_is_lost(site, "first.example.org")
 

@@ -410,8 +410,12 @@ static enum step_result step_to_let_go(struct setup *s, const char *host, struct
 		return STEP_APPLY;
 	if (!host_answers(s, host))
 		return step_if(check_survivor_serves(s, host, own, why), STEP_DONE);
-	if (!site_backups_await_elsewhere(s, host, why))
+	if (!site_backups_await_elsewhere(s, host, why)) {
+		if (host_is_in_maintenance(s, host))
+			(void)printf("To let %s pass on its backups, run `roost host maintenance %s --end`.\n", host,
+			             host);
 		return STEP_FAILED;
+	}
 	if (!host_is_in_maintenance(s, host))
 		return step_if(begin_maintenance(s, host, why), STEP_APPLY);
 	if (!has_only_directory(s, host) || !host_has_mail_role(s, host))

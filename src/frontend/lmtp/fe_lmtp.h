@@ -57,10 +57,10 @@ size_t fe_recipients_of_rcpt(const struct fe_recipient *first, size_t count);
 struct fe_recipient *fe_recipients_verdict(struct fe_recipient *first, size_t count);
 /* Whether R's account was renamed or deleted after the RCPT, so that R's address may be somebody else's by now. */
 bool fe_recipient_is_outdated(const struct fe_recipient *r);
-/* If an alias among RECIPIENTS has several targets, replace ID by one that is the same whenever an MTA repeats the
- * delivery of BODY. When one target has failed, the others then recognize the message. */
+/* Replace ID by one that is the same whenever an MTA repeats the delivery of BODY, so that mailboxes recognize the
+ * message. That is done if BODY IS_UNIQUE to one message of the MTA, or if an alias has several targets. */
 void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
-                           char id[FRONTEND_ID_SIZE]);
+                           bool is_unique, char id[FRONTEND_ID_SIZE]);
 
 /* The delivery of one message to the recipients on one server. */
 struct fe_delivery;

@@ -1,4 +1,4 @@
-/* fe_lmtp_alias.c - one reply and one operation id for all targets of an alias. */
+/* fe_lmtp_alias.c - one reply for all targets of an alias, and an operation id that outlasts the MTA's attempts. */
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -66,10 +66,16 @@ bool fe_recipient_is_outdated(const struct fe_recipient *r)
 	return is_outdated;
 }
 
-/* The aliases count, because a script that discards the message for one of them may keep it for another. The other
- * recipients do not, because the MTA repeats only those that have failed. */
+static bool may_matter_to_scripts(const struct fe_recipient *r)
+{
+	return r->alias != NULL || strchr(r->address, '+') != NULL;
+}
+
+/* Aliases and details count, because a script that discards the message for one of them may keep it for another. The
+ * other recipients do not, because the MTA repeats only those that have failed. Beside an alias with several targets,
+ * which is repeated for those that have not failed too, no other address counts. */
 void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
-                           char id[FRONTEND_ID_SIZE])
+                           bool is_unique, char id[FRONTEND_ID_SIZE])
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
 	struct buffer text = { 0 };
@@ -78,8 +84,12 @@ void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipie
 		if (recipients[i].shares_rcpt && !recipients[i - 1].shares_rcpt)
 			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
 	}
-	if (text.n == 0)
+	if (text.n == 0 && !is_unique)
 		return;
+	for (size_t i = text.n == 0 ? 0 : count; i < count; i++) {
+		if (may_matter_to_scripts(&recipients[i]))
+			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
+	}
 	buffer_add_bytes32(&text, from);
 	buffer_add_bytes32(&text, bytes_sub(body, 0, SHA256_MAX_BODY));
 	buffer_add_u64le(&text, XXH3_64bits(body.p, body.n));

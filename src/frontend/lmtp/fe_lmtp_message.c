@@ -58,6 +58,13 @@ static void delivered(void *arg)
 		finish(s);
 }
 
+/* The Postfix of this host begins each message with a queue id that no sender can choose. It delivers a message again
+ * after a power failure, and so does a host that has taken the message over. */
+static bool has_own_queue_id(const struct fe_lmtp *s)
+{
+	return s->queue.n > 0 && config_string(s->fe->config, "queue_socket") != NULL && conn_is_loopback(s->line.conn);
+}
+
 static void deliver(struct fe_lmtp *s)
 {
 	struct fe_message *m = fe_message_new(s->fe, buffer_bytes(&s->from), s->is_utf8, buffer_bytes(&s->body));
@@ -66,7 +73,8 @@ static void deliver(struct fe_lmtp *s)
 
 	/* Without a Message-ID or a queue id, two messages may be equal. */
 	if (s->msgid.n > 0 || s->queue.n > 0)
-		fe_lmtp_repeatable_id(buffer_bytes(&s->from), s->rcpts, s->rcpt_count, buffer_bytes(&s->body), s->id);
+		fe_lmtp_repeatable_id(buffer_bytes(&s->from), s->rcpts, s->rcpt_count, buffer_bytes(&s->body),
+		                      has_own_queue_id(s), s->id);
 	memcpy(m->op_id, s->id, sizeof(m->op_id));
 	m->share = s->share;
 	s->share = (struct inflight_share){ 0 };

@@ -9,6 +9,7 @@
 #include "mailbox_walk.h"
 #include "move_purge.h"
 #include "new_filters.h"
+#include "queue_copy_calls.h"
 #include "quota_warnings.h"
 #include "readmit_call.h"
 #include "registry_journal.h"
@@ -50,7 +51,13 @@ static struct background_job *const core_jobs[] = {
 };
 
 static const struct call_handler *const core_calls[] = {
-	domain_data_calls, user_data_calls, user_usage_calls, deleted_users_calls, readmit_calls, NULL,
+	domain_data_calls,
+	user_data_calls,
+	user_usage_calls,
+	deleted_users_calls,
+	readmit_calls,
+	queue_copy_calls,
+	NULL,
 };
 
 static const struct backend_wing core_row = { .calls = core_calls, .jobs = core_jobs, .checks = backend_checks };

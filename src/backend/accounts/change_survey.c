@@ -66,7 +66,8 @@ static bool is_unused(struct store_view *v)
 	bool is_used = store_view_next_mailbox(v, 0) != 0 || view_everyone_subscription(&subscriptions, &user, &name);
 
 	while (!is_used && view_everyone_attribute(&attributes, &mailbox, &of))
-		is_used = of.user.n > 0 && !bytes_starts(of.user, BYTES_LIT(ACCOUNT_USER));
+		is_used = of.user.n > 0 && !bytes_starts(of.user, BYTES_LIT(ACCOUNT_USER)) &&
+		          record_kind_of(of.user) != RECORD_QUEUE;
 	if (subscriptions.is_started)
 		view_everyone_end(&subscriptions);
 	if (attributes.is_started)

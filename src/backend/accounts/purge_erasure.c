@@ -75,6 +75,23 @@ static bool may_have_note(struct store *s)
 	return may;
 }
 
+/* Any user's mail may have passed through the copies of the hosts' queues. */
+static bool may_have_had_queue_copies(struct store *s)
+{
+	struct store_view *v = store_view_open(s, NULL);
+	struct view_attributes it;
+	struct attribute owner;
+	bool may = v == NULL;
+
+	if (v != NULL) {
+		store_view_attributes(v, 0, 0, BYTES_LIT(QUEUE_OWNERS_USER), &it);
+		may = view_attributes_next(&it, &owner) || it.result != STORE_OK;
+		view_attributes_end(&it);
+	}
+	store_view_close(&v);
+	return may;
+}
+
 static struct attribute_change erasure_attribute(const char *name, const char *value)
 {
 	return (struct attribute_change){ .user = BYTES_LIT(ACCOUNT_USER),
@@ -106,7 +123,7 @@ struct attribute_changes purge_erasure_request(const struct backend *b, size_t p
 	struct store *s = b->stores->stores[partition];
 	struct attribute_change *changes = arena_array(a, 2, sizeof(*changes));
 
-	if (!has_deleted && !may_have_note(s) && !may_be_former_home(b, c))
+	if (!has_deleted && !may_have_note(s) && !may_have_had_queue_copies(s) && !may_be_former_home(b, c))
 		return (struct attribute_changes){ 0 };
 	changes[0] = purge_erasure_next(s, a);
 	changes[1] = erasure_attribute(ERASURE_NOTE, NULL);

@@ -1,6 +1,7 @@
 layer_sources += files(
   'deleted_users_call.c',
   'domain_data_call.c',
+  'queue_copy_calls.c',
   'readmit_call.c',
   'user_data_call.c',
   'user_jobs_news.c',

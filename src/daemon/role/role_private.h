@@ -14,6 +14,7 @@
 
 #include "admin_port.h"
 #include "role.h"
+#include "supervisor_notice.h"
 
 /* The socket in `configdirectory` at which a process awaits its successor. The caller frees. */
 char *role_successor_path(const struct role *r);
@@ -62,8 +63,7 @@ void drain_begin(struct role *r);
 void drain_open_admin(struct role *r);
 void drain_end(struct role *r);
 
-/* supervisor.c. Tell systemd, or whoever else has set NOTIFY_SOCKET, a line such as "READY=1" (sd_notify(3)). */
-void supervisor_tell(const char *line);
+/* supervisor.c */
 bool supervisor_is_there(void);
 /* Offer the sockets that it has passed to whoever listens (inherited.h). Returns the COUNT for the warning: clients of
  * a socket that nobody took wait for ever, since the supervisor keeps it open. */

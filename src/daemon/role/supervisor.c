@@ -1,11 +1,8 @@
-/* supervisor.c - sd_notify(3)'s protocol: one datagram to the socket that the environment names. Nobody has to listen.
- * And sd_listen_fds(3)'s: the environment says how many descriptors are listening sockets. */
+/* supervisor.c - what the environment says about a supervisor, and about the listening sockets that it has passed
+ * (sd_listen_fds(3)). */
 #include <fcntl.h>
-#include <stddef.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "inherited.h"
@@ -18,26 +15,6 @@ bool supervisor_is_there(void)
 	const char *path = getenv("NOTIFY_SOCKET");
 
 	return path != NULL && path[0] != '\0';
-}
-
-void supervisor_tell(const char *line)
-{
-	struct sockaddr_un to = { .sun_family = AF_UNIX };
-	const char *path = getenv("NOTIFY_SOCKET");
-	size_t n = path != NULL ? strlen(path) : 0;
-	int fd;
-
-	if (n == 0 || n >= sizeof(to.sun_path))
-		return;
-	memcpy(to.sun_path, path, n);
-	if (path[0] == '@')
-		to.sun_path[0] = '\0'; /* a name that is no file's */
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return;
-	(void)sendto(fd, line, strlen(line), MSG_NOSIGNAL | MSG_DONTWAIT, (const struct sockaddr *)&to,
-	             (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n));
-	(void)close(fd);
 }
 
 #define FIRST_PASSED_FD 3

@@ -19,6 +19,8 @@ layer_sources += files(
   'proxy_header.c',
   'trusted_proxies.c',
   'pulse.c',
+  'supervisor_notice.c',
+  'this_boot.c',
   'tls.c',
   'tls_certificates.c',
   'tls_public.c',

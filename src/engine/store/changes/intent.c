@@ -26,7 +26,7 @@ static bool is_written_on_full_disk(const struct intent_attribute *in)
 
 	if (rule == RECORD_WRITTEN_FOR_DELETIONS)
 		return in->mailbox == 0 && (in->name.n == 0 || names_is_deleted(in->name, NULL, NULL));
-	return rule == RECORD_WRITTEN;
+	return rule == RECORD_WRITTEN || (rule == RECORD_WRITTEN_FOR_REMOVALS && !in->changes.at[0].is_set);
 }
 
 enum intent_need intent_need(const struct intent *in)

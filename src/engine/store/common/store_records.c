@@ -196,6 +196,20 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.at_cyrus = RECORD_NOT_NEEDED,
 		.in_restore = RECORD_LEFT_OUT,
 	},
+	/* The hosts compare their queues with these after each failover, and write the missing ones again. */
+	[RECORD_QUEUE] = {
+		.user = QUEUE_USER,
+		.is_prefix = RECORD_YES,
+		.is_limited = RECORD_NO,
+		.on_full_disk = RECORD_WRITTEN_FOR_REMOVALS,
+		.follows_renamed_inbox = RECORD_NO,
+		.is_salvaged = RECORD_NO,
+		.is_dumped = RECORD_NO,
+		.is_prefetched = RECORD_NO,
+		.in_move = RECORD_STAYS,
+		.at_cyrus = RECORD_NOT_NEEDED,
+		.in_restore = RECORD_LEFT_OUT,
+	},
 };
 
 enum record_kind record_kind_of(struct bytes user)

@@ -21,6 +21,8 @@
 #define LEDGER_USER "-account-ledger"     /* of the top mailbox of a tree: the pieces of its ledgers */
 #define REMAINS_USER "-account-remains"   /* also the start of longer names (user_remains.h) */
 #define IMPORT_USER "-import"             /* import.h, which also has longer names that begin with it */
+#define QUEUE_USER "-queue"               /* the start of longer names (queue_copy_calls.c) */
+#define QUEUE_OWNERS_USER "-queue-owners" /* the mail queues that have ever had a copy here */
 
 enum record_kind {
 	RECORD_OF_CLIENT, /* metadata and annotations, and every name that is not listed above */
@@ -37,6 +39,7 @@ enum record_kind {
 	RECORD_LEDGER,
 	RECORD_REMAINS,
 	RECORD_IMPORT,
+	RECORD_QUEUE,
 	RECORD_KINDS
 };
 
@@ -47,6 +50,7 @@ enum record_on_full_disk {
 	RECORD_NOT_WRITTEN = 1,
 	RECORD_WRITTEN,
 	RECORD_WRITTEN_FOR_DELETIONS, /* only at a partition or a deleted mailbox */
+	RECORD_WRITTEN_FOR_REMOVALS,  /* only by an intent that begins with removing one */
 };
 
 enum record_in_move {

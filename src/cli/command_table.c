@@ -18,12 +18,13 @@ extern const struct cli_command
 	roost_mailbox_check, roost_mailbox_give_up, roost_history, roost_graphs, roost_test_alert;
 extern const struct cli_command
 	roost_queue, roost_queue_list, roost_queue_retry, roost_queue_hold, roost_queue_release, roost_queue_delete,
-	roost_queue_serve;
+	roost_queue_serve, roost_queue_hand_over, roost_queue_drop_damaged, roost_queue_serve_copies;
 static const struct cli_command *const monitor_commands[] = {
 	&roost_status, &roost_top, &roost_graphs, &roost_history, &roost_trace, &roost_test_alert,
 	&roost_mailbox, &roost_mailbox_list, &roost_mailbox_find,
 	&roost_mailbox_check, &roost_mailbox_give_up, &roost_queue, &roost_queue_list, &roost_queue_retry,
-	&roost_queue_hold, &roost_queue_release, &roost_queue_delete, &roost_queue_serve, NULL
+	&roost_queue_hold, &roost_queue_release, &roost_queue_delete, &roost_queue_hand_over,
+	&roost_queue_drop_damaged, &roost_queue_serve, &roost_queue_serve_copies, NULL
 };
 
 extern const struct cli_command

@@ -1,5 +1,7 @@
-/* fuzz_postfix.c - a file of Postfix's queue, a line of its log, and a request to the queue service. */
+/* fuzz_postfix.c - a file of Postfix's queue, a line of its log, its input to a milter, and a request to the queue
+ * service. */
 #include "fuzz.h"
+#include "milter.h"
 #include "postfix_file.h"
 #include "postfix_log.h"
 #include "queue_request.h"
@@ -17,6 +19,33 @@ static void fuzz_log_line(struct bytes input, struct arena *a)
 	FUZZ_CHECK(postfix_log_codes(input, a).n < 20);
 }
 
+static void fuzz_milter_input(struct bytes input)
+{
+	struct milter_session session = { 0 };
+	struct buffer reply = { 0 };
+
+	for (enum milter_result r; (r = milter_read(&session, &input, &reply)) != MILTER_MORE && r != MILTER_CLOSE;) {
+		FUZZ_CHECK(session.queue_id[0] == '\0' || queue_id_is_valid(bytes_of(session.queue_id)));
+		if (r == MILTER_END_OF_MESSAGE)
+			milter_write_verdict(&session, input.n % 2 == 0 ? "451 later" : NULL, &reply);
+	}
+	buffer_fini(&reply);
+}
+
+static void fuzz_copy_of_file(struct bytes input, const struct postfix_envelope *envelope)
+{
+	struct buffer copy = { 0 }, progress = { 0 };
+
+	fuzz_touch(postfix_file_message_id(input));
+	buffer_add(&copy, input);
+	(void)postfix_file_complete(&copy);
+	postfix_file_write_progress(envelope, &progress);
+	(void)postfix_file_apply_progress(&copy, buffer_bytes(&progress));
+	(void)postfix_file_apply_progress(&copy, input);
+	buffer_fini(&copy);
+	buffer_fini(&progress);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct bytes input = bytes_make(data, size);
@@ -27,6 +56,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	fuzz_log_line(input, &a);
 	(void)postfix_file_read(input, &a, &envelope);
+	fuzz_milter_input(input);
+	fuzz_copy_of_file(input, &envelope);
 	fuzz_touch(envelope.sender);
 	fuzz_touch(envelope.user);
 	for (size_t i = 0; i < envelope.recipient_count; i++)

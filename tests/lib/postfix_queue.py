@@ -12,6 +12,8 @@ from roost import ROOST, wait_for
 PROGRAMS = {
     "postconf": 'echo "$QUEUE"; cat "$QUEUE/message_size_limit"; echo 0',
     "postqueue": 'echo "$@" >> "$QUEUE/retries"',
+    "postfix": '[ ! -e "$QUEUE/stopped" ]',
+    "postkick": '[ ! -e "$QUEUE/stopped" ]',
     "postsuper": """cd "$QUEUE"; while read -r id; do [ -e stubborn ] || case $1 in
         -h) mv deferred/?/"$id" hold/;; -H) mv hold/"$id" deferred/A/;; -d) rm -f deferred/?/"$id" hold/"$id";; esac; done""",
     "journalctl": """line=1; for word; do case $word in --cursor=s=*) line=${word#--cursor=s=};; esac; done
@@ -40,9 +42,12 @@ class PostfixQueue:
             (self.dir / "bin" / name).chmod(0o755)
         self.start()
 
+    def environment(self):
+        return {"PATH": f"{self.dir}/bin:{os.environ['PATH']}", "QUEUE": str(self.dir)}
+
     def start(self):
         self.socket.unlink(missing_ok=True)
-        environment = {**os.environ, "PATH": f"{self.dir}/bin:{os.environ['PATH']}", "QUEUE": str(self.dir)}
+        environment = {**os.environ, **self.environment()}
         self.process = subprocess.Popen([ROOST, "queue", "serve", "--sandbox", self.socket], env=environment, start_new_session=True)
         wait_for(self.socket.exists, "the queue service listens")
 
@@ -51,7 +56,7 @@ class PostfixQueue:
         self.process.wait()
 
     def clear(self):
-        for name in "incoming", "hold", "deferred/A", "defer/A":
+        for name in "maildrop", "incoming", "active", "hold", "deferred/A", "defer/A":
             shutil.rmtree(self.dir / name, ignore_errors=True)
             (self.dir / name).mkdir(parents=True)
         (self.dir / "retries").write_text("")

@@ -169,6 +169,8 @@ const struct metric_row metric_rows[] = {
 	{ "roost_queue_waiting_messages", "gauge", "messages that Postfix is delivering, or is about to" },
 	{ "roost_queue_deferred_messages", "gauge", "messages that Postfix will try again later" },
 	{ "roost_queue_held_messages", "gauge", "messages on hold" },
+	{ "roost_queue_copies_up", "gauge", "1 if the host can store copies of its queued mail on another host" },
+	{ "roost_queue_uncopied_messages", "gauge", "messages that have been without such a copy for ten seconds" },
 	{ "roost_queue_oldest_seconds", "gauge", "age of the oldest message that is not on hold" },
 	{ "roost_queue_disk_free_bytes", "gauge", "free space on the disk of the mail queue" },
 	{ "roost_frontend_requests_total", "counter",

@@ -7,3 +7,4 @@ layer_sources += files(
   'queue_scan.c',
   'queue_streams.c',
 )
+layer_dirs = ['copies']

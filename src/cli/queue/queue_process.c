@@ -4,17 +4,21 @@
 #include <grp.h>
 #include <pwd.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "alloc.h"
 #include "file.h"
+#include "local_socket.h"
 #include "process.h"
 #include "queue_service.h"
 #include "trace_line.h"
 
 #define MAX_POSTCONF_OUTPUT 8192
+#define COPY_SERVICE_CONNECT_MS 2000
 
 bool queue_write(int fd, struct bytes data)
 {
@@ -112,4 +116,15 @@ bool queue_drop_privileges(const struct postfix_queue *q, bool keeps_groups, str
 			return fault_errno(why, FAULT_OPERATOR, errno, "cannot become %s", owner->pw_name);
 	}
 	return true;
+}
+
+int queue_ask_copy_service(const struct postfix_queue *q, const char *request)
+{
+	char *path = must_printf("%s/" COPY_CONTROL_SOCKET, q->directory);
+	int fd = local_connect(path, SOCK_STREAM, COPY_SERVICE_CONNECT_MS);
+
+	if (fd >= 0 && (send(fd, request, strlen(request), MSG_NOSIGNAL) < 0 || shutdown(fd, SHUT_WR) != 0))
+		file_close(&fd);
+	free(path);
+	return fd;
 }

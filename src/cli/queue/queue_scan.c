@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -22,7 +23,7 @@ struct queue_walk {
 };
 
 /* Subdirectories have names of one character. Returns 0, or an error number. */
-static int walk_queue_directory(struct queue_walk *w, int parent, const char *name)
+static int walk_queue_directory(struct queue_walk *w, int parent, const char *name, const char *path)
 {
 	int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC), error = 0;
 	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
@@ -34,6 +35,7 @@ static int walk_queue_directory(struct queue_walk *w, int parent, const char *na
 	}
 	while (error == 0 && !w->is_stopped) {
 		const struct dirent *entry;
+		char below[QUEUE_MAX_DIRECTORY];
 
 		errno = 0;
 		if ((entry = readdir(dir)) == NULL) {
@@ -41,9 +43,11 @@ static int walk_queue_directory(struct queue_walk *w, int parent, const char *na
 			break;
 		}
 		if (entry->d_name[1] == '\0' && ascii_is_alnum((uint8_t)entry->d_name[0]))
-			error = walk_queue_directory(w, fd, entry->d_name);
+			error = snprintf(below, sizeof(below), "%s/%c", path, entry->d_name[0]) < (int)sizeof(below)
+			                ? walk_queue_directory(w, fd, entry->d_name, below)
+			                : ENAMETOOLONG;
 		else if (queue_id_is_valid(bytes_of(entry->d_name)))
-			w->is_stopped = !w->fn(w->arg, &(struct queued_file){ entry->d_name, w->state, fd });
+			w->is_stopped = !w->fn(w->arg, &(struct queued_file){ entry->d_name, w->state, fd, path });
 	}
 	(void)closedir(dir);
 	return error;
@@ -67,7 +71,7 @@ bool queue_scan(const struct postfix_queue *q, queue_scan_fn *fn, void *arg, str
 		int error;
 
 		w.state = parts[i].state;
-		error = walk_queue_directory(&w, top, parts[i].name);
+		error = walk_queue_directory(&w, top, parts[i].name, parts[i].name);
 		ok = error == 0 || fault_errno(why, FAULT_OPERATOR, error, "%s/%s", q->directory, parts[i].name);
 	}
 	file_close(&top);
@@ -120,6 +124,11 @@ bool queued_file_read(const struct queued_file *file, struct arena *a, struct po
 
 	(void)postfix_file_read(content, a, envelope_r); /* a damaged message can still be listed and deleted */
 	return content.n > 0;
+}
+
+struct bytes queue_load_message(const char *path, struct arena *a)
+{
+	return load_queue_file(AT_FDCWD, path, S_IXUSR, a);
 }
 
 struct bytes queue_read_deferrals(const struct postfix_queue *q, const char *id, struct arena *a)

@@ -9,6 +9,13 @@
 #include "postfix_file.h"
 #include "queue_request.h"
 
+#define QUEUE_MAX_DIRECTORY 32 /* bytes of the path of a message's directory within the queue */
+
+/* Of `roost queue serve-copies`, relative to the queue's directory. */
+#define COPY_DIR "roost"
+#define COPY_IDENTITY_FILE COPY_DIR "/identity"
+#define COPY_CONTROL_SOCKET COPY_DIR "/control"
+
 struct postfix_queue {
 	char *directory;
 	uid_t owner;
@@ -29,6 +36,8 @@ bool queue_await(pid_t pid);
 bool queue_write(int fd, struct bytes data);
 /* Append input up to its end. Returns false after an error, or after more than LIMIT bytes. */
 bool queue_read(int fd, size_t limit, struct buffer *to);
+/* Send REQUEST to `roost queue serve-copies`. Returns the connection, or -1 if the service does not run. */
+int queue_ask_copy_service(const struct postfix_queue *q, const char *request);
 
 /* ---- queue_scan.c ---- */
 
@@ -38,7 +47,8 @@ extern const char *const queued_states[];
 struct queued_file {
 	const char *id;
 	enum queued_state state;
-	int directory; /* a descriptor */
+	int directory;              /* a descriptor */
+	const char *directory_path; /* relative to the queue's */
 };
 
 /* Receives a file that is lent for the call, and returns false to stop the scan. */
@@ -48,6 +58,8 @@ typedef bool queue_scan_fn(void *arg, const struct queued_file *file);
 bool queue_scan(const struct postfix_queue *q, queue_scan_fn *fn, void *arg, struct fault *why);
 /* Read the envelope into A. Returns false if the file is gone, or is still being written. */
 bool queued_file_read(const struct queued_file *file, struct arena *a, struct postfix_envelope *envelope_r);
+/* The content of the complete queue file at PATH, until A is freed. Empty: there is none. */
+struct bytes queue_load_message(const char *path, struct arena *a);
 /* The log of the message's deferrals, in A; empty if it has none. */
 struct bytes queue_read_deferrals(const struct postfix_queue *q, const char *id, struct arena *a);
 uint64_t queued_age_s(const struct postfix_envelope *e);

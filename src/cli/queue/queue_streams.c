@@ -14,6 +14,9 @@
 #define OLD_MESSAGE_S 3600
 #define GROWTH_MINUTES 10
 #define MAX_MACHINE_ID 64
+#define MAX_COPY_STATUS 8192
+#define COPY_STATUS_MS 3000
+#define COPY_RESTART_MS 10000
 
 struct queue_sample {
 	uint64_t counts[QUEUED_HELD + 1], files_read, old, oldest_s;
@@ -44,6 +47,7 @@ static bool sample_queued_file(void *arg, const struct queued_file *file)
 struct queue_history {
 	uint64_t counts[GROWTH_MINUTES];
 	uint64_t minutes, next_ms;
+	uint64_t copies_heard_ms; /* when their service last answered, or the stream began */
 };
 
 static uint64_t note_queue_growth(struct queue_history *h, uint64_t count)
@@ -56,6 +60,28 @@ static uint64_t note_queue_growth(struct queue_history *h, uint64_t count)
 	}
 	before = h->counts[h->minutes < GROWTH_MINUTES ? 0 : h->minutes % GROWTH_MINUTES];
 	return count > before ? count - before : 0;
+}
+
+/* A queue has an identity if the service for copies has ever run. Its restart is not reported. */
+static void add_status_of_copies(struct buffer *to, const struct postfix_queue *q, struct queue_history *history)
+{
+	struct buffer status = { 0 };
+	int fd;
+
+	if (!file_exists_in(q->directory, COPY_IDENTITY_FILE))
+		return;
+	fd = queue_ask_copy_service(q, "status");
+	if (fd >= 0 && poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, COPY_STATUS_MS) > 0 &&
+	    queue_read(fd, MAX_COPY_STATUS, &status) && bytes_ends(buffer_bytes(&status), BYTES_LIT("}\n"))) {
+		json_key(to, "copies");
+		buffer_add(to, bytes_trim(buffer_bytes(&status)));
+		history->copies_heard_ms = clock_mono_ms();
+	} else if (clock_mono_ms() >= history->copies_heard_ms + COPY_RESTART_MS) {
+		json_key(to, "copies");
+		buffer_add_str(to, "{\"down\":true}");
+	}
+	file_close(&fd);
+	buffer_fini(&status);
 }
 
 static void write_queue_sample(struct buffer *to, const struct postfix_queue *q, const struct queue_sample *s,
@@ -73,6 +99,7 @@ static void write_queue_sample(struct buffer *to, const struct postfix_queue *q,
 		json_key_u64(to, "disk_free", space.inodes > 0 ? space.available : 0);
 		json_key_u64(to, "disk_needed", q->needed_space);
 	}
+	add_status_of_copies(to, q, history);
 	buffer_add_str(to, "}\n");
 }
 
@@ -86,7 +113,7 @@ static bool pause_sampling(int fd, uint64_t scan_ms)
 
 bool queue_stream_status(const struct postfix_queue *q, int fd, struct fault *why)
 {
-	struct queue_history history = { 0 };
+	struct queue_history history = { .copies_heard_ms = clock_mono_ms() };
 	bool is_connected = true;
 
 	if (!queue_drop_privileges(q, false, why))

@@ -2,6 +2,7 @@
 #include "fe_queue.h"
 
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 #include "file.h"
 #include "graphs.h"
 #include "json.h"
+#include "json_get.h"
 #include "metric.h"
 #include "queue_link.h"
 #include "thread.h"
@@ -216,6 +218,28 @@ static bool has_stream_failed(const struct queue_stream *s)
 	return s->failed_ms != 0 && clock_mono_ms() >= s->failed_ms + STREAM_GRACE_MS;
 }
 
+static void add_copies_json(struct buffer *to)
+{
+	char *text = json_dumps(json_object_get(queue_watch.figures, "copies"), JSON_COMPACT);
+
+	if (text != NULL) {
+		json_key(to, "copies");
+		buffer_add_str(to, text);
+	}
+	free(text);
+}
+
+static void add_copies_metrics(struct buffer *to)
+{
+	const json_t *copies = json_object_get(queue_watch.figures, "copies");
+
+	if (copies == NULL)
+		return;
+	metric_add(to, "roost_queue_copies_up",
+	           !json_get_flag(copies, "down") && json_object_get(copies, "error") == NULL);
+	metric_add(to, "roost_queue_uncopied_messages", json_get_number(copies, "uncopied"));
+}
+
 static void add_queue_figures(struct buffer *to, bool as_metrics)
 {
 	for (size_t i = 0; i < sizeof(queue_figures) / sizeof(queue_figures[0]); i++) {
@@ -226,6 +250,7 @@ static void add_queue_figures(struct buffer *to, bool as_metrics)
 		else if (value != NULL && queue_figures[i].metric != NULL)
 			metric_add(to, queue_figures[i].metric, (uint64_t)json_integer_value(value));
 	}
+	(as_metrics ? add_copies_metrics : add_copies_json)(to);
 }
 
 static void fe_queue_json(struct frontend *fe, struct buffer *to)

@@ -1,10 +1,13 @@
-/* judge_queue.c - Postfix's queue on each frontend's host, and the service that reports it. */
+/* judge_queue.c - Postfix's queue on each frontend's host, the service that reports it, and its copies. */
+#include <string.h>
+
 #include "health_private.h"
 
 #define LARGE_QUEUE 1000
 #define FAST_GROWTH 100      /* messages in ten minutes */
 #define MANY_OLD_MESSAGES 20 /* a few are normal: mail to a mistyped domain can wait for days */
 #define LOW_DISK_FACTOR 3
+#define PROBE_TOLERANCE_S 120 /* the two ages are not sampled at the same time */
 
 static const char *queued_messages(struct health *h, long long count)
 {
@@ -29,6 +32,7 @@ static void judge_queued_mail(struct health *h, struct health_daemon *d, const j
 {
 	const long long count = health_number(queue, "waiting") + health_number(queue, "deferred");
 	const long long growth = health_number(queue, "growth"), old = health_number(queue, "old");
+	const long long held = health_number(queue, "held") - health_number(json_object_get(queue, "copies"), "parked");
 	const char *name = health_name(h, d);
 	const char *advice = health_say(h, "See the senders and the reasons with `roost queue list --host %s`.",
 	                                d->name);
@@ -45,12 +49,83 @@ static void judge_queued_mail(struct health *h, struct health_daemon *d, const j
 		                        name, queued_messages(h, old),
 		                        health_duration(h, health_number(queue, "oldest_s"))),
 		             advice);
-	if (health_number(queue, "held") > 0)
+	if (held > 0)
 		health_blame(h, d, HEALTH_WARNING, "queue_held",
-		             health_say(h, "the mail queue at %s has %s on hold", name,
-		                        queued_messages(h, health_number(queue, "held"))),
+		             health_say(h, "the mail queue at %s has %s on hold", name, queued_messages(h, held)),
 		             "Held mail waits until you release or delete it. Review it with `roost queue list --state "
 		             "held`.");
+}
+
+static void blame_missing_copies(struct health *h, struct health_daemon *d, const json_t *copies)
+{
+	const long long uncopied = health_number(copies, "uncopied"), parked = health_number(copies, "parked");
+	const char *error = json_get_text(copies, "error"), *name = health_name(h, d);
+	const char *waiting = parked > 0
+	                              ? health_say(h, "; %s will stay on hold until then", queued_messages(h, parked))
+	                              : "";
+
+	if (error[0] != '\0')
+		health_blame(
+			h, d, json_get_flag(copies, "defers") ? HEALTH_CRITICAL : HEALTH_WARNING, "queue_not_copied",
+			health_say(h, "%s %s: %s", name,
+		                   json_get_flag(copies, "defers")
+		                           ? "defers mail, because it cannot store the copies that min_copies demands"
+		                           : "accepts mail without a copy on another host",
+		                   error),
+			health_say(h,
+		                   "Bring back the server's members, or the network to them. The copies then follow%s.",
+		                   waiting));
+	else if (uncopied > 0)
+		health_blame(h, d, HEALTH_WARNING, "queue_not_copied",
+		             health_say(h, "the mail queue at %s has %s without a copy on another host", name,
+		                        queued_messages(h, uncopied)),
+		             "If this lasts, read `journalctl -u roost-copies` there. Mail with short queue ids needs "
+		             "`postsuper -r`.");
+}
+
+/* Every probe that passes Postfix must also pass the milter. */
+static const char *failure_of_copy_proof(const struct health_daemon *d, const json_t *copies)
+{
+	const json_t *path = json_object_get(d->page, "mail_path");
+
+	if (json_object_get(copies, "proof_error") != NULL)
+		return json_get_text(copies, "proof_error");
+	if (strcmp(json_get_text(path, "state"), "passed") == 0 &&
+	    health_number(copies, "probe_age_s") > health_number(path, "age_s") + PROBE_TOLERANCE_S)
+		return "Postfix does not pass its mail to the milter roost-copies";
+	return NULL;
+}
+
+static void judge_queue_copies(struct health *h, struct health_daemon *d, const json_t *copies)
+{
+	const char *name = health_name(h, d), *failure = failure_of_copy_proof(d, copies);
+
+	if (json_get_flag(copies, "down"))
+		health_blame(h, d, HEALTH_WARNING, "queue_copies_down",
+		             health_say(h,
+		                        "roost-copies does not answer at %s, so new mail gets no copy on another host",
+		                        name),
+		             "Read `journalctl -u roost-copies` there, then run: systemctl restart roost-copies");
+	if (json_object_get(copies, "upkeep_error") != NULL)
+		health_blame(h, d, HEALTH_WARNING, "queue_copies_stuck",
+		             health_say(h, "roost-copies at %s cannot do its work: %s", name,
+		                        json_get_text(copies, "upkeep_error")),
+		             "Check the disk of /var/spool/postfix there, and read `journalctl -u roost-copies`.");
+	if (health_number(copies, "damaged") > 0)
+		health_blame(
+			h, d, HEALTH_WARNING, "queue_copies_damaged",
+			health_say(h, "%s cannot take over %s of another host, because the copies are damaged", name,
+		                   queued_messages(h, health_number(copies, "damaged"))),
+			"Check that queue_copy_secret is the same on all hosts. If the other host will not return, run "
+			"`roost queue drop-damaged --yes` on this one.");
+	if (!json_get_flag(copies, "enabled"))
+		return;
+	blame_missing_copies(h, d, copies);
+	if (failure != NULL)
+		health_blame(h, d, HEALTH_WARNING, "queue_copies_unusable",
+		             health_say(h, "the mail queue at %s may not survive the loss of its host: %s", name,
+		                        failure),
+		             "Run `roost setup` there, which shows how Postfix's settings differ from Roost's.");
 }
 
 void judge_queues(struct health *h)
@@ -71,5 +146,6 @@ void judge_queues(struct health *h)
 			             "Check that `journalctl --facility mail` works on that host.");
 		judge_queue_disk(h, d, queue);
 		judge_queued_mail(h, d, queue);
+		judge_queue_copies(h, d, json_object_get(queue, "copies"));
 	}
 }

@@ -196,12 +196,26 @@ static bool read_operator_line(struct bytes rest, struct trace_line *l)
 	return l->kind != TRACE_KINDS;
 }
 
+/* roost-copies writes "taken over from FRONTEND, user=U", and then the Message-ID as Postfix does. */
+static bool read_takeover_line(struct bytes rest, struct arena *a, struct trace_line *l)
+{
+	if (bytes_starts(rest, BYTES_LIT("message-id=")))
+		return read_receiver_line(rest, a, l);
+	l->kind = TRACE_MTA_OPENED;
+	l->text[TRACE_VIA] = BYTES_LIT("taken over");
+	l->text[TRACE_CLIENT] = read_log_field(&rest, "taken over from ");
+	l->text[TRACE_USER] = read_log_field(&rest, ", user=");
+	return l->text[TRACE_CLIENT].n > 0;
+}
+
 bool postfix_log_read(struct bytes program, struct bytes text, struct arena *a, struct trace_line *l_r)
 {
 	const size_t first_slash = bytes_find(program, '/'), last_slash = bytes_rfind(program, '/');
 	const struct bytes daemon = bytes_from(program, last_slash + 1), id = bytes_cut(&text, ':');
 
 	*l_r = (struct trace_line){ .text[TRACE_QUEUE] = queue_id_is_valid(id) ? id : BYTES_NONE };
+	if (bytes_equal_str(program, "roost-copies"))
+		return queue_id_is_valid(id) && skip_log_text(&text, " ") && read_takeover_line(text, a, l_r);
 	if (!bytes_starts(program, BYTES_LIT("postfix/")) || !skip_log_text(&text, " ") ||
 	    (l_r->text[TRACE_QUEUE].n == 0 && !bytes_equal_str(id, "NOQUEUE")))
 		return false;

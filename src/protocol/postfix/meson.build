@@ -1,4 +1,5 @@
 layer_sources += files(
+  'milter.c',
   'postfix_file.c',
   'postfix_ident.c',
   'queue_request.c',

@@ -228,7 +228,8 @@ COVERED = {
     "user list": "listUsers", "user blocked": "listUsers", "sieve deactivate": "activateScript",
 }
 LOCAL = {
-    "It is a daemon, or starts some": "backend, frontend, login, mupdate, mupdate etcd, demo, queue serve, host serve",
+    "It is a daemon, or starts some": "backend, frontend, login, mupdate, mupdate etcd, demo, queue serve, host serve, queue serve-copies",
+    "It gives orders to a service of this host": "queue hand-over, queue drop-damaged",
     "It runs a test cluster": "murder",
     "It needs no cluster": "help, config check, config convert, sieve run",
     "It writes the files of this host": "setup, setup install, setup invite, setup join, setup renew-due, setup separate, setup watch-address, user add, user del, archive new-key",

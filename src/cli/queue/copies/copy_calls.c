@@ -1,0 +1,77 @@
+/* copy_calls.c - the service's side of queue_copy_wire.h. */
+#include <sys/param.h>
+
+#include "arena_grow.h"
+#include "copy_service.h"
+#include "cursor.h"
+
+bool copy_call(const struct copy_service *s, struct master_call *call, const char *method, json_t *arguments,
+               struct bytes data, json_t **response_r, struct fault *why)
+{
+	json_t *response;
+
+	(void)json_object_set_new(arguments, "owner", json_string(s->owner));
+	response = master_call_send(call, method, arguments, data, why);
+	if (response_r != NULL)
+		*response_r = response;
+	else
+		json_decref(response);
+	return response != NULL;
+}
+
+bool copy_batch_send(struct copy_batch *b, struct fault *why)
+{
+	json_t *arguments = json_pack("{s:b s:s}", "strict", b->is_strict, "boot",
+	                              b->may_stay_local ? "" : b->service->boot_id);
+	const bool ok = copy_call(b->service, b->call, COPIES_PUT_CALL, arguments, buffer_bytes(&b->records), NULL,
+	                          why);
+
+	buffer_fini(&b->records);
+	return ok;
+}
+
+bool copy_batch_add_file(struct copy_batch *b, const char *id, struct bytes file, struct fault *why)
+{
+	for (uint32_t piece = 0; (size_t)piece * COPY_PIECE_SIZE < file.n; piece++) {
+		if (b->records.n >= COPY_PIECE_SIZE && !copy_batch_send(b, why))
+			return false;
+		copy_write_piece(b->service, id, file, piece, &b->records);
+	}
+	return true;
+}
+
+bool copy_list_read(struct copy_service *s, const char *of, bool is_taken, struct arena *a, struct copy_list *list_r,
+                    struct fault *why)
+{
+	struct bytes id, mark;
+	size_t capacity = 0;
+
+	*list_r = (struct copy_list){ 0 };
+	if (!copy_call(s, &s->call, COPIES_LIST_CALL, json_pack("{s:s s:b}", "of", of, "taken", is_taken), BYTES_NONE,
+	               NULL, why))
+		return false;
+	for (struct cursor c = cursor_of(buffer_bytes(&s->call.reply)); !cursor_at_end(&c);) {
+		if (!cursor_bytes32(&c, QUEUE_MAX_VALUE, &id) || !queue_id_is_valid(id) ||
+		    !cursor_bytes32(&c, COPIES_MARK_SIZE, &mark))
+			return fault_set(why, FAULT_OPERATOR, "the server's list of copies is malformed");
+		list_r->at = arena_grow(a, list_r->at, list_r->count, &capacity, sizeof(*list_r->at));
+		list_r->at[list_r->count++] = (struct listed_copy){ arena_str(a, id), copy_mark_read(mark) };
+	}
+	return true;
+}
+
+bool copy_list_drop(struct copy_service *s, const char *of, struct copy_list list, struct fault *why)
+{
+	bool ok = true;
+
+	for (size_t first = 0; ok && first < list.count; first += COPIES_MAX_IDS) {
+		struct buffer ids = { 0 };
+
+		for (size_t i = first; i < MIN(list.count, first + COPIES_MAX_IDS); i++)
+			buffer_addf(&ids, "%s ", list.at[i].id);
+		ok = copy_call(s, &s->call, COPIES_DROP_CALL, json_pack("{s:s}", "of", of), buffer_bytes(&ids), NULL,
+		               why);
+		buffer_fini(&ids);
+	}
+	return ok;
+}

@@ -1,0 +1,188 @@
+"""The copies of the hosts' mail queues, with the test in the place of Postfix. tests/site/test_lost_queue.py has the real one."""
+import contextlib
+import json
+import signal
+
+import pytest
+
+from local import Lmtp
+from queue_copies import CopyingHost, new_id, queue_file
+from roost import Murder, http, wait_for
+
+LARGE = "\n".join(["x" * 900] * 700)  # two pieces
+
+
+@contextlib.contextmanager
+def cluster(**keys):
+    with contextlib.ExitStack() as undo:
+        m = undo.enter_context(Murder(backends={"backenda": ["backenda1", "backenda2"]}, limits={"queue_takeover_s": 5, **keys}))
+        m.wait_master()
+        m.host = lambda *names, **more: undo.enter_context(contextlib.closing(CopyingHost(m, *names, **more)))
+        yield m
+
+
+def problems(front):
+    return {p["kind"] for p in json.loads(http(f"127.0.0.1:{front.admin}", "/health.json")[1])["problems"] if p["kind"].startswith("queue_")}
+
+
+def contents(host):
+    return {queue_id: path.read_bytes() for queue_id, path in host.files().items()}
+
+
+def test_one_other_host_gets_the_mail_that_waits_and_the_owner_yields_it():
+    with cluster() as m:
+        one, others = m.host("one"), [m.host("two"), m.host("three")]
+        sent, deferred, held = one.receive(), one.receive(["done@example.net", "pat@example.net"], LARGE), one.receive()
+        one.files()[sent].unlink()
+        one.mark_done(deferred, "done@example.net")
+        one.move(deferred, "deferred/A")
+        one.move(held, "hold")
+        one.settle()
+        latest = one.receive()
+        one.stop()
+        waiting = contents(one)
+        m.master().kill()
+        wait_for(lambda: sum(len(host.files()) for host in others) == 3, "the takeover", 60)
+        assert contents(others[0]) | contents(others[1]) == waiting
+        assert others[0].places() | others[1].places() == {deferred: "incoming", held: "hold", latest: "incoming"}
+        assert f"{latest}: taken over from one, user=fred\n{latest}: message-id=<{latest}@example.org>" in "".join(host.log.read_text() for host in others)
+
+        (one.dir / "active" / (uncopied := new_id())).write_bytes(queue_file(uncopied, ["pat@example.net"]))
+        (one.dir / "active" / uncopied).chmod(0o700)
+        one.start()
+        assert {place for queue_id, place in one.places().items() if queue_id != uncopied} <= {"hold"}
+        wait_for(lambda: one.places() == {uncopied: "incoming"}, "only the message without a copy is left")
+        assert sum(len(host.files()) for host in others) == 3
+
+
+def test_a_host_that_is_cut_off_holds_its_copied_mail_and_accepts_more():
+    with cluster() as m:
+        one = m.host("one")
+        front = m.add_frontend({"queue_socket": one.queue.socket})
+        copied, held = one.receive(), one.receive()
+        one.move(copied, "deferred/A")
+        one.move(held, "hold")
+        one.settle()
+        assert one.stop(signal.SIGTERM) == 0
+        one.start()
+        assert one.places()[copied] == "deferred/A", "a restart parks nothing"
+        for member in m.members.values():
+            member.kill()
+        wait_for(lambda: one.places()[copied] == "hold", "the message is parked")
+        wait_for(lambda: "queue_not_copied" in problems(front), "the warning", 60)
+        later = one.receive()
+        for member in m.members.values():
+            member.start()
+        wait_for(lambda: one.places() == {copied: "deferred/A", held: "hold", later: "active"} and one.status()["copied"] == 3, "all is as before", 60)
+        wait_for(lambda: problems(front) <= {"queue_held", "queue_old"}, "the warning ends", 60)
+
+
+def test_a_member_on_the_same_host_is_no_copy_and_min_copies_defers():
+    with cluster() as m:
+        one, master = m.host("one"), m.master()
+        replica = next(member for member in m.members.values() if member is not master)
+        m.kill_replica(master, replica)
+        one.receive()
+        assert "fewer than 2 members" in wait_for(lambda: one.status()["error"], "the error")
+        master.values["min_copies"] = 2
+        master.write()
+        master.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: one.status()["defers"], "the service has the setting")
+        one.receive(reply="y451 ")
+        replica.start()
+        wait_for(lambda: "error" not in one.status(), "the error ends", 60)
+        one.receive()
+
+
+def test_a_running_host_keeps_its_mail_and_one_with_an_empty_disk_gets_it_back():
+    with cluster() as m:
+        old, two = m.host("old", "frontend1"), m.host("two")
+        front = m.add_frontend({"queue_socket": old.queue.socket})
+        queue_id = old.receive()
+        old.stop()
+        wait_for(lambda: "queue_copies_down" in problems(front), "the warning")  # which takes longer than queue_takeover_s
+        assert not two.files()
+        new = m.host("new", "frontend1")
+        wait_for(lambda: new.places() == {queue_id: "incoming"}, "the takeover")
+        old.start()
+        wait_for(lambda: not old.files(), "the old host yields")
+        old.settle()
+        assert list(new.files()) == [queue_id]
+
+
+def test_a_copy_without_the_secret_does_not_enter_a_queue():
+    with cluster() as m:
+        other, two = m.host("other", queue_copy_secret="another-secret-of-sufficient-length"), m.host("two")
+        front = m.add_frontend({"queue_socket": two.queue.socket})
+        queue_id = other.receive()
+        other.stop()
+        wait_for(lambda: "queue_copies_damaged" in problems(front), "the warning", 60)
+        assert not two.files() and f"queue.copy.damaged frontend=other queue={queue_id}" in two.log.read_text()
+        two.command("drop-damaged", "--yes")
+        wait_for(lambda: not problems(front), "the warning ends")
+        other.start()
+        wait_for(lambda: other.places() == {queue_id: "incoming"} and other.status()["copied"] == 1, "the owner still sends the original")
+
+
+def test_hand_over_succeeds_only_when_another_host_has_everything():
+    with cluster(queue_takeover_s=300) as m:
+        one, two = m.host("one"), m.host("two")
+        partly_done, held = one.receive(["done@example.net", "pat@example.net"]), one.receive()
+        assert "Postfix is running" in one.command("hand-over", status=1)
+        for host in one, two:
+            (host.dir / "stopped").touch()
+        one.mark_done(partly_done, "done@example.net")
+        one.move(held, "hold")
+        waiting = contents(one)
+        assert "messages that are left: 2; no other host" in one.command("hand-over", "--wait", 7, status=1)
+        (two.dir / "stopped").unlink()
+        (one.dir / "maildrop/ABCDEF").touch()
+        assert "has not passed the filter" in one.command("hand-over", status=1)
+        (one.dir / "maildrop/ABCDEF").unlink()
+        one.command("hand-over")
+        assert (contents(one), contents(two), two.places()[held]) == ({}, waiting, "hold")
+
+
+@pytest.mark.slow
+@pytest.mark.real_time
+def test_a_queue_of_50000_messages_is_copied_and_taken_over_while_mail_arrives():
+    with cluster(index_map_size="1G") as m:
+        one, two = m.host("one"), m.host("two")
+        for queue_id in (ids := [new_id() for _ in range(50000)]):
+            (path := one.dir / "deferred/A" / queue_id).write_bytes(queue_file(queue_id, ["pat@example.net"]))
+            path.chmod(0o700)
+        wait_for(lambda: one.status()["copied"] == len(ids), "all is copied", 300)
+        one.stop()
+        wait_for(lambda: any((two.dir / "incoming").iterdir()), "the takeover begins", 60)
+        ids.append(two.receive())
+        wait_for(lambda: two.status()["copied"] == len(ids), "the takeover ends", 400)
+        assert sorted(two.files()) == ids
+        one.start()
+        wait_for(lambda: one.status()["remaining"] == 0, "the owner yields", 300)
+        assert not one.files()
+
+
+def test_a_purge_erases_the_server_that_has_had_copies():
+    with Murder(backends={"backenda": ["backenda1"], "backendb": ["backendb1"]}) as m, contextlib.closing(CopyingHost(m, "one")) as one:
+        (one.dir / "active" / one.receive(body=LARGE)).unlink()
+        wait_for(lambda: one.status()["remaining"] == 0, "the copy is dropped")
+        m.add_frontend()
+        m.roost("user", "create", "ann", "backendb", text="a long password\n")
+        assert "backenda1: erased" in m.roost("user", "delete", "ann", "--purge", "--wait")
+
+
+@pytest.mark.parametrize("has_queue", [True, False])
+def test_a_queue_id_is_stored_once_for_each_recipient(has_queue):
+    def message(queue_id):
+        forged = "Received: by mail.example.org (Postfix) id 4cFirstOne1z1; Mon, 4 Jan 2027 10:00:00 +0000\r\n"
+        return f"Received: by mail.example.org (Postfix) id {queue_id}; Mon, 4 Jan 2027 10:00:00 +0000\r\n{forged}Message-ID: <a@b>\r\n\r\nHi\r\n".encode()
+    with Murder() as m:
+        for user in "fred", "bob":
+            m.create_user(user)
+        front = m.add_frontend({"queue_socket": f"{m.dir}/no-service"} if has_queue else {})
+        with contextlib.closing(Lmtp(f"127.0.0.1:{front.lmtp}")) as lmtp:
+            for queue_id, recipients in ("4cFirstOne1z1", ["fred"]), ("4cFirstOne1z1", ["bob", "fred"]), ("4cSecondOnez1", ["fred"]):
+                assert {code for code, _ in lmtp.deliver("pat@example.net", recipients, message(queue_id))} == {250}
+        for user, count in ("fred", 2 if has_queue else 3), ("bob", 1):
+            with m.imap(user) as client:
+                assert client.select()[1] == [b"%d" % count]

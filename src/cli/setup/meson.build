@@ -6,6 +6,7 @@ layer_sources += files(
   'setup_backends.c',
   'setup_certificates.c',
   'setup_configs.c',
+  'setup_copies.c',
   'setup_dkim.c',
   'setup_finish.c',
   'setup_folder.c',

@@ -7,6 +7,7 @@
 #include "installed.h"
 #include "separation.h"
 #include "setup_backends.h"
+#include "setup_copies.h"
 #include "setup_mx.h"
 #include "setup_logins.h"
 #include "site_roles.h"
@@ -377,6 +378,9 @@ static bool add_admin_conf(struct host_files *h, struct fault *why)
 	setup_backends_add_key(h->s, &h->text);
 	add_revocation_key(h);
 	site_backups_add_command_keys(h->s, h->host, &h->text);
+	if (setup_list_has(&h->s->frontends, h->host) &&
+	    !setup_copies_add_keys(h->s, setup_frontend_name(h->s, h->host), &h->text, why))
+		return false;
 	end_conf(h, "admin.conf");
 	return true;
 }

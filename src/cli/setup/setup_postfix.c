@@ -6,6 +6,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "file.h"
@@ -13,13 +14,15 @@
 #include "words.h"
 
 #define POSTFIX_SETTINGS_MAX 200
+#define OWN_WORDS " ... "
 #define POSTFIX_RECORD INSTALLED_DIR "/.setup/postfix"
 #define DEBIAN_RELAY_RESTRICTIONS "permit_mynetworks permit_sasl_authenticated defer_unauth_destination"
 
 struct postfix_setting {
 	const char *name, *wanted,
-		*present; /* WANTED is NULL for a setting that an earlier run has made and this one removes */
-	char mode;        /* the character before the =, if that is ?, ^ or + */
+		*present;         /* WANTED is NULL for a setting that an earlier run has made and this one removes */
+	const char *first, *last; /* of a list with "...": the parts of WANTED around the operator's words; else NULL */
+	char mode;                /* the character before the =, if that is ?, ^ or + */
 	enum setup_action action;
 	const char *merged;   /* WANTED, if any, with the operator's own words; NULL: there are none */
 	const char *recorded; /* what the last complete run wanted, or NULL */
@@ -87,15 +90,27 @@ static bool add_postfix_setting(struct postfix_plan *p, struct postfix_setting x
 	return true;
 }
 
+static void split_postfix_list(struct setup *s, struct postfix_setting *x)
+{
+	const char *gap = strstr(x->wanted, OWN_WORDS);
+
+	if (gap == NULL)
+		return;
+	x->first = arena_str(&s->arena, bytes_make(x->wanted, (size_t)(gap - x->wanted)));
+	x->last = gap + strlen(OWN_WORDS);
+	x->wanted = arena_printf(&s->arena, "%s %s", x->first, x->last);
+}
+
 static bool read_postfix_setting(struct setup *s, struct postfix_plan *p, struct bytes line, struct fault *why)
 {
 	struct postfix_setting x = { 0 };
 	size_t colon, equals;
 
 	while (bytes_starts(line, BYTES_LIT("with ")) && (colon = bytes_find(line, ':')) < line.n) {
-		const struct bytes program = bytes_from(bytes_sub(line, 0, colon), strlen("with "));
+		const char *needed = arena_str(&s->arena,
+		                               bytes_trim(bytes_from(bytes_sub(line, 0, colon), strlen("with "))));
 
-		if (setup_find_program(s, arena_str(&s->arena, bytes_trim(program))) == NULL)
+		if (needed[0] == '/' ? access(needed, F_OK) != 0 : setup_find_program(s, needed) == NULL)
 			return true;
 		line = bytes_trim(bytes_from(line, colon + 1));
 	}
@@ -105,6 +120,8 @@ static bool read_postfix_setting(struct setup *s, struct postfix_plan *p, struct
 	x.mode = strchr("?^+", line.p[equals - 1]) != NULL ? (char)line.p[equals - 1] : '\0';
 	x.name = arena_str(&s->arena, bytes_trim(bytes_sub(line, 0, equals - (x.mode != '\0'))));
 	x.wanted = arena_str(&s->arena, bytes_trim(bytes_from(line, equals + 1)));
+	if (x.mode == '^')
+		split_postfix_list(s, &x);
 	return add_postfix_setting(p, x, why);
 }
 
@@ -148,7 +165,12 @@ static void merge_postfix_list(struct setup *s, struct postfix_setting *x, const
 	const char *own = without_part(s, without_part(s, without_part(s, x->present, offered), "inet:localhost:11332"),
 	                               "inet:127.0.0.1:11332");
 
+	own = without_part(s, without_part(s, own, x->first), x->last);
 	own = arena_str(&s->arena, bytes_trim(bytes_of(own + strspn(own, ", "))));
+	if (x->last != NULL) {
+		x->merged = arena_printf(&s->arena, "%s %s%s%s", x->first, own, own[0] != '\0' ? " " : "", x->last);
+		return;
+	}
 	x->merged = arena_printf(&s->arena, "%s %s", x->mode == '^' ? x->wanted : own,
 	                         x->mode == '^' ? own : x->wanted);
 }
@@ -183,7 +205,9 @@ static enum setup_action choose_postfix_action(struct setup *s, struct postfix_s
 		return x->present == NULL ? SETUP_NEW : SETUP_UPDATE;
 	if (x->mode != '^' && x->mode != '+')
 		return x->mode == '?' || is_same_value(s, offered, x->wanted) ? SETUP_EDITED : SETUP_BOTH_CHANGED;
-	if (strstr(x->present, x->wanted) != NULL)
+	if (x->last != NULL
+	            ? strstr(x->present, x->first) != NULL && bytes_ends(bytes_of(x->present), bytes_of(x->last))
+	            : strstr(x->present, x->wanted) != NULL)
 		return SETUP_SAME;
 	merge_postfix_list(s, x, offered);
 	return SETUP_UPDATE;

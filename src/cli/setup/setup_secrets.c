@@ -7,6 +7,7 @@
 #include "murder_private.h"
 #include "password_hash.h"
 #include "setup_backends.h"
+#include "setup_copies.h"
 #include "setup_logins.h"
 #include "site_programs.h"
 #include "site_roles.h"
@@ -47,7 +48,8 @@ bool setup_provide_password(struct setup *s, const char *account, bool is_in_use
 		return fault_set(why, FAULT_OPERATOR, "%s is missing; put it back, as the hosts use that password",
 		                 path);
 	return murder_make_password(password, why) &&
-	       (!bytes_has_word(BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET " " BACKENDS_LOGIN_SECRET),
+	       (!bytes_has_word(BYTES_LIT(ROLES_TICKET_KEY " " ROLES_DKIM_SECRET " " BACKENDS_LOGIN_SECRET
+	                                                   " " COPIES_SECRET),
 	                        bytes_of(account)) ||
 	        murder_make_password(password + PASSWORD_SIZE, why)) &&
 	       file_replace(path, bytes_of(arena_printf(&s->arena, "%s\n", password)), 0600, why);
@@ -107,6 +109,8 @@ bool setup_make_accounts(struct setup *s, struct fault *why)
 		     provide_account(s, "daemons", SETUP_COMMAND_ACCOUNT, true, why);
 	if (ok && s->domain != NULL)
 		ok = provide_account(s, "users", SETUP_RELAY_ACCOUNT, is_old, why);
+	if (ok && setup_copies_has_service(s))
+		ok = setup_provide_password(s, COPIES_SECRET, false, why);
 	for (size_t i = 0; ok && i < s->servers.count; i++)
 		ok = provide_account(s, "daemons", s->servers.at[i], i < s->old_servers, why);
 	return ok && webmail_provide_key(s, why) && (s->roles == SETUP_ROLES_SHARED || provide_role_secrets(s, why));

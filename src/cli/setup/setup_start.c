@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clock.h"
+#include "setup_copies.h"
 #include "site_address.h"
 #include "site_programs.h"
 #include "site_roles.h"
@@ -16,7 +17,7 @@
  * would sign for any domain that the header names; the prepended field keeps it from signing. */
 #define OPENDKIM_UNIT "roost-dkim"
 #define OPENDKIM_SETTINGS \
-	"\noutgoing_milters = $filter_milter inet:127.0.0.1:2528\n" \
+	"\noutgoing_milters = $filter_milter inet:127.0.0.1:2528%s\n" \
 	"null_sender_check = check_sender_access inline:{{<> = PREPEND X-Roost-Redirected-By: <>}}\n"
 
 struct host_start {
@@ -88,7 +89,10 @@ static bool examine_mail_programs(struct setup *s, struct host_start *h, struct 
 	if (setup_unit_is(s, "is-enabled", OPENDKIM_UNIT)) {
 		h->replaces_opendkim = setup_find_program(s, "rspamd") != NULL;
 		if (!h->replaces_opendkim)
-			settings = bytes_of(arena_printf(&s->arena, "%.*s" OPENDKIM_SETTINGS, BYTES_FMT(settings)));
+			settings = bytes_of(arena_printf(&s->arena, "%.*s" OPENDKIM_SETTINGS, BYTES_FMT(settings),
+			                                 bytes_search(settings, BYTES_LIT("$copy_milter")) < settings.n
+			                                         ? " $copy_milter"
+			                                         : ""));
 	}
 	settings = bytes_of(arena_printf(&s->arena, "%s%.*s", site_ipv6_settings(s, h->daemons[h->count - 1].config),
 	                                 BYTES_FMT(settings)));
@@ -122,8 +126,9 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 	}
 	if (setup_gets_account(s, &h->folder, "queue") && !setup_unit_mark(s, "roost-queue", why))
 		return false;
-	return programs_mark(s, &h->folder, why) && roles_lend_users(s, &h->folder, why) &&
-	       setup_install_write(s, &h->folder, why) && programs_list(s, &h->folder, why) &&
+	return setup_copies_mark(s, &h->folder, why) && programs_mark(s, &h->folder, why) &&
+	       roles_lend_users(s, &h->folder, why) && setup_install_write(s, &h->folder, why) &&
+	       programs_list(s, &h->folder, why) &&
 	       setup_run(s, SETUP_ARGS("roost", "config", "check"), NULL, why) != NULL;
 }
 
@@ -210,7 +215,8 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	(void)fputs(h->missing, stdout);
 	if (h->postfix == NULL)
 		return true;
-	if (!programs_start(s, &h->folder, why) || !setup_postfix_apply(s, h->postfix, why))
+	if (!programs_start(s, &h->folder, why) || !setup_copies_start(s, why) ||
+	    !setup_postfix_apply(s, h->postfix, why))
 		return false;
 	compare_size_limits(s, h->daemons[h->count - 1].config);
 	return !h->replaces_opendkim || retire_opendkim(s, why);

@@ -205,7 +205,7 @@ bool host_retire(struct setup *s, struct fault *why)
 	}
 	(void)setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-*.timer"), NULL, NULL);
 	return stop_directory(s, why) && set_aside(s, MUPDATE_DATA_DIR, why) &&
-	       stop_host_unit(s, "disable", "roost-queue", why) &&
+	       stop_host_unit(s, "disable", "roost-queue", why) && stop_host_unit(s, "disable", "roost-copies", why) &&
 	       stop_host_unit(s, "disable", "roost-renew.timer", why) &&
 	       stop_host_unit(s, "disable", "roost-certificates.timer", why) &&
 	       setup_run(s, SETUP_ARGS("systemctl", "disable", HOST_SERVICE), NULL, why) != NULL;

@@ -21,6 +21,7 @@ setup_files = files(
   'files/keepalived.settings',
   'files/mta-sts.settings',
   'files/mupdate.unit',
+  'files/postfix-copies.settings',
   'files/postfix-relay.settings',
   'files/postfix-smarthost.settings',
   'files/postfix.settings',

@@ -125,7 +125,7 @@ const char *webmail_variable(struct setup *s, struct bytes name, const char *hos
 	return bytes_equal_str(name, "WEBMAIL_HOST") ? own : bytes_equal_str(name, "WEBMAIL_PEERS") ? peers : NULL;
 }
 
-/* After one success, root never again reads the database, which Roundcube's account can write. */
+/* The script has the commands' password, and www-data can write its input, so it is not run again after a success. */
 void webmail_carry_over(struct setup *s, const struct setup_folder *f)
 {
 	const char *output;

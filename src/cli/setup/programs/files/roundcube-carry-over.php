@@ -5,30 +5,59 @@
 const ADMIN_CONF = '/etc/roost/admin.conf';
 const MAX_FAILURES_IN_A_ROW = 20;
 
-// Roundcube's files must not come to belong to root.
-function act_as_roundcube()
+function send_message($socket, ...$values)
 {
-    $account = posix_getpwnam('www-data');
+    fwrite($socket, json_encode($values, JSON_INVALID_UTF8_SUBSTITUTE) . "\n");
+}
 
-    if (!$account || !posix_setegid($account['gid']) || !posix_seteuid($account['uid'])) {
-        fwrite(STDERR, "cannot act as www-data\n");
-        exit(1);
+// Null: the other process has ended.
+function receive_message($socket)
+{
+    stream_set_timeout($socket, 86400);
+    return json_decode((string) fgets($socket), true);
+}
+
+// This is all that root does. The other process chooses no option and no file.
+function serve_commands($socket, $roost)
+{
+    while ($request = receive_message($socket)) {
+        [$command, $user, $book, $input] = array_map('strval', $request);
+        $words = match ($command) {
+            'list' => ['--json', '--', $user],
+            'export' => ['--', $user, $book],
+            'import' => ['--', $user, $book, '-'],
+        };
+        $files = [tmpfile(), tmpfile(), tmpfile()];
+        fwrite($files[0], $input);
+        rewind($files[0]);
+        $status = proc_close(proc_open([$roost, 'addressbook', $command, '-C', ADMIN_CONF, ...$words], $files, $pipes));
+        array_map('rewind', $files);
+        send_message($socket, $status, stream_get_contents($files[1]), stream_get_contents($files[2]));
     }
 }
 
-// Returns the output of the command `roost WORDS`.
-function run_roost($words, $input = '')
+// www-data can write the database, so the process that reads it must be unable to become root again. This returns only in
+// that process, with a socket to serve_commands().
+function give_up_root($roost)
 {
-    posix_seteuid(0);
-    posix_setegid(0);
-    $files = [tmpfile(), tmpfile(), tmpfile()];
-    fwrite($files[0], $input);
-    rewind($files[0]);
-    $status = proc_close(proc_open([$GLOBALS['argv'][1], ...$words], $files, $pipes));
-    act_as_roundcube();
-    array_map('rewind', $files);
-    [, $output, $errors] = array_map('stream_get_contents', $files);
-    return $status === 0 ? $output : throw new roost_failure(trim("$errors $output"));
+    $account = posix_getpwnam('www-data');
+    $sockets = stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0);
+    $child = $account && $sockets ? pcntl_fork() : -1;
+
+    if ($child > 0) {
+        fclose($sockets[1]);
+        serve_commands($sockets[0], $roost);
+        fclose($sockets[0]);
+        exit(pcntl_waitpid($child, $status) === $child && $status === 0 ? 0 : 1);
+    }
+    // PHP looks for libraries in the current directory, and a new session has no access to root's terminal.
+    if ($child < 0 || !chdir('/') || posix_setsid() < 0
+        || !posix_initgroups($account['name'], $account['gid']) || !posix_setgid($account['gid']) || !posix_setuid($account['uid'])) {
+        fwrite(STDERR, "cannot start a process as www-data\n");
+        exit(1);
+    }
+    fclose($sockets[0]);
+    return $sockets[1];
 }
 
 // A user's address book, for roost_merge. An administrator cannot reach it by CardDAV.
@@ -42,17 +71,22 @@ class roost_command_book
     {
     }
 
-    private function run($command, $words, $input = '')
+    // Returns the output of `roost addressbook COMMAND`.
+    private function run($command, $input = '')
     {
-        return run_roost(['addressbook', $command, '-C', ADMIN_CONF, ...$words], $input);
+        global $root;
+
+        send_message($root, $command, $this->user, $this->id, $input);
+        [$status, $output, $errors] = receive_message($root) ?? exit(1);
+        return $status === 0 ? $output : throw new roost_failure(trim("$errors $output"));
     }
 
     public function cards()
     {
         $cards = [];
 
-        $this->id = roost_dav::choose_book(array_column(json_decode($this->run('list', ['--json', '--', $this->user]), true)['collections'], 'id'));
-        foreach (preg_split('/^END:VCARD\r?$/mi', $this->run('export', ['--', $this->user, $this->id])) as $text) {
+        $this->id = roost_dav::choose_book(array_column(json_decode($this->run('list'), true)['collections'], 'id'));
+        foreach (preg_split('/^END:VCARD\r?$/mi', $this->run('export')) as $text) {
             $card = new roost_card($text);
             $cards[$card->uid()] = $card;
         }
@@ -62,7 +96,7 @@ class roost_command_book
     public function store($cards)
     {
         foreach (array_chunk($cards, self::CARDS_PER_IMPORT) as $batch) {
-            $this->run('import', ['--', $this->user, $this->id, '-'], implode(array_map(fn ($card) => $card->text(), $batch)));
+            $this->run('import', implode(array_map(fn ($card) => $card->text(), $batch)));
         }
     }
 }
@@ -117,7 +151,7 @@ function carry_over(roost_cache $old, $user)
 
 preg_match_all('/^mupdate_(authname|password):\s*"?(.*?)"?\s*$/m', (string) @file_get_contents(ADMIN_CONF), $settings);
 $admin = array_combine($settings[1], $settings[2]);
-act_as_roundcube();
+$root = give_up_root($argv[1]);
 putenv('RCUBE_CONFIG_PATH=/var/lib/roundcube/config:/etc/roundcube/roost');
 define('INSTALL_PATH', '/var/lib/roundcube/');
 require INSTALL_PATH . 'program/include/clisetup.php';

@@ -50,6 +50,7 @@ def test_each_new_host_gets_webmail(tmp_path):
 
         check_shuffled_addresses(site, early, draft)
         check_forwarding_needs_the_key(site, second, third)
+        check_forwarding_has_the_size_limit(third)
         second.sh("systemctl stop roost-frontend")
         check_login_elsewhere(site, browsers[second], third)
         third.cut_power()
@@ -76,6 +77,12 @@ def check_forwarding_needs_the_key(site, host, other):
     assert '"task":"login"' in other.sh(f'curl -sk -H "Roost-Key: $(cat /etc/roundcube/roost/key)" -H "Roost-Client: 192.0.2.77" {url}')
     for header in "Roost-Key: wrong", "Roost-Key:":
         assert other.fails(f"curl -sk -w '%{{http_code}}' -H '{header}' {url}") == "000"
+
+
+def check_forwarding_has_the_size_limit(host):
+    """nginx keeps a body on its disk, and this one does not announce its length."""
+    curl = "curl -sk --http1.1 -o /dev/null -w '%{http_code}' -b roost_host=front1 -X POST -T - https://localhost/webmail/index.php"
+    assert host.sh(f"head -c 51M /dev/zero | {curl} || true") == "413"
 
 
 def check_login_elsewhere(site, browser, host):

@@ -272,6 +272,7 @@ def test_the_database_is_only_a_cache(site):
     large = base64.b64encode(os.urandom(400_000)).decode()
     assert browser.save("settings", "save-response", name="Large", text=large) == SAVED
     expected[2].insert(0, "Large")
+    assert is_on_the_host(site, "from wyatt") and is_on_the_host(site, "of wyatt")
     expire_caches(site)
     assert not is_on_the_host(site, "from wyatt") and not is_on_the_host(site, "of wyatt")
     browser = logged_in(site, "wyatt")
@@ -354,11 +355,12 @@ def test_a_ticket_of_a_second_factor_opens_the_address_book(site):
 
 def leave_old_rows(site, user, contacts, group, signature, responses):
     """Gives the host the rows that release 0.4.0 would have for USER. CONTACTS are Roundcube's fields, and all are in GROUP."""
+    address = user if "@" in user else f"{user}@example.org"
     with site.imap(user) as imap:
         inbox = re.search(r"MAILBOXID \((.*?)\)", imap.status("INBOX", "(MAILBOXID)")[1][0].decode())[1]
-    php(site, f"""[$name, $inbox, $contacts, $group, $signature, $responses] = json_decode('{json.dumps([user, inbox, contacts, group, signature, responses])}', true);
-        $db->query("UPDATE users SET username = 'moved' || user_id WHERE username = ?", "$name@example.org");
-        $user = rcube_user::create("$name@example.org", '127.0.0.1');
+    php(site, f"""[$name, $inbox, $contacts, $group, $signature, $responses] = json_decode('{json.dumps([address, inbox, contacts, group, signature, responses])}', true);
+        $db->query("UPDATE users SET username = 'moved' || user_id WHERE username = ?", $name);
+        $user = rcube_user::create($name, '127.0.0.1');
         $user->save_prefs(['roost_inbox' => $inbox, 'mail_pagesize' => 10 + count($contacts)], true);
         $user->update_identity($user->get_identity()['identity_id'], ['signature' => $signature]);
         array_map(fn ($name) => $user->insert_response(['name' => $name, 'data' => 'Text']), $responses);
@@ -396,6 +398,18 @@ def test_old_rows_of_several_hosts_are_carried_over_once(site):
     assert [list(browser.contacts(id)) for id in browser.groups().values()] == [["Kim", "Pat"]]
     assert [line[-2:] for line in cards(site, "walker")["Pat"] if line.startswith("TEL")] == ["03", "05"]
     assert not is_on_the_host(site, "Sam Jones")
+
+
+def test_setup_carries_over_a_malformed_card_of_another_domain_without_being_root(site):
+    site.sh("roost domain create carried.example")
+    site.add_user(user := "wade@carried.example")
+    leave_old_rows(site, user, [{"name": "Pat", "vcard": card("see also: Sam", 'X-SIZE;A="1:2')}], "Club", "", [])
+    status = "/var/lib/roundcube/temp/status"
+    site.sh(f"""echo "file_put_contents('{status}', file_get_contents('/proc/self/status'));" >> /etc/roundcube/config.inc.php""")
+    printed = site.sh("rm /etc/roost/.setup/webmail-carried; roost setup; sed -i '$d' /etc/roundcube/config.inc.php")
+    assert "contacts and settings are now in Roost (users: 1;" in printed and "webmail:" not in site.sh("roost setup")
+    assert set(site.sh(f"grep -E '^(Uid|Gid|Groups):' {status} | cut -f 2-").split()) == {site.sh("id -u www-data")}
+    assert "X-MALFORMED:SEE ALSO:Sam" in site.sh(f"roost addressbook export {user} Default")
 
 
 def test_old_rows_wait_until_roost_accepts_them(site):

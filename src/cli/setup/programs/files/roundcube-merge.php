@@ -86,7 +86,10 @@ class roost_merge
 
         foreach (roost_cache::query('SELECT * FROM {contacts} WHERE user_id = ? AND del = 0 ORDER BY contact_id', $this->old->user_id) as $row) {
             $text = $row['vcard'] ?: roost_card::from_fields(['email' => explode(',', $row['email']), 'name' => $row['name']])->text();
-            $cards[$row['contact_id']] = new roost_card(preg_replace('/[\x00-\x08\x0b\x0c\x0e-\x1f]/', '', rcube_charset::clean($text)));
+            $card = new roost_card(preg_replace('/[\x00-\x08\x0b\x0c\x0e-\x1f]/', '', rcube_charset::clean($text)));
+            // Roundcube has kept the malformed lines of imported files. Roost would refuse the card, and the merge would never end.
+            $card->lines = preg_replace('/^(?!([\w-]+\.)?[\w-]+(;([^":]++|"[^"]*+")*+)?:)/', 'X-MALFORMED:', $card->lines);
+            $cards[$row['contact_id']] = $card;
         }
         return $cards;
     }

@@ -77,7 +77,8 @@ class roost_data
         if ($this->cache === null) {
             $store = $this->store();
             $cache = new roost_cache($this->rcmail->user->ID, $this->rcmail->user->data['username']);
-            $this->lock ??= roost_cache::lock($inbox = $store->inbox_id());
+            $inbox = $store->inbox_id();
+            $this->lock ??= roost_cache::lock($inbox);
             if ($cache->inbox_id() === null) {
                 $cache->set_preferences(['roost_inbox' => $inbox] + $cache->preferences());
             } elseif ($cache->inbox_id() !== $inbox) {

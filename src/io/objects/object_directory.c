@@ -5,13 +5,17 @@
  * that is not mounted, and does not prove that an object is gone.
  *
  * Files are private, unless the root is writable by its group and has the set-group-ID bit. All that is below it then
- * belongs to that group too, so that hosts can share it although their users have different numbers. */
+ * belongs to that group too, so that hosts can share it although their users have different numbers.
+ *
+ * The superuser also writes here, although the directory, and often its parent, belongs to a daemon. So every change is
+ * made through a descriptor from open_object_dir(), and never by a path, in which the daemon could plant a link. */
 #include "object_private.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +32,8 @@
 #define PUBLISH_ATTEMPTS 8
 #define PUBLISH_PAUSE_US 10000
 #define NO_GROUP ((gid_t)-1)
+#define MAX_NESTED_LINKS 8
+#define INCOMING_DIR ".incoming"
 
 static enum object_result path_failed(struct object_request *r, const char *action, const char *path)
 {
@@ -35,9 +41,18 @@ static enum object_result path_failed(struct object_request *r, const char *acti
 	return OBJECT_FAILED;
 }
 
-static char *parent_path(const char *path)
+static struct bytes object_folder(struct bytes name)
 {
-	return bytes_to_str(bytes_make(path, bytes_rfind(bytes_of(path), '/')));
+	const size_t slash = bytes_rfind(name, '/');
+
+	return bytes_sub(name, 0, slash < name.n ? slash : 0);
+}
+
+static const char *object_leaf(const char *name)
+{
+	const char *slash = strrchr(name, '/');
+
+	return slash != NULL ? slash + 1 : name;
 }
 
 static bool root_has_entries(const char *root)
@@ -89,12 +104,18 @@ static enum object_result read_object_file(const char *path, struct object_reque
 	return result;
 }
 
+/* DIR may have been opened with O_PATH. */
+static int reopen_object_dir(int dir)
+{
+	return openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 /* The time is that of NEW_FILE: the hosts that share a file system may not agree with its clock. */
-static void sweep_leftovers(struct object_directory *d, const char *incoming, const char *new_file)
+static void sweep_leftovers(struct object_directory *d, int incoming, int new_file)
 {
 	struct stat st;
-	const int64_t now = stat(new_file, &st) == 0 ? st.st_mtime : 0;
-	DIR *dir = now >= d->next_sweep_s ? opendir(incoming) : NULL;
+	const int64_t now = fstat(new_file, &st) == 0 ? st.st_mtime : 0;
+	DIR *dir = now >= d->next_sweep_s ? fdopendir(reopen_object_dir(incoming)) : NULL;
 
 	if (dir == NULL)
 		return;
@@ -126,37 +147,131 @@ static void share_with_group(int fd, gid_t group, mode_t mode)
 		(void)fchmod(fd, mode);
 }
 
-/* DIR is the root, or below it. */
-static bool make_object_dirs(const struct object_directory *d, const char *dir, struct fault *why)
+/* Like file_give(), for FD in DIR. */
+static void give_to_dir_owner(int dir, int fd)
 {
-	const gid_t group = sharing_group(d);
-	char *path;
+	struct stat st;
 
-	if (!file_make_dirs(dir, 0700, why))
-		return false;
-	path = must_strdup(dir);
-	while (group != NO_GROUP && strlen(path) > strlen(d->root)) {
-		int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-
-		share_with_group(fd, group, 0770);
-		file_close(&fd);
-		path[bytes_rfind(bytes_of(path), '/')] = '\0';
-	}
-	free(path);
-	return true;
+	if (geteuid() == 0 && fstat(dir, &st) == 0 && st.st_uid != 0)
+		(void)!fchownat(fd, "", st.st_uid, st.st_gid, AT_EMPTY_PATH);
 }
 
-static bool write_incoming_file(struct object_directory *d, const char *incoming, const char *path,
-                                struct object_request *r)
+/* False with errno. */
+static bool sync_object_dir(int dir)
+{
+	int fd = reopen_object_dir(dir);
+	const bool ok = fd >= 0 && fsync(fd) == 0;
+
+	file_close(&fd);
+	return ok;
+}
+
+struct dir_walk {
+	bool creates;
+	unsigned links; /* how deeply they may be nested */
+	gid_t group;    /* with which the directories are shared */
+};
+
+static int walk_object_dirs(int start, struct bytes path, struct dir_walk w);
+
+/* The superuser follows the link of another user only to a directory of that user. -1 with errno. */
+static int follow_dir_link(int dir, const char *name, unsigned links)
+{
+	int entry = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC), fd = -1;
+	struct stat own, reached;
+	char target[PATH_MAX];
+	ssize_t n;
+
+	if (entry < 0 || fstat(entry, &own) != 0 || (n = readlinkat(entry, "", target, sizeof(target))) <= 0) {
+		errno = ENOTDIR;
+	} else if (links == 0) {
+		errno = ELOOP;
+	} else {
+		fd = walk_object_dirs(dir, bytes_make(target, (size_t)n),
+		                      (struct dir_walk){ .links = links - 1, .group = NO_GROUP });
+		if (fd >= 0 && geteuid() == 0 && own.st_uid != 0 &&
+		    (fstat(fd, &reached) != 0 || reached.st_uid != own.st_uid)) {
+			file_close(&fd);
+			errno = ELOOP;
+		}
+	}
+	file_close(&entry);
+	return fd;
+}
+
+/* The last name is synced even if it exists, because whoever made it may have died first. -1 with errno. */
+static int enter_object_dir(int dir, const char *name, bool is_last, struct dir_walk w)
+{
+	const int flags = O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+	int fd = openat(dir, name, flags), readable;
+	bool is_new = false;
+
+	if (fd < 0 && errno == ENOENT && w.creates && ((is_new = mkdirat(dir, name, 0700) == 0) || errno == EEXIST))
+		fd = openat(dir, name, flags);
+	if (fd < 0)
+		return errno == ENOTDIR ? follow_dir_link(dir, name, w.links) : -1;
+	if (is_new)
+		give_to_dir_owner(dir, fd);
+	readable = w.group != NO_GROUP ? reopen_object_dir(fd) : -1;
+	share_with_group(readable, w.group, 0770);
+	file_close(&readable);
+	if (w.creates && (is_new || is_last) && !sync_object_dir(dir) && errno != EACCES)
+		file_close(&fd);
+	return fd;
+}
+
+/* -1 with errno, which is ELOOP for a link that must not be followed. */
+static int walk_object_dirs(int start, struct bytes path, struct dir_walk w)
+{
+	int dir = openat(start, bytes_starts(path, BYTES_LIT("/")) ? "/" : ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+	while (dir >= 0 && path.n > 0) {
+		char *name = bytes_to_str(bytes_cut(&path, '/'));
+		const int next = enter_object_dir(dir, name[0] != '\0' ? name : ".", path.n == 0, w);
+
+		free(name);
+		file_close(&dir);
+		dir = next;
+	}
+	return dir;
+}
+
+/* Opens FOLDER with O_PATH. Links may lead to the root, but none is followed below it. -1 with WHY and errno. */
+static int open_object_dir(const struct object_directory *d, struct bytes folder, bool creates, struct fault *why)
+{
+	const struct dir_walk above = { creates && (folder.n == 0 || access(d->root, F_OK) != 0), MAX_NESTED_LINKS,
+		                        NO_GROUP };
+	const struct dir_walk below = { creates, 0, creates ? sharing_group(d) : NO_GROUP };
+	int root = walk_object_dirs(AT_FDCWD, bytes_of(d->root), above);
+	const int dir = root >= 0 ? walk_object_dirs(root, folder, below) : -1, error = errno;
+
+	if (dir < 0 && error == ELOOP && root < 0)
+		(void)fault_set(
+			why, FAULT_OPERATOR,
+			"a symbolic link in this path loops, or leads to a directory that the link's owner does not "
+			"own; if you have made the link, give it to root (chown -h)");
+	else if (dir < 0 && error == ELOOP)
+		(void)fault_set(why, FAULT_OPERATOR, "the path %.*s contains a symbolic link; remove it",
+		                BYTES_FMT(folder));
+	else if (dir < 0)
+		(void)fault_errno(why, FAULT_OPERATOR, error, "cannot %s %s/%.*s", creates ? "create" : "open", d->root,
+		                  BYTES_FMT(folder));
+	file_close(&root);
+	errno = error;
+	return dir;
+}
+
+static bool write_incoming_file(struct object_directory *d, int incoming, const char *path, struct object_request *r)
 {
 	struct iovec v = { (void *)(uintptr_t)r->content.p, r->content.n };
-	int fd = file_open(path, O_WRONLY | O_CREAT | O_EXCL, 0600, &r->why);
+	int fd = openat(incoming, object_leaf(path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	size_t written;
 	bool ok;
 
 	if (fd < 0)
-		return false;
-	sweep_leftovers(d, incoming, path);
+		return fault_errno(&r->why, FAULT_OPERATOR, errno, "%s: cannot open", path);
+	give_to_dir_owner(incoming, fd);
+	sweep_leftovers(d, incoming, fd);
 	share_with_group(fd, sharing_group(d), 0660);
 	ok = (r->content.n == 0 || file_pwritev(fd, &v, 1, 0, path, &written, &r->why)) &&
 	     file_datasync(fd, path, &r->why);
@@ -165,77 +280,99 @@ static bool write_incoming_file(struct object_directory *d, const char *incoming
 }
 
 /* False with errno. */
-static bool name_object_file(const char *temporary, const char *path, bool keeps_existing)
+static bool name_object_file(int incoming, const char *temporary, int dir, const struct object_request *r)
 {
+	const char *name = object_leaf(r->name);
+
 	/* A file system without hard links cannot do this atomically. */
-	if (keeps_existing && (link(temporary, path) == 0 || access(path, F_OK) == 0))
+	if (r->keeps_existing && (linkat(incoming, temporary, dir, name, 0) == 0 || faccessat(dir, name, F_OK, 0) == 0))
 		return true;
-	return rename(temporary, path) == 0;
+	return renameat(incoming, temporary, dir, name) == 0;
 }
 
-static bool publish_object_file(const struct object_directory *d, const char *temporary, const char *path,
+static bool publish_object_file(const struct object_directory *d, int incoming, const char *temporary,
                                 struct object_request *r)
 {
-	char *parent = parent_path(path);
 	bool ok = false;
+	int dir = -1;
 
 	/* A concurrent DELETE can remove the directory while it is empty, and another host may not have shared a new
 	 * one yet. */
 	for (unsigned i = 0; i < PUBLISH_ATTEMPTS && !ok; i++) {
-		ok = make_object_dirs(d, parent, &r->why) &&
-		     (name_object_file(temporary, path, r->keeps_existing) ||
-		      fault_errno(&r->why, FAULT_OPERATOR, errno, "cannot create %s", path));
+		file_close(&dir);
+		ok = (dir = open_object_dir(d, object_folder(bytes_of(r->name)), true, &r->why)) >= 0 &&
+		     (name_object_file(incoming, temporary, dir, r) ||
+		      fault_errno(&r->why, FAULT_OPERATOR, errno, "cannot create %s/%s", d->root, r->name));
 		if (!ok && errno == EACCES)
 			thread_sleep_us(PUBLISH_PAUSE_US);
-		else if (!ok && errno != ENOENT)
+		else if (!ok && errno != ENOENT && errno != ESTALE)
 			break;
 	}
-	ok = ok && file_sync_dir(parent, &r->why);
-	free(parent);
+	ok = ok &&
+	     (sync_object_dir(dir) || fault_errno(&r->why, FAULT_OPERATOR, errno, "%s/%s: sync", d->root, r->name));
+	file_close(&dir);
 	return ok;
 }
 
-static enum object_result write_object_file(struct object_directory *d, const char *path, struct object_request *r)
+static enum object_result write_object_file(struct object_directory *d, struct object_request *r)
 {
-	char *incoming = must_printf("%s/.incoming", d->root), *temporary;
+	int incoming = open_object_dir(d, BYTES_LIT(INCOMING_DIR), false, &r->why);
 	uint64_t random = 0;
+	char *temporary;
 	bool ok;
 
+	if (incoming < 0 && errno == ENOENT && mount_is_present(d->root, &r->why))
+		incoming = open_object_dir(d, BYTES_LIT(INCOMING_DIR), true, &r->why);
 	(void)!getrandom(&random, sizeof(random), 0); /* O_EXCL detects a collision */
-	temporary = must_printf("%s/%016" PRIx64, incoming, random);
-	ok = (access(incoming, F_OK) == 0 ||
-	      (mount_is_present(d->root, &r->why) && make_object_dirs(d, incoming, &r->why))) &&
-	     write_incoming_file(d, incoming, temporary, r) && publish_object_file(d, temporary, path, r);
+	temporary = must_printf("%s/" INCOMING_DIR "/%016" PRIx64, d->root, random);
+	ok = incoming >= 0 && write_incoming_file(d, incoming, temporary, r) &&
+	     publish_object_file(d, incoming, object_leaf(temporary), r);
 	r->is_full = !ok && (errno == ENOSPC || errno == EDQUOT);
-	if (!ok || r->keeps_existing)
-		(void)unlink(temporary);
+	if (incoming >= 0 && (!ok || r->keeps_existing))
+		(void)unlinkat(incoming, object_leaf(temporary), 0);
 	if (ok)
 		d->has_existed = true;
 	free(temporary);
-	free(incoming);
+	file_close(&incoming);
 	return ok ? OBJECT_OK : OBJECT_FAILED;
 }
 
-/* Also removes the directories that become empty. PATH is overwritten. */
-static enum object_result delete_object_file(const struct object_directory *d, char *path, struct object_request *r)
+/* FLAGS are those of unlinkat(). False with WHY and errno. */
+static bool remove_object_entry(const struct object_directory *d, struct bytes name, int flags, struct fault *why)
+{
+	int dir = open_object_dir(d, object_folder(name), false, why);
+	char *text = bytes_to_str(name);
+	const bool ok = dir >= 0 && (unlinkat(dir, object_leaf(text), flags) == 0 ||
+	                             fault_errno(why, FAULT_OPERATOR, errno, "cannot delete %s/%s", d->root, text));
+
+	free(text);
+	file_close(&dir);
+	return ok;
+}
+
+/* Also removes the directories that become empty. */
+static enum object_result delete_object_file(const struct object_directory *d, struct object_request *r)
 {
 	if (!root_has_entries(d->root)) {
 		(void)fault_set(&r->why, FAULT_OPERATOR,
 		                "the directory is missing, empty or unreadable; check that its disk is mounted");
 		return OBJECT_FAILED;
 	}
-	if (unlink(path) != 0 && errno != ENOENT)
-		return path_failed(r, "delete", path);
-	for (;;) {
-		bool is_root;
+	if (!remove_object_entry(d, bytes_of(r->name), 0, &r->why) && errno != ENOENT)
+		return OBJECT_FAILED;
+	for (struct bytes folder = object_folder(bytes_of(r->name));; folder = object_folder(folder)) {
+		bool ok;
+		int dir;
 
-		path[bytes_rfind(bytes_of(path), '/')] = '\0';
-		is_root = strlen(path) <= strlen(d->root);
-		if (!is_root && rmdir(path) == 0)
+		if (folder.n > 0 && remove_object_entry(d, folder, AT_REMOVEDIR, &r->why))
 			continue;
-		if (file_sync_dir(path, &r->why))
+		ok = (dir = open_object_dir(d, folder, false, &r->why)) >= 0 &&
+		     (sync_object_dir(dir) ||
+		      fault_errno(&r->why, FAULT_OPERATOR, errno, "%s/%s: sync", d->root, r->name));
+		file_close(&dir);
+		if (ok)
 			return OBJECT_OK;
-		if (is_root || errno != ENOENT)
+		if (folder.n == 0 || (errno != ENOENT && errno != ESTALE))
 			return OBJECT_FAILED;
 	}
 }
@@ -330,10 +467,10 @@ enum object_result object_directory_send(struct object_directory *d, struct obje
 	path = must_printf("%s/%s", d->root, r->name);
 	switch (r->method) {
 	case OBJECT_PUT:
-		result = write_object_file(d, path, r);
+		result = write_object_file(d, r);
 		break;
 	case OBJECT_DELETE:
-		result = delete_object_file(d, path, r);
+		result = delete_object_file(d, r);
 		break;
 	case OBJECT_LIST:
 		path[bytes_rfind(bytes_of(path), '/')] = '\0';
@@ -346,7 +483,7 @@ enum object_result object_directory_send(struct object_directory *d, struct obje
 		explain_sandbox(d, &r->why);
 		explain_other_owner(d, r->name, &r->why);
 		if (r->method == OBJECT_PUT)
-			explain_other_owner(d, ".incoming", &r->why);
+			explain_other_owner(d, INCOMING_DIR, &r->why);
 	}
 	free(path);
 	return result;

@@ -229,11 +229,13 @@ def test_the_shim_knows_every_call_that_changes_files():
     undefined = subprocess.run(["nm", "--undefined-only", *layers], capture_output=True, text=True, check=True).stdout
     names = set(re.findall(r"(?m) U (\w+?)(?:64)?$", undefined))
     assert "fdatasync" in names
-    # The only links are in the cache of attachments' texts, in the scratch directory from which a backup is read,
-    # and for the labels of archives and backups.
     sources = {os.path.basename(path): pathlib.Path(path).read_text() for path in glob.glob(ROOT + "/src/**/*.c", recursive=True) if "/cli/" not in path}
-    assert {name for name, text in sources.items() if re.search(r"\b(sym)?link\(", text)} == {"text_cache.c", "backup_packs.c", "object_directory.c"}
+    # Archives and the cluster's backups are no partition's either. Only they are changed through descriptors of directories.
+    assert {name for name, text in sources.items() if re.search(r"\b(link|rename|mkdir)at\(", text)} == {"object_directory.c"}
+    del sources["object_directory.c"]
+    # The only links are in the cache of attachments' texts, and in the scratch directory from which a backup is read.
+    assert {name for name, text in sources.items() if re.search(r"\b(sym)?link\(", text)} == {"text_cache.c", "backup_packs.c"}
     # openat() is used only to list directories.
     assert {("O_RDONLY | O_DIRECTORY" in line) for text in sources.values() for line in re.findall(r"\bopenat\(.*", text)} == {True}
-    known |= {"link", "symlink", "openat"}
+    known |= {"link", "symlink", "openat", "linkat", "renameat", "mkdirat"}
     assert not (names & dangerous) - known, (names & dangerous) - known

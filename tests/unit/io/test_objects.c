@@ -206,6 +206,48 @@ static void test_leftovers_and_a_lost_disk(void **state)
 	object_store_close(&s);
 }
 
+static void expect_refused_link(struct object_store *s)
+{
+	assert_true(object_store_is_failing(s, &why));
+	assert_contains(why.what, "symbolic link");
+}
+
+static void test_planted_links_change_nothing_outside(void **state)
+{
+	struct object_store *s = open_directory("top"), *outside = open_directory("outside");
+
+	(void)state;
+	assert_true(file_make_dirs("real", 0700, NULL) && file_make_dirs("outside", 0700, NULL));
+	save("outside/old", "x");
+	assert_int_equal(utime("outside/old", &(struct utimbuf){ 0 }), 0);
+	assert_true(symlink("real", "top") == 0 && symlink("../outside", "real/.incoming") == 0);
+	EXPECT(s, FAILED, "", PUT, "a");
+	expect_refused_link(s);
+	assert_true(unlink("real/.incoming") == 0 && symlink("../outside", "real/hosts") == 0);
+	EXPECT(s, FAILED, "", PUT, "hosts/old");
+	EXPECT(s, FAILED, "", PUT, "hosts/new/a");
+	expect_refused_link(s);
+	EXPECT(s, OK, "", PUT, "a");
+	EXPECT(s, FAILED, "", DELETE, "hosts/old");
+	expect_refused_link(s);
+	/* The top is another user's link: first to root's directory, and then to that user's. */
+	if (geteuid() == 0 && unlink("top") == 0 && symlink("outside", "top") == 0 && lchown("top", 1, 1) == 0) {
+		struct stat st;
+
+		EXPECT(s, FAILED, "", DELETE, "old");
+		EXPECT(s, FAILED, "", PUT, "a");
+		expect_refused_link(s);
+		assert_true(unlink("top") == 0 && symlink("real", "top") == 0);
+		assert_true(lchown("top", 1, 1) == 0 && chown("real", 1, 1) == 0 && rmdir("real/.incoming") == 0);
+		EXPECT(s, OK, "", PUT, "b/c");
+		assert_true(stat("real/b", &st) == 0 && st.st_uid == 1 && stat("real/b/c", &st) == 0 && st.st_uid == 1);
+	}
+	EXPECT(outside, OK, "x", GET, "old");
+	assert_true(unlink("outside/old") == 0 && rmdir("outside") == 0);
+	object_store_close(&outside);
+	object_store_close(&s);
+}
+
 static void test_settings(void **state)
 {
 	static const char *const cases[][3] = {
@@ -307,6 +349,7 @@ int main(void)
 		cmocka_unit_test(test_a_block_needs_its_nonce),
 		cmocka_unit_test(test_directory),
 		cmocka_unit_test(test_leftovers_and_a_lost_disk),
+		cmocka_unit_test(test_planted_links_change_nothing_outside),
 		cmocka_unit_test(test_settings),
 		cmocka_unit_test(test_signature),
 		cmocka_unit_test(test_xml),

@@ -20,9 +20,9 @@
  * within preempt_delay moves nothing. */
 static const char vrrp_instance_start[] =
 	"# Written by `roost setup watch-address`.\n"
-	"track_file roost_priority {\n    file " ADDRESS_PRIORITY_PATH "\n}\n"
+	"track_file host_fitness {\n    file " ADDRESS_PRIORITY_PATH "\n}\n"
 	"vrrp_instance roost {\n    version 3\n    state BACKUP\n    priority 1\n    advert_int 0.6\n"
-	"    preempt_delay 5\n    track_file {\n        roost_priority\n    }\n"
+	"    preempt_delay 5\n    track_file {\n        host_fitness\n    }\n"
 	"    notify_master_rx_lower_pri \"/usr/bin/touch " ADDRESS_CONTESTED_PATH "\"\n";
 
 static struct ip_address ip_of_socket(const struct sockaddr *a)

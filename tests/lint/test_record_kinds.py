@@ -15,4 +15,5 @@ def test_no_other_file_spells_a_kind():
     pattern = rf'"(?:{kinds})/[\w/-]*"|#define \w+_RECORDS .*"|registry_(?:get|peek|edit|create|remove|list\w*)\([^,()]+, "\w|SITE_RECORDS(?:, BYTES_LIT\(| )"'
     fail_on([f"{name}: {found} belongs in registry_kinds.h" for name in c_files("src")
              if not name.endswith("/registry_kinds.h") and re.search(pattern, text := read(name))
-             for found in re.findall(pattern, code_of(text, keep_strings=True))])
+             for found in re.findall(pattern, code_of(text, keep_strings=True))
+             if not (name.startswith("src/cli/setup/") and found.startswith('"private/'))])  # a folder of setup's directory

@@ -3,6 +3,7 @@ ROOST_DEBIAN=trixie runs them on Debian 13."""
 import concurrent.futures
 import contextlib
 import datetime
+import email
 import smtplib
 import threading
 import time
@@ -12,14 +13,14 @@ import pytest
 import internet
 import spam_training
 import webmail
-from front_door import ADDRESS, CA, CERTBOT, await_sound_hosts, own_certificate, start_ca
+from front_door import ADDRESS, CA, CERTBOT, await_sound_hosts, holders, own_certificate, start_ca
 from internet import CLIENT, OUTSIDE, PUBLIC_NAME, message, new_subject
 from roost import wait_for
 
 pytestmark = pytest.mark.skipif(bool(internet.obstacle()), reason=str(internet.obstacle()))
 OPERATOR, FRED, ANN = "operator@example.net", "fred@example.org", "ann@example.org"
 SHORTER_TIMES = """for file in /etc/roost/backend-*.conf; do printf 'queue_takeover_s: 30\\nalert_delay_s: 30\\n' >>$file; done
-    echo 'alert_delay_s: 30' >>/etc/roost/mupdate.conf; systemctl reload roost-mupdate 'roost-backend@*'"""
+    echo 'alert_delay_s: 30' >>/etc/roost/mupdate.conf; systemctl reload roost-mupdate 'roost-backend@*'; sync"""
 
 
 def prepare(host):
@@ -110,13 +111,48 @@ def alerts(site, label):
     return [mail for mail in site.provider.mails(f"{label}: ") if OPERATOR in mail.recipients]
 
 
+def alerts_text(site):
+    return " ".join(email.message_from_bytes(alerts(site, "WARNING")[-1].text).get_payload(decode=True).decode().split())
+
+
+def destroy(site, lost, losses):
+    began = time.monotonic()
+    lost.erase()
+    with site.connect(PUBLIC_NAME, 143, CLIENT) as client:
+        assert client.recv(4) == b"* OK"
+    assert time.monotonic() - began < 5
+    wait_for(lambda: len(alerts(site, "WARNING")) >= losses, "the alert", 180, pause=1)
+    assert f"roost host replace {lost.name}.example.org" in (text := alerts_text(site)) and text.count("It began at") == 1, text
+
+
+def replace(site, lost, successor):
+    if successor == lost.name:
+        lost.boot()
+        site.install(new := lost)
+    else:
+        new = site.add_host(successor, "192.0.2.4")
+    prepare(new)
+    site.sh(f"roost host replace {lost.name}.example.org {successor}.example.org")
+    join(site, new)
+    site.dns.set("example.org", "MX")
+    site.publish_domain("example.org")
+    site.slow.server.set_down(False)
+    spam_training.wait_for_training(new)
+    own_certificate(site, new)
+    site.host.until("roost status --check", 180)
+
+
 @pytest.mark.parametrize("losses, name, successor", [(1, "first", "first"), (2, "second", "fourth"), (3, "third", "third")])
 def test_a_host_is_destroyed_and_replaced(site, losses, name, successor):
     lost = site.hosts[name]
     site.host = next(host for host in running(site) if host is not lost)
-    for other in running(site):  # until the address is on the host that will be lost
-        if other is not lost and await_sound_hosts(site) is not lost:
-            other.sh("systemctl restart keepalived")
+    others = [host for host in running(site) if host is not lost]
+    for host in others:  # so that the address is on the host that will be lost
+        host.sh("systemctl stop keepalived")
+    wait_for(lambda: holders(site) == [lost], "the address moves")
+    for host in others:
+        host.sh("systemctl start keepalived")
+    assert await_sound_hosts(site) is lost
     site.slow.server.set_down(True)
     deferred = [new_subject() for _ in range(4)]
     for subject in deferred:
@@ -124,30 +160,11 @@ def test_a_host_is_destroyed_and_replaced(site, losses, name, successor):
     site.local += deferred
 
     with flowing_mail(site):
-        began = time.monotonic()
-        lost.erase()
-        with site.connect(PUBLIC_NAME, 143, CLIENT) as client:
-            assert client.recv(4) == b"* OK"
-        assert time.monotonic() - began < 5
-        wait_for(lambda: len(alerts(site, "WARNING")) >= losses, "the alert", 180, pause=1)
-        assert f"roost host replace {name}.example.org".encode() in alerts(site, "WARNING")[-1].text.replace(b"=\r\n", b"")
-
-        if successor == name:
-            lost.boot()
-            site.install(new := lost)
-        else:
-            new = site.add_host(successor, "192.0.2.4")
-        prepare(new)
-        site.sh(f"roost host replace {name}.example.org {successor}.example.org")
-        join(site, new)
-        site.dns.set("example.org", "MX")
-        site.publish_domain("example.org")
-        site.slow.server.set_down(False)
-        site.host.until("roost queue retry --all; roost status --check", 300)
+        destroy(site, lost, losses)
+        replace(site, lost, successor)
     for subject in deferred:
         wait_for(lambda: site.slow.mails(subject) or not site.sh("roost queue retry --all"), "the lost host's mail is sent", 120, pause=2)
-    spam_training.wait_for_training(new)
-    own_certificate(site, new)
+        assert len(site.slow.mails(subject)) == 1
     wait_for(lambda: len(alerts(site, "ENDED")) >= losses, "the end of the alert", 180, pause=1)
     assert (len(alerts(site, "WARNING")), len(alerts(site, "CRITICAL")), len(alerts(site, "ENDED"))) == (losses, 0, losses)
 

@@ -30,15 +30,16 @@ static bool has_mupdate_server_beside(const struct dir_accounts *a, struct bytes
 	return false;
 }
 
-/* Those that have another setting than this one, or are down. The latter are known only with etcd_member. */
-static void list_other_mupdate_servers(const struct dir_accounts *a, struct buffer *to)
+/* Those that have another setting than this one. A change also waits for those that are down, which are known only with
+ * etcd_member. */
+static void list_other_mupdate_servers(const struct dir_accounts *a, bool is_changing, struct buffer *to)
 {
 	const struct config *c = a->dir->config;
 	struct bytes url;
 
 	if (!a->dir->is_on_etcd)
 		return;
-	if (a->dir->mupdate_servers.n == 0)
+	if (is_changing && a->dir->mupdate_servers.n == 0)
 		add_wall_name(to, "etcd", BYTES_NONE);
 	for (struct bytes lines = buffer_bytes(&a->dir->mupdate_servers); lines.n > 0;) {
 		const struct bytes line = bytes_cut(&lines, '\n');
@@ -51,7 +52,8 @@ static void list_other_mupdate_servers(const struct dir_accounts *a, struct buff
 		else
 			add_wall_name(to, "the mupdate server beside ", url);
 	}
-	for (size_t i = 0; config_is_set(c, "etcd_member") && config_word(c, "etcd_endpoints", i, &url); i++) {
+	for (size_t i = 0; is_changing && config_is_set(c, "etcd_member") && config_word(c, "etcd_endpoints", i, &url);
+	     i++) {
 		if (!has_mupdate_server_beside(a, url))
 			add_wall_name(to, "the mupdate server beside ", url);
 	}
@@ -79,7 +81,7 @@ static void complete_lacking(struct dir_accounts *a, struct registry_txn *t, str
 		list_unready_servers(a->dir, backend_wall_is_up(t), lacking);
 	else
 		buffer_clear(lacking);
-	list_other_mupdate_servers(a, lacking);
+	list_other_mupdate_servers(a, backend_wall_is_up(t) != wants_wall(a), lacking);
 }
 
 void wall_json(struct dir_accounts *a, struct registry_txn *t, struct buffer *lacking, struct buffer *to)

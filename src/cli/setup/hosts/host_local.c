@@ -151,7 +151,8 @@ static bool prepare_to_stop(struct setup *s, const char *unit, struct fault *why
 	const char *member = strchr(unit, '@');
 
 	if (strcmp(unit, "roost-frontend") == 0)
-		return setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, why) != NULL;
+		return !setup_unit_is(s, "is-enabled", unit) || /* an earlier run has completed this step */
+		       setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, why) != NULL;
 	return member == NULL || !setup_unit_is(s, "is-active", unit) ||
 	       setup_run(s,
 	                 SETUP_ARGS("roost", "wait", "spare", "-C",

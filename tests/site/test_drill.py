@@ -29,7 +29,6 @@ def prepare(host):
 
 def join(site, host):
     site.sh(f"rm -f .ssh/known_hosts; roost setup invite {host.name}.example.org | ssh root@{host.name}.example.org roost setup join")
-    host.sh(SHORTER_TIMES)
 
 
 def running(site):
@@ -48,7 +47,6 @@ def site(tmp_path_factory):
         site.sh("roost host add second.example.org third.example.org")
         for name in "second", "third":
             join(site, site.hosts[name])
-        site.sh(SHORTER_TIMES)
         site.dns.set("example.org", "MX")
         site.publish_domain("example.org")
         site.slow = site.add_provider("example.com", "192.0.2.98")
@@ -66,6 +64,8 @@ def test_the_site_before_the_drill(site):
     site.sh("roost backup")
     site.backed_up = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=1)
     site.sh(f"roost setup --alerts {OPERATOR}")
+    for host in site.hosts:
+        host.sh(SHORTER_TIMES)
     with site.imap(ANN) as client:
         client.select()
         [uid] = client.uid("SEARCH", "SUBJECT", site.early)[1]
@@ -134,6 +134,7 @@ def replace(site, lost, successor):
     prepare(new)
     site.sh(f"roost host replace {lost.name}.example.org {successor}.example.org")
     join(site, new)
+    new.sh(SHORTER_TIMES)
     site.dns.set("example.org", "MX")
     site.publish_domain("example.org")
     site.slow.server.set_down(False)

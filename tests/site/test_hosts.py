@@ -1,5 +1,5 @@
 """The shared plan and the commands of `roost host`, on real hosts. The tests build on each other: the site begins with one host that has the public
-name, and has two hosts, an arbiter, four hosts and two again."""
+name, and has two hosts, an arbiter, four hosts, and one again."""
 import base64
 import concurrent.futures
 import contextlib
@@ -189,5 +189,7 @@ def test_a_lost_host_is_removed_and_stays_out_when_it_starts_again(site):
     fourth.boot()
     fourth.until("journalctl -b -u roost-host | grep 'stopped serving'")
     fourth.fails(SERVING)
-    assert list(hosts_of(arbiter)) == ["second", "arbiter"]
+    arbiter.until("! systemctl is-active roost-host roost-mupdate roost-etcd")
+    assert list(hosts_of(second)) == ["second"], "one host needs no arbiter"
+    second.until("roost status --check", 180)
     site.add_user("bob")

@@ -186,10 +186,10 @@ def test_a_lost_host_is_removed_and_stays_out_when_it_starts_again(site):
     fourth.cut_power()
     second.sh("roost host remove fourth.example.org")
     assert_serves(site, second)
+    second.until("roost status --check", 180)
     fourth.boot()
     fourth.until("journalctl -b -u roost-host | grep 'stopped serving'")
     fourth.fails(SERVING)
     arbiter.until("! systemctl is-active roost-host roost-mupdate roost-etcd")
     assert list(hosts_of(second)) == ["second"], "one host needs no arbiter"
-    second.until("roost status --check", 180)
     site.add_user("bob")

@@ -71,22 +71,24 @@ static bool may_matter_to_scripts(const struct fe_recipient *r)
 	return r->alias != NULL || strchr(r->address, '+') != NULL;
 }
 
-/* Aliases and details count, because a script that discards the message for one of them may keep it for another. The
- * other recipients do not, because the MTA repeats only those that have failed. Beside an alias with several targets,
- * which is repeated for those that have not failed too, no other address counts. */
+/* The id covers as few recipients as possible, because the MTA repeats only those that have failed. It needs aliases
+ * and details, since a script that discards the message for one of them may keep it for another. But an alias with
+ * several targets is repeated even for the targets that have the message, so its id must not depend on other RCPTs. */
 void fe_lmtp_repeatable_id(struct bytes from, const struct fe_recipient *recipients, size_t count, struct bytes body,
                            bool is_unique, char id[FRONTEND_ID_SIZE])
 {
 	uint8_t digest[EVP_MAX_MD_SIZE];
 	struct buffer text = { 0 };
+	bool has_shared_rcpt;
 
 	for (size_t i = 1; i < count; i++) {
 		if (recipients[i].shares_rcpt && !recipients[i - 1].shares_rcpt)
 			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
 	}
-	if (text.n == 0 && !is_unique)
+	has_shared_rcpt = text.n > 0;
+	if (!has_shared_rcpt && !is_unique)
 		return;
-	for (size_t i = text.n == 0 ? 0 : count; i < count; i++) {
+	for (size_t i = 0; !has_shared_rcpt && i < count; i++) {
 		if (may_matter_to_scripts(&recipients[i]))
 			buffer_add_bytes32(&text, fe_recipient_rcpt(&recipients[i]));
 	}

@@ -57,6 +57,7 @@ static struct {
 	pthread_mutex_t lock;
 	bool is_on;
 	json_t *figures; /* NULL: they are not known */
+	bool has_had_copies;
 	struct queue_stream status, journal;
 } queue_watch = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
@@ -77,6 +78,7 @@ static void set_queue_figures(json_t *figures)
 	(void)pthread_mutex_lock(&queue_watch.lock);
 	json_decref(queue_watch.figures);
 	queue_watch.figures = json_deep_copy(figures);
+	queue_watch.has_had_copies = queue_watch.has_had_copies || json_object_get(figures, "copies") != NULL;
 	(void)pthread_mutex_unlock(&queue_watch.lock);
 }
 
@@ -218,13 +220,14 @@ static bool has_stream_failed(const struct queue_stream *s)
 	return s->failed_ms != 0 && clock_mono_ms() >= s->failed_ms + STREAM_GRACE_MS;
 }
 
+/* The object is empty while roost-copies restarts, so that this is not taken for a host without it. */
 static void add_copies_json(struct buffer *to)
 {
 	char *text = json_dumps(json_object_get(queue_watch.figures, "copies"), JSON_COMPACT);
 
-	if (text != NULL) {
+	if (queue_watch.has_had_copies) {
 		json_key(to, "copies");
-		buffer_add_str(to, text);
+		buffer_add_str(to, text != NULL ? text : "{}");
 	}
 	free(text);
 }
@@ -233,10 +236,13 @@ static void add_copies_metrics(struct buffer *to)
 {
 	const json_t *copies = json_object_get(queue_watch.figures, "copies");
 
-	if (copies == NULL)
+	if (json_get_flag(copies, "down"))
+		metric_add(to, "roost_queue_copies_up", 0);
+	if (!json_get_flag(copies, "enabled"))
 		return;
 	metric_add(to, "roost_queue_copies_up",
-	           !json_get_flag(copies, "down") && json_object_get(copies, "error") == NULL);
+	           json_object_get(copies, "error") == NULL && json_object_get(copies, "upkeep_error") == NULL &&
+	                   json_object_get(copies, "proof_error") == NULL);
 	metric_add(to, "roost_queue_uncopied_messages", json_get_number(copies, "uncopied"));
 }
 

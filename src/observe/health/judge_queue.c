@@ -61,7 +61,7 @@ static void blame_missing_copies(struct health *h, struct health_daemon *d, cons
 	const long long uncopied = health_number(copies, "uncopied"), parked = health_number(copies, "parked");
 	const char *error = json_get_text(copies, "error"), *name = health_name(h, d);
 	const char *waiting = parked > 0
-	                              ? health_say(h, "; %s will stay on hold until then", queued_messages(h, parked))
+	                              ? health_say(h, " Until then, %s will stay on hold.", queued_messages(h, parked))
 	                              : "";
 
 	if (error[0] != '\0')
@@ -72,8 +72,7 @@ static void blame_missing_copies(struct health *h, struct health_daemon *d, cons
 		                           ? "defers mail, because it cannot store the copies that min_copies demands"
 		                           : "accepts mail without a copy on another host",
 		                   error),
-			health_say(h,
-		                   "Bring back the server's members, or the network to them. The copies then follow%s.",
+			health_say(h, "Bring back or upgrade the server's members. The copies then follow.%s",
 		                   waiting));
 	else if (uncopied > 0)
 		health_blame(h, d, HEALTH_WARNING, "queue_not_copied",
@@ -96,8 +95,34 @@ static const char *failure_of_copy_proof(const struct health_daemon *d, const js
 	return NULL;
 }
 
-static void judge_queue_copies(struct health *h, struct health_daemon *d, const json_t *copies)
+static bool does_any_host_copy(const struct health *h)
 {
+	HEALTH_EACH (d, h->frontends, h->frontend_count) {
+		if (json_get_flag(json_object_get(json_object_get(d->page, "queue"), "copies"), "enabled"))
+			return true;
+	}
+	return false;
+}
+
+/* Such a host still parks its mail after a boot, because it may have made copies earlier. */
+static void judge_host_without_copies(struct health *h, struct health_daemon *d, const json_t *copies)
+{
+	if (health_number(copies, "parked") > 0 && json_object_get(copies, "error") != NULL)
+		health_blame(h, d, HEALTH_WARNING, "queue_copies_stuck",
+		             health_say(h, "roost-copies at %s keeps %s on hold until its server answers: %s",
+		                        health_name(h, d), queued_messages(h, health_number(copies, "parked")),
+		                        json_get_text(copies, "error")),
+		             "Bring back the server that queue_copy_server names in admin.conf there.");
+	if (does_any_host_copy(h))
+		health_blame(h, d, HEALTH_WARNING, "queue_not_copied",
+		             health_say(h, "unlike other hosts, %s makes no copies of its queued mail",
+		                        health_name(h, d)),
+		             "Upgrade Roost there if it is older, and run `roost setup`.");
+}
+
+static void judge_queue_copies(struct health *h, struct health_daemon *d, const json_t *queue)
+{
+	const json_t *copies = json_object_get(queue, "copies"), *is_enabled = json_object_get(copies, "enabled");
 	const char *name = health_name(h, d), *failure = failure_of_copy_proof(d, copies);
 
 	if (json_get_flag(copies, "down"))
@@ -118,7 +143,9 @@ static void judge_queue_copies(struct health *h, struct health_daemon *d, const 
 		                   queued_messages(h, health_number(copies, "damaged"))),
 			"Check that queue_copy_secret is the same on all hosts. If the other host will not return, run "
 			"`roost queue drop-damaged --yes` on this one.");
-	if (!json_get_flag(copies, "enabled"))
+	if (json_is_false(is_enabled) || (copies == NULL && json_object_get(queue, "waiting") != NULL))
+		judge_host_without_copies(h, d, copies);
+	if (!json_is_true(is_enabled))
 		return;
 	blame_missing_copies(h, d, copies);
 	if (failure != NULL)
@@ -146,6 +173,6 @@ void judge_queues(struct health *h)
 			             "Check that `journalctl --facility mail` works on that host.");
 		judge_queue_disk(h, d, queue);
 		judge_queued_mail(h, d, queue);
-		judge_queue_copies(h, d, json_object_get(queue, "copies"));
+		judge_queue_copies(h, d, queue);
 	}
 }

@@ -6,8 +6,9 @@ import signal
 import pytest
 
 from local import Lmtp
+from postfix_queue import PostfixQueue
 from queue_copies import CopyingHost, new_id, queue_file
-from roost import Murder, http, wait_for
+from roost import Murder, http, metric, wait_for
 
 LARGE = "\n".join(["x" * 900] * 700)  # two pieces
 
@@ -70,11 +71,36 @@ def test_a_host_that_is_cut_off_holds_its_copied_mail_and_accepts_more():
             member.kill()
         wait_for(lambda: one.places()[copied] == "hold", "the message is parked")
         wait_for(lambda: "queue_not_copied" in problems(front), "the warning", 60)
+        assert metric(front, "roost_queue_copies_up") == 0
         later = one.receive()
         for member in m.members.values():
             member.start()
         wait_for(lambda: one.places() == {copied: "deferred/A", held: "hold", later: "active"} and one.status()["copied"] == 3, "all is as before", 60)
         wait_for(lambda: problems(front) <= {"queue_held", "queue_old"}, "the warning ends", 60)
+        assert metric(front, "roost_queue_copies_up") == 1
+
+
+def test_a_host_without_copies_is_reported_once_another_one_makes_them():
+    with cluster() as m, contextlib.closing(PostfixQueue(f"{m.dir}/plain-queue")) as queue:
+        plain = m.add_frontend({"queue_socket": queue.socket})
+        wait_for(lambda: metric(plain, "roost_queue_service_up"), "the figures")
+        assert not problems(plain)
+        m.add_frontend({"queue_socket": m.host("one").queue.socket})
+        wait_for(lambda: problems(plain) == {"queue_not_copied"}, "the warning", 60)
+
+
+def test_a_host_that_makes_no_copies_does_not_hide_its_parked_mail():
+    with cluster() as m:
+        one = m.host("one", queue_copies="no")
+        front = m.add_frontend({"queue_socket": one.queue.socket})
+        queue_id = one.receive()
+        one.stop()
+        for member in m.members.values():
+            member.kill()
+        one.start()
+        wait_for(lambda: "queue_copies_stuck" in problems(front), "the warning", 60)
+        assert one.places() == {queue_id: "hold"}
+        assert "roost_queue_copies_up" not in http(f"127.0.0.1:{front.admin}", "/metrics")[1]
 
 
 def test_a_member_on_the_same_host_is_no_copy_and_min_copies_defers():
@@ -186,3 +212,21 @@ def test_a_queue_id_is_stored_once_for_each_recipient(has_queue):
         for user, count in ("fred", 2 if has_queue else 3), ("bob", 1):
             with m.imap(user) as client:
                 assert client.select()[1] == [b"%d" % count]
+
+
+def test_an_attempt_that_has_stored_nothing_does_not_suppress_the_next():
+    message = b"Received: by mail.example.org (Postfix) id 4cFirstOne1z1; Mon, 4 Jan 2027 10:00:00 +0000\r\n\r\n" + b"Hello\r\n" * 1000
+    with Murder(sieve=True, limits={"lmtp_strict_quota": "yes"}) as m:
+        for user in "fred", "bob":
+            m.create_user(user)
+        front = m.add_frontend({"queue_socket": f"{m.dir}/no-service"})
+        m.roost("sieve", "put", "bob", "main", "-", "--activate", text='require ["envelope", "subaddress"]; if envelope :detail "to" "junk" { discard; }')
+        with contextlib.closing(Lmtp(f"127.0.0.1:{front.lmtp}")) as lmtp, m.imap("admin") as admin:
+            def deliver(recipient):
+                return lmtp.deliver("pat@example.net", [recipient], message)[0][0]
+            assert admin.setquota("user/fred", "(STORAGE 1)")[0] == "OK" and deliver("fred") == 452
+            assert admin.setquota("user/fred", "(STORAGE 1000)")[0] == "OK"
+            assert [deliver(recipient) for recipient in ("fred", "fred", "bob+junk", "bob+work", "bob+work")] == [250] * 5
+        for user in "fred", "bob":
+            with m.imap(user) as client:
+                assert client.select()[1] == [b"1"]

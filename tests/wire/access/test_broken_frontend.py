@@ -210,6 +210,13 @@ def test_a_call_that_names_another_account_gets_nothing_of_it(site):
         assert owner.call("Email/get")["list"] == [email]
 
 
+def test_a_frontend_has_no_access_to_the_copies_of_the_queues(site):
+    name, password = site.new_user()
+    login = site.log_in(name, password, "jmap")
+    for action in "Beat", "List", "Get", "Put", "Claim", "Drop":
+        assert site.call(name, login.account, login.ticket, f"Roost/copies{action}", arguments={"owner": "front1.0"}).startswith("NO [NOPERM]")
+
+
 def test_guesses_at_a_backend_are_limited_too(site):
     name, _ = site.new_user()
     reload(site.master(), login_account_failures=1)

@@ -54,6 +54,12 @@ class CopyingHost:
                                          stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_for(self.status, "the service for copies answers")
 
+    def boot(self):
+        """The service starts before Postfix."""
+        (self.dir / "stopped").touch()
+        self.start()
+        (self.dir / "stopped").unlink()
+
     def stop(self, signo=signal.SIGKILL):
         self.process.send_signal(signo)
         status, self.process = self.process.wait(), None

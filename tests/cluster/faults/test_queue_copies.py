@@ -1,6 +1,7 @@
 """The copies of the hosts' mail queues, with the test in the place of Postfix. tests/site/test_lost_queue.py has the real one."""
 import contextlib
 import json
+import shutil
 import signal
 
 import pytest
@@ -50,7 +51,7 @@ def test_one_other_host_gets_the_mail_that_waits_and_the_owner_yields_it():
 
         (one.dir / "active" / (uncopied := new_id())).write_bytes(queue_file(uncopied, ["pat@example.net"]))
         (one.dir / "active" / uncopied).chmod(0o700)
-        one.start()
+        one.boot()
         assert {place for queue_id, place in one.places().items() if queue_id != uncopied} <= {"hold"}
         wait_for(lambda: one.places() == {uncopied: "incoming"}, "only the message without a copy is left")
         assert sum(len(host.files()) for host in others) == 3
@@ -136,6 +137,50 @@ def test_a_running_host_keeps_its_mail_and_one_with_an_empty_disk_gets_it_back()
         assert list(new.files()) == [queue_id]
 
 
+def test_a_disk_from_a_snapshot_gets_the_later_mail_back_but_not_what_it_has_delivered():
+    with cluster(queue_takeover_s=300) as m:
+        one, two = m.host("one"), m.host("two")
+        delivered, waiting = one.receive(), one.receive()
+        one.stop()
+        one.files()[delivered].unlink()
+        one.start()
+        wait_for(lambda: one.status()["remaining"] == 1, "the copy of the delivered message is dropped")
+        assert one.places() == {waiting: "active"}, "nothing is recovered, or parked under a running Postfix"
+        shutil.copytree(one.dir / "roost/known", snapshot := one.dir / "snapshot")
+
+        later, foreign = one.receive(body=LARGE), two.receive()
+        (two.dir / "stopped").touch()
+        two.command("hand-over")
+        one.move(later, "hold")
+        one.settle()
+        one.stop()
+        before = contents(one)
+        for queue_id in later, foreign:
+            one.files()[queue_id].unlink()
+        shutil.rmtree(one.dir / "roost/known")
+        snapshot.rename(one.dir / "roost/known")
+        one.boot()
+        wait_for(lambda: one.places() == {waiting: "incoming", later: "hold", foreign: "incoming"}, "the recovery")
+        assert contents(one) == before
+        for path in one.files().values():
+            path.unlink()
+        wait_for(lambda: not any((one.dir / "roost/known").iterdir()), "the copies are dropped")
+
+
+def test_mail_that_cannot_have_a_copy_is_not_parked():
+    with cluster() as m:
+        off = m.host("off", queue_copies="no")
+        wait_for((off.dir / "roost/known").exists, "the server has answered")
+        for member in m.members.values():
+            member.kill()
+        for host in off, m.host("new"):
+            queue_id = host.receive()
+            host.stop()
+            host.boot()
+            wait_for(lambda: "error" in host.status(), "the error", 60)
+            assert host.places() == {queue_id: "active"}
+
+
 def test_a_copy_without_the_secret_does_not_enter_a_queue():
     with cluster() as m:
         other, two = m.host("other", queue_copy_secret="another-secret-of-sufficient-length"), m.host("two")
@@ -146,7 +191,7 @@ def test_a_copy_without_the_secret_does_not_enter_a_queue():
         assert not two.files() and f"queue.copy.damaged frontend=other queue={queue_id}" in two.log.read_text()
         two.command("drop-damaged", "--yes")
         wait_for(lambda: not problems(front), "the warning ends")
-        other.start()
+        other.boot()
         wait_for(lambda: other.places() == {queue_id: "incoming"} and other.status()["copied"] == 1, "the owner still sends the original")
 
 

@@ -3,6 +3,7 @@
  * 1. It scans the queue. Postfix moves files meanwhile, so a message has left only if two scans miss it.
  * 2. When that is due, it sends a beat to the master.
  * 3. After any interruption it compares the queue with the server's lists, and removes what was taken over.
+ *    The first time, it also recovers the messages that the disk has lost.
  * 4. It drops the copies of messages that have left, and stores those that are missing or outdated.
  * 5. It takes over the copies of hosts that are gone.
  *
@@ -143,7 +144,8 @@ static bool send_beat(struct copy_service *s, bool is_leaving, struct fault *why
 	const uint64_t sent_ms = clock_mono_ms();
 	json_t *response;
 	const bool ok = copy_call(s, &s->call, COPIES_BEAT_CALL, json_pack("{s:b}", "leaving", is_leaving), BYTES_NONE,
-	                          &response, why);
+	                          &response, why) &&
+	                (s->has_met_server || copy_spool_create_known(why));
 	const bool defers = json_get_number(response, "min_copies") > 1;
 
 	json_decref(s->gone);
@@ -158,7 +160,11 @@ static bool send_beat(struct copy_service *s, bool is_leaving, struct fault *why
 		(void)pthread_mutex_lock(&s->lock);
 		s->epoch = json_get_number(response, "epoch");
 		s->defers = defers;
+		s->has_met_server = true;
+		(void)pthread_cond_broadcast(&s->changed);
 		(void)pthread_mutex_unlock(&s->lock);
+	} else if (s->call.is_too_old && !may_be_taken_over_soon(s)) {
+		s->contact_ms = sent_ms; /* such a master gives no copy away */
 	}
 	s->next_beat_ms = ok ? sent_ms + beat_pause_ms(s) : clock_mono_ms() + RETRY_PAUSE_MS;
 	json_decref(response);
@@ -209,6 +215,8 @@ static bool remove_taken_mail(struct keeper_round *r, struct fault *why)
 	            (copy_spool_remove(&s->queue, &ids, &removed, why) && copy_list_drop(s, s->owner, taken, why)));
 	if (removed > 0)
 		log_event(LOG_INFO, "queue.copies.yielded", LOG_U64("count", removed));
+	for (size_t i = 0; ok && i < taken.count; i++)
+		copy_spool_remove_known(taken.at[i].id);
 	(void)pthread_mutex_lock(&s->lock);
 	for (size_t i = 0; ok && i < taken.count; i++) {
 		const struct copy_entry *e = map_get(&s->entries, bytes_of(taken.at[i].id));
@@ -219,6 +227,18 @@ static bool remove_taken_mail(struct keeper_round *r, struct fault *why)
 	(void)pthread_mutex_unlock(&s->lock);
 	map_fini(&ids);
 	return ok;
+}
+
+static bool unpark_mail(struct copy_service *s, struct fault *why)
+{
+	if (!copy_spool_unpark(why))
+		return false;
+	(void)pthread_mutex_lock(&s->lock);
+	MAP_EACH (it, &s->entries)
+		((struct copy_entry *)it.value)->is_parked = false;
+	s->figures.parked = 0;
+	(void)pthread_mutex_unlock(&s->lock);
+	return true;
 }
 
 /* A copy that the milter has stored after the list was read is stored once more. */
@@ -232,28 +252,29 @@ static void adopt_listed_marks(struct copy_service *s, const struct map *own)
 		const struct copy_mark mark = copy != NULL ? copy->mark : (struct copy_mark){ 0 };
 		struct copy_entry *e = it.value;
 
-		e->is_parked = false;
 		if (!e->is_busy && !copy_marks_are_equal(&e->mark, &mark)) {
 			e->mark = mark;
 			e->copied_ns = 0;
 		}
 	}
-	s->figures.parked = 0;
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
+/* Unless files may be lacking, a copy without an entry is of a delivered message whose drop the server has lost. */
 static bool compare_with_server(struct keeper_round *r, struct fault *why)
 {
 	struct copy_service *s = r->service;
 	struct map own = { 0 };
 	struct copy_list list;
 
-	if (!remove_taken_mail(r, why) || !copy_list_read(s, s->owner, false, &r->arena, &list, why))
+	if (!remove_taken_mail(r, why) || !unpark_mail(s, why) ||
+	    !copy_list_read(s, s->owner, false, &r->arena, &list, why) ||
+	    (s->may_lack_files && !copy_recover(s, list, why)))
 		return false;
 	collect_listed_ids(list, &own);
-	s->is_compared = copy_spool_settle_arrivals(&own, why) && copy_spool_unpark(why);
-	if (s->is_compared)
-		adopt_listed_marks(s, &own);
+	s->is_compared = copy_spool_settle_arrivals(&own, why);
+	adopt_listed_marks(s, &own);
+	s->may_lack_files = clock_mono_ms() < s->late_claim_end_ms;
 	s->next_comparison_ms = clock_mono_ms() + COMPARISON_PAUSE_MS;
 	map_fini(&own);
 	return s->is_compared && scan_own_queue(r, why);
@@ -277,6 +298,8 @@ static bool drop_departed_copies(struct keeper_round *r, struct fault *why)
 		list.at[i].id = arena_str(&r->arena, bytes_of(departed.at[i]->id));
 	if (list.count > 0 && (!copy_spool_sync_deliveries(why) || !copy_list_drop(s, s->owner, list, why)))
 		return false;
+	for (size_t i = 0; i < list.count; i++)
+		copy_spool_remove_known(list.at[i].id);
 	(void)pthread_mutex_lock(&s->lock);
 	for (size_t i = 0; i < list.count; i++) {
 		if (!departed.at[i]->is_busy)
@@ -312,6 +335,8 @@ static bool add_entry_to_batch(struct copy_service *s, struct copy_batch *batch,
 		e->may_be_stored = true;
 		(void)pthread_mutex_unlock(&s->lock);
 		e->copied_ns = e->changed_ns;
+		if (stored.size == 0)
+			copy_spool_add_known(e->id);
 		ok = stored.size == mark.size || copy_batch_add_file(batch, e->id, file, why);
 		if (ok && !copy_marks_are_equal(&stored, &mark))
 			copy_write_head(s, e->id, &mark, &envelope, &batch->records);
@@ -473,16 +498,21 @@ static void load_last_contact(struct copy_service *s)
 	buffer_fini(&text);
 }
 
-bool copy_keeper_prepare(struct copy_service *s, bool is_new_queue, struct fault *why)
+/* A running Postfix could deliver a message twice if that left `active` for a moment, so the first round decides then.
+ * That round also reports and repeats a failure to park. */
+bool copy_keeper_prepare(struct copy_service *s, struct fault *why)
 {
 	struct keeper_round r = { .service = s };
-	bool ok = scan_own_queue(&r, why);
+	const bool ok = copy_spool_load_known(s, why) && scan_own_queue(&r, why);
 
 	load_last_contact(s);
 	s->figures.parked = copy_spool_count_parked();
-	MAP_EACH (it, &s->entries)
-		((struct copy_entry *)it.value)->may_be_stored = !is_new_queue;
-	ok = ok && (!may_be_taken_over_soon(s) || park_copied_mail(&r, why));
+	if (s->makes_copies && s->has_met_server) { /* a power failure may have cost known ids */
+		MAP_EACH (it, &s->entries)
+			((struct copy_entry *)it.value)->may_be_stored = true;
+	}
+	if (ok && may_be_taken_over_soon(s) && !copy_spool_wake_postfix())
+		(void)park_copied_mail(&r, NULL);
 	count_copies(&r);
 	arena_fini(&r.arena);
 	return ok;

@@ -30,7 +30,7 @@ static struct copy_link *borrow_copy_link(struct copy_service *s, struct fault *
 	}
 	while (!is_store_out_of_reach(s) && clock_mono_ms() < end_ms) {
 		for (struct copy_link *link = s->links; link < s->links + COPY_LINKS; link++) {
-			if (link->is_used)
+			if (link->is_used || !s->has_met_server)
 				continue;
 			if (link->epoch != s->epoch) /* the former master's host may be silent */
 				master_call_choose_server(&link->call, config_string(s->config, "queue_copy_server"));
@@ -63,6 +63,7 @@ static bool store_first_copy(struct copy_service *s, const char *id, struct byte
 	if (link == NULL)
 		return false;
 
+	copy_spool_add_known(id);
 	batch.call = &link->call;
 	if ((ok = copy_batch_add_file(&batch, id, file, why))) {
 		copy_write_head(s, id, &mark, envelope, &batch.records);

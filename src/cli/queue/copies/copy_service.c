@@ -135,6 +135,8 @@ static void init_copy_service(struct copy_service *s, const struct config *confi
 	s->config = config;
 	s->makes_copies = config_switch(config, "queue_copies");
 	s->defers = copy_spool_defers();
+	s->has_met_server = copy_spool_has_known();
+	s->may_lack_files = true;
 	s->probe_ms = clock_mono_ms();
 	(void)pthread_mutex_init(&s->lock, NULL);
 	thread_cond_init(&s->changed);
@@ -199,7 +201,6 @@ bool copy_service_run(const struct config *config, bool has_sandbox, struct faul
 	static struct copy_service service;
 	struct pollfd fds[3] = { { .events = POLLIN }, { .events = POLLIN }, { .events = POLLIN } };
 	struct copy_service *s = &service;
-	bool is_new_queue;
 
 	log_set_level(LOG_INFO);
 	if (!check_copy_settings(config, why) || !postfix_queue_find(&s->queue, why) ||
@@ -207,10 +208,9 @@ bool copy_service_run(const struct config *config, bool has_sandbox, struct faul
 	    (has_sandbox && !sandbox_enter_with_directory("queue", s->queue.directory, why)) ||
 	    !queue_drop_privileges(&s->queue, false, why) || !lock_copy_directory(why))
 		return false;
-	is_new_queue = access(COPY_IDENTITY_FILE, F_OK) != 0;
 	init_copy_service(s, config);
-	if (!name_own_queue(s, why) || !copy_keeper_prepare(s, is_new_queue, why) ||
-	    (fds[0].fd = open_stop_signals(why)) < 0 || (fds[1].fd = listen_in_queue(COPY_MILTER_SOCKET, why)) < 0 ||
+	if (!name_own_queue(s, why) || !copy_keeper_prepare(s, why) || (fds[0].fd = open_stop_signals(why)) < 0 ||
+	    (fds[1].fd = listen_in_queue(COPY_MILTER_SOCKET, why)) < 0 ||
 	    (fds[2].fd = listen_in_queue(COPY_CONTROL_SOCKET, why)) < 0 ||
 	    !thread_start(NULL, "keeper", copy_keeper_run, s, why))
 		return false;

@@ -87,6 +87,7 @@ struct copy_service {
 	uint64_t scans, rounds, epoch;
 	struct copy_figures figures; /* of the last round */
 	struct copy_trouble no_contact, no_copies, no_upkeep;
+	bool has_met_server;                   /* ever; until then, no copy is sent */
 	bool defers;                           /* min_copies demands a copy */
 	unsigned hand_overs, drops_of_damaged; /* requests that are in force */
 	bool wants_round, is_stopping, has_stopped;
@@ -98,10 +99,12 @@ struct copy_service {
 	struct master_call call;
 	uint64_t contact_ms; /* when the last call was sent that the master has answered; 0: none since the boot */
 	uint64_t takeover_ms, next_beat_ms, next_comparison_ms, next_test_ms;
-	bool is_compared;   /* the entries agree with the server's list */
-	bool is_leaving;    /* the master knows that */
-	json_t *gone;       /* from the last beat */
-	struct map damaged; /* "OWNER/ID" */
+	uint64_t late_claim_end_ms; /* until which a claim that got no answer may still take effect */
+	bool may_lack_files;        /* of copies that the server lists for this queue */
+	bool is_compared;           /* the entries agree with the server's list */
+	bool is_leaving;            /* the master knows that */
+	json_t *gone;               /* from the last beat */
+	struct map damaged;         /* "OWNER/ID" */
 };
 
 /* ---- copy_service.c ---- */
@@ -172,6 +175,13 @@ char *copy_spool_identity(struct fault *why);
 bool copy_spool_is_unique_id(struct bytes id, struct fault *why);
 /* Append the content of the open file FD. */
 bool copy_spool_read(int fd, struct buffer *to, struct fault *why);
+/* The list of known ids has those whose file has been in this queue, and that may still have a copy. */
+bool copy_spool_create_known(struct fault *why);
+bool copy_spool_has_known(void);
+void copy_spool_add_known(const char *id);
+void copy_spool_remove_known(const char *id);
+/* Give each an entry. No other thread may run yet. */
+bool copy_spool_load_known(struct copy_service *s, struct fault *why);
 /* Create a file that Postfix would accept as complete, under a name that it does not look at. It is not synced. */
 bool copy_spool_write_arriving(const char *id, bool is_held, struct bytes file, struct fault *why);
 /* Move such a file into the queue. */
@@ -201,15 +211,17 @@ void copy_control_serve(struct copy_service *s, int fd);
 
 /* ---- copy_keeper.c ---- */
 
-/* Before Postfix may start: park its mail, unless the service has only been restarted, or has never run. */
-bool copy_keeper_prepare(struct copy_service *s, bool is_new_queue, struct fault *why);
+/* Before Postfix may start: park the mail that another host may have taken over. */
+bool copy_keeper_prepare(struct copy_service *s, struct fault *why);
 void *copy_keeper_run(void *service);
 
 /* ---- copy_takeover.c ---- */
 
 /* Take over copies of hosts that are gone, until the monotonic time END_MS. Sets *HAS_MORE if that was not enough. */
 bool copy_take_over(struct copy_service *s, uint64_t end_ms, bool *has_more, struct fault *why);
-/* Drop those that it has found damaged. */
+/* Of this queue's copies OWN, fetch those that its disk does not know. The caller then settles the arrivals. */
+bool copy_recover(struct copy_service *s, struct copy_list own, struct fault *why);
+/* Drop the copies that were found damaged. */
 bool copy_drop_damaged(struct copy_service *s, struct fault *why);
 
 /* ---- copy_proof.c ---- */

@@ -4,7 +4,10 @@
  * Postfix would expand its aliases again and change its header, and could not keep it on hold.
  *
  * A *parked* message is on hold while the host does not know whether another one has taken it over. A list has its
- * former place, and is synced before any message moves. */
+ * former place, and is synced before any message moves.
+ *
+ * The *known* ids are empty files. They tell a message that Postfix has delivered from one that the disk has lost, as
+ * when it is restored from a snapshot. They are not synced, because a missing one can at worst repeat a delivery. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +24,7 @@
 
 #define PARKED_FILE COPY_DIR "/parked"
 #define DEFERS_FILE COPY_DIR "/defers" /* postfix-copies.settings also names it */
+#define KNOWN_DIR COPY_DIR "/known"
 #define HELD_ENDING ".held"
 #define MAX_PARKED_LIST (1u << 30)
 #define MIN_LONG_ID 12
@@ -113,6 +117,44 @@ bool copy_spool_wake_postfix(void)
 	return queue_await(queue_spawn((const char *const[]){ "postkick", "public", "qmgr", "I", NULL }, -1, -1, NULL));
 }
 
+/* ---- known ids ---- */
+
+bool copy_spool_create_known(struct fault *why)
+{
+	return file_make_dirs(KNOWN_DIR, 0700, why);
+}
+
+bool copy_spool_has_known(void)
+{
+	return access(KNOWN_DIR, F_OK) == 0;
+}
+
+void copy_spool_add_known(const char *id)
+{
+	int fd = file_open(spool_path(KNOWN_DIR, id, "").text, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600, NULL);
+
+	file_close(&fd);
+}
+
+void copy_spool_remove_known(const char *id)
+{
+	(void)file_remove_in(KNOWN_DIR, id, NULL);
+}
+
+bool copy_spool_load_known(struct copy_service *s, struct fault *why)
+{
+	DIR *dir = opendir(KNOWN_DIR);
+
+	if (dir == NULL)
+		return errno == ENOENT || fault_errno(why, FAULT_OPERATOR, errno, KNOWN_DIR);
+	for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+		if (queue_id_is_valid(bytes_of(entry->d_name)))
+			copy_entry_of(s, bytes_of(entry->d_name))->may_be_stored = true;
+	}
+	(void)closedir(dir);
+	return true;
+}
+
 /* ---- arriving messages ---- */
 
 bool copy_spool_write_arriving(const char *id, bool is_held, struct bytes file, struct fault *why)
@@ -149,9 +191,13 @@ bool copy_spool_settle_arrivals(const struct map *own, struct fault *why)
 		if (!queue_id_is_valid(id))
 			continue;
 		(void)snprintf(name, sizeof(name), "%.*s", BYTES_FMT(id));
-		has_admitted = has_admitted || map_get(own, id) != NULL;
-		ok = map_get(own, id) != NULL ? copy_spool_admit(name, ending.n > 0, why)
-		                              : file_remove_in(COPY_ARRIVING_DIR, entry->d_name, why);
+		if (map_get(own, id) != NULL) {
+			copy_spool_add_known(name);
+			ok = copy_spool_admit(name, ending.n > 0, why);
+			has_admitted = true;
+		} else {
+			ok = file_remove_in(COPY_ARRIVING_DIR, entry->d_name, why);
+		}
 	}
 	if (dir != NULL)
 		(void)closedir(dir);

@@ -20,6 +20,7 @@
 #define MAX_CLAIMED_MESSAGES 500
 #define MAX_CLAIMED_BYTES (64u << 20)
 #define MAX_ANNOUNCED_TEXT 500
+#define LATE_CLAIM_MS 900000 /* longer than TCP resends the data of a closed connection */
 
 enum fetch_result { FETCH_DONE, FETCH_GONE, FETCH_DAMAGED, FETCH_FAILED };
 
@@ -34,6 +35,28 @@ struct takeover {
 	struct map announcements; /* a text by id */
 	uint64_t bytes;
 };
+
+static struct takeover begin_takeover(struct copy_service *s, const char *of)
+{
+	return (struct takeover){ .service = s,
+		                  .of = of,
+		                  .frontend = bytes_sub(bytes_of(of), 0, bytes_rfind(bytes_of(of), '.')) };
+}
+
+static void end_takeover(struct takeover *t)
+{
+	buffer_fini(&t->ids);
+	map_fini(&t->announcements);
+	arena_fini(&t->arena);
+}
+
+static void log_takeover(const struct takeover *t, size_t count)
+{
+	(void)fflush(stdout);
+	if (count > 0)
+		log_event(LOG_INFO, "queue.copies.taken_over", LOG_BYTES("frontend", t->frontend),
+		          LOG_U64("count", count));
+}
 
 static const char *name_of_damaged(struct arena *a, const char *of, const char *id)
 {
@@ -139,9 +162,14 @@ static bool claim_received_copies(struct takeover *t, struct fault *why)
 	if (t->ids.n == 0)
 		return true;
 	s->next_comparison_ms = 0;
-	if (!copy_spool_sync(why) || !copy_call(s, &s->call, COPIES_CLAIM_CALL, json_pack("{s:s}", "of", t->of),
-	                                        buffer_bytes(&t->ids), NULL, why))
+	if (!copy_spool_sync(why))
 		return false;
+	if (!copy_call(s, &s->call, COPIES_CLAIM_CALL, json_pack("{s:s}", "of", t->of), buffer_bytes(&t->ids), NULL,
+	               why)) {
+		s->may_lack_files = true;
+		s->late_claim_end_ms = clock_mono_ms() + LATE_CLAIM_MS;
+		return false;
+	}
 	for (struct bytes rest = buffer_bytes(&s->call.reply), id; words_next(&rest, &id);) {
 		const char *announcement = map_take(&t->announcements, id);
 
@@ -153,10 +181,7 @@ static bool claim_received_copies(struct takeover *t, struct fault *why)
 		copy_entry_of(s, id)->may_be_stored = true;
 		(void)pthread_mutex_unlock(&s->lock);
 	}
-	(void)fflush(stdout);
-	if (own.n > 0)
-		log_event(LOG_INFO, "queue.copies.taken_over", LOG_BYTES("frontend", t->frontend),
-		          LOG_U64("count", own.n));
+	log_takeover(t, own.n);
 	ok = copy_spool_settle_arrivals(&own, why);
 	map_fini(&own);
 	map_fini(&t->announcements);
@@ -236,19 +261,36 @@ bool copy_take_over(struct copy_service *s, uint64_t end_ms, bool *has_more, str
 		return true;
 	for (size_t i = 0; ok && i < json_array_size(s->gone) && !*has_more; i++) {
 		const json_t *gone = json_array_get(s->gone, i);
-		struct takeover t = { .service = s, .of = json_get_text(gone, "owner") };
+		struct takeover t = begin_takeover(s, json_get_text(gone, "owner"));
 		bool runs = false;
 
-		t.frontend = bytes_sub(bytes_of(t.of), 0, bytes_rfind(bytes_of(t.of), '.'));
 		ok = (json_get_flag(gone, "certain") || find_whether_host_runs(s, t.frontend, &runs, why)) &&
 		     (runs || take_over_queue(&t, end_ms, has_more, why));
 		if (!ok)
 			(void)fault_context(why, "the mail of %.*s cannot be taken over", BYTES_FMT(t.frontend));
-		buffer_fini(&t.ids);
-		map_fini(&t.announcements);
-		arena_fini(&t.arena);
+		end_takeover(&t);
 	}
 	return ok;
+}
+
+bool copy_recover(struct copy_service *s, struct copy_list own, struct fault *why)
+{
+	struct takeover t = begin_takeover(s, s->owner);
+	bool ok = true;
+
+	for (size_t i = 0; ok && i < own.count; i++) {
+		if (has_queue_entry(s, own.at[i].id))
+			copy_spool_add_known(own.at[i].id);
+		else if (own.at[i].mark.size > 0)
+			ok = receive_copy(&t, own.at[i].id, why);
+	}
+	if (ok && t.announcements.n > 0 && (ok = copy_spool_sync(why))) {
+		MAP_EACH (it, &t.announcements)
+			(void)fputs(it.value, stdout);
+		log_takeover(&t, t.announcements.n);
+	}
+	end_takeover(&t);
+	return ok || fault_context(why, "mail that this queue has lost cannot be recovered");
 }
 
 bool copy_drop_damaged(struct copy_service *s, struct fault *why)

@@ -157,10 +157,9 @@ def test_a_host_hands_its_queue_over(site):
     site.slow.server.is_down = True
     subject = submit(site, ["pat@slow.example"])
     wait_for(lambda: list(queued(second).values()) == ["deferred"], "the deferral")
-    assert "Postfix is running" in second.fails("roost queue hand-over")
+    assert "Postfix is running" in second.fails("roost queue hand-over --wait 1")
     second.sh("systemctl stop postfix")
     site.slow.server.is_down = False
-    second.until("! postfix status")
     second.sh("roost queue hand-over; roost queue hand-over")
     assert not queued(second)
     site.slow.received("pat@slow.example", subject)

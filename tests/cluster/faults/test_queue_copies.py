@@ -92,13 +92,14 @@ def test_a_host_without_copies_is_reported_once_another_one_makes_them():
 
 def test_a_host_that_makes_no_copies_does_not_hide_its_parked_mail():
     with cluster() as m:
-        one = m.host("one", queue_copies="no")
+        one = m.host("one")
         front = m.add_frontend({"queue_socket": one.queue.socket})
         queue_id = one.receive()
         one.stop()
         for member in m.members.values():
             member.kill()
-        one.start()
+        one.config.write_text(one.config.read_text() + "queue_copies: no\n")
+        one.boot()
         wait_for(lambda: "queue_copies_stuck" in problems(front), "the warning", 60)
         assert one.places() == {queue_id: "hold"}
         assert "roost_queue_copies_up" not in http(f"127.0.0.1:{front.admin}", "/metrics")[1]
@@ -199,7 +200,7 @@ def test_hand_over_succeeds_only_when_another_host_has_everything():
     with cluster(queue_takeover_s=300) as m:
         one, two = m.host("one"), m.host("two")
         partly_done, held = one.receive(["done@example.net", "pat@example.net"]), one.receive()
-        assert "Postfix is running" in one.command("hand-over", status=1)
+        assert "Postfix is running" in one.command("hand-over", "--wait", 1, status=1)
         for host in one, two:
             (host.dir / "stopped").touch()
         one.mark_done(partly_done, "done@example.net")
@@ -207,11 +208,26 @@ def test_hand_over_succeeds_only_when_another_host_has_everything():
         waiting = contents(one)
         assert "messages that are left: 2; no other host" in one.command("hand-over", "--wait", 7, status=1)
         (two.dir / "stopped").unlink()
-        (one.dir / "maildrop/ABCDEF").touch()
+        (one.dir / "maildrop/ABCDEF").touch(0o744)
         assert "has not passed the filter" in one.command("hand-over", status=1)
         (one.dir / "maildrop/ABCDEF").unlink()
         one.command("hand-over")
         assert (contents(one), contents(two), two.places()[held]) == ({}, waiting, "hold")
+
+
+def test_an_empty_queue_is_handed_over_without_the_server_or_the_service():
+    with cluster() as m:
+        one = m.host("one")
+        delivered = one.receive()
+        for member in m.members.values():
+            member.kill()
+        (one.dir / "stopped").touch()
+        (one.dir / "incoming" / new_id()).touch(0o600)  # Postfix was stopped while it received this one
+        assert "messages that are left: 1" in one.command("hand-over", "--wait", 15, status=1)
+        one.files()[delivered].unlink()
+        one.command("hand-over")
+        one.stop()
+        one.command("hand-over")
 
 
 @pytest.mark.slow

@@ -1,15 +1,22 @@
 /* cmd_queue_copies.c - `roost queue serve-copies`, and the two commands that give orders to that service. */
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "clock.h"
 #include "command.h"
 #include "copy_service.h"
 #include "file.h"
+#include "thread.h"
 
 #define DEFAULT_PROGRESS_WAIT_S 60
+#define EMPTY_QUEUE_WAIT_MS 3000 /* for a takeover that is under way, and for the last drops */
+#define POSTFIX_STOP_MS 10000
+#define POSTFIX_STOP_PAUSE_US 500000
 #define ORDER_READ_SIZE 4096
 #define NO_COPY_SERVICE "roost-copies does not run on this host"
 
@@ -75,32 +82,53 @@ static void end_order(struct copy_order *o)
 	json_decref(o->status);
 }
 
-static bool count_queued_file(void *count, const struct queued_file *file)
+/* Postfix has not accepted a file that is not executable. */
+static bool find_accepted_file(void *is_found, const struct queued_file *file)
 {
-	++*(uint64_t *)count;
-	return true;
+	struct stat st;
+
+	*(bool *)is_found = fstatat(file->directory, file->id, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+	                    (st.st_mode & S_IXUSR) != 0;
+	return !*(bool *)is_found;
 }
 
 static bool check_empty_queue(const struct postfix_queue *q, struct fault *why)
 {
-	uint64_t count = 0;
+	bool is_found = false;
 
-	return queue_scan(q, count_queued_file, &count, why) &&
-	       (count == 0 || fault_set(why, FAULT_OPERATOR, "the queue is not empty, and " NO_COPY_SERVICE));
+	return queue_scan(q, find_accepted_file, &is_found, why) &&
+	       (!is_found || fault_set(why, FAULT_OPERATOR, "the queue is not empty, and " NO_COPY_SERVICE));
 }
 
+/* On Debian 12, `systemctl stop postfix` returns before Postfix has stopped. */
+static bool await_stopped_postfix(uint64_t wait_ms, struct fault *why)
+{
+	const uint64_t end_ms = clock_mono_ms() + wait_ms;
+
+	while (queue_await(queue_spawn((const char *const[]){ "postfix", "status", NULL }, -1, -1, NULL))) {
+		if (clock_mono_ms() >= end_ms)
+			return fault_set(why, FAULT_CLIENT, "Postfix is running; run `systemctl stop postfix` first");
+		thread_sleep_us(POSTFIX_STOP_PAUSE_US);
+	}
+	return true;
+}
+
+/* The queue decides, so an empty one needs neither the service nor its server. */
 static bool hand_over_queue(const struct postfix_queue *q, struct copy_order *o, struct fault *why)
 {
-	if (queue_await(queue_spawn((const char *const[]){ "postfix", "status", NULL }, -1, -1, NULL)))
-		return fault_set(why, FAULT_CLIENT, "Postfix is running; run `systemctl stop postfix` first");
+	if (!await_stopped_postfix(MIN(o->wait_ms, POSTFIX_STOP_MS), why))
+		return false;
 	if ((o->fd = queue_ask_copy_service(q, "hand-over")) < 0)
 		return check_empty_queue(q, why);
-	return await_order(o, "remaining", "no other host takes them, so check that one runs Postfix and roost-copies",
-	                   why) &&
-	       (json_get_number(o->status, "unfiltered") == 0 ||
-	        fault_set(why, FAULT_TRANSIENT,
-	                  "mail from the sendmail command has not passed the filter yet; start Postfix briefly, and "
-	                  "repeat this command"));
+	if (check_empty_queue(q, NULL))
+		o->wait_ms = MIN(o->wait_ms, EMPTY_QUEUE_WAIT_MS);
+	if (!await_order(o, "remaining", "no other host takes them, so check that one runs Postfix and roost-copies",
+	                 why))
+		return check_empty_queue(q, NULL);
+	return check_empty_queue(q, NULL) ||
+	       fault_set(why, FAULT_TRANSIENT,
+	                 "mail from the sendmail command has not passed the filter yet; start Postfix briefly, and "
+	                 "repeat this command");
 }
 
 static bool run_hand_over(const struct args *a, struct fault *why)

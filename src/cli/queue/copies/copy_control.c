@@ -34,7 +34,6 @@ static void write_copy_status(const struct copy_service *s, uint64_t grace_ms, s
 	json_key_u64(to, "parked", s->figures.parked);
 	json_key_u64(to, "damaged", s->figures.damaged);
 	json_key_u64(to, "remaining", s->figures.remaining);
-	json_key_u64(to, "unfiltered", s->figures.unfiltered);
 	json_key_u64(to, "probe_age_s", (clock_mono_ms() - s->probe_ms) / 1000);
 	json_key_bool(to, "proved", s->proved_ms != 0);
 	if (s->no_proof.since_ms != 0)

@@ -38,7 +38,6 @@ struct keeper_round {
 	struct copy_service *service;
 	struct arena arena;
 	bool is_handing_over, has_more;
-	uint64_t unfiltered;
 };
 
 struct entry_list {
@@ -83,10 +82,8 @@ static bool note_queued_file(void *arg, const struct queued_file *file)
 	struct stat st;
 	bool needs_copy;
 
-	if (strcmp(file->directory_path, "maildrop") == 0) {
-		r->unfiltered++;
+	if (strcmp(file->directory_path, "maildrop") == 0)
 		return true;
-	}
 	(void)pthread_mutex_lock(&s->lock);
 	e = copy_entry_of(s, bytes_of(file->id));
 	e->last_scan = s->scans;
@@ -111,7 +108,6 @@ static bool scan_own_queue(struct keeper_round *r, struct fault *why)
 	(void)pthread_mutex_lock(&s->lock);
 	s->scans++;
 	(void)pthread_mutex_unlock(&s->lock);
-	r->unfiltered = 0;
 	if (!queue_scan(&s->queue, note_queued_file, r, why))
 		return false;
 	(void)pthread_mutex_lock(&s->lock);
@@ -416,7 +412,7 @@ static bool tend_copies(struct keeper_round *r, bool drops_damaged, bool is_stop
 static void count_copies(const struct keeper_round *r)
 {
 	struct copy_service *s = r->service;
-	struct copy_figures f = { .parked = s->figures.parked, .damaged = s->damaged.n, .unfiltered = r->unfiltered };
+	struct copy_figures f = { .parked = s->figures.parked, .damaged = s->damaged.n };
 	const uint64_t now_ms = clock_mono_ms();
 
 	MAP_EACH (it, &s->entries) {

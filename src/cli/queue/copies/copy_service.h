@@ -60,8 +60,7 @@ struct copy_trouble {
 
 struct copy_figures {
 	uint64_t copied, copied_bytes, uncopied, parked, damaged;
-	uint64_t remaining;  /* messages, and copies of those that have left */
-	uint64_t unfiltered; /* in the directory maildrop */
+	uint64_t remaining; /* messages, and copies of those that have left */
 };
 
 enum copy_proof_stage { PROOF_IDLE, PROOF_AWAITS_ORIGINAL, PROOF_AWAITS_COPY };

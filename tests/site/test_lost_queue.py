@@ -134,11 +134,17 @@ def test_mail_flows_without_the_service_unless_min_copies_is_set(site):
     second.sh("systemctl start roost-copies")
     set_for_members(site, "min_copies: 2")
     wait_for(lambda: copies(second)["defers"], "the service has the setting")
+    second.until("postconf -h copy_milter_failure | grep tempfail && ! systemctl list-jobs | grep -e postfix -e roost-copies")
+    second.sh("systemctl stop roost-copies")
+    with pytest.raises((smtplib.SMTPResponseException, smtplib.SMTPRecipientsRefused), match="451"):
+        receive(site, "fred@example.org")
+    second.sh("systemctl start roost-copies")
     second.sh("systemctl stop 'roost-backend@*'")
     with pytest.raises(smtplib.SMTPDataError, match="451.*too few copies"):
         submit(site, ["pat@example.net"])
     second.sh("systemctl start roost-backend@backenda2")
     set_for_members(site, "min_copies: 1")
+    second.until("postconf -h copy_milter_failure | grep accept")
     await_proof(site)
 
 

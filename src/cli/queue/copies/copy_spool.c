@@ -23,7 +23,7 @@
 #include "file.h"
 
 #define PARKED_FILE COPY_DIR "/parked"
-#define DEFERS_FILE COPY_DIR "/defers" /* postfix-copies.settings also names it */
+#define DEFERS_FILE COPY_DIR "/defers" /* Postfix's settings and roost-copies-policy also name it */
 #define KNOWN_DIR COPY_DIR "/known"
 #define HELD_ENDING ".held"
 #define MAX_PARKED_LIST (1u << 30)

@@ -13,6 +13,7 @@
 #include "alloc.h"
 #include "arena_grow.h"
 #include "backend_private.h"
+#include "change_survey.h"
 #include "chars.h"
 #include "clock.h"
 #include "cursor.h"
@@ -46,6 +47,7 @@ struct copy_call {
 	struct arena *arena;
 	struct bytes owner, of;
 	struct store_view *view;
+	lsn_t last_restore;
 	struct attribute_change *changes;
 	size_t count, capacity;
 };
@@ -150,6 +152,27 @@ static void change_copy_record(struct copy_call *cc, struct bytes user, struct b
 	};
 }
 
+/* RECORD is an owner's. Such an owner may have sent its mail since the backup, or may still run in another cluster. */
+static bool predates_restore(const struct copy_call *cc, struct bytes record)
+{
+	uint64_t restore;
+
+	return !bytes_to_u64(bytes_cut(&record, ' '), UINT64_MAX, &restore) || restore < cc->last_restore;
+}
+
+/* The time makes each record differ from the last, so that a test writes something. */
+static void record_owner(struct copy_call *cc, bool is_test)
+{
+	struct bytes record;
+
+	(void)find_copy_record(cc, BYTES_LIT(QUEUE_OWNERS_USER), cc->owner, &record);
+	if (!is_test && !predates_restore(cc, record))
+		return;
+	record = bytes_of(
+		arena_printf(cc->arena, "%llu %lld", (unsigned long long)cc->last_restore, (long long)clock_wall_us()));
+	change_copy_record(cc, BYTES_LIT(QUEUE_OWNERS_USER), cc->owner, &record);
+}
+
 static bool begin_copy_call(struct copy_call *cc, struct call *c)
 {
 	const struct bytes of = json_get_bytes(c->head.arguments, "of");
@@ -165,8 +188,12 @@ static bool begin_copy_call(struct copy_call *cc, struct call *c)
 
 static bool open_copy_view(struct copy_call *cc)
 {
-	cc->view = store_view_open(cc->call->backend->stores->stores[0], NULL);
-	return cc->view != NULL || call_fail(cc->call, "serverUnavailable", "the index cannot be read");
+	struct store *store = cc->call->backend->stores->stores[0];
+
+	if ((cc->view = store_view_open(store, NULL)) == NULL)
+		return call_fail(cc->call, "serverUnavailable", "the index cannot be read");
+	cc->last_restore = change_last_restore(store, cc->view);
+	return true;
 }
 
 static bool close_copy_view(struct copy_call *cc)
@@ -210,11 +237,19 @@ static json_t *list_gone_owners(struct copy_call *cc)
 		const enum owner_absence absence = absence_of(cc, owner.name);
 
 		if (absence != OWNER_PRESENT && has_copy_records(cc, user_for_owner(cc, HEADS_USER, owner.name)))
-			(void)json_array_append_new(gone, json_pack("{s:o s:b}", "owner", jmap_string(owner.name),
-			                                            "certain", absence == OWNER_CERTAINLY_GONE));
+			(void)json_array_append_new(gone, json_pack("{s:o s:b s:b}", "owner", jmap_string(owner.name),
+			                                            "certain", absence == OWNER_CERTAINLY_GONE,
+			                                            "restored", predates_restore(cc, owner.value)));
 	}
 	view_attributes_end(&it);
 	return gone;
+}
+
+static bool has_restored_copies(const struct copy_call *cc)
+{
+	struct bytes record;
+
+	return find_copy_record(cc, BYTES_LIT(QUEUE_OWNERS_USER), cc->owner, &record) && predates_restore(cc, record);
 }
 
 static bool serve_copies_beat(struct call *c)
@@ -226,11 +261,11 @@ static bool serve_copies_beat(struct call *c)
 		return false;
 	(void)pthread_mutex_lock(&contacts.lock);
 	if (open_copy_view(&cc))
-		response = json_pack("{s:I s:I s:I s:b s:o}", "epoch", (json_int_t)store_view_epoch(cc.view),
+		response = json_pack("{s:I s:I s:I s:b s:b s:o}", "epoch", (json_int_t)store_view_epoch(cc.view),
 		                     "takeover_s", (json_int_t)config_number(c->backend->cfg, "queue_takeover_s"),
 		                     "min_copies", (json_int_t)config_number(c->backend->cfg, "min_copies"), "taken",
-		                     has_copy_records(&cc, user_for_owner(&cc, TAKEN_USER, cc.owner)), "gone",
-		                     list_gone_owners(&cc));
+		                     has_copy_records(&cc, user_for_owner(&cc, TAKEN_USER, cc.owner)), "restored",
+		                     has_restored_copies(&cc), "gone", list_gone_owners(&cc));
 	(void)pthread_mutex_unlock(&contacts.lock);
 	(void)call_keep(c, response);
 	return cc.view != NULL && close_copy_view(&cc) && call_respond(c, NULL, json_incref(response));
@@ -322,12 +357,7 @@ static bool serve_copies_put(struct call *c)
 
 	if (!begin_copy_call(&cc, c) || !open_copy_view(&cc))
 		return false;
-	/* A test has to write something. */
-	if (c->data.n == 0 || !find_copy_record(&cc, BYTES_LIT(QUEUE_OWNERS_USER), cc.owner, NULL)) {
-		const struct bytes now = bytes_of(arena_printf(cc.arena, "%lld", (long long)clock_wall_us()));
-
-		change_copy_record(&cc, BYTES_LIT(QUEUE_OWNERS_USER), cc.owner, &now);
-	}
+	record_owner(&cc, c->data.n == 0);
 	add_put_records(&cc);
 	return commit_copy_call(&cc, required_members(c));
 }
@@ -344,8 +374,7 @@ static void claim_copy(struct copy_call *cc, struct bytes id)
 		change_copy_record(cc, user_for_owner(cc, TAKEN_USER, cc->of), id, &BYTES_NONE);
 		change_copy_record(cc, own, id, &head);
 		change_copy_record(cc, user_for_owner(cc, TAKEN_USER, cc->owner), id, NULL);
-		if (!find_copy_record(cc, BYTES_LIT(QUEUE_OWNERS_USER), cc->owner, NULL))
-			change_copy_record(cc, BYTES_LIT(QUEUE_OWNERS_USER), cc->owner, &BYTES_NONE);
+		record_owner(cc, false);
 	} else if (!find_copy_record(cc, own, id, NULL)) {
 		return;
 	}

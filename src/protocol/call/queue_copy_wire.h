@@ -9,7 +9,8 @@
 
 /* With "leaving", the sender offers its copies to the others. The response has "epoch", "takeover_s", "min_copies",
  * "taken" (whether some of the sender's copies were taken over) and "gone": the queues whose copies the sender may take
- * over, each with "owner" and "certain". Without that flag, the owner is only silent. */
+ * over, each with "owner" and "certain". Without that flag, the owner is only silent. "restored" says of
+ * the sender, and of each of those queues, that its copies are from a backup. */
 #define COPIES_BEAT_CALL "Roost/copiesBeat"
 /* The reply's data has a bytes32 id and a bytes32 mark for each copy, or with "taken" for each that was taken over. The
  * mark is the beginning of the head, and is empty if the copy is incomplete. */

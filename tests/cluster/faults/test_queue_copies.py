@@ -9,7 +9,7 @@ import pytest
 from local import Lmtp
 from postfix_queue import PostfixQueue
 from queue_copies import CopyingHost, new_id, queue_file
-from roost import Murder, http, metric, wait_for
+from roost import Murder, http, metric, roost, wait_for
 
 LARGE = "\n".join(["x" * 900] * 700)  # two pieces
 
@@ -194,6 +194,30 @@ def test_a_copy_without_the_secret_does_not_enter_a_queue():
         wait_for(lambda: not problems(front), "the warning ends")
         other.boot()
         wait_for(lambda: other.places() == {queue_id: "incoming"} and other.status()["copied"] == 1, "the owner still sends the original")
+
+
+def test_copies_from_a_backup_are_held_and_later_ones_are_sent():
+    with cluster() as m:
+        lost, survivor = m.host("lost"), m.host("survivor")
+        old, delivered = lost.receive(), survivor.receive()
+        roost("backup", f"{m.dir}/backup", "-C", m.master().config)
+        survivor.files()[delivered].unlink()
+        wait_for(lambda: not (survivor.dir / "roost/known" / delivered).exists(), "the copy is dropped")
+        for host in lost, survivor:
+            host.stop()
+        for member in m.members.values():
+            member.kill()
+            shutil.rmtree(member.values["partition-default"])
+            roost("restore", "--from", f"{m.dir}/backup", "-C", member.config)
+        for member in m.members.values():
+            member.start()
+        survivor.boot()
+        wait_for(lambda: survivor.places() == {old: "hold", delivered: "hold"}, "the takeover", 60)
+        new = survivor.receive()
+        survivor.settle()
+        survivor.stop()
+        third = m.host("third")
+        wait_for(lambda: third.places() == {old: "hold", delivered: "hold", new: "incoming"}, "the next takeover", 60)
 
 
 def test_hand_over_succeeds_only_when_another_host_has_everything():

@@ -152,6 +152,8 @@ static bool send_beat(struct copy_service *s, bool is_leaving, struct fault *why
 		s->contact_ms = sent_ms;
 		s->takeover_ms = json_get_number(response, "takeover_s") * 1000;
 		s->is_leaving = is_leaving;
+		s->has_restored_copies = json_get_flag(response, "restored") ||
+		                         (s->has_restored_copies && !s->is_compared);
 		(void)copy_spool_set_defers(defers, NULL); /* the next beat tries again */
 		(void)pthread_mutex_lock(&s->lock);
 		s->epoch = json_get_number(response, "epoch");

@@ -99,6 +99,7 @@ struct copy_service {
 	uint64_t contact_ms; /* when the last call was sent that the master has answered; 0: none since the boot */
 	uint64_t takeover_ms, next_beat_ms, next_comparison_ms, next_test_ms;
 	uint64_t late_claim_end_ms; /* until which a claim that got no answer may still take effect */
+	bool has_restored_copies;   /* the next comparison may find some from a backup */
 	bool may_lack_files;        /* of copies that the server lists for this queue */
 	bool is_compared;           /* the entries agree with the server's list */
 	bool is_leaving;            /* the master knows that */

@@ -28,6 +28,7 @@ struct takeover {
 	struct copy_service *service;
 	const char *of;
 	struct bytes frontend; /* of that queue */
+	bool is_restored;      /* its mail may have been sent since the backup */
 	struct arena arena;
 
 	/* The messages that have arrived, and are not claimed yet. */
@@ -135,10 +136,10 @@ static bool receive_copy(struct takeover *t, const char *id, struct fault *why)
 	struct buffer file = { 0 };
 	struct copy_mark mark;
 	const enum fetch_result result = fetch_copy(t, id, &file, &mark, why);
-	const bool ok = result == FETCH_DONE
-	                        ? has_room_for(&t->service->queue, file.n, why) &&
-	                                  copy_spool_write_arriving(id, mark.is_held, buffer_bytes(&file), why)
-	                        : result != FETCH_FAILED;
+	const bool ok = result == FETCH_DONE ? has_room_for(&t->service->queue, file.n, why) &&
+	                                               copy_spool_write_arriving(id, mark.is_held || t->is_restored,
+	                                                                         buffer_bytes(&file), why)
+	                                     : result != FETCH_FAILED;
 
 	if (ok && result == FETCH_DONE) {
 		buffer_addf(&t->ids, "%s ", id);
@@ -264,6 +265,7 @@ bool copy_take_over(struct copy_service *s, uint64_t end_ms, bool *has_more, str
 		struct takeover t = begin_takeover(s, json_get_text(gone, "owner"));
 		bool runs = false;
 
+		t.is_restored = json_get_flag(gone, "restored");
 		ok = (json_get_flag(gone, "certain") || find_whether_host_runs(s, t.frontend, &runs, why)) &&
 		     (runs || take_over_queue(&t, end_ms, has_more, why));
 		if (!ok)
@@ -278,6 +280,7 @@ bool copy_recover(struct copy_service *s, struct copy_list own, struct fault *wh
 	struct takeover t = begin_takeover(s, s->owner);
 	bool ok = true;
 
+	t.is_restored = s->has_restored_copies;
 	for (size_t i = 0; ok && i < own.count; i++) {
 		if (has_queue_entry(s, own.at[i].id))
 			copy_spool_add_known(own.at[i].id);

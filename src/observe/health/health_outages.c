@@ -49,6 +49,8 @@ static const struct outage_kind {
 	{ "host_lacks_certificate", THE_HOST, OUTAGE_RECOVERY },
 	{ "host_lacks_frontend", THE_HOST, OUTAGE_RECOVERY },
 	{ "backup_copy_incomplete", ANY_COPY_OF_ITS_BACKUPS, OUTAGE_RECOVERY },
+	{ "queue_not_copied", ITS_DAEMON, OUTAGE_RECOVERY },
+	{ "queue_copies_down", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "member_behind", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "member_not_following", ITS_DAEMON, OUTAGE_RECOVERY },
 	{ "mupdate_unreachable", ITS_DAEMON, OUTAGE_RECOVERY },

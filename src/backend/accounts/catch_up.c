@@ -448,6 +448,11 @@ void catch_up_note_commit(struct catch_up *c, size_t partition, const struct sto
 		post_survey(c);
 }
 
+lsn_t catch_up_followed_restore(const struct catch_up *c, size_t partition)
+{
+	return atomic_load(&c->followed[partition]);
+}
+
 void catch_up_note_directory(struct catch_up *c)
 {
 	atomic_store(&c->has_met_directory, true);

@@ -27,6 +27,8 @@ void catch_up_note_jobs(struct catch_up *c);
 
 /* All partitions of this master have applied the changes up to this number. 0 on a replica. */
 uint64_t catch_up_cursor(const struct catch_up *c);
+/* The LSN of a restore of PARTITION after which this member has followed another master, or 0. */
+lsn_t catch_up_followed_restore(const struct catch_up *c, size_t partition);
 /* Whether this master has recovered, and has applied all changes that it knows. */
 bool catch_up_is_idle(const struct catch_up *c);
 /* The same for all renames and deletions in T, and all moves from or to this server. Only then does an INBOX belong

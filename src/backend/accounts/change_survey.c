@@ -38,11 +38,11 @@ static struct partition_mark read_mark(struct store_view *v)
 		                        .is_recovering = number_in(words, "recovering") != 0 };
 }
 
-lsn_t change_last_restore(const struct store *store, struct store_view *v)
+lsn_t change_last_restore(const struct store *store, struct store_view *v, lsn_t followed)
 {
 	const lsn_t noticed = read_mark(v).restored_lsn, own = store_restored_lsn(store);
 
-	return own > noticed ? own : noticed;
+	return own > noticed && own > followed ? own : noticed;
 }
 
 void change_position_record(const struct change_position *p, const struct backend *b, struct intent_batch *batch)

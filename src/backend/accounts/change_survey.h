@@ -55,8 +55,9 @@ struct change_survey {
 void change_survey_run(struct change_survey *s);
 void change_survey_fini(struct change_survey *s);
 
-/* The last LSN that STORE has got from a backup; 0: it was never restored. V is a view of it. */
-lsn_t change_last_restore(const struct store *store, struct store_view *v);
+/* The last LSN that STORE has got from a backup; 0: it was never restored. V is a view of it. A restore of
+ * this member alone, up to FOLLOWED, does not count. */
+lsn_t change_last_restore(const struct store *store, struct store_view *v, lsn_t followed);
 /* Add the intents that journal the marks of all B's partitions. */
 void change_position_record(const struct change_position *p, const struct backend *b, struct intent_batch *batch);
 /* False for a move between other servers. */

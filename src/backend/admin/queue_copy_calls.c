@@ -13,6 +13,7 @@
 #include "alloc.h"
 #include "arena_grow.h"
 #include "backend_private.h"
+#include "catch_up.h"
 #include "change_survey.h"
 #include "chars.h"
 #include "clock.h"
@@ -192,7 +193,8 @@ static bool open_copy_view(struct copy_call *cc)
 
 	if ((cc->view = store_view_open(store, NULL)) == NULL)
 		return call_fail(cc->call, "serverUnavailable", "the index cannot be read");
-	cc->last_restore = change_last_restore(store, cc->view);
+	cc->last_restore = change_last_restore(store, cc->view,
+	                                       catch_up_followed_restore(cc->call->backend->catch_up, 0));
 	return true;
 }
 

@@ -34,6 +34,7 @@
 #define SETUP_PUBLIC_DIR INSTALLED_DIR "/public"
 #define SETUP_ACME_DIR "/var/lib/roost-acme"
 #define SETUP_BACKUP_DIR "/var/backups/roost"
+#define SETUP_FRONTEND_SOCKET "roost-frontend.socket"
 #define SETUP_SITE_DIR INSTALLED_DIR "/setup"
 #define SETUP_ADMIN_CONF INSTALLED_DIR "/admin.conf"
 
@@ -354,6 +355,8 @@ struct setup_daemon {
 /* Where the status of the daemon with CONFIG can be read on its own host, or NULL. */
 const char *setup_status_address(struct setup *s, const struct config *config);
 bool setup_unit_is(struct setup *s, const char *state_command, const char *unit);
+/* False also for a unit that systemd is still starting, for which this waits. */
+bool setup_unit_is_stopped(struct setup *s, const char *unit);
 /* Enable UNIT, and run `systemctl ACTION` for it. */
 bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why);
 /* A unit is marked from before its configuration is replaced until it has been restarted. */

@@ -66,8 +66,8 @@ static bool add_host_daemon(struct setup *s, struct host_start *h, const struct 
 		d->inherits_ports |= other->needs_restart;
 	h->has_etcd |= config_is_set(d->config, "etcd_member");
 	h->count++;
-	d->stays_stopped = s->follows && file->action != SETUP_NEW && !setup_unit_is_marked(s, d->unit) &&
-	                   !setup_unit_is(s, "is-active", d->unit);
+	d->stays_stopped = s->follows && setup_unit_is_stopped(s, d->unit) && file->action != SETUP_NEW &&
+	                   !setup_unit_is_marked(s, d->unit);
 	return d->stays_stopped || setup_daemon_examine(s, d, why);
 }
 
@@ -192,6 +192,16 @@ static void compare_size_limits(struct setup *s, const struct config *frontend)
 		             text, own);
 }
 
+/* A maintenance has stopped it. It cannot get the ports from a frontend that runs. */
+static bool restore_frontend_socket(struct setup *s, struct fault *why)
+{
+	const char *action = setup_unit_is(s, "is-active", "roost-frontend") ? "enable" : "start";
+
+	return !setup_unit_is_marked(s, SETUP_FRONTEND_SOCKET) ||
+	       (setup_unit_start(s, action, SETUP_FRONTEND_SOCKET, why) &&
+	        setup_unit_unmark(s, SETUP_FRONTEND_SOCKET, why));
+}
+
 /* etcd reads its CA only when it starts. */
 static bool start_host_units(struct setup *s, const struct host_start *h, struct fault *why)
 {
@@ -205,6 +215,8 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 	if (h->postfix != NULL &&
 	    !(setup_unit_start(s, setup_unit_is_marked(s, "roost-queue") ? "restart" : "start", "roost-queue", why) &&
 	      setup_unit_unmark(s, "roost-queue", why)))
+		return false;
+	if (!restore_frontend_socket(s, why))
 		return false;
 	for (size_t i = 0; i < h->count; i++) {
 		if (!daemon_to_start(h, i)->stays_stopped && !setup_daemon_start(s, daemon_to_start(h, i), why))

@@ -18,6 +18,18 @@ bool setup_unit_is(struct setup *s, const char *state_command, const char *unit)
 	return setup_run(s, SETUP_ARGS("systemctl", state_command, unit), NULL, NULL) != NULL;
 }
 
+bool setup_unit_is_stopped(struct setup *s, const char *unit)
+{
+	const struct bytes state = bytes_of(
+		setup_run(s, SETUP_ARGS("systemctl", "show", "-P", "ActiveState", unit), NULL, NULL));
+	const struct bytes job = bytes_of(setup_run(s, SETUP_ARGS("systemctl", "show", "-P", "Job", unit), NULL, NULL));
+
+	if (!bytes_equal_str(state, "activating") && !(bytes_equal_str(state, "inactive") && job.n > 0))
+		return bytes_has_word(BYTES_LIT("inactive failed deactivating"), state);
+	(void)setup_run(s, SETUP_ARGS("systemctl", "start", unit), NULL, NULL);
+	return false;
+}
+
 bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why)
 {
 	if (!setup_unit_is(s, "is-enabled", unit) &&
@@ -74,7 +86,7 @@ static bool daemon_is_ready(struct setup *s, const struct setup_daemon *d)
 
 static bool check_daemon_ports(struct setup *s, const struct setup_daemon *d, struct fault *why)
 {
-	if (has_role(d, "frontend") && setup_unit_is(s, "is-active", "roost-frontend.socket"))
+	if (has_role(d, "frontend") && setup_unit_is(s, "is-active", SETUP_FRONTEND_SOCKET))
 		return true;
 	for (const struct config_key *key = config_keys; key->name != NULL; key++) {
 		if (bytes_ends(bytes_of(key->name), BYTES_LIT("_listen")) && config_is_set(d->config, key->name) &&

@@ -55,3 +55,12 @@ def test_a_key_that_both_have_changed_is_a_conflict(site, old, new):
     set_up(site, "--add-host", "b.test")
     assert "your changes would be lost in backend-backenda1.conf" in install(site, status=1)
     assert (site / BACKEND).read_text() == before
+
+
+def test_admin_networks_is_merged_word_by_word(site):
+    set_up(site, "--add-host", "b.test")
+    install(site)
+    edit(site / BACKEND, "admin_networks: a.test b.test", "admin_networks: 192.0.2.0/24 a.test")
+    set_up(site, "--add-host", "c.test")
+    install(site)
+    assert "\nadmin_networks: a.test c.test 192.0.2.0/24\n" in (site / BACKEND).read_text()

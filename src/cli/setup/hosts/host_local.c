@@ -52,8 +52,10 @@ static bool stop_host_unit(struct setup *s, const char *action, const char *unit
 {
 	if (strcmp(action, "disable") == 0)
 		(void)setup_run(s, SETUP_ARGS("systemctl", "disable", unit), NULL, NULL);
-	if (strcmp(unit, "roost-frontend") == 0) /* the next client would start it again */
-		(void)setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-frontend.socket"), NULL, NULL);
+	/* The next client would start the frontend again. */
+	if (strcmp(unit, "roost-frontend") == 0 && setup_unit_is(s, "is-enabled", SETUP_FRONTEND_SOCKET) &&
+	    !(setup_unit_mark(s, SETUP_FRONTEND_SOCKET, why) && stop_host_unit(s, action, SETUP_FRONTEND_SOCKET, why)))
+		return false;
 	(void)setup_run(s, SETUP_ARGS("systemctl", "stop", unit), NULL, NULL);
 	return !setup_unit_is(s, "is-active", unit) ||
 	       fault_set(why, FAULT_OPERATOR, "%s does not stop; see `journalctl -u %s`", unit, unit);
@@ -189,7 +191,7 @@ void host_resume(struct setup *s)
 	const struct setup_list units = serving_units(s);
 
 	for (size_t i = units.count; i-- > 0;) {
-		if (setup_unit_is_marked(s, units.at[i]) &&
+		if (setup_unit_is_marked(s, units.at[i]) && setup_unit_is(s, "is-enabled", units.at[i]) &&
 		    setup_run(s, SETUP_ARGS("systemctl", "start", units.at[i]), NULL, NULL) != NULL)
 			(void)setup_unit_unmark(s, units.at[i], NULL);
 	}

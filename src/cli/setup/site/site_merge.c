@@ -35,16 +35,21 @@ static void append_merged_line(struct merge *m, struct bytes line)
 	m->has_added = true;
 }
 
-/* NEXT with the words that the operator has added to BASE. */
+/* The line OWN with the words that setup has added to BASE in NEXT, and without those that it has removed. */
 static struct bytes merge_words(struct merge *m, struct bytes base, struct bytes own, struct bytes next)
 {
+	const char *line = "admin_networks:";
 	struct bytes word;
 
+	for (struct bytes rest = bytes_from(next, bytes_find(next, ':') + 1); words_next(&rest, &word);) {
+		if (!bytes_has_word(base, word) || bytes_has_word(own, word))
+			line = arena_printf(&m->s->arena, "%s %.*s", line, BYTES_FMT(word));
+	}
 	for (own = bytes_from(own, bytes_find(own, ':') + 1); words_next(&own, &word);) {
 		if (!bytes_has_word(base, word) && !bytes_has_word(next, word))
-			next = bytes_of(arena_printf(&m->s->arena, "%.*s %.*s", BYTES_FMT(next), BYTES_FMT(word)));
+			line = arena_printf(&m->s->arena, "%s %.*s", line, BYTES_FMT(word));
 	}
-	return next;
+	return bytes_of(line);
 }
 
 /* False: both have changed KEY. If both have added it, the operator's value stays, as does their certificate. */

@@ -37,7 +37,7 @@ def test_a_new_site_gives_backends_their_own_files(tmp_path):
     assert files_with(tmp_path, (tmp_path / "passwords/login_secret").read_text()) == {"login.conf", "admin.conf"}
     assert files_with(tmp_path, "admin:SCRAM") == {"users", "daemons"} and not (tmp_path / "hosts/d.test/daemons").exists()
     configurations = [path for role in ("admin", "mupdate", "backend", "frontend") for path in tmp_path.glob(f"hosts/*/{role}*.conf")]
-    assert len(configurations) == 13 and all("restrict_backends: yes" in path.read_text() for path in configurations)
+    assert len(configurations) == 14 and all("restrict_backends: yes" in path.read_text() for path in configurations)
     users = {path.stem: path.read_text() for path in tmp_path.glob("hosts/*/*.users")}
     assert users["backend-backenda1"] == users["backend-backenda3"] and set(users["backend-backenda1"].split()).isdisjoint(users["backend-backendb1"].split())
     for name, is_privileged in ("cert.pem", True), ("backend-cert.pem", False):

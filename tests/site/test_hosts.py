@@ -128,6 +128,19 @@ def test_the_survivor_continues_alone_and_its_partner_yields(site):
     assert first.fails("systemctl is-active roost-mupdate") == "inactive" and "ann" in first.sh("roost user list")
 
 
+def test_a_partner_that_boots_after_that_yields_before_it_serves(site):
+    first, second = site.hosts
+    for lost, survivor in (second, first), (first, second):
+        lost.sh("sync")
+        lost.cut_power()
+        survivor.sh("roost host alone")
+        assert_serves(site, survivor)
+        lost.boot()
+        survivor.until("roost status --check", 180)
+        log = lost.sh("journalctl -b -u roost-host -u roost-frontend -o cat")
+        assert log.index("took revision") < log.index("frontend.role.started")
+
+
 def test_an_arbiter_makes_the_failover_automatic(site):
     first, second = site.hosts
     arbiter = site.add_host("arbiter", "192.0.2.3")
@@ -150,6 +163,7 @@ def test_maintenance_outlasts_a_reboot(site):
     first.sh("roost setup --spf-include four.example.net")
     second.sh("echo 'max_connections: 5000' >>/etc/roost/frontend.conf; sed -i '/^admin_networks/s/$/ 192.0.2.77/' /etc/roost/frontend.conf; sync")
     second.cut_power()
+    assert "start it first" in first.fails("roost host maintenance second.example.org --end")
     second.boot()
     first.sh("roost setup --spf-include five.example.net")
     second.fails(SERVING)
@@ -189,7 +203,7 @@ def test_a_lost_host_is_removed_and_stays_out_when_it_starts_again(site):
     second.until("roost status --check", 180)
     fourth.boot()
     fourth.until("journalctl -b -u roost-host | grep 'stopped serving'")
-    fourth.fails(SERVING)
+    fourth.fails("systemctl is-active postfix roost-frontend")
     arbiter.until("! systemctl is-active roost-host roost-mupdate roost-etcd")
     assert list(hosts_of(second)) == ["second"], "one host needs no arbiter"
     site.add_user("bob")

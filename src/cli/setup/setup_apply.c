@@ -169,10 +169,10 @@ static bool await_old_directory_stop(struct setup *s, struct fault *why)
 	return true;
 }
 
-/* `roost setup` also applies an unchanged plan on all hosts, which may have a new release or new packages. */
+/* A command also applies an unchanged plan on all hosts, which may have a new release, or have failed before. */
 static bool request_new_run(struct setup *s, struct fault *why)
 {
-	return s->changes_hosts || s->lacks_directory ||
+	return s->lacks_directory ||
 	       site_copy_put(s, s->dir, "private/last-run",
 	                     bytes_of(arena_printf(&s->arena, "%lld\n", (long long)clock_wall_us())), why);
 }

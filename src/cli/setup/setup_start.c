@@ -283,7 +283,7 @@ static bool await_host(struct setup *s, const struct host_start *h, struct fault
 	for (const struct setup_daemon *d = h->daemons; d < h->daemons + h->count; d++) {
 		if (s->follows && !(d->was_ready && d->needs_restart))
 			continue; /* the next host needs only what this one has interrupted */
-		if (!d->was_ready &&
+		if (!d->was_ready && !setup_exists(arena_printf(&s->arena, "%s/private/converted", s->dir)) &&
 		    bytes_equal_str(bytes_of(config_string(d->config, "directory_conversion")), "target"))
 			(void)printf("%s: waits for `roost mupdate convert`\n", d->unit);
 		else if (!d->was_ready && silent[0] != '\0')

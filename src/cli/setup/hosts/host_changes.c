@@ -180,7 +180,7 @@ static bool check_other_hosts(struct setup *s, const char *leaving, struct fault
 		    reported_state(s, host) != NULL && !host_answers(s, host))
 			return fault_set(
 				why, FAULT_TRANSIENT,
-				"%s is down, and would be left without a directory; bring it back or replace it first",
+				"%s is down, and the directory cannot do without both hosts; bring it back or replace it first",
 				host);
 		if (reported_state(s, host) == NULL && host_answers(s, host))
 			return fault_set(
@@ -350,6 +350,10 @@ static enum step_result step_maintenance(struct setup *s, const struct host_requ
 	if (r->begins && !host_is_in_maintenance(s, host))
 		return step_if(begin_maintenance(s, host, why), STEP_APPLY);
 	if (!r->begins && host_is_in_maintenance(s, host)) {
+		if (setup_list_has(&s->mupdates, host) && !host_answers(s, host))
+			return step_if(fault_set(why, FAULT_CLIENT, "%s does not answer; start it first, or replace it",
+			                         host),
+			               STEP_FAILED);
 		registry_set_flag(host_table_row(s, host), "maintenance", false);
 		return STEP_APPLY;
 	}
@@ -550,6 +554,9 @@ static enum step_result step_remove(struct setup *s, const struct host_request *
 			"\n%s is removed. Publish the records of `roost dns` again, and erase its disk, which has mail "
 			"and the site's keys.\n",
 			host);
+		if (s->hosts.count == 2)
+			(void)printf("If %s is lost now, the site stops until you run `roost host alone`.\n",
+			             s->mupdates.at[0]);
 		return STEP_DONE;
 	}
 	if (host == NULL || find_planned_host(s, host, why) == NULL ||
@@ -576,6 +583,8 @@ static enum step_result step_add(struct setup *s, const struct host_request *r, 
 	for (const char *const *name = r->names; *name != NULL; name++) {
 		const char *host = setup_plan_host(s, bytes_of(*name), why);
 
+		if (host != NULL && setup_list_has(&s->hosts, host))
+			(void)printf("%s is already in the plan. If it was lost, use `roost host replace`.\n", host);
 		if (host == NULL || !host_edit_add(s, host, r->is_arbiter, why))
 			return STEP_FAILED;
 	}

@@ -123,12 +123,11 @@ bool host_leave_old_directory(struct setup *s, struct fault *why)
 	        (setup_unit_mark(s, "roost-mupdate", why) && set_host_state(s, "removed", removed, why)));
 }
 
-/* In the order in which they stop. They are marked then, so that a later revision starts them again.
- * Programs that setup has not configured here are left alone. */
-static struct setup_list serving_units(struct setup *s)
+/* In the order in which they stop. They are marked then, so that a later revision starts them again. Programs that
+ * setup has not configured here are left alone. */
+static struct setup_list public_units(void)
 {
 	struct setup_list units = { 0 };
-	struct installed_file *c = NULL;
 
 	if (setup_exists(ADDRESS_SETTINGS_PATH))
 		units.at[units.count++] = "keepalived";
@@ -138,6 +137,14 @@ static struct setup_list serving_units(struct setup *s)
 		units.at[units.count++] = "postfix";
 	if (setup_exists(INSTALLED_DIR "/frontend.conf"))
 		units.at[units.count++] = "roost-frontend";
+	return units;
+}
+
+static struct setup_list serving_units(struct setup *s)
+{
+	struct setup_list units = public_units();
+	struct installed_file *c = NULL;
+
 	if (setup_exists(INSTALLED_DIR "/login.conf"))
 		units.at[units.count++] = "roost-login";
 	(void)installed_list(&s->arena, INSTALLED_DIR, &c, NULL);
@@ -175,9 +182,11 @@ bool host_enter_maintenance(struct setup *s, struct fault *why)
 	return true;
 }
 
+/* The other daemons continue, because a directory serves its registry only after it has compared one of their copies.
+ */
 void host_pause(struct setup *s)
 {
-	const struct setup_list units = serving_units(s);
+	const struct setup_list units = public_units();
 
 	for (size_t i = 0; i < units.count; i++) {
 		if (setup_unit_is(s, "is-enabled", units.at[i]))
@@ -188,7 +197,7 @@ void host_pause(struct setup *s)
 
 void host_resume(struct setup *s)
 {
-	const struct setup_list units = serving_units(s);
+	const struct setup_list units = public_units();
 
 	for (size_t i = units.count; i-- > 0;) {
 		if (setup_unit_is_marked(s, units.at[i]) && setup_unit_is(s, "is-enabled", units.at[i]) &&

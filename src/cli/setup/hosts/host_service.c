@@ -102,7 +102,8 @@ static bool check_admission(struct setup *s, struct follower *f, struct fault *w
 	}
 	return fault_set(why, FAULT_OPERATOR,
 	                 "this host has stopped serving until it reaches the directory. If it does not, it was removed "
-	                 "or replaced, or its name no longer resolves to its address");
+	                 "or replaced, or its name no longer resolves to its address. If it still belongs to the site, "
+	                 "send it an invitation");
 }
 
 /* The others may know only this host's directory, unless the survivor has forced the move. */

@@ -13,7 +13,7 @@ bool site_check_exists(const struct setup *s, struct fault *why)
 {
 	return s->domain != NULL ||
 	       fault_set(why, FAULT_CLIENT,
-	                 "%s has no site; this needs one that was set up with `roost setup --domain`", s->dir);
+	                 "%s has no site; run this on a host that already belongs to one (see quickstart.md)", s->dir);
 }
 
 static bool has_frontend_elsewhere(const struct setup *s, const char *host)

@@ -161,6 +161,14 @@ def test_expired_backups_leave_both_copies_and_do_not_return(site):
     assert len(site.serials("backenda2")) == 3 and old.isdisjoint(site.objects("backenda2"))
 
 
+@pytest.mark.parametrize("holder", HOLDERS)
+def test_a_chunk_that_outlasts_its_backup_is_deleted(site, holder):
+    chunk = min(site.copies[holder].glob("data/backenda/*"))
+    leftover = shutil.copy(chunk, chunk.with_name("0000000001" + chunk.name[10:]))
+    site.run("backup")
+    assert not leftover.exists() and site.objects("backenda1") == site.objects("backenda2")
+
+
 def test_a_copy_that_lacks_old_backups_keeps_the_hold_on_the_archive(site):
     def held_since():
         hold, = (hold for hold in site.archive.glob("holds/*/*") if hold.stem != of_first_copy)

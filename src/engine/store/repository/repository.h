@@ -138,7 +138,7 @@ struct repository_run {
 	struct fault unreadable; /* a stored object could not be read back, unless its kind is FAULT_NONE */
 	struct repository_finding *findings;
 	uint64_t replaced;  /* damaged objects that are intact again */
-	uint64_t kept_from; /* the serial below which it has pruned the points; 0: it has pruned none */
+	uint64_t kept_from; /* the serial below which the points have expired; 0: none has */
 
 	/* Private. */
 	struct backup_point *parent;
@@ -154,10 +154,11 @@ bool repository_upload(struct repository_run *run, struct fault *why);
 size_t repository_count_offline(const struct repository_run *run);
 /* Store the point. It fails if another run has finished in the meantime. */
 bool repository_commit(struct repository_run *run, struct fault *why);
-/* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need. */
+/* After the commit, delete the server's points that are older than backup_keep_s, and all that only they need.
+ * With backup_holders, it only sets `kept_from`, and leaves the deletion to repository_expire(). */
 bool repository_prune(struct repository_run *run, struct fault *why);
-/* Follow the pruning of another copy: delete the points of SERVER below the serial KEPT_FROM, except the last two and
- * those after the time CUTOFF. */
+/* For a holder: delete the points of SERVER below the serial KEPT_FROM, except the last two and those after the time
+ * CUTOFF, and the older chunks that no point needs. */
 bool repository_expire(struct repository *r, const char *server, uint64_t kept_from, uint64_t cutoff,
                        struct fault *why);
 /* After a run has failed for lack of space, delete what it has uploaded, and the points that have expired, except the

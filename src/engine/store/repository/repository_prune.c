@@ -107,6 +107,13 @@ static bool prune_chunks(struct repository_run *run, const struct backup_points 
 	return ok;
 }
 
+static void drop_expired_points(struct repository_run *run, struct backup_points *all, size_t expired)
+{
+	all->at += expired;
+	all->count -= expired;
+	run->kept_from = all->at[0].serial;
+}
+
 /* Delete the first EXPIRED of ALL, and remove them from it. */
 static bool prune_points(struct repository_run *run, struct backup_points *all, size_t expired, struct fault *why)
 {
@@ -118,9 +125,7 @@ static bool prune_points(struct repository_run *run, struct backup_points *all, 
 		return true;
 	for (; count < expired; count++)
 		names[count] = all->at[count].name;
-	all->at += expired;
-	all->count -= expired;
-	run->kept_from = all->at[0].serial;
+	drop_expired_points(run, all, expired);
 	if (!repository_prune_archive(run, all->at[0].serial, why) || !repository_delete_all(r, names, count, why))
 		return false;
 	count = 0;
@@ -131,17 +136,24 @@ static bool prune_points(struct repository_run *run, struct backup_points *all, 
 	return repository_delete_all(r, names, count, why);
 }
 
+/* A holder that compares its copy meanwhile would take the deleted objects for lost, and fetch them again. */
 bool repository_prune(struct repository_run *run, struct fault *why)
 {
 	struct backup_points all = run->points;
 	const size_t expired = count_expired(run, &all, run->point.serial);
 	size_t chunks;
 
-	return (expired <= all.count / PRUNED_SHARE ||
-	        (prune_points(run, &all, expired, why) && prune_chunks(run, &all, &chunks, why))) &&
-	       repository_hold_archive(run, &all, why);
+	if (expired > all.count / PRUNED_SHARE) {
+		if (config_words(run->repository->config, "backup_holders").n > 0)
+			drop_expired_points(run, &all, expired);
+		else if (!prune_points(run, &all, expired, why) || !prune_chunks(run, &all, &chunks, why))
+			return false;
+	}
+	return repository_hold_archive(run, &all, why);
 }
 
+/* Chunks can outlast their point, if it expires while it is being fetched, or if a deletion is interrupted. A copy that
+ * lacks the point KEPT_FROM is still being filled, and may need its older chunks. */
 bool repository_expire(struct repository *r, const char *server, uint64_t kept_from, uint64_t cutoff, struct fault *why)
 {
 	struct repository_run run = { .repository = r, .server = server };
@@ -152,7 +164,9 @@ bool repository_expire(struct repository *r, const char *server, uint64_t kept_f
 		return false;
 	while (expired + 2 < all.count && all.at[expired].serial < kept_from && all.at[expired].time <= cutoff)
 		expired++;
-	return expired == 0 || (prune_points(&run, &all, expired, why) && prune_chunks(&run, &all, &chunks, why));
+	if (expired == 0 && (all.count == 0 || all.at[0].serial != kept_from))
+		return true;
+	return prune_points(&run, &all, expired, why) && prune_chunks(&run, &all, &chunks, why);
 }
 
 /* Each failed run leaves a checkpoint that no later one can use, and these would take all space that becomes free. If

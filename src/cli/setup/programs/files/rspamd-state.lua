@@ -66,4 +66,4 @@ local function report_state(task, connection, parameters)
   end
 end
 
-rspamd_plugins.roost = { webui = { state = { handler = report_state, enable = true, need_task = false } } }
+rspamd_plugins.roost = { webui = { state = { handler = report_state, enable = true, need_task = false } } } -- luacheck: ignore 122

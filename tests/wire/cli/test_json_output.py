@@ -67,7 +67,8 @@ def test_every_list_has_json_and_is_tested_here():
     with_json = {c["name"] for c in commands if any(o["name"] == "--json" for o in c["options"])}
     assert {c["name"] for c in commands if c["summary"].startswith("List ") and c["usage"]} <= with_json
     source = pathlib.Path(__file__).read_text()
-    assert [name for name in with_json - {"help"} if "result(site, " + json.dumps(name.split())[1:-1] not in source] == []
+    tested_elsewhere = {"help", "host list"}  # the second needs an installed site: tests/site/test_hosts.py
+    assert [name for name in with_json - tested_elsewhere if "result(site, " + json.dumps(name.split())[1:-1] not in source] == []
 
 
 def test_archive_status(site):

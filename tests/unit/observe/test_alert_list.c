@@ -13,6 +13,10 @@
 
 #define START_S 1000000
 
+/* As after health_judge(), an empty array is not NULL. */
+static struct health_host no_hosts[1];
+static struct health_server no_servers[1];
+
 /* Each round runs on a copy of the list, as if the sender changed every time. */
 static void replace_by_copy(struct alert_list *l, int64_t now_s)
 {
@@ -42,9 +46,11 @@ static char run_round(struct alert_list *l, size_t minute, char found)
 		                    : found == 'w' ? HEALTH_WARNING
 		                                   : HEALTH_NOTICE,
 		                    "kind", "a1", "text", "" };
-	struct health h = {
-		.problems = &p, .problem_count = strchr("nwc", found) != NULL, .daemons = daemons, .daemon_count = 2
-	};
+	struct health h = { .problems = &p,
+		            .problem_count = strchr("nwc", found) != NULL,
+		            .daemons = daemons,
+		            .daemon_count = 2,
+		            .hosts = no_hosts };
 	const int64_t now_s = START_S + 60 * (int64_t)minute;
 
 	replace_by_copy(l, now_s);
@@ -118,15 +124,21 @@ static char run_host_round(struct alert_list *l, size_t minute, char found)
 		                             { HEALTH_WARNING, "member_behind", "a2", "b", "" },
 		                             { HEALTH_WARNING, "member_behind", "a2", "h", "" },
 		                             { HEALTH_WARNING, "disk_low", "a2", "r", "" } };
-	struct health h = { .daemons = daemons, .daemon_count = 2, .hosts = &host, .host_count = found != 'x' };
+	struct health h = { .problems = problems,
+		            .servers = no_servers,
+		            .daemons = daemons,
+		            .daemon_count = 2,
+		            .hosts = &host,
+		            .host_count = found != 'x' };
 	const int64_t now_s = START_S + 60 * (int64_t)minute;
 	char announced = '.';
 
 	HEALTH_EACH (p, problems, sizeof(problems) / sizeof(problems[0])) {
-		if (p->text[0] == found)
+		if (p->text[0] == found) {
 			h.problems = p;
+			h.problem_count = 1;
+		}
 	}
-	h.problem_count = h.problems != NULL;
 	replace_by_copy(l, now_s);
 	alert_list_observe(l, &h, now_s, 300, 1);
 	arena_fini(&h.arena);
@@ -171,7 +183,9 @@ static void missing_copies_belong_to_an_outage_only_without_a_second_member(void
 	__typeof__(*host.members) planned = { "a", "a2" };
 	struct health_daemon members[] = { { .name = "a1", .life = HEALTH_UP }, { .name = "a2", .life = HEALTH_UP } };
 	struct health_server server = { .name = "a", .in_sync = "a1", .members = members, .count = 2 };
-	struct health h = { .servers = &server, .server_count = 1, .hosts = &host, .host_count = 1 };
+	struct health h = {
+		.daemons = members, .servers = &server, .server_count = 1, .hosts = &host, .host_count = 1
+	};
 	struct health_problem p = { HEALTH_WARNING, "queue_not_copied", "f1", "", "" };
 
 	(void)state;

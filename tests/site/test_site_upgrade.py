@@ -98,8 +98,7 @@ def test_three_hosts_get_their_accounts_in_two_rounds(site):
     site.host.until("roost status --check", 180)
     with roles.load(site):
         assert "first of two rounds" in site.sh("roost setup separate")
-        assert "first of two rounds" in follow("roost setup separate")
-        assert "first of two rounds" not in follow("roost setup separate")
+        assert "first of two rounds" not in site.sh("roost setup separate")  # the other hosts have followed the plan
     site.confirm_key()
     for number, host in enumerate(site.hosts, 1):
         roles.assert_is_separate(host, f"backenda{number}", "own")

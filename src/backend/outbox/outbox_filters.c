@@ -51,11 +51,12 @@ static bool address_lesson(const struct backend *b, const char *name, const char
                            struct arena *a, struct http_request *request_r, struct fault *why)
 {
 	struct services at;
-	const char *address = at.at[SERVICE_ADMIN];
+	const char *address;
 	bool is_plain;
 
 	if (!roster_frontend_is_up(b->role->roster, bytes_of(name), &at))
 		return fault_set(why, FAULT_TRANSIENT, "%s: the frontend is down", name);
+	address = at.at[SERVICE_ADMIN];
 	if (address[0] == '\0')
 		return fault_set(why, FAULT_OPERATOR, "%s: the frontend has no admin_listen", name);
 	is_plain = net_address_is_loopback(bytes_of(address)) || config_switch(b->cfg, "allowplaintext");

@@ -51,7 +51,7 @@ class roost_cache
         return $db->endTransaction() ? $result : throw new roost_failure("Roundcube's database has failed.");
     }
 
-    // The users for whom the SQL CONDITION holds.
+    // The users who match the SQL CONDITION.
     public static function find($condition, ...$values)
     {
         $users = self::query("SELECT user_id, username FROM {users} WHERE $condition ORDER BY user_id", ...$values);

@@ -434,7 +434,7 @@ static void deliveries_are_remembered_and_expire(void **state)
 	store_close(&s);
 }
 
-static void deliveries_are_remembered_for_a_minute_however_many_entries_follow(void **state)
+static void deliveries_are_remembered_for_15_minutes_however_many_entries_follow(void **state)
 {
 	enum { COUNT = 240 };
 	struct store *s = must_open("burst");
@@ -445,7 +445,7 @@ static void deliveries_are_remembered_for_a_minute_however_many_entries_follow(v
 
 	assert_int_equal(index_put_meta(t, "level", STORE_LEVEL_MESSAGE_BLOCKS), KV_OK);
 	for (uint32_t i = 1; i <= COUNT; i++) {
-		const struct index_delivery d = { id_of_delivery(i, id), i, (lsn_t)i * 100000, 1000 + i * 60 / COUNT };
+		const struct index_delivery d = { id_of_delivery(i, id), i, (lsn_t)i * 100000, 1000 + i * 900 / COUNT };
 
 		assert_int_equal(index_put_delivery(t, 1, &d), KV_OK);
 		assert_int_equal(index_expire_deliveries(t, d.lsn, d.time, 4), KV_OK);
@@ -536,7 +536,7 @@ int main(void)
 		cmocka_unit_test(rows_agree_with_a_model),
 		cmocka_unit_test(an_old_store_converts_in_steps),
 		cmocka_unit_test(deliveries_are_remembered_and_expire),
-		cmocka_unit_test(deliveries_are_remembered_for_a_minute_however_many_entries_follow),
+		cmocka_unit_test(deliveries_are_remembered_for_15_minutes_however_many_entries_follow),
 		cmocka_unit_test(a_message_takes_few_bytes),
 		cmocka_unit_test(a_damaged_block_is_reported_and_not_rewritten),
 	};

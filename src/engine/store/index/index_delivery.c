@@ -14,10 +14,10 @@
 #include "index_rows.h"
 #include "index_tables.h"
 
-/* Deliveries are remembered by their operation ids for so many LSNs, and for so long: twice as long as frontends send
- * them again. */
+/* Deliveries are remembered by their operation ids for at least this many LSNs and seconds. The time covers the
+ * takeover of a lost host's queue, whose last deliveries are then repeated. */
 #define OP_KEEP_LSNS 100000
-#define OP_KEEP_S 60
+#define OP_KEEP_S 900
 
 #define DELIVERY_RECORD 12
 

@@ -133,7 +133,7 @@ function find_accounts()
 function carry_over(roost_cache $old, $user)
 {
     $imap = log_in($user);
-    $store = new roost_store($imap);
+    $store = new roost_store($imap, str_contains($user, '@') ? $user : "$user@" . rcube::get_instance()->config->get('username_domain'));
     $lock = roost_cache::lock($old->inbox_id());
 
     try {

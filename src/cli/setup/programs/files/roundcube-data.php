@@ -69,7 +69,7 @@ class roost_data
         if (!$this->rcmail->storage_connect()) {
             throw new roost_failure('The server does not answer.');
         }
-        return new roost_store($this->rcmail->get_storage()->conn);
+        return new roost_store($this->rcmail->get_storage()->conn, $this->rcmail->user->data['username']);
     }
 
     private function cache()

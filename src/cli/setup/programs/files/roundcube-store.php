@@ -4,6 +4,9 @@
 // Roundcube trusts its database: a preference overrides any setting, including the paths of programs. Every IMAP client can
 // write metadata, so each part is signed with the site's key. The entry of a part has the signature, and the entries below
 // it have the pieces of its text. A failure throws roost_failure.
+//
+// The text names its account, so that nobody can plant the settings of their own account in another. A rename changes the
+// account's name, and a restore the id of its INBOX, so one of the two must match.
 
 class roost_failure extends Exception
 {
@@ -17,7 +20,9 @@ class roost_store
     const PIECE_BYTES = 30000; // within metadata_max_value
     const PIECES_PER_COMMAND = 8; // within imap_max_command
 
-    public function __construct(private rcube_imap_generic $imap)
+    private $inbox_id;
+
+    public function __construct(private rcube_imap_generic $imap, private string $user_name)
     {
     }
 
@@ -59,7 +64,12 @@ class roost_store
     // It identifies the account, whatever its name is.
     public function inbox_id()
     {
-        return $this->imap->status('INBOX', ['MAILBOXID'])['MAILBOXID'][0] ?? throw $this->refusal();
+        return $this->inbox_id ??= $this->imap->status('INBOX', ['MAILBOXID'])['MAILBOXID'][0] ?? throw $this->refusal();
+    }
+
+    private function account()
+    {
+        return ['inbox' => $this->inbox_id(), 'name' => mb_strtolower($this->user_name)];
     }
 
     // Null: Roost has no such part, or webmail has not written it.
@@ -78,13 +88,32 @@ class roost_store
             rcube::raise_error("Roost: the stored $part of a user are ignored, because their signature is wrong", true);
             return null;
         }
-        return json_decode(gzinflate(base64_decode($text)), true);
+        $stored = json_decode(gzinflate(base64_decode($text)), true);
+        $matches = count(array_intersect_assoc($this->account(), $stored['account'] ?? []));
+
+        if ($matches === 0) {
+            rcube::raise_error("Roost: the stored $part of a user are ignored, because they are another account's", true);
+            return null;
+        }
+        if ($matches === 1) {
+            $this->try_to_put($part, $stored['value']);
+        }
+        return $stored['value'];
+    }
+
+    // A user over quota can still read their settings.
+    private function try_to_put($part, $value)
+    {
+        try {
+            $this->put($part, $value);
+        } catch (roost_failure) {
+        }
     }
 
     // The last command replaces the signature, so an interruption leaves the earlier version.
     public function put($part, $value)
     {
-        $json = json_encode($value, JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_UNICODE | JSON_UNESCAPED_SLASHES);
+        $json = json_encode(['account' => $this->account(), 'value' => $value], JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_UNICODE | JSON_UNESCAPED_SLASHES);
         $pieces = [];
 
         if ($json === false || strlen($json) > self::MAX_JSON_BYTES) {

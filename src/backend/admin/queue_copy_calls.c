@@ -288,7 +288,8 @@ static bool serve_copies_list(struct call *c)
 		buffer_add_bytes32(&c->data_out, bytes_sub(head.value, 0, COPIES_MARK_SIZE));
 	}
 	view_attributes_end(&it);
-	return close_copy_view(&cc) && call_respond(c, NULL, json_object());
+	return close_copy_view(&cc) &&
+	       call_respond(c, NULL, json_pack("{s:I}", "time_ms", (json_int_t)(clock_wall_us() / 1000)));
 }
 
 static bool serve_copies_get(struct call *c)

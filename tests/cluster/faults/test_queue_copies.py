@@ -10,6 +10,7 @@ from local import Lmtp
 from postfix_queue import PostfixQueue
 from queue_copies import CopyingHost, new_id, queue_file
 from roost import Murder, http, metric, roost, wait_for
+from wrong_clock import Clock
 
 LARGE = "\n".join(["x" * 900] * 700)  # two pieces
 
@@ -166,6 +167,49 @@ def test_a_disk_from_a_snapshot_gets_the_later_mail_back_but_not_what_it_has_del
         for path in one.files().values():
             path.unlink()
         wait_for(lambda: not any((one.dir / "roost/known").iterdir()), "the copies are dropped")
+
+
+def test_a_machine_that_resumes_from_a_snapshot_of_its_memory_gets_the_later_mail_back():
+    """A twin with the same identity plays the machine's later life, and the members' clock skips that time."""
+    with cluster(queue_takeover_s=300) as m:
+        one, twin, clock = m.host("one"), m.host("twin", "one"), Clock(*m.members.values())
+        waiting = one.receive()
+        one.settle()
+        twin.stop()
+        shutil.copy(one.dir / "roost/identity", twin.dir / "roost/identity")
+        twin.start()
+        wait_for(twin.files, "the twin has the first message")
+        later = twin.receive()
+        twin.stop()
+        clock.set(60)
+        for member in m.members.values():
+            member.kill()
+        for member in m.members.values():
+            member.start()
+        wait_for(lambda: one.places() == {waiting: "active", later: "incoming"}, "the recovery", 60)
+
+
+def test_the_queue_of_a_removed_machine_is_sent_except_for_what_was_taken_over():
+    with cluster() as m:
+        old, two = m.host("old"), m.host("two")
+        copied = old.receive()
+        old.stop()
+        wait_for(two.files, "the takeover", 60)
+        two.files()[copied].unlink()
+        for directory in "deferred/A", "hold":
+            (path := old.dir / directory / new_id()).write_bytes(queue_file(path.name, ["pat@example.net"], LARGE))
+            path.chmod(0o700)
+        uncopied = {queue_id: content for queue_id, content in contents(old).items() if queue_id != copied}
+
+        def hand_over(directory, status=0):
+            return two.command("hand-over", "--from", directory, "-C", two.config, status=status)
+        assert "own queue" in hand_over(two.dir, 1) and "no copy of" in hand_over(m.dir, 1) and "No such file" in hand_over(f"{m.dir}/none", 1)
+        (old.dir / "maildrop/ABCDEF").touch(0o744)
+        assert "only mail from the sendmail command is left" in hand_over(old.dir, 1)
+        (old.dir / "maildrop/ABCDEF").unlink()
+        hand_over(old.dir)
+        wait_for(lambda: contents(two) == uncopied, "the mail without a copy has arrived")
+        assert not old.files() and sorted(two.places().values()) == ["hold", "incoming"]
 
 
 def test_mail_that_cannot_have_a_copy_is_not_parked():

@@ -1,12 +1,15 @@
 /* cmd_queue_copies.c - `roost queue serve-copies`, and the two commands that give orders to that service. */
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "alloc.h"
 #include "clock.h"
 #include "command.h"
 #include "copy_service.h"
@@ -19,6 +22,7 @@
 #define POSTFIX_STOP_PAUSE_US 500000
 #define ORDER_READ_SIZE 4096
 #define NO_COPY_SERVICE "roost-copies does not run on this host"
+#define NO_TAKER "no other host takes them, so check that one runs Postfix and roost-copies"
 
 /* A request that is in force until FD is closed. */
 struct copy_order {
@@ -122,8 +126,7 @@ static bool hand_over_queue(const struct postfix_queue *q, struct copy_order *o,
 		return check_empty_queue(q, why);
 	if (check_empty_queue(q, NULL))
 		o->wait_ms = MIN(o->wait_ms, EMPTY_QUEUE_WAIT_MS);
-	if (!await_order(o, "remaining", "no other host takes them, so check that one runs Postfix and roost-copies",
-	                 why))
+	if (!await_order(o, "remaining", NO_TAKER, why))
 		return check_empty_queue(q, NULL);
 	return check_empty_queue(q, NULL) ||
 	       fault_set(why, FAULT_TRANSIENT,
@@ -131,14 +134,57 @@ static bool hand_over_queue(const struct postfix_queue *q, struct copy_order *o,
 	                 "repeat this command");
 }
 
+/* Q is this host's queue, and becomes the one in DIR. */
+static bool enter_foreign_queue(struct postfix_queue *q, const char *dir, struct fault *why)
+{
+	struct stat own, given, incoming;
+
+	if (stat(q->directory, &own) != 0 || chdir(dir) != 0 || stat(".", &given) != 0)
+		return fault_errno(why, FAULT_CLIENT, errno, "%s", dir);
+	if (given.st_dev == own.st_dev && given.st_ino == own.st_ino)
+		return fault_set(why, FAULT_CLIENT, "%s is this host's own queue; leave out --from", dir);
+	if (stat("incoming", &incoming) != 0 || access(COPY_IDENTITY_FILE, F_OK) != 0)
+		return fault_set(why, FAULT_CLIENT, "%s is no copy of /var/spool/postfix from a host with roost-copies",
+		                 dir);
+	free(q->directory);
+	*q = (struct postfix_queue){ .directory = must_printf("."), .owner = incoming.st_uid };
+	return true;
+}
+
+static bool hand_over_foreign_queue(struct postfix_queue *q, const struct config *config, const char *dir,
+                                    struct copy_order *o, struct fault *why)
+{
+	pid_t child;
+	bool ok;
+
+	if (!enter_foreign_queue(q, dir, why) || (o->fd = copy_service_stand_in(config, q, &child, why)) < 0)
+		return false;
+	ok = await_order(o, "remaining", NO_TAKER, why);
+	(void)kill(child, SIGKILL);
+	(void)queue_await(child);
+	return ok && (check_empty_queue(q, NULL) ||
+	              fault_set(why, FAULT_OPERATOR,
+	                        "only mail from the sendmail command is left; move the files in %s/maildrop to this "
+	                        "host's maildrop",
+	                        dir));
+}
+
+static enum installed_need choose_hand_over_config(const struct args *a)
+{
+	return args_has(a, "--from") ? INSTALLED_ADMIN : INSTALLED_NONE;
+}
+
 static bool run_hand_over(const struct args *a, struct fault *why)
 {
 	struct copy_order o = { .fd = -1, .wait_ms = args_number(a, "--wait", DEFAULT_PROGRESS_WAIT_S) * 1000 };
+	const char *dir = args_text(a, "--from");
 	struct postfix_queue q;
-	const bool ok = postfix_queue_find(&q, why) && hand_over_queue(&q, &o, why);
+	const bool ok = postfix_queue_find(&q, why) &&
+	                (dir != NULL ? hand_over_foreign_queue(&q, a->config, dir, &o, why)
+	                             : hand_over_queue(&q, &o, why));
 
 	if (ok)
-		(void)printf("No mail is left in this host's queue.\n");
+		(void)printf("No mail is left in %s.\n", dir != NULL ? dir : "this host's queue");
 	end_order(&o);
 	free(q.directory);
 	return ok;
@@ -175,9 +221,14 @@ const struct cli_command roost_queue_hand_over = {
 	.example = "systemctl stop postfix && roost queue hand-over",
 	.options = OPTIONS(
 		{ .name = "--wait", .value = "SECONDS", .min = 1, .max = 86400,
-		  .help = "Give up after this time without progress. The default is 60." }),
-	.config = INSTALLED_NONE,
+		  .help = "Give up after this time without progress. The default is 60." },
+		{ .name = "--from", .value = "DIR", .flags = OPTION_NOT_EMPTY,
+		  .help = "Hand over a copy of `/var/spool/postfix` from a machine that has left the site. Mail that was "
+		          "already taken over is not sent again. This host's Postfix keeps running." },
+		OPTION_CONFIG),
+	.choose_config = choose_hand_over_config,
 	.effect = COMMAND_LOCAL,
+	.skips_naming_rules = true,
 	.run = run_hand_over,
 };
 

@@ -2,8 +2,11 @@
 #include <sys/param.h>
 
 #include "arena_grow.h"
+#include "clock.h"
 #include "copy_service.h"
 #include "cursor.h"
+
+#define CLOCK_TOLERANCE_MS 2000
 
 bool copy_call(const struct copy_service *s, struct master_call *call, const char *method, json_t *arguments,
                struct bytes data, json_t **response_r, struct fault *why)
@@ -40,16 +43,33 @@ bool copy_batch_add_file(struct copy_batch *b, const char *id, struct bytes file
 	return true;
 }
 
+/* If the server has seen more time pass than this process, the machine may have resumed from a snapshot of its disk and
+ * memory. It has then forgotten the copies that it made after the snapshot. */
+static void notice_missing_time(struct copy_service *s, const json_t *response, uint64_t sent_ms)
+{
+	const int64_t server_ms = (int64_t)json_get_number(response, "time_ms");
+
+	if (server_ms - (int64_t)clock_mono_ms() > s->server_lead_ms + CLOCK_TOLERANCE_MS) {
+		s->may_lack_files = true;
+		s->is_compared = false;
+	}
+	s->server_lead_ms = server_ms - (int64_t)sent_ms;
+}
+
 bool copy_list_read(struct copy_service *s, const char *of, bool is_taken, struct arena *a, struct copy_list *list_r,
                     struct fault *why)
 {
+	const uint64_t sent_ms = clock_mono_ms();
 	struct bytes id, mark;
 	size_t capacity = 0;
+	json_t *response;
 
 	*list_r = (struct copy_list){ 0 };
 	if (!copy_call(s, &s->call, COPIES_LIST_CALL, json_pack("{s:s s:b}", "of", of, "taken", is_taken), BYTES_NONE,
-	               NULL, why))
+	               &response, why))
 		return false;
+	notice_missing_time(s, response, sent_ms);
+	json_decref(response);
 	for (struct cursor c = cursor_of(buffer_bytes(&s->call.reply)); !cursor_at_end(&c);) {
 		if (!cursor_bytes32(&c, QUEUE_MAX_VALUE, &id) || !queue_id_is_valid(id) ||
 		    !cursor_bytes32(&c, COPIES_MARK_SIZE, &mark))

@@ -92,11 +92,14 @@ static void accept_copy_connection(struct copy_service *s, int listener, void (*
 	free(c);
 }
 
+static bool is_owning_frontend(struct bytes name)
+{
+	return name.n > 0 && name.n <= MAX_OWNER_FRONTEND && chars_are_alnum_or(name, ".-_");
+}
+
 static bool check_copy_settings(const struct config *config, struct fault *why)
 {
-	const struct bytes frontend = bytes_of(config_string(config, "queue_copy_owner"));
-
-	if (frontend.n == 0 || frontend.n > MAX_OWNER_FRONTEND || !chars_are_alnum_or(frontend, ".-_"))
+	if (!is_owning_frontend(bytes_of(config_string(config, "queue_copy_owner"))))
 		return config_fault(config, "queue_copy_owner", why, "must be the name of this host's frontend");
 	if (config_string(config, "queue_copy_server") == NULL)
 		return config_fault(config, "queue_copy_server", why, "is missing");
@@ -113,14 +116,14 @@ static bool lock_copy_directory(struct fault *why)
 	                   fault_set(why, FAULT_OPERATOR, "another process already makes the copies of this queue"));
 }
 
-static bool name_own_queue(struct copy_service *s, struct fault *why)
+static bool name_own_queue(struct copy_service *s, struct bytes frontend, struct fault *why)
 {
 	char *identity = copy_spool_identity(why);
 	struct buffer boot = { 0 };
 	const bool ok = identity != NULL && this_boot_name(&boot, why);
 
 	if (ok) {
-		s->owner = must_printf("%s.%s", config_string(s->config, "queue_copy_owner"), identity);
+		s->owner = must_printf("%.*s.%s", BYTES_FMT(frontend), identity);
 		s->boot_id = bytes_to_str(buffer_bytes(&boot));
 	}
 	buffer_fini(&boot);
@@ -200,6 +203,7 @@ bool copy_service_run(const struct config *config, bool has_sandbox, struct faul
 {
 	static struct copy_service service;
 	struct pollfd fds[3] = { { .events = POLLIN }, { .events = POLLIN }, { .events = POLLIN } };
+	const struct bytes frontend = bytes_of(config_string(config, "queue_copy_owner"));
 	struct copy_service *s = &service;
 
 	log_set_level(LOG_INFO);
@@ -209,8 +213,9 @@ bool copy_service_run(const struct config *config, bool has_sandbox, struct faul
 	    !queue_drop_privileges(&s->queue, false, why) || !lock_copy_directory(why))
 		return false;
 	init_copy_service(s, config);
-	if (!name_own_queue(s, why) || !copy_keeper_prepare(s, why) || (fds[0].fd = open_stop_signals(why)) < 0 ||
-	    (fds[1].fd = listen_in_queue(COPY_MILTER_SOCKET, why)) < 0 ||
+	(void)file_replace(COPY_FRONTEND_FILE, frontend, 0600, NULL); /* a full disk must not stop the service */
+	if (!name_own_queue(s, frontend, why) || !copy_keeper_prepare(s, why) ||
+	    (fds[0].fd = open_stop_signals(why)) < 0 || (fds[1].fd = listen_in_queue(COPY_MILTER_SOCKET, why)) < 0 ||
 	    (fds[2].fd = listen_in_queue(COPY_CONTROL_SOCKET, why)) < 0 ||
 	    !thread_start(NULL, "keeper", copy_keeper_run, s, why))
 		return false;
@@ -223,4 +228,44 @@ bool copy_service_run(const struct config *config, bool has_sandbox, struct faul
 	}
 	file_close(&fds[1].fd);
 	stop_copy_service(s);
+}
+
+static bool prepare_to_stand_in(struct copy_service *s, const struct config *config, struct fault *why)
+{
+	struct buffer frontend = { 0 };
+	bool ok = check_copy_settings(config, why) && copy_spool_enter(&s->queue, why) &&
+	          queue_drop_privileges(&s->queue, false, why) && lock_copy_directory(why) &&
+	          file_read_all(COPY_FRONTEND_FILE, MAX_OWNER_FRONTEND, &frontend, NULL, why) &&
+	          (is_owning_frontend(buffer_bytes(&frontend)) ||
+	           fault_set(why, FAULT_OPERATOR, COPY_FRONTEND_FILE " does not have the name of a frontend"));
+
+	if (ok) {
+		init_copy_service(s, config);
+		s->hand_overs = 1; /* from the first round on, so that it takes over no mail itself */
+		ok = name_own_queue(s, buffer_bytes(&frontend), why) && copy_keeper_prepare(s, why);
+	}
+	buffer_fini(&frontend);
+	return ok;
+}
+
+int copy_service_stand_in(const struct config *config, const struct postfix_queue *q, pid_t *child_r, struct fault *why)
+{
+	static struct copy_service service;
+	int fds[2] = { -1, -1 };
+
+	service.queue = *q;
+	if (!prepare_to_stand_in(&service, config, why))
+		return -1;
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0 ||
+	    !queue_write(fds[0], BYTES_LIT("hand-over")) || shutdown(fds[0], SHUT_WR) != 0 || (*child_r = fork()) < 0) {
+		(void)fault_errno(why, FAULT_OPERATOR, errno, "cannot start a process for the queue");
+		file_close(&fds[0]);
+	} else if (*child_r == 0) {
+		file_close(&fds[0]);
+		if (thread_start(NULL, "keeper", copy_keeper_run, &service, NULL))
+			copy_control_serve(&service, fds[1]);
+		_exit(0);
+	}
+	file_close(&fds[1]);
+	return fds[0];
 }

@@ -14,6 +14,7 @@
 #include "queue_service.h"
 
 #define COPY_ARRIVING_DIR COPY_DIR "/arriving"
+#define COPY_FRONTEND_FILE COPY_DIR "/frontend"
 #define COPY_MILTER_SOCKET COPY_DIR "/milter"
 
 #define COPY_PIECE_SIZE (512u << 10)
@@ -98,6 +99,7 @@ struct copy_service {
 	struct master_call call;
 	uint64_t contact_ms; /* when the last call was sent that the master has answered; 0: none since the boot */
 	uint64_t takeover_ms, next_beat_ms, next_comparison_ms, next_test_ms;
+	int64_t server_lead_ms;     /* at most, of the server's clock before the monotonic one, at the last list */
 	uint64_t late_claim_end_ms; /* until which a claim that got no answer may still take effect */
 	bool has_restored_copies;   /* the next comparison may find some from a backup */
 	bool may_lack_files;        /* of copies that the server lists for this queue */
@@ -111,6 +113,10 @@ struct copy_service {
 
 /* Run until SIGTERM, and then end the process. Returns only after a failed start. */
 bool copy_service_run(const struct config *config, bool has_sandbox, struct fault *why);
+/* Hand over the queue Q of another machine, in a child process that acts as that machine's service. Returns a
+ * connection with this order (copy_control.c), or -1. The caller must have no other thread, and must end the child. */
+int copy_service_stand_in(const struct config *config, const struct postfix_queue *q, pid_t *child_r,
+                          struct fault *why);
 /* The following three need the lock. WHY is NULL if the trouble has ended. */
 void copy_trouble_set(struct copy_trouble *t, const struct fault *why);
 struct copy_entry *copy_entry_of(struct copy_service *s, struct bytes id);

@@ -20,6 +20,7 @@
 #define REFUSALS_TO_PAUSE 3
 #define PARTNERS_PLAN_MS 45000
 #define PAUSED_FILE HOST_STATE_DIR "/paused"
+#define QUEUE_ADVICE "Before you erase its disk, pass on the mail in its queue as lost-host.md says"
 
 struct follower {
 	uint64_t seen_serial;   /* in site/hosts */
@@ -103,7 +104,7 @@ static bool check_admission(struct setup *s, struct follower *f, struct fault *w
 	return fault_set(why, FAULT_OPERATOR,
 	                 "this host has stopped serving until it reaches the directory. If it does not, it was removed "
 	                 "or replaced, or its name no longer resolves to its address. If it still belongs to the site, "
-	                 "send it an invitation");
+	                 "send it an invitation. " QUEUE_ADVICE);
 }
 
 /* The others may know only this host's directory, unless the survivor has forced the move. */
@@ -130,6 +131,10 @@ static void retire_this_host(struct setup *s, struct follower *f)
 	                             ? "This machine was removed from the site or replaced. Its units are stopped "
 	                               "and disabled. Its disk still has mail and the site's keys, so erase it."
 	                             : why.what);
+	/* Without its service, this command only checks that the queue is empty. */
+	if (f->is_finished && setup_exists(INSTALLED_DIR "/" SETUP_POSTFIX_FILE) &&
+	    setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, NULL) == NULL)
+		(void)printf(QUEUE_ADVICE ".\n");
 }
 
 /* The source converts the directory when all three mupdate servers run. */

@@ -136,7 +136,7 @@ static const char *describe_queue(const struct health *h, const struct health_ho
 		return "";
 	HEALTH_EACH (s, h->servers, h->server_count)
 		is_taken_over = is_taken_over && (s->serving != NULL || s->is_cyrus);
-	return is_taken_over ? " Another host sends the mail in its Postfix's queue after five minutes."
+	return is_taken_over ? " Another host sends the mail in its Postfix's queue, by default after five minutes."
 	                     : " No other host can send the mail in its Postfix's queue at present.";
 }
 

@@ -97,8 +97,13 @@ def test_three_hosts_get_their_accounts_in_two_rounds(site):
     follow("roost setup")
     site.host.until("roost status --check", 180)
     with roles.load(site):
-        assert "first of two rounds" in site.sh("roost setup separate")
-        assert "first of two rounds" not in site.sh("roost setup separate")  # the other hosts have followed the plan
+        site.hosts["third"].sh("systemctl stop roost-host")
+        for _ in range(2):  # the second round must not begin while a host lacks the first
+            assert "third.example.org has not applied the plan" in site.host.fails("roost setup separate")
+            site.sh("grep -x 'roles prepared' /etc/roost/setup/plan")
+        site.hosts["third"].sh("systemctl start roost-host")
+        site.sh("roost setup")
+        assert "first of two rounds" not in site.sh("roost setup separate")
     site.confirm_key()
     for number, host in enumerate(site.hosts, 1):
         roles.assert_is_separate(host, f"backenda{number}", "own")

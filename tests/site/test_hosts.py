@@ -82,6 +82,17 @@ def test_two_operators_both_get_their_change(site):
         host.sh("grep 198.51.100.0/24 /etc/roost/frontend.conf; grep pat@example.net /etc/roost/backend-*.conf")
 
 
+def test_what_the_operator_has_stopped_stays_stopped_when_another_host_changes_the_plan(site):
+    first, second = site.hosts
+    units = "postfix rspamd unbound roost-copies roost-queue"
+    second.sh(f"systemctl stop {units}; rm /etc/rspamd/local.d/asn.conf")
+    first.sh("roost setup --spf-include zero.example.net")
+    second.sh("grep zero.example.net /etc/roost/frontend.conf")
+    assert second.fails(f"systemctl is-active {units}").split() == ["inactive"] * 5
+    second.sh("roost setup")
+    assert second.sh(f"systemctl is-active {units}").split() == ["active"] * 5
+
+
 def test_an_edit_that_conflicts_or_renumbers_is_reported(site):
     first, second = site.hosts
     second.sh(f"echo 'spf-include one.example.net' >>{PLAN}")
@@ -196,14 +207,20 @@ def test_a_running_host_is_removed_with_its_queue_and_backups(site):
 
 def test_a_lost_host_is_removed_and_stays_out_when_it_starts_again(site):
     second, arbiter, fourth = (site.hosts[name] for name in ("second", "arbiter", "fourth"))
+    fourth.sh("systemctl stop roost-copies; postconf defer_transports=smtp; postfix reload")
+    with site.submission("fred", name=fourth.address) as smtp:
+        smtp.sendmail("fred@example.org", "pat@example.net", internet.message("fred@example.org", "pat@example.net", uncopied := internet.new_subject()))
     fourth.sh("sync")
     fourth.cut_power()
     second.sh("roost host remove fourth.example.org")
     assert_serves(site, second)
     second.until("roost status --check", 180)
     fourth.boot()
-    fourth.until("journalctl -b -u roost-host | grep 'stopped serving'")
+    fourth.until("journalctl -b -u roost-host | grep 'stopped serving.*pass on the mail in its queue'")
     fourth.fails("systemctl is-active postfix roost-frontend")
+    second.sh("rm -f .ssh/known_hosts; mkdir old && ssh root@fourth.example.org tar -C /var/spool -c postfix | tar -C old -x")
+    second.sh("roost queue hand-over --from old/postfix")
+    wait_for(lambda: site.provider.mails(uncopied) or not second.sh("roost queue retry --all"), "the mail without a copy is sent", 60, pause=2)
     arbiter.until("! systemctl is-active roost-host roost-mupdate roost-etcd")
     assert list(hosts_of(second)) == ["second"], "one host needs no arbiter"
     site.add_user("bob")

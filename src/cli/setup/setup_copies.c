@@ -2,7 +2,6 @@
  * has several hosts, which is when the secret is made. */
 #include "setup_copies.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define COPIES_UNIT "roost-copies"
@@ -55,8 +54,8 @@ bool setup_copies_start(struct setup *s, struct fault *why)
 	config_free(&admin);
 	if (!is_configured)
 		return true;
-	if (!setup_unit_start(s, setup_unit_is_marked(s, COPIES_UNIT) ? "restart" : "start", COPIES_UNIT, why))
+	if (!setup_unit_refresh(s, setup_unit_is_marked(s, COPIES_UNIT) ? "restart" : "start", COPIES_UNIT, why))
 		return false;
-	(void)printf(COPIES_UNIT ": running\n");
+	setup_unit_print_state(s, COPIES_UNIT);
 	return setup_unit_unmark(s, COPIES_UNIT, why);
 }

@@ -191,6 +191,13 @@ bool setup_gets_account(struct setup *s, const struct setup_folder *f, const cha
 	return file != NULL && file->action == SETUP_NEW;
 }
 
+bool setup_is_new(const struct setup_folder *f, const char *name)
+{
+	const struct setup_file *file = setup_folder_find(f, name);
+
+	return file != NULL && file->action == SETUP_NEW;
+}
+
 bool setup_is_updated(const struct setup *s, const struct setup_folder *f, const char *name)
 {
 	const struct setup_file *file = setup_folder_find(f, name);

@@ -563,7 +563,7 @@ static bool await_postfix(struct setup *s, struct fault *why)
 {
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
 
-	while (!setup_answers(SETUP_SIEVE_SMTP, "220")) {
+	while (!setup_answers(SETUP_SIEVE_SMTP, "220") && !setup_unit_stays_stopped(s, "postfix")) {
 		if (!setup_pause_until(end))
 			return fault_set(why, FAULT_OPERATOR,
 			                 "Postfix does not answer at " SETUP_SIEVE_SMTP
@@ -578,7 +578,7 @@ static bool reload_postfix(struct setup *s, const struct postfix_plan *p, struct
 
 	/* A new host has it masked until now, because with Debian's settings it would reject the site's mail. */
 	return setup_run(s, SETUP_ARGS("systemctl", "unmask", "postfix"), NULL, why) != NULL &&
-	       setup_unit_start(s, action, "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
+	       setup_unit_refresh(s, action, "postfix", why) && setup_unit_unmark(s, "postfix", why) &&
 	       await_postfix(s, why);
 }
 
@@ -597,6 +597,6 @@ bool setup_postfix_apply(struct setup *s, const struct postfix_plan *p, struct f
 	    !edit_postfix_file(s, p, POSTFIX_SERVICES, why) || !site_resolver_apply(s, p->has_clients, why) ||
 	    !edit_postfix_after_reload(s, p, why) || !record_postfix_settings(s, p, why) || !reload_postfix(s, p, why))
 		return false;
-	(void)printf("postfix: running\n");
+	setup_unit_print_state(s, "postfix");
 	return true;
 }

@@ -281,7 +281,8 @@ bool setup_needs_restart(struct setup *s, const struct setup_folder *f, const st
                          const char *role);
 /* Whether F gives the unit roost-NAME an account that it has not had. */
 bool setup_gets_account(struct setup *s, const struct setup_folder *f, const char *name);
-/* Whether F replaces the content of an existing file NAME. */
+/* Whether F creates the file NAME, or replaces the content of an existing one. */
+bool setup_is_new(const struct setup_folder *f, const char *name);
 bool setup_is_updated(const struct setup *s, const struct setup_folder *f, const char *name);
 /* Put the host's folder FROM in place on this host, and print the next commands. */
 bool setup_install(struct setup *s, const char *from, struct fault *why);
@@ -359,8 +360,16 @@ bool setup_unit_is(struct setup *s, const char *state_command, const char *unit)
 bool setup_unit_is_stopped(struct setup *s, const char *unit);
 /* Enable UNIT, and run `systemctl ACTION` for it. */
 bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why);
+/* Whether this run follows the plan, and an operator has stopped UNIT, which is no daemon of Roost's. */
+bool setup_unit_stays_stopped(struct setup *s, const char *unit);
+/* setup_unit_start() unless UNIT stays stopped. */
+bool setup_unit_refresh(struct setup *s, const char *action, const char *unit, struct fault *why);
+/* Print whether it runs or stays stopped. */
+void setup_unit_print_state(struct setup *s, const char *unit);
 /* A unit is marked from before its configuration is replaced until it has been restarted. */
 bool setup_unit_mark(struct setup *s, const char *unit, struct fault *why);
+/* The same for a unit that is new, or that setup itself stops. Such a unit does not stay stopped. */
+bool setup_unit_mark_for_start(struct setup *s, const char *unit, struct fault *why);
 bool setup_unit_is_marked(struct setup *s, const char *unit);
 bool setup_unit_unmark(struct setup *s, const char *unit, struct fault *why);
 /* Find the state of D, and check that it can be started or restarted. Nothing is changed. */

@@ -126,6 +126,8 @@ static bool install_host_files(struct setup *s, const struct host_start *h, stru
 	}
 	if (setup_gets_account(s, &h->folder, "queue") && !setup_unit_mark(s, "roost-queue", why))
 		return false;
+	if (setup_is_new(&h->folder, SETUP_POSTFIX_FILE) && !setup_unit_mark_for_start(s, "postfix", why))
+		return false;
 	return setup_copies_mark(s, &h->folder, why) && programs_mark(s, &h->folder, why) &&
 	       roles_lend_users(s, &h->folder, why) && setup_install_write(s, &h->folder, why) &&
 	       programs_list(s, &h->folder, why) &&
@@ -207,13 +209,15 @@ static bool start_host_units(struct setup *s, const struct host_start *h, struct
 {
 	/* The two share a directory, which changes its owner when the first one starts. */
 	if (h->has_etcd && roles_unit_changes_account(s, "roost-etcd") &&
-	    setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-mupdate", "roost-etcd"), NULL, why) == NULL)
+	    !(setup_unit_mark_for_start(s, "roost-etcd", why) &&
+	      setup_run(s, SETUP_ARGS("systemctl", "stop", "roost-mupdate", "roost-etcd"), NULL, why) != NULL))
 		return false;
-	if (h->has_etcd &&
-	    !setup_unit_start(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start", "roost-etcd", why))
+	if (h->has_etcd && !(setup_unit_refresh(s, setup_is_updated(s, &h->folder, "ca.pem") ? "restart" : "start",
+	                                        "roost-etcd", why) &&
+	                     setup_unit_unmark(s, "roost-etcd", why)))
 		return false;
 	if (h->postfix != NULL &&
-	    !(setup_unit_start(s, setup_unit_is_marked(s, "roost-queue") ? "restart" : "start", "roost-queue", why) &&
+	    !(setup_unit_refresh(s, setup_unit_is_marked(s, "roost-queue") ? "restart" : "start", "roost-queue", why) &&
 	      setup_unit_unmark(s, "roost-queue", why)))
 		return false;
 	if (!restore_frontend_socket(s, why))

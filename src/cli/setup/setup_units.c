@@ -12,6 +12,7 @@
 #include "site_roles.h"
 
 #define SETUP_ASK_MS 3000
+#define START_MARK "start" /* the content of a marker; otherwise it is empty */
 
 bool setup_unit_is(struct setup *s, const char *state_command, const char *unit)
 {
@@ -30,13 +31,18 @@ bool setup_unit_is_stopped(struct setup *s, const char *unit)
 	return false;
 }
 
+static bool report_failed_job(const char *action, const char *unit, struct fault *why)
+{
+	return fault_set(why, FAULT_OPERATOR, "`systemctl %s %s` failed; see `journalctl -u %s`", action, unit, unit);
+}
+
 bool setup_unit_start(struct setup *s, const char *action, const char *unit, struct fault *why)
 {
 	if (!setup_unit_is(s, "is-enabled", unit) &&
 	    setup_run(s, SETUP_ARGS("systemctl", "enable", unit), NULL, why) == NULL)
 		return false;
 	return setup_run(s, SETUP_ARGS("systemctl", action, unit), NULL, NULL) != NULL ||
-	       fault_set(why, FAULT_OPERATOR, "`systemctl %s %s` failed; see `journalctl -u %s`", action, unit, unit);
+	       report_failed_job(action, unit, why);
 }
 
 static bool has_role(const struct setup_daemon *d, const char *role)
@@ -49,10 +55,20 @@ static const char *restart_marker(struct setup *s, const char *unit)
 	return arena_printf(&s->arena, INSTALLED_DIR "/.setup/restart-%s", unit);
 }
 
-bool setup_unit_mark(struct setup *s, const char *unit, struct fault *why)
+static bool write_marker(struct setup *s, const char *unit, const char *content, struct fault *why)
 {
 	return file_make_dirs(INSTALLED_DIR "/.setup", 0700, why) &&
-	       file_replace(restart_marker(s, unit), BYTES_NONE, 0600, why);
+	       file_replace(restart_marker(s, unit), bytes_of(content), 0600, why);
+}
+
+bool setup_unit_mark(struct setup *s, const char *unit, struct fault *why)
+{
+	return setup_unit_is_marked(s, unit) || write_marker(s, unit, "", why);
+}
+
+bool setup_unit_mark_for_start(struct setup *s, const char *unit, struct fault *why)
+{
+	return write_marker(s, unit, START_MARK, why);
 }
 
 bool setup_unit_is_marked(struct setup *s, const char *unit)
@@ -64,6 +80,37 @@ bool setup_unit_unmark(struct setup *s, const char *unit, struct fault *why)
 {
 	return unlink(restart_marker(s, unit)) == 0 || errno == ENOENT ||
 	       fault_errno(why, FAULT_OPERATOR, errno, "%s: cannot remove", restart_marker(s, unit));
+}
+
+/* An enabled unit that is neither new nor stopped by setup. */
+static bool is_left_to_operator(struct setup *s, const char *unit)
+{
+	struct bytes mark = BYTES_NONE;
+
+	if (!s->follows)
+		return false;
+	(void)setup_read(s, restart_marker(s, unit), &mark, NULL);
+	return !bytes_equal_str(mark, START_MARK) && setup_unit_is(s, "is-enabled", unit);
+}
+
+bool setup_unit_stays_stopped(struct setup *s, const char *unit)
+{
+	return is_left_to_operator(s, unit) && setup_unit_is_stopped(s, unit) && !setup_unit_is(s, "is-failed", unit);
+}
+
+/* With systemd's default mode, this job would cancel that of an operator who is stopping the unit right now. */
+bool setup_unit_refresh(struct setup *s, const char *action, const char *unit, struct fault *why)
+{
+	if (!is_left_to_operator(s, unit))
+		return setup_unit_start(s, action, unit, why);
+	return setup_unit_stays_stopped(s, unit) ||
+	       setup_run(s, SETUP_ARGS("systemctl", action, "--job-mode=fail", unit), NULL, NULL) != NULL ||
+	       setup_unit_stays_stopped(s, unit) || report_failed_job(action, unit, why);
+}
+
+void setup_unit_print_state(struct setup *s, const char *unit)
+{
+	(void)printf("%s: %s\n", unit, setup_unit_stays_stopped(s, unit) ? "stays stopped" : "running");
 }
 
 const char *setup_status_address(struct setup *s, const struct config *config)

@@ -190,7 +190,7 @@ void host_pause(struct setup *s)
 
 	for (size_t i = 0; i < units.count; i++) {
 		if (setup_unit_is(s, "is-enabled", units.at[i]))
-			(void)setup_unit_mark(s, units.at[i], NULL);
+			(void)setup_unit_mark_for_start(s, units.at[i], NULL);
 		(void)stop_host_unit(s, "stop", units.at[i], NULL);
 	}
 }

@@ -224,7 +224,8 @@ bool address_write_keepalived(struct address_round *r, struct fault *why)
 	content = arena_adopt_str(&r->s->arena, &text);
 	if (!ok || !address_write_file(r->s, ADDRESS_RUN_DIR "/keepalived.conf", content, &has_changed, why))
 		return false;
-	return !has_changed ||
-	       setup_run(r->s, SETUP_ARGS("systemctl", "--no-block", "try-reload-or-restart", "keepalived"), NULL,
-	                 why) != NULL;
+	return !has_changed || setup_run(r->s,
+	                                 SETUP_ARGS("systemctl", "try-reload-or-restart", "--no-block",
+	                                            "--job-mode=fail", "keepalived"),
+	                                 NULL, why) != NULL;
 }

@@ -65,6 +65,9 @@ void programs_place_files(struct setup *s, struct setup_folder *f, const char **
 bool programs_mark(struct setup *s, const struct setup_folder *f, struct fault *why)
 {
 	for (const struct site_program *p = site_programs; p->name != NULL; p++) {
+		if (setup_is_new(f, p->files[0].name) &&
+		    !setup_unit_mark_for_start(s, program_local_name(s, p->unit), why))
+			return false;
 		for (const struct program_file *wanted = p->files; wanted->name != NULL; wanted++) {
 			const struct setup_file *file = setup_folder_find(f, wanted->name);
 
@@ -81,7 +84,8 @@ static bool await_program(struct setup *s, const struct site_program *p, struct 
 {
 	const uint64_t end = clock_mono_ms() + s->wait_s * 1000;
 
-	while (p->address != NULL && !setup_answers(p->address, NULL)) {
+	while (p->address != NULL && !setup_answers(p->address, NULL) &&
+	       !setup_unit_stays_stopped(s, program_local_name(s, p->unit))) {
 		if (!setup_pause_until(end))
 			return fault_set(
 				why, FAULT_OPERATOR,
@@ -99,10 +103,10 @@ bool programs_start(struct setup *s, const struct setup_folder *f, struct fault 
 		if (!folder_has_program(f, p))
 			continue;
 		if ((p->prepare != NULL && !p->prepare(s, p, why)) ||
-		    !setup_unit_start(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why) ||
+		    !setup_unit_refresh(s, setup_unit_is_marked(s, unit) ? "restart" : "start", unit, why) ||
 		    !await_program(s, p, why) || !setup_unit_unmark(s, unit, why))
 			return false;
-		(void)printf("%s: running\n", unit);
+		setup_unit_print_state(s, unit);
 	}
 	return true;
 }

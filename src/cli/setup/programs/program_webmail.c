@@ -79,7 +79,7 @@ bool webmail_prepare_nginx(struct setup *s, const struct site_program *p, struct
 		return false;
 	if (!setup_unit_is(s, "is-active", p->unit))
 		return await_web_ports(s, why);
-	return setup_unit_start(s, "reload", p->unit, why) && setup_unit_unmark(s, p->unit, why);
+	return setup_unit_refresh(s, "reload", p->unit, why) && setup_unit_unmark(s, p->unit, why);
 }
 
 /* The users' settings are signed with the key, so a lost one must not be replaced unnoticed. */

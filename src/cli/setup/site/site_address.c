@@ -269,5 +269,5 @@ bool site_address_prepare(struct setup *s, const struct site_program *p, struct 
 	if (!setup_unit_is(s, "is-active", "roost-address"))
 		return setup_run(s, SETUP_ARGS("roost", "setup", "watch-address", "--once"), NULL, why) != NULL;
 	return !is_marked ||
-	       (setup_unit_start(s, "reload-or-restart", p->unit, why) && setup_unit_unmark(s, p->unit, why));
+	       (setup_unit_refresh(s, "reload-or-restart", p->unit, why) && setup_unit_unmark(s, p->unit, why));
 }

@@ -108,6 +108,21 @@ static enum owner_absence absence_of(const struct copy_call *cc, struct bytes ow
 	return silence_ms >= takeover_ms ? OWNER_SILENT : OWNER_PRESENT;
 }
 
+/* Whether the service of OWNER has called lately, and keeps its mail. */
+static bool is_owner_at_work(const struct copy_call *cc, struct bytes owner)
+{
+	const uint64_t takeover_ms = config_number(cc->call->backend->cfg, "queue_takeover_s") * 1000;
+	const struct owner_contact *contact;
+	bool is_at_work;
+
+	(void)pthread_mutex_lock(&contacts.lock);
+	contact = map_get(&contacts.by_owner, owner);
+	is_at_work = contact != NULL && !contact->is_leaving &&
+	             clock_mono_ms() - contact->last_ms < MIN(takeover_ms, CONTACT_GAP_MS);
+	(void)pthread_mutex_unlock(&contacts.lock);
+	return is_at_work;
+}
+
 /* ---- records ---- */
 
 static struct bytes user_for_owner(const struct copy_call *cc, const char *prefix, struct bytes owner)
@@ -289,7 +304,9 @@ static bool serve_copies_list(struct call *c)
 	}
 	view_attributes_end(&it);
 	return close_copy_view(&cc) &&
-	       call_respond(c, NULL, json_pack("{s:I}", "time_ms", (json_int_t)(clock_wall_us() / 1000)));
+	       call_respond(c, NULL,
+	                    json_pack("{s:I s:b}", "time_ms", (json_int_t)(clock_wall_us() / 1000), "at_work",
+	                              is_owner_at_work(&cc, cc.of)));
 }
 
 static bool serve_copies_get(struct call *c)

@@ -93,9 +93,19 @@ static bool is_left_to_operator(struct setup *s, const char *unit)
 	return !bytes_equal_str(mark, START_MARK) && setup_unit_is(s, "is-enabled", unit);
 }
 
+/* A unit stays active while its job waits for others to stop. */
+static bool is_about_to_stop(struct setup *s, const char *unit)
+{
+	const char *name = arena_printf(&s->arena, "%s.service", unit);
+
+	return bytes_has_word(bytes_of(setup_run(s, SETUP_ARGS("systemctl", "list-jobs", name), NULL, NULL)),
+	                      BYTES_LIT("stop"));
+}
+
 bool setup_unit_stays_stopped(struct setup *s, const char *unit)
 {
-	return is_left_to_operator(s, unit) && setup_unit_is_stopped(s, unit) && !setup_unit_is(s, "is-failed", unit);
+	return is_left_to_operator(s, unit) &&
+	       (is_about_to_stop(s, unit) || (setup_unit_is_stopped(s, unit) && !setup_unit_is(s, "is-failed", unit)));
 }
 
 /* With systemd's default mode, this job would cancel that of an operator who is stopping the unit right now. */

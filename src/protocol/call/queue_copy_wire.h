@@ -13,7 +13,8 @@
  * the sender, and of each of those queues, that its copies are from a backup. */
 #define COPIES_BEAT_CALL "Roost/copiesBeat"
 /* The reply's data has a bytes32 id and a bytes32 mark for each copy, or with "taken" for each that was taken over. The
- * mark is the beginning of the head, and is empty if the copy is incomplete. The response has the server's "time_ms".
+ * mark is the beginning of the head, and is empty if the copy is incomplete. The response has the server's "time_ms",
+ * and "at_work": whether that queue's service has called lately.
  */
 #define COPIES_LIST_CALL "Roost/copiesList"
 /* The data has a bytes32 id, a u32 piece or COPIES_HEAD, and a bytes32 value for each record. A head follows its

@@ -204,6 +204,8 @@ def test_the_queue_of_a_removed_machine_is_sent_except_for_what_was_taken_over()
         def hand_over(directory, status=0):
             return two.command("hand-over", "--from", directory, "-C", two.config, status=status)
         assert "own queue" in hand_over(two.dir, 1) and "no copy of" in hand_over(m.dir, 1) and "No such file" in hand_over(f"{m.dir}/none", 1)
+        shutil.copytree(two.dir, f"{m.dir}/live", ignore=shutil.ignore_patterns("socket", "milter", "control"))
+        assert "was at work" in hand_over(f"{m.dir}/live", 1)
         (old.dir / "maildrop/ABCDEF").touch(0o744)
         assert "only mail from the sendmail command is left" in hand_over(old.dir, 1)
         (old.dir / "maildrop/ABCDEF").unlink()

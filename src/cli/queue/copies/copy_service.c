@@ -230,6 +230,21 @@ bool copy_service_run(const struct config *config, bool has_sandbox, struct faul
 	stop_copy_service(s);
 }
 
+/* Otherwise both would send the mail. It asks under another name, because every call counts as a sign of life. */
+static bool check_owner_is_away(struct copy_service *s, struct fault *why)
+{
+	json_t *arguments = json_pack("{s:s s:s s:b}", "owner", "stand-in.0", "of", s->owner, "taken", true);
+	json_t *response = master_call_send(&s->call, COPIES_LIST_CALL, arguments, BYTES_NONE, why);
+	const bool ok = response != NULL &&
+	                (!json_get_flag(response, "at_work") ||
+	                 fault_set(why, FAULT_CLIENT,
+	                           "this is the queue of a host that was at work within the last 30 seconds; fetch "
+	                           "that of the removed machine, by its address"));
+
+	json_decref(response);
+	return ok;
+}
+
 static bool prepare_to_stand_in(struct copy_service *s, const struct config *config, struct fault *why)
 {
 	struct buffer frontend = { 0 };
@@ -242,7 +257,8 @@ static bool prepare_to_stand_in(struct copy_service *s, const struct config *con
 	if (ok) {
 		init_copy_service(s, config);
 		s->hand_overs = 1; /* from the first round on, so that it takes over no mail itself */
-		ok = name_own_queue(s, buffer_bytes(&frontend), why) && copy_keeper_prepare(s, why);
+		ok = name_own_queue(s, buffer_bytes(&frontend), why) && check_owner_is_away(s, why) &&
+		     copy_keeper_prepare(s, why);
 	}
 	buffer_fini(&frontend);
 	return ok;

@@ -20,7 +20,6 @@
 #define REFUSALS_TO_PAUSE 3
 #define PARTNERS_PLAN_MS 45000
 #define PAUSED_FILE HOST_STATE_DIR "/paused"
-#define QUEUE_ADVICE "Before you erase its disk, pass on the mail in its queue as lost-host.md says"
 
 struct follower {
 	uint64_t seen_serial;   /* in site/hosts */
@@ -104,7 +103,7 @@ static bool check_admission(struct setup *s, struct follower *f, struct fault *w
 	return fault_set(why, FAULT_OPERATOR,
 	                 "this host has stopped serving until it reaches the directory. If it does not, it was removed "
 	                 "or replaced, or its name no longer resolves to its address. If it still belongs to the site, "
-	                 "send it an invitation. " QUEUE_ADVICE);
+	                 "send it an invitation. Otherwise pass on the mail in its queue as lost-host.md says");
 }
 
 /* The others may know only this host's directory, unless the survivor has forced the move. */
@@ -119,6 +118,13 @@ static bool yield_directory(struct setup *s, struct fault *why)
 	return host_leave_old_directory(s, why);
 }
 
+/* Without roost-copies, this command only checks that the queue is empty. */
+static bool has_queued_mail(struct setup *s)
+{
+	return setup_exists(INSTALLED_DIR "/" SETUP_POSTFIX_FILE) &&
+	       setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, NULL) == NULL;
+}
+
 static void retire_this_host(struct setup *s, struct follower *f)
 {
 	struct fault why;
@@ -126,15 +132,13 @@ static void retire_this_host(struct setup *s, struct follower *f)
 	host_report(s, NULL);
 	if (host_has_old_directory(s) && json_get_text(plan_summary(s), "directory_taken_from")[0] == '\0')
 		hosts_await_fetch(s, plan_summary(s));
-	f->is_finished = host_retire(s, &why);
-	(void)printf("%s\n", f->is_finished
-	                             ? "This machine was removed from the site or replaced. Its units are stopped "
-	                               "and disabled. Its disk still has mail and the site's keys, so erase it."
-	                             : why.what);
-	/* Without its service, this command only checks that the queue is empty. */
-	if (f->is_finished && setup_exists(INSTALLED_DIR "/" SETUP_POSTFIX_FILE) &&
-	    setup_run(s, SETUP_ARGS("roost", "queue", "hand-over"), NULL, NULL) == NULL)
-		(void)printf(QUEUE_ADVICE ".\n");
+	if (!(f->is_finished = host_retire(s, &why))) {
+		(void)printf("%s\n", why.what);
+		return;
+	}
+	(void)printf("This machine was removed from the site or replaced. Its units are stopped and disabled. %sErase "
+	             "its disk, which still has mail and the site's keys.\n",
+	             has_queued_mail(s) ? "First pass on the mail in its queue, as lost-host.md says. " : "");
 }
 
 /* The source converts the directory when all three mupdate servers run. */

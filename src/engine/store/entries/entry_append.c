@@ -113,7 +113,7 @@ static bool made_by_append(const struct entry *e, size_t at, mailbox_id_t *mailb
 
 static enum kv_result expire_deliveries(struct kv_txn *t, const struct entry *e)
 {
-	/* Older members forget four, and all have to forget the same. */
+	/* Older members forget four at a time too. No digest covers these records. */
 	return index_expire_deliveries(t, e->lsn, e->time,
 	                               4 + (e->append.decision_count > 0 ? e->append.decision_count + e->count : 0));
 }

@@ -2,7 +2,8 @@
  *
  * From STORE_LEVEL_MESSAGE_BLOCKS on, those with a short id are stored in blocks, which form the group 0 of the table
  * "op". A sweep that goes round them removes the expired ones. The others have a row in "op", and one in "op-order" by
- * which they expire. Neither is converted, so all members remember the same deliveries in the same order. */
+ * which they expire. Neither is converted, so all members of one release remember the same deliveries in the same
+ * order. */
 #include "index_delivery.h"
 
 #include <string.h>

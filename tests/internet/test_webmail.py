@@ -335,14 +335,14 @@ def test_settings_that_a_client_has_written_are_ignored(site):
 
 
 def test_settings_from_another_account_are_ignored(site):
-    assert sign(new_user(site, "wade"), "wade@example.org", "planted") == SAVED
-    site.add_user("wilma")
-    with site.imap("wade") as imap:
+    assert sign(new_user(site, "wolfram"), "wolfram@example.org", "planted") == SAVED
+    site.add_user("wystan")
+    with site.imap("wolfram") as imap:
         imap.xatom("GETMETADATA", f"(DEPTH infinity) INBOX {SETTINGS}")
         [entries] = imap.response("METADATA")[1]
-    with site.imap("wilma") as imap:
+    with site.imap("wystan") as imap:
         assert b"/identities/" in entries and imap.xatom("SETMETADATA", entries.decode())[0] == "OK"
-    assert logged_in(site, "wilma").signatures() == [("wilma@example.org", "")]
+    assert logged_in(site, "wystan").signatures() == [("wystan@example.org", "")]
 
 
 def test_a_ticket_of_a_second_factor_opens_the_address_book(site):

@@ -124,7 +124,8 @@ def test_a_delivery_is_deferred(m, word, lines):
     assert crash_twice(m, lambda: delivery_code(m.front, "fred", message)) == [451, 451]
     assert delivery_code(m.front, "bob", b"Received: by a proxy;\r\n\tlater\r\n" + message) == 451
     assert delivery_code(m.front, "fred") == 250
-    assert m.crashes == 2 and "delivery of user fred is left out" in report(m)
+    # If the role moves before the second hang is noticed, the frontend repeats the delivery at the partner.
+    assert m.crashes in ((2,) if word == "ABORT" else (2, 3)) and "delivery of user fred is left out" in report(m)
 
 
 def test_a_command_is_refused(m):

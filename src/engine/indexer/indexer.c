@@ -362,9 +362,11 @@ void indexer_stop(struct indexer **ixp, struct buffer *backlog_r)
 void indexer_changed(struct indexer *ix, const struct store_changes *changes)
 {
 	(void)pthread_mutex_lock(&ix->lock);
-	ix->changes += (unsigned)changes->n;
-	for (size_t i = 0; !ix->wants_scan && i < changes->n; i++) {
-		if ((changes->of[i].what & (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED)) != 0)
+	for (size_t i = 0; i < changes->n; i++) {
+		if ((changes->of[i].what & (STORE_CHANGE_MESSAGES | STORE_CHANGE_CREATED | STORE_CHANGE_DELETED)) == 0)
+			continue;
+		ix->changes++;
+		if (!ix->wants_scan)
 			(void)map_put_u64(&ix->dirty, changes->of[i].mailbox, ix);
 	}
 	if (ix->dirty.n > DIRTY_MAX) {

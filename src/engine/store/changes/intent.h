@@ -374,10 +374,12 @@ struct intent_script {
 };
 
 /* Give the quota root NAME these limits and no others; it is made where it is not there. OK, also where it was so
- * already; NO_MAILBOX: there is no mailbox NAME, and none below; BAD. */
+ * already; NO_MAILBOX: there is no mailbox NAME, and none below; BAD: also a limit of annotations without that mailbox.
+ */
 struct intent_set_quota {
 	struct bytes name;
 	struct quota_limits limits;
+	bool sets_annotations; /* otherwise QUOTA_ANNOTATIONS stays as it is */
 };
 
 /* OK also where it was so already. BAD. */

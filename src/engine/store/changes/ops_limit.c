@@ -4,6 +4,7 @@
 #include "entry.h"
 #include "index.h"
 #include "index_grants.h"
+#include "ops_quota.h"
 #include "turn_private.h"
 
 enum store_result limit_reached(struct store_turn *turn, const char *reason, const char *key, uint64_t value)
@@ -117,6 +118,10 @@ enum store_result limit_check_growth(struct store_turn *turn, struct bytes mailb
 
 	if (g->shared <= 0 && g->private <= 0)
 		return STORE_OK;
+	/* Like the other limits, this does not apply to data that administrators or the server bring in. */
+	if (turn->limits.config != NULL && mailbox.n > 0 && g->shared + g->private > 0 &&
+	    (result = check_annotation_quota(turn, mailbox, (uint64_t)(g->shared + g->private))) != STORE_OK)
+		return result;
 	owner = index_usage_owner(mailbox);
 	if (owner == g->user)
 		return check_metadata(turn, owner, BYTES_NONE, mailbox, g->shared + g->private);

@@ -30,7 +30,7 @@ struct metadata_growth {
 void limit_add_growth(struct metadata_growth *g, struct bytes user, int64_t bytes);
 /* Adds the attributes that a new message gets. */
 void limit_add_changes(struct metadata_growth *g, const struct attribute_changes *changes);
-/* MAILBOX is empty for the server. */
+/* MAILBOX is empty for the server. Also OVER_QUOTA, by the limit of annotations of its root. */
 enum store_result limit_check_growth(struct store_turn *turn, struct bytes mailbox, const struct metadata_growth *g);
 /* Whether the attributes that E gives to mailbox TO fit. They are removed from mailbox FROM, unless that is empty. */
 enum store_result limit_check_given(struct store_turn *turn, struct bytes from, struct bytes to, const struct entry *e);

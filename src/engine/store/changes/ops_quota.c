@@ -8,6 +8,29 @@
 #include "ops_mailbox.h"
 #include "quota.h"
 #include "store_quotas.h"
+#include "store_records.h"
+
+static enum store_result set_annotation_limit(struct store_turn *turn, const struct intent_set_quota *in,
+                                              struct arena *a)
+{
+	const struct intent *operation = turn->operation;
+	const struct attribute_change change = {
+		.user = BYTES_LIT(QUOTA_USER),
+		.name = BYTES_LIT(QUOTA_ANNOTATIONS_NAME),
+		.value = bytes_of(arena_printf(a, "%llu", (unsigned long long)in->limits.limit[QUOTA_ANNOTATIONS])),
+		.is_set = in->limits.is_limited[QUOTA_ANNOTATIONS],
+	};
+	struct intent set = { .op = INTENT_ATTRIBUTE, .attribute = { .name = in->name, .changes = { &change, 1 } } };
+	struct intent_answer ignored = { 0 };
+	enum store_result result;
+
+	turn->operation = NULL; /* only the root's entry completes it */
+	result = intent_run(turn, &set, a, &ignored);
+	turn->operation = operation;
+	if (result == STORE_NO_MAILBOX)
+		return change.is_set ? STORE_BAD : STORE_OK;
+	return result;
+}
 
 static enum store_result run_set_quota(struct store_turn *turn, struct intent *intent, struct arena *a,
                                        struct intent_answer *out)
@@ -15,30 +38,30 @@ static enum store_result run_set_quota(struct store_turn *turn, struct intent *i
 	const struct intent_set_quota *in = &intent->set_quota;
 	struct entry e = { .type = ENTRY_QUOTA, .quota.root = in->name, .quota.limits = in->limits };
 	struct quota q;
+	enum store_result result;
 	enum kv_result r;
 
-	(void)a;
 	(void)out;
 	if (in->name.n == 0 || in->name.n > MAILBOX_NAME_MAX || bytes_find(in->name, '\0') < in->name.n)
 		return STORE_BAD;
-	for (unsigned i = 0; i < QUOTA_RESOURCES; i++) {
+	for (unsigned i = 0; i < QUOTA_ALL_RESOURCES; i++) {
 		if (in->limits.limit[i] > (in->limits.is_limited[i] ? (uint64_t)INT64_MAX : 0))
 			return STORE_BAD;
 	}
 	r = index_quota(turn->txn, in->name, &q);
 	if (r == KV_FAILED)
 		return STORE_FAILED;
-	if (r == KV_OK && quota_limits_equal(&q.limits, &in->limits))
-		return STORE_OK;
 	if (r == KV_NOT_FOUND && !index_has_below(turn->txn, in->name))
 		return kv_has_failed(turn->txn) ? STORE_FAILED : STORE_NO_MAILBOX;
-	return turn_entry(turn, &e);
+	result = in->sets_annotations ? set_annotation_limit(turn, in, a) : STORE_OK;
+	return result != STORE_OK || (r == KV_OK && quota_limits_equal(&q.limits, &in->limits)) ? result
+	                                                                                        : turn_entry(turn, &e);
 }
 
 static uint64_t cost_of_quota(const struct intent *in)
 {
 	(void)in;
-	return MAILBOX_NAME_MAX;
+	return 2 * MAILBOX_NAME_MAX;
 }
 
 static void subjects_of_set_quota(struct intent *in, const struct subject_sink *to)
@@ -49,15 +72,34 @@ static void subjects_of_set_quota(struct intent *in, const struct subject_sink *
 const struct intent_row intent_set_quota = { INTENT_GROWS,          cost_of_quota, run_set_quota, ROUTE_BY_SUBJECTS,
 	                                     subjects_of_set_quota, NULL,          NULL };
 
-static enum store_result root_of(struct store_turn *turn, struct bytes name, struct quota *q)
+static enum store_result read_root(struct store_turn *turn, quota_reader_fn *read, struct bytes name, struct quota *q)
 {
-	const enum kv_result r = turn->quotas != NULL
-	                                 ? quota_root_on_server(turn, name, q)
-	                                 : index_quota_in_use(&(struct index_set){ &turn->txn, 1 }, name, q);
+	const enum kv_result r = turn->quotas != NULL ? quota_root_on_server(turn, read, name, q)
+	                                              : read(&(struct index_set){ &turn->txn, 1 }, name, q);
 
 	if (r == KV_NOT_FOUND)
 		*q = (struct quota){ 0 };
 	return r == KV_OK || r == KV_NOT_FOUND ? STORE_OK : STORE_FAILED;
+}
+
+static enum store_result root_of(struct store_turn *turn, struct bytes name, struct quota *q)
+{
+	return read_root(turn, index_quota_in_use, name, q);
+}
+
+static enum kv_result read_with_annotations(const struct index_set *set, struct bytes name, struct quota *q)
+{
+	const enum kv_result r = index_quota_in_use(set, name, q);
+
+	return r == KV_OK ? index_annotation_quota(set, q) : r;
+}
+
+enum store_result check_annotation_quota(struct store_turn *turn, struct bytes name, uint64_t more)
+{
+	struct quota q;
+	const enum store_result result = read_root(turn, read_with_annotations, name, &q);
+
+	return result == STORE_OK && quota_is_exceeded_by_annotations(&q, more) ? STORE_OVER_QUOTA : result;
 }
 
 enum store_result find_quotas(struct store_turn *turn, struct bytes name, struct quota quotas_r[QUOTA_SCOPES])

@@ -11,7 +11,7 @@ void store_use_quotas(struct store *s, const struct store_quotas *quotas)
 	s->turn->quotas = quotas;
 }
 
-enum kv_result quota_root_on_server(struct store_turn *turn, struct bytes name, struct quota *q)
+enum kv_result quota_root_on_server(struct store_turn *turn, quota_reader_fn *read, struct bytes name, struct quota *q)
 {
 	struct kv_txn *txns[STORE_QUOTAS_MAX_PARTITIONS];
 	struct store *others[STORE_QUOTAS_MAX_PARTITIONS];
@@ -32,7 +32,7 @@ enum kv_result quota_root_on_server(struct store_turn *turn, struct bytes name, 
 		else
 			store_leave_reader(s, &pins[n]);
 	}
-	r = index_quota_in_use(&set, name, q);
+	r = read(&set, name, q);
 	for (size_t n = 1; n < set.count; n++) {
 		kv_end(&txns[n]);
 		store_leave_reader(others[n], &pins[n]);

@@ -3,6 +3,9 @@
 
 #define UNIT 1024 /* bytes of STORAGE */
 
+const char *const quota_resource_names[] = { "STORAGE", "MESSAGE", "MAILBOX", "ANNOTATION-STORAGE" };
+const char *const quota_cyrus_names[] = { "STORAGE", "MESSAGE", "X-NUM-FOLDERS", "X-ANNOTATION-STORAGE" };
+
 void quota_limits_write(struct buffer *to, const struct quota_limits *l)
 {
 	uint8_t which = 0;
@@ -40,10 +43,15 @@ bool quota_limits_equal(const struct quota_limits *a, const struct quota_limits 
 	return true;
 }
 
+static bool is_in_bytes(unsigned r)
+{
+	return r == QUOTA_STORAGE || r == QUOTA_ANNOTATIONS;
+}
+
 /* N of R in units of the limit, rounded up. */
 static uint64_t in_units(unsigned r, uint64_t n)
 {
-	return r == QUOTA_STORAGE ? n / UNIT + (n % UNIT != 0) : n;
+	return is_in_bytes(r) ? n / UNIT + (n % UNIT != 0) : n;
 }
 
 bool quota_is_exceeded_by(const struct quota *q, const uint64_t more[QUOTA_RESOURCES])
@@ -53,6 +61,12 @@ bool quota_is_exceeded_by(const struct quota *q, const uint64_t more[QUOTA_RESOU
 			return true;
 	}
 	return false;
+}
+
+bool quota_is_exceeded_by_annotations(const struct quota *q, uint64_t more)
+{
+	return q->limits.is_limited[QUOTA_ANNOTATIONS] &&
+	       in_units(QUOTA_ANNOTATIONS, q->used[QUOTA_ANNOTATIONS] + more) > q->limits.limit[QUOTA_ANNOTATIONS];
 }
 
 bool quota_is_over(const struct quota *q)
@@ -70,7 +84,7 @@ bool quota_is_over(const struct quota *q)
 
 uint64_t quota_used(const struct quota *q, enum quota_resource r)
 {
-	return r == QUOTA_STORAGE ? q->used[r] / UNIT : q->used[r];
+	return is_in_bytes(r) ? q->used[r] / UNIT : q->used[r];
 }
 
 bool quota_above(struct bytes *name)

@@ -191,7 +191,6 @@ static void put_flags(struct buffer *to, char sign, uint32_t flags, const struct
 
 static void put_limits(struct buffer *to, struct bytes text)
 {
-	static const char *const names[QUOTA_RESOURCES] = { "STORAGE", "MESSAGE", "MAILBOX" };
 	struct cursor c = cursor_of(text);
 	struct quota_limits l;
 	bool has = false;
@@ -200,7 +199,7 @@ static void put_limits(struct buffer *to, struct bytes text)
 		return;
 	for (unsigned r = 0; r < QUOTA_RESOURCES; r++) {
 		if (l.is_limited[r])
-			buffer_addf(to, " %s %" PRIu64, names[r], l.limit[r]);
+			buffer_addf(to, " %s %" PRIu64, quota_resource_names[r], l.limit[r]);
 		has = has || l.is_limited[r];
 	}
 	if (!has)

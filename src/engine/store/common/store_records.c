@@ -196,6 +196,20 @@ const struct record_rules record_table[RECORD_KINDS] = {
 		.at_cyrus = RECORD_NOT_NEEDED,
 		.in_restore = RECORD_LEFT_OUT,
 	},
+	/* As a part of the root's own record, this limit would need a format level. */
+	[RECORD_QUOTA] = {
+		.user = QUOTA_USER,
+		.is_prefix = RECORD_NO,
+		.is_limited = RECORD_YES,
+		.on_full_disk = RECORD_NOT_WRITTEN,
+		.follows_renamed_inbox = RECORD_NO,
+		.is_salvaged = RECORD_YES,
+		.is_dumped = RECORD_YES,
+		.is_prefetched = RECORD_YES,
+		.in_move = RECORD_MOVES,
+		.at_cyrus = RECORD_CONVERTED,
+		.in_restore = RECORD_REBUILT,
+	},
 	/* The hosts compare their queues with these after each failover, and write the missing ones again. */
 	[RECORD_QUEUE] = {
 		.user = QUEUE_USER,

@@ -21,8 +21,11 @@
 #define LEDGER_USER "-account-ledger"     /* of the top mailbox of a tree: the pieces of its ledgers */
 #define REMAINS_USER "-account-remains"   /* also the start of longer names (user_remains.h) */
 #define IMPORT_USER "-import"             /* import.h, which also has longer names that begin with it */
+#define QUOTA_USER "-quota"               /* QUOTA_ANNOTATIONS_NAME -> that limit of the root, in decimal KiB */
 #define QUEUE_USER "-queue"               /* the start of longer names (queue_copy_calls.c) */
 #define QUEUE_OWNERS_USER "-queue-owners" /* the mail queues that have ever had a copy here */
+
+#define QUOTA_ANNOTATIONS_NAME "annotations"
 
 enum record_kind {
 	RECORD_OF_CLIENT, /* metadata and annotations, and every name that is not listed above */
@@ -39,6 +42,7 @@ enum record_kind {
 	RECORD_LEDGER,
 	RECORD_REMAINS,
 	RECORD_IMPORT,
+	RECORD_QUOTA,
 	RECORD_QUEUE,
 	RECORD_KINDS
 };

@@ -88,16 +88,21 @@ enum quota_resource {
 	QUOTA_STORAGE,
 	QUOTA_MESSAGE,
 	QUOTA_MAILBOX,
-	QUOTA_RESOURCES,
+	QUOTA_RESOURCES, /* the number of those that a root's record has */
+	/* This one is neither stored nor counted there: see index_annotation_quota(). Its units are those of STORAGE.
+	 */
+	QUOTA_ANNOTATIONS = QUOTA_RESOURCES,
+	QUOTA_ALL_RESOURCES,
 };
 struct quota_limits {
-	bool is_limited[QUOTA_RESOURCES];
-	uint64_t limit[QUOTA_RESOURCES]; /* at most INT64_MAX; STORAGE: of 1024 bytes each. 0 where it is not limited */
+	bool is_limited[QUOTA_ALL_RESOURCES];
+	uint64_t limit[QUOTA_ALL_RESOURCES]; /* at most INT64_MAX; STORAGE: of 1024 bytes each. 0 where it is not
+	                                        limited */
 };
 struct quota {
 	struct bytes root; /* an internal name */
 	struct quota_limits limits;
-	uint64_t used[QUOTA_RESOURCES]; /* STORAGE: bytes */
+	uint64_t used[QUOTA_ALL_RESOURCES]; /* STORAGE: bytes */
 };
 
 enum store_result {

@@ -7,6 +7,7 @@
 #include "buffer.h"
 #include "cursor.h"
 #include "index_tables.h"
+#include "index_usage.h"
 #include "sieve_records.h"
 
 _Static_assert(8 + 4 + 1 + ATTRIBUTE_USER_AND_NAME_MAX <= KV_KEY_MAX, "an attribute's key must fit");
@@ -149,6 +150,23 @@ enum kv_result index_count_attributes(struct kv_txn *t, mailbox_id_t mailbox, ui
 		++*count_r;
 	kv_cursor_end(&c);
 	return kv_has_failed(t) ? KV_FAILED : KV_OK;
+}
+
+uint64_t index_annotation_bytes(struct kv_txn *t, mailbox_id_t mailbox, uint64_t charged)
+{
+	struct index_scan scan;
+	struct attribute of;
+	uint64_t seen = 0, values = 0;
+
+	index_scan_mailbox_attributes(t, mailbox, 0, &scan);
+	while (seen < charged && index_next_attribute(&scan, &of)) {
+		if (of.user.n > 0 && index_usage_user(of.user) == 0)
+			continue; /* a record of the server's own */
+		seen += index_usage_size(of.user, of.name, of.value);
+		values += of.value.n;
+	}
+	index_scan_close(&scan);
+	return values;
 }
 
 struct script_usage index_script_usage(struct kv_txn *t, mailbox_id_t inbox)

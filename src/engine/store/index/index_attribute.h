@@ -34,6 +34,10 @@ mailbox_id_t index_first_with_attributes(struct kv_txn *t, mailbox_id_t from);
 enum kv_result index_count_attributes(struct kv_txn *t, mailbox_id_t mailbox, uint32_t uid, struct bytes user,
                                       size_t most, size_t *count_r);
 
+/* The bytes of the values that clients have stored at MAILBOX and its messages. With their names these take CHARGED
+ * bytes (index_usage_of_mailbox()), which tells where the scan can end. */
+uint64_t index_annotation_bytes(struct kv_txn *t, mailbox_id_t mailbox, uint64_t charged);
+
 struct script_usage {
 	size_t count;
 	uint64_t bytes; /* of their texts */

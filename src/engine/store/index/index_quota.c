@@ -11,7 +11,16 @@
 
 #include "index_attribute.h"
 #include "index_tables.h"
+#include "index_usage.h"
 #include "quota.h"
+#include "store_records.h"
+
+/* Up to this many bytes of annotations under a root are read, to count their values alone. Beyond it, their names count
+ * too, because the counters include those. */
+#define ANNOTATIONS_READ_MAX (1024 * 1024)
+
+/* What is added up for each mailbox. */
+enum summed { SUM_MESSAGES, SUM_ANNOTATIONS, SUM_ANNOTATION_VALUES };
 
 /* ROOT is borrowed by q_r. */
 enum kv_result index_quota(struct kv_txn *t, struct bytes root, struct quota *q_r)
@@ -128,7 +137,7 @@ static enum kv_result nearest_root(const struct index_set *set, struct bytes mai
 
 /* Add the mailbox NAME of T, unless SET has a root for it that is longer than ROOT_LENGTH. */
 static enum kv_result add_mailbox(const struct index_set *set, struct kv_txn *t, struct bytes name, mailbox_id_t id,
-                                  size_t root_length, uint64_t sum[QUOTA_RESOURCES])
+                                  size_t root_length, enum summed what, uint64_t sum[QUOTA_ALL_RESOURCES])
 {
 	struct mailbox m;
 	struct quota near;
@@ -137,6 +146,12 @@ static enum kv_result add_mailbox(const struct index_set *set, struct kv_txn *t,
 
 	if (r == KV_FAILED || (r == KV_OK && near.root.n > root_length))
 		return r;
+	if (what != SUM_MESSAGES) {
+		const uint64_t charged = index_usage_of_mailbox(t, id);
+
+		sum[QUOTA_ANNOTATIONS] += what == SUM_ANNOTATIONS ? charged : index_annotation_bytes(t, id, charged);
+		return KV_OK;
+	}
 	r = index_mailbox(t, id, &m);
 	if (r != KV_OK)
 		return KV_FAILED;
@@ -179,8 +194,8 @@ static void below_end(struct below *w)
 	buffer_fini(&w->prefix);
 }
 
-static enum kv_result sum_below(const struct index_set *set, struct kv_txn *t, struct bytes root,
-                                uint64_t sum[QUOTA_RESOURCES])
+static enum kv_result sum_below(const struct index_set *set, struct kv_txn *t, struct bytes root, enum summed what,
+                                uint64_t sum[QUOTA_ALL_RESOURCES])
 {
 	struct below w = { 0 };
 	struct bytes name, value;
@@ -188,14 +203,14 @@ static enum kv_result sum_below(const struct index_set *set, struct kv_txn *t, s
 	enum kv_result r = index_name(t, root, &id);
 
 	if (r == KV_OK)
-		r = add_mailbox(set, t, root, id, root.n, sum);
+		r = add_mailbox(set, t, root, id, root.n, what, sum);
 	if (r == KV_FAILED)
 		return r;
 	r = KV_OK;
 	while (r == KV_OK && below_next(t, &w, root, &name, &value)) {
 		struct cursor c = cursor_of(value);
 
-		r = cursor_u64le(&c, &id) ? add_mailbox(set, t, name, id, root.n, sum) : KV_FAILED;
+		r = cursor_u64le(&c, &id) ? add_mailbox(set, t, name, id, root.n, what, sum) : KV_FAILED;
 	}
 	below_end(&w);
 	return r == KV_OK && kv_has_failed(t) ? KV_FAILED : r;
@@ -235,13 +250,44 @@ enum kv_result index_quota_in_use(const struct index_set *set, struct bytes mail
 		mailbox_id_t inbox;
 
 		if (t != holder || recounts)
-			r = sum_below(set, t, q_r->root, q_r->used);
+			r = sum_below(set, t, q_r->root, SUM_MESSAGES, q_r->used);
 		if (index_name(t, q_r->root, &inbox) == KV_OK)
 			q_r->used[QUOTA_STORAGE] += index_script_usage(t, inbox).bytes;
 		if (kv_has_failed(t))
 			r = KV_FAILED;
 	}
 	return r;
+}
+
+static enum kv_result sum_annotations(const struct index_set *set, enum summed what, struct quota *q)
+{
+	enum kv_result r = KV_OK;
+
+	q->used[QUOTA_ANNOTATIONS] = 0;
+	for (size_t i = 0; r == KV_OK && i < set->count; i++)
+		r = sum_below(set, set->at[i], q->root, what, q->used);
+	return r;
+}
+
+enum kv_result index_annotation_quota(const struct index_set *set, struct quota *q)
+{
+	const struct attribute of = { .user = BYTES_LIT(QUOTA_USER), .name = BYTES_LIT(QUOTA_ANNOTATIONS_NAME) };
+	enum kv_result r = KV_NOT_FOUND;
+	struct bytes limit;
+
+	for (size_t i = 0; r == KV_NOT_FOUND && i < set->count; i++) {
+		mailbox_id_t id;
+
+		if ((r = index_name(set->at[i], q->root, &id)) == KV_OK)
+			r = index_attribute(set->at[i], id, &of, &limit);
+	}
+	if (r != KV_OK || !bytes_to_u64(limit, INT64_MAX, &q->limits.limit[QUOTA_ANNOTATIONS]))
+		return r == KV_FAILED ? r : KV_OK;
+	q->limits.is_limited[QUOTA_ANNOTATIONS] = true;
+	r = sum_annotations(set, SUM_ANNOTATIONS, q);
+	return r == KV_OK && q->used[QUOTA_ANNOTATIONS] <= ANNOTATIONS_READ_MAX
+	               ? sum_annotations(set, SUM_ANNOTATION_VALUES, q)
+	               : r;
 }
 
 enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct quota_limits *limits)
@@ -251,7 +297,7 @@ enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct
 
 	if (r == KV_NOT_FOUND) {
 		q = (struct quota){ .root = root };
-		r = sum_below(&(struct index_set){ &t, 1 }, t, root, q.used);
+		r = sum_below(&(struct index_set){ &t, 1 }, t, root, SUM_MESSAGES, q.used);
 		if (r == KV_OK)
 			r = index_quota_of(t, root, &above);
 		if (r == KV_OK) {

@@ -16,6 +16,9 @@ struct index_set {
 /* The nearest root as users see it and limits judge it: it covers all partitions of SET, and a root that is an INBOX
  * includes its scripts. The stored counters do not, since attributes change in many ways. */
 enum kv_result index_quota_in_use(const struct index_set *set, struct bytes mailbox, struct quota *q_r);
+/* Add the limit QUOTA_ANNOTATIONS to Q, which that function has returned, and its usage if there is such a limit. That
+ * takes a walk over the root's mailboxes. The limit is an attribute of the mailbox that has the root's name. */
+enum kv_result index_annotation_quota(const struct index_set *set, struct quota *q);
 /* Give ROOT these limits, and make it where it does not exist. */
 enum kv_result index_set_quota(struct kv_txn *t, struct bytes root, const struct quota_limits *limits);
 /* The mailbox FROM is TO now: a root of its name goes with it, unless there is one already. */

@@ -103,6 +103,20 @@ enum kv_result index_usage_shared(struct kv_txn *t, mailbox_id_t id, uint64_t *b
 	return read_counter(t, usage_key_in_mailbox(key, id, 0), bytes_r);
 }
 
+uint64_t index_usage_of_mailbox(struct kv_txn *t, mailbox_id_t id)
+{
+	uint8_t start[KEY_MAX];
+	const struct bytes prefix = usage_key(start, USAGE_IN_MAILBOX, id);
+	struct bytes key, value;
+	struct kv_cursor *c = kv_seek(t, T_META, prefix, &key, &value);
+	uint64_t sum = 0;
+
+	for (bool has = c != NULL; has && bytes_starts(key, prefix); has = kv_next(c, &key, &value))
+		sum += key_read_u64(value, 0);
+	kv_cursor_end(&c);
+	return sum;
+}
+
 static enum kv_result count_attribute(struct kv_txn *t, struct bytes key, uint64_t size, bool is_added)
 {
 	const mailbox_id_t id = key_read_u64(key, 0);

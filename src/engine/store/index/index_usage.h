@@ -22,6 +22,8 @@ uint64_t index_usage_size(struct bytes user, struct bytes name, struct bytes val
 enum kv_result index_usage(struct kv_txn *t, enum usage_kind kind, account_t account, uint64_t *used_r);
 /* The bytes of the shared attributes of mailbox ID and of its messages. */
 enum kv_result index_usage_shared(struct kv_txn *t, mailbox_id_t id, uint64_t *bytes_r);
+/* The same including the private ones of all users. */
+uint64_t index_usage_of_mailbox(struct kv_txn *t, mailbox_id_t id);
 
 /* Probe the counters of ACCOUNT, and those of mailbox ID; either may be 0. */
 struct index_probe;

@@ -55,7 +55,7 @@ static void verify_quotas(struct verify *v)
 
 		v->digest += digest_of(key, value);
 		if (index_quota(v->t, key, &q) == KV_OK &&
-		    memcmp(q.used, sum == NULL ? none : sum, sizeof(q.used)) == 0 && index_has_below(v->t, key))
+		    memcmp(q.used, sum == NULL ? none : sum, sizeof(none)) == 0 && index_has_below(v->t, key))
 			continue;
 		v->problems++;
 		(void)fprintf(v->out, "quota root ");

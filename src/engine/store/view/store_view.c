@@ -190,14 +190,37 @@ enum store_result store_view_quota(struct store_view *v, struct bytes root, stru
 	return r == STORE_OK && q_r->root.n != root.n ? STORE_NO_MAILBOX : r;
 }
 
+static struct index_set indexes_of_view(const struct store_view *v, struct kv_txn *txns[PARTITIONS_MAX])
+{
+	struct index_set set = { txns, 0 };
+
+	for (; v != NULL; v = v->next)
+		txns[set.count++] = v->txn;
+	return set;
+}
+
 enum store_result store_view_quota_of(struct store_view *v, struct bytes mailbox, struct quota *q_r, struct fault *why)
 {
 	struct kv_txn *txns[PARTITIONS_MAX];
-	struct index_set set = { txns, 0 };
+	const struct index_set set = indexes_of_view(v, txns);
 
-	for (const struct store_view *part = v; part != NULL; part = part->next)
-		txns[set.count++] = part->txn;
 	return view_result(v, index_quota_in_use(&set, mailbox, q_r), why);
+}
+
+enum store_result store_view_annotation_quota(struct store_view *v, struct quota *q, struct fault *why)
+{
+	struct kv_txn *txns[PARTITIONS_MAX];
+	const struct index_set set = indexes_of_view(v, txns);
+
+	return view_result(v, index_annotation_quota(&set, q), why);
+}
+
+enum store_result store_view_complete_quota(struct store_view *v, struct bytes root, struct quota *q_r,
+                                            struct fault *why)
+{
+	const enum store_result r = store_view_quota(v, root, q_r, why);
+
+	return r == STORE_OK ? store_view_annotation_quota(v, q_r, why) : r;
 }
 
 bool store_view_next_quota_root(struct store_view *v, struct bytes from, struct bytes *root_r)

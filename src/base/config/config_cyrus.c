@@ -82,7 +82,7 @@ static void take_synonym(struct arena *a, struct config_line *l, const struct cy
 	}
 }
 
-static void judge_by_group(struct arena *a, struct config_line *l, const struct cyrus_group *g, struct bytes harmless)
+static bool is_harmless(struct arena *a, const struct config_line *l, struct bytes harmless)
 {
 	struct bytes text = typed_before_remark(bytes_of(l->value));
 	const char *value;
@@ -90,34 +90,49 @@ static void judge_by_group(struct arena *a, struct config_line *l, const struct 
 
 	(void)typed_unquote(text, &text);
 	value = !config_parse_switch(text, &is_on) ? arena_str(a, text) : is_on ? "1" : "0";
-	if (g->fate != CYRUS_IGNORED && (value[0] == '\0' || config_name_fits(harmless, value))) {
-		config_line_judge(l, CONFIG_IGNORED, "Roost does this anyway");
-		return;
-	}
-	config_line_judge(l, g->fate == CYRUS_REFUSED ? CONFIG_REFUSED : CONFIG_IGNORED, g->reason);
-	l->is_doubtful = g->fate == CYRUS_DOUBTFUL;
+	return value[0] == '\0' || config_name_fits(harmless, value);
 }
 
-static bool judge_by_groups(struct arena *a, struct config_line *l)
+/* Whether G has L's key. *HARMLESS_R is then the pattern of the values that change nothing. */
+static bool group_has_key(const struct cyrus_group *g, const struct config_line *l, struct bytes *harmless_r)
 {
-	for (const struct cyrus_group *g = cyrus_groups; g->keys != NULL; g++) {
-		struct bytes rest = bytes_of(g->keys), word;
+	struct bytes rest = bytes_of(g->keys), word;
 
-		while (words_next(&rest, &word)) {
-			size_t mark = bytes_find(word, '=');
-			bool may_fit = word.p[0] == '*' || word.p[0] == ascii_lower((uint8_t)l->name[0]);
+	while (words_next(&rest, &word)) {
+		const size_t mark = bytes_find(word, '=');
+		const bool may_fit = word.p[0] == '*' || word.p[0] == ascii_lower((uint8_t)l->name[0]);
 
-			if (may_fit && config_name_fits(bytes_sub(word, 0, mark), l->name)) {
-				judge_by_group(a, l, g, mark < word.n ? bytes_from(word, mark + 1) : BYTES_LIT("0"));
-				return true;
-			}
+		if (may_fit && config_name_fits(bytes_sub(word, 0, mark), l->name)) {
+			*harmless_r = mark < word.n ? bytes_from(word, mark + 1) : BYTES_LIT("0");
+			return true;
 		}
 	}
 	return false;
 }
 
+static bool judge_by_groups(struct arena *a, struct config_line *l)
+{
+	bool is_known = false;
+
+	for (const struct cyrus_group *g = cyrus_groups; g->keys != NULL; g++) {
+		struct bytes harmless;
+
+		if (!group_has_key(g, l, &harmless))
+			continue;
+		if (g->fate == CYRUS_IGNORED ? !is_known : !is_harmless(a, l, harmless)) {
+			config_line_judge(l, g->fate == CYRUS_REFUSED ? CONFIG_REFUSED : CONFIG_IGNORED, g->reason);
+			l->is_doubtful = g->fate == CYRUS_DOUBTFUL;
+			return true;
+		}
+		is_known = true;
+	}
+	if (is_known)
+		config_line_judge(l, CONFIG_IGNORED, "Roost does this anyway");
+	return is_known;
+}
+
 /* Released versions ignore these keys if they change nothing, so such lines must still be accepted. */
-static bool is_unused_ldap_key(const struct config_line *l)
+static bool is_unused_key(const struct config_line *l)
 {
 	const struct bytes name = bytes_of(l->name), value = bytes_of(l->value);
 	bool is_on;
@@ -125,7 +140,9 @@ static bool is_unused_ldap_key(const struct config_line *l)
 	if (bytes_equal_nocase_str(name, "ldap_user_attribute") && config_parse_switch(value, &is_on))
 		return !is_on;
 	return value.n == 0 &&
-	       words_have(BYTES_LIT("ldap_scope ldap_member_scope ldap_referrals ldap_user_attribute"), name);
+	       words_have(BYTES_LIT("ldap_scope ldap_member_scope ldap_referrals ldap_user_attribute deleteright "
+	                            "crossdomains crossdomains_onlyother allowspecialusesubfolder"),
+	                  name);
 }
 
 bool config_cyrus_translate(struct arena *a, struct config_line *l)
@@ -138,7 +155,7 @@ bool config_cyrus_translate(struct arena *a, struct config_line *l)
 		config_line_clean(a, l, key != NULL ? key : config_key_of(bytes_of(s->ours)));
 	if (l->verdict == CONFIG_REFUSED)
 		return true;
-	if (is_unused_ldap_key(l)) {
+	if (is_unused_key(l)) {
 		config_line_judge(l, CONFIG_IGNORED, "Roost does this anyway");
 		return true;
 	}

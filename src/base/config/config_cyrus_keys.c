@@ -73,7 +73,7 @@ const struct cyrus_group cyrus_groups[] = {
 	  "userprefix=Other?Users sharedprefix=Shared?Folders deletedprefix=DELETED" },
 	{ CYRUS_REFUSED,
 	  "only the rights on a mailbox decide who sees and changes it: set them with SETACL, and remove this line",
-	  "acl_admin_implies_write allowsetacl=1 anyoneuseracl=1 autocreate_acl deleteright=c|x "
+	  "acl_admin_implies_write allowsetacl=1 anyoneuseracl=1 autocreate_acl "
 	  "implicit_owner_rights=lkxan|lkxa|lca disable_user_namespace disable_shared_namespace popuseacl readonly "
 	  "fastmailsharing allowurlauth=1" },
 	{ CYRUS_REFUSED,
@@ -144,13 +144,77 @@ const struct cyrus_group cyrus_groups[] = {
 	  "partition_select_soft_usage_limit serverlist_select_mode serverlist_select_usage_reinit "
 	  "serverlist_select_soft_usage_limit" },
 	{ CYRUS_DOUBTFUL, "metrics are served at admin_listen, without a login", "prometheus_enabled" },
-	{ CYRUS_DOUBTFUL, "Roost has no such switch, and clients may notice",
-	  "altprefix allowapop allowdeleted conversations crossdomains crossdomains_onlyother delete_unsubscribe "
-	  "foolstupidclients ignorereference imapidresponse=1 serverinfo=1 munge8bit mailbox_initial_flags "
-	  "popexpiretime=-1 search_fuzzy_always search_attachment_extractor_url specialuse_protect "
-	  "sieve_use_lmtp_reject=1 lmtp_strict_rfc2821=1 lmtp_exclude_specialuse=?Snoozed notesmailbox "
-	  "internaldate_heuristic=standard postmaster=postmaster admins_get_internal_seen expunge_days "
-	  "unix_group_enable" },
+	{ CYRUS_DOUBTFUL, "clients that know only TLS 1.0 or 1.1 cannot connect",
+	  "tls_versions=tls1_2|tls1_2?tls1_3|tls1_3?tls1_2" },
+	{ CYRUS_DOUBTFUL, "folders with a reserved name are always shown below Alt Folders", "altprefix=Alt?Folders" },
+	{ CYRUS_DOUBTFUL, "APOP is not offered", "allowapop" },
+	{ CYRUS_DOUBTFUL, "users cannot open deleted mailboxes or expunged messages: use roost undelete",
+	  "allowdeleted" },
+	{ CYRUS_DOUBTFUL, "IMAP has no XCONVERSATIONS, XCONVFETCH or CID; THREADID and JMAP need no key",
+	  "conversations" },
+	{ CYRUS_DOUBTFUL, "a subscription stays when its mailbox is deleted", "delete_unsubscribe" },
+	{ CYRUS_DOUBTFUL, "users may subscribe to any name, even if there is no such mailbox", "allowallsubscribe=1" },
+	{ CYRUS_DOUBTFUL, "LIST always uses its reference, and always includes shared folders",
+	  "foolstupidclients ignorereference" },
+	{ CYRUS_DOUBTFUL, "LIST always shows special uses, and sorts by the bytes of internal names",
+	  "specialusealways=1 improved_mboxlist_sort" },
+	{ CYRUS_DOUBTFUL, "the greeting and ID always name Roost, and ID names its version",
+	  "imapidresponse=1 serverinfo=1" },
+	{ CYRUS_DOUBTFUL, "messages are stored unchanged, and headers in UTF-8 are read as such",
+	  "munge8bit rfc2047_utf8=1" },
+	{ CYRUS_DOUBTFUL, "a MIME boundary must match completely", "rfc2046_strict" },
+	{ CYRUS_DOUBTFUL, "a new mailbox has no keywords until they are used", "mailbox_initial_flags" },
+	{ CYRUS_DOUBTFUL, "a message that is appended without a date gets the time of its arrival",
+	  "internaldate_heuristic=standard" },
+	{ CYRUS_DOUBTFUL,
+	  "any metadata entry or annotation may be set, and no types or rights are defined for single ones",
+	  "annotation_allow_undefined=1 annotation_definitions" },
+	{ CYRUS_DOUBTFUL, "a client is always disconnected when another one deletes its selected mailbox",
+	  "disconnect_on_vanished_mailbox=1" },
+	{ CYRUS_DOUBTFUL, "IDLE is always offered, and imap_idle_timeout_s also applies to it",
+	  "imapidletimeout imapidlepoll=1*|2*|3*|4*|5*|6*|7*|8*|9*" },
+	{ CYRUS_DOUBTFUL, "LITERAL+ is always offered; imap_max_line and imap_max_literal limit the size of a word",
+	  "literalminus maxword=128K|131072" },
+	{ CYRUS_DOUBTFUL, "administrators have their own seen state", "admins_get_internal_seen" },
+	{ CYRUS_DOUBTFUL, "a correct password is accepted without a pause, and POP3 clients may poll at any rate",
+	  "plaintextloginpause popminpoll" },
+	{ CYRUS_DOUBTFUL, "POP3 announces no time after which mail expires", "popexpiretime=-1" },
+	{ CYRUS_DOUBTFUL, "expunge_delay decides how long expunged mail is kept", "expunge_days" },
+	{ CYRUS_DOUBTFUL, "SEARCH finds exact text, and is tolerant only with FUZZY; only then are accents ignored",
+	  "search_fuzzy_always search_skipdiacrit" },
+	{ CYRUS_DOUBTFUL,
+	  "a search has no time limit, includes HTML parts and all users, and has its own rule for spaces",
+	  "search_maxtime search_skiphtml search_whitespace=merge search_index_skip_domains search_index_skip_users" },
+	{ CYRUS_DOUBTFUL, "attachments are searched only with search_converter", "search_attachment_extractor_url" },
+	{ CYRUS_DOUBTFUL, "Sieve's reject refuses the message in LMTP, unless its reason is long or not ASCII",
+	  "sieve_use_lmtp_reject=1" },
+	{ CYRUS_DOUBTFUL, "Sieve's address test accepts any header field", "rfc3028_strict" },
+	{ CYRUS_DOUBTFUL, "LMTP's replies always have the same form, and a missing login never bounces mail",
+	  "lmtp_strict_rfc2821=1 soft_noauth=1" },
+	{ CYRUS_DOUBTFUL, "mail can be delivered to a folder whatever its special use is",
+	  "lmtp_exclude_specialuse=?Snoozed" },
+	{ CYRUS_DOUBTFUL, "reports about mail are sent as postmaster", "postmaster=postmaster" },
+	{ CYRUS_DOUBTFUL, "there are no notes, and mailboxes from Cyrus get their types only under the default names",
+	  "notesmailbox sieve_folder=#sieve davdriveprefix=#drive davnotificationsprefix=#notifications "
+	  "jmapuploadfolder=#jmap jmapsubmissionfolder=#jmapsubmission "
+	  "jmappushsubscriptionfolder=#jmappushsubscription jmapnotificationfolder=#jmapnotification" },
+	{ CYRUS_DOUBTFUL, "auth_mech alone decides whether groups are looked up", "unix_group_enable" },
+	{ CYRUS_DOUBTFUL, "a group in an ACL is not looked up in LDAP, so a misspelt one is accepted",
+	  "ldap_group_base ldap_group_filter" },
+	{ CYRUS_DOUBTFUL, "the age of a message alone decides when it is archived",
+	  "archive_maxsize archive_keepflagged" },
+	{ CYRUS_DOUBTFUL, "Roost chooses the modes of its files itself", "umask=077|0077|77" },
+	{ CYRUS_DOUBTFUL, "JMAP has its own limits and no extensions of Cyrus, and always offers VacationResponse",
+	  "jmap_max_* jmap_mail_max_* jmap_nonstandard_extensions jmap_vacation=1" },
+	{ CYRUS_DOUBTFUL, "calendars and address books have fixed limits, and quotas",
+	  "icalendar_max_size vcard_max_size mailbox_maxmessages_addressbook mailbox_maxmessages_calendar" },
+	{ CYRUS_DOUBTFUL, "CalDAV always schedules and creates a default calendar, and has no managed attachments",
+	  "caldav_allowscheduling=1|apple caldav_create_default=1 caldav_create_sched=1 caldav_allowattach" },
+	{ CYRUS_DOUBTFUL, "invitations are sent through the MTA, and a user's addresses are their name and aliases",
+	  "imipnotifier calendar_user_address_set" },
+	{ CYRUS_DOUBTFUL,
+	  "HTTP serves no files, and has jmap_cors_origins and the oauth_ keys for other origins and for tokens",
+	  "httpallowcors httpdocroot http_jwt_key_dir" },
 	{ CYRUS_IGNORED, "Roost has its own files and databases",
 	  "annotation_db backup_db conversations_db duplicate_db mboxkey_db mboxlist_db ptscache_db quota_db "
 	  "search_indexed_db seenstate_db sortcache_db subscription_db statuscache_db sync_cache_db tlscache_db "
@@ -158,12 +222,12 @@ const struct cyrus_group cyrus_groups[] = {
 	  "jmap_emailsearch_db_path mboxlist_db_path newsrc_db_path ptscache_db_path quota_db_path "
 	  "statuscache_db_path sync_cache_db_path tlscache_db_path tls_sessions_db_path userdeny_db_path "
 	  "zoneinfo_db_path berkeley_* skiplist_always_checkpoint skiplist_unsafe sql_database sql_engine "
-	  "sql_hostnames sql_passwd sql_user sql_usessl archive_maxsize "
-	  "archive_keepflagged metapartition_files hashimapspool fulldirhash mailbox_legacy_dirs mboxname_lockpath "
-	  "proc_path temp_path umask guid_mode singleinstancestore statuscache reverseacls reverseuniqueids "
-	  "improved_mboxlist_sort flushseenstate global_lock maxheaderlines savedate md5_dir md5_user_map sha1_dir" },
+	  "sql_hostnames sql_passwd sql_user sql_usessl metapartition_files hashimapspool fulldirhash "
+	  "mailbox_legacy_dirs mboxname_lockpath proc_path temp_path guid_mode singleinstancestore statuscache "
+	  "reverseacls reverseuniqueids flushseenstate global_lock maxheaderlines savedate md5_dir md5_user_map "
+	  "sha1_dir" },
 	{ CYRUS_IGNORED, "Roost has no such helper processes",
-	  "idlesocket idlemethod imapidlepoll notifysocket ptloader_sock master_bind_errors_fatal master_pid_file "
+	  "idlesocket idlemethod notifysocket ptloader_sock master_bind_errors_fatal master_pid_file "
 	  "master_ready_file mupdate_workers_max mupdate_workers_maxspare mupdate_workers_minspare "
 	  "mupdate_workers_start mupdate_connections_max lmtp_preparse" },
 	{ CYRUS_IGNORED, "see log_target, log_facility and log_level",
@@ -171,45 +235,36 @@ const struct cyrus_group cyrus_groups[] = {
 	  "telemetry_bysessionid fatals_abort" },
 	{ CYRUS_IGNORED, "each partition has its own search index: see search_index",
 	  "*searchpartition-* defaultsearchtier search_batchsize search_index_language search_index_parts "
-	  "search_index_skip_domains search_index_skip_users search_query_language search_normalisation_max "
-	  "search_engine search_index_headers search_maxtime search_maxsize search_queryscan search_skipdiacrit "
-	  "search_skiphtml search_whitespace search_snippet_length search_stopword_path "
-	  "search_attachment_extractor_*" },
+	  "search_query_language search_normalisation_max search_engine search_index_headers search_maxsize "
+	  "search_queryscan search_snippet_length search_stopword_path search_attachment_extractor_*" },
 	{ CYRUS_IGNORED, "Roost keeps scripts with the mail, and compiles and serves them itself",
-	  "sievedir sieve_folder sieve_allowreferrals sieve_sasl_send_unsolicited_capability "
-	  "sieve_sasl_expect_unsolicited_capability rfc3028_strict generate_compiled_sieve_script "
-	  "autocreate_sieve_compiled_script autocreate_sieve_script_compile autocreate_sieve_script_compiled "
-	  "sendmail_auth_id" },
+	  "sievedir sieve_allowreferrals sieve_sasl_send_unsolicited_capability "
+	  "sieve_sasl_expect_unsolicited_capability generate_compiled_sieve_script autocreate_sieve_compiled_script "
+	  "autocreate_sieve_script_compile autocreate_sieve_script_compiled sendmail_auth_id" },
 	{ CYRUS_IGNORED, "daemons choose how they connect to each other, and frontends never refer clients",
 	  "mupdate_realm mupdate_retry_delay proxy_realm proxy_compress proxyd_allow_status_referral "
 	  "proxyd_disable_mailbox_referrals force_sasl_client_mech client_timeout client_bind_name lmtptxn_timeout "
 	  "tcp_keepalive tcp_keepalive_cnt tcp_keepalive_idle tcp_keepalive_intvl smtp_auth_realm" },
-	{ CYRUS_IGNORED, "it tunes what Roost does in one way only",
-	  "allowallsubscribe allowspecialusesubfolder annotation_allow_undefined annotation_definitions "
-	  "disconnect_on_vanished_mailbox imapidletimeout literalminus maxword plaintextloginpause popminpoll "
-	  "poppollpadding rfc2046_strict rfc2047_utf8 soft_noauth specialusealways tls_session_timeout "
-	  "sasl_maximum_layer sasl_log_level sasl_plugin_list sasl_reauth_timeout ldap_group_base ldap_group_filter "
-	  "ldap_group_scope ldap_restart ldap_size_limit ldap_time_limit" },
+	{ CYRUS_IGNORED, "it tunes a part of Cyrus that Roost does not have",
+	  "poppollpadding tls_session_timeout sasl_maximum_layer sasl_log_level sasl_plugin_list "
+	  "sasl_reauth_timeout ldap_group_scope ldap_restart ldap_size_limit ldap_time_limit" },
 	{ CYRUS_IGNORED, "it is for Cyrus's sync_client",
 	  "sync_authname sync_batchsize sync_log_channels sync_log_unsuppressable_channels sync_password sync_port "
 	  "sync_realm sync_reconnect_maxwait sync_repeat_interval sync_shutdown_file sync_timeout sync_try_imap "
 	  "sync_compress sync_machineid sync_batch_size *_sync_* *_shutdown_file auth_notreplicaonly" },
 	{ CYRUS_IGNORED, "Roost's JMAP has its own keys", "jmap*" },
 	{ CYRUS_IGNORED, "Roost's CalDAV and CardDAV have no such setting",
-	  "caldav_* calendar_* carddav_* dav* icalendar_max_size imipnotifier mailbox_maxmessages_addressbook "
-	  "mailbox_maxmessages_calendar vcard_max_size zoneinfo_dir" },
+	  "caldav_* calendar_* carddav_* dav* zoneinfo_dir" },
 	{ CYRUS_IGNORED, "it belongs to a feature that Roost does not have",
 	  "afspts_* allownewnews annotation_callout_disable_append aps_* backup_compact_minsize "
 	  "backup_compact_maxsize backup_compact_work_threshold backup_staging_path backup_retention_days "
-	  "backup_retention backup_keep_previous caringo_* conversations_* "
-	  "event_content_inclusion_mode event_content_size event_exclude_flags event_exclude_specialuse "
-	  "event_extra_params event_groups httpallowcompress httpallowcors httpallowtrace httpallowedurls "
-	  "httpcontentmd5 httpdocroot httpkeepalive httplogheaders httpprettytelemetry httptimeout http_h2_altsvc "
-	  "http_jwt_key_dir http_jwt_max_age ischedule_* ldap_domain_filter "
-	  "ldap_domain_name_attribute ldap_domain_scope ldap_domain_result_attribute "
-	  "netscapeurl newsaddheaders newsgroups "
-	  "newsmaster newsprefix newsspool nntptimeout object_storage_dummy_spool openio_* prometheus_* ptskrb5_* "
-	  "restore_authname restore_password restore_realm rss_* srs_alwaysrewrite srs_hashlength srs_secrets "
-	  "srs_separator srvtab virusscan_* webdav_* websocket_timeout" },
+	  "backup_retention backup_keep_previous caringo_* conversations_* event_content_inclusion_mode "
+	  "event_content_size event_exclude_flags event_exclude_specialuse event_extra_params event_groups "
+	  "httpallowcompress httpallowtrace httpallowedurls httpcontentmd5 httpkeepalive httplogheaders "
+	  "httpprettytelemetry httptimeout http_h2_altsvc http_jwt_max_age ischedule_* ldap_domain_filter "
+	  "ldap_domain_name_attribute ldap_domain_scope ldap_domain_result_attribute netscapeurl newsaddheaders "
+	  "newsgroups newsmaster newsprefix newsspool nntptimeout object_storage_dummy_spool openio_* prometheus_* "
+	  "ptskrb5_* restore_authname restore_password restore_realm rss_* srs_alwaysrewrite srs_hashlength "
+	  "srs_secrets srs_separator srvtab virusscan_* webdav_* websocket_timeout" },
 	{ CYRUS_IGNORED, NULL, NULL },
 };

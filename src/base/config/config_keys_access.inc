@@ -21,6 +21,8 @@
 	  "Further accounts that may log in only from privileged_networks. This gives them no rights" },
 	{ "defaultacl", "B", CONFIG_STRING, "anyone lrs", 0, 0, NULL, KEY_RELOAD | KEY_URL_LIST,
 	  "Rights on a new shared mailbox that has no parent: pairs of identifier and rights" },
+	{ "deleteright", "BFT", CONFIG_CHOICE, NULL, 0, 0, "c d x", KEY_RELOAD,
+	  "Which [obsolete letter](mailboxes.md#access-rights) includes the right to delete a mailbox, as in Cyrus; `x`: neither. The same on all daemons" },
 	{ "allowusermoves", "B", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RELOAD,
 	  "Let administrators rename and move users with IMAP's RENAME and XFER" },
 	{ "submitservers", "B", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD | KEY_NAME_LIST,

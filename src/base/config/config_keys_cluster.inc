@@ -66,6 +66,12 @@
 	  "Whether user@domain is a user of that domain (userid or yes), or domains do not matter (off or no)" },
 	{ "defaultdomain", "MBFT", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RESTART | KEY_STORED_NAME,
 	  "With virtdomains: the domain whose users and mailboxes have names without a domain" },
+	{ "crossdomains", "BFT", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RESTART,
+	  "With virtdomains: users can [share folders with other domains](mailboxes.md#names), and `anyone` includes those; the same on all daemons" },
+	{ "crossdomains_onlyother", "BF", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RESTART,
+	  "With crossdomains: names in the user's own domain are shown without it" },
+	{ "cyrus_behaviour", "BFT", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
+	  "Create, delete and list mailboxes [as Cyrus does](cyrus.md#behave-like-cyrus), for scripts that rely on it; the same on all daemons" },
 	{ "username_tolower", "MBFT", CONFIG_SWITCH, "yes", 0, 0, NULL, KEY_RESTART,
 	  "Take users' names in lower case, in logins, recipients, rights and commands alike; the same on all daemons" },
 	{ "lastlogin_interval_s", "B", CONFIG_NUMBER, "3600", 0, 1u << 30, NULL, KEY_RELOAD,
@@ -86,6 +92,10 @@
 	  "The same for \\Trash" },
 	{ "specialuse_archive", "BF", CONFIG_STRING, "Archive", 0, 0, NULL, KEY_RELOAD | KEY_HASH_SIGNS,
 	  "The same for \\Archive" },
+	{ "specialuse_protect", "B", CONFIG_WORDS, NULL, 0, 0, NULL, KEY_RELOAD,
+	  "Special uses, such as \\Sent, whose folders users cannot delete or move by IMAP. With cyrus_behaviour the default is all of them" },
+	{ "allowspecialusesubfolder", "B", CONFIG_SWITCH, "no", 0, 0, NULL, KEY_RELOAD,
+	  "Such a folder may be moved below another folder of its owner" },
 
 	/* Metadata */
 	{ "metadata_server", "BF", CONFIG_STRING, NULL, 0, 0, NULL, KEY_RELOAD | KEY_PROSE,

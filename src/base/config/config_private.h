@@ -65,7 +65,7 @@ struct cyrus_group {
 	const char *keys;
 };
 
-/* Both end with a row of NULLs. The first row that matches counts. */
+/* Both end with a row of NULLs. The first row that matches counts, unless the value is harmless there. */
 extern const struct cyrus_synonym cyrus_synonyms[];
 extern const struct cyrus_group cyrus_groups[];
 
